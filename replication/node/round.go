@@ -18,7 +18,7 @@ const maxDue = 1024
 //	  send a Tick to the machines that are due. Machines send only on this Tick, so
 //	  many proposals make one Append, and many Synced make one answer
 //	3 if too much is kept for replicas that are behind, let writers drop some of it
-//	4 give sends to the transport, writes to the disk, reads to the readers
+//	4 give writes to the disk, reads to the readers, sends to the transport
 //	5 publish progress, set deadlines, and answer callers
 type round struct {
 	now  replication.Time
@@ -256,13 +256,10 @@ func (s *shard) tickDue() {
 	s.unticked = s.unticked[:0]
 }
 
-// dispatch gives what was collected to the goroutines that may block.
+// dispatch gives what was collected to the goroutines that may block. Sends come last, because Go
+// runs the goroutine that was woken last first: the way to another node's disk is longer than
+// the way to this one's.
 func (s *shard) dispatch() {
-	if len(s.sends) > 0 {
-		s.node.config.Transport.Send(s.sends)
-		clear(s.sends)
-		s.sends = s.sends[:0]
-	}
 	if len(s.writes) > 0 {
 		s.node.disk.put(s.writes)
 		clear(s.writes)
@@ -272,6 +269,11 @@ func (s *shard) dispatch() {
 		s.node.readers.put(s.reads)
 		clear(s.reads)
 		s.reads = s.reads[:0]
+	}
+	if len(s.sends) > 0 {
+		s.node.config.Transport.Send(s.sends)
+		clear(s.sends)
+		s.sends = s.sends[:0]
 	}
 }
 

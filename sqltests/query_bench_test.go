@@ -54,7 +54,7 @@ var benchPoints = []struct{ name, sql string }{
 // BenchmarkQuery asks one node, and a PostgreSQL without parallel workers, over the same rows. What
 // counts is the time of the processor that the server takes, and not how long it waits for one:
 //
-//	go test ./sqltests -run xxx -bench Query -benchtime 5x -args -rows 1000000
+//	go test ./sqltests -run xxx -bench Query -benchtime 20x -args -rows 1000000
 func BenchmarkQuery(b *testing.B) {
 	c, o := cluster(b, 1), oracle(b)
 	servers := []*benchServer{{name: "walle", conn: connect(b, c.DSN(1)), pid: c.PID(1)}, {name: "postgresql", conn: connect(b, o.DSN())}}
@@ -70,19 +70,41 @@ func BenchmarkQuery(b *testing.B) {
 	}
 	mustExec(b, postgres.conn, "CREATE INDEX ON s (appended_at)", "VACUUM ANALYZE s")
 
+	// compare lets the servers take turns, since the speed of a shared machine changes within seconds.
+	compare := func(name string, times int, prepare func(*benchServer, *testing.B, string) func(id string), sql string) {
+		b.Run(name, func(b *testing.B) {
+			ours, theirs := prepare(walle, b, sql), prepare(postgres, b, sql)
+			var here, there []time.Duration
+			for turn := 0; b.Loop(); turn++ {
+				here = append(here, walle.cost(b, ours, turn*times, times))
+				there = append(there, postgres.cost(b, theirs, turn*times, times))
+			}
+			reportBeside(b, "core-µs", mean(here), mean(there))
+		})
+	}
 	for _, q := range benchScans {
-		for _, s := range servers {
-			b.Run(q.name+"/"+s.name, func(b *testing.B) { s.scan(b, q.sql) })
-		}
+		compare(q.name, 1, (*benchServer).simpleQuery, q.sql)
 	}
 	for _, q := range benchPoints {
-		for _, s := range servers {
-			b.Run(q.name+"/prepared/"+s.name, func(b *testing.B) { s.points(b, s.preparedPoint(b, q.sql)) })
-		}
-		for _, s := range servers {
-			b.Run(q.name+"/simple/"+s.name, func(b *testing.B) { s.points(b, s.simplePoint(b, q.sql)) })
-		}
+		compare(q.name+"/prepared", 500, (*benchServer).preparedQuery, q.sql)
+		compare(q.name+"/simple", 500, (*benchServer).simpleQuery, q.sql)
 	}
+}
+
+func mean(times []time.Duration) time.Duration {
+	sum := time.Duration(0)
+	for _, t := range times {
+		sum += t
+	}
+	return sum / time.Duration(len(times))
+}
+
+// reportBeside reports a time of each server, and their ratio.
+func reportBeside(b *testing.B, unit string, walle, postgres time.Duration) {
+	b.ReportMetric(0, "ns/op") // which hides it
+	b.ReportMetric(walle.Seconds()*1e6, unit)
+	b.ReportMetric(postgres.Seconds()*1e6, unit+"-postgresql")
+	b.ReportMetric(walle.Seconds()/postgres.Seconds(), unit+"-ratio")
 }
 
 type benchServer struct {
@@ -114,36 +136,17 @@ func (s *benchServer) fill(b *testing.B, rows int) {
 	s.settle(b)
 }
 
-// scan runs a query over all rows. Its result is not decoded.
-func (s *benchServer) scan(b *testing.B, sql string) {
-	spent := s.processor(b)
-	for b.Loop() {
-		if _, err := s.conn.PgConn().Exec(b.Context(), sql).ReadAll(); err != nil {
-			b.Fatal(err)
-		}
+// cost runs a query some more times, each time about another entry. It returns the processor time of one run.
+func (s *benchServer) cost(b *testing.B, query func(id string), done, times int) time.Duration {
+	before := s.processor(b)
+	for i := done; i < done+times; i++ {
+		query(strconv.Itoa(i*7919%*benchRows + 1))
 	}
-	spent = s.processor(b) - spent
-	if spent > 0 {
-		b.ReportMetric(float64(*benchRows)*float64(b.N)/spent.Seconds()/1e6, "Mrows/core-s")
-	}
+	return (s.processor(b) - before) / time.Duration(times)
 }
 
-// points runs a query many times, one after the other. Each time it is about another entry.
-func (s *benchServer) points(b *testing.B, query func(id string)) {
-	const times = 1000
-	spent := s.processor(b)
-	for b.Loop() {
-		for i := range times {
-			query(strconv.Itoa(i*7919%*benchRows + 1))
-		}
-	}
-	spent = s.processor(b) - spent
-	b.ReportMetric(float64(spent.Microseconds())/float64(times*b.N), "core-µs/query")
-	b.ReportMetric(float64(b.Elapsed().Microseconds())/float64(times*b.N), "µs/query")
-}
-
-// preparedPoint prepares a query of which $1 is the entry.
-func (s *benchServer) preparedPoint(b *testing.B, sql string) func(id string) {
+// preparedQuery prepares a query of which $1 is the entry.
+func (s *benchServer) preparedQuery(b *testing.B, sql string) func(id string) {
 	ctx := b.Context()
 	if _, err := s.conn.PgConn().Prepare(ctx, sql, sql, nil); err != nil {
 		b.Fatal(err)
@@ -159,8 +162,8 @@ func (s *benchServer) preparedPoint(b *testing.B, sql string) func(id string) {
 	}
 }
 
-// simplePoint sends the query as one text, as psql does.
-func (s *benchServer) simplePoint(b *testing.B, sql string) func(id string) {
+// simpleQuery sends the query as one text, as psql does.
+func (s *benchServer) simpleQuery(b *testing.B, sql string) func(id string) {
 	return func(id string) { s.query(b, strings.ReplaceAll(sql, "$1", id)) }
 }
 

@@ -16,17 +16,29 @@ import (
 
 // An Oracle is a private PostgreSQL with an empty database, which answers as a stream should.
 type Oracle struct {
-	dir  string
-	port *port.Block
-	dsn  string
-	proc *process
+	dir      string
+	settings []string
+	port     *port.Block
+	dsn      string
+	proc     *process
 }
 
 // ErrNoOracle says that this machine has no PostgreSQL to start.
 var ErrNoOracle = errors.New("no PostgreSQL server binaries found")
 
-// StartOracle makes a database cluster in a temporary directory and serves it on loopback.
-func StartOracle(ctx context.Context) (*Oracle, error) {
+// StartOracle makes a database cluster in a temporary directory and serves it on loopback. Settings
+// are like "fsync=on"; without that one, the server does not sync.
+func StartOracle(ctx context.Context, settings ...string) (*Oracle, error) {
+	return startPostgres(ctx, []string{"initdb", "-U", "app", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"}, settings)
+}
+
+// StartStandby starts a copy of o with the same settings, which follows it.
+func (o *Oracle) StartStandby(ctx context.Context) (*Oracle, error) {
+	return startPostgres(ctx, []string{"pg_basebackup", "--dbname", o.dsn, "--write-recovery-conf", "--checkpoint=fast"}, o.settings)
+}
+
+// startPostgres serves the directory that the command create makes.
+func startPostgres(ctx context.Context, create, settings []string) (*Oracle, error) {
 	bin, err := postgresBin()
 	if err != nil {
 		return nil, err
@@ -35,34 +47,36 @@ func StartOracle(ctx context.Context) (*Oracle, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &Oracle{dir: dir}
-	if err := o.start(ctx, bin); err != nil {
+	o := &Oracle{dir: dir, settings: settings}
+	if err := o.start(ctx, bin, create); err != nil {
 		return nil, errors.Join(err, o.Close())
 	}
 	return o, nil
 }
 
-func (o *Oracle) start(ctx context.Context, bin string) error {
+func (o *Oracle) start(ctx context.Context, bin string, create []string) error {
 	attr, err := unprivileged(o.dir)
 	if err != nil {
 		return err
 	}
 	command := func(name string, args ...string) *exec.Cmd {
-		cmd := exec.Command(filepath.Join(bin, name), args...)
+		cmd := exec.Command(filepath.Join(bin, name), "-D", filepath.Join(o.dir, "data"))
+		cmd.Args = append(cmd.Args, args...)
 		cmd.Dir, cmd.SysProcAttr = o.dir, attr
 		return cmd
 	}
-	data := filepath.Join(o.dir, "data")
-	initdb := command("initdb", "-D", data, "-U", "app", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync")
-	if out, err := initdb.CombinedOutput(); err != nil {
-		return fmt.Errorf("initdb: %w\n%s", err, out)
+	if out, err := command(create[0], create[1:]...).CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w\n%s", create[0], err, out)
 	}
 	if o.port, err = port.Hold(1); err != nil {
 		return err
 	}
 	o.dsn = fmt.Sprintf("postgres://app@%s/postgres?sslmode=disable", o.port.Addr(0))
-	server := command("postgres", "-D", data, "-p", strconv.Itoa(o.port.Port(0)), "-c", "listen_addresses=127.0.0.1",
+	server := command("postgres", "-p", strconv.Itoa(o.port.Port(0)), "-c", "listen_addresses=127.0.0.1",
 		"-c", "unix_socket_directories=", "-c", "fsync=off", "-c", "timezone=UTC")
+	for _, setting := range o.settings {
+		server.Args = append(server.Args, "-c", setting)
+	}
 	if o.proc, err = start(server, filepath.Join(o.dir, "log")); err != nil {
 		return err
 	}
@@ -74,7 +88,8 @@ func (o *Oracle) start(ctx context.Context, bin string) error {
 // postgresBin finds the newest installed server.
 func postgresBin() (string, error) {
 	if path, err := exec.LookPath("initdb"); err == nil {
-		return filepath.Dir(path), nil
+		path, err = filepath.EvalSymlinks(path) // the other programs may have no links
+		return filepath.Dir(path), err
 	}
 	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
 	if err != nil {

@@ -109,9 +109,9 @@ func given(t *testing.T) sqltests.Target {
 }
 
 // oracle starts a PostgreSQL that lives as long as the test.
-func oracle(t testing.TB) *sqltests.Oracle {
+func oracle(t testing.TB, settings ...string) *sqltests.Oracle {
 	t.Helper()
-	o, err := sqltests.StartOracle(t.Context())
+	o, err := sqltests.StartOracle(t.Context(), settings...)
 	if errors.Is(err, sqltests.ErrNoOracle) {
 		t.Skip(err)
 	}

@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	pg_query "github.com/pganalyze/pg_query_go/v5"
-	"google.golang.org/protobuf/reflect/protoreflect"
 )
 
 // PostgreSQL's parser, and the way of its tree from C to Go, take 6 µs for a row of VALUES. So in a long list
@@ -32,28 +31,18 @@ func (p piece) parseRows(text string) (node *pg_query.Node, ok bool) {
 	if err != nil {
 		return nil, false
 	}
-	return node, rows.addTo(node.ProtoReflect())
+	return node, rows.addTo(node)
 }
 
 // addTo finds the list that begins with the first row, and adds the others behind it.
-func (r *plainRows) addTo(m protoreflect.Message) (found bool) {
-	if s, ok := m.Interface().(*pg_query.SelectStmt); ok && len(s.ValuesLists) > 0 && locationOf(s.ValuesLists[0].GetList().Items[0]) == r.at {
-		s.ValuesLists = append(append(s.ValuesLists[:1:1], r.others...), s.ValuesLists[1:]...)
-		return true
-	}
-	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		switch {
-		case f.Message() == nil:
-		case !f.IsList():
-			found = r.addTo(v.Message())
-		default:
-			for i := 0; i < v.List().Len() && !found; i++ {
-				found = r.addTo(v.List().Get(i).Message())
-			}
+func (r *plainRows) addTo(tree *pg_query.Node) (found bool) {
+	for s := range nodesOf[*pg_query.SelectStmt](tree) {
+		if len(s.ValuesLists) > 0 && locationOf(s.ValuesLists[0].GetList().Items[0]) == r.at {
+			s.ValuesLists = append(append(s.ValuesLists[:1:1], r.others...), s.ValuesLists[1:]...)
+			return true
 		}
-		return !found
-	})
-	return found
+	}
+	return false
 }
 
 // plainRows finds the first list of VALUES that begins with several plain rows.

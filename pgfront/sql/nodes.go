@@ -1,0 +1,33 @@
+package sql
+
+import (
+	"iter"
+
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// nodesOf returns the nodes of a tree that have type T, each before those below it.
+func nodesOf[T proto.Message](tree proto.Message) iter.Seq[T] {
+	return func(yield func(T) bool) { yieldNodes(tree.ProtoReflect(), yield) }
+}
+
+func yieldNodes[T proto.Message](m protoreflect.Message, yield func(T) bool) (more bool) {
+	if node, ok := m.Interface().(T); ok && !yield(node) {
+		return false
+	}
+	more = true
+	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
+		switch {
+		case f.Message() == nil:
+		case !f.IsList():
+			more = yieldNodes(v.Message(), yield)
+		default:
+			for i := 0; i < v.List().Len() && more; i++ {
+				more = yieldNodes(v.List().Get(i).Message(), yield)
+			}
+		}
+		return more
+	})
+	return more
+}

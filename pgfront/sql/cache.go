@@ -12,7 +12,7 @@ import (
 type Cache struct {
 	limits CacheLimits
 	mu     sync.RWMutex // guards what follows
-	byText map[string]*cached
+	byText map[cacheKey]*cached
 	ring   []*cached // every entry, in the order in which the hand visits them
 	hand   int
 	bytes  int
@@ -29,30 +29,58 @@ type CacheLimits struct {
 // entry, and the hand, which takes the mark away as it passes, drops the first
 // entry that is found without one.
 type cached struct {
-	query      string
-	statements []Statement
-	index      int // in ring
+	key        cacheKey
+	statements []Statement // of a query
+	template   *template   // of a shape
+	index      int         // in ring
 	used       atomic.Bool
+}
+
+// cacheKey is the text of a query, or the shape of many: see shapeOf.
+type cacheKey struct {
+	text  string
+	shape bool
 }
 
 // NewCache makes an empty cache. The zero limits keep nothing.
 func NewCache(limits CacheLimits) *Cache {
-	return &Cache{limits: limits, byText: make(map[string]*cached)}
+	return &Cache{limits: limits, byText: make(map[cacheKey]*cached)}
 }
 
 // Parse is Parse, remembered.
 func (c *Cache) Parse(query string) ([]Statement, error) {
-	if e := c.find(query); e != nil {
+	if e := c.find(cacheKey{text: query}); e != nil {
 		return e.statements, nil
 	}
-	statements, err := Parse(query)
+	statements, err := c.parseByShape(query)
 	if err != nil {
 		return nil, err
 	}
 	if !slices.ContainsFunc(statements, hasSecret) {
-		c.keep(query, statements)
+		c.keep(&cached{key: cacheKey{text: query}, statements: statements})
 	}
 	return statements, nil
+}
+
+// parseByShape is Parse, with the help of an earlier query of the same shape.
+func (c *Cache) parseByShape(query string) ([]Statement, error) {
+	shape, integers := shapeOf(query)
+	if integers == nil {
+		return Parse(query)
+	}
+	key := cacheKey{text: shape, shape: true}
+	if e := c.find(key); e != nil {
+		if s, ok := e.template.maybeFill(query); ok {
+			return []Statement{s}, nil
+		}
+	}
+	statements, err := Parse(query)
+	if len(statements) == 1 {
+		if s, ok := statements[0].(*Select); ok && !s.isSecret() {
+			c.keep(&cached{key: key, template: &template{integers: integers, model: *s}})
+		}
+	}
+	return statements, err
 }
 
 // ParseOne is ParseOne, remembered.
@@ -64,9 +92,9 @@ func (c *Cache) ParseOne(query string) (Statement, error) {
 	return one(query, statements)
 }
 
-func (c *Cache) find(query string) *cached {
+func (c *Cache) find(key cacheKey) *cached {
 	c.mu.RLock()
-	e := c.byText[query]
+	e := c.byText[key]
 	c.mu.RUnlock()
 	if e != nil && !e.used.Load() {
 		e.used.Store(true)
@@ -74,22 +102,22 @@ func (c *Cache) find(query string) *cached {
 	return e
 }
 
-func (c *Cache) keep(query string, statements []Statement) {
-	size := sizeOf(query)
+func (c *Cache) keep(e *cached) {
+	size := sizeOf(e.key.text)
 	if c.limits.Entries < 1 || size > c.limits.Bytes/8 {
 		return
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.byText[query] != nil {
+	if c.byText[e.key] != nil {
 		return // another goroutine was first
 	}
 	for len(c.ring) >= c.limits.Entries || c.bytes+size > c.limits.Bytes {
 		c.drop(c.victim())
 	}
-	e := &cached{query: query, statements: statements, index: len(c.ring)}
+	e.index = len(c.ring)
 	c.ring = append(c.ring, e)
-	c.byText[query] = e
+	c.byText[e.key] = e
 	c.bytes += size
 }
 
@@ -110,8 +138,8 @@ func (c *Cache) drop(e *cached) {
 	c.ring[e.index].index = e.index
 	c.ring[last] = nil
 	c.ring = c.ring[:last]
-	delete(c.byText, e.query)
-	c.bytes -= sizeOf(e.query)
+	delete(c.byText, e.key)
+	c.bytes -= sizeOf(e.key.text)
 }
 
 // sizeOf estimates what a text takes with its statements: the trees of the

@@ -26,7 +26,7 @@
 // what the client is told.
 //
 // Most rows of a long VALUES are read here and not by PostgreSQL's parser, which takes much longer for them: see
-// rows.go.
+// rows.go. A SELECT that differs from an earlier one only in its integers is not parsed at all: see shape.go.
 //
 // # Why a text cannot kill the node
 //

@@ -110,6 +110,7 @@ func (f *filling) truncate(w *replication.Write) error {
 	if f.has(w.Stream, w.Above) || endsWithout(w.State, w.Above) {
 		return nil
 	}
+	f.store.extents.include(w.Stream, w.Above, w.Above)
 	return f.batch.Set(appendEntryKey(nil, w.Stream, w.Above), nil, nil)
 }
 

@@ -180,3 +180,25 @@ func TestExtents(t *testing.T) {
 	check("a trim beyond the end", replication.Write{Below: 100}, extent{low: lastEntryID})
 	check("a new begin", replication.Write{Entries: entry(100)}, extent{100, 100})
 }
+
+// The entry that stands for a lost end must go with the next cut, also if it is the only one of its
+// stream. Otherwise the replica would stay damaged, although it lacks nothing any more.
+func TestCutBelowLostEnd(t *testing.T) {
+	s := threeStreams(t)
+	apply := func(w replication.Write) {
+		t.Helper()
+		w.Stream, w.State = 9, &replication.State{First: 1}
+		if _, err := s.Apply([]replication.Write{w}, false); err != nil {
+			t.Fatal(err)
+		}
+	}
+	apply(replication.Write{Entries: []replication.Entry{{ID: 5, Term: 1}}}) // as if 1..4 were lost
+	apply(replication.Write{Truncate: true, Above: 3})
+	if _, _, err := s.Load(9); !errors.Is(err, node.ErrDamaged) {
+		t.Fatalf("a log whose end is lost: %v", err)
+	}
+	apply(replication.Write{Truncate: true})
+	if l, ok, err := s.Load(9); !ok || l.Tail != nil {
+		t.Errorf("an empty log: loaded %v, %v: %+v", ok, err, l)
+	}
+}

@@ -2,10 +2,13 @@ package store_test
 
 import (
 	"errors"
+	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
@@ -17,11 +20,13 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
+var damageSeeds = flag.Uint64("damage-seeds", 20, "how many stores TestNothingIsForgottenAfterDamage damages")
+
 // A damaged byte anywhere in the tables must never let a replica come back with an older
 // state, a lower commit or a shorter log than it had, nor as one that never existed. A replica
 // that can be loaded must go on as before, also after the next start.
 func TestNothingIsForgottenAfterDamage(t *testing.T) {
-	seeds := uint64(20)
+	seeds := *damageSeeds
 	if testing.Short() {
 		seeds = 5
 	}
@@ -107,7 +112,8 @@ func (o *outlive) load() {
 			}
 		}
 	}
-	for id, r := range o.replicas {
+	for _, id := range slices.Sorted(maps.Keys(o.replicas)) {
+		r := o.replicas[id]
 		l, ok, err := o.store.Load(id)
 		if errors.Is(err, node.ErrDamaged) {
 			r.damaged = true
@@ -204,6 +210,7 @@ func (o *outlive) damage() {
 	if len(tables) == 0 {
 		return
 	}
+	slices.Sort(tables) // so that a seed damages the same table again
 	path := o.fs.PathJoin("data/db", tables[o.rand.IntN(len(tables))])
 	file, err := o.fs.Open(path)
 	if err != nil {

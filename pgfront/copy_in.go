@@ -3,7 +3,6 @@ package pgfront
 import (
 	"bytes"
 	"context"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"io"
@@ -261,8 +260,7 @@ func (in *copyIn) payload(field []byte) ([]byte, error) {
 		return append(in.room(len(field)), field...), nil
 	}
 	if digits, ok := bytes.CutPrefix(field, []byte(`\x`)); ok {
-		payload := in.room(hex.DecodedLen(len(digits)))
-		if payload, err := hex.AppendDecode(payload, digits); err == nil {
+		if payload, ok := datum.AppendFromHex(in.room(len(digits)/2), digits); ok {
 			return payload, nil
 		}
 	}

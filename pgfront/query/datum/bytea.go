@@ -14,6 +14,9 @@ import (
 
 const hexDigits = "0123456789abcdef"
 
+// eachByte, times a byte, is a word with that byte in all places.
+const eachByte = 0x0101010101010101
+
 // appendBytea prints bytes in PostgreSQL's hex or escape format.
 func appendBytea(buf []byte, s string, escape bool) []byte {
 	if escape {
@@ -37,13 +40,35 @@ func appendHex(buf []byte, s string) []byte {
 
 // hexOf makes eight digits of four bytes, the lowest first.
 func hexOf(bytes uint32) uint64 {
-	const each = 0x0101010101010101
 	x := uint64(bytes)
 	x = (x | x<<16) & 0x0000ffff0000ffff
 	x = (x | x<<8) & 0x00ff00ff00ff00ff // a byte in every other place
-	x = (x>>4 | x<<8) & (15 * each)     // its halves in both
-	letters := (x + 6*each) >> 4 & each
-	return x + '0'*each + letters*('a'-'9'-1)
+	x = (x>>4 | x<<8) & (15 * eachByte) // its halves in both
+	return digitsOf(x)
+}
+
+// digitsOf turns each byte of x, which is below 16, into its digit.
+func digitsOf(x uint64) uint64 {
+	letters := (x + 6*eachByte) >> 4 & eachByte
+	return x + '0'*eachByte + letters*('a'-'9'-1)
+}
+
+// AppendFromHex appends the bytes that pairs of digits stand for, and reports whether there are only such
+// pairs. It reads eight digits at once, as long as they are in lower case, as PostgreSQL and its drivers write them.
+func AppendFromHex(buf, digits []byte) ([]byte, bool) {
+	for ; len(digits) >= 8; digits = digits[8:] {
+		word := binary.LittleEndian.Uint64(digits)
+		letters := word >> 6 & eachByte
+		x := (word + 9*letters) & (15 * eachByte)
+		if digitsOf(x) != word {
+			break
+		}
+		x = (x<<4 | x>>8) & 0x00ff00ff00ff00ff // a byte in every other place
+		x = (x | x>>8) & 0x0000ffff0000ffff
+		buf = binary.LittleEndian.AppendUint32(buf, uint32(x|x>>16))
+	}
+	buf, err := hex.AppendDecode(buf, digits)
+	return buf, err == nil
 }
 
 // AppendEscaped prints bytes in the escape format.
@@ -71,10 +96,10 @@ func ParseBytea(s string) (string, error) {
 
 // DecodeHex reads pairs of hexadecimal digits. Between pairs there may be blanks.
 func DecodeHex(s string) (string, error) {
-	if raw, err := hex.DecodeString(s); err == nil {
+	raw := make([]byte, 0, len(s)/2)
+	if raw, ok := AppendFromHex(raw, []byte(s)); ok {
 		return string(raw), nil
 	}
-	raw := make([]byte, 0, len(s)/2)
 	for s != "" {
 		if strings.IndexByte(" \t\n\r", s[0]) >= 0 {
 			s = s[1:]

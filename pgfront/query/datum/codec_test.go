@@ -198,6 +198,23 @@ func TestSecondText(t *testing.T) {
 	}
 }
 
+// TestFromHex says that any two bytes, wherever they stand among digits, are read or refused as package hex does it.
+func TestFromHex(t *testing.T) {
+	const valid = "0123456789abcdef5a0"
+	for _, text := range []string{valid, valid[1:]} {
+		for at := range len(text) - 1 {
+			digits := []byte(text)
+			for pair := range 1 << 16 {
+				digits[at], digits[at+1] = byte(pair), byte(pair>>8)
+				want, err := hex.AppendDecode([]byte("before"), digits)
+				if got, ok := AppendFromHex([]byte("before"), digits); ok != (err == nil) || string(got) != string(want) {
+					t.Fatalf("%q: got %q, %v; want %q, %v", digits, got, ok, want, err)
+				}
+			}
+		}
+	}
+}
+
 // TestHex says that every byte has its two digits, wherever it stands.
 func TestHex(t *testing.T) {
 	var all []byte

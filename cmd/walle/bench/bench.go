@@ -23,7 +23,8 @@ type options struct {
 	dsn     string
 	demo    bool
 	dir     string
-	share   int // processors that each node of the demo uses
+	program string // of the demo's nodes; "" is this one
+	share   int    // processors that each node of the demo uses
 	link    link
 	stream  string
 	keep    bool
@@ -63,6 +64,7 @@ takes about a minute. Ctrl-C prints the results so far.
 	f.StringVar(&o.dsn, "dsn", defaultDSN, "`address` of the cluster; several hosts are tried in turn")
 	f.BoolVar(&o.demo, "demo", false, "start a cluster of three processes, and remove it afterwards")
 	f.StringVar(&o.dir, "dir", os.TempDir(), "`directory` for the demo's data, on the disk to measure")
+	f.StringVar(&o.program, "program", "", "start the nodes of the demo from this `file`, to measure another release with the same client")
 	f.IntVar(&o.share, "processors", 0, "how many processors each node of the demo uses at a time; 0 is all")
 	f.DurationVar(&o.link.delay, "delay", 0, "delay what the nodes of the demo send each other, as between regions: 25ms each way")
 	f.DurationVar(&o.link.jitter, "jitter", 0, "delay it by up to so much more")
@@ -109,6 +111,9 @@ func (o *options) specs(args []string) ([]spec, error) {
 	if o.share != 0 && (!o.demo || o.share < 0) {
 		return nil, fmt.Errorf("--processors %d is for the nodes of a --demo, and at least 1", o.share)
 	}
+	if o.program != "" && !o.demo {
+		return nil, errors.New("--program is for the nodes of a --demo")
+	}
 	if o.link != (link{}) && (!o.demo || o.link.delay < 0 || o.link.jitter < 0) {
 		return nil, errors.New("--delay and --jitter are for the nodes of a --demo, and not negative")
 	}
@@ -145,13 +150,13 @@ func (o *options) run(ctx context.Context, args []string, r *report) (err error)
 	defer func() { err = errors.Join(err, files.close()) }()
 	r.summary = summary{
 		Version: o.version, At: time.Now().Round(time.Second), System: runtime.GOOS + "/" + runtime.GOARCH,
-		Go: runtime.Version(), Processors: runtime.NumCPU(), Demo: o.demo, NodeProcessors: o.share,
+		Go: runtime.Version(), Processors: runtime.NumCPU(), Demo: o.demo, NodeProgram: o.program, NodeProcessors: o.share,
 		RoundTrip: 2 * float64((o.link.delay + o.link.jitter/2).Microseconds()) / 1000,
 	}
 	var d *demo
 	dsn := o.dsn
 	if o.demo {
-		if d, err = openDemo(ctx, o.dir, o.share, o.link); err != nil {
+		if d, err = o.openDemo(ctx); err != nil {
 			return err
 		}
 		defer func() { err = errors.Join(err, d.close()) }()

@@ -1,6 +1,7 @@
 package bench
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -17,20 +18,21 @@ import (
 	"github.com/walle-log/walle/replication/grpcnet/port"
 )
 
-// demo is a cluster of processes of this program, in a temporary directory.
+// demo is a cluster of processes, in a temporary directory.
 type demo struct {
-	dir   string
-	ports *port.Block
-	nodes []*node
-	share int // processors that each node uses; 0 is all
-	link  link
-	far   []*proxy // to each node, if the link has a delay
+	program string
+	dir     string
+	ports   *port.Block
+	nodes   []*node
+	share   int // processors that each node uses; 0 is all
+	link    link
+	far     []*proxy // to each node, if the link has a delay
 }
 
 // node is a process of a demo.
 type node struct {
 	name, sql, peer string
-	args, env       []string
+	command, env    []string
 	log             string // path of its log file
 	process         *exec.Cmd
 	exited          chan struct{}
@@ -44,14 +46,17 @@ const (
 	demoMinFree = "128MiB"
 )
 
-// openDemo starts a cluster in a new directory below parent. share is how many processors
-// each node uses; 0 is all. The nodes reach each other over l.
-func openDemo(ctx context.Context, parent string, share int, l link) (*demo, error) {
-	dir, err := os.MkdirTemp(parent, "walle-bench-")
+// openDemo starts a cluster in a new directory below o.dir.
+func (o *options) openDemo(ctx context.Context) (*demo, error) {
+	self, err := os.Executable()
+	if err != nil {
+		return nil, err
+	}
+	dir, err := os.MkdirTemp(o.dir, "walle-bench-")
 	if err != nil {
 		return nil, fmt.Errorf("--dir: %w", err)
 	}
-	d := &demo{dir: dir, share: share, link: l}
+	d := &demo{program: cmp.Or(o.program, self), dir: dir, share: o.share, link: o.link}
 	if err := d.open(ctx); err != nil {
 		return nil, errors.Join(err, d.close())
 	}
@@ -79,7 +84,7 @@ func (d *demo) open(ctx context.Context) error {
 	}
 	for _, n := range d.nodes {
 		n.log = filepath.Join(d.dir, n.name+".log")
-		n.args = []string{"start", "--node", n.name, "--data", filepath.Join(d.dir, n.name), "--sql", n.sql, "--peer", n.peer,
+		n.command = []string{d.program, "start", "--node", n.name, "--data", filepath.Join(d.dir, n.name), "--sql", n.sql, "--peer", n.peer,
 			"--cluster", strings.Join(members, ","), "--min-free", demoMinFree, "--log-level", "warn"}
 		// The variables of walle start are for another node.
 		n.env = slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "WALLE_") })
@@ -99,16 +104,12 @@ func (d *demo) open(ctx context.Context) error {
 }
 
 func (n *node) start() error {
-	program, err := os.Executable()
-	if err != nil {
-		return err
-	}
 	log, err := os.OpenFile(n.log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
 	if err != nil {
 		return err
 	}
 	defer log.Close() // the process has its own descriptor
-	n.process = exec.Command(program, n.args...)
+	n.process = exec.Command(n.command[0], n.command[1:]...)
 	n.process.Env = n.env
 	n.process.Stdout, n.process.Stderr = log, log
 	leash(n.process)

@@ -37,6 +37,7 @@ func TestRefused(t *testing.T) {
 		"window:in-flight=many":        "load window:in-flight=many: invalid argument",
 		"--sessions 0":                 "--sessions 0: at least 1",
 		"--stream s --demo":            "leave out --demo or --stream",
+		"--program old":                "--program is for the nodes of a --demo",
 		"--processors 1":               "--processors 1 is for the nodes of a --demo",
 		"kill":                         "load kill does things to nodes: it needs --demo",
 		"--json no/such/dir/file":      "no such file or directory",

@@ -19,6 +19,8 @@ type summary struct {
 	Go         string    `json:"go"`
 	Processors int       `json:"processors"`
 	Demo       bool      `json:"demo"`
+	// NodeProgram is the program of the demo's nodes, if it is not the bench's.
+	NodeProgram string `json:"node_program,omitempty"`
 	// NodeProcessors is how many processors each node of the demo uses; 0 is all.
 	NodeProcessors int `json:"node_processors,omitempty"`
 	// RoundTrip is the mean time of one between the nodes of the demo, in ms, if --delay makes it longer.
@@ -46,6 +48,9 @@ func (r *report) head() {
 	where := "nodes " + strings.Join(s.Nodes, " ")
 	if s.Demo {
 		where = fmt.Sprintf("demo of %d processes on this machine", len(s.Nodes))
+		if s.NodeProgram != "" {
+			where += ", started from " + s.NodeProgram
+		}
 		if s.NodeProcessors > 0 {
 			where += fmt.Sprintf(", each on %d of its processors at a time", s.NodeProcessors)
 		}

@@ -1,0 +1,50 @@
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+)
+
+// result is what walle bench --json says about a load. What it has not measured is 0.
+type result struct {
+	Load             string
+	Seconds, Entries float64
+	Errors           map[string]int
+	Latency          struct{ P50, P99 float64 } `json:"latency_ms"`
+	Processor        struct {
+		Nodes float64 `json:"nodes_us"`
+	}
+}
+
+// bench runs all loads once, on nodes of program.
+func (o *options) bench(ctx context.Context, program string) ([]result, error) {
+	dir, err := os.MkdirTemp("", "walle-compare-")
+	if err != nil {
+		return nil, err
+	}
+	defer os.RemoveAll(dir)
+	file := filepath.Join(dir, "run.json")
+	cmd := exec.CommandContext(ctx, o.new, append([]string{"bench", "--demo", "--program", program, "--json", file}, o.args...)...)
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it removes its cluster
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return nil, fmt.Errorf("%v: %w\n%s", cmd, err, out)
+	}
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	var run struct{ Results []result }
+	if err := json.Unmarshal(text, &run); err != nil {
+		return nil, fmt.Errorf("%v: %w", cmd, err)
+	}
+	for _, r := range run.Results {
+		if len(r.Errors) > 0 {
+			return nil, fmt.Errorf("%s: load %s had errors, by SQLSTATE: %v", program, r.Load, r.Errors)
+		}
+	}
+	return run.Results, ctx.Err()
+}

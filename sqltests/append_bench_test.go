@@ -53,11 +53,13 @@ func replicatedPostgres(b *testing.B) *pgx.Conn {
 	return conn
 }
 
-// loneAppends returns the times of the appends of one turn. The first ones do not count: the servers have been idle.
+// The appends of a turn. The times of the first ones do not count: the servers have been idle.
+const coldAppends, countedAppends = 10, 100
+
+// loneAppends returns the times of the appends of one turn.
 func loneAppends(b *testing.B, conn *pgx.Conn) (times []time.Duration) {
-	const cold, counted = 10, 100
 	data := make([]byte, 1024)
-	for range cold + counted {
+	for range coldAppends + countedAppends {
 		rand.Read(data)
 		began := time.Now()
 		if _, err := conn.Exec(b.Context(), "INSERT INTO s (data) VALUES ($1)", data); err != nil {
@@ -65,5 +67,5 @@ func loneAppends(b *testing.B, conn *pgx.Conn) (times []time.Duration) {
 		}
 		times = append(times, time.Since(began))
 	}
-	return times[cold:]
+	return times[coldAppends:]
 }

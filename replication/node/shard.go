@@ -75,13 +75,7 @@ func (s *shard) wait() bool {
 	if s.unfinished() || s.deadlines.first() <= s.now {
 		return true
 	}
-	// Most deadlines move to a later time, for example that of a lease with every
-	// append. The timer is not changed then, and fires without need. So it is set once
-	// in a lease, and not in each round.
-	if next := s.deadlines.first(); next < s.armed {
-		s.timer.Reset(next.Sub(s.node.config.Clock.Now()))
-		s.armed = next
-	}
+	s.arm(s.deadlines.first())
 	select {
 	case <-s.node.stopping:
 		return false
@@ -90,6 +84,22 @@ func (s *shard) wait() bool {
 		s.armed = replication.Never
 	}
 	return true
+}
+
+// nearDeadline is how soon a deadline has to come for the timer to follow it to a later time.
+const nearDeadline = 10 * time.Millisecond
+
+// arm makes the timer fire at next, or before. Most deadlines move to a later time with every append:
+//
+//   - The timer does not follow a far one, such as the end of a lease. It fires without need once in a lease, which
+//     costs less than to set it in each round.
+//   - It follows a near one, such as the time to send a commit that no append has carried. Otherwise it would wake
+//     the node for almost every append.
+func (s *shard) arm(next replication.Time) {
+	if next < s.armed || next > s.armed && next < s.now.Add(nearDeadline) {
+		s.timer.Reset(next.Sub(s.node.config.Clock.Now()))
+		s.armed = next
+	}
 }
 
 // stopNodeOnViolation stops the node when a machine has found a broken invariant, because its

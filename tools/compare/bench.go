@@ -1,12 +1,14 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"syscall"
 )
 
 // result is what walle bench --json says about a load. What it has not measured is 0.
@@ -16,12 +18,14 @@ type result struct {
 	Errors           map[string]int
 	Latency          struct{ P50, P99 float64 } `json:"latency_ms"`
 	Processor        struct {
-		Nodes float64 `json:"nodes_us"`
+		Nodes    float64   `json:"nodes_us"`
+		Switches []float64 `json:"context_switches"` // of each node
 	}
 }
 
-// bench runs all loads once, on nodes of program.
-func (o *options) bench(ctx context.Context, program string) ([]result, error) {
+// bench runs all loads once, on nodes of program. It calls started with the id of the session that has all processes
+// of the run.
+func (o *options) bench(ctx context.Context, program string, started func(session int)) ([]result, error) {
 	dir, err := os.MkdirTemp("", "walle-compare-")
 	if err != nil {
 		return nil, err
@@ -30,8 +34,15 @@ func (o *options) bench(ctx context.Context, program string) ([]result, error) {
 	file := filepath.Join(dir, "run.json")
 	cmd := exec.CommandContext(ctx, o.new, append([]string{"bench", "--demo", "--program", program, "--json", file}, o.args...)...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // so that it removes its cluster
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("%v: %w\n%s", cmd, err, out)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	if err := cmd.Start(); err != nil {
+		return nil, err
+	}
+	started(cmd.Process.Pid)
+	if err := cmd.Wait(); err != nil {
+		return nil, fmt.Errorf("%v: %w\n%s", cmd, err, &out)
 	}
 	text, err := os.ReadFile(file)
 	if err != nil {

@@ -1,11 +1,15 @@
 // Command compare tells whether the nodes of one program are faster than those of another.
 //
-//	go run ./tools/compare -old RELEASED -new PROGRAM one window copy:size=100
+//	go run ./tools/compare -old RELEASED -new PROGRAM -turn 100ms copy:size=100
 //	go run ./tools/compare -old RELEASED -new PROGRAM -- --delay 25ms one claim
 //
 // The arguments are those of walle bench --demo. The client is always the new program, and each run has a new
 // cluster. The speed of a shared machine changes by more than most changes of the code do. So the programs run
 // in pairs, each of them first in turn, and only the ratios within pairs count.
+//
+// The speed also changes within a pair. With -turn, the two runs of a pair begin together, and stop and continue
+// in turns, so they meet the same machine. That needs Linux, and a single load that is limited by processors or
+// by the disk. It cannot measure the tail of latencies, to which the pauses belong.
 package main
 
 import (
@@ -15,6 +19,9 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
+	"syscall"
+	"time"
 )
 
 func main() {
@@ -22,9 +29,10 @@ func main() {
 	flag.StringVar(&o.old, "old", "", "the `program` to compare with")
 	flag.StringVar(&o.new, "new", "", "the `program` to judge")
 	flag.IntVar(&o.pairs, "pairs", 12, "how often each program runs")
+	flag.DurationVar(&o.turn, "turn", 0, "run both programs at once, in turns of this `length`")
 	flag.Parse()
 	o.args = flag.Args()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	defer stop()
 	if err := o.run(ctx); err != nil {
 		fmt.Fprintln(os.Stderr, "compare:", err)
@@ -35,6 +43,7 @@ func main() {
 type options struct {
 	old, new string
 	pairs    int
+	turn     time.Duration
 	args     []string // of walle bench
 }
 
@@ -45,20 +54,35 @@ func (o *options) run(ctx context.Context) error {
 	if o.pairs < minPairs {
 		return fmt.Errorf("-pairs %d: fewer than %d cannot tell a difference from chance", o.pairs, minPairs)
 	}
+	both := o.oneAfterOther
+	if o.turn > 0 {
+		both = o.inTurns
+	}
 	pairs := make([]pair, o.pairs)
 	for i := range pairs {
 		fmt.Fprintf(os.Stderr, "pair %d of %d\n", i+1, len(pairs))
-		for turn := range 2 {
-			var err error
-			if turn == i%2 {
-				pairs[i].old, err = o.bench(ctx, o.old)
-			} else {
-				pairs[i].new, err = o.bench(ctx, o.new)
-			}
-			if err != nil {
-				return err
-			}
+		runs := [2]run{{o.old, &pairs[i].old}, {o.new, &pairs[i].new}}
+		if i%2 == 1 {
+			slices.Reverse(runs[:])
+		}
+		if err := both(ctx, runs); err != nil {
+			return err
 		}
 	}
 	return writeTable(os.Stdout, pairs)
+}
+
+// run is one half of a pair.
+type run struct {
+	program string
+	results *[]result
+}
+
+func (o *options) oneAfterOther(ctx context.Context, runs [2]run) (err error) {
+	for _, r := range runs {
+		if *r.results, err = o.bench(ctx, r.program, func(int) {}); err != nil {
+			return err
+		}
+	}
+	return nil
 }

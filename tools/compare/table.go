@@ -23,6 +23,7 @@ var figures = []figure{
 	{"p50 ms", false, func(r result) float64 { return r.Latency.P50 }},
 	{"p99 ms", false, func(r result) float64 { return r.Latency.P99 }},
 	{"µs nodes", false, func(r result) float64 { return r.Processor.Nodes }},
+	{"switches", false, func(r result) float64 { return sum(r.Processor.Switches) }},
 }
 
 // writeTable writes a row of medians for each figure of each load that has it.
@@ -57,6 +58,13 @@ func (f figure) verdict(low, high float64) string {
 		return "better"
 	}
 	return "WORSE"
+}
+
+func sum(values []float64) (all float64) {
+	for _, v := range values {
+		all += v
+	}
+	return all
 }
 
 func median(samples []float64) float64 {

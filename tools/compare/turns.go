@@ -1,0 +1,70 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"github.com/prometheus/procfs"
+	"golang.org/x/sync/errgroup"
+)
+
+// inTurns does both runs at once. At any time the processes of one of them are stopped.
+func (o *options) inTurns(ctx context.Context, runs [2]run) error {
+	var sessions [2]atomic.Int64 // 0 until the run has started
+	group, ctx := errgroup.WithContext(ctx)
+	for i, r := range runs {
+		group.Go(func() (err error) {
+			*r.results, err = o.bench(ctx, r.program, func(session int) { sessions[i].Store(int64(session)) })
+			for j := range *r.results {
+				(*r.results)[j].withoutPauses()
+			}
+			return err
+		})
+	}
+	ended := make(chan error, 1)
+	go func() { ended <- group.Wait() }()
+	tick := time.NewTicker(o.turn)
+	defer tick.Stop()
+	var failed error
+	for turn := 0; ; turn = 1 - turn {
+		select {
+		case err := <-ended:
+			return errors.Join(failed, err)
+		case <-tick.C:
+			failed = cmp.Or(passTurn(int(sessions[turn].Load()), int(sessions[1-turn].Load())), failed)
+		}
+	}
+}
+
+// withoutPauses corrects the result of a run that was stopped for half of its time.
+func (r *result) withoutPauses() {
+	r.Seconds /= 2
+	r.Latency.P99 = 0
+}
+
+// passTurn stops the processes of one session, and lets those of another continue.
+func passTurn(from, to int) error {
+	all, err := procfs.AllProcs()
+	if err != nil {
+		return err
+	}
+	members := make(map[int][]int)
+	for _, p := range all {
+		if stat, err := p.Stat(); err == nil && stat.Session != 0 { // else it has ended, or belongs to the kernel
+			members[stat.Session] = append(members[stat.Session], p.PID)
+		}
+	}
+	signalAll(members[from], syscall.SIGSTOP)
+	signalAll(members[to], syscall.SIGCONT)
+	return nil
+}
+
+func signalAll(pids []int, signal syscall.Signal) {
+	for _, pid := range pids {
+		_ = syscall.Kill(pid, signal) // it may have ended
+	}
+}

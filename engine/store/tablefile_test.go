@@ -1,0 +1,80 @@
+package store
+
+import (
+	"crypto/rand"
+	"errors"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// countTableWrites returns a file system that counts the writes to tables.
+func countTableWrites(fs vfs.FS) (vfs.FS, *atomic.Int64) {
+	writes := new(atomic.Int64)
+	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
+		if op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, ".sst") {
+			writes.Add(1)
+		}
+		return nil
+	})), writes
+}
+
+// A flush must write its table in large pieces, and all of them before the table replaces the log.
+func TestFlushWritesLargePieces(t *testing.T) {
+	const pieces, size = 8, 1000
+	entries := make([]replication.Entry, pieces*tablePiece/size)
+	for i := range entries {
+		entries[i] = replication.Entry{ID: replication.EntryID(i + 1), Term: 1, Data: make([]byte, size)}
+		rand.Read(entries[i].Data) // cannot be compressed
+		entries[i].Seal(0)
+	}
+	disk := vfs.NewCrashableMem()
+	fs, writes := countTableWrites(disk)
+	s, err := Open(Config{Dir: "data", FS: fs})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	writes.Store(0)
+	_, err = s.Apply([]replication.Write{{Stream: 1, Entries: entries}}, false)
+	if err = errors.Join(err, s.db.Flush()); err != nil {
+		t.Fatal(err)
+	}
+	if n := writes.Load(); n < pieces || n > pieces+2 {
+		t.Errorf("%d writes for %d pieces", n, pieces)
+	}
+
+	crashed, err := Open(Config{Dir: "data", FS: disk.CrashClone(vfs.CrashCloneCfg{})})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer crashed.Close()
+	scan, found := crashed.Scan(node.ScanRequest{Stream: 1, From: 1, To: lastEntryID}), 0
+	for scan.Next() {
+		found++
+	}
+	if err := errors.Join(scan.Err(), scan.Close()); err != nil || found != len(entries) {
+		t.Errorf("%d of %d entries after a crash: %v", found, len(entries), err)
+	}
+}
+
+// After a failure, the buffer of a table must not reach the disk.
+func TestTableIsNotWrittenAfterFailure(t *testing.T) {
+	disk, writes := countTableWrites(vfs.NewMem())
+	failed := new(failure)
+	file, err := newFailstopFS(tableFS{disk}, failed, 0, nil).Create("1.sst", flushOutput)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, err = file.Write([]byte("block"))
+	failed.fail(errors.New("another file has failed"))
+	if err = errors.Join(err, file.SyncData(), file.Close()); err != nil || writes.Load() > 0 {
+		t.Errorf("%d writes: %v", writes.Load(), err)
+	}
+}

@@ -153,7 +153,7 @@ func TestDamagedTableThatStays(t *testing.T) {
 	}
 	for n := range 10_000 {
 		id := n % len(logs)
-		if _, err = s.Apply([]replication.Write{{Stream: replication.StreamID(id), Entries: logs[id].Marked(1, 1000)}}, false); err != nil {
+		if _, err = s.Apply([]replication.Write{{Stream: replication.StreamID(id), Entries: logs[id].Marked(1, 10_000)}}, false); err != nil {
 			break
 		}
 	}

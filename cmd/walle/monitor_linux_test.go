@@ -2,10 +2,37 @@ package main
 
 import (
 	"os/exec"
+	"runtime"
+	"sync"
+	"sync/atomic"
 	"testing"
 
 	"golang.org/x/sys/unix"
 )
+
+// A node must count as busy if its goroutines need all processors, and as quiet if it has many that wait.
+func TestCrowding(t *testing.T) {
+	const processors = 50 // more than other tests leave running
+	var working sync.WaitGroup
+	var done atomic.Bool
+	defer working.Wait()
+	defer done.Store(true)
+	start := make(chan struct{})
+	for range 2 * processors {
+		working.Go(func() {
+			for <-start; !done.Load(); {
+				runtime.Gosched()
+			}
+		})
+	}
+	if got := crowding(processors, holdProcessor); got >= quietBelow {
+		t.Errorf("crowding is %v while goroutines wait", got)
+	}
+	close(start)
+	if got := crowding(processors, holdProcessor); got <= busyAbove {
+		t.Errorf("crowding is %v while goroutines work", got)
+	}
+}
 
 // BenchmarkMonitor shows what calmMonitor saves, on the example of a process that sends a byte to another one and waits
 // for the answer. A later version of Go may not need calmMonitor any more.

@@ -25,17 +25,17 @@ func TestCrowding(t *testing.T) {
 			}
 		})
 	}
-	if got := crowding(processors, holdProcessor); got >= quietBelow {
+	if got := crowding(processors, holdProcessor); got >= startBelow {
 		t.Errorf("crowding is %v while goroutines wait", got)
 	}
 	close(start)
-	if got := crowding(processors, holdProcessor); got <= busyAbove {
+	if got := crowding(processors, holdProcessor); got < stopAt {
 		t.Errorf("crowding is %v while goroutines work", got)
 	}
 }
 
-// BenchmarkMonitor shows what calmMonitor saves, on the example of a process that sends a byte to another one and waits
-// for the answer. A later version of Go may not need calmMonitor any more.
+// BenchmarkMonitor shows what holdProcessor saves, on the example of a process that sends a byte to another one and waits
+// for the answer. A later version of Go may not need it any more.
 func BenchmarkMonitor(b *testing.B) {
 	echo := exec.Command("cat")
 	in, err := echo.StdinPipe()
@@ -65,7 +65,12 @@ func BenchmarkMonitor(b *testing.B) {
 		b.ReportMetric(float64(switches(b)-before)/float64(b.N), "switches/op")
 	}
 	b.Run("uneasy", measure)
-	calmMonitor()
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(runtime.GOMAXPROCS(0) + 1))
+	go func() {
+		for b.Context().Err() == nil {
+			holdProcessor()
+		}
+	}()
 	b.Run("calm", measure)
 }
 

@@ -77,8 +77,17 @@ func (fs failstopFS) change(what, name string, do func() error) {
 		return
 	}
 	if err := do(); err != nil {
-		fs.failure.fail(fmt.Errorf("%s %s: %w", what, name, err))
+		fs.failure.fail(changeError(what, name, err))
 	}
+}
+
+// changeError adds the change and the file to err, unless the operating system has named them. Then it knows better:
+// the sync of a table also writes what is left in its buffer.
+func changeError(what, name string, err error) error {
+	if named, ok := errors.AsType[*os.PathError](err); ok && named.Path == name {
+		return err
+	}
+	return fmt.Errorf("%s %s: %w", what, name, err)
 }
 
 // create makes a change that opens a file.
@@ -116,7 +125,7 @@ func (fs failstopFS) createOutput(name string) (vfs.File, error) {
 		fs.outputs.Add(1)
 		return &outputFile{failstopFile: failstopFile{File: file, fs: fs, name: name}, since: time.Now()}, nil
 	}
-	err = fmt.Errorf("create %s: %w", name, err)
+	err = changeError("create", name, err)
 	if isFull(err) {
 		fs.backoff.begin(err)
 	} else {
@@ -234,7 +243,7 @@ func (f failstopFile) Preallocate(offset, length int64) error {
 // Close closes the file even after a failure, so that no file stays open.
 func (f failstopFile) Close() error {
 	if err := f.File.Close(); err != nil {
-		f.fs.failure.fail(fmt.Errorf("close %s: %w", f.name, err))
+		f.fs.failure.fail(changeError("close", f.name, err))
 	}
 	return nil
 }
@@ -268,7 +277,7 @@ func (f *outputFile) Write(p []byte) (n int, err error) {
 			n, err = f.File.Write(p)
 		}
 		if isFull(err) {
-			f.fs.backoff.begin(fmt.Errorf("write %s: %w", f.name, err))
+			f.fs.backoff.begin(changeError("write", f.name, err))
 			return nil
 		}
 		return err

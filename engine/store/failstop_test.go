@@ -4,6 +4,7 @@ import (
 	"errors"
 	"log/slog"
 	"math/rand/v2"
+	"os"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -71,6 +73,40 @@ func TestCompactionFindsNoRoom(t *testing.T) {
 			}
 			if failed := f.first() != nil; failed != test.fatal || failed == errors.Is(err, syscall.ENOSPC) {
 				t.Fatalf("the disk has failed: %v; the writer is told %v", f.first(), err)
+			}
+		})
+	}
+}
+
+// The cause of a failure must name the change that failed and its file, once. The write of a flush can fail as late as
+// in its sync.
+func TestFailureNamesTheChange(t *testing.T) {
+	for _, test := range []struct {
+		name string
+		said error // by the operating system
+		want string
+	}{
+		{"with a file", &os.PathError{Op: "write", Path: "1.sst", Err: syscall.ENOSPC}, "write 1.sst: no space left on device"},
+		{"without a file", syscall.EIO, "sync 1.sst: input/output error"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			disk := errorfs.Wrap(vfs.NewMem(), errorfs.InjectorFunc(func(op errorfs.Op) error {
+				if op.Kind == errorfs.OpFileWrite {
+					return test.said
+				}
+				return nil
+			}))
+			failed := new(failure)
+			file, err := newFailstopFS(tableFS{disk}, failed, 0, nil).Create("1.sst", flushOutput)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = file.Write([]byte("block"))
+			if err = errors.Join(err, file.SyncData(), file.Close()); err != nil {
+				t.Fatal(err)
+			}
+			if cause := failed.first(); cause == nil || cause.Error() != test.want {
+				t.Errorf("the cause is %v, want %s", cause, test.want)
 			}
 		})
 	}

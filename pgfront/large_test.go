@@ -45,7 +45,8 @@ func TestWaitsForMemory(t *testing.T) {
 	s := serve(t, 1, func(c *pgfront.Config) { c.QueryMemory = 2 << 20 }) // the heap has more
 	slow, large, short := s.connect(0), s.connect(0), s.connect(0)
 	exec(t, large, "CREATE STREAM s", "CLAIM STREAM s")
-	if _, err := slow.PgConn().Conn().Write(begun('Q', 10<<20)); err != nil {
+	// That is more than the connection's buffers hold. So the write ends only after the session has taken the room.
+	if _, err := slow.PgConn().Conn().Write(append(begun('Q', 16<<20), make([]byte, 15<<20)...)); err != nil {
 		t.Fatal(err)
 	}
 	const waiting = "SELECT count(*)::text FROM walle.sessions WHERE state = 'waiting for memory'"

@@ -24,10 +24,11 @@ func (s *session) copyTo(ctx context.Context, p *copyPlan) error {
 	}
 	n := int64(0)
 	for r.rows.Next(ctx) {
-		if err := s.share.holdRow(ctx, r.rows.Row()); err != nil {
+		row := r.rows.Row()
+		if err := s.share.holdRow(ctx, row); err != nil {
 			return err
 		}
-		if err := out.row(ctx, r.rows.Row()); err != nil {
+		if err := out.row(ctx, row); err != nil {
 			return err
 		}
 		n++
@@ -111,7 +112,7 @@ func (c *copyOut) row(ctx context.Context, row []query.Value) (err error) {
 	out := &c.session.out
 	buf, mark := out.Begin('d')
 	if c.writer.Format == copyformat.Binary {
-		if buf, err = c.appendBinaryRow(ctx, append(buf, c.head...), row); err != nil {
+		if buf, err = c.session.appendRow(ctx, c.codec, append(buf, c.head...), c.fields, []int16{datum.BinaryFormat}, row); err != nil {
 			return err
 		}
 		c.head = ""
@@ -130,23 +131,6 @@ func (c *copyOut) row(ctx context.Context, row []query.Value) (err error) {
 		buf = c.writer.Append(buf, c.scratch, c.writer.ForceAll || c.writer.ForceQuote[f.Name])
 	}
 	return c.endLine(buf, mark)
-}
-
-func (c *copyOut) appendBinaryRow(ctx context.Context, buf []byte, row []query.Value) ([]byte, error) {
-	buf = binary.BigEndian.AppendUint16(buf, uint16(len(c.fields)))
-	for i, f := range c.fields {
-		if row[i].IsNull() {
-			buf = binary.BigEndian.AppendUint32(buf, ^uint32(0))
-			continue
-		}
-		at := len(buf)
-		var err error
-		if buf, err = c.session.appendValue(ctx, c.codec, append(buf, 0, 0, 0, 0), f.Type, datum.BinaryFormat, row[i]); err != nil {
-			return buf, err
-		}
-		binary.BigEndian.PutUint32(buf[at:], uint32(len(buf)-at-4))
-	}
-	return buf, nil
 }
 
 // end sends the trailer and CopyDone.

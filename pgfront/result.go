@@ -98,23 +98,36 @@ func formatOf(formats []int16, i int) int16 {
 // sendRow adds a DataRow. One that cannot be encoded leaves no trace.
 func (s *session) sendRow(ctx context.Context, fields []query.Field, formats []int16, row []query.Value) error {
 	buf, mark := s.out.Begin('D')
-	buf = binary.BigEndian.AppendUint16(buf, uint16(len(fields)))
-	for i, f := range fields {
-		v := row[i]
-		if v.IsNull() {
-			buf = binary.BigEndian.AppendUint32(buf, ^uint32(0))
-			continue
-		}
-		at := len(buf)
-		buf = append(buf, 0, 0, 0, 0)
-		var err error
-		if buf, err = s.appendValue(ctx, s.codec, buf, f.Type, formatOf(formats, i), v); err != nil {
-			return err
-		}
-		binary.BigEndian.PutUint32(buf[at:], uint32(len(buf)-at-4))
+	buf, err := s.appendRow(ctx, s.codec, buf, fields, formats, row)
+	if err == nil {
+		s.out.End(buf, mark)
 	}
-	s.out.End(buf, mark)
-	return nil
+	return err
+}
+
+// appendRow appends a row as a DataRow and COPY's binary format have it: the number of values, and then each value
+// after its length. The binary forms of an entry's id and data are made here, since scans consist of them.
+func (s *session) appendRow(ctx context.Context, codec *query.Codec, buf []byte, fields []query.Field, formats []int16, row []query.Value) ([]byte, error) {
+	be := binary.BigEndian
+	buf = be.AppendUint16(buf, uint16(len(fields)))
+	for i := range fields {
+		switch v, typ, format := row[i], fields[i].Type, formatOf(formats, i); {
+		case v.IsNull():
+			buf = be.AppendUint32(buf, ^uint32(0))
+		case format == datum.BinaryFormat && typ == datum.Int8OID:
+			buf = be.AppendUint64(be.AppendUint32(buf, 8), uint64(v.Int()))
+		case format == datum.BinaryFormat && typ == datum.ByteaOID:
+			buf = append(be.AppendUint32(buf, uint32(len(v.Str()))), v.Str()...)
+		default:
+			at := len(buf)
+			var err error
+			if buf, err = s.appendValue(ctx, codec, append(buf, 0, 0, 0, 0), typ, format, v); err != nil {
+				return nil, err
+			}
+			be.PutUint32(buf[at:], uint32(len(buf)-at-4))
+		}
+	}
+	return buf, nil
 }
 
 // appendValue appends a value in a format. A large document takes its time, and may be cancelled.
@@ -146,10 +159,11 @@ func (s *session) sendRows(ctx context.Context, p *portal, most int64) (n int64,
 		if !p.result.rows.Next(ctx) {
 			return n, true, p.result.rows.Err()
 		}
-		if err := s.share.holdRow(ctx, p.result.rows.Row()); err != nil {
+		row := p.result.rows.Row()
+		if err := s.share.holdRow(ctx, row); err != nil {
 			return n, false, err
 		}
-		if err := s.sendRow(ctx, fields, p.formats, p.result.rows.Row()); err != nil {
+		if err := s.sendRow(ctx, fields, p.formats, row); err != nil {
 			return n, false, err
 		}
 		n++

@@ -331,7 +331,7 @@ func (s *session) flush() {
 }
 
 // spillAt is how much output is gathered before it is sent unasked.
-const spillAt = 32 << 10
+const spillAt = 64 << 10
 
 // maxDeferred is how much output is held back for the outcome of an append.
 const maxDeferred = 256 << 10

@@ -3,9 +3,11 @@ package store_test
 import (
 	"errors"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"testing"
 
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
@@ -16,49 +18,83 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// crashAt returns a file system, and a function for what a crash leaves of it after the
-// given number of changes. left returns nil until then. What survives is random.
-func crashAt(changes int, rng *rand.Rand) (fs vfs.FS, left func() *vfs.MemFS) {
-	mem := vfs.NewCrashableMem()
-	var (
-		mu    sync.Mutex // Pebble's goroutines change the disk too
-		clone *vfs.MemFS
-	)
-	fs = storetest.Inject(mem, func(op errorfs.Op) error {
+// crashesOf runs work on mem, and returns what crashes before each of its changes leave. What survives is random.
+// There are many crashes before a sync, since then the most is at stake.
+func crashesOf(mem *vfs.MemFS, work func(vfs.FS)) (left []*vfs.MemFS) {
+	var mu sync.Mutex // Pebble's goroutines change the disk too
+	rng := rand.New(rand.NewPCG(1, 1))
+	work(storetest.Inject(mem, func(op errorfs.Op) error {
 		mu.Lock()
 		defer mu.Unlock()
+		crash := func(percent int) {
+			left = append(left, mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: percent, RNG: rng}))
+		}
 		if op.Kind.ReadOrWrite() == errorfs.OpIsWrite {
-			if changes--; changes == 0 {
-				clone = mem.CrashClone(vfs.CrashCloneCfg{UnsyncedDataPercent: rng.IntN(101), RNG: rng})
+			crash(rng.IntN(101))
+		}
+		if op.Kind == errorfs.OpFileSync {
+			for range 8 {
+				crash(50)
 			}
 		}
 		return nil
-	})
-	return fs, func() *vfs.MemFS {
-		mu.Lock()
-		defer mu.Unlock()
-		return clone
-	}
+	}))
+	return left
 }
 
 // After a crash while a directory is made, it can be opened, as that of a new node or of
 // the one that was being made.
 func TestCrashWhileCreating(t *testing.T) {
-	for changes := 1; ; changes++ {
-		rng := rand.New(rand.NewPCG(uint64(changes), 1))
-		fs, left := crashAt(changes, rng)
-		s := open(t, fs)
+	for i, left := range crashesOf(vfs.NewCrashableMem(), func(fs vfs.FS) { closeStore(t, open(t, fs)) }) {
+		s := open(t, left)
 		born := s.Identity()
 		closeStore(t, s)
-		if left() == nil {
-			return // Open and Close together made fewer changes
+		s = open(t, left)
+		if s.Identity() != born {
+			t.Fatalf("crash %d: %v, then %v", i, born, s.Identity())
 		}
-		s = open(t, left())
-		again := s.Identity()
 		closeStore(t, s)
-		s = open(t, left())
-		if s.Identity() != again {
-			t.Fatalf("after %d changes: %v, then %v; was %v", changes, again, s.Identity(), born)
+	}
+}
+
+// A crash may keep a removal and lose what came before it, which the file system in memory never does. So the
+// marker of the old manifest may be removed only when that of the new one is durable.
+func TestMarkerIsNeverMissing(t *testing.T) {
+	mem := vfs.NewCrashableMem()
+	closeStore(t, open(t, mem))
+	removed := 0
+	closeStore(t, open(t, storetest.Inject(mem, func(op errorfs.Op) error {
+		if op.Kind != errorfs.OpRemove || !strings.Contains(op.Path, "marker.manifest.") {
+			return nil
+		}
+		removed++
+		left := mem.CrashClone(vfs.CrashCloneCfg{})
+		if err := left.Remove(op.Path); err != nil {
+			t.Error(err)
+		}
+		if found, err := pebble.Peek("data/db", left); err != nil || !found.Exists {
+			t.Errorf("without %s there is no database: %v", op.Path, err)
+		}
+		return nil
+	})))
+	if removed == 0 {
+		t.Error("no marker was removed")
+	}
+}
+
+// A crash during a start must lose nothing. Each start writes a new manifest, and the log to a table.
+func TestCrashWhileOpening(t *testing.T) {
+	mem := vfs.NewCrashableMem()
+	w := newWriter(t, open(t, mem), 1)
+	for range 10 {
+		w.step(t)
+	}
+	closeStore(t, w.store)
+	want := w.dumps[len(w.dumps)-1]
+	for i, left := range crashesOf(mem, func(fs vfs.FS) { closeStore(t, open(t, fs)) }) {
+		s := open(t, left)
+		if got := mustDump(t, s); got != want {
+			t.Fatalf("crash %d: got\n%s\nwant\n%s", i, got, want)
 		}
 		closeStore(t, s)
 	}

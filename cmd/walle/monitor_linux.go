@@ -11,8 +11,8 @@ import (
 const (
 	// holdTime is how long a goroutine holds a processor at a time. After 10 ms, the monitor would take it away.
 	holdTime = 8 * time.Millisecond
-	// maxSilence is how long holding goes on without a write: appends often come in bursts.
-	maxSilence = time.Second
+	// minBatches is how many batches a node has to write in a second. With fewer, holding costs more than it saves.
+	minBatches = 100
 	// The crowding at which holding starts, and that at which it stops. They differ, because each change stops all
 	// goroutines for a moment. One append in flight has a crowding of about 0.1, and a thousand have 0.6.
 	startBelow, stopAt = 0.25, 0.4
@@ -26,36 +26,50 @@ const (
 //
 // While a goroutine holds a processor in a system call, the monitor stays awake, and looks every 10 ms if all is quiet.
 // The processor is an additional one: the other goroutines do not lack it. It is held only while the node writes
-// under a light load:
+// often, under a light load:
 //
+//   - On a node that is nearly idle, holding it wakes more threads than it lets sleep.
 //   - On a node that only reads, holding it takes a fifth off the rate of short queries that follow each other at once.
 //   - On a busy node, the monitor gives the held processor to waiting goroutines. Then more threads run than the
 //     machine has cores, which costs a tenth of the rate of small appends.
-var calmMonitor = sync.OnceFunc(func() {
-	processors := runtime.GOMAXPROCS(0)
-	if processors == 1 || processors < runtime.NumCPU() {
-		return // one processor needs a quick monitor while the disk is slow, and fewer than there are is a limit
-	}
-	go func() {
-		for {
-			awaitWrites()
-			if crowding(processors, func() { time.Sleep(holdTime) }) < startBelow {
-				holdWhileLight(processors)
-			}
+//
+// batches counts what the node has written. Only the first call of calmMonitor in a process counts.
+func calmMonitor(batches func() uint64) {
+	calming.Do(func() {
+		// One processor needs a quick monitor while the disk is slow, and fewer than there are is a limit.
+		if processors := runtime.GOMAXPROCS(0); processors > 1 && processors >= runtime.NumCPU() {
+			go holdWhenUseful(processors, batches)
 		}
-	}()
-})
+	})
+}
 
-// holdWhileLight holds an additional processor until the node is busy, or has stopped writing.
-func holdWhileLight(processors int) {
-	runtime.GOMAXPROCS(processors + 1)
-	defer runtime.GOMAXPROCS(processors)
-	written, wroteAt := bytesWritten(), time.Now()
-	for crowding(processors, holdProcessor) < stopAt && time.Since(wroteAt) < maxSilence {
-		if now := bytesWritten(); now > written {
-			written, wroteAt = now, time.Now()
+var calming sync.Once
+
+// holdWhenUseful holds an additional processor whenever the node writes often and is not busy. It never returns.
+func holdWhenUseful(processors int, batches func() uint64) {
+	sleep := func() bool { time.Sleep(time.Second / 4); return true }
+	hold := func() bool { return crowding(processors, holdProcessor) < stopAt }
+	for {
+		if !writesOften(batches, sleep) || crowding(processors, func() { time.Sleep(holdTime) }) >= startBelow {
+			continue
+		}
+		runtime.GOMAXPROCS(processors + 1)
+		for writesOften(batches, hold) {
+		}
+		runtime.GOMAXPROCS(processors)
+	}
+}
+
+// writesOften reports whether batches grows by minBatches within a second. It calls quarter to pass a quarter of that
+// second, and gives up if quarter returns false.
+func writesOften(batches func() uint64, quarter func() bool) bool {
+	before := batches()
+	for i := 0; i < 4 && quarter(); i++ {
+		if batches()-before >= minBatches {
+			return true
 		}
 	}
+	return false
 }
 
 // holdProcessor waits for holdTime, and keeps its processor meanwhile.
@@ -79,22 +93,4 @@ func crowding(processors int, pause func()) float64 {
 		}
 	}
 	return float64(crowded) / samples
-}
-
-// awaitWrites returns when the process writes as much as a hundred small appends a second do.
-func awaitWrites() {
-	for {
-		before := bytesWritten()
-		time.Sleep(time.Second / 4)
-		if bytesWritten()-before > 100<<10 {
-			return
-		}
-	}
-}
-
-// bytesWritten returns how much the process has written to files on a disk, in whole pages.
-func bytesWritten() int64 {
-	var used syscall.Rusage
-	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &used) // it fails only for wrong arguments
-	return int64(used.Oublock) * 512
 }

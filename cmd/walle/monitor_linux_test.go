@@ -34,6 +34,33 @@ func TestCrowding(t *testing.T) {
 	}
 }
 
+// A node writes often if it writes in bursts, but not if it only renews leases and is claimed now and then.
+func TestWritesOften(t *testing.T) {
+	for _, test := range []struct {
+		name     string
+		quarters []uint64 // batches in each; after them the node is busy
+		want     bool
+	}{
+		{"steady", []uint64{25, 25, 25, 25}, true},
+		{"a burst", []uint64{0, 0, 0, 300}, true},
+		{"a few", []uint64{20, 20, 20, 20, 20, 20}, false},
+		{"busy", []uint64{50}, false},
+	} {
+		var batches uint64
+		quarter := func() bool {
+			if len(test.quarters) == 0 {
+				batches += 1000
+				return false
+			}
+			batches, test.quarters = batches+test.quarters[0], test.quarters[1:]
+			return true
+		}
+		if got := writesOften(func() uint64 { return batches }, quarter); got != test.want {
+			t.Errorf("%s: %v, want %v", test.name, got, test.want)
+		}
+	}
+}
+
 // BenchmarkMonitor shows what holdProcessor saves, on the example of a process that sends a byte to another one and waits
 // for the answer. A later version of Go may not need it any more.
 func BenchmarkMonitor(b *testing.B) {

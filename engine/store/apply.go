@@ -19,7 +19,7 @@ func (s *Store) Apply(writes []replication.Write, sync bool) (node.Pending, erro
 	defer s.users.leave()
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	s.wrote.Store(true)
+	s.batches.Add(1)
 	if s.damaged.due.Load() {
 		s.replaceDamaged()
 	}

@@ -16,7 +16,7 @@ func (s *Store) Drop(stream replication.StreamID) error {
 	defer s.users.leave()
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	s.wrote.Store(true)
+	s.batches.Add(1)
 	b := s.db.NewIndexedBatch()
 	err := errors.Join(
 		b.Delete(appendStreamKey(nil, stateSpace, stream), nil),

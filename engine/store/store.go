@@ -31,8 +31,8 @@ type Store struct {
 	options *pebble.Options // of db
 	space   space
 
-	writing sync.Mutex  // held by Apply and Drop; guards below
-	wrote   atomic.Bool // something has been written since the start
+	writing sync.Mutex    // held by Apply and Drop; guards below
+	batches atomic.Uint64 // calls of Apply and Drop since the start
 	extents extents
 	values  map[replication.StreamID]*lastValues
 	hot     *hotStreams
@@ -144,6 +144,9 @@ func (s *Store) checkOwner() error {
 	stamp.created = true
 	return s.dir.writeStamp(stamp)
 }
+
+// Batches returns how often Apply and Drop have been called since the start.
+func (s *Store) Batches() uint64 { return s.batches.Load() }
 
 // Identity returns the identity of the node that owns the data.
 func (s *Store) Identity() Identity { return s.dir.stamp.identity }

@@ -62,7 +62,7 @@ func newDisk(c *Config, fail func(error)) *disk {
 		free:       make(chan *batch, c.Limits.Batches),
 		applied:    make(chan *batch, c.Limits.Batches),
 		failed:     make(chan struct{}),
-		written:    written{limit: int64(c.Limits.BatchBytes), full: make(chan struct{}, 1)},
+		written:    written{limit: int64(c.Limits.BatchBytes), some: make(chan struct{}, 1), full: make(chan struct{}, 1)},
 	}
 	for range c.Limits.Batches {
 		d.free <- &batch{synced: make([][]synced, c.Shards)}

@@ -54,27 +54,55 @@ func limitDisk(c *Config) {
 }
 
 const (
-	// spaceEvery is how often the free space is checked while the node writes or has little
-	// room. Otherwise it is checked every idleTicks-th time, since other programs write too.
+	// spaceEvery is how often the free space is checked while the node writes or has little room.
 	spaceEvery = 100 * time.Millisecond
-	idleTicks  = 10
+	// idleSpaceEvery is how often it is checked otherwise, since other programs write too.
+	idleSpaceEvery = time.Second
 )
 
 // written counts the bytes written. After about one batch, the free space is checked.
 type written struct {
 	bytes atomic.Int64 // since the last check
 	limit int64
+	some  chan struct{} // capacity 1: signals that bytes is no longer 0
 	full  chan struct{} // capacity 1: signals that bytes has reached limit
 }
 
 func (w *written) add(bytes int) {
-	if w.bytes.Add(int64(bytes)) < w.limit {
-		return
+	total := w.bytes.Add(int64(bytes))
+	if total > 0 && total == int64(bytes) {
+		signal(w.some)
 	}
+	if total >= w.limit {
+		signal(w.full)
+	}
+}
+
+func signal(c chan struct{}) {
 	select {
-	case w.full <- struct{}{}:
+	case c <- struct{}{}:
 	default: // the signal is pending already
 	}
+}
+
+// awaitCheck returns true when the next check is due, and false if stop is closed before.
+func (w *written) awaitCheck(room Room, stop <-chan struct{}) bool {
+	if room == RoomEnough {
+		select {
+		case <-stop:
+			return false
+		case <-time.After(idleSpaceEvery):
+			return true
+		case <-w.some:
+		}
+	}
+	select {
+	case <-stop:
+		return false
+	case <-time.After(spaceEvery):
+	case <-w.full:
+	}
+	return true
 }
 
 // watchSpace checks the free space until the node stops, and tells the replicas.
@@ -83,20 +111,7 @@ func (n *Node) watchSpace() {
 	if space.Reserve == 0 {
 		return
 	}
-	tick := time.NewTicker(spaceEvery)
-	defer tick.Stop()
-	for ticks := 0; ; {
-		select {
-		case <-n.stopping:
-			return
-		case <-n.disk.written.full:
-		case <-tick.C:
-			ticks++
-			if space.Room == RoomEnough && n.disk.written.bytes.Load() == 0 && ticks < idleTicks {
-				continue
-			}
-		}
-		ticks = 0
+	for n.disk.written.awaitCheck(space.Room, n.stopping) {
 		n.disk.written.bytes.Store(0)
 		before := space.Room
 		space = n.config.Storage.CheckSpace()

@@ -112,6 +112,7 @@ func FuzzPassword(f *testing.F) {
 		{"CREATE USER x", ""}, {"alter role \"a b\" with login", "VALID UNTIL 'infinity'"}, {"ALTER USER x ENCRYPTED", "nonsense"},
 		{"CREATE USER", ""}, {"CREATE /* PASSWORD */ ROLE x", "-- more"}, {"ALTER USER x PASSWORD 'a'", "'b'"}, {"CREATE USER x LOGIN", "'"},
 		{"ALTER USER x IN DATABASE y", "$$"}, {"CREATE GROUP x", "/*"}, {"SELECT 1; ALTER USER x", "; SELECT 2"}, {"ALTERR USER x", ""}, {"DROP USER x", ""},
+		{"SELECT x", ""}, {"SELECT 1 AS x, '", "'"}, {"SET x", ""}, {"CLAIM STREAM s", ""},
 	} {
 		f.Add(s[0], s[1])
 	}

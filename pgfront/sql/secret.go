@@ -12,8 +12,9 @@ const hidden = "********"
 
 var (
 	wordPassword = regexp.MustCompile(`(?i)password\b`)
-	// setsPassword matches the beginning of a statement with a password, whether it is correct or not.
-	setsPassword = regexp.MustCompile(`(?is)\b(create|alter)\b.*\b(user|role|group)\b.*password\b`)
+	// setsPassword matches a statement with a password, whether it is correct or not: by its beginning, or by a
+	// string right after the word.
+	setsPassword = regexp.MustCompile(`(?is)\b(create|alter)\b.*\b(user|role|group)\b.*password\b|\bpassword\s*('|e'|u&'|\$\w*\$)`)
 )
 
 // hidePassword takes what may be a password out of an error about a query. Such errors quote the text that is

@@ -29,8 +29,10 @@ const (
 	VersionPlacement ClusterVersion = 4
 	// VersionRoles adds roles, and the owners and grants of streams.
 	VersionRoles ClusterVersion = 5
+	// VersionCopies adds the copies that former members keep, and the incarnations and clocks of nodes.
+	VersionCopies ClusterVersion = 6
 	// VersionNewest is the newest version that this program supports.
-	VersionNewest = VersionRoles
+	VersionNewest = VersionCopies
 )
 
 // The first release reads a node's Version as plain text, so the cluster version

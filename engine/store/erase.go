@@ -66,6 +66,9 @@ func (f *filling) extentOf(stream replication.StreamID) (extent, error) {
 	case err != nil:
 		return extent{}, err
 	}
+	if e.low > e.high {
+		f.store.reclaimEarlierReplica(stream)
+	}
 	f.store.extents[stream] = e
 	return e, nil
 }

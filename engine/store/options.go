@@ -41,6 +41,7 @@ const (
 	defaultCacheBytes    = 64 << 20
 	defaultMemTableBytes = 64 << 20
 	minMemTableBytes     = 256 << 10
+	blockBytes           = 32 << 10    // of a table's block, before compression
 	maxMemTables         = 4           // with this many, writes wait for a flush
 	maxSublevels         = 40          // with this many in L0, writes wait for a compaction
 	slowDisk             = time.Second // a change that takes longer is logged
@@ -116,7 +117,7 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 	o.TargetFileSizes[0] = 8 << 20
 	for i := range o.Levels {
 		// Blocks are large, since scans read whole blocks and point reads are rare.
-		o.Levels[i].BlockSize = 32 << 10
+		o.Levels[i].BlockSize = blockBytes
 		// A large entry does not join a block of small ones: each read of these would
 		// unpack it too.
 		o.Levels[i].BlockSizeThreshold = 1

@@ -44,31 +44,3 @@ func (s *Store) SeekTime(stream replication.StreamID, from, to replication.Entry
 }
 
 func (c *cursor) sighting() sighting { return sighting{c.entry.ID, c.entry.AppendedAt} }
-
-// SeekSize returns the first entry of from..to from which on the stream takes at most so
-// many bytes on disk, as DiskUsage counts; to if even that entry takes more.
-func (s *Store) SeekSize(stream replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error) {
-	if err := s.enter(); err != nil {
-		return 0, err
-	}
-	defer s.users.leave()
-	end := appendEntryKeyAfter(nil, stream, lastEntryID)
-	size := s.logged
-	if log, err := s.logged(appendEntryKey(nil, stream, from), end); err != nil {
-		return 0, err
-	} else if log <= bytes { // the entry is in a table
-		size, bytes = s.db.EstimateDiskUsage, bytes-log
-	}
-	for mid := from; from < to; mid = from + (to-from)/2 { // mostly all entries fit
-		used, err := size(appendEntryKey(nil, stream, mid), end)
-		switch {
-		case err != nil:
-			return 0, err
-		case used > bytes:
-			from = mid + 1
-		default:
-			to = mid
-		}
-	}
-	return from, nil
-}

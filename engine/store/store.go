@@ -243,44 +243,6 @@ func (s *Store) enter() error {
 // Metrics returns Pebble's metrics.
 func (s *Store) Metrics() *pebble.Metrics { return s.db.Metrics() }
 
-// DiskUsage estimates how many bytes a stream's entries take on disk: in tables, and in
-// the log for entries that are in no table yet.
-func (s *Store) DiskUsage(stream replication.StreamID) (uint64, error) {
-	if err := s.enter(); err != nil {
-		return 0, err
-	}
-	defer s.users.leave()
-	low, high := appendEntryKey(nil, stream, 0), appendEntryKeyAfter(nil, stream, lastEntryID)
-	tables, err := s.db.EstimateDiskUsage(low, high)
-	if err != nil {
-		return 0, err
-	}
-	log, err := s.logged(low, high)
-	return tables + log, err
-}
-
-// logged returns the size of the values above the last one that is in a table.
-func (s *Store) logged(low, high []byte) (size uint64, err error) {
-	tables, err := s.db.NewIter(&pebble.IterOptions{LowerBound: low, UpperBound: high, OnlyReadGuaranteedDurable: true})
-	if err != nil {
-		return 0, err
-	}
-	if tables.Last() {
-		low = append(bytes.Clone(tables.Key()), 0)
-	}
-	if err := tables.Close(); err != nil {
-		return 0, err
-	}
-	all, err := s.db.NewIter(&pebble.IterOptions{LowerBound: low, UpperBound: high})
-	if err != nil {
-		return 0, err
-	}
-	for valid := all.First(); valid; valid = all.Next() {
-		size += uint64(len(all.Value()))
-	}
-	return size, all.Close()
-}
-
 // Close waits for running calls and open scanners, and closes the directory. It syncs
 // everything that has been applied, so that Wait returns for every Pending.
 func (s *Store) Close() error {

@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -117,6 +118,21 @@ func (s *Store) reclaim(bytes uint64) {
 	}
 }
 
+// earlierBytes is how much an earlier replica must have left on the disk to be worth a cut of its own.
+const earlierBytes = 64 << 10
+
+// reclaimEarlierReplica removes what a dropped replica has left in the tables, before a new replica of the
+// stream writes its first entry. Afterwards old and new entries have the same keys: reclaim could not
+// cut the old ones out, and the stream's size would count both.
+func (s *Store) reclaimEarlierReplica(stream replication.StreamID) {
+	all := entriesUpTo(stream, lastEntryID)
+	left, err := s.tableBytes(all.Start, all.End)
+	if err == nil && left >= earlierBytes {
+		err = s.cut(stream, lastEntryID)
+	}
+	s.warnKept(stream, err)
+}
+
 func (s *Store) warnKept(stream replication.StreamID, err error) {
 	if err != nil {
 		s.config.Logger.Warn("trimmed entries stay on the disk for now", "stream", stream, "error", cmp.Or(s.failure.first(), err))
@@ -128,13 +144,26 @@ func entriesUpTo(stream replication.StreamID, last replication.EntryID) pebble.K
 }
 
 // cut removes the entries up to dead from the tables of a stream. That needs no free space,
-// and tables that hold nothing else are deleted unread.
+// and tables that hold nothing else are deleted unread. It only frees space: it returns an error
+// unless a batch has deleted all these entries already.
 //
 // No crash can leave a state without the trim and without the entries. The range deletion
 // and the state that was written with it are in the same memtable, or in tables already,
 // and Pebble flushes a memtable that overlaps the range before it cuts.
 func (s *Store) cut(stream replication.StreamID, dead replication.EntryID) error {
-	return s.excise(entriesUpTo(stream, dead))
+	span := entriesUpTo(stream, dead)
+	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End, PointKeyFilters: onlyStream(stream)})
+	if err != nil {
+		return err
+	}
+	if it.First() {
+		_, id := splitEntryKey(it.Key())
+		err = fmt.Errorf("entry %d is not deleted", id)
+	}
+	if err := errors.Join(err, it.Close()); err != nil {
+		return err
+	}
+	return s.excise(span)
 }
 
 // unmeasured returns the last dead entry of the streams that have more than were measured.

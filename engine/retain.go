@@ -16,20 +16,20 @@ type RetainRequest struct {
 	Stream replication.StreamID
 	Config replication.Configuration
 	Age    time.Duration // since an entry was appended; 0 is no limit
-	Bytes  int64         // what the entries take on this node's disk; 0 is no limit
+	Bytes  int64         // what the entries take on the disk of a replica; 0 is no limit
 }
 
 // Retain trims the entries of a stream that are beyond a limit. Groups are kept or trimmed
-// as a whole, and the last one is not trimmed for its size. Retain looks only at this
-// node's replica, and asks other nodes only if there is something to trim. Several nodes
-// may do it at the same time.
+// as a whole, and the last one is not trimmed for its size. If this node's replica is
+// beyond a limit, Retain asks the other members, and trims as much as a majority of them
+// would. Several nodes may do it at the same time.
 func (e *Engine) Retain(ctx context.Context, req RetainRequest) error {
 	p, hosted := e.node.Progress(req.Stream)
 	if !hosted {
 		return nil
 	}
 	known, _ := e.Known(req.Stream) // the replica here may not have carried out the last trim yet
-	all := ReadRequest{Stream: req.Stream, Config: req.Config, From: known.First, To: p.Commit()}
+	all := ReadRequest{Stream: req.Stream, Config: e.newest(req.Stream, req.Config), From: known.First, To: p.Commit()}
 	if all.From > all.To {
 		return nil
 	}
@@ -55,18 +55,21 @@ type measured interface {
 }
 
 // firstWithin returns the first entry of all from which on the entries take at most so many
-// bytes, or the first of its group.
+// bytes, or the first of its group. Sizes are estimates and differ between disks, so it
+// returns no more than a majority of the members do.
 func (e *Engine) firstWithin(ctx context.Context, all ReadRequest, bytes int64) (replication.EntryID, error) {
-	storage, ok := e.cfg.Storage.(measured)
-	if !ok || bytes == 0 {
+	if bytes == 0 {
 		return all.From, nil
 	}
-	first, err := storage.SeekSize(all.Stream, all.From, all.To, uint64(bytes+bytes/retainSlack))
-	if err != nil || first == all.From {
-		return first, err
+	first, err := e.firstWithinHere(all.Stream, uint64(bytes+bytes/retainSlack))
+	if err != nil || first <= all.From {
+		return all.From, err
 	}
-	if first, err = storage.SeekSize(all.Stream, all.From, all.To, uint64(bytes)); err != nil {
-		return 0, err
+	request := binary.BigEndian.AppendUint64(nil, uint64(all.Stream))
+	request = binary.BigEndian.AppendUint64(request, uint64(bytes))
+	first = min(all.To, agreed[replication.EntryID](ctx, e, all.Config, methodWithin, request))
+	if first <= all.From {
+		return all.From, nil
 	}
 	all.To, all.Descending = first-1, true
 	scan, err := e.Read(ctx, all)
@@ -78,6 +81,37 @@ func (e *Engine) firstWithin(ctx context.Context, all ReadRequest, bytes int64) 
 		first = scan.Entry().ID
 	}
 	return first, scan.Err()
+}
+
+// methodWithin asks a member for the result of firstWithinHere:
+//
+//	request  | stream 8 | bytes 8 |      answer  | entry 8 |
+//
+// Older releases do not know it, and trim by their own estimate.
+const methodWithin = callPrefix + "within"
+
+func (e *Engine) serveWithin(body []byte) ([]byte, error) {
+	first, err := e.firstWithinHere(replication.StreamID(binary.BigEndian.Uint64(body)), binary.BigEndian.Uint64(body[8:]))
+	return binary.BigEndian.AppendUint64(nil, uint64(first)), ToPeer(err)
+}
+
+// firstWithinHere returns the first entry from which on this node's replica takes at most so many
+// bytes; 0 if it cannot tell. A replica with gaps can tell only if that entry lies above them.
+func (e *Engine) firstWithinHere(id replication.StreamID, bytes uint64) (replication.EntryID, error) {
+	storage, ok := e.cfg.Storage.(measured)
+	p, hosted := e.node.Progress(id)
+	if !ok || !hosted {
+		return 0, nil
+	}
+	commit, gaps, from := p.Commit(), p.Gaps(), p.First()
+	if len(gaps) > 0 {
+		from = gaps[len(gaps)-1].Hi + 1
+	}
+	first, err := storage.SeekSize(id, from, max(from, commit), bytes)
+	if err != nil || len(gaps) > 0 && first == from {
+		return 0, err
+	}
+	return first, nil
 }
 
 // firstYoung returns the first entry of all that is not older than age, or the entry after
@@ -107,29 +141,39 @@ const methodWall = callPrefix + "wall"
 // agreedWall returns the latest time that the wall clocks of a majority of the members have
 // reached. So one wrong clock cannot make entries old.
 func (e *Engine) agreedWall(ctx context.Context, config replication.Configuration) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
-	defer cancel()
-	walls := make([]int64, len(config.Members)) // 0 if there is no answer
-	var asking sync.WaitGroup
-	for i, m := range config.Members {
-		asking.Go(func() { walls[i] = e.wallOf(ctx, m) })
-	}
-	asking.Wait()
-	slices.Sort(walls)
-	wall := walls[len(walls)-config.Quorum()]
+	wall := agreed[replication.Time](ctx, e, config, methodWall, nil)
 	if wall == 0 {
 		return 0, &Error{Op: "trim", Kind: KindNoQuorum, Err: errors.New("a majority of the members does not tell the time")}
 	}
-	return wall, nil
+	return int64(wall), nil
 }
 
-func (e *Engine) wallOf(ctx context.Context, member replication.NodeID) int64 {
+// agreed calls a method that answers with a number on all members, and returns the highest number that
+// a majority has reached; 0 if no majority answers. While the members change, it needs both majorities.
+func agreed[T replication.EntryID | replication.Time](ctx context.Context, e *Engine, config replication.Configuration, method string, request []byte) T {
+	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
+	defer cancel()
+	nodes := config.Nodes()
+	numbers := make([]T, len(nodes))
+	var asking sync.WaitGroup
+	for i, n := range nodes {
+		asking.Go(func() {
+			if answer, err := e.callMember(ctx, n, method, request); err == nil && len(answer) == 8 {
+				numbers[i] = T(binary.BigEndian.Uint64(answer))
+			}
+		})
+	}
+	asking.Wait()
+	return replication.Reached(config, func(n replication.NodeID) (T, bool) {
+		number := numbers[slices.Index(nodes, n)]
+		return number, number != 0
+	})
+}
+
+// callMember calls a method on a member, which may be this node.
+func (e *Engine) callMember(ctx context.Context, member replication.NodeID, method string, request []byte) ([]byte, error) {
 	if member == e.cfg.Self {
-		return e.cfg.Clock.Wall()
+		return e.ServeCall(ctx, method, request)
 	}
-	answer, err := e.cfg.Peers.Call(ctx, member, methodWall, nil)
-	if err != nil || len(answer) != 8 {
-		return 0
-	}
-	return int64(binary.BigEndian.Uint64(answer))
+	return e.cfg.Peers.Call(ctx, member, method, request)
 }

@@ -1,10 +1,12 @@
 package engine_test
 
 import (
+	"crypto/rand"
 	"testing"
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -27,14 +29,14 @@ func (f *fixture) retain(node int, age time.Duration, bytes int64) (first replic
 	return first
 }
 
-// A limit in bytes must keep about that much, in whole groups, and never less than the
-// last group.
-func TestRetainBytes(t *testing.T) {
-	f := newFixture(t, 3)
+// appendMegabyte appends ten groups of 100 entries that cannot be compressed, and waits until all nodes have them.
+func (f *fixture) appendMegabyte() {
+	t := f.t
 	c := f.claim(0, engine.Wait, long)
 	group := make([][]byte, 100)
 	for i := range group {
 		group[i] = make([]byte, 1000)
+		rand.Read(group[i])
 	}
 	done := make(chan error, 10)
 	for range 10 {
@@ -47,7 +49,16 @@ func TestRetainBytes(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	f.waitCommitted(1, 1000)
+	for i := range f.Nodes {
+		f.waitCommitted(i, 1000)
+	}
+}
+
+// A limit in bytes must keep about that much, in whole groups, and never less than the
+// last group.
+func TestRetainBytes(t *testing.T) {
+	f := newFixture(t, 3)
+	f.appendMegabyte()
 	for _, step := range []struct {
 		bytes int64
 		want  replication.EntryID
@@ -55,6 +66,30 @@ func TestRetainBytes(t *testing.T) {
 		if first := f.retain(1, 0, step.bytes); first != step.want {
 			t.Errorf("%d bytes: the first entry is %d, want %d", step.bytes, first, step.want)
 		}
+	}
+}
+
+// bloated is a store on which entries seem to take four times their space.
+type bloated struct{ *store.Store }
+
+func (b bloated) SeekSize(stream replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error) {
+	return b.Store.SeekSize(stream, from, to, bytes/4)
+}
+
+// Entries must not be deleted because a minority overestimates their size, not even while the
+// members that know better are down.
+func TestRetainBytesByMajority(t *testing.T) {
+	f := newFixture(t, 3)
+	f.Nodes[0].Wrap = func(s node.Storage) node.Storage { return bloated{s.(*store.Store)} }
+	f.Nodes[0].Stop()
+	f.Nodes[0].Start()
+	f.appendMegabyte()
+	if first := f.retain(0, 0, 2_000_000); first != 1 {
+		t.Errorf("the stream is within its limit, and the first entry is %d", first)
+	}
+	f.Nodes[2].Stop()
+	if first := f.retain(0, 0, 580_000); first != 401 {
+		t.Errorf("half of the stream is within its limit, and the first entry is %d", first)
 	}
 }
 

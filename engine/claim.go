@@ -98,8 +98,8 @@ type Claim struct {
 	answered chan struct{}       // closed when refused goes back to 0; nil while it is
 }
 
-// Term is the claim's current term. It rises when a claim that failed half-way has left a
-// higher promise on a replica, and the writer has to get a new one there.
+// Term is the last term that the claim has won. The writer needs a new one when the members
+// change, or when a claim that failed half-way has left a higher promise on a replica.
 func (c *Claim) Term() replication.Term { return c.writer.Status().Term }
 
 // Known reports whether Holders, called with elected, has named this claim to every node that began to ask after the last call

@@ -78,7 +78,7 @@ type Error struct {
 	Kind   Kind
 	Err    error // the cause, may be nil
 
-	Term      replication.Term    // KindFenced, KindHeld: the term in force
+	Term      replication.Term    // KindFenced, KindHeld: the writer's term; 0 if it has won none yet
 	Holder    string              // KindFenced, KindHeld: the writer's name
 	Node      replication.NodeID  // KindFenced, KindHeld: the writer's node; KindCorrupt: the node, if its whole replica is damaged
 	Remaining time.Duration       // KindHeld: of the lease

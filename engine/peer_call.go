@@ -134,6 +134,8 @@ func (e *Engine) ServeCall(ctx context.Context, method string, body []byte) ([]b
 		return binary.BigEndian.AppendUint64(nil, uint64(e.cfg.Clock.Wall())), nil
 	case method == methodWithin && len(body) == 16:
 		return e.serveWithin(body)
+	case method == methodToken && len(body) == 16:
+		return e.serveToken(body), nil
 	case method == methodScrubbed && len(body)%8 == 0:
 		return e.serveScrubbed(body), nil
 	case method == methodSizes && len(body)%8 == 0 && len(body) <= 8*SizesMax:

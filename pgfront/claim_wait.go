@@ -9,9 +9,9 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/wire"
-	"github.com/walle-log/walle/replication"
 )
 
 // claimWait finds out what a CLAIM waits for, and tells the client in a NOTICE. There is no limit to the
@@ -81,34 +81,36 @@ func (w *claimWait) run(ctx context.Context, quiet bool) {
 // is a sentence with the particulars.
 func (w *claimWait) look(ctx context.Context) (kind, reason string) {
 	cfg := w.session.server.cfg
-	st := statusOf{desc: w.desc}
-	var err error
-	if st.replicas, err = cfg.Engine.Status(ctx, w.desc.ID, w.desc.Config); err != nil {
+	if now, ok := cfg.Catalog.Snapshot().StreamByID(w.desc.ID); ok {
+		w.desc.Config = now.Config
+	}
+	replicas, err := cfg.Engine.Status(ctx, w.desc.ID, w.desc.Config)
+	if err != nil {
 		return "a majority of its replicas", ""
 	}
-	reached := 0
-	for _, r := range st.replicas {
+	reached, remaining := 0, time.Duration(0)
+	for _, r := range replicas {
 		if r.Hosted {
-			reached++
+			reached, remaining = reached+1, max(remaining, r.Status.Remaining)
 		}
 	}
 	if reached < w.desc.Config.Quorum() {
 		return "a majority of its replicas", fmt.Sprintf("%d of %d members answer.", reached, len(w.desc.Config.Members))
 	}
-	held, ok := writerOf(st)
+	writer, ok := cfg.Engine.WriterOf(ctx, w.desc.ID, w.desc.Config, replicas)
 	switch {
-	case ok && w.force && nodeName(cfg.Catalog.Snapshot(), held.Claim.Node) == cfg.Node:
-		// The newest term is its own. What still runs is what was granted to the one before.
-		return "the lease of the writer that it has fenced", fmt.Sprintf("The lease runs for another %v.", held.Remaining.Round(time.Millisecond))
 	case ok:
-		return fmt.Sprintf("the lease of term %d", held.Promised), w.session.server.holder(held)
+		return fmt.Sprintf("the lease of term %d", writer.Term), w.session.server.holder(writer)
+	case remaining > 0 && w.force:
+		return "the lease of the writer that it has fenced", fmt.Sprintf("The lease runs for another %v.", remaining.Round(time.Millisecond))
+	case remaining > 0:
+		return "another claim", fmt.Sprintf("The stream is reserved for it for another %v.", remaining.Round(time.Millisecond))
 	}
 	return "its replicas", ""
 }
 
 // holder is a sentence about the writer of a stream.
-func (s *Server) holder(held replication.Status) string {
-	node := nodeName(s.cfg.Catalog.Snapshot(), held.Claim.Node)
+func (s *Server) holder(w engine.Writer) string {
 	return fmt.Sprintf("It belongs to writer \"%s\" on node %s, and runs for another %v unless it is renewed.",
-		held.Holder, node, held.Remaining.Round(time.Millisecond))
+		w.Name, nodeName(s.cfg.Catalog.Snapshot(), w.Node), w.Remaining.Round(time.Millisecond))
 }

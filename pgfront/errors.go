@@ -248,11 +248,15 @@ func (e described) tailDetail() string {
 
 // holderDetail names the writer of the stream.
 func (e described) holderDetail() string {
-	if e.Term == 0 {
+	var b strings.Builder
+	switch {
+	case e.Term != 0:
+		fmt.Fprintf(&b, "Term %d belongs to", uint64(e.Term))
+	case e.Node != 0:
+		b.WriteString("The stream is reserved for")
+	default:
 		return e.Detail
 	}
-	var b strings.Builder
-	fmt.Fprintf(&b, "Term %d belongs to", uint64(e.Term))
 	if e.Holder != "" {
 		fmt.Fprintf(&b, " writer \"%s\"", e.Holder)
 	} else {

@@ -56,7 +56,7 @@ func standing(r engine.ReplicaStatus, tail replication.EntryID) []query.Value {
 	st := r.Status
 	return []query.Value{
 		number(st.Flush), number(st.Commit), number(st.First), number(st.Gaps), number(st.Missing),
-		number(max(tail, st.Flush) - st.Flush), number(st.Promised), damage,
+		number(max(tail, st.Flush) - st.Flush), logTerm(st), damage,
 	}
 }
 
@@ -117,4 +117,13 @@ func (w *systemSchema) scrubbed(ctx context.Context, list []statusOf) map[replic
 		}
 	}
 	return known
+}
+
+// logTerm is the term of a replica's log; null while the replica begins a term. The term that it has promised is not
+// shown, because the claim may never win it.
+func logTerm(s replication.Status) query.Value {
+	if s.Last == 0 && s.Promised > 0 {
+		return datum.Null
+	}
+	return number(s.Last)
 }

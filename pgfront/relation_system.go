@@ -206,33 +206,23 @@ func inParallel(ctx context.Context, n int, do func(int)) error {
 	return ctx.Err()
 }
 
-// listWriters shows the streams that have a writer: a majority of their replicas grants its lease.
+// listWriters shows the streams that have a writer.
 func (w *systemSchema) listWriters(ctx context.Context, l listing) ([][]query.Value, error) {
 	list, err := w.statuses(ctx, l.streams)
-	var rows [][]query.Value
-	for _, st := range list {
-		w, ok := writerOf(st)
-		if !ok {
-			continue
-		}
-		rows = append(rows, []query.Value{
-			datum.String(st.desc.Name), number(w.Promised), datum.String(w.Holder), datum.String(nodeName(l.snapshot, w.Claim.Node)),
-			milliseconds(w.Lease), milliseconds(w.Remaining),
-		})
+	if err != nil {
+		return nil, err
 	}
-	return rows, err
-}
-
-// writerOf finds the writer of a stream: the claim of the highest term, if a replica still grants its
-// lease.
-func writerOf(st statusOf) (replication.Status, bool) {
-	var w replication.Status
-	for _, r := range st.replicas {
-		if r.Hosted && (r.Status.Promised > w.Promised || r.Status.Promised == w.Promised && r.Status.Remaining > w.Remaining) {
-			w = r.Status
+	rows := make([][]query.Value, len(list))
+	err = inParallel(ctx, len(list), func(i int) {
+		d := list[i].desc
+		if w, ok := w.server.cfg.Engine.WriterOf(ctx, d.ID, d.Config, list[i].replicas); ok {
+			rows[i] = []query.Value{
+				datum.String(d.Name), number(w.Term), datum.String(w.Name), datum.String(nodeName(l.snapshot, w.Node)),
+				milliseconds(w.Lease), milliseconds(w.Remaining),
+			}
 		}
-	}
-	return w, w.Remaining > 0 && !w.Claim.IsZero()
+	})
+	return slices.DeleteFunc(rows, func(row []query.Value) bool { return row == nil }), err
 }
 
 // listSessions shows of the sessions of other roles what pg_stat_activity of PostgreSQL shows.

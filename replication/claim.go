@@ -307,6 +307,7 @@ func (w *Writer) refused(now Time, p *peer, m Refused, out *Output) {
 		return // the refusal belongs to an earlier round
 	}
 	w.refusal, p.refusedBy = m, m.Claim
+	p.refusedFor = m.Promised
 	if w.serving() && w.fencedBy(m.Claim) {
 		w.fence(out)
 		return
@@ -382,6 +383,7 @@ func (w *Writer) riseLater(now Time) {
 // begin opens the term: new entries belong to it from here on. serve sends Begin to the
 // replicas that promised.
 func (w *Writer) begin(now Time) {
+	w.token = w.term
 	w.start, w.startAt = w.window.tail()+1, now
 	w.history = w.history.UpTo(w.window.tail()).Extend(w.term, w.start)
 	must(w.history.check() == nil, "I2", "stream %d: %v", w.cfg.Stream, w.history)

@@ -20,6 +20,7 @@
 //	writer       the exclusive appender of a stream, at a term
 //	claim        the act of becoming the writer: fence, wait for the old lease, recover the tail
 //	term         the number of a claim
+//	token        a term that a claim has won: a majority has promised it. Clients are told no other terms
 //	promise      a replica's durable promise to refuse every smaller term
 //	lease        time for which a replica lets no other claim finish
 //	hold-off     short time for which a replica keeps other claims away from a claim under way

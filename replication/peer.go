@@ -23,13 +23,14 @@ const (
 
 // peer is what a writer knows of one member during the current term.
 type peer struct {
-	node      NodeID
-	status    *Status  // probing: its answer
-	promise   *Promise // its promise of the term
-	unread    bool     // its log could not be read in the last round
-	refused   Reason   // why it takes no part in the term; 0 if it may take part
-	refusedBy ClaimID  // the claim that it promised instead
-	released  bool     // it has ended the lease
+	node       NodeID
+	status     *Status  // probing: its answer
+	promise    *Promise // its promise of the term
+	unread     bool     // its log could not be read in the last round
+	refused    Reason   // why it takes no part in the term; 0 if it may take part
+	refusedBy  ClaimID  // the claim that it promised instead
+	refusedFor Term     // the term that it promised to that claim
+	released   bool     // it has ended the lease
 
 	following bool    // its log is a prefix of the writer's log
 	flush     EntryID // the end of its log as far as it is durable

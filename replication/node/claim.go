@@ -38,7 +38,7 @@ type ClaimError struct {
 	Reason    replication.Reason  // as given by the replica, 0 if none gave one
 	Holder    string              // the claim that holds the stream, if it is known
 	Remaining time.Duration       // the rest of the holder's lease
-	Term      replication.Term    // the holder's term
+	Term      replication.Term    // the holder's term; 0 if it is not known to have won one
 	Claim     replication.ClaimID // the holder's claim, which names its node
 }
 
@@ -49,14 +49,15 @@ func (e *ClaimError) Error() string {
 	return fmt.Sprintf("claim failed: %v by term %d of %s, whose lease has %v left", e.Cause, e.Term, e.Holder, e.Remaining)
 }
 
-// claimError makes the error of a claim that ended for cause; r is the last refusal.
-func claimError(cause replication.Cause, r replication.Refused) *ClaimError {
+// claimError makes the error of a claim that ended for cause; r is the last refusal, and
+// term that of the claim which it names.
+func claimError(cause replication.Cause, r replication.Refused, term replication.Term) *ClaimError {
 	return &ClaimError{
 		Cause:     cause,
 		Reason:    r.Reason,
 		Holder:    r.Holder,
 		Remaining: r.Remaining,
-		Term:      r.Promised,
+		Term:      term,
 		Claim:     r.Claim,
 	}
 }

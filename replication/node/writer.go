@@ -58,7 +58,7 @@ type Writer struct {
 // WriterStatus is the state of a writer at the end of its owner's last round.
 type WriterStatus struct {
 	Phase      replication.Phase
-	Term       replication.Term
+	Term       replication.Term    // the last that it has won, not one that it tries to rise to
 	Next       replication.EntryID // id of the next entry, after everything that the machine has taken
 	NextTerm   replication.Term    // term of that entry
 	TailAt     int64               // AppendedAt of the entry before Next
@@ -206,7 +206,7 @@ func (w *Writer) due() replication.Time {
 func (w *Writer) publish() {
 	w.setStatus(WriterStatus{
 		Phase:      w.machine.Phase(),
-		Term:       w.machine.Term(),
+		Term:       w.machine.Token(),
 		Next:       w.machine.Next(),
 		NextTerm:   w.machine.NextTerm(),
 		TailAt:     w.machine.TailAt(),

@@ -19,12 +19,13 @@ type disk struct {
 	*memstore.Store // the current content
 	host            *host
 
-	mu      sync.Mutex // guards the rest
-	records map[string][]byte
-	dropped map[replication.StreamID]replication.ConfigNumber // streams whose replicas were deleted, and their configurations
-	states  []state                                           // since the last sync, which made the first one durable
-	changes int                                               // number of changes up to the last of states
-	ready   time.Time                                         // when the last sync ends
+	mu       sync.Mutex // guards the rest
+	records  map[string][]byte
+	dropped  map[replication.StreamID]replication.ConfigNumber // streams whose replicas were deleted, and their configurations
+	states   []state                                           // since the last sync, which made the first one durable
+	changes  int                                               // number of changes up to the last of states
+	detached bool                                              // its process has ended: further changes have no effect
+	ready    time.Time                                         // when the last sync ends
 }
 
 // state is the content of a disk after one of its changes. It is immutable.
@@ -36,6 +37,7 @@ type state struct {
 
 // newDisk returns a disk with the content of s.
 func newDisk(h *host, s state) *disk {
+	h.world.ledger.mount(h, s.streams)
 	return &disk{Store: s.streams.Clone(), host: h, records: s.records, dropped: s.dropped, states: []state{s}}
 }
 
@@ -43,6 +45,7 @@ func newDisk(h *host, s state) *disk {
 func (d *disk) crash(r *rand.Rand) state {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.detached = true
 	return d.states[r.IntN(len(d.states))]
 }
 
@@ -50,13 +53,17 @@ func (d *disk) crash(r *rand.Rand) state {
 func (d *disk) last() state {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.detached = true
 	return d.states[len(d.states)-1]
 }
 
 // changedLocked records the state after a change. The change is durable once the returned
-// pending has been waited for.
-func (d *disk) changedLocked() *pending {
+// pending has been waited for. writes is nil if the change is not one of Apply.
+func (d *disk) changedLocked(writes []replication.Write) *pending {
 	d.states = append(d.states, state{streams: d.Store.Clone(), records: d.records, dropped: d.dropped})
+	if !d.detached {
+		d.host.world.ledger.changed(d.host, d.states[len(d.states)-1].streams, writes)
+	}
 	d.changes++
 	d.ready = later(d.ready.Add(time.Nanosecond), time.Now().Add(d.host.syncTime()))
 	return &pending{disk: d, change: d.changes, ready: d.ready}
@@ -86,6 +93,9 @@ func (p *pending) Wait() error {
 	if gone := len(d.states) - 1 - (d.changes - p.change); gone > 0 {
 		d.states = d.states[gone:]
 	}
+	if !d.detached {
+		d.host.world.ledger.synced(d.host, d.states[0].streams)
+	}
 	return nil
 }
 
@@ -94,9 +104,6 @@ func (d *disk) Apply(writes []replication.Write, sync bool) (node.Pending, error
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for i := range writes {
-		if writes[i].Stream == replication.SystemStream && writes[i].Below > 0 {
-			d.host.world.log.keep(d.Store, writes[i].Below-1)
-		}
 		// A node that has left a stream may become a member again, with a later configuration.
 		id, state := writes[i].Stream, writes[i].State
 		if left, ok := d.dropped[id]; ok && (state == nil || state.Config.Number <= left) {
@@ -109,19 +116,20 @@ func (d *disk) Apply(writes []replication.Write, sync bool) (node.Pending, error
 	if _, err := d.Store.Apply(writes, sync); err != nil {
 		return nil, err
 	}
-	return d.changedLocked(), nil
+	return d.changedLocked(writes), nil
 }
 
 // Drop implements node.Storage.
 func (d *disk) Drop(id replication.StreamID) error {
+	d.mu.Lock()
 	l, _, err := d.Store.Load(id)
 	if err := errors.Join(err, d.Store.Drop(id)); err != nil {
+		d.mu.Unlock()
 		return err
 	}
-	d.mu.Lock()
 	d.dropped = maps.Clone(d.dropped)
 	d.dropped[id] = max(1, l.State.Config.Number)
-	p := d.changedLocked()
+	p := d.changedLocked(nil)
 	d.mu.Unlock()
 	return p.Wait()
 }
@@ -139,7 +147,7 @@ func (d *disk) SetMeta(name string, value []byte) error {
 	d.mu.Lock()
 	d.records = maps.Clone(d.records)
 	d.records[name] = value
-	p := d.changedLocked()
+	p := d.changedLocked([]replication.Write{})
 	d.mu.Unlock()
 	return p.Wait()
 }

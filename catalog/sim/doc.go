@@ -19,14 +19,21 @@
 //	client.go    what clients do next
 //	verbs.go     their statements, one by one
 //	fault.go     what happens to nodes and links
+//	operator.go  what an operator does: drain, replace, recover
+//	loss.go      lost disks, and both kinds of recovery
 //	join.go      how a node joins later
+//	ledger.go    every entry that was written, which disks hold it, and when one gave it up
 //	log.go       the whole log of the catalog, although the nodes trim it
 //	history.go   what clients asked for, and the answers
 //
-// The checkers compare the answers that clients got:
+// The checkers (check.go) look at the disks, and at the answers that clients got:
 //
+//	copies.go    no deletion leaves a committed entry on fewer disks than the stream has replicas
+//	progress.go  after the faults, changes end, all members have all entries, and needless copies go
 //	names.go     which stream had a name, against the order of changes in the catalog's log
 //	entries.go   every acknowledged entry is there, once, complete and in order
+//	recovery.go  which entries a recovery may lose: those that none of its survivors had
+//	terms.go     the terms of claims are unique, and grow
 //	grants.go    every acknowledged grant is there, and no refused one
 //	leases.go    no two clients rely on claims of one stream at the same time
 //

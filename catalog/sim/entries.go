@@ -7,10 +7,13 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// checkEntries checks everything that clients were told about entries.
-func checkEntries(statements []*statement) error {
+// checkEntries checks everything that clients were told about entries. sized says up to where streams were
+// trimmed for their size, and forfeited which entries may be missing.
+func checkEntries(statements []*statement, sized map[int]replication.EntryID, forfeited map[payload]bool) error {
 	c := &entryCheck{
 		statements: statements,
+		sized:      sized,
+		forfeited:  forfeited,
 		at:         make(map[place]payload),
 		of:         make(map[payload]place),
 		trims:      make(map[int]replication.EntryID),
@@ -31,6 +34,8 @@ type place struct {
 
 type entryCheck struct {
 	statements []*statement
+	sized      map[int]replication.EntryID
+	forfeited  map[payload]bool
 	at         map[place]payload // entries that clients know of
 	of         map[payload]place
 	trims      map[int]replication.EntryID // up to where a stream may have been trimmed; 0 stands for an unknown stream
@@ -48,10 +53,10 @@ func (c *entryCheck) trimmed(stream int) replication.EntryID {
 	return max(c.trims[stream], c.trims[0])
 }
 
-// mayLack reports whether a read may lack an entry: it was trimmed by a client, or was old
-// enough for the nodes to trim it when the read ended.
+// mayLack reports whether a read may lack an entry: it was trimmed by a client or for the stream's size, or was
+// old enough for the nodes to trim it when the read ended.
 func (c *entryCheck) mayLack(s *statement, id replication.EntryID) bool {
-	if id < c.trimmed(s.stream) {
+	if id < max(c.trimmed(s.stream), c.sized[s.stream]) {
 		return true
 	}
 	created, appended := c.statement(s.stream), c.statement(c.at[place{s.stream, id}].statement)
@@ -82,6 +87,9 @@ func (c *entryCheck) collect() error {
 }
 
 func (c *entryCheck) note(s *statement, at place, p payload) error {
+	if c.forfeited[p] {
+		return nil
+	}
 	if other, ok := c.at[at]; ok && other != p {
 		return fmt.Errorf("entry %d of the stream of #%d is once %v and once %v:\n%v\n%v\n%v",
 			at.id, at.stream, other, p, s, c.statement(other.statement), c.statement(p.statement))
@@ -146,7 +154,7 @@ type knowledge struct {
 func (c *entryCheck) seen() error {
 	known := make(map[int][]knowledge)
 	for _, s := range c.statements {
-		if last := s.last(); last > 0 {
+		if last := c.lastKept(s); last > 0 {
 			known[s.stream] = append(known[s.stream], knowledge{s.ended, last, s})
 		}
 	}
@@ -211,12 +219,25 @@ func (s *statement) last() replication.EntryID {
 	return 0
 }
 
+// lastKept is like s.last, without the entries that are forfeited.
+func (c *entryCheck) lastKept(s *statement) replication.EntryID {
+	for _, e := range slices.Backward(s.entries) {
+		if !c.forfeited[e.payload] {
+			return e.id
+		}
+	}
+	if s.verb != insert || c.forfeited[payload{s.number, s.payloads - 1, s.payloads}] {
+		return 0
+	}
+	return s.last()
+}
+
 // ordered: the entries of an append that begins after another was acknowledged must come
 // after that one's.
 func (c *entryCheck) ordered() error {
 	inserts := make(map[int][]*statement)
 	for _, s := range c.statements {
-		if s.verb == insert && s.outcome == done {
+		if s.verb == insert && c.lastKept(s) > 0 {
 			inserts[s.stream] = append(inserts[s.stream], s)
 		}
 	}

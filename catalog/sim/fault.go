@@ -2,24 +2,35 @@ package sim
 
 import (
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/replication"
 )
 
 // fault disturbs nodes or links for a while, and returns when the disturbance is over.
-type fault func(w *world, r *rand.Rand)
+type fault struct {
+	name   string
+	strike func(w *world, r *rand.Rand)
+}
 
 // disturb starts faults until the world stops, and returns when all are over.
 func (w *world) disturb() {
 	r := w.chance(forFaults)
 	var lasting sync.WaitGroup
 	for n := uint64(1); len(w.weights.faults) > 0; n++ {
-		time.Sleep(about(r, w.weights.every))
+		select {
+		case <-time.After(about(r, w.weights.every)):
+		case <-w.over:
+		}
 		if w.stopping() {
 			break
 		}
-		strike, own := w.weights.faults.draw(r), w.chance(forFaults, n)
-		lasting.Go(func() { strike(w, own) })
+		f, own := w.weights.faults.draw(r), w.chance(forFaults, n)
+		w.count(f.name)
+		lasting.Go(func() { f.strike(w, own) })
 	}
 	lasting.Wait()
 }
@@ -105,6 +116,67 @@ func (h *host) setSlow(by float64) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.slow = by
+}
+
+// stayAway takes a host down for so long that its replicas are replaced, if the run repairs.
+func stayAway(w *world, r *rand.Rand) {
+	for _, h := range w.take(r, 1) {
+		h.crash(r)
+		time.Sleep(w.weights.repair + between(r, time.Second, 5*time.Second))
+		if _, ok := w.newest().NodeByID(h.self.ID); ok && w.weights.repair > 0 && slices.ContainsFunc(w.newest().Moving(), func(d catalog.Desc) bool {
+			return !slices.Contains(d.Config.Members, h.self.ID)
+		}) {
+			w.count("repair")
+		}
+		h.start()
+		h.leave()
+	}
+}
+
+// slowCopies lets about half of the hosts fetch missing entries slowly, or not at all.
+func slowCopies(w *world, r *rand.Rand) {
+	for _, h := range w.hosts {
+		if r.IntN(2) == 0 {
+			d := [...]time.Duration{between(r, 50*time.Millisecond, 800*time.Millisecond), stalled}[r.IntN(2)]
+			w.tell("%s takes %v to fetch an entry", h, d)
+			h.slowCopies(d)
+			defer h.slowCopies(0)
+		}
+	}
+	time.Sleep(between(r, time.Second, 6*time.Second))
+}
+
+// stalled stands for a fetch that never ends.
+const stalled = time.Hour
+
+// slowCopies lets the host's replicas fetch their missing entries one by one, each in a time; 0 is normal.
+func (h *host) slowCopies(d time.Duration) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.fetch = d
+}
+
+// muteOne loses all messages of one type that a host sends, so that its claims and rises stop half-way. Then the host
+// may crash.
+func muteOne(w *world, r *rand.Rand) {
+	for _, h := range w.take(r, 1) {
+		kind := [...]replication.Message{replication.Prepare{}, replication.Prepare{}, replication.Begin{}, replication.Status{}}[r.IntN(4)]
+		w.tell("each %T of %s is lost", kind, h)
+		h.mute(kind)
+		w.lasts(r)
+		if r.IntN(2) == 0 {
+			h.crash(r)
+			h.start()
+		}
+		h.mute(nil)
+		h.leave()
+	}
+}
+
+func (h *host) mute(kind replication.Message) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.muted = kind
 }
 
 // isolate separates the hosts into two groups.

@@ -20,7 +20,7 @@ const healing = time.Minute
 func (w *world) heal() {
 	w.tell("nothing disturbs any more")
 	w.net.mend()
-	if left := w.within(healing, w.calls.left); len(left) > 0 {
+	if left := w.within(healing, w.mending(w.calls.left)); len(left) > 0 {
 		w.fail("every call ends", "after %v there are still\n%s", healing, strings.Join(left, "\n"))
 		return
 	}
@@ -28,22 +28,43 @@ func (w *world) heal() {
 		w.fail("nodes agree", "after %v\n%s", healing, strings.Join(differ, "\n"))
 		return
 	}
+	if left := w.within(healing, w.mending(w.unsettled)); len(left) > 0 && w.options.Operate {
+		w.fail("copies settle", "after %v\n%s", healing, strings.Join(left, "\n"))
+		return
+	}
+	hosts := w.living()
 	last := &client{world: w, random: w.chance(forHealing), patient: true}
 	time.Sleep(deadTime) // messages of crashed nodes may arrive until then
 	// A node may have an uncommitted change in its log after a crash. The next change of
 	// the catalog decides whether it happens.
-	last.use(w.hosts[0], "last")
-	for i := range max(len(w.hosts), w.weights.names) { // each host and each name at least once
-		last.use(w.hosts[i%len(w.hosts)], names[i%w.weights.names])
+	last.use(hosts[0], "last")
+	for i := range max(len(hosts), w.weights.names) { // each host and each name at least once
+		last.use(hosts[i%len(hosts)], names[i%w.weights.names])
 	}
 	if old := w.within(maxAge+3*retainEvery, w.old); len(old) > 0 {
 		w.fail("old entries go", "%s", strings.Join(old, "\n"))
 	}
 }
 
+// mending returns find, with an operator who sees to the streams that have lost disks or entries for good.
+func (w *world) mending(find func() []string) func() []string {
+	o := newOperator(w, w.chance(forHealing, 1))
+	return func() []string {
+		found := find()
+		if len(found) > 0 && (len(w.history.recoveriesSoFar()) > 0 || slices.ContainsFunc(idsOf(w.hosts), w.isLost)) {
+			time.Sleep(retryAfter)
+			o.try(o.trimHoles)
+			if !w.operating.Load() {
+				o.try(o.rescue)
+			}
+		}
+		return found
+	}
+}
+
 // old lists the replicas of streams with a retention that still have entries.
 func (w *world) old() (found []string) {
-	for _, h := range w.hosts {
+	for _, h := range w.living() {
 		e, c := h.running().parts()
 		for d := range c.Snapshot().Streams() {
 			known, hosted := e.Known(d.ID)
@@ -73,11 +94,12 @@ func (c *client) use(h *host, name string) {
 	}
 }
 
-// strays lists the replicas on a disk whose streams do not exist.
+// strays lists the replicas on a disk whose streams do not exist. A recovered catalog may have lost a stream, or its DROP.
 func (p *process) strays(s *catalog.Snapshot) (found []string) {
 	ids, _ := p.disk.Streams()
+	at, recovered := p.host.world.history.catalogRecovered()
 	for _, id := range ids {
-		if _, ok := s.StreamByID(id); !ok && id != replication.SystemStream {
+		if _, ok := s.StreamByID(id); !ok && id != replication.SystemStream && !(recovered && p.host.world.ledger.began(id) < at) {
 			found = append(found, fmt.Sprintf("%s has a replica of stream %d, which was dropped", p, id))
 		}
 	}
@@ -98,14 +120,14 @@ func (w *world) within(d time.Duration, find func() []string) []string {
 // the disks.
 func (w *world) differ() (found []string) {
 	var first *catalog.Snapshot
-	for _, h := range w.hosts {
+	for _, h := range w.living() {
 		_, c := h.running().parts()
 		now := c.Snapshot()
 		if first == nil {
 			first = now
 		}
 		if now.Version() != first.Version() || !slices.Equal(namesIn(now), namesIn(first)) {
-			found = append(found, h.String()+" knows other names than "+w.hosts[0].String())
+			found = append(found, h.String()+" knows other names than "+w.living()[0].String())
 		}
 		found = append(found, h.running().strays(now)...)
 	}

@@ -69,6 +69,7 @@ type statement struct {
 	stream int
 
 	age          time.Duration       // of a create: entries are kept for so long; 0 is for ever
+	term         replication.Term    // of a claim or a renewal
 	payloads     int                 // of an insert
 	first        replication.EntryID // for an insert, the id of its first entry; for a trim, the first entry to keep
 	linearizable bool                // the read must return everything that was acknowledged before
@@ -118,6 +119,9 @@ func (s *statement) String() string {
 	if s.stream != 0 {
 		fmt.Fprintf(&b, " by the stream of #%d", s.stream)
 	}
+	if s.term != 0 {
+		fmt.Fprintf(&b, ", term %d", s.term)
+	}
 	if s.first != 0 {
 		fmt.Fprintf(&b, ", from entry %d", s.first)
 	}
@@ -150,6 +154,7 @@ type history struct {
 	statements []*statement   // by number
 	known      map[string]int // for each node: see statement.known
 	trusts     []*trust
+	recoveries []recovery
 	notes      []note
 	changed    string // the name that was changed last
 }

@@ -23,15 +23,18 @@ type host struct {
 	self  catalog.Node
 	rate  float64 // speed of its clock
 
-	mu     sync.Mutex // guards the rest
-	state  state      // content of the disk, while no process runs
-	up     *process   // nil while no process runs
-	lives  int        // number of its processes so far
-	paused time.Time  // end of the last pause
-	froze  time.Time  // start of the last pause
-	woken  int        // number of waits for the end of a pause
-	slow   float64    // factor by which syncs are slower; 0 is normal
-	busy   bool       // reserved by a fault
+	mu     sync.Mutex          // guards the rest
+	state  state               // content of the disk, while no process runs
+	up     *process            // nil while no process runs
+	lives  int                 // number of its processes so far
+	paused time.Time           // end of the last pause
+	froze  time.Time           // start of the last pause
+	woken  int                 // number of waits for the end of a pause
+	slow   float64             // factor by which syncs are slower; 0 is normal
+	busy   bool                // reserved by a fault
+	muted  replication.Message // messages of this type that it sends are lost
+	lost   bool                // its disk is lost for good
+	fetch  time.Duration       // how long its replicas take to fetch a few missing entries; 0 is normal
 }
 
 func newHost(w *world, i int) *host {
@@ -110,7 +113,8 @@ func (p *process) open() error {
 		Engine: e, Meta: p.disk, Peers: p, Self: p.host.self, Founders: p.host.world.founders(),
 		Random: p.draw, OnFatal: p.fatal, Logger: logger,
 		Lease: p.host.world.weights.lease, SaveEvery: p.host.world.weights.save, KeepChanges: p.host.world.weights.keep,
-		RetainEvery: retainEvery, Others: p.others, Alive: p.reaches, Links: p.host.world.net.Changed,
+		RetainEvery: p.host.world.weights.retainEvery(), RepairAfter: p.host.world.weights.repair,
+		Others: p.others, Alive: p.reaches, Links: p.host.world.net.Changed,
 	})
 	if err != nil {
 		return errors.Join(err, e.Close())
@@ -227,6 +231,7 @@ func (h *host) leaveDisk(s state) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.state = s
+	h.world.ledger.mount(h, s.streams)
 }
 
 // pause stops the host for a while.

@@ -8,12 +8,11 @@ import (
 // join adds a new host to the cluster, as "walle start --join" does: a node writes it into the catalog,
 // and then it starts. It keeps trying, because that node may crash.
 func (h *host) join() {
-	h.take() // there is nothing to disturb before
 	defer h.leave()
 	w := h.world
 	r := w.chance(forJoining, uint64(h.index))
 	time.Sleep(about(r, w.weights.length/20))
-	for !h.admitted(w.hosts[r.IntN(w.weights.hosts)].running()) {
+	for !h.admitted(w.hosts[r.IntN(w.weights.hosts)].running()) && !w.failed() {
 		time.Sleep(100 * time.Millisecond)
 	}
 	h.start()

@@ -1,64 +1,140 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
-	"sync"
+	"slices"
 	"time"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/replication"
-	"github.com/walle-log/walle/replication/node"
 )
 
-// catalogLog has the committed entries of the catalog's log, also those that the nodes have
-// trimmed.
+// catalogLog has the catalog after each entry that was ever written to its log, also after those that the nodes have
+// trimmed, or never committed.
 type catalogLog struct {
-	mu      sync.Mutex // guards entries
-	entries map[replication.EntryID]replication.Entry
+	changes []*change // by id
 }
 
-// keep adds the entries up to last of a disk, unless they are there. They must be committed.
-func (l *catalogLog) keep(disk *memstore.Store, last replication.EntryID) {
+// change is an entry of the catalog's log.
+type change struct {
+	record
+	parent   *change       // nil for the first
+	at       time.Duration // when it was appended
+	snapshot *catalog.Snapshot
+	beaten   bool // another entry with its id is committed, and it is not
+}
+
+// catalogLog replays what the disks have written of the catalog's log.
+func (w *world) catalogLog() (*catalogLog, error) {
+	l := &w.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.entries == nil {
-		l.entries = make(map[replication.EntryID]replication.Entry)
-	}
-	scan := disk.Scan(node.ScanRequest{Stream: replication.SystemStream, From: 1, To: last})
-	defer scan.Close()
-	for scan.Next() {
-		if _, ok := l.entries[scan.Entry().ID]; !ok {
-			l.entries[scan.Entry().ID] = *scan.Entry()
+	log, of := &catalogLog{}, make(map[*record]*change)
+	system := l.lineageLocked(replication.SystemStream)
+	for id := replication.EntryID(1); id <= system.last; id++ {
+		decided := slices.ContainsFunc(system.at[id], func(r *record) bool { return r.committedBy > 0 })
+		for _, r := range system.at[id] {
+			c := &change{record: *r, parent: of[l.parentLocked(r)], at: time.UnixMicro(r.AppendedAt).Sub(w.began), beaten: decided && r.committedBy == 0}
+			if err := c.replay(w.founders()); err != nil {
+				return nil, fmt.Errorf("entry %v of the catalog's log: %w", r.Entry, err)
+			}
+			of[r], log.changes = c, append(log.changes, c)
 		}
 	}
+	return log, nil
 }
 
-// upTo returns a disk that has all entries up to last.
-func (l *catalogLog) upTo(last replication.EntryID) (*logUpTo, error) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	w := replication.Write{Stream: replication.SystemStream, State: &replication.State{First: 1}, Commit: last}
-	for id := replication.EntryID(1); id <= last; id++ {
-		e, ok := l.entries[id]
-		if !ok {
-			return nil, fmt.Errorf("no disk has had entry %d of the catalog's log", id)
-		}
-		w.Entries = append(w.Entries, e)
+// replay sets the snapshot of c.
+func (c *change) replay(founders []catalog.Node) (err error) {
+	w := replication.Write{Stream: replication.SystemStream, State: &replication.State{First: 1}, Commit: c.ID}
+	for _, c := range c.line() {
+		w.Entries = append(w.Entries, c.Entry)
 	}
-	log := &logUpTo{newest: w.Entries[last-1]}
-	_, err := log.Apply([]replication.Write{w}, true)
-	return log, err
+	var disk unsaved
+	if _, err = disk.Apply([]replication.Write{w}, true); err == nil {
+		c.snapshot, err = catalog.Inspect(&disk, &disk, founders)
+	}
+	return err
 }
 
-// logUpTo is a disk with the catalog's log up to an entry, and without a saved catalog.
-type logUpTo struct {
-	memstore.Store
-	newest replication.Entry
+// line returns the log that ends with c.
+func (c *change) line() (line []*change) {
+	for ; c != nil; c = c.parent {
+		line = append(line, c)
+	}
+	slices.Reverse(line)
+	return line
 }
+
+// committed returns the entry that a running node means by a version of the catalog.
+func (l *catalogLog) committed(version replication.EntryID) (best *change) {
+	for _, c := range l.changes {
+		if c.ID == version && !c.beaten && (best == nil || cmp.Less(best.Term, c.Term)) {
+			best = c
+		}
+	}
+	return best
+}
+
+// ends lists the last entries of all logs as they were at a time.
+func (l *catalogLog) ends(at time.Duration) (ends []*change) {
+	for _, c := range l.changes {
+		if c.written < at {
+			ends = append(slices.DeleteFunc(ends, func(e *change) bool { return e == c.parent }), c)
+		}
+	}
+	return ends
+}
+
+// stage is a stream as the catalog describes it from some time on.
+type stage struct {
+	catalog.Desc
+	at      time.Duration
+	dropped bool
+}
+
+// stages returns the stages of all streams, in the order of time. If the catalog was recovered, nodes may have gone by
+// entries that others have replaced.
+func (l *catalogLog) stages(recovered bool) map[replication.StreamID][]stage {
+	stages := make(map[replication.StreamID][]stage)
+	for _, c := range l.changes {
+		if c.beaten && !recovered {
+			continue
+		}
+		var before map[replication.StreamID]catalog.Desc
+		if c.parent != nil {
+			before = described(c.parent.snapshot)
+		}
+		for id, d := range described(c.snapshot) {
+			if before[id].Config.Number != d.Config.Number {
+				stages[id] = append(stages[id], stage{Desc: d, at: c.at})
+			}
+			delete(before, id)
+		}
+		for id, d := range before {
+			stages[id] = append(stages[id], stage{Desc: d, at: c.at, dropped: true})
+		}
+	}
+	for _, list := range stages {
+		slices.SortStableFunc(list, func(a, b stage) int { return cmp.Compare(a.at, b.at) })
+	}
+	return stages
+}
+
+// described returns all streams of a catalog, the system stream among them.
+func described(s *catalog.Snapshot) map[replication.StreamID]catalog.Desc {
+	all := map[replication.StreamID]catalog.Desc{replication.SystemStream: {ID: replication.SystemStream, Name: catalog.SystemName, Config: s.System()}}
+	for d := range s.Streams() {
+		all[d.ID] = d
+	}
+	return all
+}
+
+// unsaved is a disk without a saved catalog.
+type unsaved struct{ memstore.Store }
 
 // Meta and SetMeta implement catalog.Meta.
-func (l *logUpTo) Meta(string) ([]byte, bool, error) { return nil, false, nil }
-func (l *logUpTo) SetMeta(string, []byte) error      { return nil }
-
-// appended returns the time at which the last entry was appended.
-func (l *logUpTo) appended() time.Time { return time.UnixMicro(l.newest.AppendedAt) }
+func (*unsaved) Meta(string) ([]byte, bool, error) { return nil, false, nil }
+func (*unsaved) SetMeta(string, []byte) error      { return nil }

@@ -5,9 +5,6 @@ import (
 	"maps"
 	"slices"
 	"time"
-
-	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/replication"
 )
 
 // checkNames checks everything that clients were told about names against the catalog's
@@ -19,10 +16,10 @@ import (
 // client asked for.
 //
 // A statement that uses a claim may use the old name until the rename is acknowledged.
-func checkNames(h *history, versions []version) error {
-	c := nameCheck{versions: versions, made: make([]*statement, len(versions)), told: make([]int, h.order+2)}
-	ends := make([]*statement, h.order+2) // indexed by order
-	for _, s := range h.statements {
+func checkNames(statements []*statement, lastOrder int, versions []version) error {
+	c := nameCheck{versions: versions, made: make([]*statement, len(versions)), told: make([]int, lastOrder+2)}
+	ends := make([]*statement, lastOrder+2) // indexed by order
+	for _, s := range statements {
 		if s.outcome != open {
 			ends[s.ended.order] = s
 		}
@@ -41,7 +38,7 @@ func checkNames(h *history, versions []version) error {
 		}
 		c.told[order] = max(c.told[order], at)
 	}
-	return c.explained(h.statements)
+	return c.explained(statements)
 }
 
 // version holds the names after an entry of the catalog's log.
@@ -163,31 +160,15 @@ func (c *nameCheck) tell(s *statement) string {
 	return text
 }
 
-// versions reads the catalog's log up to the last entry that any node knows to be
-// committed.
-func (w *world) versions() ([]version, error) {
-	var newest replication.EntryID
-	for _, h := range w.hosts {
-		newest = max(newest, h.running().catalog.Snapshot().Version())
-	}
-	for _, h := range w.hosts {
-		w.log.keep(h.running().disk.Store, newest)
-	}
+// versionsOf returns the names after each entry of the log that ends with last.
+func versionsOf(last *change) []version {
 	versions := []version{{}}
-	for last := replication.EntryID(1); last <= newest; last++ {
-		log, err := w.log.upTo(last)
-		if err != nil {
-			return nil, err
-		}
-		s, err := catalog.Inspect(log, log, w.founders())
-		if err != nil {
-			return nil, err
-		}
-		v := version{at: log.appended().Sub(w.began), names: make(map[string]int)}
-		for d := range s.Streams() {
+	for _, c := range last.line() {
+		v := version{at: c.at, names: make(map[string]int)}
+		for d := range c.snapshot.Streams() {
 			v.names[d.Name] = madeBy(d)
 		}
 		versions = append(versions, v)
 	}
-	return versions, nil
+	return versions
 }

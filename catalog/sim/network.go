@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -141,7 +142,7 @@ func (p *process) Send(envelopes []replication.Envelope) {
 	for _, to := range w.hosts {
 		var frame []replication.Envelope
 		for i := range envelopes {
-			if envelopes[i].To == to.self.ID {
+			if envelopes[i].To == to.self.ID && !p.holdsBack(envelopes[i], to) {
 				frame = append(frame, envelopes[i])
 			}
 		}
@@ -157,6 +158,24 @@ func (p *process) Send(envelopes []replication.Envelope) {
 		}
 		to.arrive(d+p.host.asleep(), func() { to.deliver(frame) })
 	}
+}
+
+// holdsBack reports whether a fault takes care of a message: it is lost, or asks for fewer entries and comes late.
+func (p *process) holdsBack(env replication.Envelope, to *host) bool {
+	h := p.host
+	h.mu.Lock()
+	slow, muted := h.fetch, h.muted
+	h.mu.Unlock()
+	m, fetches := env.Msg.(replication.Fetch)
+	if !fetches || !env.Claim.IsZero() || slow == 0 {
+		return muted != nil && reflect.TypeOf(env.Msg) == reflect.TypeOf(muted)
+	}
+	if d, lost, _ := h.world.net.way(h, to); !lost && slow != stalled {
+		m.MaxBytes = 100
+		env.Msg = m
+		to.arrive(d+slow, func() { to.deliver([]replication.Envelope{env}) })
+	}
+	return true
 }
 
 func (h *host) deliver(frame []replication.Envelope) {

@@ -197,6 +197,7 @@ func (s *session) scan(ctx context.Context, d catalog.Desc) (entries []entry, er
 	defer scan.Close()
 	for scan.Next(ctx) {
 		entries = append(entries, entry{scan.Entry().ID, parsePayload(scan.Entry().Data)})
+		s.process.host.world.ledger.told(d.ID, scan.Entry().ID, scan.Entry().Term)
 	}
 	return entries, scan.Err()
 }
@@ -207,6 +208,8 @@ func (s *session) trim(ctx context.Context, name string, first replication.Entry
 	if err != nil {
 		return d, err
 	}
+	w := s.process.host.world
+	defer w.ledger.askTrim(d.ID, first, w.now())
 	_, err = s.engine.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: d.Config, First: first})
 	return d, err
 }

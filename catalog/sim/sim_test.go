@@ -14,11 +14,12 @@ import (
 )
 
 var (
-	seedsFlag = flag.String("seeds", "1..100", "run `these`: 42, or 1..100000")
-	timesFlag = flag.Int("times", 1, "run each so often: it may be another run")
-	allFlag   = flag.Bool("all", false, "go on after a failure")
-	logsFlag  = flag.Bool("logs", false, "the story has what nodes log, and send each other")
-	sameFlag  = flag.Bool("same", false, "with -times: count the seeds that are the same run each time")
+	seedsFlag   = flag.String("seeds", "1..100", "run `these`: 42, or 1..100000")
+	timesFlag   = flag.Int("times", 1, "run each so often: it may be another run")
+	allFlag     = flag.Bool("all", false, "go on after a failure")
+	logsFlag    = flag.Bool("logs", false, "the story has what nodes log, and send each other")
+	operateFlag = flag.Bool("operate", false, "an operator changes the cluster, and copies and terms are checked")
+	sameFlag    = flag.Bool("same", false, "with -times: count the seeds that are the same run each time")
 )
 
 // TestMain leaves the scheduler few choices: see the package comment.
@@ -35,12 +36,13 @@ func TestSeeds(t *testing.T) {
 	if n, _ := fmt.Sscanf(*seedsFlag, "%d..%d", &first, &last); n == 1 {
 		last = first
 	}
-	same := 0
+	same, struck := 0, make(map[string]int)
 	for seed := first; seed <= last && (*allFlag || !t.Failed()); seed++ {
-		if runSeed(t, seed) {
+		if runSeed(t, seed, struck) {
 			same++
 		}
 	}
+	t.Logf("runs with each fault: %v", struck)
 	if *sameFlag {
 		t.Logf("%d of %d seeds are the same run each time", same, last-first+1)
 	}
@@ -48,15 +50,18 @@ func TestSeeds(t *testing.T) {
 
 // runSeed runs a seed the requested number of times or until it fails, and reports whether
 // all runs were the same.
-func runSeed(t *testing.T, seed uint64) (same bool) {
+func runSeed(t *testing.T, seed uint64, struck map[string]int) (same bool) {
 	if seed%16 == 0 {
 		runtime.GC() // so that it does not happen during a run
 	}
 	var story []string
 	same = true
 	for i := range *timesFlag {
-		o := Options{Seed: seed, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
+		o := Options{Seed: seed, Operate: *operateFlag, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
 		r := Run(o, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
+		for fault := range r.Struck {
+			struck[fault]++
+		}
 		if r.Failure != nil {
 			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./catalog/sim -args -seeds %d -times 50", seed, r.Failure, keep(t, r), seed)
 			return false

@@ -43,7 +43,7 @@ func (c *client) do(s *statement, f func(context.Context, *statement) (catalog.D
 	if errors.As(err, &unheard) { // a warning: the change has been made
 		s.unheard, err = true, nil
 	}
-	s.stream, s.entries = madeBy(d), ran.entries
+	s.stream, s.entries, s.term = madeBy(d), ran.entries, ran.term
 	c.world.history.end(s, err, c.world.now())
 	c.follow(s)
 }
@@ -77,19 +77,34 @@ func madeBy(d catalog.Desc) int { return int(d.Lease % leaseStep / time.Microsec
 
 func (c *client) create() {
 	members, lease := c.members(), time.Duration(1+c.random.IntN(20))*leaseStep
-	age := time.Duration(c.random.Int64N(2) * (1 + c.random.Int64N(int64(maxAge))))
-	c.do(&statement{verb: create, name: c.name, age: age}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
+	limit := c.retention()
+	c.do(&statement{verb: create, name: c.name, age: limit.Age}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
 		d, _, err := c.session.catalog.CreateStream(ctx, catalog.CreateRequest{
-			Name: s.name, Members: members, Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: catalog.Retention{Age: s.age},
+			Name: s.name, Members: members, Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: limit,
 		})
 		return d, err
 	})
 }
 
+// retention returns the limits of a new stream.
+func (c *client) retention() (limit catalog.Retention) {
+	if c.world.weights.unlimited {
+		return limit
+	}
+	switch c.random.IntN(3) {
+	case 0:
+		limit.Age = between(c.random, 1, maxAge)
+	case 1:
+		limit.Bytes = entryBytes * (1 + c.random.Int64N(30))
+	}
+	return limit
+}
+
 // members returns some of the nodes, or nil to let the catalog choose.
 func (c *client) members() (list []string) {
-	nodes := c.session.catalog.Snapshot().Nodes()
-	if c.random.IntN(2) == 0 {
+	s := c.session.catalog.Snapshot()
+	nodes := slices.DeleteFunc(s.Nodes(), func(n catalog.Node) bool { return s.StateOf(n.ID) == catalog.NodeDropped })
+	if c.random.IntN(2) == 0 || len(nodes) == 0 {
 		return nil
 	}
 	for _, i := range c.random.Perm(len(nodes))[:1+c.random.IntN(len(nodes))] {
@@ -132,7 +147,7 @@ func (c *client) claim() {
 		}
 		got, d, err = c.session.claim(ctx, s.name, mode)
 		if err == nil {
-			until = c.session.process.trusts(got)
+			until, s.term = c.session.process.trusts(got), got.Term()
 		}
 		return d, err
 	})
@@ -156,7 +171,7 @@ func (c *client) renew() {
 	c.do(s, func(ctx context.Context, s *statement) (d catalog.Desc, err error) {
 		got, d, err = c.session.renew(ctx, s.name)
 		if err == nil {
-			until = c.session.process.trusts(got)
+			until, s.term = c.session.process.trusts(got), got.Term()
 		}
 		return d, err
 	})
@@ -211,7 +226,9 @@ func (c *client) begin(s *statement, told *sync.WaitGroup) bool {
 		select {
 		case r := <-result:
 			c.hear(p, s)
-			s.first, err = r.First, r.Err
+			if s.first, err = r.First, r.Err; err == nil {
+				c.world.ledger.told(d.ID, r.Last, r.Term)
+			}
 		case <-p.over.Done():
 		}
 		if p.over.Err() != nil {
@@ -245,7 +262,10 @@ func (c *client) trim() {
 	if last == 0 {
 		return
 	}
-	first := replication.EntryID(1 + c.random.Uint64N(uint64(last)))
+	c.trimTo(replication.EntryID(1 + c.random.Uint64N(uint64(last))))
+}
+
+func (c *client) trimTo(first replication.EntryID) {
 	c.do(&statement{verb: trim, name: c.name, first: first}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
 		return c.session.trim(ctx, s.name, s.first)
 	})

@@ -46,21 +46,46 @@ var verbTable = table[verb]{
 
 // faultTable lists the faults.
 var faultTable = table[fault]{
-	{6, crashOne},
-	{3, crashSome},
-	{4, crashAll},
-	{4, closeOne},
-	{4, pauseOne},
-	{4, isolate},
-	{3, deafen},
-	{4, cutOne},
-	{4, slowDisk},
+	{6, fault{"crash of one", crashOne}},
+	{3, fault{"crash of some", crashSome}},
+	{4, fault{"crash of all", crashAll}},
+	{4, fault{"close", closeOne}},
+	{4, fault{"pause", pauseOne}},
+	{4, fault{"isolation", isolate}},
+	{3, fault{"deafness", deafen}},
+	{4, fault{"cut", cutOne}},
+	{4, fault{"slow disk", slowDisk}},
+	{4, fault{"muteness", muteOne}},
+}
+
+// operatedVerbs and operatedFaults are for the runs with an operator. Streams live longer there, and move more often.
+var operatedVerbs = table[verb]{
+	{4, create},
+	{1, drop},
+	{1, rename},
+	{12, claim},
+	{8, renew},
+	{40, insert},
+	{3, release},
+	{10, read},
+	{1, trim},
+	{8, move},
+}
+
+var operatedFaults = table[fault]{
+	{10, fault{"slow copies", slowCopies}},
+	{6, fault{"absence", stayAway}},
+	{6, fault{"operator", operate((*operator).drain)}},
+	{8, fault{"operator", operate((*operator).replace)}},
+	{12, fault{"operator", operate((*operator).giveUp)}},
+	{5, fault{"operator", operate((*operator).loseMajority)}},
 }
 
 // weights are the parameters of a run, drawn from the seed.
 type weights struct {
 	hosts      int // that form the cluster
 	joining    int // hosts that join it later
+	spares     int // hosts that replace lost ones
 	clients    int
 	names      int
 	statements int           // clients stop after so many
@@ -80,6 +105,9 @@ type weights struct {
 	lease      time.Duration                    // of the catalog's writer
 	save       int                              // the catalog is saved after so many changes
 	keep       int                              // the catalog's log keeps so many changes; 0: all
+	unlimited  bool                             // no stream has a retention, so nodes need not look for old entries often
+	bloated    int                              // number of the host whose disk overestimates sizes, from 1; 0: none
+	repair     time.Duration                    // absent nodes are replaced after that time; 0: never
 }
 
 func (w *world) drawWeights() {
@@ -115,6 +143,24 @@ func (w *world) drawWeights() {
 	if r.IntN(2) == 0 {
 		w.weights.drift = 0.1
 	}
+	if w.weights.unlimited = r.IntN(4) > 0; !w.weights.unlimited {
+		w.weights.bloated = r.IntN(w.weights.hosts + 1)
+	}
+	if r.IntN(2) == 0 && w.options.Operate {
+		w.weights.operate(r)
+	}
+}
+
+// operate makes the run one with an operator. Moves and repairs take seconds, so clients are slower.
+func (w *weights) operate(r *rand.Rand) {
+	w.hosts, w.joining, w.spares = [...]int{3, 3, 5}[r.IntN(3)], r.IntN(3), r.IntN(3)
+	w.names, w.clients, w.statements = 1+r.IntN(2), 1+r.IntN(3), 40+r.IntN(80)
+	w.length, w.think = 6*time.Second, scaled(r, 20*time.Millisecond, 200*time.Millisecond)
+	w.every, w.outage = scaled(r, 200*time.Millisecond, time.Second), scaled(r, 100*time.Millisecond, time.Second)
+	w.verbs, w.faults = operatedVerbs, slices.Concat(some(r, operatedFaults), some(r, w.faults))
+	if r.IntN(2) == 0 {
+		w.repair = between(r, 100*time.Millisecond, 2*time.Second)
+	}
 }
 
 // shifted changes the frequencies at random, some to 0. The first element always stays.
@@ -135,4 +181,12 @@ func some[T any](r *rand.Rand, all table[T]) (chosen table[T]) {
 		}
 	}
 	return chosen
+}
+
+// retainEvery returns the time between two trims by retention. Nodes wake 64 times as often, which is a fifth of the cost of a run.
+func (w *weights) retainEvery() time.Duration {
+	if w.unlimited {
+		return time.Hour
+	}
+	return retainEvery
 }

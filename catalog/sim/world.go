@@ -1,8 +1,10 @@
 package sim
 
 import (
+	"cmp"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/catalog"
@@ -11,9 +13,10 @@ import (
 
 // Options configure a run.
 type Options struct {
-	Seed uint64
-	Tell bool // return the story even if the run does not fail
-	Logs bool // include the nodes' logs and messages in the story
+	Seed    uint64
+	Tell    bool // return the story even if the run does not fail
+	Operate bool // an operator changes the cluster, and copies and terms are checked
+	Logs    bool // include the nodes' logs and messages in the story
 }
 
 // Result is the result of a run.
@@ -21,22 +24,26 @@ type Result struct {
 	Seed    uint64
 	Failure error // nil if every check passed
 	Story   []string
+	Struck  map[string]bool // the faults that have happened
 }
 
 // world is one run.
 type world struct {
-	options Options
-	weights weights
-	began   time.Time
-	hosts   []*host
-	net     *network
-	log     catalogLog
-	calls   calls
-	history history
+	options   Options
+	weights   weights
+	began     time.Time
+	hosts     []*host
+	net       *network
+	ledger    ledger
+	calls     calls
+	history   history
+	operating atomic.Bool // the operator is busy
 
-	mu      sync.Mutex    // guards the rest
-	over    chan struct{} // closed when clients must stop
-	failure error         // the first failure
+	mu      sync.Mutex        // guards the rest
+	over    chan struct{}     // closed when clients must stop
+	failure error             // the first failure
+	struck  map[string]bool   // see Result
+	latest  *catalog.Snapshot // see newest
 }
 
 // Run runs a seed. bubble must run its argument in a bubble of testing/synctest.
@@ -46,7 +53,7 @@ func Run(o Options, bubble func(func())) (r Result) {
 		if v := recover(); v != nil { // the bubble panics if goroutines are left
 			w.failure = fmt.Errorf("everything ends\n%v", v)
 		}
-		r = Result{Seed: o.Seed, Failure: w.failure}
+		r = Result{Seed: o.Seed, Failure: w.failure, Struck: w.struck}
 		if r.Failure != nil || o.Tell {
 			r.Story = w.history.story()
 		}
@@ -59,8 +66,9 @@ func (w *world) run() {
 	w.began = time.Now()
 	w.over = make(chan struct{})
 	w.drawWeights()
-	for i := range w.weights.hosts + w.weights.joining {
+	for i := range w.weights.hosts + w.weights.joining + w.weights.spares {
 		w.hosts = append(w.hosts, newHost(w, i))
+		w.hosts[i].busy = i >= w.weights.hosts // there is nothing to disturb before it has joined
 	}
 	w.net = newNetwork(w, len(w.hosts))
 	r := w.chance(forHosts)
@@ -72,8 +80,8 @@ func (w *world) run() {
 	w.play()
 	w.heal()
 	w.check()
-	for _, h := range w.hosts {
-		h.shut()
+	for _, p := range w.processes() {
+		p.host.shut()
 	}
 }
 
@@ -88,6 +96,7 @@ func (w *world) awaitVersion() {
 		}
 		return old
 	})
+	w.newest() // so that there is one while all nodes are down
 }
 
 // play runs clients and faults at the same time.
@@ -96,7 +105,7 @@ func (w *world) play() {
 		c := &client{world: w, number: i + 1, random: w.chance(forClients, uint64(i))}
 		w.calls.start(fmt.Sprintf("client %d", c.number), c.run)
 	}
-	for _, h := range w.hosts[w.weights.hosts:] {
+	for _, h := range w.hosts[w.weights.hosts:][:w.weights.joining] {
 		w.calls.start(fmt.Sprintf("%s joins", h), h.join)
 	}
 	var faults sync.WaitGroup
@@ -134,25 +143,6 @@ func (w *world) stopping() bool {
 	}
 }
 
-// check runs the checkers on the answers that clients got.
-func (w *world) check() {
-	h := &w.history
-	versions, err := w.versions()
-	if err == nil {
-		err = checkNames(h, versions)
-	}
-	w.judge("names are one story", err)
-	w.judge("entries are as told", checkEntries(h.statements))
-	w.judge("leases exclude others", checkLeases(h.trusts))
-	w.judge("grants are as told", checkGrants(h.statements, w.hosts[0].running().catalog.Snapshot()))
-}
-
-func (w *world) judge(checker string, err error) {
-	if err != nil {
-		w.fail(checker, "%v", err)
-	}
-}
-
 // fail records a failure. Only the first one is reported.
 func (w *world) fail(checker, format string, args ...any) {
 	err := fmt.Errorf("%s\n%s", checker, fmt.Sprintf(format, args...))
@@ -161,6 +151,57 @@ func (w *world) fail(checker, format string, args ...any) {
 	defer w.mu.Unlock()
 	if w.failure == nil {
 		w.failure = err
+	}
+}
+
+func (w *world) failed() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.failure != nil
+}
+
+// count records that a fault has happened.
+func (w *world) count(fault string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.struck == nil {
+		w.struck = make(map[string]bool)
+	}
+	w.struck[fault] = true
+}
+
+// processes lists the processes that run now.
+func (w *world) processes() (list []*process) {
+	for _, h := range w.hosts {
+		if p := h.running(); p != nil {
+			list = append(list, p)
+		}
+	}
+	return list
+}
+
+// newest returns the newest catalog that a running node has, or had at an earlier call.
+func (w *world) newest() *catalog.Snapshot {
+	processes := w.processes()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, p := range processes {
+		if _, c := p.parts(); c != nil && caughtUp(c) {
+			s, old := c.Snapshot(), w.latest
+			if old == nil || cmp.Or(cmp.Compare(s.System().Recovered, old.System().Recovered), cmp.Compare(s.Version(), old.Version())) > 0 {
+				w.latest = s
+			}
+		}
+	}
+	return w.latest
+}
+
+func caughtUp(c *catalog.Catalog) bool {
+	select {
+	case <-c.CaughtUp():
+		return true
+	default:
+		return false
 	}
 }
 

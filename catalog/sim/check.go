@@ -1,0 +1,79 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// check runs the checkers on what the disks did, and on the answers that clients got.
+func (w *world) check() {
+	log, err := w.catalogLog()
+	if err != nil {
+		w.judge("names are one story", err)
+		return
+	}
+	if err := w.checkCopies(log); err != nil && w.options.Operate { // it comes first: other failures may follow from it
+		w.failure = errors.Join(fmt.Errorf("copies are kept\n%w", err), w.failure)
+	}
+	if w.failure != nil {
+		return
+	}
+	h := &w.history
+	at, recovered := h.catalogRecovered()
+	stages := log.stages(recovered)
+	revived := w.revived(stages)
+	trusts := slices.DeleteFunc(slices.Clone(h.trusts), func(t *trust) bool { return revived[t.statement.stream] })
+	w.judge("names are one story", w.checkAllNames(log))
+	w.judge("entries are as told", w.checkAllEntries(stages))
+	w.judge("leases exclude others", checkLeases(trusts))
+	if w.options.Operate {
+		w.judge("terms grow", checkTerms(trusts))
+	}
+	lasting := h.only(func(s *statement) bool { return s.began.at >= at || s.outcome != done })
+	w.judge("grants are as told", checkGrants(lasting, w.newest()))
+}
+
+// checkAllNames checks the names against the catalog's log. A recovery of the catalog may cut off the end of that log. So the
+// answers before it must fit one of the logs that disks had then, and those after it the log that the nodes have now.
+func (w *world) checkAllNames(log *catalogLog) (err error) {
+	h := &w.history
+	at, recovered := h.catalogRecovered()
+	if recovered {
+		before := h.only(func(s *statement) bool { return s.ended.at < at })
+		for _, end := range log.ends(at) {
+			if err = checkNames(before, h.order, versionsOf(end)); err == nil {
+				break
+			}
+		}
+	}
+	after := h.only(func(s *statement) bool { return s.began.at >= at })
+	return errors.Join(err, checkNames(after, h.order, versionsOf(log.committed(w.newest().Version()))))
+}
+
+// checkAllEntries checks the entries without any excuse up to the first recovery, and then without those that recoveries
+// have given up.
+func (w *world) checkAllEntries(stages map[replication.StreamID][]stage) error {
+	h := &w.history
+	sized := make(map[int]replication.EntryID)
+	w.ledger.mu.Lock()
+	for _, d := range w.ledger.deletions { // checkCopies has judged them
+		if list := stages[d.stream]; d.trim && len(list) > 0 && list[0].Retention.Bytes > 0 {
+			sized[madeBy(list[0].Desc)] = max(sized[madeBy(list[0].Desc)], d.ID+1)
+		}
+	}
+	w.ledger.mu.Unlock()
+	if len(h.recoveries) == 0 {
+		return checkEntries(h.statements, sized, nil)
+	}
+	before := h.only(func(s *statement) bool { return s.ended.at < h.recoveries[0].at })
+	return errors.Join(checkEntries(before, sized, nil), checkEntries(h.statements, sized, w.forfeited(stages)))
+}
+
+func (w *world) judge(checker string, err error) {
+	if err != nil {
+		w.fail(checker, "%v", err)
+	}
+}

@@ -1,0 +1,275 @@
+package sim
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/engine/store/memstore"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// ledger knows every entry that was ever written, which disks hold it now, and when one of them gave it up. It
+// learns that from the disks and the clients, and never asks a node. An entry is identified by its chain, so it does
+// not matter under which stream a disk keeps it.
+type ledger struct {
+	mu        sync.Mutex // guards the rest, and the records
+	records   map[replication.Chain]*record
+	streams   map[replication.StreamID]*lineage
+	disks     map[*host]*content
+	deletions []deletion
+}
+
+// record is an entry that some disk has written.
+type record struct {
+	replication.Entry
+	stream  replication.StreamID
+	config  replication.ConfigNumber // of the replica that wrote it first
+	written time.Duration
+	// committedBy is at or above the term that has committed it; 0 while no disk or client has said that one did.
+	committedBy replication.Term
+	trimmed     bool          // some replica begins after it
+	trimAsked   time.Duration // when a client first asked to trim it; 0: never
+}
+
+// lineage is all that was written of a stream. Several entries may have one id, so they form a tree.
+type lineage struct {
+	at       map[replication.EntryID][]*record
+	began    time.Duration       // when a disk first wrote something of it
+	last     replication.EntryID // the highest id
+	promised replication.Term    // the highest on any disk
+}
+
+// content is what a host's disk holds.
+type content struct {
+	current *memstore.Store
+	durable *memstore.Store
+	lost    time.Duration // when the disk was lost; 0 while it exists
+}
+
+// deletion is a change of a disk that has deleted or hidden a committed entry.
+type deletion struct {
+	*record
+	host    *host
+	at      time.Duration
+	config  replication.ConfigNumber // of the replica
+	trim    bool                     // the replica now begins after the entry
+	last    replication.EntryID      // of the stream at that time
+	holders []*host                  // the other disks with the entry, lost ones among them
+}
+
+func (l *ledger) lineageLocked(id replication.StreamID) *lineage {
+	if l.streams == nil {
+		l.streams, l.records = make(map[replication.StreamID]*lineage), make(map[replication.Chain]*record)
+	}
+	if l.streams[id] == nil {
+		l.streams[id] = &lineage{at: make(map[replication.EntryID][]*record)}
+	}
+	return l.streams[id]
+}
+
+// began returns when a disk first wrote something of a stream.
+func (l *ledger) began(id replication.StreamID) time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.lineageLocked(id).began
+}
+
+// mount records what a disk holds when a process starts or ends.
+func (l *ledger) mount(h *host, s *memstore.Store) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.disks == nil {
+		l.disks = make(map[*host]*content)
+	}
+	l.disks[h] = &content{current: s, durable: s}
+}
+
+// synced records what a disk keeps in a crash.
+func (l *ledger) synced(h *host, s *memstore.Store) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.disks[h].durable = s
+}
+
+// lose records the loss of a disk.
+func (l *ledger) lose(h *host) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.disks[h].lost = h.world.now()
+}
+
+// changed records a change of a disk. after is its new content. A change without writes may be anything.
+func (l *ledger) changed(h *host, after *memstore.Store, writes []replication.Write) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	before := l.disks[h].current
+	l.disks[h].current = after
+	var suspects []replication.StreamID
+	if writes == nil {
+		suspects, _ = before.Streams()
+	}
+	for i := range writes {
+		w := &writes[i]
+		l.wroteLocked(h, before, after, w)
+		if mayHide(before, w) && !slices.Contains(suspects, w.Stream) {
+			suspects = append(suspects, w.Stream)
+		}
+	}
+	for _, id := range suspects {
+		l.compareLocked(h, before, after, id)
+	}
+}
+
+// mayHide reports whether a write can take an entry from a disk.
+func mayHide(disk *memstore.Store, w *replication.Write) bool {
+	l, _, _ := disk.Load(w.Stream)
+	return l.Tail != nil && (w.Truncate || w.Below > 0 || len(w.Entries) > 0 && w.Entries[0].ID <= l.Tail.ID ||
+		w.State != nil && (w.State.First != l.State.First || len(w.State.Gaps) > 0))
+}
+
+// wroteLocked records the new entries of a write, and those that it says are committed.
+func (l *ledger) wroteLocked(h *host, before, after *memstore.Store, w *replication.Write) {
+	s := l.lineageLocked(w.Stream)
+	now, _, _ := after.Load(w.Stream)
+	s.began = cmp.Or(s.began, h.world.now())
+	s.promised = max(s.promised, now.State.Promised)
+	for r := l.records[now.State.Base.Chain]; r != nil && !r.trimmed; r = l.parentLocked(r) {
+		r.trimmed = true
+	}
+	for _, e := range w.Entries {
+		if l.records[e.Chain] == nil {
+			r := &record{Entry: e, stream: w.Stream, config: now.State.Config.Number, written: h.world.now()}
+			l.records[e.Chain], s.at[e.ID], s.last = r, append(s.at[e.ID], r), max(s.last, e.ID)
+		}
+	}
+	if was, _, _ := before.Load(w.Stream); w.Commit > was.Commit {
+		for _, c := range readable(after, w.Stream, was.Commit+1, w.Commit) {
+			l.commitLocked(l.records[c])
+		}
+	}
+}
+
+// commitLocked records that an entry is committed, and so all before it.
+func (l *ledger) commitLocked(r *record) {
+	for ; r != nil && r.committedBy == 0; r = l.parentLocked(r) {
+		r.committedBy = l.streams[r.stream].promised
+	}
+}
+
+// parentLocked returns the entry before r; nil if there is none.
+func (l *ledger) parentLocked(r *record) *record {
+	for _, p := range l.streams[r.stream].at[r.ID-1] {
+		if p.Chain.Next(r.Sum) == r.Chain {
+			return p
+		}
+	}
+	return nil
+}
+
+// told records that a client was told of an entry, which therefore is committed.
+func (l *ledger) told(stream replication.StreamID, id replication.EntryID, term replication.Term) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, r := range l.lineageLocked(stream).at[id] {
+		if r.Term == term {
+			l.commitLocked(r)
+		}
+	}
+}
+
+// askTrim records that a client has asked, since some time, to trim the entries below first that exist now.
+func (l *ledger) askTrim(stream replication.StreamID, first replication.EntryID, since time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id, list := range l.lineageLocked(stream).at {
+		for _, r := range list {
+			if id < first {
+				r.trimAsked = min(since, cmp.Or(r.trimAsked, since))
+			}
+		}
+	}
+}
+
+// compareLocked records the committed entries that a disk had under a stream, and does not have any more.
+func (l *ledger) compareLocked(h *host, before, after *memstore.Store, id replication.StreamID) {
+	had, has := readable(before, id, 1, math.MaxInt64), readable(after, id, 1, math.MaxInt64)
+	if len(has) >= len(had) && slices.Equal(has[:len(had)], had) {
+		return
+	}
+	was, _, _ := before.Load(id)
+	now, exists, _ := after.Load(id)
+	for _, c := range had {
+		r := l.records[c]
+		trim := exists && r.ID < now.State.First
+		// A replica obeys the newest writer that it knows. That one may drop a tail which a later one commits elsewhere.
+		outdated := exists && !trim && r.ID > was.Commit && now.State.Promised < r.committedBy
+		// The catalog trims its log as it likes. A copy that has missed a trim may go as if it had not.
+		needless := r.trimmed && (!trim || r.stream == replication.SystemStream)
+		if r.committedBy == 0 || outdated || needless || slices.Contains(has, c) || holds(after, r) {
+			continue
+		}
+		l.deletions = append(l.deletions, deletion{
+			record: r, host: h, at: h.world.now(), config: was.State.Config.Number, trim: trim,
+			last: l.streams[r.stream].last, holders: l.holdersLocked(r),
+		})
+	}
+}
+
+// holdersLocked lists the disks that hold an entry durably, lost ones among them.
+func (l *ledger) holdersLocked(r *record) (hosts []*host) {
+	for h, c := range l.disks {
+		if holds(c.current, r) && holds(c.durable, r) {
+			hosts = append(hosts, h)
+		}
+	}
+	slices.SortFunc(hosts, func(a, b *host) int { return a.index - b.index })
+	return hosts
+}
+
+// holds reports whether a disk has an entry, in a replica or in a copy that is set aside.
+func holds(disk *memstore.Store, r *record) bool {
+	under := func(id replication.StreamID) bool { return slices.Contains(readable(disk, id, r.ID, r.ID), r.Chain) }
+	if under(r.stream) {
+		return true
+	}
+	ids, _ := disk.Streams()
+	return slices.ContainsFunc(ids, under)
+}
+
+// readable lists those of the entries from..to that a disk has under a stream, and that its state does not hide.
+func readable(disk *memstore.Store, id replication.StreamID, from, to replication.EntryID) (chains []replication.Chain) {
+	l, ok, _ := disk.Load(id)
+	if !ok {
+		return nil
+	}
+	scan := disk.Scan(node.ScanRequest{Stream: id, From: max(from, l.State.First), To: to})
+	defer scan.Close()
+	for scan.Next() {
+		e := scan.Entry()
+		if !slices.ContainsFunc(l.State.Gaps, func(g replication.Gap) bool { return g.Lo <= e.ID && e.ID <= g.Hi }) {
+			chains = append(chains, e.Chain)
+		}
+	}
+	return chains
+}
+
+// heldBy returns all entries that some of the hosts hold durably.
+func (l *ledger) heldBy(hosts []*host) map[replication.Chain]bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	held := make(map[replication.Chain]bool)
+	for _, h := range hosts {
+		disk := l.disks[h].durable
+		ids, _ := disk.Streams()
+		for _, id := range ids {
+			for _, c := range readable(disk, id, 1, math.MaxInt64) {
+				held[c] = true
+			}
+		}
+	}
+	return held
+}

@@ -1,0 +1,277 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/replication"
+)
+
+// operator runs the cluster with the documented commands. A run has one, who does one thing at a time, while clients
+// and other faults go on.
+type operator struct{ client }
+
+func newOperator(w *world, r *rand.Rand) *operator { return &operator{client{world: w, random: r}} }
+
+// operate makes a fault of a task of the operator. It is left out while the operator is busy. A task may need a cluster
+// that works, so it can outlast the other faults.
+func operate(task func(*operator)) func(*world, *rand.Rand) {
+	return func(w *world, r *rand.Rand) {
+		if w.operating.CompareAndSwap(false, true) {
+			w.calls.start("the operator's task", func() {
+				defer w.operating.Store(false)
+				task(newOperator(w, r))
+			})
+		}
+	}
+}
+
+// commandTimeout limits each command of the operator, and retryAfter is the pause before the next try.
+const (
+	commandTimeout = 5 * time.Second
+	retryAfter     = 200 * time.Millisecond
+)
+
+// try runs a command on a random node, and reports whether it has succeeded.
+func (o *operator) try(command func(context.Context) error) bool {
+	hosts := o.world.living()
+	p := hosts[o.random.IntN(len(hosts))].running()
+	if p == nil || !p.connect() {
+		return false
+	}
+	defer p.sessions.Done()
+	o.session = newSession(p)
+	ctx, cancel := context.WithTimeout(p.serving, commandTimeout)
+	defer cancel()
+	return command(ctx) == nil
+}
+
+// insist repeats a command until it succeeds, or the run has failed.
+func (o *operator) insist(command func(context.Context) error) {
+	for !o.try(command) && !o.world.failed() {
+		time.Sleep(retryAfter)
+	}
+}
+
+// setState is ALTER NODE, or DROP NODE with FORCE.
+func (o *operator) setState(h *host, to catalog.NodeState) {
+	o.world.tell("the operator wants %s to be %v", h, to)
+	o.insist(func(ctx context.Context) error {
+		s, err := o.session.catalog.Refresh(ctx)
+		if err == nil && s.StateOf(h.self.ID) != to {
+			_, err = o.session.catalog.ChangeNode(ctx, h.self.Name, to, true)
+		}
+		return err
+	})
+}
+
+// drain drains a node for a while, and makes it active again.
+func (o *operator) drain() {
+	hosts := o.world.living()
+	h := hosts[o.random.IntN(len(hosts))]
+	o.setState(h, catalog.NodeDraining)
+	o.world.count("drain")
+	time.Sleep(between(o.random, time.Second, 5*time.Second))
+	o.setState(h, catalog.NodeActive)
+}
+
+// replace loses the disk of a node, drops the node, and adds a new one.
+func (o *operator) replace() {
+	w := o.world
+	for _, h := range w.take(o.random, 1) {
+		if system := w.newest().System(); len(system.Members) < 3 || system.Old != nil || slices.ContainsFunc(system.Members, w.isLost) {
+			h.leave() // the catalog might lose its majority
+			return
+		}
+		h.crash(o.random)
+		h.loseDisk()
+		w.lasts(o.random)
+		o.setState(h, catalog.NodeDropped)
+		w.count("lost disk")
+		o.insist(o.rescue)
+		o.addNode()
+	}
+}
+
+// addNode lets a spare host join, if there is one.
+func (o *operator) addNode() {
+	w := o.world
+	for _, h := range w.hosts[w.weights.hosts+w.weights.joining:] {
+		if h.spare() {
+			o.insist(func(ctx context.Context) error { return o.session.catalog.Admit(ctx, h.self) })
+			h.start()
+			h.leave()
+			w.count("replacement")
+			return
+		}
+	}
+}
+
+// rescue recovers the streams that have lost a majority of their disks, and drops those that have lost all. It returns nil
+// if it has found none.
+func (o *operator) rescue(ctx context.Context) error {
+	s, err := o.session.catalog.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	for d := range s.Streams() {
+		survivors := o.world.hostsOf(d.Config, func(h *host) bool { return !o.world.isLost(h.self.ID) })
+		if !needsRecovery(d.Config, survivors) {
+			continue
+		}
+		if err = fmt.Errorf("stream %q has no majority", d.Name); len(survivors) > 0 {
+			_ = o.session.recover(ctx, d, survivors) // the next call sees whether it worked
+		} else {
+			o.name = d.Name
+			o.drop()
+		}
+	}
+	return err
+}
+
+// needsRecovery reports whether a stream cannot go on with survivors alone. A change whose new members are lost is taken back.
+func needsRecovery(c replication.Configuration, survivors []*host) bool {
+	if c.Old != nil {
+		c = replication.Configuration{Members: c.Old}
+	}
+	return !c.Majority(func(n replication.NodeID) bool { return slices.Contains(idsOf(survivors), n) })
+}
+
+// giveUp takes a majority of a stream's members down, and recovers the stream without them. Then they come back with
+// their data.
+func (o *operator) giveUp() {
+	w := o.world
+	s := w.newest()
+	d, ok := s.Stream(o.pick())
+	if !ok {
+		return
+	}
+	var gone []*host
+	survives := func(h *host) bool { return !slices.Contains(gone, h) && !w.isLost(h.self.ID) }
+	members := w.hostsOf(d.Config, survives)
+	o.random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
+	for _, h := range members {
+		gone = append(gone, h)
+		if needsRecovery(s.System(), w.hostsOf(s.System(), survives)) || len(gone) == len(members) || !h.take() {
+			gone = gone[:len(gone)-1]
+			continue
+		}
+		defer h.leave()
+		if survivors := w.hostsOf(d.Config, survives); needsRecovery(d.Config, survivors) {
+			o.recoverWithout(d, gone, survivors)
+			return
+		}
+	}
+}
+
+// recoverWithout recovers a stream while some hosts are down. They start when all running nodes know the outcome: until then,
+// they and such a node could go on by themselves.
+func (o *operator) recoverWithout(d catalog.Desc, gone, survivors []*host) {
+	w := o.world
+	for _, h := range gone {
+		h.crash(o.random)
+		defer h.start()
+	}
+	asked := len(w.history.recoveriesSoFar())
+	for range 5 {
+		if o.try(func(ctx context.Context) error { return o.session.recover(ctx, d, survivors) }) {
+			break
+		}
+		time.Sleep(retryAfter)
+	}
+	if len(w.history.recoveriesSoFar()) == asked {
+		return
+	}
+	w.within(commandTimeout, func() (behind []string) {
+		for _, p := range w.processes() {
+			if _, c := p.parts(); c != nil {
+				if now, ok := c.Snapshot().StreamByID(d.ID); ok && now.Config.Number <= d.Config.Number {
+					behind = append(behind, p.String())
+				}
+			}
+		}
+		return behind
+	})
+}
+
+// loseMajority loses a majority of the disks with the catalog, and recovers the cluster from one node. That one may have
+// been down for a while, and missed that a stream has moved.
+func (o *operator) loseMajority() {
+	w := o.world
+	_, again := w.history.catalogRecovered()
+	if again || len(w.living()) < 2 || slices.ContainsFunc(w.hosts[:w.weights.hosts+w.weights.joining], (*host).spare) {
+		return
+	}
+	for _, survivor := range w.take(o.random, 1) {
+		survivor.crash(o.random)
+		if o.random.IntN(3) > 0 {
+			o.try(func(ctx context.Context) error {
+				_, err := o.session.catalog.MoveStream(ctx, o.pick(), catalog.Placement{Members: o.members()})
+				return err
+			})
+			time.Sleep(between(o.random, 0, 4*time.Second))
+		}
+		others := slices.DeleteFunc(w.living(), func(h *host) bool { return h == survivor })
+		for _, h := range others {
+			for !h.take() {
+				time.Sleep(retryAfter)
+			}
+		}
+		o.recoverCluster(survivor, others)
+	}
+}
+
+// recoverCluster stops all other hosts, loses so many that the catalog has no majority, and goes on with the catalog of
+// survivor, if walle recover accepts that. All the hosts are reserved.
+func (o *operator) recoverCluster(survivor *host, others []*host) {
+	w := o.world
+	system := w.newest().System()
+	var lost []*host
+	for _, i := range o.random.Perm(len(others)) {
+		h := others[i]
+		h.crash(o.random)
+		left := w.hostsOf(system, func(h *host) bool { return !slices.Contains(lost, h) && !w.isLost(h.self.ID) })
+		if system.Has(h.self.ID) && !needsRecovery(system, left) {
+			lost = append(lost, h)
+		}
+	}
+	left := w.hostsOf(system, func(h *host) bool { return !slices.Contains(lost, h) && !w.isLost(h.self.ID) })
+	if !needsRecovery(system, left) || survivor.recoverCatalog(lost) != nil {
+		lost = nil
+	}
+	survivor.start()
+	if _, c := survivor.running().parts(); lost != nil {
+		select {
+		case <-c.CaughtUp():
+		case <-time.After(healing / 2):
+			w.fail("a recovered node serves", "%s has not caught up after %v", survivor, healing/2)
+		}
+	}
+	survivor.leave()
+	for _, h := range others {
+		if !slices.Contains(lost, h) {
+			h.start()
+			h.leave()
+		}
+	}
+	for _, h := range lost {
+		o.setState(h, catalog.NodeDropped) // the survivor may not have known it
+		o.addNode()
+	}
+	o.insist(o.rescue)
+}
+
+// trimHoles trims the streams beyond the entries that no disk has any more.
+func (o *operator) trimHoles(ctx context.Context) error {
+	for d := range o.session.catalog.Snapshot().Streams() {
+		if hole := o.world.hole(d); hole > 0 {
+			o.name = d.Name
+			o.trimTo(hole + 1)
+		}
+	}
+	return ctx.Err()
+}

@@ -75,6 +75,7 @@ func (*streamRecovered) kind() byte  { return 7 }
 func (*streamRestored) kind() byte   { return 9 }
 func (*clusterRecovered) kind() byte { return 10 }
 func (*rightsChanged) kind() byte    { return 11 }
+func (*versionRaised) kind() byte    { return 12 }
 
 func newChange(kind byte) change {
 	switch kind {
@@ -100,6 +101,8 @@ func newChange(kind byte) change {
 		return new(streamRestored)
 	case 11:
 		return new(rightsChanged)
+	case 12:
+		return new(versionRaised)
 	}
 	return nil
 }

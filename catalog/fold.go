@@ -112,6 +112,8 @@ func (f *fold) change(e *replication.Entry, c change) outcome {
 		return f.alter(e, c)
 	case *streamMoved:
 		return f.move(c)
+	case *versionRaised:
+		return f.raiseVersionPastLost()
 	case *nodeChanged:
 		return f.changeNode(c)
 	case *streamRecovered:

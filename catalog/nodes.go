@@ -42,9 +42,16 @@ func (s *Snapshot) Refusal(n Node) error {
 	return nil
 }
 
-// FindNode finds a node that can be changed, in a fresh snapshot.
-func (c *Catalog) FindNode(ctx context.Context, name string) (*Snapshot, Node, error) {
-	if err := c.requires(ctx, VersionMembership, "A change of the nodes"); err != nil {
+// changeOfNodes names the statements about nodes in an error.
+const changeOfNodes = "A change of the nodes"
+
+// FindNode finds a node that can get a state, in a fresh snapshot.
+func (c *Catalog) FindNode(ctx context.Context, name string, to NodeState) (*Snapshot, Node, error) {
+	requires := c.requires
+	if to == NodeDropped {
+		requires = c.requiresOfRunning
+	}
+	if err := requires(ctx, VersionMembership, changeOfNodes); err != nil {
 		return nil, Node{}, err
 	}
 	s, err := c.Refresh(ctx)
@@ -61,12 +68,15 @@ func (c *Catalog) FindNode(ctx context.Context, name string) (*Snapshot, Node, e
 // ChangeNode changes the state of a node: it is drained, made active again, or dropped. changed is
 // false if the node has that state already. A node with replicas is dropped only with force.
 func (c *Catalog) ChangeNode(ctx context.Context, name string, to NodeState, force bool) (changed bool, err error) {
-	s, n, err := c.FindNode(ctx, name)
+	s, n, err := c.FindNode(ctx, name, to)
 	if err != nil || s.StateOf(n.ID) == to {
 		return false, err
 	}
 	if to == NodeDropped {
 		if err := c.droppable(s, n, force); err != nil {
+			return false, err
+		}
+		if err := c.upgradeWithoutLost(ctx, VersionMembership, changeOfNodes); err != nil {
 			return false, err
 		}
 	}

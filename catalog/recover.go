@@ -14,7 +14,7 @@ import (
 // are members of d, the stream as the caller has checked it. Entries that only the other members have
 // are lost, also if they were acknowledged.
 func (c *Catalog) RecoverStream(ctx context.Context, d Desc, survivors []replication.NodeID) (Desc, error) {
-	if err := c.requires(ctx, VersionPlacement, "Recovery"); err != nil {
+	if err := c.upgradeWithoutLost(ctx, VersionPlacement, "Recovery"); err != nil {
 		return Desc{}, engine.Named(err, d.Name)
 	}
 	out, err := c.propose(ctx, "alter", &streamRecovered{ID: d.ID, Named: d.Name, From: d.Config.Number, Survivors: survivors})

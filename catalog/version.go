@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
 )
 
 // ClusterVersion is a version of the formats that nodes exchange and store. A cluster's
@@ -73,10 +74,11 @@ func (c *Catalog) requires(ctx context.Context, v ClusterVersion, what string) e
 		if s.cluster >= v {
 			return nil
 		}
-		if slices.ContainsFunc(s.nodes, func(n stateNode) bool { return n.Version != "" && n.Newest < v }) {
+		if old := slices.DeleteFunc(s.OlderThan(v), s.neverRan); len(old) > 0 {
 			return &engine.Error{Op: "check", Kind: engine.KindUnsupported,
 				Detail: fmt.Sprintf("%s is not supported before all nodes are upgraded.", what),
-				Hint:   fmt.Sprintf("Upgrade every node. Then cluster_version in walle.nodes is at least %d.", v)}
+				Hint: fmt.Sprintf("Upgrade %s. Then cluster_version in walle.nodes is at least %d. If a node is lost for good, use DROP NODE … FORCE.",
+					s.names(old), v)}
 		}
 		select {
 		case <-replaced:
@@ -84,6 +86,75 @@ func (c *Catalog) requires(ctx context.Context, v ClusterVersion, what string) e
 			return c.ended(ctx, "check")
 		}
 	}
+}
+
+// OlderThan lists the nodes that are not known to support version v. Dropped nodes do not count.
+func (s *Snapshot) OlderThan(v ClusterVersion) (old []replication.NodeID) {
+	for _, n := range s.nodes {
+		if n.state != NodeDropped && n.Newest < v {
+			old = append(old, n.ID)
+		}
+	}
+	return old
+}
+
+// neverRan reports whether a node has not announced itself yet.
+func (s *Snapshot) neverRan(id replication.NodeID) bool {
+	n, _ := s.NodeByID(id)
+	return n.Version == ""
+}
+
+// A node that is lost before its upgrade would hold the cluster's version down for ever, and the statements that
+// deal with lost nodes need a newer one. So these statements only need the nodes that run to be upgraded. They
+// first write an entry that raises the version. A node that was only down cannot read that entry with its old
+// program, and goes on once it is upgraded.
+
+// versionRaised gives the cluster VersionCopies, whatever its nodes have announced. It is written in that format.
+type versionRaised struct{}
+
+func (*versionRaised) encode(*encoder) {}
+func (*versionRaised) decode(*decoder) {}
+
+func (f *fold) raiseVersionPastLost() outcome {
+	f.now.cluster = max(f.now.cluster, VersionCopies)
+	return outcome{}
+}
+
+// requiresOfRunning is like requires, but leaves out the nodes that are not connected.
+func (c *Catalog) requiresOfRunning(ctx context.Context, v ClusterVersion, what string) error {
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	for replaced := c.Watch(); c.Snapshot().cluster < v; replaced = c.Watch() {
+		s, err := c.Refresh(ctx)
+		if err != nil {
+			return err
+		}
+		running := slices.DeleteFunc(s.OlderThan(VersionCopies), func(n replication.NodeID) bool { return !c.cfg.Alive(n) })
+		if s.cluster >= v || len(running) == 0 {
+			return nil
+		}
+		if old := slices.DeleteFunc(running, s.neverRan); len(old) > 0 {
+			return &engine.Error{Op: "check", Kind: engine.KindUnsupported,
+				Detail: fmt.Sprintf("%s is not supported before all nodes that run are upgraded.", what),
+				Hint:   fmt.Sprintf("Upgrade %s. Nodes that are lost need no upgrade.", s.names(old))}
+		}
+		select {
+		case <-replaced:
+		case <-ctx.Done():
+			return c.ended(ctx, "check")
+		}
+	}
+	return nil
+}
+
+// upgradeWithoutLost gives the cluster at least version v, if the nodes that run allow it. v is VersionCopies at most.
+func (c *Catalog) upgradeWithoutLost(ctx context.Context, v ClusterVersion, what string) error {
+	if err := c.requiresOfRunning(ctx, v, what); err != nil || c.Snapshot().cluster >= v {
+		return err
+	}
+	req := requestID(c.cfg.Random())
+	_, err := c.request(ctx, "alter", req, encodeChange(VersionCopies, req, &versionRaised{}))
+	return err
 }
 
 // raiseVersion raises the cluster's version to the newest that all nodes support.

@@ -93,7 +93,7 @@ func (s *session) explainMove(ctx context.Context, stmt *sql.AlterStream) (*quer
 }
 
 func (s *Server) explainAlterNode(ctx context.Context, stmt *sql.AlterNode) (*query.ExplainNode, error) {
-	snapshot, n, err := s.cfg.Catalog.FindNode(ctx, stmt.Node)
+	snapshot, n, err := s.cfg.Catalog.FindNode(ctx, stmt.Node, catalog.NodeDraining)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +107,7 @@ func (s *Server) explainAlterNode(ctx context.Context, stmt *sql.AlterNode) (*qu
 }
 
 func (s *Server) explainDropNode(ctx context.Context, stmt *sql.DropNode) (*query.ExplainNode, error) {
-	snapshot, n, err := s.cfg.Catalog.FindNode(ctx, stmt.Node)
+	snapshot, n, err := s.cfg.Catalog.FindNode(ctx, stmt.Node, catalog.NodeDropped)
 	if err != nil {
 		return nil, err
 	}

@@ -69,7 +69,7 @@ func (s *session) dropNode(ctx context.Context, stmt *sql.DropNode) (*result, er
 		return nil, err
 	}
 	if stmt.Force {
-		snapshot, n, err := s.server.cfg.Catalog.FindNode(ctx, stmt.Node)
+		snapshot, n, err := s.server.cfg.Catalog.FindNode(ctx, stmt.Node, catalog.NodeDropped)
 		if err == nil {
 			err = s.server.checkLoss(ctx, snapshot, n)
 		}

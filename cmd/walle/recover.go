@@ -97,6 +97,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 		return err
 	}
 	r.tell(left)
+	r.tellUpgrades(lost)
 	if !r.sure {
 		fmt.Fprint(r.out, "\nNothing is changed yet. To go on without these nodes, run the command again with --yes.\n")
 		return nil
@@ -210,6 +211,14 @@ func (r *recovery) tell(left catalog.Left) {
 		line("lost", fmt.Sprintf("%s without a replica on the remaining nodes: %s", counted(n, "stream"), shortList(left.Gone)))
 	}
 	line("never again", fmt.Sprintf("%s must not run with their old data. Remove their data directories.", names))
+}
+
+// tellUpgrades names the remaining nodes whose release cannot read a recovered catalog.
+func (r *recovery) tellUpgrades(lost []replication.NodeID) {
+	old := slices.DeleteFunc(r.catalog.OlderThan(catalog.VersionPlacement), func(n replication.NodeID) bool { return slices.Contains(lost, n) })
+	if len(old) > 0 {
+		fmt.Fprintf(r.out, "  %-16sStart %s with this release: the older one cannot read a recovered catalog.\n", "upgrade", r.names(old))
+	}
 }
 
 func counted(n int, what string) string {

@@ -1,0 +1,74 @@
+package catalog_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// halfUpgraded returns a cluster of n founders, of which only the first ones have announced a cluster version. The
+// others are down. One more node may join.
+func halfUpgraded(t *testing.T, n, upgraded int) *fixture {
+	f := foundedBy(t, n+1, 0, 0)
+	f.founders = n
+	for i := upgraded; i < n; i++ {
+		f.kill(i)
+	}
+	for i := range upgraded {
+		f.open(i)
+	}
+	if v := f.agree().ClusterVersion(); v != catalog.VersionFirst {
+		t.Fatalf("the cluster has version %d", v)
+	}
+	return f
+}
+
+// Nodes that are lost before their upgrade must not keep the cluster from replacing them.
+func TestDropNodesThatWereNotUpgraded(t *testing.T) {
+	f := halfUpgraded(t, 5, 3)
+	for _, name := range []string{"n4", "n5"} {
+		if _, err := f.catalogs[0].ChangeNode(f.ctx, name, catalog.NodeDropped, true); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f.close(1) // its saved catalog must keep the dropped nodes
+	f.open(1)
+	f.join(5, 1)
+	s, err := f.catalogs[1].Refresh(f.ctx)
+	if err != nil || s.ClusterVersion() != catalog.VersionNewest || s.StateOf(f.Nodes[3].Peer.ID) != catalog.NodeDropped {
+		t.Fatalf("version %d, n4 is %v: %v", s.ClusterVersion(), s.StateOf(f.Nodes[3].Peer.ID), err)
+	}
+}
+
+// A stream that needs such a node must be able to go on without it, or the node could never be dropped.
+func TestRecoverStreamBeforeUpgrade(t *testing.T) {
+	f := halfUpgraded(t, 3, 2)
+	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n1", "n3"}})
+	if err == nil {
+		d, err = f.catalogs[0].RecoverStream(f.ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID})
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.append(0, d, "goes on")
+}
+
+// A node that runs an older release could not read the catalog any more.
+func TestDropNodeWaitsForRunningNodes(t *testing.T) {
+	f := halfUpgraded(t, 5, 3)
+	f.Nodes[3].Start()
+	f.await("a link to n4", func() bool { return f.alive(0)(f.Nodes[3].Peer.ID) })
+	if err := f.catalogs[0].AnnounceOther(f.ctx, catalog.Node{ID: f.Nodes[3].Peer.ID, Name: "n4", Version: "first"}); err != nil {
+		t.Fatal(err)
+	}
+	_, err := f.catalogs[0].ChangeNode(f.ctx, "n5", catalog.NodeDropped, true)
+	if hint := wantKind(t, err, engine.KindUnsupported).Hint; !strings.HasPrefix(hint, "Upgrade n4.") {
+		t.Errorf("the hint is %q", hint)
+	}
+	if v := f.agree().ClusterVersion(); v != catalog.VersionFirst {
+		t.Errorf("the cluster has version %d", v)
+	}
+}

@@ -29,9 +29,11 @@ type lookout struct {
 // plan returns the next changes of members. It depends only on the snapshot, the view, and where the plan
 // before ended, and its time does not grow with the number of streams.
 func (s *Snapshot) plan(v view, from *lookout) (steps []change) {
+	t := s.topology(v)
 	for _, d := range s.Moving() {
-		if slices.ContainsFunc(d.Config.Members, func(m replication.NodeID) bool { return s.StateOf(m) == NodeDropped }) {
-			steps = append(steps, d.with(d.Config.Old, nil).step("")) // that member will never have a copy
+		if next, ok := t.redirected(d); ok {
+			t.expect(&d, next.Config.Members)
+			steps = append(steps, next.step(""))
 		}
 	}
 	for i := range s.nodes {
@@ -39,11 +41,33 @@ func (s *Snapshot) plan(v view, from *lookout) (steps []change) {
 			steps = append(steps, &nodeChanged{ID: n.ID, State: nodeRemoved})
 		}
 	}
-	t := s.topology(v)
 	if d, ok := s.placeSystem(t); ok {
 		steps = append(steps, d.step(""))
 	}
 	return slices.Concat(steps, s.repair(t, from), s.refill(t), s.improve(t, from))
+}
+
+// redirected returns a change under way with other nodes in place of the members that are dropped or absent for long:
+// those will never have a copy. If there are no others, the change is taken back. ok is false if it goes on as it is.
+//
+// The old members stay the same, so every majority of the next configuration meets every one of the present.
+func (t *topology) redirected(d Desc) (next Desc, ok bool) {
+	rest := d
+	rest.Config.Members = slices.DeleteFunc(slices.Clone(d.Config.Members), func(m replication.NodeID) bool { return t.sites[t.at[m]].gone })
+	if len(rest.Config.Members) == len(d.Config.Members) {
+		return d, false
+	}
+	switch members := t.choose(&rest, len(d.Config.Members), true); {
+	case slices.Equal(members, d.Config.Old):
+	case len(members) == len(d.Config.Members):
+		return d.with(members, d.Config.Old), true
+	case !slices.ContainsFunc(d.Config.Members, func(m replication.NodeID) bool {
+		s := &t.sites[t.at[m]]
+		return s.lost || s.gone && !slices.Contains(d.Config.Old, m)
+	}):
+		return d, false // only old members are absent, and the change can end without them
+	}
+	return d.with(d.Config.Old, nil), true
 }
 
 // repair moves replicas away from nodes that are drained, dropped or absent for long.

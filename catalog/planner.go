@@ -55,7 +55,7 @@ func (p *planner) run(ctx context.Context) {
 		v := p.view()
 		v.sizes = p.scale.weigh(ctx, p.catalog, s)
 		if steps := append(s.plan(v, &p.lookout), p.returned(s)...); len(steps) > 0 {
-			p.propose(ctx, steps)
+			p.propose(ctx, s, steps)
 			wait = planSoon
 		}
 	}
@@ -95,8 +95,8 @@ func (p *planner) isAway(n replication.NodeID) bool {
 	return absent && p.catalog.cfg.RepairAfter > 0 && time.Since(since) > p.catalog.cfg.RepairAfter
 }
 
-// propose makes the changes of a plan.
-func (p *planner) propose(ctx context.Context, steps []change) {
+// propose makes the changes of a plan for s.
+func (p *planner) propose(ctx context.Context, s *Snapshot, steps []change) {
 	descs := make([]Desc, len(steps))
 	var proposing errgroup.Group
 	proposing.SetLimit(proposedAtOnce)
@@ -116,10 +116,23 @@ func (p *planner) propose(ctx context.Context, steps []change) {
 	}
 	_ = proposing.Wait() // it returns no errors
 	for _, d := range descs {
-		if slices.ContainsFunc(d.Config.Old, p.isAway) {
-			p.catalog.cfg.Logger.Info("a node is absent: its replica is replaced", "stream", d.Name)
-			p.repairs[d.ID] = d.Config.Number
+		if before, ok := s.described(d.ID); ok && d.Name != "" {
+			p.note(s, before, d)
 		}
+	}
+}
+
+// note logs a change that was made because a node is absent, and remembers a repair.
+func (p *planner) note(s *Snapshot, before, d Desc) {
+	log := p.catalog.cfg.Logger
+	switch {
+	case before.Config.Old != nil && d.Config.Old != nil:
+		log.Warn("a change of members goes on with another node, because one is lost", "stream", d.Name, "members", s.names(d.Config.Members))
+	case before.Config.Old != nil && p.repairs[d.ID] != before.Config.Number:
+		log.Warn("a change of members is taken back, because a node is lost and no other can take its place", "stream", d.Name)
+	case slices.ContainsFunc(d.Config.Old, p.isAway):
+		log.Info("a node is absent: its replica is replaced", "stream", d.Name)
+		p.repairs[d.ID] = d.Config.Number
 	}
 }
 

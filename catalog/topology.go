@@ -57,6 +57,7 @@ type site struct {
 	class  class   // of a node without a replica of the stream
 	stays  bool    // it may keep its replicas
 	lost   bool    // it was dropped
+	gone   bool    // it was dropped, or is absent for long
 }
 
 // class says which nodes are chosen first.
@@ -87,7 +88,8 @@ func (s *Snapshot) topology(v view) *topology {
 		}
 		t.sites = append(t.sites, site{
 			id: n.ID, region: region, zone: zone, hash: xxhash.Sum64String(n.Name),
-			stays: n.state == NodeActive && !v.isAway(n.ID), lost: n.state == NodeDropped, class: s.classOf(n, &v),
+			stays: n.state == NodeActive && !v.isAway(n.ID), class: s.classOf(n, &v),
+			lost: n.state == NodeDropped, gone: n.state == NodeDropped || v.isAway(n.ID),
 		})
 	}
 	slices.SortFunc(t.sites, func(a, b site) int { return int(a.zone - b.zone) })
@@ -132,6 +134,11 @@ func (t *topology) classify(d *Desc, keep bool) {
 		t.class[i] = s.class
 		if len(d.Regions) > 0 && !d.within(t.regions[s.region]) {
 			t.class[i] = never
+		}
+	}
+	for _, m := range d.Config.Old { // the change under way has a reason to leave them
+		if i := t.at[m]; !t.sites[i].gone {
+			t.class[i] = lastResort
 		}
 	}
 	for _, m := range d.Config.Members {

@@ -152,23 +152,12 @@ type current struct {
 	replaced chan struct{}
 }
 
-// systemReplicas returns up to how many nodes hold the system stream of a cluster with so many
-// founders: five if it began with as many, or three.
-func systemReplicas(founders int) int {
-	if founders < systemReplicasMax {
-		return replicasDefault
-	}
-	return systemReplicasMax
-}
-
-const systemReplicasMax = 5
-
 // SystemConfiguration returns the configuration of the system stream of a cluster with
 // these founders.
 func SystemConfiguration(founders []Node) replication.Configuration {
 	byName := slices.SortedFunc(slices.Values(founders), func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
 	c := replication.Configuration{Number: 1}
-	for _, n := range byName[:min(len(byName), systemReplicasMax)] {
+	for _, n := range byName[:min(len(byName), systemReplicasDefault)] {
 		c.Members = append(c.Members, n.ID)
 	}
 	slices.Sort(c.Members)

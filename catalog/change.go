@@ -76,6 +76,7 @@ func (*streamRestored) kind() byte   { return 9 }
 func (*clusterRecovered) kind() byte { return 10 }
 func (*rightsChanged) kind() byte    { return 11 }
 func (*versionRaised) kind() byte    { return 12 }
+func (*systemSized) kind() byte      { return 13 }
 
 func newChange(kind byte) change {
 	switch kind {
@@ -103,6 +104,8 @@ func newChange(kind byte) change {
 		return new(rightsChanged)
 	case 12:
 		return new(versionRaised)
+	case 13:
+		return new(systemSized)
 	}
 	return nil
 }

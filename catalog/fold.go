@@ -47,7 +47,6 @@ func newFold(founders []Node) *fold {
 		system:  SystemConfiguration(founders),
 		streams: btree.NewMap[replication.NodeID, int](0),
 		placed:  btree.NewBTreeGOptions(placed.before, btree.Options{NoLocks: true}),
-		widest:  systemReplicas(len(founders)),
 		rights:  rights.Initial(),
 	}}
 	for _, n := range founders {
@@ -112,6 +111,8 @@ func (f *fold) change(e *replication.Entry, c change) outcome {
 		return f.alter(e, c)
 	case *streamMoved:
 		return f.move(c)
+	case *systemSized:
+		return f.sizeSystem(c)
 	case *versionRaised:
 		return f.raiseVersionPastLost()
 	case *nodeChanged:

@@ -37,7 +37,6 @@ func (c *Catalog) decodeSaved(buf []byte) (*fold, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.now.widest = systemReplicas(len(c.cfg.Founders))
 	if f.now.system.Members == nil { // saved before its members could change
 		f.now.system = SystemConfiguration(c.cfg.Founders)
 	}

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"testing"
@@ -49,9 +50,9 @@ func TestPlanShrinksSystemStream(t *testing.T) {
 	}
 }
 
-// When nodes join again, the system stream gets as many replicas as it had.
+// When nodes join, the system stream gets five replicas, however many nodes have formed the cluster.
 func TestPlanGrowsSystemStream(t *testing.T) {
-	for founders, want := range map[int]int{1: 3, 3: 3, 5: 5} {
+	for _, founders := range []int{1, 3, 5} {
 		m := newModel(t, founders, 0)
 		for i := range replication.NodeID(founders) {
 			if i > 1 {
@@ -63,9 +64,38 @@ func TestPlanGrowsSystemStream(t *testing.T) {
 			m.join(replication.NodeID(10+i), fmt.Sprint("m", i))
 		}
 		m.settle()
-		if got := m.fold.now.system.Members; len(got) != want {
+		if got := m.fold.now.system.Members; len(got) != 5 {
 			t.Errorf("founded by %d nodes, the system stream has the members %v", founders, got)
 		}
+	}
+}
+
+// A statement sets the number of the system stream's replicas, in both directions, and the saved catalog keeps it.
+func TestPlanSizesSystemStream(t *testing.T) {
+	m := newModel(t, 7, 0)
+	for _, replicas := range []int{3, 7, 1, 2, 0} {
+		m.apply(&systemSized{Replicas: replicas})
+		var err error
+		if m.fold, err = decodeFold(m.fold.encode()); err != nil {
+			t.Fatal(err)
+		}
+		m.settle()
+		if got := m.fold.now.system.Members; len(got) != cmp.Or(replicas, 5) {
+			t.Errorf("with %d replicas set, the system stream has the members %v", replicas, got)
+		}
+	}
+}
+
+// A fifth node that is down takes no replica. It must not keep the system stream on a node that is drained.
+func TestPlanMovesSystemStreamWhileNodeIsDown(t *testing.T) {
+	m := newModel(t, 3, 0)
+	for id := range replication.NodeID(3) {
+		m.join(4+id, fmt.Sprint("m", id))
+	}
+	m.apply(&nodeChanged{ID: 1, State: NodeDraining})
+	d, ok := m.fold.now.placeSystem(m.fold.now.topology(view{down: func(n replication.NodeID) bool { return n == 6 }}))
+	if !ok || len(d.Config.Members) != 3 || slices.Contains(d.Config.Members, 1) {
+		t.Errorf("the system stream gets %v", d.Config)
 	}
 }
 

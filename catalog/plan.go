@@ -159,36 +159,6 @@ func (t *topology) leaves(d *Desc) bool {
 	return slices.ContainsFunc(d.Config.Members, func(m replication.NodeID) bool { return !t.sites[t.at[m]].stays })
 }
 
-// placeSystem returns the system stream as it should be. Config.Old is nil if it stays as it is. No
-// statement says how many replicas it has: an odd number, as many as there are nodes for, up to
-// s.widest, and never less than three if it had them.
-func (s *Snapshot) placeSystem(t *topology) (next Desc, changes bool) {
-	d := s.systemDesc()
-	if d.Config.Old != nil {
-		return d, false
-	}
-	stay := 0
-	for i := range t.sites {
-		if t.sites[i].stays {
-			stay++
-		}
-	}
-	now := len(d.Config.Members)
-	replicas := min(stay, s.widest)
-	if replicas += replicas%2 - 1; replicas < replicasDefault || replicas < now && !t.leaves(&d) {
-		replicas = max(now, min(d.Recovery.Replicas, stay, replicasDefault-1)) // two are better than one
-	}
-	members, ok := t.spreadOut(&d)
-	if replicas != now || t.leaves(&d) {
-		members = t.choose(&d, replicas, true)
-		ok = len(members) == replicas && !slices.Equal(members, d.Config.Members)
-	}
-	if !ok {
-		return d, false
-	}
-	return d.with(members, d.Config.Members), true
-}
-
 // takes reports whether the new members may get one more replica each.
 func (t *topology) takes(c replication.Configuration, atOnce int) bool {
 	for _, m := range c.Members {

@@ -175,6 +175,9 @@ func TestRecoverCluster(t *testing.T) {
 // later change, which it must forget.
 func TestRecoverWithoutCatalog(t *testing.T) {
 	f := foundedBy(t, 5, 3, 0)
+	if err := f.catalogs[0].SizeSystem(f.ctx, 3); err != nil {
+		t.Fatal(err)
+	}
 	f.join(3, 0)
 	f.join(4, 0)
 	f.create(0, "kept")

@@ -11,7 +11,7 @@ import (
 // A fold is saved in the format of its cluster version:
 //
 //	| cluster version | version | nodes | streams | requests seen | system stream, dropped nodes | its recovery, ids left out, chain | other clusters |
-//	| restores | rights |
+//	| restores | rights | replicas of the system stream |
 //
 // Everything is encoded as in an entry (change.go).
 
@@ -50,6 +50,9 @@ func (f *fold) encode() []byte {
 	}
 	if e.as >= VersionRoles {
 		e.rights(f.now.rights)
+	}
+	if e.as >= VersionCopies {
+		e.uvarint(uint64(f.now.widest))
 	}
 	return e.buf
 }
@@ -93,6 +96,9 @@ func decodeFold(buf []byte) (*fold, error) {
 	}
 	if d.as >= VersionRoles {
 		f.now.rights = d.rights()
+	}
+	if d.as >= VersionCopies {
+		f.now.widest = int(d.uvarint())
 	}
 	return f, d.finish()
 }

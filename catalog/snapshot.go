@@ -26,7 +26,7 @@ type Snapshot struct {
 	moving   *btree.Map[replication.StreamID, *Desc] // the streams whose members change
 	fewer    *btree.Map[replication.StreamID, *Desc] // those that have fewer replicas than they should, and do not move
 	system   replication.Configuration               // of the system stream
-	widest   int                                     // up to how many replicas the system stream has
+	widest   int                                     // how many replicas a statement has given the system stream; 0: none has
 	recovery Recovery                                // of the system stream
 	unseen   replication.StreamID                    // how many ids of streams were left out by recoveries
 	dropped  []replication.NodeID                    // nodes that were dropped; they must never come back

@@ -37,6 +37,9 @@ func (s *session) alterCluster(ctx context.Context, stmt *sql.AlterCluster) (*re
 	if ok {
 		return s.renameCluster(ctx, stmt, rename.To)
 	}
+	if set, ok := stmt.Action.(sql.SetOptions); !ok || slices.ContainsFunc(set.Options, isCatalogReplicas) {
+		return s.sizeCatalog(ctx, stmt)
+	}
 	if err := s.mayName(ctx, stmt, stmt.Cluster); err != nil {
 		return nil, err
 	}

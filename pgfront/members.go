@@ -20,7 +20,7 @@ const hintChanges = "walle.changes shows the progress."
 // noticeMove says what a statement about the members of a stream has begun.
 func (s *session) noticeMove(d catalog.Desc, to catalog.Placement) {
 	if to.Replicas > 0 || to.Members != nil {
-		s.noticeEven(len(d.Config.Members))
+		s.noticeEven("stream", len(d.Config.Members))
 	}
 	if d.Config.Old != nil {
 		s.notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion,
@@ -28,13 +28,13 @@ func (s *session) noticeMove(d catalog.Desc, to catalog.Placement) {
 	}
 }
 
-// noticeEven says what an even number of replicas does not gain.
-func (s *session) noticeEven(replicas int) {
+// noticeEven says what an even number of replicas, of a stream or of the catalog, does not gain.
+func (s *session) noticeEven(of string, replicas int) {
 	if replicas%2 == 0 {
 		s.notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion,
 			Message: fmt.Sprintf("%d replicas tolerate no more failures than %d", replicas, replicas-1),
 			Detail:  fmt.Sprintf("Appends need %d of %d replicas, or %d of %d.", replicas/2+1, replicas, replicas/2, replicas-1),
-			Hint:    fmt.Sprintf("Give the stream %d or %d replicas.", replicas-1, replicas+1)})
+			Hint:    fmt.Sprintf("Give the %s %d or %d replicas.", of, replicas-1, replicas+1)})
 	}
 }
 

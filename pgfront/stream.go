@@ -77,7 +77,7 @@ func (s *session) createStream(ctx context.Context, stmt *sql.CreateStream) (*re
 	if !created {
 		s.notice("NOTICE", &pgerror.Error{Code: pgerrcode.DuplicateTable, Message: fmt.Sprintf("relation \"%s\" already exists, skipping", name)})
 	} else if req.Replicas > 0 || req.Members != nil || req.Regions != nil {
-		s.noticeEven(len(d.Config.Members))
+		s.noticeEven("stream", len(d.Config.Members))
 	}
 	return &result{tag: stmt.Tag()}, nil
 }

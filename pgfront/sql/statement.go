@@ -131,7 +131,7 @@ type CreateCluster struct {
 	Options     []Option
 }
 
-// AlterCluster is ALTER CLUSTER [IF EXISTS] c followed by SetOptions or RenameStream.
+// AlterCluster is ALTER CLUSTER [IF EXISTS] c followed by SetOptions, ResetOptions or RenameStream.
 type AlterCluster struct {
 	Source
 	Cluster  string

@@ -114,6 +114,10 @@ func (v *verbParser) clusterStatement(verb string, src Source) Statement {
 		s.Action = RenameStream{To: v.identifier()}
 		return s
 	}
+	if v.maybe("reset") {
+		s.Action = ResetOptions{Options: v.optionNames()}
+		return s
+	}
 	v.word("set")
 	s.Action = SetOptions{Options: v.options()}
 	return s

@@ -1,0 +1,92 @@
+package catalog
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+)
+
+const (
+	// systemReplicasDefault is up to how many replicas the system stream has, unless a statement sets their number.
+	systemReplicasDefault = 5
+	// SystemReplicasMax limits that number. Each replica makes changes of the catalog slower.
+	SystemReplicasMax = 9
+)
+
+// systemSized sets how many replicas the system stream should have. The planner then moves them.
+type systemSized struct {
+	Replicas int // 0 lets the catalog choose
+}
+
+func (c *systemSized) encode(e *encoder) { e.uvarint(uint64(c.Replicas)) }
+func (c *systemSized) decode(d *decoder) { c.Replicas = int(d.uvarint()) }
+
+func (f *fold) sizeSystem(c *systemSized) outcome {
+	f.now.widest = c.Replicas
+	return outcome{}
+}
+
+// SizeSystem sets how many nodes keep the catalog, from 1 to SystemReplicasMax; 0 lets the catalog choose. It
+// does not wait until the replicas have moved.
+func (c *Catalog) SizeSystem(ctx context.Context, replicas int) error {
+	if err := c.requires(ctx, VersionCopies, "A number of the catalog's replicas"); err != nil {
+		return err
+	}
+	s, err := c.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	if active := s.activeNodes(); replicas > active {
+		return invalid(fmt.Sprintf("%d replicas need as many nodes, and %d can take them.", replicas, active), s.nodesHint())
+	}
+	_, err = c.propose(ctx, "alter", &systemSized{Replicas: replicas})
+	return err
+}
+
+func (s *Snapshot) activeNodes() (active int) {
+	for i := range s.nodes {
+		if s.nodes[i].state == NodeActive {
+			active++
+		}
+	}
+	return active
+}
+
+// placeSystem returns the system stream as it should be. Config.Old is nil if it stays as it is.
+func (s *Snapshot) placeSystem(t *topology) (next Desc, changes bool) {
+	d := s.systemDesc()
+	if d.Config.Old != nil {
+		return d, false
+	}
+	members, ok := t.spreadOut(&d)
+	if replicas := s.systemReplicas(t, &d); replicas != len(d.Config.Members) || t.leaves(&d) {
+		members = t.choose(&d, replicas, true)
+		ok = len(members) == replicas && !slices.Equal(members, d.Config.Members)
+	}
+	if !ok {
+		return d, false
+	}
+	return d.with(members, d.Config.Members), true
+}
+
+// systemReplicas returns how many replicas the system stream should have: as many as a statement has set, or five. If
+// there are too few nodes for that, it is the greatest odd number that fits, but never less than three if it had them.
+func (s *Snapshot) systemReplicas(t *topology, d *Desc) int {
+	most, nodes := cmp.Or(s.widest, systemReplicasDefault), 0
+	for i := range t.sites {
+		if site := &t.sites[i]; site.class == other || site.stays && d.Config.Has(site.id) {
+			nodes++
+		}
+	}
+	now, odd := min(len(d.Config.Members), most), nodes+nodes%2-1
+	switch {
+	case nodes >= most:
+		return most
+	case odd < replicasDefault:
+		return max(now, min(d.Recovery.Replicas, nodes)) // two are better than one
+	case odd < now && !t.leaves(d):
+		return now
+	}
+	return odd
+}

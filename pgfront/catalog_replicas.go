@@ -1,0 +1,62 @@
+package pgfront
+
+import (
+	"context"
+	"fmt"
+	"strconv"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+func isCatalogReplicas(opt sql.Option) bool { return opt.Name == "catalog_replicas" }
+
+// sizeCatalog runs ALTER CLUSTER … SET (catalog_replicas = …), and RESET of that option.
+func (s *session) sizeCatalog(ctx context.Context, stmt *sql.AlterCluster) (*result, error) {
+	if err := s.mustBeSuper(stmt); err != nil {
+		return nil, err
+	}
+	if err := s.alone(ctx, stmt); err != nil {
+		return nil, err
+	}
+	replicas, err := readCatalogReplicas(stmt)
+	if err != nil {
+		return nil, err
+	}
+	cfg := &s.server.cfg
+	if named, ok := cfg.Catalog.Snapshot().Cluster(stmt.Cluster); stmt.Cluster != cfg.Database && !(ok && named.IsSelf()) {
+		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("\"%s\" is not the name of this cluster", stmt.Cluster),
+			Detail: "Each cluster sets catalog_replicas for itself.", Hint: fmt.Sprintf("Connect to that cluster, and use ALTER CLUSTER %s.", quoteName(cfg.Database))}
+	}
+	if err := cfg.Catalog.SizeSystem(ctx, replicas); err != nil {
+		return nil, ended(ctx, err)
+	}
+	if replicas > 0 {
+		s.noticeEven("catalog", replicas)
+	}
+	return &result{tag: stmt.Tag()}, nil
+}
+
+// readCatalogReplicas returns the number that a statement sets; 0 for RESET.
+func readCatalogReplicas(stmt *sql.AlterCluster) (replicas int, err error) {
+	set, sets := stmt.Action.(sql.SetOptions)
+	options := set.Options
+	if !sets {
+		options = stmt.Action.(sql.ResetOptions).Options
+	}
+	for _, opt := range options {
+		if !isCatalogReplicas(opt) {
+			return 0, badOption(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of this cluster", opt.Name))
+		}
+		if !sets {
+			continue
+		}
+		if replicas, err = strconv.Atoi(opt.Value); err != nil || replicas < 1 || replicas > catalog.SystemReplicasMax {
+			return 0, badValue(stmt, opt, fmt.Sprintf("The catalog has from 1 to %d replicas.", catalog.SystemReplicasMax))
+		}
+	}
+	return replicas, nil
+}

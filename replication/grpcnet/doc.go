@@ -11,8 +11,9 @@
 //	live   everything that an append or a claim waits for
 //	bulk   back-fill of gaps; no amount of it delays the live lane
 //
-// The node with the smaller id dials, so that there is one of each. Scans and calls use a
-// third connection, which the calling node dials when it needs it.
+// The node with the smaller id dials. If a lane stays down, the other one dials too: it may
+// have moved. A new stream replaces the one before, so there is one of each. Scans and calls
+// use a third connection, which the calling node dials when it needs it.
 //
 //	Send -> queue (bounded) -> writer goroutine -> frame -> stream -> reader -> Deliver
 //
@@ -28,7 +29,8 @@
 // identity, and the identity that it expects on the other side. The other side refuses the
 // stream unless all of this is right, and answers with its own handshake. A node with an
 // erased disk has another identity, so it is refused until the catalog knows it. Only
-// Hello, for nodes that form a cluster, needs no handshake.
+// Hello, for nodes that form a cluster, needs no handshake. The handshake also has the
+// address that the node announces, and the other side uses that from then on.
 //
 // # Where to start
 //

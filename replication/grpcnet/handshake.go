@@ -27,7 +27,28 @@ type handshake struct {
 	from    replication.NodeID // the node that sends it
 	to      replication.NodeID // the node that it wants to reach
 	version string             // of node from's program
+
+	supplement supplement // zero from an older release
 }
+
+// supplement is the part of a handshake that older releases do not know. They refuse a longer
+// handshake, but ignore a header of its own. Later releases may add fields at its end.
+//
+//	addr
+type supplement struct {
+	addr string // at which node from is reached
+}
+
+const supplementKey = "walle-supplement-bin"
+
+func (s *supplement) code(c *coder) {
+	text(c, &s.addr)
+	if !c.writing {
+		c.b = nil
+	}
+}
+
+func (s *supplement) size() int { return 16 + len(s.addr) }
 
 // handshakeKey is the name of the header. Older releases use it too.
 const handshakeKey = "walle-badge-bin"
@@ -49,11 +70,15 @@ func (b *handshake) size() int { return 64 + len(b.name) + len(b.version) }
 
 // handshakeFor returns this node's handshake for node to.
 func (n *Net) handshakeFor(to replication.NodeID) *handshake {
-	return &handshake{wire: wireVersion, name: n.cfg.Self.Name, cluster: n.cluster.Load(), from: n.cfg.Self.ID, to: to, version: n.cfg.Version}
+	self := n.cfg.Self
+	return &handshake{
+		wire: wireVersion, name: self.Name, cluster: n.cluster.Load(), from: self.ID, to: to, version: n.cfg.Version,
+		supplement: supplement{addr: self.Addr},
+	}
 }
 
 func (b *handshake) header() metadata.MD {
-	return metadata.Pairs(handshakeKey, string(encode(b)))
+	return metadata.Pairs(handshakeKey, string(encode(b)), supplementKey, string(encode(&b.supplement)))
 }
 
 func readHandshake(md metadata.MD) (*handshake, error) {
@@ -64,6 +89,9 @@ func readHandshake(md metadata.MD) (*handshake, error) {
 	b := new(handshake)
 	if err := decode([]byte(values[0]), b); err != nil {
 		return nil, err
+	}
+	if values := md.Get(supplementKey); len(values) == 1 && b.wire == wireVersion {
+		return b, decode([]byte(values[0]), &b.supplement)
 	}
 	return b, nil
 }
@@ -86,6 +114,7 @@ func (n *Net) admit(ctx context.Context) (*peer, error) {
 		return nil, status.Error(codes.FailedPrecondition, err.Error())
 	}
 	p.version.Store(&b.version)
+	n.learn(ctx, p, b.supplement.addr)
 	return p, nil
 }
 
@@ -109,20 +138,22 @@ func (n *Net) check(b *handshake) (*peer, error) {
 	return p, nil
 }
 
-// checkAnswer checks and returns the handshake in the headers of p's answer.
-func (n *Net) checkAnswer(p *peer, md metadata.MD) (*handshake, error) {
+// checkAnswer checks the handshake in the headers of p's answer. ctx is that of the stream.
+func (n *Net) checkAnswer(ctx context.Context, p *peer, md metadata.MD) error {
 	b, err := readHandshake(md)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	from, err := n.check(b)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if from != p {
-		return nil, fmt.Errorf("node %q at %s has identity %v, not %v", b.name, p.Addr, b.from, p.ID)
+		return fmt.Errorf("node %q at %s has identity %v, not %v", b.name, p.addr(), b.from, p.ID)
 	}
-	return b, nil
+	p.version.Store(&b.version)
+	n.learn(ctx, p, b.supplement.addr)
+	return nil
 }
 
 // refused logs the refusal of a handshake.

@@ -17,7 +17,7 @@ type Hello struct {
 	Version string // of the program
 	Members []Peer // of the cluster, as far as this node knows
 	Join    bool   `json:",omitempty"` // the node wants to become a member of a formed cluster
-	Nodes   []Peer `json:",omitempty"` // the answer to Join: all nodes of the cluster, since Members may have left it
+	Nodes   []Peer `json:",omitempty"` // in an answer: the nodes that are connected; after Join, all nodes, since Members may have left
 
 	Ask     bool      `json:",omitempty"` // the node is of another cluster, and wants to know the nodes of this one
 	Serving []Service `json:",omitempty"` // the answer to Ask: the nodes that take clients of other clusters
@@ -60,7 +60,7 @@ func (n *Net) hello(ctx context.Context, addr string, h Hello) (answer Hello, er
 	if err != nil {
 		return answer, err
 	}
-	conn, err := n.newConn(addr, askWindow)
+	conn, err := n.newConn(addr, askWindow, dial)
 	if err != nil {
 		return answer, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}

@@ -201,10 +201,17 @@ func (k *link) done() {
 	}
 }
 
+// state returns whether the lane is up, and since when that has been so.
+func (l *lane) state() (up bool, since time.Time) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.up, l.since
+}
+
 // change records that the lane came up or went down, and logs it if it is new.
 func (l *lane) change(up bool, err error) {
 	l.mu.Lock()
-	was, before := l.up, l.err
+	was := l.up
 	l.up, l.err = up, err
 	if up != was {
 		l.since = time.Now()
@@ -216,11 +223,22 @@ func (l *lane) change(up bool, err error) {
 		l.report("connected to a peer")
 	case was:
 		l.report("lost the connection to a peer", "reason", err)
-	case before.Error() != err.Error():
-		l.report("cannot connect to a peer", "reason", err)
 	}
 	if up != was {
 		l.net.notifyChanged()
+	}
+}
+
+// failed records why the lane could not be dialled, unless the peer has dialled it meanwhile.
+func (l *lane) failed(err error) {
+	l.mu.Lock()
+	news := !l.up && l.err.Error() != err.Error()
+	if news {
+		l.err = err
+	}
+	l.mu.Unlock()
+	if news {
+		l.report("cannot connect to a peer", "reason", err)
 	}
 }
 
@@ -231,14 +249,14 @@ func (l *lane) report(news string, more ...any) {
 	if l.probed {
 		level = slog.LevelInfo
 	}
-	with := append([]any{"peer", l.peer.Name, "id", l.peer.ID, "addr", l.peer.Addr, "lane", l.name}, more...)
+	with := append([]any{"peer", l.peer.Name, "id", l.peer.ID, "addr", l.peer.addr(), "lane", l.name}, more...)
 	l.net.log.Log(context.Background(), level, news, with...)
 }
 
 // dial keeps a stream to the peer open until ctx ends.
 func (l *lane) dial(ctx context.Context) {
 	wait := l.net.cfg.RetryMin
-	for ctx.Err() == nil {
+	for l.awaitTurn(ctx) {
 		carried, err := l.connect(ctx)
 		switch {
 		case ctx.Err() != nil:
@@ -246,18 +264,41 @@ func (l *lane) dial(ctx context.Context) {
 		case carried:
 			wait = l.net.cfg.RetryMin
 		default:
-			l.change(false, err)
+			l.failed(err)
 		}
 		pause(ctx, wait/2+rand.N(wait))
 		wait = min(2*wait, l.net.cfg.RetryMax)
 	}
 }
 
+// awaitTurn waits until this node should dial the lane; it returns false if ctx ends first. If both
+// nodes dialled at once, each stream could end the other one. So the node with the greater id gives the
+// other one time to succeed.
+func (l *lane) awaitTurn(ctx context.Context) bool {
+	for ctx.Err() == nil {
+		changed := l.net.Changed()
+		up, since := l.state()
+		left := l.net.cfg.DialBack - time.Since(since)
+		switch {
+		case up:
+			select {
+			case <-changed:
+			case <-ctx.Done():
+			}
+		case l.net.cfg.Self.ID > l.peer.ID && left > 0:
+			pause(ctx, left)
+		default:
+			return true
+		}
+	}
+	return false
+}
+
 // connect opens one connection with one stream and runs it to its end. carried reports whether
 // it was ever up.
 func (l *lane) connect(ctx context.Context) (carried bool, err error) {
 	n := l.net
-	conn, err := n.newConn(l.peer.Addr, laneWindow)
+	conn, err := n.newConn(l.peer.addr(), laneWindow, l.peer.dial)
 	if err != nil {
 		return false, err
 	}
@@ -293,11 +334,9 @@ func (l *lane) open(ctx context.Context, conn *grpc.ClientConn) (grpc.ClientStre
 	if err != nil {
 		return nil, streamError(err)
 	}
-	b, err := l.net.checkAnswer(l.peer, md)
-	if err != nil {
+	if err := l.net.checkAnswer(s.Context(), l.peer, md); err != nil {
 		return nil, fmt.Errorf("%w: %v", errNotAdmitted, err)
 	}
-	l.peer.version.Store(&b.version)
 	return s, nil
 }
 

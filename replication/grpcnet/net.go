@@ -23,7 +23,7 @@ import (
 
 // Config holds the settings of a Net. A zero field gets a default, except Self.
 type Config struct {
-	Self    Peer   // this node; other nodes are told its Addr
+	Self    Peer   // this node; other nodes are told its Addr, in which port 0 means that of the listener
 	Cluster uint64 // 0: this node is in no cluster yet, and only Hello works. See SetCluster
 	Version string // of the program, for people
 	Logger  *slog.Logger
@@ -45,6 +45,7 @@ type Config struct {
 	OpenTimeout time.Duration // for a connection and its handshake
 	RetryMin    time.Duration // pause after a failure; doubles up to RetryMax, with jitter
 	RetryMax    time.Duration
+	DialBack    time.Duration // how long a lane is down before the node with the greater id dials it, too
 }
 
 func (c Config) withDefaults() Config {
@@ -58,6 +59,7 @@ func (c Config) withDefaults() Config {
 	c.OpenTimeout = cmp.Or(c.OpenTimeout, 5*time.Second)
 	c.RetryMin = cmp.Or(c.RetryMin, 50*time.Millisecond)
 	c.RetryMax = cmp.Or(c.RetryMax, time.Second)
+	c.DialBack = cmp.Or(c.DialBack, time.Second)
 	return c
 }
 
@@ -131,6 +133,7 @@ func Listen(cfg Config, addr string) (*Net, error) {
 	if err != nil {
 		return nil, fmt.Errorf("grpcnet: %w", err)
 	}
+	cfg.Self.Addr = withBoundPort(cfg.Self.Addr, listener.Addr())
 	listener = distantListener{listener}
 	if cfg.Certificates != nil {
 		listener = certs.NewListener(listener)
@@ -149,6 +152,9 @@ func Listen(cfg Config, addr string) (*Net, error) {
 
 // Addr is the address on which the Net listens.
 func (n *Net) Addr() string { return n.listener.Addr().String() }
+
+// Self is this node as it is announced to the others.
+func (n *Net) Self() Peer { return n.cfg.Self }
 
 // Serve starts to answer and to dial. It must be called only once.
 func (n *Net) Serve(h Handlers) {
@@ -171,8 +177,8 @@ func (n *Net) Serve(h Handlers) {
 // SetCluster sets the cluster that this node has become a member of.
 func (n *Net) SetCluster(cluster uint64) { n.cluster.Store(cluster) }
 
-// SetPeers replaces the set of the other nodes; this node may be in peers. Connections to
-// unchanged peers are kept.
+// SetPeers replaces the set of the other nodes; this node may be in peers. Lanes to the
+// peers that remain are kept. A peer that is connected keeps the address that it has announced.
 func (n *Net) SetPeers(peers []Peer) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -186,10 +192,11 @@ func (n *Net) SetPeers(peers []Peer) {
 			continue
 		}
 		p := old[info.ID]
-		if p == nil || p.Peer != info {
+		if p == nil || p.Name != info.Name {
 			p = n.newPeer(info)
 			fresh = append(fresh, p)
 		}
+		p.suggest(info.Addr)
 		set[info.ID] = p
 	}
 	n.peers.Store(&set)
@@ -237,13 +244,12 @@ func (n *Net) Connected(id replication.NodeID) bool {
 	if p == nil {
 		return false
 	}
-	p.live.mu.Lock()
-	defer p.live.mu.Unlock()
-	return p.live.up
+	up, _ := p.live.state()
+	return up
 }
 
-// Changed returns a channel that is closed when a lane comes up or goes down. To miss no
-// change, take it before Peers.
+// Changed returns a channel that is closed when a lane comes up or goes down, or a peer announces
+// a new address. To miss no change, take it before Peers.
 func (n *Net) Changed() <-chan struct{} {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -320,7 +326,7 @@ func (n *Net) newServer() *grpc.Server {
 }
 
 // newConn prepares a connection to addr; it is dialled when first used.
-func (n *Net) newConn(addr string, window int32) (*grpc.ClientConn, error) {
+func (n *Net) newConn(addr string, window int32, dial func(context.Context, string) (net.Conn, error)) (*grpc.ClientConn, error) {
 	retry := backoff.Config{BaseDelay: n.cfg.RetryMin, Multiplier: 2, Jitter: 0.5, MaxDelay: n.cfg.RetryMax}
 	return grpc.NewClient("passthrough:///"+addr,
 		grpc.WithContextDialer(dial),

@@ -14,7 +14,7 @@ import (
 type Peer struct {
 	ID   replication.NodeID
 	Name string
-	Addr string // host:port of its Listen
+	Addr string // host:port at which other nodes reach it
 }
 
 // PeerStatus is the state of the connections to a peer.
@@ -39,30 +39,29 @@ type LaneStatus struct {
 
 // peer holds the connections to another node.
 type peer struct {
-	Peer
+	ID         replication.NodeID
+	Name       string
 	live, bulk *lane
 	version    atomic.Pointer[string]
 
 	ctx  context.Context // ends when the peer is removed or the Net is closed
 	stop context.CancelCauseFunc
 
-	mu    sync.Mutex       // guards calls
-	calls *grpc.ClientConn // for scans and calls, made when first needed
+	mu      sync.Mutex // guards what follows
+	address address
+	calls   *grpc.ClientConn // for scans and calls, made when first needed
 }
 
 func (n *Net) newPeer(info Peer) *peer {
-	p := &peer{Peer: info}
+	p := &peer{ID: info.ID, Name: info.Name, address: address{addr: info.Addr}}
 	p.ctx, p.stop = context.WithCancelCause(n.ctx)
-	p.live = &lane{net: n, peer: p, err: errNotYet, name: "live", method: methodLive, probed: true, queue: newQueue(n.cfg.ControlBytes, n.cfg.LogBytes)}
-	p.bulk = &lane{net: n, peer: p, err: errNotYet, name: "bulk", method: methodBulk, queue: newQueue(0, n.cfg.BulkBytes)}
+	p.live = &lane{net: n, peer: p, since: time.Now(), err: errNotYet, name: "live", method: methodLive, probed: true, queue: newQueue(n.cfg.ControlBytes, n.cfg.LogBytes)}
+	p.bulk = &lane{net: n, peer: p, since: time.Now(), err: errNotYet, name: "bulk", method: methodBulk, queue: newQueue(0, n.cfg.BulkBytes)}
 	return p
 }
 
-// start dials the peer's lanes, if this node is the one that dials.
+// start keeps the peer's lanes open.
 func (p *peer) start(n *Net) {
-	if n.cfg.Self.ID > p.ID {
-		return
-	}
 	for _, l := range []*lane{p.live, p.bulk} {
 		n.running.Go(func() { l.dial(p.ctx) })
 	}
@@ -80,6 +79,10 @@ func (p *peer) end(why error) {
 func (p *peer) closeCalls() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.closeCallsLocked()
+}
+
+func (p *peer) closeCallsLocked() {
 	if p.calls != nil {
 		p.calls.Close()
 		p.calls = nil
@@ -103,7 +106,7 @@ func (p *peer) callConn(n *Net) (*grpc.ClientConn, error) {
 		return nil, err
 	}
 	if p.calls == nil {
-		conn, err := n.newConn(p.Addr, askWindow)
+		conn, err := n.newConn(p.address.addr, askWindow, p.dial)
 		if err != nil {
 			return nil, err
 		}
@@ -113,7 +116,7 @@ func (p *peer) callConn(n *Net) (*grpc.ClientConn, error) {
 }
 
 func (p *peer) status() PeerStatus {
-	s := PeerStatus{Peer: p.Peer, RTT: time.Duration(p.live.rtt.Load()), Live: p.live.status(), Bulk: p.bulk.status()}
+	s := PeerStatus{Peer: Peer{ID: p.ID, Name: p.Name, Addr: p.addr()}, RTT: time.Duration(p.live.rtt.Load()), Live: p.live.status(), Bulk: p.bulk.status()}
 	if v := p.version.Load(); v != nil {
 		s.Version = *v
 	}

@@ -1,0 +1,85 @@
+package grpcnet
+
+import (
+	"context"
+	"errors"
+	"net"
+
+	grpcpeer "google.golang.org/grpc/peer"
+)
+
+// address is where a peer is dialled.
+type address struct {
+	addr string // host:port
+	// source is the IP address from which the peer has connected, with the port of addr; "" if it has
+	// not. It is dialled if the host has no address: a node that listens on all addresses announces the
+	// name of its machine, which the others may not know.
+	source string
+	own    bool // addr is from the peer's handshake
+}
+
+// addr returns the peer's current address.
+func (p *peer) addr() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.address.addr
+}
+
+// suggest sets an address that this node has from others. It may be outdated, so it does not replace
+// the address that a connected peer has announced itself.
+func (p *peer) suggest(addr string) {
+	up, _ := p.live.state()
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if addr != p.address.addr && !(up && p.address.own) {
+		p.address = address{addr: addr}
+		p.closeCallsLocked()
+	}
+}
+
+// learn sets the address that the peer has announced in a handshake. ctx is that of the stream.
+func (n *Net) learn(ctx context.Context, p *peer, addr string) {
+	_, port, err := net.SplitHostPort(addr)
+	if err != nil {
+		return // an older release announces none
+	}
+	learned := address{addr: addr, own: true}
+	if remote, ok := grpcpeer.FromContext(ctx); ok {
+		if tcp, ok := remote.Addr.(*net.TCPAddr); ok {
+			learned.source = net.JoinHostPort(tcp.IP.String(), port)
+		}
+	}
+	p.mu.Lock()
+	before := p.address
+	p.address = learned
+	if before.addr != addr {
+		p.closeCallsLocked()
+	}
+	p.mu.Unlock()
+	if before.addr != addr {
+		n.log.Info("a peer has a new address", "peer", p.Name, "id", p.ID, "addr", addr, "before", before.addr)
+		n.notifyChanged()
+	}
+}
+
+// dial connects to the peer at addr.
+func (p *peer) dial(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := dial(ctx, addr)
+	p.mu.Lock()
+	source := p.address.source
+	p.mu.Unlock()
+	if source != "" && errors.As(err, new(*net.DNSError)) {
+		return dial(ctx, source)
+	}
+	return conn, err
+}
+
+// withBoundPort returns addr with the port of a listener, if it has left the port to the system.
+func withBoundPort(addr string, bound net.Addr) string {
+	host, port, err := net.SplitHostPort(addr)
+	if err != nil || port != "0" {
+		return addr
+	}
+	_, port, _ = net.SplitHostPort(bound.String()) // that of a listener has a port
+	return net.JoinHostPort(host, port)
+}

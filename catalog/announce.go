@@ -90,9 +90,8 @@ func (c *Catalog) announceOnce(ctx context.Context) error {
 	return err
 }
 
-// announceThrough asks another node to announce this one. Of two nodes only one dials the
-// other. A node that has moved, and that waits to be dialled, is isolated until the others
-// learn its new address. But it can still call them.
+// announceThrough asks another node to announce this one. A node that has moved may reach
+// too few others, and those of older releases learn its new address only from the catalog.
 func (c *Catalog) announceThrough(ctx context.Context, alone error) error {
 	e := &encoder{as: c.Snapshot().cluster}
 	e.node(&c.cfg.Self)

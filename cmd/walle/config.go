@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -21,6 +22,8 @@ type config struct {
 	Data           string
 	SQL            string // address for clients
 	Peer           string // address for other nodes
+	Advertise      string // at which other nodes reach this one, host or host:port; "" for the default
+	AdvertiseSQL   string // the same for clients
 	HTTP           string // address for metrics and health; "" for none
 	Cluster        []member
 	Join           []string      // addresses of nodes whose cluster a new node joins
@@ -96,19 +99,10 @@ func (c *config) validate() error {
 	if c.Drain < 0 {
 		return fmt.Errorf("--drain-time %v is negative", c.Drain)
 	}
-	if err := c.checkPlace(); err != nil {
-		return err
+	if len(c.Cluster) > 0 && c.Node == "" {
+		return errors.New("--cluster needs --node, to say which node this is")
 	}
-	if len(c.Cluster) == 0 {
-		return nil
-	}
-	if c.Node == "" {
-		return errors.New("--cluster needs --node, to say which of its members this node is")
-	}
-	if c.addrOf(c.Node) == "" {
-		return fmt.Errorf("--cluster does not name this node, %s: it has %s", c.Node, memberNames(c.Cluster))
-	}
-	return nil
+	return cmp.Or(c.checkPlace(), checkAdvertise("--advertise", c.Advertise), checkAdvertise("--advertise-sql", c.AdvertiseSQL))
 }
 
 // checkPlace returns an error unless --region and --zone can be written in statements.
@@ -137,16 +131,6 @@ func (c *config) checkNewName() error {
 		return fmt.Errorf("--node %q: a name has at most %d bytes, and no blanks, quotes, braces, commas, equals signs and backslashes", c.Node, catalog.NameMax)
 	}
 	return nil
-}
-
-// addrOf returns the address of a node in --cluster; "" if it is not there.
-func (c *config) addrOf(name string) string {
-	for _, m := range c.Cluster {
-		if m.Name == name {
-			return m.Addr
-		}
-	}
-	return ""
 }
 
 // checkAddr returns an error unless addr has a valid port.

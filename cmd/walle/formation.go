@@ -28,10 +28,11 @@ import (
 // from the names and identities, so two nodes of one cluster cannot have stored different
 // lists. From then on a node refuses any identity that is not on the list, whatever its
 // name: a node whose disk was wiped has forgotten what it has promised and acknowledged,
-// and must not vote.
+// and must not vote. It can only join as a new node, like one that --cluster does not name.
 type formation struct {
 	self    replication.NodeID
 	name    string
+	addr    string   // that this node announces
 	cluster []member // as given by --cluster; may be empty
 	join    []string // as given by --join
 	log     *slog.Logger
@@ -39,7 +40,7 @@ type formation struct {
 	mu       sync.Mutex // guards what follows
 	founders []grpcnet.Peer
 	number   uint64         // 0 until formed
-	met      []grpcnet.Peer // nodes at --join that have answered
+	met      []grpcnet.Peer // the nodes of the cluster, if this one has just joined it
 }
 
 // metaFounders is the record of the founding members: JSON, a list of peers.
@@ -55,7 +56,7 @@ func (f *formation) restore(s *store.Store) error {
 	if err != nil {
 		return err
 	}
-	if len(f.cluster) > 0 {
+	if len(f.cluster) > 0 && f.among(founders) { // for other nodes --cluster only says where to look
 		if given := memberNames(f.cluster); given != peerNames(founders) {
 			return fmt.Errorf("--cluster names %s, but the data directory belongs to the cluster of %s: leave --cluster out, or name the same nodes", given, peerNames(founders))
 		}
@@ -101,15 +102,15 @@ func (f *formation) readdressed(founders []grpcnet.Peer) []grpcnet.Peer {
 // complete returns once the node is a member of a cluster and has stored that.
 func (f *formation) complete(ctx context.Context, s *store.Store, net *grpcnet.Net) error {
 	if f.number != 0 {
-		return f.checkJoined(ctx, net)
+		return nil
 	}
-	founders := []grpcnet.Peer{{ID: f.self, Name: f.name, Addr: net.Addr()}}
+	founders := []grpcnet.Peer{{ID: f.self, Name: f.name, Addr: f.addr}}
 	var err error
 	switch {
-	case len(f.join) > 0:
-		founders, err = f.joinCluster(ctx, net)
-	case len(f.cluster) > 0:
+	case addrIn(f.cluster, f.name) != "":
 		founders, err = f.meet(ctx, net)
+	case len(f.seeds()) > 0:
+		founders, err = f.joinCluster(ctx, net)
 	}
 	if err != nil {
 		return err
@@ -131,13 +132,25 @@ func (f *formation) complete(ctx context.Context, s *store.Store, net *grpcnet.N
 	return nil
 }
 
+// seeds returns the addresses of other nodes that the flags give.
+func (f *formation) seeds() []string {
+	addrs := slices.Clone(f.join)
+	for _, m := range f.cluster {
+		if m.Name != f.name {
+			addrs = append(addrs, m.Addr)
+		}
+	}
+	return addrs
+}
+
 const (
 	meetEvery   = 100 * time.Millisecond
 	meetTimeout = 2 * time.Second
 	meetReport  = 50 // rounds between two log messages
 )
 
-// meet asks all founding members for their identities until all have answered.
+// meet asks all founding members for their identities until all have answered. If they have formed
+// their cluster with another data directory of this name, the node joins it.
 func (f *formation) meet(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer, error) {
 	known := map[string]grpcnet.Peer{f.name: {ID: f.self, Name: f.name, Addr: addrIn(f.cluster, f.name)}}
 	for round := 0; ; round++ {
@@ -159,8 +172,16 @@ func (f *formation) meet(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer,
 			if answer.Node.Name != m.Name {
 				return nil, fmt.Errorf("--cluster says that %s is at %s, but the node there is %s", m.Name, m.Addr, answer.Node.Name)
 			}
+			if answer.Cluster != 0 && !f.among(answer.Members) {
+				return f.joinCluster(ctx, net)
+			}
 			if answer.Cluster != 0 { // the cluster was formed, but this node has not stored that
 				return f.adopt(answer)
+			}
+			for _, p := range known {
+				if p.ID == answer.Node.ID {
+					return nil, fmt.Errorf("the data directories of %s and %s are copies of one: start each with an empty one", p.Name, m.Name)
+				}
 			}
 			known[m.Name] = grpcnet.Peer{ID: answer.Node.ID, Name: m.Name, Addr: m.Addr}
 		}
@@ -181,14 +202,10 @@ func (f *formation) greet(ctx context.Context, net *grpcnet.Net, m member) (grpc
 	return net.Hello(ctx, m.Addr, f.hello())
 }
 
-// adopt returns the founders of the cluster of the answering node, if this node is one of
-// them.
+// adopt returns the founders of the cluster of the answering node.
 func (f *formation) adopt(answer grpcnet.Hello) ([]grpcnet.Peer, error) {
 	if n := clusterNumber(answer.Members); n != answer.Cluster {
 		return nil, fmt.Errorf("node %s says it is of cluster %016x, and its founders make %016x", answer.Node.Name, answer.Cluster, n)
-	}
-	if err := f.stranger(answer.Members, grpcnet.Peer{ID: f.self, Name: f.name}); err != nil {
-		return nil, err
 	}
 	return f.readdressed(answer.Members), nil
 }
@@ -199,25 +216,16 @@ func (f *formation) adopt(answer grpcnet.Hello) ([]grpcnet.Peer, error) {
 const bringBack = "If the node has run before, give --data its directory. If that is lost, " +
 	"or the node is a new one, let it join: see \"Replace a dead node\" in docs/operations.md"
 
-// stranger returns an error if p is not one of founders.
-func (f *formation) stranger(founders []grpcnet.Peer, p grpcnet.Peer) error {
-	for _, known := range founders {
-		switch {
-		case known.ID == p.ID && known.Name == p.Name:
-			return nil
-		case known.Name == p.Name:
-			return fmt.Errorf("node %s of the cluster has identity %v, not %v: this is another data directory, or a wiped one, "+
-				"and does not know what the node has promised and acknowledged. %s", p.Name, known.ID, p.ID, bringBack)
-		}
-	}
-	return fmt.Errorf("node %s is no founding member of the cluster of %s. A new node joins with --join in place of --cluster", p.Name, peerNames(founders))
+// among reports whether this node is one of founders.
+func (f *formation) among(founders []grpcnet.Peer) bool {
+	return slices.ContainsFunc(founders, func(p grpcnet.Peer) bool { return p.ID == f.self && p.Name == f.name })
 }
 
 // hello returns this node's description of itself.
 func (f *formation) hello() grpcnet.Hello {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	h := grpcnet.Hello{Node: grpcnet.Peer{ID: f.self, Name: f.name, Addr: addrIn(f.cluster, f.name)}, Cluster: f.number, Version: version(), Members: f.founders}
+	h := grpcnet.Hello{Node: grpcnet.Peer{ID: f.self, Name: f.name, Addr: f.addr}, Cluster: f.number, Version: version(), Members: f.founders}
 	if f.number == 0 {
 		for _, m := range f.cluster {
 			h.Members = append(h.Members, grpcnet.Peer{Name: m.Name, Addr: m.Addr})
@@ -227,7 +235,8 @@ func (f *formation) hello() grpcnet.Hello {
 }
 
 // answer is the handler of Hello. It returns this node's description, or an error if the
-// other node does not belong to its cluster.
+// other node belongs to another cluster, or is about to form one. A new node sees in the
+// answer whether it is a founder.
 func (f *formation) answer(_ context.Context, h grpcnet.Hello) (grpcnet.Hello, error) {
 	me := f.hello()
 	err := f.refusal(me, h)
@@ -239,17 +248,10 @@ func (f *formation) answer(_ context.Context, h grpcnet.Hello) (grpcnet.Hello, e
 }
 
 func (f *formation) refusal(me, h grpcnet.Hello) error {
-	if me.Cluster != 0 {
-		switch h.Cluster {
-		case 0:
-		case me.Cluster:
-			return nil
-		default:
-			return fmt.Errorf("node %s belongs to cluster %016x, node %s to cluster %016x", h.Node.Name, h.Cluster, me.Node.Name, me.Cluster)
-		}
-		return f.stranger(me.Members, h.Node)
+	if me.Cluster != 0 && h.Cluster != 0 && me.Cluster != h.Cluster {
+		return fmt.Errorf("node %s belongs to cluster %016x, node %s to cluster %016x", h.Node.Name, h.Cluster, me.Node.Name, me.Cluster)
 	}
-	if h.Cluster != 0 { // see checkJoined; this node does not belong to a cluster yet
+	if me.Cluster != 0 || h.Cluster != 0 {
 		return nil
 	}
 	if asks, here := peerNames(h.Members), peerNames(me.Members); asks != here {

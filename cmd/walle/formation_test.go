@@ -43,8 +43,8 @@ func TestRefusal(t *testing.T) {
 		{"new, told fewer members", unformed("n1", 11), fewer, "n1, n2, n3"},
 		{"member that has not written it down", formed("n1", 11), unformed("n2", 12), ""},
 		{"member", formed("n1", 11), formed("n2", 12), ""},
-		{"wiped member", formed("n1", 11), unformed("n2", 99), "wiped"},
-		{"stranger", formed("n1", 11), unformed("n4", 14), "no founding member"},
+		{"wiped member", formed("n1", 11), unformed("n2", 99), ""},
+		{"stranger", formed("n1", 11), unformed("n4", 14), ""},
 		{"member of another cluster", formed("n1", 11), elsewhere, "belongs to cluster"},
 	} {
 		_, err := test.me.answer(context.Background(), test.other.hello())
@@ -65,8 +65,8 @@ func TestAdopt(t *testing.T) {
 		t.Fatalf("%+v, %v", founders, err)
 	}
 	wiped := unformed("n2", 99)
-	if _, err := wiped.adopt(formed("n1", 11).hello()); err == nil {
-		t.Fatal("a wiped node adopted the cluster of the node it was")
+	if wiped.among(founders) || !f.among(founders) {
+		t.Fatal("founders are not told by their identities")
 	}
 	lie := formed("n1", 11).hello()
 	lie.Cluster++
@@ -88,20 +88,6 @@ func TestClusterNumber(t *testing.T) {
 	turned[1].ID++
 	if clusterNumber(turned) == number {
 		t.Fatal("another identity does not change the number")
-	}
-}
-
-func TestAdvertised(t *testing.T) {
-	for _, test := range []struct{ addr, other, want string }{
-		{"10.0.0.1:1", "h:2", "10.0.0.1:1"},
-		{"db.example.org:1", "", "db.example.org:1"},
-		{"0.0.0.0:1", "h:2", "h:1"},
-		{"[::]:1", "10.0.0.1:2", "10.0.0.1:1"},
-		{":1", "h:2", "h:1"},
-	} {
-		if got := advertised(test.addr, test.other); got != test.want {
-			t.Errorf("advertised(%q, %q) = %q, want %q", test.addr, test.other, got, test.want)
-		}
 	}
 }
 

@@ -12,9 +12,9 @@ import (
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
-// A node joins a cluster that was formed before: it asks one of the nodes at --join, which writes its
-// name, identity and address into the catalog. From then on all nodes of the cluster accept it. The
-// answer has the founding members, which every node stores.
+// A node joins a cluster that was formed before: it asks one of the nodes at --join or --cluster, which
+// writes its name, identity and address into the catalog. From then on all nodes of the cluster accept it.
+// The answer has the founding members, which every node stores.
 
 // parseJoin reads --join.
 func parseJoin(text string, cluster []member) ([]string, error) {
@@ -34,13 +34,13 @@ func parseJoin(text string, cluster []member) ([]string, error) {
 	return addrs, nil
 }
 
-// joinCluster asks the nodes at --join, one after the other, until one lets this node in. It returns
+// joinCluster asks the nodes that the flags give, one after the other, until one lets this node in. It returns
 // the founding members of their cluster.
 func (f *formation) joinCluster(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer, error) {
 	h := f.hello()
-	h.Join, h.Node.Addr = true, advertised(net.Addr(), "")
+	h.Join = true
 	for round := 0; ; round++ {
-		for _, addr := range f.join {
+		for _, addr := range f.seeds() {
 			ask, cancel := context.WithTimeout(ctx, joinTimeout)
 			answer, err := net.Hello(ask, addr, h)
 			cancel()
@@ -50,7 +50,7 @@ func (f *formation) joinCluster(ctx context.Context, net *grpcnet.Net) ([]grpcne
 				return nil, fmt.Errorf("the node at %s does not let node %s join: %s", addr, f.name, refusal.Message)
 			case err != nil:
 				if round%meetReport == 0 {
-					f.log.Info("waiting for a node of the cluster; --join needs the --peer address of one", "addr", addr, "reason", err)
+					f.log.Info("waiting for a node of the cluster to let this one join; it is asked at its --peer address", "addr", addr, "reason", err)
 				}
 			case clusterNumber(answer.Members) != answer.Cluster:
 				return nil, fmt.Errorf("the node at %s says it is of cluster %016x, and its founders make %016x", addr, answer.Cluster, clusterNumber(answer.Members))
@@ -76,29 +76,6 @@ func finally(k engine.Kind) bool {
 // joinTimeout is how long a node may take to write a new node into the catalog.
 const joinTimeout = 20 * time.Second
 
-// checkJoined returns an error if a node at --join belongs to another cluster than this node's data
-// directory. Nodes that do not answer are skipped: this node may be the first one to start. With the
-// others it finds its cluster again if all nodes that it knew have been replaced.
-func (f *formation) checkJoined(ctx context.Context, net *grpcnet.Net) error {
-	ctx, cancel := context.WithTimeout(ctx, meetTimeout)
-	defer cancel()
-	for _, addr := range f.join {
-		answer, err := net.Hello(ctx, addr, f.hello())
-		if refused, ok := catalog.RefusedBy(err); ok {
-			return refused
-		}
-		var refusal *grpcnet.Error
-		if errors.As(err, &refusal) || err == nil && answer.Cluster != 0 && answer.Cluster != f.number {
-			return fmt.Errorf("the data directory belongs to the cluster of %s, and the node at --join %s to another one. "+
-				"Leave --join out, or give a new --data", peerNames(f.founders), addr)
-		}
-		if err == nil && answer.Cluster == f.number {
-			f.met = append(f.met, grpcnet.Peer{ID: answer.Node.ID, Name: answer.Node.Name, Addr: addr})
-		}
-	}
-	return nil
-}
-
 // serveHello answers nodes that form the cluster, and those that want to join it.
 func (s *server) serveHello(ctx context.Context, h grpcnet.Hello) (grpcnet.Hello, error) {
 	if h.Ask {
@@ -108,7 +85,11 @@ func (s *server) serveHello(ctx context.Context, h grpcnet.Hello) (grpcnet.Hello
 		if err := s.refusal(h); err != nil {
 			return grpcnet.Hello{}, engine.ToPeer(err)
 		}
-		return s.formation.answer(ctx, h)
+		answer, err := s.formation.answer(ctx, h)
+		if err == nil && h.Cluster != 0 {
+			answer.Nodes = connected(s.net)
+		}
+		return answer, err
 	}
 	err := s.admit(ctx, h)
 	if err != nil {
@@ -123,8 +104,9 @@ func (s *server) serveHello(ctx context.Context, h grpcnet.Hello) (grpcnet.Hello
 	return answer, nil
 }
 
-// refusal returns an error if a node of this cluster was dropped. A catalog that is not up to date
-// yet refuses no node.
+// refusal returns an error if a node of this cluster was dropped. That never changes, so an outdated
+// catalog can say it. It cannot say that a name is taken: the node with that name may have been replaced.
+// Until the catalog has caught up it may show changes that are not committed.
 func (s *server) refusal(h grpcnet.Hello) error {
 	r := s.running.Load()
 	if h.Cluster == 0 || r == nil || r.catalog == nil {
@@ -132,10 +114,12 @@ func (s *server) refusal(h grpcnet.Hello) error {
 	}
 	select {
 	case <-r.catalog.CaughtUp():
-		return r.catalog.Snapshot().Refusal(catalog.Node{ID: h.Node.ID, Name: h.Node.Name})
+		if err := r.catalog.Snapshot().Refusal(catalog.Node{ID: h.Node.ID, Name: h.Node.Name}); engine.KindOf(err) == engine.KindNoNode {
+			return err
+		}
 	default:
-		return nil
 	}
+	return nil
 }
 
 // admit writes a new node into the catalog. It waits while this node starts.
@@ -151,7 +135,7 @@ func (s *server) admit(ctx context.Context, h grpcnet.Hello) error {
 			return errStarting
 		}
 	}
-	err := r.catalog.Admit(ctx, catalog.Node{ID: h.Node.ID, Name: h.Node.Name, PeerAddr: h.Node.Addr})
+	err := admitTo(ctx, r.catalog, catalog.Node{ID: h.Node.ID, Name: h.Node.Name, PeerAddr: h.Node.Addr})
 	var e *engine.Error
 	if errors.As(err, &e) && e.Kind == engine.KindExists {
 		if other, ok := r.catalog.Snapshot().Node(h.Node.Name); ok {
@@ -159,6 +143,22 @@ func (s *server) admit(ctx context.Context, h grpcnet.Hello) error {
 		}
 	}
 	return err
+}
+
+// admitTo writes n into c. A refusal ends the new node, so it must not rest on an outdated catalog.
+func admitTo(ctx context.Context, c *catalog.Catalog, n catalog.Node) error {
+	fresh, err := c.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	if err := fresh.Refusal(n); err != nil {
+		return err
+	}
+	if other, ok := fresh.NodeByID(n.ID); ok && other.Name != n.Name {
+		return &engine.Error{Op: "join", Kind: engine.KindInvalid,
+			Detail: fmt.Sprintf("Its data directory is a copy of that of node %s.", other.Name), Hint: "Start it with an empty one."}
+	}
+	return c.Admit(ctx, n)
 }
 
 // refusalOf returns the text for the node that may not join.
@@ -175,5 +175,6 @@ func (s *server) hintTaken(other catalog.Node) string {
 	if s.reaches(other.ID) {
 		return fmt.Sprintf("That node runs at %s: give this one another --node.", other.PeerAddr)
 	}
-	return fmt.Sprintf("That node does not answer. If its disk is lost for good, replace it: run DROP NODE %s FORCE on another node, and start this one again.", other.Name)
+	return fmt.Sprintf("That node does not answer. If this is that node, give --data its directory. "+
+		"If that is lost for good or was wiped, replace the node: run DROP NODE %s FORCE on another node, and start this one again.", other.Name)
 }

@@ -259,7 +259,9 @@ func TestRefusedCommandLines(t *testing.T) {
 		{"start --http example.org:80", "--insecure"},
 		{"start --sql 7432", "--sql"},
 		{"start --cluster n1=127.0.0.1:1,n2=127.0.0.1:2", "--node"},
-		{"start --node n3 --cluster n1=127.0.0.1:1,n2=127.0.0.1:2", "n1, n2"},
+		{"start --node a,b --cluster n1=127.0.0.1:1,n2=127.0.0.1:2", "commas"},
+		{"start --advertise 0.0.0.0", "--advertise"},
+		{"start --advertise-sql h:port", "--advertise-sql"},
 		{"start --node n1 --cluster n1=127.0.0.1:1,n1=127.0.0.1:2", "repeats"},
 		{"start --node n1 --cluster n1=127.0.0.1:1,n2=127.0.0.1:1", "repeats"},
 		{"start --node n1 --cluster n1", "name=host:port"},
@@ -402,8 +404,8 @@ func TestCluster(t *testing.T) {
 	})
 	t.Run("wiped", func(t *testing.T) {
 		list[2].data += "-new"
-		list[2].launch(t, "--cluster", clusterFlag(list)).wantExit(exitRefused, "refuses this node", "wiped", "let it join")
-		if said := procs[0].out.String() + procs[1].out.String(); !strings.Contains(said, "wiped") {
+		list[2].launch(t, "--cluster", clusterFlag(list)).wantExit(exitRefused, "another data directory", "DROP NODE n3 FORCE")
+		if said := procs[0].out.String() + procs[1].out.String(); !strings.Contains(said, "may not join") {
 			t.Fatal("the others do not say that they refused a node")
 		}
 	})

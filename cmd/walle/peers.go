@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"time"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine/store"
@@ -16,125 +16,144 @@ import (
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
-// addressBook gives the network the addresses of the other nodes. It starts with those of
-// --cluster, or with the stored ones. An address that the catalog announces later replaces
-// them.
+// addressBook tells the network which other nodes there are, and where. The network holds the
+// addresses: it learns them from handshakes. For nodes that are not connected, the book adds those
+// that the catalog announces, and those that a search finds (search.go).
 //
 // It is stored, because a node needs the others to read the catalog: the founders may all have
-// been replaced.
+// moved, or been replaced.
 type addressBook struct {
-	net     *grpcnet.Net
-	store   *store.Store
-	log     *slog.Logger
-	stop    context.CancelFunc
+	net       *grpcnet.Net
+	store     *store.Store
+	log       *slog.Logger
+	formation *formation
+
+	stop    context.CancelFunc // nil before keep
 	running sync.WaitGroup
 
-	mu        sync.Mutex // guards what follows
-	known     map[replication.NodeID]grpcnet.Peer
-	announced map[replication.NodeID]string // the last addresses from the catalog
+	mu     sync.Mutex // guards stored, and is held while the network's peers are edited
+	stored directory
+}
+
+// directory lists nodes by their identities.
+type directory map[replication.NodeID]grpcnet.Peer
+
+func (d directory) list() []grpcnet.Peer {
+	return slices.SortedFunc(maps.Values(d), func(a, b grpcnet.Peer) int { return cmp.Compare(a.ID, b.ID) })
 }
 
 // metaPeers is the record of the address book: JSON, a list of peers.
 const metaPeers = "peers"
 
-// openPeers connects the network to the founders, to the nodes that this one has met, and to those
-// that it knew when it ran last.
-func openPeers(net *grpcnet.Net, s *store.Store, log *slog.Logger, founders, met []grpcnet.Peer) (*addressBook, error) {
-	b := &addressBook{
-		net: net, store: s, log: log, stop: func() {},
-		known:     make(map[replication.NodeID]grpcnet.Peer),
-		announced: make(map[replication.NodeID]string),
-	}
-	text, ok, err := s.Meta(metaPeers)
-	var stored []grpcnet.Peer
-	if err == nil && ok {
-		err = json.Unmarshal(text, &stored)
-	}
+// open asks the other nodes whether this one may take part, and then connects the network to them.
+func (b *addressBook) open(ctx context.Context) error {
+	peers, err := b.load()
 	if err != nil {
-		return nil, fmt.Errorf("read the addresses of the other nodes: %w", err)
+		return fmt.Errorf("read the addresses of the other nodes: %w", err)
 	}
-	for _, p := range slices.Concat(stored, founders, met) {
-		b.known[p.ID] = p
+	if err := b.introduce(ctx, peers); err != nil {
+		return err
 	}
-	b.changed()
-	return b, nil
+	b.net.SetCluster(b.formation.number)
+	b.edit(func(d directory) { maps.Copy(d, peers) })
+	return nil
 }
 
-// changed passes the addresses on to the network, and stores them.
-func (b *addressBook) changed() {
-	peers := slices.Collect(maps.Values(b.known))
-	b.net.SetPeers(peers)
-	text, err := json.Marshal(peers)
+// load returns the nodes that this one knew when it ran last, or the founders if it has not.
+func (b *addressBook) load() (directory, error) {
+	text, ok, err := b.store.Meta(metaPeers)
+	if err != nil {
+		return nil, err
+	}
+	var known []grpcnet.Peer
+	if !ok {
+		known = slices.Concat(b.formation.founders, b.formation.met)
+	} else if err := json.Unmarshal(text, &known); err != nil {
+		return nil, err
+	}
+	peers := make(directory)
+	for _, p := range known {
+		peers[p.ID] = p
+	}
+	delete(peers, b.formation.self)
+	return peers, nil
+}
+
+// edit changes the network's peers, and stores them if they differ from the record.
+func (b *addressBook) edit(change func(directory)) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	before := b.peers()
+	after := maps.Clone(before)
+	change(after)
+	if !maps.Equal(before, after) {
+		b.net.SetPeers(after.list())
+		after = b.peers()
+	}
+	if maps.Equal(after, b.stored) {
+		return
+	}
+	text, err := json.Marshal(after.list())
 	if err == nil {
 		err = b.store.SetMeta(metaPeers, text)
 	}
 	if err != nil {
 		b.log.Warn("the addresses of the other nodes could not be stored", "error", err)
+		return
 	}
+	b.stored = after
 }
 
-// keep follows the catalog until close. It calls leave if other nodes say that this one was dropped.
-func (b *addressBook) keep(c *catalog.Catalog, self grpcnet.Hello, leave func(error)) {
+func (b *addressBook) peers() directory {
+	d := make(directory)
+	for _, p := range b.net.Peers() {
+		d[p.ID] = p.Peer
+	}
+	return d
+}
+
+// keep follows the catalog and the network until close. It calls leave if another node says that this
+// one was dropped.
+func (b *addressBook) keep(c *catalog.Catalog, leave func(error)) {
 	ctx, stop := context.WithCancel(context.Background())
 	b.stop = stop
 	b.running.Go(func() {
-		if err := b.dropped(ctx, self); err != nil {
+		if err := b.search(ctx, c); err != nil {
 			leave(err)
 		}
 	})
 	b.running.Go(func() {
-		for {
-			changed := c.Watch()
-			b.update(c.Snapshot())
+		announced := make(map[replication.NodeID]string)
+		for ctx.Err() == nil {
+			replaced, changed := c.Watch(), b.net.Changed()
+			b.edit(func(d directory) { d.follow(c.Snapshot(), announced) })
 			select {
+			case <-replaced:
 			case <-changed:
 			case <-ctx.Done():
-				return
 			}
 		}
 	})
 }
 
-// greetEvery is how often a node asks the others that it is not connected to for the reason.
-const greetEvery = time.Second
-
-// dropped returns an error when this node was dropped from the cluster, and nil when ctx ends. The
-// other nodes are not connected to a dropped node, so it cannot read that in the catalog. Nodes that
-// were given up as lost may even be a majority of the cluster as they know it: one that goes on
-// without them stops them, if they can reach it.
-func (b *addressBook) dropped(ctx context.Context, self grpcnet.Hello) error {
-	tick := time.NewTicker(greetEvery)
-	defer tick.Stop()
-	for {
-		if refused := b.greet(ctx, self); refused != nil {
-			return refused
-		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-			return nil
+// follow adds the new nodes of s, and removes those that have left. It takes an address only when the
+// catalog changes it, since d may have a newer one. announced has the addresses of the call before.
+func (d directory) follow(s *catalog.Snapshot, announced map[replication.NodeID]string) {
+	for _, n := range s.Nodes() {
+		before, seen := announced[n.ID]
+		announced[n.ID] = n.PeerAddr
+		p, known := d[n.ID]
+		if n.PeerAddr != "" && (!known || seen && before != n.PeerAddr) {
+			d[n.ID] = grpcnet.Peer{ID: n.ID, Name: cmp.Or(p.Name, n.Name), Addr: n.PeerAddr}
 		}
 	}
-}
-
-// greet returns the refusal of a node that this one is not connected to, if any.
-func (b *addressBook) greet(ctx context.Context, self grpcnet.Hello) error {
-	for _, p := range b.net.Peers() {
-		if p.Connected {
-			continue
-		}
-		ask, cancel := context.WithTimeout(ctx, meetTimeout)
-		_, err := b.net.Hello(ask, p.Addr, self)
-		cancel()
-		if refused, ok := catalog.RefusedBy(err); ok {
-			return refused
-		}
-	}
-	return nil
+	maps.DeleteFunc(d, func(id replication.NodeID, _ grpcnet.Peer) bool { return s.HasLeft(id) })
 }
 
 func (b *addressBook) close() {
-	b.stop()
+	if b.stop != nil {
+		b.stop()
+	}
 	b.running.Wait()
 }
 
@@ -148,41 +167,11 @@ func (b *addressBook) ids() (ids []replication.NodeID) {
 
 // meet adds nodes of which another node has told this one.
 func (b *addressBook) meet(nodes []catalog.Node) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	before := len(b.known)
-	for _, n := range nodes {
-		if _, known := b.known[n.ID]; !known && n.PeerAddr != "" {
-			b.known[n.ID] = grpcnet.Peer{ID: n.ID, Name: n.Name, Addr: n.PeerAddr}
+	b.edit(func(d directory) {
+		for _, n := range nodes {
+			if _, known := d[n.ID]; !known && n.PeerAddr != "" {
+				d[n.ID] = grpcnet.Peer{ID: n.ID, Name: n.Name, Addr: n.PeerAddr}
+			}
 		}
-	}
-	if len(b.known) > before {
-		b.changed()
-	}
-}
-
-// update takes new addresses from s, and removes the nodes that have left the cluster.
-func (b *addressBook) update(s *catalog.Snapshot) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	changed := false
-	for _, n := range s.Nodes() {
-		before, seen := b.announced[n.ID]
-		b.announced[n.ID] = n.PeerAddr
-		p, known := b.known[n.ID]
-		if n.PeerAddr == "" || known && (!seen || before == n.PeerAddr) || p.Addr == n.PeerAddr {
-			continue
-		}
-		b.known[n.ID] = grpcnet.Peer{ID: n.ID, Name: n.Name, Addr: n.PeerAddr}
-		changed = true
-	}
-	for id := range b.known {
-		if s.HasLeft(id) {
-			delete(b.known, id)
-			changed = true
-		}
-	}
-	if changed {
-		b.changed()
-	}
+	})
 }

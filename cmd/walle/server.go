@@ -8,7 +8,6 @@ import (
 	"log/slog"
 	"math/rand/v2"
 	"net"
-	"os"
 	"path/filepath"
 	"sync/atomic"
 	"time"
@@ -118,10 +117,10 @@ func (s *server) close() error {
 // cluster, with its own writers, for clients that look for the first one.
 func (s *server) checkAlone() error {
 	id, err := store.InspectDir(nil, s.cfg.Data)
-	if len(s.cfg.Cluster) > 0 || id.Formed() || err != nil {
+	if addrIn(s.cfg.Cluster, s.cfg.Node) != "" || id.Formed() || err != nil {
 		return nil // errors of the directory are reported when it is opened
 	}
-	if len(s.cfg.Join) > 0 {
+	if len(s.cfg.Join) > 0 || len(s.cfg.Cluster) > 0 {
 		return s.cfg.checkNewName()
 	}
 	if s.cfg.Node != "" {
@@ -153,7 +152,7 @@ func (s *server) openStore(context.Context) error {
 	if id.Formed() && name != id.Name {
 		return fmt.Errorf("data directory %s belongs to node %s, not to node %s", s.cfg.Data, id.Name, name)
 	}
-	s.self = grpcnet.Peer{ID: id.NodeID, Name: name, Addr: s.cfg.Peer}
+	s.self = grpcnet.Peer{ID: id.NodeID, Name: name}
 	s.formation = &formation{self: id.NodeID, name: name, cluster: s.cfg.Cluster, join: s.cfg.Join, log: s.log}
 	if err := s.formation.restore(st); err != nil {
 		return err
@@ -183,16 +182,19 @@ func (s *server) checkDemo() error {
 
 // listen opens the network. It delivers no messages before the node is formed, but answers
 // Hello.
-func (s *server) listen(context.Context) error {
+func (s *server) listen(context.Context) (err error) {
+	if s.self.Addr, err = s.peerAddress(); err != nil {
+		return err
+	}
 	n, err := grpcnet.Listen(grpcnet.Config{
-		Self: s.self, Cluster: s.store.Identity().Cluster, Version: version(), Logger: s.log,
+		Self: s.self, Version: version(), Logger: s.log,
 		Certificates: s.certificates(), AcceptInsecure: s.cfg.AcceptInsecure,
 	}, s.cfg.Peer)
 	if err != nil {
 		return fmt.Errorf("listen for other nodes at --peer %s: %w", s.cfg.Peer, err)
 	}
-	s.net = n
-	s.self.Addr = advertised(cmp.Or(s.cfg.addrOf(s.self.Name), n.Addr()), "")
+	s.net, s.self = n, n.Self()
+	s.formation.addr = s.self.Addr
 	n.Serve(grpcnet.Handlers{Deliver: s.deliver, Scan: s.serveScan, Call: s.serveCall, Hello: s.serveHello})
 	return nil
 }
@@ -201,10 +203,8 @@ func (s *server) form(ctx context.Context) error {
 	if err := s.formation.complete(ctx, s.store, s.net); err != nil {
 		return err
 	}
-	s.net.SetCluster(s.formation.number)
-	peers, err := openPeers(s.net, s.store, s.log, s.formation.founders, s.formation.met)
-	s.peers = peers
-	return err
+	s.peers = &addressBook{net: s.net, store: s.store, log: s.log, formation: s.formation}
+	return s.peers.open(ctx)
 }
 
 func (s *server) openEngine(context.Context) error {
@@ -230,7 +230,7 @@ func (s *server) openCatalog(context.Context) error {
 		Engine: s.engine, Meta: s.store, Peers: s.net,
 		Self: catalog.Node{
 			ID: s.self.ID, Name: s.self.Name, PeerAddr: s.self.Addr,
-			SQLAddr: advertised(s.sqlAddr(), s.self.Addr), Version: version(), Region: s.cfg.Region, Zone: s.cfg.Zone,
+			SQLAddr: s.cfg.sqlAddress(s.sqlAddr(), s.self.Addr), Version: version(), Region: s.cfg.Region, Zone: s.cfg.Zone,
 		},
 		Founders: s.founders(), Random: rand.Uint64, OnFatal: s.leave, Logger: s.log, Others: s.peers.ids, Met: s.peers.meet,
 		Alive: s.reaches, Links: s.net.Changed, RepairAfter: s.cfg.Repair, Number: s.formation.number, Ask: s.askCluster,
@@ -240,7 +240,7 @@ func (s *server) openCatalog(context.Context) error {
 	}
 	s.catalog = c
 	s.running.Store(&running{engine: s.engine, catalog: c})
-	s.peers.keep(c, s.formation.hello(), s.leave)
+	s.peers.keep(c, s.leave)
 	return nil
 }
 
@@ -251,25 +251,6 @@ func (s *server) founders() []catalog.Node {
 		nodes[i] = catalog.Node{ID: f.ID, Name: f.Name, PeerAddr: f.Addr}
 	}
 	return nodes
-}
-
-// advertised returns addr with a host that other machines can use. If the node listens on
-// all addresses, that is the host of the other address, or the machine's name.
-func advertised(addr, other string) string {
-	host, port, err := net.SplitHostPort(addr)
-	if err != nil {
-		return addr
-	}
-	if ip := net.ParseIP(host); host != "" && (ip == nil || !ip.IsUnspecified()) {
-		return addr
-	}
-	if h, _, err := net.SplitHostPort(other); err == nil {
-		return net.JoinHostPort(h, port)
-	}
-	if h, err := os.Hostname(); err == nil {
-		return net.JoinHostPort(h, port)
-	}
-	return addr
 }
 
 // die ends the process, from any goroutine.

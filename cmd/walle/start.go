@@ -22,7 +22,9 @@ func startCommand() *cobra.Command {
 
 Without --cluster the node is a cluster by itself. With --cluster, the named
 nodes form a cluster at their first start, when all of them are connected. Later
-starts may omit the flag, or give other addresses.
+starts may omit the flag, or give other addresses. A new node that --cluster does
+not name joins that cluster, and so does one whose predecessor was dropped: all
+machines can have the same --cluster.
 
 Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
 --drain-time. The command line takes precedence.`,
@@ -63,8 +65,10 @@ Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
 	f.StringVar(&cfg.Data, "data", "./walle-data/n1", "data `directory`")
 	f.StringVar(&cfg.SQL, "sql", "127.0.0.1:7432", "address for PostgreSQL clients, `host:port`")
 	f.StringVar(&cfg.Peer, "peer", "127.0.0.1:7433", "address for other nodes, `host:port`")
+	f.StringVar(&cfg.Advertise, "advertise", "", "`host` or host:port at which other nodes reach this one (default: its address in --cluster, or --peer)")
+	f.StringVar(&cfg.AdvertiseSQL, "advertise-sql", "", "`host` or host:port at which clients reach this node (default: --sql; if that has no host, the host of --advertise)")
 	f.StringVar(&cfg.HTTP, "http", "", "address for /metrics, /healthz, /readyz and /debug/pprof/, `host:port` (default: off)")
-	f.StringVar(&cluster, "cluster", "", "the first `members` of the cluster, name=host:port,…, including this node")
+	f.StringVar(&cluster, "cluster", "", "the first `members` of the cluster, name=host:port,…; other new nodes join them")
 	f.StringVar(&join, "join", "", "a new node joins the cluster of the nodes at these `addresses`, host:port,…")
 	f.StringVar(&cfg.Region, "region", "", "the `name` of the region where the node stands: replicas are spread over regions")
 	f.StringVar(&cfg.Zone, "zone", "", "the `name` of the node's zone, a part of the region that may fail as a whole")

@@ -1,0 +1,99 @@
+package main
+
+import (
+	"os"
+	"strings"
+	"testing"
+)
+
+// A node must announce the addresses that the operator gave.
+func TestAnnouncedAddresses(t *testing.T) {
+	for _, test := range []struct {
+		cfg              config
+		listed, listened string
+		peer, sql        string
+	}{
+		{config{Peer: "db1:1", SQL: "db1:2"}, "", "", "db1:1", "db1:2"},
+		{config{Peer: ":1", SQL: ":2", Advertise: "pod.svc"}, "old:1", "", "pod.svc:1", "pod.svc:2"},
+		{config{Peer: "[::]:1", SQL: "0.0.0.0:0", Advertise: "fd00::1"}, "", "", "[fd00::1]:1", "[fd00::1]:2"},
+		{config{Peer: ":1", SQL: "10.0.0.1:2", Advertise: "nat:11"}, "", "", "nat:11", "10.0.0.1:2"},
+		{config{Peer: ":1", SQL: ":2", Advertise: "a", AdvertiseSQL: "b:5432"}, "", "", "a:1", "b:5432"},
+		{config{Peer: "10.0.0.1:1", SQL: ":2"}, "db1:1", "", "db1:1", "db1:2"},
+		{config{Peer: "10.0.0.9:1", SQL: ":2"}, "10.0.0.1:1", "10.0.0.1:1", "10.0.0.9:1", "10.0.0.9:2"},
+		{config{Peer: ":1", SQL: ":2"}, "10.0.0.1:1", "10.0.0.1:1", "10.0.0.1:1", "10.0.0.1:2"},
+	} {
+		peer := test.cfg.peerAddress(test.listed, test.listened)
+		if sql := test.cfg.sqlAddress("127.0.0.1:2", peer); peer != test.peer || sql != test.sql {
+			t.Errorf("%+v: %s and %s", test, peer, sql)
+		}
+	}
+}
+
+func TestCheckAdvertise(t *testing.T) {
+	for value, ok := range map[string]bool{
+		"": true, "h": true, "h.svc:1": true, "10.0.0.1": true, "fd00::1": true, "[fd00::1]": true, "[fd00::1]:1": true,
+		":1": false, "::": false, "0.0.0.0:1": false, "h:0": false, "h:": false, "h:70000": false, "http://h": false, "a:1,b:1": false, "a b": false,
+	} {
+		if err := checkAdvertise("--advertise", value); (err == nil) != ok {
+			t.Errorf("%q: %v", value, err)
+		}
+	}
+}
+
+// wantReady waits until the node can serve clients.
+func (n nodeArgs) wantReady(p *process) {
+	p.t.Helper()
+	p.until("was ready", func() bool { return get(n.http, "/readyz") == "ok\n" })
+}
+
+// wantConnected waits until the node is connected to so many others.
+func (n nodeArgs) wantConnected(p *process, peers string) {
+	p.t.Helper()
+	p.until("was connected to "+peers, func() bool { return strings.Contains(get(n.http, "/metrics"), "walle_peers_connected "+peers) })
+}
+
+// The same --cluster must found a cluster, add a node, replace a founder, and still work after nodes
+// have moved.
+func TestOneSetOfFlags(t *testing.T) {
+	list := nodes(t, 4)
+	cluster := clusterFlag(list[:3])
+	running := make([]*process, len(list))
+	start := func(which ...int) {
+		t.Helper()
+		for _, i := range which {
+			running[i] = list[i].launch(t, "--cluster", cluster, "--advertise", "localhost")
+		}
+		for _, i := range which {
+			list[i].wantReady(running[i])
+		}
+	}
+	start(0, 1, 2, 3)
+	conn := list[0].dial(t)
+	var addr string
+	if err := conn.QueryRow(t.Context(), "SELECT peer_addr FROM walle.nodes WHERE name = 'n4'").Scan(&addr); err != nil || addr != withPort("localhost", list[3].peer) {
+		t.Fatalf("n4 is known at %q: %v", addr, err)
+	}
+
+	running[2].kill()
+	if err := os.RemoveAll(list[2].data); err != nil {
+		t.Fatal(err)
+	}
+	running[0].until("dropped n3", func() bool {
+		_, err := conn.Exec(t.Context(), "DROP NODE n3 FORCE")
+		return err == nil
+	})
+	start(2)
+
+	// All but n4 move, so --cluster leads nowhere.
+	list[3].wantConnected(running[3], "3")
+	list[2].wantConnected(running[2], "3")
+	ports := holdPorts(t, 3)
+	for i := range 3 {
+		running[i].kill()
+		list[i].peer = ports.Addr(i)
+	}
+	start(0, 1, 2)
+	for i, n := range list {
+		n.wantConnected(running[i], "3")
+	}
+}

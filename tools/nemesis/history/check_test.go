@@ -127,6 +127,23 @@ func TestCheck(t *testing.T) {
 		{"two claims of one term", func(s *Stream) {
 			s.Leased(Lease{Who: "w3", Term: 2, From: 70 * ms, Until: 80 * ms})
 		}, 4, "have both claimed it at term 2"},
+		{"a writer rises, and a view is behind", func(s *Stream) {
+			s.Told(Token{Span{40 * ms, 41 * ms}, FromRenew, "w2", 3})
+			s.Told(Token{Span{42 * ms, 43 * ms}, FromWriters, "w1", 1})
+			s.View(View{Span: late, Who: "w3", Tail: 4, Claim: 4})
+		}, 4, ""},
+		{"a claim gets the term of a renewal", func(s *Stream) {
+			s.Told(Token{Span{40 * ms, 60 * ms}, FromRenew, "w2", 3})
+			s.View(View{Span: late, Who: "w3", Tail: 4, Claim: 3})
+		}, 4, "term 3 has two writers: w2 (RENEW at 60ms), and w3 (CLAIM at 51ms)"},
+		{"a claim stays below a term that a view has shown", func(s *Stream) {
+			s.Told(Token{Span{40 * ms, 41 * ms}, FromWriters, "w2", 4})
+			s.View(View{Span: late, Who: "w3", Tail: 4, Claim: 3})
+		}, 4, "term 3 of w3 (CLAIM at 51ms) is not above term 4 of w2 (walle.writers at 41ms)"},
+		{"the term of a writer falls", func(s *Stream) {
+			s.Told(Token{Span{40 * ms, 41 * ms}, FromRenew, "w2", 3})
+			s.Told(Token{late, FromRenew, "w2", 2})
+		}, 4, "term 2 of w2 (RENEW at 51ms) is below term 3"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			s := good()

@@ -3,12 +3,12 @@
 //
 // A [Stream] is filled while the clients run. Observe records every entry that a client read or
 // had acknowledged, Appended every attempt to append, View every claim and every read of a
-// whole prefix, Leased every time in which a program may answer from its own memory, and
-// Restarted every moment at which no node was running. If two clients see different entries,
-// that is reported at once. [Stream.Check] checks the rest when the log does not change any
-// more, in two independent ways:
+// whole prefix, Leased every time in which a program may answer from its own memory, Told
+// every other term that a client learned, and Restarted every moment at which no node was
+// running. If two clients see different entries, that is reported at once. [Stream.Check] checks
+// the rest when the log does not change any more, in two independent ways:
 //
-//   - directly, one guarantee after the other (check.go);
+//   - directly, one guarantee after the other (check.go, terms.go);
 //   - with porcupine, against a model of constant size: the tail, the chained hash of
 //     everything up to it, and the term (model.go).
 //

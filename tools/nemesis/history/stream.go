@@ -84,6 +84,7 @@ type Stream struct {
 	attempts   []Attempt
 	views      []View
 	leases     []Lease
+	tokens     []Token
 	restarts   []time.Duration
 	violations complaints
 }

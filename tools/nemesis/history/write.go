@@ -25,6 +25,11 @@ func (s *Stream) Write(w io.Writer) error {
 			return err
 		}
 	}
+	for _, t := range s.tokens {
+		if err := out.Encode(map[string]any{"stream": s.Name, "token": t}); err != nil {
+			return err
+		}
+	}
 	for i, e := range s.entries {
 		if err := out.Encode(map[string]any{"stream": s.Name, "id": i + 1, "entry": e}); err != nil {
 			return err

@@ -2,10 +2,13 @@ package main
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/tools/nemesis/history"
 )
 
 // Session settings of the clients. A standby waits in CLAIM without a limit.
@@ -57,12 +60,22 @@ func (r *reader) live(ctx context.Context) {
 	for ctx.Err() == nil {
 		conn, err := r.run.open(ctx, r.node, settings)
 		if err == nil {
+			r.rename()
 			err = r.read(ctx, conn)
 			drop(conn)
 		}
 		if err != nil {
 			_ = pause(ctx, 50*time.Millisecond)
 		}
+	}
+}
+
+// rename makes the reader another one if its node has another disk, from which it may get fewer
+// entries than before. The session must be open already: a disk changes only while its node is off.
+func (r *reader) rename() {
+	n := r.run.cluster.nodes[r.node-1]
+	for i := range r.cursors {
+		r.cursors[i].who = fmt.Sprintf("reader at %s (disk %d)", n.name, 1+n.restores.Load())
 	}
 }
 
@@ -88,8 +101,32 @@ func (r *reader) read(ctx context.Context, conn *pgx.Conn) error {
 		if err := r.advance(ctx, conn, c, recent); err != nil {
 			return err
 		}
+		if r.rand.IntN(10) == 0 {
+			if err := r.findWriter(ctx, conn, c.stream); err != nil {
+				return err
+			}
+		}
 	}
 	return nil
+}
+
+// findWriter records the term that walle.writers shows.
+func (r *reader) findWriter(ctx context.Context, conn *pgx.Conn, s *stream) error {
+	ctx, stop := limit(ctx, conn, 5*patience)
+	defer stop()
+	t := history.Token{Span: history.Span{Call: r.run.now()}, Source: history.FromWriters}
+	rows, err := conn.Query(ctx, "SELECT writer, term FROM walle.writers WHERE stream = $1", s.Name)
+	if err == nil {
+		_, err = pgx.ForEachRow(rows, []any{&t.Writer, &t.Term}, func() error {
+			t.Return = r.run.now()
+			s.Told(t)
+			return nil
+		})
+	}
+	if err != nil {
+		r.run.refused(s, "walle.writers", err)
+	}
+	return err
 }
 
 func (r *reader) advance(ctx context.Context, conn *pgx.Conn, c *cursor, recent bool) error {

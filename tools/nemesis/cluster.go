@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
+	"math/rand/v2"
+	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -18,20 +20,24 @@ import (
 )
 
 // A cluster is a set of walle processes, and the network between them and the clients. Nodes
-// are numbered from 1; host 0 stands for the clients.
+// are numbered from 1; host 0 stands for the clients, and the host after the nodes is for a clone.
+// A node that is replaced leaves its number and name to its successor.
 type cluster struct {
-	dir     string
-	nodes   []*node
-	network *network    // nil on loopback
-	ports   *port.Block // on loopback
+	cfg        clusterConfig
+	advertises bool // see knowsAdvertise
+	nodes      []*node
+	network    *network    // nil on loopback
+	ports      *port.Block // on loopback
 }
 
 // clusterConfig says what to start.
 type clusterConfig struct {
-	walle    string // the binary
-	dir      string // of logs and data
-	nodes    int
-	disk     int64 // size of a disk in bytes; 0 takes plain directories
+	walle    string   // the binary
+	flags    []string // more flags for each node
+	dir      string   // of logs and data
+	nodes    int      // that found the cluster
+	spares   int      // nodes that join it
+	disk     int64    // size of a disk in bytes; 0 takes plain directories
 	loopback bool
 	distance distance // between nodes, if not 0; not on loopback
 	logLevel string
@@ -42,73 +48,81 @@ type distance func(from, to int) time.Duration
 
 // startCluster starts the processes and their supervisors. It leaves out what this machine
 // can't do, and reports that by say.
-func startCluster(ctx context.Context, cfg clusterConfig, say func(format string, args ...any)) (*cluster, error) {
-	c := &cluster{dir: cfg.dir}
+func startCluster(ctx context.Context, cfg clusterConfig, say func(format string, args ...any)) (_ *cluster, err error) {
+	c := &cluster{cfg: cfg, advertises: knowsAdvertise(ctx, cfg.walle)}
+	var dirs []string
+	for i := range cfg.nodes + cfg.spares {
+		dirs = append(dirs, filepath.Join(cfg.dir, fmt.Sprintf("n%d", i+1)))
+	}
 	if !cfg.loopback {
-		var err error
-		if c.network, err = openNetwork(cfg.nodes, cfg.distance); err != nil {
+		if c.network, err = openNetwork(len(dirs)+1, cfg.distance); err != nil {
 			say("no network of namespaces, so loopback and no faults of the network: %v", err)
 		}
 	}
-	addrs, err := c.addresses(cfg.nodes)
-	if err != nil {
-		return nil, err
-	}
-	var members, dirs []string
-	for i, a := range addrs {
-		members = append(members, fmt.Sprintf("n%d=%s", i+1, a.peer))
-		dirs = append(dirs, filepath.Join(cfg.dir, fmt.Sprintf("n%d", i+1)))
+	if c.network == nil {
+		if c.ports, err = port.Hold(portsOfHost * (len(dirs) + 1)); err != nil {
+			return nil, err
+		}
 	}
 	disks, err := newDisks(dirs, cfg.disk, say)
 	if err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
-	for i, a := range addrs {
-		n := &node{number: i + 1, name: fmt.Sprintf("n%d", i+1), sql: a.sql, disk: disks[i], changed: make(chan struct{})}
-		n.log = filepath.Join(cfg.dir, n.name+".log")
-		args := []string{"start", "--node", n.name, "--data", n.disk.data(), "--sql", a.sql, "--peer", a.peer,
-			"--cluster", strings.Join(members, ","), "--insecure", "--log-level", cfg.logLevel}
-		n.command = func() *exec.Cmd { return exec.Command(cfg.walle, args...) }
-		n.launch = (*exec.Cmd).Start
-		if c.network != nil {
-			n.launch = func(cmd *exec.Cmd) error { return c.network.start(n.number, cmd) }
-		}
+	for i, d := range disks {
+		n := c.newNode(i+1, filepath.Base(d.dir), d)
+		n.founder = i < cfg.nodes
 		c.nodes = append(c.nodes, n)
 	}
-	for _, n := range c.nodes {
-		n.supervise()
-	}
-	if err := c.serving(ctx); err != nil {
+	if err := c.start(ctx); err != nil {
 		return nil, errors.Join(err, c.Close())
 	}
 	return c, nil
 }
 
-type addresses struct{ sql, peer string }
-
-// addresses returns the addresses on which the nodes listen.
-func (c *cluster) addresses(nodes int) ([]addresses, error) {
-	list := make([]addresses, nodes)
-	if c.network != nil {
-		for i := range list {
-			ip := c.network.addr(i + 1)
-			list[i] = addresses{ip + ":7432", ip + ":7433"}
+// start starts the founders, and then the spares.
+func (c *cluster) start(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, judgePatience)
+	defer cancel()
+	for _, group := range [][]*node{c.nodes[:c.cfg.nodes], c.nodes[c.cfg.nodes:]} {
+		for _, n := range group {
+			c.configure(n, nil)
+			n.supervise()
 		}
-		return list, nil
+		if err := c.serving(ctx, group); err != nil {
+			return err
+		}
 	}
-	var err error
-	if c.ports, err = port.Hold(2 * nodes); err != nil {
-		return nil, err
+	return nil
+}
+
+// newNode makes a node on a host. It has no flags yet.
+func (c *cluster) newNode(host int, name string, d *disk) *node {
+	a := c.addressesOf(host)
+	n := &node{
+		number: host, name: name, walle: c.cfg.walle, sql: a.sql, peer: a.peer, http: a.http, disk: d,
+		log: filepath.Join(c.cfg.dir, name+".log"), launch: (*exec.Cmd).Start, changed: make(chan struct{}),
 	}
-	for i := range list {
-		list[i] = addresses{c.ports.Addr(2 * i), c.ports.Addr(2*i + 1)}
+	if c.network != nil {
+		n.launch = func(cmd *exec.Cmd) error { return c.network.start(host, cmd) }
 	}
-	return list, nil
+	return n
+}
+
+// newClone makes a node with the name and flags of another one, but on the host for clones.
+func (c *cluster) newClone(original *node, d *disk, r *rand.Rand) *node {
+	n := c.newNode(len(c.nodes)+1, original.name, d)
+	n.log, n.seeds, n.outcast = filepath.Join(c.cfg.dir, "clone.log"), original.seeds, true
+	c.listen(n, r)
+	return n
 }
 
 // connect opens a session with these settings on a node.
 func (c *cluster) connect(ctx context.Context, node int, settings map[string]string) (*pgx.Conn, error) {
-	cfg, err := pgx.ParseConfig(fmt.Sprintf("postgres://nemesis@%s/walle?sslmode=disable", c.nodes[node-1].sql))
+	return c.connectTo(ctx, c.nodes[node-1], settings)
+}
+
+func (c *cluster) connectTo(ctx context.Context, n *node, settings map[string]string) (*pgx.Conn, error) {
+	cfg, err := pgx.ParseConfig(fmt.Sprintf("postgres://nemesis@%s/walle?sslmode=disable", n.sql))
 	if err != nil {
 		return nil, err
 	}
@@ -131,9 +145,31 @@ func warned(conn *pgx.Conn) bool {
 	return data["warned"] != nil
 }
 
-// serving returns when every node answers.
-func (c *cluster) serving(ctx context.Context) error {
-	for _, n := range c.nodes {
+// ready returns an error unless a node's /readyz answers 200.
+func (c *cluster) ready(ctx context.Context, n *node) error {
+	transport := &http.Transport{DisableKeepAlives: true}
+	if c.network != nil {
+		transport.DialContext = c.network.dial
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+n.http+"/readyz", nil)
+	if err != nil {
+		return err
+	}
+	answer, err := transport.RoundTrip(request)
+	if err != nil {
+		return err
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode == http.StatusOK {
+		return nil
+	}
+	reason, err := io.ReadAll(answer.Body)
+	return errors.Join(fmt.Errorf("%s: %s", answer.Status, reason), err)
+}
+
+// serving returns when each of the nodes answers.
+func (c *cluster) serving(ctx context.Context, nodes []*node) error {
+	for _, n := range nodes {
 		if err := c.await(ctx, n, "SELECT 1"); err != nil {
 			return err
 		}
@@ -188,7 +224,9 @@ func (c *cluster) keep() error {
 	var errs []error
 	for _, n := range c.nodes {
 		n.retire()
-		errs = append(errs, n.disk.copyTo(filepath.Join(c.dir, "kept", n.name)))
+		if n.disk.medium != plainDirectory {
+			errs = append(errs, n.disk.snapshot(filepath.Join(c.cfg.dir, "kept", n.name)))
+		}
 	}
 	return errors.Join(errs...)
 }

@@ -3,8 +3,6 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"sync"
@@ -152,36 +150,28 @@ func (d *disk) Close() error {
 	return err
 }
 
-// copyTo copies the data of a disk in memory. Other data stays where it is.
-func (d *disk) copyTo(dir string) error {
-	if d.medium == plainDirectory {
-		return nil
-	}
-	return filepath.WalkDir(d.data(), func(path string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		name, err := filepath.Rel(d.data(), path)
-		if err != nil {
-			return err
-		}
-		if entry.IsDir() {
-			return os.MkdirAll(filepath.Join(dir, name), 0o755)
-		}
-		return copyFile(path, filepath.Join(dir, name))
-	})
+// snapshot copies the data to a directory. The node must be down.
+func (d *disk) snapshot(dir string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return os.CopyFS(dir, os.DirFS(d.data()))
 }
 
-func copyFile(from, to string) error {
-	in, err := os.Open(from)
-	if err != nil {
+// restore replaces the data by that of the disk in another directory, or by nothing if that is "".
+// The node must be down.
+func (d *disk) restore(from string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err := os.RemoveAll(d.data()); err != nil {
 		return err
 	}
-	defer in.Close()
-	out, err := os.Create(to)
-	if err != nil {
-		return err
+	if from != "" {
+		if err := os.CopyFS(d.data(), os.DirFS((&disk{dir: from}).data())); err != nil {
+			return err
+		}
 	}
-	_, err = io.Copy(out, in)
-	return errors.Join(err, out.Close())
+	if d.medium != blockDevice {
+		return nil
+	}
+	return syncAll(d.dir) // otherwise the next power failure would bring the old data back
 }

@@ -104,6 +104,15 @@ func (d *device) cutPower(dir string) error {
 
 func (d *device) Close() error { return d.loop.Close() }
 
+// syncAll makes everything durable on the file system of a directory.
+func syncAll(dir string) error {
+	f, err := os.Open(dir)
+	if err != nil {
+		return err
+	}
+	return errors.Join(unix.Syncfs(int(f.Fd())), f.Close())
+}
+
 func unmount(dir string) error { return unix.Unmount(dir, unix.MNT_DETACH) }
 
 // allocate makes a file longer by n bytes that use space on the disk.

@@ -10,6 +10,7 @@ import (
 var errNeedsLinux = errors.New("a disk of its own needs Linux")
 
 func mountMemory(string, int64) error { return errNeedsLinux }
+func syncAll(string) error            { return errNeedsLinux }
 func unmount(string) error            { return nil }
 
 // device exists only on Linux.

@@ -64,7 +64,7 @@ func (r result) rate() float64 { return float64(r.Entries) / r.Seconds }
 // bench runs a load of walle bench on the first node.
 func (c *cluster) bench(b *testing.B, args ...string) result {
 	file := filepath.Join(b.TempDir(), "run.json")
-	bench := exec.Command(c.nodes[0].command().Path, append([]string{"bench", "--dsn", "postgres://bench@" + c.nodes[0].sql + "/walle?sslmode=disable",
+	bench := exec.Command(c.cfg.walle, append([]string{"bench", "--dsn", "postgres://bench@" + c.nodes[0].sql + "/walle?sslmode=disable",
 		"--duration", "10s", "--json", file}, args...)...)
 	if err := c.network.start(0, bench); err != nil {
 		b.Fatal(err)

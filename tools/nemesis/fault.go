@@ -13,7 +13,7 @@ import (
 type fault struct {
 	name   string
 	lane   lane
-	needs  medium // of the nodes' disks
+	needs  func(*cluster) bool
 	strike func(s *scene) (strike, error)
 }
 
@@ -25,21 +25,38 @@ const (
 	processes lane = iota
 	links
 	disks
+	operations // an operator does one thing at a time, so no two disks are lost at once
 )
+
+// What a fault may need of a cluster.
+func nothing(*cluster) bool       { return true }
+func ownNetwork(c *cluster) bool  { return c.network != nil }
+func spareNode(c *cluster) bool   { return c.cfg.spares > 0 }
+func limitedDisk(c *cluster) bool { return c.nodes[0].disk.medium >= memoryDisk }
+func powerSwitch(c *cluster) bool { return c.nodes[0].disk.medium >= blockDevice }
 
 // A strike is a fault in effect.
 type strike struct {
 	what string
 	hits []int // numbers of the nodes whose writers are affected
-	heal func()
+	heal func() error
+}
+
+// surely is the end of a fault that cannot fail.
+func surely(heal func()) func() error {
+	return func() error {
+		heal()
+		return nil
+	}
 }
 
 // A scene is what a fault can choose from.
 type scene struct {
-	cluster *cluster
-	streams []*stream
-	rand    *rand.Rand
-	now     clock
+	cluster  *cluster
+	operator *operator
+	streams  []*stream
+	rand     *rand.Rand
+	now      clock
 }
 
 // someNode returns any node, in half of all cases one with a writer.
@@ -52,9 +69,10 @@ func (s *scene) someNode() *node {
 
 // writersNode returns the node on which some stream's writer runs.
 func (s *scene) writersNode() *node {
-	at := max(1, int(s.streams[s.rand.IntN(len(s.streams))].writer.Load()))
-	return s.cluster.nodes[at-1]
+	return s.cluster.nodes[max(1, s.someStream().writer.Load())-1]
 }
+
+func (s *scene) someStream() *stream { return s.streams[s.rand.IntN(len(s.streams))] }
 
 // shuffled returns the numbers of all nodes in random order.
 func (s *scene) shuffled() []int {
@@ -68,26 +86,35 @@ func (s *scene) shuffled() []int {
 // faults returns all kinds of faults.
 func faults() []fault {
 	return []fault{
-		{"kill", processes, plainDirectory, func(s *scene) (strike, error) { return s.end(syscall.SIGKILL, s.someNode()) }},
-		{"kill-writer", processes, plainDirectory, func(s *scene) (strike, error) { return s.end(syscall.SIGKILL, s.writersNode()) }},
-		{"kill-all", processes, plainDirectory, func(s *scene) (strike, error) { return s.end(syscall.SIGKILL, s.cluster.nodes...) }},
-		{"term", processes, plainDirectory, func(s *scene) (strike, error) { return s.end(syscall.SIGTERM, s.someNode()) }},
-		{"pause", processes, plainDirectory, pauseOne},
-		{"power", processes, blockDevice, func(s *scene) (strike, error) { return s.cutPower(s.someNode()) }},
-		{"power-all", processes, blockDevice, func(s *scene) (strike, error) { return s.cutPower(s.cluster.nodes...) }},
-		{"isolate", links, plainDirectory, isolate},
-		{"halves", links, plainDirectory, halves},
-		{"bridge", links, plainDirectory, bridge},
-		{"oneway", links, plainDirectory, oneWay},
-		{"lossy", links, plainDirectory, lossy},
-		{"slow", links, plainDirectory, slow},
-		{"clients", links, plainDirectory, cutClients},
-		{"full", disks, memoryDisk, fillDisks},
+		{"kill", processes, nothing, func(s *scene) (strike, error) { return s.end(syscall.SIGKILL, s.someNode()) }},
+		{"kill-writer", processes, nothing, func(s *scene) (strike, error) { return s.end(syscall.SIGKILL, s.writersNode()) }},
+		{"kill-all", processes, nothing, func(s *scene) (strike, error) { return s.end(syscall.SIGKILL, s.cluster.nodes...) }},
+		{"term", processes, nothing, func(s *scene) (strike, error) { return s.end(syscall.SIGTERM, s.someNode()) }},
+		{"pause", processes, nothing, pauseOne},
+		{"power", processes, powerSwitch, func(s *scene) (strike, error) { return s.cutPower(s.someNode()) }},
+		{"power-all", processes, powerSwitch, func(s *scene) (strike, error) { return s.cutPower(s.cluster.nodes...) }},
+		{"isolate", links, ownNetwork, isolate},
+		{"halves", links, ownNetwork, halves},
+		{"bridge", links, ownNetwork, bridge},
+		{"oneway", links, ownNetwork, oneWay},
+		{"lossy", links, ownNetwork, lossy},
+		{"slow", links, ownNetwork, slow},
+		{"clients", links, ownNetwork, cutClients},
+		{"full", disks, limitedDisk, fillDisks},
+		{"members", operations, spareNode, changeMembers},
+		{"replicas", operations, spareNode, addReplica},
+		{"drain", operations, spareNode, drainInVain},
+		{"decommission", operations, spareNode, decommission},
+		{"wipe", operations, nothing, wipe},
+		{"wipe-restart", operations, nothing, wipeAndRestart},
+		{"clone", operations, nothing, clone},
+		{"rollback", operations, nothing, rollBack},
+		{"move", operations, ownNetwork, moveOne},
+		{"move-several", operations, ownNetwork, moveSeveral},
 	}
 }
 
-// end ends processes, which stay down until heal. Then they start one after the other, in
-// random order.
+// end ends processes, which stay down until heal.
 func (s *scene) end(sig syscall.Signal, nodes ...*node) (strike, error) {
 	st := strike{what: fmt.Sprintf("%v:", sig)}
 	var ups []func()
@@ -99,15 +126,18 @@ func (s *scene) end(sig syscall.Signal, nodes ...*node) (strike, error) {
 	if len(nodes) == len(s.cluster.nodes) {
 		s.noteRestart()
 	}
-	st.heal = func() {
-		for i, next := range s.rand.Perm(len(ups)) {
-			if i > 0 {
-				time.Sleep(time.Duration(s.rand.Int64N(int64(2 * time.Second))))
-			}
-			ups[next]()
-		}
-	}
+	st.heal = surely(func() { s.startInTurn(ups) })
 	return st, nil
+}
+
+// startInTurn lets nodes start one after the other, in random order.
+func (s *scene) startInTurn(ups []func()) {
+	for i, next := range s.rand.Perm(len(ups)) {
+		if i > 0 {
+			time.Sleep(time.Duration(s.rand.Int64N(int64(2 * time.Second))))
+		}
+		ups[next]()
+	}
 }
 
 // noteRestart waits until no node is running, and records the time.
@@ -128,8 +158,7 @@ func (s *scene) cutPower(nodes ...*node) (strike, error) {
 		err = errors.Join(err, n.disk.cutPower())
 	}
 	if err != nil {
-		st.heal()
-		return strike{}, err
+		return strike{}, errors.Join(err, st.heal())
 	}
 	st.what = strings.Replace(st.what, syscall.SIGKILL.String(), "power failure", 1)
 	return st, nil
@@ -138,11 +167,11 @@ func (s *scene) cutPower(nodes ...*node) (strike, error) {
 func pauseOne(s *scene) (strike, error) {
 	n := s.someNode()
 	n.signal(syscall.SIGSTOP)
-	return strike{"SIGSTOP: " + n.name, []int{n.number}, func() { n.signal(syscall.SIGCONT) }}, nil
+	return strike{"SIGSTOP: " + n.name, []int{n.number}, surely(func() { n.signal(syscall.SIGCONT) })}, nil
 }
 
 func (s *scene) impose(r *rule, hits []int, format string, args ...any) (strike, error) {
-	return strike{fmt.Sprintf(format, args...), hits, s.cluster.network.impose(r)}, nil
+	return strike{fmt.Sprintf(format, args...), hits, surely(s.cluster.network.impose(r))}, nil
 }
 
 func isolate(s *scene) (strike, error) {
@@ -213,16 +242,15 @@ func fillDisks(s *scene) (strike, error) {
 	}
 	var st strike
 	var frees []func()
-	st.heal = func() {
+	st.heal = surely(func() {
 		for _, free := range frees {
 			free()
 		}
-	}
+	})
 	for _, n := range chosen {
 		free, err := n.disk.fill()
 		if err != nil {
-			st.heal()
-			return strike{}, fmt.Errorf("fill the disk of %s: %w", n.name, err)
+			return strike{}, errors.Join(fmt.Errorf("fill the disk of %s: %w", n.name, err), st.heal())
 		}
 		st.hits, frees = append(st.hits, n.number), append(frees, free)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -15,6 +16,11 @@ const judgePatience = 2 * time.Minute
 
 // judge claims every stream a last time, reads it back from every node, and checks the record.
 func (r *run) judge(ctx context.Context) error {
+	if !r.failed() { // otherwise the long wait would only delay the report
+		if err := r.newOperator(ctx).everywhere("the copies of all streams are complete", copiesComplete(0)); err != nil {
+			r.fail("%v", err)
+		}
+	}
 	for _, s := range r.streams {
 		tail, err := r.settle(ctx, s)
 		if err != nil {
@@ -34,6 +40,12 @@ func (r *run) judge(ctx context.Context) error {
 		r.say("%s: %d entries read from every node, and checked in %v", s.Name, tail, (r.now() - began).Round(time.Millisecond))
 	}
 	r.judgeNames(ctx)
+	for _, n := range r.cluster.nodes {
+		if err := r.retry(ctx, func(ctx context.Context) error { return r.cluster.ready(ctx, n) }); err != nil {
+			r.fail("%s is not ready: %v", n.name, err)
+		}
+	}
+	r.countExits()
 	return ctx.Err()
 }
 
@@ -110,7 +122,7 @@ func (r *run) converged(ctx context.Context, s *stream, tail int64) error {
 			return err
 		}
 		defer rows.Close()
-		replicas := 0
+		var members []string
 		for rows.Next() {
 			var name string
 			var reached bool
@@ -121,14 +133,32 @@ func (r *run) converged(ctx context.Context, s *stream, tail int64) error {
 			if !reached || flush != tail || commit != tail || missing != 0 {
 				return fmt.Errorf("the log ends at %d; replica on %s: reached %t, flush %d, commit %d, missing %d", tail, name, reached, flush, commit, missing)
 			}
-			replicas++
+			members = append(members, name)
 		}
 		if err := rows.Err(); err != nil {
 			return err
 		}
-		if replicas != s.replicas {
-			return fmt.Errorf("there are %d replicas, not %d", replicas, s.replicas)
+		if len(members) != s.replicas {
+			return fmt.Errorf("there are %d replicas, not %d", len(members), s.replicas)
 		}
-		return nil
+		return r.verify(ctx, s, members, tail)
 	})
+}
+
+// verify lets each member read its own copy from its disk, whatever it reports about it.
+func (r *run) verify(ctx context.Context, s *stream, members []string, tail int64) error {
+	query := fmt.Sprintf("SELECT coalesce(max(entry_id), 0), count(*) FILTER (WHERE status <> 'ok') FROM walle.verify('%s')", s.Name)
+	for _, n := range r.cluster.nodes {
+		if !slices.Contains(members, n.name) {
+			continue
+		}
+		var last, bad int64
+		if err := r.with(ctx, n, func(conn *pgx.Conn) error { return conn.QueryRow(ctx, query).Scan(&last, &bad) }); err != nil {
+			return err
+		}
+		if last != tail || bad > 0 {
+			return fmt.Errorf("the log ends at %d; the copy on %s ends at %d, and %d runs of it are missing or damaged", tail, n.name, last, bad)
+		}
+	}
+	return nil
 }

@@ -1,9 +1,11 @@
 // Command nemesis runs a cluster of real processes, injects faults into processes, networks and
-// disks, and checks the answers that its clients got.
+// disks, and checks the answers that its clients got. Meanwhile an operator moves replicas, and
+// drains, wipes, clones and readdresses nodes.
 //
-//	go run ./tools/nemesis                          5 minutes, three nodes, all faults (as root)
+//	go run ./tools/nemesis                          5 minutes, three nodes and a spare, all faults (as root)
 //	go run ./tools/nemesis -nodes 5 -duration 30m
 //	go run ./tools/nemesis -faults kill,pause -seed 7
+//	go run ./tools/nemesis -faults wipe,kill -storms
 //	go run ./tools/nemesis recovery                 measures how long recovery takes
 //
 // Every node has its own network namespace and its own file system in memory. Without root, the
@@ -52,7 +54,12 @@ func command(ctx context.Context, args []string, out io.Writer) error {
 	cfg := config{out: out}
 	names := flags.String("faults", "all", "`kinds` of faults: "+strings.Join(kindNames(faults()), ", "))
 	keep := flags.Bool("keep", false, "keep logs and data when nothing is wrong, too")
-	flags.IntVar(&cfg.cluster.nodes, "nodes", 3, "how many nodes: 3 or 5")
+	flags.IntVar(&cfg.cluster.nodes, "nodes", 3, "how many nodes found the cluster: 3 or 5")
+	flags.IntVar(&cfg.cluster.spares, "spares", 1, "how many more nodes join it, so that replicas can move")
+	repairAfter := flags.Duration("repair-after", 3*time.Second, "of the nodes")
+	repairRate := flags.String("repair-rate", "2", "of the nodes, in `MiB` a second")
+	flags.BoolVar(&cfg.stormsOnly, "storms", false, "always several faults at once, never one alone")
+	flags.DurationVar(&cfg.patience, "patience", 10*time.Minute, "how long one step of an operator may take, such as the copies for a new node")
 	flags.StringVar(&cfg.cluster.walle, "walle", "", "the walle `binary` (default: built from this module)")
 	dir := flags.String("dir", "", "`directory` in which one is made for logs and data (default: that for temporary files)")
 	flags.StringVar(&cfg.cluster.logLevel, "log-level", "info", "of the nodes")
@@ -67,12 +74,16 @@ func command(ctx context.Context, args []string, out io.Writer) error {
 		return err
 	}
 	cfg.cluster.disk = *disk << 20
+	cfg.cluster.flags = []string{"--repair-after", repairAfter.String(), "--repair-rate", *repairRate}
 	var err error
 	if cfg.kinds, err = chooseFaults(*names); err != nil {
 		return err
 	}
 	if n := cfg.cluster.nodes; n != 3 && n != 5 {
 		return fmt.Errorf("-nodes %d: 3 or 5", n)
+	}
+	if n := cfg.cluster.spares; n < 0 || n > 4 {
+		return fmt.Errorf("-spares %d: 0 to 4", n)
 	}
 	if cfg.cluster.dir, err = os.MkdirTemp(*dir, "nemesis"); err != nil {
 		return err
@@ -82,7 +93,7 @@ func command(ctx context.Context, args []string, out io.Writer) error {
 			return err
 		}
 	}
-	fmt.Fprintf(out, "seed %d, %d nodes, %v, in %s\n", cfg.seed, cfg.cluster.nodes, cfg.duration, cfg.cluster.dir)
+	fmt.Fprintf(out, "seed %d, %d + %d nodes, %v, in %s\n", cfg.seed, cfg.cluster.nodes, cfg.cluster.spares, cfg.duration, cfg.cluster.dir)
 	r := &run{cfg: cfg, stats: newStats(), began: time.Now()}
 	if err := r.execute(ctx); err != nil {
 		return err

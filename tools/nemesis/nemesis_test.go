@@ -32,7 +32,7 @@ func TestRun(t *testing.T) {
 	var out strings.Builder
 	r := &run{began: time.Now(), stats: newStats(), cfg: config{
 		cluster:  clusterConfig{walle: walle, dir: dir, nodes: 3, loopback: true, logLevel: "warn"},
-		duration: 3 * time.Second, kinds: kinds, seed: 1, streams: 2, pace: 5 * time.Millisecond, report: time.Minute, out: &out,
+		duration: 3 * time.Second, kinds: kinds, seed: 1, streams: 2, pace: 5 * time.Millisecond, report: time.Minute, patience: judgePatience, out: &out,
 	}}
 	if err := r.execute(t.Context()); err != nil {
 		t.Fatalf("%v\n%s", err, out.String())
@@ -40,7 +40,7 @@ func TestRun(t *testing.T) {
 	for _, v := range r.violations() {
 		t.Error(v)
 	}
-	if r.stats.applied == 0 || r.stats.reads == 0 || r.stats.leased == 0 || r.stats.named == 0 || len(r.stats.faults) == 0 {
+	if r.stats.applied == 0 || r.stats.reads == 0 || r.stats.leased == 0 || r.stats.named == 0 || r.stats.faults["kill"]+r.stats.faults["pause"] == 0 {
 		t.Errorf("nothing was tested: %s", r.stats.line())
 	}
 	t.Log(out.String())

@@ -10,6 +10,7 @@ import (
 	"os/exec"
 	"runtime"
 	"slices"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -24,7 +25,8 @@ type network struct {
 	hosts    []host // host 0 is the clients
 	distance distance
 
-	mu     sync.RWMutex // guards rules
+	mu     sync.RWMutex // guards what follows
+	place  []int        // of each host, in the network of peers
 	rules  []*rule
 	random func() float64
 
@@ -54,11 +56,11 @@ func openNetwork(n int, d distance) (*network, error) {
 		size = farMTU
 	}
 	for i := range n + 1 {
-		h, err := newHost(w.addr(i), size)
+		h, err := newHost(i, size)
 		if err != nil {
 			return nil, errors.Join(fmt.Errorf("network of host %d: %w", i, err), w.Close())
 		}
-		w.hosts = append(w.hosts, h)
+		w.hosts, w.place = append(w.hosts, h), append(w.place, i)
 	}
 	for i := range w.hosts {
 		w.readers.Go(func() { w.forward(i) })
@@ -66,10 +68,8 @@ func openNetwork(n int, d distance) (*network, error) {
 	return w, nil
 }
 
-func (w *network) addr(host int) string { return fmt.Sprintf("10.77.0.%d", 100+host) }
-
-// newHost makes a namespace with a device that has this address.
-func newHost(addr string, mtu int) (host, error) {
+// newHost makes a namespace with a device that has the addresses of a host.
+func newHost(number, mtu int) (host, error) {
 	ns, err := newNamespace()
 	if err != nil {
 		return host{}, err
@@ -79,21 +79,43 @@ func newHost(addr string, mtu int) (host, error) {
 		if h.device, err = openTUN("walle0"); err != nil {
 			return err
 		}
-		for _, args := range [][]string{
-			{"link", "set", "lo", "up"},
-			{"addr", "add", addr + "/24", "dev", "walle0"},
-			{"link", "set", "walle0", "mtu", fmt.Sprint(mtu), "txqueuelen", "10000", "up"},
-		} {
-			if out, err := exec.Command("ip", args...).CombinedOutput(); err != nil {
-				return fmt.Errorf("ip %v: %w: %s", args, err, out)
-			}
-		}
-		return nil
+		return ip("link set lo up",
+			"addr add "+hostIP(number)+"/24 dev walle0",
+			"addr add "+peerIP(number)+"/24 dev walle0",
+			fmt.Sprintf("link set walle0 mtu %d txqueuelen 10000 up", mtu))
 	})
 	if err != nil {
 		return host{}, errors.Join(err, h.close())
 	}
 	return h, nil
+}
+
+// ip configures the network of the calling thread.
+func ip(commands ...string) error {
+	cmd := exec.Command("ip", "-batch", "-")
+	cmd.Stdin = strings.NewReader(strings.Join(commands, "\n") + "\n")
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("ip %q: %w: %s", commands, err, out)
+	}
+	return nil
+}
+
+// places returns the place of each host in the network of peers.
+func (w *network) places() []int {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	return slices.Clone(w.place)
+}
+
+// move gives a host another place. Packets for its old one are lost, until another host gets that.
+func (w *network) move(host, to int) error {
+	w.mu.Lock()
+	from := w.place[host]
+	w.place[host] = to
+	w.mu.Unlock()
+	return w.hosts[host].within(func() error {
+		return ip("addr del "+peerIP(from)+"/24 dev walle0", "addr add "+peerIP(to)+"/24 dev walle0")
+	})
 }
 
 func (h host) close() error {
@@ -225,7 +247,12 @@ func (w *network) destination(packet []byte) (host int, ok bool) {
 	if len(packet) < 20 || packet[0]>>4 != 4 {
 		return 0, false
 	}
-	host = int(packet[19]) - 100
+	host = int(packet[19]) - lastByte
+	if toPeer := packet[18] == 1; toPeer {
+		w.mu.RLock()
+		defer w.mu.RUnlock()
+		host = slices.Index(w.place, host)
+	}
 	return host, host >= 0 && host < len(w.hosts)
 }
 

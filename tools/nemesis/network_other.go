@@ -16,7 +16,8 @@ func openNetwork(int, distance) (*network, error) {
 	return nil, errors.New("a network of namespaces needs Linux")
 }
 
-func (*network) addr(int) string                  { return "" }
+func (*network) places() []int                    { return nil }
+func (*network) move(_, _ int) error              { return nil }
 func (*network) impose(*rule) (lift func())       { return func() {} }
 func (*network) start(_ int, cmd *exec.Cmd) error { return cmd.Start() }
 func (*network) Close() error                     { return nil }

@@ -5,20 +5,30 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
 
 // A node is one walle process and its supervisor, which starts it again after it has ended.
 type node struct {
-	number  int
-	name    string
-	sql     string // address
-	log     string // file
-	disk    *disk
-	command func() *exec.Cmd
-	launch  func(*exec.Cmd) error
+	number int
+	name   string
+	walle  string // the binary
+	sql    string // address
+	http   string // address
+	log    string // file
+	disk   *disk
+	launch func(*exec.Cmd) error
+
+	// Only the operator uses these, and it does one thing at a time.
+	peer    string   // address
+	founder bool     // it gets --cluster, and not --join
+	seeds   []string // that flag, as it was last written
+
+	restores atomic.Int64 // how often its data was replaced
 
 	supervisor sync.WaitGroup
 
@@ -27,6 +37,8 @@ type node struct {
 	process *os.Process // nil while it is down
 	holds   int         // number of faults that keep it down
 	expect  int         // number of signals sent that may end the process
+	args    []string    // of its next start
+	outcast bool        // the cluster has to refuse it, so it may end with exit code 1
 	retired bool        // it must not start again
 	exits   []exit
 }
@@ -68,15 +80,16 @@ func (n *node) start() (*exec.Cmd, error) {
 		return nil, err
 	}
 	defer out.Close() // the child has its own descriptor
-	cmd := n.command()
-	cmd.Stdout, cmd.Stderr = out, out
-	leash(cmd)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.awaitLocked(func() bool { return n.holds == 0 || n.retired })
 	if n.retired {
 		return nil, nil
 	}
+	fmt.Fprintf(out, "nemesis: %s: walle %s\n", time.Now().Format(time.StampMilli), strings.Join(n.args, " "))
+	cmd := exec.Command(n.walle, n.args...)
+	cmd.Stdout, cmd.Stderr = out, out
+	leash(cmd)
 	if err := n.launch(cmd); err != nil {
 		return nil, err
 	}
@@ -107,7 +120,8 @@ func (n *node) judge(cmd *exec.Cmd, err error) exit {
 		}
 	}
 	e := exit{how: how}
-	if n.expect == 0 && !n.disk.wasFull() {
+	refused, panicked := n.outcast && how == "code 1", how == "code 2"
+	if panicked || n.expect == 0 && !refused && !n.disk.wasFull() {
 		e.strange, e.why = true, n.lastWords()
 	}
 	return e
@@ -159,6 +173,38 @@ func (n *node) down(s syscall.Signal) (up func()) {
 		n.holds--
 		n.announceLocked()
 	}
+}
+
+// off is like down with SIGKILL, but returns only when the process has ended.
+func (n *node) off() (up func()) {
+	up = n.down(syscall.SIGKILL)
+	n.awaitEnd()
+	return up
+}
+
+// restore replaces the data of the node, which must be off, by that of a snapshot, or by nothing
+// if that is "".
+func (n *node) restore(snapshot string) error {
+	n.restores.Add(1)
+	return n.disk.restore(snapshot)
+}
+
+func (n *node) setArgs(args []string) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.args = args
+}
+
+func (n *node) setOutcast(outcast bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.outcast = outcast
+}
+
+func (n *node) isOutcast() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.outcast
 }
 
 // awaitEnd waits until no process of the node is running.

@@ -20,6 +20,11 @@ func newPayload(name string, r *rand.Rand) []byte {
 	if r.IntN(100) == 0 {
 		size = r.IntN(1 << 14)
 	}
+	return sizedPayload(name, size, r)
+}
+
+// sizedPayload makes a payload with size random bytes between its name and its checksum.
+func sizedPayload(name string, size int, r *rand.Rand) []byte {
 	p := append([]byte(name), ' ')
 	for range size {
 		p = append(p, byte(r.Uint32()))

@@ -124,6 +124,7 @@ func (p *program) takeClaim(ctx context.Context, conn *pgx.Conn, what, sql strin
 	until := span.Call + time.Duration(validMS)*time.Millisecond
 	if what == "renew" {
 		p.belief.renewed(until)
+		p.stream.Told(history.Token{Span: span, Source: history.FromRenew, Writer: p.who, Term: term})
 		return nil
 	}
 	p.belief.claimed(term, span.Return, until)

@@ -197,7 +197,7 @@ func (r *recovery) killOther(ctx context.Context) (string, error) {
 	}
 	longest, p999 := after[len(after)-1], usual[int(0.999*float64(len(usual)-1))]
 	return fmt.Sprintf("%s; usual p999 %s, max %s: %.1f times p999", quantile(after, 1), quantile(usual, 0.999), quantile(usual, 1),
-		float64(longest)/float64(p999)), r.cluster.serving(ctx)
+		float64(longest)/float64(p999)), r.cluster.serving(ctx, r.cluster.nodes)
 }
 
 // stopThird stops a replica while another node's writer appends.

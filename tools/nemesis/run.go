@@ -19,14 +19,16 @@ import (
 
 // config holds the settings of a run.
 type config struct {
-	cluster  clusterConfig
-	duration time.Duration
-	kinds    []fault
-	seed     uint64
-	streams  int
-	pace     time.Duration // mean pause of a program between two actions
-	report   time.Duration // time between two lines of output
-	out      io.Writer
+	cluster    clusterConfig
+	duration   time.Duration
+	kinds      []fault
+	stormsOnly bool
+	patience   time.Duration // of the operator, for one step
+	seed       uint64
+	streams    int
+	pace       time.Duration // mean pause of a program between two actions
+	report     time.Duration // time between two lines of output
+	out        io.Writer
 }
 
 // A run is a cluster, its clients, and the results.
@@ -37,7 +39,7 @@ type run struct {
 	stats   *stats
 	began   time.Time
 
-	mu       sync.Mutex // guards what follows
+	mu       sync.Mutex // guards what follows, and cfg.out
 	names    []*history.Names
 	failures []string // violations that do not belong to a stream
 }
@@ -45,14 +47,19 @@ type run struct {
 func (r *run) now() time.Duration { return time.Since(r.began) }
 
 func (r *run) say(format string, args ...any) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
 	fmt.Fprintf(r.cfg.out, "%7.1f  %s\n", r.now().Seconds(), fmt.Sprintf(format, args...))
 }
 
 // fail records a violation that does not belong to a stream.
 func (r *run) fail(format string, args ...any) {
+	failure := fmt.Sprintf(format, args...)
+	headline, _, _ := strings.Cut(failure, "\n")
+	r.say("violation: %s", headline)
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.failures = append(r.failures, fmt.Sprintf(format, args...))
+	r.failures = append(r.failures, failure)
 }
 
 // violations returns all violations found so far.
@@ -77,7 +84,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 		return err
 	}
 	defer func() {
-		if len(r.violations()) > 0 {
+		if r.failed() {
 			err = errors.Join(err, r.cluster.keep())
 		}
 		err = errors.Join(err, r.cluster.Close())
@@ -91,7 +98,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 	var living sync.WaitGroup
 	r.startClients(clients, &living)
 	r.strike(ctx)
-	if ctx.Err() == nil {
+	if ctx.Err() == nil && r.whole() {
 		r.heal(ctx)
 	}
 	stop()
@@ -100,35 +107,62 @@ func (r *run) execute(ctx context.Context) (err error) {
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
+	if !r.whole() {
+		return nil // a violation has stopped the operator
+	}
 	return r.judge(ctx)
+}
+
+// whole reports whether no node waits for its replacement.
+func (r *run) whole() bool { return !slices.ContainsFunc(r.cluster.nodes, (*node).isOutcast) }
+
+func (r *run) failed() bool { return len(r.violations()) > 0 }
+
+func (r *run) newOperator(ctx context.Context) *operator {
+	return &operator{ctx: ctx, cluster: r.cluster, patience: r.cfg.patience, say: r.say}
 }
 
 // leaveOut drops the faults that are not possible with this cluster.
 func (r *run) leaveOut() {
 	r.cfg.kinds = slices.DeleteFunc(slices.Clone(r.cfg.kinds), func(f fault) bool {
-		return f.lane == links && r.cluster.network == nil || f.needs > r.cluster.nodes[0].disk.medium
+		return !f.needs(r.cluster)
 	})
+	for _, f := range r.cfg.kinds {
+		r.stats.faults[f.name] = 0 // the summary shows kinds that never struck, too
+	}
 	r.say("faults: %s", strings.Join(kindNames(r.cfg.kinds), ", "))
 }
 
 // createStreams makes the streams, the last one for the relay. Every second one is
-// trimmed, and in a cluster of five every second pair has only three replicas.
+// trimmed, and in a cluster of five every second pair has only three replicas. An operator
+// also gets the archive to move.
 func (r *run) createStreams(ctx context.Context) error {
 	for i := range r.cfg.streams + 1 {
-		s := &stream{Stream: &history.Stream{Name: fmt.Sprintf("s%d", i+1)}, replicas: len(r.cluster.nodes), trims: i%2 == 1, stats: r.stats}
+		s := &stream{Stream: &history.Stream{Name: fmt.Sprintf("s%d", i+1)}, replicas: r.cfg.cluster.nodes, trims: i%2 == 1, stats: r.stats}
 		if s.relayed = i == r.cfg.streams; s.relayed {
 			s.Name, s.trims = "relay", false
 		}
 		if i%4 >= 2 {
 			s.replicas = min(3, s.replicas)
 		}
-		sql := fmt.Sprintf("CREATE STREAM IF NOT EXISTS %s WITH (replicas = %d, lease = '%dms')", s.Name, s.replicas, lease.Milliseconds())
-		if err := r.cluster.await(ctx, r.cluster.nodes[0], sql); err != nil {
+		if err := r.create(ctx, s); err != nil {
 			return err
 		}
-		r.streams = append(r.streams, s)
 	}
-	return nil
+	if !slices.ContainsFunc(r.cfg.kinds, func(f fault) bool { return f.lane == operations }) {
+		return nil
+	}
+	archive := &stream{Stream: &history.Stream{Name: "archive"}, replicas: 3, idle: true, stats: r.stats}
+	if err := r.create(ctx, archive); err != nil {
+		return err
+	}
+	return r.fillArchive(ctx, archive)
+}
+
+func (r *run) create(ctx context.Context, s *stream) error {
+	r.streams = append(r.streams, s)
+	sql := fmt.Sprintf("CREATE STREAM IF NOT EXISTS %s WITH (replicas = %d, lease = '%dms')", s.Name, s.replicas, lease.Milliseconds())
+	return r.cluster.await(ctx, r.cluster.nodes[0], sql)
 }
 
 // startClients starts an owner and a rival for each stream. The relay stream has one program on
@@ -139,6 +173,9 @@ func (r *run) startClients(ctx context.Context, living *sync.WaitGroup) {
 		living.Go(func() { p.belief.serve(ctx) })
 	}
 	for i, s := range r.streams {
+		if s.idle {
+			continue
+		}
 		if s.relayed {
 			for _, n := range r.cluster.nodes {
 				p := r.newProgram(s, "runner at "+n.name, false, uint64(100+n.number))
@@ -155,7 +192,7 @@ func (r *run) startClients(ctx context.Context, living *sync.WaitGroup) {
 	for _, n := range r.cluster.nodes {
 		reader := &reader{run: r, node: n.number, rand: rand.New(rand.NewPCG(r.cfg.seed, uint64(1000+n.number)))}
 		for _, s := range r.streams {
-			reader.cursors = append(reader.cursors, cursor{stream: s, who: "reader at " + n.name})
+			reader.cursors = append(reader.cursors, cursor{stream: s})
 		}
 		living.Go(func() { reader.live(ctx) })
 	}
@@ -163,9 +200,10 @@ func (r *run) startClients(ctx context.Context, living *sync.WaitGroup) {
 
 // strike runs the schedule of faults until its time is over, or a violation is found.
 func (r *run) strike(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, r.cfg.duration)
-	defer cancel()
+	ctx, cancel := context.WithCancel(ctx)
 	var watch sync.WaitGroup
+	defer watch.Wait()
+	defer cancel()
 	watch.Go(func() {
 		for last := r.now(); pause(ctx, 200*time.Millisecond) == nil; {
 			r.countExits()
@@ -173,17 +211,18 @@ func (r *run) strike(ctx context.Context) {
 				last = r.now()
 				r.say("%s; %d violations", r.stats.line(), len(r.violations()))
 			}
-			if len(r.violations()) > 0 {
+			if r.failed() {
 				cancel() // while the state that explains it is still there
 			}
 		}
 	})
 	s := schedule{
-		scene: &scene{cluster: r.cluster, streams: r.streams, rand: rand.New(rand.NewPCG(r.cfg.seed, 0)), now: r.now},
-		kinds: r.cfg.kinds, stats: r.stats, say: r.say, fail: r.fail,
+		scene: &scene{cluster: r.cluster, operator: r.newOperator(ctx), streams: r.streams, rand: rand.New(rand.NewPCG(r.cfg.seed, 0)), now: r.now},
+		kinds: r.cfg.kinds, stormsOnly: r.cfg.stormsOnly, stats: r.stats, say: r.say, fail: r.fail, failed: r.failed,
 	}
-	s.run(ctx)
-	watch.Wait()
+	faulty, stop := context.WithTimeout(ctx, r.cfg.duration)
+	defer stop()
+	s.run(faulty)
 }
 
 // countExits counts how nodes have ended. An end without a fault is a violation.
@@ -203,11 +242,13 @@ func (r *run) heal(ctx context.Context) {
 	r.say("all faults have ended")
 	healed := r.now()
 	for _, s := range r.streams {
-		s.hit("the end", healed)
+		if !s.idle {
+			s.hit("the end", healed)
+		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, calmAtMost)
 	defer cancel()
-	if err := r.cluster.serving(ctx); err != nil {
+	if err := r.cluster.serving(ctx, r.cluster.nodes); err != nil {
 		r.fail("%v after the last fault: %v", calmAtMost, err)
 	}
 	for _, s := range r.streams {

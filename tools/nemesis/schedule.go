@@ -2,27 +2,31 @@ package main
 
 import (
 	"context"
+	"errors"
 	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
 )
 
-// The order of faults in a run: first all kinds once, one at a time, in random order. Then a
-// storm, in which each lane injects its own faults. Then the same again.
+// The order of faults in a run: first all kinds once, one at a time, in random order. Then some
+// storms, in which each lane injects its own faults. Then the same again.
 const (
-	stormTime   = 20 * time.Second
-	calmAtLeast = time.Second
-	calmAtMost  = 60 * time.Second // until appends must succeed again after a fault
+	stormsInARow = 6
+	stormTime    = 20 * time.Second
+	calmAtLeast  = time.Second
+	calmAtMost   = 60 * time.Second // until appends must succeed again after a fault
 )
 
 // A schedule injects faults until its context ends, and ends each of them.
 type schedule struct {
-	scene *scene
-	kinds []fault
-	stats *stats
-	say   func(format string, args ...any)
-	fail  func(format string, args ...any)
+	scene      *scene
+	kinds      []fault
+	stormsOnly bool
+	stats      *stats
+	say        func(format string, args ...any)
+	fail       func(format string, args ...any)
+	failed     func() bool // a violation was found, so the cluster may be in any state
 }
 
 func (s *schedule) run(ctx context.Context) {
@@ -30,27 +34,38 @@ func (s *schedule) run(ctx context.Context) {
 		<-ctx.Done()
 	}
 	for ctx.Err() == nil {
-		for _, i := range s.scene.rand.Perm(len(s.kinds)) {
-			s.calm(ctx)
-			s.once(ctx, s.scene, s.kinds[i], s.kinds[i].name, 6*time.Second)
+		if !s.stormsOnly {
+			s.eachAlone(ctx)
 		}
+		for range stormsInARow {
+			s.calm(ctx)
+			s.storm(ctx)
+		}
+	}
+}
+
+func (s *schedule) eachAlone(ctx context.Context) {
+	for _, i := range s.scene.rand.Perm(len(s.kinds)) {
 		s.calm(ctx)
-		s.storm(ctx)
+		s.once(ctx, s.scene, s.kinds[i], s.kinds[i].name, 6*time.Second)
 	}
 }
 
 // once injects a fault, waits, and ends it. Its recovery time is counted under kind.
 func (s *schedule) once(ctx context.Context, scene *scene, f fault, kind string, maxTime time.Duration) {
-	if ctx.Err() != nil {
+	if ctx.Err() != nil || s.failed() {
 		return
 	}
 	at := s.scene.now()
 	st, err := f.strike(scene)
 	if err != nil {
-		s.fail("fault %s: %v", f.name, err)
+		s.report(f, err)
 		return
 	}
-	defer st.heal()
+	defer func() { s.report(f, st.heal()) }()
+	if f.lane == operations {
+		at = s.scene.now() // the operator may have waited for the cluster
+	}
 	lasts := time.Duration(float64(maxTime) * (0.1 + 0.9*scene.rand.Float64()))
 	s.say("%s: %s, for %v", f.name, st.what, lasts.Round(100*time.Millisecond))
 	s.stats.struck(f.name)
@@ -60,6 +75,13 @@ func (s *schedule) once(ctx context.Context, scene *scene, f fault, kind string,
 		}
 	}
 	_ = pause(ctx, lasts) // when the run ends, the fault ends at once
+}
+
+// report records the error of a fault as a violation, unless the run was stopped.
+func (s *schedule) report(f fault, err error) {
+	if err != nil && !errors.Is(err, context.Canceled) {
+		s.fail("fault %s: %v", f.name, err)
+	}
 }
 
 // calm waits until every affected stream has had an append acknowledged.
@@ -79,13 +101,17 @@ func (s *schedule) calm(ctx context.Context) {
 	}
 }
 
-// storm lets each lane inject faults independently.
+// storm lets each lane inject faults independently. The operator completes its last procedure
+// after the others have stopped.
 func (s *schedule) storm(ctx context.Context) {
+	if ctx.Err() != nil {
+		return
+	}
 	s.say("storm: all kinds at once")
 	ctx, cancel := context.WithTimeout(ctx, stormTime)
 	defer cancel()
 	var lanes sync.WaitGroup
-	for _, l := range []lane{processes, links, disks} {
+	for _, l := range []lane{processes, links, disks, operations} {
 		kinds := slices.DeleteFunc(slices.Clone(s.kinds), func(f fault) bool { return f.lane != l })
 		if len(kinds) == 0 {
 			continue

@@ -79,9 +79,9 @@ func (s *stats) table() string {
 	fmt.Fprintf(&b, "| fault | struck | writers hit | until the next acknowledged append: median | max |\n|---|---|---|---|---|\n")
 	for _, kind := range slices.Sorted(maps.Keys(union(s.faults, s.recovered))) {
 		times := slices.Sorted(slices.Values(s.recovered[kind]))
-		struck := fmt.Sprint(s.faults[kind])
-		if s.faults[kind] == 0 {
-			struck = "" // the kind of what came at once with others
+		struck := "" // for what came at once with others
+		if n, ok := s.faults[kind]; ok {
+			struck = fmt.Sprint(n)
 		}
 		fmt.Fprintf(&b, "| %s | %s | %d | %s | %s |\n", kind, struck, len(times), quantile(times, 0.5), quantile(times, 1))
 	}

@@ -14,6 +14,7 @@ type stream struct {
 	replicas int
 	trims    bool         // it is trimmed now and then
 	relayed  bool         // see program.relay
+	idle     bool         // see fillArchive
 	released atomic.Int64 // when it was released; 0 if it is claimed, or its lease has to expire
 	writer   atomic.Int64 // the node of the last successful claim; 0 before
 	trimmed  atomic.Int64 // the highest trim that was requested
@@ -33,6 +34,14 @@ func (s *stream) hit(kind string, at time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.hits = append(s.hits, hit{kind, at})
+}
+
+// writers returns the node of the stream's writer, if it has one.
+func (s *stream) writers() []int {
+	if n := int(s.writer.Load()); n != 0 {
+		return []int{n}
+	}
+	return nil
 }
 
 // suffers reports whether no append has been acknowledged since the last hit.

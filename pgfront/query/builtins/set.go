@@ -142,7 +142,8 @@ func setFunctions() map[string]SetFunc {
 		"jsonb_path_query": pathQuery, "jsonb_path_query_tz": pathQuery,
 		"pg_listening_channels": listeningChannels, "pg_get_keywords": keywords, "pg_timezone_names": zoneNames,
 		"ts_token_type_byid": tokenTypes, "ts_token_type_byname": tokenTypes,
-		"_pg_expandarray(anyarray)": expandArray, "pg_options_to_table": emptySet, "pg_partition_tree": emptySet,
+		"_pg_expandarray(anyarray)": expandArray, "pg_options_to_table": emptySet,
+		"pg_partition_tree": emptySet, "pg_partition_ancestors": emptySet,
 		"pg_available_extensions": emptySet, "pg_available_extension_versions": emptySet, "aclexplode": aclExplode,
 		// Directories that monitors look into, which a node does not have.
 		"pg_ls_tmpdir_noargs": emptySet, "pg_ls_tmpdir_1arg": emptySet, "pg_ls_waldir": emptySet, "pg_ls_logdir": emptySet,

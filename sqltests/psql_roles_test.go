@@ -33,6 +33,8 @@ var rolesShown = []string{
 	"SELECT roleid::regrole, member::regrole, grantor::regrole, admin_option FROM pg_auth_members ORDER BY roleid::regrole::text, member::regrole::text;",
 	"SELECT relname, relowner::regrole, relacl FROM pg_class WHERE relname IN ('letters', 'books', 'papers') ORDER BY 1;",
 	"SELECT relname, grantee::regrole, grantor::regrole, privilege_type, is_grantable FROM pg_class, aclexplode(relacl) WHERE relname IN ('letters', 'papers') ORDER BY relname, grantee, privilege_type;",
+	// psql 17 shows "(none)" where the length is 0.
+	"SELECT array_length(relacl, 1), array_dims(relacl), array_to_json(relacl, true), relacl[1], relacl[1:2], relacl::text[] || 'x'::text FROM pg_class WHERE relname = 'books';",
 	"SELECT tablename, tableowner FROM pg_tables WHERE schemaname = 'public' ORDER BY 1;",
 	"SELECT schema_name, schema_owner FROM information_schema.schemata WHERE schema_name = 'public';",
 	"SELECT pg_get_userbyid(10), pg_get_userbyid(1), to_regrole('nosuch'), 'pg_monitor'::regrole::oid;",

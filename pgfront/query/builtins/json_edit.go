@@ -205,7 +205,7 @@ func textPairs(v []Value) (keys, values []Value, err error) {
 
 // prettyArray is array_to_json(array, pretty): line feeds between the outermost elements.
 func prettyArray(c *Call, v []Value) (Value, error) {
-	if !v[1].Bool() || len(v[0].Array().Dims) == 0 {
+	if !v[1].Bool() || len(v[0].Array().Elems) == 0 {
 		return toJSON(c, v[0])
 	}
 	a := v[0].Array()

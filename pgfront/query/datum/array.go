@@ -11,7 +11,7 @@ import (
 // Array is an array of any number of dimensions; its elements are in row-major order.
 type Array struct {
 	Elem  OID
-	Dims  []Dim // none for the empty array
+	Dims  []Dim // none for the empty array, unless it is an access control list
 	Elems []Value
 }
 

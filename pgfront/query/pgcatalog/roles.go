@@ -167,7 +167,8 @@ func (cat Catalog) ACL(list rights.ACL) Value {
 	for i, item := range list {
 		items[i] = text(s.ItemText(item))
 	}
-	return datum.ArrayValue(datum.NewArray(datum.ACLItemOID, items))
+	// As in PostgreSQL, an empty list keeps its dimension: that is how psql tells it from the default.
+	return datum.ArrayValue(&datum.Array{Elem: datum.ACLItemOID, Dims: []datum.Dim{{Len: int32(len(items)), Lower: 1}}, Elems: items})
 }
 
 // schemaAccess is the access to a schema. That to the system's own ones never changes.

@@ -3,6 +3,7 @@
 //
 //	go run ./tools/upgrade -old RELEASED -new PROGRAM
 //
+// PROGRAM is built from this source tree: the cluster has to reach its newest version.
 // All clients have to get on after each step, no process may end by itself, and in
 // the end everything that was acknowledged has to be there, once and in order.
 package main
@@ -16,6 +17,8 @@ import (
 	"os/signal"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/catalog"
 )
 
 func main() {
@@ -104,13 +107,13 @@ func upgrade(ctx context.Context, c *cluster, before, after string) error {
 	return nil
 }
 
-// risen returns an error while the cluster has its first version.
+// risen returns an error until the cluster has the newest version of this source tree.
 func (l *load) risen(ctx context.Context) error {
 	return l.session(ctx, func(conn *pgx.Conn) error {
 		var version int
 		err := conn.QueryRow(ctx, "SELECT min(cluster_version) FROM walle.nodes").Scan(&version)
-		if err == nil && version < 2 {
-			err = fmt.Errorf("it is %d", version)
+		if err == nil && version < int(catalog.VersionNewest) {
+			err = fmt.Errorf("it is %d, not %d", version, catalog.VersionNewest)
 		}
 		return err
 	})

@@ -22,6 +22,7 @@ import (
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/pgfront/password"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // addRole makes a role. Without a password it has none.
@@ -166,13 +167,10 @@ func answerTo(t testing.TB, front *pgproto3.Frontend) string {
 
 // TestPsqlPassword: psql finds the password in PGPASSWORD, and binds it to the connection.
 func TestPsqlPassword(t *testing.T) {
-	psql, err := osexec.LookPath("psql")
-	if err != nil {
-		t.Skip(err)
-	}
+	psql := installed.Client(t, "psql")
 	s, ca := serveTLS(t)
 	addRole(t, s.catalogs[0], "anna", "secret", rights.RoleOptions{Set: rights.Login})
-	for secret, want := range map[string]string{"secret": "protocol: TLSv1.3", "wrong": `FATAL:  password authentication failed for user "anna"`} {
+	for secret, want := range map[string]string{"secret": "TLSv1.3", "wrong": `FATAL:  password authentication failed for user "anna"`} {
 		cmd := osexec.Command(psql, "-X", "-d", s.passwordDSN(ca, "anna", "")+"&channel_binding=require", "-c", `\conninfo`)
 		cmd.Env = append(os.Environ(), "PGPASSWORD="+secret)
 		if out, _ := cmd.CombinedOutput(); !bytes.Contains(out, []byte(want)) {

@@ -23,6 +23,7 @@ import (
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/certs/certstest"
 	"github.com/walle-log/walle/pgfront"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // serveTLS starts a node with certificates, and makes the role app and a certificate for it.
@@ -257,16 +258,13 @@ func TestHalfOpen(t *testing.T) {
 
 // TestOpenSSL: what libpq does through OpenSSL works with both ways to begin, and the node's name is checked.
 func TestOpenSSL(t *testing.T) {
-	openssl, err := osexec.LookPath("openssl")
-	if err != nil {
-		t.Skip(err)
-	}
+	openssl := installed.Program(t, "openssl")
 	s, ca := serveTLS(t)
 	for _, test := range []struct{ begin, host, want string }{
 		{"-starttls postgres", "127.0.0.1", "Verify return code: 0 (ok)"},
 		{"-alpn postgresql", "127.0.0.1", "ALPN protocol: postgresql"},
 		{"-starttls postgres", "10.9.8.7", "IP address mismatch"},
-		{"-starttls postgres -tls1_1", "127.0.0.1", "alert"},
+		{"-starttls postgres -tls1_1 -cipher DEFAULT@SECLEVEL=0", "127.0.0.1", "alert protocol version"}, // else it may not even try
 	} {
 		args := "s_client -connect " + s.addrs[0] + " -verify_ip " + test.host + " -CAfile " + filepath.Join(ca.Dir, "ca.crt") + " " + test.begin
 		out, _ := osexec.Command(openssl, strings.Fields(args)...).CombinedOutput()
@@ -278,16 +276,13 @@ func TestOpenSSL(t *testing.T) {
 
 // TestPsqlTLS: psql takes the certificates as they are, and shows why it is refused.
 func TestPsqlTLS(t *testing.T) {
-	psql, err := osexec.LookPath("psql")
-	if err != nil {
-		t.Skip(err)
-	}
+	psql := installed.Client(t, "psql")
 	s, ca := serveTLS(t)
 	run := func(dsn string) string {
 		out, _ := osexec.Command(psql, "-X", "-d", dsn, "-c", `\conninfo`).CombinedOutput()
 		return string(out)
 	}
-	if out := run(s.secureDSN(ca, "app", "user.app")); !strings.Contains(out, "protocol: TLSv1.3") {
+	if out := run(s.secureDSN(ca, "app", "user.app")); !strings.Contains(out, "TLSv1.3") {
 		t.Error(out)
 	}
 	if out := run(s.dsn(0)); !strings.Contains(out, "sslmode=verify-full") {

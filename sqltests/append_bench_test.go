@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // BenchmarkLoneAppend appends one entry of 1 KiB at a time to three nodes, and to a PostgreSQL that waits for one of
@@ -31,7 +33,7 @@ func BenchmarkLoneAppend(b *testing.B) {
 
 // replicatedPostgres returns a session whose commits are on disk at two of three servers.
 func replicatedPostgres(b *testing.B) *pgx.Conn {
-	primary := oracle(b, "fsync=on", "synchronous_standby_names=ANY 1 (*)", "shared_buffers=512MB", "max_wal_size=4GB")
+	primary := postgres(b, installed.Supported(), "fsync=on", "synchronous_standby_names=ANY 1 (*)", "shared_buffers=512MB", "max_wal_size=4GB")
 	for range 2 {
 		standby, err := primary.StartStandby(b.Context())
 		if err != nil {

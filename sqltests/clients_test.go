@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/replication/grpcnet/port"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // A step of a transcript is a statement and the lines that psql prints for it.
@@ -65,8 +66,13 @@ func play(t *testing.T, file, dsn string, steps []step) {
 	}
 }
 
-// masked is output without the last column of a claim, which is the time that is left of it.
+// kindListed is where psql 18 names the kind of relation that was asked for. Earlier versions say "relation".
+var kindListed = regexp.MustCompile(`^ *List of \w+|^Did not find any \w+`)
+
+// masked is output without what depends on psql's version, and without the last column of a claim, which is the
+// time that is left of it.
 func (s step) masked(output string) string {
+	output = kindListed.ReplaceAllString(output, "")
 	if !strings.HasPrefix(s.statement, "CLAIM") && !strings.HasPrefix(s.statement, "RENEW") {
 		return output
 	}
@@ -140,9 +146,7 @@ func TestDemo(t *testing.T) {
 // walleSQL has walle sql run statements.
 func walleSQL(t *testing.T, bin, url, statements string) string {
 	t.Helper()
-	if _, err := exec.LookPath("psql"); err != nil {
-		t.Skip(err)
-	}
+	installed.Client(t, "psql")
 	cmd := exec.Command(bin, "sql", "--url", url, "--", "-X")
 	cmd.Stdin = strings.NewReader(statements)
 	out, err := cmd.CombinedOutput()

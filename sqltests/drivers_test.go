@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // driverTimeout ends a program that waits for something that does not come.
@@ -58,15 +59,21 @@ func application(t *testing.T, command ...string) {
 	}
 }
 
+// needDriver ends the test unless a command that loads the driver succeeds.
+func needDriver(t *testing.T, name string, load ...string) {
+	t.Helper()
+	if out, err := exec.Command(load[0], load[1:]...).CombinedOutput(); err != nil {
+		installed.Need(t, fmt.Errorf("no %s: %w %s", name, err, out))
+	}
+}
+
 // python is Debian's, to which its packages belong; another may be first in PATH. The test is
 // skipped where a module is missing.
 func python(t *testing.T, modules ...string) string {
 	t.Helper()
 	const path = "/usr/bin/python3"
 	for _, m := range modules {
-		if out, err := exec.Command(path, "-c", "import "+m).CombinedOutput(); err != nil {
-			t.Skipf("no %s: %v %s", m, err, out)
-		}
+		needDriver(t, m, path, "-c", "import "+m)
 	}
 	return path
 }
@@ -95,16 +102,12 @@ func testDjango(t *testing.T, c *sqltests.Cluster) {
 }
 
 func testActiveRecord(t *testing.T, c *sqltests.Cluster) {
-	if out, err := exec.Command("ruby", "-r", "active_record", "-r", "pg", "-e", "").CombinedOutput(); err != nil {
-		t.Skipf("no ActiveRecord with pg: %v %s", err, out)
-	}
+	installed.Series(t, "6.1", "ruby", "-W0", "-r", "active_record", "-r", "pg", "-e", "puts ActiveRecord.version")
 	application(t, "ruby", "testdata/activerecord_app.rb", c.DSN(1), c.DSN(2))
 }
 
 func testPerl(t *testing.T, c *sqltests.Cluster) {
-	if out, err := exec.Command("perl", "-MDBD::Pg", "-e1").CombinedOutput(); err != nil {
-		t.Skipf("no DBD::Pg: %v %s", err, out)
-	}
+	needDriver(t, "DBD::Pg", "perl", "-MDBD::Pg", "-e1")
 	host, port := c.HostPort(1)
 	_, other := c.HostPort(2)
 	application(t, "perl", "testdata/dbd_pg_app.pl", host, port, other)
@@ -119,12 +122,9 @@ func testJDBC(t *testing.T, c *sqltests.Cluster) {
 func java(t *testing.T) []string {
 	t.Helper()
 	const driver = "/usr/share/java/postgresql.jar" // Debian's libpostgresql-jdbc-java
-	if _, err := os.Stat(driver); err != nil {
-		t.Skip(err)
-	}
-	if _, err := exec.LookPath("javac"); err != nil { // java runs a source file only where there is a compiler
-		t.Skip(err)
-	}
+	_, err := os.Stat(driver)
+	installed.Need(t, err)
+	installed.Program(t, "javac") // java runs a source file only where there is a compiler
 	return []string{"java", "-cp", driver}
 }
 
@@ -145,10 +145,9 @@ func testNode(app string) func(*testing.T, *sqltests.Cluster) {
 // node is the start of a command that runs a source file with the packages of testdata/node.
 func node(t *testing.T) []string {
 	t.Helper()
+	installed.Program(t, "node")
 	modules, err := nodeModules()
-	if err != nil {
-		t.Skip(err)
-	}
+	installed.Need(t, err)
 	return []string{"env", "NODE_PATH=" + modules, "node"}
 }
 

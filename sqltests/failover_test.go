@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // TestFailover fails where a client that knows several nodes, or HAProxy, does not get to one that serves while
@@ -23,7 +24,9 @@ func TestFailover(t *testing.T) {
 	go func() { stopped <- c.Act(t.Context(), 1, "stop") }()
 	awaitRefusal(t, c.DSN(1)) // the node waits for the transaction, and refuses new connections
 	t.Run("pgx", func(t *testing.T) { waitFor(t, connect(t, "postgres:"+url), "n2", "SHOW walle.node") })
-	t.Run("libpq", func(t *testing.T) { leadsToSecond(t, "psql", "-XAtc", "SHOW walle.node", "postgres:"+url) })
+	t.Run("libpq", func(t *testing.T) {
+		leadsToSecond(t, installed.Client(t, "psql"), "-XAtc", "SHOW walle.node", "postgres:"+url)
+	})
 	t.Run("JDBC", func(t *testing.T) {
 		leadsToSecond(t, append(java(t), "testdata/jdbc/Hosts.java", "jdbc:postgresql:"+url)...)
 	})
@@ -38,9 +41,6 @@ func TestFailover(t *testing.T) {
 // leadsToSecond runs a program that prints to which node it was led.
 func leadsToSecond(t *testing.T, command ...string) {
 	t.Helper()
-	if _, err := exec.LookPath(command[0]); err != nil {
-		t.Skip(err)
-	}
 	out, err := exec.CommandContext(t.Context(), command[0], command[1:]...).CombinedOutput()
 	if node := strings.TrimSpace(string(out)); err != nil || node != "n2" {
 		t.Errorf("led to %s (%v), want n2", node, err)

@@ -1,6 +1,7 @@
 package sqltests_test
 
 import (
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -9,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // foreignEntries is how many entries the stream of TestForeignTables has.
@@ -17,7 +19,7 @@ const foreignEntries = 2000
 // TestForeignTables fails where a PostgreSQL that imports streams as foreign tables, by the recipe of
 // docs/sql.md, reads more of them than it needs, or cannot use them.
 func TestForeignTables(t *testing.T) {
-	o := oracle(t)
+	o := postgres(t, installed.Supported())
 	c := cluster(t, 3)
 	stream := connect(t, c.DSN(1))
 	mustExec(t, stream, "CREATE STREAM orders WITH (lease = '1min')", "CLAIM STREAM orders", fmt.Sprintf(
@@ -39,7 +41,7 @@ func foreignServer(t *testing.T, o *sqltests.Oracle, c *sqltests.Cluster) *pgx.C
 		t.Fatal(err)
 	}
 	if !available {
-		t.Skip("this PostgreSQL has no postgres_fdw and dblink")
+		installed.Need(t, errors.New("this PostgreSQL has no postgres_fdw and dblink"))
 	}
 	mustExec(t, pg, recipe(t, c, 0), "CREATE FOREIGN TABLE streams.append_orders (data bytea) SERVER walle OPTIONS (schema_name 'public', table_name 'orders')")
 	return pg
@@ -157,7 +159,8 @@ func testForeignJoin(t *testing.T, pg *pgx.Conn) {
 	// A few rows name entries: those are read, and not the stream.
 	mustExec(t, pg, "ALTER SERVER walle OPTIONS (ADD fdw_startup_cost '1')", "CREATE TABLE paid (entry bigint)", "INSERT INTO paid VALUES (500), (1900)", "ANALYZE paid")
 	const named = "SELECT data FROM paid JOIN streams.orders ON entry_id = entry"
-	if remote := remoteSQL(t, pg, named); remote != "SELECT entry_id, data FROM public.orders WHERE (($1::bigint = entry_id))" {
+	remote := strings.Replace(remoteSQL(t, pg, named), "$1::bigint = entry_id", "entry_id = $1::bigint", 1) // versions differ
+	if remote != "SELECT entry_id, data FROM public.orders WHERE ((entry_id = $1::bigint))" {
 		t.Errorf("%s\nasks for  %s", named, remote)
 	}
 	if got := texts(t, pg, named); len(got) != 2 {

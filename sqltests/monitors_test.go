@@ -11,15 +11,13 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // testActivity has pg_activity, which needs a terminal, draw its first screen.
 func testActivity(t *testing.T, c *sqltests.Cluster) {
-	for _, program := range []string{"pg_activity", "script"} {
-		if _, err := exec.LookPath(program); err != nil {
-			t.Skip(err)
-		}
-	}
+	installed.Series(t, "3.0", "pg_activity", "--version")
+	installed.Program(t, "script")
 	ctx, cancel := context.WithTimeout(t.Context(), driverTimeout)
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "script", "--quiet", "--return", "--command", "stty rows 40 cols 200; TERM=xterm pg_activity "+c.DSN(1), "/dev/null")
@@ -33,9 +31,7 @@ func testActivity(t *testing.T, c *sqltests.Cluster) {
 // testExporter has Prometheus' exporter collect everything that it knows of.
 func testExporter(t *testing.T, c *sqltests.Cluster) {
 	const exporter = "prometheus-postgres-exporter"
-	if _, err := exec.LookPath(exporter); err != nil {
-		t.Skip(err)
-	}
+	installed.Series(t, "0.11", exporter, "--version")
 	addr, _ := freePort(t)
 	serve(t, "env", "DATA_SOURCE_NAME="+c.DSN(1), exporter, "--web.listen-address="+addr)
 	var metrics []byte

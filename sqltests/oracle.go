@@ -12,10 +12,12 @@ import (
 	"syscall"
 
 	"github.com/walle-log/walle/replication/grpcnet/port"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // An Oracle is a private PostgreSQL with an empty database, which answers as a stream should.
 type Oracle struct {
+	bin      string // the directory of its programs
 	dir      string
 	settings []string
 	port     *port.Block
@@ -23,49 +25,51 @@ type Oracle struct {
 	proc     *process
 }
 
-// ErrNoOracle says that this machine has no PostgreSQL to start.
-var ErrNoOracle = errors.New("no PostgreSQL server binaries found")
-
 // StartOracle makes a database cluster in a temporary directory and serves it on loopback. Settings
-// are like "fsync=on"; without that one, the server does not sync.
-func StartOracle(ctx context.Context, settings ...string) (*Oracle, error) {
-	return startPostgres(ctx, []string{"initdb", "-U", "app", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"}, settings)
+// are like "fsync=on"; without that one, the server does not sync. The error is installed.ErrNoServer
+// if this machine has none of the valid versions.
+func StartOracle(ctx context.Context, valid installed.Versions, settings ...string) (*Oracle, error) {
+	bin, err := installed.Server(valid)
+	if err != nil {
+		return nil, err
+	}
+	return startPostgres(ctx, bin, []string{"initdb", "-U", "app", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"}, settings)
 }
 
 // StartStandby starts a copy of o with the same settings, which follows it.
 func (o *Oracle) StartStandby(ctx context.Context) (*Oracle, error) {
-	return startPostgres(ctx, []string{"pg_basebackup", "--dbname", o.dsn, "--write-recovery-conf", "--checkpoint=fast"}, o.settings)
+	return startPostgres(ctx, o.bin, []string{"pg_basebackup", "--dbname", o.dsn, "--write-recovery-conf", "--checkpoint=fast"}, o.settings)
 }
 
 // startPostgres serves the directory that the command create makes.
-func startPostgres(ctx context.Context, create, settings []string) (*Oracle, error) {
-	bin, err := postgresBin()
-	if err != nil {
-		return nil, err
-	}
+func startPostgres(ctx context.Context, bin string, create, settings []string) (*Oracle, error) {
 	dir, err := os.MkdirTemp("", "walle-oracle-")
 	if err != nil {
 		return nil, err
 	}
-	o := &Oracle{dir: dir, settings: settings}
-	if err := o.start(ctx, bin, create); err != nil {
+	o := &Oracle{bin: bin, dir: dir, settings: settings}
+	if err := o.start(ctx, create); err != nil {
 		return nil, errors.Join(err, o.Close())
 	}
 	return o, nil
 }
 
-func (o *Oracle) start(ctx context.Context, bin string, create []string) error {
+func (o *Oracle) start(ctx context.Context, create []string) error {
 	attr, err := unprivileged(o.dir)
 	if err != nil {
 		return err
 	}
 	command := func(name string, args ...string) *exec.Cmd {
-		cmd := exec.Command(filepath.Join(bin, name), "-D", filepath.Join(o.dir, "data"))
+		cmd := exec.Command(filepath.Join(o.bin, name), "-D", filepath.Join(o.dir, "data"))
 		cmd.Args = append(cmd.Args, args...)
 		cmd.Dir, cmd.SysProcAttr = o.dir, attr
 		return cmd
 	}
-	if out, err := command(create[0], create[1:]...).CombinedOutput(); err != nil {
+	out, err := command(create[0], create[1:]...).CombinedOutput()
+	if errors.Is(err, os.ErrPermission) { // as where it is installed in root's home
+		return fmt.Errorf("%w: an unprivileged user cannot run it: %w", installed.ErrNoServer, err)
+	}
+	if err != nil {
 		return fmt.Errorf("%s: %w\n%s", create[0], err, out)
 	}
 	if o.port, err = port.Hold(1); err != nil {
@@ -85,30 +89,17 @@ func (o *Oracle) start(ctx context.Context, bin string, create []string) error {
 	return o.proc.ready(ctx, ping(o.dsn))
 }
 
-// postgresBin finds the newest installed server.
-func postgresBin() (string, error) {
-	if path, err := exec.LookPath("initdb"); err == nil {
-		path, err = filepath.EvalSymlinks(path) // the other programs may have no links
-		return filepath.Dir(path), err
-	}
-	found, err := filepath.Glob("/usr/lib/postgresql/*/bin/initdb")
-	if err != nil {
-		return "", err
-	}
-	if len(found) == 0 {
-		return "", ErrNoOracle
-	}
-	return filepath.Dir(found[len(found)-1]), nil
-}
-
 // unprivileged returns how to run PostgreSQL, which refuses to be root, and gives it dir.
 func unprivileged(dir string) (*syscall.SysProcAttr, error) {
 	if os.Geteuid() != 0 {
 		return nil, nil
 	}
 	u, err := user.Lookup("postgres")
+	if err != nil { // not every package makes that user
+		u, err = user.Lookup("nobody")
+	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: and none may run as root", err)
+		return nil, fmt.Errorf("%w: it does not run as root: %w", installed.ErrNoServer, err)
 	}
 	uid, err1 := strconv.ParseUint(u.Uid, 10, 32)
 	gid, err2 := strconv.ParseUint(u.Gid, 10, 32)

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // testPgBouncer goes through PgBouncer to two nodes: in session mode to append, and in transaction mode, in which
@@ -43,6 +44,7 @@ unix_socket_dir =
 
 // testPgpool goes through Pgpool-II, which has to be in its raw mode: there is no primary here that it could look for.
 func testPgpool(t *testing.T, c *sqltests.Cluster) {
+	installed.Series(t, "4.3", "pgpool", "--version")
 	addr, listen := freePort(t)
 	host, port := c.HostPort(1)
 	dir := t.TempDir()

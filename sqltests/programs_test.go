@@ -10,16 +10,13 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/replication/grpcnet/port"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // serve runs a program as long as the test, which is skipped where there is none.
 func serve(t *testing.T, program string, args ...string) {
 	t.Helper()
-	path, err := exec.LookPath(program)
-	if err != nil {
-		t.Skip(err)
-	}
-	cmd := exec.CommandContext(t.Context(), path, args...)
+	cmd := exec.CommandContext(t.Context(), installed.Program(t, program), args...)
 	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) } // which reaches its children, too
 	cmd.WaitDelay = 10 * time.Second
 	var out bytes.Buffer

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // streamAsTable makes, in PostgreSQL, the table that a stream looks like.
@@ -19,10 +21,7 @@ const streamAsTable = `CREATE TABLE %s (
 // psql runs the steps in one session of psql and returns what it has printed for each.
 func psql(t *testing.T, dsn string, steps []string) []string {
 	t.Helper()
-	path, err := exec.LookPath("psql")
-	if err != nil {
-		t.Skip(err)
-	}
+	path := installed.Client(t, "psql")
 	const mark = "=-=-="
 	cfg, err := pgx.ParseConfig(dsn)
 	if err != nil {
@@ -90,10 +89,11 @@ func TestPsqlLikePostgreSQL(t *testing.T) {
 	mustExec(t, connect(t, o.DSN()), fmt.Sprintf(streamAsTable, "letters"))
 	c := cluster(t, 1)
 	mustExec(t, connect(t, c.DSN(1)), "CREATE STREAM letters")
-	port := regexp.MustCompile(`database "\w+" as|at port "\d+"`) // of \conninfo
+	// What \conninfo says of the session, in a sentence or, from psql 18 on, in a table.
+	session := regexp.MustCompile(`database "\w+" as|at port "\d+"|(?m:^ (Database|Server Port|Backend PID|Superuser) +\| .*)`)
 	want, got := psql(t, o.DSN(), metaCommands), psql(t, c.DSN(1), metaCommands)
 	for i, command := range metaCommands {
-		if want, got := port.ReplaceAllString(want[i], ""), port.ReplaceAllString(got[i], ""); got != want {
+		if want, got := session.ReplaceAllString(want[i], ""), session.ReplaceAllString(got[i], ""); got != want {
 			t.Errorf("%s\nWALLE\n%s\nPostgreSQL\n%s", command, got, want)
 		}
 	}
@@ -103,11 +103,7 @@ func TestPsqlLikePostgreSQL(t *testing.T) {
 func TestDump(t *testing.T) {
 	c := cluster(t, 1)
 	for _, program := range []string{"pg_dump", "pg_dumpall"} {
-		path, err := exec.LookPath(program)
-		if err != nil {
-			t.Skip(err)
-		}
-		out, err := exec.Command(path, "-d", c.DSN(1)).CombinedOutput()
+		out, err := exec.Command(installed.Client(t, program), "-d", c.DSN(1)).CombinedOutput()
 		if refused := "FATAL:  " + program + " is not supported\nHINT:  "; err == nil || !strings.Contains(string(out), refused) || strings.Count(string(out), "error:") != 1 {
 			t.Errorf("%s: %v\n%s", program, err, out)
 		}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sys/unix"
+
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 var benchRows = flag.Int("rows", 1_000_000, "how many rows of 100 bytes the benchmarks of queries have")
@@ -56,7 +58,7 @@ var benchPoints = []struct{ name, sql string }{
 //
 //	go test ./sqltests -run xxx -bench Query -benchtime 20x -args -rows 1000000
 func BenchmarkQuery(b *testing.B) {
-	c, o := cluster(b, 1), oracle(b)
+	c, o := cluster(b, 1), postgres(b, installed.Supported())
 	servers := []*benchServer{{name: "walle", conn: connect(b, c.DSN(1)), pid: c.PID(1)}, {name: "postgresql", conn: connect(b, o.DSN())}}
 	walle, postgres := servers[0], servers[1]
 	if err := postgres.conn.QueryRow(b.Context(), "SELECT pg_backend_pid()").Scan(&postgres.pid); err != nil {

@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"strconv"
 	"testing"
+
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // scaleCase is a job of size n. Time and memory of a job of ten times the size should grow by ten
@@ -74,7 +76,7 @@ func walleServer(b *testing.B) *benchServer {
 
 // postgresServer is a session of PostgreSQL with an empty table s, which has the columns of a stream.
 func postgresServer(b *testing.B) *benchServer {
-	o := oracle(b)
+	o := postgres(b, installed.Supported())
 	s := &benchServer{name: "postgresql", conn: connect(b, o.DSN()), dsn: o.DSN()}
 	mustExec(b, s.conn, "SET max_parallel_workers_per_gather = 0", "DROP TABLE IF EXISTS s",
 		`CREATE TABLE s (entry_id bigserial PRIMARY KEY, term bigint NOT NULL DEFAULT 1,

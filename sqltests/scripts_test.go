@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 const (
@@ -108,12 +109,18 @@ func given(t *testing.T) sqltests.Target {
 	}
 }
 
-// oracle starts a PostgreSQL that lives as long as the test.
-func oracle(t testing.TB, settings ...string) *sqltests.Oracle {
+// oracle starts a PostgreSQL whose answers WALLE has to give.
+func oracle(t testing.TB) *sqltests.Oracle {
 	t.Helper()
-	o, err := sqltests.StartOracle(t.Context(), settings...)
-	if errors.Is(err, sqltests.ErrNoOracle) {
-		t.Skip(err)
+	return postgres(t, installed.Reference())
+}
+
+// postgres starts a PostgreSQL that lives as long as the test.
+func postgres(t testing.TB, valid installed.Versions, settings ...string) *sqltests.Oracle {
+	t.Helper()
+	o, err := sqltests.StartOracle(t.Context(), valid, settings...)
+	if errors.Is(err, installed.ErrNoServer) {
+		installed.Need(t, err)
 	}
 	if err != nil {
 		t.Fatal(err)

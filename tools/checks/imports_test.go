@@ -9,6 +9,9 @@ import (
 // layers go from the right to the left of: cmd -> pgfront -> catalog -> engine -> replication -> certs.
 var layers = []string{"certs", "replication", "engine", "catalog", "pgfront", "cmd"}
 
+// forTests are the packages beside the layers that the product's tests may import.
+var forTests = []string{"sqltests", "sqltests/installed"}
+
 // homes are the only packages that may know a library.
 var homes = map[string][]string{
 	"google.golang.org/grpc":                  {"replication/grpcnet", "cmd"},
@@ -42,7 +45,7 @@ func TestImportDirection(t *testing.T) {
 			switch {
 			case from >= 0 && to > from:
 				t.Errorf("%s imports %s: imports go %s", f.name, p, strings.Join(layers, " <- "))
-			case from >= 0 && to < 0 && !(f.test() && own == "sqltests"): // tests may run its scripts
+			case from >= 0 && to < 0 && !(f.test() && slices.Contains(forTests, own)):
 				t.Errorf("%s imports %s, which is not of the product", f.name, p)
 			case from < 0 && to >= 0 && under(f.dir(), "sqltests") && own != "replication/grpcnet/port":
 				t.Errorf("%s imports %s: SQL tests see what a client sees", f.name, p)

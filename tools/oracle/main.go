@@ -9,6 +9,7 @@ import (
 	"runtime"
 
 	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 func main() {
@@ -43,7 +44,7 @@ func run(args []string) error {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	defer stop()
 	if *dsn == "" {
-		o, err := sqltests.StartOracle(ctx)
+		o, err := sqltests.StartOracle(ctx, installed.Reference())
 		if err != nil {
 			return err
 		}

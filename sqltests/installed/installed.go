@@ -1,0 +1,64 @@
+// Package installed finds the programs of other projects that tests need: PostgreSQL, its clients, drivers and
+// pools. It is the only place that knows where they are, and for which of their versions the tests are valid.
+//
+// The answers that are recorded in the tests are the truth, so go test passes with any PostgreSQL and with none.
+// A test whose program is missing, or has a version that the test is not known to be valid for, is skipped with
+// that reason; go test -v shows it.
+//
+// With REQUIRE_INSTALLED=1 in the environment, as in CI, no such test is skipped. It fails if its program is
+// missing or cannot be valid, and it runs with a version that is merely not known yet, to show whether it can be added.
+package installed
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"regexp"
+	"strings"
+)
+
+const requireVariable = "REQUIRE_INSTALLED"
+
+func required() bool { return os.Getenv(requireVariable) == "1" }
+
+// A Test is a test or a benchmark.
+type Test interface {
+	Helper()
+	Skipf(format string, args ...any)
+	Fatalf(format string, args ...any)
+}
+
+// Need ends the test unless missing, which says what this machine lacks, is nil.
+func Need(t Test, missing error) {
+	t.Helper()
+	switch {
+	case missing == nil:
+	case required():
+		t.Fatalf("%v (a failure because of %s=1)", missing, requireVariable)
+	default:
+		t.Skipf("%v", missing)
+	}
+}
+
+// Program returns the path of a program in PATH, or ends the test.
+func Program(t Test, name string) string {
+	t.Helper()
+	path, err := exec.LookPath(name)
+	Need(t, err)
+	return path
+}
+
+var printedSeries = regexp.MustCompile(`\d+\.\d+`)
+
+// Series ends the test unless a command prints a version of the series, such as "4.3". It is for programs whose
+// configuration, queries or output change from one series to the next.
+func Series(t Test, series string, command ...string) {
+	t.Helper()
+	out, err := exec.Command(command[0], command[1:]...).CombinedOutput()
+	if err != nil {
+		Need(t, fmt.Errorf("%s: %w %s", strings.Join(command, " "), err, out))
+	}
+	if found := printedSeries.FindString(string(out)); found != series && !required() {
+		t.Skipf("%s prints %s, and this test is valid for %s", strings.Join(command, " "), found, series)
+	}
+}

@@ -22,7 +22,7 @@ func clone(s *scene) (strike, error) {
 	if err != nil {
 		return strike{}, err
 	}
-	twin := s.cluster.newClone(original, &disk{dir: dir}, s.rand)
+	twin := s.cluster.newClone(original, &disk{dir: dir})
 	twin.supervise()
 	unwatch := s.watchImpostor(twin, "the clone of "+original.name)
 	return strike{what: "a copy of " + original.name + " runs beside it", heal: func() error {

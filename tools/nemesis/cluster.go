@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math/rand/v2"
 	"net/http"
 	"os"
 	"os/exec"
@@ -70,7 +69,7 @@ func startCluster(ctx context.Context, cfg clusterConfig, say func(format string
 	}
 	for i, d := range disks {
 		n := c.newNode(i+1, filepath.Base(d.dir), d)
-		n.founder = i < cfg.nodes
+		n.joins = i >= cfg.nodes
 		c.nodes = append(c.nodes, n)
 	}
 	if err := c.start(ctx); err != nil {
@@ -85,7 +84,7 @@ func (c *cluster) start(ctx context.Context) error {
 	defer cancel()
 	for _, group := range [][]*node{c.nodes[:c.cfg.nodes], c.nodes[c.cfg.nodes:]} {
 		for _, n := range group {
-			c.configure(n, nil)
+			c.configure(n)
 			n.supervise()
 		}
 		if err := c.serving(ctx, group); err != nil {
@@ -109,10 +108,11 @@ func (c *cluster) newNode(host int, name string, d *disk) *node {
 }
 
 // newClone makes a node with the name and flags of another one, but on the host for clones.
-func (c *cluster) newClone(original *node, d *disk, r *rand.Rand) *node {
+func (c *cluster) newClone(original *node, d *disk) *node {
 	n := c.newNode(len(c.nodes)+1, original.name, d)
-	n.log, n.seeds, n.outcast = filepath.Join(c.cfg.dir, "clone.log"), original.seeds, true
-	c.listen(n, r)
+	n.log, n.outcast = filepath.Join(c.cfg.dir, "clone.log"), true
+	n.seeds, n.advertises = original.seeds, original.advertises
+	c.listen(n)
 	return n
 }
 

@@ -41,9 +41,9 @@ func (s *scene) move(numbers []int) (strike, error) {
 	}
 	for _, number := range numbers {
 		if n := c.nodes[number-1]; stale {
-			c.listen(n, s.rand)
+			c.listen(n)
 		} else {
-			c.configure(n, s.rand)
+			c.configure(n)
 		}
 	}
 	return strike{what: what, hits: numbers, heal: func() error {

@@ -24,9 +24,10 @@ type node struct {
 	launch func(*exec.Cmd) error
 
 	// Only the operator uses these, and it does one thing at a time.
-	peer    string   // address
-	founder bool     // it gets --cluster, and not --join
-	seeds   []string // that flag, as it was last written
+	peer       string   // address
+	advertises bool     // it listens on all addresses of its host, and has --advertise
+	joins      bool     // it has --join, and not --cluster
+	seeds      []string // that flag, as it was last written
 
 	restores atomic.Int64 // how often its data was replaced
 

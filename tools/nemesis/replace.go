@@ -63,8 +63,7 @@ func (s *scene) rejoin(n *node, up func()) error {
 	if err := n.restore(""); err != nil {
 		return err
 	}
-	n.founder = n.founder && s.cluster.advertises && s.rand.IntN(2) == 0
-	s.cluster.configure(n, s.rand)
+	s.cluster.configureNew(n, s.rand)
 	n.setOutcast(false)
 	up()
 	joined := func() error { return s.operator.on(n, statement("SELECT 1")) }

@@ -256,7 +256,7 @@ func (c *Claim) tryStart(req AppendRequest, done func(AppendResult)) (answered <
 	if !req.Stamp.At.IsZero() {
 		at = req.Stamp.At.UnixMicro()
 	}
-	opts := node.AppendOptions{First: first, Term: req.Stamp.Term, At: at, Timeout: cmp.Or(req.Timeout, c.engine.cfg.AppendTimeout)}
+	opts := node.AppendOptions{First: first, Term: req.Stamp.Term, At: at, Timeout: cmp.Or(req.Timeout, c.engine.cfg.AppendTimeout), Taken: req.Taken}
 	if req.Trace != nil {
 		opts.Trace = req.Trace.inner
 	}

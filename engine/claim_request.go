@@ -48,6 +48,9 @@ type AppendRequest struct {
 	Timeout time.Duration
 	// Trace, if not nil, records the timing of the append. NewTrace makes one.
 	Trace *Trace
+	// Taken, if not nil, is called when the writer has accepted the group with its Stamp, before the
+	// outcome is known. It is not called for a group that is refused, and must not block.
+	Taken func()
 }
 
 // Stamp is the term and the time of an entry.

@@ -308,9 +308,13 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 		s.sendTag(r.tag)
 		return nil
 	}
+	from := s.out.Len()
 	n, last, err := s.sendRows(ctx, p, most)
 	if err != nil {
 		return located(stmt, err)
+	}
+	if r.returned != nil {
+		r.returned.noteEncoded(from, s.out.Len(), int(n), p.formats)
 	}
 	if !last {
 		s.out.Send(&pgproto3.PortalSuspended{})

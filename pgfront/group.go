@@ -25,7 +25,14 @@ type group struct {
 	// stamp is the term and time that the client was told. The group must get
 	// them, too. It is zero until told is called.
 	stamp engine.Stamp
+	// returned are the results that show the stamp, outside of a transaction block. flushed is true
+	// once any of them may have left the session. See returning.go.
+	returned []*returned
+	flushed  bool
 }
+
+// holdsTerm reports whether rows with the group's term wait in the session, and the client has seen none.
+func (g *group) holdsTerm() bool { return len(g.returned) > 0 && !g.flushed }
 
 // told is a row with the id, term and time of the first entry. From then on the group must get them, or
 // fail.

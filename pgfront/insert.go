@@ -396,7 +396,15 @@ func (in *insertion) result(ctx context.Context, args []query.Value) (*result, e
 	}
 	first.id += replication.EntryID(in.start)
 	rows, err := p.evalReturning(ctx, args, payloads, first)
-	return rowResult(insertTag, rows...), err
+	if err != nil {
+		return nil, err
+	}
+	out = rowResult(insertTag, rows...)
+	if p.stamped && !s.tx.block {
+		out.returned = &returned{plan: p, args: args, payloads: payloads, first: first, rows: rows}
+		in.group.returned = append(in.group.returned, out.returned)
+	}
+	return out, nil
 }
 
 // entryRow is the row of an entry but for its data.

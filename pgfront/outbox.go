@@ -53,14 +53,15 @@ type outboxLimits struct {
 
 var outboxDefault = outboxLimits{items: 16384, bytes: 4 << 20}
 
-// item is one place in the order. The outbox's mutex guards waits and err.
+// item is one place in the order. The outbox's mutex guards waits, answered and err.
 type item struct {
-	bytes  []byte
-	keep   int                  // how many of bytes are sent even if the append fails
-	stream replication.StreamID // that is appended to
-	waits  bool                 // for answer
-	err    error
-	room   [32]byte // for bytes: as much as an INSERT is answered with
+	bytes    []byte
+	keep     int                  // how many of bytes are sent even if the append fails
+	stream   replication.StreamID // that is appended to
+	waits    bool                 // for answer
+	answered bool
+	err      error
+	room     [32]byte // for bytes: as much as an INSERT is answered with
 }
 
 func newOutbox(conn net.Conn, limit outboxLimits, failure func(error) []byte) *outbox {
@@ -88,19 +89,20 @@ func (o *outbox) send(messages []byte) error {
 	return o.err
 }
 
-// sendWhen adds a place for what an append will be answered. The caller starts
-// the append after it, and hands the answer to answer.
+// sendWhen adds a place for what an append will be answered. The caller hands
+// the outcome to answer, before this call or after it.
 func (o *outbox) sendWhen(it *item) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.err != nil {
 		return o.err
 	}
-	it.waits = true
-	if o.inFlight == 0 {
-		o.settled = make(chan struct{})
+	if it.waits = !it.answered; it.waits {
+		if o.inFlight == 0 {
+			o.settled = make(chan struct{})
+		}
+		o.inFlight++
 	}
-	o.inFlight++
 	o.addLocked(it)
 	return o.err
 }
@@ -137,10 +139,14 @@ func (o *outbox) answer(it *item, err error) {
 }
 
 func (o *outbox) answerLocked(it *item, err error) {
-	if !it.waits {
+	if it.answered {
 		return
 	}
-	it.waits, it.err = false, err
+	it.answered, it.err = true, err
+	if !it.waits { // it has no place yet
+		return
+	}
+	it.waits = false
 	if o.inFlight--; o.inFlight == 0 {
 		close(o.settled)
 	}
@@ -154,7 +160,9 @@ func (o *outbox) abandon() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, it := range o.items[o.head:] {
-		o.answerLocked(it, errAbandoned(it.stream))
+		if it.waits {
+			o.answerLocked(it, errAbandoned(it.stream))
+		}
 	}
 }
 

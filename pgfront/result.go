@@ -12,9 +12,10 @@ import (
 
 // result is what a statement has come to.
 type result struct {
-	rows    relation.Rows // nil: it returns none
-	tag     string
-	counted bool // the tag ends in the number of rows
+	rows     relation.Rows // nil: it returns none
+	tag      string
+	counted  bool      // the tag ends in the number of rows
+	returned *returned // of an INSERT whose rows may have to be corrected
 }
 
 // endTag is the tag of an Execute that has come to the end, and has sent n rows.

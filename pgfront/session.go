@@ -325,6 +325,7 @@ func (s *session) flush() {
 	// An error of the connection is found out by the loop.
 	_ = s.box.send(s.out.Bytes())
 	s.out.Reset()
+	s.tx.group.flushed = len(s.tx.group.returned) > 0
 	if s.deferred > 0 {
 		s.deferred = 0
 	}
@@ -341,6 +342,9 @@ func (s *session) spill() error {
 	limit := spillAt
 	if s.deferred >= 0 {
 		limit = maxDeferred
+	}
+	if g := &s.tx.group; g.holdsTerm() { // enough for RETURNING *, with the data in hex
+		limit += 2*g.bytes + 128*len(g.payloads)
 	}
 	if s.out.Len() < limit {
 		return nil

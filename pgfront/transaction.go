@@ -100,25 +100,36 @@ func (s *session) commitImplicit() {
 		s.deferred = -1
 		return
 	}
-	c, keep := g.claim, max(s.deferred, 0)
+	c := g.claim
+	it := &item{keep: max(s.deferred, 0), stream: c.desc().ID}
+	done := func(r engine.AppendResult) { s.box.answer(it, s.claims.answered(c, r)) }
+	start := func(call func(context.Context) error) {
+		ctx := s.life.resume() // an append that waits for room can be cancelled
+		defer s.end()
+		if err := call(ctx); err != nil {
+			s.box.answer(it, ended(ctx, c.note(err)))
+		}
+	}
+	if g.holdsTerm() { // the answer is not final before the writer has taken the group
+		start(func(ctx context.Context) error { return s.startGroup(ctx, nil, done) })
+		s.queueAnswer(it)
+		return
+	}
 	req := g.request(s.settings.appendTimeout())
+	if s.queueAnswer(it) {
+		start(func(ctx context.Context) error { return c.Append(ctx, req, done) })
+	}
+}
+
+// queueAnswer ends the implicit transaction, and lets its output wait in it for the outcome of the append.
+// It returns false if the client has gone.
+func (s *session) queueAnswer(it *item) bool {
 	s.finish(false)
 	s.deferred = -1
 	s.sendReady()
-	it := &item{keep: keep, stream: c.desc().ID}
 	it.bytes = append(it.room[:0], s.out.Bytes()...)
 	s.out.Reset()
-	if s.box.sendWhen(it) != nil {
-		return // the client has gone, and nothing was started
-	}
-	ctx := s.life.resume() // an append that waits for room can be cancelled
-	defer s.end()
-	err := c.Append(ctx, req, func(r engine.AppendResult) {
-		s.box.answer(it, s.claims.answered(c, r))
-	})
-	if err != nil {
-		s.box.answer(it, ended(ctx, c.note(err)))
-	}
+	return s.box.sendWhen(it) == nil
 }
 
 // failure is what the client is sent instead of an answer, when the append at
@@ -135,10 +146,8 @@ func (s *session) appendNow(ctx context.Context) (engine.AppendResult, error) {
 // appendTraced is appendNow with measurements.
 func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine.AppendResult, error) {
 	c := s.tx.group.claim
-	req := s.tx.group.request(s.settings.appendTimeout())
-	req.Trace = trace
 	done := make(chan engine.AppendResult, 1)
-	err := c.Append(ctx, req, func(r engine.AppendResult) {
+	err := s.startGroup(ctx, trace, func(r engine.AppendResult) {
 		r.Err = s.claims.answered(c, r)
 		done <- r
 	})

@@ -72,6 +72,7 @@ func (s *shard) propose(w *Writer, c *command) {
 	if c.opts.Timeout > 0 {
 		deadline = s.now.Add(c.opts.Timeout)
 	}
+	next := w.machine.Next()
 	s.step(&w.slot, replication.Propose{
 		Ref:      ref,
 		Payloads: c.payloads,
@@ -80,6 +81,9 @@ func (s *shard) propose(w *Writer, c *command) {
 		Wall:     cmp.Or(c.opts.At, s.wall),
 		Deadline: deadline,
 	})
+	if c.opts.Taken != nil && w.machine.Next() > next {
+		c.opts.Taken()
+	}
 }
 
 // answer stores a reply of w.

@@ -83,6 +83,9 @@ type AppendOptions struct {
 	// Trace, if set, records the times of the append. It needs First. A writer traces one
 	// append at a time, the last one that asks for it.
 	Trace *Trace
+	// Taken, if set, is called when the writer has put the group into its log: its ids and its term
+	// are fixed then. It is not called for a group that is refused, and must not block.
+	Taken func()
 }
 
 // ID identifies the claim.

@@ -1,0 +1,79 @@
+package pgfront_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// The writer rises between an INSERT and its Sync. Rows that the client has not seen yet get the true term;
+// once it has seen them, the append must fail.
+func TestReturningTermAcrossRise(t *testing.T) {
+	s := serve(t, 2)
+	admin, conn := s.connect(0), s.connect(0)
+	exec(t, admin, "CREATE STREAM s WITH (members = '{n1}')")
+	exec(t, conn, "SET application_name = 'writer'", "CLAIM STREAM s")
+	front := conn.PgConn().Frontend()
+	send := func(messages ...pgproto3.FrontendMessage) {
+		for _, m := range messages {
+			front.Send(m)
+		}
+		if err := front.Flush(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	members := []string{"{n1,n2}", "{n1}"}
+	// acrossRise runs inserts, lets the writer rise, and sends rest. It returns the rows and errors.
+	acrossRise := func(inserts []string, flush bool, rest ...pgproto3.FrontendMessage) (got []string) {
+		for _, text := range inserts {
+			send(&pgproto3.Parse{Query: text}, &pgproto3.Bind{}, &pgproto3.Execute{})
+		}
+		if flush {
+			send(&pgproto3.Flush{})
+		}
+		last := inserts[len(inserts)-1]
+		eventually(t, admin, "1", "SELECT count(*)::text FROM walle.sessions WHERE state <> 'active' AND statement = $$"+last+"$$")
+		exec(t, admin, fmt.Sprintf("ALTER STREAM s SET (members = '%s')", members[0]))
+		slices.Reverse(members)
+		eventually(t, admin, "0", "SELECT count(*)::text FROM walle.changes")
+		send(append(rest, &pgproto3.Sync{})...)
+		for {
+			switch m, err := front.Receive(); m := m.(type) {
+			case nil:
+				t.Fatal(err)
+			case *pgproto3.DataRow:
+				got = append(got, string(m.Values[0]))
+			case *pgproto3.ErrorResponse:
+				got = append(got, m.Code)
+			case *pgproto3.ReadyForQuery:
+				return got
+			}
+		}
+	}
+	const row = "entry_id || ':' || repeat('+', term::int)" // its length depends on the term
+	stored := func(from int) (rows []string) {
+		for id := from; id < from+3; id++ {
+			var text string
+			if err := admin.QueryRow(t.Context(), "SELECT "+row+" FROM s WHERE entry_id = $1", id).Scan(&text); err != nil {
+				t.Fatal(err)
+			}
+			rows = append(rows, text)
+		}
+		return rows
+	}
+
+	got := acrossRise([]string{"INSERT INTO s VALUES ('a'), ('b') RETURNING " + row, "INSERT INTO s VALUES ('c') RETURNING " + row}, false)
+	if len(got) != 3 || !slices.Equal(got, stored(1)) {
+		t.Fatalf("at a Sync: %q", got)
+	}
+	got = acrossRise([]string{"INSERT INTO s VALUES ('d'), ('e'), ('f') RETURNING " + row}, false,
+		&pgproto3.Parse{Query: "COMMIT"}, &pgproto3.Bind{}, &pgproto3.Execute{})
+	if len(got) != 3 || !slices.Equal(got, stored(4)) {
+		t.Fatalf("before a statement that ends the group: %q", got)
+	}
+	if got = acrossRise([]string{"INSERT INTO s VALUES ('g') RETURNING " + row}, true); len(got) != 2 || got[1] != "40001" {
+		t.Fatalf("after a Flush: %q", got)
+	}
+}

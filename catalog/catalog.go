@@ -143,6 +143,8 @@ type Catalog struct {
 	saved     atomic.Uint64        // the version on disk
 	saves     chan struct{}        // capacity 1: signals that the catalog was saved
 
+	embargoes embargoes
+
 	changingRights chan struct{} // holds a token while ChangeRights runs
 }
 
@@ -174,6 +176,7 @@ func Open(cfg Config) (*Catalog, error) {
 		cfg: cfg, writer: writer{claiming: make(chan struct{}, 1)},
 		announced: make(chan struct{}), caughtUp: make(chan struct{}), limited: make(chan struct{}, 1), saves: make(chan struct{}, 1),
 		changingRights: make(chan struct{}, 1),
+		embargoes:      embargoes{begun: make(chan struct{}, 1), ends: make(map[embargo]time.Time)},
 	}
 	f, err := c.load()
 	if err != nil {
@@ -212,6 +215,7 @@ func Open(cfg Config) (*Catalog, error) {
 	c.running.Go(func() { c.planner.run(c.closing) })
 	c.running.Go(func() { c.retain(c.closing) })
 	c.running.Go(c.abroad.run)
+	c.running.Go(func() { c.liftEmbargoes(c.closing) })
 	c.running.Go(func() { c.trim(c.closing) })
 	return c, nil
 }

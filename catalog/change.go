@@ -72,6 +72,7 @@ func (*streamAltered) kind() byte    { return 4 }
 func (*streamMoved) kind() byte      { return 5 }
 func (*nodeChanged) kind() byte      { return 6 }
 func (*streamRecovered) kind() byte  { return 7 }
+func (*embargoesLifted) kind() byte  { return 15 }
 func (*streamRestored) kind() byte   { return 9 }
 func (*clusterRecovered) kind() byte { return 10 }
 func (*rightsChanged) kind() byte    { return 11 }
@@ -94,6 +95,8 @@ func newChange(kind byte) change {
 		return new(nodeChanged)
 	case 7:
 		return new(streamRecovered)
+	case 15:
+		return new(embargoesLifted)
 	case 10:
 		return new(clusterRecovered)
 	case 8:

@@ -25,6 +25,10 @@ func (c *Catalog) Claim(ctx context.Context, name string, mode engine.Mode, try 
 	for ok && err == nil {
 		again := lookup{catalog: c, name: name}
 		claim, failed := c.tryWhileNamed(ctx, d, func(named context.Context, d Desc) (*engine.Claim, error) {
+			d, err := c.awaitEmbargo(named, d, mode)
+			if err != nil {
+				return nil, err
+			}
 			return try(named, d, func() { again.start(ctx) })
 		})
 		if failed != nil && engine.KindOf(failed) != engine.KindNoStream {
@@ -34,9 +38,9 @@ func (c *Catalog) Claim(ctx context.Context, name string, mode engine.Mode, try 
 		d, ok, err = again.result(ctx, claim)
 		same := err == nil && ok && d.ID == tried
 		switch {
-		case same && claim != nil:
+		case same && claim != nil && c.Embargo(d) == 0: // it may have been recovered while the claim waited
 			return claim, d, nil
-		case same && mode == engine.NoWait:
+		case same && claim == nil && mode == engine.NoWait:
 			return nil, d, &engine.Error{Op: "claim", Stream: d.ID, Name: name, Kind: engine.KindNoQuorum,
 				Detail: "Its members have not heard of it yet."}
 		case claim != nil && claim.Release(ctx) != nil:

@@ -14,6 +14,10 @@ type Desc struct {
 	Config    replication.Configuration
 	Lease     time.Duration // the default lease of claims
 	CreatedAt time.Time
+	// FormerLease is the longest Lease that was replaced by a shorter one. Embargo is true after a recovery,
+	// while claims have to wait. See embargo.go.
+	FormerLease time.Duration
+	Embargo     bool
 	// Named is the version of the change that gave the stream its name; 0 if that was
 	// before this node's start.
 	Named     replication.EntryID

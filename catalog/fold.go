@@ -105,6 +105,8 @@ func (f *fold) change(e *replication.Entry, c change) outcome {
 		return f.announce(c)
 	case *streamCreated:
 		return f.create(e, c)
+	case *embargoesLifted:
+		return f.liftEmbargoes(c)
 	case *streamDropped:
 		return f.drop(c)
 	case *streamAltered:
@@ -259,6 +261,7 @@ func (f *fold) meant(id replication.StreamID, named string) (*Desc, bool) {
 
 // put replaces the description of a stream that has kept its name.
 func (f *fold) put(d *Desc) {
+	f.keepLeases(d)
 	f.now.byName.Set(d.Name, d)
 	f.now.byID.Set(d.ID, d)
 	list(f.now.moving, d, d.Config.Old != nil)

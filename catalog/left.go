@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"slices"
+	"time"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -12,6 +13,8 @@ type Left struct {
 	Whole   []string // streams that keep a majority of their replicas
 	Partial []string // streams that can go on with fewer replicas, perhaps without their last entries
 	Gone    []string // streams without a replica
+	// Embargo is the longest time for which claims of a Partial stream wait after the recovery.
+	Embargo time.Duration
 }
 
 // Without returns what remains without lost nodes.
@@ -24,6 +27,7 @@ func (s *Snapshot) Without(lost []replication.NodeID) Left {
 			l.Whole = append(l.Whole, d.Name)
 		case slices.ContainsFunc(d.Config.Nodes(), left):
 			l.Partial = append(l.Partial, d.Name)
+			l.Embargo = max(l.Embargo, d.LeaseBound())
 		default:
 			l.Gone = append(l.Gone, d.Name)
 		}

@@ -271,6 +271,7 @@ func (c *Catalog) adopt(d Desc) error {
 // snapshot must show the configuration: with an older one the mover would find nothing to do, and forget
 // the stream.
 func (m *mover) follow(d Desc) {
+	m.catalog.Embargo(d) // starts this node's count
 	if e := m.catalog.cfg.Engine; d.Config.Number > 1 && (d.Config.Old != nil || e.Hosts(d.ID) || e.HasClaim(d.ID)) {
 		m.steer(d.ID)
 		m.add(d.ID)

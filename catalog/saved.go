@@ -125,6 +125,7 @@ func (e *encoder) desc(d *Desc) {
 	e.pinned(d.Pinned)
 	e.recovery(d.Recovery)
 	e.regions(d.Regions)
+	e.leases(d)
 	if e.as >= VersionRoles {
 		e.access(d.Access)
 	}
@@ -143,6 +144,7 @@ func (d *decoder) desc() *Desc {
 		Regions:   d.regions(),
 		Access:    rights.Access{Owner: rights.Bootstrap},
 	}
+	d.leases(s)
 	if d.as >= VersionRoles {
 		s.Access = d.access()
 	}

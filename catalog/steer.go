@@ -76,7 +76,7 @@ func (m *mover) steerOnce(ctx context.Context, s *steered) time.Duration {
 		if s.hurry {
 			rest = followPatience
 		}
-		if !c.known(ctx, d.Config, rest) {
+		if !d.Embargo && !c.known(ctx, d.Config, rest) { // after a recovery it must stop renewing its lease with lost members
 			return movePauseMin
 		}
 		c.cfg.Engine.MoveClaim(s.id)

@@ -73,6 +73,9 @@ func (e *Engine) failure(op string, id replication.StreamID, err error) *Error {
 		if claim.Reason == replication.RefusedUnknown {
 			out.Kind = KindNoStream
 		}
+		if claim.Reason == replication.RefusedConfig && out.Kind == KindFenced {
+			out.Detail = "The stream was recovered after the writer's lease had expired."
+		}
 	case errors.As(err, &corrupt):
 		out.Kind, out.Entry = KindCorrupt, corrupt.Entry
 	case errors.As(err, &missing):

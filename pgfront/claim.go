@@ -3,6 +3,7 @@ package pgfront
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/replication"
 )
 
 // claim is a stream that the session has claimed.
@@ -105,8 +107,8 @@ var claimFields = []query.Field{
 
 // row is what CLAIM and RENEW return. Its tail_entry_id is the last committed entry, without those in
 // doubt. Its valid_ms counts from the arrival of the statement, which is after the client sent it.
-func (c *claim) row(statementAt time.Time) []query.Value {
-	valid := c.Valid()
+func (c *claim) row(statementAt time.Time, bound time.Duration) []query.Value {
+	valid := c.Assured(bound)
 	if valid > 0 {
 		valid = min(valid+time.Since(statementAt), c.Lease()/4*3)
 	}
@@ -114,6 +116,21 @@ func (c *claim) row(statementAt time.Time) []query.Value {
 		datum.String(c.desc().Name), datum.Int(int64(c.Term())), datum.String(c.writer),
 		number(c.Commit()), milliseconds(c.Lease()), milliseconds(valid),
 	}
+}
+
+// unanimousWait is how long CLAIM and RENEW wait for the slowest member, if their lease needs all members.
+const unanimousWait = 500 * time.Millisecond
+
+// claimResult answers CLAIM and RENEW. A lease that is longer than the stream's counts in full only if every member has
+// granted it, so it is worth a short wait for those that are connected.
+func (s *session) claimResult(ctx context.Context, stmt sql.Statement, c *claim, desc catalog.Desc) *result {
+	absent := func(n replication.NodeID) bool { return !s.server.cfg.Alive(n) }
+	if c.Lease() > desc.LeaseBound() && !slices.ContainsFunc(desc.Config.Nodes(), absent) {
+		ctx, cancel := context.WithTimeout(ctx, unanimousWait)
+		defer cancel()
+		c.AwaitUnanimous(ctx, time.Since(s.tx.statementAt))
+	}
+	return rowResult(stmt.Tag(), c.row(s.tx.statementAt, desc.LeaseBound()))
 }
 
 // claimOptions are those of CLAIM … WITH.
@@ -207,6 +224,8 @@ func (s *session) claimStream(ctx context.Context, stmt *sql.ClaimStream) (*resu
 	}
 	var o claimOptions
 	mode := claimModes[stmt.Mode]
+	s.tellOfEmbargo(desc, mode)
+	defer s.life.await()()
 	got, desc, err := s.server.cfg.Catalog.Claim(ctx, desc.Name, mode, func(ctx context.Context, desc catalog.Desc, elected func()) (*engine.Claim, error) {
 		if o, err = readClaimOptions(stmt, desc); err != nil {
 			return nil, err
@@ -230,7 +249,7 @@ func (s *session) claimStream(ctx context.Context, stmt *sql.ClaimStream) (*resu
 	c.rename(desc)
 	s.claims.byStream[desc.ID] = c
 	s.watchers.Go(func() { s.tellOfLoss(c, permit) })
-	return rowResult(stmt.Tag(), c.row(s.tx.statementAt)), nil
+	return s.claimResult(ctx, stmt, c, desc), nil
 }
 
 // claimOnce claims the stream that a name means now.
@@ -242,7 +261,6 @@ func (s *session) claimOnce(ctx context.Context, desc catalog.Desc, mode engine.
 	if err := s.claims.release(ctx, desc.ID); err != nil {
 		return nil, err
 	}
-	defer s.life.await()()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	wait := newClaimWait(s, desc, mode == engine.Force, stop)
@@ -282,7 +300,7 @@ func (s *session) renewStream(ctx context.Context, stmt *sql.RenewStream) (*resu
 	if err := c.Renew(ctx); err != nil {
 		return nil, ended(ctx, c.note(err))
 	}
-	return rowResult(stmt.Tag(), c.row(s.tx.statementAt)), nil
+	return s.claimResult(ctx, stmt, c, desc), nil
 }
 
 func (s *session) releaseStream(ctx context.Context, stmt *sql.ReleaseStream) (*result, error) {

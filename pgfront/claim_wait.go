@@ -70,10 +70,7 @@ func (w *claimWait) run(ctx context.Context, quiet bool) {
 			continue
 		}
 		told = kind
-		var out wire.Buffer
-		sendNotice(&out, "NOTICE", w.session.encoding.readableError(
-			&pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf("claim of stream \"%s\" waits for %s", w.desc.Name, kind), Detail: reason}))
-		w.session.box.notify(out.Bytes())
+		w.session.tellOfWait(w.desc, kind, reason)
 	}
 }
 
@@ -113,4 +110,20 @@ func (w *claimWait) look(ctx context.Context) (kind, reason string) {
 func (s *Server) holder(w engine.Writer) string {
 	return fmt.Sprintf("It belongs to writer \"%s\" on node %s, and runs for another %v unless it is renewed.",
 		w.Name, nodeName(s.cfg.Catalog.Snapshot(), w.Node), w.Remaining.Round(time.Millisecond))
+}
+
+// tellOfEmbargo tells the client if its claim has to wait because the stream was recovered.
+func (s *session) tellOfEmbargo(desc catalog.Desc, mode engine.Mode) {
+	left := s.server.cfg.Catalog.Embargo(desc)
+	if left > 0 && mode != engine.NoWait && s.settings.wants("NOTICE") {
+		s.tellOfWait(desc, "the leases of its lost replicas", catalog.EmbargoDetail(left))
+	}
+}
+
+// tellOfWait sends a NOTICE at once. Any goroutine may call it.
+func (s *session) tellOfWait(desc catalog.Desc, what, detail string) {
+	var out wire.Buffer
+	sendNotice(&out, "NOTICE", s.encoding.readableError(
+		&pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf("claim of stream \"%s\" waits for %s", desc.Name, what), Detail: detail}))
+	s.box.notify(out.Bytes())
 }

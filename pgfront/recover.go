@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgerrcode"
 
@@ -41,7 +42,19 @@ func (s *session) recoverStream(ctx context.Context, name string, nodes []string
 	}
 	s.notice("WARNING", &pgerror.Error{Code: pgerrcode.Warning, Message: fmt.Sprintf("stream \"%s\" goes on without its replicas on %s", name, strings.Join(r.lost, ", ")),
 		Detail: "Entries that only they had are lost. If these nodes come back, they delete them.", Hint: hintChanges})
+	s.notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf("claims of stream \"%s\" wait for %v", name, r.claimsWait()),
+		Detail: "A writer may still rely on a lease that the lost replicas granted. Reads and the copying to new members do not wait for it."})
 	return nil
+}
+
+// claimsWait is how long no claim can succeed after the recovery: the stream's embargo, or a longer lease that a
+// survivor has granted.
+func (r recovery) claimsWait() time.Duration {
+	wait := r.stream.LeaseBound()
+	for _, report := range r.left.reports {
+		wait = max(wait, report.Status.Remaining.Round(time.Second))
+	}
+	return wait
 }
 
 // planRecovery returns an error if a stream can go on without a recovery, or if more of it is left than
@@ -104,6 +117,7 @@ func (s *Server) explainRecovery(ctx context.Context, d catalog.Desc, nodes []st
 	top := &query.ExplainNode{Type: "Alter Stream", Relation: d.Name}
 	detail(top, "Safe", "no")
 	detail(top, "Reason", fmt.Sprintf("Entries that only %s have are lost.", strings.Join(r.lost, ", ")))
+	detail(top, "Claims Wait", r.claimsWait().String())
 	for _, n := range r.survivors {
 		status := r.left.reports[n].Status
 		child := &query.ExplainNode{Type: "Replica", Relation: nodeName(snapshot, n)}

@@ -153,6 +153,18 @@ func (w *Writer) ValidUntil() Time {
 	return w.validUntil
 }
 
+// UnanimousUntil is like ValidUntil, for the lease that every member has granted; 0 if there is none.
+func (w *Writer) UnanimousUntil() Time {
+	from := Never
+	for i := range w.peers {
+		if !w.peers[i].following {
+			return 0
+		}
+		from = min(from, w.peers[i].leaseFrom)
+	}
+	return min(w.ValidUntil(), from.Add(w.cfg.Lease/4*3))
+}
+
 // Period numbers the periods in which the lease was valid without a gap. In a gap another node may have relied on that there is
 // no writer.
 func (w *Writer) Period() uint64 { return w.period }
@@ -187,6 +199,7 @@ func (w *Writer) Step(now Time, in Input, out *Output) {
 			w.forget(in.Keep)
 		}
 	case Configure:
+		w.fenceIfRecovered(now, in.Config, out)
 		w.configure(now, in.Config)
 	case Close:
 		w.beginClose(now, in, out)
@@ -292,6 +305,16 @@ func (w *Writer) send(p *peer, m Message, out *Output) {
 func (w *Writer) fence(out *Output) {
 	w.phase = Fenced
 	w.queue.failAll(w.maxSent, CauseFenced, out)
+}
+
+// fenceIfRecovered ends a writer that hears of a recovery while it has no lease. The lost members may
+// have served another claim since, of which no survivor knows. To rise would bring this writer back
+// beside that one (testdata/members/writer_after_loss).
+func (w *Writer) fenceIfRecovered(now Time, c Configuration, out *Output) {
+	if w.phase == Serving && now >= w.validUntil && c.Recovered > max(w.cfg.Config.Recovered, w.newer.Recovered) {
+		w.refusal = Refused{Reason: RefusedConfig}
+		w.fence(out)
+	}
 }
 
 // close ends the writer when no other claim has fenced it.

@@ -206,6 +206,7 @@ func (r *recovery) tell(left catalog.Left) {
 	}
 	if n := len(left.Partial); n > 0 {
 		line("", fmt.Sprintf("the last entries of %s, acknowledged ones among them: %s", counted(n, "stream"), shortList(left.Partial)))
+		line("claims wait", fmt.Sprintf("on these streams for the leases that the lost nodes may have granted: up to %v from the start", left.Embargo))
 	}
 	if n := len(left.Gone); n > 0 {
 		line("lost", fmt.Sprintf("%s without a replica on the remaining nodes: %s", counted(n, "stream"), shortList(left.Gone)))

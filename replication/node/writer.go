@@ -65,6 +65,8 @@ type WriterStatus struct {
 	Commit     replication.EntryID
 	Period     uint64           // of the lease: how often it has ended and begun again
 	ValidUntil replication.Time // end of the lease, on this node's Clock: no other claim can complete before
+
+	UnanimousUntil replication.Time // end of the lease that every member has granted
 }
 
 // AppendOptions holds the settings of an append.
@@ -216,6 +218,8 @@ func (w *Writer) publish() {
 		Commit:     w.machine.Commit(),
 		Period:     w.machine.Period(),
 		ValidUntil: w.machine.ValidUntil(),
+
+		UnanimousUntil: w.machine.UnanimousUntil(),
 	}, nil)
 }
 

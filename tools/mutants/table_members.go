@@ -21,6 +21,8 @@ func membersMutants() []mutant {
 			old: "return env.Config < r.state.Config.Number && !env.Claim.IsZero()", new: "return false"},
 		{name: "terms that lost members have promised are used again", file: "membership.go", rests: "I1", quick: true,
 			old: "return Term(c.Recovered) << 32", new: "return 0"},
+		{name: "a writer without a lease outlasts a recovery", file: "writer.go", rests: "I8", hunter: scripts,
+			old: "w.fenceIfRecovered(now, in.Config, out)", new: ""},
 		{name: "a void replica is believed", file: "membership.go", rests: "I5", quick: true,
 			old: "return env.Claim.IsZero() && env.From != r.self && env.Config < r.config.Recovered", new: "return false"},
 		{name: "a trim of lost entries is kept for their successors", file: "membership.go", rests: "I5",

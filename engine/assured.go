@@ -1,0 +1,34 @@
+package engine
+
+import (
+	"context"
+	"time"
+)
+
+// Assured is the part of Valid that also holds if a majority of the members is lost, and the stream is
+// recovered. Claims wait for the time of bound then, and the survivors for the leases that they have
+// granted. So a longer lease counts in full only if every member has granted it.
+func (c *Claim) Assured(bound time.Duration) time.Duration {
+	s := c.writer.Status()
+	capped := s.ValidUntil.Add(-max(0, c.lease-bound) / 4 * 3)
+	return max(0, min(s.ValidUntil, max(capped, s.UnanimousUntil)).Sub(c.engine.cfg.Clock.Now()))
+}
+
+// AwaitUnanimous waits until every member has granted a lease that began at most age ago, or until
+// ctx or the claim ends.
+func (c *Claim) AwaitUnanimous(ctx context.Context, age time.Duration) {
+	want := c.engine.cfg.Clock.Now().Add(c.lease/4*3 - age)
+	for {
+		changed := c.writer.Changed()
+		if c.writer.Status().UnanimousUntil >= want {
+			return
+		}
+		select {
+		case <-changed:
+		case <-c.writer.Lost():
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 // log is a system stream whose entries a test writes itself.
@@ -290,7 +291,8 @@ func TestSeenRequestsForgetsTheOldest(t *testing.T) {
 	}
 }
 
-func FuzzDecodeChange(f *testing.F) {
+func FuzzDecodeChange(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	for _, c := range []change{created("s"), &streamDropped{ID: 20}, &streamAltered{ID: 3, Name: "x"}, &nodeAnnounced{Node{ID: 4, Name: "n"}}, twoRoles} {
 		f.Add(encodeChange(VersionNewest, 9, c))
 	}
@@ -306,7 +308,8 @@ func FuzzDecodeChange(f *testing.F) {
 	})
 }
 
-func FuzzDecodeFold(f *testing.F) {
+func FuzzDecodeFold(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	l := newLog(f)
 	l.add(created("a"))
 	f.Add(l.fold.encode())

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 const sample = `# a comment
@@ -123,7 +125,8 @@ func TestParseRefuses(t *testing.T) {
 }
 
 // FuzzParse fails on a text that crashes the parser or sends an edit outside the script.
-func FuzzParse(f *testing.F) {
+func FuzzParse(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	f.Add(sample)
 	f.Add("loop i 0 1\nend\nquery I\nSELECT 1\n----")
 	f.Fuzz(func(t *testing.T, text string) {

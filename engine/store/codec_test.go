@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 func exampleState() replication.State {
@@ -108,7 +109,8 @@ func TestDamagedValue(t *testing.T) {
 
 // For any bytes a decoder must return, and a value that it accepts must encode to the same
 // bytes.
-func FuzzDecodeState(f *testing.F) {
+func FuzzDecodeState(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	st := exampleState()
 	f.Add(encodeState(5, &st)[1:])
 	f.Add([]byte{})
@@ -174,7 +176,8 @@ func TestPartOfPack(t *testing.T) {
 
 // For any bytes a decoder must return, and a value that it accepts must encode to the same
 // bytes.
-func FuzzDecodePack(f *testing.F) {
+func FuzzDecodePack(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	_, value := examplePack()
 	f.Add(value)
 	f.Add(value[:packHeaderSize])
@@ -202,7 +205,8 @@ func FuzzDecodePack(f *testing.F) {
 }
 
 // Only a stamp exactly as String writes it is accepted.
-func FuzzParseStamp(f *testing.F) {
+func FuzzParseStamp(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	f.Add(stamp{format: 1, identity: Identity{NodeID: 12345, Name: "n \"1\"\n", Cluster: 7}, created: true}.String())
 	f.Fuzz(func(t *testing.T, text string) {
 		if s, err := parseStamp([]byte(text)); err == nil && s.String() != text {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 // rowsOf reads all rows of data that arrives in pieces of a size.
@@ -141,7 +142,8 @@ func TestReader(t *testing.T) {
 }
 
 // FuzzReader fails where it matters in which pieces an input arrives.
-func FuzzReader(f *testing.F) {
+func FuzzReader(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	f.Add(0, 1, []byte("a\\x41\tb\r\n\\.\r\n"))
 	f.Add(1, 2, []byte("\"a\r\n\\\"\",b\r\n\\.x\r\n\\.\r\n"))
 	f.Add(2, 3, []byte(signature+"\x00\x00\x00\x00\x00\x00\x00\x01x\x00\x01\x00\x00\x00\x00\xff\xff"))

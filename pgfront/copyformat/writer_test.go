@@ -4,10 +4,13 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 // FuzzRoundTrip fails if a reader does not return what a writer has written.
-func FuzzRoundTrip(f *testing.F) {
+func FuzzRoundTrip(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	f.Add(false, "a\tb\n\\.\r", "\\N")
 	f.Add(true, "a,\"b\"\r\n", "")
 	f.Add(true, "\\.", "\\")

@@ -11,13 +11,15 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 const fuzzLimit = 100 * time.Millisecond
 
 // FuzzQuery looks for statements that panic the planner or an expression: such a panic is
 // reported to the client as XX000.
-func FuzzQuery(f *testing.F) {
+func FuzzQuery(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	files, err := filepath.Glob("testdata/oracle/*.sql")
 	if err != nil {
 		f.Fatal(err)

@@ -13,10 +13,11 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 // seeds are the inputs of the scripts.
-func seeds(f *testing.F) {
+func seeds(f *fuzztest.F) {
 	input := regexp.MustCompile(`(?s)(?:parse|one)\n(.*?)\n----\n`)
 	files, err := filepath.Glob("testdata/parse/*")
 	if err != nil || len(files) == 0 {
@@ -38,7 +39,8 @@ func seeds(f *testing.F) {
 
 // FuzzParse: no text may panic, be refused without an *pgerror.Error, or have an error
 // or a statement that lies outside of it.
-func FuzzParse(f *testing.F) {
+func FuzzParse(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	seeds(f)
 	f.Fuzz(func(t *testing.T, query string) {
 		statements, err := Parse(query)
@@ -76,7 +78,8 @@ func checkError(t *testing.T, query string, err error) {
 // FuzzScan compares the two scanners. If they saw different tokens, then a text
 // could be harmless to ours and deadly to PostgreSQL's, or end at a semicolon
 // in a string.
-func FuzzScan(f *testing.F) {
+func FuzzScan(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	seeds(f)
 	f.Fuzz(func(t *testing.T, query string) {
 		if checkText(query) != nil {
@@ -107,7 +110,8 @@ func FuzzScan(f *testing.F) {
 }
 
 // FuzzPassword: whatever stands around a password, the statement's text and its errors must not have it.
-func FuzzPassword(f *testing.F) {
+func FuzzPassword(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	for _, s := range [][2]string{
 		{"CREATE USER x", ""}, {"alter role \"a b\" with login", "VALID UNTIL 'infinity'"}, {"ALTER USER x ENCRYPTED", "nonsense"},
 		{"CREATE USER", ""}, {"CREATE /* PASSWORD */ ROLE x", "-- more"}, {"ALTER USER x PASSWORD 'a'", "'b'"}, {"CREATE USER x LOGIN", "'"},

@@ -5,10 +5,13 @@ import (
 	"testing"
 
 	"google.golang.org/protobuf/proto"
+
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 // FuzzRows fails where plain rows of VALUES, which PostgreSQL's parser does not see, come out otherwise than from it.
-func FuzzRows(f *testing.F) {
+func FuzzRows(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	seeds(f)
 	for _, rows := range []string{
 		"(1), (2), (-3), (- 4), (0), (-0), (007), (2147483647), (2147483648), (-2147483648), (99999999999999999999)",

@@ -8,10 +8,13 @@ import (
 	"testing"
 
 	"google.golang.org/protobuf/proto"
+
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 // FuzzShape fails where the cache answers otherwise than the parser, for texts that differ only in digits.
-func FuzzShape(f *testing.F) {
+func FuzzShape(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	seeds(f)
 	for _, list := range []string{
 		"1, 22, 007, 999999999", "2147483647", "1.5, 2", "1e5, 2", "0x2", "0b1", "0o7, 1", "1_0, 2", "1x", "$1, 2", "a1, \"2\", '3', 4 -- 5",

@@ -1,6 +1,10 @@
 package wire
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/walle-log/walle/tools/fuzztest"
+)
 
 // TestBody says that fields come as they are, and that what is missing makes the
 // body invalid rather than anything else.
@@ -29,7 +33,8 @@ func TestBody(t *testing.T) {
 }
 
 // FuzzBody says that no body makes its reading panic.
-func FuzzBody(f *testing.F) {
+func FuzzBody(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	f.Add([]byte("name\x00\x00\x01\x00\x01\x00\x00\x00\x02ab"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		b := NewBody(data)

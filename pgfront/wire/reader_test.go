@@ -7,6 +7,8 @@ import (
 	"io"
 	"testing"
 	"testing/iotest"
+
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 func frame(kind byte, body []byte) []byte {
@@ -121,7 +123,8 @@ func TestReaderLengths(t *testing.T) {
 
 // FuzzReader says that no input makes the reader panic or hand out more than it
 // was given.
-func FuzzReader(f *testing.F) {
+func FuzzReader(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	f.Add([]byte("Q\x00\x00\x00\x08abcd"))
 	f.Add([]byte("Q\xff\xff\xff\xff"))
 	f.Fuzz(func(t *testing.T, in []byte) {

@@ -8,6 +8,7 @@ import (
 	"testing/quick"
 
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/tools/fuzztest"
 	"google.golang.org/grpc/mem"
 )
 
@@ -221,7 +222,8 @@ func TestBadFrames(t *testing.T) {
 
 // FuzzDecodeFrame fails if bytes from the network can make the decoder panic, or if a decoded
 // frame does not encode to the same messages again.
-func FuzzDecodeFrame(f *testing.F) {
+func FuzzDecodeFrame(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	r := rand.New(rand.NewSource(1))
 	for _, m := range samples {
 		f.Add(encode(&envelopes{list: []replication.Envelope{randomEnvelope(r, m)}}))

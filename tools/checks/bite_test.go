@@ -32,6 +32,7 @@ func TestChecksBite(t *testing.T) {
 		`var m = map[int]struct{ a []int }{}; func f() { m[1].a[2] = 3 }`: "assigns to the global m",
 		`type leaderEpoch int`:                                            "the word is writer",
 		`import "time"; func f() { time.Sleep(1) }`:                       "time.Sleep",
+		`func FuzzF() {}`:                                                 "fuzztest.Varied",
 		`func init() {}`:                                                  "func init",
 		"// TO" + "DO: later\nvar x int":                                  "show it by a test",
 		`import "errors"; var e = errors.New("The disk failed")`:          "lower case",

@@ -86,6 +86,9 @@ func houseRules(f goFile) (found []string) {
 		if fn, ok := decl.(*ast.FuncDecl); ok && fn.Recv == nil && fn.Name.Name == "init" {
 			found = append(found, f.at(fn.Pos())+": func init: open what there is to open from main")
 		}
+		if fn, ok := decl.(*ast.FuncDecl); ok && f.test() && strings.HasPrefix(fn.Name.Name, "Fuzz") && !beginsVaried(fn) {
+			found = append(found, f.at(fn.Pos())+": a fuzz test begins with f := fuzztest.Varied(tf), or CI tries only its seeds")
+		}
 	}
 	for _, group := range f.ast.Comments {
 		if mark := marker.FindString(group.Text()); mark != "" {
@@ -96,6 +99,18 @@ func houseRules(f goFile) (found []string) {
 		found = append(found, errorTexts(f)...)
 	}
 	return found
+}
+
+func beginsVaried(fn *ast.FuncDecl) bool {
+	if len(fn.Body.List) == 0 {
+		return false
+	}
+	first, ok := fn.Body.List[0].(*ast.AssignStmt)
+	if !ok {
+		return false
+	}
+	call, ok := first.Rhs[0].(*ast.CallExpr)
+	return ok && isCall(call, "fuzztest", "Varied")
 }
 
 var marker = regexp.MustCompile(`\b(TODO|FIXME|XXX|HACK)\b`)

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 // samples are text forms by type, each printed again as it was written.
@@ -131,7 +132,8 @@ func TestBadInput(t *testing.T) {
 }
 
 // No bytes of a client may panic the decoders, and what they accept must print and compare.
-func FuzzParse(f *testing.F) {
+func FuzzParse(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	var types []OID
 	for typ, texts := range samples {
 		types = append(types, typ)

@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 // TestEncodingsRoundTrip says that what an encoding writes it reads, in pieces of any size too.
@@ -37,7 +39,8 @@ func TestEncodingsRoundTrip(t *testing.T) {
 }
 
 // FuzzEncodings says that no input breaks a conversion, and that what it gives is text.
-func FuzzEncodings(f *testing.F) {
+func FuzzEncodings(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	f.Add(39, []byte("\x81\x30\x81\x30\xff\x30"))
 	f.Add(35, []byte("\x95\x5c\x81"))
 	f.Fuzz(func(t *testing.T, number int, data []byte) {

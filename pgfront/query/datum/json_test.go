@@ -3,6 +3,8 @@ package datum
 import (
 	"encoding/json"
 	"testing"
+
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 // ScanMember must agree with the tree on every member, and say so where it leaves it to the tree.
@@ -33,7 +35,8 @@ func TestScanMember(t *testing.T) {
 }
 
 // FuzzJSON holds the scan of a document against encoding/json, and both parsers against the scan.
-func FuzzJSON(f *testing.F) {
+func FuzzJSON(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	for _, s := range []string{`{"a": [1, -2.5e3, "x\u00e9\n"], "b": {"a": null}}`, `[true, false]`, `{"a":1,}`, `01`, `"\ud800"`, "\"\x1f\""} {
 		f.Add(s, "a")
 	}

@@ -202,8 +202,8 @@ func (w *walk) unreadable(to replication.EntryID, cause error) (Run, error) {
 		return Run{}, cause
 	}
 	r := Run{First: w.next, State: RunDamaged, Err: cause}
-	// Search downwards from above for the lowest readable entry. Each try is expensive:
-	// see salvage in package store.
+	// Search downwards from above for the lowest readable entry. A try is expensive if it
+	// meets a damaged block.
 	for ahead := replication.EntryID(64); r.Last == 0; ahead *= 8 {
 		high := min(to, w.next+ahead, w.next+maxDamagedRun-1)
 		if low := w.lowest(high); low <= high {

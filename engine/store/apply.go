@@ -20,6 +20,7 @@ func (s *Store) Apply(writes []replication.Write, sync bool) (node.Pending, erro
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	s.batches.Add(1)
+	s.findDamageAtCuts(writes)
 	if s.damaged.due.Load() {
 		s.replaceDamaged()
 	}

@@ -67,7 +67,7 @@ func TestDamagedBlock(t *testing.T) {
 		t.Fatalf("scan ended at %d with %v", last, err)
 	}
 	d := s.Read(replication.Read{Stream: 1, From: 1, To: last + 1, MaxBytes: 1 << 20})
-	if damage, ok := errors.AsType[*store.CorruptError](d.Err); !ok || damage.Stream != 1 || d.Entries != nil {
+	if !errors.Is(d.Err, node.ErrDamaged) || d.Bad != last+1 || d.Entries != nil {
 		t.Fatalf("read the damaged entry: %v", d.Err)
 	}
 	for _, r := range []replication.Read{

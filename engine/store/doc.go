@@ -8,7 +8,7 @@
 //	WALLE     the stamp: format version, node id, name, cluster; text, checksummed
 //	BALLAST   only takes up space: deleted when the disk is full, so that the node can start
 //	db/       Pebble's files
-//	damaged/  damaged files of Pebble that were replaced
+//	damaged/  damaged files of Pebble that were replaced, and files with entries that could not be trusted then
 //
 // Open makes a new directory if there is none. It returns a DirectoryError if the
 // directory is locked, foreign, of a newer format, or has lost its database.

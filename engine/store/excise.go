@@ -8,7 +8,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
-	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // excise removes a span of keys from the database, and puts those of new tables in its place.
@@ -38,7 +37,7 @@ func (s *Store) checkBeside(span pebble.KeyRange) error {
 		for i := range tables {
 			t := &tables[i]
 			if bytes.Compare(t.Smallest.UserKey, span.Start) < 0 || bytes.Compare(t.Largest.UserKey, span.End) >= 0 {
-				err = errors.Join(err, s.readBeside(span, s.disk.PathJoin(s.dir.file(databaseName), t.BackingSSTNum.String()+".sst")))
+				err = errors.Join(err, s.readBeside(span, s.tablePath(t)))
 			}
 		}
 	}
@@ -46,17 +45,9 @@ func (s *Store) checkBeside(span pebble.KeyRange) error {
 }
 
 func (s *Store) readBeside(span pebble.KeyRange, path string) error {
-	file, err := s.disk.Open(path, vfs.RandomReadsOption)
+	table, err := s.openTable(path)
 	if err != nil {
 		return err
-	}
-	content, err := sstable.NewSimpleReadable(file)
-	if err != nil {
-		return errors.Join(err, file.Close())
-	}
-	table, err := sstable.NewReader(context.Background(), content, s.options.MakeReaderOptions())
-	if err != nil {
-		return errors.Join(err, content.Close())
 	}
 	defer table.Close()
 	it, err := table.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)

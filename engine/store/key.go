@@ -1,8 +1,12 @@
 package store
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -70,4 +74,26 @@ func entryOfKey(key []byte) (id replication.EntryID, ok bool) {
 		return 0, false
 	}
 	return replication.EntryID(binary.BigEndian.Uint64(key[1+8:])), true
+}
+
+// splitEntryKey returns the stream and the entry of a key of the entry space, or of one
+// just above such a key.
+func splitEntryKey(key []byte) (replication.StreamID, replication.EntryID) {
+	var b [entryKeySize]byte
+	copy(b[:], key)
+	id := replication.EntryID(binary.BigEndian.Uint64(b[1+8:]))
+	if len(key) > entryKeySize {
+		id++
+	}
+	return replication.StreamID(binary.BigEndian.Uint64(b[1:])), id
+}
+
+// keyAfter returns the smallest key above key.
+func keyAfter(key []byte) []byte { return append(key[:len(key):len(key)], 0) }
+
+func minKey(a, b []byte) []byte { return slices.MinFunc([][]byte{a, b}, bytes.Compare) }
+func maxKey(a, b []byte) []byte { return slices.MaxFunc([][]byte{a, b}, bytes.Compare) }
+
+func contains(r pebble.KeyRange, key []byte) bool {
+	return bytes.Compare(r.Start, key) <= 0 && bytes.Compare(key, r.End) < 0
 }

@@ -90,6 +90,30 @@ func (s *Store) Load(stream replication.StreamID) (l replication.Loaded, ok bool
 		return l, false, err
 	}
 	defer s.users.leave()
+	gone := s.damaged.gone.Load()
+	if l, ok, err = s.load(stream); !pebble.IsCorruptionError(err) || s.config.ReadOnly {
+		return l, ok, err
+	}
+	s.loadAll.Do(s.rememberAll)
+	if s.replacedSince(gone) { // the damage may have been only beside this stream
+		return s.load(stream)
+	}
+	return l, ok, err
+}
+
+// rememberAll loads all replicas that can be loaded, if the node is starting. The replacement of a damaged table
+// needs their states and ends in memory: see lastValues.
+func (s *Store) rememberAll() {
+	if s.Batches() > 0 {
+		return
+	}
+	ids, _ := s.Streams() // the node gets the same errors when it loads them
+	for _, id := range ids {
+		_, _, _ = s.load(id)
+	}
+}
+
+func (s *Store) load(stream replication.StreamID) (l replication.Loaded, ok bool, err error) {
 	state := func(value []byte) (err error) {
 		ok = true
 		l.State, err = decodeState(stream, value)

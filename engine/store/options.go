@@ -125,7 +125,7 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		// No bloom filters: the store never looks up keys that do not exist.
 		o.Levels[i].FilterPolicy = pebble.NoFilterPolicy
 	}
-	o.BlockPropertyCollectors = []func() pebble.BlockPropertyCollector{newBlockStreams}
+	o.BlockPropertyCollectors = []func() pebble.BlockPropertyCollector{newBlockStreams, newEndsCollector}
 	// Use fast compression: entries are often compressed or encrypted already, and fsync
 	// limits the speed more often than the disk's throughput does.
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })
@@ -151,6 +151,7 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 	}
 	// What excise has checked must still be true when Pebble does it, and not only when it flushes memtables, or at the next start.
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true }
+	o.Experimental.CompactionScheduler = log.scheduler
 	o.EventListener = log.events()
 	return o
 }
@@ -165,11 +166,12 @@ func comparer() *pebble.Comparer {
 	return &c
 }
 
-// logger passes Pebble's log messages on.
+// logger passes Pebble's log messages and events on.
 type logger struct {
-	log     *slog.Logger
-	failure *failure
-	damaged *damagedTables
+	log       *slog.Logger
+	failure   *failure
+	damaged   *damagedTables
+	scheduler *scheduler
 }
 
 func (l logger) Infof(format string, args ...any) {
@@ -198,6 +200,11 @@ func (l logger) events() *pebble.EventListener {
 		BackgroundError: func(err error) {
 			if l.failure.first() == nil && !isFull(err) { // otherwise the cause is logged already
 				l.log.Error("background work on storage failed", "error", err.Error()) // Error() leaves out the stack trace
+			}
+		},
+		CompactionEnd: func(i pebble.CompactionInfo) {
+			if i.Err != nil && !isFull(i.Err) && !errors.Is(i.Err, pebble.ErrCancelledCompaction) {
+				l.scheduler.failed()
 			}
 		},
 		// A read of the damaged range returns a CorruptError, which its caller handles.

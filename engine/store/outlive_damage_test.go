@@ -52,6 +52,7 @@ type outlive struct {
 	fs       *vfs.MemFS
 	store    *store.Store
 	stats    *outlived
+	term     replication.Term // the last one of any stream
 	replicas map[replication.StreamID]*outliving
 }
 
@@ -131,7 +132,27 @@ func (o *outlive) load() {
 		if !reflect.DeepEqual(l.State, r.state) || l.Commit != r.commit || tail != r.log.Prev {
 			o.Fatalf("stream %d has commit %d, end %v, state %+v; it had %d, %v, %+v", id, l.Commit, tail, l.State, r.commit, r.log.Prev, r.state)
 		}
+		o.checkEntries(id, r)
 		o.stats.healthy++
+	}
+}
+
+// begin starts a term at the end of a replica's log.
+func (o *outlive) begin(r *outliving) {
+	o.term++
+	start := r.log.Prev.ID + 1
+	before := slices.DeleteFunc(slices.Clone(r.state.History), func(s replication.Segment) bool { return s.Start >= start })
+	r.log.Term, r.state.History = o.term, append(before, replication.Segment{Term: o.term, Start: start})
+}
+
+// checkEntries fails if a replica returns an entry that it has deleted or replaced.
+func (o *outlive) checkEntries(id replication.StreamID, r *outliving) {
+	o.Helper()
+	entries, _ := upToDamage(o.store, id)
+	for _, e := range entries {
+		if e.ID < r.state.First || e.ID > r.log.Prev.ID || e.Position() != r.at[e.ID] {
+			o.Fatalf("stream %d returns %v; its log is %d..%v", id, e, r.state.First, r.log.Prev)
+		}
 	}
 }
 
@@ -159,6 +180,7 @@ func (o *outlive) write(n int) {
 				continue // it would go into quarantine
 			}
 			r = &outliving{log: storetest.Log{Term: 1}, at: make([]replication.Position, 1), state: replication.State{First: 1}}
+			o.begin(r)
 			o.replicas[id] = r
 			w.State = new(replication.State)
 		}
@@ -166,6 +188,7 @@ func (o *outlive) write(n int) {
 			w.State, w.Truncate, w.Above = new(replication.State), true, r.commit+replication.EntryID(o.rand.IntN(int(end-r.commit)))
 			r.log.Prev = r.at[w.Above]
 			r.at = r.at[:w.Above+1]
+			o.begin(r)
 		}
 		if o.rand.IntN(10) == 0 && r.commit >= r.state.First {
 			r.state.First += replication.EntryID(o.rand.IntN(int(r.commit - r.state.First + 2)))

@@ -23,7 +23,11 @@ func (s *Store) Read(r replication.Read) replication.ReadDone {
 		return out
 	}
 	defer s.users.leave()
+	gone := s.damaged.gone.Load()
 	run, err := s.readRun(r)
+	if (run.bad != 0 || unreadable(err) != 0) && s.replacedSince(gone) {
+		run, err = s.readRun(r)
+	}
 	out.Bad = max(run.bad, unreadable(err))
 	if err != nil {
 		out.Err = err

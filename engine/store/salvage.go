@@ -2,8 +2,6 @@ package store
 
 import (
 	"bytes"
-	"cmp"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -24,9 +22,9 @@ import (
 // Writing a damaged entry again does not repair its table. Pebble merges all versions of a
 // key from all tables, so a scan still fails on the damaged block below the new entry. Nor
 // can a compaction get past that block, so the levels above fill up until writes stop. So
-// the whole table is replaced: the keys that can still be read are copied to a new table.
-// Pebble puts it, in one step, in the place of everything that it has between the first
-// and the last key of the old one. Entries that could not be read are missing afterwards,
+// the whole table is replaced. Pebble can only replace a span of keys in all its tables at once, so
+// every key between the table's first and last one is copied to a new table, from whichever file has it:
+// see entryCopier and valueCopier. Only the entries in damaged blocks are missing afterwards,
 // and the replica fetches them like any damaged entry.
 //
 // A replica must never come back with a shorter log, or with older promises, than it had. So
@@ -35,9 +33,11 @@ import (
 // them from the loss. Load takes such a replica for damaged, as it did before, and so do the
 // earlier releases.
 //
-// Apply does this before its own writes, so no other entries change meanwhile.
+// No entries change meanwhile, since Store.writing is held. Apply replaces tables before its own writes. A read that
+// has failed does so too, and tries again: its entries may be intact in another table, and would become a gap.
 type damagedTables struct {
 	due    atomic.Bool           // some table is due for replacement
+	gone   atomic.Uint64         // how many reported tables have been replaced
 	stays  atomic.Pointer[error] // why a table could not be replaced; nil if all could
 	mu     sync.Mutex            // guards below
 	tables map[string]*damagedTable
@@ -77,7 +77,7 @@ func (d *damagedTables) report(i pebble.DataCorruptionInfo) (news bool) {
 }
 
 // take returns the tables that are due for replacement. Those with states come first, since the
-// others need them: see loseEnds.
+// others need them: see entryCopier.
 func (d *damagedTables) take() []*damagedTable {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -104,6 +104,7 @@ func (d *damagedTables) done(t *damagedTable, err error) {
 		t.rest = 1 << t.failures
 		return
 	}
+	d.gone.Add(1)
 	stays := false
 	for name, other := range d.tables {
 		if other == t {
@@ -121,8 +122,8 @@ func (d *damagedTables) done(t *damagedTable, err error) {
 // replaced stays, and its entries stay damaged.
 func (s *Store) replaceDamaged() {
 	for _, t := range s.damaged.take() {
-		if _, err := s.config.FS.Stat(t.path); oserror.IsNotExist(err) {
-			s.damaged.done(t, nil) // it was replaced while a read still used it
+		if !s.inUse(t) {
+			s.damaged.done(t, nil)
 			continue
 		}
 		err := s.replaceTable(t)
@@ -130,8 +131,46 @@ func (s *Store) replaceDamaged() {
 		if err != nil {
 			s.config.Logger.Error("cannot replace a damaged table", "file", t.path, "error", err.Error())
 		} else {
+			s.scheduler.resume()
 			s.config.Logger.Warn("replaced a damaged table", "file", t.path, "kept_in", s.dir.file(damagedName))
 		}
+	}
+}
+
+// replacedSince replaces the tables that are due, for a read that has failed. It reports whether the read is worth
+// another try: gone is damagedTables.gone from before it began.
+func (s *Store) replacedSince(gone uint64) bool {
+	if s.config.ReadOnly || s.failure.first() != nil {
+		return false
+	}
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	s.replaceDamaged()
+	return s.damaged.gone.Load() > gone
+}
+
+// findDamageAtCuts reads the packs that writes cut in two, so that a damaged table in the way is replaced
+// first. erase cannot keep the lower part of a pack that it cannot read.
+func (s *Store) findDamageAtCuts(writes []replication.Write) {
+	for i := range writes {
+		w := &writes[i]
+		if w.Truncate && w.Above < lastEntryID {
+			s.touch(w.Stream, w.Above+1)
+		}
+		if len(w.Entries) > 0 {
+			s.touch(w.Stream, w.Entries[0].ID)
+		}
+	}
+}
+
+// touch reads the pack of an entry, if there may be one. Pebble reports any damage to damagedTables.
+func (s *Store) touch(stream replication.StreamID, id replication.EntryID) {
+	if e, known := s.extents[stream]; known && id > e.high {
+		return
+	}
+	if c, err := s.newCursor(s.db, stream, id, lastEntryID); err == nil {
+		c.it.First()
+		c.it.Close() // the write will meet the same error
 	}
 }
 
@@ -151,57 +190,83 @@ func (s *Store) replaceTable(t *damagedTable) error {
 	if t.low[0] == metaSpace {
 		return errors.New("it holds records of the node, which must not be lost")
 	}
-	path := s.dir.file(salvageName)
-	defer s.disk.Remove(path) // if this fails, the next replacement overwrites the file
-	keys, err := s.copyReadable(t, path)
-	if err != nil {
-		return err
-	}
-	if err := s.keepDamaged(t.path); err != nil {
+	if err := s.keepFile(t.path); err != nil {
 		return err
 	}
 	span := pebble.KeyRange{Start: t.low, End: t.high}
+	if t.low[0] != entrySpace {
+		return s.replaceSpan(span, func(to *sstable.Writer) (int, error) {
+			c := valueCopier{store: s, table: t, to: to, next: t.low}
+			err := c.run()
+			return c.keys, err
+		})
+	}
+	if err := s.db.Flush(); err != nil { // copyEntries reads only tables
+		return err
+	}
+	for {
+		err := s.replaceSpan(span, func(to *sstable.Writer) (int, error) { return s.copyEntries(span, to) })
+		wider, ok := errors.AsType[*widerDamage](err)
+		if !ok {
+			return err
+		}
+		span = wider.span
+	}
+}
+
+// replaceSpan puts the keys that write writes in the place of a span.
+func (s *Store) replaceSpan(span pebble.KeyRange, write func(*sstable.Writer) (keys int, err error)) error {
+	if err := s.checkRoomForCopy(span); err != nil {
+		return err
+	}
+	path := s.dir.file(salvageName)
+	file, err := s.disk.Create(path, vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return err
+	}
+	defer s.disk.Remove(path) // if this fails, the next replacement overwrites the file
+	format := s.db.FormatMajorVersion().MaxTableFormat()
+	w := sstable.NewWriter(objstorageprovider.NewFileWritable(file), s.options.MakeWriterOptions(0, format))
+	keys, err := write(w)
+	if err := errors.Join(err, w.Close()); err != nil {
+		return err
+	}
 	if keys == 0 {
 		return s.excise(span)
 	}
 	return s.excise(span, path)
 }
 
-// keepDamaged links a damaged file into another directory, where Pebble does not delete
-// it. People may be able to recover more of it than this program can.
-func (s *Store) keepDamaged(path string) error {
-	dir := s.dir.file(damagedName)
-	if err := s.config.FS.MkdirAll(dir, 0o700); err != nil {
+// checkRoomForCopy returns an error if a copy of a span would fill the disk, which would end the process.
+func (s *Store) checkRoomForCopy(span pebble.KeyRange) error {
+	size, err := s.tableBytes(span.Start, span.End)
+	if err != nil {
 		return err
 	}
-	err := s.config.FS.Link(path, s.config.FS.PathJoin(dir, s.config.FS.PathBase(path)))
-	if oserror.IsExist(err) {
-		return nil
+	usage, err := s.config.FS.GetDiskUsage(s.config.Dir)
+	if need := size + lastReserve(s.space.reserve); err == nil && usage.AvailBytes < need {
+		return fmt.Errorf("that needs %d free bytes, and the disk has %d", need, usage.AvailBytes)
 	}
-	return err
+	return nil
 }
 
-// copyReadable writes a table with what can be read between t's keys, and with what takes the
-// place of the rest.
-func (s *Store) copyReadable(t *damagedTable, path string) (keys int, err error) {
-	file, err := s.disk.Create(path, vfs.WriteCategoryUnspecified)
-	if err != nil {
-		return 0, err
+// keepFile links a table into another directory, where Pebble does not delete it. People may be able
+// to recover more of it than this program can. The link is durable before the table is replaced.
+func (s *Store) keepFile(path string) error {
+	fs, dir := s.config.FS, s.dir.file(damagedName)
+	if err := fs.MkdirAll(dir, 0o700); err != nil {
+		return err
 	}
-	format := s.db.FormatMajorVersion().MaxTableFormat()
-	w := sstable.NewWriter(objstorageprovider.NewFileWritable(file), s.options.MakeWriterOptions(0, format))
-	defer func() { err = errors.Join(err, w.Close()) }()
-	if t.low[0] != entrySpace {
-		c := valueCopier{store: s, table: t, to: w, next: t.low}
-		err = c.run()
-		return c.keys, err
+	if err := fs.Link(path, fs.PathJoin(dir, fs.PathBase(path))); err != nil && !oserror.IsExist(err) {
+		return err
 	}
-	c := tableCopier{store: s, table: t, to: w, next: t.low}
-	if err = c.seek(t.low); err == nil {
-		err = c.run()
-		err = errors.Join(err, ignoreDamage(c.it.Close()))
-	}
-	return c.entries, err
+	return errors.Join(syncDir(fs, dir), syncDir(fs, s.config.Dir))
+}
+
+// inUse reports whether a table is still part of the database. A read that began before it was replaced may report it again.
+func (s *Store) inUse(t *damagedTable) bool {
+	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(t.low, t.high))
+	return err != nil || slices.ContainsFunc(slices.Concat(levels...), func(info pebble.SSTableInfo) bool { return s.tablePath(&info) == t.path })
 }
 
 // ignoreDamage returns nil if err reports damage: Close repeats errors that reads have
@@ -211,214 +276,4 @@ func ignoreDamage(err error) error {
 		return nil
 	}
 	return err
-}
-
-// tableCopier is the state of copyReadable.
-type tableCopier struct {
-	store   *Store
-	table   *damagedTable
-	it      *pebble.Iterator // also covers keys above the table's, which are not copied
-	to      *sstable.Writer
-	next    []byte // the lowest key that may come next
-	entries int
-	bytes   int
-}
-
-func (c *tableCopier) run() error {
-	for {
-		for c.it.Valid() && bytes.Compare(c.it.Key(), c.table.high) < 0 {
-			if err := c.copy(); err != nil {
-				return err
-			}
-			c.it.Next()
-		}
-		if err := c.it.Error(); err == nil {
-			return nil
-		} else if !pebble.IsCorruptionError(err) {
-			return err
-		}
-		if more, err := c.skip(); err != nil || !more {
-			return err
-		}
-	}
-}
-
-// seek moves to the first key at or above key. It uses a new iterator: one that has
-// returned an error may miss keys of other tables.
-func (c *tableCopier) seek(key []byte) (err error) {
-	if c.it != nil {
-		if err := ignoreDamage(c.it.Close()); err != nil {
-			return err
-		}
-	}
-	c.it, err = c.store.db.NewIter(&pebble.IterOptions{LowerBound: c.table.low, UpperBound: []byte{entrySpace + 1}})
-	if err == nil {
-		c.it.SeekGE(key)
-	}
-	return err
-}
-
-func (c *tableCopier) copy() error {
-	value, err := c.it.ValueAndErr()
-	if err != nil {
-		return err
-	}
-	if err := c.to.Set(c.it.Key(), value); err != nil {
-		return err
-	}
-	c.next = append(append(c.next[:0:0], c.it.Key()...), 0)
-	c.entries += c.here(value).count
-	c.bytes += len(value)
-	return nil
-}
-
-// skipFirst is how far ahead the first search for readable entries goes, in bytes,
-// estimated from the entries copied so far. It is more than a block. Each try is
-// expensive: for a block with a wrong checksum Pebble tests which bit may have flipped,
-// which takes up to a second.
-const skipFirst = 128 << 10
-
-// skip moves to the next key that can be read; more is false if the table has none. If that key
-// belongs to another stream, the ends of those before it may be lost: see loseEnds. A missing
-// entry in the middle can be fetched again.
-//
-// skip jumps ahead, and then goes back as far as keys can be read. If there are two
-// damaged blocks on the way, the entries between them are lost as well.
-func (c *tableCopier) skip() (more bool, err error) {
-	found, err := c.jump()
-	if err == nil && !found {
-		err = c.loseEnds(c.table.high)
-	}
-	if err != nil || !found {
-		return false, err
-	}
-	stream, _ := splitEntryKey(c.it.Key())
-	low := c.here(c.it.Value())
-	for c.it.Prev(); c.it.Valid() && bytes.Compare(c.it.Key(), c.next) >= 0; c.it.Prev() {
-		stream, _ = splitEntryKey(c.it.Key())
-		low = c.here(c.it.Value())
-	}
-	// Going back, Pebble fails one key early: it looks for another version of a key at the
-	// one before.
-	before := appendEntryKey(nil, stream, low.first()-1)
-	if bytes.Compare(before, c.next) < 0 {
-		before = c.next
-	}
-	err = c.seek(before)
-	if err == nil && c.it.Error() != nil {
-		err = c.seek(appendEntryKey(nil, stream, low.last))
-	}
-	if err == nil && !c.it.Valid() {
-		err = cmp.Or(c.it.Error(), errors.New("a key that could be read is gone"))
-	}
-	if err != nil {
-		return false, err
-	}
-	return true, c.loseEnds(bytes.Clone(c.it.Key()))
-}
-
-// jump moves to a readable key above next, which cannot be read; found is false if the table
-// has none. It looks in the same stream first.
-func (c *tableCopier) jump() (found bool, err error) {
-	stream, bad := splitEntryKey(c.next)
-	lastStream, high := splitEntryKey(c.table.high)
-	if stream != lastStream {
-		high = lastEntryID
-	}
-	extent, known := c.store.extents[stream]
-	if known {
-		high = min(high, extent.high)
-	} else if stream != lastStream {
-		// If the next stream cannot be read either, the damage covers all that is between.
-		if err := c.seek(appendEntryKey(nil, stream+1, 0)); err != nil {
-			return false, err
-		} else if c.it.Error() != nil {
-			high = bad
-		}
-	}
-	stride := replication.EntryID(1 + skipFirst*c.entries/(c.bytes+1))
-	found, err = search(bad, high, stride, func(id replication.EntryID) (probeResult, error) {
-		return c.look(appendEntryKey(nil, stream, id), appendEntryKeyAfter(nil, stream, lastEntryID))
-	})
-	if err != nil || found {
-		return found, err
-	}
-	return search(replication.EntryID(stream), replication.EntryID(lastStream), 1, func(id replication.EntryID) (probeResult, error) {
-		return c.look(appendEntryKey(nil, replication.StreamID(id), 0), c.table.high)
-	})
-}
-
-// look moves to the first key at or above key, and returns what is there; nothing if that key
-// is not below end.
-func (c *tableCopier) look(key, end []byte) (probeResult, error) {
-	if err := c.seek(key); err != nil || c.it.Error() != nil {
-		return damaged, err
-	}
-	if c.it.Valid() && bytes.Compare(c.it.Key(), end) < 0 {
-		return readable, nil
-	}
-	return nothing, nil
-}
-
-// loseEnds is called when nothing from next up to end can be read. It writes an entry that
-// cannot be read in the place of the last one of each stream that may have ended there. If that
-// were just missing, the replica would forget what it has acknowledged, and pass for a shorter
-// log than it is.
-func (c *tableCopier) loseEnds(end []byte) error {
-	first, _ := splitEntryKey(c.next)
-	last, _ := splitEntryKey(end)
-	it, err := c.store.db.NewIter(&pebble.IterOptions{
-		LowerBound: appendStreamKey(nil, stateSpace, first), UpperBound: append(appendStreamKey(nil, stateSpace, last), 0)})
-	if err != nil {
-		return err
-	}
-	for valid := it.First(); valid; valid = it.Next() {
-		id, ok := streamOfKey(it.Key())
-		if !ok || len(it.Value()) == 0 { // such a replica is damaged anyway
-			continue
-		}
-		extent, known := c.store.extents[id]
-		if known && extent.low > extent.high { // it has no entries
-			continue
-		}
-		if !known {
-			extent.high = lastEntryID
-		}
-		key := appendEntryKey(nil, id, extent.high)
-		if bytes.Compare(key, end) >= 0 && !known && bytes.Equal(end, c.table.high) {
-			key = bytes.Clone(end[:entryKeySize])
-		}
-		if bytes.Compare(key, c.next) < 0 || bytes.Compare(key, end) >= 0 {
-			continue // it ends elsewhere
-		}
-		if err := c.to.Set(key, nil); err != nil {
-			return errors.Join(err, it.Close())
-		}
-		c.next = append(key, 0)
-		c.entries++
-	}
-	return it.Close()
-}
-
-// here returns the pack at the iterator's key, whose value is given. A malformed pack
-// counts as a single entry.
-func (c *tableCopier) here(value []byte) pack {
-	_, last := splitEntryKey(c.it.Key())
-	p, err := decodePack(last, value)
-	if err != nil {
-		return pack{last: last, count: 1}
-	}
-	return p
-}
-
-// splitEntryKey returns the stream and the entry of a key of the entry space, or of one
-// just above such a key.
-func splitEntryKey(key []byte) (replication.StreamID, replication.EntryID) {
-	var b [entryKeySize]byte
-	copy(b[:], key)
-	id := replication.EntryID(binary.BigEndian.Uint64(b[1+8:]))
-	if len(key) > entryKeySize {
-		id++
-	}
-	return replication.StreamID(binary.BigEndian.Uint64(b[1:])), id
 }

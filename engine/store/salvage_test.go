@@ -51,14 +51,16 @@ func includes(entries, some []replication.Entry) bool {
 func TestDamagedTableIsReplaced(t *testing.T) {
 	fs := flushed(t)
 	damageTable(t, fs)
-	s := open(t, fs)
+	s, err := store.Open(store.Config{Dir: "data", FS: fs, ReadOnly: true}) // otherwise the scan replaces the table
+	if err != nil {
+		t.Fatal(err)
+	}
 	before, bad := scanned(t, s, 1, 2000)
+	closeStore(t, s)
+	s = open(t, fs)
+	scanned(t, s, 1, 2000)
 	if len(bad) == 0 || len(before)+len(bad) != 2000 {
 		t.Fatalf("%d entries can be read, %d not", len(before), len(bad))
-	}
-	// Any write replaces the table.
-	if _, err := s.Apply([]replication.Write{{Stream: 3, Entries: (&storetest.Log{Term: 1}).Next(1)}}, false); err != nil {
-		t.Fatal(err)
 	}
 	after, err := storetest.Collect(s.Scan(node.ScanRequest{Stream: 1, To: 2000}))
 	if err != nil || !includes(after, before) {

@@ -53,7 +53,7 @@ func (c *cursor) next() bool {
 	if c.pack.has(id) {
 		return c.at(id)
 	}
-	return c.enter(c.it.Next(), id) && c.at(c.pack.first())
+	return c.enter(c.it.Next(), id) && c.at(max(id, c.pack.first())) // packs may overlap after a table was replaced
 }
 
 // seek moves to the first entry at or above id.
@@ -89,7 +89,15 @@ func (c *cursor) prev() bool {
 	if c.pack.has(id) {
 		return c.at(id)
 	}
-	return c.enter(c.it.Prev(), id) && c.at(c.pack.last)
+	return c.enter(c.it.Prev(), id) && c.seekDown(id)
+}
+
+// seekDown moves to the last entry at or below id, from the current pack down.
+func (c *cursor) seekDown(id replication.EntryID) bool {
+	if c.pack.first() > id {
+		return c.enter(c.it.Prev(), id) && c.seekDown(id)
+	}
+	return c.at(min(id, c.pack.last))
 }
 
 // enter decodes the pack at the iterator's key, if valid. sought is the entry that the
@@ -159,13 +167,14 @@ func (s *Store) Scan(r node.ScanRequest) node.Scanner {
 	if err := s.enter(); err != nil {
 		return &scanner{err: err}
 	}
+	gone := s.damaged.gone.Load()
 	c, err := s.newCursor(s.db, r.Stream, r.From, r.To)
 	if err != nil {
 		s.users.leave()
 		return &scanner{err: err}
 	}
 	c.noData = r.NoData
-	return &scanner{store: s, cursor: c, descending: r.Descending}
+	return &scanner{store: s, cursor: c, descending: r.Descending, gone: gone}
 }
 
 // scanner is a cursor that moves in one direction.
@@ -174,14 +183,42 @@ type scanner struct {
 	cursor     *cursor // nil if it could not be opened, or after Close
 	descending bool
 	started    bool
+	gone       uint64 // damagedTables.gone before the cursor was made
 	err        error
 }
 
 func (s *scanner) Next() bool {
+	if s.cursor == nil || s.cursor.err != nil {
+		return false
+	}
+	return s.move() || s.cursor.err != nil && s.passDamage()
+}
+
+// passDamage has the damaged table replaced at which the cursor has failed. It goes on with a new cursor if the
+// entry was in another table.
+func (s *scanner) passDamage() bool {
+	old := s.cursor
+	if !pebble.IsCorruptionError(old.err) || !s.store.replacedSince(s.gone) {
+		return false
+	}
+	s.gone = s.store.damaged.gone.Load()
+	c, err := s.store.newCursor(s.store.db, old.stream, old.from, old.to)
+	if err != nil {
+		return false
+	}
+	c.noData = old.noData
+	if id := max(unreadable(old.err), 1); !c.seek(id) || c.entry.ID != id {
+		c.it.Close() // the first error stands
+		return false
+	}
+	old.it.Close() // its error is known
+	s.cursor = c
+	return true
+}
+
+func (s *scanner) move() bool {
 	c := s.cursor
 	switch {
-	case c == nil:
-		return false
 	case s.started && s.descending:
 		return c.prev()
 	case s.started:

@@ -18,18 +18,20 @@ import (
 
 // Store is the storage of one node: a node.Storage.
 type Store struct {
-	config  Config
-	dir     *directory
-	db      *pebble.DB
-	watch   io.Closer // watches for slow operations of the disk
-	failure *failure
-	backoff *compactionBackoff
-	users   users
-	trims   trims
-	damaged damagedTables
-	disk    vfs.FS          // the file system that Pebble uses
-	options *pebble.Options // of db
-	space   space
+	config    Config
+	dir       *directory
+	db        *pebble.DB
+	watch     io.Closer // watches for slow operations of the disk
+	failure   *failure
+	backoff   *compactionBackoff
+	scheduler scheduler
+	users     users
+	trims     trims
+	damaged   damagedTables
+	disk      vfs.FS          // the file system that Pebble uses
+	options   *pebble.Options // of db
+	space     space
+	loadAll   sync.Once // see Load
 
 	writing sync.Mutex    // held by Apply and Drop; guards below
 	batches atomic.Uint64 // calls of Apply and Drop since the start
@@ -88,7 +90,7 @@ func (s *Store) openDatabase() (err error) {
 			return s.dir.refuseDatabase(err)
 		}
 	}
-	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged}
+	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler}
 	var fs vfs.FS = newFailstopFS(markerFS{tableFS{logFS{s.config.FS}}}, s.failure, compactionReserve(s.space.reserve), s.backoff)
 	fs, s.watch = vfs.WithDiskHealthChecks(fs, slowDisk, nil, log.slow)
 	s.disk, s.options = fs, pebbleOptions(s.config, fs, created, s.hot, log)

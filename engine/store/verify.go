@@ -297,7 +297,7 @@ func (v *Verifier) passDamage(to replication.EntryID, damage *CorruptError) (don
 		var low replication.EntryID
 		if low, behind = v.lowest(high); behind {
 			last = low - 1
-			if _, ok := v.entry(last); ok && last > v.next { // see tableCopier.skip
+			if _, ok := v.entry(last); ok && last > v.next { // going back, Pebble fails one key early
 				last--
 			}
 		}

@@ -1,0 +1,350 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
+
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// entryCopier copies the entries in the span of a damaged table, from all tables that have some.
+//
+// An iterator of the database cannot do that. It fails at every key that a damaged block may have had, so
+// a block with one entry each of streams 1 and 9 hides all of streams 2 to 8, in whichever file they are. The
+// copier reads each table by itself, and merges them as Pebble does: the newest version of a key counts.
+//
+// The damaged block may have had a newer version, or the deletion, of a key in an older table:
+//
+//  1. Entry 7 of term 1 is written to table A.
+//  2. The writer of term 2 replaces it by another entry 7, which is committed, and is written to table B.
+//  3. The block of B is damaged. The entry in A is intact, and must never be returned.
+//
+// So such a key is in doubt, and is copied only as far as the stream's state vouches for it: see vouched. If anything
+// else is left out but trimmed entries, its file is kept beside the damaged one.
+type entryCopier struct {
+	store *Store
+	span  pebble.KeyRange
+	to    *sstable.Writer
+	keys  int
+
+	waiting []*tableReader // not opened yet, by their first key
+	open    []*tableReader
+	damaged []*tableReader
+	kept    map[string]bool // files
+
+	streams []replication.StreamID // those in the span that have a state, from the current one on
+	log     *copiedLog             // of the current stream; nil between two
+}
+
+// copiedLog is what the copier knows of one stream.
+type copiedLog struct {
+	stream    replication.StreamID
+	history   replication.History
+	stateLost bool
+	extent    extent              // no entries outside it belong to the log
+	exact     bool                // extent.high is the end of the log
+	copied    replication.EntryID // the last entry that was copied
+	unsure    replication.EntryID // the last key in doubt whose entry cannot be read
+}
+
+// widerDamage means that another damaged table reaches beyond the span. Neither can be replaced without the other: see excise.
+type widerDamage struct{ span pebble.KeyRange }
+
+func (*widerDamage) Error() string { return "another table is damaged" }
+
+// copyEntries writes the entries in a span that can be read, and what takes the place of lost ends. All entries must be in tables.
+func (s *Store) copyEntries(span pebble.KeyRange, to *sstable.Writer) (keys int, err error) {
+	c := entryCopier{store: s, span: span, to: to, kept: make(map[string]bool)}
+	if c.streams, err = s.streamsIn(span); err != nil {
+		return 0, err
+	}
+	tables, pin, err := s.pinTables(span)
+	if err != nil {
+		return 0, err
+	}
+	defer pin.Close()
+	for i := range tables {
+		c.waiting = append(c.waiting, s.newTableReader(&tables[i], span))
+	}
+	slices.SortFunc(c.waiting, func(a, b *tableReader) int { return bytes.Compare(a.span.Start, b.span.Start) })
+	err = c.run()
+	for _, r := range c.open {
+		r.close()
+	}
+	return c.keys, err
+}
+
+// streamsIn lists the streams that have a state and may have entries in a span.
+func (s *Store) streamsIn(span pebble.KeyRange) (ids []replication.StreamID, err error) {
+	first, _ := splitEntryKey(span.Start)
+	last, _ := splitEntryKey(span.End)
+	it, err := s.db.NewIter(&pebble.IterOptions{
+		LowerBound: appendStreamKey(nil, stateSpace, first), UpperBound: keyAfter(appendStreamKey(nil, stateSpace, last))})
+	if err != nil {
+		return nil, err
+	}
+	for valid := it.First(); valid; valid = it.Next() {
+		if id, ok := streamOfKey(it.Key()); ok && len(it.Value()) > 0 { // without its state a replica is damaged anyway
+			ids = append(ids, id)
+		}
+	}
+	return ids, it.Close()
+}
+
+// pinTables lists the tables with keys in a span. Pebble deletes none of them until pin is closed.
+func (s *Store) pinTables(span pebble.KeyRange) (tables []pebble.SSTableInfo, pin *pebble.Iterator, err error) {
+	for {
+		levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(span.Start, span.End))
+		now := slices.Concat(levels...)
+		if pin != nil {
+			if err == nil && slices.EqualFunc(tables, now, func(a, b pebble.SSTableInfo) bool { return a.FileNum == b.FileNum }) {
+				return tables, pin, nil // the same before and after the pin
+			}
+			err = errors.Join(err, pin.Close())
+		}
+		if err == nil {
+			pin, err = s.db.NewIter(nil)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		tables = now
+	}
+}
+
+func (c *entryCopier) run() error {
+	for key := []byte(nil); ; {
+		newest, err := c.lowest()
+		if err != nil {
+			return err
+		}
+		if newest == nil {
+			return c.endLogsBefore(nil)
+		}
+		key = append(key[:0], newest.key.UserKey...)
+		if isSet(newest.key) && !slices.ContainsFunc(c.open, func(r *tableReader) bool { return r.deletes(newest.key) }) {
+			if err := c.copy(newest); err != nil {
+				return err
+			}
+		}
+		if err := c.pass(key); err != nil {
+			return err
+		}
+	}
+}
+
+// lowest returns the table with the newest version of the lowest key that is left; nil at the end. It opens all tables that
+// begin at or below that key.
+func (c *entryCopier) lowest() (*tableReader, error) {
+	for {
+		var low *tableReader
+		for _, r := range c.open {
+			if r.key.UserKey != nil && (low == nil || comesFirst(r.key, low.key)) {
+				low = r
+			}
+		}
+		if len(c.waiting) == 0 || low != nil && bytes.Compare(low.key.UserKey, c.waiting[0].span.Start) < 0 {
+			return low, nil
+		}
+		r := c.waiting[0]
+		c.closeBelow(r.span.Start)
+		c.waiting, c.open = c.waiting[1:], append(c.open, r)
+		if err := c.moved(r, r.open(c.store)); err != nil {
+			return nil, err
+		}
+	}
+}
+
+func comesFirst(a, b sstable.InternalKey) bool {
+	order := bytes.Compare(a.UserKey, b.UserKey)
+	return order < 0 || order == 0 && a.SeqNum() > b.SeqNum()
+}
+
+// closeBelow closes the tables that end below key.
+func (c *entryCopier) closeBelow(key []byte) {
+	c.open = slices.DeleteFunc(c.open, func(r *tableReader) bool {
+		over := bytes.Compare(r.span.End, key) <= 0
+		if over {
+			r.close()
+		}
+		return over
+	})
+}
+
+// pass moves all tables beyond key.
+func (c *entryCopier) pass(key []byte) error {
+	for _, r := range c.open {
+		for bytes.Equal(r.key.UserKey, key) {
+			if err := c.moved(r, r.next()); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// moved handles the result of a table's move, which may have found damage.
+func (c *entryCopier) moved(r *tableReader, err error) error {
+	if err != nil {
+		return fmt.Errorf("%s: %w", r.path, err)
+	}
+	if !r.damaged() || slices.Contains(c.damaged, r) {
+		return nil
+	}
+	both := pebble.KeyRange{Start: minKey(c.span.Start, r.bounds.Start), End: maxKey(c.span.End, r.bounds.End)}
+	if !bytes.Equal(both.Start, c.span.Start) || !bytes.Equal(both.End, c.span.End) {
+		return &widerDamage{both}
+	}
+	c.damaged = append(c.damaged, r)
+	return c.keep(r)
+}
+
+func (c *entryCopier) keep(r *tableReader) error {
+	if c.kept[r.path] {
+		return nil
+	}
+	c.kept[r.path] = true
+	return c.store.keepFile(r.path)
+}
+
+// copy copies the current pack of a table, or the part of it that can be trusted.
+func (c *entryCopier) copy(r *tableReader) error {
+	stream, last := splitEntryKey(r.key.UserKey)
+	if err := c.enterLog(stream); err != nil {
+		return err
+	}
+	p, err := decodePack(last, r.value)
+	if err != nil {
+		p = pack{last: last, count: 1} // an entry that cannot be read
+	}
+	low, high := max(p.first(), c.log.copied+1), last // a pack that was in doubt may overlap this one
+	if slices.ContainsFunc(c.damaged, func(d *tableReader) bool { return d.mayHaveReplaced(r.key) }) {
+		low, high = c.log.vouched(&p, low)
+	}
+	if low == p.first() && high == last {
+		return c.set(last, r.value)
+	}
+	if !contains(c.span, appendEntryKey(nil, stream, high)) {
+		high = 0
+	}
+	if trimmed := c.log.extent.low; last >= trimmed && (high < last || low > max(trimmed, p.first())) {
+		if err := c.keep(r); err != nil {
+			return err
+		}
+	}
+	if low > high {
+		return nil
+	}
+	return c.set(high, p.part(low, high).value)
+}
+
+// vouched returns the entries of a pack, from low on, that belong to the log: they are not trimmed, and have the term
+// that the history gives them. Two entries with the same id and term are the same (I4). A replica without its
+// state never runs again, so all its entries are kept.
+func (l *copiedLog) vouched(p *pack, low replication.EntryID) (from, to replication.EntryID) {
+	if l.stateLost {
+		return low, p.last
+	}
+	from = max(low, l.extent.low)
+	for to = from - 1; to < min(p.last, l.extent.high); to++ {
+		var e replication.Entry
+		value, _, err := p.values(to+1, to+1)
+		if err != nil || decodeEntry(&e, to+1, value) != nil {
+			l.unsure = min(p.last, l.extent.high) // it may stand for a lost end
+			break
+		}
+		if e.Term != l.history.TermAt(e.ID) {
+			break
+		}
+	}
+	return from, to
+}
+
+func (c *entryCopier) set(last replication.EntryID, value []byte) error {
+	c.log.copied = last
+	c.keys++
+	return c.to.Set(appendEntryKey(nil, c.log.stream, last), value)
+}
+
+// enterLog makes a stream the current one, and ends those before it.
+func (c *entryCopier) enterLog(stream replication.StreamID) (err error) {
+	if c.log != nil && c.log.stream == stream {
+		return nil
+	}
+	if err = c.endLogsBefore(&stream); err == nil {
+		c.log, err = c.store.newCopiedLog(stream)
+	}
+	return err
+}
+
+func (s *Store) newCopiedLog(stream replication.StreamID) (*copiedLog, error) {
+	var st replication.State
+	err := s.getOf(stream, stateSpace, func(value []byte) (err error) {
+		st, err = decodeState(stream, value)
+		return err
+	})
+	if err != nil && !errors.Is(err, node.ErrDamaged) {
+		return nil, err
+	}
+	l := &copiedLog{stream: stream, history: st.History, stateLost: err != nil, extent: extent{max(st.First, 1), lastEntryID}}
+	if e, known := s.extents[stream]; known {
+		l.extent.high, l.exact = e.high, true
+	}
+	return l, nil
+}
+
+// endLogsBefore ends the logs of the streams below next, also those of which nothing was copied; all if next is nil.
+func (c *entryCopier) endLogsBefore(next *replication.StreamID) error {
+	for ; len(c.streams) > 0 && (next == nil || c.streams[0] < *next); c.streams = c.streams[1:] {
+		if c.log == nil || c.log.stream != c.streams[0] {
+			var err error
+			if c.log, err = c.store.newCopiedLog(c.streams[0]); err != nil {
+				return err
+			}
+		}
+		if end := c.lostEnd(); end > c.log.copied {
+			if err := c.set(end, nil); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// lostEnd returns where the current log may have ended, if that entry is lost; otherwise 0. An entry that cannot be
+// read takes its place. If it were just missing, the replica would forget what it has acknowledged, and pass for a shorter
+// log than it is. A missing entry in the middle can be fetched again.
+func (c *entryCopier) lostEnd() replication.EntryID {
+	l := c.log
+	end := l.unsure
+	for _, d := range c.damaged {
+		end = max(end, d.lastLost(l.stream, max(l.copied+1, l.extent.low), l.extent.high))
+	}
+	lastStream, after := splitEntryKey(c.span.End)
+	if end == 0 || l.stream != lastStream {
+		return end
+	}
+	if l.exact && l.extent.high > after-1 || c.goesOn(after) {
+		return 0
+	}
+	return min(end, after-1)
+}
+
+// goesOn reports whether the current log surely has entries beyond the span.
+func (c *entryCopier) goesOn(from replication.EntryID) bool {
+	if from == 0 { // the span includes the highest id
+		return false
+	}
+	beyond, err := c.store.newCursor(c.store.db, c.log.stream, from, lastEntryID)
+	if err != nil {
+		return false
+	}
+	defer beyond.it.Close()
+	return beyond.it.First()
+}

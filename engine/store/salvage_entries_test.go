@@ -1,0 +1,171 @@
+package store_test
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/storetest"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// writeTable makes writes that end up in a table of their own.
+func writeTable(t *testing.T, fs vfs.FS, writes ...replication.Write) {
+	t.Helper()
+	for _, writes := range [][]replication.Write{writes, nil} { // the second start flushes them
+		s, err := store.Open(store.Config{Dir: "data", FS: fs})
+		if err == nil {
+			_, err = s.Apply(writes, false)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		closeStore(t, s)
+	}
+}
+
+// inTerms returns a state whose terms 1, 2, … begin with these entries.
+func inTerms(starts ...replication.EntryID) *replication.State {
+	st := &replication.State{First: 1}
+	for i, start := range starts {
+		st.History = append(st.History, replication.Segment{Term: replication.Term(i + 1), Start: start})
+	}
+	return st
+}
+
+func damageEntry(t *testing.T, fs vfs.FS, e replication.Entry) {
+	t.Helper()
+	if err := storetest.Damage(fs, "data", e.Data[:storetest.MarkBytes]); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// upToDamage returns a stream's entries, without their data, up to the first one that cannot be read.
+func upToDamage(s *store.Store, stream replication.StreamID) (entries []replication.Entry, err error) {
+	scan := s.Scan(node.ScanRequest{Stream: stream, From: 1, To: storetest.AllEntries, NoData: true})
+	for scan.Next() {
+		entries = append(entries, *scan.Entry())
+	}
+	return entries, errors.Join(scan.Err(), scan.Close())
+}
+
+// wantEntries fails unless these entries of a stream can be read, up to any damage.
+func wantEntries(t *testing.T, s *store.Store, stream replication.StreamID, want string) {
+	t.Helper()
+	got, err := upToDamage(s, stream)
+	if storetest.Ranges(got) != want {
+		t.Errorf("stream %d has %s, want %s: %v", stream, storetest.Ranges(got), want, err)
+	}
+}
+
+// damagedAround returns a disk with 100 entries each of streams 1, 5 and 9 in an intact table, and entry 101 of
+// streams 1 and 9 in one damaged block of a newer table.
+func damagedAround(t *testing.T) vfs.FS {
+	t.Helper()
+	fs := vfs.NewMem()
+	log := storetest.Log{Term: 1}
+	old, newest := log.Sized(100, 1000), log.Marked(1, 100)
+	var first []replication.Write
+	for _, id := range []replication.StreamID{1, 5, 9} {
+		first = append(first, replication.Write{Stream: id, State: inTerms(1), Entries: old})
+	}
+	writeTable(t, fs, first...)
+	writeTable(t, fs, replication.Write{Stream: 1, Entries: newest}, replication.Write{Stream: 9, Entries: newest})
+	damageEntry(t, fs, newest[0])
+	return fs
+}
+
+// A damaged block must take no entries along that lie in other files, whichever call meets it first. A stream that
+// had nothing in the block goes on; the others have lost their ends, and must say so.
+func TestIntactFilesOutliveDamage(t *testing.T) {
+	for name, meet := range map[string]func(*store.Store) error{
+		"load": func(s *store.Store) error {
+			_, _, err := s.Load(5)
+			return err
+		},
+		"read": func(s *store.Store) error {
+			return s.Read(replication.Read{Stream: 5, From: 1, To: 100, MaxBytes: 1 << 20}).Err
+		},
+		"scan": func(s *store.Store) error {
+			_, err := storetest.Collect(s.Scan(node.ScanRequest{Stream: 5, From: 1, To: 100}))
+			return err
+		},
+		"write into a pack": func(s *store.Store) error {
+			again := (&storetest.Log{Term: 1}).Sized(100, 1000)[49:]
+			_, err := s.Apply([]replication.Write{{Stream: 5, Truncate: true, Above: 49, State: inTerms(1), Entries: again}}, false)
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			fs := damagedAround(t)
+			s := open(t, fs)
+			if err := meet(s); err != nil {
+				t.Error(err)
+			}
+			writeSoon(t, s, replication.Write{Stream: 77, State: inTerms()})
+			closeStore(t, s)
+			s = open(t, fs)
+			defer closeStore(t, s)
+			for _, id := range []replication.StreamID{1, 5, 9} {
+				wantEntries(t, s, id, "1-100")
+				if _, _, err := s.Load(id); errors.Is(err, node.ErrDamaged) != (id != 5) {
+					t.Errorf("stream %d is loaded with %v", id, err)
+				}
+			}
+		})
+	}
+}
+
+// Entries that were replaced, trimmed or dropped must not come back when the block with their deletion is lost.
+// Those beside them in the older table stay, and so does the file.
+func TestDeletedEntriesStayDeleted(t *testing.T) {
+	fs := vfs.NewMem()
+	old := (&storetest.Log{Term: 1}).Sized(10, 100)
+	var first []replication.Write
+	for id := range replication.StreamID(3) {
+		first = append(first, replication.Write{Stream: 1 + id, State: inTerms(1), Entries: old})
+	}
+	writeTable(t, fs, first...)
+	s := open(t, fs)
+	log := storetest.Log{Term: 2, Prev: old[5].Position()}
+	replacing, trimmed := log.Marked(4, 100), inTerms(1)
+	trimmed.First, trimmed.Base = 4, old[2].Position()
+	writeSoon(t, s, replication.Write{Stream: 1, Truncate: true, Above: 6, State: inTerms(1, 7), Entries: replacing})
+	writeSoon(t, s, replication.Write{Stream: 3, Below: 4, State: trimmed})
+	if err := s.Drop(2); err != nil {
+		t.Fatal(err)
+	}
+	closeStore(t, s)
+	writeTable(t, fs, replication.Write{Stream: 1, Entries: log.Sized(1, 100)})
+	damageEntry(t, fs, replacing[0])
+
+	s = open(t, fs)
+	defer closeStore(t, s)
+	wantEntries(t, s, 1, "1-6 11")
+	wantEntries(t, s, 2, "")
+	wantEntries(t, s, 3, "4-10")
+	if kept, err := fs.List("data/damaged"); err != nil || len(kept) != 2 {
+		t.Errorf("%v are kept of the damaged and the older file: %v", kept, err)
+	}
+}
+
+// Two damaged tables that overlap must both be replaced, though each is in the other's way.
+func TestOverlappingDamage(t *testing.T) {
+	fs := vfs.NewMem()
+	log := storetest.Log{Term: 1}
+	old, a, b := log.Sized(10, 100), log.Marked(1, 100), (&storetest.Log{Term: 1, Prev: replication.Position{ID: 20}}).Marked(1, 100)
+	writeTable(t, fs, replication.Write{Stream: 5, State: inTerms(1), Entries: old})
+	writeTable(t, fs, replication.Write{Stream: 1, Entries: a}, replication.Write{Stream: 7, Entries: a})
+	writeTable(t, fs, replication.Write{Stream: 3, Entries: b}, replication.Write{Stream: 9, Entries: b})
+	damageEntry(t, fs, a[0])
+	damageEntry(t, fs, b[0])
+	s := open(t, fs)
+	defer closeStore(t, s)
+	if l, ok, err := s.Load(5); !ok || l.Tail.ID != 10 {
+		t.Fatalf("the intact stream is loaded with %v: %v", l.Tail, err)
+	}
+	wantEntries(t, s, 5, "1-10")
+}

@@ -1,0 +1,132 @@
+package store
+
+import (
+	"sync"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// scheduler lets Pebble's compactions run, and pauses them after one has failed. With its own scheduler Pebble repeats
+// a failed compaction of level 0 at once, so a table that cannot be read takes a whole processor. A pause in the
+// file system, like compactionBackoff, would not help: such a compaction may fail before it creates a file.
+//
+// Pebble asks with TrySchedule. Once it has been refused it waits until grant calls it back.
+type scheduler struct {
+	granting sync.Mutex // held by grant, which takes Pebble's mutex
+
+	mu      sync.Mutex             // guards below; taken with Pebble's mutex held
+	db      pebble.DBForCompaction // nil while the database is not open
+	running int
+	pause   time.Duration // the length of the last pause
+	until   time.Time     // its end
+	timer   *time.Timer   // calls grant
+}
+
+// The pause doubles with each failure in a row.
+const (
+	minFailurePause = 250 * time.Millisecond
+	maxFailurePause = 30 * time.Second
+)
+
+// failed begins a pause.
+func (s *scheduler) failed() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if time.Since(s.until) > maxFailurePause {
+		s.pause = 0
+	}
+	s.pause = min(max(2*s.pause, minFailurePause), maxFailurePause)
+	s.until = time.Now().Add(s.pause)
+}
+
+// resume ends a pause whose cause is gone.
+func (s *scheduler) resume() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.until = time.Time{}
+	s.grantInLocked(0)
+}
+
+// grant starts the compactions that wait, as far as they may run.
+func (s *scheduler) grant() {
+	s.granting.Lock()
+	defer s.granting.Unlock()
+	for {
+		s.mu.Lock()
+		db, free := s.db, s.freeLocked()
+		s.mu.Unlock()
+		if !free {
+			return
+		}
+		if waiting, _ := db.GetWaitingCompaction(); !waiting || !db.Schedule(grantHandle{s}) {
+			return
+		}
+		s.mu.Lock()
+		s.running++
+		s.mu.Unlock()
+	}
+}
+
+// freeLocked reports whether another compaction may start. During a pause it arranges a grant at its end.
+func (s *scheduler) freeLocked() bool {
+	if left := time.Until(s.until); left > 0 {
+		s.grantInLocked(left)
+		return false
+	}
+	return s.db != nil && s.running < s.db.GetAllowedWithoutPermission()
+}
+
+func (s *scheduler) grantInLocked(d time.Duration) {
+	if s.timer != nil {
+		s.timer.Stop()
+	}
+	if s.db != nil {
+		s.timer = time.AfterFunc(d, s.grant)
+	}
+}
+
+// The methods of pebble.CompactionScheduler.
+
+func (s *scheduler) Register(_ int, db pebble.DBForCompaction) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.db = db
+}
+
+func (s *scheduler) Unregister() {
+	s.granting.Lock()
+	defer s.granting.Unlock()
+	s.Register(0, nil)
+	s.resume() // stops the timer
+}
+
+func (s *scheduler) TrySchedule() (bool, pebble.CompactionGrantHandle) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.freeLocked() {
+		return false, nil
+	}
+	s.running++
+	return true, grantHandle{s}
+}
+
+func (s *scheduler) UpdateGetAllowedWithoutPermission() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.grantInLocked(0)
+}
+
+// grantHandle is the permission of one compaction to run.
+type grantHandle struct{ scheduler *scheduler }
+
+func (grantHandle) Started()                                          {}
+func (grantHandle) MeasureCPU(pebble.CompactionGoroutineKind)         {}
+func (grantHandle) CumulativeStats(pebble.CompactionGrantHandleStats) {}
+
+func (h grantHandle) Done() {
+	h.scheduler.mu.Lock()
+	h.scheduler.running--
+	h.scheduler.mu.Unlock()
+	h.scheduler.grant()
+}

@@ -1,0 +1,250 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/sstable/block"
+	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
+	"github.com/cockroachdb/pebble/v2/sstable/colblk"
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// tableReader reads the keys of one table within a span, by itself and not through the database. It passes
+// over blocks that cannot be read, and records which keys they may have had.
+type tableReader struct {
+	path   string
+	bounds pebble.KeyRange // of the whole table, which may be only a part of its file
+	span   pebble.KeyRange // the part of bounds that is read
+	oldest pebble.SeqNum
+	newest pebble.SeqNum
+
+	file      *sstable.Reader
+	it        sstable.Iterator
+	blockEnds [][]byte // above the last key of each block; read at the first damage
+	deletions []rangeDeletion
+	ends      map[replication.StreamID]replication.EntryID // see tableEnds
+
+	key   sstable.InternalKey // the current one; UserKey is nil at the end
+	value []byte
+	from  []byte // the lowest key that may come next
+
+	lost          []pebble.KeyRange // where keys cannot be read, ascending, as far as the reader has come
+	lostDeletions bool              // the range deletions cannot be read
+}
+
+// rangeDeletion deletes the keys in its range that are older. Those of one table do not overlap.
+type rangeDeletion struct {
+	pebble.KeyRange
+	seq pebble.SeqNum
+}
+
+func (s *Store) newTableReader(t *pebble.SSTableInfo, span pebble.KeyRange) *tableReader {
+	bounds := pebble.KeyRange{Start: t.Smallest.UserKey, End: keyAfter(t.Largest.UserKey)}
+	span = pebble.KeyRange{Start: maxKey(span.Start, bounds.Start), End: minKey(span.End, bounds.End)}
+	if t.Largest.IsExclusiveSentinel() {
+		span.End = minKey(span.End, t.Largest.UserKey)
+	}
+	return &tableReader{path: s.tablePath(t), bounds: bounds, span: span, oldest: t.SmallestSeqNum, newest: t.LargestSeqNum, from: bytes.Clone(span.Start)}
+}
+
+func (s *Store) tablePath(t *pebble.SSTableInfo) string {
+	return s.disk.PathJoin(s.dir.file(databaseName), t.BackingSSTNum.String()+".sst")
+}
+
+func (s *Store) openTable(path string) (*sstable.Reader, error) {
+	file, err := s.disk.Open(path, vfs.RandomReadsOption)
+	if err != nil {
+		return nil, err
+	}
+	content, err := sstable.NewSimpleReadable(file)
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	table, err := sstable.NewReader(context.Background(), content, s.options.MakeReaderOptions())
+	if err != nil {
+		return nil, errors.Join(err, content.Close())
+	}
+	return table, nil
+}
+
+// open moves to the first key that can be read.
+func (r *tableReader) open(s *Store) (err error) {
+	if r.file, err = s.openTable(r.path); err != nil {
+		r.lost, r.lostDeletions = []pebble.KeyRange{r.span}, true
+		return ignoreDamage(err)
+	}
+	r.ends = decodeEnds(r.file.UserProperties)
+	err = r.readDeletions()
+	r.lostDeletions = err != nil
+	if err := ignoreDamage(err); err != nil {
+		return err
+	}
+	return r.next()
+}
+
+func (r *tableReader) readDeletions() error {
+	it, err := r.file.NewRawRangeDelIter(context.Background(), sstable.NoFragmentTransforms, sstable.NoReadEnv)
+	if err != nil || it == nil {
+		return err
+	}
+	defer it.Close()
+	d, err := it.First()
+	for ; d != nil; d, err = it.Next() {
+		keys := pebble.KeyRange{Start: bytes.Clone(d.Start), End: bytes.Clone(d.End)}
+		r.deletions = append(r.deletions, rangeDeletion{keys, r.seq(d.LargestSeqNum())})
+	}
+	return err
+}
+
+// seq returns the sequence number of a key from the one in the file. That of an ingested table is not in its file.
+func (r *tableReader) seq(stored pebble.SeqNum) pebble.SeqNum {
+	if r.oldest == r.newest {
+		return r.newest
+	}
+	return stored
+}
+
+// next moves to the next key that can be read.
+func (r *tableReader) next() error {
+	for bytes.Compare(r.from, r.span.End) < 0 {
+		err := r.step()
+		if !pebble.IsCorruptionError(err) {
+			return err
+		}
+		if err := r.skipBlock(); err != nil {
+			return err
+		}
+	}
+	r.key = sstable.InternalKey{}
+	return nil
+}
+
+// step moves to the next key, or to the first one at or above from if there is no iterator.
+func (r *tableReader) step() error {
+	r.key = sstable.InternalKey{}
+	if r.it != nil {
+		if kv := r.it.Next(); kv != nil {
+			r.enter(kv.K, kv.InPlaceValue())
+		}
+		return r.it.Error()
+	}
+	it, err := r.file.NewIter(sstable.NoTransforms, nil, r.span.End, sstable.AssertNoBlobHandles)
+	if err != nil {
+		return err
+	}
+	r.it = it
+	if kv := it.SeekGE(r.from, 0); kv != nil {
+		r.enter(kv.K, kv.InPlaceValue())
+	}
+	return it.Error()
+}
+
+func (r *tableReader) enter(key sstable.InternalKey, value []byte) {
+	key.SetSeqNum(r.seq(key.SeqNum()))
+	r.key, r.value, r.from = key, value, append(append(r.from[:0], key.UserKey...), 0)
+}
+
+// skipBlock records that the block at from is lost; without the index, all the rest is.
+func (r *tableReader) skipBlock() (err error) {
+	if r.it != nil {
+		r.it.Close() // its error is known
+		r.it = nil
+	}
+	if r.blockEnds == nil {
+		if r.blockEnds, err = blockEnds(r.file); ignoreDamage(err) != nil {
+			return err
+		}
+	}
+	end := r.span.End
+	if i := slices.IndexFunc(r.blockEnds, func(key []byte) bool { return bytes.Compare(key, r.from) > 0 }); i >= 0 {
+		end = minKey(end, r.blockEnds[i])
+	}
+	r.lost = append(r.lost, pebble.KeyRange{Start: r.from, End: end})
+	r.from = bytes.Clone(end)
+	return nil
+}
+
+// blockEnds returns a key above the last one of each block of a table, from its index. A search for the end of the damage
+// would be slow: at each block with a wrong checksum Pebble tests which bit may have flipped, for up to a second.
+func blockEnds(table *sstable.Reader) (ends [][]byte, err error) {
+	layout, err := table.Layout()
+	if err != nil {
+		return nil, err
+	}
+	if !layout.Format.BlockColumnar() { // no release has written such a table
+		return nil, fmt.Errorf("table of format %v", layout.Format)
+	}
+	for _, at := range layout.Index {
+		index, err := table.BlockReader().Read(context.Background(), block.NoReadEnv, nil, at, blockkind.SSTableIndex,
+			func(*block.Metadata, []byte) error { return nil })
+		if err != nil {
+			return nil, err
+		}
+		var it colblk.IndexIter
+		err = it.Init(table.Comparer, index.BlockData(), sstable.NoTransforms)
+		for valid := err == nil && it.First(); valid; valid = it.Next() {
+			ends = append(ends, keyAfter(it.Separator()))
+		}
+		index.Release()
+		if err != nil {
+			return nil, err
+		}
+	}
+	return ends, nil
+}
+
+func (r *tableReader) close() {
+	if r.it != nil {
+		r.it.Close() // next has returned its error
+	}
+	if r.file != nil {
+		r.file.Close() // it was only read
+	}
+	r.it, r.file, r.blockEnds = nil, nil, nil
+}
+
+func (r *tableReader) damaged() bool { return r.lostDeletions || len(r.lost) > 0 }
+
+// deletes reports whether a range deletion of the table hides a key of another one.
+func (r *tableReader) deletes(key sstable.InternalKey) bool {
+	i := sort.Search(len(r.deletions), func(i int) bool { return bytes.Compare(r.deletions[i].End, key.UserKey) > 0 })
+	return i < len(r.deletions) && r.deletions[i].seq > key.SeqNum() && contains(r.deletions[i].KeyRange, key.UserKey) && contains(r.span, key.UserKey)
+}
+
+// mayHaveReplaced reports whether what the table has lost may have deleted or overwritten a key.
+func (r *tableReader) mayHaveReplaced(key sstable.InternalKey) bool {
+	if key.SeqNum() >= r.newest || !contains(r.span, key.UserKey) {
+		return false
+	}
+	stream, id := splitEntryKey(key.UserKey)
+	_, has := r.ends[stream]
+	return r.lostDeletions || (has || r.ends == nil) && r.hasLost(stream, id, id)
+}
+
+// lastLost returns an entry up to which the table may have lost some of low..high; 0 if it has lost none of them.
+func (r *tableReader) lastLost(stream replication.StreamID, low, high replication.EntryID) replication.EntryID {
+	if r.ends != nil {
+		high = min(high, r.ends[stream])
+	}
+	if low > high || !r.hasLost(stream, low, high) {
+		return 0
+	}
+	return high
+}
+
+// hasLost reports whether some of the keys low..high of a stream cannot be read.
+func (r *tableReader) hasLost(stream replication.StreamID, low, high replication.EntryID) bool {
+	first, last := appendEntryKey(nil, stream, low), appendEntryKey(nil, stream, high)
+	return slices.ContainsFunc(r.lost, func(lost pebble.KeyRange) bool {
+		return bytes.Compare(lost.Start, last) <= 0 && bytes.Compare(first, lost.End) < 0
+	})
+}

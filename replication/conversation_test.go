@@ -68,12 +68,12 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 	case "tell": // tell w1 n1 …: these hear of the newest configuration
 		for _, a := range d.CmdArgs {
 			if id, ok := nodeName(a.Key); ok {
-				s.stepNode(s.nodes[id], Configure{s.config})
+				s.stepNode(s.nodes[id], Configure{Config: s.config})
 			}
 		}
 		for _, w := range s.writers {
 			if d.HasArg(s.names[w]) {
-				s.stepWriter(w, Configure{s.config})
+				s.stepWriter(w, Configure{Config: s.config})
 			}
 		}
 		s.tick()

@@ -34,6 +34,8 @@ type backfill struct {
 	at      Time   // when to continue; while a request is under way, when to give it up
 	above   above  // the entry above the current gap, if the gap's chain is not known
 	ref     uint64 // number of the read of that entry; 0 if none is under way
+
+	sources []NodeID // see Sources
 }
 
 // above is the entry right above a gap.
@@ -112,7 +114,7 @@ func (r *Replica) continueBackfill(now Time, out *Output) {
 		r.backfillFailed(now)
 		return
 	}
-	to, ok := r.nextMember()
+	to, ok := r.nextDonor()
 	if !ok {
 		b.at = Never // there is no other member
 		return
@@ -150,14 +152,14 @@ func aboveOf(entries []Entry) above {
 	return above{id: entries[0].ID, sum: entries[0].Sum, chain: entries[0].Chain}
 }
 
-// nextMember returns the next other member to ask.
-func (r *Replica) nextMember() (NodeID, bool) {
-	members := r.config.Nodes()
-	for i := range members {
-		m := members[(r.backfill.next+i)%len(members)]
-		if m != r.self {
-			r.backfill.next = (r.backfill.next + i) % len(members)
-			return m, true
+// nextDonor returns the next node to ask: another member, or a source.
+func (r *Replica) nextDonor() (NodeID, bool) {
+	donors, members := r.donors(), len(r.config.Nodes())
+	for i := range donors {
+		at := (r.backfill.next + i) % len(donors)
+		if donors[at] != r.self || at >= members {
+			r.backfill.next = at
+			return donors[at], true
 		}
 	}
 	return 0, false
@@ -169,7 +171,7 @@ func (r *Replica) backfillFailed(now Time) {
 	b.next++
 	b.failed++
 	b.at = now
-	if b.failed >= len(r.config.Nodes())-1 {
+	if b.failed >= len(r.donors())-1 {
 		b.failed = 0
 		b.turn++
 		b.at = now.Add(backfillPause)
@@ -183,6 +185,9 @@ func (r *Replica) fetched(now Time, env Envelope, m Fetched, out *Output) {
 		return // late, or a duplicate
 	}
 	b.asked, b.at = nil, now
+	if env.Config == 0 || r.isVoid(env) {
+		m = r.proven(m)
+	}
 	i := r.gapOf(m.From, m.To)
 	switch {
 	case i < 0: // trimmed in the meantime
@@ -199,6 +204,14 @@ func (r *Replica) fetched(now Time, env Envelope, m Fetched, out *Output) {
 		b.writing++
 		r.closeGap(i, m, out)
 	default:
+		r.backfillFailed(now)
+	}
+}
+
+// fetchRefused handles the answer of a node that has no copy.
+func (r *Replica) fetchRefused(now Time, from NodeID) {
+	if b := &r.backfill; b.asked != nil && from == b.from {
+		b.asked = nil
 		r.backfillFailed(now)
 	}
 }

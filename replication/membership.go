@@ -54,6 +54,7 @@ func (r *Replica) configure(c Configuration) {
 		r.trim.wanted = min(r.trim.wanted, r.heardCommit+1)
 	}
 	r.config = c
+	r.resumeBackfill()
 }
 
 // miscounts reports whether the sender of env would count this replica wrongly. A claim counts
@@ -83,7 +84,8 @@ type Report struct {
 	Status Status
 }
 
-// The old members may leave when both Served and Copied are true, one after the other.
+// The old members may leave when both Served and Copied are true, one after the other. They keep their
+// copies until Complete is true as well.
 
 // Served reports whether a term has served in c: a majority has begun it, and holds everything
 // that was before it. From then on no claim can succeed in an earlier configuration, and a
@@ -120,9 +122,7 @@ func (c Configuration) Copied(reports map[NodeID]Report, committed EntryID) bool
 	if !c.Majority(func(n NodeID) bool { _, ok := reports[n]; return ok }) {
 		return false
 	}
-	has := func(r Report) bool {
-		return r.Config >= c.Recovered && r.Status.Commit >= committed && r.Status.Missing == 0
-	}
+	has := func(r Report) bool { return c.fullCopy(r, committed) }
 	mayHave := func(r Report) bool { return r.Status.Flush >= committed && r.Status.Missing == 0 }
 	count := func(nodes []NodeID, is func(Report) bool) (n int) {
 		for _, m := range nodes {
@@ -133,4 +133,16 @@ func (c Configuration) Copied(reports map[NodeID]Report, committed EntryID) bool
 		return n
 	}
 	return count(c.Members, has) >= max(1, min(count(c.Old, mayHave), len(c.Members)))
+}
+
+// Complete reports whether every node of c has answered, and holds all entries up to committed durably.
+func (c Configuration) Complete(reports map[NodeID]Report, committed EntryID) bool {
+	return !slices.ContainsFunc(c.Nodes(), func(n NodeID) bool {
+		r, ok := reports[n]
+		return !ok || !c.fullCopy(r, committed)
+	})
+}
+
+func (c Configuration) fullCopy(r Report, committed EntryID) bool {
+	return r.Config >= c.Recovered && r.Status.Commit >= committed && r.Status.Missing == 0
 }

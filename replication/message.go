@@ -41,7 +41,7 @@ type Status struct {
 	Flush     EntryID // durable here
 	Commit    EntryID // known to be committed here
 	First     EntryID
-	Missing   uint64 // number of entries in its gaps
+	Missing   uint64 // number of entries in its gaps, and of fetched ones that are not durable yet
 	Gaps      int
 }
 

@@ -133,6 +133,12 @@ func endOfLog(l Loaded) (Position, int64) {
 	return end, at
 }
 
+// End is the position at which a stored log ends.
+func (l Loaded) End() Position {
+	end, _ := endOfLog(l)
+	return end
+}
+
 // assertHistory asserts that the history covers every entry kept.
 func (r *Replica) assertHistory() {
 	h := r.state.History
@@ -169,6 +175,8 @@ func (r *Replica) Step(now Time, in Input, out *Output) {
 		r.space(in, out)
 	case Configure:
 		r.configure(in.Config)
+	case Sources:
+		r.setSources(in.Nodes)
 	case Tick:
 	default:
 		violated("I0", "input that is not for a replica")
@@ -190,8 +198,9 @@ func (r *Replica) Deadline() Time {
 }
 
 func (r *Replica) receive(now Time, env Envelope, out *Output) {
+	_, fetched := env.Msg.(Fetched)
 	switch {
-	case r.isVoid(env):
+	case r.isVoid(env) && !fetched:
 		return
 	case r.miscounts(env):
 		r.refuse(now, env, RefusedConfig, out)
@@ -214,6 +223,8 @@ func (r *Replica) receive(now Time, env Envelope, out *Output) {
 		r.trimTo(env, m, out)
 	case Fetched:
 		r.fetched(now, env, m, out)
+	case Refused:
+		r.fetchRefused(now, env.From)
 	case Status:
 		r.measured(now, env, m, out)
 	case Summarize:
@@ -326,6 +337,11 @@ func (r *Replica) status(now Time) Status {
 	}
 	for _, g := range r.state.Gaps {
 		s.Missing += uint64(g.Hi - g.Lo + 1)
+	}
+	for i := range r.pending { // a former member deletes its copy when nothing is missing here
+		if m, ok := r.pending[i].cause.Msg.(Fetched); ok {
+			s.Missing += uint64(len(m.Entries))
+		}
 	}
 	return s
 }

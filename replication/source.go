@@ -1,0 +1,66 @@
+package replication
+
+import "slices"
+
+// A copy that is set aside takes no part in its stream: its node has left, or the stream has gone on
+// without it after the loss of a majority. It may still have entries that no member has, so members
+// fill their gaps from it. But it may also have entries that were never committed, or lack trims, or
+// have made trims that the stream has lost. So nothing that it says is believed unless the chain of the
+// asking replica proves it (testdata/members/void_fills_gap).
+
+// Sources tells a Replica which nodes, beside the members, may have copies that are set aside. The
+// replica's own node may be one of them.
+type Sources struct{ Nodes []NodeID }
+
+func (Sources) input() {}
+
+func (r *Replica) setSources(nodes []NodeID) {
+	r.backfill.sources = nodes
+	r.resumeBackfill()
+}
+
+// resumeBackfill ends the pause of a replica that has found no node to ask.
+func (r *Replica) resumeBackfill() {
+	if r.backfill.at == Never {
+		r.backfill.at = 0
+	}
+}
+
+// donors lists the nodes to ask for the entries of a gap, the members first.
+func (r *Replica) donors() []NodeID {
+	return slices.Concat(r.config.Nodes(), r.backfill.sources)
+}
+
+// ReadFromCopy returns what to read for m from a copy that is set aside, and that holds entry m.To. The storage
+// has the copy under key.
+func ReadFromCopy(now Time, key StreamID, state State, m Fetch) Read {
+	from := max(m.From, state.First)
+	for _, g := range state.Gaps {
+		if g.Hi < m.To {
+			from = max(from, g.Hi+1)
+		}
+	}
+	return Read{Stream: key, From: from, To: m.To, MaxBytes: m.MaxBytes, Until: now.Add(backfillPatience)}
+}
+
+// AnswerFromCopy returns the answer of a copy that is set aside to env, a Fetch, given what was read for it.
+// The answer names no configuration, which tells it from that of a member.
+func AnswerFromCopy(env Envelope, read ReadDone) Envelope {
+	m := env.Msg.(Fetch)
+	a := Fetched{From: m.From, To: m.To, Answer: CannotTell}
+	if read.Err == nil && len(read.Entries) > 0 {
+		a.Answer, a.Prev, a.PrevAt, a.Entries = Have, read.Prev, read.PrevAt, read.Entries
+	}
+	return Envelope{Stream: env.Stream, From: env.To, To: env.From, Msg: a}
+}
+
+// proven returns what can be believed of m, which does not come from a member: entries that the chain
+// above their gap can check, and no trim.
+func (r *Replica) proven(m Fetched) Fetched {
+	i := r.gapOf(m.From, m.To)
+	if m.Answer != Have || i >= 0 && r.state.Gaps[i].HiChain == 0 && r.backfill.above.none {
+		m.Answer = CannotTell
+	}
+	m.First = 0
+	return m
+}

@@ -128,6 +128,9 @@ func (c *Catalog) ServeCall(ctx context.Context, method string, body []byte) ([]
 		return c.serveSaved(), nil
 	case methodFetch:
 		return c.serveFetch(body)
+	case methodCopies, methodDiscard:
+		answer, err := c.serveCopies(ctx, method, body)
+		return answer, engine.ToPeer(err)
 	}
 	serve := map[string]func(context.Context, []byte) error{
 		methodAppend: c.serveAppend, methodRelay: c.serveRelay, methodAnnounce: c.serveAnnounce, methodReached: c.serveReached,
@@ -195,7 +198,7 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 				c.cfg.Met(nodes)
 				// These fail only when the node stops.
 				if recovery.voids(c.cfg.Self.ID) {
-					_ = c.cfg.Engine.Void(replication.SystemStream, config.Recovered, false)
+					_ = c.cfg.Engine.Void(replication.SystemStream, config.Recovered)
 				}
 				_ = c.goBySystem(config)
 			}

@@ -202,6 +202,9 @@ func Open(cfg Config) (*Catalog, error) {
 			return nil, err
 		}
 	}
+	if err := c.cfg.Engine.SetSources(replication.SystemStream, f.now.Sources(f.now.systemDesc())); err != nil {
+		return nil, err
+	}
 	if c.system.Has(c.cfg.Self.ID) {
 		if err := c.cfg.Engine.Host(replication.SystemStream, c.system); err != nil {
 			return nil, err
@@ -214,6 +217,7 @@ func Open(cfg Config) (*Catalog, error) {
 	c.running.Go(func() { c.mover.run(c.closing) })
 	c.running.Go(func() { c.planner.run(c.closing) })
 	c.running.Go(func() { c.retain(c.closing) })
+	c.running.Go(func() { c.gather(c.closing) })
 	c.running.Go(c.abroad.run)
 	c.running.Go(func() { c.liftEmbargoes(c.closing) })
 	c.running.Go(func() { c.trim(c.closing) })

@@ -72,12 +72,15 @@ func (*streamAltered) kind() byte    { return 4 }
 func (*streamMoved) kind() byte      { return 5 }
 func (*nodeChanged) kind() byte      { return 6 }
 func (*streamRecovered) kind() byte  { return 7 }
-func (*embargoesLifted) kind() byte  { return 15 }
 func (*streamRestored) kind() byte   { return 9 }
 func (*clusterRecovered) kind() byte { return 10 }
 func (*rightsChanged) kind() byte    { return 11 }
 func (*versionRaised) kind() byte    { return 12 }
 func (*systemSized) kind() byte      { return 13 }
+func (*streamFilled) kind() byte     { return 14 }
+func (*embargoesLifted) kind() byte  { return 15 }
+func (*streamGathered) kind() byte   { return 16 }
+func (*streamFound) kind() byte      { return 17 }
 
 func newChange(kind byte) change {
 	switch kind {
@@ -95,8 +98,6 @@ func newChange(kind byte) change {
 		return new(nodeChanged)
 	case 7:
 		return new(streamRecovered)
-	case 15:
-		return new(embargoesLifted)
 	case 10:
 		return new(clusterRecovered)
 	case 8:
@@ -109,6 +110,14 @@ func newChange(kind byte) change {
 		return new(versionRaised)
 	case 13:
 		return new(systemSized)
+	case 14:
+		return new(streamFilled)
+	case 15:
+		return new(embargoesLifted)
+	case 16:
+		return new(streamGathered)
+	case 17:
+		return new(streamFound)
 	}
 	return nil
 }

@@ -23,6 +23,9 @@ func (c *Catalog) Claim(ctx context.Context, name string, mode engine.Mode, try 
 	}
 	d, ok, err := find(ctx, name)
 	for ok && err == nil {
+		if d, err = c.Gathered(ctx, d); err != nil {
+			break
+		}
 		again := lookup{catalog: c, name: name}
 		claim, failed := c.tryWhileNamed(ctx, d, func(named context.Context, d Desc) (*engine.Claim, error) {
 			d, err := c.awaitEmbargo(named, d, mode)

@@ -25,6 +25,8 @@ type Desc struct {
 	Pinned    bool     // a statement has named the members: they do not move for balance
 	Regions   []string // where the replicas may be; none: everywhere
 	Recovery  Recovery
+	Handover  Handover
+	Gathering Gathering
 	Access    rights.Access // who may do what with it
 }
 

@@ -39,15 +39,17 @@ type outcome struct {
 // newFold returns the fold before the first entry: it has only the founders.
 func newFold(founders []Node) *fold {
 	f := &fold{now: Snapshot{
-		cluster: VersionFirst,
-		byName:  btree.NewMap[string, *Desc](0),
-		byID:    btree.NewMap[replication.StreamID, *Desc](0),
-		moving:  btree.NewMap[replication.StreamID, *Desc](0),
-		fewer:   btree.NewMap[replication.StreamID, *Desc](0),
-		system:  SystemConfiguration(founders),
-		streams: btree.NewMap[replication.NodeID, int](0),
-		placed:  btree.NewBTreeGOptions(placed.before, btree.Options{NoLocks: true}),
-		rights:  rights.Initial(),
+		cluster:   VersionFirst,
+		byName:    btree.NewMap[string, *Desc](0),
+		byID:      btree.NewMap[replication.StreamID, *Desc](0),
+		moving:    btree.NewMap[replication.StreamID, *Desc](0),
+		fewer:     btree.NewMap[replication.StreamID, *Desc](0),
+		filling:   btree.NewMap[replication.StreamID, *Desc](0),
+		gathering: btree.NewMap[replication.StreamID, *Desc](0),
+		system:    SystemConfiguration(founders),
+		streams:   btree.NewMap[replication.NodeID, int](0),
+		placed:    btree.NewBTreeGOptions(placed.before, btree.Options{NoLocks: true}),
+		rights:    rights.Initial(),
 	}}
 	for _, n := range founders {
 		f.putNode(n)
@@ -62,6 +64,8 @@ func (f *fold) snapshot() *Snapshot {
 	s.byID = f.now.byID.Copy()
 	s.moving = f.now.moving.Copy()
 	s.fewer = f.now.fewer.Copy()
+	s.filling = f.now.filling.Copy()
+	s.gathering = f.now.gathering.Copy()
 	s.placed = f.now.placed.Copy()
 	s.streams = f.now.streams.Copy()
 	return &s
@@ -129,6 +133,12 @@ func (f *fold) change(e *replication.Entry, c change) outcome {
 		return f.restored(e, c)
 	case *rightsChanged:
 		return f.changeRights(e, c)
+	case *streamFilled:
+		return f.fill(c)
+	case *streamGathered:
+		return f.gathered(c)
+	case *streamFound:
+		return f.found(e, c)
 	}
 	panic(fmt.Sprintf("catalog: change %T without a fold", c))
 }
@@ -206,6 +216,8 @@ func (f *fold) drop(c *streamDropped) outcome {
 	f.now.byName.Delete(d.Name)
 	f.now.moving.Delete(d.ID)
 	f.now.fewer.Delete(d.ID)
+	f.now.filling.Delete(d.ID)
+	f.now.gathering.Delete(d.ID)
 	f.load(d, -1)
 	return outcome{desc: *d}
 }
@@ -248,6 +260,7 @@ func (f *fold) replace(old, d *Desc) {
 	if d.Config.Number != old.Config.Number { // it has other members
 		f.load(old, -1)
 		f.load(d, 1)
+		d.Handover = f.handOver(old.Handover, old.Config, d.Config)
 	}
 	f.put(d)
 }
@@ -266,6 +279,8 @@ func (f *fold) put(d *Desc) {
 	f.now.byID.Set(d.ID, d)
 	list(f.now.moving, d, d.Config.Old != nil)
 	list(f.now.fewer, d, d.Config.Old == nil && d.Recovery.Replicas > 0)
+	list(f.now.filling, d, d.Handover.Open || d.Gathers())
+	list(f.now.gathering, d, d.Gathers())
 }
 
 // list puts d on a list of streams, or takes it off.

@@ -12,6 +12,9 @@ type clusterRecovered struct {
 	Survivor replication.NodeID       // the node whose copy of the system stream counts
 	System   replication.ConfigNumber // the configuration in which it is alone
 	Lost     []replication.NodeID     // nodes that must never come back
+	// Gathers makes each stream wait for the copies of all remaining nodes. Entries from before VersionCopies trust
+	// the members that this catalog knows.
+	Gathers bool
 }
 
 // unseen is more than the number of changes that the lost nodes can have made without the survivor. By
@@ -23,25 +26,33 @@ func (c *clusterRecovered) encode(e *encoder) {
 	e.fixed64(uint64(c.Survivor))
 	e.uvarint(uint64(c.System))
 	e.members(c.Lost)
+	if e.as >= VersionCopies {
+		e.bool(c.Gathers)
+	}
 }
 
 func (c *clusterRecovered) decode(d *decoder) {
 	c.Survivor = replication.NodeID(d.fixed64())
 	c.System = replication.ConfigNumber(d.uvarint())
 	c.Lost = d.members()
+	c.Gathers = d.as >= VersionCopies && d.byte() == 1
 }
 
 func (f *fold) recoverCluster(c *clusterRecovered) outcome {
 	if f.now.nodeIndex(c.Survivor) < 0 || c.System <= f.now.system.Number {
 		return outcome{err: errMovedOn}
 	}
-	f.now.cluster = max(f.now.cluster, VersionPlacement)
+	written := VersionPlacement
+	if c.Gathers {
+		written = VersionCopies
+	}
+	f.now.cluster = max(f.now.cluster, written)
 	survivor, _ := f.now.NodeByID(c.Survivor)
-	survivor.Newest = max(survivor.Newest, VersionPlacement) // it has written this, and its announcement may be lost
+	survivor.Newest = max(survivor.Newest, written) // it has written this, and its announcement may be lost
 	f.putNode(survivor)
 	f.now.unseen += unseen
 	system := f.now.systemDesc().survivedBy([]replication.NodeID{c.Survivor}, c.System)
-	f.now.system, f.now.recovery = system.Config, system.Recovery
+	f.now.system, f.now.recovery, f.now.handover = system.Config, system.Recovery, Handover{}
 	for _, n := range c.Lost {
 		f.changeNode(&nodeChanged{ID: n, State: NodeDropped}) // no effect on a node that was dropped before
 	}
@@ -50,7 +61,12 @@ func (f *fold) recoverCluster(c *clusterRecovered) outcome {
 		streams = append(streams, d)
 		return true
 	})
+	remaining := f.now.Remaining()
 	for _, old := range streams {
+		if c.Gathers {
+			f.gather(*old, remaining, true)
+			continue
+		}
 		d := old.without(c.Lost)
 		f.replace(old, &d)
 	}

@@ -102,12 +102,18 @@ func (d *decoder) pinned() bool { return d.as < VersionMembership || d.byte() ==
 // errMovedOn is the outcome of a step that another one has overtaken.
 var errMovedOn = &engine.Error{Op: "alter", Kind: engine.KindMoving, Detail: "Another change began at the same time.", Hint: "Look at walle.changes, and try again."}
 
+// errGathers is the outcome of a step while the stream's true members are not known.
+var errGathers = &engine.Error{Op: "alter", Kind: engine.KindMoving, Detail: "The stream is being recovered.", Hint: "walle.changes shows what the recovery waits for."}
+
 // follows returns an error unless members can be the next ones of d, after configuration from.
 func (f *fold) follows(d *Desc, from replication.ConfigNumber, members []replication.NodeID) error {
 	for _, m := range members {
 		if f.now.nodeIndex(m) < 0 {
 			return &engine.Error{Op: "alter", Kind: engine.KindInvalid, Detail: fmt.Sprintf("There is no node with identity %v.", m)}
 		}
+	}
+	if d.Gathers() {
+		return errGathers
 	}
 	if d.Config.Number != from {
 		return errMovedOn
@@ -123,7 +129,7 @@ func (f *fold) move(c *streamMoved) outcome {
 			return outcome{desc: d, err: err}
 		}
 		next.Recovered = f.now.system.Recovered
-		f.now.system = next
+		f.now.system, f.now.handover = next, f.handOver(d.Handover, d.Config, next)
 		f.now.recovery = f.now.recovery.after(next, false)
 		return outcome{desc: f.now.systemDesc()}
 	}
@@ -182,7 +188,7 @@ const SystemName = "(catalog)"
 
 // systemDesc describes the system stream like any other.
 func (s *Snapshot) systemDesc() Desc {
-	return Desc{ID: replication.SystemStream, Name: SystemName, Config: s.system, Lease: LeaseDefault, Recovery: s.recovery}
+	return Desc{ID: replication.SystemStream, Name: SystemName, Config: s.system, Lease: LeaseDefault, Recovery: s.recovery, Handover: s.handover}
 }
 
 // Moving lists the streams whose members change, the system stream among them.

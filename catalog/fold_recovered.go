@@ -12,8 +12,8 @@ import (
 // majority with the one before, and all other replicas are void: one that comes back must not count,
 // because its entries and promises contradict those of the survivors.
 
-// streamRecovered lets a stream go on with its survivors alone. As streamMoved, it has no effect
-// unless the present configuration has number From.
+// streamRecovered begins the Gathering of a stream from its survivors. Before VersionCopies it makes them
+// the members at once. As streamMoved, it has no effect unless the present configuration has number From.
 type streamRecovered struct {
 	ID        replication.StreamID
 	Named     string // as in streamDropped
@@ -63,6 +63,8 @@ func (f *fold) recoverStream(c *streamRecovered) outcome {
 		return outcome{err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
 	case old.Config.Number != c.From:
 		return outcome{desc: *old, err: errMovedOn}
+	case f.now.cluster >= VersionCopies && len(c.Survivors) > 0 && f.now.knows(c.Survivors):
+		return f.gather(*old, c.Survivors, false)
 	case len(c.Survivors) == 0 || len(c.Survivors) > survivorsMax || slices.ContainsFunc(c.Survivors, func(n replication.NodeID) bool { return !old.Config.Has(n) }):
 		return outcome{desc: *old, err: invalid("Only members of the stream can be its survivors.", "")}
 	}

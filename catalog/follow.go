@@ -185,7 +185,12 @@ func (u *updater) host() error {
 	var hosts errgroup.Group
 	hosts.SetLimit(hostsAtOnce)
 	for d := range u.fold.now.Streams() {
-		hosts.Go(func() error { return u.catalog.host(d) })
+		hosts.Go(func() error { return u.catalog.host(&u.fold.now, d) })
+	}
+	for _, id := range u.catalog.cfg.Engine.Stored() {
+		if !u.fold.now.lists(id) { // a recovered catalog has lost it: see findLost
+			hosts.Go(func() error { return u.catalog.cfg.Engine.Freeze(id) })
+		}
 	}
 	if err := hosts.Wait(); err != nil {
 		return err
@@ -210,16 +215,6 @@ func (u *updater) host() error {
 	}
 	u.saveIfDue()
 	return nil
-}
-
-func (c *Catalog) host(d Desc) error {
-	if d.Config.Number > 1 {
-		return c.adopt(d)
-	}
-	if !d.Config.Has(c.cfg.Self.ID) {
-		return nil
-	}
-	return c.cfg.Engine.Host(d.ID, d.Config)
 }
 
 // scan is a scan of the system stream, which followAnew may end after some time.
@@ -299,20 +294,23 @@ func (u *updater) take(e *replication.Entry) error {
 func (u *updater) gain(ch change, d Desc) error {
 	switch ch := ch.(type) {
 	case *streamCreated:
-		return u.catalog.host(d)
+		return u.catalog.host(&u.fold.now, d)
 	case *streamMoved:
 		return u.adopt(d)
 	case *streamAltered:
 		if ch.Place != nil && ch.Place.Members != nil {
 			return u.adopt(d)
 		}
-	case *streamRecovered:
-		return u.recovered(d)
+	case *streamRecovered, *streamGathered, *streamFound:
+		u.catalog.cfg.Engine.Forget(d.ID) // what it knows of the stream's entries may be lost
+		return u.adopt(d)
+	case *streamFilled:
+		return u.catalog.cfg.Engine.SetSources(d.ID, engine.Sources{})
 	case *clusterRecovered:
 		return u.clusterRecovered()
 	case *streamRestored:
 		if ch.Step == restoreDone {
-			return u.catalog.host(d)
+			return u.catalog.host(&u.fold.now, d)
 		}
 	}
 	return nil
@@ -347,19 +345,7 @@ func (u *updater) adopt(d Desc) error {
 	if d.ID == replication.SystemStream {
 		u.save()
 	}
-	return u.catalog.adopt(d)
-}
-
-// recovered makes this node go by the survivors of a stream. What it knows of the stream's entries may
-// be lost, and a damaged replica of a node that is no survivor can be made anew.
-func (u *updater) recovered(d Desc) error {
-	u.catalog.cfg.Engine.Forget(d.ID)
-	if d.Recovery.voids(u.catalog.cfg.Self.ID) {
-		if err := u.catalog.cfg.Engine.Void(d.ID, d.Config.Recovered, true); err != nil {
-			return err
-		}
-	}
-	return u.adopt(d)
+	return u.catalog.host(&u.fold.now, d)
 }
 
 // clusterRecovered makes this node go by the new configurations of all streams.

@@ -9,6 +9,7 @@ import (
 
 // Left is what remains of a cluster without some nodes.
 type Left struct {
+	Nodes   []replication.NodeID
 	Catalog bool     // a majority of the nodes with the catalog is left
 	Whole   []string // streams that keep a majority of their replicas
 	Partial []string // streams that can go on with fewer replicas, perhaps without their last entries
@@ -20,7 +21,7 @@ type Left struct {
 // Without returns what remains without lost nodes.
 func (s *Snapshot) Without(lost []replication.NodeID) Left {
 	left := func(n replication.NodeID) bool { return !slices.Contains(lost, n) }
-	l := Left{Catalog: s.system.Majority(left)}
+	l := Left{Nodes: except(s.Remaining(), lost), Catalog: s.system.Majority(left)}
 	for d := range s.Streams() {
 		switch {
 		case d.Config.Majority(left):

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -111,7 +112,7 @@ func (m *mover) due() (due []*move, next time.Duration) {
 
 func (m *mover) visitOnce(ctx context.Context, mv *move) {
 	d, ok := m.catalog.Snapshot().described(mv.id)
-	if ok && !m.visit(ctx, mv, d) {
+	if ok && !d.Gathers() && !m.visit(ctx, mv, d) {
 		return
 	}
 	m.mu.Lock()
@@ -128,7 +129,7 @@ func (m *mover) visitOnce(ctx context.Context, mv *move) {
 //     claimed and released instead.
 //  2. When a term has served and the entries are copied, the old members may leave. If too few new
 //     members answer, the change is taken back.
-//  3. A node that has left deletes its replica.
+//  3. A node that has left sets its replica aside, and deletes it when all members are complete (see finish).
 func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
 	c, config := m.catalog, d.Config
 	if mv.seen.number != config.Number {
@@ -151,27 +152,74 @@ func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
 			_ = c.cfg.Engine.Settle(ctx, d.ID, config) // the next visit sees whether it worked
 		}
 		return false
-	case !seen.served && config.Old != nil:
-		// The copies must have all that is committed, and what replicas know of that may be behind.
-		ctx, cancel := context.WithTimeout(ctx, moveGivesUp)
-		defer cancel()
-		point, err := c.cfg.Engine.ReadPoint(ctx, d.ID, config)
-		seen.served, seen.point = err == nil, point
-		return false
-	case config.Old != nil:
+	case config.Old == nil:
+		return m.finish(ctx, seen, d, reports)
+	case !seen.served:
+		m.findPoint(ctx, seen, d)
+	case ours && config.Copied(reports, seen.point) && (d.ID != replication.SystemStream || c.known(ctx, config, moveTurn)):
 		// The old members of the system stream may be the only ones that have saved the catalog (trim.go).
 		// The new ones save it before they know the configuration.
-		if ours && config.Copied(reports, seen.point) && (d.ID != replication.SystemStream || c.known(ctx, config, moveTurn)) {
-			m.decide(ctx, d, config.Members)
-		}
+		m.decide(ctx, d, config.Members)
+	}
+	return false
+}
+
+// findPoint finds out what the copies must have: all that is committed. What replicas know of that may be behind.
+func (m *mover) findPoint(ctx context.Context, seen *progress, d Desc) bool {
+	ctx, cancel := context.WithTimeout(ctx, moveGivesUp)
+	defer cancel()
+	point, err := m.catalog.cfg.Engine.ReadPoint(ctx, d.ID, d.Config)
+	seen.served, seen.point = err == nil, point
+	return seen.served
+}
+
+// finish does what is left once a term has served among the new members alone, and reports whether that is done.
+func (m *mover) finish(ctx context.Context, seen *progress, d Desc, reports map[replication.NodeID]replication.Report) (done bool) {
+	c, e := m.catalog, m.catalog.cfg.Engine
+	if !d.Config.Has(c.cfg.Self.ID) && e.Leave(d.ID, d.Config) != nil {
+		return false // the node stops
+	}
+	closes := d.Handover.Open && d.Config.Has(c.cfg.Self.ID)
+	if !closes && !e.Keeps(d.ID) {
+		return true
+	}
+	if !seen.served && !m.findPoint(ctx, seen, d) {
 		return false
-	case !config.Has(c.cfg.Self.ID) && c.cfg.Engine.Hosts(d.ID):
-		if err := c.leave(d); err != nil {
-			c.cfg.Logger.Warn("a replica that is not needed any more cannot be deleted", "stream", d.Name, "reason", err)
-			return false
+	}
+	if m.ourTurn(seen, d.Config) && closes {
+		closes = !m.closeHandover(ctx, seen, d, reports)
+	}
+	settled, err := e.DeleteCopied(ctx, d.ID, engine.Successors{Config: d.Config, Point: seen.point, Replicas: d.Recovery.Replicas})
+	if err != nil && ctx.Err() == nil {
+		c.cfg.Logger.Debug("a copy that is set aside is not deleted yet", "stream", d.Name, "reason", err)
+	}
+	return settled && !closes
+}
+
+// closeHandover closes the Handover of d if all members are complete, and reports whether nothing is left to do
+// in this configuration.
+func (m *mover) closeHandover(ctx context.Context, seen *progress, d Desc, reports map[replication.NodeID]replication.Report) (done bool) {
+	switch {
+	case len(d.Config.Members) < d.Recovery.Replicas && d.Handover.Former != nil:
+		return true // those copies are needed until the stream has more members
+	case d.Config.Complete(reports, seen.point):
+		_, err := m.catalog.propose(ctx, "alter", &streamFilled{ID: d.ID, From: d.Config.Number})
+		return err == nil
+	case !leased(reports) && behind(reports, d.Config.Recovered):
+		// The others take a survivor that has missed the first claim for void, and do not let it catch up.
+		_ = m.catalog.cfg.Engine.Settle(ctx, d.ID, d.Config) // the next visit sees whether it worked
+	}
+	return false
+}
+
+// behind reports whether a replica has promised no term in a configuration, or a later one.
+func behind(reports map[replication.NodeID]replication.Report, number replication.ConfigNumber) bool {
+	for _, r := range reports {
+		if r.Config < number {
+			return true
 		}
 	}
-	return true
+	return false
 }
 
 // decide proposes to let members be all members of d.
@@ -250,19 +298,24 @@ func (s *Snapshot) described(id replication.StreamID) (Desc, bool) {
 	return s.StreamByID(id)
 }
 
-// adopt makes this node go by a stream's newest configuration: it hosts a replica if it is a member
-// now. follow sees to the rest.
-func (c *Catalog) adopt(d Desc) error {
-	if d.Recovery.voids(c.cfg.Self.ID) {
-		if err := c.cfg.Engine.Void(d.ID, d.Config.Recovered, false); err != nil {
+// host makes this node go by d, a stream of s: it hosts a replica if it is a member. The mover sees to the rest.
+func (c *Catalog) host(s *Snapshot, d Desc) error {
+	e, self := c.cfg.Engine, c.cfg.Self.ID
+	if d.Recovery.voids(self) {
+		if err := e.Void(d.ID, d.Config.Recovered); err != nil {
 			return err
 		}
 	}
-	if err := c.cfg.Engine.Configure(d.ID, d.Config); err != nil {
-		return err
+	if d.Gathers() {
+		return e.Freeze(d.ID)
 	}
-	if d.Config.Has(c.cfg.Self.ID) {
-		return c.cfg.Engine.Host(d.ID, d.Config)
+	if d.Config.Number > 1 {
+		if err := errors.Join(e.Configure(d.ID, d.Config), e.SetSources(d.ID, s.Sources(d))); err != nil {
+			return err
+		}
+	}
+	if d.Config.Has(self) {
+		return e.Host(d.ID, d.Config)
 	}
 	return nil
 }
@@ -272,17 +325,8 @@ func (c *Catalog) adopt(d Desc) error {
 // the stream.
 func (m *mover) follow(d Desc) {
 	m.catalog.Embargo(d) // starts this node's count
-	if e := m.catalog.cfg.Engine; d.Config.Number > 1 && (d.Config.Old != nil || e.Hosts(d.ID) || e.HasClaim(d.ID)) {
+	if e := m.catalog.cfg.Engine; d.Config.Number > 1 && !d.Gathers() && (d.Config.Old != nil || e.Hosts(d.ID) || e.Keeps(d.ID) || e.HasClaim(d.ID)) {
 		m.steer(d.ID)
 		m.add(d.ID)
 	}
-}
-
-// leave deletes this node's replica of a stream that has other members now.
-func (c *Catalog) leave(d Desc) error {
-	err := c.cfg.Engine.Leave(d.ID, d.Config)
-	if engine.KindOf(err) == engine.KindNoStream {
-		return nil
-	}
-	return err
 }

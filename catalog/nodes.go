@@ -89,7 +89,7 @@ func (c *Catalog) droppable(s *Snapshot, n Node, force bool) error {
 		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
 			Detail: "This session is connected to it.", Hint: "Connect to another node."}
 	}
-	if held := s.Replicas(n.ID); held > 0 && !force {
+	if held := s.Replicas(n.ID) + len(s.Lent(n.ID)); held > 0 && !force {
 		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
 			Detail: fmt.Sprintf("Replicas on it: %d.", held),
 			Hint:   fmt.Sprintf("Move them to other nodes first: ALTER NODE %s DRAIN. If its disk is lost for good: DROP NODE %s FORCE.", n.Name, n.Name)}

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -25,7 +24,7 @@ func (u *updater) overtake(ctx context.Context, first replication.EntryID) error
 	}
 	c.cfg.Logger.Info("changes of the catalog that this node has missed were trimmed: it continues from the catalog of another node",
 		"from", u.fold.now.version, "to", f.now.version)
-	u.dropped = append(u.dropped, f.now.droppedSince(&u.fold.now, c.cfg.Engine.Hosted())...)
+	u.dropped = append(u.dropped, f.now.droppedSince(&u.fold.now, c.cfg.Engine.Stored())...)
 	u.fold, u.hosting = f, false
 	c.waiting.abandon()
 	return c.goBySystem(f.now.system)
@@ -46,9 +45,7 @@ func (s *Snapshot) droppedSince(old *Snapshot, hosted []replication.StreamID) (d
 		low += s.unseen
 	}
 	for _, id := range hosted {
-		_, ok := s.byID.Get(id)
-		ok = ok || slices.ContainsFunc(s.restoring, func(r restoring) bool { return r.id == id })
-		if !ok && low < id && id <= high {
+		if !s.lists(id) && low < id && id <= high {
 			dropped = append(dropped, id)
 		}
 	}

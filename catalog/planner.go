@@ -140,8 +140,12 @@ func (p *planner) note(s *Snapshot, before, d Desc) {
 // read it before it has a replica, and could not if that needed its own.
 func (c *Catalog) canFollow(ctx context.Context, step change) bool {
 	m, ok := step.(*streamMoved)
-	if !ok || m.ID != replication.SystemStream {
+	if !ok {
 		return true
+	}
+	if m.ID != replication.SystemStream {
+		d, _ := c.Snapshot().StreamByID(m.ID)
+		return !d.Gathers() // the fold would refuse the step
 	}
 	ctx, cancel := context.WithTimeout(ctx, moveTurn)
 	defer cancel()

@@ -53,7 +53,7 @@ func (l loss) alone(self replication.NodeID) replication.Configuration {
 }
 
 // beginSystem makes a replica of the system stream that continues after the saved catalog. All nodes that had
-// one may be lost. Without the record of the recovery, the node deletes it at its next start.
+// one may be lost. The node may have been a member once: the saved catalog includes what its copy had committed.
 func beginSystem(disk Disk, config replication.Configuration) error {
 	buf, _, err := disk.Meta(metaFold)
 	if err != nil {
@@ -64,7 +64,7 @@ func beginSystem(disk Disk, config replication.Configuration) error {
 		return fmt.Errorf("read the saved catalog: %w", err)
 	}
 	last := replication.Position{ID: f.now.version, Chain: f.chain}
-	write := replication.Write{Stream: replication.SystemStream, Seq: 1, Commit: last.ID, State: &replication.State{
+	write := replication.Write{Stream: replication.SystemStream, Seq: 1, Truncate: true, Above: last.ID, Below: last.ID + 1, Commit: last.ID, State: &replication.State{
 		Config: config, Promised: 1, Released: true, History: replication.History(nil).Extend(1, last.ID+1), First: last.ID + 1, Base: last,
 	}}
 	pending, err := disk.Apply([]replication.Write{write}, true)
@@ -100,8 +100,8 @@ func (u *updater) tellLoss(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	body := encodeChange(VersionPlacement, u.lost.Request,
-		&clusterRecovered{Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost})
+	body := encodeChange(VersionCopies, u.lost.Request,
+		&clusterRecovered{Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost, Gathers: true})
 	for attempt := newAttempt(); ; attempt.pause(ctx) {
 		if err := u.catalog.submit(ctx, body); err == nil || ctx.Err() != nil {
 			return ctx.Err()

@@ -11,7 +11,7 @@ import (
 // A fold is saved in the format of its cluster version:
 //
 //	| cluster version | version | nodes | streams | requests seen | system stream, dropped nodes | its recovery, ids left out, chain | other clusters |
-//	| restores | rights | replicas of the system stream |
+//	| restores | rights | replicas of the system stream, its handover |
 //
 // Everything is encoded as in an entry (change.go).
 
@@ -53,6 +53,7 @@ func (f *fold) encode() []byte {
 	}
 	if e.as >= VersionCopies {
 		e.uvarint(uint64(f.now.widest))
+		e.handover(f.now.handover)
 	}
 	return e.buf
 }
@@ -99,6 +100,7 @@ func decodeFold(buf []byte) (*fold, error) {
 	}
 	if d.as >= VersionCopies {
 		f.now.widest = int(d.uvarint())
+		f.now.handover = d.handover()
 	}
 	return f, d.finish()
 }
@@ -129,6 +131,10 @@ func (e *encoder) desc(d *Desc) {
 	if e.as >= VersionRoles {
 		e.access(d.Access)
 	}
+	if e.as >= VersionCopies {
+		e.handover(d.Handover)
+		e.gathering(d.Gathering)
+	}
 }
 
 func (d *decoder) desc() *Desc {
@@ -147,6 +153,9 @@ func (d *decoder) desc() *Desc {
 	d.leases(s)
 	if d.as >= VersionRoles {
 		s.Access = d.access()
+	}
+	if d.as >= VersionCopies {
+		s.Handover, s.Gathering = d.handover(), d.gathering()
 	}
 	return s
 }

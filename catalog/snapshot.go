@@ -15,22 +15,25 @@ import (
 // without locks. Snapshots share the parts that did not change, so a new one costs the
 // same however many streams there are.
 type Snapshot struct {
-	version  replication.EntryID
-	cluster  ClusterVersion
-	byName   *btree.Map[string, *Desc]
-	byID     *btree.Map[replication.StreamID, *Desc]
-	nodes    []stateNode                             // sorted by name; never changed in place
-	nodeAt   map[replication.NodeID]int              // the index in nodes; never changed in place
-	streams  *btree.Map[replication.NodeID, int]     // how many streams have a replica on a node
-	placed   *btree.BTreeG[placed]                   // the replicas of all streams, those under way among them
-	moving   *btree.Map[replication.StreamID, *Desc] // the streams whose members change
-	fewer    *btree.Map[replication.StreamID, *Desc] // those that have fewer replicas than they should, and do not move
-	system   replication.Configuration               // of the system stream
-	widest   int                                     // how many replicas a statement has given the system stream; 0: none has
-	recovery Recovery                                // of the system stream
-	unseen   replication.StreamID                    // how many ids of streams were left out by recoveries
-	dropped  []replication.NodeID                    // nodes that were dropped; they must never come back
-	clusters []Cluster                               // sorted by name; replaced as a whole
+	version   replication.EntryID
+	cluster   ClusterVersion
+	byName    *btree.Map[string, *Desc]
+	byID      *btree.Map[replication.StreamID, *Desc]
+	nodes     []stateNode                             // sorted by name; never changed in place
+	nodeAt    map[replication.NodeID]int              // the index in nodes; never changed in place
+	streams   *btree.Map[replication.NodeID, int]     // how many streams have a replica on a node
+	placed    *btree.BTreeG[placed]                   // the replicas of all streams, those under way among them
+	moving    *btree.Map[replication.StreamID, *Desc] // the streams whose members change
+	fewer     *btree.Map[replication.StreamID, *Desc] // those that have fewer replicas than they should, and do not move
+	filling   *btree.Map[replication.StreamID, *Desc] // those whose Handover is open, or that gather
+	gathering *btree.Map[replication.StreamID, *Desc] // those that wait for the end of a recovery
+	handover  Handover                                // of the system stream
+	system    replication.Configuration               // of the system stream
+	widest    int                                     // how many replicas a statement has given the system stream; 0: none has
+	recovery  Recovery                                // of the system stream
+	unseen    replication.StreamID                    // how many ids of streams were left out by recoveries
+	dropped   []replication.NodeID                    // nodes that were dropped; they must never come back
+	clusters  []Cluster                               // sorted by name; replaced as a whole
 
 	restoring []restoring
 	rights    *rights.State // roles, and all access but that to streams

@@ -85,15 +85,20 @@ type Engine struct {
 	stop    context.CancelFunc
 	scrub   scrub
 	started atomic.Bool
+	moves   sync.WaitGroup // of void copies
 
-	mu     sync.Mutex // guards what follows
-	claims map[replication.StreamID]*Claim
-	cache  map[replication.StreamID]boundsCache
-	acked  map[replication.StreamID]*atomic.Uint64 // see acknowledgedBy
-	spaces map[replication.NodeID]spaceSeen
-	moved  map[replication.StreamID]replication.Configuration // of streams whose members have changed
-	// leaving has the streams whose replicas Leave deletes, with a channel that is closed afterwards.
-	leaving map[replication.StreamID]chan struct{}
+	mu      sync.Mutex // guards what follows
+	claims  map[replication.StreamID]*Claim
+	cache   map[replication.StreamID]boundsCache
+	acked   map[replication.StreamID]*atomic.Uint64 // see acknowledgedBy
+	spaces  map[replication.NodeID]spaceSeen
+	moved   map[replication.StreamID]replication.Configuration // of streams whose members have changed
+	sources map[replication.StreamID]Sources
+	// changing has the streams whose replicas or copies are being made, stopped, moved or deleted, with a channel that
+	// is closed afterwards.
+	changing map[replication.StreamID]chan struct{}
+	// vacating has the streams whose void copies are being moved, with the configuration to host afterwards, if any.
+	vacating map[replication.StreamID]*replication.Configuration
 }
 
 // Open restores the replicas that the storage holds, and runs them. The caller still owns
@@ -114,7 +119,8 @@ func Open(c Config) (*Engine, error) {
 		cfg: c, node: n, claims: make(map[replication.StreamID]*Claim),
 		cache: make(map[replication.StreamID]boundsCache), acked: make(map[replication.StreamID]*atomic.Uint64),
 		spaces: make(map[replication.NodeID]spaceSeen), moved: make(map[replication.StreamID]replication.Configuration),
-		leaving: make(map[replication.StreamID]chan struct{}),
+		sources: make(map[replication.StreamID]Sources), changing: make(map[replication.StreamID]chan struct{}),
+		vacating: make(map[replication.StreamID]*replication.Configuration),
 	}
 	e.started.Store(!c.Starting)
 	e.closing, e.stop = context.WithCancel(context.Background())
@@ -126,52 +132,22 @@ func Open(c Config) (*Engine, error) {
 func (e *Engine) Close() error {
 	e.stop()
 	e.scrub.running.Wait()
+	defer e.moves.Wait() // they end with the node
 	return e.node.Close()
 }
 
 // Deliver passes on envelopes that arrived from other nodes.
 func (e *Engine) Deliver(envelopes []replication.Envelope) { e.node.Deliver(envelopes) }
 
-// Host makes this node hold a replica of a stream, with the entries that are stored for
-// it. It is idempotent.
-func (e *Engine) Host(id replication.StreamID, config replication.Configuration) error {
-	if err := e.node.Host(id, config); err != nil {
-		return e.failure("host", id, err)
-	}
-	return nil
-}
-
 // Started tells the engine that Host has been called for every stream of which this node
 // is a member.
 func (e *Engine) Started() { e.started.Store(true) }
 
-// Delete removes what this node has of a dropped stream: its claim and its replica, with
-// all that is stored.
-func (e *Engine) Delete(id replication.StreamID) error {
-	e.mu.Lock()
-	claim := e.claims[id]
-	delete(e.claims, id)
-	e.mu.Unlock()
-	if claim != nil {
-		claim.deleted.Store(true)
-		claim.writer.Drop()
-	}
-	if err := e.node.Unhost(id); err != nil {
-		return e.failure("delete", id, err)
-	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	delete(e.cache, id)
-	delete(e.acked, id)
-	delete(e.moved, id)
-	return nil
-}
-
 // Held returns how much memory the claims on this node use.
 func (e *Engine) Held() node.Held { return e.node.Held() }
 
-// Hosted lists the streams that have a replica on this node, damaged or not.
-func (e *Engine) Hosted() []replication.StreamID { return e.node.Hosted() }
+// Stored lists the streams that have a replica on this node, damaged or not, or a copy that is set aside.
+func (e *Engine) Stored() []replication.StreamID { return e.node.Stored() }
 
 // Hosts reports whether this node holds a replica of a stream, damaged or not.
 func (e *Engine) Hosts(id replication.StreamID) bool {

@@ -11,12 +11,6 @@ import (
 // that serves is moved by MoveClaim.
 func (e *Engine) Configure(id replication.StreamID, config replication.Configuration) error {
 	e.mu.Lock()
-	for e.leaving[id] != nil { // a replica that is being deleted must not get a newer configuration
-		left := e.leaving[id]
-		e.mu.Unlock()
-		<-left
-		e.mu.Lock()
-	}
 	if config.Number > e.moved[id].Number {
 		e.moved[id] = config
 	}
@@ -81,8 +75,17 @@ func (e *Engine) MoveClaim(id replication.StreamID) {
 
 // Reports asks all nodes that have a replica of a stream about it.
 func (e *Engine) Reports(ctx context.Context, id replication.StreamID, config replication.Configuration) map[replication.NodeID]replication.Report {
+	return e.reports(ctx, id, e.newest(id, config))
+}
+
+// ReportsOf asks some nodes about their replicas of a stream, whether they are members or not.
+func (e *Engine) ReportsOf(ctx context.Context, id replication.StreamID, config replication.Configuration, nodes []replication.NodeID) map[replication.NodeID]replication.Report {
+	return e.reports(ctx, id, replication.Configuration{Number: e.newest(id, config).Number, Members: nodes})
+}
+
+func (e *Engine) reports(ctx context.Context, id replication.StreamID, config replication.Configuration) map[replication.NodeID]replication.Report {
 	reports := make(map[replication.NodeID]replication.Report)
-	for n, a := range e.ask(ctx, id, e.newest(id, config), replication.Probe{}, true) {
+	for n, a := range e.ask(ctx, id, config, replication.Probe{}, true) {
 		if s, ok := a.Msg.(replication.Status); ok {
 			reports[n] = replication.Report{Config: a.Config, Status: s}
 		}
@@ -94,40 +97,6 @@ func (e *Engine) Reports(ctx context.Context, id replication.StreamID, config re
 // the stream and releases it at once.
 func (e *Engine) Settle(ctx context.Context, id replication.StreamID, config replication.Configuration) error {
 	return e.resolve(ctx, id, config)
-}
-
-// Leave deletes this node's replica of a stream that has other members in config. Unlike Delete, it
-// keeps the claim of a session here. It does nothing if this node knows a newer configuration: the
-// replica may count there, and may have promised or acknowledged something.
-func (e *Engine) Leave(id replication.StreamID, config replication.Configuration) error {
-	e.mu.Lock()
-	if e.newestLocked(id, config).Number > config.Number || e.leaving[id] != nil {
-		e.mu.Unlock()
-		return nil
-	}
-	left := make(chan struct{})
-	e.leaving[id] = left
-	e.mu.Unlock()
-	defer func() {
-		e.mu.Lock()
-		defer e.mu.Unlock()
-		delete(e.leaving, id)
-		close(left)
-	}()
-	if err := e.node.Unhost(id); err != nil {
-		return e.failure("leave", id, err)
-	}
-	return nil
-}
-
-// Void deletes this node's replica of a stream that goes on without it from configuration number on,
-// and what the node knows of its entries. It keeps a replica of a later configuration; damaged is as
-// in node.UnhostBefore.
-func (e *Engine) Void(id replication.StreamID, number replication.ConfigNumber, damaged bool) error {
-	if err := e.node.UnhostBefore(id, number, damaged); err != nil {
-		return e.failure("leave", id, err)
-	}
-	return nil
 }
 
 // Forget makes this node ask again which entries of a stream exist. The last ones may be lost.

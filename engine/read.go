@@ -66,7 +66,7 @@ func (e *Engine) newScanner(req ReadRequest, bounds Bounds) *scanner {
 	if !req.Follow {
 		s.high, s.page.limit = min(s.high, bounds.Commit), maxPageBytes
 	}
-	s.members = e.otherMembers(e.newest(req.Stream, req.Config))
+	s.members = e.readFrom(req.Stream, req.Config)
 	return s
 }
 
@@ -253,7 +253,7 @@ func (s *scanner) localRun() (node.ScanRequest, error) {
 	if s.detouring() {
 		return emptyRun(run), nil
 	}
-	p, ok := s.engine.node.Progress(s.req.Stream)
+	p, ok := s.engine.node.Readable(s.req.Stream)
 	if !ok || p.Gone() {
 		return emptyRun(run), nil
 	}

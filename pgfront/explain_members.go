@@ -98,6 +98,9 @@ func (s *Server) explainAlterNode(ctx context.Context, stmt *sql.AlterNode) (*qu
 		return nil, err
 	}
 	top := &query.ExplainNode{Type: "Alter Node", Relation: n.Name}
+	if stmt.Discard != "" {
+		return top, s.explainDiscard(ctx, top, snapshot, n, stmt.Discard)
+	}
 	detail(top, "Safe", "yes") // a replica leaves after its entries were copied
 	detail(top, "Replicas", fmt.Sprint(snapshot.Replicas(n.ID)))
 	if !stmt.Drain {
@@ -111,7 +114,7 @@ func (s *Server) explainDropNode(ctx context.Context, stmt *sql.DropNode) (*quer
 	if err != nil {
 		return nil, err
 	}
-	held := snapshot.Replicas(n.ID)
+	held := snapshot.Replicas(n.ID) + len(snapshot.Lent(n.ID))
 	var lost []string
 	if stmt.Force {
 		if lost, err = s.needing(ctx, snapshot, n.ID); err != nil {

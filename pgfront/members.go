@@ -3,6 +3,7 @@ package pgfront
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -45,6 +46,9 @@ func (s *session) alterNode(ctx context.Context, stmt *sql.AlterNode) (*result, 
 	if err := s.alone(ctx, stmt); err != nil {
 		return nil, err
 	}
+	if stmt.Discard != "" {
+		return s.discardCopy(ctx, stmt)
+	}
 	to := catalog.NodeActive
 	if stmt.Drain {
 		to = catalog.NodeDraining
@@ -73,7 +77,7 @@ func (s *session) dropNode(ctx context.Context, stmt *sql.DropNode) (*result, er
 		if err == nil {
 			err = s.server.checkLoss(ctx, snapshot, n)
 		}
-		if err == nil && n.Name != s.server.cfg.Node && snapshot.Replicas(n.ID) > 0 && s.server.answers(ctx, n.ID) {
+		if err == nil && n.Name != s.server.cfg.Node && snapshot.Replicas(n.ID)+len(snapshot.Lent(n.ID)) > 0 && s.server.answers(ctx, n.ID) {
 			err = errRuns(n.Name)
 		}
 		if err != nil {
@@ -156,7 +160,8 @@ func (s *Server) checkLoss(ctx context.Context, snapshot *catalog.Snapshot, n ca
 // needing lists the streams that need a node: the other replicas that answer are no majority, or
 // none of them has all entries.
 func (s *Server) needing(ctx context.Context, snapshot *catalog.Snapshot, node replication.NodeID) ([]string, error) {
-	held := snapshot.Held(node)
+	// A stream that is being recovered has no majority, and waits for this very decision.
+	held := slices.DeleteFunc(slices.Concat(snapshot.Held(node), snapshot.Lent(node)), catalog.Desc.Gathers)
 	needs := make([]bool, len(held))
 	if err := inParallel(ctx, len(held), func(i int) {
 		copies := s.copiesOf(ctx, held[i], func(n replication.NodeID) bool { return n != node && snapshot.StateOf(n) != catalog.NodeDropped })

@@ -3,6 +3,7 @@ package pgfront
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -18,13 +19,11 @@ import (
 
 // recovery is a stream that has lost a majority of its replicas, and what is left of it.
 type recovery struct {
-	stream    catalog.Desc
-	survivors []replication.NodeID
-	left      copies
+	survivors map[replication.NodeID]replication.Status
 	lost      []string // the nodes of the other replicas
 }
 
-// recoverStream lets a stream go on with the replicas of the named nodes alone.
+// recoverStream lets a stream go on with the replicas of the named nodes, and the copies of former members.
 func (s *session) recoverStream(ctx context.Context, name string, nodes []string) error {
 	d, ok, err := s.server.cfg.Catalog.Fresh(ctx, name)
 	if err == nil && !ok {
@@ -37,48 +36,58 @@ func (s *session) recoverStream(ctx context.Context, name string, nodes []string
 	if err != nil {
 		return err
 	}
-	if _, err := s.server.cfg.Catalog.RecoverStream(ctx, d, catalog.Best(r.survivors, r.left.reports)); err != nil {
+	if _, err := s.server.cfg.Catalog.RecoverStream(ctx, d, slices.Sorted(maps.Keys(r.survivors))); err != nil {
 		return err
 	}
 	s.notice("WARNING", &pgerror.Error{Code: pgerrcode.Warning, Message: fmt.Sprintf("stream \"%s\" goes on without its replicas on %s", name, strings.Join(r.lost, ", ")),
-		Detail: "Entries that only they had are lost. If these nodes come back, they delete them.", Hint: hintChanges})
-	s.notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf("claims of stream \"%s\" wait for %v", name, r.claimsWait()),
+		Detail: "Entries that only they had are lost. If these nodes come back, they set their copies aside.", Hint: hintChanges})
+	s.notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf("claims of stream \"%s\" wait for %v", name, r.claimsWait(d)),
 		Detail: "A writer may still rely on a lease that the lost replicas granted. Reads and the copying to new members do not wait for it."})
 	return nil
 }
 
-// claimsWait is how long no claim can succeed after the recovery: the stream's embargo, or a longer lease that a
+// claimsWait is how long no claim can succeed after the recovery of d: its embargo, or a longer lease that a
 // survivor has granted.
-func (r recovery) claimsWait() time.Duration {
-	wait := r.stream.LeaseBound()
-	for _, report := range r.left.reports {
-		wait = max(wait, report.Status.Remaining.Round(time.Second))
+func (r recovery) claimsWait(d catalog.Desc) time.Duration {
+	wait := d.LeaseBound()
+	for _, status := range r.survivors {
+		wait = max(wait, status.Remaining.Round(time.Second))
 	}
 	return wait
 }
 
-// planRecovery returns an error if a stream can go on without a recovery, or if more of it is left than
-// the named nodes have.
+// planRecovery returns an error if a stream can go on without a recovery, or if more of its members are left than
+// the named nodes.
 func (s *Server) planRecovery(ctx context.Context, d catalog.Desc, nodes []string) (recovery, error) {
 	snapshot := s.cfg.Catalog.Snapshot()
-	survivors, err := snapshot.Survivors(d, nodes)
+	named, err := snapshot.Survivors(nodes)
 	if err != nil {
 		return recovery{}, err
 	}
-	r := recovery{stream: d, survivors: survivors, left: s.copiesLeft(ctx, d)}
-	if d.Config.Majority(r.left.answers) {
+	left := s.copiesLeft(ctx, d)
+	r := recovery{survivors: s.usableCopies(ctx, snapshot, d)}
+	for _, n := range named {
+		if _, keeps := r.survivors[n]; !keeps && !d.Config.Has(n) {
+			return r, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("node \"%s\" has no replica of the stream", nodeName(snapshot, n)),
+				Hint: fmt.Sprintf("Its members are %s.", strings.Join(nodeNames(snapshot, d.Config.Nodes()), ", "))}
+		}
+	}
+	if d.Config.Majority(left.answers) {
 		return r, &pgerror.Error{Code: pgerrcode.ObjectNotInPrerequisiteState, Message: fmt.Sprintf("stream \"%s\" has a majority of its replicas", d.Name),
 			Hint: "To replace a replica, use ALTER STREAM … SET (members = …)."}
 	}
 	var all, unnamed []string
 	for _, n := range d.Config.Nodes() {
-		name, named := nodeName(snapshot, n), slices.Contains(survivors, n)
-		switch {
-		case r.left.answers(n):
-			if all = append(all, quoteName(name)); !named {
+		if left.answers(n) {
+			r.survivors[n] = left.reports[n].Status
+		}
+		name := nodeName(snapshot, n)
+		switch _, survives := r.survivors[n]; {
+		case survives:
+			if all = append(all, quoteName(name)); !slices.Contains(named, n) {
 				unnamed = append(unnamed, name)
 			}
-		case named:
+		case slices.Contains(named, n):
 			return r, &pgerror.Error{Code: pgerrcode.ObjectNotInPrerequisiteState, Message: fmt.Sprintf("the replica on node \"%s\" does not answer", name),
 				Detail: "The node is down, or the replica is damaged.", Hint: "walle.replicas shows the replicas."}
 		default:
@@ -89,8 +98,38 @@ func (s *Server) planRecovery(ctx context.Context, d catalog.Desc, nodes []strin
 		return r, &pgerror.Error{Code: pgerrcode.ObjectNotInPrerequisiteState, Message: fmt.Sprintf("the replica on node \"%s\" would be lost, too", unnamed[0]),
 			Detail: "It answers, and may have entries that no other replica has.", Hint: fmt.Sprintf("Name all that are left: RECOVER FROM %s.", strings.Join(all, ", "))}
 	}
+	if d.Gathering.Stale { // its members may be others by now, and any remaining node may have its newest entries
+		return r, &pgerror.Error{Code: pgerrcode.ObjectNotInPrerequisiteState, Message: fmt.Sprintf("stream \"%s\" is being recovered already", d.Name),
+			Detail: s.cfg.Catalog.GatheringDetail(snapshot, d), Hint: catalog.HintGathering}
+	}
 	slices.Sort(r.lost)
 	return r, nil
+}
+
+// usableCopies describes the copies of a stream that do not answer as replicas, and with which it can go on
+// all the same. Former members have such copies, also if they have not yet set their replicas aside.
+func (s *Server) usableCopies(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc) map[replication.NodeID]replication.Status {
+	usable := make(map[replication.NodeID]replication.Status)
+	if others := slices.DeleteFunc(snapshot.Remaining(), func(n replication.NodeID) bool { return d.Config.Has(n) || !s.cfg.Alive(n) }); len(others) > 0 {
+		for n, r := range s.cfg.Engine.ReportsOf(ctx, d.ID, d.Config, others) {
+			usable[n] = r.Status
+		}
+	}
+	for n, streams := range s.cfg.Catalog.Kept(ctx, snapshot, []replication.StreamID{d.ID}) {
+		for _, c := range streams[d.ID] {
+			if c.Usable() {
+				usable[n] = c.Status()
+			}
+		}
+	}
+	return usable
+}
+
+// gathered returns once a stream does not wait for the end of a recovery.
+func (s *Server) gathered(ctx context.Context, id replication.StreamID) error {
+	d, _ := s.cfg.Catalog.Snapshot().StreamByID(id)
+	_, err := s.cfg.Catalog.Gathered(ctx, d)
+	return err
 }
 
 // copiesLeft asks all replicas of a stream. One that is taken for lost loses its entries. So it also asks nodes that are not
@@ -117,9 +156,12 @@ func (s *Server) explainRecovery(ctx context.Context, d catalog.Desc, nodes []st
 	top := &query.ExplainNode{Type: "Alter Stream", Relation: d.Name}
 	detail(top, "Safe", "no")
 	detail(top, "Reason", fmt.Sprintf("Entries that only %s have are lost.", strings.Join(r.lost, ", ")))
-	detail(top, "Claims Wait", r.claimsWait().String())
-	for _, n := range r.survivors {
-		status := r.left.reports[n].Status
+	detail(top, "Claims Wait", r.claimsWait(d).String())
+	byName := func(a, b replication.NodeID) int {
+		return strings.Compare(nodeName(snapshot, a), nodeName(snapshot, b))
+	}
+	for _, n := range slices.SortedFunc(maps.Keys(r.survivors), byName) {
+		status := r.survivors[n]
 		child := &query.ExplainNode{Type: "Replica", Relation: nodeName(snapshot, n)}
 		detail(child, "First Entry", fmt.Sprint(status.First))
 		detail(child, "Last Entry", fmt.Sprint(status.Flush))

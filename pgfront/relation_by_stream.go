@@ -21,7 +21,8 @@ type streamTable struct {
 type listing struct {
 	snapshot *catalog.Snapshot
 	streams  []catalog.Desc
-	columns  []bool // as in relation.ScanSpec
+	names    []query.Value // the names that the query asks for; nil: all
+	columns  []bool        // as in relation.ScanSpec
 }
 
 // needs reports whether the query looks at one of the columns from..to, so that other nodes must be
@@ -41,7 +42,8 @@ func (t *streamTable) Scan(ctx context.Context, spec relation.ScanSpec) (relatio
 		if len(spec.Keys) == 0 {
 			l.streams = slices.Collect(l.snapshot.Streams())
 		} else {
-			l.streams = streamsNamed(l.snapshot, spec.Keys[0].Values)
+			l.names = append([]query.Value{}, spec.Keys[0].Values...)
+			l.streams = streamsNamed(l.snapshot, l.names)
 		}
 		l.streams = t.session.seen(l.streams)
 		return t.list(ctx, l)

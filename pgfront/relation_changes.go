@@ -19,11 +19,15 @@ var changesDesc = relation.SystemDesc("changes", systemOID+7,
 // listChanges shows the streams whose members change, and those that have to leave a node.
 func (w *systemSchema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	snapshot := w.server.cfg.Catalog.Snapshot()
-	moving := w.session.seen(snapshot.Moving())
+	moving := w.session.seen(slices.Concat(snapshot.Moving(), snapshot.Filling()))
 	all := slices.Concat(moving, w.session.seen(w.server.cfg.Catalog.Waiting()))
 	rows := make([][]query.Value, len(all))
 	return rows, inParallel(ctx, len(all), func(i int) {
-		rows[i] = w.changeRow(ctx, snapshot, all[i], i >= len(moving))
+		if d := all[i]; i < len(moving) && (d.Config.Old == nil || d.Gathers()) {
+			rows[i] = w.handoverRow(ctx, snapshot, d)
+		} else {
+			rows[i] = w.changeRow(ctx, snapshot, d, i >= len(moving))
+		}
 	})
 }
 
@@ -51,6 +55,26 @@ func (w *systemSchema) changeRow(ctx context.Context, snapshot *catalog.Snapshot
 		detail = "None of the old members has all entries. If the missing ones are lost, use TRIM STREAM beyond them."
 	}
 	return []query.Value{datum.String(d.Name), old, members, datum.String(state), number(missing), datum.String(detail)}
+}
+
+// handoverRow shows a stream that has its new members, which may not be complete yet, or that is being recovered. Its old
+// members are all nodes whose copies count.
+func (w *systemSchema) handoverRow(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc) []query.Value {
+	old := datum.TextArray(nodeNames(snapshot, slices.Concat(d.Config.Nodes(), snapshot.Sources(d).Former)))
+	if d.Gathers() {
+		return []query.Value{datum.String(d.Name), old, datum.Null, datum.String("recovering"), number(0), datum.String(w.server.cfg.Catalog.GatheringDetail(snapshot, d))}
+	}
+	c := w.server.copiesOf(ctx, d, anyNode)
+	missing, detail := uint64(0), ""
+	for _, m := range d.Config.Members {
+		if missing += c.missing(m); !c.answers(m) {
+			detail = cmp.Or(detail, fmt.Sprintf("The replica on node %s does not answer.", nodeName(snapshot, m)))
+		}
+	}
+	if detail == "" && len(snapshot.Sources(d).Former) == 0 && c.lackEntries(d.Config.Members) {
+		detail = "None of the members has all entries. If the missing ones are lost, use TRIM STREAM beyond them."
+	}
+	return []query.Value{datum.String(d.Name), old, datum.TextArray(nodeNames(snapshot, d.Config.Members)), datum.String("copying"), number(missing), datum.String(detail)}
 }
 
 // nodeNames returns the names of nodes, sorted.

@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/walle-log/walle/engine"
@@ -14,34 +15,56 @@ import (
 var replicasDesc = relation.SystemDesc("replicas", systemOID+3,
 	text("stream"), text("node"), column("reached", datum.BoolOID), bigint("flush"), bigint("commit"), bigint("first"),
 	bigint("gaps"), bigint("missing"), bigint("lag"), bigint("term"), text("damage"),
-	bigint("verified_to"), column("verified_at", datum.TimestamptzOID), bigint("damaged"), bigint("repaired"))
+	bigint("verified_to"), column("verified_at", datum.TimestamptzOID), bigint("damaged"), bigint("repaired"),
+	text("state"), bigint("bytes"))
 
-// listReplicas shows how every replica of every stream stands. What cannot be
+// listReplicas shows how every replica of every stream stands, and then the copies that are set aside. What cannot be
 // known of one is null.
 func (w *systemSchema) listReplicas(ctx context.Context, l listing) ([][]query.Value, error) {
-	var rows [][]query.Value
-	if !l.needs(2, 14) {
-		for _, d := range l.streams {
-			for _, n := range d.Config.Nodes() {
-				rows = append(rows, append([]query.Value{datum.String(d.Name), datum.String(nodeName(l.snapshot, n))}, make([]query.Value, 13)...))
-			}
-		}
-		return rows, nil
+	aside, frozen := w.listAside(ctx, l)
+	list, err := w.memberStatuses(ctx, l)
+	var scrubbed map[replicaKey]engine.Scrubbed
+	var sizes map[replicaKey]uint64
+	if l.needs(11, 14) {
+		scrubbed = askByNode(ctx, list, w.server.cfg.Engine.Scrubbed)
 	}
-	list, err := w.statuses(ctx, l.streams)
-	scrubbed := w.scrubbed(ctx, list)
+	if l.needs(16, 16) {
+		sizes = askByNode(ctx, list, w.server.cfg.Engine.Sizes)
+	}
+	var rows [][]query.Value
 	for _, st := range list {
 		var tail replication.EntryID
 		for _, r := range st.replicas {
 			tail = max(tail, r.Status.Commit)
 		}
 		for _, r := range st.replicas {
-			row := []query.Value{datum.String(st.desc.Name), datum.String(nodeName(l.snapshot, r.Node)), datum.Bool(r.Reached)}
-			row = append(row, standing(r, tail)...)
-			rows = append(rows, append(row, verified(scrubbed[replicaKey{r.Node, st.desc.ID}])...))
+			key, size := replicaKey{r.Node, st.desc.ID}, datum.Null
+			if bytes, known := sizes[key]; known {
+				size = number(bytes)
+			}
+			if !frozen[key] {
+				rows = append(rows, slices.Concat(
+					[]query.Value{datum.String(st.desc.Name), datum.String(nodeName(l.snapshot, r.Node)), datum.Bool(r.Reached)},
+					standing(r, tail), verified(scrubbed[key]), []query.Value{datum.String("member"), size}))
+			}
 		}
 	}
-	return rows, err
+	return append(rows, aside...), err
+}
+
+// memberStatuses asks the members of the listed streams, unless the query only wants to know which they are.
+func (w *systemSchema) memberStatuses(ctx context.Context, l listing) ([]statusOf, error) {
+	if l.needs(2, 14) || l.needs(16, 16) {
+		return w.statuses(ctx, l.streams)
+	}
+	list := make([]statusOf, len(l.streams))
+	for i, d := range l.streams {
+		list[i].desc = d
+		for _, n := range d.Config.Nodes() {
+			list[i].replicas = append(list[i].replicas, engine.ReplicaStatus{Node: n})
+		}
+	}
+	return list, nil
 }
 
 // standing is the columns from flush to damage.
@@ -61,8 +84,8 @@ func standing(r engine.ReplicaStatus, tail replication.EntryID) []query.Value {
 }
 
 // verified is the columns of the scrub.
-func verified(k *engine.Scrubbed) []query.Value {
-	if k == nil {
+func verified(k engine.Scrubbed) []query.Value {
+	if k == (engine.Scrubbed{}) {
 		return make([]query.Value, 4)
 	}
 	at := datum.Null
@@ -77,16 +100,13 @@ type replicaKey struct {
 	stream replication.StreamID
 }
 
-// scrubbedAtOnce is of how many streams a node is asked in one call.
-const scrubbedAtOnce = 8192
-
-// scrubbed asks the nodes what their scrubs know of replicas. One that does not
-// answer, or whose scrub is off, says nothing.
-func (w *systemSchema) scrubbed(ctx context.Context, list []statusOf) map[replicaKey]*engine.Scrubbed {
+// askByNode asks the nodes one question about each of their replicas, for many streams in a call. A node that does
+// not answer is left out.
+func askByNode[T any](ctx context.Context, list []statusOf, ask func(context.Context, replication.NodeID, []replication.StreamID) ([]T, error)) map[replicaKey]T {
 	type question struct {
 		node replication.NodeID
 		ids  []replication.StreamID
-		said []engine.Scrubbed
+		said []T
 	}
 	var questions []*question
 	open := make(map[replication.NodeID]*question)
@@ -96,7 +116,7 @@ func (w *systemSchema) scrubbed(ctx context.Context, list []statusOf) map[replic
 				continue
 			}
 			q := open[r.Node]
-			if q == nil || len(q.ids) == scrubbedAtOnce {
+			if q == nil || len(q.ids) == engine.SizesMax {
 				q = &question{node: r.Node}
 				open[r.Node] = q
 				questions = append(questions, q)
@@ -106,14 +126,12 @@ func (w *systemSchema) scrubbed(ctx context.Context, list []statusOf) map[replic
 	}
 	inParallel(ctx, len(questions), func(i int) {
 		q := questions[i]
-		q.said, _ = w.server.cfg.Engine.Scrubbed(ctx, q.node, q.ids) // not known is null
+		q.said, _ = ask(ctx, q.node, q.ids) // not known is null
 	})
-	known := make(map[replicaKey]*engine.Scrubbed)
+	known := make(map[replicaKey]T)
 	for _, q := range questions {
-		for i := range q.said {
-			if k := &q.said[i]; *k != (engine.Scrubbed{}) {
-				known[replicaKey{q.node, q.ids[i]}] = k
-			}
+		for i, said := range q.said {
+			known[replicaKey{q.node, q.ids[i]}] = said
 		}
 	}
 	return known

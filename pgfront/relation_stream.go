@@ -48,7 +48,10 @@ func (r *streamRelation) named(ctx context.Context, read func(*streamRelation) e
 	}
 	cfg, linearizable := r.session.server.cfg, r.session.settings.get("read_consistency") == "linearizable"
 	for began := time.Now(); ; {
-		err := r.ownDecided(ctx)
+		err := r.session.server.gathered(ctx, r.desc.ID)
+		if err == nil {
+			err = r.ownDecided(ctx)
+		}
 		if err == nil && linearizable {
 			_, err = cfg.Engine.ReadPoint(ctx, r.desc.ID, r.desc.Config)
 		}

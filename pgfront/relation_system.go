@@ -111,13 +111,12 @@ func (w *systemSchema) listNodes(ctx context.Context) ([][]query.Value, error) {
 	return rows, nil
 }
 
-// nodeState is the state of a node, or "drained" when it has no replica any more.
+// nodeState is the state of a node, or "drained" when the cluster needs nothing that it has.
 func nodeState(snapshot *catalog.Snapshot, id replication.NodeID) string {
-	state := snapshot.StateOf(id)
-	if state == catalog.NodeDraining && snapshot.Replicas(id) == 0 {
+	if snapshot.Drained(id) {
 		return "drained"
 	}
-	return state.String()
+	return snapshot.StateOf(id).String()
 }
 
 func nodeName(snapshot *catalog.Snapshot, id replication.NodeID) string {

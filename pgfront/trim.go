@@ -60,6 +60,9 @@ func (s *session) trimStream(ctx context.Context, stmt *sql.TrimStream, to query
 	if err == nil {
 		err = s.mayUse(&desc, rights.Truncate)
 	}
+	if err == nil {
+		desc, err = s.server.cfg.Catalog.Gathered(ctx, desc)
+	}
 	if err != nil {
 		return nil, err
 	}

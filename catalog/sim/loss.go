@@ -65,7 +65,7 @@ func (s *session) recover(ctx context.Context, d catalog.Desc, survivors []*host
 	}
 	w.tell("%s recovers stream %d (%q, %v) from %v", s.process, d.ID, d.Name, d.Config, survivors)
 	w.recovers(d.ID, survivors)
-	_, err := s.catalog.RecoverStream(ctx, d, catalog.Best(named, reports))
+	_, err := s.catalog.RecoverStream(ctx, d, named)
 	if err == nil {
 		w.count(fmt.Sprint("recovery from ", min(len(survivors), 3)))
 	}

@@ -199,6 +199,9 @@ func (r *recovery) tell(left catalog.Left) {
 	fmt.Fprintf(r.out, "Without %s, the cluster goes on with the catalog of node %s.\n\n", names, r.self.Name)
 	line := func(what, text string) { fmt.Fprintf(r.out, "  %-16s%s\n", what, text) }
 	line("certain", "Everything on the remaining nodes is kept.")
+	if len(left.Nodes) > 1 {
+		line("waits", fmt.Sprintf("Streams can be used once %s run: any of them may have the newest entries.", r.names(left.Nodes)))
+	}
 	if l, ok, err := r.store.Load(replication.SystemStream); err == nil && ok && l.Tail != nil {
 		line("may be missing", fmt.Sprintf("changes of streams and nodes after %s", time.UnixMicro(l.Tail.AppendedAt).UTC().Format("2006-01-02 15:04:05 MST")))
 	} else if err == nil && !ok {
@@ -216,7 +219,7 @@ func (r *recovery) tell(left catalog.Left) {
 
 // tellUpgrades names the remaining nodes whose release cannot read a recovered catalog.
 func (r *recovery) tellUpgrades(lost []replication.NodeID) {
-	old := slices.DeleteFunc(r.catalog.OlderThan(catalog.VersionPlacement), func(n replication.NodeID) bool { return slices.Contains(lost, n) })
+	old := slices.DeleteFunc(r.catalog.OlderThan(catalog.VersionCopies), func(n replication.NodeID) bool { return slices.Contains(lost, n) })
 	if len(old) > 0 {
 		fmt.Fprintf(r.out, "  %-16sStart %s with this release: the older one cannot read a recovered catalog.\n", "upgrade", r.names(old))
 	}

@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
 )
 
 // verifyStep is how many bytes are checked between two updates of the progress.
@@ -87,7 +88,7 @@ func (v *dirVerify) readNames() {
 }
 
 func (v *dirVerify) name(id replication.StreamID) string {
-	if d, ok := v.names.StreamByID(id); ok {
+	if d, ok := v.names.StreamByID(node.StreamOf(id)); ok {
 		return d.Name
 	}
 	if id == replication.SystemStream {

@@ -109,11 +109,12 @@ type (
 	SetOwner struct{ To Role }
 )
 
-// AlterNode is ALTER NODE n DRAIN, or CANCEL.
+// AlterNode is ALTER NODE n DRAIN, CANCEL, or DISCARD COPY OF s.
 type AlterNode struct {
 	Source
 	Node  string
 	Drain bool
+	Discard string // the name of the stream
 }
 
 // DropNode is DROP NODE n [FORCE].

@@ -93,7 +93,11 @@ func (v *verbParser) nodeStatement(verb string, src Source) Statement {
 		return &DropNode{Source: src, Node: node, Force: v.maybe("force")}
 	}
 	s := &AlterNode{Source: src, Node: node, Drain: v.maybe("drain")}
-	if !s.Drain {
+	switch {
+	case s.Drain:
+	case v.maybe("discard", "copy", "of"):
+		s.Discard = v.identifier()
+	default:
 		v.word("cancel")
 	}
 	return s

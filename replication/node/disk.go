@@ -134,11 +134,7 @@ func (a *applier) haveBatch() bool {
 func (a *applier) do(jobs []diskJob) error {
 	for len(jobs) > 0 {
 		if first := &jobs[0]; first.drop != nil {
-			err := a.disk.storage.Drop(first.owner.stream)
-			if gone, ok := first.owner.shard.dropping.LoadAndDelete(first.owner.stream); ok {
-				close(gone.(chan struct{}))
-			}
-			first.drop <- err
+			first.drop <- a.disk.storage.Drop(first.owner.stream)
 			jobs = jobs[1:]
 			continue
 		}

@@ -1,6 +1,10 @@
 package node
 
-import "github.com/walle-log/walle/replication"
+import (
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
 
 // Configure tells this node's replica of a stream about a newer configuration, and the claims that
 // are still under way. Writers that serve are told by their own Configure.
@@ -30,13 +34,18 @@ func (w *Writer) Configure(config replication.Configuration) {
 	w.shard.inbox.putCommand(command{writer: w, kind: commandConfigure, config: config})
 }
 
-// UnhostBefore is like Unhost, but keeps a replica that has promised a term in configuration number
-// or a later one. A damaged replica does not know that; it is dropped only if damaged is true.
-func (n *Node) UnhostBefore(stream replication.StreamID, number replication.ConfigNumber, damaged bool) error {
-	return n.unhostIf(stream, func(s *shard) bool {
+// SetSources tells this node's replica of a stream which other nodes may have copies that are set aside.
+func (n *Node) SetSources(stream replication.StreamID, nodes []replication.NodeID) error {
+	s := n.shardOf(stream)
+	if len(n.Aside(stream)) > 0 {
+		nodes = append(slices.Clip(nodes), n.config.Self)
+	}
+	if !s.call(func() {
 		if r := s.replicas[stream]; r != nil {
-			return r.machine.State().Config.Number < number
+			s.step(&r.slot, replication.Sources{Nodes: nodes})
 		}
-		return damaged
-	})
+	}) {
+		return n.stopCause()
+	}
+	return nil
 }

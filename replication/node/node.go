@@ -2,6 +2,7 @@ package node
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -115,65 +116,6 @@ func (n *Node) stopCause() error {
 	return n.cause
 }
 
-// Host makes a replica of a stream on this node, unless there is one. If the storage holds a
-// damaged one, that is put into quarantine.
-func (n *Node) Host(stream replication.StreamID, config replication.Configuration) error {
-	if stream == 0 || !config.Has(n.config.Self) {
-		return fmt.Errorf("host stream %d on %v: this node is not a member of %v", stream, n.config.Self, config)
-	}
-	if _, ok := n.Progress(stream); ok {
-		return nil
-	}
-	// A former replica may still be on the disk, and about to be deleted.
-	s := n.shardOf(stream)
-	if dropped, ok := s.dropping.Load(stream); ok {
-		select {
-		case <-dropped.(chan struct{}):
-		case <-n.stopping:
-			return n.cause
-		}
-	}
-	// The storage may hold a stream that it could not list.
-	r, err := n.load(stream)
-	if err != nil {
-		return err
-	}
-	if !s.call(func() { s.host(stream, config, r) }) {
-		return n.stopCause()
-	}
-	return nil
-}
-
-// Unhost stops the replica of a stream and drops its stored data. If the node stops first, the
-// data may be there still.
-func (n *Node) Unhost(stream replication.StreamID) error {
-	return n.unhostIf(stream, func(*shard) bool { return true })
-}
-
-func (n *Node) unhostIf(stream replication.StreamID, is func(*shard) bool) error {
-	s := n.shardOf(stream)
-	dropped := make(chan error, 1)
-	if !s.call(func() {
-		if is(s) {
-			s.unhost(stream, dropped)
-		} else {
-			dropped <- nil
-		}
-	}) {
-		return n.stopCause()
-	}
-	var err error
-	select {
-	case err = <-dropped:
-	case <-n.stopping:
-		err = n.cause
-	}
-	if err != nil {
-		return fmt.Errorf("unhost stream %d: %w", stream, err)
-	}
-	return nil
-}
-
 // shardOf is the shard that owns a stream's machines. Stream ids are given out in sequence. The
 // multiplication spreads them over the shards, even if the busy ones follow a pattern.
 func (n *Node) shardOf(stream replication.StreamID) *shard {
@@ -201,8 +143,8 @@ func (n *Node) Progress(stream replication.StreamID) (*Progress, bool) {
 	return p.(*Progress), true
 }
 
-// Hosted lists the streams that have a replica on this node, damaged or not.
-func (n *Node) Hosted() (ids []replication.StreamID) {
+// Stored lists the streams that have a replica on this node, damaged or not, or a copy that is set aside.
+func (n *Node) Stored() (ids []replication.StreamID) {
 	list := func(id, _ any) bool {
 		ids = append(ids, id.(replication.StreamID))
 		return true
@@ -210,8 +152,10 @@ func (n *Node) Hosted() (ids []replication.StreamID) {
 	for _, s := range n.shards {
 		s.progress.Range(list)
 		s.quarantine.Range(list)
+		s.aside.Range(list)
 	}
-	return ids
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // Held is the memory that a node uses for its writers' entries, in bytes.

@@ -245,9 +245,9 @@ func TestAsk(t *testing.T) {
 	})
 }
 
-// Unhost leaves nothing of a replica, and late reports of the disk do not reach a new replica
+// Delete leaves nothing of a replica, and late reports of the disk do not reach a new replica
 // of the same stream.
-func TestUnhost(t *testing.T) {
+func TestDelete(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 1)
 		w := c.claim(1, stream, node.ClaimWait)
@@ -256,7 +256,7 @@ func TestUnhost(t *testing.T) {
 		r.wait(100)
 		p, _ := c.nodes[1].Progress(stream)
 		changed := p.Changed()
-		if err := c.nodes[1].Unhost(stream); err != nil {
+		if err := c.nodes[1].Delete(stream, node.ReasonDropped); err != nil {
 			t.Fatal(err)
 		}
 		<-changed
@@ -378,37 +378,5 @@ func TestStrayMessages(t *testing.T) {
 		r := newReplies()
 		appendN(t, w, r, 1, 1)
 		inOrder(t, r.wait(1), 1, replication.Applied)
-	})
-}
-
-// slowDrop is a memory that drops a replica only after some time.
-type slowDrop struct{ *memory }
-
-func (s slowDrop) Drop(id replication.StreamID) error {
-	time.Sleep(time.Second)
-	return s.memory.Drop(id)
-}
-
-// A node that leaves a stream may become a member again at once. The new replica must not begin with what
-// is about to be deleted: it would count as a copy of entries that are gone.
-func TestHostDuringUnhost(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		alone := replication.Configuration{Number: 1, Members: []replication.NodeID{1}}
-		m := newMemory()
-		m.streams[5] = &stored{state: replication.State{Config: alone, First: 10, Base: replication.Position{ID: 9}}, commit: 9}
-		n := openOn(t, slowDrop{m})
-		left := make(chan error, 1)
-		go func() { left <- n.Unhost(5) }()
-		synctest.Wait() // until the storage begins to drop it
-		if err := n.Host(5, alone); err != nil {
-			t.Fatal(err)
-		}
-		if err := <-left; err != nil {
-			t.Fatal(err)
-		}
-		p, ok := n.Progress(5)
-		if !ok || p.Tail() != 0 {
-			t.Fatalf("hosted %v; the log that was deleted goes on after %d", ok, p.Tail())
-		}
 	})
 }

@@ -7,7 +7,7 @@ import "github.com/walle-log/walle/replication"
 // If it started with an empty log, it could promise the same term to another claim, or a
 // claim could miss entries that a majority held. It would be an erased disk under an old
 // name. So the node answers every request for it with a refusal, and to the other members
-// it is down. The stored data stays until the stream is dropped.
+// it is down. The stored data stays until there is a Reason to delete it.
 
 // Quarantined returns why the replica of a stream on this node is in quarantine; nil if it is
 // not.
@@ -25,6 +25,6 @@ func (s *shard) addRestored(stream replication.StreamID, r restored) {
 		s.quarantine.Store(stream, r.damage)
 		s.node.config.Logger.Error("replica is damaged and takes no part in its stream", "stream", stream, "error", r.damage.Error())
 	case r.machine != nil:
-		s.add(stream, r.machine, r.gaps)
+		s.add(stream, r.machine, r.log.State.Gaps)
 	}
 }

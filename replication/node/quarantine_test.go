@@ -92,8 +92,7 @@ func TestQuarantine(t *testing.T) {
 					}
 				}
 				// Dropping the stream ends the quarantine.
-				// Dropping the stream is the way out.
-				if err := n.Unhost(5); err != nil {
+				if err := n.Delete(5, node.ReasonDropped); err != nil {
 					t.Fatal(err)
 				}
 				if m.streams[5] != nil || n.Quarantined(5) != nil {

@@ -18,6 +18,11 @@ type replica struct {
 	later []gapsAt
 
 	disk diskMark // used by the disk goroutine
+
+	// A copy that is set aside has no machine. Each of its reads and writes belongs to a stand-in: a replica
+	// that is gone, and has one of these.
+	durable chan struct{}         // closed when the write is synced
+	fetch   *replication.Envelope // the request that the read answers
 }
 
 // gapsAt holds the gaps that a replica has from write seq on.

@@ -37,7 +37,11 @@ func (n *Node) restore() error {
 		return err
 	}
 	for i, r := range loaded {
-		n.shardOf(streams[i]).addRestored(streams[i], r)
+		if stream := StreamOf(streams[i]); stream != streams[i] {
+			n.addCopy(Copy{Key: streams[i], Log: r.log, Damage: r.damage, Void: true})
+		} else {
+			n.shardOf(stream).addRestored(stream, r)
+		}
 	}
 	return nil
 }
@@ -45,7 +49,7 @@ func (n *Node) restore() error {
 // restored is what storage holds of a replica: nothing, a machine, or damaged data.
 type restored struct {
 	machine *replication.Replica
-	gaps    []replication.Gap
+	log     replication.Loaded
 	damage  error
 }
 
@@ -71,5 +75,5 @@ func (n *Node) load(stream replication.StreamID) (r restored, err error) {
 		}
 	}()
 	m := replication.RestoreReplica(n.config.Self, stream, l, n.config.Clock.Now())
-	return restored{machine: m, gaps: l.State.Gaps}, nil
+	return restored{machine: m, log: l}, nil
 }

@@ -87,11 +87,15 @@ func (s *shard) stepArrivals() {
 		if !d.owner.gone {
 			d.owner.synced(d.seq)
 			s.step(&d.owner.slot, replication.Synced{Seq: d.seq})
+		} else if d.owner.durable != nil {
+			close(d.owner.durable)
 		}
 	}
 	for _, a := range s.in.reads {
 		if !a.owner.gone {
 			s.step(&a.owner.slot, a.done)
+		} else if a.owner.fetch != nil {
+			s.send(replication.AnswerFromCopy(*a.owner.fetch, a.done))
 		}
 	}
 	for i := range s.in.messages {
@@ -125,6 +129,7 @@ func (s *shard) receive(e *replication.Envelope) {
 func (s *shard) receiveReplica(e *replication.Envelope) {
 	r := s.replicas[e.Stream]
 	switch {
+	case s.fetchFromCopy(r, e):
 	case r == nil && s.node.Quarantined(e.Stream) != nil:
 		s.refuse(e, replication.RefusedDamaged)
 	case r == nil:
@@ -206,6 +211,9 @@ func (s *shard) stepMachine(m *slot, in replication.Input) {
 func (s *shard) collectReplica(r *replica) {
 	for i := range s.out.Writes {
 		r.wrote(&s.out.Writes[i])
+		if first := s.out.Writes[i].Below; first > 0 {
+			s.node.logTrim(r.stream, first)
+		}
 		s.writes = append(s.writes, diskJob{owner: r, write: s.out.Writes[i]})
 	}
 	for _, read := range s.out.Reads {

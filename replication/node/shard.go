@@ -19,7 +19,7 @@ type shard struct {
 
 	progress   sync.Map // StreamID -> *Progress, for readers
 	quarantine sync.Map // StreamID -> error: why the replica is in quarantine; for readers
-	dropping   sync.Map // StreamID -> chan struct{}: closed when the data of a replica that has left are deleted
+	aside      sync.Map // StreamID -> []Copy, never changed in place; for readers
 
 	// Only the owner uses the fields from here on.
 	replicas  map[replication.StreamID]*replica
@@ -125,45 +125,12 @@ func (s *shard) call(f func()) bool {
 	return true
 }
 
-// host adds a replica, restored or new, unless there is one.
-func (s *shard) host(stream replication.StreamID, config replication.Configuration, r restored) {
-	if s.replicas[stream] != nil || s.node.Quarantined(stream) != nil {
-		return
-	}
-	if r.machine == nil && r.damage == nil {
-		r.machine = replication.NewReplica(s.node.config.Self, stream, config, s.node.config.Clock.Now())
-	}
-	s.addRestored(stream, r)
-	if added := s.replicas[stream]; added != nil {
-		s.notifyReplica(added)
-	}
-}
-
 // add starts to run a machine.
 func (s *shard) add(stream replication.StreamID, m *replication.Replica, gaps []replication.Gap) {
 	r := newReplica(s, stream, m, gaps)
 	s.replicas[stream] = r
 	s.progress.Store(stream, r.progress)
 	s.touch(&r.slot)
-}
-
-// unhost removes a replica. The disk goroutine drops the stored data after all writes of the
-// replica, and reports to dropped.
-func (s *shard) unhost(stream replication.StreamID, dropped chan error) {
-	r := s.replicas[stream]
-	if r == nil && s.node.Quarantined(stream) == nil {
-		dropped <- nil
-		return
-	}
-	s.dropping.Store(stream, make(chan struct{})) // before the replica disappears: see Host
-	if r != nil {
-		delete(s.replicas, stream)
-		s.forget(r)
-	} else {
-		s.quarantine.Delete(stream)
-		r = &replica{shard: s, stream: stream}
-	}
-	s.writes = append(s.writes, diskJob{owner: r, drop: dropped})
 }
 
 // forget marks a replica as gone.

@@ -14,7 +14,7 @@ func nameMutants() []mutant {
 		{name: "a start forgets the tombstones that it reads", dir: "catalog", file: "follow.go", rests: "what is dropped is gone", hunter: nodes, quick: true,
 			old: "u.dropped = append(u.dropped, id)\n", new: "\n"},
 		{name: "a node that has missed trimmed tombstones keeps the replicas", dir: "catalog", file: "overtake.go", rests: "what is dropped is gone", hunter: nodes, quick: true,
-			old: "u.dropped = append(u.dropped, f.now.droppedSince(&u.fold.now, c.cfg.Engine.Hosted())...)\n", new: "\n"},
+			old: "u.dropped = append(u.dropped, f.now.droppedSince(&u.fold.now, c.cfg.Engine.Stored())...)\n", new: "\n"},
 		{name: "a start hosts what the saved catalog lists", dir: "catalog", file: "follow.go", rests: "what is dropped is gone", hunter: nodes, quick: true,
 			old: "point, err := c.cfg.Engine.ReadPoint(ctx, replication.SystemStream, c.system)\n",
 			new: "point, err := replication.EntryID(0), error(nil)\n"},

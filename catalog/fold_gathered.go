@@ -1,0 +1,135 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Gathering is the first half of a recovery. The stream stands still: all nodes set their replicas aside, so that
+// these do not change while they are compared (gather.go). A streamGathered ends it.
+type Gathering struct {
+	Since replication.EntryID  // the version of the catalog at which it began; 0: there is none
+	Nodes []replication.NodeID // whose copies count
+	// Stale says that the catalog was recovered, so the stream may have had later configurations than the catalog knows.
+	Stale bool
+}
+
+// Gathers reports whether d waits for the end of a recovery.
+func (d Desc) Gathers() bool { return d.Gathering.Since > 0 }
+
+// streamGathered lets a stream go on with what its nodes have. It has no effect unless the stream's Gathering began
+// at Since.
+type streamGathered struct {
+	ID       replication.StreamID
+	Since    replication.EntryID
+	Config   replication.Configuration
+	Recovery Recovery
+	Handover Handover
+}
+
+// streamFound brings back a stream that was created after the last change in a recovered catalog. Its name
+// and options are lost, but a node has its entries.
+type streamFound struct {
+	ID   replication.StreamID
+	Node replication.NodeID
+}
+
+func (c *streamGathered) encode(e *encoder) {
+	e.uvarint(uint64(c.ID))
+	e.uvarint(uint64(c.Since))
+	e.configuration(c.Config)
+	e.recovery(c.Recovery)
+	e.handover(c.Handover)
+}
+
+func (c *streamGathered) decode(d *decoder) {
+	c.ID = replication.StreamID(d.uvarint())
+	c.Since = replication.EntryID(d.uvarint())
+	c.Config, c.Recovery, c.Handover = d.configuration(), d.recovery(), d.handover()
+}
+
+func (c *streamFound) encode(e *encoder) {
+	e.uvarint(uint64(c.ID))
+	e.fixed64(uint64(c.Node))
+}
+
+func (c *streamFound) decode(d *decoder) {
+	c.ID = replication.StreamID(d.uvarint())
+	c.Node = replication.NodeID(d.fixed64())
+}
+
+func (e *encoder) gathering(g Gathering) {
+	e.uvarint(uint64(g.Since))
+	e.members(g.Nodes)
+	e.bool(g.Stale)
+}
+
+func (d *decoder) gathering() Gathering {
+	return Gathering{Since: replication.EntryID(d.uvarint()), Nodes: d.members(), Stale: d.byte() == 1}
+}
+
+// gather begins the Gathering of a stream.
+func (f *fold) gather(d Desc, nodes []replication.NodeID, stale bool) outcome {
+	d.Gathering = Gathering{Since: f.now.version, Nodes: nodes, Stale: stale || d.Gathering.Stale}
+	f.put(&d)
+	return outcome{desc: d}
+}
+
+// Remaining lists the nodes that are not dropped.
+func (s *Snapshot) Remaining() []replication.NodeID {
+	var nodes []replication.NodeID
+	for i := range s.nodes {
+		nodes = append(nodes, s.nodes[i].ID)
+	}
+	return except(nodes, s.dropped)
+}
+
+func (f *fold) gathered(c *streamGathered) outcome {
+	old, ok := f.now.byID.Get(c.ID)
+	switch {
+	case !ok:
+		return outcome{err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+	case !old.Gathers() || old.Gathering.Since != c.Since || !f.now.knows(c.Config.Nodes()):
+		return outcome{desc: *old, err: errMovedOn}
+	}
+	d := *old
+	d.Config, d.Recovery, d.Handover, d.Gathering = c.Config, c.Recovery, c.Handover, Gathering{}
+	d.Pinned = d.Pinned && slices.Equal(d.Config.Members, old.Config.Members)
+	f.load(old, -1)
+	f.load(&d, 1)
+	f.put(&d)
+	return outcome{desc: d}
+}
+
+// knows reports whether all of some nodes are in the catalog.
+func (s *Snapshot) knows(nodes []replication.NodeID) bool {
+	return !slices.ContainsFunc(nodes, func(n replication.NodeID) bool { return s.nodeIndex(n) < 0 })
+}
+
+func (f *fold) found(e *replication.Entry, c *streamFound) outcome {
+	if !f.now.mayHaveLost(c.ID) {
+		return outcome{err: errMovedOn}
+	}
+	members := []replication.NodeID{c.Node}
+	created := &streamCreated{Name: fmt.Sprintf("lost_and_found_%d", c.ID), Members: members, Lease: LeaseDefault, Owner: rights.Bootstrap}
+	out := f.add(e, created, c.ID, replication.Configuration{Number: 1, Members: members})
+	if out.err != nil {
+		return out
+	}
+	return f.gather(out.desc, f.now.Remaining(), true)
+}
+
+// mayHaveLost reports whether the catalog does not know a stream, and may have lost it in a recovery.
+func (s *Snapshot) mayHaveLost(id replication.StreamID) bool {
+	return firstStream < id && id <= s.unseen+firstStream && !s.lists(id)
+}
+
+// lists reports whether the catalog has a stream, perhaps one that is being restored.
+func (s *Snapshot) lists(id replication.StreamID) bool {
+	_, ok := s.described(id)
+	return ok || slices.ContainsFunc(s.restoring, func(r restoring) bool { return r.id == id })
+}

@@ -1,0 +1,151 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+const (
+	// gatherEvery is how often nodes that have not answered are asked again.
+	gatherEvery = 250 * time.Millisecond
+	// gatheredAtOnce is about how many streams the nodes are asked in one call.
+	gatheredAtOnce = 1024
+)
+
+// gather ends the Gatherings of streams, and brings back those that a recovered catalog has lost, until ctx ends. Every
+// node does so. They all get the same answers, and only the first decision counts.
+func (c *Catalog) gather(ctx context.Context) {
+	if c.awaitCaughtUp(ctx) != nil {
+		return
+	}
+	var searched replication.StreamID
+	for {
+		replaced, s := c.Watch(), c.Snapshot()
+		if searched != s.unseen && s.cluster >= VersionCopies && c.findLost(ctx, s) {
+			searched = s.unseen
+		}
+		var again <-chan time.Time
+		if s.gathering.Len() > 0 || searched != s.unseen {
+			c.gatherOnce(ctx, s)
+			replaced, again = nil, time.After(gatherEvery)
+		}
+		select {
+		case <-replaced:
+		case <-again:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// gatherOnce decides about the streams whose nodes all answer.
+func (c *Catalog) gatherOnce(ctx context.Context, s *Snapshot) {
+	ready := slices.DeleteFunc(s.gathering.Values(), func(d *Desc) bool {
+		return slices.ContainsFunc(s.awaited(*d), func(n replication.NodeID) bool { return n != c.cfg.Self.ID && !c.cfg.Alive(n) })
+	})
+	for streams := range slices.Chunk(ready, gatheredAtOnce) {
+		var ids []replication.StreamID
+		var nodes []replication.NodeID
+		for _, d := range streams {
+			ids, nodes = append(ids, d.ID), except(slices.Concat(nodes, s.awaited(*d)), nil)
+		}
+		answers := c.askCopies(ctx, nodes, copiesRequest{Version: s.version, Streams: ids})
+		var proposing errgroup.Group
+		proposing.SetLimit(proposedAtOnce)
+		for _, d := range streams {
+			if found, ok := answers.remainsOf(d.ID, s.awaited(*d)); ok {
+				proposing.Go(func() error { c.endGathering(ctx, s.goOn(*d, found)); return nil })
+			}
+		}
+		_ = proposing.Wait() // it returns no errors
+	}
+}
+
+// remainsOf returns what some nodes have of a stream; ok is false if one has not answered.
+func (k Kept) remainsOf(id replication.StreamID, nodes []replication.NodeID) (found remains, ok bool) {
+	found = make(remains)
+	for _, n := range nodes {
+		streams, answered := k[n]
+		if !answered {
+			return nil, false
+		}
+		if copies := streams[id]; copies != nil {
+			found[n] = copies
+		}
+	}
+	return found, true
+}
+
+func (c *Catalog) endGathering(ctx context.Context, next *streamGathered) {
+	if d, _ := c.Snapshot().StreamByID(next.ID); d.Gathering.Since != next.Since {
+		return // another node was faster
+	}
+	if out, err := c.propose(ctx, "alter", next); err == nil {
+		c.cfg.Logger.Info("a stream goes on after a recovery", "stream", out.desc.Name, "configuration", out.desc.Config)
+	}
+}
+
+// findLost gives names to the streams of which this node has entries, and which s has lost. It reports whether
+// that is done.
+func (c *Catalog) findLost(ctx context.Context, s *Snapshot) (done bool) {
+	for _, id := range c.cfg.Engine.Stored() {
+		if !s.mayHaveLost(id) || !slices.ContainsFunc(c.cfg.Engine.Copies(id, false), func(c engine.Copy) bool { return !c.Void && c.Tail > 0 }) {
+			continue
+		}
+		switch out, err := c.propose(ctx, "create", &streamFound{ID: id, Node: c.cfg.Self.ID}); {
+		case err == nil:
+			c.cfg.Logger.Warn("the recovered catalog has lost the name of a stream, which gets a new one", "stream", out.desc.Name)
+		case err != error(errMovedOn) && engine.KindOf(err) != engine.KindExists:
+			return false
+		}
+	}
+	return true
+}
+
+// gatherPatience is how long a statement waits for the end of a Gathering.
+const gatherPatience = 3 * time.Second
+
+// Gathered returns d once it does not wait for the end of a recovery. Until then it is not known which
+// entries it has.
+func (c *Catalog) Gathered(ctx context.Context, d Desc) (Desc, error) {
+	if !d.Gathers() {
+		return d, nil
+	}
+	late := time.After(gatherPatience)
+	for {
+		replaced, s := c.Watch(), c.Snapshot()
+		now, ok := s.StreamByID(d.ID)
+		switch {
+		case !ok:
+			return d, &engine.Error{Op: "read", Kind: engine.KindNoStream, Stream: d.ID, Name: d.Name}
+		case !now.Gathers():
+			return now, nil
+		}
+		select {
+		case <-replaced:
+		case <-late:
+			return now, &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name, Detail: c.GatheringDetail(s, now), Hint: HintGathering}
+		case <-ctx.Done():
+			return now, c.ended(ctx, "read")
+		}
+	}
+}
+
+// HintGathering says what to do about a Gathering that does not end.
+const HintGathering = "Start all remaining nodes. If one is lost for good as well, use DROP NODE … FORCE."
+
+// GatheringDetail says what the Gathering of d waits for.
+func (c *Catalog) GatheringDetail(s *Snapshot, d Desc) string {
+	silent := slices.DeleteFunc(s.awaited(d), func(n replication.NodeID) bool { return n == c.cfg.Self.ID || c.cfg.Alive(n) })
+	if len(silent) == 0 {
+		return "The recovery of the stream is comparing the remaining copies."
+	}
+	return fmt.Sprintf("The recovery of the stream waits for nodes that may have its newest entries: %s.", s.names(silent))
+}

@@ -1,0 +1,156 @@
+package catalog
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// The catalog does not list the copies that are set aside: only their nodes know them. Both calls send a
+// copiesRequest as JSON.
+const (
+	methodCopies  = callPrefix + "copies"  // the answer is JSON, a list of engine.Copy
+	methodDiscard = callPrefix + "discard" // the answer is empty
+)
+
+type copiesRequest struct {
+	Version replication.EntryID    // the node answers once it has acted on all changes up to this one
+	Streams []replication.StreamID // nil: all
+	Sizes   bool
+}
+
+// Kept has the copies that are set aside or damaged, by node and stream. A node that has not answered is left out.
+type Kept map[replication.NodeID]map[replication.StreamID][]engine.Copy
+
+// Kept asks all connected nodes for the copies that they keep of some streams of s; with nil, of all streams, also
+// those that s does not know.
+func (c *Catalog) Kept(ctx context.Context, s *Snapshot, streams []replication.StreamID) Kept {
+	ctx, cancel := context.WithTimeout(ctx, 2*directTimeout)
+	defer cancel()
+	nodes := slices.DeleteFunc(s.Remaining(), func(n replication.NodeID) bool { return n != c.cfg.Self.ID && !c.cfg.Alive(n) })
+	return c.askCopies(ctx, nodes, copiesRequest{Streams: streams, Sizes: true})
+}
+
+func (c *Catalog) askCopies(ctx context.Context, nodes []replication.NodeID, req copiesRequest) Kept {
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	kept := make(Kept)
+	for _, n := range nodes {
+		asking.Go(func() {
+			var list []engine.Copy
+			if body, err := c.callCopies(ctx, n, methodCopies, req); err != nil || json.Unmarshal(body, &list) != nil {
+				return // such as a node of an older release
+			}
+			streams := make(map[replication.StreamID][]engine.Copy)
+			for _, c := range list {
+				streams[c.Stream] = append(streams[c.Stream], c)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			kept[n] = streams
+		})
+	}
+	asking.Wait()
+	return kept
+}
+
+// Kept describes a stream of which a node may keep a copy: the system stream too, or one that the catalog has lost, whose
+// name is then made of its id.
+func (s *Snapshot) Kept(id replication.StreamID) Desc {
+	if d, ok := s.described(id); ok {
+		return d
+	}
+	return Desc{ID: id, Name: fmt.Sprintf(unknownName, id)}
+}
+
+const unknownName = "(stream %d)"
+
+// KeptID is the inverse of Kept.
+func (s *Snapshot) KeptID(name string) (id replication.StreamID, ok bool) {
+	if d, ok := s.Stream(name); ok {
+		return d.ID, true
+	}
+	if name == SystemName {
+		return replication.SystemStream, true
+	}
+	_, err := fmt.Sscanf(name, unknownName, &id)
+	return id, err == nil && s.Kept(id).Name == name
+}
+
+// DiscardCopies deletes the copies of a stream that are set aside on a node, because an operator says so.
+func (c *Catalog) DiscardCopies(ctx context.Context, s *Snapshot, n Node, id replication.StreamID) error {
+	if err := c.requires(ctx, VersionCopies, "DISCARD"); err != nil {
+		return err
+	}
+	_, err := c.callCopies(ctx, n.ID, methodDiscard, copiesRequest{Version: s.version, Streams: []replication.StreamID{id}})
+	if err != nil && engine.KindOf(err) != engine.KindInvalid && ctx.Err() == nil {
+		return &engine.Error{Op: "discard", Kind: engine.KindInvalid, Err: err,
+			Detail: fmt.Sprintf("Node %s does not answer.", n.Name), Hint: "Start the node, and repeat the statement."}
+	}
+	return err
+}
+
+func (c *Catalog) callCopies(ctx context.Context, n replication.NodeID, method string, req copiesRequest) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	body, err := json.Marshal(req)
+	switch {
+	case err != nil:
+		return nil, err
+	case n == c.cfg.Self.ID:
+		return c.serveCopies(ctx, method, body)
+	}
+	body, err = c.cfg.Peers.Call(ctx, n, method, body)
+	return body, engine.FromPeer(err)
+}
+
+// serveCopies answers methodCopies and methodDiscard.
+func (c *Catalog) serveCopies(ctx context.Context, method string, body []byte) ([]byte, error) {
+	var req copiesRequest
+	if err := json.Unmarshal(body, &req); err != nil || method == methodDiscard && len(req.Streams) != 1 {
+		return nil, &engine.Error{Op: "call", Kind: engine.KindInvalid, Err: errMalformed}
+	}
+	s := c.Snapshot()
+	if req.Version > 0 {
+		err := c.awaitCaughtUp(ctx)
+		if err == nil {
+			s, err = c.waitVersion(ctx, req.Version)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if method == methodDiscard {
+		return nil, c.discard(s, req.Streams[0])
+	}
+	if req.Streams == nil {
+		req.Streams = c.cfg.Engine.Stored()
+	}
+	var list []engine.Copy
+	for _, id := range req.Streams {
+		list = append(list, c.cfg.Engine.Copies(id, req.Sizes)...)
+	}
+	return json.Marshal(list)
+}
+
+// discard deletes this node's copies of a stream, unless the stream may still need them.
+func (c *Catalog) discard(s *Snapshot, id replication.StreamID) error {
+	self := c.cfg.Self
+	d, _ := s.described(id)
+	usable := slices.ContainsFunc(c.cfg.Engine.Copies(id, false), engine.Copy.Usable)
+	if d.Gathers() || usable && slices.Contains(d.Handover.Former, self.ID) {
+		return invalid(fmt.Sprintf("The members of the stream may still need the copy on node %s.", self.Name),
+			"The node deletes it by itself when they are complete. walle.changes shows the progress.")
+	}
+	discarded, err := c.cfg.Engine.Discard(id, d.Config)
+	if err == nil && discarded == 0 {
+		return invalid(fmt.Sprintf("Node %s has no copy of the stream that is set aside.", self.Name),
+			"walle.replicas shows the copies. To remove the replica of a member, use ALTER STREAM … SET (members = …).")
+	}
+	return err
+}

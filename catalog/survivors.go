@@ -1,0 +1,116 @@
+package catalog
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// remains is what the nodes of a Gathering have of its stream. A node without a copy is left out.
+type remains map[replication.NodeID][]engine.Copy
+
+// goOn decides how a stream goes on with its remains. No committed entry in them is lost: the members have
+// the log that includes all others, and the other copies fill its gaps.
+func (s *Snapshot) goOn(d Desc, found remains) *streamGathered {
+	newest := found.newest(d)
+	holders := found.usable(newest, d.Config.Recovered)
+	next := &streamGathered{ID: d.ID, Since: d.Gathering.Since, Config: newest, Recovery: d.Recovery}
+	number := newest.Number + 1
+	if d.Gathering.Stale {
+		number = newest.Number + unseen
+	}
+	survivors := slices.Sorted(maps.Keys(holders))
+	// Any later configuration needs the promises of a majority of this one. So if a majority shows none, none has served.
+	whole := d.Gathering.Stale && s.knows(newest.Nodes()) && newest.Majority(func(n replication.NodeID) bool { _, ok := holders[n]; return ok })
+	if !whole {
+		var members []replication.NodeID
+		if members, survivors = holders.choose(); members == nil { // it was never claimed, or all that had entries are lost
+			members = except(newest.Nodes(), slices.Concat(except(newest.Nodes(), s.awaited(d)), slices.Collect(maps.Keys(found))))
+			survivors = members
+		}
+		if members == nil { // it can only be dropped
+			next.Config = d.Config
+			next.Config.Number = number
+			return next
+		}
+		next.Config = replication.Configuration{Members: members, Recovered: number}
+		next.Recovery.Replicas = max(d.Recovery.Replicas, len(newest.Members))
+	}
+	next.Config.Number = number
+	if next.Recovery = next.Recovery.after(next.Config, false); next.Config.Recovered > 0 {
+		next.Recovery.Survivors = survivors
+	}
+	others := slices.Concat(d.Config.Nodes(), d.Handover.Former, d.Handover.Lost, slices.Collect(maps.Keys(found)))
+	next.Handover = Handover{Open: true, Sources: engine.Sources{
+		Former: except(survivors, next.Config.Nodes()),
+		Lost:   except(others, slices.Concat(survivors, next.Config.Nodes())),
+	}}
+	return next
+}
+
+// awaited lists the nodes whose copies the Gathering of d needs.
+func (s *Snapshot) awaited(d Desc) []replication.NodeID { return except(d.Gathering.Nodes, s.dropped) }
+
+// newest returns the last configuration that d is known to have had.
+func (found remains) newest(d Desc) replication.Configuration {
+	newest := d.Config
+	for _, copies := range found {
+		for _, c := range copies {
+			if !c.Void && c.Config.Number >= newest.Number {
+				newest = c.Config
+			}
+		}
+	}
+	return newest
+}
+
+// logs has the copies with which a stream can go on.
+type logs map[replication.NodeID]engine.Copy
+
+// usable returns the copies that are neither damaged nor void. Their nodes know of the recoveries up to configuration
+// known. If there was a later one, newest tells its survivors at best.
+func (found remains) usable(newest replication.Configuration, known replication.ConfigNumber) logs {
+	usable := make(logs)
+	for n, copies := range found {
+		survived := newest.Recovered == known || newest.Number == newest.Recovered && newest.Has(n) ||
+			newest.Number == newest.Recovered+1 && slices.Contains(newest.Old, n)
+		for _, c := range copies {
+			if c.Usable() && (survived || c.Config.Number >= newest.Recovered) {
+				usable[n] = c
+			}
+		}
+	}
+	return usable
+}
+
+// choose returns the members with which a stream goes on, and the survivors, whose copies are not void.
+//
+// The first member has the log that a claim among all of them would choose. The second one is the most complete of the
+// others. There is no third, because the first claim must not do without the first.
+func (l logs) choose() (members, survivors []replication.NodeID) {
+	if len(l) == 0 {
+		return nil, nil
+	}
+	nodes := slices.Sorted(maps.Keys(l))
+	furthest := l[slices.MaxFunc(nodes, func(a, b replication.NodeID) int { return cmp.Compare(l[a].Commit, l[b].Commit) })]
+	slices.SortStableFunc(nodes, func(a, b replication.NodeID) int {
+		x, y := l[a], l[b]
+		return cmp.Or(cmp.Compare(y.History.LastTerm(y.Tail), x.History.LastTerm(x.Tail)), cmp.Compare(y.Tail, x.Tail), cmp.Compare(x.Missing, y.Missing))
+	})
+	// Without a majority, the log of the highest term may lack what another one knows to be committed. Then it is void.
+	nodes = nodes[slices.IndexFunc(nodes, func(n replication.NodeID) bool { return includes(l[n], furthest) }):]
+	members = nodes[:1:1]
+	if len(nodes) > 1 {
+		held := func(n replication.NodeID) uint64 { return uint64(l[n].Tail) - l[n].Missing }
+		members = append(members, slices.MaxFunc(nodes[1:], func(a, b replication.NodeID) int { return cmp.Compare(held(a), held(b)) }))
+	}
+	return except(members, nil), except(nodes, nil)
+}
+
+// includes reports whether the log of c has all that other knows to be committed.
+func includes(c, other engine.Copy) bool {
+	return c.Commit >= other.Commit || c.Tail >= other.Commit && c.History.TermAt(other.Commit) == other.History.TermAt(other.Commit)
+}

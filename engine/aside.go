@@ -1,0 +1,112 @@
+package engine
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// Sources are the nodes beside its members that may have a copy of a stream.
+type Sources struct {
+	Former []replication.NodeID // their committed entries are those of the stream: reads may use them
+	Lost   []replication.NodeID // their copies are void: only members use them, to fill gaps
+}
+
+func (s Sources) all() []replication.NodeID { return slices.Concat(s.Former, s.Lost) }
+
+// SetSources tells the engine where else the entries of a stream may be.
+func (e *Engine) SetSources(id replication.StreamID, s Sources) error {
+	e.mu.Lock()
+	if len(s.all()) == 0 {
+		delete(e.sources, id)
+	} else {
+		e.sources[id] = s
+	}
+	e.mu.Unlock()
+	if err := e.node.SetSources(id, s.all()); err != nil {
+		return e.failure("configure", id, err)
+	}
+	return nil
+}
+
+func (e *Engine) sourcesOf(id replication.StreamID) Sources {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.sources[id]
+}
+
+// readFrom lists the other nodes that a read asks for entries: the members, and then the former ones, which have
+// what new members have yet to fetch.
+func (e *Engine) readFrom(id replication.StreamID, config replication.Configuration) []replication.NodeID {
+	nodes := e.otherMembers(e.newest(id, config))
+	for _, n := range e.sourcesOf(id).Former {
+		if n != e.cfg.Self && !slices.Contains(nodes, n) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// Copy describes a copy of a stream that takes no part in it: one that is set aside, or damaged.
+type Copy struct {
+	Stream replication.StreamID
+	Void   bool   // see node.Copy
+	Damage string // why it cannot be loaded; then only Bytes is known
+	Bytes  uint64 // on the disk; 0 if that was not asked for
+
+	Config              replication.Configuration // of the last term that it has promised
+	History             replication.History       // from Commit on
+	First, Commit, Tail replication.EntryID
+	Gaps                int
+	Missing             uint64
+}
+
+// Usable reports whether a stream can go on with c.
+func (c Copy) Usable() bool { return !c.Void && c.Damage == "" }
+
+// Status is what c would say about its log if it was a replica.
+func (c Copy) Status() replication.Status {
+	return replication.Status{Last: c.History.LastTerm(c.Tail), Tail: c.Tail, Flush: c.Tail, Commit: c.Commit, First: c.First, Missing: c.Missing, Gaps: c.Gaps}
+}
+
+// Keeps reports whether this node has a copy of a stream that is set aside, or damaged.
+func (e *Engine) Keeps(id replication.StreamID) bool {
+	return len(e.node.Aside(id)) > 0 || e.node.Quarantined(id) != nil
+}
+
+// kept lists the copies of a stream that are set aside here, and its replica if that is damaged.
+func (e *Engine) kept(id replication.StreamID) []node.Copy {
+	copies := e.node.Aside(id)
+	if why := e.node.Quarantined(id); why != nil {
+		copies = append(slices.Clip(copies), node.Copy{Key: id, Damage: why})
+	}
+	return copies
+}
+
+// Copies describes the copies of a stream that this node keeps.
+func (e *Engine) Copies(id replication.StreamID, sizes bool) (list []Copy) {
+	for _, c := range e.kept(id) {
+		d := describe(c)
+		if storage, ok := e.cfg.Storage.(sized); ok && sizes {
+			d.Bytes, _ = storage.DiskUsage(c.Key) // not known is 0
+		}
+		list = append(list, d)
+	}
+	return list
+}
+
+func describe(c node.Copy) Copy {
+	if c.Damage != nil {
+		return Copy{Stream: c.Stream(), Void: c.Void, Damage: c.Damage.Error()}
+	}
+	state := c.Log.State
+	d := Copy{
+		Stream: c.Stream(), Void: c.Void, Config: state.Config, History: state.History.Trimmed(c.Log.Commit),
+		First: state.First, Commit: c.Log.Commit, Tail: c.Log.End().ID, Gaps: len(state.Gaps),
+	}
+	for _, g := range state.Gaps {
+		d.Missing += uint64(g.Hi - g.Lo + 1)
+	}
+	return d
+}

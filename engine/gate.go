@@ -1,0 +1,159 @@
+package engine
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// This file is the gate: a node deletes a copy of a stream only here, for one of the reasons of node.Reason.
+// tools/checks fails if another file does. The fourth reason is a trim, which replicas follow only as far as
+// they know the entries to be committed (replication/trim.go).
+
+// Delete removes what this node has of a stream whose DROP the catalog has committed: its claim, its replica
+// and all copies.
+func (e *Engine) Delete(id replication.StreamID) error {
+	e.mu.Lock()
+	claim := e.claims[id]
+	delete(e.claims, id)
+	e.mu.Unlock()
+	if claim != nil {
+		claim.deleted.Store(true)
+		claim.writer.Drop()
+	}
+	e.afterMove(id, nil)
+	defer e.lock(id)()
+	if err := e.erase(id, append(slices.Clip(e.kept(id)), node.Copy{Key: id}), node.ReasonDropped); err != nil {
+		return err
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	delete(e.cache, id)
+	delete(e.acked, id)
+	delete(e.moved, id)
+	delete(e.sources, id)
+	return nil
+}
+
+// Discard deletes the copies of a stream that an operator has named: all that are set aside on this node. config
+// is the stream's; zero if the catalog does not know the stream. It returns how many there were.
+func (e *Engine) Discard(id replication.StreamID, config replication.Configuration) (int, error) {
+	defer e.lock(id)()
+	copies := e.spare(id, config)
+	return len(copies), e.erase(id, copies, node.ReasonDiscarded)
+}
+
+// Successors describes the members that have taken over a stream.
+type Successors struct {
+	Config   replication.Configuration // a term has served in it
+	Point    replication.EntryID       // at or above all that was committed before that
+	Replicas int                       // how many members the stream should have, if it has fewer
+}
+
+// DeleteCopied deletes those copies of a stream of which every member holds every entry. It asks the members after the copies
+// were set aside. settled is false if it has to be called again, because a member is not complete, or does not answer.
+// Copies with entries that the stream does not have stay.
+func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Successors) (settled bool, err error) {
+	copies := e.spare(id, s.Config)
+	if len(copies) == 0 || s.Config.Old != nil || len(s.Config.Members) < s.Replicas {
+		return true, nil // the next configuration calls again
+	}
+	if !s.Config.Complete(e.Reports(ctx, id, s.Config), s.Point) {
+		return false, nil
+	}
+	var copied []node.Copy
+	for _, c := range copies {
+		held, err := e.membersHold(ctx, c, s)
+		if err != nil {
+			return false, err
+		}
+		if held {
+			copied = append(copied, c)
+		} else {
+			e.cfg.Logger.Warn("a copy may have entries that its stream has lost, and stays until an operator discards it", "stream", id)
+		}
+	}
+	defer e.lock(id)()
+	if e.Moved(id) > s.Config.Number { // this node may be a member again, and the copy its replica
+		return false, nil
+	}
+	return true, e.erase(id, copied, node.ReasonCopied)
+}
+
+// spare lists the copies of a stream on this node that can be deleted at all. The damaged replica of a member
+// cannot: the node would forget that it has promised and acknowledged something, and vote with an empty one.
+func (e *Engine) spare(id replication.StreamID, config replication.Configuration) []node.Copy {
+	member := e.newest(id, config).Has(e.cfg.Self)
+	return slices.DeleteFunc(slices.Clone(e.kept(id)), func(c node.Copy) bool { return member && !c.Void })
+}
+
+// membersHold reports whether the log of the members, which are complete, includes that of c. Equal chains at
+// one entry show that for all entries before it.
+func (e *Engine) membersHold(ctx context.Context, c node.Copy, s Successors) (bool, error) {
+	if c.Damage != nil { // what it has is not known, and only a recovery loses entries
+		return s.Config.Recovered == 0, nil
+	}
+	if c.Log.Tail == nil {
+		return true, nil
+	}
+	// Beyond its commit, a copy has entries that are committed up to Point, or never will be. But those of a void copy may
+	// have been acknowledged, and lost with a majority.
+	last := c.Log.Commit
+	if c.Void {
+		last = c.Log.Tail.ID
+	}
+	own, ok, err := firstPosition(e.cfg.Storage.Scan(node.ScanRequest{Stream: c.Key, From: 1, To: last, Descending: true, NoData: true}))
+	switch {
+	case errors.Is(err, node.ErrDamaged):
+		return s.Config.Recovered == 0, nil
+	case err != nil || !ok:
+		return err == nil, err
+	case own.ID > s.Point:
+		return false, nil
+	}
+	theirs, err := e.positionOn(ctx, s.Config.Members[0], c.Stream(), own.ID)
+	if KindOf(err) == KindTrimmed { // the entries of a void copy may be others than those that were trimmed
+		return !c.Void, nil
+	}
+	return err == nil && theirs == own, err
+}
+
+// positionOn returns the position of a committed entry in the replica of a member.
+func (e *Engine) positionOn(ctx context.Context, member replication.NodeID, id replication.StreamID, entry replication.EntryID) (at replication.Position, err error) {
+	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
+	defer cancel()
+	req := node.ScanRequest{Stream: id, From: entry, To: entry, NoData: true}
+	if member == e.cfg.Self {
+		err = e.ServeScan(ctx, req, func(e *replication.Entry) error { at = e.Position(); return nil })
+	} else if scan, failed := e.cfg.Peers.Scan(ctx, member, req); failed != nil {
+		err = failed
+	} else {
+		at, _, err = firstPosition(scan)
+	}
+	if err == nil && at.ID != entry {
+		err = fmt.Errorf("node %v does not have entry %d", member, entry)
+	}
+	return at, FromPeer(err)
+}
+
+// firstPosition returns the position of the first entry of a scan, and closes it.
+func firstPosition(scan node.Scanner) (at replication.Position, ok bool, err error) {
+	if ok = scan.Next(); ok {
+		at = scan.Entry().Position()
+	}
+	return at, ok, errors.Join(scan.Err(), scan.Close())
+}
+
+// erase deletes copies of a stream. The caller has the stream's lock.
+func (e *Engine) erase(id replication.StreamID, copies []node.Copy, why node.Reason) error {
+	for _, c := range copies {
+		if err := e.node.Delete(c.Key, why); err != nil {
+			return e.failure("delete", id, err)
+		}
+	}
+	return nil
+}

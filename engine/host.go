@@ -1,0 +1,148 @@
+package engine
+
+import (
+	"errors"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// Host makes this node hold a replica of a stream, with the entries that are stored for it. It is idempotent. If
+// a void copy is in the place of the replica, that is moved first, in the background.
+func (e *Engine) Host(id replication.StreamID, config replication.Configuration) error {
+	if e.afterMove(id, &config) {
+		return nil
+	}
+	defer e.lock(id)()
+	err := e.host(id, config)
+	if errors.Is(err, node.ErrOccupied) {
+		e.vacate(id, config)
+	} else if err != nil {
+		return e.failure("host", id, err)
+	}
+	return nil
+}
+
+// host makes or restores the replica, and tells it what has changed while it did not run.
+func (e *Engine) host(id replication.StreamID, config replication.Configuration) error {
+	if err := e.node.Host(id, config); err != nil {
+		return err
+	}
+	if config = e.newest(id, config); config.Number == 1 {
+		return nil
+	}
+	return errors.Join(e.node.Configure(id, config), e.node.SetSources(id, e.sourcesOf(id).all()))
+}
+
+// Leave sets aside this node's replica of a stream that has other members in config. It keeps the claim of a
+// session here. It does nothing if this node knows a newer configuration, in which the replica may count.
+func (e *Engine) Leave(id replication.StreamID, config replication.Configuration) error {
+	return e.stopReplica(id, func() bool { return e.Moved(id) <= config.Number })
+}
+
+// Freeze sets aside this node's replica of a stream, so that it does not change until the next Host.
+func (e *Engine) Freeze(id replication.StreamID) error {
+	return e.stopReplica(id, func() bool { return true })
+}
+
+func (e *Engine) stopReplica(id replication.StreamID, wanted func() bool) error {
+	if !wanted() || e.afterMove(id, nil) {
+		return nil
+	}
+	defer e.lock(id)()
+	if !wanted() {
+		return nil
+	}
+	if err := e.node.SetAside(id); err != nil {
+		return e.failure("leave", id, err)
+	}
+	return nil
+}
+
+// Void sets aside for good this node's replica of a stream that goes on without it from configuration number on.
+// It keeps a replica of a later configuration.
+func (e *Engine) Void(id replication.StreamID, number replication.ConfigNumber) error {
+	if c, ok := e.node.InPlace(id); ok && c.Void {
+		return nil // and it may be on the move, which takes long
+	}
+	defer e.lock(id)()
+	if err := e.node.SetVoid(id, number); err != nil {
+		return e.failure("leave", id, err)
+	}
+	return nil
+}
+
+// lock waits until no other goroutine changes what this node has of a stream, and returns the function that lets
+// the next one do so.
+func (e *Engine) lock(id replication.StreamID) (unlock func()) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for e.changing[id] != nil {
+		changed := e.changing[id]
+		e.mu.Unlock()
+		<-changed
+		e.mu.Lock()
+	}
+	changed := make(chan struct{})
+	e.changing[id] = changed
+	return func() {
+		e.mu.Lock()
+		defer e.mu.Unlock()
+		delete(e.changing, id)
+		close(changed)
+	}
+}
+
+// afterMove reports whether the void copy of a stream is being moved. If so, it sets the configuration to host
+// afterwards; nil is none.
+func (e *Engine) afterMove(id replication.StreamID, config *replication.Configuration) (moving bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if _, moving = e.vacating[id]; moving {
+		e.vacating[id] = config
+	}
+	return moving
+}
+
+// moveAgain is the pause after a void copy could not be moved.
+const moveAgain = 10 * time.Second
+
+// vacate begins to move the void copy of a stream, and hosts config afterwards. The caller has the stream's lock.
+func (e *Engine) vacate(id replication.StreamID, config replication.Configuration) {
+	if e.afterMove(id, &config) {
+		return
+	}
+	e.mu.Lock()
+	e.vacating[id] = &config
+	e.mu.Unlock()
+	e.moves.Go(func() {
+		for !e.tryVacate(id) {
+			select {
+			case <-time.After(moveAgain):
+			case <-e.closing.Done():
+				return
+			}
+		}
+	})
+}
+
+// tryVacate reports whether the move is over: it has succeeded, or the replica is not wanted any more.
+func (e *Engine) tryVacate(id replication.StreamID) (over bool) {
+	defer e.lock(id)()
+	err := e.node.MoveVoid(id)
+	e.mu.Lock()
+	config := e.vacating[id]
+	if over = err == nil || config == nil; over {
+		delete(e.vacating, id)
+	}
+	e.mu.Unlock()
+	if err == nil && config != nil {
+		err = e.host(id, *config)
+	}
+	if err != nil && e.closing.Err() == nil {
+		e.cfg.Logger.Warn("this node cannot make its replica of a stream: free disk space, or discard the copy that is set aside",
+			"stream", id, "reason", err)
+	}
+	return over
+}

@@ -1,0 +1,55 @@
+package pgfront
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
+)
+
+// discardCopy deletes the copies of a stream that are set aside on a node.
+func (s *session) discardCopy(ctx context.Context, stmt *sql.AlterNode) (*result, error) {
+	snapshot, n, err := s.server.cfg.Catalog.FindNode(ctx, stmt.Node, catalog.NodeActive)
+	var id replication.StreamID
+	if err == nil {
+		id, err = keptID(snapshot, stmt.Discard)
+	}
+	if err == nil {
+		err = s.server.cfg.Catalog.DiscardCopies(ctx, snapshot, n, id)
+	}
+	if err != nil {
+		return nil, ended(ctx, err)
+	}
+	return &result{tag: stmt.Tag()}, nil
+}
+
+// explainDiscard adds to top the copies that would be deleted.
+func (s *Server) explainDiscard(ctx context.Context, top *query.ExplainNode, snapshot *catalog.Snapshot, n catalog.Node, stream string) error {
+	id, err := keptID(snapshot, stream)
+	if err != nil {
+		return err
+	}
+	detail(top, "Safe", "no")
+	detail(top, "Reason", "A copy that is set aside may have entries that no member has.")
+	for _, c := range s.cfg.Catalog.Kept(ctx, snapshot, []replication.StreamID{id})[n.ID][id] {
+		child := &query.ExplainNode{Type: "Copy", Relation: stream}
+		detail(child, "First Entry", fmt.Sprint(c.First))
+		detail(child, "Last Entry", fmt.Sprint(c.Tail))
+		detail(child, "Bytes", fmt.Sprint(c.Bytes))
+		top.Children = append(top.Children, child)
+	}
+	return nil
+}
+
+// keptID finds a stream by the name that walle.replicas shows.
+func keptID(snapshot *catalog.Snapshot, name string) (replication.StreamID, error) {
+	id, ok := snapshot.KeptID(name)
+	if !ok {
+		return 0, &engine.Error{Op: "alter", Kind: engine.KindNoStream, Name: name}
+	}
+	return id, nil
+}

@@ -1,0 +1,62 @@
+package pgfront
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/replication"
+)
+
+// listAside returns the rows of walle.replicas for copies that are set aside on connected nodes. frozen has those that
+// stand for the replicas of members.
+func (w *systemSchema) listAside(ctx context.Context, l listing) (rows [][]query.Value, frozen map[replicaKey]bool) {
+	var ids []replication.StreamID
+	for _, name := range l.names {
+		if id, ok := l.snapshot.KeptID(name.Str()); ok && !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	if l.names != nil && ids == nil {
+		return nil, nil
+	}
+	frozen = make(map[replicaKey]bool)
+	for n, streams := range w.server.cfg.Catalog.Kept(ctx, l.snapshot, ids) {
+		for id, copies := range streams {
+			d := l.snapshot.Kept(id)
+			for _, c := range copies {
+				replica := d.Config.Has(n) && !c.Void
+				if !w.session.sees(&d) || replica && !d.Gathers() { // a damaged member has its row already
+					continue
+				}
+				frozen[replicaKey{n, id}] = frozen[replicaKey{n, id}] || replica
+				rows = append(rows, asideRow(d, nodeName(l.snapshot, n), c))
+			}
+		}
+	}
+	slices.SortStableFunc(rows, func(a, b []query.Value) int {
+		return cmp.Or(cmp.Compare(a[0].Str(), b[0].Str()), cmp.Compare(a[1].Str(), b[1].Str()))
+	})
+	return rows, frozen
+}
+
+// asideRow describes a copy. It does not try to catch up, so missing and lag are null: checks for members that are
+// behind do not find it.
+func asideRow(d catalog.Desc, node string, c engine.Copy) []query.Value {
+	state := "former"
+	switch {
+	case c.Void || d.Config.Number == 0:
+		state = "void"
+	case d.Gathers():
+		state = "recovering"
+	}
+	log := standing(engine.ReplicaStatus{Hosted: c.Damage == "", Status: c.Status(), Damage: c.Damage}, 0)
+	const missing, lag = 4, 5
+	log[missing], log[lag] = datum.Null, datum.Null
+	return slices.Concat([]query.Value{datum.String(d.Name), datum.String(node), datum.Bool(true)},
+		log, verified(engine.Scrubbed{}), []query.Value{datum.String(state), number(c.Bytes)})
+}

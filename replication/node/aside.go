@@ -1,0 +1,131 @@
+package node
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Copy is a replica that is set aside. It stays on the disk and never changes. It has no machine, so it promises
+// and acknowledges nothing, but other replicas can fetch its entries (replication.Sources).
+//
+// Nothing on the disk says that a copy is set aside while it is in the place of the replica. After a restart it runs
+// again, like the replica of a node that was down, until the catalog has been read.
+type Copy struct {
+	// Key is the id under which the storage keeps it: that of its stream, until MoveVoid has moved it.
+	Key    replication.StreamID
+	Log    replication.Loaded
+	Damage error // why it cannot be loaded; Log is zero then
+	// Void says that the stream has gone on without it, after the loss of a majority. Its entries and
+	// promises may contradict those of the members, so it never becomes a replica again.
+	Void bool
+
+	progress *Progress // constant; nil after a move
+}
+
+// Stream is the stream of which c is a copy.
+func (c Copy) Stream() replication.StreamID { return StreamOf(c.Key) }
+
+// holds reports whether c should have an entry.
+func (c Copy) holds(id replication.EntryID) bool {
+	return c.Log.Tail != nil && c.Log.State.First <= id && id <= c.Log.Tail.ID && !inGap(c.Log.State.Gaps, id)
+}
+
+func inGap(gaps []replication.Gap, id replication.EntryID) bool {
+	return slices.ContainsFunc(gaps, func(g replication.Gap) bool { return g.Lo <= id && id <= g.Hi })
+}
+
+// Aside lists the copies of a stream that are set aside on this node. The caller must not change the list.
+func (n *Node) Aside(stream replication.StreamID) []Copy {
+	list, _ := n.shardOf(stream).aside.Load(stream)
+	copies, _ := list.([]Copy)
+	return copies
+}
+
+// InPlace returns the copy that is set aside in the place of a stream's replica.
+func (n *Node) InPlace(stream replication.StreamID) (Copy, bool) {
+	for _, c := range n.Aside(stream) {
+		if c.Key == stream {
+			return c, true
+		}
+	}
+	return Copy{}, false
+}
+
+// Readable is like Progress, but also finds a copy that is set aside, unless it is void: what that knows to be
+// committed is committed. It does not show later entries, or later trims.
+func (n *Node) Readable(stream replication.StreamID) (*Progress, bool) {
+	if p, ok := n.Progress(stream); ok {
+		return p, true
+	}
+	c, ok := n.InPlace(stream)
+	return c.progress, ok && !c.Void && c.Damage == nil
+}
+
+// addCopy adds c to the copies of its stream, or replaces the one with its key.
+func (n *Node) addCopy(c Copy) {
+	others := slices.DeleteFunc(slices.Clone(n.Aside(c.Stream())), func(o Copy) bool { return o.Key == c.Key })
+	n.shardOf(c.Stream()).aside.Store(c.Stream(), append(others, c))
+}
+
+// removeCopy forgets the copy with a key, and reports whether there was one.
+func (n *Node) removeCopy(key replication.StreamID) bool {
+	stream := StreamOf(key)
+	all := n.Aside(stream)
+	others := slices.DeleteFunc(slices.Clone(all), func(c Copy) bool { return c.Key == key })
+	if len(others) == 0 {
+		n.shardOf(stream).aside.Delete(stream)
+	} else {
+		n.shardOf(stream).aside.Store(stream, others)
+	}
+	return len(others) < len(all)
+}
+
+// SetAside stops the replica of a stream, and keeps its data as a Copy. A damaged replica stays in quarantine.
+func (n *Node) SetAside(stream replication.StreamID) error { return n.setAside(stream, false, always) }
+
+// SetVoid sets the replica of a stream aside for good, unless it has promised a term in configuration number or
+// a later one. The same applies to a copy that is set aside already.
+func (n *Node) SetVoid(stream replication.StreamID, number replication.ConfigNumber) error {
+	if c, ok := n.InPlace(stream); ok && c.Log.State.Config.Number < number {
+		c.Void = true
+		n.addCopy(c)
+	}
+	return n.setAside(stream, true, func(r *replication.Replica) bool { return r.State().Config.Number < number })
+}
+
+func (n *Node) setAside(stream replication.StreamID, void bool, is func(*replication.Replica) bool) error {
+	m, err := n.stopReplica(stream, is)
+	if m == nil || m.State().Promised == 0 && m.Tail().ID == 0 { // it has stored nothing
+		return err
+	}
+	if err := n.write(replication.Write{Stream: stream}); err != nil {
+		return err
+	}
+	r, err := n.load(stream)
+	if err != nil {
+		return err
+	}
+	c := Copy{Key: stream, Log: r.log, Damage: r.damage, Void: void, progress: &Progress{}}
+	c.Log.Commit = max(c.Log.Commit, m.Commit())
+	c.progress.publish(reached{first: m.First(), commit: c.Log.Commit, flush: m.Tail().ID, tail: m.Tail().ID, gaps: m.State().Gaps})
+	n.addCopy(c)
+	n.config.Logger.Info("a copy is set aside", "stream", stream, "last_entry", m.Tail().ID, "void", void)
+	return nil
+}
+
+// fetchFromCopy reads for e from a copy that is set aside, if e asks for entries to fill a gap, and r, the replica
+// here, cannot give them. r may be nil. Copies that have the entries take turns, since only one may fit.
+func (s *shard) fetchFromCopy(r *replica, e *replication.Envelope) bool {
+	m, ok := e.Msg.(replication.Fetch)
+	if !ok || m.Term != 0 || m.From == 0 || m.From > m.To || r != nil && m.To <= r.machine.Commit() && !inGap(r.machine.State().Gaps, m.To) {
+		return false
+	}
+	copies := slices.DeleteFunc(slices.Clone(s.node.Aside(e.Stream)), func(c Copy) bool { return !c.holds(m.To) })
+	if len(copies) == 0 {
+		return false
+	}
+	c, request := copies[s.node.config.Random()%uint64(len(copies))], *e
+	s.reads = append(s.reads, readJob{owner: &replica{shard: s, gone: true, fetch: &request}, read: replication.ReadFromCopy(s.now, c.Key, c.Log.State, m)})
+	return true
+}

@@ -1,0 +1,100 @@
+// Package incarnation tells a node from a copy of its data directory, and from an earlier state of it.
+// Both have the node's identity, but lack promises and entries that it has acknowledged.
+//
+// Every start of a data directory is an incarnation. The directory lists its newest incarnations: its
+// lineage. Other nodes remember the newest incarnation that they have seen, and how far it had synced.
+// A node continues its own past if its lineage covers what they remember:
+//
+//	the node                 1a ── 2b ── 3c ──── 4d     a peer remembers 3c at mark 70
+//	                                       ends at 90
+//	copied while stopped     1a ── 2b ── 3x ── 4y ── 5z     3x is not 3c, however often it starts
+//	copied while running     1a ── 2b ── 3c ─ 4w            its 3c ends before 70
+//	                                       ends at 50
+//
+// A counter alone would not do, since a copy catches up with it by restarting.
+//
+// The package has no I/O, clock or chance. The caller makes a lineage durable before anybody hears of it.
+package incarnation
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+)
+
+// Mark rises as a data directory syncs, and does not fall in a crash or a restart.
+type Mark uint64
+
+// Unknown stands for a mark that may be any.
+const Unknown Mark = math.MaxUint64
+
+// Incarnation is one run of a data directory, up to a mark. The zero value is none.
+type Incarnation struct {
+	Number uint64 // counts the starts, from 1
+	Nonce  uint64 // random, and not 0
+	Mark   Mark
+}
+
+// Same reports whether both are the same run, at whatever mark.
+func (i Incarnation) Same(o Incarnation) bool { return i.Number == o.Number && i.Nonce == o.Nonce }
+
+// After reports whether i is a later run than o, or the same one at a later mark.
+func (i Incarnation) After(o Incarnation) bool {
+	return i.Number > o.Number || i.Same(o) && i.Mark > o.Mark
+}
+
+// Lineage lists the newest incarnations of a data directory, with consecutive numbers. The last one
+// is running. The others have the mark at which the next one found the directory.
+type Lineage []Incarnation
+
+// Longest is the length of a lineage at most. It is sent in every handshake.
+const Longest = 100
+
+// Current returns the incarnation that is running; none if l is empty.
+func (l Lineage) Current() Incarnation {
+	if len(l) == 0 {
+		return Incarnation{}
+	}
+	return l[len(l)-1]
+}
+
+// Next returns the lineage after a start that has found the directory at a mark.
+func (l Lineage) Next(found Mark, random uint64) Lineage {
+	next := slices.Clone(l[max(0, len(l)+1-Longest):])
+	if len(next) > 0 {
+		next[len(next)-1].Mark = found
+	}
+	return append(next, Incarnation{Number: l.Current().Number + 1, Nonce: max(1, random)})
+}
+
+// Override is like Next, but the result covers whatever other nodes remember. It is for an operator
+// who accepts the loss. seen is what one of them remembers; the others may know some more starts.
+func (l Lineage) Override(seen Incarnation, random uint64) Lineage {
+	const unseen = 1 << 20
+	return Lineage{{Number: max(l.Current().Number, seen.Number) + unseen}}.Next(Unknown, random)
+}
+
+// ErrBehind is in the chain of the errors of Covers.
+var ErrBehind = errors.New("its data directory is a copy, or was restored to an earlier state")
+
+// Covers returns an error unless the directory has been through seen. now is its current mark, read after
+// seen was received, or Unknown. l must not be empty.
+func (l Lineage) Covers(seen Incarnation, now Mark) error {
+	if current := l.Current(); seen.Number > current.Number {
+		return fmt.Errorf("%w: this is its start number %d, and the node has had %d", ErrBehind, current.Number, seen.Number)
+	}
+	// If seen is too old to be listed, only the mark can be compared.
+	i := slices.IndexFunc(l, func(own Incarnation) bool { return own.Number >= seen.Number })
+	own := l[i]
+	if i == len(l)-1 {
+		own.Mark = now
+	}
+	switch {
+	case own.Number == seen.Number && own.Nonce != seen.Nonce:
+		return fmt.Errorf("%w: start number %d of the node was not made with it", ErrBehind, seen.Number)
+	case own.Mark < seen.Mark:
+		return fmt.Errorf("%w: it lacks what the node has synced after start number %d", ErrBehind, seen.Number)
+	}
+	return nil
+}

@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -49,7 +50,7 @@ func (s *Store) applyBatch(b *pebble.Batch, sync bool) (node.Pending, error) {
 				return nil, s.failure.fail(err)
 			}
 		}
-		return s.commitSync(b)
+		return s.commitSync(b, &s.mark)
 	}
 	if err := s.commit(b, pebble.NoSync); err != nil {
 		return nil, err
@@ -58,17 +59,17 @@ func (s *Store) applyBatch(b *pebble.Batch, sync bool) (node.Pending, error) {
 }
 
 // commitSync applies b and starts its sync. The caller has to wait for the returned
-// Pending.
-func (s *Store) commitSync(b *pebble.Batch) (node.Pending, error) {
+// Pending, which raises mark unless that is nil.
+func (s *Store) commitSync(b *pebble.Batch, mark *atomic.Uint64) (node.Pending, error) {
 	if err := s.commit(b, pebble.Sync); err != nil {
 		return nil, err
 	}
-	return &pending{batch: b, failure: s.failure}, nil
+	return &pending{batch: b, failure: s.failure, mark: mark}, nil
 }
 
 // commitAndWait applies b and returns once it is durable.
 func (s *Store) commitAndWait(b *pebble.Batch) error {
-	p, err := s.commitSync(b)
+	p, err := s.commitSync(b, nil)
 	if err != nil {
 		return err
 	}
@@ -101,6 +102,7 @@ func (done) Wait() error { return nil }
 // pending is a batch whose sync is under way.
 type pending struct {
 	failure *failure
+	mark    *atomic.Uint64
 
 	once  sync.Once // guards batch and err
 	batch *pebble.Batch
@@ -115,6 +117,9 @@ func (p *pending) Wait() error {
 		// A failed sync was recorded before SyncWait returned: see failstopFS.
 		if p.err = p.failure.first(); p.err != nil {
 			return
+		}
+		if p.mark != nil {
+			raiseMark(p.mark, p.batch)
 		}
 		p.err = p.batch.Close()
 		p.batch = nil

@@ -14,6 +14,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/incarnation"
 )
 
 // Store is the storage of one node: a node.Storage.
@@ -31,7 +32,9 @@ type Store struct {
 	disk      vfs.FS          // the file system that Pebble uses
 	options   *pebble.Options // of db
 	space     space
-	loadAll   sync.Once // see Load
+	loadAll   sync.Once        // see Load
+	found     incarnation.Mark // see FoundMark
+	mark      atomic.Uint64    // see Mark
 
 	writing sync.Mutex    // held by Apply and Drop; guards below
 	batches atomic.Uint64 // calls of Apply and Drop since the start
@@ -107,6 +110,7 @@ func (s *Store) openDatabase() (err error) {
 	if err != nil {
 		return s.dir.refuseDatabase(err)
 	}
+	s.found = nextSeqNum(s.db)
 	if err := s.checkOwner(); err != nil {
 		s.db.Close() // the errors of these are only consequences
 		s.watch.Close()

@@ -135,7 +135,7 @@ func answerError(s grpc.ClientStream, err error) error {
 
 // serveCall answers Call.
 func (n *Net) serveCall(s grpc.ServerStream) error {
-	p, err := n.admit(s.Context())
+	p, _, err := n.admit(s.Context())
 	if err != nil {
 		return err
 	}

@@ -32,6 +32,10 @@
 // Hello, for nodes that form a cluster, needs no handshake. The handshake also has the
 // address that the node announces, and the other side uses that from then on.
 //
+// A copy of a data directory has the identity of the original. So the handshake also has the
+// node's lineage, and what it has seen of the other side (package incarnation). A node that
+// learns that it is such a copy withdraws: see witness.go.
+//
 // # Where to start
 //
 // net.go has the functions for other packages, lane.go the life of one stream, frame.go

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/incarnation"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/status"
@@ -34,21 +35,38 @@ type handshake struct {
 // supplement is the part of a handshake that older releases do not know. They refuse a longer
 // handshake, but ignore a header of its own. Later releases may add fields at its end.
 //
-//	addr
+//	addr | seen | count | incarnation, …
 type supplement struct {
-	addr string // at which node from is reached
+	addr    string                  // at which node from is reached
+	seen    incarnation.Incarnation // of node to, by node from
+	lineage incarnation.Lineage     // of node from
 }
 
 const supplementKey = "walle-supplement-bin"
 
 func (s *supplement) code(c *coder) {
 	text(c, &s.addr)
+	codeIncarnation(c, &s.seen)
+	n := len(s.lineage)
+	count(c, &n, 10)
+	if !c.writing {
+		s.lineage = make(incarnation.Lineage, n)
+	}
+	for i := range s.lineage {
+		codeIncarnation(c, &s.lineage[i])
+	}
 	if !c.writing {
 		c.b = nil
 	}
 }
 
-func (s *supplement) size() int { return 16 + len(s.addr) }
+func (s *supplement) size() int { return 64 + len(s.addr) + 28*len(s.lineage) }
+
+func codeIncarnation(c *coder, i *incarnation.Incarnation) {
+	uvarint(c, &i.Number)
+	word(c, &i.Nonce)
+	uvarint(c, &i.Mark)
+}
 
 // handshakeKey is the name of the header. Older releases use it too.
 const handshakeKey = "walle-badge-bin"
@@ -73,7 +91,7 @@ func (n *Net) handshakeFor(to replication.NodeID) *handshake {
 	self := n.cfg.Self
 	return &handshake{
 		wire: wireVersion, name: self.Name, cluster: n.cluster.Load(), from: self.ID, to: to, version: n.cfg.Version,
-		supplement: supplement{addr: self.Addr},
+		supplement: supplement{addr: self.Addr, seen: n.witness.of(to), lineage: n.cfg.Lineage},
 	}
 }
 
@@ -102,20 +120,33 @@ func (n *Net) withHandshake(ctx context.Context, to replication.NodeID) context.
 }
 
 // admit checks the handshake of a node that opened a stream to this one.
-func (n *Net) admit(ctx context.Context) (*peer, error) {
+func (n *Net) admit(ctx context.Context) (*peer, *sighting, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
 	b, err := readHandshake(md)
 	if err != nil {
-		return nil, status.Errorf(codes.InvalidArgument, "not a node of this cluster: %v", err)
+		return nil, nil, status.Errorf(codes.InvalidArgument, "not a node of this cluster: %v", err)
 	}
+	var met *sighting
 	p, err := n.check(b)
+	if err == nil {
+		met, err = n.accept(ctx, p, b)
+	}
 	if err != nil {
 		n.refused(b, err)
-		return nil, status.Error(codes.FailedPrecondition, err.Error())
+		return nil, nil, status.Error(codes.FailedPrecondition, err.Error())
+	}
+	return p, met, nil
+}
+
+// accept takes over what b says about p, unless it comes from a copy of p.
+func (n *Net) accept(ctx context.Context, p *peer, b *handshake) (*sighting, error) {
+	met, err := n.vet(ctx, p, &b.supplement)
+	if err != nil {
+		return nil, err
 	}
 	p.version.Store(&b.version)
 	n.learn(ctx, p, b.supplement.addr)
-	return p, nil
+	return met, nil
 }
 
 // check returns the peer that sent b, or why it is refused.
@@ -139,21 +170,19 @@ func (n *Net) check(b *handshake) (*peer, error) {
 }
 
 // checkAnswer checks the handshake in the headers of p's answer. ctx is that of the stream.
-func (n *Net) checkAnswer(ctx context.Context, p *peer, md metadata.MD) error {
+func (n *Net) checkAnswer(ctx context.Context, p *peer, md metadata.MD) (*sighting, error) {
 	b, err := readHandshake(md)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	from, err := n.check(b)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if from != p {
-		return fmt.Errorf("node %q at %s has identity %v, not %v", b.name, p.addr(), b.from, p.ID)
+		return nil, fmt.Errorf("node %q at %s has identity %v, not %v", b.name, p.addr(), b.from, p.ID)
 	}
-	p.version.Store(&b.version)
-	n.learn(ctx, p, b.supplement.addr)
-	return nil
+	return n.accept(ctx, p, b)
 }
 
 // refused logs the refusal of a handshake.

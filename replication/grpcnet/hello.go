@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 
+	"github.com/walle-log/walle/replication/incarnation"
 	"google.golang.org/grpc"
 )
 
@@ -21,7 +22,15 @@ type Hello struct {
 
 	Ask     bool      `json:",omitempty"` // the node is of another cluster, and wants to know the nodes of this one
 	Serving []Service `json:",omitempty"` // the answer to Ask: the nodes that take clients of other clusters
+
+	// The Net fills in and examines the rest, between nodes of one cluster.
+	Incarnation incarnation.Incarnation `json:",omitzero"`  // of the node that asks
+	Seen        Sightings               `json:",omitempty"` // by the node that answers
+	Twin        bool                    `json:",omitempty"` // another process is connected to it with the identity of the node that asks
 }
+
+// within reports whether h and its answer are of the same cluster.
+func (h Hello) within(answer Hello) bool { return h.Cluster != 0 && h.Cluster == answer.Cluster }
 
 // Service is where a node can be reached.
 type Service struct {
@@ -46,7 +55,11 @@ func (h *hello) size() int { return len(h.json) }
 // Hello introduces this node to the one that listens at addr, and returns that node's answer.
 // An *Error in the chain comes from its handler.
 func (n *Net) Hello(ctx context.Context, addr string, h Hello) (Hello, error) {
+	h.Incarnation = n.cfg.Lineage.Current()
 	answer, err := n.hello(ctx, addr, h)
+	if err == nil && h.within(answer) {
+		err = n.heed(answer)
+	}
 	if err != nil {
 		return Hello{}, fmt.Errorf("hello to %s: %w", addr, err)
 	}
@@ -91,6 +104,9 @@ func (n *Net) serveHello(s grpc.ServerStream) error {
 	answer, err := n.handlers.Hello(ctx, h)
 	if err != nil {
 		return handlerError(s, err)
+	}
+	if h.within(answer) {
+		n.testify(ctx, h, &answer)
 	}
 	out, err := json.Marshal(answer)
 	if err != nil {

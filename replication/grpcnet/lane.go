@@ -42,12 +42,13 @@ type lane struct {
 
 // link is one stream of a lane.
 type link struct {
-	lane    *lane
-	stream  stream
-	stop    context.CancelCauseFunc // ends run
-	heard   atomic.Int64            // when the newest frame came, as Net.now
-	working atomic.Int32            // how many of run, write and read have not ended
-	gone    chan struct{}           // closed when all of them have ended
+	lane     *lane
+	stream   stream
+	stop     context.CancelCauseFunc // ends run
+	heard    atomic.Int64            // when the newest frame came, as Net.now
+	answered atomic.Int64            // when the newest ping that was answered was sent, as Net.now
+	working  atomic.Int32            // how many of run, write and read have not ended
+	gone     chan struct{}           // closed when all of them have ended
 }
 
 var (
@@ -185,6 +186,7 @@ func (k *link) answer(list []replication.Envelope) []replication.Envelope {
 		case ping:
 			l.queue.put(&replication.Envelope{Msg: pong(m)})
 		case pong:
+			k.answered.Store(int64(m.SentAt))
 			l.rtt.Store(int64(l.net.now().Sub(m.SentAt)))
 		case groupHeartbeat:
 			l.queue.put(&replication.Envelope{Stream: e.Stream, Config: e.Config, Msg: groupHeartbeatReply(m)})
@@ -206,6 +208,16 @@ func (l *lane) state() (up bool, since time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.up, l.since
+}
+
+// current returns the link if the lane is up, else nil.
+func (l *lane) current() *link {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if !l.up {
+		return nil
+	}
+	return l.link
 }
 
 // change records that the lane came up or went down, and logs it if it is new.
@@ -322,7 +334,7 @@ func (l *lane) connect(ctx context.Context) (carried bool, err error) {
 }
 
 // open opens a stream on conn and waits until the peer has accepted it.
-func (l *lane) open(ctx context.Context, conn *grpc.ClientConn) (grpc.ClientStream, error) {
+func (l *lane) open(ctx context.Context, conn *grpc.ClientConn) (stream, error) {
 	s, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, l.method)
 	if err != nil {
 		return nil, streamError(err)
@@ -334,19 +346,20 @@ func (l *lane) open(ctx context.Context, conn *grpc.ClientConn) (grpc.ClientStre
 	if err != nil {
 		return nil, streamError(err)
 	}
-	if err := l.net.checkAnswer(s.Context(), l.peer, md); err != nil {
+	met, err := l.net.checkAnswer(s.Context(), l.peer, md)
+	if err != nil {
 		return nil, fmt.Errorf("%w: %v", errNotAdmitted, err)
 	}
-	return s, nil
+	return l.net.marked(s, met), nil
 }
 
 // serve runs a stream that the peer opened.
-func (l *lane) serve(s grpc.ServerStream) error {
+func (l *lane) serve(s grpc.ServerStream, met *sighting) error {
 	ctx, cancel := context.WithCancelCause(s.Context())
 	defer cancel(nil)
 	stop := context.AfterFunc(l.peer.ctx, func() { cancel(context.Cause(l.peer.ctx)) })
 	defer stop()
-	_, err := l.run(ctx, s, func() error { return s.SendHeader(l.net.handshakeFor(l.peer.ID).header()) })
+	_, err := l.run(ctx, l.net.marked(s, met), func() error { return s.SendHeader(l.net.handshakeFor(l.peer.ID).header()) })
 	return err
 }
 

@@ -1,6 +1,7 @@
 package grpcnet
 
 import (
+	"encoding/binary"
 	"fmt"
 
 	"github.com/walle-log/walle/replication"
@@ -32,6 +33,7 @@ const (
 	kindPing
 	kindPong
 
+	kindMark kind = 0x7f // not a message: see envelopes
 	hasClaim kind = 0x80
 )
 
@@ -47,7 +49,7 @@ func (m pong) String() string { return fmt.Sprintf("pong{%d}", m.SentAt) }
 
 // envelopes is a frame of a lane:
 //
-//	envelope, envelope, … to the frame's end
+//	[kindMark | mark] envelope, envelope, … to the frame's end
 //	envelope   kind | stream | config | [claim: node, nonce] | the message's fields
 //
 // From and To are not sent. They are the two ends of the lane, whose identities were checked
@@ -55,9 +57,17 @@ func (m pong) String() string { return fmt.Sprintf("pong{%d}", m.SentAt) }
 type envelopes struct {
 	list     []replication.Envelope
 	from, to replication.NodeID // when reading: the ends of the lane
+	mark     uint64             // of the sender, 0 if none; older releases are never sent one
 }
 
 func (f *envelopes) code(c *coder) {
+	if !c.writing {
+		f.mark = 0
+	}
+	if k := kindMark; f.mark != 0 || !c.writing && len(c.b) > 0 && kind(c.b[0]) == kindMark {
+		octet(c, &k)
+		uvarint(c, &f.mark)
+	}
 	if c.writing {
 		for i := range f.list {
 			writeEnvelope(c, &f.list[i])
@@ -76,8 +86,13 @@ func (f *envelopes) code(c *coder) {
 	}
 }
 
+const markSize = 1 + binary.MaxVarintLen64
+
 func (f *envelopes) size() int {
 	n := 0
+	if f.mark != 0 {
+		n = markSize
+	}
 	for i := range f.list {
 		n += sizeOf(&f.list[i])
 	}

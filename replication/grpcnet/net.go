@@ -14,6 +14,7 @@ import (
 
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/incarnation"
 	"github.com/walle-log/walle/replication/node"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
@@ -27,6 +28,16 @@ type Config struct {
 	Cluster uint64 // 0: this node is in no cluster yet, and only Hello works. See SetCluster
 	Version string // of the program, for people
 	Logger  *slog.Logger
+
+	// Lineage ends with this process, and is durable. Mark returns how far its data directory has synced.
+	// Without them the node is like one of an older release.
+	Lineage incarnation.Lineage
+	Mark    func() incarnation.Mark
+	// Seen is what Net.Seen returned when the node ran last.
+	Seen Sightings
+	// OnRefused is called at most once, when the node turns out to be a copy, or behind its own past. The Net
+	// then carries nothing any more.
+	OnRefused func(*Refusal)
 
 	// Certificates are for TLS in both directions; nil means plain text.
 	Certificates *certs.Directory
@@ -60,6 +71,9 @@ func (c Config) withDefaults() Config {
 	c.RetryMin = cmp.Or(c.RetryMin, 50*time.Millisecond)
 	c.RetryMax = cmp.Or(c.RetryMax, time.Second)
 	c.DialBack = cmp.Or(c.DialBack, time.Second)
+	if c.OnRefused == nil {
+		c.OnRefused = func(*Refusal) {}
+	}
 	return c
 }
 
@@ -110,7 +124,11 @@ type Net struct {
 	insecure    atomic.Uint64                                // connections without TLS, in spite of certificates
 	peers       atomic.Pointer[map[replication.NodeID]*peer] // replaced as a whole, under mu
 
-	ctx     context.Context // ends at Close
+	witness              witness
+	incarnationsRequired atomic.Bool
+	withdrawn            atomic.Bool // this node was refused
+
+	ctx     context.Context // ends at Close, or when the node withdraws
 	cancel  context.CancelCauseFunc
 	running sync.WaitGroup
 
@@ -143,6 +161,8 @@ func Listen(cfg Config, addr string) (*Net, error) {
 		changed: make(chan struct{}), refusals: make(map[string]struct{}),
 	}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())
+	n.witness.seen = make(map[replication.NodeID]*sighting)
+	n.witness.merge(cfg.Seen)
 	n.cluster.Store(cfg.Cluster)
 	n.peers.Store(new(map[replication.NodeID]*peer))
 	n.credentials = n.newCredentials()
@@ -203,6 +223,9 @@ func (n *Net) SetPeers(peers []Peer) {
 	for id, p := range old {
 		if set[id] != p {
 			p.end(errRemoved)
+		}
+		if set[id] == nil {
+			n.witness.forget(id)
 		}
 	}
 	if n.serving {

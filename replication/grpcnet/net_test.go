@@ -247,7 +247,7 @@ func TestRefusalsAreLoggedOnce(t *testing.T) {
 	n := listen(t, Config{Self: Peer{ID: 2, Name: "b"}, Logger: slog.New(logged)}, "127.0.0.1:0", Handlers{})
 	b := handshake{wire: wireVersion + 1, name: "newer"}
 	for range 3 {
-		_, err := n.admit(metadata.NewIncomingContext(context.Background(), b.header()))
+		_, _, err := n.admit(metadata.NewIncomingContext(context.Background(), b.header()))
 		if err == nil || !strings.Contains(err.Error(), `node "newer" speaks wire version 2, node "b" speaks 1`) {
 			t.Errorf("admitted with %v", err)
 		}
@@ -255,11 +255,11 @@ func TestRefusalsAreLoggedOnce(t *testing.T) {
 	if lines := logged.all(); len(lines) != 1 {
 		t.Errorf("logged %q", lines)
 	}
-	if _, err := n.admit(context.Background()); err == nil {
+	if _, _, err := n.admit(context.Background()); err == nil {
 		t.Error("accepted without a handshake")
 	}
 	garbage := metadata.NewIncomingContext(context.Background(), metadata.Pairs(handshakeKey, "\x01\xffx"))
-	if _, err := n.admit(garbage); err == nil {
+	if _, _, err := n.admit(garbage); err == nil {
 		t.Error("admitted with garbage")
 	}
 }

@@ -62,7 +62,7 @@ func (q *queue) put(e *replication.Envelope) {
 	}
 	// An empty list takes one message of any size. Otherwise a group above the limit
 	// could never be sent. Messages that the other side would not read are dropped.
-	ok := q.open && size <= maxFrame && (l.bytes == 0 || l.bytes+size <= l.limit)
+	ok := q.open && size <= maxFrame-markSize && (l.bytes == 0 || l.bytes+size <= l.limit)
 	if ok {
 		l.push(item{*e, size})
 	} else {

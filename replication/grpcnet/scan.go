@@ -35,7 +35,7 @@ func (b *batch) size() int     { return len(b.entries.b) }
 
 // serveScan answers Scan.
 func (n *Net) serveScan(s grpc.ServerStream) error {
-	if _, err := n.admit(s.Context()); err != nil {
+	if _, _, err := n.admit(s.Context()); err != nil {
 		return err
 	}
 	var r scanRequest

@@ -32,17 +32,17 @@ func service() *grpc.ServiceDesc {
 }
 
 func (n *Net) serveLive(s grpc.ServerStream) error {
-	p, err := n.admit(s.Context())
+	p, met, err := n.admit(s.Context())
 	if err != nil {
 		return err
 	}
-	return p.live.serve(s)
+	return p.live.serve(s, met)
 }
 
 func (n *Net) serveBulk(s grpc.ServerStream) error {
-	p, err := n.admit(s.Context())
+	p, met, err := n.admit(s.Context())
 	if err != nil {
 		return err
 	}
-	return p.bulk.serve(s)
+	return p.bulk.serve(s, met)
 }

@@ -1,0 +1,257 @@
+package grpcnet
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/incarnation"
+)
+
+// Sightings has the newest incarnation that was seen of each node.
+type Sightings map[replication.NodeID]incarnation.Incarnation
+
+// witness remembers the incarnations of the other nodes.
+type witness struct {
+	mu   sync.Mutex // guards seen
+	seen map[replication.NodeID]*sighting
+}
+
+// sighting is an incarnation of another node. Its lanes raise the mark.
+type sighting struct {
+	run      incarnation.Incarnation // without the mark
+	mark     atomic.Uint64
+	replaced atomic.Bool // a later incarnation was admitted
+}
+
+// get returns the incarnation; none if s is nil.
+func (s *sighting) get() incarnation.Incarnation {
+	if s == nil {
+		return incarnation.Incarnation{}
+	}
+	i := s.run
+	i.Mark = incarnation.Mark(s.mark.Load())
+	return i
+}
+
+func (s *sighting) raise(mark uint64) {
+	for old := s.mark.Load(); old < mark && !s.mark.CompareAndSwap(old, mark); {
+		old = s.mark.Load()
+	}
+}
+
+func (w *witness) of(id replication.NodeID) incarnation.Incarnation {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.seen[id].get()
+}
+
+// admit remembers the current incarnation of a lineage, unless that lacks what was seen of the node.
+func (w *witness) admit(id replication.NodeID, lineage incarnation.Lineage) (*sighting, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if err := lineage.Covers(w.seen[id].get(), incarnation.Unknown); err != nil {
+		return nil, err
+	}
+	return w.noteLocked(id, lineage.Current()), nil
+}
+
+// merge adds what was seen earlier, or by another node.
+func (w *witness) merge(others Sightings) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for id, i := range others {
+		if i.After(w.seen[id].get()) {
+			w.noteLocked(id, i).raise(uint64(i.Mark))
+		}
+	}
+}
+
+func (w *witness) noteLocked(id replication.NodeID, i incarnation.Incarnation) *sighting {
+	if s := w.seen[id]; s != nil {
+		if s.run.Same(i) {
+			return s
+		}
+		s.replaced.Store(true)
+	}
+	w.seen[id] = &sighting{run: i}
+	return w.seen[id]
+}
+
+func (w *witness) forget(id replication.NodeID) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	delete(w.seen, id)
+}
+
+// Seen returns what this node has seen of the others, for Config.Seen of its next start.
+func (n *Net) Seen() Sightings {
+	n.witness.mu.Lock()
+	defer n.witness.mu.Unlock()
+	seen := make(Sightings, len(n.witness.seen))
+	for id, s := range n.witness.seen {
+		seen[id] = s.get()
+	}
+	return seen
+}
+
+// RequireIncarnations says whether a node that has had an incarnation is refused without one. Such a node runs
+// an older release, which is right only as long as nodes may go back to it.
+func (n *Net) RequireIncarnations(required bool) { n.incarnationsRequired.Store(required) }
+
+var (
+	errTwin       = errors.New("another process runs with its identity")
+	errOldRelease = errors.New("it runs an older release than before, although the upgrade of the cluster is complete")
+	errReplaced   = errors.New("another incarnation of the peer has connected")
+)
+
+// vet decides whether the process that has sent a handshake is p. The sighting is nil if it runs an older release.
+func (n *Net) vet(ctx context.Context, p *peer, s *supplement) (*sighting, error) {
+	if err := n.examineSelf(p.Name, s.seen); err != nil {
+		return nil, err
+	}
+	met, err := n.identify(ctx, p, s.lineage)
+	if err != nil {
+		return nil, fmt.Errorf("node %q is refused: %w", p.Name, err)
+	}
+	return met, nil
+}
+
+func (n *Net) identify(ctx context.Context, p *peer, lineage incarnation.Lineage) (*sighting, error) {
+	if err := n.checkTwin(ctx, p, lineage.Current()); err != nil {
+		return nil, err
+	}
+	if len(lineage) > 0 {
+		return n.witness.admit(p.ID, lineage)
+	}
+	if n.incarnationsRequired.Load() && n.witness.of(p.ID).Number != 0 {
+		return nil, errOldRelease
+	}
+	return nil, nil
+}
+
+// checkTwin returns errTwin if p is connected as another process than newcomer, and that one is alive. No
+// lineage tells a restart from a copy that has missed nothing yet. But a process is dead before its
+// successor starts, so it cannot answer a ping that is sent now. The link to a machine that has lost
+// power ends within DeadAfter.
+func (n *Net) checkTwin(ctx context.Context, p *peer, newcomer incarnation.Incarnation) error {
+	k := p.live.current()
+	if k == nil || incarnationAt(k.stream).Same(newcomer) || newcomer.Number != 0 && n.witness.of(p.ID).Same(newcomer) {
+		return nil
+	}
+	const checkEvery = 10 * time.Millisecond
+	tick := time.NewTicker(checkEvery)
+	defer tick.Stop()
+	asked := n.now()
+	p.live.queue.put(&replication.Envelope{Msg: ping{asked}})
+	for replication.Time(k.answered.Load()) < asked {
+		select {
+		case <-tick.C:
+		case <-k.gone:
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		}
+	}
+	return errTwin
+}
+
+// Refusal says that this process is not the node that the others know by its identity.
+type Refusal struct {
+	By     string                  // the name of the node that can tell
+	Seen   incarnation.Incarnation // what that node has seen
+	Reason error
+}
+
+func (r *Refusal) Error() string { return fmt.Sprintf("node %s refuses this node: %v", r.By, r.Reason) }
+
+// examineSelf withdraws this node if another one has seen more of it than it has. Only the node itself can
+// compare the mark of its current incarnation: a mark in a handshake could be overtaken by those on a lane.
+func (n *Net) examineSelf(by string, seen incarnation.Incarnation) error {
+	if len(n.cfg.Lineage) > 0 {
+		if err := n.cfg.Lineage.Covers(seen, n.cfg.Mark()); err != nil {
+			n.withdraw(&Refusal{By: by, Seen: seen, Reason: err})
+		}
+	}
+	if n.withdrawn.Load() {
+		return fmt.Errorf("node %q has withdrawn: it is not the one that the cluster knows", n.cfg.Self.Name)
+	}
+	return nil
+}
+
+// withdraw ends all lanes for good, also those to nodes that cannot tell.
+func (n *Net) withdraw(r *Refusal) {
+	if n.withdrawn.CompareAndSwap(false, true) {
+		n.cancel(errClosed)
+		n.cfg.OnRefused(r)
+	}
+}
+
+// testify adds to the answer to a node of this cluster what this one knows about incarnations.
+func (n *Net) testify(ctx context.Context, h Hello, answer *Hello) {
+	if p := n.peer(h.Node.ID); p != nil && h.Incarnation.Number != 0 {
+		answer.Twin = n.checkTwin(ctx, p, h.Incarnation) == errTwin
+	}
+	answer.Seen = n.Seen()
+}
+
+// heed takes the answer of a node of this cluster to Hello. A node that is starting also learns what it has missed
+// about the others. Later it does not: what it sees itself counts more.
+func (n *Net) heed(answer Hello) error {
+	seen := answer.Seen[n.cfg.Self.ID]
+	if answer.Twin {
+		n.withdraw(&Refusal{By: answer.Node.Name, Seen: seen, Reason: errTwin})
+	}
+	if n.cluster.Load() == 0 {
+		delete(answer.Seen, n.cfg.Self.ID)
+		n.witness.merge(answer.Seen)
+	}
+	return n.examineSelf(answer.Node.Name, seen)
+}
+
+// markedStream is a lane's stream between two nodes with incarnations. Each frame carries its sender's mark,
+// if that has risen. So a node that receives an acknowledgement knows a mark that includes it.
+type markedStream struct {
+	stream
+	peer *sighting
+	mark func() incarnation.Mark
+	sent incarnation.Mark // owned by the link's writer
+}
+
+// marked returns s with marks, unless one of its ends runs an older release.
+func (n *Net) marked(s stream, peer *sighting) stream {
+	if peer == nil || len(n.cfg.Lineage) == 0 {
+		return s
+	}
+	return &markedStream{stream: s, peer: peer, mark: n.cfg.Mark}
+}
+
+// incarnationAt returns the incarnation at the other end of a lane's stream, if there is one.
+func incarnationAt(s stream) incarnation.Incarnation {
+	if m, ok := s.(*markedStream); ok {
+		return m.peer.run
+	}
+	return incarnation.Incarnation{}
+}
+
+func (s *markedStream) SendMsg(m any) error {
+	if mark := s.mark(); mark > s.sent {
+		m.(*envelopes).mark, s.sent = uint64(mark), mark
+	}
+	return s.stream.SendMsg(m)
+}
+
+func (s *markedStream) RecvMsg(m any) error {
+	if err := s.stream.RecvMsg(m); err != nil {
+		return err
+	}
+	if s.peer.replaced.Load() {
+		return errReplaced
+	}
+	s.peer.raise(m.(*envelopes).mark)
+	return nil
+}

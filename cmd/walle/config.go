@@ -27,6 +27,7 @@ type config struct {
 	HTTP           string // address for metrics and health; "" for none
 	Cluster        []member
 	Join           []string      // addresses of nodes whose cluster a new node joins
+	AcceptRollback string        // the token of a refusal that the operator overrides
 	Region         string        // where the node stands; "" if that is not said
 	Zone           string        // the part of the region that may fail as a whole
 	Certs          string        // directory of the certificates; "" for no TLS

@@ -126,6 +126,7 @@ func (b *addressBook) keep(c *catalog.Catalog, leave func(error)) {
 		announced := make(map[replication.NodeID]string)
 		for ctx.Err() == nil {
 			replaced, changed := c.Watch(), b.net.Changed()
+			b.net.RequireIncarnations(c.Snapshot().ClusterVersion() >= catalog.VersionCopies)
 			b.edit(func(d directory) { d.follow(c.Snapshot(), announced) })
 			select {
 			case <-replaced:

@@ -87,6 +87,9 @@ func (d directory) addrs() (addrs []string) {
 
 // introduce greets peers and the addresses in the flags at the node's start, and updates peers. It returns an error
 // if the node must not take part. Nodes that do not answer are skipped: this one may be the first to start.
+//
+// This is also where the network finds out that the node is a copy. It must do so before any lane opens. Otherwise a
+// peer that cannot tell would let the copy vote, and then refuse the original.
 func (b *addressBook) introduce(ctx context.Context, peers directory) error {
 	f := b.formation
 	trusted := slices.Concat(peers.addrs(), f.join)

@@ -26,22 +26,23 @@ type server struct {
 	cfg   config
 	log   *slog.Logger
 	files fileShare
-	// alive ends when the node cannot continue. Its cause is a *fatalError, or a
-	// *catalog.RefusedError.
+	// alive ends when the node cannot continue. Its cause is a *fatalError, a
+	// *catalog.RefusedError or a *disownedError.
 	alive context.Context
 	kill  context.CancelCauseFunc
 
-	certs     *certKeeper    // nil without --certs
-	password  *firstPassword // nil without --password-file
-	store     *store.Store
-	self      grpcnet.Peer
-	formation *formation
-	net       *grpcnet.Net
-	peers     *addressBook
-	engine    *engine.Engine
-	catalog   *catalog.Catalog
-	sql       *sqlServer
-	http      *httpServer
+	certs        *certKeeper    // nil without --certs
+	password     *firstPassword // nil without --password-file
+	store        *store.Store
+	self         grpcnet.Peer
+	formation    *formation
+	incarnations *incarnations
+	net          *grpcnet.Net
+	peers        *addressBook
+	engine       *engine.Engine
+	catalog      *catalog.Catalog
+	sql          *sqlServer
+	http         *httpServer
 
 	// running is used by the network's handlers. The network starts before engine and
 	// catalog, so that nodes can meet; until then running is nil.
@@ -66,13 +67,10 @@ func (s *server) open(ctx context.Context) error {
 	defer cancel(nil)
 	defer context.AfterFunc(s.alive, func() { cancel(context.Cause(s.alive)) })()
 	for _, step := range []func(context.Context) error{
-		s.openCerts, s.openPassword, s.openStore, s.listen, s.form, s.openEngine, s.openCatalog, s.setPassword, s.serveSQL, s.serveHTTP,
+		s.openCerts, s.openPassword, s.openStore, s.incarnate, s.listen, s.form, s.openEngine, s.openCatalog, s.setPassword, s.serveSQL, s.serveHTTP,
 	} {
 		err := step(ctx)
-		if ctx.Err() != nil {
-			return context.Cause(ctx)
-		}
-		if err != nil {
+		if err := cmp.Or(context.Cause(s.alive), context.Cause(ctx), err); err != nil {
 			return err
 		}
 	}
@@ -86,7 +84,7 @@ func (s *server) close() error {
 		errs = append(errs, s.http.close())
 	}
 	if s.sql != nil {
-		errs = append(errs, s.sql.close(s.cfg.Drain))
+		errs = append(errs, s.sql.close(s.drainTime()))
 	}
 	if s.password != nil {
 		s.password.close()
@@ -103,6 +101,9 @@ func (s *server) close() error {
 	if s.net != nil {
 		errs = append(errs, s.net.Close())
 	}
+	if s.incarnations != nil {
+		s.incarnations.close()
+	}
 	if s.store != nil {
 		errs = append(errs, s.store.Close())
 	}
@@ -110,6 +111,15 @@ func (s *server) close() error {
 		s.certs.close()
 	}
 	return errors.Join(errs...)
+}
+
+// drainTime returns how long sessions may go on while the node closes. On a copy of another node they could
+// still append to streams that have no other replica.
+func (s *server) drainTime() time.Duration {
+	if errors.As(context.Cause(s.alive), new(*disownedError)) {
+		return 0
+	}
+	return s.cfg.Drain
 }
 
 // checkAlone returns an error if a new node has a name but no --cluster. Most likely its
@@ -189,12 +199,14 @@ func (s *server) listen(context.Context) (err error) {
 	n, err := grpcnet.Listen(grpcnet.Config{
 		Self: s.self, Version: version(), Logger: s.log,
 		Certificates: s.certificates(), AcceptInsecure: s.cfg.AcceptInsecure,
+		Lineage: s.incarnations.past.Lineage, Mark: s.store.Mark, Seen: s.incarnations.seen, OnRefused: s.disown,
 	}, s.cfg.Peer)
 	if err != nil {
 		return fmt.Errorf("listen for other nodes at --peer %s: %w", s.cfg.Peer, err)
 	}
 	s.net, s.self = n, n.Self()
 	s.formation.addr = s.self.Addr
+	s.incarnations.keep(n)
 	n.Serve(grpcnet.Handlers{Deliver: s.deliver, Scan: s.serveScan, Call: s.serveCall, Hello: s.serveHello})
 	return nil
 }

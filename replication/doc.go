@@ -34,6 +34,7 @@
 //	configuration  the members, and the old ones while they change; each term has one
 //	position     an entry id and the chain (checksum) of everything up to it
 //	round        one attempt of a claim at one term (in package node: one turn of an owner's loop)
+//	incarnation  one run of a node's data directory; its mark rises as it syncs (package incarnation)
 //	to rise      a serving writer takes a greater term and keeps its log
 //
 // # How it goes

@@ -77,6 +77,13 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 			}
 		}
 		s.tick()
+	case "sources": // sources n3 n1 …: n3 hears that the others may have copies
+		nodes := s.which(t, d)
+		var sources Sources
+		for _, n := range nodes[1:] {
+			sources.Nodes = append(sources.Nodes, n.id)
+		}
+		s.stepNode(nodes[0], sources)
 	case "leave": // leave n3: the node deletes its replica
 		for _, n := range s.which(t, d) {
 			delete(s.nodes, n.id)

@@ -25,6 +25,8 @@ func membersMutants() []mutant {
 			old: "w.fenceIfRecovered(now, in.Config, out)", new: ""},
 		{name: "a void replica is believed", file: "membership.go", rests: "I5", quick: true,
 			old: "return env.Claim.IsZero() && env.From != r.self && env.Config < r.config.Recovered", new: "return false"},
+		{name: "the trims of a void copy are followed", file: "source.go", rests: "I5",
+			old: "m.First = 0\n", new: "\n"},
 		{name: "a trim of lost entries is kept for their successors", file: "membership.go", rests: "I5",
 			old: "r.trim.wanted = min(r.trim.wanted, r.heardCommit+1)", new: ""},
 		{name: "a writer keeps its members", file: "writer.go", rests: "progress", quick: true,

@@ -1,0 +1,74 @@
+package catalog
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// A recovery must go on with the log that includes all others, wherever it is, and must not void a copy that
+// may fill its gaps.
+func TestGoOn(t *testing.T) {
+	type ids = []replication.NodeID
+	config := func(number replication.ConfigNumber, members ...replication.NodeID) replication.Configuration {
+		return replication.Configuration{Number: number, Members: members}
+	}
+	first, moved := config(1, 1, 2, 3), config(3, 3, 4, 5)
+	log := func(c replication.Configuration, commit, tail replication.EntryID, missing uint64, terms ...replication.Segment) []engine.Copy {
+		return []engine.Copy{{Config: c, Commit: commit, Tail: tail, Missing: missing, History: append(replication.History{{Term: 1, Start: 1}}, terms...)}}
+	}
+	again := config(4, 5)
+	again.Recovered = 4
+	for name, test := range map[string]struct {
+		stale bool
+		found remains
+		want  string
+	}{
+		"the only complete copy is a member": {
+			found: remains{1: log(first, 90, 90, 0), 2: log(first, 90, 91, 80), 3: log(first, 90, 91, 85)},
+			want:  "members [n1 n2], recovered true, former [n3], lost [], lacks 3",
+		},
+		"a higher term wins over a longer log": {
+			found: remains{1: log(first, 5, 9, 0), 2: log(first, 5, 8, 0), 4: log(first, 5, 6, 0, replication.Segment{Term: 2, Start: 6})},
+			want:  "members [n1 n4], recovered true, former [n2], lost [n3], lacks 3",
+		},
+		"a higher term that lacks committed entries is void": {
+			found: remains{1: log(first, 9, 9, 0), 2: log(first, 4, 12, 0, replication.Segment{Term: 2, Start: 5})},
+			want:  "members [n1], recovered true, former [], lost [n2 n3], lacks 3",
+		},
+		"void and damaged copies do not count": {
+			found: remains{1: log(first, 5, 5, 0), 2: {{Void: true, Config: first, Tail: 99}}, 3: {{Damage: "bits"}}},
+			want:  "members [n1], recovered true, former [], lost [n2 n3], lacks 3",
+		},
+		"the catalog has missed a move, and a majority is left": {
+			stale: true, found: remains{1: log(first, 10, 10, 0), 4: log(moved, 99, 99, 0), 5: log(moved, 99, 99, 0)},
+			want: "members [n3 n4 n5], recovered false, former [n1], lost [n2], lacks 0",
+		},
+		"the catalog has missed a move, and one member is left": {
+			stale: true, found: remains{1: log(first, 10, 10, 0), 2: log(first, 10, 10, 0), 4: log(moved, 99, 99, 0)},
+			want: "members [n1 n4], recovered true, former [n2], lost [n3], lacks 3",
+		},
+		"the catalog has missed a recovery": {
+			stale: true, found: remains{1: log(first, 99, 99, 0), 5: log(again, 10, 10, 0)},
+			want: "members [n5], recovered true, former [], lost [n1 n2 n3], lacks 0",
+		},
+		"no entry is left, and terms must not begin again": {
+			stale: true, found: remains{},
+			want: "members [n1 n2 n3], recovered true, former [], lost [], lacks 0",
+		},
+	} {
+		var founders []Node
+		for n := range replication.NodeID(5) {
+			founders = append(founders, Node{ID: n + 1, Name: fmt.Sprint("n", n+1)})
+		}
+		d := Desc{ID: 20, Config: first, Gathering: Gathering{Since: 7, Nodes: ids{1, 2, 3, 4, 5}, Stale: test.stale}}
+		next := newFold(founders).now.goOn(d, test.found)
+		got := fmt.Sprintf("members %v, recovered %v, former %v, lost %v, lacks %d",
+			next.Config.Members, next.Config.Recovered > 0, next.Handover.Former, next.Handover.Lost, next.Recovery.Replicas)
+		if got != test.want {
+			t.Errorf("%s:\n got %s\nwant %s", name, got, test.want)
+		}
+	}
+}

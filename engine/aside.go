@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/walle-log/walle/replication"
@@ -46,6 +47,27 @@ func (e *Engine) readFrom(id replication.StreamID, config replication.Configurat
 		}
 	}
 	return nodes
+}
+
+// localCopy returns the copy on this node that a read may use, and the key under which the storage has it. Mostly that is the
+// replica. What a former member knows to be committed is committed, too; but its copy shows no later entries, and no
+// later trims, so a Local read cannot do with it.
+func (e *Engine) localCopy(req ReadRequest) (p *node.Progress, key replication.StreamID, ok bool) {
+	if req.Aside {
+		copies := slices.DeleteFunc(slices.Clone(e.node.Aside(req.Stream)), func(c node.Copy) bool { return c.Damage != nil })
+		if len(copies) == 0 {
+			return nil, 0, false
+		}
+		c := slices.MaxFunc(copies, func(a, b node.Copy) int { return cmp.Compare(a.Log.State.Promised, b.Log.State.Promised) })
+		return c.Progress(), c.Key, true
+	}
+	if p, ok := e.node.Progress(req.Stream); ok || req.Local {
+		return p, req.Stream, ok
+	}
+	if c, ok := e.node.InPlace(req.Stream); ok && !c.Void && c.Damage == nil {
+		return c.Progress(), c.Key, true
+	}
+	return nil, 0, false
 }
 
 // Copy describes a copy of a stream that takes no part in it: one that is set aside, or damaged.

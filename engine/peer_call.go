@@ -85,7 +85,7 @@ func (m *memberScan) Close() error {
 // the last entry of the request. The other node then asks again from there, and gets the
 // error, if there is one.
 func (e *Engine) ServeScan(ctx context.Context, req node.ScanRequest, send func(*replication.Entry) error) error {
-	p, ok := e.node.Readable(req.Stream)
+	p, _, ok := e.localCopy(ReadRequest{Stream: req.Stream})
 	if !ok {
 		return ToPeer(e.absent("read", req.Stream))
 	}

@@ -32,17 +32,23 @@ func (e *Engine) Readable(ctx context.Context, req ReadRequest) (Bounds, error) 
 	if !req.Local {
 		return e.Bounds(ctx, req.Stream, req.Config)
 	}
-	p, ok := e.node.Progress(req.Stream)
-	if !ok {
+	p, _, ok := e.localCopy(req)
+	switch {
+	case req.Aside && (!ok || req.Follow):
+		return Bounds{}, &Error{Op: "read", Stream: req.Stream, Kind: KindInvalid,
+			Detail: "This node has no copy of the stream that is set aside, or the read would follow one.",
+			Hint:   "walle.replicas shows the nodes with such copies. They never get new entries."}
+	case !ok:
 		return Bounds{}, &Error{Op: "read", Stream: req.Stream, Kind: KindNotHere}
 	}
 	return Bounds{First: p.First(), Commit: p.Flush()}, nil
 }
 
-// Lacks returns the first of the entries from..to that this node's replica does not have;
+// Lacks returns the first of the entries From..To of a Local read that this node does not have;
 // ok is false if it has all of them.
-func (e *Engine) Lacks(id replication.StreamID, from, to replication.EntryID) (first replication.EntryID, ok bool) {
-	p, hosted := e.node.Progress(id)
+func (e *Engine) Lacks(req ReadRequest) (first replication.EntryID, ok bool) {
+	from, to := req.From, req.To
+	p, _, hosted := e.localCopy(req)
 	if !hosted {
 		return from, true
 	}
@@ -199,7 +205,7 @@ func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
 			return nil, err
 		}
 		if err := s.page.load(s.engine.cfg.Storage, here); err != nil || s.page.empty() {
-			if err := s.missing(err); err != nil {
+			if err := s.missing(here.Stream, err); err != nil {
 				return nil, err
 			}
 			continue
@@ -253,10 +259,11 @@ func (s *scanner) localRun() (node.ScanRequest, error) {
 	if s.detouring() {
 		return emptyRun(run), nil
 	}
-	p, ok := s.engine.node.Readable(s.req.Stream)
+	p, key, ok := s.engine.localCopy(s.req)
 	if !ok || p.Gone() {
 		return emptyRun(run), nil
 	}
+	run.Stream = key
 	// Read the commit before the gaps: an entry that is committed, and was in a gap then,
 	// either is still in one or has been filled.
 	commit := p.Commit()
@@ -315,8 +322,8 @@ const detourLength = 256
 // missing handles an entry at the cursor that this replica should have, but that is absent
 // or cannot be read because of cause. It returns nil if the scan can go on with another
 // member.
-func (s *scanner) missing(cause error) error {
-	loaded, ok, err := s.engine.cfg.Storage.Load(s.req.Stream)
+func (s *scanner) missing(key replication.StreamID, cause error) error {
+	loaded, ok, err := s.engine.cfg.Storage.Load(key)
 	switch {
 	case err != nil:
 		return err

@@ -30,6 +30,9 @@ type ReadRequest struct {
 	// node. It is for recovering the entries of the last surviving replica, which may not
 	// know the latest commit.
 	Local bool
+	// Aside makes a Local read use the copy that is set aside on this node, the newest if there are several. Its entries
+	// may be others than those of the stream.
+	Aside bool
 }
 
 // Scanner is an iterator over committed entries: in order, without holes, each with its

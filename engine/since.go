@@ -15,7 +15,7 @@ type dated interface {
 // in µs since 1970; To+1 if there is none. Both bounds must be set and lie within the
 // stream's.
 func (e *Engine) FirstSince(ctx context.Context, req ReadRequest, wall int64) (replication.EntryID, error) {
-	if storage, ok := e.cfg.Storage.(dated); ok && e.holds(req) {
+	if storage, ok := e.cfg.Storage.(dated); ok && !req.Aside && e.holds(req) {
 		id, ok, err := storage.SeekTime(req.Stream, req.From, req.To, wall)
 		if err == nil && !ok {
 			id = req.To + 1
@@ -48,7 +48,7 @@ func (e *Engine) holds(req ReadRequest) bool {
 }
 
 func (e *Engine) appendedAt(ctx context.Context, req ReadRequest, id replication.EntryID) (int64, error) {
-	scan, err := e.Read(ctx, ReadRequest{Stream: req.Stream, Config: req.Config, From: id, To: id, Local: req.Local})
+	scan, err := e.Read(ctx, ReadRequest{Stream: req.Stream, Config: req.Config, From: id, To: id, Local: req.Local, Aside: req.Aside})
 	if err != nil {
 		return 0, err
 	}

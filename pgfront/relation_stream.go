@@ -48,9 +48,9 @@ func (r *streamRelation) named(ctx context.Context, read func(*streamRelation) e
 	}
 	cfg, linearizable := r.session.server.cfg, r.session.settings.get("read_consistency") == "linearizable"
 	for began := time.Now(); ; {
-		err := r.session.server.gathered(ctx, r.desc.ID)
-		if err == nil {
-			err = r.ownDecided(ctx)
+		err := r.ownDecided(ctx)
+		if err == nil && !r.session.settings.readsAside() {
+			err = r.session.server.gathered(ctx, r.desc.ID)
 		}
 		if err == nil && linearizable {
 			_, err = cfg.Engine.ReadPoint(ctx, r.desc.ID, r.desc.Config)
@@ -143,7 +143,7 @@ func (r *streamRelation) request(spec relation.ScanSpec) engine.ReadRequest {
 	req := engine.ReadRequest{
 		Stream: r.desc.ID, Config: r.desc.Config, Descending: spec.Descending, Follow: spec.Follow,
 		NoData: spec.Columns != nil && !spec.Columns[dataColumn], Few: int(min(spec.Limit, math.MaxInt32)),
-		Local: r.session.settings.readsLocal(),
+		Local: r.session.settings.readsLocal(), Aside: r.session.settings.readsAside(),
 	}
 	if spec.Entries.From > 0 {
 		req.From = replication.EntryID(spec.Entries.From)
@@ -216,7 +216,7 @@ func (r *streamRelation) countRange(ctx context.Context, entries relation.Span) 
 		return c, nil
 	}
 	if r.session.settings.readsLocal() {
-		if id, lacks := r.session.server.cfg.Engine.Lacks(r.desc.ID, replication.EntryID(low), replication.EntryID(high)); lacks {
+		if id, lacks := r.session.server.cfg.Engine.Lacks(r.request(relation.ScanSpec{Entries: relation.Span{From: low, To: high}})); lacks {
 			return c, &engine.Error{Op: "read", Stream: r.desc.ID, Name: r.desc.Name, Kind: engine.KindNotHere, Entry: id}
 		}
 	}
@@ -240,7 +240,7 @@ func (r *streamRelation) narrow(ctx context.Context, req *engine.ReadRequest, sp
 	if low > high {
 		return nil
 	}
-	within := engine.ReadRequest{Stream: r.desc.ID, Config: r.desc.Config, From: low, To: high, Local: req.Local}
+	within := engine.ReadRequest{Stream: r.desc.ID, Config: r.desc.Config, From: low, To: high, Local: req.Local, Aside: req.Aside}
 	if span.From != math.MinInt64 {
 		from, err := r.session.server.cfg.Engine.FirstSince(ctx, within, wall(span.From))
 		if err != nil {

@@ -84,7 +84,12 @@ func (s *sessionSettings) isReadOnly() bool {
 
 // readsLocal reports whether the session wants the data of this node, under the names that the node
 // last knew.
-func (s *sessionSettings) readsLocal() bool { return s.get("read_consistency") == "local" }
+func (s *sessionSettings) readsLocal() bool {
+	return s.get("read_consistency") == "local" || s.readsAside()
+}
+
+// readsAside reports whether the session wants the copies that are set aside on this node.
+func (s *sessionSettings) readsAside() bool { return s.get("read_consistency") == "set_aside" }
 
 // wants tells whether the client wants to hear a NOTICE or a WARNING.
 func (s *sessionSettings) wants(severity string) bool {

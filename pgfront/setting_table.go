@@ -168,7 +168,7 @@ func ownSettings(c Config) []*settingDef {
 		timeout("fetch_timeout", "0", "How long FETCH waits for rows of a tail; 0 is for ever."),
 		timeout("follower_timeout", "1min", "How long a client that follows a stream may not read before it is disconnected; 0 is for ever."),
 		timeout("heartbeat_interval", "0", "How often a client that follows a stream is sent a heartbeat while there are no entries; 0 is never."),
-		{name: "read_consistency", value: "default", context: contextUser, kind: settingEnum, enum: []string{"default", "linearizable", "local"},
+		{name: "read_consistency", value: "default", context: contextUser, kind: settingEnum, enum: []string{"default", "linearizable", "local", "set_aside"},
 			category: "Client Connection Defaults / Statement Behavior", text: "Which entries a SELECT sees."},
 		{name: "walle.node", value: c.Node, context: contextInternal, kind: settingString, category: "Preset Options", text: "The node that answers."},
 	}

@@ -19,12 +19,17 @@ type Copy struct {
 	// Void says that the stream has gone on without it, after the loss of a majority. Its entries and
 	// promises may contradict those of the members, so it never becomes a replica again.
 	Void bool
-
-	progress *Progress // constant; nil after a move
 }
 
 // Stream is the stream of which c is a copy.
 func (c Copy) Stream() replication.StreamID { return StreamOf(c.Key) }
+
+// Progress says how much of the log c holds.
+func (c Copy) Progress() *Progress {
+	p, end := &Progress{}, c.Log.End().ID
+	p.publish(reached{first: c.Log.State.First, commit: c.Log.Commit, flush: end, tail: end, gaps: c.Log.State.Gaps})
+	return p
+}
 
 // holds reports whether c should have an entry.
 func (c Copy) holds(id replication.EntryID) bool {
@@ -50,16 +55,6 @@ func (n *Node) InPlace(stream replication.StreamID) (Copy, bool) {
 		}
 	}
 	return Copy{}, false
-}
-
-// Readable is like Progress, but also finds a copy that is set aside, unless it is void: what that knows to be
-// committed is committed. It does not show later entries, or later trims.
-func (n *Node) Readable(stream replication.StreamID) (*Progress, bool) {
-	if p, ok := n.Progress(stream); ok {
-		return p, true
-	}
-	c, ok := n.InPlace(stream)
-	return c.progress, ok && !c.Void && c.Damage == nil
 }
 
 // addCopy adds c to the copies of its stream, or replaces the one with its key.
@@ -106,9 +101,8 @@ func (n *Node) setAside(stream replication.StreamID, void bool, is func(*replica
 	if err != nil {
 		return err
 	}
-	c := Copy{Key: stream, Log: r.log, Damage: r.damage, Void: void, progress: &Progress{}}
+	c := Copy{Key: stream, Log: r.log, Damage: r.damage, Void: void}
 	c.Log.Commit = max(c.Log.Commit, m.Commit())
-	c.progress.publish(reached{first: m.First(), commit: c.Log.Commit, flush: m.Tail().ID, tail: m.Tail().ID, gaps: m.State().Gaps})
 	n.addCopy(c)
 	n.config.Logger.Info("a copy is set aside", "stream", stream, "last_entry", m.Tail().ID, "void", void)
 	return nil

@@ -1,0 +1,151 @@
+package catalog_test
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// placed creates stream s on some nodes, with entries that all of them have.
+func (f *fixture) placed(members []string, texts ...string) catalog.Desc {
+	f.t.Helper()
+	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: members, Lease: catalog.LeaseMin})
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	f.agree()
+	f.append(3, d, texts...)
+	f.copied(d.ID, d.Config, replication.EntryID(len(texts)))
+	return d
+}
+
+// settled waits until a stream has all its members, and node i knows that they are complete.
+func (f *fixture) settled(i int, name string, members int) (d catalog.Desc) {
+	f.t.Helper()
+	f.await("complete members", func() bool {
+		d, _ = f.catalogs[i].Snapshot().Stream(name)
+		return d.Config.Old == nil && len(d.Config.Members) == members && !d.Handover.Open && !d.Gathers()
+	})
+	return d
+}
+
+func (f *fixture) wantEntries(i int, d catalog.Desc, want ...string) {
+	f.t.Helper()
+	if got := f.read(i, d); !slices.Equal(got, want) {
+		f.t.Errorf("n%d reads %q, not %q", i+1, got, want)
+	}
+}
+
+// A node that has left must keep its copy while a member is down, whatever the others have.
+func TestFormerMemberKeepsCopy(t *testing.T) {
+	f := newFixture(t, 5)
+	d := f.placed([]string{"n1", "n2", "n3"}, "a", "b")
+	f.kill(1)
+	d = f.move("s", "n2", "n3", "n4")
+	former := f.Nodes[0]
+	f.await("a copy that is set aside", func() bool { return !former.Engine.Hosts(d.ID) && former.Engine.Keeps(d.ID) })
+	if lent := f.catalogs[0].Snapshot().Lent(former.Peer.ID); len(lent) != 1 {
+		t.Errorf("the catalog says that the members need %d copies of n1", len(lent))
+	}
+	if settled, err := former.Engine.DeleteCopied(f.ctx, d.ID, engine.Successors{Config: d.Config, Point: 2}); settled || err != nil || !former.Engine.Keeps(d.ID) {
+		t.Fatalf("n1 gives up its copy while n2 is down: %v", err)
+	}
+
+	f.start(1)
+	f.settled(0, "s", 3)
+	f.await("the deletion of the copy", func() bool { return !former.Engine.Keeps(d.ID) })
+	f.wantEntries(0, d, "a", "b")
+}
+
+// The copy of a node that was taken for lost has entries that the stream lacks. They must stay when the node becomes a member
+// again, and after a restart, until an operator discards them. A void copy without such entries goes by itself.
+func TestVoidCopyStays(t *testing.T) {
+	f := newFixture(t, 5)
+	d := f.placed([]string{"n1", "n2", "n3"}, "known")
+	f.kill(0)
+	f.append(3, d, "lost")
+	f.kill(1)
+	f.kill(2)
+	f.start(0)
+	d, err := f.catalogs[3].RecoverStream(f.ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.append(3, d, "new")
+	f.start(1)
+	f.start(2)
+	f.settled(0, "s", 3)
+	f.move("s", "n1", "n2", "n3")
+	d = f.settled(1, "s", 3)
+	f.kill(1)
+	f.start(1)
+	s := f.agree()
+	f.wantEntries(1, d, "known", "new")
+
+	n2, _ := s.Node("n2")
+	if got := f.catalogs[0].Kept(f.ctx, s, nil)[n2.ID][d.ID]; len(got) != 1 || !got[0].Void || got[0].Tail != 2 {
+		t.Fatalf("n2 keeps %+v", got)
+	}
+	if got, want := f.readAside(1, d), []string{"known", "lost"}; !slices.Equal(got, want) {
+		t.Errorf("the void copy has %q, not %q", got, want)
+	}
+	if err := f.catalogs[0].DiscardCopies(f.ctx, s, n2, d.ID); err != nil || f.Nodes[1].Engine.Keeps(d.ID) {
+		t.Fatalf("the copy is not discarded: %v", err)
+	}
+	wantKind(t, f.catalogs[0].DiscardCopies(f.ctx, s, n2, d.ID), engine.KindInvalid)
+	f.wantEntries(1, d, "known", "new")
+}
+
+// readAside returns the entries of the copy that is set aside on node i.
+func (f *fixture) readAside(i int, d catalog.Desc) (texts []string) {
+	f.t.Helper()
+	scan, err := f.Nodes[i].Engine.Read(f.ctx, engine.ReadRequest{Stream: d.ID, Local: true, Aside: true})
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	defer scan.Close()
+	for scan.Next(f.ctx) {
+		texts = append(texts, string(scan.Entry().Data))
+	}
+	if err := scan.Err(); err != nil {
+		f.t.Fatal(err)
+	}
+	return texts
+}
+
+// The recovered catalog knows neither that a stream has moved, nor that another was created. The remaining node that has
+// their entries must not lose them, and until it is there, no writer may continue the old log.
+func TestRecoverOldCatalog(t *testing.T) {
+	f := foundedBy(t, 4, 3, 0)
+	f.join(3, 0)
+	f.placed([]string{"n1", "n2", "n3"}, "before")
+	all := f.agree()
+	f.copied(replication.SystemStream, all.System(), all.Version())
+	f.kill(0)
+	if _, err := f.catalogs[1].MoveStream(f.ctx, "s", catalog.Placement{Members: []string{"n2", "n3", "n4"}}); err != nil {
+		t.Fatal(err)
+	}
+	moved := f.settled(3, "s", 3)
+	f.append(3, moved, "after")
+	f.copied(moved.ID, moved.Config, 2)
+	unknown, _, err := f.catalogs[3].CreateStream(f.ctx, catalog.CreateRequest{Name: "unknown", Members: []string{"n4"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.append(3, unknown, "found")
+	for i := 1; i < 4; i++ {
+		f.kill(i)
+	}
+	f.recoverOn(0, 1, 2)
+	f.open(0)
+	_, _, err = f.catalogs[0].Claim(f.ctx, "s", engine.Wait, nil)
+	wantKind(t, err, engine.KindNoQuorum)
+
+	f.start(3)
+	f.wantEntries(0, f.settled(0, "s", 2), "before", "after")
+	f.wantEntries(0, f.settled(0, fmt.Sprint("lost_and_found_", unknown.ID), 1), "found")
+}

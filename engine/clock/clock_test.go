@@ -1,0 +1,175 @@
+package clock_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/walle-log/walle/engine/clock"
+	"github.com/walle-log/walle/replication"
+)
+
+const decade = 10 * 365 * 24 * time.Hour
+
+// machine is a node in simulated time, whose clock is off by some duration.
+type machine struct {
+	off     atomic.Int64
+	down    atomic.Bool
+	older   bool // it runs an older release
+	started time.Time
+	clock   *clock.Clock
+	log     bytes.Buffer
+}
+
+func (m *machine) Now() replication.Time { return replication.Time(time.Since(m.started)) }
+func (m *machine) Wall() int64           { return time.Now().Add(time.Duration(m.off.Load())).UnixMicro() }
+
+// wantOff fails unless the node's time of day is off by so much.
+func (m *machine) wantOff(t *testing.T, want time.Duration) {
+	t.Helper()
+	if got := time.UnixMicro(m.clock.Wall()).Sub(time.Now()); got != want {
+		t.Errorf("the node's time is off by %v, want %v", got, want)
+	}
+}
+
+type cluster []*machine
+
+func newCluster(offs ...time.Duration) (c cluster) {
+	for _, off := range offs {
+		m := new(machine)
+		m.off.Store(int64(off))
+		c = append(c, m)
+	}
+	for i := range c {
+		c.start(i)
+	}
+	return c
+}
+
+func (c cluster) start(i int) {
+	m := c[i]
+	m.started = time.Now().Add(-time.Duration(i) * time.Hour) // monotonic clocks have nothing in common
+	m.clock = clock.New(clock.Config{
+		Machine: m, Call: c.call, Links: func() <-chan struct{} { return nil }, Logger: slog.New(slog.NewTextHandler(&m.log, nil)),
+		Peers: func() (peers []clock.Peer) {
+			for k, other := range c {
+				if k != i {
+					peers = append(peers, clock.Peer{ID: replication.NodeID(k), Name: fmt.Sprint("n", k), Connected: !other.down.Load()})
+				}
+			}
+			return peers
+		},
+	})
+}
+
+func (c cluster) call(_ context.Context, to replication.NodeID, method string, _ []byte) ([]byte, error) {
+	switch m := c[to]; {
+	case !m.older && method == clock.Method:
+		return m.clock.Serve(), nil
+	case m.older && method == "engine/wall":
+		return binary.BigEndian.AppendUint64(nil, uint64(m.Wall())), nil
+	}
+	return nil, errors.New("no such method")
+}
+
+// A node must use its own clock unless a majority agrees on a time that is more than a minute away.
+func TestMajorityDecides(t *testing.T) {
+	for _, test := range []struct {
+		offs    []time.Duration // this node's first
+		want    time.Duration
+		warning string
+	}{
+		{[]time.Duration{decade, 0, 0}, 0, "clock is wrong"},
+		{[]time.Duration{-decade, 0, 0}, 0, "clock is wrong"},
+		{[]time.Duration{61 * time.Second, 0, 0}, 0, "clock is wrong"},
+		{[]time.Duration{59 * time.Second, 0, 0}, 59 * time.Second, ""},
+		{[]time.Duration{0, decade, 0}, 0, ""},
+		{[]time.Duration{decade, decade, -time.Second, 0, time.Second}, 0, "clock is wrong"},
+		{[]time.Duration{decade}, decade, ""},
+		{[]time.Duration{decade, 0}, decade, "no majority"},
+		{[]time.Duration{decade, 0, -decade}, decade, "no majority"},
+	} {
+		for _, older := range []bool{false, true} {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(test.offs...)
+				for _, m := range c[1:] {
+					m.older = older
+				}
+				c[0].clock.Settle(t.Context())
+				c[0].wantOff(t, test.want)
+				if log := c[0].log.String(); !strings.Contains(log, test.warning) || test.warning == "" && log != "" {
+					t.Errorf("%v: the log has %q, want %q", test.offs, log, test.warning)
+				}
+				if got := c[0].clock.Offsets(); len(got) != len(c)-1 || len(c) > 1 && got["n1"] != test.offs[1]-test.offs[0] {
+					t.Errorf("%v: the offsets are %v", test.offs, got)
+				}
+			})
+		}
+	}
+}
+
+// run lets the first node compare clocks until the test ends.
+func (c cluster) run(t *testing.T) {
+	go c[0].clock.Run(t.Context())
+	synctest.Wait()
+}
+
+// A clock that jumps must not date a single entry, however long no majority can be reached.
+func TestJump(t *testing.T) {
+	for _, jump := range []time.Duration{decade, -decade} {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster(0, 0)
+			c.run(t)
+			c[0].wantOff(t, 0)
+			c[0].off.Store(int64(jump))
+			c[0].wantOff(t, 0)
+			<-time.After(time.Hour)
+			c[1].down.Store(true)
+			<-time.After(time.Hour)
+			c[0].wantOff(t, 0)
+			if got := c[0].clock.Correction(); got != -jump {
+				t.Errorf("the correction is %v", got)
+			}
+			c[0].off.Store(int64(time.Second))
+			c[0].wantOff(t, time.Second)
+		})
+	}
+}
+
+// When the operator sets all clocks, or that of the only node, the nodes must follow.
+func TestAllClocksAreSet(t *testing.T) {
+	for nodes := 1; nodes <= 3; nodes++ {
+		synctest.Test(t, func(t *testing.T) {
+			c := newCluster([]time.Duration{-decade, -decade, -decade}[:nodes]...)
+			c.run(t)
+			for _, m := range c {
+				m.off.Store(0)
+			}
+			c[0].wantOff(t, -decade)
+			<-time.After(time.Second)
+			c[0].wantOff(t, 0)
+		})
+	}
+}
+
+// A node that starts with a wrong clock while a third one is down must take the time that its peer has kept.
+func TestStartWithoutMajority(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newCluster(0, 0, 0)
+		c[1].clock.Settle(t.Context())
+		c[2].down.Store(true)
+		c[0].off.Store(int64(decade))
+		<-time.After(time.Hour)
+		c.start(0)
+		c[0].clock.Settle(t.Context())
+		c[0].wantOff(t, 0)
+	})
+}

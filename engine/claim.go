@@ -21,6 +21,7 @@ func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 	if err != nil {
 		return nil, err
 	}
+	e.settleClock(ctx)
 	status := w.Status()
 	next := status.Next
 	c := &Claim{

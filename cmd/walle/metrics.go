@@ -58,6 +58,7 @@ func (s *server) metrics() *prometheus.Registry {
 		counter("walle_insecure_peer_connections_total", "Connections with other nodes that --accept-insecure has allowed without TLS.", s.net.Insecure)
 	}
 	s.scrubMetrics(r)
+	r.MustRegister(s.clock.metrics())
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
@@ -39,6 +40,7 @@ type server struct {
 	incarnations *incarnations
 	net          *grpcnet.Net
 	peers        *addressBook
+	clock        *clockKeeper
 	engine       *engine.Engine
 	catalog      *catalog.Catalog
 	sql          *sqlServer
@@ -67,7 +69,8 @@ func (s *server) open(ctx context.Context) error {
 	defer cancel(nil)
 	defer context.AfterFunc(s.alive, func() { cancel(context.Cause(s.alive)) })()
 	for _, step := range []func(context.Context) error{
-		s.openCerts, s.openPassword, s.openStore, s.incarnate, s.listen, s.form, s.openEngine, s.openCatalog, s.setPassword, s.serveSQL, s.serveHTTP,
+		s.openCerts, s.openPassword, s.openStore, s.incarnate, s.listen, s.form,
+		s.openClock, s.openEngine, s.openCatalog, s.setPassword, s.serveSQL, s.serveHTTP,
 	} {
 		err := step(ctx)
 		if err := cmp.Or(context.Cause(s.alive), context.Cause(ctx), err); err != nil {
@@ -97,6 +100,9 @@ func (s *server) close() error {
 	}
 	if s.engine != nil {
 		errs = append(errs, s.engine.Close())
+	}
+	if s.clock != nil {
+		s.clock.close()
 	}
 	if s.net != nil {
 		errs = append(errs, s.net.Close())
@@ -219,13 +225,9 @@ func (s *server) form(ctx context.Context) error {
 	return s.peers.open(ctx)
 }
 
-func (s *server) openEngine(context.Context) error {
-	clock, err := node.NewSystemClock()
-	if err != nil {
-		return err
-	}
+func (s *server) openEngine(context.Context) (err error) {
 	s.engine, err = engine.Open(engine.Config{
-		Self: s.self.ID, Storage: s.store, Transport: s.net, Peers: s.net, Links: s.net.Changed, Clock: clock,
+		Self: s.self.ID, Storage: s.store, Transport: s.net, Peers: s.net, Links: s.net.Changed, Clock: s.clock,
 		Random: rand.Uint64, OnFatal: s.die, Logger: s.log,
 		Starting: true, ScrubBytes: int64(s.cfg.Scrub * (1 << 20)), RepairRate: int(s.cfg.Copy * (1 << 20)),
 	})
@@ -301,6 +303,8 @@ func (s *server) serveCall(ctx context.Context, _ replication.NodeID, method str
 	switch {
 	case r == nil:
 		return nil, errStarting
+	case method == clock.Method:
+		return s.clock.Serve(), nil
 	case r.engine.Serves(method):
 		return r.engine.ServeCall(ctx, method, body)
 	case r.catalog == nil:

@@ -1,0 +1,28 @@
+package engine
+
+import (
+	"context"
+	"time"
+)
+
+// comparing is a clock that corrects the machine's time of day by that of other nodes: see package clock.
+type comparing interface {
+	Settle(context.Context)
+	Correct(wall int64) int64
+}
+
+// settleClock makes sure that the clock has been compared before a new writer dates its first entry.
+func (e *Engine) settleClock(ctx context.Context) {
+	if c, ok := e.cfg.Clock.(comparing); ok {
+		c.Settle(ctx)
+	}
+}
+
+// TimeOfDay returns the time that an entry would get at now, which time.Now has just returned. They differ
+// if the machine's clock is wrong.
+func (e *Engine) TimeOfDay(now time.Time) time.Time {
+	if c, ok := e.cfg.Clock.(comparing); ok {
+		return time.UnixMicro(c.Correct(now.UnixMicro()))
+	}
+	return now
+}

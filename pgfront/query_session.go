@@ -42,12 +42,16 @@ func (q *querySession) ServerStart() time.Time { return q.session.server.started
 func (q *querySession) TransactionTime() time.Time {
 	tx := &q.session.tx
 	if tx.began.IsZero() {
-		tx.began = time.Now()
+		tx.began = q.ClockTime()
 	}
 	return tx.began
 }
 
-func (q *querySession) StatementTime() time.Time { return q.session.tx.statementAt }
+func (q *querySession) StatementTime() time.Time { return q.session.tx.statementTime }
+
+func (q *querySession) ClockTime() time.Time {
+	return q.session.server.cfg.Engine.TimeOfDay(time.Now())
+}
 
 // Unlock is pg_advisory_unlock_all, with which pools make a session free of locks.
 func (q *querySession) Unlock(ctx context.Context) error {

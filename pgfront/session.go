@@ -295,9 +295,9 @@ func (s *session) readError(err error) error {
 func (s *session) begin(text string) (ctx context.Context, end func()) {
 	now := time.Now()
 	ctx = s.life.begin(text, now)
-	s.tx.statementAt = now
+	s.tx.statementAt, s.tx.statementTime = now, s.server.cfg.Engine.TimeOfDay(now)
 	if s.tx.began.IsZero() {
-		s.tx.began = now
+		s.tx.began = s.tx.statementTime
 	}
 	timeout := s.settings.timeouts.statement
 	if timeout == 0 {

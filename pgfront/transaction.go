@@ -23,10 +23,12 @@ type transaction struct {
 	readOnly    bool
 	began       time.Time // of its first statement: now()
 	statementAt time.Time
-	isolation   string // as SHOW prints it; "" is the session's default
-	group       group
-	savepoints  []savepoint
-	channels    []channelChange
+	// statementTime is statementAt by the clock that dates entries, like began: TRIM … BEFORE now() must not follow a wrong one.
+	statementTime time.Time
+	isolation     string // as SHOW prints it; "" is the session's default
+	group         group
+	savepoints    []savepoint
+	channels      []channelChange
 }
 
 // savepoint is a state of a transaction to go back to.

@@ -188,6 +188,7 @@ func (s *memSession) TransactionTime() time.Time {
 	return time.Date(2024, 3, 5, 12, 30, 0, 0, time.UTC)
 }
 func (s *memSession) StatementTime() time.Time { return s.TransactionTime() }
+func (s *memSession) ClockTime() time.Time     { return time.Now() }
 func (s *memSession) Style() Style             { return pgcatalog.StyleOf(s) }
 func (s *memSession) ServerStart() time.Time   { return s.TransactionTime().Add(-time.Hour) }
 

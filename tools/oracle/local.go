@@ -121,6 +121,7 @@ func (s session) Setting(name string) (string, error) {
 func (session) Settings() []pgcatalog.Setting                       { return nil }
 func (session) Set(_ string, value *string, _ bool) (string, error) { return *value, nil }
 func (session) TransactionTime() time.Time                          { return time.Now() }
+func (session) ClockTime() time.Time                                { return time.Now() }
 func (session) StatementTime() time.Time                            { return time.Now() }
 func (s session) Style() query.Style                                { return pgcatalog.StyleOf(s) }
 func (session) ServerStart() time.Time                              { return time.Now() }

@@ -169,7 +169,7 @@ func sessionFunctions() map[string]any {
 		"pg_conf_load_time":        ofSession(func(s pgcatalog.Session) Value { return datum.Time(s.ServerStart()) }),
 		"now":                      now,
 		"statement_timestamp":      ofSession(func(s pgcatalog.Session) Value { return datum.Time(s.StatementTime()) }),
-		"clock_timestamp":          Fn0(func(*Call) (Value, error) { return datum.Time(time.Now()), nil }),
+		"clock_timestamp":          ofSession(func(s pgcatalog.Session) Value { return datum.Time(s.ClockTime()) }),
 		"show_config_by_name":      FnN(currentSetting), "show_config_by_name_missing_ok": FnN(currentSetting),
 		"set_config_by_name": Fn3(setConfig),
 		"pg_sleep":           Fn1(pgSleep),

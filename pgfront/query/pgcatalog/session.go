@@ -24,9 +24,10 @@ type Session interface {
 	Settings() []Setting
 	// Set is set_config(name, value, local); nil stands for the default. It returns the value as SHOW prints it.
 	Set(name string, value *string, local bool) (string, error)
-	// TransactionTime is now(); StatementTime is statement_timestamp().
+	// TransactionTime is now(); StatementTime is statement_timestamp(); ClockTime is clock_timestamp().
 	TransactionTime() time.Time
 	StatementTime() time.Time
+	ClockTime() time.Time
 	ServerStart() time.Time
 	// Unlock is pg_advisory_unlock_all().
 	Unlock(context.Context) error

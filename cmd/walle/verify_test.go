@@ -140,7 +140,7 @@ func TestVerify(t *testing.T) {
 	}
 	running[1] = n2.launch(t, "--scrub-rate", "0")
 	n2.wantServing(running[1])
-	launch(t, cluster...).wantExit(exitDamaged, `stream "orders"`, "on node n2", "checksum mismatch")
+	launch(t, cluster...).wantExit(exitDamaged, `stream "orders"`, "on node n2, entries 1") // the first read has replaced the table
 	running[1].until("mended what was found", func() bool {
 		p := launch(t, cluster...)
 		<-p.done

@@ -195,6 +195,8 @@ func (p *program) insert(ctx context.Context, conn *pgx.Conn, first int64, group
 	}
 	places, err := pgx.CollectRows(rows, pgx.RowToStructByPos[place])
 	switch code := codeOf(err); {
+	case code == "40001":
+		p.stream.Complain("%s: a single INSERT has failed like a transaction: %v", p.who, err)
 	case first != 0 && (code == "23505" || code == "22023"):
 		return nil, errAbsent{err}
 	case first != 0 && err == nil && len(places) == 0 && warned(conn):

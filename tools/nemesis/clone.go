@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
-	"path/filepath"
 	"sync"
 	"time"
 
@@ -18,33 +16,28 @@ import (
 // clone starts a copy of a node's data directory on another host, beside the node.
 func clone(s *scene) (strike, error) {
 	original := s.someNode()
-	dir, err := s.snapshot(original)
+	dir, how, err := s.snapshot(original)
 	if err != nil {
 		return strike{}, err
 	}
 	twin := s.cluster.newClone(original, &disk{dir: dir})
+	unwatch := s.watchImpostor(twin, twin.name)
 	twin.supervise()
-	unwatch := s.watchImpostor(twin, "the clone of "+original.name)
-	return strike{what: "a copy of " + original.name + " runs beside it", heal: func() error {
-		err := unwatch()
-		twin.retire()
-		for _, e := range twin.takeExits() {
-			if e.strange {
-				err = errors.Join(err, fmt.Errorf("the clone of %s ended, %s:\n%s", original.name, e.how, e.why))
-			}
-		}
-		return err
+	return strike{what: fmt.Sprintf("beside %s runs a copy, %s", original.name, how), heal: func() error {
+		defer s.countExits(twin)
+		defer twin.retire()
+		return unwatch()
 	}}, nil
 }
 
 // rollBack starts a node from an old snapshot of its disk. That counts as a lost disk.
 func rollBack(s *scene) (strike, error) {
 	n := s.someNode()
-	dir, err := s.snapshot(n)
+	dir, how, err := s.snapshot(n)
 	if err != nil {
 		return strike{}, err
 	}
-	return s.impersonate(n, dir, "starts from an old snapshot")
+	return s.impersonate(n, dir, "starts from an old snapshot, "+how)
 }
 
 // impersonate starts a node with the data of a snapshot, or with none if that is "". The fault
@@ -55,8 +48,8 @@ func (s *scene) impersonate(n *node, snapshot, what string) (strike, error) {
 	if err := s.operator.insist("restore "+n.name, func() error { return n.restore(snapshot) }); err != nil {
 		return strike{}, err // the disk may be full for a while
 	}
-	up()
 	unwatch := s.watchImpostor(n, n.name+", which "+what+",")
+	up()
 	return strike{what: n.name + " " + what, hits: []int{n.number}, heal: func() error {
 		if err := unwatch(); err != nil {
 			return err
@@ -65,37 +58,14 @@ func (s *scene) impersonate(n *node, snapshot, what string) (strike, error) {
 	}}, nil
 }
 
-// snapshot copies the disk of a node, and returns the directory of the copy when all other nodes
-// can tell that it is old: they have met the node after a later start. Nothing is promised of a
-// copy that no node can tell from its original.
-func (s *scene) snapshot(n *node) (dir string, err error) {
-	dir = filepath.Join(s.cluster.cfg.dir, "snapshot")
-	if err := os.RemoveAll(dir); err != nil {
-		return "", err
-	}
-	if err := s.operator.awaitMet(); err != nil { // so no connection to an earlier process is left
-		return "", err
-	}
-	up := n.off()
-	err = n.disk.snapshot(filepath.Join(dir, "data"))
-	up()
-	if err != nil {
-		return "", err
-	}
-	return dir, s.operator.awaitHeardFrom(n)
-}
-
-// awaitHeardFrom waits until every node has had an answer from the present process of n.
-// walle.nodes.alive would not do: it may stand for a connection to a process that has ended.
-func (o *operator) awaitHeardFrom(n *node) error {
-	return o.everywhere("all nodes hear from "+n.name, noRows(
-		fmt.Sprintf("SELECT name || ' does not answer' FROM walle.nodes WHERE name = '%s' AND free_bytes IS NULL", n.name)))
-}
+// refusalPatience is how much longer an impostor is watched if it has not ended yet. On a busy
+// machine it may hardly have started when its fault is over.
+const refusalPatience = 10 * time.Second
 
 // watchImpostor tries to be served by an impostor until unwatch, which reports if it was.
 func (s *scene) watchImpostor(n *node, who string) (unwatch func() error) {
 	ctx, cancel := context.WithCancel(s.operator.ctx)
-	name := s.someStream().Name
+	name, refusals := s.someStream().Name, n.refusals.Load()
 	probes := map[string]func(context.Context) error{
 		"is ready":                    func(ctx context.Context) error { return s.cluster.ready(ctx, n) },
 		"answers a linearizable read": s.cluster.probe(n, "SELECT max(entry_id) FROM "+name),
@@ -115,6 +85,11 @@ func (s *scene) watchImpostor(n *node, who string) (unwatch func() error) {
 		})
 	}
 	return func() (err error) {
+		for end := time.Now().Add(refusalPatience); n.refusals.Load() == refusals && len(served) == 0 && time.Now().Before(end); {
+			if pause(ctx, 100*time.Millisecond) != nil {
+				break
+			}
+		}
 		cancel()
 		probing.Wait()
 		for len(served) > 0 {

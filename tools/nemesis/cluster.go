@@ -110,9 +110,9 @@ func (c *cluster) newNode(host int, name string, d *disk) *node {
 // newClone makes a node with the name and flags of another one, but on the host for clones.
 func (c *cluster) newClone(original *node, d *disk) *node {
 	n := c.newNode(len(c.nodes)+1, original.name, d)
-	n.log, n.outcast = filepath.Join(c.cfg.dir, "clone.log"), true
 	n.seeds, n.advertises = original.seeds, original.advertises
 	c.listen(n)
+	n.name, n.log, n.outcast = "the clone of "+n.name, filepath.Join(c.cfg.dir, "clone.log"), true
 	return n
 }
 

@@ -150,7 +150,7 @@ func (d *disk) Close() error {
 	return err
 }
 
-// snapshot copies the data to a directory. The node must be down.
+// snapshot copies the data to a directory. The node must be down or stopped.
 func (d *disk) snapshot(dir string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -57,6 +57,8 @@ type scene struct {
 	streams  []*stream
 	rand     *rand.Rand
 	now      clock
+
+	countExits func(...*node)
 }
 
 // someNode returns any node, in half of all cases one with a writer.
@@ -166,8 +168,7 @@ func (s *scene) cutPower(nodes ...*node) (strike, error) {
 
 func pauseOne(s *scene) (strike, error) {
 	n := s.someNode()
-	n.signal(syscall.SIGSTOP)
-	return strike{"SIGSTOP: " + n.name, []int{n.number}, surely(func() { n.signal(syscall.SIGCONT) })}, nil
+	return strike{"SIGSTOP: " + n.name, []int{n.number}, surely(n.freeze())}, nil
 }
 
 func (s *scene) impose(r *rule, hits []int, format string, args ...any) (strike, error) {

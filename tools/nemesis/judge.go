@@ -45,7 +45,7 @@ func (r *run) judge(ctx context.Context) error {
 			r.fail("%s is not ready: %v", n.name, err)
 		}
 	}
-	r.countExits()
+	r.countExits(r.cluster.nodes...)
 	return ctx.Err()
 }
 

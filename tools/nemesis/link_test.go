@@ -2,14 +2,11 @@ package main
 
 import (
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"testing"
 	"time"
 )
-
-var given = flag.String("walle", "", "test this walle `binary` instead of building one")
 
 // TestOneLink fails if a node can't change names, or does not know them, while the link between
 // two nodes is down and both reach the third.
@@ -40,15 +37,7 @@ func namespaces(t testing.TB, nodes int, d distance) *cluster {
 	if testing.Short() || os.Getuid() != 0 {
 		t.Skip("makes network namespaces, which needs root")
 	}
-	dir := t.TempDir()
-	walle := *given
-	if walle == "" {
-		var err error
-		if walle, err = build(t.Context(), dir); err != nil {
-			t.Fatal(err)
-		}
-	}
-	c, err := startCluster(t.Context(), clusterConfig{walle: walle, dir: dir, nodes: nodes, distance: d, logLevel: "warn"}, t.Logf)
+	c, err := startCluster(t.Context(), clusterConfig{walle: walleBinary(t), dir: t.TempDir(), nodes: nodes, distance: d, logLevel: "warn"}, t.Logf)
 	if err != nil {
 		t.Fatal(err)
 	}

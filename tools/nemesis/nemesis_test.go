@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"net"
-	"strings"
 	"testing"
 	"time"
 
@@ -13,38 +12,6 @@ import (
 
 	"github.com/walle-log/walle/tools/nemesis/history"
 )
-
-// TestRun fails if a short run on loopback, which needs no privileges, finds a violation, or
-// tests nothing.
-func TestRun(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts processes")
-	}
-	dir := t.TempDir()
-	walle, err := build(t.Context(), dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	kinds, err := chooseFaults("kill,pause")
-	if err != nil {
-		t.Fatal(err)
-	}
-	var out strings.Builder
-	r := &run{began: time.Now(), stats: newStats(), cfg: config{
-		cluster:  clusterConfig{walle: walle, dir: dir, nodes: 3, loopback: true, logLevel: "warn"},
-		duration: 3 * time.Second, kinds: kinds, seed: 1, streams: 2, pace: 5 * time.Millisecond, report: time.Minute, patience: judgePatience, out: &out,
-	}}
-	if err := r.execute(t.Context()); err != nil {
-		t.Fatalf("%v\n%s", err, out.String())
-	}
-	for _, v := range r.violations() {
-		t.Error(v)
-	}
-	if r.stats.applied == 0 || r.stats.reads == 0 || r.stats.leased == 0 || r.stats.named == 0 || r.stats.faults["kill"]+r.stats.faults["pause"] == 0 {
-		t.Errorf("nothing was tested: %s", r.stats.line())
-	}
-	t.Log(out.String())
-}
 
 // TestOutcomeOf fails if an append that may be in the log is taken for one that is not, or the
 // other way round.

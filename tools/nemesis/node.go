@@ -30,6 +30,7 @@ type node struct {
 	seeds      []string // that flag, as it was last written
 
 	restores atomic.Int64 // how often its data was replaced
+	refusals atomic.Int64 // how often it has ended as an outcast
 
 	supervisor sync.WaitGroup
 
@@ -37,6 +38,7 @@ type node struct {
 	changed chan struct{}
 	process *os.Process // nil while it is down
 	holds   int         // number of faults that keep it down
+	freezes int         // number of faults that keep it stopped
 	expect  int         // number of signals sent that may end the process
 	args    []string    // of its next start
 	outcast bool        // the cluster has to refuse it, so it may end with exit code 1
@@ -46,7 +48,7 @@ type node struct {
 
 // An exit describes one end of the process.
 type exit struct {
-	how     string // "code 3" or "signal: killed"
+	how     string // "code 3", "signal: killed" or "refused"
 	why     string // the end of the node's log, if it should not have ended
 	strange bool
 }
@@ -122,6 +124,10 @@ func (n *node) judge(cmd *exec.Cmd, err error) exit {
 	}
 	e := exit{how: how}
 	refused, panicked := n.outcast && how == "code 1", how == "code 2"
+	if refused {
+		n.refusals.Add(1)
+		e.how = "refused"
+	}
 	if panicked || n.expect == 0 && !refused && !n.disk.wasFull() {
 		e.strange, e.why = true, n.lastWords()
 	}
@@ -181,6 +187,33 @@ func (n *node) off() (up func()) {
 	up = n.down(syscall.SIGKILL)
 	n.awaitEnd()
 	return up
+}
+
+// freeze stops the process with SIGSTOP until thaw. If it is killed, it stays down until then.
+func (n *node) freeze() (thaw func()) {
+	n.mu.Lock()
+	n.holds++
+	n.freezes++
+	n.signalLocked(syscall.SIGSTOP)
+	n.mu.Unlock()
+	for running(n.pid()) {
+		time.Sleep(time.Millisecond)
+	}
+	return func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.holds--
+		if n.freezes--; n.freezes == 0 {
+			n.signalLocked(syscall.SIGCONT)
+		}
+		n.announceLocked()
+	}
+}
+
+// running reports whether Linux knows a process, and has not stopped it.
+func running(pid int) bool {
+	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
+	return err == nil && !strings.Contains(string(status), "State:\tT")
 }
 
 // restore replaces the data of the node, which must be off, by that of a snapshot, or by nothing

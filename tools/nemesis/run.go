@@ -103,7 +103,8 @@ func (r *run) execute(ctx context.Context) (err error) {
 	}
 	stop()
 	living.Wait()
-	r.countExits()
+	r.say("all clients have ended")
+	r.countExits(r.cluster.nodes...)
 	if ctx.Err() != nil {
 		return ctx.Err()
 	}
@@ -206,7 +207,7 @@ func (r *run) strike(ctx context.Context) {
 	defer cancel()
 	watch.Go(func() {
 		for last := r.now(); pause(ctx, 200*time.Millisecond) == nil; {
-			r.countExits()
+			r.countExits(r.cluster.nodes...)
 			if r.now()-last >= r.cfg.report {
 				last = r.now()
 				r.say("%s; %d violations", r.stats.line(), len(r.violations()))
@@ -217,7 +218,10 @@ func (r *run) strike(ctx context.Context) {
 		}
 	})
 	s := schedule{
-		scene: &scene{cluster: r.cluster, operator: r.newOperator(ctx), streams: r.streams, rand: rand.New(rand.NewPCG(r.cfg.seed, 0)), now: r.now},
+		scene: &scene{
+			cluster: r.cluster, operator: r.newOperator(ctx), streams: r.streams,
+			rand: rand.New(rand.NewPCG(r.cfg.seed, 0)), now: r.now, countExits: r.countExits,
+		},
 		kinds: r.cfg.kinds, stormsOnly: r.cfg.stormsOnly, stats: r.stats, say: r.say, fail: r.fail, failed: r.failed,
 	}
 	faulty, stop := context.WithTimeout(ctx, r.cfg.duration)
@@ -226,8 +230,8 @@ func (r *run) strike(ctx context.Context) {
 }
 
 // countExits counts how nodes have ended. An end without a fault is a violation.
-func (r *run) countExits() {
-	for _, n := range r.cluster.nodes {
+func (r *run) countExits(nodes ...*node) {
+	for _, n := range nodes {
 		for _, e := range n.takeExits() {
 			r.stats.count(func() { r.stats.exits[e.how]++ })
 			if e.strange {

@@ -134,6 +134,10 @@ func (e *Engine) ServeCall(ctx context.Context, method string, body []byte) ([]b
 		return binary.BigEndian.AppendUint64(nil, uint64(e.cfg.Clock.Wall())), nil
 	case method == methodWithin && len(body) == 16:
 		return e.serveWithin(body)
+	case method == methodSynced:
+		return e.serveSynced(ctx), nil
+	case method == methodCommits && len(body)%8 == 0 && len(body) <= 8*commitsMax:
+		return e.serveCommits(body), nil
 	case method == methodToken && len(body) == 16:
 		return e.serveToken(body), nil
 	case method == methodScrubbed && len(body)%8 == 0:

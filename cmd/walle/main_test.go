@@ -434,6 +434,9 @@ func TestReady(t *testing.T) {
 	for i := range procs {
 		answers(i, http.StatusOK, "ok\n")
 	}
+	for i, p := range procs {
+		p.until("caught up", func() bool { return get(list[i].http, "/readyz?caught_up") == "ok\n" })
+	}
 	procs[2].kill()
 	answers(0, http.StatusOK)
 	procs[1].kill()

@@ -31,7 +31,7 @@ func (s *server) notify(state string) {
 	}
 }
 
-// notifyReady tells systemd that the node has started, once /readyz would answer 200. It
+// notifyReady tells systemd that the node has started, once it serves, even if it is drained. It
 // returns early if ctx or the node ends.
 func (s *server) notifyReady(ctx context.Context) {
 	if os.Getenv(notifySocket) == "" {
@@ -39,7 +39,7 @@ func (s *server) notifyReady(ctx context.Context) {
 	}
 	again := time.NewTicker(100 * time.Millisecond)
 	defer again.Stop()
-	for s.ready(ctx) != nil {
+	for s.serves(ctx) != nil {
 		select {
 		case <-again.C:
 		case <-ctx.Done():

@@ -29,9 +29,10 @@ type disk struct {
 	failed   chan struct{} // closed when a sync has failed: nothing may be applied any more
 	written  written
 	pressure pressure
+	health   health
 }
 
-// diskJob is a write, or the removal of a replica.
+// diskJob is a write, or the removal of a replica. The zero job asks for a sync.
 type diskJob struct {
 	owner *replica
 	write replication.Write
@@ -169,12 +170,18 @@ func (a *applier) apply(jobs []diskJob) error {
 	b, sync := a.batch, false
 	b.began = a.disk.clock.Now()
 	for i := range jobs {
+		if jobs[i].owner == nil {
+			sync = true
+			continue
+		}
 		w := &jobs[i].write
 		a.writes = append(a.writes, *w)
 		a.mark(jobs[i].owner, w.Seq)
 		sync = sync || !w.Lazy
 	}
+	a.disk.health.applying.begin(b.began)
 	pending, err := a.disk.storage.Apply(a.writes, sync)
+	a.disk.health.applying.end()
 	if err != nil {
 		return fmt.Errorf("apply a batch of %d writes: %w", len(jobs), err)
 	}
@@ -202,12 +209,15 @@ func (a *applier) mark(owner *replica, seq uint64) {
 // wait waits for each batch to be durable, in order, until there are no more or one fails.
 func (d *disk) wait() {
 	for b := range d.applied {
+		d.health.syncing.begin(b.began)
 		if err := b.pending.Wait(); err != nil {
 			close(d.failed)
 			d.fail(fmt.Errorf("sync a batch: %w", err))
 			return
 		}
-		d.pressure.observe(b.began, d.clock.Now())
+		now := d.clock.Now()
+		d.pressure.observe(b.began, now)
+		d.health.synced(now)
 		for i, s := range d.shards {
 			s.inbox.putSynced(b.synced[i])
 		}

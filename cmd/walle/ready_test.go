@@ -1,0 +1,30 @@
+package main
+
+import (
+	"net/http"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+)
+
+// A load balancer must send no more clients to a node that is drained. A rolling restart may pass it.
+func TestDrainedIsNotReady(t *testing.T) {
+	list := nodes(t, 2)
+	first := list[0].launch(t, list[0].alone()...)
+	list[0].wantServing(first)
+	second := list[1].launch(t, "--join", list[0].peer)
+	second.until("was ready", func() bool { return get(list[1].http, "/readyz") == "ok\n" })
+	conn, err := pgx.Connect(t.Context(), "postgres://walle@"+list[0].sql+"/walle")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+	if _, err := conn.Exec(t.Context(), "ALTER NODE n2 DRAIN"); err != nil {
+		t.Fatal(err)
+	}
+	second.until("was drained", func() bool {
+		code, body := fetch(list[1].http, "/readyz")
+		return code == http.StatusServiceUnavailable && body == "this node is drained\n"
+	})
+	second.until("caught up", func() bool { return get(list[1].http, "/readyz?caught_up") == "ok\n" })
+}

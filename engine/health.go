@@ -1,0 +1,64 @@
+package engine
+
+import (
+	"context"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// methodSynced asks a node whether its disk has synced lately:
+//
+//	request  empty      answer  | 1 if it has, else 0 |
+const methodSynced = callPrefix + "synced"
+
+// syncPatience is how long an idle disk has for the sync that shows that it works.
+const syncPatience = 400 * time.Millisecond
+
+// Synced reports whether the disk of a node has synced lately; false if the node does not answer. A node of an
+// older release cannot tell, and counts as healthy if it answers.
+func (e *Engine) Synced(ctx context.Context, n replication.NodeID) bool {
+	if n == e.cfg.Self {
+		ctx, cancel := context.WithTimeout(ctx, syncPatience)
+		defer cancel()
+		return e.node.Synced(ctx)
+	}
+	answer, err := e.cfg.Peers.Call(ctx, n, methodSynced, nil)
+	if err != nil {
+		return KindOf(FromPeer(err)) == KindUnsupported
+	}
+	return len(answer) == 1 && answer[0] == 1
+}
+
+func (e *Engine) serveSynced(ctx context.Context) []byte {
+	if e.Synced(ctx, e.cfg.Self) {
+		return []byte{1}
+	}
+	return []byte{0}
+}
+
+// Syncing returns the members whose disks have synced lately. It returns as soon as they are a majority, and
+// at the latest when ctx ends.
+func (e *Engine) Syncing(ctx context.Context, config replication.Configuration) map[replication.NodeID]bool {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	type answer struct {
+		node   replication.NodeID
+		synced bool
+	}
+	nodes := config.Nodes()
+	answers := make(chan answer, len(nodes))
+	for _, n := range nodes {
+		go func() { answers <- answer{n, e.Synced(ctx, n)} }()
+	}
+	syncing := make(map[replication.NodeID]bool)
+	for range nodes {
+		if a := <-answers; a.synced {
+			syncing[a.node] = true
+		}
+		if config.Majority(func(n replication.NodeID) bool { return syncing[n] }) {
+			cancel()
+		}
+	}
+	return syncing
+}

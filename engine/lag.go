@@ -1,0 +1,150 @@
+package engine
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Lag says why the replica of a stream on this node has not caught up.
+type Lag struct {
+	Stream replication.StreamID
+	Reason string // continues a sentence about the replica
+}
+
+// lagPatience is how long the replicas of busy streams have to reach the commits that the others have reported.
+const lagPatience = 500 * time.Millisecond
+
+// Lags returns the replicas on this node that lack entries which another member knew to be committed when the
+// call began, or of which that cannot be told. It needs one call to each peer for thousands of streams.
+func (e *Engine) Lags(ctx context.Context, streams map[replication.StreamID]replication.Configuration) (lags []Lag) {
+	reported := e.commitsOfMembers(ctx, streams)
+	ctx, cancel := context.WithTimeout(ctx, lagPatience)
+	defer cancel()
+	for id, config := range streams {
+		if reason := e.lag(ctx, id, config, reported); reason != "" {
+			lags = append(lags, Lag{id, reason})
+		}
+	}
+	return lags
+}
+
+// commits are the commits that one node knows, of the streams of which it has a replica.
+type commits map[replication.StreamID]replication.EntryID
+
+func (e *Engine) lag(ctx context.Context, id replication.StreamID, config replication.Configuration, reported map[replication.NodeID]commits) string {
+	p, ok := e.node.Progress(id)
+	if !ok {
+		return "is missing or damaged"
+	}
+	if !config.Majority(func(n replication.NodeID) bool { _, ok := reported[n][id]; return ok || n == e.cfg.Self }) {
+		return "cannot be compared, because no majority of the members answers"
+	}
+	var want replication.EntryID
+	for _, n := range config.Nodes() {
+		want = max(want, reported[n][id])
+	}
+	for p.Commit() < want && ctx.Err() == nil {
+		if changed := p.Changed(); p.Commit() < want {
+			_ = await(ctx, changed) // what is still missing is counted below
+		}
+	}
+	missing := want - min(want, p.Commit())
+	for _, g := range p.Gaps() {
+		missing += g.Hi - g.Lo + 1
+	}
+	if missing > 0 {
+		return fmt.Sprintf("lacks %d of its entries", missing)
+	}
+	return ""
+}
+
+// commitsOfMembers asks the other members of some streams, within the question timeout.
+func (e *Engine) commitsOfMembers(ctx context.Context, streams map[replication.StreamID]replication.Configuration) map[replication.NodeID]commits {
+	shared := make(map[replication.NodeID][]replication.StreamID)
+	for id, config := range streams {
+		for _, n := range config.Nodes() {
+			shared[n] = append(shared[n], id)
+		}
+	}
+	delete(shared, e.cfg.Self)
+	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
+	defer cancel()
+	reported := make(map[replication.NodeID]commits)
+	var asking sync.WaitGroup
+	for n, ids := range shared {
+		known := make(commits, len(ids))
+		reported[n] = known
+		asking.Go(func() {
+			if KindOf(e.askCommits(ctx, n, ids, known)) == KindUnsupported {
+				e.probeCommits(ctx, n, ids, streams, known)
+			}
+		})
+	}
+	asking.Wait()
+	return reported
+}
+
+// methodCommits asks for the commits of at most commitsMax streams. The answer leaves out those without a replica there:
+//
+//	request  | stream 8 | …      answer  | stream 8 | commit 8 | …
+const (
+	methodCommits = callPrefix + "commits"
+	commitsMax    = 8192
+)
+
+func (e *Engine) askCommits(ctx context.Context, n replication.NodeID, ids []replication.StreamID, into commits) error {
+	for some := range slices.Chunk(ids, commitsMax) {
+		var body []byte
+		for _, id := range some {
+			body = binary.BigEndian.AppendUint64(body, uint64(id))
+		}
+		answer, err := e.cfg.Peers.Call(ctx, n, methodCommits, body)
+		if err != nil {
+			return FromPeer(err)
+		}
+		for ; len(answer) >= 16; answer = answer[16:] {
+			into[replication.StreamID(binary.BigEndian.Uint64(answer))] = replication.EntryID(binary.BigEndian.Uint64(answer[8:]))
+		}
+	}
+	return nil
+}
+
+func (e *Engine) serveCommits(body []byte) (answer []byte) {
+	for id := range slices.Chunk(body, 8) {
+		if p, ok := e.node.Progress(replication.StreamID(binary.BigEndian.Uint64(id))); ok {
+			answer = binary.BigEndian.AppendUint64(append(answer, id...), uint64(p.Commit()))
+		}
+	}
+	return answer
+}
+
+// probesAtOnce is how many questions probeCommits has under way.
+const probesAtOnce = 1024
+
+// probeCommits is askCommits for a node of an older release, which has to be asked about each stream.
+func (e *Engine) probeCommits(ctx context.Context, n replication.NodeID, ids []replication.StreamID, configs map[replication.StreamID]replication.Configuration, into commits) {
+	answers := make([]replication.Message, len(ids))
+	var probing errgroup.Group
+	probing.SetLimit(probesAtOnce)
+	for i, id := range ids {
+		only := replication.Configuration{Number: configs[id].Number, Members: []replication.NodeID{n}}
+		probing.Go(func() error {
+			answers[i] = e.node.Ask(ctx, id, only, replication.Probe{}, true)[n].Msg
+			return nil
+		})
+	}
+	_ = probing.Wait() // it returns no errors
+	for i, id := range ids {
+		if s, ok := answers[i].(replication.Status); ok {
+			into[id] = s.Commit
+		}
+	}
+}

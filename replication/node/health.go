@@ -1,0 +1,94 @@
+package node
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+const (
+	// StallTime is how long a write may wait for the disk before readers look elsewhere.
+	StallTime = 250 * time.Millisecond
+	// probeAfter is the age of the last sync at which Synced asks for a new one.
+	probeAfter = time.Second
+	// syncedLately is the greatest age of the last sync that Synced accepts.
+	syncedLately = 2 * time.Second
+)
+
+// health watches whether the disk makes progress. A disk that hangs reports no error.
+type health struct {
+	applying, syncing busySince
+
+	mu       sync.Mutex       // guards the next two
+	syncedAt replication.Time // when the last sync ended; 0 before the first
+	next     chan struct{}    // closed by the next sync; nil while no probe is under way
+}
+
+// busySince is the start of the operation that is under way; 0 if there is none.
+type busySince struct{ at atomic.Int64 }
+
+func (b *busySince) begin(now replication.Time) { b.at.Store(max(int64(now), 1)) }
+func (b *busySince) end()                       { b.at.Store(0) }
+
+func (b *busySince) stalled(clock Clock) bool {
+	at := b.at.Load()
+	return at != 0 && clock.Now().Sub(replication.Time(at)) >= StallTime
+}
+
+// synced records the end of a sync.
+func (h *health) synced(now replication.Time) {
+	h.syncing.end()
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.syncedAt = now
+	if h.next != nil {
+		close(h.next)
+		h.next = nil
+	}
+}
+
+func (h *health) syncedWithin(now replication.Time, d time.Duration) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.syncedAt != 0 && now.Sub(h.syncedAt) < d
+}
+
+// probe makes the disk sync, and returns a channel that is closed after the next sync. Only one probe is
+// under way at a time, so none pile up behind a disk that hangs.
+func (d *disk) probe() <-chan struct{} {
+	h := &d.health
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.next == nil {
+		h.next = make(chan struct{})
+		d.put([]diskJob{{}})
+	}
+	return h.next
+}
+
+// Stalled reports whether a write has been waiting for the disk for StallTime or longer.
+func (n *Node) Stalled() bool {
+	h := &n.disk.health
+	return h.applying.stalled(n.config.Clock) || h.syncing.stalled(n.config.Clock)
+}
+
+// Synced reports whether the disk has completed a sync lately. On an idle node it starts one, and waits
+// for it until ctx ends. That costs at most one sync a second, and none while no caller asks.
+func (n *Node) Synced(ctx context.Context) bool {
+	h, clock := &n.disk.health, n.config.Clock
+	switch {
+	case h.syncedWithin(clock.Now(), probeAfter):
+		return true
+	case n.config.Storage.Space().Room == RoomNone: // a write that fails would stop the node
+		return !n.Stalled()
+	}
+	select {
+	case <-n.disk.probe():
+	case <-ctx.Done():
+	case <-n.stopping:
+	}
+	return h.syncedWithin(clock.Now(), syncedLately)
+}

@@ -219,6 +219,7 @@ func Open(cfg Config) (*Catalog, error) {
 	c.running.Go(func() { c.retain(c.closing) })
 	c.running.Go(func() { c.gather(c.closing) })
 	c.running.Go(c.abroad.run)
+	c.cfg.Engine.OnUnknown(func(ctx context.Context) { _, _ = c.Refresh(ctx) }) // if it fails, the read reports its own error
 	c.running.Go(func() { c.liftEmbargoes(c.closing) })
 	c.running.Go(func() { c.trim(c.closing) })
 	return c, nil

@@ -12,7 +12,8 @@ import (
 // Bounds returns the committed entries of a stream, as known to this node or, if it holds
 // no replica, to a member. They include every append that was acknowledged to a claim on
 // this node: a program that appends, and connects to the same node again, finds its
-// entries. Bounds waits for the replica here, which may be the last to have them.
+// entries. Bounds waits for the replica here, which may be the last to have them, unless its
+// disk is stalled.
 func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config replication.Configuration) (Bounds, error) {
 	if last := e.acknowledged(id); last > 0 {
 		if _, err := e.WaitCommit(ctx, id, config, last-1); err != nil {
@@ -94,38 +95,42 @@ func (e *Engine) Known(id replication.StreamID) (b Bounds, hosted bool) {
 // WaitCommit waits until this node knows that an entry above after is committed, and
 // returns the commit.
 func (e *Engine) WaitCommit(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID) (replication.EntryID, error) {
-	// A replica that no writer reaches learns nothing. So the other members are asked too,
-	// at growing intervals.
+	// A replica that no writer reaches learns nothing, and perhaps only a new claim can find the
+	// commit. So a majority is asked too, at growing intervals.
 	for wait := freshFor; ; wait = min(2*wait, maxAskInterval) {
-		b, err := e.waitLocal(ctx, id, config, after, wait)
-		if _, hosted := e.node.Progress(id); err != nil && !hosted && ctx.Err() == nil && e.closing.Err() == nil {
-			b, err = e.memberBounds(ctx, id, config, after, maxBoundsWait)
-		}
+		b, err := e.waitReplica(ctx, id, config, after, wait)
 		if err != nil || b.Commit > after {
 			return b.Commit, err
+		}
+		if err := e.refresh(ctx, id, config); err != nil && KindOf(err) != KindNoQuorum { // without a quorum it keeps waiting
+			return 0, err
+		}
+		if b, _ := e.Known(id); b.Commit > after {
+			return b.Commit, nil
 		}
 	}
 }
 
-// waitLocal waits for the commit of this node's replica, and then asks the
-// others for theirs.
-func (e *Engine) waitLocal(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, wait time.Duration) (Bounds, error) {
+// waitReplica waits until the commit of one replica is above after, or until wait has passed. That is the
+// replica on this node, unless there is none or its disk is stalled.
+func (e *Engine) waitReplica(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, wait time.Duration) (Bounds, error) {
 	if b, ok := e.Known(id); ok && b.Commit > after {
 		return b, nil
 	}
 	b, err := e.localBounds(ctx, id, after, wait)
-	if err != nil || b.Commit > after {
-		return b, err
+	switch _, hosted := e.node.Progress(id); {
+	case ctx.Err() != nil || e.closing.Err() != nil:
+	case err != nil && (!hosted || KindOf(err) == KindNoStream):
+		return e.memberBounds(ctx, id, config, after, min(wait, maxBoundsWait))
+	case err == nil && b.Commit <= after && e.node.Stalled():
+		b, _ = e.memberBounds(ctx, id, config, after, freshFor) // if none answers, the disk here may still recover
 	}
-	if err := e.refresh(ctx, id, config); err != nil && KindOf(err) != KindNoQuorum { // without a quorum the caller keeps waiting
-		return Bounds{}, err
-	}
-	b, _ = e.Known(id)
-	return b, nil
+	return b, err
 }
 
 // localBounds waits until the commit of this node's replica is above after, or until wait
-// has passed, and returns its bounds.
+// has passed, and returns its bounds. If the disk is stalled, it returns early, so that the caller can
+// ask another member.
 func (e *Engine) localBounds(ctx context.Context, id replication.StreamID, after replication.EntryID, wait time.Duration) (Bounds, error) {
 	over := time.NewTimer(wait)
 	defer over.Stop()
@@ -133,7 +138,7 @@ func (e *Engine) localBounds(ctx context.Context, id replication.StreamID, after
 	if !ok {
 		return Bounds{}, e.absent("read", id)
 	}
-	for {
+	for checkDisk := time.Now().Add(node.StallTime); ; {
 		changed := p.Changed()
 		b := Bounds{Commit: p.Commit(), First: p.First()}
 		if b.Commit > after || wait == 0 {
@@ -145,8 +150,17 @@ func (e *Engine) localBounds(ctx context.Context, id replication.StreamID, after
 			}
 			return Bounds{}, noStream("read", id)
 		}
+		var late <-chan time.Time
+		if p.Tail() > p.Flush() || e.node.Stalled() {
+			late = time.After(time.Until(checkDisk))
+		}
 		select {
 		case <-changed:
+		case <-late:
+			if e.node.Stalled() {
+				return b, nil
+			}
+			checkDisk = time.Now().Add(node.StallTime)
 		case <-over.C:
 			return b, nil
 		case <-ctx.Done():
@@ -158,10 +172,12 @@ func (e *Engine) localBounds(ctx context.Context, id replication.StreamID, after
 }
 
 // memberBounds asks the other members for their bounds, one after the other, until one
-// answers.
+// answers. If the stream moves meanwhile, it asks the new members.
 func (e *Engine) memberBounds(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, wait time.Duration) (Bounds, error) {
+	config = e.newest(id, config)
 	failed := e.absent("read", id)
-	for _, m := range e.otherMembers(e.newest(id, config)) {
+	unknown := false
+	for _, m := range e.otherMembers(config) {
 		b, err := e.askBounds(ctx, m, id, after, wait)
 		if err == nil {
 			return e.remember(id, b), nil
@@ -171,11 +187,18 @@ func (e *Engine) memberBounds(ctx context.Context, id replication.StreamID, conf
 		}
 		switch f := e.failure("read", id, err); f.Kind {
 		case KindNoStream:
+			unknown = true
 		case KindCorrupt:
 			failed = f
 		default:
 			failed = &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: err}
 		}
+	}
+	if p, hosted := e.node.Progress(id); hosted && !p.Gone() && failed.Kind == KindNoStream {
+		return e.localBounds(ctx, id, after, 0) // it has moved to this node
+	}
+	if e.hasMoved(ctx, id, config.Number, unknown) {
+		return e.memberBounds(ctx, id, config, after, wait)
 	}
 	return Bounds{}, failed
 }

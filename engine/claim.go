@@ -33,6 +33,7 @@ func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 	e.mu.Lock()
 	e.claims[req.Stream] = c
 	e.mu.Unlock()
+	e.MoveClaim(req.Stream) // a change since it began to serve has not found it in claims
 	return c, nil
 }
 
@@ -48,8 +49,9 @@ func (e *Engine) claimHosted(ctx context.Context, req ClaimRequest) (*node.Write
 	defer tick.Stop()
 	for {
 		w, err := e.node.Claim(ctx, node.ClaimRequest{
-			Stream: req.Stream, Config: e.newest(req.Stream, req.Config), Mode: nodeModes[req.Mode],
-			Lease: req.Lease, Holder: req.Writer, Quiet: req.Quiet, Elected: req.Elected,
+			Stream: req.Stream, Mode: nodeModes[req.Mode],
+			Newest: func() replication.Configuration { return e.newest(req.Stream, req.Config) },
+			Lease:  req.Lease, Holder: req.Writer, Quiet: req.Quiet, Elected: req.Elected,
 		})
 		if err == nil {
 			return w, nil

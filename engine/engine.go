@@ -79,6 +79,8 @@ func (c *Config) complete() error {
 
 // Engine gives access to all streams from one node. Any goroutine may call it.
 type Engine struct {
+	refreshConfigs atomic.Pointer[func(context.Context)] // see OnUnknown
+
 	cfg     Config
 	node    *node.Node
 	closing context.Context // ends at Close

@@ -72,8 +72,14 @@ func (e *Engine) newScanner(req ReadRequest, bounds Bounds) *scanner {
 	if !req.Follow {
 		s.high, s.page.limit = min(s.high, bounds.Commit), maxPageBytes
 	}
-	s.members = e.readFrom(req.Stream, req.Config)
+	s.listMembers()
 	return s
+}
+
+// listMembers makes the scanner ask the nodes of the stream's newest configuration.
+func (s *scanner) listMembers() {
+	config := s.engine.newest(s.req.Stream, s.req.Config)
+	s.members, s.listed = s.engine.readFrom(s.req.Stream, config), config.Number
 }
 
 // scanner returns the entries low..high, and moves one of the two ends as it goes. Entries
@@ -88,8 +94,9 @@ type scanner struct {
 	begun    bool                // an entry has been returned
 	page     page
 	throttle throttle
-	remote   *memberScan          // an open scan of members[0], or nil
-	members  []replication.NodeID // the other members; the first is tried next
+	remote   *memberScan              // an open scan of members[0], or nil
+	members  []replication.NodeID     // the other members; the first is tried next
+	listed   replication.ConfigNumber // the configuration that members is from
 	// detour is the end of a run of entries that is read from a member because some turned
 	// out to be missing or damaged here; 0 if there is none.
 	detour replication.EntryID
@@ -199,7 +206,12 @@ func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
 			return nil, err
 		}
 		if here.From > here.To {
-			return s.nextRemote(ctx)
+			e, err := s.nextRemote(ctx)
+			if err == nil || s.here || !s.engine.hasMoved(ctx, s.req.Stream, s.listed, KindOf(err) == KindNoStream) {
+				return e, err
+			}
+			s.listMembers()
+			continue
 		}
 		if err := s.closeRemote(); err != nil {
 			return nil, err

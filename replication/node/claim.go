@@ -20,6 +20,9 @@ type ClaimRequest struct {
 	// Elected, if set, is called when a majority has promised the stream to this claim. That may fail yet, and try again.
 	// Elected must not block.
 	Elected func()
+	// Newest, if set, replaces Config when the claim starts. The owner calls it, so a Configure is either
+	// seen by Newest or reaches the claim. It must not block.
+	Newest func() replication.Configuration
 }
 
 // ClaimMode says how a claim treats the present writer.
@@ -110,6 +113,9 @@ func (n *Node) Claim(ctx context.Context, req ClaimRequest) (*Writer, error) {
 
 // startWriter begins the claim. Only the owner calls it.
 func (s *shard) startWriter(w *Writer, req ClaimRequest) {
+	if req.Newest != nil {
+		req.Config = req.Newest()
+	}
 	w.machine = replication.NewWriter(replication.WriterConfig{
 		Self:   s.node.config.Self,
 		Stream: req.Stream,

@@ -1,0 +1,21 @@
+package engine
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// OnUnknown sets what a read calls when members say that they have no replica of its stream. Either the stream was dropped,
+// or it has moved and this node has not heard of that yet. refresh returns once Configure has been called for all changes
+// so far. It is not called for the system stream, through which these changes arrive.
+func (e *Engine) OnUnknown(refresh func(context.Context)) { e.refreshConfigs.Store(&refresh) }
+
+// hasMoved reports whether a stream has a newer configuration than the one whose members a read has asked in vain.
+// unknown says that one of them had no replica.
+func (e *Engine) hasMoved(ctx context.Context, id replication.StreamID, asked replication.ConfigNumber, unknown bool) bool {
+	if refresh := e.refreshConfigs.Load(); refresh != nil && unknown && id != replication.SystemStream && e.Moved(id) <= asked {
+		(*refresh)(ctx)
+	}
+	return e.Moved(id) > asked
+}

@@ -42,16 +42,16 @@ func (s *session) recoverStream(ctx context.Context, name string, nodes []string
 	s.notice("WARNING", &pgerror.Error{Code: pgerrcode.Warning, Message: fmt.Sprintf("stream \"%s\" goes on without its replicas on %s", name, strings.Join(r.lost, ", ")),
 		Detail: "Entries that only they had are lost. If these nodes come back, they set their copies aside.", Hint: hintChanges})
 	s.notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf("claims of stream \"%s\" wait for %v", name, r.claimsWait(d)),
-		Detail: "A writer may still rely on a lease that the lost replicas granted. Reads and the copying to new members do not wait for it."})
+		Detail: "A writer may still rely on a lease that the lost replicas granted. Reads do not wait for it."})
 	return nil
 }
 
-// claimsWait is how long no claim can succeed after the recovery of d: its embargo, or a longer lease that a
-// survivor has granted.
+// claimsWait is how long claims may have to wait after the recovery of d: its embargo, or a longer lease that a
+// survivor has granted and that was not released.
 func (r recovery) claimsWait(d catalog.Desc) time.Duration {
 	wait := d.LeaseBound()
 	for _, status := range r.survivors {
-		wait = max(wait, status.Remaining.Round(time.Second))
+		wait = max(wait, status.Lease) // a copy that was set aside does not know when it began
 	}
 	return wait
 }

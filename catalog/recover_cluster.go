@@ -35,10 +35,8 @@ type Disk interface {
 // whose catalog s is, and the lost nodes must never run again.
 func (s *Snapshot) Recover(disk Disk, self replication.NodeID, lost []replication.NodeID, random uint64) error {
 	l := loss{requestID(random), s.system.Number + unseen, lost}
-	if !s.system.Has(self) {
-		if err := beginSystem(disk, l.alone(self)); err != nil {
-			return err
-		}
+	if err := prepareSystem(disk, s.system.Has(self), l.alone(self)); err != nil {
+		return err
 	}
 	text, err := json.Marshal(l)
 	if err != nil {
@@ -50,28 +48,6 @@ func (s *Snapshot) Recover(disk Disk, self replication.NodeID, lost []replicatio
 // alone is the configuration of the system stream with which node self goes on.
 func (l loss) alone(self replication.NodeID) replication.Configuration {
 	return replication.Configuration{Number: l.System, Members: []replication.NodeID{self}, Recovered: l.System}
-}
-
-// beginSystem makes a replica of the system stream that continues after the saved catalog. All nodes that had
-// one may be lost. The node may have been a member once: the saved catalog includes what its copy had committed.
-func beginSystem(disk Disk, config replication.Configuration) error {
-	buf, _, err := disk.Meta(metaFold)
-	if err != nil {
-		return fmt.Errorf("read the saved catalog: %w", err)
-	}
-	f, err := decodeFold(buf)
-	if err != nil {
-		return fmt.Errorf("read the saved catalog: %w", err)
-	}
-	last := replication.Position{ID: f.now.version, Chain: f.chain}
-	write := replication.Write{Stream: replication.SystemStream, Seq: 1, Truncate: true, Above: last.ID, Below: last.ID + 1, Commit: last.ID, State: &replication.State{
-		Config: config, Promised: 1, Released: true, History: replication.History(nil).Extend(1, last.ID+1), First: last.ID + 1, Base: last,
-	}}
-	pending, err := disk.Apply([]replication.Write{write}, true)
-	if err != nil {
-		return err
-	}
-	return pending.Wait()
 }
 
 // lossAt returns the decision on a node's disk; System is 0 if there is none.
@@ -134,7 +110,7 @@ func (u *updater) diverged(ctx context.Context, point replication.EntryID) (bool
 	}
 	scan, err := e.Read(ctx, engine.ReadRequest{
 		Stream: replication.SystemStream, Config: u.catalog.system, From: f.now.version, To: f.now.version, NoData: true})
-	if trimmed := new(engine.Error); errors.As(err, &trimmed) && trimmed.First == f.now.version+1 { // the log began anew: see beginSystem
+	if trimmed := new(engine.Error); errors.As(err, &trimmed) && trimmed.First == f.now.version+1 { // the log began anew: see prepareSystem
 		base, err := e.Beginning(ctx, replication.SystemStream, u.catalog.system)
 		return err == nil && base.Chain != f.chain, err
 	}

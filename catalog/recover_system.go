@@ -1,0 +1,67 @@
+package catalog
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// A recovered node is the only member of the system stream, so no other can give it entries. Its saved catalog may
+// include entries that its replica lacks, because it has read them from other members. Its log then has to begin after the
+// saved catalog, from which the other nodes continue (overtake.go).
+
+// prepareSystem makes a node's replica of the system stream fit to go on alone, in config.
+func prepareSystem(disk Disk, member bool, config replication.Configuration) error {
+	saved, err := savedPosition(disk)
+	if err != nil {
+		return fmt.Errorf("read the saved catalog: %w", err)
+	}
+	log, _, err := disk.Load(replication.SystemStream)
+	if err != nil {
+		return err
+	}
+	state := log.State
+	write := replication.Write{Stream: replication.SystemStream, Seq: 1, Below: saved.ID + 1, Commit: max(log.Commit, saved.ID), State: &state}
+	switch gaps := state.Gaps; {
+	case !member || !reaches(disk, log, saved): // if it was a member once, the saved catalog includes what its copy had committed
+		state = replication.State{Config: config, Promised: 1, Released: true, History: replication.History(nil).Extend(1, saved.ID+1)}
+		write.Truncate, write.Above, write.Commit = true, saved.ID, saved.ID
+	case len(gaps) == 0:
+		return nil
+	case gaps[len(gaps)-1].Hi > saved.ID:
+		return fmt.Errorf("this node has not fetched entry %d of the system stream, so use another remaining node", gaps[len(gaps)-1].Hi)
+	default:
+		state.Gaps, state.History = nil, state.History.Trimmed(saved.ID)
+	}
+	state.First, state.Base = saved.ID+1, saved
+	pending, err := disk.Apply([]replication.Write{write}, true)
+	if err != nil {
+		return err
+	}
+	return pending.Wait()
+}
+
+// savedPosition returns the last entry of the system stream that a node's saved catalog includes.
+func savedPosition(meta Meta) (replication.Position, error) {
+	buf, ok, err := meta.Meta(metaFold)
+	if err != nil || !ok {
+		return replication.Position{}, err
+	}
+	f, err := decodeFold(buf)
+	if err != nil {
+		return replication.Position{}, err
+	}
+	return replication.Position{ID: f.now.version, Chain: f.chain}, nil
+}
+
+// reaches reports whether a replica of the system stream has come as far as a committed entry.
+func reaches(storage node.Storage, log replication.Loaded, p replication.Position) bool {
+	if log.Commit >= p.ID || slices.ContainsFunc(log.State.Gaps, func(g replication.Gap) bool { return g.Hi >= p.ID }) {
+		return true
+	}
+	scan := storage.Scan(node.ScanRequest{Stream: replication.SystemStream, From: p.ID, To: p.ID, NoData: true})
+	defer scan.Close()
+	return scan.Next() && (scan.Entry().Chain == p.Chain || p.Chain == 0) // an older release has saved no chain
+}

@@ -121,6 +121,9 @@ func (u *updater) insist(ctx context.Context, step func(context.Context) error) 
 			u.catalog.cfg.OnFatal(fmt.Errorf("catalog: %w", err))
 			return false
 		case engine.KindOf(err) == engine.KindCancelled: // see followAnew
+			if u.patience == scanPatience { // a scan that asks former members is ended before it can fail
+				u.catalog.findSystem(ctx)
+			}
 			continue
 		}
 		if u.fold.now.version != before {

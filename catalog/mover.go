@@ -103,7 +103,8 @@ func (m *mover) due() (due []*move, next time.Duration) {
 			next = min(next, wait)
 			continue
 		}
-		mv.at = now.Add(mv.pause)
+		// With equal pauses, two nodes whose claims have refused each other would meet again at each visit.
+		mv.at = now.Add(mv.pause - time.Duration(m.catalog.cfg.Random()%uint64(mv.pause/8)))
 		mv.pause = min(2*mv.pause, movePauseMax)
 		due = append(due, mv)
 	}
@@ -149,7 +150,7 @@ func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
 	switch {
 	case !seen.served && !config.Served(reports):
 		if ours && !leased(reports) {
-			_ = c.cfg.Engine.Settle(ctx, d.ID, config) // the next visit sees whether it worked
+			m.settle(ctx, d)
 		}
 		return false
 	case config.Old == nil:
@@ -162,6 +163,14 @@ func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
 		m.decide(ctx, d, config.Members)
 	}
 	return false
+}
+
+// settle tries to let a term begin on a stream without a writer. The next visit sees whether it worked. The claim would
+// wait for ever if the stream is dropped meanwhile, and all other visits with it.
+func (m *mover) settle(ctx context.Context, d Desc) {
+	ctx, cancel := m.catalog.bounded(ctx)
+	defer cancel()
+	_ = m.catalog.cfg.Engine.Settle(ctx, d.ID, d.Config)
 }
 
 // findPoint finds out what the copies must have: all that is committed. What replicas know of that may be behind.
@@ -207,7 +216,7 @@ func (m *mover) closeHandover(ctx context.Context, seen *progress, d Desc, repor
 		return err == nil
 	case !leased(reports) && behind(reports, d.Config.Recovered):
 		// The others take a survivor that has missed the first claim for void, and do not let it catch up.
-		_ = m.catalog.cfg.Engine.Settle(ctx, d.ID, d.Config) // the next visit sees whether it worked
+		m.settle(ctx, d)
 	}
 	return false
 }

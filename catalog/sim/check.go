@@ -15,7 +15,7 @@ func (w *world) check() {
 		w.judge("names are one story", err)
 		return
 	}
-	if err := w.checkCopies(log); err != nil && w.options.Operate { // it comes first: other failures may follow from it
+	if err := w.checkCopies(log); err != nil { // it comes first: other failures may follow from it
 		w.failure = errors.Join(fmt.Errorf("copies are kept\n%w", err), w.failure)
 	}
 	if w.failure != nil {
@@ -27,11 +27,11 @@ func (w *world) check() {
 	revived := w.revived(stages)
 	trusts := slices.DeleteFunc(slices.Clone(h.trusts), func(t *trust) bool { return revived[t.statement.stream] })
 	w.judge("names are one story", w.checkAllNames(log))
-	w.judge("entries are as told", w.checkAllEntries(stages))
+	forfeited := w.forfeited(stages)
+	w.judge("entries are as told", w.checkAllEntries(stages, forfeited))
+	w.judge("members hold all entries", w.checkHeld(stages, forfeited))
 	w.judge("leases exclude others", checkLeases(trusts))
-	if w.options.Operate {
-		w.judge("terms grow", checkTerms(trusts))
-	}
+	w.judge("terms grow", checkTerms(h.only(func(s *statement) bool { return !revived[s.stream] }), trusts))
 	lasting := h.only(func(s *statement) bool { return s.began.at >= at || s.outcome != done })
 	w.judge("grants are as told", checkGrants(lasting, w.newest()))
 }
@@ -50,12 +50,12 @@ func (w *world) checkAllNames(log *catalogLog) (err error) {
 		}
 	}
 	after := h.only(func(s *statement) bool { return s.began.at >= at })
-	return errors.Join(err, checkNames(after, h.order, versionsOf(log.committed(w.newest().Version()))))
+	return errors.Join(err, checkNames(after, h.order, versionsOf(log.committed(w.newest().Version(), recovered))))
 }
 
 // checkAllEntries checks the entries without any excuse up to the first recovery, and then without those that recoveries
 // have given up.
-func (w *world) checkAllEntries(stages map[replication.StreamID][]stage) error {
+func (w *world) checkAllEntries(stages map[replication.StreamID][]stage, forfeited map[payload]bool) error {
 	h := &w.history
 	sized := make(map[int]replication.EntryID)
 	w.ledger.mu.Lock()
@@ -65,11 +65,14 @@ func (w *world) checkAllEntries(stages map[replication.StreamID][]stage) error {
 		}
 	}
 	w.ledger.mu.Unlock()
+	if len(sized) > 0 {
+		w.count("trim for size")
+	}
 	if len(h.recoveries) == 0 {
 		return checkEntries(h.statements, sized, nil)
 	}
 	before := h.only(func(s *statement) bool { return s.ended.at < h.recoveries[0].at })
-	return errors.Join(checkEntries(before, sized, nil), checkEntries(h.statements, sized, w.forfeited(stages)))
+	return errors.Join(checkEntries(before, sized, nil), checkEntries(h.statements, sized, forfeited))
 }
 
 func (w *world) judge(checker string, err error) {

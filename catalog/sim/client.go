@@ -106,6 +106,8 @@ func (c *client) act() {
 		c.move()
 	case grant:
 		c.grant()
+	case view:
+		c.view()
 	}
 }
 

@@ -106,7 +106,7 @@ func (d *disk) Apply(writes []replication.Write, sync bool) (node.Pending, error
 	for i := range writes {
 		// A node that has left a stream may become a member again, with a later configuration.
 		id, state := writes[i].Stream, writes[i].State
-		if left, ok := d.dropped[id]; ok && (state == nil || state.Config.Number <= left) {
+		if left, ok := d.dropped[id]; ok && id == node.StreamOf(id) && (state == nil || state.Config.Number <= left) {
 			d.host.world.fail("dropped is gone", "%s makes a replica of stream %d again, which it had dropped", d.host, id)
 		} else if ok {
 			d.dropped = maps.Clone(d.dropped)

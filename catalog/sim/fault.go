@@ -156,27 +156,20 @@ func (h *host) slowCopies(d time.Duration) {
 	h.fetch = d
 }
 
-// muteOne loses all messages of one type that a host sends, so that its claims and rises stop half-way. Then the host
-// may crash.
-func muteOne(w *world, r *rand.Rand) {
-	for _, h := range w.take(r, 1) {
-		kind := [...]replication.Message{replication.Prepare{}, replication.Prepare{}, replication.Begin{}, replication.Status{}}[r.IntN(4)]
-		w.tell("each %T of %s is lost", kind, h)
-		h.mute(kind)
-		w.lasts(r)
-		if r.IntN(2) == 0 {
-			h.crash(r)
-			h.start()
-		}
-		h.mute(nil)
-		h.leave()
+// mute loses all messages of one type between hosts, so that claims and rises stop half-way: only a claim's own replica
+// hears of them. Then a host may crash.
+func mute(w *world, r *rand.Rand) {
+	kind := [...]replication.Message{replication.Prepare{}, replication.Prepare{}, replication.Begin{}}[r.IntN(3)]
+	w.tell("each %T is lost", kind)
+	w.net.mute(kind)
+	w.lasts(r)
+	for _, h := range w.take(r, r.IntN(2)) {
+		h.crash(r)
+		defer h.leave()
+		defer h.start()
 	}
-}
-
-func (h *host) mute(kind replication.Message) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.muted = kind
+	w.net.mute(nil)
+	w.tell("no %T is lost any more", kind)
 }
 
 // isolate separates the hosts into two groups.

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
 )
 
 // healing limits how long the cluster may take to recover after the last fault.
@@ -28,13 +29,13 @@ func (w *world) heal() {
 		w.fail("nodes agree", "after %v\n%s", healing, strings.Join(differ, "\n"))
 		return
 	}
-	if left := w.within(healing, w.mending(w.unsettled)); len(left) > 0 && w.options.Operate {
+	if left := w.within(healing, w.mending(w.unsettled)); len(left) > 0 {
 		w.fail("copies settle", "after %v\n%s", healing, strings.Join(left, "\n"))
 		return
 	}
 	hosts := w.living()
 	last := &client{world: w, random: w.chance(forHealing), patient: true}
-	time.Sleep(deadTime) // messages of crashed nodes may arrive until then
+	time.Sleep(time.Until(w.net.quiet())) // messages of crashed nodes may arrive until then
 	// A node may have an uncommitted change in its log after a crash. The next change of
 	// the catalog decides whether it happens.
 	last.use(hosts[0], "last")
@@ -98,7 +99,8 @@ func (c *client) use(h *host, name string) {
 func (p *process) strays(s *catalog.Snapshot) (found []string) {
 	ids, _ := p.disk.Streams()
 	at, recovered := p.host.world.history.catalogRecovered()
-	for _, id := range ids {
+	for _, key := range ids {
+		id := node.StreamOf(key)
 		if _, ok := s.StreamByID(id); !ok && id != replication.SystemStream && !(recovered && p.host.world.ledger.began(id) < at) {
 			found = append(found, fmt.Sprintf("%s has a replica of stream %d, which was dropped", p, id))
 		}
@@ -127,7 +129,7 @@ func (w *world) differ() (found []string) {
 			first = now
 		}
 		if now.Version() != first.Version() || !slices.Equal(namesIn(now), namesIn(first)) {
-			found = append(found, h.String()+" knows other names than "+w.living()[0].String())
+			found = append(found, fmt.Sprintf("%s has version %d of the catalog, and %s has other names in version %d", h, now.Version(), w.living()[0], first.Version()))
 		}
 		found = append(found, h.running().strays(now)...)
 	}

@@ -26,9 +26,10 @@ const (
 	trim
 	move
 	grant
+	view
 )
 
-var verbs = [...]string{create: "create", drop: "drop", rename: "rename", claim: "claim", renew: "renew", release: "release", insert: "insert", read: "read", trim: "trim", move: "move", grant: "grant"}
+var verbs = [...]string{create: "create", drop: "drop", rename: "rename", claim: "claim", renew: "renew", release: "release", insert: "insert", read: "read", trim: "trim", move: "move", grant: "grant", view: "view"}
 
 func (v verb) String() string { return verbs[v] }
 
@@ -69,7 +70,8 @@ type statement struct {
 	stream int
 
 	age          time.Duration       // of a create: entries are kept for so long; 0 is for ever
-	term         replication.Term    // of a claim or a renewal
+	term         replication.Term    // of a claim, a renewal or a view
+	writer       string              // the process that has this term
 	payloads     int                 // of an insert
 	first        replication.EntryID // for an insert, the id of its first entry; for a trim, the first entry to keep
 	linearizable bool                // the read must return everything that was acknowledged before
@@ -120,7 +122,7 @@ func (s *statement) String() string {
 		fmt.Fprintf(&b, " by the stream of #%d", s.stream)
 	}
 	if s.term != 0 {
-		fmt.Fprintf(&b, ", term %d", s.term)
+		fmt.Fprintf(&b, ", term %d of %s", s.term, s.writer)
 	}
 	if s.first != 0 {
 		fmt.Fprintf(&b, ", from entry %d", s.first)

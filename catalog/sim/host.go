@@ -23,18 +23,17 @@ type host struct {
 	self  catalog.Node
 	rate  float64 // speed of its clock
 
-	mu     sync.Mutex          // guards the rest
-	state  state               // content of the disk, while no process runs
-	up     *process            // nil while no process runs
-	lives  int                 // number of its processes so far
-	paused time.Time           // end of the last pause
-	froze  time.Time           // start of the last pause
-	woken  int                 // number of waits for the end of a pause
-	slow   float64             // factor by which syncs are slower; 0 is normal
-	busy   bool                // reserved by a fault
-	muted  replication.Message // messages of this type that it sends are lost
-	lost   bool                // its disk is lost for good
-	fetch  time.Duration       // how long its replicas take to fetch a few missing entries; 0 is normal
+	mu     sync.Mutex    // guards the rest
+	state  state         // content of the disk, while no process runs
+	up     *process      // nil while no process runs
+	lives  int           // number of its processes so far
+	paused time.Time     // end of the last pause
+	froze  time.Time     // start of the last pause
+	woken  int           // number of waits for the end of a pause
+	slow   float64       // factor by which syncs are slower; 0 is normal
+	busy   bool          // reserved by a fault
+	lost   bool          // its disk is lost for good
+	fetch  time.Duration // how long its replicas take to fetch a few missing entries; 0 is normal
 }
 
 func newHost(w *world, i int) *host {

@@ -20,6 +20,7 @@ type ledger struct {
 	records   map[replication.Chain]*record
 	streams   map[replication.StreamID]*lineage
 	disks     map[*host]*content
+	named     map[namedCopy]time.Duration // until when an operator's statement may delete a copy
 	deletions []deletion
 }
 
@@ -48,6 +49,12 @@ type content struct {
 	current *memstore.Store
 	durable *memstore.Store
 	lost    time.Duration // when the disk was lost; 0 while it exists
+}
+
+// namedCopy is what a host has of a stream.
+type namedCopy struct {
+	host   *host
+	stream replication.StreamID
 }
 
 // deletion is a change of a disk that has deleted or hidden a committed entry.
@@ -194,6 +201,16 @@ func (l *ledger) askTrim(stream replication.StreamID, first replication.EntryID,
 	}
 }
 
+// name records that an operator has named a copy, which may be deleted until some time.
+func (l *ledger) name(h *host, stream replication.StreamID, until time.Duration) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.named == nil {
+		l.named = make(map[namedCopy]time.Duration)
+	}
+	l.named[namedCopy{h, stream}] = until
+}
+
 // compareLocked records the committed entries that a disk had under a stream, and does not have any more.
 func (l *ledger) compareLocked(h *host, before, after *memstore.Store, id replication.StreamID) {
 	had, has := readable(before, id, 1, math.MaxInt64), readable(after, id, 1, math.MaxInt64)
@@ -209,7 +226,8 @@ func (l *ledger) compareLocked(h *host, before, after *memstore.Store, id replic
 		outdated := exists && !trim && r.ID > was.Commit && now.State.Promised < r.committedBy
 		// The catalog trims its log as it likes. A copy that has missed a trim may go as if it had not.
 		needless := r.trimmed && (!trim || r.stream == replication.SystemStream)
-		if r.committedBy == 0 || outdated || needless || slices.Contains(has, c) || holds(after, r) {
+		named := !exists && h.world.now() <= l.named[namedCopy{h, r.stream}]
+		if r.committedBy == 0 || outdated || needless || named || slices.Contains(has, c) || holds(after, r) {
 			continue
 		}
 		l.deletions = append(l.deletions, deletion{
@@ -257,8 +275,8 @@ func readable(disk *memstore.Store, id replication.StreamID, from, to replicatio
 	return chains
 }
 
-// heldBy returns all entries that some of the hosts hold durably.
-func (l *ledger) heldBy(hosts []*host) map[replication.Chain]bool {
+// heldBy returns all entries that some of the hosts hold durably, in those copies for which counts returns true.
+func (l *ledger) heldBy(hosts []*host, counts func(h *host, key replication.StreamID, of replication.Configuration) bool) map[replication.Chain]bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	held := make(map[replication.Chain]bool)
@@ -266,6 +284,9 @@ func (l *ledger) heldBy(hosts []*host) map[replication.Chain]bool {
 		disk := l.disks[h].durable
 		ids, _ := disk.Streams()
 		for _, id := range ids {
+			if loaded, _, _ := disk.Load(id); !counts(h, id, loaded.State.Config) {
+				continue
+			}
 			for _, c := range readable(disk, id, 1, math.MaxInt64) {
 				held[c] = true
 			}

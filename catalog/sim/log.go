@@ -69,9 +69,9 @@ func (c *change) line() (line []*change) {
 }
 
 // committed returns the entry that a running node means by a version of the catalog.
-func (l *catalogLog) committed(version replication.EntryID) (best *change) {
+func (l *catalogLog) committed(version replication.EntryID, recovered bool) (best *change) {
 	for _, c := range l.changes {
-		if c.ID == version && !c.beaten && (best == nil || cmp.Less(best.Term, c.Term)) {
+		if c.ID == version && (!c.beaten || recovered) && (best == nil || best.Term < c.Term) {
 			best = c
 		}
 	}
@@ -125,7 +125,7 @@ func (l *catalogLog) stages(recovered bool) map[replication.StreamID][]stage {
 
 // described returns all streams of a catalog, the system stream among them.
 func described(s *catalog.Snapshot) map[replication.StreamID]catalog.Desc {
-	all := map[replication.StreamID]catalog.Desc{replication.SystemStream: {ID: replication.SystemStream, Name: catalog.SystemName, Config: s.System()}}
+	all := map[replication.StreamID]catalog.Desc{replication.SystemStream: s.Kept(replication.SystemStream)}
 	for d := range s.Streams() {
 		all[d.ID] = d
 	}

@@ -7,7 +7,10 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
 )
 
 // loseDisk loses the disk of a host that is down. The host never runs again.
@@ -17,6 +20,29 @@ func (h *host) loseDisk() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.lost, h.busy = true, true
+}
+
+// wipe empties the disk of a host that is down, because the cluster has said that it does not need it. That counts as a deletion by
+// the program, except for the copies that a recovery has given up.
+func (h *host) wipe() {
+	for _, c := range h.voidCopies() {
+		h.world.ledger.name(h, c, h.world.now())
+	}
+	h.world.ledger.changed(h, &memstore.Store{}, nil)
+	h.loseDisk()
+}
+
+// voidCopies lists the streams of which the host, which is down, may have a copy from before a recovery.
+func (h *host) voidCopies() (streams []replication.StreamID) {
+	known := described(h.world.newest())
+	keys, _ := h.state.streams.Streams()
+	for _, key := range keys {
+		l, _, _ := h.state.streams.Load(key)
+		if d, ok := known[node.StreamOf(key)]; !ok || l.State.Config.Number < d.Config.Recovered {
+			streams = append(streams, node.StreamOf(key))
+		}
+	}
+	return streams
 }
 
 func (w *world) isLost(id replication.NodeID) bool {
@@ -55,21 +81,45 @@ func idsOf(hosts []*host) (ids []replication.NodeID) {
 	return ids
 }
 
-// recover is ALTER STREAM … RECOVER FROM. As the statement, it demands that exactly the survivors answer.
-func (s *session) recover(ctx context.Context, d catalog.Desc, survivors []*host) error {
-	w, named := s.process.host.world, idsOf(survivors)
+// recover is ALTER STREAM … RECOVER FROM. As the statement, it demands that exactly the named members answer, and adds the
+// former members that have a copy.
+func (s *session) recover(ctx context.Context, d catalog.Desc, named []*host) error {
+	w := s.process.host.world
 	reports := s.engine.Reports(ctx, d.ID, d.Config)
 	answers := func(n replication.NodeID) bool { _, ok := reports[n]; return ok }
-	if d.Config.Majority(answers) || slices.ContainsFunc(d.Config.Nodes(), func(n replication.NodeID) bool { return answers(n) != slices.Contains(named, n) }) {
-		return fmt.Errorf("%d replicas answer, and %v are named", len(reports), survivors)
+	if d.Gathers() || d.Config.Majority(answers) || !slices.Equal(w.hostsOf(d.Config, func(h *host) bool { return answers(h.self.ID) }), named) {
+		return fmt.Errorf("%d replicas answer, and %v are named", len(reports), named)
 	}
-	w.tell("%s recovers stream %d (%q, %v) from %v", s.process, d.ID, d.Name, d.Config, survivors)
+	survivors := slices.Concat(named, s.formerMembers(ctx, d))
+	if len(survivors) == 0 {
+		return errNothingLeft
+	}
+	w.tell("%s recovers stream %d (%q, %v) from %v", s.process, d.ID, d.Name, w.describe(d.Config), survivors)
 	w.recovers(d.ID, survivors)
-	_, err := s.catalog.RecoverStream(ctx, d, named)
+	_, err := s.catalog.RecoverStream(ctx, d, slices.Sorted(slices.Values(idsOf(survivors))))
 	if err == nil {
 		w.count(fmt.Sprint("recovery from ", min(len(survivors), 3)))
 	}
 	return err
+}
+
+var errNothingLeft = errors.New("no node has a copy of the stream")
+
+// formerMembers lists the other hosts that answer, and have a copy with which a stream can go on.
+func (s *session) formerMembers(ctx context.Context, d catalog.Desc) (hosts []*host) {
+	snapshot := s.catalog.Snapshot()
+	others := slices.DeleteFunc(snapshot.Remaining(), func(n replication.NodeID) bool { return d.Config.Has(n) || !s.process.reaches(n) })
+	if len(others) == 0 {
+		return nil
+	}
+	reports := s.engine.ReportsOf(ctx, d.ID, d.Config, others)
+	kept := s.catalog.Kept(ctx, snapshot, []replication.StreamID{d.ID})
+	for _, n := range others {
+		if _, ok := reports[n]; ok || slices.ContainsFunc(kept[n][d.ID], engine.Copy.Usable) {
+			hosts = append(hosts, s.process.host.world.hostOf(n))
+		}
+	}
+	return hosts
 }
 
 // recoverCatalog is walle recover on a host that is down. Unless the command refuses, the disks of lost are lost. All

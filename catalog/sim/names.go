@@ -166,7 +166,9 @@ func versionsOf(last *change) []version {
 	for _, c := range last.line() {
 		v := version{at: c.at, names: make(map[string]int)}
 		for d := range c.snapshot.Streams() {
-			v.names[d.Name] = madeBy(d)
+			if madeBy(d) != 0 { // otherwise a recovery has found it, and made up its name
+				v.names[d.Name] = madeBy(d)
+			}
 		}
 		versions = append(versions, v)
 	}

@@ -22,6 +22,7 @@ type network struct {
 	mu      sync.Mutex    // guards the rest
 	links   [][]link      // from one host to another
 	changed chan struct{} // closed when a process starts or ends
+	muted   reflect.Type  // messages of this type are lost
 }
 
 type link struct {
@@ -63,6 +64,32 @@ func (n *network) clear(from, to int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.links[from][to].cuts = 0
+}
+
+// mute loses all messages of the type of kind; nil: none.
+func (n *network) mute(kind replication.Message) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.muted = reflect.TypeOf(kind)
+}
+
+func (n *network) mutes(m replication.Message) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.muted == reflect.TypeOf(m)
+}
+
+// quiet returns a time at which all that was sent so far has arrived, if the network is mended.
+func (n *network) quiet() time.Time {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	last := time.Now()
+	for _, links := range n.links {
+		for _, l := range links {
+			last = later(last, l.last)
+		}
+	}
+	return last.Add(2 * sendAgain)
 }
 
 // mend ends message loss and long delays for good.
@@ -164,11 +191,11 @@ func (p *process) Send(envelopes []replication.Envelope) {
 func (p *process) holdsBack(env replication.Envelope, to *host) bool {
 	h := p.host
 	h.mu.Lock()
-	slow, muted := h.fetch, h.muted
+	slow := h.fetch
 	h.mu.Unlock()
 	m, fetches := env.Msg.(replication.Fetch)
 	if !fetches || !env.Claim.IsZero() || slow == 0 {
-		return muted != nil && reflect.TypeOf(env.Msg) == reflect.TypeOf(muted)
+		return h.world.net.mutes(env.Msg)
 	}
 	if d, lost, _ := h.world.net.way(h, to); !lost && slow != stalled {
 		m.MaxBytes = 100

@@ -2,7 +2,9 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -69,14 +71,66 @@ func (o *operator) setState(h *host, to catalog.NodeState) {
 	})
 }
 
-// drain drains a node for a while, and makes it active again.
+// drain drains a node for a while. Then it becomes active again, or is removed if it is drained by then.
 func (o *operator) drain() {
-	hosts := o.world.living()
+	w := o.world
+	hosts := w.living()
 	h := hosts[o.random.IntN(len(hosts))]
 	o.setState(h, catalog.NodeDraining)
-	o.world.count("drain")
-	time.Sleep(between(o.random, time.Second, 5*time.Second))
-	o.setState(h, catalog.NodeActive)
+	w.count("drain")
+	left := w.within(between(o.random, time.Second, 6*time.Second), func() []string {
+		if w.newest().Drained(h.self.ID) {
+			return nil
+		}
+		return []string{h.String()}
+	})
+	if left != nil || o.random.IntN(3) == 0 || !h.take() || !o.remove(h) {
+		o.setState(h, catalog.NodeActive)
+	}
+}
+
+// remove drops a reserved node without FORCE and wipes its disk, unless the cluster refuses that.
+func (o *operator) remove(h *host) (dropped bool) {
+	o.insist(func(ctx context.Context) error {
+		s, err := o.session.catalog.Refresh(ctx)
+		if err != nil {
+			return err
+		}
+		if dropped = s.StateOf(h.self.ID) == catalog.NodeDropped; !dropped && s.Drained(h.self.ID) {
+			dropped, err = o.session.catalog.ChangeNode(ctx, h.self.Name, catalog.NodeDropped, false)
+		}
+		return err
+	})
+	if !dropped {
+		h.leave()
+		return false
+	}
+	h.shut()
+	h.wipe()
+	o.world.count("removal of a drained node")
+	o.addNode()
+	return true
+}
+
+// discard names a copy that is set aside, if there is one.
+func (o *operator) discard() {
+	w := o.world
+	o.try(func(ctx context.Context) error {
+		s := o.session.catalog.Snapshot()
+		kept := o.session.catalog.Kept(ctx, s, nil)
+		for _, n := range s.Nodes() {
+			for _, id := range slices.Sorted(maps.Keys(kept[n.ID])) {
+				w.tell("the operator discards the copy of stream %d on %s", id, n.Name)
+				w.ledger.name(w.hostOf(n.ID), id, w.now()+commandTimeout+deadTime)
+				if o.session.catalog.DiscardCopies(ctx, s, n, id) == nil {
+					w.ledger.name(w.hostOf(n.ID), id, w.now())
+					w.count("discarded copy")
+				}
+				return nil
+			}
+		}
+		return nil
+	})
 }
 
 // replace loses the disk of a node, drops the node, and adds a new one.
@@ -123,49 +177,94 @@ func (o *operator) rescue(ctx context.Context) error {
 		if !needsRecovery(d.Config, survivors) {
 			continue
 		}
-		if err = fmt.Errorf("stream %q has no majority", d.Name); len(survivors) > 0 {
-			_ = o.session.recover(ctx, d, survivors) // the next call sees whether it worked
-		} else {
-			o.name = d.Name
+		err = fmt.Errorf("stream %q has no majority", d.Name) // the next call sees whether this has worked
+		switch o.name = d.Name; {
+		case !errors.Is(o.session.recover(ctx, d, survivors), errNothingLeft):
+		case madeBy(d) == 0: // clients do not know it
+			_, _ = o.session.catalog.DropStream(ctx, d.Name, false)
+		default:
 			o.drop()
 		}
 	}
 	return err
 }
 
-// needsRecovery reports whether a stream cannot go on with survivors alone. A change whose new members are lost is taken back.
+// needsRecovery reports whether a stream cannot go on with survivors alone.
 func needsRecovery(c replication.Configuration, survivors []*host) bool {
+	return !established(c).Majority(func(n replication.NodeID) bool { return slices.Contains(idsOf(survivors), n) })
+}
+
+// established returns c without the members that a change adds. If these are lost, the change is taken back.
+func established(c replication.Configuration) replication.Configuration {
 	if c.Old != nil {
-		c = replication.Configuration{Members: c.Old}
+		return replication.Configuration{Members: c.Old}
 	}
-	return !c.Majority(func(n replication.NodeID) bool { return slices.Contains(idsOf(survivors), n) })
+	return c
+}
+
+// stream returns the name of a stream, after a wait for the first one; "" if there is none.
+func (o *operator) stream() string {
+	for !o.world.stopping() {
+		if all := slices.Collect(o.world.newest().Streams()); len(all) > 0 {
+			return all[o.random.IntN(len(all))].Name
+		}
+		time.Sleep(retryAfter)
+	}
+	return ""
 }
 
 // giveUp takes a majority of a stream's members down, and recovers the stream without them. Then they come back with
-// their data.
+// their data. A change of members may have begun just before: then more replicas are left, and some have gaps.
 func (o *operator) giveUp() {
-	w := o.world
+	w, name := o.world, o.stream()
+	if o.random.IntN(2) == 0 {
+		for _, h := range w.hosts {
+			h.slowCopies(stalled)
+			defer h.slowCopies(0)
+		}
+		o.moveAway(name)
+		time.Sleep(about(o.random, 10*w.weights.delay))
+	}
 	s := w.newest()
-	d, ok := s.Stream(o.pick())
+	d, ok := s.Stream(name)
 	if !ok {
 		return
 	}
 	var gone []*host
 	survives := func(h *host) bool { return !slices.Contains(gone, h) && !w.isLost(h.self.ID) }
-	members := w.hostsOf(d.Config, survives)
+	members := w.hostsOf(established(d.Config), survives)
 	o.random.Shuffle(len(members), func(i, j int) { members[i], members[j] = members[j], members[i] })
 	for _, h := range members {
 		gone = append(gone, h)
-		if needsRecovery(s.System(), w.hostsOf(s.System(), survives)) || len(gone) == len(members) || !h.take() {
+		if needsRecovery(s.System(), w.hostsOf(s.System(), survives)) || w.hostsOf(d.Config, survives) == nil || !h.take() {
 			gone = gone[:len(gone)-1]
 			continue
 		}
 		defer h.leave()
 		if survivors := w.hostsOf(d.Config, survives); needsRecovery(d.Config, survivors) {
 			o.recoverWithout(d, gone, survivors)
+			for range 3 * o.random.IntN(2) {
+				time.Sleep(about(o.random, 50*time.Millisecond))
+				o.discard()
+			}
 			return
 		}
 	}
+}
+
+// moveAway begins to move a stream to up to three nodes that have no replica of it.
+func (o *operator) moveAway(name string) {
+	o.try(func(ctx context.Context) error {
+		d, _ := o.session.catalog.Snapshot().Stream(name)
+		var members []string
+		for _, h := range o.world.living() {
+			if !d.Config.Has(h.self.ID) && len(members) < 3 {
+				members = append(members, h.self.Name)
+			}
+		}
+		_, err := o.session.catalog.MoveStream(ctx, name, catalog.Placement{Members: members})
+		return err
+	})
 }
 
 // recoverWithout recovers a stream while some hosts are down. They start when all running nodes know the outcome: until then,
@@ -189,7 +288,7 @@ func (o *operator) recoverWithout(d catalog.Desc, gone, survivors []*host) {
 	w.within(commandTimeout, func() (behind []string) {
 		for _, p := range w.processes() {
 			if _, c := p.parts(); c != nil {
-				if now, ok := c.Snapshot().StreamByID(d.ID); ok && now.Config.Number <= d.Config.Number {
+				if now, ok := c.Snapshot().StreamByID(d.ID); ok && now.Config.Number <= d.Config.Number && !now.Gathers() {
 					behind = append(behind, p.String())
 				}
 			}
@@ -209,10 +308,7 @@ func (o *operator) loseMajority() {
 	for _, survivor := range w.take(o.random, 1) {
 		survivor.crash(o.random)
 		if o.random.IntN(3) > 0 {
-			o.try(func(ctx context.Context) error {
-				_, err := o.session.catalog.MoveStream(ctx, o.pick(), catalog.Placement{Members: o.members()})
-				return err
-			})
+			o.moveAway(o.stream())
 			time.Sleep(between(o.random, 0, 4*time.Second))
 		}
 		others := slices.DeleteFunc(w.living(), func(h *host) bool { return h == survivor })
@@ -269,8 +365,11 @@ func (o *operator) recoverCluster(survivor *host, others []*host) {
 func (o *operator) trimHoles(ctx context.Context) error {
 	for d := range o.session.catalog.Snapshot().Streams() {
 		if hole := o.world.hole(d); hole > 0 {
-			o.name = d.Name
-			o.trimTo(hole + 1)
+			if o.name = d.Name; madeBy(d) == 0 { // clients do not know it
+				_, _ = o.session.trim(ctx, d.Name, hole+1)
+			} else {
+				o.trimTo(hole + 1)
+			}
 		}
 	}
 	return ctx.Err()

@@ -6,75 +6,116 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
 )
 
-// unsettled lists what the cluster still has to do by itself: changes of members end, dropped nodes are replaced, each
-// member has all entries, and no other node keeps a copy that the members make needless.
+// unsettled lists what the cluster still has to do by itself: changes of members and recoveries end, lost nodes are
+// replaced, each member has all entries, and no other node keeps a copy that the members make needless.
 func (w *world) unsettled() (found []string) {
-	s := w.newest()
+	s, living := w.newest(), w.living()
+	filling := s.Filling()
 	for _, d := range described(s) {
-		if d.Config.Old != nil {
-			found = append(found, fmt.Sprintf("the members of stream %d (%q) still change: %v", d.ID, d.Name, d.Config))
-			continue
+		lost := slices.ContainsFunc(d.Config.Members, w.isLost)
+		short := lost || d.Recovery.Replicas > len(d.Config.Members)
+		spare := len(living) > len(d.Config.Members) || lost && len(living) == len(d.Config.Members) // lost members are replaced all at once
+		var left []string
+		switch {
+		case d.Config.Old != nil || d.Gathers():
+			left = []string{"its members still change"}
+		case short && spare && d.ID != replication.SystemStream:
+			left = []string{"it does not get the replicas that it lacks"}
+		case !short && slices.ContainsFunc(filling, func(f catalog.Desc) bool { return f.ID == d.ID }):
+			left = append(w.ledger.unequal(d, living, false), "its last change is not shown as over")
+		default:
+			left = w.ledger.unequal(d, living, !short)
 		}
-		spare := slices.ContainsFunc(w.living(), func(h *host) bool { return !d.Config.Has(h.self.ID) })
-		short := slices.ContainsFunc(d.Config.Members, w.isLost) || d.Recovery.Replicas > len(d.Config.Members)
-		if short && spare && d.ID != replication.SystemStream {
-			found = append(found, fmt.Sprintf("stream %d (%q, %v) does not get the replicas that it lacks", d.ID, d.Name, d.Config))
+		for _, what := range left {
+			found = append(found, fmt.Sprintf("stream %d (%q, %v): %s", d.ID, d.Name, w.describe(d.Config), what))
 		}
-		found = append(found, w.ledger.unequal(d, w.living(), !short)...)
 	}
 	slices.Sort(found)
 	return found
 }
 
 // unequal lists the members that lack a committed entry of another one. If the stream has all its members, it also lists
-// the other hosts whose copy has nothing more than these.
+// the copies that have nothing more than these.
 func (l *ledger) unequal(d catalog.Desc, hosts []*host, complete bool) (found []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var first replication.EntryID
-	var tip *record
-	for _, h := range hosts {
-		if disk := l.disks[h].current; d.Config.Has(h.self.ID) {
-			loaded, _, _ := disk.Load(d.ID)
-			first = max(first, loaded.State.First)
-			if n := len(loaded.State.Gaps); n > 0 {
-				found = append(found, fmt.Sprintf("%s has gaps in stream %d (%q, %v): %v", h, d.ID, d.Name, d.Config, loaded.State.Gaps))
-			}
-			if c := readable(disk, d.ID, loaded.Commit, loaded.Commit); c != nil && (tip == nil || loaded.Commit > tip.ID) {
-				tip = l.records[c[0]]
-			}
-		}
-	}
+	first, tip := l.extentLocked(d, hosts)
 	line := make(map[replication.Chain]bool)
-	for r := tip; r != nil; r = l.parentLocked(r) {
+	for r := tip; r != nil && r.ID >= first; r = l.parentLocked(r) {
 		line[r.Chain] = true
 	}
 	for _, h := range hosts {
-		chains := readable(l.disks[h].current, d.ID, first, math.MaxInt64)
-		unique := slices.ContainsFunc(chains, func(c replication.Chain) bool { return !line[c] && l.records[c].committedBy > 0 })
-		switch member := d.Config.Has(h.self.ID); {
-		case member && tip != nil && tip.ID >= first && !slices.Contains(chains, tip.Chain):
-			found = append(found, fmt.Sprintf("%s lacks entry %d of stream %d (%q, %v)", h, tip.ID, d.ID, d.Name, d.Config))
-		case !member && complete && len(chains) > 0 && !unique && !voided(l.disks[h], d):
-			found = append(found, fmt.Sprintf("%s keeps a copy of stream %d (%q, %v)", h, d.ID, d.Name, d.Config))
+		disk, member := l.disks[h].current, d.Config.Has(h.self.ID)
+		if has := readable(disk, d.ID, first, math.MaxInt64); member && len(line) > 0 && (len(has) < len(line) || has[len(line)-1] != tip.Chain) {
+			found = append(found, fmt.Sprintf("%s lacks some of the entries %d..%d", h, first, tip.ID))
+		}
+		keys, _ := disk.Streams()
+		for _, key := range keys {
+			if complete && node.StreamOf(key) == d.ID && (key != d.ID || !member) && needless(disk, key, d.Config, line) {
+				found = append(found, fmt.Sprintf("%s keeps a copy", h))
+			}
 		}
 	}
 	return found
 }
 
-// voided reports whether a copy is from before a recovery. It may stay until an operator names it.
-func voided(c *content, d catalog.Desc) bool {
-	loaded, _, _ := c.current.Load(d.ID)
-	return loaded.State.Config.Number < d.Config.Recovered
+// extentLocked returns the first entry of a stream, and the last one that a member knows to be committed; nil if there is none.
+func (l *ledger) extentLocked(d catalog.Desc, hosts []*host) (first replication.EntryID, last *record) {
+	for _, h := range hosts {
+		disk := l.disks[h].current
+		loaded, _, _ := disk.Load(d.ID)
+		if !d.Config.Has(h.self.ID) || loaded.State.Config.Number < d.Config.Recovered {
+			continue
+		}
+		first = max(first, loaded.State.First)
+		ends := readable(disk, d.ID, loaded.Commit, loaded.Commit)
+		for _, g := range loaded.State.Gaps {
+			ends = append(ends, g.HiChain)
+		}
+		for _, c := range ends {
+			if r := l.records[c]; r != nil && (last == nil || r.ID > last.ID) {
+				last = r
+			}
+		}
+	}
+	return first, last
+}
+
+// needless reports whether a copy has to go, given the entries of the members. One from before a recovery may wait for
+// an operator, unless the members have its last entry.
+func needless(disk *memstore.Store, key replication.StreamID, config replication.Configuration, members map[replication.Chain]bool) bool {
+	l, _, _ := disk.Load(key)
+	return l.State.Config.Number >= config.Recovered || l.Tail == nil || members[l.Tail.Chain]
+}
+
+// checkHeld demands that every committed entry is with the members of its stream in the end, whether or not a client
+// can still read it by a name.
+func (w *world) checkHeld(stages map[replication.StreamID][]stage, forfeited map[payload]bool) error {
+	now := described(w.newest())
+	w.ledger.mu.Lock()
+	defer w.ledger.mu.Unlock()
+	for _, r := range w.ledger.records {
+		if r.stream == replication.SystemStream || r.committedBy == 0 || r.trimmed || forfeited[parsePayload(r.Data)] ||
+			slices.ContainsFunc(stages[r.stream], func(s stage) bool { return s.dropped }) {
+			continue
+		}
+		d := now[r.stream]
+		if w.hostsOf(d.Config, func(h *host) bool { c := w.ledger.disks[h]; return c.lost == 0 && holds(c.current, r) }) == nil {
+			return fmt.Errorf("no member of stream %d (%q, %v) has entry %v. It is on %v", r.stream, d.Name, w.describe(d.Config), r.Entry, w.ledger.holdersLocked(r))
+		}
+	}
+	return nil
 }
 
 // hole returns the highest entry in the gaps of a stream's members that no disk has any more; 0 if there is none.
 func (w *world) hole(d catalog.Desc) (hole replication.EntryID) {
 	living := w.living()
-	held := w.ledger.heldBy(living)
+	held := w.ledger.heldBy(living, func(*host, replication.StreamID, replication.Configuration) bool { return true })
 	l := &w.ledger
 	l.mu.Lock()
 	defer l.mu.Unlock()

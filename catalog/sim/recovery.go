@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
 )
 
 // recovery is an operator's decision to go on with some disks alone. It is the only excuse for an acknowledged entry that is
@@ -15,9 +16,14 @@ type recovery struct {
 	kept   map[replication.Chain]bool // the entries of the survivors
 }
 
-// recovers records a recovery that is about to be asked for.
+// recovers records a recovery that is about to be asked for. Copies that an earlier one has given up do not count: the stream
+// may have gone on with other entries since.
 func (w *world) recovers(stream replication.StreamID, survivors []*host) {
-	r := recovery{stream: stream, at: w.now(), kept: w.ledger.heldBy(survivors)}
+	known := described(w.newest())
+	r := recovery{stream: stream, at: w.now(), kept: w.ledger.heldBy(survivors, func(h *host, key replication.StreamID, of replication.Configuration) bool {
+		d := known[key]
+		return key == node.StreamOf(key) && (of.Number >= d.Config.Recovered || slices.Contains(d.Recovery.Survivors, h.self.ID))
+	})}
 	w.history.mu.Lock()
 	defer w.history.mu.Unlock()
 	w.history.recoveries = append(w.history.recoveries, r)

@@ -167,8 +167,8 @@ func (s *session) read(ctx context.Context, name string, linearizable bool) ([]e
 	}
 	for began := time.Now(); ; {
 		var entries []entry
-		var err error
-		if linearizable {
+		_, err := s.catalog.Gathered(ctx, d)
+		if err == nil && linearizable {
 			_, err = s.engine.ReadPoint(ctx, d.ID, d.Config)
 		}
 		if err == nil {
@@ -205,6 +205,9 @@ func (s *session) scan(ctx context.Context, d catalog.Desc) (entries []entry, er
 // trim is TRIM STREAM.
 func (s *session) trim(ctx context.Context, name string, first replication.EntryID) (catalog.Desc, error) {
 	d, err := s.stream(ctx, name, s.catalog.Fresh) // a trim cannot be undone
+	if err == nil {
+		d, err = s.catalog.Gathered(ctx, d)
+	}
 	if err != nil {
 		return d, err
 	}

@@ -14,12 +14,12 @@ import (
 )
 
 var (
-	seedsFlag   = flag.String("seeds", "1..100", "run `these`: 42, or 1..100000")
-	timesFlag   = flag.Int("times", 1, "run each so often: it may be another run")
-	allFlag     = flag.Bool("all", false, "go on after a failure")
-	logsFlag    = flag.Bool("logs", false, "the story has what nodes log, and send each other")
-	operateFlag = flag.Bool("operate", false, "an operator changes the cluster, and copies and terms are checked")
-	sameFlag    = flag.Bool("same", false, "with -times: count the seeds that are the same run each time")
+	seedsFlag = flag.String("seeds", "1..100", "run `these`: 42, or 1..100000")
+	timesFlag = flag.Int("times", 1, "run each so often: it may be another run")
+	allFlag   = flag.Bool("all", false, "go on after a failure")
+	logsFlag  = flag.Bool("logs", false, "the story has what nodes log, and send each other")
+	onlyFlag  = flag.Bool("operated", false, "only the seeds with an operator")
+	sameFlag  = flag.Bool("same", false, "with -times: count the seeds that are the same run each time")
 )
 
 // TestMain leaves the scheduler few choices: see the package comment.
@@ -38,14 +38,43 @@ func TestSeeds(t *testing.T) {
 	}
 	same, struck := 0, make(map[string]int)
 	for seed := first; seed <= last && (*allFlag || !t.Failed()); seed++ {
+		if *onlyFlag && !operated(seed) {
+			continue
+		}
 		if runSeed(t, seed, struck) {
 			same++
 		}
 	}
 	t.Logf("runs with each fault: %v", struck)
+	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !t.Failed() {
+		for _, fault := range allFaults() {
+			if struck[fault] == 0 {
+				t.Errorf("no run has had the fault %q", fault)
+			}
+		}
+	}
 	if *sameFlag {
 		t.Logf("%d of %d seeds are the same run each time", same, last-first+1)
 	}
+}
+
+// allFaults lists the faults that the default range of seeds has to use, with those tasks of the operator that have succeeded.
+func allFaults() []string {
+	all := []string{
+		"drain", "removal of a drained node", "repair", "lost disk", "replacement", "discarded copy", "trim for size",
+		"recovery from 1", "recovery from 2", "recovery from 3", "recovery of the catalog", "recovery of an old catalog",
+	}
+	for _, f := range slices.Concat(faultTable, operatedFaults) {
+		all = append(all, f.what.name)
+	}
+	return all
+}
+
+// operated reports whether the run of a seed has an operator.
+func operated(seed uint64) bool {
+	w := &world{options: Options{Seed: seed}}
+	w.drawWeights()
+	return w.weights.operated
 }
 
 // runSeed runs a seed the requested number of times or until it fails, and reports whether
@@ -57,7 +86,7 @@ func runSeed(t *testing.T, seed uint64, struck map[string]int) (same bool) {
 	var story []string
 	same = true
 	for i := range *timesFlag {
-		o := Options{Seed: seed, Operate: *operateFlag, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
+		o := Options{Seed: seed, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
 		r := Run(o, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
 		for fault := range r.Struck {
 			struck[fault]++

@@ -1,23 +1,37 @@
 package sim
 
-import "fmt"
+import (
+	"fmt"
 
-// checkTerms checks the terms that clients were told. A term is a fencing token: it belongs to one claim, it never falls
-// while that lasts, and a claim that succeeds later gets a greater one.
-func checkTerms(trusts []*trust) error {
-	for i, b := range trusts {
-		for _, a := range trusts[:i] {
-			if a.statement.stream != b.statement.stream {
-				continue
+	"github.com/walle-log/walle/engine"
+)
+
+// checkTerms checks the terms that clients were told. A term is a fencing token: it belongs to one claim, and no claim or
+// renewal returns a lower one afterwards. Only a view may be behind.
+func checkTerms(statements []*statement, trusts []*trust) error {
+	claims := make(map[*statement]*engine.Claim)
+	for _, t := range trusts {
+		claims[t.statement] = t.claim
+	}
+	told := make(map[int][]*statement)
+	for _, b := range statements {
+		if b.term == 0 || b.outcome != done {
+			continue
+		}
+		for _, a := range told[b.stream] {
+			same := claims[a] == claims[b]
+			after := a.ended.order < b.began.order
+			if a.verb == view || b.verb == view { // it names the process; a claim that begins later is another one
+				same = a.writer == b.writer && !(after && b.verb == claim)
 			}
-			same, after := a.claim == b.claim, a.statement.ended.order < b.statement.began.order
 			switch {
-			case !same && a.statement.term == b.statement.term:
-				return fmt.Errorf("two claims have term %d:\n%v\n%v", a.statement.term, a.statement, b.statement)
-			case after && b.statement.term < a.statement.term:
-				return fmt.Errorf("term %d comes after term %d:\n%v\n%v", b.statement.term, a.statement.term, a.statement, b.statement)
+			case a.term == b.term && !same:
+				return fmt.Errorf("two claims have term %d:\n%v\n%v", a.term, a, b)
+			case a.term > b.term && after && b.verb != view:
+				return fmt.Errorf("term %d comes after term %d:\n%v\n%v", b.term, a.term, a, b)
 			}
 		}
+		told[b.stream] = append(told[b.stream], b)
 	}
 	return nil
 }

@@ -43,7 +43,7 @@ func (c *client) do(s *statement, f func(context.Context, *statement) (catalog.D
 	if errors.As(err, &unheard) { // a warning: the change has been made
 		s.unheard, err = true, nil
 	}
-	s.stream, s.entries, s.term = madeBy(d), ran.entries, ran.term
+	s.stream, s.entries, s.term, s.writer = madeBy(d), ran.entries, ran.term, ran.writer
 	c.world.history.end(s, err, c.world.now())
 	c.follow(s)
 }
@@ -147,7 +147,7 @@ func (c *client) claim() {
 		}
 		got, d, err = c.session.claim(ctx, s.name, mode)
 		if err == nil {
-			until, s.term = c.session.process.trusts(got), got.Term()
+			until, s.term, s.writer = c.session.process.trusts(got), got.Term(), s.node
 		}
 		return d, err
 	})
@@ -171,7 +171,7 @@ func (c *client) renew() {
 	c.do(s, func(ctx context.Context, s *statement) (d catalog.Desc, err error) {
 		got, d, err = c.session.renew(ctx, s.name)
 		if err == nil {
-			until, s.term = c.session.process.trusts(got), got.Term()
+			until, s.term, s.writer = c.session.process.trusts(got), got.Term(), s.node
 		}
 		return d, err
 	})

@@ -35,13 +35,14 @@ var verbTable = table[verb]{
 	{8, drop},
 	{8, rename},
 	{15, claim},
-	{3, renew},
+	{8, renew},
 	{30, insert},
 	{3, release},
 	{20, read},
 	{2, trim},
 	{3, move},
 	{3, grant},
+	{3, view},
 }
 
 // faultTable lists the faults.
@@ -55,7 +56,7 @@ var faultTable = table[fault]{
 	{3, fault{"deafness", deafen}},
 	{4, fault{"cut", cutOne}},
 	{4, fault{"slow disk", slowDisk}},
-	{4, fault{"muteness", muteOne}},
+	{4, fault{"muteness", mute}},
 }
 
 // operatedVerbs and operatedFaults are for the runs with an operator. Streams live longer there, and move more often.
@@ -70,6 +71,7 @@ var operatedVerbs = table[verb]{
 	{10, read},
 	{1, trim},
 	{8, move},
+	{4, view},
 }
 
 var operatedFaults = table[fault]{
@@ -83,9 +85,10 @@ var operatedFaults = table[fault]{
 
 // weights are the parameters of a run, drawn from the seed.
 type weights struct {
-	hosts      int // that form the cluster
-	joining    int // hosts that join it later
-	spares     int // hosts that replace lost ones
+	hosts      int  // that form the cluster
+	joining    int  // hosts that join it later
+	operated   bool // the run has an operator
+	spares     int  // hosts that replace lost ones
 	clients    int
 	names      int
 	statements int           // clients stop after so many
@@ -146,14 +149,15 @@ func (w *world) drawWeights() {
 	if w.weights.unlimited = r.IntN(4) > 0; !w.weights.unlimited {
 		w.weights.bloated = r.IntN(w.weights.hosts + 1)
 	}
-	if r.IntN(2) == 0 && w.options.Operate {
+	if r.IntN(2) == 0 {
 		w.weights.operate(r)
 	}
 }
 
 // operate makes the run one with an operator. Moves and repairs take seconds, so clients are slower.
 func (w *weights) operate(r *rand.Rand) {
-	w.hosts, w.joining, w.spares = [...]int{3, 3, 5}[r.IntN(3)], r.IntN(3), r.IntN(3)
+	w.operated = true
+	w.hosts, w.joining, w.spares = [...]int{3, 5}[r.IntN(2)], r.IntN(3), r.IntN(3)
 	w.names, w.clients, w.statements = 1+r.IntN(2), 1+r.IntN(3), 40+r.IntN(80)
 	w.length, w.think = 6*time.Second, scaled(r, 20*time.Millisecond, 200*time.Millisecond)
 	w.every, w.outage = scaled(r, 200*time.Millisecond, time.Second), scaled(r, 100*time.Millisecond, time.Second)

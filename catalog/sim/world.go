@@ -3,6 +3,7 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -13,10 +14,9 @@ import (
 
 // Options configure a run.
 type Options struct {
-	Seed    uint64
-	Tell    bool // return the story even if the run does not fail
-	Operate bool // an operator changes the cluster, and copies and terms are checked
-	Logs    bool // include the nodes' logs and messages in the story
+	Seed uint64
+	Tell bool // return the story even if the run does not fail
+	Logs bool // include the nodes' logs and messages in the story
 }
 
 // Result is the result of a run.
@@ -151,6 +151,10 @@ func (w *world) fail(checker, format string, args ...any) {
 	defer w.mu.Unlock()
 	if w.failure == nil {
 		w.failure = err
+		if w.options.Logs {
+			stacks := make([]byte, 4<<20)
+			w.tell("the goroutines are\n%s", stacks[:runtime.Stack(stacks, true)])
+		}
 	}
 }
 

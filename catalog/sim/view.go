@@ -1,0 +1,22 @@
+package sim
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/catalog"
+)
+
+// view asks who writes the stream, as walle.writers does.
+func (c *client) view() {
+	c.do(&statement{verb: view, name: c.name}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
+		d, err := c.session.stream(ctx, s.name, c.session.catalog.Stream)
+		if err != nil {
+			return d, err
+		}
+		replicas, err := c.session.engine.Status(ctx, d.ID, d.Config)
+		if writer, ok := c.session.engine.WriterOf(ctx, d.ID, d.Config, replicas); ok {
+			s.term, s.writer = writer.Term, writer.Name
+		}
+		return d, err
+	})
+}

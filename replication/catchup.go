@@ -1,5 +1,26 @@
 package replication
 
+import "time"
+
+// leftBehind reports whether this replica has reason to think that the others have more, and that no writer will send it:
+// it is a new member and no claim has reached it, or the last claim was released before this log was complete.
+// A claim needs only a majority, so a short one, like that of a change of members, often ends that way
+// (testdata/members/left_behind).
+func (r *Replica) leftBehind() bool {
+	if r.state.Promised == 0 {
+		return r.config.Number > 1
+	}
+	return r.state.Released && (!r.begun() || r.state.History[len(r.state.History)-1].Start > r.tail.ID+1)
+}
+
+// patience is how long the replica waits for a writer before it catches up with the other replicas.
+func (r *Replica) patience() time.Duration {
+	if r.leftBehind() {
+		return pollSoon
+	}
+	return pollAfter
+}
+
 // summarize tells another replica what is known to be committed here.
 func (r *Replica) summarize(env Envelope, out *Output) {
 	if r.commit == 0 || r.marks.ref != 0 {
@@ -38,7 +59,7 @@ func (r *Replica) catchUp(now Time, env Envelope, m Summary, out *Output) {
 	case same && c.ID <= r.tail.ID && m.Term <= r.state.Promised:
 		r.raiseCommit(now, c.ID)
 		return
-	case now < r.heardAt.Add(pollAfter) || r.openPrepare != nil || now < r.holdOff:
+	case now < r.heardAt.Add(r.patience()) || r.openPrepare != nil || now < r.holdOff && !r.state.Released:
 		return
 	}
 	var w Write
@@ -58,7 +79,7 @@ func (r *Replica) catchUp(now Time, env Envelope, m Summary, out *Output) {
 		r.state.History = m.History
 	}
 	r.assertHistory()
-	r.measure.pause = 0
+	r.measure.pause, r.holdOff = 0, 0
 	w.State = r.stateCopy()
 	r.write(w, Envelope{Msg: m}, out)
 	r.promisedSeq = r.lastSeq // a promise that is repeated must describe this log

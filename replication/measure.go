@@ -14,6 +14,8 @@ const (
 	// pollAfter is how long the writer may be silent before a replica that knows of no missing
 	// entry asks whether the others have more.
 	pollAfter = 5 * time.Second
+	// pollSoon takes the place of pollAfter for a replica that is left behind.
+	pollSoon = 25 * time.Millisecond
 	// pollMax limits the pause between two such questions. While some members do not answer,
 	// pollMaxUnanswered does.
 	pollMax           = 10 * time.Minute
@@ -44,7 +46,7 @@ func (r *Replica) measureDue() Time {
 	case r.flush > r.commit:
 		return max(r.measure.at, r.heardAt.Add(measureAfter))
 	case len(r.config.Nodes()) > 1:
-		return max(r.measure.at, r.heardAt.Add(r.staggered(pollAfter)))
+		return max(r.measure.at, r.heardAt.Add(r.staggered(r.patience())))
 	}
 	return Never
 }
@@ -56,7 +58,7 @@ func (r *Replica) continueMeasure(now Time, out *Output) {
 	m := &r.measure
 	shortest, longest := measureAfter, measureMax
 	if r.flush <= r.commit {
-		shortest, longest = pollAfter, pollMax
+		shortest, longest = r.patience(), pollMax
 		if len(m.answers) < len(r.config.Nodes()) {
 			longest = pollMaxUnanswered
 		}
@@ -89,7 +91,8 @@ func (r *Replica) measured(now Time, env Envelope, m Status, out *Output) {
 		r.raiseCommit(now, min(r.measuredCommit(), r.tail.ID))
 		r.trim.wanted = max(r.trim.wanted, m.First)
 	}
-	if m.Commit > r.commit {
+	// A writer that holds a lease brings this replica up to date itself. After a summary it would need a new term for that.
+	if m.Commit > r.commit && (m.Remaining == 0 || !r.leftBehind() || now >= r.heardAt.Add(pollAfter)) {
 		r.answer(Envelope{From: env.From}, Summarize{}, out)
 	}
 }

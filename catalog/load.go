@@ -25,7 +25,7 @@ type burden struct {
 	bytes float64 // of its replicas
 	room  float64 // that is left for more
 	load
-	coming int // replicas that are copied to it
+	coming float64 // replicas that are copied to it, by effortOf
 }
 
 // capacity is how many bytes of replicas the node can have.
@@ -43,6 +43,9 @@ const (
 	copyWeight = 0.01
 	// busyWeight lets nodes come last that can get no more replicas now.
 	busyWeight = 1e6
+	// A replica of up to smallBytes counts as smallEffort of a large one.
+	smallBytes  = 1 << 20
+	smallEffort = 1.0 / 16
 )
 
 // weigh computes the loads of all nodes. Replicas that leave a node count no more.
@@ -61,7 +64,7 @@ func (t *topology) weigh(s *Snapshot) {
 			if !slices.Contains(d.Config.Members, m) {
 				b.replicas--
 			} else if !slices.Contains(d.Config.Old, m) {
-				b.coming++
+				b.coming += t.effortOf(d)
 			}
 		}
 		return true
@@ -102,10 +105,21 @@ func (t *topology) compare(i int) {
 		b.fill = b.bytes / b.capacity()
 		s.load.fill = b.fill / t.mean.fill
 	}
-	s.busy = copyWeight * float64(b.coming)
+	s.busy = copyWeight * b.coming
 	if b.coming >= copiesAtOnce {
 		s.busy = busyWeight
 	}
+}
+
+// effortOf returns how much the copy of a stream counts towards copiesAtOnce. The change of a small stream hardly does
+// anything but wait for round trips, and the next plan.
+func (t *topology) effortOf(d *Desc) float64 {
+	if t.sizes != nil {
+		if size, known := t.sizes.of[d.ID]; known && size <= smallBytes {
+			return smallEffort
+		}
+	}
+	return 1
 }
 
 // shareOf returns what a replica of a stream adds to the load of a node, on average.
@@ -133,7 +147,7 @@ func (t *topology) expect(d *Desc, members []replication.NodeID) {
 			t.sizes.held[n], t.sizes.room[n] = b.bytes, b.room
 		}
 		if by > 0 {
-			b.coming++
+			b.coming += t.effortOf(d)
 		}
 		t.compare(i)
 	}

@@ -10,7 +10,7 @@ import (
 
 const (
 	// copiesAtOnce is how many replicas a node may get at a time, so that copying leaves room for
-	// appends.
+	// appends. Small ones count less: see effortOf.
 	copiesAtOnce = 8
 	// extraAtOnce is the same for moves that only improve the spread or the balance.
 	extraAtOnce = 4
@@ -162,7 +162,7 @@ func (t *topology) leaves(d *Desc) bool {
 // takes reports whether the new members may get one more replica each.
 func (t *topology) takes(c replication.Configuration, atOnce int) bool {
 	for _, m := range c.Members {
-		if !slices.Contains(c.Old, m) && t.burdens[t.at[m]].coming >= atOnce {
+		if !slices.Contains(c.Old, m) && t.burdens[t.at[m]].coming >= float64(atOnce) {
 			return false
 		}
 	}

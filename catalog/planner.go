@@ -14,7 +14,7 @@ import (
 const (
 	// planEvery is how often a node looks for replicas that should be elsewhere.
 	planEvery = time.Second
-	// planSoon is when it looks again after it has moved some: others may wait for their turn.
+	// planSoon is when it looks again while some move: others may wait for their turn.
 	planSoon = 100 * time.Millisecond
 	// proposedAtOnce is how many changes wait for the catalog's log at a time.
 	proposedAtOnce = 64
@@ -27,6 +27,8 @@ type planner struct {
 	catalog *Catalog
 	lookout lookout
 	scale   scale
+	last    *Snapshot // of the last plan
+	lastAt  time.Time
 	repairs map[replication.StreamID]replication.ConfigNumber // changes under way because a node is absent
 
 	mu     sync.Mutex                       // guards absent
@@ -45,20 +47,32 @@ func (p *planner) run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		wait = planEvery
-		s := p.catalog.Snapshot()
-		p.look(s)
-		// If no node writes the catalog, proposing a change makes one of them the writer.
-		if s.cluster < VersionMembership || p.catalog.writer.held() == nil && (s.settled(p.isAway) && s.fewer.Len() == 0 || p.catalog.cfg.Random()%8 > 0) {
-			continue
-		}
-		v := p.view()
-		v.sizes = p.scale.weigh(ctx, p.catalog, s)
-		if steps := append(s.plan(v, &p.lookout), p.returned(s)...); len(steps) > 0 {
-			p.propose(ctx, s, steps)
-			wait = planSoon
+		wait = planSoon
+		if s := p.catalog.Snapshot(); p.due(s) {
+			p.last, p.lastAt = s, time.Now()
+			if !p.planOnce(ctx, s) {
+				wait = planEvery
+			}
 		}
 	}
+}
+
+// due reports whether a plan may find something new: a change under way has ended, or time has passed.
+func (p *planner) due(s *Snapshot) bool { return s != p.last || time.Since(p.lastAt) >= planEvery }
+
+// planOnce makes the changes that s needs, and reports whether any are under way. Others may wait for their end.
+func (p *planner) planOnce(ctx context.Context, s *Snapshot) (busy bool) {
+	p.look(s)
+	writes := p.catalog.writer.held() != nil
+	// If no node writes the catalog, proposing a change makes one of them the writer.
+	if s.cluster < VersionMembership || !writes && (s.settled(p.isAway) && s.fewer.Len() == 0 || p.catalog.cfg.Random()%8 > 0) {
+		return false
+	}
+	v := p.view()
+	v.sizes = p.scale.weigh(ctx, p.catalog, s)
+	steps := append(s.plan(v, &p.lookout), p.returned(s)...)
+	p.propose(ctx, s, steps)
+	return len(steps) > 0 || writes && s.moving.Len() > 0
 }
 
 // view returns what this node knows of the others, except for sizes. Any goroutine may call it.

@@ -25,15 +25,16 @@ type scale struct {
 	next  map[replication.StreamID]float64 // of this round, so far
 	from  replication.StreamID             // the first stream that this round has not asked for
 	began time.Time                        // of this round
+	count int                              // of the streams at that time
 }
 
 // weigh asks for some more sizes, and returns those of the last complete round.
 func (w *scale) weigh(ctx context.Context, c *Catalog, s *Snapshot) *sizes {
-	if s.cluster < VersionPlacement || s.everywhere() || w.from == 0 && time.Since(w.began) < weighEvery {
+	if s.cluster < VersionPlacement || s.everywhere() || w.from == 0 && !w.due(s) {
 		return w.known
 	}
 	if w.from == 0 {
-		w.began, w.next = time.Now(), make(map[replication.StreamID]float64, s.Len())
+		w.began, w.count, w.next = time.Now(), s.Len(), make(map[replication.StreamID]float64, s.Len())
 	}
 	ask, more := s.someStreams(w.from, c.planner.view())
 	var mu sync.Mutex // guards w.next
@@ -60,6 +61,11 @@ func (w *scale) weigh(ctx context.Context, c *Catalog, s *Snapshot) *sizes {
 		w.known = s.sizes(w.next, c.cfg.Engine.Spaces(ctx, s.ids()))
 	}
 	return w.known
+}
+
+// due reports whether the next round should begin: the last one is old, or lacks many streams.
+func (w *scale) due(s *Snapshot) bool {
+	return time.Since(w.began) >= weighEvery || s.Len() > w.count+w.count/4
 }
 
 // someStreams returns which nodes to ask for the sizes of the next streams, and the first stream after

@@ -46,8 +46,8 @@ directory of one stopped node count. The other remaining nodes follow that one.
 
 Entries that only the lost nodes had are lost, acknowledged ones among them. The
 command first says what remains, and changes nothing without --yes.`,
-		Example: `  walle recover --data /var/lib/walle --lost n2,n3
-  walle recover --data /var/lib/walle --lost n2,n3 --yes`,
+		Example: `  sudo -u walle walle recover --data /var/lib/walle --lost n2,n3
+  sudo -u walle walle recover --data /var/lib/walle --lost n2,n3 --yes`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			r.out = cmd.OutOrStdout()
@@ -64,6 +64,9 @@ command first says what remains, and changes nothing without --yes.`,
 
 func (r *recovery) run(ctx context.Context) (err error) {
 	if _, err := store.InspectDir(nil, r.dir); err != nil {
+		return err
+	}
+	if err := checkOwner(r.dir); err != nil {
 		return err
 	}
 	r.store, err = store.Open(store.Config{Dir: r.dir, ReadOnly: !r.sure, Logger: slog.New(slog.DiscardHandler)})

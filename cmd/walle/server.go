@@ -153,6 +153,9 @@ func (s *server) openStore(context.Context) error {
 	if err := s.checkAlone(); err != nil {
 		return err
 	}
+	if err := checkOwner(s.cfg.Data); err != nil {
+		return err
+	}
 	files, err := shareFiles(cmp.Or(s.cfg.Files, openFiles()), s.cfg.Clients)
 	if err != nil {
 		return err

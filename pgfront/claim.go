@@ -249,6 +249,7 @@ func (s *session) claimStream(ctx context.Context, stmt *sql.ClaimStream) (*resu
 	c.rename(desc)
 	s.claims.byStream[desc.ID] = c
 	s.watchers.Go(func() { s.tellOfLoss(c, permit) })
+	s.watchers.Go(func() { s.leaveIfDrained(c) })
 	return s.claimResult(ctx, stmt, c, desc), nil
 }
 
@@ -256,6 +257,9 @@ func (s *session) claimStream(ctx context.Context, stmt *sql.ClaimStream) (*resu
 func (s *session) claimOnce(ctx context.Context, desc catalog.Desc, mode engine.Mode, o claimOptions, elected func()) (*engine.Claim, error) {
 	if err := s.mayUse(&desc, rights.Insert); err != nil {
 		return nil, err
+	}
+	if s.server.isDrained() {
+		return nil, errDrained(s.server.cfg.Node)
 	}
 	// Else the session would wait for its own lease.
 	if err := s.claims.release(ctx, desc.ID); err != nil {

@@ -120,10 +120,11 @@ func (r *rightsNow) set(now *rights.State) bool {
 	return true
 }
 
-// watchRights puts changes of rights in force for what goes on already, until stop is closed.
-func (s *Server) watchRights(stop <-chan struct{}) {
+// watchCatalog puts changes of rights, and a drain of this node, in force for what goes on already, until stop is closed.
+func (s *Server) watchCatalog(stop <-chan struct{}) {
 	for {
 		replaced := s.cfg.Catalog.Watch()
+		s.untilDrained()
 		if now := s.cfg.Catalog.Snapshot().Rights(); s.rightsNow.set(now) {
 			for _, session := range s.sessionsNow() {
 				if _, exists := now.ByOID(session.acting.signedIn); !exists {

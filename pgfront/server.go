@@ -94,6 +94,7 @@ type Server struct {
 	places    *places
 	arrivals  arrivals
 	rightsNow rightsNow
+	drain     drainSignal
 	insecure  insecureClients
 	attempts  *attempts
 
@@ -145,7 +146,7 @@ func (s *Server) Serve(l net.Listener) error {
 	stop := make(chan struct{})
 	defer close(stop)
 	s.running.Go(func() { s.watchLinks(stop) })
-	s.running.Go(func() { s.watchRights(stop) })
+	s.running.Go(func() { s.watchCatalog(stop) })
 	s.mu.Unlock()
 	for {
 		conn, err := l.Accept()

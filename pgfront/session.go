@@ -133,7 +133,7 @@ func (s *session) serve() {
 	if errors.As(err, &told) {
 		if told == errShutdown {
 			if told = s.life.farewell(); told == errShutdown {
-				told = s.claims.shutdownError()
+				told = s.shutdownError()
 			}
 		}
 		sendError(&farewell, "FATAL", s.encoding.readableError(told))

@@ -43,6 +43,8 @@ type settingsOwner interface {
 	checkAuthorization(name string) error
 	// actor is the role in whose name the session acts.
 	actor() (*rights.Actor, error)
+	// isStandby reports whether the node takes no writers. Drivers then skip it, as they do a standby of PostgreSQL.
+	isStandby() bool
 }
 
 // timeouts are the settings that every statement looks at; 0 is none.
@@ -111,7 +113,9 @@ func (s *sessionSettings) show(d *settingDef) string {
 		}
 		return s.get("default_transaction_isolation")
 	case "transaction_read_only":
-		return onOff(s.isReadOnly())
+		return onOff(s.isReadOnly() || s.owner.isStandby())
+	case "in_hot_standby":
+		return onOff(s.owner.isStandby())
 	case "transaction_deferrable":
 		if value, source := s.values.get(d); source != "default" {
 			return value

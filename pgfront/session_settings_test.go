@@ -12,6 +12,7 @@ import (
 type reports struct{ told []string }
 
 func (r *reports) settingsChanged()                {}
+func (r *reports) isStandby() bool                 { return false }
 func (r *reports) notice(string, *pgerror.Error)   {}
 func (r *reports) checkRole(string) error          { return nil }
 func (r *reports) checkAuthorization(string) error { return nil }

@@ -4,12 +4,14 @@ package client
 import (
 	"context"
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"net"
 	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // Timeout limits the time for opening a session.
@@ -20,6 +22,20 @@ func Connect(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, Timeout)
 	defer cancel()
 	return pgx.ConnectConfig(ctx, cfg)
+}
+
+// ForWriter returns a copy of cfg that skips the hosts which are drained.
+func ForWriter(cfg *pgx.ConnConfig) *pgx.ConnConfig {
+	cfg = cfg.Copy()
+	if cfg.ValidateConnect == nil {
+		cfg.ValidateConnect = func(_ context.Context, conn *pgconn.PgConn) error {
+			if conn.ParameterStatus("in_hot_standby") == "on" {
+				return errors.New("the node is drained, and takes no writers")
+			}
+			return nil
+		}
+	}
+	return cfg
 }
 
 // ConnectTo connects to the node at addr, with the other settings of cfg. The address is from walle.nodes: the

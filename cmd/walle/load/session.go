@@ -22,7 +22,7 @@ type session struct {
 }
 
 func openSession(ctx context.Context, cfg *pgx.ConnConfig, stream string) (*session, error) {
-	conn, err := pgx.ConnectConfig(ctx, cfg)
+	conn, err := pgx.ConnectConfig(ctx, client.ForWriter(cfg))
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,80 @@
+package pgfront
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+)
+
+// A drained node is about to be stopped, so it has no writers. Sessions with a claim end as they do at a shutdown:
+// their appends are answered first, and their leases run out, since a client may go by valid_ms until it has read the
+// error. Other sessions go on, so that an operator can watch the drain or take it back.
+
+// drainPatience is how long the statement or the transaction of a writer may go on once its node is drained.
+const drainPatience = 10 * time.Second
+
+// isDrained reports whether this node is drained.
+func (s *Server) isDrained() bool {
+	snapshot := s.cfg.Catalog.Snapshot()
+	self, ok := snapshot.Node(s.cfg.Node)
+	return ok && nodeState(snapshot, self.ID) == "drained"
+}
+
+// errDrained is the error of a claim on a drained node.
+func errDrained(node string) *pgerror.Error {
+	return &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: fmt.Sprintf("node \"%s\" is drained, and takes no writers", node),
+		Hint: "Connect to another node. With target_session_attrs=read-write, a client with several hosts skips this one."}
+}
+
+// drainSignal tells the sessions with claims when their node is drained.
+type drainSignal struct {
+	mu     sync.Mutex // guards what follows
+	ctx    context.Context
+	cancel context.CancelFunc
+}
+
+// untilDrained returns a context that ends when this node is drained. It must be called after each change of the catalog.
+func (s *Server) untilDrained() context.Context {
+	d := &s.drain
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.ctx == nil || d.ctx.Err() != nil { // the drain may have been taken back
+		d.ctx, d.cancel = context.WithCancel(context.Background())
+	}
+	if s.isDrained() {
+		d.cancel()
+	}
+	return d.ctx
+}
+
+// leaveIfDrained ends the session if its node is drained before c has ended. It runs in a goroutine of its own.
+func (s *session) leaveIfDrained(c *claim) {
+	select {
+	case <-c.Lost():
+		return
+	case <-s.server.untilDrained().Done():
+		s.life.leave()
+	}
+	select {
+	case <-c.Lost():
+	case <-time.After(drainPatience):
+		s.life.stop()
+	}
+}
+
+// shutdownError is what the client is told when its session ends because the node stops or is drained.
+func (s *session) shutdownError() *pgerror.Error {
+	told := *s.claims.shutdownError()
+	if s.server.isDrained() {
+		told.Message = fmt.Sprintf("terminating connection because node \"%s\" is drained", s.server.cfg.Node)
+	}
+	return &told
+}
+
+// isStandby is settingsOwner's.
+func (s *session) isStandby() bool { return s.server.isDrained() }

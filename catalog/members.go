@@ -90,7 +90,9 @@ func (s *Snapshot) moved(d Desc, to Placement, v view) (Desc, error) {
 		return d, err
 	}
 	next.Pinned = to.Members != nil
-	if slices.Equal(members, d.Config.Members) {
+	// A change to the same members makes a recovered stream do with as many as it has.
+	settles := d.Recovery.Survivors != nil && d.Recovery.Replicas > 0 && (to.Replicas > 0 || to.Members != nil)
+	if slices.Equal(members, d.Config.Members) && !settles {
 		return next, nil
 	}
 	return next.with(members, d.Config.Members), nil
@@ -150,10 +152,13 @@ func (s *Snapshot) waiting(v view) iter.Seq[Desc] {
 	}
 }
 
-// Waiting lists the streams with a member on a node that is drained, dropped or absent for long, and
-// that do not move yet. Each is returned as it will be while it moves. Config.Old is nil if there is
+// Waiting lists the streams of s that do not move yet, but have a member on a node that is drained, dropped or absent
+// for long, or too few members. Each is returned as it will be while it moves. Config.Old is nil if there is
 // no other node for a replica.
-func (c *Catalog) Waiting() []Desc { return slices.Collect(c.Snapshot().waiting(c.planner.view())) }
+func (c *Catalog) Waiting(s *Snapshot) []Desc {
+	v := c.planner.view()
+	return slices.AppendSeq(slices.Collect(s.waiting(v)), s.lacking(v))
+}
 
 // Leaving lists the streams that have to leave a node if it is drained or dropped, like
 // Catalog.Waiting.

@@ -37,20 +37,11 @@ func (c *Catalog) SizeSystem(ctx context.Context, replicas int) error {
 	if err != nil {
 		return err
 	}
-	if active := s.activeNodes(); replicas > active {
+	if active := s.nodesFor(&Desc{}); replicas > active {
 		return invalid(fmt.Sprintf("%d replicas need as many nodes, and %d can take them.", replicas, active), s.nodesHint())
 	}
 	_, err = c.propose(ctx, "alter", &systemSized{Replicas: replicas})
 	return err
-}
-
-func (s *Snapshot) activeNodes() (active int) {
-	for i := range s.nodes {
-		if s.nodes[i].state == NodeActive {
-			active++
-		}
-	}
-	return active
 }
 
 // placeSystem returns the system stream as it should be. Config.Old is nil if it stays as it is.

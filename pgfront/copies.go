@@ -105,6 +105,22 @@ func (c copies) complete() bool {
 	return false
 }
 
+// count returns how many replicas of d have all entries. One that follows a writer counts although it is some entries behind.
+func (c copies) count(snapshot *catalog.Snapshot, d catalog.Desc) (count int) {
+	var term replication.Term
+	for _, r := range c.reports {
+		term = max(term, r.Status.Last)
+	}
+	for n, r := range c.reports {
+		void := r.Config < d.Config.Recovered && !slices.Contains(d.Recovery.Survivors, n)
+		follows := r.Status.Remaining > 0 && r.Status.Last == term && r.Status.Missing == 0
+		if d.Config.Has(n) && !void && snapshot.StateOf(n) != catalog.NodeDropped && (follows || c.missing(n) == 0) {
+			count++
+		}
+	}
+	return count
+}
+
 // lackEntries reports whether each of some replicas answers, and has gaps. The replicas may be filling them from
 // each other.
 func (c copies) lackEntries(nodes []replication.NodeID) bool {

@@ -22,7 +22,7 @@ const drainPatience = 10 * time.Second
 func (s *Server) isDrained() bool {
 	snapshot := s.cfg.Catalog.Snapshot()
 	self, ok := snapshot.Node(s.cfg.Node)
-	return ok && nodeState(snapshot, self.ID) == "drained"
+	return ok && snapshot.Drained(self.ID)
 }
 
 // errDrained is the error of a claim on a drained node.

@@ -38,7 +38,11 @@ func (t *streamTable) HasIndex(column int) bool { return column == 0 }
 
 func (t *streamTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
 	return relation.TableFunc(t.desc, func(ctx context.Context) ([][]query.Value, error) {
-		l := listing{snapshot: t.session.listed(ctx), columns: spec.Columns}
+		snapshot, err := t.session.overview(ctx, sinceStart)
+		if err != nil {
+			return nil, err
+		}
+		l := listing{snapshot: snapshot, columns: spec.Columns}
 		if len(spec.Keys) == 0 {
 			l.streams = slices.Collect(l.snapshot.Streams())
 		} else {

@@ -14,13 +14,24 @@ import (
 )
 
 var changesDesc = relation.SystemDesc("changes", systemOID+7,
-	text("stream"), column("old_members", datum.TextArrayOID), column("members", datum.TextArrayOID), text("state"), bigint("missing"), text("detail"))
+	text("stream"), column("old_members", datum.TextArrayOID), column("members", datum.TextArrayOID), text("state"), bigint("missing"), text("detail"),
+	bigint("replication_factor"), bigint("copies"))
 
-// listChanges shows the streams whose members change, and those that have to leave a node.
+// listChanges shows the streams whose members change, and those that have to leave a node or have too few members.
 func (w *systemSchema) listChanges(ctx context.Context) ([][]query.Value, error) {
-	snapshot := w.server.cfg.Catalog.Snapshot()
-	moving := w.session.seen(slices.Concat(snapshot.Moving(), snapshot.Filling()))
-	all := slices.Concat(moving, w.session.seen(w.server.cfg.Catalog.Waiting()))
+	snapshot, err := w.session.overview(ctx, onlyFresh)
+	if err != nil {
+		return nil, err
+	}
+	waiting := w.session.seen(slices.DeleteFunc(w.server.cfg.Catalog.Waiting(snapshot), func(d catalog.Desc) bool { return d.Gathers() }))
+	waits := make(map[replication.StreamID]bool, len(waiting))
+	for _, d := range waiting {
+		waits[d.ID] = true
+	}
+	// A stream has one row: the next change includes what is left of the last one.
+	filling := slices.DeleteFunc(snapshot.Filling(), func(d catalog.Desc) bool { return waits[d.ID] })
+	moving := w.session.seen(slices.Concat(snapshot.Moving(), filling))
+	all := slices.Concat(moving, waiting)
 	rows := make([][]query.Value, len(all))
 	return rows, inParallel(ctx, len(all), func(i int) {
 		if d := all[i]; i < len(moving) && (d.Config.Old == nil || d.Gathers()) {
@@ -54,7 +65,7 @@ func (w *systemSchema) changeRow(ctx context.Context, snapshot *catalog.Snapshot
 	case detail == "" && c.lackEntries(d.Config.Old):
 		detail = "None of the old members has all entries. If the missing ones are lost, use TRIM STREAM beyond them."
 	}
-	return []query.Value{datum.String(d.Name), old, members, datum.String(state), number(missing), datum.String(detail)}
+	return []query.Value{datum.String(d.Name), old, members, datum.String(state), number(missing), datum.String(detail), number(snapshot.Factor(d)), number(c.count(snapshot, d))}
 }
 
 // handoverRow shows a stream that has its new members, which may not be complete yet, or that is being recovered. Its old
@@ -62,7 +73,8 @@ func (w *systemSchema) changeRow(ctx context.Context, snapshot *catalog.Snapshot
 func (w *systemSchema) handoverRow(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc) []query.Value {
 	old := datum.TextArray(nodeNames(snapshot, slices.Concat(d.Config.Nodes(), snapshot.Sources(d).Former)))
 	if d.Gathers() {
-		return []query.Value{datum.String(d.Name), old, datum.Null, datum.String("recovering"), number(0), datum.String(w.server.cfg.Catalog.GatheringDetail(snapshot, d))}
+		return []query.Value{datum.String(d.Name), old, datum.Null, datum.String("recovering"), number(0), datum.String(w.server.cfg.Catalog.GatheringDetail(snapshot, d)),
+			number(snapshot.Factor(d)), datum.Null}
 	}
 	c := w.server.copiesOf(ctx, d, anyNode)
 	missing, detail := uint64(0), ""
@@ -74,7 +86,8 @@ func (w *systemSchema) handoverRow(ctx context.Context, snapshot *catalog.Snapsh
 	if detail == "" && len(snapshot.Sources(d).Former) == 0 && c.lackEntries(d.Config.Members) {
 		detail = "None of the members has all entries. If the missing ones are lost, use TRIM STREAM beyond them."
 	}
-	return []query.Value{datum.String(d.Name), old, datum.TextArray(nodeNames(snapshot, d.Config.Members)), datum.String("copying"), number(missing), datum.String(detail)}
+	return []query.Value{datum.String(d.Name), old, datum.TextArray(nodeNames(snapshot, d.Config.Members)), datum.String("copying"), number(missing), datum.String(detail),
+		number(snapshot.Factor(d)), number(c.count(snapshot, d))}
 }
 
 // nodeNames returns the names of nodes, sorted.

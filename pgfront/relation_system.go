@@ -47,7 +47,7 @@ var (
 	streamsDesc = relation.SystemDesc("streams", systemOID+2,
 		text("name"), bigint("stream_id"), bigint("replicas"), column("members", datum.TextArrayOID), bigint("lease_ms"),
 		bigint("first_entry_id"), bigint("tail_entry_id"), column("created_at", datum.TimestamptzOID),
-		bigint("retention_ms"), bigint("retention_bytes"), column("regions", datum.TextArrayOID))
+		bigint("retention_ms"), bigint("retention_bytes"), column("regions", datum.TextArrayOID), bigint("replication_factor"), bigint("copies"))
 	writersDesc = relation.SystemDesc("writers", systemOID+4,
 		text("stream"), bigint("term"), text("writer"), text("node"), bigint("lease_ms"), bigint("remaining_ms"))
 	sessionsDesc = relation.SystemDesc("sessions", systemOID+5,
@@ -85,7 +85,10 @@ func (w *systemSchema) listNodes(ctx context.Context) ([][]query.Value, error) {
 		return nil, err
 	}
 	watches := watcher.Has(rights.PgReadAllStats)
-	snapshot := w.server.cfg.Catalog.Snapshot()
+	snapshot, err := w.session.overview(ctx, anyRead)
+	if err != nil {
+		return nil, err
+	}
 	var ids []replication.NodeID
 	for _, n := range snapshot.Nodes() {
 		ids = append(ids, n.ID)
@@ -136,9 +139,18 @@ func (w *systemSchema) listStreams(ctx context.Context, l listing) ([][]query.Va
 		rows[i] = []query.Value{
 			datum.String(d.Name), number(d.ID), number(len(d.Config.Members)), datum.TextArray(nodeNames(l.snapshot, d.Config.Members)), milliseconds(d.Lease),
 			datum.Null, datum.Null, datum.Time(d.CreatedAt), limit(d.Retention.Age.Milliseconds()), limit(d.Retention.Bytes), regionsOf(d),
+			number(l.snapshot.Factor(d)), datum.Null,
 		}
 	}
-	const first, tail = 5, 6
+	const first, tail, copies = 5, 6, 12
+	if l.needs(copies, copies) {
+		if err := inParallel(ctx, len(l.streams), func(i int) {
+			d := l.streams[i]
+			rows[i][copies] = number(w.server.copiesOf(ctx, d, anyNode).count(l.snapshot, d))
+		}); err != nil {
+			return nil, err
+		}
+	}
 	if !l.needs(first, tail) {
 		return rows, nil
 	}

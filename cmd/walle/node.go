@@ -7,6 +7,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
@@ -89,7 +90,7 @@ func (o *nodeOptions) connect(ctx context.Context, say func(string)) (*pgx.Conn,
 }
 
 func (o *nodeOptions) list(cmd *cobra.Command) error {
-	conn, err := o.connect(cmd.Context(), func(string) {})
+	conn, err := o.connect(cmd.Context(), func(text string) { warn(cmd, text) })
 	if err != nil {
 		return err
 	}
@@ -106,12 +107,33 @@ func (o *nodeOptions) list(cmd *cobra.Command) error {
 	if err != nil {
 		return client.Explain(err)
 	}
-	return out.Flush()
+	if err := out.Flush(); err != nil {
+		return err
+	}
+	warnOfFewCopies(cmd, conn)
+	return nil
+}
+
+func warn(cmd *cobra.Command, text string) { fmt.Fprintln(cmd.ErrOrStderr(), "walle:", text) }
+
+// warnOfFewCopies names the streams that lack copies: the nodes that are left may all look well.
+func warnOfFewCopies(cmd *cobra.Command, conn *pgx.Conn) {
+	few, err := withFewCopies(cmd.Context(), conn)
+	var names []string
+	for _, s := range few {
+		names = append(names, fmt.Sprintf("%s (%d of %d)", s.Stream, s.Copies, s.Factor))
+	}
+	switch {
+	case err != nil:
+		warn(cmd, fmt.Sprint("it is not known whether all streams have their copies: ", client.Explain(err)))
+	case len(few) > 0:
+		warn(cmd, fmt.Sprintf("too few copies of %s: %s. See walle.changes.", counted(len(few), "stream"), shortList(names)))
+	}
 }
 
 // change executes a statement, and prints done.
 func (o *nodeOptions) change(cmd *cobra.Command, statement, done string) error {
-	conn, err := o.connect(cmd.Context(), func(text string) { fmt.Fprintln(cmd.ErrOrStderr(), "walle:", text) })
+	conn, err := o.connect(cmd.Context(), func(text string) { warn(cmd, text) })
 	if err != nil {
 		return err
 	}
@@ -167,6 +189,9 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("interrupted, but the replicas continue to move. To see the progress: walle node drain %s. To stop it: walle node cancel %[1]s", node)
+		case isTold(err, pgerrcode.CannotConnectNow): // the catalog's writer may have stopped a moment ago
+			warn(cmd, client.Explain(err).Error())
+			continue
 		case err != nil && !conn.IsClosed():
 			return client.Explain(err)
 		case err != nil:

@@ -33,6 +33,10 @@ func TestRecover(t *testing.T) {
 	recovers("--lost", "n2,n3", "--yes").wantExit(exitOK, "Start node n1")
 
 	list[0].wantServing(list[0].launch(t))
+	// One copy of three must not look healthy.
+	dsn := "postgres://walle@" + list[0].sql + "/walle"
+	launch(t, "node", "list", "--dsn", dsn).wantExit(exitOK, "too few copies of 2 streams: (catalog) (1 of 3), orders (1 of 3)")
+	launch(t, "verify", "--cluster", dsn).wantExit(exitUnverified, `stream "orders" has 1 of its 3 copies`)
 	// The lost nodes come back with their old data. They are a majority of the cluster as they know it.
 	for i, n := range list[1:] {
 		running[i+1] = n.launch(t)
@@ -48,7 +52,6 @@ func TestRecover(t *testing.T) {
 	}
 	conn := list[2].dial(t)
 	for members := 0; members < 3; {
-		// The sum is 0 until the new node has read the catalog.
 		if err := conn.QueryRow(t.Context(), "SELECT coalesce(sum(cardinality(members)), 0) FROM walle.streams").Scan(&members); err != nil {
 			t.Fatal(err)
 		}

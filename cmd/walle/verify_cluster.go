@@ -32,6 +32,7 @@ const (
 type clusterVerify struct {
 	report *verifyReport
 	nodes  map[string]*pgx.Conn // by name; nil if it cannot be reached
+	few    []fewCopies
 }
 
 // clusterStream is the state of a stream at the beginning of the run.
@@ -57,6 +58,11 @@ func verifyCluster(ctx context.Context, o verifyOptions, r *verifyReport) error 
 	if streams, err = chosenOf(streams, o.streams); err != nil {
 		return err
 	}
+	for _, f := range v.few {
+		if len(o.streams) == 0 || slices.ContainsFunc(streams, func(s clusterStream) bool { return s.name == f.Stream }) {
+			r.unread("stream %q has %d of its %d copies: see walle.changes", f.Stream, f.Copies, f.Factor)
+		}
+	}
 	var total uint64
 	for _, s := range streams {
 		total += uint64(max(0, s.tail-s.first+1))
@@ -80,6 +86,9 @@ func (v *clusterVerify) open(ctx context.Context, cfg *pgx.ConnConfig) ([]cluste
 	defer conn.Close(context.WithoutCancel(ctx))
 	if err := client.ReadsAll(ctx, conn); err != nil {
 		return nil, unverified("%w", err)
+	}
+	if v.few, err = withFewCopies(ctx, conn); err != nil {
+		v.report.unread("it is not known whether all streams have their copies: %v", err)
 	}
 	type address struct{ Name, Addr string }
 	rows, _ := conn.Query(ctx, "SELECT name, sql_addr FROM walle.nodes ORDER BY name")

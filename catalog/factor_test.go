@@ -1,0 +1,49 @@
+package catalog
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/walle-log/walle/replication"
+)
+
+func (m *model) lacking() (names []string) {
+	for d := range m.fold.now.lacking(view{}) {
+		names = append(names, d.Name)
+	}
+	return names
+}
+
+// The streams of a single node lack nothing until there is a second one.
+func TestLackingOnceThereIsNode(t *testing.T) {
+	m := newModel(t, 1, 1)
+	if names := m.lacking(); names != nil {
+		t.Errorf("on one node, %q lack replicas", names)
+	}
+	m.join(2, "n2")
+	if names := m.lacking(); !slices.Equal(names, []string{"s0"}) {
+		t.Errorf("on two nodes, %q lack replicas", names)
+	}
+}
+
+// A recovered stream lacks replicas although there is no node for them, until a statement makes it do with what it has.
+func TestLackingAfterRecovery(t *testing.T) {
+	m := newModel(t, 3, 1)
+	d, _ := m.fold.now.Stream("s0")
+	m.apply(&streamRecovered{ID: d.ID, From: d.Config.Number, Survivors: []replication.NodeID{1}})
+	m.apply(&nodeChanged{ID: 2, State: NodeDropped})
+	m.apply(&nodeChanged{ID: 3, State: NodeDropped})
+	if names := m.lacking(); !slices.Equal(names, []string{"s0"}) {
+		t.Fatalf("%q lack replicas", names)
+	}
+	d, _ = m.fold.now.Stream("s0")
+	next, err := m.fold.now.moved(d, Placement{Replicas: 1}, view{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	m.apply(&streamAltered{ID: d.ID, Place: &placeAltered{From: d.Config.Number, Members: next.Config.Members}})
+	m.apply(next.with(next.Config.Members, nil).step(""))
+	if names := m.lacking(); names != nil {
+		t.Errorf("after the statement, %q lack replicas", names)
+	}
+}

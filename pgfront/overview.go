@@ -1,0 +1,61 @@
+package pgfront
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/pgfront/pgerror"
+)
+
+// Operators ask the relations of schema walle what is wrong, and take no rows for good news. So these relations use a
+// fresh catalog. If the node cannot get one, each answers only as far as that does not mislead.
+
+// freshness says which catalog is good enough for a relation if there is no fresh one. The client is warned of it.
+type freshness int
+
+const (
+	// onlyFresh is for relations whose emptiness tells an operator to go on.
+	onlyFresh freshness = iota
+	// sinceStart accepts a catalog that was complete at some time since the node's start. The relation must show by
+	// itself that nodes do not answer.
+	sinceStart
+	// anyRead accepts whatever the node has read, for the relation that shows which nodes to start.
+	anyRead
+)
+
+// overview returns the catalog for a relation of schema walle.
+func (s *session) overview(ctx context.Context, enough freshness) (*catalog.Snapshot, error) {
+	known := s.server.cfg.Catalog.Snapshot()
+	usable := enough == sinceStart && s.server.caughtUp() || enough == anyRead && known.Version() > 0
+	if s.settings.readsLocal() && enough != onlyFresh && known.Version() > 0 {
+		return known, nil
+	}
+	patience := lookupPatience
+	if usable {
+		patience = listPatience
+	}
+	fresh, err := s.server.refreshWithin(ctx, patience)
+	switch {
+	case err == nil || ctx.Err() != nil:
+		return fresh, ended(ctx, err)
+	case usable:
+		s.notice("WARNING", errOldOverview)
+		return s.server.cfg.Catalog.Snapshot(), nil
+	}
+	return nil, errNoOverview
+}
+
+func (s *Server) refreshWithin(ctx context.Context, patience time.Duration) (*catalog.Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return s.cfg.Catalog.Refresh(ctx)
+}
+
+var (
+	errOldOverview = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of streams and nodes may be out of date", Detail: errOldList.Detail, Hint: hintLocal}
+	errNoOverview  = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "cannot tell the state of the cluster", Detail: errOldList.Detail,
+		Hint: "Try again, or on another node. /readyz names the nodes that do not answer."}
+)

@@ -47,7 +47,7 @@ const (
 	movePauseMin = 20 * time.Millisecond
 	movePauseMax = 2 * time.Second
 	// movesAtOnce is how many streams are visited at a time. A visit mostly waits, up to a second for a node
-	// that is down.
+	// that hangs.
 	movesAtOnce = 256
 	// moveTurn is how long a node lets the one before it in the configuration decide the next step.
 	moveTurn = time.Second
@@ -138,7 +138,7 @@ func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
 	}
 	seen := &mv.seen
 	m.steer(d.ID)
-	reports := c.cfg.Engine.Reports(ctx, d.ID, config)
+	reports := c.cfg.Engine.Reports(ctx, d.ID, c.connected(config))
 	ours := m.ourTurn(seen, config)
 	if config.Old == nil || !newLost(config, answers(reports)) {
 		seen.heard = time.Now()
@@ -239,10 +239,20 @@ func (m *mover) decide(ctx context.Context, d Desc, members []replication.NodeID
 	}
 }
 
-// ourTurn reports whether this node should decide the next step: the nodes take turns, in the order
+// connected returns the nodes of config that can answer a question now. To wait for the others would hold up the visits
+// of all streams.
+func (c *Catalog) connected(config replication.Configuration) replication.Configuration {
+	nodes := slices.DeleteFunc(slices.Clone(config.Nodes()), func(n replication.NodeID) bool { return !c.cfg.Alive(n) })
+	if len(nodes) == 0 {
+		nodes = config.Nodes()
+	}
+	return replication.Configuration{Number: config.Number, Members: nodes, Recovered: config.Recovered}
+}
+
+// ourTurn reports whether this node should decide the next step: the connected nodes take turns, in the order
 // of the configuration.
 func (m *mover) ourTurn(seen *progress, config replication.Configuration) bool {
-	at := slices.Index(config.Nodes(), m.catalog.cfg.Self.ID)
+	at := slices.Index(m.catalog.connected(config).Members, m.catalog.cfg.Self.ID)
 	return at >= 0 && time.Since(seen.since) >= time.Duration(at)*moveTurn
 }
 

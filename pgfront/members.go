@@ -74,10 +74,11 @@ func (s *session) dropNode(ctx context.Context, stmt *sql.DropNode) (*result, er
 	}
 	if stmt.Force {
 		snapshot, n, err := s.server.cfg.Catalog.FindNode(ctx, stmt.Node, catalog.NodeDropped)
-		if err == nil {
+		other := n.Name != s.server.cfg.Node // the catalog refuses to drop this one, whatever its streams need
+		if err == nil && other {
 			err = s.server.checkLoss(ctx, snapshot, n)
 		}
-		if err == nil && n.Name != s.server.cfg.Node && snapshot.Replicas(n.ID)+len(snapshot.Lent(n.ID)) > 0 && s.server.answers(ctx, n.ID) {
+		if err == nil && other && snapshot.Replicas(n.ID)+len(snapshot.Lent(n.ID)) > 0 && s.server.answers(ctx, n.ID) {
 			err = errRuns(n.Name)
 		}
 		if err != nil {

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -135,11 +136,8 @@ func (s *scanner) Next(ctx context.Context) bool {
 	entry, err := s.next(ctx)
 	if err != nil {
 		failed := s.engine.failure("read", s.req.Stream, err)
-		if s.skipTrimmed(failed) {
-			return s.Next(ctx)
-		}
-		s.err = failed
-		return false
+		s.err = s.skipTrimmed(ctx, failed)
+		return s.err == nil && s.Next(ctx)
 	}
 	s.entry = entry
 	s.pass(1)
@@ -147,14 +145,22 @@ func (s *scanner) Next(ctx context.Context) bool {
 }
 
 // skipTrimmed handles entries that were trimmed after the read of all entries was opened:
-// it leaves them out. It returns false if that would leave a hole after an entry that has
-// been returned.
-func (s *scanner) skipTrimmed(failed *Error) bool {
+// it leaves them out. It returns failed if that would leave a hole after an entry that has
+// been returned, or if failed is another error.
+func (s *scanner) skipTrimmed(ctx context.Context, failed *Error) error {
 	if failed.Kind != KindTrimmed || s.req.From != 0 || s.begun && !s.req.Descending || failed.First <= s.low {
-		return false
+		return failed
+	}
+	if !s.begun && failed.First > s.high { // the stream need not have been empty at any time: read it as it is now
+		b, err := s.engine.Readable(ctx, s.req)
+		if err != nil {
+			return err
+		}
+		s.commit = max(s.commit, b.Commit)
+		s.high = min(s.commit, cmp.Or(s.req.To, s.commit))
 	}
 	s.low = failed.First
-	return true
+	return nil
 }
 
 // Ahead implements Scanner. A page holds only entries that follow the cursor, up to the

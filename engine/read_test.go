@@ -211,6 +211,26 @@ func TestTrimBeforeReader(t *testing.T) {
 	}
 }
 
+// A read must not find a stream empty because all that it had at first is trimmed after an append.
+func TestTrimBeyondReader(t *testing.T) {
+	f := newFixture(t, 1)
+	c, e := f.claim(0, engine.Wait, long), f.Nodes[0].Engine
+	f.mustAppend(c, 7)
+	s, err := e.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	f.mustAppend(c, 1)
+	if _, err := e.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 8}); err != nil {
+		t.Fatal(err)
+	}
+	waitFirst(f, 0, 8)
+	if !s.Next(f.ctx) || s.Entry().ID != 8 {
+		t.Errorf("the read does not return entry 8: %v", s.Err())
+	}
+}
+
 // A replica that missed entries must not hide them: the read gets them from another
 // member.
 func TestReadAcrossGap(t *testing.T) {

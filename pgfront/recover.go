@@ -21,6 +21,7 @@ import (
 type recovery struct {
 	survivors map[replication.NodeID]replication.Status
 	lost      []string // the nodes of the other replicas
+	void      []string // nodes with void copies that go beyond all survivors
 }
 
 // recoverStream lets a stream go on with the replicas of the named nodes, and the copies of former members.
@@ -41,6 +42,11 @@ func (s *session) recoverStream(ctx context.Context, name string, nodes []string
 	}
 	s.notice("WARNING", &pgerror.Error{Code: pgerrcode.Warning, Message: fmt.Sprintf("stream \"%s\" goes on without its replicas on %s", name, strings.Join(r.lost, ", ")),
 		Detail: "Entries that only they had are lost. If these nodes come back, they set their copies aside.", Hint: hintChanges})
+	if r.void != nil {
+		s.notice("WARNING", &pgerror.Error{Code: pgerrcode.Warning, Message: fmt.Sprintf("void copies of stream \"%s\" have more entries than its survivors", name),
+			Detail: fmt.Sprintf("An earlier recovery has set them aside on %s. They stay there.", strings.Join(r.void, ", ")),
+			Hint:   "To read them, connect to such a node, and SET read_consistency = 'set_aside'."})
+	}
 	s.notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf("claims of stream \"%s\" wait for %v", name, r.claimsWait(d)),
 		Detail: "A writer may still rely on a lease that the lost replicas granted. Reads do not wait for it."})
 	return nil
@@ -65,7 +71,8 @@ func (s *Server) planRecovery(ctx context.Context, d catalog.Desc, nodes []strin
 		return recovery{}, err
 	}
 	left := s.copiesLeft(ctx, d)
-	r := recovery{survivors: s.usableCopies(ctx, snapshot, d)}
+	kept := s.cfg.Catalog.Kept(ctx, snapshot, []replication.StreamID{d.ID})
+	r := recovery{survivors: s.usableCopies(ctx, snapshot, d, kept)}
 	for _, n := range named {
 		if _, keeps := r.survivors[n]; !keeps && !d.Config.Has(n) {
 			return r, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("node \"%s\" has no replica of the stream", nodeName(snapshot, n)),
@@ -103,19 +110,34 @@ func (s *Server) planRecovery(ctx context.Context, d catalog.Desc, nodes []strin
 			Detail: s.cfg.Catalog.GatheringDetail(snapshot, d), Hint: catalog.HintGathering}
 	}
 	slices.Sort(r.lost)
+	r.void = nodeNames(snapshot, r.longerVoid(d, kept))
 	return r, nil
+}
+
+// longerVoid lists the nodes with void copies of d that are longer than the logs of all survivors.
+func (r recovery) longerVoid(d catalog.Desc, kept catalog.Kept) (nodes []replication.NodeID) {
+	var last replication.EntryID
+	for _, status := range r.survivors {
+		last = max(last, status.Flush)
+	}
+	for n, streams := range kept {
+		if slices.ContainsFunc(streams[d.ID], func(c engine.Copy) bool { return c.Void && c.Tail > last }) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
 }
 
 // usableCopies describes the copies of a stream that do not answer as replicas, and with which it can go on
 // all the same. Former members have such copies, also if they have not yet set their replicas aside.
-func (s *Server) usableCopies(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc) map[replication.NodeID]replication.Status {
+func (s *Server) usableCopies(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc, kept catalog.Kept) map[replication.NodeID]replication.Status {
 	usable := make(map[replication.NodeID]replication.Status)
 	if others := slices.DeleteFunc(snapshot.Remaining(), func(n replication.NodeID) bool { return d.Config.Has(n) || !s.cfg.Alive(n) }); len(others) > 0 {
 		for n, r := range s.cfg.Engine.ReportsOf(ctx, d.ID, d.Config, others) {
 			usable[n] = r.Status
 		}
 	}
-	for n, streams := range s.cfg.Catalog.Kept(ctx, snapshot, []replication.StreamID{d.ID}) {
+	for n, streams := range kept {
 		for _, c := range streams[d.ID] {
 			if c.Usable() {
 				usable[n] = c.Status()
@@ -157,6 +179,7 @@ func (s *Server) explainRecovery(ctx context.Context, d catalog.Desc, nodes []st
 	detail(top, "Safe", "no")
 	detail(top, "Reason", fmt.Sprintf("Entries that only %s have are lost.", strings.Join(r.lost, ", ")))
 	detail(top, "Claims Wait", r.claimsWait(d).String())
+	detail(top, "Longer Void Copies On", strings.Join(r.void, ", "))
 	byName := func(a, b replication.NodeID) int {
 		return strings.Compare(nodeName(snapshot, a), nodeName(snapshot, b))
 	}

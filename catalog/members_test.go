@@ -70,6 +70,18 @@ func TestPlanGrowsSystemStream(t *testing.T) {
 	}
 }
 
+// The system stream must not grow while nodes may still be joining.
+func TestPlanWaitsBeforeGrowth(t *testing.T) {
+	m := newModel(t, 3, 0)
+	m.join(10, "m1")
+	m.join(11, "m2")
+	for _, young := range []bool{true, false} {
+		if _, grows := m.fold.now.placeSystem(m.fold.now.topology(view{young: young})); grows == young {
+			t.Errorf("young %v: it grows: %v", young, grows)
+		}
+	}
+}
+
 // A statement sets the number of the system stream's replicas, in both directions, and the saved catalog keeps it.
 func TestPlanSizesSystemStream(t *testing.T) {
 	m := newModel(t, 7, 0)

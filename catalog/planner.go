@@ -31,12 +31,13 @@ type planner struct {
 	lastAt  time.Time
 	repairs map[replication.StreamID]replication.ConfigNumber // changes under way because a node is absent
 
-	mu     sync.Mutex                       // guards absent
+	mu     sync.Mutex                       // guards the rest
+	small  time.Time                        // when the cluster last had fewer than five nodes, or when this node started
 	absent map[replication.NodeID]time.Time // since when a node is not connected
 }
 
 func newPlanner(c *Catalog) *planner {
-	return &planner{catalog: c, absent: make(map[replication.NodeID]time.Time), repairs: make(map[replication.StreamID]replication.ConfigNumber)}
+	return &planner{catalog: c, small: time.Now(), absent: make(map[replication.NodeID]time.Time), repairs: make(map[replication.StreamID]replication.ConfigNumber)}
 }
 
 // run plans until ctx ends.
@@ -77,13 +78,18 @@ func (p *planner) planOnce(ctx context.Context, s *Snapshot) (busy bool) {
 
 // view returns what this node knows of the others, except for sizes. Any goroutine may call it.
 func (p *planner) view() view {
-	return view{away: p.isAway, down: p.isDown}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return view{away: p.isAway, down: p.isDown, young: time.Since(p.small) < systemGrowsAfter}
 }
 
 // look notes which nodes are connected.
 func (p *planner) look(s *Snapshot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	if s.nodesFor(&Desc{}) < systemReplicasDefault {
+		p.small = time.Now()
+	}
 	for _, n := range s.nodes {
 		if p.catalog.cfg.Alive(n.ID) {
 			delete(p.absent, n.ID)

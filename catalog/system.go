@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 )
 
 const (
@@ -12,6 +13,9 @@ const (
 	systemReplicasDefault = 5
 	// SystemReplicasMax limits that number. Each replica makes changes of the catalog slower.
 	SystemReplicasMax = 9
+	// systemGrowsAfter is how long a cluster has five nodes before the system stream grows to five replicas. While machines
+	// are being added, the first five may all be in one zone, or some may be about to leave.
+	systemGrowsAfter = time.Minute
 )
 
 // systemSized sets how many replicas the system stream should have. The planner then moves them.
@@ -65,6 +69,9 @@ func (s *Snapshot) placeSystem(t *topology) (next Desc, changes bool) {
 // there are too few nodes for that, it is the greatest odd number that fits, but never less than three if it had them.
 func (s *Snapshot) systemReplicas(t *topology, d *Desc) int {
 	most, nodes := cmp.Or(s.widest, systemReplicasDefault), 0
+	if s.widest == 0 && t.young && max(len(d.Config.Members), d.Recovery.Replicas) <= replicasDefault {
+		most = replicasDefault
+	}
 	for i := range t.sites {
 		if site := &t.sites[i]; site.class == other || site.stays && d.Config.Has(site.id) {
 			nodes++

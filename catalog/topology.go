@@ -17,6 +17,8 @@ type view struct {
 	// needy allows members on nodes that are down, if there are too few others. A new stream has
 	// three replicas even while one of three nodes restarts.
 	needy bool
+	// young says that the cluster has not had five nodes for systemGrowsAfter.
+	young bool
 	sizes *sizes
 }
 
@@ -32,6 +34,7 @@ type topology struct {
 	at      map[replication.NodeID]int // index in sites
 	regions []string                   // names, by number
 
+	young    bool // as in view
 	sizes    *sizes
 	mean     load    // of the nodes that take replicas
 	capacity float64 // of these, on average
@@ -71,7 +74,7 @@ const (
 )
 
 func (s *Snapshot) topology(v view) *topology {
-	t := &topology{at: make(map[replication.NodeID]int, len(s.nodes)), sizes: v.sizes, best: make(map[wish]spread)}
+	t := &topology{at: make(map[replication.NodeID]int, len(s.nodes)), young: v.young, sizes: v.sizes, best: make(map[wish]spread)}
 	regions, zones := make(map[string]int32), make(map[[2]string]int32)
 	for i := range s.nodes {
 		n := &s.nodes[i]

@@ -30,7 +30,8 @@ func TestLackingOnceThereIsNode(t *testing.T) {
 func TestLackingAfterRecovery(t *testing.T) {
 	m := newModel(t, 3, 1)
 	d, _ := m.fold.now.Stream("s0")
-	m.apply(&streamRecovered{ID: d.ID, From: d.Config.Number, Survivors: []replication.NodeID{1}})
+	recovered := d.survivedBy([]replication.NodeID{1}, d.Config.Number+1)
+	m.fold.replace(&d, &recovered)
 	m.apply(&nodeChanged{ID: 2, State: NodeDropped})
 	m.apply(&nodeChanged{ID: 3, State: NodeDropped})
 	if names := m.lacking(); !slices.Equal(names, []string{"s0"}) {

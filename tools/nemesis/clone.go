@@ -15,15 +15,10 @@ import (
 
 // clone starts a copy of a node's data directory on another host, beside the node.
 func clone(s *scene) (strike, error) {
-	original := s.someNode()
-	dir, how, err := s.snapshot(original)
-	if err != nil {
-		return strike{}, err
-	}
-	twin := s.cluster.newClone(original, &disk{dir: dir})
+	twin := s.cluster.newClone(s.snapshot.of, s.snapshot.disk)
 	unwatch := s.watchImpostor(twin, twin.name)
 	twin.supervise()
-	return strike{what: fmt.Sprintf("beside %s runs a copy, %s", original.name, how), heal: func() error {
+	return strike{what: fmt.Sprintf("beside %s runs a copy, %s", s.snapshot.of.name, s.snapshot.how), heal: func() error {
 		defer s.countExits(twin)
 		defer twin.retire()
 		return unwatch()
@@ -32,20 +27,15 @@ func clone(s *scene) (strike, error) {
 
 // rollBack starts a node from an old snapshot of its disk. That counts as a lost disk.
 func rollBack(s *scene) (strike, error) {
-	n := s.someNode()
-	dir, how, err := s.snapshot(n)
-	if err != nil {
-		return strike{}, err
-	}
-	return s.impersonate(n, dir, "starts from an old snapshot, "+how)
+	return s.impersonate(s.snapshot.of, s.snapshot.disk, "starts from an old snapshot, "+s.snapshot.how)
 }
 
-// impersonate starts a node with the data of a snapshot, or with none if that is "". The fault
+// impersonate starts a node with the data of another disk, or with none if that is nil. The fault
 // ends with the replacement of the node.
-func (s *scene) impersonate(n *node, snapshot, what string) (strike, error) {
+func (s *scene) impersonate(n *node, from *disk, what string) (strike, error) {
 	n.setOutcast(true)
 	up := n.off()
-	if err := s.operator.insist("restore "+n.name, func() error { return n.restore(snapshot) }); err != nil {
+	if err := s.operator.insist("restore "+n.name, func() error { return n.restore(from) }); err != nil {
 		return strike{}, err // the disk may be full for a while
 	}
 	unwatch := s.watchImpostor(n, n.name+", which "+what+",")

@@ -225,7 +225,7 @@ func (c *cluster) keep() error {
 	for _, n := range c.nodes {
 		n.retire()
 		if n.disk.medium != plainDirectory {
-			errs = append(errs, n.disk.snapshot(filepath.Join(c.cfg.dir, "kept", n.name)))
+			errs = append(errs, n.disk.copyTo(filepath.Join(c.cfg.dir, "kept", n.name)))
 		}
 	}
 	return errors.Join(errs...)

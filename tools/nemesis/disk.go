@@ -150,23 +150,23 @@ func (d *disk) Close() error {
 	return err
 }
 
-// snapshot copies the data to a directory. The node must be down or stopped.
-func (d *disk) snapshot(dir string) error {
+// copyTo copies the data to a directory. The node must be down or stopped.
+func (d *disk) copyTo(dir string) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return os.CopyFS(dir, os.DirFS(d.data()))
 }
 
-// restore replaces the data by that of the disk in another directory, or by nothing if that is "".
+// restore replaces the data by that of another disk, or by nothing if that is nil.
 // The node must be down.
-func (d *disk) restore(from string) error {
+func (d *disk) restore(from *disk) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if err := os.RemoveAll(d.data()); err != nil {
 		return err
 	}
-	if from != "" {
-		if err := os.CopyFS(d.data(), os.DirFS((&disk{dir: from}).data())); err != nil {
+	if from != nil {
+		if err := os.CopyFS(d.data(), os.DirFS(from.data())); err != nil {
 			return err
 		}
 	}

@@ -11,10 +11,11 @@ import (
 
 // A fault is one kind of fault that a run can inject.
 type fault struct {
-	name   string
-	lane   lane
-	needs  func(*cluster) bool
-	strike func(s *scene) (strike, error)
+	name    string
+	lane    lane
+	needs   func(*cluster) bool
+	prepare func(s *scene) error // what has to be done first, which takes long during other faults; may be nil
+	strike  func(s *scene) (strike, error)
 }
 
 // A lane is the part of the cluster that a fault affects. Faults of different lanes happen at
@@ -57,6 +58,7 @@ type scene struct {
 	streams  []*stream
 	rand     *rand.Rand
 	now      clock
+	snapshot snapshot // the last one taken
 
 	countExits func(...*node)
 }
@@ -88,31 +90,31 @@ func (s *scene) shuffled() []int {
 // faults returns all kinds of faults.
 func faults() []fault {
 	return []fault{
-		{"kill", processes, nothing, func(s *scene) (strike, error) { return s.end(syscall.SIGKILL, s.someNode()) }},
-		{"kill-writer", processes, nothing, func(s *scene) (strike, error) { return s.end(syscall.SIGKILL, s.writersNode()) }},
-		{"kill-all", processes, nothing, func(s *scene) (strike, error) { return s.end(syscall.SIGKILL, s.cluster.nodes...) }},
-		{"term", processes, nothing, func(s *scene) (strike, error) { return s.end(syscall.SIGTERM, s.someNode()) }},
-		{"pause", processes, nothing, pauseOne},
-		{"power", processes, powerSwitch, func(s *scene) (strike, error) { return s.cutPower(s.someNode()) }},
-		{"power-all", processes, powerSwitch, func(s *scene) (strike, error) { return s.cutPower(s.cluster.nodes...) }},
-		{"isolate", links, ownNetwork, isolate},
-		{"halves", links, ownNetwork, halves},
-		{"bridge", links, ownNetwork, bridge},
-		{"oneway", links, ownNetwork, oneWay},
-		{"lossy", links, ownNetwork, lossy},
-		{"slow", links, ownNetwork, slow},
-		{"clients", links, ownNetwork, cutClients},
-		{"full", disks, limitedDisk, fillDisks},
-		{"members", operations, spareNode, changeMembers},
-		{"replicas", operations, spareNode, addReplica},
-		{"drain", operations, spareNode, drainInVain},
-		{"decommission", operations, spareNode, decommission},
-		{"wipe", operations, nothing, wipe},
-		{"wipe-restart", operations, nothing, wipeAndRestart},
-		{"clone", operations, nothing, clone},
-		{"rollback", operations, nothing, rollBack},
-		{"move", operations, ownNetwork, moveOne},
-		{"move-several", operations, ownNetwork, moveSeveral},
+		{"kill", processes, nothing, nil, func(s *scene) (strike, error) { return s.end(syscall.SIGKILL, s.someNode()) }},
+		{"kill-writer", processes, nothing, nil, func(s *scene) (strike, error) { return s.end(syscall.SIGKILL, s.writersNode()) }},
+		{"kill-all", processes, nothing, nil, func(s *scene) (strike, error) { return s.end(syscall.SIGKILL, s.cluster.nodes...) }},
+		{"term", processes, nothing, nil, func(s *scene) (strike, error) { return s.end(syscall.SIGTERM, s.someNode()) }},
+		{"pause", processes, nothing, nil, pauseOne},
+		{"power", processes, powerSwitch, nil, func(s *scene) (strike, error) { return s.cutPower(s.someNode()) }},
+		{"power-all", processes, powerSwitch, nil, func(s *scene) (strike, error) { return s.cutPower(s.cluster.nodes...) }},
+		{"isolate", links, ownNetwork, nil, isolate},
+		{"halves", links, ownNetwork, nil, halves},
+		{"bridge", links, ownNetwork, nil, bridge},
+		{"oneway", links, ownNetwork, nil, oneWay},
+		{"lossy", links, ownNetwork, nil, lossy},
+		{"slow", links, ownNetwork, nil, slow},
+		{"clients", links, ownNetwork, nil, cutClients},
+		{"full", disks, limitedDisk, nil, fillDisks},
+		{"members", operations, spareNode, nil, changeMembers},
+		{"replicas", operations, spareNode, nil, addReplica},
+		{"drain", operations, spareNode, nil, drainInVain},
+		{"decommission", operations, spareNode, nil, decommission},
+		{"wipe", operations, nothing, nil, wipe},
+		{"wipe-restart", operations, nothing, nil, wipeAndRestart},
+		{"clone", operations, nothing, takeSnapshot, clone},
+		{"rollback", operations, nothing, takeSnapshot, rollBack},
+		{"move", operations, ownNetwork, meet, moveOne},
+		{"move-several", operations, ownNetwork, meet, moveSeveral},
 	}
 }
 

@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// meet comes before a move, so that each node knows the address of one that stays.
+func meet(s *scene) error { return s.operator.awaitMet() }
+
 func moveOne(s *scene) (strike, error) { return s.move([]int{s.someNode().number}) }
 
 // moveSeveral moves from two nodes to all of them.
@@ -19,9 +22,6 @@ func moveSeveral(s *scene) (strike, error) {
 // still the old ones if a node stays through which it can find them.
 func (s *scene) move(numbers []int) (strike, error) {
 	c := s.cluster
-	if err := s.operator.awaitMet(); err != nil { // so each node knows one that stays
-		return strike{}, err
-	}
 	var ups []func()
 	for _, number := range numbers {
 		ups = append(ups, c.nodes[number-1].off())

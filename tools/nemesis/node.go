@@ -216,11 +216,11 @@ func running(pid int) bool {
 	return err == nil && !strings.Contains(string(status), "State:\tT")
 }
 
-// restore replaces the data of the node, which must be off, by that of a snapshot, or by nothing
-// if that is "".
-func (n *node) restore(snapshot string) error {
+// restore replaces the data of the node, which must be off, by that of another disk, or by nothing
+// if that is nil.
+func (n *node) restore(from *disk) error {
 	n.restores.Add(1)
-	return n.disk.restore(snapshot)
+	return n.disk.restore(from)
 }
 
 func (n *node) setArgs(args []string) {

@@ -19,12 +19,12 @@ func wipe(s *scene) (strike, error) {
 	return strike{
 		what: n.name + " has lost its disk", hits: []int{n.number},
 		heal: func() error { return s.replace(n, up) },
-	}, n.restore("")
+	}, n.restore(nil)
 }
 
 // wipeAndRestart loses the disk of a node, which then starts with its usual flags, as a pod does.
 func wipeAndRestart(s *scene) (strike, error) {
-	return s.impersonate(s.someNode(), "", "starts with an empty directory")
+	return s.impersonate(s.someNode(), nil, "starts with an empty directory")
 }
 
 // replace follows "Replace a dead node" of docs/operations.md. The node is off until up.
@@ -60,7 +60,7 @@ func unlessDropped(do step) step {
 // It returns when the documented check says that all copies are complete.
 func (s *scene) rejoin(n *node, up func()) error {
 	began := time.Now()
-	if err := n.restore(""); err != nil {
+	if err := n.restore(nil); err != nil {
 		return err
 	}
 	s.cluster.configureNew(n, s.rand)

@@ -84,7 +84,11 @@ func TestRollBack(t *testing.T) {
 	if err := r.createStreams(ctx); err != nil {
 		t.Fatal(err)
 	}
-	st, err := rollBack(&scene{cluster: r.cluster, operator: r.newOperator(ctx), streams: r.streams, rand: rand.New(rand.NewPCG(1, 1))})
+	s := &scene{cluster: r.cluster, operator: r.newOperator(ctx), streams: r.streams, rand: rand.New(rand.NewPCG(1, 1))}
+	if err := takeSnapshot(s); err != nil {
+		t.Fatal(err)
+	}
+	st, err := rollBack(s)
 	if err == nil {
 		err = st.heal()
 	}

@@ -47,7 +47,15 @@ func (s *schedule) run(ctx context.Context) {
 func (s *schedule) eachAlone(ctx context.Context) {
 	for _, i := range s.scene.rand.Perm(len(s.kinds)) {
 		s.calm(ctx)
+		s.prepare(ctx, s.scene, s.kinds[i])
 		s.once(ctx, s.scene, s.kinds[i], s.kinds[i].name, 6*time.Second)
+	}
+}
+
+// prepare must come before once. If it fails, the run has a violation or was stopped.
+func (s *schedule) prepare(ctx context.Context, scene *scene, f fault) {
+	if f.prepare != nil && ctx.Err() == nil {
+		s.report(f, f.prepare(scene))
 	}
 }
 
@@ -101,29 +109,43 @@ func (s *schedule) calm(ctx context.Context) {
 	}
 }
 
-// storm lets each lane inject faults independently. The operator completes its last procedure
-// after the others have stopped.
+// storm lets each lane inject faults independently. It begins when the first fault of each lane is
+// prepared. The operator completes its last procedure after the others have stopped.
 func (s *schedule) storm(ctx context.Context) {
+	var lanes []func(context.Context)
+	for _, l := range []lane{processes, links, disks, operations} {
+		if kinds := slices.DeleteFunc(slices.Clone(s.kinds), func(f fault) bool { return f.lane != l }); len(kinds) > 0 {
+			lanes = append(lanes, s.prepareLane(ctx, kinds))
+		}
+	}
 	if ctx.Err() != nil {
 		return
 	}
 	s.say("storm: all kinds at once")
 	ctx, cancel := context.WithTimeout(ctx, stormTime)
 	defer cancel()
-	var lanes sync.WaitGroup
-	for _, l := range []lane{processes, links, disks, operations} {
-		kinds := slices.DeleteFunc(slices.Clone(s.kinds), func(f fault) bool { return f.lane != l })
-		if len(kinds) == 0 {
-			continue
-		}
-		scene := *s.scene
-		scene.rand = rand.New(rand.NewPCG(s.scene.rand.Uint64(), uint64(l)))
-		lanes.Go(func() {
-			for ctx.Err() == nil {
-				_ = pause(ctx, time.Duration(scene.rand.Int64N(int64(3*time.Second))))
-				s.once(ctx, &scene, kinds[scene.rand.IntN(len(kinds))], "several at once", 5*time.Second)
-			}
-		})
+	var running sync.WaitGroup
+	for _, inject := range lanes {
+		running.Go(func() { inject(ctx) })
 	}
-	lanes.Wait()
+	running.Wait()
+}
+
+// prepareLane prepares one of the kinds. inject strikes with it, and then with others until its
+// context ends.
+func (s *schedule) prepareLane(ctx context.Context, kinds []fault) (inject func(context.Context)) {
+	scene := *s.scene
+	scene.rand = rand.New(rand.NewPCG(s.scene.rand.Uint64(), uint64(kinds[0].lane)))
+	next := func(ctx context.Context) fault {
+		f := kinds[scene.rand.IntN(len(kinds))]
+		s.prepare(ctx, &scene, f)
+		return f
+	}
+	first := next(ctx)
+	return func(ctx context.Context) {
+		for f := first; ctx.Err() == nil; f = next(ctx) {
+			_ = pause(ctx, time.Duration(scene.rand.Int64N(int64(3*time.Second))))
+			s.once(ctx, &scene, f, "several at once", 5*time.Second)
+		}
+	}
 }

@@ -10,28 +10,37 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// snapshot copies the disk of a node, and returns the directory of the copy when all other nodes
-// can tell that it is old. Nothing is promised of a copy that they cannot tell from its original.
-func (s *scene) snapshot(n *node) (dir, how string, err error) {
-	dir = filepath.Join(s.cluster.cfg.dir, "snapshot")
+// A snapshot is a copy of a node's disk.
+type snapshot struct {
+	of   *node
+	disk *disk
+	how  string // it was taken
+}
+
+// takeSnapshot copies the disk of a node, and returns when all other nodes can tell that the copy
+// is old. Nothing is promised of a copy that they cannot tell from its original.
+func takeSnapshot(s *scene) error {
+	n, to := s.someNode(), &disk{dir: filepath.Join(s.cluster.cfg.dir, "snapshot")}
 	how, stop := "taken while it was off", n.off
 	if s.rand.IntN(2) == 0 {
 		how, stop = "taken while it ran", n.freeze
 	}
-	err = s.operator.insist("copy the disk of "+n.name, func() error {
-		if err := os.RemoveAll(dir); err != nil {
+	s.snapshot = snapshot{n, to, how}
+	err := s.operator.insist("copy the disk of "+n.name, func() error {
+		if err := os.RemoveAll(to.dir); err != nil {
 			return err
 		}
-		defer stop()()
-		return n.disk.snapshot((&disk{dir: dir}).data())
+		resume := stop()
+		defer resume()
+		return n.disk.copyTo(to.data())
 	})
-	if err == nil {
-		err = s.operator.advance(n)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		err = s.operator.awaitRemembered(n)
+	if err := s.operator.advance(n); err != nil {
+		return err
 	}
-	return dir, how, err
+	return s.operator.awaitRemembered(n)
 }
 
 // advance makes a node acknowledge an entry. Clients may not do so: it may have no replicas.

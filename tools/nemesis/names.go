@@ -16,7 +16,7 @@ import (
 const (
 	clerks      = 4
 	callsAtMost = 500
-	openAtMost  = 8 // without an answer
+	openAtMost  = 5 // without an answer; each clerk may add one more, and each multiplies the orders
 )
 
 // useNames lets clerks work on three names until they have done enough for a check, then on

@@ -90,10 +90,6 @@ func (n *Names) Called(c Call) {
 func (n *Names) Complain(format string, args ...any) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.complainLocked(format, args...)
-}
-
-func (n *Names) complainLocked(format string, args ...any) {
 	n.violations.add(strings.Join(n.Names, ", ") + ": " + fmt.Sprintf(format, args...))
 }
 

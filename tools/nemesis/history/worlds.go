@@ -15,15 +15,16 @@ const tooMany = 20_000
 
 // Check checks the record: there must be an order of all calls in which each is done between
 // its call and its return, and every answer is right. Check goes through the record by time,
-// and keeps all possible worlds.
+// and keeps all possible worlds. That may take long, so it does not lock the record meanwhile.
 func (n *Names) Check() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if len(n.violations) > 0 {
+	if len(n.Violations()) > 0 {
 		return
 	}
+	n.mu.Lock()
+	calls := slices.Clone(n.calls)
+	n.mu.Unlock()
 	s := search{possible: []possibility{{world: world{}}}}
-	for _, e := range s.events(n.calls) {
+	for _, e := range s.events(calls) {
 		if !e.returns {
 			s.called(e.part)
 			continue
@@ -33,10 +34,10 @@ func (n *Names) Check() {
 		call := s.parts[e.part].call
 		switch found := len(s.possible); {
 		case found == 0:
-			n.complainLocked("%v\nNo order of the calls explains this. Before it returned there was\n  %s\nThe last calls:%s", call, tell(before), n.untilLocked(call.Return))
+			n.Complain("%v\nNo order of the calls explains this. Before it returned there was\n  %s\nThe last calls:%s", call, tell(before), lastCalls(calls, call.Return))
 			return
 		case found > tooMany:
-			n.complainLocked("%v\nThere are too many orders of the calls to go on: %d", call, found)
+			n.Complain("%v\nThere are too many orders of the calls to go on: %d", call, found)
 			return
 		}
 	}
@@ -196,10 +197,10 @@ func tell(worlds []possibility) string {
 	return strings.Join(list, "\n  or ")
 }
 
-// untilLocked describes the last calls before a time.
-func (n *Names) untilLocked(end time.Duration) string {
+// lastCalls describes the last calls before a time.
+func lastCalls(calls []Call, end time.Duration) string {
 	const maxCalls = 20
-	calls := slices.DeleteFunc(slices.Clone(n.calls), func(c Call) bool { return c.Span.Call > end })
+	calls = slices.DeleteFunc(slices.Clone(calls), func(c Call) bool { return c.Span.Call > end })
 	slices.SortFunc(calls, func(a, b Call) int { return cmp.Compare(a.Span.Call, b.Span.Call) })
 	var b strings.Builder
 	for _, c := range calls[max(0, len(calls)-maxCalls):] {

@@ -103,11 +103,11 @@ func (e *Engine) firstWithinHere(id replication.StreamID, bytes uint64) (replica
 	if !ok || !hosted {
 		return 0, nil
 	}
-	commit, gaps, from := p.Commit(), p.Gaps(), p.First()
+	flush, gaps, from := p.Flush(), p.Gaps(), p.First() // the news of the last commit may not be here yet
 	if len(gaps) > 0 {
 		from = gaps[len(gaps)-1].Hi + 1
 	}
-	first, err := storage.SeekSize(id, from, max(from, commit), bytes)
+	first, err := storage.SeekSize(id, from, max(from, flush), bytes)
 	if err != nil || len(gaps) > 0 && first == from {
 		return 0, err
 	}

@@ -15,9 +15,11 @@ type client struct {
 	number  int
 	random  *rand.Rand
 	session *session
-	name    string // the name that it uses now
-	patient bool   // it has no timeouts, and waits for other writers
-	next    verb   // what its last statement suggests as the next; 0 if nothing
+	name    string        // the name that it uses now
+	patient bool          // it has no timeouts, and waits for other writers
+	timeout time.Duration // of each statement; 0: some have one
+	stall   func()        // if set, it runs between the success of a claim and its answer
+	next    verb          // what its last statement suggests as the next; 0 if nothing
 }
 
 // names are the names of the streams.
@@ -36,22 +38,27 @@ func (c *client) run() {
 	time.Sleep(about(c.random, c.world.weights.think))
 	for !c.world.stopping() {
 		if p := c.world.hosts[c.random.IntN(len(c.world.hosts))].running(); p != nil {
-			c.visit(p)
+			c.with(p, c.pick(), (*client).visit)
 		}
 		time.Sleep(about(c.random, 5*c.world.weights.think))
 	}
 }
 
-// visit opens a session and uses it.
-func (c *client) visit(p *process) {
+// with opens a session for a name, and ends it after use.
+func (c *client) with(p *process, name string, use func(*client)) {
 	if !p.connect() {
 		return
 	}
 	defer p.sessions.Done()
-	c.session = newSession(p)
-	c.name = c.pick()
+	c.session, c.name = newSession(p), name
+	use(c)
+	c.leave()
+}
+
+// visit makes some statements in a session.
+func (c *client) visit() {
 	for range 1 + c.random.IntN(30) {
-		if p.serving.Err() != nil || c.world.stopping() {
+		if c.session.process.serving.Err() != nil || c.world.stopping() {
 			break
 		}
 		if c.next == 0 && c.random.IntN(4) == 0 {
@@ -60,7 +67,6 @@ func (c *client) visit(p *process) {
 		c.act()
 		time.Sleep(about(c.random, c.world.weights.think))
 	}
-	c.leave()
 }
 
 // leave ends the session, usually cleanly.

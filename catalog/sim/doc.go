@@ -18,7 +18,9 @@
 //	session.go   what pgfront does with a statement about streams
 //	client.go    what clients do next
 //	verbs.go     their statements, one by one
+//	view.go      their look at the writer of a stream
 //	fault.go     what happens to nodes and links
+//	rise.go      a fault that is aimed at the terms which clients are told
 //	operator.go  what an operator does: drain, replace, recover
 //	loss.go      lost disks, and both kinds of recovery
 //	join.go      how a node joins later

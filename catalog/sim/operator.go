@@ -358,6 +358,11 @@ func (o *operator) recoverCluster(survivor *host, others []*host) {
 		o.setState(h, catalog.NodeDropped) // the survivor may not have known it
 		o.addNode()
 	}
+	for _, h := range w.living() {
+		if w.newest().StateOf(h.self.ID) == catalog.NodeDraining { // the survivor has missed the end of a drain
+			o.setState(h, catalog.NodeActive)
+		}
+	}
 	o.insist(o.rescue)
 }
 

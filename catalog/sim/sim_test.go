@@ -61,7 +61,7 @@ func TestSeeds(t *testing.T) {
 // allFaults lists the faults that the default range of seeds has to use, with those tasks of the operator that have succeeded.
 func allFaults() []string {
 	all := []string{
-		"drain", "removal of a drained node", "repair", "lost disk", "replacement", "discarded copy", "trim for size",
+		"drain", "removal of a drained node", "repair", "lost disk", "replacement", "discarded copy", "trim for size", "rise in vain",
 		"recovery from 1", "recovery from 2", "recovery from 3", "recovery of the catalog", "recovery of an old catalog",
 	}
 	for _, f := range slices.Concat(faultTable, operatedFaults) {

@@ -58,6 +58,9 @@ func (c *client) hear(p *process, s *statement) {
 // patience gives some statements a timeout. A claim by a client that holds another claim
 // always has one, or two clients could wait for each other without end.
 func (c *client) patience(s *statement, ctx context.Context) (context.Context, context.CancelFunc) {
+	if c.timeout > 0 {
+		return context.WithTimeout(ctx, c.timeout)
+	}
 	if c.patient || s.number%3 > 0 && (s.verb != claim || len(c.session.claims) == 0) {
 		return context.WithCancel(ctx)
 	}
@@ -131,11 +134,15 @@ func (c *client) rename() {
 }
 
 func (c *client) claim() {
-	c.world.history.giveUp(c.session, c.world.now()) // an earlier claim of the stream is released first
 	mode := [...]engine.Mode{engine.Wait, engine.NoWait, engine.Force}[c.random.IntN(3)]
 	if c.patient {
 		mode = engine.Wait
 	}
+	c.claimBy(mode)
+}
+
+func (c *client) claimBy(mode engine.Mode) {
+	c.world.history.giveUp(c.session, c.world.now()) // an earlier claim of the stream is released first
 	var until time.Duration
 	var got *engine.Claim
 	s := &statement{verb: claim, name: c.name}
@@ -146,6 +153,9 @@ func (c *client) claim() {
 			defer cancel()
 		}
 		got, d, err = c.session.claim(ctx, s.name, mode)
+		if err == nil && c.stall != nil {
+			c.stall()
+		}
 		if err == nil {
 			until, s.term, s.writer = c.session.process.trusts(got), got.Term(), s.node
 		}

@@ -76,6 +76,7 @@ var operatedVerbs = table[verb]{
 
 var operatedFaults = table[fault]{
 	{10, fault{"slow copies", slowCopies}},
+	{6, fault{"rise", riseInVain}},
 	{6, fault{"absence", stayAway}},
 	{6, fault{"operator", operate((*operator).drain)}},
 	{8, fault{"operator", operate((*operator).replace)}},

@@ -1,0 +1,21 @@
+package main
+
+// copyMutants delete or give up entries on partial knowledge, or break what a claim promises to its client.
+func copyMutants() []mutant {
+	return []mutant{
+		{name: "a former member deletes its copy before all members are complete", dir: "engine", file: "gate.go", rests: "copies are kept", hunter: nodes,
+			old: "if !s.Config.Complete(e.Reports(ctx, id, s.Config), s.Point) {", new: "if len(e.Reports(ctx, id, s.Config)) == 0 {"},
+		{name: "a copy is deleted before a recovered stream has its replicas again", dir: "engine", file: "gate.go", rests: "copies are kept", hunter: nodes,
+			old: " || len(s.Config.Members) < s.Replicas {", new: " {"},
+		{name: "a recovered catalog trusts the members that it knows", dir: "catalog", file: "fold_cluster_recovered.go", rests: "a recovery keeps all that remains", hunter: nodes,
+			old: "\t\tif c.Gathers {\n\t\t\tf.gather(", new: "\t\tif len(remaining) == 0 {\n\t\t\tf.gather("},
+		{name: "a recovery keeps the entries of two survivors only", dir: "catalog", file: "survivors.go", rests: "a recovery keeps all that remains", hunter: nodes,
+			old: "\t}}\n\treturn next\n", new: "\t}}\n\tnext.Handover.Sources = engine.Sources{}\n\treturn next\n"},
+		{name: "one replica's estimate trims a stream", dir: "engine", file: "retain.go", rests: "copies are kept", hunter: nodes,
+			old: "first = min(all.To, agreed[replication.EntryID](ctx, e, all.Config, methodWithin, request))", new: "first = min(all.To, first)"},
+		{name: "a writer shows the term that it tries to rise to", file: "token.go", rests: "terms are unique and grow", hunter: nodes,
+			old: "return w.token }", new: "return w.term }"},
+		{name: "a recovery does not wait for the leases of lost replicas", dir: "catalog", file: "embargo.go", rests: "I8", hunter: nodes,
+			old: "d.Embargo = d.Embargo || d.Config.Recovered > old.Config.Recovered", new: "d.Embargo = false"},
+	}
+}

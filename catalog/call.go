@@ -214,8 +214,12 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 // have had one and left, so then it has to catch up first.
 func (c *Catalog) goBySystem(config replication.Configuration) error {
 	e, self := c.cfg.Engine, c.cfg.Self.ID
+	recovered := e.Recovered(replication.SystemStream)
 	if err := e.Configure(replication.SystemStream, config); err != nil {
 		return err
+	}
+	if config.Recovered > recovered { // the log may end, and begin, before what this node has heard
+		e.Forget(replication.SystemStream)
 	}
 	if config.Old == nil || slices.Contains(config.Old, self) || !config.Has(self) || e.Moved(replication.SystemStream) != config.Number {
 		return nil

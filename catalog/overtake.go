@@ -57,11 +57,14 @@ func (c *Catalog) fetch(ctx context.Context, least replication.EntryID) (*fold, 
 	failed := errors.New("no other node has answered")
 	for _, n := range c.others() {
 		f, err := c.fetchFrom(ctx, n)
-		if err == nil && f.now.version >= least {
-			return f, nil
-		}
-		if err == nil {
+		switch {
+		case err != nil:
+		case f.now.version < least:
 			err = fmt.Errorf("it has version %d, and %d is needed", f.now.version, least)
+		case f.now.system.Recovered < c.cfg.Engine.Recovered(replication.SystemStream):
+			err = errors.New("it is from before a recovery, which may have undone its last changes")
+		default:
+			return f, nil
 		}
 		failed = fmt.Errorf("the catalog that node %v has saved: %w", n, err)
 	}

@@ -33,6 +33,11 @@ func (e *Engine) Moved(id replication.StreamID) replication.ConfigNumber {
 	return e.newest(id, replication.Configuration{}).Number
 }
 
+// Recovered returns Configuration.Recovered of a stream's newest configuration, as far as Configure has told it.
+func (e *Engine) Recovered(id replication.StreamID) replication.ConfigNumber {
+	return e.newest(id, replication.Configuration{}).Recovered
+}
+
 func (e *Engine) newestLocked(id replication.StreamID, config replication.Configuration) replication.Configuration {
 	if moved := e.moved[id]; moved.Number > config.Number {
 		return moved

@@ -81,6 +81,7 @@ func (*streamFilled) kind() byte     { return 14 }
 func (*embargoesLifted) kind() byte  { return 15 }
 func (*streamGathered) kind() byte   { return 16 }
 func (*streamFound) kind() byte      { return 17 }
+func (*leaseNoted) kind() byte       { return 18 }
 
 func newChange(kind byte) change {
 	switch kind {
@@ -118,6 +119,8 @@ func newChange(kind byte) change {
 		return new(streamGathered)
 	case 17:
 		return new(streamFound)
+	case 18:
+		return new(leaseNoted)
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ type Desc struct {
 	Config    replication.Configuration
 	Lease     time.Duration // the default lease of claims
 	CreatedAt time.Time
-	// FormerLease is the longest Lease that was replaced by a shorter one. Embargo is true after a recovery,
+	// FormerLease is the longest Lease that was replaced by a shorter one, or that of NoteLease. Embargo is true after a recovery,
 	// while claims have to wait. See embargo.go.
 	FormerLease time.Duration
 	Embargo     bool

@@ -19,7 +19,7 @@ import (
 // The first node whose time is over lifts the embargo in the catalog. Otherwise a node would
 // wait again after each restart.
 
-// LeaseBound is the longest lease that the stream has ever had as its option. A writer relies on a
+// LeaseBound is the longest lease that the stream has ever had as its option, or by NoteLease. A writer relies on a
 // longer one only as far as every member has granted it (engine.Claim.Assured), and then the survivors
 // wait for it by themselves.
 func (d Desc) LeaseBound() time.Duration { return max(d.Lease, d.FormerLease) }
@@ -34,6 +34,45 @@ func (f *fold) keepLeases(d *Desc) {
 		d.FormerLease = old.LeaseBound()
 	}
 	d.Embargo = d.Embargo || d.Config.Recovered > old.Config.Recovered
+}
+
+// leaseNoted raises the LeaseBound of a stream. It has no effect during a recovery, whose embargo may have begun already.
+type leaseNoted struct {
+	ID    replication.StreamID
+	Lease time.Duration
+}
+
+func (c *leaseNoted) encode(e *encoder) {
+	e.uvarint(uint64(c.ID))
+	e.uvarint(uint64(c.Lease))
+}
+
+func (c *leaseNoted) decode(d *decoder) {
+	c.ID, c.Lease = replication.StreamID(d.uvarint()), time.Duration(d.uvarint())
+}
+
+func (f *fold) noteLease(c *leaseNoted) outcome {
+	d, ok := f.now.StreamByID(c.ID)
+	if !ok || d.Embargo || d.Gathers() {
+		return outcome{err: errMovedOn}
+	}
+	d.FormerLease = max(d.FormerLease, c.Lease)
+	f.put(&d)
+	return outcome{desc: d}
+}
+
+// NoteLease makes claims wait for a lease after any later recovery of d, so that a writer can rely on all of it while
+// a member is down. It returns the LeaseBound to go by: the old one if the catalog cannot be changed now. While the
+// cluster is being upgraded, nothing can be noted, and writers rely on their leases as they did before.
+func (c *Catalog) NoteLease(ctx context.Context, d Desc, lease time.Duration) time.Duration {
+	if c.Snapshot().cluster < VersionCopies {
+		return lease
+	}
+	out, err := c.propose(ctx, "claim", &leaseNoted{ID: d.ID, Lease: lease})
+	if err != nil {
+		return d.LeaseBound()
+	}
+	return out.desc.LeaseBound()
 }
 
 func (e *encoder) leases(d *Desc) {

@@ -109,6 +109,8 @@ func (f *fold) change(e *replication.Entry, c change) outcome {
 		return f.announce(c)
 	case *streamCreated:
 		return f.create(e, c)
+	case *leaseNoted:
+		return f.noteLease(c)
 	case *embargoesLifted:
 		return f.liftEmbargoes(c)
 	case *streamDropped:

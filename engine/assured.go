@@ -14,21 +14,21 @@ func (c *Claim) Assured(bound time.Duration) time.Duration {
 	return max(0, min(s.ValidUntil, max(capped, s.UnanimousUntil)).Sub(c.engine.cfg.Clock.Now()))
 }
 
-// AwaitUnanimous waits until every member has granted a lease that began at most age ago, or until
-// ctx or the claim ends.
-func (c *Claim) AwaitUnanimous(ctx context.Context, age time.Duration) {
+// AwaitUnanimous waits until every member has granted a lease that began at most age ago, and
+// returns true. It returns false if ctx or the claim ends first.
+func (c *Claim) AwaitUnanimous(ctx context.Context, age time.Duration) bool {
 	want := c.engine.cfg.Clock.Now().Add(c.lease/4*3 - age)
 	for {
 		changed := c.writer.Changed()
 		if c.writer.Status().UnanimousUntil >= want {
-			return
+			return true
 		}
 		select {
 		case <-changed:
 		case <-c.writer.Lost():
-			return
+			return false
 		case <-ctx.Done():
-			return
+			return false
 		}
 	}
 }

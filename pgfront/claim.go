@@ -118,19 +118,34 @@ func (c *claim) row(statementAt time.Time, bound time.Duration) []query.Value {
 	}
 }
 
-// unanimousWait is how long CLAIM and RENEW wait for the slowest member, if their lease needs all members.
-const unanimousWait = 500 * time.Millisecond
+const (
+	// unanimousWait is how long CLAIM and RENEW wait for the slowest member, if their lease needs all members.
+	unanimousWait = 500 * time.Millisecond
+	// noteWait is how long they then wait for the catalog.
+	noteWait = 2 * time.Second
+)
 
-// claimResult answers CLAIM and RENEW. A lease that is longer than the stream's counts in full only if every member has
-// granted it, so it is worth a short wait for those that are connected.
+// claimResult answers CLAIM and RENEW.
 func (s *session) claimResult(ctx context.Context, stmt sql.Statement, c *claim, desc catalog.Desc) *result {
-	absent := func(n replication.NodeID) bool { return !s.server.cfg.Alive(n) }
-	if c.Lease() > desc.LeaseBound() && !slices.ContainsFunc(desc.Config.Nodes(), absent) {
+	return rowResult(stmt.Tag(), c.row(s.tx.statementAt, s.leaseBound(ctx, c, desc)))
+}
+
+// leaseBound returns how long claims would wait after a recovery. A lease that is longer than that counts in full only if
+// every member has granted it. If one does not, the catalog has to note the lease, which makes all later recoveries slower.
+func (s *session) leaseBound(ctx context.Context, c *claim, desc catalog.Desc) time.Duration {
+	if c.Lease() <= desc.LeaseBound() {
+		return desc.LeaseBound()
+	}
+	if absent := func(n replication.NodeID) bool { return !s.server.cfg.Alive(n) }; !slices.ContainsFunc(desc.Config.Nodes(), absent) {
 		ctx, cancel := context.WithTimeout(ctx, unanimousWait)
 		defer cancel()
-		c.AwaitUnanimous(ctx, time.Since(s.tx.statementAt))
+		if c.AwaitUnanimous(ctx, time.Since(s.tx.statementAt)) {
+			return desc.LeaseBound()
+		}
 	}
-	return rowResult(stmt.Tag(), c.row(s.tx.statementAt, desc.LeaseBound()))
+	ctx, cancel := context.WithTimeout(ctx, noteWait)
+	defer cancel()
+	return s.server.cfg.Catalog.NoteLease(ctx, desc, c.Lease())
 }
 
 // claimOptions are those of CLAIM … WITH.

@@ -2,6 +2,7 @@ package pgfront_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/replication"
@@ -45,4 +46,20 @@ func TestRecoverWaitsForReplicas(t *testing.T) {
 			t.Errorf("%q, want %q", got, refused)
 		}
 	})
+}
+
+// A writer must be able to rely on all of a lease that is longer than its stream's while a member is down. That member
+// may be the only survivor later, so a recovery has to wait for the lease.
+func TestLongLeaseWithoutMember(t *testing.T) {
+	s := serve(t, 3)
+	conn := s.connect(0)
+	exec(t, conn, "ALTER CLUSTER walle SET (catalog_replicas = 3)", "CREATE STREAM s WITH (lease = '1s')") // the first waits for the version
+	s.nodes.Nodes[2].Stop()
+	var valid int64
+	if err := conn.QueryRow(t.Context(), "CLAIM STREAM s WITH (lease = '1h')").Scan(nil, nil, nil, nil, nil, &valid); err != nil {
+		t.Fatal(err)
+	}
+	if d, _ := s.catalogs[0].Snapshot().Stream("s"); valid < time.Minute.Milliseconds() || d.LeaseBound() != time.Hour {
+		t.Errorf("valid_ms is %d, and a recovery would wait for %v", valid, d.LeaseBound())
+	}
 }

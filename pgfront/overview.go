@@ -19,18 +19,15 @@ type freshness int
 const (
 	// onlyFresh is for relations whose emptiness tells an operator to go on.
 	onlyFresh freshness = iota
-	// sinceStart accepts a catalog that was complete at some time since the node's start. The relation must show by
-	// itself that nodes do not answer.
-	sinceStart
-	// anyRead accepts whatever the node has read, for the relation that shows which nodes to start.
+	// anyRead accepts whatever the node has read. The relation must show by itself that nodes do not answer.
 	anyRead
 )
 
 // overview returns the catalog for a relation of schema walle.
 func (s *session) overview(ctx context.Context, enough freshness) (*catalog.Snapshot, error) {
 	known := s.server.cfg.Catalog.Snapshot()
-	usable := enough == sinceStart && s.server.caughtUp() || enough == anyRead && known.Version() > 0
-	if s.settings.readsLocal() && enough != onlyFresh && known.Version() > 0 {
+	usable := enough == anyRead && known.Version() > 0
+	if usable && s.settings.readsLocal() {
 		return known, nil
 	}
 	patience := lookupPatience

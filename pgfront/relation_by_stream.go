@@ -38,7 +38,7 @@ func (t *streamTable) HasIndex(column int) bool { return column == 0 }
 
 func (t *streamTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
 	return relation.TableFunc(t.desc, func(ctx context.Context) ([][]query.Value, error) {
-		snapshot, err := t.session.overview(ctx, sinceStart)
+		snapshot, err := t.session.overview(ctx, anyRead)
 		if err != nil {
 			return nil, err
 		}

@@ -16,7 +16,8 @@ import (
 // disk is stalled.
 func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config replication.Configuration) (Bounds, error) {
 	if last := e.acknowledged(id); last > 0 {
-		if _, err := e.WaitCommit(ctx, id, config, last-1); err != nil {
+		forgotten := func() bool { return e.acknowledged(id) < last } // a recovery may have lost the entry
+		if _, err := e.waitCommit(ctx, id, config, last-1, forgotten); err != nil {
 			return Bounds{}, err
 		}
 	}
@@ -95,11 +96,16 @@ func (e *Engine) Known(id replication.StreamID) (b Bounds, hosted bool) {
 // WaitCommit waits until this node knows that an entry above after is committed, and
 // returns the commit.
 func (e *Engine) WaitCommit(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID) (replication.EntryID, error) {
+	return e.waitCommit(ctx, id, config, after, func() bool { return false })
+}
+
+// waitCommit is like WaitCommit, but also ends once needless returns true.
+func (e *Engine) waitCommit(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, needless func() bool) (replication.EntryID, error) {
 	// A replica that no writer reaches learns nothing, and perhaps only a new claim can find the
 	// commit. So a majority is asked too, at growing intervals.
 	for wait := freshFor; ; wait = min(2*wait, maxAskInterval) {
 		b, err := e.waitReplica(ctx, id, config, after, wait)
-		if err != nil || b.Commit > after {
+		if err != nil || b.Commit > after || needless() {
 			return b.Commit, err
 		}
 		if err := e.refresh(ctx, id, config); err != nil && KindOf(err) != KindNoQuorum { // without a quorum it keeps waiting

@@ -9,13 +9,13 @@ func copyMutants() []mutant {
 			old: " || len(s.Config.Members) < s.Replicas {", new: " {"},
 		{name: "a recovered catalog trusts the members that it knows", dir: "catalog", file: "fold_cluster_recovered.go", rests: "a recovery keeps all that remains", hunter: nodes,
 			old: "\t\tif c.Gathers {\n\t\t\tf.gather(", new: "\t\tif len(remaining) == 0 {\n\t\t\tf.gather("},
-		{name: "a recovery keeps the entries of two survivors only", dir: "catalog", file: "survivors.go", rests: "a recovery keeps all that remains", hunter: nodes,
-			old: "\t}}\n\treturn next\n", new: "\t}}\n\tnext.Handover.Sources = engine.Sources{}\n\treturn next\n"},
+		{name: "a recovery goes on with one survivor's log alone", dir: "catalog", file: "survivors.go", rests: "a recovery keeps all that remains", hunter: nodes,
+			old: "\t}}\n\treturn next\n", new: "\t}}\n\tif next.Handover.Sources = (engine.Sources{}); !whole {\n\t\tnext.Config.Members = next.Config.Members[:1]\n\t}\n\treturn next\n"},
+		{name: "a void copy is deleted although it has more entries than the members", dir: "engine", file: "gate.go", rests: "copies are kept", hunter: nodes,
+			old: "\tcase own.ID > s.Point:\n\t\treturn false, nil\n", new: "\tcase own.ID > s.Point:\n\t\treturn true, nil\n"},
 		{name: "one replica's estimate trims a stream", dir: "engine", file: "retain.go", rests: "copies are kept", hunter: nodes,
 			old: "first = min(all.To, agreed[replication.EntryID](ctx, e, all.Config, methodWithin, request))", new: "first = min(all.To, first)"},
 		{name: "a writer shows the term that it tries to rise to", file: "token.go", rests: "terms are unique and grow", hunter: nodes,
 			old: "return w.token }", new: "return w.term }"},
-		{name: "a recovery does not wait for the leases of lost replicas", dir: "catalog", file: "embargo.go", rests: "I8", hunter: nodes,
-			old: "d.Embargo = d.Embargo || d.Config.Recovered > old.Config.Recovered", new: "d.Embargo = false"},
 	}
 }

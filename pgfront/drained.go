@@ -6,8 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
@@ -23,12 +21,6 @@ func (s *Server) isDrained() bool {
 	snapshot := s.cfg.Catalog.Snapshot()
 	self, ok := snapshot.Node(s.cfg.Node)
 	return ok && snapshot.Drained(self.ID)
-}
-
-// errDrained is the error of a claim on a drained node.
-func errDrained(node string) *pgerror.Error {
-	return &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: fmt.Sprintf("node \"%s\" is drained, and takes no writers", node),
-		Hint: "Connect to another node. With target_session_attrs=read-write, a client with several hosts skips this one."}
 }
 
 // drainSignal tells the sessions with claims when their node is drained.

@@ -33,12 +33,20 @@ var (
 	errStarting         = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "the database system is starting up",
 		Detail: "This node does not know the roles of the cluster yet.", Hint: "Try again, or connect to another node."}
 	errWrongCluster = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "this node does not belong to the cluster that the client asks for"}
-	errClientGone   = &pgerror.Error{Code: pgerrcode.ConnectionFailure, Message: "connection to client lost"}
-	errInFailed     = &pgerror.Error{Code: pgerrcode.InFailedSQLTransaction, Message: "current transaction is aborted, commands ignored until end of transaction block"}
-	errNoRoom       = &pgerror.Error{Code: pgerrcode.OutOfMemory, Message: "out of memory",
+	errNoOverview   = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "cannot tell the state of the cluster", Detail: errOldList.Detail,
+		Hint: "Try again, or on another node. /readyz names the nodes that do not answer."}
+	errClientGone = &pgerror.Error{Code: pgerrcode.ConnectionFailure, Message: "connection to client lost"}
+	errInFailed   = &pgerror.Error{Code: pgerrcode.InFailedSQLTransaction, Message: "current transaction is aborted, commands ignored until end of transaction block"}
+	errNoRoom     = &pgerror.Error{Code: pgerrcode.OutOfMemory, Message: "out of memory",
 		Detail: "Other sessions use the memory for large messages and rows, and have not freed any for 30 seconds.",
 		Hint:   "Try again later, or start the node with a larger --query-memory."}
 )
+
+// errDrained is the error of a claim on a drained node.
+func errDrained(node string) *pgerror.Error {
+	return &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: fmt.Sprintf("node \"%s\" is drained, and takes no writers", node),
+		Hint: "Connect to another node. With target_session_attrs=read-write, a client with several hosts skips this one."}
+}
 
 func protocolError(format string, args ...any) *pgerror.Error {
 	return &pgerror.Error{Code: pgerrcode.ProtocolViolation, Message: fmt.Sprintf(format, args...)}

@@ -51,8 +51,4 @@ func (s *Server) refreshWithin(ctx context.Context, patience time.Duration) (*ca
 	return s.cfg.Catalog.Refresh(ctx)
 }
 
-var (
-	errOldOverview = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of streams and nodes may be out of date", Detail: errOldList.Detail, Hint: hintLocal}
-	errNoOverview  = &pgerror.Error{Code: pgerrcode.CannotConnectNow, Message: "cannot tell the state of the cluster", Detail: errOldList.Detail,
-		Hint: "Try again, or on another node. /readyz names the nodes that do not answer."}
-)
+var errOldOverview = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list of streams and nodes may be out of date", Detail: errOldList.Detail, Hint: hintLocal}

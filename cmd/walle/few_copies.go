@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 
-	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
@@ -19,11 +18,18 @@ type fewCopies struct {
 func withFewCopies(ctx context.Context, conn *pgx.Conn) ([]fewCopies, error) {
 	rows, _ := conn.Query(ctx, "SELECT stream, coalesce(copies, 0), replication_factor FROM walle.changes WHERE coalesce(copies, 0) < replication_factor ORDER BY stream")
 	list, err := pgx.CollectRows(rows, pgx.RowToStructByPos[fewCopies])
-	if isTold(err, pgerrcode.UndefinedColumn) || isTold(err, pgerrcode.UndefinedTable) {
+	if isTold(err, undefinedColumn) || isTold(err, undefinedTable) {
 		return nil, nil
 	}
 	return list, err
 }
+
+// The SQLSTATEs that commands tell apart.
+const (
+	undefinedColumn  = "42703"
+	undefinedTable   = "42P01"
+	cannotConnectNow = "57P03"
+)
 
 // isTold reports whether err is an error of the server with this SQLSTATE.
 func isTold(err error, code string) bool {

@@ -7,7 +7,6 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
@@ -189,7 +188,7 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 		switch {
 		case ctx.Err() != nil:
 			return fmt.Errorf("interrupted, but the replicas continue to move. To see the progress: walle node drain %s. To stop it: walle node cancel %[1]s", node)
-		case isTold(err, pgerrcode.CannotConnectNow): // the catalog's writer may have stopped a moment ago
+		case isTold(err, cannotConnectNow): // the catalog's writer may have stopped a moment ago
 			warn(cmd, client.Explain(err).Error())
 			continue
 		case err != nil && !conn.IsClosed():

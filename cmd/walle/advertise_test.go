@@ -97,3 +97,25 @@ func TestOneSetOfFlags(t *testing.T) {
 		n.wantConnected(running[i], "3")
 	}
 }
+
+// Founders must find each other without --cluster, although the addresses that they have announced last lead nowhere.
+func TestFoundingAddressesRemain(t *testing.T) {
+	list, nowhere := nodes(t, 2), holdPorts(t, 2)
+	running := make([]*process, len(list))
+	for i, n := range list {
+		running[i] = n.launch(t, "--cluster", clusterFlag(list), "--advertise", nowhere.Addr(i))
+	}
+	for i, p := range running {
+		list[i].wantServing(p)
+		p.until("learned the other address", func() bool { return strings.Contains(p.out.String(), "a peer has a new address") })
+	}
+	for _, p := range running {
+		p.terminate()
+	}
+	for i, n := range list {
+		running[i] = n.launch(t)
+	}
+	for i, n := range list {
+		n.wantReady(running[i])
+	}
+}

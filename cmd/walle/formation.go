@@ -143,6 +143,19 @@ func (f *formation) seeds() []string {
 	return addrs
 }
 
+// foundedAt returns the address that a node had in --cluster, if it is a founder. That may still lead to it when
+// the announced one does not: without the flag, a node at --peer :7433 announces the name of its machine.
+func (f *formation) foundedAt(id replication.NodeID) (addrs []string) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, p := range f.founders {
+		if p.ID == id {
+			addrs = append(addrs, p.Addr)
+		}
+	}
+	return addrs
+}
+
 const (
 	meetEvery   = 100 * time.Millisecond
 	meetTimeout = 2 * time.Second

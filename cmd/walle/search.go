@@ -126,17 +126,19 @@ func (b *addressBook) search(ctx context.Context, c *catalog.Catalog) error {
 
 func (b *addressBook) searchOnce(ctx context.Context, c *catalog.Catalog) error {
 	var missing, present []string
+	leads := b.formation.seeds()
 	for _, p := range b.net.Peers() {
 		if p.Connected {
 			present = append(present, p.Addr)
 		} else {
 			missing = append(missing, p.Addr)
+			leads = append(leads, b.formation.foundedAt(p.ID)...)
 		}
 	}
 	if len(missing) == 0 {
 		return nil
 	}
-	others := slices.DeleteFunc(b.formation.seeds(), func(addr string) bool { return slices.Contains(present, addr) })
+	others := slices.DeleteFunc(leads, func(addr string) bool { return slices.Contains(present, addr) })
 	if len(present) > 0 {
 		others = append(others, present[rand.IntN(len(present))])
 	}

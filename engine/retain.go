@@ -126,11 +126,12 @@ func (e *Engine) firstYoung(ctx context.Context, all ReadRequest, age time.Durat
 	if err != nil || first == all.From {
 		return first, err
 	}
+	doubt := e.clockDoubt(ctx) // this node may be the only member
 	now, err := e.agreedWall(ctx, all.Config)
 	if err != nil {
 		return 0, err
 	}
-	return e.FirstSince(ctx, all, now-age.Microseconds())
+	return e.FirstSince(ctx, all, now-age.Microseconds()-doubt.Microseconds())
 }
 
 // methodWall asks a node for its wall clock:

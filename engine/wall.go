@@ -9,6 +9,7 @@ import (
 type comparing interface {
 	Settle(context.Context)
 	Correct(wall int64) int64
+	Doubt() time.Duration
 }
 
 // settleClock makes sure that the clock has been compared before a new writer dates its first entry.
@@ -16,6 +17,16 @@ func (e *Engine) settleClock(ctx context.Context) {
 	if c, ok := e.cfg.Clock.(comparing); ok {
 		c.Settle(ctx)
 	}
+}
+
+// clockDoubt is how far this node's time of day may be ahead, for all that the other nodes say.
+func (e *Engine) clockDoubt(ctx context.Context) time.Duration {
+	c, ok := e.cfg.Clock.(comparing)
+	if !ok {
+		return 0
+	}
+	c.Settle(ctx)
+	return c.Doubt()
 }
 
 // TimeOfDay returns the time that an entry would get at now, which time.Now has just returned. They differ

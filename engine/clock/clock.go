@@ -125,6 +125,20 @@ func (c *Clock) Offsets() map[string]time.Duration {
 	return c.offsets
 }
 
+// Doubt is how far Wall may be ahead. It is 0 once the node knows the majority's time. Until then any of the clocks
+// that answered the last comparison may be the right one.
+func (c *Clock) Doubt() (ahead time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.known {
+		return 0
+	}
+	for _, offset := range c.offsets {
+		ahead = max(ahead, -offset)
+	}
+	return ahead
+}
+
 // majority returns the clock of the majority; ok is false if the node has never learned it.
 func (c *Clock) majority() (agreed origin, ok bool) {
 	c.mu.Lock()

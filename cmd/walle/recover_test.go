@@ -33,6 +33,11 @@ func TestRecover(t *testing.T) {
 	recovers("--lost", "n2,n3", "--yes").wantExit(exitOK, "Start node n1")
 
 	list[0].wantServing(list[0].launch(t))
+	for alone, entries := list[0].dial(t), 0; entries != 100; { // until the stream has gathered
+		if err := alone.QueryRow(t.Context(), "SELECT count(*) FROM orders").Scan(&entries); err != nil && !isTold(err, cannotConnectNow) || err == nil && entries != 100 {
+			t.Fatalf("%d entries: %v", entries, err)
+		}
+	}
 	// One copy of three must not look healthy.
 	dsn := "postgres://walle@" + list[0].sql + "/walle"
 	launch(t, "node", "list", "--dsn", dsn).wantExit(exitOK, "too few copies of 2 streams: (catalog) (1 of 3), orders (1 of 3)")

@@ -32,7 +32,7 @@ type planner struct {
 	repairs map[replication.StreamID]replication.ConfigNumber // changes under way because a node is absent
 
 	mu     sync.Mutex                       // guards the rest
-	small  time.Time                        // when the cluster last had fewer than five nodes, or when this node started
+	small  time.Time                        // when the cluster last had fewer than five nodes, or when this node started; zero once the catalog has had five replicas
 	absent map[replication.NodeID]time.Time // since when a node is not connected
 }
 
@@ -87,7 +87,10 @@ func (p *planner) view() view {
 func (p *planner) look(s *Snapshot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if s.nodesFor(&Desc{}) < systemReplicasDefault {
+	switch {
+	case len(s.system.Members) >= systemReplicasDefault || len(p.catalog.cfg.Founders) >= systemReplicasDefault:
+		p.small = time.Time{}
+	case !p.small.IsZero() && s.nodesFor(&Desc{}) < systemReplicasDefault:
 		p.small = time.Now()
 	}
 	for _, n := range s.nodes {

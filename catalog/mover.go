@@ -149,7 +149,9 @@ func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
 	}
 	switch {
 	case !seen.served && !config.Served(reports):
-		if ours && !leased(reports) {
+		// A claim that has failed hides that a term has served. The members may be done by then, so a former one takes the last turn.
+		last := config.Old == nil && time.Since(seen.since) >= time.Duration(len(config.Members))*moveTurn
+		if (ours || last) && !leased(reports) {
 			m.settle(ctx, d)
 		}
 		return false

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"strings"
 	"sync"
 	"time"
 
@@ -142,10 +143,28 @@ func (p *process) parts() (*engine.Engine, *catalog.Catalog) {
 }
 
 // fatal is the OnFatal of engine and catalog. Disks do not fail here, so a call of it is a
-// failure of the test.
+// failure of the test, unless the node asks for a restart after a recovery of the catalog.
 func (p *process) fatal(err error) {
-	if p.over.Err() == nil {
-		p.host.world.fail("nodes go on", "%s ends by itself: %v", p, err)
+	w := p.host.world
+	switch _, recovered := w.history.catalogRecovered(); {
+	case p.over.Err() != nil:
+	case recovered && strings.HasSuffix(err.Error(), "start this node again"):
+		w.calls.start(fmt.Sprintf("%s asks for a restart", p), p.restart)
+	default:
+		w.fail("nodes go on", "%s ends by itself: %v", p, err)
+	}
+}
+
+// restart replaces the process, unless a fault ends it first.
+func (p *process) restart() {
+	h := p.host
+	for ; h.running() == p; time.Sleep(retryAfter) {
+		if h.take() {
+			defer h.leave()
+			h.crash(h.world.chance(forFaults))
+			h.start()
+			return
+		}
 	}
 }
 

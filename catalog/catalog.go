@@ -196,6 +196,10 @@ func Open(cfg Config) (*Catalog, error) {
 	c.system = f.now.system
 	if lost.System > c.system.Number {
 		c.system = lost.alone(cfg.Self.ID)
+	} else if f.now.recovery.voids(cfg.Self.ID) { // otherwise the node would read the changes that the recovery has undone
+		if err := c.cfg.Engine.Void(replication.SystemStream, f.now.system.Recovered); err != nil {
+			return nil, err
+		}
 	}
 	if c.system.Number > 1 {
 		if err := c.cfg.Engine.Configure(replication.SystemStream, c.system); err != nil {

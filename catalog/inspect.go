@@ -16,7 +16,7 @@ func Inspect(meta Meta, storage node.Storage, founders []Node) (*Snapshot, error
 		return newFold(founders).snapshot(), err
 	}
 	loaded, ok, err := storage.Load(replication.SystemStream)
-	if err != nil || !ok || f.now.version >= loaded.Commit {
+	if err != nil || !ok || f.now.version >= loaded.Commit || f.now.voidsSystem(loaded.State) {
 		return f.snapshot(), err
 	}
 	if first := loaded.State.First; f.now.version+1 < first {

@@ -35,7 +35,7 @@ type Disk interface {
 // whose catalog s is, and the lost nodes must never run again.
 func (s *Snapshot) Recover(disk Disk, self replication.NodeID, lost []replication.NodeID, random uint64) error {
 	l := loss{requestID(random), s.system.Number + unseen, lost}
-	if err := prepareSystem(disk, s.system.Has(self), l.alone(self)); err != nil {
+	if err := s.prepareSystem(disk, self, l.alone(self)); err != nil {
 		return err
 	}
 	text, err := json.Marshal(l)

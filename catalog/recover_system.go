@@ -13,7 +13,7 @@ import (
 // saved catalog, from which the other nodes continue (overtake.go).
 
 // prepareSystem makes a node's replica of the system stream fit to go on alone, in config.
-func prepareSystem(disk Disk, member bool, config replication.Configuration) error {
+func (s *Snapshot) prepareSystem(disk Disk, self replication.NodeID, config replication.Configuration) error {
 	saved, err := savedPosition(disk)
 	if err != nil {
 		return fmt.Errorf("read the saved catalog: %w", err)
@@ -23,6 +23,7 @@ func prepareSystem(disk Disk, member bool, config replication.Configuration) err
 		return err
 	}
 	state := log.State
+	member := s.system.Has(self) && !s.voidsSystem(state)
 	write := replication.Write{Stream: replication.SystemStream, Seq: 1, Below: saved.ID + 1, Commit: max(log.Commit, saved.ID), State: &state}
 	switch gaps := state.Gaps; {
 	case !member || !reaches(disk, log, saved): // if it was a member once, the saved catalog includes what its copy had committed
@@ -41,6 +42,12 @@ func prepareSystem(disk Disk, member bool, config replication.Configuration) err
 		return err
 	}
 	return pending.Wait()
+}
+
+// voidsSystem reports whether a replica of the system stream is from before its last recovery. The survivor's own is not: it has
+// promised a term in order to write the recovery.
+func (s *Snapshot) voidsSystem(replica replication.State) bool {
+	return replica.Config.Number < s.system.Recovered
 }
 
 // savedPosition returns the last entry of the system stream that a node's saved catalog includes.

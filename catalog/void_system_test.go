@@ -1,0 +1,65 @@
+package catalog_test
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/replication"
+)
+
+// A remaining node keeps a void copy of the system stream, which is longer than the recovered one. Neither a restart
+// nor a second recovery may continue the catalog with its changes.
+func TestVoidCatalogIsNotRead(t *testing.T) {
+	f := newFixture(t, 5)
+	copied := func() {
+		s := f.agree()
+		f.await("the commit on n1 and n2", func() bool {
+			reports := f.Nodes[1].Engine.Reports(f.ctx, replication.SystemStream, s.System())
+			first, runs := reports[f.Nodes[0].Peer.ID]
+			return (!runs || first.Status.Commit >= s.Version()) && reports[f.Nodes[1].Peer.ID].Status.Commit >= s.Version()
+		})
+	}
+	wantRecovered := func(when string) {
+		s := f.agree()
+		_, undone := s.Stream("undone19")
+		if _, kept := s.Stream("kept"); undone || !kept {
+			t.Fatalf("%s, the catalog is\n%s", when, describe(s))
+		}
+	}
+	copied()
+	f.kill(0)
+	for i := range 20 {
+		f.create(1, fmt.Sprint("undone", i))
+	}
+	copied()
+	for i := 1; i < 5; i++ {
+		f.kill(i)
+	}
+	f.recoverOn(0, 2, 3, 4)
+	f.open(0)
+	f.agree()
+	if err := f.catalogs[0].SizeSystem(f.ctx, 1); err != nil {
+		t.Fatal(err)
+	}
+	f.create(0, "kept")
+	f.start(1)
+	wantRecovered("after the recovery")
+
+	f.kill(1)
+	f.start(1)
+	wantRecovered("after a restart")
+
+	f.kill(0)
+	f.kill(1)
+	f.Nodes[1].Start()
+	s, err := catalog.Inspect(f.Nodes[1].Store, f.Nodes[1].Store, nil)
+	if err != nil || s.Len() != 1 {
+		t.Fatalf("the data directory has the catalog\n%s\n%v", describe(s), err)
+	}
+	f.Nodes[1].Stop()
+	f.recoverOn(1, 0)
+	f.Nodes[1].Stop() // its replica has changed on the disk
+	f.start(1)
+	wantRecovered("after a second recovery")
+}

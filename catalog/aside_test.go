@@ -144,6 +144,12 @@ func TestRecoverOldCatalog(t *testing.T) {
 	f.open(0)
 	_, _, err = f.catalogs[0].Claim(f.ctx, "s", engine.Wait, nil)
 	wantKind(t, err, engine.KindNoQuorum)
+	if _, err := f.catalogs[0].ChangeNode(f.ctx, "n4", catalog.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
+		t.Fatalf("the node for which the recovery waits is dropped without force: %v", err)
+	}
+	if len(f.catalogs[0].Snapshot().Lent(f.Nodes[3].Peer.ID)) != 1 {
+		t.Error("the node for which the recovery waits would count as drained")
+	}
 
 	f.start(3)
 	f.wantEntries(0, f.settled(0, "s", 2), "before", "after")

@@ -99,18 +99,29 @@ func (s *Snapshot) Filling() (list []Desc) {
 	return list
 }
 
-// Lent lists the streams that a node has left, and whose members may still need its copy.
+// Lent lists the streams that may need the copy of a node that is not their member: it has left them, or their recovery waits
+// for it.
 func (s *Snapshot) Lent(id replication.NodeID) (list []Desc) {
 	if slices.Contains(s.handover.Former, id) {
 		list = append(list, s.systemDesc())
 	}
 	s.filling.Scan(func(_ replication.StreamID, d *Desc) bool {
-		if slices.Contains(d.Handover.Former, id) {
+		if slices.Contains(d.Handover.Former, id) || slices.Contains(d.Gathering.Nodes, id) && !d.Config.Has(id) {
 			list = append(list, *d)
 		}
 		return true
 	})
 	return list
+}
+
+// Awaiting names the streams whose recovery waits for a node.
+func (s *Snapshot) Awaiting(id replication.NodeID) (names []string) {
+	for _, d := range s.gathering.Values() {
+		if slices.Contains(d.Gathering.Nodes, id) {
+			names = append(names, d.Name)
+		}
+	}
+	return names
 }
 
 // Drained reports whether a node that is being drained has nothing any more that the cluster needs.

@@ -89,6 +89,10 @@ func (c *Catalog) droppable(s *Snapshot, n Node, force bool) error {
 		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
 			Detail: "This session is connected to it.", Hint: "Connect to another node."}
 	}
+	if len(s.Awaiting(n.ID)) > 0 && !force {
+		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
+			Detail: "A recovery waits for it: it may have the newest entries of streams.", Hint: HintGathering}
+	}
 	if held := s.Replicas(n.ID) + len(s.Lent(n.ID)); held > 0 && !force {
 		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
 			Detail: fmt.Sprintf("Replicas on it: %d.", held),

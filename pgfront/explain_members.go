@@ -126,10 +126,13 @@ func (s *Server) explainDropNode(ctx context.Context, stmt *sql.DropNode) (*quer
 	if running {
 		detail(top, "Running", "yes")
 	}
-	switch {
+	switch awaiting := snapshot.Awaiting(n.ID); {
 	case lost != nil:
 		detail(top, "Safe", "no")
 		detail(top, "Reason", fmt.Sprintf("Without the node, others lack a majority or entries of: %s.", someNames(lost)))
+	case awaiting != nil:
+		detail(top, "Safe", "no")
+		detail(top, "Reason", fmt.Sprintf("A recovery waits for the node, which may have the newest entries of: %s.", someNames(awaiting)))
 	case held > 0 && running && stmt.Force:
 		detail(top, "Safe", "no")
 		detail(top, "Reason", fmt.Sprintf("The node runs. FORCE is for nodes that are lost for good; ALTER NODE %s DRAIN moves the replicas.", quoteName(n.Name)))

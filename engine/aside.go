@@ -58,7 +58,9 @@ func (e *Engine) localCopy(req ReadRequest) (p *node.Progress, key replication.S
 		if len(copies) == 0 {
 			return nil, 0, false
 		}
-		c := slices.MaxFunc(copies, func(a, b node.Copy) int { return cmp.Compare(a.Log.State.Promised, b.Log.State.Promised) })
+		c := slices.MaxFunc(copies, func(a, b node.Copy) int { // a move that was cut short leaves a part of a copy beside it
+			return cmp.Or(cmp.Compare(a.Log.State.Promised, b.Log.State.Promised), cmp.Compare(a.Log.End().ID, b.Log.End().ID))
+		})
 		return c.Progress(), c.Key, true
 	}
 	if p, ok := e.node.Progress(req.Stream); ok || req.Local {

@@ -345,6 +345,7 @@ func (v *Verifier) finish() {
 	case end < v.commit:
 		v.report(v.next, v.commit, "missing")
 		v.next = v.commit + 1
+	case v.stream != node.StreamOf(v.stream): // a move of a void copy may have been cut short anywhere; the original is still there
 	case v.known && v.whole && !v.prev.GroupEnd:
 		v.report(end, end, "it is the last entry, but its group is not complete")
 	}

@@ -201,7 +201,8 @@ func (r *recovery) tell(left catalog.Left) {
 	names := strings.Join(r.lost, ", ")
 	fmt.Fprintf(r.out, "Without %s, the cluster goes on with the catalog of node %s.\n\n", names, r.self.Name)
 	line := func(what, text string) { fmt.Fprintf(r.out, "  %-16s%s\n", what, text) }
-	line("certain", "Everything on the remaining nodes is kept.")
+	line("certain", fmt.Sprintf("Everything on the remaining nodes is kept: %s.", r.names(left.Nodes)))
+	line("left out", "Any other node. One that has joined since this catalog's last change is refused, and its entries do not count.")
 	if len(left.Nodes) > 1 {
 		line("waits", fmt.Sprintf("Streams can be used once %s run: any of them may have the newest entries.", r.names(left.Nodes)))
 	}

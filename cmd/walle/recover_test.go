@@ -29,7 +29,7 @@ func TestRecover(t *testing.T) {
 	recovers("--lost", "n2,n3", "--yes").wantExit(exitRefused, "node n2 runs at "+list[1].peer)
 	running[1].kill()
 	running[2].kill()
-	recovers("--lost", "n2,n3").wantExit(exitOK, "orders", "must not run", "Nothing is changed yet")
+	recovers("--lost", "n2,n3").wantExit(exitOK, "orders", "is kept: n1.", "must not run", "Nothing is changed yet")
 	recovers("--lost", "n2,n3", "--yes").wantExit(exitOK, "Start node n1")
 
 	list[0].wantServing(list[0].launch(t))

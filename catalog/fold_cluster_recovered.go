@@ -15,6 +15,7 @@ type clusterRecovered struct {
 	// Gathers makes each stream wait for the copies of all remaining nodes. Entries from before VersionCopies trust
 	// the members that this catalog knows.
 	Gathers bool
+	Joined  []Node // remaining nodes that have joined since the last change that the survivor knows
 }
 
 // unseen is more than the number of changes that the lost nodes can have made without the survivor. By
@@ -28,6 +29,10 @@ func (c *clusterRecovered) encode(e *encoder) {
 	e.members(c.Lost)
 	if e.as >= VersionCopies {
 		e.bool(c.Gathers)
+		e.uvarint(uint64(len(c.Joined)))
+		for i := range c.Joined {
+			e.node(&c.Joined[i])
+		}
 	}
 }
 
@@ -35,7 +40,14 @@ func (c *clusterRecovered) decode(d *decoder) {
 	c.Survivor = replication.NodeID(d.fixed64())
 	c.System = replication.ConfigNumber(d.uvarint())
 	c.Lost = d.members()
-	c.Gathers = d.as >= VersionCopies && d.byte() == 1
+	if d.as >= VersionCopies {
+		c.Gathers = d.byte() == 1
+		for range d.count(12) {
+			var n Node
+			d.node(&n)
+			c.Joined = append(c.Joined, n)
+		}
+	}
 }
 
 func (f *fold) recoverCluster(c *clusterRecovered) outcome {
@@ -56,6 +68,11 @@ func (f *fold) recoverCluster(c *clusterRecovered) outcome {
 	for _, n := range c.Lost {
 		f.changeNode(&nodeChanged{ID: n, State: NodeDropped}) // no effect on a node that was dropped before
 	}
+	for _, n := range c.Joined {
+		if f.now.nodeIndex(n.ID) < 0 {
+			f.announce(&nodeAnnounced{Node: n})
+		}
+	}
 	var streams []*Desc
 	f.now.byID.Scan(func(_ replication.StreamID, d *Desc) bool {
 		streams = append(streams, d)
@@ -64,7 +81,9 @@ func (f *fold) recoverCluster(c *clusterRecovered) outcome {
 	remaining := f.now.Remaining()
 	for _, old := range streams {
 		if c.Gathers {
-			f.gather(*old, remaining, true)
+			d := *old
+			d.Retention = Retention{} // a change that is lost may have raised it
+			f.gather(d, remaining, true)
 			continue
 		}
 		d := old.without(c.Lost)

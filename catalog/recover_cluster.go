@@ -23,6 +23,7 @@ type loss struct {
 	Request requestID // of the change, so that it counts once
 	System  replication.ConfigNumber
 	Lost    []replication.NodeID
+	Joined  []Node
 }
 
 // Disk is the data directory of a node that does not run.
@@ -32,9 +33,9 @@ type Disk interface {
 }
 
 // Recover decides that node self goes on without lost nodes. No node may run on the data directory,
-// whose catalog s is, and the lost nodes must never run again.
-func (s *Snapshot) Recover(disk Disk, self replication.NodeID, lost []replication.NodeID, random uint64) error {
-	l := loss{requestID(random), s.system.Number + unseen, lost}
+// whose catalog s is, and the lost nodes must never run again. joined are the remaining nodes that s does not know.
+func (s *Snapshot) Recover(disk Disk, self replication.NodeID, lost []replication.NodeID, joined []Node, random uint64) error {
+	l := loss{requestID(random), s.system.Number + unseen, lost, joined}
 	if err := s.prepareSystem(disk, self, l.alone(self)); err != nil {
 		return err
 	}
@@ -77,7 +78,7 @@ func (u *updater) tellLoss(ctx context.Context) error {
 		return ctx.Err()
 	}
 	body := encodeChange(VersionCopies, u.lost.Request,
-		&clusterRecovered{Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost, Gathers: true})
+		&clusterRecovered{Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost, Gathers: true, Joined: u.lost.Joined})
 	for attempt := newAttempt(); ; attempt.pause(ctx) {
 		if err := u.catalog.submit(ctx, body); err == nil || ctx.Err() != nil {
 			return ctx.Err()

@@ -254,7 +254,7 @@ func (f *fixture) recoverOn(i int, lost ...int) {
 	}
 	s, err := catalog.Inspect(n.Store, n.Store, founders)
 	if err == nil {
-		err = s.Recover(n.Store, n.Peer.ID, ids, 42)
+		err = s.Recover(n.Store, n.Peer.ID, ids, nil, 42)
 	}
 	if err != nil {
 		f.t.Fatal(err)

@@ -154,5 +154,11 @@ func (h *host) recoverCatalog(lost []*host) error {
 	if s.Version() < w.newest().Version() {
 		w.count("recovery of an old catalog")
 	}
-	return s.Recover(disk, h.self.ID, named, w.chance(forNonces).Uint64())
+	var joined []catalog.Node
+	for _, other := range w.living() {
+		if _, known := s.NodeByID(other.self.ID); !known && w.newest().StateOf(other.self.ID) != catalog.NodeDropped {
+			joined = append(joined, other.self)
+		}
+	}
+	return s.Recover(disk, h.self.ID, named, joined, w.chance(forNonces).Uint64())
 }

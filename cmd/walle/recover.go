@@ -25,6 +25,7 @@ type recovery struct {
 	dir   string
 	certs string   // directory of the certificates, if the nodes use TLS
 	lost  []string // names of the lost nodes
+	keep  []string // remaining nodes that the catalog may not know, as keepFlag writes them
 	sure  bool
 	out   io.Writer
 
@@ -57,6 +58,7 @@ command first says what remains, and changes nothing without --yes.`,
 	f := cmd.Flags()
 	f.StringVar(&r.dir, "data", "./walle-data/n1", "data `directory` of a node that is stopped")
 	f.StringSliceVar(&r.lost, "lost", nil, "the `nodes` that are lost for good, n2,n3")
+	f.StringSliceVar(&r.keep, "keep", nil, "remaining `nodes` that this catalog does not know, as this command prints them on their data directories")
 	f.StringVar(&r.certs, "certs", "", "`directory` with the certificates, as for walle start")
 	f.BoolVar(&r.sure, "yes", false, "change the data directory")
 	return cmd
@@ -80,6 +82,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if err := r.read(); err != nil {
 		return err
 	}
+	fmt.Fprintf(r.out, "To keep this node in a recovery on another one, give there: --keep %s\n\n", r.keepFlag())
 	if len(r.lost) == 0 {
 		fmt.Fprintf(r.out, "This is the data directory of node %s.\nThe nodes of its cluster are %s; the catalog is on %s.\n\nName the nodes that are lost for good: --lost n2,n3\n",
 			r.self.Name, r.names(r.nodes()), r.names(r.catalog.System().Nodes()))
@@ -92,6 +95,10 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if err := r.checkCopies(lost); err != nil {
 		return err
 	}
+	joined, err := r.findJoined(lost)
+	if err != nil {
+		return err
+	}
 	left := r.catalog.Without(lost)
 	if left.Catalog {
 		return fmt.Errorf("a majority of the nodes with the catalog is left: start them, and run DROP NODE %s FORCE there", quoted(r.lost[0]))
@@ -99,13 +106,14 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if err := r.checkSilent(ctx, lost); err != nil {
 		return err
 	}
-	r.tell(left)
+	r.tell(left, joined)
 	r.tellUpgrades(lost)
+	r.tellRetention()
 	if !r.sure {
 		fmt.Fprint(r.out, "\nNothing is changed yet. To go on without these nodes, run the command again with --yes.\n")
 		return nil
 	}
-	if err := r.catalog.Recover(r.store, r.self.ID, lost, rand.Uint64()); err != nil {
+	if err := r.catalog.Recover(r.store, r.self.ID, lost, joined, rand.Uint64()); err != nil {
 		return err
 	}
 	fmt.Fprintf(r.out, "\nStart node %s now, with its usual flags, and the other remaining nodes after it.\n", r.self.Name)
@@ -197,14 +205,18 @@ func (r *recovery) checkSilent(ctx context.Context, lost []replication.NodeID) e
 }
 
 // tell says what remains without the lost nodes.
-func (r *recovery) tell(left catalog.Left) {
+func (r *recovery) tell(left catalog.Left, joined []catalog.Node) {
 	names := strings.Join(r.lost, ", ")
 	fmt.Fprintf(r.out, "Without %s, the cluster goes on with the catalog of node %s.\n\n", names, r.self.Name)
 	line := func(what, text string) { fmt.Fprintf(r.out, "  %-16s%s\n", what, text) }
-	line("certain", fmt.Sprintf("Everything on the remaining nodes is kept: %s.", r.names(left.Nodes)))
-	line("left out", "Any other node. One that has joined since this catalog's last change is refused, and its entries do not count.")
-	if len(left.Nodes) > 1 {
-		line("waits", fmt.Sprintf("Streams can be used once %s run: any of them may have the newest entries.", r.names(left.Nodes)))
+	remaining := r.names(left.Nodes)
+	for _, n := range joined {
+		remaining += ", " + n.Name
+	}
+	line("certain", fmt.Sprintf("Everything on the remaining nodes is kept: %s.", remaining))
+	line("left out", "Any other node. If one remains, run this command without --yes there, and add the --keep that it prints.")
+	if len(left.Nodes)+len(joined) > 1 {
+		line("waits", fmt.Sprintf("Streams can be used once %s run: any of them may have the newest entries.", remaining))
 	}
 	if l, ok, err := r.store.Load(replication.SystemStream); err == nil && ok && l.Tail != nil {
 		line("may be missing", fmt.Sprintf("changes of streams and nodes after %s", time.UnixMicro(l.Tail.AppendedAt).UTC().Format("2006-01-02 15:04:05 MST")))

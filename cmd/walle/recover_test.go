@@ -3,6 +3,8 @@ package main
 import (
 	"os"
 	"testing"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // Two of three nodes are lost for good. The last one goes on, after it was told so while it was stopped,
@@ -65,4 +67,63 @@ func TestRecover(t *testing.T) {
 	if err := conn.QueryRow(t.Context(), "SELECT count(*) FROM orders").Scan(&entries); err != nil || entries != 100 {
 		t.Fatalf("%d entries: %v", entries, err)
 	}
+}
+
+// The recovered catalog has missed that a node joined, got the only copy of a stream, and that the stream's retention was
+// lifted. All entries must be kept.
+func TestRecoverKeepsLateNode(t *testing.T) {
+	list := nodes(t, 4)
+	running := make([]*process, 4)
+	for i, n := range list[:3] {
+		running[i] = n.launch(t, "--cluster", clusterFlag(list[:3]))
+	}
+	for i, n := range list[:3] {
+		n.wantServing(running[i])
+	}
+	run := func(conn *pgx.Conn, statements ...string) {
+		t.Helper()
+		for _, s := range statements {
+			if _, err := conn.Exec(t.Context(), s); err != nil {
+				t.Fatalf("%s: %v", s, err)
+			}
+		}
+	}
+	count := func(conn *pgx.Conn, query string, want int) {
+		t.Helper()
+		for got := -1; got != want; {
+			if err := conn.QueryRow(t.Context(), query).Scan(&got); err != nil && !isTold(err, cannotConnectNow) {
+				t.Fatalf("%s: %v", query, err)
+			}
+		}
+	}
+	first := list[0].dial(t)
+	count(first, "SELECT count(*) FROM walle.nodes WHERE cluster_version >= 6", 3)
+	run(first, "CREATE STREAM orders WITH (members = '{n2}', retention = '1d')")
+	running[0].terminate()
+	running[3] = list[3].launch(t, "--join", list[1].peer)
+	list[3].wantServing(running[3])
+	late := list[3].dial(t)
+	run(late, "ALTER STREAM orders RESET (retention)", "ALTER STREAM orders SET (members = '{n4}')")
+	count(late, "SELECT count(*) FROM walle.changes WHERE stream = 'orders'", 0)
+	run(late, "CLAIM STREAM orders", "INSERT INTO orders (data) VALUES ('a'), ('b')", "RELEASE STREAM orders")
+	var id string
+	if err := late.QueryRow(t.Context(), "SELECT node_id FROM walle.nodes WHERE name = 'n4'").Scan(&id); err != nil {
+		t.Fatal(err)
+	}
+	running[1].kill()
+	running[2].kill()
+	running[3].terminate()
+
+	keep := "n4=" + id + "@" + list[3].peer
+	launch(t, "recover", "--data", list[3].data).wantExit(exitOK, "--keep "+keep)
+	recovers := func(more ...string) *process {
+		return launch(t, append([]string{"recover", "--data", list[0].data, "--lost", "n2,n3"}, more...)...)
+	}
+	recovers("--keep", "n4").wantExit(exitRefused, "NAME=IDENTITY@HOST:PORT")
+	recovers("--keep", keep, "--yes").wantExit(exitOK, "is kept: n1, n4.", `ALTER STREAM "orders" SET (retention = '86400000ms');`)
+	list[0].wantServing(list[0].launch(t))
+	list[3].wantServing(list[3].launch(t))
+	first = list[0].dial(t)
+	count(first, "SELECT count(*) FROM orders", 2)
+	count(first, "SELECT count(*) FROM walle.streams WHERE retention_ms IS NULL", 1)
 }

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/replication"
+)
+
+// The catalog that is recovered may be old. What it has missed must not cost entries: a node that has joined since
+// may have the only copies, and a retention may have been raised.
+
+// keepFlag returns the value of --keep for this node.
+func (r *recovery) keepFlag() string {
+	self, _ := r.catalog.NodeByID(r.self.ID)
+	return fmt.Sprintf("%s=%016x@%s", r.self.Name, uint64(r.self.ID), cmp.Or(self.PeerAddr, "HOST:PORT"))
+}
+
+var keepValue = regexp.MustCompile(`^([^=]+)=([0-9a-f]{16})@(.+)$`)
+
+// findJoined returns those nodes of --keep that the catalog does not know.
+func (r *recovery) findJoined(lost []replication.NodeID) (joined []catalog.Node, err error) {
+	for _, value := range r.keep {
+		parts := keepValue.FindStringSubmatch(value)
+		if parts == nil || checkAddr(parts[3]) != nil {
+			return nil, fmt.Errorf("--keep %s: give NAME=IDENTITY@HOST:PORT, as walle recover prints it on that node, with the node's --peer address", value)
+		}
+		id, _ := strconv.ParseUint(parts[2], 16, 64) // 16 hexadecimal digits
+		n := catalog.Node{ID: replication.NodeID(id), Name: parts[1], PeerAddr: parts[3]}
+		namesake, taken := r.catalog.Node(n.Name)
+		switch {
+		case slices.Contains(lost, n.ID) || r.catalog.HasLeft(n.ID):
+			return nil, fmt.Errorf("--keep %s: that node is named in --lost, or was dropped", value)
+		case taken && namesake.ID == n.ID:
+		case taken && !slices.Contains(lost, namesake.ID):
+			return nil, fmt.Errorf("--keep %s: this catalog has an earlier node %s. Add it to --lost", value, n.Name)
+		default:
+			joined = append(joined, n)
+		}
+	}
+	return joined, nil
+}
+
+// tellRetention prints the statements that restore the retention of streams, which the recovery turns off.
+func (r *recovery) tellRetention() {
+	heading := "\nRetention is turned off, because it may have been raised since. To set it again as this catalog has it:\n\n"
+	for d := range r.catalog.Streams() {
+		if age := d.Retention.Age; age > 0 {
+			fmt.Fprintf(r.out, "%s  ALTER STREAM %s SET (retention = '%dms');\n", heading, quoted(d.Name), age.Milliseconds())
+			heading = ""
+		}
+		if bytes := d.Retention.Bytes; bytes > 0 {
+			fmt.Fprintf(r.out, "%s  ALTER STREAM %s SET (retention_bytes = %d);\n", heading, quoted(d.Name), bytes)
+			heading = ""
+		}
+	}
+}

@@ -81,6 +81,9 @@ func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Su
 	if e.Moved(id) > s.Config.Number { // this node may be a member again, and the copy its replica
 		return false, nil
 	}
+	if !slices.EqualFunc(e.spare(id, s.Config), copies, func(a, b node.Copy) bool { return a.Key == b.Key }) { // a void copy has moved, and a replica has its key
+		return false, nil
+	}
 	return true, e.erase(id, copied, node.ReasonCopied)
 }
 

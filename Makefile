@@ -26,7 +26,7 @@ nemesis:
 explore:
 	go run ./tools/explore
 
-# Whole nodes in simulated time, with changes of names and crashes of all: a quarter of an hour.
+# Whole nodes in simulated time, with changes of names and crashes of all: about 50 ms a seed.
 SEEDS ?= 1..100000
 nodes:
 	go test -v -timeout 0 ./catalog/sim -args -seeds $(SEEDS)

@@ -2,14 +2,12 @@ package catalog
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -184,55 +182,6 @@ func (m *mover) findPoint(ctx context.Context, seen *progress, d Desc) bool {
 	return seen.served
 }
 
-// finish does what is left once a term has served among the new members alone, and reports whether that is done.
-func (m *mover) finish(ctx context.Context, seen *progress, d Desc, reports map[replication.NodeID]replication.Report) (done bool) {
-	c, e := m.catalog, m.catalog.cfg.Engine
-	if !d.Config.Has(c.cfg.Self.ID) && e.Leave(d.ID, d.Config) != nil {
-		return false // the node stops
-	}
-	closes := d.Handover.Open && d.Config.Has(c.cfg.Self.ID)
-	if !closes && !e.Keeps(d.ID) {
-		return true
-	}
-	if !seen.served && !m.findPoint(ctx, seen, d) {
-		return false
-	}
-	if m.ourTurn(seen, d.Config) && closes {
-		closes = !m.closeHandover(ctx, seen, d, reports)
-	}
-	settled, err := e.DeleteCopied(ctx, d.ID, engine.Successors{Config: d.Config, Point: seen.point, Replicas: d.Recovery.Replicas})
-	if err != nil && ctx.Err() == nil {
-		c.cfg.Logger.Debug("a copy that is set aside is not deleted yet", "stream", d.Name, "reason", err)
-	}
-	return settled && !closes
-}
-
-// closeHandover closes the Handover of d if all members are complete, and reports whether nothing is left to do
-// in this configuration.
-func (m *mover) closeHandover(ctx context.Context, seen *progress, d Desc, reports map[replication.NodeID]replication.Report) (done bool) {
-	switch {
-	case len(d.Config.Members) < d.Recovery.Replicas && d.Handover.Former != nil:
-		return true // those copies are needed until the stream has more members
-	case d.Config.Complete(reports, seen.point):
-		_, err := m.catalog.propose(ctx, "alter", &streamFilled{ID: d.ID, From: d.Config.Number})
-		return err == nil
-	case !leased(reports) && behind(reports, d.Config.Recovered):
-		// The others take a survivor that has missed the first claim for void, and do not let it catch up.
-		m.settle(ctx, d)
-	}
-	return false
-}
-
-// behind reports whether a replica has promised no term in a configuration, or a later one.
-func behind(reports map[replication.NodeID]replication.Report, number replication.ConfigNumber) bool {
-	for _, r := range reports {
-		if r.Config < number {
-			return true
-		}
-	}
-	return false
-}
-
 // decide proposes to let members be all members of d.
 func (m *mover) decide(ctx context.Context, d Desc, members []replication.NodeID) {
 	_, err := m.catalog.propose(ctx, "alter", &streamMoved{ID: d.ID, From: d.Config.Number, Members: members})
@@ -317,28 +266,6 @@ func (s *Snapshot) described(id replication.StreamID) (Desc, bool) {
 		return s.systemDesc(), true
 	}
 	return s.StreamByID(id)
-}
-
-// host makes this node go by d, a stream of s: it hosts a replica if it is a member. The mover sees to the rest.
-func (c *Catalog) host(s *Snapshot, d Desc) error {
-	e, self := c.cfg.Engine, c.cfg.Self.ID
-	if d.Recovery.voids(self) {
-		if err := e.Void(d.ID, d.Config.Recovered); err != nil {
-			return err
-		}
-	}
-	if d.Gathers() {
-		return e.Freeze(d.ID)
-	}
-	if d.Config.Number > 1 {
-		if err := errors.Join(e.Configure(d.ID, d.Config), e.SetSources(d.ID, s.Sources(d))); err != nil {
-			return err
-		}
-	}
-	if d.Config.Has(self) {
-		return e.Host(d.ID, d.Config)
-	}
-	return nil
 }
 
 // follow lets the mover see to a configuration that the node has adopted, if there may be something to do here. The

@@ -112,8 +112,8 @@ type (
 // AlterNode is ALTER NODE n DRAIN, CANCEL, or DISCARD COPY OF s.
 type AlterNode struct {
 	Source
-	Node  string
-	Drain bool
+	Node    string
+	Drain   bool
 	Discard string // the name of the stream
 }
 

@@ -1,0 +1,25 @@
+package catalog
+
+import "errors"
+
+// host makes this node go by d, a stream of s: it hosts a replica if it is a member. The mover sees to the rest.
+func (c *Catalog) host(s *Snapshot, d Desc) error {
+	e, self := c.cfg.Engine, c.cfg.Self.ID
+	if d.Recovery.voids(self) {
+		if err := e.Void(d.ID, d.Config.Recovered); err != nil {
+			return err
+		}
+	}
+	if d.Gathers() {
+		return e.Freeze(d.ID)
+	}
+	if d.Config.Number > 1 {
+		if err := errors.Join(e.Configure(d.ID, d.Config), e.SetSources(d.ID, s.Sources(d))); err != nil {
+			return err
+		}
+	}
+	if d.Config.Has(self) {
+		return e.Host(d.ID, d.Config)
+	}
+	return nil
+}

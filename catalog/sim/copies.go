@@ -44,15 +44,6 @@ func (w *world) checkCopies(log *catalogLog) error {
 	return nil
 }
 
-// copiesKept is checkCopies for a story.
-func (w *world) copiesKept() error {
-	log, err := w.catalogLog()
-	if err != nil {
-		return err
-	}
-	return w.checkCopies(log)
-}
-
 func stagesUntil(stages []stage, at time.Duration) []stage {
 	if i := slices.IndexFunc(stages, func(s stage) bool { return s.at > at }); i >= 0 {
 		return stages[:i]

@@ -119,7 +119,8 @@ func (o *operator) discard() {
 		s := o.session.catalog.Snapshot()
 		kept := o.session.catalog.Kept(ctx, s, nil)
 		for _, n := range s.Nodes() {
-			for _, id := range slices.Sorted(maps.Keys(kept[n.ID])) {
+			if ids := slices.Sorted(maps.Keys(kept[n.ID])); len(ids) > 0 {
+				id := ids[0]
 				w.tell("the operator discards the copy of stream %d on %s", id, n.Name)
 				w.ledger.name(w.hostOf(n.ID), id, w.now()+commandTimeout+deadTime)
 				if o.session.catalog.DiscardCopies(ctx, s, n, id) == nil {

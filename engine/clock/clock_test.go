@@ -35,7 +35,7 @@ func (m *machine) Wall() int64           { return time.Now().Add(time.Duration(m
 // wantOff fails unless the node's time of day is off by so much.
 func (m *machine) wantOff(t *testing.T, want time.Duration) {
 	t.Helper()
-	if got := time.UnixMicro(m.clock.Wall()).Sub(time.Now()); got != want {
+	if got := time.Until(time.UnixMicro(m.clock.Wall())); got != want {
 		t.Errorf("the node's time is off by %v, want %v", got, want)
 	}
 }

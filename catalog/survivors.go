@@ -28,7 +28,7 @@ func (s *Snapshot) goOn(d Desc, found remains) *streamGathered {
 	if !whole {
 		var members []replication.NodeID
 		if members, survivors = holders.choose(); members == nil { // it was never claimed, or all that had entries are lost
-			members = except(newest.Nodes(), slices.Concat(except(newest.Nodes(), s.awaited(d)), slices.Collect(maps.Keys(found))))
+			members = except(newest.Nodes(), slices.Concat(except(newest.Nodes(), s.awaited(d)), found.occupied()))
 			survivors = members
 		}
 		if members == nil { // it can only be dropped
@@ -65,6 +65,16 @@ func (found remains) newest(d Desc) replication.Configuration {
 		}
 	}
 	return newest
+}
+
+// occupied lists the nodes that have a copy in the place of the replica.
+func (found remains) occupied() (nodes []replication.NodeID) {
+	for n, copies := range found {
+		if slices.ContainsFunc(copies, func(c engine.Copy) bool { return !c.Moved }) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
 }
 
 // logs has the copies with which a stream can go on.

@@ -54,6 +54,10 @@ func TestGoOn(t *testing.T) {
 			stale: true, found: remains{1: log(first, 99, 99, 0), 5: log(again, 10, 10, 0)},
 			want: "members [n5], recovered true, former [], lost [n1 n2 n3], lacks 0",
 		},
+		"an empty member goes on beside its void copy, once that has moved": {
+			found: remains{1: {{Void: true, Moved: true, Config: first, Tail: 9}}, 2: {{Void: true, Config: first, Tail: 9}}},
+			want:  "members [n1 n3], recovered true, former [], lost [n2], lacks 3",
+		},
 		"no entry is left, and terms must not begin again": {
 			stale: true, found: remains{},
 			want: "members [n1 n2 n3], recovered true, former [], lost [], lacks 0",

@@ -76,6 +76,7 @@ func (e *Engine) localCopy(req ReadRequest) (p *node.Progress, key replication.S
 type Copy struct {
 	Stream replication.StreamID
 	Void   bool   // see node.Copy
+	Moved  bool   // it is void, and has made room for a replica
 	Damage string // why it cannot be loaded; then only Bytes is known
 	Bytes  uint64 // on the disk; 0 if that was not asked for
 
@@ -112,6 +113,7 @@ func (e *Engine) kept(id replication.StreamID) []node.Copy {
 func (e *Engine) Copies(id replication.StreamID, sizes bool) (list []Copy) {
 	for _, c := range e.kept(id) {
 		d := describe(c)
+		d.Moved = c.Key != id
 		if storage, ok := e.cfg.Storage.(sized); ok && sizes {
 			d.Bytes, _ = storage.DiskUsage(c.Key) // not known is 0
 		}

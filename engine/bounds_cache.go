@@ -76,6 +76,9 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 	limited, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	_, err := e.ReadPoint(limited, id, config)
+	if still, _ := e.freshness(id, config); !still { // a recovery has made this node forget what it knew
+		complete = false
+	}
 	switch {
 	case err == nil:
 		e.markFresh(id, links, freshFor)
@@ -108,7 +111,7 @@ func (e *Engine) freshness(id replication.StreamID, config replication.Configura
 		e.cache[id] = c
 		return true, true
 	}
-	if claim := e.claims[id]; claim != nil && claim.Valid() > 0 {
+	if claim := e.claims[id]; claim != nil && claim.Valid() > 0 && e.acked[id] != nil { // not after Forget: Bounds waits for nothing then
 		return true, true
 	}
 	now := e.cfg.Clock.Now()

@@ -58,6 +58,14 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
+// TestFoundSeeds runs seeds that have found faults: a recovery from empty members that keep void copies, and a read that
+// outlasts a recovery.
+func TestFoundSeeds(t *testing.T) {
+	for _, seed := range []uint64{29492, 31528, 31953} {
+		runSeed(t, seed, make(map[string]int))
+	}
+}
+
 // allFaults lists the faults that the default range of seeds has to use, with those tasks of the operator that have succeeded.
 func allFaults() []string {
 	all := []string{

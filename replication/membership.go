@@ -27,6 +27,9 @@ func (w *Writer) adoptConfig() {
 	if w.newer.Number <= w.cfg.Config.Number {
 		return
 	}
+	if w.phase == Claiming && w.newer.Recovered > w.cfg.Config.Recovered {
+		w.commit, w.base, w.first = 0, mark{}, 1 // an earlier round may have heard of entries and trims that are lost
+	}
 	known := w.peers
 	w.cfg.Config, w.peers = w.newer, nil
 	for _, n := range w.newer.Nodes() {

@@ -161,6 +161,8 @@ func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
 		// The old members of the system stream may be the only ones that have saved the catalog (trim.go).
 		// The new ones save it before they know the configuration.
 		m.decide(ctx, d, config.Members)
+	case ours && !leased(reports) && behind(reports, config.Recovered): // as in closeHandover
+		m.settle(ctx, d)
 	}
 	return false
 }

@@ -189,6 +189,12 @@ func (e *Engine) statuses(ctx context.Context, id replication.StreamID, config r
 // of some members. Each silent member may hold any entry. While the members change, the
 // writer may still append to the old ones alone, or to the new ones already.
 func maxAcknowledged(answers map[replication.NodeID]replication.Status, config replication.Configuration) (highest replication.EntryID) {
+	// Until a term has served after a recovery, one survivor alone may have an acknowledged entry.
+	if !config.Majority(func(n replication.NodeID) bool { return config.SinceRecovery(answers[n].Last) }) {
+		for _, s := range answers {
+			highest = max(highest, s.Flush)
+		}
+	}
 	for _, members := range [][]replication.NodeID{config.Members, config.Old} {
 		if members == nil {
 			continue

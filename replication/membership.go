@@ -46,6 +46,9 @@ func (w *Writer) adoptConfig() {
 // and programs compare it with terms that they have seen. A stream never gets 2^32 terms by claims.
 func (c Configuration) leastTerm() Term { return Term(c.Recovered) << 32 }
 
+// SinceRecovery reports whether t is a term from after the last loss of a majority, or there was none.
+func (c Configuration) SinceRecovery(t Term) bool { return t >= c.leastTerm() }
+
 // configure makes c the configuration in which this replica promises terms from now on. If a majority was
 // lost for good, a trim beyond the commit known here may have been meant for lost entries, whose ids are
 // given out again (testdata/members/trim_of_lost).

@@ -105,10 +105,28 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 	root.SetVersionTemplate("walle {{.Version}}\n")
 	root.SetFlagErrorFunc(flagError)
 	root.PersistentPreRunE = noAddressArgument
-	root.CompletionOptions.HiddenDefaultCmd = true
-	root.AddCommand(demoCommand(), startCommand(), certCommand(), sqlCommand(), nodeCommand(), recoverCommand(), load.Command(), backup.Command(version()), backup.RestoreCommand(), bench.Command(version()), verifyCommand(), versionCommand(), manCommand())
-	root.AddCommand(lead.Command(), lead.GuardCommand())
+	addGroup(root, "Try it:", demoCommand(), sqlCommand())
+	addGroup(root, "Work with streams:",
+		load.Command(),
+		lead.Command(),
+	)
+	addGroup(root, "Watch a cluster:",
+		bench.Command(version()),
+	)
+	addGroup(root, "Run a cluster:", startCommand(), nodeCommand(), certCommand())
+	addGroup(root, "Protect the data:",
+		backup.Command(version()), backup.RestoreCommand(), verifyCommand(), recoverCommand())
+	root.AddCommand(versionCommand(), manCommand(), lead.GuardCommand())
 	return root
+}
+
+// addGroup adds commands that the help lists under a title.
+func addGroup(root *cobra.Command, title string, commands ...*cobra.Command) {
+	root.AddGroup(&cobra.Group{ID: title, Title: title})
+	for _, cmd := range commands {
+		cmd.GroupID = title
+		root.AddCommand(cmd)
+	}
 }
 
 func versionCommand() *cobra.Command {

@@ -43,6 +43,7 @@ func (f *fixture) wantEntries(i int, d catalog.Desc, want ...string) {
 
 // A node that has left must keep its copy while a member is down, whatever the others have.
 func TestFormerMemberKeepsCopy(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 5)
 	d := f.placed([]string{"n1", "n2", "n3"}, "a", "b")
 	f.kill(1)
@@ -65,6 +66,7 @@ func TestFormerMemberKeepsCopy(t *testing.T) {
 // The copy of a node that was taken for lost has entries that the stream lacks. They must stay when the node becomes a member
 // again, and after a restart, until an operator discards them. A void copy without such entries goes by itself.
 func TestVoidCopyStays(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 5)
 	d := f.placed([]string{"n1", "n2", "n3"}, "known")
 	f.kill(0)
@@ -104,6 +106,7 @@ func TestVoidCopyStays(t *testing.T) {
 // A survivor of a recovery has the configuration from before it. If it ran after a restart, before its node has read the
 // catalog, it would take entries and trims from void replicas.
 func TestSurvivorStaysFrozen(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 5)
 	d := f.placed([]string{"n1", "n2", "n3"}, "a", "b")
 	f.kill(1)
@@ -156,6 +159,7 @@ func (f *fixture) readAside(i int, d catalog.Desc) (texts []string) {
 // The recovered catalog knows neither that a stream has moved, nor that another was created. The remaining node that has
 // their entries must not lose them, and until it is there, no writer may continue the old log.
 func TestRecoverOldCatalog(t *testing.T) {
+	t.Parallel()
 	f := foundedBy(t, 4, 3, 0)
 	f.join(3, 0)
 	f.placed([]string{"n1", "n2", "n3"}, "before")

@@ -178,6 +178,7 @@ func wantKind(t testing.TB, err error, kind engine.Kind) *engine.Error {
 
 // The catalog must know a node's zone, and the new one after a restart in another zone.
 func TestZones(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	for _, zone := range []string{"a", "b"} {
 		f.kill(2)
@@ -346,6 +347,7 @@ func TestOneWins(t *testing.T) {
 // The loss of a node, even of the writer of the system stream, must not prevent changes
 // for longer than its lease.
 func TestHolderDies(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	f.create(0, "before")
 	for i := range f.catalogs {
@@ -366,6 +368,7 @@ func TestHolderDies(t *testing.T) {
 
 // A change that no node can make must end with an error that says that it was not made.
 func TestNoQuorum(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	f.create(0, "a")
 	f.kill(1)

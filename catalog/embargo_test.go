@@ -14,6 +14,7 @@ import (
 // it can run: not one that was waiting already, not after the stream's lease was shortened, and not on a node that
 // has restarted. The new members get their copies meanwhile.
 func TestEmbargoAfterRecovery(t *testing.T) {
+	t.Parallel()
 	f := foundedBy(t, 5, 5, 1)
 	claim := func(ctx context.Context, node int, name string, mode engine.Mode) error {
 		_, _, err := f.catalogs[node].Claim(ctx, name, mode, func(ctx context.Context, d catalog.Desc, elected func()) (*engine.Claim, error) {

@@ -9,6 +9,7 @@ import (
 
 // Appends must not wait for new members that are lost, also when a term has served with them already.
 func TestNewMembersDie(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 6)
 	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
 	if err != nil {

@@ -31,6 +31,7 @@ func (f *fixture) catalogCopied() {
 
 // The catalog knows that a restore has begun, but not that it has ended. Its node must not abandon the stream.
 func TestRecoverMissedEndOfRestore(t *testing.T) {
+	t.Parallel()
 	f, _ := beforeLoss(t)
 	restore, err := f.catalogs[3].BeginRestore(f.ctx, catalog.CreateRequest{Name: "restored", Members: []string{"n4"}}, nil)
 	if err != nil {
@@ -55,6 +56,7 @@ func TestRecoverMissedEndOfRestore(t *testing.T) {
 // A remaining node was not stopped, and knows more changes than the recovered catalog. It has not set its replicas aside, so
 // its answer must not count as "no copy".
 func TestRecoverBesideRunningNode(t *testing.T) {
+	t.Parallel()
 	f, _ := beforeLoss(t)
 	f.refused = make(chan error, 1)
 	f.kill(0)
@@ -109,6 +111,7 @@ func (f *fixture) recoverAfterFailed(change []byte) {
 
 // The recovery must not carry out a DROP that has failed.
 func TestRecoverFailedDrop(t *testing.T) {
+	t.Parallel()
 	f, d := beforeLoss(t)
 	f.recoverAfterFailed(catalog.DropChange(d))
 	if _, ok := f.agree().Stream("s"); !ok {
@@ -119,6 +122,7 @@ func TestRecoverFailedDrop(t *testing.T) {
 
 // Nor may it carry out a CREATE that has failed: its id may belong to a later stream, whose entries would get its name.
 func TestRecoverFailedCreate(t *testing.T) {
+	t.Parallel()
 	f, d := beforeLoss(t)
 	d.Name = "failed"
 	f.recoverAfterFailed(catalog.CreateChange(d))
@@ -129,6 +133,7 @@ func TestRecoverFailedCreate(t *testing.T) {
 
 // The recovered catalog knows no stream, so none waits for n4. But n4 has one, and must not seem needless.
 func TestRecoverWithoutStreamsWaits(t *testing.T) {
+	t.Parallel()
 	f := foundedBy(t, 4, 3, 0)
 	f.join(3, 0)
 	f.catalogCopied()
@@ -160,6 +165,7 @@ func TestRecoverWithoutStreamsWaits(t *testing.T) {
 // While a remaining node has not heard of a recovery, a second one on that node would give out the ids of new streams again.
 // And a stream that seems lost may have moved there.
 func TestRecoverWaitsBeforeCreateAndDrop(t *testing.T) {
+	t.Parallel()
 	f, _ := beforeLoss(t)
 	for i := range 4 {
 		f.kill(i)

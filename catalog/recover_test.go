@@ -15,6 +15,7 @@ import (
 // A stream that has lost two of three replicas goes on with the last one. The lost ones must not count when they
 // come back, although their logs are of a greater term.
 func TestRecoverStream(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 5)
 	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
 	if err != nil {
@@ -133,6 +134,7 @@ func (f *fixture) read(i int, d catalog.Desc) (texts []string) {
 // A cluster that has lost three of its five nodes goes on with the two others. The catalog is that of
 // the node which was recovered. The other one had heard of a later change, and must forget it.
 func TestRecoverCluster(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 5)
 	kept := f.create(0, "kept")
 	f.append(0, kept, "a", "b")
@@ -182,6 +184,7 @@ func TestRecoverCluster(t *testing.T) {
 // All three nodes with the catalog are lost. The cluster goes on with what another node had saved of it. n5 knows a
 // later change, which it must forget.
 func TestRecoverWithoutCatalog(t *testing.T) {
+	t.Parallel()
 	f := foundedBy(t, 5, 3, 0)
 	if err := f.catalogs[0].SizeSystem(f.ctx, 3); err != nil {
 		t.Fatal(err)
@@ -222,6 +225,7 @@ func TestRecoverWithoutCatalog(t *testing.T) {
 
 // Only one copy of the catalog may count. A second node that was recovered by mistake must follow the first.
 func TestRecoverTwoNodes(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 5)
 	f.refused = make(chan error, 1)
 	f.create(0, "s")

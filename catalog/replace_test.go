@@ -44,6 +44,7 @@ func (f *fixture) drain(i, through int) {
 // A node must be able to join when the members of the system stream have changed, and also when all
 // founders have left the cluster, and the first entries of the system stream are trimmed.
 func TestReplaceAllNodes(t *testing.T) {
+	t.Parallel()
 	f := foundedBy(t, 7, 3, 4)
 	f.create(0, "first")
 	for old := range 3 {

@@ -89,6 +89,7 @@ func TestRestore(t *testing.T) {
 
 // A restored stream whose first change of members is taken back must not stay on one disk.
 func TestRestoreTakenBack(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	f.agree()
 	r := f.refill(0, "s", 10)

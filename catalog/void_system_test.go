@@ -11,6 +11,7 @@ import (
 // A remaining node keeps a void copy of the system stream, which is longer than the recovered one. Neither a restart
 // nor a second recovery may continue the catalog with its changes.
 func TestVoidCatalogIsNotRead(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 5)
 	copied := func() {
 		s := f.agree()

@@ -8,6 +8,7 @@ import (
 
 // A node whose disk hangs must read what the others have acknowledged, also to its own writer.
 func TestReadWithHungDisk(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 4, 0, 1, 2)
 	hang := f.mayHang(0)
 	c := f.claim(0, engine.Wait, long)
@@ -26,6 +27,7 @@ func TestReadWithHungDisk(t *testing.T) {
 // The only member that knew an entry to be committed is away, and one of the other two lacks the entry. Only a claim can
 // decide that. A node without a replica, to which the entry was acknowledged, must not wait for the member for ever.
 func TestReadOwnAppendWithoutKnownCommit(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 4, 0, 1, 2)
 	f.Nodes[1].Stop()
 	c := f.brief(3)

@@ -260,6 +260,7 @@ func TestLimits(t *testing.T) {
 // A claim must not fence a live writer unless it is forced, and the fenced writer must be
 // told.
 func TestClaimModes(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	first := f.claim(0, engine.Wait, 3*time.Second)
 	f.mustAppend(first, 3)
@@ -304,6 +305,7 @@ func TestRelease(t *testing.T) {
 // After a writer has died with its node, another can claim the stream once the lease has
 // expired, and no acknowledged entry is lost.
 func TestWriterNodeDies(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	f.mustAppend(f.brief(0), 100)
 	f.Nodes[0].Stop()
@@ -319,6 +321,7 @@ func TestWriterNodeDies(t *testing.T) {
 // Without a majority an append must be reported neither as failed nor as applied, and must
 // end within its timeout.
 func TestNoQuorum(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	c := f.claim(0, engine.Wait, long)
 	f.mustAppend(c, 10)
@@ -361,6 +364,7 @@ func TestClaimCancelled(t *testing.T) {
 // TestStamp: entries get the term and the time that the caller was told, or are not
 // appended.
 func TestStamp(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	c := f.claim(0, engine.Wait, long)
 	append1 := func(stamp engine.Stamp) engine.AppendResult {
@@ -394,6 +398,7 @@ func TestStamp(t *testing.T) {
 }
 
 func TestUnhosted(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	f.mustAppend(f.claim(0, engine.Wait, long), 10)
 	for _, n := range f.Nodes {
@@ -435,6 +440,7 @@ func TestAbsentIsNotDropped(t *testing.T) {
 
 // A quiet claim expires without appends and renewals, and stays valid with them.
 func TestRenew(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	const lease = time.Second
 	c, err := f.Nodes[0].Engine.Claim(f.ctx, engine.ClaimRequest{Stream: stream, Config: f.config, Lease: lease, Writer: "quiet", Quiet: true})

@@ -58,6 +58,7 @@ func (f *fixture) until(what string, is func() bool) {
 
 // A hung disk must show on a node that writes nothing, and to the other nodes.
 func TestIdleHungDisk(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	hang1, hang2 := f.mayHang(1), f.mayHang(2)
 	e := f.Nodes[0].Engine
@@ -81,6 +82,7 @@ func (o older) Call(ctx context.Context, to replication.NodeID, method string, b
 
 // A replica has caught up only when it has all committed entries, and a majority can confirm that.
 func TestLags(t *testing.T) {
+	t.Parallel()
 	for name, tune := range map[string]func(*engine.Config){"same release": nil, "older peers": func(c *engine.Config) { c.Peers = older{c.Peers} }} {
 		t.Run(name, func(t *testing.T) {
 			f := newFixture(t, 3)

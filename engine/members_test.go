@@ -34,6 +34,7 @@ func TestLeaveAndReturn(t *testing.T) {
 // What it says about the stream is not true any more. A reader would wait for entries that do not exist, and get
 // others than those that were appended since.
 func TestReadIgnoresVoidReplica(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 5, 0, 1, 2)
 	c := f.claim(0, engine.Wait, time.Second)
 	f.mustAppend(c, 2)

@@ -68,6 +68,7 @@ func TestDamagedReplica(t *testing.T) {
 // A stream whose only replica is damaged must not look as if it did not exist, nor as if
 // it were empty.
 func TestOnlyReplicaDamaged(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 2, 0)
 	f.mustAppend(f.brief(0), 10)
 	f.spoil(0)

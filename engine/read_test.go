@@ -83,6 +83,7 @@ func TestTrim(t *testing.T) {
 // Once a trim has returned, no read on the same node may find the trimmed entries, even if the replica here is
 // the last to drop them.
 func TestReadAfterTrim(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 4, 0, 1, 2)
 	f.mustAppend(f.claim(0, engine.Wait, long), 400)
 	for first := replication.EntryID(2); first <= 400; first++ {
@@ -337,6 +338,7 @@ func TestReadPointWithoutReplica(t *testing.T) {
 }
 
 func TestStatus(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	f.mustAppend(f.claim(0, engine.Wait, time.Minute), 10)
 	for node := range f.Nodes {
@@ -533,6 +535,7 @@ func TestReadAfterWriterDied(t *testing.T) {
 // A read must not miss entries that only one of the remaining disks has: whether they were
 // acknowledged is decided after the lease of their writer.
 func TestReadOfLastCopy(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	f.mustAppend(f.brief(0), 10)
 	f.readsAll(10, 0, 1, 2)

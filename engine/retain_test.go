@@ -83,6 +83,7 @@ func (b bloated) SeekSize(stream replication.StreamID, from, to replication.Entr
 // Entries must not be deleted because a minority overestimates their size, not even while the
 // members that know better are down.
 func TestRetainBytesByMajority(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	f.Nodes[0].Wrap = func(s node.Storage) node.Storage { return bloated{s.(*store.Store)} }
 	f.Nodes[0].Stop()
@@ -105,6 +106,7 @@ func (c aheadClock) Wall() int64 { return c.Clock.Wall() + (365 * 24 * time.Hour
 // Entries must not be deleted because the clock of a minority is wrong. Once they are old
 // for a majority, all of them go, and the next one gets the next id.
 func TestRetainAge(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	c := f.claim(2, engine.Wait, long)
 	f.mustAppend(c, 10)

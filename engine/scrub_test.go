@@ -112,6 +112,7 @@ func (f *fixture) wholeHere(i int, id replication.StreamID, n int) {
 // Damage on a disk must be found without any read of the entry, must be repaired from the
 // other members, and must not affect other streams.
 func TestScrubMendsBlock(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	f.fill(7, 300)
 	f.fill(8, 300)
@@ -139,6 +140,7 @@ func TestScrubMendsBlock(t *testing.T) {
 // The same holds for damage that the database cannot notice, because it was given wrong
 // bytes: in the data, and in the chain.
 func TestScrubMendsEntry(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 3)
 	f.fill(7, 30)
 	n2 := f.Nodes[1]

@@ -56,6 +56,7 @@ func (l *lines) waitFor(t *testing.T, text string) string {
 
 // TestAudit: the trail must have who did what, and what came of it, and no password.
 func TestAudit(t *testing.T) {
+	t.Parallel()
 	log := newLines()
 	s, ca := serveTLS(t, func(c *pgfront.Config) {
 		c.Audit, c.Logger = true, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelError}))

@@ -16,6 +16,7 @@ import (
 // TestClaimWait: a CLAIM that has to wait says what for: a writer, or a majority
 // that does not answer; and when it is given up, its error says so too.
 func TestClaimWait(t *testing.T) {
+	t.Parallel()
 	s := serve(t, 3)
 	holder := s.connect(0)
 	exec(t, holder, "CREATE STREAM s WITH (lease = '1h')", "CLAIM STREAM s WITH (writer = 'first')", "CREATE STREAM t")
@@ -48,6 +49,7 @@ func TestClaimWait(t *testing.T) {
 // TestChangeUnknown: a change whose outcome is not known is never said to have
 // been cancelled.
 func TestChangeUnknown(t *testing.T) {
+	t.Parallel()
 	for range 5 {
 		told := createWithoutQuorum(t)
 		if told.Code == "57014" {

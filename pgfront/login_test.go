@@ -39,6 +39,7 @@ func (s *served) passwordDSN(ca *certstest.CA, role, secret string) string {
 // TestLoginWithoutCatalog: a node that cannot know the roles must send clients to another one, and let the first
 // superuser see what is wrong.
 func TestLoginWithoutCatalog(t *testing.T) {
+	t.Parallel()
 	ca := certstest.New(t)
 	ca.Add(certs.Node, "n1")
 	ca.Add(certs.User, "app")

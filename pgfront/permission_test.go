@@ -81,6 +81,7 @@ var denied = map[string]string{owner: "42501 must be owner of table s", schema: 
 // TestNeeds: each statement is refused to a role that lacks what the statement needs, although it has all else, and
 // only to that one. A new statement of package sql fails this test until it has an entry.
 func TestNeeds(t *testing.T) {
+	t.Parallel()
 	for _, kind := range pgfront.StatementTypes(t, "sql") {
 		if needs[kind] == nil {
 			t.Errorf("nothing says what %s needs", kind)

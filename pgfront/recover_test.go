@@ -10,6 +10,7 @@ import (
 
 // A healthy replica must not count as lost because its node is not connected at that moment, or is slow.
 func TestRecoverWaitsForReplicas(t *testing.T) {
+	t.Parallel()
 	const recoverS, refused = "ALTER STREAM s RECOVER FROM n1", "55000 stream \"s\" has a majority of its replicas"
 	t.Run("not connected", func(t *testing.T) {
 		s := serve(t, 3, func(c *pgfront.Config) { c.Alive = func(replication.NodeID) bool { return false } })

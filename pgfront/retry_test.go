@@ -112,6 +112,7 @@ func repeatOf(i int) string {
 // by INSERT or COPY. A hundred statements that are sent at once wait for them
 // together: one after the other would take longer than the session may.
 func TestRetryInDoubt(t *testing.T) {
+	t.Parallel()
 	var cut atomic.Bool
 	s := serveTuned(t, 3, func(node int, c *engine.Config) {
 		if node == 0 {
@@ -144,6 +145,7 @@ func TestRetryInDoubt(t *testing.T) {
 // It is the same once the lease is over, and the name of the stream has to be asked
 // for: what was never sent is 57P03, what is in doubt 08007.
 func TestRetryWithoutLease(t *testing.T) {
+	t.Parallel()
 	var cut atomic.Bool
 	s := serveTuned(t, 3, func(node int, c *engine.Config) {
 		if node == 0 {
@@ -175,6 +177,7 @@ func TestRetryWithoutLease(t *testing.T) {
 
 // What RENEW shows as the tail is there for ever: an entry in doubt is not.
 func TestRenewInDoubt(t *testing.T) {
+	t.Parallel()
 	var cut atomic.Bool
 	s := serveTuned(t, 3, func(node int, c *engine.Config) {
 		if node == 0 { // its appends get lost, its heartbeats do not
@@ -213,6 +216,7 @@ func (w withoutEntries) Send(envelopes []replication.Envelope) {
 // Rows that repeat a long part of a stream are compared with it page by page, in
 // one statement and in many, also on a node that has no replica.
 func TestRetryReadsPages(t *testing.T) {
+	t.Parallel()
 	var scans atomic.Int64
 	s := serveTuned(t, 4, func(node int, c *engine.Config) {
 		if node == 3 {

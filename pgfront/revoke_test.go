@@ -112,6 +112,7 @@ func TestRevokeRunning(t *testing.T) {
 
 // TestRevokeMembership: what a role has begun under another one, as which it may not act any more, ends.
 func TestRevokeMembership(t *testing.T) {
+	t.Parallel()
 	p := servePeople(t, 1, "anna", "team")
 	boss, anna := p.as("walle", 0), p.as("anna", 0)
 	exec(t, boss, "CREATE STREAM s WITH (lease = '1s')", "CLAIM STREAM s", "INSERT INTO s VALUES ('a'), ('b'), ('c')", "RELEASE STREAM s",
@@ -132,6 +133,7 @@ func TestRevokeMembership(t *testing.T) {
 
 // TestRevokeWaiting: a CLAIM that waits ends with the right to append.
 func TestRevokeWaiting(t *testing.T) {
+	t.Parallel()
 	p := servePeople(t, 1, "anna")
 	boss, anna := p.as("walle", 0), p.as("anna", 0)
 	exec(t, boss, "CREATE STREAM s", "CLAIM STREAM s", "GRANT INSERT ON s TO anna")
@@ -147,6 +149,7 @@ func TestRevokeWaiting(t *testing.T) {
 // TestRevokeInsert: a claim ends with the right to append, and what was buffered under it is not appended. Others have
 // to wait for the lease: its client may go by valid_ms.
 func TestRevokeInsert(t *testing.T) {
+	t.Parallel()
 	p := servePeople(t, 3, "anna")
 	boss, anna := p.as("walle", 0), p.as("anna", 1)
 	exec(t, boss, "CREATE STREAM s WITH (lease = '4s')", "GRANT SELECT, INSERT ON s TO anna")

@@ -47,6 +47,7 @@ func eventually(t *testing.T, conn *pgx.Conn, want, text string) {
 // each is answered, in order; those that are acknowledged are read back, and no
 // append is acknowledged behind one that is not.
 func TestFencedInFlight(t *testing.T) {
+	t.Parallel()
 	s := serve(t, 3)
 	writer, usurper := s.connect(0), s.connect(1)
 	exec(t, writer, "CREATE STREAM s WITH (lease = '2s')", "CLAIM STREAM s")
@@ -194,6 +195,7 @@ func TestTooMany(t *testing.T) {
 // TestCancelInFlight: a client that gives up on an append hears at once that its
 // outcome is unknown, though no quorum answers.
 func TestCancelInFlight(t *testing.T) {
+	t.Parallel()
 	s := serve(t, 3)
 	conn := s.connect(0)
 	exec(t, conn, "CREATE STREAM s WITH (lease = '1h')", "CLAIM STREAM s", "INSERT INTO s (data) VALUES ('a')")

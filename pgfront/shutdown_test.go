@@ -14,6 +14,7 @@ import (
 // TestShutdown: idle sessions are told, what is in flight is answered first, and
 // streams are not given back: an idle program has not heard of it yet.
 func TestShutdown(t *testing.T) {
+	t.Parallel()
 	s := serve(t, 2)
 	idle, tailing, other := s.connect(0), s.connect(0), s.connect(1)
 	exec(t, idle, "CREATE STREAM s WITH (replicas = 2, lease = '1h')", "CLAIM STREAM s")
@@ -41,6 +42,7 @@ func TestShutdown(t *testing.T) {
 // TestStopping: a client that connects while the last statements end is sent to
 // another node.
 func TestStopping(t *testing.T) {
+	t.Parallel()
 	var cut atomic.Bool
 	s := serveTuned(t, 2, func(node int, c *engine.Config) { c.Transport = severed{c.Transport, &cut} })
 	conn, watcher := s.connect(0), s.connect(0)
@@ -93,6 +95,7 @@ func (s *served) stopping(node int, patience time.Duration) (ended chan error) {
 // TestDrain: a node that is told to stop lets statements and transactions end, and
 // does not wait for a session that waits for news.
 func TestDrain(t *testing.T) {
+	t.Parallel()
 	s := serve(t, 1)
 	writer := s.connect(0)
 	exec(t, writer, "CREATE STREAM s WITH (lease = '1h')", "CLAIM STREAM s", "BEGIN", "INSERT INTO s VALUES ('a')")
@@ -122,6 +125,7 @@ func TestDrain(t *testing.T) {
 
 // TestDrainEnds: what does not end in time is cancelled.
 func TestDrainEnds(t *testing.T) {
+	t.Parallel()
 	s := serve(t, 1)
 	idle, busy := s.connect(0), s.connect(0)
 	exec(t, idle, "BEGIN")

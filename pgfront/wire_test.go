@@ -30,6 +30,7 @@ import (
 //
 // The empty name is "". A VALUE is NULL, a word, or quoted.
 func TestWire(t *testing.T) {
+	t.Parallel()
 	s := serve(t, 1)
 	datadriven.Walk(t, "testdata/wire", func(t *testing.T, path string) {
 		w := &wireTest{addr: s.addrs[0], stream: strings.ReplaceAll(filepath.Base(path), ".", "_"), sessions: map[string]*wireSession{}}

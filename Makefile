@@ -1,5 +1,5 @@
 # The commands of the README and of CI; plain go does the rest.
-.PHONY: demo install test bench ci release nemesis explore nodes
+.PHONY: demo install test long bench ci release nemesis explore nodes
 
 # pg_query_go v5 defines strchrnul, which macOS declares itself from 15.4 on. Older versions must not get the flag.
 ifeq ($(shell uname -s),Darwin)
@@ -17,6 +17,11 @@ install:
 
 test:
 	go test ./...
+
+# The tests with all their seeds and settings, and every mutant. Run it before a release.
+long:
+	LONG_TESTS=1 go test -timeout 1h ./...
+	go run ./tools/mutants
 
 # What this machine makes of it, on a cluster of its own; ARGS='window:size=100' and the like for less.
 bench:

@@ -1,5 +1,5 @@
 // Package longtest tells tests how much time they may take. By default, go test runs a sample of each campaign, such as
-// its first seeds. With LONG_TESTS=1 in the environment, as in CI, it runs all of it.
+// its first seeds. With LONG_TESTS=1 in the environment, which make long sets, it runs all of it.
 package longtest
 
 import (

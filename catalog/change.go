@@ -37,6 +37,7 @@ type streamCreated struct {
 	Owner     rights.OID    // 0 is rights.Bootstrap
 	MaxLease  time.Duration // as in Desc
 	Schema    *Schema       // as in Desc
+	Shared    bool          // as in Desc
 }
 
 func (c *streamCreated) owner() rights.OID { return cmp.Or(c.Owner, rights.Bootstrap) }
@@ -193,6 +194,7 @@ func (c *streamCreated) encode(e *encoder) {
 	}
 	e.maxLease(c.MaxLease)
 	e.schema(c.Schema)
+	e.shared(c.Shared)
 }
 
 func (c *streamCreated) decode(d *decoder) {
@@ -210,6 +212,7 @@ func (c *streamCreated) decode(d *decoder) {
 	}
 	c.MaxLease = d.maxLease()
 	c.Schema = d.schema()
+	c.Shared = d.shared()
 }
 
 func (c *streamDropped) encode(e *encoder) {

@@ -23,6 +23,9 @@ func (c *Catalog) Claim(ctx context.Context, name string, mode engine.Mode, try 
 	}
 	d, ok, err := find(ctx, name)
 	for ok && err == nil {
+		if d.Shared {
+			return nil, d, engine.Named(invalid("A shared stream cannot be claimed.", "Append to it without a claim."), name)
+		}
 		if d, err = c.Gathered(ctx, d); err != nil {
 			break
 		}

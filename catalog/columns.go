@@ -98,10 +98,10 @@ func (c *columnsAltered) applyTo(old *Schema) (*Schema, error) {
 	if old == nil {
 		return nil, columnError(ColumnsNone, "")
 	}
-	s := &Schema{Columns: slices.Concat(old.Columns, c.Add), Key: old.Key}
+	s := &Schema{Columns: slices.Concat(old.Columns, c.Add), Key: old.Key, Version: old.Version}
 	if from, to := c.Rename.From, c.Rename.To; from != "" {
 		switch i := s.Index(from); {
-		case slices.Contains(reservedColumns, from):
+		case slices.Contains(reservedColumns, from), i >= 0 && i+1 == s.Version:
 			return nil, columnError(ColumnReserved, from)
 		case i < 0:
 			return nil, columnError(ColumnMissing, from)

@@ -31,6 +31,7 @@ type Desc struct {
 	Gathering Gathering
 	Access    rights.Access // who may do what with it
 	Schema    *Schema       // nil for a stream of bytes
+	Shared    bool          // every session may append, through package sequencer; none can claim it
 }
 
 // Node describes a node of the cluster.
@@ -50,6 +51,7 @@ type Node struct {
 // Limits of a stream's options.
 const (
 	LeaseDefault = 10 * time.Second
+	LeaseShared  = time.Second // the default of a shared stream: appends pause this long if its sequencer dies
 	LeaseMin     = 100 * time.Millisecond
 	LeaseMax     = time.Hour
 

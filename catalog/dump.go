@@ -42,6 +42,7 @@ type StreamDump struct {
 	Regions        []string           `json:",omitempty"`
 	Access         *rights.AccessDump `json:",omitempty"`
 	Schema         *Schema            `json:",omitempty"`
+	Shared         bool               `json:",omitempty"`
 }
 
 // Dump returns all that a backup needs of s, including the password verifiers. began is a time before s was read.
@@ -78,6 +79,6 @@ func (s *Snapshot) dumpStream(d *Desc) StreamDump {
 	return StreamDump{
 		Name: d.Name, ID: d.ID, Created: d.CreatedAt, Replicas: replicas, LeaseMS: d.Lease.Milliseconds(),
 		RetentionMS: d.Retention.Age.Milliseconds(), RetentionBytes: d.Retention.Bytes, Regions: d.Regions,
-		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema,
+		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared,
 	}
 }

@@ -216,6 +216,7 @@ func (f *fold) add(e *replication.Entry, c *streamCreated, id replication.Stream
 		Recovery:  Recovery{Replicas: c.Replicas},
 		Access:    f.now.rights.NewStream(owner),
 		Schema:    c.Schema,
+		Shared:    c.Shared,
 	}
 	f.put(d)
 	f.load(d, 1)

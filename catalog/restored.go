@@ -174,6 +174,9 @@ func (c *Catalog) BeginRestore(ctx context.Context, req CreateRequest, access *r
 		err = c.checkSchema(ctx, req.Schema)
 	}
 	if err == nil {
+		err = c.checkShared(ctx, req)
+	}
+	if err == nil {
 		err = c.awaitCaughtUp(ctx)
 	}
 	if err == nil {

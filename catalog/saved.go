@@ -145,6 +145,7 @@ func (e *encoder) desc(d *Desc) {
 	}
 	e.maxLease(d.MaxLease)
 	e.schema(d.Schema)
+	e.shared(d.Shared)
 }
 
 func (d *decoder) desc() *Desc {
@@ -169,5 +170,6 @@ func (d *decoder) desc() *Desc {
 	}
 	s.MaxLease = d.maxLease()
 	s.Schema = d.schema()
+	s.Shared = d.shared()
 	return s
 }

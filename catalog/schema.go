@@ -16,6 +16,9 @@ import (
 type Schema struct {
 	Columns []Column
 	Key     int `json:",omitempty"` // the position of the key column, from 1; 0 if there is no key
+	// Version is the position of the column that counts each key's entries, from 1. Only a shared stream with a key
+	// has one. Its fields have eight bytes, big endian.
+	Version int `json:",omitempty"`
 }
 
 // Column is a declared column. The catalog does not interpret types or values.
@@ -48,6 +51,14 @@ func (s *Schema) KeyIndex() (n int, ok bool) {
 	return s.Key - 1, true
 }
 
+// VersionIndex returns the index of the version in Columns; ok is false if there is none.
+func (s *Schema) VersionIndex() (n int, ok bool) {
+	if s == nil || s.Version == 0 {
+		return 0, false
+	}
+	return s.Version - 1, true
+}
+
 // Index returns the index of a column, or -1.
 func (s *Schema) Index(name string) int {
 	if s == nil {
@@ -68,7 +79,7 @@ func (s *Schema) Extends(old *Schema) bool {
 	if s == nil || old == nil {
 		return s == old
 	}
-	return s.Key == old.Key && len(s.Columns) >= len(old.Columns) &&
+	return s.Key == old.Key && s.Version == old.Version && len(s.Columns) >= len(old.Columns) &&
 		slices.EqualFunc(s.Columns[:len(old.Columns)], old.Columns, storedAlike)
 }
 
@@ -118,6 +129,9 @@ func (s *Schema) check() error {
 		return columnError(ColumnsTooMany, "")
 	case s.Key < 0 || s.Key > len(s.Columns) || s.Key > 0 && s.Columns[s.Key-1].Tag != 0:
 		return invalid("The key is not one of the columns that the stream was created with.", "")
+	case s.Version < 0 || s.Version > len(s.Columns),
+		s.Version > 0 && (s.Version == s.Key || s.Columns[s.Version-1].Tag != 0):
+		return invalid("The version is not a column of its own that the stream was created with.", "")
 	}
 	seen, defaults := make(map[string]bool), 0
 	for _, c := range s.Columns {
@@ -145,6 +159,7 @@ func (e *encoder) schema(s *Schema) {
 	if e.bool(s != nil); s != nil {
 		e.columns(s.Columns)
 		e.uvarint(uint64(s.Key))
+		e.uvarint(uint64(s.Version))
 	}
 }
 
@@ -152,8 +167,8 @@ func (d *decoder) schema() *Schema {
 	if d.as < VersionCopies || d.byte() == 0 {
 		return nil
 	}
-	s := &Schema{Columns: d.columns(), Key: int(d.uvarint())}
-	d.bad = d.bad || s.Key < 0 || s.Key > len(s.Columns)
+	s := &Schema{Columns: d.columns(), Key: int(d.uvarint()), Version: int(d.uvarint())}
+	d.bad = d.bad || min(s.Key, s.Version) < 0 || max(s.Key, s.Version) > len(s.Columns)
 	return s
 }
 

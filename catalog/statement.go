@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,12 +21,13 @@ type CreateRequest struct {
 	IfNotExists bool
 	Replicas    int           // 0: as many as Members has; without Members three, or as many as there are nodes
 	Members     []string      // names of nodes; nil lets the catalog choose
-	Lease       time.Duration // 0: LeaseDefault
+	Lease       time.Duration // 0: LeaseDefault, or LeaseShared
 	MaxLease    time.Duration // 0 or NoLimit: LeaseMax
 	Retention   Retention
 	Regions     []string   // where the replicas may be; none: everywhere
 	Owner       rights.OID // 0 is rights.Bootstrap
 	Schema      *Schema    // nil for a stream of bytes
+	Shared      bool       // as in Desc; with a key, Schema must have a Version
 }
 
 // CreateStream creates a stream, and returns once this node's Snapshot has it. With
@@ -42,6 +44,9 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 	}
 	if err == nil {
 		err = c.checkSchema(ctx, req.Schema)
+	}
+	if err == nil {
+		err = c.checkShared(ctx, req)
 	}
 	if err == nil && len(req.Regions) > 0 {
 		err = c.requires(ctx, VersionPlacement, "A region")
@@ -273,9 +278,9 @@ func newStream(s *Snapshot, req CreateRequest, v view) (*streamCreated, error) {
 	if err := checkName(req.Name); err != nil {
 		return nil, err
 	}
-	lease := req.Lease
-	if lease == 0 {
-		lease = LeaseDefault
+	lease := cmp.Or(req.Lease, LeaseDefault)
+	if req.Shared {
+		lease = cmp.Or(req.Lease, LeaseShared)
 	}
 	if err := checkLease(lease); err != nil {
 		return nil, err
@@ -285,7 +290,8 @@ func newStream(s *Snapshot, req CreateRequest, v view) (*streamCreated, error) {
 		return nil, err
 	}
 	ch := &streamCreated{Name: req.Name, Members: members, Lease: lease, MaxLease: req.MaxLease,
-		Retention: req.Retention, Pinned: req.Members != nil, Regions: req.Regions, Owner: req.Owner, Schema: req.Schema}
+		Retention: req.Retention, Pinned: req.Members != nil, Regions: req.Regions, Owner: req.Owner,
+		Schema: req.Schema, Shared: req.Shared}
 	if req.Members == nil && req.Replicas == 0 && len(members) < replicasDefault {
 		ch.Replicas = replicasDefault
 	}

@@ -9,10 +9,11 @@ import (
 )
 
 // Pages start small, for a reader that wants one entry. They grow to a size at which the
-// cost of opening an iterator is small beside that of reading the entries.
+// cost of opening an iterator is small beside that of reading the entries, and at which they
+// still fit into a processor's cache.
 const (
 	firstPageBytes = 16 << 10
-	maxPageBytes   = 1 << 20
+	maxPageBytes   = 256 << 10
 	// maxFollowPageBytes is the limit for a read that follows: a node may have thousands of
 	// them, and each keeps its page while it waits.
 	maxFollowPageBytes = 128 << 10

@@ -39,18 +39,47 @@ func (b *Batch) own() {
 }
 
 // AddPack appends copies of the entries behind the scan's current one, as long as they are in its pack and b is smaller
-// than size. That takes half of the time that Next takes for them.
+// than size. That takes half of the time that Next takes for them. A pack that the scan reads from end to end is not
+// cut at size.
 func (s *scanner) AddPack(b *Batch, size int) {
-	c, step := s.cursor, replication.EntryID(1)
+	c, start, end, step := s.cursor, s.cursor.pack.first(), s.cursor.pack.last, replication.EntryID(1)
 	if s.descending {
-		step = -step
+		start, end, step = end, start, -step
 	}
-	for id := c.entry.ID + step; c.err == nil && c.covers(id) && b.Size() < size; id += step {
-		if c.decode(b.next(), id) {
-			b.own()
-			c.entry.ID = id
-		} else {
-			b.Entries = b.Entries[:len(b.Entries)-1]
-		}
+	if !c.noData && c.entry.ID == start && start != end && c.covers(end) {
+		c.addWholePack(b, step)
+		return
 	}
+	for b.Size() < size && c.addNext(b, step) {
+		b.own()
+	}
+}
+
+// addWholePack copies the pack at once, and compares the checksums of its entries unless it is known to be intact.
+func (c *cursor) addWholePack(b *Batch, step replication.EntryID) {
+	stored, start := c.pack.body, len(b.data)
+	b.data = append(b.data, stored...)
+	c.pack.body = b.data[start:]
+	hash := c.pack.hash()
+	c.intact = c.store.intact.has(hash)
+	for c.addNext(b, step) {
+	}
+	if c.err == nil {
+		c.store.intact.add(hash)
+	}
+	c.pack.body, c.intact = stored, false
+}
+
+// addNext appends the pack's next entry within the range, if there is one. Its data point into the pack.
+func (c *cursor) addNext(b *Batch, step replication.EntryID) bool {
+	id := c.entry.ID + step
+	if c.err != nil || !c.covers(id) {
+		return false
+	}
+	if !c.decode(b.next(), id) {
+		b.Entries = b.Entries[:len(b.Entries)-1]
+		return false
+	}
+	c.entry.ID = id
+	return true
 }

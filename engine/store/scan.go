@@ -19,6 +19,7 @@ type cursor struct {
 	from   replication.EntryID
 	to     replication.EntryID
 	noData bool
+	intact bool // the entries of pack need no check: see intactPacks
 	it     *pebble.Iterator
 	pack   pack              // the pack that contains entry
 	entry  replication.Entry // the current entry; Data are valid until the next move
@@ -143,7 +144,7 @@ func (c *cursor) decode(e *replication.Entry, id replication.EntryID) bool {
 	}
 	if err == nil && c.noData {
 		e.Data = nil
-	} else if err == nil {
+	} else if err == nil && !c.intact {
 		err = e.Check()
 	}
 	if err != nil {

@@ -29,6 +29,7 @@ type Store struct {
 	users     users
 	trims     trims
 	damaged   damagedTables
+	intact    *intactPacks
 	disk      vfs.FS          // the file system that Pebble uses
 	options   *pebble.Options // of db
 	space     space
@@ -57,7 +58,7 @@ func Open(config Config) (*Store, error) {
 		return nil, err
 	}
 	s := &Store{config: config, dir: dir, failure: &failure{notify: config.OnFatal}, backoff: newCompactionBackoff(config.Logger), extents: make(extents), values: make(map[replication.StreamID]*lastValues)}
-	s.space.reserve = reserveOf(config)
+	s.space.reserve, s.intact = reserveOf(config), new(intactPacks)
 	if config.MemTableBytes == 0 {
 		s.config.MemTableBytes = memTableBytes(s.space.reserve)
 	}

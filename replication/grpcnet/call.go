@@ -100,7 +100,7 @@ func (n *Net) ask(ctx context.Context, to replication.NodeID, method string, req
 	if p == nil {
 		return nil, fmt.Errorf("%w: no such peer", ErrNotSent)
 	}
-	conn, err := p.callConn(n)
+	conn, err := p.conn(n, &p.calls, askWindow)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}

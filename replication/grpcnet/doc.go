@@ -13,7 +13,7 @@
 //
 // The node with the smaller id dials. If a lane stays down, the other one dials too: it may
 // have moved. A new stream replaces the one before, so there is one of each. Scans and calls
-// use a third connection, which the calling node dials when it needs it.
+// use a third connection, which the calling node dials when it needs it, and pipes a fourth.
 //
 //	Send -> queue (bounded) -> writer goroutine -> frame -> stream -> reader -> Deliver
 //

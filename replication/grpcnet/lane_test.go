@@ -127,7 +127,7 @@ func TestSilentPeer(t *testing.T) {
 	b.SetPeers([]Peer{a.asPeer()})
 	a.await(t, "connected", func(s PeerStatus) bool { return s.Connected })
 	b.await(t, "connected", func(s PeerStatus) bool { return s.Connected })
-	conn, err := a.peer(2).callConn(a.Net)
+	conn, err := a.peer(2).conn(a.Net, &a.peer(2).calls, askWindow)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,7 +139,7 @@ func TestSilentPeer(t *testing.T) {
 		t.Errorf("reason is %q", reason)
 	}
 	b.await(t, "a is silent", down)
-	if again, err := a.peer(2).callConn(a.Net); err != nil || again == conn {
+	if again, err := a.peer(2).conn(a.Net, &a.peer(2).calls, askWindow); err != nil || again == conn {
 		t.Errorf("questions still go over the connection that is dead, %v", err)
 	}
 	wire.resume()

@@ -89,6 +89,8 @@ type Handlers struct {
 	Scan func(ctx context.Context, req node.ScanRequest, send func(*replication.Entry) error) error
 	// Call answers a Call of another node.
 	Call func(ctx context.Context, from replication.NodeID, method string, body []byte) ([]byte, error)
+	// Pipe serves a Pipe of another node, which breaks when it returns.
+	Pipe func(from replication.NodeID, p Pipe)
 	// Hello answers a Hello of any node, even of another cluster.
 	Hello func(context.Context, Hello) (Hello, error)
 }
@@ -103,6 +105,9 @@ func (h Handlers) withDefaults() Handlers {
 	}
 	if h.Call == nil {
 		h.Call = func(context.Context, replication.NodeID, string, []byte) ([]byte, error) { return nil, refused }
+	}
+	if h.Pipe == nil {
+		h.Pipe = func(replication.NodeID, Pipe) {}
 	}
 	if h.Hello == nil {
 		h.Hello = func(context.Context, Hello) (Hello, error) { return Hello{}, refused }
@@ -336,7 +341,7 @@ func (n *Net) newServer() *grpc.Server {
 		grpc.ForceServerCodecV2(n.codec),
 		grpc.MaxRecvMsgSize(maxFrame), grpc.MaxSendMsgSize(maxFrame),
 		grpc.MaxHeaderListSize(64<<10),
-		grpc.MaxConcurrentStreams(1000),
+		grpc.MaxConcurrentStreams(100_000), // a peer has a pipe for each shared stream that it uses
 		grpc.StaticStreamWindowSize(laneWindow), grpc.StaticConnWindowSize(connWindow),
 		grpc.ReadBufferSize(ioBuffer), grpc.WriteBufferSize(ioBuffer),
 		grpc.ConnectionTimeout(n.cfg.OpenTimeout),

@@ -50,6 +50,7 @@ type peer struct {
 	mu      sync.Mutex // guards what follows
 	address address
 	calls   *grpc.ClientConn // for scans and calls, made when first needed
+	pipes   *grpc.ClientConn // likewise for pipes, so that no scan delays them
 }
 
 func (n *Net) newPeer(info Peer) *peer {
@@ -73,7 +74,7 @@ func (p *peer) end(why error) {
 	p.closeCalls()
 }
 
-// closeCalls closes the connection for scans and calls; the next one dials again. The live lane
+// closeCalls closes the connections for scans, calls and pipes; the next one dials again. The live lane
 // calls it when the peer has been silent. After lost packets, TCP stays silent for as long
 // again, even when the network works again.
 func (p *peer) closeCalls() {
@@ -83,10 +84,12 @@ func (p *peer) closeCalls() {
 }
 
 func (p *peer) closeCallsLocked() {
-	if p.calls != nil {
-		p.calls.Close()
-		p.calls = nil
+	for _, conn := range []*grpc.ClientConn{p.calls, p.pipes} {
+		if conn != nil {
+			conn.Close()
+		}
 	}
+	p.calls, p.pipes = nil, nil
 }
 
 // send queues e for the peer.
@@ -98,21 +101,21 @@ func (p *peer) send(e *replication.Envelope) {
 	p.live.queue.put(e)
 }
 
-// callConn returns the connection for scans and calls.
-func (p *peer) callConn(n *Net) (*grpc.ClientConn, error) {
+// conn returns the connection in slot, which is calls or pipes.
+func (p *peer) conn(n *Net, slot **grpc.ClientConn, window int32) (*grpc.ClientConn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if err := context.Cause(p.ctx); err != nil {
 		return nil, err
 	}
-	if p.calls == nil {
-		conn, err := n.newConn(p.address.addr, askWindow, p.dial)
+	if *slot == nil {
+		conn, err := n.newConn(p.address.addr, window, p.dial)
 		if err != nil {
 			return nil, err
 		}
-		p.calls = conn
+		*slot = conn
 	}
-	return p.calls, nil
+	return *slot, nil
 }
 
 func (p *peer) status() PeerStatus {

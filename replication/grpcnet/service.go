@@ -10,6 +10,7 @@ const (
 	methodBulk  = "/" + serviceName + "/Bulk"
 	methodScan  = "/" + serviceName + "/Scan"
 	methodCall  = "/" + serviceName + "/Call"
+	methodPipe  = "/" + serviceName + "/Pipe"
 	methodHello = "/" + serviceName + "/Hello"
 )
 
@@ -27,6 +28,7 @@ func service() *grpc.ServiceDesc {
 		method("Bulk", (*Net).serveBulk),
 		method("Scan", (*Net).serveScan),
 		method("Call", (*Net).serveCall),
+		method("Pipe", (*Net).servePipe),
 		method("Hello", (*Net).serveHello),
 	}}
 }

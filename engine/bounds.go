@@ -38,6 +38,20 @@ func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config rep
 func (e *Engine) acknowledgedBy(id replication.StreamID) *atomic.Uint64 {
 	e.mu.Lock()
 	defer e.mu.Unlock()
+	return e.acknowledgedByLocked(id)
+}
+
+// Acknowledge makes Bounds include an entry that a claim on another node has committed for a session of this one.
+// recovered is that of the claim's configuration: after a later recovery the entry may be gone.
+func (e *Engine) Acknowledge(id replication.StreamID, recovered replication.ConfigNumber, entry replication.EntryID) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if e.moved[id].Recovered <= recovered {
+		raise(e.acknowledgedByLocked(id), entry)
+	}
+}
+
+func (e *Engine) acknowledgedByLocked(id replication.StreamID) *atomic.Uint64 {
 	last := e.acked[id]
 	if last == nil {
 		last = new(atomic.Uint64)

@@ -185,7 +185,7 @@ func (c *Claim) Err() error {
 // answered. If Append returns an error, nothing was started and done is not called.
 // Otherwise done is called once, in the order of the appends, and must not block.
 func (c *Claim) Append(ctx context.Context, req AppendRequest, done func(AppendResult)) error {
-	if err := c.check(req); err != nil {
+	if err := c.engine.CheckGroup(c.stream, req.Payloads); err != nil {
 		return err
 	}
 	for {
@@ -225,21 +225,20 @@ func await(ctx context.Context, done <-chan struct{}) error {
 	}
 }
 
-// check returns an error if req is empty or over a limit.
-func (c *Claim) check(req AppendRequest) error {
-	e := c.engine
+// CheckGroup returns an error if a group for a stream is empty or over a limit.
+func (e *Engine) CheckGroup(id replication.StreamID, payloads [][]byte) error {
 	bytes := 0
-	for _, p := range req.Payloads {
+	for _, p := range payloads {
 		bytes += len(p)
 	}
-	switch n := len(req.Payloads); {
+	switch n := len(payloads); {
 	case n == 0:
-		return &Error{Op: "append", Stream: c.stream, Kind: KindInvalid, Detail: "A group has at least one entry."}
+		return &Error{Op: "append", Stream: id, Kind: KindInvalid, Detail: "A group has at least one entry."}
 	case n > e.cfg.GroupEntries:
-		return &Error{Op: "append", Stream: c.stream, Kind: KindTooLarge,
+		return &Error{Op: "append", Stream: id, Kind: KindTooLarge,
 			Detail: fmt.Sprintf("The group has %d entries; at most %d are allowed.", n, e.cfg.GroupEntries)}
 	case bytes > e.cfg.GroupBytes:
-		return &Error{Op: "append", Stream: c.stream, Kind: KindTooLarge,
+		return &Error{Op: "append", Stream: id, Kind: KindTooLarge,
 			Detail: fmt.Sprintf("The group has %d bytes; at most %d are allowed.", bytes, e.cfg.GroupBytes)}
 	}
 	return nil

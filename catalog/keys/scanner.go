@@ -35,12 +35,21 @@ func (x *Index) Read(ctx context.Context, req Request) (engine.Scanner, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := x.newScanner(req, span{cmp.Or(req.From, bounds.First), min(bounds.Commit, cmp.Or(req.To, bounds.Commit))})
-	s.commit = bounds.Commit
-	if s.rest.low < bounds.First && !s.rest.empty() {
+	if asked := req.within(bounds); asked.low < bounds.First && !asked.empty() {
 		return nil, &engine.Error{Op: "read", Stream: req.Stream, Kind: engine.KindTrimmed, First: bounds.First}
 	}
-	return s, nil
+	return x.ReadWithin(req, bounds), nil
+}
+
+// ReadWithin is Read for a caller that knows the stream's bounds.
+func (x *Index) ReadWithin(req Request, bounds engine.Bounds) engine.Scanner {
+	s := x.newScanner(req, req.within(bounds))
+	s.commit = bounds.Commit
+	return s
+}
+
+func (r *Request) within(b engine.Bounds) span {
+	return span{cmp.Or(r.From, b.First), min(b.Commit, cmp.Or(r.To, b.Commit))}
 }
 
 // scanner decides part after part of the committed entries. For each it has candidates from the index, scans it, or

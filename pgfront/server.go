@@ -26,6 +26,7 @@ import (
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // Config is what a server is made of. Catalog, Engine, Peers, Node and Version are
@@ -34,8 +35,10 @@ type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
 	Keys    *keys.Index // nil: look-ups by key scan
-	Node    string      // this node's name
-	Version string      // of this program
+	// Sequencer appends to shared streams.
+	Sequencer *sequencer.Service
+	Node      string // this node's name
+	Version   string // of this program
 
 	// Certificates are for TLS. Nil: clients connect without TLS, and the node believes what they say of themselves.
 	Certificates *certs.Directory

@@ -23,6 +23,7 @@ import (
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // server is one node. Its parts are opened in the order of the fields, and closed in
@@ -49,6 +50,7 @@ type server struct {
 	catalog      *catalog.Catalog
 	keyFiles     *segment.Cache
 	keys         *keys.Index
+	sequencer    *sequencer.Service
 	sql          *sqlServer
 	http         *httpServer
 
@@ -58,10 +60,11 @@ type server struct {
 }
 
 type running struct {
-	engine   *engine.Engine
-	catalog  *catalog.Catalog
-	keys     *keys.Index
-	activity *activity.Cluster // nil until the node serves clients
+	engine    *engine.Engine
+	catalog   *catalog.Catalog
+	keys      *keys.Index
+	sequencer *sequencer.Service
+	activity  *activity.Cluster // nil until the node serves clients
 }
 
 func newServer(cfg Config, log *slog.Logger) *server {
@@ -104,6 +107,7 @@ func (s *server) close() error {
 		s.peers.close()
 	}
 	if s.keys != nil {
+		s.sequencer.Close()
 		s.keys.Close()
 		s.keyFiles.Close()
 	}
@@ -234,7 +238,7 @@ func (s *server) listen(context.Context) (err error) {
 	s.net, s.self = n, n.Self()
 	s.formation.addr = s.self.Addr
 	s.incarnations.keep(n)
-	n.Serve(grpcnet.Handlers{Deliver: s.deliver, Scan: s.serveScan, Call: s.serveCall, Hello: s.serveHello})
+	n.Serve(grpcnet.Handlers{Deliver: s.deliver, Scan: s.serveScan, Call: s.serveCall, Pipe: s.servePipe, Hello: s.serveHello})
 	return nil
 }
 
@@ -276,7 +280,10 @@ func (s *server) openCatalog(context.Context) error {
 	s.catalog = c
 	s.keyFiles = segment.NewCache(segment.Disk(filepath.Join(s.cfg.Data, "keys")))
 	s.keys = keys.Open(keys.Config{Self: s.self.ID, Engine: s.engine, Storage: s.store, Dir: s.keyFiles, Logger: s.log}, c)
-	s.running.Store(&running{engine: s.engine, catalog: c, keys: s.keys})
+	s.sequencer = sequencer.Open(sequencer.Config{
+		Self: s.self.ID, Engine: s.engine, Catalog: c, Keys: s.keys, Peers: s.net, Random: rand.Uint64, Logger: s.log,
+	})
+	s.running.Store(&running{engine: s.engine, catalog: c, keys: s.keys, sequencer: s.sequencer})
 	s.peers.keep(c, s.leave)
 	return nil
 }
@@ -310,6 +317,12 @@ func (s *server) serveScan(ctx context.Context, req node.ScanRequest, send func(
 		return errStarting
 	}
 	return r.engine.ServeScan(ctx, req, send)
+}
+
+func (s *server) servePipe(from replication.NodeID, p grpcnet.Pipe) {
+	if r := s.running.Load(); r != nil && r.sequencer != nil {
+		r.sequencer.Serve(from, p)
+	}
 }
 
 func (s *server) serveCall(ctx context.Context, _ replication.NodeID, method string, body []byte) ([]byte, error) {

@@ -45,7 +45,8 @@ func (s *server) serveSQL(context.Context) error {
 		return err
 	}
 	front, err := pgfront.New(pgfront.Config{
-		Catalog: s.catalog, Engine: s.engine, Keys: s.keys, Peers: s.net, Node: s.self.Name, Version: s.cfg.Version, Logger: s.log,
+		Catalog: s.catalog, Engine: s.engine, Keys: s.keys, Sequencer: s.sequencer, Peers: s.net,
+		Node: s.self.Name, Version: s.cfg.Version, Logger: s.log,
 		Certificates: s.certificates(), Audit: s.cfg.Audit, AcceptInsecure: s.cfg.AcceptInsecure,
 		MaxConnections: s.files.connections, Reserved: reservedConnections,
 		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: int64(s.cfg.Queries), Alive: s.reaches, Temp: temp,
@@ -54,7 +55,7 @@ func (s *server) serveSQL(context.Context) error {
 		return err
 	}
 	s.sql.front = front
-	s.running.Store(&running{engine: s.engine, catalog: s.catalog, keys: s.keys, activity: front.Activity()})
+	s.running.Store(&running{engine: s.engine, catalog: s.catalog, keys: s.keys, sequencer: s.sequencer, activity: front.Activity()})
 	s.sql.running.Go(func() {
 		if err := front.Serve(s.sql.listener); err != nil {
 			s.die(err)

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// layers go from the right to the left of: cmd -> server -> pgfront -> catalog -> engine -> replication -> certs -> internal.
-var layers = []string{"internal", "certs", "replication", "engine", "catalog", "pgfront", "server", "cmd"}
+// layers go from the right to the left of: cmd -> server -> pgfront -> sequencer -> catalog -> engine -> replication -> certs -> internal.
+var layers = []string{"internal", "certs", "replication", "engine", "catalog", "sequencer", "pgfront", "server", "cmd"}
 
 // forTests are the packages beside the layers that the product's tests may import.
 var forTests = []string{"sqltests", "sqltests/installed", "tools/fuzztest", "tools/longtest"}
@@ -43,6 +43,7 @@ func TestImportDirection(t *testing.T) {
 			}
 			to := layer(own)
 			switch {
+			case f.dir() == "catalog/sim" && to < layer("pgfront") && to >= 0: // it runs all of a node below SQL
 			case from >= 0 && to > from:
 				t.Errorf("%s imports %s: imports go %s", f.name, p, strings.Join(layers, " <- "))
 			case under(f.dir(), "cmd") && under(own, "client"):

@@ -1,0 +1,55 @@
+package sequencer
+
+import "github.com/walle-log/walle/replication"
+
+// latest is the newest entry of a key, committed or in flight. It is zero if the key has none.
+type latest struct {
+	version int64
+	entry   replication.EntryID
+}
+
+// cache remembers the latest entries of the keys that were used recently. It has every key with an entry above its
+// horizon. So the latest entry of any other key is committed, and old enough to be in the index.
+//
+// It has two generations, and forgets the older one as a whole.
+//
+//	entries   1 ............... horizon ........... turned ........... next
+//	          <----- index ----->       <-- older -->      <-- recent -->
+type cache struct {
+	recent, older map[string]*latest
+	bytes         int // of recent
+	horizon       replication.EntryID
+	turned        replication.EntryID // the last entry when recent was begun
+}
+
+// keyOverhead is about what a key costs in addition to its bytes.
+const keyOverhead = 80
+
+// newCache returns the cache of a log whose entries up to tail are committed.
+func newCache(tail replication.EntryID) cache {
+	return cache{recent: make(map[string]*latest), horizon: tail, turned: tail}
+}
+
+// get returns the record of a key, which stays in the cache at least until the second turn from now. If known is
+// false, the record is new, and the caller has to fill it in.
+func (c *cache) get(key []byte) (l *latest, known bool) {
+	if l := c.recent[string(key)]; l != nil {
+		return l, true
+	}
+	if l, known = c.older[string(key)]; !known {
+		l = new(latest)
+	}
+	c.recent[string(key)] = l
+	c.bytes += len(key) + keyOverhead
+	return l, known
+}
+
+// turn begins a new generation if the recent one has used up its half of limit. That waits while the older one has
+// entries in flight, which no look-up would find.
+func (c *cache) turn(limit int, commit, tail replication.EntryID) {
+	if c.bytes <= limit/2 || c.turned > commit {
+		return
+	}
+	c.older, c.recent, c.bytes = c.recent, make(map[string]*latest), 0
+	c.horizon, c.turned = c.turned, tail
+}

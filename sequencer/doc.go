@@ -1,0 +1,39 @@
+// Package sequencer lets every session on every node append to a shared stream.
+//
+// A stream has one writer, and a shared stream is no exception: one member holds its claim on behalf of all sessions.
+// That is the stream's sequencer. It puts the requests of all nodes into one order, assigns and checks versions, and
+// appends. It decides before it appends, so the log has only what was accepted.
+//
+//	any node                                  the member with the claim
+//
+//	Session ─┐                                      ┌─► versions ─► catalog/keys
+//	Session ─┼─► sender ═══ pipe ═══► inlet ─┬─► sequencer ─► engine.Claim
+//	Session ─┘      ▲                 inlet ─┘                     │
+//	                └═══════════ answers ◄═══════ flight ◄─────────┘
+//
+// The rules, which docs/internals/sequencer.md explains:
+//
+//	S1  A decision sees the log up to the claim's tail, and the appends in flight. Its answer leaves when all of that
+//	    is committed.
+//	S2  A node has one pipe to a stream at a time. The sequencer takes a prefix of each pipe, and ends a node's older
+//	    pipe before it serves a newer one.
+//	S3  A request that may have been taken is never sent again. Without an answer its outcome is unknown.
+//	S4  A pipe that ends cleanly has answered every request that was taken. The others go into the next pipe.
+//	S5  The sequencer checks that the request's name still means the stream.
+//	S6  It decides only with a valid lease. After a gap it renews the lease, and then reads the catalog afresh.
+//	S7  After a request has failed, no request of its session that was made before Resume enters a pipe.
+//
+// Start at Session.Append, then follow a request:
+//
+//	service.go    Service: the senders and sequencers of one node
+//	session.go    what a caller sees
+//	sender.go     the requests of one node for one stream, their timeouts and their limit in bytes
+//	route.go      how a sender finds the sequencer, and notices that it is gone
+//	pipe.go       the sender's end of a pipe
+//	remote.go     pipes between nodes; wire.go has their bytes
+//	inlet.go      the sequencer's end of a pipe
+//	sequencer.go  takes batches, decides, appends
+//	lease.go      its claim, from the start to the handover
+//	flight.go     answers in order
+//	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
+package sequencer

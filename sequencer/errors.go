@@ -1,0 +1,57 @@
+package sequencer
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/walle-log/walle/engine"
+)
+
+// VersionError is the cause of an error of KindEntryExists or KindHole: a row's version is taken, or is not the next
+// one. Nothing of the request was appended.
+type VersionError struct {
+	Row     int    // its index in the request
+	Key     []byte // as it is stored
+	Given   int64
+	Current int64 // of the key, without the rows of the request; 0 if the key is unknown
+	Differs bool  // SkipSame has found other data
+}
+
+func (e *VersionError) Error() string {
+	return fmt.Sprintf("version %d was given, and the key is at version %d", e.Given, e.Current)
+}
+
+// ErrBehind is the cause of an error of KindBusy: the request was not sent, because an earlier one of its session has
+// failed. See Session.Resume.
+var ErrBehind = errors.New("an earlier append of the session has failed")
+
+// refusal returns an error of an append.
+func refusal(kind engine.Kind, detail string) *engine.Error {
+	return &engine.Error{Op: "append", Kind: kind, Detail: detail}
+}
+
+func behind() *engine.Error {
+	return &engine.Error{Op: "append", Kind: engine.KindBusy, Err: ErrBehind,
+		Detail: "An earlier append of this session has failed, so this one was not appended, to keep their order.",
+		Hint:   "Deal with the first error, then send the later appends again."}
+}
+
+// unknown returns the error of a request that may have been taken.
+func unknown(detail string) *engine.Error {
+	return &engine.Error{Op: "append", Kind: engine.KindUnknown, Detail: detail,
+		Hint: "The rows may or may not be in the stream. To retry safely, give each a key and a version, " +
+			"and use ON CONFLICT DO NOTHING."}
+}
+
+// asError returns the *engine.Error in err's chain, or one that wraps err.
+func asError(err error) *engine.Error {
+	if e, ok := errors.AsType[*engine.Error](err); ok {
+		return e
+	}
+	return &engine.Error{Op: "append", Kind: engine.KindInternal, Err: err}
+}
+
+// lasting reports whether another sequencer would fail for the same reason, so that there is no point in waiting.
+func lasting(why *engine.Error) bool {
+	return why.Kind == engine.KindDiskFull || why.Kind == engine.KindCorrupt
+}

@@ -1,0 +1,152 @@
+package sequencer
+
+import (
+	"context"
+	"sync"
+
+	"github.com/walle-log/walle/engine"
+)
+
+// decision is what a sequencer has decided about a request.
+type decision struct {
+	answer
+	inlet   *inlet
+	appends bool          // the engine has its rows, and reports their outcome
+	refusal *engine.Error // if set, the request is not taken, and the pipe ends here
+}
+
+// flight has the decisions whose answers wait for appends, in their order. A decision without an append waits for the
+// appends before it: it may rest on them (S1).
+//
+// The appends of one claim succeed up to some point, then may be unknown up to another, and the rest is refused.
+// Decisions after the first refusal get no answer, so that the end of their pipe says that they were not taken.
+type flight struct {
+	wake chan struct{} // the sequencer's
+	done func(engine.AppendResult)
+
+	mu        sync.Mutex     // guards what follows, and is held while answers are passed on
+	decisions fifo[decision] // the first one appends
+	failure   error          // of the first append that failed
+	doubtful  bool           // an append has had an unknown outcome
+	refused   bool           // an append has been refused
+	emptied   chan struct{}  // closed when there are no decisions; nil while nobody waits for that
+}
+
+// callback returns what the engine has to call with the outcome of each append.
+func (f *flight) callback() func(engine.AppendResult) {
+	if f.done == nil {
+		f.done = f.appended
+	}
+	return f.done
+}
+
+// add adds a decision, unless an append has failed.
+func (f *flight) add(d decision) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.failure != nil {
+		return f.failure
+	}
+	f.decisions.push(d)
+	f.advanceLocked()
+	return nil
+}
+
+// takeBack removes the last decision, whose append the engine has not started, and returns the first failure.
+func (f *flight) takeBack(err error) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.decisions.unpush()
+	if f.failure != nil {
+		return f.failure
+	}
+	return err
+}
+
+func (f *flight) appended(r engine.AppendResult) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if r.Err != nil {
+		// If the stream was dropped meanwhile, a reader may have seen the entries.
+		kind := engine.KindOf(r.Err)
+		doubtful := kind == engine.KindUnknown || kind == engine.KindNoStream || kind == engine.KindInternal
+		f.doubtful, f.refused = f.doubtful || doubtful, f.refused || !doubtful
+		if f.failure == nil {
+			f.failure = r.Err
+			signal(f.wake)
+		}
+	}
+	first := &f.decisions.all()[0]
+	first.AppendResult, first.appends = r, false
+	f.advanceLocked()
+}
+
+// advanceLocked passes on the answers that wait for nothing.
+func (f *flight) advanceLocked() {
+	for ; f.decisions.len() > 0; f.decisions.pop() {
+		switch d := &f.decisions.all()[0]; {
+		case d.appends:
+			return
+		case f.refused:
+		case d.refusal != nil:
+			d.inlet.replier.end(d.refusal)
+		case f.doubtful:
+			d.answer = answer{}
+			d.Err = f.doubtLocked()
+			d.inlet.replier.answer(&d.answer)
+		default:
+			d.inlet.replier.answer(&d.answer)
+		}
+	}
+	if f.emptied != nil {
+		close(f.emptied)
+		f.emptied = nil
+	}
+}
+
+func (f *flight) doubtLocked() *engine.Error {
+	if engine.KindOf(f.failure) == engine.KindNoStream {
+		return refusal(engine.KindNoStream, "It has been dropped.")
+	}
+	return unknown("The stream's sequencer has lost its claim or its majority.")
+}
+
+// err returns the error of the first append that failed.
+func (f *flight) err() error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.failure
+}
+
+func (f *flight) empty() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.decisions.len() == 0
+}
+
+// await waits until all appends have their outcomes.
+func (f *flight) await(ctx context.Context) error {
+	f.mu.Lock()
+	if f.emptied == nil {
+		f.emptied = make(chan struct{})
+	}
+	emptied := f.emptied
+	f.advanceLocked()
+	f.mu.Unlock()
+	select {
+	case <-emptied:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// reset forgets the failure of an empty flight. It returns false if the end of the log is in doubt.
+func (f *flight) reset() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if !f.doubtful {
+		f.failure, f.refused = nil, false
+	}
+	return !f.doubtful
+}

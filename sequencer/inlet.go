@@ -1,0 +1,129 @@
+package sequencer
+
+import (
+	"maps"
+	"slices"
+	"sync/atomic"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// opening identifies a pipe.
+type opening struct {
+	stream  replication.StreamID
+	process uint64 // see Service
+	number  uint64 // rises with each pipe of the process
+}
+
+// inlet is the sequencer's end of a pipe.
+type inlet struct {
+	opening
+	sequencer *sequencer // nil if the pipe was refused
+	from      replication.NodeID
+	replier   replier
+	ended     atomic.Bool // none of its requests is taken any more, so those that were are a prefix (S2)
+}
+
+// job is a request that a sequencer has.
+type job struct {
+	Request
+	inlet   *inlet
+	version replication.EntryID // of the sender's catalog
+}
+
+// attach connects a pipe from a node to this node's sequencer of its stream.
+func (s *Service) attach(from replication.NodeID, open opening, r replier) *inlet {
+	in := &inlet{opening: open, from: from, replier: r}
+	var older *inlet
+	if q := s.sequencer(open.stream); q != nil {
+		older = q.admit(in)
+	}
+	if older != nil {
+		older.replier.abort()
+	}
+	if in.sequencer == nil {
+		r.end(refusal(engine.KindShuttingDown, "The stream's sequencer is being replaced."))
+	}
+	return in
+}
+
+// admit sets in.sequencer, unless q is stopping or the node has given that pipe up. It returns the pipe that in replaces:
+//
+//  1. Request A is on its way in a pipe that the sender gives up. Its outcome is unknown.
+//  2. The session resumes, and appends B through a new pipe.
+//  3. A arrives, and must not be appended after B.
+func (q *sequencer) admit(in *inlet) (older *inlet) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	older = q.inlets[in.from]
+	if q.phase == stopping || older != nil && older.process == in.process && older.number > in.number {
+		return nil
+	}
+	if older != nil {
+		older.ended.Store(true)
+	}
+	in.sequencer, q.inlets[in.from] = q, in
+	if q.phase == serving {
+		in.replier.ready(q.desc.Config.Recovered)
+	}
+	return older
+}
+
+func (in *inlet) put(r *Request, version replication.EntryID) {
+	in.putAll([]job{{Request: *r, inlet: in, version: version}})
+}
+
+// putAll queues jobs. The senders' limits bound the queue.
+func (in *inlet) putAll(jobs []job) {
+	q := in.sequencer
+	if q == nil || in.ended.Load() {
+		return
+	}
+	q.mu.Lock()
+	q.queue = append(q.queue, jobs...)
+	q.mu.Unlock()
+	signal(q.wake)
+}
+
+func (in *inlet) close() {
+	in.ended.Store(true)
+	if q := in.sequencer; q != nil {
+		q.mu.Lock()
+		defer q.mu.Unlock()
+		if q.inlets[in.from] == in {
+			delete(q.inlets, in.from)
+		}
+	}
+}
+
+// enter moves q to a phase. The pipes that have waited for its claim get ready.
+func (q *sequencer) enter(next phase) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if q.phase = next; next == serving {
+		for _, in := range q.inletsLocked() {
+			in.replier.ready(q.desc.Config.Recovered)
+		}
+	}
+}
+
+// endPipes ends all pipes cleanly. Nothing may be in flight (S4).
+func (q *sequencer) endPipes(why *engine.Error) {
+	q.mu.Lock()
+	inlets := q.inletsLocked()
+	clear(q.inlets)
+	q.mu.Unlock()
+	for _, in := range inlets {
+		in.ended.Store(true)
+		in.replier.end(why)
+	}
+}
+
+// inletsLocked lists the inlets in a fixed order, so that simulated runs repeat.
+func (q *sequencer) inletsLocked() (list []*inlet) {
+	for _, node := range slices.Sorted(maps.Keys(q.inlets)) {
+		list = append(list, q.inlets[node])
+	}
+	return list
+}

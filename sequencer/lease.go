@@ -1,0 +1,209 @@
+package sequencer
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+)
+
+// Writer is the name under which a sequencer claims its stream.
+const Writer = "sequencer"
+
+// quorumPatience limits each wait for a majority that is not the wait of an append.
+const quorumPatience = 3 * time.Second
+
+// begin claims the stream. It does not wait for another lease: the error names the node that has it.
+func (q *sequencer) begin() (err error) {
+	cfg := &q.service.cfg
+	ctx, cancel := context.WithTimeout(q.ctx, quorumPatience)
+	defer cancel()
+	select {
+	case <-cfg.Catalog.CaughtUp():
+	default:
+		return refusal(engine.KindNoQuorum, fmt.Sprintf("Node %q has not caught up since its start.", q.service.nameOf(cfg.Self)))
+	}
+	if q.desc, err = q.eligible(cfg.Catalog.Snapshot()); err != nil { // the sender may know more
+		if err := q.refresh(ctx); err != nil {
+			return err
+		}
+		if q.desc, err = q.eligible(cfg.Catalog.Snapshot()); err != nil {
+			return err
+		}
+	}
+	q.claim, err = cfg.Engine.Claim(ctx, engine.ClaimRequest{
+		Stream: q.stream, Config: q.desc.Config, Mode: engine.NoWait, Lease: q.desc.ClaimLease(), Writer: Writer, Quiet: true,
+	})
+	if err != nil {
+		return withoutMajority(err)
+	}
+	if err = q.confirm(); err == nil {
+		_, err = q.described()
+	}
+	return err
+}
+
+// withoutMajority explains why a claim or a renewal has failed, unless that was because of another claim.
+func withoutMajority(err error) error {
+	if kind := engine.KindOf(err); kind == engine.KindHeld || kind == engine.KindFenced {
+		return err
+	}
+	return &engine.Error{Op: "append", Kind: engine.KindNoQuorum, Err: err,
+		Detail: "A majority of the stream's members does not answer."}
+}
+
+// eligible returns the stream's description, or an error if this node may not be its sequencer now.
+func (q *sequencer) eligible(s *catalog.Snapshot) (catalog.Desc, error) {
+	cfg := &q.service.cfg
+	d, ok := s.StreamByID(q.stream)
+	switch {
+	case !ok || !d.Shared:
+		return d, refusal(engine.KindNoStream, "It has been dropped.")
+	case d.Gathers():
+		return d, refusal(engine.KindNoQuorum, "The stream is being recovered.")
+	case cfg.Catalog.Embargo(d) > 0:
+		return d, refusal(engine.KindNoQuorum, catalog.EmbargoDetail(cfg.Catalog.Embargo(d)))
+	case !d.Config.Has(cfg.Self):
+		return d, refusal(engine.KindNotHere, "The stream's members are changing.")
+	}
+	return d, nil
+}
+
+// described is eligible for a sequencer that has its claim. A recovery may have changed the log that it knows.
+func (q *sequencer) described() (catalog.Desc, error) {
+	d, err := q.eligible(q.service.cfg.Catalog.Snapshot())
+	switch {
+	case err != nil:
+	case d.Config.Recovered != q.desc.Config.Recovered:
+		err = refusal(engine.KindNoQuorum, "The stream is being recovered.")
+	case d.ClaimLease() != q.desc.ClaimLease():
+		err = refusal(engine.KindNotClaimed, "The stream's lease has been changed.")
+	}
+	return d, err
+}
+
+// name returns the stream's name for a batch that has arrived. RENAME and DROP wait for this node only while its lease
+// is valid, and no other claim has appended as long as it is (S6).
+func (q *sequencer) name(batch []job) (string, error) {
+	if period, valid := q.claim.Period(); !valid || period != q.period {
+		if err := q.confirm(); err != nil {
+			return "", err
+		}
+	}
+	version := q.service.cfg.Catalog.Snapshot().Version()
+	d, err := q.described()
+	if err == nil && slices.ContainsFunc(batch, func(j job) bool { return j.Name != d.Name && j.version > version }) {
+		ctx, cancel := context.WithTimeout(q.ctx, quorumPatience)
+		defer cancel()
+		if err = q.refresh(ctx); err == nil {
+			d, err = q.described()
+		}
+	}
+	return d.Name, err
+}
+
+// confirm makes sure that the lease is valid, and then that this node knows all changes of the catalog.
+func (q *sequencer) confirm() error {
+	ctx, cancel := context.WithTimeout(q.ctx, quorumPatience)
+	defer cancel()
+	period, valid := q.claim.Period()
+	for ; !valid; period, valid = q.claim.Period() {
+		if err := q.claim.Renew(ctx); err != nil {
+			return withoutMajority(err)
+		}
+	}
+	q.period = period
+	return q.refresh(ctx)
+}
+
+func (q *sequencer) refresh(ctx context.Context) error {
+	if _, err := q.service.cfg.Catalog.Refresh(ctx); err != nil {
+		return &engine.Error{Op: "append", Kind: engine.KindNoQuorum, Err: err,
+			Detail: "The stream's name cannot be checked: a majority of the nodes with the catalog does not answer."}
+	}
+	return nil
+}
+
+// keep renews the lease while there are requests, and for one lease longer. It stops the sequencer when that has been
+// idle for long, has lost its claim, or may not go on on this node.
+func (q *sequencer) keep() {
+	cfg, lease := &q.service.cfg, q.claim.Lease()
+	timer := time.NewTimer(lease / 4)
+	defer timer.Stop()
+	worked, leased := time.Now(), time.Now()
+	var stirred chan struct{} // nil while the lease is renewed
+	for {
+		changed := cfg.Catalog.Watch()
+		if _, err := q.described(); err != nil {
+			q.stop(err)
+		}
+		select {
+		case <-q.ctx.Done():
+			return
+		case <-q.claim.Lost():
+			q.stop(q.claim.Err())
+			return
+		case <-changed:
+			continue
+		case <-stirred:
+			leased = time.Now()
+		case <-timer.C:
+		}
+		if q.worked.Swap(false) || q.deciding.Load() || !q.flight.empty() {
+			worked = time.Now()
+		}
+		switch idle := time.Since(worked); {
+		case idle >= cfg.IdleAfter:
+			q.stop(refusal(engine.KindNotClaimed, ""))
+		case idle >= lease:
+			stirred = q.stirred
+			timer.Reset(cfg.IdleAfter - idle)
+		default:
+			stirred = nil
+			timer.Reset(lease / 4)
+			if err := q.renew(); err == nil {
+				leased = time.Now()
+			} else if time.Since(leased) > max(lease, quorumPatience) {
+				q.stop(withoutMajority(err))
+			}
+		}
+	}
+}
+
+// renew renews the lease, unless an append has just done so.
+func (q *sequencer) renew() error {
+	lease := q.claim.Lease()
+	if q.claim.Valid() > lease/8*5 {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(q.ctx, lease/4)
+	defer cancel()
+	if err := q.claim.Renew(ctx); q.claim.Valid() == 0 {
+		return err
+	}
+	return nil
+}
+
+// handOver ends a sequencer that takes no more requests: it answers those that it has taken, ends the pipes, and
+// releases the claim, so that the next one need not wait.
+func (q *sequencer) handOver() {
+	why := refusal(engine.KindShuttingDown, "The stream's sequencer is being replaced.")
+	if cause := context.Cause(q.ctx); cause != context.Canceled {
+		why = asError(cause)
+	}
+	q.enter(stopping)
+	ctx, cancel := context.WithTimeout(context.Background(), quorumPatience)
+	defer cancel()
+	if q.flight.await(ctx) != nil {
+		q.claim.Drop()
+		_ = q.flight.await(context.Background()) // the engine answers at once now
+	}
+	q.endPipes(why)
+	if q.claim != nil {
+		q.service.cfg.Logger.Debug("a sequencer stops", "stream", q.desc.Name, "reason", why, "detail", why.Detail)
+		q.claim.Abandon(ctx)
+	}
+}

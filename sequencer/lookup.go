@@ -1,0 +1,114 @@
+package sequencer
+
+import (
+	"bytes"
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/keys"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// walk visits the entries of some keys from a committed entry downwards, each key until visit is done with it. The
+// index only saves time: where it is missing or damaged, package keys scans.
+func (v *versions) walk(
+	ctx context.Context, list [][]byte, from replication.EntryID, visit func(*replication.Entry, parsed) (done bool),
+) error {
+	if len(list) == 0 || from < v.first {
+		return nil
+	}
+	q, wanted := v.sequencer, make(map[string]bool, len(list))
+	for _, key := range list {
+		wanted[string(key)] = true
+	}
+	if _, err := q.service.cfg.Engine.WaitCommit(ctx, q.stream, q.desc.Config, from-1); err != nil {
+		return err
+	}
+	for len(wanted) > 0 && from >= v.first {
+		list = slices.DeleteFunc(list, func(key []byte) bool { return !wanted[string(key)] })
+		read := engine.ReadRequest{Stream: q.stream, Config: q.desc.Config, To: from, Descending: true, Few: len(list)}
+		scan := q.service.cfg.Keys.ReadWithin(keys.Request{ReadRequest: read, Column: v.keyField, Keys: list},
+			engine.Bounds{First: v.first, Commit: from})
+		// A key that is done may have a million older entries. Once they cost more than a new search, it is left out.
+		for needless := 0; len(wanted) > 0 && needless <= len(wanted); {
+			if !scan.Next(ctx) {
+				_ = scan.Close() // it has only read
+				return scan.Err()
+			}
+			e := scan.Entry()
+			from = e.ID - 1
+			if p, _ := v.parse(e.Data); !wanted[string(p.key)] {
+				needless++
+			} else if visit(e, p) {
+				delete(wanted, string(p.key))
+			}
+		}
+		_ = scan.Close()
+	}
+	return nil
+}
+
+// comparison finds out whether rows are the same as the entries with their keys and versions.
+type comparison struct {
+	job    *job
+	rows   map[keyVersion][]int // those that are still to be compared
+	oldest map[string]int64     // the lowest version among the rows of each key
+	wrong  *conflict
+}
+
+type keyVersion struct {
+	key     string
+	version int64
+}
+
+// with compares the rows with the key and version of p with data.
+func (c *comparison) with(data []byte, p parsed) {
+	at := keyVersion{string(p.key), p.given}
+	for _, i := range c.rows[at] {
+		if !bytes.Equal(data, c.job.Rows[i]) && (c.wrong == nil || i < c.wrong.row) {
+			c.wrong = &conflict{row: i, kind: engine.KindEntryExists, differs: true}
+		}
+	}
+	delete(c.rows, at)
+}
+
+// compare compares the repeated rows of a job with the rows that the job appends, and with the log. unchecked says that
+// an entry was trimmed.
+func (v *versions) compare(
+	ctx context.Context, j *job, repeated []int, accepted [][]byte,
+) (wrong *conflict, unchecked bool, err error) {
+	q := v.sequencer
+	c := comparison{job: j, rows: make(map[keyVersion][]int), oldest: make(map[string]int64)}
+	var list [][]byte
+	var from replication.EntryID
+	for _, i := range repeated {
+		p, _ := v.parse(j.Rows[i])
+		at := keyVersion{string(p.key), p.given}
+		c.rows[at] = append(c.rows[at], i)
+		oldest, listed := c.oldest[at.key]
+		if !listed {
+			list, oldest = append(list, p.key), p.given
+		}
+		c.oldest[at.key] = min(oldest, p.given)
+		l, _ := v.cache.get(p.key)
+		from = max(from, min(l.entry, q.next-1))
+	}
+	for _, data := range accepted {
+		p, _ := v.parse(data)
+		c.with(data, p)
+	}
+	if from > q.claim.Commit() { // a read finds only what is committed
+		if err := q.flight.await(ctx); err != nil {
+			return nil, false, err
+		}
+		if err := q.flight.err(); err != nil {
+			return nil, false, err
+		}
+	}
+	err = v.walk(ctx, list, from, func(e *replication.Entry, p parsed) (done bool) {
+		c.with(e.Data, p)
+		return p.given <= c.oldest[string(p.key)]
+	})
+	return c.wrong, len(c.rows) > 0, err
+}

@@ -1,0 +1,140 @@
+package sequencer
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// A pipe carries requests to one sequencer, and their answers back, both in order. On the sequencer's own node the two
+// ends call each other; remote.go puts a connection between them.
+//
+//	sender      open         request request request …
+//	sequencer        ready           answer  answer    end
+//
+// Requests are sent only after ready. So a pipe belongs to one claim, and one that was given up earlier is empty.
+
+// link is the direction from the sender to the sequencer. Its methods do not block.
+type link interface {
+	// put sends a request. version is that of the sender's catalog.
+	put(r *Request, version replication.EntryID)
+	close()
+}
+
+// replier is the direction from the sequencer to the sender. Its methods do not block.
+type replier interface {
+	// ready says that the sequencer takes requests. recovered is that of its configuration.
+	ready(recovered replication.ConfigNumber)
+	// answer answers the oldest request without an answer.
+	answer(a *answer)
+	// end says that the requests without an answer were not taken, and never will be (S4).
+	end(why *engine.Error)
+	// abort ends the pipe without saying what became of them.
+	abort()
+}
+
+// answer is the sequencer's answer to a request.
+type answer struct {
+	Result
+	seen replication.EntryID // the last entry that the decision saw or appended; it is committed. 0 after a failure
+}
+
+// pipe is the sender's end of a pipe.
+type pipe struct {
+	sender *sender
+	node   replication.NodeID
+	lease  time.Duration
+	link   link          // set before the sender uses the pipe
+	opened chan struct{} // closed by ready
+	ended  chan struct{} // closed when why is set
+
+	recovered replication.ConfigNumber // see ready
+
+	// The sender's mutex guards these.
+	why      *engine.Error
+	heard    time.Time // of the last answer, or of the request that ended a time without any
+	answered bool      // at least once
+}
+
+func (p *pipe) local() bool { return p.node == p.sender.service.cfg.Self }
+
+func (p *pipe) ready(recovered replication.ConfigNumber) {
+	p.recovered = recovered
+	close(p.opened)
+}
+
+func (p *pipe) answer(a *answer) {
+	d := p.sender
+	if !p.local() { // otherwise the claim has told the engine
+		d.service.cfg.Engine.Acknowledge(d.stream, p.recovered, a.seen)
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.pipe != p || d.sent.len() == 0 {
+		return
+	}
+	r := d.sent.pop()
+	r.answer(a.Result)
+	d.releaseLocked(r)
+	p.heard, p.answered = time.Now(), true
+	d.sendLocked(p.heard)
+}
+
+func (p *pipe) end(why *engine.Error) { p.finish(why, true) }
+
+func (p *pipe) abort() {
+	node := p.sender.service.nameOf(p.node)
+	p.finish(refusal(engine.KindNoQuorum, fmt.Sprintf("The stream's sequencer on node %q cannot be reached.", node)), false)
+}
+
+// finish ends the pipe. Its requests wait for the next one only if the sequencer has said that it did not take them.
+func (p *pipe) finish(why *engine.Error, untaken bool) {
+	d := p.sender
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if p.why != nil {
+		return
+	}
+	p.why = why
+	close(p.ended)
+	if why.Kind != engine.KindHeld { // that only says where to try next
+		d.why = why
+	}
+	if d.pipe != p {
+		return
+	}
+	d.pipe = nil
+	var again []*request
+	for d.sent.len() > 0 {
+		if r := d.sent.pop(); untaken && r.done != nil {
+			again = append(again, r)
+		} else {
+			d.dropLocked(r, unknown(why.Detail)) // S3
+		}
+	}
+	d.waiting = slices.Concat(again, d.waiting)
+	d.refuseLocked(func(*request) *engine.Error { return nil })
+}
+
+// use makes p the sender's pipe, unless it has ended.
+func (p *pipe) use() {
+	d := p.sender
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if p.why == nil {
+		d.pipe, d.why = p, nil
+		d.sendLocked(time.Now())
+	}
+}
+
+// silence returns how long the pipe has owed an answer. If it owes none, ok is false, and the next request signals wake.
+func (p *pipe) silence() (silence time.Duration, ok bool) {
+	d := p.sender
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.asleep = d.sent.len() == 0
+	return time.Since(p.heard), !d.asleep
+}

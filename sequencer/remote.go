@@ -1,0 +1,137 @@
+package sequencer
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/grpcnet"
+)
+
+// batcher collects the records for one direction of a connection. Those that are added while a message is being sent
+// share the next one, so there are batches under load, and no delay without.
+type batcher struct {
+	wake chan struct{}
+
+	mu      sync.Mutex // guards records
+	records encoder
+}
+
+// add calls write with the next message.
+func (b *batcher) add(write func(*encoder)) {
+	b.mu.Lock()
+	write(&b.records)
+	b.mu.Unlock()
+	signal(b.wake)
+}
+
+// send sends messages until ctx ends or the connection breaks.
+func (b *batcher) send(ctx context.Context, conn grpcnet.Pipe) {
+	for {
+		select {
+		case <-b.wake:
+		case <-ctx.Done():
+			return
+		}
+		runtime.Gosched() // goroutines that are ready to run may have more for this message
+		b.mu.Lock()
+		message := b.records.take()
+		b.mu.Unlock()
+		if len(message) > 0 && conn.Send(message) != nil {
+			return
+		}
+	}
+}
+
+// forwarder is the link to a sequencer on another node.
+type forwarder struct {
+	batcher
+	cancel context.CancelFunc
+}
+
+// dial opens a pipe to another node in the background.
+func (s *Service) dial(to replication.NodeID, open opening, r replier) link {
+	ctx, cancel := context.WithCancel(s.closing)
+	f := &forwarder{batcher: batcher{wake: make(chan struct{}, 1)}, cancel: cancel}
+	f.add(func(e *encoder) { e.opening(open) })
+	s.running.Go(func() { // the sender's goroutine keeps Close waiting
+		defer r.abort()
+		conn, err := s.cfg.Peers.Pipe(ctx, to)
+		if err != nil {
+			return
+		}
+		defer conn.Close()
+		s.running.Go(func() { f.send(ctx, conn) })
+		var replies decoder
+		for {
+			message, err := conn.Recv()
+			if err != nil || !replies.replies(message, r) {
+				return
+			}
+		}
+	})
+	return f
+}
+
+func (f *forwarder) put(r *Request, version replication.EntryID) {
+	f.add(func(e *encoder) { e.request(r, version) })
+}
+
+func (f *forwarder) close() { f.cancel() }
+
+// responder is the replier to a sender on another node.
+type responder struct {
+	batcher
+	conn grpcnet.Pipe
+}
+
+// farewell is how long a sender has to read the end of its pipe. Normally it closes the connection at once.
+const farewell = time.Second
+
+func (r *responder) ready(recovered replication.ConfigNumber) {
+	r.add(func(e *encoder) { e.ready(recovered) })
+}
+
+func (r *responder) answer(a *answer) { r.add(func(e *encoder) { e.answer(a) }) }
+func (r *responder) abort()           { r.conn.Close() }
+
+func (r *responder) end(why *engine.Error) {
+	r.add(func(e *encoder) { e.end(why) })
+	time.AfterFunc(farewell, r.conn.Close)
+}
+
+// Serve serves a pipe that another node has opened, and returns when it has ended.
+func (s *Service) Serve(from replication.NodeID, conn grpcnet.Pipe) {
+	defer conn.Close()
+	if !s.enter() {
+		return
+	}
+	defer s.running.Done()
+	stop := context.AfterFunc(s.closing, conn.Close) // later the sequencer ends the pipe, cleanly
+	message, err := conn.Recv()
+	var requests decoder
+	open, ok := requests.opening(message)
+	if !stop() || err != nil || !ok {
+		return
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	r := &responder{batcher: batcher{wake: make(chan struct{}, 1)}, conn: conn}
+	s.running.Go(func() { r.send(ctx, conn) })
+	in := s.attach(from, open, r)
+	defer in.close()
+	var jobs []job
+	for {
+		if message, err = conn.Recv(); err != nil {
+			return
+		}
+		if jobs, ok = requests.jobs(message, in, jobs[:0]); !ok {
+			return
+		}
+		in.putAll(jobs)
+		clear(jobs)
+	}
+}

@@ -1,0 +1,147 @@
+package sequencer
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
+)
+
+// No node is told where a stream's sequencer is. A sender opens a pipe to a member, which tries to claim the stream.
+// Either that makes it the sequencer, or the claim's error names the node that is.
+
+// run opens one pipe after the other, as long as requests wait for one.
+func (d *sender) run() {
+	s := d.service
+	defer s.running.Done()
+	delay := backoff.Delay{Min: time.Millisecond, Max: 50 * time.Millisecond}
+	var last replication.NodeID
+	for why := new(engine.Error); !d.retire(); {
+		if desc, ok := s.cfg.Catalog.Snapshot().StreamByID(d.stream); ok {
+			node, patience := d.choose(desc, last, why)
+			p := d.serve(desc, node, patience)
+			if last, why = node, p.why; p.answered {
+				delay.Reset()
+			}
+		} else {
+			why = refusal(engine.KindNoStream, "")
+		}
+		switch {
+		case why.Kind == engine.KindNoStream:
+			d.refuseRenamed()
+		case lasting(why):
+			d.refuse(func(*request) *engine.Error { return why })
+		}
+		delay.Wait(s.closing)
+	}
+}
+
+// choose returns the node to try, after the pipe to last has ended, and how long to wait for it.
+func (d *sender) choose(desc catalog.Desc, last replication.NodeID, why *engine.Error) (replication.NodeID, time.Duration) {
+	cfg, lease := &d.service.cfg, desc.ClaimLease()
+	switch held := why.Kind == engine.KindHeld || why.Kind == engine.KindFenced; {
+	case held && why.Node != 0 && why.Node != last:
+		return why.Node, max(why.Remaining, lease/4) // when the lease is over, another member can claim the stream
+	case desc.Config.Has(cfg.Self) && last != cfg.Self:
+		return cfg.Self, 0
+	}
+	members := slices.Clone(desc.Config.Nodes())
+	if len(members) > 1 {
+		members = slices.DeleteFunc(members, func(n replication.NodeID) bool { return n == last })
+	}
+	return members[cfg.Random()%uint64(len(members))], lease / 2
+}
+
+// serve opens a pipe to a node, and returns it when it has ended.
+func (d *sender) serve(desc catalog.Desc, node replication.NodeID, patience time.Duration) *pipe {
+	s := d.service
+	p := &pipe{sender: d, node: node, lease: desc.ClaimLease(), opened: make(chan struct{}), ended: make(chan struct{})}
+	open := opening{stream: d.stream, process: s.process, number: s.pipes.Add(1)}
+	var late <-chan time.Time
+	if p.local() {
+		p.link = s.attach(s.cfg.Self, open, p)
+	} else {
+		p.link, late = s.dial(node, open, p), time.After(patience)
+	}
+	select {
+	case <-p.opened:
+		p.use()
+		d.watch(p)
+	case <-p.ended:
+	case <-late:
+	case <-s.closing.Done():
+	}
+	p.abort()
+	p.link.close()
+	return p
+}
+
+// watch returns when a pipe has ended, or should be given up. A node that hangs or loses power closes no connection.
+func (d *sender) watch(p *pipe) {
+	for {
+		var again <-chan time.Time
+		switch silence, owes := p.silence(); {
+		case !owes || p.local():
+		case silence < p.lease/2:
+			again = time.After(p.lease/2 - silence)
+		default:
+			again = time.After(p.lease / 8)
+			if d.lost(p) {
+				return
+			}
+		}
+		select {
+		case <-again:
+		case <-d.wake:
+		case <-p.ended:
+			return
+		case <-d.service.closing.Done():
+			return
+		}
+	}
+}
+
+// lost reports whether the sequencer of a silent pipe is gone: the members have turned to another node, or its own
+// node does not answer, and its lease is over. A sequencer that is merely slow keeps its pipes.
+func (d *sender) lost(p *pipe) bool {
+	cfg, wait := &d.service.cfg, p.lease/4
+	desc, ok := cfg.Catalog.Snapshot().StreamByID(d.stream)
+	if !ok {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(d.service.closing, wait)
+	defer cancel()
+	reports := cfg.Engine.Reports(ctx, d.stream, desc.Config)
+	_, answers := reports[p.node]
+	gone := desc.Config.Majority(func(n replication.NodeID) bool {
+		r, ok := reports[n]
+		return ok && (r.Status.Claim.Node != p.node || !answers && r.Status.Remaining <= wait)
+	})
+	silence, owes := p.silence()
+	return gone && owes && silence >= p.lease/4*3
+}
+
+// refuseRenamed fails the waiting requests whose names do not mean the stream any more.
+func (d *sender) refuseRenamed() {
+	d.refuse(func(r *request) *engine.Error { r.doubted = true; return nil })
+	ctx, cancel := context.WithTimeout(d.service.closing, quorumPatience)
+	defer cancel()
+	fresh, err := d.service.cfg.Catalog.Refresh(ctx)
+	if err != nil {
+		return
+	}
+	desc, exists := fresh.StreamByID(d.stream)
+	d.refuse(func(r *request) *engine.Error {
+		switch {
+		case !exists:
+			return refusal(engine.KindNoStream, "It has been dropped.")
+		case r.doubted && r.Name != desc.Name:
+			return refusal(engine.KindNoStream, "It has been renamed.")
+		}
+		return nil
+	})
+}

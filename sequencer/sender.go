@@ -1,0 +1,205 @@
+package sequencer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// sender has the unanswered requests of this node's sessions for one stream, in the order of their arrival: first
+// those in the pipe, then those that wait for one. While there is a pipe, a session puts its request in by itself.
+// The sender's goroutine only opens pipes and watches them (route.go).
+type sender struct {
+	service *Service
+	stream  replication.StreamID
+	wake    chan struct{} // signals that the pipe is no longer empty, if asleep is set
+
+	mu      sync.Mutex // guards what follows, and the sender's pipes and requests
+	pipe    *pipe      // nil while there is none that is ready
+	sent    fifo[*request]
+	waiting []*request
+	bytes   int           // of both
+	room    chan struct{} // closed when bytes falls; nil while no session waits for that
+	timer   *time.Timer   // calls expire
+	due     time.Time     // when it does; zero if it is not set
+	why     *engine.Error // why there is no pipe; may be nil
+	asleep  bool          // the goroutine waits for wake
+	started bool          // the goroutine runs
+	retired bool          // it has ended, and the service has forgotten the sender
+}
+
+var errRetired = errors.New("the sender has ended")
+
+// add takes a request, once there is room for it.
+func (d *sender) add(ctx context.Context, r *request) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if err := d.awaitRoomLocked(ctx, r.bytes); err != nil {
+		return err
+	}
+	if d.retired {
+		return errRetired
+	}
+	if !d.started {
+		if d.started = d.service.enter(); !d.started {
+			return refusal(engine.KindShuttingDown, "")
+		}
+		go d.run()
+	}
+	now := time.Now()
+	r.deadline = now.Add(r.Timeout)
+	d.expireAtLocked(r.deadline)
+	d.bytes += r.bytes
+	d.waiting = append(d.waiting, r)
+	d.sendLocked(now)
+	return nil
+}
+
+// awaitRoomLocked releases the mutex while it waits. A request of any size fits into an empty sender.
+func (d *sender) awaitRoomLocked(ctx context.Context, bytes int) error {
+	for d.bytes > 0 && d.bytes+min(bytes, d.service.cfg.PipeBytes/2) > d.service.cfg.PipeBytes {
+		if d.room == nil {
+			d.room = make(chan struct{})
+		}
+		room := d.room
+		d.mu.Unlock()
+		select {
+		case <-room:
+		case <-ctx.Done():
+		}
+		d.mu.Lock()
+		if ctx.Err() != nil {
+			return &engine.Error{Kind: engine.KindCancelled, Err: context.Cause(ctx)}
+		}
+	}
+	return nil
+}
+
+// sendLocked puts the waiting requests into the pipe. They stay back while it is silent: if it breaks, their outcome
+// would be unknown too.
+func (d *sender) sendLocked(now time.Time) {
+	p := d.pipe
+	if p == nil || len(d.waiting) == 0 {
+		return
+	}
+	if d.sent.len() == 0 {
+		p.heard = now
+	} else if now.Sub(p.heard) > p.lease/4 {
+		return
+	}
+	version := d.service.cfg.Catalog.Snapshot().Version()
+	for _, r := range d.waiting {
+		if r.behind() {
+			d.dropLocked(r, behind())
+			continue
+		}
+		d.sent.push(r)
+		p.link.put(&r.Request, version)
+	}
+	clear(d.waiting)
+	d.waiting = d.waiting[:0]
+	if d.asleep {
+		d.asleep = false
+		signal(d.wake)
+	}
+}
+
+// dropLocked fails a request that is in no list any more.
+func (d *sender) dropLocked(r *request, why *engine.Error) {
+	r.fail(why)
+	d.releaseLocked(r)
+}
+
+func (d *sender) releaseLocked(r *request) {
+	d.bytes -= r.bytes
+	if d.room != nil {
+		close(d.room)
+		d.room = nil
+	}
+}
+
+// refuseLocked fails the waiting requests for which reason returns an error, and those behind a failed one.
+func (d *sender) refuseLocked(reason func(*request) *engine.Error) {
+	d.waiting = slices.DeleteFunc(d.waiting, func(r *request) bool {
+		why := reason(r)
+		if why == nil && r.behind() {
+			why = behind()
+		}
+		if why != nil {
+			d.dropLocked(r, why)
+		}
+		return why != nil
+	})
+}
+
+// refuse is refuseLocked for a caller without the mutex.
+func (d *sender) refuse(reason func(*request) *engine.Error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.refuseLocked(reason)
+}
+
+// expireAtLocked makes sure that expire runs at a time, or before.
+func (d *sender) expireAtLocked(at time.Time) {
+	if !d.due.IsZero() && !at.Before(d.due) {
+		return
+	}
+	if d.due = at; d.timer == nil {
+		d.timer = time.AfterFunc(time.Until(at), d.expire)
+	} else {
+		d.timer.Reset(time.Until(at))
+	}
+}
+
+// expire answers the requests whose time is over. Those in the pipe stay there, since answers are matched by order.
+func (d *sender) expire() {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	now := time.Now()
+	d.due = time.Time{}
+	expired := func(r *request) bool {
+		if now.Before(r.deadline) {
+			d.expireAtLocked(r.deadline)
+			return false
+		}
+		return true
+	}
+	for _, r := range d.sent.all() {
+		if r.done != nil && expired(r) {
+			r.fail(unknown("The stream's sequencer has not answered in time."))
+		}
+	}
+	d.refuseLocked(func(r *request) *engine.Error {
+		if !expired(r) {
+			return nil
+		}
+		why := cmp.Or(d.why, &engine.Error{})
+		return &engine.Error{Kind: engine.KindNoQuorum, Err: why.Err,
+			Detail: cmp.Or(why.Detail, "The stream's sequencer has not been ready in time."),
+			Hint:   "Nothing was appended. Try again, here or on another node."}
+	})
+}
+
+// retire ends the sender unless requests wait, and reports whether it has. There must be no pipe.
+func (d *sender) retire() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.service.closing.Err() != nil {
+		d.refuseLocked(func(*request) *engine.Error { return refusal(engine.KindShuttingDown, "") })
+	}
+	if len(d.waiting) > 0 {
+		return false
+	}
+	d.retired = true
+	d.timer.Stop()
+	d.service.mu.Lock()
+	defer d.service.mu.Unlock()
+	delete(d.service.senders, d.stream)
+	return true
+}

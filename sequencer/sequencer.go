@@ -1,0 +1,166 @@
+package sequencer
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// sequencer holds one claim of a shared stream. Its goroutine takes all requests that have arrived, from all nodes, and
+// decides and appends them one by one, without waiting for their commits. Its state lasts no longer than the claim.
+type sequencer struct {
+	service *Service
+	stream  replication.StreamID
+	ctx     context.Context // ends when it has to stop; the cause says why
+	stop    context.CancelCauseFunc
+	wake    chan struct{} // signals jobs, or a failure of the flight
+	flight  flight
+
+	// These are set before it serves.
+	claim *engine.Claim
+	desc  catalog.Desc // as it was then
+
+	// Only its goroutine uses these.
+	next     replication.EntryID // the id of the next entry
+	period   uint64              // of the lease, in which it has last read the catalog afresh
+	versions *versions           // nil if the stream has no key
+
+	// These tell keep that the lease is needed.
+	deciding atomic.Bool   // the goroutine has a batch
+	worked   atomic.Bool   // it has had one since keep looked last
+	stirred  chan struct{} // signals that worked was set
+
+	mu     sync.Mutex // guards what follows
+	phase  phase
+	inlets map[replication.NodeID]*inlet
+	queue  []job
+}
+
+type phase uint8
+
+const (
+	claiming phase = iota
+	serving
+	stopping
+)
+
+func newSequencer(s *Service, id replication.StreamID) *sequencer {
+	q := &sequencer{
+		service: s, stream: id, wake: make(chan struct{}, 1), stirred: make(chan struct{}, 1),
+		inlets: make(map[replication.NodeID]*inlet),
+	}
+	q.ctx, q.stop = context.WithCancelCause(s.closing)
+	q.flight.wake = q.wake
+	return q
+}
+
+func (q *sequencer) run() {
+	var keeping sync.WaitGroup
+	err := q.begin()
+	if err == nil {
+		q.enter(serving)
+		keeping.Go(q.keep)
+		err = q.serve()
+	}
+	q.stop(err)
+	keeping.Wait()
+	q.handOver()
+}
+
+// serve decides batch after batch, and returns why it cannot go on.
+func (q *sequencer) serve() error {
+	q.continueLog()
+	var batch []job
+	for {
+		select {
+		case <-q.wake:
+		case <-q.ctx.Done():
+			return context.Cause(q.ctx)
+		}
+		clear(batch)
+		q.mu.Lock()
+		batch, q.queue = q.queue, batch[:0]
+		q.mu.Unlock()
+		err := q.flight.err()
+		if err == nil && len(batch) > 0 {
+			err = q.decideAll(batch)
+		}
+		if err != nil && !q.resume(asError(err)) {
+			return err
+		}
+	}
+}
+
+// continueLog makes the claim's log the state of the sequencer. All of it must be committed.
+func (q *sequencer) continueLog() {
+	q.next = q.claim.Next()
+	if _, keyed := q.desc.Schema.KeyIndex(); keyed {
+		q.versions = newVersions(q)
+	}
+}
+
+// resume goes on after a failure that a new claim would not mend, such as full disks, and reports whether it has. It
+// forgets the decisions that were not appended, and refuses their requests.
+func (q *sequencer) resume(why *engine.Error) bool {
+	if !lasting(why) || q.flight.await(q.ctx) != nil || !q.flight.reset() {
+		return false
+	}
+	q.endPipes(why)
+	q.continueLog()
+	return true
+}
+
+func (q *sequencer) decideAll(batch []job) error {
+	q.deciding.Store(true)
+	defer q.deciding.Store(false)
+	if !q.worked.Swap(true) {
+		signal(q.stirred)
+	}
+	if q.versions != nil {
+		if err := q.versions.load(q.ctx, batch); err != nil {
+			return err
+		}
+	}
+	name, err := q.name(batch)
+	for i := 0; i < len(batch) && err == nil; i++ {
+		switch j := &batch[i]; {
+		case j.inlet.ended.Load():
+		case j.Name != name: // S5. The whole pipe ends, so that the session's next request is not taken either
+			j.inlet.ended.Store(true)
+			err = q.flight.add(decision{inlet: j.inlet, refusal: refusal(engine.KindNoStream, "It has been renamed.")})
+		default:
+			err = q.decide(j, i)
+		}
+	}
+	return err
+}
+
+// decide decides job i of the batch, and starts its append.
+func (q *sequencer) decide(j *job, i int) error {
+	d, rows := decision{inlet: j.inlet}, j.Rows
+	if q.versions != nil {
+		var err error
+		if rows, err = q.versions.decide(q.ctx, j, i, &d.Result); err != nil {
+			return err
+		}
+	}
+	if j.DryRun {
+		rows = nil
+	}
+	d.appends, d.seen = len(rows) > 0, q.next-1+replication.EntryID(len(rows))
+	if err := q.flight.add(d); err != nil || !d.appends {
+		return err
+	}
+	// With First, the engine refuses every append after one that it has refused. A short timeout is up to the sender:
+	// here it would end the claim for everybody.
+	req := engine.AppendRequest{Payloads: rows, First: q.next, Timeout: max(j.Timeout, timeoutDefault)}
+	if err := q.claim.Append(q.ctx, req, q.flight.callback()); err != nil {
+		return q.flight.takeBack(err)
+	}
+	q.next = d.seen + 1
+	return nil
+}

@@ -1,0 +1,143 @@
+package sequencer
+
+import (
+	"cmp"
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/keys"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/grpcnet"
+)
+
+// Config configures a Service. The fields up to Random are required.
+type Config struct {
+	Self    replication.NodeID
+	Engine  *engine.Engine
+	Catalog *catalog.Catalog
+	Keys    *keys.Index
+	Peers   Peers
+	Random  func() uint64
+	Logger  *slog.Logger
+
+	PipeBytes  int           // limit of this node's unanswered requests for one stream; 0 is 8 MiB
+	CacheBytes int           // limit of the versions that this node's sequencers remember together; 0 is 32 MiB
+	IdleAfter  time.Duration // a sequencer without requests ends after this time; 0 is 30 s
+}
+
+// Peers opens pipes to other nodes, where they are passed to Service.Serve.
+type Peers interface {
+	Pipe(ctx context.Context, to replication.NodeID) (grpcnet.Pipe, error)
+}
+
+// Service runs the senders and sequencers of one node. Both exist only while their stream is in use. Any goroutine
+// may call it.
+type Service struct {
+	cfg     Config
+	process uint64        // tells this process's pipes from those of the node's earlier ones
+	pipes   atomic.Uint64 // how many it has opened
+	closing context.Context
+	stop    context.CancelFunc
+	running sync.WaitGroup
+
+	mu         sync.Mutex // guards what follows, and is held while closing ends. No other lock is taken under it
+	senders    map[replication.StreamID]*sender
+	sequencers map[replication.StreamID]*sequencer
+}
+
+// Open returns a Service. Close it after the sessions, and before the index, the catalog and the network.
+func Open(cfg Config) *Service {
+	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
+	cfg.PipeBytes = cmp.Or(cfg.PipeBytes, 8<<20)
+	cfg.CacheBytes = cmp.Or(cfg.CacheBytes, 32<<20)
+	cfg.IdleAfter = cmp.Or(cfg.IdleAfter, 30*time.Second)
+	s := &Service{
+		cfg: cfg, process: cfg.Random(),
+		senders: make(map[replication.StreamID]*sender), sequencers: make(map[replication.StreamID]*sequencer),
+	}
+	s.closing, s.stop = context.WithCancel(context.Background())
+	return s
+}
+
+// Close hands this node's streams over: its sequencers finish what they have taken, and release their claims. Requests
+// of this node's own sessions fail.
+func (s *Service) Close() {
+	s.mu.Lock()
+	s.stop()
+	s.mu.Unlock()
+	s.running.Wait()
+}
+
+// enter makes Close wait for a call of running.Done. It returns false if Close has begun.
+func (s *Service) enter() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing.Err() != nil {
+		return false
+	}
+	s.running.Add(1)
+	return true
+}
+
+// sender returns the sender of a stream.
+func (s *Service) sender(id replication.StreamID) (*sender, error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if d := s.senders[id]; d != nil {
+		return d, nil
+	}
+	switch desc, ok := s.cfg.Catalog.Snapshot().StreamByID(id); {
+	case !ok:
+		return nil, refusal(engine.KindNoStream, "It has been dropped.")
+	case !desc.Shared:
+		return nil, refusal(engine.KindInvalid, "The stream is not shared.")
+	}
+	s.senders[id] = &sender{service: s, stream: id, wake: make(chan struct{}, 1)}
+	return s.senders[id], nil
+}
+
+// sequencer returns this node's sequencer of a stream, and starts one if there is none. It returns nil after Close.
+func (s *Service) sequencer(id replication.StreamID) *sequencer {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closing.Err() != nil {
+		return nil
+	}
+	if s.sequencers[id] == nil {
+		q := newSequencer(s, id)
+		s.sequencers[id] = q
+		s.running.Go(func() {
+			q.run()
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			delete(s.sequencers, id)
+		})
+	}
+	return s.sequencers[id]
+}
+
+// cacheShare returns how many bytes of versions one sequencer may remember.
+func (s *Service) cacheShare() int {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.cfg.CacheBytes / max(1, len(s.sequencers))
+}
+
+// nameOf returns the name of a node, for people.
+func (s *Service) nameOf(id replication.NodeID) string {
+	n, _ := s.cfg.Catalog.Snapshot().NodeByID(id)
+	return n.Name
+}
+
+// signal wakes the goroutine that waits for c, which has a capacity of 1.
+func signal(c chan struct{}) {
+	select {
+	case c <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,152 @@
+package sequencer
+
+import (
+	"cmp"
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Request asks to append one group to a shared stream.
+type Request struct {
+	Stream replication.StreamID
+	Name   string // by which the caller has found the stream
+	// Rows are the data of the entries. In a stream with a key, each has a field for its version: 0 for the next one, or
+	// the version that it must get. The caller must not change them afterwards.
+	Rows       [][]byte
+	OnConflict []OnConflict  // for each row; nil is Fail for all. A stream without a key ignores it
+	Timeout    time.Duration // for the outcome, including any takeover; 0 is 10 s
+	DryRun     bool          // decide and answer, but append nothing
+}
+
+// timeoutDefault is the default of Request.Timeout.
+const timeoutDefault = 10 * time.Second
+
+// OnConflict says which rows are skipped.
+type OnConflict uint8
+
+const (
+	Fail      OnConflict = iota // none
+	SkipSame                    // a row whose given version exists with the same data
+	SkipKnown                   // a row whose key has an entry
+)
+
+func (r *Request) onConflict(row int) OnConflict {
+	if row >= len(r.OnConflict) {
+		return Fail
+	}
+	return r.OnConflict[row]
+}
+
+// size is about how much memory r takes.
+func (r *Request) size() int {
+	const perRequest, perRow = 256, 32
+	size := perRequest
+	for _, data := range r.Rows {
+		size += perRow + len(data)
+	}
+	return size
+}
+
+// Result is the outcome of a Request. The rows that were not skipped are the entries First..Last; First is 0 if there
+// are none. Only after an error of KindUnknown may rows be in the stream.
+type Result struct {
+	engine.AppendResult
+	Versions  []int64 // of each row, 0 if it was skipped; nil if the stream has no key
+	Unchecked bool    // SkipSame has skipped a row whose entry is trimmed, without comparing them
+}
+
+// Session is a series of appends that keep their order in each stream. One goroutine at a time uses it.
+type Session struct {
+	service *Service
+	sender  *sender // the one that it has used last, or nil
+
+	failures atomic.Uint64 // how many of its requests have failed
+	resumed  atomic.Uint64 // failures at the last Resume
+}
+
+// NewSession returns a Session, which need not be closed.
+func (s *Service) NewSession() *Session { return &Session{service: s} }
+
+// Append starts an append after all that the session has started. It blocks while this node has too much in flight to
+// the stream. If it returns an error, nothing was started, and done is not called. Otherwise done is called once, on
+// any goroutine; it must not block or call Append. By then, reads on this node find all that the decision saw.
+func (s *Session) Append(ctx context.Context, req Request, done func(Result)) error {
+	if err := s.service.cfg.Engine.CheckGroup(req.Stream, req.Rows); err != nil {
+		return engine.Named(err, req.Name)
+	}
+	req.Timeout = cmp.Or(req.Timeout, timeoutDefault)
+	r := &request{Request: req, session: s, failures: s.resumed.Load(), bytes: req.size(), done: done}
+	for {
+		if r.behind() {
+			return r.named(behind())
+		}
+		if s.sender == nil || s.sender.stream != req.Stream {
+			var err error
+			if s.sender, err = s.service.sender(req.Stream); err != nil {
+				return r.named(asError(err))
+			}
+		}
+		switch err := s.sender.add(ctx, r); err {
+		case nil:
+			return nil
+		case errRetired:
+			s.sender = nil
+		default:
+			s.failures.Add(1)
+			return r.named(asError(err))
+		}
+	}
+}
+
+// Failed reports whether an append has failed since the last Resume. A *VersionError is an answer, not a failure.
+func (s *Session) Failed() bool { return s.failures.Load() != s.resumed.Load() }
+
+// Resume lets the session append again after a failure. Until then every append fails with ErrBehind: it was made in
+// the belief that the failed one comes before it. Call Resume when the client can know better.
+func (s *Session) Resume() { s.resumed.Store(s.failures.Load()) }
+
+// request is a Request that a sender has. The sender's mutex guards it.
+type request struct {
+	Request
+	session  *Session
+	failures uint64 // of the session, as far as its client knew
+	bytes    int
+	deadline time.Time
+	doubted  bool         // a fresh catalog decides whether its name still means the stream
+	done     func(Result) // nil once it is answered
+}
+
+// behind reports whether a request of the session has failed that the client did not know of (S7).
+func (r *request) behind() bool { return r.failures != r.session.failures.Load() }
+
+// answer passes the outcome on, unless r has an answer already.
+func (r *request) answer(result Result) {
+	done := r.done
+	if done == nil {
+		return
+	}
+	if result.Err != nil {
+		err := r.named(asError(result.Err))
+		if _, answered := err.Err.(*VersionError); !answered {
+			r.session.failures.Add(1)
+		}
+		result.Err = err
+	}
+	r.done = nil
+	done(result)
+}
+
+func (r *request) fail(why *engine.Error) {
+	r.answer(Result{AppendResult: engine.AppendResult{Err: why}})
+}
+
+// named returns a copy of err that is about the stream of r.
+func (r *request) named(err *engine.Error) *engine.Error {
+	named := *err
+	named.Op, named.Stream, named.Name = "append", r.Stream, r.Name
+	return &named
+}

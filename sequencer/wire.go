@@ -1,0 +1,264 @@
+package sequencer
+
+import (
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// A message is a series of records. Numbers are uvarints, and bytes follow their length. The first message of a sender
+// is its opening; all other records begin with their kind.
+//
+//	opening   | stream | process | number |
+//	name      | 1 | name | catalog version |                 holds for the requests after it
+//	request   | 2 | timeout | dry run | rows | row … | on conflict |
+//
+//	ready     | 3 | recovered |
+//	applied   | 4 | seen | first | term | time | unchecked | versions | version … |
+//	conflict  | 5 | seen | kind | row | key | given | current | differs |
+//	failed    | 6 | error |
+//	end       | 7 | error |
+//	error     | kind | node | remaining | entry | detail | hint | cause |
+const (
+	recordName = iota + 1
+	recordRequest
+	recordReady
+	recordApplied
+	recordConflict
+	recordFailed
+	recordEnd
+)
+
+// encoder writes the messages of one direction.
+type encoder struct {
+	buf  []byte
+	name string // of the last request
+}
+
+// take returns the message so far. The next one goes into the rest of its memory.
+func (e *encoder) take() []byte {
+	message := e.buf[:len(e.buf):len(e.buf)]
+	if e.buf = e.buf[len(e.buf):]; cap(e.buf) < blockBytes/8 || len(message) > blockBytes {
+		e.buf = make([]byte, 0, blockBytes)
+	}
+	return message
+}
+
+const blockBytes = 16 << 10
+
+func (e *encoder) numbers(list ...uint64) {
+	for _, n := range list {
+		e.buf = binary.AppendUvarint(e.buf, n)
+	}
+}
+
+func (e *encoder) bytes(b []byte) {
+	e.numbers(uint64(len(b)))
+	e.buf = append(e.buf, b...)
+}
+
+func bit(b bool) uint64 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+func (e *encoder) opening(o opening) { e.numbers(uint64(o.stream), o.process, o.number) }
+
+func (e *encoder) request(r *Request, version replication.EntryID) {
+	if r.Name != e.name {
+		e.name = r.Name
+		e.numbers(recordName)
+		e.bytes([]byte(r.Name))
+		e.numbers(uint64(version))
+	}
+	e.numbers(recordRequest, uint64(r.Timeout), bit(r.DryRun), uint64(len(r.Rows)))
+	for _, data := range r.Rows {
+		e.bytes(data)
+	}
+	e.numbers(uint64(len(r.OnConflict)))
+	for _, mode := range r.OnConflict {
+		e.numbers(uint64(mode))
+	}
+}
+
+func (e *encoder) ready(recovered replication.ConfigNumber) {
+	e.numbers(recordReady, uint64(recovered))
+}
+
+func (e *encoder) answer(a *answer) {
+	if a.Err == nil {
+		e.numbers(recordApplied, uint64(a.seen), uint64(a.First), uint64(a.Term), uint64(a.AppendedAt.UnixMicro()),
+			bit(a.Unchecked), uint64(len(a.Versions)))
+		for _, version := range a.Versions {
+			e.numbers(uint64(version))
+		}
+		return
+	}
+	err := asError(a.Err)
+	if v, ok := err.Err.(*VersionError); ok {
+		e.numbers(recordConflict, uint64(a.seen), uint64(err.Kind), uint64(v.Row))
+		e.bytes(v.Key)
+		e.numbers(uint64(v.Given), uint64(v.Current), bit(v.Differs))
+		return
+	}
+	e.numbers(recordFailed)
+	e.error(err)
+}
+
+func (e *encoder) end(why *engine.Error) {
+	e.numbers(recordEnd)
+	e.error(why)
+}
+
+func (e *encoder) error(err *engine.Error) {
+	e.numbers(uint64(err.Kind), uint64(err.Node), uint64(err.Remaining), uint64(err.Entry))
+	cause := ""
+	if err.Err != nil {
+		cause = err.Err.Error()
+	}
+	for _, text := range []string{err.Detail, err.Hint, cause} {
+		e.bytes([]byte(text))
+	}
+}
+
+// decoder reads the messages of one direction. What it returns refers to them. After an error it returns zeros.
+type decoder struct {
+	rest []byte
+	bad  bool
+
+	name    string
+	version replication.EntryID
+	isReady bool
+	answer  answer // the current one
+
+	freeRows     [][]byte
+	freeVersions []int64
+}
+
+func (d *decoder) number() uint64 {
+	n, size := binary.Uvarint(d.rest)
+	if size <= 0 {
+		d.rest, d.bad = nil, true
+		return 0
+	}
+	d.rest = d.rest[size:]
+	return n
+}
+
+// count reads the length of a list, each of whose items has at least a byte.
+func (d *decoder) count() int {
+	n := d.number()
+	if n > uint64(len(d.rest)) {
+		d.rest, d.bad = nil, true
+		return 0
+	}
+	return int(n)
+}
+
+func (d *decoder) bytes() (b []byte) {
+	n := d.count()
+	b, d.rest = d.rest[:n:n], d.rest[n:]
+	return b
+}
+
+func (d *decoder) opening(message []byte) (o opening, ok bool) {
+	d.rest = message
+	o = opening{stream: replication.StreamID(d.number()), process: d.number(), number: d.number()}
+	return o, !d.bad && len(d.rest) == 0
+}
+
+// jobs appends the requests in a message to jobs.
+func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool) {
+	for d.rest = message; len(d.rest) > 0 && !d.bad; {
+		switch d.number() {
+		case recordName:
+			d.name, d.version = string(d.bytes()), replication.EntryID(d.number())
+		case recordRequest:
+			jobs = append(jobs, job{Request: d.request(in.stream), inlet: in, version: d.version})
+		default:
+			d.bad = true
+		}
+	}
+	return jobs, !d.bad
+}
+
+func (d *decoder) request(stream replication.StreamID) Request {
+	r := Request{Stream: stream, Name: d.name, Timeout: time.Duration(d.number()), DryRun: d.number() == 1}
+	r.Rows = allocate(&d.freeRows, d.count(), 64)
+	for i := range r.Rows {
+		r.Rows[i] = d.bytes()
+	}
+	if n := d.count(); n > 0 {
+		r.OnConflict = make([]OnConflict, n)
+	}
+	for i := range r.OnConflict {
+		r.OnConflict[i] = OnConflict(d.number())
+	}
+	return r
+}
+
+// replies passes the records of a message to r. It returns false if the pipe has ended, or the message is malformed.
+func (d *decoder) replies(message []byte, r replier) bool {
+	for d.rest = message; len(d.rest) > 0; {
+		switch kind := d.number(); {
+		case kind == recordEnd:
+			if why := d.error(); !d.bad {
+				r.end(why)
+			}
+			return false
+		case kind == recordReady && !d.isReady:
+			d.isReady = true
+			r.ready(replication.ConfigNumber(d.number()))
+		case d.readAnswer(kind):
+			r.answer(&d.answer)
+		default:
+			return false
+		}
+	}
+	return !d.bad
+}
+
+func (d *decoder) readAnswer(kind uint64) (ok bool) {
+	a := &d.answer
+	switch *a = (answer{}); kind {
+	case recordApplied:
+		a.seen, a.First = replication.EntryID(d.number()), replication.EntryID(d.number())
+		term, at := replication.Term(d.number()), time.UnixMicro(int64(d.number())).UTC()
+		if a.First != 0 {
+			a.Last, a.Term, a.AppendedAt = a.seen, term, at
+		}
+		a.Unchecked = d.number() == 1
+		if n := d.count(); n > 0 {
+			a.Versions = allocate(&d.freeVersions, n, 256)
+		}
+		for i := range a.Versions {
+			a.Versions[i] = int64(d.number())
+		}
+	case recordConflict:
+		a.seen = replication.EntryID(d.number())
+		a.Err = &engine.Error{Op: "append", Kind: engine.Kind(d.number()), Err: &VersionError{
+			Row: int(d.number()), Key: d.bytes(), Given: int64(d.number()), Current: int64(d.number()), Differs: d.number() == 1,
+		}}
+	case recordFailed:
+		a.Err = d.error()
+	default:
+		return false
+	}
+	return !d.bad
+}
+
+func (d *decoder) error() *engine.Error {
+	err := &engine.Error{
+		Op: "append", Kind: engine.Kind(d.number()), Node: replication.NodeID(d.number()), Remaining: time.Duration(d.number()),
+		Entry: replication.EntryID(d.number()), Detail: string(d.bytes()), Hint: string(d.bytes()),
+	}
+	if cause := d.bytes(); len(cause) > 0 {
+		err.Err = errors.New(string(cause))
+	}
+	return err
+}

@@ -31,6 +31,7 @@ const (
 	forJoining
 	forTokens
 	forKeys
+	forShared
 )
 
 // between returns a time from low to high.

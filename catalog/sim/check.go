@@ -26,6 +26,8 @@ func (w *world) check() {
 	stages := log.stages(recovered)
 	revived := w.revived(stages)
 	trusts := slices.DeleteFunc(slices.Clone(h.trusts), func(t *trust) bool { return revived[t.statement.stream] })
+	w.markRepeated()
+	w.checkSequences(revived)
 	w.judge("names are one story", w.checkAllNames(log))
 	forfeited := w.forfeited(stages)
 	w.judge("entries are as told", w.checkAllEntries(stages, forfeited))

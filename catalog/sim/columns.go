@@ -92,7 +92,7 @@ func (w *world) checkColumns(d catalog.Desc, entries []replication.Entry) {
 	for _, e := range entries {
 		for i := firstAdded; i < len(d.Schema.Columns); i++ {
 			value, err := row.Field(e.Data, i)
-			if err != nil || value != nil && !slices.Equal(value, tagOf(d.Schema.Columns[i])) {
+			if err != nil || value != nil && i+1 != d.Schema.Version && !slices.Equal(value, tagOf(d.Schema.Columns[i])) {
 				w.fail("columns are as told", "entry %v of stream %d has %x for %v (%v)", e, d.ID, value, d.Schema.Columns[i], err)
 			}
 		}

@@ -22,6 +22,8 @@
 //	keys.go      in a quarter of the seeds: a client that compares look-ups by key with scans
 //	columns.go   how it alters columns, and checks them
 //	key_files.go the files of the index of keys, which get lost and damaged
+//	shared.go    in an eighth of the seeds, and in all with -shared: appends to shared streams
+//	pipe.go      the pipes of their sequencers
 //	fault.go     what happens to nodes and links
 //	rise.go      a fault that is aimed at the terms which clients are told
 //	operator.go  what an operator does: drain, replace, recover
@@ -37,6 +39,7 @@
 //	progress.go  after the faults, changes end, all members have all entries, and needless copies go
 //	names.go     which stream had a name, against the order of changes in the catalog's log
 //	entries.go   every acknowledged entry is there, once, complete and in order
+//	sequence.go  in shared streams: versions, the order of each session, answers without an append
 //	recovery.go  which entries a recovery may lose: those that none of its survivors had
 //	terms.go     the terms of claims are unique, and grow
 //	grants.go    every acknowledged grant is there, and no refused one

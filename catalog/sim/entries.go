@@ -97,18 +97,25 @@ func (c *entryCheck) note(s *statement, at place, p payload) error {
 		return fmt.Errorf("entry %d of the stream of #%d is once %v and once %v:\n%v\n%v\n%v",
 			at.id, at.stream, other, p, s, c.statement(other.statement), c.statement(p.statement))
 	}
-	if other, ok := c.of[p]; ok && other != at {
+	if other, ok := c.of[p]; ok && other != at && !c.repeated(p) {
 		return fmt.Errorf("%v is in two places, %v and %v:\n%v\n%v", p, other, at, s, c.statement(p.statement))
 	}
 	c.at[at], c.of[p] = p, at
 	return nil
 }
 
+// repeated reports whether a payload was sent more than once. Once it is trimmed, it may be appended again, also without
+// the rest of its group: see sequenceCheck.once.
+func (c *entryCheck) repeated(p payload) bool {
+	s := c.statement(p.statement)
+	return s != nil && s.repeated
+}
+
 // applied: an entry whose append was refused must not be in a stream. An append that
 // failed because its stream was dropped says nothing about its entries.
 func (c *entryCheck) applied() error {
 	for _, s := range c.statements {
-		if at, ok := c.of[payload{s.number, 0, s.payloads}]; ok && s.verb == insert && (s.outcome == refused || s.outcome == missing && s.stream == 0) {
+		if at, ok := c.of[payload{s.number, 0, s.payloads}]; ok && s.verb == insert && !s.repeated && (s.outcome == refused || s.outcome == missing && s.stream == 0) {
 			return fmt.Errorf("what was refused is entry %d of the stream of #%d: %v", at.id, at.stream, s)
 		}
 	}
@@ -128,6 +135,9 @@ func (c *entryCheck) original() error {
 // whole: a read must have no holes, and no incomplete group.
 func (c *entryCheck) whole() error {
 	for _, s := range c.statements {
+		if slices.ContainsFunc(s.entries, func(e entry) bool { return c.repeated(e.payload) }) && s.entries[0].id > 1 {
+			continue
+		}
 		for i, e := range s.entries {
 			if i == 0 {
 				if e.payload.nth > 0 && c.trimmed(s.stream) < e.id || e.id > 1 && !c.mayLack(s, e.id-1) {

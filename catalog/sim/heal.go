@@ -89,9 +89,10 @@ func (c *client) use(h *host, name string) {
 	c.session, c.name = newSession(h.running()), name
 	for _, step := range []func(){c.create, c.claim, c.insert, func() { c.read(true) }, c.release} {
 		before := len(c.world.history.statements)
+		_, shared := c.sharedStream()
 		step()
 		for _, s := range c.world.history.statements[before:] {
-			if s.outcome != done && s.outcome != exists {
+			if s.outcome != done && s.outcome != exists && !(shared && (s.verb == claim || s.verb == release)) {
 				c.world.fail("all works again", "%v", s)
 			}
 		}

@@ -74,6 +74,7 @@ type statement struct {
 	term         replication.Term    // of a claim, a renewal or a view
 	writer       string              // the process that has this term
 	payloads     int                 // of an insert
+	repeated     bool                // of an insert: another one has sent its payloads again
 	first        replication.EntryID // for an insert, the id of its first entry; for a trim, the first entry to keep
 	linearizable bool                // the read must return everything that was acknowledged before
 	entries      []entry             // of a read

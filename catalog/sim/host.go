@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // host is a node of the cluster, with its disk and clock. It runs one process after the
@@ -71,11 +72,12 @@ type process struct {
 	stop     context.CancelFunc
 	sessions sync.WaitGroup
 
-	mu      sync.Mutex // guards the rest
-	random  *rand.Rand
-	engine  *engine.Engine   // nil while it starts
-	catalog *catalog.Catalog // nil while it starts
-	keys    *keys.Index      // set with catalog, if the run has keys
+	mu        sync.Mutex // guards the rest
+	random    *rand.Rand
+	engine    *engine.Engine     // nil while it starts
+	catalog   *catalog.Catalog   // nil while it starts
+	keys      *keys.Index        // set with catalog, if the run has keys
+	sequencer *sequencer.Service // set after catalog, if the run has shared streams
 }
 
 func (p *process) String() string { return fmt.Sprintf("%s/%d", p.host, p.life) }
@@ -137,6 +139,9 @@ func (p *process) open() error {
 	p.mu.Lock()
 	p.catalog, p.keys = c, index
 	p.mu.Unlock()
+	if p.host.world.weights.shared {
+		p.openShared(logger)
+	}
 	return nil
 }
 
@@ -193,6 +198,7 @@ func (p *process) draw() uint64 {
 // close closes catalog and engine. If p.over has ended, the result has no effect on
 // others.
 func (p *process) close() {
+	p.closeShared()
 	e, c := p.parts()
 	if c != nil && p.keys != nil {
 		p.keys.Close()
@@ -243,6 +249,7 @@ func (h *host) crash(r *rand.Rand) {
 
 // shut closes the process as SIGTERM does, after its sessions.
 func (h *host) shut() {
+	h.running().closeShared() // its handover needs the network
 	p := h.down()
 	h.world.tell("%s closes", p)
 	p.stop()

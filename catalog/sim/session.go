@@ -21,6 +21,7 @@ type session struct {
 	attempt replication.Attempt // of the next claim; zero if its client has no token
 	claims  map[replication.StreamID]*engine.Claim
 	named   map[*engine.Claim]uint64 // the period of the lease in which the stream had its name
+	shared  *sharedSession           // nil before the first append to a shared stream
 }
 
 func newSession(p *process) *session {

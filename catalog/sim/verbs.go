@@ -82,10 +82,10 @@ func (c *client) create() {
 	members, lease := c.members(), time.Duration(1+c.random.IntN(20))*leaseStep
 	limit := c.retention()
 	c.do(&statement{verb: create, name: c.name, age: limit.Age}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
-		d, _, err := c.session.catalog.CreateStream(ctx, catalog.CreateRequest{
+		d, _, err := c.session.catalog.CreateStream(ctx, c.world.share(catalog.CreateRequest{
 			Name: s.name, Members: members, Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: limit,
 			Schema: c.world.schema(),
-		})
+		}, s.number))
 		return d, err
 	})
 }
@@ -198,6 +198,10 @@ func (c *client) renew() {
 
 // insert appends several groups without waiting for each.
 func (c *client) insert() {
+	if d, shared := c.sharedStream(); shared {
+		c.insertShared(d)
+		return
+	}
 	var told sync.WaitGroup
 	for range 1 + c.random.IntN(5) {
 		s := &statement{verb: insert, name: c.name, payloads: 1 + c.random.IntN(3)}

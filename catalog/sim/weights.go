@@ -90,6 +90,7 @@ type weights struct {
 	joining    int  // hosts that join it later
 	operated   bool // the run has an operator
 	keyed      bool // streams have columns and a key
+	shared     bool // some streams are shared
 	spares     int  // hosts that replace lost ones
 	clients    int
 	names      int
@@ -120,6 +121,7 @@ func (w *world) drawWeights() {
 	r := w.chance(forWeights)
 	w.weights = weights{
 		keyed:      hasKeys(w.options.Seed),
+		shared:     hasShared(w.options.Seed),
 		hosts:      [...]int{1, 3, 3, 3, 5}[r.IntN(5)],
 		clients:    2 + r.IntN(4),
 		names:      1 + r.IntN(len(names)),
@@ -158,6 +160,9 @@ func (w *world) drawWeights() {
 	}
 	if r.IntN(2) == 0 {
 		w.weights.operate(r)
+	}
+	if w.options.Small {
+		w.weights.shrink(r, w.options.Seed)
 	}
 }
 

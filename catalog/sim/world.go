@@ -14,9 +14,10 @@ import (
 
 // Options configure a run.
 type Options struct {
-	Seed uint64
-	Tell bool // return the story even if the run does not fail
-	Logs bool // include the nodes' logs and messages in the story
+	Seed  uint64
+	Tell  bool // return the story even if the run does not fail
+	Logs  bool // include the nodes' logs and messages in the story
+	Small bool // a small world, in which most streams are shared
 }
 
 // Result is the result of a run.
@@ -37,7 +38,8 @@ type world struct {
 	ledger    ledger
 	calls     calls
 	history   history
-	keyClient *keyClient  // nil unless the run has keys
+	keyClient *keyClient // nil unless the run has keys
+	appends   sharedAppends
 	operating atomic.Bool // the operator is busy
 
 	mu      sync.Mutex        // guards the rest

@@ -1,0 +1,258 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// An append to a shared stream is an insert like any other for the checkers of names, entries and copies: they find one
+// that is lost, doubled, torn or misplaced. The checkers here add what a sequencer promises. They look at every entry that
+// a disk has ever written, committed or not, together with the log before it.
+
+// sequenceCheck checks the appends to shared streams.
+type sequenceCheck struct {
+	world   *world
+	appends []*sharedAppend
+	byRows  map[int]*sharedAppend // by the number of the statement in their payloads
+	revived map[int]bool
+}
+
+func (w *world) checkSequences(revived map[int]bool) {
+	c := &sequenceCheck{world: w, appends: w.appends.list, byRows: make(map[int]*sharedAppend), revived: revived}
+	for _, a := range c.appends {
+		c.byRows[a.number] = a
+	}
+	w.ledger.mu.Lock()
+	once, versions, order, answers := c.eachEntry(c.once), c.eachEntry(c.counted), c.eachEntry(c.inOrder), c.answers()
+	w.ledger.mu.Unlock()
+	w.judge("appends happen once", once)
+	w.judge("versions count entries", versions)
+	w.judge("sessions keep their order", order)
+	w.judge("answers are linearizable", answers)
+}
+
+// markRepeated tells the checkers of entries which payloads another statement has sent too.
+func (w *world) markRepeated() {
+	for _, a := range w.appends.list {
+		if a.repeats != nil {
+			a.repeats.repeated = true
+		}
+	}
+}
+
+// eachEntry calls check for each entry of a shared stream, with the log before it, newest first.
+func (c *sequenceCheck) eachEntry(check func(a *sharedAppend, e *record, before []*record) error) error {
+	l := &c.world.ledger
+	var before []*record
+	for _, e := range l.records {
+		a := c.byRows[parsePayload(e.Data).statement]
+		if a == nil || e.stream == replication.SystemStream {
+			continue
+		}
+		before = before[:0]
+		for p := l.parentLocked(e); p != nil; p = l.parentLocked(p) {
+			before = append(before, p)
+		}
+		if err := check(a, e, before); err != nil {
+			return fmt.Errorf("entry %v of stream %d %v:\n%v", e.Entry, e.stream, err, a)
+		}
+	}
+	return nil
+}
+
+// mayBeTrimmed reports whether a sequencer may have heard that an entry is trimmed. A crash can hide that from the disks.
+func (a *sharedAppend) mayBeTrimmed(e *record) bool {
+	return e.trimmed || e.trimAsked != 0 || a.desc.Retention.Age != 0 || a.desc.Retention.Bytes != 0
+}
+
+// once: a payload is appended once, to its stream, as part of its whole group, and only if its append may have succeeded.
+// A retry appends again only what has been trimmed.
+func (c *sequenceCheck) once(a *sharedAppend, e *record, before []*record) error {
+	p := parsePayload(e.Data)
+	for _, earlier := range before {
+		if parsePayload(earlier.Data) == p && !(a.repeated && a.mayBeTrimmed(earlier)) {
+			return fmt.Errorf("repeats entry %d", earlier.ID)
+		}
+	}
+	switch {
+	case e.stream != a.desc.ID:
+		return errors.New("is in the wrong stream")
+	case a.repeated: // a retry may add the rest of its group
+	case a.request.DryRun || a.outcome == refused || a.outcome == missing && !a.dropped():
+		return errors.New("was not to be appended")
+	case e.GroupEnd != (p.nth == p.of-1), p.nth > 0 && len(before) > 0 && parsePayload(before[0].Data) != payload{p.statement, p.nth - 1, p.of}:
+		return errors.New("is not within its group")
+	}
+	return nil
+}
+
+// counted: an entry has the version after that of its key's last entry, or 1 if the key is unknown. That is the version that
+// its row was given, if any.
+func (c *sequenceCheck) counted(a *sharedAppend, e *record, before []*record) error {
+	if a.desc.Schema == nil {
+		return nil
+	}
+	p, version := parsePayload(e.Data), versionOf(e.Data)
+	last, forgotten := int64(0), false
+	if i := slices.IndexFunc(before, func(r *record) bool { return slices.Equal(parsePayload(r.Data).key(), p.key()) }); i >= 0 {
+		last, forgotten = versionOf(before[i].Data), a.mayBeTrimmed(before[i])
+	}
+	switch given := versionOf(a.request.Rows[p.nth]); {
+	case version != last+1 && !(version == 1 && forgotten):
+		return fmt.Errorf("has version %d after version %d", version, last)
+	case given != 0 && version != given:
+		return fmt.Errorf("has version %d, and was given %d", version, given)
+	case slices.Contains(a.request.OnConflict, sequencer.SkipKnown) && version != 1:
+		return fmt.Errorf("has version %d, and was only for a new key", version)
+	}
+	return nil
+}
+
+// inOrder: no later append of an entry's session is before it. All earlier ones since the session's last Resume are,
+// unless the sequencer may have answered them without an append.
+func (c *sequenceCheck) inOrder(a *sharedAppend, e *record, before []*record) error {
+	if a.repeated {
+		return nil
+	}
+	present := make(map[*sharedAppend]bool)
+	for _, r := range before {
+		other := c.byRows[parsePayload(r.Data).statement]
+		if present[other] = true; other != nil && other.session == a.session && other.number > a.number && !other.repeated {
+			return fmt.Errorf("comes after entry %d, of %v", r.ID, other)
+		}
+	}
+	for _, other := range c.appends {
+		if other.session == a.session && other.resumes == a.resumes && other.desc.ID == a.desc.ID && other.number < a.number &&
+			!present[other] && !other.mayBeAnswered() && !(other.outcome == done && c.recovered(a)) {
+			return fmt.Errorf("was taken without %v", other)
+		}
+	}
+	return nil
+}
+
+// mayBeAnswered reports whether a sequencer may have taken a, and appended none of its own payloads.
+func (a *sharedAppend) mayBeAnswered() bool {
+	if a.outcome != unknown && !a.dropped() {
+		return a.result.Err == nil && a.outcome != done || errors.As(a.result.Err, new(*sequencer.VersionError))
+	}
+	return a.request.DryRun || a.request.OnConflict != nil || versionOf(a.request.Rows[0]) != 0
+}
+
+// dropped reports whether a has failed because its stream is gone. It may have been appended just before.
+func (a *sharedAppend) dropped() bool {
+	e, ok := errors.AsType[*engine.Error](a.result.Err)
+	return ok && e.Kind == engine.KindNoStream && strings.Contains(e.Detail, "dropped")
+}
+
+// recovered reports whether a recovery may have taken entries from the stream of a.
+func (c *sequenceCheck) recovered(a *sharedAppend) bool {
+	return c.revived[madeBy(a.desc)] || slices.ContainsFunc(c.world.history.recoveries, func(r recovery) bool {
+		return r.stream == a.desc.ID || r.stream == replication.SystemStream
+	})
+}
+
+// observation is what an answer says of the latest version of a key, at some moment while its statement ran.
+type observation struct {
+	streamKey
+	version int64
+	atLeast bool   // the latest version may be higher
+	data    []byte // if not nil, the entry with that version has this payload
+	differs bool   // it has another one instead
+	wrote   bool   // the statement has appended the version
+}
+
+func (a *sharedAppend) observations() (list []observation) {
+	of := func(row int) streamKey { return streamKey{a.desc.ID, string(parsePayload(a.request.Rows[row]).key())} }
+	if e, ok := errors.AsType[*sequencer.VersionError](a.result.Err); ok {
+		list = append(list, observation{streamKey: of(e.Row), version: e.Current})
+		if e.Differs {
+			list = append(list, observation{streamKey: of(e.Row), version: e.Given, atLeast: true, data: a.request.Rows[e.Row], differs: true})
+		}
+	}
+	for row, version := range a.result.Versions {
+		o, data := observation{streamKey: of(row), version: version}, a.request.Rows[row]
+		switch {
+		case version > 0 && a.request.DryRun:
+			o.version--
+		case version > 0:
+			o.data, o.wrote = data, true
+		case a.request.OnConflict[row] == sequencer.SkipKnown:
+			o.version, o.atLeast = 1, true
+		case a.result.Unchecked:
+			o.version, o.atLeast = versionOf(data), true
+		default:
+			o.version, o.atLeast, o.data = versionOf(data), true, data
+		}
+		list = append(list, o)
+	}
+	return list
+}
+
+// answers checks that each answer was true at some moment of its statement. The versions of a key only rise, so that
+// holds if the version was committed by the end, and if no answer from before the beginning has a higher one. A trim or
+// a recovery lets versions fall, and weakens the check for its stream.
+func (c *sequenceCheck) answers() error {
+	type told struct {
+		by      *sharedAppend
+		version int64
+	}
+	seen := make(map[streamKey][]told)
+	for _, a := range c.appends {
+		if err := a.consistent(); err != nil {
+			return fmt.Errorf("%v:\n%v", err, a)
+		}
+		for _, o := range a.observations() {
+			if o.version > 0 && !c.written(a, o) {
+				return fmt.Errorf("no entry of its time agrees with %+v:\n%v", o, a)
+			}
+			for _, earlier := range seen[o.streamKey] {
+				stale := !o.atLeast && (o.version < earlier.version || o.wrote && o.version == earlier.version)
+				if stale && earlier.by.ended.order < a.began.order && !c.recovered(a) && !c.trimmed(a) {
+					return fmt.Errorf("it saw %+v, and version %d was known before:\n%v\n%v", o, earlier.version, earlier.by, a)
+				}
+			}
+			seen[o.streamKey] = append(seen[o.streamKey], told{a, o.version})
+		}
+	}
+	return nil
+}
+
+// consistent checks that the kind of a conflict follows from its versions.
+func (a *sharedAppend) consistent() error {
+	e, ok := errors.AsType[*sequencer.VersionError](a.result.Err)
+	if !ok {
+		return nil
+	}
+	hole, skips := engine.KindOf(a.result.Err) == engine.KindHole, a.request.OnConflict != nil
+	if e.Given != versionOf(a.request.Rows[e.Row]) || hole && e.Given <= e.Current+1 || !hole && (e.Given > e.Current || skips != e.Differs) {
+		return fmt.Errorf("%+v is no reason to refuse it", e)
+	}
+	return nil
+}
+
+// written reports whether an entry that agrees with o was written when a ended, and is committed. If the stream is
+// dropped or recovered, no disk may ever learn of the commit.
+func (c *sequenceCheck) written(a *sharedAppend, o observation) bool {
+	_, exists := c.world.latest.StreamByID(a.desc.ID)
+	for _, records := range c.world.ledger.lineageLocked(a.desc.ID).at {
+		for _, e := range records {
+			p := parsePayload(e.Data)
+			if string(p.key()) == o.key && versionOf(e.Data) == o.version && e.written <= a.ended.at &&
+				(o.data == nil || (p == parsePayload(o.data)) != o.differs) && (e.committedBy != 0 || !exists || c.recovered(a)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// trimmed reports whether the stream of a may have been trimmed.
+func (c *sequenceCheck) trimmed(a *sharedAppend) bool {
+	return slices.ContainsFunc(c.world.ledger.lineageLocked(a.desc.ID).at[1], a.mayBeTrimmed)
+}

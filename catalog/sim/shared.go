@@ -1,0 +1,281 @@
+package sim
+
+import (
+	"encoding/binary"
+	"errors"
+	"log/slog"
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// hasShared reports whether the ordinary run of a seed has shared streams. Half of these have keys.
+func hasShared(seed uint64) bool { return seed%16 == 10 || seed%16 == 13 }
+
+// sharedVerbs are the statements in a small world.
+var sharedVerbs = table[verb]{{2, create}, {1, drop}, {3, rename}, {1, claim}, {40, insert}, {6, read}, {1, trim}, {2, move}}
+
+// shrink makes the run a small one, in which most streams are shared.
+func (w *weights) shrink(r *rand.Rand, seed uint64) {
+	w.shared, w.keyed = true, seed%4 != 0
+	w.hosts, w.joining, w.spares = 3, r.IntN(4)/3, min(w.spares, 1)
+	w.names, w.clients, w.statements = 1+r.IntN(4)/3, 2+r.IntN(3), 40+r.IntN(60)
+	w.length, w.verbs = 4*time.Second, sharedVerbs
+	if w.operated {
+		w.think /= 2
+	}
+	if w.unlimited = w.unlimited || r.IntN(2) == 0; w.unlimited || w.bloated > w.hosts {
+		w.bloated = 0
+	}
+}
+
+// openShared opens the sequencer of a process whose catalog is open. Its limits are small, so that they are reached.
+func (p *process) openShared(logger *slog.Logger) {
+	w := p.host.world
+	r := w.chance(forShared)
+	e, c := p.parts()
+	s := sequencer.Open(sequencer.Config{
+		Self: p.host.self.ID, Engine: e, Catalog: c, Keys: p.keys, Peers: p, Random: p.draw, Logger: logger,
+		PipeBytes: 1000 << r.IntN(6), CacheBytes: 1 << r.IntN(12), IdleAfter: time.Second << r.IntN(6),
+	})
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.sequencer = s
+}
+
+// shared returns nil if the process has no sequencer, or none yet.
+func (p *process) shared() *sequencer.Service {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.sequencer
+}
+
+func (p *process) closeShared() {
+	if s := p.shared(); s != nil {
+		s.Close()
+	}
+}
+
+// share decides whether a new stream is shared.
+func (w *world) share(req catalog.CreateRequest, statement int) catalog.CreateRequest {
+	req.Shared = w.weights.shared && (statement%2 == 0 || w.options.Small && statement%8 != 7)
+	if req.Shared && req.Schema != nil {
+		req.Schema.Columns = append(req.Schema.Columns, catalog.Column{Name: "version", NotNull: true})
+		req.Schema.Version = 1 + versionColumn
+	}
+	return req
+}
+
+// versionColumn is the column of the version in a shared stream with a key.
+const versionColumn = firstAdded
+
+// sharedAppend is an insert into a shared stream, with all that its statement does not record.
+type sharedAppend struct {
+	*statement
+	session *sharedSession
+	resumes int // of the session before it
+	desc    catalog.Desc
+	request sequencer.Request
+	repeats *sharedAppend // the append whose rows it sends again, or nil
+	result  sequencer.Result
+}
+
+// sharedSession is what a session needs for shared streams.
+type sharedSession struct {
+	*sequencer.Session
+	resumes int
+}
+
+// sharedStream finds the stream with the client's name as pgfront does, and reports whether it is shared.
+func (c *client) sharedStream() (catalog.Desc, bool) {
+	if c.session.process.shared() == nil || !caughtUp(c.session.catalog) {
+		return catalog.Desc{}, false
+	}
+	d, ok := c.session.catalog.Snapshot().Stream(c.name)
+	return d, ok && d.Shared
+}
+
+// insertShared starts several appends without waiting for each. A failure of one may come before the next is made.
+func (c *client) insertShared(d catalog.Desc) {
+	s := c.session
+	if s.shared == nil {
+		s.shared = &sharedSession{Session: s.process.shared().NewSession()}
+	}
+	var told sync.WaitGroup
+	for range 1 + c.random.IntN(5) {
+		if !c.beginShared(c.nextAppend(d), &told) {
+			break
+		}
+		if c.random.IntN(2) == 0 {
+			time.Sleep(about(c.random, c.world.weights.delay+c.world.weights.sync))
+		}
+	}
+	if told.Wait(); s.shared.Failed() {
+		s.shared.Resume()
+		s.shared.resumes++
+		c.next = insert
+	}
+}
+
+// appendKind is what an append asks for. In a stream without a key, all are the same.
+type appendKind uint8
+
+const (
+	insertNext   appendKind = iota // the next versions
+	insertGiven                    // versions that the client expects, often rightly
+	insertOrSkip                   // the same, with sequencer.SkipSame
+	insertIfNew                    // with sequencer.SkipKnown
+	insertAgain                    // an exact retry
+)
+
+var appendKinds = table[appendKind]{{3, insertNext}, {2, insertGiven}, {1, insertOrSkip}, {1, insertIfNew}, {1, insertAgain}}
+
+// nextAppend begins the statement of a random append.
+func (c *client) nextAppend(d catalog.Desc) *sharedAppend {
+	w, r := c.world, c.random
+	a := &sharedAppend{
+		statement: &statement{verb: insert, name: c.name, payloads: 1 + r.IntN(3), client: c.number, node: c.session.process.String()},
+		session:   c.session.shared, resumes: c.session.shared.resumes, desc: d,
+		request: sequencer.Request{Stream: d.ID, Name: d.Name, Timeout: healing},
+	}
+	kind := insertNext
+	if !c.patient {
+		a.request.Timeout = scaled(r, 2*(w.weights.delay+w.weights.sync), 2*time.Second) + time.Duration(r.IntN(2))*2*time.Second
+		a.request.DryRun, kind = r.IntN(30) == 0, appendKinds.draw(r)
+	}
+	if kind == insertIfNew || kind == insertOrSkip { // the checkers of entries expect all of a group or nothing
+		a.payloads = 1
+	}
+	w.begin(a.statement)
+	for i := range a.payloads {
+		p := payload{a.number, i, a.payloads}
+		given := int64(0)
+		if kind == insertGiven || kind == insertOrSkip {
+			given = max(1, w.appends.guess(d.ID, p.key())+[...]int64{1, 1, 1, 1, 0, 2}[r.IntN(6)])
+		}
+		a.request.Rows = append(a.request.Rows, sharedRow(d.Schema, p, given))
+	}
+	switch {
+	case kind == insertIfNew:
+		a.request.OnConflict = []sequencer.OnConflict{sequencer.SkipKnown}
+	case kind == insertOrSkip, kind == insertAgain && w.appends.repeat(a, r):
+		a.request.OnConflict = slices.Repeat([]sequencer.OnConflict{sequencer.SkipSame}, len(a.request.Rows))
+	}
+	w.appends.add(a)
+	return a
+}
+
+// sharedRow returns the entry of a payload, with the version that it is given.
+func sharedRow(schema *catalog.Schema, p payload, version int64) []byte {
+	if schema == nil {
+		return p.bytes()
+	}
+	b := row.NewBuilder(nil)
+	b.Add(p.key())
+	b.Add(p.bytes())
+	b.Add(binary.BigEndian.AppendUint64(nil, uint64(version)))
+	for _, column := range schema.Columns[versionColumn+1:] {
+		b.Add(tagOf(column))
+	}
+	return b.Bytes()
+}
+
+// versionOf returns the version in a row of sharedRow; 0 if there is none.
+func versionOf(data []byte) int64 {
+	if field, _ := row.Field(data, versionColumn); len(data) > 6 && len(field) == 8 {
+		return int64(binary.BigEndian.Uint64(field))
+	}
+	return 0
+}
+
+// errNothingNew stands for the success of a statement whose own payloads are in no stream.
+var errNothingNew = &engine.Error{Op: "append", Kind: engine.KindEntryExists, Err: errors.New("nothing new")}
+
+// beginShared starts an append. It returns false if the node has gone.
+func (c *client) beginShared(a *sharedAppend, told *sync.WaitGroup) bool {
+	w, p := c.world, c.session.process
+	result := make(chan sequencer.Result, 1)
+	p.host.sleepPaused()
+	if err := a.session.Append(p.serving, a.request, func(r sequencer.Result) { result <- r }); err != nil {
+		result <- sequencer.Result{AppendResult: engine.AppendResult{Err: err}}
+	}
+	told.Add(1)
+	w.calls.start(a.statement, func() {
+		defer told.Done()
+		var r sequencer.Result
+		select {
+		case r = <-result:
+			c.hear(p, a.statement)
+		case <-p.over.Done():
+		}
+		if p.over.Err() != nil {
+			r = sequencer.Result{AppendResult: engine.AppendResult{Err: errHungUp}}
+		}
+		w.appends.end(a, r)
+		if r.Err == nil && r.First != 0 {
+			w.ledger.told(a.desc.ID, r.Last, r.Term)
+		}
+		err := r.Err
+		if err == nil && (r.First == 0 || a.repeats != nil) {
+			err = errNothingNew
+		}
+		a.first, a.stream = r.First, madeBy(a.desc)
+		w.history.end(a.statement, err, w.now())
+	})
+	return p.serving.Err() == nil
+}
+
+// sharedAppends lists the appends to shared streams, in the order of their beginnings.
+type sharedAppends struct {
+	mu   sync.Mutex // guards the rest, and the results
+	list []*sharedAppend
+	told map[streamKey]int64 // the last version that a client was told of
+}
+
+type streamKey struct {
+	stream replication.StreamID
+	key    string
+}
+
+func (s *sharedAppends) add(a *sharedAppend) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.list = append(s.list, a)
+}
+
+func (s *sharedAppends) end(a *sharedAppend, r sequencer.Result) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if a.result = r; s.told == nil {
+		s.told = make(map[streamKey]int64)
+	}
+	for _, o := range a.observations() {
+		s.told[o.streamKey] = o.version
+	}
+}
+
+func (s *sharedAppends) guess(stream replication.StreamID, key []byte) int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.told[streamKey{stream, string(key)}]
+}
+
+// repeat makes a the exact retry of an earlier append with given versions, if there is one. That may be in flight.
+func (s *sharedAppends) repeat(a *sharedAppend, r *rand.Rand) (found bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, first := range slices.Backward(s.list) {
+		if first.desc.ID == a.desc.ID && first.repeats == nil && versionOf(first.request.Rows[0]) > 0 && r.IntN(3) > 0 {
+			a.repeats, a.request.Rows = first, first.request.Rows
+			return true
+		}
+	}
+	return false
+}

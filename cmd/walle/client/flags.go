@@ -42,6 +42,11 @@ func (f *Flags) RegisterAlias(set *pflag.FlagSet, name string) {
 // Config returns the configuration of a session. What the flags leave open comes from libpq's environment variables;
 // without an address in either, it is that of walle demo. notice, unless nil, receives the session's notices.
 func (f Flags) Config(notice func(string)) (*pgx.ConnConfig, error) {
+	return f.config(parameters{"dbname": database}, notice)
+}
+
+// config is Config with defaults for the parameters that neither the flags, the environment nor a service set.
+func (f Flags) config(defaults parameters, notice func(string)) (*pgx.ConnConfig, error) {
 	if f.DSN == "" && os.Getenv("PGHOST")+os.Getenv("PGPORT")+os.Getenv("PGSERVICE") == "" {
 		f.DSN = demoDSN
 	}
@@ -50,8 +55,10 @@ func (f Flags) Config(notice func(string)) (*pgx.ConnConfig, error) {
 		return nil, err
 	}
 	maps.Copy(p, secure)
-	if p.get("dbname")+p.get("service") == "" {
-		p["dbname"] = database // before pgx looks the password up in ~/.pgpass
+	for keyword, value := range defaults { // before pgx looks the password up in ~/.pgpass
+		if p.get(keyword)+p.get("service") == "" {
+			p[keyword] = value
+		}
 	}
 	cfg, err := pgx.ParseConfig(p.conninfo())
 	if invalid, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {

@@ -6,12 +6,23 @@ import (
 	"strconv"
 	"strings"
 	"syscall"
+
+	"github.com/jackc/pgx/v5"
 )
 
 // psqlDefaults are the values of psql's environment variables that are not set.
 var psqlDefaults = map[string]string{
 	"PGHOST": "127.0.0.1", "PGPORT": defaultPort, "PGUSER": "app", "PGDATABASE": database,
 	"PGCONNECT_TIMEOUT": strconv.Itoa(int(Timeout.Seconds())), // libpq would wait for a frozen host for ever
+}
+
+// PsqlConfig is Config with the defaults of Psql, so that both reach the same node as the same role.
+func (f Flags) PsqlConfig(notice func(string)) (*pgx.ConnConfig, error) {
+	defaults := parameters{}
+	for _, keyword := range []string{"host", "port", "user", "dbname"} {
+		defaults[keyword] = psqlDefaults[variableOf(keyword)]
+	}
+	return f.config(defaults, notice)
 }
 
 // Psql returns the arguments and the additional environment variables with which psql connects as the flags say.

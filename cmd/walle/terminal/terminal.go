@@ -14,6 +14,12 @@ func Is(w io.Writer) bool {
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 
+// IsInput reports whether r is a terminal.
+func IsInput(r io.Reader) bool {
+	file, ok := r.(*os.File)
+	return ok && Is(file)
+}
+
 // fit cuts text so that it does not wrap on the terminal w: a carriage return could not take it back.
 func fit(w io.Writer, text []rune) []rune {
 	if file, ok := w.(*os.File); ok {

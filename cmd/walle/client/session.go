@@ -1,0 +1,133 @@
+package client
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/internal/backoff"
+)
+
+// Session calls work with a new session. The error has its DETAIL and HINT.
+func (f Flags) Session(ctx context.Context, notice func(string), work func(*pgx.Conn) error) error {
+	cfg, err := f.Config(notice)
+	if err != nil {
+		return err
+	}
+	_, err = session(ctx, cfg, work)
+	return Explain(err)
+}
+
+// WriterSession is Session on a node that is not drained.
+func (f Flags) WriterSession(ctx context.Context, notice func(string), work func(*pgx.Conn) error) error {
+	cfg, err := f.Config(notice)
+	if err != nil {
+		return err
+	}
+	_, err = session(ctx, ForWriter(cfg), work)
+	return Explain(err)
+}
+
+// How a session has ended.
+type ending int
+
+const (
+	finished    ending = iota // with a result, or an error that any node would give
+	unreachable               // it has not begun
+	lost                      // its node has failed
+)
+
+func session(ctx context.Context, cfg *pgx.ConnConfig, work func(*pgx.Conn) error) (ending, error) {
+	conn, err := Connect(ctx, cfg)
+	switch code := Code(err); {
+	case strings.HasPrefix(code, "28"), code == "3D000": // the login is refused
+		return finished, err
+	case err != nil:
+		return unreachable, err
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	err = work(conn)
+	if err != nil && (conn.IsClosed() || slices.Contains([]string{"57P01", "57P03", "08006", "58030"}, Code(err))) {
+		return lost, err
+	}
+	return finished, err
+}
+
+// Resumption is work that only reads, and continues on another node if its own fails.
+type Resumption struct {
+	Endless bool // it waits for the cluster for any time, and ends without an error when ctx does
+	Warn    func(string)
+	Work    func(*pgx.Conn) error // is called again after each failure
+}
+
+const warnEvery = 10 * time.Second
+
+// Resume runs r. It fails at once if the first connection does. The error has its DETAIL and HINT.
+func (f Flags) Resume(ctx context.Context, r Resumption) error {
+	cfg, err := f.Config(r.Warn)
+	if err != nil {
+		return err
+	}
+	delay := backoff.Delay{Min: 20 * time.Millisecond, Max: time.Second}
+	var warned time.Time
+	for attempt := 1; ; attempt++ {
+		end, err := session(ctx, cfg, r.Work)
+		switch {
+		case ctx.Err() != nil && r.Endless:
+			return nil
+		case ctx.Err() != nil && err != nil:
+			return errors.New("interrupted")
+		case end == finished, end == unreachable && attempt == 1, !r.Endless && attempt > countHosts(cfg):
+			return Explain(err)
+		case time.Since(warned) > warnEvery:
+			r.Warn(fmt.Sprint("connecting again: ", Explain(err)))
+			warned = time.Now()
+			delay.Reset()
+		}
+		cfg = rotate(cfg) // a node that is cut off from its peers still accepts connections
+		delay.Wait(ctx)
+	}
+}
+
+// hosts lists the attempts of a connection. A host has two if it is tried with and without TLS.
+func hosts(cfg *pgx.ConnConfig) []*pgconn.FallbackConfig {
+	return append([]*pgconn.FallbackConfig{{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}}, cfg.Fallbacks...)
+}
+
+func sameHost(a, b *pgconn.FallbackConfig) bool { return a.Host == b.Host && a.Port == b.Port }
+
+func countHosts(cfg *pgx.ConnConfig) int { return len(slices.CompactFunc(hosts(cfg), sameHost)) }
+
+// rotate returns a copy of cfg in which the first host is the last.
+func rotate(cfg *pgx.ConnConfig) *pgx.ConnConfig {
+	cfg = cfg.Copy()
+	all := hosts(cfg)
+	if next := slices.IndexFunc(all, func(h *pgconn.FallbackConfig) bool { return !sameHost(h, all[0]) }); next > 0 {
+		all = slices.Concat(all[next:], all[:next])
+	}
+	cfg.Host, cfg.Port, cfg.TLSConfig, cfg.Fallbacks = all[0].Host, all[0].Port, all[0].TLSConfig, all[1:]
+	return cfg
+}
+
+// Code returns the SQLSTATE of an error from the cluster, or "".
+func Code(err error) string {
+	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return pg.Code
+	}
+	return ""
+}
+
+// Objects returns the rows of a query as JSON objects.
+func Objects(ctx context.Context, conn *pgx.Conn, query string, args ...any) ([]json.RawMessage, error) {
+	rows, _ := conn.Query(ctx, "SELECT to_json(q) FROM ("+query+") AS q", args...) // CollectRows returns the error
+	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (json.RawMessage, error) {
+		return slices.Clone(row.RawValues()[0]), nil
+	})
+}

@@ -1,0 +1,171 @@
+package output
+
+import (
+	"encoding/json"
+	"io"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Column is the head of a column.
+type Column struct {
+	Title string
+	Right bool // aligned to the right, as numbers are
+}
+
+// Left returns a column of texts.
+func Left(title string) Column { return Column{Title: title} }
+
+// Right returns a column of numbers.
+func Right(title string) Column { return Column{Title: title, Right: true} }
+
+const (
+	maxPadding = 60 // a longer value moves the rest of its own row, and does not widen the column
+	gutter     = "  "
+
+	// A live table holds rows back to find the widths of its columns, but only within these limits.
+	liveDelay = 100 * time.Millisecond
+	liveBytes = 256 << 10
+)
+
+// Table aligns rows. It prints nothing if there are none.
+type Table struct {
+	printer Printer
+	columns []Column
+	live    bool
+
+	mu      sync.Mutex // guards what follows, and the printer
+	widths  []int
+	pending [][]Cell // escaped
+	bytes   int      // of pending
+	begun   bool     // the head is printed
+	err     error
+}
+
+// Table returns a table that is printed by Flush. It has no head if no column has a title.
+func (p Printer) Table(columns ...Column) *Table {
+	t := &Table{printer: p, columns: columns, widths: make([]int, len(columns))}
+	for i, c := range columns {
+		t.widths[i] = displayWidth(Escape(c.Title))
+	}
+	return t
+}
+
+// LiveTable returns a table for rows that may never end. It prints them as they come, and widens columns if necessary.
+// Call Flush before you print anything else.
+func (p Printer) LiveTable(columns ...Column) *Table {
+	t := p.Table(columns...)
+	t.live = true
+	return t
+}
+
+// Add adds a row with a cell for each column. It fails if an earlier row could not be printed.
+func (t *Table) Add(cells ...Cell) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	row := make([]Cell, len(cells))
+	for i, c := range cells {
+		row[i] = c.Style.Cell(Escape(c.Text))
+		t.widths[i] = max(t.widths[i], min(displayWidth(row[i].Text), maxPadding))
+		t.bytes += len(row[i].Text) + len(gutter)
+	}
+	t.pending = append(t.pending, row)
+	switch {
+	case t.live && t.bytes >= liveBytes:
+		t.flushLocked()
+	case t.live && len(t.pending) == 1:
+		time.AfterFunc(liveDelay, func() { _ = t.Flush() }) // the next call returns the error
+	}
+	return t.err
+}
+
+// Flush prints the rows that were added.
+func (t *Table) Flush() error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.flushLocked()
+	return t.err
+}
+
+func (t *Table) flushLocked() {
+	var b strings.Builder
+	for _, row := range t.pending {
+		if !t.begun {
+			b.WriteString(t.head())
+			t.begun = true
+		}
+		b.WriteString(t.line(row))
+	}
+	if t.pending, t.bytes = nil, 0; t.err == nil && b.Len() > 0 {
+		_, t.err = io.WriteString(t.printer.Out, b.String())
+	}
+}
+
+func (t *Table) head() string {
+	var titles, rules []Cell
+	titled := false
+	for i, c := range t.columns {
+		titles = append(titles, Bold.Cell(Escape(c.Title)))
+		rules = append(rules, Faint.Cell(strings.Repeat("─", t.widths[i])))
+		titled = titled || c.Title != ""
+	}
+	switch {
+	case !titled:
+		return ""
+	case t.printer.Terminal:
+		return t.line(titles) + t.line(rules)
+	}
+	return t.line(titles)
+}
+
+func (t *Table) line(row []Cell) string {
+	parts := make([]string, len(row))
+	for i, c := range row {
+		text, padding := t.printer.paint(c.Style, c.Text), strings.Repeat(" ", max(t.widths[i]-displayWidth(c.Text), 0))
+		if parts[i] = text + padding; t.columns[i].Right {
+			parts[i] = padding + text
+		}
+	}
+	return strings.TrimRight(strings.Join(parts, gutter), " ") + "\n"
+}
+
+// Row is what a command shows of a JSON object.
+type Row interface {
+	Columns() []Column
+	Cells() []Cell
+}
+
+// Rows prints a table.
+func Rows[R Row](p Printer, rows []R) error {
+	var zero R
+	t := p.Table(zero.Columns()...)
+	for _, row := range rows {
+		if err := t.Add(row.Cells()...); err != nil {
+			return err
+		}
+	}
+	return t.Flush()
+}
+
+// List prints objects: with --json as they are, and otherwise as a table of R. If there are none, a terminal gets the
+// sentence ifEmpty.
+func List[R Row](p Printer, objects []json.RawMessage, ifEmpty string) error {
+	if len(objects) == 0 && p.Terminal && !p.JSON {
+		return p.Line(Plain, ifEmpty)
+	}
+	var rows []R
+	for _, object := range objects {
+		var err error
+		if p.JSON {
+			err = p.Object(object)
+		} else {
+			rows = append(rows, *new(R))
+			err = json.Unmarshal(object, &rows[len(rows)-1])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return Rows(p, rows)
+}

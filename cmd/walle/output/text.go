@@ -1,0 +1,97 @@
+package output
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
+
+	"golang.org/x/text/width"
+
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/internal/size"
+)
+
+// Escape replaces control characters and bytes that are not UTF-8, such as \x9B, which some terminals obey too.
+func Escape(text string) string {
+	if utf8.ValidString(text) {
+		return quote.Line(text)
+	}
+	var b strings.Builder
+	for text != "" {
+		r, n := utf8.DecodeRuneInString(text)
+		if r == utf8.RuneError && n == 1 {
+			fmt.Fprintf(&b, `\x%02X`, text[0])
+		} else {
+			b.WriteString(text[:n])
+		}
+		text = text[n:]
+	}
+	return quote.Line(b.String())
+}
+
+// displayWidth is the number of columns that escaped text takes on a terminal.
+func displayWidth(text string) (columns int) {
+	for _, r := range text {
+		switch kind := width.LookupRune(r).Kind(); {
+		case unicode.In(r, unicode.Mn, unicode.Me, unicode.Cf):
+		case kind == width.EastAsianWide, kind == width.EastAsianFullwidth:
+			columns += 2
+		default:
+			columns++
+		}
+	}
+	return columns
+}
+
+// Unknown stands for a value that is missing.
+var Unknown = Faint.Cell("-")
+
+// Optional formats a value that may be null.
+func Optional[T any](value *T, format func(T) string) Cell {
+	if value == nil {
+		return Unknown
+	}
+	return Plain.Cell(format(*value))
+}
+
+// Text is a text that may be null or empty.
+func Text(text string) Cell {
+	if text == "" {
+		return Unknown
+	}
+	return Plain.Cell(text)
+}
+
+// ID formats a number that users copy into commands.
+func ID(n int64) string { return strconv.FormatInt(n, 10) }
+
+// Count formats a number with separators, such as 1,250,000.
+func Count(n int64) string {
+	text := ID(n)
+	for i := len(text) - 3; i > 0 && text[i-1] != '-'; i -= 3 {
+		text = text[:i] + "," + text[i:]
+	}
+	return text
+}
+
+// Bytes formats a size.
+func Bytes(n int64) string { return size.Text(n) }
+
+// Milliseconds formats a duration in the largest unit that divides it.
+func Milliseconds(ms int64) string {
+	for _, unit := range []struct {
+		name string
+		ms   int64
+	}{{"d", 86_400_000}, {"h", 3_600_000}, {"min", 60_000}, {"s", 1000}} {
+		if ms != 0 && ms%unit.ms == 0 {
+			return ID(ms/unit.ms) + unit.name
+		}
+	}
+	return ID(ms) + "ms"
+}
+
+// Time formats a time in the user's zone.
+func Time(t time.Time) string { return t.Local().Format(time.DateTime) }

@@ -38,7 +38,10 @@ func TestUsageErrors(t *testing.T) {
 
 // Every command that connects to a cluster must have the same flags for it.
 func TestClientFlags(t *testing.T) {
-	for _, path := range []string{"sql", "load", "backup", "restore", "verify", "bench", "node list", "node drop"} {
+	for _, path := range []string{
+		"sql", "load", "backup", "restore", "verify", "bench", "node list", "node drop",
+		"stream list", "stream drop", "append", "tail", "leader",
+	} {
 		cmd, _, err := rootCommand().Find(strings.Fields(path))
 		if err != nil || cmd.Flag("dsn") == nil || cmd.Flag("certs") == nil {
 			t.Errorf("walle %s lacks --dsn or --certs: %v", path, err)

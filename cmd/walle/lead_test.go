@@ -272,7 +272,7 @@ func (l leadTest) cron() {
 		}
 	}
 	host, port, _ := net.SplitHostPort(l.address)
-	var said output
+	var said transcript
 	for _, day := range []string{"2030-01-01", "2030-01-02"} {
 		var machines []*exec.Cmd
 		for range 3 {

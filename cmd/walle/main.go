@@ -19,6 +19,10 @@ import (
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/lead"
 	"github.com/walle-log/walle/cmd/walle/load"
+	"github.com/walle-log/walle/cmd/walle/publish"
+	"github.com/walle-log/walle/cmd/walle/stream"
+	"github.com/walle-log/walle/cmd/walle/tail"
+	"github.com/walle-log/walle/cmd/walle/writers"
 	"github.com/walle-log/walle/server"
 )
 
@@ -107,9 +111,12 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 	root.PersistentPreRunE = noAddressArgument
 	addGroup(root, "Try it:", demoCommand(), sqlCommand())
 	addGroup(root, "Work with streams:",
+		withSubcommands(stream.Command()),
+		publish.Command(),
+		tail.Command(),
 		load.Command(),
-		lead.Command(),
 	)
+	addGroup(root, "Elect a leader:", lead.Command(), writers.Command())
 	addGroup(root, "Watch a cluster:",
 		bench.Command(version()),
 	)

@@ -39,23 +39,23 @@ func TestMain(m *testing.M) {
 type process struct {
 	t    *testing.T
 	cmd  *exec.Cmd
-	out  *output
+	out  *transcript
 	done chan struct{} // closed when it has ended
 }
 
-// output collects what a process writes, to both streams.
-type output struct {
+// transcript collects what a process writes, to both streams.
+type transcript struct {
 	mu  sync.Mutex // guards buf
 	buf bytes.Buffer
 }
 
-func (o *output) Write(p []byte) (int, error) {
+func (o *transcript) Write(p []byte) (int, error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.buf.Write(p)
 }
 
-func (o *output) String() string {
+func (o *transcript) String() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.buf.String()
@@ -63,7 +63,7 @@ func (o *output) String() string {
 
 func launch(t *testing.T, args ...string) *process {
 	t.Helper()
-	p := &process{t: t, cmd: exec.Command(os.Args[0], args...), out: new(output), done: make(chan struct{})}
+	p := &process{t: t, cmd: exec.Command(os.Args[0], args...), out: new(transcript), done: make(chan struct{})}
 	p.cmd.Env = append(os.Environ(), asProgram+"=1")
 	p.cmd.Stdout, p.cmd.Stderr = p.out, p.out
 	if err := p.cmd.Start(); err != nil {

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -12,6 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/query"
 )
 
 // exitNoConnection is psql's exit code for an address that it cannot use.
@@ -19,15 +22,21 @@ const exitNoConnection = 2
 
 func sqlCommand() *cobra.Command {
 	var cluster client.Flags
+	var statements []string
 	cmd := &cobra.Command{
-		Use:   "sql [-- OPTION…]",
-		Short: "Open psql on the demo, or on another cluster",
-		Long: `Open psql, PostgreSQL's terminal. Without --dsn it uses PGHOST, PGPORT, PGUSER,
-PGDATABASE and similar variables. The defaults are those of "walle demo" and
-"walle start". Options after -- are passed to psql.`,
-		Example: `  walle sql
+		Use:   "sql [-c STATEMENT]… [-- OPTION…]",
+		Short: "Run SQL statements, or open psql",
+		Long: `With -c, run statements in one session and print their results. The first error
+ends the command. This needs no psql.
+
+Otherwise open psql, PostgreSQL's terminal. Options after -- are passed to psql,
+which then also runs the statements of -c.
+
+Without --dsn the command uses PGHOST, PGPORT, PGUSER, PGDATABASE and similar
+variables. The defaults are those of "walle demo" and "walle start".`,
+		Example: `  walle sql -c 'SELECT name, alive FROM walle.nodes'
   walle sql --dsn app@10.0.0.1:7432,10.0.0.2:7432 --certs certs
-  walle sql -- -c 'SELECT name, alive FROM walle.nodes'`,
+  walle sql -- -f schema.sql`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case cluster.DSN == "" && len(args) > 0 && client.IsURL(args[0]):
@@ -36,15 +45,44 @@ PGDATABASE and similar variables. The defaults are those of "walle demo" and
 				// --url also takes the name of a database.
 				cluster.DSN, args = "", append([]string{"--dbname", cluster.DSN}, args...)
 			}
+			if len(statements) > 0 && len(args) == 0 {
+				return runStatements(cmd, cluster, statements)
+			}
+			if output.New(cmd).JSON {
+				return errors.New("--json needs -c, and cannot be combined with options of psql")
+			}
+			for _, statement := range statements {
+				args = append(args, "-c", statement)
+			}
 			return runPsql(cluster, args)
 		},
 	}
 	cmd.SetFlagErrorFunc(func(_ *cobra.Command, err error) error {
 		return fmt.Errorf("%w; options of psql come after --", err)
 	})
+	cmd.Flags().StringArrayVarP(&statements, "command", "c", nil, "run this `statement`; can be repeated")
+	output.Register(cmd.Flags())
 	cluster.Register(cmd.Flags())
 	cluster.RegisterAlias(cmd.Flags(), "url")
 	return cmd
+}
+
+// runStatements has the exit codes of psql -c.
+func runStatements(cmd *cobra.Command, cluster client.Flags, statements []string) error {
+	cfg, err := cluster.PsqlConfig(output.Warner(cmd))
+	if err != nil {
+		return &exitError{exitNoConnection, err}
+	}
+	conn, err := client.Connect(cmd.Context(), cfg)
+	if err != nil {
+		return &exitError{exitNoConnection, client.Explain(err)}
+	}
+	defer conn.Close(context.WithoutCancel(cmd.Context()))
+	err = client.Explain(query.Run(cmd.Context(), conn, statements, cmd.InOrStdin(), output.New(cmd)))
+	if err != nil && conn.IsClosed() {
+		return &exitError{exitNoConnection, err}
+	}
+	return err
 }
 
 // runPsql replaces this process with psql. It returns only if that fails.
@@ -52,7 +90,7 @@ func runPsql(cluster client.Flags, options []string) error {
 	path, err := exec.LookPath("psql")
 	if err != nil {
 		return errors.New("psql is not installed. It comes with the package postgresql-client (Debian, Ubuntu), " +
-			"postgresql (Fedora, Arch) or libpq (Homebrew); any other PostgreSQL client will do, too")
+			"postgresql (Fedora, Arch) or libpq (Homebrew); walle sql -c works without it")
 	}
 	args, env, err := cluster.Psql()
 	if err != nil {

@@ -25,5 +25,6 @@ func TestSQL(t *testing.T) {
 	}
 	launch(t, "sql", "--url", "eu", "--", "-c", "SELECT 1").wantExit(exitOK, "options: --dbname eu -c SELECT 1\n")
 	launch(t, "sql", "--dsn", "postgres://h:port").wantExit(exitNoConnection, "expected host:port")
-	launch(t, "sql", "-c", "SELECT 1").wantExit(exitRefused, "options of psql come after --")
+	launch(t, "sql", "-c", "SELECT 1", "--", "-At").wantExit(exitOK, "options: -At -c SELECT 1\n")
+	launch(t, "sql", "-f", "file").wantExit(exitRefused, "options of psql come after --")
 }

@@ -21,6 +21,12 @@ func knownCommand(root *cobra.Command, args []string) error {
 	return fmt.Errorf("unknown command %q for %q%s", args[0], root.CommandPath(), didYouMean("", alike(root, args[0])))
 }
 
+// withSubcommands makes a command that only groups others print its help, or suggest one of them.
+func withSubcommands(cmd *cobra.Command) *cobra.Command {
+	cmd.Args, cmd.RunE = knownCommand, func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
+	return cmd
+}
+
 // noAddressArgument refuses the URL of a cluster where a file or a stream is expected. The command would use it as
 // a name, password and all. Arguments after -- are taken as they are.
 func noAddressArgument(cmd *cobra.Command, args []string) error {

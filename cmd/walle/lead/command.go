@@ -20,6 +20,7 @@ import (
 
 	walle "github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/stream"
 )
 
 // Exit codes besides the child's. The last three are those of shells.
@@ -69,6 +70,7 @@ The exit code is the command's; 75 if the claim was not obtained, 76 if it was
 lost, 126 if the command cannot be started, and 127 if it does not exist.`,
 		Example: `  walle lead --create scheduler -- ./scheduler --verbose
   walle lead --dsn app@db1,db2,db3 --nowait cleanup -- sh -c 'cleanup --token "$WALLE_TERM"'`,
+		ValidArgsFunction: stream.CompleteWithFiles,
 		Args: func(cmd *cobra.Command, args []string) error {
 			if cmd.ArgsLenAtDash() != 1 || len(args) < 2 {
 				return errors.New("give a stream, then -- and the command: walle lead STREAM -- COMMAND")

@@ -12,6 +12,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
 )
@@ -69,6 +70,7 @@ The exit code is 0 if all lines are in the stream, otherwise 1.`,
 			}
 			return o.table.read()
 		},
+		ValidArgsFunction: stream.CompleteWithFiles,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			err := o.run(cmd, args[0], args[1:])
 			if err == context.Canceled {

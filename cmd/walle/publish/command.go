@@ -1,0 +1,121 @@
+// Package publish is the command walle append, which appends its arguments or the lines of its input to a stream.
+package publish
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/spf13/cobra"
+
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/stream"
+	"github.com/walle-log/walle/cmd/walle/terminal"
+)
+
+// options are the flags of walle append.
+type options struct {
+	cluster client.Flags
+	whole   bool
+	wait    time.Duration
+}
+
+// Command returns the command walle append.
+func Command() *cobra.Command {
+	var o options
+	cmd := &cobra.Command{
+		Use:   "append [flags] STREAM [ENTRY…]",
+		Short: "Append arguments, or lines of the standard input, to a stream",
+		Long: `Append entries to a stream: the arguments, all or none, or else each line of the
+standard input as soon as it arrives.
+
+For a stream of bytes, or one with a single column, an entry is the value itself.
+For a stream with several columns it is a JSON object, and columns that it leaves
+out get their defaults. Arguments of the form COLUMN=VALUE together make one row.
+
+The command claims the stream while it runs, unless the stream is shared. It never
+sends an entry twice: after a failure it says which entries were appended. For
+files, "walle load" is faster, and resumes by itself.`,
+		Example: `  walle append log 'backup done'
+  walle append orders customer=anna amount=2.50
+  walle append orders '{"customer": "ben", "amount": 0.8}'
+  journalctl -f -o json | walle append log
+  walle append --whole images <logo.png`,
+		ValidArgsFunction: stream.Complete,
+		Args: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case o.whole && len(args) > 1:
+				return errors.New("--whole reads the standard input, and takes no entries as arguments")
+			case o.wait < 0:
+				return errors.New("--wait cannot be negative")
+			}
+			return stream.OneName(cmd, args[:min(len(args), 1)])
+		},
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return o.cluster.WriterSession(cmd.Context(), output.Warner(cmd), func(conn *pgx.Conn) error {
+				return o.run(cmd, conn, args[0], args[1:])
+			})
+		},
+	}
+	f := cmd.Flags()
+	f.BoolVar(&o.whole, "whole", false, "append all of the standard input as one entry")
+	f.DurationVar(&o.wait, "wait", 15*time.Second, "how long to wait if the stream has another writer")
+	output.Register(f)
+	o.cluster.Register(f)
+	return cmd
+}
+
+func (o options) run(cmd *cobra.Command, conn *pgx.Conn, name string, entries []string) error {
+	ctx := cmd.Context()
+	t, err := findTarget(ctx, conn, name)
+	if err != nil {
+		return err
+	}
+	var rows []row
+	switch {
+	case o.whole:
+		rows, err = t.readWhole(ctx, cmd.InOrStdin())
+	case len(entries) > 0:
+		rows, err = t.parseArguments(entries)
+	}
+	if err != nil {
+		return err
+	}
+	if err := t.claim(ctx, o.wait); err != nil {
+		return err
+	}
+	if rows != nil {
+		err = t.insert(ctx, rows)
+	} else {
+		if terminal.IsInput(cmd.InOrStdin()) {
+			output.Warner(cmd)("each line that you type is appended; end with Ctrl-D")
+		}
+		err = t.appendLines(ctx, cmd.InOrStdin())
+	}
+	if err != nil {
+		return err
+	}
+	return output.New(cmd).Result(t.done, t.done.String())
+}
+
+// receipt tells what was acknowledged. In a shared stream, entries of others may lie between the two ids.
+type receipt struct {
+	Stream  string `json:"stream"`
+	Entries int64  `json:"entries"`
+	First   int64  `json:"first_entry_id,omitempty"`
+	Last    int64  `json:"last_entry_id,omitempty"`
+}
+
+func (r receipt) String() string {
+	name := quote.Word(r.Stream)
+	switch r.Entries {
+	case 0:
+		return "appended nothing to " + name
+	case 1:
+		return fmt.Sprintf("appended entry %d to %s", r.First, name)
+	}
+	return fmt.Sprintf("appended %s entries to %s, ids %d to %d", output.Count(r.Entries), name, r.First, r.Last)
+}

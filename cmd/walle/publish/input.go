@@ -1,0 +1,128 @@
+package publish
+
+import (
+	"bufio"
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+)
+
+const (
+	maxEntry   = 16 << 20
+	bufferSize = 256 << 10
+	maxValues  = 2000 // in a statement; a row of the widest stream has fewer
+)
+
+var errTooLarge = errors.New("an entry can have at most 16 MiB")
+
+// interruptible returns the result of a read, unless ctx ends first. The read then stays until the program exits.
+func interruptible[T any](ctx context.Context, read func() (T, error)) (T, error) {
+	var value, zero T
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		value, err = read()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return value, err
+	case <-ctx.Done():
+		return zero, errInterrupted
+	}
+}
+
+func (t *target) readWhole(ctx context.Context, in io.Reader) ([]row, error) {
+	text, err := interruptible(ctx, func() ([]byte, error) { return io.ReadAll(io.LimitReader(in, maxEntry+1)) })
+	switch {
+	case err != nil:
+		return nil, err
+	case len(text) > maxEntry:
+		return nil, errTooLarge
+	}
+	r, err := t.parseEntry(text)
+	return []row{r}, err
+}
+
+// appendLines appends lines until the input ends. Its error says how far it has come.
+func (t *target) appendLines(ctx context.Context, in io.Reader) error {
+	r := bufio.NewReaderSize(in, bufferSize)
+	for next := 1; ; { // the number of the first line that is not appended
+		lines, readErr := interruptible(ctx, func() ([][]byte, error) { return readBatch(r, maxValues/len(t.declared)) })
+		rows, parsed, parseErr := t.parseLines(lines)
+		if len(rows) > 0 {
+			if err := t.insert(ctx, rows); err != nil {
+				return fmt.Errorf("%s: %w\n%s", lineRange(next, next+parsed-1), err, t.progress(next))
+			}
+		}
+		next += parsed
+		switch err := cmp.Or(parseErr, readErr, ctx.Err()); {
+		case err == io.EOF:
+			return nil
+		case err == context.Canceled, err == errInterrupted:
+			return fmt.Errorf("%w\n%s", errInterrupted, t.progress(next))
+		case err != nil:
+			return fmt.Errorf("line %d: %w\n%s", next, err, t.progress(next))
+		}
+	}
+}
+
+func lineRange(first, last int) string {
+	if first == last {
+		return fmt.Sprintf("line %d", first)
+	}
+	return fmt.Sprintf("lines %d to %d", first, last)
+}
+
+func (t *target) progress(next int) string { return fmt.Sprintf("before line %d: %s", next, t.done) }
+
+// parseLines stops at the first bad line, and tells how many came before it.
+func (t *target) parseLines(lines [][]byte) (rows []row, parsed int, err error) {
+	for i, line := range lines {
+		if len(t.declared) > 1 && len(bytes.TrimSpace(line)) == 0 {
+			continue
+		}
+		r, err := t.parseEntry(line)
+		if err != nil {
+			return rows, i, err
+		}
+		rows = append(rows, r)
+	}
+	return rows, len(lines), nil
+}
+
+// readBatch waits for a line, and adds those that have arrived with it. It may return both lines and an error.
+func readBatch(r *bufio.Reader, limit int) (lines [][]byte, err error) {
+	for {
+		line, err := readLine(r)
+		if line != nil {
+			lines = append(lines, line)
+		}
+		buffered, _ := r.Peek(r.Buffered())
+		if err != nil || len(lines) >= limit || len(line) > bufferSize || bytes.IndexByte(buffered, '\n') < 0 {
+			return lines, err
+		}
+	}
+}
+
+// readLine returns a line without its ending, or nil. The last line needs no ending, and comes with io.EOF.
+func readLine(r *bufio.Reader) (line []byte, err error) {
+	for err = bufio.ErrBufferFull; err == bufio.ErrBufferFull && len(line) <= maxEntry+len("\r"); {
+		var part []byte
+		part, err = r.ReadSlice('\n')
+		line = append(line, part...)
+	}
+	if err == nil {
+		line = bytes.TrimSuffix(line[:len(line)-1], []byte("\r"))
+	}
+	switch {
+	case len(line) > maxEntry:
+		return nil, errTooLarge
+	case err != nil && err != io.EOF:
+		return nil, err
+	}
+	return line, err
+}

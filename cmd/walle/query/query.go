@@ -1,0 +1,182 @@
+// Package query runs the statements of walle sql -c. It reads the protocol's messages itself, because a statement may
+// be of any kind: several in one string, a COPY in either direction, or a tail that never ends.
+package query
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/internal/plural"
+)
+
+// Run runs statements in turn until one fails. A COPY FROM STDIN reads in. When ctx ends, the running statement is
+// cancelled, and Run still waits for its outcome.
+func Run(ctx context.Context, conn *pgx.Conn, statements []string, in io.Reader, p output.Printer) error {
+	for _, statement := range statements {
+		if strings.HasPrefix(strings.TrimSpace(statement), `\`) {
+			return errors.New("backslash commands need psql: walle sql -- -c '…'")
+		}
+	}
+	patient := context.WithoutCancel(ctx)
+	defer context.AfterFunc(ctx, func() { _ = conn.PgConn().CancelRequest(patient) })() // a second signal ends all
+	for _, statement := range statements {
+		if ctx.Err() != nil {
+			return errors.New("interrupted")
+		}
+		e := &exchange{conn: conn.PgConn(), in: in, printer: p, record: output.Record{Types: conn.TypeMap()}}
+		if err := cmp.Or(e.run(patient, statement), e.endTable()); err != nil {
+			return err
+		}
+	}
+	if conn.PgConn().TxStatus() != 'I' {
+		return errors.New("the transaction was not committed, and is rolled back; end the statements with COMMIT")
+	}
+	return nil
+}
+
+// exchange is one Query message and its answers.
+type exchange struct {
+	conn    *pgconn.PgConn
+	in      io.Reader
+	printer output.Printer
+
+	// Of the present result:
+	record  output.Record
+	table   *output.Table // nil unless it has rows to print as a table
+	rows    int
+	copying bool // to the standard output
+}
+
+func (e *exchange) run(ctx context.Context, statement string) error {
+	if err := e.send(&pgproto3.Query{String: statement}); err != nil {
+		return err
+	}
+	var refusal error
+	for {
+		msg, err := e.conn.ReceiveMessage(ctx)
+		if err != nil {
+			return err
+		}
+		switch msg := msg.(type) {
+		case *pgproto3.ReadyForQuery:
+			return refusal
+		case *pgproto3.ErrorResponse:
+			refusal = explain(pgconn.ErrorResponseToPgError(msg))
+		default:
+			if err := e.handle(msg); err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// explain adds an error's context, which names the line of a COPY.
+func explain(err *pgconn.PgError) error {
+	if err.Where == "" {
+		return err
+	}
+	return fmt.Errorf("%w\nCONTEXT: %s", err, err.Where)
+}
+
+// send may be called by any goroutine, because it writes a whole message at once.
+func (e *exchange) send(msg pgproto3.FrontendMessage) error {
+	encoded, err := msg.Encode(nil)
+	if err == nil {
+		_, err = e.conn.Conn().Write(encoded)
+	}
+	return err
+}
+
+func (e *exchange) handle(msg pgproto3.BackendMessage) error {
+	switch msg := msg.(type) {
+	case *pgproto3.RowDescription:
+		e.describe(msg)
+	case *pgproto3.DataRow:
+		e.record.Values = msg.Values
+		if e.rows++; e.table == nil {
+			return e.printer.Object(e.record)
+		}
+		return e.table.Add(e.record.Cells()...)
+	case *pgproto3.CopyOutResponse:
+		e.copying = true
+	case *pgproto3.CopyData:
+		return e.copyOut(msg.Data)
+	case *pgproto3.CopyInResponse:
+		go e.copyIn() // after an error it may wait for input until the program exits
+	case *pgproto3.CommandComplete:
+		return e.complete(string(msg.CommandTag))
+	}
+	return nil
+}
+
+func (e *exchange) describe(msg *pgproto3.RowDescription) {
+	e.record.Fields = make([]pgconn.FieldDescription, len(msg.Fields))
+	for i, f := range msg.Fields {
+		e.record.Fields[i] = pgconn.FieldDescription{Name: string(f.Name), DataTypeOID: f.DataTypeOID}
+	}
+	if !e.printer.JSON {
+		e.table = e.printer.LiveTable(e.record.Columns()...)
+	}
+}
+
+func (e *exchange) endTable() (err error) {
+	if e.table != nil {
+		err = e.table.Flush()
+	}
+	e.table = nil
+	return err
+}
+
+// complete ends a result. Rows and copied data get no tag, so that a pipe receives nothing else.
+func (e *exchange) complete(tag string) error {
+	hadTable, rows, copying := e.table != nil, e.rows, e.copying
+	e.rows, e.copying = 0, false
+	switch err := e.endTable(); {
+	case err != nil, e.printer.JSON, copying, hadTable && !e.printer.Terminal:
+		return err
+	case hadTable:
+		return e.printer.Line(output.Faint, "("+plural.Count(rows, "row", "rows")+")")
+	}
+	return e.printer.Line(output.Plain, tag)
+}
+
+// copyOut prints a row of COPY: on a terminal without control characters, except for tabs between its fields.
+func (e *exchange) copyOut(row []byte) error {
+	if e.printer.Terminal {
+		fields := bytes.Split(bytes.TrimSuffix(row, []byte("\n")), []byte("\t"))
+		for i, field := range fields {
+			fields[i] = []byte(output.Escape(string(field)))
+		}
+		row = append(bytes.Join(fields, []byte("\t")), '\n')
+	}
+	_, err := e.printer.Out.Write(row)
+	return err
+}
+
+// copyIn sends the input. If a write fails, so does the receiving goroutine.
+func (e *exchange) copyIn() {
+	buf := make([]byte, 64<<10)
+	for {
+		n, err := e.in.Read(buf)
+		switch {
+		case n > 0 && e.send(&pgproto3.CopyData{Data: buf[:n]}) != nil:
+			return
+		case err == io.EOF:
+			_ = e.send(&pgproto3.CopyDone{})
+			return
+		case err != nil:
+			_ = e.send(&pgproto3.CopyFail{Message: err.Error()})
+			return
+		}
+	}
+}

@@ -1,0 +1,67 @@
+package stream
+
+import (
+	"bufio"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/spf13/cobra"
+
+	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/internal/plural"
+)
+
+// extent is a stream that a command is about to delete entries from.
+type extent struct {
+	name        string
+	id          int64
+	first, tail *int64 // nil if no majority answers
+}
+
+func findExtent(cmd *cobra.Command, conn *pgx.Conn, name string) (extent, error) {
+	const query = "SELECT stream_id, first_entry_id, tail_entry_id FROM walle.streams WHERE name = $1"
+	e := extent{name: name}
+	err := conn.QueryRow(cmd.Context(), query, name).Scan(&e.id, &e.first, &e.tail)
+	if err == pgx.ErrNoRows {
+		err = Missing(cmd.Context(), conn, name)
+	}
+	return e, err
+}
+
+func countEntries(n int64) string { return output.Count(n) + " " + plural.Form(n, "entry", "entries") }
+
+func registerYes(cmd *cobra.Command) {
+	cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
+}
+
+// confirm returns nil if the user agrees to a deed, by --yes or on the terminal.
+func (e extent) confirm(cmd *cobra.Command, conn *pgx.Conn, deed string) error {
+	if yes, _ := cmd.Flags().GetBool("yes"); yes {
+		return nil
+	}
+	if !terminal.IsInput(cmd.InOrStdin()) {
+		return fmt.Errorf("this would %s; add --yes to confirm", deed)
+	}
+	fmt.Fprintf(cmd.ErrOrStderr(), "This will %s. It cannot be undone. Continue? [y/N] ", output.Escape(deed))
+	answers := make(chan string, 1)
+	go func() { // Ctrl-C does not end a read, so the goroutine may stay until the program exits
+		answer, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
+		answers <- strings.ToLower(strings.TrimSpace(answer))
+	}()
+	var answer string
+	select {
+	case answer = <-answers:
+	case <-cmd.Context().Done():
+	}
+	if answer != "y" && answer != "yes" {
+		return errors.New("cancelled: nothing was changed")
+	}
+	now, err := findExtent(cmd, conn, e.name)
+	if err == nil && now.id != e.id {
+		err = fmt.Errorf("the name %q has passed to another stream meanwhile: nothing was changed", e.name)
+	}
+	return err
+}

@@ -1,0 +1,61 @@
+package stream
+
+import (
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/spf13/cobra"
+
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
+)
+
+// dropping is the flags of walle stream drop.
+type dropping struct {
+	ifExists bool
+}
+
+func dropCommand(cluster *client.Flags) *cobra.Command {
+	var d dropping
+	cmd := &cobra.Command{
+		Use:               "drop STREAM",
+		Aliases:           []string{"rm"},
+		Short:             "Delete a stream with all its entries",
+		Long:              "Delete a stream with all its entries. The command asks first; without a terminal it needs --yes.",
+		Args:              OneName,
+		ValidArgsFunction: Complete,
+		RunE:              action(d.run).on(cluster),
+	}
+	cmd.Flags().BoolVar(&d.ifExists, "if-exists", false, "succeed if there is no such stream")
+	registerYes(cmd)
+	return cmd
+}
+
+func (d *dropping) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
+	err := d.drop(cmd, conn, name)
+	result := map[string]any{"stream": name, "dropped": err == nil}
+	switch {
+	case d.ifExists && client.Code(err) == "42P01":
+		return output.New(cmd).Result(result, "stream "+quote.Word(name)+" does not exist")
+	case err != nil:
+		return err
+	}
+	return output.New(cmd).Result(result, "dropped stream "+quote.Word(name))
+}
+
+func (d *dropping) drop(cmd *cobra.Command, conn *pgx.Conn, name string) error {
+	e, err := findExtent(cmd, conn, name)
+	if err != nil {
+		return err
+	}
+	statement, deed := "DROP STREAM "+SQL(name), fmt.Sprintf("drop stream %q", name)
+	if e.first != nil && e.tail != nil {
+		deed += " with " + countEntries(*e.tail-*e.first+1)
+	}
+	if err := e.confirm(cmd, conn, deed); err != nil {
+		return err
+	}
+	_, err = conn.Exec(cmd.Context(), statement)
+	return err
+}

@@ -1,0 +1,154 @@
+package stream
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/spf13/cobra"
+
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
+)
+
+func showCommand(cluster *client.Flags) *cobra.Command {
+	return &cobra.Command{
+		Use:               "show STREAM",
+		Aliases:           []string{"info"},
+		Short:             "Show a stream's options, writer, columns, replicas and consumers",
+		Args:              OneName,
+		ValidArgsFunction: Complete,
+		RunE:              action(show).on(cluster),
+	}
+}
+
+const showQuery = `
+	SELECT s.*, s.tail_entry_id - s.first_entry_id + 1 AS entries, r.bytes, w.writer, w.term, w.node AS writer_node,
+		(SELECT json_agg(c) FROM (
+			SELECT attname AS name, format_type(atttypid, atttypmod) AS type, attnotnull AS not_null,
+				pg_get_expr(adbin, adrelid) AS "default"
+			FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
+			WHERE attrelid = to_regclass($2) AND attnum > 3 ORDER BY attnum) AS c) AS columns,
+		r.replica_states
+	FROM walle.streams AS s
+	LEFT JOIN (SELECT * FROM walle.writers WHERE stream = $1) AS w ON true,
+	(SELECT max(bytes) AS bytes, json_agg(r ORDER BY node) AS replica_states
+		FROM walle.replicas AS r WHERE stream = $1) AS r
+	WHERE s.name = $1`
+
+// details is all that is shown of a stream.
+type details struct {
+	summary
+	Declared []column  `json:"columns"`
+	Replicas []replica `json:"replica_states"`
+}
+
+func show(cmd *cobra.Command, conn *pgx.Conn, name string) error {
+	objects, err := client.Objects(cmd.Context(), conn, showQuery, name, SQL(name))
+	if err != nil {
+		return err
+	}
+	if len(objects) == 0 {
+		return Missing(cmd.Context(), conn, name)
+	}
+	p := output.New(cmd)
+	if p.JSON {
+		return p.Object(objects[0])
+	}
+	var d details
+	if err := json.Unmarshal(objects[0], &d); err != nil {
+		return err
+	}
+	return d.print(p)
+}
+
+func (d details) print(p output.Printer) error {
+	entries := output.Optional(d.Entries, output.Count)
+	if d.Entries != nil && *d.Entries > 0 {
+		entries.Text += fmt.Sprintf(", ids %d to %d", *d.First, *d.Tail)
+	}
+	return cmp.Or(
+		output.Rows(p, []property{
+			{"Stream", output.Cyan.Cell(d.Name)},
+			{"Created", output.Plain.Cell(output.Time(d.CreatedAt))},
+			{"Entries", entries},
+			{"Size", output.Optional(d.Bytes, output.Bytes)},
+			{"Writer", d.writer()},
+			{"Lease", output.Plain.Cell(output.Milliseconds(d.LeaseMS))},
+			{"Retention", d.retention()},
+			{"Key", output.Text(d.Key)},
+			{"Regions", output.Text(strings.Join(d.Regions, ", "))},
+			{"Copies", d.copies()},
+		}),
+		section(p, d.Declared),
+		section(p, d.Replicas),
+	)
+}
+
+func section[R output.Row](p output.Printer, rows []R) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	return cmp.Or(p.Line(output.Plain, ""), output.Rows(p, rows))
+}
+
+type property struct {
+	label string
+	value output.Cell
+}
+
+func (property) Columns() []output.Column { return make([]output.Column, 2) }
+func (p property) Cells() []output.Cell   { return []output.Cell{output.Bold.Cell(p.label), p.value} }
+
+type column struct {
+	Name, Type, Default string
+	NotNull             bool `json:"not_null"`
+}
+
+func (column) Columns() []output.Column {
+	return []output.Column{output.Left("COLUMN"), output.Left("TYPE"), output.Left("DEFAULT")}
+}
+
+func (c column) Cells() []output.Cell {
+	if c.NotNull {
+		c.Type += " NOT NULL"
+	}
+	return []output.Cell{output.Plain.Cell(c.Name), output.Plain.Cell(c.Type), output.Text(c.Default)}
+}
+
+// replica is a row of walle.replicas.
+type replica struct {
+	Node, State, Damage string
+	Reached             bool
+	Missing             int64
+	Flush, Lag, Bytes   *int64
+}
+
+func (replica) Columns() []output.Column {
+	return []output.Column{
+		output.Left("REPLICA"), output.Right("LAST ID"), output.Right("LAG"), output.Right("SIZE"), output.Left("STATE"),
+	}
+}
+
+func (r replica) Cells() []output.Cell {
+	return []output.Cell{
+		output.Plain.Cell(r.Node), output.Optional(r.Flush, output.ID), output.Optional(r.Lag, output.Count),
+		output.Optional(r.Bytes, output.Bytes), r.state(),
+	}
+}
+
+func (r replica) state() output.Cell {
+	switch {
+	case !r.Reached:
+		return output.Red.Cell("no answer")
+	case r.Damage != "":
+		return output.Red.Cell("damaged: " + r.Damage)
+	case r.State != "member":
+		return output.Yellow.Cell(r.State)
+	case r.Missing > 0:
+		return output.Yellow.Cell("fetching " + output.Count(r.Missing) + " entries")
+	}
+	return output.Green.Cell("ok")
+}

@@ -1,0 +1,98 @@
+package stream
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/spf13/cobra"
+
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
+)
+
+// trimming is the flags of walle stream trim, of which one is set.
+type trimming struct {
+	to, keep int64
+	before   Moment
+}
+
+func trimCommand(cluster *client.Flags) *cobra.Command {
+	var t trimming
+	cmd := &cobra.Command{
+		Use:   "trim STREAM (--to ID | --keep N | --before TIME)",
+		Short: "Delete the oldest entries of a stream",
+		Long: `Delete the oldest entries of a stream. The others keep their ids. The command
+asks first; without a terminal it needs --yes.`,
+		Example: `  walle stream trim orders --before 7d
+  walle stream trim orders --keep 0 --yes`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if t.keep < 0 || t.to < 1 && cmd.Flag("to").Changed {
+				return errors.New("--keep must be at least 0, and --to at least 1")
+			}
+			return OneName(cmd, args)
+		},
+		ValidArgsFunction: Complete,
+		RunE:              action(t.run).on(cluster),
+	}
+	f := cmd.Flags()
+	f.Int64Var(&t.to, "to", 0, "delete the entries below this `id`")
+	f.Int64Var(&t.keep, "keep", 0, "delete all but this `number` of entries")
+	f.Var(&t.before, "before", `delete the entries appended before this time: 7d, or "2026-03-01 14:30"`)
+	cmd.MarkFlagsOneRequired("to", "keep", "before")
+	cmd.MarkFlagsMutuallyExclusive("to", "keep", "before")
+	registerYes(cmd)
+	return cmd
+}
+
+func (t *trimming) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
+	e, err := findExtent(cmd, conn, name)
+	if err != nil {
+		return err
+	}
+	if e.first == nil || e.tail == nil {
+		return fmt.Errorf("the replicas of stream %q do not answer; see walle stream show %s", name, quote.Word(name))
+	}
+	to, err := t.bound(cmd, conn, e)
+	if err != nil {
+		return err
+	}
+	to = max(to, *e.first)
+	count := to - *e.first
+	result := map[string]any{"stream": name, "trimmed": count, "first_entry_id": to}
+	if count == 0 {
+		return output.New(cmd).Result(result, "nothing to trim in "+quote.Word(name))
+	}
+	deed := fmt.Sprintf("delete %s from stream %q, ids %d to %d", countEntries(count), name, *e.first, to-1)
+	if err := e.confirm(cmd, conn, deed); err != nil {
+		return err
+	}
+	if _, err := conn.Exec(cmd.Context(), fmt.Sprintf("TRIM STREAM %s TO %d", SQL(name), to)); err != nil {
+		return err
+	}
+	return output.New(cmd).Result(result,
+		fmt.Sprintf("trimmed %s from %s, which now begins at id %d", countEntries(count), quote.Word(name), to))
+}
+
+// bound returns the first entry to keep. It is fixed before the question, so no more is deleted than the user has seen.
+func (t *trimming) bound(cmd *cobra.Command, conn *pgx.Conn, e extent) (to int64, err error) {
+	switch {
+	case t.to > *e.tail+1:
+		return 0, fmt.Errorf("--to: stream %q ends at id %d; --keep 0 deletes all its entries", e.name, *e.tail)
+	case t.to > 0:
+		return t.to, nil
+	case !t.before.IsSet():
+		return *e.tail - t.keep + 1, nil
+	}
+	before, err := t.before.SQL(cmd.Context(), conn)
+	if err != nil {
+		return 0, err
+	}
+	query := fmt.Sprintf("SELECT entry_id + 1 FROM %s WHERE appended_at < %s ORDER BY entry_id DESC LIMIT 1",
+		SQL(e.name), before)
+	if err = conn.QueryRow(cmd.Context(), query).Scan(&to); err == pgx.ErrNoRows {
+		return 0, nil
+	}
+	return to, err
+}

@@ -1,0 +1,79 @@
+// Package tail is the command walle tail, which prints the last entries of a stream, and follows it.
+package tail
+
+import (
+	"cmp"
+	"errors"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/spf13/cobra"
+
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/stream"
+)
+
+// options are the flags of walle tail.
+type options struct {
+	cluster client.Flags
+	count   int64
+	from    int64
+	all     bool
+	since   stream.Moment
+	where   string
+	follow  bool
+}
+
+// Command returns the command walle tail.
+func Command() *cobra.Command {
+	var o options
+	cmd := &cobra.Command{
+		Use:   "tail [flags] STREAM",
+		Short: "Print the last entries of a stream, and follow new ones",
+		Long: `Print the last entries of a stream, and with -f new ones as they are committed.
+If a node fails, the command continues on the next one, and neither skips nor
+repeats an entry.
+
+A terminal gets a table. A pipe gets each entry at once, on a line that "walle
+append" can read: its bytes, the value of its only column, or a JSON object of
+its columns. --json adds each entry's id, term and time, and is also safe for
+entries that contain line breaks.`,
+		Example: `  walle tail orders
+  walle tail -f --since 15m --where 'amount > 100' orders
+  walle tail --all --where "data LIKE '%timeout%'" log | wc -l
+  walle tail -f --from 5001 --json orders`,
+		Args:              stream.OneName,
+		ValidArgsFunction: stream.Complete,
+		RunE:              func(cmd *cobra.Command, args []string) error { return o.run(cmd, args[0]) },
+	}
+	f := cmd.Flags()
+	f.Int64VarP(&o.count, "entries", "n", 10, "begin with the last `number` of entries that match")
+	f.Int64Var(&o.from, "from", 0, "begin at the entry with this `id`")
+	f.BoolVar(&o.all, "all", false, "begin at the oldest entry")
+	f.Var(&o.since, "since", `only entries appended since this time: 15m, 7d, or "2026-03-01 14:30"`)
+	f.StringVar(&o.where, "where", "", "only entries that match this `condition` in SQL")
+	f.BoolVarP(&o.follow, "follow", "f", false, "wait for new entries, until you press Ctrl-C")
+	cmd.MarkFlagsMutuallyExclusive("entries", "from", "all")
+	output.Register(f)
+	o.cluster.Register(f)
+	return cmd
+}
+
+func (o options) run(cmd *cobra.Command, name string) error {
+	switch given := cmd.Flags().Changed; {
+	case o.count < 0:
+		return errors.New("-n: the number of entries cannot be negative")
+	case given("from") && o.from < 1:
+		return errors.New("--from: the first id is 1")
+	case given("since") && !given("entries"):
+		o.all = true
+	}
+	d := &display{printer: output.New(cmd)}
+	r := &reader{options: o, name: name, show: d.show}
+	err := o.cluster.Resume(cmd.Context(), client.Resumption{
+		Endless: o.follow,
+		Warn:    output.Warner(cmd),
+		Work:    func(conn *pgx.Conn) error { return r.read(cmd.Context(), conn) },
+	})
+	return cmp.Or(d.flush(), err)
+}

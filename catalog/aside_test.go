@@ -53,6 +53,9 @@ func TestFormerMemberKeepsCopy(t *testing.T) {
 	if lent := f.catalogs[0].Snapshot().Lent(former.Peer.ID); len(lent) != 1 {
 		t.Errorf("the catalog says that the members need %d copies of n1", len(lent))
 	}
+	if left := f.catalogs[0].Snapshot().Without([]replication.NodeID{f.Nodes[2].Peer.ID}); len(left.Partial) != 1 {
+		t.Errorf("the loss of a member is said to lose nothing while the others copy: %+v", left)
+	}
 	if settled, err := former.Engine.DeleteCopied(f.ctx, d.ID, engine.Successors{Config: d.Config, Point: 2}); settled || err != nil || !former.Engine.Keeps(d.ID) {
 		t.Fatalf("n1 gives up its copy while n2 is down: %v", err)
 	}

@@ -11,7 +11,7 @@ import (
 type Left struct {
 	Nodes   []replication.NodeID
 	Catalog bool     // a majority of the nodes with the catalog is left
-	Partial []string // streams that can go on with fewer replicas, perhaps without their last entries
+	Partial []string // streams that can go on, perhaps without the entries that the remaining replicas lack
 	Gone    []string // streams without a replica
 	// Embargo is the longest time for which claims of a stream wait after the recovery.
 	Embargo time.Duration
@@ -24,12 +24,19 @@ func (s *Snapshot) Without(lost []replication.NodeID) Left {
 	for d := range s.Streams() {
 		l.Embargo = max(l.Embargo, d.LeaseBound())
 		switch {
-		case d.Config.Majority(left):
-		case slices.ContainsFunc(d.Config.Nodes(), left):
+		case d.Config.Majority(left) && !d.copiesFrom(lost):
+		case slices.ContainsFunc(slices.Concat(d.Config.Nodes(), s.Sources(d).Former), left):
 			l.Partial = append(l.Partial, d.Name)
 		default:
 			l.Gone = append(l.Gone, d.Name)
 		}
 	}
 	return l
+}
+
+// copiesFrom reports whether new members may still need entries from one of the nodes. A majority of the members is
+// then no guarantee: the only full copy may be on such a node.
+func (d Desc) copiesFrom(nodes []replication.NodeID) bool {
+	holders := slices.Concat(d.Config.Nodes(), d.Handover.Former)
+	return d.Handover.Open && len(except(holders, nodes)) < len(holders)
 }

@@ -228,7 +228,8 @@ func (r *recovery) tell(left catalog.Left, joined []catalog.Node) {
 		line("may be missing", fmt.Sprintf("changes of streams and nodes after number %d, which this node has saved. Use the remaining node with the greatest number", r.catalog.Version()))
 	}
 	if n := len(left.Partial); n > 0 {
-		line("", fmt.Sprintf("the last entries of %s, acknowledged ones among them: %s", plural.Count(n, "stream", "streams"), shortList(left.Partial)))
+		line("", fmt.Sprintf("entries of %s, acknowledged ones among them: %s", plural.Count(n, "stream", "streams"), shortList(left.Partial)))
+		line("", "Usually the last ones; many more if the remaining replicas were behind, or still copying.")
 	}
 	if left.Embargo > 0 {
 		line("claims wait", fmt.Sprintf("for the leases that the lost nodes may have granted: up to %v from the start", left.Embargo))

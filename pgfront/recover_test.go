@@ -1,6 +1,8 @@
 package pgfront_test
 
 import (
+	"context"
+	"sync"
 	"testing"
 	"time"
 
@@ -47,6 +49,31 @@ func TestRecoverWaitsForReplicas(t *testing.T) {
 			t.Errorf("%q, want %q", got, refused)
 		}
 	})
+}
+
+// A former member may have the only full copy. It must not be given up because it is silent for a moment.
+func TestRecoverWaitsForFormerMember(t *testing.T) {
+	t.Parallel()
+	var down sync.Map
+	alive := func(n replication.NodeID) bool { _, is := down.Load(n); return !is }
+	s := serve(t, 5, func(c *pgfront.Config) { c.Alive = alive })
+	stop := func(i int) {
+		down.Store(s.nodes.Nodes[i].Peer.ID, true)
+		s.nodes.Nodes[i].Stop()
+	}
+	conn := s.connect(0)
+	exec(t, conn, "ALTER CLUSTER walle SET (catalog_replicas = 5)",
+		"CREATE STREAM s WITH (members = '{n1,n2,n5}', lease = '1s')",
+		"CLAIM STREAM s", "INSERT INTO s VALUES ('a')", "RELEASE STREAM s")
+	eventually(t, conn, "3", "SELECT count(*)::text FROM walle.replicas WHERE stream = 's' AND commit = 1")
+	stop(1)
+	exec(t, conn, "ALTER STREAM s SET (members = '{n1,n2,n4}')")
+	eventually(t, conn, "former", "SELECT coalesce(min(state), '') FROM walle.replicas WHERE stream = 's' AND node = 'n5'")
+	stop(3)
+	s.nodes.Nodes[4].Handle(func(context.Context, string, []byte) ([]byte, error) { return nil, context.DeadlineExceeded })
+	if got, want := run(conn, "ALTER STREAM s RECOVER FROM n1"), `55000 former member "n5" does not answer`; got != want {
+		t.Errorf("%q, want %q", got, want)
+	}
 }
 
 // A writer must be able to rely on all of a lease that is longer than its stream's while a member is down. That member

@@ -52,8 +52,9 @@ func recoverStream(ctx context.Context, s Session, name string, nodes []string) 
 	s.Notice("WARNING", &pgerror.Error{
 		Code:    pgerrcode.Warning,
 		Message: fmt.Sprintf("stream \"%s\" goes on without its replicas on %s", name, strings.Join(r.lost, ", ")),
-		Detail:  "Entries that only they had are lost. If these nodes come back, they set their copies aside.",
-		Hint:    hintChanges,
+		Detail: "Entries that only they had are lost. Keep these nodes off until the node of the last writer is " +
+			"stopped or shows the new members: together they could still acknowledge appends.",
+		Hint: hintChanges,
 	})
 	if r.void != nil {
 		s.Notice("WARNING", &pgerror.Error{
@@ -90,8 +91,8 @@ func planRecovery(ctx context.Context, v *cluster.View, d catalog.Desc, nodes []
 		return recovery{}, err
 	}
 	left := copiesLeft(ctx, v, d)
-	kept := v.Catalog.Kept(ctx, snapshot, []replication.StreamID{d.ID})
-	r := recovery{survivors: usableCopies(ctx, v, snapshot, d, kept)}
+	usable, kept := usableCopies(ctx, v, snapshot, d)
+	r := recovery{survivors: usable}
 	for _, n := range named {
 		if _, keeps := r.survivors[n]; !keeps && !d.Config.Has(n) {
 			return r, &pgerror.Error{
@@ -147,13 +148,26 @@ func planRecovery(ctx context.Context, v *cluster.View, d catalog.Desc, nodes []
 		}
 	}
 	for _, n := range snapshot.Sources(d).Former { // its copy may have more than a new member has
-		if _, survives := r.survivors[n]; !survives && !v.Alive(n) {
-			r.lost = append(r.lost, cluster.NodeName(snapshot, n))
+		if _, survives := r.survivors[n]; survives {
+			continue
 		}
+		if _, answered := kept[n]; !answered && v.Alive(n) {
+			return r, errSilentFormer(cluster.NodeName(snapshot, n))
+		}
+		r.lost = append(r.lost, cluster.NodeName(snapshot, n))
 	}
 	slices.Sort(r.lost)
 	r.void = cluster.NodeNames(snapshot, r.longerVoid(d, kept))
 	return r, nil
+}
+
+func errSilentFormer(node string) error {
+	return &pgerror.Error{
+		Code:    pgerrcode.ObjectNotInPrerequisiteState,
+		Message: fmt.Sprintf("former member \"%s\" does not answer", node),
+		Detail:  "The node is connected, and its copy may have entries that no replica has.",
+		Hint:    "Try again. To give up its copy, stop the node first.",
+	}
 }
 
 // longerVoid lists the nodes with void copies of d that are longer than the logs of all survivors.
@@ -171,16 +185,18 @@ func (r recovery) longerVoid(d catalog.Desc, kept catalog.Kept) (nodes []replica
 }
 
 // usableCopies describes the copies of a stream that do not answer as replicas, and with which it can go on
-// all the same. Former members have such copies, also if they have not yet set their replicas aside.
+// all the same. Former members have such copies, also if they have not yet set their replicas aside. It asks for
+// replicas first, and so does not miss one that is set aside meanwhile.
 func usableCopies(
-	ctx context.Context, v *cluster.View, snapshot *catalog.Snapshot, d catalog.Desc, kept catalog.Kept,
-) map[replication.NodeID]replication.Status {
+	ctx context.Context, v *cluster.View, snapshot *catalog.Snapshot, d catalog.Desc,
+) (map[replication.NodeID]replication.Status, catalog.Kept) {
 	usable := make(map[replication.NodeID]replication.Status)
 	if others := slices.DeleteFunc(snapshot.Remaining(), func(n replication.NodeID) bool { return d.Config.Has(n) || !v.Alive(n) }); len(others) > 0 {
 		for n, r := range v.Engine.ReportsOf(ctx, d.ID, d.Config, others) {
 			usable[n] = r.Status
 		}
 	}
+	kept := v.Catalog.Kept(ctx, snapshot, []replication.StreamID{d.ID})
 	for n, streams := range kept {
 		for _, c := range streams[d.ID] {
 			if c.Usable() {
@@ -188,7 +204,7 @@ func usableCopies(
 			}
 		}
 	}
-	return usable
+	return usable, kept
 }
 
 // copiesLeft asks all replicas of a stream. One that is taken for lost loses its entries. So it also asks nodes that

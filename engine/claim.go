@@ -188,8 +188,8 @@ func (c *Claim) Append(ctx context.Context, req AppendRequest, done func(AppendR
 	if err := c.engine.CheckGroup(c.stream, req.Payloads); err != nil {
 		return err
 	}
-	for {
-		answered, err := c.tryStart(req, done)
+	for began := c.engine.uptime(); ; {
+		answered, err := c.tryStart(req, began, done)
 		switch {
 		case answered != nil:
 			err = c.wait(ctx, func(ctx context.Context) error { return await(ctx, answered) })
@@ -227,11 +227,7 @@ func await(ctx context.Context, done <-chan struct{}) error {
 
 // CheckGroup returns an error if a group for a stream is empty or over a limit.
 func (e *Engine) CheckGroup(id replication.StreamID, payloads [][]byte) error {
-	bytes := 0
-	for _, p := range payloads {
-		bytes += len(p)
-	}
-	switch n := len(payloads); {
+	switch n, bytes := len(payloads), SizeOf(payloads); {
 	case n == 0:
 		return &Error{Op: "append", Stream: id, Kind: KindInvalid, Detail: "A group has at least one entry."}
 	case n > e.cfg.GroupEntries:
@@ -244,10 +240,20 @@ func (e *Engine) CheckGroup(id replication.StreamID, payloads [][]byte) error {
 	return nil
 }
 
+// SizeOf returns how many bytes of data a group has.
+func SizeOf(payloads [][]byte) (bytes int) {
+	for _, p := range payloads {
+		bytes += len(p)
+	}
+	return bytes
+}
+
 // tryStart passes req to the writer. It holds mu meanwhile, so that appends reach the
 // writer in the order of their ids. It returns node.ErrFull if there is no room. After a
 // refusal it returns a channel that is closed once appends are accepted again.
-func (c *Claim) tryStart(req AppendRequest, done func(AppendResult)) (answered <-chan struct{}, err error) {
+func (c *Claim) tryStart(
+	req AppendRequest, began time.Duration, done func(AppendResult),
+) (answered <-chan struct{}, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if err := c.Err(); err != nil {
@@ -272,11 +278,14 @@ func (c *Claim) tryStart(req AppendRequest, done func(AppendResult)) (answered <
 	if req.Trace != nil {
 		opts.Trace = req.Trace.inner
 	}
+	bytes := SizeOf(req.Payloads)
 	err = c.writer.Append(req.Payloads, opts, func(r replication.Reply) {
 		if r.Outcome == replication.Applied {
 			raise(c.acked, r.Last)
 		}
-		done(c.result(c.account(first, r)))
+		result := c.result(c.account(first, r))
+		result.Bytes, result.Took = bytes, c.engine.uptime()-began
+		done(result)
 	})
 	if errors.Is(err, node.ErrFull) {
 		return nil, err

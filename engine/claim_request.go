@@ -104,4 +104,7 @@ type AppendResult struct {
 	AppendedAt  time.Time
 	Term        replication.Term
 	Err         error // an *Error; nil if the group is durable on a majority
+
+	Bytes int           // of the group's payloads
+	Took  time.Duration // since the call of Append
 }

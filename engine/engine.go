@@ -21,7 +21,8 @@ type Config struct {
 	Peers     Peers
 	Clock     node.Clock
 	Random    func() uint64
-	OnFatal   func(error) // see node.Config
+	OnFatal   func(error)         // see node.Config
+	OnSync    func(time.Duration) // see node.Config
 	Logger    *slog.Logger
 
 	AppendTimeout   time.Duration // for an append without its own timeout; 0 is 10 s
@@ -82,6 +83,7 @@ type Engine struct {
 	refreshConfigs atomic.Pointer[func(context.Context)] // see OnUnknown
 
 	cfg     Config
+	opened  time.Time
 	node    *node.Node
 	closing context.Context // ends at Close
 	stop    context.CancelFunc
@@ -113,7 +115,7 @@ func Open(c Config) (*Engine, error) {
 	}
 	n, err := node.Open(node.Config{
 		Self: c.Self, Storage: c.Storage, Transport: c.Transport, Clock: c.Clock,
-		Random: c.Random, OnFatal: c.OnFatal, Logger: c.Logger, RepairRate: c.RepairRate,
+		Random: c.Random, OnFatal: c.OnFatal, OnSync: c.OnSync, Logger: c.Logger, RepairRate: c.RepairRate,
 		Limits: node.Limits{WindowBytes: c.WindowBytes},
 	})
 	if err != nil {
@@ -126,6 +128,7 @@ func Open(c Config) (*Engine, error) {
 		sources: make(map[replication.StreamID]Sources), changing: make(map[replication.StreamID]chan struct{}),
 		vacating: make(map[replication.StreamID]*replication.Configuration),
 	}
+	e.opened = time.Now()
 	e.started.Store(!c.Starting)
 	e.closing, e.stop = context.WithCancel(context.Background())
 	e.scrub.start(e)
@@ -139,6 +142,9 @@ func (e *Engine) Close() error {
 	defer e.moves.Wait() // they end with the node
 	return e.node.Close()
 }
+
+// uptime is for measurements. It is cheaper than Config.Clock, which has to run during a suspend.
+func (e *Engine) uptime() time.Duration { return time.Since(e.opened) }
 
 // Deliver passes on envelopes that arrived from other nodes.
 func (e *Engine) Deliver(envelopes []replication.Envelope) { e.node.Deliver(envelopes) }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
 )
 
 // methodSynced asks a node whether its disk has synced lately:
@@ -29,6 +30,12 @@ func (e *Engine) Synced(ctx context.Context, n replication.NodeID) bool {
 	}
 	return len(answer) == 1 && answer[0] == 1
 }
+
+// SyncedHere is Synced for this node.
+func (e *Engine) SyncedHere(ctx context.Context) bool { return e.Synced(ctx, e.cfg.Self) }
+
+// SyncTimes says how quick this node's disk is.
+func (e *Engine) SyncTimes() node.SyncTimes { return e.node.SyncTimes() }
 
 func (e *Engine) serveSynced(ctx context.Context) []byte {
 	if e.Synced(ctx, e.cfg.Self) {

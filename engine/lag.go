@@ -82,14 +82,20 @@ func (e *Engine) commitsOfMembers(ctx context.Context, streams map[replication.S
 	for n, ids := range shared {
 		known := make(commits, len(ids))
 		reported[n] = known
-		asking.Go(func() {
-			if KindOf(e.askCommits(ctx, n, ids, known)) == KindUnsupported {
-				e.probeCommits(ctx, n, ids, streams, known)
-			}
-		})
+		asking.Go(func() { e.commitsOn(ctx, n, ids, streams, known) })
 	}
 	asking.Wait()
 	return reported
+}
+
+// commitsOn asks a node of any release.
+func (e *Engine) commitsOn(
+	ctx context.Context, n replication.NodeID, ids []replication.StreamID,
+	configs map[replication.StreamID]replication.Configuration, into commits,
+) {
+	if KindOf(e.askCommits(ctx, n, ids, into)) == KindUnsupported {
+		e.probeCommits(ctx, n, ids, configs, into)
+	}
 }
 
 // methodCommits asks for the commits of at most commitsMax streams. The answer leaves out those without a replica there:

@@ -51,6 +51,9 @@ func (e *Engine) Spaces(ctx context.Context, nodes []replication.NodeID) []NodeS
 	return list
 }
 
+// SpaceHere returns the disk space of this node, as it was last checked.
+func (e *Engine) SpaceHere() node.Space { return e.cfg.Storage.Space() }
+
 // sized is a storage that can estimate a stream's size on disk.
 type sized interface {
 	DiskUsage(replication.StreamID) (uint64, error)

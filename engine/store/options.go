@@ -174,6 +174,7 @@ type logger struct {
 	failure   *failure
 	damaged   *damagedTables
 	scheduler *scheduler
+	stalls    *stalls
 }
 
 func (l logger) Infof(format string, args ...any) {
@@ -222,6 +223,8 @@ func (l logger) events() *pebble.EventListener {
 		},
 		WriteStallBegin: func(i pebble.WriteStallBeginInfo) {
 			l.log.Warn("writes wait for compaction", "reason", i.Reason)
+			l.stalls.begin()
 		},
+		WriteStallEnd: l.stalls.end,
 	}
 }

@@ -26,6 +26,7 @@ type Store struct {
 	failure   *failure
 	backoff   *compactionBackoff
 	scheduler scheduler
+	stalls    stalls
 	users     users
 	trims     trims
 	damaged   damagedTables
@@ -98,7 +99,7 @@ func (s *Store) openDatabase() (err error) {
 			return s.dir.refuseDatabase(err)
 		}
 	}
-	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler}
+	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler, stalls: &s.stalls}
 	logs := newLogFS(s.config.FS, s.config.MemTableBytes)
 	var fs vfs.FS = newFailstopFS(markerFS{tableFS{logs}}, s.failure, compactionReserve(s.space.reserve), s.backoff)
 	fs, s.watch = vfs.WithDiskHealthChecks(fs, slowDisk, nil, log.slow)
@@ -251,6 +252,15 @@ func (s *Store) enter() error {
 
 // Metrics returns Pebble's metrics.
 func (s *Store) Metrics() *pebble.Metrics { return s.db.Metrics() }
+
+// Size returns how many bytes the database takes on the disk; 0 after Close. It may block while the disk hangs.
+func (s *Store) Size() uint64 {
+	if s.enter() != nil {
+		return 0
+	}
+	defer s.users.leave()
+	return s.db.Metrics().DiskSpaceUsage()
+}
 
 // Close waits for running calls and open scanners, and closes the directory. It syncs
 // everything that has been applied, so that Wait returns for every Pending.

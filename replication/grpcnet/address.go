@@ -69,8 +69,10 @@ func (p *peer) dial(ctx context.Context, addr string) (net.Conn, error) {
 	source := p.address.source
 	p.mu.Unlock()
 	if source != "" && errors.As(err, new(*net.DNSError)) {
-		return dial(ctx, source)
+		conn, err = dial(ctx, source)
 	}
+	failure, failed := errors.AsType[net.Error](err)
+	p.absent.Store(failed && !failure.Timeout() && ctx.Err() == nil)
 	return conn, err
 }
 

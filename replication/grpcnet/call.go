@@ -19,6 +19,10 @@ import (
 // nor an *Error means that the outcome of the call is unknown.
 var ErrNotSent = errors.New("not sent")
 
+// ErrAbsent is in the chain of an error of Call if nothing listens at the other node's address. A node that is frozen
+// or cut off does not refuse connections, so it is not absent.
+var ErrAbsent = errors.New("the node is not running")
+
 // Error is the error of a handler, as the caller on another node gets it. If the handler's
 // error has an *Error in its chain, the caller gets that one, else only the text.
 type Error struct {
@@ -66,10 +70,18 @@ func (n *Net) Call(ctx context.Context, to replication.NodeID, method string, bo
 	answer, err := n.call(ctx, to, method, body)
 	if err != nil {
 		awaitDeadline(ctx)
+		if p := n.peer(to); p != nil && p.status().Absent {
+			err = absentError{err}
+		}
 		return nil, fmt.Errorf("call %q of %v: %w", method, to, err)
 	}
 	return answer, nil
 }
+
+// absentError adds ErrAbsent to the chain of an error, and keeps its text.
+type absentError struct{ error }
+
+func (e absentError) Unwrap() []error { return []error{e.error, ErrAbsent} }
 
 func (n *Net) call(ctx context.Context, to replication.NodeID, method string, body []byte) ([]byte, error) {
 	ctx, cancel := context.WithCancel(ctx)

@@ -24,6 +24,7 @@ type PeerStatus struct {
 	Connected bool   // whether the live lane is up
 	Since     time.Time
 	Reason    string        // why it is not connected
+	Absent    bool          // the last attempt to connect failed at once: nothing listens at its address
 	RTT       time.Duration // of the newest ping on the live lane
 	Live      LaneStatus
 	Bulk      LaneStatus
@@ -35,6 +36,7 @@ type LaneStatus struct {
 	Queued    int    // bytes
 	Dropped   uint64 // messages not sent, because the queue was full or the lane down
 	Received  uint64 // messages
+	Sent      uint64 // bytes
 }
 
 // peer holds the connections to another node.
@@ -43,6 +45,7 @@ type peer struct {
 	Name       string
 	live, bulk *lane
 	version    atomic.Pointer[string]
+	absent     atomic.Bool // see PeerStatus
 
 	ctx  context.Context // ends when the peer is removed or the Net is closed
 	stop context.CancelCauseFunc
@@ -125,7 +128,7 @@ func (p *peer) status() PeerStatus {
 	}
 	p.live.mu.Lock()
 	defer p.live.mu.Unlock()
-	s.Connected, s.Since = p.live.up, p.live.since
+	s.Connected, s.Since, s.Absent = p.live.up, p.live.since, !p.live.up && p.absent.Load()
 	if p.live.err != nil {
 		s.Reason = p.live.err.Error()
 	}
@@ -134,7 +137,8 @@ func (p *peer) status() PeerStatus {
 
 func (l *lane) status() LaneStatus {
 	queued, dropped := l.queue.stats()
+	sent := l.queue.sentBytes()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return LaneStatus{Connected: l.up, Queued: queued, Dropped: dropped, Received: l.received.Load()}
+	return LaneStatus{Connected: l.up, Queued: queued, Dropped: dropped, Received: l.received.Load(), Sent: sent}
 }

@@ -46,6 +46,7 @@ type queue struct {
 	control list // empty in a bulk lane
 	data    list // log or bulk
 	dropped uint64
+	sent    uint64 // bytes
 }
 
 func newQueue(control, data int) *queue {
@@ -82,7 +83,8 @@ func (q *queue) take(list []replication.Envelope, max int) (_ []replication.Enve
 		q.mu.Lock()
 		n := 0
 		list, n = q.control.take(list, n, max)
-		list, _ = q.data.take(list, n, max)
+		list, n = q.data.take(list, n, max)
+		q.sent += uint64(n)
 		open = q.open
 		left := q.control.bytes+q.data.bytes > 0
 		q.mu.Unlock()
@@ -109,6 +111,13 @@ func (q *queue) stop() {
 	q.dropped += uint64(q.control.reset() + q.data.reset())
 	q.mu.Unlock()
 	q.wake()
+}
+
+// sentBytes returns the size of all messages that were taken.
+func (q *queue) sentBytes() uint64 {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.sent
 }
 
 // stats returns how many bytes wait, and how many messages have been dropped.

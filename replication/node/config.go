@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"time"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -26,7 +27,9 @@ type Config struct {
 	// OnFatal is called once, by its own goroutine, when the storage has failed and the node
 	// acknowledges nothing any more. It must not call Close, which waits for it.
 	OnFatal func(error)
-	Logger  *slog.Logger
+	// OnSync is called after each sync, with the time that its batch took to become durable. It must not block.
+	OnSync func(time.Duration)
+	Logger *slog.Logger
 }
 
 // Limits bounds the node's queues. A zero field takes its default.
@@ -76,6 +79,9 @@ func (c *Config) complete() error {
 	}
 	if c.OnFatal == nil {
 		c.OnFatal = func(error) {}
+	}
+	if c.OnSync == nil {
+		c.OnSync = func(time.Duration) {}
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

@@ -3,6 +3,7 @@ package node
 import (
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -18,6 +19,7 @@ type disk struct {
 	storage    Storage
 	shards     []*shard
 	fail       func(error) // stops the node
+	onSync     func(time.Duration)
 	clock      Clock
 	limit      int64 // for queued
 	batchBytes int   // size of a batch, in bytes of entries
@@ -56,6 +58,7 @@ func newDisk(c *Config, fail func(error)) *disk {
 	d := &disk{
 		storage:    c.Storage,
 		fail:       fail,
+		onSync:     c.OnSync,
 		clock:      c.Clock,
 		limit:      int64(c.Limits.DiskBytes),
 		batchBytes: c.Limits.BatchBytes,
@@ -217,7 +220,8 @@ func (d *disk) wait() {
 		}
 		now := d.clock.Now()
 		d.pressure.observe(b.began, now)
-		d.health.synced(now)
+		d.health.synced(b.began, now)
+		d.onSync(now.Sub(b.began))
 		for i, s := range d.shards {
 			s.inbox.putSynced(b.synced[i])
 		}

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -61,6 +62,7 @@ func (j *journal) expect(t *testing.T, want ...string) {
 func newTestDisk(t *testing.T) (*disk, *journal, *shard) {
 	j := &journal{sync: make(chan error)}
 	c := Config{Storage: j, Clock: bubbleClock{}, Shards: 1, Limits: Limits{Batches: 2, BatchBytes: 150, DiskBytes: 200, Messages: 1}}
+	c.OnSync = func(time.Duration) {}
 	d := newDisk(&c, func(error) {})
 	s := &shard{inbox: newInbox(c.Limits)}
 	d.shards = []*shard{s}

@@ -22,9 +22,11 @@ const (
 type health struct {
 	applying, syncing busySince
 
-	mu       sync.Mutex       // guards the next two
+	mu       sync.Mutex       // guards what follows
 	syncedAt replication.Time // when the last sync ended; 0 before the first
 	next     chan struct{}    // closed by the next sync; nil while no probe is under way
+	probedAt replication.Time // when that probe began
+	took     [2]time.Duration // the last sync, and the one before it
 }
 
 // busySince is the start of the operation that is under way; 0 if there is none.
@@ -33,17 +35,20 @@ type busySince struct{ at atomic.Int64 }
 func (b *busySince) begin(now replication.Time) { b.at.Store(max(int64(now), 1)) }
 func (b *busySince) end()                       { b.at.Store(0) }
 
-func (b *busySince) stalled(clock Clock) bool {
-	at := b.at.Load()
-	return at != 0 && clock.Now().Sub(replication.Time(at)) >= StallTime
+// age is for how long the operation has been under way; 0 if there is none.
+func (b *busySince) age(clock Clock) time.Duration {
+	if at := b.at.Load(); at != 0 {
+		return clock.Now().Sub(replication.Time(at))
+	}
+	return 0
 }
 
 // synced records the end of a sync.
-func (h *health) synced(now replication.Time) {
+func (h *health) synced(began, now replication.Time) {
 	h.syncing.end()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.syncedAt = now
+	h.syncedAt, h.took = now, [2]time.Duration{now.Sub(began), h.took[0]}
 	if h.next != nil {
 		close(h.next)
 		h.next = nil
@@ -63,7 +68,7 @@ func (d *disk) probe() <-chan struct{} {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.next == nil {
-		h.next = make(chan struct{})
+		h.next, h.probedAt = make(chan struct{}), d.clock.Now()
 		d.put([]diskJob{{}})
 	}
 	return h.next
@@ -72,7 +77,27 @@ func (d *disk) probe() <-chan struct{} {
 // Stalled reports whether a write has been waiting for the disk for StallTime or longer.
 func (n *Node) Stalled() bool {
 	h := &n.disk.health
-	return h.applying.stalled(n.config.Clock) || h.syncing.stalled(n.config.Clock)
+	return max(h.applying.age(n.config.Clock), h.syncing.age(n.config.Clock)) >= StallTime
+}
+
+// SyncTimes says how quick a disk is.
+type SyncTimes struct {
+	Oldest time.Duration // for how long the oldest write has been waiting to be durable; 0 if none waits
+	Last   time.Duration // how long the last sync took
+	Recent time.Duration // the quicker of the last two syncs, since any disk has a slow one at times
+}
+
+// SyncTimes returns at once, even while the disk hangs.
+func (n *Node) SyncTimes() SyncTimes {
+	h, clock := &n.disk.health, n.config.Clock
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	t := SyncTimes{Last: h.took[0], Recent: min(h.took[0], h.took[1])}
+	t.Oldest = max(h.applying.age(clock), h.syncing.age(clock))
+	if h.next != nil {
+		t.Oldest = max(t.Oldest, clock.Now().Sub(h.probedAt))
+	}
+	return t
 }
 
 // Synced reports whether the disk has completed a sync lately. On an idle node it starts one, and waits

@@ -1,0 +1,47 @@
+package engine
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Holding says how much of its stream a replica holds.
+type Holding struct {
+	Commit  replication.EntryID // the last entry that it has and knows to be committed
+	Missing uint64              // entries in its gaps
+	Damaged bool                // it is in quarantine, and holds nothing
+}
+
+// Holding describes this node's replica of a stream; false if there is none. It does not touch the disk.
+func (e *Engine) Holding(id replication.StreamID) (Holding, bool) {
+	p, ok := e.node.Progress(id)
+	if !ok {
+		damaged := e.node.Quarantined(id) != nil
+		return Holding{Damaged: damaged}, damaged
+	}
+	h := Holding{Commit: p.Commit()}
+	for _, g := range p.Gaps() {
+		h.Missing += uint64(g.Hi - g.Lo + 1)
+	}
+	return h, true
+}
+
+// HoldingsOn asks another node, which may run any release, about its replicas of some streams. It learns only their
+// commits, and leaves out those that do not answer.
+func (e *Engine) HoldingsOn(
+	ctx context.Context, n replication.NodeID, streams map[replication.StreamID]replication.Configuration,
+) map[replication.StreamID]Holding {
+	known := make(commits, len(streams))
+	e.commitsOn(ctx, n, slices.Collect(maps.Keys(streams)), streams, known)
+	holdings := make(map[replication.StreamID]Holding, len(known))
+	for id, commit := range known {
+		holdings[id] = Holding{Commit: commit}
+	}
+	return holdings
+}
+
+// CopiesAside counts the copies of a stream that are set aside on this node.
+func (e *Engine) CopiesAside(id replication.StreamID) int { return len(e.node.Aside(id)) }

@@ -38,6 +38,7 @@ type streamCreated struct {
 	MaxLease  time.Duration // as in Desc
 	Schema    *Schema       // as in Desc
 	Shared    bool          // as in Desc
+	Metrics   bool          // as in Desc
 }
 
 func (c *streamCreated) owner() rights.OID { return cmp.Or(c.Owner, rights.Bootstrap) }
@@ -60,6 +61,7 @@ type streamAltered struct {
 	Retention Retention
 	Place     *placeAltered // nil keeps where the replicas are
 	MaxLease  time.Duration // 0 keeps it, and NoLimit removes it
+	Metrics   Switch
 }
 
 // placeAltered changes where the replicas of a stream are. The whole change has no effect unless the
@@ -195,6 +197,7 @@ func (c *streamCreated) encode(e *encoder) {
 	e.maxLease(c.MaxLease)
 	e.schema(c.Schema)
 	e.shared(c.Shared)
+	e.metrics(SwitchTo(c.Metrics))
 }
 
 func (c *streamCreated) decode(d *decoder) {
@@ -213,6 +216,7 @@ func (c *streamCreated) decode(d *decoder) {
 	c.MaxLease = d.maxLease()
 	c.Schema = d.schema()
 	c.Shared = d.shared()
+	c.Metrics = d.metrics() == On
 }
 
 func (c *streamDropped) encode(e *encoder) {
@@ -233,6 +237,7 @@ func (c *streamAltered) encode(e *encoder) {
 	e.retention(c.Retention)
 	e.placeAltered(c.Place)
 	e.maxLease(c.MaxLease)
+	e.metrics(c.Metrics)
 }
 
 func (c *streamAltered) decode(d *decoder) {
@@ -243,6 +248,7 @@ func (c *streamAltered) decode(d *decoder) {
 	c.Retention = d.retention()
 	c.Place = d.placeAltered()
 	c.MaxLease = d.maxLease()
+	c.Metrics = d.metrics()
 }
 
 // named encodes the name by which a statement found a stream.

@@ -30,6 +30,7 @@ type Desc struct {
 	Handover  Handover
 	Gathering Gathering
 	Access    rights.Access // who may do what with it
+	Metrics   bool          // nodes export metrics with its name
 	Schema    *Schema       // nil for a stream of bytes
 	Shared    bool          // every session may append, through package sequencer; none can claim it
 }

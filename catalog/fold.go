@@ -217,6 +217,7 @@ func (f *fold) add(e *replication.Entry, c *streamCreated, id replication.Stream
 		Access:    f.now.rights.NewStream(owner),
 		Schema:    c.Schema,
 		Shared:    c.Shared,
+		Metrics:   c.Metrics,
 	}
 	f.put(d)
 	f.load(d, 1)
@@ -267,6 +268,7 @@ func (f *fold) alter(e *replication.Entry, c *streamAltered) outcome {
 		f.noteName(e, old, d.Name)
 	}
 	f.limitLeases(&d, c.MaxLease)
+	d.Metrics = c.Metrics.apply(d.Metrics)
 	f.replace(old, &d)
 	return outcome{desc: d}
 }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -168,7 +169,7 @@ func (c *Catalog) BeginRestore(ctx context.Context, req CreateRequest, access *r
 		err = c.requires(ctx, VersionCopies, "Restoring the owner and grants of a stream")
 	}
 	if err == nil {
-		err = c.checkMaxLease(ctx, req.MaxLease)
+		err = cmp.Or(c.checkMaxLease(ctx, req.MaxLease), c.checkMetrics(ctx, req.Metrics))
 	}
 	if err == nil {
 		err = c.checkSchema(ctx, req.Schema)

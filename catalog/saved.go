@@ -146,6 +146,7 @@ func (e *encoder) desc(d *Desc) {
 	e.maxLease(d.MaxLease)
 	e.schema(d.Schema)
 	e.shared(d.Shared)
+	e.metrics(SwitchTo(d.Metrics))
 }
 
 func (d *decoder) desc() *Desc {
@@ -171,5 +172,6 @@ func (d *decoder) desc() *Desc {
 	s.MaxLease = d.maxLease()
 	s.Schema = d.schema()
 	s.Shared = d.shared()
+	s.Metrics = d.metrics() == On
 	return s
 }

@@ -27,6 +27,7 @@ type CreateRequest struct {
 	Regions     []string   // where the replicas may be; none: everywhere
 	Owner       rights.OID // 0 is rights.Bootstrap
 	Schema      *Schema    // nil for a stream of bytes
+	Metrics     bool       // as in Desc
 	Shared      bool       // as in Desc; with a key, Schema must have a Version
 }
 
@@ -40,7 +41,7 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 	}
 	err = c.canRetain(ctx, req.Retention)
 	if err == nil {
-		err = c.checkMaxLease(ctx, req.MaxLease)
+		err = cmp.Or(c.checkMaxLease(ctx, req.MaxLease), c.checkMetrics(ctx, req.Metrics))
 	}
 	if err == nil {
 		err = c.checkSchema(ctx, req.Schema)
@@ -131,7 +132,8 @@ type AlterRequest struct {
 	// Retention changes the stream's; 0 keeps a limit, and NoLimit removes it.
 	Retention Retention
 	Place     *Placement // nil keeps where the replicas are
-	Guard     Guard      // nil: any stream may be changed
+	Metrics   Switch
+	Guard     Guard // nil: any stream may be changed
 }
 
 // AlterStream changes a stream, and returns its new description. It returns once the
@@ -139,6 +141,7 @@ type AlterRequest struct {
 // returns an *UnheardError. It does not wait until replicas have moved.
 func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (Desc, error) {
 	ch := streamAltered{Name: req.Rename, Named: req.Name, Retention: req.Retention, MaxLease: req.MaxLease}
+	ch.Metrics = req.Metrics
 	if req.Rename != "" {
 		if err := checkName(req.Rename); err != nil {
 			return Desc{}, err
@@ -153,7 +156,7 @@ func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (Desc, erro
 	if err := c.canRetain(ctx, req.Retention); err != nil {
 		return Desc{}, engine.Named(err, req.Name)
 	}
-	if err := c.checkMaxLease(ctx, req.MaxLease); err != nil {
+	if err := cmp.Or(c.checkMaxLease(ctx, req.MaxLease), c.checkMetrics(ctx, req.Metrics == On)); err != nil {
 		return Desc{}, engine.Named(err, req.Name)
 	}
 	if req.Place != nil {
@@ -291,7 +294,7 @@ func newStream(s *Snapshot, req CreateRequest, v view) (*streamCreated, error) {
 	}
 	ch := &streamCreated{Name: req.Name, Members: members, Lease: lease, MaxLease: req.MaxLease,
 		Retention: req.Retention, Pinned: req.Members != nil, Regions: req.Regions, Owner: req.Owner,
-		Schema: req.Schema, Shared: req.Shared}
+		Schema: req.Schema, Shared: req.Shared, Metrics: req.Metrics}
 	if req.Members == nil && req.Replicas == 0 && len(members) < replicasDefault {
 		ch.Replicas = replicasDefault
 	}

@@ -43,6 +43,8 @@ func ReadCreateOption(req *catalog.CreateRequest, stmt sql.Statement, opt sql.Op
 		req.Retention.Age, err = ageOption(stmt, opt)
 	case "retention_bytes":
 		req.Retention.Bytes, err = bytesOption(stmt, opt)
+	case "metrics":
+		req.Metrics, err = metricsOption(stmt, opt)
 	default:
 		return sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of a stream", opt.Name))
 	}
@@ -89,6 +91,10 @@ func readSetOption(req *catalog.AlterRequest, stmt sql.Statement, opt sql.Option
 		req.Retention.Age, err = ageOption(stmt, opt)
 	case "retention_bytes":
 		req.Retention.Bytes, err = bytesOption(stmt, opt)
+	case "metrics":
+		var on bool
+		on, err = metricsOption(stmt, opt)
+		req.Metrics = catalog.SwitchTo(on)
 	case "members":
 		if placement(req).Members, err = memberNames(opt.Value); err != nil {
 			return sql.InvalidValue(stmt, opt, "Name the nodes like '{n1,n2,n3}'.")
@@ -119,6 +125,8 @@ func resetOption(req *catalog.AlterRequest, stmt sql.Statement, opt sql.Option) 
 		req.Retention.Age = catalog.NoLimit
 	case "retention_bytes":
 		req.Retention.Bytes = catalog.NoLimit
+	case "metrics":
+		req.Metrics = catalog.Off
 	case "members":
 		placement(req) // the catalog chooses them
 	case "replicas":
@@ -129,6 +137,15 @@ func resetOption(req *catalog.AlterRequest, stmt sql.Statement, opt sql.Option) 
 		return sql.OptionError(stmt, opt, fmt.Sprintf("option \"%s\" of a stream cannot be reset", opt.Name))
 	}
 	return nil
+}
+
+// metricsOption reads a boolean. The name alone means true, as for a table's options in PostgreSQL.
+func metricsOption(stmt sql.Statement, opt sql.Option) (bool, error) {
+	on, ok := settings.ParseBool(cmp.Or(opt.Value, "true"))
+	if !ok {
+		return false, sql.InvalidValue(stmt, opt, "It is true or false.")
+	}
+	return on, nil
 }
 
 // regionNames reads '{eu,us}'; '{}' is no region, which means all.

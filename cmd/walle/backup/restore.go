@@ -222,6 +222,9 @@ func (r *restore) options(j *job) ([]string, error) {
 	if j.MaxLeaseMS > 0 {
 		options = append(options, fmt.Sprintf("max_lease '%dms'", j.MaxLeaseMS))
 	}
+	if j.Metrics {
+		options = append(options, "metrics true")
+	}
 	if j.Replicas > 0 {
 		options = append(options, fmt.Sprintf("replicas %d", j.Replicas))
 	}

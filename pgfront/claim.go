@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -24,6 +25,8 @@ type claim struct {
 	*engine.Claim
 	known  atomic.Pointer[catalog.Desc] // see desc
 	writer string
+	meters *metrics.Meters
+	given  atomic.Bool                 // Release has been called
 	told   atomic.Bool                 // the client knows that the claim is lost
 	last   atomic.Int64                // the last entry that was appended with it, 0 if none was
 	capped atomic.Pointer[leaseCapped] // set once the lease exceeds max_lease; that is final
@@ -41,10 +44,18 @@ func (c *claim) check() error {
 
 // Append is engine.Claim's, as long as the claim is permitted.
 func (c *claim) Append(ctx context.Context, req engine.AppendRequest, done func(engine.AppendResult)) error {
-	if err := c.check(); err != nil {
-		return err
+	err := c.check()
+	if err == nil {
+		err = c.Claim.Append(ctx, req, done)
 	}
-	return c.Claim.Append(ctx, req, done)
+	countFailedAppend(c.meters, err)
+	return err
+}
+
+// Release is engine.Claim's.
+func (c *claim) Release(ctx context.Context) error {
+	c.given.Store(true)
+	return c.Claim.Release(ctx)
 }
 
 // desc is the stream, as the session last found it. Any goroutine may call it.
@@ -68,6 +79,7 @@ func (c *claim) note(err error) error {
 // the client has ended it. It runs in a goroutine of its own, and has its own permit.
 func (s *session) tellOfLoss(c *claim, permit permit) {
 	err := s.whilePermitted(c, &permit)
+	c.meters.ClaimEnded(endOfClaim(c, err))
 	if err != nil {
 		s.notifyLoss(err)
 		return
@@ -184,7 +196,7 @@ func (s *Server) bounded(ctx context.Context, most time.Duration, op string, des
 
 // claimStream runs CLAIM. If the session has claimed the stream before, the
 // new claim has a new term.
-func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (*result, error) {
+func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *result, err error) {
 	if err := s.closeGroup(ctx, stmt); err != nil {
 		return nil, err
 	}
@@ -211,6 +223,8 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (*resul
 	}
 	s.tellOfEmbargo(desc, claimModes[stmt.Mode])
 	defer s.life.await()()
+	decided := s.server.cfg.Metrics.ClaimBegun(claimModes[stmt.Mode])
+	defer func() { decided(outcomeOfClaim(err)) }()
 	for {
 		r, err := claimNamed(ctx, s, stmt, desc)
 		if !errors.As(err, new(*leaseCapped)) { // else max_lease was lowered meanwhile: the options are read again
@@ -241,7 +255,8 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc cat
 		got.Abandon(ctx)
 		return nil, err
 	}
-	c := &claim{Claim: got, writer: o.writer, permit: permit}
+	c := &claim{Claim: got, writer: o.writer, meters: s.server.cfg.Metrics, permit: permit}
+	c.meters.Writers.Add(1)
 	c.rename(desc)
 	s.claims.byStream[desc.ID] = c
 	s.watchers.Go(func() { s.tellOfLoss(c, permit) })
@@ -305,6 +320,7 @@ func renewStream(ctx context.Context, s *session, stmt *sql.RenewStream) (*resul
 	if err := c.Renew(ctx); err != nil {
 		return nil, ended(ctx, c.note(err))
 	}
+	c.meters.Renewed(time.Since(s.tx.statementAt))
 	return s.claimResult(ctx, stmt, c, desc), nil
 }
 

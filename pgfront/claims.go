@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/replication"
@@ -19,6 +20,7 @@ import (
 // claims are the streams that a session has claimed.
 type claims struct {
 	catalog  *catalog.Catalog
+	meters   *metrics.Meters
 	waits    *quorumWaits
 	byStream map[replication.StreamID]*claim
 	last     atomic.Pointer[claim] // of the last entry that was appended
@@ -76,7 +78,8 @@ func (cs *claims) stillNamed(ctx context.Context, c *claim) error {
 // forAppend returns the claim for an append. With ids it may repeat what
 // the claim has in doubt. Then an error must not say that nothing is in the stream,
 // as those about a lost lease or a lost claim do.
-func (cs *claims) forAppend(ctx context.Context, desc catalog.Desc, ids bool) (*claim, error) {
+func (cs *claims) forAppend(ctx context.Context, desc catalog.Desc, ids bool) (_ *claim, err error) {
+	defer func() { countFailedAppend(cs.meters, err) }()
 	if c := cs.byStream[desc.ID]; ids && c != nil && c.Valid() == 0 && engine.KindOf(c.Err()) != engine.KindNoStream {
 		if err := cs.waits.decided(ctx, c); err != nil {
 			return nil, err
@@ -148,6 +151,7 @@ func (cs *claims) answered(c *claim, r engine.AppendResult) error {
 		c.last.Store(int64(r.Last))
 		cs.last.Store(c)
 	}
+	countAppend(cs.meters, r)
 	return c.note(r.Err)
 }
 

@@ -12,6 +12,7 @@ func (s *Server) serveConn(conn *socket.Conn, pending *login.Pending) {
 	client, err := pending.Login()
 	if err != nil {
 		s.cfg.Logger.Debug("client not let in", "client", conn.RemoteAddr(), "reason", err)
+		s.countRefusal(err)
 		return
 	}
 	defer client.Close()
@@ -21,6 +22,7 @@ func (s *Server) serveConn(conn *socket.Conn, pending *login.Pending) {
 	}
 	session, err := s.newSession(client)
 	if err != nil {
+		s.countRefusal(err)
 		client.Refuse(s.explain(err))
 		return
 	}

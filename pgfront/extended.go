@@ -261,6 +261,7 @@ func (s *session) execute(p *portal, most int64) error {
 	}
 	ctx, end := s.begin(p.prepared.activityText())
 	defer end()
+	began := s.tx.statementAt // COMMIT resets it
 	if !isPipelined(p.prepared.plan) {
 		if err := s.reserved.keep(); err != nil {
 			return err
@@ -279,6 +280,7 @@ func (s *session) execute(p *portal, most int64) error {
 		err = ended(ctx, err)
 	}
 	s.auditStatement(p.prepared.audited(), err)
+	s.timeStatement(p, began)
 	return err
 }
 

@@ -35,6 +35,8 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 		return nil, err
 	}
 	r.session.followers++
+	r.session.followed = true
+	r.session.server.cfg.Metrics.Tails.Add(1)
 	r.session.box.SetWriteTimeout(r.session.settings.Timeouts.Follower)
 	waiting := &follower{Scanner: scan, session: r.session, stream: r, end: r.session.life.await(), permit: r.permit()}
 	return r.newRows(waiting, spec), nil
@@ -158,6 +160,7 @@ func (f *follower) Close() error {
 	if f.waiting != nil {
 		<-f.waiting
 	}
+	f.session.server.cfg.Metrics.Tails.Add(-1)
 	if f.session.followers--; f.session.followers == 0 {
 		f.session.box.SetWriteTimeout(0)
 	}

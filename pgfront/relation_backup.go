@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -68,7 +69,7 @@ func (r *streamRelation) Backup(first, format int64) relation.Relation {
 func (r *backupRelation) Desc() *relation.Desc { return backupDesc }
 
 func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relation.Rows, error) {
-	rows := &backupRows{}
+	rows := &backupRows{meters: r.stream.session.server.cfg.Metrics}
 	err := r.stream.named(ctx, func(s *streamRelation) error {
 		if s.desc.Schema != nil && r.format < backupFormatColumns {
 			return errOldBackupFormat(s.desc.Name)
@@ -102,6 +103,7 @@ func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relatio
 }
 
 type backupRows struct {
+	meters  *metrics.Meters
 	permit  permit
 	err     error
 	scan    engine.Scanner
@@ -121,8 +123,10 @@ func (b *backupRows) Next(ctx context.Context) bool {
 	if b.err = b.permit.check(); b.err != nil || !b.scan.Next(ctx) {
 		return false
 	}
-	b.show(b.scan.Entry())
+	e := b.scan.Entry()
+	b.show(e)
 	b.ahead = b.scan.Ahead()
+	b.meters.Read(e, b.ahead)
 	return true
 }
 

@@ -16,6 +16,8 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/monitor/health"
+	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/login"
@@ -50,6 +52,8 @@ type Config struct {
 	Alive func(replication.NodeID) bool
 
 	Peers catalog.Peers // calls other nodes about their sessions
+
+	Metrics *metrics.Meters // nil: the server has its own
 
 	Audit bool // writes the audit trail to Logger
 
@@ -87,6 +91,9 @@ func (c *Config) complete() error {
 	}
 	if c.Alive == nil {
 		c.Alive = func(replication.NodeID) bool { return true }
+	}
+	if c.Metrics == nil {
+		c.Metrics = metrics.New()
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -140,6 +147,11 @@ func New(c Config) (*Server, error) {
 		sessions:  make(map[int32]*session), conns: make(map[net.Conn]struct{}), drained: make(chan struct{}),
 	}
 	s.cluster = &cluster.View{Catalog: c.Catalog, Engine: c.Engine, Node: c.Node, Database: c.Database, Alive: c.Alive}
+	s.cluster.Health = health.NewChecker(health.Config{
+		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
+		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),
+	})
+	s.cluster.History = &metrics.History{Node: c.Node, Peers: c.Peers}
 	s.kinds = newStatementTable()
 	s.logins = login.NewAuthenticator(login.Config{
 		Catalog: loginCatalog{c.Catalog}, Database: c.Database,
@@ -166,6 +178,9 @@ func (s *Server) Logins() *login.Authenticator { return s.logins }
 
 // Activity returns what answers other nodes about the sessions of this one.
 func (s *Server) Activity() *activity.Cluster { return s.activity }
+
+// Cluster returns the cluster as this node sees it.
+func (s *Server) Cluster() *cluster.View { return s.cluster }
 
 // acceptPause is how long not to accept clients after a failure.
 const acceptPause = 50 * time.Millisecond
@@ -243,6 +258,7 @@ func (s *Server) register(session *session) error {
 	}
 	session.pid, session.secret = s.lastPID, int32(binary.BigEndian.Uint32(secret[:]))
 	s.sessions[session.pid] = session
+	s.cfg.Metrics.Sessions.Store(int64(len(s.sessions)))
 	return nil
 }
 
@@ -250,6 +266,7 @@ func (s *Server) unregister(session *session) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.sessions, session.pid)
+	s.cfg.Metrics.Sessions.Store(int64(len(s.sessions)))
 	s.checkDrained()
 }
 

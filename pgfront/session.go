@@ -52,7 +52,8 @@ type session struct {
 	watchers   sync.WaitGroup // a goroutine for each claim, and for each channel listened to
 	statements statements
 	portals    portals
-	followers  int // open scans that follow a stream
+	followers  int  // open scans that follow a stream
+	followed   bool // the running statement has begun such a scan
 
 	tx      transaction
 	retries retries
@@ -133,7 +134,10 @@ func (s *session) open() {
 	limit.LowMemory = func() bool { return s.account.Role().Crowded() }
 	s.box = outbox.New(s.conn, limit, s.failure)
 	s.waits = quorumWaits{settings: &s.settings, box: s.box}
-	s.claims = claims{catalog: s.server.cfg.Catalog, waits: &s.waits, byStream: make(map[replication.StreamID]*claim)}
+	s.claims = claims{
+		catalog: s.server.cfg.Catalog, meters: s.server.cfg.Metrics, waits: &s.waits,
+		byStream: make(map[replication.StreamID]*claim),
+	}
 }
 
 // serve runs the session until the client goes, or the server stops.
@@ -151,7 +155,7 @@ func (s *session) serve() {
 				told = s.shutdownError()
 			}
 		}
-		farewell.SendError("FATAL", s.encoding.readableError(told))
+		farewell.SendError("FATAL", s.encoding.readableError(s.server.countError(told)))
 		broken = nil
 	}
 	if broken == nil {
@@ -424,7 +428,7 @@ func (s *session) functionCall([]byte) error {
 // fail tells the client of a statement's error, and dooms the transaction.
 func (s *session) fail(err error) {
 	s.tx.fail()
-	s.out.SendError("ERROR", s.encoding.readableError(s.server.explain(err)))
+	s.out.SendError("ERROR", s.encoding.readableError(s.server.countError(err)))
 }
 
 // notice tells the client something that is no error, if it wants to hear it.

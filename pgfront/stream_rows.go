@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -15,6 +16,7 @@ import (
 // streamRows are the rows of a scan, with rows in memory before and after them.
 type streamRows struct {
 	scan          engine.Scanner
+	meters        *metrics.Meters
 	before, after [][]query.Value
 	stream        string
 	bytes         bool                 // the query uses the column data of a stream of bytes
@@ -36,6 +38,7 @@ type streamRows struct {
 // newRows returns the rows for the entries of a scan, with the columns that spec asks for.
 func (r *streamRelation) newRows(scan engine.Scanner, spec relation.ScanSpec) *streamRows {
 	rows := &streamRows{scan: scan, stream: r.desc.Name, permit: r.permit(), own: make([]query.Value, len(r.rel.Columns))}
+	rows.meters = r.session.server.cfg.Metrics
 	if r.desc.Schema == nil {
 		rows.bytes, rows.prefilters = needsData(spec), spec.Prefilters
 		return rows
@@ -137,6 +140,7 @@ func (r *streamRows) turn(ctx context.Context) bool {
 		r.row = r.own
 		e := r.scan.Entry()
 		r.ahead, r.at = r.scan.Ahead(), 0
+		r.meters.Read(e, r.ahead)
 		if r.tested != nil {
 			if err := r.tested.Decode(e.Data, r.own[dataColumn:]); err != nil {
 				return r.fail(e, err)

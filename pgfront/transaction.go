@@ -161,7 +161,7 @@ func (s *session) queueAnswer(it *outbox.Answer) bool {
 // failure is what the client is sent instead of an answer, when the append at
 // its Sync has failed. The outbox's goroutine calls it.
 func (s *session) failure(err error) []byte {
-	return failureMessages(s.encoding.readableError(s.server.explain(err)))
+	return failureMessages(s.encoding.readableError(s.server.countError(err)))
 }
 
 // appendNow appends the transaction's group and waits for the outcome.

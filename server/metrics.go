@@ -4,14 +4,16 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/replication/node"
 )
 
 // metrics returns the metrics of the process, and those of the node that are cheap to
 // read.
 func (s *server) metrics() *prometheus.Registry {
-	r := prometheus.NewRegistry()
+	r := s.meters.Registry
 	gauge := func(name, help string, value func() float64) {
 		r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, value))
 	}
@@ -30,7 +32,7 @@ func (s *server) metrics() *prometheus.Registry {
 		return float64(n)
 	})
 	gauge("walle_disk_bytes", "Size of the data directory in bytes.", func() float64 {
-		return float64(s.store.Metrics().DiskSpaceUsage())
+		return float64(s.monitor.diskBytes.get())
 	})
 	gauge("walle_disk_free_bytes", "Free bytes on the disk of the data directory.", func() float64 {
 		return float64(s.store.Space().Free)
@@ -58,6 +60,7 @@ func (s *server) metrics() *prometheus.Registry {
 		counter("walle_insecure_peer_connections_total", "Connections with other nodes that --accept-insecure has allowed without TLS.", s.net.Insecure)
 	}
 	s.scrubMetrics(r)
+	r.MustRegister(metrics.Collector(s.collectNode), metrics.Collector(s.collectPeers), s.streamMetrics())
 	r.MustRegister(s.clock.metrics())
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
@@ -85,4 +88,50 @@ func (s *server) scrubMetrics(r *prometheus.Registry) {
 		t := s.engine.ScrubTotals()
 		return float64(t.Done) / float64(max(1, t.Replicas))
 	}))
+}
+
+// collectNode reports the state of this node, and of the streams as it sees them.
+func (s *server) collectNode(out metrics.Scrape) {
+	out.Gauge("walle_build_info", "1, with the version of the program.", 1, "version", s.cfg.Version)
+	out.Flag("walle_ready", "1 if /readyz passed at the last check, a few seconds ago.", s.monitor.ready.Load())
+	out.Gauge("walle_fsync_oldest_seconds", "How long the oldest write has been waiting for the disk.",
+		s.engine.SyncTimes().Oldest.Seconds())
+	out.Counter("walle_write_stall_seconds_total", "Time in which writes waited for flushes and compactions.",
+		s.store.Stalled().Seconds())
+	out.Gauge("walle_disk_min_free_bytes", "The value of --min-free.", float64(s.store.Space().Reserve))
+	out.Gauge("walle_sessions_limit", "The value of --max-connections.", float64(s.files.connections))
+	for state, count := range s.sql.front.SessionStates() {
+		out.Gauge("walle_sessions", "Sessions of this node.", float64(count), "state", state)
+	}
+	g := s.sql.front.Cluster().Health.Gauges()
+	out.Gauge("walle_streams_unavailable", "Streams that cannot take appends, as this node sees them.",
+		float64(g.Unavailable))
+	out.Gauge("walle_streams_underreplicated", "Streams that lack a complete copy, as this node sees them.",
+		float64(g.Underreplicated))
+	out.Gauge("walle_replica_missing_entries", "Entries in the gaps of this node's replicas.", float64(g.MissingEntries))
+	for state, count := range map[string]int{
+		"complete": g.Complete, "incomplete": g.Incomplete, "damaged": g.Damaged, "absent": g.Absent, "set_aside": g.Aside,
+	} {
+		out.Gauge("walle_replicas", "Replicas of this node.", float64(count), "state", state)
+	}
+}
+
+func (s *server) collectPeers(out metrics.Scrape) {
+	snapshot, seen := s.catalog.Snapshot(), make(map[string]bool)
+	for _, p := range s.net.Peers() {
+		_, listed := snapshot.NodeByID(p.ID)
+		// A node's replacement may have its name, and a series that is there twice would fail the scrape.
+		if listed && snapshot.StateOf(p.ID) == catalog.NodeDropped || seen[p.Name] {
+			continue
+		}
+		seen[p.Name] = true
+		out.Flag("walle_peer_up", "1 while this node is connected to the peer.", p.Connected, "peer", p.Name)
+		out.Flag("walle_peer_silent", "1 while the peer neither answers nor refuses connections.",
+			!p.Connected && !p.Absent, "peer", p.Name)
+		out.Counter("walle_peer_sent_bytes_total", "Bytes of replication messages sent to the peer.",
+			float64(p.Live.Sent+p.Bulk.Sent), "peer", p.Name)
+		if p.Connected && p.RTT > 0 {
+			out.Gauge("walle_peer_rtt_seconds", "Round trip of the last ping to the peer.", p.RTT.Seconds(), "peer", p.Name)
+		}
+	}
 }

@@ -19,7 +19,10 @@ import (
 	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/internal/size"
+	"github.com/walle-log/walle/monitor/health"
+	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/activity"
+	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/replication/node"
@@ -29,9 +32,10 @@ import (
 // server is one node. Its parts are opened in the order of the fields, and closed in
 // reverse.
 type server struct {
-	cfg   Config
-	log   *slog.Logger
-	files fileShare
+	cfg    Config
+	log    *slog.Logger
+	files  fileShare
+	meters *metrics.Meters
 	// alive ends when the node cannot continue. Its cause is a *FatalError, a
 	// *catalog.RefusedError or a *disownedError.
 	alive context.Context
@@ -52,6 +56,7 @@ type server struct {
 	keys         *keys.Index
 	sequencer    *sequencer.Service
 	sql          *sqlServer
+	monitor      *monitor
 	http         *httpServer
 
 	// running is used by the network's handlers. The network starts before engine and
@@ -65,10 +70,11 @@ type running struct {
 	keys      *keys.Index
 	sequencer *sequencer.Service
 	activity  *activity.Cluster // nil until the node serves clients
+	cluster   *cluster.View     // likewise
 }
 
 func newServer(cfg Config, log *slog.Logger) *server {
-	s := &server{cfg: cfg, log: log}
+	s := &server{cfg: cfg, log: log, meters: metrics.New()}
 	s.alive, s.kill = context.WithCancelCause(context.Background())
 	return s
 }
@@ -81,7 +87,7 @@ func (s *server) open(ctx context.Context) error {
 	defer context.AfterFunc(s.alive, func() { cancel(context.Cause(s.alive)) })()
 	for _, step := range []func(context.Context) error{
 		s.openCerts, s.openPassword, s.openStore, s.incarnate, s.listen, s.form,
-		s.openClock, s.openEngine, s.openCatalog, s.setPassword, s.serveSQL, s.serveHTTP,
+		s.openClock, s.openEngine, s.openCatalog, s.setPassword, s.serveSQL, s.startMonitor, s.serveHTTP,
 	} {
 		err := step(ctx)
 		if err := cmp.Or(context.Cause(s.alive), context.Cause(ctx), err); err != nil {
@@ -96,6 +102,9 @@ func (s *server) close() error {
 	var errs []error
 	if s.http != nil {
 		errs = append(errs, s.http.close())
+	}
+	if s.monitor != nil {
+		s.monitor.close()
 	}
 	if s.sql != nil {
 		errs = append(errs, s.sql.close(s.drainTime()))
@@ -253,7 +262,7 @@ func (s *server) form(ctx context.Context) error {
 func (s *server) openEngine(context.Context) (err error) {
 	s.engine, err = engine.Open(engine.Config{
 		Self: s.self.ID, Storage: s.store, Transport: s.net, Peers: s.net, Links: s.net.Changed, Clock: s.clock,
-		Random: rand.Uint64, OnFatal: s.die, Logger: s.log,
+		Random: rand.Uint64, OnFatal: s.die, OnSync: s.meters.Synced, Logger: s.log,
 		Starting: true, ScrubBytes: int64(s.cfg.Scrub * (1 << 20)), RepairRate: int(s.cfg.Copy * (1 << 20)),
 	})
 	return err
@@ -328,8 +337,14 @@ func (s *server) servePipe(from replication.NodeID, p grpcnet.Pipe) {
 func (s *server) serveCall(ctx context.Context, _ replication.NodeID, method string, body []byte) ([]byte, error) {
 	r := s.running.Load()
 	switch {
-	case r == nil:
+	case method == health.Method && (r == nil || r.cluster == nil):
+		return health.Starting(), nil
+	case r == nil, method == metrics.Method && r.cluster == nil:
 		return nil, errStarting
+	case method == health.Method:
+		return r.cluster.Health.ServeCall(ctx, body)
+	case method == metrics.Method:
+		return r.cluster.History.ServeCall()
 	case method == clock.Method:
 		return s.clock.Serve(), nil
 	case r.engine.Serves(method):

@@ -50,12 +50,16 @@ func (s *server) serveSQL(context.Context) error {
 		Certificates: s.certificates(), Audit: s.cfg.Audit, AcceptInsecure: s.cfg.AcceptInsecure,
 		MaxConnections: s.files.connections, Reserved: reservedConnections,
 		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: int64(s.cfg.Queries), Alive: s.reaches, Temp: temp,
+		Metrics: s.meters,
 	})
 	if err != nil {
 		return err
 	}
 	s.sql.front = front
-	s.running.Store(&running{engine: s.engine, catalog: s.catalog, keys: s.keys, sequencer: s.sequencer, activity: front.Activity()})
+	s.running.Store(&running{
+		engine: s.engine, catalog: s.catalog, keys: s.keys, sequencer: s.sequencer,
+		activity: front.Activity(), cluster: front.Cluster(),
+	})
 	s.sql.running.Go(func() {
 		if err := front.Serve(s.sql.listener); err != nil {
 			s.die(err)

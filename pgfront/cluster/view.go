@@ -11,6 +11,8 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/monitor/health"
+	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -18,6 +20,8 @@ import (
 type View struct {
 	Catalog  *catalog.Catalog
 	Engine   *engine.Engine
+	Health   *health.Checker
+	History  *metrics.History
 	Node     string // this node's name
 	Database string // the cluster's name to clients
 	// Alive reports whether a node is this one or connected to it.

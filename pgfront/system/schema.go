@@ -33,6 +33,8 @@ type Session interface {
 	Sessions() []activity.Session
 	// ClusterSessions lists those of all nodes, and warns the client of each node that does not answer.
 	ClusterSessions(context.Context) ([]activity.Session, error)
+	// WarnSilent warns the client that a node does not answer, and says what follows from that.
+	WarnSilent(node, consequence string)
 	// MemoryOf returns how many bytes the sessions of a role keep on this node.
 	MemoryOf(rights.OID) int64
 	// RelayedTo counts the sessions that this node has relayed to another cluster.
@@ -62,6 +64,8 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		relation.TableFunc(clustersDesc, w.listClusters),
 		relation.TableFunc(clusterSessionsDesc, w.listClusterSessions),
 		relation.TableFunc(rolesDesc, w.listRoles),
+		relation.TableFunc(healthDesc, w.listHealth),
+		relation.TableFunc(metricsDesc, w.listMetrics),
 	}
 }
 
@@ -75,7 +79,7 @@ var (
 		text("name"), bigint("stream_id"), bigint("replicas"), column("members", datum.TextArrayOID), bigint("lease_ms"),
 		bigint("first_entry_id"), bigint("tail_entry_id"), column("created_at", datum.TimestamptzOID),
 		bigint("retention_ms"), bigint("retention_bytes"), column("regions", datum.TextArrayOID), bigint("replication_factor"), bigint("copies"),
-		bigint("max_lease_ms"), text("key"))
+		bigint("max_lease_ms"), text("key"), column("metrics", datum.BoolOID))
 	writersDesc = relation.SystemDesc("writers", firstOID+4,
 		text("stream"), bigint("term"), text("writer"), text("node"), bigint("lease_ms"), bigint("remaining_ms"),
 		column("since", datum.TimestamptzOID))
@@ -139,6 +143,7 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 			milliseconds(d.ClaimLease()),
 			datum.Null, datum.Null, datum.Time(d.CreatedAt), limit(d.Retention.Age.Milliseconds()), limit(d.Retention.Bytes), regionsOf(d),
 			number(l.snapshot.Factor(d)), datum.Null, limit(d.MaxLease.Milliseconds()), keyOf(d),
+			datum.Bool(d.Metrics),
 		}
 	}
 	const first, tail, copies = 5, 6, 12

@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// layers go from the right to the left of: cmd -> server -> pgfront -> sequencer -> catalog -> engine -> replication -> certs -> internal.
-var layers = []string{"internal", "certs", "replication", "engine", "catalog", "sequencer", "pgfront", "server", "cmd"}
+// layers may import only those before them.
+var layers = []string{"internal", "certs", "replication", "engine", "catalog", "sequencer", "monitor", "pgfront", "server", "cmd"}
 
 // forTests are the packages beside the layers that the product's tests may import.
 var forTests = []string{"sqltests", "sqltests/installed", "tools/fuzztest", "tools/longtest"}
@@ -24,7 +24,7 @@ var homes = map[string][]string{
 	"github.com/spf13/cobra":                  {"cmd"},
 	"github.com/cockroachdb/datadriven":       {}, // tests only, as are the next
 	"github.com/anishathalye/porcupine":       {"tools"},
-	"github.com/prometheus/client_golang":     {"server", "engine", "pgfront"},
+	"github.com/prometheus/client_golang":     {"server", "monitor"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"cmd", "tools"},
 	"github.com/klauspost/compress":           {"cmd/walle/load", "cmd/walle/backup"},
 	"github.com/aws":                          {"cmd/walle/backup/place"},

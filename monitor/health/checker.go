@@ -1,0 +1,152 @@
+// Package health says whether a cluster is well, why not, and what to do next: it is behind walle.health and
+// walle status.
+//
+// Each node describes itself (report.go). The node that is asked collects these reports (survey.go), compares the
+// replicas of each stream (copies.go), and puts the result into words (findings.go). It needs no majority and no fresh
+// catalog, and waits about a second at most, so it works best when the cluster works worst.
+//
+// Start at Checker.Check.
+package health
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/certs"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Config is what a Checker needs of its node.
+type Config struct {
+	Catalog *catalog.Catalog
+	Engine  *engine.Engine
+	Peers   catalog.Peers
+	Node    string                        // this node's name
+	Alive   func(replication.NodeID) bool // whether a node is this one, or connected to it
+
+	Certificates  *certs.Directory // nil without TLS
+	Sessions      func() int64
+	SessionsLimit int64
+}
+
+// Checker examines the cluster from one node. Any goroutine may call it. It has no goroutines between calls.
+type Checker struct {
+	cfg     Config
+	started time.Time
+
+	polled   atomic.Pointer[survey] // the result of Poll
+	complete atomic.Pointer[survey] // the last one that has found all copies complete, without its replicas
+}
+
+// NewChecker returns the checker of a node that has just started.
+func NewChecker(cfg Config) *Checker { return &Checker{cfg: cfg, started: time.Now()} }
+
+// Viewer says what the findings may reveal. The verdict is the same for all viewers.
+type Viewer struct {
+	Sees     func(*catalog.Desc) bool // whether a stream may be named and counted
+	Monitors bool                     // whether sizes and numbers of sessions may be given
+}
+
+// Check asks all nodes, and returns at least one finding, the worst first.
+func (c *Checker) Check(ctx context.Context, viewer Viewer) []Finding {
+	s, copies := c.recheck(ctx), census{}
+	if s == nil {
+		s = c.surveyReplicas(ctx)
+		if copies = s.census(viewer); copies.incomplete == 0 && ctx.Err() == nil {
+			c.complete.Store(s.withoutReplicas())
+		}
+	}
+	return diagnose(s, copies, viewer)
+}
+
+const (
+	// Comparing the replicas takes time in proportion to their number. From manyStreams on, the result that all are
+	// complete is reused for reusePerStream times that number, which is 10 s for 100,000.
+	manyStreams    = 5000
+	reusePerStream = 100 * time.Microsecond
+)
+
+// recheck returns a survey without replicas if these were complete a moment ago, and nothing has happened since that
+// leaves one behind. Otherwise it returns nil.
+func (c *Checker) recheck(ctx context.Context) *survey {
+	last, snapshot := c.complete.Load(), c.cfg.Catalog.Snapshot()
+	if last == nil || snapshot.Len() < manyStreams || snapshot.Version() != last.snapshot.Version() ||
+		time.Since(last.at) > time.Duration(snapshot.Len())*reusePerStream {
+		return nil
+	}
+	if polled := c.polled.Load(); polled == nil || !polled.calmSince(last) {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
+	defer cancel()
+	if s := c.survey(ctx, snapshot, request{}); s.calmSince(last) {
+		return s
+	}
+	return nil
+}
+
+// Poll asks all nodes about their disks, for Gauges. It returns false if there is a reason to ask again soon.
+func (c *Checker) Poll(ctx context.Context) bool {
+	s := c.survey(ctx, c.cfg.Catalog.Snapshot(), request{})
+	c.polled.Store(s)
+	return s.calmSince(s) && c.cfg.Engine.SyncTimes().Last < slowSync
+}
+
+// Gauges counts streams and replicas by their state. The catalog counts as a stream.
+type Gauges struct {
+	Unavailable, Underreplicated int // of all streams
+
+	// These count the replicas that this node has or should have, and its copies that are set aside.
+	Complete, Incomplete, Damaged, Absent, Aside int
+	MissingEntries                               uint64
+}
+
+// Gauges asks no other node. It knows this node's replicas, its connections, and what Poll has learned last. The
+// replicas of other nodes count as complete.
+func (c *Checker) Gauges() (g Gauges) {
+	s := newSurvey(c.cfg.Catalog.Snapshot())
+	polled := c.polled.Load()
+	var self *nodeState
+	for _, n := range s.nodes {
+		switch {
+		case n.Name == c.cfg.Node:
+			self, n.report, n.replicas = n, c.describe(), c.holdings(c.cfg.Engine.Stored())
+		case !c.cfg.Alive(n.ID):
+			n.absence = NodeDown
+		case polled != nil && polled.byID[n.ID] != nil:
+			n.report = polled.byID[n.ID].report
+		}
+	}
+	copies := s.census(Viewer{Sees: func(*catalog.Desc) bool { return false }})
+	g.Unavailable, g.Underreplicated = copies.unavailable.all, copies.incomplete
+	if copies.catalogDown {
+		g.Unavailable++
+	}
+	if self != nil {
+		c.countReplicas(&g, s.snapshot, self)
+	}
+	return g
+}
+
+func (c *Checker) countReplicas(g *Gauges, snapshot *catalog.Snapshot, self *nodeState) {
+	for d := range logs(snapshot) {
+		h, hosted := self.replicas[d.ID]
+		switch g.MissingEntries += h.Missing; {
+		case !d.Config.Has(self.ID):
+		case !hosted:
+			g.Absent++
+		case h.Damaged:
+			g.Damaged++
+		case h.Missing > 0:
+			g.Incomplete++
+		default:
+			g.Complete++
+		}
+	}
+	for _, id := range c.cfg.Engine.Stored() {
+		g.Aside += c.cfg.Engine.CopiesAside(id)
+	}
+}

@@ -1,0 +1,143 @@
+package health
+
+import (
+	"iter"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// logs yields everything that has replicas, the catalog first.
+func logs(snapshot *catalog.Snapshot) iter.Seq[catalog.Desc] {
+	return func(yield func(catalog.Desc) bool) {
+		if yield(snapshot.Kept(replication.SystemStream)) {
+			snapshot.Streams()(yield)
+		}
+	}
+}
+
+// census says which streams lack what. The zero census has found nothing.
+type census struct {
+	catalogDown bool
+	unavailable group // streams that cannot take appends
+	recovering  group // those of them that wait for the end of a recovery
+	incomplete  int   // streams with fewer complete copies than they should have
+
+	// These explain the incomplete streams.
+	lacking  map[replication.NodeID]*group // by the member whose replica is behind, or unknown
+	damaged  map[replication.NodeID]*group
+	unplaced group // too few members are left
+}
+
+// group is a set of streams, as far as a viewer may know of it.
+type group struct {
+	all     int
+	catalog bool
+	visible int
+	names   []string // of the first few that are visible
+	entries uint64   // that the visible ones lack
+}
+
+const namedStreams = 3
+
+func (g *group) add(d *catalog.Desc, missing uint64, viewer Viewer) {
+	switch g.all++; {
+	case d.ID == replication.SystemStream:
+		g.catalog = true
+	case viewer.Sees(d):
+		g.visible++
+		g.entries += missing
+		if len(g.names) < namedStreams {
+			g.names = append(g.names, d.Name)
+		}
+	}
+}
+
+func groupOf(groups map[replication.NodeID]*group, n replication.NodeID) *group {
+	if groups[n] == nil {
+		groups[n] = new(group)
+	}
+	return groups[n]
+}
+
+func (s *survey) census(viewer Viewer) census {
+	c := census{lacking: make(map[replication.NodeID]*group), damaged: make(map[replication.NodeID]*group)}
+	var d catalog.Desc // one for all, since Viewer.Sees moves it to the heap
+	for d = range logs(s.snapshot) {
+		available := d.Config.Majority(func(n replication.NodeID) bool { return s.accepts(n, d.ID) })
+		switch {
+		case d.ID == replication.SystemStream:
+			c.catalogDown = !available
+		case d.Gathers():
+			c.recovering.add(&d, 0, viewer)
+			c.unavailable.add(&d, 0, viewer)
+		case !available:
+			c.unavailable.add(&d, 0, viewer)
+		}
+		if s.completeCopies(&d) < s.snapshot.Factor(d) {
+			c.incomplete++
+			s.explain(&c, &d, viewer)
+		}
+	}
+	return c
+}
+
+// accepts reports whether the replica of a stream on a node can acknowledge an append.
+func (s *survey) accepts(id replication.NodeID, stream replication.StreamID) bool {
+	n := s.byID[id]
+	if n == nil || n.absence != "" || n.report.disk() == DiskHung {
+		return false
+	}
+	if room := n.report.Space.Room; room == node.RoomNone || room == node.RoomLow && stream != replication.SystemStream {
+		return false
+	}
+	h, hosted := n.replicas[stream]
+	return n.replicas == nil || hosted && !h.Damaged
+}
+
+// missing returns how many committed entries a replica is known to lack, and whether it has all.
+func (s *survey) missing(id replication.NodeID, stream replication.StreamID) (entries uint64, complete bool) {
+	n := s.byID[id]
+	if n == nil || n.absence != "" {
+		return 0, false
+	}
+	if n.replicas == nil {
+		return 0, true
+	}
+	h, hosted := n.replicas[stream]
+	if !hosted || h.Damaged {
+		return 0, false
+	}
+	entries = h.Missing + uint64(max(s.commits[stream], h.Commit)-h.Commit)
+	return entries, entries == 0
+}
+
+func (s *survey) completeCopies(d *catalog.Desc) (copies int) {
+	for _, n := range d.Config.Nodes() {
+		if _, complete := s.missing(n, d.ID); complete {
+			copies++
+		}
+	}
+	return copies
+}
+
+// explain adds a stream that lacks copies to the groups of its reasons.
+func (s *survey) explain(c *census, d *catalog.Desc, viewer Viewer) {
+	members := 0
+	for _, id := range d.Config.Nodes() {
+		n := s.byID[id]
+		if n == nil {
+			continue
+		}
+		members++
+		if entries, complete := s.missing(id, d.ID); n.replicas[d.ID].Damaged {
+			groupOf(c.damaged, id).add(d, 0, viewer)
+		} else if !complete {
+			groupOf(c.lacking, id).add(d, entries, viewer)
+		}
+	}
+	if members < s.snapshot.Factor(*d) {
+		c.unplaced.add(d, 0, viewer)
+	}
+}

@@ -1,0 +1,201 @@
+package health
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/replication"
+)
+
+// Status is the weight of a finding. The worst one is the verdict.
+type Status int
+
+const (
+	Well     Status = iota // a finding with a Problem is then only a notice
+	Degraded               // all streams take appends, but something needs attention now
+	Down                   // some or all streams cannot take appends
+)
+
+func (s Status) String() string { return [...]string{"well", "degraded", "down"}[s] }
+
+// Problem is the kind of a finding. Scripts depend on these values.
+type Problem string
+
+const (
+	NoMajority         Problem = "no_majority"
+	StreamsUnavailable Problem = "streams_unavailable"
+	NodeDown           Problem = "node_down"
+	NodeHung           Problem = "node_hung"
+	NodeStarting       Problem = "node_starting"
+	LinkDown           Problem = "link_down"
+	DiskHung           Problem = "disk_hung"
+	DiskSlow           Problem = "disk_slow"
+	DiskFull           Problem = "disk_full"
+	DiskFilling        Problem = "disk_filling"
+	Damage             Problem = "damage"
+	MissingCopies      Problem = "missing_copies"
+	StreamsMoving      Problem = "streams_moving"
+	ClockWrong         Problem = "clock_wrong"
+	CertificateExpired Problem = "certificate_expired"
+	CertificateExpires Problem = "certificate_expires"
+	SessionsNearLimit  Problem = "sessions_near_limit"
+	VersionsDiffer     Problem = "versions_differ"
+	NodeDraining       Problem = "node_draining"
+)
+
+// Finding is a row of walle.health.
+type Finding struct {
+	Status  Status
+	Problem Problem // "" in the finding that all is well
+	Node    string  // "" if it is about the cluster
+	// Copies is true if it means that copies are incomplete. Then Streams counts those affected that the viewer sees.
+	Copies  bool
+	Streams int
+
+	Reason, NextStep string // sentences
+}
+
+// about returns f as a finding about the copies of some streams.
+func (f Finding) about(g *group) Finding {
+	f.Copies, f.Streams = true, g.visible
+	return f
+}
+
+// diagnosis collects findings.
+type diagnosis struct {
+	*survey
+	copies   census
+	viewer   Viewer
+	findings []Finding
+}
+
+func diagnose(s *survey, copies census, viewer Viewer) []Finding {
+	d := &diagnosis{survey: s, copies: copies, viewer: viewer}
+	d.availability()
+	for _, step := range []func(*nodeState){d.nodeFault, d.links, d.nodeCopies, d.nodeUpkeep} {
+		for _, n := range s.nodes {
+			step(n)
+		}
+	}
+	d.placement()
+	d.versions()
+	slices.SortStableFunc(d.findings, func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) })
+	if len(d.findings) == 0 || d.findings[0].Status == Well {
+		return append([]Finding{d.allWell()}, d.findings...)
+	}
+	return d.findings
+}
+
+func (d *diagnosis) add(f Finding) { d.findings = append(d.findings, f) }
+
+func (d *diagnosis) allWell() Finding {
+	answering := 0
+	for _, n := range d.nodes {
+		if n.absence == "" {
+			answering++
+		}
+	}
+	nodes := fmt.Sprintf("All %d nodes answer", answering)
+	switch {
+	case answering < len(d.nodes): // the others are drained
+		nodes = "All nodes that are in use answer"
+	case answering == 1:
+		nodes = "The only node answers"
+	}
+	return Finding{Reason: nodes + ", and every stream has all its copies."}
+}
+
+// availability reports what cannot take appends.
+func (d *diagnosis) availability() {
+	const recovery = "Fix the nodes below, and nothing is lost. Only if they are gone for good, see " +
+		"docs/operations/recovery.md."
+	unavailable := &d.copies.unavailable
+	switch system := d.snapshot.System(); {
+	case len(d.nodes) == 0:
+		d.add(Finding{Status: Down, Problem: NoMajority, Reason: "This node has not read the catalog yet.",
+			NextStep: "Start the other nodes, or ask one of them."})
+	case d.copies.catalogDown:
+		working := slices.DeleteFunc(slices.Clone(system.Members), func(n replication.NodeID) bool {
+			return !d.accepts(n, replication.SystemStream)
+		})
+		reason := fmt.Sprintf("The majority is lost: %d of the %d nodes that keep the catalog %s, and %d %s needed.",
+			len(working), len(system.Members), plural.Form(len(working), "works", "work"),
+			system.Quorum(), plural.Form(system.Quorum(), "is", "are"))
+		if unavailable.all > 0 {
+			reason += " Appends fail for " + unavailable.String() + "."
+		}
+		d.add(Finding{Status: Down, Problem: NoMajority, Reason: reason, NextStep: recovery}.about(unavailable))
+	case d.copies.recovering.all > 0:
+		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: catalog.HintGathering,
+			Reason: "Appends fail for " + unavailable.String() + ", and a recovery has not finished."}.about(unavailable))
+	case unavailable.all > 0:
+		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: recovery,
+			Reason: "Appends fail for " + unavailable.String() + ": no majority of the replicas can take them.",
+		}.about(unavailable))
+	}
+}
+
+// placement reports streams that lack members, or are changing them.
+func (d *diagnosis) placement() {
+	if g := &d.copies.unplaced; g.all > 0 {
+		d.add(Finding{Status: Degraded, Problem: MissingCopies,
+			Reason: "A copy of " + g.String() + " is missing: its node was dropped or lost, and no other has taken its place.",
+			NextStep: "Start a new node with --join, unless there is a spare one. SELECT * FROM walle.changes shows " +
+				"the progress.",
+		}.about(g))
+	}
+	var moving group
+	for _, desc := range slices.Concat(d.snapshot.Moving(), d.snapshot.Filling()) {
+		moving.add(&desc, 0, d.viewer)
+	}
+	if moving.all > 0 {
+		d.add(Finding{Problem: StreamsMoving, Reason: "Replicas of " + moving.String() + " are moving to other nodes.",
+			NextStep: "SELECT * FROM walle.changes shows the progress."}.about(&moving))
+	}
+}
+
+func (d *diagnosis) versions() {
+	var versions []string
+	for _, n := range d.nodes {
+		if n.Version != "" {
+			versions = append(versions, quote.Line(n.Version))
+		}
+	}
+	slices.Sort(versions)
+	if versions = slices.Compact(versions); len(versions) > 1 {
+		d.add(Finding{Problem: VersionsDiffer, Reason: "The nodes run different versions: " + list(versions) + ".",
+			NextStep: "Finish the upgrade. walle node list shows each node's version."})
+	}
+}
+
+// String names the streams of g that the viewer sees. It does not tell how many others there are.
+func (g *group) String() string {
+	var parts []string
+	if g.visible > 0 {
+		var names []string
+		for _, name := range g.names {
+			names = append(names, quote.Delimited(name))
+		}
+		if g.visible > len(names) {
+			names = append(names, "…")
+		}
+		parts = append(parts, fmt.Sprintf("%s (%s)", plural.Count(g.visible, "stream", "streams"), strings.Join(names, ", ")))
+	}
+	if g.catalog {
+		parts = append(parts, "the catalog")
+	}
+	return cmp.Or(list(parts), "streams that this role cannot see")
+}
+
+// list joins words as in "a, b and c".
+func list(words []string) string {
+	if last := len(words) - 1; last > 0 {
+		return strings.Join(words[:last], ", ") + " and " + words[last]
+	}
+	return strings.Join(words, "")
+}

@@ -1,0 +1,173 @@
+package health
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/internal/size"
+	"github.com/walle-log/walle/replication/grpcnet"
+)
+
+func (n *nodeState) String() string { return quote.Line(n.Name) }
+
+// nodeFault reports a node that does not answer, or whose disk fails. The copies that it lacks are a consequence, so
+// they are part of this finding.
+func (d *diagnosis) nodeFault(n *nodeState) {
+	f := Finding{Status: Degraded, Problem: n.fault(), Node: n.Name}
+	switch {
+	case f.Problem == "", d.snapshot.Drained(n.ID):
+		return
+	case n.absence != "":
+		f.Reason, f.NextStep = n.describeAbsence()
+	default:
+		f.Reason, f.NextStep = n.describeDisk(d.viewer)
+	}
+	if g := d.copies.lacking[n.ID]; g != nil {
+		state := "behind"
+		if n.absence != "" {
+			state = "out of reach"
+		}
+		f = f.about(g)
+		f.Reason += fmt.Sprintf(" Its %s of %v %s %s.", g.form("copy", "copies"), g, g.form("is", "are"), state)
+	}
+	d.add(f)
+}
+
+// form chooses a word by the number of streams that String names.
+func (g *group) form(one, many string) string {
+	if g.catalog {
+		return plural.Form(g.visible+1, one, many)
+	}
+	return plural.Form(g.visible, one, many)
+}
+
+func (n *nodeState) describeAbsence() (reason, step string) {
+	switch {
+	case n.absence == NodeStarting:
+		return fmt.Sprintf("Node %v is starting.", n), "Wait a moment. If it does not finish, read its log."
+	case n.absence == NodeDown:
+		return fmt.Sprintf("Node %v is down: no process accepts connections at %s.", n, quote.Line(n.PeerAddr)),
+			fmt.Sprintf("Start %v; its log says why it stopped. If its data is lost, replace it: see "+
+				"docs/operations/nodes.md.", n)
+	case errors.Is(n.cause, grpcnet.ErrTLS):
+		return fmt.Sprintf("Node %v cannot be reached: the TLS handshake fails.", n),
+			"Check that all nodes have valid certificates of the same CA. Their logs have the details."
+	}
+	return fmt.Sprintf("Node %v hangs: it neither answers nor refuses connections, so it is frozen or cut off.", n),
+		fmt.Sprintf("Check the machine of %v and its network, then kill the process and start it again.", n)
+}
+
+func (n *nodeState) describeDisk(viewer Viewer) (reason, step string) {
+	syncs, space := n.report.Syncs, n.report.Space
+	switch n.report.disk() {
+	case DiskHung:
+		return fmt.Sprintf("The disk of node %v hangs: a write has been waiting for %v.", n, syncs.Oldest.Round(time.Second)),
+			fmt.Sprintf("Check the disk of %v (dmesg, iostat, the volume's status). If it does not recover, restart "+
+				"the machine or replace the node.", n)
+	case DiskFull:
+		reason = fmt.Sprintf("The disk of node %v is full, so it takes no new entries", n)
+		if viewer.Monitors {
+			reason += fmt.Sprintf(": %s are free, and --min-free is %s", size.Text(space.Free), size.Text(space.Reserve))
+		}
+		return reason + ".", freeSpace(n)
+	}
+	symptom := fmt.Sprintf("a sync takes %v", syncs.Recent.Round(time.Millisecond))
+	if syncs.Recent < slowSync {
+		symptom = fmt.Sprintf("a write has been waiting for %v", syncs.Oldest.Round(100*time.Millisecond))
+	}
+	return fmt.Sprintf("The disk of node %v is slow: %s.", n, symptom),
+		fmt.Sprintf("Check the disk of %v for other load, throttling and errors (iostat -x, dmesg).", n)
+}
+
+func freeSpace(n *nodeState) string {
+	return fmt.Sprintf("Free space on %v: TRIM or DROP streams, delete other files, or enlarge the disk. "+
+		"No restart is needed.", n)
+}
+
+// links reports the nodes that answer like n does, but are not connected to it. Each pair is reported once.
+func (d *diagnosis) links(n *nodeState) {
+	var names []string
+	for _, id := range n.report.Unconnected {
+		if other := d.byID[id]; other != nil && other.Name > n.Name && slices.Contains(other.report.Unconnected, n.ID) {
+			names = append(names, other.String())
+		}
+	}
+	if names != nil {
+		d.add(Finding{Status: Degraded, Problem: LinkDown, Node: n.Name,
+			Reason:   fmt.Sprintf("Node %v is running, but has no connection to %s.", n, list(names)),
+			NextStep: "Check the network and the firewall between them. Their logs say why connecting fails."})
+	}
+}
+
+// nodeCopies reports the replicas of a node that are damaged, or behind although the node works.
+func (d *diagnosis) nodeCopies(n *nodeState) {
+	f := Finding{Status: Degraded, Node: n.Name}
+	if g := d.copies.damaged[n.ID]; g != nil {
+		f.Problem, f.NextStep = Damage, "Move the damaged replicas, and check the disk: see docs/operations/damage.md."
+		f.Reason = fmt.Sprintf("The %s of %v on node %v %s damaged.", g.form("copy", "copies"), g, n, g.form("is", "are"))
+		d.add(f.about(g))
+	}
+	switch g := d.copies.lacking[n.ID]; {
+	case n.fault() != "":
+	case g != nil:
+		f.Problem, f.Reason = MissingCopies, fmt.Sprintf("Node %v is missing a complete copy of %v", n, g)
+		if g.entries > 0 {
+			f.Reason += ": it lacks " + plural.Count(g.entries, "entry", "entries")
+		}
+		f.Reason += "."
+		f.NextStep = fmt.Sprintf("Wait with walle status --wait while %v catches up, and stop no other node. "+
+			"If it makes no progress, see walle.replicas, its log and --repair-rate.", n)
+		d.add(f.about(g))
+	case !n.report.CaughtUp && !n.older:
+		f.Problem, f.Reason = NodeStarting, fmt.Sprintf("Node %v has started, and has not read the catalog yet.", n)
+		f.NextStep = "Wait a moment. It needs a majority of the nodes for that."
+		d.add(f)
+	}
+}
+
+// certificateWarning is how long before its expiry a certificate is reported.
+const certificateWarning = 30 * 24 * time.Hour
+
+// nodeUpkeep reports what needs attention on a node, but does not affect its copies yet.
+func (d *diagnosis) nodeUpkeep(n *nodeState) {
+	add := func(status Status, problem Problem, step, format string, args ...any) {
+		d.add(Finding{Status: status, Problem: problem, Node: n.Name, Reason: fmt.Sprintf(format, args...), NextStep: step})
+	}
+	r := &n.report
+	if r.ClockAhead != 0 {
+		add(Degraded, ClockWrong, "Check NTP on that machine.",
+			"The clock of node %v is %v off. The node uses the majority's time instead.", n, r.ClockAhead.Abs())
+	}
+	const renew = "Renew it with walle cert --renew. The node reloads it without a restart."
+	switch left := r.CertificateLeft; {
+	case left != nil && *left <= 0:
+		add(Degraded, CertificateExpired, renew, "The certificate of node %v has expired.", n)
+	case left != nil && *left < certificateWarning:
+		add(Well, CertificateExpires, renew, "The certificate of node %v expires within %s.",
+			n, plural.Count(int(*left/(24*time.Hour))+1, "day", "days"))
+	}
+	if r.Space.Free < 2*r.Space.Reserve && r.disk() != DiskFull {
+		add(Well, DiskFilling, freeSpace(n), "The disk of node %v is filling up: less than twice --min-free is left.", n)
+	}
+	if r.Damaged > 0 {
+		add(Well, Damage, "They are repaired from other copies. Check the hardware: see docs/operations/damage.md.",
+			"Node %v has found damaged entries on its disk since it started.", n)
+	}
+	if d.viewer.Monitors && r.Sessions > r.SessionsLimit/10*9 {
+		add(Well, SessionsNearLimit, "Close unused sessions, use a pool, or raise --max-connections.",
+			"Node %v has %d sessions, and takes at most %d.", n, r.Sessions, r.SessionsLimit)
+	}
+	if d.snapshot.StateOf(n.ID) == catalog.NodeDraining {
+		state := "is being drained"
+		if d.snapshot.Drained(n.ID) {
+			state = "is drained"
+		}
+		add(Well, NodeDraining, fmt.Sprintf("Afterwards run walle node drop %[1]s, or walle node cancel %[1]s to use it again.",
+			quote.Word(n.Name)), "Node %v %s.", n, state)
+	}
+}

@@ -1,0 +1,91 @@
+package health
+
+import (
+	"encoding/json"
+	"maps"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// Each fault of a disk must be named as what it is, and count against the majority only if it stops appends.
+func TestDiskFaults(t *testing.T) {
+	const stream = replication.SystemStream + 1
+	for _, test := range []struct {
+		report  report
+		says    string
+		accepts bool
+	}{
+		{report{Syncs: node.SyncTimes{Last: time.Second, Recent: time.Millisecond}}, "", true},
+		{report{Syncs: node.SyncTimes{Recent: 250 * time.Millisecond}}, "node n1 is slow: a sync takes 250ms.", true},
+		{report{Syncs: node.SyncTimes{Oldest: 400 * time.Millisecond}, Unsynced: true}, "waiting for 400ms.", true},
+		{report{Syncs: node.SyncTimes{Oldest: 26 * time.Second}}, "node n1 hangs: a write has been waiting for 26s.", false},
+		{report{Space: node.Space{Room: node.RoomLow, Free: 5}}, "node n1 is full, so it takes no new entries.", false},
+	} {
+		n := &nodeState{Node: catalog.Node{ID: 1, Name: "n1"}, report: test.report}
+		var said string
+		if n.fault() != "" {
+			said, _ = n.describeDisk(Viewer{})
+		}
+		if !strings.HasSuffix(said, test.says) || test.says == "" && said != "" {
+			t.Errorf("%+v: %q", test.report, said)
+		}
+		s := &survey{byID: map[replication.NodeID]*nodeState{1: n}}
+		if got := s.accepts(1, stream); got != test.accepts {
+			t.Errorf("%+v: accepts is %v", test.report, got)
+		}
+	}
+}
+
+// A copy is complete only if it is there, undamaged, without gaps, and has reached the others.
+func TestMissing(t *testing.T) {
+	s := &survey{
+		byID: map[replication.NodeID]*nodeState{1: {replicas: holdings{
+			1: {Commit: 12}, 2: {Commit: 7}, 3: {Commit: 10, Missing: 4}, 4: {Damaged: true},
+		}}},
+		commits: map[replication.StreamID]replication.EntryID{1: 10, 2: 10, 3: 10},
+	}
+	for stream, want := range map[replication.StreamID]uint64{1: 0, 2: 3, 3: 4, 4: 0, 5: 0} {
+		if entries, complete := s.missing(1, stream); entries != want || complete != (stream == 1) {
+			t.Errorf("stream %d lacks %d entries, complete is %v", stream, entries, complete)
+		}
+	}
+}
+
+// A finding must not reveal the names, the number or the size of streams that its viewer cannot see.
+func TestGroupHidesStreams(t *testing.T) {
+	viewer := Viewer{Sees: func(d *catalog.Desc) bool { return d.Name != "secret" }}
+	var g group
+	g.add(&catalog.Desc{ID: 100, Name: "secret"}, 5, viewer)
+	if got := g.String(); got != "streams that this role cannot see" {
+		t.Error(got)
+	}
+	for _, name := range []string{"a", "b\n", "c", "d"} {
+		g.add(&catalog.Desc{ID: 100, Name: name}, 1, viewer)
+	}
+	if got := g.String(); got != `4 streams ("a", U&"b\000A", "c", …)` || g.entries != 4 {
+		t.Error(got, g.entries)
+	}
+}
+
+func TestReportEncoding(t *testing.T) {
+	sent := report{Replicas: holdings{1: {Commit: 1 << 40, Missing: 3}, 1 << 33: {Damaged: true}}}
+	var got report
+	text, err := json.Marshal(sent)
+	if err == nil {
+		err = json.Unmarshal(text, &got)
+	}
+	if err != nil || !maps.Equal(got.Replicas, sent.Replicas) {
+		t.Errorf("%v, %v", got.Replicas, err)
+	}
+	if err := json.Unmarshal([]byte(`{"Replicas":"AQI="}`), &got); err == nil {
+		t.Error("half a replica is accepted")
+	}
+	if err := json.Unmarshal(Starting(), &got); err != nil || !got.Opening {
+		t.Errorf("a node that starts says %+v, %v", got, err)
+	}
+}

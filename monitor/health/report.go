@@ -1,0 +1,190 @@
+package health
+
+import (
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// Method is the call that asks a node about itself. Its request and its report are JSON, so a field keeps its name.
+const Method = "health"
+
+// request says what a report should have besides the state of the node. At most one field is set.
+type request struct {
+	Replicas bool     // all replicas
+	Await    holdings // these replicas, once they have reached these commits or after awaitTime
+}
+
+// report is what a node says about itself.
+type report struct {
+	Opening  bool      // it is still starting, and all other fields are zero
+	CaughtUp bool      // it has read the catalog since it started
+	Started  time.Time // identifies its process
+
+	Syncs    node.SyncTimes
+	Unsynced bool // its disk has not completed the sync that the request has asked for
+	Space    node.Space
+	Damaged  uint64 // entries that its scrub has found damaged
+
+	Unconnected             []replication.NodeID
+	Sessions, SessionsLimit int64
+	ClockAhead              time.Duration // of its machine, if that is so far off that the node corrects it
+	CertificateLeft         *time.Duration
+
+	Replicas holdings
+}
+
+// Starting is the answer to Method of a node that has no Checker yet.
+func Starting() []byte { return []byte(`{"Opening":true}`) }
+
+// ServeCall answers another node's call of Method.
+func (c *Checker) ServeCall(ctx context.Context, body []byte) ([]byte, error) {
+	var req request
+	if err := json.Unmarshal(body, &req); err != nil {
+		return nil, fmt.Errorf("read a request about health: %w", err)
+	}
+	return json.Marshal(c.answer(ctx, req))
+}
+
+func (c *Checker) answer(ctx context.Context, req request) report {
+	if req.Await != nil {
+		return report{Replicas: c.await(ctx, req.Await)}
+	}
+	if !req.Replicas {
+		return c.describe()
+	}
+	synced := c.cfg.Engine.SyncedHere(ctx) // an idle disk shows only now that it hangs
+	r := c.describe()
+	r.Unsynced, r.Replicas = !synced, c.holdings(c.cfg.Engine.Stored())
+	return r
+}
+
+// describe neither waits nor touches the disk.
+func (c *Checker) describe() report {
+	e, now := c.cfg.Engine, time.Now()
+	r := report{
+		Started: c.started, Syncs: e.SyncTimes(), Space: e.SpaceHere(), Damaged: e.ScrubTotals().Damaged,
+		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit,
+		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second),
+	}
+	select {
+	case <-c.cfg.Catalog.CaughtUp():
+		r.CaughtUp = true
+	default:
+	}
+	for _, n := range c.cfg.Catalog.Snapshot().Nodes() {
+		if !c.cfg.Alive(n.ID) {
+			r.Unconnected = append(r.Unconnected, n.ID)
+		}
+	}
+	if c.cfg.Certificates != nil {
+		r.CertificateLeft = new(c.cfg.Certificates.Current().Expires.Sub(now))
+	}
+	return r
+}
+
+func (c *Checker) holdings(ids []replication.StreamID) holdings {
+	list := make(holdings, len(ids))
+	for _, id := range ids {
+		if h, ok := c.cfg.Engine.Holding(id); ok {
+			list[id] = h
+		}
+	}
+	return list
+}
+
+const (
+	// awaitTime is how long a replica of a busy stream has to reach a commit that another one has reported.
+	awaitTime  = 150 * time.Millisecond
+	awaitPause = 15 * time.Millisecond
+)
+
+func (c *Checker) await(ctx context.Context, want holdings) holdings {
+	ctx, cancel := context.WithTimeout(ctx, awaitTime)
+	defer cancel()
+	ids := slices.Collect(maps.Keys(want))
+	reached := func(id replication.StreamID) bool {
+		h, ok := c.cfg.Engine.Holding(id)
+		return ok && h.Commit >= want[id].Commit
+	}
+	for behind := slices.Clone(ids); ctx.Err() == nil; backoff.Sleep(ctx, awaitPause) {
+		if behind = slices.DeleteFunc(behind, reached); len(behind) == 0 {
+			break
+		}
+	}
+	return c.holdings(ids)
+}
+
+// holdings are the replicas of one node. There may be 100,000, so their JSON is a string of bytes, with four uvarints
+// for each:
+//
+//	| stream | commit | missing | 1 if damaged |
+type holdings map[replication.StreamID]engine.Holding
+
+func (list holdings) MarshalJSON() ([]byte, error) {
+	var packed []byte // null if there are none
+	for id, h := range list {
+		var damaged uint64
+		if h.Damaged {
+			damaged = 1
+		}
+		for _, n := range [...]uint64{uint64(id), uint64(h.Commit), h.Missing, damaged} {
+			packed = binary.AppendUvarint(packed, n)
+		}
+	}
+	return json.Marshal(packed)
+}
+
+func (list *holdings) UnmarshalJSON(text []byte) error {
+	var packed []byte
+	if err := json.Unmarshal(text, &packed); err != nil || packed == nil {
+		return err
+	}
+	*list = make(holdings)
+	for len(packed) > 0 {
+		var fields [4]uint64
+		for i := range fields {
+			n, size := binary.Uvarint(packed)
+			if size <= 0 {
+				return errors.New("the list of replicas is malformed")
+			}
+			fields[i], packed = n, packed[size:]
+		}
+		(*list)[replication.StreamID(fields[0])] = engine.Holding{
+			Commit: replication.EntryID(fields[1]), Missing: fields[2], Damaged: fields[3] == 1,
+		}
+	}
+	return nil
+}
+
+const (
+	// slowSync is far above what a hard disk needs.
+	slowSync = 100 * time.Millisecond
+	// hungSync is how long a write must have waited before its disk counts as hung, and not as slow.
+	hungSync = 3 * time.Second
+	// stalledSync is how long a single write must have waited for its disk to count as slow.
+	stalledSync = time.Second
+)
+
+// disk returns the worst problem of the node's disk, or "".
+func (r *report) disk() Problem {
+	switch {
+	case r.Syncs.Oldest >= hungSync:
+		return DiskHung
+	case r.Space.Room != node.RoomEnough:
+		return DiskFull
+	case r.Syncs.Recent >= slowSync, r.Syncs.Oldest >= stalledSync, r.Unsynced:
+		return DiskSlow
+	}
+	return ""
+}

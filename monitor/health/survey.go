@@ -1,0 +1,194 @@
+package health
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/grpcnet"
+)
+
+const (
+	// askTimeout is how long a node may take to report. It may need 400 ms of that for a sync.
+	askTimeout = 750 * time.Millisecond
+	// awaitTimeout is awaitTime and a round trip.
+	awaitTimeout = 350 * time.Millisecond
+	// recheckTimeout is short, because a full survey follows if a node is late.
+	recheckTimeout = 250 * time.Millisecond
+)
+
+// survey is what the nodes have said at one time.
+type survey struct {
+	at       time.Time
+	snapshot *catalog.Snapshot
+	nodes    []*nodeState // by name, without those that were dropped
+	byID     map[replication.NodeID]*nodeState
+	// commits has the highest commit of each stream that a member has reported at first.
+	commits map[replication.StreamID]replication.EntryID
+}
+
+// nodeState is what is known of one node.
+type nodeState struct {
+	catalog.Node
+	absence  Problem // NodeDown, NodeHung or NodeStarting if it has given no report
+	cause    error   // of the absence
+	older    bool    // it answers, but its release has no reports
+	report   report
+	replicas holdings // nil if it was not asked for them; then they count as complete
+}
+
+func newSurvey(snapshot *catalog.Snapshot) *survey {
+	s := &survey{at: time.Now(), snapshot: snapshot, byID: make(map[replication.NodeID]*nodeState)}
+	for _, n := range snapshot.Nodes() {
+		if snapshot.StateOf(n.ID) != catalog.NodeDropped {
+			s.byID[n.ID] = &nodeState{Node: n}
+			s.nodes = append(s.nodes, s.byID[n.ID])
+		}
+	}
+	return s
+}
+
+// survey asks all nodes at the same time.
+func (c *Checker) survey(ctx context.Context, snapshot *catalog.Snapshot, req request) *survey {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	s := newSurvey(snapshot)
+	var asking sync.WaitGroup
+	for _, n := range s.nodes {
+		asking.Go(func() {
+			n.report, n.cause = c.ask(ctx, n, req)
+			_, n.older = errors.AsType[*grpcnet.Error](n.cause)
+			n.absence = c.absenceOf(ctx, n)
+			if req.Replicas && n.absence == "" {
+				n.replicas, n.report.Replicas = n.report.Replicas, nil
+				if n.older {
+					n.replicas = c.cfg.Engine.HoldingsOn(ctx, n.ID, s.streamsOn(n.ID))
+				} else if n.replicas == nil {
+					n.replicas = holdings{}
+				}
+			}
+		})
+	}
+	asking.Wait()
+	return s
+}
+
+func (c *Checker) ask(ctx context.Context, n *nodeState, req request) (r report, err error) {
+	if n.Name == c.cfg.Node {
+		return c.answer(ctx, req), nil
+	}
+	body, err := json.Marshal(req)
+	if err == nil {
+		body, err = c.cfg.Peers.Call(ctx, n.ID, Method, body)
+	}
+	if err == nil {
+		err = json.Unmarshal(body, &r)
+	}
+	return r, err
+}
+
+// absenceOf says why a node has given no report, right after the call.
+func (c *Checker) absenceOf(ctx context.Context, n *nodeState) Problem {
+	switch {
+	case n.report.Opening:
+		return NodeStarting
+	case n.cause == nil, n.older:
+		return ""
+	case errors.Is(n.cause, grpcnet.ErrAbsent):
+		return NodeDown
+	case ctx.Err() == nil && c.cfg.Alive(n.ID): // it has just connected to this node, which has yet to dial back
+		return NodeStarting
+	}
+	return NodeHung
+}
+
+func (s *survey) streamsOn(n replication.NodeID) map[replication.StreamID]replication.Configuration {
+	streams := make(map[replication.StreamID]replication.Configuration)
+	for d := range logs(s.snapshot) {
+		if d.Config.Has(n) {
+			streams[d.ID] = d.Config
+		}
+	}
+	return streams
+}
+
+// surveyReplicas also learns which replicas are behind. The nodes answer at different moments, so the replicas of a
+// busy stream always seem to differ. Those that seem behind get a moment to reach what the others have reported.
+func (c *Checker) surveyReplicas(ctx context.Context) *survey {
+	s := c.survey(ctx, c.cfg.Catalog.Snapshot(), request{Replicas: true})
+	behind := s.compare()
+	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
+	defer cancel()
+	var asking sync.WaitGroup
+	for n, want := range behind {
+		asking.Go(func() {
+			if n.older {
+				maps.Copy(n.replicas, c.cfg.Engine.HoldingsOn(ctx, n.ID, s.streamsOn(n.ID)))
+			} else if r, err := c.ask(ctx, n, request{Await: want}); err == nil {
+				maps.Copy(n.replicas, r.Replicas)
+			}
+		})
+	}
+	asking.Wait()
+	return s
+}
+
+// compare sets commits, and returns the replicas that are behind them, with the commits that they lack.
+func (s *survey) compare() map[*nodeState]holdings {
+	s.commits = make(map[replication.StreamID]replication.EntryID, s.snapshot.Len())
+	behind := make(map[*nodeState]holdings)
+	for d := range logs(s.snapshot) {
+		var commit replication.EntryID
+		members := d.Config.Nodes()
+		for _, id := range members {
+			if n := s.byID[id]; n != nil {
+				commit = max(commit, n.replicas[d.ID].Commit)
+			}
+		}
+		s.commits[d.ID] = commit
+		for _, id := range members {
+			n := s.byID[id]
+			if n == nil || n.fault() != "" && n.fault() != DiskSlow {
+				continue
+			}
+			if h, ok := n.replicas[d.ID]; !ok || h.Commit < commit && !h.Damaged {
+				if behind[n] == nil {
+					behind[n] = make(holdings)
+				}
+				behind[n][d.ID] = engine.Holding{Commit: commit}
+			}
+		}
+	}
+	return behind
+}
+
+// fault returns the problem that keeps a node from taking entries as fast as the others, or "".
+func (n *nodeState) fault() Problem { return cmp.Or(n.absence, n.report.disk()) }
+
+// calmSince reports whether all nodes are free of faults, connected, and have not restarted since an earlier survey.
+func (s *survey) calmSince(earlier *survey) bool {
+	return !slices.ContainsFunc(s.nodes, func(n *nodeState) bool {
+		before := earlier.byID[n.ID]
+		return n.fault() != "" || slices.ContainsFunc(n.report.Unconnected, s.has) ||
+			before == nil || !before.report.Started.Equal(n.report.Started)
+	})
+}
+
+func (s *survey) has(n replication.NodeID) bool { return s.byID[n] != nil }
+
+// withoutReplicas frees most of the memory of s, and returns it.
+func (s *survey) withoutReplicas() *survey {
+	s.commits = nil
+	for _, n := range s.nodes {
+		n.replicas = nil
+	}
+	return s
+}

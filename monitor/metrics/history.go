@@ -1,0 +1,77 @@
+package metrics
+
+import (
+	"context"
+	"encoding/json"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+)
+
+const (
+	// Interval is the time between two samples.
+	Interval = 5 * time.Second
+	// keptSamples cover an hour.
+	keptSamples = int(time.Hour / Interval)
+
+	// Method is the call that returns a node's samples, as JSON.
+	Method = "metrics"
+	// askTimeout is how long a node may take to answer it.
+	askTimeout = 800 * time.Millisecond
+)
+
+// History keeps this node's latest samples in memory, and fetches those of the others. Any goroutine may call it.
+type History struct {
+	Node  string // this node's name
+	Peers catalog.Peers
+
+	mu      sync.Mutex // guards samples
+	samples []Sample   // oldest first; an element never changes, so readers need no copy
+}
+
+// Add adds the newest sample.
+func (h *History) Add(s Sample) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.samples = append(h.samples[max(0, len(h.samples)+1-keptSamples):], s)
+}
+
+func (h *History) own() []Sample {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.samples
+}
+
+// ServeCall answers another node's call of Method.
+func (h *History) ServeCall() ([]byte, error) { return json.Marshal(h.own()) }
+
+// NodeSamples are the samples of one node, oldest first.
+type NodeSamples struct {
+	Node    string
+	Samples []Sample
+	Err     error // why the node has not answered
+}
+
+// Of asks nodes for their samples, and returns them in the same order, within a second.
+func (h *History) Of(ctx context.Context, nodes []catalog.Node) []NodeSamples {
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	defer cancel()
+	list := make([]NodeSamples, len(nodes))
+	var asking sync.WaitGroup
+	for i, n := range nodes {
+		answer := &list[i]
+		if answer.Node = n.Name; n.Name == h.Node {
+			answer.Samples = h.own()
+			continue
+		}
+		asking.Go(func() {
+			var body []byte
+			if body, answer.Err = h.Peers.Call(ctx, n.ID, Method, nil); answer.Err == nil {
+				answer.Err = json.Unmarshal(body, &answer.Samples)
+			}
+		})
+	}
+	asking.Wait()
+	return list
+}

@@ -1,0 +1,72 @@
+package metrics
+
+// The values of labels. Dashboards and alerts depend on them, so they never change.
+
+// AppendOutcome is how an append has ended.
+type AppendOutcome int
+
+const (
+	appendCommitted   AppendOutcome = iota
+	AppendUnknown                   // it may be committed
+	AppendUnavailable               // no majority has answered
+	AppendDiskFull
+	AppendFenced
+	AppendRejected // because of what the client asked for: a conflict, a limit, a missing claim or privilege
+)
+
+var appendOutcomes = [...]string{"committed", "unknown", "unavailable", "disk_full", "fenced", "rejected"}
+
+// StatementKind groups statements that take similar time.
+type StatementKind int
+
+const (
+	StatementSelect StatementKind = iota
+	StatementInsert
+	StatementCopy
+	StatementCommit
+	StatementClaim
+	StatementDDL
+	StatementOther
+)
+
+var statementKinds = [...]string{"select", "insert", "copy", "commit", "claim", "ddl", "other"}
+
+// ClaimOutcome is how the attempt to claim has ended.
+type ClaimOutcome string
+
+const (
+	ClaimWon       ClaimOutcome = "won"
+	ClaimHeld      ClaimOutcome = "held" // by another writer
+	ClaimCancelled ClaimOutcome = "cancelled"
+	ClaimFailed    ClaimOutcome = "failed"
+)
+
+var claimOutcomes = []ClaimOutcome{ClaimWon, ClaimHeld, ClaimCancelled, ClaimFailed}
+
+// ClaimEnd is why a session no longer holds a claim.
+type ClaimEnd string
+
+const (
+	EndReleased  ClaimEnd = "released"
+	EndAbandoned ClaimEnd = "abandoned" // its lease is left to expire, as when the connection breaks
+	EndFenced    ClaimEnd = "fenced"
+	EndRevoked   ClaimEnd = "revoked"
+	EndDropped   ClaimEnd = "dropped" // with its stream
+)
+
+var claimEnds = []ClaimEnd{EndReleased, EndAbandoned, EndFenced, EndRevoked, EndDropped}
+
+// Refusal is why a client has got no session.
+type Refusal string
+
+const (
+	RefusedLimit          Refusal = "limit"
+	RefusedAuthentication Refusal = "authentication"
+	RefusedUnavailable    Refusal = "unavailable" // the node is starting or stopping
+	RefusedOther          Refusal = "other"
+)
+
+var refusals = []Refusal{RefusedLimit, RefusedAuthentication, RefusedUnavailable, RefusedOther}
+
+// errorClasses are the usual classes of SQLSTATEs. Others appear with their first error.
+var errorClasses = []string{"08", "0A", "22", "23", "25", "40", "42", "53", "54", "55", "57", "58", "XX"}

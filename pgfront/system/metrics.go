@@ -1,0 +1,57 @@
+package system
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+var metricsDesc = relation.SystemDesc("metrics", firstOID+21,
+	text("node"), column("sampled_at", datum.TimestamptzOID), double("seconds"),
+	bigint("appends"), bigint("failed_appends"), bigint("appended_entries"), bigint("appended_bytes"),
+	bigint("read_bytes"), bigint("errors"),
+	double("append_p50_ms"), double("append_p99_ms"), double("fsync_p50_ms"), double("fsync_p99_ms"),
+	bigint("sessions"), bigint("writers"), bigint("followers"), bigint("disk_bytes"), bigint("disk_free_bytes"))
+
+// listMetrics shows the samples only to those who watch over the cluster. Like listHealth, it needs no majority.
+func (w *schema) listMetrics(ctx context.Context) (rows [][]query.Value, err error) {
+	actor, err := w.session.Actor()
+	if err != nil || !actor.Has(rights.PgReadAllStats) {
+		return nil, err
+	}
+	snapshot := w.cluster.Catalog.Snapshot()
+	dropped := func(n catalog.Node) bool { return snapshot.StateOf(n.ID) == catalog.NodeDropped }
+	for _, n := range w.cluster.History.Of(ctx, slices.DeleteFunc(snapshot.Nodes(), dropped)) {
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		if n.Err != nil {
+			w.session.WarnSilent(n.Node, "its samples are not listed")
+		}
+		for _, s := range n.Samples {
+			rows = append(rows, []query.Value{
+				datum.String(n.Node), datum.Time(s.At), datum.Float(s.Length.Round(time.Millisecond).Seconds()),
+				number(s.Appends), number(s.Failed), number(s.Entries), number(s.Bytes), number(s.Read), number(s.Errors),
+				latency(s.Append.P50), latency(s.Append.P99), latency(s.Sync.P50), latency(s.Sync.P99),
+				number(s.Sessions), number(s.Writers), number(s.Tails), number(s.DiskBytes), number(s.FreeBytes),
+			})
+		}
+	}
+	return rows, nil
+}
+
+func double(name string) relation.Column { return column(name, datum.Float8OID) }
+
+// latency is in milliseconds; null if nothing was measured.
+func latency(d time.Duration) query.Value {
+	if d == 0 {
+		return datum.Null
+	}
+	return datum.Float(float64(d.Microseconds()) / 1000)
+}

@@ -33,6 +33,8 @@ contents:
   - {src: "${FILES}/LICENSE", dst: /usr/share/doc/walle/copyright, expand: true}
   - {src: "${FILES}/THIRD_PARTY_NOTICES", dst: /usr/share/doc/walle/THIRD_PARTY_NOTICES, expand: true}
   - {src: "${FILES}/docs", dst: /usr/share/doc/walle/docs, type: tree, expand: true}
+  - {src: deploy/prometheus/alerts.yml, dst: /usr/share/walle/prometheus/alerts.yml}
+  - {src: deploy/grafana/walle.json, dst: /usr/share/walle/grafana/walle.json}
   - {src: packaging/walle.service, dst: /usr/lib/systemd/system/walle.service}
   - {src: packaging/sysusers.conf, dst: /usr/lib/sysusers.d/walle.conf}
   - {src: packaging/walle.env, dst: /etc/walle/walle.env, type: config|noreplace}

@@ -20,6 +20,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/lead"
 	"github.com/walle-log/walle/cmd/walle/load"
 	"github.com/walle-log/walle/cmd/walle/publish"
+	"github.com/walle-log/walle/cmd/walle/status"
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/cmd/walle/tail"
 	"github.com/walle-log/walle/cmd/walle/writers"
@@ -74,6 +75,9 @@ func run(args []string, stdout, stderr io.Writer) int {
 	if err == nil {
 		return exitOK
 	}
+	if exit, ok := errors.AsType[status.Exit](err); ok {
+		return int(exit)
+	}
 	if exit, ok := errors.AsType[*lead.Exit](err); ok {
 		if exit.Err == nil {
 			return exit.Code
@@ -118,6 +122,7 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 	)
 	addGroup(root, "Elect a leader:", lead.Command(), writers.Command())
 	addGroup(root, "Watch a cluster:",
+		status.Command(),
 		bench.Command(version()),
 	)
 	addGroup(root, "Run a cluster:", startCommand(), nodeCommand(), certCommand())

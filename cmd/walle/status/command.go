@@ -1,0 +1,112 @@
+// Package status is walle status, which says whether a cluster is well. It shows walle.health of whichever node
+// answers.
+package status
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/spf13/cobra"
+
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/internal/backoff"
+)
+
+// Exit is the exit code of a verdict other than well, which has been printed.
+type Exit int
+
+// Go's runtime exits with 2, and all commands exit with 1 after an error.
+const (
+	ExitDegraded Exit = 3
+	ExitDown     Exit = 4
+)
+
+func (e Exit) Error() string { return fmt.Sprintf("exit code %d", int(e)) }
+
+type options struct {
+	cluster client.Flags
+	wait    bool
+	timeout time.Duration
+}
+
+// Command returns walle status.
+func Command() *cobra.Command {
+	var o options
+	cmd := &cobra.Command{
+		Use:   "status",
+		Short: "Say whether the cluster is well, why not, and what to do next",
+		Long: `Prints a verdict, its reasons and the next step. It asks all hosts of --dsn at
+once, and answers within two seconds even if nodes hang.
+
+Exit codes:
+  0  well      all nodes answer, and every stream has all its copies
+  3  degraded  all streams take appends, but something needs attention
+  4  down      some streams cannot take appends, or no host answers
+  1  the command line is wrong, or the login was refused`,
+		Example: `  walle status --dsn 10.0.0.1,10.0.0.2,10.0.0.3
+  systemctl restart walle && walle status --wait --timeout 10m`,
+		Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			return o.run(cmd.Context(), output.New(cmd), cmd.ErrOrStderr())
+		},
+	}
+	f := cmd.Flags()
+	o.cluster.Register(f)
+	f.BoolVar(&o.wait, "wait", false, "first wait until all nodes answer and all copies are complete")
+	f.DurationVar(&o.timeout, "timeout", 0, "how long --wait waits at most; 0 is no limit")
+	output.Register(f)
+	return cmd
+}
+
+func (o *options) run(ctx context.Context, out output.Printer, stderr io.Writer) error {
+	switch {
+	case o.timeout < 0:
+		return errors.New("--timeout cannot be negative")
+	case o.timeout > 0 && !o.wait:
+		return errors.New("--timeout needs --wait")
+	}
+	cfg, err := o.cluster.Config(nil)
+	if err != nil {
+		return err
+	}
+	r, err := o.obtain(ctx, cfg, stderr)
+	if err != nil {
+		return err
+	}
+	switch err := r.print(out); {
+	case err != nil:
+		return err
+	case r.Status == down:
+		return ExitDown
+	case r.Status != well, o.wait && r.unsettled() != nil:
+		return ExitDegraded
+	}
+	return nil
+}
+
+// waitPause is the time between two questions of --wait.
+const waitPause = 500 * time.Millisecond
+
+// obtain returns the first report, or with --wait the one that ends the wait. It says on stderr what it waits for.
+func (o *options) obtain(ctx context.Context, cfg *pgx.ConnConfig, stderr io.Writer) (report, error) {
+	var told finding
+	for began := time.Now(); ; backoff.Sleep(ctx, waitPause) {
+		r, err := ask(ctx, cfg)
+		if ctx.Err() != nil {
+			return r, errors.New("interrupted")
+		}
+		f := r.unsettled()
+		if err != nil || !o.wait || f == nil || o.timeout > 0 && time.Since(began) >= o.timeout {
+			return r, err
+		}
+		if f.Problem != told.Problem || f.Node != told.Node {
+			told = *f
+			fmt.Fprintf(stderr, "waiting: %s\n", output.Escape(f.Reason))
+		}
+	}
+}

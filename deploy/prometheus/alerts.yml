@@ -1,0 +1,232 @@
+# Alert rules for WALLE. Scrape each cluster in a job of its own whose name contains "walle", at least every 30 s.
+# docs/operations/alerts.md explains the rules. The delays let a rolling restart pass if each node is back within two
+# minutes.
+groups:
+  - name: walle-nodes
+    rules:
+      - alert: WalleNodeDown
+        expr: |
+          max by (job, peer) (walle_peer_up) == 0
+            unless max by (job, peer) (min_over_time(walle_peer_silent[1m])) == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Node {{ $labels.peer }} is down.
+          description: >-
+            Its machine refuses connections, so the process is not running. Start it; its log says why it stopped.
+            If its data is lost, replace the node (docs/operations/nodes.md). Stop no other node meanwhile.
+
+      - alert: WalleNodeHung
+        expr: |
+          max by (job, peer) (walle_peer_up) == 0
+            and max by (job, peer) (min_over_time(walle_peer_silent[1m])) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Node {{ $labels.peer }} hangs or is cut off.
+          description: >-
+            It neither answers nor refuses connections. Check whether its machine is on, reachable and not swapping.
+            If the process is frozen, kill it and start it again. Stop no other node meanwhile.
+
+      - alert: WalleLinkDown
+        expr: walle_peer_up == 0 and on (job, peer) max by (job, peer) (walle_peer_up) == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach node {{ $labels.peer }}, although other nodes can."
+          description: >-
+            Check the network and the firewall between the two, and their certificates. Their logs say why
+            connecting fails.
+
+      - alert: WalleClusterUnreachable
+        expr: max by (job) (up{job=~".*walle.*"}) == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No node of {{ $labels.job }} can be scraped.
+          description: >-
+            Run walle status. If no host answers, start the nodes. If the cluster is well, check --http and the
+            credentials of the scrape: no other alert can fire until it works.
+
+      - alert: WalleCatalogBehind
+        expr: walle_catalog_version < on (job) group_left max by (job) (walle_catalog_version offset 5m)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} does not follow the catalog."
+          description: >-
+            It misses new streams and changes of privileges. Check its disk and its connections with walle status,
+            read its log, and restart it if they show nothing.
+
+      - alert: WalleVersionsDiffer
+        expr: count by (job) (count by (job, version) (walle_build_info)) > 1
+        for: 2h
+        labels: {severity: warning}
+        annotations:
+          summary: The nodes of {{ $labels.job }} run different versions.
+          description: >-
+            New features stay off until all nodes are upgraded. Find the others with walle node list, and finish
+            the upgrade (docs/operations/upgrade.md).
+
+      - alert: WalleClocksDiffer
+        expr: |
+          min by (job, instance) (abs(walle_peer_clock_offset_seconds)) > 5
+            or max by (job, instance) (abs(walle_clock_correction_seconds)) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of {{ $labels.instance }} differs from the others.
+          description: >-
+            Check NTP on that machine. Leases do not depend on the time of day, but appended_at, retention and
+            certificates do.
+
+      - alert: WalleCertificateExpires
+        expr: walle_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: The certificate of {{ $labels.instance }}, or its CA's, expires within 30 days.
+          description: >-
+            Renew it with walle cert --renew (docs/operations/certificates.md). The node reloads it without a
+            restart. Once it has expired, neither clients nor other nodes can connect.
+
+      - alert: WalleSessionsNearLimit
+        expr: sum by (job, instance) (walle_sessions) > 0.9 * max by (job, instance) (walle_sessions_limit)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} uses more than 90% of its connections."
+          description: >-
+            Find the client in walle.sessions. Close idle sessions, put a pool in front, or restart the node with a
+            larger --max-connections.
+
+  - name: walle-disks
+    rules:
+      - alert: WalleDiskHung
+        expr: walle_fsync_oldest_seconds > 10
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of {{ $labels.instance }} hangs.
+          description: >-
+            The node acknowledges nothing until its sync returns. Check dmesg, iostat and the status of the volume.
+            If the disk does not recover, restart the machine or replace the node (docs/operations/nodes.md).
+
+      - alert: WalleDiskSlow
+        expr: histogram_quantile(0.9, sum by (job, instance, le) (rate(walle_fsync_duration_seconds_bucket[2m]))) > 0.1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} is slow.
+          description: >-
+            One sync in ten takes more than 100 ms. Appends slow down as soon as a majority needs this node. Look
+            for other load, throttling and errors with iostat -x and dmesg.
+
+      - alert: WalleDiskFull
+        expr: walle_disk_full == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The disk of {{ $labels.instance }} is full.
+          description: >-
+            The node takes no new entries. TRIM or DROP streams, delete other files, or enlarge the disk
+            (docs/operations/disk-full.md). It resumes without a restart.
+
+      - alert: WalleDiskFills
+        expr: |
+          (
+            walle_disk_free_bytes < 2 * walle_disk_min_free_bytes
+              or predict_linear(walle_disk_free_bytes[1h], 4 * 3600) < walle_disk_min_free_bytes
+          ) unless walle_disk_full == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The disk of {{ $labels.instance }} is nearly full, or will be within four hours.
+          description: >-
+            Find the largest streams by bytes in walle.replicas. Give them a retention, TRIM them, or enlarge the
+            disk.
+
+      - alert: WalleDamage
+        expr: |
+          max by (job, instance) (
+            walle_replicas{state="damaged"} > 0
+              or (walle_scrub_damaged_ranges_total > 0
+                unless walle_scrub_damaged_ranges_total == walle_scrub_damaged_ranges_total offset 1h)
+          )
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged data on its disk."
+          description: >-
+            Entries are repaired from other copies, but a damaged replica must be moved. See the columns damage and
+            damaged of walle.replicas, and docs/operations/damage.md. Replace the disk if it happens again.
+
+  - name: walle-streams
+    rules:
+      # The minimum, because a node that is cut off sees no majority although the others have one.
+      - alert: WalleNoMajority
+        expr: min by (job) (walle_streams_unavailable) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Streams of {{ $labels.job }} have lost their majority, and take no appends.
+          description: >-
+            walle status names the streams, and the nodes or disks that have failed. Bring those back, and nothing is
+            lost. Only if they are gone for good, follow docs/operations/recovery.md.
+
+      # Not while a peer has only just gone, or a long rolling restart would count as one long lack.
+      - alert: WalleCopiesMissing
+        expr: |
+          max by (job) (
+            walle_streams_underreplicated > 0
+              unless on (job, instance) (walle_peer_up == 0 and max_over_time(walle_peer_up[3m]) == 1)
+          )
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Streams of {{ $labels.job }} have fewer complete copies than they should.
+          description: >-
+            walle status says which node lacks them. Start a node that is down, add one in place of a node that was
+            dropped, or wait for one that is catching up. Stop no other node until walle status --wait returns.
+
+      - alert: WalleAppendsFail
+        expr: |
+          sum by (job, instance) (rate(walle_appends_total{outcome=~"unknown|unavailable|disk_full"}[1m]))
+            > 0.01 * sum by (job, instance) (rate(walle_appends_total[1m]))
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: More than 1% of the appends through {{ $labels.instance }} fail.
+          description: >-
+            They time out, or find no majority or no space. Run walle status. If the cluster is well, look at this
+            node's connections and at the clients' append_timeout.
+
+      - alert: WalleAppendsSlow
+        expr: histogram_quantile(0.99, sum by (job, instance, le) (rate(walle_append_duration_seconds_bucket[5m]))) > 0.5
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: More than 1% of the appends through {{ $labels.instance }} take over 500 ms.
+          description: >-
+            On the dashboard, compare the nodes' sync times, write stalls and round trips. If the bytes in flight stay
+            at their limit, clients send more than the disks or the network can take.
+
+      - alert: WalleNoLeader
+        expr: max by (job, stream) (walle_stream_has_writer) == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Stream {{ $labels.stream }} has no writer.
+          description: >-
+            Check that the application runs, and read its log for failed claims. Silence this alert for streams
+            that are written only now and then.
+
+      - alert: WalleLeadersFlap
+        expr: |
+          max by (job, stream) (changes(walle_stream_term[10m])) > 5
+            or sum by (job) (increase(walle_claims_ended_total{reason="fenced"}[10m])) > 10
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Writers of {{ or $labels.stream $labels.job }} keep replacing each other.
+          description: >-
+            Watch walle.writers. Look for an application that crashes in a loop, two that both claim with FORCE, or
+            a lease that is shorter than the application's pauses.

@@ -1,0 +1,360 @@
+# promtool test rules alerts_test.yml
+#
+# Each check lists all alerts that fire at its time, so it also shows that no other one does.
+rule_files: [alerts.yml]
+evaluation_interval: 30s
+
+tests:
+  - name: a node is killed, and later its copies count as missing
+    interval: 15s
+    input_series:
+      - series: 'walle_peer_up{job="walle", instance="a", peer="n3"}'
+        values: 1x3 0x60
+      - series: 'walle_peer_silent{job="walle", instance="a", peer="n3"}'
+        values: 0x64
+      - series: 'walle_streams_underreplicated{job="walle", instance="a"}'
+        values: 0x3 5x60
+    promql_expr_test:
+      - eval_time: 2m
+        expr: &firing count by (alertname, instance, peer, stream, consumer) (ALERTS{alertstate="firing"})
+        exp_samples: []
+      - eval_time: 4m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleNodeDown", peer="n3"}', value: 1}
+      - eval_time: 10m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleNodeDown", peer="n3"}', value: 1}
+          - {labels: '{alertname="WalleCopiesMissing"}', value: 1}
+
+  - name: a node hangs
+    interval: 15s
+    input_series:
+      - series: 'walle_peer_up{job="walle", instance="a", peer="n3"}'
+        values: 1x3 0x20
+      - series: 'walle_peer_silent{job="walle", instance="a", peer="n3"}'
+        values: 0x3 1x20
+    promql_expr_test:
+      - eval_time: 2m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 4m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleNodeHung", peer="n3"}', value: 1}
+
+  - name: a node is cut off from one other, which alone sees no majority
+    interval: 15s
+    input_series:
+      - series: 'walle_peer_up{job="walle", instance="a", peer="n3"}'
+        values: 0x30
+      - series: 'walle_peer_up{job="walle", instance="b", peer="n3"}'
+        values: 1x30
+      - series: 'walle_streams_unavailable{job="walle", instance="a"}'
+        values: 3x30
+      - series: 'walle_streams_unavailable{job="walle", instance="b"}'
+        values: 0x30
+    promql_expr_test:
+      - eval_time: 4m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleLinkDown", instance="a", peer="n3"}', value: 1}
+
+  - name: five nodes restart one after the other, 90 s each
+    interval: 15s
+    input_series:
+      - series: 'walle_peer_up{job="walle", instance="a", peer="n2"}'
+        values: 1x0 0x5 1x40
+      - series: 'walle_peer_up{job="walle", instance="a", peer="n3"}'
+        values: 1x6 0x5 1x34
+      - series: 'walle_peer_up{job="walle", instance="a", peer="n4"}'
+        values: 1x12 0x5 1x28
+      - series: 'walle_peer_up{job="walle", instance="a", peer="n5"}'
+        values: 1x18 0x5 1x22
+      - series: 'walle_peer_up{job="walle", instance="a", peer="n6"}'
+        values: 1x24 0x5 1x16
+      - series: 'walle_streams_underreplicated{job="walle", instance="a"}'
+        values: 0 4x29 0x15
+    promql_expr_test:
+      - eval_time: 3m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 6m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 7m30s
+        expr: *firing
+        exp_samples: []
+
+  - name: no node can be scraped
+    interval: 15s
+    input_series:
+      - series: 'up{job="walle", instance="a"}'
+        values: 0x30
+      - series: 'up{job="walle", instance="b"}'
+        values: 1x12 0x18
+    promql_expr_test:
+      - eval_time: 3m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleClusterUnreachable"}', value: 1}
+
+  - name: the majority is lost, and appends fail
+    interval: 15s
+    input_series:
+      - series: 'walle_streams_unavailable{job="walle", instance="a"}'
+        values: 0x3 2x30
+      - series: 'walle_appends_total{job="walle", instance="a", outcome="unknown"}'
+        values: 0x3 1+1x30
+      - series: 'walle_appends_total{job="walle", instance="b", outcome="rejected"}'
+        values: 0+9x33
+    promql_expr_test:
+      - eval_time: 1m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 3m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleNoMajority"}', value: 1}
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleNoMajority"}', value: 1}
+          - {labels: '{alertname="WalleAppendsFail", instance="a"}', value: 1}
+
+  - name: a copy is missing although all nodes run
+    interval: 15s
+    input_series:
+      - series: 'walle_peer_up{job="walle", instance="a", peer="n3"}'
+        values: 1x30
+      - series: 'walle_streams_underreplicated{job="walle", instance="a"}'
+        values: 1x30
+    promql_expr_test:
+      - eval_time: 4m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleCopiesMissing"}', value: 1}
+
+  - name: a disk hangs
+    interval: 15s
+    input_series:
+      - series: 'walle_fsync_oldest_seconds{job="walle", instance="a"}'
+        values: 0+15x10
+      - series: 'walle_fsync_oldest_seconds{job="walle", instance="b"}'
+        values: 0.3x10
+    promql_expr_test:
+      - eval_time: 30s
+        expr: *firing
+        exp_samples: []
+      - eval_time: 1m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleDiskHung", instance="a"}', value: 1}
+
+  - name: a disk and the appends are slow
+    interval: 15s
+    input_series:
+      - series: 'walle_fsync_duration_seconds_bucket{job="walle", instance="a", le="0.064"}'
+        values: 0+50x60
+      - series: 'walle_fsync_duration_seconds_bucket{job="walle", instance="a", le="1.024"}'
+        values: 0+100x60
+      - series: 'walle_fsync_duration_seconds_bucket{job="walle", instance="a", le="+Inf"}'
+        values: 0+100x60
+      - series: 'walle_fsync_duration_seconds_bucket{job="walle", instance="b", le="0.064"}'
+        values: 0+99x60
+      - series: 'walle_fsync_duration_seconds_bucket{job="walle", instance="b", le="1.024"}'
+        values: 0+100x60
+      - series: 'walle_fsync_duration_seconds_bucket{job="walle", instance="b", le="+Inf"}'
+        values: 0+100x60
+      - series: 'walle_append_duration_seconds_bucket{job="walle", instance="a", le="0.064"}'
+        values: 0+90x60
+      - series: 'walle_append_duration_seconds_bucket{job="walle", instance="a", le="1.024"}'
+        values: 0+100x60
+      - series: 'walle_append_duration_seconds_bucket{job="walle", instance="a", le="+Inf"}'
+        values: 0+100x60
+    promql_expr_test:
+      - eval_time: 4m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleDiskSlow", instance="a"}', value: 1}
+      - eval_time: 11m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleDiskSlow", instance="a"}', value: 1}
+          - {labels: '{alertname="WalleAppendsSlow", instance="a"}', value: 1}
+
+  - name: one disk is full, and another is filling up
+    interval: 15s
+    input_series:
+      - series: 'walle_disk_full{job="walle", instance="a"}'
+        values: 1x130
+      - series: 'walle_disk_free_bytes{job="walle", instance="a"}'
+        values: 90x130
+      - series: 'walle_disk_min_free_bytes{job="walle", instance="a"}'
+        values: 100x130
+      - series: 'walle_disk_free_bytes{job="walle", instance="b"}'
+        values: 9000-10x130
+      - series: 'walle_disk_min_free_bytes{job="walle", instance="b"}'
+        values: 100x130
+    promql_expr_test:
+      - eval_time: 30s
+        expr: *firing
+        exp_samples: []
+      - eval_time: 2m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleDiskFull", instance="a"}', value: 1}
+      - eval_time: 32m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleDiskFull", instance="a"}', value: 1}
+          - {labels: '{alertname="WalleDiskFills", instance="b"}', value: 1}
+
+  - name: the scrub finds damage before the first scrape, and a replica is damaged later
+    interval: 15s
+    input_series:
+      - series: 'walle_scrub_damaged_ranges_total{job="walle", instance="a"}'
+        values: 2x260
+      - series: 'walle_replicas{job="walle", instance="b", state="damaged"}'
+        values: 0x8 1x252
+    promql_expr_test:
+      - eval_time: 1m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleDamage", instance="a"}', value: 1}
+      - eval_time: 62m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleDamage", instance="b"}', value: 1}
+
+  - name: a stream has no writer
+    interval: 15s
+    input_series:
+      - series: 'walle_stream_has_writer{job="walle", instance="a", stream="s"}'
+        values: 0x50
+      - series: 'walle_stream_has_writer{job="walle", instance="b", stream="s"}'
+        values: 1x24 0x26
+    promql_expr_test:
+      - eval_time: 6m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 12m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleNoLeader", stream="s"}', value: 1}
+
+  - name: writers replace each other
+    interval: 15s
+    input_series:
+      - series: 'walle_stream_term{job="walle", instance="a", stream="s"}'
+        values: 1+1x90
+      - series: 'walle_claims_ended_total{job="walle", instance="a", reason="fenced"}'
+        values: 0+1x90
+    promql_expr_test:
+      - eval_time: 10m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 20m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleLeadersFlap", stream="s"}', value: 1}
+          - {labels: '{alertname="WalleLeadersFlap"}', value: 1}
+
+  - name: sessions near the limit
+    interval: 15s
+    input_series:
+      - series: 'walle_sessions{job="walle", instance="a", state="idle"}'
+        values: 80x30
+      - series: 'walle_sessions{job="walle", instance="a", state="active"}'
+        values: 15x30
+      - series: 'walle_sessions_limit{job="walle", instance="a"}'
+        values: 100x30
+    promql_expr_test:
+      - eval_time: 4m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 6m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleSessionsNearLimit", instance="a"}', value: 1}
+
+  - name: a certificate expires in 30 days and a minute
+    interval: 15s
+    input_series:
+      - series: 'walle_certificate_expiry_timestamp_seconds{job="walle", instance="a"}'
+        values: 2592060x10
+    promql_expr_test:
+      - eval_time: 30s
+        expr: *firing
+        exp_samples: []
+      - eval_time: 2m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleCertificateExpires", instance="a"}', value: 1}
+
+  - name: an upgrade is left unfinished
+    interval: 15s
+    input_series:
+      - series: 'walle_build_info{job="walle", instance="a", version="1"}'
+        values: 1x490
+      - series: 'walle_build_info{job="walle", instance="b", version="2"}'
+        values: 1x490
+    promql_expr_test:
+      - eval_time: 1h
+        expr: *firing
+        exp_samples: []
+      - eval_time: 121m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleVersionsDiffer"}', value: 1}
+
+  - name: one clock differs from both others
+    interval: 15s
+    input_series:
+      - series: 'walle_peer_clock_offset_seconds{job="walle", instance="a", peer="n2"}'
+        values: -9x50
+      - series: 'walle_peer_clock_offset_seconds{job="walle", instance="a", peer="n3"}'
+        values: -9x50
+      - series: 'walle_peer_clock_offset_seconds{job="walle", instance="b", peer="n1"}'
+        values: 9x50
+      - series: 'walle_peer_clock_offset_seconds{job="walle", instance="b", peer="n3"}'
+        values: 0x50
+    promql_expr_test:
+      - eval_time: 9m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 11m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleClocksDiffer", instance="a"}', value: 1}
+
+  - name: one node stops following the catalog, and another trails it a little
+    interval: 15s
+    input_series:
+      - series: 'walle_catalog_version{job="walle", instance="a"}'
+        values: 5x50
+      - series: 'walle_catalog_version{job="walle", instance="b"}'
+        values: 9+1x50
+      - series: 'walle_catalog_version{job="walle", instance="c"}'
+        values: 8+1x50
+    promql_expr_test:
+      - eval_time: 9m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 11m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleCatalogBehind", instance="a"}', value: 1}

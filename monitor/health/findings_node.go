@@ -1,7 +1,6 @@
 package health
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,7 +9,6 @@ import (
 	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/size"
-	"github.com/walle-log/walle/replication/grpcnet"
 )
 
 func (n *nodeState) String() string { return quote.Line(n.Name) }
@@ -28,22 +26,14 @@ func (d *diagnosis) nodeFault(n *nodeState) {
 		f.Reason, f.NextStep = n.describeDisk(d.viewer)
 	}
 	if g := d.copies.lacking[n.ID]; g != nil {
-		state := "behind"
+		state := "that are behind"
 		if n.absence != "" {
 			state = "out of reach"
 		}
 		f = f.about(g)
-		f.Reason += fmt.Sprintf(" Its %s of %v %s %s.", g.form("copy", "copies"), g, g.form("is", "are"), state)
+		f.Reason += fmt.Sprintf(" Copies %s: %v.", state, g)
 	}
 	d.add(f)
-}
-
-// form chooses a word by the number of streams that String names.
-func (g *group) form(one, many string) string {
-	if g.catalog {
-		return plural.Form(g.visible+1, one, many)
-	}
-	return plural.Form(g.visible, one, many)
 }
 
 func (n *nodeState) describeAbsence() (reason, step string) {
@@ -54,12 +44,10 @@ func (n *nodeState) describeAbsence() (reason, step string) {
 		return fmt.Sprintf("Node %v is down: no process accepts connections at %s.", n, quote.Line(n.PeerAddr)),
 			fmt.Sprintf("Start %v; its log says why it stopped. If its data is lost, replace it: see "+
 				"docs/operations/nodes.md.", n)
-	case errors.Is(n.cause, grpcnet.ErrTLS):
-		return fmt.Sprintf("Node %v cannot be reached: the TLS handshake fails.", n),
-			"Check that all nodes have valid certificates of the same CA. Their logs have the details."
 	}
 	return fmt.Sprintf("Node %v hangs: it neither answers nor refuses connections, so it is frozen or cut off.", n),
-		fmt.Sprintf("Check the machine of %v and its network, then kill the process and start it again.", n)
+		fmt.Sprintf("Check the machine of %v, its network and its log. If the process is frozen, kill it and start it "+
+			"again.", n)
 }
 
 func (n *nodeState) describeDisk(viewer Viewer) (reason, step string) {
@@ -109,7 +97,7 @@ func (d *diagnosis) nodeCopies(n *nodeState) {
 	f := Finding{Status: Degraded, Node: n.Name}
 	if g := d.copies.damaged[n.ID]; g != nil {
 		f.Problem, f.NextStep = Damage, "Move the damaged replicas, and check the disk: see docs/operations/damage.md."
-		f.Reason = fmt.Sprintf("The %s of %v on node %v %s damaged.", g.form("copy", "copies"), g, n, g.form("is", "are"))
+		f.Reason = fmt.Sprintf("Node %v has a damaged copy of %v.", n, g)
 		d.add(f.about(g))
 	}
 	switch g := d.copies.lacking[n.ID]; {

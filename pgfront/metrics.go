@@ -32,7 +32,7 @@ func countFailedAppend(m *metrics.Meters, err error) {
 	case kind == engine.KindUnknown:
 		m.AppendFailed(metrics.AppendUnknown)
 	case kind == engine.KindCancelled, kind == engine.KindShuttingDown, byRequest(err), errors.Is(err, errShutdown):
-	case kind == engine.KindNoQuorum, pgerror.HasCode(err, pgerrcode.CannotConnectNow, pgerrcode.QueryCanceled):
+	case kind == engine.KindNoQuorum, pgerror.HasCode(err, errNoOverview.Code, errStatementTimeout.Code):
 		m.AppendFailed(metrics.AppendUnavailable)
 	case kind == engine.KindDiskFull:
 		m.AppendFailed(metrics.AppendDiskFull)

@@ -112,8 +112,8 @@ func (d *diagnosis) allWell() Finding {
 
 // availability reports what cannot take appends.
 func (d *diagnosis) availability() {
-	const recovery = "Fix the nodes below, and nothing is lost. Only if they are gone for good, see " +
-		"docs/operations/recovery.md."
+	const recovery = "Bring the failed nodes or disks back, and nothing is lost. Only if they are gone for good, " +
+		"see docs/operations/recovery.md."
 	unavailable := &d.copies.unavailable
 	switch system := d.snapshot.System(); {
 	case len(d.nodes) == 0:

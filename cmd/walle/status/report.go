@@ -106,7 +106,7 @@ func (r report) headline() (output.Style, string) {
 
 // item wraps a text as an item of a list. An empty text has no lines.
 func item(text string) (lines []string) {
-	for word := range strings.FieldsSeq(text) {
+	for word := range strings.FieldsSeq(output.Escape(text)) {
 		last := len(lines) - 1
 		switch {
 		case last < 0:

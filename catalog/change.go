@@ -39,7 +39,10 @@ type streamCreated struct {
 	Schema    *Schema       // as in Desc
 	Shared    bool          // as in Desc
 	Metrics   bool          // as in Desc
+	Consumer  *Consumer     // as in Desc, but the fold sets its Generation
 }
+
+func (c *streamCreated) ref() Ref { return Ref{Name: c.Name, Consumer: c.Consumer != nil} }
 
 func (c *streamCreated) owner() rights.OID { return cmp.Or(c.Owner, rights.Bootstrap) }
 
@@ -48,6 +51,8 @@ func (c *streamCreated) owner() rights.OID { return cmp.Or(c.Owner, rights.Boots
 type streamDropped struct {
 	ID    replication.StreamID
 	Named string // "" matches any name: written before VersionNames
+	// Cascade drops the stream's consumers too. Without it, the change has no effect if there are any.
+	Cascade bool
 }
 
 // streamAltered changes a stream's name or options. It has no effect if the stream no
@@ -62,6 +67,7 @@ type streamAltered struct {
 	Place     *placeAltered // nil keeps where the replicas are
 	MaxLease  time.Duration // 0 keeps it, and NoLimit removes it
 	Metrics   Switch
+	Hold      *bool // of a consumer; nil keeps it
 }
 
 // placeAltered changes where the replicas of a stream are. The whole change has no effect unless the
@@ -95,6 +101,7 @@ func (*streamFound) kind() byte      { return 17 }
 func (*leaseNoted) kind() byte       { return 18 }
 func (*columnsAltered) kind() byte   { return 19 }
 func (*nodeSearched) kind() byte     { return 20 }
+func (*consumerStarted) kind() byte  { return 21 }
 
 func newChange(kind byte) change {
 	switch kind {
@@ -138,6 +145,8 @@ func newChange(kind byte) change {
 		return new(columnsAltered)
 	case 20:
 		return new(nodeSearched)
+	case 21:
+		return new(consumerStarted)
 	}
 	return nil
 }
@@ -198,6 +207,7 @@ func (c *streamCreated) encode(e *encoder) {
 	e.schema(c.Schema)
 	e.shared(c.Shared)
 	e.metrics(SwitchTo(c.Metrics))
+	e.consumer(c.Consumer)
 }
 
 func (c *streamCreated) decode(d *decoder) {
@@ -217,16 +227,21 @@ func (c *streamCreated) decode(d *decoder) {
 	c.Schema = d.schema()
 	c.Shared = d.shared()
 	c.Metrics = d.metrics() == On
+	c.Consumer = d.consumer()
 }
 
 func (c *streamDropped) encode(e *encoder) {
 	e.uvarint(uint64(c.ID))
 	e.named(c.Named)
+	if e.as >= VersionCopies {
+		e.bool(c.Cascade)
+	}
 }
 
 func (c *streamDropped) decode(d *decoder) {
 	c.ID = replication.StreamID(d.uvarint())
 	c.Named = d.named()
+	c.Cascade = d.as >= VersionCopies && d.byte() == 1
 }
 
 func (c *streamAltered) encode(e *encoder) {
@@ -238,6 +253,7 @@ func (c *streamAltered) encode(e *encoder) {
 	e.placeAltered(c.Place)
 	e.maxLease(c.MaxLease)
 	e.metrics(c.Metrics)
+	e.hold(c.Hold)
 }
 
 func (c *streamAltered) decode(d *decoder) {
@@ -249,6 +265,7 @@ func (c *streamAltered) decode(d *decoder) {
 	c.Place = d.placeAltered()
 	c.MaxLease = d.maxLease()
 	c.Metrics = d.metrics()
+	c.Hold = d.hold()
 }
 
 // named encodes the name by which a statement found a stream.

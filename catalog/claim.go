@@ -16,15 +16,23 @@ import (
 // the name finds the claim there, and waits until this node knows of the change (settle). An
 // earlier change is seen by the second look-up. So the session never appends under a name that belongs to another
 // stream. try passes elected on to the engine, so that the second look-up costs no time.
-func (c *Catalog) Claim(ctx context.Context, name string, mode engine.Mode, try func(ctx context.Context, d Desc, elected func()) (*engine.Claim, error)) (*engine.Claim, Desc, error) {
-	find := c.Stream
+func (c *Catalog) Claim(ctx context.Context, name string, mode engine.Mode, try Try) (*engine.Claim, Desc, error) {
+	return c.ClaimRef(ctx, Ref{Name: name}, mode, try)
+}
+
+// Try claims the stream d, and passes elected on to the engine.
+type Try func(ctx context.Context, d Desc, elected func()) (*engine.Claim, error)
+
+// ClaimRef is Claim for a stream or a consumer.
+func (c *Catalog) ClaimRef(ctx context.Context, name Ref, mode engine.Mode, try Try) (*engine.Claim, Desc, error) {
+	find := c.Find
 	if mode == engine.Force { // fencing the writer of the wrong stream could not be undone
-		find = c.Fresh
+		find = c.FindFresh
 	}
 	d, ok, err := find(ctx, name)
 	for ok && err == nil {
 		if d.Shared {
-			return nil, d, engine.Named(invalid("A shared stream cannot be claimed.", "Append to it without a claim."), name)
+			return nil, d, name.Named(invalid("A shared stream cannot be claimed.", "Append to it without a claim."))
 		}
 		if d, err = c.Gathered(ctx, d); err != nil {
 			break
@@ -38,7 +46,7 @@ func (c *Catalog) Claim(ctx context.Context, name string, mode engine.Mode, try 
 			return try(named, d, func() { again.start(ctx) })
 		})
 		if failed != nil && engine.KindOf(failed) != engine.KindNoStream {
-			return nil, d, engine.Named(failed, name)
+			return nil, d, name.Named(failed)
 		}
 		tried := d.ID
 		d, ok, err = again.result(ctx, claim)
@@ -47,22 +55,22 @@ func (c *Catalog) Claim(ctx context.Context, name string, mode engine.Mode, try 
 		case same && claim != nil && c.Embargo(d) == 0: // it may have been recovered while the claim waited
 			return claim, d, nil
 		case same && claim == nil && mode == engine.NoWait:
-			return nil, d, &engine.Error{Op: "claim", Stream: d.ID, Name: name, Kind: engine.KindNoQuorum,
-				Detail: "Its members have not heard of it yet."}
+			return nil, d, name.Named(&engine.Error{Op: "claim", Stream: d.ID, Kind: engine.KindNoQuorum,
+				Detail: "Its members have not heard of it yet."})
 		case claim != nil:
 			claim.Abandon(ctx)
 		}
 	}
 	if err == nil {
-		err = &engine.Error{Op: "claim", Name: name, Kind: engine.KindNoStream}
+		err = name.errorOf("claim", engine.KindNoStream)
 	}
-	return nil, Desc{}, engine.Named(err, name)
+	return nil, Desc{}, name.Named(err)
 }
 
 // lookup finds the stream that a name means while a claim begins to serve.
 type lookup struct {
 	catalog *Catalog
-	name    string
+	name    Ref
 
 	mu     sync.Mutex
 	latest chan meaning // nil before the first start
@@ -80,7 +88,7 @@ func (l *lookup) start(ctx context.Context) {
 	l.latest = answer
 	l.mu.Unlock()
 	go func() {
-		d, ok, err := l.catalog.Fresh(ctx, l.name)
+		d, ok, err := l.catalog.FindFresh(ctx, l.name)
 		answer <- meaning{d, ok, err}
 	}()
 }
@@ -88,7 +96,7 @@ func (l *lookup) start(ctx context.Context) {
 // result returns what the last start has found, if a change of the name since then must have met the claim.
 func (l *lookup) result(ctx context.Context, claim *engine.Claim) (Desc, bool, error) {
 	if claim == nil || !claim.Known() {
-		return l.catalog.Fresh(ctx, l.name)
+		return l.catalog.FindFresh(ctx, l.name)
 	}
 	l.mu.Lock()
 	latest := l.latest
@@ -119,7 +127,7 @@ func (c *Catalog) tryWhileNamed(ctx context.Context, d Desc, try func(context.Co
 func (c *Catalog) watchName(ctx context.Context, d Desc, cancel context.CancelCauseFunc) {
 	for {
 		replaced := c.Watch()
-		if now, ok := c.Snapshot().Stream(d.Name); !ok || now.ID != d.ID {
+		if now, ok := c.Snapshot().Find(d.Ref()); !ok || now.ID != d.ID {
 			cancel(errRenamed)
 			return
 		}

@@ -38,7 +38,7 @@ func (c *Catalog) AlterColumns(ctx context.Context, req ColumnsRequest) (Desc, e
 			return Desc{}, engine.Named(err, req.Name)
 		}
 	}
-	return c.change(ctx, "alter", req.Name, req.Guard, func(d Desc) change {
+	return c.change(ctx, "alter", Ref{Name: req.Name}, req.Guard, func(d Desc) change {
 		ch.ID = d.ID
 		return &ch
 	})

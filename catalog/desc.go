@@ -33,6 +33,8 @@ type Desc struct {
 	Metrics   bool          // nodes export metrics with its name
 	Schema    *Schema       // nil for a stream of bytes
 	Shared    bool          // every session may append, through package sequencer; none can claim it
+	Consumer  *Consumer     // nil unless it is the log of a consumer
+	Rewinds   []Rewind      // of its recoveries, the oldest first
 }
 
 // Node describes a node of the cluster.

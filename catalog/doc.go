@@ -23,8 +23,10 @@
 //	request.go                    remembers what a statement has asked for, until it is complete
 //	planner.go, plan.go           start such changes to drain, repair and balance; topology.go chooses the nodes
 //	recover*.go, gather.go        resume a stream, or the catalog, that has lost a majority; search.go finds lost streams
-//	retention.go, trim.go         trim streams, and the system stream
+//	retention.go, trim.go         trim streams, and the system stream; hold.go waits for consumers
 //	announce.go, neighbour.go     announce this node, and find the nodes of other clusters
+//
+// The log of a consumer is a stream too: consumer.go and position.go have what package consumer needs of the catalog.
 //
 // Package catalog/rights decides what roles may do, and catalog/sim runs whole nodes in simulated time.
 // docs/internals/catalog.md gives the reasons.

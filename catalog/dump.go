@@ -65,7 +65,9 @@ func (s *Snapshot) Dump(began time.Time) *Dump {
 		d.Settled = min(d.Settled, r.id-1)
 	}
 	s.byID.Scan(func(_ replication.StreamID, desc *Desc) bool {
-		d.Streams = append(d.Streams, s.dumpStream(desc))
+		if desc.Consumer == nil {
+			d.Streams = append(d.Streams, s.dumpStream(desc))
+		}
 		return true
 	})
 	return d

@@ -33,6 +33,8 @@ type outcome struct {
 	desc    Desc  // the stream that it created, changed or dropped
 	err     error // an *engine.Error if it had no effect
 	repeats bool  // the request was seen before, so the entry had no effect
+
+	consumers []Desc // those that were dropped with the stream
 }
 
 // newFold returns the fold before the first entry: it has only the founders.
@@ -41,6 +43,8 @@ func newFold(founders []Node) *fold {
 		cluster:   VersionFirst,
 		byName:    btree.NewMap[string, *Desc](0),
 		byID:      btree.NewMap[replication.StreamID, *Desc](0),
+		consumers: btree.NewMap[string, *Desc](0),
+		children:  btree.NewBTreeGOptions(child.before, btree.Options{NoLocks: true}),
 		moving:    btree.NewMap[replication.StreamID, *Desc](0),
 		fewer:     btree.NewMap[replication.StreamID, *Desc](0),
 		keyed:     btree.NewMap[replication.StreamID, *Desc](0),
@@ -63,6 +67,8 @@ func (f *fold) snapshot() *Snapshot {
 	s := f.now
 	s.byName = f.now.byName.Copy()
 	s.byID = f.now.byID.Copy()
+	s.consumers = f.now.consumers.Copy()
+	s.children = f.now.children.Copy()
 	s.moving = f.now.moving.Copy()
 	s.fewer = f.now.fewer.Copy()
 	s.keyed = f.now.keyed.Copy()
@@ -149,6 +155,8 @@ func (f *fold) change(e *replication.Entry, c change) outcome {
 		return f.found(e, c)
 	case *nodeSearched:
 		return f.searched(c)
+	case *consumerStarted:
+		return f.startConsumer(e, c)
 	}
 	panic(fmt.Sprintf("catalog: change %T without a fold", c))
 }
@@ -179,6 +187,9 @@ func (f *fold) create(e *replication.Entry, c *streamCreated) outcome {
 	if refused := f.now.checkNew("create", c); refused.err != nil {
 		return refused
 	}
+	if err := f.now.checkStart(c.Consumer); err != nil {
+		return outcome{err: err}
+	}
 	return f.add(e, c, f.newID(e), replication.Configuration{Number: 1, Members: c.Members})
 }
 
@@ -189,8 +200,8 @@ func (f *fold) newID(e *replication.Entry) replication.StreamID {
 
 // add adds a stream with an id and its first configuration.
 func (f *fold) add(e *replication.Entry, c *streamCreated, id replication.StreamID, config replication.Configuration) outcome {
-	if d, ok := f.now.Stream(c.Name); ok {
-		return outcome{desc: d, err: existsError("create", c.Name)}
+	if d, ok := f.now.Find(c.ref()); ok {
+		return outcome{desc: d, err: existsError("create", c.ref())}
 	}
 	for _, m := range c.Members {
 		if f.now.nodeIndex(m) < 0 {
@@ -219,6 +230,10 @@ func (f *fold) add(e *replication.Entry, c *streamCreated, id replication.Stream
 		Shared:    c.Shared,
 		Metrics:   c.Metrics,
 	}
+	if c.Consumer != nil {
+		d.Consumer, d.Access = new(*c.Consumer), rights.Access{Owner: owner} // default privileges are for streams
+		d.Consumer.Generation = uint64(id)
+	}
 	f.put(d)
 	f.load(d, 1)
 	return outcome{desc: *d}
@@ -229,9 +244,22 @@ func (f *fold) drop(e *replication.Entry, c *streamDropped) outcome {
 	if !ok {
 		return outcome{err: &engine.Error{Op: "drop", Kind: engine.KindNoStream, Stream: c.ID}}
 	}
+	consumers := slices.Collect(f.now.ConsumersOf(d.ID))
+	if len(consumers) > 0 && !c.Cascade {
+		return outcome{err: errConsumed(d, consumers)}
+	}
 	f.noteName(e, d, "")
+	f.remove(d)
+	return outcome{desc: *d, consumers: f.dropConsumers(consumers)}
+}
+
+// remove takes d off all lists.
+func (f *fold) remove(d *Desc) {
+	if d.Consumer != nil {
+		f.now.children.Delete(child{d.Consumer.Stream, d.ID})
+	}
 	f.now.byID.Delete(d.ID)
-	f.now.byName.Delete(d.Name)
+	f.now.namespace(d.Ref()).Delete(d.Name)
 	f.now.moving.Delete(d.ID)
 	f.now.fewer.Delete(d.ID)
 	f.now.keyed.Delete(d.ID)
@@ -239,7 +267,6 @@ func (f *fold) drop(e *replication.Entry, c *streamDropped) outcome {
 	f.now.gathering.Delete(d.ID)
 	f.countOwned(d.Access.Owner, -1)
 	f.load(d, -1)
-	return outcome{desc: *d}
 }
 
 func (f *fold) alter(e *replication.Entry, c *streamAltered) outcome {
@@ -253,10 +280,10 @@ func (f *fold) alter(e *replication.Entry, c *streamAltered) outcome {
 		d.Lease = c.Lease
 	}
 	if c.Name != "" && c.Name != old.Name {
-		if _, taken := f.now.byName.Get(c.Name); taken {
-			return outcome{err: existsError("alter", c.Name)}
-		}
 		d.Name, d.Named = c.Name, e.ID
+		if _, taken := f.now.Find(d.Ref()); taken {
+			return outcome{err: existsError("alter", d.Ref())}
+		}
 	}
 	if p := c.Place; p != nil {
 		if err := f.follows(old, p.From, p.Members); err != nil {
@@ -269,6 +296,7 @@ func (f *fold) alter(e *replication.Entry, c *streamAltered) outcome {
 	}
 	f.limitLeases(&d, c.MaxLease)
 	d.Metrics = c.Metrics.apply(d.Metrics)
+	d.hold(c.Hold)
 	f.replace(old, &d)
 	return outcome{desc: d}
 }
@@ -276,7 +304,7 @@ func (f *fold) alter(e *replication.Entry, c *streamAltered) outcome {
 // replace replaces the description of a stream.
 func (f *fold) replace(old, d *Desc) {
 	if d.Name != old.Name {
-		f.now.byName.Delete(old.Name)
+		f.now.namespace(old.Ref()).Delete(old.Name)
 	}
 	if d.Config.Number != old.Config.Number { // it has other members
 		f.load(old, -1)
@@ -296,7 +324,10 @@ func (f *fold) meant(id replication.StreamID, named string) (*Desc, bool) {
 // put replaces the description of a stream that has kept its name.
 func (f *fold) put(d *Desc) {
 	f.keepLeases(d)
-	f.now.byName.Set(d.Name, d)
+	f.now.namespace(d.Ref()).Set(d.Name, d)
+	if d.Consumer != nil && d.Consumer.Stream != 0 {
+		f.now.children.Set(child{d.Consumer.Stream, d.ID})
+	}
 	if old, replaced := f.now.byID.Set(d.ID, d); replaced {
 		f.countOwned(old.Access.Owner, -1)
 	}
@@ -330,9 +361,7 @@ func (f *fold) load(d *Desc, by int) {
 	}
 }
 
-func existsError(op, name string) *engine.Error {
-	return &engine.Error{Op: op, Kind: engine.KindExists, Name: name}
-}
+func existsError(op string, r Ref) *engine.Error { return r.errorOf(op, engine.KindExists) }
 
 // seenMax is how many requests are remembered. A retry is recognized as long as fewer
 // other changes lie between it and the first try. That is many more than can be under way

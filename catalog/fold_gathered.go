@@ -32,6 +32,7 @@ type streamGathered struct {
 	Config   replication.Configuration
 	Recovery Recovery
 	Handover Handover
+	Kept     replication.EntryID // as in Rewind
 }
 
 // streamFound brings back a stream that was created after the last change in a recovered catalog. Its name
@@ -47,12 +48,14 @@ func (c *streamGathered) encode(e *encoder) {
 	e.configuration(c.Config)
 	e.recovery(c.Recovery)
 	e.handover(c.Handover)
+	e.uvarint(uint64(c.Kept))
 }
 
 func (c *streamGathered) decode(d *decoder) {
 	c.ID = replication.StreamID(d.uvarint())
 	c.Since = replication.EntryID(d.uvarint())
 	c.Config, c.Recovery, c.Handover = d.configuration(), d.recovery(), d.handover()
+	c.Kept = replication.EntryID(d.uvarint())
 }
 
 func (c *streamFound) encode(e *encoder) {
@@ -104,6 +107,9 @@ func (f *fold) gathered(c *streamGathered) outcome {
 	}
 	d := *old
 	d.Config, d.Recovery, d.Handover, d.Gathering = c.Config, c.Recovery, c.Handover, Gathering{}
+	if d.Config.Recovered != old.Config.Recovered {
+		d.Rewinds = append(slices.Clip(d.Rewinds), Rewind{From: old.Config.Recovered, Kept: c.Kept})
+	}
 	d.Request = Request{} // the nodes that it names may be lost; Recovery keeps their number
 	d.Pinned = d.Pinned && slices.Equal(d.Config.Members, old.Config.Members)
 	f.load(old, -1)

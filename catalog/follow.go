@@ -190,7 +190,7 @@ func (u *updater) host() error {
 	}
 	var hosts errgroup.Group
 	hosts.SetLimit(hostsAtOnce)
-	for d := range u.fold.now.Streams() {
+	for d := range u.fold.now.Logs() {
 		hosts.Go(func() error { return u.catalog.host(&u.fold.now, d) })
 	}
 	for _, id := range u.catalog.cfg.Engine.Stored() {
@@ -216,7 +216,7 @@ func (u *updater) host() error {
 	u.catalog.cfg.Engine.Started()
 	u.catalog.show(u.fold.snapshot())
 	u.catalog.mover.follow(u.fold.now.systemDesc())
-	for d := range u.fold.now.Streams() {
+	for d := range u.fold.now.Logs() {
 		u.catalog.mover.follow(d)
 	}
 	u.saveIfDue()
@@ -287,7 +287,7 @@ func (u *updater) take(e *replication.Entry) error {
 		u.catalog.show(u.fold.snapshot())
 	}
 	if changed {
-		if err := u.lose(ch, out.desc); err != nil {
+		if err := u.lose(ch, out); err != nil {
 			return err
 		}
 	}
@@ -324,20 +324,26 @@ func (u *updater) gain(ch change, d Desc) error {
 }
 
 // lose does what follows from a change once a snapshot shows it: replicas leave this node.
-func (u *updater) lose(ch change, d Desc) error {
+func (u *updater) lose(ch change, out outcome) error {
+	d := out.desc
 	switch ch := ch.(type) {
 	case *streamDropped:
+		if d.Consumer != nil && d.Consumer.Hold {
+			u.catalog.retainSoon()
+		}
+		for _, consumer := range out.consumers {
+			if err := u.delete(consumer.ID); err != nil {
+				return err
+			}
+		}
 		return u.delete(d.ID)
 	case *streamRestored:
 		if ch.Step == restoreAbandoned && d.Config.Has(u.catalog.cfg.Self.ID) {
 			return u.delete(d.ID)
 		}
 	case *streamAltered:
-		if ch.Retention != (Retention{}) {
-			select {
-			case u.catalog.limited <- struct{}{}:
-			default: // the signal is pending already
-			}
+		if ch.Retention != (Retention{}) || ch.Hold != nil {
+			u.catalog.retainSoon()
 		}
 	}
 	if u.hosting {
@@ -357,7 +363,7 @@ func (u *updater) adopt(d Desc) error {
 
 // clusterRecovered makes this node go by the new configurations of all streams.
 func (u *updater) clusterRecovered() error {
-	for d := range u.fold.now.Streams() {
+	for d := range u.fold.now.Logs() {
 		u.catalog.cfg.Engine.Forget(d.ID)
 	}
 	if err := u.host(); err != nil {
@@ -384,7 +390,7 @@ func (u *updater) unsaved() int {
 
 // saveIfDue saves the fold after many changes, or after large ones: only then can they be trimmed.
 func (u *updater) saveIfDue() {
-	many := u.unsaved() >= max(u.catalog.cfg.SaveEvery, u.fold.now.Len())
+	many := u.unsaved() >= max(u.catalog.cfg.SaveEvery, u.fold.now.byID.Len())
 	large := u.unsavedBytes >= max(u.catalog.cfg.KeepBytes/2, u.savedBytes)
 	if u.hosting && (many || large) {
 		u.save()

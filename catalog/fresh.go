@@ -96,24 +96,34 @@ func (c *Catalog) followAnew() {
 // Stream finds a stream by its name. It uses the node's Snapshot, and a fresh one only if
 // the name is not there. It waits until the node has caught up.
 func (c *Catalog) Stream(ctx context.Context, name string) (d Desc, ok bool, err error) {
+	return c.Find(ctx, Ref{Name: name})
+}
+
+// Find is Stream for a stream or a consumer.
+func (c *Catalog) Find(ctx context.Context, r Ref) (d Desc, ok bool, err error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	if err := c.awaitCaughtUp(ctx); err != nil {
-		return Desc{}, false, engine.Named(err, name)
+		return Desc{}, false, r.Named(err)
 	}
-	if d, ok := c.Snapshot().Stream(name); ok {
+	if d, ok := c.Snapshot().Find(r); ok {
 		return d, true, nil
 	}
-	return c.Fresh(ctx, name)
+	return c.FindFresh(ctx, r)
 }
 
 // Fresh finds a stream by its name, in a snapshot with every change that had been made on
 // any node when the call began.
 func (c *Catalog) Fresh(ctx context.Context, name string) (d Desc, ok bool, err error) {
+	return c.FindFresh(ctx, Ref{Name: name})
+}
+
+// FindFresh is Fresh for a stream or a consumer.
+func (c *Catalog) FindFresh(ctx context.Context, r Ref) (d Desc, ok bool, err error) {
 	s, err := c.Refresh(ctx)
 	if err != nil {
-		return Desc{}, false, engine.Named(err, name)
+		return Desc{}, false, r.Named(err)
 	}
-	d, ok = s.Stream(name)
+	d, ok = s.Find(r)
 	return d, ok, nil
 }

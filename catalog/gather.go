@@ -107,7 +107,7 @@ func (c *Catalog) Gathered(ctx context.Context, d Desc) (Desc, error) {
 		now, ok := s.StreamByID(d.ID)
 		switch {
 		case !ok:
-			return d, &engine.Error{Op: "read", Kind: engine.KindNoStream, Stream: d.ID, Name: d.Name}
+			return d, d.Ref().Named(&engine.Error{Op: "read", Kind: engine.KindNoStream, Stream: d.ID})
 		case !now.Gathers():
 			return now, nil
 		}

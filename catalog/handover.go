@@ -118,7 +118,7 @@ func (s *Snapshot) Lent(id replication.NodeID) (list []Desc) {
 func (s *Snapshot) Awaiting(id replication.NodeID) (names []string) {
 	for _, d := range s.gathering.Values() {
 		if slices.Contains(d.Gathering.Nodes, id) {
-			names = append(names, d.Name)
+			names = append(names, d.Label())
 		}
 	}
 	if names == nil && slices.Contains(s.unsearched, id) {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 
 	"github.com/walle-log/walle/engine"
@@ -82,6 +83,10 @@ func (s *Snapshot) KeptID(name string) (id replication.StreamID, ok bool) {
 	if d, ok := s.Stream(name); ok {
 		return d.ID, true
 	}
+	if consumer, labelled := strings.CutPrefix(name, consumerLabel); labelled {
+		d, ok := s.Consumer(consumer)
+		return d.ID, ok
+	}
 	if name == SystemName {
 		return replication.SystemStream, true
 	}
@@ -98,7 +103,7 @@ func (c *Catalog) Stranded(ctx context.Context, s *Snapshot, n replication.NodeI
 	for id, copies := range c.askCopies(ctx, []replication.NodeID{n}, copiesRequest{})[n] {
 		void := slices.ContainsFunc(copies, func(c engine.Copy) bool { return c.Void })
 		if id != replication.SystemStream && (void || s.mayHaveLost(id)) {
-			names = append(names, s.Kept(id).Name)
+			names = append(names, s.Kept(id).Label())
 		}
 	}
 	slices.Sort(names)

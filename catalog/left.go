@@ -21,14 +21,14 @@ type Left struct {
 func (s *Snapshot) Without(lost []replication.NodeID) Left {
 	left := func(n replication.NodeID) bool { return !slices.Contains(lost, n) }
 	l := Left{Nodes: except(s.Remaining(), lost), Catalog: s.system.Majority(left)}
-	for d := range s.Streams() {
+	for d := range s.Logs() {
 		l.Embargo = max(l.Embargo, d.LeaseBound())
 		switch {
 		case d.Config.Majority(left) && !d.copiesFrom(lost):
 		case slices.ContainsFunc(slices.Concat(d.Config.Nodes(), s.Sources(d).Former), left):
-			l.Partial = append(l.Partial, d.Name)
+			l.Partial = append(l.Partial, d.Label())
 		default:
-			l.Gone = append(l.Gone, d.Name)
+			l.Gone = append(l.Gone, d.Label())
 		}
 	}
 	return l

@@ -20,12 +20,12 @@ func (c *Catalog) MoveStream(ctx context.Context, name string, to Placement) (De
 }
 
 // alterPlace carries out an AlterRequest with a Place. ch has the other changes of the stream.
-func (c *Catalog) alterPlace(ctx context.Context, ch *streamAltered, to Placement, guard Guard) (Desc, error) {
+func (c *Catalog) alterPlace(ctx context.Context, name Ref, ch *streamAltered, to Placement, guard Guard) (Desc, error) {
 	if err := c.requires(ctx, VersionPlacement, "A change of the members"); err != nil {
-		return Desc{}, engine.Named(err, ch.Named)
+		return Desc{}, name.Named(err)
 	}
 	others := *ch != (streamAltered{Named: ch.Named})
-	return c.changeMembers(ctx, ch.Named, func(d Desc) (change, error) {
+	return c.changeMembers(ctx, name, func(d Desc) (change, error) {
 		if err := guard.check(d); err != nil {
 			return nil, err
 		}
@@ -62,32 +62,37 @@ func placeChange(d, next Desc, to Placement) (p *placeAltered, changes bool) {
 
 // CancelMove takes back a change of a stream's members that has not ended, or that waits for another try.
 func (c *Catalog) CancelMove(ctx context.Context, name string, guard Guard) (Desc, error) {
+	return c.CancelMoveOf(ctx, Ref{Name: name}, guard)
+}
+
+// CancelMoveOf is CancelMove for a stream or a consumer.
+func (c *Catalog) CancelMoveOf(ctx context.Context, name Ref, guard Guard) (Desc, error) {
 	return c.changeMembers(ctx, name, func(d Desc) (change, error) {
 		if err := guard.check(d); err != nil {
 			return nil, err
 		}
 		back, err := c.Snapshot().MovedBack(d)
-		return back.step(name), err
+		return back.step(name.Name), err
 	})
 }
 
 // changeMembers proposes what of returns for a stream; nil changes nothing.
-func (c *Catalog) changeMembers(ctx context.Context, name string, of func(Desc) (change, error)) (Desc, error) {
+func (c *Catalog) changeMembers(ctx context.Context, name Ref, of func(Desc) (change, error)) (Desc, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	d, ok, err := c.Fresh(ctx, name)
+	d, ok, err := c.FindFresh(ctx, name)
 	if err == nil && !ok {
-		err = &engine.Error{Op: "alter", Name: name, Kind: engine.KindNoStream}
+		err = name.errorOf("alter", engine.KindNoStream)
 	}
 	if err != nil {
-		return Desc{}, engine.Named(err, name)
+		return Desc{}, name.Named(err)
 	}
 	ch, err := of(d)
 	if err != nil || ch == nil {
-		return d, engine.Named(err, name)
+		return d, name.Named(err)
 	}
 	out, err := c.propose(ctx, "alter", ch)
-	return out.desc, engine.Named(err, name)
+	return out.desc, name.Named(err)
 }
 
 // Moved returns d as it is while its members change as a statement asks for, or with its present members
@@ -98,7 +103,7 @@ func (c *Catalog) Moved(d Desc, to Placement) (Desc, error) {
 
 func (s *Snapshot) moved(d Desc, to Placement, v view) (Desc, error) {
 	if d.Config.Old != nil {
-		return d, &engine.Error{Op: "alter", Kind: engine.KindMoving, Name: d.Name,
+		return d, &engine.Error{Op: "alter", Kind: engine.KindMoving, Name: d.Name, Consumer: d.Consumer != nil,
 			Detail: fmt.Sprintf("They change from %s to %s.", s.names(d.Config.Old), s.names(d.Config.Members))}
 	}
 	next := d
@@ -125,7 +130,8 @@ func (s *Snapshot) MovedBack(d Desc) (Desc, error) {
 		return d.with(d.Config.Members, nil), nil
 	}
 	if d.Config.Old == nil {
-		return d, &engine.Error{Op: "alter", Kind: engine.KindNotMoving, Name: d.Name, Detail: fmt.Sprintf("They are %s.", s.names(d.Config.Members))}
+		return d, &engine.Error{Op: "alter", Kind: engine.KindNotMoving, Name: d.Name, Consumer: d.Consumer != nil,
+			Detail: fmt.Sprintf("They are %s.", s.names(d.Config.Members))}
 	}
 	return d.with(d.Config.Old, nil), nil
 }

@@ -22,7 +22,7 @@ const nameChangesMax = 4096
 
 // noteName records that e has renamed a stream, or dropped it if to is "".
 func (f *fold) noteName(e *replication.Entry, d *Desc, to string) {
-	if f.now.cluster >= VersionCopies {
+	if f.now.cluster >= VersionCopies && d.Consumer == nil {
 		f.noteChange(e, d, NameChange{From: d.Name, To: to})
 	}
 }

@@ -11,7 +11,7 @@ import (
 // The fold enforces a role's max_streams, so two nodes cannot both use the last free place. A quota only refuses
 // statements. It never drops a stream, and does not keep a recovery from bringing one back.
 
-// Owned returns how many streams a role owns.
+// Owned returns how many streams and consumers a role owns.
 func (s *Snapshot) Owned(role rights.OID) int {
 	n, _ := s.owned.Get(role)
 	return n
@@ -40,8 +40,8 @@ func (s *Snapshot) checkQuota(role rights.OID, more int) error {
 
 // checkNew returns an error if the name of a new stream is taken, or if its owner may not have another one.
 func (s *Snapshot) checkNew(op string, c *streamCreated) outcome {
-	if d, ok := s.Stream(c.Name); ok {
-		return outcome{desc: d, err: existsError(op, c.Name)}
+	if d, ok := s.Find(c.ref()); ok {
+		return outcome{desc: d, err: existsError(op, c.ref())}
 	}
 	return outcome{err: s.checkQuota(c.owner(), 1)}
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -17,13 +16,13 @@ func (c *Catalog) RecoverStream(ctx context.Context, d Desc, survivors []replica
 		needs = VersionCopies
 	}
 	if err := c.upgradeWithoutLost(ctx, needs, "Recovery"); err != nil {
-		return Desc{}, engine.Named(err, d.Name)
+		return Desc{}, d.Ref().Named(err)
 	}
 	out, err := c.propose(ctx, "alter", &streamRecovered{ID: d.ID, Named: d.Name, From: d.Config.Number, Survivors: survivors})
 	if err == nil {
 		out.desc, err = c.Gathered(ctx, out.desc)
 	}
-	return out.desc, engine.Named(err, d.Name)
+	return out.desc, d.Ref().Named(err)
 }
 
 // Survivors finds the nodes that a statement names.

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/walle-log/walle/engine"
@@ -71,6 +72,14 @@ func (c *Catalog) retain(ctx context.Context) {
 	}
 }
 
+// retainSoon makes retain begin a pass now.
+func (c *Catalog) retainSoon() {
+	select {
+	case c.limited <- struct{}{}:
+	default: // the signal is pending already
+	}
+}
+
 // lookIn returns how long to wait before the next look at the clock and the disk.
 func (c *Catalog) lookIn() time.Duration {
 	mean := c.cfg.RetainEvery / 64
@@ -100,13 +109,13 @@ func (c *Catalog) trimStreams(ctx context.Context) {
 }
 
 // trimStream trims a stream by the Retention of d. A pass over all streams can take minutes, so d may be old. A trim
-// cannot be undone, so it checks the limits again after it has chosen the entries. It also checks that no recovery has
-// given their ids to other entries.
+// cannot be undone, so it checks the limits and the holders again after it has chosen the entries. It also checks that no
+// recovery has given their ids to other entries.
 func (c *Catalog) trimStream(ctx context.Context, d Desc) error {
-	e, limits := c.cfg.Engine, d.Retention
-	first, err := e.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Age: limits.Age, Bytes: limits.Bytes})
+	limits, holders := d.Retention, c.Snapshot().holders(d.ID)
+	first, unread := c.firstRetained(ctx, d, holders)
 	if first == 0 {
-		return err
+		return unread
 	}
 	s, err := c.Refresh(ctx)
 	if err != nil {
@@ -116,6 +125,10 @@ func (c *Catalog) trimStream(ctx context.Context, d Desc) error {
 	if !ok || now.Retention != limits || now.Gathers() || now.Config.Recovered != d.Config.Recovered {
 		return nil // the next pass uses the new description
 	}
-	_, err = e.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: now.Config, First: first})
-	return err
+	if limits.Age > 0 && !sameStarts(holders, s.holders(d.ID)) {
+		c.retainSoon()
+		return nil
+	}
+	_, err = c.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: now.Config, First: first})
+	return errors.Join(err, unread)
 }

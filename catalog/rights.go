@@ -74,19 +74,20 @@ type rightsStreams struct{ *Snapshot }
 
 func (s rightsStreams) Find(name string) (rights.Stream, bool) {
 	d, ok := s.Stream(name)
-	return d.forRights(), ok
+	return d.ForRights(), ok
 }
 
 func (s rightsStreams) All() iter.Seq[rights.Stream] {
 	return func(yield func(rights.Stream) bool) {
-		for d := range s.Streams() {
-			if !yield(d.forRights()) {
+		for d := range s.Logs() {
+			if !yield(d.ForRights()) {
 				return
 			}
 		}
 	}
 }
 
-func (d *Desc) forRights() rights.Stream {
-	return rights.Stream{ID: d.ID, Name: d.Name, Access: d.Access}
+// ForRights returns d as package rights sees it.
+func (d *Desc) ForRights() rights.Stream {
+	return rights.Stream{ID: d.ID, Name: d.Name, Consumer: d.Consumer != nil, Access: d.Access}
 }

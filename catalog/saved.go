@@ -147,6 +147,8 @@ func (e *encoder) desc(d *Desc) {
 	e.schema(d.Schema)
 	e.shared(d.Shared)
 	e.metrics(SwitchTo(d.Metrics))
+	e.consumer(d.Consumer)
+	e.rewinds(d.Rewinds)
 }
 
 func (d *decoder) desc() *Desc {
@@ -173,5 +175,6 @@ func (d *decoder) desc() *Desc {
 	s.Schema = d.schema()
 	s.Shared = d.shared()
 	s.Metrics = d.metrics() == On
+	s.Consumer, s.Rewinds = d.consumer(), d.rewinds()
 	return s
 }

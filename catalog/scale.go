@@ -34,7 +34,7 @@ func (w *scale) weigh(ctx context.Context, c *Catalog, s *Snapshot) *sizes {
 		return w.known
 	}
 	if w.from == 0 {
-		w.began, w.count, w.next = time.Now(), s.Len(), make(map[replication.StreamID]float64, s.Len())
+		w.began, w.count, w.next = time.Now(), s.byID.Len(), make(map[replication.StreamID]float64, s.byID.Len())
 	}
 	ask, more := s.someStreams(w.from, c.planner.view())
 	var mu sync.Mutex // guards w.next
@@ -65,7 +65,7 @@ func (w *scale) weigh(ctx context.Context, c *Catalog, s *Snapshot) *sizes {
 
 // due reports whether the next round should begin: the last one is old, or lacks many streams.
 func (w *scale) due(s *Snapshot) bool {
-	return time.Since(w.began) >= weighEvery || s.Len() > w.count+w.count/4
+	return time.Since(w.began) >= weighEvery || s.byID.Len() > w.count+w.count/4
 }
 
 // someStreams returns which nodes to ask for the sizes of the next streams, and the first stream after
@@ -93,7 +93,7 @@ func (s *Snapshot) someStreams(from replication.StreamID, v view) (ask map[repli
 
 // everywhere reports whether every node has a replica of every stream, so that none can move.
 func (s *Snapshot) everywhere() bool {
-	return !slices.ContainsFunc(s.nodes, func(n stateNode) bool { return s.StreamsOn(n.ID) < s.Len() })
+	return !slices.ContainsFunc(s.nodes, func(n stateNode) bool { return s.StreamsOn(n.ID) < s.byID.Len() })
 }
 
 func (s *Snapshot) ids() (ids []replication.NodeID) {

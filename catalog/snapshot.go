@@ -19,6 +19,8 @@ type Snapshot struct {
 	cluster   ClusterVersion
 	byName    *btree.Map[string, *Desc]
 	byID      *btree.Map[replication.StreamID, *Desc]
+	consumers *btree.Map[string, *Desc]               // by name; byID has them too, and byName does not
+	children  *btree.BTreeG[child]                    // the consumers by their streams
 	nodes     []stateNode                             // sorted by name; never changed in place
 	nodeAt    map[replication.NodeID]int              // the index in nodes; never changed in place
 	streams   *btree.Map[replication.NodeID, int]     // how many streams have a replica on a node
@@ -88,7 +90,7 @@ func (s *Snapshot) System() replication.Configuration { return s.system }
 // Stream finds a stream by its name.
 func (s *Snapshot) Stream(name string) (Desc, bool) { return found(s.byName.Get(name)) }
 
-// StreamByID finds a stream by its id.
+// StreamByID finds a stream, or the log of a consumer, by its id.
 func (s *Snapshot) StreamByID(id replication.StreamID) (Desc, bool) { return found(s.byID.Get(id)) }
 
 func found(d *Desc, ok bool) (Desc, bool) {
@@ -112,8 +114,8 @@ func (s *Snapshot) Keyed() iter.Seq[Desc] {
 	}
 }
 
-// Len is how many streams there are.
-func (s *Snapshot) Len() int { return s.byID.Len() }
+// Len is how many streams there are, without consumers.
+func (s *Snapshot) Len() int { return s.byName.Len() }
 
 // Nodes lists the nodes in the order of their names.
 func (s *Snapshot) Nodes() []Node {

@@ -29,15 +29,17 @@ type CreateRequest struct {
 	Schema      *Schema    // nil for a stream of bytes
 	Metrics     bool       // as in Desc
 	Shared      bool       // as in Desc; with a key, Schema must have a Version
+	Consumer    *Consumer  // nil unless it is the log of a consumer
 }
 
 // CreateStream creates a stream, and returns once this node's Snapshot has it. With
 // IfNotExists, an existing stream is returned, and created is false.
 func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, created bool, err error) {
+	name := Ref{Name: req.Name, Consumer: req.Consumer != nil}
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	if err := c.awaitCaughtUp(ctx); err != nil {
-		return Desc{}, false, engine.Named(err, req.Name)
+		return Desc{}, false, name.Named(err)
 	}
 	err = c.canRetain(ctx, req.Retention)
 	if err == nil {
@@ -49,6 +51,9 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 	if err == nil {
 		err = c.checkShared(ctx, req)
 	}
+	if err == nil && name.Consumer {
+		err = c.requires(ctx, VersionCopies, "A consumer")
+	}
 	if err == nil && len(req.Regions) > 0 {
 		err = c.requires(ctx, VersionPlacement, "A region")
 	}
@@ -57,11 +62,11 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 		ch, err = newStream(c.Snapshot(), req, c.planner.view())
 	}
 	if err != nil {
-		return Desc{}, false, engine.Named(err, req.Name)
+		return Desc{}, false, name.Named(err)
 	}
-	d, exists := c.Snapshot().Stream(req.Name)
+	d, exists := c.Snapshot().Find(name)
 	if exists { // it may have been dropped on another node
-		d, exists, err = c.Fresh(ctx, req.Name)
+		d, exists, err = c.FindFresh(ctx, name)
 	}
 	if err == nil && !exists {
 		err = c.awaitRemaining(ctx)
@@ -72,15 +77,15 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 		d, exists = out.desc, engine.KindOf(err) == engine.KindExists
 		if !exists {
 			c.spreadColumns(ctx, d)
-			return d, err == nil, engine.Named(err, req.Name)
+			return d, err == nil, name.Named(err)
 		}
 		err = nil
 	}
 	if err != nil {
-		return Desc{}, false, engine.Named(err, req.Name)
+		return Desc{}, false, name.Named(err)
 	}
 	if !req.IfNotExists {
-		return Desc{}, false, existsError("create", req.Name)
+		return Desc{}, false, existsError("create", name)
 	}
 	return d, false, nil
 }
@@ -98,8 +103,23 @@ func (c *Catalog) DropStream(ctx context.Context, name string, ifExists bool) (d
 
 // DropGuarded is DropStream with a Guard.
 func (c *Catalog) DropGuarded(ctx context.Context, name string, ifExists bool, guard Guard) (dropped bool, err error) {
-	_, err = c.change(ctx, "drop", name, guard, func(d Desc) change { return &streamDropped{ID: d.ID, Named: name} })
-	if ifExists && engine.KindOf(err) == engine.KindNoStream {
+	return c.Drop(ctx, DropRequest{Ref: Ref{Name: name}, IfExists: ifExists, Guard: guard})
+}
+
+// DropRequest asks to drop a stream or a consumer.
+type DropRequest struct {
+	Ref
+	IfExists bool
+	Cascade  bool  // the stream's consumers are dropped too; otherwise they make it fail with KindConsumed
+	Guard    Guard // nil: any stream may be dropped
+}
+
+// Drop is DropStream with all options.
+func (c *Catalog) Drop(ctx context.Context, req DropRequest) (dropped bool, err error) {
+	_, err = c.change(ctx, "drop", req.Ref, req.Guard, func(d Desc) change {
+		return &streamDropped{ID: d.ID, Named: req.Name, Cascade: req.Cascade}
+	})
+	if req.IfExists && engine.KindOf(err) == engine.KindNoStream {
 		return false, nil
 	}
 	var unheard *UnheardError
@@ -107,25 +127,27 @@ func (c *Catalog) DropGuarded(ctx context.Context, name string, ifExists bool, g
 }
 
 // DropExactly deletes a stream unless it is gone, or has another name by now. Its errors are those of DropStream.
-func (c *Catalog) DropExactly(ctx context.Context, s rights.Stream) error {
+func (c *Catalog) DropExactly(ctx context.Context, s rights.Stream, cascade bool) error {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	if err := c.awaitRemaining(ctx); err != nil {
 		return err
 	}
-	out, err := c.propose(ctx, "drop", &streamDropped{ID: s.ID, Named: s.Name})
+	out, err := c.propose(ctx, "drop", &streamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
 	if engine.KindOf(err) == engine.KindNoStream {
 		return nil
 	}
 	if err == nil {
 		err = c.settle(ctx, out.desc)
 	}
-	return engine.Named(err, s.Name)
+	return Ref{Name: s.Name, Consumer: s.Consumer}.Named(err)
 }
 
 // AlterRequest asks for a change of a stream.
 type AlterRequest struct {
 	Name     string
+	Consumer bool           // Name is that of a consumer
+	Hold     *bool          // of a consumer; nil keeps it
 	Rename   string         // the new name, "" keeps it
 	Lease    *time.Duration // nil keeps it
 	MaxLease time.Duration  // 0 keeps it, and NoLimit removes it
@@ -140,8 +162,9 @@ type AlterRequest struct {
 // session that has claimed the stream uses the new name; if that takes too long, it
 // returns an *UnheardError. It does not wait until replicas have moved.
 func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (Desc, error) {
+	name := Ref{Name: req.Name, Consumer: req.Consumer}
 	ch := streamAltered{Name: req.Rename, Named: req.Name, Retention: req.Retention, MaxLease: req.MaxLease}
-	ch.Metrics = req.Metrics
+	ch.Metrics, ch.Hold = req.Metrics, req.Hold
 	if req.Rename != "" {
 		if err := checkName(req.Rename); err != nil {
 			return Desc{}, err
@@ -149,20 +172,20 @@ func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (Desc, erro
 	}
 	if req.Lease != nil {
 		if err := checkLease(*req.Lease); err != nil {
-			return Desc{}, engine.Named(err, req.Name)
+			return Desc{}, name.Named(err)
 		}
 		ch.Lease = *req.Lease
 	}
 	if err := c.canRetain(ctx, req.Retention); err != nil {
-		return Desc{}, engine.Named(err, req.Name)
+		return Desc{}, name.Named(err)
 	}
 	if err := cmp.Or(c.checkMaxLease(ctx, req.MaxLease), c.checkMetrics(ctx, req.Metrics == On)); err != nil {
-		return Desc{}, engine.Named(err, req.Name)
+		return Desc{}, name.Named(err)
 	}
 	if req.Place != nil {
-		return c.alterPlace(ctx, &ch, *req.Place, req.Guard)
+		return c.alterPlace(ctx, name, &ch, *req.Place, req.Guard)
 	}
-	return c.change(ctx, "alter", req.Name, req.Guard, func(d Desc) change {
+	return c.change(ctx, "alter", name, req.Guard, func(d Desc) change {
 		ch.ID = d.ID
 		return &ch
 	})
@@ -170,14 +193,14 @@ func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (Desc, erro
 
 // change changes the stream that has a name. If the name has moved to another stream when
 // the change is applied, the change has no effect, and is tried again on that stream.
-func (c *Catalog) change(ctx context.Context, op, name string, guard Guard, of func(Desc) change) (Desc, error) {
+func (c *Catalog) change(ctx context.Context, op string, name Ref, guard Guard, of func(Desc) change) (Desc, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	d, ok, err := c.find(ctx, name)
 	for ok && err == nil {
 		if err := guard.check(d); err != nil {
 			if engine.KindOf(err) == engine.KindNoStream {
-				if _, _, unsure := c.Fresh(ctx, name); unsure != nil {
+				if _, _, unsure := c.FindFresh(ctx, name); unsure != nil {
 					return Desc{}, unsure
 				}
 			}
@@ -195,17 +218,17 @@ func (c *Catalog) change(ctx context.Context, op, name string, guard Guard, of f
 			if err == nil {
 				err = c.settle(ctx, out.desc)
 			}
-			return out.desc, engine.Named(err, name)
+			return out.desc, name.Named(err)
 		}
 		// The snapshot includes the refused entry, so it is fresh enough. The name may
 		// even belong to the same stream again.
-		d, ok = c.Snapshot().Stream(name)
+		d, ok = c.Snapshot().Find(name)
 		err = nil
 	}
 	if err == nil {
-		err = &engine.Error{Op: op, Name: name, Kind: engine.KindNoStream}
+		err = name.errorOf(op, engine.KindNoStream)
 	}
-	return Desc{}, engine.Named(err, name)
+	return Desc{}, name.Named(err)
 }
 
 func (g Guard) check(d Desc) error {
@@ -217,11 +240,11 @@ func (g Guard) check(d Desc) error {
 
 // find finds the stream that a statement wants to change. Before VersionNames an entry
 // does not contain the name, so the name must be looked up afresh.
-func (c *Catalog) find(ctx context.Context, name string) (Desc, bool, error) {
+func (c *Catalog) find(ctx context.Context, name Ref) (Desc, bool, error) {
 	if c.Snapshot().ClusterVersion() < VersionNames {
-		return c.Fresh(ctx, name)
+		return c.FindFresh(ctx, name)
 	}
-	return c.Stream(ctx, name)
+	return c.Find(ctx, name)
 }
 
 // UnheardError means that a change was made, but that the node of the stream's writer did
@@ -229,6 +252,8 @@ func (c *Catalog) find(ctx context.Context, name string) (Desc, bool, error) {
 type UnheardError struct {
 	Stream string
 	Node   string // "" if unknown
+	// Consumer is true if Stream is the name of a consumer.
+	Consumer bool
 }
 
 func (e *UnheardError) Error() string {
@@ -246,7 +271,7 @@ func (e *UnheardError) Error() string {
 func (c *Catalog) settle(ctx context.Context, d Desc) error {
 	c.spreadColumns(ctx, d)
 	version, began := c.Snapshot().Version(), time.Now()
-	unheard := &UnheardError{Stream: d.Name}
+	unheard := &UnheardError{Stream: d.Name, Consumer: d.Consumer != nil}
 	delay := backoff.Delay{Min: time.Millisecond, Max: 100 * time.Millisecond}
 	for ctx.Err() == nil {
 		wait := delay.Next()
@@ -294,7 +319,7 @@ func newStream(s *Snapshot, req CreateRequest, v view) (*streamCreated, error) {
 	}
 	ch := &streamCreated{Name: req.Name, Members: members, Lease: lease, MaxLease: req.MaxLease,
 		Retention: req.Retention, Pinned: req.Members != nil, Regions: req.Regions, Owner: req.Owner,
-		Schema: req.Schema, Shared: req.Shared, Metrics: req.Metrics}
+		Schema: req.Schema, Shared: req.Shared, Metrics: req.Metrics, Consumer: req.Consumer}
 	if req.Members == nil && req.Replicas == 0 && len(members) < replicasDefault {
 		ch.Replicas = replicasDefault
 	}

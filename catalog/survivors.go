@@ -40,6 +40,8 @@ func (s *Snapshot) goOn(d Desc, found remains) *streamGathered {
 	replicas := max(d.Recovery.Replicas, len(newest.Members))
 	if newest.Recovered > d.Config.Recovered { // the catalog has missed a recovery, after which the stream was still to grow back
 		replicas = max(replicas, len(d.Config.Members))
+	} else { // otherwise it is not known from where on that recovery has issued ids again
+		next.Kept = holders.committed()
 	}
 	next.Recovery = Recovery{Survivors: survivors, Replicas: replicas}.after(next.Config, false)
 	others := slices.Concat(d.Config.Nodes(), d.Handover.Former, d.Handover.Lost, slices.Collect(maps.Keys(found)))
@@ -117,6 +119,14 @@ func (l logs) choose() (members, survivors []replication.NodeID) {
 		members = append(members, slices.MaxFunc(nodes[1:], func(a, b replication.NodeID) int { return cmp.Compare(held(a), held(b)) }))
 	}
 	return except(members, nil), except(nodes, nil)
+}
+
+// committed returns the last entry that one of the copies knows to be committed.
+func (l logs) committed() (commit replication.EntryID) {
+	for _, c := range l {
+		commit = max(commit, c.Commit)
+	}
+	return commit
 }
 
 // includes reports whether the log of c has all that other knows to be committed.

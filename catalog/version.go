@@ -31,7 +31,7 @@ const (
 	// VersionRoles adds roles, and the owners and grants of streams.
 	VersionRoles ClusterVersion = 5
 	// VersionCopies adds the copies that former members keep, the incarnations and clocks of nodes,
-	// max_lease, the quotas of roles, the columns of streams, and shared streams.
+	// max_lease, the quotas of roles, the columns of streams, shared streams, and consumers.
 	VersionCopies ClusterVersion = 6
 	// VersionNewest is the newest version that this program supports.
 	VersionNewest = VersionCopies

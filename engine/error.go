@@ -44,6 +44,7 @@ const (
 	KindQuota                    // a role would own more streams than it may
 	KindStale                    // the claim's program has made Error.Attempt, which is not below this one
 	KindForeignToken             // another role holds the stream with the claim's token
+	KindConsumed                 // the stream has consumers, and cannot be dropped without them
 )
 
 var kindNames = map[Kind]string{
@@ -54,7 +55,7 @@ var kindNames = map[Kind]string{
 	KindExists: "exists", KindInvalid: "invalid", KindUnsupported: "not supported", KindIO: "I/O error",
 	KindNotHere: "not on this node", KindRisen: "term has risen", KindNoNode: "no such node", KindNodeInUse: "node in use",
 	KindMoving: "members are changing", KindNotMoving: "members are not changing", KindQuota: "too many streams",
-	KindStale: "stale attempt", KindForeignToken: "token of another role",
+	KindStale: "stale attempt", KindForeignToken: "token of another role", KindConsumed: "has consumers",
 }
 
 func (k Kind) String() string {
@@ -82,6 +83,7 @@ type Error struct {
 	Kind   Kind
 	Err    error // the cause, may be nil
 
+	Consumer  bool                // Name is that of a consumer
 	Term      replication.Term    // KindFenced, KindHeld: the writer's term; 0 if it has won none yet
 	Holder    string              // KindFenced, KindHeld: the writer's name
 	Node      replication.NodeID  // KindFenced, KindHeld: the writer's node; KindCorrupt: the node, if its whole replica is damaged
@@ -98,6 +100,8 @@ func (e *Error) Error() string {
 	var b strings.Builder
 	b.WriteString(e.Op)
 	switch {
+	case e.Consumer:
+		fmt.Fprintf(&b, " consumer %q", e.Name)
 	case e.Name != "":
 		fmt.Fprintf(&b, " stream %q", e.Name)
 	case e.Stream != 0:

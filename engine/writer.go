@@ -39,6 +39,15 @@ func (e *Engine) WriterOf(ctx context.Context, id replication.StreamID, config r
 	return Writer{}, false
 }
 
+// CurrentWriter is WriterOf for the first majority that answers. Unlike Status, it does not wait for a member that is down.
+func (e *Engine) CurrentWriter(ctx context.Context, id replication.StreamID, config replication.Configuration) (Writer, bool) {
+	var replicas []ReplicaStatus
+	for n, status := range e.statuses(ctx, id, e.newest(id, config), false, e.cfg.QuestionTimeout) {
+		replicas = append(replicas, ReplicaStatus{Node: n, Reached: true, Hosted: true, Status: status})
+	}
+	return e.WriterOf(ctx, id, config, replicas)
+}
+
 func writerOf(s replication.Status, term replication.Term) Writer {
 	return Writer{
 		Term: term, Name: s.Holder.String(), Node: s.Claim.Node, Claim: s.Claim, Lease: s.Lease, Remaining: s.Remaining,

@@ -105,7 +105,7 @@ func (s *server) caughtUp(ctx context.Context) error {
 	if system := snapshot.System(); system.Has(self) {
 		replicas[replication.SystemStream] = system
 	}
-	for d := range snapshot.Streams() {
+	for d := range snapshot.Logs() {
 		if d.Config.Has(self) {
 			replicas[d.ID] = d.Config
 		}

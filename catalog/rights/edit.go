@@ -14,6 +14,8 @@ import (
 type Stream struct {
 	ID   replication.StreamID
 	Name string
+	// Consumer is true for a consumer, which has an owner, but no grants.
+	Consumer bool
 	Access
 }
 
@@ -21,7 +23,7 @@ type Stream struct {
 type StreamList interface {
 	// Find finds a stream by its name.
 	Find(name string) (Stream, bool)
-	// All yields the streams in the order of their names.
+	// All yields the streams in the order of their names, and then the consumers.
 	All() iter.Seq[Stream]
 }
 

@@ -74,7 +74,7 @@ func (e *Edit) streamsOf(g Grant) (list []Stream, err error) {
 	}
 	if g.AllStreams {
 		for s := range e.all() {
-			if e.By.SeesStream(&s.Access) {
+			if !s.Consumer && e.By.SeesStream(&s.Access) {
 				list = append(list, s)
 			}
 		}

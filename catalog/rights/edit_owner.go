@@ -21,6 +21,19 @@ func (e *Edit) SetOwner(stream, to string) error {
 	return nil
 }
 
+// SetConsumerOwner is ALTER CONSUMER … OWNER TO. The caller has checked that the acting role may alter the consumer.
+func (e *Edit) SetConsumerOwner(consumer Stream, to string) error {
+	owner, err := e.role(to)
+	switch {
+	case err != nil || owner.OID == consumer.Owner:
+		return err
+	case !e.By.Is(owner.OID):
+		return errorf(Denied, "must be member of role \"%s\"", to)
+	}
+	e.access[consumer.ID] = consumer.WithOwner(owner.OID)
+	return nil
+}
+
 // SetOwnerOf is ALTER SCHEMA and ALTER DATABASE … OWNER TO.
 func (e *Edit) SetOwnerOf(kind Kind, name, to string) error {
 	access := e.now.Schema
@@ -101,8 +114,8 @@ func (e *Edit) belonging(names []string, task, verb string) (map[OID]bool, error
 	return roles, nil
 }
 
-// DropOwned is DROP OWNED: it takes back what was granted to roles, and returns their streams, which the
-// caller has to drop.
+// DropOwned is DROP OWNED: it takes back what was granted to roles, and returns their streams and consumers,
+// which the caller has to drop.
 func (e *Edit) DropOwned(names []string) (streams []Stream, err error) {
 	roles, err := e.belonging(names, "drop objects", "drop objects owned by")
 	if err != nil {

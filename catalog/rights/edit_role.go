@@ -285,10 +285,13 @@ func (e *Edit) uses(role OID) (list []string) {
 	add(&e.now.Database, "database "+databaseName)
 	hidden := false
 	for s := range e.all() {
-		if e.By.SeesStream(&s.Access) {
+		switch {
+		case !e.By.SeesStream(&s.Access):
+			hidden = hidden || s.Access.RefersTo(role)
+		case s.Consumer:
+			add(&s.Access, "consumer "+s.Name)
+		default:
 			add(&s.Access, "table "+s.Name)
-		} else {
-			hidden = hidden || s.Access.Owner == role || s.Access.RefersTo(role)
 		}
 	}
 	if hidden { // one line, which does not tell their number

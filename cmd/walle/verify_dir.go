@@ -85,7 +85,7 @@ func (v *dirVerify) readNames() {
 
 func (v *dirVerify) name(id replication.StreamID) string {
 	if d, ok := v.names.StreamByID(node.StreamOf(id)); ok {
-		return d.Name
+		return d.Label()
 	}
 	if id == replication.SystemStream {
 		return systemName

@@ -8,7 +8,7 @@ func nameMutants() []mutant {
 		{name: "a DROP or RENAME does not say by which name it found the stream", dir: "catalog", file: "fold.go", rests: "a name means one stream", hunter: nodes, quick: true,
 			old: `return d, ok && (named == "" || named == d.Name)`, new: "return d, ok"},
 		{name: "a claim does not look the name up again once it serves", dir: "catalog", file: "claim.go", rests: "a name means one stream", hunter: nodes,
-			old: "d, ok, err = again.result(ctx, claim)\n", new: "d, ok, err = c.Stream(ctx, name)\n"},
+			old: "d, ok, err = again.result(ctx, claim)\n", new: "d, ok, err = c.Find(ctx, name)\n"},
 		{name: "a DROP or RENAME does not wait for the writer's node", dir: "catalog", file: "statement.go", rests: "a name means one stream", hunter: nodes,
 			old: "\t\t\t\terr = c.settle(ctx, out.desc)\n", new: "\n"},
 		{name: "a start forgets the tombstones that it reads", dir: "catalog", file: "follow.go", rests: "what is dropped is gone", hunter: nodes, quick: true,

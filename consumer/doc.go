@@ -1,0 +1,19 @@
+// Package consumer keeps the places of a stream's readers.
+//
+// A consumer is a child stream in the catalog, its log. To read, a program claims that log as it would claim any stream,
+// and each acknowledgement is an entry in it. So leases, fencing, placement and repair are those of streams. The package
+// reads no entries of the stream itself, checks no rights, and starts no goroutines.
+//
+//	service.go   Service creates and restarts consumers, and tells where they stand
+//	reader.go    Reader is the holder of a claim, and acknowledges                       start here
+//
+// These rules hold, and catalog/sim checks them:
+//
+//   - A position is never beyond the commit of the stream.
+//   - It falls only by a restart, or by a recovery of the stream or of the log.
+//   - No entry is skipped: after a recovery of the stream, no position is beyond an id that was issued again.
+//   - An acknowledgement that is fenced has no effect.
+//
+// How a position follows from the log and the catalog is in catalog/position.go, because retention needs that too.
+// docs/internals/consumers.md gives the reasons.
+package consumer

@@ -1,0 +1,212 @@
+package consumer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Reader is the right to acknowledge for a consumer. It is released, renewed and lost as its Claim is, to which only
+// Ack may append. One goroutine at a time may call the methods of Reader itself.
+type Reader struct {
+	*engine.Claim
+	// Timeout limits the wait for the outcome of an acknowledgement; 0 is the engine's default.
+	Timeout time.Duration
+
+	service Service
+	at      catalog.Progress
+}
+
+// Claim claims a consumer. Of req it uses the mode and what describes the claimant; a Lease of 0 is the consumer's. It
+// fails with KindTrimmed if the consumer is lost, and otherwise as catalog.Catalog.Claim does.
+func (s Service) Claim(ctx context.Context, name string, req engine.ClaimRequest) (*Reader, error) {
+	try := func(ctx context.Context, d catalog.Desc, elected func()) (*engine.Claim, error) {
+		req := req
+		req.Stream, req.Config, req.Elected, req.Lease = d.ID, d.Config, elected, cmp.Or(req.Lease, d.ClaimLease())
+		return s.Engine.Claim(ctx, req)
+	}
+	claim, d, err := s.Catalog.ClaimRef(ctx, catalog.Ref{Name: name, Consumer: true}, req.Mode, try)
+	if err != nil {
+		return nil, err
+	}
+	return s.Resume(ctx, claim, d)
+}
+
+// Resume makes a Reader of a claim that catalog.Catalog.ClaimRef has just returned. If it fails, it ends the claim.
+func (s Service) Resume(ctx context.Context, claim *engine.Claim, d catalog.Desc) (*Reader, error) {
+	r := &Reader{Claim: claim, service: s, at: catalog.Progress{Log: d}}
+	if err := r.Reload(ctx); err != nil {
+		claim.Abandon(ctx)
+		return nil, err
+	}
+	return r, nil
+}
+
+// Reload takes the position from the log and the catalog again. The holder calls it after it has restarted the consumer
+// itself, to keep its claim.
+func (r *Reader) Reload(ctx context.Context) error {
+	p, err := r.service.Catalog.ProgressAt(ctx, r.at.Log, max(r.Tail(), r.Commit()))
+	if err != nil {
+		return err
+	}
+	if p.Stream.ID != p.Log.Consumer.Stream {
+		return errNoStream(p.Log)
+	}
+	if p.Stream.ID != 0 {
+		b, err := r.service.bounds(ctx, p.Stream)
+		if err != nil {
+			return err
+		}
+		if p.Entry+1 < b.First {
+			return errLost(p.Log, p.Entry, b.First)
+		}
+	}
+	r.at = p
+	return nil
+}
+
+// Log is the consumer, as it was when it was claimed.
+func (r *Reader) Log() catalog.Desc { return r.at.Log }
+
+// Stream is the stream to read, as it was when the consumer was claimed; zero if the consumer is not bound.
+func (r *Reader) Stream() catalog.Desc { return r.at.Stream }
+
+// Position is the last entry that is acknowledged, or whose acknowledgement has an unknown outcome.
+func (r *Reader) Position() replication.EntryID { return r.at.Entry }
+
+// Bind makes a slot a consumer of a stream, from the first entry kept. It does nothing if the slot reads that stream
+// already, and fails with KindInvalid if it reads another.
+func (r *Reader) Bind(ctx context.Context, stream catalog.Desc) error {
+	if r.at.Stream.ID == stream.ID {
+		return nil
+	}
+	if _, err := r.service.restart(ctx, r.at.Log, stream, First); err != nil {
+		return err
+	}
+	return r.Reload(ctx)
+}
+
+// Check returns an error if the reader must not go on from its Position, although it may still have the claim: the
+// consumer was restarted or dropped, or its stream recovered. It asks no other node.
+func (r *Reader) Check() error {
+	_, err := r.stream()
+	return err
+}
+
+// stream returns the stream as it is now. A node that has not heard of a restart or a recovery does no harm: the
+// acknowledgement names the generation and the recovery that the reader knew.
+func (r *Reader) stream() (catalog.Desc, error) {
+	snapshot := r.service.Catalog.Snapshot()
+	log, exists := snapshot.StreamByID(r.at.Log.ID)
+	if !exists {
+		return log, r.at.Log.Ref().Named(&engine.Error{Op: "append", Kind: engine.KindNoStream, Detail: "It has been dropped."})
+	}
+	r.at.Log.Name = log.Name // for errors
+	fenced := func(why string) error {
+		return log.Ref().Named(&engine.Error{Op: "append", Stream: log.ID, Kind: engine.KindFenced, Detail: why})
+	}
+	stream, exists := snapshot.StreamByID(r.at.Stream.ID)
+	switch {
+	case log.Consumer.Generation != r.at.Log.Consumer.Generation:
+		return stream, fenced("The consumer was restarted.")
+	case !exists:
+		return stream, errNoStream(log)
+	case stream.Config.Recovered != r.at.Recovered:
+		return stream, fenced("The stream was recovered, and its last ids may belong to other entries now.")
+	}
+	return stream, nil
+}
+
+// Ack records that all entries up to n are processed, and returns once that is durable. n may be the Position again. It
+// fails with KindInvalid if n is below that or beyond the stream's commit, with KindTrimmed if the entry after n is
+// gone, and with KindFenced if the reader has to claim again. After KindUnknown it can be repeated.
+func (r *Reader) Ack(ctx context.Context, n replication.EntryID) error {
+	if err := r.Err(); err != nil {
+		return r.at.Log.Ref().Named(err)
+	}
+	if err := r.mayAck(ctx, n); err != nil {
+		return err
+	}
+	ack := r.at.Ack
+	ack.Entry = n
+	last, err := r.append(ctx, ack)
+	if err == nil || engine.KindOf(err) == engine.KindUnknown {
+		r.at.Ack = ack // even if it is in doubt: a lower one must not follow it
+	}
+	if err == nil {
+		r.trim(ctx, last)
+	}
+	return r.at.Log.Ref().Named(err)
+}
+
+// mayAck returns an error unless n can be the next position.
+func (r *Reader) mayAck(ctx context.Context, n replication.EntryID) error {
+	stream, err := r.stream()
+	if err != nil {
+		return err
+	}
+	if n < r.at.Entry {
+		return &engine.Error{Op: "check", Kind: engine.KindInvalid,
+			Detail: fmt.Sprintf("Cannot acknowledge entry %d: the consumer is at entry %d already.", n, r.at.Entry),
+			Hint:   "The position is unchanged. To read entries again, use ALTER CONSUMER … RESTART FROM."}
+	}
+	b, _ := r.service.Engine.Known(stream.ID)
+	if n > b.Commit { // the reader may have it from a node that knows more
+		if b.Commit, err = r.service.Engine.ReadPoint(ctx, stream.ID, stream.Config); err != nil {
+			return stream.Ref().Named(err)
+		}
+	}
+	switch {
+	case n > b.Commit:
+		return &engine.Error{Op: "check", Kind: engine.KindInvalid, Tail: b.Commit,
+			Detail: fmt.Sprintf("Cannot acknowledge entry %d: the last committed entry is %d.", n, b.Commit),
+			Hint:   "The position is unchanged. Acknowledge the entry_id of the last entry that was processed."}
+	case n+1 < b.First:
+		return errLost(r.at.Log, n, b.First)
+	}
+	return nil
+}
+
+// append appends to the log, and returns the id of the entry.
+func (r *Reader) append(ctx context.Context, ack catalog.Ack) (replication.EntryID, error) {
+	done := make(chan engine.AppendResult, 1)
+	req := engine.AppendRequest{Payloads: [][]byte{ack.Encode()}, Timeout: r.Timeout}
+	if err := r.Append(ctx, req, func(result engine.AppendResult) { done <- result }); err != nil {
+		return 0, err
+	}
+	select {
+	case result := <-done:
+		return result.Last, result.Err
+	case <-ctx.Done():
+		return 0, &engine.Error{Op: "append", Stream: r.at.Log.ID, Kind: engine.KindUnknown, Err: context.Cause(ctx)}
+	}
+}
+
+// trimPatience is how long an acknowledgement waits for a trim of the log.
+const trimPatience = 250 * time.Millisecond
+
+// trim keeps the log small. last is an entry of it that is committed.
+func (r *Reader) trim(ctx context.Context, last replication.EntryID) {
+	log, every := r.at.Log, cmp.Or(r.service.TrimEvery, 512)
+	req := engine.TrimRequest{Stream: log.ID, Config: log.Config, First: last}
+	switch {
+	case last%every == 0:
+		req.First -= every / 32 // so that a replica that is a little behind keeps an entry too
+	case last == r.Tail()+1 && log.Handover.Open: // after a recovery, its members may wait for entries that none has
+	default:
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, trimPatience)
+	defer cancel()
+	_, _ = r.service.Engine.Trim(ctx, req) // the next one makes up for it
+}
+
+// errLost is the error about a consumer that needs the entry after position, while its stream begins with first.
+func errLost(d catalog.Desc, position, first replication.EntryID) error {
+	return d.Ref().Named(&engine.Error{Op: "read", Kind: engine.KindTrimmed, Entry: position + 1, First: first})
+}

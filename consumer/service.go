@@ -1,0 +1,179 @@
+package consumer
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Service is a node's access to consumers. It has no state of its own, and any goroutine may call it.
+type Service struct {
+	Catalog *catalog.Catalog
+	Engine  *engine.Engine
+	// TrimEvery is after how many acknowledgements a consumer's log is trimmed; 0 is 512.
+	TrimEvery replication.EntryID
+}
+
+// A consumer begins with an entry of its stream, or at one of these.
+const (
+	First replication.EntryID = 0              // the first entry that is kept
+	End   replication.EntryID = math.MaxUint64 // the next entry that will be appended
+)
+
+// ErrOrphaned is in the chain of errors about a slot whose stream was dropped.
+var ErrOrphaned = errors.New("the stream of the consumer was dropped")
+
+// CreateRequest asks for a new consumer.
+type CreateRequest struct {
+	// CreateRequest describes the consumer's log. Unless it says where the replicas are, the log has the regions of the
+	// stream, and as many replicas if the stream has more than usual.
+	catalog.CreateRequest
+	Stream catalog.Desc        // zero for a slot that is bound later
+	From   replication.EntryID // the first entry to read, First or End
+	// AllowLost accepts a From that is trimmed. A restore needs that for a consumer that was lost.
+	AllowLost bool
+	Hold      bool   // as in catalog.Consumer
+	Plugin    string // likewise
+}
+
+// Create creates a consumer. With IfNotExists it returns one that has the name already, and created is false.
+func (s Service) Create(ctx context.Context, req CreateRequest) (d catalog.Desc, created bool, err error) {
+	log := req.CreateRequest
+	log.Consumer = &catalog.Consumer{Stream: req.Stream.ID, Hold: req.Hold, Plugin: req.Plugin}
+	if req.Stream.ID == 0 {
+		return s.Catalog.CreateStream(ctx, log)
+	}
+	if log.IfNotExists { // its From may have been trimmed since
+		if d, exists, err := s.Catalog.FreshConsumer(ctx, log.Name); exists || err != nil {
+			return d, false, err
+		}
+	}
+	if log.Consumer.Start, err = s.start(ctx, req.Stream, req.From, req.AllowLost); err != nil {
+		return catalog.Desc{}, false, err
+	}
+	if log.Members == nil && log.Regions == nil {
+		log.Regions = req.Stream.Regions
+		if replicas := len(req.Stream.Config.Members); log.Replicas == 0 && replicas > usualReplicas {
+			log.Replicas = replicas
+		}
+	}
+	return s.Catalog.CreateStream(ctx, log)
+}
+
+// usualReplicas is how many replicas a log gets by default.
+const usualReplicas = 3
+
+// Restart makes a consumer go on with entry from, First or End. A Reader that has claimed it is fenced, unless it calls
+// Reload. If the Reader's node does not confirm that in time, the error is a *catalog.UnheardError.
+func (s Service) Restart(ctx context.Context, d catalog.Desc, from replication.EntryID) (catalog.Desc, error) {
+	snapshot, err := s.Catalog.Refresh(ctx)
+	if err != nil {
+		return d, d.Ref().Named(err)
+	}
+	stream, ok := snapshot.StreamByID(d.Consumer.Stream)
+	if !ok {
+		return d, errNoStream(d)
+	}
+	return s.restart(ctx, d, stream, from)
+}
+
+func (s Service) restart(ctx context.Context, d, stream catalog.Desc, from replication.EntryID) (catalog.Desc, error) {
+	at, err := s.start(ctx, stream, from, false)
+	if err != nil {
+		return d, err
+	}
+	return s.Catalog.StartConsumer(ctx, d, stream.ID, at)
+}
+
+// start returns the position before entry from.
+func (s Service) start(
+	ctx context.Context, stream catalog.Desc, from replication.EntryID, allowLost bool,
+) (at catalog.Position, err error) {
+	if stream, err = s.Catalog.Gathered(ctx, stream); err != nil {
+		return at, err
+	}
+	commit, err := s.Engine.ReadPoint(ctx, stream.ID, stream.Config)
+	if err != nil {
+		return at, stream.Ref().Named(err)
+	}
+	known, _ := s.Engine.Known(stream.ID) // ReadPoint has asked a majority
+	first := min(max(known.First, 1), commit+1)
+	switch {
+	case from == First:
+		from = first
+	case from == End:
+		from = commit + 1
+	case from > commit+1:
+		return at, &engine.Error{Op: "check", Kind: engine.KindInvalid, Tail: commit,
+			Detail: fmt.Sprintf("A consumer cannot begin at entry %d: the last committed entry is %d.", from, commit),
+			Hint:   "FROM END begins after the last entry."}
+	case from < first && !allowLost:
+		return at, &engine.Error{Op: "read", Stream: stream.ID, Name: stream.Name, Kind: engine.KindTrimmed, First: first}
+	}
+	return catalog.Position{Entry: from - 1, Recovered: stream.Config.Recovered}, nil
+}
+
+// Status is where a consumer stands.
+type Status struct {
+	Stream  catalog.Desc        // zero if the consumer is not bound, or its stream was dropped
+	Entry   replication.EntryID // the last one that is acknowledged
+	Lag     uint64              // how many committed entries follow it
+	AckedAt time.Time           // zero if nothing was acknowledged since the consumer was created or restarted
+	Lost    bool                // the next entry is trimmed, or the stream was dropped
+}
+
+// Status returns where a consumer stands, with every acknowledgement that was answered before the call. Its Lag is as
+// fresh as a read of the stream on this node.
+func (s Service) Status(ctx context.Context, d catalog.Desc) (Status, error) {
+	// The bounds come first: a consumer that goes on meanwhile, with a trim behind it, must not look lost.
+	var b engine.Bounds
+	stream, exists := s.Catalog.Snapshot().StreamByID(d.Consumer.Stream)
+	if exists {
+		var err error
+		if b, err = s.bounds(ctx, stream); err != nil {
+			return Status{}, err
+		}
+	}
+	p, err := s.Catalog.ProgressOf(ctx, d)
+	if err != nil {
+		return Status{}, err
+	}
+	return Status{
+		Stream: p.Stream, Entry: p.Entry, Lag: lag(p, b), AckedAt: p.AckedAt,
+		Lost: p.Entry+1 < b.First || p.Stream.ID != p.Log.Consumer.Stream,
+	}, nil
+}
+
+// KnownLag returns the lag of a consumer without asking other nodes. ok is false unless this node has a replica of the
+// consumer's log, and knows something of its stream.
+func (s Service) KnownLag(d catalog.Desc) (entries uint64, ok bool) {
+	p, ok := s.Catalog.KnownProgress(context.Background(), d)
+	b, hosted := s.Engine.Known(p.Stream.ID)
+	return lag(p, b), ok && (hosted || b.Commit > 0)
+}
+
+func lag(p catalog.Progress, b engine.Bounds) uint64 {
+	return uint64(b.Commit - min(p.Entry, b.Commit))
+}
+
+func (s Service) bounds(ctx context.Context, stream catalog.Desc) (b engine.Bounds, err error) {
+	if stream, err = s.Catalog.Gathered(ctx, stream); err == nil {
+		b, err = s.Engine.Bounds(ctx, stream.ID, stream.Config)
+	}
+	return b, stream.Ref().Named(err)
+}
+
+// errNoStream is the error about a slot that has no stream, yet or any more.
+func errNoStream(d catalog.Desc) error {
+	err := &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: "The consumer is not bound to a stream yet."}
+	if d.Consumer.Stream != 0 {
+		err.Err, err.Detail, err.Hint = ErrOrphaned, "The stream of the consumer was dropped.", "Drop the consumer."
+	}
+	return d.Ref().Named(err)
+}

@@ -43,9 +43,9 @@ func (s adminSession) FindStream(
 	return desc, err
 }
 
-func (s adminSession) WillDrop(stream string) {
+func (s adminSession) WillDrop(name catalog.Ref) {
 	for _, c := range s.claims.byStream {
-		if c.desc().Name == stream {
+		if c.desc().Ref() == name {
 			c.told.Store(true)
 		}
 	}

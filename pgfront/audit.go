@@ -90,7 +90,7 @@ func isRefusal(told *pgerror.Error) bool {
 // auditLoss notes why a session has lost its claim, if another one has taken the stream.
 func (s *session) auditLoss(c *claim, why error) {
 	if engine.KindOf(why) == engine.KindFenced {
-		s.server.audit("fenced", "role", s.user, "client", s.conn.RemoteAddr().String(), "pid", s.pid, "stream", c.desc().Name, "term", uint64(c.Term()))
+		s.server.audit("fenced", "role", s.user, "client", s.conn.RemoteAddr().String(), "pid", s.pid, "stream", c.desc().Label(), "term", uint64(c.Term()))
 	}
 }
 

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -20,10 +20,11 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// claim is a stream that the session has claimed.
+// claim is a stream or a consumer that the session has claimed.
 type claim struct {
 	*engine.Claim
 	known  atomic.Pointer[catalog.Desc] // see desc
+	reader *consumer.Reader             // nil unless it is a consumer; the session's goroutine owns it
 	writer string
 	meters *metrics.Meters
 	given  atomic.Bool                 // Release has been called
@@ -72,7 +73,7 @@ func (c *claim) note(err error) error {
 	if engine.KindOf(err) == engine.KindFenced {
 		c.told.Store(true)
 	}
-	return engine.Named(err, c.desc().Name)
+	return c.desc().Ref().Named(err)
 }
 
 // tellOfLoss waits until the claim ends, and ends it if the role may not append any more. It tells the client unless
@@ -94,7 +95,7 @@ func (s *session) tellOfLoss(c *claim, permit permit) {
 			return
 		}
 	}
-	s.notifyLoss(engine.Named(err, c.desc().Name))
+	s.notifyLoss(c.desc().Ref().Named(err))
 }
 
 func (s *session) notifyLoss(err error) {
@@ -157,7 +158,11 @@ const (
 
 // claimResult answers CLAIM and RENEW.
 func (s *session) claimResult(ctx context.Context, stmt sql.Statement, c *claim, desc catalog.Desc) *result {
-	return rowResult(stmt.Tag(), c.row(s.tx.statementAt, s.leaseBound(ctx, c, desc)))
+	row := c.row(s.tx.statementAt, s.leaseBound(ctx, c, desc))
+	if c.reader != nil {
+		row = s.readerRow(c.reader, row)
+	}
+	return rowResult(stmt.Tag(), row)
 }
 
 // leaseBound returns how long claims would wait after a recovery. A lease that is longer than that counts in full only if
@@ -200,7 +205,7 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 	if err := s.closeGroup(ctx, stmt); err != nil {
 		return nil, err
 	}
-	desc, err := s.stream(ctx, stmt, stmt.Stream, rights.Insert)
+	desc, err := s.claimed(ctx, stmt, stmt.Stream)
 	if err != nil {
 		return nil, err
 	}
@@ -237,7 +242,7 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc catalog.Desc) (*result, error) {
 	var o claimOptions
 	mode := claimModes[stmt.Mode]
-	got, desc, err := s.server.cfg.Catalog.Claim(ctx, desc.Name, mode, func(ctx context.Context, desc catalog.Desc, elected func()) (*engine.Claim, error) {
+	got, desc, err := s.server.cfg.Catalog.ClaimRef(ctx, desc.Ref(), mode, func(ctx context.Context, desc catalog.Desc, elected func()) (*engine.Claim, error) {
 		var err error
 		if o, err = readClaimOptions(stmt, desc, s.access.role()); err != nil {
 			return nil, err
@@ -245,17 +250,21 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc cat
 		return s.claimOnce(ctx, desc, mode, o, elected)
 	})
 	switch {
-	case engine.KindOf(err) == engine.KindNoStream: // it was dropped, or renamed, meanwhile
+	case engine.KindOf(err) == engine.KindNoStream && !sql.OfConsumer(stmt): // it was dropped, or renamed, meanwhile
 		return nil, errNoRelation(stmt, stmt.Stream)
 	case err != nil:
 		return nil, ended(ctx, err)
+	}
+	reader, err := s.resume(ctx, got, desc)
+	if err != nil {
+		return nil, err
 	}
 	permit := s.permitToClaim(&desc, o.lease)
 	if err := permit.check(); err != nil { // it was taken back while the claim waited
 		got.Abandon(ctx)
 		return nil, err
 	}
-	c := &claim{Claim: got, writer: o.writer, meters: s.server.cfg.Metrics, permit: permit}
+	c := &claim{Claim: got, reader: reader, writer: o.writer, meters: s.server.cfg.Metrics, permit: permit}
 	c.meters.Writers.Add(1)
 	c.rename(desc)
 	s.claims.byStream[desc.ID] = c
@@ -266,7 +275,7 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc cat
 
 // claimOnce claims the stream that a name means now.
 func (s *session) claimOnce(ctx context.Context, desc catalog.Desc, mode engine.Mode, o claimOptions, elected func()) (*engine.Claim, error) {
-	if err := s.access.mayUse(&desc, rights.Insert); err != nil {
+	if err := s.access.mayClaim(&desc); err != nil {
 		return nil, err
 	}
 	if s.server.isDrained() {
@@ -304,13 +313,16 @@ func withDetail(err error, sentence string) error {
 }
 
 func renewStream(ctx context.Context, s *session, stmt *sql.RenewStream) (*result, error) {
-	desc, err := s.stream(ctx, stmt, stmt.Stream, rights.Insert)
+	desc, err := s.claimed(ctx, stmt, stmt.Stream)
 	if err != nil {
 		return nil, err
 	}
 	c, err := s.claims.find(ctx, desc)
 	if err == nil {
 		err = c.check()
+	}
+	if err == nil && c.reader != nil {
+		err = c.reader.Check()
 	}
 	if err != nil {
 		return nil, err
@@ -328,7 +340,7 @@ func releaseStream(ctx context.Context, s *session, stmt *sql.ReleaseStream) err
 	if err := s.closeGroup(ctx, stmt); err != nil {
 		return err
 	}
-	desc, err := s.stream(ctx, stmt, stmt.Stream, rights.Insert)
+	desc, err := s.claimed(ctx, stmt, stmt.Stream)
 	if err != nil {
 		return err
 	}

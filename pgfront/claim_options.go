@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -33,14 +34,14 @@ func planClaim(s *session, stmt *sql.ClaimStream, types []query.OID, r *resolver
 	}
 	if nodes == nil {
 		run := func(ctx context.Context) (*result, error) { return claimStream(ctx, s, stmt) }
-		return newFuncPlan(claimFields, run), nil
+		return newFuncPlan(fieldsOfClaim(stmt), run), nil
 	}
 	planner := query.NewPlanner(s.env(r, types))
 	parameters, err := planner.Exprs(nodes, targets)
 	if err != nil {
 		return nil, err
 	}
-	plan := &funcPlan{fields: claimFields}
+	plan := &funcPlan{fields: fieldsOfClaim(stmt)}
 	plan.types, err = planner.Params()
 	plan.do = func(ctx context.Context, args []query.Value) (*result, error) {
 		values, err := parameters.Eval(ctx, args, nil)
@@ -96,14 +97,18 @@ func readClaimOptions(stmt *sql.ClaimStream, desc catalog.Desc, role rights.OID)
 	o.lease = desc.ClaimLease()
 	hasToken := false
 	for _, opt := range stmt.Options {
-		switch opt.Name {
+		name := opt.Name
+		if name == "reader" && desc.Consumer != nil {
+			name = "writer"
+		}
+		switch name {
 		case "lease":
 			if o.lease, err = admin.LeaseOption(stmt, opt); err == nil {
 				err = admin.CheckLease(o.lease, desc.MaxLease)
 			}
 		case "writer":
 			if o.writer = opt.Value; len(o.writer) > maxWriter {
-				err = pgerror.Newf(pgerrcode.ProgramLimitExceeded, "option \"writer\" is too long").
+				err = pgerror.Newf(pgerrcode.ProgramLimitExceeded, "option \"%s\" is too long", opt.Name).
 					WithDetail("It has %d bytes, and the maximum is %d.", len(o.writer), maxWriter)
 			}
 		case "renew":
@@ -116,7 +121,7 @@ func readClaimOptions(stmt *sql.ClaimStream, desc catalog.Desc, role rights.OID)
 		case "attempt":
 			o.attempt.Number, err = attemptOption(stmt, opt)
 		default:
-			err = sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of CLAIM STREAM", opt.Name))
+			err = sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of %s", opt.Name, stmt.Tag()))
 		}
 		if err != nil {
 			return o, err
@@ -155,8 +160,9 @@ type leaseCapped struct{ told *pgerror.Error }
 func (e *leaseCapped) Error() string { return e.told.Error() }
 func (e *leaseCapped) Unwrap() error { return e.told }
 
-func errLeaseCapped(stream string, lease, limit time.Duration) error {
-	return &leaseCapped{pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "the claim of stream \"%s\" has ended", stream).
-		WithDetail("Its lease is %v, and the stream's max_lease is now %v.", lease, limit).
-		WithHint("Use CLAIM STREAM %s again in this session, which releases the old lease at once.", quote.Name(stream))}
+func errLeaseCapped(noun, name string, lease, limit time.Duration) error {
+	return &leaseCapped{pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "the claim of %s \"%s\" has ended", noun, name).
+		WithDetail("Its lease is %v, and the %s's max_lease is now %v.", lease, noun, limit).
+		WithHint("Use CLAIM %s %s again in this session, which releases the old lease at once.",
+			strings.ToUpper(noun), quote.Name(name))}
 }

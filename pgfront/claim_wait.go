@@ -74,7 +74,8 @@ func (w *claimWait) run(ctx context.Context, quiet bool) {
 		if ctx.Err() != nil {
 			return
 		}
-		w.reason = strings.TrimSpace(fmt.Sprintf("The claim of stream \"%s\" was waiting for %s. %s", w.desc.Name, kind, reason))
+		w.reason = strings.TrimSpace(fmt.Sprintf("The claim of %s \"%s\" was waiting for %s. %s",
+			cluster.Noun(w.desc), w.desc.Name, kind, reason))
 		if kind == told || quiet {
 			continue
 		}
@@ -149,6 +150,7 @@ func (s *session) tellOfEmbargo(desc catalog.Desc, mode engine.Mode) {
 func (s *session) tellOfWait(desc catalog.Desc, what, detail string) {
 	var out wire.Buffer
 	sendNotice(&out, "NOTICE", s.encoding.readableError(
-		&pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf("claim of stream \"%s\" waits for %s", desc.Name, what), Detail: detail}))
+		&pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Detail: detail,
+			Message: fmt.Sprintf("claim of %s \"%s\" waits for %s", cluster.Noun(desc), desc.Name, what)}))
 	s.box.Notify(out.Bytes())
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
+	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/replication"
@@ -44,7 +45,7 @@ func (cs *claims) find(ctx context.Context, desc catalog.Desc) (*claim, error) {
 	if c.told.Load() || engine.KindOf(err) == engine.KindNotClaimed {
 		return nil, notClaimed(desc)
 	}
-	return nil, engine.Named(err, c.desc().Name)
+	return nil, c.desc().Ref().Named(err)
 }
 
 // stillNamed returns an error if c's stream has lost its name and this node may not know. A node that
@@ -57,15 +58,17 @@ func (cs *claims) stillNamed(ctx context.Context, c *claim) error {
 	}
 	ctx, cancel := cs.waits.bound(ctx)
 	defer cancel()
-	now, ok, err := cs.catalog.Fresh(ctx, c.desc().Name)
+	now, ok, err := cs.catalog.FindFresh(ctx, c.desc().Ref())
 	if err == nil {
 		cs.waits.until = time.Time{}
 	}
 	switch {
+	case err != nil && c.reader != nil:
+		return errUnsure(c.desc().Name, ended(ctx, err))
 	case err != nil:
 		return errDoubt(c.desc().Name, ended(ctx, err))
 	case !ok:
-		return engine.Named(&engine.Error{Op: "append", Stream: c.desc().ID, Kind: engine.KindNoStream}, c.desc().Name)
+		return c.desc().Ref().Named(&engine.Error{Op: "append", Stream: c.desc().ID, Kind: engine.KindNoStream})
 	case now.ID != c.desc().ID:
 		return notClaimed(now)
 	}
@@ -177,7 +180,8 @@ func (cs *claims) shutdownError() *pgerror.Error {
 	var kept []string
 	for _, c := range cs.byStream {
 		if c.Err() == nil {
-			kept = append(kept, fmt.Sprintf("The lease on stream \"%s\" runs for up to %v more.", c.desc().Name, c.Lease()))
+			kept = append(kept, fmt.Sprintf("The lease on %s \"%s\" runs for up to %v more.",
+				cluster.Noun(*c.desc()), c.desc().Name, c.Lease()))
 		}
 	}
 	if len(kept) == 0 {

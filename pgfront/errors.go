@@ -131,6 +131,8 @@ var conditions = map[engine.Kind]condition{
 		nil, says("Wait until walle.changes does not list the stream, or take that change back: ALTER STREAM %s CANCEL.", described.quotedName)},
 	engine.KindNotMoving: {pgerrcode.ObjectNotInPrerequisiteState, says("the members of stream %s are not changing", described.name),
 		nil, says("A change that is complete cannot be cancelled. Set the members that the stream should have.")},
+	engine.KindConsumed: {pgerrcode.DependentObjectsStillExist, says("cannot drop stream %s because consumers depend on it", described.name),
+		nil, says("Use DROP … CASCADE to drop the consumers too.")},
 	engine.KindQuota: {pgerrcode.ConfigurationLimitExceeded, says("too many streams for one role"), nil, nil},
 	engine.KindStale: {pgerror.StaleAttempt, says("the attempt to claim stream %s is stale", described.name),
 		described.attemptDetail, says("Give each CLAIM a greater attempt, and each run of a program its own token.")},
@@ -308,7 +310,7 @@ func (s *Server) explain(err error) *pgerror.Error {
 func (s *Server) describe(e *engine.Error) *pgerror.Error {
 	if desc, ok := s.cfg.Catalog.Snapshot().StreamByID(e.Stream); ok {
 		known := *e
-		known.Name = cmp.Or(e.Name, desc.Name)
+		known.Name, known.Consumer = cmp.Or(e.Name, desc.Name), desc.Consumer != nil
 		if e.Kind == engine.KindNoStream { // its members are starting or stopping, or have not heard of it yet
 			known.Kind = engine.KindNoQuorum
 		}
@@ -332,6 +334,9 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 	c, ok := conditions[e.Kind]
 	if !ok {
 		c = conditions[engine.KindInternal]
+	}
+	if own, ok := consumerConditions[e.Kind]; ok && e.Consumer {
+		c = own
 	}
 	out := &pgerror.Error{Code: c.code, Message: c.message(d), Detail: e.Detail, Hint: e.Hint}
 	switch e.Kind {

@@ -18,16 +18,57 @@ import (
 //
 //	mayUse          SELECT, INSERT or TRUNCATE on a stream
 //	mustOwn         ALTER, DROP
+//	mayClaim        CLAIM: INSERT on a stream; the ownership of a consumer, and SELECT on its stream
 //	mayCreate       CREATE STREAM, RENAME: CREATE on schema public
 //
 // What only a superuser may do says so in its row of statements.go.
 //
 // A stream with which a role may do nothing at all does not exist for it: see sees.
 
-// sees reports whether the session may know of a stream.
+// sees reports whether the session may know of a stream or a consumer. A role that sees a stream sees its consumers.
 func (ac *access) sees(d *catalog.Desc) bool {
 	a, err := ac.actor()
-	return err == nil && a.SeesStream(&d.Access) && a.MaySchema(rights.Usage)
+	return err == nil && (a.SeesStream(&d.Access) || a.SeesStream(ac.consumed(d))) && a.MaySchema(rights.Usage)
+}
+
+// consumed returns the access to the stream that d reads. If d is no consumer of a stream, it returns its own.
+func (ac *access) consumed(d *catalog.Desc) *rights.Access {
+	if d.Consumer != nil {
+		if stream, ok := ac.catalog.Snapshot().StreamByID(d.Consumer.Stream); ok {
+			return &stream.Access
+		}
+	}
+	return &d.Access
+}
+
+// mayClaim returns an error unless the session may claim a stream or a consumer.
+func (ac *access) mayClaim(d *catalog.Desc) error {
+	if d.Consumer == nil {
+		return ac.mayUse(d, rights.Insert)
+	}
+	a, err := ac.actor()
+	if err != nil {
+		return err
+	}
+	return mayConsume(ac.catalog.Snapshot(), a, d)
+}
+
+// mayConsume returns an error unless a owns a consumer, and may read its stream.
+func mayConsume(now *catalog.Snapshot, a *rights.Actor, d *catalog.Desc) error {
+	if !a.Owns(&d.Access) {
+		return errNotOwner(d)
+	}
+	if stream, ok := now.StreamByID(d.Consumer.Stream); ok && !a.MayStream(&stream.Access, rights.Select) {
+		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for the stream of consumer %s", d.Name)
+	}
+	return nil
+}
+
+func errNotOwner(d *catalog.Desc) error {
+	if d.Consumer != nil {
+		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of consumer %s", d.Name)
+	}
+	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of table %s", d.Name)
 }
 
 // mayFind is sees for what a statement names. If no stream has the name, d is empty: the answer takes as long as if one
@@ -51,16 +92,17 @@ func errNoPrivilege(stream string) error {
 	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for table %s", stream)
 }
 
-// mustOwn returns an error unless the session may alter and drop a stream.
+// mustOwn returns an error unless the session may alter and drop a stream or a consumer. The owner of a stream may do so
+// with its consumers.
 func (ac *access) mustOwn(d catalog.Desc) error {
 	a, err := ac.actor()
 	switch {
-	case err != nil || a.Owns(&d.Access):
+	case err != nil || a.Owns(&d.Access) || a.Owns(ac.consumed(&d)):
 		return err
 	case !ac.mayFind(&d, true):
-		return &engine.Error{Op: "alter", Kind: engine.KindNoStream, Name: d.Name}
+		return d.Ref().Named(&engine.Error{Op: "alter", Kind: engine.KindNoStream})
 	}
-	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of table %s", d.Name)
+	return errNotOwner(&d)
 }
 
 // mayCreate returns an error unless the session may give a name to a stream. It returns the role that

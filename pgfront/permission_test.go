@@ -43,6 +43,10 @@ var needs = map[string][]need{
 		{superuser, "EXPLAIN ALTER STREAM s RECOVER FROM n1"}},
 	"AlterStream": {{owner, "ALTER STREAM s SET (lease = '5s')"}, {owner, "ALTER STREAM s SET (replicas = 1)"}, {owner, "ALTER STREAM s CANCEL"},
 		{owner, "ALTER STREAM s RENAME TO s"}, {superuser, "ALTER STREAM s RECOVER FROM n1"}},
+	"CreateConsumer":   {{"SELECT", "CREATE CONSUMER c ON s FROM 99"}}, // slt/consumer_rights.slt has the others
+	"AlterConsumer":    {{superuser, "ALTER CONSUMER c RECOVER FROM n1"}},
+	"AckConsumer":      {{elsewhere, ""}},
+	"DropConsumer":     {{elsewhere, ""}},
 	"DropStream":       {{owner, "DROP STREAM s"}},
 	"CreateStream":     {{schema, "CREATE STREAM made"}},
 	"AlterNode":        {{superuser, "ALTER NODE n1 CANCEL"}},

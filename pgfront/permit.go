@@ -7,6 +7,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -62,11 +63,14 @@ func (p *permit) check() error {
 		return nil
 	}
 	a, err := actAs(now, p.user, p.role)
-	if err == nil {
+	d, _ := snapshot.StreamByID(p.stream)
+	if err == nil && d.Consumer != nil {
+		err = mayConsume(snapshot, a, &d)
+	} else if err == nil {
 		err = mayStill(snapshot, a, p.stream, p.name, p.needs)
 	}
-	if d, _ := snapshot.StreamByID(p.stream); err == nil && !d.AllowsLease(p.lease) {
-		err = errLeaseCapped(p.name, p.lease, d.MaxLease)
+	if err == nil && !d.AllowsLease(p.lease) {
+		err = errLeaseCapped(cluster.Noun(d), p.name, p.lease, d.MaxLease)
 	}
 	if err == nil {
 		p.seen = now

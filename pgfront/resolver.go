@@ -92,7 +92,7 @@ func (r *resolver) find(name string) (catalog.Desc, bool) {
 
 func (r *resolver) findByOID(oid query.OID) (catalog.Desc, bool) {
 	desc, ok := r.now().StreamByID(replication.StreamID(oid - firstStreamOID))
-	return desc, r.session.access.mayFind(&desc, ok)
+	return desc, r.session.access.mayFind(&desc, ok && desc.Consumer == nil)
 }
 
 // caughtUp reports whether this node knows what the names mean.

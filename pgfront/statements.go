@@ -13,6 +13,7 @@ func newStatementTable() statementTable {
 		planned(planRestore, perObject, ddl).when(isRestore),
 		planned(planCopy, perObject, writes).when(isCopyFrom),
 		planned(planClaim, perObject, audited),
+		returning(readerFields, renewStream, perObject, none).when(renewsConsumer),
 		returning(claimFields, renewStream, perObject, none),
 		task(releaseStream, perObject, audited),
 
@@ -30,6 +31,14 @@ func newStatementTable() statementTable {
 		command(admin.AlterStream, perObject, ddl).explain(admin.ExplainAlterStream),
 		command(admin.DropStream, perObject, ddl),
 		planned(planTrim, perObject, ddl),
+
+		// Consumers. CLAIM, RENEW and RELEASE have the rows of a stream's.
+		planned(planAck, perObject, writes|notInBlock),
+		planned(planCreateConsumer, perObject, ddl),
+		planned(planRestart, perObject, ddl).when(isRestart),
+		command(admin.AlterConsumer, superuser, ddl).when(admin.IsConsumerRecovery),
+		command(admin.AlterConsumer, perObject, ddl),
+		command(admin.DropConsumer, perObject, ddl),
 
 		// Nodes and clusters. own adds a statement to the grammar.
 		own("ALTER NODE", command(admin.AlterNode, superuser, ddl).explain(admin.ExplainAlterNode)),

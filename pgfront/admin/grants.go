@@ -147,11 +147,11 @@ func DropOwned(ctx context.Context, s Session, stmt *sql.DropOwned) error {
 		streams, err = e.DropOwned(roleNames(e, stmt.Roles))
 		return err
 	})
-	for _, stream := range streams {
+	for _, stream := range slices.Backward(streams) { // the consumers first
 		if err != nil {
 			break
 		}
-		err = warnUnheard(s, s.Cluster().Catalog.DropExactly(ctx, stream))
+		err = warnUnheard(s, s.Cluster().Catalog.DropExactly(ctx, stream, stmt.Cascade))
 	}
 	return err
 }

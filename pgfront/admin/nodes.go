@@ -158,7 +158,7 @@ func noticeLeaving(s Session, node string) {
 func staying(leaving []catalog.Desc) (names []string) {
 	for _, d := range leaving {
 		if d.Config.Old == nil {
-			names = append(names, d.Name)
+			names = append(names, d.Label())
 		}
 	}
 	return names
@@ -195,7 +195,7 @@ func needing(
 	var names []string
 	for i, d := range held {
 		if needs[i] {
-			names = append(names, d.Name)
+			names = append(names, d.Label())
 		}
 	}
 	return names, nil

@@ -34,10 +34,10 @@ func IsRecovery(stmt *sql.AlterStream) bool {
 }
 
 // recoverStream lets a stream go on with the replicas of the named nodes, and the copies of former members.
-func recoverStream(ctx context.Context, s Session, name string, nodes []string) error {
-	d, ok, err := s.Cluster().Catalog.Fresh(ctx, name)
+func recoverStream(ctx context.Context, s Session, name catalog.Ref, nodes []string) error {
+	d, ok, err := s.Cluster().Catalog.FindFresh(ctx, name)
 	if err == nil && !ok {
-		err = engine.Named(&engine.Error{Op: "alter", Kind: engine.KindNoStream}, name)
+		err = name.Named(&engine.Error{Op: "alter", Kind: engine.KindNoStream})
 	}
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func recoverStream(ctx context.Context, s Session, name string, nodes []string) 
 	}
 	s.Notice("WARNING", &pgerror.Error{
 		Code:    pgerrcode.Warning,
-		Message: fmt.Sprintf("stream \"%s\" goes on without its replicas on %s", name, strings.Join(r.lost, ", ")),
+		Message: fmt.Sprintf("%s \"%s\" goes on without its replicas on %s", cluster.Noun(d), d.Name, strings.Join(r.lost, ", ")),
 		Detail: "Entries that only they had are lost. Keep these nodes off until the node of the last writer is " +
 			"stopped or shows the new members: together they could still acknowledge appends.",
 		Hint: hintChanges,
@@ -59,14 +59,14 @@ func recoverStream(ctx context.Context, s Session, name string, nodes []string) 
 	if r.void != nil {
 		s.Notice("WARNING", &pgerror.Error{
 			Code:    pgerrcode.Warning,
-			Message: fmt.Sprintf("void copies of stream \"%s\" have more entries than its survivors", name),
+			Message: fmt.Sprintf("void copies of %s \"%s\" have more entries than its survivors", cluster.Noun(d), d.Name),
 			Detail:  fmt.Sprintf("An earlier recovery has set them aside on %s. They stay there.", strings.Join(r.void, ", ")),
 			Hint:    "To read them, connect to such a node, and SET read_consistency = 'set_aside'.",
 		})
 	}
 	s.Notice("NOTICE", &pgerror.Error{
 		Code:    pgerrcode.SuccessfulCompletion,
-		Message: fmt.Sprintf("claims of stream \"%s\" wait for %v", name, r.claimsWait(d)),
+		Message: fmt.Sprintf("claims of %s \"%s\" wait for %v", cluster.Noun(d), d.Name, r.claimsWait(d)),
 		Detail:  "A writer may still rely on a lease that the lost replicas granted. Reads do not wait for it.",
 	})
 	return nil
@@ -105,7 +105,7 @@ func planRecovery(ctx context.Context, v *cluster.View, d catalog.Desc, nodes []
 	if d.Config.Majority(left.Answers) {
 		return r, &pgerror.Error{
 			Code:    pgerrcode.ObjectNotInPrerequisiteState,
-			Message: fmt.Sprintf("stream \"%s\" has a majority of its replicas", d.Name),
+			Message: fmt.Sprintf("%s \"%s\" has a majority of its replicas", cluster.Noun(d), d.Name),
 			Hint:    "To replace a replica, use ALTER STREAM … SET (members = …).",
 		}
 	}
@@ -142,7 +142,7 @@ func planRecovery(ctx context.Context, v *cluster.View, d catalog.Desc, nodes []
 	if d.Gathering.Stale() { // its members may be others by now, and any remaining node may have its newest entries
 		return r, &pgerror.Error{
 			Code:    pgerrcode.ObjectNotInPrerequisiteState,
-			Message: fmt.Sprintf("stream \"%s\" is being recovered already", d.Name),
+			Message: fmt.Sprintf("%s \"%s\" is being recovered already", cluster.Noun(d), d.Name),
 			Detail:  v.Catalog.GatheringDetail(snapshot, d),
 			Hint:    catalog.HintGathering,
 		}

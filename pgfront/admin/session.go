@@ -27,12 +27,12 @@ type Session interface {
 	StreamName(sql.Statement, sql.Name) (string, error)
 	// FindStream looks a stream up in a fresh catalog. The role must see it, and have the privileges, if any.
 	FindStream(ctx context.Context, stmt sql.Statement, name sql.Name, needs rights.Privileges) (catalog.Desc, error)
-	// MustOwn returns an error unless the role may alter and drop a stream.
+	// MustOwn returns an error unless the role may alter and drop a stream or a consumer.
 	MustOwn(catalog.Desc) error
 	// MayCreate returns the owner of a new stream, or an error if the role may not create one.
 	MayCreate() (owner rights.OID, err error)
 	// WillDrop keeps the client from being told that it has lost its claim of a stream that it drops itself.
-	WillDrop(stream string)
+	WillDrop(catalog.Ref)
 
 	// Codec reads values as the session's settings say.
 	Codec() *query.Codec

@@ -44,7 +44,7 @@ func ReadCreateOption(req *catalog.CreateRequest, stmt sql.Statement, opt sql.Op
 	case "retention_bytes":
 		req.Retention.Bytes, err = bytesOption(stmt, opt)
 	case "metrics":
-		req.Metrics, err = metricsOption(stmt, opt)
+		req.Metrics, err = flagOption(stmt, opt)
 	default:
 		return sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of a stream", opt.Name))
 	}
@@ -93,7 +93,7 @@ func readSetOption(req *catalog.AlterRequest, stmt sql.Statement, opt sql.Option
 		req.Retention.Bytes, err = bytesOption(stmt, opt)
 	case "metrics":
 		var on bool
-		on, err = metricsOption(stmt, opt)
+		on, err = flagOption(stmt, opt)
 		req.Metrics = catalog.SwitchTo(on)
 	case "members":
 		if placement(req).Members, err = memberNames(opt.Value); err != nil {
@@ -139,8 +139,8 @@ func resetOption(req *catalog.AlterRequest, stmt sql.Statement, opt sql.Option) 
 	return nil
 }
 
-// metricsOption reads a boolean. The name alone means true, as for a table's options in PostgreSQL.
-func metricsOption(stmt sql.Statement, opt sql.Option) (bool, error) {
+// flagOption reads a boolean. The name alone means true, as for a table's options in PostgreSQL.
+func flagOption(stmt sql.Statement, opt sql.Option) (bool, error) {
 	on, ok := settings.ParseBool(cmp.Or(opt.Value, "true"))
 	if !ok {
 		return false, sql.InvalidValue(stmt, opt, "It is true or false.")

@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -53,7 +54,7 @@ func WarnFewMembers(s Session, d catalog.Desc) {
 	}
 	s.Notice("WARNING", &pgerror.Error{
 		Code:    pgerrcode.Warning,
-		Message: fmt.Sprintf("stream \"%s\" has only %d of its %d replicas", d.Name, members, factor),
+		Message: fmt.Sprintf("%s \"%s\" has only %d of its %d replicas", cluster.Noun(d), d.Name, members, factor),
 		Detail:  "Too few of the nodes that may hold it are available. Until they are, its entries have fewer copies.",
 		Hint:    "Start the absent nodes, or add others. The stream then gets its missing replicas automatically.",
 	})
@@ -81,8 +82,9 @@ func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
 	if err != nil {
 		return err
 	}
-	s.WillDrop(name)
-	dropped, err := s.Cluster().Catalog.DropGuarded(ctx, name, stmt.IfExists, s.MustOwn)
+	req := catalog.DropRequest{Ref: catalog.Ref{Name: name}, IfExists: stmt.IfExists, Cascade: stmt.Cascade, Guard: s.MustOwn}
+	s.WillDrop(req.Ref)
+	dropped, err := s.Cluster().Catalog.Drop(ctx, req)
 	if err = warnUnheard(s, err); err != nil {
 		return err
 	}
@@ -105,6 +107,11 @@ func warnUnheard(s Session, err error) error {
 	if unheard.Node != "" {
 		who = fmt.Sprintf("node \"%s\" cannot be reached", unheard.Node)
 	}
+	if unheard.Consumer {
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the reader of consumer \"%s\" may not know of the change yet",
+			quote.Line(unheard.Stream)).WithDetail("The change is made, but %s. Its ACKs may still be answered.", who))
+		return nil
+	}
 	s.Notice("WARNING", &pgerror.Error{
 		Code:    pgerrcode.Warning,
 		Message: fmt.Sprintf("the writer of stream \"%s\" may not know of the change yet", quote.Line(unheard.Stream)),
@@ -123,7 +130,7 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 	case sql.CancelMove:
 		_, err = s.Cluster().Catalog.CancelMove(ctx, name, s.MustOwn)
 	case sql.RecoverStream:
-		err = recoverStream(ctx, s, name, action.Nodes)
+		err = recoverStream(ctx, s, catalog.Ref{Name: name}, action.Nodes)
 	case sql.SetOwner:
 		err = setOwner(ctx, s, name, action.To)
 	case sql.AddColumns:
@@ -185,11 +192,11 @@ func mayRename(s Session, d catalog.Desc) error {
 // noticeMove says what a statement about the members of a stream has begun.
 func noticeMove(s Session, d catalog.Desc, to catalog.Placement) {
 	if to.Replicas > 0 || to.Members != nil {
-		noticeEven(s, "stream", len(d.Config.Members))
+		noticeEven(s, cluster.Noun(d), len(d.Config.Members))
 	}
 	if d.Config.Old != nil {
 		s.Notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion,
-			Message: fmt.Sprintf("the members of stream \"%s\" change in the background", d.Name), Hint: hintChanges})
+			Message: fmt.Sprintf("the members of %s \"%s\" change in the background", cluster.Noun(d), d.Name), Hint: hintChanges})
 	}
 }
 

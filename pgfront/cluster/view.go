@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/metrics"
@@ -26,6 +27,11 @@ type View struct {
 	Database string // the cluster's name to clients
 	// Alive reports whether a node is this one or connected to it.
 	Alive func(replication.NodeID) bool
+}
+
+// Consumers returns this node's access to consumers.
+func (v *View) Consumers() consumer.Service {
+	return consumer.Service{Catalog: v.Catalog, Engine: v.Engine}
 }
 
 // NodeName returns the name of a node, or its id if the catalog does not have it.
@@ -61,4 +67,12 @@ func InParallel(ctx context.Context, n int, do func(int)) error {
 	}
 	running.Wait()
 	return ctx.Err()
+}
+
+// Noun says what d is, for a message: "stream" or "consumer".
+func Noun(d catalog.Desc) string {
+	if d.Consumer != nil {
+		return "consumer"
+	}
+	return "stream"
 }

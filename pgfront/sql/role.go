@@ -103,7 +103,8 @@ type (
 	// DropOwned is DROP OWNED.
 	DropOwned struct {
 		Source
-		Roles []Role
+		Roles   []Role
+		Cascade bool
 	}
 )
 
@@ -162,7 +163,8 @@ func (p piece) roles(src Source, node *pg_query.Node) (Statement, *pgerror.Error
 	case *pg_query.Node_ReassignOwnedStmt:
 		return &ReassignOwned{Source: src, Roles: roleList(n.ReassignOwnedStmt.GetRoles()), To: role(n.ReassignOwnedStmt.GetNewrole())}, nil
 	case *pg_query.Node_DropOwnedStmt:
-		return &DropOwned{Source: src, Roles: roleList(n.DropOwnedStmt.GetRoles())}, nil
+		return &DropOwned{Source: src, Roles: roleList(n.DropOwnedStmt.GetRoles()),
+			Cascade: n.DropOwnedStmt.GetBehavior() == pg_query.DropBehavior_DROP_CASCADE}, nil
 	case *pg_query.Node_AlterOwnerStmt:
 		on := grantTargets[n.AlterOwnerStmt.GetObjectType()]
 		if on == GrantSchemas || on == GrantDatabases {

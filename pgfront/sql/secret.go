@@ -43,7 +43,7 @@ func hidePassword(query string, err *pgerror.Error) *pgerror.Error {
 }
 
 // givesToken matches a CLAIM, whether it is correct or not, up to the name of the option token.
-var givesToken = regexp.MustCompile(`(?is)\bclaim\b.*?\bstream\b.*?[\s(,"/]token\b`)
+var givesToken = regexp.MustCompile(`(?is)\bclaim\b.*?\b(stream|consumer)\b.*?[\s(,"/]token\b`)
 
 // hideToken takes what may be the token of a claim out of an error about a query.
 func hideToken(query string, err *pgerror.Error) *pgerror.Error {
@@ -87,7 +87,7 @@ func (p piece) withoutToken() string {
 
 // mayNameToken reports whether t is the name of the option token, or a wrong name that may be meant for it.
 func (p piece) mayNameToken(t token) bool {
-	return !slices.Contains([]string{"lease", "writer", "renew", "attempt"}, lower(unquote(p.text(t))))
+	return !slices.Contains([]string{"lease", "writer", "reader", "renew", "attempt"}, lower(unquote(p.text(t))))
 }
 
 // isPlain reports whether the token at i tells nothing of a value: it is a parameter, a cast, or a bracket.

@@ -83,11 +83,12 @@ type CreateStream struct {
 	Options     []Option
 }
 
-// DropStream is DROP STREAM [IF EXISTS] s.
+// DropStream is DROP STREAM [IF EXISTS] s [CASCADE | RESTRICT].
 type DropStream struct {
 	Source
 	Stream   Name
 	IfExists bool
+	Cascade  bool
 }
 
 // AlterStream is ALTER STREAM [IF EXISTS] s followed by one action.
@@ -99,7 +100,7 @@ type AlterStream struct {
 	table    bool // it said ALTER TABLE
 }
 
-// ClaimStream is CLAIM STREAM s [WAIT | NOWAIT | FORCE] [WITH (…)].
+// ClaimStream is CLAIM STREAM s [WAIT | NOWAIT | FORCE] [WITH (…)], or CLAIM CONSUMER: see OfConsumer.
 type ClaimStream struct {
 	Source
 	Stream  Name

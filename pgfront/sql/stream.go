@@ -14,12 +14,15 @@ var streamVerbs = []Syntax{
 	NewSyntax[TailStream]("TAIL STREAM"),
 }
 
-func (s *RenewStream) Parse(p *Parser)   { s.Stream = p.Name() }
-func (s *ReleaseStream) Parse(p *Parser) { s.Stream = p.Name() }
+func (s *RenewStream) Parse(p *Parser)   { s.Stream = p.claimedName(s) }
+func (s *ReleaseStream) Parse(p *Parser) { s.Stream = p.claimedName(s) }
 
 func (s *DropStream) Parse(p *Parser) {
 	s.IfExists = p.Maybe("if", "exists")
 	s.Stream = p.Name()
+	if s.Cascade = p.Maybe("cascade"); !s.Cascade {
+		p.Maybe("restrict")
+	}
 }
 
 func (s *CreateStream) Parse(p *Parser) {
@@ -67,19 +70,9 @@ func (RenameColumn) alterAction()  {}
 func (s *AlterStream) Parse(p *Parser) {
 	s.IfExists = p.Maybe("if", "exists")
 	s.Stream = p.Name()
+	s.Action = p.alterAction()
 	switch next := p.peek(); {
-	case p.Maybe("cancel"):
-		s.Action = CancelMove{}
-	case p.Maybe("recover", "from"):
-		s.Action = RecoverStream{Nodes: p.nodes()}
-	case p.Maybe("set"):
-		s.Action = SetOptions{Options: p.Options()}
-	case p.Maybe("reset"):
-		s.Action = ResetOptions{Options: p.OptionNames()}
-	case p.Maybe("rename", "to"):
-		s.Action = RenameStream{To: p.Identifier()}
-	case p.Maybe("owner", "to"):
-		s.Action = SetOwner{To: p.role()}
+	case s.Action != nil:
 	case p.isWord(next, "add"):
 		s.Action = AddColumns{Columns: p.addedColumns()}
 	case p.Maybe("rename", "column"), p.Maybe("rename"):
@@ -94,6 +87,25 @@ func (s *AlterStream) Parse(p *Parser) {
 	}
 }
 
+// alterAction reads an action that streams and consumers have in common; nil if none follows.
+func (p *Parser) alterAction() AlterAction {
+	switch {
+	case p.Maybe("cancel"):
+		return CancelMove{}
+	case p.Maybe("recover", "from"):
+		return RecoverStream{Nodes: p.nodes()}
+	case p.Maybe("set"):
+		return SetOptions{Options: p.Options()}
+	case p.Maybe("reset"):
+		return ResetOptions{Options: p.OptionNames()}
+	case p.Maybe("rename", "to"):
+		return RenameStream{To: p.Identifier()}
+	case p.Maybe("owner", "to"):
+		return SetOwner{To: p.role()}
+	}
+	return nil
+}
+
 // role is the name of a role, or a word that stands for one.
 func (p *Parser) role() Role {
 	switch {
@@ -106,7 +118,7 @@ func (p *Parser) role() Role {
 }
 
 func (s *ClaimStream) Parse(p *Parser) {
-	s.Stream = p.Name()
+	s.Stream = p.claimedName(s)
 	switch {
 	case p.Maybe("nowait"):
 		s.Mode = ClaimNoWait

@@ -39,7 +39,7 @@ func (p piece) syntax() (found *Syntax) {
 	if verb == "release" && len(p.tokens) == 2 { // of a savepoint, whatever its name
 		return nil
 	}
-	for _, grammar := range [...][]Syntax{streamVerbs, p.grammar} {
+	for _, grammar := range [...][]Syntax{streamVerbs, consumerVerbs, p.grammar} {
 		for i := range grammar {
 			s := &grammar[i]
 			if s.words[0] == verb && p.beginsWith(s.words) && (found == nil || len(s.words) > len(found.words)) {
@@ -59,7 +59,8 @@ func (p piece) beginsWith(words []string) bool {
 // parser would only say that it knows none such.
 func (p piece) hasOwnVerb() bool {
 	verb := p.tokens[0]
-	return p.isWord(verb, "claim") || p.isWord(verb, "renew") || p.isWord(verb, "trim") || p.isWord(verb, "tail")
+	return p.isWord(verb, "claim") || p.isWord(verb, "renew") || p.isWord(verb, "trim") || p.isWord(verb, "tail") ||
+		p.isWord(verb, "ack")
 }
 
 // parseOwn reads a statement of WALLE's own grammar.

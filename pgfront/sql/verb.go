@@ -294,7 +294,7 @@ func (p *Parser) Number() string {
 func (p *Parser) Value() Value { return p.valueOf(p.Expression()) }
 
 // Expression is an expression of SQL, up to the end of the statement, or up to
-// a WHERE or comma outside of brackets, neither of which can be in one.
+// a WHERE, a comma or WITH (…) outside of brackets, none of which can be in one.
 func (p *Parser) Expression() *pg_query.Node {
 	first := p.next
 	for depth := 0; p.next < len(p.tokens); p.next++ {
@@ -305,7 +305,8 @@ func (p *Parser) Expression() *pg_query.Node {
 		case p.is(t, ')'), p.is(t, ']'):
 			depth--
 		}
-		if depth < 0 || depth == 0 && (p.is(t, ',') || p.isWord(t, "where")) {
+		options := p.isWord(t, "with") && p.at(p.next+1, '(')
+		if depth < 0 || depth == 0 && (p.is(t, ',') || p.isWord(t, "where") || options) {
 			break
 		}
 	}

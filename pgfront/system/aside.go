@@ -58,6 +58,6 @@ func asideRow(d catalog.Desc, node string, c engine.Copy) []query.Value {
 	log := standing(engine.ReplicaStatus{Hosted: c.Damage == "", Status: c.Status(), Damage: c.Damage}, 0)
 	const missing, lag = 4, 5
 	log[missing], log[lag] = datum.Null, datum.Null
-	return slices.Concat([]query.Value{datum.String(d.Name), datum.String(node), datum.Bool(true)},
+	return slices.Concat([]query.Value{datum.String(d.Label()), datum.String(node), datum.Bool(true)},
 		log, verified(engine.Scrubbed{}), []query.Value{datum.String(state), number(c.Bytes)})
 }

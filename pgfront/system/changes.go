@@ -78,7 +78,7 @@ func (w *schema) changeRow(ctx context.Context, snapshot *catalog.Snapshot, d ca
 	case detail == "" && c.LackEntries(d.Config.Old):
 		detail = "None of the old members has all entries. If the missing ones are lost, use TRIM STREAM beyond them."
 	}
-	return []query.Value{datum.String(d.Name), old, members, datum.String(state), number(missing), datum.String(detail), number(snapshot.Factor(d)), number(c.Count(snapshot, d))}
+	return []query.Value{datum.String(d.Label()), old, members, datum.String(state), number(missing), datum.String(detail), number(snapshot.Factor(d)), number(c.Count(snapshot, d))}
 }
 
 // handoverRow shows a stream that has its new members, which may not be complete yet, or that is being recovered. Its
@@ -86,7 +86,7 @@ func (w *schema) changeRow(ctx context.Context, snapshot *catalog.Snapshot, d ca
 func (w *schema) handoverRow(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc) []query.Value {
 	old := datum.TextArray(cluster.NodeNames(snapshot, slices.Concat(d.Config.Nodes(), snapshot.Sources(d).Former)))
 	if d.Gathers() {
-		return []query.Value{datum.String(d.Name), old, datum.Null, datum.String("recovering"), number(0), datum.String(w.cluster.Catalog.GatheringDetail(snapshot, d)),
+		return []query.Value{datum.String(d.Label()), old, datum.Null, datum.String("recovering"), number(0), datum.String(w.cluster.Catalog.GatheringDetail(snapshot, d)),
 			number(snapshot.Factor(d)), datum.Null}
 	}
 	c := w.cluster.CopiesOf(ctx, d, cluster.AnyNode)
@@ -99,6 +99,6 @@ func (w *schema) handoverRow(ctx context.Context, snapshot *catalog.Snapshot, d 
 	if detail == "" && len(snapshot.Sources(d).Former) == 0 && c.LackEntries(d.Config.Members) {
 		detail = "None of the members has all entries. If the missing ones are lost, use TRIM STREAM beyond them."
 	}
-	return []query.Value{datum.String(d.Name), old, datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members)), datum.String("copying"), number(missing), datum.String(detail),
+	return []query.Value{datum.String(d.Label()), old, datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members)), datum.String("copying"), number(missing), datum.String(detail),
 		number(snapshot.Factor(d)), number(c.Count(snapshot, d))}
 }

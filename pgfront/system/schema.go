@@ -66,6 +66,7 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		relation.TableFunc(rolesDesc, w.listRoles),
 		relation.TableFunc(healthDesc, w.listHealth),
 		relation.TableFunc(metricsDesc, w.listMetrics),
+		consumerTable{w},
 	}
 }
 

@@ -1,0 +1,200 @@
+package admin
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
+)
+
+// logOptions are the options of a stream that a consumer has too.
+var logOptions = []string{"lease", "max_lease", "replicas", "members", "regions", "metrics"}
+
+// CreateConsumer runs CREATE CONSUMER. from is the value of its FROM.
+func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, from replication.EntryID) error {
+	stream, err := s.FindStream(ctx, stmt, stmt.Stream, rights.Select)
+	if err != nil {
+		return err
+	}
+	req := consumer.CreateRequest{Stream: stream, From: from}
+	req.Name, req.IfNotExists, req.Owner = stmt.Consumer, stmt.IfNotExists, s.Role()
+	for _, opt := range stmt.Options {
+		err = cmp.Or(err, readConsumerOption(&req, stmt, opt))
+	}
+	if err = cmp.Or(err, CheckLease(req.Lease, req.MaxLease)); err == nil && req.Hold {
+		err = mayHold(s, stream)
+	}
+	if err != nil {
+		return err
+	}
+	d, created, err := s.Cluster().Consumers().Create(ctx, req)
+	switch {
+	case err != nil:
+	case created:
+		WarnFewMembers(s, d)
+	default:
+		s.Notice("NOTICE", pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, skipping", req.Name))
+	}
+	return err
+}
+
+func readConsumerOption(req *consumer.CreateRequest, stmt sql.Statement, opt sql.Option) (err error) {
+	switch {
+	case opt.Name == "hold":
+		req.Hold, err = flagOption(stmt, opt)
+	case opt.Name == "allow_lost":
+		req.AllowLost, err = flagOption(stmt, opt)
+	case slices.Contains(logOptions, opt.Name):
+		err = ReadCreateOption(&req.CreateRequest, stmt, opt)
+	default:
+		err = errConsumerOption(stmt, opt)
+	}
+	return err
+}
+
+func errConsumerOption(stmt sql.Statement, opt sql.Option) error {
+	return sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of a consumer", opt.Name))
+}
+
+// mayHold returns an error unless the session owns a stream. Otherwise any reader could fill the disks.
+func mayHold(s Session, stream catalog.Desc) error {
+	if s.MustOwn(stream) == nil {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of the stream to hold its entries").
+		WithHint("The stream's owner can use ALTER CONSUMER … SET (hold = true).")
+}
+
+// DropConsumer runs DROP CONSUMER.
+func DropConsumer(ctx context.Context, s Session, stmt *sql.DropConsumer) error {
+	s.WillDrop(catalog.Ref{Name: stmt.Consumer, Consumer: true})
+	err := s.Cluster().Catalog.DropConsumer(ctx, stmt.Consumer, s.MustOwn)
+	return skipMissing(s, stmt.Consumer, stmt.IfExists, warnUnheard(s, err))
+}
+
+// skipMissing turns the error that a consumer does not exist into a notice, if the statement says IF EXISTS.
+func skipMissing(s Session, name string, ifExists bool, err error) error {
+	if !ifExists || engine.KindOf(err) != engine.KindNoStream {
+		return err
+	}
+	s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "consumer \"%s\" does not exist, skipping", name))
+	return nil
+}
+
+// IsConsumerRecovery reports whether a statement is ALTER CONSUMER … RECOVER.
+func IsConsumerRecovery(stmt *sql.AlterConsumer) bool {
+	_, is := stmt.Action.(sql.RecoverStream)
+	return is
+}
+
+// AlterConsumer runs ALTER CONSUMER, except for RESTART.
+func AlterConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) (err error) {
+	name := catalog.Ref{Name: stmt.Consumer, Consumer: true}
+	switch action := stmt.Action.(type) {
+	case sql.CancelMove:
+		_, err = s.Cluster().Catalog.CancelMoveOf(ctx, name, s.MustOwn)
+	case sql.RecoverStream:
+		err = recoverStream(ctx, s, name, action.Nodes)
+	case sql.SetOwner:
+		var d catalog.Desc
+		if d, err = ownConsumer(ctx, s, name); err == nil {
+			err = changeRights(ctx, s, true, func(e *rights.Edit) error {
+				return e.SetConsumerOwner(d.ForRights(), roleName(e, action.To))
+			})
+		}
+	default:
+		err = changeConsumer(ctx, s, stmt)
+	}
+	return skipMissing(s, stmt.Consumer, stmt.IfExists, err)
+}
+
+// RestartConsumer runs ALTER CONSUMER … RESTART, and returns the consumer; zero if it was skipped.
+func RestartConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer, from replication.EntryID) (catalog.Desc, error) {
+	d, err := ownConsumer(ctx, s, catalog.Ref{Name: stmt.Consumer, Consumer: true})
+	if err == nil {
+		d, err = s.Cluster().Consumers().Restart(ctx, d, from)
+	}
+	return d, skipMissing(s, stmt.Consumer, stmt.IfExists, warnUnheard(s, err))
+}
+
+// ownConsumer looks up a consumer that the session may alter, in a fresh catalog.
+func ownConsumer(ctx context.Context, s Session, name catalog.Ref) (catalog.Desc, error) {
+	d, ok, err := s.Cluster().Catalog.FindFresh(ctx, name)
+	if err == nil && !ok {
+		err = name.Named(&engine.Error{Op: "alter", Kind: engine.KindNoStream})
+	}
+	if err == nil {
+		err = s.MustOwn(d)
+	}
+	if err != nil {
+		return catalog.Desc{}, err
+	}
+	return d, nil
+}
+
+// changeConsumer carries out ALTER CONSUMER with SET, RESET or RENAME.
+func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) error {
+	a, err := readConsumerAlteration(stmt)
+	if err != nil {
+		return err
+	}
+	_, sets := stmt.Action.(sql.SetOptions)
+	a.Guard = func(d catalog.Desc) error {
+		err := s.MustOwn(d)
+		if err == nil && sets && a.Lease != nil {
+			err = CheckLease(*a.Lease, cmp.Or(a.MaxLease, d.MaxLease))
+		}
+		if err == nil && a.Hold != nil && *a.Hold {
+			stream, _ := s.Cluster().Catalog.Snapshot().StreamByID(d.Consumer.Stream)
+			err = mayHold(s, stream)
+		}
+		return err
+	}
+	d, err := s.Cluster().Catalog.AlterStream(ctx, a)
+	if err == nil && a.Place != nil {
+		noticeMove(s, d, *a.Place)
+	}
+	return warnUnheard(s, err)
+}
+
+func readConsumerAlteration(stmt *sql.AlterConsumer) (catalog.AlterRequest, error) {
+	a := catalog.AlterRequest{Name: stmt.Consumer, Consumer: true}
+	var options []sql.Option
+	read, resets := readSetOption, false
+	switch action := stmt.Action.(type) {
+	case sql.RenameStream:
+		a.Rename = action.To
+	case sql.SetOptions:
+		options = action.Options
+	case sql.ResetOptions:
+		options, read, resets = action.Options, resetOption, true
+	}
+	for _, opt := range options {
+		var err error
+		switch {
+		case opt.Name == "hold" && resets:
+			a.Hold = new(false)
+		case opt.Name == "hold":
+			a.Hold = new(bool)
+			*a.Hold, err = flagOption(stmt, opt)
+		case slices.Contains(logOptions, opt.Name):
+			err = read(&a, stmt, opt)
+		default:
+			err = errConsumerOption(stmt, opt)
+		}
+		if err != nil {
+			return a, err
+		}
+	}
+	return a, nil
+}

@@ -1,0 +1,115 @@
+package sql
+
+import "strings"
+
+// consumerVerbs are part of every grammar. A consumer is claimed, renewed and released with the statements of a stream.
+var consumerVerbs = []Syntax{
+	NewSyntax[CreateConsumer]("CREATE CONSUMER"),
+	NewSyntax[AlterConsumer]("ALTER CONSUMER"),
+	NewSyntax[DropConsumer]("DROP CONSUMER"),
+	NewSyntax[AckConsumer]("ACK CONSUMER"),
+	NewSyntax[ClaimStream]("CLAIM CONSUMER"),
+	NewSyntax[RenewStream]("RENEW CONSUMER"),
+	NewSyntax[ReleaseStream]("RELEASE CONSUMER"),
+}
+
+// OfConsumer reports whether a statement names a consumer, and not a stream.
+func OfConsumer(stmt Statement) bool { return strings.HasSuffix(stmt.Tag(), " CONSUMER") }
+
+// claimedName reads what CLAIM, RENEW or RELEASE names. Consumers are in no schema.
+func (p *Parser) claimedName(stmt Statement) Name {
+	if OfConsumer(stmt) {
+		return Name{Location: p.peek().start - p.base, Name: p.Identifier()}
+	}
+	return p.Name()
+}
+
+// CreateConsumer is CREATE CONSUMER [IF NOT EXISTS] c ON s [FROM …] [WITH (…)].
+type CreateConsumer struct {
+	Source
+	Consumer    string
+	IfNotExists bool
+	Stream      Name
+	From        Start
+	Options     []Option
+}
+
+// Start is FROM n or FROM END. The zero value stands for the first entry that is kept.
+type Start struct {
+	Entry *Value
+	End   bool
+}
+
+// AlterConsumer is ALTER CONSUMER [IF EXISTS] c followed by RestartConsumer, or by an action of ALTER STREAM that is not
+// about columns.
+type AlterConsumer struct {
+	Source
+	Consumer string
+	IfExists bool
+	Action   AlterAction
+}
+
+// RestartConsumer is RESTART [FROM …].
+type RestartConsumer struct{ From Start }
+
+func (RestartConsumer) alterAction() {}
+
+// DropConsumer is DROP CONSUMER [IF EXISTS] c.
+type DropConsumer struct {
+	Source
+	Consumer string
+	IfExists bool
+}
+
+// AckConsumer is ACK CONSUMER c TO n.
+type AckConsumer struct {
+	Source
+	Consumer string
+	To       Value
+}
+
+func (s *CreateConsumer) Parse(p *Parser) {
+	s.IfNotExists = p.Maybe("if", "not", "exists")
+	s.Consumer = p.Identifier()
+	p.Expect("on")
+	s.Stream, s.From = p.Name(), p.start()
+	if p.Maybe("with") {
+		s.Options = p.Options()
+	}
+}
+
+func (s *AlterConsumer) Parse(p *Parser) {
+	s.IfExists = p.Maybe("if", "exists")
+	s.Consumer = p.Identifier()
+	if p.Maybe("restart") {
+		s.Action = RestartConsumer{From: p.start()}
+	} else if s.Action = p.alterAction(); s.Action == nil {
+		p.Unexpected()
+	}
+}
+
+func (s *DropConsumer) Parse(p *Parser) {
+	s.IfExists = p.Maybe("if", "exists")
+	s.Consumer = p.Identifier()
+}
+
+func (s *AckConsumer) Parse(p *Parser) {
+	s.Consumer = p.Identifier()
+	p.Expect("to")
+	s.To = p.Value()
+}
+
+func (p *Parser) start() Start {
+	switch {
+	case p.Maybe("from", "end"):
+		return Start{End: true}
+	case p.Maybe("from"):
+		return Start{Entry: new(p.Value())}
+	}
+	return Start{}
+}
+
+func (s *CreateConsumer) Object() string { return s.Consumer }
+func (s *AlterConsumer) Object() string  { return s.Consumer }
+func (s *DropConsumer) Object() string   { return s.Consumer }
+func (s *AckConsumer) Object() string    { return s.Consumer }

@@ -1,0 +1,160 @@
+package system
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/replication"
+)
+
+var consumersDesc = relation.SystemDesc("consumers", firstOID+30,
+	text("name"), text("stream"), bigint("entry_id"), bigint("lag"), text("reader"), text("state"),
+	column("hold", datum.BoolOID), text("owner"), column("acked_at", datum.TimestamptzOID), bigint("term"),
+	text("reader_node"), text("plugin"), bigint("stream_id"), bigint("lease_ms"), column("members", datum.TextArrayOID),
+	column("created_at", datum.TimestamptzOID), bigint("copies"), bigint("max_lease_ms"))
+
+// Columns of walle.consumers. For all but the first two, other nodes are asked.
+const (
+	consumerName, consumerStream                              = 0, 1
+	consumerEntry, consumerLag, consumerReader, consumerState = 2, 3, 4, 5
+	consumerAckedAt, consumerTerm, consumerNode               = 8, 9, 10
+	consumerCopies                                            = 16
+)
+
+// consumerTable is walle.consumers. A query for some names, or for some streams, asks about no other consumers.
+type consumerTable struct{ *schema }
+
+func (consumerTable) Desc() *relation.Desc { return consumersDesc }
+
+// HasIndex is relation.Indexed's.
+func (consumerTable) HasIndex(column int) bool {
+	return column == consumerName || column == consumerStream
+}
+
+func (t consumerTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
+	return relation.TableFunc(consumersDesc, func(ctx context.Context) ([][]query.Value, error) {
+		snapshot, err := t.session.KnownCatalog(ctx)
+		if err != nil {
+			return nil, err
+		}
+		list := visible(t.session, consumersFor(snapshot, spec.Keys))
+		return t.listConsumers(ctx, listing{snapshot: snapshot, streams: list, columns: spec.Columns})
+	}).Scan(ctx, spec)
+}
+
+// consumersFor lists the consumers that may have some keys, in the order of their names.
+func consumersFor(snapshot *catalog.Snapshot, keys []relation.IndexKey) (list []catalog.Desc) {
+	if len(keys) == 0 {
+		return slices.Collect(snapshot.Consumers())
+	}
+	key := slices.MinFunc(keys, func(a, b relation.IndexKey) int { return a.Column - b.Column })
+	for _, name := range key.Values {
+		if d, ok := snapshot.Find(catalog.Ref{Name: name.Str(), Consumer: key.Column == consumerName}); ok && d.Consumer != nil {
+			list = append(list, d)
+		} else if ok {
+			list = slices.AppendSeq(list, snapshot.ConsumersOf(d.ID))
+		}
+	}
+	slices.SortFunc(list, func(a, b catalog.Desc) int { return strings.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(list, func(a, b catalog.Desc) bool { return a.ID == b.ID })
+}
+
+// listConsumers lists consumers. One whose replicas do not answer in time is shown as unavailable.
+func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value, error) {
+	positions := l.needs(consumerEntry, consumerLag) || l.needs(consumerState, consumerState) ||
+		l.needs(consumerAckedAt, consumerAckedAt)
+	readers := l.needs(consumerReader, consumerState) || l.needs(consumerTerm, consumerNode)
+	patient, cancel := context.WithTimeout(ctx, boundsPatience+consumerPatience*time.Duration(len(l.streams)))
+	defer cancel()
+	if l.needs(consumerLag, consumerLag) || l.needs(consumerState, consumerState) {
+		w.refreshStreams(patient, l)
+	}
+	rows := make([][]query.Value, len(l.streams))
+	return rows, cluster.InParallel(ctx, len(rows), func(i int) {
+		d := l.streams[i]
+		row := w.consumerRow(l.snapshot, d)
+		if rows[i] = row; readers {
+			w.addReader(patient, l.snapshot, d, row)
+		}
+		if positions {
+			w.addPosition(patient, d, row)
+		}
+		if l.needs(consumerCopies, consumerCopies) && patient.Err() == nil {
+			row[consumerCopies] = number(w.cluster.CopiesOf(patient, d, cluster.AnyNode).Count(l.snapshot, d))
+		}
+	})
+}
+
+// consumerPatience is how much longer walle.consumers may take for each row.
+const consumerPatience = 2 * time.Millisecond
+
+// refreshStreams makes this node know all appends and trims of the streams that the listed consumers read.
+func (w *schema) refreshStreams(ctx context.Context, l listing) {
+	var ids []replication.StreamID
+	for _, d := range l.streams {
+		ids = append(ids, d.Consumer.Stream)
+	}
+	slices.Sort(ids)
+	ids = slices.Compact(ids)
+	ctx, cancel := context.WithTimeout(ctx, boundsPatience/2)
+	defer cancel()
+	_ = cluster.InParallel(ctx, len(ids), func(i int) { // otherwise the lag is what this node knows
+		if stream, ok := l.snapshot.StreamByID(ids[i]); ok {
+			_, _ = w.cluster.Engine.ReadPoint(ctx, stream.ID, stream.Config)
+		}
+	})
+}
+
+// consumerRow has what the catalog says of a consumer.
+func (w *schema) consumerRow(snapshot *catalog.Snapshot, d catalog.Desc) []query.Value {
+	name, id, owner := datum.Null, datum.Null, datum.Null
+	if stream, ok := snapshot.StreamByID(d.Consumer.Stream); ok && w.session.Sees(&stream) {
+		name, id = datum.String(stream.Name), number(stream.ID)
+	}
+	if role, ok := snapshot.Rights().ByOID(d.Access.Owner); ok {
+		owner = datum.String(role.Name)
+	}
+	return []query.Value{
+		datum.String(d.Name), name, datum.Null, datum.Null, datum.Null, datum.String("idle"),
+		datum.Bool(d.Consumer.Hold), owner, datum.Null, datum.Null,
+		datum.Null, textOrNull(d.Consumer.Plugin), id, milliseconds(d.ClaimLease()),
+		datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members)), datum.Time(d.CreatedAt), datum.Null,
+		limit(d.MaxLease.Milliseconds()),
+	}
+}
+
+func (w *schema) addReader(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc, row []query.Value) {
+	if reader, ok := w.cluster.Engine.CurrentWriter(ctx, d.ID, d.Config); ok {
+		row[consumerReader], row[consumerState] = datum.String(reader.Name), datum.String("active")
+		row[consumerTerm], row[consumerNode] = number(reader.Term), datum.String(cluster.NodeName(snapshot, reader.Node))
+	}
+}
+
+func (w *schema) addPosition(ctx context.Context, d catalog.Desc, row []query.Value) {
+	if d.Consumer.Stream == 0 {
+		row[consumerState] = datum.String("unbound")
+		return
+	}
+	status, err := w.cluster.Consumers().Status(ctx, d)
+	if err != nil {
+		row[consumerState] = datum.String("unavailable")
+		return
+	}
+	row[consumerEntry] = number(status.Entry)
+	if !row[consumerStream].IsNull() { // the session sees the stream
+		row[consumerLag] = number(status.Lag)
+	}
+	if !status.AckedAt.IsZero() {
+		row[consumerAckedAt] = datum.Time(status.AckedAt)
+	}
+	if status.Lost {
+		row[consumerState] = datum.String("lost")
+	}
+}

@@ -40,6 +40,9 @@ const (
 	DefaultsMax = 1 << 20 // bytes of all defaults together, as values and as text
 )
 
+// VersionColumn is the name of the column at Schema.Version.
+const VersionColumn = "version"
+
 // reservedColumns are the columns that every stream has, and PostgreSQL's system columns.
 var reservedColumns = []string{"entry_id", "term", "appended_at", "tableoid", "xmin", "xmax", "cmin", "cmax", "ctid"}
 

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -51,7 +52,8 @@ func (s *session) readerRow(r *consumer.Reader, row []query.Value) []query.Value
 // claimed finds the stream or the consumer that CLAIM, RENEW, RELEASE or ACK names, if the session may claim it.
 func (s *session) claimed(ctx context.Context, stmt sql.Statement, n sql.Name) (catalog.Desc, error) {
 	if !sql.OfConsumer(stmt) {
-		return s.stream(ctx, stmt, n, rights.Insert)
+		d, err := s.stream(ctx, stmt, n, rights.Insert)
+		return d, cmp.Or(err, refuseShared(&d))
 	}
 	bounded, cancel := context.WithTimeout(ctx, lookupPatience)
 	defer cancel()

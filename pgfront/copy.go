@@ -188,8 +188,10 @@ func (p *copyPlan) tableColumns() (columns []sql.Column) {
 	case p.desc.Schema == nil && lines && len(columns) == 1 && columns[0].Name == "data":
 		return nil
 	case p.desc.Schema != nil && !lines && len(columns) == 0:
-		for _, c := range p.desc.Schema.Columns {
-			columns = append(columns, sql.Column{Name: c.Name, Location: -1})
+		for i, c := range p.desc.Schema.Columns {
+			if i+1 != p.desc.Schema.Version {
+				columns = append(columns, sql.Column{Name: c.Name, Location: -1})
+			}
 		}
 	}
 	return columns

@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/copyformat"
@@ -20,6 +22,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // Groups of COPY are appended when they have so many bytes or rows.
@@ -40,14 +43,7 @@ func (s *session) copyFrom(ctx context.Context, p *copyPlan) error {
 	if err := s.access.mayRun(&p.desc, rights.Insert, new(*rights.Actor)); err != nil {
 		return err
 	}
-	c, err := s.claims.forAppend(ctx, p.desc, p.id >= 0)
-	if err != nil {
-		return err
-	}
-	if err := p.given.stillMeant(s); err != nil {
-		return err
-	}
-	in := &copyIn{session: s, plan: p, claim: c, columns: p.inputColumns(), group: &s.tx.group}
+	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: &s.tx.group}
 	in.codec = p.codec(s)
 	in.decoder = copyformat.NewDecoder(p.options.Format, p.options.LineEncoding(s.encoding.client.Load()))
 	in.place.Relation = p.desc.Name
@@ -55,7 +51,10 @@ func (s *session) copyFrom(ctx context.Context, p *copyPlan) error {
 	if !s.tx.block {
 		in.group = &in.own
 	}
-	if err := in.group.open(c); err != nil {
+	if err := in.openGroup(ctx); err != nil {
+		return err
+	}
+	if err := p.given.stillMeant(s); err != nil {
 		return err
 	}
 	in.start, in.use = len(in.group.payloads), in.row
@@ -66,7 +65,7 @@ func (s *session) copyFrom(ctx context.Context, p *copyPlan) error {
 	buf, mark := s.out.Begin('G')
 	s.out.End(appendCopyFormats(buf, p.options.Format, p.width), mark)
 	s.flush()
-	err = in.receive(ctx)
+	err := in.receive(ctx)
 	if err == nil {
 		in.warnHeaderOnly()
 	}
@@ -90,7 +89,6 @@ func (p *copyPlan) inputColumns() []string {
 type copyIn struct {
 	session *session
 	plan    *copyPlan
-	claim   *claim
 	codec   *query.Codec
 	decoder copyformat.Decoder
 	reader  copyformat.Reader
@@ -109,6 +107,19 @@ type copyIn struct {
 	durable int64          // rows
 	unknown int64          // rows that may be in the stream, or not
 	failed  error          // of the first group that failed
+}
+
+// openGroup makes the group one for the stream of the COPY.
+func (in *copyIn) openGroup(ctx context.Context) error {
+	s, p := in.session, in.plan
+	if p.desc.Shared {
+		return in.group.openShared(s.sharedStream(&p.desc))
+	}
+	c, err := s.claims.forAppend(ctx, p.desc, p.id >= 0)
+	if err != nil {
+		return err
+	}
+	return in.group.open(c)
 }
 
 // receive reads messages up to CopyDone.
@@ -309,33 +320,47 @@ func (in *copyIn) room(n int) []byte {
 
 // append starts to append the group.
 func (in *copyIn) append(ctx context.Context) error {
+	if slices.Contains(in.plan.given.places, in.plan.given.version) {
+		in.running.Wait() // the sequencer would go on after a group whose version it has refused
+	}
 	if err := in.failure(); err != nil {
 		return err
 	}
-	next := in.own.next()
-	in.own.promised = true // groups in flight keep their order, or fail
-	req := in.own.request(in.session.settings.AppendTimeout())
-	in.own = group{claim: in.claim, first: next, payloads: make([][]byte, 0, len(req.Payloads))}
+	g, rows := in.own, len(in.own.payloads)
+	in.own = group{claim: g.claim, shared: g.shared, first: g.next(), payloads: make([][]byte, 0, rows)}
 	in.running.Add(1)
-	err := in.claim.Append(ctx, req, func(r engine.AppendResult) {
-		r.Err = in.session.claims.answered(in.claim, r)
-		in.mu.Lock()
-		switch rows := int64(len(req.Payloads)); {
-		case r.Err == nil:
-			in.durable += rows
-		case engine.KindOf(r.Err) == engine.KindUnknown:
-			in.unknown += rows
-		}
-		if in.failed == nil {
-			in.failed = r.Err
-		}
-		in.mu.Unlock()
-		in.running.Done()
-	})
+	err := in.startGroup(ctx, &g, func(err error) { in.answered(int64(rows), err) })
 	if err != nil {
 		in.running.Done()
 	}
-	return in.claim.note(err)
+	return err
+}
+
+// startGroup starts to append g. Unless it returns an error, it calls done once.
+func (in *copyIn) startGroup(ctx context.Context, g *group, done func(error)) error {
+	s, c := in.session, g.claim
+	if g.shared != nil {
+		return s.startShared(ctx, g, s.sharedRequest(g), func(r sequencer.Result) { done(r.Err) })
+	}
+	g.promised = true // groups in flight keep their order, or fail
+	req := g.request(s.settings.AppendTimeout())
+	return c.note(c.Append(ctx, req, func(r engine.AppendResult) { done(s.claims.answered(c, r)) }))
+}
+
+// answered notes the outcome of a group. Any goroutine may call it.
+func (in *copyIn) answered(rows int64, err error) {
+	defer in.running.Done()
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	switch {
+	case err == nil:
+		in.durable += rows
+	case engine.KindOf(err) == engine.KindUnknown:
+		in.unknown += rows
+	}
+	if in.failed == nil {
+		in.failed = err
+	}
 }
 
 func (in *copyIn) failure() error {
@@ -365,10 +390,14 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 	}
 	if err != nil {
 		told := *s.server.explain(ended(ctx, err))
-		if told.Detail != "" {
-			told.Detail += " "
+		if told.Constraint != "" && told.Column == catalog.VersionColumn { // the current version stays at the end
+			told.Detail = in.became() + " " + told.Detail
+		} else {
+			told.Detail = strings.TrimSpace(told.Detail + " " + in.became())
 		}
-		told.Detail += in.became()
+		if in.durable+in.unknown > 0 {
+			told.Hint = strings.TrimPrefix(told.Hint, nothingAppended)
+		}
 		return &told
 	}
 	s.sendTag(countedTag("COPY", in.durable))

@@ -17,7 +17,7 @@
 // Appends leave this path. INSERT only buffers rows in the transaction's group. The group is started at the Sync, and
 // its answer waits in the outbox for the quorum, while the session goes on with the next message. So one session has a
 // thousand appends in flight, without a goroutine for any of them, and they are answered in their order. Other
-// statements first wait for them.
+// statements first wait for them. The group of a shared stream goes to package sequencer instead of a claim: see shared.go.
 //
 // # The state of a session
 //
@@ -26,6 +26,7 @@
 //	transaction    its state and savepoints                                transaction.go
 //	group          the rows that the transaction is going to append        group.go
 //	claims         the streams that the session may append to              claims.go
+//	shared         the shared streams that it has appended to              shared.go, held.go
 //	statements     prepared statements                                     prepared.go
 //	portals        portals and cursors                                     portal.go, cursor.go
 //	channels       LISTEN                                                  listen.go

@@ -314,6 +314,9 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 		if e.Kind == engine.KindNoStream { // its members are starting or stopping, or have not heard of it yet
 			known.Kind = engine.KindNoQuorum
 		}
+		if e.Kind == engine.KindUnknown && e.Op == "append" && desc.Shared {
+			known.Hint = cmp.Or(e.Hint, hintSharedUnknown)
+		}
 		e = &known
 	}
 	d := described{Error: e}

@@ -217,6 +217,9 @@ func (e *explainPlan) insert(ctx context.Context, p *insertPlan, args []query.Va
 	took := time.Since(began)
 	if times != nil {
 		took -= times.waited
+		if n = 0; times.result.First != 0 { // a sequencer may skip rows
+			n = int64(times.result.Last-times.result.First) + 1
+		}
 	}
 	top.Actual = &query.ExplainActual{Startup: took, Total: took, Rows: n, Loops: 1}
 	if s.tx.block {

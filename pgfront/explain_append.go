@@ -40,6 +40,11 @@ const traceTimeout = 250 * time.Millisecond
 
 // appendTimed appends the transaction's group, and measures what that takes.
 func (s *session) appendTimed(ctx context.Context) (*appendTimes, error) {
+	if s.tx.group.shared != nil { // only the sequencer's node sees the replicas answer
+		began := time.Now()
+		r, err := s.appendNow(ctx)
+		return &appendTimes{result: r, quorum: time.Since(began)}, err
+	}
 	c := s.tx.group.claim
 	config := c.desc().Config
 	asked := time.Now()

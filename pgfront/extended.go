@@ -248,8 +248,11 @@ func (s *session) endQuery() {
 
 // flushMessage sends what there is.
 func (s *session) flushMessage([]byte) error {
+	if next := s.reader.Rest(); len(s.held) > 0 && len(next) > 0 && next[0] == 'S' {
+		return nil // the client has not waited for the results: its Sync is here
+	}
 	s.flush()
-	return nil
+	return s.mustHoldNothing()
 }
 
 // execute runs a portal, or goes on with it. Rows beyond most are left for the
@@ -305,6 +308,8 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 	switch {
 	case r == nil: // COPY has said everything itself
 		return nil
+	case r.held != nil:
+		return s.hold(ctx, r.held, most, p.formats)
 	case p.ended:
 		s.sendTag(r.endTag(0))
 		return nil
@@ -336,7 +341,7 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 func (s *session) run(ctx context.Context, p *portal) error {
 	copying, isCopy := p.prepared.plan.(*copyPlan)
 	switch {
-	case isCopy && p.ended, p.result != nil && p.result.rows == nil:
+	case isCopy && p.ended, p.result != nil && !p.result.hasRows():
 		return &pgerror.Error{Code: pgerrcode.ObjectNotInPrerequisiteState, Message: fmt.Sprintf("portal \"%s\" cannot be run", p.name)}
 	case p.result != nil:
 		return s.mayGoOn(p)

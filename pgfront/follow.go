@@ -186,6 +186,9 @@ func (q *querySession) AwaitTails(ctx context.Context, ready <-chan struct{}) er
 // awaitEntries sends the rows so far, and calls wait. It interrupts wait for each heartbeat, and when a FETCH has
 // waited long enough. stream is nil if it waits for several.
 func (s *session) awaitEntries(ctx context.Context, stream *streamRelation, wait func(context.Context) error) error {
+	if err := s.mustHoldNothing(); err != nil {
+		return err
+	}
 	s.flush()
 	if err := s.box.Err(); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -15,7 +16,9 @@ import (
 // group is what a transaction is going to append, atomically: rows of one
 // stream. The zero group is empty.
 type group struct {
-	claim    *claim
+	claim    *claim        // nil for a shared stream
+	shared   *sharedStream // nil for any other
+	rules    []rowRule     // of the first rows of a shared stream; the others have the zero rule
 	payloads [][]byte
 	bytes    int
 	first    replication.EntryID // the id of the first row, as the claim expects it
@@ -29,6 +32,15 @@ type group struct {
 	// once any of them may have left the session. See returning.go.
 	returned []*returned
 	flushed  bool
+	warned   bool // a query was told that it does not see the rows of a shared stream
+}
+
+// desc is the stream of a group that was opened.
+func (g *group) desc() *catalog.Desc {
+	if g.shared != nil {
+		return &g.shared.desc
+	}
+	return g.claim.desc()
 }
 
 // holdsTerm reports whether rows with the group's term wait in the session, and the client has seen none.
@@ -60,10 +72,33 @@ func (g *group) open(c *claim) error {
 	case g.empty():
 		*g = group{claim: c, first: c.Next(), payloads: g.payloads[:0]}
 	case g.claim != c:
-		return &pgerror.Error{Code: pgerrcode.FeatureNotSupported, Message: "appends to two streams in one transaction are not supported",
-			Detail: fmt.Sprintf("The transaction has appended to \"%s\", and this statement appends to \"%s\".", g.claim.desc().Name, c.desc().Name)}
+		return g.errOtherStream(c.desc())
 	}
 	return nil
+}
+
+// openShared is open for a shared stream.
+func (g *group) openShared(to *sharedStream) error {
+	switch {
+	case g.empty():
+		*g = group{shared: to, payloads: g.payloads[:0]}
+	case g.desc().ID != to.desc.ID:
+		return g.errOtherStream(&to.desc)
+	}
+	return nil
+}
+
+func (g *group) errOtherStream(other *catalog.Desc) error {
+	return pgerror.Newf(pgerrcode.FeatureNotSupported, "appends to two streams in one transaction are not supported").
+		WithDetail("The transaction has appended to \"%s\", and this statement appends to \"%s\".", g.desc().Name, other.Name)
+}
+
+// setRule gives a rule to the rows after the first n, which have none yet.
+func (g *group) setRule(n int, rule rowRule) {
+	g.rules = append(g.rules, make([]rowRule, n-len(g.rules))...)
+	for range g.payloads[n:] {
+		g.rules = append(g.rules, rule)
+	}
 }
 
 // add buffers one row. The caller must not change the payload afterwards.
@@ -85,7 +120,7 @@ func (g *group) cut(n int) {
 	for _, p := range g.payloads[n:] {
 		g.bytes -= len(p)
 	}
-	g.payloads = g.payloads[:n]
+	g.payloads, g.rules = g.payloads[:n], g.rules[:min(n, len(g.rules))]
 }
 
 // request is what engine is asked for. The group is empty afterwards.

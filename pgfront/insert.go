@@ -39,6 +39,7 @@ type insertPlan struct {
 	stamped   bool              // RETURNING has the term or appended_at
 
 	granted *rights.Actor // see mayStill
+	sharedInsert
 
 	reads    bool      // some part of the statement reads a stream
 	snapshot *snapshot // of the latest run, for all parts; nil unless reads
@@ -96,10 +97,11 @@ func (p *insertPlan) checkConflictColumns() error {
 			return pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" does not exist", c.Name).At(c.Location)
 		}
 	}
+	if p.desc.Shared {
+		return p.planSharedConflict()
+	}
 	if list := p.stmt.ConflictColumns; len(list) > 1 || len(list) == 1 && list[0].Name != "entry_id" {
-		return pgerror.Newf(pgerrcode.InvalidColumnReference,
-			"there is no unique or exclusion constraint matching the ON CONFLICT specification").
-			WithHint("Entries are unique by entry_id.")
+		return errNoSuchConstraint().WithHint("Entries are unique by entry_id.")
 	}
 	return nil
 }
@@ -178,28 +180,41 @@ func (p *insertPlan) planReturning(planner *query.Planner) (err error) {
 	}
 	p.returning, err = planner.Returning(p.stmt.Returning.Targets, &rel)
 	p.decoder = p.given.layout.Decoder(nil)
+	if p.desc.Shared {
+		p.planSharedReturning()
+		return err
+	}
+	// A name that is no declared column may be the whole row: *, or its relation's name.
+	isStamp := func(name string) bool { return name != "entry_id" && p.given.layout.Index(name) < 0 }
 	for _, target := range p.stmt.Returning.Targets {
-		p.stamped = p.stamped || p.hasStamp(target.ProtoReflect())
+		p.stamped = p.stamped || refersTo(target.ProtoReflect(), isStamp)
 	}
 	return err
 }
 
-// hasStamp reports whether a tree may refer to term or appended_at.
-func (p *insertPlan) hasStamp(m protoreflect.Message) (found bool) {
+// columnName returns the last name of a reference to a column; "" for *, or if there is no reference.
+func columnName(column *pg_query.ColumnRef) string {
+	fields := column.GetFields()
+	if len(fields) == 0 {
+		return ""
+	}
+	return fields[len(fields)-1].GetString_().GetSval()
+}
+
+// refersTo reports whether a tree has a reference to a column whose name matches.
+func refersTo(m protoreflect.Message, matches func(name string) bool) (found bool) {
 	if column, ok := m.Interface().(*pg_query.ColumnRef); ok {
-		fields := column.GetFields()
-		name := fields[len(fields)-1].GetString_().GetSval()
-		return name != "entry_id" && p.given.layout.Index(name) < 0 // it may be the whole row: *, or its relation's name
+		return matches(columnName(column))
 	}
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch {
 		case f.Message() == nil:
 		case f.IsList():
 			for i := range v.List().Len() {
-				found = found || p.hasStamp(v.List().Get(i).Message())
+				found = found || refersTo(v.List().Get(i).Message(), matches)
 			}
 		default:
-			found = p.hasStamp(v.Message())
+			found = refersTo(v.Message(), matches)
 		}
 		return !found
 	})
@@ -238,7 +253,7 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	if err := p.mayRun(); err != nil {
 		return nil, err
 	}
-	c, err := s.claims.forAppend(ctx, p.desc, p.given.id >= 0)
+	err := p.openGroup(ctx)
 	if err == nil {
 		err = p.given.stillMeant(s)
 	}
@@ -246,9 +261,6 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 		return nil, err
 	}
 	g := &s.tx.group
-	if err := g.open(c); err != nil {
-		return nil, err
-	}
 	if p.reads {
 		p.snapshot = s.newSnapshot()
 	}
@@ -265,7 +277,22 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	if in.trimmedTo > 0 {
 		s.notice("WARNING", errNotCompared(p.desc.Name, in.trimmedTo))
 	}
+	if p.desc.Shared {
+		return in.sharedResult(ctx, args)
+	}
 	return in.result(ctx, args)
+}
+
+// openGroup makes the transaction's group one for the plan's stream.
+func (p *insertPlan) openGroup(ctx context.Context) error {
+	if p.desc.Shared {
+		return p.openShared()
+	}
+	c, err := p.session.claims.forAppend(ctx, p.desc, p.given.id >= 0)
+	if err != nil {
+		return err
+	}
+	return p.session.tx.group.open(c)
 }
 
 // insertion is one run of an insertPlan.
@@ -393,20 +420,22 @@ func (s *session) wrongID(ctx context.Context, g *group, id int64) error {
 	return failed
 }
 
-const (
-	insertTag   = "INSERT 0" // the tag of INSERT without its count
-	insertedOne = insertTag + " 1"
-)
+// insertTag is the tag of INSERT without its count.
+const insertTag = "INSERT 0"
+
+func insertedTag(rows int) string {
+	if rows == 1 {
+		return insertTag + " 1" // without an allocation
+	}
+	return countedTag(insertTag, int64(rows))
+}
 
 // result is what the client is told. Outside of a transaction block that is held
 // back until the append's outcome is known.
 func (in *insertion) result(ctx context.Context, args []query.Value) (*result, error) {
 	p, s := in.plan, in.plan.session
 	payloads := in.group.payloads[in.start:]
-	out := &result{tag: insertedOne}
-	if len(payloads) != 1 {
-		out.tag = countedTag(insertTag, int64(len(payloads)))
-	}
+	out := &result{tag: insertedTag(len(payloads))}
 	if !s.tx.block && len(payloads) > 0 {
 		s.deferFrom(s.out.Len())
 	}

@@ -18,25 +18,34 @@ type givenColumns struct {
 	desc    catalog.Desc
 	layout  *rowcodec.Layout
 	targets []query.Target
-	places  []int // of each target in the layout; -1 for entry_id
-	id      int   // the index of entry_id in targets; -1 if it is not given
+	places  []int // of each target in the layout; notDeclared for a column of all streams
+	id      int   // the index of entry_id in targets; -1 if it is not given, or the stream is shared
+	version int   // the place of the version in the layout; -1 if the stream has none
 
 	defaults []query.Value // for each column of the layout
 	row      []query.Value // scratch space of the same size
 }
 
-// newGivenColumns checks a list of columns. No list means the declared columns, or data.
+// notDeclared is the place of entry_id, term and appended_at.
+const notDeclared = -2
+
+// newGivenColumns checks a list of columns. No list means the declared columns without the version, or data.
 func newGivenColumns(desc catalog.Desc, stmt sql.Statement, list []sql.Column) (*givenColumns, error) {
-	g := &givenColumns{desc: desc, layout: rowcodec.New(desc.Name, desc.Schema), id: -1}
+	g := &givenColumns{desc: desc, layout: rowcodec.New(desc.Name, desc.Schema), id: -1, version: -1}
+	if place, ok := desc.Schema.VersionIndex(); ok {
+		g.version = place
+	}
 	g.defaults = g.layout.Defaults()
 	g.row = make([]query.Value, len(g.defaults))
 	if len(list) == 0 {
 		for place := range g.layout.Columns() {
-			g.add(place).Optional = true
+			if place != g.version {
+				g.add(place).Optional = true
+			}
 		}
 	}
 	for _, c := range list {
-		if err := g.addNamed(c.Name); err != nil {
+		if err := g.addNamed(stmt, c.Name); err != nil {
 			err.Position = stmt.Position(c.Location)
 			return nil, err
 		}
@@ -44,31 +53,40 @@ func newGivenColumns(desc catalog.Desc, stmt sql.Statement, list []sql.Column) (
 	return g, nil
 }
 
-func (g *givenColumns) addNamed(name string) *pgerror.Error {
-	place := g.layout.Index(name)
-	switch {
-	case name == "term" || name == "appended_at":
-		return pgerror.Newf(pgerrcode.GeneratedAlways, "cannot insert into column \"%s\"", name).
-			WithDetail("The writer's node sets its value.").WithHint("Leave it out.")
-	case place < 0 && name != "entry_id":
+// addNamed adds a column of the list. An INSERT into a shared stream may name entry_id, term and appended_at, as long as
+// it gives them no values: postgres_fdw and some ORMs name all columns.
+func (g *givenColumns) addNamed(stmt sql.Statement, name string) *pgerror.Error {
+	_, copies := stmt.(*sql.Copy)
+	switch place := g.layout.Index(name); {
+	case slices.ContainsFunc(g.targets, func(t query.Target) bool { return t.Name == name }):
+		return pgerror.Newf(pgerrcode.DuplicateColumn, "column \"%s\" specified more than once", name)
+	case place >= 0:
+		g.add(place)
+		return nil
+	case name != "entry_id" && name != "term" && name != "appended_at":
 		return pgerror.Newf(pgerrcode.UndefinedColumn,
 			"column \"%s\" of relation \"%s\" does not exist", name, g.desc.Name)
-	case slices.Contains(g.places, place):
-		return pgerror.Newf(pgerrcode.DuplicateColumn, "column \"%s\" specified more than once", name)
+	case g.desc.Shared && copies:
+		return errAssigned(name)
+	case g.desc.Shared:
+	case name == "entry_id":
+		g.id = len(g.targets)
+	default:
+		return pgerror.Newf(pgerrcode.GeneratedAlways, "cannot insert into column \"%s\"", name).
+			WithDetail("The writer's node sets its value.").WithHint("Leave it out.")
 	}
-	g.add(place)
+	target := query.Target{Name: name, Type: datum.Int8OID, Typmod: -1}
+	if name == "appended_at" {
+		target.Type = datum.TimestamptzOID
+	}
+	g.targets, g.places = append(g.targets, target), append(g.places, notDeclared)
 	return nil
 }
 
-// add adds the column at a place of the layout, or entry_id.
+// add adds the column at a place of the layout.
 func (g *givenColumns) add(place int) *query.Target {
-	target := query.Target{Name: "entry_id", Type: datum.Int8OID, Typmod: -1}
-	if place < 0 {
-		g.id = len(g.targets)
-	} else {
-		c := &g.layout.Columns()[place]
-		target = query.Target{Name: c.Name, Type: c.Type, Typmod: c.Typmod(), Default: &g.defaults[place]}
-	}
+	c := &g.layout.Columns()[place]
+	target := query.Target{Name: c.Name, Type: c.Type, Typmod: c.Typmod(), Default: &g.defaults[place]}
 	g.targets, g.places = append(g.targets, target), append(g.places, place)
 	return &g.targets[len(g.targets)-1]
 }
@@ -79,14 +97,24 @@ func (g *givenColumns) keep(n int) { g.targets, g.places = g.targets[:n], g.plac
 // encode returns the data of an entry with the given values. isDefault marks those that were DEFAULT; it may be nil.
 func (g *givenColumns) encode(values []query.Value, isDefault []bool) ([]byte, error) {
 	copy(g.row, g.defaults)
+	defer clear(g.row) // a prepared statement must not keep the values
 	for i, place := range g.places {
-		if place >= 0 && (isDefault == nil || !isDefault[i]) {
+		switch {
+		case isDefault != nil && isDefault[i]:
+		case place >= 0:
 			g.row[place] = values[i]
+		case g.desc.Shared && !values[i].IsNull():
+			return nil, errAssigned(g.targets[i].Name)
 		}
 	}
-	data, err := g.layout.Encode(g.row)
-	clear(g.row) // a prepared statement must not keep the values
-	return data, err
+	if g.version >= 0 {
+		if version := g.row[g.version]; version.IsNull() {
+			g.row[g.version] = datum.Int(0) // the sequencer assigns it
+		} else if version.Int() < 1 {
+			return nil, errVersionNotPositive(g.desc.Name, version.Int())
+		}
+	}
+	return g.layout.Encode(g.row)
 }
 
 // stillMeant returns an error if the name of a given column belongs to another column by now. That takes two changes

@@ -97,10 +97,16 @@ func (r *streamRelation) ready(ctx context.Context, latest bool) error {
 const hostPatience = 2 * time.Second
 
 // ownDecided waits until it is known what became of the session's own appends: the
-// rows of its transaction are shown behind those that are committed, without a hole.
+// rows of its transaction are shown behind those that are committed, without a hole. Those of a
+// shared stream have no place yet, and are not shown.
 func (r *streamRelation) ownDecided(ctx context.Context) error {
-	if g := &r.session.tx.group; !g.empty() && g.claim.desc().ID == r.desc.ID {
+	switch g := &r.session.tx.group; {
+	case g.empty() || g.desc().ID != r.desc.ID:
+	case g.shared == nil:
 		return r.session.waits.decided(ctx, g.claim)
+	case !g.warned:
+		g.warned = true
+		r.session.notice("WARNING", errRowsUnseen(r.desc.Name))
 	}
 	return nil
 }
@@ -180,7 +186,7 @@ func needsData(spec relation.ScanSpec) bool {
 // payloads are the first n that the transaction is going to append to the stream.
 func (r *streamRelation) payloads(n int) [][]byte {
 	g := &r.session.tx.group
-	if g.empty() || g.claim.desc().ID != r.desc.ID {
+	if g.empty() || g.shared != nil || g.desc().ID != r.desc.ID {
 		return nil
 	}
 	return g.payloads[:min(n, len(g.payloads))]

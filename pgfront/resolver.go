@@ -243,5 +243,11 @@ func streamOID(id replication.StreamID) query.OID {
 func streamDesc(desc catalog.Desc) *relation.Desc {
 	d := relation.StreamDesc(desc.Name, streamOID(desc.ID), rowcodec.Columns(desc.Schema)...)
 	d.Access = desc.Access
+	if desc.Shared {
+		d.Options = []string{"writers=any"}
+		if key, ok := desc.Schema.KeyIndex(); ok {
+			d.Options = append(d.Options, "key="+desc.Schema.Columns[key].Name)
+		}
+	}
 	return d
 }

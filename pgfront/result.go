@@ -9,14 +9,21 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/wire"
 )
 
 // result is what a statement has come to.
 type result struct {
 	rows     relation.Rows // nil: it returns none
 	tag      string
-	counted  bool      // the tag ends in the number of rows
-	returned *returned // of an INSERT whose rows may have to be corrected
+	counted  bool        // the tag ends in the number of rows
+	returned *returned   // of an INSERT whose rows may have to be corrected
+	held     *heldResult // of an INSERT whose result is not known yet; then nothing else is set
+}
+
+// hasRows reports whether the statement returns rows, even if there are none.
+func (r *result) hasRows() bool {
+	return r.rows != nil || r.held != nil && r.held.plan.returning != nil
 }
 
 // endTag is the tag of an Execute that has come to the end, and has sent n rows.
@@ -145,9 +152,11 @@ func (s *session) appendValue(ctx context.Context, codec *query.Codec, buf []byt
 	return append(buf, out.Bytes()...), err
 }
 
-func (s *session) sendTag(tag string) {
-	buf, mark := s.out.Begin('C')
-	s.out.End(append(append(buf, tag...), 0), mark)
+func (s *session) sendTag(tag string) { writeTag(&s.out, tag) }
+
+func writeTag(out *wire.Buffer, tag string) {
+	buf, mark := out.Begin('C')
+	out.End(append(append(buf, tag...), 0), mark)
 }
 
 // countedTag is a tag with a number of rows.

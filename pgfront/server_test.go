@@ -13,11 +13,14 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/keys"
+	"github.com/walle-log/walle/catalog/keys/segment"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // served is a cluster of nodes that answer clients on loopback.
@@ -85,6 +88,13 @@ func (s *served) listen(c *catalog.Catalog, node *enginetest.Node) {
 	if os.Getenv("WALLE_TEST_LOG") != "" {
 		config.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
+	log := slog.New(slog.DiscardHandler)
+	index := keys.Open(keys.Config{Self: node.Peer.ID, Engine: node.Engine, Storage: node.Store,
+		Dir: segment.Disk(t.TempDir()), Logger: log}, c)
+	t.Cleanup(index.Close)
+	config.Sequencer = sequencer.Open(sequencer.Config{ // without pipes between the nodes
+		Self: node.Peer.ID, Engine: node.Engine, Catalog: c, Keys: index, Random: rand.Uint64, Logger: log})
+	t.Cleanup(config.Sequencer.Close)
 	for _, o := range s.options {
 		o(&config)
 	}

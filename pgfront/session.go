@@ -48,6 +48,7 @@ type session struct {
 	encoding clientEncoding // of texts, as the settings say
 
 	claims     claims
+	shared     sharedStreams
 	channels   channels
 	watchers   sync.WaitGroup // a goroutine for each claim, and for each channel listened to
 	statements statements
@@ -63,6 +64,7 @@ type session struct {
 	// deferred is the offset in out from which the answer depends on the append that the Sync will
 	// start; -1 if there is none.
 	deferred int
+	held     []gap // in out, at or after deferred: see held.go
 
 	readLong          bool // a long message has arrived since the session last waited
 	toldOfBackslashes bool // see noteBackslashes
@@ -180,7 +182,7 @@ func (s *session) serve() {
 func (s *session) drop() {
 	s.portals.closeAll()
 	s.retries.close()
-	s.tx.group = group{}
+	s.tx.group, s.held = group{}, nil
 	if s.deferred >= 0 {
 		s.out.Truncate(s.deferred)
 		s.deferred = -1
@@ -211,6 +213,9 @@ func (s *session) loop() error {
 		case waits && s.life.wake(): // it was stopped meanwhile
 			return errShutdown
 		default:
+			if waits {
+				s.shared.resume(s.box)
+			}
 			if err := s.message(kind, body); err != nil {
 				return err
 			}
@@ -326,9 +331,9 @@ func (s *session) interrupt(cause *pgerror.Error) {
 	}
 }
 
-// flush hands what there is to the outbox.
+// flush hands what there is to the outbox, unless it has gaps.
 func (s *session) flush() {
-	if s.out.Len() == 0 {
+	if s.out.Len() == 0 || len(s.held) > 0 {
 		return
 	}
 	// An error of the connection is found out by the loop.
@@ -348,6 +353,9 @@ const maxDeferred = 256 << 10
 
 // spill sends what there is if it is much.
 func (s *session) spill() error {
+	if len(s.held) > 0 {
+		return s.countHeld()
+	}
 	limit := spillAt
 	if s.deferred >= 0 {
 		limit = maxDeferred
@@ -428,6 +436,7 @@ func (s *session) functionCall([]byte) error {
 // fail tells the client of a statement's error, and dooms the transaction.
 func (s *session) fail(err error) {
 	s.tx.fail()
+	s.dropHeld()
 	s.out.SendError("ERROR", s.encoding.readableError(s.server.countError(err)))
 }
 

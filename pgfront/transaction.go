@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -33,6 +34,7 @@ type transaction struct {
 
 	rowsKept  memory.Charge // of group
 	notesKept memory.Charge // of savepoints and channels
+	heldKept  memory.Charge // of the output that waits for the append
 }
 
 // savepoint is a state of a transaction to go back to.
@@ -72,6 +74,7 @@ func (t *transaction) note(a *memory.Account, bytes int64) error {
 func (t *transaction) release() {
 	t.rowsKept.Release()
 	t.notesKept.Release()
+	t.heldKept.Release()
 }
 
 func (t *transaction) status() byte {
@@ -126,6 +129,10 @@ func (s *session) commitImplicit() {
 		s.deferred = -1
 		return
 	}
+	if g.shared != nil {
+		s.commitShared()
+		return
+	}
 	c := g.claim
 	it := &outbox.Answer{Stream: c.desc().ID, Keep: max(s.deferred, 0)}
 	done := func(r engine.AppendResult) { s.box.Resolve(it, s.claims.answered(c, r)) }
@@ -166,6 +173,9 @@ func (s *session) failure(err error) []byte {
 
 // appendNow appends the transaction's group and waits for the outcome.
 func (s *session) appendNow(ctx context.Context) (engine.AppendResult, error) {
+	if s.tx.group.shared != nil {
+		return s.appendSharedNow(ctx)
+	}
 	return s.appendTraced(ctx, nil)
 }
 
@@ -180,17 +190,24 @@ func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine
 	if err != nil {
 		return engine.AppendResult{}, ended(ctx, c.note(err))
 	}
-	stop := ctx.Done()
-	for {
+	r, ok := awaitOutcome(ctx, done)
+	if !ok {
+		return r, outbox.ErrAbandoned(c.desc().ID)
+	}
+	return r, r.Err
+}
+
+// awaitOutcome waits for the outcome of an append; ok is false if the statement was cancelled first. A shutdown does not
+// end the wait: an append has its own timeout.
+func awaitOutcome[R any](ctx context.Context, done <-chan R) (r R, ok bool) {
+	for stop := ctx.Done(); ; stop = nil {
 		select {
-		case r := <-done:
-			return r, r.Err
+		case r = <-done:
+			return r, true
 		case <-stop:
-			if context.Cause(ctx) == errShutdown {
-				stop = nil // the outcome is not far: an append has its own timeout
-				continue
+			if context.Cause(ctx) != errShutdown {
+				return r, false
 			}
-			return engine.AppendResult{}, outbox.ErrAbandoned(c.desc().ID)
 		}
 	}
 }
@@ -206,6 +223,7 @@ func (s *session) closeGroup(ctx context.Context, stmt sql.Statement) error {
 			Hint: "COMMIT the transaction first."}
 	}
 	_, err := s.appendNow(ctx)
+	s.dropHeld() // if it has failed
 	s.deferred = -1
 	return err
 }
@@ -214,6 +232,9 @@ func beginBlock(_ context.Context, s *session, stmt *sql.Begin) error {
 	if s.tx.block {
 		s.notice("WARNING", &pgerror.Error{Code: pgerrcode.ActiveSQLTransaction, Message: "there is already a transaction in progress"})
 		return nil
+	}
+	if err := s.mustHoldNothing(); err != nil {
+		return err
 	}
 	s.deferred = -1 // earlier appends of the same Query belong to the block, and COMMIT answers for them
 	s.tx.block = true
@@ -246,7 +267,7 @@ func commit(ctx context.Context, s *session, stmt *sql.Commit) (*result, error) 
 
 func rollback(_ context.Context, s *session, stmt *sql.Rollback) error {
 	if !s.tx.block {
-		if err := s.noTransaction("ROLLBACK", stmt.Chain); err != nil {
+		if err := cmp.Or(s.mustHoldNothing(), s.noTransaction("ROLLBACK", stmt.Chain)); err != nil {
 			return err
 		}
 	}

@@ -27,7 +27,9 @@ func TestForeignTables(t *testing.T) {
 		`INSERT INTO orders (data) SELECT convert_to(jsonb_build_object('customer', n %% 3)::text, 'UTF8') FROM generate_series(1, %d) n`, foreignEntries))
 	mustExec(t, stream, "CREATE STREAM typed (name varchar(9) NOT NULL, amount numeric(5,2) DEFAULT 1, tags text[])",
 		"CLAIM STREAM typed", "INSERT INTO typed VALUES ('anna', DEFAULT, '{a,b}'), ('ben', 2, NULL)")
+	mustExec(t, stream, "CREATE STREAM events (cart text) WITH (writers = 'any', key = 'cart')")
 	pg := foreignServer(t, o, c)
+	t.Run("shared", func(t *testing.T) { testForeignShared(t, pg) })
 	t.Run("columns", func(t *testing.T) { testForeignColumns(t, pg) })
 	t.Run("pushed down", func(t *testing.T) { testPushedDown(t, pg, stream) })
 	t.Run("join", func(t *testing.T) { testForeignJoin(t, pg) })
@@ -71,6 +73,19 @@ func testForeignColumns(t *testing.T, pg *pgx.Conn) {
 	const query = "SELECT name || amount || tags[2] FROM streams.typed WHERE amount < 2"
 	if got, remote := texts(t, pg, query), remoteSQL(t, pg, query); got[0] != "anna1.00b" || !strings.Contains(remote, "amount <") {
 		t.Errorf("%s\nanswers %v, and asks for %s", query, got, remote)
+	}
+}
+
+// testForeignShared: an imported shared stream takes appends, which commit with PostgreSQL's transaction.
+func testForeignShared(t *testing.T, pg *pgx.Conn) {
+	mustExec(t, pg, "INSERT INTO streams.events (cart) VALUES ('c7'), ('c7')",
+		"BEGIN", "INSERT INTO streams.events (cart) VALUES ('dropped')", "ROLLBACK",
+		"INSERT INTO streams.events (cart, version) VALUES ('c7', 2), ('c7', 3) ON CONFLICT DO NOTHING")
+	_, err := pg.Exec(t.Context(), "INSERT INTO streams.events (cart, version) VALUES ('c8', 1), ('c7', 3)")
+	wantCode(t, "a version that exists", err, "23505")
+	got := texts(t, pg, "SELECT cart || '/' || version FROM streams.events ORDER BY entry_id")
+	if strings.Join(got, " ") != "c7/1 c7/2 c7/3" {
+		t.Errorf("the stream has %v", got)
 	}
 }
 

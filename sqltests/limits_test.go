@@ -24,6 +24,10 @@ var beyond = map[string]func(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) 
 	"the entries of one append": func(t *testing.T, _ *sqltests.Cluster, conn *pgx.Conn) error {
 		return refusalOf(t, conn, "INSERT INTO s (data) SELECT 'x' FROM generate_series(1, 65537)")
 	},
+	"the output behind an `INSERT` whose result [waits for a shared stream](shared.md#transactions)": simply(func() string {
+		return "CREATE STREAM held WITH (writers = 'any'); INSERT INTO held VALUES ('') RETURNING entry_id; " +
+			"SELECT repeat('x', 33 << 20)"
+	}),
 	"a row of `COPY … FROM`": func(t *testing.T, _ *sqltests.Cluster, conn *pgx.Conn) error {
 		_, err := conn.PgConn().CopyFrom(t.Context(), strings.NewReader(strings.Repeat("x", 64<<20+1)), "COPY s (data) FROM STDIN")
 		return err

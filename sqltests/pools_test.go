@@ -12,7 +12,7 @@ import (
 )
 
 // testPgBouncer goes through PgBouncer to two nodes: in session mode to append, and in transaction mode, in which
-// clients share a session, to read.
+// clients share a session, to read and to append to a shared stream.
 func testPgBouncer(t *testing.T, c *sqltests.Cluster) {
 	addr, listen := freePort(t)
 	host1, port1 := c.HostPort(1)
@@ -40,6 +40,17 @@ unix_socket_dir =
 	for _, conn := range []*pgx.Conn{one, two, one} {
 		waitFor(t, conn, "1", "SELECT count(*)::text FROM pgbouncer WHERE length(data) = 8")
 	}
+	mustExec(t, one, "CREATE STREAM pooled (cart text) WITH (writers = 'any', key = 'cart')")
+	for i, conn := range []*pgx.Conn{one, two, one} {
+		mustExec(t, conn, "BEGIN", "INSERT INTO pooled VALUES ('c7')", "COMMIT")
+		var version int
+		err := conn.QueryRow(t.Context(), "INSERT INTO pooled VALUES ($1) RETURNING version", "c7").Scan(&version)
+		if err != nil || version != 2*i+2 {
+			t.Errorf("version %d, %v; want %d", version, err, 2*i+2)
+		}
+	}
+	_, err := two.Exec(t.Context(), "INSERT INTO pooled (cart, version) VALUES ('c7', 6)")
+	wantCode(t, "a version that another client has appended", err, "23505")
 }
 
 // testPgpool goes through Pgpool-II, which has to be in its raw mode: there is no primary here that it could look for.

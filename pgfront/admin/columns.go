@@ -92,6 +92,17 @@ func setKey(schema *catalog.Schema, opt sql.Option) error {
 		At(opt.Location)
 }
 
+// addVersion gives a shared stream with a key its column version. It comes first, after the columns of all streams.
+func addVersion(schema *catalog.Schema) error {
+	if schema.Index(catalog.VersionColumn) >= 0 {
+		return pgerror.Newf(pgerrcode.DuplicateColumn, "column name \"version\" conflicts with a system column name").
+			WithHint("A shared stream with a key has the column version, besides those that you declare.")
+	}
+	version := catalog.Column{Name: catalog.VersionColumn, Type: uint32(datum.Int8OID), Typmod: -1, NotNull: true}
+	schema.Columns, schema.Version, schema.Key = slices.Insert(schema.Columns, 0, version), 1, schema.Key+1
+	return nil
+}
+
 // addColumns carries out ALTER STREAM … ADD COLUMN.
 func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDef) error {
 	req := catalog.ColumnsRequest{Name: name, Guard: s.MustOwn}

@@ -45,6 +45,10 @@ func ReadCreateOption(req *catalog.CreateRequest, stmt sql.Statement, opt sql.Op
 		req.Retention.Bytes, err = bytesOption(stmt, opt)
 	case "metrics":
 		req.Metrics, err = flagOption(stmt, opt)
+	case "writers":
+		if req.Shared = opt.Value == "any"; !req.Shared && opt.Value != "one" {
+			return sql.InvalidValue(stmt, opt, "It is 'one', the session that has claimed the stream, or 'any'.")
+		}
 	default:
 		return sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of a stream", opt.Name))
 	}
@@ -107,6 +111,8 @@ func readSetOption(req *catalog.AlterRequest, stmt sql.Statement, opt sql.Option
 		var regions []string
 		regions, err = regionNames(stmt, opt)
 		placement(req).Regions = &regions
+	case "writers":
+		return errWritersFixed
 	default:
 		return sql.OptionError(stmt, opt, fmt.Sprintf("option \"%s\" of a stream cannot be set", opt.Name))
 	}
@@ -133,6 +139,8 @@ func resetOption(req *catalog.AlterRequest, stmt sql.Statement, opt sql.Option) 
 		placement(req).Reset = true
 	case "regions":
 		placement(req).Regions = new([]string)
+	case "writers":
+		return errWritersFixed
 	default:
 		return sql.OptionError(stmt, opt, fmt.Sprintf("option \"%s\" of a stream cannot be reset", opt.Name))
 	}
@@ -147,6 +155,9 @@ func flagOption(stmt sql.Statement, opt sql.Option) (bool, error) {
 	}
 	return on, nil
 }
+
+var errWritersFixed = pgerror.Newf(pgerrcode.FeatureNotSupported, "option \"writers\" of a stream cannot be changed").
+	WithHint("Create another stream with that option, and copy the entries into it.")
 
 // regionNames reads '{eu,us}'; '{}' is no region, which means all.
 func regionNames(stmt sql.Statement, opt sql.Option) ([]string, error) {

@@ -73,6 +73,9 @@ func readCreation(ctx context.Context, s Session, req *catalog.CreateRequest, st
 			err = cmp.Or(err, ReadCreateOption(req, stmt, opt))
 		}
 	}
+	if _, keyed := req.Schema.KeyIndex(); keyed && req.Shared {
+		err = cmp.Or(err, addVersion(req.Schema))
+	}
 	return cmp.Or(err, rowcodec.Check(req.Schema), CheckLease(req.Lease, req.MaxLease))
 }
 
@@ -163,6 +166,11 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 		return err
 	}
 	_, sets := stmt.Action.(sql.SetOptions)
+	if !sets && a.Lease != nil {
+		if d, _, _ := s.Cluster().Catalog.Stream(ctx, name); d.Shared { // AlterStream reports a name that is not found
+			*a.Lease = catalog.LeaseShared
+		}
+	}
 	switch {
 	case a.Rename != "":
 		a.Guard = func(d catalog.Desc) error { return mayRename(s, d) }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/socket"
+	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -20,22 +21,23 @@ type Outbox struct {
 	failure func(error) []byte // makes what is sent for an append that has failed
 	running sync.WaitGroup
 
-	mu       sync.Mutex // guards what follows
-	work     sync.Cond  // wakes the writer
-	room     sync.Cond  // wakes a session that waits for room
-	items    []*Answer  // in order; those before head are gone
-	head     int
-	bytes    int               // of items
-	urgent   []byte            // messages that are sent ahead of the items
-	latest   map[string][]byte // urgent messages by key: a later one replaces one that was not sent
-	held     bool              // latest waits
-	writing  bool              // a goroutine is in conn.Write
-	inFlight int               // items that are not answered
-	settled  chan struct{}
-	closed   bool
-	err      error         // of the connection; it sticks
-	timeout  time.Duration // how long a write may make no progress; 0 is no limit
-	unsent   []byte        // the rest of a write that has timed out
+	mu        sync.Mutex // guards what follows
+	work      sync.Cond  // wakes the writer
+	room      sync.Cond  // wakes a session that waits for room
+	items     []*Answer  // in order; those before head are gone
+	head      int
+	bytes     int               // of items
+	urgent    []byte            // messages that are sent ahead of the items
+	latest    map[string][]byte // urgent messages by key: a later one replaces one that was not sent
+	held      bool              // latest waits
+	writing   bool              // a goroutine is in conn.Write
+	inFlight  int               // items that are not answered
+	settled   chan struct{}
+	closed    bool
+	err       error         // of the connection; it sticks
+	timeout   time.Duration // how long a write may make no progress; 0 is no limit
+	unsent    []byte        // the rest of a write that has timed out
+	completed wire.Buffer   // scratch space for Answer.Complete
 }
 
 // Limits bound an outbox: the session waits while either is exceeded. Its client
@@ -55,6 +57,10 @@ var DefaultLimits = Limits{Answers: 16384, Bytes: 4 << 20}
 type Answer struct {
 	Stream replication.StreamID // that is appended to
 	Keep   int                  // how many bytes of the messages are sent even if the append fails
+	// Complete, if it is set, writes the answer to an append that has succeeded, in place of its messages. The outbox's
+	// goroutine calls it. Growth is about how many bytes it adds to them.
+	Complete func(out *wire.Buffer, messages []byte)
+	Growth   int
 
 	bytes    []byte
 	waits    bool // for Resolve
@@ -114,7 +120,7 @@ func (o *Outbox) addLocked(it *Answer) {
 		o.head = 0
 	}
 	o.items = append(o.items, it)
-	o.bytes += len(it.bytes)
+	o.bytes += len(it.bytes) + it.Growth
 	if o.lenLocked() == 1 && !it.waits {
 		o.work.Signal()
 	}
@@ -292,13 +298,18 @@ func (o *Outbox) takeLocked(buf []byte) []byte {
 	}
 	for o.lenLocked() > 0 && !o.items[o.head].waits {
 		it := o.items[o.head]
-		if it.err == nil {
-			buf = append(buf, it.bytes...)
-		} else {
+		switch {
+		case it.err != nil:
 			buf = append(buf, it.bytes[:it.Keep]...)
 			buf = append(buf, o.failure(it.err)...)
+		case it.Complete != nil:
+			it.Complete(&o.completed, it.bytes)
+			buf = append(buf, o.completed.Bytes()...)
+			o.completed.Reset()
+		default:
+			buf = append(buf, it.bytes...)
 		}
-		o.bytes -= len(it.bytes)
+		o.bytes -= len(it.bytes) + it.Growth
 		o.items[o.head] = nil
 		o.head++
 	}

@@ -22,9 +22,20 @@ func Check(schema *catalog.Schema) error {
 		if err == nil && i+1 == schema.Key {
 			err = checkKey(c)
 		}
+		if err == nil && i+1 == schema.Version {
+			err = checkVersion(c)
+		}
 		if err != nil {
 			return err
 		}
+	}
+	return nil
+}
+
+// checkVersion matters for a restore, whose columns come from outside.
+func checkVersion(c catalog.Column) error {
+	if c.Name != catalog.VersionColumn || datum.OID(c.Type) != datum.Int8OID || !c.NotNull || c.Default != nil {
+		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" cannot hold the versions of keys", c.Name)
 	}
 	return nil
 }

@@ -109,6 +109,8 @@ func (v *Verifier) verifyField(i int, field []byte) error {
 		return nil
 	case i+1 == schema.Key && len(field) > catalog.KeyMax:
 		return errors.New("it is too long for a key")
+	case i+1 == schema.Version && len(field) == 8 && int64(binary.BigEndian.Uint64(field)) < 1:
+		return errors.New("it is not positive")
 	case c.Tag == 0:
 		return v.verifyValue(i, field)
 	case len(field) < tagSize || len(field) > tagSize && field[tagSize] != 1:

@@ -80,7 +80,7 @@ var (
 		text("name"), bigint("stream_id"), bigint("replicas"), column("members", datum.TextArrayOID), bigint("lease_ms"),
 		bigint("first_entry_id"), bigint("tail_entry_id"), column("created_at", datum.TimestamptzOID),
 		bigint("retention_ms"), bigint("retention_bytes"), column("regions", datum.TextArrayOID), bigint("replication_factor"), bigint("copies"),
-		bigint("max_lease_ms"), text("key"), column("metrics", datum.BoolOID))
+		bigint("max_lease_ms"), text("key"), column("metrics", datum.BoolOID), text("writers"), text("sequencer"))
 	writersDesc = relation.SystemDesc("writers", firstOID+4,
 		text("stream"), bigint("term"), text("writer"), text("node"), bigint("lease_ms"), bigint("remaining_ms"),
 		column("since", datum.TimestamptzOID))
@@ -144,10 +144,17 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 			milliseconds(d.ClaimLease()),
 			datum.Null, datum.Null, datum.Time(d.CreatedAt), limit(d.Retention.Age.Milliseconds()), limit(d.Retention.Bytes), regionsOf(d),
 			number(l.snapshot.Factor(d)), datum.Null, limit(d.MaxLease.Milliseconds()), keyOf(d),
-			datum.Bool(d.Metrics),
+			datum.Bool(d.Metrics), writersOf(d), datum.Null,
 		}
 	}
-	const first, tail, copies = 5, 6, 12
+	const first, tail, copies, sequencer = 5, 6, 12, 17
+	if l.needs(sequencer, sequencer) {
+		if err := cluster.InParallel(ctx, len(l.streams), func(i int) {
+			rows[i][sequencer] = w.sequencerOf(ctx, l.snapshot, l.streams[i])
+		}); err != nil {
+			return nil, err
+		}
+	}
 	if l.needs(copies, copies) {
 		if err := cluster.InParallel(ctx, len(l.streams), func(i int) {
 			d := l.streams[i]
@@ -180,6 +187,27 @@ func keyOf(d catalog.Desc) query.Value {
 		return datum.String(d.Schema.Columns[key].Name)
 	}
 	return datum.Null
+}
+
+// writersOf is the option writers.
+func writersOf(d catalog.Desc) query.Value {
+	if d.Shared {
+		return datum.String("any")
+	}
+	return datum.String("one")
+}
+
+// sequencerOf is the node that holds the lease of a shared stream; null if none is found.
+func (w *schema) sequencerOf(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc) query.Value {
+	if !d.Shared {
+		return datum.Null
+	}
+	replicas, _ := w.cluster.Engine.Status(ctx, d.ID, d.Config) // without answers, no writer is found
+	writer, ok := w.cluster.Engine.WriterOf(ctx, d.ID, d.Config, replicas)
+	if !ok {
+		return datum.Null
+	}
+	return datum.String(cluster.NodeName(snapshot, writer.Node))
 }
 
 // regionsOf is where the replicas of a stream may be; null if that is everywhere.

@@ -3,12 +3,13 @@
 import io
 import sys
 import unittest
+import uuid
 
 import django
 from django.conf import settings
 from django.core.management import call_command
 from django.db import connection, models, transaction
-from django.db.utils import DataError, NotSupportedError
+from django.db.utils import DataError, IntegrityError, NotSupportedError
 from django.test import TestCase
 
 settings.configure(USE_TZ=True, DATABASES={"default": {
@@ -96,3 +97,41 @@ for field in ("CharField(max_length=20)", "DecimalField(max_digits=10, decimal_p
 exec(written.replace("    class Meta:\n", "    class Meta:\n        app_label = 'walle_app'\n"), module)
 order = module["DjangoOrders"].objects.get(doc__items=3)
 assert (order.customer, str(order.amount), order.doc) == ("anna", "1.50", {"items": 3})
+
+# A shared stream needs no claim. Its ids are known in autocommit, which is Django's default.
+with connection.cursor() as cursor:
+    cursor.execute("CREATE STREAM django_events (id uuid, cart text) WITH (writers = 'any', key = 'cart')")
+
+
+class Event(models.Model):
+    entry_id = models.BigAutoField(primary_key=True)
+    cart = models.TextField()
+    version = models.BigIntegerField(null=True)
+
+    class Meta:
+        app_label, db_table, managed = "walle_app", "django_events", False
+
+
+class BlockEvent(models.Model):
+    """Without an AutoField, Django asks for no ids, so the model works within transactions."""
+
+    id = models.UUIDField(primary_key=True, default=uuid.uuid4)
+    cart = models.TextField()
+    version = models.BigIntegerField(null=True)
+
+    class Meta:
+        app_label, db_table, managed = "walle_app", "django_events", False
+
+
+assert Event.objects.create(cart="c7").pk == 1
+with transaction.atomic():
+    BlockEvent.objects.create(cart="c7", version=2)
+    _, first = BlockEvent.objects.bulk_create([BlockEvent(cart="c7"), BlockEvent(cart="c8", version=1)])
+BlockEvent.objects.bulk_create([first, BlockEvent(cart="c8", version=2)], ignore_conflicts=True)
+try:
+    Event.objects.create(cart="c7", version=3)
+except IntegrityError as conflict:
+    assert "The current version is 3." in str(conflict), conflict
+else:
+    raise AssertionError("version 3 was appended twice")
+assert list(Event.objects.order_by("pk").values_list("cart", "version")) == [("c7", 1), ("c7", 2), ("c7", 3), ("c8", 1), ("c8", 2)]

@@ -2,9 +2,10 @@
 
 import sys
 
-from sqlalchemy import MetaData, Table, create_engine, func, inspect, select, text
+from sqlalchemy import BigInteger, Column, MetaData, Table, Text, create_engine, func, inspect, select, text
+from sqlalchemy.exc import IntegrityError
 from sqlalchemy.ext.automap import automap_base
-from sqlalchemy.orm import Session
+from sqlalchemy.orm import Session, declarative_base
 
 engine = create_engine(sys.argv[1].replace("postgres://", "postgresql+psycopg2://"), future=True)
 with engine.connect().execution_options(isolation_level="AUTOCOMMIT") as conn:
@@ -56,3 +57,45 @@ with engine.begin() as conn:
     conn.execute(orders.insert().values(customer="anna", doc={"items": 3}))
     found = conn.execute(select(orders.c.customer, orders.c.amount, orders.c.doc).where(orders.c.doc["items"].astext == "3")).all()
     assert found == [("anna", 0, {"items": 3})], found
+
+# A shared stream needs no claim. In autocommit, objects get their ids.
+autocommit = engine.execution_options(isolation_level="AUTOCOMMIT")
+with autocommit.connect() as conn:
+    conn.execute(text("CREATE STREAM alchemy_events (cart text) WITH (writers = 'any', key = 'cart')"))
+
+
+class NumberedEvent(declarative_base()):
+    __tablename__ = "alchemy_events"
+    entry_id = Column(BigInteger, primary_key=True)
+    cart = Column(Text)
+    version = Column(BigInteger)
+
+
+with Session(autocommit) as session:
+    first = NumberedEvent(cart="c7")
+    session.add(first)
+    session.commit()
+    assert (first.entry_id, first.version) == (1, 1)
+
+
+class Event(declarative_base()):
+    """With this primary key SQLAlchemy asks for no ids, so the class works within transactions."""
+
+    __tablename__ = "alchemy_events"
+    cart = Column(Text, primary_key=True)
+    version = Column(BigInteger, primary_key=True)
+
+
+with Session(engine) as session:
+    session.add_all([Event(cart="c7", version=2), Event(cart="c7", version=3)])
+    session.commit()
+with Session(engine) as session:
+    session.add_all([Event(cart="c8", version=1), Event(cart="c7", version=3)])
+    try:
+        session.commit()
+    except IntegrityError as conflict:
+        assert "The current version is 3." in str(conflict), conflict
+    else:
+        raise AssertionError("version 3 was appended twice")
+with Session(engine) as session:
+    assert session.query(Event).count() == 3

@@ -225,6 +225,9 @@ func (r *restore) options(j *job) ([]string, error) {
 	if j.Metrics {
 		options = append(options, "metrics true")
 	}
+	if j.Shared {
+		options = append(options, "writers 'any'")
+	}
 	if j.Replicas > 0 {
 		options = append(options, fmt.Sprintf("replicas %d", j.Replicas))
 	}

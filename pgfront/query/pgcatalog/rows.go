@@ -40,13 +40,16 @@ func listClasses(cat Catalog) []record {
 		if d.Kind != relation.KindTable || d.Schema != "public" {
 			identity = 'n'
 		}
-		access := accessTo(d)
+		access, options := accessTo(d), datum.Null
+		if d.Options != nil {
+			options = datum.TextArray(d.Options)
+		}
 		list = append(list, record{
 			"oid": oidValue(d.OID), "relname": text(d.Name), "relnamespace": oidValue(SchemaOID(d.Schema)),
 			"relowner": oidValue(OID(access.Owner)), "relacl": cat.ACL(access.ACL), "relam": oidValue(methods[d.Kind]), "relkind": char(byte(d.Kind)),
 			"relnatts": datum.Int(int64(len(d.Columns))), "relhasindex": datum.Bool(d.EntryID >= 0),
 			"relpersistence": char('p'), "relreplident": char(identity), "relispopulated": datum.Bool(true),
-			"reltuples": datum.Float(-1),
+			"reltuples": datum.Float(-1), "reloptions": options,
 		})
 	}
 	return list

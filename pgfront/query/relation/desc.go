@@ -43,6 +43,7 @@ type Desc struct {
 	EntryID    int
 	AppendedAt int
 	Access     rights.Access // of a stream
+	Options    []string      // as pg_class.reloptions lists them
 }
 
 // SystemDesc makes the description of a relation in schema walle.

@@ -56,6 +56,32 @@ func main() {
 	check(db.Model(&Entry{}).Where("entry_id IN ?", []int{1, 2, 99}).Count(&count).Error)
 	expect(2, count)
 	useColumns(db)
+	useShared(db)
+}
+
+// Event is a row of a shared stream. A nil Version gets the next one.
+type Event struct {
+	EntryID int64 `gorm:"primaryKey"`
+	Cart    string
+	Version *int64
+}
+
+func (Event) TableName() string { return "gorm_events" }
+
+func useShared(db *gorm.DB) {
+	check(db.Exec("CREATE STREAM gorm_events (cart text) WITH (writers = 'any', key = 'cart')").Error)
+	db = db.Session(&gorm.Session{SkipDefaultTransaction: true}) // ids are not known within a transaction
+	events := []Event{{Cart: "c7"}, {Cart: "c7"}}
+	check(db.Create(&events).Error)
+	expect(2, events[1].EntryID)
+	version := int64(2)
+	expect(true, errors.Is(db.Create(&Event{Cart: "c7", Version: &version}).Error, gorm.ErrDuplicatedKey))
+	check(db.Transaction(func(tx *gorm.DB) error {
+		return tx.Table("gorm_events").Create(&struct{ Cart string }{"c7"}).Error
+	}))
+	var last Event
+	check(db.Last(&last).Error)
+	expect(3, *last.Version)
 }
 
 // Order is a row of a stream with columns.

@@ -17,7 +17,7 @@ import (
 
 // Session calls work with a new session. The error has its DETAIL and HINT.
 func (f Flags) Session(ctx context.Context, notice func(string), work func(*pgx.Conn) error) error {
-	cfg, err := f.Config(notice)
+	cfg, err := f.Config(once(notice))
 	if err != nil {
 		return err
 	}
@@ -33,6 +33,17 @@ func (f Flags) WriterSession(ctx context.Context, notice func(string), work func
 	}
 	_, err = session(ctx, ForWriter(cfg), work)
 	return Explain(err)
+}
+
+// once drops a notice that repeats the previous one: each system relation in a query gives the same warning.
+func once(notice func(string)) func(string) {
+	var previous string
+	return func(text string) {
+		if notice != nil && text != previous {
+			notice(text)
+		}
+		previous = text
+	}
 }
 
 // How a session has ended.
@@ -71,7 +82,7 @@ const warnEvery = 10 * time.Second
 
 // Resume runs r. It fails at once if the first connection does. The error has its DETAIL and HINT.
 func (f Flags) Resume(ctx context.Context, r Resumption) error {
-	cfg, err := f.Config(r.Warn)
+	cfg, err := f.Config(once(r.Warn))
 	if err != nil {
 		return err
 	}

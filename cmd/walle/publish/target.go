@@ -52,6 +52,8 @@ func (t *target) claim(ctx context.Context, wait time.Duration) error {
 	}
 	_, err := t.conn.Exec(ctx, "CLAIM STREAM "+stream.SQL(t.name)+" "+mode+" WITH (writer = 'walle append')")
 	switch {
+	case client.Code(err) == "55P03" && mode == "WAIT":
+		return t.claim(ctx, 0) // its error names the writer, or the lack of a majority
 	case client.Code(err) == "42809": // a shared stream needs no claim
 		return nil
 	case ctx.Err() != nil:

@@ -1,5 +1,5 @@
 # The commands of the README and of CI; plain go does the rest.
-.PHONY: demo install test long bench ci release nemesis explore nodes
+.PHONY: demo install test long bench ci release nemesis explore nodes deploy
 
 # pg_query_go v5 defines strchrnul, which macOS declares itself from 15.4 on. Older versions must not get the flag.
 ifeq ($(shell uname -s),Darwin)
@@ -37,6 +37,13 @@ release:
 # Real processes under all faults for 5 minutes; as root, else on loopback with fewer. ARGS='-duration 30m' for longer.
 nemesis:
 	go run ./tools/nemesis $(ARGS)
+
+# The chart and the compose file, checked and then run as processes; as root, with helm and docker-compose.
+deploy:
+	go build -o walle ./cmd/walle
+	go test -C tools/deploy .
+	go run -C tools/deploy . -walle "$(CURDIR)/walle" compose
+	go run -C tools/deploy . -walle "$(CURDIR)/walle" chart
 
 # Every state of small worlds; some minutes.
 explore:

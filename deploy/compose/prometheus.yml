@@ -1,0 +1,10 @@
+global:
+  scrape_interval: 5s
+  evaluation_interval: 5s
+
+rule_files: [alerts.yml]
+
+scrape_configs:
+  - job_name: walle # the alert rules select this name
+    static_configs:
+      - targets: ["n1:7434", "n2:7434", "n3:7434"]

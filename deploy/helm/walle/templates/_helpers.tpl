@@ -1,0 +1,41 @@
+{{/* The name of the StatefulSet, and of the Service for clients. Kubernetes appends up to 11 characters in labels. */}}
+{{- define "walle.name" -}}
+{{- $name := ternary .Release.Name (printf "%s-walle" .Release.Name) (contains "walle" .Release.Name) -}}
+{{- if gt (len $name) 52 }}{{ fail "the release name is too long: the StatefulSet's name can have 52 characters" }}{{ end -}}
+{{- $name -}}
+{{- end }}
+
+{{/* The domain of the pods' names. */}}
+{{- define "walle.domain" -}}
+{{ include "walle.name" . }}-nodes.{{ .Release.Namespace }}.svc
+{{- end }}
+
+{{/* The first three pods found the cluster, and others join it. So a change of replicas restarts no pod. */}}
+{{- define "walle.founders" -}}
+{{- range $i := until 3 -}}
+{{- $pod := printf "%s-%d" (include "walle.name" $) $i -}}
+{{ if $i }},{{ end }}{{ $pod }}={{ $pod }}.{{ include "walle.domain" $ }}:7433
+{{- end -}}
+{{- end }}
+
+{{- define "walle.selector" -}}
+app.kubernetes.io/name: walle
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end }}
+
+{{- define "walle.labels" -}}
+{{ include "walle.selector" . }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+{{- end }}
+
+{{/* What the node's container and its init container have in common. */}}
+{{- define "walle.container" -}}
+image: {{ printf "%s:%s" .Values.image.repository .Values.image.tag | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+resources: {{- toYaml .Values.resources | nindent 2 }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+{{- end }}

@@ -1,0 +1,147 @@
+{{- $tls := .Values.tls.secretName }}
+{{- $password := .Values.tls.passwordSecretName }}
+{{- if eq (empty $tls) (not .Values.insecure) }}
+{{- fail "set either tls.secretName, or insecure=true to let anyone who can reach a pod read and write everything" }}
+{{- end }}
+{{- if and .Values.insecure (or $password (ne .Values.service.type "ClusterIP")) }}
+{{- fail "a password, and a Service of a type other than ClusterIP, need tls.secretName" }}
+{{- end }}
+{{- $scheme := ternary "HTTP" "HTTPS" .Values.insecure -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ include "walle.name" . }}
+  namespace: {{ .Release.Namespace | quote }}
+  labels: {{- include "walle.labels" . | nindent 4 }}
+spec:
+  replicas: {{ .Values.replicas }}
+  serviceName: {{ include "walle.name" . }}-nodes
+  podManagementPolicy: Parallel # no node is ready until a majority runs
+  updateStrategy: {type: RollingUpdate}
+  persistentVolumeClaimRetentionPolicy: {whenDeleted: Retain, whenScaled: Retain}
+  selector:
+    matchLabels: {{- include "walle.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- include "walle.selector" . | nindent 8 }}
+      annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
+    spec:
+      automountServiceAccountToken: false
+      enableServiceLinks: false # a node reads its flags from variables that begin with WALLE_
+      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      imagePullSecrets: {{- toYaml .Values.imagePullSecrets | nindent 8 }}
+      nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
+      tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
+      affinity: {{- toYaml .Values.affinity | nindent 8 }}
+      priorityClassName: {{ .Values.priorityClassName | quote }}
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 900
+        runAsGroup: 900
+        fsGroup: 900
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: {{ .Values.spread.zones }}
+          labelSelector:
+            matchLabels: {{- include "walle.selector" . | nindent 14 }}
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: {{ .Values.spread.machines }}
+          labelSelector:
+            matchLabels: {{- include "walle.selector" . | nindent 14 }}
+      {{- if $tls }}
+      initContainers:
+        # A node looks for files with its own name. Links follow the Secret when it is renewed; copies would not.
+        - name: link-certificates
+          {{- include "walle.container" . | nindent 10 }}
+          command:
+            - sh
+            - -ec
+            - |
+              ln -sf /etc/walle/tls/ca.crt /etc/walle/certs/ca.crt
+              ln -sf /etc/walle/tls/tls.crt /etc/walle/certs/node.$(POD_NAME).crt
+              ln -sf /etc/walle/tls/tls.key /etc/walle/certs/node.$(POD_NAME).key
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+          volumeMounts:
+            - {name: certs, mountPath: /etc/walle/certs}
+      {{- end }}
+      containers:
+        - name: walle
+          {{- include "walle.container" . | nindent 10 }}
+          args:
+            - start
+            - --node=$(POD_NAME)
+            - --advertise=$(POD_NAME).{{ include "walle.domain" . }}
+            - --cluster={{ include "walle.founders" . }}
+            - {{ ternary "--insecure" "--certs=/etc/walle/certs" .Values.insecure }}
+            {{- if $password }}
+            - --password-file=/etc/walle/password/password
+            {{- end }}
+            {{- range .Values.extraArgs }}
+            - {{ quote . }}
+            {{- end }}
+          env:
+            - name: POD_NAME
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+            # Kubernetes copies these labels from the machine to the pod. Without them, the node has no location.
+            - name: WALLE_REGION
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/region']"}}
+            - name: WALLE_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+          ports:
+            - {name: sql, containerPort: 7432}
+            - {name: peer, containerPort: 7433}
+            - {name: metrics, containerPort: 7434}
+          # A rollout and the disruption budget wait until a restarted node has caught up. A restart would not speed
+          # that up, so it may take a day.
+          startupProbe:
+            httpGet: {path: "/readyz?caught_up", port: metrics, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 10
+            failureThreshold: 43200
+          readinessProbe:
+            httpGet: {path: /readyz, port: metrics, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          livenessProbe: # it does not depend on other nodes
+            httpGet: {path: /healthz, port: metrics, scheme: {{ $scheme }}}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          terminationMessagePolicy: FallbackToLogsOnError
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/walle}
+            {{- if $tls }}
+            - {name: tls, mountPath: /etc/walle/tls, readOnly: true}
+            - {name: certs, mountPath: /etc/walle/certs, readOnly: true}
+            {{- end }}
+            {{- if $password }}
+            - {name: password, mountPath: /etc/walle/password, readOnly: true}
+            {{- end }}
+      {{- if $tls }}
+      volumes:
+        - name: certs
+          emptyDir: {}
+        - name: tls
+          secret: {secretName: {{ quote $tls }}, defaultMode: 288} # 0440
+        {{- if $password }}
+        - name: password
+          secret: {secretName: {{ quote $password }}, defaultMode: 288}
+        {{- end }}
+      {{- end }}
+  volumeClaimTemplates:
+    - metadata:
+        name: data
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ quote .Values.storage.size }}}

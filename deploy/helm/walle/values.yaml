@@ -1,0 +1,47 @@
+# The number of nodes, at least three. Raise it at any time. Before you lower it, drain and drop the last nodes.
+replicas: 3
+
+image:
+  repository: walle # build it from the Containerfile, and push it to your registry
+  tag: latest
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+tls:
+  # A Secret with ca.crt, tls.crt and tls.key, which all nodes share. Required, unless insecure is true.
+  secretName: ""
+  # A Secret whose key "password" the role walle gets if it has no password. Its certificate works without one.
+  passwordSecretName: ""
+
+# Run without TLS: anyone who can reach a pod can read, write and drop everything.
+insecure: false
+
+storage: # Kubernetes cannot change these in an existing StatefulSet
+  size: 20Gi
+  className: "" # the default class
+
+# The value is whenUnsatisfiable of a topology spread constraint. DoNotSchedule leaves a pod pending rather than
+# crowding a zone or a machine; for zones, it needs machines with the label topology.kubernetes.io/zone.
+spread:
+  zones: ScheduleAnyway
+  machines: DoNotSchedule
+
+resources: # a node limits its queries to half of the memory limit
+  requests: {cpu: 500m, memory: 2Gi}
+  limits: {memory: 2Gi}
+
+service:
+  type: ClusterIP
+  annotations: {}
+
+# More flags of "walle start", such as --repair-after=30m.
+extraArgs: []
+
+# Keep it above --drain-time, which is 10 s.
+terminationGracePeriodSeconds: 30
+
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""

@@ -1,0 +1,173 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+)
+
+// operator does what docs/operations/kubernetes.md says.
+type operator struct {
+	*statefulSet
+	certs  string // the directory of walle cert; empty without TLS
+	client *appender
+}
+
+const clientService = release + "." + namespace + ".svc"
+
+func tryChart(ctx context.Context, w *world, insecure bool) (err error) {
+	o := &operator{statefulSet: &statefulSet{world: w, values: []string{"insecure=true"}}}
+	defer o.scale(0)
+	if !insecure {
+		if err := o.createSecrets(); err != nil {
+			return err
+		}
+	}
+	o.client = startAppender(w, o.certs, clientService)
+	err = play(ctx, o.client,
+		step{"install", func(ctx context.Context) error { return o.upgrade(ctx) }},
+		step{"grow to five", o.grow},
+		step{"roll", func(ctx context.Context) error { return o.upgrade(ctx, "extraArgs[0]=--repair-after=30m") }},
+		step{"replace the lost volume of a founder", func(ctx context.Context) error { return o.replaceVolume(ctx, 0) }},
+		step{"delete all pods at once", func(ctx context.Context) error { o.scale(0); return o.upgrade(ctx) }},
+		step{"shrink to three", o.shrink},
+		step{"replace a lost volume of three", func(ctx context.Context) error { return o.replaceVolume(ctx, 2) }},
+	)
+	for _, p := range o.pods {
+		if err == nil {
+			err = o.client.check(ctx, p.hostName())
+		}
+	}
+	return err
+}
+
+func (o *operator) createSecrets() (err error) {
+	o.values = []string{"tls.secretName=tls", "tls.passwordSecretName=password"}
+	if o.certs, err = o.world.volume("certs"); err != nil {
+		return err
+	}
+	for _, args := range [][]string{
+		{"ca"}, {"user", "walle"}, {"node", "walle", clientService, "*." + release + "-nodes." + namespace + ".svc"},
+	} {
+		if _, err := output(o.world.program, append(append([]string{"cert"}, args...), "--dir", o.certs)...); err != nil {
+			return err
+		}
+	}
+	for _, name := range []string{"ca.crt", "user.walle.crt", "user.walle.key"} { // for the walle commands
+		err = errors.Join(err, os.Chown(filepath.Join(o.certs, name), imageUser, imageUser))
+	}
+	files := map[string]string{"ca.crt": "ca.crt", "tls.crt": "node.walle.crt", "tls.key": "node.walle.key"}
+	for key, name := range files {
+		text, failure := os.ReadFile(filepath.Join(o.certs, name))
+		err = errors.Join(err, failure, o.addToSecret("tls", key, text))
+	}
+	return errors.Join(err, o.addToSecret("password", "password", []byte("correct horse")))
+}
+
+// addToSecret writes a file as the kubelet does with fsGroup: it belongs to root, and the group may read it.
+func (o *operator) addToSecret(secret, key string, text []byte) error {
+	dir, err := o.world.volume(filepath.Base(secretDir(o.world, secret)))
+	return errors.Join(err, os.WriteFile(filepath.Join(dir, key), text, 0o440), os.Chmod(filepath.Join(dir, key), 0o440))
+}
+
+// walle runs a command against the Service.
+func (o *operator) walle(ctx context.Context, args ...string) (string, error) {
+	c := container{name: "operator", host: clientHost}
+	c.command = append(append([]string{"walle"}, args...), "--dsn", "walle@"+clientService)
+	if o.certs != "" {
+		c.command, c.mounts = append(c.command, "--certs", "/certs"), []mount{{o.certs, "/certs", true}}
+	}
+	return o.world.execute(ctx, c)
+}
+
+// each runs commands in turn.
+func (o *operator) each(ctx context.Context, commands ...[]string) error {
+	for _, args := range commands {
+		say("  walle %s", strings.Join(args, " "))
+		if _, err := o.walle(ctx, args...); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// awaitTrue waits until a query returns true.
+func (o *operator) awaitTrue(ctx context.Context, query string) error {
+	return await(ctx, func() error {
+		out, err := o.walle(ctx, "sql", "--json", "-c", "SELECT ("+query+") AS ok")
+		if err == nil && out != `{"ok":true}` {
+			err = fmt.Errorf("%s: %s", query, out)
+		}
+		return err
+	})
+}
+
+var awaitCopies = []string{"status", "--wait"}
+
+// grow also waits for the catalog to get five replicas, as it would have in any real cluster that shrinks again.
+func (o *operator) grow(ctx context.Context) error {
+	if err := o.upgrade(ctx, "replicas=5"); err != nil {
+		return err
+	}
+	const spread = "SELECT count(*) = 5 AND count(DISTINCT zone) = 3 FROM walle.nodes WHERE alive AND keeps_catalog"
+	if err := o.awaitTrue(ctx, spread); err != nil {
+		return err
+	}
+	return o.each(ctx, awaitCopies)
+}
+
+func (o *operator) removeVolume(p *pod) error {
+	return os.RemoveAll(filepath.Join(o.world.dir, o.manifests.set.Spec.VolumeClaimTemplates[0].Name+"-"+p.name))
+}
+
+// replaceVolume demands that the pod with the empty volume is refused until its predecessor is dropped.
+func (o *operator) replaceVolume(ctx context.Context, ordinal int) error {
+	old := o.pods[ordinal]
+	old.delete()
+	<-old.gone
+	if err := o.removeVolume(old); err != nil {
+		return err
+	}
+	o.recreate(ordinal)
+	err := await(ctx, func() error {
+		if o.pods[ordinal].exits.Load() == 0 {
+			return errors.New("the pod without its data has not been refused")
+		}
+		return nil
+	})
+	if err == nil {
+		err = o.each(ctx, []string{"node", "drop", old.name, "--force"})
+	}
+	if err == nil {
+		err = o.awaitReady(ctx)
+	}
+	if err != nil {
+		return err
+	}
+	return o.each(ctx, awaitCopies)
+}
+
+func (o *operator) shrink(ctx context.Context) error {
+	for len(o.pods) > 3 {
+		last := o.pods[len(o.pods)-1]
+		err := o.each(ctx, []string{"node", "drain", last.name})
+		if err == nil {
+			err = o.upgrade(ctx, fmt.Sprint("replicas=", last.ordinal))
+		}
+		if err == nil {
+			err = o.each(ctx, []string{"node", "drop", last.name}, awaitCopies)
+		}
+		if err == nil {
+			err = o.removeVolume(last)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return o.awaitTrue(ctx, "SELECT count(*) = 3 AND bool_and(alive AND keeps_catalog) FROM walle.nodes")
+}

@@ -1,0 +1,149 @@
+//go:build linux
+
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/walle-log/walle/internal/launch"
+)
+
+var composeDir = filepath.Join(repository, "deploy", "compose")
+
+// service is a part of what docker-compose says of a service.
+type service struct {
+	Entrypoint, Command []string
+	Environment         map[string]string
+	Healthcheck         struct{ Test []string }
+	Volumes             []struct{ Type, Source, Target string }
+	Ports               []struct {
+		HostIP string `json:"host_ip"`
+	}
+}
+
+// readCompose lets docker-compose check the file against its schema and resolve it. That needs no engine.
+func readCompose() (map[string]service, error) {
+	text, err := output("docker-compose", "-f", filepath.Join(composeDir, "compose.yaml"), "config", "--format", "json")
+	if err != nil {
+		return nil, err
+	}
+	var project struct{ Services map[string]service }
+	err = json.Unmarshal(text, &project)
+	return project.Services, err
+}
+
+// composedNode is a service of the walle image.
+type composedNode struct {
+	service
+	name, address string
+	host          int
+	process       *launch.Process
+}
+
+func tryCompose(ctx context.Context, w *world) error {
+	services, err := readCompose()
+	if err != nil {
+		return err
+	}
+	var nodes []*composedNode
+	for host, name := range []string{"n1", "n2", "n3"} {
+		nodes = append(nodes, &composedNode{service: services[name], name: name, host: host + 1})
+	}
+	defer func() { _ = down(context.WithoutCancel(ctx), w, nodes...) }() // the verdict is already known
+	recreate := func(nodes ...*composedNode) func(context.Context) error {
+		return func(ctx context.Context) error { return errors.Join(down(ctx, w, nodes...), up(ctx, w, nodes...)) }
+	}
+	client := startAppender(w, "", "n1,n2,n3")
+	err = play(ctx, client,
+		step{"up", recreate(nodes...)},
+		step{"scrape", func(ctx context.Context) error { return scrape(ctx, w) }},
+		step{"recreate n1", recreate(nodes[0])},
+		step{"down and up", recreate(nodes...)},
+	)
+	for _, n := range nodes {
+		if err == nil {
+			err = client.check(ctx, n.name)
+		}
+	}
+	return err
+}
+
+// up starts nodes with new addresses, and waits until they are healthy.
+func up(ctx context.Context, w *world, nodes ...*composedNode) error {
+	for _, n := range nodes {
+		if err := n.start(w); err != nil {
+			return err
+		}
+	}
+	for _, n := range nodes {
+		check := container{name: "healthcheck", host: n.host, command: n.Healthcheck.Test[1:]}
+		if err := await(ctx, func() error { _, err := w.execute(ctx, check); return err }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (n *composedNode) start(w *world) (err error) {
+	c := container{name: n.name, host: n.host, command: w.image.commandLine(n.Entrypoint, n.Command)}
+	for name, value := range n.Environment {
+		c.env = append(c.env, name+"="+value)
+	}
+	for _, v := range n.Volumes {
+		source, err := w.volume(v.Source)
+		if err != nil {
+			return err
+		}
+		c.mounts = append(c.mounts, mount{source: source, target: v.Target})
+	}
+	if n.address, err = w.readdress(n.host); err != nil {
+		return err
+	}
+	w.names.set(n.name, n.address, true)
+	n.process, err = w.start(c)
+	return err
+}
+
+func down(ctx context.Context, w *world, nodes ...*composedNode) (err error) {
+	for _, n := range nodes {
+		if n.process != nil {
+			err = errors.Join(err, n.process.End(ctx, syscall.SIGTERM))
+			w.names.set(n.name, n.address, false)
+		}
+		n.process = nil
+	}
+	return err
+}
+
+// scrape fetches the metrics of each target in the configuration of Prometheus.
+func scrape(ctx context.Context, w *world) error {
+	var config struct {
+		Jobs []struct {
+			Static []struct{ Targets []string } `json:"static_configs"`
+		} `json:"scrape_configs"`
+	}
+	text, err := os.ReadFile(filepath.Join(composeDir, "prometheus.yml"))
+	if err := errors.Join(err, yaml.Unmarshal(text, &config)); err != nil {
+		return err
+	}
+	for _, target := range config.Jobs[0].Static[0].Targets {
+		name, port, _ := net.SplitHostPort(target) // a bad one has no address
+		addresses, err := w.names.lookUp(ctx, name)
+		if err == nil {
+			err = get(ctx, w, fmt.Sprintf("http://%s:%s/metrics", addresses[0], port))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

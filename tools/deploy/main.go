@@ -1,0 +1,109 @@
+//go:build linux
+
+// Command deploy tries out the files in deploy/ without a container engine. It needs root, and helm or docker-compose:
+//
+//	go run -C tools/deploy . -walle /usr/bin/walle chart
+//	go run -C tools/deploy . -walle /usr/bin/walle compose
+//
+// It runs the commands that they render as processes, each with the image's user and variables, a read-only root, and a
+// network namespace. A name server of its own knows their names. A new process gets the address that another has just
+// given up, and its name points to its old address for a while. Meanwhile a client appends, and in the end every node
+// must have every entry that was acknowledged.
+//
+// It imitates what a StatefulSet's controller and the kubelet do, and no scheduler, storage driver or proxy. It is a
+// module of its own, so that WALLE does not depend on the types of Kubernetes.
+package main
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"os/signal"
+	"time"
+)
+
+// repository is the root of the source, from this directory.
+const repository = "../.."
+
+func main() {
+	program := flag.String("walle", "", "the `program`, as an absolute path")
+	insecure := flag.Bool("insecure", false, "install the chart without TLS")
+	flag.Parse()
+	scenario := map[string]func(context.Context, *world) error{
+		"chart":   func(ctx context.Context, w *world) error { return tryChart(ctx, w, *insecure) },
+		"compose": tryCompose,
+	}[flag.Arg(0)]
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	defer stop()
+	err := errors.New("usage: deploy -walle PROGRAM [-insecure] chart|compose")
+	if *program != "" && scenario != nil {
+		err = run(ctx, *program, scenario)
+	}
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "deploy:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, program string, scenario func(context.Context, *world) error) error {
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	w, err := openWorld(program, fail)
+	if err != nil {
+		return err
+	}
+	err = scenario(ctx, w)
+	if err = errors.Join(err, context.Cause(ctx), w.close()); err != nil {
+		return fmt.Errorf("%w\nthe logs and volumes are in %s", err, w.dir)
+	}
+	say("passed")
+	return os.RemoveAll(w.dir)
+}
+
+var began = time.Now()
+
+func say(format string, args ...any) {
+	fmt.Printf("%6.1fs  %s\n", time.Since(began).Seconds(), fmt.Sprintf(format, args...))
+}
+
+// step is a part of a scenario.
+type step struct {
+	title string
+	run   func(context.Context) error
+}
+
+// patience limits a step.
+const patience = 5 * time.Minute
+
+// play runs steps, and after each one demands that the client can append.
+func play(ctx context.Context, c *appender, steps ...step) error {
+	defer c.stop()
+	for _, s := range steps {
+		say("%s", s.title)
+		ctx, cancel := context.WithTimeout(ctx, patience)
+		err := s.run(ctx)
+		if err == nil {
+			err = c.awaitProgress(ctx)
+		}
+		cancel()
+		if err != nil {
+			return fmt.Errorf("%s: %w", s.title, err)
+		}
+	}
+	return nil
+}
+
+// await calls try until it succeeds, and returns its last error if ctx ends first.
+func await(ctx context.Context, try func() error) error {
+	for {
+		err := try()
+		if err == nil {
+			return nil
+		}
+		if !sleep(ctx, 500*time.Millisecond) {
+			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
+		}
+	}
+}

@@ -180,7 +180,7 @@ func TestLoadResumes(t *testing.T) {
 		file := inputFile(t, "events", "one\ntwo\n{")
 		load := []string{"load", "--dsn", n.sql + "?role=" + role, role, file}
 		launch(t, load...).wantExit(exitRefused, "line 3: the last line is incomplete", "2 lines are in stream")
-		forgetAnswer(t, file+".load")
+		forgetAnswer(t, file+".load", 1)
 		execute(t, conn, "CLAIM STREAM "+role, "INSERT INTO "+role+" (data) VALUES ('three')", "RELEASE STREAM "+role,
 			"TRIM STREAM "+role+" TO 2")
 		if err := os.WriteFile(file, []byte("one\nTWO\nthree\n"), 0o600); err != nil {
@@ -250,7 +250,7 @@ func TestLoadColumns(t *testing.T) {
 	input.Close()
 
 	// After another writer, a role that cannot read terms has to compare the rows.
-	forgetAnswer(t, pipe+".load")
+	forgetAnswer(t, pipe+".load", 3)
 	execute(t, conn, "CLAIM STREAM s", "INSERT INTO s (code) VALUES ('other')", "RELEASE STREAM s")
 	p, input = begin("code,net_amount", "a,1", "b,2", "c,3", "d,4")
 	reaches(p, 7)
@@ -259,8 +259,62 @@ func TestLoadColumns(t *testing.T) {
 	want("(01067,1234,none)(10115,2.5,none)(a,1,none)(b,2,none)(c,3,none)(other,,none)(d,4,none)")
 }
 
-// forgetAnswer changes the mark of a load as if its lines were one batch, whose commit got no answer.
-func forgetAnswer(t *testing.T, path string) {
+// TestLoadShared fails if a load into a shared stream repeats or skips rows among those of other writers, or if a backup
+// of the stream loses its option or its versions.
+func TestLoadShared(t *testing.T) {
+	t.Parallel()
+	n := nodes(t, 1)[0]
+	n.wantServing(n.launch(t, n.alone()...))
+	conn := n.dial(t)
+	run := func(command string, args ...string) *process {
+		return launch(t, append([]string{command, "--dsn", n.sql}, args...)...)
+	}
+	want := func(stream, rows string) {
+		t.Helper()
+		var got string
+		err := conn.QueryRow(t.Context(), "SELECT string_agg(k || version, ' ' ORDER BY entry_id) FROM "+stream).Scan(&got)
+		if got != rows || err != nil {
+			t.Fatalf("%s, %v; want %s", got, err, rows)
+		}
+	}
+	execute(t, conn, "CREATE STREAM s (k text, n numeric(3,1)) WITH (writers = 'any', key = 'k')",
+		"INSERT INTO s VALUES ('a', 1.2)", "CREATE STREAM lines WITH (writers = 'any')")
+	run("load", "lines", inputFile(t, "lines", "one\ntwo\n")).wantExit(exitOK, "2 lines are in stream lines")
+	wantLines(t, conn, "lines", []string{"one", "two"})
+
+	// A pipe is checked as it is read, so a bad row stops the load after the others, and leaves its mark.
+	pipe := filepath.Join(t.TempDir(), "rows.csv")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Skip(err)
+	}
+	load := func(last string) *process {
+		go os.WriteFile(pipe, []byte("k,n\na,1.23\na,1.23\nb,\n"+last+"\n"), 0o600)
+		return run("load", "s", pipe)
+	}
+	load("c,x").wantExit(exitRefused, "3 rows are in stream s")
+	execute(t, conn, "INSERT INTO s VALUES ('b')")
+	mark, _ := os.ReadFile(pipe + ".load")
+	forgetAnswer(t, pipe+".load", 3)
+	load("c,1").wantExit(exitRefused, "cannot tell whether rows 1 to 3", "--from-row 4 leaves them out")
+	if err := os.WriteFile(pipe+".load", mark, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	forgetAnswer(t, pipe+".load", 1)
+	load("c,x").wantExit(exitRefused, "continues after row 3")
+	load("c,1").wantExit(exitOK, "continues after row 3", "4 rows are in stream s")
+	want("s", "a1 a2 a3 b1 b2 c1")
+
+	place := t.TempDir()
+	run("backup", place).wantExit(exitOK, "2 streams are in")
+	launch(t, "verify", "--backup", place).wantExit(exitOK, "verified 2 streams, 8 entries")
+	run("restore", place, "--stream", "s", "--as", "again").wantExit(exitOK)
+	execute(t, conn, "INSERT INTO again (k, version, n) VALUES ('a', 3, 1.2), ('a', 4, 0) ON CONFLICT DO NOTHING")
+	want("again", "a1 a2 a3 b1 b2 c1 a4")
+}
+
+// forgetAnswer changes the mark of a load as if its lines were one batch, whose commit got no answer. first is
+// the entry at which the load expected the batch.
+func forgetAnswer(t *testing.T, path string, first int) {
 	t.Helper()
 	var mark map[string]any
 	text, _ := os.ReadFile(path)
@@ -271,6 +325,7 @@ func forgetAnswer(t *testing.T, path string) {
 	}
 	pending := mark["runs"].([]any)[0].(map[string]any)
 	pending["digest"], pending["lines"] = mark["digest"], mark["lines"]
+	pending["line"], pending["entry_id"] = 1, first
 	mark["pending"], mark["runs"], mark["lines"], mark["entry_id"] = pending, nil, 0, 0
 	text, _ = json.Marshal(mark)
 	if err := os.WriteFile(path, append([]byte(`{"inputs":null,`), text[1:]...), 0o600); err != nil {

@@ -46,7 +46,7 @@ For a stream of bytes, each line becomes an entry, byte for byte. "\n" and
 
 Files may be compressed by gzip or zstd; - is the standard input. The command
 checks the files first. It then claims the stream, and waits for it if another
-program has it.
+program has it. A shared stream needs no claim.
 
 If the command is interrupted or killed, run it again: it continues where it
 stopped, and each line is in the stream once. The progress is kept in FILE.load,

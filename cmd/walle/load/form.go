@@ -24,6 +24,10 @@ type form interface {
 	appendRow(buf, line []byte) []byte
 	// repeat sends lines as an exact retry of the entries from first on.
 	repeat(ctx context.Context, conn *pgx.Conn, first int64, lines [][]byte) error
+	// columnList names the columns that a line fills.
+	columnList() string
+	// stored passes the values that a query would return for each line, in binary format. It appends nothing.
+	stored(ctx context.Context, conn *pgx.Conn, lines [][]byte, use func(values [][]byte)) error
 }
 
 var inBinary = []int16{pgx.BinaryFormatCode}
@@ -50,6 +54,15 @@ func (f byteForm) repeat(ctx context.Context, conn *pgx.Conn, first int64, lines
 	_, err := conn.Exec(ctx, "INSERT INTO "+f.stream+` (entry_id, data) SELECT $1::bigint + n - 1, line
 		FROM unnest($2::bytea[]) WITH ORDINALITY AS lines (line, n) ON CONFLICT DO NOTHING`, first, lines)
 	return err
+}
+
+func (byteForm) columnList() string { return "data" }
+
+func (byteForm) stored(_ context.Context, _ *pgx.Conn, lines [][]byte, use func([][]byte)) error {
+	for i := range lines {
+		use(lines[i : i+1])
+	}
+	return nil
 }
 
 // rowForm appends values by their position. By name, they would change places if two columns swapped their names
@@ -81,14 +94,43 @@ func (f rowForm) copyStatement() string { return "COPY " + f.stream + " FROM STD
 
 func (f rowForm) appendRow(buf, row []byte) []byte { return table.AppendCopyRow(buf, row, f.columns) }
 
-func (f rowForm) repeat(ctx context.Context, conn *pgx.Conn, first int64, rows [][]byte) error {
+func (f rowForm) columnList() string {
 	var names []string
 	for _, c := range f.columns {
 		names = append(names, pgx.Identifier{c.Name}.Sanitize())
 	}
+	return strings.Join(names, ", ")
+}
+
+// stored asks the node, which rounds numbers and rewrites jsonb.
+func (f rowForm) stored(ctx context.Context, conn *pgx.Conn, rows [][]byte, use func([][]byte)) error {
+	insert, err := conn.PgConn().Prepare(ctx, "stored", fmt.Sprintf("INSERT INTO %s VALUES (%s) RETURNING %s",
+		f.stream, parameters(len(f.columns)), f.columnList()), nil)
+	if err != nil {
+		return err
+	}
+	b := new(pgconn.Batch)
+	b.ExecParams("BEGIN", nil, nil, nil, nil)
+	for _, row := range rows {
+		b.ExecPrepared(insert.Name, table.Values(row, f.columns), inBinary, inBinary)
+	}
+	b.ExecParams("ROLLBACK", nil, nil, nil, nil)
+	b.ExecParams("DEALLOCATE stored", nil, nil, nil, nil)
+	results := conn.PgConn().ExecBatch(ctx, b)
+	for results.NextResult() {
+		r := results.ResultReader()
+		for r.NextRow() {
+			use(r.Values())
+		}
+		_, _ = r.Close() // results has the error
+	}
+	return results.Close()
+}
+
+func (f rowForm) repeat(ctx context.Context, conn *pgx.Conn, first int64, rows [][]byte) error {
 	insert, err := conn.PgConn().Prepare(ctx, "", fmt.Sprintf(
 		"INSERT INTO %s (%s, entry_id) VALUES (%s) ON CONFLICT DO NOTHING",
-		f.stream, strings.Join(names, ", "), parameters(len(names)+1)), nil)
+		f.stream, f.columnList(), parameters(len(f.columns)+1)), nil)
 	if err != nil {
 		return err
 	}

@@ -139,6 +139,9 @@ func (l *loader) append(ctx context.Context, lines [][]byte) error {
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(graceTime, cancel) })()
 	switch err = l.session.commit(late); {
 	case err == nil:
+		if s, shared := l.session.(*sharedSession); shared { // only the last run is needed
+			m.Runs, m.Pending.Entry = nil, s.last-m.Pending.Lines+1
+		}
 		m.confirm()
 		l.pass(lines, after)
 	case notApplied(err):

@@ -93,9 +93,11 @@ func (l *loader) checkAppended(ctx context.Context) error {
 	undecidable := func(reason string) error { return l.errUndecidable(m.Skipped+1, m.Lines, reason) }
 	// Without a recovery, only a data directory that was replaced by an older copy can cause this.
 	const rolledBack = "the stream has lost entries that were acknowledged"
-	switch {
+	switch s, shared := l.session.(*sharedSession); {
 	case m.appended() == 0:
 		return nil
+	case shared && len(m.Runs) > 0:
+		return l.checkShared(ctx, s)
 	case recovered && !m.legacy():
 		return l.checkSurvivors(ctx)
 	case c.tail < m.Entry:
@@ -186,7 +188,9 @@ func (l *loader) settlePending(ctx context.Context) error {
 // findPending compares the pending batch with the entries that it would be.
 func (l *loader) findPending(ctx context.Context, lines [][]byte) (comparison, error) {
 	p, c := l.mark.Pending, l.claim
-	switch {
+	switch s, shared := l.session.(*sharedSession); {
+	case shared:
+		return l.findShared(ctx, s, lines)
 	case c.tail < p.lastEntry():
 		return different, nil
 	case c.term == p.Term+1: // there has been no other writer

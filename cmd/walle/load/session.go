@@ -61,6 +61,7 @@ const (
 	codeFieldCount   = "22P04"
 	codeOtherData    = "23505"
 	codeTermRisen    = "40001"
+	codeDenied       = "42501"
 	codeNoStream     = "42P01"
 	codeShuttingDown = "57P01"
 )
@@ -109,7 +110,11 @@ func openSession(ctx context.Context, cfg *pgx.ConnConfig, stream string,
 	if s.conn, err = client.Connect(ctx, cfg); err != nil {
 		return nil, claim{}, s.classify(err)
 	}
-	c, err := s.claim(ctx, stream)
+	var c claim
+	shared, err := isShared(ctx, s.conn, stream)
+	if err == nil {
+		c, err = s.claim(ctx, stream, shared)
+	}
 	if err == nil && columns != nil {
 		s.form, err = newRowForm(ctx, s.conn, stream, columns)
 	}
@@ -117,16 +122,27 @@ func openSession(ctx context.Context, cfg *pgx.ConnConfig, stream string,
 		s.close()
 		return nil, claim{}, err
 	}
+	if shared {
+		return &sharedSession{sqlSession: s}, c, nil
+	}
 	return s, c, nil
 }
 
-func (s *sqlSession) claim(ctx context.Context, stream string) (claim, error) {
-	rows, _ := s.conn.Query(ctx, "CLAIM STREAM "+s.stream+" WITH (writer = 'walle load')")
-	row, err := pgx.CollectExactlyOneRow(rows, pgx.RowToMap)
+// claim claims the stream. Of a shared one it only reads the tail.
+func (s *sqlSession) claim(ctx context.Context, stream string, shared bool) (c claim, err error) {
+	c = claim{stream: stream, term: sharedTerm}
+	if shared {
+		c.tail, err = s.sharedTail(ctx, stream)
+	} else {
+		rows, _ := s.conn.Query(ctx, "CLAIM STREAM "+s.stream+" WITH (writer = 'walle load')")
+		var row map[string]any
+		if row, err = pgx.CollectExactlyOneRow(rows, pgx.RowToMap); err == nil {
+			c.term, c.tail = replication.Term(row["term"].(int64)), row["tail_entry_id"].(int64)
+		}
+	}
 	if err != nil {
 		return claim{}, err
 	}
-	c := claim{stream: stream, term: replication.Term(row["term"].(int64)), tail: row["tail_entry_id"].(int64)}
 	err = s.conn.QueryRow(ctx, `SELECT stream_id, created_at, has_table_privilege($2::text, 'SELECT')
 		FROM walle.streams WHERE name = $1`, stream, "public."+s.stream).Scan(&c.streamID, &c.created, &c.canRead)
 	if errors.Is(err, pgx.ErrNoRows) {

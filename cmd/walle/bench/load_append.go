@@ -57,15 +57,20 @@ func (s *site) writer(ctx context.Context, conn *pgx.Conn, p params, rows int) (
 }
 
 func (s *site) writerTo(ctx context.Context, conn *pgx.Conn, stream string, p params, rows int) (*pipe, error) {
-	if _, err := conn.Prepare(ctx, "append", "INSERT INTO "+stream+" (data) VALUES "+placeholders(rows)); err != nil {
+	statement := "INSERT INTO " + stream + " (data) VALUES " + placeholders(rows)
+	return s.pipeOf(ctx, conn, statement, insert(newPayloads(p.size, 1), rows), batchOf(rows*int(p.size.most)))
+}
+
+// pipeOf prepares a statement under the name "append", and turns the session into a pipe with one operation in flight.
+func (s *site) pipeOf(ctx context.Context, conn *pgx.Conn, statement string, encode encoder, batch int) (*pipe, error) {
+	if _, err := conn.Prepare(ctx, "append", statement); err != nil {
 		return nil, err
 	}
 	raw, err := s.hijack(conn)
 	if err != nil {
 		return nil, err
 	}
-	return &pipe{conn: raw, encode: insert(newPayloads(p.size, 1), rows), inFlight: 1, batch: batchOf(rows * int(p.size.most)),
-		pace: pace{pause: pause}}, nil
+	return &pipe{conn: raw, encode: encode, inFlight: 1, batch: batch, pace: pace{pause: pause}}, nil
 }
 
 // work implements the work of a load with one pipe.
@@ -205,13 +210,18 @@ func (s *site) manyWriters(ctx context.Context, p params, sessions, inFlight int
 		w.inFlight = inFlight
 		writers = append(writers, w)
 	}
+	return together(writers), nil
+}
+
+// together runs several pipes at once.
+func together(writers []*pipe) work {
 	return func(ctx context.Context, r *recorder) error {
 		g, ctx := errgroup.WithContext(ctx)
 		for _, w := range writers {
 			g.Go(func() error { return w.work(ctx, r) })
 		}
 		return g.Wait()
-	}, nil
+	}
 }
 
 // flood is a load of writers that send as fast as the cluster allows.

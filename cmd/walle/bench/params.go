@@ -21,6 +21,7 @@ type params struct {
 	inFlight int
 	sessions int
 	streams  int
+	keys     int
 	group    int
 	rate     float64 // 0 leaves it to the load
 	pause    time.Duration
@@ -35,7 +36,7 @@ type params struct {
 func defaults() params {
 	return params{
 		warmUp: time.Second, size: sizes{1 << 10, 1 << 10}, inFlight: 1000, sessions: 64, group: 100, entries: 200_000,
-		lease: time.Second, rounds: 3, backlog: 1 << 30,
+		keys: 10_000, lease: time.Second, rounds: 3, backlog: 1 << 30,
 	}
 }
 
@@ -46,7 +47,8 @@ func (p *params) flags(f *pflag.FlagSet) {
 	f.Int64Var(&p.count, "count", p.count, "measure the first `n` operations instead of a time")
 	f.Var(&p.size, "size", "`bytes` of an entry: 100, 1KiB, or evenly distributed, 100..4KiB")
 	f.IntVar(&p.inFlight, "in-flight", p.inFlight, "how many operations a session has in flight, for loads with many")
-	f.IntVar(&p.sessions, "sessions", p.sessions, "how many sessions, for loads with many; each has its own stream")
+	f.IntVar(&p.sessions, "sessions", p.sessions, "how many sessions, for loads with many")
+	f.IntVar(&p.keys, "keys", p.keys, "how many keys the load named versions appends to")
 	f.IntVar(&p.streams, "streams", p.streams, "how many streams the load named sessions has; those without a session are idle")
 	f.IntVar(&p.group, "group", p.group, "entries of a group, for loads with groups")
 	f.Float64Var(&p.rate, "rate", p.rate, "operations a second of an open loop (default: 80 % of the result of window in this run; 500 for tail)")
@@ -67,6 +69,7 @@ func (p *params) validate() error {
 		{"warm-up", p.warmUp.Seconds(), 0}, {"duration", p.duration.Seconds(), 0}, {"pause", p.pause.Seconds(), 0}, {"count", float64(p.count), 0},
 		{"in-flight", float64(p.inFlight), 1}, {"sessions", float64(p.sessions), 1}, {"streams", float64(p.streams), 0},
 		{"group", float64(p.group), 1}, {"rate", p.rate, 0}, {"entries", float64(p.entries), 1}, {"rounds", float64(p.rounds), 1},
+		{"keys", float64(p.keys), 1},
 	} {
 		if least.value < least.least {
 			return fmt.Errorf("--%s %v: at least %v", least.flag, least.value, least.least)
@@ -153,6 +156,11 @@ func newPayloads(s sizes, seed uint64) *payloads {
 	p := &payloads{sizes: s, random: rand.New(rand.NewPCG(seed, 1)), chance: make([]byte, max(1<<20, 2*int(s.most)))}
 	_, _ = rand.NewChaCha8(key).Read(p.chance) // it never fails
 	return p
+}
+
+// fork returns a generator for another goroutine, with its own sequence. It needs no memory for the data.
+func (p *payloads) fork(seed uint64) *payloads {
+	return &payloads{sizes: p.sizes, random: rand.New(rand.NewPCG(seed, 2)), chance: p.chance}
 }
 
 // next returns the data of another entry. They stay valid, and must not be changed.

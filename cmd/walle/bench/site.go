@@ -77,9 +77,14 @@ func (s *site) hijack(conn *pgx.Conn) (net.Conn, error) {
 
 // newStream creates a stream that is dropped at the end.
 func (s *site) newStream(ctx context.Context, conn *pgx.Conn) (string, error) {
+	return s.newStreamAs(ctx, conn, "")
+}
+
+// newStreamAs is newStream with columns or options.
+func (s *site) newStreamAs(ctx context.Context, conn *pgx.Conn, definition string) (string, error) {
 	name := fmt.Sprintf("bench_%s_%d", s.run, len(s.made)+1)
 	s.made = append(s.made, name) // even if the outcome is unknown
-	_, err := conn.Exec(ctx, "CREATE STREAM "+name)
+	_, err := conn.Exec(ctx, "CREATE STREAM "+name+" "+definition)
 	return name, err
 }
 

@@ -66,7 +66,7 @@ func (s *site) pipeOf(ctx context.Context, conn *pgx.Conn, statement string, enc
 	if _, err := conn.Prepare(ctx, "append", statement); err != nil {
 		return nil, err
 	}
-	raw, err := s.hijack(conn)
+	raw, err := s.hijack(ctx, conn)
 	if err != nil {
 		return nil, err
 	}

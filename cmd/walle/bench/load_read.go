@@ -68,7 +68,7 @@ func (scan) prepare(ctx context.Context, s *site, p params) (work, error) {
 	if _, err := conn.Prepare(ctx, "scan", "SELECT entry_id, data FROM "+stream+" ORDER BY entry_id"); err != nil {
 		return nil, err
 	}
-	raw, err := s.hijack(conn)
+	raw, err := s.hijack(ctx, conn)
 	if err != nil {
 		return nil, err
 	}
@@ -149,7 +149,7 @@ func (pointRead) prepare(ctx context.Context, s *site, p params) (work, error) {
 	if _, err := conn.Prepare(ctx, "read", "SELECT data FROM "+stream+" WHERE entry_id = $1"); err != nil {
 		return nil, err
 	}
-	raw, err := s.hijack(conn)
+	raw, err := s.hijack(ctx, conn)
 	if err != nil {
 		return nil, err
 	}
@@ -197,7 +197,7 @@ func (tail) prepare(ctx context.Context, s *site, p params) (work, error) {
 	if err != nil {
 		return nil, err
 	}
-	raw, err := s.hijack(reader)
+	raw, err := s.hijack(ctx, reader)
 	if err != nil {
 		return nil, err
 	}

@@ -66,7 +66,11 @@ func (s *site) connect(ctx context.Context, node int) (*pgx.Conn, error) {
 }
 
 // hijack takes over the connection of a session that has prepared its statements.
-func (s *site) hijack(conn *pgx.Conn) (net.Conn, error) {
+func (s *site) hijack(ctx context.Context, conn *pgx.Conn) (net.Conn, error) {
+	// After a slow write, pgx reads in the background, and would take the next answer.
+	if err := conn.PgConn().SyncConn(ctx); err != nil {
+		return nil, err
+	}
 	h, err := conn.PgConn().Hijack()
 	if err != nil {
 		return nil, err

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // This file decides under which labels the work of sessions is counted.
@@ -21,6 +22,21 @@ func countAppend(m *metrics.Meters, r engine.AppendResult) {
 	} else {
 		countFailedAppend(m, r.Err)
 	}
+}
+
+// countSharedAppend is countAppend for a shared stream. Rows that ON CONFLICT has skipped do not count.
+func countSharedAppend(m *metrics.Meters, req sequencer.Request, r sequencer.Result, took time.Duration) {
+	if r.Err != nil || req.DryRun {
+		countFailedAppend(m, r.Err)
+		return
+	}
+	entries, bytes := 0, 0
+	for i, row := range req.Rows {
+		if i >= len(r.Versions) || r.Versions[i] != 0 {
+			entries, bytes = entries+1, bytes+len(row)
+		}
+	}
+	m.Appended(entries, bytes, took)
 }
 
 // countFailedAppend counts an append that has ended with err, unless that is nil or a cancellation.
@@ -111,14 +127,14 @@ func (s *session) timeStatement(p *portal, began time.Time) {
 
 func kindForMetrics(p *prepared) metrics.StatementKind {
 	switch p.plan.(type) {
-	case *insertPlan:
-		return metrics.StatementInsert
 	case *selectPlan, *fetchPlan:
 		return metrics.StatementSelect
 	case *copyPlan:
 		return metrics.StatementCopy
 	}
 	switch p.stmt.(type) {
+	case *sql.Insert:
+		return metrics.StatementInsert
 	case *sql.Commit:
 		return metrics.StatementCommit
 	case *sql.ClaimStream:

@@ -24,6 +24,7 @@ func (s *server) startMonitor(context.Context) error {
 	s.monitor = &monitor{stop: stop, diskBytes: &diskReading[uint64]{read: s.store.Size}}
 	s.monitor.running.Go(func() { s.poll(ctx) })
 	s.monitor.running.Go(func() { s.sample(ctx) })
+	s.monitor.running.Go(func() { s.learnTails(ctx) })
 	return nil
 }
 

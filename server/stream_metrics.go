@@ -4,20 +4,33 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/replication"
 )
 
-// maxNamed limits the streams that have series on one node, since each series takes memory in Prometheus.
+// maxNamed limits the streams and consumers that have series on one node, since each series takes memory in Prometheus.
 const maxNamed = 1000
 
-// named lists the streams with the option metrics of which this node is a member, and counts those beyond maxNamed.
-func (s *server) named() (list []catalog.Desc, omitted int) {
-	for d := range s.catalog.Snapshot().Streams() {
+// named is a stream or a consumer that has series of its own.
+type named struct {
+	catalog.Desc
+	stream string // that it reads, if it is a consumer
+}
+
+// named lists what has the option metrics, or reads a stream that has it, and has a replica on this node. It counts
+// those beyond maxNamed.
+func (s *server) named() (list []named, omitted int) {
+	snapshot := s.catalog.Snapshot()
+	for d := range snapshot.Logs() {
+		var stream catalog.Desc
+		if d.Consumer != nil {
+			stream, _ = snapshot.StreamByID(d.Consumer.Stream)
+		}
 		switch {
-		case !d.Metrics || !d.Config.Has(s.self.ID):
+		case !d.Metrics && !stream.Metrics || !d.Config.Has(s.self.ID):
 		case len(list) < maxNamed:
-			list = append(list, d)
+			list = append(list, named{d, stream.Name})
 		default:
 			omitted++
 		}
@@ -25,33 +38,48 @@ func (s *server) named() (list []catalog.Desc, omitted int) {
 	return list, omitted
 }
 
-// streamMetrics reports what this node's replicas know of the named streams.
+// streamMetrics reports what this node's replicas know of the named streams and consumers.
 func (s *server) streamMetrics() metrics.Collector {
-	sizes := &diskReading[map[replication.StreamID]uint64]{read: s.namedSizes}
+	stored := &diskReading[map[replication.StreamID]uint64]{read: s.sizesAndLags}
 	return func(out metrics.Scrape) {
 		list, omitted := s.named()
-		out.Gauge("walle_stream_metrics_omitted", "Streams with the option metrics beyond this node's limit.", float64(omitted))
-		bytes := sizes.get()
+		out.Gauge("walle_stream_metrics_omitted", "Streams and consumers whose metrics are beyond this node's limit.",
+			float64(omitted))
+		values := stored.get()
 		ctx, cancel := context.WithTimeout(context.Background(), diskPatience)
 		defer cancel()
 		for _, d := range list {
-			if size, ok := bytes[d.ID]; ok {
-				out.Gauge("walle_stream_bytes", "Size of this node's replica on disk.", float64(size), "stream", d.Name)
+			switch value, known := values[d.ID]; {
+			case known && d.Consumer != nil:
+				out.Gauge("walle_consumer_lag_entries", "Entries that the consumer has not acknowledged.",
+					float64(value), "consumer", d.Name, "stream", d.stream)
+			case known:
+				out.Gauge("walle_stream_bytes", "Size of this node's replica on disk.", float64(value), "stream", d.Name)
 			}
-			s.collectStream(ctx, out, d)
+			if d.Consumer == nil {
+				s.collectStream(ctx, out, d.Desc)
+			}
 		}
 	}
 }
 
-func (s *server) namedSizes() map[replication.StreamID]uint64 {
+// sizesAndLags reads the size of each named stream, and the lag of each named consumer. It leaves out those that fail.
+func (s *server) sizesAndLags() map[replication.StreamID]uint64 {
 	list, _ := s.named()
-	sizes := make(map[replication.StreamID]uint64, len(list))
+	values := make(map[replication.StreamID]uint64, len(list))
 	for _, d := range list {
-		if size, ok, _ := s.engine.DiskUsage(d.ID); ok { // an error leaves the series out
-			sizes[d.ID] = size
+		var value uint64
+		var known bool
+		if d.Consumer != nil {
+			value, known = s.sql.front.Cluster().Consumers().KnownLag(d.Desc)
+		} else {
+			value, known, _ = s.engine.DiskUsage(d.ID)
+		}
+		if known {
+			values[d.ID] = value
 		}
 	}
-	return sizes
+	return values
 }
 
 func (s *server) collectStream(ctx context.Context, out metrics.Scrape, d catalog.Desc) {
@@ -70,5 +98,24 @@ func (s *server) collectStream(ctx context.Context, out metrics.Scrape, d catalo
 	if replica.Follows() {
 		out.Gauge("walle_stream_term", "Term of the last writer that this node's replica has followed.",
 			float64(replica.Last), "stream", d.Name)
+	}
+}
+
+// learnTails keeps this node's knowledge of the streams fresh that named consumers read, and of which it has no replica.
+// A scrape needs their tails for the lag, and must not ask.
+func (s *server) learnTails(ctx context.Context) {
+	for ; ctx.Err() == nil; backoff.Sleep(ctx, pollEvery) {
+		snapshot, remote := s.catalog.Snapshot(), make(map[replication.StreamID]replication.Configuration)
+		for d := range snapshot.Consumers() {
+			stream, bound := snapshot.StreamByID(d.Consumer.Stream)
+			if bound && (d.Metrics || stream.Metrics) && d.Config.Has(s.self.ID) && !stream.Config.Has(s.self.ID) {
+				remote[stream.ID] = stream.Config
+			}
+		}
+		round, cancel := context.WithTimeout(ctx, pollEvery)
+		for id, config := range remote { // in random order, so one that hangs does not always hold up the same others
+			_, _ = s.engine.Bounds(round, id, config) // the engine remembers them; a failure leaves the last ones
+		}
+		cancel()
 	}
 }

@@ -230,3 +230,15 @@ groups:
           description: >-
             Watch walle.writers. Look for an application that crashes in a loop, two that both claim with FORCE, or
             a lease that is shorter than the application's pauses.
+
+      - alert: WalleConsumerBehind
+        expr: |
+          min by (job, stream, consumer) (walle_consumer_lag_entries) > 1000
+            unless max by (job, stream, consumer) (deriv(walle_consumer_lag_entries[10m])) < 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Consumer {{ $labels.consumer }} is behind stream {{ $labels.stream }}, and is not catching up.
+          description: >-
+            walle.consumers shows whether it has a reader. Start the reader, or find out why it is slow, before the
+            stream's retention trims its entries or its hold fills the disks.

@@ -273,6 +273,22 @@ tests:
           - {labels: '{alertname="WalleLeadersFlap", stream="s"}', value: 1}
           - {labels: '{alertname="WalleLeadersFlap"}', value: 1}
 
+  - name: one consumer falls behind, and another catches up
+    interval: 15s
+    input_series:
+      - series: 'walle_consumer_lag_entries{job="walle", instance="a", consumer="c", stream="s"}'
+        values: 20000+10x130
+      - series: 'walle_consumer_lag_entries{job="walle", instance="a", consumer="d", stream="s"}'
+        values: 900000-10x130
+    promql_expr_test:
+      - eval_time: 10m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 30m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleConsumerBehind", consumer="c", stream="s"}', value: 1}
+
   - name: sessions near the limit
     interval: 15s
     input_series:

@@ -4,15 +4,16 @@ import (
 	"iter"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
-// logs yields everything that has replicas, the catalog first.
+// logs yields everything that has replicas: the catalog, the streams, and the consumers, which count as streams here.
 func logs(snapshot *catalog.Snapshot) iter.Seq[catalog.Desc] {
 	return func(yield func(catalog.Desc) bool) {
 		if yield(snapshot.Kept(replication.SystemStream)) {
-			snapshot.Streams()(yield)
+			snapshot.Logs()(yield)
 		}
 	}
 }
@@ -35,7 +36,7 @@ type group struct {
 	all     int
 	catalog bool
 	visible int
-	names   []string // of the first few that are visible
+	names   []string // of the first few that are visible, quoted
 	entries uint64   // that the visible ones lack
 }
 
@@ -49,9 +50,16 @@ func (g *group) add(d *catalog.Desc, missing uint64, viewer Viewer) {
 		g.visible++
 		g.entries += missing
 		if len(g.names) < namedStreams {
-			g.names = append(g.names, d.Name)
+			g.names = append(g.names, nameOf(d))
 		}
 	}
+}
+
+func nameOf(d *catalog.Desc) string {
+	if d.Consumer != nil {
+		return "consumer " + quote.Delimited(d.Name)
+	}
+	return quote.Delimited(d.Name)
 }
 
 func groupOf(groups map[replication.NodeID]*group, n replication.NodeID) *group {
@@ -66,6 +74,10 @@ func (s *survey) census(viewer Viewer) census {
 	var d catalog.Desc // one for all, since Viewer.Sees moves it to the heap
 	for d = range logs(s.snapshot) {
 		available := d.Config.Majority(func(n replication.NodeID) bool { return s.accepts(n, d.ID) })
+		complete := s.completeCopies(&d) >= s.snapshot.Factor(d)
+		if (!available || !complete) && s.dropped(&d) {
+			continue
+		}
 		switch {
 		case d.ID == replication.SystemStream:
 			c.catalogDown = !available
@@ -75,12 +87,18 @@ func (s *survey) census(viewer Viewer) census {
 		case !available:
 			c.unavailable.add(&d, 0, viewer)
 		}
-		if s.completeCopies(&d) < s.snapshot.Factor(d) {
+		if !complete {
 			c.incomplete++
 			s.explain(&c, &d, viewer)
 		}
 	}
 	return c
+}
+
+// dropped reports whether a stream was dropped during the survey, which is why its replicas are gone.
+func (s *survey) dropped(d *catalog.Desc) bool {
+	_, exists := s.latest.StreamByID(d.ID)
+	return !exists && d.ID != replication.SystemStream
 }
 
 // accepts reports whether the replica of a stream on a node can acknowledge an append.

@@ -177,14 +177,11 @@ func (d *diagnosis) versions() {
 func (g *group) String() string {
 	var parts []string
 	if g.visible > 0 {
-		var names []string
-		for _, name := range g.names {
-			names = append(names, quote.Delimited(name))
+		names := strings.Join(g.names, ", ")
+		if g.visible > len(g.names) {
+			names += ", …"
 		}
-		if g.visible > len(names) {
-			names = append(names, "…")
-		}
-		parts = append(parts, fmt.Sprintf("%s (%s)", plural.Count(g.visible, "stream", "streams"), strings.Join(names, ", ")))
+		parts = append(parts, fmt.Sprintf("%s (%s)", plural.Count(g.visible, "stream", "streams"), names))
 	}
 	if g.catalog {
 		parts = append(parts, "the catalog")

@@ -28,8 +28,9 @@ const (
 // survey is what the nodes have said at one time.
 type survey struct {
 	at       time.Time
-	snapshot *catalog.Snapshot
-	nodes    []*nodeState // by name, without those that were dropped
+	snapshot *catalog.Snapshot // at the start
+	latest   *catalog.Snapshot // at the end
+	nodes    []*nodeState      // by name, without those that were dropped
 	byID     map[replication.NodeID]*nodeState
 	// commits has the highest commit of each stream that a member has reported at first.
 	commits map[replication.StreamID]replication.EntryID
@@ -39,14 +40,13 @@ type survey struct {
 type nodeState struct {
 	catalog.Node
 	absence  Problem // NodeDown, NodeHung or NodeStarting if it has given no report
-	cause    error   // of the absence
 	older    bool    // it answers, but its release has no reports
 	report   report
 	replicas holdings // nil if it was not asked for them; then they count as complete
 }
 
 func newSurvey(snapshot *catalog.Snapshot) *survey {
-	s := &survey{at: time.Now(), snapshot: snapshot, byID: make(map[replication.NodeID]*nodeState)}
+	s := &survey{at: time.Now(), snapshot: snapshot, latest: snapshot, byID: make(map[replication.NodeID]*nodeState)}
 	for _, n := range snapshot.Nodes() {
 		if snapshot.StateOf(n.ID) != catalog.NodeDropped {
 			s.byID[n.ID] = &nodeState{Node: n}
@@ -64,9 +64,10 @@ func (c *Checker) survey(ctx context.Context, snapshot *catalog.Snapshot, req re
 	var asking sync.WaitGroup
 	for _, n := range s.nodes {
 		asking.Go(func() {
-			n.report, n.cause = c.ask(ctx, n, req)
-			_, n.older = errors.AsType[*grpcnet.Error](n.cause)
-			n.absence = c.absenceOf(ctx, n)
+			var err error
+			n.report, err = c.ask(ctx, n, req)
+			_, n.older = errors.AsType[*grpcnet.Error](err)
+			n.absence = c.absenceOf(ctx, n, err)
 			if req.Replicas && n.absence == "" {
 				n.replicas, n.report.Replicas = n.report.Replicas, nil
 				if n.older {
@@ -96,13 +97,13 @@ func (c *Checker) ask(ctx context.Context, n *nodeState, req request) (r report,
 }
 
 // absenceOf says why a node has given no report, right after the call.
-func (c *Checker) absenceOf(ctx context.Context, n *nodeState) Problem {
+func (c *Checker) absenceOf(ctx context.Context, n *nodeState, err error) Problem {
 	switch {
 	case n.report.Opening:
 		return NodeStarting
-	case n.cause == nil, n.older:
+	case err == nil, n.older:
 		return ""
-	case errors.Is(n.cause, grpcnet.ErrAbsent):
+	case errors.Is(err, grpcnet.ErrAbsent):
 		return NodeDown
 	case ctx.Err() == nil && c.cfg.Alive(n.ID): // it has just connected to this node, which has yet to dial back
 		return NodeStarting
@@ -138,6 +139,7 @@ func (c *Checker) surveyReplicas(ctx context.Context) *survey {
 		})
 	}
 	asking.Wait()
+	s.latest = c.cfg.Catalog.Snapshot()
 	return s
 }
 

@@ -55,6 +55,7 @@ type pipe struct {
 
 	// The sender's mutex guards these.
 	why      *engine.Error
+	broken   bool      // it has not ended cleanly
 	heard    time.Time // of the last answer, or of the request that ended a time without any
 	answered bool      // at least once
 }
@@ -98,7 +99,7 @@ func (p *pipe) finish(why *engine.Error, untaken bool) {
 	if p.why != nil {
 		return
 	}
-	p.why = why
+	p.why, p.broken = why, !untaken
 	close(p.ended)
 	if why.Kind != engine.KindHeld { // that only says where to try next
 		d.why = why

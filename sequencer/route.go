@@ -19,41 +19,71 @@ func (d *sender) run() {
 	s := d.service
 	defer s.running.Done()
 	delay := backoff.Delay{Min: time.Millisecond, Max: 50 * time.Millisecond}
-	var last replication.NodeID
-	for why := new(engine.Error); !d.retire(); {
+	for r := (route{service: s, why: new(engine.Error)}); !d.retire(); {
 		if desc, ok := s.cfg.Catalog.Snapshot().StreamByID(d.stream); ok {
-			node, patience := d.choose(desc, last, why)
+			node, patience := r.next(desc)
 			p := d.serve(desc, node, patience)
-			if last, why = node, p.why; p.answered {
+			if r.note(p); p.answered {
 				delay.Reset()
 			}
 		} else {
-			why = refusal(engine.KindNoStream, "")
+			r.why = refusal(engine.KindNoStream, "")
 		}
 		switch {
-		case why.Kind == engine.KindNoStream:
+		case r.why.Kind == engine.KindNoStream:
 			d.refuseRenamed()
-		case lasting(why):
-			d.refuse(func(*request) *engine.Error { return why })
+		case lasting(r.why):
+			d.refuse(func(*request) *engine.Error { return r.why })
 		}
-		delay.Wait(s.closing)
+		backoff.Sleep(s.closing, delay.Next()+r.turn(d.stream))
 	}
 }
 
-// choose returns the node to try, after the pipe to last has ended, and how long to wait for it.
-func (d *sender) choose(desc catalog.Desc, last replication.NodeID, why *engine.Error) (replication.NodeID, time.Duration) {
-	cfg, lease := &d.service.cfg, desc.ClaimLease()
-	switch held := why.Kind == engine.KindHeld || why.Kind == engine.KindFenced; {
-	case held && why.Node != 0 && why.Node != last:
-		return why.Node, max(why.Remaining, lease/4) // when the lease is over, another member can claim the stream
-	case desc.Config.Has(cfg.Self) && last != cfg.Self:
+// route is what a sender has learned from its pipes so far.
+type route struct {
+	service *Service
+	last    replication.NodeID // the node of the last one
+	why     *engine.Error      // why that has ended
+	broken  int                // how many in a row have not ended cleanly
+}
+
+func (r *route) note(p *pipe) {
+	r.last, r.why = p.node, p.why
+	if !p.broken {
+		r.broken = 0
+		return
+	}
+	r.broken++
+	r.service.silent.Store(uint64(p.node))
+}
+
+// turn returns how long this node lets other members go first. When a sequencer dies, all notice that together, and
+// claims that collide take ten times as long.
+func (r *route) turn(stream replication.StreamID) time.Duration {
+	const each = 20 * time.Millisecond
+	if r.broken == 0 {
+		return 0
+	}
+	desc, _ := r.service.cfg.Catalog.Snapshot().StreamByID(stream)
+	return each * time.Duration(max(0, slices.Index(desc.Config.Members, r.service.cfg.Self)))
+}
+
+// next returns the node to try next, and how long to wait for it.
+func (r *route) next(desc catalog.Desc) (node replication.NodeID, patience time.Duration) {
+	cfg, lease := &r.service.cfg, desc.ClaimLease()
+	switch held := r.why.Kind == engine.KindHeld || r.why.Kind == engine.KindFenced; {
+	case held && r.why.Node != 0 && r.why.Node != r.last:
+		return r.why.Node, max(r.why.Remaining, lease/4) // when the lease is over, another member can claim the stream
+	case desc.Config.Has(cfg.Self) && r.last != cfg.Self:
 		return cfg.Self, 0
 	}
 	members := slices.Clone(desc.Config.Nodes())
-	if len(members) > 1 {
-		members = slices.DeleteFunc(members, func(n replication.NodeID) bool { return n == last })
+	for _, avoided := range []replication.NodeID{r.last, replication.NodeID(r.service.silent.Load())} {
+		if len(members) > 1 {
+			members = slices.DeleteFunc(members, func(n replication.NodeID) bool { return n == avoided })
+		}
 	}
-	return members[cfg.Random()%uint64(len(members))], lease / 2
+	return members[cfg.Random()%uint64(len(members))], lease / 4 * time.Duration(min(1+r.broken, 4))
 }
 
 // serve opens a pipe to a node, and returns it when it has ended.
@@ -106,20 +136,20 @@ func (d *sender) watch(p *pipe) {
 }
 
 // lost reports whether the sequencer of a silent pipe is gone: the members have turned to another node, or its own
-// node does not answer, and its lease is over. A sequencer that is merely slow keeps its pipes.
+// node does not answer, and has long stopped renewing its lease. A sequencer that is merely slow keeps its pipes.
 func (d *sender) lost(p *pipe) bool {
-	cfg, wait := &d.service.cfg, p.lease/4
+	cfg := &d.service.cfg
 	desc, ok := cfg.Catalog.Snapshot().StreamByID(d.stream)
 	if !ok {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(d.service.closing, wait)
+	ctx, cancel := context.WithTimeout(d.service.closing, p.lease/4)
 	defer cancel()
 	reports := cfg.Engine.Reports(ctx, d.stream, desc.Config)
 	_, answers := reports[p.node]
 	gone := desc.Config.Majority(func(n replication.NodeID) bool {
 		r, ok := reports[n]
-		return ok && (r.Status.Claim.Node != p.node || !answers && r.Status.Remaining <= wait)
+		return ok && (r.Status.Claim.Node != p.node || !answers && r.Status.Remaining <= p.lease/3)
 	})
 	silence, owes := p.silence()
 	return gone && owes && silence >= p.lease/4*3

@@ -41,6 +41,7 @@ type Service struct {
 	cfg     Config
 	process uint64        // tells this process's pipes from those of the node's earlier ones
 	pipes   atomic.Uint64 // how many it has opened
+	silent  atomic.Uint64 // the node of the last one that broke, which senders avoid
 	closing context.Context
 	stop    context.CancelFunc
 	running sync.WaitGroup

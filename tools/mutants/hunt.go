@@ -21,10 +21,11 @@ const (
 	stores                // seeds of the simulator with real stores
 	nodes                 // seeds of the simulator of whole nodes
 	worlds                // all states of small worlds, which are numbered like seeds
+	shared                // seeds of the simulator of whole nodes, in small worlds with shared streams
 )
 
 func (h hunter) String() string {
-	return [...]string{"seeds", "scripts", "stores", "nodes", "worlds"}[h]
+	return [...]string{"seeds", "scripts", "stores", "nodes", "worlds", "shared"}[h]
 }
 
 // options are the settings of a hunt.
@@ -94,8 +95,9 @@ func (o *options) run(h hunter, binary string, first, last int) ([]byte, error) 
 	case scripts:
 		run = exec.Command(binary, "-test.failfast")
 		run.Dir = filepath.Join(o.root, "replication") // where its testdata is
-	case nodes:
-		run = exec.Command(binary, "-test.run=TestSeeds", "-seeds", fmt.Sprintf("%d..%d", first, last))
+	case nodes, shared:
+		run = exec.Command(binary, "-test.run=TestSeeds", fmt.Sprint("-shared=", h == shared),
+			"-seeds", fmt.Sprintf("%d..%d", first, last))
 	}
 	var out bytes.Buffer
 	run.Stdout, run.Stderr = &out, &out

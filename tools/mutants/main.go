@@ -56,7 +56,7 @@ func run(args []string) error {
 	}
 	var chosen []mutant
 	for _, m := range mutants() {
-		if !name.MatchString(m.name) || *quick && !m.quick || *slow && m.quick || *by != "" && (m.hunter == stores || m.hunter == nodes) {
+		if !name.MatchString(m.name) || *quick && !m.quick || *slow && m.quick || *by != "" && (m.hunter == stores || m.hunter == nodes || m.hunter == shared) {
 			continue
 		}
 		switch *by {

@@ -66,7 +66,7 @@ func (h hunter) build(root, dir, list string) (binary string, err error) {
 	switch h {
 	case scripts:
 		args = []string{"test", "-c", "-vet=off", "-o", binary, "./replication"}
-	case nodes:
+	case nodes, shared:
 		args = []string{"test", "-c", "-vet=off", "-o", binary, "./catalog/sim"}
 	}
 	args = slices.Insert(args, 1, "-ldflags=-s -w", "-overlay="+list) // linking is faster without debug information

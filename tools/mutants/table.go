@@ -6,5 +6,6 @@ import "slices"
 // could have.
 func mutants() []mutant {
 	return slices.Concat(promiseMutants(), attemptMutants(), recoveryMutants(), appendMutants(), commitMutants(),
-		gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants())
+		gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
+		sequencerMutants())
 }

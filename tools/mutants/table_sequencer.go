@@ -1,0 +1,50 @@
+package main
+
+// sequencerMutants break the rules S1 to S7 of package sequencer, and its versions.
+func sequencerMutants() []mutant {
+	list := []mutant{
+		{name: "a conflict is answered before what it saw is committed", file: "flight.go", rests: "S1",
+			old: "	f.decisions.push(d)\n",
+			new: `	alone := !d.appends && d.refusal == nil
+	for _, earlier := range f.decisions.all() {
+		alone = alone && earlier.inlet != d.inlet
+	}
+	if alone {
+		d.inlet.replier.answer(&d.answer)
+		return nil
+	}
+	f.decisions.push(d)
+`},
+		{name: "a new sequencer ignores the log", file: "versions.go", rests: "S1",
+			old: "newCache(q.next - 1)", new: "newCache(0)"},
+		{name: "an older pipe is served beside a newer one", file: "inlet.go", rests: "S2",
+			old: "older = q.inlets[in.from]",
+			new: "if kept := q.inlets[in.from]; kept != nil { q.inlets[in.from+replication.NodeID(in.number<<20)] = kept }"},
+		{name: "the requests of a broken pipe are sent again", file: "pipe.go", rests: "S3",
+			old: "untaken && r.done != nil", new: "r.done != nil"},
+		{name: "an append with an unknown outcome counts as not taken", file: "flight.go", rests: "S3",
+			old: "doubtful := kind == engine.KindUnknown || ", new: "doubtful := "},
+		{name: "pipes end while appends are in flight", file: "lease.go", rests: "S4",
+			old: "if q.flight.await(ctx) != nil {", new: "if false {"},
+		{name: "the name is not checked", file: "sequencer.go", rests: "S5",
+			old: "case j.Name != name:", new: "case name == \"\":"},
+		{name: "a request is decided without a lease", file: "lease.go", rests: "S6",
+			old: "!valid || period != q.period {", new: "valid && period != q.period {"},
+		{name: "the catalog is not read after a gap", file: "lease.go", rests: "S6",
+			old: "	return q.refresh(ctx)\n", new: "	return nil\n"},
+		{name: "a session goes on behind a failure", file: "session.go", rests: "S7",
+			old: "return r.failures != r.session.failures.Load()", new: "return false"},
+		{name: "a refused group keeps its versions", file: "versions.go", rests: "versions have no holes",
+			old: "if wrong != nil || j.DryRun {", new: "if j.DryRun {"},
+		{name: "the cache forgets keys too early", file: "cache.go", rests: "versions do not repeat",
+			old: "c.horizon, c.turned = c.turned, tail", new: "c.turned = tail"},
+		{name: "a retry is not compared", file: "lookup.go", rests: "a retry is exact",
+			old: "!bytes.Equal(data, c.job.Rows[i])", new: "bytes.Equal(data, nil)"},
+		{name: "a node does not wait for what it has forwarded", file: "pipe.go", rests: "a session reads its appends",
+			old: "p.recovered, a.seen)", new: "p.recovered, 0)"},
+	}
+	for i := range list {
+		list[i].name, list[i].dir, list[i].hunter = "sequencer: "+list[i].name, "sequencer", shared
+	}
+	return list
+}

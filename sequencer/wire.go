@@ -212,8 +212,10 @@ func (d *decoder) replies(message []byte, r replier) bool {
 			}
 			return false
 		case kind == recordReady && !d.isReady:
-			d.isReady = true
-			r.ready(replication.ConfigNumber(d.number()))
+			recovered := replication.ConfigNumber(d.number())
+			if d.isReady = !d.bad; d.isReady {
+				r.ready(recovered)
+			}
 		case d.readAnswer(kind):
 			r.answer(&d.answer)
 		default:

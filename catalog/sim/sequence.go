@@ -207,6 +207,10 @@ func (c *sequenceCheck) answers() error {
 		if err := a.consistent(); err != nil {
 			return fmt.Errorf("%v:\n%v", err, a)
 		}
+		d, _ := c.world.latest.StreamByID(a.desc.ID)
+		if a.early && d.Config.Number == 1 && !c.recovered(a) && !c.trimmed(a) {
+			return fmt.Errorf("it was told of a version that no majority had yet:\n%v", a)
+		}
 		for _, o := range a.observations() {
 			if o.version > 0 && !c.written(a, o) {
 				return fmt.Errorf("no entry of its time agrees with %+v:\n%v", o, a)
@@ -221,6 +225,29 @@ func (c *sequenceCheck) answers() error {
 		}
 	}
 	return nil
+}
+
+// unsafe reports whether the answer to a, which has appended nothing, rests on a version that no majority of the stream's
+// members has durably now. That proves a fault only if the stream keeps its members and entries.
+func (l *ledger) unsafe(a *sharedAppend) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return a.result.First == 0 && slices.ContainsFunc(a.observations(), func(o observation) bool {
+		durable := func(e *record) bool { return 2*len(l.holdersLocked(e)) > len(a.desc.Config.Members) }
+		return o.version > 0 && !slices.ContainsFunc(l.withVersionLocked(o), durable)
+	})
+}
+
+// withVersionLocked lists the entries with the key and version of o.
+func (l *ledger) withVersionLocked(o observation) (found []*record) {
+	for _, records := range l.lineageLocked(o.stream).at {
+		for _, e := range records {
+			if versionOf(e.Data) == o.version && string(parsePayload(e.Data).key()) == o.key {
+				found = append(found, e)
+			}
+		}
+	}
+	return found
 }
 
 // consistent checks that the kind of a conflict follows from its versions.
@@ -240,16 +267,10 @@ func (a *sharedAppend) consistent() error {
 // dropped or recovered, no disk may ever learn of the commit.
 func (c *sequenceCheck) written(a *sharedAppend, o observation) bool {
 	_, exists := c.world.latest.StreamByID(a.desc.ID)
-	for _, records := range c.world.ledger.lineageLocked(a.desc.ID).at {
-		for _, e := range records {
-			p := parsePayload(e.Data)
-			if string(p.key()) == o.key && versionOf(e.Data) == o.version && e.written <= a.ended.at &&
-				(o.data == nil || (p == parsePayload(o.data)) != o.differs) && (e.committedBy != 0 || !exists || c.recovered(a)) {
-				return true
-			}
-		}
-	}
-	return false
+	return slices.ContainsFunc(c.world.ledger.withVersionLocked(o), func(e *record) bool {
+		agrees := o.data == nil || (parsePayload(e.Data) == parsePayload(o.data)) != o.differs
+		return agrees && e.written <= a.ended.at && (e.committedBy != 0 || !exists || c.recovered(a))
+	})
 }
 
 // trimmed reports whether the stream of a may have been trimmed.

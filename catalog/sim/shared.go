@@ -36,15 +36,17 @@ func (w *weights) shrink(r *rand.Rand, seed uint64) {
 	}
 }
 
-// openShared opens the sequencer of a process whose catalog is open. Its limits are small, so that they are reached.
+// tightLimits returns limits that a run can reach.
+func tightLimits(r *rand.Rand) sequencer.Config {
+	return sequencer.Config{PipeBytes: 1000 << r.IntN(6), CacheBytes: 1 << r.IntN(12), IdleAfter: time.Second << r.IntN(6)}
+}
+
+// openShared opens the sequencer of a process whose catalog is open.
 func (p *process) openShared(logger *slog.Logger) {
-	w := p.host.world
-	r := w.chance(forShared)
-	e, c := p.parts()
-	s := sequencer.Open(sequencer.Config{
-		Self: p.host.self.ID, Engine: e, Catalog: c, Keys: p.keys, Peers: p, Random: p.draw, Logger: logger,
-		PipeBytes: 1000 << r.IntN(6), CacheBytes: 1 << r.IntN(12), IdleAfter: time.Second << r.IntN(6),
-	})
+	cfg := p.host.world.weights.limits
+	cfg.Engine, cfg.Catalog = p.parts()
+	cfg.Self, cfg.Keys, cfg.Peers, cfg.Random, cfg.Logger = p.host.self.ID, p.keys, p, p.draw, logger
+	s := sequencer.Open(cfg)
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.sequencer = s
@@ -85,6 +87,7 @@ type sharedAppend struct {
 	request sequencer.Request
 	repeats *sharedAppend // the append whose rows it sends again, or nil
 	result  sequencer.Result
+	early   bool // its answer rested on an entry that too few disks had
 }
 
 // sharedSession is what a session needs for shared streams.
@@ -219,6 +222,7 @@ func (c *client) beginShared(a *sharedAppend, told *sync.WaitGroup) bool {
 			r = sequencer.Result{AppendResult: engine.AppendResult{Err: errHungUp}}
 		}
 		w.appends.end(a, r)
+		a.early = w.ledger.unsafe(a)
 		if r.Err == nil && r.First != 0 {
 			w.ledger.told(a.desc.ID, r.Last, r.Term)
 		}

@@ -21,9 +21,19 @@ func equal(_, _ int) time.Duration { return roundTrip }
 
 // apart starts a cluster whose nodes are some round trips apart.
 func apart(seed uint64, hosts int, trip func(from, to int) time.Duration) (sessions []*session, shut func()) {
-	w := &world{options: Options{Seed: seed}, began: time.Now(), over: make(chan struct{}), weights: weights{
+	return startWorld(seed, calm(hosts, trip))
+}
+
+// calm returns the weights of a cluster without faults.
+func calm(hosts int, trip func(from, to int) time.Duration) weights {
+	return weights{
 		hosts: hosts, sync: 10 * time.Microsecond, delay: roundTrip / 2, trip: trip, inOrder: true, lease: time.Second, save: 100,
-	}}
+	}
+}
+
+// startWorld starts a cluster, and a session on each node.
+func startWorld(seed uint64, with weights) (sessions []*session, shut func()) {
+	w, hosts := &world{options: Options{Seed: seed}, began: time.Now(), over: make(chan struct{}), weights: with}, with.hosts
 	for i := range hosts {
 		w.hosts = append(w.hosts, newHost(w, i))
 	}

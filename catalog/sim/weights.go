@@ -4,6 +4,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"time"
+
+	"github.com/walle-log/walle/sequencer"
 )
 
 // weighted is something that may happen, with its relative frequency; 0 means never.
@@ -86,12 +88,13 @@ var operatedFaults = table[fault]{
 
 // weights are the parameters of a run, drawn from the seed.
 type weights struct {
-	hosts      int  // that form the cluster
-	joining    int  // hosts that join it later
-	operated   bool // the run has an operator
-	keyed      bool // streams have columns and a key
-	shared     bool // some streams are shared
-	spares     int  // hosts that replace lost ones
+	hosts      int              // that form the cluster
+	joining    int              // hosts that join it later
+	operated   bool             // the run has an operator
+	keyed      bool             // streams have columns and a key
+	shared     bool             // some streams are shared
+	limits     sequencer.Config // of sequencers
+	spares     int              // hosts that replace lost ones
 	clients    int
 	names      int
 	statements int           // clients stop after so many
@@ -122,6 +125,7 @@ func (w *world) drawWeights() {
 	w.weights = weights{
 		keyed:      hasKeys(w.options.Seed),
 		shared:     hasShared(w.options.Seed),
+		limits:     tightLimits(w.chance(forShared)),
 		hosts:      [...]int{1, 3, 3, 3, 5}[r.IntN(5)],
 		clients:    2 + r.IntN(4),
 		names:      1 + r.IntN(len(names)),

@@ -113,6 +113,7 @@ func TestEverydayCommands(t *testing.T) {
 	}{
 		{"bytes", testBytes}, {"columns", testColumns}, {"names", testNames}, {"deleting", testDeleting},
 		{"sql", testStatements}, {"writers", testWriters}, {"replaced", testReplacedStream},
+		{"shared", testSharedStream}, {"consumers", testConsumers},
 		{"failover", testTailFailover}, // last, because it kills a node
 	} {
 		t.Run(c.name, func(t *testing.T) { c.test(shell{t, all}) })
@@ -215,6 +216,34 @@ func testWriters(s shell) {
 	typed.Close()
 	appending.next("appended entry 1 to jobs")
 	watch.next(`"writer":null`)
+}
+
+// Two commands must append to a shared stream at the same time, with or without versions.
+func testSharedStream(s shell) {
+	s.want("created stream carts", "", "stream", "create", "carts", "--shared", "--columns", "cart text", "--key", "cart")
+	in, typed := io.Pipe()
+	appending := s.start(in, "append", "carts")
+	fmt.Fprintln(typed, `{"cart":"a"}`)
+	s.start(nil, "tail", "-f", "carts").next(`"version":1`)
+	s.want("appended 2 entries to carts, ids 2 to 3", "", "append", "carts", `{"cart":"a","version":2}`, `{"cart":"a"}`)
+	s.want("error: …23505…The current version is 3.…", "", "append", "carts", "cart=a", "version=2")
+	typed.Close()
+	appending.next("appended entry 1 to carts")
+	s.want("STREAM…any (shared)", "", "stream", "list", "carts")
+}
+
+// A consumer must be listed with its lag, and keep its stream from being dropped by accident.
+func testConsumers(s shell) {
+	s.want("created stream bills", "", "stream", "create", "bills")
+	s.want("appended…", "", "append", "bills", "a", "b", "c")
+	s.want("…", "", "sql", "-c", "CREATE CONSUMER payer ON bills", "-c", "CLAIM CONSUMER payer",
+		"-c", "ACK CONSUMER payer TO 1")
+	s.want("CONSUMER STREAM POSITION LAG STATE ACKNOWLEDGED READER\npayer bills 1 2 …", "", "consumer", "list")
+	s.want(`{"name":"payer","stream":"bills","entry_id":1,"lag":2,…}`, "", "consumer", "list", "bills", "--json")
+	s.want("…\npayer bills 1 2 …", "", "stream", "show", "bills")
+	s.want("error: the stream has consumers, which --cascade…", "", "stream", "drop", "bills", "-y")
+	s.want("dropped stream bills", "", "stream", "drop", "bills", "-y", "--cascade")
+	s.want("error: …42P01…", "", "consumer", "list", "bills")
 }
 
 // A follower must not continue in another stream that has got the name.

@@ -17,6 +17,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/backup"
 	"github.com/walle-log/walle/cmd/walle/bench"
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/consumers"
 	"github.com/walle-log/walle/cmd/walle/lead"
 	"github.com/walle-log/walle/cmd/walle/load"
 	"github.com/walle-log/walle/cmd/walle/publish"
@@ -119,6 +120,7 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 		publish.Command(),
 		tail.Command(),
 		load.Command(),
+		withSubcommands(consumers.Command()),
 	)
 	addGroup(root, "Elect a leader:", lead.Command(), writers.Command())
 	addGroup(root, "Watch a cluster:",

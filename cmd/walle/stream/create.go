@@ -25,6 +25,7 @@ var optionFlags = []struct{ name, usage string }{
 type creation struct {
 	columns     string
 	with        []string
+	shared      bool
 	ifNotExists bool
 }
 
@@ -37,6 +38,7 @@ func createCommand(cluster *client.Flags) *cobra.Command {
 		Long:    "Create a stream. Without --columns, each of its entries is a string of bytes.",
 		Example: `  walle stream create log --retention 7d
   walle stream create orders --columns 'customer text NOT NULL, amount numeric' --key customer
+  walle stream create events --shared
   walle stream create local --with 'regions={eu}'`,
 		Args:              OneName,
 		ValidArgsFunction: cobra.NoFileCompletions,
@@ -47,6 +49,7 @@ func createCommand(cluster *client.Flags) *cobra.Command {
 	for _, option := range optionFlags {
 		f.String(option.name, "", option.usage)
 	}
+	f.BoolVar(&c.shared, "shared", false, "let any number of sessions append, without a claim")
 	f.StringArrayVar(&c.with, "with", nil, "any other option of CREATE STREAM, as `name=value`; can be repeated")
 	f.BoolVar(&c.ifNotExists, "if-not-exists", false, "succeed without a change if the stream exists")
 	return cmd
@@ -75,6 +78,9 @@ func (c *creation) statement(cmd *cobra.Command, name string) (string, error) {
 		if f := cmd.Flag(option.name); f.Changed {
 			options = append(options, strings.ReplaceAll(f.Name, "-", "_")+" = "+Literal(f.Value.String()))
 		}
+	}
+	if c.shared {
+		options = append(options, "writers = 'any'")
 	}
 	for _, assignment := range c.with {
 		option, value, ok := strings.Cut(assignment, "=")

@@ -13,7 +13,7 @@ import (
 
 // dropping is the flags of walle stream drop.
 type dropping struct {
-	ifExists bool
+	ifExists, cascade bool
 }
 
 func dropCommand(cluster *client.Flags) *cobra.Command {
@@ -28,6 +28,7 @@ func dropCommand(cluster *client.Flags) *cobra.Command {
 		RunE:              action(d.run).on(cluster),
 	}
 	cmd.Flags().BoolVar(&d.ifExists, "if-exists", false, "succeed if there is no such stream")
+	cmd.Flags().BoolVar(&d.cascade, "cascade", false, "also drop the stream's consumers")
 	registerYes(cmd)
 	return cmd
 }
@@ -53,9 +54,14 @@ func (d *dropping) drop(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	if e.first != nil && e.tail != nil {
 		deed += " with " + countEntries(*e.tail-*e.first+1)
 	}
+	if d.cascade {
+		statement, deed = statement+" CASCADE", deed+", and its consumers"
+	}
 	if err := e.confirm(cmd, conn, deed); err != nil {
 		return err
 	}
-	_, err = conn.Exec(cmd.Context(), statement)
+	if _, err = conn.Exec(cmd.Context(), statement); client.Code(err) == "2BP01" {
+		return fmt.Errorf("the stream has consumers, which --cascade drops too: %w", err)
+	}
 	return err
 }

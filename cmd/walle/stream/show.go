@@ -31,7 +31,8 @@ const showQuery = `
 				pg_get_expr(adbin, adrelid) AS "default"
 			FROM pg_attribute LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum
 			WHERE attrelid = to_regclass($2) AND attnum > 3 ORDER BY attnum) AS c) AS columns,
-		r.replica_states
+		r.replica_states,
+		(SELECT json_agg(c ORDER BY name) FROM walle.consumers AS c WHERE stream = $1) AS consumers
 	FROM walle.streams AS s
 	LEFT JOIN (SELECT * FROM walle.writers WHERE stream = $1) AS w ON true,
 	(SELECT max(bytes) AS bytes, json_agg(r ORDER BY node) AS replica_states
@@ -41,8 +42,9 @@ const showQuery = `
 // details is all that is shown of a stream.
 type details struct {
 	summary
-	Declared []column  `json:"columns"`
-	Replicas []replica `json:"replica_states"`
+	Declared  []column  `json:"columns"`
+	Replicas  []replica `json:"replica_states"`
+	Consumers []Consumer
 }
 
 func show(cmd *cobra.Command, conn *pgx.Conn, name string) error {
@@ -84,6 +86,7 @@ func (d details) print(p output.Printer) error {
 		}),
 		section(p, d.Declared),
 		section(p, d.Replicas),
+		section(p, d.Consumers),
 	)
 }
 

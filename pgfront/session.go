@@ -437,6 +437,7 @@ func (s *session) functionCall([]byte) error {
 func (s *session) fail(err error) {
 	s.tx.fail()
 	s.dropHeld()
+	s.deferred = -1 // no append follows, and the client may wait for the error before it sends Sync
 	s.out.SendError("ERROR", s.encoding.readableError(s.server.countError(err)))
 }
 

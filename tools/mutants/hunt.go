@@ -22,11 +22,15 @@ const (
 	nodes                 // seeds of the simulator of whole nodes
 	worlds                // all states of small worlds, which are numbered like seeds
 	shared                // seeds of the simulator of whole nodes, in small worlds with shared streams
+	senders               // the tests of package pgfront/logical
 )
 
 func (h hunter) String() string {
-	return [...]string{"seeds", "scripts", "stores", "nodes", "worlds", "shared"}[h]
+	return [...]string{"seeds", "scripts", "stores", "nodes", "worlds", "shared", "senders"}[h]
 }
+
+// isTests reports whether the hunter is the tests of a package, and so has no seeds.
+func (h hunter) isTests() bool { return h == scripts || h == senders }
 
 // options are the settings of a hunt.
 type options struct {
@@ -73,7 +77,7 @@ func (m *mutant) hunt(o options) verdict {
 		if v.read(out); err != nil {
 			v.err = err
 		}
-		if v.err != nil || !v.killed || m.hunter == scripts || o.content(m.hunter, v.seed) {
+		if v.err != nil || !v.killed || m.hunter.isTests() || o.content(m.hunter, v.seed) {
 			break
 		}
 		v.killed = false // the unchanged code fails too
@@ -92,7 +96,7 @@ func (o *options) content(h hunter, seed int) bool {
 func (o *options) run(h hunter, binary string, first, last int) ([]byte, error) {
 	run := exec.Command(binary, "-first", strconv.Itoa(first), "-last", strconv.Itoa(last))
 	switch h {
-	case scripts:
+	case scripts, senders:
 		run = exec.Command(binary, "-test.failfast")
 		run.Dir = filepath.Join(o.root, "replication") // where its testdata is
 	case nodes, shared:
@@ -125,7 +129,7 @@ func (v *verdict) read(out []byte) {
 	if len(out) == 0 {
 		return
 	}
-	if v.mutant.hunter != scripts {
+	if !v.mutant.hunter.isTests() {
 		found := failedSeed.FindSubmatch(out)
 		if found == nil {
 			v.err = errors.New(string(out))

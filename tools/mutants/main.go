@@ -7,7 +7,6 @@
 package main
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -56,7 +55,8 @@ func run(args []string) error {
 	}
 	var chosen []mutant
 	for _, m := range mutants() {
-		if !name.MatchString(m.name) || *quick && !m.quick || *slow && m.quick || *by != "" && (m.hunter == stores || m.hunter == nodes || m.hunter == shared) {
+		ofProtocol := m.hunter == seeds || m.hunter == scripts || m.hunter == worlds
+		if !name.MatchString(m.name) || *quick && !m.quick || *slow && m.quick || *by != "" && !ofProtocol {
 			continue
 		}
 		switch *by {
@@ -95,9 +95,9 @@ func huntAll(chosen []mutant, o options) ([]verdict, error) {
 		if o.sane[h], err = h.build(o.root, dir, ""); err != nil {
 			return nil, err
 		}
-	}
-	if o.sane[scripts] != "" && !o.content(scripts, 0) {
-		return nil, errors.New("the scripts fail with the code as it is")
+		if h.isTests() && !o.content(h, 0) {
+			return nil, fmt.Errorf("the %v fail with the code as it is", h)
+		}
 	}
 	verdicts := make([]verdict, len(chosen))
 	tokens := make(chan struct{}, o.cores)

@@ -66,6 +66,8 @@ func (h hunter) build(root, dir, list string) (binary string, err error) {
 	switch h {
 	case scripts:
 		args = []string{"test", "-c", "-vet=off", "-o", binary, "./replication"}
+	case senders:
+		args = []string{"test", "-c", "-vet=off", "-o", binary, "./pgfront/logical"}
 	case nodes, shared:
 		args = []string{"test", "-c", "-vet=off", "-o", binary, "./catalog/sim"}
 	}

@@ -1,0 +1,18 @@
+// Package logical is the publisher's side of PostgreSQL's logical replication: its commands, its positions, the output
+// plugins pgoutput and test_decoding, and the sender. It knows no session, catalog or engine: package pgfront gives it
+// entries, and keeps each slot as a consumer.
+//
+// Each entry is a transaction with one INSERT. A subscriber stores the position of a transaction together with its
+// rows, and asks for that position when it returns, so it applies each entry exactly once. That rests on four rules.
+// If one is broken, rows are lost or doubled, mostly without an error:
+//
+//	R1  A transaction ends after its commit, and not after the next commit. A subscriber's two workers hand a
+//	    table over at an end: one applies the commits before it, the other those from it on.    lsn.go
+//	R2  A keepalive never names more than was sent. The subscriber takes it for received.      sender.go
+//	R3  A transaction has the same entries each time it is sent. The two workers read them on
+//	    two connections, and an end on one must be an end on the other.                        encoder.go
+//	R4  What was trimmed is an error, never a later start. So is a stream that was dropped,
+//	    recreated or recovered, because its ids may mean other entries.                        slot.go
+//
+// Start at Sender.Run.
+package logical

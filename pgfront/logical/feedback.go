@@ -1,0 +1,101 @@
+package logical
+
+import (
+	"context"
+	"encoding/binary"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+)
+
+// listen takes the subscriber's feedback:
+//
+//	r  written:8  flushed:8  applied:8  time:8  wants a reply:1
+//	h  …          is about vacuum, and means nothing here
+func (s *Sender) listen(ctx context.Context) error {
+	for {
+		m, err := s.Client.Receive(ctx)
+		switch {
+		case err != nil:
+			return err
+		case len(m) == 34 && m[0] == 'r':
+			s.noteFeedback(m[1:])
+		case len(m) == 0 || m[0] != 'h':
+			return pgerror.Protocol("invalid standby message")
+		}
+	}
+}
+
+func (s *Sender) noteFeedback(m []byte) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for i, known := range []*LSN{&s.status.Written, &s.status.Flushed, &s.status.Applied} {
+		// Some clients add the length of a message to its position. What was not sent cannot be confirmed.
+		*known = max(*known, min(LSN(binary.BigEndian.Uint64(m[8*i:])), s.status.Sent))
+	}
+	s.busyAt = time.Now()
+	s.status.RepliedAt = s.busyAt
+	if m[32] != 0 {
+		select {
+		case s.asked <- struct{}{}:
+		default:
+		}
+	}
+}
+
+// confirm stores what the subscriber has flushed.
+func (s *Sender) confirm(ctx context.Context) error {
+	tick := time.NewTicker(confirmInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+		}
+		if err := s.confirmOnce(ctx); err != nil {
+			return err
+		}
+	}
+}
+
+// confirmOnce does not end with ctx: a client that has confirmed entries and leaves expects not to see them again.
+func (s *Sender) confirmOnce(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmPatience)
+	defer cancel()
+	return s.Source.Confirm(ctx, s.Status().Flushed.Entry())
+}
+
+// keepAlive answers the subscriber's requests for a keepalive, and finds out whether an idle subscriber is there.
+func (s *Sender) keepAlive(ctx context.Context) error {
+	interval := keepaliveInterval
+	if s.Timeout > 0 {
+		interval = min(interval, s.Timeout/4)
+	}
+	tick := time.NewTicker(interval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-s.asked:
+		case <-tick.C:
+		}
+		idle := s.idleFor()
+		if s.Timeout > 0 && idle >= s.Timeout {
+			return pgerror.Newf(pgerrcode.ConnectionFailure, "terminating replication because of a timeout").
+				WithDetail("The subscriber has not answered for %v, which is wal_sender_timeout.", s.Timeout)
+		}
+		if err := s.sendKeepalive(s.Timeout > 0 && idle >= s.Timeout/2); err != nil {
+			return err
+		}
+	}
+}
+
+func (s *Sender) idleFor() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return time.Since(s.busyAt)
+}

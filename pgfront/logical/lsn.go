@@ -1,0 +1,39 @@
+package logical
+
+import (
+	"fmt"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// LSN is a position in a stream, as subscribers know it. Its hexadecimal digits but the last are the entry's id:
+//
+//	0/2A0   the row of entry 0x2A
+//	0/2A8   its commit
+//	0/2AF   its end
+type LSN uint64
+
+const (
+	perEntry     = 16
+	commitOffset = 8
+	endOffset    = 15
+)
+
+// Origin is the position before all entries, where a new slot is.
+const Origin LSN = endOffset
+
+func changeOf(e replication.EntryID) LSN { return LSN(e) * perEntry }
+func commitOf(e replication.EntryID) LSN { return changeOf(e) + commitOffset }
+
+// EndOf is the position of a subscriber that has all entries up to e.
+func EndOf(e replication.EntryID) LSN { return changeOf(e) + endOffset }
+
+// Entry is the last entry that commits before l; 0 if there is none.
+func (l LSN) Entry() replication.EntryID {
+	if l <= commitOffset {
+		return 0
+	}
+	return replication.EntryID((l - commitOffset - 1) / perEntry)
+}
+
+func (l LSN) String() string { return fmt.Sprintf("%X/%X", uint32(l>>32), uint32(l)) }

@@ -1,0 +1,158 @@
+package logical
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/replication"
+)
+
+// Source is the entries of a stream, through a slot.
+type Source interface {
+	// Next waits for the entries that follow, and returns some. They are valid until the next call.
+	Next(context.Context) (*Table, []replication.Entry, error)
+	// Confirm stores how far the subscriber has come. It is called once a second, also if that has not changed and
+	// while Next waits, and returns an error if the subscriber must not go on.
+	Confirm(context.Context, replication.EntryID) error
+}
+
+// Client is a connection in copy mode. Send and Receive may be called at the same time.
+type Client interface {
+	// Send writes whole messages. It blocks while the client does not read.
+	Send(messages []byte) error
+	// Receive returns the content of the next CopyData, or ErrCopyDone. It fails when ctx ends.
+	Receive(context.Context) ([]byte, error)
+}
+
+// ErrCopyDone says that the client wants no more entries.
+var ErrCopyDone = errors.New("the client has sent CopyDone")
+
+// Sender streams entries to one subscriber. It keeps one page of entries and flushAt bytes of messages, so a
+// subscriber that does not read costs no more than that.
+type Sender struct {
+	Source  Source
+	Client  Client
+	Plugin  Plugin
+	Timeout time.Duration // how long an idle subscriber may be silent; 0: for ever
+
+	asked chan struct{} // the subscriber wants a keepalive
+
+	writing sync.Mutex // held while messages are made and sent; guards what follows
+	out     wire.Buffer
+	sent    replication.EntryID // the last entry whose messages are in out, or have left
+
+	mu     sync.Mutex // guards what follows. It is never held during a write
+	status Status
+	busyAt time.Time // when entries were last sent, or the subscriber was last heard
+}
+
+// Status is a row of pg_stat_replication. Nodes exchange it as JSON, so a field keeps its name.
+type Status struct {
+	Sent, Written, Flushed, Applied LSN // the last three as the subscriber says; 0 if it has not
+	RepliedAt                       time.Time
+}
+
+const (
+	flushAt           = 64 << 10
+	confirmInterval   = time.Second
+	keepaliveInterval = 10 * time.Second
+	confirmPatience   = 5 * time.Second
+)
+
+// Run sends the entries after one, on the caller's goroutine. It returns nil when the client sends CopyDone. Three
+// more goroutines go on while that one waits for entries or for the client to read: they take feedback, store it,
+// and send keepalives.
+func (s *Sender) Run(ctx context.Context, after replication.EntryID) error {
+	s.asked, s.sent = make(chan struct{}, 1), after
+	s.noteSent()
+	ctx, stop := context.WithCancelCause(ctx)
+	var helpers sync.WaitGroup
+	for _, helper := range []func(context.Context) error{s.listen, s.confirm, s.keepAlive} {
+		helpers.Go(func() { stop(helper(ctx)) })
+	}
+	stop(s.stream(ctx))
+	helpers.Wait()
+
+	last := s.confirmOnce(ctx)
+	if err := context.Cause(ctx); err != ErrCopyDone {
+		return err
+	}
+	return last
+}
+
+// Status says how far the subscriber has come. Any goroutine may call it.
+func (s *Sender) Status() Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.status
+}
+
+func (s *Sender) stream(ctx context.Context) error {
+	var now uint64
+	encoder := &Encoder{Plugin: s.Plugin, Emit: func(at LSN, message []byte) {
+		buf, mark := s.out.Begin('d')
+		s.out.End(append(appendWords(append(buf, 'w'), uint64(at), uint64(at), now), message...), mark)
+	}}
+	err := s.sendKeepalive(false) // tells the subscriber where it starts
+	for err == nil && ctx.Err() == nil {
+		var table *Table
+		var entries []replication.Entry
+		if table, entries, err = s.Source.Next(ctx); err == nil {
+			now = clock()
+			err = s.send(encoder, table, entries)
+		}
+	}
+	return err
+}
+
+// send sends entries and then a keepalive, which makes a busy subscriber report its position.
+func (s *Sender) send(encoder *Encoder, table *Table, entries []replication.Entry) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	for i := range entries {
+		if err := encoder.Transaction(table, &entries[i]); err != nil {
+			return cmp.Or(s.flushLocked(), err) // the subscriber gets all that is before the bad entry
+		}
+		s.sent = entries[i].ID
+		if s.out.Len() >= flushAt {
+			if err := s.flushLocked(); err != nil {
+				return err
+			}
+		}
+	}
+	return s.flushLocked()
+}
+
+// flushLocked sends the entries that have gathered.
+func (s *Sender) flushLocked() error {
+	s.noteSent()
+	return s.keepaliveLocked(false)
+}
+
+// noteSent comes before the write, since the subscriber may answer before that returns.
+func (s *Sender) noteSent() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.status.Sent, s.busyAt = EndOf(s.sent), time.Now()
+}
+
+func (s *Sender) sendKeepalive(wantsReply bool) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	return s.keepaliveLocked(wantsReply)
+}
+
+// keepaliveLocked sends what has gathered, and a keepalive that names its last entry (R2).
+func (s *Sender) keepaliveLocked(wantsReply bool) error {
+	buf, mark := s.out.Begin('d')
+	s.out.End(append(appendWords(append(buf, 'k'), uint64(EndOf(s.sent)), clock()), flagByte(wantsReply)), mark)
+	err := s.Client.Send(s.out.Bytes())
+	s.out.Reset()
+	return err
+}
+
+func clock() uint64 { return uint64(time.Now().UnixMicro() - pgEpoch) }

@@ -1,0 +1,270 @@
+package logical
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/replication"
+)
+
+// link is a Sender's Source and its Client.
+type link struct {
+	pages    chan []replication.Entry
+	feedback chan []byte   // closing it is CopyDone
+	reading  chan struct{} // Send blocks until it is closed
+	ended    chan error    // of Run
+
+	mu        sync.Mutex // guards what follows
+	received  [][]byte   // the contents of CopyData
+	confirmed []replication.EntryID
+	refusal   error // of Confirm
+}
+
+var testTable = &Table{OID: 1, Name: "t", Columns: []Column{{"id", datum.Int8OID, -1}, {"data", datum.TextOID, -1}},
+	Row: func(e *replication.Entry) ([]datum.Value, error) {
+		return []datum.Value{datum.Int(int64(e.ID)), datum.Bytes(e.Data)}, nil
+	}}
+
+// start runs a sender for a subscriber that does not read yet.
+func start(t *testing.T, after replication.EntryID) *link {
+	l := &link{pages: make(chan []replication.Entry, 9), feedback: make(chan []byte), reading: make(chan struct{}),
+		ended: make(chan error, 1)}
+	plugin := &pgOutput{codec: datum.NewCodec(datum.Style{}, nil), binary: true}
+	go func() {
+		l.ended <- (&Sender{Source: l, Client: l, Plugin: plugin, Timeout: time.Minute}).Run(t.Context(), after)
+	}()
+	return l
+}
+
+func (l *link) Next(ctx context.Context) (*Table, []replication.Entry, error) {
+	select {
+	case page := <-l.pages:
+		return testTable, page, nil
+	case <-ctx.Done():
+		return nil, nil, ctx.Err()
+	}
+}
+
+func (l *link) Confirm(_ context.Context, e replication.EntryID) error {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.confirmed = append(l.confirmed, e)
+	return l.refusal
+}
+
+func (l *link) Send(messages []byte) error {
+	<-l.reading
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for len(messages) > 0 {
+		end := 1 + binary.BigEndian.Uint32(messages[1:])
+		l.received, messages = append(l.received, slices.Clone(messages[5:end])), messages[end:]
+	}
+	return nil
+}
+
+func (l *link) Receive(ctx context.Context) ([]byte, error) {
+	select {
+	case m, ok := <-l.feedback:
+		if !ok {
+			return nil, ErrCopyDone
+		}
+		return m, nil
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
+
+// append adds a page of entries of 1 kB.
+func (l *link) append(first, last replication.EntryID) {
+	var page []replication.Entry
+	for id := first; id <= last; id++ {
+		page = append(page, replication.Entry{ID: id, Data: []byte(strings.Repeat("x", 1000))})
+	}
+	l.pages <- page
+}
+
+func (l *link) report(written, flushed LSN, wantsReply bool) {
+	l.feedback <- append(appendWords([]byte{'r'}, uint64(written), uint64(flushed), 0, 0), flagByte(wantsReply))
+}
+
+// seen returns what has happened once the sender can do no more.
+func (l *link) seen() (received [][]byte, confirmed []replication.EntryID) {
+	synctest.Wait()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Clone(l.received), slices.Clone(l.confirmed)
+}
+
+func lsnAt(m []byte, offset int) LSN { return LSN(binary.BigEndian.Uint64(m[offset:])) }
+
+// transaction is what a subscriber makes of the messages from Begin to Commit.
+type transaction struct {
+	commit, end LSN
+	first, last replication.EntryID // of its rows
+}
+
+// transactions streams entries in pages that end at these ids.
+func transactions(t *testing.T, after replication.EntryID, pageEnds ...replication.EntryID) (list []transaction) {
+	l := start(t, after)
+	close(l.reading)
+	for _, last := range pageEnds {
+		l.append(after+1, last)
+		after = last
+	}
+	received, _ := l.seen()
+	var tx transaction
+	for _, m := range received {
+		if m[0] != 'w' {
+			continue
+		}
+		switch m = m[25:]; m[0] {
+		case 'B':
+			tx = transaction{commit: lsnAt(m, 1)}
+		case 'I':
+			if tx.last = replication.EntryID(lsnAt(m, 13)); tx.first == 0 {
+				tx.first = tx.last
+			}
+		case 'C':
+			if tx.end = lsnAt(m, 10); lsnAt(m, 2) != tx.commit {
+				t.Fatalf("a transaction begins with commit %v, and ends with %v", tx.commit, lsnAt(m, 2))
+			}
+			list = append(list, tx)
+		}
+	}
+	return list
+}
+
+// TestHandOver fails where a subscriber would double or lose a row when its sync worker hands a table over to its apply
+// worker. The first applies transactions until one ends at the second's position or later. The second then applies
+// those that commit at that end or later (R1). They get their entries in different pages (R3).
+func TestHandOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		syncing, applying := transactions(t, 0, 3, 4, 9), transactions(t, 0, 2, 6, 9)
+		for _, reached := range applying {
+			at := slices.IndexFunc(syncing, func(tx transaction) bool { return tx.end >= reached.end })
+			applied := slices.Clone(syncing[:at+1])
+			for _, tx := range applying {
+				if tx.commit >= syncing[at].end {
+					applied = append(applied, tx)
+				}
+			}
+			var rows []replication.EntryID
+			for _, tx := range applied {
+				for id := tx.first; id <= tx.last; id++ {
+					rows = append(rows, id)
+				}
+			}
+			if !slices.Equal(rows, []replication.EntryID{1, 2, 3, 4, 5, 6, 7, 8, 9}) {
+				t.Errorf("after a hand-over at %v the table has %d", reached.end, rows)
+			}
+			if reached.end.Entry() != reached.last {
+				t.Errorf("a subscriber that has entry %d would go on after %d", reached.last, reached.end.Entry())
+			}
+		}
+	})
+}
+
+// TestKeepalive fails where a keepalive names an entry that has not been sent before it (R2), or where none comes at the
+// start, within a long page, after it, or on request.
+func TestKeepalive(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := start(t, 4)
+		close(l.reading)
+		l.append(5, 104)
+		synctest.Wait()
+		l.report(0, 0, true)
+		received, _ := l.seen()
+		sent, keepalives := EndOf(4), 0
+		for _, m := range received {
+			if m[0] == 'w' && m[25] == 'C' {
+				sent = lsnAt(m, 1)
+			} else if m[0] == 'k' {
+				if keepalives++; lsnAt(m, 1) != sent {
+					t.Errorf("a keepalive names %v after %v was sent", lsnAt(m, 1), sent)
+				}
+			}
+		}
+		if sent != EndOf(104) || keepalives != 4 {
+			t.Errorf("%d keepalives, up to %v", keepalives, sent)
+		}
+	})
+}
+
+// TestFeedback fails where a slot moves past what the subscriber has flushed, or what it was sent, where it moves more
+// than once a second, or where it misses the last feedback.
+func TestFeedback(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := start(t, 0)
+		close(l.reading)
+		l.append(1, 9)
+		synctest.Wait()
+		l.report(EndOf(9), EndOf(2), false)
+		l.report(EndOf(9), changeOf(4), false)
+		l.report(0, 0, false)
+		time.Sleep(confirmInterval)
+		synctest.Wait()
+		l.report(0, EndOf(1000), false)
+		close(l.feedback)
+		err := <-l.ended
+		if _, confirmed := l.seen(); err != nil || !slices.Equal(confirmed, []replication.EntryID{3, 9}) {
+			t.Errorf("confirmed %d, and ended with %v", confirmed, err)
+		}
+	})
+}
+
+// TestSubscriberDoesNotRead fails where the sender takes more entries while it cannot write, or takes no feedback then.
+func TestSubscriberDoesNotRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := start(t, 0)
+		defer close(l.reading)
+		l.reading <- struct{}{} // the first keepalive
+		l.append(1, 100)
+		l.append(101, 200)
+		l.reading <- struct{}{}
+		l.report(0, EndOf(7), false)
+		time.Sleep(confirmInterval)
+		if _, confirmed := l.seen(); len(l.pages) != 1 || !slices.Equal(confirmed, []replication.EntryID{7}) {
+			t.Errorf("%d pages are left, confirmed %d", len(l.pages), confirmed)
+		}
+	})
+}
+
+// TestEnd fails where a sender goes on after bad feedback, the loss of its slot or a long silence, or where it gives up
+// on a subscriber that it has not asked.
+func TestEnd(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		garbled, lost, silent := start(t, 0), start(t, 0), start(t, 0)
+		for _, l := range []*link{garbled, lost, silent} {
+			close(l.reading)
+		}
+		garbled.feedback <- []byte("r")
+		if err := <-garbled.ended; codeOf(err) != "08P01" {
+			t.Errorf("after bad feedback: %v", err)
+		}
+		refusal := errors.New("lost")
+		lost.mu.Lock()
+		lost.refusal = refusal
+		lost.mu.Unlock()
+		if err := <-lost.ended; err != refusal {
+			t.Errorf("after the loss of the slot: %v", err)
+		}
+		time.Sleep(44 * time.Second)
+		if received, _ := silent.seen(); received[len(received)-1][17] != 1 {
+			t.Error("a silent subscriber is not asked for a reply")
+		}
+		silent.report(0, 0, false)
+		answered := time.Now()
+		if err := <-silent.ended; codeOf(err) != "08006" || time.Since(answered) < time.Minute {
+			t.Errorf("after %v of silence: %v", time.Since(answered), err)
+		}
+	})
+}

@@ -1,0 +1,107 @@
+package logical
+
+import (
+	"regexp"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
+// Slot is what a subscriber's position means: how far it has confirmed which entries.
+type Slot struct {
+	Name      string
+	History   History // zero until its first use binds the slot to a stream
+	Confirmed replication.EntryID
+}
+
+// History says which entries some ids mean. A new stream of the same name, and a recovery, issue ids again.
+type History struct {
+	Stream    replication.StreamID
+	Recovered replication.ConfigNumber
+}
+
+// Stream is a publication.
+type Stream struct {
+	Name          string
+	History       History
+	First, Commit replication.EntryID // the entries that it keeps
+}
+
+// Resume returns the entry after which a subscriber goes on that asks for a position (R4). As in PostgreSQL, it never
+// goes back before what the slot has confirmed.
+func (s Slot) Resume(stream Stream, asked LSN) (after replication.EntryID, err error) {
+	if err := s.Fits(stream); err != nil {
+		return 0, err
+	}
+	after = max(asked.Entry(), s.Confirmed)
+	if s.History == (History{}) && after == 0 {
+		after = stream.First - 1
+	}
+	if after+1 < stream.First {
+		return 0, ErrTrimmed(s.Name, stream.First)
+	}
+	if after > stream.Commit {
+		return 0, pgerror.Newf(pgerrcode.InvalidParameterValue,
+			"position %v is ahead of stream \"%s\"", EndOf(after), stream.Name).
+			WithDetail("It means entry %d, and the last entry is %d, which ends at %v.",
+				uint64(after), uint64(stream.Commit), EndOf(stream.Commit)).
+			WithHint("The position may be from another stream, or from before a restore. " + hintAgain)
+	}
+	return after, nil
+}
+
+// Fits returns an error if the slot's position does not mean the entries of stream.
+func (s Slot) Fits(stream Stream) error {
+	switch {
+	case s.History == History{}:
+		return nil
+	case s.History.Stream != stream.History.Stream:
+		return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState,
+			"replication slot \"%s\" belongs to another stream than \"%s\"", s.Name, stream.Name).
+			WithDetail("A slot stays with the stream that it has read first, whatever name that has now.").
+			WithHint("walle.consumers shows that stream. For this one, create another subscription or slot.")
+	case s.History.Recovered != stream.History.Recovered:
+		return errLost(s.Name).WithDetail("Stream \"%s\" was recovered after the loss of a majority. "+
+			"Entries that were sent may be gone, and their ids may be in use again.", stream.Name)
+	}
+	return nil
+}
+
+const hintAgain = "Drop the subscription, empty its table, and create the subscription again."
+
+func errLost(slot string) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState,
+		"can no longer get changes from replication slot \"%s\"", slot).WithHint(hintAgain)
+}
+
+// ErrDropped is the error of a slot whose stream was dropped.
+func ErrDropped(slot string) error {
+	return errLost(slot).WithDetail("Its stream was dropped. A new stream of the same name has other entries.")
+}
+
+// ErrTrimmed is the error of a slot whose next entry is below first.
+func ErrTrimmed(slot string, first replication.EntryID) error {
+	return errLost(slot).
+		WithDetail("Entries that it has not confirmed were trimmed. The first entry kept is %d.", uint64(first)).
+		WithHint("To go on without them, run ALTER CONSUMER %s RESTART.", quote.Name(slot))
+}
+
+var (
+	slotName     = regexp.MustCompile(`^[a-z0-9_]{1,63}$`)
+	syncSlotName = regexp.MustCompile(`^pg_\d+_sync_\d+_\d+$`)
+)
+
+// CheckSlotName returns an error unless PostgreSQL would give a slot this name.
+func CheckSlotName(name string) error {
+	if slotName.MatchString(name) {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.InvalidName, "invalid replication slot name \"%s\"", name).
+		WithHint("A slot's name has 1 to 63 lower case letters, digits and underscores.")
+}
+
+// IsSyncSlot reports whether a name is one that a subscriber gives to the slot with which it fills a new table.
+func IsSyncSlot(name string) bool { return syncSlotName.MatchString(name) }

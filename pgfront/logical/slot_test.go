@@ -1,0 +1,46 @@
+package logical
+
+import (
+	"fmt"
+	"math"
+	"testing"
+)
+
+// TestResume fails where a subscriber goes on with another entry than its next, without an error (R4).
+func TestResume(t *testing.T) {
+	own := History{Stream: 7}
+	stream := Stream{Name: "s", History: own, First: 10, Commit: 20}
+	for _, c := range []struct {
+		what  string
+		slot  Slot
+		asked LSN
+		want  string
+	}{
+		{"a new slot", Slot{}, 0, "after 9"},
+		{"a new slot, at its own position", Slot{}, Origin, "after 9"},
+		{"a new slot, at a later position", Slot{}, EndOf(15), "after 15"},
+		{"a new slot, at a trimmed position", Slot{}, EndOf(8), "55000"},
+		{"no position", Slot{History: own, Confirmed: 12}, 0, "after 12"},
+		{"a position that the slot has not heard of", Slot{History: own, Confirmed: 3}, EndOf(14), "after 14"},
+		{"a position that the slot has passed", Slot{History: own, Confirmed: 12}, EndOf(10), "after 12"},
+		{"the position of a row", Slot{History: own}, changeOf(14), "after 13"},
+		{"the position of a commit", Slot{History: own}, commitOf(14), "after 13"},
+		{"the first entry kept", Slot{History: own, Confirmed: 9}, 0, "after 9"},
+		{"one entry is trimmed", Slot{History: own, Confirmed: 8}, 0, "55000"},
+		{"all is trimmed that came since the slot was bound", Slot{History: own}, 0, "55000"},
+		{"the end", Slot{History: own}, EndOf(20), "after 20"},
+		{"the future", Slot{History: own}, EndOf(21), "22023"},
+		{"the greatest position", Slot{History: own}, math.MaxUint64, "22023"},
+		{"a recreated stream", Slot{History: History{Stream: 6}, Confirmed: 12}, EndOf(12), "55000"},
+		{"a recovered stream", Slot{History: History{Stream: 7, Recovered: 2}, Confirmed: 12}, EndOf(12), "55000"},
+	} {
+		after, err := c.slot.Resume(stream, c.asked)
+		got := fmt.Sprint("after ", uint64(after))
+		if err != nil {
+			got = codeOf(err)
+		}
+		if got != c.want {
+			t.Errorf("%s: %s, want %s", c.what, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,107 @@
+package logical
+
+import (
+	"fmt"
+	"strconv"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/replication"
+)
+
+// testDecoding writes lines for people, as PostgreSQL's plugin of that name does:
+//
+//	BEGIN 7
+//	table public.orders: INSERT: entry_id[bigint]:7 … customer[text]:'anna' doc[jsonb]:null
+//	COMMIT 7
+type testDecoding struct {
+	codec       *datum.Codec
+	publication string
+	xids, times bool
+	binary      bool
+	value       []byte // scratch space
+}
+
+// testDecodingOptions are PostgreSQL's, and publication_names.
+var testDecodingOptions = []string{
+	"publication_names", "include-xids", "include-timestamp", "force-binary", "skip-empty-xacts", "only-local",
+	"include-rewrites", "stream-changes",
+}
+
+func newTestDecoding(options []Option, codec *datum.Codec) (Plugin, error) {
+	p := &testDecoding{codec: codec, xids: true}
+	for _, o := range options {
+		var err error
+		switch o.Name {
+		case "publication_names":
+			p.publication, err = o.publication()
+		case "include-xids":
+			p.xids, err = o.flag()
+		case "include-timestamp":
+			p.times, err = o.flag()
+		case "force-binary":
+			p.binary, err = o.flag()
+		default:
+			_, err = o.flag()
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return p, nil
+}
+
+func (p *testDecoding) Publication() string { return p.publication }
+func (p *testDecoding) Binary() bool        { return p.binary }
+
+func (p *testDecoding) describe(buf []byte, _ *Table) ([]byte, error) { return buf, nil }
+
+func (p *testDecoding) begin(buf []byte, e *replication.Entry) []byte {
+	return p.appendXID(append(buf, "BEGIN"...), e)
+}
+
+func (p *testDecoding) commit(buf []byte, e *replication.Entry) []byte {
+	buf = p.appendXID(append(buf, "COMMIT"...), e)
+	if p.times {
+		buf = append(p.codec.AppendText(append(buf, " (at "...), datum.TimestamptzOID, datum.Micros(CommitTime(e))), ')')
+	}
+	return buf
+}
+
+func (p *testDecoding) appendXID(buf []byte, e *replication.Entry) []byte {
+	if !p.xids {
+		return buf
+	}
+	return strconv.AppendUint(append(buf, ' '), uint64(XID(e.ID)), 10)
+}
+
+func (p *testDecoding) insert(buf []byte, t *Table, row []datum.Value) ([]byte, error) {
+	buf = fmt.Appendf(buf, "table public.%s: INSERT:", datum.QuoteIdent(t.Name))
+	for i, c := range t.Columns {
+		buf = fmt.Appendf(buf, " %s[%s]:", datum.QuoteIdent(c.Name), datum.TypeName(c.Type))
+		buf = p.appendLiteral(buf, c.Type, row[i])
+	}
+	return buf, nil
+}
+
+func (p *testDecoding) appendLiteral(buf []byte, typ datum.OID, v datum.Value) []byte {
+	if v.IsNull() {
+		return append(buf, "null"...)
+	}
+	switch typ {
+	case datum.BoolOID:
+		return strconv.AppendBool(buf, v.Bool())
+	case datum.Int2OID, datum.Int4OID, datum.Int8OID, datum.OIDOID, datum.Float4OID, datum.Float8OID, datum.NumericOID:
+		return p.codec.AppendText(buf, typ, v)
+	}
+	text := p.codec.AppendText(p.value[:0], typ, v)
+	if cap(text) <= flushAt {
+		p.value = text
+	}
+	buf = append(buf, '\'')
+	for _, c := range text {
+		if buf = append(buf, c); c == '\'' {
+			buf = append(buf, c)
+		}
+	}
+	return append(buf, '\'')
+}

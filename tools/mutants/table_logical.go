@@ -1,0 +1,37 @@
+package main
+
+// logicalMutants break the four rules of package logical.
+func logicalMutants() []mutant {
+	list := []mutant{
+		{name: "a transaction ends at its commit", file: "lsn.go", rests: "R1",
+			old: "commitOffset = 8", new: "commitOffset = 15"},
+		{name: "a transaction ends after the next commit", file: "lsn.go", rests: "R1",
+			old: "endOffset    = 15", new: "endOffset    = 25"},
+		{name: "a keepalive names the end of the page", file: "sender.go", rests: "R2",
+			old: "s.sent = entries[i].ID", new: "s.sent = entries[len(entries)-1].ID"},
+		{name: "a page of entries is one transaction", file: "sender.go", rests: "R3",
+			old: "	for i := range entries {\n", new: `
+				emit, last := encoder.Emit, len(entries)-1
+				defer func() { encoder.Emit = emit }()
+				for i := range entries {
+					encoder.Emit = func(at LSN, m []byte) {
+						if m[0] == 'B' && i == 0 {
+							emit(at, s.Plugin.begin(nil, &entries[last]))
+						} else if m[0] != 'B' && (m[0] != 'C' || i == last) {
+							emit(at, m)
+						}
+					}
+				`},
+		{name: "a slot skips what was trimmed", file: "slot.go", rests: "R4",
+			old: "if s.History == (History{}) && after == 0 {", new: "if after < stream.First {"},
+		{name: "a slot goes on in a new stream of the same name", file: "slot.go", rests: "R4",
+			old: "case s.History.Stream != stream.History.Stream:", new: "case false:"},
+		{name: "a slot goes on after a recovery", file: "slot.go", rests: "R4",
+			old: "case s.History.Recovered != stream.History.Recovered:", new: "case false:"},
+	}
+	for i := range list {
+		m := &list[i]
+		m.name, m.dir, m.hunter, m.quick = "logical replication: "+m.name, "pgfront/logical", senders, true
+	}
+	return list
+}

@@ -99,8 +99,11 @@ func (a *analyzer) functionItem(node *functionNode, n *pg_query.Node, defined []
 	if err == nil && f.ResultType == datum.RecordOID && !strings.ContainsAny(f.ArgModes, "ot") {
 		return nil, pgerror.Newf(pgerrcode.SyntaxError, "a column definition list is required for functions returning \"record\"").At(c.Location)
 	}
-	if err != nil || !f.Set {
+	if err != nil || !returnsRows(f) {
 		return a.scalarItem(node, n, s)
+	}
+	if args, err = a.inOrder(f, args, names, c.Location); err != nil {
+		return nil, err
 	}
 	call, err := a.newSetCall(f, args, c.Location)
 	if err != nil {
@@ -108,6 +111,12 @@ func (a *analyzer) functionItem(node *functionNode, n *pg_query.Node, defined []
 	}
 	node.add(call, nil, len(call.shape))
 	return slices.Clone(call.shape), nil
+}
+
+// returnsRows reports whether a function in FROM is a set, or has OUT parameters and is implemented as a set of one row.
+func returnsRows(f *overload.Function) bool {
+	_, asSet := builtins.Load().Set(f.Proc)
+	return f.Set || asSet
 }
 
 // recordItem is a function with a column definition list.

@@ -18,6 +18,7 @@ import (
 //
 //	login, login refused     a client
 //	statement                one whose row says audited, that sets the role, or for which the role had no right
+//	slot                     a replication slot was created, streamed, advanced or dropped, or that has failed
 //	fenced                   a session has lost its claim to another one
 //	terminated               a session has ended another one
 //
@@ -71,6 +72,19 @@ func (s *session) auditStatement(p *prepared, err error) {
 		about = append(about, "object", object)
 	}
 	s.server.audit("statement", about...)
+}
+
+// auditSlot notes the outcome of a command or a function that uses a replication slot, and returns its error.
+func (s *session) auditSlot(command, slot string, err error) error {
+	about := []any{"role", s.user, "client", s.conn.RemoteAddr().String(), "pid", s.pid, "command", command, "object", slot}
+	if err == nil {
+		about = append(about, "outcome", "ok")
+	} else {
+		told := s.server.explain(err)
+		about = append(about, "outcome", told.Code, "error", clipped(told.Message))
+	}
+	s.server.audit("slot", about...)
+	return err
 }
 
 // objectOf names what a statement is about: the roles that it has asked to become, or else its own object.

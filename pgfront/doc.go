@@ -43,6 +43,7 @@
 //	admin      statements about streams, nodes, clusters, roles and grants   admin_session.go
 //	system     the relations of schema walle                                 system_session.go
 //	settings   SET, SHOW, and what a rollback restores                       settings_owner.go
+//	slots      replication slots, for the commands of replication.go         slots_session.go
 //	query      types, and the execution of SELECT                            query_session.go
 //
 // The others need none:
@@ -53,5 +54,6 @@
 //	cluster           asks replicas what they hold, for admin and system
 //	socket, wire      the connection, and the framing of messages
 //	copyformat        the formats of COPY
+//	logical           the protocol of logical replication
 //	pgerror           the errors that clients see
 package pgfront

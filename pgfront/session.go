@@ -20,6 +20,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/pgfront/slots"
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/replication"
@@ -55,6 +56,8 @@ type session struct {
 	portals    portals
 	followers  int  // open scans that follow a stream
 	followed   bool // the running statement has begun such a scan
+	slots      slots.Manager
+	subscribes bool // the client has connected for logical replication
 
 	tx      transaction
 	retries retries
@@ -79,6 +82,11 @@ type session struct {
 }
 
 func (s *Server) newSession(c *login.Client) (*session, error) {
+	if c.Replication {
+		if err := s.admitSubscriber(); err != nil {
+			return nil, err
+		}
+	}
 	session := s.makeSession(c)
 	session.access = newAccess(s.cfg.Catalog, c)
 	session.settings.SetSuperuser(session.access.provedSuperuser())
@@ -117,6 +125,7 @@ func (s *Server) makeSession(c *login.Client) *session {
 	session.watch.session, session.ending = session, session.end
 	session.reserved = reservation{life: &session.life}
 	session.channels = channels{session: session, listening: make(map[string]*listener)}
+	session.subscribes, session.slots = c.Replication, slots.Manager{Cluster: s.cluster, Session: slotsSession{session}}
 	session.view = &querySession{Session: &session.settings, session: session}
 	session.settings = settings.NewSession(s.settings, settingsOwner{session}, c.User)
 	return session

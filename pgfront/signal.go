@@ -142,6 +142,7 @@ func (s *session) describe() activity.Session {
 		State: now.state, Statement: activity.Clip(now.statement),
 		Started: s.since, StateSince: now.since, InFlight: inFlight,
 	}
+	d.Sender, d.TemporarySlots = s.slots.Activity()
 	if state, ok := s.conn.TLS(); ok { // as OpenSSL names them
 		d.TLSVersion = strings.Replace(tls.VersionName(state.Version), " ", "v", 1)
 		d.TLSCipher = tls.CipherSuiteName(state.CipherSuite)

@@ -29,6 +29,11 @@ func (s *session) simpleText(text string, valid bool) error {
 	if !valid {
 		return errFormat
 	}
+	if s.subscribes {
+		if is, err := s.replicationCommand(text); is {
+			return err
+		}
+	}
 	statements, err := s.server.cache.Parse(text)
 	if err != nil {
 		return err

@@ -12,11 +12,14 @@ import (
 // snapshot is what one execution of a statement sees. A statement may read a stream many times, and a cursor may do so
 // for hours: each read must find the same stream with the same rows.
 type snapshot struct {
-	buffered int // rows that the transaction had when the statement began. Its own come after them
+	buffered int  // rows that the transaction had when the statement began. Its own come after them
+	empty    bool // it is before all entries
 	views    map[dependency]*streamView
 }
 
-func (s *session) newSnapshot() *snapshot { return &snapshot{buffered: len(s.tx.group.payloads)} }
+func (s *session) newSnapshot() *snapshot {
+	return &snapshot{buffered: len(s.tx.group.payloads), empty: s.tx.seesNothing}
+}
 
 // View is relation.Snapshot's.
 func (sn *snapshot) View(rel relation.Relation, growing bool) relation.Relation {
@@ -30,6 +33,9 @@ func (sn *snapshot) View(rel relation.Relation, growing bool) relation.Relation 
 	}
 	if sn.views[key] == nil {
 		sn.views[key] = &streamView{streamRelation: r, buffered: sn.buffered, growing: growing}
+		if sn.empty {
+			sn.views[key].found = r // with a commit of 0
+		}
 	}
 	return sn.views[key]
 }

@@ -31,6 +31,7 @@ type transaction struct {
 	group         group
 	savepoints    []savepoint
 	channels      []channelChange
+	seesNothing   bool // it uses the snapshot of a new replication slot, in which all streams are empty
 
 	rowsKept  memory.Charge // of group
 	notesKept memory.Charge // of savepoints and channels

@@ -73,6 +73,9 @@ var beyond = map[string]func(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) 
 		conn := connect(t, c.DSN(1))
 		return refusalOf(t, conn, "SELECT count(*) FROM (SELECT array_agg(repeat('x', 1000000)) FROM generate_series(1, 400)) a")
 	},
+	"temporary replication slots of a session": simply(func() string {
+		return "SELECT pg_create_logical_replication_slot('s' || n, 'pgoutput', true) FROM generate_series(1, 17) n"
+	}),
 	"channels of a session": func(t *testing.T, _ *sqltests.Cluster, conn *pgx.Conn) (err error) {
 		var create, listen strings.Builder
 		for i := range 1001 {

@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"syscall"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/internal/port"
 	"github.com/walle-log/walle/sqltests/installed"
@@ -23,6 +25,7 @@ type Oracle struct {
 	settings []string
 	port     *port.Block
 	dsn      string
+	user     *syscall.SysProcAttr // as which its programs run
 	proc     *launch.Process
 }
 
@@ -60,13 +63,8 @@ func (o *Oracle) start(ctx context.Context, create []string) error {
 	if err != nil {
 		return err
 	}
-	command := func(name string, args ...string) *exec.Cmd {
-		cmd := exec.Command(filepath.Join(o.bin, name), "-D", filepath.Join(o.dir, "data"))
-		cmd.Args = append(cmd.Args, args...)
-		cmd.Dir, cmd.SysProcAttr = o.dir, attr
-		return cmd
-	}
-	out, err := command(create[0], create[1:]...).CombinedOutput()
+	o.user = attr
+	out, err := o.command(create[0], create[1:]...).CombinedOutput()
 	if errors.Is(err, os.ErrPermission) { // as where it is installed in root's home
 		return fmt.Errorf("%w: an unprivileged user cannot run it: %w", installed.ErrNoServer, err)
 	}
@@ -77,16 +75,60 @@ func (o *Oracle) start(ctx context.Context, create []string) error {
 		return err
 	}
 	o.dsn = fmt.Sprintf("postgres://app@%s/postgres?sslmode=disable", o.port.Addr(0))
-	server := command("postgres", "-p", strconv.Itoa(o.port.Port(0)), "-c", "listen_addresses=127.0.0.1",
+	return o.serve(ctx)
+}
+
+func (o *Oracle) command(name string, args ...string) *exec.Cmd {
+	cmd := exec.Command(filepath.Join(o.bin, name), "-D", filepath.Join(o.dir, "data"))
+	cmd.Args = append(cmd.Args, args...)
+	cmd.Dir, cmd.SysProcAttr = o.dir, o.user
+	return cmd
+}
+
+func (o *Oracle) serve(ctx context.Context) (err error) {
+	server := o.command("postgres", "-p", strconv.Itoa(o.port.Port(0)), "-c", "listen_addresses=127.0.0.1",
 		"-c", "unix_socket_directories=", "-c", "fsync=off", "-c", "timezone=UTC")
 	for _, setting := range o.settings {
 		server.Args = append(server.Args, "-c", setting)
 	}
-	if o.proc, err = launch.Start(server, filepath.Join(o.dir, "log")); err != nil {
+	if o.proc, err = launch.Start(server, o.Log()); err != nil {
 		return err
 	}
 	return awaitSQL(ctx, o.proc, o.dsn)
 }
+
+// Crash kills the server and its processes with SIGKILL, and starts it again.
+func (o *Oracle) Crash(ctx context.Context) error {
+	conn, err := pgx.Connect(ctx, o.dsn)
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	var children []int
+	if err := conn.QueryRow(ctx, "SELECT array_agg(pid) FROM pg_stat_activity").Scan(&children); err != nil {
+		return err
+	}
+	if err := o.proc.Signal(syscall.SIGKILL); err != nil { // first, or it would start others in their place
+		return err
+	}
+	for _, pid := range children {
+		_ = syscall.Kill(pid, syscall.SIGKILL) // it may have ended since
+	}
+	o.proc.Kill()
+	for range 50 { // a server refuses to start until all those processes are gone
+		if err = o.serve(ctx); err == nil || ctx.Err() != nil || o.proc == nil {
+			break
+		}
+		o.proc.Kill()
+	}
+	return err
+}
+
+// Log is the path of the server's log.
+func (o *Oracle) Log() string { return filepath.Join(o.dir, "log") }
+
+// Programs is the directory with the server's programs.
+func (o *Oracle) Programs() string { return o.bin }
 
 // unprivileged returns how to run PostgreSQL, which refuses to be root, and gives it dir.
 func unprivileged(dir string) (*syscall.SysProcAttr, error) {

@@ -64,6 +64,9 @@ func (s *State) reach(r *Role, through Attributes) []OID {
 // Super reports whether the role is a superuser, which may do everything.
 func (a *Actor) Super() bool { return a.super }
 
+// Replicates reports whether the role may use replication slots. Members do not inherit that.
+func (a *Actor) Replicates() bool { return a.super || a.Role.Has(Replication) }
+
 // Has reports whether the role has the privileges of another, without SET ROLE.
 func (a *Actor) Has(role OID) bool { return a.super || has(a.has, role) }
 

@@ -58,8 +58,8 @@ const (
 	CreateRole
 	CreateDB // kept, without an effect
 	Login
-	Replication // the same
-	BypassRLS   // the same
+	Replication // may use replication slots
+	BypassRLS   // kept, without an effect
 )
 
 // Has reports whether all of some attributes are set.

@@ -32,6 +32,9 @@ type Session struct {
 	Started, StateSince   time.Time
 	InFlight              int    // appends that are not answered yet
 	TLSVersion, TLSCipher string // "" without TLS
+
+	Sender         *Sender         `json:",omitempty"`
+	TemporarySlots []TemporarySlot `json:",omitempty"`
 }
 
 // Signal is what can be done to a session.

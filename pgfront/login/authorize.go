@@ -28,6 +28,10 @@ func (a *Authenticator) authorize(startup Startup, proof Proof) (*rights.Actor, 
 			"permission denied for database \"%s\"", startup.Database).
 			WithDetail("User does not have CONNECT privilege.")
 	}
+	if startup.Replication && !actor.Replicates() {
+		return nil, pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be superuser or replication role to start walsender").
+			WithHint("A superuser can allow it with ALTER ROLE … REPLICATION.")
+	}
 	return actor, nil
 }
 

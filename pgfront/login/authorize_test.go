@@ -36,6 +36,19 @@ func TestConnectPrivilege(t *testing.T) {
 	s.connect(certificate)
 }
 
+// TestReplicationAttribute: only a role with REPLICATION may connect as a subscriber.
+func TestReplicationAttribute(t *testing.T) {
+	s, ca := serveTLS(t)
+	s.catalog.AddRole(t, "anna", "secret", rights.RoleOptions{Set: rights.Login})
+	dsn := s.passwordDSN(ca, "anna", "secret") + "&replication=database"
+	_, err := pgx.Connect(t.Context(), dsn)
+	wantError(t, "a role without REPLICATION", err, "42501")
+	s.catalog.Edit(t, func(e *rights.Edit) error {
+		return e.AlterRole("anna", rights.RoleOptions{Set: rights.Replication})
+	})
+	s.connect(dsn)
+}
+
 // TestLockedOutDuringLogin: a client must not outlast NOLOGIN by holding back its password.
 func TestLockedOutDuringLogin(t *testing.T) {
 	s, ca := serveTLS(t)

@@ -57,7 +57,7 @@ func (c *Client) Welcome(out *wire.Buffer) {
 // Refuse tells the client why it gets no session after all.
 func (c *Client) Refuse(reason *pgerror.Error) {
 	c.auth.auditRefusal(c.Conn.RemoteAddr(), c.Startup, reason)
-	refuse(c.Conn, reason, !c.Remote && reason != ErrStopping)
+	refuse(c.Conn, reason, !c.Remote && reason.Code != pgerrcode.CannotConnectNow)
 }
 
 // OnDistrust calls end, from any goroutine, if the login has relied on a certificate whose CA is retired before Close.

@@ -27,6 +27,7 @@ const (
 type Startup struct {
 	User, Database string
 	Settings       []Setting // in the order in which they were given
+	Replication    bool      // the client is a subscriber of logical replication
 
 	minor     int      // of the protocol's version
 	unknown   []string // options of the protocol that this node does not know
@@ -163,9 +164,10 @@ func (s *Startup) set(name, value string) error {
 	case name == "database":
 		s.Database = value
 	case name == "replication":
-		if !slices.Contains([]string{"false", "off", "no", "0"}, strings.ToLower(value)) {
-			return pgerror.Newf(pgerrcode.FeatureNotSupported, "replication connections are not supported").
-				WithHint("Use TAIL STREAM to follow a stream.")
+		s.Replication = value == "database"
+		if !s.Replication && !slices.Contains([]string{"false", "off", "no", "0"}, strings.ToLower(value)) {
+			return pgerror.Unsupported("physical replication").
+				WithHint("For logical replication, connect with replication=database. For a backup, use walle backup.")
 		}
 	case name == "application_name" && slices.Contains([]string{"pg_dump", "pg_dumpall", "pg_restore"}, value):
 		// They would give up in the middle, over some catalog that is of no use here.

@@ -68,6 +68,15 @@ func (d *Decoder) Decode(data []byte, values []datum.Value) (err error) {
 	return nil
 }
 
+// Exceeds reports whether the data of an entry has fields beyond the columns of a schema.
+func Exceeds(schema *catalog.Schema, data []byte) bool {
+	if schema == nil {
+		return false
+	}
+	_, rest, _ := row.CutAt(data, len(schema.Columns)-1)
+	return len(rest) > 0
+}
+
 // addedValue returns the bytes of the value that a field has for an added column, nil for null.
 func addedValue(c *catalog.Column, field []byte) []byte {
 	switch {

@@ -150,6 +150,7 @@ var meanings = []meaning{
 	{name: "tcp_keepalives_idle", value: "15s", text: "After how long without traffic a keepalive is sent; 0 is never."},
 	{name: "tcp_keepalives_interval", value: "15s", text: "How long after a lost keepalive the next one is sent."},
 	{name: "tcp_user_timeout", text: "How long sent data may stay unacknowledged before the connection counts as dead; 0 is the system's default."},
+	{name: "wal_sender_timeout", text: "How long a subscriber may neither read nor answer before its replication ends; 0 is for ever."},
 	{name: "role", text: "The role whose rights the session has; none: that of session_authorization."},
 	{name: "session_authorization", text: "The session's user, which SET ROLE and the rights start from."},
 }
@@ -209,9 +210,9 @@ func serverSettings(c Node) map[string]string {
 	return map[string]string{
 		"ssl": ssl, "autovacuum": "off", "data_checksums": "on", "data_directory": c.DataDirectory, "data_directory_mode": "0750",
 		"hot_standby": "off", "jit": "off", "lc_ctype": "C.UTF-8", "listen_addresses": cmp.Or(host, "*"), "log_file_mode": "0600",
-		"max_connections": strconv.Itoa(c.MaxConnections), "max_replication_slots": "0", "max_wal_senders": "0",
+		"max_connections": strconv.Itoa(c.MaxConnections), "max_replication_slots": "262143", "max_wal_senders": strconv.Itoa(c.MaxConnections),
 		"port": cmp.Or(port, "0"), "server_encoding": "UTF8", "server_version": serverVersion + " (WALLE " + c.Version + ")",
 		"server_version_num": "150000", "shared_buffers": "0", "superuser_reserved_connections": strconv.Itoa(c.Reserved),
-		"unix_socket_directories": "", "unix_socket_permissions": "0777", "wal_level": "minimal",
+		"unix_socket_directories": "", "unix_socket_permissions": "0777", "wal_level": "logical",
 	}
 }

@@ -47,6 +47,6 @@ func WriteWithin(conn net.Conn, messages []byte, patience time.Duration) (rest [
 func errSlow(patience time.Duration) error {
 	const message = "terminating connection because the client has not read the stream that it follows for %v"
 	return &pgerror.Error{Code: pgerrcode.ConfigurationLimitExceeded, Message: fmt.Sprintf(message, patience),
-		Detail: "The limit is follower_timeout.",
+		Detail: "The limit is follower_timeout, or wal_sender_timeout for a subscriber.",
 		Hint:   "Continue with TAIL STREAM … FROM the entry after the last one received."}
 }

@@ -28,6 +28,7 @@ var homes = map[string][]string{
 	"github.com/HdrHistogram/hdrhistogram-go": {"cmd", "tools"},
 	"github.com/klauspost/compress":           {"cmd/walle/load", "cmd/walle/backup"},
 	"github.com/aws":                          {"cmd/walle/backup/place"},
+	"github.com/jackc/pglogrepl":              {}, // tests only
 	"github.com/johannesboyne/gofakes3":       {}, // tests only
 	"gonum.org/v1/plot":                       {"cmd/walle/bench"},
 }

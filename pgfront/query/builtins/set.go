@@ -153,5 +153,6 @@ func setFunctions() map[string]SetFunc {
 		"show_all_settings":         allSettings,
 	}
 	jsonSets(m)
+	replicationSets(m)
 	return m
 }

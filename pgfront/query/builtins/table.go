@@ -20,7 +20,7 @@ type Table struct {
 // Load makes the table once.
 var Load = sync.OnceValue(func() *Table {
 	t := &Table{scalars: map[string]any{}, sets: setFunctions(), aggs: aggregates(), UsesSession: map[string]bool{}}
-	for _, list := range []map[string]any{sessionFunctions(), catalogFunctions(), sequenceFunctions()} {
+	for _, list := range []map[string]any{sessionFunctions(), catalogFunctions(), sequenceFunctions(), replicationFunctions()} {
 		for _, p := range pgdata.Load().Procs {
 			if list[p.Src] != nil || list[p.Signature] != nil {
 				t.UsesSession[p.Name] = true
@@ -32,7 +32,7 @@ var Load = sync.OnceValue(func() *Table {
 		timeFunctions(), intervalFunctions(), jsonFunctions(), arrayFunctions(), sessionFunctions(), catalogFunctions(),
 		boolFunctions(), extractFunctions(), trigFunctions(), realFunctions(), tocharFunctions(), jsonpathFunctions(),
 		rowFunctions(), bucketFunctions(), jsonEditFunctions(), identFunctions(), regexpPositionFunctions(), encodingFunctions(),
-		walFunctions(), jsonRecordFunctions(), sequenceFunctions(),
+		walFunctions(), jsonRecordFunctions(), sequenceFunctions(), replicationFunctions(),
 	} {
 		maps.Copy(t.scalars, list)
 	}

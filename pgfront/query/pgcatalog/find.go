@@ -17,7 +17,7 @@ import (
 // of its primary key, or an OID that is made of the relation's.
 var relationColumns = map[string]bool{
 	"oid": true, "relid": true, "attrelid": true, "indrelid": true, "indexrelid": true, "conrelid": true, "conindid": true,
-	"adrelid": true,
+	"adrelid": true, "prrelid": true, "prpubid": true, "pubname": true,
 	"relname": true, "conname": true, "tablename": true, "viewname": true, "indexname": true, "table_name": true, "constraint_name": true,
 }
 
@@ -37,6 +37,9 @@ func (t *systemTable) HasIndex(column int) bool {
 }
 
 func (t *systemTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
+	if err := t.checkSubscription(ctx, spec.Keys); err != nil {
+		return nil, err
+	}
 	cat := t.cat
 	if cat.Resolver != nil && len(spec.Keys) > 0 {
 		if found, ok := cat.find(spec.Keys[0].Values); ok {

@@ -22,13 +22,17 @@ func listActivity(cat Catalog) []record {
 		if row["state"].Str() == "waiting for memory" { // which is no state of PostgreSQL's
 			rec["state"], rec["wait_event_type"], rec["wait_event"] = text("active"), text("IPC"), text("Memory")
 		}
-		if host, port, err := net.SplitHostPort(row["client_addr"].Str()); err == nil {
-			n, _ := strconv.Atoi(port)
-			rec["client_addr"], rec["client_port"] = text(host), datum.Int(int64(n))
-		}
+		rec.setClient(row["client_addr"].Str())
 		list = append(list, rec)
 	}
 	return list
+}
+
+func (rec record) setClient(address string) {
+	if host, port, err := net.SplitHostPort(address); err == nil {
+		n, _ := strconv.Atoi(port)
+		rec["client_addr"], rec["client_port"] = text(host), datum.Int(int64(n))
+	}
 }
 
 // noCounts is a row of a relation of statistics with all counters at 0. Dashboards show differences, so

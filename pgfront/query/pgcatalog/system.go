@@ -69,6 +69,9 @@ func (cat Catalog) systemRelation(schema, name string) relation.Relation {
 	if desc == nil {
 		return nil
 	}
+	if rel := cat.slotRelation(desc); rel != nil {
+		return rel
+	}
 	if list, ok := systemListers()[relationKey{schema, name}]; ok {
 		return &systemTable{desc, cat, list}
 	}
@@ -164,6 +167,8 @@ var systemListers = sync.OnceValue(func() map[relationKey]lister {
 		"pg_index": listIndexes, "pg_indexes": listIndexDefs, "pg_constraint": listConstraints,
 		"pg_timezone_names": listZones, "pg_stat_activity": listActivity, "pg_stat_database": listDatabaseStats,
 		"pg_stat_ssl": listEncryption, "pg_stat_gssapi": listEncryption,
+		"pg_publication": forPublications(publication), "pg_publication_rel": forPublications(publicationMember),
+		"pg_publication_tables": forPublications(publicationTable),
 	} {
 		m[relationKey{"pg_catalog", name}] = list
 	}

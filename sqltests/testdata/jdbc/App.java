@@ -140,6 +140,29 @@ public class App {
         }
     }
 
+    /** Reads a stream through the replication API, and goes on after what it has confirmed. */
+    static void replication(Connection c, String url) throws SQLException {
+        c.createStatement().execute("CREATE STREAM feed_jdbc (word text)");
+        c.createStatement().execute("CLAIM STREAM feed_jdbc; INSERT INTO feed_jdbc VALUES ('one'), ('two')");
+        try (Connection r = DriverManager.getConnection(url + "&replication=database&assumeMinServerVersion=10&preferQueryMode=simple")) {
+            var api = r.unwrap(PGConnection.class).getReplicationAPI();
+            api.createReplicationSlot().logical().withSlotName("jdbc").withOutputPlugin("pgoutput").make();
+            for (String word : List.of("one", "two")) {
+                var stream = api.replicationStream().logical().withSlotName("jdbc")
+                    .withSlotOption("proto_version", 1).withSlotOption("publication_names", "feed_jdbc").start();
+                for (char kind : "BRIC".toCharArray()) {
+                    String message = java.nio.charset.StandardCharsets.ISO_8859_1.decode(stream.read()).toString();
+                    equal(message.charAt(0), kind);
+                    equal(message.endsWith(word), kind == 'I');
+                }
+                stream.setFlushedLSN(stream.getLastReceiveLSN());
+                stream.forceUpdateStatus();
+                stream.close();
+            }
+            api.dropReplicationSlot("jdbc");
+        }
+    }
+
     public static void main(String[] args) throws Exception {
         try (Connection c = DriverManager.getConnection(args[0]); Connection other = DriverManager.getConnection(args[1])) {
             c.createStatement().execute("CREATE STREAM jdbc WITH (lease = '2s')");
@@ -147,6 +170,7 @@ public class App {
             read(other);
             metaData(c);
             columns(c, other);
+            replication(c, args[1]);
             equal(c.unwrap(PGConnection.class).getCopyAPI().copyIn("COPY jdbc (data) FROM STDIN", new java.io.StringReader("one\ntwo\n")), 2L);
             other.createStatement().execute("CLAIM STREAM jdbc FORCE");
             fails("WA001", () -> c.createStatement().execute("INSERT INTO jdbc (data) VALUES ('lost')"));

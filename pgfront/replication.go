@@ -1,0 +1,174 @@
+package pgfront
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+	"github.com/jackc/pgproto3/v2"
+
+	"github.com/walle-log/walle/pgfront/logical"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/settings"
+)
+
+// A client that connects with replication=database is a subscriber. Beside SQL it may send replication commands, each
+// alone in a Query. They have a grammar of their own, and no rows in the table of statements.
+
+// subscriberPatience is how long a subscriber waits to be let in by a node that may be cut off.
+const subscriberPatience = 2 * time.Second
+
+// admitSubscriber refuses a subscriber that this node cannot serve. On 57P03, libpq tries the next of its hosts. After
+// any later error it would come back to this one.
+func (s *Server) admitSubscriber() error {
+	if s.isDrained() {
+		return errDrained(s.cfg.Node)
+	}
+	if _, err := s.refreshWithin(context.Background(), subscriberPatience); err != nil {
+		return errNoOverview
+	}
+	return nil
+}
+
+// replicationCommand runs the text of a Query, if it is a replication command.
+func (s *session) replicationCommand(text string) (is bool, err error) {
+	cmd, err := logical.Parse(text)
+	switch {
+	case cmd == nil:
+		return err != nil, err
+	case s.tx.failed:
+		return true, errInFailed
+	}
+	ctx := s.life.begin(text, time.Now()) // statement_timeout does not apply
+	defer s.end()
+	if err = s.box.Settle(ctx); err == nil {
+		err = s.runCommand(ctx, cmd)
+	}
+	if err = ended(ctx, err); err == nil {
+		s.sendTag(cmd.Tag())
+	}
+	return true, err
+}
+
+func (s *session) runCommand(ctx context.Context, cmd logical.Command) error {
+	if start, ok := cmd.(logical.Start); ok {
+		return s.auditSlot(start.Tag(), start.Slot, s.startReplication(ctx, start))
+	}
+	s.watch.start()
+	defer s.watch.stop()
+	switch cmd := cmd.(type) {
+	case logical.CreateSlot:
+		return s.auditSlot(cmd.Tag(), cmd.Slot, s.createSlot(ctx, cmd))
+	case logical.AlterSlot:
+		return s.slots.Check(ctx, cmd.Slot)
+	case logical.DropSlot:
+		defer s.life.await()()
+		return s.auditSlot(cmd.Tag(), cmd.Slot, ended(ctx, s.slots.Drop(ctx, cmd)))
+	}
+	// IDENTIFY_SYSTEM. There is no log of the whole server, so its position is that of pg_current_wal_lsn().
+	return s.sendOneRow(ctx, identifyFields, datum.String(fmt.Sprint(s.server.cfg.Catalog.Number())), datum.Int(1),
+		datum.String(logical.LSN(0).String()), datum.String(s.database))
+}
+
+var (
+	identifyFields = []query.Field{field("systemid", datum.TextOID), field("timeline", datum.Int4OID),
+		field("xlogpos", datum.TextOID), field("dbname", datum.TextOID)}
+	createSlotFields = []query.Field{field("slot_name", datum.TextOID), field("consistent_point", datum.TextOID),
+		field("snapshot_name", datum.TextOID), field("output_plugin", datum.TextOID)}
+)
+
+func (s *session) sendOneRow(ctx context.Context, fields []query.Field, row ...query.Value) error {
+	if err := s.sendRowDescription(fields, nil); err != nil {
+		return err
+	}
+	return s.sendRow(ctx, fields, nil, row)
+}
+
+// createSlot runs CREATE_REPLICATION_SLOT. A new slot is before all entries, so its snapshot is empty: a subscriber
+// copies no rows, and gets all of them from the stream.
+func (s *session) createSlot(ctx context.Context, cmd logical.CreateSlot) error {
+	if cmd.UseSnapshot && !s.tx.block {
+		return pgerror.Newf(pgerrcode.NoActiveSQLTransaction,
+			"CREATE_REPLICATION_SLOT … (SNAPSHOT 'use') must be called inside a transaction")
+	}
+	if err := s.slots.Create(ctx, cmd); err != nil {
+		return ended(ctx, err)
+	}
+	s.tx.seesNothing = s.tx.seesNothing || cmd.UseSnapshot
+	return s.sendOneRow(ctx, createSlotFields,
+		datum.String(cmd.Slot), datum.String(logical.Origin.String()), datum.Null, datum.String(cmd.Plugin))
+}
+
+// startReplication runs START_REPLICATION.
+func (s *session) startReplication(ctx context.Context, cmd logical.Start) error {
+	timeout, _ := settings.ParseDuration(s.settings.Get("wal_sender_timeout")) // it was checked when it was set
+	s.box.SetWriteTimeout(timeout)
+	defer s.box.SetWriteTimeout(0)
+	defer s.life.await()()
+	client := &subscriber{session: s}
+	err := ended(ctx, s.slots.Stream(ctx, cmd, client, timeout))
+	s.broken = client.broken
+	if err == nil {
+		s.out.Send(&pgproto3.CopyDone{})
+		s.sendTag("COPY 0")
+	}
+	return err
+}
+
+// subscriber is a session's connection as package slots sees it.
+type subscriber struct {
+	session *session
+	broken  error // why the session cannot go on; only Receive sets it
+}
+
+func (c *subscriber) Begin() error {
+	s := c.session
+	buf, mark := s.out.Begin('W') // CopyBothResponse
+	s.out.End(append(buf, 0, 0, 0), mark)
+	s.flush()
+	return s.box.Err()
+}
+
+func (c *subscriber) Send(messages []byte) error { return c.session.box.Send(messages) }
+
+func (c *subscriber) Receive(ctx context.Context) ([]byte, error) {
+	kind, body, err := c.message(ctx)
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return nil, context.Cause(ctx)
+	case err != nil:
+		c.broken = c.session.readError(err)
+	case kind == 'd':
+		return body, nil
+	case kind == 'c':
+		return nil, logical.ErrCopyDone
+	case kind == 'X':
+		c.broken = io.EOF
+	default:
+		c.broken = pgerror.Protocol("unexpected message type %q during replication", kind)
+	}
+	if told, ok := errors.AsType[*pgerror.Error](c.broken); ok {
+		return nil, told
+	}
+	return nil, errClientGone
+}
+
+// message reads a message, until ctx ends.
+func (c *subscriber) message(ctx context.Context) (kind byte, body []byte, err error) {
+	life, woken := &c.session.life, make(chan struct{})
+	stop := context.AfterFunc(ctx, func() {
+		defer close(woken)
+		_ = life.setReadDeadline(time.Unix(1, 0)) // a connection that refuses this refuses the read, too
+	})
+	kind, body, err = c.session.reader.Message()
+	if !stop() {
+		<-woken
+		_ = life.setReadDeadline(time.Time{})
+	}
+	return kind, body, err
+}

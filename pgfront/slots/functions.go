@@ -1,0 +1,105 @@
+package slots
+
+import (
+	"context"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/logical"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/replication"
+)
+
+// Advance is pg_replication_slot_advance. As in PostgreSQL, it stops at the end of the stream, and returns where.
+func (m *Manager) Advance(ctx context.Context, name string, to logical.LSN) (logical.LSN, error) {
+	c, err := m.open(ctx, name)
+	if err != nil {
+		return 0, err
+	}
+	defer c.close(ctx)
+	if c.slot.History.Stream == 0 {
+		return 0, pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "replication slot \"%s\" has no stream yet", name).
+			WithHint("To begin later than at the first entry, make the slot with CREATE CONSUMER … FROM.")
+	}
+	if err := c.seek(ctx, "", 0); err != nil {
+		return 0, err
+	}
+	if to.Entry() < c.after {
+		return 0, pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState,
+			"cannot advance replication slot to %v, minimum is %v", to, logical.EndOf(c.after)).
+			WithHint("To read entries again, use ALTER CONSUMER … RESTART FROM.")
+	}
+	last := min(to.Entry(), c.commit)
+	return logical.EndOf(last), c.Confirm(ctx, last)
+}
+
+// maxChanges is after how many bytes Changes leaves the rest for its next call.
+const maxChanges = 16 << 20
+
+// Changes is pg_logical_slot_get_changes and its relatives.
+func (m *Manager) Changes(ctx context.Context, req pgcatalog.ChangesRequest) ([]pgcatalog.Change, error) {
+	c, err := m.open(ctx, req.Slot)
+	if err != nil {
+		return nil, err
+	}
+	defer c.close(ctx)
+	var options []logical.Option
+	for pair := range slices.Chunk(req.Options, 2) {
+		options = append(options, logical.Option{Name: pair[0], Value: pair[1]})
+	}
+	plugin, err := logical.NewPlugin(c.plugin, options, m.Session.Codec())
+	if err != nil {
+		return nil, err
+	}
+	if plugin.Binary() && !req.Binary {
+		return nil, pgerror.Newf(pgerrcode.FeatureNotSupported, "output plugin \"%s\" produces binary output", c.plugin).
+			WithHint("Use pg_logical_slot_peek_binary_changes or pg_logical_slot_get_binary_changes.")
+	}
+	if err := c.seek(ctx, plugin.Publication(), 0); err != nil {
+		return nil, err
+	}
+	last := min(logical.LSN(req.UpTo).Entry(), c.commit)
+	if last <= c.after {
+		return nil, nil
+	}
+	changes, last, err := c.collect(ctx, plugin, last, req.Limit)
+	if err == nil && req.Confirm {
+		err = c.Confirm(ctx, last)
+	}
+	return changes, err
+}
+
+// collect returns the messages of whole transactions up to entry last, until it has limit messages or maxChanges bytes.
+// It also returns the last entry among them.
+func (c *cursor) collect(
+	ctx context.Context, plugin logical.Plugin, last replication.EntryID, limit int,
+) (changes []pgcatalog.Change, entry replication.EntryID, err error) {
+	source, err := c.read(ctx, last)
+	if err != nil {
+		return nil, 0, err
+	}
+	defer source.scan.Close()
+	const overhead = 200 // of a row in memory
+	size := 0
+	encoder := &logical.Encoder{Plugin: plugin, Emit: func(at logical.LSN, message []byte) {
+		changes = append(changes, pgcatalog.Change{LSN: uint64(at), XID: logical.XID(entry), Data: string(message)})
+		size += len(message) + overhead
+	}}
+	for {
+		table, page, err := source.Next(ctx)
+		if err != nil {
+			return nil, 0, err
+		}
+		for i := range page {
+			entry = page[i].ID
+			if err := encoder.Transaction(table, &page[i]); err != nil {
+				return nil, 0, err
+			}
+			if entry == last || len(changes) >= limit || size >= maxChanges {
+				return changes, entry, nil
+			}
+		}
+	}
+}

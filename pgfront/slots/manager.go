@@ -1,0 +1,256 @@
+// Package slots keeps replication slots as consumers, and reads streams through them. Package logical has the protocol.
+//
+// CREATE_REPLICATION_SLOT names no stream, so a new slot has none, and is before all entries. Its first use binds it to
+// a stream for good. To use a slot is to claim the consumer, and a subscriber's feedback is an acknowledgement. So a
+// slot has no home: any node can serve it. Only a temporary slot lives in its session, and is no consumer.
+//
+// Start at Manager.Stream.
+package slots
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/logical"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/replication"
+)
+
+// Session is the session that uses slots.
+type Session interface {
+	// Identity returns who the session acts as now.
+	Identity() Identity
+	// Name is what walle.consumers shows as the reader.
+	Name() string
+	// Codec writes values as the session's settings say.
+	Codec() *datum.Codec
+	// Notice sends a "NOTICE" or a "WARNING", if the client wants it.
+	Notice(severity string, e *pgerror.Error)
+	// Reserve waits for the memory to send an entry of this size, and gives back what was reserved before.
+	Reserve(ctx context.Context, size int) error
+	// OID is that of a stream's table.
+	OID(replication.StreamID) datum.OID
+	// MayServe returns an error if this node must not hold claims. Any goroutine may call it.
+	MayServe() error
+}
+
+// Identity finds a role among the roles of some moment. Any goroutine may call it.
+type Identity func(*rights.State) (*rights.Actor, error)
+
+// Manager is the slots as one session uses them. Only the session's goroutine may call it, except for Activity.
+type Manager struct {
+	Cluster *cluster.View
+	Session Session
+
+	mu        sync.Mutex // guards what follows, and the values of the map
+	temporary map[string]*temporarySlot
+	sending   *sending // nil unless Stream runs
+}
+
+// temporarySlot ends with its session. It holds no entries back: nothing would free them after a crash of the node.
+type temporarySlot struct {
+	logical.Slot
+	plugin string
+}
+
+const (
+	// maxTemporary is how many temporary slots a session may have.
+	maxTemporary = 16
+	// lease is how long a slot stays active after its node has died. A subscriber tries again after five seconds.
+	lease = 3 * time.Second
+	// patience is how long a majority may take to answer.
+	patience = 5 * time.Second
+)
+
+func (m *Manager) consumers() consumer.Service {
+	return consumer.Service{Catalog: m.Cluster.Catalog, Engine: m.Cluster.Engine}
+}
+
+// fresh returns the catalog with all changes up to now, and the session's role, if that may use slots.
+func (m *Manager) fresh(ctx context.Context) (*catalog.Snapshot, *rights.Actor, error) {
+	var now *catalog.Snapshot
+	err := within(ctx, catalog.Desc{ID: replication.SystemStream}, func(ctx context.Context) (err error) {
+		now, err = m.Cluster.Catalog.Refresh(ctx)
+		return err
+	})
+	if err != nil {
+		return nil, nil, err
+	}
+	actor, err := m.Session.Identity().replicator(now)
+	return now, actor, err
+}
+
+// within calls what needs a majority of the replicas of d, and does not wait longer than patience.
+func within(ctx context.Context, d catalog.Desc, call func(context.Context) error) error {
+	bounded, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	err := call(bounded)
+	if err != nil && bounded.Err() != nil && ctx.Err() == nil {
+		return d.Ref().Named(&engine.Error{Op: "check", Stream: d.ID, Kind: engine.KindNoQuorum})
+	}
+	return err
+}
+
+// Create creates a slot at logical.Origin.
+func (m *Manager) Create(ctx context.Context, c logical.CreateSlot) error {
+	now, actor, err := m.fresh(ctx)
+	if err == nil {
+		err = errors.Join(logical.CheckSlotName(c.Slot), logical.CheckPlugin(c.Plugin))
+	}
+	if err != nil {
+		return err
+	}
+	if _, exists := now.Consumer(c.Slot); exists || m.findTemporary(c.Slot) != nil {
+		return errExists(c.Slot)
+	}
+	if c.Temporary {
+		return m.createTemporary(c)
+	}
+	_, _, err = m.consumers().Create(ctx, consumer.CreateRequest{
+		CreateRequest: catalog.CreateRequest{Name: c.Slot, Owner: actor.Role.OID, Lease: lease},
+		Hold:          true, Plugin: c.Plugin,
+	})
+	if engine.KindOf(err) == engine.KindExists {
+		return errExists(c.Slot)
+	}
+	return err
+}
+
+func (m *Manager) createTemporary(c logical.CreateSlot) error {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if len(m.temporary) == maxTemporary {
+		return pgerror.Newf(pgerrcode.ConfigurationLimitExceeded,
+			"a session cannot have more than %d temporary replication slots", maxTemporary)
+	}
+	if m.temporary == nil {
+		m.temporary = make(map[string]*temporarySlot)
+	}
+	m.temporary[c.Slot] = &temporarySlot{Slot: logical.Slot{Name: c.Slot}, plugin: c.Plugin}
+	return nil
+}
+
+func (m *Manager) findTemporary(name string) *temporarySlot {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.temporary[name]
+}
+
+// Drop drops a slot that is not active. With Wait it waits for that.
+func (m *Manager) Drop(ctx context.Context, c logical.DropSlot) error {
+	if m.findTemporary(c.Slot) != nil {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		delete(m.temporary, c.Slot)
+		return nil
+	}
+	d, err := m.find(ctx, c.Slot)
+	if err != nil {
+		return err
+	}
+	reader, err := m.claim(ctx, d, c.Wait)
+	switch {
+	case err == nil:
+		defer release(ctx, reader)
+	case !isLost(err): // nobody can use a lost slot
+		return describe(d.Name, err)
+	}
+	return describe(d.Name, m.Cluster.Catalog.DropConsumer(ctx, d.Name, func(now catalog.Desc) error {
+		if now.ID != d.ID {
+			return errNoSlot(d.Name)
+		}
+		return nil
+	}))
+}
+
+// Check returns an error unless a slot exists, and the session may use it.
+func (m *Manager) Check(ctx context.Context, name string) error {
+	if m.findTemporary(name) != nil {
+		return nil
+	}
+	_, err := m.find(ctx, name)
+	return err
+}
+
+// CheckPublications returns an error unless the session can subscribe to these publications.
+func (m *Manager) CheckPublications(ctx context.Context, names []string) error {
+	name, err := logical.OnePublication(names)
+	if err == nil {
+		_, err = m.publication(ctx, name)
+	}
+	return err
+}
+
+// find returns the consumer that is a slot, if the session may use it.
+func (m *Manager) find(ctx context.Context, name string) (catalog.Desc, error) {
+	now, actor, err := m.fresh(ctx)
+	if err != nil {
+		return catalog.Desc{}, err
+	}
+	d, exists := now.Consumer(name)
+	if !exists || !sees(actor, now, d) {
+		return d, errNoSlot(name)
+	}
+	return d, mayUse(actor, now, d)
+}
+
+// publication returns a stream, if the session may read it.
+func (m *Manager) publication(ctx context.Context, name string) (catalog.Desc, error) {
+	now, actor, err := m.fresh(ctx)
+	if err != nil {
+		return catalog.Desc{}, err
+	}
+	d, exists := now.Stream(name)
+	if !exists || !seesStream(actor, d) {
+		return d, errNoPublication(name)
+	}
+	return d, mayRead(actor, d)
+}
+
+const (
+	// claimGrace is how long a slot may take to be released by a session whose client has just left.
+	claimGrace = 300 * time.Millisecond
+	claimPause = 50 * time.Millisecond
+)
+
+// claim claims the consumer of a slot. If that is active, it fails with KindHeld, or waits.
+func (m *Manager) claim(ctx context.Context, d catalog.Desc, wait bool) (reader *consumer.Reader, err error) {
+	req := engine.ClaimRequest{Mode: engine.NoWait, Writer: m.Session.Name()}
+	for began := time.Now(); ; {
+		err = within(ctx, d, func(ctx context.Context) (err error) {
+			reader, err = m.consumers().Claim(ctx, d.Name, req)
+			return err
+		})
+		if err == nil && reader.Log().ID != d.ID { // the rights were checked for another one
+			release(ctx, reader)
+			return nil, errNoSlot(d.Name)
+		}
+		if engine.KindOf(err) != engine.KindHeld || !wait && time.Since(began) > claimGrace {
+			return reader, err
+		}
+		select {
+		case <-time.After(min(claimPause+time.Since(began)/4, time.Second)):
+		case <-ctx.Done():
+			return nil, context.Cause(ctx)
+		}
+	}
+}
+
+// release frees a slot at once, however its use has ended: no subscriber relies on the lease.
+func release(ctx context.Context, reader *consumer.Reader) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	if reader.Release(ctx) != nil {
+		reader.Drop()
+	}
+}

@@ -1,0 +1,56 @@
+package slots
+
+import (
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/pgfront/pgerror"
+)
+
+// replicator returns the role, if it may use slots.
+func (who Identity) replicator(now *catalog.Snapshot) (*rights.Actor, error) {
+	actor, err := who(now.Rights())
+	if err == nil && !actor.Replicates() {
+		err = pgerror.Newf(pgerrcode.InsufficientPrivilege,
+			"must be superuser or replication role to use replication slots").
+			WithHint("A superuser can allow it with ALTER ROLE … REPLICATION.")
+	}
+	return actor, err
+}
+
+func seesStream(actor *rights.Actor, stream catalog.Desc) bool {
+	return actor.SeesStream(&stream.Access) && actor.MaySchema(rights.Usage)
+}
+
+func mayRead(actor *rights.Actor, stream catalog.Desc) error {
+	if actor.MayStream(&stream.Access, rights.Select) {
+		return nil
+	}
+	return errNoSelect(stream.Name)
+}
+
+func errNoSelect(stream string) error {
+	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for table %s", stream).
+		WithHint("A subscriber's role needs SELECT on the stream.")
+}
+
+// sees reports whether a role may know of a slot: its own, one without a stream, or one of a stream that it sees.
+func sees(actor *rights.Actor, now *catalog.Snapshot, slot catalog.Desc) bool {
+	stream, bound := now.StreamByID(slot.Consumer.Stream)
+	return actor.Owns(&slot.Access) || !bound || seesStream(actor, stream)
+}
+
+// mayUse returns an error unless a role with REPLICATION may move or drop a slot. As in PostgreSQL, that need not be its
+// own. A consumer of CREATE CONSUMER serves as a slot only for its owner.
+func mayUse(actor *rights.Actor, now *catalog.Snapshot, slot catalog.Desc) error {
+	switch stream, bound := now.StreamByID(slot.Consumer.Stream); {
+	case actor.Owns(&slot.Access):
+		return nil
+	case slot.Consumer.Plugin == "":
+		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of consumer %s", slot.Name)
+	case bound:
+		return mayRead(actor, stream)
+	}
+	return nil
+}

@@ -1,0 +1,98 @@
+package slots
+
+import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/logical"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/replication"
+)
+
+// source reads the entries after a cursor. It is a logical.Source.
+type source struct {
+	*cursor
+	scan    engine.Scanner
+	page    []replication.Entry
+	checked *catalog.Snapshot // the last one in which the stream could be sent
+	schema  *catalog.Schema   // of table
+	table   *logical.Table
+}
+
+// read opens a source that ends with entry last. If that is 0, it follows the stream.
+func (c *cursor) read(ctx context.Context, last replication.EntryID) (*source, error) {
+	scan, err := c.manager.Cluster.Engine.Read(ctx, engine.ReadRequest{
+		Stream: c.stream.ID, Config: c.stream.Config, From: c.after + 1, To: last, Follow: true,
+	})
+	if err != nil {
+		return nil, c.streamError(err)
+	}
+	return &source{cursor: c, scan: scan}, nil
+}
+
+// Next is logical.Source's.
+func (s *source) Next(ctx context.Context) (*logical.Table, []replication.Entry, error) {
+	clear(s.page)
+	if err := s.manager.Session.Reserve(ctx, 0); err != nil {
+		return nil, nil, err
+	}
+	if !s.scan.Next(ctx) {
+		return nil, nil, s.streamError(s.scan.Err())
+	}
+	s.page = append(append(s.page[:0], *s.scan.Entry()), s.scan.Ahead()...)
+	largest := 0
+	for i := range s.page {
+		largest = max(largest, len(s.page[i].Data))
+	}
+	if err := s.manager.Session.Reserve(ctx, largest); err != nil {
+		return nil, nil, err
+	}
+	err := s.adopt(s.manager.Cluster.Catalog.Snapshot())
+	// This node may get an entry before the ADD COLUMN that came first. The subscriber would lack that value for ever.
+	if err == nil && slices.ContainsFunc(s.page, s.hasUnknownColumn) {
+		var now *catalog.Snapshot
+		if now, _, err = s.manager.fresh(ctx); err == nil {
+			err = s.adopt(now)
+		}
+	}
+	return s.table, s.page, err
+}
+
+func (s *source) hasUnknownColumn(e replication.Entry) bool {
+	return rowcodec.Exceeds(s.schema, e.Data)
+}
+
+// adopt checks the stream against a catalog, and takes its columns from there.
+func (s *source) adopt(now *catalog.Snapshot) error {
+	if now == s.checked {
+		return nil
+	}
+	d, err := s.check(now)
+	if err != nil {
+		return err
+	}
+	if s.checked = now; s.table == nil || !d.Schema.Equal(s.schema) {
+		s.schema, s.table = d.Schema, newTable(d, s.manager.Session.OID(d.ID))
+	}
+	return nil
+}
+
+func newTable(d catalog.Desc, oid datum.OID) *logical.Table {
+	t := &logical.Table{OID: oid, Name: d.Name}
+	for _, c := range relation.StreamDesc(d.Name, oid, rowcodec.Columns(d.Schema)...).Columns {
+		t.Columns = append(t.Columns, logical.Column{Name: c.Name, Type: c.Type, Typmod: c.Typmod()})
+	}
+	decoder, row := rowcodec.NewDecoder(d.Schema, nil), make([]datum.Value, len(t.Columns))
+	t.Row = func(e *replication.Entry) ([]datum.Value, error) {
+		row[0], row[1], row[2] = datum.Int(int64(e.ID)), datum.Int(int64(e.Term)), datum.Micros(logical.CommitTime(e))
+		if err := decoder.Decode(e.Data, row[3:]); err != nil {
+			return nil, &engine.Error{Op: "read", Stream: d.ID, Name: d.Name, Kind: engine.KindCorrupt, Entry: e.ID, Err: err}
+		}
+		return row, nil
+	}
+	return t
+}

@@ -1,0 +1,90 @@
+package slots
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/activity"
+	"github.com/walle-log/walle/pgfront/logical"
+	"github.com/walle-log/walle/pgfront/pgerror"
+)
+
+// Client is a connection that can be put into copy mode.
+type Client interface {
+	logical.Client
+	// Begin tells the client that the stream follows.
+	Begin() error
+}
+
+// sending is a START_REPLICATION that runs.
+type sending struct {
+	slot   string
+	sender *logical.Sender
+	tail   logical.LSN // of the stream, when it began
+}
+
+// Stream runs START_REPLICATION. It returns nil when the client has sent CopyDone. timeout is as in logical.Sender.
+func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, timeout time.Duration) error {
+	c, err := m.openOrReplace(ctx, cmd.Slot)
+	if err != nil {
+		return err
+	}
+	defer c.close(ctx)
+	plugin, err := logical.NewPlugin(c.plugin, cmd.Options, m.Session.Codec())
+	if err != nil {
+		return err
+	}
+	if err := c.seek(ctx, plugin.Publication(), cmd.From); err != nil {
+		return err
+	}
+	source, err := c.read(ctx, 0)
+	if err != nil {
+		return err
+	}
+	defer source.scan.Close()
+	if err := client.Begin(); err != nil {
+		return err
+	}
+	sender := &logical.Sender{Source: source, Client: client, Plugin: plugin, Timeout: timeout}
+	m.setSending(&sending{slot: cmd.Slot, sender: sender, tail: logical.EndOf(c.commit)})
+	defer m.setSending(nil)
+	return sender.Run(ctx, c.after)
+}
+
+// openOrReplace opens a slot, and creates it again if it is one that fills a new table.
+//
+// PostgreSQL drops such a slot before it commits that the table is filled. If it crashes in between, or the answer to
+// the drop is lost, it asks for the slot for ever. A new slot does no harm: the subscriber has kept its position, and
+// it comes here only while the subscription's own slot is streaming, so the stream is still the same.
+func (m *Manager) openOrReplace(ctx context.Context, name string) (*cursor, error) {
+	c, err := m.open(ctx, name)
+	if !logical.IsSyncSlot(name) || !pgerror.HasCode(err, pgerrcode.UndefinedObject) {
+		return c, err
+	}
+	if err := m.Create(ctx, logical.CreateSlot{Slot: name, Plugin: logical.PgOutput}); err != nil {
+		return nil, err
+	}
+	return m.open(ctx, name)
+}
+
+func (m *Manager) setSending(s *sending) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.sending = s
+}
+
+// Activity returns what other sessions see of this one's slots. Any goroutine may call it.
+func (m *Manager) Activity() (sender *activity.Sender, temporary []activity.TemporarySlot) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if s := m.sending; s != nil {
+		status := s.sender.Status()
+		sender = &activity.Sender{Slot: s.slot, CatchingUp: status.Sent < s.tail, Status: status}
+	}
+	for _, t := range m.temporary {
+		temporary = append(temporary, activity.TemporarySlot{Name: t.Name, Plugin: t.plugin, Confirmed: t.Confirmed})
+	}
+	return sender, temporary
+}

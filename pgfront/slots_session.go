@@ -1,0 +1,134 @@
+package pgfront
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/pgfront/activity"
+	"github.com/walle-log/walle/pgfront/logical"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/pgfront/slots"
+	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/replication"
+)
+
+// slotsSession is a session as package slots sees it.
+type slotsSession struct{ *session }
+
+func (s slotsSession) Codec() *query.Codec                      { return s.codec }
+func (s slotsSession) Notice(severity string, e *pgerror.Error) { s.notice(severity, e) }
+func (s slotsSession) OID(id replication.StreamID) query.OID    { return streamOID(id) }
+
+func (s slotsSession) Name() string {
+	return datum.TruncateName(cmp.Or(s.settings.Get("application_name"), s.user))
+}
+
+func (s slotsSession) Identity() slots.Identity {
+	user, role := s.access.signedIn, s.access.role()
+	return func(now *rights.State) (*rights.Actor, error) { return actAs(now, user, role) }
+}
+
+func (s slotsSession) Reserve(ctx context.Context, size int) error {
+	if s.reserved.release(); size <= wire.ShortMax {
+		return nil
+	}
+	return s.reserved.hold(ctx, rowCost*int64(size))
+}
+
+func (s slotsSession) MayServe() error {
+	if s.server.isDrained() {
+		return errDrained(s.server.cfg.Node)
+	}
+	return nil
+}
+
+// The following make querySession a pgcatalog.SessionSlots.
+
+func (q *querySession) CheckPublications(ctx context.Context, names []string) error {
+	if !q.session.subscribes {
+		return nil
+	}
+	return q.session.slots.CheckPublications(ctx, names)
+}
+
+func (q *querySession) Slots(ctx context.Context) ([]pgcatalog.Slot, error) {
+	s := q.session
+	now, err := systemSession{s}.KnownCatalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	return s.slots.List(ctx, now, s.liveSessions(ctx))
+}
+
+func (q *querySession) Senders(ctx context.Context) ([]pgcatalog.Sender, error) {
+	actor, err := q.session.access.actor()
+	if err != nil {
+		return nil, err
+	}
+	return slots.Senders(actor, q.session.liveSessions(ctx)), nil
+}
+
+// liveSessions lists the sessions of all nodes that are connected to this one, since a subscriber may be on any.
+func (s *session) liveSessions(ctx context.Context) []activity.Session {
+	now := s.server.cfg.Catalog.Snapshot()
+	if now.ClusterVersion() < catalog.VersionCopies {
+		return s.server.activity.Local.List()
+	}
+	nodes := slices.DeleteFunc(slices.Clone(now.Nodes()), func(n catalog.Node) bool { return !s.server.cfg.Alive(n.ID) })
+	list, unreachable := s.server.activity.List(ctx, nodes)
+	s.warnUnreachable(unreachable, "its subscribers are not listed")
+	return list
+}
+
+func (q *querySession) CreateSlot(ctx context.Context, name, plugin string, temporary bool) (uint64, error) {
+	return uint64(logical.Origin), q.session.changeSlot("pg_create_logical_replication_slot", name, func() error {
+		return q.session.slots.Create(ctx, logical.CreateSlot{Slot: name, Plugin: plugin, Temporary: temporary})
+	})
+}
+
+func (q *querySession) DropSlot(ctx context.Context, name string) error {
+	return q.session.changeSlot("pg_drop_replication_slot", name, func() error {
+		return q.session.slots.Drop(ctx, logical.DropSlot{Slot: name})
+	})
+}
+
+func (q *querySession) AdvanceSlot(ctx context.Context, name string, to uint64) (uint64, error) {
+	var at logical.LSN
+	err := q.session.changeSlot("pg_replication_slot_advance", name, func() (err error) {
+		at, err = q.session.slots.Advance(ctx, name, logical.LSN(to))
+		return err
+	})
+	return uint64(at), err
+}
+
+// SlotChanges counts as a change even if it only peeks, because that binds a new slot.
+func (q *querySession) SlotChanges(ctx context.Context, req pgcatalog.ChangesRequest) ([]pgcatalog.Change, error) {
+	if err := q.session.mayChangeSlots(); err != nil {
+		return nil, err
+	}
+	return q.session.slots.Changes(ctx, req)
+}
+
+// changeSlot applies the rules of a statement that writes and is audited to a function.
+func (s *session) changeSlot(function, slot string, change func() error) error {
+	err := s.mayChangeSlots()
+	if err == nil {
+		err = change()
+	}
+	return s.auditSlot(function, slot, err)
+}
+
+func (s *session) mayChangeSlots() error {
+	if s.settings.ReadOnly() {
+		return pgerror.Newf(pgerrcode.ReadOnlySQLTransaction, "cannot use a replication slot in a read-only transaction")
+	}
+	return nil
+}

@@ -1,0 +1,258 @@
+package sqltests_test
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/sqltests"
+	"github.com/walle-log/walle/sqltests/installed"
+)
+
+// replica is a program on pglogrepl.
+type replica struct {
+	testing.TB
+	conn    *pgconn.PgConn
+	columns []*pglogrepl.RelationMessageColumn
+	end     pglogrepl.LSN // of the last transaction
+}
+
+func newReplica(t testing.TB, dsn string) *replica {
+	t.Helper()
+	return &replica{TB: t, conn: connect(t, dsn+"&replication=database").PgConn()}
+}
+
+func (r *replica) exec(command string) error {
+	_, err := r.conn.Exec(r.Context(), command).ReadAll()
+	return err
+}
+
+func (r *replica) must(err error) {
+	r.Helper()
+	if err != nil {
+		r.Fatal(err)
+	}
+}
+
+func (r *replica) create(slot string, temporary bool) {
+	r.Helper()
+	_, err := pglogrepl.CreateReplicationSlot(r.Context(), r.conn, slot, "pgoutput",
+		pglogrepl.CreateReplicationSlotOptions{Temporary: temporary})
+	r.must(err)
+}
+
+func (r *replica) start(slot, stream string, from pglogrepl.LSN) error {
+	err := pglogrepl.StartReplication(r.Context(), r.conn, slot, from, pglogrepl.StartReplicationOptions{
+		PluginArgs: []string{"proto_version '2'", "publication_names '" + stream + "'", "messages 'true'"}})
+	if err != nil {
+		r.awaitReady()
+	}
+	return err
+}
+
+func (r *replica) awaitReady() {
+	for {
+		m, err := r.conn.ReceiveMessage(r.Context())
+		if _, ready := m.(*pgproto3.ReadyForQuery); ready || err != nil {
+			return
+		}
+	}
+}
+
+// next returns the row of the next transaction, without its term and its time.
+func (r *replica) next() (row string, err error) {
+	ctx, cancel := context.WithTimeout(r.Context(), driverTimeout)
+	defer cancel()
+	for {
+		m, err := r.conn.ReceiveMessage(ctx)
+		if failure, ok := m.(*pgproto3.ErrorResponse); ok {
+			r.awaitReady()
+			err = pgconn.ErrorResponseToPgError(failure)
+		}
+		if err != nil {
+			return "", err
+		}
+		data, ok := m.(*pgproto3.CopyData)
+		if !ok || data.Data[0] != pglogrepl.XLogDataByteID {
+			continue
+		}
+		xlog, err := pglogrepl.ParseXLogData(data.Data[1:])
+		r.must(err)
+		parsed, err := pglogrepl.Parse(xlog.WALData)
+		r.must(err)
+		switch m := parsed.(type) {
+		case *pglogrepl.RelationMessage:
+			r.columns = m.Columns
+		case *pglogrepl.InsertMessage:
+			row = string(m.Tuple.Columns[0].Data)
+			for i, c := range m.Tuple.Columns[3:] {
+				row += fmt.Sprintf(" %s=%s", r.columns[3+i].Name, c.Data)
+			}
+		case *pglogrepl.CommitMessage:
+			r.end = m.TransactionEndLSN
+			return row, nil
+		}
+	}
+}
+
+func (r *replica) receives(rows ...string) {
+	r.Helper()
+	for _, want := range rows {
+		if got, err := r.next(); got != want {
+			r.Fatalf("received %q (%v), want %q", got, err, want)
+		}
+	}
+}
+
+// stop confirms what was received, and leaves copy mode.
+func (r *replica) stop() {
+	r.Helper()
+	r.must(pglogrepl.SendStandbyStatusUpdate(r.Context(), r.conn, pglogrepl.StandbyStatusUpdate{WALWritePosition: r.end}))
+	_, err := pglogrepl.SendStandbyCopyDone(r.Context(), r.conn)
+	r.must(err)
+}
+
+// TestReplication fails where a program that speaks the replication protocol itself misses an entry, or goes on when it
+// must not.
+func TestReplication(t *testing.T) {
+	t.Parallel()
+	c := cluster(t, 3)
+	for name, test := range map[string]func(*testing.T, *sqltests.Cluster, *pgx.Conn){
+		"resume": testSlotResumes, "temporary": testTemporarySlot, "snapshot": testSlotSnapshot, "ended": testStreamingEnds,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			test(t, c, numbers(t, c, name))
+		})
+	}
+	t.Run("psycopg2", func(t *testing.T) {
+		t.Parallel()
+		application(t, python(t, "psycopg2"), "testdata/psycopg2_replication.py", c.DSN(1))
+	})
+}
+
+// numbers creates a stream with three entries, and returns its writer.
+func numbers(t *testing.T, c *sqltests.Cluster, name string) *pgx.Conn {
+	conn := connect(t, c.DSN(1))
+	mustExec(t, conn, fmt.Sprintf(`CREATE STREAM "%s" (n int)`, name), fmt.Sprintf(`CLAIM STREAM "%s"`, name),
+		fmt.Sprintf(`INSERT INTO "%s" VALUES (10), (20), (30)`, name))
+	return conn
+}
+
+// testSlotResumes: another node goes on at what was confirmed, or at a later position that the subscriber has kept.
+func testSlotResumes(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
+	r, other := newReplica(t, c.DSN(2)), newReplica(t, c.DSN(3))
+	system, err := pglogrepl.IdentifySystem(t.Context(), r.conn)
+	r.must(err)
+	r.create("resume", false)
+	wantCode(t, "a position in the future", r.start("resume", "resume", 0x4F), "22023")
+	wantCode(t, "an unknown slot", r.start("nothing", "resume", 0), "42704")
+	r.must(r.start("resume", "resume", system.XLogPos))
+	r.receives("1 n=10")
+	wantCode(t, "a slot in use", other.start("resume", "resume", 0), "55006")
+	wantCode(t, "the drop of a slot in use", other.exec("DROP_REPLICATION_SLOT resume"), "55006")
+	r.stop()
+	mustExec(t, writer, "CREATE STREAM another")
+	wantCode(t, "another stream", other.start("resume", "another", 0), "55000")
+	other.must(other.start("resume", "resume", 0))
+	other.receives("2 n=20")
+	other.stop()
+
+	r.must(r.start("resume", "resume", 0x3F))
+	mustExec(t, writer, "ALTER STREAM resume ADD COLUMN note text", "INSERT INTO resume VALUES (40, 'new')")
+	r.receives("4 n=40 note=new")
+	dropping := other.conn.Exec(t.Context(), "DROP_REPLICATION_SLOT resume WAIT")
+	r.must(r.conn.Close(t.Context()))
+	other.must(dropping.Close())
+}
+
+// testTemporarySlot: it keeps its position, and ends with its session.
+func testTemporarySlot(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
+	const listed = "SELECT coalesce(max(confirmed_flush_lsn)::text, 'gone') FROM pg_replication_slots WHERE temporary"
+	r := newReplica(t, c.DSN(2))
+	r.create("brief", true)
+	for _, row := range []string{"1 n=10", "2 n=20"} {
+		r.must(r.start("brief", "temporary", 0))
+		r.receives(row)
+		r.stop()
+	}
+	waitFor(t, writer, "0/2F", listed)
+	r.must(r.conn.Close(t.Context()))
+	waitFor(t, writer, "gone", listed)
+}
+
+// testSlotSnapshot: a subscriber copies no row that the slot sends too, and can go on if it has dropped that slot early.
+func testSlotSnapshot(t *testing.T, c *sqltests.Cluster, _ *pgx.Conn) {
+	const create = "CREATE_REPLICATION_SLOT pg_1_sync_2_3 LOGICAL pgoutput (SNAPSHOT 'use')"
+	r := newReplica(t, c.DSN(2))
+	wantCode(t, "a snapshot without a transaction", r.exec(create), "25P01")
+	r.must(r.exec("BEGIN READ ONLY ISOLATION LEVEL REPEATABLE READ"))
+	r.must(r.exec(create))
+	var copied strings.Builder
+	if _, err := r.conn.CopyTo(t.Context(), &copied, "COPY snapshot TO STDOUT"); err != nil || copied.Len() > 0 {
+		t.Errorf("copied %q, %v", &copied, err)
+	}
+	r.must(r.exec("COMMIT"))
+	r.must(r.exec("DROP_REPLICATION_SLOT pg_1_sync_2_3"))
+	r.must(r.start("pg_1_sync_2_3", "snapshot", 0x2F))
+	r.receives("3 n=30")
+}
+
+// testStreamingEnds: a subscriber that waits for entries is told when it may get no more.
+func testStreamingEnds(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
+	mustExec(t, writer, "CREATE ROLE feed")
+	r := newReplica(t, c.DSN(2))
+	r.create("ended", false)
+	for _, step := range [][2]string{
+		{"REVOKE SELECT ON ended FROM feed", "42501"},
+		{"ALTER ROLE feed NOREPLICATION", "42501"},
+		{"SELECT pg_cancel_backend(active_pid) FROM pg_replication_slots WHERE slot_name = 'ended'", "57014"},
+		{"ALTER CONSUMER ended RESTART", "WA001"},
+		{"DROP STREAM ended CASCADE", "55000"},
+	} {
+		mustExec(t, writer, "GRANT SELECT ON ended TO feed", "ALTER ROLE feed REPLICATION")
+		r.must(r.exec("SET ROLE feed"))
+		r.must(r.start("ended", "ended", 0x2F))
+		r.receives("3 n=30")
+		mustExec(t, writer, step[0])
+		_, err := r.next()
+		wantCode(t, step[0], err, step[1])
+	}
+}
+
+// TestReplicationWithoutMajority fails where a subscriber goes on in a recovered stream, which may have issued its ids
+// again, or where libpq would come back for ever to a node that is cut off.
+func TestReplicationWithoutMajority(t *testing.T) {
+	t.Parallel()
+	c := cluster(t, 3)
+	conn, r := connect(t, c.DSN(1)), newReplica(t, c.DSN(1))
+	mustExec(t, conn, "CREATE STREAM s (n int) WITH (members = '{n1,n3}', lease = '1s')", "CLAIM STREAM s",
+		"INSERT INTO s VALUES (10)", "RELEASE STREAM s")
+	r.create("s", false)
+	r.must(r.start("s", "s", 0))
+	r.receives("1 n=10")
+	r.stop()
+	r.must(c.Act(t.Context(), 3, "stop"))
+	ctx, cancel := context.WithTimeout(t.Context(), driverTimeout)
+	defer cancel()
+	poll(t, ctx, "the recovery", func() error { return refusalOf(t, conn, "ALTER STREAM s RECOVER FROM n1") })
+	waitFor(t, conn, "lost", "SELECT wal_status FROM pg_replication_slots")
+	err := r.start("s", "s", r.end)
+	if wantCode(t, "a recovered stream", err, "55000"); !strings.Contains(fmt.Sprint(err), "can no longer get changes") {
+		t.Error(err)
+	}
+
+	r.must(c.Act(t.Context(), 2, "kill"))
+	hosts := fmt.Sprintf("postgres://app@%s,%s/walle?replication=database", c.Addr(1), c.Addr(2))
+	out, _ := exec.CommandContext(ctx, installed.Client(t, "psql"), "-X", hosts).CombinedOutput()
+	if _, second := c.HostPort(2); !strings.Contains(string(out), "port "+second) {
+		t.Errorf("libpq has not tried its second host: %s", out)
+	}
+}

@@ -300,26 +300,34 @@ type answer struct {
 
 var errUnanswered = errors.New("sent, and not answered")
 
-// receive receives the answer to the oldest append of a pipeline. The append is durable only
-// when its Sync has ended. broken means that no more answers will come.
+// receive is receiveResult for an append that returns its places.
 func receive(pipe *pgconn.Pipeline) (a answer, broken error) {
+	result, broken := receiveResult(pipe)
+	for _, row := range result.Rows {
+		a.at = append(a.at, place{int64(binary.BigEndian.Uint64(row[0])), int64(binary.BigEndian.Uint64(row[1]))})
+	}
+	a.err = result.Err
+	return a, broken
+}
+
+// receiveResult receives the answer to the oldest append of a pipeline. The append is durable only
+// when its Sync has ended. broken means that no more answers will come.
+func receiveResult(pipe *pgconn.Pipeline) (result *pgconn.Result, broken error) {
+	result = new(pgconn.Result)
 	for {
-		result, err := pipe.GetResults()
-		if r, ok := result.(*pgconn.ResultReader); ok {
-			rows := r.Read()
-			err = rows.Err
-			for _, row := range rows.Rows {
-				a.at = append(a.at, place{int64(binary.BigEndian.Uint64(row[0])), int64(binary.BigEndian.Uint64(row[1]))})
-			}
+		next, err := pipe.GetResults()
+		if r, ok := next.(*pgconn.ResultReader); ok {
+			result = r.Read()
+			err = result.Err
 		}
 		if err != nil {
-			a.err = err
+			result.Err = err
 			if !survives(err) {
-				return answer{err: errUnanswered}, err
+				return &pgconn.Result{Err: errUnanswered}, err
 			}
 		}
-		if _, ok := result.(*pgconn.PipelineSync); ok {
-			return a, nil
+		if _, ok := next.(*pgconn.PipelineSync); ok {
+			return result, nil
 		}
 	}
 }

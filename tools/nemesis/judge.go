@@ -21,10 +21,11 @@ func (r *run) judge(ctx context.Context) error {
 			r.fail("%v", err)
 		}
 	}
+	r.judgeConsumers(ctx)
 	for _, s := range r.streams {
 		tail, err := r.settle(ctx, s)
 		if err != nil {
-			r.fail("%s cannot be claimed any more: %v", s.Name, err)
+			r.fail("%s cannot be settled any more: %v", s.Name, err)
 			continue
 		}
 		for _, n := range r.cluster.nodes {
@@ -69,6 +70,9 @@ var errHopeless = errors.New("the log is wrong")
 
 // settle claims a stream by force. After that its log does not change any more.
 func (r *run) settle(ctx context.Context, s *stream) (tail int64, err error) {
+	if s.Shared {
+		return r.settleShared(ctx, s)
+	}
 	err = r.retry(ctx, func(ctx context.Context) error {
 		return r.with(ctx, r.cluster.nodes[0], func(conn *pgx.Conn) error {
 			if _, err := conn.Exec(ctx, fmt.Sprintf("CLAIM STREAM %s FORCE", s.Name)); err != nil {
@@ -109,6 +113,9 @@ func (r *run) readBack(ctx context.Context, s *stream, n *node, tail int64) erro
 		}
 		if c.tail != tail {
 			return fmt.Errorf("it ends at %d, not at %d", c.tail, tail)
+		}
+		if s.keyed {
+			return readVersions(ctx, conn, s)
 		}
 		return nil
 	})

@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/tools/nemesis/history"
@@ -26,6 +27,7 @@ type config struct {
 	patience   time.Duration // of the operator, for one step
 	seed       uint64
 	streams    int
+	shared     bool          // there are also shared streams, with consumers
 	pace       time.Duration // mean pause of a program between two actions
 	report     time.Duration // time between two lines of output
 	out        io.Writer
@@ -33,11 +35,13 @@ type config struct {
 
 // A run is a cluster, its clients, and the results.
 type run struct {
-	cfg     config
-	cluster *cluster
-	streams []*stream
-	stats   *stats
-	began   time.Time
+	cfg       config
+	cluster   *cluster
+	streams   []*stream
+	consumers []*consumer
+	sessions  atomic.Int64 // numbers those of the publishers
+	stats     *stats
+	began     time.Time
 
 	mu       sync.Mutex // guards what follows, and cfg.out
 	names    []*history.Names
@@ -73,6 +77,9 @@ func (r *run) violations() []string {
 	}
 	for _, s := range r.streams {
 		list = append(list, s.Violations()...)
+	}
+	for _, c := range r.consumers {
+		list = append(list, c.Violations()...)
 	}
 	return list
 }
@@ -150,6 +157,11 @@ func (r *run) createStreams(ctx context.Context) error {
 			return err
 		}
 	}
+	if r.cfg.shared {
+		if err := r.createShared(ctx); err != nil {
+			return err
+		}
+	}
 	if !slices.ContainsFunc(r.cfg.kinds, func(f fault) bool { return f.lane == operations }) {
 		return nil
 	}
@@ -167,14 +179,15 @@ func (r *run) create(ctx context.Context, s *stream) error {
 }
 
 // startClients starts an owner and a rival for each stream. The relay stream has one program on
-// each node instead. It also starts the clerks, and a reader for each node.
+// each node instead. It also starts the clients of shared streams, the clerks, and a reader for
+// each node.
 func (r *run) startClients(ctx context.Context, living *sync.WaitGroup) {
 	start := func(p *program, live func()) {
 		living.Go(live)
 		living.Go(func() { p.belief.serve(ctx) })
 	}
 	for i, s := range r.streams {
-		if s.idle {
+		if s.idle || s.Shared {
 			continue
 		}
 		if s.relayed {
@@ -189,6 +202,7 @@ func (r *run) startClients(ctx context.Context, living *sync.WaitGroup) {
 			start(p, func() { p.live(ctx) })
 		}
 	}
+	r.startShared(ctx, living)
 	living.Go(func() { r.useNames(ctx) })
 	for _, n := range r.cluster.nodes {
 		reader := &reader{run: r, node: n.number, rand: rand.New(rand.NewPCG(r.cfg.seed, uint64(1000+n.number)))}
@@ -263,6 +277,7 @@ func (r *run) heal(ctx context.Context) {
 			}
 		}
 	}
+	r.awaitConsumers(ctx)
 }
 
 // historyFile is the file for the record, if there are violations.
@@ -279,6 +294,9 @@ func (r *run) writeHistory() error {
 	}
 	for _, n := range r.names {
 		err = errors.Join(err, n.Write(w))
+	}
+	for _, c := range r.consumers {
+		err = errors.Join(err, c.Write(w))
 	}
 	return errors.Join(err, w.Flush(), f.Close())
 }

@@ -21,6 +21,9 @@ type stats struct {
 	reads     int
 	leased    int // reads from a program's own memory
 	claims    int
+	published int            // entries of shared streams, which count as applied too
+	conflicts int            // appends that were refused for their version
+	consumed  int            // entries that consumers have acknowledged
 	named     int            // statements of clerks
 	refused   map[string]int // operation and SQLSTATE
 	exits     map[string]int
@@ -67,8 +70,10 @@ func (s *stats) count(f func()) {
 func (s *stats) line() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return fmt.Sprintf("%d acknowledged, %d unknown, %d settled; refused: %s; %d claims, %d reads, %d under a lease, %d by clerks; exits: %s",
-		s.applied, s.unknown, s.settled, counts(s.refused), s.claims, s.reads, s.leased, s.named, counts(s.exits))
+	return fmt.Sprintf("%d acknowledged, %d unknown, %d settled; refused: %s; %d claims, %d reads, "+
+		"%d under a lease, %d by clerks; %d published, %d conflicts, %d consumed; exits: %s",
+		s.applied, s.unknown, s.settled, counts(s.refused), s.claims, s.reads, s.leased, s.named,
+		s.published, s.conflicts, s.consumed, counts(s.exits))
 }
 
 // table returns the summary of the faults.

@@ -33,6 +33,8 @@ func (s *Stream) Check(tail int64) {
 	ops := s.operations(where)
 	s.checkOrder(ops)
 	s.checkModel(ops)
+	s.checkSessions(where)
+	s.checkVersions(where, ops)
 }
 
 // checkTerms finds entries whose term is smaller than that of the entry before.
@@ -67,7 +69,10 @@ func (s *Stream) checkAttempts(where map[uint64]int64) {
 			allowed[d] = a.Outcome != Absent && (allowed[d] || a.Outcome != NotApplied)
 		}
 		first, there := where[a.Digests[0]]
-		if a.Outcome == Present && first != a.First {
+		switch {
+		case a.First == 0 && !there && (a.Outcome == Applied || a.Outcome == Present):
+			s.complainLocked("%s was told%s that its append is there, but it is nowhere", a.Who, at(a.Return))
+		case a.First != 0 && a.Outcome == Present && first != a.First:
 			s.complainLocked("%s was told%s that its append is there as entry %d, but it is entry %d (0: nowhere)", a.Who, at(a.Return), a.First, first)
 		}
 		for i, d := range a.Digests {

@@ -1,6 +1,8 @@
 package history
 
 import (
+	"errors"
+	"fmt"
 	"time"
 
 	"github.com/anishathalye/porcupine"
@@ -79,10 +81,18 @@ func (s *Stream) checkWindow(start state, ops []operation) {
 	for i, op := range ops {
 		list[i] = porcupine.Operation{Input: op, Call: int64(op.Call), Return: int64(op.Return)}
 	}
-	switch porcupine.CheckOperationsTimeout(model, list, modelPatience) {
-	case porcupine.Illegal:
-		s.complainLocked("the %d operations with entries %d to %d are not linearizable", len(ops), start.tail+1, ops[len(ops)-1].tail)
-	case porcupine.Unknown:
-		s.complainLocked("the %d operations with entries %d to %d are too many to be ordered within %v", len(ops), start.tail+1, ops[len(ops)-1].tail, modelPatience)
+	if err := linearize(model, list); err != nil {
+		s.complainLocked("the %d operations with entries %d to %d %v", len(ops), start.tail+1, ops[len(ops)-1].tail, err)
 	}
+}
+
+// linearize returns what is wrong with the operations, as the end of a sentence about them.
+func linearize(model porcupine.Model, ops []porcupine.Operation) error {
+	switch porcupine.CheckOperationsTimeout(model, ops, modelPatience) {
+	case porcupine.Illegal:
+		return errors.New("are not linearizable")
+	case porcupine.Unknown:
+		return fmt.Errorf("are too many to be ordered within %v", modelPatience)
+	}
+	return nil
 }

@@ -53,8 +53,14 @@ type Attempt struct {
 	Who     string
 	Digests []uint64
 	Outcome Outcome
-	First   int64 // where it is, or would be
+	First   int64 // where it is, or would be; 0 if a shared stream has not told
 	Term    int64
+
+	// For a shared stream:
+	Session  int64  // tells the sessions of all clients apart
+	Key      string // of all its rows
+	Expected int64  // the version that it gives its first row, or 0
+	Version  int64  // the version that it was told for its first row, or 0
 }
 
 // A View is a whole prefix of the stream, as a client saw it at one moment within Span.
@@ -76,7 +82,8 @@ type Lease struct {
 
 // Stream is the record of one stream. Many goroutines may use it.
 type Stream struct {
-	Name string
+	Name   string
+	Shared bool // it has many writers, and its terms are the sequencer's
 
 	mu         sync.Mutex // guards what follows
 	entries    []Entry    // entry_id 1 is the first
@@ -86,6 +93,8 @@ type Stream struct {
 	leases     []Lease
 	tokens     []Token
 	restarts   []time.Duration
+	rows       []Row // of a shared stream with a key; entry_id 1 is the first
+	lookups    []Lookup
 	violations complaints
 }
 
@@ -151,7 +160,7 @@ func (s *Stream) Appended(a Attempt) {
 	s.mu.Lock()
 	s.attempts = append(s.attempts, a)
 	s.mu.Unlock()
-	if a.Outcome == Applied {
+	if a.Outcome == Applied && a.First != 0 {
 		for i, d := range a.Digests {
 			s.Observe(a.First+int64(i), Entry{a.Term, d}, a.Who)
 		}

@@ -40,7 +40,7 @@ func (s *Stream) allTokens() []Token {
 		}
 	}
 	for _, a := range s.attempts {
-		if a.Outcome == Applied {
+		if a.Outcome == Applied && !s.Shared {
 			tokens = append(tokens, Token{a.Span, FromInsert, a.Who, a.Term})
 		}
 	}

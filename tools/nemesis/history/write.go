@@ -30,6 +30,11 @@ func (s *Stream) Write(w io.Writer) error {
 			return err
 		}
 	}
+	for _, l := range s.lookups {
+		if err := out.Encode(map[string]any{"stream": s.Name, "lookup": l}); err != nil {
+			return err
+		}
+	}
 	for i, e := range s.entries {
 		if err := out.Encode(map[string]any{"stream": s.Name, "id": i + 1, "entry": e}); err != nil {
 			return err
@@ -45,6 +50,19 @@ func (n *Names) Write(w io.Writer) error {
 	out := json.NewEncoder(w)
 	for _, c := range n.calls {
 		if err := out.Encode(map[string]any{"names": n.Names, "call": c}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Write writes the record like [Stream.Write].
+func (c *Consumer) Write(w io.Writer) error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	out := json.NewEncoder(w)
+	for _, t := range c.turns {
+		if err := out.Encode(map[string]any{"consumer": c.Name, "turn": t}); err != nil {
 			return err
 		}
 	}

@@ -65,11 +65,20 @@ func (c *Client) Campaign(ctx context.Context, name string, opts Options) (*Clai
 // candidate is what all attempts to get and keep one claim have in common. A CLAIM with the same token and a greater
 // attempt does not wait for the lease of an earlier one.
 type candidate struct {
-	client  *Client
-	stream  stream
-	opts    Options
-	token   string
-	attempt int64
+	client   *Client
+	stream   stream // or the name of a consumer
+	consumes bool
+	opts     Options
+	token    string
+	attempt  int64
+}
+
+// object is what CLAIM, RENEW and ACK name.
+func (c *candidate) object() string {
+	if c.consumes {
+		return "CONSUMER " + c.stream.sql()
+	}
+	return "STREAM " + c.stream.sql()
 }
 
 // grant is a claim that a node has granted to a session.
@@ -79,6 +88,7 @@ type grant struct {
 	term     int64
 	tail     int64
 	lease    time.Duration
+	row      [][]byte // of its RENEW
 	renewal
 }
 
@@ -90,10 +100,13 @@ type renewal struct {
 
 // The columns of CLAIM and RENEW.
 const (
-	termColumn  = 1
-	tailColumn  = 3
-	leaseColumn = 4
-	validColumn = 5
+	streamColumn   = 0
+	termColumn     = 1
+	tailColumn     = 3
+	leaseColumn    = 4
+	validColumn    = 5
+	nextColumn     = 6 // only for a consumer
+	streamIDColumn = 7
 )
 
 func milliseconds(value []byte) time.Duration { return time.Duration(bigint(value)) * time.Millisecond }
@@ -148,7 +161,7 @@ func (c *candidate) claim(conn *conn, mode string) (*grant, error) {
 	if c.opts.Lease != 0 {
 		options, args = options+", lease = $4", append(args, fmt.Sprintf("%dms", c.opts.Lease.Milliseconds()))
 	}
-	claimed, err := conn.query(fmt.Sprintf("CLAIM STREAM %s %s WITH (%s)", c.stream.sql(), mode, options), args...)
+	claimed, err := conn.query(fmt.Sprintf("CLAIM %s %s WITH (%s)", c.object(), mode, options), args...)
 	if hasCode(err, codeStale) {
 		return nil, temporaryError{err}
 	}
@@ -158,18 +171,23 @@ func (c *candidate) claim(conn *conn, mode string) (*grant, error) {
 	g := &grant{conn: conn}
 	g.term, g.tail = bigint(claimed.row[termColumn]), bigint(claimed.row[tailColumn])
 	g.lease = milliseconds(claimed.row[leaseColumn])
-	if g.identity, err = c.stream.identify(conn); err != nil {
+	name := c.stream
+	if c.consumes {
+		name = stream(claimed.row[streamColumn])
+	}
+	if g.identity, err = name.identify(conn); err != nil {
 		return nil, err
 	}
 	// This shows that the name still means the claimed stream, and replaces the valid_ms that waiting has used up.
 	g.asked = now()
-	renewed, err := conn.query("RENEW STREAM " + c.stream.sql())
+	renewed, err := conn.query("RENEW " + c.object())
 	if hasCode(err, codeFenced, codeNotClaimed) {
 		return nil, temporaryError{err}
 	}
 	if err != nil {
 		return nil, err
 	}
+	g.row = renewed.row
 	if g.valid = milliseconds(renewed.row[validColumn]); now() >= g.asked+g.valid {
 		return nil, conn.fail(errors.New("its answer took longer than the lease"))
 	}

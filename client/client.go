@@ -13,7 +13,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// Client talks to one cluster. Each claim, follower and observer has a connection of its own.
+// Client talks to one cluster. Each claim, follower and observer has a connection of its own, and so has each stream
+// that it publishes to.
 type Client struct {
 	// Logger receives a warning when the cluster stays unreachable or background work fails, and a debug message for
 	// each retry. If it is nil, slog.Default is used. Set it before you use the Client.
@@ -26,9 +27,10 @@ type Client struct {
 	ctx  context.Context // ends with Close
 	stop context.CancelCauseFunc
 
-	mu      sync.Mutex     // guards idle, and orders additions to running before Close
-	idle    []*conn        // for short queries
-	running sync.WaitGroup // claims and replicas
+	mu        sync.Mutex           // guards idle and pipelines, and orders additions to running before Close
+	idle      []*conn              // for short queries
+	pipelines map[stream]*pipeline // of Publish
+	running   sync.WaitGroup       // claims, replicas and pipelines
 }
 
 const demoURL = "postgres://app@127.0.0.1:7432,127.0.0.1:7442,127.0.0.1:7452/walle"
@@ -52,12 +54,12 @@ func New(connString string) (*Client, error) {
 
 // NewFromConfig is like New, for a configuration from pgx.ParseConfig that you have adjusted, such as its TLS settings.
 func NewFromConfig(config *pgx.ConnConfig) *Client {
-	c := &Client{hosts: splitHosts(&config.Config)}
+	c := &Client{hosts: splitHosts(&config.Config), pipelines: make(map[stream]*pipeline)}
 	c.ctx, c.stop = context.WithCancelCause(context.Background())
 	return c
 }
 
-// Close resigns all claims, and ends all replicas, followers and observers.
+// Close resigns all claims, and ends all replicas, followers, observers and calls of Publish and Consume.
 func (c *Client) Close() {
 	c.mu.Lock()
 	c.stop(fmt.Errorf("the client is %w", ErrClosed))

@@ -1,12 +1,18 @@
-// Package client elects leaders and replicates state with a WALLE cluster. It needs no C compiler.
+// Package client elects leaders, replicates state, and publishes and consumes events with a WALLE cluster. It needs no
+// C compiler.
 //
-// A stream is a log with one writer at a time. The package has four verbs:
+// A stream is a log with one writer at a time. The package has four verbs for that:
 //
 //   - [Client.Campaign] waits until this program is the writer, which makes it the leader. The [Claim] renews itself,
 //     moves to another node if its node fails, and appends.
 //   - [Client.Follow] yields the entries of a stream, in order, as they are committed.
 //   - [Client.Observe] reports who leads.
 //   - [Client.Replicate] combines the three: it keeps a state machine on all instances of a service.
+//
+// Two more need no leader:
+//
+//   - [Client.Publish] appends to a shared stream, which has any number of writers.
+//   - [Client.Consume] hands a stream's entries to a function, and keeps its position in the cluster.
 //
 // Every call moves on to another node when one dies, hangs or has no majority, and keeps trying until its context
 // ends. An error that no other node would cure, such as a missing stream or privilege, wraps a *pgconn.PgError.

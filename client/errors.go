@@ -13,6 +13,7 @@ import (
 // Test for these errors with errors.Is.
 var (
 	// ErrUnknown means that an append may or may not be in the stream. The next leader finds out by reading it.
+	// For Publish, see [Event.Idempotent].
 	ErrUnknown = errors.New("the outcome of the append is unknown")
 	// ErrNotLeader means that a claim has ended, that a replica does not lead, or that another program leads.
 	ErrNotLeader = errors.New("not the leader")
@@ -38,6 +39,7 @@ const (
 	codeNoStream   = "42P01"
 	codeNoColumn   = "42703"
 	codeDenied     = "42501"
+	codeExists     = "23505"
 )
 
 // serverError shows the DETAIL and the HINT, which the message of a PgError leaves out.

@@ -17,8 +17,9 @@ import (
 // Entry is a committed entry of a stream.
 type Entry struct {
 	Position
-	Time time.Time // when it was appended
-	Data []byte    // yours to keep; nil if the stream has columns, which Scan reads
+	Time    time.Time // when it was appended
+	Data    []byte    // yours to keep; nil if the stream has columns, which Scan reads
+	Version int64     // counts the entries of its key in a shared stream; otherwise 0
 
 	row *row
 }
@@ -81,6 +82,7 @@ type reader struct {
 	// Of the present connection:
 	conn      *conn
 	verified  bool      // it reads the right stream
+	versioned bool      // the column after the system's is the version
 	idleSince time.Time // zero unless heartbeats have arrived since the last entry
 	missing   bool      // the last audit has found newer entries
 }
@@ -135,7 +137,7 @@ func (r *reader) check(e extent) error {
 
 func (r *reader) entry(e Entry) error {
 	if !r.verified {
-		if err := r.verify(); err != nil {
+		if err := r.verify(e); err != nil {
 			return err
 		}
 	}
@@ -152,7 +154,10 @@ func (r *reader) entry(e Entry) error {
 		// A recovery during the pause may have replaced the last entry. Starting again compares it.
 		return temporaryError{errors.New("the stream has a new term")}
 	}
-	e.Stream = r.at.Stream
+	if e.Stream = r.at.Stream; r.versioned {
+		e.Version = bigint(e.row.values[0])
+		e.row.columns, e.row.values = e.row.columns[1:], e.row.values[1:]
+	}
 	r.at, r.fromOldest, r.idleSince, r.missing = e.Position, false, time.Time{}, false
 	if !r.yield(e, nil) {
 		return errBreak
@@ -160,13 +165,19 @@ func (r *reader) entry(e Entry) error {
 	return nil
 }
 
-// verify checks, once the scan has begun, that the name has not passed to another stream just before that.
-func (r *reader) verify() error {
+// verify checks, once the scan has begun, that the name has not passed to another stream just before that. It
+// also finds out whether a column named version is a declared one.
+func (r *reader) verify(first Entry) error {
 	r.verified = true
 	return r.client.borrow(r.ctx, func(conn *conn) error {
 		id, err := r.stream.identify(conn)
 		if err == nil && id.fingerprint() != r.at.Stream {
 			return r.stream.replaced()
+		}
+		if err == nil && first.row != nil && first.row.columns[0].Name == "version" {
+			var key string
+			_, key, err = r.stream.sharing(conn)
+			r.versioned = key != ""
 		}
 		return err
 	})

@@ -80,8 +80,12 @@ func (c *Claim) appendRow(ctx context.Context, values []any) (Position, error) {
 		return Position{}, fmt.Errorf("%w: stream %q has %s", errTooManyValues, string(c.stream), columnList(columns))
 	}
 	p := &Pending{columns: columns[:len(values)], cost: entryOverhead, done: make(chan struct{})}
-	if err := p.encode(values); err != nil {
+	var err error
+	if p.values, err = encodeRow(columns, values); err != nil {
 		return Position{}, err
+	}
+	for _, text := range p.values {
+		p.cost += int64(len(text))
 	}
 	if err := c.enqueue(ctx, p); err != nil {
 		return Position{}, err
@@ -89,15 +93,15 @@ func (c *Claim) appendRow(ctx context.Context, values []any) (Position, error) {
 	return p.Wait(ctx)
 }
 
-func (p *Pending) encode(values []any) error {
+// encodeRow returns the values of the first columns as text.
+func encodeRow(columns []pgconn.FieldDescription, values []any) (texts [][]byte, err error) {
 	types := typeMaps.Get().(*pgtype.Map)
 	defer typeMaps.Put(types)
+	texts = make([][]byte, len(values))
 	for i, v := range values {
-		text, err := types.Encode(p.columns[i].DataTypeOID, pgtype.TextFormatCode, v, []byte{})
-		if err != nil {
-			return fmt.Errorf("column %q: %w", p.columns[i].Name, err)
+		if texts[i], err = types.Encode(columns[i].DataTypeOID, pgtype.TextFormatCode, v, []byte{}); err != nil {
+			return nil, fmt.Errorf("column %q: %w", columns[i].Name, err)
 		}
-		p.values, p.cost = append(p.values, text), p.cost+int64(len(text))
 	}
-	return nil
+	return texts, nil
 }

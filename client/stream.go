@@ -91,6 +91,18 @@ func (s stream) columns(conn *conn) ([]pgconn.FieldDescription, error) {
 	return r.columns[systemColumns:], nil
 }
 
+// sharing reports whether the stream is shared, and if so, which column is its key.
+func (s stream) sharing(conn *conn) (shared bool, key string, err error) {
+	r, err := conn.query("SELECT key FROM walle.streams WHERE name = $1 AND writers = 'any'", s)
+	switch {
+	case hasCode(err, codeNoColumn): // a release without shared streams
+		return false, "", nil
+	case err != nil || r.row == nil:
+		return false, "", err
+	}
+	return true, string(r.row[0]), nil
+}
+
 // extent is the range of entries that a stream keeps. If there are none, first is last.Entry+1.
 type extent struct {
 	first int64

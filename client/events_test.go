@@ -1,0 +1,277 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/client"
+)
+
+// newShared is newFixture for a shared stream with a key.
+func newShared(t testing.TB) *fixture {
+	f := newFixture(t)
+	f.exec("DROP STREAM %s", "CREATE STREAM %s (cart text, item text) WITH (writers = 'any', key = 'cart')")
+	return f
+}
+
+func item(cart, name string, version int64) client.Event {
+	return client.Event{Values: []any{cart, name}, Version: version}
+}
+
+func (f *fixture) publish(c *client.Client, events ...client.Event) client.Receipt {
+	f.Helper()
+	receipt, err := c.Publish(f.ctx, f.stream, events...)
+	f.ok(err)
+	return receipt
+}
+
+// items returns the entries of a stream from newShared.
+func (f *fixture) items() (items []string) {
+	f.Helper()
+	c := f.client()
+	defer c.Close()
+	for e, err := range c.Read(f.ctx, f.stream, client.Position{}) {
+		var cart, name string
+		f.ok(err)
+		f.ok(e.Scan(&cart, &name))
+		items = append(items, fmt.Sprint(cart, e.Version, " ", name))
+	}
+	return items
+}
+
+func (f *fixture) wantItems(want ...string) {
+	f.Helper()
+	if got := f.items(); !slices.Equal(got, want) {
+		f.Fatalf("the stream has %q, want %q", got, want)
+	}
+}
+
+// TestPublishRefused fails if bad events are appended, get no clear error, or disturb later ones.
+func TestPublishRefused(t *testing.T) {
+	t.Parallel()
+	f := newShared(t)
+	c := f.client()
+	f.publish(c, item("a", "pen", 1), item("a", "ink", 2))
+	for text, events := range map[string][]client.Event{
+		"needs from 1 to":          nil,
+		"it has 0 Values":          {{Data: []byte("x")}},
+		"it has 3 Values":          {{Values: []any{"a", "b", "c"}}},
+		"needs a Version":          {{Values: []any{"a"}, Idempotent: true}},
+		"exceed the limit":         {item("a", string(make([]byte, 17<<20)), 0)},
+		"23502":                    {item("b", "pen", 1), {Values: []any{nil}}},
+		"(a, 2) already exists":    {item("b", "pen", 1), item("a", "ink", 2)},
+		"The current version is 2": {item("a", "cap", 4)},
+	} {
+		_, err := c.Publish(f.ctx, f.stream, events...)
+		f.fails(err, nil, text)
+	}
+	_, err := c.Publish(f.ctx, newFixture(t).stream, client.Event{})
+	f.fails(err, nil, "is not shared")
+	_, err = c.Publish(f.ctx, "no such stream", client.Event{})
+	f.fails(err, nil, "42P01")
+
+	f.exec("ALTER STREAM %s RENAME COLUMN item TO article")
+	f.publish(c, item("a", "cap", 3))
+	f.exec("ALTER STREAM %s ADD COLUMN cents int")
+	f.publish(c, client.Event{Values: []any{"b", "pad", 250}})
+	f.wantItems("a1 pen", "a2 ink", "a3 cap", "b1 pad")
+
+	f.exec("TRIM STREAM %s TO 2")
+	_, err = c.Publish(f.ctx, f.stream, client.Event{Values: []any{"a", "other"}, Version: 1, Idempotent: true})
+	f.fails(err, client.ErrUnknown, "cannot be compared")
+	c.Close()
+	_, err = c.Publish(f.ctx, f.stream, item("a", "late", 0))
+	f.fails(err, client.ErrClosed, "")
+}
+
+// TestPublishWithoutAnswer fails if events whose answer is lost are appended twice, or get the wrong outcome.
+func TestPublishWithoutAnswer(t *testing.T) {
+	t.Parallel()
+	f := newShared(t)
+	c, network := f.faultyClient()
+	// loseAnswer publishes events, and breaks the connection once the stream has so many entries.
+	loseAnswer := func(entries int, events ...client.Event) (receipt client.Receipt, err error) {
+		f.publish(c, item("z", "opens", int64(entries/3)))
+		network.deafen()
+		var publishing sync.WaitGroup
+		publishing.Go(func() { receipt, err = c.Publish(f.ctx, f.stream, events...) })
+		f.until("the events are appended", func() bool { return len(f.items()) >= entries })
+		network.cut(false)
+		publishing.Wait()
+		return receipt, err
+	}
+	receipt, err := loseAnswer(3, item("a", "pen", 1), item("a", "ink", 2))
+	if f.ok(err); receipt.Entry != 3 || receipt.Version != 2 || receipt.Term == 0 {
+		t.Errorf("the receipt is %+v", receipt)
+	}
+	_, err = loseAnswer(6, item("a", "cap", 3), item("b", "pad", 0))
+	f.fails(err, client.ErrUnknown, "")
+	f.wantItems("z1 opens", "a1 pen", "a2 ink", "z2 opens", "a3 cap", "b1 pad")
+}
+
+// consumerField returns a column of walle.consumers as text.
+func (f *fixture) consumerField(column string) (value string) {
+	f.Helper()
+	conn, err := pgx.Connect(f.ctx, cluster.URL())
+	f.ok(err)
+	defer conn.Close(f.ctx)
+	query := "SELECT coalesce(" + column + "::text, '') FROM walle.consumers WHERE name = $1"
+	f.ok(conn.QueryRow(f.ctx, query, f.stream).Scan(&value))
+	return value
+}
+
+// TestConsume fails if a standby does not go on with the entry whose handler has failed, or if a reader goes on after a
+// RESTART, or past trimmed entries.
+func TestConsume(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.append(f.campaign(f.client()), "1", "2", "3", "4", "5")
+	f.exec("CREATE CONSUMER %s ON %s")
+	consume := func(handle func(context.Context, client.Entry) error) <-chan error {
+		c, ended := f.client(), make(chan error, 1)
+		go func() { ended <- c.Consume(f.ctx, f.stream, client.ConsumeOptions{Lease: long}, handle) }()
+		return ended
+	}
+	failure := errors.New("the handler has failed")
+	failing, fail := context.WithCancel(f.ctx)
+	defer fail()
+	anna := consume(func(_ context.Context, e client.Entry) error {
+		if e.Entry < 3 {
+			return nil
+		}
+		<-failing.Done()
+		return failure
+	})
+	f.until("entry 2 is acknowledged", func() bool { return f.consumerField("entry_id") == "2" })
+
+	var first atomic.Int64
+	restarted, restart := context.WithCancel(f.ctx)
+	defer restart()
+	ben := consume(func(ctx context.Context, e client.Entry) error {
+		switch first.CompareAndSwap(0, e.Entry); {
+		case failing.Err() == nil:
+			return errors.New("the standby has not waited")
+		case e.Entry == 1:
+			return failure
+		case e.Entry == 3:
+			<-restarted.Done()
+			return nil // its ACK is fenced, which stops the handler of entry 4
+		}
+		<-ctx.Done()
+		return ctx.Err()
+	})
+	fail()
+	f.fails(<-anna, failure, "")
+	f.until("the standby takes over", func() bool { return first.Load() != 0 })
+	if first.Load() != 3 {
+		t.Errorf("the standby begins with entry %d", first.Load())
+	}
+	f.exec("ALTER CONSUMER %s RESTART FROM 1")
+	restart()
+	f.fails(<-ben, failure, "")
+
+	f.exec("TRIM STREAM %s TO 5")
+	f.fails(<-consume(func(context.Context, client.Entry) error { return failure }), client.ErrTrimmed, "")
+	f.fails(f.client().Consume(f.ctx, "no such consumer", client.ConsumeOptions{}, nil), nil, "42704")
+}
+
+// TestConsumeCutOff fails if a reader that reaches no node keeps its handler running, or does not go on afterwards.
+func TestConsumeCutOff(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.append(f.campaign(f.client()), "1")
+	c, network := f.faultyClient()
+	again, stopped := errors.New("the entry is delivered again"), false
+	opts := client.ConsumeOptions{Lease: time.Second, CreateOn: f.stream}
+	err := c.Consume(f.ctx, f.stream, opts, func(ctx context.Context, _ client.Entry) error {
+		if stopped {
+			return again
+		}
+		network.deafen()
+		<-ctx.Done()
+		stopped = true
+		network.cut(false)
+		return ctx.Err()
+	})
+	f.fails(err, again, "")
+}
+
+// TestEventsSurviveKill fails if the loss of the node of the publishers and the reader loses, repeats or skips an event.
+// Each publisher also competes with another for the versions of its cart.
+func TestEventsSurviveKill(t *testing.T) {
+	const publishers, each = 8, 20
+	f := newShared(t)
+	c := f.client()
+	var handled atomic.Int64
+	var working sync.WaitGroup
+	consuming, stop := context.WithCancel(f.ctx)
+	defer stop()
+	kill := sync.OnceValue(func() error { return cluster.Kill(cluster.Nodes()[0]) })
+	t.Cleanup(func() { f.ok(cluster.Restart(cluster.Nodes()[0])) })
+	working.Go(func() {
+		opts := client.ConsumeOptions{Lease: long, CreateOn: f.stream}
+		err := c.Consume(consuming, f.stream, opts, func(_ context.Context, e client.Entry) error {
+			if e.Entry > handled.Load()+1 {
+				return fmt.Errorf("entry %d follows entry %d", e.Entry, handled.Load())
+			}
+			if handled.Store(max(handled.Load(), e.Entry)); e.Entry == publishers*each {
+				stop()
+			}
+			return kill()
+		})
+		if !errors.Is(err, context.Canceled) {
+			t.Error(err)
+		}
+	})
+	told := make([][]string, publishers)
+	for i := range publishers {
+		working.Go(func() {
+			cart := string(rune('a' + i/2))
+			for version := int64(1); len(told[i]) < each; version++ {
+				name := fmt.Sprint(i, "/", len(told[i]))
+				_, err := c.Publish(f.ctx, f.stream, item(cart, name, version))
+				if conflict, ok := errors.AsType[*client.ConflictError](err); ok {
+					version = conflict.Current
+					continue
+				}
+				if err != nil {
+					t.Error(err)
+					stop()
+					return
+				}
+				told[i] = append(told[i], fmt.Sprint(cart, version, " ", name))
+			}
+		})
+	}
+	working.Wait()
+	got, want := slices.Sorted(slices.Values(f.items())), slices.Sorted(slices.Values(slices.Concat(told...)))
+	if !slices.Equal(got, want) {
+		t.Errorf("the stream has %q, and the publishers were told %q", got, want)
+	}
+}
+
+// BenchmarkPublish appends 100 bytes from each of 256 goroutines for each processor.
+func BenchmarkPublish(b *testing.B) {
+	f := newFixture(b)
+	f.exec("DROP STREAM %s", "CREATE STREAM %s WITH (writers = 'any')")
+	c, event := f.client(), client.Event{Data: make([]byte, 100)}
+	f.publish(c, event)
+	b.SetParallelism(256)
+	b.ResetTimer()
+	b.RunParallel(func(pb *testing.PB) {
+		for pb.Next() {
+			if _, err := c.Publish(f.ctx, f.stream, event); err != nil {
+				b.Error(err)
+			}
+		}
+	})
+	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "events/s")
+}

@@ -1,0 +1,117 @@
+package client
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// layout is the declared columns of a shared stream.
+type layout struct {
+	stream  stream
+	columns []pgconn.FieldDescription
+	key     int // index of the key's column, or -1
+}
+
+func (s stream) layout(conn *conn) (layout, error) {
+	columns, err := s.columns(conn)
+	if err != nil {
+		return layout{}, err
+	}
+	shared, key, err := s.sharing(conn)
+	switch {
+	case err != nil:
+		return layout{}, err
+	case !shared:
+		return layout{}, fmt.Errorf("stream %q is not shared: use Campaign, or create it WITH (writers = 'any')", string(s))
+	case key == "":
+		return layout{s, columns, -1}, nil
+	}
+	i := slices.IndexFunc(columns, func(c pgconn.FieldDescription) bool { return c.Name == key })
+	if i < 1 || columns[0].Name != "version" {
+		return layout{}, temporaryError{errors.New("the stream's columns have just changed")}
+	}
+	return layout{s, columns[1:], i - 1}, nil
+}
+
+// shape is what the INSERT of an event depends on.
+type shape struct {
+	values     int  // how many of the columns it gives
+	binary     bool // its only value is Event.Data
+	versioned  bool // its version follows the values
+	idempotent bool
+	returning  bool
+}
+
+type encodedEvent struct {
+	shape
+	params [][]byte
+}
+
+var errMismatch = errors.New("the event does not fit the stream")
+
+// encode copies events into a batch. If they are repeated, all are idempotent.
+func (l layout) encode(events []Event, repeated bool) (*batch, error) {
+	b := &batch{rows: make([]encodedEvent, len(events)), done: make(chan struct{})}
+	size := 0
+	for i, e := range events {
+		params, err := l.encodeValues(e)
+		if err != nil {
+			return nil, err
+		}
+		for _, p := range params {
+			size += len(p)
+		}
+		s := shape{values: len(params), binary: len(e.Values) == 0, returning: i == len(events)-1}
+		if e.Version != 0 {
+			s.versioned, s.idempotent = true, repeated || e.Idempotent
+			params = append(params, strconv.AppendInt(nil, e.Version, 10))
+		}
+		b.rows[i] = encodedEvent{s, params}
+	}
+	// A node ends a session that sends far too much, which would leave the outcomes of other calls unknown.
+	if size > maxGroupBytes {
+		return nil, fmt.Errorf("events of %d bytes exceed the limit of %d bytes", size, maxGroupBytes)
+	}
+	return b, nil
+}
+
+func (l layout) encodeValues(e Event) ([][]byte, error) {
+	switch {
+	case e.Version != 0 && l.key < 0:
+		return nil, fmt.Errorf("%w: it has a Version, but stream %q has no key", errMismatch, string(l.stream))
+	case len(e.Values) == 0 && holdsBytes(l.columns) && l.key < 0:
+		return [][]byte{append([]byte{}, e.Data...)}, nil
+	case len(e.Values) == 0 || len(e.Values) > len(l.columns):
+		return nil, fmt.Errorf("%w: it has %d Values, and stream %q has %s",
+			errMismatch, len(e.Values), string(l.stream), columnList(l.columns))
+	}
+	return encodeRow(l.columns, e.Values)
+}
+
+// insert returns the statement for events of a shape.
+func (l layout) insert(s shape) string {
+	columns, count := columnList(l.columns[:s.values]), s.values
+	if s.versioned {
+		columns, count = columns+", version", count+1
+	}
+	params := make([]string, count)
+	for i := range params {
+		params[i] = fmt.Sprint("$", i+1)
+	}
+	sql := fmt.Sprintf("INSERT INTO %s (%s) VALUES (%s)", l.stream.sql(), columns, strings.Join(params, ", "))
+	if s.idempotent {
+		sql += " ON CONFLICT DO NOTHING"
+	}
+	switch {
+	case s.returning && l.key >= 0:
+		sql += " RETURNING entry_id, term, version"
+	case s.returning:
+		sql += " RETURNING entry_id, term"
+	}
+	return sql
+}

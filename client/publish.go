@@ -1,0 +1,189 @@
+package client
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Event is an entry for Publish.
+type Event struct {
+	// Data is the entry, for a stream of bytes.
+	Data []byte
+	// Values are for a stream with columns: those of the declared columns in their order, in any form that pgx accepts
+	// as a parameter. Columns without a value get their defaults.
+	Values []any
+
+	// Version is for a stream with a key. The event is appended as this version of its key, or not at all; a new key
+	// begins with 1. Zero takes the next version, whichever that is.
+	Version int64
+	// Idempotent makes it a success, and not a conflict, if the key has this Version with the same values. Set it to
+	// repeat a call that has failed with ErrUnknown, or with Version 1 if the key is the id of a request.
+	Idempotent bool
+}
+
+// Receipt says where the last event of a Publish is. Its Position.Stream is zero.
+type Receipt struct {
+	Position
+	Version int64 // zero if the stream has no key
+}
+
+// ConflictError means that an event's Version is not the next one of its key. None of the events was appended, and
+// none will be.
+type ConflictError struct {
+	// Current is the key's version, or 0 for a new key.
+	Current int64
+
+	cause *pgconn.PgError
+}
+
+func (e *ConflictError) Error() string { return "version conflict: " + e.cause.Detail }
+
+// Unwrap returns the cluster's error, a *pgconn.PgError.
+func (e *ConflictError) Unwrap() error { return e.cause }
+
+// Publish appends events atomically to a shared stream: one that was created WITH (writers = 'any'). Concurrent calls
+// are pipelined. The role needs the privileges INSERT and SELECT.
+//
+// Publish never appends an event twice. It repeats an attempt that is known to have failed, until ctx ends. If a node
+// fails before it has answered, the outcome depends on the events:
+//
+//   - If all have a Version, Publish repeats them until it knows the outcome. It recognizes them by their values, so
+//     include an id if two programs might publish the same ones. ErrUnknown is returned only if ctx ends first, or the
+//     cluster can no longer tell.
+//   - Otherwise it returns ErrUnknown.
+//
+// With any other error, such as a *[ConflictError], this call has appended nothing.
+func (c *Client) Publish(ctx context.Context, name string, events ...Event) (Receipt, error) {
+	p := publication{client: c, stream: stream(name), events: events}
+	if err := errors.Join(p.stream.check(), checkEvents(events)); err != nil {
+		return Receipt{}, err
+	}
+	err := c.retry(ctx, p.stream, func() error { return p.try(ctx) })
+	switch conflict, ok := errors.AsType[*ConflictError](err); {
+	case err == nil:
+		return p.receipt, nil
+	case !p.inDoubt || ok && hasCode(conflict, codeExists): // a version that is taken stays so
+		return Receipt{}, err
+	case ok: // the hole may be filled before the earlier attempt arrives
+		return Receipt{}, fmt.Errorf("%w: %v", ErrUnknown, conflict)
+	}
+	return Receipt{}, unknown(err)
+}
+
+func checkEvents(events []Event) error {
+	if len(events) == 0 || len(events) > maxGroupEntries {
+		return fmt.Errorf("an append needs from 1 to %d events, not %d", maxGroupEntries, len(events))
+	}
+	for _, e := range events {
+		switch {
+		case e.Data != nil && len(e.Values) > 0:
+			return errors.New("an event has both Data and Values")
+		case e.Version < 0:
+			return fmt.Errorf("an event has the negative version %d", e.Version)
+		}
+	}
+	if slices.ContainsFunc(events, func(e Event) bool { return e.Idempotent }) && !allVersioned(events) {
+		return errors.New("an idempotent event needs a Version, and so do those that are published with it")
+	}
+	return nil
+}
+
+func allVersioned(events []Event) bool {
+	return !slices.ContainsFunc(events, func(e Event) bool { return e.Version == 0 })
+}
+
+// publication is one call of Publish, across its attempts.
+type publication struct {
+	client *Client
+	stream stream
+	events []Event
+
+	inDoubt   bool // an attempt may have appended the events, or may still do so
+	refreshed bool // it has asked for the stream's columns again
+	receipt   Receipt
+}
+
+// try makes one attempt. Its error is temporary if another is safe, and may help.
+func (p *publication) try(ctx context.Context) error {
+	pipe, err := p.client.pipeline(ctx, p.stream)
+	if err != nil {
+		return err
+	}
+	b, err := pipe.layout.encode(p.events, p.inDoubt)
+	if errors.Is(err, errMismatch) {
+		pipe.retire()
+	}
+	if err != nil {
+		return p.maybeOutdated(err)
+	}
+	o := pipe.submit(ctx, b)
+	switch {
+	case o.unknown:
+		if p.inDoubt = true; allVersioned(p.events) {
+			return temporaryError{o.err}
+		}
+		if temporary, ok := errors.AsType[temporaryError](o.err); ok {
+			return temporary.error // another attempt could append them twice
+		}
+		return o.err
+	case o.err != nil:
+		return p.maybeOutdated(asConflict(o.err))
+	case o.receipt.Entry == 0:
+		p.inDoubt = true
+		return p.find(ctx, pipe.layout, b.rows[len(b.rows)-1])
+	}
+	p.receipt = o.receipt
+	return nil
+}
+
+// maybeOutdated makes an error temporary, once, if a change of the stream's columns may have caused it.
+func (p *publication) maybeOutdated(err error) error {
+	if p.refreshed || !errors.Is(err, errMismatch) && !isAboutStatement(err) {
+		return err
+	}
+	p.refreshed = true
+	return temporaryError{err}
+}
+
+// find gets the receipt of a row that the node has skipped, because the key has its version.
+func (p *publication) find(ctx context.Context, l layout, row encodedEvent) error {
+	if l.key >= row.values {
+		return errors.New("the key has its default, so the entry cannot be found")
+	}
+	sql := fmt.Sprintf("SELECT entry_id, term FROM %s WHERE %s = $1 AND version = $2",
+		p.stream.sql(), pgx.Identifier{l.columns[l.key].Name}.Sanitize())
+	version := p.events[len(p.events)-1].Version
+	return p.client.borrow(ctx, func(conn *conn) error {
+		r, err := conn.query(sql, string(row.params[l.key]), version)
+		if err == nil && r.row == nil {
+			return fmt.Errorf("version %d has been trimmed, so its values cannot be compared", version)
+		}
+		if err == nil {
+			p.receipt = Receipt{Position{Entry: bigint(r.row[0]), Term: bigint(r.row[1])}, version}
+		}
+		return err
+	})
+}
+
+var currentVersion = regexp.MustCompile(`The current version is (\d+)\.$`)
+
+// asConflict returns a ConflictError if err is one, and otherwise err.
+func asConflict(err error) error {
+	pg, ok := errors.AsType[*pgconn.PgError](err)
+	if !ok || pg.ColumnName != "version" {
+		return err
+	}
+	match := currentVersion.FindStringSubmatch(pg.Detail)
+	if match == nil {
+		return err
+	}
+	current, _ := strconv.ParseInt(match[1], 10, 64) // it is a bigint
+	return &ConflictError{Current: current, cause: pg}
+}

@@ -1,0 +1,76 @@
+"""Keep the table products in PostgreSQL up to date with the shop's events. Each event counts exactly once.
+
+Run two: one works, and the other waits to take over.
+"""
+
+import argparse
+import contextlib
+import logging
+import os
+import socket
+import time
+from typing import NoReturn
+
+import psycopg
+
+from cluster import DEMO, STREAM, Connection, log, query, retry
+
+TABLES = """
+    CREATE TABLE IF NOT EXISTS products (product text PRIMARY KEY, stock bigint NOT NULL, sold bigint NOT NULL);
+    CREATE TABLE IF NOT EXISTS progress (consumer text PRIMARY KEY, entry_id bigint NOT NULL);
+    INSERT INTO progress VALUES ('products', 0) ON CONFLICT DO NOTHING"""
+
+APPLY = """
+    INSERT INTO products AS p VALUES (%s, %s, %s)
+    ON CONFLICT (product) DO UPDATE SET stock = p.stock + excluded.stock, sold = p.sold + excluded.sold"""
+
+
+def apply_batch(walle: Connection, database: Connection) -> int:
+    """Apply the next events, and return the id of the last one that the table has.
+
+    The position commits together with the changes, so a crash cannot separate them. The lock on it stops a former
+    projector that does not know yet that it was replaced.
+    """
+    with database.transaction():
+        [(done,)] = database.execute("SELECT entry_id FROM progress WHERE consumer = 'products' FOR UPDATE")
+        select = "SELECT entry_id, product, change FROM stock WHERE entry_id > %s ORDER BY entry_id LIMIT 1000"
+        if events := query(walle, select, done):
+            database.cursor().executemany(APPLY, [(product, change, max(-change, 0)) for _, product, change in events])
+            done = events[-1][0]
+            database.execute("UPDATE progress SET entry_id = %s WHERE consumer = 'products'", [done])
+    return int(done)
+
+
+def project(walle: Connection, postgres: str, name: str) -> NoReturn:
+    """Claim the consumer, and apply events until something fails."""
+    query(walle, STREAM)
+    query(walle, "CREATE CONSUMER IF NOT EXISTS products ON stock WITH (hold = true)")
+    [claim] = query(walle, "CLAIM CONSUMER products WITH (reader = %s, renew = 'client', lease = '2s')", name)
+    acknowledged = claim[6] - 1  # next_entry_id
+    log.info("%s projects after entry %d", name, acknowledged)
+    with psycopg.connect(postgres, autocommit=True) as database:
+        database.execute("SET idle_in_transaction_session_timeout = '10s'")  # a frozen projector loses its lock
+        database.execute(TABLES)
+        while True:
+            done = apply_batch(walle, database)
+            if done > acknowledged:
+                query(walle, "ACK CONSUMER products TO %s", done)  # only after the commit
+                acknowledged = done
+            else:
+                query(walle, "RENEW CONSUMER products")
+                time.sleep(0.1)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description="Project the shop's events into PostgreSQL.")
+    parser.add_argument("--postgres", required=True, metavar="URL", help="the database that gets the tables")
+    parser.add_argument("--name", default=f"{socket.gethostname()}-{os.getpid()}", help="shown as the reader")
+    parser.add_argument("urls", nargs="*", default=DEMO, metavar="URL", help="one for each node (default: walle demo)")
+    args = parser.parse_args()
+    logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s")
+    with contextlib.suppress(KeyboardInterrupt):  # closing the connection releases the claim
+        retry(args.urls, lambda walle: project(walle, args.postgres, args.name))
+
+
+if __name__ == "__main__":
+    main()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
-	"fmt"
 	"net"
 	"slices"
 	"strconv"
@@ -19,7 +18,7 @@ import (
 )
 
 // patience is how long all hosts together have to answer. A node needs up to a second if others hang.
-const patience = 1800 * time.Millisecond
+const patience = 1600 * time.Millisecond
 
 // answer is what one host has said.
 type answer struct {
@@ -95,9 +94,12 @@ func askHost(ctx context.Context, cfg *pgx.ConnConfig) (a answer) {
 // unanswered returns the verdict down if no host could give one. If a host has refused this client instead, the
 // cluster may be well, and that is an error.
 func unanswered(failures []answer) (report, error) {
+	if !slices.ContainsFunc(failures, func(a answer) bool { return !isOlderRelease(a.err) }) {
+		return report{}, errors.New("all hosts run a release without walle.health: use walle node list")
+	}
 	slices.SortFunc(failures, func(a, b answer) int { return strings.Compare(a.host, b.host) })
 	r := report{Status: down, Findings: []finding{{
-		Status: down, Problem: noAnswer, Reason: "No host of --dsn answers.",
+		Status: down, Problem: noAnswer, Reason: "No host of --dsn gives a verdict.",
 		NextStep: "Start the nodes, and read their logs. If other nodes are running, list them all in --dsn.",
 	}}}
 	for _, a := range failures {
@@ -110,18 +112,24 @@ func unanswered(failures []answer) (report, error) {
 	return r, nil
 }
 
+func isOlderRelease(err error) bool {
+	const undefinedTable = "42P01"
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && refusal.Code == undefinedTable
+}
+
 // symptomOf continues a sentence about a host that has failed. It returns an error if the client is at fault.
 func symptomOf(err error) (string, error) {
-	const unavailable, undefinedTable = "57", "42P01"
+	const unavailable = "57" // the class of SQLSTATEs
 	refusal, refused := errors.AsType[*pgconn.PgError](err)
 	failure, failed := errors.AsType[*net.OpError](err)
 	switch {
 	case refused && strings.HasPrefix(refusal.Code, unavailable):
 		return "takes no clients: " + refusal.Message, nil
-	case refused && refusal.Code == undefinedTable:
-		return "", fmt.Errorf("the node's release has no walle.health; use walle node list: %w", err)
+	case isOlderRelease(err): // during an upgrade, the host that can tell may be about to start
+		return "runs an older release, which cannot tell", nil
 	case refused, errors.As(err, new(*tls.CertificateVerificationError)), failed && failure.Op == "remote error",
-		strings.Contains(err.Error(), "server refused TLS"):
+		strings.HasSuffix(err.Error(), "server refused TLS connection"): // and there was no attempt without
 		return "", client.Explain(err)
 	case errors.Is(err, syscall.ECONNREFUSED):
 		return "is down: it refuses connections", nil

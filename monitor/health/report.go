@@ -63,7 +63,8 @@ func (c *Checker) answer(ctx context.Context, req request) report {
 	if !req.Replicas {
 		return c.describe()
 	}
-	synced := c.cfg.Engine.SyncedHere(ctx) // an idle disk shows only now that it hangs
+	// An idle disk shows only now that it hangs. There is no need to wait for one that is overdue already.
+	synced := c.cfg.Engine.SyncTimes().Oldest < stalledSync && c.cfg.Engine.SyncedHere(ctx)
 	r := c.describe()
 	r.Unsynced, r.Replicas = !synced, c.holdings(c.cfg.Engine.Stored())
 	return r

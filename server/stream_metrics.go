@@ -2,10 +2,12 @@ package server
 
 import (
 	"context"
+	"time"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/monitor/metrics"
+	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -46,9 +48,10 @@ func (s *server) streamMetrics() metrics.Collector {
 		out.Gauge("walle_stream_metrics_omitted", "Streams and consumers whose metrics are beyond this node's limit.",
 			float64(omitted))
 		values := stored.get()
-		ctx, cancel := context.WithTimeout(context.Background(), diskPatience)
+		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()
-		for _, d := range list {
+		_ = cluster.InParallel(context.Background(), len(list), func(i int) { // only that context could fail it
+			d := list[i]
 			switch value, known := values[d.ID]; {
 			case known && d.Consumer != nil:
 				out.Gauge("walle_consumer_lag_entries", "Entries that the consumer has not acknowledged.",
@@ -59,7 +62,7 @@ func (s *server) streamMetrics() metrics.Collector {
 			if d.Consumer == nil {
 				s.collectStream(ctx, out, d.Desc)
 			}
-		}
+		})
 	}
 }
 
@@ -83,16 +86,18 @@ func (s *server) sizesAndLags() map[replication.StreamID]uint64 {
 }
 
 func (s *server) collectStream(ctx context.Context, out metrics.Scrape, d catalog.Desc) {
+	if h, ok := s.engine.Holding(d.ID); ok && !h.Damaged {
+		out.Gauge("walle_stream_tail_entry_id", "Last entry that this node's replica knows to be committed.",
+			float64(h.Commit), "stream", d.Name)
+	}
+	if d.Shared { // its claim belongs to a node, and lapses whenever it is idle
+		return
+	}
 	report, ok := s.engine.ReportsOf(ctx, d.ID, d.Config, []replication.NodeID{s.self.ID})[s.self.ID]
 	if !ok {
 		return
 	}
 	replica := report.Status
-	out.Gauge("walle_stream_tail_entry_id", "Last entry that this node's replica knows to be committed.",
-		float64(replica.Commit), "stream", d.Name)
-	if d.Shared { // its claim belongs to a node, and lapses whenever it is idle
-		return
-	}
 	out.Flag("walle_stream_has_writer", "1 while this node's replica follows a writer with a valid lease.",
 		replica.Remaining > 0 && replica.Follows(), "stream", d.Name)
 	if replica.Follows() {

@@ -19,6 +19,8 @@ import (
 const (
 	// askTimeout is how long a node may take to report. It may need 400 ms of that for a sync.
 	askTimeout = 750 * time.Millisecond
+	// askPerStream is added to it for listing the replicas: a quarter of a second for 100,000.
+	askPerStream = 2500 * time.Nanosecond
 	// awaitTimeout is awaitTime and a round trip.
 	awaitTimeout = 350 * time.Millisecond
 	// recheckTimeout is short, because a full survey follows if a node is late.
@@ -58,7 +60,7 @@ func newSurvey(snapshot *catalog.Snapshot) *survey {
 
 // survey asks all nodes at the same time.
 func (c *Checker) survey(ctx context.Context, snapshot *catalog.Snapshot, req request) *survey {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := context.WithTimeout(ctx, askTimeout+time.Duration(snapshot.Len())*askPerStream)
 	defer cancel()
 	s := newSurvey(snapshot)
 	var asking sync.WaitGroup

@@ -106,8 +106,8 @@ func (s *server) collectStream(ctx context.Context, out metrics.Scrape, d catalo
 	}
 }
 
-// learnTails keeps this node's knowledge of the streams fresh that named consumers read, and of which it has no replica.
-// A scrape needs their tails for the lag, and must not ask.
+// learnTails asks for the tails of the streams that named consumers read, where this node has no replica of the stream.
+// A scrape needs them for the lag, and must not ask.
 func (s *server) learnTails(ctx context.Context) {
 	for ; ctx.Err() == nil; backoff.Sleep(ctx, pollEvery) {
 		snapshot, remote := s.catalog.Snapshot(), make(map[replication.StreamID]replication.Configuration)

@@ -58,8 +58,10 @@ func (w *watched) countsWork() {
 	}
 	w.wantDocumented(page)
 	w.exec("RELEASE STREAM orders", "DROP CONSUMER billing")
-	w.wantMetrics(`walle_claims_ended_total{reason="released"} 1`, "walle_writers 0", `walle_stream_has_writer{stream="orders"} 0`)
-	w.wantRow(`SELECT count(DISTINCT node) || ' ' || sum(appended_bytes) || ' ' || count(append_p99_ms) FROM walle.metrics`, "3 5 1")
+	w.wantMetrics(`walle_claims_ended_total{reason="released"} 1`, "walle_writers 0",
+		`walle_stream_has_writer{stream="orders"} 0`)
+	w.wantRow(`SELECT count(DISTINCT node) || ' ' || sum(appended_bytes) || ' ' || count(append_p99_ms) FROM walle.metrics`,
+		"3 5 1")
 
 	const once = "INSERT INTO events (id) VALUES (1) ON CONFLICT (id) DO NOTHING"
 	w.exec("CREATE STREAM events (id int) WITH (writers = 'any', key = 'id')", once, once, "DROP STREAM events")
@@ -69,10 +71,12 @@ func (w *watched) countsWork() {
 func (w *watched) namesFaults() {
 	w.processes[1].kill()
 	w.wantStatus(nil, int(status.ExitDegraded), "DEGRADED", "Node n2 is down", "Start n2")
-	w.wantStatus([]string{"--wait", "--timeout", "1ms", "--json"}, int(status.ExitDegraded), `"problem":"node_down","node":"n2"`)
+	w.wantStatus([]string{"--wait", "--timeout", "1ms", "--json"}, int(status.ExitDegraded),
+		`"problem":"node_down","node":"n2"`)
 	w.wantMetrics(`walle_peer_up{peer="n2"} 0`, `walle_peer_silent{peer="n2"} 0`, "walle_streams_underreplicated 3")
 	w.exec("SET ROLE clerk")
-	w.wantRow(`SELECT streams || ' ' || (reason LIKE '%orders%') || ' ' || (reason LIKE '%secret%') FROM walle.health`, "1 true false")
+	w.wantRow(`SELECT streams || ' ' || (reason LIKE '%orders%') || ' ' || (reason LIKE '%secret%') FROM walle.health`,
+		"1 true false")
 	w.wantRow("SELECT count(*)::text FROM walle.metrics", "0")
 
 	w.exec("RESET ROLE", "DROP NODE n2 FORCE")

@@ -155,7 +155,7 @@ func (d *diagnosis) nodeUpkeep(n *nodeState) {
 		if d.snapshot.Drained(n.ID) {
 			state = "is drained"
 		}
-		add(Well, NodeDraining, fmt.Sprintf("Afterwards run walle node drop %[1]s, or walle node cancel %[1]s to use it again.",
-			quote.Word(n.Name)), "Node %v %s.", n, state)
+		const step = "Afterwards run walle node drop %[1]s, or walle node cancel %[1]s to use it again."
+		add(Well, NodeDraining, fmt.Sprintf(step, quote.Word(n.Name)), "Node %v %s.", n, state)
 	}
 }

@@ -20,7 +20,8 @@ func TestSample(t *testing.T) {
 	if s.Appends != 100 || s.Entries != 200 || s.Bytes != 1000 || s.Failed != 1 || s.Sync != (Latency{}) {
 		t.Errorf("sample: %+v", s)
 	}
-	if p50, p99 := s.Append.P50.Seconds(), s.Append.P99.Seconds(); p50 < 0.0005 || p50 > 0.001 || p99 < 0.064 || p99 > 0.128 {
+	p50, p99 := s.Append.P50.Seconds(), s.Append.P99.Seconds()
+	if p50 < 0.0005 || p50 > 0.001 || p99 < 0.064 || p99 > 0.128 {
 		t.Errorf("latency: %+v", s.Append)
 	}
 	if slowest := before.append.quantile(0.5); slowest < 16*time.Second {

@@ -19,7 +19,8 @@ func (w *schema) listHealth(ctx context.Context) ([][]query.Value, error) {
 	if err != nil {
 		return nil, err
 	}
-	findings := w.cluster.Health.Check(ctx, health.Viewer{Sees: w.session.Sees, Monitors: actor.Has(rights.PgReadAllStats)})
+	viewer := health.Viewer{Sees: w.session.Sees, Monitors: actor.Has(rights.PgReadAllStats)}
+	findings := w.cluster.Health.Check(ctx, viewer)
 	rows := make([][]query.Value, len(findings))
 	for i, f := range findings {
 		streams := datum.Null

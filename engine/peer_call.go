@@ -243,3 +243,10 @@ func FromPeer(err error) error {
 	}
 	return e
 }
+
+// Responds reports whether the process of another node answers before ctx ends. Unlike a question about a stream,
+// this does not wait for the goroutine that owns the stream.
+func (e *Engine) Responds(ctx context.Context, to replication.NodeID) bool {
+	_, err := e.cfg.Peers.Call(ctx, to, methodWall, nil)
+	return err == nil
+}

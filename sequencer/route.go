@@ -145,14 +145,17 @@ func (d *sender) lost(p *pipe) bool {
 	}
 	ctx, cancel := context.WithTimeout(d.service.closing, p.lease/4)
 	defer cancel()
+	responds := make(chan bool, 1)
+	go func() { responds <- cfg.Engine.Responds(ctx, p.node) }()
 	reports := cfg.Engine.Reports(ctx, d.stream, desc.Config)
 	_, answers := reports[p.node]
-	gone := desc.Config.Majority(func(n replication.NodeID) bool {
-		r, ok := reports[n]
-		return ok && (r.Status.Claim.Node != p.node || !answers && r.Status.Remaining <= p.lease/3)
-	})
+	busy := <-responds // a large group may keep an overloaded node from both answering and renewing
 	silence, owes := p.silence()
-	return gone && owes && silence >= p.lease/4*3
+	alive := answers || busy && silence < quorumPatience
+	return owes && silence >= p.lease/4*3 && desc.Config.Majority(func(n replication.NodeID) bool {
+		r, ok := reports[n]
+		return ok && (r.Status.Claim.Node != p.node || !alive && r.Status.Remaining <= p.lease/3)
+	})
 }
 
 // refuseRenamed fails the waiting requests whose names do not mean the stream any more.

@@ -40,7 +40,7 @@ var errRetired = errors.New("the sender has ended")
 func (d *sender) add(ctx context.Context, r *request) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.awaitRoomLocked(ctx, r.bytes); err != nil {
+	if err := d.awaitRoomLocked(ctx); err != nil {
 		return err
 	}
 	if d.retired {
@@ -61,9 +61,10 @@ func (d *sender) add(ctx context.Context, r *request) error {
 	return nil
 }
 
-// awaitRoomLocked releases the mutex while it waits. A request of any size fits into an empty sender.
-func (d *sender) awaitRoomLocked(ctx context.Context, bytes int) error {
-	for d.bytes > 0 && d.bytes+min(bytes, d.service.cfg.PipeBytes/2) > d.service.cfg.PipeBytes {
+// awaitRoomLocked releases the mutex while it waits. The last request may exceed the limit, or small ones would
+// keep a large one waiting for ever.
+func (d *sender) awaitRoomLocked(ctx context.Context) error {
+	for d.bytes >= d.service.cfg.PipeBytes {
 		if d.room == nil {
 			d.room = make(chan struct{})
 		}

@@ -48,7 +48,8 @@ func (s *Service) attach(from replication.NodeID, open opening, r replier) *inle
 	return in
 }
 
-// admit sets in.sequencer, unless q is stopping or the node has given that pipe up. It returns the pipe that in replaces:
+// admit sets in.sequencer, unless q is stopping or the node has given that pipe up. It returns the pipe that in
+// replaces, which has to end first:
 //
 //  1. Request A is on its way in a pipe that the sender gives up. Its outcome is unknown.
 //  2. The session resumes, and appends B through a new pipe.

@@ -24,7 +24,7 @@ func (q *sequencer) begin() (err error) {
 	select {
 	case <-cfg.Catalog.CaughtUp():
 	default:
-		return refusal(engine.KindNoQuorum, fmt.Sprintf("Node %q has not caught up since its start.", q.service.nameOf(cfg.Self)))
+		return refusal(engine.KindNoQuorum, fmt.Sprintf("Node %q is still starting.", q.service.nameOf(cfg.Self)))
 	}
 	if q.desc, err = q.eligible(cfg.Catalog.Snapshot()); err != nil { // the sender may know more
 		if err := q.refresh(ctx); err != nil {
@@ -35,7 +35,8 @@ func (q *sequencer) begin() (err error) {
 		}
 	}
 	q.claim, err = cfg.Engine.Claim(ctx, engine.ClaimRequest{
-		Stream: q.stream, Config: q.desc.Config, Mode: engine.NoWait, Lease: q.desc.ClaimLease(), Writer: Writer, Quiet: true,
+		Stream: q.stream, Config: q.desc.Config, Mode: engine.NoWait, Lease: q.desc.ClaimLease(),
+		Writer: Writer, Quiet: true,
 	})
 	if err != nil {
 		return withoutMajority(err)

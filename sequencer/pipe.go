@@ -88,7 +88,8 @@ func (p *pipe) end(why *engine.Error) { p.finish(why, true) }
 
 func (p *pipe) abort() {
 	node := p.sender.service.nameOf(p.node)
-	p.finish(refusal(engine.KindNoQuorum, fmt.Sprintf("The stream's sequencer on node %q cannot be reached.", node)), false)
+	detail := fmt.Sprintf("The stream's sequencer on node %q cannot be reached.", node)
+	p.finish(refusal(engine.KindNoQuorum, detail), false)
 }
 
 // finish ends the pipe. Its requests wait for the next one only if the sequencer has said that it did not take them.
@@ -131,7 +132,7 @@ func (p *pipe) use() {
 	}
 }
 
-// silence returns how long the pipe has owed an answer. If it owes none, ok is false, and the next request signals wake.
+// silence returns how long the pipe has owed an answer. If it owes none, ok is false, and a request signals wake.
 func (p *pipe) silence() (silence time.Duration, ok bool) {
 	d := p.sender
 	d.mu.Lock()

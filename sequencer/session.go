@@ -14,8 +14,8 @@ import (
 type Request struct {
 	Stream replication.StreamID
 	Name   string // by which the caller has found the stream
-	// Rows are the data of the entries. In a stream with a key, each has a field for its version: 0 for the next one, or
-	// the version that it must get. The caller must not change them afterwards.
+	// Rows are the data of the entries. In a stream with a key, each has a field for its version: 0 for the next
+	// one, or the version that it must get. The caller must not change them afterwards.
 	Rows       [][]byte
 	OnConflict []OnConflict  // for each row; nil is Fail for all. A stream without a key ignores it
 	Timeout    time.Duration // for the outcome, including any takeover; 0 is 10 s

@@ -123,8 +123,10 @@ func (v *versions) decide(ctx context.Context, j *job, i int, result *Result) ([
 	}
 	if wrong != nil {
 		p := rows[wrong.row]
-		cause := &VersionError{Row: wrong.row, Key: p.key, Given: p.given, Current: v.current(p.latest), Differs: wrong.differs}
-		*result = Result{AppendResult: engine.AppendResult{Err: &engine.Error{Op: "append", Kind: wrong.kind, Err: cause}}}
+		*result = Result{}
+		result.Err = &engine.Error{Op: "append", Kind: wrong.kind, Err: &VersionError{
+			Row: wrong.row, Key: p.key, Given: p.given, Current: v.current(p.latest), Differs: wrong.differs,
+		}}
 		return nil, nil
 	}
 	return accepted, nil
@@ -139,7 +141,9 @@ type conflict struct {
 
 // assign gives the rows of a job their versions, in the cache too. repeated lists the rows that are skipped only if
 // their entries have the same data.
-func (v *versions) assign(j *job, rows []parsed, versions []int64) (accepted [][]byte, repeated []int, wrong *conflict) {
+func (v *versions) assign(
+	j *job, rows []parsed, versions []int64,
+) (accepted [][]byte, repeated []int, wrong *conflict) {
 	accepted = allocate(&v.freeRows, len(rows), 256)[:0]
 	for i, p := range rows {
 		switch current, mode := v.current(p.latest), j.onConflict(i); {

@@ -244,7 +244,8 @@ func (d *decoder) readAnswer(kind uint64) (ok bool) {
 	case recordConflict:
 		a.seen = replication.EntryID(d.number())
 		a.Err = &engine.Error{Op: "append", Kind: engine.Kind(d.number()), Err: &VersionError{
-			Row: int(d.number()), Key: d.bytes(), Given: int64(d.number()), Current: int64(d.number()), Differs: d.number() == 1,
+			Row: int(d.number()), Key: d.bytes(),
+			Given: int64(d.number()), Current: int64(d.number()), Differs: d.number() == 1,
 		}}
 	case recordFailed:
 		a.Err = d.error()
@@ -256,8 +257,9 @@ func (d *decoder) readAnswer(kind uint64) (ok bool) {
 
 func (d *decoder) error() *engine.Error {
 	err := &engine.Error{
-		Op: "append", Kind: engine.Kind(d.number()), Node: replication.NodeID(d.number()), Remaining: time.Duration(d.number()),
-		Entry: replication.EntryID(d.number()), Detail: string(d.bytes()), Hint: string(d.bytes()),
+		Op: "append", Kind: engine.Kind(d.number()), Node: replication.NodeID(d.number()),
+		Remaining: time.Duration(d.number()), Entry: replication.EntryID(d.number()),
+		Detail: string(d.bytes()), Hint: string(d.bytes()),
 	}
 	if cause := d.bytes(); len(cause) > 0 {
 		err.Err = errors.New(string(cause))

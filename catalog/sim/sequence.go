@@ -11,9 +11,9 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// An append to a shared stream is an insert like any other for the checkers of names, entries and copies: they find one
-// that is lost, doubled, torn or misplaced. The checkers here add what a sequencer promises. They look at every entry that
-// a disk has ever written, committed or not, together with the log before it.
+// An append to a shared stream is an insert like any other for the checkers of names, entries and copies: they find
+// one that is lost, doubled, torn or misplaced. The checkers here add what a sequencer promises. They look at every entry
+// that a disk has ever written, committed or not, together with the log before it.
 
 // sequenceCheck checks the appends to shared streams.
 type sequenceCheck struct {
@@ -86,7 +86,8 @@ func (c *sequenceCheck) once(a *sharedAppend, e *record, before []*record) error
 	case a.repeated: // a retry may add the rest of its group
 	case a.request.DryRun || a.outcome == refused || a.outcome == missing && !a.dropped():
 		return errors.New("was not to be appended")
-	case e.GroupEnd != (p.nth == p.of-1), p.nth > 0 && len(before) > 0 && parsePayload(before[0].Data) != payload{p.statement, p.nth - 1, p.of}:
+	case e.GroupEnd != (p.nth == p.of-1),
+		p.nth > 0 && len(before) > 0 && parsePayload(before[0].Data) != payload{p.statement, p.nth - 1, p.of}:
 		return errors.New("is not within its group")
 	}
 	return nil
@@ -100,7 +101,8 @@ func (c *sequenceCheck) counted(a *sharedAppend, e *record, before []*record) er
 	}
 	p, version := parsePayload(e.Data), versionOf(e.Data)
 	last, forgotten := int64(0), false
-	if i := slices.IndexFunc(before, func(r *record) bool { return slices.Equal(parsePayload(r.Data).key(), p.key()) }); i >= 0 {
+	sameKey := func(r *record) bool { return slices.Equal(parsePayload(r.Data).key(), p.key()) }
+	if i := slices.IndexFunc(before, sameKey); i >= 0 {
 		last, forgotten = versionOf(before[i].Data), a.mayBeTrimmed(before[i])
 	}
 	switch given := versionOf(a.request.Rows[p.nth]); {
@@ -123,13 +125,14 @@ func (c *sequenceCheck) inOrder(a *sharedAppend, e *record, before []*record) er
 	present := make(map[*sharedAppend]bool)
 	for _, r := range before {
 		other := c.byRows[parsePayload(r.Data).statement]
-		if present[other] = true; other != nil && other.session == a.session && other.number > a.number && !other.repeated {
+		present[other] = true
+		if other != nil && other.session == a.session && other.number > a.number && !other.repeated {
 			return fmt.Errorf("comes after entry %d, of %v", r.ID, other)
 		}
 	}
 	for _, other := range c.appends {
-		if other.session == a.session && other.resumes == a.resumes && other.desc.ID == a.desc.ID && other.number < a.number &&
-			!present[other] && !other.mayBeAnswered() && !(other.outcome == done && c.recovered(a)) {
+		if other.session == a.session && other.resumes == a.resumes && other.desc.ID == a.desc.ID &&
+			other.number < a.number && !present[other] && !other.mayBeAnswered() && !(other.outcome == done && c.recovered(a)) {
 			return fmt.Errorf("was taken without %v", other)
 		}
 	}
@@ -172,7 +175,8 @@ func (a *sharedAppend) observations() (list []observation) {
 	if e, ok := errors.AsType[*sequencer.VersionError](a.result.Err); ok {
 		list = append(list, observation{streamKey: of(e.Row), version: e.Current})
 		if e.Differs {
-			list = append(list, observation{streamKey: of(e.Row), version: e.Given, atLeast: true, data: a.request.Rows[e.Row], differs: true})
+			list = append(list, observation{streamKey: of(e.Row), version: e.Given, atLeast: true,
+				data: a.request.Rows[e.Row], differs: true})
 		}
 	}
 	for row, version := range a.result.Versions {
@@ -218,7 +222,8 @@ func (c *sequenceCheck) answers() error {
 			for _, earlier := range seen[o.streamKey] {
 				stale := !o.atLeast && (o.version < earlier.version || o.wrote && o.version == earlier.version)
 				if stale && earlier.by.ended.order < a.began.order && !c.recovered(a) && !c.trimmed(a) {
-					return fmt.Errorf("it saw %+v, and version %d was known before:\n%v\n%v", o, earlier.version, earlier.by, a)
+					return fmt.Errorf("it saw %+v, and version %d was known before:\n%v\n%v",
+						o, earlier.version, earlier.by, a)
 				}
 			}
 			seen[o.streamKey] = append(seen[o.streamKey], told{a, o.version})
@@ -257,7 +262,8 @@ func (a *sharedAppend) consistent() error {
 		return nil
 	}
 	hole, skips := engine.KindOf(a.result.Err) == engine.KindHole, a.request.OnConflict != nil
-	if e.Given != versionOf(a.request.Rows[e.Row]) || hole && e.Given <= e.Current+1 || !hole && (e.Given > e.Current || skips != e.Differs) {
+	if e.Given != versionOf(a.request.Rows[e.Row]) || hole && e.Given <= e.Current+1 ||
+		!hole && (e.Given > e.Current || skips != e.Differs) {
 		return fmt.Errorf("%+v is no reason to refuse it", e)
 	}
 	return nil

@@ -20,7 +20,9 @@ import (
 func hasShared(seed uint64) bool { return seed%16 == 10 || seed%16 == 13 }
 
 // sharedVerbs are the statements in a small world.
-var sharedVerbs = table[verb]{{2, create}, {1, drop}, {3, rename}, {1, claim}, {40, insert}, {6, read}, {1, trim}, {2, move}}
+var sharedVerbs = table[verb]{
+	{2, create}, {1, drop}, {3, rename}, {1, claim}, {40, insert}, {6, read}, {1, trim}, {2, move},
+}
 
 // shrink makes the run a small one, in which most streams are shared.
 func (w *weights) shrink(r *rand.Rand, seed uint64) {
@@ -38,7 +40,9 @@ func (w *weights) shrink(r *rand.Rand, seed uint64) {
 
 // tightLimits returns limits that a run can reach.
 func tightLimits(r *rand.Rand) sequencer.Config {
-	return sequencer.Config{PipeBytes: 1000 << r.IntN(6), CacheBytes: 1 << r.IntN(12), IdleAfter: time.Second << r.IntN(6)}
+	return sequencer.Config{
+		PipeBytes: 1000 << r.IntN(6), CacheBytes: 1 << r.IntN(12), IdleAfter: time.Second << r.IntN(6),
+	}
 }
 
 // openShared opens the sequencer of a process whose catalog is open.
@@ -138,19 +142,23 @@ const (
 	insertAgain                    // an exact retry
 )
 
-var appendKinds = table[appendKind]{{3, insertNext}, {2, insertGiven}, {1, insertOrSkip}, {1, insertIfNew}, {1, insertAgain}}
+var appendKinds = table[appendKind]{
+	{3, insertNext}, {2, insertGiven}, {1, insertOrSkip}, {1, insertIfNew}, {1, insertAgain},
+}
 
 // nextAppend begins the statement of a random append.
 func (c *client) nextAppend(d catalog.Desc) *sharedAppend {
 	w, r := c.world, c.random
 	a := &sharedAppend{
-		statement: &statement{verb: insert, name: c.name, payloads: 1 + r.IntN(3), client: c.number, node: c.session.process.String()},
-		session:   c.session.shared, resumes: c.session.shared.resumes, desc: d,
+		statement: &statement{verb: insert, name: c.name, payloads: 1 + r.IntN(3), client: c.number,
+			node: c.session.process.String()},
+		session: c.session.shared, resumes: c.session.shared.resumes, desc: d,
 		request: sequencer.Request{Stream: d.ID, Name: d.Name, Timeout: healing},
 	}
 	kind := insertNext
 	if !c.patient {
-		a.request.Timeout = scaled(r, 2*(w.weights.delay+w.weights.sync), 2*time.Second) + time.Duration(r.IntN(2))*2*time.Second
+		a.request.Timeout = scaled(r, 2*(w.weights.delay+w.weights.sync), 2*time.Second)
+		a.request.Timeout += time.Duration(r.IntN(2)) * 2 * time.Second
 		a.request.DryRun, kind = r.IntN(30) == 0, appendKinds.draw(r)
 	}
 	if kind == insertIfNew || kind == insertOrSkip { // the checkers of entries expect all of a group or nothing

@@ -28,7 +28,8 @@ func withShared(t *testing.T, trip time.Duration, test func(*sharing)) {
 		w.shared, w.keyed, w.limits.CacheBytes = true, true, 400
 		nodes, shut := startWorld(0, w)
 		defer shut()
-		req := catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Schema: nodes[0].process.host.world.schema()}
+		req := catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}}
+		req.Schema = nodes[0].process.host.world.schema()
 		desc, _, err := nodes[0].catalog.CreateStream(t.Context(), nodes[0].process.host.world.share(req, 0))
 		if err != nil {
 			t.Fatal(err)
@@ -50,7 +51,8 @@ func (s *sharing) row(key int, version int64, data int) []byte {
 }
 
 func (s *sharing) rows(mode sequencer.OnConflict, rows ...[]byte) sequencer.Request {
-	return sequencer.Request{Stream: s.desc.ID, Name: "s", Rows: rows, OnConflict: slices.Repeat([]sequencer.OnConflict{mode}, len(rows))}
+	modes := slices.Repeat([]sequencer.OnConflict{mode}, len(rows))
+	return sequencer.Request{Stream: s.desc.ID, Name: "s", Rows: rows, OnConflict: modes}
 }
 
 func (s *sharing) append(node int, req sequencer.Request) sequencer.Result {

@@ -24,6 +24,7 @@ type network struct {
 	links   [][]link      // from one host to another
 	changed chan struct{} // closed when a process starts or ends
 	muted   reflect.Type  // messages of this type are lost
+	reset   time.Duration // see resetNext
 }
 
 type link struct {

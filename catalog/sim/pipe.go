@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/replication"
@@ -16,6 +17,7 @@ type pipeEnd struct {
 	open    context.Context // ends when it is closed
 	cancel  context.CancelFunc
 	signal  chan struct{} // a message has arrived
+	late    atomic.Int64  // the delay of its last message, if it has been reset. The peer notices that even later
 
 	mu       sync.Mutex     // guards the rest
 	sent     int            // how many messages it has sent
@@ -38,8 +40,8 @@ func (p *process) Pipe(ctx context.Context, to replication.NodeID) (grpcnet.Pipe
 	here, there := newPipeEnd(p), newPipeEnd(at)
 	here.peer, there.peer = there, here
 	context.AfterFunc(ctx, here.Close)
-	context.AfterFunc(here.open, func() { here.send(nil, 0) })
-	context.AfterFunc(there.open, func() { there.send(nil, 0) })
+	context.AfterFunc(here.open, func() { here.send(nil, 2*time.Duration(here.late.Load())) })
+	context.AfterFunc(there.open, func() { there.send(nil, 2*time.Duration(there.late.Load())) })
 	go at.shared().Serve(p.host.self.ID, there)
 	return here, nil
 }
@@ -51,6 +53,7 @@ func (e *pipeEnd) Send(message []byte) error {
 	}
 	late := e.process.host.world.net.resets(e.process.host)
 	if e.send(message, late); late > 0 {
+		e.late.Store(int64(late))
 		e.Close()
 	}
 	return nil
@@ -112,8 +115,18 @@ func (n *network) resets(from *host) (late time.Duration) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	w := n.world
+	if late, n.reset = n.reset, 0; late > 0 {
+		return late
+	}
 	if r := w.chance(forShared, uint64(from.index), uint64(w.now())); r.Float64() < w.weights.loss {
 		return between(r, 1, 4*w.weights.think+20*w.weights.delay)
 	}
 	return 0
+}
+
+// resetNext breaks the pipe of the next message, which arrives late.
+func (n *network) resetNext(late time.Duration) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.reset = late
 }

@@ -171,7 +171,7 @@ type observation struct {
 }
 
 func (a *sharedAppend) observations() (list []observation) {
-	of := func(row int) streamKey { return streamKey{a.desc.ID, string(parsePayload(a.request.Rows[row]).key())} }
+	of := func(row int) streamKey { return streamKey{a.desc.ID, parsePayload(a.request.Rows[row]).key()[0]} }
 	if e, ok := errors.AsType[*sequencer.VersionError](a.result.Err); ok {
 		list = append(list, observation{streamKey: of(e.Row), version: e.Current})
 		if e.Differs {
@@ -247,7 +247,7 @@ func (l *ledger) unsafe(a *sharedAppend) bool {
 func (l *ledger) withVersionLocked(o observation) (found []*record) {
 	for _, records := range l.lineageLocked(o.stream).at {
 		for _, e := range records {
-			if versionOf(e.Data) == o.version && string(parsePayload(e.Data).key()) == o.key {
+			if versionOf(e.Data) == o.version && parsePayload(e.Data).key()[0] == o.key {
 				found = append(found, e)
 			}
 		}

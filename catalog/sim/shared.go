@@ -28,7 +28,7 @@ var sharedVerbs = table[verb]{
 func (w *weights) shrink(r *rand.Rand, seed uint64) {
 	w.shared, w.keyed = true, seed%4 != 0
 	w.hosts, w.joining, w.spares = 3, r.IntN(4)/3, min(w.spares, 1)
-	w.names, w.clients, w.statements = 1+r.IntN(4)/3, 2+r.IntN(3), 40+r.IntN(60)
+	w.names, w.clients, w.statements = 1+r.IntN(3)/2, 2+r.IntN(3), 40+r.IntN(60)
 	w.length, w.verbs = 4*time.Second, sharedVerbs
 	if w.operated {
 		w.think /= 2
@@ -72,6 +72,9 @@ func (p *process) closeShared() {
 // share decides whether a new stream is shared.
 func (w *world) share(req catalog.CreateRequest, statement int) catalog.CreateRequest {
 	req.Shared = w.weights.shared && (statement%2 == 0 || w.options.Small && statement%8 != 7)
+	if req.Shared && w.options.Seed%3 == 0 { // see awaitLull
+		req.Lease = leaseStep + req.Lease%(2*leaseStep)
+	}
 	if req.Shared && req.Schema != nil {
 		req.Schema.Columns = append(req.Schema.Columns, catalog.Column{Name: "version", NotNull: true})
 		req.Schema.Version = 1 + versionColumn
@@ -98,12 +101,17 @@ type sharedAppend struct {
 type sharedSession struct {
 	*sequencer.Session
 	resumes int
+	planned catalog.Desc // the stream of its last append
 }
 
-// sharedStream finds the stream with the client's name as pgfront does, and reports whether it is shared.
+// sharedStream finds the stream with the client's name as pgfront does, and reports whether it is shared. A transaction
+// block may have found it long before its commit, so that is often the stream of the last append.
 func (c *client) sharedStream() (catalog.Desc, bool) {
 	if c.session.process.shared() == nil || !caughtUp(c.session.catalog) {
 		return catalog.Desc{}, false
+	}
+	if s := c.session.shared; s != nil && s.planned.Name == c.name && !c.patient && c.random.IntN(4) > 0 {
+		return s.planned, true
 	}
 	d, ok := c.session.catalog.Snapshot().Stream(c.name)
 	return d, ok && d.Shared
@@ -115,6 +123,8 @@ func (c *client) insertShared(d catalog.Desc) {
 	if s.shared == nil {
 		s.shared = &sharedSession{Session: s.process.shared().NewSession()}
 	}
+	s.shared.planned = d
+	c.awaitLull()
 	var told sync.WaitGroup
 	for range 1 + c.random.IntN(5) {
 		if !c.beginShared(c.nextAppend(d), &told) {
@@ -128,6 +138,14 @@ func (c *client) insertShared(d catalog.Desc) {
 		s.shared.Resume()
 		s.shared.resumes++
 		c.next = insert
+	}
+}
+
+// awaitLull keeps all clients from appending for a part of each second, so that sequencers let their leases expire.
+func (c *client) awaitLull() {
+	const lull = 700 * time.Millisecond
+	if left := time.Second - c.world.now()%time.Second; left < lull && c.world.options.Seed%3 == 0 {
+		time.Sleep(left + about(c.random, c.world.weights.think))
 	}
 }
 
@@ -253,7 +271,7 @@ type sharedAppends struct {
 
 type streamKey struct {
 	stream replication.StreamID
-	key    string
+	key    byte
 }
 
 func (s *sharedAppends) add(a *sharedAppend) {
@@ -276,7 +294,7 @@ func (s *sharedAppends) end(a *sharedAppend, r sequencer.Result) {
 func (s *sharedAppends) guess(stream replication.StreamID, key []byte) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.told[streamKey{stream, string(key)}]
+	return s.told[streamKey{stream, key[0]}]
 }
 
 // repeat makes a the exact retry of an earlier append with given versions, if there is one. That may be in flight.

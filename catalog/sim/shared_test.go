@@ -26,7 +26,7 @@ func withShared(t *testing.T, trip time.Duration, test func(*sharing)) {
 	synctest.Test(t, func(t *testing.T) {
 		w := calm(4, func(_, _ int) time.Duration { return trip })
 		w.shared, w.keyed, w.limits.CacheBytes = true, true, 400
-		nodes, shut := startWorld(0, w)
+		nodes, shut := startWorld(1, w)
 		defer shut()
 		req := catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}}
 		req.Schema = nodes[0].process.host.world.schema()
@@ -153,7 +153,7 @@ func TestSequencerHandsOver(t *testing.T) {
 }
 
 // A node that cannot reach the sequencer must say which appends may have happened, and send none behind them.
-func TestCutOffFromSequencer(t *testing.T) {
+func TestSequencerIsOutOfReach(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
 		s.must(s.append(3, s.next(0)))
 		defer cutOff(s.nodes[3].process.host)()
@@ -178,7 +178,7 @@ func TestCutOffFromSequencer(t *testing.T) {
 }
 
 // An append must take one round trip on the sequencer's node and two elsewhere, and an idle stream must cost nothing.
-func TestSharedRoundTrips(t *testing.T) {
+func TestSequencerRoundTrips(t *testing.T) {
 	withShared(t, roundTrip, func(s *sharing) {
 		takes := func(what string, node, trips int) {
 			began := time.Now()
@@ -202,7 +202,7 @@ func TestSharedRoundTrips(t *testing.T) {
 }
 
 // Each row of the table of versions must hold, on another node than the sequencer's, and with a cache that is too small.
-func TestVersions(t *testing.T) {
+func TestSequencerVersions(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
 		const fail, same, known = sequencer.Fail, sequencer.SkipSame, sequencer.SkipKnown
 		check := func(want string, req sequencer.Request) {
@@ -255,5 +255,68 @@ func TestVersions(t *testing.T) {
 			s.Fatal(err)
 		}
 		check("no such stream", renamed)
+	})
+}
+
+// An append that is still on its way in a broken pipe must not land after the session's next one.
+func TestSequencerEndsOlderPipe(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		s.must(s.append(1, s.next(0)))
+		s.nodes[1].process.host.world.net.resetNext(time.Second / 2)
+		if r := s.append(1, s.next(0)); engine.KindOf(r.Err) != engine.KindUnknown {
+			s.Errorf("the append in the broken pipe: %v", r.Err)
+		}
+		before := s.must(s.append(1, s.next(0)))
+		time.Sleep(time.Second)
+		if after := s.must(s.append(1, s.next(0))); after.First != before.First+1 {
+			s.Errorf("entry %d has come late", before.First+1)
+		}
+	})
+}
+
+// An append that the members have, while the sequencer hears nothing from them, must not be made a second time.
+func TestSequencerIsDeaf(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		net, req := s.nodes[0].process.host.world.net, s.next(0)
+		net.cut(1, 0, 1)
+		net.cut(2, 0, 1)
+		req.Timeout = time.Minute
+		result := s.start(s.nodes[0].process.shared().NewSession(), req)
+		time.Sleep(8 * time.Second)
+		net.clear(1, 0)
+		net.clear(2, 0)
+		if r := <-result; engine.KindOf(r.Err) != engine.KindUnknown {
+			s.Errorf("got %+v", r)
+		}
+		if r := s.must(s.append(0, s.next(0))); r.Versions[0] != 3 {
+			s.Errorf("the next append gets version %d, want 3", r.Versions[0])
+		}
+	})
+}
+
+// A sequencer that was replaced while it was idle must not answer from what it knew.
+func TestSequencerWasReplaced(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		time.Sleep(3 * time.Second)
+		mend := cutOff(s.nodes[0].process.host)
+		s.must(s.append(1, s.next(0)))
+		mend()
+		r := s.append(0, s.rows(sequencer.Fail, s.row(0, 1, 0)))
+		if e, ok := errors.AsType[*sequencer.VersionError](r.Err); !ok || e.Current != 2 {
+			s.Errorf("got %v, want a conflict with version 2", r.Err)
+		}
+	})
+}
+
+// A RENAME does not wait for an idle sequencer, which must find out about it before it appends again.
+func TestSequencerMissedRename(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		time.Sleep(3 * time.Second)
+		mend := cutOff(s.nodes[0].process.host)
+		_, err := s.nodes[1].catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Rename: "t"})
+		mend()
+		if r := s.append(0, s.next(0)); err != nil || engine.KindOf(r.Err) != engine.KindNoStream {
+			s.Errorf("the rename ends with %v, and the append under the old name with %v", err, r.Err)
+		}
 	})
 }

@@ -126,6 +126,9 @@ func (c *client) drop() {
 
 func (c *client) rename() {
 	to := c.pick()
+	if c.world.options.Small && c.random.IntN(2) == 0 { // its few names are nearly always taken
+		to = names[c.random.IntN(c.world.weights.names+1)]
+	}
 	if to == c.name {
 		return
 	}

@@ -23,14 +23,15 @@ const (
 	worlds                // all states of small worlds, which are numbered like seeds
 	shared                // seeds of the simulator of whole nodes, in small worlds with shared streams
 	senders               // the tests of package pgfront/logical
+	scenes                // the scripted tests of sequencers in the simulator of whole nodes
 )
 
 func (h hunter) String() string {
-	return [...]string{"seeds", "scripts", "stores", "nodes", "worlds", "shared", "senders"}[h]
+	return [...]string{"seeds", "scripts", "stores", "nodes", "worlds", "shared", "senders", "scenes"}[h]
 }
 
 // isTests reports whether the hunter is the tests of a package, and so has no seeds.
-func (h hunter) isTests() bool { return h == scripts || h == senders }
+func (h hunter) isTests() bool { return h == scripts || h == senders || h == scenes }
 
 // options are the settings of a hunt.
 type options struct {
@@ -99,6 +100,8 @@ func (o *options) run(h hunter, binary string, first, last int) ([]byte, error) 
 	case scripts, senders:
 		run = exec.Command(binary, "-test.failfast")
 		run.Dir = filepath.Join(o.root, "replication") // where its testdata is
+	case scenes:
+		run = exec.Command(binary, "-test.failfast", "-test.run=^TestSequencer")
 	case nodes, shared:
 		run = exec.Command(binary, "-test.run=TestSeeds", fmt.Sprint("-shared=", h == shared),
 			"-seeds", fmt.Sprintf("%d..%d", first, last))

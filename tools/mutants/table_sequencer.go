@@ -1,5 +1,7 @@
 package main
 
+import "cmp"
+
 // sequencerMutants break the rules S1 to S7 of package sequencer, and its versions.
 func sequencerMutants() []mutant {
 	list := []mutant{
@@ -17,20 +19,20 @@ func sequencerMutants() []mutant {
 `},
 		{name: "a new sequencer ignores the log", file: "versions.go", rests: "S1",
 			old: "newCache(q.next - 1)", new: "newCache(0)"},
-		{name: "an older pipe is served beside a newer one", file: "inlet.go", rests: "S2",
+		{name: "an older pipe is served beside a newer one", file: "inlet.go", rests: "S2", hunter: scenes,
 			old: "older = q.inlets[in.from]",
 			new: "if kept := q.inlets[in.from]; kept != nil { q.inlets[in.from+replication.NodeID(in.number<<20)] = kept }"},
 		{name: "the requests of a broken pipe are sent again", file: "pipe.go", rests: "S3",
 			old: "untaken && r.done != nil", new: "r.done != nil"},
-		{name: "an append with an unknown outcome counts as not taken", file: "flight.go", rests: "S3",
+		{name: "an append with an unknown outcome counts as not taken", file: "flight.go", rests: "S3", hunter: scenes,
 			old: "doubtful := kind == engine.KindUnknown || ", new: "doubtful := "},
 		{name: "pipes end while appends are in flight", file: "lease.go", rests: "S4",
 			old: "if q.flight.await(ctx) != nil {", new: "if false {"},
 		{name: "the name is not checked", file: "sequencer.go", rests: "S5",
 			old: "case j.Name != name:", new: "case name == \"\":"},
-		{name: "a request is decided without a lease", file: "lease.go", rests: "S6",
+		{name: "a request is decided without a lease", file: "lease.go", rests: "S6", hunter: scenes,
 			old: "!valid || period != q.period {", new: "valid && period != q.period {"},
-		{name: "the catalog is not read after a gap", file: "lease.go", rests: "S6",
+		{name: "the catalog is not read after a gap", file: "lease.go", rests: "S6", hunter: scenes,
 			old: "	return q.refresh(ctx)\n", new: "	return nil\n"},
 		{name: "a session goes on behind a failure", file: "session.go", rests: "S7",
 			old: "return r.failures != r.session.failures.Load()", new: "return false"},
@@ -44,7 +46,8 @@ func sequencerMutants() []mutant {
 			old: "p.recovered, a.seen)", new: "p.recovered, 0)"},
 	}
 	for i := range list {
-		list[i].name, list[i].dir, list[i].hunter = "sequencer: "+list[i].name, "sequencer", shared
+		list[i].name, list[i].dir = "sequencer: "+list[i].name, "sequencer"
+		list[i].hunter = cmp.Or(list[i].hunter, shared)
 	}
 	return list
 }

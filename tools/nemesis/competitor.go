@@ -130,7 +130,7 @@ func (c *competitor) refused(what string, err error) {
 // awaitConsumers waits until each consumer has acknowledged the entries that are known now.
 func (r *run) awaitConsumers(ctx context.Context) {
 	for _, c := range r.consumers {
-		for tail, _ := c.stream.Known(); c.acknowledged.Load() < tail; {
+		for tail, _ := c.stream.Known(); c.acknowledged.Load() < max(tail, 1); {
 			if pause(ctx, 20*time.Millisecond) != nil {
 				r.fail("consumer %s is at entry %d of %d, %v after the last fault",
 					c.Name, c.acknowledged.Load(), tail, calmAtMost)

@@ -45,18 +45,18 @@ func ExampleEvent() {
 }
 
 func ExampleReceipt() {
-	execute("CREATE STREAM visits (visitor text) WITH (writers = 'any', key = 'visitor')")
+	execute("CREATE STREAM logins (member text) WITH (writers = 'any', key = 'member')")
 	c := connect()
 	defer c.Close()
-	for _, visitor := range []string{"anna", "ben", "anna"} {
-		receipt, err := c.Publish(ctx, "visits", client.Event{Values: []any{visitor}})
+	for _, member := range []string{"anna", "ben", "anna"} {
+		receipt, err := c.Publish(ctx, "logins", client.Event{Values: []any{member}})
 		check(err)
-		fmt.Printf("entry %d is visit %d of %s\n", receipt.Entry, receipt.Version, visitor)
+		fmt.Printf("entry %d is login %d of %s\n", receipt.Entry, receipt.Version, member)
 	}
 	// Output:
-	// entry 1 is visit 1 of anna
-	// entry 2 is visit 1 of ben
-	// entry 3 is visit 2 of anna
+	// entry 1 is login 1 of anna
+	// entry 2 is login 1 of ben
+	// entry 3 is login 2 of anna
 }
 
 // sellTwice sells a seat to two buyers, who have both seen that it is free. It returns the second one's error.

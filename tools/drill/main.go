@@ -13,6 +13,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"os/signal"
@@ -29,6 +30,7 @@ func main() {
 	rules := flag.String("rules", "deploy/prometheus/alerts.yml", "the `file` of the alert rules")
 	hold := flag.Bool("hold", false, "keep one fault until Ctrl-C, and only then say which it was")
 	flag.Parse()
+	slog.SetDefault(slog.New(slog.DiscardHandler)) // the writer's warnings would give the fault away
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	chosen, err := choose(flag.Args())
 	switch {

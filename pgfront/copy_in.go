@@ -392,6 +392,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 		told := *s.server.explain(ended(ctx, err))
 		if told.Constraint != "" && told.Column == catalog.VersionColumn { // the current version stays at the end
 			told.Detail = in.became() + " " + told.Detail
+			told.Context = "" // the input has moved on since that row
 		} else {
 			told.Detail = strings.TrimSpace(told.Detail + " " + in.became())
 		}

@@ -67,7 +67,7 @@ type streamAltered struct {
 	Place     *placeAltered // nil keeps where the replicas are
 	MaxLease  time.Duration // 0 keeps it, and NoLimit removes it
 	Metrics   Switch
-	Hold      *bool // of a consumer; nil keeps it
+	Hold      Switch // of a consumer
 }
 
 // placeAltered changes where the replicas of a stream are. The whole change has no effect unless the
@@ -206,7 +206,7 @@ func (c *streamCreated) encode(e *encoder) {
 	e.maxLease(c.MaxLease)
 	e.schema(c.Schema)
 	e.shared(c.Shared)
-	e.metrics(SwitchTo(c.Metrics))
+	e.option(SwitchTo(c.Metrics))
 	e.consumer(c.Consumer)
 }
 
@@ -226,7 +226,7 @@ func (c *streamCreated) decode(d *decoder) {
 	c.MaxLease = d.maxLease()
 	c.Schema = d.schema()
 	c.Shared = d.shared()
-	c.Metrics = d.metrics() == On
+	c.Metrics = d.option() == On
 	c.Consumer = d.consumer()
 }
 
@@ -252,8 +252,8 @@ func (c *streamAltered) encode(e *encoder) {
 	e.retention(c.Retention)
 	e.placeAltered(c.Place)
 	e.maxLease(c.MaxLease)
-	e.metrics(c.Metrics)
-	e.hold(c.Hold)
+	e.option(c.Metrics)
+	e.option(c.Hold)
 }
 
 func (c *streamAltered) decode(d *decoder) {
@@ -264,8 +264,8 @@ func (c *streamAltered) decode(d *decoder) {
 	c.Retention = d.retention()
 	c.Place = d.placeAltered()
 	c.MaxLease = d.maxLease()
-	c.Metrics = d.metrics()
-	c.Hold = d.hold()
+	c.Metrics = d.option()
+	c.Hold = d.option()
 }
 
 // named encodes the name by which a statement found a stream.

@@ -136,11 +136,11 @@ func (s *Snapshot) checkStart(c *Consumer) error {
 	return nil
 }
 
-// hold changes the Hold of a consumer; nil keeps it.
-func (d *Desc) hold(hold *bool) {
-	if hold != nil && d.Consumer != nil {
+// hold changes the Hold of a consumer.
+func (d *Desc) hold(hold Switch) {
+	if d.Consumer != nil {
 		next := *d.Consumer
-		next.Hold = *hold
+		next.Hold = hold.apply(next.Hold)
 		d.Consumer = &next
 	}
 }
@@ -201,20 +201,4 @@ func (d *decoder) consumer() *Consumer {
 	}
 	return &Consumer{Stream: replication.StreamID(d.uvarint()), Hold: d.byte() == 1, Plugin: d.string(),
 		Start: d.position(), Generation: d.uvarint()}
-}
-
-func (e *encoder) hold(hold *bool) {
-	if e.as < VersionCopies {
-		return
-	}
-	if e.bool(hold != nil); hold != nil {
-		e.bool(*hold)
-	}
-}
-
-func (d *decoder) hold() *bool {
-	if d.as < VersionCopies || d.byte() == 0 {
-		return nil
-	}
-	return new(d.byte() == 1)
 }

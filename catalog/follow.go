@@ -342,7 +342,7 @@ func (u *updater) lose(ch change, out outcome) error {
 			return u.delete(d.ID)
 		}
 	case *streamAltered:
-		if ch.Retention != (Retention{}) || ch.Hold != nil {
+		if ch.Retention != (Retention{}) || ch.Hold == Off {
 			u.catalog.retainSoon()
 		}
 	}

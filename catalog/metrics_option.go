@@ -28,13 +28,13 @@ func (c *Catalog) checkMetrics(ctx context.Context, on bool) error {
 	return c.requires(ctx, VersionCopies, "The option metrics")
 }
 
-func (e *encoder) metrics(s Switch) {
+func (e *encoder) option(s Switch) {
 	if e.as >= VersionCopies {
 		e.uvarint(uint64(s))
 	}
 }
 
-func (d *decoder) metrics() Switch {
+func (d *decoder) option() Switch {
 	if d.as < VersionCopies {
 		return 0
 	}

@@ -108,27 +108,36 @@ func (c *Catalog) trimStreams(ctx context.Context) {
 	}
 }
 
-// trimStream trims a stream by the Retention of d. A pass over all streams can take minutes, so d may be old. A trim
+// trimStream trims a stream by the Retention of d. The two limits are applied apart, since only the age waits for
+// consumers.
+func (c *Catalog) trimStream(ctx context.Context, d Desc) error {
+	bySize := c.trimBy(ctx, d, Retention{Bytes: d.Retention.Bytes})
+	return errors.Join(bySize, c.trimBy(ctx, d, Retention{Age: d.Retention.Age}))
+}
+
+// trimBy trims a stream by one of the limits of d. A pass over all streams can take minutes, so d may be old. A trim
 // cannot be undone, so it checks the limits and the holders again after it has chosen the entries. It also checks that no
 // recovery has given their ids to other entries.
-func (c *Catalog) trimStream(ctx context.Context, d Desc) error {
-	limits, holders := d.Retention, c.Snapshot().holders(d.ID)
-	first, unread := c.firstRetained(ctx, d, holders)
+func (c *Catalog) trimBy(ctx context.Context, d Desc, limit Retention) error {
+	e := c.cfg.Engine
+	first, err := e.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Age: limit.Age, Bytes: limit.Bytes})
+	var asked holders
+	if first > 0 && limit.Age > 0 {
+		asked = c.Snapshot().holders(d.ID)
+		first, err = c.firstHeld(ctx, d, asked, first)
+	}
 	if first == 0 {
-		return unread
+		return err
 	}
 	s, err := c.Refresh(ctx)
 	if err != nil {
 		return err
 	}
 	now, ok := s.StreamByID(d.ID)
-	if !ok || now.Retention != limits || now.Gathers() || now.Config.Recovered != d.Config.Recovered {
+	if !ok || now.Retention != d.Retention || now.Gathers() || now.Config.Recovered != d.Config.Recovered ||
+		limit.Age > 0 && !s.holders(d.ID).among(asked) {
 		return nil // the next pass uses the new description
 	}
-	if limits.Age > 0 && !sameStarts(holders, s.holders(d.ID)) {
-		c.retainSoon()
-		return nil
-	}
-	_, err = c.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: now.Config, First: first})
-	return errors.Join(err, unread)
+	_, err = e.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: now.Config, First: first})
+	return err
 }

@@ -146,7 +146,7 @@ func (e *encoder) desc(d *Desc) {
 	e.maxLease(d.MaxLease)
 	e.schema(d.Schema)
 	e.shared(d.Shared)
-	e.metrics(SwitchTo(d.Metrics))
+	e.option(SwitchTo(d.Metrics))
 	e.consumer(d.Consumer)
 	e.rewinds(d.Rewinds)
 }
@@ -174,7 +174,7 @@ func (d *decoder) desc() *Desc {
 	s.MaxLease = d.maxLease()
 	s.Schema = d.schema()
 	s.Shared = d.shared()
-	s.Metrics = d.metrics() == On
+	s.Metrics = d.option() == On
 	s.Consumer, s.Rewinds = d.consumer(), d.rewinds()
 	return s
 }

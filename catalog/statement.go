@@ -147,7 +147,7 @@ func (c *Catalog) DropExactly(ctx context.Context, s rights.Stream, cascade bool
 type AlterRequest struct {
 	Name     string
 	Consumer bool           // Name is that of a consumer
-	Hold     *bool          // of a consumer; nil keeps it
+	Hold     Switch         // of a consumer
 	Rename   string         // the new name, "" keeps it
 	Lease    *time.Duration // nil keeps it
 	MaxLease time.Duration  // 0 keeps it, and NoLimit removes it

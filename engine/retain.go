@@ -67,6 +67,11 @@ func (e *Engine) firstWithin(ctx context.Context, all ReadRequest, bytes int64) 
 	request := binary.BigEndian.AppendUint64(nil, uint64(all.Stream))
 	request = binary.BigEndian.AppendUint64(request, uint64(bytes))
 	first = min(all.To, agreed[replication.EntryID](ctx, e, all.Config, methodWithin, request))
+	return e.FirstOfGroup(ctx, all, first)
+}
+
+// FirstOfGroup returns the first entry of the group that has entry first, but at least all.From.
+func (e *Engine) FirstOfGroup(ctx context.Context, all ReadRequest, first replication.EntryID) (replication.EntryID, error) {
 	if first <= all.From {
 		return all.From, nil
 	}

@@ -154,7 +154,7 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 		if err == nil && sets && a.Lease != nil {
 			err = CheckLease(*a.Lease, cmp.Or(a.MaxLease, d.MaxLease))
 		}
-		if err == nil && a.Hold != nil && *a.Hold {
+		if err == nil && a.Hold == catalog.On {
 			stream, _ := s.Cluster().Catalog.Snapshot().StreamByID(d.Consumer.Stream)
 			err = mayHold(s, stream)
 		}
@@ -183,10 +183,11 @@ func readConsumerAlteration(stmt *sql.AlterConsumer) (catalog.AlterRequest, erro
 		var err error
 		switch {
 		case opt.Name == "hold" && resets:
-			a.Hold = new(false)
+			a.Hold = catalog.Off
 		case opt.Name == "hold":
-			a.Hold = new(bool)
-			*a.Hold, err = flagOption(stmt, opt)
+			var on bool
+			on, err = flagOption(stmt, opt)
+			a.Hold = catalog.SwitchTo(on)
 		case slices.Contains(logOptions, opt.Name):
 			err = read(&a, stmt, opt)
 		default:

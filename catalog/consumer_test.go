@@ -1,0 +1,92 @@
+package catalog
+
+import (
+	"reflect"
+	"slices"
+	"testing"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+func (l *log) consume(name string, c Consumer) outcome {
+	ch := created(name)
+	ch.Consumer = &c
+	return l.add(ch)
+}
+
+// recoverFrom recovers a stream from one copy, which knows its entries up to commit to be committed, and has five more.
+func (l *log) recoverFrom(id replication.StreamID, commit replication.EntryID, recovered replication.ConfigNumber) Desc {
+	d, _ := l.fold.now.StreamByID(id)
+	d = l.add(&streamRecovered{ID: id, From: d.Config.Number, Survivors: []replication.NodeID{11}}).desc
+	config := d.Config
+	if recovered > 0 { // the copy is from a recovery that the catalog has missed
+		config.Number, config.Recovered = recovered, recovered
+	}
+	return l.add(l.fold.snapshot().goOn(d, remains{11: {{Config: config, Commit: commit, Tail: commit + 5}}})).desc
+}
+
+// A position must never be beyond an id that a recovery may have given to another entry.
+func TestRewinds(t *testing.T) {
+	l := newLog(t)
+	l.add(&versionRaised{})
+	s := l.add(created("s")).desc
+	c := l.consume("c", Consumer{Stream: s.ID, Start: Position{Entry: 95}}).desc
+	want := func(ack Position, entry replication.EntryID) {
+		t.Helper()
+		p, _ := l.fold.now.progress(c.ID, Ack{Generation: c.Consumer.Generation, Position: ack}, c.CreatedAt)
+		if p.Entry != entry {
+			t.Errorf("%+v is entry %d, want %d", ack, p.Entry, entry)
+		}
+	}
+	first := l.recoverFrom(s.ID, 90, 0).Config.Recovered
+	want(Position{Entry: 100}, 90)
+	want(Position{Entry: 80}, 80)
+	want(Position{Entry: 100, Recovered: first}, 100)
+	if p, _ := l.fold.now.progress(c.ID, Ack{}, c.CreatedAt); p.Entry != 90 {
+		t.Errorf("the start is entry %d", p.Entry)
+	}
+	l.wantKind(l.add(&consumerStarted{ID: c.ID, Stream: s.ID, Start: Position{Entry: 95}}), engine.KindInvalid)
+
+	second := l.recoverFrom(s.ID, 120, 0).Config.Recovered
+	want(Position{Entry: 100}, 90)
+	want(Position{Entry: 130, Recovered: first}, 120)
+	want(Position{Entry: 130, Recovered: 77}, 0)
+
+	l.recoverFrom(s.ID, 200, 77)
+	want(Position{Entry: 130, Recovered: second}, 0)
+}
+
+// A stream must not be dropped from under its consumers by accident, and a saved catalog must keep them.
+func TestFoldConsumers(t *testing.T) {
+	l := newLog(t)
+	l.add(&versionRaised{})
+	s, other := l.add(created("s")).desc, l.add(created("other")).desc
+	c := l.consume("s", Consumer{Stream: s.ID, Hold: true, Start: Position{Entry: 7}}).desc
+	slot := l.consume("slot", Consumer{Plugin: "pgoutput"}).desc
+	l.wantKind(l.consume("s", Consumer{Stream: other.ID}), engine.KindExists)
+	l.wantKind(l.consume("nested", Consumer{Stream: c.ID}), engine.KindInvalid)
+	l.add(&consumerStarted{ID: slot.ID, Stream: s.ID})
+	l.wantKind(l.add(&consumerStarted{ID: slot.ID, Stream: other.ID}), engine.KindInvalid)
+	l.recoverFrom(s.ID, 3, 0)
+
+	saved, err := decodeFold(l.fold.encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for d := range l.fold.now.Logs() {
+		if got, _ := saved.now.Find(d.Ref()); !reflect.DeepEqual(got.Consumer, d.Consumer) || !slices.Equal(got.Rewinds, d.Rewinds) {
+			t.Errorf("%s is saved as %+v", d.Label(), got)
+		}
+	}
+
+	l.fold = saved
+	l.wantKind(l.add(&streamDropped{ID: s.ID}), engine.KindConsumed)
+	if dropped := l.add(&streamDropped{ID: s.ID, Cascade: true}).consumers; len(dropped) != 1 || dropped[0].ID != c.ID {
+		t.Errorf("dropped with the stream: %+v", dropped)
+	}
+	if left := slices.Collect(l.fold.now.Consumers()); len(left) != 1 || left[0].ID != slot.ID {
+		t.Errorf("left: %+v", left)
+	}
+	l.wantKind(l.consume("late", Consumer{Stream: s.ID}), engine.KindInvalid)
+}

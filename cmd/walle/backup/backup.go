@@ -86,6 +86,10 @@ func (r *run) pass(ctx context.Context) (err error) {
 	if err := r.survey(ctx, known); err != nil {
 		return err
 	}
+	positions, err := r.cluster.consumers(ctx) // before the record's time
+	if err != nil {
+		return fmt.Errorf("the positions of consumers: %w", err)
+	}
 	dump, err := r.readCatalog(ctx)
 	if err != nil {
 		return err
@@ -100,6 +104,9 @@ func (r *run) pass(ctx context.Context) (err error) {
 		})
 	}
 	if now.Streams, err = r.copyStreams(ctx, dump.Streams, known); err != nil {
+		return err
+	}
+	if err := r.addConsumers(ctx, now.Streams, positions, known); err != nil {
 		return err
 	}
 	r.summary.streams = len(now.Streams)

@@ -105,6 +105,7 @@ func makePlan(ctx context.Context, h *history, s selection, warn func(string)) (
 		if j.between {
 			j.err = p.findEntries(ctx, j)
 		}
+		j.consumersAt(p.until.at)
 	}
 	return all, p.findTerms(ctx, all)
 }

@@ -220,7 +220,7 @@ func (j *job) extend(ctx context.Context, after *stream, until target) error {
 	case later.Last.At > j.Last.At:
 		j.warning = fmt.Sprintf("it does not continue the backup before, because of a trim or a recovery. "+
 			"An earlier time restores the entries %d to %d of that one", j.Base.ID+1, j.Last.ID)
-		j.Base, j.Last = later.Base, later.Last
+		j.Base, j.Last, j.Consumers = later.Base, later.Last, lowest(j.Consumers, after.Consumers)
 	default:
 		j.warning = fmt.Sprintf("a recovery has dropped some of its entries, perhaps before that time. "+
 			"They are restored, up to entry %d", j.Last.ID)

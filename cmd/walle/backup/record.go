@@ -30,6 +30,8 @@ type stream struct {
 	Base position         // the last entry that was trimmed
 	Last position
 
+	Consumers []consumer `json:",omitempty"`
+
 	Incomplete bool `json:",omitempty"` // the run could not read it to its end
 	Unread     bool `json:",omitempty"` // no run has read any of it, so Base and Last mean nothing
 	Dropped    bool `json:",omitempty"` // only in format 1: it was dropped before the run

@@ -62,6 +62,9 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 			r.fit(j, nodes)
 			err = r.restoreStream(ctx, j)
 		}
+		if err == nil && key != j.key() { // the original stream keeps the consumers that it has
+			err = r.restoreConsumers(ctx, j)
+		}
 		if err == nil {
 			replicas[j.as] = j.Replicas
 		} else if err = fmt.Errorf("stream %q: %w", j.as, err); r.cluster.gone(ctx) {
@@ -238,7 +241,7 @@ func (r *restore) options(j *job) ([]string, error) {
 		}
 		options = append(options, "regions "+literal(string(regions)))
 	}
-	if j.RetentionMS > 0 && !r.noRetention {
+	if j.RetentionMS > 0 && !r.noRetention && !j.holds() { // see restoreConsumers
 		options = append(options, fmt.Sprintf("retention '%dms'", j.RetentionMS))
 	}
 	if j.RetentionBytes > 0 && !r.noRetention {

@@ -1,0 +1,171 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/replication"
+)
+
+// consumer is a consumer in the record of its stream. Replication slots are left out: their subscribers keep positions
+// of their own, which may lie beyond the restored entries.
+type consumer struct {
+	Name       string
+	Created    time.Time
+	Owner      string
+	Hold       bool `json:",omitempty"`
+	LeaseMS    int64
+	MaxLeaseMS int64 `json:",omitempty"`
+
+	Entry   replication.EntryID // the last one that is acknowledged
+	AckedAt time.Time           `json:",omitzero"`
+	Unread  bool                `json:",omitempty"` // Entry is not known, so it begins with the first entry
+}
+
+// consumers has consumers by their streams.
+type consumers map[replication.StreamID][]consumer
+
+func (c *cluster) consumers(ctx context.Context) (consumers, error) {
+	rows, _ := c.Query(ctx, `SELECT stream_id, name, created_at, owner, hold, lease_ms, coalesce(max_lease_ms, 0),
+		coalesce(entry_id, 0), acked_at, entry_id IS NULL FROM walle.consumers WHERE plugin IS NULL AND stream_id IS NOT NULL`)
+	all := make(consumers)
+	var stream replication.StreamID
+	var o consumer
+	var ackedAt *time.Time
+	_, err := pgx.ForEachRow(rows, []any{
+		&stream, &o.Name, &o.Created, &o.Owner, &o.Hold, &o.LeaseMS, &o.MaxLeaseMS, &o.Entry, &ackedAt, &o.Unread,
+	}, func() error {
+		o.Created, o.AckedAt = o.Created.UTC(), cmp.Or(ackedAt, new(time.Time)).UTC()
+		all[stream] = append(all[stream], o)
+		return nil
+	})
+	if hasCode(err, undefinedTable) { // an older node
+		return nil, nil
+	}
+	return all, err
+}
+
+// addConsumers puts consumers into the streams of a record. Their positions were read before the entries, so they are
+// not ahead of any stream: a result that was appended before its input was acknowledged is in the backup too. They are
+// read again now, because a recovery in between may have issued their ids again.
+func (r *run) addConsumers(ctx context.Context, streams []stream, before consumers, known map[streamKey]*stream) error {
+	if len(before) == 0 {
+		return nil
+	}
+	after, err := r.cluster.consumers(ctx)
+	if err != nil {
+		return fmt.Errorf("the positions of consumers: %w", err)
+	}
+	for i := range streams {
+		s := &streams[i]
+		s.Consumers = lowest(before[s.ID], after[s.ID])
+		for _, o := range s.Consumers {
+			if o.Unread {
+				r.failed = append(r.failed, fmt.Errorf("stream %q: the position of consumer %q is not available", s.Name, o.Name))
+			}
+		}
+		if previous := known[s.key()]; s.Incomplete && previous != nil { // it may have kept the entries of that record
+			s.Consumers = lowest(s.Consumers, previous.Consumers)
+		}
+	}
+	return nil
+}
+
+// lowest returns list, with the position that a consumer has in others where that is lower.
+func lowest(list, others []consumer) []consumer {
+	byName := make(map[string]consumer, len(others))
+	for _, o := range others {
+		byName[o.Name] = o
+	}
+	list = slices.Clone(list)
+	for i := range list {
+		if other, ok := byName[list[i].Name]; ok && !other.Unread && other.Created.Equal(list[i].Created) {
+			list[i].Entry = min(list[i].Entry, other.Entry)
+		}
+	}
+	return list
+}
+
+// consumersAt leaves out what happened to the consumers of a job after a time; zero is the end of the backup.
+func (j *job) consumersAt(t time.Time) {
+	if t.IsZero() {
+		return
+	}
+	j.Consumers = slices.DeleteFunc(slices.Clone(j.Consumers), func(o consumer) bool { return o.Created.After(t) })
+	for i := range j.Consumers {
+		j.Consumers[i].Unread = j.Consumers[i].Unread || j.Consumers[i].AckedAt.After(t)
+	}
+}
+
+// holds reports whether retention waits for a consumer of the stream.
+func (s *stream) holds() bool {
+	return slices.ContainsFunc(s.Consumers, func(o consumer) bool { return o.Hold })
+}
+
+// restoreConsumers creates those consumers of a restored stream that are missing. If one has a hold, the stream gets
+// its retention only now.
+func (r *restore) restoreConsumers(ctx context.Context, j *job) error {
+	if len(j.Consumers) == 0 {
+		return nil
+	}
+	rows, _ := r.cluster.Query(ctx, "SELECT name FROM walle.consumers WHERE stream = $1", j.as)
+	present, err := pgx.CollectRows(rows, pgx.RowTo[string])
+	if err != nil {
+		return err
+	}
+	slices.Sort(present)
+	var failed []error
+	missing := false
+	for _, o := range j.Consumers {
+		if _, there := slices.BinarySearch(present, o.Name); !there && !r.cluster.gone(ctx) {
+			missing, failed = true, append(failed, r.restoreConsumer(ctx, j, o))
+		}
+	}
+	if err := cmp.Or(errors.Join(failed...), ctx.Err()); err != nil {
+		return err
+	}
+	if missing && j.holds() && j.RetentionMS > 0 && !r.noRetention {
+		_, err = r.cluster.Exec(ctx, fmt.Sprintf("ALTER STREAM %s SET (retention = '%dms')", qualified(j.as), j.RetentionMS))
+	}
+	return err
+}
+
+func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error {
+	name, next := pgx.Identifier{o.Name}.Sanitize(), min(o.Entry, j.Last.ID)+1
+	if o.Unread {
+		next = j.Base.ID + 1
+	}
+	statements := fmt.Sprintf("CREATE CONSUMER %s ON %s FROM %d WITH (allow_lost, hold = %v, lease = '%dms'",
+		name, qualified(j.as), next, o.Hold, o.LeaseMS)
+	if o.MaxLeaseMS > 0 {
+		statements += fmt.Sprintf(", max_lease = '%dms'", o.MaxLeaseMS)
+	}
+	if statements += ")"; !r.noRoles { // in the same message, so that a kill of this program does not come between them
+		statements += fmt.Sprintf("; ALTER CONSUMER %s OWNER TO %s", name, pgx.Identifier{o.Owner}.Sanitize())
+	}
+	warn := func(format string, args ...any) {
+		r.bar.Line(fmt.Sprintf("WARNING: consumer %q of stream %q %s", o.Name, j.as, fmt.Sprintf(format, args...)))
+	}
+	switch _, err := r.cluster.PgConn().Exec(ctx, statements).ReadAll(); {
+	case hasCode(err, duplicateObject) && j.as != j.Name:
+		warn("is left out, because its name is taken. Its next entry was %d", next)
+		return nil
+	case hasCode(err, undefinedObject):
+		warn("belongs to you, because there is no role %q", o.Owner)
+	case err != nil:
+		return fmt.Errorf("consumer %q: %w", o.Name, client.Explain(err))
+	}
+	if o.Unread {
+		warn("begins with the first entry, because the backup does not have its position")
+	} else if next <= j.Base.ID {
+		warn("is lost: it needs entry %d, and the backup begins with %d", next, j.Base.ID+1)
+	}
+	return nil
+}

@@ -24,6 +24,7 @@ func main() {
 	flag.StringVar(&o.program, "walle", "", "the `program`")
 	flag.IntVar(&o.nodes, "nodes", 6, "how many nodes")
 	flag.IntVar(&o.streams, "streams", 100_000, "how many streams")
+	flag.IntVar(&o.consumers, "consumers", 0, "measure so many consumers of one stream instead")
 	flag.StringVar(&o.data, "data", "", "`directory` for the data, which are deleted in the end (default: a temporary one)")
 	flag.DurationVar(&o.idle, "idle", time.Minute, "how long to watch the cluster without load")
 	flag.DurationVar(&o.drain, "drain", time.Minute, "how long to watch a node that is drained")
@@ -40,6 +41,7 @@ type options struct {
 	program, data string
 	nodes         int
 	streams       int
+	consumers     int
 	idle, drain   time.Duration
 }
 
@@ -69,6 +71,9 @@ func run(ctx context.Context, o options) (err error) {
 		return err
 	}
 	m := &measurement{options: o, cluster: c}
+	if o.consumers > 0 {
+		return m.measureConsumers(ctx)
+	}
 	for _, step := range []func(context.Context) error{m.create, m.memory, m.statements, m.restart, m.watchIdle, m.join, m.watchDrain, m.drop} {
 		if err := step(ctx); err != nil {
 			return err

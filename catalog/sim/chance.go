@@ -32,6 +32,7 @@ const (
 	forTokens
 	forKeys
 	forShared
+	forConsumers
 )
 
 // between returns a time from low to high.

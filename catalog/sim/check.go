@@ -32,6 +32,7 @@ func (w *world) check() {
 	forfeited := w.forfeited(stages)
 	w.judge("entries are as told", w.checkAllEntries(stages, forfeited))
 	w.judge("members hold all entries", w.checkHeld(stages, forfeited))
+	w.judge(entriesHeld, w.checkHolds(log))
 	w.judge("leases exclude others", checkLeases(trusts))
 	w.judge("terms grow", checkTerms(h.only(func(s *statement) bool { return !revived[s.stream] }), trusts))
 	lasting := h.only(func(s *statement) bool { return s.began.at >= at || s.outcome != done })

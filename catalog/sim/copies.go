@@ -92,7 +92,7 @@ func (w *world) mayTrim(d deletion, past []stage) bool {
 			size = max(size, w.hostOf(s.Config.Members[0]).entryBytes())
 		}
 	}
-	return d.trimAsked > 0 && d.trimAsked <= d.at ||
+	return d.trimAsked > 0 && d.trimAsked <= d.at || past[0].Consumer != nil && d.ID < d.last ||
 		limit.Age > 0 && time.UnixMicro(d.AppendedAt).Sub(w.began)+limit.Age <= d.at ||
 		limit.Bytes > 0 && int64(d.last-d.ID+1)*size > limit.Bytes
 }

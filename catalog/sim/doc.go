@@ -24,6 +24,7 @@
 //	key_files.go the files of the index of keys, which get lost and damaged
 //	shared.go    in an eighth of the seeds, and in all with -shared: appends to shared streams
 //	pipe.go      the pipes of their sequencers
+//	consumers.go in some seeds, and in all with -consumers: readers that claim, acknowledge and restart consumers
 //	fault.go     what happens to nodes and links
 //	rise.go      a fault that is aimed at the terms which clients are told
 //	operator.go  what an operator does: drain, replace, recover
@@ -41,6 +42,7 @@
 //	entries.go   every acknowledged entry is there, once, complete and in order
 //	sequence.go  in shared streams: versions, the order of each session, answers without an append
 //	recovery.go  which entries a recovery may lose: those that none of its survivors had
+//	positions.go consumers skip nothing, keep their positions, fence old readers, and hold entries
 //	terms.go     the terms of claims are unique, and grow
 //	grants.go    every acknowledged grant is there, and no refused one
 //	leases.go    no two clients rely on claims of one stream at the same time

@@ -42,6 +42,7 @@ func (w *world) heal() {
 	for i := range max(len(hosts), w.weights.names) { // each host and each name at least once
 		last.use(hosts[i%len(hosts)], names[i%w.weights.names])
 	}
+	w.healConsumers()
 	if old := w.within(maxAge+3*retainEvery, w.old); len(old) > 0 {
 		w.fail("old entries go", "%s", strings.Join(old, "\n"))
 	}

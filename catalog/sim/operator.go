@@ -178,7 +178,7 @@ func (o *operator) rescue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for d := range s.Streams() {
+	for d := range s.Logs() {
 		survivors := o.world.hostsOf(d.Config, func(h *host) bool { return !o.world.isLost(h.self.ID) })
 		if !needsRecovery(d.Config, survivors) {
 			continue
@@ -187,7 +187,7 @@ func (o *operator) rescue(ctx context.Context) error {
 		switch o.name = d.Name; {
 		case !errors.Is(o.session.recover(ctx, d, survivors), errNothingLeft):
 		case madeBy(d) == 0: // clients do not know it
-			_, _ = o.session.catalog.DropStream(ctx, d.Name, false)
+			_, _ = o.session.catalog.Drop(ctx, catalog.DropRequest{Ref: d.Ref(), Cascade: true})
 		default:
 			o.drop()
 		}
@@ -378,9 +378,11 @@ func (o *operator) recoverCluster(survivor *host, others []*host) {
 
 // trimHoles trims the streams beyond the entries that no disk has any more.
 func (o *operator) trimHoles(ctx context.Context) error {
-	for d := range o.session.catalog.Snapshot().Streams() {
+	for d := range o.session.catalog.Snapshot().Logs() {
 		if hole := o.world.hole(d); hole > 0 {
-			if o.name = d.Name; madeBy(d) == 0 { // clients do not know it
+			if o.name = d.Name; d.Consumer != nil {
+				_ = o.session.catalog.DropConsumer(ctx, d.Name, nil)
+			} else if madeBy(d) == 0 { // clients do not know it
 				_, _ = o.session.trim(ctx, d.Name, hole+1)
 			} else {
 				o.trimTo(hole + 1)

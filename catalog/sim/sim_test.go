@@ -20,6 +20,7 @@ var (
 	logsFlag  = flag.Bool("logs", false, "the story has what nodes log, and send each other")
 	onlyFlag  = flag.Bool("operated", false, "only the seeds with an operator")
 	keysFlag  = flag.Bool("keyed", false, "only the seeds whose streams have keys")
+	aimedFlag = flag.Bool("consumers", false, "worlds that are aimed at consumers")
 	smallFlag = flag.Bool("shared", false, "small worlds, in which most streams are shared")
 	sameFlag  = flag.Bool("same", false, "with -times: count the seeds that are the same run each time")
 )
@@ -48,7 +49,7 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	t.Logf("runs with each fault: %v", struck)
-	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*keysFlag && !*smallFlag && !t.Failed() {
+	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !t.Failed() {
 		for _, fault := range allFaults() {
 			if struck[fault] == 0 {
 				t.Errorf("no run has had the fault %q", fault)
@@ -111,14 +112,14 @@ func runSeed(t *testing.T, seed uint64, struck map[string]int) (same bool) {
 	var story []string
 	same = true
 	for i := range *timesFlag {
-		o := Options{Seed: seed, Small: *smallFlag, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
+		o := Options{Seed: seed, Small: *smallFlag, Consumers: *aimedFlag, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
 		r := Run(o, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
 		for fault := range r.Struck {
 			struck[fault]++
 		}
 		if r.Failure != nil {
-			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./catalog/sim -args -shared=%t -seeds %d -times 50",
-				seed, r.Failure, keep(t, r), *smallFlag, seed)
+			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./catalog/sim -args -shared=%t -consumers=%t -seeds %d -times 50",
+				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, seed)
 			return false
 		}
 		if *logsFlag {

@@ -119,7 +119,7 @@ func (c *client) members() (list []string) {
 
 func (c *client) drop() {
 	c.do(&statement{verb: drop, name: c.name}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
-		_, err := c.session.catalog.DropStream(ctx, s.name, false)
+		_, err := c.session.catalog.Drop(ctx, catalog.DropRequest{Ref: catalog.Ref{Name: s.name}, Cascade: true})
 		return catalog.Desc{}, err
 	})
 }

@@ -92,6 +92,7 @@ type weights struct {
 	joining    int              // hosts that join it later
 	operated   bool             // the run has an operator
 	keyed      bool             // streams have columns and a key
+	consumed   bool             // the run has consumers
 	shared     bool             // some streams are shared
 	limits     sequencer.Config // of sequencers
 	spares     int              // hosts that replace lost ones
@@ -167,6 +168,9 @@ func (w *world) drawWeights() {
 	}
 	if w.options.Small {
 		w.weights.shrink(r, w.options.Seed)
+	}
+	if w.options.Consumers || hasConsumers(w.options) {
+		w.weights.consume(w.options.Consumers)
 	}
 }
 

@@ -18,6 +18,8 @@ type Options struct {
 	Tell  bool // return the story even if the run does not fail
 	Logs  bool // include the nodes' logs and messages in the story
 	Small bool // a small world, in which most streams are shared
+	// Consumers aims the run at consumers. Otherwise only some runs have any.
+	Consumers bool
 }
 
 // Result is the result of a run.
@@ -40,6 +42,7 @@ type world struct {
 	history   history
 	keyClient *keyClient // nil unless the run has keys
 	appends   sharedAppends
+	positions positions
 	operating atomic.Bool // the operator is busy
 
 	mu      sync.Mutex        // guards the rest
@@ -112,6 +115,7 @@ func (w *world) play() {
 		w.keyClient = &keyClient{world: w, random: w.chance(forKeys)}
 		w.calls.start("the client of keys", w.keyClient.run)
 	}
+	w.startReaders()
 	for _, h := range w.hosts[w.weights.hosts:][:w.weights.joining] {
 		w.calls.start(fmt.Sprintf("%s joins", h), h.join)
 	}

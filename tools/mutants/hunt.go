@@ -24,10 +24,11 @@ const (
 	shared                // seeds of the simulator of whole nodes, in small worlds with shared streams
 	senders               // the tests of package pgfront/logical
 	scenes                // the scripted tests of sequencers in the simulator of whole nodes
+	readers               // seeds of the simulator of whole nodes, aimed at consumers
 )
 
 func (h hunter) String() string {
-	return [...]string{"seeds", "scripts", "stores", "nodes", "worlds", "shared", "senders", "scenes"}[h]
+	return [...]string{"seeds", "scripts", "stores", "nodes", "worlds", "shared", "senders", "scenes", "readers"}[h]
 }
 
 // isTests reports whether the hunter is the tests of a package, and so has no seeds.
@@ -102,9 +103,9 @@ func (o *options) run(h hunter, binary string, first, last int) ([]byte, error) 
 		run.Dir = filepath.Join(o.root, "replication") // where its testdata is
 	case scenes:
 		run = exec.Command(binary, "-test.failfast", "-test.run=^TestSequencer")
-	case nodes, shared:
+	case nodes, shared, readers:
 		run = exec.Command(binary, "-test.run=TestSeeds", fmt.Sprint("-shared=", h == shared),
-			"-seeds", fmt.Sprintf("%d..%d", first, last))
+			fmt.Sprint("-consumers=", h == readers), "-seeds", fmt.Sprintf("%d..%d", first, last))
 	}
 	var out bytes.Buffer
 	run.Stdout, run.Stderr = &out, &out

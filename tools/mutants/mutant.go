@@ -68,7 +68,7 @@ func (h hunter) build(root, dir, list string) (binary string, err error) {
 		args = []string{"test", "-c", "-vet=off", "-o", binary, "./replication"}
 	case senders:
 		args = []string{"test", "-c", "-vet=off", "-o", binary, "./pgfront/logical"}
-	case nodes, shared, scenes:
+	case nodes, shared, scenes, readers:
 		args = []string{"test", "-c", "-vet=off", "-o", binary, "./catalog/sim"}
 	}
 	args = slices.Insert(args, 1, "-ldflags=-s -w", "-overlay="+list) // linking is faster without debug information

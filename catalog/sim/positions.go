@@ -1,0 +1,253 @@
+package sim
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// The checkers of consumers.
+const (
+	nothingSkipped = "consumers skip nothing"
+	positionsRise  = "positions are as acknowledged"
+	readersFenced  = "old readers are fenced"
+	entriesHeld    = "retention waits for consumers"
+)
+
+// positions knows what the readers of consumers have done and were told. It checks most of that at once.
+type positions struct {
+	mu          sync.Mutex // guards the rest
+	generations []*generation
+	claims      []granted
+}
+
+// generation is a consumer from one CREATE or RESTART to the next.
+type generation struct {
+	log       catalog.Desc
+	known     time.Duration // when a client first heard of it
+	processed map[replication.Chain]bool
+	acks      []*ack
+}
+
+// ack is an ACK, from its beginning.
+type ack struct {
+	catalog.Position
+	began, ended time.Duration
+	outcome      outcome
+}
+
+// granted is a claim of a consumer.
+type granted struct {
+	log  replication.StreamID
+	term replication.Term
+	at   time.Duration
+}
+
+func (p *positions) generationLocked(w *world, log catalog.Desc) *generation {
+	for _, g := range p.generations {
+		if g.log.ID == log.ID && g.log.Consumer.Generation == log.Consumer.Generation {
+			return g
+		}
+	}
+	g := &generation{log: log, known: w.now(), processed: make(map[replication.Chain]bool)}
+	p.generations = append(p.generations, g)
+	return g
+}
+
+// sinceLocked lists the generations whose acknowledgements may count for log: its own, and after a recovery of the
+// catalog those that this may have lost.
+func (p *positions) sinceLocked(w *world, log catalog.Desc) []*generation {
+	own := p.generationLocked(w, log)
+	_, lossy := w.history.catalogRecovered()
+	return slices.DeleteFunc(slices.Clone(p.generations), func(g *generation) bool {
+		return g != own && !(lossy && g.log.ID == log.ID && g.log.Consumer.Generation > log.Consumer.Generation)
+	})
+}
+
+// started records the answer to a CREATE or a RESTART.
+func (p *positions) started(w *world, log catalog.Desc, from replication.EntryID) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.generationLocked(w, log)
+	at := log.Consumer.Start.Entry
+	if from != consumer.First && from != consumer.End && at != from-1 || at > w.ledger.last(log.Consumer.Stream) {
+		w.fail(positionsRise, "consumer %d is to begin with entry %d, and is at %d", log.ID, from, at)
+	}
+}
+
+// claimed checks the answer to a CLAIM that began at some time.
+func (p *positions) claimed(w *world, r *consumer.Reader, began time.Duration) {
+	log := r.Log()
+	p.seen(w, log, positionOf(r, r.Position()), began)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.claims = append(p.claims, granted{log.ID, r.Term(), w.now()})
+	for _, g := range p.generations {
+		if g.log.ID == log.ID && g.known < began && g.log.Consumer.Generation > log.Consumer.Generation && !w.mayHaveLost(0) {
+			w.fail(positionsRise, "a claim of consumer %d does not know of the restart at %v", log.ID, g.known)
+		}
+	}
+}
+
+func positionOf(r *consumer.Reader, n replication.EntryID) catalog.Position {
+	return catalog.Position{Entry: n, Recovered: r.Stream().Config.Recovered}
+}
+
+// seen checks the position that a statement was told. It must include each ACK that was answered before the statement
+// began, unless a recovery came in between, and none that was refused, or that a RESTART has replaced.
+func (p *positions) seen(w *world, log catalog.Desc, at catalog.Position, began time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	var least, most replication.EntryID
+	for _, g := range p.sinceLocked(w, log) {
+		start := &ack{Position: g.log.Consumer.Start, outcome: done}
+		for _, a := range append(slices.Clip(g.acks), start) {
+			if a.outcome != refused {
+				most = max(most, a.Entry)
+			}
+			if a.outcome == done && a.ended < began && a.Recovered == at.Recovered && !w.mayHaveLost(log.ID) {
+				least = max(least, a.Entry)
+			}
+		}
+	}
+	if at.Entry < least || at.Entry > most {
+		w.fail(positionsRise, "consumer %d is at entry %d, and should be at %d..%d", log.ID, at.Entry, least, most)
+	}
+}
+
+// mayHaveLost reports whether a recovery of a stream, or of the catalog, has been asked for.
+func (w *world) mayHaveLost(stream replication.StreamID) bool {
+	return slices.ContainsFunc(w.history.recoveriesSoFar(), func(r recovery) bool {
+		return r.stream == stream || r.stream == replication.SystemStream
+	})
+}
+
+// processed records entries that a reader has got. If they are from the stream as the reader has claimed it, all entries
+// before them must have been processed too, or left out by the statement that started the consumer.
+func (p *positions) processed(w *world, r *consumer.Reader, entries []replication.Entry, current bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	log, last := r.Log(), entries[len(entries)-1]
+	w.ledger.told(r.Stream().ID, last.ID, last.Term)
+	for _, e := range entries {
+		p.generationLocked(w, log).processed[e.Chain] = true
+	}
+	if !current || recoveryOf(last.Term) > r.Stream().Config.Recovered {
+		return // its ACK must not count, which shows at the next claim
+	}
+	generations := p.sinceLocked(w, log)
+	for _, e := range w.ledger.line(last.Chain) {
+		if !slices.ContainsFunc(generations, func(g *generation) bool { return g.covers(e) }) {
+			w.fail(nothingSkipped, "consumer %d has got entry %v, and never entry %v", log.ID, last, e)
+			return
+		}
+	}
+}
+
+// covers reports whether an entry was processed, or existed and was left out when the generation began.
+func (g *generation) covers(e replication.Entry) bool {
+	start := g.log.Consumer.Start
+	return g.processed[e.Chain] || e.ID <= start.Entry && recoveryOf(e.Term) <= start.Recovered
+}
+
+// recoveryOf returns the last recovery before a term: see replication.Term.RecoveredSince.
+func recoveryOf(t replication.Term) replication.ConfigNumber {
+	return replication.ConfigNumber(t >> 32)
+}
+
+// begin records the beginning of an ACK.
+func (p *positions) begin(w *world, r *consumer.Reader, n replication.EntryID) *ack {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	g, a := p.generationLocked(w, r.Log()), &ack{Position: positionOf(r, n), began: w.now()}
+	g.acks = append(g.acks, a)
+	return a
+}
+
+// end records its answer. It must not succeed if a later claim was granted before it began.
+func (p *positions) end(w *world, r *consumer.Reader, a *ack, err error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	switch a.ended = w.now(); {
+	case err == nil:
+		a.outcome = done
+	case engine.KindOf(err) == engine.KindUnknown, engine.KindOf(err) == engine.KindNoStream:
+		a.outcome = unknown
+	default:
+		a.outcome = refused
+	}
+	for _, c := range p.claims {
+		if a.outcome == done && c.log == r.Log().ID && c.at < a.began && c.term > r.Term() && !w.mayHaveLost(c.log) {
+			w.fail(readersFenced, "consumer %d accepts an ACK in term %d after a claim in term %d", c.log, r.Term(), c.term)
+		}
+	}
+}
+
+// checkHolds returns an error if retention has trimmed an entry for its age that a consumer with Hold had not
+// acknowledged. It leaves out consumers that may be lost: by TRIM, by a recovery, or since their beginning.
+func (w *world) checkHolds(log *catalogLog) error {
+	w.positions.mu.Lock()
+	defer w.positions.mu.Unlock()
+	w.ledger.mu.Lock()
+	defer w.ledger.mu.Unlock()
+	for _, g := range w.positions.generations {
+		c := g.log.Consumer
+		age, until := g.lifetime(log)
+		stream := w.ledger.lineageLocked(c.Stream)
+		doomed := slices.ContainsFunc(stream.at[c.Start.Entry+1], func(r *record) bool {
+			return time.UnixMicro(r.AppendedAt).Sub(w.began)+age <= g.known
+		})
+		trimmed := slices.ContainsFunc(w.ledger.deletions, func(d deletion) bool { return d.stream == c.Stream && d.trimAsked > 0 })
+		if !c.Hold || age == 0 || doomed || trimmed || w.mayHaveLost(c.Stream) || w.mayHaveLost(g.log.ID) {
+			continue
+		}
+		for _, d := range w.ledger.deletions {
+			acked := func(a *ack) bool { return a.Entry >= d.ID && a.began <= d.at && a.outcome != refused }
+			if d.trim && d.stream == c.Stream && d.ID > c.Start.Entry && d.at < until && !slices.ContainsFunc(g.acks, acked) {
+				return fmt.Errorf("at %v, %s trims entry %d of stream %d, which consumer %d holds", d.at, d.host, d.ID, d.stream, g.log.ID)
+			}
+		}
+	}
+	return nil
+}
+
+// lifetime returns the age to which the stream is limited, and when a change that may end g was appended.
+func (g *generation) lifetime(log *catalogLog) (age, until time.Duration) {
+	has := func(c *change) bool {
+		d, ok := c.snapshot.StreamByID(g.log.ID)
+		return ok && d.Consumer != nil && d.Consumer.Generation == g.log.Consumer.Generation
+	}
+	until = math.MaxInt64
+	for _, c := range log.changes {
+		if stream, ok := c.snapshot.StreamByID(g.log.Consumer.Stream); ok && has(c) {
+			age = stream.Retention.Age
+		} else if c.parent != nil && has(c.parent) {
+			until = min(until, c.at)
+		}
+	}
+	return age, until
+}
+
+// last returns the highest id that an entry of a stream has ever had.
+func (l *ledger) last(stream replication.StreamID) replication.EntryID {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.lineageLocked(stream).last
+}
+
+// line lists an entry and all before it.
+func (l *ledger) line(last replication.Chain) (entries []replication.Entry) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for r := l.records[last]; r != nil; r = l.parentLocked(r) {
+		entries = append(entries, r.Entry)
+	}
+	return entries
+}

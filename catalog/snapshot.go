@@ -107,6 +107,13 @@ func (s *Snapshot) Streams() iter.Seq[Desc] {
 	}
 }
 
+// StreamsFrom yields the streams whose names are first or greater, in the order of their names.
+func (s *Snapshot) StreamsFrom(first string) iter.Seq[Desc] {
+	return func(yield func(Desc) bool) {
+		s.byName.Ascend(first, func(_ string, d *Desc) bool { return yield(*d) })
+	}
+}
+
 // Keyed yields the streams that have a key.
 func (s *Snapshot) Keyed() iter.Seq[Desc] {
 	return func(yield func(Desc) bool) {

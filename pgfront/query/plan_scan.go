@@ -272,7 +272,7 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 		}
 	}
 	spec := relation.ScanSpec{AppendedAt: appended, Descending: n.desc, Follow: n.follow, Columns: n.used,
-		Prefilters: prefiltersOf(n.filter, &f), Keys: indexKeysOf(rel, n.filter, &f)}
+		Prefilters: prefiltersOf(n.filter, &f), Keys: indexKeysOf(rel, n.filter, &f), FirstName: n.firstName(&f)}
 	if spec.Limit, err = n.limitHint(&f); err != nil {
 		return nil, err
 	}
@@ -281,7 +281,7 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 	return it, nil
 }
 
-// limitHint is LIMIT + OFFSET, 0 if there is no limit or rows are filtered by more than their time and key,
+// limitHint is LIMIT + OFFSET, 0 if there is no limit or rows are filtered by more than their time, key or name,
 // for which the relation finds the first one.
 func (n *scanNode) limitHint(f *frame) (int64, error) {
 	if len(n.limit) == 0 {
@@ -293,7 +293,7 @@ func (n *scanNode) limitHint(f *frame) (int64, error) {
 			found++
 		}
 	}
-	if len(n.filter) > found && n.keyCondition() != nil {
+	if len(n.filter) > found && (n.keyCondition() != nil || n.nameCondition() != nil) {
 		found++
 	}
 	if len(n.filter) > found {

@@ -90,6 +90,10 @@ func (n *scanNode) explain(x *explainer) *ExplainNode {
 		out.Type, conds = "Key Index Scan", []expr{key}
 		filter = slices.DeleteFunc(slices.Clone(filter), func(e expr) bool { return e == key })
 	}
+	if name := n.nameCondition(); name != nil {
+		conds = []expr{name}
+		filter = slices.DeleteFunc(slices.Clone(filter), func(e expr) bool { return e == expr(name) })
+	}
 	switch {
 	case n.follow:
 		out.Type = "Stream Tail"

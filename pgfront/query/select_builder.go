@@ -290,6 +290,7 @@ func (b *selectBuilder) finish() (*query, error) {
 		}
 	}
 	b.useScanOrder(distinct)
+	b.useNameOrder(distinct)
 	p := &projection{exprs: exprs, index: &exprIndex{}}
 	if len(b.order) > 0 || len(b.on) > 0 {
 		p.index = indexExprs(exprs)

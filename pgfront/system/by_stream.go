@@ -3,8 +3,10 @@ package system
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -36,23 +38,77 @@ func (t *streamTable) Desc() *relation.Desc { return t.desc }
 // HasIndex is relation.Indexed's.
 func (t *streamTable) HasIndex(column int) bool { return column == 0 }
 
-func (t *streamTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
-	return relation.TableFunc(t.desc, func(ctx context.Context) ([][]query.Value, error) {
-		snapshot, err := t.session.KnownCatalog(ctx)
-		if err != nil {
-			return nil, err
-		}
-		l := listing{snapshot: snapshot, columns: spec.Columns}
-		if len(spec.Keys) == 0 {
-			l.streams = slices.Collect(l.snapshot.Streams())
-		} else {
-			l.names = append([]query.Value{}, spec.Keys[0].Values...)
-			l.streams = streamsNamed(l.snapshot, l.names)
-		}
-		l.streams = visible(t.session, l.streams)
-		return t.list(ctx, l)
-	}).Scan(ctx, spec)
+// byName marks a relation that has one row for each stream, so that a query can read a page of it.
+func byName(desc *relation.Desc) *relation.Desc {
+	marked := *desc
+	marked.ByName = true
+	return &marked
 }
+
+func (t *streamTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
+	if spec.Follow {
+		return nil, pgerror.Unsupported("following %s.%s", t.desc.Schema, t.desc.Name)
+	}
+	snapshot, err := t.session.KnownCatalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	l := listing{snapshot: snapshot, columns: spec.Columns}
+	if len(spec.Keys) == 0 {
+		page := &pagedRows{table: t, listing: l}
+		return page, page.list(ctx, spec.FirstName, spec.Limit)
+	}
+	l.names = append([]query.Value{}, spec.Keys[0].Values...)
+	l.streams = visible(t.session, streamsNamed(snapshot, l.names))
+	if t.desc.ByName {
+		slices.SortFunc(l.streams, func(a, b catalog.Desc) int { return strings.Compare(a.Name, b.Name) })
+	}
+	rows, err := t.list(ctx, l)
+	return relation.RowsOf(rows...), err
+}
+
+// pagedRows first lists only as many streams as the query expects to read. If it reads on, the rest follows.
+type pagedRows struct {
+	relation.Rows
+	table   *streamTable
+	listing listing
+	rest    string // the name of the first stream that is not listed yet; "" if there is none
+	err     error
+}
+
+// list lists at most limit streams, or all if that is 0.
+func (p *pagedRows) list(ctx context.Context, first string, limit int64) error {
+	l := p.listing
+	p.rest = ""
+	for d := range l.snapshot.StreamsFrom(first) {
+		if !p.table.session.Sees(&d) {
+			continue
+		}
+		if limit > 0 && int64(len(l.streams)) == limit {
+			p.rest = d.Name
+			break
+		}
+		l.streams = append(l.streams, d)
+	}
+	rows, err := p.table.list(ctx, l)
+	p.Rows = relation.RowsOf(rows...)
+	return err
+}
+
+func (p *pagedRows) Next(ctx context.Context) bool {
+	for p.err == nil {
+		if p.Rows.Next(ctx) {
+			return true
+		}
+		if p.rest == "" {
+			break
+		}
+		p.err = p.list(ctx, p.rest, 0)
+	}
+	return false
+}
+
+func (p *pagedRows) Err() error { return p.err }
 
 func streamsNamed(snapshot *catalog.Snapshot, names []query.Value) []catalog.Desc {
 	var list []catalog.Desc

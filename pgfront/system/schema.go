@@ -55,7 +55,7 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 	w := &schema{cluster: view, session: session}
 	return []relation.Relation{
 		relation.TableFunc(nodesDesc, w.listNodes),
-		&streamTable{w.session, streamsDesc, w.listStreams},
+		&streamTable{w.session, byName(streamsDesc), w.listStreams},
 		&streamTable{w.session, replicasDesc, w.listReplicas},
 		&streamTable{w.session, writersDesc, w.listWriters},
 		relation.TableFunc(sessionsDesc, w.listSessions),

@@ -44,6 +44,8 @@ type Desc struct {
 	AppendedAt int
 	Access     rights.Access // of a stream
 	Options    []string      // as pg_class.reloptions lists them
+	// ByName says that the first column is a text, and that every scan returns the rows in its order.
+	ByName bool
 }
 
 // SystemDesc makes the description of a relation in schema walle.

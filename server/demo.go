@@ -22,6 +22,8 @@ type Demo struct {
 	Version string
 	Log     *slog.Logger
 	Out     io.Writer // for messages to the user
+	// Console, unless nil, starts a console when the nodes are ready. It returns its link, and a function that ends it.
+	Console func(context.Context, *DemoNodes) (link string, stop func(), err error)
 }
 
 const (
@@ -51,17 +53,42 @@ func (d *Demo) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	nodes := newDemoNodes(d, servers)
 	err = d.open(ctx, servers)
 	if err == nil {
 		limitMemory(servers[0].sql.front.QueryMemory())
-		d.welcome(servers, time.Since(start))
-		err = wait(ctx, servers)
+		err = d.serve(ctx, nodes, start)
 	}
 	fmt.Fprintln(d.Out, "stopping")
-	for i := len(servers) - 1; i >= 0; i-- {
-		err = servers[i].closeAfter(ctx, err)
+	return nodes.closeAfter(ctx, err)
+}
+
+// serve tells the user how to connect, and waits for the end.
+func (d *Demo) serve(ctx context.Context, nodes *DemoNodes, start time.Time) error {
+	console := ""
+	if d.Console != nil {
+		link, stop, err := d.Console(ctx, nodes)
+		if err != nil {
+			return err
+		}
+		defer stop()
+		console = fmt.Sprintf("Open the console, where you can also stop a node (the link works once):\n\n    %s\n\n", link)
 	}
-	return err
+	fmt.Fprintf(d.Out, `ready after %v; end it with Ctrl-C
+
+%sConnect with
+
+    psql "postgres://app@%s/walle"
+
+and try
+
+    CREATE STREAM IF NOT EXISTS messages (sender text, body text);
+    CLAIM STREAM messages;
+    INSERT INTO messages VALUES ('anna', 'hello');
+    SELECT * FROM messages;
+
+`, time.Since(start).Round(time.Millisecond), console, nodes.Addresses()[0])
+	return nodes.wait(ctx)
 }
 
 // checkNodes returns an error if the data were made with another number of nodes, before
@@ -161,36 +188,6 @@ func (d *Demo) open(ctx context.Context, servers []*server) error {
 			return err
 		}
 		fmt.Fprintf(d.Out, "  %s serves SQL on %s\n", s.self.Name, s.sqlAddr())
-	}
-	return nil
-}
-
-func (d *Demo) welcome(servers []*server, took time.Duration) {
-	fmt.Fprintf(d.Out, `ready after %v; end it with Ctrl-C, connect with
-
-    psql "postgres://app@%s/walle"
-
-and try
-
-    CREATE STREAM IF NOT EXISTS messages (sender text, body text);
-    CLAIM STREAM messages;
-    INSERT INTO messages VALUES ('anna', 'hello');
-    SELECT * FROM messages;
-
-`, took.Round(time.Millisecond), servers[0].sqlAddr())
-}
-
-// wait returns nil when ctx ends, and an error when a node has died.
-func wait(ctx context.Context, servers []*server) error {
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	for _, s := range servers {
-		defer context.AfterFunc(s.alive, func() { cancel(context.Cause(s.alive)) })()
-	}
-	<-ctx.Done()
-	var fatal *FatalError
-	if errors.As(context.Cause(ctx), &fatal) {
-		return fatal
 	}
 	return nil
 }

@@ -67,12 +67,12 @@ func (d *Demo) Run(ctx context.Context) error {
 func (d *Demo) serve(ctx context.Context, nodes *DemoNodes, start time.Time) error {
 	console := ""
 	if d.Console != nil {
-		link, stop, err := d.Console(ctx, nodes)
-		if err != nil {
-			return err
+		if link, stop, err := d.Console(ctx, nodes); err != nil { // the nodes are useful without it
+			console = fmt.Sprintf("There is no console: %v\n\n", err)
+		} else {
+			defer stop()
+			console = "Open the console, where you can stop a node (the link works once):\n\n    " + link + "\n\n"
 		}
-		defer stop()
-		console = fmt.Sprintf("Open the console, where you can also stop a node (the link works once):\n\n    %s\n\n", link)
 	}
 	fmt.Fprintf(d.Out, `ready after %v; end it with Ctrl-C
 

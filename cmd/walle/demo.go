@@ -1,14 +1,17 @@
 package main
 
 import (
+	"context"
+
 	"github.com/spf13/cobra"
 
+	"github.com/walle-log/walle/cmd/walle/console"
 	"github.com/walle-log/walle/server"
 )
 
 func demoCommand() *cobra.Command {
 	d := server.Demo{Version: version()}
-	var level string
+	var level, listen string
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Run a cluster of three nodes in one process, to try things out",
@@ -20,6 +23,9 @@ data is kept, and the next run continues with it.`,
 				return err
 			}
 			d.Out = cmd.OutOrStdout()
+			if listen != "" {
+				d.Console = demoConsole(console.Config{Listen: listen, Version: d.Version, Out: d.Out})
+			}
 			return d.Run(cmd.Context())
 		},
 	}
@@ -28,5 +34,21 @@ data is kept, and the next run continues with it.`,
 	f.IntVar(&d.Nodes, "nodes", 3, "number of nodes; existing data keeps its number")
 	f.IntVar(&d.SQLPort, "sql-port", 7432, "`port` of the first node for clients; each further node adds 10")
 	f.StringVar(&level, "log-level", "warn", "debug, info, warn or error")
+	f.StringVar(&listen, "console", console.DefaultListen, "`address` of the web console, on loopback; \"\" for none")
 	return cmd
+}
+
+// demoConsole returns a server.Demo.Console.
+func demoConsole(cfg console.Config) func(context.Context, *server.DemoNodes) (string, func(), error) {
+	return func(ctx context.Context, nodes *server.DemoNodes) (link string, stop func(), err error) {
+		cfg.Demo = nodes
+		if cfg.Cluster, err = console.DemoConfig(nodes.Addresses()); err != nil {
+			return "", nil, err
+		}
+		c, err := console.Start(ctx, cfg)
+		if err != nil {
+			return "", nil, err
+		}
+		return c.Link(), c.Close, nil
+	}
 }

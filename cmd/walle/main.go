@@ -17,6 +17,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/backup"
 	"github.com/walle-log/walle/cmd/walle/bench"
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/console"
 	"github.com/walle-log/walle/cmd/walle/consumers"
 	"github.com/walle-log/walle/cmd/walle/lead"
 	"github.com/walle-log/walle/cmd/walle/load"
@@ -125,6 +126,7 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 	addGroup(root, "Elect a leader:", lead.Command(), writers.Command())
 	addGroup(root, "Watch a cluster:",
 		status.Command(),
+		console.Command(version()),
 		bench.Command(version()),
 	)
 	addGroup(root, "Run a cluster:", startCommand(), nodeCommand(), certCommand())

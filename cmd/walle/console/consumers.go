@@ -1,0 +1,63 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"time"
+)
+
+const consumersPerPage = 30
+
+// consumer is a row of walle.consumers: a consumer, or a replication slot if it has a plugin.
+type consumer struct {
+	Name, Stream, State, Reader, ReaderNode, Plugin string
+	Entry, Lag                                      *int64
+	Hold                                            bool
+	AckedAt                                         *time.Time
+}
+
+func (c consumer) Condition() condition {
+	switch c.State {
+	case "active":
+		return condition{well, "Active"}
+	case "lost", "unavailable":
+		return condition{down, label(c.State)}
+	case "idle":
+		if orZero(c.Lag) > 0 {
+			return condition{degraded, "No reader"}
+		}
+	}
+	return condition{neutral, label(c.State)}
+}
+
+type consumersView struct {
+	Consumers []consumer
+	MaxLag    int64  // at least 1; the scale of the bars
+	Next      string // the name after which the next page begins; "" on the last page
+}
+
+// loadConsumers lists those of one stream or of all, by name or with the greatest lag first.
+func loadConsumers(ctx context.Context, s *session, q params) (any, error) {
+	where, limit := "name > "+literal(q.Get("after")), limitOf(q, consumersPerPage)
+	if name := q.Get("stream"); name != "" {
+		where += " AND stream = " + literal(name)
+	}
+	order := "state IN ('lost', 'unavailable') DESC, lag DESC NULLS LAST, name"
+	if q.Get("order") != "lag" {
+		// The names are in the catalog. The node then asks other nodes only about the consumers of this page.
+		names := fmt.Sprintf("SELECT name FROM walle.consumers WHERE %s ORDER BY name LIMIT %d", where, limit+1)
+		where, order = "name = ANY (ARRAY("+names+"))", "name"
+	}
+	list, err := selectAll[consumer](ctx, s, fmt.Sprintf(
+		`SELECT name, coalesce(stream, ''), state, coalesce(left(reader, 200), ''), coalesce(reader_node, ''),
+       coalesce(plugin, ''), entry_id, lag, hold, acked_at
+FROM walle.consumers WHERE %s ORDER BY %s LIMIT %d`, where, order, limit+1))
+	view := consumersView{Consumers: list, MaxLag: 1}
+	if len(list) > limit {
+		view.Consumers, view.Next = list[:limit], list[limit-1].Name
+	}
+	for _, c := range view.Consumers {
+		view.MaxLag = max(view.MaxLag, orZero(c.Lag))
+	}
+	return some(view, err)
+}

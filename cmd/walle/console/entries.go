@@ -1,0 +1,170 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+const (
+	entriesPerPage = 50
+	// A list shows the beginning of each value, and less with many columns. The page of an entry shows more.
+	previewBytes    = 2 << 10
+	previewRowBytes = 32 << 10
+	valueBytes      = 64 << 10
+
+	// A search reads windows of entries that double in size, until the page is full or searchTime is over.
+	firstWindow = 1 << 10
+	searchTime  = time.Second
+)
+
+// entry is a row of a stream. Its numbers are text, as the node has sent them.
+type entry struct {
+	ID, Term, Time string
+	Values         []value
+}
+
+// read returns at most limit entries of a search, with at most maxBytes of each value.
+func (t *table) read(ctx context.Context, s search, view string, limit, maxBytes int) (entries []entry, err error) {
+	declared := t.columns[entryColumns:]
+	targets := []string{"entry_id", "term", "to_char(appended_at, 'YYYY-MM-DD HH24:MI:SS.MS')"}
+	for _, c := range declared {
+		format := "left(%s::text, %d)"
+		if c.OID == pgtype.ByteaOID {
+			format = "substr(%s, 1, %d)"
+		}
+		targets = append(targets, fmt.Sprintf(format, identifier(c.Name), maxBytes+1))
+	}
+	sql := fmt.Sprintf("%s LIMIT %d", t.query(strings.Join(targets, ", "), s), limit)
+	err = t.session.eachRow(ctx, sql, func(row [][]byte) error {
+		if len(row) != len(targets) || len(entries) == limit {
+			return errNoCondition
+		}
+		e := entry{ID: string(row[0]), Term: string(row[1]), Time: string(row[2])}
+		for i, c := range declared {
+			e.Values = append(e.Values, valueOf(c, row[entryColumns+i], view, maxBytes))
+		}
+		entries = append(entries, e)
+		return nil
+	})
+	return entries, err
+}
+
+// errNoCondition is for a text that closes the parenthesis around it, and changes the rest of the query.
+var errNoCondition = errors.New("the filter must be one condition")
+
+// page returns a page of a search, and the part of its span that is left for the next one.
+func (t *table) page(ctx context.Context, s search, view string) (entries []entry, rest span, err error) {
+	maxBytes := min(previewBytes, previewRowBytes/len(t.columns))
+	began := time.Now()
+	rest = s.within
+	for size := int64(firstWindow); !rest.empty() && time.Since(began) < searchTime; size *= 2 {
+		s.within = rest.window(size, s.oldestFirst)
+		found, err := t.read(ctx, s, view, entriesPerPage-len(entries), maxBytes)
+		if entries = append(entries, found...); err != nil {
+			return nil, rest, err
+		}
+		if len(entries) == entriesPerPage {
+			last, err := strconv.ParseInt(entries[entriesPerPage-1].ID, 10, 64)
+			return entries, rest.beyond(span{last, last}, s.oldestFirst), err
+		}
+		rest = rest.beyond(s.within, s.oldestFirst)
+	}
+	return entries, rest, nil
+}
+
+// window returns the first ids of a span, in the order of reading.
+func (s span) window(size int64, ascending bool) span {
+	size = min(size-1, s.To-s.From)
+	if ascending {
+		return span{s.From, s.From + size}
+	}
+	return span{s.To - size, s.To}
+}
+
+// beyond returns what comes after a part of a span, in the order of reading.
+func (s span) beyond(read span, ascending bool) span {
+	if ascending {
+		return span{read.To + 1, s.To}
+	}
+	return span{s.From, read.From - 1}
+}
+
+type entriesView struct {
+	Columns    []column // the declared ones
+	Entries    []entry
+	Kept       span
+	Next       int64 // the entry at which the next page starts; 0 if there is none
+	Unsearched int64 // entries that are left, if the search has stopped before the page was full
+	Joins      bool  // these are all entries since the parameter "after"
+}
+
+// loadEntries shows a page of entries. The live tail passes "after", the last entry that it has considered, and gets
+// only newer ones. Polling costs a few cheap queries a second. Unlike a TAIL, it survives the loss of its node without
+// more code, and a busy stream cannot flood the browser.
+func loadEntries(ctx context.Context, s *session, q params) (any, error) {
+	t, err := openTable(ctx, s, q)
+	if err != nil {
+		return nil, err
+	}
+	wanted, err := t.searchOf(ctx, q)
+	if err != nil {
+		return nil, err
+	}
+	after, err := strconv.ParseInt(q.Get("after"), 10, 64)
+	following := err == nil && after <= t.kept.To
+	if following {
+		wanted.within.From = max(wanted.within.From, after+1)
+	}
+	entries, rest, err := t.page(ctx, wanted, q.Get("view"))
+	view := entriesView{Columns: t.columns[entryColumns:], Entries: entries, Kept: t.kept}
+	view.Joins = following && rest.empty()
+	switch {
+	case wanted.oldestFirst && !rest.empty():
+		view.Next = rest.From
+	case !wanted.oldestFirst && rest.To >= t.kept.From:
+		view.Next = rest.To
+	}
+	if len(entries) < entriesPerPage && !rest.empty() {
+		view.Unsearched = rest.To - rest.From + 1
+	}
+	return some(view, err)
+}
+
+type entryView struct {
+	entry
+	Columns        []column // the declared ones
+	Previous, Next int64    // 0 if there is none
+}
+
+func loadEntry(ctx context.Context, s *session, q params) (any, error) {
+	t, err := openTable(ctx, s, q)
+	if err != nil {
+		return nil, err
+	}
+	missing := &problem{Title: fmt.Sprintf("The stream has no entry %q", q.Get("id")), Hint: "It may have been trimmed."}
+	id, err := strconv.ParseInt(q.Get("id"), 10, 64)
+	if err != nil || id < t.kept.From || id > t.kept.To {
+		return nil, missing
+	}
+	entries, err := t.read(ctx, search{within: span{id, id}}, q.Get("view"), 1, valueBytes)
+	if err != nil {
+		return nil, err
+	}
+	if len(entries) == 0 {
+		return nil, missing
+	}
+	view := entryView{entry: entries[0], Columns: t.columns[entryColumns:]}
+	if id > t.kept.From {
+		view.Previous = id - 1
+	}
+	if id < t.kept.To {
+		view.Next = id + 1
+	}
+	return view, nil
+}

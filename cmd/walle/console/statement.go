@@ -1,0 +1,116 @@
+package console
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+)
+
+// Limits of the SQL page.
+const (
+	statementTimeout = 30 * time.Second
+	maxResultRows    = 1000    // of all statements together
+	maxResultBytes   = 4 << 20 // the same
+)
+
+// result is the answer to one statement.
+type result struct {
+	Columns []column
+	Rows    [][]value
+	Tag     string
+	Cut     bool // it has more rows
+}
+
+// results is the answers to the statements of the SQL page.
+type results struct {
+	List []result
+	Took time.Duration
+
+	rows, bytes int
+}
+
+// runStatement runs the text of the SQL page, in a session that ends with it. So a claim does not outlast the request.
+func runStatement(ctx context.Context, s *session, q params) (any, error) {
+	s.spoiled = true
+	run := (*results).query
+	if q.Get("write") == "on" {
+		run = (*results).script
+	}
+	var r results
+	began := time.Now()
+	err := run(&r, ctx, s, q.Get("sql"))
+	r.Took = time.Since(began).Round(100 * time.Microsecond)
+	return r, err
+}
+
+// query runs one statement that only reads, and stops it when the page is full.
+func (r *results) query(ctx context.Context, s *session, sql string) error {
+	if err := checkReadOnly(sql); err != nil {
+		return err
+	}
+	if err := s.exec(ctx, "SET read_consistency = 'default'; BEGIN READ ONLY"); err != nil {
+		return err
+	}
+	ctx, stop := context.WithCancel(ctx)
+	defer stop()
+	err := r.add(s.conn.PgConn().ExecParams(ctx, sql, nil, nil, nil, nil), stop)
+	if len(r.List) > 0 && r.List[0].Cut {
+		return nil
+	}
+	return err
+}
+
+// script runs any statements. It reads all their rows, because to stop early would cancel those that follow.
+func (r *results) script(ctx context.Context, s *session, sql string) error {
+	if commandOf(sql) == "COPY" {
+		return &problem{Title: "The console cannot run COPY", Hint: "Use Export on a stream's page, walle load, or psql."}
+	}
+	if err := s.exec(ctx, "SET read_consistency = 'default'; SET default_transaction_read_only = off"); err != nil {
+		return err
+	}
+	answers := s.conn.PgConn().Exec(ctx, sql)
+	for answers.NextResult() {
+		_ = r.add(answers.ResultReader(), func() {}) // Close returns it again
+	}
+	err := answers.Close()
+	if _, answered := errors.AsType[*pgconn.PgError](err); err != nil && !answered {
+		return &problem{
+			Title: "The outcome is unknown", Detail: "The node has not answered: " + err.Error() + ".",
+			Hint: "Check whether the statements took effect before you run them again.",
+		}
+	}
+	if err == nil && s.conn.PgConn().TxStatus() != 'I' {
+		return &problem{
+			Title: "The transaction was rolled back", Hint: "Each run is a session of its own. End it with COMMIT.",
+		}
+	}
+	return err
+}
+
+// add reads the answer to a statement. It calls full for each row that it has no room for.
+func (r *results) add(rows *pgconn.ResultReader, full func()) error {
+	var answer result
+	for _, f := range rows.FieldDescriptions() {
+		answer.Columns = append(answer.Columns, column{Name: f.Name, OID: f.DataTypeOID})
+	}
+	for rows.NextRow() {
+		if r.rows >= maxResultRows || r.bytes >= maxResultBytes {
+			answer.Cut = true
+			full()
+			continue
+		}
+		row := make([]value, len(answer.Columns))
+		for i, sent := range rows.Values() {
+			row[i] = valueOf(answer.Columns[i], sent, "text", valueBytes)
+			r.bytes += len(row[i].Text) + len("<td></td>")
+		}
+		answer.Rows, r.rows = append(answer.Rows, row), r.rows+1
+	}
+	tag, err := rows.Close()
+	if answer.Tag = tag.String(); err == nil || answer.Rows != nil {
+		r.List = append(r.List, answer)
+	}
+	return err
+}

@@ -1,0 +1,81 @@
+// The script of every page. The server renders all HTML, and this only moves it into place: no text from the cluster
+// is ever made into markup here.
+
+import { drawCharts } from "./charts.js";
+import { offerFollow } from "./follow.js";
+import { fetchPanel, keepFresh, morph } from "./panels.js";
+
+/** Ends the request of the form that was sent last. */
+let sending = new AbortController();
+
+/**
+ * Sends a form, and shows the answer in an element.
+ * @param {HTMLFormElement} form
+ * @param {HTMLElement | null} submitter
+ * @param {HTMLElement} target
+ */
+async function send(form, submitter, target) {
+  if (target.ariaBusy === "true") return;
+  const body = new URLSearchParams();
+  for (const [name, value] of new FormData(form, submitter)) body.append(name, String(value));
+  sending = new AbortController();
+  target.ariaBusy = "true";
+  const answer = await fetchPanel(form.action, { method: "POST", body, signal: sending.signal });
+  target.ariaBusy = null;
+  const cancelled = document.getElementById("cancelled");
+  if (answer) {
+    morph(target, answer);
+  } else if (cancelled instanceof HTMLTemplateElement) {
+    morph(target, cancelled.content.cloneNode(true));
+  }
+}
+
+/** @param {SubmitEvent} event */
+function onSubmit(event) {
+  const form = /** @type {HTMLFormElement} */ (event.target);
+  const target = document.getElementById(form.dataset.into ?? "");
+  if (!target) return;
+  event.preventDefault();
+  void send(form, event.submitter, target);
+}
+
+/**
+ * A key activates the element that names it in aria-keyshortcuts, unless the user is typing.
+ * @param {KeyboardEvent} event
+ */
+function onKey(event) {
+  const focused = event.target;
+  if (event.key === "Escape") {
+    sending.abort();
+    document.querySelector(".menu[open]")?.removeAttribute("open");
+  } else if (event.key === "Enter" && (event.ctrlKey || event.metaKey) && focused instanceof HTMLTextAreaElement) {
+    focused.form?.requestSubmit();
+  }
+  const typing = focused instanceof Element && focused.matches("input, textarea, select");
+  if (typing || event.ctrlKey || event.metaKey || event.altKey) return;
+  const target = document.querySelector(`[aria-keyshortcuts="${CSS.escape(event.key)}"]:not([hidden])`);
+  if (!(target instanceof HTMLElement)) return;
+  event.preventDefault();
+  target.focus();
+  target.click();
+}
+
+function switchTheme() {
+  const root = document.documentElement;
+  const dark = root.dataset.theme ? root.dataset.theme === "dark" : matchMedia("(prefers-color-scheme: dark)").matches;
+  root.dataset.theme = dark ? "light" : "dark";
+  localStorage.setItem("theme", root.dataset.theme);
+  drawCharts();
+}
+
+document.addEventListener("submit", onSubmit);
+document.addEventListener("keydown", onKey);
+document.getElementById("theme")?.addEventListener("click", switchTheme);
+matchMedia("(prefers-color-scheme: dark)").addEventListener("change", drawCharts);
+addEventListener("resize", drawCharts);
+
+for (const panel of document.querySelectorAll("[data-panel]")) {
+  if (!(panel instanceof HTMLElement)) continue;
+  const shown = keepFresh(panel, panel.id === "charts" ? drawCharts : undefined);
+  if (panel.id === "entries") offerFollow(panel, shown);
+}

@@ -1,0 +1,224 @@
+package console
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/walle-log/walle/internal/plural"
+)
+
+const (
+	// streamsPerPage is at most the number of streams about which a node asks at once. A page then waits only once for
+	// a member that hangs.
+	streamsPerPage = 30
+	// usualLag is how many entries a replica may be behind without being marked. One of three is nearly always a few
+	// entries behind a busy writer.
+	usualLag = 100
+)
+
+// stream is a row of walle.streams, with its replicas and its writer.
+type stream struct {
+	Name                        string
+	Members                     []string
+	Factor, LeaseMS             int64
+	RetentionMS, RetentionBytes *int64
+	Key                         *string
+	Shared                      bool // any session can append; its writer is a node's sequencer
+	CreatedAt                   time.Time
+
+	Replicas []replica `db:"-"`
+	Writer   *writer   `db:"-"`
+}
+
+// These columns are in the catalog, so the node asks no other.
+const selectStreams = `SELECT name, members, replication_factor, lease_ms, retention_ms, retention_bytes, key,
+       writers = 'any', created_at
+FROM walle.streams WHERE `
+
+// replica is a row of walle.replicas.
+type replica struct {
+	Stream, Node, State                      string
+	Reached                                  bool
+	First, Commit, Flush, Lag, Missing, Term *int64
+	Bytes                                    *int64
+	Damage                                   *string
+	VerifiedAt                               *time.Time
+}
+
+// condition is a status and its reason.
+type condition struct{ Status, Label string }
+
+// Behind is how many entries the replica lacks.
+func (r replica) Behind() int64 { return orZero(r.Lag) + orZero(r.Missing) }
+
+func (r replica) Condition() condition {
+	switch {
+	case r.State != "member":
+		return condition{neutral, "Set aside: " + r.State}
+	case !r.Reached:
+		return condition{down, "No answer"}
+	case r.Damage != nil:
+		return condition{down, "Damaged"}
+	case r.Flush == nil:
+		return condition{down, "No copy"}
+	case orZero(r.Missing) > 0 || r.Behind() > usualLag:
+		return condition{degraded, "Behind"}
+	}
+	return condition{well, "In sync"}
+}
+
+func orZero(n *int64) int64 {
+	if n == nil {
+		return 0
+	}
+	return *n
+}
+
+func (s stream) Condition() condition {
+	var voting, complete int64
+	for _, r := range s.Replicas {
+		if status := r.Condition().Status; slices.Contains(s.Members, r.Node) {
+			if status == well || status == degraded {
+				voting++
+			}
+			if status == well {
+				complete++
+			}
+		}
+	}
+	copies := fmt.Sprintf("%d of %d %s", complete, s.Factor, plural.Form(s.Factor, "copy", "copies"))
+	switch {
+	case 2*voting <= int64(len(s.Members)):
+		return condition{down, "No majority"}
+	case complete < s.Factor:
+		return condition{degraded, copies}
+	}
+	return condition{well, copies}
+}
+
+// greatest returns the greatest value of a column among the members that have answered, or nil.
+func (s stream) greatest(column func(replica) *int64) (greatest *int64) {
+	for _, r := range s.Replicas {
+		if v := column(r); v != nil && r.State == "member" && (greatest == nil || *v > *greatest) {
+			greatest = v
+		}
+	}
+	return greatest
+}
+
+// First and Last are from the replicas, because walle.streams waits for a majority to tell them.
+func (s stream) First() *int64 { return s.greatest(func(r replica) *int64 { return r.First }) }
+func (s stream) Last() *int64  { return s.greatest(func(r replica) *int64 { return r.Commit }) }
+func (s stream) Bytes() *int64 { return s.greatest(func(r replica) *int64 { return r.Bytes }) }
+
+func (s stream) Entries() *int64 {
+	if s.Last() == nil {
+		return nil
+	}
+	return new(max(0, *s.Last()-max(1, orZero(s.First()))+1))
+}
+
+// pageOfStreams reads at most limit streams whose names begin with prefix and come after a name. more says whether
+// there are others behind them.
+func pageOfStreams(ctx context.Context, s *session, q params, after string, limit int) (
+	streams []stream, more bool, err error,
+) {
+	prefix := q.Get("prefix")
+	from := "name >= " + literal(prefix)
+	if after >= prefix {
+		from = "name > " + literal(after)
+	}
+	streams, err = selectAll[stream](ctx, s, fmt.Sprintf("%s%s ORDER BY name LIMIT %d", selectStreams, from, limit+1))
+	streams = slices.DeleteFunc(streams, func(s stream) bool { return !strings.HasPrefix(s.Name, prefix) })
+	return streams[:min(len(streams), limit)], len(streams) > limit, err
+}
+
+func namesOf(streams []stream) []string {
+	names := make([]string, len(streams))
+	for i, s := range streams {
+		names[i] = s.Name
+	}
+	return names
+}
+
+func listReplicas(ctx context.Context, s *session, streams []string) ([]replica, error) {
+	return selectAll[replica](ctx, s,
+		`SELECT stream, node, state, reached, first, commit, flush, lag, missing, term, bytes, damage, verified_at
+FROM walle.replicas WHERE stream = ANY (`+literals(streams)+") ORDER BY node")
+}
+
+// complete adds the replicas and writers to streams.
+func complete(ctx context.Context, s *session, streams []stream) error {
+	if len(streams) == 0 {
+		return nil
+	}
+	names := namesOf(streams)
+	replicas, err := listReplicas(ctx, s, names)
+	if err != nil {
+		return err
+	}
+	for _, r := range replicas {
+		if i := slices.Index(names, r.Stream); i >= 0 {
+			streams[i].Replicas = append(streams[i].Replicas, r)
+		}
+	}
+	writers, err := listWriters(ctx, s, names)
+	for _, w := range writers {
+		if i := slices.Index(names, w.Stream); i >= 0 {
+			streams[i].Writer = &w
+		}
+	}
+	return err
+}
+
+type streamsView struct {
+	Streams []stream
+	Next    string // the name after which the next page begins; "" on the last page
+}
+
+func loadStreams(ctx context.Context, s *session, q params) (any, error) {
+	streams, more, err := pageOfStreams(ctx, s, q, q.Get("after"), limitOf(q, streamsPerPage))
+	if err != nil {
+		return nil, err
+	}
+	view := streamsView{Streams: streams}
+	if more {
+		view.Next = streams[len(streams)-1].Name
+	}
+	return some(view, complete(ctx, s, streams))
+}
+
+// limitOf returns the size of a page. The overview asks for shorter ones.
+func limitOf(q params, most int) int {
+	if limit, err := strconv.Atoi(q.Get("limit")); err == nil && limit > 0 {
+		return min(limit, most)
+	}
+	return most
+}
+
+func errNoStream(name string) error {
+	return &problem{
+		Title: fmt.Sprintf("There is no stream %q", name),
+		Hint:  "It may have been dropped or renamed, or your role has no privilege on it.",
+	}
+}
+
+func loadSummary(ctx context.Context, s *session, q params) (any, error) {
+	streams, err := selectAll[stream](ctx, s, selectStreams+"name = "+literal(q.Get("stream")))
+	if err != nil {
+		return nil, err
+	}
+	if len(streams) == 0 {
+		return nil, errNoStream(q.Get("stream"))
+	}
+	err = complete(ctx, s, streams)
+	return some(streams[0], err)
+}
+
+func loadReplicas(ctx context.Context, s *session, q params) (any, error) {
+	return some(listReplicas(ctx, s, []string{q.Get("stream")}))
+}

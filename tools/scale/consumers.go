@@ -40,7 +40,7 @@ func (m *measurement) measureConsumers(ctx context.Context) error {
 	c.each("CLAIM CONSUMER", m.consumers, "CLAIM CONSUMER c%d")
 	c.watch("with idle readers")
 	for round := 1; round <= rounds; round++ {
-		c.each(fmt.Sprintf("ACK, %d consumers, round %d", m.consumers, round), m.consumers, fmt.Sprint("ACK CONSUMER c%d TO ", round))
+		c.each(fmt.Sprintf("ACK, %d consumers, round %d", m.consumers, round), m.consumers, fmt.Sprintf("ACK CONSUMER c%%d TO %d", round))
 	}
 	tell("memory of all nodes", "%.1f kB a consumer", float64(usageOf(m.cluster).since(before).memory)/1e3/float64(m.consumers))
 	c.run("SELECT * FROM walle.consumers", 1, func(int) string { return "SELECT * FROM walle.consumers" })

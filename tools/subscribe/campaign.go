@@ -40,7 +40,7 @@ func (c *campaign) run(ctx context.Context) error {
 	stop := make(chan struct{})
 	group, running := errgroup.WithContext(ctx)
 	group.Go(func() (err error) {
-		tail, err = appendUntil(running, c.walle, c.rate, stop)
+		tail, err = appendUntil(running, c.walle, c.rate, c.entries, stop)
 		return err
 	})
 	group.Go(func() error {

@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// appendUntil appends entries at a rate until stop is closed, and makes up for each pause. The column n of an entry is
-// its id times seven. It returns the last entry.
-func appendUntil(ctx context.Context, dsn string, rate int, stop <-chan struct{}) (tail int64, err error) {
+// appendUntil appends entries at a rate until stop is closed, but none beyond entry most. It makes up for each pause.
+// The column n of an entry is its id times seven. It returns the last entry.
+func appendUntil(ctx context.Context, dsn string, rate int, most int64, stop <-chan struct{}) (tail int64, err error) {
 	const insert = `INSERT INTO events (entry_id, n, note)
 		SELECT id, id * 7, 'entry ' || id FROM generate_series($1::bigint, $2::bigint) id`
 	began, token, attempt := time.Now(), rand.Text(), 0
@@ -27,7 +27,7 @@ func appendUntil(ctx context.Context, dsn string, rate int, stop <-chan struct{}
 				return nil
 			default:
 			}
-			due := min(int64(time.Since(began).Seconds()*float64(rate)), tail+10_000)
+			due := min(int64(time.Since(began).Seconds()*float64(rate)), tail+10_000, most)
 			if _, err := conn.Exec(ctx, insert, tail+1, due); err != nil {
 				return err
 			}

@@ -27,6 +27,7 @@ type options struct {
 	program       string
 	subscriptions int
 	rate          int
+	entries       int64
 	pause         time.Duration
 }
 
@@ -35,6 +36,7 @@ func main() {
 	flag.StringVar(&o.program, "walle", "", "the `program`")
 	flag.IntVar(&o.subscriptions, "subscriptions", 20, "how many there are, each in a database of its own")
 	flag.IntVar(&o.rate, "rate", 10000, "entries a second")
+	flag.Int64Var(&o.entries, "entries", 1_000_000, "the most to append, since subscribers on a slow machine fall behind")
 	flag.DurationVar(&o.pause, "pause", 500*time.Millisecond, "how long a node stays down, at least")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
@@ -46,8 +48,8 @@ func main() {
 }
 
 func run(ctx context.Context, o options) error {
-	if o.program == "" || o.subscriptions < 1 || o.subscriptions > maxSubscriptions || o.rate < 1 {
-		return fmt.Errorf("give -walle, a positive -rate, and 1 to %d -subscriptions", maxSubscriptions)
+	if o.program == "" || o.subscriptions < 1 || o.subscriptions > maxSubscriptions || o.rate < 1 || o.entries < 1 {
+		return fmt.Errorf("give -walle, a positive -rate and -entries, and 1 to %d -subscriptions", maxSubscriptions)
 	}
 	subscriber, err := sqltests.StartOracle(ctx, installed.Supported(), "wal_retrieve_retry_interval=200ms",
 		"max_logical_replication_workers=50", "max_worker_processes=60", "max_replication_slots=50", "autovacuum=off")

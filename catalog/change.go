@@ -39,7 +39,7 @@ type streamCreated struct {
 	Schema    *Schema       // as in Desc
 	Shared    bool          // as in Desc
 	Metrics   bool          // as in Desc
-	Consumer  *Consumer     // as in Desc, but the fold sets its Generation
+	Consumer  *Consumer     // as in Desc, but the fold sets its StartID
 }
 
 func (c *streamCreated) ref() Ref { return Ref{Name: c.Name, Consumer: c.Consumer != nil} }

@@ -22,8 +22,8 @@ type Consumer struct {
 	Hold   bool     // Retention.Age waits for it: see hold.go
 	Plugin string   // the output plugin of a replication slot; "" for other consumers
 	Start  Position // where it was created, bound or restarted
-	// Generation rises with each Start. Acknowledgements of earlier generations do not count.
-	Generation uint64
+	// StartID rises with each Start. Acknowledgements that name an earlier one do not count.
+	StartID uint64
 }
 
 // child is a consumer of a stream.
@@ -87,7 +87,7 @@ func (c *Catalog) DropConsumer(ctx context.Context, name string, guard Guard) er
 func (c *Catalog) StartConsumer(ctx context.Context, d Desc, stream replication.StreamID, at Position) (Desc, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	if err := c.awaitRemaining(ctx); err != nil { // the Generation is made like an id
+	if err := c.awaitRemaining(ctx); err != nil { // the StartID is made like an id
 		return Desc{}, err
 	}
 	out, err := c.propose(ctx, "alter", &consumerStarted{ID: d.ID, Stream: stream, Start: at})
@@ -113,7 +113,7 @@ func (f *fold) startConsumer(e *replication.Entry, c *consumerStarted) outcome {
 		return outcome{err: invalid("The consumer reads another stream.", "")}
 	}
 	next := *d.Consumer
-	next.Stream, next.Start, next.Generation = c.Stream, c.Start, uint64(f.newID(e))
+	next.Stream, next.Start, next.StartID = c.Stream, c.Start, uint64(f.newID(e))
 	if err := f.now.checkStart(&next); err != nil {
 		return outcome{err: err}
 	}
@@ -191,7 +191,7 @@ func (e *encoder) consumer(c *Consumer) {
 		e.bool(c.Hold)
 		e.string(c.Plugin)
 		e.position(c.Start)
-		e.uvarint(c.Generation)
+		e.uvarint(c.StartID)
 	}
 }
 
@@ -200,5 +200,5 @@ func (d *decoder) consumer() *Consumer {
 		return nil
 	}
 	return &Consumer{Stream: replication.StreamID(d.uvarint()), Hold: d.byte() == 1, Plugin: d.string(),
-		Start: d.position(), Generation: d.uvarint()}
+		Start: d.position(), StartID: d.uvarint()}
 }

@@ -34,7 +34,7 @@ func TestRewinds(t *testing.T) {
 	c := l.consume("c", Consumer{Stream: s.ID, Start: Position{Entry: 95}}).desc
 	want := func(ack Position, entry replication.EntryID) {
 		t.Helper()
-		p, _ := l.fold.now.progress(c.ID, Ack{Generation: c.Consumer.Generation, Position: ack}, c.CreatedAt)
+		p, _ := l.fold.now.progress(c.ID, Ack{StartID: c.Consumer.StartID, Position: ack}, c.CreatedAt)
 		if p.Entry != entry {
 			t.Errorf("%+v is entry %d, want %d", ack, p.Entry, entry)
 		}

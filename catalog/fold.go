@@ -232,7 +232,7 @@ func (f *fold) add(e *replication.Entry, c *streamCreated, id replication.Stream
 	}
 	if c.Consumer != nil {
 		d.Consumer, d.Access = new(*c.Consumer), rights.Access{Owner: owner} // default privileges are for streams
-		d.Consumer.Generation = uint64(id)
+		d.Consumer.StartID = uint64(id)
 	}
 	f.put(d)
 	f.load(d, 1)

@@ -17,14 +17,14 @@ import (
 // holdsAtOnce is how many positions are read at the same time.
 const holdsAtOnce = 16
 
-// holders has the consumers of a stream that have Hold, by their generations.
+// holders has the consumers of a stream that have Hold, by their StartIDs.
 type holders map[uint64]Desc
 
 func (s *Snapshot) holders(stream replication.StreamID) holders {
 	found := make(holders)
 	for d := range s.ConsumersOf(stream) {
 		if d.Consumer.Hold {
-			found[d.Consumer.Generation] = d
+			found[d.Consumer.StartID] = d
 		}
 	}
 	return found
@@ -32,8 +32,8 @@ func (s *Snapshot) holders(stream replication.StreamID) holders {
 
 // among reports whether all of h are among others, and were not restarted since.
 func (h holders) among(others holders) bool {
-	for generation := range h {
-		if _, ok := others[generation]; !ok {
+	for start := range h {
+		if _, ok := others[start]; !ok {
 			return false
 		}
 	}
@@ -65,11 +65,11 @@ func (c *Catalog) nextEntries(ctx context.Context, h holders) ([]replication.Ent
 	next := make([]replication.EntryID, len(h))
 	reading, ctx := errgroup.WithContext(ctx)
 	reading.SetLimit(holdsAtOnce)
-	for i, generation := range slices.Sorted(maps.Keys(h)) {
+	for i, start := range slices.Sorted(maps.Keys(h)) {
 		reading.Go(func() error {
 			ctx, cancel := context.WithTimeout(ctx, callTimeout)
 			defer cancel()
-			p, err := c.ProgressOf(ctx, h[generation])
+			p, err := c.ProgressOf(ctx, h[start])
 			next[i] = p.Entry + 1
 			return err
 		})

@@ -43,9 +43,9 @@ func (d Desc) rewound(p Position) Position {
 
 // Ack is an entry of a consumer's log. Only the last one counts.
 //
-//	| format 1 | generation | entry | recovered |      the numbers are uvarints
+//	| format 1 | start id | entry | recovered |      the numbers are uvarints
 type Ack struct {
-	Generation uint64 // as in Consumer
+	StartID uint64 // as in Consumer
 	Position
 }
 
@@ -55,7 +55,7 @@ const ackFormat = 1
 func (a Ack) Encode() []byte {
 	e := &encoder{}
 	e.byte(ackFormat)
-	e.uvarint(a.Generation)
+	e.uvarint(a.StartID)
 	e.position(a.Position)
 	return e.buf
 }
@@ -63,7 +63,7 @@ func (a Ack) Encode() []byte {
 func decodeAck(data []byte) (Ack, error) {
 	d := &decoder{buf: data}
 	d.bad = d.byte() != ackFormat
-	a := Ack{Generation: d.uvarint(), Position: d.position()}
+	a := Ack{StartID: d.uvarint(), Position: d.position()}
 	return a, d.finish()
 }
 
@@ -105,7 +105,7 @@ func (c *Catalog) ProgressAt(ctx context.Context, d Desc, last replication.Entry
 	p, ok := c.Snapshot().progress(d.ID, ack, at)
 	if ok && p.Stream.Gathers() {
 		_, err = c.Gathered(ctx, p.Stream)
-	} else if ok && (ack.Recovered > p.Stream.Config.Recovered || ack.Generation > p.Log.Consumer.Generation) {
+	} else if ok && (ack.Recovered > p.Stream.Config.Recovered || ack.StartID > p.Log.Consumer.StartID) {
 		_, err = c.Refresh(ctx) // the reader's node knew more
 	} else if ok {
 		return p, nil
@@ -170,8 +170,8 @@ func (s *Snapshot) progress(log replication.StreamID, ack Ack, at time.Time) (p 
 		return p, false
 	}
 	c := p.Log.Consumer
-	p.Ack = Ack{Generation: c.Generation, Position: c.Start}
-	if ack.Generation >= c.Generation { // a later generation is one that a recovered catalog has lost
+	p.Ack = Ack{StartID: c.StartID, Position: c.Start}
+	if ack.StartID >= c.StartID { // a later start is one that a recovered catalog has lost
 		p.Ack, p.AckedAt = ack, at
 	}
 	if stream, exists := s.StreamByID(c.Stream); exists {

@@ -99,7 +99,7 @@ func (r *Reader) Check() error {
 }
 
 // stream returns the stream as it is now. A node that has not heard of a restart or a recovery does no harm: the
-// acknowledgement names the generation and the recovery that the reader knew.
+// acknowledgement names the start and the recovery that the reader knew.
 func (r *Reader) stream() (catalog.Desc, error) {
 	snapshot := r.service.Catalog.Snapshot()
 	log, exists := snapshot.StreamByID(r.at.Log.ID)
@@ -112,7 +112,7 @@ func (r *Reader) stream() (catalog.Desc, error) {
 	}
 	stream, exists := snapshot.StreamByID(r.at.Stream.ID)
 	switch {
-	case log.Consumer.Generation != r.at.Log.Consumer.Generation:
+	case log.Consumer.StartID != r.at.Log.Consumer.StartID:
 		return stream, fenced("The consumer was restarted.")
 	case !exists:
 		return stream, errNoStream(log)

@@ -166,7 +166,7 @@ func (r *reader) look(d catalog.Desc) {
 	defer cancel()
 	began := r.world.now()
 	p, err := r.session.catalog.ProgressOf(ctx, d)
-	if r.told(err, "%d is at %+v", d.ID, p.Ack) && p.Generation == p.Log.Consumer.Generation {
+	if r.told(err, "%d is at %+v", d.ID, p.Ack) && p.StartID == p.Log.Consumer.StartID {
 		r.world.positions.seen(r.world, p.Log, p.Position, began)
 	}
 }

@@ -23,13 +23,13 @@ const (
 
 // positions knows what the readers of consumers have done and were told. It checks most of that at once.
 type positions struct {
-	mu          sync.Mutex // guards the rest
-	generations []*generation
-	claims      []granted
+	mu     sync.Mutex // guards the rest
+	stints []*stint
+	claims []granted
 }
 
-// generation is a consumer from one CREATE or RESTART to the next.
-type generation struct {
+// stint is a consumer from one CREATE or RESTART to the next.
+type stint struct {
 	log       catalog.Desc
 	known     time.Duration // when a client first heard of it
 	processed map[replication.Chain]bool
@@ -50,24 +50,24 @@ type granted struct {
 	at   time.Duration
 }
 
-func (p *positions) generationLocked(w *world, log catalog.Desc) *generation {
-	for _, g := range p.generations {
-		if g.log.ID == log.ID && g.log.Consumer.Generation == log.Consumer.Generation {
-			return g
+func (p *positions) stintLocked(w *world, log catalog.Desc) *stint {
+	for _, s := range p.stints {
+		if s.log.ID == log.ID && s.log.Consumer.StartID == log.Consumer.StartID {
+			return s
 		}
 	}
-	g := &generation{log: log, known: w.now(), processed: make(map[replication.Chain]bool)}
-	p.generations = append(p.generations, g)
-	return g
+	s := &stint{log: log, known: w.now(), processed: make(map[replication.Chain]bool)}
+	p.stints = append(p.stints, s)
+	return s
 }
 
-// sinceLocked lists the generations whose acknowledgements may count for log: its own, and after a recovery of the
+// sinceLocked lists the stints whose acknowledgements may count for log: its own, and after a recovery of the
 // catalog those that this may have lost.
-func (p *positions) sinceLocked(w *world, log catalog.Desc) []*generation {
-	own := p.generationLocked(w, log)
+func (p *positions) sinceLocked(w *world, log catalog.Desc) []*stint {
+	own := p.stintLocked(w, log)
 	_, lossy := w.history.catalogRecovered()
-	return slices.DeleteFunc(slices.Clone(p.generations), func(g *generation) bool {
-		return g != own && !(lossy && g.log.ID == log.ID && g.log.Consumer.Generation > log.Consumer.Generation)
+	return slices.DeleteFunc(slices.Clone(p.stints), func(s *stint) bool {
+		return s != own && !(lossy && s.log.ID == log.ID && s.log.Consumer.StartID > log.Consumer.StartID)
 	})
 }
 
@@ -75,7 +75,7 @@ func (p *positions) sinceLocked(w *world, log catalog.Desc) []*generation {
 func (p *positions) started(w *world, log catalog.Desc, from replication.EntryID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.generationLocked(w, log)
+	p.stintLocked(w, log)
 	at := log.Consumer.Start.Entry
 	if from != consumer.First && from != consumer.End && at != from-1 || at > w.ledger.last(log.Consumer.Stream) {
 		w.fail(positionsRise, "consumer %d is to begin with entry %d, and is at %d", log.ID, from, at)
@@ -89,9 +89,9 @@ func (p *positions) claimed(w *world, r *consumer.Reader, began time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.claims = append(p.claims, granted{log.ID, r.Term(), w.now()})
-	for _, g := range p.generations {
-		if g.log.ID == log.ID && g.known < began && g.log.Consumer.Generation > log.Consumer.Generation && !w.mayHaveLost(0) {
-			w.fail(positionsRise, "a claim of consumer %d does not know of the restart at %v", log.ID, g.known)
+	for _, s := range p.stints {
+		if s.log.ID == log.ID && s.known < began && s.log.Consumer.StartID > log.Consumer.StartID && !w.mayHaveLost(0) {
+			w.fail(positionsRise, "a claim of consumer %d does not know of the restart at %v", log.ID, s.known)
 		}
 	}
 }
@@ -106,9 +106,9 @@ func (p *positions) seen(w *world, log catalog.Desc, at catalog.Position, began 
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var least, most replication.EntryID
-	for _, g := range p.sinceLocked(w, log) {
-		start := &ack{Position: g.log.Consumer.Start, outcome: done}
-		for _, a := range append(slices.Clip(g.acks), start) {
+	for _, s := range p.sinceLocked(w, log) {
+		start := &ack{Position: s.log.Consumer.Start, outcome: done}
+		for _, a := range append(slices.Clip(s.acks), start) {
 			if a.outcome != refused {
 				most = max(most, a.Entry)
 			}
@@ -137,24 +137,24 @@ func (p *positions) processed(w *world, r *consumer.Reader, entries []replicatio
 	log, last := r.Log(), entries[len(entries)-1]
 	w.ledger.told(r.Stream().ID, last.ID, last.Term)
 	for _, e := range entries {
-		p.generationLocked(w, log).processed[e.Chain] = true
+		p.stintLocked(w, log).processed[e.Chain] = true
 	}
 	if !current || recoveryOf(last.Term) > r.Stream().Config.Recovered {
 		return // its ACK must not count, which shows at the next claim
 	}
-	generations := p.sinceLocked(w, log)
+	stints := p.sinceLocked(w, log)
 	for _, e := range w.ledger.line(last.Chain) {
-		if !slices.ContainsFunc(generations, func(g *generation) bool { return g.covers(e) }) {
+		if !slices.ContainsFunc(stints, func(s *stint) bool { return s.covers(e) }) {
 			w.fail(nothingSkipped, "consumer %d has got entry %v, and never entry %v", log.ID, last, e)
 			return
 		}
 	}
 }
 
-// covers reports whether an entry was processed, or existed and was left out when the generation began.
-func (g *generation) covers(e replication.Entry) bool {
-	start := g.log.Consumer.Start
-	return g.processed[e.Chain] || e.ID <= start.Entry && recoveryOf(e.Term) <= start.Recovered
+// covers reports whether an entry was processed, or existed and was left out when the stint began.
+func (s *stint) covers(e replication.Entry) bool {
+	start := s.log.Consumer.Start
+	return s.processed[e.Chain] || e.ID <= start.Entry && recoveryOf(e.Term) <= start.Recovered
 }
 
 // recoveryOf returns the last recovery before a term: see replication.Term.RecoveredSince.
@@ -166,8 +166,8 @@ func recoveryOf(t replication.Term) replication.ConfigNumber {
 func (p *positions) begin(w *world, r *consumer.Reader, n replication.EntryID) *ack {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	g, a := p.generationLocked(w, r.Log()), &ack{Position: positionOf(r, n), began: w.now()}
-	g.acks = append(g.acks, a)
+	s, a := p.stintLocked(w, r.Log()), &ack{Position: positionOf(r, n), began: w.now()}
+	s.acks = append(s.acks, a)
 	return a
 }
 
@@ -197,36 +197,36 @@ func (w *world) checkHolds(log *catalogLog) error {
 	defer w.positions.mu.Unlock()
 	w.ledger.mu.Lock()
 	defer w.ledger.mu.Unlock()
-	for _, g := range w.positions.generations {
-		c := g.log.Consumer
-		age, until := g.lifetime(log)
+	for _, s := range w.positions.stints {
+		c := s.log.Consumer
+		age, until := s.lifetime(log)
 		stream := w.ledger.lineageLocked(c.Stream)
 		doomed := slices.ContainsFunc(stream.at[c.Start.Entry+1], func(r *record) bool {
-			return time.UnixMicro(r.AppendedAt).Sub(w.began)+age <= g.known
+			return time.UnixMicro(r.AppendedAt).Sub(w.began)+age <= s.known
 		})
 		trimmed := slices.ContainsFunc(w.ledger.deletions, func(d deletion) bool { return d.stream == c.Stream && d.trimAsked > 0 })
-		if !c.Hold || age == 0 || doomed || trimmed || w.mayHaveLost(c.Stream) || w.mayHaveLost(g.log.ID) {
+		if !c.Hold || age == 0 || doomed || trimmed || w.mayHaveLost(c.Stream) || w.mayHaveLost(s.log.ID) {
 			continue
 		}
 		for _, d := range w.ledger.deletions {
 			acked := func(a *ack) bool { return a.Entry >= d.ID && a.began <= d.at && a.outcome != refused }
-			if d.trim && d.stream == c.Stream && d.ID > c.Start.Entry && d.at < until && !slices.ContainsFunc(g.acks, acked) {
-				return fmt.Errorf("at %v, %s trims entry %d of stream %d, which consumer %d holds", d.at, d.host, d.ID, d.stream, g.log.ID)
+			if d.trim && d.stream == c.Stream && d.ID > c.Start.Entry && d.at < until && !slices.ContainsFunc(s.acks, acked) {
+				return fmt.Errorf("at %v, %s trims entry %d of stream %d, which consumer %d holds", d.at, d.host, d.ID, d.stream, s.log.ID)
 			}
 		}
 	}
 	return nil
 }
 
-// lifetime returns the age to which the stream is limited, and when a change that may end g was appended.
-func (g *generation) lifetime(log *catalogLog) (age, until time.Duration) {
+// lifetime returns the age to which the stream is limited, and when a change that may end s was appended.
+func (s *stint) lifetime(log *catalogLog) (age, until time.Duration) {
 	has := func(c *change) bool {
-		d, ok := c.snapshot.StreamByID(g.log.ID)
-		return ok && d.Consumer != nil && d.Consumer.Generation == g.log.Consumer.Generation
+		d, ok := c.snapshot.StreamByID(s.log.ID)
+		return ok && d.Consumer != nil && d.Consumer.StartID == s.log.Consumer.StartID
 	}
 	until = math.MaxInt64
 	for _, c := range log.changes {
-		if stream, ok := c.snapshot.StreamByID(g.log.Consumer.Stream); ok && has(c) {
+		if stream, ok := c.snapshot.StreamByID(s.log.Consumer.Stream); ok && has(c) {
 			age = stream.Retention.Age
 		} else if c.parent != nil && has(c.parent) {
 			until = min(until, c.at)

@@ -10,7 +10,7 @@ func consumerMutants() []mutant {
 			old: "	case stream.Config.Recovered != r.at.Recovered:\n",
 			new: "	case stream.Config.Recovered != r.at.Recovered:\n		r.at.Recovered = stream.Config.Recovered\n	case false:\n"},
 		{name: "a consumer's ACK outlasts a RESTART", dir: "catalog", file: "position.go", rests: skips,
-			old: "if ack.Generation >= c.Generation {", new: "if ack.Generation > 0 {"},
+			old: "if ack.StartID >= c.StartID {", new: "if ack.StartID > 0 {"},
 		{name: "a consumer begins after the entry that it is to read", dir: "consumer", file: "service.go", rests: skips,
 			old: "Entry: from - 1, Recovered", new: "Entry: from, Recovered"},
 		{name: "a consumer accepts an ACK beyond the commit", dir: "consumer", file: "reader.go", rests: skips,

@@ -1,7 +1,6 @@
 package pgfront
 
 import (
-	"errors"
 	"fmt"
 	"strings"
 
@@ -10,38 +9,35 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/replication"
 )
+
+// sameCode stands for the code that a kind has in conditions.
+const sameCode = ""
 
 // consumerConditions replace rows of conditions for an error about a consumer.
 var consumerConditions = map[engine.Kind]condition{
 	engine.KindNoStream: {pgerrcode.UndefinedObject, says("consumer %s does not exist", described.name), nil, nil},
 	engine.KindExists:   {pgerrcode.DuplicateObject, says("consumer %s already exists", described.name), nil, nil},
-	engine.KindNotClaimed: {pgerrcode.ObjectNotInPrerequisiteState,
-		says("consumer %s is not claimed by this session", described.name),
+	engine.KindNotClaimed: {sameCode, says("consumer %s is not claimed by this session", described.name),
 		nil, says("Use CLAIM CONSUMER %s first.", described.quotedName)},
-	engine.KindFenced: {pgerror.Fenced, says("the reader of consumer %s was fenced", described.name), described.readerDetail,
+	engine.KindFenced: {sameCode, says("the reader of consumer %s was fenced", described.name), described.readerDetail,
 		says("Nothing was acknowledged. Use CLAIM CONSUMER %s, and go on at its next_entry_id.", described.quotedName)},
-	engine.KindHeld: {pgerrcode.LockNotAvailable, says("consumer %s is held by another reader", described.name),
+	engine.KindHeld: {sameCode, says("consumer %s is held by another reader", described.name),
 		described.readerDetail,
 		says("Wait for the lease to end, or use CLAIM CONSUMER %s FORCE to fence the reader.", described.quotedName)},
-	engine.KindNoQuorum: {pgerrcode.CannotConnectNow, described.consumerNoQuorum, nil, described.consumerNoQuorumHint},
-	engine.KindUnknown: {pgerrcode.TransactionResolutionUnknown,
-		says("the outcome of the statement about consumer %s is unknown", described.name),
+	engine.KindNoQuorum: {sameCode, described.consumerNoQuorum, nil, described.consumerNoQuorumHint},
+	engine.KindUnknown: {sameCode, says("the outcome of the statement about consumer %s is unknown", described.name),
 		described.ending, says("An ACK can safely be repeated. walle.consumers shows the position.")},
-	engine.KindTrimmed: {pgerrcode.InvalidParameterValue,
-		says("consumer %s is lost: entries that it has not acknowledged have been trimmed", described.name),
+	engine.KindTrimmed: {sameCode, says("consumer %s is lost: entries that it has not acknowledged have been trimmed", described.name),
 		says("It needs entry %s, and the lowest entry kept is %s.", described.entry, described.firstID),
 		says("To go on without them, use ALTER CONSUMER %s RESTART.", described.quotedName)},
-	engine.KindDiskFull: {pgerrcode.DiskFull,
-		says("the disks of a majority of the replicas of consumer %s are full", described.name),
+	engine.KindDiskFull: {sameCode, says("the disks of a majority of the replicas of consumer %s are full", described.name),
 		described.disks, says("Nothing was acknowledged. TRIM STREAM and DROP STREAM give back space.")},
-	engine.KindMoving: {pgerrcode.ObjectInUse, says("the members of consumer %s are changing already", described.name),
+	engine.KindMoving: {sameCode, says("the members of consumer %s are changing already", described.name),
 		nil, says("Wait until walle.changes does not list it, or use ALTER CONSUMER %s CANCEL.", described.quotedName)},
-	engine.KindNotMoving: {pgerrcode.ObjectNotInPrerequisiteState,
-		says("the members of consumer %s are not changing", described.name), nil, nil},
-	engine.KindStale: {pgerror.StaleAttempt, says("the attempt to claim consumer %s is stale", described.name),
+	engine.KindNotMoving: {sameCode, says("the members of consumer %s are not changing", described.name), nil, nil},
+	engine.KindStale: {sameCode, says("the attempt to claim consumer %s is stale", described.name),
 		described.attemptDetail, says("Give each CLAIM a greater attempt, and each run of a program its own token.")},
 }
 
@@ -70,13 +66,4 @@ func (e described) consumerNoQuorumHint() string {
 
 func errNoConsumer(name string) error {
 	return catalog.Ref{Name: name, Consumer: true}.Named(&engine.Error{Op: "read", Kind: engine.KindNoStream})
-}
-
-// errUnsure is errDoubt for a consumer.
-func errUnsure(name string, why error) error {
-	if told, ok := errors.AsType[*pgerror.Error](why); ok {
-		return told
-	}
-	return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot tell whether consumer \"%s\" exists", name).
-		WithDetail("%s", errOldList.Detail).WithHint("Try again, or on another node.")
 }

@@ -56,6 +56,15 @@ func errDoubt(name string, why error) *pgerror.Error {
 		Hint:   hintLocal}
 }
 
+// errUnsure is errDoubt for a consumer.
+func errUnsure(name string, why error) error {
+	if told, ok := errors.AsType[*pgerror.Error](why); ok {
+		return told
+	}
+	return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot tell whether consumer \"%s\" exists", name).
+		WithDetail("%s", errOldList.Detail).WithHint("Try again, or on another node.")
+}
+
 // errNotARow is the error for an entry whose checksum is right, but that cannot be decoded. Only a restore can append one.
 func errNotARow(stream string, id replication.EntryID, cause error) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.DataCorrupted, "entry %d of stream \"%s\" does not fit the stream's columns",
@@ -339,6 +348,7 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 		c = conditions[engine.KindInternal]
 	}
 	if own, ok := consumerConditions[e.Kind]; ok && e.Consumer {
+		own.code = cmp.Or(own.code, c.code)
 		c = own
 	}
 	out := &pgerror.Error{Code: c.code, Message: c.message(d), Detail: e.Detail, Hint: e.Hint}

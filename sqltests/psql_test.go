@@ -94,7 +94,10 @@ func TestPsqlLikePostgreSQL(t *testing.T) {
 	t.Parallel()
 	o := oracle(t)
 	mustExec(t, connect(t, o.DSN()), fmt.Sprintf(streamAsTable, "letters"),
-		strings.Replace(fmt.Sprintf(streamAsTable, "parcels"), "data bytea NOT NULL", declaredColumns, 1))
+		strings.Replace(fmt.Sprintf(streamAsTable, "parcels"), "data bytea NOT NULL", declaredColumns, 1),
+		"SET client_min_messages = error", // about wal_level
+		"CREATE PUBLICATION letters FOR TABLE letters WITH (publish = 'insert')",
+		"CREATE PUBLICATION parcels FOR TABLE parcels WITH (publish = 'insert')")
 	c := cluster(t, 1)
 	mustExec(t, connect(t, c.DSN(1)), "CREATE STREAM letters", "CREATE STREAM parcels ("+declaredColumns+")")
 	// What \conninfo says of the session, in a sentence or, from psql 18 on, in a table.

@@ -250,7 +250,7 @@ func TestRefusedCommandLines(t *testing.T) {
 	data := filepath.Join(t.TempDir(), "data")
 	for _, test := range []struct{ args, says string }{
 		{"nonsense", "unknown command"},
-		{"strat", "did you mean start?"},
+		{"strat", "did you mean start or stream?"},
 		{"start --nonsense", "unknown flag"},
 		{"start --drain 1s", "did you mean --drain-time?"},
 		{"demo --ndoes 3", "did you mean --nodes?"},

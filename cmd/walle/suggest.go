@@ -62,7 +62,7 @@ func flagNames(cmd *cobra.Command) *cobra.Command {
 // errors, or begin with it.
 func alike(cmd *cobra.Command, name string) []string {
 	cmd.SuggestionsMinimumDistance = 2
-	return cmd.SuggestionsFor(name)
+	return slices.Sorted(slices.Values(cmd.SuggestionsFor(name)))
 }
 
 func didYouMean(prefix string, names []string) string {

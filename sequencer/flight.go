@@ -106,7 +106,7 @@ func (f *flight) advanceLocked() {
 
 func (f *flight) doubtLocked() *engine.Error {
 	if engine.KindOf(f.failure) == engine.KindNoStream {
-		return refusal(engine.KindNoStream, "It has been dropped.")
+		return unknown("The stream was dropped during the append. Readers may have seen the rows.")
 	}
 	return unknown("The stream's sequencer has lost its claim or its majority.")
 }

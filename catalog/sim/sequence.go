@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -84,7 +83,7 @@ func (c *sequenceCheck) once(a *sharedAppend, e *record, before []*record) error
 	case e.stream != a.desc.ID:
 		return errors.New("is in the wrong stream")
 	case a.repeated: // a retry may add the rest of its group
-	case a.request.DryRun || a.outcome == refused || a.outcome == missing && !a.dropped():
+	case a.request.DryRun || a.outcome == refused || a.outcome == missing:
 		return errors.New("was not to be appended")
 	case e.GroupEnd != (p.nth == p.of-1),
 		p.nth > 0 && len(before) > 0 && parsePayload(before[0].Data) != payload{p.statement, p.nth - 1, p.of}:
@@ -141,16 +140,10 @@ func (c *sequenceCheck) inOrder(a *sharedAppend, e *record, before []*record) er
 
 // mayBeAnswered reports whether a sequencer may have taken a, and appended none of its own payloads.
 func (a *sharedAppend) mayBeAnswered() bool {
-	if a.outcome != unknown && !a.dropped() {
+	if a.outcome != unknown {
 		return a.result.Err == nil && a.outcome != done || errors.As(a.result.Err, new(*sequencer.VersionError))
 	}
 	return a.request.DryRun || a.request.OnConflict != nil || versionOf(a.request.Rows[0]) != 0
-}
-
-// dropped reports whether a has failed because its stream is gone. It may have been appended just before.
-func (a *sharedAppend) dropped() bool {
-	e, ok := errors.AsType[*engine.Error](a.result.Err)
-	return ok && e.Kind == engine.KindNoStream && strings.Contains(e.Detail, "dropped")
 }
 
 // recovered reports whether a recovery may have taken entries from the stream of a.

@@ -212,6 +212,7 @@ func (s *session) loop() error {
 			}
 		}
 		kind, body, err := s.awaitMessage()
+		s.noteMessage(kind)
 		switch {
 		case err != nil:
 			if err := s.unread(kind, err); err != nil {
@@ -222,9 +223,6 @@ func (s *session) loop() error {
 		case waits && s.life.wake(): // it was stopped meanwhile
 			return errShutdown
 		default:
-			if waits {
-				s.shared.resume(s.box)
-			}
 			if err := s.message(kind, body); err != nil {
 				return err
 			}
@@ -381,6 +379,7 @@ func (s *session) spill() error {
 
 // sendReady says that the session waits for the next statement.
 func (s *session) sendReady() {
+	s.noteReady()
 	buf, mark := s.out.Begin('Z')
 	s.out.End(append(buf, s.tx.status()), mark)
 }

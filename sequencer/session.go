@@ -64,7 +64,7 @@ type Session struct {
 	service *Service
 	sender  *sender // the one that it has used last, or nil
 
-	failures atomic.Uint64 // how many of its requests have failed
+	failures atomic.Uint64 // rises when a request fails that is not behind a failure
 	resumed  atomic.Uint64 // failures at the last Resume
 }
 
@@ -109,6 +109,10 @@ func (s *Session) Failed() bool { return s.failures.Load() != s.resumed.Load() }
 // the belief that the failed one comes before it. Call Resume when the client can know better.
 func (s *Session) Resume() { s.resumed.Store(s.failures.Load()) }
 
+// Abandon says that the caller no longer waits for the appends in flight. That counts as a failure now, and not again
+// when they fail. Those that are in no pipe yet will not be sent. Any goroutine may call it.
+func (s *Session) Abandon() { s.failures.Add(1) }
+
 // request is a Request that a sender has. The sender's mutex guards it.
 type request struct {
 	Request
@@ -132,7 +136,7 @@ func (r *request) answer(result Result) {
 	if result.Err != nil {
 		err := r.named(asError(result.Err))
 		if _, answered := err.Err.(*VersionError); !answered {
-			r.session.failures.Add(1)
+			r.session.failures.CompareAndSwap(r.failures, r.failures+1) // an abandoned one may fail after Resume
 		}
 		result.Err = err
 	}

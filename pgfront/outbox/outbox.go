@@ -61,6 +61,8 @@ type Answer struct {
 	// goroutine calls it. Growth is about how many bytes it adds to them.
 	Complete func(out *wire.Buffer, messages []byte)
 	Growth   int
+	// Series, if it is set, is told before the client is that the outcome will not be waited for.
+	Series interface{ Abandon() }
 
 	bytes    []byte
 	waits    bool // for Resolve
@@ -167,9 +169,13 @@ func (o *Outbox) Abandon() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for _, it := range o.items[o.head:] {
-		if it.waits {
-			o.resolveLocked(it, ErrAbandoned(it.Stream))
+		if !it.waits {
+			continue
 		}
+		if it.Series != nil {
+			it.Series.Abandon()
+		}
+		o.resolveLocked(it, ErrAbandoned(it.Stream))
 	}
 }
 
@@ -349,6 +355,13 @@ func (o *Outbox) SendFarewell(why []byte) {
 	if o.conn.SetWriteDeadline(time.Now().Add(farewellTimeout)) == nil {
 		_, _ = o.conn.Write(append(o.unsent, why...)) // it is about to be closed
 	}
+}
+
+// Empty reports whether all answers have been written, or are being written.
+func (o *Outbox) Empty() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.lenLocked() == 0
 }
 
 // InFlight is how many answers wait for their append.

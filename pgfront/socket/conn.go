@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"io"
 	"net"
+	"os"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -17,6 +18,7 @@ type Conn struct {
 	net.Conn           // TCP
 	tls      *tls.Conn // nil before the handshake
 	below    *transport
+	peeked   []byte // what HasInput has taken from tls
 
 	keepalive  Keepalive    // owned by the goroutine that calls Tune
 	maxSilence atomic.Int64 // of keepalive, in ns, for the goroutine that calls Dead
@@ -51,7 +53,27 @@ func (c *Conn) Read(p []byte) (int, error) {
 	if c.tls == nil {
 		return c.Conn.Read(p)
 	}
+	if len(c.peeked) > 0 {
+		n := copy(p, c.peeked)
+		c.peeked = c.peeked[n:]
+		return n, nil
+	}
 	return c.tls.Read(p)
+}
+
+// HasInput reports whether data has arrived that Read has not returned yet. It does not wait, and must not be called
+// during a Read.
+func (c *Conn) HasInput() bool {
+	if c.tls == nil {
+		return readable(c.Conn)
+	}
+	if len(c.peeked) == 0 { // TLS has buffers of its own, and records without data
+		var first [1]byte
+		c.below.polling = true
+		n, _ := c.tls.Read(first[:]) // an error of the connection comes again with the next Read
+		c.below.polling, c.peeked = false, first[:n]
+	}
+	return len(c.peeked) > 0
 }
 
 func (c *Conn) Write(p []byte) (int, error) {
@@ -89,11 +111,15 @@ func (c *Conn) Linger() {
 type transport struct {
 	net.Conn
 	ahead    []byte       // was read before the handshake began
+	polling  bool         // a read does not wait
 	patience atomic.Int64 // how long a write may make no progress, in ns; 0 is no limit
 }
 
 func (t *transport) Read(p []byte) (int, error) {
 	if len(t.ahead) == 0 {
+		if t.polling && !readable(t.Conn) {
+			return 0, os.ErrDeadlineExceeded // TLS can go on after this error
+		}
 		return t.Conn.Read(p)
 	}
 	n := copy(p, t.ahead)

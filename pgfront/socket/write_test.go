@@ -11,8 +11,8 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
-// TestSlowTLS: a client that does not read what it follows is disconnected, with TLS too.
-func TestSlowTLS(t *testing.T) {
+// securePair returns both ends of a connection with TLS.
+func securePair(t *testing.T) (*Conn, *tls.Conn) {
 	ca := certstest.New(t)
 	ca.Add(certs.Node, "n1")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -24,12 +24,12 @@ func TestSlowTLS(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer client.Close()
+	t.Cleanup(func() { client.Close() })
 	conn, err := l.Accept()
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer conn.Close()
+	t.Cleanup(func() { conn.Close() })
 	reader := tls.Client(client, &tls.Config{InsecureSkipVerify: true})
 	shaken := make(chan error, 1)
 	go func() { shaken <- reader.Handshake() }()
@@ -40,8 +40,14 @@ func TestSlowTLS(t *testing.T) {
 	if err := <-shaken; err != nil {
 		t.Fatal(err)
 	}
+	return server, reader
+}
+
+// TestSlowTLS: a client that does not read what it follows is disconnected, with TLS too.
+func TestSlowTLS(t *testing.T) {
+	server, _ := securePair(t)
 	start := time.Now()
-	_, err = WriteWithin(server, make([]byte, 64<<20), 100*time.Millisecond)
+	_, err := WriteWithin(server, make([]byte, 64<<20), 100*time.Millisecond)
 	if _, slow := err.(*pgerror.Error); !slow || time.Since(start) > 10*time.Second {
 		t.Errorf("%v after %v", err, time.Since(start))
 	}

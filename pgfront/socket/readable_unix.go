@@ -1,0 +1,26 @@
+//go:build unix
+
+package socket
+
+import (
+	"net"
+	"syscall"
+)
+
+// readable reports whether the system holds input of conn.
+func readable(conn net.Conn) bool {
+	tcp, ok := conn.(*net.TCPConn)
+	if !ok {
+		return false
+	}
+	raw, err := tcp.SyscallConn()
+	if err != nil {
+		return false // closed by now
+	}
+	n := 0
+	err = raw.Control(func(fd uintptr) {
+		var first [1]byte
+		n, _, _ = syscall.Recvfrom(int(fd), first[:], syscall.MSG_PEEK) // Go's sockets do not block
+	})
+	return err == nil && n > 0
+}

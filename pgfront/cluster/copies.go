@@ -95,23 +95,30 @@ func (v *View) SizesOf(ctx context.Context, streams []catalog.Desc, list []Copie
 	return sizes
 }
 
-// Complete reports whether a replica has all entries.
+// Complete reports whether a replica has all entries. Beyond its own commit, a log of an earlier term may have other
+// entries than the committed ones.
 func (c Copies) Complete() bool {
-	for n := range c.Reports {
-		if c.Missing(n) == 0 {
+	term := c.lastTerm()
+	for n, r := range c.Reports {
+		if c.Missing(n) == 0 && (r.Status.Last == term || r.Status.Commit >= c.commit) {
 			return true
 		}
 	}
 	return false
 }
 
-// Count returns how many replicas of d have all entries. One that follows a writer counts although it is some entries
-// behind.
-func (c Copies) Count(snapshot *catalog.Snapshot, d catalog.Desc) (count int) {
-	var term replication.Term
+// lastTerm returns the term of the newest log.
+func (c Copies) lastTerm() (term replication.Term) {
 	for _, r := range c.Reports {
 		term = max(term, r.Status.Last)
 	}
+	return term
+}
+
+// Count returns how many replicas of d have all entries. One that follows a writer counts although it is some entries
+// behind.
+func (c Copies) Count(snapshot *catalog.Snapshot, d catalog.Desc) (count int) {
+	term := c.lastTerm()
 	for n, r := range c.Reports {
 		void := r.Config < d.Config.Recovered && !slices.Contains(d.Recovery.Survivors, n)
 		follows := r.Status.Remaining > 0 && r.Status.Last == term && r.Status.Missing == 0

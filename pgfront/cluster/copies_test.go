@@ -27,3 +27,18 @@ func TestLackEntries(t *testing.T) {
 		}
 	}
 }
+
+// The uncommitted tail of a node that has just returned must not count as a copy of the entries with the same ids.
+func TestCompleteIgnoresStaleTail(t *testing.T) {
+	withGap := replication.Report{Status: replication.Status{Last: 2, Flush: 50, Commit: 50, Missing: 30}}
+	for status, want := range map[replication.Status]bool{
+		{Last: 1, Flush: 100, Commit: 10}: false,
+		{Last: 1, Flush: 50, Commit: 50}:  true,
+		{Last: 2, Flush: 50, Commit: 10}:  true,
+	} {
+		c := Copies{Reports: map[replication.NodeID]replication.Report{1: withGap, 2: {Status: status}}, commit: 50}
+		if got := c.Complete(); got != want {
+			t.Errorf("%+v: %v", status, got)
+		}
+	}
+}

@@ -9,7 +9,7 @@ import (
 
 // Handover is the rest of a change of members, or of a recovery. The new members decide alone as soon as one
 // full copy is among them, because a configuration with a dead old member has no spare. But the other copies are
-// needed until every member holds every entry.
+// needed until every member holds every entry, and the members vouch for them (engine.Vouched).
 //
 // The catalog only records where to look for entries, and what operators may rely on. A node does not delete its copy
 // because of it, but after it has asked the members itself (engine.DeleteCopied).

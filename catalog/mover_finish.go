@@ -37,6 +37,10 @@ func (m *mover) closeHandover(ctx context.Context, seen *progress, d Desc, repor
 	case len(d.Config.Members) < d.Recovery.Replicas && d.Handover.Former != nil:
 		return true // those copies are needed until the stream has more members
 	case d.Config.Complete(reports, seen.point):
+		copies := m.catalog.Snapshot().Sources(d)
+		if len(copies.Former)+len(copies.Lost) > 0 && !m.catalog.cfg.Engine.Vouched(ctx, d.ID, d.Config) {
+			return false // damaged entries are fetched from those copies
+		}
 		_, err := m.catalog.propose(ctx, "alter", &streamFilled{ID: d.ID, From: d.Config.Number})
 		return err == nil
 	case !leased(reports) && behind(reports, d.Config.Recovered):

@@ -91,6 +91,8 @@ type Engine struct {
 	started atomic.Bool
 	moves   sync.WaitGroup // of void copies
 
+	vouchers vouchers
+
 	mu     sync.Mutex // guards what follows
 	claims map[replication.StreamID]*Claim
 	// superseded has the claims that a newer one on this node has replaced, and that may not know it yet.
@@ -127,6 +129,7 @@ func Open(c Config) (*Engine, error) {
 		spaces: make(map[replication.NodeID]spaceSeen), moved: make(map[replication.StreamID]replication.Configuration),
 		sources: make(map[replication.StreamID]Sources), changing: make(map[replication.StreamID]chan struct{}),
 		vacating: make(map[replication.StreamID]*replication.Configuration),
+		vouchers: vouchers{turn: make(chan struct{}, 1), of: make(map[replication.StreamID]*voucher)},
 	}
 	e.opened = time.Now()
 	e.started.Store(!c.Starting)
@@ -139,6 +142,7 @@ func Open(c Config) (*Engine, error) {
 func (e *Engine) Close() error {
 	e.stop()
 	e.scrub.running.Wait()
+	e.vouchers.wait()
 	defer e.moves.Wait() // they end with the node
 	return e.node.Close()
 }

@@ -59,14 +59,17 @@ type Successors struct {
 }
 
 // DeleteCopied deletes those copies of a stream of which every member holds every entry. It asks the members after the copies
-// were set aside. settled is false if it has to be called again, because a member is not complete, or does not answer.
-// Copies with entries that the stream does not have stay.
+// were set aside. settled is false if it has to be called again, because a member is not complete, does not answer, or
+// has yet to verify its entries. Copies with entries that the stream does not have stay.
 func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Successors) (settled bool, err error) {
 	copies := e.spare(id, s.Config)
 	if len(copies) == 0 || s.Config.Old != nil || len(s.Config.Members) < s.Replicas {
 		return true, nil // the next configuration calls again
 	}
 	if !s.Config.Complete(e.Reports(ctx, id, s.Config), s.Point) {
+		return false, nil
+	}
+	if !e.Vouched(ctx, id, s.Config) {
 		return false, nil
 	}
 	var copied []node.Copy
@@ -160,6 +163,9 @@ func (e *Engine) erase(id replication.StreamID, copies []node.Copy, why node.Rea
 	for _, c := range copies {
 		if err := e.node.Delete(c.Key, why); err != nil {
 			return e.failure("delete", id, err)
+		}
+		if c.Key == id {
+			e.vouchers.forget(id)
 		}
 	}
 	return nil

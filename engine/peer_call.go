@@ -145,6 +145,8 @@ func (e *Engine) ServeCall(ctx context.Context, method string, body []byte) ([]b
 		return e.serveClaim(method, body), nil
 	case method == methodVersion && len(body) == 16:
 		return e.serveVersion(ctx, body), nil
+	case (method == methodVouch || method == methodVerify) && len(body) == 16:
+		return e.serveVouch(method, body), nil
 	case method == methodScrubbed && len(body)%8 == 0:
 		return e.serveScrubbed(body), nil
 	case method == methodSizes && len(body)%8 == 0 && len(body) <= 8*SizesMax:

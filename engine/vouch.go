@@ -1,0 +1,187 @@
+package engine
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// A member's counters say which entries it has stored, not whether it can still read them. So before other copies are
+// deleted, the members vouch for their entries: one of them has received all of them during this change of members, or
+// each has read them from its disk. A node forgets this when it restarts, and then reads them.
+
+// methodVouch asks a member whether it vouches for its replica during a change (see changeOf). methodVerify also makes
+// it begin or resume reading the replica if it does not:
+//
+//	request  | stream 8 | change 8 |      answer  | vouchNot, vouchRead or vouchCopied 8 |
+const (
+	methodVouch  = callPrefix + "vouch"
+	methodVerify = callPrefix + "verify"
+)
+
+const (
+	vouchNot    = iota
+	vouchRead   // it has read all entries
+	vouchCopied // its replica began empty, and checks each entry as it arrives
+)
+
+// vouchStep is how many bytes of one replica are read before the next has its turn.
+const vouchStep = 4 << 20
+
+// vouchers is what this node knows about the entries of its replicas.
+type vouchers struct {
+	turn    chan struct{} // held during a step, so that one replica is read at a time
+	reading sync.WaitGroup
+
+	mu sync.Mutex // guards what follows, and the vouchers in it
+	of map[replication.StreamID]*voucher
+}
+
+// voucher is the state of one replica during one change.
+type voucher struct {
+	change  replication.ConfigNumber
+	answer  uint64
+	reading bool
+	stopped replication.EntryID // where the last attempt ended
+}
+
+// rereader is a storage with a cache, which may hide damage from a scan. Reread reads entries without it.
+type rereader interface {
+	Reread(id replication.StreamID, from, to replication.EntryID) error
+}
+
+// changeOf identifies the change of members that c belongs to, by the configuration that ends it.
+func changeOf(c replication.Configuration) replication.ConfigNumber {
+	if c.Old != nil {
+		return c.Number + 1
+	}
+	return c.Number
+}
+
+// Vouched reports whether the members of config, which must be complete, vouch for their entries. If not, they verify
+// them in the background and repair what is damaged, and the caller asks again later.
+func (e *Engine) Vouched(ctx context.Context, id replication.StreamID, config replication.Configuration) bool {
+	ask := func(method string, member replication.NodeID) uint64 {
+		if member == e.cfg.Self {
+			return e.vouch(method, id, changeOf(config))
+		}
+		ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
+		defer cancel()
+		return e.callForWord(ctx, member, method, id, uint64(changeOf(config)))
+	}
+	if slices.ContainsFunc(config.Members, func(m replication.NodeID) bool { return ask(methodVouch, m) == vouchCopied }) {
+		return true
+	}
+	all := true
+	for _, m := range config.Members {
+		all = ask(methodVerify, m) != vouchNot && all
+	}
+	return all
+}
+
+// serveVouch answers methodVouch and methodVerify.
+func (e *Engine) serveVouch(method string, body []byte) []byte {
+	id, change := streamAndWord(body)
+	return binary.BigEndian.AppendUint64(nil, e.vouch(method, id, replication.ConfigNumber(change)))
+}
+
+func (e *Engine) vouch(method string, id replication.StreamID, change replication.ConfigNumber) uint64 {
+	p, hosted := e.node.Progress(id)
+	e.vouchers.mu.Lock()
+	defer e.vouchers.mu.Unlock()
+	if !hosted || e.closing.Err() != nil {
+		return vouchNot
+	}
+	v := e.vouchers.of[id]
+	if v == nil || v.change < change {
+		v = &voucher{change: change}
+		e.vouchers.of[id] = v
+	}
+	if method == methodVerify && v.answer == vouchNot && !v.reading {
+		v.reading = true
+		e.vouchers.reading.Go(func() { e.verifyReplica(id, v, p.Commit()) })
+	}
+	return v.answer
+}
+
+// noteEmpty records that the replica which is about to be hosted in config begins empty, if it does.
+func (e *Engine) noteEmpty(id replication.StreamID, config replication.Configuration) {
+	if _, hosted := e.node.Progress(id); hosted || config.Number == 1 {
+		return
+	}
+	if _, stored, err := e.cfg.Storage.Load(id); stored || err != nil {
+		return
+	}
+	e.vouchers.mu.Lock()
+	defer e.vouchers.mu.Unlock()
+	e.vouchers.of[id] = &voucher{change: changeOf(config), answer: vouchCopied}
+}
+
+// verifyReplica reads a replica up to entry to, or up to the first entry that is not intact. The next attempt resumes
+// there.
+func (e *Engine) verifyReplica(id replication.StreamID, v *voucher, to replication.EntryID) {
+	at := v.stopped // only this goroutine changes it
+	w, err := e.newWalk(id, at)
+	for more := true; more && err == nil; {
+		at = w.next
+		more, err = e.verifyStep(w, to)
+	}
+	if err != nil && at != v.stopped && KindOf(err) != KindNoStream && e.closing.Err() == nil {
+		e.cfg.Logger.Warn("the replica cannot be verified yet, so other nodes keep their copies", "stream", id, "reason", err)
+	}
+	e.vouchers.mu.Lock()
+	defer e.vouchers.mu.Unlock()
+	if v.reading, v.stopped = false, at; err == nil {
+		v.answer = vouchRead
+	}
+}
+
+// verifyStep reads the next entries of w, at the rate at which a new member could copy them.
+func (e *Engine) verifyStep(w *walk, to replication.EntryID) (more bool, err error) {
+	e.vouchers.turn <- struct{}{}
+	defer func() { <-e.vouchers.turn }()
+	if err := e.closing.Err(); err != nil {
+		return false, err
+	}
+	r, ok, err := w.step(limit{to: to, bytes: vouchStep})
+	switch {
+	case err != nil || !ok:
+		return false, err
+	case r.State != RunWhole:
+		if r.State == RunDamaged {
+			e.node.Damaged(w.stream, r.First, r.Last)
+		}
+		return false, errors.Join(fmt.Errorf("entries %d to %d: %v", r.First, r.Last, r.State), r.Err)
+	}
+	if disk, ok := e.cfg.Storage.(rereader); ok {
+		err = disk.Reread(w.stream, r.First, r.Last)
+	}
+	if rate := e.cfg.RepairRate; rate > 0 {
+		select {
+		case <-time.After(time.Duration(r.Bytes) * time.Second / time.Duration(rate)):
+		case <-e.closing.Done():
+		}
+	}
+	return true, err
+}
+
+// forget deletes what is known about a replica.
+func (v *vouchers) forget(id replication.StreamID) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	delete(v.of, id)
+}
+
+// wait returns when no replica is read any more. The engine must be closing.
+func (v *vouchers) wait() {
+	v.mu.Lock()
+	v.of = make(map[replication.StreamID]*voucher)
+	v.mu.Unlock() // no reading begins after this
+	v.reading.Wait()
+}

@@ -7,7 +7,7 @@
 //	LOCK      held while a process has the directory open
 //	WALLE     the stamp: format version, node id, name, cluster; text, checksummed
 //	BALLAST   only takes up space: deleted when the disk is full, so that the node can start
-//	db/       Pebble's files
+//	db/       Pebble's files, and SYNCED, which says how far its manifest and log were synced
 //	damaged/  damaged files of Pebble that were replaced, and files with entries that could not be trusted then
 //
 // The server keeps other directories beside these, which hold nothing that it cannot make again: tmp/ and keys/.

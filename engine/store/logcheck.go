@@ -21,8 +21,9 @@ import (
 // never looks for such chunks. In a log it looks only from the next block on, and not at
 // all in the logs of a database's first run.
 //
-// So both files are checked before Pebble reads them. They consist of blocks, and these of
-// chunks:
+// So both files are checked before Pebble reads them: against what follows a broken chunk,
+// and against the size that is known to be synced (synced.go). They consist of blocks, and
+// these of chunks:
 //
 //	0         4      6     7       11       19
 //	| checksum | size | type | log | synced | data …      of a log
@@ -85,12 +86,13 @@ func errDamagedAt(at int64) error {
 // Each chunk says how much of the log was synced when the chunk was made. This number
 // grows with each sync. Chunks that no sync has covered were made during the last sync or
 // after it, so they have at most two different values of it. Three values after a broken
-// chunk prove that the broken one had been synced.
-func checkLog(r io.Reader, log uint32) error {
+// chunk prove that the broken one had been synced. The first sealed bytes need no proof.
+func checkLog(r io.Reader, log uint32, sealed int64) error {
 	number := binary.LittleEndian.AppendUint32(nil, log)
 	broken := int64(-1) // where the first chunk is that is not whole
+	whole := int64(0)   // where the chunks before it end
 	values, last := 0, uint64(0)
-	return eachBlock(r, func(base int64, block []byte) error {
+	err := eachBlock(r, func(base int64, block []byte) error {
 		for at := 0; at+logHeader <= len(block); {
 			size, synced := logChunk(block[at:], number)
 			if size == 0 {
@@ -113,10 +115,19 @@ func checkLog(r io.Reader, log uint32) error {
 			if values == 3 {
 				return errDamagedAt(broken)
 			}
-			at += size
+			if at += size; logBlock-at < logHeader {
+				at = logBlock
+			}
+			if broken < 0 {
+				whole = base + int64(at)
+			}
 		}
 		return nil
 	})
+	if err == nil && whole+oldLogHeader < sealed { // a closed log ends with a header that has no checksum
+		return errDamagedAt(whole)
+	}
+	return err
 }
 
 // logChunk returns the size of the chunk at the beginning of b, and its value of synced.
@@ -132,11 +143,12 @@ func logChunk(b, number []byte) (size int, synced uint64) {
 	return chunkSize(b, logHeader), binary.LittleEndian.Uint64(b[oldLogHeader:])
 }
 
-// checkManifest returns an error if a manifest is damaged anywhere but in its last record.
-// Each record is synced before the next one is written.
-func checkManifest(r io.Reader) error {
+// checkManifest returns an error if a manifest is damaged within its first synced bytes, or
+// anywhere but in its last record. Each record is synced before the next one is written.
+func checkManifest(r io.Reader, synced int64) error {
 	broken := int64(-1) // where the first chunk is that is not whole
-	return eachBlock(r, func(base int64, block []byte) error {
+	whole := int64(0)   // where the chunks before it end
+	err := eachBlock(r, func(base int64, block []byte) error {
 		for at := 0; at+manifestHeader <= len(block); {
 			size, kind := 0, block[at+6]
 			if kind >= manifestType && kind < oldLogType {
@@ -152,10 +164,16 @@ func checkManifest(r io.Reader) error {
 			if begins := kind <= manifestType+1; begins && broken >= 0 {
 				return errDamagedAt(broken)
 			}
-			at += size
+			if at += size; broken < 0 {
+				whole = base + int64(at)
+			}
 		}
 		return nil
 	})
+	if err == nil && whole < synced {
+		return errDamagedAt(whole)
+	}
+	return err
 }
 
 // checkDatabase looks for damage that Pebble would mistake for the end of its newest log
@@ -165,19 +183,30 @@ func checkDatabase(fs vfs.FS, path string) error {
 	if err != nil || !desc.Exists {
 		return nil // Pebble reports the error when it opens the database
 	}
-	if err := checkFile(fs, desc.ManifestFilename, checkManifest); err != nil {
+	synced, sealed, err := readSyncedEnds(fs, path)
+	if err != nil {
+		return err
+	}
+	manifest := fileNumber(desc.ManifestFilename)
+	if manifest < synced.number {
+		return fmt.Errorf("its marker names %s, but MANIFEST-%06d has replaced that", desc.ManifestFilename, synced.number)
+	}
+	err = checkFile(fs, desc.ManifestFilename, func(r io.Reader) error { return checkManifest(r, synced.of(manifest)) })
+	if err != nil {
 		return err
 	}
 	log, number, err := newestLog(fs, path)
+	// While Pebble opens a database, it deletes the old logs before it makes a new one. It writes the options last.
+	opened := fileNumber(desc.OptionsFilename) > manifest
 	switch {
 	case err != nil:
 		return err
-	case log == "" && fileNumber(desc.OptionsFilename) > fileNumber(desc.ManifestFilename):
+	case opened && (log == "" || uint64(number) < sealed.number):
 		return errors.New("its log is missing")
-	case log == "": // the process ended while Pebble was opening the database: Pebble writes the options file last
+	case log == "":
 		return nil
 	}
-	return checkFile(fs, log, func(r io.Reader) error { return checkLog(r, number) })
+	return checkFile(fs, log, func(r io.Reader) error { return checkLog(r, number, sealed.of(uint64(number))) })
 }
 
 func checkFile(fs vfs.FS, path string, check func(io.Reader) error) error {
@@ -209,10 +238,16 @@ func newestLog(fs vfs.FS, dir string) (path string, number uint32, err error) {
 		return "", 0, err
 	}
 	for _, name := range names {
-		digits, ok := strings.CutSuffix(name, ".log")
-		if n, err := strconv.ParseUint(digits, 10, 32); ok && err == nil && uint32(n) >= number {
-			path, number = fs.PathJoin(dir, name), uint32(n)
+		if n, ok := logNumber(name); ok && n >= number {
+			path, number = fs.PathJoin(dir, name), n
 		}
 	}
 	return path, number, nil
+}
+
+// logNumber returns the number in a name such as 000042.log.
+func logNumber(name string) (number uint32, ok bool) {
+	digits, ok := strings.CutSuffix(name, ".log")
+	n, err := strconv.ParseUint(digits, 10, 32)
+	return uint32(n), ok && err == nil
 }

@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -13,7 +14,26 @@ import (
 // node writes some hundred megabytes before that.
 type logFS struct {
 	vfs.FS
-	ahead []byte // the zeros that are written at a time
+	ahead  []byte // the zeros that are written at a time
+	synced *lastSync
+}
+
+// lastSync is how far the newest log is synced.
+type lastSync struct {
+	mu  sync.Mutex // guards end
+	end syncedEnd
+}
+
+func (l *lastSync) set(end syncedEnd) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.end = end
+}
+
+func (l *lastSync) get() syncedEnd {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.end
 }
 
 const (
@@ -26,7 +46,7 @@ const (
 
 // newLogFS is for logs that each hold one memtable of the given size.
 func newLogFS(fs vfs.FS, memTableBytes uint64) logFS {
-	return logFS{FS: fs, ahead: make([]byte, min(logAhead, memTableBytes/4))}
+	return logFS{FS: fs, ahead: make([]byte, min(logAhead, memTableBytes/4)), synced: new(lastSync)}
 }
 
 func (fs logFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
@@ -34,7 +54,7 @@ func (fs logFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
 	if err != nil || c != logCategory {
 		return file, err
 	}
-	return &logFile{File: file, ahead: fs.ahead}, nil
+	return fs.logFile(file, name, 0), nil
 }
 
 func (fs logFS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File, error) {
@@ -46,7 +66,12 @@ func (fs logFS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.Fi
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
-	return &logFile{File: file, ahead: fs.ahead, size: info.Size()}, nil
+	return fs.logFile(file, name, info.Size()), nil
+}
+
+func (fs logFS) logFile(file vfs.File, name string, size int64) *logFile {
+	number, _ := logNumber(fs.PathBase(name))
+	return &logFile{File: file, ahead: fs.ahead, synced: fs.synced, number: number, size: size}
 }
 
 func (fs logFS) Unwrap() vfs.FS { return fs.FS }
@@ -55,6 +80,8 @@ func (fs logFS) Unwrap() vfs.FS { return fs.FS }
 type logFile struct {
 	vfs.File
 	ahead     []byte
+	synced    *lastSync
+	number    uint32
 	end, size int64 // end of the written data, and size of the file
 }
 
@@ -66,4 +93,13 @@ func (f *logFile) Write(p []byte) (int, error) {
 	n, err := f.File.Write(p)
 	f.end += int64(n)
 	return n, err
+}
+
+// SyncData is how Pebble syncs a log. It never writes to the log at the same time.
+func (f *logFile) SyncData() error {
+	err := f.File.SyncData()
+	if err == nil {
+		f.synced.set(syncedEnd{number: uint64(f.number), size: f.end})
+	}
+	return err
 }

@@ -1,20 +1,18 @@
 package store
 
 import (
+	"fmt"
 	"sync/atomic"
 	"time"
 )
 
-// Damage in the log is recognized only if several later syncs follow it (checkLog). On an idle node, the last
-// acknowledged write could wait for those indefinitely. So when writes pause, and when the store closes, it seals the log: it
-// syncs some empty records. Appends pay nothing for that.
-
-// sealRecords is how many records make a seal. checkLog needs three values of synced, and Pebble may repeat each once: it
-// wakes the waiter of a sync before it updates the value.
-const sealRecords = 5
+// In the log itself, damage is recognized only if several later syncs follow it (checkLog). On an idle node, the last
+// acknowledged write could wait for those indefinitely. So when writes pause, and when the store closes, it seals the
+// log: it records in another file how far the log is synced (synced.go). Appends pay nothing for that.
 
 // sealer is the state of the goroutine that seals the log.
 type sealer struct {
+	log        *lastSync
 	writes     atomic.Uint64 // batches with content that are in the log
 	stop, done chan struct{} // nil if the goroutine does not run
 }
@@ -54,10 +52,11 @@ func (s *Store) keepSealing() {
 
 // seal gives up after an error, which is the store's failure by then.
 func (s *Store) seal() {
-	for range sealRecords {
-		b := s.db.NewBatch()
-		if s.failure.first() != nil || b.LogData(nil, nil) != nil || s.commitAndWait(b) != nil {
-			return
-		}
+	b := s.db.NewBatch() // an empty record, whose sync covers all writes before it
+	if s.failure.first() != nil || b.LogData(nil, nil) != nil || s.commitAndWait(b) != nil {
+		return
+	}
+	if err := s.synced.write(logSlot, s.sealer.log.get()); err != nil {
+		s.failure.fail(fmt.Errorf("seal the log: %w", err))
 	}
 }

@@ -35,6 +35,7 @@ type Store struct {
 	options   *pebble.Options // of db
 	space     space
 	sealer    sealer
+	synced    syncedFile
 	loadAll   sync.Once        // see Load
 	found     incarnation.Mark // see FoundMark
 	mark      atomic.Uint64    // see Mark
@@ -74,7 +75,7 @@ func Open(config Config) (*Store, error) {
 		err = s.openDatabase()
 	}
 	if err != nil {
-		return nil, errors.Join(err, dir.close())
+		return nil, errors.Join(err, s.synced.close(), dir.close())
 	}
 	if config.SealAfter > 0 && !config.ReadOnly {
 		s.startSealing()
@@ -101,7 +102,10 @@ func (s *Store) openDatabase() (err error) {
 	}
 	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler, stalls: &s.stalls}
 	logs := newLogFS(s.config.FS, s.config.MemTableBytes)
-	var fs vfs.FS = newFailstopFS(markerFS{tableFS{logs}}, s.failure, compactionReserve(s.space.reserve), s.backoff)
+	s.sealer.log = logs.synced
+	s.synced.fs, s.synced.path = s.config.FS, s.config.FS.PathJoin(path, syncedName)
+	var fs vfs.FS = &manifestFS{FS: markerFS{tableFS{logs}}, synced: &s.synced}
+	fs = newFailstopFS(fs, s.failure, compactionReserve(s.space.reserve), s.backoff)
 	fs, s.watch = vfs.WithDiskHealthChecks(fs, slowDisk, nil, log.slow)
 	s.disk, s.options = fs, pebbleOptions(s.config, fs, created, s.hot, log)
 	s.db, err = pebble.Open(path, s.options)
@@ -270,7 +274,7 @@ func (s *Store) Close() error {
 	}
 	s.backoff.close()
 	s.stopSealing()
-	err := errors.Join(s.db.Close(), s.watch.Close())
+	err := errors.Join(s.db.Close(), s.watch.Close(), s.synced.close())
 	if first := s.failure.first(); first != nil {
 		err = first // Pebble's own error is only a consequence
 	}

@@ -57,6 +57,27 @@ func TestRewinds(t *testing.T) {
 	want(Position{Entry: 130, Recovered: second}, 0)
 }
 
+// Retention must not take the unacknowledged entries of a consumer that a recovery has put behind the first one kept.
+func TestHoldAfterRecovery(t *testing.T) {
+	for _, recovered := range []string{"consumer", "stream"} {
+		l := newLog(t)
+		l.add(&versionRaised{})
+		s := l.add(created("s")).desc
+		c := l.consume("c", Consumer{Stream: s.ID, Hold: true, Start: Position{Entry: 9}}).desc
+		want := func(first, needed replication.EntryID) {
+			t.Helper()
+			p, _ := l.fold.now.progress(c.ID, Ack{}, c.CreatedAt)
+			if got := l.fold.now.needed(p, first); got != needed {
+				t.Errorf("%s: of the entries from %d it needs %d, want %d", recovered, first, got, needed)
+			}
+		}
+		want(11, 10) // it is lost, and holds nothing
+		l.recoverFrom(map[string]replication.StreamID{"consumer": c.ID, "stream": s.ID}[recovered], 9, 0)
+		want(11, 11)
+		want(5, 10)
+	}
+}
+
 // A stream must not be dropped from under its consumers by accident, and a saved catalog must keep them.
 func TestFoldConsumers(t *testing.T) {
 	l := newLog(t)

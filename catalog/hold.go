@@ -41,12 +41,12 @@ func (h holders) among(others holders) bool {
 }
 
 // firstHeld returns the first entry of d that one of its holders needs, or the first of its group, but at most limit.
-// It returns 0 if that is the first entry kept, or with an error. A consumer that is lost holds nothing.
+// It returns 0 if that is the first entry kept, or with an error. A consumer that is lost holds nothing, but see needed.
 func (c *Catalog) firstHeld(ctx context.Context, d Desc, h holders, limit replication.EntryID) (replication.EntryID, error) {
 	// This comes before the positions. Otherwise a consumer that goes on meanwhile, and a trim up to there by another
 	// node, would make it look lost.
 	kept, _ := c.cfg.Engine.Known(d.ID)
-	needs, err := c.nextEntries(ctx, h)
+	needs, err := c.nextEntries(ctx, h, kept.First)
 	if err != nil {
 		return 0, err
 	}
@@ -60,8 +60,8 @@ func (c *Catalog) firstHeld(ctx context.Context, d Desc, h holders, limit replic
 	return first, nil
 }
 
-// nextEntries lists the entries with which some consumers go on, in no order.
-func (c *Catalog) nextEntries(ctx context.Context, h holders) ([]replication.EntryID, error) {
+// nextEntries lists the entries that some consumers need, in no order. first is the first entry kept.
+func (c *Catalog) nextEntries(ctx context.Context, h holders, first replication.EntryID) ([]replication.EntryID, error) {
 	next := make([]replication.EntryID, len(h))
 	reading, ctx := errgroup.WithContext(ctx)
 	reading.SetLimit(holdsAtOnce)
@@ -70,9 +70,20 @@ func (c *Catalog) nextEntries(ctx context.Context, h holders) ([]replication.Ent
 			ctx, cancel := context.WithTimeout(ctx, callTimeout)
 			defer cancel()
 			p, err := c.ProgressOf(ctx, h[start])
-			next[i] = p.Entry + 1
+			next[i] = c.Snapshot().needed(p, first)
 			return err
 		})
 	}
 	return next, reading.Wait()
+}
+
+// needed returns the entry with which a consumer goes on, in a stream that begins with first. A recovery can take a
+// position back to entries that were acknowledged and trimmed. The consumer is lost then, but has missed nothing, and
+// needs all that is left. That cannot be told from a loss by TRIM, so any recovery counts.
+func (s *Snapshot) needed(p Progress, first replication.EntryID) replication.EntryID {
+	next := p.Entry + 1
+	if p.Log.Config.Recovered != 0 || p.Stream.Config.Recovered != 0 || s.system.Recovered != 0 {
+		return max(next, first)
+	}
+	return next
 }

@@ -27,7 +27,7 @@ func consumerMutants() []mutant {
 		{name: "a consumer's hold is ignored", dir: "catalog", file: "hold.go", rests: holds,
 			old: "if d.Consumer.Hold {", new: "if false {"},
 		{name: "a consumer's hold is one entry short", dir: "catalog", file: "hold.go", rests: holds,
-			old: "next[i] = p.Entry + 1", new: "next[i] = p.Entry + 2"},
+			old: "next := p.Entry + 1", new: "next := p.Entry + 2"},
 		{name: "a consumer that does not answer holds nothing", dir: "catalog", file: "hold.go", rests: holds,
 			old: "	if err != nil {\n		return 0, err\n", new: "	if err != nil {\n		return limit, nil\n"},
 		{name: "a consumer's log is never trimmed", dir: "consumer", file: "reader.go", rests: "a consumer's log stays small",

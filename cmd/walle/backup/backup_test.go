@@ -149,6 +149,7 @@ func TestIdsIssuedAgain(t *testing.T) {
 	n.fill("s", 10)
 	n.backup(dir)
 	n.fill("s", 5)
+	n.exec("CREATE CONSUMER c ON s")
 	n.stop()
 	must(t, os.CopyFS(copied, os.DirFS(data)))
 
@@ -156,6 +157,7 @@ func TestIdsIssuedAgain(t *testing.T) {
 	n.fill("s", 10)
 	const entries = "SELECT string_agg(data, '') FROM "
 	lost := n.query(entries + "s")
+	n.exec("ALTER CONSUMER c RESTART FROM END")
 	n.backup(dir)
 	beforeLoss := now()
 	n.stop()
@@ -165,6 +167,7 @@ func TestIdsIssuedAgain(t *testing.T) {
 	n.fill("s", 10)
 	other, afterLoss := n.query(entries+"s"), now()
 	n.fill("s", 1)
+	n.exec("ALTER CONSUMER c RESTART FROM END")
 	wantSays(t, n.backup(dir), "no longer has entry 25", "16 entries were new")
 	wantIntact(t, dir)
 	n.restore(dir, "--stream", "s", "--as", "before", "--until", beforeLoss)
@@ -174,6 +177,10 @@ func TestIdsIssuedAgain(t *testing.T) {
 	n.want(entries+"before", lost)
 	n.want(entries+"after", other)
 	n.want(entries+"newest", n.query(entries+"s"))
+
+	n.exec("DROP STREAM s CASCADE")
+	n.restore(dir, "--stream", "s", "--until", afterLoss)
+	n.want("SELECT entry_id FROM walle.consumers", "15") // it was at 25 of the lost entries
 }
 
 // Without a lock, a prune must not break a backup that reports success.

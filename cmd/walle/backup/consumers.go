@@ -104,6 +104,42 @@ func (j *job) consumersAt(t time.Time) {
 	}
 }
 
+// capConsumers takes the consumers of a job that are beyond an entry back to it.
+func (j *job) capConsumers(last replication.EntryID) {
+	j.Consumers = slices.Clone(j.Consumers)
+	for i := range j.Consumers {
+		j.Consumers[i].Entry = min(j.Consumers[i].Entry, last)
+	}
+}
+
+// rewindConsumers prepares the consumers of a job for the entries of a later record, which may have other ones under
+// the same ids. No position stays beyond the last entry that both have in common.
+func (j *job) rewindConsumers(ctx context.Context, later *stream) error {
+	if len(j.Consumers) == 0 {
+		return nil
+	}
+	common, most := later.Base.ID, min(j.Last.ID, later.Last.ID)
+	for common < most { // a chain covers all entries before it, so this can bisect
+		id := most - (most-common)/2
+		ours, err := j.folder.find(ctx, id, j.Last)
+		if err != nil {
+			return err
+		}
+		theirs, err := j.folder.find(ctx, id, later.Last)
+		if err != nil {
+			return err
+		}
+		if ours.ID == id && ours.same(theirs) {
+			common = id
+		} else {
+			most = id - 1
+		}
+	}
+	j.Consumers = lowest(j.Consumers, later.Consumers)
+	j.capConsumers(common)
+	return nil
+}
+
 // holds reports whether retention waits for a consumer of the stream.
 func (s *stream) holds() bool {
 	return slices.ContainsFunc(s.Consumers, func(o consumer) bool { return o.Hold })

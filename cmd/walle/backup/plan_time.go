@@ -202,6 +202,7 @@ func (p *planner) versions(ctx context.Context, key streamKey) (before, after *s
 // extend adds the entries up to a target that a later record has. If they do not continue the job's, because of a trim
 // or a recovery in between, the job gets the later entries only if the stream had some of them at that time.
 func (j *job) extend(ctx context.Context, after *stream, until target) error {
+	j.capConsumers(j.Last.ID) // a run that did not read to the end does not say which entries they had beyond it
 	continues, err := j.folder.continues(ctx, j.Last, after.Last)
 	if err != nil {
 		return err
@@ -220,7 +221,10 @@ func (j *job) extend(ctx context.Context, after *stream, until target) error {
 	case later.Last.At > j.Last.At:
 		j.warning = fmt.Sprintf("it does not continue the backup before, because of a trim or a recovery. "+
 			"An earlier time restores the entries %d to %d of that one", j.Base.ID+1, j.Last.ID)
-		j.Base, j.Last, j.Consumers = later.Base, later.Last, lowest(j.Consumers, after.Consumers)
+		if err := j.rewindConsumers(ctx, &later.stream); err != nil {
+			return err
+		}
+		j.Base, j.Last = later.Base, later.Last
 	default:
 		j.warning = fmt.Sprintf("a recovery has dropped some of its entries, perhaps before that time. "+
 			"They are restored, up to entry %d", j.Last.ID)

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/plural"
@@ -96,6 +98,20 @@ func (c *Catalog) StartConsumer(ctx context.Context, d Desc, stream replication.
 	}
 	return out.desc, d.Ref().Named(err)
 }
+
+// settleReaders is settle for the consumers of a renamed stream. A reader on a node that has not heard of the rename could
+// read the next stream of that name through another node, and acknowledge its ids.
+func (c *Catalog) settleReaders(ctx context.Context, stream replication.StreamID) error {
+	var settling errgroup.Group
+	settling.SetLimit(consumersAtOnce)
+	for d := range c.Snapshot().ConsumersOf(stream) {
+		settling.Go(func() error { return c.settle(ctx, d) })
+	}
+	return settling.Wait()
+}
+
+// consumersAtOnce is how many consumers of a stream are asked at the same time.
+const consumersAtOnce = 16
 
 // consumerStarted is the entry of StartConsumer.
 type consumerStarted struct {

@@ -14,9 +14,6 @@ import (
 // A consumer with Hold keeps the entries that it has not acknowledged from being trimmed for their age. Its position is
 // read from a majority of its log. If that fails, nothing is trimmed for its age.
 
-// holdsAtOnce is how many positions are read at the same time.
-const holdsAtOnce = 16
-
 // holders has the consumers of a stream that have Hold, by their StartIDs.
 type holders map[uint64]Desc
 
@@ -64,7 +61,7 @@ func (c *Catalog) firstHeld(ctx context.Context, d Desc, h holders, limit replic
 func (c *Catalog) nextEntries(ctx context.Context, h holders, first replication.EntryID) ([]replication.EntryID, error) {
 	next := make([]replication.EntryID, len(h))
 	reading, ctx := errgroup.WithContext(ctx)
-	reading.SetLimit(holdsAtOnce)
+	reading.SetLimit(consumersAtOnce)
 	for i, start := range slices.Sorted(maps.Keys(h)) {
 		reading.Go(func() error {
 			ctx, cancel := context.WithTimeout(ctx, callTimeout)

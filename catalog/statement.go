@@ -218,6 +218,9 @@ func (c *Catalog) change(ctx context.Context, op string, name Ref, guard Guard, 
 			if err == nil {
 				err = c.settle(ctx, out.desc)
 			}
+			if err == nil && out.desc.Name != d.Name {
+				err = c.settleReaders(ctx, d.ID)
+			}
 			return out.desc, name.Named(err)
 		}
 		// The snapshot includes the refused entry, so it is fresh enough. The name may

@@ -60,8 +60,8 @@ func (e described) consumerNoQuorumHint() string {
 	if e.Stream == replication.SystemStream {
 		return e.noQuorumHint()
 	}
-	return fmt.Sprintf("Nothing was done. Try again. If a majority is lost for good, use ALTER CONSUMER %s RECOVER FROM "+
-		"the nodes that are left.", quote.Name(e.Name))
+	return fmt.Sprintf("The consumer is unchanged. Repeat only this statement: rows that were sent before it stay appended. "+
+		"If a majority is lost for good, use ALTER CONSUMER %s RECOVER FROM the nodes that are left.", quote.Name(e.Name))
 }
 
 func errNoConsumer(name string) error {

@@ -31,6 +31,10 @@ func (s slotsSession) Name() string {
 	return datum.TruncateName(cmp.Or(s.settings.Get("application_name"), s.user))
 }
 
+func (s slotsSession) OfSameUser(ctx context.Context) []activity.Session {
+	return slices.DeleteFunc(s.liveSessions(ctx), func(other activity.Session) bool { return other.User != s.user })
+}
+
 func (s slotsSession) Identity() slots.Identity {
 	user, role := s.access.signedIn, s.access.role()
 	return func(now *rights.State) (*rights.Actor, error) { return actAs(now, user, role) }

@@ -126,6 +126,7 @@ func TestReplication(t *testing.T) {
 	c := cluster(t, 3)
 	for name, test := range map[string]func(*testing.T, *sqltests.Cluster, *pgx.Conn){
 		"resume": testSlotResumes, "temporary": testTemporarySlot, "snapshot": testSlotSnapshot, "ended": testStreamingEnds,
+		"late": testLateSync,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -205,6 +206,34 @@ func testSlotSnapshot(t *testing.T, c *sqltests.Cluster, _ *pgx.Conn) {
 	r.receives("3 n=30")
 }
 
+// testLateSync: a table is not filled from a later entry than its subscription began with.
+func testLateSync(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
+	const sync = "pg_4_sync_5_6"
+	apply, newer, table := newReplica(t, c.DSN(2)), newReplica(t, c.DSN(2)), newReplica(t, c.DSN(3))
+	apply.create("late", false)
+	apply.must(apply.start("late", "late", 0))
+	apply.receives("1 n=10", "2 n=20", "3 n=30")
+	apply.stop()
+	mustExec(t, writer, "TRIM STREAM late TO 3")
+	table.create(sync, false)
+	wantRefusal(t, table.start(sync, "late", 0xF), "its subscription is not streaming")
+	apply.must(apply.start("late", "late", 0))
+	wantRefusal(t, table.start(sync, "late", 0xF), "entries were trimmed before")
+
+	newer.create("newer", false)
+	newer.must(newer.start("newer", "late", 0))
+	newer.receives("3 n=30")
+	table.must(table.start(sync, "late", 0xF))
+	table.receives("3 n=30")
+}
+
+func wantRefusal(t *testing.T, err error, message string) {
+	t.Helper()
+	if wantCode(t, message, err, "55000"); !strings.Contains(fmt.Sprint(err), message) {
+		t.Errorf("%v, want %q", err, message)
+	}
+}
+
 // testStreamingEnds: a subscriber that waits for entries is told when it may get no more.
 func testStreamingEnds(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 	mustExec(t, writer, "CREATE ROLE feed")
@@ -244,10 +273,7 @@ func TestReplicationWithoutMajority(t *testing.T) {
 	defer cancel()
 	poll(t, ctx, "the recovery", func() error { return refusalOf(t, conn, "ALTER STREAM s RECOVER FROM n1") })
 	waitFor(t, conn, "lost", "SELECT wal_status FROM pg_replication_slots")
-	err := r.start("s", "s", r.end)
-	if wantCode(t, "a recovered stream", err, "55000"); !strings.Contains(fmt.Sprint(err), "can no longer get changes") {
-		t.Error(err)
-	}
+	wantRefusal(t, r.start("s", "s", r.end), "can no longer get changes")
 
 	r.must(c.Act(t.Context(), 2, "kill"))
 	hosts := fmt.Sprintf("postgres://app@%s,%s/walle?replication=database", c.Addr(1), c.Addr(2))

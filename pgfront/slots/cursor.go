@@ -48,7 +48,7 @@ func (m *Manager) open(ctx context.Context, name string) (*cursor, error) {
 		return nil, describe(name, err)
 	}
 	kept := c.reader.Log().Consumer
-	c.plugin = cmp.Or(kept.Plugin, logical.PgOutput)
+	c.plugin = pluginOf(c.reader.Log())
 	c.slot = logical.Slot{Name: name, Confirmed: c.reader.Position(),
 		History: logical.History{Stream: kept.Stream, Recovered: kept.Start.Recovered}}
 	return c, nil
@@ -107,6 +107,11 @@ func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
 	stream.First, stream.Commit = max(kept.First, 1), max(c.commit, kept.Commit)
 	if c.after, err = c.slot.Resume(stream, asked); err != nil || c.slot.History == stream.History {
 		return err
+	}
+	if logical.IsSyncSlot(c.slot.Name) && asked.Entry() == 0 {
+		if err = c.checkSync(ctx, stream.First); err != nil {
+			return err
+		}
 	}
 	if c.reader != nil {
 		at := catalog.Position{Entry: c.after, Recovered: stream.History.Recovered}

@@ -24,12 +24,7 @@ func (m *Manager) List(ctx context.Context, now *catalog.Snapshot, sessions []ac
 	if err != nil {
 		return nil, err
 	}
-	users := make(map[string]int32)
-	for _, s := range sessions {
-		if s.Sender != nil && !slices.ContainsFunc(s.TemporarySlots, s.Sender.Uses) {
-			users[s.Sender.Slot] = s.PID
-		}
-	}
+	users := streamers(sessions)
 	var kept []catalog.Desc
 	for d := range now.Consumers() {
 		if (d.Consumer.Plugin != "" || users[d.Name] != 0) && sees(actor, now, d) {
@@ -44,10 +39,23 @@ func (m *Manager) List(ctx context.Context, now *catalog.Snapshot, sessions []ac
 	return append(list, temporarySlots(actor, sessions)...), err
 }
 
+// streamers returns the sessions that stream through slots that are consumers, by the names of these.
+func streamers(sessions []activity.Session) map[string]int32 {
+	pids := make(map[string]int32)
+	for _, s := range sessions {
+		if s.Sender != nil && !slices.ContainsFunc(s.TemporarySlots, s.Sender.Uses) {
+			pids[s.Sender.Slot] = s.PID
+		}
+	}
+	return pids
+}
+
+func pluginOf(slot catalog.Desc) string { return cmp.Or(slot.Consumer.Plugin, logical.PgOutput) }
+
 func (m *Manager) describe(ctx context.Context, d catalog.Desc) pgcatalog.Slot {
 	ctx, cancel := context.WithTimeout(ctx, statusPatience)
 	defer cancel()
-	slot := pgcatalog.Slot{Name: d.Name, Plugin: cmp.Or(d.Consumer.Plugin, logical.PgOutput)}
+	slot := pgcatalog.Slot{Name: d.Name, Plugin: pluginOf(d)}
 	if status, err := m.consumers().Status(ctx, d); err == nil {
 		slot.Confirmed = uint64(logical.EndOf(status.Entry))
 		slot.Lost = status.Lost || status.Stream.Config.Recovered != d.Consumer.Start.Recovered

@@ -19,6 +19,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -32,6 +33,8 @@ type Session interface {
 	Identity() Identity
 	// Name is what walle.consumers shows as the reader.
 	Name() string
+	// OfSameUser lists the sessions of its user on all nodes.
+	OfSameUser(context.Context) []activity.Session
 	// Codec writes values as the session's settings say.
 	Codec() *datum.Codec
 	// Notice sends a "NOTICE" or a "WARNING", if the client wants it.

@@ -44,12 +44,12 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 		return err
 	}
 	defer source.scan.Close()
-	if err := client.Begin(); err != nil {
-		return err
-	}
 	sender := &logical.Sender{Source: source, Client: client, Plugin: plugin, Timeout: timeout}
 	m.setSending(&sending{slot: cmd.Slot, sender: sender, tail: logical.EndOf(c.commit)})
 	defer m.setSending(nil)
+	if err := client.Begin(); err != nil {
+		return err
+	}
 	return sender.Run(ctx, c.after)
 }
 

@@ -1,8 +1,10 @@
 // Package slots keeps replication slots as consumers, and reads streams through them. Package logical has the protocol.
 //
 // CREATE_REPLICATION_SLOT names no stream, so a new slot has none, and is before all entries. Its first use binds it to
-// a stream for good. To use a slot is to claim the consumer, and a subscriber's feedback is an acknowledgement. So a
-// slot has no home: any node can serve it. Only a temporary slot lives in its session, and is no consumer.
+// a stream for good. Only the slot of CREATE SUBSCRIPTION, which has asked for its publication before, is bound at once.
+//
+// To use a slot is to claim the consumer, and a subscriber's feedback is an acknowledgement. So a slot has no home: any
+// node can serve it. Only a temporary slot lives in its session, and is no consumer.
 //
 // Start at Manager.Stream.
 package slots
@@ -55,6 +57,8 @@ type Manager struct {
 	Cluster *cluster.View
 	Session Session
 
+	checked replication.StreamID // the publication that was last checked, until a slot is created
+
 	mu        sync.Mutex // guards what follows, and the values of the map
 	temporary map[string]*temporarySlot
 	sending   *sending // nil unless Stream runs
@@ -104,8 +108,11 @@ func within(ctx context.Context, d catalog.Desc, call func(context.Context) erro
 	return err
 }
 
-// Create creates a slot at logical.Origin.
+// Create creates a slot at logical.Origin. If a publication was checked before, the slot holds its entries from now on:
+// a subscription may be enabled much later.
 func (m *Manager) Create(ctx context.Context, c logical.CreateSlot) error {
+	checked := m.checked
+	m.checked = 0
 	now, actor, err := m.fresh(ctx)
 	if err == nil {
 		err = errors.Join(logical.CheckSlotName(c.Slot), logical.CheckPlugin(c.Plugin))
@@ -119,10 +126,14 @@ func (m *Manager) Create(ctx context.Context, c logical.CreateSlot) error {
 	if c.Temporary {
 		return m.createTemporary(c)
 	}
-	_, _, err = m.consumers().Create(ctx, consumer.CreateRequest{
+	req := consumer.CreateRequest{
 		CreateRequest: catalog.CreateRequest{Name: c.Slot, Owner: actor.Role.OID, Lease: lease},
 		Hold:          true, Plugin: c.Plugin,
-	})
+	}
+	if stream, exists := now.StreamByID(checked); checked != 0 && exists && mayRead(actor, stream) == nil {
+		req.Stream, req.From = stream, consumer.First
+	}
+	_, _, err = m.consumers().Create(ctx, req)
 	if engine.KindOf(err) == engine.KindExists {
 		return errExists(c.Slot)
 	}
@@ -188,8 +199,12 @@ func (m *Manager) Check(ctx context.Context, name string) error {
 // CheckPublications returns an error unless the session can subscribe to these publications.
 func (m *Manager) CheckPublications(ctx context.Context, names []string) error {
 	name, err := logical.OnePublication(names)
+	if err != nil {
+		return err
+	}
+	stream, err := m.publication(ctx, name)
 	if err == nil {
-		_, err = m.publication(ctx, name)
+		m.checked = stream.ID
 	}
 	return err
 }

@@ -91,7 +91,7 @@ func (c *campaign) disturb(ctx context.Context) error {
 			return err
 		}
 	}
-	// A table begins with the first entry that is kept when its worker starts.
+	// No slot holds the entries for a table whose worker has not started.
 	for i := range c.subscriptions {
 		if err := await(ctx, c.database(i), "SELECT EXISTS (SELECT FROM events)"); err != nil {
 			return err

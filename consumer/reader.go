@@ -77,6 +77,9 @@ func (r *Reader) Log() catalog.Desc { return r.at.Log }
 // Stream is the stream to read, as it was when the consumer was claimed; zero if the consumer is not bound.
 func (r *Reader) Stream() catalog.Desc { return r.at.Stream }
 
+// Acked reports whether anything had been acknowledged since the consumer was created or restarted, when it was claimed.
+func (r *Reader) Acked() bool { return !r.at.AckedAt.IsZero() }
+
 // ReadsByName says that the holder finds the stream by its present name. A rename fences it from then on: it could read
 // another stream that gets the name, and acknowledge those ids for this one.
 func (r *Reader) ReadsByName() { r.named = new(r.at.Stream) }

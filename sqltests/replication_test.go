@@ -126,7 +126,7 @@ func TestReplication(t *testing.T) {
 	c := cluster(t, 3)
 	for name, test := range map[string]func(*testing.T, *sqltests.Cluster, *pgx.Conn){
 		"resume": testSlotResumes, "temporary": testTemporarySlot, "snapshot": testSlotSnapshot, "ended": testStreamingEnds,
-		"late": testLateSync,
+		"late": testLateSync, "elsewhere": testPositionFromElsewhere,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -206,6 +206,24 @@ func testSlotSnapshot(t *testing.T, c *sqltests.Cluster, _ *pgx.Conn) {
 	r.receives("3 n=30")
 }
 
+// testPositionFromElsewhere: a slot that is new, restored or restarted takes no position beyond its own. One that has
+// streamed does, although it was told nothing.
+func testPositionFromElsewhere(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
+	r := newReplica(t, c.DSN(2))
+	r.create("unbound", false)
+	wantRefusal(t, r.start("unbound", "elsewhere", 0x2F), "was not sent by")
+	for _, statement := range []string{"CREATE CONSUMER restored ON elsewhere FROM 2", "ALTER CONSUMER restored RESTART FROM 2"} {
+		mustExec(t, writer, statement)
+		wantRefusal(t, r.start("restored", "elsewhere", 0x2F), "was not sent by")
+		r.must(r.start("restored", "elsewhere", 0x1F))
+		r.stop()
+		r.must(r.start("restored", "elsewhere", 0x2F))
+		r.receives("3 n=30")
+		r.stop()
+		r.end = 0
+	}
+}
+
 // testLateSync: a table is not filled from a later entry than its subscription began with.
 func testLateSync(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 	const sync = "pg_4_sync_5_6"
@@ -248,8 +266,8 @@ func testStreamingEnds(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 	} {
 		mustExec(t, writer, "GRANT SELECT ON ended TO feed", "ALTER ROLE feed REPLICATION")
 		r.must(r.exec("SET ROLE feed"))
-		r.must(r.start("ended", "ended", 0x2F))
-		r.receives("3 n=30")
+		r.must(r.start("ended", "ended", 0))
+		r.receives("1 n=10", "2 n=20", "3 n=30")
 		mustExec(t, writer, step[0])
 		_, err := r.next()
 		wantCode(t, step[0], err, step[1])

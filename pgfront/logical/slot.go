@@ -1,6 +1,7 @@
 package logical
 
 import (
+	"fmt"
 	"regexp"
 
 	"github.com/jackc/pgerrcode"
@@ -15,6 +16,9 @@ type Slot struct {
 	Name      string
 	History   History // zero until its first use binds the slot to a stream
 	Confirmed replication.EntryID
+	// Unused says that the slot has sent nothing since it was created or restarted. A subscriber that is beyond it has
+	// its position from elsewhere: from another stream, or from before a restore or a recovery.
+	Unused bool
 }
 
 // History says which entries some ids mean. A new stream of the same name, and a recovery, issue ids again.
@@ -50,7 +54,22 @@ func (s Slot) Resume(stream Stream, asked LSN) (after replication.EntryID, err e
 				uint64(after), uint64(stream.Commit), EndOf(stream.Commit)).
 			WithHint("The position may be from another stream, or from before a restore. " + hintAgain)
 	}
+	if s.Unused && asked.Entry() > s.Confirmed {
+		return 0, s.errNotSent(stream, after)
+	}
 	return after, nil
+}
+
+func (s Slot) errNotSent(stream Stream, after replication.EntryID) error {
+	remedy := fmt.Sprintf("run ALTER CONSUMER %s RESTART", quote.Name(s.Name))
+	if s.History == (History{}) {
+		remedy = fmt.Sprintf("drop the slot, and run CREATE CONSUMER %s ON %s", quote.Name(s.Name), quote.Name(stream.Name))
+	}
+	return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState,
+		"position %v was not sent by replication slot \"%s\"", EndOf(after), s.Name).
+		WithDetail("The slot has sent nothing since it was created, restored or restarted, "+
+			"so the subscriber's entries up to %d may be others than those of stream \"%s\".", uint64(after), stream.Name).
+		WithHint("%s Or, if they are the same, %s FROM %d.", hintAgain, remedy, uint64(after+1))
 }
 
 // Fits returns an error if the slot's position does not mean the entries of stream.
@@ -62,7 +81,7 @@ func (s Slot) Fits(stream Stream) error {
 		return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState,
 			"replication slot \"%s\" belongs to another stream than \"%s\"", s.Name, stream.Name).
 			WithDetail("A slot stays with the stream that it has read first, whatever name that has now.").
-			WithHint("walle.consumers shows that stream. For this one, create another subscription or slot.")
+			WithHint("walle.consumers shows that stream. For this one, create another subscription.")
 	case s.History.Recovered != stream.History.Recovered:
 		return errLost(s.Name).WithDetail("Stream \"%s\" was recovered after the loss of a majority. "+
 			"Entries that were sent may be gone, and their ids may be in use again.", stream.Name)

@@ -31,6 +31,10 @@ func TestResume(t *testing.T) {
 		{"the end", Slot{History: own}, EndOf(20), "after 20"},
 		{"the future", Slot{History: own}, EndOf(21), "22023"},
 		{"the greatest position", Slot{History: own}, math.MaxUint64, "22023"},
+		{"an unused slot, at its position", Slot{History: own, Confirmed: 12, Unused: true}, EndOf(12), "after 12"},
+		{"an unused slot, beyond it", Slot{History: own, Confirmed: 12, Unused: true}, EndOf(13), "55000"},
+		{"an unused new slot", Slot{Unused: true}, Origin, "after 9"},
+		{"an unused new slot, at a later position", Slot{Unused: true}, EndOf(15), "55000"},
 		{"a recreated stream", Slot{History: History{Stream: 6}, Confirmed: 12}, EndOf(12), "55000"},
 		{"a recovered stream", Slot{History: History{Stream: 7, Recovered: 2}, Confirmed: 12}, EndOf(12), "55000"},
 	} {

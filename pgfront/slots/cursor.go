@@ -51,6 +51,7 @@ func (m *Manager) open(ctx context.Context, name string) (*cursor, error) {
 	c.plugin = pluginOf(c.reader.Log())
 	c.slot = logical.Slot{Name: name, Confirmed: c.reader.Position(),
 		History: logical.History{Stream: kept.Stream, Recovered: kept.Start.Recovered}}
+	c.slot.Unused = !c.reader.Acked() && !logical.IsSyncSlot(name) // see openOrReplace
 	return c, nil
 }
 
@@ -125,6 +126,16 @@ func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
 	c.slot.History, c.slot.Confirmed = stream.History, c.after
 	c.noteTemporary(c.after)
 	return nil
+}
+
+// markUsed acknowledges the position of an unused slot, so that a subscriber may come back with a later one even if
+// none of its feedback was stored.
+func (c *cursor) markUsed(ctx context.Context) error {
+	if !c.slot.Unused {
+		return nil
+	}
+	ack := func(ctx context.Context) error { return c.reader.Ack(ctx, c.after) }
+	return describe(c.slot.Name, within(ctx, c.reader.Log(), ack))
 }
 
 func published(d catalog.Desc) logical.Stream {

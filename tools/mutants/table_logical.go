@@ -26,6 +26,8 @@ func logicalMutants() []mutant {
 			old: "if s.History == (History{}) && after == 0 {", new: "if after < stream.First {"},
 		{name: "a slot goes on in a new stream of the same name", file: "slot.go", rests: "R4",
 			old: "case s.History.Stream != stream.History.Stream:", new: "case false:"},
+		{name: "a slot takes a position that it has not sent", file: "slot.go", rests: "R4",
+			old: "if s.Unused && asked.Entry() > s.Confirmed {", new: "if false {"},
 		{name: "a slot goes on after a recovery", file: "slot.go", rests: "R4",
 			old: "case s.History.Recovered != stream.History.Recovered:", new: "case false:"},
 	}

@@ -274,6 +274,19 @@ func testStreamingEnds(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 	}
 }
 
+// testSchemaRevoked: streaming ends with the USAGE on the schema. No other test may run in the cluster meanwhile.
+func testSchemaRevoked(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) {
+	mustExec(t, conn, "CREATE ROLE feed REPLICATION", "GRANT SELECT ON s TO feed")
+	r := newReplica(t, c.DSN(1))
+	r.must(r.exec("SET ROLE feed"))
+	r.create("revoked", true)
+	r.must(r.start("revoked", "s", 0x1F))
+	mustExec(t, conn, "REVOKE USAGE ON SCHEMA public FROM PUBLIC")
+	_, err := r.next()
+	wantCode(t, "without USAGE", err, "42501")
+	r.must(r.exec("DROP_REPLICATION_SLOT revoked"))
+}
+
 // TestReplicationWithoutMajority fails where a subscriber goes on in a recovered stream, which may have issued its ids
 // again, or where libpq would come back for ever to a node that is cut off.
 func TestReplicationWithoutMajority(t *testing.T) {
@@ -286,6 +299,7 @@ func TestReplicationWithoutMajority(t *testing.T) {
 	r.must(r.start("s", "s", 0))
 	r.receives("1 n=10")
 	r.stop()
+	testSchemaRevoked(t, c, conn)
 	r.must(c.Act(t.Context(), 3, "stop"))
 	ctx, cancel := context.WithTimeout(t.Context(), driverTimeout)
 	defer cancel()

@@ -8,7 +8,6 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/quote"
-	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/logical"
@@ -115,6 +114,9 @@ func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
 		}
 	}
 	if c.reader != nil {
+		if err = mayBind(view.Catalog.Snapshot(), c.reader.Log(), c.stream); err != nil {
+			return err
+		}
 		at := catalog.Position{Entry: c.after, Recovered: stream.History.Recovered}
 		if _, err = view.Catalog.StartConsumer(ctx, c.reader.Log(), c.stream.ID, at); err != nil {
 			return err
@@ -162,9 +164,11 @@ func (c *cursor) check(now *catalog.Snapshot) (catalog.Desc, error) {
 		return d, err
 	case !exists:
 		return d, logical.ErrDropped(c.slot.Name)
-	case !actor.MayStream(&d.Access, rights.Select):
-		return d, errNoSelect(c.stream.Name)
-	case d.Name != c.stream.Name: // a subscriber finds its table by the name
+	}
+	if err := mayRead(actor, d); err != nil {
+		return d, err
+	}
+	if d.Name != c.stream.Name { // a subscriber finds its table by the name
 		return d, errNoPublication(c.stream.Name).WithDetail("The stream has been renamed.").
 			WithHint("Rename the subscriber's table too, then run ALTER SUBSCRIPTION … SET PUBLICATION %s.",
 				quote.Name(d.Name))

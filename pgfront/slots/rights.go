@@ -24,15 +24,26 @@ func seesStream(actor *rights.Actor, stream catalog.Desc) bool {
 }
 
 func mayRead(actor *rights.Actor, stream catalog.Desc) error {
-	if actor.MayStream(&stream.Access, rights.Select) {
-		return nil
+	switch {
+	case !actor.MaySchema(rights.Usage):
+		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for schema public").
+			WithHint("A subscriber's role needs USAGE on the schema.")
+	case !actor.MayStream(&stream.Access, rights.Select):
+		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for table %s", stream.Name).
+			WithHint("A subscriber's role needs SELECT on the stream.")
 	}
-	return errNoSelect(stream.Name)
+	return nil
 }
 
-func errNoSelect(stream string) error {
-	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for table %s", stream).
-		WithHint("A subscriber's role needs SELECT on the stream.")
+// mayBind returns an error unless the owner of a slot may read a stream. Otherwise another role could make it useless
+// to its owner.
+func mayBind(now *catalog.Snapshot, slot, stream catalog.Desc) error {
+	if owner, ok := now.Rights().Actor(slot.Access.Owner); ok && mayRead(owner, stream) == nil {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.InsufficientPrivilege,
+		"the owner of replication slot \"%s\" may not read stream \"%s\"", slot.Name, stream.Name).
+		WithHint("Create a slot of your own.")
 }
 
 // sees reports whether a role may know of a slot: its own, one without a stream, or one of a stream that it sees.

@@ -126,6 +126,8 @@ type Status struct {
 	Lag     uint64              // how many committed entries follow it
 	AckedAt time.Time           // zero if nothing was acknowledged since the consumer was created or restarted
 	Lost    bool                // the next entry is trimmed, or the stream was dropped
+	// Recovered says that the stream was recovered since the consumer was created or restarted. A slot is lost then.
+	Recovered bool
 }
 
 // Status returns where a consumer stands, with every acknowledgement that was answered before the call. Its Lag is as
@@ -146,7 +148,8 @@ func (s Service) Status(ctx context.Context, d catalog.Desc) (Status, error) {
 	}
 	return Status{
 		Stream: p.Stream, Entry: p.Entry, Lag: lag(p, b), AckedAt: p.AckedAt,
-		Lost: p.Entry+1 < b.First || p.Stream.ID != p.Log.Consumer.Stream,
+		Lost:      p.Entry+1 < b.First || p.Stream.ID != p.Log.Consumer.Stream,
+		Recovered: p.Stream.Config.Recovered != p.Log.Consumer.Start.Recovered,
 	}, nil
 }
 

@@ -305,6 +305,7 @@ func TestReplicationWithoutMajority(t *testing.T) {
 	defer cancel()
 	poll(t, ctx, "the recovery", func() error { return refusalOf(t, conn, "ALTER STREAM s RECOVER FROM n1") })
 	waitFor(t, conn, "lost", "SELECT wal_status FROM pg_replication_slots")
+	waitFor(t, conn, "lost", "SELECT state FROM walle.consumers")
 	wantRefusal(t, r.start("s", "s", r.end), "can no longer get changes")
 
 	r.must(c.Act(t.Context(), 2, "kill"))

@@ -58,7 +58,7 @@ func (m *Manager) describe(ctx context.Context, d catalog.Desc) pgcatalog.Slot {
 	slot := pgcatalog.Slot{Name: d.Name, Plugin: pluginOf(d)}
 	if status, err := m.consumers().Status(ctx, d); err == nil {
 		slot.Confirmed = uint64(logical.EndOf(status.Entry))
-		slot.Lost = status.Lost || status.Stream.Config.Recovered != d.Consumer.Start.Recovered
+		slot.Lost = status.Lost || status.Recovered
 	}
 	return slot
 }

@@ -154,7 +154,7 @@ func (w *schema) addPosition(ctx context.Context, d catalog.Desc, row []query.Va
 	if !status.AckedAt.IsZero() {
 		row[consumerAckedAt] = datum.Time(status.AckedAt)
 	}
-	if status.Lost {
+	if status.Lost || d.Consumer.Plugin != "" && status.Recovered {
 		row[consumerState] = datum.String("lost")
 	}
 }

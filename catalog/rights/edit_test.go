@@ -20,7 +20,9 @@ type world struct {
 }
 
 func newWorld(t *testing.T) *world {
-	return &world{t, Initial(), []Stream{{16, "s", Access{Owner: Bootstrap}}, {17, "t", Access{Owner: Bootstrap}}}}
+	return &world{t, Initial(), []Stream{
+		{ID: 16, Name: "s", Access: Access{Owner: Bootstrap}}, {ID: 17, Name: "t", Access: Access{Owner: Bootstrap}},
+	}}
 }
 
 func (w *world) Find(name string) (Stream, bool) {

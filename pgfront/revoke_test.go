@@ -2,6 +2,7 @@ package pgfront_test
 
 import (
 	"context"
+	"errors"
 	"io"
 	"strings"
 	"testing"
@@ -194,7 +195,11 @@ func TestRevokeCopy(t *testing.T) {
 			break
 		}
 	}
-	wantError(t, "COPY", <-ended, "42501")
+	// The claim ends with the right, and a group that is in flight then has an unknown outcome.
+	err := <-ended
+	if told, _ := errors.AsType[*pgconn.PgError](err); told == nil || told.Code != "08007" {
+		wantError(t, "COPY", err, "42501")
+	}
 }
 
 // TestDropRole: a role that is dropped has no sessions any more.

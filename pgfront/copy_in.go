@@ -35,6 +35,7 @@ const (
 // group, else in groups of its own, which are started without waiting for each
 // other.
 func (s *session) copyFrom(ctx context.Context, p *copyPlan) error {
+	follows := !s.tx.group.empty()
 	if !s.tx.block {
 		if err := s.closeGroup(ctx, p.stmt); err != nil {
 			return err
@@ -43,7 +44,7 @@ func (s *session) copyFrom(ctx context.Context, p *copyPlan) error {
 	if err := s.access.mayRun(&p.desc, rights.Insert, new(*rights.Actor)); err != nil {
 		return err
 	}
-	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: &s.tx.group}
+	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: &s.tx.group, follows: follows}
 	in.codec = p.codec(s)
 	in.decoder = copyformat.NewDecoder(p.options.Format, p.options.LineEncoding(s.encoding.client.Load()))
 	in.place.Relation = p.desc.Name
@@ -95,6 +96,7 @@ type copyIn struct {
 	group   *group // where rows go: own, or the transaction's
 	own     group
 	start   int    // rows that group had before
+	follows bool   // earlier statements of the transaction have rows
 	rest    []byte // what has arrived of a row
 	ended   bool   // the rows have: what follows is passed over
 	place   copyformat.Place
@@ -396,7 +398,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 		} else {
 			told.Detail = strings.TrimSpace(told.Detail + " " + in.became())
 		}
-		if in.durable+in.unknown > 0 {
+		if in.follows || in.durable+in.unknown > 0 {
 			told.Hint = strings.TrimPrefix(told.Hint, nothingAppended)
 		}
 		return &told

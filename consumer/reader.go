@@ -155,9 +155,6 @@ func (r *Reader) Ack(ctx context.Context, n replication.EntryID) error {
 	return r.at.Log.Ref().Named(err)
 }
 
-// hintUnchanged begins the hint of a refused acknowledgement.
-const hintUnchanged = "The position is unchanged, but rows that were sent before the ACK stay appended."
-
 // mayAck returns an error unless n can be the next position.
 func (r *Reader) mayAck(ctx context.Context, n replication.EntryID) error {
 	stream, err := r.stream()
@@ -167,7 +164,7 @@ func (r *Reader) mayAck(ctx context.Context, n replication.EntryID) error {
 	if n < r.at.Entry {
 		return &engine.Error{Op: "check", Kind: engine.KindInvalid,
 			Detail: fmt.Sprintf("Cannot acknowledge entry %d: the consumer is at entry %d already.", n, r.at.Entry),
-			Hint:   hintUnchanged + " To read entries again, use ALTER CONSUMER … RESTART FROM."}
+			Hint:   "The position is unchanged. To read entries again, use ALTER CONSUMER … RESTART FROM."}
 	}
 	b, _ := r.service.Engine.Known(stream.ID)
 	if n > b.Commit { // the reader may have it from a node that knows more
@@ -179,7 +176,7 @@ func (r *Reader) mayAck(ctx context.Context, n replication.EntryID) error {
 	case n > b.Commit:
 		return &engine.Error{Op: "check", Kind: engine.KindInvalid, Tail: b.Commit,
 			Detail: fmt.Sprintf("Cannot acknowledge entry %d: the last committed entry is %d.", n, b.Commit),
-			Hint:   hintUnchanged + " Acknowledge the entry_id of the last entry that was processed."}
+			Hint:   "The position is unchanged. Acknowledge the entry_id of the last entry that was processed."}
 	case n+1 < b.First:
 		return errLost(r.at.Log, n, b.First)
 	}

@@ -60,7 +60,7 @@ func (e described) consumerNoQuorumHint() string {
 	if e.Stream == replication.SystemStream {
 		return e.noQuorumHint()
 	}
-	return fmt.Sprintf("The consumer is unchanged. Repeat only this statement: rows that were sent before it stay appended. "+
+	return fmt.Sprintf("The consumer is unchanged. Try again. "+
 		"If a majority is lost for good, use ALTER CONSUMER %s RECOVER FROM the nodes that are left.", quote.Name(e.Name))
 }
 

@@ -34,7 +34,7 @@ func (s *session) parseMessage(body []byte) error {
 	if err != nil {
 		return err
 	}
-	if s.failedRefuses(stmt) {
+	if s.tx.latest = stmt; s.failedRefuses(stmt) {
 		return errInFailed
 	}
 	if name != "" {
@@ -68,7 +68,7 @@ func (s *session) bindMessage(body []byte) error {
 	if err != nil {
 		return err
 	}
-	if s.failedRefuses(p.stmt) {
+	if s.tx.latest = p.stmt; s.failedRefuses(p.stmt) {
 		return errInFailed
 	}
 	if p.plan != nil {
@@ -259,7 +259,7 @@ func (s *session) flushMessage([]byte) error {
 // next time.
 func (s *session) execute(p *portal, most int64) error {
 	stmt := p.prepared.stmt
-	if s.failedRefuses(stmt) {
+	if s.tx.latest = stmt; s.failedRefuses(stmt) {
 		return errInFailed
 	}
 	ctx, end := s.begin(p.prepared.activityText())
@@ -284,7 +284,7 @@ func (s *session) execute(p *portal, most int64) error {
 	}
 	s.auditStatement(p.prepared.audited(), err)
 	s.timeStatement(p, began)
-	return err
+	return s.noteClosed(err)
 }
 
 // isPipelined tells what does not wait for the appends before it.

@@ -44,6 +44,7 @@ const (
 	writes       rules = 1 << iota // a read-only transaction refuses it
 	audited                        // it has a line in the audit trail, whatever its outcome
 	notInBlock                     // no ROLLBACK would undo it, so a transaction block refuses it
+	closesGroup                    // outside a block, its function first appends the buffered rows. notInBlock does that too
 	afterFailure                   // a failed transaction accepts it
 )
 

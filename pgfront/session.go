@@ -191,11 +191,8 @@ func (s *session) serve() {
 func (s *session) drop() {
 	s.portals.closeAll()
 	s.retries.close()
-	s.tx.group, s.held = group{}, nil
-	if s.deferred >= 0 {
-		s.out.Truncate(s.deferred)
-		s.deferred = -1
-	}
+	s.tx.group = group{}
+	s.dropDeferred()
 }
 
 // loop answers messages. It returns nil after a Terminate, a *pgerror.Error that
@@ -444,7 +441,9 @@ func (s *session) functionCall([]byte) error {
 // fail tells the client of a statement's error, and dooms the transaction.
 func (s *session) fail(err error) {
 	s.tx.fail()
-	s.dropHeld()
+	if len(s.held) > 0 || s.failsBeforeClosing() { // otherwise earlier results stay, as in PostgreSQL
+		s.dropDeferred()
+	}
 	s.deferred = -1 // no append follows, and the client may wait for the error before it sends Sync
 	s.out.SendError("ERROR", s.encoding.readableError(s.server.countError(err)))
 }

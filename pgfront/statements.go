@@ -11,11 +11,11 @@ func newStatementTable() statementTable {
 		// Appending
 		planned(planInsert, perObject, writes),
 		planned(planRestore, perObject, ddl).when(isRestore),
-		planned(planCopy, perObject, writes).when(isCopyFrom),
-		planned(planClaim, perObject, audited),
+		planned(planCopy, perObject, writes|closesGroup).when(isCopyFrom),
+		planned(planClaim, perObject, audited|closesGroup),
 		returning(readerFields, renewStream, perObject, none).when(renewsConsumer),
 		returning(claimFields, renewStream, perObject, none),
-		task(releaseStream, perObject, audited),
+		task(releaseStream, perObject, audited|closesGroup),
 
 		// Reading
 		planned(planSelect, perObject, none),

@@ -31,7 +31,9 @@ type transaction struct {
 	group         group
 	savepoints    []savepoint
 	channels      []channelChange
-	seesNothing   bool // it uses the snapshot of a new replication slot, in which all streams are empty
+	seesNothing   bool          // it uses the snapshot of a new replication slot, in which all streams are empty
+	latest        sql.Statement // that was last parsed, bound or run
+	closed        bool          // the running statement has appended the rows of those before it
 
 	rowsKept  memory.Charge // of group
 	notesKept memory.Charge // of savepoints and channels
@@ -211,22 +213,6 @@ func awaitOutcome[R any](ctx context.Context, done <-chan R) (r R, ok bool) {
 			}
 		}
 	}
-}
-
-// closeGroup appends what an implicit transaction has buffered so far: the
-// statement that follows cannot be undone.
-func (s *session) closeGroup(ctx context.Context, stmt sql.Statement) error {
-	if s.tx.group.empty() {
-		return nil
-	}
-	if s.tx.block {
-		return &pgerror.Error{Code: pgerrcode.ActiveSQLTransaction, Message: stmt.Tag() + " cannot run inside a transaction block that has appended",
-			Hint: "COMMIT the transaction first."}
-	}
-	_, err := s.appendNow(ctx)
-	s.dropHeld() // if it has failed
-	s.deferred = -1
-	return err
 }
 
 func beginBlock(_ context.Context, s *session, stmt *sql.Begin) error {

@@ -1,0 +1,67 @@
+package pgfront
+
+import (
+	"context"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// A statement that cannot be undone, such as ACK, first appends what its implicit transaction has buffered. So unlike
+// in PostgreSQL, its error does not tell that the INSERT before it was rolled back, and the answer has to:
+//
+//	INSERT 0 1  ACK CONSUMER    both have succeeded
+//	INSERT 0 1  ERROR           the rows are durable, and the error's CONTEXT says so
+//	ERROR                       they are not, or their outcome is unknown
+//
+// The tag alone would not do: a Flush sends it early, and many drivers return only the error.
+
+// contextAppended ends the CONTEXT of such an error. Programs look for it.
+const contextAppended = "the rows of the earlier statements were appended"
+
+// closeGroup appends what an implicit transaction has buffered so far.
+func (s *session) closeGroup(ctx context.Context, stmt sql.Statement) error {
+	if s.tx.group.empty() {
+		return nil
+	}
+	if s.tx.block {
+		return pgerror.Newf(pgerrcode.ActiveSQLTransaction,
+			"%s cannot run inside a transaction block that has appended", stmt.Tag()).
+			WithHint("COMMIT the transaction first.")
+	}
+	if _, err := s.appendNow(ctx); err != nil {
+		s.dropDeferred()
+		return err
+	}
+	s.deferred, s.tx.closed = -1, true
+	return nil
+}
+
+// noteClosed adds contextAppended to the error of a statement, if that has closed a group.
+func (s *session) noteClosed(err error) error {
+	closed := s.tx.closed
+	if s.tx.closed = false; err == nil || !closed {
+		return err
+	}
+	told := *s.server.explain(err)
+	if told.Context != "" {
+		told.Context += "\n"
+	}
+	told.Context += contextAppended
+	return &told
+}
+
+// failsBeforeClosing reports whether an error now is one of a statement that has yet to close the group.
+func (s *session) failsBeforeClosing() bool {
+	return s.deferred >= 0 && s.tx.latest != nil && s.server.kinds.kindOf(s.tx.latest).has(notInBlock|closesGroup)
+}
+
+// dropDeferred removes the output that has waited for an append, once that will not succeed.
+func (s *session) dropDeferred() {
+	if s.deferred >= 0 {
+		s.out.Truncate(s.deferred)
+	}
+	s.deferred, s.held = -1, nil
+}

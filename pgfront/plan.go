@@ -3,6 +3,7 @@ package pgfront
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/jackc/pgerrcode"
 
@@ -41,7 +42,7 @@ func (s *session) makePlan(p *prepared) error {
 	r := &resolver{session: s, snapshot: s.server.cfg.Catalog.Snapshot()}
 	p.kind = s.server.kinds.kindOf(p.stmt)
 	made, err := p.kind.plan(s, p.stmt, p.types, r)
-	if fresh := s.newerColumns(r, err); fresh != nil {
+	if fresh := s.newerCatalog(r, err); fresh != nil {
 		r = &resolver{session: s, snapshot: fresh, refreshed: true}
 		made, err = p.kind.plan(s, p.stmt, p.types, r)
 	}
@@ -56,9 +57,9 @@ func (s *session) makePlan(p *prepared) error {
 	return nil
 }
 
-// newerColumns returns a fresh catalog if a statement was planned with old columns, and that may be why it failed, or
-// its reads must be linearizable. Otherwise, or if this node cannot find out, it returns nil.
-func (s *session) newerColumns(r *resolver, failure error) *catalog.Snapshot {
+// newerCatalog returns a fresh catalog if a statement was planned with an old one, and that may be why it failed, or it
+// needs fresh columns or names. Otherwise, or if this node finds no newer one, it returns nil.
+func (s *session) newerCatalog(r *resolver, failure error) *catalog.Snapshot {
 	suspect := pgerror.HasCode(failure, pgerrcode.UndefinedColumn, pgerrcode.SyntaxError) &&
 		!s.settings.ReadsLocal() && slices.ContainsFunc(r.used, func(d dependency) bool { return d.schema != nil })
 	patience := listPatience
@@ -67,17 +68,28 @@ func (s *session) newerColumns(r *resolver, failure error) *catalog.Snapshot {
 		return nil
 	case s.needsFreshColumns(r):
 		patience = lookupPatience
-	case !suspect:
+	case !suspect && !s.wantsFreshNames(r):
 		return nil
 	}
+	if fresh := s.tryRefresh(patience); fresh.Version() != r.snapshot.Version() {
+		return fresh
+	}
+	return nil
+}
+
+// tryRefresh returns a fresh catalog, or what this node knows if it gets none in time.
+func (s *session) tryRefresh(patience time.Duration) *catalog.Snapshot {
 	ctx, cancel := context.WithTimeout(s.life.running(), patience)
 	defer cancel()
-	fresh, err := s.server.cfg.Catalog.Refresh(ctx)
-	if err != nil || !(&resolver{session: s, snapshot: fresh}).outdates(r.used) {
-		return nil
+	if fresh, err := s.server.cfg.Catalog.Refresh(ctx); err == nil {
+		return fresh
 	}
-	return fresh
+	return s.server.cfg.Catalog.Snapshot()
 }
+
+// wantsFreshNames reports whether a plan should know all renames. A tail continues from an id that its client got
+// elsewhere, such as from CLAIM CONSUMER on another node. In the name's previous stream it would find other entries.
+func (s *session) wantsFreshNames(r *resolver) bool { return r.follows && !s.settings.ReadsLocal() }
 
 // needsFreshColumns reports whether a plan must know all changes of columns that were acknowledged on any node.
 func (s *session) needsFreshColumns(r *resolver) bool {
@@ -98,6 +110,8 @@ func (s *session) refresh(p *prepared) error {
 		if _, err := s.server.freshCatalog(s.life.running()); err != nil {
 			return err
 		}
+	} else if s.wantsFreshNames(p.names) {
+		s.tryRefresh(listPatience)
 	}
 	snapshot := s.server.cfg.Catalog.Snapshot()
 	p.names.reset(snapshot)

@@ -27,6 +27,8 @@ type resolver struct {
 	listed bool
 	// readsColumns: the plan reads a stream that has declared columns.
 	readsColumns bool
+	// follows: the plan has a tail.
+	follows bool
 	// doubt is what to say in place of "does not exist" about a stream that this
 	// node does not know, if it could not ask.
 	doubt *pgerror.Error
@@ -34,7 +36,7 @@ type resolver struct {
 
 // reset makes the resolver of a plan look names up again, in the catalog as it is now.
 func (r *resolver) reset(now *catalog.Snapshot) {
-	*r = resolver{session: r.session, snapshot: now, readsColumns: r.readsColumns}
+	*r = resolver{session: r.session, snapshot: now, readsColumns: r.readsColumns, follows: r.follows}
 }
 
 func (r *resolver) now() *catalog.Snapshot {

@@ -80,7 +80,8 @@ var (
 		text("name"), bigint("stream_id"), bigint("replicas"), column("members", datum.TextArrayOID), bigint("lease_ms"),
 		bigint("first_entry_id"), bigint("tail_entry_id"), column("created_at", datum.TimestamptzOID),
 		bigint("retention_ms"), bigint("retention_bytes"), column("regions", datum.TextArrayOID), bigint("replication_factor"), bigint("copies"),
-		bigint("max_lease_ms"), text("key"), column("metrics", datum.BoolOID), text("writers"), text("sequencer"))
+		bigint("max_lease_ms"), text("key"), column("metrics", datum.BoolOID), text("writers"), text("sequencer"),
+		column("recovery_points", datum.Int8ArrayOID))
 	writersDesc = relation.SystemDesc("writers", firstOID+4,
 		text("stream"), bigint("term"), text("writer"), text("node"), bigint("lease_ms"), bigint("remaining_ms"),
 		column("since", datum.TimestamptzOID))
@@ -144,7 +145,7 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 			milliseconds(d.ClaimLease()),
 			datum.Null, datum.Null, datum.Time(d.CreatedAt), limit(d.Retention.Age.Milliseconds()), limit(d.Retention.Bytes), regionsOf(d),
 			number(l.snapshot.Factor(d)), datum.Null, limit(d.MaxLease.Milliseconds()), keyOf(d),
-			datum.Bool(d.Metrics), writersOf(d), datum.Null,
+			datum.Bool(d.Metrics), writersOf(d), datum.Null, recoveryPoints(d),
 		}
 	}
 	const first, tail, copies, sequencer = 5, 6, 12, 17
@@ -195,6 +196,15 @@ func writersOf(d catalog.Desc) query.Value {
 		return datum.String("any")
 	}
 	return datum.String("one")
+}
+
+// recoveryPoints lists for each recovery the last entry that it has surely kept.
+func recoveryPoints(d catalog.Desc) query.Value {
+	points := make([]query.Value, len(d.Rewinds))
+	for i, r := range d.Rewinds {
+		points[i] = number(r.Kept)
+	}
+	return datum.ArrayValue(datum.NewArray(datum.Int8OID, points))
 }
 
 // sequencerOf is the node that holds the lease of a shared stream; null if none is found.

@@ -86,9 +86,9 @@ func (r *run) pass(ctx context.Context) (err error) {
 	if err := r.survey(ctx, known); err != nil {
 		return err
 	}
-	positions, err := r.cluster.consumers(ctx) // before the record's time
+	positions, err := r.cluster.progress(ctx) // before the record's time
 	if err != nil {
-		return fmt.Errorf("the positions of consumers: %w", err)
+		return err
 	}
 	dump, err := r.readCatalog(ctx)
 	if err != nil {

@@ -142,6 +142,7 @@ const year2000 = 946684800 * 1e6
 // SQLSTATEs.
 const (
 	undefinedTable        = "42P01"
+	undefinedColumn       = "42703"
 	undefinedObject       = "42704"
 	duplicateObject       = "42710"
 	insufficientPrivilege = "42501"

@@ -52,20 +52,64 @@ func (c *cluster) consumers(ctx context.Context) (consumers, error) {
 	return all, err
 }
 
+// recoveries has walle.streams.recovery_points of the streams that were ever recovered.
+type recoveries map[replication.StreamID][]replication.EntryID
+
+func (c *cluster) recoveries(ctx context.Context) (recoveries, error) {
+	rows, _ := c.Query(ctx, "SELECT stream_id, unnest(recovery_points) FROM walle.streams")
+	all := make(recoveries)
+	var stream replication.StreamID
+	var point replication.EntryID
+	_, err := pgx.ForEachRow(rows, []any{&stream, &point}, func() error {
+		all[stream] = append(all[stream], point)
+		return nil
+	})
+	if hasCode(err, undefinedColumn) { // an older node
+		return nil, nil
+	}
+	return all, err
+}
+
+// progress is where the consumers stand.
+type progress struct {
+	consumers  consumers
+	recoveries recoveries // the positions have taken at least these into account
+}
+
+func (c *cluster) progress(ctx context.Context) (p progress, err error) {
+	if p.recoveries, err = c.recoveries(ctx); err == nil {
+		p.consumers, err = c.consumers(ctx)
+	}
+	if err != nil {
+		return p, fmt.Errorf("the positions of consumers: %w", err)
+	}
+	return p, nil
+}
+
+// asOf returns the consumers of a stream, taken back by the restarts and recoveries up to a later progress. A later
+// position alone does not show a recovery: it may be unavailable, or far in the new entries.
+func (p progress) asOf(later progress, stream replication.StreamID) []consumer {
+	list := lowest(p.consumers[stream], later.consumers[stream])
+	if known, points := len(p.recoveries[stream]), later.recoveries[stream]; len(points) > known {
+		return capped(list, slices.Min(points[known:]))
+	}
+	return list
+}
+
 // addConsumers puts consumers into the streams of a record. Their positions were read before the entries, so they are
-// not ahead of any stream: a result that was appended before its input was acknowledged is in the backup too. They are
-// read again now, because a recovery in between may have issued their ids again.
-func (r *run) addConsumers(ctx context.Context, streams []stream, before consumers, known map[streamKey]*stream) error {
-	if len(before) == 0 {
+// not ahead of any stream: a result that was appended before its input was acknowledged is in the backup too. But a
+// recovery in between may have issued their ids again.
+func (r *run) addConsumers(ctx context.Context, streams []stream, before progress, known map[streamKey]*stream) error {
+	if len(before.consumers) == 0 {
 		return nil
 	}
-	after, err := r.cluster.consumers(ctx)
+	after, err := r.cluster.progress(ctx)
 	if err != nil {
-		return fmt.Errorf("the positions of consumers: %w", err)
+		return err
 	}
 	for i := range streams {
 		s := &streams[i]
-		s.Consumers = lowest(before[s.ID], after[s.ID])
+		s.Consumers = before.asOf(after, s.ID)
 		for _, o := range s.Consumers {
 			if o.Unread {
 				r.failed = append(r.failed, fmt.Errorf("stream %q: the position of consumer %q is not available", s.Name, o.Name))
@@ -104,12 +148,23 @@ func (j *job) consumersAt(t time.Time) {
 	}
 }
 
-// capConsumers takes the consumers of a job that are beyond an entry back to it.
-func (j *job) capConsumers(last replication.EntryID) {
+// forgetStarts is for consumers from a record after the target's time. A position that was not acknowledged has no time,
+// and may be that of a later RESTART.
+func (j *job) forgetStarts() {
 	j.Consumers = slices.Clone(j.Consumers)
 	for i := range j.Consumers {
-		j.Consumers[i].Entry = min(j.Consumers[i].Entry, last)
+		o := &j.Consumers[i]
+		o.Unread = o.Unread || o.AckedAt.IsZero() && o.Entry > j.Base.ID
 	}
+}
+
+// capped returns list, with no position beyond an entry.
+func capped(list []consumer, last replication.EntryID) []consumer {
+	list = slices.Clone(list)
+	for i := range list {
+		list[i].Entry = min(list[i].Entry, last)
+	}
+	return list
 }
 
 // rewindConsumers prepares the consumers of a job for the entries of a later record, which may have other ones under
@@ -135,8 +190,7 @@ func (j *job) rewindConsumers(ctx context.Context, later *stream) error {
 			most = id - 1
 		}
 	}
-	j.Consumers = lowest(j.Consumers, later.Consumers)
-	j.capConsumers(common)
+	j.Consumers = capped(lowest(j.Consumers, later.Consumers), common)
 	return nil
 }
 

@@ -74,6 +74,9 @@ func (p *planner) streamsAt(t time.Time, earlier, later *indexed) (jobs []*job) 
 		taken[name] = true
 		j := &job{stream: s, as: name, folder: p.folders.of(s.key()), between: true}
 		j.setColumns(t, later.streams[s.key()], columns[s.key()])
+		if earlier.streams[s.key()] == nil || earlier.Began.After(t) {
+			j.forgetStarts()
+		}
 		jobs = append(jobs, j)
 	}
 	for _, c := range later.NameChanges {
@@ -202,7 +205,8 @@ func (p *planner) versions(ctx context.Context, key streamKey) (before, after *s
 // extend adds the entries up to a target that a later record has. If they do not continue the job's, because of a trim
 // or a recovery in between, the job gets the later entries only if the stream had some of them at that time.
 func (j *job) extend(ctx context.Context, after *stream, until target) error {
-	j.capConsumers(j.Last.ID) // a run that did not read to the end does not say which entries they had beyond it
+	// A run that did not read to the end does not say which entries the consumers had beyond it.
+	j.Consumers = capped(j.Consumers, j.Last.ID)
 	continues, err := j.folder.continues(ctx, j.Last, after.Last)
 	if err != nil {
 		return err

@@ -117,6 +117,25 @@ func TestPublishWithoutAnswer(t *testing.T) {
 	f.wantItems("z1 opens", "a1 pen", "a2 ink", "z2 opens", "a3 cap", "b1 pad")
 }
 
+// TestPublishToNamesake fails if an event whose answer is lost is repeated in the next stream of that name.
+func TestPublishToNamesake(t *testing.T) {
+	t.Parallel()
+	f := newShared(t)
+	c, network := f.faultyClient()
+	f.publish(c, item("z", "opens", 1))
+	network.deafen()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := c.Publish(f.ctx, f.stream, item("a", "pen", 1))
+		ended <- err
+	}()
+	f.until("the event is appended", func() bool { return len(f.items()) == 2 })
+	f.exec("DROP STREAM %s", "CREATE STREAM %s (cart text, item text) WITH (writers = 'any', key = 'cart')")
+	network.cut(false)
+	f.fails(<-ended, client.ErrUnknown, "another stream")
+	f.wantItems()
+}
+
 // consumerField returns a column of walle.consumers as text.
 func (f *fixture) consumerField(column string) (value string) {
 	f.Helper()

@@ -12,12 +12,17 @@ import (
 
 // layout is the declared columns of a shared stream.
 type layout struct {
-	stream  stream
-	columns []pgconn.FieldDescription
-	key     int // index of the key's column, or -1
+	stream   stream
+	identity identity // that had the name when the layout was read
+	columns  []pgconn.FieldDescription
+	key      int // index of the key's column, or -1
 }
 
 func (s stream) layout(conn *conn) (layout, error) {
+	id, err := s.identify(conn)
+	if err != nil {
+		return layout{}, err
+	}
 	columns, err := s.columns(conn)
 	if err != nil {
 		return layout{}, err
@@ -29,13 +34,13 @@ func (s stream) layout(conn *conn) (layout, error) {
 	case !shared:
 		return layout{}, fmt.Errorf("stream %q is not shared: use Campaign, or create it WITH (writers = 'any')", string(s))
 	case key == "":
-		return layout{s, columns, -1}, nil
+		return layout{s, id, columns, -1}, nil
 	}
 	i := slices.IndexFunc(columns, func(c pgconn.FieldDescription) bool { return c.Name == key })
 	if i < 1 || columns[0].Name != "version" {
 		return layout{}, temporaryError{errors.New("the stream's columns have just changed")}
 	}
-	return layout{s, columns[1:], i - 1}, nil
+	return layout{s, id, columns[1:], i - 1}, nil
 }
 
 // shape is what the INSERT of an event depends on.

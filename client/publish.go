@@ -56,7 +56,7 @@ func (e *ConflictError) Unwrap() error { return e.cause }
 //
 //   - If all have a Version, Publish repeats them until it knows the outcome. It recognizes them by their values, so
 //     include an id if two programs might publish the same ones. ErrUnknown is returned only if ctx ends first, or the
-//     cluster can no longer tell.
+//     cluster can no longer tell, as after a trim or a rename.
 //   - Otherwise it returns ErrUnknown.
 //
 // With any other error, such as a *[ConflictError], this call has appended nothing.
@@ -105,8 +105,9 @@ type publication struct {
 	stream stream
 	events []Event
 
-	inDoubt   bool // an attempt may have appended the events, or may still do so
-	refreshed bool // it has asked for the stream's columns again
+	target    identity // of the last attempt
+	inDoubt   bool     // an attempt may have appended the events, or may still do so
+	refreshed bool     // it has asked for the stream's columns again
 	receipt   Receipt
 }
 
@@ -116,6 +117,10 @@ func (p *publication) try(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if p.inDoubt && pipe.layout.identity != p.target { // its versions say nothing about the earlier attempt
+		return fmt.Errorf("the name %q has passed to another stream", string(p.stream))
+	}
+	p.target = pipe.layout.identity
 	b, err := pipe.layout.encode(p.events, p.inDoubt)
 	if errors.Is(err, errMismatch) {
 		pipe.retire()

@@ -53,6 +53,27 @@ func TestRecoverMissedEndOfRestore(t *testing.T) {
 	f.wantEntries(0, f.settled(0, fmt.Sprint("lost_and_found_", d.ID), 1), "appended")
 }
 
+// A stream that only elects leaders has no entries. If it did not reappear, its successor would issue its terms again.
+func TestRecoverMissedEmptyStream(t *testing.T) {
+	t.Parallel()
+	f, _ := beforeLoss(t)
+	f.kill(0)
+	d, _, err := f.catalogs[3].CreateStream(f.ctx, catalog.CreateRequest{Name: "leader", Members: []string{"n4"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.append(3, d) // claims it
+	for i := 1; i < 4; i++ {
+		f.kill(i)
+	}
+	f.recoverOn(0, 1, 2)
+	f.open(0)
+	f.start(3)
+	if found := f.settled(0, fmt.Sprint("lost_and_found_", d.ID), 1); found.Config.Recovered == 0 {
+		t.Errorf("the terms of %v are not raised", found.Config)
+	}
+}
+
 // A remaining node was not stopped, and knows more changes than the recovered catalog. It has not set its replicas aside, so
 // its answer must not count as "no copy".
 func TestRecoverBesideRunningNode(t *testing.T) {

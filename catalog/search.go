@@ -42,11 +42,11 @@ func (s *Snapshot) Searching() (d Desc, ok bool) {
 	return d, s.awaited(d) != nil
 }
 
-// search gives names to the streams of which this node has entries, and which s has lost. It reports whether
-// that is done.
+// search gives names to the streams of which this node has a copy, and which s has lost. It reports whether that is
+// done. A copy without entries counts too: its terms are fencing tokens, and a new stream would issue them again.
 func (c *Catalog) search(ctx context.Context, s *Snapshot) (done bool) {
 	for _, id := range c.cfg.Engine.Stored() {
-		if !s.mayHaveLost(id) || !slices.ContainsFunc(c.cfg.Engine.Copies(id, false), func(c engine.Copy) bool { return !c.Void && c.Tail > 0 }) {
+		if !s.mayHaveLost(id) || !slices.ContainsFunc(c.cfg.Engine.Copies(id, false), engine.Copy.Usable) {
 			continue
 		}
 		switch out, err := c.propose(ctx, "create", &streamFound{ID: id, Node: c.cfg.Self.ID}); {

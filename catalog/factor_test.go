@@ -70,3 +70,16 @@ func TestFactorOutlastsStatement(t *testing.T) {
 		}
 	}
 }
+
+// A new stream does without nodes that are absent for long, unless one disk alone would then acknowledge its entries.
+func TestNewStreamAvoidsSingleMember(t *testing.T) {
+	m := newModel(t, 3, 0)
+	m.away[3] = true
+	if d := m.create(CreateRequest{Name: "two"}); len(d.Config.Members) != 2 {
+		t.Errorf("with one node absent, the members are %v", d.Config.Members)
+	}
+	m.away[2] = true
+	if d := m.create(CreateRequest{Name: "three"}); len(d.Config.Members) != 3 {
+		t.Errorf("with two nodes absent, the members are %v", d.Config.Members)
+	}
+}

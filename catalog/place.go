@@ -79,6 +79,10 @@ func (s *Snapshot) chosen(d Desc, to Placement, v view) ([]replication.NodeID, e
 	usable := t.usable(&d)
 	replicas := cmp.Or(to.Replicas, len(d.Config.Members))
 	if replicas == 0 || to.Reset {
+		if usable == 1 { // one disk alone must not acknowledge entries: appends rather wait for an absent node
+			t = s.topology(view{down: v.down, needy: true, sizes: v.sizes})
+			usable = t.usable(&d)
+		}
 		replicas = min(replicasDefault, usable)
 	}
 	if replicas < 1 || replicas > usable {

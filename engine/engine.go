@@ -91,7 +91,8 @@ type Engine struct {
 	started atomic.Bool
 	moves   sync.WaitGroup // of void copies
 
-	vouchers vouchers
+	vouchers   vouchers
+	startCheck startCheck
 
 	mu     sync.Mutex // guards what follows
 	claims map[replication.StreamID]*Claim

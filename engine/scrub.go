@@ -3,6 +3,7 @@ package engine
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -19,6 +20,7 @@ import (
 // It has one goroutine, which reads in small steps and pauses after each to keep to the
 // configured rate. No iterator stays open during a pause. The reads go through the block
 // cache, which keeps blocks that were used twice, so that a scrub does not displace them.
+// The cache also hides damage, so each round begins with the files: see files.
 type scrub struct {
 	engine  *Engine
 	running sync.WaitGroup
@@ -91,6 +93,7 @@ func (s *scrub) round() bool {
 	}
 	s.forget(streams)
 	s.count(func(t *ScrubTotals) { t.Replicas, t.Done = len(streams), 0 })
+	s.files()
 	for _, id := range streams {
 		if !s.replica(id) {
 			return false
@@ -99,6 +102,30 @@ func (s *scrub) round() bool {
 	}
 	s.count(func(t *ScrubTotals) { t.Rounds++ })
 	return true
+}
+
+// files reads what a scan would get from memory. Damaged tables are replaced, and the rest of the round finds the
+// entries that were lost with them. Rejected: Reread after each step. It opens several tables for each small stream.
+func (s *scrub) files() {
+	disk, ok := s.engine.cfg.Storage.(rereader)
+	if !ok {
+		return
+	}
+	var read int64
+	err := errors.Join(s.engine.checkStart(), disk.RereadSome(func(bytes int) bool {
+		if read += int64(bytes); read < scrubStep {
+			return true
+		}
+		going := s.pace(read)
+		read = 0
+		return going
+	}))
+	if isDamagedDirectory(err) {
+		s.count(func(t *ScrubTotals) { t.Ranges++ })
+	}
+	if err != nil && s.engine.closing.Err() == nil {
+		s.engine.cfg.Logger.Error("the scrub cannot read a file", "error", err)
+	}
 }
 
 // forget deletes the results of streams that this node does not hold any more.

@@ -31,6 +31,12 @@ func (e *Engine) Verify(id replication.StreamID, from, to, border replication.En
 	if err != nil {
 		return nil, err
 	}
+	if err := e.checkStart(); isDamagedDirectory(err) {
+		return nil, &Error{Op: "verify", Stream: id, Kind: KindCorrupt, Node: e.cfg.Self, Err: err,
+			Detail: err.Error(), Hint: "The node may not start again. Drain it while it runs, and replace its disk."}
+	} else if err != nil {
+		return nil, e.failure("verify", id, err)
+	}
 	if to == 0 {
 		to = math.MaxInt64
 	}
@@ -42,7 +48,7 @@ func (v *Verification) Next(ctx context.Context) (r Run, ok bool, err error) {
 	if ctx.Err() != nil || v.engine.closing.Err() != nil {
 		return Run{}, false, v.engine.ended(ctx, "verify", v.walk.stream)
 	}
-	r, ok, err = v.walk.step(limit{to: v.to, border: v.border, bytes: verifyBytes})
+	r, ok, err = v.walk.stepOnDisk(limit{to: v.to, border: v.border, bytes: verifyBytes})
 	if err != nil {
 		err = v.engine.failure("verify", v.walk.stream, fmt.Errorf("after entry %d: %w", v.walk.next-1, err))
 	}

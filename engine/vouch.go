@@ -14,7 +14,8 @@ import (
 
 // A member's counters say which entries it has stored, not whether it can still read them. So before other copies are
 // deleted, the members vouch for their entries: one of them has received all of them during this change of members, or
-// each has read them from its disk. A node forgets this when it restarts, and then reads them.
+// each has read them from its disk. A node forgets this when it restarts, and then reads them. A node that could not
+// start again vouches for nothing.
 
 // methodVouch asks a member whether it vouches for its replica during a change (see changeOf). methodVerify also makes
 // it begin or resume reading the replica if it does not:
@@ -49,11 +50,6 @@ type voucher struct {
 	answer  uint64
 	reading bool
 	stopped replication.EntryID // where the last attempt ended
-}
-
-// rereader is a storage with a cache, which may hide damage from a scan. Reread reads entries without it.
-type rereader interface {
-	Reread(id replication.StreamID, from, to replication.EntryID) error
 }
 
 // changeOf identifies the change of members that c belongs to, by the configuration that ends it.
@@ -92,6 +88,13 @@ func (e *Engine) serveVouch(method string, body []byte) []byte {
 }
 
 func (e *Engine) vouch(method string, id replication.StreamID, change replication.ConfigNumber) uint64 {
+	if answer := e.vouchEntries(method, id, change); answer != vouchNot && e.checkStart() == nil {
+		return answer
+	}
+	return vouchNot
+}
+
+func (e *Engine) vouchEntries(method string, id replication.StreamID, change replication.ConfigNumber) uint64 {
 	p, hosted := e.node.Progress(id)
 	e.vouchers.mu.Lock()
 	defer e.vouchers.mu.Unlock()
@@ -149,7 +152,7 @@ func (e *Engine) verifyStep(w *walk, to replication.EntryID) (more bool, err err
 	if err := e.closing.Err(); err != nil {
 		return false, err
 	}
-	r, ok, err := w.step(limit{to: to, bytes: vouchStep})
+	r, ok, err := w.stepOnDisk(limit{to: to, bytes: vouchStep})
 	switch {
 	case err != nil || !ok:
 		return false, err
@@ -159,16 +162,13 @@ func (e *Engine) verifyStep(w *walk, to replication.EntryID) (more bool, err err
 		}
 		return false, errors.Join(fmt.Errorf("entries %d to %d: %v", r.First, r.Last, r.State), r.Err)
 	}
-	if disk, ok := e.cfg.Storage.(rereader); ok {
-		err = disk.Reread(w.stream, r.First, r.Last)
-	}
 	if rate := e.cfg.RepairRate; rate > 0 {
 		select {
 		case <-time.After(time.Duration(r.Bytes) * time.Second / time.Duration(rate)):
 		case <-e.closing.Done():
 		}
 	}
-	return true, err
+	return true, nil
 }
 
 // forget deletes what is known about a replica.

@@ -51,6 +51,8 @@ type walk struct {
 	prev  replication.Position
 	known bool
 	other replication.Chain // if prev's chain was wrong: the value that it should have had
+
+	unloadable bool // Load has found damage: see state
 }
 
 // limit bounds one step of a walk.
@@ -89,7 +91,7 @@ func (w *walk) step(l limit) (r Run, ok bool, err error) {
 			to = min(to, w.next+(l.border-1)-(w.next-1)%l.border)
 		}
 		if w.next > to {
-			return Run{}, false, nil
+			return Run{}, false, w.end()
 		}
 		if g, ok := gapAt(gaps, w.next); ok {
 			return w.pass(g, to), true, nil
@@ -99,6 +101,14 @@ func (w *walk) step(l limit) (r Run, ok bool, err error) {
 			return r, err == nil, err
 		}
 	}
+}
+
+// end returns an error if the replica still cannot be loaded.
+func (w *walk) end() (err error) {
+	if w.unloadable {
+		_, _, err = w.storage.Load(w.stream)
+	}
+	return err
 }
 
 // errMoved means that the replica on disk is newer than its published progress.
@@ -132,10 +142,14 @@ func (w *walk) enter(first replication.EntryID) error {
 	return nil
 }
 
-// state loads the replica's state from the disk.
+// state loads the replica's state from the disk. That fails if its last entry is damaged. The walk then goes on with
+// what the running replica knows, so that the entry is reported and repaired before a restart.
 func (w *walk) state() (replication.State, error) {
 	loaded, ok, err := w.storage.Load(w.stream)
 	switch {
+	case errors.Is(err, node.ErrDamaged):
+		w.unloadable = true
+		return replication.State{First: w.progress.First(), Gaps: w.progress.Gaps()}, nil
 	case err != nil:
 		return replication.State{}, err
 	case !ok && w.progress.Gone():

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -228,6 +229,9 @@ func askNode(ctx context.Context, conn *pgx.Conn, s clusterStream, from, to, bor
 func (v *clusterVerify) judge(s clusterStream, node string, to int64, c copied) {
 	var pg *pgconn.PgError
 	switch {
+	case errors.As(c.err, &pg) && pg.Code == "XX001": // data_corrupted
+		v.report.damage(finding{Stream: s.name, StreamID: s.id, Node: node,
+			What: cmp.Or(pg.Detail, pg.Message), Hint: pg.Hint})
 	case errors.As(c.err, &pg):
 		v.report.unread("stream %q on node %s: %s", s.name, node, pg.Message)
 	case c.err != nil:

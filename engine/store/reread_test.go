@@ -1,8 +1,12 @@
 package store_test
 
 import (
+	"bytes"
 	"errors"
+	"fmt"
 	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/storetest"
@@ -25,5 +29,46 @@ func TestRereadBypassesCache(t *testing.T) {
 	damageTable(t, fs)
 	if _, corrupt := errors.AsType[*store.CorruptError](s.Reread(1, 1, last)); !corrupt {
 		t.Error("the damage is not found")
+	}
+}
+
+// A running node has the content of its log in memory, so it must survive damage there, once it has looked.
+func TestRereadStartReplacesLog(t *testing.T) {
+	fs := vfs.NewCrashableMem()
+	s := open(t, fs)
+	defer closeStore(t, s)
+	for i := range 10 {
+		if err := s.SetMeta(fmt.Sprint("record ", i), nil); err != nil {
+			t.Fatal(err)
+		}
+	}
+	path, content := newestFile(t, fs, ".log")
+	content[bytes.Index(content, []byte("record 0"))] ^= 1
+	overwrite(t, fs, path, content)
+	if err := s.RereadStart(); err != nil {
+		t.Fatal(err)
+	}
+	restarted := open(t, fs.CrashClone(vfs.CrashCloneCfg{}))
+	defer closeStore(t, restarted)
+	if _, ok, err := restarted.Meta("record 0"); !ok || err != nil {
+		t.Errorf("the record is lost: %v", err)
+	}
+}
+
+// Damage that would keep the node from starting must be found while it runs.
+func TestRereadStartFindsDamage(t *testing.T) {
+	for _, file := range []string{"MANIFEST-", ".sst"} { // the only table has the node's records
+		fs := vfs.NewMem()
+		s := open(t, fs)
+		if err := s.RereadStart(); err != nil {
+			t.Fatalf("intact files: %v", err)
+		}
+		path, content := newestFile(t, fs, file)
+		content[0] ^= 1
+		overwrite(t, fs, path, content)
+		if refused, ok := errors.AsType[*store.DirectoryError](s.RereadStart()); !ok || refused.Kind != store.Damaged {
+			t.Errorf("damage in %s: %v", path, refused)
+		}
+		closeStore(t, s)
 	}
 }

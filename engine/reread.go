@@ -1,0 +1,73 @@
+package engine
+
+import (
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/replication"
+)
+
+// rereader is a storage whose memory may hide damage from a scan, until the node restarts. Its methods read the files:
+// see store.Store. Whatever declares a replica intact has to use them.
+type rereader interface {
+	Reread(id replication.StreamID, from, to replication.EntryID) error
+	RereadStart() error
+	RereadSome(pace func(bytes int) bool) error
+}
+
+// startCheck is the last result of RereadStart. The check is the same for all streams, and may read a log of 64 MiB.
+type startCheck struct {
+	mu    sync.Mutex // held during the check; guards what follows
+	err   error
+	until time.Duration // the uptime at which it expires
+}
+
+// checkStart returns an error if the node could not load its replicas after a restart. Checks take a tenth of the time
+// at most.
+func (e *Engine) checkStart() error {
+	disk, ok := e.cfg.Storage.(rereader)
+	if !ok {
+		return nil
+	}
+	c := &e.startCheck
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	began := e.uptime()
+	if began < c.until {
+		return c.err
+	}
+	err := disk.RereadStart()
+	if isDamagedDirectory(err) && !isDamagedDirectory(c.err) {
+		e.cfg.Logger.Error("this node may not start again: drain it, and replace its disk", "error", err)
+	}
+	c.err, c.until = err, began+10*(e.uptime()-began)
+	return err
+}
+
+func isDamagedDirectory(err error) bool {
+	dir, ok := errors.AsType[*store.DirectoryError](err)
+	return ok && dir.Kind == store.Damaged
+}
+
+// rereadTries is how many damaged tables one step may find.
+const rereadTries = 8
+
+// stepOnDisk is step, but a run is whole only if its files are.
+func (w *walk) stepOnDisk(l limit) (r Run, ok bool, err error) {
+	disk, hides := w.storage.(rereader)
+	for range rereadTries {
+		before := *w
+		if r, ok, err = w.step(l); !ok || r.State != RunWhole || !hides {
+			return r, ok, err
+		}
+		if err = disk.Reread(w.stream, r.First, r.Last); err == nil {
+			return r, true, nil
+		}
+		if *w = before; !errors.As(err, new(*store.CorruptError)) {
+			break
+		}
+	}
+	return Run{}, false, err
+}

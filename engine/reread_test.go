@@ -1,0 +1,98 @@
+package engine_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/store/storetest"
+)
+
+// cached returns a cluster with stream 7, which n1 has in a table and in its cache. tune may be nil.
+func cached(t *testing.T, tune func(*engine.Config)) *fixture {
+	f := newFixture(t, 2)
+	f.fill(7, 20)
+	f.settle(0)
+	f.Nodes[0].Tune = tune
+	f.Nodes[0].Start()
+	if _, err := f.Nodes[0].Engine.WaitCommit(f.ctx, 7, f.config, 19); err != nil {
+		t.Fatal(err)
+	}
+	f.wholeHere(0, 7, 20)
+	return f
+}
+
+// damageFirstEntry damages the only block of stream 7 on n1, which keeps running.
+func (f *fixture) damageFirstEntry() {
+	fs, dir := f.Nodes[0].Disk()
+	if err := storetest.Damage(fs, dir, noise(7, 1)[:32]); err != nil {
+		f.t.Fatal(err)
+	}
+}
+
+// An operator relies on a verification before the next disk is replaced, so the cache must not hide damage from it.
+func TestVerifyBypassesCache(t *testing.T) {
+	t.Parallel()
+	f := cached(t, nil)
+	f.damageFirstEntry()
+	v, err := f.Nodes[0].Engine.Verify(7, 0, 0, 100)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if r, _, err := v.Next(f.ctx); r.State != engine.RunDamaged || err != nil {
+		t.Errorf("the first run is %+v: %v", r, err)
+	}
+}
+
+// Nor from the scrub, which would never find any in a store that fits into the cache. The block has the last entry
+// too, without which the replica could not be loaded again.
+func TestScrubBypassesCache(t *testing.T) {
+	t.Parallel()
+	f := cached(t, scrubFast)
+	f.damageFirstEntry()
+	f.awaitScrub(0, 0, 7, "repaired", func(k engine.Scrubbed) bool { return k.Damaged > 0 && k.Repaired == k.Damaged })
+	f.Nodes[0].Stop()
+	f.Nodes[0].Start()
+	f.wholeHere(0, 7, 20)
+}
+
+// A node that could not start again must neither pass a verification, nor let other nodes delete their copies.
+func TestDamagedManifestIsNotVouchedFor(t *testing.T) {
+	t.Parallel()
+	f := cached(t, nil)
+	e := f.Nodes[0].Engine
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	await := func(vouched bool) {
+		for e.Vouched(f.ctx, 7, f.Configuration(0)) != vouched {
+			select {
+			case <-tick.C:
+			case <-f.ctx.Done():
+				t.Fatalf("Vouched never returns %v", vouched)
+			}
+		}
+	}
+	await(true)
+	fs, dir := f.Nodes[0].Disk()
+	names, err := fs.List(dir + "/db")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range names {
+		if !strings.HasPrefix(name, "MANIFEST-") {
+			continue
+		}
+		emptied, err := fs.Create(dir+"/db/"+name, vfs.WriteCategoryUnspecified)
+		if err != nil {
+			t.Fatal(err)
+		}
+		emptied.Close()
+	}
+	await(false)
+	if _, err := e.Verify(7, 0, 0, 100); engine.KindOf(err) != engine.KindCorrupt {
+		t.Errorf("a verification returns %v", err)
+	}
+}

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// appendUntil appends entries at a rate until stop is closed, but none beyond entry most. It makes up for each pause.
+// appendUntil appends entries at a rate until stop is closed, or entry most is reached. It makes up for each pause.
 // The column n of an entry is its id times seven. It returns the last entry.
 func appendUntil(ctx context.Context, dsn string, rate int, most int64, stop <-chan struct{}) (tail int64, err error) {
 	const insert = `INSERT INTO events (entry_id, n, note)
@@ -21,7 +21,7 @@ func appendUntil(ctx context.Context, dsn string, rate int, most int64, stop <-c
 		if err := conn.QueryRow(ctx, claim).Scan(nil, nil, nil, &tail, nil, nil); err != nil {
 			return err
 		}
-		for sleep(ctx, 10*time.Millisecond) {
+		for tail < most && sleep(ctx, 10*time.Millisecond) {
 			select {
 			case <-stop:
 				return nil

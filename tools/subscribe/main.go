@@ -52,7 +52,8 @@ func run(ctx context.Context, o options) error {
 		return fmt.Errorf("give -walle, a positive -rate and -entries, and 1 to %d -subscriptions", maxSubscriptions)
 	}
 	subscriber, err := sqltests.StartOracle(ctx, installed.Supported(), "wal_retrieve_retry_interval=200ms",
-		"max_logical_replication_workers=50", "max_worker_processes=60", "max_replication_slots=50", "autovacuum=off")
+		"max_logical_replication_workers=50", "max_worker_processes=60", "max_replication_slots=50", "autovacuum=off",
+		"max_wal_size=128MB", "full_page_writes=off") // so that it recovers quickly
 	if err != nil {
 		return err
 	}

@@ -126,7 +126,7 @@ func TestReplication(t *testing.T) {
 	c := cluster(t, 3)
 	for name, test := range map[string]func(*testing.T, *sqltests.Cluster, *pgx.Conn){
 		"resume": testSlotResumes, "temporary": testTemporarySlot, "snapshot": testSlotSnapshot, "ended": testStreamingEnds,
-		"late": testLateSync, "elsewhere": testPositionFromElsewhere,
+		"elsewhere": testPositionFromElsewhere,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -222,27 +222,6 @@ func testPositionFromElsewhere(t *testing.T, c *sqltests.Cluster, writer *pgx.Co
 		r.stop()
 		r.end = 0
 	}
-}
-
-// testLateSync: a table is not filled from a later entry than its subscription began with.
-func testLateSync(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
-	const sync = "pg_4_sync_5_6"
-	apply, newer, table := newReplica(t, c.DSN(2)), newReplica(t, c.DSN(2)), newReplica(t, c.DSN(3))
-	apply.create("late", false)
-	apply.must(apply.start("late", "late", 0))
-	apply.receives("1 n=10", "2 n=20", "3 n=30")
-	apply.stop()
-	mustExec(t, writer, "TRIM STREAM late TO 3")
-	table.create(sync, false)
-	wantRefusal(t, table.start(sync, "late", 0xF), "its subscription is not streaming")
-	apply.must(apply.start("late", "late", 0))
-	wantRefusal(t, table.start(sync, "late", 0xF), "entries were trimmed before")
-
-	newer.create("newer", false)
-	newer.must(newer.start("newer", "late", 0))
-	newer.receives("3 n=30")
-	table.must(table.start(sync, "late", 0xF))
-	table.receives("3 n=30")
 }
 
 func wantRefusal(t *testing.T, err error, message string) {

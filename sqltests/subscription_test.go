@@ -38,7 +38,7 @@ func TestSubscription(t *testing.T) {
 	o, c := postgres(t, installed.Supported(), subscriberSettings...), cluster(t, 3)
 	for name, test := range map[string]func(subscriptions){
 		"guide": subscriptions.guide, "types": subscriptions.types, "later": subscriptions.later,
-		"mistakes": subscriptions.mistakes, "pg_recvlogical": subscriptions.recvlogical,
+		"mistakes": subscriptions.mistakes, "pg_recvlogical": subscriptions.recvlogical, "late": subscriptions.late,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -144,6 +144,25 @@ func (s subscriptions) later() {
 		s.create("later", "bytes", "WITH (create_slot = false, copy_data = false"+options+")"))
 	mustExec(s, s.walle, "INSERT INTO bytes (data) VALUES (convert_to(repeat('x', 200000), 'UTF8'))")
 	waitFor(s.T, s.pg, "3:1 4:200000", "SELECT string_agg(entry_id || ':' || length(data), ' ' ORDER BY entry_id) FROM bytes")
+}
+
+// late: a table is not filled from a later entry than its subscription began with, although the same user has a newer
+// subscription for which that entry is right.
+func (s subscriptions) late() {
+	const table = "CREATE TABLE late (entry_id int8, term int8, appended_at timestamptz, data bytea)"
+	mustExec(s, s.walle, "CREATE STREAM late", "CLAIM STREAM late", "INSERT INTO late (data) VALUES ('1'), ('2')")
+	mustExec(s, s.pg, "CREATE DATABASE newer", table, s.create("older", "late", "WITH (copy_data = false)"))
+	waitFor(s.T, s.walle, "2", "SELECT entry_id::text FROM walle.consumers WHERE name = 'older'")
+	mustExec(s, s.walle, "TRIM STREAM late TO 2")
+
+	newer := s
+	newer.pg = connect(s.T, strings.Replace(s.server.DSN(), "/postgres?", "/newer?", 1))
+	mustExec(s, newer.pg, table, s.create("newer", "late", ""))
+	newer.same("late", "late.*")
+	newer.ready("late")
+
+	mustExec(s, s.pg, "DROP TABLE late", table, "ALTER SUBSCRIPTION older REFRESH PUBLICATION")
+	s.logs(`trimmed before table "late" was synchronized\s+DETAIL:[^\n]*"older" began with entry 1,`)
 }
 
 // mistakes: what CREATE SUBSCRIPTION can know is its own error. The rest is in the subscriber's log.

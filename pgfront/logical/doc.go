@@ -13,7 +13,7 @@
 //	    two connections, and an end on one must be an end on the other.                        encoder.go
 //	R4  What was trimmed is an error, never a later start. So is a stream that was dropped,
 //	    recreated or recovered, because its ids may mean other entries, and a position
-//	    that the slot cannot have sent.                                                        slot.go
+//	    that the slot cannot have sent.                                               slot.go, sync.go
 //
 // Start at Sender.Run.
 package logical

@@ -68,7 +68,8 @@ func (s *Sender) confirmOnce(ctx context.Context) error {
 	return s.Source.Confirm(ctx, s.Status().Flushed.Entry())
 }
 
-// keepAlive answers the subscriber's requests for a keepalive, and finds out whether an idle subscriber is there.
+// keepAlive answers the subscriber's requests for a keepalive, and asks for replies. These show that an idle subscriber
+// is there, and that its apply worker does not wait for a table (see Sync).
 func (s *Sender) keepAlive(ctx context.Context) error {
 	interval := keepaliveInterval
 	if s.Timeout > 0 {
@@ -77,18 +78,19 @@ func (s *Sender) keepAlive(ctx context.Context) error {
 	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for {
+		wantsReply := false
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-s.asked:
 		case <-tick.C:
+			wantsReply = true
 		}
-		idle := s.idleFor()
-		if s.Timeout > 0 && idle >= s.Timeout {
+		if s.Timeout > 0 && s.idleFor() >= s.Timeout {
 			return pgerror.Newf(pgerrcode.ConnectionFailure, "terminating replication because of a timeout").
 				WithDetail("The subscriber has not answered for %v, which is wal_sender_timeout.", s.Timeout)
 		}
-		if err := s.sendKeepalive(s.Timeout > 0 && idle >= s.Timeout/2); err != nil {
+		if err := s.sendKeepalive(wantsReply); err != nil {
 			return err
 		}
 	}

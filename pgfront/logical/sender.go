@@ -59,7 +59,7 @@ type Status struct {
 const (
 	flushAt           = 64 << 10
 	confirmInterval   = time.Second
-	keepaliveInterval = 10 * time.Second
+	keepaliveInterval = time.Second
 	confirmPatience   = 5 * time.Second
 )
 

@@ -18,9 +18,10 @@ import (
 // link is a Sender's Source and its Client.
 type link struct {
 	pages    chan []replication.Entry
-	feedback chan []byte   // closing it is CopyDone
-	reading  chan struct{} // Send blocks until it is closed
-	ended    chan error    // of Run
+	feedback chan []byte              // closing it is CopyDone
+	reading  chan struct{}            // Send blocks until it is closed
+	ended    chan error               // of Run
+	stored   chan replication.EntryID // the first that was confirmed
 
 	mu        sync.Mutex // guards what follows
 	received  [][]byte   // the contents of CopyData
@@ -36,7 +37,7 @@ var testTable = &Table{OID: 1, Name: "t", Columns: []Column{{"id", datum.Int8OID
 // start runs a sender for a subscriber that does not read yet.
 func start(t *testing.T, after replication.EntryID) *link {
 	l := &link{pages: make(chan []replication.Entry, 9), feedback: make(chan []byte), reading: make(chan struct{}),
-		ended: make(chan error, 1)}
+		ended: make(chan error, 1), stored: make(chan replication.EntryID, 1)}
 	plugin := &pgOutput{codec: datum.NewCodec(datum.Style{}, nil), binary: true}
 	go func() {
 		l.ended <- (&Sender{Source: l, Client: l, Plugin: plugin, Timeout: time.Minute}).Run(t.Context(), after)
@@ -56,7 +57,9 @@ func (l *link) Next(ctx context.Context) (*Table, []replication.Entry, error) {
 func (l *link) Confirm(_ context.Context, e replication.EntryID) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.confirmed = append(l.confirmed, e)
+	if l.confirmed = append(l.confirmed, e); len(l.confirmed) == 1 {
+		l.stored <- e
+	}
 	return l.refusal
 }
 
@@ -231,8 +234,8 @@ func TestSubscriberDoesNotRead(t *testing.T) {
 		l.append(101, 200)
 		l.reading <- struct{}{}
 		l.report(0, EndOf(7), false)
-		time.Sleep(confirmInterval)
-		if _, confirmed := l.seen(); len(l.pages) != 1 || !slices.Equal(confirmed, []replication.EntryID{7}) {
+		// synctest.Wait would hang: by now a keepalive waits for the writer's mutex.
+		if confirmed := <-l.stored; len(l.pages) != 1 || confirmed != 7 {
 			t.Errorf("%d pages are left, confirmed %d", len(l.pages), confirmed)
 		}
 	})
@@ -257,10 +260,10 @@ func TestEnd(t *testing.T) {
 		if err := <-lost.ended; err != refusal {
 			t.Errorf("after the loss of the slot: %v", err)
 		}
-		time.Sleep(44 * time.Second)
 		if received, _ := silent.seen(); received[len(received)-1][17] != 1 {
-			t.Error("a silent subscriber is not asked for a reply")
+			t.Error("a subscriber is not asked for a reply within a second")
 		}
+		time.Sleep(44 * time.Second)
 		silent.report(0, 0, false)
 		answered := time.Now()
 		if err := <-silent.ended; codeOf(err) != "08006" || time.Since(answered) < time.Minute {

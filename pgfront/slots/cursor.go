@@ -108,11 +108,6 @@ func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
 	if c.after, err = c.slot.Resume(stream, asked); err != nil || c.slot.History == stream.History {
 		return err
 	}
-	if logical.IsSyncSlot(c.slot.Name) && asked.Entry() == 0 {
-		if err = c.checkSync(ctx, stream.First); err != nil {
-			return err
-		}
-	}
 	if c.reader != nil {
 		if err = mayBind(view.Catalog.Snapshot(), c.reader.Log(), c.stream); err != nil {
 			return err

@@ -27,27 +27,27 @@ func (m *Manager) List(ctx context.Context, now *catalog.Snapshot, sessions []ac
 	users := streamers(sessions)
 	var kept []catalog.Desc
 	for d := range now.Consumers() {
-		if (d.Consumer.Plugin != "" || users[d.Name] != 0) && sees(actor, now, d) {
+		if (d.Consumer.Plugin != "" || users[d.Name].Sender != nil) && sees(actor, now, d) {
 			kept = append(kept, d)
 		}
 	}
 	list := make([]pgcatalog.Slot, len(kept))
 	err = cluster.InParallel(ctx, len(kept), func(i int) {
 		list[i] = m.describe(ctx, kept[i])
-		list[i].PID = users[kept[i].Name]
+		list[i].PID = users[kept[i].Name].PID
 	})
 	return append(list, temporarySlots(actor, sessions)...), err
 }
 
 // streamers returns the sessions that stream through slots that are consumers, by the names of these.
-func streamers(sessions []activity.Session) map[string]int32 {
-	pids := make(map[string]int32)
+func streamers(sessions []activity.Session) map[string]activity.Session {
+	bySlot := make(map[string]activity.Session)
 	for _, s := range sessions {
 		if s.Sender != nil && !slices.ContainsFunc(s.TemporarySlots, s.Sender.Uses) {
-			pids[s.Sender.Slot] = s.PID
+			bySlot[s.Sender.Slot] = s
 		}
 	}
-	return pids
+	return bySlot
 }
 
 func pluginOf(slot catalog.Desc) string { return cmp.Or(slot.Consumer.Plugin, logical.PgOutput) }

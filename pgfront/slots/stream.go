@@ -39,6 +39,9 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 	if err := c.seek(ctx, plugin.Publication(), cmd.From); err != nil {
 		return err
 	}
+	if err := c.checkSync(ctx, cmd.From); err != nil {
+		return err
+	}
 	if err := c.markUsed(ctx); err != nil {
 		return err
 	}

@@ -30,6 +30,8 @@ func logicalMutants() []mutant {
 			old: "if s.Unused && asked.Entry() > s.Confirmed {", new: "if false {"},
 		{name: "a slot goes on after a recovery", file: "slot.go", rests: "R4",
 			old: "case s.History.Recovered != stream.History.Recovered:", new: "case false:"},
+		{name: "a table begins later than its subscription", file: "sync.go", rests: "R4",
+			old: "waits); i >= 0", new: "waits); i >= 0 && len(last) == 1"},
 	}
 	for i := range list {
 		m := &list[i]

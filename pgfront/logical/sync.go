@@ -1,0 +1,90 @@
+package logical
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
+// Sync is the start of the second slot through which PostgreSQL fills a new table.
+//
+// Until PostgreSQL has a worker for that, it discards what the subscription's own slot sends, and confirms it, so
+// retention may take those entries. They cannot be held until the second slot comes: with copy_data = false it never
+// does, and a publisher is not told of that option.
+//
+// Nor is a publisher told to which subscription the table belongs. But that subscription's apply worker stands still
+// until the table has caught up. So it is one that streams as the same user, and does not answer keepalives meanwhile.
+type Sync struct {
+	Table string
+	First replication.EntryID // with which the table would begin
+	// Slots are those of the stream that a subscription may use, each with the entry that it began with.
+	Slots map[string]replication.EntryID
+	// Replies lists the slots through which the same user is streaming, each with the time of its last feedback.
+	Replies func(context.Context) map[string]time.Time
+}
+
+const (
+	// syncReplies is how many replies show that an apply worker runs. The first may have been sent before it stopped.
+	syncReplies  = 2
+	syncPatience = (syncReplies + 2) * keepaliveInterval
+	syncPause    = keepaliveInterval / 2
+)
+
+// Check returns an error if the table may lack entries that its subscription has discarded (R4). If a slot began
+// before First, it takes up to syncPatience.
+func (s Sync) Check(ctx context.Context) error {
+	var older []string
+	for slot, began := range s.Slots {
+		if began < s.First {
+			older = append(older, slot)
+		}
+	}
+	if slices.Sort(older); len(older) == 0 {
+		return nil
+	}
+	last, replies := s.Replies(ctx), make(map[string]int)
+	silent := func(slot string) bool { return replies[slot] < syncReplies }
+	for range syncPatience / syncPause {
+		select {
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(syncPause):
+		}
+		for slot, at := range s.Replies(ctx) {
+			if before, streamed := last[slot]; streamed && !at.Equal(before) {
+				last[slot] = at
+				replies[slot]++
+			}
+		}
+		if !slices.ContainsFunc(older, silent) {
+			return nil
+		}
+	}
+	waits := func(slot string) bool { _, streamed := last[slot]; return streamed && silent(slot) }
+	if i := slices.IndexFunc(older, waits); i >= 0 {
+		return s.errTrimmed(older[i])
+	}
+	for slot := range s.Slots {
+		if waits(slot) {
+			return nil
+		}
+	}
+	return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState,
+		"cannot synchronize table \"%s\" while its subscription is not streaming", s.Table).
+		WithHint("PostgreSQL tries again. Its log says why the subscription has stopped.")
+}
+
+func (s Sync) errTrimmed(slot string) error {
+	return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState,
+		"entries were trimmed before table \"%s\" was synchronized", s.Table).
+		WithDetail("The subscription of replication slot \"%s\" began with entry %d, and the table would begin with %d.",
+			slot, uint64(s.Slots[slot]), uint64(s.First)).
+		WithHint("To go on without them, drop the subscription and create it again. With copy_data = false it gets " +
+			"all entries that are kept. " +
+			"If that slot is another subscription's, this error ends when its subscriber answers.")
+}

@@ -2,6 +2,7 @@ package sqltests_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"os/exec"
 	"strings"
@@ -236,20 +237,25 @@ func testStreamingEnds(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 	mustExec(t, writer, "CREATE ROLE feed")
 	r := newReplica(t, c.DSN(2))
 	r.create("ended", false)
-	for _, step := range [][2]string{
-		{"REVOKE SELECT ON ended FROM feed", "42501"},
-		{"ALTER ROLE feed NOREPLICATION", "42501"},
-		{"SELECT pg_cancel_backend(active_pid) FROM pg_replication_slots WHERE slot_name = 'ended'", "57014"},
-		{"ALTER CONSUMER ended RESTART", "WA001"},
-		{"DROP STREAM ended CASCADE", "55000"},
+	for _, step := range []struct{ statement, code, hint string }{
+		{"REVOKE SELECT ON ended FROM feed", "42501", "needs SELECT"},
+		{"ALTER ROLE feed NOREPLICATION", "42501", "ALTER ROLE"},
+		{"SELECT pg_cancel_backend(active_pid) FROM pg_replication_slots WHERE slot_name = 'ended'", "57014", ""},
+		{"ALTER CONSUMER ended RESTART", "WA001", "Start the replication again"},
+		{"ALTER CONSUMER ended RENAME TO moved", "42704", "slot_name = moved"},
+		{"DROP STREAM ended CASCADE", "55000", "Drop the subscription"},
 	} {
-		mustExec(t, writer, "GRANT SELECT ON ended TO feed", "ALTER ROLE feed REPLICATION")
+		mustExec(t, writer, "GRANT SELECT ON ended TO feed", "ALTER ROLE feed REPLICATION",
+			"ALTER CONSUMER IF EXISTS moved RENAME TO ended")
 		r.must(r.exec("SET ROLE feed"))
 		r.must(r.start("ended", "ended", 0))
 		r.receives("1 n=10", "2 n=20", "3 n=30")
-		mustExec(t, writer, step[0])
+		mustExec(t, writer, step.statement)
 		_, err := r.next()
-		wantCode(t, step[0], err, step[1])
+		wantCode(t, step.statement, err, step.code)
+		if told, ok := errors.AsType[*pgconn.PgError](err); ok && !strings.Contains(told.Hint, step.hint) {
+			t.Errorf("%s: the hint is %q, want %q", step.statement, told.Hint, step.hint)
+		}
 	}
 }
 

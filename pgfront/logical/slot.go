@@ -81,7 +81,9 @@ func (s Slot) Fits(stream Stream) error {
 		return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState,
 			"replication slot \"%s\" belongs to another stream than \"%s\"", s.Name, stream.Name).
 			WithDetail("A slot stays with the stream that it has read first, whatever name that has now.").
-			WithHint("walle.consumers shows that stream. For this one, create another subscription.")
+			WithHint("For this one, create another subscription. To go on with the stream that walle.consumers shows, " +
+				"run ALTER SUBSCRIPTION … SET PUBLICATION with copy_data = false, " +
+				"or its table gets all entries again.")
 	case s.History.Recovered != stream.History.Recovered:
 		return errLost(s.Name).WithDetail("Stream \"%s\" was recovered after the loss of a majority. "+
 			"Entries that were sent may be gone, and their ids may be in use again.", stream.Name)

@@ -183,6 +183,9 @@ func (c *cursor) Confirm(ctx context.Context, entry replication.EntryID) error {
 	err := cmp.Or(c.reader.Check(), c.reader.Log().Ref().Named(c.reader.Err()))
 	switch {
 	case err != nil:
+	case c.reader.Log().Name != c.slot.Name: // it would be in use, and show as inactive
+		return errNoSlot(c.slot.Name).WithDetail("It has been renamed.").
+			WithHint("Run ALTER SUBSCRIPTION … SET (slot_name = %s).", quote.Name(c.reader.Log().Name))
 	case entry > c.reader.Position():
 		// If the next entry is trimmed, it may have been sent before. Otherwise the scan fails.
 		if err = c.reader.Ack(ctx, entry); engine.KindOf(err) == engine.KindTrimmed {

@@ -18,7 +18,17 @@ func errExists(slot string) error {
 			"A subscription can take another with the option slot_name, or use this one with create_slot = false.")
 }
 
-func errNoSlot(slot string) error {
+func errActive(slot, reader string) error {
+	err := pgerror.Newf(pgerrcode.ObjectInUse, "replication slot \"%s\" is active", slot).
+		WithHint("Stop that subscriber, or end the session in active_pid of pg_replication_slots. " +
+			"If its node has died, try again in a few seconds.")
+	if reader == "" {
+		return err
+	}
+	return err.WithDetail("Its reader is \"%s\".", quote.Line(reader))
+}
+
+func errNoSlot(slot string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.UndefinedObject, "replication slot \"%s\" does not exist", slot).
 		WithHint("pg_replication_slots lists the slots.")
 }
@@ -45,11 +55,12 @@ func describe(slot string, err error) error {
 		return logical.ErrTrimmed(slot, failed.First)
 	case failed.Kind == engine.KindNoStream:
 		return errNoSlot(slot)
+	case failed.Kind == engine.KindFenced: // the usual hint, to claim the consumer, would lock the subscriber out
+		fenced := *failed
+		fenced.Hint = "Start the replication again. A subscription does that by itself."
+		return &fenced
 	case failed.Kind == engine.KindHeld:
-		return pgerror.Newf(pgerrcode.ObjectInUse, "replication slot \"%s\" is active", slot).
-			WithDetail("Its reader is \"%s\".", quote.Line(failed.Holder)).
-			WithHint("Stop that subscriber, or end the session in active_pid of pg_replication_slots. " +
-				"If its node has died, try again in a few seconds.")
+		return errActive(slot, failed.Holder)
 	}
 	return err
 }

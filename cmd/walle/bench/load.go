@@ -61,6 +61,8 @@ func kinds() []kind {
 			about: "CLAIM … FORCE while another writer has a --lease; the time until the first append is acknowledged"},
 		{name: "kill", unit: "claims", load: takeOver{kill: true}, rounds: true, needsDemo: true,
 			about: "kill -9 of the writer's node, CLAIM on another; the time until the first append is acknowledged"},
+		{name: "columns", unit: "appends", load: columnSessions{}, onRequest: true,
+			about: "like sessions, into streams with five columns, one of which has --size bytes"},
 		{name: "shared", unit: "appends", load: sharedSessions{}, onRequest: true,
 			about: "--sessions sessions on all nodes append to one shared stream, each with one append in flight"},
 		{name: "versions", unit: "appends", load: sharedSessions{versions: true}, onRequest: true,

@@ -195,11 +195,7 @@ func (s *site) idleStreams(ctx context.Context, n int) error {
 func (s *site) manyWriters(ctx context.Context, p params, sessions, inFlight int) (work, error) {
 	var writers []*pipe
 	for i := range sessions {
-		node := 0
-		if p.spread {
-			node = i
-		}
-		conn, err := s.connect(ctx, node)
+		conn, err := s.connect(ctx, p.nodeOf(i))
 		if err != nil {
 			return nil, err
 		}
@@ -211,6 +207,14 @@ func (s *site) manyWriters(ctx context.Context, p params, sessions, inFlight int
 		writers = append(writers, w)
 	}
 	return together(writers), nil
+}
+
+// nodeOf returns the node to which one of many sessions connects.
+func (p params) nodeOf(session int) int {
+	if p.spread {
+		return session
+	}
+	return 0
 }
 
 // together runs several pipes at once.

@@ -99,8 +99,12 @@ func (s *site) claimed(ctx context.Context, conn *pgx.Conn) (name string, err er
 	} else if name, err = s.newStream(ctx, conn); err != nil {
 		return "", err
 	}
-	_, err = conn.Exec(ctx, "CLAIM STREAM "+name+" NOWAIT WITH (writer = 'walle bench')")
-	return name, err
+	return name, claimStream(ctx, conn, name)
+}
+
+func claimStream(ctx context.Context, conn *pgx.Conn, name string) error {
+	_, err := conn.Exec(ctx, "CLAIM STREAM "+name+" NOWAIT WITH (writer = 'walle bench')")
+	return err
 }
 
 // settle closes the sessions that a load has opened. It closes them cleanly, which

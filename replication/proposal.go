@@ -40,6 +40,7 @@ func (w *Writer) propose(now Time, in Propose, out *Output) {
 		w.committedAt = now
 	}
 	first := w.Next()
+	w.window.reserve(len(in.Payloads))
 	for i, data := range in.Payloads {
 		w.window.push(Entry{Term: t, AppendedAt: w.lastAt, GroupEnd: i == len(in.Payloads)-1, Data: data})
 	}
@@ -137,9 +138,9 @@ func (q *queue) commit(commit EntryID, out *Output) {
 			out.Replies = append(out.Replies, Reply{Ref: p.ref, Outcome: Applied, First: p.first, Last: p.last, Term: p.term, At: p.at})
 		}
 	}
-	q.waiting = q.waiting[n:]
+	q.waiting = dropFirst(q.waiting, n)
 	if len(q.waiting) == 0 {
-		q.waiting, q.due = q.waiting[:0], Never
+		q.due = Never
 	}
 }
 

@@ -30,6 +30,14 @@ func (w *window) position(id EntryID) (Position, int64) {
 	return e.Position(), e.AppendedAt
 }
 
+// reserve makes room for n more entries. It doubles the capacity: append adds only a quarter to a large slice, and
+// would copy each entry of a busy stream five times.
+func (w *window) reserve(n int) {
+	if len(w.items)+n > cap(w.items) {
+		w.items = slices.Grow(w.items, len(w.items)+n)
+	}
+}
+
 // push seals e and appends it.
 func (w *window) push(e Entry) {
 	prev, _ := w.position(w.tail())
@@ -99,9 +107,19 @@ func (w *window) forget(id EntryID) {
 	n := int(id - w.base.ID)
 	w.baseEnd = w.offset(id)
 	w.base, w.baseAt = w.position(id)
-	clear(w.items[:n]) // frees the data
-	w.items = w.items[n:]
-	if cap(w.items) > 4*len(w.items)+1024 {
-		w.items = slices.Clip(slices.Clone(w.items))
+	w.items = dropFirst(w.items, n)
+}
+
+// dropFirst removes the first n items of a queue. It moves the others to the front if they are fewer, so that a
+// stream with one append in flight uses the same memory each time. It frees memory that is mostly unused.
+func dropFirst[T any](queue []T, n int) []T {
+	switch rest := queue[n:]; {
+	case cap(queue) > 8*len(rest)+1024:
+		return append([]T(nil), rest...)
+	case len(rest) <= n:
+		return slices.Delete(queue, 0, n)
+	default:
+		clear(queue[:n])
+		return rest
 	}
 }

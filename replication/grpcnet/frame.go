@@ -1,6 +1,7 @@
 package grpcnet
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -64,7 +65,16 @@ func (*codec) Unmarshal(data mem.BufferSlice, v any) error {
 		data.CopyTo(b)
 		return decode(b, l)
 	}
-	return decode(data.Materialize(), l)
+	return decode(joined(data), l)
+}
+
+// joined copies data into one new slice. Unlike Materialize it does not clear the memory first.
+func joined(data mem.BufferSlice) []byte {
+	parts := make([][]byte, 0, 32)
+	for _, part := range data {
+		parts = append(parts, part.ReadOnlyData())
+	}
+	return bytes.Join(parts, nil)
 }
 
 // encode writes l into one slice.

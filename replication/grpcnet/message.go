@@ -185,10 +185,16 @@ func body(c *coder, k kind, m *replication.Message) {
 		as(c, m, refused)
 	case kindBegin:
 		as(c, m, begin)
-	case kindAppend:
-		as(c, m, appendEntries)
+	case kindAppend: // these two are frequent, and as would allocate a copy of each
+		a, _ := (*m).(replication.Append)
+		if appendEntries(c, &a); !c.writing {
+			*m = a
+		}
 	case kindAppended:
-		as(c, m, appended)
+		a, _ := (*m).(replication.Appended)
+		if appended(c, &a); !c.writing {
+			*m = a
+		}
 	case kindFetch:
 		as(c, m, fetch)
 	case kindFetched:

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/backoff"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
 )
 
@@ -338,7 +339,7 @@ const deadTime = 10 * time.Second
 func (n *Net) newServer() *grpc.Server {
 	s := grpc.NewServer(
 		grpc.Creds(n.credentials),
-		grpc.ForceServerCodecV2(n.codec),
+		grpc.ForceServerCodecV2(n.codec), experimental.BufferPool(&n.codec.pool),
 		grpc.MaxRecvMsgSize(maxFrame), grpc.MaxSendMsgSize(maxFrame),
 		grpc.MaxHeaderListSize(64<<10),
 		grpc.MaxConcurrentStreams(100_000), // a peer has a pipe for each shared stream that it uses
@@ -360,6 +361,7 @@ func (n *Net) newConn(addr string, window int32, dial func(context.Context, stri
 		grpc.WithContextDialer(dial),
 		grpc.WithTransportCredentials(n.credentials),
 		grpc.WithDefaultCallOptions(grpc.ForceCodecV2(n.codec), grpc.MaxCallRecvMsgSize(maxFrame), grpc.MaxCallSendMsgSize(maxFrame)),
+		experimental.WithBufferPool(&n.codec.pool),
 		grpc.WithStaticStreamWindowSize(window), grpc.WithStaticConnWindowSize(connWindow),
 		grpc.WithReadBufferSize(ioBuffer), grpc.WithWriteBufferSize(ioBuffer),
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: deadTime, Timeout: deadTime, PermitWithoutStream: true}),

@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"math/bits"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -22,7 +23,7 @@ type filling struct {
 
 // fill returns a batch with writes.
 func (s *Store) fill(writes []replication.Write) (*pebble.Batch, error) {
-	f := filling{store: s, batch: s.db.NewBatchWithSize(batchSize(writes)), pack: s.pack}
+	f := filling{store: s, batch: s.newBatch(writes), pack: s.pack}
 	for i := range writes {
 		if err := f.add(&writes[i]); err != nil {
 			return nil, fmt.Errorf("stream %d, write %d: %w", writes[i].Stream, writes[i].Seq, err)
@@ -123,6 +124,18 @@ func (f *filling) endPack() error {
 	clear(f.pack)
 	f.pack, f.bytes = f.pack[:0], 0
 	return op.Finish()
+}
+
+// reusedBatchBytes is the size up to which Pebble uses the memory of a batch again.
+const reusedBatchBytes = 4 << 20
+
+// newBatch returns a batch with room for writes. The size is rounded up, so that the memory also fits later batches.
+func (s *Store) newBatch(writes []replication.Write) *pebble.Batch {
+	size := batchSize(writes)
+	if size < reusedBatchBytes {
+		size = 1 << bits.Len(uint(size))
+	}
+	return s.db.NewBatchWithSize(size, pebble.WithMaxRetainedSizeBytes(reusedBatchBytes))
 }
 
 // batchSize estimates the size of a batch with writes, in bytes.

@@ -31,6 +31,7 @@ type insertPlan struct {
 	given   *givenColumns
 
 	direct    []int           // if every value is a parameter of its column's type: the indices of these parameters
+	verbatim  bool            // and these are $1, $2 … in order, for columns without a type modifier
 	values    *query.Exprs    // else all values, row by row
 	defaults  []bool          // of values: DEFAULT; nil: none is
 	query     *query.Prepared // of INSERT … SELECT
@@ -224,15 +225,18 @@ func refersTo(m protoreflect.Message, matches func(name string) bool) (found boo
 // findDirect notes if every value is a parameter of its column's type: then
 // there is nothing to evaluate.
 func (p *insertPlan) findDirect() {
+	verbatim := true
 	for _, row := range p.stmt.Rows {
 		for i, v := range row {
 			if v.Kind != sql.ValueParam || p.types[v.Param-1] != p.given.targets[i].Type {
 				p.direct = nil
 				return
 			}
+			verbatim = verbatim && v.Param-1 == len(p.direct) && p.given.targets[i].Typmod < 0
 			p.direct = append(p.direct, v.Param-1)
 		}
 	}
+	p.verbatim = verbatim
 }
 
 // mayRun returns an error unless the session may append to the stream, and read what the rows are made of.
@@ -325,6 +329,9 @@ func (in *insertion) addValues(ctx context.Context, args []query.Value) error {
 func (p *insertPlan) evalValues(ctx context.Context, args []query.Value) (values []query.Value, err error) {
 	if p.direct == nil {
 		return p.values.Eval(ctx, args, nil)
+	}
+	if p.verbatim {
+		return args, nil
 	}
 	values = make([]query.Value, len(p.direct))
 	targets, size := p.given.targets, 0
@@ -423,11 +430,15 @@ func (s *session) wrongID(ctx context.Context, g *group, id int64) error {
 // insertTag is the tag of INSERT without its count.
 const insertTag = "INSERT 0"
 
-func insertedTag(rows int) string {
+// insertedOne is the most frequent result. All sessions can share it, since a result without rows never changes.
+var insertedOne = &result{tag: insertTag + " 1"}
+
+// inserted is the result of an INSERT without RETURNING.
+func inserted(rows int) *result {
 	if rows == 1 {
-		return insertTag + " 1" // without an allocation
+		return insertedOne
 	}
-	return countedTag(insertTag, int64(rows))
+	return &result{tag: countedTag(insertTag, int64(rows))}
 }
 
 // result is what the client is told. Outside of a transaction block that is held
@@ -435,12 +446,11 @@ func insertedTag(rows int) string {
 func (in *insertion) result(ctx context.Context, args []query.Value) (*result, error) {
 	p, s := in.plan, in.plan.session
 	payloads := in.group.payloads[in.start:]
-	out := &result{tag: insertedTag(len(payloads))}
 	if !s.tx.block && len(payloads) > 0 {
 		s.deferFrom(s.out.Len())
 	}
 	if p.returning == nil {
-		return out, nil
+		return inserted(len(payloads)), nil
 	}
 	in.group.promised = true
 	first := entryRow{id: in.group.first}
@@ -452,7 +462,7 @@ func (in *insertion) result(ctx context.Context, args []query.Value) (*result, e
 	if err != nil {
 		return nil, err
 	}
-	out = rowResult(insertTag, rows...)
+	out := rowResult(insertTag, rows...)
 	if p.stamped && !s.tx.block {
 		out.returned = &returned{plan: p, args: args, payloads: payloads, first: first, rows: rows}
 		in.group.returned = append(in.group.returned, out.returned)

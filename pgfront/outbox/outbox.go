@@ -32,7 +32,7 @@ type Outbox struct {
 	held      bool              // latest waits
 	writing   bool              // a goroutine is in conn.Write
 	inFlight  int               // items that are not answered
-	settled   chan struct{}
+	settled   chan struct{}     // closed when inFlight is 0; nil unless Settle has asked for it
 	closed    bool
 	err       error         // of the connection; it sticks
 	timeout   time.Duration // how long a write may make no progress; 0 is no limit
@@ -107,9 +107,6 @@ func (o *Outbox) Queue(it *Answer, messages []byte) error {
 		return o.err
 	}
 	if it.waits = !it.answered; it.waits {
-		if o.inFlight == 0 {
-			o.settled = make(chan struct{})
-		}
 		o.inFlight++
 	}
 	o.addLocked(it)
@@ -156,8 +153,9 @@ func (o *Outbox) resolveLocked(it *Answer, err error) {
 		return
 	}
 	it.waits = false
-	if o.inFlight--; o.inFlight == 0 {
+	if o.inFlight--; o.inFlight == 0 && o.settled != nil {
 		close(o.settled)
+		o.settled = nil
 	}
 	if o.lenLocked() > 0 && o.items[o.head] == it {
 		o.work.Signal()
@@ -188,9 +186,12 @@ func ErrAbandoned(stream replication.StreamID) error {
 // Settle waits until everything in flight has been answered.
 func (o *Outbox) Settle(ctx context.Context) error {
 	o.mu.Lock()
-	n, settled := o.inFlight, o.settled
+	if o.inFlight > 0 && o.settled == nil {
+		o.settled = make(chan struct{})
+	}
+	settled := o.settled
 	o.mu.Unlock()
-	if n == 0 {
+	if settled == nil {
 		return nil
 	}
 	select {

@@ -56,7 +56,8 @@ func (e *Engine) claimHosted(ctx context.Context, req ClaimRequest) (*node.Write
 		w, err := e.node.Claim(ctx, node.ClaimRequest{
 			Stream: req.Stream, Mode: nodeModes[req.Mode],
 			Newest: func() replication.Configuration { return e.newest(req.Stream, req.Config) },
-			Lease:  req.Lease, Holder: req.holder(), Quiet: req.Quiet, Begun: req.Begun, Elected: req.Elected,
+			Lease:  req.Lease, Holder: req.holder(), Quiet: req.Quiet, Shared: req.Shared,
+			Begun: req.Begun, Elected: req.Elected,
 		})
 		if err == nil {
 			return w, nil

@@ -30,6 +30,8 @@ type ClaimRequest struct {
 	// Quiet turns off the automatic renewal of the lease. Only appends and Renew renew it,
 	// so a holder that hangs loses the claim.
 	Quiet bool
+	// Shared says that the appends come from many sessions, so the node lets more of them travel together.
+	Shared bool
 	// Begun, if set, is called with the identity under which replicas will know the claim; again if it starts anew.
 	Begun func(replication.ClaimID)
 	// Elected, if set, is called when a majority has promised the stream to this claim: see Claim.Known. That may fail yet,

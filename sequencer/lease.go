@@ -36,7 +36,7 @@ func (q *sequencer) begin() (err error) {
 	}
 	q.claim, err = cfg.Engine.Claim(ctx, engine.ClaimRequest{
 		Stream: q.stream, Config: q.desc.Config, Mode: engine.NoWait, Lease: q.desc.ClaimLease(),
-		Writer: Writer, Quiet: true,
+		Writer: Writer, Quiet: true, Shared: true,
 	})
 	if err != nil {
 		return withoutMajority(err)

@@ -40,9 +40,9 @@ func (b *batching) worthwhile() bool {
 // observe measures how long yielding took.
 func (b *batching) observe(d time.Duration) { b.meanYield += (d - b.meanYield) / yieldWeight }
 
-// yield lets other goroutines run, if there are several writers and it is worthwhile.
+// yield lets other goroutines run, if there are several writers or many sessions, and it is worthwhile.
 func (s *shard) yield() {
-	if len(s.writers) < 2 || !s.batching.worthwhile() {
+	if len(s.writers) < 2 && !s.pacing.busy() || !s.batching.worthwhile() {
 		return
 	}
 	before := s.node.config.Clock.Now()

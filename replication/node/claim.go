@@ -17,6 +17,8 @@ type ClaimRequest struct {
 	Holder replication.Holder // describes the claimant
 	// A Quiet claim sends no heartbeats: only appends and Renew keep the lease.
 	Quiet bool
+	// Shared says that the appends come from many sessions.
+	Shared bool
 	// Begun, if set, is called with the identity of the claim before any replica hears of it.
 	Begun func(replication.ClaimID)
 	// Elected, if set, is called when a majority has promised the stream to this claim. That may fail yet, and try again.
@@ -99,6 +101,7 @@ func (n *Node) Claim(ctx context.Context, req ClaimRequest) (*Writer, error) {
 		lost:    make(chan struct{}),
 		elected: req.Elected,
 		lease:   req.Lease,
+		shared:  req.Shared,
 	}
 	w.slot.writer = w
 	if req.Begun != nil {

@@ -63,6 +63,7 @@ func (s *shard) execute(c *command) {
 // in which the machine replies.
 func (s *shard) propose(w *Writer, c *command) {
 	ref := w.waiting.add(c.done, c.size)
+	s.pacing.count(w)
 	if w.over {
 		s.answer(w, replication.Reply{Ref: ref, Outcome: replication.NotApplied, Why: w.cause})
 		return
@@ -84,7 +85,11 @@ func (s *shard) propose(w *Writer, c *command) {
 		Wall:     cmp.Or(c.opts.At, s.wall),
 		Deadline: deadline,
 	})
-	if c.opts.Taken != nil && w.machine.Next() > next {
+	if w.machine.Next() == next {
+		return // refused
+	}
+	s.pacing.follow(w, s.now)
+	if c.opts.Taken != nil {
 		c.opts.Taken()
 	}
 }

@@ -25,6 +25,11 @@ type inbox struct {
 	arrived  arrivals
 	signaled bool // wake was signaled since the last take
 	closed   bool
+
+	// While holding, commands neither wake the owner nor are taken, unless they are pressing. See pacing.
+	holding      bool
+	pressing     bool  // they are large, or one is not an append
+	commandBytes int64 // their size
 }
 
 // arrivals is what a round takes from the inbox.
@@ -74,9 +79,29 @@ func (b *inbox) putCommand(c command) bool {
 		return false
 	}
 	b.arrived.commands = append(b.arrived.commands, c)
-	b.unlockAndSignal()
+	b.commandBytes += c.size
+	b.pressing = b.pressing || c.kind != commandAppend || b.commandBytes >= maxPacedBytes
+	b.unlockAndOfferCommands()
 	return true
 }
+
+// holdAppends begins or ends a time in which appends stay in the inbox.
+func (b *inbox) holdAppends(holding bool) {
+	b.mu.Lock()
+	b.holding = holding
+	b.unlockAndOfferCommands()
+}
+
+// unlockAndOfferCommands signals if there are commands to take.
+func (b *inbox) unlockAndOfferCommands() {
+	if len(b.arrived.commands) == 0 || b.holdsLocked() {
+		b.mu.Unlock()
+		return
+	}
+	b.unlockAndSignal()
+}
+
+func (b *inbox) holdsLocked() bool { return b.holding && !b.pressing && !b.closed }
 
 // putCall adds a function for the owner to run; false after close.
 func (b *inbox) putCall(f func()) bool {
@@ -115,7 +140,8 @@ func (b *inbox) putRead(a readAnswer) {
 	b.unlockAndSignal()
 }
 
-// take returns everything that has arrived, and reuses spare's memory for the next arrivals.
+// take returns everything that has arrived, except for appends that are held. It reuses spare's memory for the next
+// arrivals.
 func (b *inbox) take(spare arrivals) arrivals {
 	spare.reset()
 	b.mu.Lock()
@@ -123,6 +149,11 @@ func (b *inbox) take(spare arrivals) arrivals {
 	taken := b.arrived
 	b.arrived = spare
 	b.signaled = false
+	if b.holdsLocked() {
+		b.arrived.commands, taken.commands = taken.commands, b.arrived.commands
+	} else {
+		b.commandBytes, b.pressing = 0, false
+	}
 	return taken
 }
 

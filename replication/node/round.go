@@ -20,6 +20,7 @@ const maxDue = 1024
 //	3 if too much is kept for replicas that are behind, let writers drop some of it
 //	4 give writes to the disk, reads to the readers, sends to the transport
 //	5 publish progress, set deadlines, and answer callers
+//	6 decide whether new appends wait for those of this round (pacing.go)
 type round struct {
 	now  replication.Time
 	wall int64
@@ -60,6 +61,7 @@ func (s *shard) runRound() {
 	s.dispatch()
 	s.settleAll()
 	s.notifyWaiters()
+	s.pace()
 }
 
 // readClock sets the time of the round. It must come after the take. A replica grants a lease
@@ -329,6 +331,7 @@ func (s *shard) notifyWaiters() {
 			}
 			a.done(a.reply)
 		}
+		s.pacing.count(w)
 		s.node.window.release(&w.flight, free)
 	}
 	clear(s.answered)

@@ -31,6 +31,7 @@ type shard struct {
 	timer     *time.Timer
 	armed     replication.Time // when timer fires, or Never
 	batching  batching
+	pacing    pacing
 	round
 }
 
@@ -75,7 +76,7 @@ func (s *shard) wait() bool {
 	if s.unfinished() || s.deadlines.first() <= s.now {
 		return true
 	}
-	s.arm(s.deadlines.first())
+	s.arm(min(s.deadlines.first(), s.pacing.due()))
 	select {
 	case <-s.node.stopping:
 		return false

@@ -62,6 +62,8 @@ func (q *waiters) pop() (w waiter, ok bool) {
 	return w, true
 }
 
+func (q *waiters) len() int { return int(q.next - q.head) }
+
 func (q *waiters) at(ref uint64) *waiter { return &q.ring[ref&uint64(len(q.ring)-1)] }
 
 func (q *waiters) grow() {

@@ -47,6 +47,8 @@ type Writer struct {
 	answered bool              // in the round's list of writers with answers
 	trace    *Trace            // of the append that is traced now; mostly nil
 	kept     int               // bytes counted in Node.kept
+	sessions int               // counted in pacing.sessions
+	shared   bool              // see ClaimRequest
 	lease    time.Duration
 	unknown  int64 // the part of flight that was answered as unknown and is still in memory
 

@@ -126,7 +126,11 @@ func (b *addressBook) keep(c *catalog.Catalog, leave func(error)) {
 		announced := make(map[replication.NodeID]string)
 		for ctx.Err() == nil {
 			replaced, changed := c.Watch(), b.net.Changed()
-			b.net.RequireIncarnations(c.Snapshot().ClusterVersion() >= catalog.VersionCopies)
+			upgraded := c.Snapshot().ClusterVersion() >= catalog.VersionCopies
+			b.net.RequireIncarnations(upgraded)
+			if upgraded { // no node can go back to an older release any more
+				b.store.SeparateValues()
+			}
 			b.edit(func(d directory) { d.follow(c.Snapshot(), announced) })
 			select {
 			case <-replaced:

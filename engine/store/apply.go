@@ -36,6 +36,7 @@ func (s *Store) Apply(writes []replication.Write, sync bool) (node.Pending, erro
 	if err != nil {
 		return nil, err
 	}
+	s.sizes.applied(writes)
 	for i := range writes {
 		s.trims.trimmed(writes[i].Stream, writes[i].Below)
 	}

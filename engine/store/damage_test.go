@@ -14,9 +14,10 @@ import (
 
 // flushed returns a disk with two streams in tables; stream 1 has 2000 entries of 1000
 // bytes of data each.
-func flushed(t *testing.T) *vfs.MemFS {
+func flushed(t *testing.T) vfs.FS { return flushedOn(t, vfs.NewMem()) }
+
+func flushedOn(t *testing.T, fs vfs.FS) vfs.FS {
 	t.Helper()
-	fs := vfs.NewMem()
 	s := open(t, fs)
 	log := storetest.Log{Term: 1}
 	for range 200 {
@@ -37,7 +38,7 @@ func flushed(t *testing.T) *vfs.MemFS {
 
 // damageTable flips a bit of entry 1000 of stream 1 on a flushed disk. About thirty
 // entries share its block.
-func damageTable(t *testing.T, fs *vfs.MemFS) {
+func damageTable(t *testing.T, fs vfs.FS) {
 	t.Helper()
 	all := (&storetest.Log{Term: 1}).Marked(1000, 1000)
 	if err := storetest.Damage(fs, "data", all[999].Data[:storetest.MarkBytes]); err != nil {

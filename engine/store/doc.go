@@ -67,6 +67,11 @@
 // The checksum of both is the xxhash64 of all bytes before it, with the stream's id
 // as the seed.
 //
+// # Files
+//
+// A flush writes the packs to blob files, and their keys to tables: see separation. States, commits and the node's
+// records are in tables. So are the packs that release 0.2 has written, which are read as they are.
+//
 // # Durability
 //
 // One Apply is one Pebble batch, which is one record of Pebble's log, with its own
@@ -91,19 +96,19 @@
 // The store keeps Config.MinFree bytes of the disk free. CheckSpace, which the node
 // calls often, reports when less is left, and then the node accepts no new entries.
 // Writes under way, and the small writes that must go on, use that reserve. The
-// space of trimmed entries is freed (trims). If a write finds no space even so, the
+// space of trimmed entries is freed (reclaim). If a write finds no space even so, the
 // disk has failed, unless it is the output of a compaction.
 //
 // # When data are damaged
 //
 // If data can be read, but differ from what was written, the disk has not failed.
 // The read returns a CorruptError with the stream and the entry, and all else goes
-// on. The damaged file is replaced: see damagedTables. An empty value in the place of a state,
+// on. The damaged file is replaced: see damagedFiles. An empty value in the place of a state,
 // a commit or a pack stands for one that was lost: see lostValue.
 //
 // # The cost of a write
 //
-// Each byte is written twice, to Pebble's log and to a table, and compactions add about a
-// tenth. The log goes through the kernel's page cache: direct I/O would shorten a sync by
+// Each byte is written twice, to Pebble's log and to a blob file. Compactions rewrite only keys, of about
+// 12 bytes a pack. The log goes through the kernel's page cache: direct I/O would shorten a sync by
 // only 8%.
 package store

@@ -30,6 +30,7 @@ func (s *Store) Drop(stream replication.StreamID) error {
 	}
 	delete(s.extents, stream)
 	delete(s.values, stream)
+	s.sizes.dropped(stream)
 	s.trims.dropped(stream)
 	return b.Close()
 }

@@ -126,10 +126,10 @@ func endsWithout(st *replication.State, id replication.EntryID) bool {
 	return id <= st.Base.ID || slices.ContainsFunc(st.Gaps, func(g replication.Gap) bool { return g.Lo <= id && id <= g.Hi })
 }
 
-// has tells whether there is a pack whose last entry is id. It is false if that cannot be read.
+// has tells whether there is a pack whose last entry is id. It is false if its key cannot be read.
 func (f *filling) has(stream replication.StreamID, id replication.EntryID) bool {
-	_, closer, err := f.batch.Get(appendEntryKey(nil, stream, id))
-	return err == nil && closer.Close() == nil
+	keys, ok := fewKeys(f.batch, appendEntryKey(nil, stream, id), appendEntryKeyAfter(nil, stream, id))
+	return ok && len(keys) > 0
 }
 
 // leftovers returns the entries outside low..high of the packs at both ends, as far as they can be

@@ -1,7 +1,6 @@
 package store
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -25,32 +24,28 @@ func (s *Store) excise(span pebble.KeyRange, tables ...string) error {
 
 // checkBeside reads the keys next to a span in each table that also has others.
 func (s *Store) checkBeside(span pebble.KeyRange) error {
-	it, err := s.db.NewIter(nil)
+	l, err := s.layoutOf(span)
 	if err != nil {
 		return err
 	}
-	defer it.Close() // until then Pebble deletes no table
-	it.SeekLT(span.Start)
-	it.SeekGE(span.End) // only so that Pebble reports damage: see damagedTables
-	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(span.Start, span.End))
-	for _, tables := range levels {
-		for i := range tables {
-			t := &tables[i]
-			if bytes.Compare(t.Smallest.UserKey, span.Start) < 0 || bytes.Compare(t.Largest.UserKey, span.End) >= 0 {
-				err = errors.Join(err, s.readBeside(span, s.tablePath(t)))
-			}
+	defer l.close()
+	l.pin.SeekLT(span.Start)
+	l.pin.SeekGE(span.End) // only so that Pebble reports damage: see damagedFiles
+	for _, t := range l.tables {
+		if !covers(span, t.bounds()) {
+			err = errors.Join(err, s.readBeside(span, &t))
 		}
 	}
 	return err
 }
 
-func (s *Store) readBeside(span pebble.KeyRange, path string) error {
-	table, err := s.openTable(path)
+func (s *Store) readBeside(span pebble.KeyRange, t *table) error {
+	file, err := s.openTable(t.path)
 	if err != nil {
 		return err
 	}
-	defer table.Close()
-	it, err := table.NewIter(sstable.NoTransforms, nil, nil, sstable.AssertNoBlobHandles)
+	defer file.Close()
+	it, err := file.NewIter(sstable.NoTransforms, nil, nil, sstable.TableBlobContext{References: t.references})
 	if err != nil {
 		return err
 	}
@@ -59,7 +54,7 @@ func (s *Store) readBeside(span pebble.KeyRange, path string) error {
 		it.SeekGE(span.End, 0)
 	}
 	if err := errors.Join(it.Error(), it.Close()); err != nil {
-		return fmt.Errorf("%s: %s", path, firstLine(err))
+		return fmt.Errorf("%s: %s", t.path, firstLine(err))
 	}
 	return nil
 }

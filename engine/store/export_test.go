@@ -1,4 +1,18 @@
 package store
 
+import "context"
+
 // Flush writes the memtables to tables.
 func (s *Store) Flush() error { return s.db.Flush() }
+
+// Compact compacts all tables of entries.
+func (s *Store) Compact() error {
+	return s.db.Compact(context.Background(), allEntries.Start, allEntries.End, false)
+}
+
+// EndRest lets blob files be rewritten at once after a failure.
+func (s *Store) EndRest() {
+	if s.separation.restUntil.Load() != 0 {
+		s.separation.restUntil.Store(1)
+	}
+}

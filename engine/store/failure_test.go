@@ -237,7 +237,7 @@ func TestEveryFailure(t *testing.T) {
 	if !longtest.Wanted() {
 		return
 	}
-	for _, file := range []string{".log", ".sst", "MANIFEST-", "WALLE.new"} {
+	for _, file := range []string{".log", ".sst", ".blob", "MANIFEST-", "WALLE.new"} {
 		if !seen[failed{file, errorfs.OpCreate}] || !seen[failed{file, errorfs.OpFileWrite}] ||
 			!seen[failed{file, errorfs.OpFileSync}] && !seen[failed{file, errorfs.OpFileSyncData}] {
 			t.Errorf("not every change of %s failed: %v", file, seen)

@@ -94,6 +94,10 @@ func keyAfter(key []byte) []byte { return append(key[:len(key):len(key)], 0) }
 func minKey(a, b []byte) []byte { return slices.MinFunc([][]byte{a, b}, bytes.Compare) }
 func maxKey(a, b []byte) []byte { return slices.MaxFunc([][]byte{a, b}, bytes.Compare) }
 
+func covers(outer, inner pebble.KeyRange) bool {
+	return bytes.Compare(outer.Start, inner.Start) <= 0 && bytes.Compare(inner.End, outer.End) <= 0
+}
+
 func contains(r pebble.KeyRange, key []byte) bool {
 	return bytes.Compare(r.Start, key) <= 0 && bytes.Compare(key, r.End) < 0
 }

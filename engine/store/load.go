@@ -169,7 +169,7 @@ func (s *Store) readError(stream replication.StreamID, id replication.EntryID, e
 	if first := s.failure.first(); first != nil {
 		return first // after a failure Pebble expects files that were never written
 	}
-	if pebble.IsCorruptionError(err) {
+	if err = revealed(err); pebble.IsCorruptionError(err) {
 		return &CorruptError{Stream: stream, Entry: id, Err: err}
 	}
 	return fmt.Errorf("stream %d: %w", stream, err)

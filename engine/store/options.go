@@ -22,7 +22,11 @@ type Config struct {
 	CacheBytes    int64  // size of the cache for blocks, which also uses what the memtables leave free; 0 is 64 MiB
 	MemTableBytes uint64 // size of a memtable, which collects writes before they go into a table; 0 is 64 MiB, or less on a small disk
 
-	OpenFiles int // maximum number of open table files; 0 is 4096
+	OpenFiles int // maximum number of open tables and blob files; 0 is 4096
+
+	// ValuesInTables keeps entries out of blob files until SeparateValues is called, unless some are there already.
+	// Release 0.2 can read blob files, but would misjudge the sizes of streams, and trim them too far.
+	ValuesInTables bool
 
 	// MinFree is how many bytes of the disk are kept free: with less, Space reports that
 	// there is no room for new entries. 0 is 1 GiB, or less on a small disk, if the file
@@ -43,7 +47,7 @@ const (
 	defaultCacheBytes    = 64 << 20
 	defaultMemTableBytes = 64 << 20
 	minMemTableBytes     = 256 << 10
-	blockBytes           = 32 << 10    // of a table's block, before compression
+	blockBytes           = 32 << 10    // of a block of a table or blob file, before compression
 	maxMemTables         = 4           // with this many, writes wait for a flush
 	maxSublevels         = 40          // with this many in L0, writes wait for a compaction
 	slowDisk             = time.Second // a change that takes longer is logged
@@ -93,8 +97,7 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		// each flush writes overlaps with others.
 		L0CompactionThreshold: 8,
 		L0StopWritesThreshold: maxSublevels,
-		// Each level means that every entry is written once more. With 1 GiB in the first
-		// level below L0, most nodes need only one.
+		// Each level means that every key is written again. The size of a level includes the values.
 		LBaseMaxBytes: 1 << 30,
 		// Use fewer and larger files: a log is read in long runs.
 		FlushSplitBytes: 8 << 20,
@@ -137,11 +140,11 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 	// so that damage to the states of some streams does not keep the node from opening.
 	// States and commits are apart so that the last key of a table of states tells which
 	// streams it can have had: see valueCopier.
-	// Hot streams have tables of their own: see hotStreams.
+	// Only the values of entries go into blob files. Hot streams have files of their own: see hotStreams.
 	o.Experimental.SpanPolicyFunc = func(start []byte) (pebble.SpanPolicy, []byte, error) {
 		for _, space := range []byte{stateSpace, commitSpace, entrySpace} {
 			if start[0] < space {
-				return pebble.SpanPolicy{}, []byte{space}, nil
+				return pebble.SpanPolicy{ValueStoragePolicy: pebble.ValueStorageLowReadLatency}, []byte{space}, nil
 			}
 		}
 		if stream, ok := streamOfPrefix(start); ok {
@@ -151,6 +154,7 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		}
 		return pebble.SpanPolicy{}, nil, nil
 	}
+	o.Experimental.ValueSeparationPolicy = log.separation.policy
 	// What excise has checked must still be true when Pebble does it, and not only when it flushes memtables, or at the next start.
 	o.Experimental.DisableIngestAsFlushable = func() bool { return true }
 	o.Experimental.CompactionScheduler = log.scheduler
@@ -172,9 +176,11 @@ func comparer() *pebble.Comparer {
 type logger struct {
 	log       *slog.Logger
 	failure   *failure
-	damaged   *damagedTables
+	damaged   *damagedFiles
 	scheduler *scheduler
 	stalls    *stalls
+
+	separation *separation
 }
 
 func (l logger) Infof(format string, args ...any) {
@@ -208,12 +214,15 @@ func (l logger) events() *pebble.EventListener {
 		CompactionEnd: func(i pebble.CompactionInfo) {
 			if i.Err != nil && !isFull(i.Err) && !errors.Is(i.Err, pebble.ErrCancelledCompaction) {
 				l.scheduler.failed()
+				l.separation.compactionFailed(i.Err)
 			}
 		},
+		BlobFileRewriteBegin: l.separation.rewriteBegins,
+		BlobFileRewriteEnd:   l.separation.rewriteEnded,
 		// A read of the damaged range returns a CorruptError, which its caller handles.
 		DataCorruption: func(i pebble.DataCorruptionInfo) {
 			if l.failure.first() == nil { // after a failure the file may never have been written
-				if l.damaged.report(i) {
+				if l.damaged.report(damagedFile{path: i.Path, low: i.Bounds.Start, high: keyAfter(i.Bounds.End.Key)}) {
 					l.log.Error("stored data is damaged", "file", i.Path, "error", i.Details.Error())
 				}
 			}

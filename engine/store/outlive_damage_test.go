@@ -10,7 +10,6 @@ import (
 	"math/rand/v2"
 	"reflect"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -24,15 +23,18 @@ import (
 
 var damageSeeds = flag.Uint64("damage-seeds", 0, "how many stores TestNothingIsForgottenAfterDamage damages")
 
-// A damaged byte anywhere in the tables must never let a replica come back with an older
+// A damaged byte anywhere in the tables or blob files must never let a replica come back with an older
 // state, a lower commit or a shorter log than it had, nor as one that never existed. A replica
 // that can be loaded must go on as before, also after the next start.
 func TestNothingIsForgottenAfterDamage(t *testing.T) {
-	seeds := cmp.Or(*damageSeeds, longtest.Or[uint64](2, 20))
+	seeds := cmp.Or(*damageSeeds, longtest.Or[uint64](3, 30))
 	var stats outlived
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			o := outlive{T: t, rand: rand.New(rand.NewPCG(seed, 0)), fs: vfs.NewMem(), stats: &stats, replicas: make(map[replication.StreamID]*outliving)}
+			if seed%3 == 2 {
+				o.fs = inTables{o.fs}
+			}
 			o.run()
 		})
 	}
@@ -48,7 +50,7 @@ type outlived struct{ tables, quarantined, healthy int }
 type outlive struct {
 	*testing.T
 	rand     *rand.Rand
-	fs       *vfs.MemFS
+	fs       vfs.FS
 	store    *store.Store
 	stats    *outlived
 	term     replication.Term // the last one of any stream
@@ -74,7 +76,7 @@ func (o *outlive) run() {
 		closeStore(o.T, o.store)
 		o.damage()
 		var err error
-		if o.store, err = store.Open(store.Config{Dir: "data", FS: o.fs, MemTableBytes: 64 << 10}); err != nil {
+		if o.store, err = store.Open(store.Config{Dir: "data", FS: o.fs, MemTableBytes: 64 << 10, ValuesInTables: isInTables(o.fs)}); err != nil {
 			if refused, ok := errors.AsType[*store.DirectoryError](err); ok && refused.Kind == store.Damaged {
 				return
 			}
@@ -216,7 +218,7 @@ func (o *outlive) write(n int) {
 	}
 }
 
-// damage flips a bit of a table.
+// damage flips a bit of a table or a blob file.
 func (o *outlive) damage() {
 	o.Helper()
 	names, err := o.fs.List("data/db")
@@ -225,7 +227,7 @@ func (o *outlive) damage() {
 	}
 	var tables []string
 	for _, name := range names {
-		if strings.HasSuffix(name, ".sst") {
+		if storetest.IsDataFile(name) {
 			tables = append(tables, name)
 		}
 	}

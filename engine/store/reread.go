@@ -5,16 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 
-	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2"
 
 	"github.com/walle-log/walle/replication"
 )
 
 // A running store hides damage: scans get blocks from the cache, the newest writes are in memory, and only Open
-// reads the log and the manifest. The methods here read the files themselves. They replace a damaged table, and a scan
+// reads the log and the manifest. The methods here read the files themselves. They replace a damaged file, and a scan
 // then shows which entries are lost.
 
 // Reread reads the blocks with the entries from..to of a stream. It returns a CorruptError if one was damaged.
@@ -26,21 +24,20 @@ func (s *Store) Reread(stream replication.StreamID, from, to replication.EntryID
 	// The key of the pack with entry to may be above that entry.
 	span := pebble.KeyRange{Start: appendEntryKey(nil, stream, from), End: appendEntryKeyAfter(nil, stream, lastEntryID)}
 	last := appendEntryKey(nil, stream, to)
-	below := func(r *tableReader) bool { return bytes.Compare(r.key.UserKey, last) < 0 }
-	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(span.Start, span.End))
+	l, err := s.layoutOf(span)
 	if err != nil {
 		return err
 	}
-	for level, tables := range levels {
-		for _, t := range tables {
-			if damaged, err := s.rereadTable(&t, span, below); damaged {
-				return &CorruptError{Stream: stream, Entry: from, Err: errBadBlock(s.tablePath(&t))}
-			} else if err != nil {
-				return err
-			}
-			if level > 0 && bytes.Compare(t.Smallest.UserKey, last) >= 0 {
-				break // the tables of these levels are in order
-			}
+	defer l.close()
+	below := func(r *tableReader) bool { return bytes.Compare(r.key.UserKey, last) < 0 }
+	for i, t := range l.tables {
+		if before := l.tables[max(i, 1)-1]; i > 0 && t.level > 0 && before.level == t.level && bytes.Compare(before.Smallest.UserKey, last) >= 0 {
+			continue // the tables of these levels are in order
+		}
+		if damaged, err := s.rereadTable(l, &t, span, below); damaged {
+			return &CorruptError{Stream: stream, Entry: from, Err: errBadBlock(t.path)}
+		} else if err != nil {
+			return err
 		}
 	}
 	return nil
@@ -64,12 +61,13 @@ func (s *Store) RereadStart() error {
 		s.config.Logger.Warn("replaced a damaged log")
 	}
 	span := pebble.KeyRange{Start: []byte{metaSpace}, End: []byte{entrySpace}}
-	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(span.Start, span.End))
+	l, err := s.layoutOf(span)
 	if err != nil {
 		return err
 	}
-	for _, t := range slices.Concat(levels...) {
-		if _, err := s.rereadTable(&t, span, func(*tableReader) bool { return true }); err != nil {
+	defer l.close()
+	for _, t := range l.tables {
+		if _, err := s.rereadTable(l, &t, span, func(*tableReader) bool { return true }); err != nil {
 			return s.dir.refuseDatabase(err)
 		}
 	}
@@ -84,44 +82,65 @@ func (s *Store) RereadSome(pace func(bytes int) bool) error {
 		return err
 	}
 	defer s.users.leave()
-	span := pebble.KeyRange{Start: []byte{entrySpace}, End: []byte{entrySpace + 1}}
-	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(span.Start, span.End))
-	tables := slices.Concat(levels...)
-	rand.Shuffle(len(tables), func(i, j int) { tables[i], tables[j] = tables[j], tables[i] })
-	going := true
-	more := func(r *tableReader) bool { going = pace(len(r.value)); return going }
-	for i, left := 0, 2*s.options.CacheSize; i < len(tables) && left > 0 && going; i++ {
-		_, failed := s.rereadTable(&tables[i], span, more)
-		left, err = left-int64(tables[i].Size), errors.Join(err, failed)
+	l, err := s.layoutOf(allEntries)
+	if err != nil {
+		return err
+	}
+	l.close() // reading takes long, and files that are deleted meanwhile must not keep their space
+	rand.Shuffle(len(l.tables), func(i, j int) { l.tables[i], l.tables[j] = l.tables[j], l.tables[i] })
+	left := 2 * s.options.CacheSize
+	more := func(r *tableReader) bool {
+		if left -= int64(r.value.Len()) + keyEffort; !pace(r.value.Len()) {
+			left = 0
+		}
+		return left > 0
+	}
+	for i := 0; i < len(l.tables) && left > 0; i++ {
+		err = errors.Join(err, s.rereadSpan(l.tables[i].bounds(), more))
 	}
 	return err
 }
 
-func errBadBlock(path string) error { return fmt.Errorf("%s: a block cannot be read", path) }
-
-// rereadTable reads a table's keys in span, until more returns false for one. Damage is an error only if the table
-// cannot be replaced.
-func (s *Store) rereadTable(
-	t *pebble.SSTableInfo, span pebble.KeyRange, more func(*tableReader) bool,
-) (damaged bool, err error) {
-	r := s.newTableReader(t, span)
-	defer r.close()
-	err = r.open(s)
-	for err == nil && !r.damaged() && r.key.UserKey != nil && more(r) {
-		err = r.next()
+// rereadSpan reads the tables that begin where a span does.
+func (s *Store) rereadSpan(span pebble.KeyRange, more func(*tableReader) bool) error {
+	l, err := s.layoutOf(span)
+	if err != nil {
+		return err
 	}
-	inUse := func() bool { return s.inUse(&damagedTable{path: r.path, low: r.bounds.Start, high: r.bounds.End}) }
-	switch {
-	case oserror.IsNotExist(err) && !inUse(): // a compaction has written its keys anew
-		return false, nil
-	case err != nil || !r.damaged():
+	defer l.close()
+	for _, t := range l.tables {
+		if bytes.Equal(t.Smallest.UserKey, span.Start) {
+			_, failed := s.rereadTable(l, &t, span, more)
+			err = errors.Join(err, failed)
+		}
+	}
+	return err
+}
+
+func errBadBlock(path string) error {
+	return fmt.Errorf("%s: a block of it or of its blob files cannot be read", path)
+}
+
+// rereadTable reads a table's keys in span and their values, until more returns false for one. Damage is an error only
+// if the file cannot be replaced.
+func (s *Store) rereadTable(l *layout, t *table, span pebble.KeyRange, more func(*tableReader) bool) (damaged bool, err error) {
+	r, blobs := newTableReader(t, span), s.newBlobReader(l)
+	defer r.close()
+	defer blobs.close()
+	for err = r.open(s); err == nil && !r.damaged() && r.key.UserKey != nil; err = r.next() {
+		if _, _, err = blobs.read(r.value); err != nil || !more(r) {
+			break
+		}
+	}
+	if err != nil || !r.damaged() && len(blobs.lost) == 0 {
 		return false, err
 	}
-	info := pebble.DataCorruptionInfo{Path: r.path}
-	info.Bounds.Start, info.Bounds.End.Key = t.Smallest.UserKey, t.Largest.UserKey
-	s.damaged.report(info)
-	if s.replacedSince(0); inUse() {
-		return true, errBadBlock(r.path)
+	file := damagedFile{path: t.path, low: t.Smallest.UserKey, high: keyAfter(t.Largest.UserKey)}
+	if r.damaged() {
+		s.damaged.report(file)
+	}
+	if s.replacedSince(0); r.damaged() && s.inUse(&file) || !r.damaged() && (s.config.ReadOnly || s.damaged.stays.Load() != nil) {
+		return true, errBadBlock(t.path)
 	}
 	return true, nil
 }

@@ -14,9 +14,10 @@ import (
 )
 
 // Damage behind a cached block must be found before other nodes delete their copies.
-func TestRereadBypassesCache(t *testing.T) {
-	fs := flushed(t)
-	s := open(t, fs)
+func TestRereadBypassesCache(t *testing.T) { inBothLayouts(t, rereadBypassesCache) }
+
+func rereadBypassesCache(t *testing.T, fs vfs.FS) {
+	s := open(t, flushedOn(t, fs))
 	defer closeStore(t, s)
 	entries, err := storetest.Collect(s.Scan(node.ScanRequest{Stream: 1, From: 1, To: storetest.AllEntries}))
 	if err != nil {

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -17,7 +18,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// damagedTables are the tables of the database in which Pebble has found damage.
+// damagedFiles are the files of the database in which damage was found. For blob files, see replaceBlob.
 //
 // Writing a damaged entry again does not repair its table. Pebble merges all versions of a
 // key from all tables, so a scan still fails on the damaged block below the new entry. Nor
@@ -35,37 +36,39 @@ import (
 //
 // No entries change meanwhile, since Store.writing is held. Apply replaces tables before its own writes. A read that
 // has failed does so too, and tries again: its entries may be intact in another table, and would become a gap.
-type damagedTables struct {
-	due    atomic.Bool           // some table is due for replacement
-	gone   atomic.Uint64         // how many reported tables have been replaced
-	stays  atomic.Pointer[error] // why a table could not be replaced; nil if all could
-	mu     sync.Mutex            // guards below
-	tables map[string]*damagedTable
+type damagedFiles struct {
+	due   atomic.Bool           // some table is due for replacement
+	gone  atomic.Uint64         // how many reported tables have been replaced
+	stays atomic.Pointer[error] // why a table could not be replaced; nil if all could
+	mu    sync.Mutex            // guards below
+	files map[string]*damagedFile
 }
 
-type damagedTable struct {
+// damagedFile is a table or a blob file.
+type damagedFile struct {
 	path     string
-	low      []byte // its lowest key
+	low      []byte // the lowest key of a table
 	high     []byte // above its highest key
+	blob     blobID // 0 for a table
 	due      bool
 	failures int
 	rest     int // how many more reports to ignore before the next try
 }
 
-// report records damage that Pebble reports, which it does at every read of the table.
-// news is true for the first report of a table. If a table could not be replaced, report
+// report records damage, which is reported at every read of the file.
+// news is true for the first report of a file. If a file could not be replaced, report
 // makes it due again at growing intervals: the obstacle may be gone.
-func (d *damagedTables) report(i pebble.DataCorruptionInfo) (news bool) {
+func (d *damagedFiles) report(file damagedFile) (news bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	name := fmt.Sprintf("%s %x", i.Path, i.Bounds.Start)
-	t := d.tables[name]
+	name := fmt.Sprintf("%s %x", file.path, file.low)
+	t := d.files[name]
 	if news = t == nil; news {
-		t = &damagedTable{path: i.Path, low: bytes.Clone(i.Bounds.Start), high: append(bytes.Clone(i.Bounds.End.Key), 0)}
-		if d.tables == nil {
-			d.tables = make(map[string]*damagedTable)
+		file.low, t = bytes.Clone(file.low), &file
+		if d.files == nil {
+			d.files = make(map[string]*damagedFile)
 		}
-		d.tables[name] = t
+		d.files[name] = t
 	}
 	if t.rest > 0 {
 		t.rest--
@@ -77,28 +80,28 @@ func (d *damagedTables) report(i pebble.DataCorruptionInfo) (news bool) {
 }
 
 // take returns the tables that are due for replacement. Those with states come first, since the
-// others need them: see entryCopier.
-func (d *damagedTables) take() []*damagedTable {
+// others need them: see entryCopier. Blob files come last, since they need the keys.
+func (d *damagedFiles) take() []*damagedFile {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	var due []*damagedTable
-	for _, t := range d.tables {
+	var due []*damagedFile
+	for _, t := range d.files {
 		if t.due {
 			due = append(due, t)
 		}
 	}
 	d.due.Store(false)
-	slices.SortFunc(due, func(a, b *damagedTable) int { return bytes.Compare(a.low, b.low) })
+	slices.SortFunc(due, func(a, b *damagedFile) int { return cmp.Or(cmp.Compare(a.blob, b.blob), bytes.Compare(a.low, b.low)) })
 	return due
 }
 
 // done records that t was replaced, or why it could not be.
-func (d *damagedTables) done(t *damagedTable, err error) {
+func (d *damagedFiles) done(t *damagedFile, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	t.due = false
 	if err != nil {
-		err = fmt.Errorf("the damaged table %s cannot be replaced: %w", t.path, err)
+		err = fmt.Errorf("the damaged file %s cannot be replaced: %w", t.path, err)
 		d.stays.Store(&err)
 		t.failures = min(t.failures+1, 16)
 		t.rest = 1 << t.failures
@@ -106,9 +109,9 @@ func (d *damagedTables) done(t *damagedTable, err error) {
 	}
 	d.gone.Add(1)
 	stays := false
-	for name, other := range d.tables {
+	for name, other := range d.files {
 		if other == t {
-			delete(d.tables, name)
+			delete(d.files, name)
 		} else {
 			stays = stays || other.failures > 0
 		}
@@ -122,23 +125,23 @@ func (d *damagedTables) done(t *damagedTable, err error) {
 // replaced stays, and its entries stay damaged.
 func (s *Store) replaceDamaged() {
 	for _, t := range s.damaged.take() {
-		if !s.inUse(t) {
-			s.damaged.done(t, nil)
-			continue
+		replace, kind := s.replaceTable, "table"
+		if t.blob != 0 {
+			replace, kind = s.replaceBlob, "blob file"
 		}
-		err := s.replaceTable(t)
+		replaced, err := replace(t)
 		s.damaged.done(t, err)
 		if err != nil {
-			s.config.Logger.Error("cannot replace a damaged table", "file", t.path, "error", err.Error())
-		} else {
+			s.config.Logger.Error("cannot replace a damaged "+kind, "file", t.path, "error", err.Error())
+		} else if replaced {
 			s.scheduler.resume()
-			s.config.Logger.Warn("replaced a damaged table", "file", t.path, "kept_in", s.dir.file(damagedName))
+			s.config.Logger.Warn("replaced a damaged "+kind, "file", t.path, "kept_in", s.dir.file(damagedName))
 		}
 	}
 }
 
 // replacedSince replaces the tables that are due, for a read that has failed. It reports whether the read is worth
-// another try: gone is damagedTables.gone from before it began.
+// another try: gone is damagedFiles.gone from before it began.
 func (s *Store) replacedSince(gone uint64) bool {
 	if s.config.ReadOnly || s.failure.first() != nil {
 		return false
@@ -163,13 +166,13 @@ func (s *Store) findDamageAtCuts(writes []replication.Write) {
 	}
 }
 
-// touch reads the pack of an entry, if there may be one. Pebble reports any damage to damagedTables.
+// touch reads the pack of an entry, if there may be one. Pebble reports any damage to damagedFiles.
 func (s *Store) touch(stream replication.StreamID, id replication.EntryID) {
 	if e, known := s.extents[stream]; known && id > e.high {
 		return
 	}
 	if c, err := s.newCursor(s.db, stream, id, lastEntryID); err == nil {
-		c.it.First()
+		c.enter(c.it.First(), id)
 		c.it.Close() // the write will meet the same error
 	}
 }
@@ -185,12 +188,19 @@ func (s *Store) checkStays() error {
 }
 
 // replaceTable replaces everything between a table's first and last key by what can be
-// read there.
-func (s *Store) replaceTable(t *damagedTable) error {
+// read there, unless the table is gone already.
+func (s *Store) replaceTable(t *damagedFile) (replaced bool, err error) {
+	if !s.inUse(t) {
+		return false, nil
+	}
+	return true, s.replaceKeysOf(t)
+}
+
+func (s *Store) replaceKeysOf(t *damagedFile) error {
 	if t.low[0] == metaSpace {
 		return errors.New("it holds records of the node, which must not be lost")
 	}
-	if err := s.keepFile(t.path); err != nil {
+	if err := s.keepFiles(t.path); err != nil {
 		return err
 	}
 	span := pebble.KeyRange{Start: t.low, End: t.high}
@@ -216,7 +226,11 @@ func (s *Store) replaceTable(t *damagedTable) error {
 
 // replaceSpan puts the keys that write writes in the place of a span.
 func (s *Store) replaceSpan(span pebble.KeyRange, write func(*sstable.Writer) (keys int, err error)) error {
-	if err := s.checkRoomForCopy(span); err != nil {
+	size, err := s.tableBytes(span.Start, span.End)
+	if err == nil {
+		err = s.checkRoomFor(size)
+	}
+	if err != nil {
 		return err
 	}
 	path := s.dir.file(salvageName)
@@ -237,12 +251,8 @@ func (s *Store) replaceSpan(span pebble.KeyRange, write func(*sstable.Writer) (k
 	return s.excise(span, path)
 }
 
-// checkRoomForCopy returns an error if a copy of a span would fill the disk, which would end the process.
-func (s *Store) checkRoomForCopy(span pebble.KeyRange) error {
-	size, err := s.tableBytes(span.Start, span.End)
-	if err != nil {
-		return err
-	}
+// checkRoomFor returns an error if a copy of so many bytes would fill the disk, which would end the process.
+func (s *Store) checkRoomFor(size uint64) error {
 	usage, err := s.config.FS.GetDiskUsage(s.config.Dir)
 	if need := size + lastReserve(s.space.reserve); err == nil && usage.AvailBytes < need {
 		return fmt.Errorf("that needs %d free bytes, and the disk has %d", need, usage.AvailBytes)
@@ -250,29 +260,35 @@ func (s *Store) checkRoomForCopy(span pebble.KeyRange) error {
 	return nil
 }
 
-// keepFile links a table into another directory, where Pebble does not delete it. People may be able
-// to recover more of it than this program can. The link is durable before the table is replaced.
-func (s *Store) keepFile(path string) error {
+// keepFiles links files into another directory, where Pebble does not delete them. People may be able
+// to recover more of them than this program can. The links are durable before the files are replaced.
+func (s *Store) keepFiles(paths ...string) error {
 	fs, dir := s.config.FS, s.dir.file(damagedName)
 	if err := fs.MkdirAll(dir, 0o700); err != nil {
 		return err
 	}
-	if err := fs.Link(path, fs.PathJoin(dir, fs.PathBase(path))); err != nil && !oserror.IsExist(err) {
-		return err
+	for _, path := range paths {
+		if err := fs.Link(path, fs.PathJoin(dir, fs.PathBase(path))); err != nil && !oserror.IsExist(err) {
+			return err
+		}
 	}
 	return errors.Join(syncDir(fs, dir), syncDir(fs, s.config.Dir))
 }
 
 // inUse reports whether a table is still part of the database. A read that began before it was replaced may report it again.
-func (s *Store) inUse(t *damagedTable) bool {
-	levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(t.low, t.high))
-	return err != nil || slices.ContainsFunc(slices.Concat(levels...), func(info pebble.SSTableInfo) bool { return s.tablePath(&info) == t.path })
+func (s *Store) inUse(t *damagedFile) bool {
+	l, err := s.layoutOf(pebble.KeyRange{Start: t.low, End: t.high})
+	if err != nil {
+		return true
+	}
+	defer l.close()
+	return slices.ContainsFunc(l.tables, func(live table) bool { return live.path == t.path })
 }
 
 // ignoreDamage returns nil if err reports damage: Close repeats errors that reads have
 // returned already.
 func ignoreDamage(err error) error {
-	if pebble.IsCorruptionError(err) {
+	if pebble.IsCorruptionError(revealed(err)) {
 		return nil
 	}
 	return err

@@ -33,6 +33,8 @@ type entryCopier struct {
 	to    *sstable.Writer
 	keys  int
 
+	layout  *layout
+	blobs   *blobReader
 	waiting []*tableReader // not opened yet, by their first key
 	open    []*tableReader
 	damaged []*tableReader
@@ -64,13 +66,15 @@ func (s *Store) copyEntries(span pebble.KeyRange, to *sstable.Writer) (keys int,
 	if c.streams, err = s.streamsIn(span); err != nil {
 		return 0, err
 	}
-	tables, pin, err := s.pinTables(span)
+	c.layout, err = s.layoutOf(span)
 	if err != nil {
 		return 0, err
 	}
-	defer pin.Close()
-	for i := range tables {
-		c.waiting = append(c.waiting, s.newTableReader(&tables[i], span))
+	defer c.layout.close()
+	c.blobs = s.newBlobReader(c.layout)
+	defer c.blobs.close()
+	for i := range c.layout.tables {
+		c.waiting = append(c.waiting, newTableReader(&c.layout.tables[i], span))
 	}
 	slices.SortFunc(c.waiting, func(a, b *tableReader) int { return bytes.Compare(a.span.Start, b.span.Start) })
 	err = c.run()
@@ -95,27 +99,6 @@ func (s *Store) streamsIn(span pebble.KeyRange) (ids []replication.StreamID, err
 		}
 	}
 	return ids, it.Close()
-}
-
-// pinTables lists the tables with keys in a span. Pebble deletes none of them until pin is closed.
-func (s *Store) pinTables(span pebble.KeyRange) (tables []pebble.SSTableInfo, pin *pebble.Iterator, err error) {
-	for {
-		levels, err := s.db.SSTables(pebble.WithKeyRangeFilter(span.Start, span.End))
-		now := slices.Concat(levels...)
-		if pin != nil {
-			if err == nil && slices.EqualFunc(tables, now, func(a, b pebble.SSTableInfo) bool { return a.FileNum == b.FileNum }) {
-				return tables, pin, nil // the same before and after the pin
-			}
-			err = errors.Join(err, pin.Close())
-		}
-		if err == nil {
-			pin, err = s.db.NewIter(nil)
-		}
-		if err != nil {
-			return nil, nil, err
-		}
-		tables = now
-	}
 }
 
 func (c *entryCopier) run() error {
@@ -197,7 +180,7 @@ func (c *entryCopier) moved(r *tableReader, err error) error {
 	if !r.damaged() || slices.Contains(c.damaged, r) {
 		return nil
 	}
-	both := pebble.KeyRange{Start: minKey(c.span.Start, r.bounds.Start), End: maxKey(c.span.End, r.bounds.End)}
+	both := pebble.KeyRange{Start: minKey(c.span.Start, r.bounds().Start), End: maxKey(c.span.End, r.bounds().End)}
 	if !bytes.Equal(both.Start, c.span.Start) || !bytes.Equal(both.End, c.span.End) {
 		return &widerDamage{both}
 	}
@@ -205,12 +188,18 @@ func (c *entryCopier) moved(r *tableReader, err error) error {
 	return c.keep(r)
 }
 
+// keep keeps a table, with the blob files that hold its entries.
 func (c *entryCopier) keep(r *tableReader) error {
 	if c.kept[r.path] {
 		return nil
 	}
 	c.kept[r.path] = true
-	return c.store.keepFile(r.path)
+	paths := []string{r.path}
+	for _, id := range r.blobs {
+		file, _ := c.layout.blobs(id) // see checkBlobFiles
+		paths = append(paths, file.path)
+	}
+	return c.store.keepFiles(paths...)
 }
 
 // copy copies the current pack of a table, or the part of it that can be trusted.
@@ -219,7 +208,14 @@ func (c *entryCopier) copy(r *tableReader) error {
 	if err := c.enterLog(stream); err != nil {
 		return err
 	}
-	p, err := decodePack(last, r.value)
+	value, lost, err := c.blobs.read(r.value)
+	if lost {
+		err = c.keep(r)
+	}
+	if err != nil {
+		return err
+	}
+	p, err := decodePack(last, value)
 	if err != nil {
 		p = pack{last: last, count: 1} // an entry that cannot be read
 	}
@@ -228,7 +224,7 @@ func (c *entryCopier) copy(r *tableReader) error {
 		low, high = c.log.vouched(&p, low)
 	}
 	if low == p.first() && high == last {
-		return c.set(last, r.value)
+		return c.set(last, value)
 	}
 	if !contains(c.span, appendEntryKey(nil, stream, high)) {
 		high = 0

@@ -16,7 +16,7 @@ import (
 func writeTable(t *testing.T, fs vfs.FS, writes ...replication.Write) {
 	t.Helper()
 	for _, writes := range [][]replication.Write{writes, nil} { // the second start flushes them
-		s, err := store.Open(store.Config{Dir: "data", FS: fs})
+		s, err := store.Open(store.Config{Dir: "data", FS: fs, ValuesInTables: isInTables(fs)})
 		if err == nil {
 			_, err = s.Apply(writes, false)
 		}
@@ -36,11 +36,22 @@ func inTerms(starts ...replication.EntryID) *replication.State {
 	return st
 }
 
+// damageEntry damages the block with the key of an entry.
 func damageEntry(t *testing.T, fs vfs.FS, e replication.Entry) {
 	t.Helper()
-	if err := storetest.Damage(fs, "data", e.Data[:storetest.MarkBytes]); err != nil {
+	damage := storetest.DamageKey
+	if isInTables(fs) {
+		damage = storetest.Damage
+	}
+	if err := damage(fs, "data", e.Data[:storetest.MarkBytes]); err != nil {
 		t.Fatal(err)
 	}
+}
+
+// inBothLayouts runs a test on a new disk with values in blob files, and on one with values in tables.
+func inBothLayouts(t *testing.T, test func(t *testing.T, fs vfs.FS)) {
+	t.Run("blob files", func(t *testing.T) { test(t, vfs.NewMem()) })
+	t.Run("tables", func(t *testing.T) { test(t, inTables{vfs.NewMem()}) })
 }
 
 // upToDamage returns a stream's entries, without their data, up to the first one that cannot be read.
@@ -61,11 +72,10 @@ func wantEntries(t *testing.T, s *store.Store, stream replication.StreamID, want
 	}
 }
 
-// damagedAround returns a disk with 100 entries each of streams 1, 5 and 9 in an intact table, and entry 101 of
+// damageAround fills a disk with 100 entries each of streams 1, 5 and 9 in an intact table, and entry 101 of
 // streams 1 and 9 in one damaged block of a newer table.
-func damagedAround(t *testing.T) vfs.FS {
+func damageAround(t *testing.T, fs vfs.FS) {
 	t.Helper()
-	fs := vfs.NewMem()
 	log := storetest.Log{Term: 1}
 	old, newest := log.Sized(100, 1000), log.Marked(1, 100)
 	var first []replication.Write
@@ -75,7 +85,6 @@ func damagedAround(t *testing.T) vfs.FS {
 	writeTable(t, fs, first...)
 	writeTable(t, fs, replication.Write{Stream: 1, Entries: newest}, replication.Write{Stream: 9, Entries: newest})
 	damageEntry(t, fs, newest[0])
-	return fs
 }
 
 // A damaged block must take no entries along that lie in other files, whichever call meets it first. A stream that
@@ -99,8 +108,8 @@ func TestIntactFilesOutliveDamage(t *testing.T) {
 			return err
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
-			fs := damagedAround(t)
+		test := func(t *testing.T, fs vfs.FS) {
+			damageAround(t, fs)
 			s := open(t, fs)
 			if err := meet(s); err != nil {
 				t.Error(err)
@@ -115,14 +124,16 @@ func TestIntactFilesOutliveDamage(t *testing.T) {
 					t.Errorf("stream %d is loaded with %v", id, err)
 				}
 			}
-		})
+		}
+		t.Run(name, func(t *testing.T) { inBothLayouts(t, test) })
 	}
 }
 
 // Entries that were replaced, trimmed or dropped must not come back when the block with their deletion is lost.
 // Those beside them in the older table stay, and so does the file.
-func TestDeletedEntriesStayDeleted(t *testing.T) {
-	fs := vfs.NewMem()
+func TestDeletedEntriesStayDeleted(t *testing.T) { inBothLayouts(t, deletedEntriesStayDeleted) }
+
+func deletedEntriesStayDeleted(t *testing.T, fs vfs.FS) {
 	old := (&storetest.Log{Term: 1}).Sized(10, 100)
 	var first []replication.Write
 	for id := range replication.StreamID(3) {
@@ -147,14 +158,19 @@ func TestDeletedEntriesStayDeleted(t *testing.T) {
 	wantEntries(t, s, 1, "1-6 11")
 	wantEntries(t, s, 2, "")
 	wantEntries(t, s, 3, "4-10")
-	if kept, err := fs.List("data/damaged"); err != nil || len(kept) != 2 {
-		t.Errorf("%v are kept of the damaged and the older file: %v", kept, err)
+	want := 4
+	if isInTables(fs) {
+		want = 2
+	}
+	if kept, err := fs.List("data/damaged"); err != nil || len(kept) != want {
+		t.Errorf("%v are kept of the damaged and the older table, with their blob files: %v", kept, err)
 	}
 }
 
 // Two damaged tables that overlap must both be replaced, though each is in the other's way.
-func TestOverlappingDamage(t *testing.T) {
-	fs := vfs.NewMem()
+func TestOverlappingDamage(t *testing.T) { inBothLayouts(t, overlappingDamage) }
+
+func overlappingDamage(t *testing.T, fs vfs.FS) {
 	log := storetest.Log{Term: 1}
 	old, a, b := log.Sized(10, 100), log.Marked(1, 100), (&storetest.Log{Term: 1, Prev: replication.Position{ID: 20}}).Marked(1, 100)
 	writeTable(t, fs, replication.Write{Stream: 5, State: inTerms(1), Entries: old})

@@ -49,7 +49,7 @@ func includes(entries, some []replication.Entry) bool {
 // again. No entry that was readable before may be lost by that, and the damaged file must
 // be kept for people to examine.
 func TestDamagedTableIsReplaced(t *testing.T) {
-	fs := flushed(t)
+	fs := flushedOn(t, inTables{vfs.NewMem()})
 	damageTable(t, fs)
 	s, err := store.Open(store.Config{Dir: "data", FS: fs, ReadOnly: true}) // otherwise the scan replaces the table
 	if err != nil {
@@ -97,7 +97,7 @@ func TestDamagedTableIsReplaced(t *testing.T) {
 // with a shorter log than it has acknowledged. It may come back once it has written more, since
 // it runs and knows its end. The entry in between is fetched like any damaged one.
 func TestDamagedEnd(t *testing.T) {
-	fs := vfs.NewMem()
+	fs := inTables{vfs.NewMem()}
 	s := open(t, fs)
 	log := storetest.Log{Term: 1}
 	write := func(entries []replication.Entry, stream replication.StreamID) {
@@ -144,7 +144,7 @@ func TestDamagedEnd(t *testing.T) {
 // it skips. Its table must be replaced even then. Otherwise its damaged entries would be
 // fetched again and again until the next append.
 func TestDamageNearTheEnd(t *testing.T) {
-	fs := vfs.NewMem()
+	fs := inTables{vfs.NewMem()}
 	s := open(t, fs)
 	log := storetest.Log{Term: 1}
 	var all []replication.Entry

@@ -16,7 +16,7 @@ import (
 // keys, so every id within the damage gets a lostValue, whether it has been here or not.
 type valueCopier struct {
 	store *Store
-	table *damagedTable
+	table *damagedFile
 	to    *sstable.Writer
 	next  []byte // the lowest key that may come next
 	keys  int

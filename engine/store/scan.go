@@ -115,7 +115,7 @@ func (c *cursor) enter(valid bool, sought replication.EntryID) bool {
 		c.err = &CorruptError{Stream: c.stream, Entry: sought, Err: fmt.Errorf("key %x is not an entry's", c.it.Key())}
 		return false
 	}
-	value, err := c.it.ValueAndErr()
+	value, err := c.store.valueOf(c.it)
 	if err != nil {
 		c.err = c.store.readError(c.stream, sought, err)
 		return false
@@ -184,7 +184,7 @@ type scanner struct {
 	cursor     *cursor // nil if it could not be opened, or after Close
 	descending bool
 	started    bool
-	gone       uint64 // damagedTables.gone before the cursor was made
+	gone       uint64 // damagedFiles.gone before the cursor was made
 	err        error
 }
 

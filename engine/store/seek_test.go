@@ -52,6 +52,14 @@ func TestSeekSizeCountsNoMore(t *testing.T) {
 			fill(t, s, 7, entries, (*storetest.Log).Noise)
 			restart()
 		},
+		"large entries of a neighbor with as many keys": func(s *store.Store, restart func() *store.Store) {
+			small, large := storetest.Log{Term: 1}, storetest.Log{Term: 1}
+			for range entries {
+				writeSoon(t, s, replication.Write{Stream: 7, Entries: small.Marked(1, 4000)})
+				writeSoon(t, s, replication.Write{Stream: 6, Entries: large.Noise(1, 8000)})
+			}
+			restart()
+		},
 		"a large entry of the next stream": func(s *store.Store, restart func() *store.Store) {
 			fill(t, s, 7, entries, (*storetest.Log).Noise)
 			fill(t, s, 8, 1, func(l *storetest.Log, n, _ int) []replication.Entry { return l.Noise(n, limit) })
@@ -95,21 +103,11 @@ func TestSeekSize(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	const block = 2 * 32 // entries of a block, in which the store cannot tell sizes, and of a pack
-	const tries = 10_000 // while a memtable is flushed, its entries are not counted for a moment
 	for _, keep := range []int{0, 1, 20, 100, 200, 300, 1000} {
-		for try := range tries {
-			first, err := s.SeekSize(7, 1, entries, uint64(keep*size))
-			if err != nil {
-				t.Fatal(err)
-			}
-			kept := entries + 1 - int(first)
-			if kept >= 1 && kept <= entries && kept <= max(1, keep) && kept >= min(keep, entries)-block {
-				break
-			}
-			if try == tries-1 {
-				t.Errorf("%d entries take the space of %d", kept, keep)
-			}
+		first, err := s.SeekSize(7, 1, entries, uint64(keep*size))
+		const slack = 10 // a pack
+		if kept := entries + 1 - int(first); err != nil || kept < 1 || kept > max(1, keep) || kept < min(keep*95/100, entries)-slack {
+			t.Errorf("%d entries take the space of %d: %v", kept, keep, err)
 		}
 	}
 }

@@ -1,90 +1,68 @@
 package store
 
 import (
-	"bytes"
-	"errors"
+	"cmp"
+	"math"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/sstable/block"
-	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
 
 	"github.com/walle-log/walle/replication"
 )
 
-// DiskUsage estimates how many bytes a stream's entries take on disk: in tables, and in
-// the log for entries that are in no table yet.
+// usageEffort is about how many bytes one call of DiskUsage reads. Pebble's estimate has to do for the rest of the
+// stream, until later calls have measured that too.
+const usageEffort = 4 << 20
+
+// DiskUsage estimates how many bytes a stream's entries take on disk, or will take once they are flushed.
 func (s *Store) DiskUsage(stream replication.StreamID) (uint64, error) {
 	if err := s.enter(); err != nil {
 		return 0, err
 	}
 	defer s.users.leave()
-	all := entriesUpTo(stream, lastEntryID)
-	size, err := s.db.EstimateDiskUsage(all.Start, all.End)
+	var size uint64
+	rest := entriesUpTo(stream, lastEntryID)
+	err := s.withStretches(stream, usageEffort, func(m *sizer, all []stretch, complete bool) (err error) {
+		if size, err = m.total(all); complete {
+			rest.Start = rest.End
+		} else if len(all) > 0 {
+			rest.Start = appendEntryKeyAfter(nil, stream, all[len(all)-1].last)
+		}
+		return err
+	})
+	if pebble.IsCorruptionError(err) { // a stream that is being repaired has a size too
+		size, rest, err = 0, entriesUpTo(stream, lastEntryID), nil
+	}
 	if err != nil {
 		return 0, err
 	}
-	logged, err := s.afterTables(all.Start, all.End)
-	if err != nil {
-		return 0, err
-	}
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: logged, UpperBound: all.End})
-	if err != nil {
-		return 0, err
-	}
-	for valid := it.First(); valid; valid = it.Next() {
-		size += uint64(len(it.Value()))
-	}
-	return size, it.Close()
+	more, err := s.tableBytes(rest.Start, rest.End)
+	return size + more, err
 }
 
-// SeekSize returns the first entry of from..to from which on the stream takes at most so many
-// bytes in tables; to if even that entry takes more. Streams are trimmed by the result, so
-// it rather counts too little. Entries that are only in the log count as they will once they are
-// compressed: a new replica may have the whole stream there.
+// SeekSize returns the first entry of from..to from which on the stream takes at most so many bytes when it is
+// compressed; to if even that entry takes more. The result depends only on the stream's own entries, and not on
+// the files that hold them.
 func (s *Store) SeekSize(stream replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error) {
 	if err := s.enter(); err != nil {
 		return 0, err
 	}
 	defer s.users.leave()
-	end := appendEntryKeyAfter(nil, stream, lastEntryID)
-	logged, err := s.afterTables(appendEntryKey(nil, stream, from), end)
+	var beyond replication.EntryID
+	err := s.withStretches(stream, math.MaxInt, func(m *sizer, all []stretch, _ bool) (err error) {
+		beyond, _, err = m.fit(all, bytes, bytes)
+		return err
+	})
 	if err != nil {
 		return 0, err
 	}
-	beyond, left, err := s.fitCompressed(logged, end, bytes)
-	if err != nil || beyond > 0 {
-		return min(beyond+1, to), err
-	}
-	for mid := from; from < to; mid = from + (to-from)/2 { // mostly all entries fit
-		used, err := s.tableBytes(appendEntryKey(nil, stream, mid), logged) // no further: the log may be flushed by now
-		switch {
-		case err != nil:
-			return 0, err
-		case used > left:
-			from = mid + 1
-		default:
-			to = mid
-		}
-	}
-	return from, nil
+	return min(max(beyond+1, from), to), nil
 }
 
-// afterTables returns the key after the last one of low..high that is in a table; low if none is.
-func (s *Store) afterTables(low, high []byte) ([]byte, error) {
-	tables, err := s.db.NewIter(&pebble.IterOptions{LowerBound: low, UpperBound: high, OnlyReadGuaranteedDurable: true})
-	if err != nil {
-		return nil, err
-	}
-	if tables.Last() {
-		low = append(bytes.Clone(tables.Key()), 0)
-	}
-	return low, tables.Close()
-}
-
-// tableBytes estimates the space of the keys low..high in tables. Pebble also counts each table's block at
-// high, which may hold a large entry of another stream. tableBytes leaves those blocks out.
+// tableBytes is Pebble's estimate of the space of the keys low..high in tables and blob files. It is good for whole
+// tables. Of the others, Pebble counts the blocks of keys, and gives each an equal share of the table's values.
+// tableBytes leaves out the block at high, which may hold only keys of other streams.
 func (s *Store) tableBytes(low, high []byte) (uint64, error) {
-	if bytes.Compare(low, high) >= 0 {
+	if string(low) >= string(high) {
 		return 0, nil
 	}
 	with, err := s.db.EstimateDiskUsage(low, high)
@@ -95,35 +73,21 @@ func (s *Store) tableBytes(low, high []byte) (uint64, error) {
 	return with - min(with, shared), err
 }
 
-// fitCompressed compresses the packs of low..high in blocks as a table does, from the last one down, until they
-// take more than limit. It returns the highest entry that does not fit, or 0 and what is left of the limit.
-func (s *Store) fitCompressed(low, high []byte, limit uint64) (beyond replication.EntryID, left uint64, err error) {
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: low, UpperBound: high})
+// withStretches calls use with the stretches of a stream. They are not complete if measuring them would have read
+// more than effort bytes.
+func (s *Store) withStretches(stream replication.StreamID, effort int, use func(m *sizer, all []stretch, complete bool) error) error {
+	known := s.sizes.lock(stream)
+	defer known.mu.Unlock()
+	span := entriesUpTo(stream, lastEntryID)
+	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End, PointKeyFilters: onlyStream(stream)})
 	if err != nil {
-		return 0, 0, err
+		return err
 	}
-	defer func() { err = errors.Join(err, it.Close()) }()
-	compressor := block.MakeCompressor(block.FastestCompression)
-	defer compressor.Close()
-	type packEnd struct {
-		last  replication.EntryID
-		bytes uint64 // of the block, up to the end of this pack
+	m := &sizer{store: s, stream: stream, it: it}
+	complete, err := known.update(m, effort)
+	if err == nil {
+		err = use(m, known.stretches, complete)
 	}
-	var plain, compressed []byte
-	var packs []packEnd
-	for valid := it.Last(); valid; {
-		for plain, packs = plain[:0], packs[:0]; valid && len(plain) < blockBytes; valid = it.Prev() {
-			_, last := splitEntryKey(it.Key())
-			plain = append(plain, it.Value()...)
-			packs = append(packs, packEnd{last, uint64(len(plain))})
-		}
-		_, compressed = compressor.Compress(compressed[:0], plain, blockkind.SSTableData)
-		for _, p := range packs {
-			if p.bytes*uint64(len(compressed))/max(1, uint64(len(plain))) > limit {
-				return p.last, 0, nil
-			}
-		}
-		limit -= min(limit, uint64(len(compressed)))
-	}
-	return 0, limit, nil
+	closed := it.Close()
+	return cmp.Or(err, closed) // Close repeats errors of reads
 }

@@ -54,9 +54,13 @@ func (s *Store) CheckSpace() node.Space {
 	if now.Room != before.Room {
 		s.logRoom(now, before.Room)
 	}
+	s.separation.diskLow.Store(now.Room != node.RoomEnough)
+	if s.separation.endRest() {
+		s.flushLater()
+	}
 	if now.Room == node.RoomEnough {
 		s.refillBallast(now)
-		s.reclaim(min(muchTrimmed, now.Reserve/4))
+		s.reclaim(max(1, min(muchTrimmed, now.Reserve/4)))
 		return now
 	}
 	if now.Free < ballastSize(now.Reserve)/4 {
@@ -66,12 +70,17 @@ func (s *Store) CheckSpace() node.Space {
 	}
 	if before.Room == node.RoomEnough {
 		s.trims.lookAgain()
-		if _, err := s.db.AsyncFlush(); err != nil {
-			s.failure.fail(fmt.Errorf("flush: %w", err))
-		}
+		s.flushLater()
 	}
-	s.reclaim(1)
+	s.reclaim(0)
 	return now
+}
+
+// flushLater begins a flush. After it Pebble also looks for files to compact or rewrite, which it does not do while idle.
+func (s *Store) flushLater() {
+	if _, err := s.db.AsyncFlush(); err != nil {
+		s.failure.fail(fmt.Errorf("flush: %w", err))
+	}
 }
 
 func (s *Store) logRoom(now node.Space, before node.Room) {

@@ -94,7 +94,8 @@ func (s *small) trim(first replication.EntryID) {
 func (s *small) settle() {
 	for {
 		m := s.Metrics()
-		if m.MemTable.Count == 1 && m.Compact.NumInProgress == 0 && m.Table.ZombieCount+m.Table.ObsoleteCount == 0 {
+		if m.MemTable.Count == 1 && m.Compact.NumInProgress == 0 && m.Table.ZombieCount+m.Table.ObsoleteCount == 0 &&
+			m.BlobFiles.ZombieCount+m.BlobFiles.ObsoleteCount == 0 {
 			return
 		}
 		runtime.Gosched()

@@ -126,7 +126,7 @@ func TestWritesGoOnBesideDamagedEnds(t *testing.T) {
 // If a damaged table cannot be replaced, the node must end with an error that says so, before
 // its writes hang.
 func TestDamagedTableThatStays(t *testing.T) {
-	fs := vfs.NewMem()
+	fs := inTables{vfs.NewMem()}
 	s := open(t, fs)
 	var logs [10]storetest.Log
 	for id := range logs {

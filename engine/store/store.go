@@ -3,6 +3,7 @@ package store
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -29,7 +30,9 @@ type Store struct {
 	stalls    stalls
 	users     users
 	trims     trims
-	damaged   damagedTables
+	sizes     sizes
+	compactor compactor
+	damaged   damagedFiles
 	intact    *intactPacks
 	disk      vfs.FS          // the file system that Pebble uses
 	options   *pebble.Options // of db
@@ -39,6 +42,8 @@ type Store struct {
 	loadAll   sync.Once        // see Load
 	found     incarnation.Mark // see FoundMark
 	mark      atomic.Uint64    // see Mark
+
+	separation separation
 
 	writing sync.Mutex    // held by Apply and Drop; guards below
 	batches atomic.Uint64 // calls of Apply and Drop since the start
@@ -64,6 +69,8 @@ func Open(config Config) (*Store, error) {
 	if config.MemTableBytes == 0 {
 		s.config.MemTableBytes = memTableBytes(s.space.reserve)
 	}
+	s.sizes.of = make(map[replication.StreamID]*streamSize)
+	s.compactor.ctx, s.compactor.stop = context.WithCancel(context.Background())
 	s.hot = newHotStreams(s.config.MemTableBytes)
 	if !config.ReadOnly {
 		if err := dir.restrictAccess(); err != nil {
@@ -100,14 +107,15 @@ func (s *Store) openDatabase() (err error) {
 			return s.dir.refuseDatabase(err)
 		}
 	}
-	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler, stalls: &s.stalls}
+	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler, stalls: &s.stalls, separation: &s.separation}
+	s.separation.on.Store(!s.config.ValuesInTables || hasBlobFiles(s.config.FS, path))
 	logs := newLogFS(s.config.FS, s.config.MemTableBytes)
 	s.sealer.log = logs.synced
 	s.synced.fs, s.synced.path = s.config.FS, s.config.FS.PathJoin(path, syncedName)
 	var fs vfs.FS = &manifestFS{FS: markerFS{tableFS{logs}}, synced: &s.synced}
 	fs = newFailstopFS(fs, s.failure, compactionReserve(s.space.reserve), s.backoff)
 	fs, s.watch = vfs.WithDiskHealthChecks(fs, slowDisk, nil, log.slow)
-	s.disk, s.options = fs, pebbleOptions(s.config, fs, created, s.hot, log)
+	s.disk, s.options = fs, pebbleOptions(s.config, blobFS{fs, s}, created, s.hot, log)
 	s.db, err = pebble.Open(path, s.options)
 	if err != nil {
 		s.watch.Close() // this only ends a goroutine
@@ -122,7 +130,12 @@ func (s *Store) openDatabase() (err error) {
 		return s.dir.refuseDatabase(err)
 	}
 	s.found = nextSeqNum(s.db)
-	if err := s.checkOwner(); err != nil {
+	if err = s.checkBlobFiles(); err != nil {
+		err = s.dir.refuseDatabase(err)
+	} else {
+		err = s.checkOwner()
+	}
+	if err != nil {
 		s.db.Close() // the errors of these are only consequences
 		s.watch.Close()
 		return cmp.Or(s.failure.first(), err) // after a failure Pebble expects files that were never written
@@ -263,12 +276,14 @@ func (s *Store) Size() uint64 {
 		return 0
 	}
 	defer s.users.leave()
-	return s.db.Metrics().DiskSpaceUsage()
+	m := s.db.Metrics()
+	return m.DiskSpaceUsage() - m.BlobFiles.Local.LiveSize + m.BlobFiles.LiveSize // Pebble's Local leaves out those from before the start
 }
 
 // Close waits for running calls and open scanners, and closes the directory. It syncs
 // everything that has been applied, so that Wait returns for every Pending.
 func (s *Store) Close() error {
+	s.compactor.stop()
 	if err := s.users.close(); err != nil {
 		return err
 	}

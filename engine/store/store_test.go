@@ -28,7 +28,7 @@ func TestDiskUsage(t *testing.T) {
 	}
 	defer closeStore(t, s)
 	log := storetest.Log{Term: 1}
-	if _, err := s.Apply([]replication.Write{{Stream: 3, Entries: (&storetest.Log{Term: 1}).Sized(10, 1000)}}, true); err != nil {
+	if _, err := s.Apply([]replication.Write{{Stream: 3, Entries: (&storetest.Log{Term: 1}).Noise(10, 1000)}}, true); err != nil {
 		t.Fatal(err)
 	}
 	if logged, err := s.DiskUsage(3); err != nil || logged < 10_000 || logged > 11_000 {
@@ -57,11 +57,19 @@ func TestDiskUsage(t *testing.T) {
 // open opens a store with small memtables, so that tests see flushes too.
 func open(t *testing.T, fs vfs.FS) *store.Store {
 	t.Helper()
-	s, err := store.Open(store.Config{Dir: "data", FS: fs, MemTableBytes: 64 << 10})
+	s, err := store.Open(store.Config{Dir: "data", FS: fs, MemTableBytes: 64 << 10, ValuesInTables: isInTables(fs)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return s
+}
+
+// inTables is a disk on which open keeps values in tables, as release 0.2 does.
+type inTables struct{ vfs.FS }
+
+func isInTables(fs vfs.FS) bool {
+	_, is := fs.(inTables)
+	return is
 }
 
 func closeStore(t *testing.T, s *store.Store) {

@@ -21,11 +21,8 @@ import (
 // tableReader reads the keys of one table within a span, by itself and not through the database. It passes
 // over blocks that cannot be read, and records which keys they may have had.
 type tableReader struct {
-	path   string
-	bounds pebble.KeyRange // of the whole table, which may be only a part of its file
-	span   pebble.KeyRange // the part of bounds that is read
-	oldest pebble.SeqNum
-	newest pebble.SeqNum
+	*table
+	span pebble.KeyRange // the part of the table that is read
 
 	file      *sstable.Reader
 	it        sstable.Iterator
@@ -34,8 +31,8 @@ type tableReader struct {
 	ends      map[replication.StreamID]replication.EntryID // see tableEnds
 
 	key   sstable.InternalKey // the current one; UserKey is nil at the end
-	value []byte
-	from  []byte // the lowest key that may come next
+	value pebble.LazyValue    // see blobReader
+	from  []byte              // the lowest key that may come next
 
 	lost          []pebble.KeyRange // where keys cannot be read, ascending, as far as the reader has come
 	lostDeletions bool              // the range deletions cannot be read
@@ -47,17 +44,10 @@ type rangeDeletion struct {
 	seq pebble.SeqNum
 }
 
-func (s *Store) newTableReader(t *pebble.SSTableInfo, span pebble.KeyRange) *tableReader {
-	bounds := pebble.KeyRange{Start: t.Smallest.UserKey, End: keyAfter(t.Largest.UserKey)}
+func newTableReader(t *table, span pebble.KeyRange) *tableReader {
+	bounds := t.bounds()
 	span = pebble.KeyRange{Start: maxKey(span.Start, bounds.Start), End: minKey(span.End, bounds.End)}
-	if t.Largest.IsExclusiveSentinel() {
-		span.End = minKey(span.End, t.Largest.UserKey)
-	}
-	return &tableReader{path: s.tablePath(t), bounds: bounds, span: span, oldest: t.SmallestSeqNum, newest: t.LargestSeqNum, from: bytes.Clone(span.Start)}
-}
-
-func (s *Store) tablePath(t *pebble.SSTableInfo) string {
-	return s.disk.PathJoin(s.dir.file(databaseName), t.BackingSSTNum.String()+".sst")
+	return &tableReader{table: t, span: span, from: bytes.Clone(span.Start)}
 }
 
 func (s *Store) openTable(path string) (*sstable.Reader, error) {
@@ -107,8 +97,8 @@ func (r *tableReader) readDeletions() error {
 
 // seq returns the sequence number of a key from the one in the file. That of an ingested table is not in its file.
 func (r *tableReader) seq(stored pebble.SeqNum) pebble.SeqNum {
-	if r.oldest == r.newest {
-		return r.newest
+	if r.SmallestSeqNum == r.LargestSeqNum {
+		return r.LargestSeqNum
 	}
 	return stored
 }
@@ -133,22 +123,22 @@ func (r *tableReader) step() error {
 	r.key = sstable.InternalKey{}
 	if r.it != nil {
 		if kv := r.it.Next(); kv != nil {
-			r.enter(kv.K, kv.InPlaceValue())
+			r.enter(kv.K, kv.LazyValue())
 		}
 		return r.it.Error()
 	}
-	it, err := r.file.NewIter(sstable.NoTransforms, nil, r.span.End, sstable.AssertNoBlobHandles)
+	it, err := r.file.NewIter(sstable.NoTransforms, nil, r.span.End, sstable.TableBlobContext{References: r.references})
 	if err != nil {
 		return err
 	}
 	r.it = it
 	if kv := it.SeekGE(r.from, 0); kv != nil {
-		r.enter(kv.K, kv.InPlaceValue())
+		r.enter(kv.K, kv.LazyValue())
 	}
 	return it.Error()
 }
 
-func (r *tableReader) enter(key sstable.InternalKey, value []byte) {
+func (r *tableReader) enter(key sstable.InternalKey, value pebble.LazyValue) {
 	key.SetSeqNum(r.seq(key.SeqNum()))
 	r.key, r.value, r.from = key, value, append(append(r.from[:0], key.UserKey...), 0)
 }
@@ -222,7 +212,7 @@ func (r *tableReader) deletes(key sstable.InternalKey) bool {
 
 // mayHaveReplaced reports whether what the table has lost may have deleted or overwritten a key.
 func (r *tableReader) mayHaveReplaced(key sstable.InternalKey) bool {
-	if key.SeqNum() >= r.newest || !contains(r.span, key.UserKey) {
+	if key.SeqNum() >= r.LargestSeqNum || !contains(r.span, key.UserKey) {
 		return false
 	}
 	stream, id := splitEntryKey(key.UserKey)

@@ -6,7 +6,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// tableFS writes the tables of flushes in large pieces. Pebble makes two system calls for each block of 32 KiB, and
+// tableFS writes the tables and blob files of flushes in large pieces. Pebble makes two system calls for each block of 32 KiB, and
 // neither of them fills whole pages.
 //
 // The tables of compactions are written directly: for them, each write has to report whether it has found space.

@@ -14,18 +14,18 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// countTableWrites returns a file system that counts the writes to tables.
-func countTableWrites(fs vfs.FS) (vfs.FS, *atomic.Int64) {
+// countBlobWrites returns a file system that counts the writes to blob files.
+func countBlobWrites(fs vfs.FS) (vfs.FS, *atomic.Int64) {
 	writes := new(atomic.Int64)
 	return errorfs.Wrap(fs, errorfs.InjectorFunc(func(op errorfs.Op) error {
-		if op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, ".sst") {
+		if op.Kind == errorfs.OpFileWrite && strings.HasSuffix(op.Path, blobSuffix) {
 			writes.Add(1)
 		}
 		return nil
 	})), writes
 }
 
-// A flush must write its table in large pieces, and all of them before the table replaces the log.
+// A flush must write its files in large pieces, and all of them before they replace the log.
 func TestFlushWritesLargePieces(t *testing.T) {
 	const pieces, size = 8, 1000
 	entries := make([]replication.Entry, pieces*tablePiece/size)
@@ -35,7 +35,7 @@ func TestFlushWritesLargePieces(t *testing.T) {
 		entries[i].Seal(0)
 	}
 	disk := vfs.NewCrashableMem()
-	fs, writes := countTableWrites(disk)
+	fs, writes := countBlobWrites(disk)
 	s, err := Open(Config{Dir: "data", FS: fs})
 	if err != nil {
 		t.Fatal(err)
@@ -66,7 +66,7 @@ func TestFlushWritesLargePieces(t *testing.T) {
 
 // After a failure, the buffer of a table must not reach the disk.
 func TestTableIsNotWrittenAfterFailure(t *testing.T) {
-	disk, writes := countTableWrites(vfs.NewMem())
+	disk, writes := countBlobWrites(vfs.NewMem())
 	failed := new(failure)
 	file, err := newFailstopFS(tableFS{disk}, failed, 0, nil).Create("1.sst", flushOutput)
 	if err != nil {

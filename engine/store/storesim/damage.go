@@ -4,8 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
+	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -62,7 +62,7 @@ func (s *Storage) damageTable(mayLose func(replication.EntryID) bool) ([]replica
 // fewer, one damaged block could contain all of them, and so the end of the log.
 const severalBlocks = 64 << 10
 
-// changeByte changes a byte in the first half of the largest table.
+// changeByte changes a byte in the first half of the largest table or blob file.
 func (s *Storage) changeByte() bool {
 	var path string
 	var table []byte
@@ -72,7 +72,7 @@ func (s *Storage) changeByte() bool {
 		name = directory + "/db/" + name
 		content, err := s.disk.mem.UnsafeGetFileDataBuffer(name)
 		must(err)
-		if strings.HasSuffix(name, ".sst") && len(content) > len(table) {
+		if storetest.IsDataFile(name) && len(content) > len(table) {
 			path, table = name, slices.Clone(content)
 		}
 	}

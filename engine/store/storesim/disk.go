@@ -115,7 +115,7 @@ func (d *disk) hit() bool {
 }
 
 func isLog(op errorfs.Op) bool      { return strings.HasSuffix(op.Path, ".log") }
-func isTable(op errorfs.Op) bool    { return strings.HasSuffix(op.Path, ".sst") }
+func isTable(op errorfs.Op) bool    { return storetest.IsDataFile(op.Path) }
 func isManifest(op errorfs.Op) bool { return strings.Contains(op.Path, "MANIFEST-") }
 
 func isSync(op errorfs.Op) bool {

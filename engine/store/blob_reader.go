@@ -1,0 +1,110 @@
+package store
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/sstable/blob"
+	"github.com/cockroachdb/pebble/v2/sstable/block"
+	"github.com/cockroachdb/pebble/v2/sstable/colblk"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// blobReader reads values from the blob files of a layout, by itself and not through the database or its cache.
+type blobReader struct {
+	store   *Store
+	layout  *layout
+	fetcher blob.ValueFetcher
+	lost    map[blobBlock]bool // each is read only once: see blockEnds for what that costs
+}
+
+type blobBlock struct {
+	file  blobID
+	block blob.BlockID
+}
+
+func (s *Store) newBlobReader(l *layout) *blobReader {
+	r := &blobReader{store: s, layout: l, lost: make(map[blobBlock]bool)}
+	r.fetcher.Init(l.mapping, newBlobOpener(s, pebble.BlobFileInfo{}.DiskFileNum), block.NoReadEnv)
+	return r
+}
+
+// read returns a value, which is valid until the next read. If it is in a damaged block, the result is a lostValue.
+func (r *blobReader) read(v pebble.LazyValue) (value []byte, lost bool, err error) {
+	if v.Fetcher == nil {
+		return v.ValueOrHandle, false, nil
+	}
+	at := blobBlock{blobID(v.Fetcher.BlobFileID), blob.DecodeHandleSuffix(v.ValueOrHandle).BlockID}
+	if r.lost[at] {
+		return lostValue, true, nil
+	}
+	value, _, err = r.fetcher.FetchHandle(context.Background(), v.ValueOrHandle, v.Fetcher.BlobFileID, v.Fetcher.Attribute.ValueLen, nil)
+	if !pebble.IsCorruptionError(err) {
+		return value, false, err
+	}
+	r.lost[at] = true
+	file, _ := r.layout.blobs(at.file) // the fetcher has found it
+	r.store.reportBlob(at.file, file.path, err)
+	return lostValue, true, nil
+}
+
+func (r *blobReader) close() { r.fetcher.Close() } // the files were only read
+
+// blobOpener is a blob.ReaderProvider. N is the type of file numbers, which Pebble does not export.
+type blobOpener[N fmt.Stringer] struct{ store *Store }
+
+func newBlobOpener[N fmt.Stringer](s *Store, _ N) blobOpener[N] { return blobOpener[N]{s} }
+
+func (o blobOpener[N]) GetValueReader(_ context.Context, number N) (blob.ValueReader, func(), error) {
+	file, err := o.store.openBlob(o.store.blobPath(number))
+	if err != nil {
+		return nil, nil, err
+	}
+	return file, func() { file.Close() }, nil
+}
+
+func (s *Store) openBlob(path string) (*blob.FileReader, error) {
+	file, err := s.disk.Open(path, vfs.RandomReadsOption)
+	if err != nil {
+		return nil, err
+	}
+	content, err := sstable.NewSimpleReadable(file)
+	if err != nil {
+		return nil, errors.Join(err, file.Close())
+	}
+	reader, err := blob.NewFileReader(context.Background(), content, blob.FileReaderOptions{})
+	if err != nil {
+		return nil, errors.Join(err, content.Close())
+	}
+	return reader, nil
+}
+
+// readWholeBlob returns an error unless every block of a blob file can be read.
+func (s *Store) readWholeBlob(path string) error {
+	file, err := s.openBlob(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	index, err := file.ReadIndexBlock(context.Background(), block.NoReadEnv, nil)
+	if err != nil {
+		return err
+	}
+	defer index.Release()
+	// The index has a header of 4 bytes. Its second column has the offset of each block, and the end of the last.
+	var columns colblk.BlockDecoder
+	columns.Init(index.BlockData(), 4)
+	offsets := colblk.DecodeColumn(&columns, 1, columns.Rows()+1, colblk.DataTypeUint, colblk.DecodeUnsafeUints)
+	for i := range columns.Rows() {
+		at := block.Handle{Offset: offsets.At(i), Length: offsets.At(i+1) - offsets.At(i) - block.TrailerLen}
+		values, err := file.ReadValueBlock(context.Background(), block.NoReadEnv, nil, at)
+		if err != nil {
+			return err
+		}
+		values.Release()
+	}
+	return nil
+}

@@ -1,0 +1,77 @@
+package store
+
+import (
+	"errors"
+	"strings"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// blobFS keeps damaged blob files from Pebble (v2.1.7), which panics if it cannot open one, or meets damage while it
+// rewrites one.
+type blobFS struct {
+	vfs.FS
+	store *Store
+}
+
+// blobRewriteOutput is how Pebble marks the file that the rewrite of a blob file writes.
+const blobRewriteOutput vfs.DiskWriteCategory = "pebble-blob-file-rewrite"
+
+// Create checks the input of a rewrite. For the file systems below, its output is that of a compaction.
+func (fs blobFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if c != blobRewriteOutput {
+		return fs.FS.Create(name, c)
+	}
+	input := fs.store.separation.rewriting.Load()
+	path := fs.store.blobPath(input.DiskFileNum)
+	if err := fs.store.readWholeBlob(path); err != nil {
+		fs.store.reportBlob(blobID(input.BlobFileID), path, err)
+		return nil, err
+	}
+	return fs.FS.Create(name, compactionOutput)
+}
+
+// Open checks the footer of a blob file.
+func (fs blobFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
+	if strings.HasSuffix(name, blobSuffix) {
+		file, err := fs.store.openBlob(name)
+		if err != nil {
+			return nil, &blobOpenError{err}
+		}
+		file.Close() // it was only read
+	}
+	return fs.FS.Open(name, o...)
+}
+
+func (fs blobFS) Unwrap() vfs.FS { return fs.FS }
+
+// blobOpenError hides its cause from Pebble: it has no Unwrap.
+type blobOpenError struct{ cause error }
+
+func (e *blobOpenError) Error() string { return e.cause.Error() }
+
+// revealed returns the error that Pebble would have returned without blobFS.
+func revealed(err error) error {
+	if hidden, ok := errors.AsType[*blobOpenError](err); ok {
+		return hidden.cause
+	}
+	return err
+}
+
+// valueOf returns the value at an iterator's key. Pebble reports damage in tables by itself, but not in blob files.
+func (s *Store) valueOf(it *pebble.Iterator) ([]byte, error) {
+	stored := it.LazyValue()
+	value, err := it.ValueAndErr()
+	if err == nil || stored.Fetcher == nil {
+		return value, err
+	}
+	id := blobID(stored.Fetcher.BlobFileID)
+	if l, failed := s.layoutOf(noKeys); failed == nil {
+		defer l.close()
+		if file, ok := l.blobs(id); ok {
+			s.reportBlob(id, file.path, revealed(err))
+		}
+	}
+	return nil, revealed(err)
+}

@@ -1,0 +1,134 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable"
+	"github.com/cockroachdb/pebble/v2/sstable/blob"
+)
+
+// layout lists files of the database as they were at one moment. Pebble deletes none of them until close.
+type layout struct {
+	tables  []table // by level, and within a level below 0 by key
+	mapping blob.FileMapping
+	blobs   func(blobID) (blobFile, bool)
+	pin     *pebble.Iterator
+}
+
+// table is a table of the database, which may be only a part of its file.
+type table struct {
+	pebble.TableInfo
+	level      int
+	path       string
+	blobs      []blobID // the blob files that hold its values
+	references sstable.BlobReferences
+}
+
+// blobID is how tables refer to a blob file. It stays the same when Pebble rewrites the file under another name.
+type blobID uint64
+
+type blobFile struct {
+	path string
+	size uint64
+}
+
+var (
+	allEntries = pebble.KeyRange{Start: []byte{entrySpace}, End: []byte{entrySpace + 1}}
+	noKeys     = pebble.KeyRange{Start: []byte{0}, End: []byte{metaSpace}}
+)
+
+// layoutOf returns the tables with keys in a span. It uses DebugCurrentVersion, since only that tells where the
+// values of a table are.
+func (s *Store) layoutOf(span pebble.KeyRange) (*layout, error) {
+	version := s.db.DebugCurrentVersion()
+	pin, err := s.db.NewIter(nil)
+	if err != nil {
+		return nil, err
+	}
+	if s.db.DebugCurrentVersion() != version { // the iterator may have pinned another one
+		if err := pin.Close(); err != nil {
+			return nil, err
+		}
+		return s.layoutOf(span)
+	}
+	l := &layout{mapping: &version.BlobFiles, pin: pin}
+	bounds := span.UserKeyBounds()
+	for level := range version.Levels {
+		for t := range version.Overlaps(level, bounds).All() {
+			if !t.Overlaps(bytes.Compare, &bounds) { // in level 0, Overlaps adds the neighbors of such tables
+				continue
+			}
+			found := table{TableInfo: t.TableInfo(), level: level, path: s.tablePath(t.TableBacking.DiskFileNum), references: &t.BlobReferences}
+			for _, r := range t.BlobReferences {
+				found.blobs = append(found.blobs, blobID(r.FileID))
+			}
+			l.tables = append(l.tables, found)
+		}
+	}
+	l.blobs = func(id blobID) (blobFile, bool) {
+		file, ok := version.BlobFiles.LookupPhysical(sameType(pebble.LazyFetcher{}.BlobFileID, id))
+		if !ok {
+			return blobFile{}, false
+		}
+		return blobFile{s.blobPath(file.FileNum), file.Size}, true
+	}
+	return l, nil
+}
+
+// sameType converts id to the type of its first argument, which Pebble does not export.
+func sameType[T ~uint64](_ T, id blobID) T { return T(id) }
+
+func (l *layout) close() { l.pin.Close() } // errors of its reads are of no interest
+
+func (s *Store) tablePath(number fmt.Stringer) string {
+	return s.disk.PathJoin(s.dir.file(databaseName), number.String()+".sst")
+}
+
+func (s *Store) blobPath(number fmt.Stringer) string {
+	return s.disk.PathJoin(s.dir.file(databaseName), number.String()+blobSuffix)
+}
+
+// bounds returns the span of the table's keys.
+func (t *table) bounds() pebble.KeyRange {
+	if t.Largest.IsExclusiveSentinel() {
+		return pebble.KeyRange{Start: t.Smallest.UserKey, End: t.Largest.UserKey}
+	}
+	return pebble.KeyRange{Start: t.Smallest.UserKey, End: keyAfter(t.Largest.UserKey)}
+}
+
+func (t *table) overlaps(span pebble.KeyRange) bool {
+	b := t.bounds()
+	return bytes.Compare(span.Start, b.End) < 0 && bytes.Compare(b.Start, span.End) < 0
+}
+
+// checkBlobFiles returns an error if a blob file is missing or has the wrong size. Pebble checks only its tables.
+func (s *Store) checkBlobFiles() error {
+	l, err := s.layoutOf(allEntries)
+	if err != nil {
+		return err
+	}
+	defer l.close()
+	var ids []blobID
+	for _, t := range l.tables {
+		ids = append(ids, t.blobs...)
+	}
+	slices.Sort(ids)
+	for _, id := range slices.Compact(ids) {
+		file, ok := l.blobs(id)
+		if !ok {
+			return errors.New("the manifest lacks a blob file to which a table refers")
+		}
+		info, err := s.disk.Stat(file.path)
+		if err != nil {
+			return err
+		}
+		if uint64(info.Size()) != file.size {
+			return fmt.Errorf("%s has %d bytes, not %d", file.path, info.Size(), file.size)
+		}
+	}
+	return nil
+}

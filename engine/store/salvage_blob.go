@@ -1,0 +1,71 @@
+package store
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/cockroachdb/pebble/v2"
+)
+
+// reportBlob makes a blob file due for replacement if err says that it is damaged.
+func (s *Store) reportBlob(id blobID, path string, err error) {
+	if pebble.IsCorruptionError(err) && s.failure.first() == nil && s.damaged.report(damagedFile{path: path, blob: id}) {
+		s.config.Logger.Error("stored data is damaged", "file", path, "error", firstLine(err))
+	}
+}
+
+// replaceBlob writes the packs of a damaged blob file again, with a lostValue for each that cannot be read. All keys
+// are still there, so no log gets shorter. Pebble deletes the file once compactions have dropped the old keys.
+func (s *Store) replaceBlob(damaged *damagedFile) (replaced bool, err error) {
+	l, err := s.layoutOf(allEntries)
+	if err != nil {
+		return false, err
+	}
+	defer l.close()
+	file, ok := l.blobs(damaged.blob)
+	if !ok || file.path != damaged.path {
+		return false, nil
+	}
+	if err := s.keepFiles(file.path); err != nil {
+		return false, err
+	}
+	if err := s.checkRoomFor(2 * file.size); err != nil {
+		return false, err
+	}
+	span := pebble.KeyRange{Start: allEntries.End, End: allEntries.Start}
+	for _, t := range l.tables {
+		if b := t.bounds(); slices.Contains(t.blobs, damaged.blob) {
+			span = pebble.KeyRange{Start: minKey(span.Start, b.Start), End: maxKey(span.End, b.End)}
+		}
+	}
+	b := s.db.NewBatch()
+	if err := s.copyPacks(b, l, span, damaged.blob); err != nil {
+		return false, errors.Join(err, b.Close())
+	}
+	if replaced = !b.Empty(); replaced {
+		err = s.commitAndWait(b)
+	} else {
+		err = b.Close()
+	}
+	s.compactLater(span)
+	return replaced, err
+}
+
+// copyPacks adds to b the packs in a span whose current value is in a blob file.
+func (s *Store) copyPacks(b *pebble.Batch, l *layout, span pebble.KeyRange, file blobID) error {
+	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End})
+	if err != nil {
+		return err
+	}
+	blobs := s.newBlobReader(l)
+	defer blobs.close()
+	for valid := it.First(); valid && err == nil; valid = it.Next() {
+		if v := it.LazyValue(); v.Fetcher != nil && blobID(v.Fetcher.BlobFileID) == file {
+			var value []byte
+			if value, _, err = blobs.read(v); err == nil {
+				err = b.Set(it.Key(), value, nil)
+			}
+		}
+	}
+	return errors.Join(err, it.Close())
+}

@@ -1,0 +1,91 @@
+package store
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// separation controls Pebble's value separation. A flush writes the packs to blob files, and only their keys to tables.
+// Compactions merge the keys and leave the packs where they are, so a pack is written once after the log, however
+// many streams there are.
+//
+// Pebble deletes a blob file when no key refers to it. If a file holds both trimmed and live entries, Pebble rewrites
+// it without the trimmed ones once there is enough such garbage.
+type separation struct {
+	on        atomic.Bool
+	diskLow   atomic.Bool
+	unlimited atomic.Bool                         // compactions do not rewrite values, however scattered these are
+	restUntil atomic.Int64                        // in Unix nanoseconds: no blob file is rewritten before
+	rewriting atomic.Pointer[pebble.BlobFileInfo] // the input of the current rewrite; there is one at a time
+}
+
+const (
+	blobSuffix = ".blob"
+
+	// maxBlobDepth is over how many flushes the values of a table may be scattered before a compaction gathers them.
+	// Each table lists its blob files in the manifest, which without a limit would grow with the square of the data.
+	maxBlobDepth = 1024
+
+	// The share of garbage in all blob files above which they are rewritten, those with the most garbage first.
+	maxGarbage        = 0.10
+	maxGarbageDiskLow = 0.01
+
+	restAfterFailure = 5 * time.Second
+	// A rewrite frees nothing if the garbage belongs to the part of a table that was excised. Pebble would repeat it.
+	restAfterNoGain = 5 * time.Minute
+)
+
+// SeparateValues ends Config.ValuesInTables.
+func (s *Store) SeparateValues() { s.separation.on.Store(true) }
+
+// hasBlobFiles reports whether the database at path has begun to separate values. It then has to go on: otherwise
+// compactions would copy them all back into tables.
+func hasBlobFiles(fs vfs.FS, path string) bool {
+	names, _ := fs.List(path) // a new database has no directory, and Pebble reports all other errors
+	return slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, blobSuffix) })
+}
+
+func (s *separation) policy() pebble.ValueSeparationPolicy {
+	p := pebble.ValueSeparationPolicy{Enabled: s.on.Load(), MinimumSize: 1, MaxBlobReferenceDepth: maxBlobDepth, TargetGarbageRatio: maxGarbage}
+	if s.unlimited.Load() {
+		p.MaxBlobReferenceDepth = 1 << 30
+	}
+	switch {
+	case time.Now().UnixNano() < s.restUntil.Load():
+		p.TargetGarbageRatio = 1
+	case s.diskLow.Load():
+		p.TargetGarbageRatio = maxGarbageDiskLow
+	}
+	return p
+}
+
+// compactionFailed lets compactions pass a damaged blob file, of which Pebble does not say which one it is.
+func (s *separation) compactionFailed(err error) {
+	if pebble.IsCorruptionError(revealed(err)) && pebble.ExtractDataCorruptionInfo(err) == nil {
+		s.unlimited.Store(true)
+	}
+}
+
+func (s *separation) rewriteBegins(i pebble.BlobFileRewriteInfo) { s.rewriting.Store(&i.Input) }
+
+func (s *separation) rewriteEnded(i pebble.BlobFileRewriteInfo) {
+	switch {
+	case errors.Is(i.Err, pebble.ErrCancelledCompaction):
+	case i.Err != nil:
+		s.restUntil.Store(time.Now().Add(restAfterFailure).UnixNano())
+	case i.Output.ValueSize >= i.Input.ValueSize:
+		s.restUntil.Store(time.Now().Add(restAfterNoGain).UnixNano())
+	}
+}
+
+// endRest reports, once, that a rest is over.
+func (s *separation) endRest() bool {
+	until := s.restUntil.Load()
+	return until != 0 && time.Now().UnixNano() >= until && s.restUntil.CompareAndSwap(until, 0)
+}

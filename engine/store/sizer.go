@@ -1,0 +1,146 @@
+package store
+
+import (
+	"cmp"
+
+	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/sstable/block"
+	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// sizer measures the entries of one stream.
+type sizer struct {
+	store  *Store
+	stream replication.StreamID
+	it     *pebble.Iterator // over its entries
+}
+
+// total returns the compressed size of stretches. It samples only three, and uses older samples.
+func (m *sizer) total(all []stretch) (uint64, error) {
+	var plain, sampled, compressed uint64
+	for i := range all {
+		if i == 0 || i == len(all)/2 || i == len(all)-1 {
+			if err := m.sample(&all[i]); err != nil {
+				return 0, err
+			}
+		}
+		if plain += all[i].plain; all[i].compressed > 0 {
+			sampled, compressed = sampled+all[i].plain, compressed+all[i].compressed
+		}
+	}
+	return scale(plain, compressed, sampled), nil
+}
+
+// fit counts stretches from the last one down until they take more than left, which is a part of limit. It returns the
+// highest entry that does not fit, or 0 and what is still left.
+func (m *sizer) fit(all []stretch, left, limit uint64) (beyond replication.EntryID, stillLeft uint64, err error) {
+	for i := len(all) - 1; i >= 0 && beyond == 0 && err == nil; i-- {
+		st := &all[i]
+		if err := m.sample(st); err != nil {
+			return 0, 0, err
+		}
+		switch coarse := st.compressed > limit/(stretchesOfStream/4) && st.plain > samplesOfStretch*blockBytes; {
+		case coarse && st.first < st.last: // a few samples must not decide about so much of the limit
+			beyond, left, err = m.fitParts(st, left, limit)
+		case st.compressed <= left:
+			left -= st.compressed
+		default:
+			beyond, err = m.fitPacks(st, left)
+		}
+	}
+	return beyond, left, err
+}
+
+// fitParts is fit for the parts of a stretch.
+func (m *sizer) fitParts(st *stretch, left, limit uint64) (beyond replication.EntryID, stillLeft uint64, err error) {
+	var parts []stretch
+	err = m.walk(st.first, st.last, func(last replication.EntryID, v pebble.LazyValue) bool {
+		parts = extend(parts, last, uint64(v.Len()), st.plain/8)
+		return true
+	})
+	if err != nil {
+		return 0, 0, err
+	}
+	return m.fit(parts, left, limit)
+}
+
+// fitPacks returns the last entry of the highest pack of a stretch that does not fit into left.
+func (m *sizer) fitPacks(st *stretch, left uint64) (beyond replication.EntryID, err error) {
+	plain := st.plain // from the current pack on
+	err = m.walk(st.first, st.last, func(last replication.EntryID, v pebble.LazyValue) bool {
+		if scale(plain, st.compressed, st.plain) <= left {
+			return false
+		}
+		beyond, plain = last, plain-min(plain, uint64(v.Len()))
+		return true
+	})
+	return beyond, err
+}
+
+// samplesOfStretch is how many blocks of a stretch are compressed to estimate its size.
+const samplesOfStretch = 8
+
+// sample sets the compressed size of a stretch, from blocks at even distances. A pack counts with as many bytes as it
+// has in these blocks.
+func (m *sizer) sample(st *stretch) (err error) {
+	if st.compressed > 0 {
+		return nil
+	}
+	distance := max(blockBytes, st.plain/samplesOfStretch)
+	sampledBelow := func(offset uint64) uint64 { return offset/distance*blockBytes + min(offset%distance, blockBytes) }
+	var ratio compression
+	var offset uint64
+	walkErr := m.walk(st.first, st.last, func(_ replication.EntryID, v pebble.LazyValue) bool {
+		before := sampledBelow(offset)
+		if offset += uint64(v.Len()); sampledBelow(offset) > before {
+			var value []byte
+			value, err = m.store.valueOf(m.it)
+			ratio.add(value, sampledBelow(offset)-before)
+		}
+		return err == nil
+	})
+	if err = cmp.Or(err, walkErr); err == nil {
+		ratio.endBlock()
+		st.compressed = scale(st.plain, ratio.compressed, sampledBelow(offset))
+	}
+	return err
+}
+
+// compression compresses values in blocks, as a flush does.
+type compression struct {
+	block      []byte
+	weight     uint64 // of the values in block
+	compressed uint64 // the weights of all earlier blocks, each reduced as its block was
+}
+
+func (c *compression) add(value []byte, weight uint64) {
+	if len(c.block)+len(value) > blockBytes {
+		c.endBlock()
+	}
+	c.block, c.weight = append(c.block, value...), c.weight+weight
+}
+
+func (c *compression) endBlock() {
+	compressor := block.MakeCompressor(block.FastestCompression)
+	defer compressor.Close()
+	_, compressed := compressor.Compress(nil, c.block, blockkind.BlobValue)
+	c.compressed += scale(c.weight, uint64(min(len(compressed), len(c.block))), uint64(len(c.block)))
+	c.block, c.weight = c.block[:0], 0
+}
+
+// walk visits the packs whose last entries are from..to, until visit returns false. It reads no blob file.
+func (m *sizer) walk(from, to replication.EntryID, visit func(last replication.EntryID, v pebble.LazyValue) bool) error {
+	for valid := m.it.SeekGE(appendEntryKey(nil, m.stream, from)); valid; valid = m.it.Next() {
+		if _, last := splitEntryKey(m.it.Key()); last > to || !visit(last, m.it.LazyValue()) {
+			break
+		}
+	}
+	return m.it.Error()
+}
+
+// scale returns n × part / whole.
+func scale(n, part, whole uint64) uint64 {
+	return uint64(float64(n) * float64(part) / float64(max(whole, 1)))
+}

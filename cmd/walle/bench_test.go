@@ -33,12 +33,14 @@ func TestBenchDemo(t *testing.T) {
 		"--lease", "200ms", "--rounds", "1", "--backlog", "100KiB",
 		"one", "window", "sessions:spread", "group", "transaction", "copy:count=1", "copy:count=1,binary", "open", "scan:count=2", "point",
 		"shared", "versions:keys=6", "near", "far",
-		"tail", "claim", "force", "kill", "readers", "stopped", "backfill", "memory")
-	p.wantExit(exitOK, "probe: fsync", "sessions:spread ", "one: p50 is", "rows/s were read meanwhile", "of what it had missed")
+		"tail", "claim", "force", "kill", "readers", "stopped", "backfill", "memory",
+		"sustained:retention=1MB", "sustained:beside=backup")
+	p.wantExit(exitOK, "probe: fsync", "sessions:spread ", "one: p50 is", "rows/s were read meanwhile", "of what it had missed",
+		"backups were completed")
 	want := map[string]int{
 		"one": 20, "window": 20, "sessions:spread": 20, "group": 140, "transaction": 140, "open": 20, "scan:count=2": 1000, "point": 20,
 		"tail": 20, "claim": 20, "force": 1, "kill": 1, "readers": 20, "stopped": 20, "backfill": 20, "memory": 20,
-		"shared": 20, "versions:keys=6": 20, "near": 20, "far": 20,
+		"shared": 20, "versions:keys=6": 20, "near": 20, "far": 20, "sustained:retention=1MB": 20, "sustained:beside=backup": 20,
 	}
 	results := benchResults(t, file)
 	for _, res := range results {
@@ -49,7 +51,7 @@ func TestBenchDemo(t *testing.T) {
 			t.Errorf("load %s: latency %v", res.Load, res.Latency)
 		}
 	}
-	if len(results) != 22 {
+	if len(results) != 24 {
 		t.Errorf("%d results", len(results))
 	}
 	if text, err := os.ReadFile(picture); err != nil || !strings.HasPrefix(string(text), "<?xml") {

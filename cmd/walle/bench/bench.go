@@ -132,7 +132,7 @@ func (o *options) specs(args []string) ([]spec, error) {
 		if err != nil {
 			return nil, err
 		}
-		if sp.kind.needsDemo && !o.demo {
+		if (sp.kind.needsDemo || sp.params.beside != "" && sp.params.beside != "scan") && !o.demo {
 			return nil, fmt.Errorf("load %s does things to nodes: it needs --demo", sp.kind.name)
 		}
 		list = append(list, sp)

@@ -26,6 +26,7 @@ type kind struct {
 	load        load
 	duration    time.Duration // default duration; 0 is defaultDuration
 	rounds      bool          // it runs for params.rounds rounds instead of a time
+	volume      bool          // it runs until it has appended params.volume, unless a duration or a count is given
 	onRequest   bool          // it runs only if it is named
 	needsDemo   bool          // it stops or kills nodes
 }
@@ -77,6 +78,8 @@ func kinds() []kind {
 			about: "like open, while one of the three nodes is stopped (SIGSTOP)"},
 		{name: "backfill", unit: "appends", load: beside{backfill}, duration: 30 * time.Second, onRequest: true, needsDemo: true,
 			about: "like open, while a node fetches a --backlog that it has missed"},
+		{name: "sustained", unit: "appends", load: sustained{}, volume: true, onRequest: true,
+			about: "appends to --streams streams in turn, up to a --volume; shows whether the rate falls, and how often each byte is written"},
 		{name: "memory", unit: "appends", load: flood{}, duration: time.Minute, onRequest: true, needsDemo: true,
 			about: "a writer that is faster than the disk; shows the resident memory of the nodes"},
 	}

@@ -66,6 +66,11 @@ func (s *site) pipeOf(ctx context.Context, conn *pgx.Conn, statement string, enc
 	if _, err := conn.Prepare(ctx, "append", statement); err != nil {
 		return nil, err
 	}
+	return s.pipeOn(ctx, conn, encode, batch)
+}
+
+// pipeOn is pipeOf for a session that has prepared its statements.
+func (s *site) pipeOn(ctx context.Context, conn *pgx.Conn, encode encoder, batch int) (*pipe, error) {
 	raw, err := s.hijack(ctx, conn)
 	if err != nil {
 		return nil, err

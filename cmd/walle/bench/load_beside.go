@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"syscall"
 	"time"
 
@@ -27,14 +30,56 @@ func (b beside) prepare(ctx context.Context, s *site, p params) (work, error) {
 	if err != nil {
 		return nil, err
 	}
+	return alongside(open, other), nil
+}
+
+// alongside runs other for as long as main runs.
+func alongside(main, other work) work {
 	return func(ctx context.Context, r *recorder) error {
 		both, stop := context.WithCancel(ctx)
 		ended := make(chan error, 1)
 		go func() { ended <- other(both, r) }()
-		err := open(ctx, r)
+		err := main(ctx, r)
 		stop()
 		return errors.Join(err, <-ended)
+	}
+}
+
+// companions are the values of --beside.
+var companions = map[string]func(context.Context, *site, params) (work, error){"scan": scanAll, "backup": backUp, "repair": backfill}
+
+// backUp runs walle backup again and again. The first run copies a --backlog, the others what has been appended since.
+func backUp(ctx context.Context, s *site, p params) (work, error) {
+	if _, err := s.backlog(ctx, p, func() {}); err != nil {
+		return nil, err
+	}
+	dir := filepath.Join(s.demo.Dir, "backup")
+	return func(ctx context.Context, r *recorder) error {
+		for runs := 0; ; runs++ {
+			out, err := exec.CommandContext(ctx, s.demo.Program, "backup", "--dsn", dsnOf(s.away()), dir).CombinedOutput()
+			if ctx.Err() != nil {
+				r.note("%d backups were completed meanwhile", runs)
+				return os.RemoveAll(dir)
+			}
+			if err != nil {
+				return fmt.Errorf("walle backup: %w: %s", err, out)
+			}
+		}
 	}, nil
+}
+
+// backlog creates a stream, calls before, and fills the stream with --backlog bytes.
+func (s *site) backlog(ctx context.Context, p params, before func()) (f filling, err error) {
+	if f.conn, err = s.connect(ctx, 0); err != nil {
+		return f, err
+	}
+	if f.stream, err = s.claimed(ctx, f.conn); err != nil {
+		return f, err
+	}
+	before()
+	p.entries = int(max(1, 2*p.backlog/(p.size.least+p.size.most)))
+	f.entries = int64(p.entries)
+	return f, s.copyEntries(ctx, f.conn, f.stream, p)
 }
 
 // scanAll reads a stream again and again.
@@ -70,21 +115,12 @@ func stopNode(_ context.Context, s *site, _ params) (work, error) {
 
 // backfill stops a node while a stream grows, and starts it again during the measurement.
 func backfill(ctx context.Context, s *site, p params) (work, error) {
-	conn, err := s.connect(ctx, 0)
-	if err != nil {
-		return nil, err
-	}
-	stream, err := s.claimed(ctx, conn)
-	if err != nil {
-		return nil, err
-	}
 	n := s.away()
-	n.Kill()
-	p.entries = int(max(1, 2*p.backlog/(p.size.least+p.size.most)))
-	if err := s.copyEntries(ctx, conn, stream, p); err != nil {
+	f, err := s.backlog(ctx, p, n.Kill)
+	if err != nil {
 		return nil, err
 	}
-	f := filling{conn: conn, stream: stream, node: n.Name, entries: int64(p.entries)}
+	f.node = n.Name
 	return func(ctx context.Context, r *recorder) error {
 		if err := n.Start(); err != nil {
 			return err

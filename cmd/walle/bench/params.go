@@ -17,26 +17,29 @@ type params struct {
 	duration time.Duration // 0 leaves it to the load
 	count    int64         // number of operations to measure; 0 measures for duration
 
-	size     sizes
-	inFlight int
-	sessions int
-	streams  int
-	keys     int
-	group    int
-	rate     float64 // 0 leaves it to the load
-	pause    time.Duration
-	entries  int
-	lease    time.Duration
-	rounds   int64
-	backlog  size.Bytes
-	binary   bool
-	spread   bool
+	size      sizes
+	inFlight  int
+	sessions  int
+	streams   int
+	keys      int
+	group     int
+	rate      float64 // 0 leaves it to the load
+	pause     time.Duration
+	entries   int
+	lease     time.Duration
+	rounds    int64
+	backlog   size.Bytes
+	volume    size.Bytes
+	retention size.Bytes
+	beside    string
+	binary    bool
+	spread    bool
 }
 
 func defaults() params {
 	return params{
 		warmUp: time.Second, size: sizes{1 << 10, 1 << 10}, inFlight: 1000, sessions: 64, group: 100, entries: 200_000,
-		keys: 10_000, lease: time.Second, rounds: 3, backlog: 1 << 30,
+		keys: 10_000, lease: time.Second, rounds: 3, backlog: 1 << 30, volume: 2 << 30,
 	}
 }
 
@@ -49,14 +52,17 @@ func (p *params) flags(f *pflag.FlagSet) {
 	f.IntVar(&p.inFlight, "in-flight", p.inFlight, "how many operations a session has in flight, for loads with many")
 	f.IntVar(&p.sessions, "sessions", p.sessions, "how many sessions, for loads with many")
 	f.IntVar(&p.keys, "keys", p.keys, "how many keys the load named versions appends to")
-	f.IntVar(&p.streams, "streams", p.streams, "how many streams the load named sessions has; those without a session are idle")
+	f.IntVar(&p.streams, "streams", p.streams, "how many streams sustained has (default 500), or sessions; there, those without a session are idle")
 	f.IntVar(&p.group, "group", p.group, "entries of a group, for loads with groups")
-	f.Float64Var(&p.rate, "rate", p.rate, "operations a second of an open loop (default: 80 % of the result of window in this run; 500 for tail)")
+	f.Float64Var(&p.rate, "rate", p.rate, "operations a second of an open loop (default: 80 % of the result of window in this run; 500 for tail; none for sustained)")
 	f.DurationVar(&p.pause, "pause", p.pause, "how long one and point wait before each operation")
 	f.IntVar(&p.entries, "entries", p.entries, "how many entries the reading loads create and read")
 	f.DurationVar(&p.lease, "lease", p.lease, "lease of the writers in force and kill")
 	f.Int64Var(&p.rounds, "rounds", p.rounds, "how often force and kill take over the stream")
 	f.Var(&p.backlog, "backlog", "how much data a node has missed in the load backfill")
+	f.Var(&p.volume, "volume", "how much data sustained appends, unless --duration or --count is given")
+	f.Var(&p.retention, "retention", "retention_bytes of each stream of sustained")
+	f.StringVar(&p.beside, "beside", p.beside, "what runs during sustained: a scan, or with --demo a backup or a repair of a --backlog")
 	f.BoolVar(&p.binary, "binary", p.binary, "COPY in binary format instead of text")
 	f.BoolVar(&p.spread, "spread", p.spread, "distribute sessions over the nodes instead of using only the first")
 }
@@ -74,6 +80,9 @@ func (p *params) validate() error {
 		if least.value < least.least {
 			return fmt.Errorf("--%s %v: at least %v", least.flag, least.value, least.least)
 		}
+	}
+	if p.beside != "" && companions[p.beside] == nil {
+		return fmt.Errorf("--beside %s: give scan, backup or repair", p.beside)
 	}
 	return nil
 }

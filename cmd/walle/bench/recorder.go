@@ -3,6 +3,7 @@ package bench
 import (
 	"fmt"
 	"maps"
+	"strings"
 	"sync"
 	"time"
 
@@ -167,11 +168,11 @@ func (r *recorder) fail(code string) {
 	r.second.errors[code]++
 }
 
-// note records a remark about a load.
+// note adds a remark about a load.
 func (r *recorder) note(format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.noted = fmt.Sprintf(format, args...)
+	r.noted = strings.TrimPrefix(r.noted+"; "+fmt.Sprintf(format, args...), "; ")
 }
 
 // begin discards the results of the warm-up. Operations that end from now on are measured.
@@ -205,6 +206,18 @@ func (r *recorder) tick(now time.Duration, memory []int64) interval {
 	r.ticked = now
 	s.reset()
 	return i
+}
+
+// firstAndLast returns the rates of the first and the last seconds so far: those of a period, or a third of all.
+func (r *recorder) firstAndLast(period time.Duration) (seconds int, first, last float64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	seconds = min(int(period/time.Second), len(r.previous)/3)
+	for i := range seconds {
+		first += r.previous[i].Rate / float64(seconds)
+		last += r.previous[len(r.previous)-1-i].Rate / float64(seconds)
+	}
+	return seconds, first, last
 }
 
 func milliseconds(nanos int64) float64 { return float64(nanos) / float64(time.Millisecond) }

@@ -143,6 +143,9 @@ func (r *report) remarks() {
 		if res.Offered > 0 {
 			fmt.Fprintf(r.out, "%s: %s/s were offered\n", res.Load, count(res.Offered))
 		}
+		if res.Written > 0 {
+			fmt.Fprintf(r.out, "%s: a node wrote %.2f bytes for each byte of entries\n", res.Load, res.Written)
+		}
 		if res.Note != "" {
 			fmt.Fprintf(r.out, "%s: %s\n", res.Load, res.Note)
 		}

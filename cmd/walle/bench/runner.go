@@ -11,10 +11,12 @@ type result struct {
 	Unit string `json:"unit"`
 	Size string `json:"size"`
 	measured
-	Processor   *processor `json:"processor,omitempty"`
-	Resident    []int64    `json:"resident_most_bytes,omitempty"` // of each node
-	Interrupted bool       `json:"interrupted,omitempty"`
-	Error       string     `json:"error,omitempty"`
+	Processor *processor `json:"processor,omitempty"`
+	Resident  []int64    `json:"resident_most_bytes,omitempty"` // of each node
+	// Written is how many bytes a node wrote to its disk for each byte of entries: the mean of the demo's nodes.
+	Written     float64 `json:"written_per_byte,omitempty"`
+	Interrupted bool    `json:"interrupted,omitempty"`
+	Error       string  `json:"error,omitempty"`
 }
 
 // processor is the processor time for an entry, user and system, in microseconds.
@@ -37,6 +39,8 @@ func (r *runner) run(ctx context.Context, sp spec) (result, error) {
 	switch {
 	case sp.kind.rounds:
 		p.count = p.rounds
+	case sp.kind.volume && p.duration == 0 && p.count == 0:
+		p.count = max(1, int64(2*p.volume/max(1, p.size.least+p.size.most)))
 	case p.duration == 0 && sp.kind.duration != 0:
 		p.duration = sp.kind.duration
 	case p.duration == 0:
@@ -51,6 +55,9 @@ func (r *runner) run(ctx context.Context, sp spec) (result, error) {
 	res := result{Load: sp.text, Unit: sp.kind.unit, Size: p.size.String()}
 	err = m.run(ctx, w, p)
 	res.measured, res.Processor, res.Resident = m.rec.result(), m.processor(), m.resident
+	if sp.kind.volume && p.beside == "" { // in shorter loads, much of the data is still in memory at the end
+		res.Written = m.written(res.Bytes)
+	}
 	if ctx.Err() != nil {
 		res.Interrupted = true // ignore errors that the interrupt has caused
 		return res, nil
@@ -142,6 +149,14 @@ func (m *measurement) tick(warmUp bool) {
 	}
 	m.ticked = m.rec.now()
 	m.progress(m.load, warmUp, m.rec.tick(m.ticked, memory))
+}
+
+// written returns the bytes that a node wrote for each byte stored; 0 if that is not known.
+func (m *measurement) written(stored int64) float64 {
+	if stored == 0 || m.after.written <= m.before.written {
+		return 0
+	}
+	return float64(m.after.written-m.before.written) / demoNodes / float64(stored)
 }
 
 // processor returns nil if the processor time is not known, as when a node has died

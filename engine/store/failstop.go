@@ -254,23 +254,22 @@ func (f failstopFile) Close() error {
 // compactions have fallen behind.
 type outputFile struct {
 	failstopFile
-	written int       // bytes since the last pause
-	since   time.Time // when the last pause ended
+	since time.Time // when the last pause ended
 }
 
 const (
-	// outputBytes is how much a compaction writes between two pauses.
-	outputBytes = 256 << 10
+	// minCompactionRun is how long a compaction works between two pauses.
+	minCompactionRun = 2 * time.Millisecond
 	// maxCompactionPause limits a pause, so that compactions make progress on a busy machine.
 	maxCompactionPause = 20 * time.Millisecond
 )
 
 func (f *outputFile) Write(p []byte) (n int, err error) {
-	if f.written += len(p); f.written > outputBytes {
+	if ran := time.Since(f.since); ran > minCompactionRun {
 		if f.fs.outputs.Load() < 2 {
-			time.Sleep(min(time.Since(f.since), maxCompactionPause))
+			time.Sleep(min(ran, maxCompactionPause))
 		}
-		f.written, f.since = 0, time.Now()
+		f.since = time.Now()
 	}
 	f.fs.change("write", f.name, func() error {
 		if err = f.fs.roomForOutput(f.name, len(p)); err == nil {

@@ -49,7 +49,7 @@ const (
 	minMemTableBytes     = 256 << 10
 	blockBytes           = 32 << 10    // of a block of a table or blob file, before compression
 	maxMemTables         = 4           // with this many, writes wait for a flush
-	maxSublevels         = 40          // with this many in L0, writes wait for a compaction
+	maxSublevels         = 60          // with this many in L0, writes wait for a compaction
 	slowDisk             = time.Second // a change that takes longer is logged
 )
 
@@ -92,13 +92,11 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		// During a burst, three memtables may fill while one is flushed, before writes
 		// wait. A flush of 64 MiB takes about a tenth of a second.
 		MemTableStopWritesThreshold: maxMemTables,
-		// New entries have higher keys than old ones. So the files of L0 hardly overlap,
-		// and reads stay cheap even with many of them. Only the small file of states that
-		// each flush writes overlaps with others.
-		L0CompactionThreshold: 8,
+		// With many streams, a compaction rewrites nearly all keys of the next level, however few it brings. So L0
+		// collects 12 flushes, half of this threshold, and the level below it is large; its size includes the values.
+		L0CompactionThreshold: 24,
 		L0StopWritesThreshold: maxSublevels,
-		// Each level means that every key is written again. The size of a level includes the values.
-		LBaseMaxBytes: 1 << 30,
+		LBaseMaxBytes:         4 << 30,
 		// Use fewer and larger files: a log is read in long runs.
 		FlushSplitBytes: 8 << 20,
 		// Run one compaction at a time, so that appends keep a core; run a second one only
@@ -116,6 +114,9 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		WALBytesPerSync: 512 << 10,
 		BytesPerSync:    1 << 20,
 	}
+	// When the first compaction has fallen behind: by sublevels of L0, or by bytes, which include the values.
+	o.Experimental.L0CompactionConcurrency = 24
+	o.Experimental.CompactionDebtConcurrency = 64 << 30
 	// A range deletion (a trim) frees its space once its memtable has been flushed and
 	// compacted. Do not wait until the memtable is full.
 	o.FlushDelayDeleteRange = 10 * time.Second

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"strings"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -262,6 +263,9 @@ const (
 	minCompactionRun = 2 * time.Millisecond
 	// maxCompactionPause limits a pause, so that compactions make progress on a busy machine.
 	maxCompactionPause = 20 * time.Millisecond
+	// pebbleBuffer is the size of Pebble's buffer for an output. A write of no more may be the last of its file, and
+	// Pebble (v2.1.7) panics if that of a blob file fails. So such a write may use the spare bytes, and never reports an error.
+	pebbleBuffer = 4 << 10
 )
 
 func (f *outputFile) Write(p []byte) (n int, err error) {
@@ -270,6 +274,9 @@ func (f *outputFile) Write(p []byte) (n int, err error) {
 			time.Sleep(min(ran, maxCompactionPause))
 		}
 		f.since = time.Now()
+	}
+	if len(p) <= pebbleBuffer && strings.HasSuffix(f.name, blobSuffix) {
+		return f.failstopFile.Write(p)
 	}
 	f.fs.change("write", f.name, func() error {
 		if err = f.fs.roomForOutput(f.name, len(p)); err == nil {

@@ -154,6 +154,22 @@ func TestCompactionsWaitForRoom(t *testing.T) {
 	})
 }
 
+// Pebble panics if the last write to a blob file fails, so a lack of room must be reported before or not at all.
+func TestLastWriteOfBlobFile(t *testing.T) {
+	disk, failed := &tight{FS: vfs.NewMem(), free: 10_000}, &failure{}
+	file, err := newFailstopFS(disk, failed, 9000, newCompactionBackoff(slog.New(slog.DiscardHandler))).Create("1.blob", compactionOutput)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	if _, err := file.Write(make([]byte, pebbleBuffer+1)); !isFull(err) {
+		t.Errorf("a large write: %v", err)
+	}
+	if _, err := file.Write(make([]byte, pebbleBuffer)); err != nil || failed.first() != nil {
+		t.Errorf("a small write: %v, %v", err, failed.first())
+	}
+}
+
 // marked counts the files that Pebble makes for compactions.
 type marked struct {
 	vfs.FS

@@ -39,10 +39,9 @@ func (s *session) closeGroup(ctx context.Context, stmt sql.Statement) error {
 	return nil
 }
 
-// noteClosed adds contextAppended to the error of a statement, if that has closed a group.
+// noteClosed adds contextAppended to an error, if a group was closed and no row has been buffered since.
 func (s *session) noteClosed(err error) error {
-	closed := s.tx.closed
-	if s.tx.closed = false; err == nil || !closed {
+	if !s.tx.closed {
 		return err
 	}
 	told := *s.server.explain(err)

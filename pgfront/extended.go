@@ -240,6 +240,7 @@ func (s *session) syncMessage([]byte) error {
 func (s *session) endQuery() {
 	defer s.reserved.release()
 	if s.tx.block {
+		s.tx.closed = false
 		s.sendReady()
 		return
 	}
@@ -284,7 +285,7 @@ func (s *session) execute(p *portal, most int64) error {
 	}
 	s.auditStatement(p.prepared.audited(), err)
 	s.timeStatement(p, began)
-	return s.noteClosed(err)
+	return err
 }
 
 // isPipelined tells what does not wait for the appends before it.

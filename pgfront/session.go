@@ -445,7 +445,7 @@ func (s *session) fail(err error) {
 		s.dropDeferred()
 	}
 	s.deferred = -1 // no append follows, and the client may wait for the error before it sends Sync
-	s.out.SendError("ERROR", s.encoding.readableError(s.server.countError(err)))
+	s.out.SendError("ERROR", s.encoding.readableError(s.server.countError(s.noteClosed(err))))
 }
 
 // notice tells the client something that is no error, if it wants to hear it.

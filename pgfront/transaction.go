@@ -33,7 +33,7 @@ type transaction struct {
 	channels      []channelChange
 	seesNothing   bool          // it uses the snapshot of a new replication slot, in which all streams are empty
 	latest        sql.Statement // that was last parsed, bound or run
-	closed        bool          // the running statement has appended the rows of those before it
+	closed        bool          // since the last Sync, a statement has appended all rows that were buffered
 
 	rowsKept  memory.Charge // of group
 	notesKept memory.Charge // of savepoints and channels
@@ -61,6 +61,9 @@ func (s *session) addRow(g *group, payload []byte) error {
 		if err := count(s.account, int64(size)); err != nil {
 			return err
 		}
+	}
+	if g == &s.tx.group {
+		s.tx.closed = false
 	}
 	return g.add(payload)
 }

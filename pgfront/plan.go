@@ -170,5 +170,6 @@ func planUnsupported(_ *session, stmt *sql.Unsupported, _ []query.OID, _ *resolv
 func (s *session) env(r *resolver, types []query.OID) query.Env {
 	return query.Env{Resolver: r, Session: s.view, ParamTypes: types,
 		Memory: s.server.memory, Account: s.account, Temp: s.temp, MayRead: s.access.mayRead,
-		Snapshot: func() relation.Snapshot { return s.newSnapshot() }}
+		Snapshot: func() relation.Snapshot { return s.newSnapshot() },
+		NoteTail: func() { r.follows = true }}
 }

@@ -37,7 +37,6 @@ func planQuery(s *session, stmt sql.Statement, tree *pg_query.SelectStmt, types 
 	if err != nil {
 		return nil, err
 	}
-	r.follows = r.follows || prepared.Follows()
 	return &selectPlan{prepared: prepared, tag: stmt.Tag()}, nil
 }
 

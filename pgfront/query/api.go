@@ -42,6 +42,8 @@ type Env struct {
 	MayRead func(relation.Relation) error
 	// Snapshot is called each time a statement that names relations starts. With nil, they are read as they are.
 	Snapshot func() relation.Snapshot
+	// NoteTail is called for each tail() that is planned, in any part of a statement. It may be nil.
+	NoteTail func()
 }
 
 // mayRead asks Env.MayRead for some relations.

@@ -26,6 +26,9 @@ func (a *analyzer) tail(c *pg_query.FuncCall, as *pg_query.Alias, defined []*pg_
 		return nil, pgerror.Newf(pgerrcode.UndefinedFunction, "function tail with %d arguments does not exist", len(c.Args)).
 			WithHint("Write tail('stream') or tail('stream', first_entry_id).").At(c.Location)
 	}
+	if a.env.NoteTail != nil {
+		a.env.NoteTail()
+	}
 	scan, err := a.tailScan(c, defined, s)
 	if err != nil {
 		return nil, err

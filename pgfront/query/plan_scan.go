@@ -62,7 +62,7 @@ func (n *scanNode) restrict(conds []expr) planNode {
 func (n *scanNode) boundOf(e expr) (bound, bool) {
 	if q, ok := e.(*quantified); ok && !q.all && q.compare.name == "=" {
 		onTime, ok := n.boundColumn(q.left)
-		if ok && !onTime && datum.IsInteger(q.slot.t) && isFixed(q.array) {
+		if ok && !onTime && isNumber(q.slot.t) && isFixed(q.array) {
 			return bound{op: "any", value: q.array, cond: e}, true
 		}
 		return bound{}, false
@@ -84,7 +84,7 @@ func (n *scanNode) boundOf(e expr) (bound, bool) {
 	default:
 		return bound{}, false
 	}
-	typed := datum.IsInteger(value.typ())
+	typed := isNumber(value.typ())
 	if onTime {
 		typed = value.typ() == datum.TimestamptzOID
 	}
@@ -96,7 +96,7 @@ func (n *scanNode) boundOf(e expr) (bound, bool) {
 
 // boundColumn says whether e is the relation's entry_id or appended_at.
 func (n *scanNode) boundColumn(e expr) (onTime, ok bool) {
-	c, isColumn := e.(*column)
+	c, isColumn := withoutWidening(e).(*column)
 	if !isColumn {
 		return false, false
 	}
@@ -185,7 +185,7 @@ func (n *scanNode) within(f *frame, bounds []bound) (spans []relation.Span, appe
 		case b.onTime:
 			appended = appended.Intersect(spanOf(b.op, v.Int()))
 		default:
-			span = span.Intersect(spanOf(b.op, v.Int()))
+			span = span.Intersect(entriesOf(b.op, v))
 		}
 	}
 	if n.from != nil {
@@ -232,8 +232,8 @@ func spanOf(op string, n int64) relation.Span {
 func pointsOf(values []Value) []int64 {
 	var points []int64
 	for _, e := range values {
-		if !e.IsNull() {
-			points = append(points, e.Int())
+		if n, order := nearestInteger(e); !e.IsNull() && order == 0 {
+			points = append(points, n)
 		}
 	}
 	slices.Sort(points)

@@ -8,6 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/pgdata"
 )
 
@@ -184,8 +187,21 @@ func ownSettings(c Node) []*definition {
 		timeout("heartbeat_interval", "0", "How often a client that follows a stream is sent a heartbeat while there are no entries; 0 is never."),
 		{name: "read_consistency", value: "default", context: contextUser, kind: settingEnum, enum: []string{"default", "linearizable", "local", "set_aside"},
 			category: "Client Connection Defaults / Statement Behavior", text: "Which entries a SELECT sees."},
+		{name: "shared_stream_id", context: contextUser, kind: settingString, check: checkStreamID,
+			category: "Client Connection Defaults / Statement Behavior",
+			text:     "The only shared stream to which the session may append; empty allows all."},
 		{name: "walle.node", value: c.Name, context: contextInternal, kind: settingString, category: "Preset Options", text: "The node that answers."},
 	}
+}
+
+// checkStreamID is the check of shared_stream_id. That is a string, because integer settings have only 32 bits.
+func checkStreamID(text string) (string, error) {
+	if _, err := strconv.ParseUint(text, 10, 64); err != nil && text != "" {
+		return "", pgerror.Newf(pgerrcode.InvalidParameterValue,
+			"invalid value for parameter \"shared_stream_id\": \"%s\"", text).
+			WithHint("Use a stream_id from walle.streams, or an empty string.")
+	}
+	return text, nil
 }
 
 // unlistedSettings are PostgreSQL's that pg_settings does not have.

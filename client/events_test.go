@@ -87,6 +87,9 @@ func TestPublishRefused(t *testing.T) {
 	f.exec("TRIM STREAM %s TO 2")
 	_, err = c.Publish(f.ctx, f.stream, client.Event{Values: []any{"a", "other"}, Version: 1, Idempotent: true})
 	f.fails(err, client.ErrUnknown, "cannot be compared")
+	_, err = c.Publish(f.ctx, f.stream,
+		client.Event{Values: []any{"a", "other"}, Version: 1, Idempotent: true}, item("c", "new", 1))
+	f.fails(err, client.ErrUnknown, "cannot be compared")
 	c.Close()
 	_, err = c.Publish(f.ctx, f.stream, item("a", "late", 0))
 	f.fails(err, client.ErrClosed, "")
@@ -134,6 +137,36 @@ func TestPublishToNamesake(t *testing.T) {
 	network.cut(false)
 	f.fails(<-ended, client.ErrUnknown, "another stream")
 	f.wantItems()
+}
+
+// TestPublishAfterChange fails if a connection that was opened before a change makes a retry report a conflict with
+// its own event, or appends to a stream other than the one that a retry would ask.
+func TestPublishAfterChange(t *testing.T) {
+	t.Parallel()
+	f := newShared(t)
+	c, network := f.faultyClient()
+	f.publish(c, item("z", "opens", 1))
+	f.exec("ALTER STREAM %s RENAME COLUMN item TO old", "ALTER STREAM %s ADD COLUMN item text")
+	f.wantItems("z1 opens") // the client's node has heard of it
+	network.deafen()
+	ended := make(chan error, 1)
+	go func() {
+		_, err := c.Publish(f.ctx, f.stream, item("a", "pen", 1))
+		ended <- err
+	}()
+	observer := f.client()
+	f.until("the event is appended", func() bool {
+		at, err := observer.Tail(f.ctx, f.stream)
+		return err == nil && at.Entry == 2
+	})
+	network.cut(false)
+	f.fails(<-ended, client.ErrUnknown, "have changed")
+
+	// The open connection would write by its old names, and so exchange the values.
+	f.exec("DROP STREAM %s",
+		"CREATE STREAM %s (old text, cart text, item text) WITH (writers = 'any', key = 'cart')")
+	f.publish(c, item("first", "second", 1))
+	f.wantItems("first1 second")
 }
 
 // consumerField returns a column of walle.consumers as text.

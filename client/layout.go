@@ -43,6 +43,27 @@ func (s stream) layout(conn *conn) (layout, error) {
 	return layout{s, id, columns[1:], i - 1}, nil
 }
 
+// mustMatch returns an error unless equal events are the same rows of the same stream in l and in an earlier layout.
+// A pipeline writes by the names that the columns had when it was opened, and those may have passed to other columns.
+func (l layout) mustMatch(earlier layout) error {
+	switch {
+	case l.identity != earlier.identity:
+		return fmt.Errorf("the name %q has passed to another stream", string(l.stream))
+	case columnList(l.columns) != columnList(earlier.columns):
+		return fmt.Errorf("the columns of stream %q have changed", string(l.stream))
+	}
+	return nil
+}
+
+// mustBeCurrent returns an error if the stream's name or columns have changed since l was read.
+func (l layout) mustBeCurrent(conn *conn) error {
+	now, err := l.stream.layout(conn)
+	if err != nil {
+		return err
+	}
+	return now.mustMatch(l)
+}
+
 // shape is what the INSERT of an event depends on.
 type shape struct {
 	values     int  // how many of the columns it gives

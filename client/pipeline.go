@@ -45,6 +45,8 @@ type outcome struct {
 	receipt Receipt // zero if the last row was skipped
 	err     error
 	unknown bool // in spite of err, the batch may be appended
+
+	uncompared bool // a row was skipped because its version is trimmed
 }
 
 // A pipeline is slower to leave its node than a claim, because that makes outcomes unknown. A node that finds no
@@ -105,10 +107,13 @@ func (p *pipeline) open(ctx context.Context) (err error) {
 		return err
 	}
 	context.AfterFunc(ctx, p.conn.close)
-	if _, err := p.conn.query("SET append_timeout = '" + publishTimeout + "'"); err != nil {
+	if p.layout, err = p.stream.layout(p.conn); err != nil {
 		return err
 	}
-	p.layout, err = p.stream.layout(p.conn)
+	// With the id, no batch reaches another stream that takes the name. Warnings tell of trimmed versions.
+	_, err = p.conn.query(fmt.Sprintf("SELECT set_config('shared_stream_id', '%d', false), "+
+		"set_config('append_timeout', '%s', false), set_config('client_min_messages', 'warning', false)",
+		p.layout.identity.id, publishTimeout))
 	p.prepared = make(map[shape]string)
 	p.conn.watch(publishProbeAfter, publishPatience)
 	p.conn.expect(false)
@@ -237,6 +242,8 @@ func (p *pipeline) receiveAll() error {
 			if len(msg.Values) > 2 {
 				o.receipt.Version = bigint(msg.Values[2])
 			}
+		case *pgproto3.NoticeResponse:
+			o.uncompared = o.uncompared || strings.HasSuffix(msg.Message, "skipped without comparing their values")
 		case *pgproto3.ErrorResponse:
 			refusal := newServerError(msg)
 			if refusal.SeverityUnlocalized == "FATAL" {

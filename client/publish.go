@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -56,8 +57,10 @@ func (e *ConflictError) Unwrap() error { return e.cause }
 //
 //   - If all have a Version, Publish repeats them until it knows the outcome. It recognizes them by their values, so
 //     include an id if two programs might publish the same ones. ErrUnknown is returned only if ctx ends first, or the
-//     cluster can no longer tell, as after a trim or a rename.
+//     cluster can no longer tell, as after a trim, a rename or a change of the columns.
 //   - Otherwise it returns ErrUnknown.
+//
+// All events go to one stream, which had the name at some time during the call.
 //
 // With any other error, such as a *[ConflictError], this call has appended nothing.
 func (c *Client) Publish(ctx context.Context, name string, events ...Event) (Receipt, error) {
@@ -105,9 +108,9 @@ type publication struct {
 	stream stream
 	events []Event
 
-	target    identity // of the last attempt
-	inDoubt   bool     // an attempt may have appended the events, or may still do so
-	refreshed bool     // it has asked for the stream's columns again
+	target    layout // of the last attempt
+	inDoubt   bool   // an attempt may have appended the events, or may still do so
+	refreshed bool   // it has asked for the stream's columns again
 	receipt   Receipt
 }
 
@@ -117,10 +120,12 @@ func (p *publication) try(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.inDoubt && pipe.layout.identity != p.target { // its versions say nothing about the earlier attempt
-		return fmt.Errorf("the name %q has passed to another stream", string(p.stream))
+	if p.inDoubt {
+		if err := pipe.layout.mustMatch(p.target); err != nil { // a retry would say nothing about the earlier attempt
+			return err
+		}
 	}
-	p.target = pipe.layout.identity
+	p.target = pipe.layout
 	b, err := pipe.layout.encode(p.events, p.inDoubt)
 	if errors.Is(err, errMismatch) {
 		pipe.retire()
@@ -138,8 +143,13 @@ func (p *publication) try(ctx context.Context) error {
 			return temporary.error // another attempt could append them twice
 		}
 		return o.err
+	case p.inDoubt && hasCode(o.err, codeExists): // the values may differ only because the columns have just changed
+		return cmp.Or(p.client.borrow(ctx, pipe.layout.mustBeCurrent), asConflict(o.err))
 	case o.err != nil:
 		return p.maybeOutdated(asConflict(o.err))
+	case o.uncompared:
+		p.inDoubt = true
+		return errors.New("a version has been trimmed, so its values cannot be compared")
 	case o.receipt.Entry == 0:
 		p.inDoubt = true
 		return p.find(ctx, pipe.layout, b.rows[len(b.rows)-1])
@@ -167,6 +177,9 @@ func (p *publication) find(ctx context.Context, l layout, row encodedEvent) erro
 	version := p.events[len(p.events)-1].Version
 	return p.client.borrow(ctx, func(conn *conn) error {
 		r, err := conn.query(sql, string(row.params[l.key]), version)
+		if err == nil {
+			err = l.mustBeCurrent(conn) // or the row is of another stream
+		}
 		if err == nil && r.row == nil {
 			return fmt.Errorf("version %d has been trimmed, so its values cannot be compared", version)
 		}

@@ -68,13 +68,18 @@ func TestPythonEvents(t *testing.T) {
 		_, err := walle.Exec(ctx, "ALTER CONSUMER products RESTART FROM 1")
 		return err == nil
 	})
+	// It must read the consumer's stream, and not the new one that it creates under the old name.
+	s.until("the stream is renamed", func() bool {
+		_, err := walle.Exec(ctx, `ALTER STREAM IF EXISTS stock RENAME TO "100% sold"`)
+		return err == nil
+	})
 	s.start("projects after entry 0", "projector.py", "--postgres", database.DSN())
 	s.until("all events are acknowledged", func() bool {
 		var lag int
 		return walle.QueryRow(ctx, "SELECT lag FROM walle.consumers").Scan(&lag) == nil && lag == 0
 	})
 	var events, requests int
-	s.must(walle.QueryRow(ctx, "SELECT count(*), count(DISTINCT request) FROM stock").Scan(&events, &requests))
+	s.must(walle.QueryRow(ctx, `SELECT count(*), count(DISTINCT request) FROM "100% sold"`).Scan(&events, &requests))
 	if sold.Load() != stock || events != stock+1 || requests != events {
 		t.Errorf("%d of %d were sold, with %d events for %d requests", sold.Load(), stock, events, requests)
 	}

@@ -9,9 +9,10 @@ import logging
 import os
 import socket
 import time
-from typing import NoReturn
+from typing import Any, NoReturn
 
 import psycopg
+from psycopg.sql import Identifier
 
 from cluster import DEMO, STREAM, Connection, log, query, retry
 
@@ -25,7 +26,17 @@ APPLY = """
     ON CONFLICT (product) DO UPDATE SET stock = p.stock + excluded.stock, sold = p.sold + excluded.sold"""
 
 
-def apply_batch(walle: Connection, database: Connection) -> int:
+def read_batch(walle: Connection, stream: str, after: int) -> list[tuple[Any, ...]]:
+    """Return the next events of the consumer's stream, and renew the claim."""
+    name = Identifier(stream).as_string(walle).replace("%", "%%")
+    select = f"SELECT entry_id, product, change FROM {name} WHERE entry_id > %s ORDER BY entry_id LIMIT 1000"
+    try:
+        return query(walle, select, after)
+    finally:  # this fails with WA001 after a rename, when the SELECT may have read another stream, or found none
+        query(walle, "RENEW CONSUMER products")
+
+
+def apply_batch(walle: Connection, stream: str, database: Connection) -> int:
     """Apply the next events, and return the id of the last one that the table has.
 
     The position commits together with the changes, so a crash cannot separate them. The lock on it stops a former
@@ -33,8 +44,7 @@ def apply_batch(walle: Connection, database: Connection) -> int:
     """
     with database.transaction():
         [(done,)] = database.execute("SELECT entry_id FROM progress WHERE consumer = 'products' FOR UPDATE")
-        select = "SELECT entry_id, product, change FROM stock WHERE entry_id > %s ORDER BY entry_id LIMIT 1000"
-        if events := query(walle, select, done):
+        if events := read_batch(walle, stream, done):
             database.cursor().executemany(APPLY, [(product, change, max(-change, 0)) for _, product, change in events])
             done = events[-1][0]
             database.execute("UPDATE progress SET entry_id = %s WHERE consumer = 'products'", [done])
@@ -46,18 +56,17 @@ def project(walle: Connection, postgres: str, name: str) -> NoReturn:
     query(walle, STREAM)
     query(walle, "CREATE CONSUMER IF NOT EXISTS products ON stock WITH (hold = true)")
     [claim] = query(walle, "CLAIM CONSUMER products WITH (reader = %s, renew = 'client', lease = '2s')", name)
-    acknowledged = claim[6] - 1  # next_entry_id
+    stream, acknowledged = claim[0], claim[6] - 1  # stream and next_entry_id
     log.info("%s projects after entry %d", name, acknowledged)
     with psycopg.connect(postgres, autocommit=True) as database:
         database.execute("SET idle_in_transaction_session_timeout = '10s'")  # a frozen projector loses its lock
         database.execute(TABLES)
         while True:
-            done = apply_batch(walle, database)
+            done = apply_batch(walle, stream, database)
             if done > acknowledged:
                 query(walle, "ACK CONSUMER products TO %s", done)  # only after the commit
                 acknowledged = done
             else:
-                query(walle, "RENEW CONSUMER products")
                 time.sleep(0.1)
 
 

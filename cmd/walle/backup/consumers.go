@@ -98,7 +98,7 @@ func (p progress) asOf(later progress, stream replication.StreamID) []consumer {
 
 // addConsumers puts consumers into the streams of a record. Their positions were read before the entries, so they are
 // not ahead of any stream: a result that was appended before its input was acknowledged is in the backup too. But a
-// recovery in between may have issued their ids again.
+// recovery in between may have issued their ids again. If a stream has failed, any consumer's results may be missing.
 func (r *run) addConsumers(ctx context.Context, streams []stream, before progress, known map[streamKey]*stream) error {
 	if len(before.consumers) == 0 {
 		return nil
@@ -107,6 +107,7 @@ func (r *run) addConsumers(ctx context.Context, streams []stream, before progres
 	if err != nil {
 		return err
 	}
+	partial := len(r.failed) > 0
 	for i := range streams {
 		s := &streams[i]
 		s.Consumers = before.asOf(after, s.ID)
@@ -115,11 +116,33 @@ func (r *run) addConsumers(ctx context.Context, streams []stream, before progres
 				r.failed = append(r.failed, fmt.Errorf("stream %q: the position of consumer %q is not available", s.Name, o.Name))
 			}
 		}
-		if previous := known[s.key()]; s.Incomplete && previous != nil { // it may have kept the entries of that record
-			s.Consumers = lowest(s.Consumers, previous.Consumers)
+		var previous []consumer
+		if p := known[s.key()]; p != nil {
+			previous = p.Consumers
+		}
+		if partial {
+			s.Consumers = heldBack(s.Consumers, previous)
+		} else if s.Incomplete { // it may have kept the entries of that record
+			s.Consumers = lowest(s.Consumers, previous)
 		}
 	}
 	return nil
+}
+
+// heldBack returns list without what was acknowledged since the previous record. A consumer that has acknowledged
+// entries, and has no position in that record, gets none.
+func heldBack(list, previous []consumer) []consumer {
+	created := make(map[string]time.Time, len(previous))
+	for _, o := range previous {
+		if !o.Unread {
+			created[o.Name] = o.Created
+		}
+	}
+	list = lowest(list, previous)
+	for i, o := range list {
+		list[i].Unread = o.Unread || !o.AckedAt.IsZero() && !created[o.Name].Equal(o.Created)
+	}
+	return list
 }
 
 // lowest returns list, with the position that a consumer has in others where that is lower.

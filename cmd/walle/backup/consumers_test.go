@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"strings"
 	"testing"
 
+	"github.com/walle-log/walle/cmd/walle/backup/place"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -49,6 +51,31 @@ func TestConsumers(t *testing.T) {
 	n.exec(`DROP CONSUMER "it's"`) // as if the restore had been interrupted
 	n.restore(dir)
 	n.want("SELECT entry_id, owner, lease_ms, max_lease_ms FROM walle.consumers WHERE hold", "14 anna 2000 3000")
+}
+
+// TestConsumersOfPartialRun fails if a consumer is restored beyond results that the run could not save.
+func TestConsumersOfPartialRun(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.fill("input", 10)
+	n.fill("results", 4)
+	n.exec("CREATE CONSUMER old ON input", "CLAIM CONSUMER old", "ACK CONSUMER old TO 4")
+	n.backup(dir)
+	n.fill("results", 4)
+	n.exec("ACK CONSUMER old TO 8", "CREATE CONSUMER idle ON input FROM END",
+		"CREATE CONSUMER recent ON input", "CLAIM CONSUMER recent", "ACK CONSUMER recent TO 8")
+	err := n.newRun(watched{place.Directory(dir), func(operation, name string) error {
+		if operation == "put" && strings.HasPrefix(name, streamsPrefix) {
+			return errKilled
+		}
+		return nil
+	}}).backup(t.Context())
+	if err == nil {
+		t.Fatal("the run has saved the new results")
+	}
+	n.exec("DROP STREAM input CASCADE", "DROP STREAM results")
+	wantSays(t, n.restore(dir), "beyond entry 4", `"recent" of stream "input" begins with the first`)
+	n.want("SELECT name, entry_id FROM walle.consumers", "idle 10, old 4, recent 0")
 }
 
 // TestRecoveryDuringRun fails if a position stays beyond ids that were issued again while the run copied entries.

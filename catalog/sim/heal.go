@@ -29,13 +29,15 @@ func (w *world) heal() {
 		w.fail("nodes agree", "after %v\n%s", healing, strings.Join(differ, "\n"))
 		return
 	}
+	// Messages of crashed nodes may arrive until then, and a stream may begin to grow onto a node that is back. An append
+	// to a shared stream can fail while members change, if its sequencer loses the claim to the node that changes them.
+	time.Sleep(time.Until(w.net.quiet()))
 	if left := w.within(healing, w.mending(w.unsettled)); len(left) > 0 {
 		w.fail("copies settle", "after %v\n%s", healing, strings.Join(left, "\n"))
 		return
 	}
 	hosts := w.living()
 	last := &client{world: w, random: w.chance(forHealing), patient: true}
-	time.Sleep(time.Until(w.net.quiet())) // messages of crashed nodes may arrive until then
 	// A node may have an uncommitted change in its log after a crash. The next change of
 	// the catalog decides whether it happens.
 	last.use(hosts[0], "last")

@@ -15,6 +15,15 @@ type rereader interface {
 	Reread(id replication.StreamID, from, to replication.EntryID) error
 	RereadStart() error
 	RereadSome(pace func(bytes int) bool) error
+	DamageFound() uint64
+}
+
+// damageFound returns a number that rises whenever the storage finds another damaged file.
+func (e *Engine) damageFound() uint64 {
+	if disk, ok := e.cfg.Storage.(rereader); ok {
+		return disk.DamageFound()
+	}
+	return 0
 }
 
 // startCheck is the last result of RereadStart. The check is the same for all streams, and may read a log of 64 MiB.
@@ -24,8 +33,8 @@ type startCheck struct {
 	until time.Duration // the uptime at which it expires
 }
 
-// checkStart returns an error if the node could not load its replicas after a restart. Checks take a tenth of the time
-// at most.
+// checkStart returns an error if the node could not load its replicas after a restart. A result is used again for nine
+// times as long as the check took, but for no more than a second.
 func (e *Engine) checkStart() error {
 	disk, ok := e.cfg.Storage.(rereader)
 	if !ok {
@@ -42,7 +51,8 @@ func (e *Engine) checkStart() error {
 	if isDamagedDirectory(err) && !isDamagedDirectory(c.err) {
 		e.cfg.Logger.Error("this node may not start again: drain it, and replace its disk", "error", err)
 	}
-	c.err, c.until = err, began+10*(e.uptime()-began)
+	ended := e.uptime()
+	c.err, c.until = err, ended+min(9*(ended-began), time.Second)
 	return err
 }
 

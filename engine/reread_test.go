@@ -64,18 +64,7 @@ func TestDamagedManifestIsNotVouchedFor(t *testing.T) {
 	t.Parallel()
 	f := cached(t, nil)
 	e := f.Nodes[0].Engine
-	tick := time.NewTicker(10 * time.Millisecond)
-	defer tick.Stop()
-	await := func(vouched bool) {
-		for e.Vouched(f.ctx, 7, f.Configuration(0)) != vouched {
-			select {
-			case <-tick.C:
-			case <-f.ctx.Done():
-				t.Fatalf("Vouched never returns %v", vouched)
-			}
-		}
-	}
-	await(true)
+	f.awaitVouched(true)
 	fs, dir := f.Nodes[0].Disk()
 	names, err := fs.List(dir + "/db")
 	if err != nil {
@@ -91,8 +80,37 @@ func TestDamagedManifestIsNotVouchedFor(t *testing.T) {
 		}
 		emptied.Close()
 	}
-	await(false)
+	f.awaitVouched(false)
 	if _, err := e.Verify(7, 0, 0, 100); engine.KindOf(err) != engine.KindCorrupt {
 		t.Errorf("a verification returns %v", err)
+	}
+}
+
+// awaitVouched waits until n1, as the only member, does or does not vouch for stream 7.
+func (f *fixture) awaitVouched(vouched bool) {
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for f.Nodes[0].Engine.Vouched(f.ctx, 7, f.Configuration(0)) != vouched {
+		select {
+		case <-tick.C:
+		case <-f.ctx.Done():
+			f.t.Fatalf("Vouched never returns %v", vouched)
+		}
+	}
+}
+
+// A former member that returns late must not delete its copy on a word that was given before damage was found.
+func TestDamageEndsVoucher(t *testing.T) {
+	t.Parallel()
+	f := cached(t, nil)
+	e := f.Nodes[0].Engine
+	f.awaitVouched(true)
+	f.damageFirstEntry()
+	v, err := e.Verify(7, 0, 0, 100)
+	if err == nil {
+		_, _, err = v.Next(f.ctx)
+	}
+	if err != nil || e.Vouched(f.ctx, 7, f.Configuration(0)) {
+		t.Errorf("the damaged replica is vouched for: %v", err)
 	}
 }

@@ -14,8 +14,9 @@ import (
 
 // A member's counters say which entries it has stored, not whether it can still read them. So before other copies are
 // deleted, the members vouch for their entries: one of them has received all of them during this change of members, or
-// each has read them from its disk. A node forgets this when it restarts, and then reads them. A node that could not
-// start again vouches for nothing.
+// each has read them from its disk. A single member always reads them. A node forgets this when it restarts, when it
+// finds damage in any file, and after a while, and then reads them again. A node that could not start again vouches for
+// nothing.
 
 // methodVouch asks a member whether it vouches for its replica during a change (see changeOf). methodVerify also makes
 // it begin or resume reading the replica if it does not:
@@ -35,6 +36,9 @@ const (
 // vouchStep is how many bytes of one replica are read before the next has its turn.
 const vouchStep = 4 << 20
 
+// vouchTime is how long a voucher lasts, beyond twice the time that it took: other members may need longer.
+const vouchTime = time.Minute
+
 // vouchers is what this node knows about the entries of its replicas.
 type vouchers struct {
 	turn    chan struct{} // held during a step, so that one replica is read at a time
@@ -47,7 +51,11 @@ type vouchers struct {
 // voucher is the state of one replica during one change.
 type voucher struct {
 	change  replication.ConfigNumber
-	answer  uint64
+	began   time.Duration // the uptime when it was made
+	until   time.Duration // when it expires; 0 until it has vouched
+	damage  uint64        // damageFound when it was made
+	copied  bool          // see vouchCopied
+	read    bool
 	reading bool
 	stopped replication.EntryID // where the last attempt ended
 }
@@ -71,7 +79,8 @@ func (e *Engine) Vouched(ctx context.Context, id replication.StreamID, config re
 		defer cancel()
 		return e.callForWord(ctx, member, method, id, uint64(changeOf(config)))
 	}
-	if slices.ContainsFunc(config.Members, func(m replication.NodeID) bool { return ask(methodVouch, m) == vouchCopied }) {
+	copied := func(m replication.NodeID) bool { return ask(methodVouch, m) == vouchCopied }
+	if len(config.Members) > 1 && slices.ContainsFunc(config.Members, copied) {
 		return true
 	}
 	all := true
@@ -101,16 +110,25 @@ func (e *Engine) vouchEntries(method string, id replication.StreamID, change rep
 	if !hosted || e.closing.Err() != nil {
 		return vouchNot
 	}
-	v := e.vouchers.of[id]
-	if v == nil || v.change < change {
-		v = &voucher{change: change}
+	v, now, damage := e.vouchers.of[id], e.uptime(), e.damageFound()
+	if v == nil || v.change < change || !v.reading && (v.damage != damage || v.until != 0 && now > v.until) {
+		v = &voucher{change: change, began: now, damage: damage}
 		e.vouchers.of[id] = v
 	}
-	if method == methodVerify && v.answer == vouchNot && !v.reading {
-		v.reading = true
+	answer := uint64(vouchNot)
+	switch {
+	case v.read:
+		answer = vouchRead
+	case method == methodVouch && v.copied && v.damage == damage:
+		answer = vouchCopied
+	case method == methodVerify && !v.reading:
+		v.reading, v.until = true, 0
 		e.vouchers.reading.Go(func() { e.verifyReplica(id, v, p.Commit()) })
 	}
-	return v.answer
+	if answer != vouchNot && v.until == 0 {
+		v.until = now + 2*(now-v.began) + vouchTime
+	}
+	return answer
 }
 
 // noteEmpty records that the replica which is about to be hosted in config begins empty, if it does.
@@ -123,7 +141,7 @@ func (e *Engine) noteEmpty(id replication.StreamID, config replication.Configura
 	}
 	e.vouchers.mu.Lock()
 	defer e.vouchers.mu.Unlock()
-	e.vouchers.of[id] = &voucher{change: changeOf(config), answer: vouchCopied}
+	e.vouchers.of[id] = &voucher{change: changeOf(config), began: e.uptime(), damage: e.damageFound(), copied: true}
 }
 
 // verifyReplica reads a replica up to entry to, or up to the first entry that is not intact. The next attempt resumes
@@ -140,9 +158,7 @@ func (e *Engine) verifyReplica(id replication.StreamID, v *voucher, to replicati
 	}
 	e.vouchers.mu.Lock()
 	defer e.vouchers.mu.Unlock()
-	if v.reading, v.stopped = false, at; err == nil {
-		v.answer = vouchRead
-	}
+	v.reading, v.stopped, v.read = false, at, err == nil
 }
 
 // verifyStep reads the next entries of w, at the rate at which a new member could copy them.

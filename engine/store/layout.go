@@ -2,9 +2,7 @@ package store
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -24,6 +22,7 @@ type table struct {
 	pebble.TableInfo
 	level      int
 	path       string
+	fileSize   uint64
 	blobs      []blobID // the blob files that hold its values
 	references sstable.BlobReferences
 }
@@ -62,7 +61,10 @@ func (s *Store) layoutOf(span pebble.KeyRange) (*layout, error) {
 			if !t.Overlaps(bytes.Compare, &bounds) { // in level 0, Overlaps adds the neighbors of such tables
 				continue
 			}
-			found := table{TableInfo: t.TableInfo(), level: level, path: s.tablePath(t.TableBacking.DiskFileNum), references: &t.BlobReferences}
+			found := table{
+				TableInfo: t.TableInfo(), level: level, references: &t.BlobReferences,
+				path: s.tablePath(t.TableBacking.DiskFileNum), fileSize: t.TableBacking.Size,
+			}
 			for _, r := range t.BlobReferences {
 				found.blobs = append(found.blobs, blobID(r.FileID))
 			}
@@ -105,29 +107,35 @@ func (t *table) overlaps(span pebble.KeyRange) bool {
 	return bytes.Compare(span.Start, b.End) < 0 && bytes.Compare(b.Start, span.End) < 0
 }
 
-// checkBlobFiles returns an error if a blob file is missing or has the wrong size. Pebble checks only its tables.
-func (s *Store) checkBlobFiles() error {
-	l, err := s.layoutOf(allEntries)
+// checkFileSizes returns an error if a table or a blob file is missing or has the wrong size. Pebble checks only its
+// tables, and only when it opens.
+func (s *Store) checkFileSizes() error {
+	l, err := s.layoutOf(pebble.KeyRange{Start: noKeys.Start, End: allEntries.End})
 	if err != nil {
 		return err
 	}
 	defer l.close()
-	var ids []blobID
+	files, seen := make(map[string]uint64), make(map[blobID]bool)
 	for _, t := range l.tables {
-		ids = append(ids, t.blobs...)
-	}
-	slices.Sort(ids)
-	for _, id := range slices.Compact(ids) {
-		file, ok := l.blobs(id)
-		if !ok {
-			return errors.New("the manifest lacks a blob file to which a table refers")
+		files[t.path] = t.fileSize
+		for _, id := range t.blobs {
+			if seen[id] {
+				continue
+			}
+			file, ok := l.blobs(id)
+			if !ok {
+				return fmt.Errorf("the manifest lacks a blob file of %s", t.path)
+			}
+			files[file.path], seen[id] = file.size, true
 		}
-		info, err := s.disk.Stat(file.path)
+	}
+	for path, size := range files {
+		info, err := s.disk.Stat(path)
 		if err != nil {
 			return err
 		}
-		if uint64(info.Size()) != file.size {
-			return fmt.Errorf("%s has %d bytes, not %d", file.path, info.Size(), file.size)
+		if uint64(info.Size()) != size {
+			return fmt.Errorf("%s has %d bytes, not %d", path, info.Size(), size)
 		}
 	}
 	return nil

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -43,14 +44,38 @@ func (s *Store) Reread(stream replication.StreamID, from, to replication.EntryID
 	return nil
 }
 
-// RereadStart reads what the next start needs: the log, the manifest, the node's records and the states of its replicas.
-// It writes a damaged log or state again from memory, and returns a DirectoryError for other damage.
+// DamageFound returns how many damaged files have been found since the start.
+func (s *Store) DamageFound() uint64 { return s.damaged.found.Load() }
+
+// RereadStart reads what the next start needs: the stamp, the log, the manifest, the sizes of all files, the node's
+// records and the states of its replicas. It writes a damaged log or state again from memory, and returns a
+// DirectoryError for other damage.
 func (s *Store) RereadStart() error {
 	if err := s.enter(); err != nil {
 		return err
 	}
 	defer s.users.leave()
-	check := func() error { return checkDatabase(s.config.FS, s.dir.file(databaseName)) }
+	if _, err := InspectDir(s.config.FS, s.config.Dir); err != nil {
+		if refused, ok := errors.AsType[*DirectoryError](err); ok && refused.Kind != Unusable {
+			refused.Kind = Damaged // without its stamp the directory would look foreign
+		}
+		return err
+	}
+	if s.db.Metrics().MemTable.Count > 1 { // only the newest log can be checked, so the older ones have to go
+		if err := s.db.Flush(); err != nil {
+			return err
+		}
+	}
+	if err := s.checkFileSizes(); err != nil {
+		return s.dir.refuseDatabase(err)
+	}
+	check := func() error {
+		path := s.dir.file(databaseName)
+		if desc, err := pebble.Peek(path, s.config.FS); err != nil || !desc.Exists {
+			return cmp.Or(err, errors.New("the marker of its manifest is missing"))
+		}
+		return checkDatabase(s.config.FS, path)
+	}
 	if check() != nil && check() != nil { // a write during the check can look like damage
 		if err := s.db.Flush(); err != nil {
 			return err

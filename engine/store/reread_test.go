@@ -4,12 +4,15 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/storetest"
+	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
@@ -71,5 +74,40 @@ func TestRereadStartFindsDamage(t *testing.T) {
 			t.Errorf("damage in %s: %v", path, refused)
 		}
 		closeStore(t, s)
+	}
+}
+
+// Whatever keeps the next start from opening the directory must be found while the store still runs.
+func TestRereadStartFindsLostFiles(t *testing.T) {
+	for _, file := range []string{"WALLE", "marker.manifest", ".sst", ".blob"} {
+		fs := flushed(t)
+		s := open(t, fs)
+		for _, dir := range []string{"data", "data/db"} {
+			names, _ := fs.List(dir)
+			if i := slices.IndexFunc(names, func(name string) bool { return strings.Contains(name, file) }); i >= 0 {
+				if err := fs.Remove(fs.PathJoin(dir, names[i])); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+		if refused, ok := errors.AsType[*store.DirectoryError](s.RereadStart()); !ok || refused.Kind != store.Damaged {
+			t.Errorf("without %s: %v", file, refused)
+		}
+		s.Close() // Pebble may miss the file too
+	}
+}
+
+// A new store has several small memtables, each with a log, before it flushes any.
+func TestRereadStartLeavesOneLog(t *testing.T) {
+	s, err := store.Open(store.Config{Dir: "data", FS: vfs.NewMem()})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer closeStore(t, s)
+	for log := (storetest.Log{Term: 1}); s.Metrics().WAL.Files < 2; {
+		writeSoon(t, s, replication.Write{Stream: 1, Entries: log.Sized(10, 10_000)})
+	}
+	if err := s.RereadStart(); err != nil || s.Metrics().WAL.Files != 1 {
+		t.Errorf("a start needs %d logs: %v", s.Metrics().WAL.Files, err)
 	}
 }

@@ -38,6 +38,7 @@ import (
 // has failed does so too, and tries again: its entries may be intact in another table, and would become a gap.
 type damagedFiles struct {
 	due   atomic.Bool           // some table is due for replacement
+	found atomic.Uint64         // how many files have been reported
 	gone  atomic.Uint64         // how many reported tables have been replaced
 	stays atomic.Pointer[error] // why a table could not be replaced; nil if all could
 	mu    sync.Mutex            // guards below
@@ -69,6 +70,7 @@ func (d *damagedFiles) report(file damagedFile) (news bool) {
 			d.files = make(map[string]*damagedFile)
 		}
 		d.files[name] = t
+		d.found.Add(1)
 	}
 	if t.rest > 0 {
 		t.rest--

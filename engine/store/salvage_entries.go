@@ -196,7 +196,7 @@ func (c *entryCopier) keep(r *tableReader) error {
 	c.kept[r.path] = true
 	paths := []string{r.path}
 	for _, id := range r.blobs {
-		file, _ := c.layout.blobs(id) // see checkBlobFiles
+		file, _ := c.layout.blobs(id) // see checkFileSizes
 		paths = append(paths, file.path)
 	}
 	return c.store.keepFiles(paths...)

@@ -130,7 +130,7 @@ func (s *Store) openDatabase() (err error) {
 		return s.dir.refuseDatabase(err)
 	}
 	s.found = nextSeqNum(s.db)
-	if err = s.checkBlobFiles(); err != nil {
+	if err = s.checkFileSizes(); err != nil {
 		err = s.dir.refuseDatabase(err)
 	} else {
 		err = s.checkOwner()

@@ -28,6 +28,12 @@ func (s *Store) Apply(writes []replication.Write, sync bool) (node.Pending, erro
 	if err := s.checkStays(); err != nil {
 		return nil, err
 	}
+	dying := make(map[int]uint64) // by write
+	for i := range writes {
+		if w := &writes[i]; w.Below > 1 {
+			dying[i] = s.countDying(w.Stream, w.Below-1)
+		}
+	}
 	b, err := s.fill(writes)
 	if err != nil {
 		return nil, s.failure.fail(err)
@@ -37,8 +43,8 @@ func (s *Store) Apply(writes []replication.Write, sync bool) (node.Pending, erro
 		return nil, err
 	}
 	s.sizes.applied(writes)
-	for i := range writes {
-		s.trims.trimmed(writes[i].Stream, writes[i].Below)
+	for i, bytes := range dying {
+		s.trims.trimmed(writes[i].Stream, writes[i].Below, bytes)
 	}
 	return p, nil
 }

@@ -15,6 +15,7 @@ import (
 type compactor struct {
 	ctx  context.Context // ends when the store is closed
 	stop context.CancelFunc
+	runs sync.WaitGroup
 
 	mu    sync.Mutex
 	spans []pebble.KeyRange // the first one is being compacted
@@ -30,30 +31,79 @@ func (s *Store) compactLater(span pebble.KeyRange) {
 			return
 		}
 	}
-	if c.spans = append(c.spans, span); len(c.spans) == 1 && s.enter() == nil {
-		go s.compactSpans(span)
+	if c.spans = append(c.spans, span); len(c.spans) == 1 {
+		c.runs.Go(func() { s.compactSpans(span) })
 	}
 }
 
-// compactSpans runs until no span is left. It repeats a compaction that fails, since the disk may have room later.
+// compactSpans runs until no span is left. A span that fails is tried again after the others: the disk may have room then.
 func (s *Store) compactSpans(span pebble.KeyRange) {
-	defer s.users.leave()
 	c, retry := &s.compactor, backoff.Delay{Min: time.Second, Max: time.Minute}
 	for more := true; more && s.failure.first() == nil; {
-		if err := s.db.Compact(c.ctx, span.Start, span.End, false); err == nil {
+		err := s.db.Compact(c.ctx, span.Start, span.End, false)
+		if err == nil {
 			retry.Reset()
-			span, more = c.next()
-		} else {
-			more = retry.Wait(c.ctx) // Pebble has reported the error
+		} else if !retry.Wait(c.ctx) { // Pebble has reported the error
+			return
 		}
+		span, more = c.next(err != nil)
 	}
 }
 
-func (c *compactor) next() (span pebble.KeyRange, ok bool) {
+func (c *compactor) next(again bool) (span pebble.KeyRange, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if again {
+		c.spans = append(c.spans, c.spans[0])
+	}
 	if c.spans = c.spans[1:]; len(c.spans) == 0 {
 		return span, false
 	}
 	return c.spans[0], true
+}
+
+// compactDeletions has all tables compacted that may have deletions: those above the last level. That also frees what
+// trims does not know of, such as streams that were dropped before the start.
+func (s *Store) compactDeletions() error {
+	l, err := s.layoutOf(allEntries)
+	if err != nil {
+		return err
+	}
+	defer l.close()
+	for _, t := range l.tables {
+		if t.level < len(s.options.Levels)-1 {
+			s.compactLater(t.bounds())
+		}
+	}
+	return nil
+}
+
+// compactParts has the tables compacted that are only a part of their file. Such a table keeps the values of the whole
+// file, and Pebble would rewrite its blob files again and again, before all others. Compact passes over a table with
+// nothing above it, so its first key is written again as it is.
+func (s *Store) compactParts() error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	l, err := s.layoutOf(allEntries)
+	if err != nil {
+		return err
+	}
+	defer l.close()
+	for _, t := range l.tables {
+		if !t.virtual || len(t.blobs) == 0 {
+			continue
+		}
+		b, key := s.db.NewBatch(), t.Smallest.UserKey
+		if err := b.Delete(key, nil); err != nil {
+			return err
+		}
+		if err := s.get(key, func(value []byte) error { return b.Set(key, value, nil) }); err != nil {
+			return err
+		}
+		if err := s.commitAndWait(b); err != nil {
+			return err
+		}
+		s.compactLater(t.bounds())
+	}
+	return nil
 }

@@ -17,6 +17,7 @@ func (s *Store) Drop(stream replication.StreamID) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	s.batches.Add(1)
+	dying := s.countDying(stream, lastEntryID)
 	b := s.db.NewIndexedBatch()
 	err := errors.Join(
 		b.Delete(appendStreamKey(nil, stateSpace, stream), nil),
@@ -31,7 +32,7 @@ func (s *Store) Drop(stream replication.StreamID) error {
 	delete(s.extents, stream)
 	delete(s.values, stream)
 	s.sizes.dropped(stream)
-	s.trims.dropped(stream)
+	s.trims.trimmed(stream, lastEntryID, dying)
 	return b.Close()
 }
 

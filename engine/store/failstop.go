@@ -256,6 +256,7 @@ func (f failstopFile) Close() error {
 type outputFile struct {
 	failstopFile
 	since time.Time // when the last pause ended
+	full  bool      // a write has found no space
 }
 
 const (
@@ -283,6 +284,7 @@ func (f *outputFile) Write(p []byte) (n int, err error) {
 			n, err = f.File.Write(p)
 		}
 		if isFull(err) {
+			f.full = true
 			f.fs.backoff.begin(changeError("write", f.name, err))
 			return nil
 		}
@@ -294,8 +296,12 @@ func (f *outputFile) Write(p []byte) (n int, err error) {
 	return len(p), nil
 }
 
+// Close removes a blob file that has found no space. Pebble (v2.1.7) would keep it until the next start.
 func (f *outputFile) Close() error {
 	f.fs.outputs.Add(-1)
+	if f.full && strings.HasSuffix(f.name, blobSuffix) {
+		defer f.fs.Remove(f.name)
+	}
 	return f.failstopFile.Close()
 }
 

@@ -161,12 +161,15 @@ func TestLastWriteOfBlobFile(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer file.Close()
 	if _, err := file.Write(make([]byte, pebbleBuffer+1)); !isFull(err) {
 		t.Errorf("a large write: %v", err)
 	}
 	if _, err := file.Write(make([]byte, pebbleBuffer)); err != nil || failed.first() != nil {
 		t.Errorf("a small write: %v, %v", err, failed.first())
+	}
+	file.Close()
+	if _, err := disk.Stat("1.blob"); err == nil {
+		t.Error("the incomplete file keeps its space")
 	}
 }
 

@@ -17,10 +17,11 @@ type layout struct {
 	pin     *pebble.Iterator
 }
 
-// table is a table of the database, which may be only a part of its file.
+// table is a table of the database.
 type table struct {
 	pebble.TableInfo
 	level      int
+	virtual    bool // it is only a part of its file
 	path       string
 	fileSize   uint64
 	blobs      []blobID // the blob files that hold its values
@@ -62,7 +63,7 @@ func (s *Store) layoutOf(span pebble.KeyRange) (*layout, error) {
 				continue
 			}
 			found := table{
-				TableInfo: t.TableInfo(), level: level, references: &t.BlobReferences,
+				TableInfo: t.TableInfo(), level: level, virtual: t.Virtual, references: &t.BlobReferences,
 				path: s.tablePath(t.TableBacking.DiskFileNum), fileSize: t.TableBacking.Size,
 			}
 			for _, r := range t.BlobReferences {

@@ -41,7 +41,7 @@ func (s *Store) reclaim(bytes uint64) {
 	}
 	for _, d := range s.trims.list() {
 		if upTo, ok := s.trims.begin(d.stream); ok {
-			s.warnKept(d.stream, s.cut(d.stream, upTo))
+			s.warnKept(s.cut(d.stream, upTo))
 			s.trims.end()
 			s.measure(d)
 		}
@@ -53,12 +53,31 @@ func (s *Store) reclaim(bytes uint64) {
 	s.trims.reclaimed()
 }
 
+// countEffort is about how many bytes countDying reads: enough for more than a block of keys.
+const countEffort = 256 << 10
+
+// countDying returns the length of a stream's packs up to last, or that of the first ones if there are many. It must be
+// called before they are deleted. Afterwards only measure can tell, which misses those within one block of keys.
+func (s *Store) countDying(stream replication.StreamID, last replication.EntryID) (bytes uint64) {
+	span := entriesUpTo(stream, last)
+	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End, PointKeyFilters: onlyStream(stream)})
+	if err != nil {
+		return 0
+	}
+	defer it.Close() // after an error the count is only too low
+	for effort, valid := countEffort, it.First(); valid && effort > 0; valid = it.Next() {
+		v := it.LazyValue()
+		bytes, effort = bytes+uint64(v.Len()), effort-keyEffort-len(v.ValueOrHandle)
+	}
+	return bytes
+}
+
 // measure estimates the space of dead entries, to within a block of keys.
 func (s *Store) measure(d deadEntries) {
 	span := entriesUpTo(d.stream, d.upTo)
 	used, err := s.tableBytes(span.Start, span.End)
 	s.trims.measure(d.stream, d.upTo, used)
-	s.warnKept(d.stream, err)
+	s.warnKept(err)
 }
 
 // compactDead has the dead keys of neighboring streams compacted together, where that frees enough or space is urgent.
@@ -77,7 +96,7 @@ func (s *Store) compactDead(dead []deadEntries, tables []table, urgent bool) {
 		}
 	}
 	for _, d := range dead {
-		freed += d.bytes
+		freed += d.size()
 	}
 	switch worth := urgent || freed >= compactionGain*written; {
 	case worth && (written <= maxCompacted || len(dead) == 1):
@@ -92,12 +111,12 @@ func (s *Store) compactDead(dead []deadEntries, tables []table, urgent bool) {
 // reclaimEarlierReplica removes the tables that a dropped replica has left, before a new replica of the stream writes
 // its first entry. Afterwards old and new entries have the same keys, and only a compaction can tell them apart.
 func (s *Store) reclaimEarlierReplica(stream replication.StreamID) {
-	s.warnKept(stream, s.cut(stream, lastEntryID))
+	s.warnKept(s.cut(stream, lastEntryID))
 }
 
-func (s *Store) warnKept(stream replication.StreamID, err error) {
+func (s *Store) warnKept(err error) {
 	if err != nil {
-		s.config.Logger.Warn("trimmed entries stay on the disk for now", "stream", stream, "error", cmp.Or(s.failure.first(), err))
+		s.config.Logger.Warn("trimmed entries stay on the disk for now", "error", cmp.Or(s.failure.first(), err))
 	}
 }
 
@@ -123,7 +142,7 @@ func (s *Store) cut(stream replication.StreamID, dead replication.EntryID) error
 	}
 	if it.First() {
 		_, id := splitEntryKey(it.Key())
-		err = fmt.Errorf("entry %d is not deleted", id)
+		err = fmt.Errorf("entry %d of stream %d is not deleted", id, stream)
 	}
 	if err := errors.Join(err, it.Close()); err != nil {
 		return err
@@ -133,6 +152,7 @@ func (s *Store) cut(stream replication.StreamID, dead replication.EntryID) error
 			return err
 		}
 	}
+	s.trims.uncount(stream)
 	return nil
 }
 

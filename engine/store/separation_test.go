@@ -164,6 +164,20 @@ func TestSharedFilesAreFreed(t *testing.T) {
 	}
 }
 
+// Trims must be noticed although each stream has far less than a block of keys.
+func TestManySmallTrimsAreFreed(t *testing.T) {
+	const streams, each = 40, 20
+	s := openPartitions(t, vfs.NewMem())
+	defer closeStore(t, s)
+	writePartitions(t, s, streams, each)
+	for id := range replication.StreamID(streams) {
+		writeSoon(t, s, replication.Write{Stream: id + 1, Below: each/2 + 1})
+	}
+	for s.CheckSpace(); s.Metrics().BlobFiles.LiveSize > streams*each*partitionEntry*6/10; {
+		runtime.Gosched()
+	}
+}
+
 // Damage in a blob file must cost only the entries of its block. The file must leave the database, and be kept.
 func TestDamagedBlobFileIsReplaced(t *testing.T) {
 	const streams, each = 10, 30

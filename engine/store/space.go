@@ -56,6 +56,7 @@ func (s *Store) CheckSpace() node.Space {
 	}
 	s.separation.diskLow.Store(now.Room != node.RoomEnough)
 	if s.separation.endRest() {
+		s.warnKept(s.compactParts())
 		s.flushLater()
 	}
 	if now.Room == node.RoomEnough {
@@ -70,6 +71,9 @@ func (s *Store) CheckSpace() node.Space {
 	}
 	if before.Room == node.RoomEnough {
 		s.trims.lookAgain()
+		if s.separation.on.Load() { // otherwise that would rewrite the entries
+			s.warnKept(s.compactDeletions())
+		}
 		s.flushLater()
 	}
 	s.reclaim(0)

@@ -283,10 +283,12 @@ func (s *Store) Size() uint64 {
 // Close waits for running calls and open scanners, and closes the directory. It syncs
 // everything that has been applied, so that Wait returns for every Pending.
 func (s *Store) Close() error {
-	s.compactor.stop()
 	if err := s.users.close(); err != nil {
 		return err
 	}
+	s.scheduler.Unregister() // Pebble (v2.1.7) panics if it may start a compaction that was cancelled
+	s.compactor.stop()
+	s.compactor.runs.Wait()
 	s.backoff.close()
 	s.stopSealing()
 	err := errors.Join(s.db.Close(), s.watch.Close(), s.synced.close())

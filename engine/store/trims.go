@@ -32,13 +32,16 @@ type deadEntries struct {
 	upTo     replication.EntryID
 	measured replication.EntryID // the entries up to here take so many bytes on the disk
 	bytes    uint64
+	counted  uint64 // see countDying
 }
 
+func (d deadEntries) size() uint64 { return max(d.bytes, d.counted) }
+
 // trimmed records that the deletion of the entries below first has been applied.
-func (t *trims) trimmed(stream replication.StreamID, first replication.EntryID) {
+func (t *trims) trimmed(stream replication.StreamID, first replication.EntryID, counted uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.trimmedLocked(stream, first)
+	t.trimmedLocked(stream, first, counted)
 }
 
 // found records a trim from before the start, which a Load has read. Once entries have been written it does nothing: the
@@ -47,11 +50,11 @@ func (t *trims) found(stream replication.StreamID, first replication.EntryID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.wrote {
-		t.trimmedLocked(stream, first)
+		t.trimmedLocked(stream, first, 0)
 	}
 }
 
-func (t *trims) trimmedLocked(stream replication.StreamID, first replication.EntryID) {
+func (t *trims) trimmedLocked(stream replication.StreamID, first replication.EntryID, counted uint64) {
 	if first <= 1 {
 		return
 	}
@@ -59,13 +62,8 @@ func (t *trims) trimmedLocked(stream replication.StreamID, first replication.Ent
 		t.dead = make(map[replication.StreamID]deadEntries)
 	}
 	d := t.dead[stream]
-	d.stream, d.upTo = stream, max(d.upTo, first-1)
-	t.dead[stream] = d
-}
-
-// dropped records that the deletion of a stream has been applied.
-func (t *trims) dropped(stream replication.StreamID) {
-	t.trimmed(stream, lastEntryID)
+	d.stream, d.upTo, d.counted = stream, max(d.upTo, first-1), d.counted+counted
+	t.setLocked(d)
 }
 
 // written records that entry id, and higher ones, are about to be written. They are not
@@ -111,10 +109,24 @@ func (t *trims) measure(stream replication.StreamID, dead replication.EntryID, b
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if d, ok := t.dead[stream]; ok {
-		t.died += bytes - min(bytes, d.bytes)
 		d.measured, d.bytes = dead, bytes
-		t.dead[stream] = d
+		t.setLocked(d)
 	}
+}
+
+// uncount forgets the count of a stream, since a cut has freed an unknown part of it.
+func (t *trims) uncount(stream replication.StreamID) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if d, ok := t.dead[stream]; ok {
+		d.counted = 0
+		t.setLocked(d)
+	}
+}
+
+func (t *trims) setLocked(d deadEntries) {
+	t.died += d.size() - min(d.size(), t.dead[d.stream].size())
+	t.dead[d.stream] = d
 }
 
 // grown returns how many bytes have died since the last call of reclaimed.

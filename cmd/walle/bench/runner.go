@@ -13,7 +13,7 @@ type result struct {
 	measured
 	Processor *processor `json:"processor,omitempty"`
 	Resident  []int64    `json:"resident_most_bytes,omitempty"` // of each node
-	// Written is how many bytes a node wrote to its disk for each byte of entries: the mean of the demo's nodes.
+	// Written is how many bytes a node wrote to its disk for each byte of entries: the most of any node of the demo.
 	Written     float64 `json:"written_per_byte,omitempty"`
 	Interrupted bool    `json:"interrupted,omitempty"`
 	Error       string  `json:"error,omitempty"`
@@ -151,12 +151,14 @@ func (m *measurement) tick(warmUp bool) {
 	m.progress(m.load, warmUp, m.rec.tick(m.ticked, memory))
 }
 
-// written returns the bytes that a node wrote for each byte stored; 0 if that is not known.
+// written returns the bytes that the busiest node wrote for each byte stored; 0 if that is not known. Another node may
+// have fallen behind, and not have all entries yet.
 func (m *measurement) written(stored int64) float64 {
-	if stored == 0 || m.after.written <= m.before.written {
-		return 0
+	var most uint64
+	for i, after := range m.after.written {
+		most = max(most, after-min(after, m.before.written[i]))
 	}
-	return float64(m.after.written-m.before.written) / demoNodes / float64(stored)
+	return float64(most) / float64(max(stored, 1))
 }
 
 // processor returns nil if the processor time is not known, as when a node has died

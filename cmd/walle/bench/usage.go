@@ -8,7 +8,7 @@ import (
 type usage struct {
 	bench    float64 // processor time in seconds, user and system
 	nodes    float64
-	written  uint64    // bytes that the nodes have sent to their disks, in whole pages
+	written  []uint64  // bytes that each node has sent to its disk, in whole pages
 	memory   []int64   // resident bytes of each node; 0 while it is down
 	switches []float64 // context switches of each node's threads
 }
@@ -25,14 +25,16 @@ func usageOf(d *demo) (u usage) {
 	for _, n := range d.Nodes {
 		var seconds float64
 		var resident int64
+		var written uint64
 		if p, err := procfs.NewProc(n.PID()); err == nil {
 			seconds, resident = usageOfProcess(p)
 			if io, err := p.IO(); err == nil {
-				u.written += io.WriteBytes
+				written = io.WriteBytes
 			}
 		}
 		u.nodes += seconds
 		u.memory = append(u.memory, resident)
+		u.written = append(u.written, written)
 		u.switches = append(u.switches, switchesOf(n.PID()))
 	}
 	return u

@@ -140,3 +140,17 @@ func (p *pipe) silence() (silence time.Duration, ok bool) {
 	d.asleep = d.sent.len() == 0
 	return time.Since(p.heard), !d.asleep
 }
+
+// abandoned reports whether all requests in the pipe have timed out. Then nothing is lost with it, and its other end may
+// have closed unnoticed while the node still answers.
+func (p *pipe) abandoned() bool {
+	d := p.sender
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, r := range d.sent.all() {
+		if r.done != nil {
+			return false
+		}
+	}
+	return true
+}

@@ -120,7 +120,7 @@ func (d *sender) watch(p *pipe) {
 			again = time.After(p.lease/2 - silence)
 		default:
 			again = time.After(p.lease / 8)
-			if d.lost(p) {
+			if silence >= quorumPatience && p.abandoned() || d.lost(p) {
 				return
 			}
 		}

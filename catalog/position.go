@@ -79,7 +79,12 @@ type Progress struct {
 // ProgressOf returns where a consumer stands, with every acknowledgement that was answered before the call. It takes
 // restarts and recoveries from this node's Snapshot.
 func (c *Catalog) ProgressOf(ctx context.Context, d Desc) (Progress, error) {
-	d, err := c.Gathered(ctx, d)
+	starting, cancel := c.bounded(ctx)
+	defer cancel()
+	err := c.awaitCaughtUp(starting) // until then the snapshot may have a RESTART that is not committed
+	if err == nil {
+		d, err = c.Gathered(ctx, d)
+	}
 	for err == nil {
 		var last replication.EntryID
 		if last, err = c.cfg.Engine.ReadPoint(ctx, d.ID, d.Config); err != nil {

@@ -71,6 +71,9 @@ func TestNodeCommand(t *testing.T) {
 		"ALTER NODE n3 CANCEL": `^Alter Node on n3\n  Safe: yes\n  Replicas: 2$`,
 		"DROP NODE n3":         `^Drop Node on n3\n  Running: yes\n  Safe: no\n  Reason: The node has replicas. Move them first: ALTER NODE n3 DRAIN.\n`,
 		"DROP NODE n3 FORCE":   `^Drop Node on n3\n  Running: yes\n  Safe: no\n  Reason: The node runs.`,
+
+		"ALTER STREAM s SET (members = '{n1,n2,n4}')": `^Alter Stream on s\n  Safe: yes\n  Members: n1, n2, n4\n  ->  Copy on n4\n` +
+			`        Replicas: 1\n        Entries to Copy: 2\n        Bytes to Copy: [1-9]\d$`,
 	} {
 		if got := explain(t, conn, statement); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("EXPLAIN %s:\n%s\nwant %s", statement, got, want)

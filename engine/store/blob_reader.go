@@ -6,11 +6,9 @@ import (
 	"fmt"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/sstable/blob"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
-	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
 // blobReader reads values from the blob files of a layout, by itself and not through the database or its cache.
@@ -67,13 +65,9 @@ func (o blobOpener[N]) GetValueReader(_ context.Context, number N) (blob.ValueRe
 }
 
 func (s *Store) openBlob(path string) (*blob.FileReader, error) {
-	file, err := s.disk.Open(path, vfs.RandomReadsOption)
+	content, err := s.openReadable(path)
 	if err != nil {
 		return nil, err
-	}
-	content, err := sstable.NewSimpleReadable(file)
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
 	}
 	reader, err := blob.NewFileReader(context.Background(), content, blob.FileReaderOptions{})
 	if err != nil {

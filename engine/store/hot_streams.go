@@ -7,10 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// hotStreams finds the streams that receive many bytes. Their entries get tables of their own.
-// Then no later entry lies between two entries of such a table, so no compaction has to
-// rewrite it. The other streams share tables, since many small tables cost more than they
-// save.
+// hotStreams finds the streams that receive many bytes. Their entries get tables and blob files of
+// their own, which a trim frees without a compaction or a rewrite. The other streams share
+// files, since many small ones cost more than they save.
 type hotStreams struct {
 	window  int // bytes of all streams after which counting starts again: the size of a memtable
 	counted int

@@ -59,8 +59,7 @@ const countEffort = 256 << 10
 // countDying returns the length of a stream's packs up to last, or that of the first ones if there are many. It must be
 // called before they are deleted. Afterwards only measure can tell, which misses those within one block of keys.
 func (s *Store) countDying(stream replication.StreamID, last replication.EntryID) (bytes uint64) {
-	span := entriesUpTo(stream, last)
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End, PointKeyFilters: onlyStream(stream)})
+	it, err := s.packsUpTo(stream, last)
 	if err != nil {
 		return 0
 	}
@@ -124,6 +123,12 @@ func entriesUpTo(stream replication.StreamID, last replication.EntryID) pebble.K
 	return pebble.KeyRange{Start: appendEntryKey(nil, stream, 0), End: appendEntryKeyAfter(nil, stream, last)}
 }
 
+// packsUpTo returns an iterator over the keys of entriesUpTo.
+func (s *Store) packsUpTo(stream replication.StreamID, last replication.EntryID) (*pebble.Iterator, error) {
+	span := entriesUpTo(stream, last)
+	return s.db.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End, PointKeyFilters: onlyStream(stream)})
+}
+
 // cut deletes, unread, the tables that hold only entries of a stream up to dead. It only frees space: it returns an
 // error unless a batch has deleted all these entries already.
 //
@@ -131,12 +136,11 @@ func entriesUpTo(stream replication.StreamID, last replication.EntryID) pebble.K
 // and the state that was written with it are in the same memtable, or in tables already,
 // and Pebble flushes a memtable that overlaps the range before it cuts.
 func (s *Store) cut(stream replication.StreamID, dead replication.EntryID) error {
-	span := entriesUpTo(stream, dead)
-	runs, err := s.tablesWithin(span)
+	runs, err := s.tablesWithin(entriesUpTo(stream, dead))
 	if err != nil || len(runs) == 0 {
 		return err
 	}
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End, PointKeyFilters: onlyStream(stream)})
+	it, err := s.packsUpTo(stream, dead)
 	if err != nil {
 		return err
 	}
@@ -166,7 +170,9 @@ func (s *Store) tablesWithin(span pebble.KeyRange) (runs []pebble.KeyRange, err 
 		return nil, err
 	}
 	defer l.close()
-	tables := slices.DeleteFunc(l.tables, func(t table) bool { return !covers(span, t.bounds()) || len(t.blobs) == 0 && t.Size < minCut })
+	tables := slices.DeleteFunc(l.tables, func(t table) bool {
+		return !covers(span, t.bounds()) || len(t.blobs) == 0 && t.Size < minCut
+	})
 	for i, t := range tables {
 		if i == 0 || t.level != tables[i-1].level {
 			runs = append(runs, t.bounds())

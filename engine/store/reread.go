@@ -31,9 +31,13 @@ func (s *Store) Reread(stream replication.StreamID, from, to replication.EntryID
 	}
 	defer l.close()
 	below := func(r *tableReader) bool { return bytes.Compare(r.key.UserKey, last) < 0 }
-	for i, t := range l.tables {
-		if before := l.tables[max(i, 1)-1]; i > 0 && t.level > 0 && before.level == t.level && bytes.Compare(before.Smallest.UserKey, last) >= 0 {
-			continue // the tables of these levels are in order
+	finished := -1 // the level in which a table has begun at or above last
+	for _, t := range l.tables {
+		if t.level == finished {
+			continue
+		}
+		if t.level > 0 && bytes.Compare(t.Smallest.UserKey, last) >= 0 { // the tables of these levels are in order
+			finished = t.level
 		}
 		if damaged, err := s.rereadTable(l, &t, span, below); damaged {
 			return &CorruptError{Stream: stream, Entry: from, Err: errBadBlock(t.path)}
@@ -76,7 +80,11 @@ func (s *Store) RereadStart() error {
 		}
 		return checkDatabase(s.config.FS, path)
 	}
-	if check() != nil && check() != nil { // a write during the check can look like damage
+	damage := check()
+	if damage != nil { // a write during the check can look like damage
+		damage = check()
+	}
+	if damage != nil {
 		if err := s.db.Flush(); err != nil {
 			return err
 		}

@@ -52,7 +52,9 @@ func hasBlobFiles(fs vfs.FS, path string) bool {
 }
 
 func (s *separation) policy() pebble.ValueSeparationPolicy {
-	p := pebble.ValueSeparationPolicy{Enabled: s.on.Load(), MinimumSize: 1, MaxBlobReferenceDepth: maxBlobDepth, TargetGarbageRatio: maxGarbage}
+	p := pebble.ValueSeparationPolicy{
+		Enabled: s.on.Load(), MinimumSize: 1, MaxBlobReferenceDepth: maxBlobDepth, TargetGarbageRatio: maxGarbage,
+	}
 	if s.unlimited.Load() {
 		p.MaxBlobReferenceDepth = 1 << 30
 	}

@@ -75,11 +75,12 @@ func (s *Store) tableBytes(low, high []byte) (uint64, error) {
 
 // withStretches calls use with the stretches of a stream. They are not complete if measuring them would have read
 // more than effort bytes.
-func (s *Store) withStretches(stream replication.StreamID, effort int, use func(m *sizer, all []stretch, complete bool) error) error {
+func (s *Store) withStretches(
+	stream replication.StreamID, effort int, use func(m *sizer, all []stretch, complete bool) error,
+) error {
 	known := s.sizes.lock(stream)
 	defer known.mu.Unlock()
-	span := entriesUpTo(stream, lastEntryID)
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End, PointKeyFilters: onlyStream(stream)})
+	it, err := s.packsUpTo(stream, lastEntryID)
 	if err != nil {
 		return err
 	}

@@ -9,6 +9,7 @@ import (
 	"sort"
 
 	"github.com/cockroachdb/pebble/v2"
+	"github.com/cockroachdb/pebble/v2/objstorage"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
@@ -50,7 +51,7 @@ func newTableReader(t *table, span pebble.KeyRange) *tableReader {
 	return &tableReader{table: t, span: span, from: bytes.Clone(span.Start)}
 }
 
-func (s *Store) openTable(path string) (*sstable.Reader, error) {
+func (s *Store) openReadable(path string) (objstorage.Readable, error) {
 	file, err := s.disk.Open(path, vfs.RandomReadsOption)
 	if err != nil {
 		return nil, err
@@ -58,6 +59,14 @@ func (s *Store) openTable(path string) (*sstable.Reader, error) {
 	content, err := sstable.NewSimpleReadable(file)
 	if err != nil {
 		return nil, errors.Join(err, file.Close())
+	}
+	return content, nil
+}
+
+func (s *Store) openTable(path string) (*sstable.Reader, error) {
+	content, err := s.openReadable(path)
+	if err != nil {
+		return nil, err
 	}
 	table, err := sstable.NewReader(context.Background(), content, s.options.MakeReaderOptions())
 	if err != nil {

@@ -115,6 +115,9 @@ type copyIn struct {
 func (in *copyIn) openGroup(ctx context.Context) error {
 	s, p := in.session, in.plan
 	if p.desc.Shared {
+		if err := s.mustBeExpected(&p.desc); err != nil {
+			return err
+		}
 		return in.group.openShared(s.sharedStream(&p.desc))
 	}
 	c, err := s.claims.forAppend(ctx, p.desc, p.id >= 0)

@@ -283,7 +283,11 @@ func (u *updater) take(e *replication.Entry) error {
 			return err
 		}
 	}
-	if u.hosting {
+	if u.hosting && cluster < VersionCopies && u.fold.now.cluster >= VersionCopies { // see guessHandovers
+		if err := u.host(); err != nil {
+			return err
+		}
+	} else if u.hosting {
 		u.catalog.show(u.fold.snapshot())
 	}
 	if changed {

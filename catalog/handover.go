@@ -15,6 +15,9 @@ import (
 // because of it, but after it has asked the members itself (engine.DeleteCopied).
 type Handover struct {
 	Open bool // it has not been seen yet that all members are complete
+	// Guessed says that Sources lists all other nodes, because the change is from before VersionCopies. Most such changes
+	// ended long ago, so the members need not vouch.
+	Guessed bool
 	engine.Sources
 }
 
@@ -27,6 +30,29 @@ func (f *fold) handOver(h Handover, old, next replication.Configuration) Handove
 		Former: except(slices.Concat(h.Former, old.Nodes()), next.Nodes()),
 		Lost:   except(h.Lost, next.Nodes()),
 	}}
+}
+
+// guessHandovers opens the Handover of each stream whose members have ever changed. Before VersionCopies the catalog did not
+// record the end of a change, so new members may still be copying, and any other node may have the entries that they lack.
+func (f *fold) guessHandovers() {
+	nodes := f.now.Remaining()
+	guess := func(d Desc) Handover {
+		others := except(nodes, d.Config.Nodes())
+		former := slices.DeleteFunc(slices.Clone(others), d.Recovery.voids)
+		return Handover{Open: true, Guessed: true, Sources: engine.Sources{
+			Former: except(former, nil),
+			Lost:   except(others, former),
+		}}
+	}
+	if f.now.system.Number > 1 {
+		f.now.handover = guess(f.now.systemDesc())
+	}
+	for _, old := range f.now.byID.Values() {
+		if d := *old; d.Config.Number > 1 {
+			d.Handover = guess(d)
+			f.put(&d)
+		}
+	}
 }
 
 // except returns the nodes that are not among others, sorted and without duplicates; nil if there are none.
@@ -59,12 +85,14 @@ func (c *streamFilled) decode(d *decoder) {
 
 func (e *encoder) handover(h Handover) {
 	e.bool(h.Open)
+	e.bool(h.Guessed)
 	e.members(h.Former)
 	e.members(h.Lost)
 }
 
 func (d *decoder) handover() Handover {
-	return Handover{Open: d.byte() == 1, Sources: engine.Sources{Former: d.members(), Lost: d.members()}}
+	open, guessed := d.byte() == 1, d.byte() == 1
+	return Handover{Open: open, Guessed: guessed, Sources: engine.Sources{Former: d.members(), Lost: d.members()}}
 }
 
 func (f *fold) fill(c *streamFilled) outcome {

@@ -117,7 +117,8 @@ func (m *mover) visitOnce(ctx context.Context, mv *move) {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if now, ok := m.catalog.Snapshot().described(mv.id); !ok || now.Config.Number == d.Config.Number {
+	now, ok := m.catalog.Snapshot().described(mv.id)
+	if reopened := now.Handover.Open && !d.Handover.Open; !ok || now.Config.Number == d.Config.Number && !reopened {
 		delete(m.moves, mv.id)
 	}
 }

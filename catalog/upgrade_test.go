@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -101,4 +102,38 @@ func TestLimitsWaitForUpgrade(t *testing.T) {
 	wantKind(t, err, engine.KindUnsupported)
 	_, err = c.AlterStream(f.ctx, catalog.AlterRequest{Name: f.create(0, "s").Name, MaxLease: time.Second})
 	wantKind(t, err, engine.KindUnsupported)
+}
+
+// Before the upgrade is finished, the catalog does not record that new members are still copying. Afterwards it must not
+// call such a change complete, or let a former member go, until all members are.
+func TestChangeDuringUpgrade(t *testing.T) {
+	t.Parallel()
+	f := halfUpgraded(t, 5, 4)
+	older := catalog.Node{ID: f.Nodes[4].Peer.ID, Name: "n5", Version: "0.2", Newest: catalog.VersionRoles}
+	if err := f.catalogs[0].AnnounceOther(f.ctx, older); err != nil {
+		t.Fatal(err)
+	}
+	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.create(0, "unmoved")
+	f.agree()
+	f.close(1)
+	f.Nodes[1].Stop()
+	f.append(3, d, "a", "b")
+	f.move("s", "n2", "n3", "n4")
+
+	if _, err := f.catalogs[0].ChangeNode(f.ctx, "n5", catalog.NodeDropped, true); err != nil {
+		t.Fatal(err)
+	}
+	s := f.agree()
+	if unmoved, _ := s.Stream("unmoved"); unmoved.Config.Number == 1 && unmoved.Handover.Open {
+		t.Error("a stream whose members have never changed is not complete")
+	}
+	if !slices.ContainsFunc(s.Lent(f.Nodes[0].Peer.ID), func(lent catalog.Desc) bool { return lent.ID == d.ID }) {
+		t.Error("the copy on n1 is not needed, although n2 is down")
+	}
+	f.start(1)
+	f.wantEntries(0, f.settled(0, "s", 3), "a", "b")
 }

@@ -127,7 +127,7 @@ func (*versionRaised) encode(*encoder) {}
 func (*versionRaised) decode(*decoder) {}
 
 func (f *fold) raiseVersionPastLost() outcome {
-	f.now.cluster = max(f.now.cluster, VersionCopies)
+	f.raiseTo(VersionCopies)
 	return outcome{}
 }
 
@@ -176,5 +176,13 @@ func (f *fold) raiseVersion() {
 			least = min(least, f.now.nodes[i].Newest)
 		}
 	}
-	f.now.cluster = max(f.now.cluster, least)
+	f.raiseTo(least)
+}
+
+// raiseTo gives the cluster at least version v.
+func (f *fold) raiseTo(v ClusterVersion) {
+	if f.now.cluster < VersionCopies && v >= VersionCopies {
+		f.guessHandovers()
+	}
+	f.now.cluster = max(f.now.cluster, v)
 }

@@ -11,9 +11,11 @@ import (
 // RecoverStream lets a stream that has lost a majority of its replicas for good go on with the copies of survivors. d is
 // the stream as the caller has checked it. Entries that only other nodes have are lost, also if they were acknowledged.
 func (c *Catalog) RecoverStream(ctx context.Context, d Desc, survivors []replication.NodeID) (Desc, error) {
-	needs := VersionPlacement
-	if len(survivors) > survivorsMax || except(survivors, d.Config.Nodes()) != nil {
-		needs = VersionCopies
+	needs := VersionCopies
+	// The earlier kind of recovery compares no copies, so it is only for clusters in which an older release runs.
+	older := len(c.runningOlder(c.Snapshot())) > 0
+	if older && len(survivors) <= survivorsMax && except(survivors, d.Config.Nodes()) == nil {
+		needs = VersionPlacement
 	}
 	if err := c.upgradeWithoutLost(ctx, needs, "Recovery"); err != nil {
 		return Desc{}, d.Ref().Named(err)

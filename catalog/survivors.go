@@ -18,11 +18,13 @@ func (s *Snapshot) goOn(d Desc, found remains) *streamGathered {
 	newest := found.newest(d)
 	holders := found.usable(newest, d.Config.Recovered)
 	next := &streamGathered{ID: d.ID, Since: d.Gathering.Since, Config: d.Config, Recovery: d.Recovery}
-	number := newest.Number + 1
+	// A stream that was restored before VersionCopies may have terms far above the numbers of its configurations.
+	aboveTerms := firstNumber(found.promised())
+	number := max(newest.Number+1, aboveTerms)
 	if d.Gathering.Stale() {
 		// Terms begin at this number. It is above all that the catalog may have missed, also the end of an earlier Gathering.
 		missed := replication.ConfigNumber(d.Gathering.Recoveries) * unseen
-		number = max(newest.Number+unseen, d.Config.Number+missed, replication.ConfigNumber(s.unseen))
+		number = max(newest.Number+unseen, max(d.Config.Number, aboveTerms-1)+missed, replication.ConfigNumber(s.unseen))
 	}
 	members, survivors := holders.choose()
 	switch {
@@ -66,6 +68,16 @@ func (found remains) newest(d Desc) replication.Configuration {
 		}
 	}
 	return newest
+}
+
+// promised returns the greatest term that a copy has promised.
+func (found remains) promised() (term replication.Term) {
+	for _, copies := range found {
+		for _, c := range copies {
+			term = max(term, c.Promised)
+		}
+	}
+	return term
 }
 
 // occupied lists the nodes that have a copy in the place of the replica.

@@ -97,3 +97,18 @@ func TestGoOnAgain(t *testing.T) {
 		}
 	}
 }
+
+// Release 0.2 restored streams with the terms of their sources, and the first configuration. The lost replicas of such a
+// stream may have issued any term with the same upper bits.
+func TestGoOnAboveRestoredTerms(t *testing.T) {
+	const upper = unseen + 1 // the cluster of the source was recovered
+	config := replication.Configuration{Number: 3, Members: []replication.NodeID{1, 2, 3}}
+	for recoveries := range uint32(2) {
+		d := Desc{ID: 20, Config: config, Gathering: Gathering{Since: 7, Nodes: config.Members, Recoveries: recoveries}}
+		s := &Snapshot{unseen: replication.StreamID(recoveries) * unseen}
+		next := s.goOn(d, remains{1: {{Config: config, Promised: upper<<32 + 5}}}).Config
+		if missed := replication.ConfigNumber(recoveries) * unseen / 2; next.Recovered <= upper+missed {
+			t.Errorf("after %d recoveries of the catalog, the stream goes on in %v", recoveries, next)
+		}
+	}
+}

@@ -137,3 +137,22 @@ func TestChangeDuringUpgrade(t *testing.T) {
 	f.start(1)
 	f.wantEntries(0, f.settled(0, "s", 3), "a", "b")
 }
+
+// If only the lost node has an older release, the recovery must be of the kind that compares the copies.
+func TestRecoverStreamRaisesVersion(t *testing.T) {
+	t.Parallel()
+	f := halfUpgraded(t, 3, 2)
+	c := f.catalogs[0]
+	older := catalog.Node{ID: f.Nodes[2].Peer.ID, Name: "n3", Version: "0.2", Newest: catalog.VersionRoles}
+	if err := c.AnnounceOther(f.ctx, older); err != nil {
+		t.Fatal(err)
+	}
+	f.await("the end of the link to n3", func() bool { return !f.alive(0)(older.ID) })
+	d, _, err := c.CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n1", "n3"}})
+	if err == nil {
+		d, err = c.RecoverStream(f.ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID})
+	}
+	if err != nil || len(d.Rewinds) != 1 {
+		t.Fatalf("the recoveries of the stream are %v: %v", d.Rewinds, err)
+	}
+}

@@ -140,7 +140,7 @@ func (c *Catalog) requiresOfRunning(ctx context.Context, v ClusterVersion, what 
 		if err != nil {
 			return err
 		}
-		running := slices.DeleteFunc(s.OlderThan(VersionCopies), func(n replication.NodeID) bool { return !c.cfg.Alive(n) })
+		running := c.runningOlder(s)
 		if s.cluster >= v || len(running) == 0 {
 			return nil
 		}
@@ -156,6 +156,11 @@ func (c *Catalog) requiresOfRunning(ctx context.Context, v ClusterVersion, what 
 		}
 	}
 	return nil
+}
+
+// runningOlder lists the connected nodes that are not known to support VersionCopies.
+func (c *Catalog) runningOlder(s *Snapshot) []replication.NodeID {
+	return slices.DeleteFunc(s.OlderThan(VersionCopies), func(n replication.NodeID) bool { return !c.cfg.Alive(n) })
 }
 
 // upgradeWithoutLost gives the cluster at least version v, if the nodes that run allow it. v is VersionCopies at most.

@@ -81,7 +81,8 @@ type Copy struct {
 	Bytes  uint64 // on the disk; 0 if that was not asked for
 
 	Config              replication.Configuration // of the last term that it has promised
-	History             replication.History       // from Commit on
+	Promised            replication.Term
+	History             replication.History // from Commit on
 	First, Commit, Tail replication.EntryID
 	Gaps                int
 	Missing             uint64
@@ -128,8 +129,9 @@ func describe(c node.Copy) Copy {
 	}
 	state := c.Log.State
 	d := Copy{
-		Stream: c.Stream(), Void: c.Void, Config: state.Config, History: state.History.Trimmed(c.Log.Commit),
-		First: state.First, Commit: c.Log.Commit, Tail: c.Log.End().ID, Gaps: len(state.Gaps),
+		Stream: c.Stream(), Void: c.Void, Config: state.Config, Promised: state.Promised,
+		History: state.History.Trimmed(c.Log.Commit),
+		First:   state.First, Commit: c.Log.Commit, Tail: c.Log.End().ID, Gaps: len(state.Gaps),
 	}
 	for _, g := range state.Gaps {
 		d.Missing += uint64(g.Hi - g.Lo + 1)

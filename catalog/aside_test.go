@@ -209,13 +209,14 @@ func TestDropNodeWithVoidCopy(t *testing.T) {
 	f.kill(3)
 	f.start(0)
 	c := f.catalogs[0]
-	if _, err := c.ChangeNode(f.ctx, "n4", catalog.NodeDraining, false); err != nil {
-		t.Fatal(err)
-	}
 	if _, err := c.RecoverStream(f.ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID}); err != nil {
 		t.Fatal(err)
 	}
+	if _, err := c.ChangeNode(f.ctx, "n4", catalog.NodeDraining, false); err != nil {
+		t.Fatal(err)
+	}
 	f.start(3)
+	f.settled(0, "s", 3)
 	s := f.agree()
 	n4, _ := s.Node("n4")
 	f.await("a connection", func() bool { return f.alive(0)(n4.ID) })

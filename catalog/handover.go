@@ -21,6 +21,11 @@ type Handover struct {
 	engine.Sources
 }
 
+// lists reports whether the members may fetch entries from a copy on a node.
+func (h Handover) lists(n replication.NodeID) bool {
+	return slices.Contains(h.Former, n) || slices.Contains(h.Lost, n)
+}
+
 // handOver returns h when configuration next follows old.
 func (f *fold) handOver(h Handover, old, next replication.Configuration) Handover {
 	if f.now.cluster < VersionCopies {
@@ -127,14 +132,14 @@ func (s *Snapshot) Filling() (list []Desc) {
 	return list
 }
 
-// Lent lists the streams that may need the copy of a node that is not their member: it has left them, or their recovery waits
-// for it.
+// Lent lists the streams that may need the copy of a node that is not their member: it has left them, a recovery has gone on
+// without it and may leave gaps, or their recovery waits for it.
 func (s *Snapshot) Lent(id replication.NodeID) (list []Desc) {
-	if slices.Contains(s.handover.Former, id) {
+	if s.handover.lists(id) {
 		list = append(list, s.systemDesc())
 	}
 	s.filling.Scan(func(_ replication.StreamID, d *Desc) bool {
-		if slices.Contains(d.Handover.Former, id) || slices.Contains(d.Gathering.Nodes, id) && !d.Config.Has(id) {
+		if d.Handover.lists(id) || slices.Contains(d.Gathering.Nodes, id) && !d.Config.Has(id) {
 			list = append(list, *d)
 		}
 		return true

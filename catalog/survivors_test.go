@@ -112,3 +112,24 @@ func TestGoOnAboveRestoredTerms(t *testing.T) {
 		}
 	}
 }
+
+// The members may be filling their gaps from a void copy. Until they are complete, its node is not drained, and only
+// FORCE drops it, also while it is stopped and cannot tell of the copy.
+func TestVoidSourceIsNeeded(t *testing.T) {
+	l := newLog(t)
+	l.add(&versionRaised{})
+	l.add(&nodeAnnounced{Node: Node{ID: 14, Name: "n4"}})
+	d := l.add(&streamCreated{Name: "s", Members: []replication.NodeID{11, 14}, Lease: LeaseDefault}).desc
+	d = l.add(&streamRecovered{ID: d.ID, From: 1, Survivors: []replication.NodeID{11}}).desc
+	d = l.add(l.fold.now.goOn(d, remains{11: {{Config: d.Config, Commit: 9, Tail: 9, Missing: 8}}})).desc
+	l.add(&nodeChanged{ID: 14, State: NodeDraining})
+	if l.fold.now.Drained(14) {
+		t.Error("n4 is drained while n1 has a gap")
+	}
+	l.wantKind(l.add(&nodeChanged{ID: 14, State: nodeDroppedIfUnused}), engine.KindNodeInUse)
+
+	l.add(&streamFilled{ID: d.ID, From: d.Config.Number})
+	if !l.fold.now.Drained(14) {
+		t.Error("n4 is not drained although n1 is complete")
+	}
+}

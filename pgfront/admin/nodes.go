@@ -183,8 +183,11 @@ func checkLoss(ctx context.Context, v *cluster.View, snapshot *catalog.Snapshot,
 func needing(
 	ctx context.Context, v *cluster.View, snapshot *catalog.Snapshot, node replication.NodeID,
 ) ([]string, error) {
-	// A stream that is being recovered has no majority, and waits for this very decision.
-	held := slices.DeleteFunc(slices.Concat(snapshot.Held(node), snapshot.Lent(node)), catalog.Desc.Gathers)
+	// A stream that is being recovered has no majority, and waits for this very decision. For one that has gone on
+	// without the node, it has been made.
+	held := slices.DeleteFunc(slices.Concat(snapshot.Held(node), snapshot.Lent(node)), func(d catalog.Desc) bool {
+		return d.Gathers() || slices.Contains(d.Handover.Lost, node)
+	})
 	needs := make([]bool, len(held))
 	if err := cluster.InParallel(ctx, len(held), func(i int) {
 		copies := v.CopiesOf(ctx, held[i], func(n replication.NodeID) bool { return n != node && snapshot.StateOf(n) != catalog.NodeDropped })

@@ -75,7 +75,7 @@ func (w *schema) changeRow(ctx context.Context, snapshot *catalog.Snapshot, d ca
 		state, detail = "waiting", "Other streams are moved first."
 	case !d.Config.Served(c.Reports):
 		state = "starting"
-	case detail == "" && c.LackEntries(d.Config.Old):
+	case detail == "" && !w.hasSources(snapshot, d) && c.LackEntries(d.Config.Old):
 		detail = "None of the old members has all entries. If the missing ones are lost, use TRIM STREAM beyond them."
 	}
 	return []query.Value{datum.String(d.Label()), old, members, datum.String(state), number(missing), datum.String(detail), number(snapshot.Factor(d)), number(c.Count(snapshot, d))}
@@ -84,7 +84,8 @@ func (w *schema) changeRow(ctx context.Context, snapshot *catalog.Snapshot, d ca
 // handoverRow shows a stream that has its new members, which may not be complete yet, or that is being recovered. Its
 // old members are all nodes whose copies count.
 func (w *schema) handoverRow(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc) []query.Value {
-	old := datum.TextArray(cluster.NodeNames(snapshot, slices.Concat(d.Config.Nodes(), snapshot.Sources(d).Former)))
+	sources := snapshot.Sources(d)
+	old := datum.TextArray(cluster.NodeNames(snapshot, slices.Concat(d.Config.Nodes(), sources.Former, sources.Lost)))
 	if d.Gathers() {
 		return []query.Value{datum.String(d.Label()), old, datum.Null, datum.String("recovering"), number(0), datum.String(w.cluster.Catalog.GatheringDetail(snapshot, d)),
 			number(snapshot.Factor(d)), datum.Null}
@@ -96,9 +97,15 @@ func (w *schema) handoverRow(ctx context.Context, snapshot *catalog.Snapshot, d 
 			detail = cmp.Or(detail, fmt.Sprintf("The replica on node %s does not answer.", cluster.NodeName(snapshot, m)))
 		}
 	}
-	if detail == "" && len(snapshot.Sources(d).Former) == 0 && c.LackEntries(d.Config.Members) {
+	if detail == "" && !w.hasSources(snapshot, d) && c.LackEntries(d.Config.Members) {
 		detail = "None of the members has all entries. If the missing ones are lost, use TRIM STREAM beyond them."
 	}
 	return []query.Value{datum.String(d.Label()), old, datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members)), datum.String("copying"), number(missing), datum.String(detail),
 		number(snapshot.Factor(d)), number(c.Count(snapshot, d))}
+}
+
+// hasSources reports whether other copies may still fill the gaps of d's members, so that a trim would be premature.
+func (w *schema) hasSources(snapshot *catalog.Snapshot, d catalog.Desc) bool {
+	sources := snapshot.Sources(d)
+	return len(sources.Former) > 0 || slices.ContainsFunc(sources.Lost, w.cluster.Alive)
 }

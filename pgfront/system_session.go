@@ -65,6 +65,8 @@ func (s systemSession) RelayedTo(cluster string) int  { return s.server.relays.C
 
 func (s systemSession) MemoryOf(role rights.OID) int64 { return s.server.shares.memoryOf(role) }
 
+func (s systemSession) Warn(warning *pgerror.Error) { s.notice("WARNING", warning) }
+
 func (s systemSession) WarnSilent(node, consequence string) {
 	s.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "node \"%s\" does not answer: %s", node, consequence))
 }

@@ -7,8 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/jackc/pgerrcode"
+
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -19,6 +22,12 @@ var changesDesc = relation.SystemDesc("changes", firstOID+7,
 	text("stream"), column("old_members", datum.TextArrayOID), column("members", datum.TextArrayOID), text("state"), bigint("missing"), text("detail"),
 	bigint("replication_factor"), bigint("copies"))
 
+var errUnseenChanges = &pgerror.Error{
+	Code:    pgerrcode.Warning,
+	Message: "walle.changes leaves out changes that this role cannot see",
+	Hint:    "To check the whole cluster, use walle status --wait, or a role with pg_read_all_stats.",
+}
+
 // listChanges shows the streams whose members change, and those that have to leave a node or have too few members.
 func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	snapshot, err := w.session.FreshCatalog(ctx)
@@ -27,7 +36,7 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	}
 	system, searches := snapshot.Searching()
 	recovers := func(d catalog.Desc) bool { return d.Gathers() || searches && d.ID == system.ID }
-	waiting := visible(w.session, slices.DeleteFunc(w.cluster.Catalog.Waiting(snapshot), recovers))
+	waiting := slices.DeleteFunc(w.cluster.Catalog.Waiting(snapshot), recovers)
 	waits := make(map[replication.StreamID]bool, len(waiting))
 	for _, d := range waiting {
 		waits[d.ID] = true
@@ -38,8 +47,12 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	if searches {
 		moving = slices.Insert(slices.DeleteFunc(moving, func(d catalog.Desc) bool { return d.ID == system.ID }), 0, system)
 	}
+	changes := len(moving) + len(waiting)
 	moving = visible(w.session, moving)
-	all := slices.Concat(moving, waiting)
+	all := slices.Concat(moving, visible(w.session, waiting))
+	if len(all) < changes { // operators take an empty result to mean that the next node may go
+		w.session.Warn(errUnseenChanges)
+	}
 	rows := make([][]query.Value, len(all))
 	return rows, cluster.InParallel(ctx, len(all), func(i int) {
 		if d := all[i]; i < len(moving) && (d.Config.Old == nil || d.Gathers()) {

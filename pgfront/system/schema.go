@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -33,6 +34,8 @@ type Session interface {
 	Sessions() []activity.Session
 	// ClusterSessions lists those of all nodes, and warns the client of each node that does not answer.
 	ClusterSessions(context.Context) ([]activity.Session, error)
+	// Warn sends the client a warning.
+	Warn(*pgerror.Error)
 	// WarnSilent warns the client that a node does not answer, and says what follows from that.
 	WarnSilent(node, consequence string)
 	// MemoryOf returns how many bytes the sessions of a role keep on this node.

@@ -37,8 +37,9 @@ func (f *fold) handOver(h Handover, old, next replication.Configuration) Handove
 	}}
 }
 
-// guessHandovers opens the Handover of each stream whose members have ever changed. Before VersionCopies the catalog did not
-// record the end of a change, so new members may still be copying, and any other node may have the entries that they lack.
+// guessHandovers opens the Handover of each stream whose members have ever changed. Before VersionCopies the catalog
+// did not record the end of a change, so new members may still be copying, and any other node may have the entries
+// that they lack.
 func (f *fold) guessHandovers() {
 	nodes := f.now.Remaining()
 	guess := func(d Desc) Handover {
@@ -132,8 +133,8 @@ func (s *Snapshot) Filling() (list []Desc) {
 	return list
 }
 
-// Lent lists the streams that may need the copy of a node that is not their member: it has left them, a recovery has gone on
-// without it and may leave gaps, or their recovery waits for it.
+// Lent lists the streams that may need the copy of a node that is not their member: it has left them, a recovery has
+// gone on without it and may leave gaps, or their recovery waits for it.
 func (s *Snapshot) Lent(id replication.NodeID) (list []Desc) {
 	if s.handover.lists(id) {
 		list = append(list, s.systemDesc())

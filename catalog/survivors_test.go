@@ -98,8 +98,8 @@ func TestGoOnAgain(t *testing.T) {
 	}
 }
 
-// Release 0.2 restored streams with the terms of their sources, and the first configuration. The lost replicas of such a
-// stream may have issued any term with the same upper bits.
+// Release 0.2 restored streams with the terms of their sources, and the first configuration. The lost replicas of such
+// a stream may have issued any term with the same upper bits.
 func TestGoOnAboveRestoredTerms(t *testing.T) {
 	const upper = unseen + 1 // the cluster of the source was recovered
 	config := replication.Configuration{Number: 3, Members: []replication.NodeID{1, 2, 3}}

@@ -104,8 +104,8 @@ func TestLimitsWaitForUpgrade(t *testing.T) {
 	wantKind(t, err, engine.KindUnsupported)
 }
 
-// Before the upgrade is finished, the catalog does not record that new members are still copying. Afterwards it must not
-// call such a change complete, or let a former member go, until all members are.
+// Before the upgrade is finished, the catalog does not record that new members are still copying. Afterwards it must
+// not call such a change complete, or let a former member go, until all members are.
 func TestChangeDuringUpgrade(t *testing.T) {
 	t.Parallel()
 	f := halfUpgraded(t, 5, 4)

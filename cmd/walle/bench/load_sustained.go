@@ -16,6 +16,9 @@ type sustained struct{}
 const (
 	sustainedStreams  = 500
 	sustainedSessions = 4
+	// sustainedTick is how often a session of an open loop sends what is due. A write for each append would take an
+	// eighth of a small machine. The wait counts as latency.
+	sustainedTick = time.Millisecond
 	// sustainedPeriod is how long the beginning and the end are whose rates are compared, unless the run is too short.
 	sustainedPeriod = time.Minute
 )
@@ -36,6 +39,7 @@ func (sustained) prepare(ctx context.Context, s *site, p params) (work, error) {
 			return nil, err
 		}
 		w.inFlight, w.pace.rate = max(1, p.inFlight/sessions), p.rate/float64(sessions)
+		w.pace.tick = sustainedTick
 		writers = append(writers, w)
 	}
 	appending := together(writers)

@@ -9,6 +9,7 @@ import (
 type pace struct {
 	rate  float64             // operations a second; 0 is a closed loop, in which they begin when there is room
 	rest  time.Duration       // before each operation of a closed loop
+	tick  time.Duration       // of an open loop: operations are sent together at its multiples; 0 sends each when it is due
 	pause func(time.Duration) // sleeps
 
 	begun int64         // number of operations so far
@@ -38,11 +39,14 @@ func (p *pace) next(ctx context.Context, now func() time.Duration, most int) (fi
 	}
 	for ; n == 0 && ctx.Err() == nil; p.begun += int64(n) {
 		t := now()
+		if p.tick > 0 {
+			t = t.Truncate(p.tick)
+		}
 		for n < most && p.start(first, n) <= t {
 			n++
 		}
 		if n == 0 {
-			p.pause(min(p.start(first, 0)-t, pauseMost))
+			p.pause(min(max(p.start(first, 0), t+p.tick)-now(), pauseMost))
 		}
 	}
 	return first, n

@@ -13,7 +13,7 @@ type result struct {
 	measured
 	Processor *processor `json:"processor,omitempty"`
 	Resident  []int64    `json:"resident_most_bytes,omitempty"` // of each node
-	// Written is how many bytes a node wrote to its disk for each byte of entries: the most of any node of the demo.
+	// Written is how many bytes a node wrote to its disk for each byte of entries, in a demo.
 	Written     float64 `json:"written_per_byte,omitempty"`
 	Interrupted bool    `json:"interrupted,omitempty"`
 	Error       string  `json:"error,omitempty"`
@@ -151,12 +151,16 @@ func (m *measurement) tick(warmUp bool) {
 	m.progress(m.load, warmUp, m.rec.tick(m.ticked, memory))
 }
 
-// written returns the bytes that the busiest node wrote for each byte stored; 0 if that is not known. Another node may
-// have fallen behind, and not have all entries yet.
+// written returns the bytes that a node wrote for each byte stored; 0 if that is not known. There are two counts, and
+// both can only be too high. That of a process has every changed folio in full, of which the file system may write a
+// single block. That of the disk includes other programs.
 func (m *measurement) written(stored int64) float64 {
 	var most uint64
-	for i, after := range m.after.written {
-		most = max(most, after-min(after, m.before.written[i]))
+	for i, after := range m.after.dirtied {
+		most = max(most, after-min(after, m.before.dirtied[i]))
+	}
+	if m.after.written > m.before.written {
+		most = min(most, (m.after.written-m.before.written)/demoNodes)
 	}
 	return float64(most) / float64(max(stored, 1))
 }

@@ -7,3 +7,5 @@ import (
 )
 
 func pause(d time.Duration) { time.Sleep(d) }
+
+func writtenToDisk(string) uint64 { return 0 }

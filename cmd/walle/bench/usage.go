@@ -8,7 +8,8 @@ import (
 type usage struct {
 	bench    float64 // processor time in seconds, user and system
 	nodes    float64
-	written  []uint64  // bytes that each node has sent to its disk, in whole pages
+	dirtied  []uint64  // bytes of the page cache that each node has changed
+	written  uint64    // bytes that the disk has received, from all programs
 	memory   []int64   // resident bytes of each node; 0 while it is down
 	switches []float64 // context switches of each node's threads
 }
@@ -22,19 +23,20 @@ func usageOf(d *demo) (u usage) {
 	if d == nil {
 		return u
 	}
+	u.written = writtenToDisk(d.Dir)
 	for _, n := range d.Nodes {
 		var seconds float64
 		var resident int64
-		var written uint64
+		var dirtied uint64
 		if p, err := procfs.NewProc(n.PID()); err == nil {
 			seconds, resident = usageOfProcess(p)
 			if io, err := p.IO(); err == nil {
-				written = io.WriteBytes
+				dirtied = io.WriteBytes
 			}
 		}
 		u.nodes += seconds
 		u.memory = append(u.memory, resident)
-		u.written = append(u.written, written)
+		u.dirtied = append(u.dirtied, dirtied)
 		u.switches = append(u.switches, switchesOf(n.PID()))
 	}
 	return u

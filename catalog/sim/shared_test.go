@@ -320,3 +320,22 @@ func TestSequencerMissedRename(t *testing.T) {
 		}
 	})
 }
+
+// A sender must give up a pipe whose other end has closed during a partition, although that node answers again.
+func TestSequencerClosedUnnoticed(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		s.must(s.append(3, s.next(0)))
+		net := s.nodes[0].process.host.world.net
+		net.cut(0, 3, 1)
+		unanswered := s.start(s.nodes[3].process.shared().NewSession(), s.next(0))
+		// The answer is given up after one deadTime, and the news of the close after another. n1 keeps its lease.
+		for end := time.Now().Add(2*deadTime + 2*time.Second); time.Now().Before(end); time.Sleep(time.Second / 2) {
+			s.must(s.append(0, s.next(1)))
+		}
+		net.clear(0, 3)
+		if r := <-unanswered; engine.KindOf(r.Err) != engine.KindUnknown {
+			s.Errorf("the append without an answer: %v", r.Err)
+		}
+		s.must(s.append(3, s.next(0)))
+	})
+}

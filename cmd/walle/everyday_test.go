@@ -230,6 +230,17 @@ func testSharedStream(s shell) {
 	typed.Close()
 	appending.next("appended entry 1 to carts")
 	s.want("STREAM…any (shared)", "", "stream", "list", "carts")
+
+	// A command stays with its stream.
+	in, typed = io.Pipe()
+	appending = s.start(in, "append", "carts")
+	fmt.Fprintln(typed, `{"cart":"b"}`)
+	s.want("…", "", "sql", "-c", "SELECT * FROM tail('carts', 4) LIMIT 1",
+		"-c", "ALTER STREAM carts RENAME TO carts_old",
+		"-c", "CREATE STREAM carts (cart text) WITH (writers = 'any', key = 'cart')")
+	fmt.Fprintln(typed, `{"cart":"c"}`)
+	typed.Close()
+	appending.next("has passed to another stream")
 }
 
 // A consumer must be listed with its lag, and keep its stream from being dropped by accident.

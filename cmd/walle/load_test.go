@@ -310,6 +310,23 @@ func TestLoadShared(t *testing.T) {
 	run("restore", place, "--stream", "s", "--as", "again").wantExit(exitOK)
 	execute(t, conn, "INSERT INTO again (k, version, n) VALUES ('a', 3, 1.2), ('a', 4, 0) ON CONFLICT DO NOTHING")
 	want("again", "a1 a2 a3 b1 b2 c1 a4")
+
+	// A load stays with its stream.
+	pipe = filepath.Join(t.TempDir(), "lines")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Fatal(err)
+	}
+	input, err := os.OpenFile(pipe, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	loading := run("load", "lines", pipe)
+	fmt.Fprintln(input, "three")
+	execute(t, conn, "SET statement_timeout = '1min'", "SELECT * FROM tail('lines', 3) LIMIT 1",
+		"ALTER STREAM lines RENAME TO old", "CREATE STREAM lines WITH (writers = 'any')")
+	fmt.Fprintln(input, "four")
+	input.Close()
+	loading.wantExit(exitRefused, "is not the one to which the load was appending")
 }
 
 // forgetAnswer changes the mark of a load as if its lines were one batch, whose commit got no answer. first is

@@ -123,7 +123,7 @@ func openSession(ctx context.Context, cfg *pgx.ConnConfig, stream string,
 		return nil, claim{}, err
 	}
 	if shared {
-		return &sharedSession{sqlSession: s}, c, nil
+		return &sharedSession{sqlSession: s, id: c.streamID}, c, nil
 	}
 	return s, c, nil
 }

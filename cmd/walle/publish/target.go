@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/walle-log/walle/cmd/walle/client"
@@ -24,6 +25,7 @@ type target struct {
 	name     string
 	declared []string          // the columns besides entry_id, term and appended_at, in their order
 	types    map[string]uint32 // of these
+	sharedID string            // the stream_id of a shared stream, otherwise ""
 	done     receipt
 }
 
@@ -55,7 +57,8 @@ func (t *target) claim(ctx context.Context, wait time.Duration) error {
 	case client.Code(err) == "55P03" && mode == "WAIT":
 		return t.claim(ctx, 0) // its error names the writer, or the lack of a majority
 	case client.Code(err) == "42809": // a shared stream needs no claim
-		return nil
+		const query = "SELECT stream_id::text FROM walle.streams WHERE name = $1"
+		return t.conn.QueryRow(ctx, query, t.name).Scan(&t.sharedID)
 	case ctx.Err() != nil:
 		return errInterrupted
 	}
@@ -71,14 +74,22 @@ var (
 // are not in the stream.
 func (t *target) insert(ctx context.Context, rows []row) error {
 	statement, values, formats := t.statement(rows)
-	result := t.conn.PgConn().ExecParams(context.WithoutCancel(ctx), statement, values, nil, formats, nil).Read()
-	if err := result.Err; err != nil {
+	var batch pgconn.Batch
+	if t.sharedID != "" { // without a claim, nothing else keeps the rows from the next stream of the name
+		batch.ExecParams("SELECT set_config('shared_stream_id', $1, true)", [][]byte{[]byte(t.sharedID)}, nil, nil, nil)
+	}
+	batch.ExecParams(statement, values, nil, formats, nil)
+	results, err := t.conn.PgConn().ExecBatch(context.WithoutCancel(ctx), &batch).ReadAll()
+	if err != nil {
 		if t.conn.IsClosed() || client.Code(err) == "08007" {
 			return fmt.Errorf("%w, so check with walle tail before you append again: %w", errUnknown, err)
 		}
+		if t.sharedID != "" && client.Code(err) == "40001" {
+			return fmt.Errorf("the name %q has passed to another stream", t.name)
+		}
 		return err
 	}
-	for _, returned := range result.Rows {
+	for _, returned := range results[len(results)-1].Rows {
 		id, _ := strconv.ParseInt(string(returned[0]), 10, 64) // it is a bigint
 		t.done.Entries, t.done.First, t.done.Last = t.done.Entries+1, cmp.Or(t.done.First, id), id
 	}

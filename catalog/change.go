@@ -40,6 +40,7 @@ type streamCreated struct {
 	Shared    bool          // as in Desc
 	Metrics   bool          // as in Desc
 	Consumer  *Consumer     // as in Desc, but the fold sets its StartID
+	Reads     string        // as in CreateRequest
 }
 
 func (c *streamCreated) ref() Ref { return Ref{Name: c.Name, Consumer: c.Consumer != nil} }
@@ -207,7 +208,9 @@ func (c *streamCreated) encode(e *encoder) {
 	e.schema(c.Schema)
 	e.shared(c.Shared)
 	e.option(SwitchTo(c.Metrics))
-	e.consumer(c.Consumer)
+	if e.consumer(c.Consumer); c.Consumer != nil {
+		e.named(c.Reads)
+	}
 }
 
 func (c *streamCreated) decode(d *decoder) {
@@ -227,7 +230,9 @@ func (c *streamCreated) decode(d *decoder) {
 	c.Schema = d.schema()
 	c.Shared = d.shared()
 	c.Metrics = d.option() == On
-	c.Consumer = d.consumer()
+	if c.Consumer = d.consumer(); c.Consumer != nil {
+		c.Reads = d.named()
+	}
 }
 
 func (c *streamDropped) encode(e *encoder) {

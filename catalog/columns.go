@@ -87,9 +87,11 @@ func (f *fold) alterColumns(e *replication.Entry, c *columnsAltered) outcome {
 	if err != nil {
 		return outcome{desc: *old, err: err}
 	}
+	d, err := old.withColumns(schema)
+	if err != nil {
+		return outcome{desc: *old, err: err}
+	}
 	f.noteColumns(e, old, schema)
-	d := *old
-	d.Schema = schema
 	f.put(&d)
 	return outcome{desc: d}
 }

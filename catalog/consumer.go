@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/plural"
@@ -26,6 +24,8 @@ type Consumer struct {
 	Start  Position // where it was created, bound or restarted
 	// StartID rises with each Start. Acknowledgements that name an earlier one do not count.
 	StartID uint64
+	// FormerNames are the names that its stream has lost. No other stream can get them: see former_names.go.
+	FormerNames []string
 }
 
 // child is a consumer of a stream.
@@ -98,20 +98,6 @@ func (c *Catalog) StartConsumer(ctx context.Context, d Desc, stream replication.
 	}
 	return out.desc, d.Ref().Named(err)
 }
-
-// settleReaders is settle for the consumers of a renamed stream. A reader on a node that has not heard of the rename could
-// read the next stream of that name through another node, and acknowledge its ids.
-func (c *Catalog) settleReaders(ctx context.Context, stream replication.StreamID) error {
-	var settling errgroup.Group
-	settling.SetLimit(consumersAtOnce)
-	for d := range c.Snapshot().ConsumersOf(stream) {
-		settling.Go(func() error { return c.settle(ctx, d) })
-	}
-	return settling.Wait()
-}
-
-// consumersAtOnce is how many consumers of a stream are asked at the same time.
-const consumersAtOnce = 16
 
 // consumerStarted is the entry of StartConsumer.
 type consumerStarted struct {
@@ -208,6 +194,7 @@ func (e *encoder) consumer(c *Consumer) {
 		e.string(c.Plugin)
 		e.position(c.Start)
 		e.uvarint(c.StartID)
+		e.formerNames(c.FormerNames)
 	}
 }
 
@@ -216,5 +203,5 @@ func (d *decoder) consumer() *Consumer {
 		return nil
 	}
 	return &Consumer{Stream: replication.StreamID(d.uvarint()), Hold: d.byte() == 1, Plugin: d.string(),
-		Start: d.position(), StartID: d.uvarint()}
+		Start: d.position(), StartID: d.uvarint(), FormerNames: d.formerNames()}
 }

@@ -35,6 +35,8 @@ type Desc struct {
 	Shared    bool          // every session may append, through package sequencer; none can claim it
 	Consumer  *Consumer     // nil unless it is the log of a consumer
 	Rewinds   []Rewind      // of its recoveries, the oldest first
+
+	FormerColumns []FormerColumn // nil unless it is Shared
 }
 
 // Node describes a node of the cluster.

@@ -45,6 +45,7 @@ func newFold(founders []Node) *fold {
 		byID:      btree.NewMap[replication.StreamID, *Desc](0),
 		consumers: btree.NewMap[string, *Desc](0),
 		children:  btree.NewBTreeGOptions(child.before, btree.Options{NoLocks: true}),
+		reserved:  btree.NewBTreeGOptions(formerName.before, btree.Options{NoLocks: true}),
 		moving:    btree.NewMap[replication.StreamID, *Desc](0),
 		fewer:     btree.NewMap[replication.StreamID, *Desc](0),
 		keyed:     btree.NewMap[replication.StreamID, *Desc](0),
@@ -69,6 +70,7 @@ func (f *fold) snapshot() *Snapshot {
 	s.byID = f.now.byID.Copy()
 	s.consumers = f.now.consumers.Copy()
 	s.children = f.now.children.Copy()
+	s.reserved = f.now.reserved.Copy()
 	s.moving = f.now.moving.Copy()
 	s.fewer = f.now.fewer.Copy()
 	s.keyed = f.now.keyed.Copy()
@@ -190,6 +192,11 @@ func (f *fold) create(e *replication.Entry, c *streamCreated) outcome {
 	if err := f.now.checkStart(c.Consumer); err != nil {
 		return outcome{err: err}
 	}
+	if c.Reads != "" { // a name that was lost before the consumer existed is not reserved
+		if _, ok := f.meant(c.Consumer.Stream, c.Reads); !ok {
+			return outcome{err: invalid("The stream was renamed while the statement ran.", "Repeat the statement.")}
+		}
+	}
 	return f.add(e, c, f.newID(e), replication.Configuration{Number: 1, Members: c.Members})
 }
 
@@ -257,6 +264,9 @@ func (f *fold) drop(e *replication.Entry, c *streamDropped) outcome {
 func (f *fold) remove(d *Desc) {
 	if d.Consumer != nil {
 		f.now.children.Delete(child{d.Consumer.Stream, d.ID})
+		for _, name := range d.Consumer.FormerNames {
+			f.now.reserved.Delete(formerName{name, d.ID})
+		}
 	}
 	f.now.byID.Delete(d.ID)
 	f.now.namespace(d.Ref()).Delete(d.Name)
@@ -284,6 +294,9 @@ func (f *fold) alter(e *replication.Entry, c *streamAltered) outcome {
 		if _, taken := f.now.Find(d.Ref()); taken {
 			return outcome{err: existsError("alter", d.Ref())}
 		}
+		if err := f.now.checkReserved("alter", d.Ref(), d.ID); err != nil {
+			return outcome{err: err}
+		}
 	}
 	if p := c.Place; p != nil {
 		if err := f.follows(old, p.From, p.Members); err != nil {
@@ -293,6 +306,7 @@ func (f *fold) alter(e *replication.Entry, c *streamAltered) outcome {
 	}
 	if d.Name != old.Name {
 		f.noteName(e, old, d.Name)
+		f.reserveName(old)
 	}
 	f.limitLeases(&d, c.MaxLease)
 	d.Metrics = c.Metrics.apply(d.Metrics)
@@ -327,6 +341,9 @@ func (f *fold) put(d *Desc) {
 	f.now.namespace(d.Ref()).Set(d.Name, d)
 	if d.Consumer != nil && d.Consumer.Stream != 0 {
 		f.now.children.Set(child{d.Consumer.Stream, d.ID})
+		for _, name := range d.Consumer.FormerNames {
+			f.now.reserved.Set(formerName{name, d.ID})
+		}
 	}
 	if old, replaced := f.now.byID.Set(d.ID, d); replaced {
 		f.countOwned(old.Access.Owner, -1)

@@ -84,3 +84,6 @@ func (s *Snapshot) needed(p Progress, first replication.EntryID) replication.Ent
 	}
 	return next
 }
+
+// consumersAtOnce is how many consumers of a stream are asked at the same time.
+const consumersAtOnce = 16

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/walle-log/walle/catalog/quote"
@@ -38,12 +39,12 @@ func (s *Snapshot) checkQuota(role rights.OID, more int) error {
 			quote.Name(r.Name), s.Owned(role)+more)}
 }
 
-// checkNew returns an error if the name of a new stream is taken, or if its owner may not have another one.
+// checkNew returns an error if the name of a new stream is not free, or if its owner may not have another one.
 func (s *Snapshot) checkNew(op string, c *streamCreated) outcome {
 	if d, ok := s.Find(c.ref()); ok {
 		return outcome{desc: d, err: existsError(op, c.ref())}
 	}
-	return outcome{err: s.checkQuota(c.owner(), 1)}
+	return outcome{err: cmp.Or(s.checkReserved(op, c.ref(), 0), s.checkQuota(c.owner(), 1))}
 }
 
 // checkTransfers returns an error if a change gives a role more streams than it may own.

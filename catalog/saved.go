@@ -149,6 +149,7 @@ func (e *encoder) desc(d *Desc) {
 	e.option(SwitchTo(d.Metrics))
 	e.consumer(d.Consumer)
 	e.rewinds(d.Rewinds)
+	e.formerColumns(d.FormerColumns)
 }
 
 func (d *decoder) desc() *Desc {
@@ -175,6 +176,6 @@ func (d *decoder) desc() *Desc {
 	s.Schema = d.schema()
 	s.Shared = d.shared()
 	s.Metrics = d.option() == On
-	s.Consumer, s.Rewinds = d.consumer(), d.rewinds()
+	s.Consumer, s.Rewinds, s.FormerColumns = d.consumer(), d.rewinds(), d.formerColumns()
 	return s
 }

@@ -104,6 +104,7 @@ const (
 	ColumnExists     ColumnProblem = "already exists"
 	ColumnMissing    ColumnProblem = "does not exist"
 	ColumnReserved   ColumnProblem = "has the name of a system column"
+	ColumnFormer     ColumnProblem = "has a former name of another column"
 	ColumnsTooMany   ColumnProblem = "The stream would have too many columns."
 	DefaultsTooLarge ColumnProblem = "The defaults of the columns are too large."
 	ColumnsNone      ColumnProblem = "The stream has no declared columns."

@@ -21,6 +21,7 @@ type Snapshot struct {
 	byID      *btree.Map[replication.StreamID, *Desc]
 	consumers *btree.Map[string, *Desc]               // by name; byID has them too, and byName does not
 	children  *btree.BTreeG[child]                    // the consumers by their streams
+	reserved  *btree.BTreeG[formerName]               // the FormerNames of all consumers
 	nodes     []stateNode                             // sorted by name; never changed in place
 	nodeAt    map[replication.NodeID]int              // the index in nodes; never changed in place
 	streams   *btree.Map[replication.NodeID, int]     // how many streams have a replica on a node

@@ -30,6 +30,7 @@ type CreateRequest struct {
 	Metrics     bool       // as in Desc
 	Shared      bool       // as in Desc; with a key, Schema must have a Version
 	Consumer    *Consumer  // nil unless it is the log of a consumer
+	Reads       string     // with Consumer: the name that its stream must still have; "" matches any
 }
 
 // CreateStream creates a stream, and returns once this node's Snapshot has it. With
@@ -218,9 +219,6 @@ func (c *Catalog) change(ctx context.Context, op string, name Ref, guard Guard, 
 			if err == nil {
 				err = c.settle(ctx, out.desc)
 			}
-			if err == nil && out.desc.Name != d.Name {
-				err = c.settleReaders(ctx, d.ID)
-			}
 			return out.desc, name.Named(err)
 		}
 		// The snapshot includes the refused entry, so it is fresh enough. The name may
@@ -322,7 +320,7 @@ func newStream(s *Snapshot, req CreateRequest, v view) (*streamCreated, error) {
 	}
 	ch := &streamCreated{Name: req.Name, Members: members, Lease: lease, MaxLease: req.MaxLease,
 		Retention: req.Retention, Pinned: req.Members != nil, Regions: req.Regions, Owner: req.Owner,
-		Schema: req.Schema, Shared: req.Shared, Metrics: req.Metrics, Consumer: req.Consumer}
+		Schema: req.Schema, Shared: req.Shared, Metrics: req.Metrics, Consumer: req.Consumer, Reads: req.Reads}
 	if req.Members == nil && req.Replicas == 0 && len(members) < replicasDefault {
 		ch.Replicas = replicasDefault
 	}

@@ -139,15 +139,13 @@ func TestPublishToNamesake(t *testing.T) {
 	f.wantItems()
 }
 
-// TestPublishAfterChange fails if a connection that was opened before a change makes a retry report a conflict with
-// its own event, or appends to a stream other than the one that a retry would ask.
+// TestPublishAfterChange fails if a retry does not recognize its event after a change of the columns, or if an open
+// connection appends to a stream other than the one that a retry would ask.
 func TestPublishAfterChange(t *testing.T) {
 	t.Parallel()
 	f := newShared(t)
 	c, network := f.faultyClient()
 	f.publish(c, item("z", "opens", 1))
-	f.exec("ALTER STREAM %s RENAME COLUMN item TO old", "ALTER STREAM %s ADD COLUMN item text")
-	f.wantItems("z1 opens") // the client's node has heard of it
 	network.deafen()
 	ended := make(chan error, 1)
 	go func() {
@@ -159,8 +157,10 @@ func TestPublishAfterChange(t *testing.T) {
 		at, err := observer.Tail(f.ctx, f.stream)
 		return err == nil && at.Entry == 2
 	})
+	f.exec("ALTER STREAM %s RENAME COLUMN item TO old", "ALTER STREAM %s ADD COLUMN cents int DEFAULT 5")
 	network.cut(false)
-	f.fails(<-ended, client.ErrUnknown, "have changed")
+	f.ok(<-ended)
+	f.wantItems("z1 opens", "a1 pen")
 
 	// The open connection would write by its old names, and so exchange the values.
 	f.exec("DROP STREAM %s",

@@ -10,7 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// layout is the declared columns of a shared stream.
+// layout is the declared columns of a shared stream. They keep their places, and a name never passes to another column,
+// so equal events are equal rows in all layouts of a stream.
 type layout struct {
 	stream   stream
 	identity identity // that had the name when the layout was read
@@ -43,25 +44,12 @@ func (s stream) layout(conn *conn) (layout, error) {
 	return layout{s, id, columns[1:], i - 1}, nil
 }
 
-// mustMatch returns an error unless equal events are the same rows of the same stream in l and in an earlier layout.
-// A pipeline writes by the names that the columns had when it was opened, and those may have passed to other columns.
-func (l layout) mustMatch(earlier layout) error {
-	switch {
-	case l.identity != earlier.identity:
+// mustBeOf returns an error unless l is of the stream that has the name now.
+func (l layout) mustBeOf(now identity) error {
+	if l.identity != now {
 		return fmt.Errorf("the name %q has passed to another stream", string(l.stream))
-	case columnList(l.columns) != columnList(earlier.columns):
-		return fmt.Errorf("the columns of stream %q have changed", string(l.stream))
 	}
 	return nil
-}
-
-// mustBeCurrent returns an error if the stream's name or columns have changed since l was read.
-func (l layout) mustBeCurrent(conn *conn) error {
-	now, err := l.stream.layout(conn)
-	if err != nil {
-		return err
-	}
-	return now.mustMatch(l)
 }
 
 // shape is what the INSERT of an event depends on.

@@ -57,7 +57,7 @@ func (e *ConflictError) Unwrap() error { return e.cause }
 //
 //   - If all have a Version, Publish repeats them until it knows the outcome. It recognizes them by their values, so
 //     include an id if two programs might publish the same ones. ErrUnknown is returned only if ctx ends first, or the
-//     cluster can no longer tell, as after a trim, a rename or a change of the columns.
+//     cluster can no longer tell, as after a trim or a rename of the stream.
 //   - Otherwise it returns ErrUnknown.
 //
 // All events go to one stream, which had the name at some time during the call.
@@ -121,7 +121,7 @@ func (p *publication) try(ctx context.Context) error {
 		return err
 	}
 	if p.inDoubt {
-		if err := pipe.layout.mustMatch(p.target); err != nil { // a retry would say nothing about the earlier attempt
+		if err := p.target.mustBeOf(pipe.layout.identity); err != nil { // a retry would not find the earlier rows
 			return err
 		}
 	}
@@ -143,8 +143,6 @@ func (p *publication) try(ctx context.Context) error {
 			return temporary.error // another attempt could append them twice
 		}
 		return o.err
-	case p.inDoubt && hasCode(o.err, codeExists): // the values may differ only because the columns have just changed
-		return cmp.Or(p.client.borrow(ctx, pipe.layout.mustBeCurrent), asConflict(o.err))
 	case o.err != nil:
 		return p.maybeOutdated(asConflict(o.err))
 	case o.uncompared:
@@ -177,16 +175,18 @@ func (p *publication) find(ctx context.Context, l layout, row encodedEvent) erro
 	version := p.events[len(p.events)-1].Version
 	return p.client.borrow(ctx, func(conn *conn) error {
 		r, err := conn.query(sql, string(row.params[l.key]), version)
-		if err == nil {
-			err = l.mustBeCurrent(conn) // or the row is of another stream
+		if err != nil {
+			return err
 		}
-		if err == nil && r.row == nil {
+		now, err := p.stream.identify(conn)
+		if err = cmp.Or(err, l.mustBeOf(now)); err != nil { // the row may be of another stream
+			return err
+		}
+		if r.row == nil {
 			return fmt.Errorf("version %d has been trimmed, so its values cannot be compared", version)
 		}
-		if err == nil {
-			p.receipt = Receipt{Position{Entry: bigint(r.row[0]), Term: bigint(r.row[1])}, version}
-		}
-		return err
+		p.receipt = Receipt{Position{Entry: bigint(r.row[0]), Term: bigint(r.row[1])}, version}
+		return nil
 	})
 }
 

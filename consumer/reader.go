@@ -20,7 +20,6 @@ type Reader struct {
 
 	service Service
 	at      catalog.Progress
-	named   *catalog.Desc // the stream when ReadsByName was called; nil if it was not
 }
 
 // Claim claims a consumer. Of req it uses the mode and what describes the claimant; a Lease of 0 is the consumer's. It
@@ -80,10 +79,6 @@ func (r *Reader) Stream() catalog.Desc { return r.at.Stream }
 // Acked reports whether anything had been acknowledged since the consumer was created or restarted, when it was claimed.
 func (r *Reader) Acked() bool { return !r.at.AckedAt.IsZero() }
 
-// ReadsByName says that the holder finds the stream by its present name. A rename fences it from then on: it could read
-// another stream that gets the name, and acknowledge those ids for this one.
-func (r *Reader) ReadsByName() { r.named = new(r.at.Stream) }
-
 // Position is the last entry that is acknowledged, or whose acknowledgement has an unknown outcome.
 func (r *Reader) Position() replication.EntryID { return r.at.Entry }
 
@@ -100,15 +95,14 @@ func (r *Reader) Bind(ctx context.Context, stream catalog.Desc) error {
 }
 
 // Check returns an error if the reader must not go on from its Position, although it may still have the claim: the
-// consumer was restarted or dropped, or its stream recovered, or renamed after ReadsByName. It asks no other node.
+// consumer was restarted or dropped, or its stream recovered. It asks no other node.
 func (r *Reader) Check() error {
 	_, err := r.stream()
 	return err
 }
 
 // stream returns the stream as it is now. A node that has not heard of a restart or a recovery does no harm: the
-// acknowledgement names the start and the recovery that the reader knew. A rename waits until this node has heard of it,
-// or the lease is over.
+// acknowledgement names the start and the recovery that the reader knew.
 func (r *Reader) stream() (catalog.Desc, error) {
 	snapshot := r.service.Catalog.Snapshot()
 	log, exists := snapshot.StreamByID(r.at.Log.ID)
@@ -127,8 +121,6 @@ func (r *Reader) stream() (catalog.Desc, error) {
 		return stream, errNoStream(log)
 	case stream.Config.Recovered != r.at.Recovered:
 		return stream, fenced("The stream was recovered, and its last ids may belong to other entries now.")
-	case r.named != nil && (stream.Name != r.named.Name || stream.Named != r.named.Named):
-		return stream, fenced("The stream was renamed, and its old name may belong to another stream now.")
 	}
 	return stream, nil
 }

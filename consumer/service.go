@@ -46,6 +46,7 @@ type CreateRequest struct {
 func (s Service) Create(ctx context.Context, req CreateRequest) (d catalog.Desc, created bool, err error) {
 	log := req.CreateRequest
 	log.Consumer = &catalog.Consumer{Stream: req.Stream.ID, Hold: req.Hold, Plugin: req.Plugin}
+	log.Reads = req.Stream.Name
 	if req.Stream.ID == 0 {
 		return s.Catalog.CreateStream(ctx, log)
 	}

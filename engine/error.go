@@ -45,6 +45,7 @@ const (
 	KindStale                    // the claim's program has made Error.Attempt, which is not below this one
 	KindForeignToken             // another role holds the stream with the claim's token
 	KindConsumed                 // the stream has consumers, and cannot be dropped without them
+	KindNameReserved             // consumers may still know another stream by the name
 )
 
 var kindNames = map[Kind]string{
@@ -56,6 +57,7 @@ var kindNames = map[Kind]string{
 	KindNotHere: "not on this node", KindRisen: "term has risen", KindNoNode: "no such node", KindNodeInUse: "node in use",
 	KindMoving: "members are changing", KindNotMoving: "members are not changing", KindQuota: "too many streams",
 	KindStale: "stale attempt", KindForeignToken: "token of another role", KindConsumed: "has consumers",
+	KindNameReserved: "name is reserved",
 }
 
 func (k Kind) String() string {

@@ -81,11 +81,7 @@ func (s *session) resume(ctx context.Context, got *engine.Claim, d catalog.Desc)
 			WithDetail("It is a replication slot, which gets its stream at the first START_REPLICATION.")
 	}
 	r, err := s.server.cluster.Consumers().Resume(ctx, got, d)
-	if err != nil {
-		return nil, ended(ctx, err)
-	}
-	r.ReadsByName()
-	return r, nil
+	return r, ended(ctx, err)
 }
 
 // planAck plans ACK CONSUMER. Its row in the table of statements has appended what the transaction had buffered.

@@ -68,7 +68,7 @@ func TestPythonEvents(t *testing.T) {
 		_, err := walle.Exec(ctx, "ALTER CONSUMER products RESTART FROM 1")
 		return err == nil
 	})
-	// It must read the consumer's stream, and not the new one that it creates under the old name.
+	// It must find the consumer's stream under its new name.
 	s.until("the stream is renamed", func() bool {
 		_, err := walle.Exec(ctx, `ALTER STREAM IF EXISTS stock RENAME TO "100% sold"`)
 		return err == nil

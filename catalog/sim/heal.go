@@ -95,6 +95,9 @@ func (c *client) use(h *host, name string) {
 		_, shared := c.sharedStream()
 		step()
 		for _, s := range c.world.history.statements[before:] {
+			if engine.KindOf(s.err) == engine.KindNameReserved { // its stream was renamed, and has consumers
+				return
+			}
 			if s.outcome != done && s.outcome != exists && !(shared && (s.verb == claim || s.verb == release)) {
 				c.world.fail("all works again", "%v", s)
 			}

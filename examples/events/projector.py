@@ -12,6 +12,7 @@ import time
 from typing import Any, NoReturn
 
 import psycopg
+from psycopg.errors import ReservedName, UndefinedTable
 from psycopg.sql import Identifier
 
 from cluster import DEMO, STREAM, Connection, log, query, retry
@@ -26,17 +27,17 @@ APPLY = """
     ON CONFLICT (product) DO UPDATE SET stock = p.stock + excluded.stock, sold = p.sold + excluded.sold"""
 
 
-def read_batch(walle: Connection, stream: str, after: int) -> list[tuple[Any, ...]]:
-    """Return the next events of the consumer's stream, and renew the claim."""
-    name = Identifier(stream).as_string(walle).replace("%", "%%")
-    select = f"SELECT entry_id, product, change FROM {name} WHERE entry_id > %s ORDER BY entry_id LIMIT 1000"
-    try:
-        return query(walle, select, after)
-    finally:  # this fails with WA001 after a rename, when the SELECT may have read another stream, or found none
-        query(walle, "RENEW CONSUMER products")
+def read_batch(walle: Connection, after: int) -> list[tuple[Any, ...]]:
+    """Renew the claim, and return the next events of the consumer's stream."""
+    while True:
+        [(stream, *_)] = query(walle, "RENEW CONSUMER products")
+        name = Identifier(stream).as_string(walle).replace("%", "%%")
+        select = f"SELECT entry_id, product, change FROM {name} WHERE entry_id > %s ORDER BY entry_id LIMIT 1000"
+        with contextlib.suppress(UndefinedTable):  # the stream has just been renamed
+            return query(walle, select, after)
 
 
-def apply_batch(walle: Connection, stream: str, database: Connection) -> int:
+def apply_batch(walle: Connection, database: Connection) -> int:
     """Apply the next events, and return the id of the last one that the table has.
 
     The position commits together with the changes, so a crash cannot separate them. The lock on it stops a former
@@ -44,7 +45,7 @@ def apply_batch(walle: Connection, stream: str, database: Connection) -> int:
     """
     with database.transaction():
         [(done,)] = database.execute("SELECT entry_id FROM progress WHERE consumer = 'products' FOR UPDATE")
-        if events := read_batch(walle, stream, done):
+        if events := read_batch(walle, done):
             database.cursor().executemany(APPLY, [(product, change, max(-change, 0)) for _, product, change in events])
             done = events[-1][0]
             database.execute("UPDATE progress SET entry_id = %s WHERE consumer = 'products'", [done])
@@ -53,16 +54,17 @@ def apply_batch(walle: Connection, stream: str, database: Connection) -> int:
 
 def project(walle: Connection, postgres: str, name: str) -> NoReturn:
     """Claim the consumer, and apply events until something fails."""
-    query(walle, STREAM)
-    query(walle, "CREATE CONSUMER IF NOT EXISTS products ON stock WITH (hold = true)")
+    with contextlib.suppress(ReservedName):  # the consumer exists, and its stream has another name now
+        query(walle, STREAM)
+        query(walle, "CREATE CONSUMER IF NOT EXISTS products ON stock WITH (hold = true)")
     [claim] = query(walle, "CLAIM CONSUMER products WITH (reader = %s, renew = 'client', lease = '2s')", name)
-    stream, acknowledged = claim[0], claim[6] - 1  # stream and next_entry_id
+    acknowledged = claim[6] - 1  # from next_entry_id
     log.info("%s projects after entry %d", name, acknowledged)
     with psycopg.connect(postgres, autocommit=True) as database:
         database.execute("SET idle_in_transaction_session_timeout = '10s'")  # a frozen projector loses its lock
         database.execute(TABLES)
         while True:
-            done = apply_batch(walle, stream, database)
+            done = apply_batch(walle, database)
             if done > acknowledged:
                 query(walle, "ACK CONSUMER products TO %s", done)  # only after the commit
                 acknowledged = done

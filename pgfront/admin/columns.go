@@ -169,6 +169,11 @@ func explainColumns(stream string, err error) error {
 	case catalog.ColumnReserved:
 		return pgerror.Newf(pgerrcode.DuplicateColumn, "column name \"%s\" conflicts with a system column name", column).
 			WithHint("Every stream has the columns entry_id, term and appended_at, besides those that you declare.")
+	case catalog.ColumnFormer:
+		return pgerror.Newf(pgerrcode.ReservedName,
+			"column name \"%s\" is reserved: another column of shared stream \"%s\" has had it", column, stream).
+			WithDetail("A client that repeats an INSERT would not recognize its own row.").
+			WithHint("Choose another name.")
 	case catalog.ColumnsTooMany:
 		return pgerror.Newf(pgerrcode.TooManyColumns, "tables can have at most %d columns", catalog.ColumnsMax)
 	case catalog.DefaultsTooLarge:

@@ -42,6 +42,9 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	case err != nil:
 	case created:
 		WarnFewMembers(s, d)
+	case d.Consumer.Stream != stream.ID: // the caller would read one stream, and acknowledge for the other
+		return pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, but not on stream \"%s\"",
+			req.Name, stream.Name).WithHint("Consumers of all streams share one namespace. Choose another name.")
 	default:
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, skipping", req.Name))
 	}

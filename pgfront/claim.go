@@ -268,6 +268,10 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc cat
 	c.meters.Writers.Add(1)
 	c.rename(desc)
 	s.claims.byStream[desc.ID] = c
+	if reader != nil && !s.claims.consumes {
+		s.claims.consumes = true
+		s.box.SetFailed(false) // nobody has looked at it so far
+	}
 	s.watchers.Go(func() { s.tellOfLoss(c, permit) })
 	s.watchers.Go(func() { s.leaveIfDrained(c) })
 	return s.claimResult(ctx, stmt, c, desc), nil

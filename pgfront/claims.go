@@ -25,6 +25,7 @@ type claims struct {
 	waits    *quorumWaits
 	byStream map[replication.StreamID]*claim
 	last     atomic.Pointer[claim] // of the last entry that was appended
+	consumes bool                  // the session has claimed a consumer at some time
 }
 
 // find returns the claim of a stream. A lost claim is an error of its own once. After that the

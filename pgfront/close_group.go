@@ -18,8 +18,12 @@ import (
 //
 // The tag alone would not do: a Flush sends it early, and many drivers return only the error.
 
-// contextAppended ends the CONTEXT of such an error. Programs look for it.
-const contextAppended = "the rows of the earlier statements were appended"
+// One of these ends the CONTEXT of such an error. Programs look for the first, and then repeat only their ACK. So it is
+// given only once the batch has come to an ACK: before that, further rows may follow.
+const (
+	contextAppended     = "the rows of the earlier statements were appended"
+	contextSomeAppended = "an earlier statement has appended rows"
+)
 
 // closeGroup appends what an implicit transaction has buffered so far.
 func (s *session) closeGroup(ctx context.Context, stmt sql.Statement) error {
@@ -35,20 +39,25 @@ func (s *session) closeGroup(ctx context.Context, stmt sql.Statement) error {
 		s.dropDeferred()
 		return err
 	}
-	s.deferred, s.tx.closed = -1, true
+	s.deferred = -1
+	s.batch.noteAppend()
 	return nil
 }
 
-// noteClosed adds contextAppended to an error, if a group was closed and no row has been buffered since.
+// noteClosed adds a context to an error, if a statement of the batch has appended rows.
 func (s *session) noteClosed(err error) error {
-	if !s.tx.closed {
+	if s.batch.appends == 0 {
 		return err
+	}
+	note := contextSomeAppended
+	if _, isAck := s.tx.latest.(*sql.AckConsumer); s.batch.complete && (isAck || s.batch.acked) {
+		note = contextAppended
 	}
 	told := *s.server.explain(err)
 	if told.Context != "" {
 		told.Context += "\n"
 	}
-	told.Context += contextAppended
+	told.Context += note
 	return &told
 }
 

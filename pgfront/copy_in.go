@@ -406,6 +406,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 		}
 		return &told
 	}
+	s.batch.noteAppend()
 	s.sendTag(countedTag("COPY", in.durable))
 	return nil
 }

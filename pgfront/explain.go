@@ -213,6 +213,7 @@ func (e *explainPlan) insert(ctx context.Context, p *insertPlan, args []query.Va
 		if times, err = s.appendTimed(ctx); err != nil {
 			return nil, nil, err
 		}
+		s.batch.noteAppend()
 	}
 	took := time.Since(began)
 	if times != nil {

@@ -239,8 +239,7 @@ func (s *session) syncMessage([]byte) error {
 // is ready for the next.
 func (s *session) endQuery() {
 	defer s.reserved.release()
-	if s.tx.block {
-		s.tx.closed = false
+	if s.batch = (batch{}); s.tx.block {
 		s.sendReady()
 		return
 	}

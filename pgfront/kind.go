@@ -60,11 +60,11 @@ func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error 
 			return err
 		}
 	}
-	if !k.has(notInBlock) {
-		return nil
-	}
-	if s.tx.block {
+	if k.has(notInBlock) && s.tx.block {
 		return pgerror.Newf(pgerrcode.ActiveSQLTransaction, "%s cannot run inside a transaction block", stmt.Tag())
+	}
+	if err := s.admitToBatch(stmt); err != nil || !k.has(notInBlock) {
+		return err
 	}
 	return s.closeGroup(ctx, stmt)
 }

@@ -50,6 +50,7 @@ type session struct {
 
 	claims     claims
 	shared     sharedStreams
+	batch      batch
 	channels   channels
 	watchers   sync.WaitGroup // a goroutine for each claim, and for each channel listened to
 	statements statements
@@ -441,6 +442,7 @@ func (s *session) functionCall([]byte) error {
 // fail tells the client of a statement's error, and dooms the transaction.
 func (s *session) fail(err error) {
 	s.tx.fail()
+	s.box.SetFailed(true)
 	if len(s.held) > 0 || s.failsBeforeClosing() { // otherwise earlier results stay, as in PostgreSQL
 		s.dropDeferred()
 	}

@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"strings"
 
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -9,11 +10,34 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-func set(_ context.Context, s *session, stmt *sql.Set) error     { return s.settings.RunSet(stmt) }
+func set(_ context.Context, s *session, stmt *sql.Set) error {
+	if stmt.Local && strings.EqualFold(stmt.Name, "shared_stream_id") && !s.inAnyBlock() {
+		// A guard must not end unnoticed, and most drivers hide warnings.
+		return errNoBlock("SET LOCAL shared_stream_id")
+	}
+	if stmt.Local {
+		s.warnOutsideBlock("SET LOCAL")
+	}
+	return s.settings.RunSet(stmt)
+}
+
 func reset(_ context.Context, s *session, stmt *sql.Reset) error { return s.settings.RunReset(stmt) }
 
 func setTransaction(_ context.Context, s *session, stmt *sql.SetTransaction) error {
+	if !stmt.Session {
+		s.warnOutsideBlock("SET TRANSACTION")
+	}
 	return s.settings.RunSetTransaction(stmt)
+}
+
+// inAnyBlock reports whether the session is in a transaction block, or in what PostgreSQL calls an implicit one.
+func (s *session) inAnyBlock() bool { return s.tx.block || s.batch.several }
+
+// warnOutsideBlock warns of a statement whose effect ends with its transaction, which may be at once.
+func (s *session) warnOutsideBlock(what string) {
+	if !s.inAnyBlock() {
+		s.notice("WARNING", errNoBlock(what))
+	}
 }
 
 // planShow plans SHOW: a row of one parameter, or of all of them.

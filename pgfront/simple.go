@@ -47,6 +47,7 @@ func (s *session) simpleText(text string, valid bool) error {
 	if err := countQuery(s, &kept, text, statements); err != nil {
 		return err
 	}
+	s.batch.several = len(statements) > 1
 	for _, stmt := range statements {
 		if err := s.simpleStatement(stmt); err != nil {
 			return err

@@ -33,7 +33,6 @@ type transaction struct {
 	channels      []channelChange
 	seesNothing   bool          // it uses the snapshot of a new replication slot, in which all streams are empty
 	latest        sql.Statement // that was last parsed, bound or run
-	closed        bool          // since the last Sync, a statement has appended all rows that were buffered
 
 	rowsKept  memory.Charge // of group
 	notesKept memory.Charge // of savepoints and channels
@@ -63,7 +62,7 @@ func (s *session) addRow(g *group, payload []byte) error {
 		}
 	}
 	if g == &s.tx.group {
-		s.tx.closed = false
+		s.batch.complete = false
 	}
 	return g.add(payload)
 }
@@ -243,7 +242,9 @@ func commit(ctx context.Context, s *session, stmt *sql.Commit) (*result, error) 
 	}
 	err := s.portals.readHeld(ctx)
 	if err == nil && !s.tx.group.empty() {
-		_, err = s.appendNow(ctx)
+		if _, err = s.appendNow(ctx); err == nil {
+			s.batch.noteAppend()
+		}
 	}
 	if err != nil {
 		s.finish(true)
@@ -335,9 +336,13 @@ func (t *transaction) keepSavepoints(a *memory.Account, n int) {
 
 func (t *transaction) inBlock(what string) error {
 	if !t.block {
-		return &pgerror.Error{Code: pgerrcode.NoActiveSQLTransaction, Message: what + " can only be used in transaction blocks"}
+		return errNoBlock(what)
 	}
 	return nil
+}
+
+func errNoBlock(what string) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.NoActiveSQLTransaction, "%s can only be used in transaction blocks", what)
 }
 
 // findSavepoint returns the index of the latest one with that name.
@@ -382,9 +387,7 @@ func rollbackTo(_ context.Context, s *session, stmt *sql.RollbackTo) error {
 
 // setConstraints has nothing to do: no constraint of a stream can wait.
 func setConstraints(_ context.Context, s *session, stmt *sql.SetConstraints) error {
-	if !s.tx.block {
-		s.notice("WARNING", &pgerror.Error{Code: pgerrcode.NoActiveSQLTransaction, Message: "SET CONSTRAINTS can only be used in transaction blocks"})
-	}
+	s.warnOutsideBlock("SET CONSTRAINTS")
 	if stmt.First != "" {
 		return &pgerror.Error{Code: pgerrcode.UndefinedObject, Message: fmt.Sprintf("constraint \"%s\" does not exist", stmt.First)}
 	}

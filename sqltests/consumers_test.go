@@ -1,10 +1,12 @@
 package sqltests_test
 
 import (
+	"errors"
 	"fmt"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // TestConsumerResumes fails if CLAIM CONSUMER does not tell a standby, or a reader after a crash, where to go on, or if
@@ -24,7 +26,8 @@ func TestConsumerResumes(t *testing.T) {
 	first, standby := connect(t, c.DSN(1)), connect(t, c.DSN(1))
 	mustExec(t, first, "CREATE STREAM input", "CLAIM STREAM input", "INSERT INTO input (data) VALUES ('a'), ('b'), ('c')",
 		"RELEASE STREAM input", "CREATE STREAM output WITH (lease = '200ms')", "CLAIM STREAM output",
-		"CREATE CONSUMER c ON input WITH (lease = '200ms')")
+		"CREATE CONSUMER c ON input WITH (lease = '200ms')",
+		"CREATE STREAM letters (k text) WITH (writers = 'any', key = 'k')")
 	claim(first, "CLAIM CONSUMER c WITH (reader = 'anna')", "anna reads input from 1 to 3")
 	var batch pgx.Batch
 	batch.Queue("INSERT INTO output (data) VALUES ($1)", []byte("A"))
@@ -36,6 +39,8 @@ func TestConsumerResumes(t *testing.T) {
 	if got := one(t, standby, "SELECT count(*)::text FROM output"); got != "1" {
 		t.Errorf("the input is acknowledged, and the output has %s entries", got)
 	}
+	wantAckRefusedBehind(t, first, "INSERT INTO output (data) VALUES ('B'), (null)")
+	wantAckRefusedBehind(t, first, "INSERT INTO letters (k, version) VALUES ('B', 2)")
 	first.Close(t.Context())
 	mustExec(t, standby, "ALTER STREAM input RENAME TO renamed")
 	claim(standby, "CLAIM CONSUMER c WITH (reader = 'ben')", "ben reads renamed from 2 to 3")
@@ -48,4 +53,22 @@ func TestConsumerResumes(t *testing.T) {
 		}
 	}
 	claim(connect(t, c.DSN(1)), "CLAIM CONSUMER c WITH (reader = 'cleo')", "cleo reads renamed from 3 to 3")
+}
+
+// wantAckRefusedBehind sends an INSERT that fails and an ACK in one pipeline, each with its own Sync.
+func wantAckRefusedBehind(t *testing.T, conn *pgx.Conn, insert string) {
+	t.Helper()
+	pipeline := conn.PgConn().StartPipeline(t.Context())
+	for _, statement := range []string{insert, "ACK CONSUMER c TO 2"} {
+		pipeline.SendQueryParams(statement, nil, nil, nil, nil)
+		pipeline.SendPipelineSync()
+	}
+	if err := pipeline.Flush(); err != nil {
+		t.Fatal(err)
+	}
+	err := pipeline.Close() // it returns the last error
+	if told, ok := errors.AsType[*pgconn.PgError](err); !ok || told.Code != "40001" {
+		t.Errorf("the ACK behind %s: %v", insert, err)
+	}
+	mustExec(t, conn, "ACK CONSUMER c TO 1") // the client knows of the error now
 }

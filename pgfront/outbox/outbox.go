@@ -33,6 +33,7 @@ type Outbox struct {
 	writing   bool              // a goroutine is in conn.Write
 	inFlight  int               // items that are not answered
 	settled   chan struct{}     // closed when inFlight is 0; nil unless Settle has asked for it
+	failed    bool              // see Failed
 	closed    bool
 	err       error         // of the connection; it sticks
 	timeout   time.Duration // how long a write may make no progress; 0 is no limit
@@ -149,6 +150,7 @@ func (o *Outbox) resolveLocked(it *Answer, err error) {
 		return
 	}
 	it.answered, it.err = true, err
+	o.failed = o.failed || err != nil
 	if !it.waits { // it has no place yet
 		return
 	}
@@ -160,6 +162,20 @@ func (o *Outbox) resolveLocked(it *Answer, err error) {
 	if o.lenLocked() > 0 && o.items[o.head] == it {
 		o.work.Signal()
 	}
+}
+
+// Failed reports whether an answer has been an error, or SetFailed has said so, since SetFailed(false).
+func (o *Outbox) Failed() bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.failed
+}
+
+// SetFailed sets what Failed reports.
+func (o *Outbox) SetFailed(failed bool) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.failed = failed
 }
 
 // Abandon answers all that waits: its outcome will not be waited for.

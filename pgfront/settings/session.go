@@ -337,15 +337,8 @@ var (
 
 // RunSet runs SET.
 func (s *Session) RunSet(stmt *sql.Set) error {
-	if stmt.Local && !s.inBlock {
-		s.owner.Notice("WARNING", &pgerror.Error{
-			Code:    pgerrcode.NoActiveSQLTransaction,
-			Message: "SET LOCAL can only be used in transaction blocks",
-		})
-		return nil
-	}
 	if stmt.Default {
-		return s.reset(stmt.Name)
+		return s.reset(stmt.Name, stmt.Local)
 	}
 	d, err := s.table.find(stmt.Name)
 	if err != nil {
@@ -396,7 +389,8 @@ func (s *Session) RoleDefault(stmt *sql.Set) (string, error) {
 	return d.name + "=" + text, err
 }
 
-func (s *Session) reset(name string) error {
+// reset gives a parameter its value from the start of the session, until the transaction ends if local is set.
+func (s *Session) reset(name string, local bool) error {
 	d, err := s.table.find(name)
 	if err != nil {
 		return err
@@ -406,11 +400,15 @@ func (s *Session) reset(name string) error {
 	}
 	s.keepBefore()
 	if d.own { // it is known from now on, though empty
-		return s.grow(s.values.with(d.name, "", false))
+		return s.grow(s.values.with(d.name, "", local))
 	}
 	v := s.values.without(strings.ToLower(d.name))
+	if local {
+		value, _ := v.get(d)
+		v = s.values.with(strings.ToLower(d.name), value, true)
+	}
 	if d.name == "session_authorization" {
-		v = v.with("role", RoleNone, false)
+		v = v.with("role", RoleNone, local)
 	}
 	if d.setsRole() {
 		name, _ := v.get(d)
@@ -423,7 +421,7 @@ func (s *Session) reset(name string) error {
 // RunReset runs RESET.
 func (s *Session) RunReset(stmt *sql.Reset) error {
 	if !stmt.All {
-		return s.reset(stmt.Name)
+		return s.reset(stmt.Name, false)
 	}
 	s.keepBefore()
 	s.change(Values{start: s.values.start}.keeping(s.values, "session_authorization", "role"))
@@ -484,7 +482,7 @@ func (s *Session) Set(name string, value *string, local bool) (string, error) {
 	if value != nil {
 		return s.set(name, *value, local)
 	}
-	if err := s.reset(name); err != nil {
+	if err := s.reset(name, local); err != nil {
 		return "", err
 	}
 	now, _ := s.Setting(name)

@@ -16,13 +16,6 @@ func (s *Session) Begin(m sql.TransactionModes) error {
 // RunSetTransaction runs SET TRANSACTION and SET SESSION CHARACTERISTICS.
 func (s *Session) RunSetTransaction(stmt *sql.SetTransaction) error {
 	if !stmt.Session {
-		if !s.inBlock {
-			s.owner.Notice("WARNING", &pgerror.Error{
-				Code:    pgerrcode.NoActiveSQLTransaction,
-				Message: "SET TRANSACTION can only be used in transaction blocks",
-			})
-			return nil
-		}
 		return s.setModes(stmt.Modes)
 	}
 	if stmt.Modes.Isolation != "" {

@@ -1,0 +1,57 @@
+package pgfront
+
+import (
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// batch is what a session knows of the current Query, or of the messages since the last Sync. It may span transactions.
+//
+// A client often gets only one error for a batch, and has to decide from that whether to repeat the results of its
+// input, or only their ACK. contextAppended tells it, if all rows of the batch are appended at one point. So an ACK is
+// refused in other batches: after a failure, their client would skip or duplicate results.
+type batch struct {
+	several  bool // it is a Query of several statements
+	appends  int  // how many statements have appended, so far
+	complete bool // one has, and no row has been buffered or refused since
+	acked    bool // an ACK has followed rows
+}
+
+// noteAppend notes that a statement has appended all rows so far.
+func (b *batch) noteAppend() { b.appends, b.complete = b.appends+1, true }
+
+// admitToBatch returns an error if a statement must not come next.
+func (s *session) admitToBatch(stmt sql.Statement) error {
+	b, refused := &s.batch, false
+	switch stmt := stmt.(type) {
+	case *sql.AckConsumer:
+		if s.claims.consumes && s.box.Failed() { // see shared_resume.go
+			return errAckBehind
+		}
+		appends := b.appends
+		if !s.tx.group.empty() {
+			appends++
+		}
+		b.acked, refused = appends > 0, appends > 1
+	case *sql.Insert:
+		refused = b.acked
+	case *sql.Copy:
+		refused = b.acked && stmt.From
+	}
+	if !refused {
+		return nil
+	}
+	b.complete = false
+	return errSeveralAppends
+}
+
+var errSeveralAppends = pgerror.Newf(pgerrcode.FeatureNotSupported,
+	"a batch with ACK CONSUMER cannot append more than once").
+	WithDetail("After a failure, the client could not tell which rows are in the stream.").
+	WithHint("Send all INSERTs directly before one ACK, or wait for the answer before you send the next rows.")
+
+// errAckBehind is for an ACK that was sent without knowing of an earlier error, which may be that of its result.
+var errAckBehind = pgerror.Newf(pgerrcode.SerializationFailure, "an earlier statement of this pipeline has failed").
+	WithHint("Nothing was acknowledged. Read all answers, handle the earlier error, then send this batch again.")

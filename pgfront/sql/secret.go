@@ -22,12 +22,12 @@ var (
 // hidePassword takes what may be a password out of an error about a query. Such errors quote the text that is
 // wrong, which may be all up to the end of the query.
 func hidePassword(query string, err *pgerror.Error) *pgerror.Error {
-	word := wordPassword.FindStringIndex(query)
-	if word == nil {
-		return err
-	}
 	before, quoted, found := strings.Cut(strings.TrimSuffix(err.Message, `"`), `"`)
 	if !found {
+		return err
+	}
+	word := wordPassword.FindStringIndex(query)
+	if word == nil {
 		return err
 	}
 	told := *err
@@ -47,9 +47,12 @@ var givesToken = regexp.MustCompile(`(?is)\bclaim\b.*?\b(stream|consumer)\b.*?[\
 
 // hideToken takes what may be the token of a claim out of an error about a query.
 func hideToken(query string, err *pgerror.Error) *pgerror.Error {
-	option := givesToken.FindStringIndex(query)
 	before, quoted, found := strings.Cut(strings.TrimSuffix(err.Message, `"`), `"`)
-	if option == nil || !found || len(quoted) == 1 && strings.Contains("(),=;", quoted) {
+	if !found || len(quoted) == 1 && strings.Contains("(),=;", quoted) {
+		return err
+	}
+	option := givesToken.FindStringIndex(query)
+	if option == nil {
 		return err
 	}
 	if err.Position > 0 && err.Position+utf8.RuneCountInString(quoted) <= position(query, option[1]) {

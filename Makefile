@@ -15,8 +15,9 @@ demo:
 install:
 	go install ./cmd/walle
 
+# The packages with the longest tests begin first: at the end of the list, they would run alone.
 test:
-	go test ./...
+	go test ./sqltests ./cmd/walle ./...
 
 # The tests with all their seeds and settings, and every mutant. Run it before a release.
 long:

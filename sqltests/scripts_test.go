@@ -1,19 +1,19 @@
 package sqltests_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"os"
 	"path/filepath"
-	"runtime"
-	"strconv"
 	"strings"
 	"sync"
 	"testing"
 
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/longtest"
 )
 
 const (
@@ -25,7 +25,7 @@ const (
 var (
 	files   = flag.String("files", allFiles, "run the scripts that match `GLOB`")
 	rewrite = flag.Bool("rewrite", false, "write what was answered into the scripts")
-	bin     = flag.String("bin", "", "test this walle `binary` instead of building one")
+	bin     = flag.String("bin", "", "test this walle `binary` instead of $WALLE_PROGRAM, or of building one")
 	dsns    []string
 )
 
@@ -172,8 +172,8 @@ var built struct {
 
 func walleBinary(t testing.TB) string {
 	t.Helper()
-	if *bin != "" {
-		return *bin
+	if program := cmp.Or(*bin, os.Getenv("WALLE_PROGRAM")); program != "" {
+		return program
 	}
 	built.once.Do(func() {
 		if built.dir, built.err = os.MkdirTemp("", "walle-bin-"); built.err == nil {
@@ -192,10 +192,7 @@ func TestMain(m *testing.M) {
 		dsns = append(dsns, nodes...)
 		return err
 	})
-	// These tests mostly wait for other processes. The command line can still override this.
-	if err := flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0))); err != nil {
-		panic(err)
-	}
+	longtest.MostlyWaiting()
 	flag.Parse()
 	if chosen := dsns != nil || *rewrite || *files != allFiles; chosen && flag.Lookup("test.run").Value.String() == "" {
 		// Who chooses scripts or servers does not want the tests that have their own.

@@ -3,7 +3,10 @@
 package longtest
 
 import (
+	"flag"
 	"os"
+	"runtime"
+	"strconv"
 	"testing"
 )
 
@@ -23,5 +26,13 @@ func Only(t testing.TB) {
 	t.Helper()
 	if !Wanted() {
 		t.Skip("runs with LONG_TESTS=1")
+	}
+}
+
+// MostlyWaiting doubles the default of -parallel. It is for the TestMain of a package whose parallel tests spend most
+// of their time waiting for leases, timeouts or other processes, and must be called before the flags are parsed.
+func MostlyWaiting() {
+	if err := flag.Set("test.parallel", strconv.Itoa(2*runtime.GOMAXPROCS(0))); err != nil {
+		panic(err)
 	}
 }

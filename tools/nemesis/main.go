@@ -154,7 +154,8 @@ func chooseFaults(list string) ([]fault, error) {
 // build compiles walle from the current module.
 func build(ctx context.Context, dir string) (string, error) {
 	bin := filepath.Join(dir, "walle")
-	if out, err := exec.CommandContext(ctx, "go", "build", "-ldflags=-w", "-o", bin, "github.com/walle-log/walle/cmd/walle").CombinedOutput(); err != nil {
+	cmd := exec.CommandContext(ctx, "go", "build", "-ldflags=-s -w", "-o", bin, "github.com/walle-log/walle/cmd/walle")
+	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}
 	return bin, nil

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -12,7 +13,7 @@ import (
 	"time"
 )
 
-var given = flag.String("walle", "", "test this walle `binary` instead of building one")
+var given = flag.String("walle", "", "test this walle `binary` instead of $WALLE_PROGRAM, or of building one")
 
 // built returns the binary that all tests share, since linking it takes longer than most of them.
 var built func() (string, error)
@@ -29,8 +30,8 @@ func TestMain(m *testing.M) {
 }
 
 func walleBinary(t testing.TB) string {
-	if *given != "" {
-		return *given
+	if program := cmp.Or(*given, os.Getenv("WALLE_PROGRAM")); program != "" {
+		return program
 	}
 	walle, err := built()
 	if err != nil {

@@ -34,6 +34,9 @@ func (c *Catalog) ClaimRef(ctx context.Context, name Ref, mode engine.Mode, try 
 		if d.Shared {
 			return nil, d, name.Named(invalid("A shared stream cannot be claimed.", "Append to it without a claim."))
 		}
+		if d, err = c.awaitRestored(ctx, d); err != nil {
+			break
+		}
 		if d, err = c.Gathered(ctx, d); err != nil {
 			break
 		}

@@ -26,6 +26,7 @@ type Desc struct {
 	Pinned    bool     // a statement has named the members: they do not move for balance
 	Regions   []string // where the replicas may be; none: everywhere
 	Request   Request
+	Restoring bool // it takes no appends yet: see restored.go
 	Recovery  Recovery
 	Handover  Handover
 	Gathering Gathering

@@ -338,6 +338,7 @@ func (f *fold) meant(id replication.StreamID, named string) (*Desc, bool) {
 // put replaces the description of a stream that has kept its name.
 func (f *fold) put(d *Desc) {
 	f.keepLeases(d)
+	d.Restoring = d.Restoring && d.mayStayAlone()
 	f.now.namespace(d.Ref()).Set(d.Name, d)
 	if d.Consumer != nil && d.Consumer.Stream != 0 {
 		f.now.children.Set(child{d.Consumer.Stream, d.ID})

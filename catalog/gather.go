@@ -98,25 +98,35 @@ const gatherPatience = 3 * time.Second
 // Gathered returns d once it does not wait for the end of a recovery. Until then it is not known which
 // entries it has.
 func (c *Catalog) Gathered(ctx context.Context, d Desc) (Desc, error) {
-	if !d.Gathers() {
+	d, err := c.awaitWhile(ctx, "read", d, Desc.Gathers)
+	if err == nil && d.Gathers() {
+		err = &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name,
+			Detail: c.GatheringDetail(c.Snapshot(), d), Hint: HintGathering}
+	}
+	return d, err
+}
+
+// awaitWhile returns the description of a stream once it is not busy, or as it is after gatherPatience.
+func (c *Catalog) awaitWhile(ctx context.Context, op string, d Desc, busy func(Desc) bool) (Desc, error) {
+	if !busy(d) {
 		return d, nil
 	}
 	late := time.After(gatherPatience)
 	for {
-		replaced, s := c.Watch(), c.Snapshot()
-		now, ok := s.StreamByID(d.ID)
+		replaced := c.Watch()
+		now, ok := c.Snapshot().StreamByID(d.ID)
 		switch {
 		case !ok:
-			return d, d.Ref().Named(&engine.Error{Op: "read", Kind: engine.KindNoStream, Stream: d.ID})
-		case !now.Gathers():
+			return d, d.Ref().Named(&engine.Error{Op: op, Kind: engine.KindNoStream, Stream: d.ID})
+		case !busy(now):
 			return now, nil
 		}
 		select {
 		case <-replaced:
 		case <-late:
-			return now, &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name, Detail: c.GatheringDetail(s, now), Hint: HintGathering}
+			return now, nil
 		case <-ctx.Done():
-			return now, c.ended(ctx, "read")
+			return now, c.ended(ctx, op)
 		}
 	}
 }

@@ -18,8 +18,10 @@ import (
 //  2. That node writes them (engine.Import). No name leads to the stream, so no session uses it.
 //  3. When they are durable, restoreDone gives the stream its name. That node is its only old member,
 //     and the mover lets the others copy from it.
+//  4. Until they have taken over, the stream is Restoring, and cannot be claimed. The change may be taken back, and
+//     a writer would then go on with one disk.
 //
-// If anything fails before that, restoreAbandoned makes the node delete what it has. Of restoreDone and
+// If anything fails before step 3, restoreAbandoned makes the node delete what it has. Of restoreDone and
 // restoreAbandoned only the first counts. So a node that has crashed, and does not know whether its
 // restoreDone is on its way, can abandon the stream when it starts.
 
@@ -129,9 +131,30 @@ func (f *fold) finishRestore(e *replication.Entry, c *streamRestored, r restorin
 	}
 	if config.Old != nil && f.now.cluster >= VersionCopies {
 		out.desc.Request = Request{Members: config.Members, before: out.desc.wishes()}
+		out.desc.Restoring = len(config.Members) > 1
 	}
 	f.put(new(out.desc))
 	return out
+}
+
+// mayStayAlone reports whether a Restoring stream has one member against its will, or may go back to that. A recovery
+// is the operator's decision to go on with what is there.
+func (d Desc) mayStayAlone() bool {
+	c := d.Config
+	return c.Recovered == 0 && (c.Old != nil || len(c.Members) == 1 && d.Recovery.Replicas > 1)
+}
+
+// RestoringDetail explains to a client why a Restoring stream takes no appends.
+const RestoringDetail = "The stream is being restored, and its other replicas have not joined yet."
+
+// awaitRestored returns d once it is not Restoring.
+func (c *Catalog) awaitRestored(ctx context.Context, d Desc) (Desc, error) {
+	d, err := c.awaitWhile(ctx, "claim", d, func(d Desc) bool { return d.Restoring })
+	if err == nil && d.Restoring {
+		err = &engine.Error{Op: "claim", Kind: engine.KindNoQuorum, Stream: d.ID, Detail: RestoringDetail,
+			Hint: "walle.changes shows what the stream waits for. To do with one copy, use ALTER STREAM … SET (replicas = 1)."}
+	}
+	return d, err
 }
 
 func (f *fold) beginRestore(e *replication.Entry, c *streamRestored) outcome {

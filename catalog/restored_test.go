@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
@@ -87,7 +88,7 @@ func TestRestore(t *testing.T) {
 	}
 }
 
-// A restored stream whose first change of members is taken back must not stay on one disk.
+// A restored stream whose first change of members is taken back must not stay on one disk, nor take appends there.
 func TestRestoreTakenBack(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, 3)
@@ -106,12 +107,26 @@ func TestRestoreTakenBack(t *testing.T) {
 	if factor := f.catalogs[0].Snapshot().Factor(d); len(d.Config.Members) != 1 || factor != 3 {
 		t.Fatalf("the replication factor is %d with %v", factor, d.Config)
 	}
+	claim := func() error {
+		_, _, err := f.catalogs[0].Claim(f.ctx, "s", engine.NoWait,
+			func(ctx context.Context, d catalog.Desc, elected func()) (*engine.Claim, error) {
+				req := engine.ClaimRequest{Stream: d.ID, Config: d.Config, Lease: time.Minute, Elected: elected}
+				return f.Nodes[0].Engine.Claim(ctx, req)
+			})
+		return err
+	}
+	f.close(0) // the saved catalog must know it too
+	f.open(0)
+	wantKind(t, claim(), engine.KindNoQuorum)
 	f.open(1)
 	f.open(2)
 	f.await("three members", func() bool {
 		d, _ = f.catalogs[0].Snapshot().Stream("s")
 		return d.Config.Old == nil && len(d.Config.Members) == 3
 	})
+	if err := claim(); err != nil {
+		t.Fatal(err)
+	}
 }
 
 // What a restore leaves when it fails, or when its node crashes, must disappear. Its name must be free.

@@ -142,6 +142,7 @@ func (e *encoder) desc(d *Desc) {
 		e.handover(d.Handover)
 		e.gathering(d.Gathering)
 		e.request(d.Request)
+		e.bool(d.Restoring)
 	}
 	e.maxLease(d.MaxLease)
 	e.schema(d.Schema)
@@ -171,6 +172,7 @@ func (d *decoder) desc() *Desc {
 	}
 	if d.as >= VersionCopies {
 		s.Handover, s.Gathering, s.Request = d.handover(), d.gathering(), d.request()
+		s.Restoring = d.byte() == 1
 	}
 	s.MaxLease = d.maxLease()
 	s.Schema = d.schema()

@@ -65,6 +65,8 @@ func (q *sequencer) eligible(s *catalog.Snapshot) (catalog.Desc, error) {
 		return d, refusal(engine.KindNoStream, "It has been dropped.")
 	case d.Gathers():
 		return d, refusal(engine.KindNoQuorum, "The stream is being recovered.")
+	case d.Restoring:
+		return d, refusal(engine.KindNoQuorum, catalog.RestoringDetail)
 	case cfg.Catalog.Embargo(d) > 0:
 		return d, refusal(engine.KindNoQuorum, catalog.EmbargoDetail(cfg.Catalog.Embargo(d)))
 	case !d.Config.Has(cfg.Self):

@@ -49,8 +49,16 @@ func TestConsumers(t *testing.T) {
 	n.restore(dir)
 	n.want("SELECT retention_ms FROM walle.streams", "3600000")
 	n.exec(`DROP CONSUMER "it's"`) // as if the restore had been interrupted
+	n.exec("ALTER STREAM s SET (retention = '2h')")
 	n.restore(dir)
 	n.want("SELECT entry_id, owner, lease_ms, max_lease_ms FROM walle.consumers WHERE hold", "14 anna 2000 3000")
+	n.want("SELECT retention_ms FROM walle.streams", "7200000")
+
+	n.exec("ALTER STREAM s RESET (retention)", "DROP CONSUMER late")
+	if out := n.restore(dir); !strings.Contains(out, "SET (retention = '3600000ms')") {
+		t.Errorf("no warning about the retention in %q", out)
+	}
+	n.want("SELECT retention_ms IS NULL FROM walle.streams", "t")
 }
 
 // TestConsumersOfPartialRun fails if a consumer is restored beyond results that the run could not save.

@@ -63,7 +63,9 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 			err = r.restoreStream(ctx, j)
 		}
 		if err == nil && key != j.key() { // the original stream keeps the consumers that it has
-			err = r.restoreConsumers(ctx, j)
+			if err = r.restoreConsumers(ctx, j); err == nil {
+				err = r.retainHeld(ctx, j, exists)
+			}
 		}
 		if err == nil {
 			replicas[j.as] = j.Replicas
@@ -241,7 +243,7 @@ func (r *restore) options(j *job) ([]string, error) {
 		}
 		options = append(options, "regions "+literal(string(regions)))
 	}
-	if j.RetentionMS > 0 && !r.noRetention && !j.holds() { // see restoreConsumers
+	if j.RetentionMS > 0 && !r.noRetention && !j.holds() { // see retainHeld
 		options = append(options, fmt.Sprintf("retention '%dms'", j.RetentionMS))
 	}
 	if j.RetentionBytes > 0 && !r.noRetention {

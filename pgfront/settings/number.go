@@ -80,7 +80,7 @@ func parseDigits(text string) (n float64, ok bool) {
 // ParseDuration reads a duration, in ms without a unit.
 func ParseDuration(text string) (time.Duration, bool) {
 	ms, ok := ParseNumber(text, "ms")
-	return time.Duration(ms * float64(time.Millisecond)), ok && math.Abs(ms) < 1<<40
+	return time.Duration(ms * float64(time.Millisecond)), ok && math.Abs(ms) < 1<<41
 }
 
 // parseNumber returns the number that text sets d to, as SHOW prints it.

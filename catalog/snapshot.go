@@ -59,6 +59,21 @@ func (a placed) before(b placed) bool {
 	return a.node < b.node || a.node == b.node && a.stream < b.stream
 }
 
+// Here yields everything of which this node is a member: the system stream, streams and the logs of consumers.
+func (c *Catalog) Here() iter.Seq[Desc] {
+	return func(yield func(Desc) bool) {
+		s, self := c.Snapshot(), c.cfg.Self.ID
+		if s.system.Has(self) && !yield(s.systemDesc()) {
+			return
+		}
+		for d := range s.on(self, 0) {
+			if !yield(*d) {
+				return
+			}
+		}
+	}
+}
+
 // on yields the streams with a replica on a node, after a stream.
 func (s *Snapshot) on(node replication.NodeID, after replication.StreamID) iter.Seq[*Desc] {
 	return func(yield func(*Desc) bool) {

@@ -26,6 +26,9 @@ func (e *Engine) damageOf(ctx context.Context, member replication.NodeID, id rep
 	return string(why)
 }
 
+// Quarantined returns why the replica on this node takes no part in its stream; nil if it does, or if there is none.
+func (e *Engine) Quarantined(id replication.StreamID) error { return e.node.Quarantined(id) }
+
 func (e *Engine) damageHere(id replication.StreamID) string {
 	if why := e.node.Quarantined(id); why != nil {
 		return why.Error()

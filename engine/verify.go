@@ -31,16 +31,25 @@ func (e *Engine) Verify(id replication.StreamID, from, to, border replication.En
 	if err != nil {
 		return nil, err
 	}
-	if err := e.checkStart(); isDamagedDirectory(err) {
-		return nil, &Error{Op: "verify", Stream: id, Kind: KindCorrupt, Node: e.cfg.Self, Err: err,
-			Detail: err.Error(), Hint: "The node may not start again. Drain it while it runs, and replace its disk."}
-	} else if err != nil {
-		return nil, e.failure("verify", id, err)
+	if err := e.VerifyStart(id); err != nil {
+		return nil, err
 	}
 	if to == 0 {
 		to = math.MaxInt64
 	}
 	return &Verification{engine: e, walk: w, to: to, border: border}, nil
+}
+
+// VerifyStart checks the files that the node needs to start again. The error is about stream id.
+func (e *Engine) VerifyStart(id replication.StreamID) error {
+	switch err := e.checkStart(); {
+	case isDamagedDirectory(err):
+		return &Error{Op: "verify", Stream: id, Kind: KindCorrupt, Node: e.cfg.Self, Err: err,
+			Detail: err.Error(), Hint: "The node may not start again. Drain it while it runs, and replace its disk."}
+	case err != nil:
+		return e.failure("verify", id, err)
+	}
+	return nil
 }
 
 // Next checks the next run; ok is false when there is none.

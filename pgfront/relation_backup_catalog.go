@@ -7,6 +7,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -29,11 +30,19 @@ func (s *session) dumpCatalog(ctx context.Context) ([][]query.Value, error) {
 	if err != nil {
 		return nil, err
 	}
-	if a, ok := snapshot.Rights().Actor(s.access.role()); !ok || !a.Has(rights.PgReadAllData) {
-		return nil, &pgerror.Error{Code: pgerrcode.InsufficientPrivilege,
-			Message: "permission denied for view backup_catalog",
-			Hint:    "Only superusers and members of pg_read_all_data may read it."}
+	if err := s.mustReadAll(snapshot, backupCatalogDesc); err != nil {
+		return nil, err
 	}
 	dump, err := json.Marshal(snapshot.Dump(began))
 	return [][]query.Value{{datum.String(string(dump))}}, err
+}
+
+// mustReadAll refuses a view to the roles that may not read all data.
+func (s *session) mustReadAll(snapshot *catalog.Snapshot, view *relation.Desc) error {
+	if a, ok := snapshot.Rights().Actor(s.access.role()); ok && a.Has(rights.PgReadAllData) {
+		return nil
+	}
+	return &pgerror.Error{Code: pgerrcode.InsufficientPrivilege,
+		Message: "permission denied for view " + view.Name,
+		Hint:    "Only superusers and members of pg_read_all_data may read it."}
 }

@@ -84,15 +84,19 @@ func (v *verifyRows) Next(ctx context.Context) bool {
 		v.err = err
 		return false
 	}
-	chain, detail := datum.Null, datum.Null
+	chain := datum.Null
 	if run.State == engine.RunWhole {
 		chain = datum.String(fmt.Sprintf("%016x", uint64(run.Chain)))
 	}
-	if run.Err != nil {
-		detail = datum.String(run.Err.Error())
-	}
-	v.row = []query.Value{number(run.First), number(run.Last), datum.String(run.State.String()), chain, detail}
+	v.row = []query.Value{number(run.First), number(run.Last), datum.String(run.State.String()), chain, detailOf(run)}
 	return true
+}
+
+func detailOf(run engine.Run) query.Value {
+	if run.Err == nil {
+		return datum.Null
+	}
+	return datum.String(run.Err.Error())
 }
 
 func (v *verifyRows) Row() []query.Value { return v.row }

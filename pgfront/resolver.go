@@ -155,8 +155,11 @@ func (r *resolver) Relation(schema, name string) (relation.Relation, bool) {
 			return newStreamRelation(r.session, desc), true
 		}
 	case schemaWalle:
-		if name == backupCatalogDesc.Name {
+		switch name {
+		case backupCatalogDesc.Name:
 			return relation.TableFunc(backupCatalogDesc, r.session.dumpCatalog), true
+		case verifyNodeDesc.Name:
+			return relation.TableFunc(verifyNodeDesc, r.session.verifyNode), true
 		}
 		for _, rel := range r.systemRelations() {
 			if rel.Desc().Name == name {

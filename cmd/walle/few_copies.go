@@ -29,6 +29,7 @@ const (
 	undefinedColumn  = "42703"
 	undefinedTable   = "42P01"
 	cannotConnectNow = "57P03"
+	dataCorrupted    = "XX001"
 )
 
 // isTold reports whether err is an error of the server with this SQLSTATE.

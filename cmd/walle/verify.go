@@ -117,6 +117,9 @@ func (f finding) String() string {
 	where := fmt.Sprintf("stream %q (%d)", f.Stream, f.StreamID)
 	if f.Stream == "" && f.StreamID == 0 {
 		where = "backup"
+		if f.Node != "" {
+			where = "the data directory"
+		}
 	}
 	if f.Node != "" {
 		where += " on node " + quote.Line(f.Node)

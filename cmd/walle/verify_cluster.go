@@ -59,8 +59,11 @@ func verifyCluster(ctx context.Context, o verifyOptions, r *verifyReport) error 
 	if streams, err = chosenOf(streams, o.streams); err != nil {
 		return err
 	}
+	chosen := func(name string) bool {
+		return len(o.streams) == 0 || slices.ContainsFunc(streams, func(s clusterStream) bool { return s.name == name })
+	}
 	for _, f := range v.few {
-		if len(o.streams) == 0 || slices.ContainsFunc(streams, func(s clusterStream) bool { return s.name == f.Stream }) {
+		if chosen(f.Stream) {
 			r.unread("stream %q has %d of its %d copies: see walle.changes", f.Stream, f.Copies, f.Factor)
 		}
 	}
@@ -74,6 +77,14 @@ func verifyCluster(ctx context.Context, o verifyOptions, r *verifyReport) error 
 			return err
 		}
 		r.Streams++
+	}
+	for _, node := range slices.Sorted(maps.Keys(v.nodes)) {
+		if v.nodes[node] != nil {
+			v.rest(ctx, node, chosen)
+		}
+	}
+	if err := v.checkNames(ctx, cfg, streams); err != nil {
+		r.unread("it is not known whether streams were renamed meanwhile: %v", err)
 	}
 	return nil
 }
@@ -91,16 +102,15 @@ func (v *clusterVerify) open(ctx context.Context, cfg *pgx.ConnConfig) ([]cluste
 	if v.few, err = withFewCopies(ctx, conn); err != nil {
 		v.report.unread("it is not known whether all streams have their copies: %v", err)
 	}
-	type address struct{ Name, Addr string }
-	rows, _ := conn.Query(ctx, "SELECT name, sql_addr FROM walle.nodes ORDER BY name")
-	nodes, err := pgx.CollectRows(rows, pgx.RowToStructByPos[address])
+	rows, _ := conn.Query(ctx, "SELECT name, node_id, sql_addr FROM walle.nodes ORDER BY name")
+	nodes, err := pgx.CollectRows(rows, pgx.RowToStructByPos[clusterNode])
 	if err != nil {
 		return nil, fmt.Errorf("list the nodes: %w", err)
 	}
 	for _, n := range nodes {
 		if n.Addr == "" {
 			v.report.unread("node %s has not said yet where clients reach it", n.Name)
-		} else if v.nodes[n.Name], err = client.ConnectTo(ctx, cfg, n.Addr); err != nil {
+		} else if v.nodes[n.Name], err = n.connect(ctx, cfg); err != nil {
 			v.report.unread("node %s cannot be reached: %v", n.Name, err)
 		}
 	}
@@ -229,7 +239,7 @@ func askNode(ctx context.Context, conn *pgx.Conn, s clusterStream, from, to, bor
 func (v *clusterVerify) judge(s clusterStream, node string, to int64, c copied) {
 	var pg *pgconn.PgError
 	switch {
-	case errors.As(c.err, &pg) && pg.Code == "XX001": // data_corrupted
+	case errors.As(c.err, &pg) && pg.Code == dataCorrupted:
 		v.report.damage(finding{Stream: s.name, StreamID: s.id, Node: node,
 			What: cmp.Or(pg.Detail, pg.Message), Hint: pg.Hint})
 	case errors.As(c.err, &pg):
@@ -241,21 +251,26 @@ func (v *clusterVerify) judge(s clusterStream, node string, to int64, c copied) 
 	last := int64(0)
 	for _, r := range c.runs {
 		last = r.Last
-		switch r.Status {
-		case "ok":
-		case "gap":
-			v.report.unread("stream %q: node %s lacks entries %d to %d, and is fetching them", s.name, node, r.First, r.Last)
-		default:
-			what := r.Status
-			if r.Detail != nil {
-				what = *r.Detail
-			}
-			v.report.damage(finding{Stream: s.name, StreamID: s.id, Node: node, First: uint64(r.First), Last: uint64(r.Last), What: what,
-				Hint: "The node is fetching them from other members now, if there are any: verify the stream once more."})
-		}
+		v.judgeRun(s, node, r)
 	}
 	if c.err == nil && last < to {
 		v.report.unread("stream %q: node %s does not know that entries %d to %d are committed", s.name, node, max(last+1, s.first), to)
+	}
+}
+
+func (v *clusterVerify) judgeRun(s clusterStream, node string, r verifiedRun) {
+	switch r.Status {
+	case "ok":
+	case "gap":
+		v.report.unread("stream %q: node %s lacks entries %d to %d, and is fetching them", s.name, node, r.First, r.Last)
+	default:
+		f := finding{Stream: s.name, StreamID: s.id, Node: node, First: uint64(r.First), Last: uint64(r.Last),
+			What: *cmp.Or(r.Detail, &r.Status),
+			Hint: "The node is fetching them from other members now, if there are any: verify the stream once more."}
+		if r.First == 0 {
+			f.Hint = "The replica takes no part any more. Move it to another node, or drain this one."
+		}
+		v.report.damage(f)
 	}
 }
 

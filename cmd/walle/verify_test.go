@@ -175,6 +175,62 @@ func TestVerify(t *testing.T) {
 		t.Fatalf("%d entries were damaged, %d are mended, %d elsewhere", damaged, repaired, others)
 	}
 	launch(t, cluster...).wantExit(exitOK, "verified 2 streams, 600 entries")
+
+	// One node must not be verified in place of another.
+	running[1].terminate()
+	running[1] = n2.launch(t, "--advertise-sql", list[0].sql)
+	running[1].until("announced its address", func() bool {
+		var same int
+		err := conn.QueryRow(t.Context(), "SELECT count(*) FROM walle.nodes WHERE sql_addr = $1", list[0].sql).Scan(&same)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return same == 2
+	})
+	launch(t, cluster...).wantExit(exitUnverified, `node n2 cannot be reached: another node, "n1", answers`)
+}
+
+// A node whose streams are empty must still be checked, and so must the logs of its consumers.
+func TestVerifyWithoutEntries(t *testing.T) {
+	t.Parallel()
+	n := nodes(t, 1)[0]
+	running := n.launch(t, n.alone()...)
+	n.wantServing(running)
+	conn := n.dial(t)
+	fill(t, conn, "s", 3)
+	for _, text := range []string{"CREATE CONSUMER c ON s", "CLAIM CONSUMER c", "ACK CONSUMER c TO 1",
+		"ACK CONSUMER c TO 2", "ACK CONSUMER c TO 3", "TRIM STREAM s TO 4"} {
+		if _, err := conn.Exec(t.Context(), text, pgx.QueryExecModeSimpleProtocol); err != nil {
+			t.Fatal(text, err)
+		}
+	}
+	v := clusterVerify{report: &verifyReport{bar: terminal.NewBar(io.Discard)}}
+	if err := v.checkNames(t.Context(), conn.Config(), []clusterStream{{name: "s"}}); err != nil || v.report.Unread == nil {
+		t.Errorf("a name that means another stream by now is not reported: %v", err)
+	}
+	running.terminate()
+	var log replication.StreamID
+	withStore(t, n.data, func(s *store.Store) {
+		ids, err := s.Streams()
+		if err != nil {
+			t.Fatal(err)
+		}
+		log = slices.Max(ids)
+	})
+	spoil(t, n.data, log, 1)
+	running = n.launch(t, "--scrub-rate", "0")
+	n.wantServing(running)
+	launch(t, "verify", "--dsn", n.dsn()).wantExit(exitDamaged, `stream "consumer c"`, "entry 1")
+
+	markers, _ := filepath.Glob(filepath.Join(n.data, "db", "marker.manifest.*"))
+	if len(markers) != 1 || os.Remove(markers[0]) != nil {
+		t.Fatalf("cannot remove the marker among %q", markers)
+	}
+	running.until("found that it cannot start again", func() bool { // it remembers its last check for a moment
+		p := launch(t, "verify", "--dsn", n.dsn(), "--stream", "s")
+		<-p.done
+		return p.cmd.ProcessState.ExitCode() == exitDamaged && strings.Contains(p.out.String(), "the data directory on node")
+	})
 }
 
 // A wrong command line must have another exit code than damage.

@@ -89,6 +89,7 @@ func TestRightsOfStatements(t *testing.T) {
 		"SET ROLE tenant")
 	for _, statement := range []string{
 		"SELECT * FROM walle.backup_catalog",
+		"SELECT * FROM walle.verify_node",
 		"COPY walle.restore_roles FROM STDIN (FORMAT binary)",
 		`COPY walle.restore FROM STDIN (FORMAT binary, stream 's', access '{"Owner":"walle"}')`,
 	} {

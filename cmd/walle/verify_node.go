@@ -1,0 +1,80 @@
+package main
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/cmd/walle/client"
+)
+
+// clusterNode is a row of walle.nodes.
+type clusterNode struct{ Name, ID, Addr string }
+
+// connect connects to the node, and to no other. Its address may be that of a load balancer, or have passed to another
+// node, whose replicas would then be verified in its place.
+func (n clusterNode) connect(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Conn, error) {
+	conn, err := client.ConnectTo(ctx, cfg, n.Addr)
+	if err != nil {
+		return nil, err
+	}
+	var name, id string
+	err = conn.QueryRow(ctx, "SELECT name, node_id FROM walle.nodes WHERE name = current_setting('walle.node')").
+		Scan(&name, &id)
+	if err == nil && id != n.ID {
+		err = fmt.Errorf("another node, %q, answers at %s. Give each node its own --advertise-sql", name, n.Addr)
+	}
+	if err != nil {
+		conn.Close(context.WithoutCancel(ctx))
+		return nil, err
+	}
+	return conn, nil
+}
+
+// rest has a node check what the entries of its streams do not cover: see walle.verify_node.
+func (v *clusterVerify) rest(ctx context.Context, node string, chosen func(stream string) bool) {
+	var s clusterStream
+	var r verifiedRun
+	rows, _ := v.nodes[node].Query(ctx,
+		"SELECT stream, stream_id, first_entry_id, entry_id, status, detail FROM walle.verify_node")
+	_, err := pgx.ForEachRow(rows, []any{&s.name, &s.id, &r.First, &r.Last, &r.Status, &r.Detail}, func() error {
+		if chosen(s.name) {
+			v.judgeRun(s, node, r)
+		}
+		return nil
+	})
+	switch told, _ := errors.AsType[*pgconn.PgError](err); {
+	case err == nil, isTold(err, undefinedTable): // a node of an earlier release
+	case isTold(err, dataCorrupted):
+		v.report.damage(finding{Node: node, What: cmp.Or(told.Detail, told.Message), Hint: told.Hint})
+	default:
+		v.report.unread("the catalog and the consumers on node %s: %v", node, err)
+	}
+}
+
+// checkNames reports the streams whose names have passed to others during the run. Nodes are asked by name, so they may
+// have verified those instead.
+func (v *clusterVerify) checkNames(ctx context.Context, cfg *pgx.ConnConfig, streams []clusterStream) error {
+	conn, err := client.Connect(ctx, cfg)
+	if err != nil {
+		return client.Explain(err)
+	}
+	defer conn.Close(context.WithoutCancel(ctx))
+	ids := make(map[string]uint64, len(streams))
+	for _, s := range streams {
+		ids[s.name] = s.id
+	}
+	var now clusterStream
+	rows, _ := conn.Query(ctx, "SELECT name, stream_id FROM walle.streams")
+	_, err = pgx.ForEachRow(rows, []any{&now.name, &now.id}, func() error {
+		if id, ok := ids[now.name]; ok && id != now.id {
+			v.report.unread("stream %q: its name has passed to another stream meanwhile", now.name)
+		}
+		return nil
+	})
+	return err
+}

@@ -1,0 +1,66 @@
+package pgfront
+
+import (
+	"context"
+	"math"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/replication"
+)
+
+// verifyNodeDesc is walle.verify_node: what is wrong on this node that walle.verify() of its streams may not show. Like
+// walle.backup_catalog it serves a command, and is not listed.
+var verifyNodeDesc = &relation.Desc{
+	Schema: schemaWalle, Name: "verify_node", Kind: relation.KindView, EntryID: -1, AppendedAt: -1,
+	Columns: []relation.Column{text("stream"), bigint("stream_id"), bigint("first_entry_id"), bigint("entry_id"),
+		text("status"), text("detail")},
+}
+
+// verifyNode checks the files that the next start needs, the states of all replicas, and the entries of the catalog and
+// of consumers.
+func (s *session) verifyNode(ctx context.Context) (rows [][]query.Value, err error) {
+	cfg := &s.server.cfg
+	if err := s.mustReadAll(cfg.Catalog.Snapshot(), verifyNodeDesc); err != nil {
+		return nil, err
+	}
+	if err := cfg.Engine.VerifyStart(0); err != nil {
+		return nil, err
+	}
+	for d := range cfg.Catalog.Here() {
+		name := d.Name
+		if d.Consumer != nil {
+			name = "consumer " + name
+		}
+		faults, err := faultsOf(ctx, cfg.Engine, d)
+		if err != nil && engine.KindOf(err) != engine.KindNoStream { // it is just being created, moved or dropped
+			return nil, ended(ctx, engine.Named(err, name))
+		}
+		for _, f := range faults {
+			rows = append(rows, []query.Value{datum.String(name), number(d.ID), number(f.First), number(f.Last),
+				datum.String(f.State.String()), detailOf(f)})
+		}
+	}
+	return rows, nil
+}
+
+// faultsOf returns the runs of a replica that are not whole. Entry 0 stands for its state.
+func faultsOf(ctx context.Context, e *engine.Engine, d catalog.Desc) (faults []engine.Run, err error) {
+	if why := e.Quarantined(d.ID); why != nil {
+		return []engine.Run{{State: engine.RunDamaged, Err: why}}, nil
+	}
+	if d.Consumer == nil && d.ID != replication.SystemStream {
+		return nil, nil
+	}
+	v, err := e.Verify(d.ID, 0, 0, math.MaxInt64)
+	for more := err == nil; more; {
+		var run engine.Run
+		if run, more, err = v.Next(ctx); more && run.State != engine.RunWhole {
+			faults = append(faults, run)
+		}
+	}
+	return faults, err
+}

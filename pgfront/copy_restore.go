@@ -189,7 +189,7 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) (err e
 			Detail:  fmt.Sprintf("Ids and terms are at most %d. The first row has the greatest term.", r.limit)}
 	}
 	if r.log == nil {
-		r.term, r.raised = r.restore.RaiseTerm(e.Term, time.Now())
+		r.term, r.raised = r.restore.RaiseTerm(e.Term, r.engine.TimeOfDay(time.Now()))
 		r.last = e.Position()
 		r.log, err = r.engine.Import(r.restore.ID, e)
 		return err

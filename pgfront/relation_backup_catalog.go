@@ -25,7 +25,7 @@ var backupCatalogDesc = &relation.Desc{
 // dumpCatalog never settles for an old catalog, whatever read_consistency says: a backup would take the streams that it
 // lacks for dropped. The dump has the password verifiers, so it is for the roles that may read pg_authid.
 func (s *session) dumpCatalog(ctx context.Context) ([][]query.Value, error) {
-	began := time.Now()
+	began := s.server.cfg.Engine.TimeOfDay(time.Now())
 	snapshot, err := s.server.freshCatalog(ctx)
 	if err != nil {
 		return nil, err

@@ -111,6 +111,21 @@ func TestRecordAtTime(t *testing.T) {
 	}
 }
 
+// A run whose clock was behind must not make the records before it expire.
+func TestExpiredWithWrongClock(t *testing.T) {
+	r := run{history: &history{}, keep: 500 * time.Second}
+	for i, began := range []int64{100, 1, 200, 2, 300} {
+		r.history.insert(recordName{i, time.Unix(began, 0)})
+	}
+	for at, want := range map[int64]int{550: 0, 650: 0, 750: 2, 800: 4} {
+		var now record
+		now.Began = time.Unix(at, 0)
+		if got := r.expired(&now); got != want {
+			t.Errorf("at %d, %d records have expired, want %d", at, got, want)
+		}
+	}
+}
+
 // writeFile adds n entries after before to a folder.
 func writeFile(t *testing.T, d *folder, before position, n int) *file {
 	t.Helper()

@@ -55,9 +55,11 @@ func (r *run) expired(now *record) int {
 	if here := time.Now(); here.Before(present) {
 		present = here
 	}
-	n := 0
-	for n+1 < len(r.history.records) && !r.history.records[n+1].began.After(present.Add(-r.keep)) {
-		n++
+	n, records := 0, r.history.records
+	for i := 0; i < len(records) && !records[i].began.After(present.Add(-r.keep)); i++ {
+		if !records[i].began.Before(records[n].began) { // otherwise its clock was behind, and it stands for no other
+			n = i
+		}
 	}
 	return n
 }

@@ -3,6 +3,8 @@ package engine
 import (
 	"context"
 	"time"
+
+	"github.com/walle-log/walle/engine/clock"
 )
 
 // comparing is a clock that corrects the machine's time of day by that of other nodes: see package clock.
@@ -27,6 +29,16 @@ func (e *Engine) clockDoubt(ctx context.Context) time.Duration {
 	}
 	c.Settle(ctx)
 	return c.Doubt()
+}
+
+// Ahead returns how far an earlier result of TimeOfDay may be ahead of the true time, if that is beyond clock.Tolerance;
+// otherwise 0.
+func (e *Engine) Ahead(ctx context.Context, t time.Time) time.Duration {
+	doubt := e.clockDoubt(ctx)
+	if ahead := t.Sub(e.TimeOfDay(time.Now())) + doubt; ahead > clock.Tolerance {
+		return ahead
+	}
+	return 0
 }
 
 // TimeOfDay returns the time that an entry would get at now, which time.Now has just returned. They differ

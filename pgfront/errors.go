@@ -65,6 +65,12 @@ func errUnsure(name string, why error) error {
 		WithDetail("%s", errOldList.Detail).WithHint("Try again, or on another node.")
 }
 
+func errClockInDoubt(ahead time.Duration) error {
+	return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot trim while this node's clock is in doubt").
+		WithDetail("It is %v ahead of another node's, and no majority has told the time.", ahead.Round(time.Second)).
+		WithHint("Nothing was trimmed. Correct the clocks, or connect to the node whose clock is earliest.")
+}
+
 // errNotARow is the error for an entry whose checksum is right, but that cannot be decoded. Only a restore can append one.
 func errNotARow(stream string, id replication.EntryID, cause error) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.DataCorrupted, "entry %d of stream \"%s\" does not fit the stream's columns",

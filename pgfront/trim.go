@@ -71,6 +71,10 @@ func trimStream(
 			Detail:  "Another stream has its name now. Nothing was trimmed.",
 			Hint:    "Repeat the statement to trim that stream."}
 	}
+	// Any bound may come from now(), in this statement or in the one before.
+	if ahead := s.server.cfg.Engine.Ahead(ctx, s.tx.statementTime); ahead > 0 {
+		return nil, errClockInDoubt(ahead)
+	}
 	if to.IsNull() {
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "cannot trim a stream to null"}
 	}

@@ -1,6 +1,45 @@
 package pgfront_test
 
-import "testing"
+import (
+	"context"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// disputedClock is so far ahead of another node's, and no majority decides.
+type disputedClock struct {
+	node.Clock
+	ahead atomic.Int64
+}
+
+func (*disputedClock) Settle(context.Context)   {}
+func (*disputedClock) Correct(wall int64) int64 { return wall }
+func (c *disputedClock) Doubt() time.Duration   { return time.Duration(c.ahead.Load()) }
+
+// TestTrimWithDisputedClock: now() of a node that may be years ahead must not choose the entries to delete.
+func TestTrimWithDisputedClock(t *testing.T) {
+	nodes, clock := enginetest.New(t, 1), new(disputedClock)
+	n := nodes.Nodes[0]
+	n.Tune = func(c *engine.Config) { clock.Clock, c.Clock = c.Clock, clock }
+	n.Stop()
+	n.Start()
+	conn := serveNodes(t, nodes).connect(0)
+	exec(t, conn, "CREATE STREAM s", "CLAIM STREAM s", "INSERT INTO s (data) VALUES ('a')")
+	const trim = "TRIM STREAM s BEFORE now() + interval '1 hour'"
+	clock.ahead.Store(int64(24 * time.Hour))
+	_, err := conn.Exec(t.Context(), trim)
+	wantError(t, "a trim by a clock that is in doubt", err, "57P03")
+	eventually(t, conn, "1", "SELECT count(*)::text FROM s")
+
+	clock.ahead.Store(int64(time.Second))
+	exec(t, conn, trim)
+	eventually(t, conn, "0", "SELECT count(*)::text FROM s")
+}
 
 // TestTrimOfReplacedStream: a bound that was read from one stream must not trim the next stream with that name.
 func TestTrimOfReplacedStream(t *testing.T) {

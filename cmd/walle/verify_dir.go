@@ -54,7 +54,7 @@ func verifyDir(ctx context.Context, o verifyOptions, r *verifyReport) (err error
 	v := &dirVerify{store: s, report: r, keeping: true}
 	v.readNames()
 	resumed := false
-	if v.state, resumed, err = loadVerifyState(o, s.Identity().NodeID); err != nil {
+	if v.state, resumed, err = loadVerifyState(o, s); err != nil {
 		return err
 	}
 	streams, err := v.chosen(o.streams)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/incarnation"
 
 	"github.com/walle-log/walle/internal/atomicfile"
 )
@@ -18,6 +19,7 @@ import (
 // verifyState is the progress of a run over a data directory, as it is saved in a file.
 type verifyState struct {
 	Node    replication.NodeID   `json:"node"`
+	Mark    incarnation.Mark     `json:"mark"`    // rises when the node runs
 	Asked   []string             `json:"only"`    // --stream
 	Began   time.Time            `json:"began"`   // start of the first run
 	Through replication.StreamID `json:"through"` // this stream and all lower ones are done
@@ -36,8 +38,8 @@ const saveVerifyEvery = 2 * time.Second
 
 // loadVerifyState returns the progress of an earlier run with the same arguments, with
 // resumed true, or that of a new run.
-func loadVerifyState(o verifyOptions, node replication.NodeID) (st *verifyState, resumed bool, err error) {
-	fresh := &verifyState{Node: node, Asked: o.streams, Began: time.Now(), path: o.resume}
+func loadVerifyState(o verifyOptions, s *store.Store) (st *verifyState, resumed bool, err error) {
+	fresh := &verifyState{Node: s.Identity().NodeID, Mark: s.FoundMark(), Asked: o.streams, Began: time.Now(), path: o.resume}
 	if o.restart {
 		return fresh, false, nil
 	}
@@ -52,8 +54,8 @@ func loadVerifyState(o verifyOptions, node replication.NodeID) (st *verifyState,
 	if err != nil {
 		return nil, false, fmt.Errorf("read the progress of an earlier run in %s: %w. --restart starts from the beginning", o.resume, err)
 	}
-	if old.Node != node || !slices.Equal(old.Asked, o.streams) {
-		return fresh, false, nil // it belongs to a run with other arguments
+	if old.Node != fresh.Node || old.Mark != fresh.Mark || !slices.Equal(old.Asked, o.streams) {
+		return fresh, false, nil // it belongs to a run with other arguments, or the node has written since
 	}
 	return old, true, nil
 }

@@ -315,7 +315,11 @@ func TestVerifyResumes(t *testing.T) {
 	if _, err := os.Stat(dir + ".verify"); !os.IsNotExist(err) {
 		t.Fatalf("what is to be resumed is left over: %v", err)
 	}
-	if r, _, err := verify(t.Context()); err != nil || r.Entries != 2*entries {
-		t.Fatalf("%d entries anew, %v", r.Entries, err)
+	if _, _, err := verify(&soon{t.Context(), 3}); err == nil {
+		t.Fatal("the run was not interrupted")
+	}
+	spoil(t, dir, 20, 1) // what was checked before the node wrote again does not count
+	if r, _, err := verify(t.Context()); err != nil || r.Entries != 2*entries || len(r.Findings) != 2 {
+		t.Fatalf("%d entries anew, with %v: %v", r.Entries, r.Findings, err)
 	}
 }

@@ -1,6 +1,10 @@
 package catalog
 
-import "context"
+import (
+	"context"
+
+	"github.com/walle-log/walle/replication"
+)
 
 // AnnounceOther writes a node into the catalog as that node would.
 func (c *Catalog) AnnounceOther(ctx context.Context, n Node) error {
@@ -18,3 +22,13 @@ func CreateChange(d Desc) []byte {
 
 // RetainBy trims a stream as a pass does that began when the stream had description d.
 func (c *Catalog) RetainBy(ctx context.Context, d Desc) error { return c.trimStream(ctx, d) }
+
+// Copied reports whether this node would let the old members of a configuration leave.
+func (c *Catalog) Copied(config replication.Configuration, reports map[replication.NodeID]replication.Report, point replication.EntryID) bool {
+	return (&mover{catalog: c}).copied(config, reports, point)
+}
+
+// EndChange lets the old members of a stream leave, whatever the new ones have.
+func (c *Catalog) EndChange(ctx context.Context, d Desc) {
+	(&mover{catalog: c}).decide(ctx, d, d.Config.Members)
+}

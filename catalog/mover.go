@@ -159,7 +159,7 @@ func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
 		return m.finish(ctx, seen, d, reports)
 	case !seen.served:
 		m.findPoint(ctx, seen, d)
-	case ours && config.Copied(reports, seen.point) && (d.ID != replication.SystemStream || c.known(ctx, config, moveTurn)):
+	case ours && m.copied(config, reports, seen.point) && (d.ID != replication.SystemStream || c.known(ctx, config, moveTurn)):
 		// The old members of the system stream may be the only ones that have saved the catalog (trim.go).
 		// The new ones save it before they know the configuration.
 		// A replica that is alone does not repair damage, so a single member verifies its entries while the old ones are there.
@@ -170,6 +170,13 @@ func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
 		m.settle(ctx, d)
 	}
 	return false
+}
+
+// copied reports whether the old members may leave. Until the upgrade is finished, one of them may run a release that
+// deletes its copy at once, and no Handover shows who is still copying. So all new members must be complete then.
+func (m *mover) copied(config replication.Configuration, reports map[replication.NodeID]replication.Report, point replication.EntryID) bool {
+	next := replication.Configuration{Members: config.Members, Recovered: config.Recovered}
+	return config.Copied(reports, point) && (m.catalog.Snapshot().cluster >= VersionCopies || next.Complete(reports, point))
 }
 
 // settle tries to let a term begin on a stream without a writer. The next visit sees whether it worked. The claim would

@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -122,7 +123,20 @@ func TestChangeDuringUpgrade(t *testing.T) {
 	f.close(1)
 	f.Nodes[1].Stop()
 	f.append(3, d, "a", "b")
-	f.move("s", "n2", "n3", "n4")
+	if d, err = f.catalogs[0].MoveStream(f.ctx, "s", catalog.Placement{Members: []string{"n2", "n3", "n4"}}); err != nil {
+		t.Fatal(err)
+	}
+	reports := make(map[replication.NodeID]replication.Report)
+	for _, i := range []int{0, 2, 3} {
+		reports[f.Nodes[i].Peer.ID] = replication.Report{Status: replication.Status{Flush: 2, Commit: 2}}
+	}
+	if f.catalogs[0].Copied(d.Config, reports, 2) {
+		t.Error("an upgraded node ends the change although n2 is down")
+	}
+	for f.ctx.Err() == nil && !d.Config.Served(f.Nodes[0].Engine.Reports(f.ctx, d.ID, d.Config)) {
+		runtime.Gosched()
+	}
+	f.catalogs[0].EndChange(f.ctx, d) // as release 0.2 would
 
 	if _, err := f.catalogs[0].ChangeNode(f.ctx, "n5", catalog.NodeDropped, true); err != nil {
 		t.Fatal(err)

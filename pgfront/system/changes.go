@@ -28,6 +28,12 @@ var errUnseenChanges = &pgerror.Error{
 	Hint:    "To check the whole cluster, use walle status --wait, or a role with pg_read_all_stats.",
 }
 
+var errUnrecordedChanges = &pgerror.Error{
+	Code:    pgerrcode.Warning,
+	Message: "walle.changes may leave out members that are still copying until the upgrade is finished",
+	Hint:    "Upgrade all nodes, or check the replicas with walle status.",
+}
+
 // listChanges shows the streams whose members change, and those that have to leave a node or have too few members.
 func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	snapshot, err := w.session.FreshCatalog(ctx)
@@ -52,6 +58,9 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	all := slices.Concat(moving, visible(w.session, waiting))
 	if len(all) < changes { // operators take an empty result to mean that the next node may go
 		w.session.Warn(errUnseenChanges)
+	}
+	if snapshot.ClusterVersion() < catalog.VersionCopies {
+		w.session.Warn(errUnrecordedChanges)
 	}
 	rows := make([][]query.Value, len(all))
 	return rows, cluster.InParallel(ctx, len(all), func(i int) {

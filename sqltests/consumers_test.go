@@ -62,6 +62,7 @@ func wantAckRefusedBehind(t *testing.T, conn *pgx.Conn, insert string) {
 	for _, statement := range []string{insert, "ACK CONSUMER c TO 2"} {
 		pipeline.SendQueryParams(statement, nil, nil, nil, nil)
 		pipeline.SendPipelineSync()
+		pipeline.SendFlushRequest() // it does not end the pipeline
 	}
 	if err := pipeline.Flush(); err != nil {
 		t.Fatal(err)

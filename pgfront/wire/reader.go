@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 )
 
 const (
@@ -71,6 +72,19 @@ func (r *Reader) Continue(src io.Reader) { r.src, r.start, r.end = src, 0, 0 }
 // Buffered reports whether another message has begun to arrive: the client goes on
 // without waiting for an answer.
 func (r *Reader) Buffered() bool { return r.left == 0 && r.end > r.start }
+
+// BufferedOtherThan reports whether a message of another kind than these has begun to arrive.
+func (r *Reader) BufferedOtherThan(kinds string) bool {
+	for at := r.start; r.left == 0 && at < r.end; at += 1 + int(binary.BigEndian.Uint32(r.buf[at+1:])) {
+		if strings.IndexByte(kinds, r.buf[at]) < 0 {
+			return true
+		}
+		if r.end-at < 5 {
+			break
+		}
+	}
+	return false
+}
 
 // Ready reports whether the whole next message has arrived, so that Message will not wait.
 func (r *Reader) Ready() bool {

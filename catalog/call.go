@@ -207,7 +207,7 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 	return c.cfg.Engine.Moved(replication.SystemStream) > before
 }
 
-// systemAnswer is another node's answer to methodSystem.
+// systemAnswer is a node's answer to methodSystem.
 type systemAnswer struct {
 	number replication.ConfigNumber
 	body   []byte
@@ -221,14 +221,24 @@ func (c *Catalog) rememberSystem(a *systemAnswer) {
 
 // serveSystem tells the newest members of the system stream that this node has heard of, even if its snapshot lacks them.
 // After a crash of all, the asking node may not know those that have saved the change, and none can catch up without it.
+//
+// Until the node has caught up, its snapshot may have a change that is never committed. Nodes that went by it would
+// use a configuration whose number the catalog may give to other members.
 func (c *Catalog) serveSystem() []byte {
-	s := c.Snapshot()
-	if heard := c.heardSystem.Load(); heard != nil && heard.number > s.system.Number {
-		return heard.body
+	select {
+	case <-c.caughtUp:
+		if s := c.Snapshot(); s.system.Number >= c.heardSystem.Load().number {
+			return systemOf(s).body
+		}
+	default:
 	}
+	return c.heardSystem.Load().body
+}
+
+func systemOf(s *Snapshot) *systemAnswer {
 	e := &encoder{as: VersionNewest}
 	e.system(s)
-	return e.buf
+	return &systemAnswer{s.system.Number, e.buf}
 }
 
 // goBySystem makes this node go by a configuration of the system stream before it has caught up. If the stream is about

@@ -150,7 +150,7 @@ type Catalog struct {
 	saved     atomic.Uint64        // the version on disk
 	saves     chan struct{}        // capacity 1: signals that the catalog was saved
 
-	heardSystem atomic.Pointer[systemAnswer] // the newest that findSystem has got
+	heardSystem atomic.Pointer[systemAnswer] // the newest that findSystem has got, or that was committed here at the start
 
 	embargoes embargoes
 
@@ -223,7 +223,9 @@ func Open(cfg Config) (*Catalog, error) {
 			return nil, err
 		}
 	}
-	c.current.Store(&current{snapshot: c.recall(f), replaced: make(chan struct{})})
+	committed, recalled := c.recall(f)
+	c.rememberSystem(systemOf(committed))
+	c.current.Store(&current{snapshot: recalled, replaced: make(chan struct{})})
 	c.saved.Store(uint64(f.now.version))
 	c.running.Go(func() { (&updater{catalog: c, fold: f, lost: lost}).run(c.closing) })
 	c.running.Go(func() { c.announce(c.closing) })

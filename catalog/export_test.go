@@ -32,3 +32,14 @@ func (c *Catalog) Copied(config replication.Configuration, reports map[replicati
 func (c *Catalog) EndChange(ctx context.Context, d Desc) {
 	(&mover{catalog: c}).decide(ctx, d, d.Config.Members)
 }
+
+// MoveChange returns the entry that begins to move the catalog.
+func MoveChange(from replication.Configuration, to []replication.NodeID) []byte {
+	return encodeChange(VersionNewest, 1, &streamMoved{ID: replication.SystemStream, From: from.Number, Members: to, Old: from.Members})
+}
+
+// ToldSystem returns the configuration of the system stream that this node tells others.
+func (c *Catalog) ToldSystem() replication.Configuration {
+	config, _, _ := (&decoder{buf: c.serveSystem(), as: VersionNewest}).system()
+	return config
+}

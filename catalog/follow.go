@@ -44,21 +44,25 @@ func (c *Catalog) decodeSaved(buf []byte) (*fold, error) {
 	return f, nil
 }
 
-// recall returns the catalog as far as this node's disk has it: f, and the entries after
-// it, committed or not. That is all that can be shown before the node has caught up.
-func (c *Catalog) recall(f *fold) *Snapshot {
-	f = f.clone()
+// recall returns the catalog as far as this node's disk has it: f, and the entries after it. committed has only
+// those that are known to be committed. all has the others too, and is shown until the node has caught up.
+func (c *Catalog) recall(f *fold) (committed, all *Snapshot) {
+	f, committed = f.clone(), f.snapshot()
+	known, _ := c.cfg.Engine.Known(replication.SystemStream)
 	scan, err := c.cfg.Engine.Read(c.closing, engine.ReadRequest{Stream: replication.SystemStream, From: f.now.version + 1, Local: true})
 	if err != nil {
-		return f.snapshot()
+		return committed, committed
 	}
 	defer scan.Close()
 	for scan.Next(c.closing) {
 		if _, _, _, err := f.apply(scan.Entry()); err != nil {
 			break // if the entry is committed, catchUp reports the error
 		}
+		if f.now.version == known.Commit {
+			committed = f.snapshot()
+		}
 	}
-	return f.snapshot()
+	return committed, f.snapshot()
 }
 
 // updater keeps the catalog up to date. It applies the entries of the system stream to the

@@ -101,8 +101,8 @@ func TestRecoverBesideRunningNode(t *testing.T) {
 	f.wantEntries(0, f.settled(0, "s", 1), "kept")
 }
 
-// recoverAfterFailed recovers the cluster from n1, after a change has reached only the log of n1, and failed.
-func (f *fixture) recoverAfterFailed(change []byte) {
+// crashDuring stops all nodes when a change has reached only the log of n1.
+func (f *fixture) crashDuring(change []byte) {
 	f.t.Helper()
 	for i := range 4 {
 		f.kill(i)
@@ -124,8 +124,14 @@ func (f *fixture) recoverAfterFailed(change []byte) {
 		f.t.Fatal(err)
 	}
 	n1.Stop()
+}
+
+// recoverAfterFailed recovers the cluster from n1, after a change has reached only the log of n1, and failed.
+func (f *fixture) recoverAfterFailed(change []byte) {
+	f.t.Helper()
+	f.crashDuring(change)
 	f.recoverOn(0, 1, 2)
-	n1.Stop() // its replica has changed on the disk
+	f.Nodes[0].Stop() // its replica has changed on the disk
 	f.start(0)
 	f.start(3)
 }
@@ -206,4 +212,20 @@ func TestRecoverWaitsBeforeCreateAndDrop(t *testing.T) {
 	f.start(3)
 	f.settled(0, "s", 1)
 	f.create(0, "new")
+}
+
+// Nodes go by the members of the catalog that a peer tells them. A move that is not committed may still be replaced by
+// another one with the same number.
+func TestUncommittedMoveOfCatalogIsNotTold(t *testing.T) {
+	t.Parallel()
+	f, _ := beforeLoss(t)
+	before := f.agree().System()
+	f.crashDuring(catalog.MoveChange(before, []replication.NodeID{f.Nodes[3].Peer.ID}))
+	f.start(0)
+	if recalled := f.catalogs[0].Snapshot().System(); recalled.Number != before.Number+1 {
+		t.Fatalf("the log of n1 does not have the move: %v", recalled)
+	}
+	if told := f.catalogs[0].ToldSystem(); told.Number != before.Number {
+		t.Errorf("n1 tells %v, but only %v is committed", told, before)
+	}
 }

@@ -79,6 +79,7 @@ func TestFoundSeeds(t *testing.T) {
 		22526,  // a recovery undoes a RENAME
 		14258,  // an id is issued again after a trim by age
 		102401, // a message of a lost node arrives after walle recover
+		314693, // a node that has restarted tells others of an uncommitted move of the catalog
 	} {
 		runSeed(t, seed, make(map[string]int))
 	}

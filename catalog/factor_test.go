@@ -83,3 +83,14 @@ func TestNewStreamAvoidsSingleMember(t *testing.T) {
 		t.Errorf("with two nodes absent, the members are %v", d.Config.Members)
 	}
 }
+
+// CREATE STREAM warns by this factor, so a drain must not lower it.
+func TestFactorWithoutDrains(t *testing.T) {
+	m := newModel(t, 1, 1)
+	m.join(2, "n2")
+	m.fold.now.nodes[1].state = NodeDraining
+	d, _ := m.fold.now.Stream("s0")
+	if with, without := m.fold.now.Factor(d), m.fold.now.FactorWithoutDrains(d); with != 1 || without != 2 {
+		t.Errorf("the factor is %d, and %d without drains; want 1 and 2", with, without)
+	}
+}

@@ -122,10 +122,15 @@ func openSession(ctx context.Context, cfg *pgx.ConnConfig, stream string,
 		s.close()
 		return nil, claim{}, err
 	}
-	if shared {
-		return &sharedSession{sqlSession: s, id: c.streamID}, c, nil
+	if !shared {
+		return s, c, nil
 	}
-	return s, c, nil
+	session, err := newSharedSession(ctx, s, c.streamID)
+	if err = s.classify(err); err != nil {
+		s.close()
+		return nil, claim{}, err
+	}
+	return session, c, nil
 }
 
 // claim claims the stream. Of a shared one it only reads the tail.

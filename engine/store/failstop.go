@@ -124,7 +124,7 @@ func (fs failstopFS) createOutput(name string) (vfs.File, error) {
 	}
 	if err == nil {
 		fs.outputs.Add(1)
-		return &outputFile{failstopFile: failstopFile{File: file, fs: fs, name: name}, pauses: pauses{since: time.Now()}}, nil
+		return &outputFile{failstopFile: failstopFile{File: file, fs: fs, name: name}, since: time.Now()}, nil
 	}
 	err = changeError("create", name, err)
 	if isFull(err) {
@@ -255,17 +255,26 @@ func (f failstopFile) Close() error {
 // compactions have fallen behind.
 type outputFile struct {
 	failstopFile
-	pauses pauses
-	full   bool // a write has found no space
+	since time.Time // when the last pause ended
+	full  bool      // a write has found no space
 }
 
-// pebbleBuffer is the size of Pebble's buffer for an output. A write of no more may be the last of its file, and
-// Pebble (v2.1.7) panics if that of a blob file fails. So such a write may use the spare bytes, and never reports an error.
-const pebbleBuffer = 4 << 10
+const (
+	// minCompactionRun is how long a compaction works between two pauses.
+	minCompactionRun = 2 * time.Millisecond
+	// maxCompactionPause limits a pause, so that compactions make progress on a busy machine.
+	maxCompactionPause = 20 * time.Millisecond
+	// pebbleBuffer is the size of Pebble's buffer for an output. A write of no more may be the last of its file, and
+	// Pebble (v2.1.7) panics if that of a blob file fails. So such a write may use the spare bytes, and never reports an error.
+	pebbleBuffer = 4 << 10
+)
 
 func (f *outputFile) Write(p []byte) (n int, err error) {
-	if f.fs.outputs.Load() < 2 {
-		f.pauses.take(1)
+	if ran := time.Since(f.since); ran > minCompactionRun {
+		if f.fs.outputs.Load() < 2 {
+			time.Sleep(min(ran, maxCompactionPause))
+		}
+		f.since = time.Now()
 	}
 	if len(p) <= pebbleBuffer && strings.HasSuffix(f.name, blobSuffix) {
 		return f.failstopFile.Write(p)

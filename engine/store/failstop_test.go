@@ -97,7 +97,7 @@ func TestFailureNamesTheChange(t *testing.T) {
 				return nil
 			}))
 			failed := new(failure)
-			file, err := newFailstopFS(tableFS{disk, new(flushPace)}, failed, 0, nil).Create("1.sst", flushOutput)
+			file, err := newFailstopFS(tableFS{disk}, failed, 0, nil).Create("1.sst", flushOutput)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -180,7 +180,6 @@ type logger struct {
 	damaged   *damagedFiles
 	scheduler *scheduler
 	stalls    *stalls
-	pace      *flushPace
 
 	separation *separation
 }
@@ -219,8 +218,6 @@ func (l logger) events() *pebble.EventListener {
 				l.separation.compactionFailed(i.Err)
 			}
 		},
-		WALCreated:           func(pebble.WALCreateInfo) { l.pace.memtableFull() }, // each memtable has its own log
-		FlushBegin:           func(i pebble.FlushInfo) { l.pace.flushBegins(i.Input) },
 		BlobFileRewriteBegin: l.separation.rewriteBegins,
 		BlobFileRewriteEnd:   l.separation.rewriteEnded,
 		// A read of the damaged range returns a CorruptError, which its caller handles.

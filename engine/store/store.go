@@ -28,7 +28,6 @@ type Store struct {
 	backoff   *compactionBackoff
 	scheduler scheduler
 	stalls    stalls
-	pace      flushPace
 	users     users
 	trims     trims
 	sizes     sizes
@@ -72,7 +71,6 @@ func Open(config Config) (*Store, error) {
 	}
 	s.sizes.of = make(map[replication.StreamID]*streamSize)
 	s.compactor.ctx, s.compactor.stop = context.WithCancel(context.Background())
-	s.pace.limit = int64(s.config.MemTableBytes) * 2 / 3
 	s.hot = newHotStreams(s.config.MemTableBytes)
 	if !config.ReadOnly {
 		if err := dir.restrictAccess(); err != nil {
@@ -109,13 +107,12 @@ func (s *Store) openDatabase() (err error) {
 			return s.dir.refuseDatabase(err)
 		}
 	}
-	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler, stalls: &s.stalls,
-		pace: &s.pace, separation: &s.separation}
+	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler, stalls: &s.stalls, separation: &s.separation}
 	s.separation.on.Store(!s.config.ValuesInTables || hasBlobFiles(s.config.FS, path))
 	logs := newLogFS(s.config.FS, s.config.MemTableBytes)
 	s.sealer.log = logs.synced
 	s.synced.fs, s.synced.path = s.config.FS, s.config.FS.PathJoin(path, syncedName)
-	var fs vfs.FS = &manifestFS{FS: markerFS{tableFS{logs, &s.pace}}, synced: &s.synced}
+	var fs vfs.FS = &manifestFS{FS: markerFS{tableFS{logs}}, synced: &s.synced}
 	fs = newFailstopFS(fs, s.failure, compactionReserve(s.space.reserve), s.backoff)
 	fs, s.watch = vfs.WithDiskHealthChecks(fs, slowDisk, nil, log.slow)
 	s.disk, s.options = fs, pebbleOptions(s.config, blobFS{fs, s}, created, s.hot, log)

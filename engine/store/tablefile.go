@@ -2,7 +2,6 @@ package store
 
 import (
 	"bufio"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -11,10 +10,7 @@ import (
 // neither of them fills whole pages.
 //
 // The tables of compactions are written directly: for them, each write has to report whether it has found space.
-type tableFS struct {
-	vfs.FS
-	pace *flushPace
-}
+type tableFS struct{ vfs.FS }
 
 const (
 	// flushOutput is how Pebble marks the files that a flush of memtables writes.
@@ -28,7 +24,7 @@ func (fs tableFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error)
 	if err != nil || c != flushOutput {
 		return file, err
 	}
-	return &tableFile{File: file, buffer: bufio.NewWriterSize(file, tablePiece), pace: fs.pace, pauses: pauses{since: time.Now()}}, nil
+	return &tableFile{File: file, buffer: bufio.NewWriterSize(file, tablePiece)}, nil
 }
 
 func (fs tableFS) Unwrap() vfs.FS { return fs.FS }
@@ -38,14 +34,9 @@ func (fs tableFS) Unwrap() vfs.FS { return fs.FS }
 type tableFile struct {
 	vfs.File
 	buffer *bufio.Writer
-	pace   *flushPace
-	pauses pauses
 }
 
-func (f *tableFile) Write(p []byte) (int, error) {
-	f.pauses.take(f.pace.pauseFactor())
-	return f.buffer.Write(p)
-}
+func (f *tableFile) Write(p []byte) (int, error) { return f.buffer.Write(p) }
 
 func (f *tableFile) Sync() error {
 	if err := f.buffer.Flush(); err != nil {

@@ -241,10 +241,11 @@ func systemOf(s *Snapshot) *systemAnswer {
 	return &systemAnswer{s.system.Number, e.buf}
 }
 
-// goBySystem makes this node go by a configuration of the system stream before it has caught up. If the stream is about
-// to get a replica here, it gets it now: if all nodes have just crashed, there may be no majority without it, and nothing to
-// catch up with. An empty replica can do no harm as long as the old members take part in everything. Later this node may
-// have had one and left, so then it has to catch up first.
+// goBySystem makes this node go by a configuration of the system stream before it has caught up. If it is a member, it
+// gets its replica now: there may be no majority without it, and so nothing to catch up with.
+//
+// An empty replica must not take the place of one that this node has deleted. But a node saves the configuration without
+// it before it leaves (see adopt), and from then on it ignores the earlier ones, also after a restart.
 func (c *Catalog) goBySystem(config replication.Configuration) error {
 	e, self := c.cfg.Engine, c.cfg.Self.ID
 	recovered := e.Recovered(replication.SystemStream)
@@ -254,7 +255,7 @@ func (c *Catalog) goBySystem(config replication.Configuration) error {
 	if config.Recovered > recovered { // the log may end, and begin, before what this node has heard
 		e.Forget(replication.SystemStream)
 	}
-	if config.Old == nil || slices.Contains(config.Old, self) || !config.Has(self) || e.Moved(replication.SystemStream) != config.Number {
+	if !config.Has(self) || e.Moved(replication.SystemStream) != config.Number {
 		return nil
 	}
 	return e.Host(replication.SystemStream, config)

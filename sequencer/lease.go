@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
 )
 
 // Writer is the name under which a sequencer claims its stream.
@@ -171,9 +172,28 @@ func (q *sequencer) keep() {
 				leased = time.Now()
 			} else if time.Since(leased) > max(lease, quorumPatience) {
 				q.stop(withoutMajority(err))
+			} else if q.replaced() {
+				q.stop(refusal(engine.KindNotClaimed, "Another node has claimed the stream."))
 			}
 		}
 	}
+}
+
+// replaced reports whether the members have turned to another node. A claim that has failed to rise pauses for up to a
+// second before it finds that out. Senders give their pipes up sooner (see lost), and their requests would be unknown.
+func (q *sequencer) replaced() bool {
+	cfg := &q.service.cfg
+	d, ok := cfg.Catalog.Snapshot().StreamByID(q.stream)
+	if !ok {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(q.ctx, q.claim.Lease()/4)
+	defer cancel()
+	reports := cfg.Engine.Reports(ctx, q.stream, d.Config)
+	return d.Config.Majority(func(n replication.NodeID) bool {
+		r, ok := reports[n]
+		return ok && r.Status.Claim.Node != cfg.Self
+	})
 }
 
 // renew renews the lease, unless an append has just done so.

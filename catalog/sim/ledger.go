@@ -167,10 +167,12 @@ func (l *ledger) commitLocked(r *record) {
 	}
 }
 
-// parentLocked returns the entry before r; nil if there is none.
+// parentLocked returns the entry before r; nil if there is none. A catalog that was saved before VersionPlacement has no
+// chain. A recovery from it begins a new one, after a committed entry.
 func (l *ledger) parentLocked(r *record) *record {
+	anew := r.stream == replication.SystemStream && replication.Chain(0).Next(r.Sum) == r.Chain
 	for _, p := range l.streams[r.stream].at[r.ID-1] {
-		if p.Chain.Next(r.Sum) == r.Chain {
+		if p.Chain.Next(r.Sum) == r.Chain || anew && p.committedBy > 0 {
 			return p
 		}
 	}

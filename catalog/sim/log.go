@@ -49,8 +49,12 @@ func (w *world) catalogLog() (*catalogLog, error) {
 // replay sets the snapshot of c.
 func (c *change) replay(founders []catalog.Node) (err error) {
 	w := replication.Write{Stream: replication.SystemStream, State: &replication.State{First: 1}, Commit: c.ID}
+	var chain replication.Chain
 	for _, c := range c.line() {
-		w.Entries = append(w.Entries, c.Entry)
+		e := c.Entry
+		chain = chain.Next(e.Sum) // a recovery may have begun a new one: see parentLocked
+		e.Chain = chain
+		w.Entries = append(w.Entries, e)
 	}
 	var disk unsaved
 	if _, err = disk.Apply([]replication.Write{w}, true); err == nil {

@@ -80,6 +80,9 @@ func TestFoundSeeds(t *testing.T) {
 		14258,  // an id is issued again after a trim by age
 		102401, // a message of a lost node arrives after walle recover
 		314693, // a node that has restarted tells others of an uncommitted move of the catalog
+		343677, // the catalog needs a member that was down from the beginning of its move to the end
+		319484, // a recovery from a catalog that was saved without its chain
+		316170, // an idle sequencer was replaced while it tried to rise
 	} {
 		runSeed(t, seed, make(map[string]int))
 	}

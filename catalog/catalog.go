@@ -151,6 +151,7 @@ type Catalog struct {
 	saves     chan struct{}        // capacity 1: signals that the catalog was saved
 
 	heardSystem atomic.Pointer[systemAnswer] // the newest that findSystem has got, or that was committed here at the start
+	undone      atomic.Pointer[Snapshot]     // this node's catalog before a recovery undid changes in it, until search has used it
 
 	embargoes embargoes
 

@@ -6,8 +6,10 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/replication"
@@ -23,7 +25,11 @@ type Consumer struct {
 	Plugin string   // the output plugin of a replication slot; "" for other consumers
 	Start  Position // where it was created, bound or restarted
 	// StartID rises with each Start. Acknowledgements that name an earlier one do not count.
-	StartID uint64
+	StartID   uint64
+	StartedAt time.Time
+	// Unconfirmed says that a recovery of the catalog or a restore may have lost a later Start, so that the position may be
+	// ahead of the reader's work. The consumer cannot be claimed until it is restarted.
+	Unconfirmed bool
 	// FormerNames are the names that its stream has lost. No other stream can get them: see former_names.go.
 	FormerNames []string
 }
@@ -116,12 +122,37 @@ func (f *fold) startConsumer(e *replication.Entry, c *consumerStarted) outcome {
 	}
 	next := *d.Consumer
 	next.Stream, next.Start, next.StartID = c.Stream, c.Start, uint64(f.newID(e))
+	next.StartedAt, next.Unconfirmed = time.UnixMicro(e.AppendedAt).UTC(), false
 	if err := f.now.checkStart(&next); err != nil {
 		return outcome{err: err}
 	}
 	d.Consumer = &next
 	f.put(&d)
 	return outcome{desc: d}
+}
+
+// addConsumer makes a new stream the log of a consumer.
+func (f *fold) addConsumer(d *Desc, c Consumer) {
+	c.StartID, c.StartedAt = uint64(d.ID), d.CreatedAt
+	for _, name := range c.FormerNames { // it is too late to reserve one that another stream has
+		if other, taken := f.now.Stream(name); taken && other.ID != c.Stream {
+			c.Unconfirmed = true
+		}
+	}
+	d.Consumer, d.Access = &c, rights.Access{Owner: d.Access.Owner} // default privileges are for streams
+	stream, _ := f.now.StreamByID(c.Stream)
+	if i := slices.Index(stream.Awaited, d.Name); i >= 0 {
+		stream.Awaited = slices.Concat(stream.Awaited[:i], stream.Awaited[i+1:])
+		f.put(&stream)
+	}
+}
+
+// doubtPosition makes a consumer Unconfirmed. A slot needs no mark: any recovery of its stream ends it.
+func (d *Desc) doubtPosition() {
+	if d.Consumer != nil && d.Consumer.Plugin == "" {
+		d.Consumer = new(*d.Consumer)
+		d.Consumer.Unconfirmed = true
+	}
 }
 
 // checkStart returns an error if the stream of a consumer is not what it was when the statement chose the Start.
@@ -194,7 +225,9 @@ func (e *encoder) consumer(c *Consumer) {
 		e.string(c.Plugin)
 		e.position(c.Start)
 		e.uvarint(c.StartID)
-		e.formerNames(c.FormerNames)
+		e.uvarint(uint64(c.StartedAt.UnixMicro()))
+		e.bool(c.Unconfirmed)
+		e.nameList(c.FormerNames)
 	}
 }
 
@@ -203,5 +236,6 @@ func (d *decoder) consumer() *Consumer {
 		return nil
 	}
 	return &Consumer{Stream: replication.StreamID(d.uvarint()), Hold: d.byte() == 1, Plugin: d.string(),
-		Start: d.position(), StartID: d.uvarint(), FormerNames: d.formerNames()}
+		Start: d.position(), StartID: d.uvarint(), StartedAt: time.UnixMicro(int64(d.uvarint())).UTC(),
+		Unconfirmed: d.byte() == 1, FormerNames: d.nameList()}
 }

@@ -111,3 +111,15 @@ func TestFoldConsumers(t *testing.T) {
 	}
 	l.wantKind(l.consume("late", Consumer{Stream: s.ID}), engine.KindInvalid)
 }
+
+// The position of an unconfirmed consumer may be too far, so retention must not go by it.
+func TestHoldWhileUnconfirmed(t *testing.T) {
+	l := newLog(t)
+	l.add(&versionRaised{})
+	s := l.add(created("s")).desc
+	c := l.consume("c", Consumer{Stream: s.ID, Hold: true, Unconfirmed: true, Start: Position{Entry: 9}}).desc
+	p, _ := l.fold.now.progress(c.ID, Ack{}, c.CreatedAt)
+	if got := l.fold.now.needed(p, 3); got != 3 {
+		t.Errorf("of the entries from 3 it needs %d", got)
+	}
+}

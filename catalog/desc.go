@@ -38,6 +38,7 @@ type Desc struct {
 	Rewinds   []Rewind      // of its recoveries, the oldest first
 
 	FormerColumns []FormerColumn // nil unless it is Shared
+	Awaited       []string       // as in Inheritance, without the consumers that have been created since
 }
 
 // Node describes a node of the cluster.

@@ -44,6 +44,7 @@ type StreamDump struct {
 	Schema         *Schema            `json:",omitempty"`
 	Shared         bool               `json:",omitempty"`
 	Metrics        bool               `json:",omitempty"`
+	FormerColumns  []FormerColumn     `json:",omitempty"`
 }
 
 // Dump returns all that a backup needs of s, including the password verifiers. began is a time before s was read.
@@ -83,5 +84,6 @@ func (s *Snapshot) dumpStream(d *Desc) StreamDump {
 		Name: d.Name, ID: d.ID, Created: d.CreatedAt, Replicas: replicas, LeaseMS: d.Lease.Milliseconds(),
 		RetentionMS: d.Retention.Age.Milliseconds(), RetentionBytes: d.Retention.Bytes, Regions: d.Regions,
 		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared, Metrics: d.Metrics,
+		FormerColumns: d.FormerColumns,
 	}
 }

@@ -238,8 +238,7 @@ func (f *fold) add(e *replication.Entry, c *streamCreated, id replication.Stream
 		Metrics:   c.Metrics,
 	}
 	if c.Consumer != nil {
-		d.Consumer, d.Access = new(*c.Consumer), rights.Access{Owner: owner} // default privileges are for streams
-		d.Consumer.StartID = uint64(id)
+		f.addConsumer(d, *c.Consumer)
 	}
 	f.put(d)
 	f.load(d, 1)

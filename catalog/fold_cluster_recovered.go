@@ -88,6 +88,7 @@ func (f *fold) recoverCluster(c *clusterRecovered) outcome {
 		if c.Gathers {
 			d := *old
 			d.Retention = Retention{} // a change that is lost may have raised it
+			d.doubtPosition()
 			f.gather(d, remaining, true)
 			continue
 		}

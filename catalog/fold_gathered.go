@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -35,11 +36,12 @@ type streamGathered struct {
 	Kept     replication.EntryID // as in Rewind
 }
 
-// streamFound brings back a stream that was created after the last change in a recovered catalog. Its name
-// and options are lost, but a node has its entries.
+// streamFound brings back a stream that was created after the last change in a recovered catalog. A node has its
+// entries. Its name and options are lost.
 type streamFound struct {
 	ID   replication.StreamID
 	Node replication.NodeID
+	Was  *Desc // from the catalog that the node had before the recovery; nil if that does not have the stream either
 }
 
 func (c *streamGathered) encode(e *encoder) {
@@ -61,11 +63,17 @@ func (c *streamGathered) decode(d *decoder) {
 func (c *streamFound) encode(e *encoder) {
 	e.uvarint(uint64(c.ID))
 	e.fixed64(uint64(c.Node))
+	if e.bool(c.Was != nil); c.Was != nil {
+		e.desc(c.Was)
+	}
 }
 
 func (c *streamFound) decode(d *decoder) {
 	c.ID = replication.StreamID(d.uvarint())
 	c.Node = replication.NodeID(d.fixed64())
+	if d.byte() == 1 {
+		c.Was = d.desc()
+	}
 }
 
 func (e *encoder) gathering(g Gathering) {
@@ -129,11 +137,26 @@ func (f *fold) found(e *replication.Entry, c *streamFound) outcome {
 	}
 	members := []replication.NodeID{c.Node}
 	created := &streamCreated{Name: fmt.Sprintf("lost_and_found_%d", c.ID), Members: members, Lease: LeaseDefault, Owner: rights.Bootstrap}
+	was := cmp.Or(c.Was, new(Desc))
+	created.Schema, created.Shared = was.Schema, was.Shared
+	if was.Consumer != nil && f.now.hasStream(was.Consumer.Stream) {
+		created.Consumer = was.Consumer
+		if _, taken := f.now.Consumer(was.Name); !taken { // otherwise its reader could create it again, FROM END
+			created.Name = was.Name
+		}
+	}
 	out := f.add(e, created, c.ID, replication.Configuration{Number: 1, Members: members})
 	if out.err != nil {
 		return out
 	}
+	out.desc.FormerColumns = was.FormerColumns
+	out.desc.doubtPosition()
 	return f.gather(out.desc, f.now.Remaining(), true)
+}
+
+func (s *Snapshot) hasStream(id replication.StreamID) bool {
+	d, ok := s.byID.Get(id)
+	return ok && d.Consumer == nil
 }
 
 // mayHaveLost reports whether the catalog does not know a stream, and may have lost it in a recovery.

@@ -161,6 +161,7 @@ func (u *updater) catchUp(ctx context.Context) error {
 		return err
 	} else if diverged {
 		c.cfg.Logger.Warn("the catalog was recovered from another node, without changes that this node knows: it is read anew", "version", u.fold.now.version)
+		c.undone.Store(u.fold.snapshot())
 		u.fold, u.dropped = newFold(c.cfg.Founders), nil
 		c.saved.Store(0)
 	}

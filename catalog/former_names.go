@@ -55,7 +55,7 @@ func (s *Snapshot) checkReserved(op string, r Ref, taker replication.StreamID) (
 }
 
 // FormerColumn is a name that a column of a shared stream has had. No other column can get it: a client that repeats a
-// row would write other columns than before, and be told of a conflict with its own row.
+// row would write other columns than before, and be told of a conflict with its own row. Backups store it as JSON.
 type FormerColumn struct {
 	Name  string
 	Index int // in Schema.Columns
@@ -78,14 +78,20 @@ func (d Desc) withColumns(to *Schema) (Desc, error) {
 	return d, nil
 }
 
-func (e *encoder) formerNames(list []string) {
+func (e *encoder) nameList(list []string) {
+	if e.as < VersionCopies {
+		return
+	}
 	e.uvarint(uint64(len(list)))
 	for _, name := range list {
 		e.string(name)
 	}
 }
 
-func (d *decoder) formerNames() (list []string) {
+func (d *decoder) nameList() (list []string) {
+	if d.as < VersionCopies {
+		return nil
+	}
 	for range d.count(1) {
 		list = append(list, d.string())
 	}

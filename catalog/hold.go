@@ -78,6 +78,9 @@ func (c *Catalog) nextEntries(ctx context.Context, h holders, first replication.
 // position back to entries that were acknowledged and trimmed. The consumer is lost then, but has missed nothing, and
 // needs all that is left. That cannot be told from a loss by TRIM, so any recovery counts.
 func (s *Snapshot) needed(p Progress, first replication.EntryID) replication.EntryID {
+	if p.Log.Consumer != nil && p.Log.Consumer.Unconfirmed {
+		return first
+	}
 	next := p.Entry + 1
 	if p.Log.Config.Recovered != 0 || p.Stream.Config.Recovered != 0 || s.system.Recovered != 0 {
 		return max(next, first)

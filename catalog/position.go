@@ -76,6 +76,12 @@ type Progress struct {
 	AckedAt time.Time // zero if nothing was acknowledged since the Start
 }
 
+// StartOf returns the last entry before the Start of a consumer, in its stream as that is now.
+func (s *Snapshot) StartOf(c *Consumer) replication.EntryID {
+	stream, _ := s.StreamByID(c.Stream)
+	return stream.rewound(c.Start).Entry
+}
+
 // ProgressOf returns where a consumer stands, with every acknowledgement that was answered before the call. It takes
 // restarts and recoveries from this node's Snapshot.
 func (c *Catalog) ProgressOf(ctx context.Context, d Desc) (Progress, error) {

@@ -229,3 +229,49 @@ func TestUncommittedMoveOfCatalogIsNotTold(t *testing.T) {
 		t.Errorf("n1 tells %v, but only %v is committed", told, before)
 	}
 }
+
+// The catalog has missed a RESTART, a shared stream and its consumer. No reader may go on unasked, and what n4 knows of
+// the stream must come back with it.
+func TestRecoverMissedConsumers(t *testing.T) {
+	t.Parallel()
+	f, s := beforeLoss(t)
+	create := func(req catalog.CreateRequest) catalog.Desc {
+		t.Helper()
+		req.Members = []string{"n4"}
+		d, _, err := f.catalogs[3].CreateStream(f.ctx, req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.append(3, d)
+		return d
+	}
+	create(catalog.CreateRequest{Name: "old", Consumer: &catalog.Consumer{Stream: s.ID}})
+	f.catalogCopied()
+	f.kill(0)
+	schema := &catalog.Schema{Columns: []catalog.Column{{Name: "version"}, {Name: "k"}}, Version: 1, Key: 2}
+	shared := create(catalog.CreateRequest{Name: "shared", Shared: true, Schema: schema})
+	create(catalog.CreateRequest{Name: "new", Consumer: &catalog.Consumer{Stream: shared.ID, Hold: true}})
+	f.close(3) // it saves its catalog
+	for i := 1; i < 4; i++ {
+		f.kill(i)
+	}
+	f.recoverOn(0, 1, 2)
+	f.open(0)
+	f.start(3)
+	if found := f.settled(0, fmt.Sprint("lost_and_found_", shared.ID), 1); !found.Shared || !found.Schema.Equal(schema) {
+		t.Errorf("found as %+v", found)
+	}
+	c := f.catalogs[0]
+	f.await("the new consumer", func() bool { _, ok := c.Snapshot().Consumer("new"); return ok })
+	if d, _ := c.Snapshot().Consumer("new"); d.Consumer.Stream != shared.ID || !d.Consumer.Hold || !d.Consumer.Unconfirmed {
+		t.Errorf("found as %+v", d.Consumer)
+	}
+	old, _ := c.Snapshot().Consumer("old")
+	if !old.Consumer.Unconfirmed {
+		t.Error("the old consumer goes on, although it may have been restarted")
+	}
+	at := catalog.Position{Recovered: f.settled(0, "s", 1).Config.Recovered}
+	if old, err := c.StartConsumer(f.ctx, old, s.ID, at); err != nil || old.Consumer.Unconfirmed {
+		t.Errorf("after a restart: %+v, %v", old.Consumer, err)
+	}
+}

@@ -27,12 +27,13 @@ import (
 
 // streamRestored is one of these steps.
 type streamRestored struct {
-	Step   restoreStep
-	ID     replication.StreamID // 0 in restoreBegun: the id is made as in streamCreated
-	Node   replication.NodeID   // restoreBegun: the node that takes the entries
-	Stream streamCreated        // restoreBegun and restoreDone: the stream as it shall be
-	Term   replication.Term     // restoreDone: its claims begin above this
-	Access *rights.Access       // restoreDone: its owner and grants; nil means those of a new stream
+	Step        restoreStep
+	ID          replication.StreamID // 0 in restoreBegun: the id is made as in streamCreated
+	Node        replication.NodeID   // restoreBegun: the node that takes the entries
+	Stream      streamCreated        // restoreBegun and restoreDone: the stream as it shall be
+	Term        replication.Term     // restoreDone: its claims begin above this
+	Access      *rights.Access       // restoreDone: its owner and grants; nil means those of a new stream
+	Inheritance Inheritance          // restoreDone
 }
 
 type restoreStep uint8
@@ -59,6 +60,8 @@ func (c *streamRestored) encode(e *encoder) {
 		if e.bool(c.Access != nil); c.Access != nil {
 			e.access(*c.Access)
 		}
+		e.formerColumns(c.Inheritance.FormerColumns)
+		e.nameList(c.Inheritance.Awaited)
 	}
 }
 
@@ -72,6 +75,7 @@ func (c *streamRestored) decode(d *decoder) {
 		if d.byte() == 1 {
 			c.Access = new(d.access())
 		}
+		c.Inheritance = Inheritance{FormerColumns: d.formerColumns(), Awaited: d.nameList()}
 	}
 }
 
@@ -126,6 +130,7 @@ func (f *fold) finishRestore(e *replication.Entry, c *streamRestored, r restorin
 	if out.err != nil {
 		return out
 	}
+	out.desc.FormerColumns, out.desc.Awaited = c.Inheritance.FormerColumns, c.Inheritance.Awaited
 	if c.Access != nil {
 		out.desc.Access = *c.Access
 	}
@@ -177,7 +182,9 @@ func (f *fold) forgetRestores(node replication.NodeID) {
 
 // Restore is a stream that this node is restoring. Either Finish or Abandon must be called.
 type Restore struct {
-	ID      replication.StreamID
+	ID          replication.StreamID
+	Inheritance Inheritance // may be set until Finish, and must pass its Check
+
 	catalog *Catalog
 	req     CreateRequest
 	access  *rights.Access
@@ -253,7 +260,8 @@ func (r *Restore) propose(ctx context.Context, step restoreStep) (outcome, error
 		stream.Replicas = max(stream.Replicas, len(stream.Members))
 	}
 	return c.propose(ctx, "restore", &streamRestored{
-		Step: step, ID: r.ID, Node: c.cfg.Self.ID, Stream: *stream, Term: r.term, Access: r.access})
+		Step: step, ID: r.ID, Node: c.cfg.Self.ID, Stream: *stream, Term: r.term, Access: r.access,
+		Inheritance: r.Inheritance})
 }
 
 // Abandon deletes what has been written, in the background. After Finish it has no effect.

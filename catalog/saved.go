@@ -151,6 +151,7 @@ func (e *encoder) desc(d *Desc) {
 	e.consumer(d.Consumer)
 	e.rewinds(d.Rewinds)
 	e.formerColumns(d.FormerColumns)
+	e.nameList(d.Awaited)
 }
 
 func (d *decoder) desc() *Desc {
@@ -179,5 +180,6 @@ func (d *decoder) desc() *Desc {
 	s.Shared = d.shared()
 	s.Metrics = d.option() == On
 	s.Consumer, s.Rewinds, s.FormerColumns = d.consumer(), d.rewinds(), d.formerColumns()
+	s.Awaited = d.nameList()
 	return s
 }

@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -45,17 +46,20 @@ func (s *Snapshot) Searching() (d Desc, ok bool) {
 // search gives names to the streams of which this node has a copy, and which s has lost. It reports whether that is
 // done. A copy without entries counts too: its terms are fencing tokens, and a new stream would issue them again.
 func (c *Catalog) search(ctx context.Context, s *Snapshot) (done bool) {
-	for _, id := range c.cfg.Engine.Stored() {
+	undone := cmp.Or(c.undone.Load(), s)
+	for _, id := range slices.Sorted(slices.Values(c.cfg.Engine.Stored())) { // a stream comes before its consumers
 		if !s.mayHaveLost(id) || !slices.ContainsFunc(c.cfg.Engine.Copies(id, false), engine.Copy.Usable) {
 			continue
 		}
-		switch out, err := c.propose(ctx, "create", &streamFound{ID: id, Node: c.cfg.Self.ID}); {
+		was, _ := undone.byID.Get(id)
+		switch out, err := c.propose(ctx, "create", &streamFound{ID: id, Node: c.cfg.Self.ID, Was: was}); {
 		case err == nil:
-			c.cfg.Logger.Warn("the recovered catalog has lost the name of a stream, which gets a new one", "stream", out.desc.Name)
+			c.cfg.Logger.Warn("the recovered catalog had lost a stream, which is added again", "stream", out.desc.Name)
 		case err != error(errMovedOn) && engine.KindOf(err) != engine.KindExists:
 			return false
 		}
 	}
+	c.undone.Store(nil)
 	if !slices.Contains(s.unsearched, c.cfg.Self.ID) {
 		return true
 	}

@@ -55,6 +55,9 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 	if err == nil && name.Consumer {
 		err = c.requires(ctx, VersionCopies, "A consumer")
 	}
+	if err == nil && name.Consumer {
+		err = checkNames(req.Consumer.FormerNames)
+	}
 	if err == nil && len(req.Regions) > 0 {
 		err = c.requires(ctx, VersionPlacement, "A region")
 	}

@@ -12,6 +12,7 @@
 //   - A position is never beyond the commit of the stream.
 //   - It falls only by a restart, or by a recovery of the stream or of the log.
 //   - No entry is skipped: after a recovery of the stream, no position is beyond an id that was issued again.
+//   - A consumer that may have lost a restart is not read until it is restarted again.
 //   - An acknowledgement that is fenced has no effect.
 //
 // How a position follows from the log and the catalog is in catalog/position.go, because retention needs that too.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -23,7 +24,8 @@ type Reader struct {
 }
 
 // Claim claims a consumer. Of req it uses the mode and what describes the claimant; a Lease of 0 is the consumer's. It
-// fails with KindTrimmed if the consumer is lost, and otherwise as catalog.Catalog.Claim does.
+// fails with KindTrimmed if the consumer is lost, with ErrUnconfirmed if it is that, and otherwise as
+// catalog.Catalog.Claim does.
 func (s Service) Claim(ctx context.Context, name string, req engine.ClaimRequest) (*Reader, error) {
 	try := func(ctx context.Context, d catalog.Desc, elected func()) (*engine.Claim, error) {
 		req := req
@@ -56,6 +58,9 @@ func (r *Reader) Reload(ctx context.Context) error {
 	}
 	if p.Stream.ID != p.Log.Consumer.Stream {
 		return errNoStream(p.Log)
+	}
+	if p.Log.Consumer.Unconfirmed {
+		return errUnconfirmed(p)
 	}
 	if p.Stream.ID != 0 {
 		b, err := r.service.bounds(ctx, p.Stream)
@@ -212,4 +217,12 @@ func (r *Reader) trim(ctx context.Context, last replication.EntryID) {
 // errLost is the error about a consumer that needs the entry after position, while its stream begins with first.
 func errLost(d catalog.Desc, position, first replication.EntryID) error {
 	return d.Ref().Named(&engine.Error{Op: "read", Kind: engine.KindTrimmed, Entry: position + 1, First: first})
+}
+
+func errUnconfirmed(p catalog.Progress) error {
+	return p.Log.Ref().Named(&engine.Error{Op: "claim", Kind: engine.KindInvalid, Err: ErrUnconfirmed,
+		Detail: fmt.Sprintf("The position of consumer %q is unconfirmed after a recovery or a restore.", p.Log.Name),
+		Hint: fmt.Sprintf("A RESTART may have been lost. If the reader has processed stream %q up to entry %d, "+
+			"run ALTER CONSUMER %s RESTART FROM %d. Otherwise restart it from an earlier entry.",
+			p.Stream.Name, p.Entry, quote.Name(p.Log.Name), p.Entry+1)})
 }

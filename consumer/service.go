@@ -29,6 +29,9 @@ const (
 // ErrOrphaned is in the chain of errors about a slot whose stream was dropped.
 var ErrOrphaned = errors.New("the stream of the consumer was dropped")
 
+// ErrUnconfirmed is in the chain of errors about a consumer that has to be restarted: see catalog.Consumer.
+var ErrUnconfirmed = errors.New("the position of the consumer is unconfirmed")
+
 // CreateRequest asks for a new consumer.
 type CreateRequest struct {
 	// CreateRequest describes the consumer's log. Unless it says where the replicas are, the log has the regions of the
@@ -36,16 +39,20 @@ type CreateRequest struct {
 	catalog.CreateRequest
 	Stream catalog.Desc        // zero for a slot that is bound later
 	From   replication.EntryID // the first entry to read, First or End
-	// AllowLost accepts a From that is trimmed. A restore needs that for a consumer that was lost.
-	AllowLost bool
-	Hold      bool   // as in catalog.Consumer
-	Plugin    string // likewise
+	// Restored accepts a From that is trimmed. A restore needs that for a consumer that was lost.
+	Restored bool
+
+	// These are as in catalog.Consumer.
+	Hold, Unconfirmed bool
+	Plugin            string
+	FormerNames       []string
 }
 
 // Create creates a consumer. With IfNotExists it returns one that has the name already, and created is false.
 func (s Service) Create(ctx context.Context, req CreateRequest) (d catalog.Desc, created bool, err error) {
 	log := req.CreateRequest
-	log.Consumer = &catalog.Consumer{Stream: req.Stream.ID, Hold: req.Hold, Plugin: req.Plugin}
+	log.Consumer = &catalog.Consumer{Stream: req.Stream.ID, Hold: req.Hold, Plugin: req.Plugin,
+		Unconfirmed: req.Unconfirmed, FormerNames: req.FormerNames}
 	log.Reads = req.Stream.Name
 	if req.Stream.ID == 0 {
 		return s.Catalog.CreateStream(ctx, log)
@@ -55,7 +62,7 @@ func (s Service) Create(ctx context.Context, req CreateRequest) (d catalog.Desc,
 			return d, false, err
 		}
 	}
-	if log.Consumer.Start, err = s.start(ctx, req.Stream, req.From, req.AllowLost); err != nil {
+	if log.Consumer.Start, err = s.start(ctx, req.Stream, req.From, req.Restored); err != nil {
 		return catalog.Desc{}, false, err
 	}
 	if log.Members == nil && log.Regions == nil {

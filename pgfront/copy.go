@@ -34,6 +34,8 @@ type copyPlan struct {
 	restore *catalog.CreateRequest // the stream that COPY walle.restore makes; otherwise nil
 	access  *rights.AccessDump     // its owner and grants; nil: those of a new stream
 
+	inheritance catalog.Inheritance // of that stream
+
 	onlyMissing bool // COPY walle.restore_roles has the option roles 'missing'
 }
 

@@ -22,8 +22,8 @@ import (
 
 // COPY walle.restore FROM STDIN (FORMAT binary, stream 's', option 'value', …) makes a stream with the
 // entries of another one, as walle.backup() returns them. Either the whole stream is there when the
-// statement ends, or nothing. The options are those of CREATE STREAM, and two in JSON: access, a rights.AccessDump,
-// and columns, a catalog.Schema.
+// statement ends, or nothing. The options are those of CREATE STREAM, and three in JSON: access, a rights.AccessDump,
+// columns, a catalog.Schema, and inheritance, a catalog.Inheritance.
 
 const hintRestore = "The command walle restore uses this statement."
 
@@ -54,6 +54,10 @@ func planRestore(s *session, stmt *sql.Copy, _ []query.OID, _ *resolver) (statem
 			if parseStrictly([]byte(opt.Value), &p.restore.Schema) != nil {
 				err = sql.InvalidValue(stmt, opt, hintRestore)
 			}
+		case opt.Name == "inheritance":
+			if parseStrictly([]byte(opt.Value), &p.inheritance) != nil {
+				err = sql.InvalidValue(stmt, opt, hintRestore)
+			}
 		case opt.Name == "access":
 			if p.access = new(rights.AccessDump); parseStrictly([]byte(opt.Value), p.access) != nil {
 				err = sql.InvalidValue(stmt, opt, hintRestore)
@@ -69,6 +73,9 @@ func planRestore(s *session, stmt *sql.Copy, _ []query.OID, _ *resolver) (statem
 		return nil, &pgerror.Error{Code: pgerrcode.SyntaxError,
 			Message: "COPY walle.restore needs the options FORMAT binary and STREAM",
 			Hint:    hintRestore}
+	}
+	if err := p.inheritance.Check(p.restore.Schema); err != nil {
+		return nil, engine.Named(err, p.restore.Name)
 	}
 	return p, nil
 }
@@ -92,6 +99,7 @@ func (s *session) restore(ctx context.Context, p *copyPlan) error {
 	if err != nil {
 		return ended(ctx, err)
 	}
+	restore.Inheritance = p.inheritance
 	to := restoreIn{engine: s.server.cfg.Engine, restore: restore, rows: rows, limit: catalog.RestoreMaxUnprivileged}
 	if s.access.mustBeSuper(p.stmt) == nil {
 		to.limit = catalog.RestoreMax

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -107,10 +108,14 @@ func (r *reader) act() {
 		r.look(d)
 	default:
 		mode := [...]engine.Mode{engine.Wait, engine.NoWait, engine.Force}[r.random.IntN(3)]
-		if err := r.read(mode, 1+r.random.IntN(8)); engine.KindOf(err) == engine.KindTrimmed {
+		if needsRestart(r.read(mode, 1+r.random.IntN(8))) {
 			r.restart(d, consumer.First)
 		}
 	}
+}
+
+func needsRestart(err error) bool {
+	return engine.KindOf(err) == engine.KindTrimmed || errors.Is(err, consumer.ErrUnconfirmed)
 }
 
 // from returns where a consumer shall begin. That may be out of range.
@@ -267,7 +272,7 @@ func (w *world) healConsumers() {
 	for _, d := range all {
 		r.name = d.Name
 		err := r.read(engine.Wait, ackTrimEvery)
-		for try := 0; try < 5 && engine.KindOf(err) == engine.KindTrimmed; try++ { // retention goes on
+		for try := 0; try < 5 && needsRestart(err); try++ { // retention goes on
 			r.restart(d, consumer.First)
 			err = r.read(engine.Wait, ackTrimEvery)
 		}

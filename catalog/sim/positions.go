@@ -90,7 +90,7 @@ func (p *positions) claimed(w *world, r *consumer.Reader, began time.Duration) {
 	defer p.mu.Unlock()
 	p.claims = append(p.claims, granted{log.ID, r.Term(), w.now()})
 	for _, s := range p.stints {
-		if s.log.ID == log.ID && s.known < began && s.log.Consumer.StartID > log.Consumer.StartID && !w.mayHaveLost(0) {
+		if s.log.ID == log.ID && s.known < began && s.log.Consumer.StartID > log.Consumer.StartID {
 			w.fail(positionsRise, "a claim of consumer %d does not know of the restart at %v", log.ID, s.known)
 		}
 	}

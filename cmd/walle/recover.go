@@ -112,6 +112,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	r.tell(left, joined)
 	r.tellUpgrades(lost)
 	r.tellRetention()
+	r.tellConsumers()
 	if !r.sure {
 		fmt.Fprint(r.out, "\nNothing is changed yet. To go on without these nodes, run the command again with --yes.\n")
 		return nil

@@ -62,3 +62,14 @@ func (r *recovery) tellRetention() {
 		}
 	}
 }
+
+// tellConsumers says that consumers need attention, if the catalog has any.
+func (r *recovery) tellConsumers() {
+	for d := range r.catalog.Consumers() {
+		if d.Consumer.Plugin == "" {
+			fmt.Fprint(r.out, "\nConsumers cannot be claimed until you confirm their positions, because a RESTART may be missing.\n"+
+				"Check each in walle.consumers, and run ALTER CONSUMER … RESTART FROM the next entry that it is to read.\n")
+			return
+		}
+	}
+}

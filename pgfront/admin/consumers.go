@@ -34,7 +34,7 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	if err = cmp.Or(err, CheckLease(req.Lease, req.MaxLease)); err == nil && req.Hold {
 		err = mayHold(s, stream)
 	}
-	if err != nil {
+	if err = cmp.Or(err, mayCreateConsumer(s, req)); err != nil {
 		return err
 	}
 	d, created, err := s.Cluster().Consumers().Create(ctx, req)
@@ -51,12 +51,32 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	return err
 }
 
+// mayCreateConsumer returns an error if a request does what is left to a restore.
+func mayCreateConsumer(s Session, req consumer.CreateRequest) error {
+	switch {
+	case req.FormerNames != nil && s.MustOwn(req.Stream) != nil: // otherwise any reader could block names
+		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of the stream to reserve names for it")
+	case !req.Restored && slices.Contains(req.Stream.Awaited, req.Name):
+		return pgerror.Newf(pgerrcode.CannotConnectNow, "consumer \"%s\" is being restored", req.Name).
+			WithDetail("Its stream is restored, and the backup has its position.").
+			WithHint("Try again. If walle restore was interrupted, run it again, " +
+				"or choose the position yourself with CREATE CONSUMER … WITH (restored).")
+	}
+	return nil
+}
+
 func readConsumerOption(req *consumer.CreateRequest, stmt sql.Statement, opt sql.Option) (err error) {
 	switch {
 	case opt.Name == "hold":
 		req.Hold, err = flagOption(stmt, opt)
-	case opt.Name == "allow_lost":
-		req.AllowLost, err = flagOption(stmt, opt)
+	case opt.Name == "restored":
+		req.Restored, err = flagOption(stmt, opt)
+	case opt.Name == "unconfirmed":
+		req.Unconfirmed, err = flagOption(stmt, opt)
+	case opt.Name == "former_names":
+		if req.FormerNames, err = memberNames(opt.Value); err != nil {
+			err = sql.InvalidValue(stmt, opt, "List the names like '{orders,sales}'.")
+		}
 	case slices.Contains(logOptions, opt.Name):
 		err = ReadCreateOption(&req.CreateRequest, stmt, opt)
 	default:

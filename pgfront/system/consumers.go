@@ -18,7 +18,8 @@ var consumersDesc = relation.SystemDesc("consumers", firstOID+30,
 	text("name"), text("stream"), bigint("entry_id"), bigint("lag"), text("reader"), text("state"),
 	column("hold", datum.BoolOID), text("owner"), column("acked_at", datum.TimestamptzOID), bigint("term"),
 	text("reader_node"), text("plugin"), bigint("stream_id"), bigint("lease_ms"), column("members", datum.TextArrayOID),
-	column("created_at", datum.TimestamptzOID), bigint("copies"), bigint("max_lease_ms"))
+	column("created_at", datum.TimestamptzOID), bigint("copies"), bigint("max_lease_ms"),
+	bigint("start_entry_id"), column("started_at", datum.TimestamptzOID), column("former_names", datum.TextArrayOID))
 
 // Columns of walle.consumers. For all but the first two, other nodes are asked.
 const (
@@ -114,9 +115,10 @@ func (w *schema) refreshStreams(ctx context.Context, l listing) {
 
 // consumerRow has what the catalog says of a consumer.
 func (w *schema) consumerRow(snapshot *catalog.Snapshot, d catalog.Desc) []query.Value {
-	name, id, owner := datum.Null, datum.Null, datum.Null
+	name, id, owner, start, former := datum.Null, datum.Null, datum.Null, datum.Null, datum.Null
 	if stream, ok := snapshot.StreamByID(d.Consumer.Stream); ok && w.session.Sees(&stream) {
 		name, id = datum.String(stream.Name), number(stream.ID)
+		start, former = number(snapshot.StartOf(d.Consumer)+1), datum.TextArray(d.Consumer.FormerNames)
 	}
 	if role, ok := snapshot.Rights().ByOID(d.Access.Owner); ok {
 		owner = datum.String(role.Name)
@@ -126,7 +128,7 @@ func (w *schema) consumerRow(snapshot *catalog.Snapshot, d catalog.Desc) []query
 		datum.Bool(d.Consumer.Hold), owner, datum.Null, datum.Null,
 		datum.Null, textOrNull(d.Consumer.Plugin), id, milliseconds(d.ClaimLease()),
 		datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members)), datum.Time(d.CreatedAt), datum.Null,
-		limit(d.MaxLease.Milliseconds()),
+		limit(d.MaxLease.Milliseconds()), start, datum.Time(d.Consumer.StartedAt), former,
 	}
 }
 
@@ -154,7 +156,9 @@ func (w *schema) addPosition(ctx context.Context, d catalog.Desc, row []query.Va
 	if !status.AckedAt.IsZero() {
 		row[consumerAckedAt] = datum.Time(status.AckedAt)
 	}
-	if status.Lost || d.Consumer.Plugin != "" && status.Recovered {
+	if d.Consumer.Unconfirmed {
+		row[consumerState] = datum.String("unconfirmed")
+	} else if status.Lost || d.Consumer.Plugin != "" && status.Recovered {
 		row[consumerState] = datum.String("lost")
 	}
 }

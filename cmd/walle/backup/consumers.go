@@ -266,7 +266,7 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 	if o.Unread {
 		next = j.Base.ID + 1
 	}
-	statements := fmt.Sprintf("CREATE CONSUMER %s ON %s FROM %d WITH (allow_lost, hold = %v, lease = '%dms'",
+	statements := fmt.Sprintf("CREATE CONSUMER %s ON %s FROM %d WITH (restored, hold = %v, lease = '%dms'",
 		name, qualified(j.as), next, o.Hold, o.LeaseMS)
 	if o.MaxLeaseMS > 0 {
 		statements += fmt.Sprintf(", max_lease = '%dms'", o.MaxLeaseMS)

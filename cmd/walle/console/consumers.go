@@ -20,7 +20,7 @@ func (c consumer) Condition() condition {
 	switch c.State {
 	case "active":
 		return condition{well, "Active"}
-	case "lost", "unavailable":
+	case "lost", "unavailable", "unconfirmed":
 		return condition{down, label(c.State)}
 	case "idle":
 		if orZero(c.Lag) > 0 {
@@ -42,7 +42,7 @@ func loadConsumers(ctx context.Context, s *session, q params) (any, error) {
 	if name := q.Get("stream"); name != "" {
 		where += " AND stream = " + literal(name)
 	}
-	order := "state IN ('lost', 'unavailable') DESC, lag DESC NULLS LAST, name"
+	order := "state IN ('lost', 'unavailable', 'unconfirmed') DESC, lag DESC NULLS LAST, name"
 	if q.Get("order") != "lag" {
 		// The names are in the catalog. The node then asks other nodes only about the consumers of this page.
 		names := fmt.Sprintf("SELECT name FROM walle.consumers WHERE %s ORDER BY name LIMIT %d", where, limit+1)

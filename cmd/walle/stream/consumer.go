@@ -22,7 +22,9 @@ func (Consumer) Columns() []output.Column {
 	}
 }
 
-var consumerStyles = map[string]output.Style{"active": output.Green, "lost": output.Red, "unavailable": output.Red}
+var consumerStyles = map[string]output.Style{
+	"active": output.Green, "lost": output.Red, "unavailable": output.Red, "unconfirmed": output.Red,
+}
 
 // Cells returns the consumer's row.
 func (c Consumer) Cells() []output.Cell {

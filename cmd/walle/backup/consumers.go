@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/replication"
@@ -17,16 +18,21 @@ import (
 // consumer is a consumer in the record of its stream. Replication slots are left out: their subscribers keep positions
 // of their own, which may lie beyond the restored entries.
 type consumer struct {
-	Name       string
-	Created    time.Time
-	Owner      string
-	Hold       bool `json:",omitempty"`
-	LeaseMS    int64
-	MaxLeaseMS int64 `json:",omitempty"`
+	Name        string
+	Created     time.Time
+	Owner       string
+	Hold        bool `json:",omitempty"`
+	LeaseMS     int64
+	MaxLeaseMS  int64    `json:",omitempty"`
+	FormerNames []string `json:",omitempty"` // of its stream
 
+	Start   replication.EntryID // the last entry before its CREATE or its last RESTART
+	Started time.Time           // of that statement
 	Entry   replication.EntryID // the last one that is acknowledged
 	AckedAt time.Time           `json:",omitzero"`
 	Unread  bool                `json:",omitempty"` // Entry is not known, so it begins with the first entry
+	// Unconfirmed says that a RESTART may have taken it back from Entry.
+	Unconfirmed bool `json:",omitempty"`
 }
 
 // consumers has consumers by their streams.
@@ -34,15 +40,17 @@ type consumers map[replication.StreamID][]consumer
 
 func (c *cluster) consumers(ctx context.Context) (consumers, error) {
 	rows, _ := c.Query(ctx, `SELECT stream_id, name, created_at, owner, hold, lease_ms, coalesce(max_lease_ms, 0),
-		coalesce(entry_id, 0), acked_at, entry_id IS NULL FROM walle.consumers WHERE plugin IS NULL AND stream_id IS NOT NULL`)
+		coalesce(entry_id, 0), acked_at, entry_id IS NULL, state = 'unconfirmed', start_entry_id - 1, started_at, former_names
+		FROM walle.consumers WHERE plugin IS NULL AND stream_id IS NOT NULL`)
 	all := make(consumers)
 	var stream replication.StreamID
 	var o consumer
 	var ackedAt *time.Time
 	_, err := pgx.ForEachRow(rows, []any{
 		&stream, &o.Name, &o.Created, &o.Owner, &o.Hold, &o.LeaseMS, &o.MaxLeaseMS, &o.Entry, &ackedAt, &o.Unread,
+		&o.Unconfirmed, &o.Start, &o.Started, &o.FormerNames,
 	}, func() error {
-		o.Created, o.AckedAt = o.Created.UTC(), cmp.Or(ackedAt, new(time.Time)).UTC()
+		o.Created, o.Started, o.AckedAt = o.Created.UTC(), o.Started.UTC(), cmp.Or(ackedAt, new(time.Time)).UTC()
 		all[stream] = append(all[stream], o)
 		return nil
 	})
@@ -145,7 +153,8 @@ func heldBack(list, previous []consumer) []consumer {
 	return list
 }
 
-// lowest returns list, with the position that a consumer has in others where that is lower.
+// lowest returns list, with the position that a consumer has in others where that is lower. If it was restarted or
+// created anew between the two, it has been as low as that start.
 func lowest(list, others []consumer) []consumer {
 	byName := make(map[string]consumer, len(others))
 	for _, o := range others {
@@ -153,32 +162,22 @@ func lowest(list, others []consumer) []consumer {
 	}
 	list = slices.Clone(list)
 	for i := range list {
-		if other, ok := byName[list[i].Name]; ok && !other.Unread && other.Created.Equal(list[i].Created) {
-			list[i].Entry = min(list[i].Entry, other.Entry)
+		o := &list[i]
+		other, ok := byName[o.Name]
+		if !ok {
+			continue
+		}
+		if other.Started.After(o.Started) {
+			o.Start, o.Started = other.Start, other.Started
+			o.Entry = min(o.Entry, o.Start)
+		} else if o.Started.After(other.Started) {
+			o.Entry = min(o.Entry, o.Start)
+		}
+		if !other.Unread && other.Created.Equal(o.Created) {
+			o.Entry = min(o.Entry, other.Entry)
 		}
 	}
 	return list
-}
-
-// consumersAt leaves out what happened to the consumers of a job after a time; zero is the end of the backup.
-func (j *job) consumersAt(t time.Time) {
-	if t.IsZero() {
-		return
-	}
-	j.Consumers = slices.DeleteFunc(slices.Clone(j.Consumers), func(o consumer) bool { return o.Created.After(t) })
-	for i := range j.Consumers {
-		j.Consumers[i].Unread = j.Consumers[i].Unread || j.Consumers[i].AckedAt.After(t)
-	}
-}
-
-// forgetStarts is for consumers from a record after the target's time. A position that was not acknowledged has no time,
-// and may be that of a later RESTART.
-func (j *job) forgetStarts() {
-	j.Consumers = slices.Clone(j.Consumers)
-	for i := range j.Consumers {
-		o := &j.Consumers[i]
-		o.Unread = o.Unread || o.AckedAt.IsZero() && o.Entry > j.Base.ID
-	}
 }
 
 // capped returns list, with no position beyond an entry.
@@ -213,7 +212,7 @@ func (j *job) rewindConsumers(ctx context.Context, later *stream) error {
 			most = id - 1
 		}
 	}
-	j.Consumers = capped(lowest(j.Consumers, later.Consumers), common)
+	j.Consumers = capped(j.Consumers, common)
 	return nil
 }
 
@@ -266,12 +265,12 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 	if o.Unread {
 		next = j.Base.ID + 1
 	}
-	statements := fmt.Sprintf("CREATE CONSUMER %s ON %s FROM %d WITH (restored, hold = %v, lease = '%dms'",
-		name, qualified(j.as), next, o.Hold, o.LeaseMS)
-	if o.MaxLeaseMS > 0 {
-		statements += fmt.Sprintf(", max_lease = '%dms'", o.MaxLeaseMS)
+	options, err := r.consumerOptions(o)
+	if err != nil {
+		return err
 	}
-	if statements += ")"; !r.noRoles { // in the same message, so that a kill of this program does not come between them
+	statements := fmt.Sprintf("CREATE CONSUMER %s ON %s FROM %d WITH (%s)", name, qualified(j.as), next, options)
+	if !r.noRoles { // in the same message, so that a kill of this program does not come between them
 		statements += fmt.Sprintf("; ALTER CONSUMER %s OWNER TO %s", name, pgx.Identifier{o.Owner}.Sanitize())
 	}
 	warn := func(format string, args ...any) {
@@ -286,10 +285,47 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 	case err != nil:
 		return fmt.Errorf("consumer %q: %w", o.Name, client.Explain(err))
 	}
+	if taken := slices.IndexFunc(o.FormerNames, func(name string) bool {
+		_, exists := r.taken[name]
+		return exists && name != j.as
+	}); taken >= 0 {
+		warn("is unconfirmed, because its readers may use the name %q, which another stream has. "+
+			"Correct that, then run ALTER CONSUMER %s RESTART FROM %d", o.FormerNames[taken], name, next)
+	} else if o.Unconfirmed && !o.Unread {
+		warn("is unconfirmed, because the backup may lack a RESTART. "+
+			"If its position is right, run ALTER CONSUMER %s RESTART FROM %d", name, next)
+	}
 	if o.Unread {
 		warn("begins with the first entry, because the backup does not have its position")
 	} else if next <= j.Base.ID {
 		warn("is lost: it needs entry %d, and the backup begins with %d", next, j.Base.ID+1)
 	}
 	return nil
+}
+
+// consumerOptions returns those of CREATE CONSUMER.
+func (r *restore) consumerOptions(o consumer) (string, error) {
+	options := fmt.Sprintf("restored, hold = %v, unconfirmed = %v, lease = '%dms'",
+		o.Hold, o.Unconfirmed && !o.Unread, o.LeaseMS)
+	if o.MaxLeaseMS > 0 {
+		options += fmt.Sprintf(", max_lease = '%dms'", o.MaxLeaseMS)
+	}
+	if len(o.FormerNames) == 0 {
+		return options, nil
+	}
+	names, err := r.cluster.TypeMap().Encode(pgtype.TextArrayOID, pgtype.TextFormatCode, o.FormerNames, nil)
+	return options + ", former_names = " + literal(string(names)), err
+}
+
+// awaited lists the consumers that the restore is going to create on the stream of a job. A copy under another name
+// does without those whose names are taken.
+func (r *restore) awaited(ctx context.Context, j *job) (names []string, err error) {
+	for _, o := range j.Consumers {
+		names = append(names, o.Name)
+	}
+	if names == nil || j.as == j.Name {
+		return names, nil
+	}
+	rows, _ := r.cluster.Query(ctx, "SELECT unnest($1::text[]) EXCEPT SELECT name FROM walle.consumers", names)
+	return pgx.CollectRows(rows, pgx.RowTo[string])
 }

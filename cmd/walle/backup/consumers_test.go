@@ -3,6 +3,7 @@ package backup
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/walle-log/walle/cmd/walle/backup/place"
 	"github.com/walle-log/walle/replication"
@@ -35,7 +36,7 @@ func TestConsumers(t *testing.T) {
 	wantSays(t, n.restore(dir, "--stream", "s", "--as", "copy"), `"late" of stream "copy" is left out`)
 	n.exec("DROP STREAM copy", "DROP STREAM s CASCADE")
 	wantSays(t, n.restore(dir, "--until", between), `"lost" of stream "s" is lost`)
-	n.want(positions, "ahead 10 idle, back 7 idle, it's 4 idle, lost 0 lost")
+	n.want(positions, "ahead 10 unconfirmed, back 7 idle, it's 4 idle, lost 0 lost")
 
 	n.exec("DROP STREAM s CASCADE")
 	wantSays(t, n.restore(dir, "--stream", "s", "--until", beforeRestart), `"ahead" of stream "s" begins with the first`)
@@ -84,6 +85,103 @@ func TestConsumersOfPartialRun(t *testing.T) {
 	n.exec("DROP STREAM input CASCADE", "DROP STREAM results")
 	wantSays(t, n.restore(dir), "beyond entry 4", `"recent" of stream "input" begins with the first`)
 	n.want("SELECT name, entry_id FROM walle.consumers", "idle 10, old 4, recent 0")
+}
+
+// refuses demands that a statement fails with an error that has a text.
+func (n *node) refuses(statement, text string) {
+	n.t.Helper()
+	if _, err := n.conn.Exec(n.t.Context(), statement); err == nil || !strings.Contains(err.Error(), text) {
+		n.t.Fatalf("%s: %v, want %q", statement, err, text)
+	}
+}
+
+// TestStartsBetweenRuns fails if a restore to a time loses a RESTART or a CREATE CONSUMER, and the reader is not told.
+func TestStartsBetweenRuns(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.fill("s", 10)
+	n.fill("other", 2)
+	for _, name := range []string{"acked", "again", "anew", "moved", "replays", "same"} {
+		n.exec("CREATE CONSUMER " + name + " ON s FROM END")
+	}
+	n.backup(dir)
+	n.fill("s", 5)
+	n.exec("ALTER CONSUMER acked RESTART", "CLAIM CONSUMER acked", "ACK CONSUMER acked TO 3", "RELEASE CONSUMER acked",
+		"ALTER CONSUMER again RESTART", "ALTER CONSUMER replays RESTART FROM 3", "CLAIM CONSUMER replays",
+		"DROP CONSUMER anew", "CREATE CONSUMER anew ON s FROM 2", "CREATE CONSUMER young ON s FROM 13",
+		"DROP CONSUMER moved", "CREATE CONSUMER moved ON other")
+	then := now()
+	n.exec("ACK CONSUMER replays TO 15", "ALTER CONSUMER again RESTART FROM END")
+	n.backup(dir)
+	n.exec("DROP STREAM s CASCADE", "DROP STREAM other CASCADE")
+
+	wantSays(t, n.restore(dir, "--until", then), `"again" of stream "s" is unconfirmed`)
+	n.want("SELECT name, entry_id, state FROM walle.consumers",
+		"acked 3 idle, again 10 unconfirmed, anew 1 idle, moved 0 idle, replays 2 idle, same 10 idle, young 12 idle")
+	n.refuses("CLAIM CONSUMER again", "is unconfirmed after a recovery or a restore (SQLSTATE 22023)")
+
+	dir = t.TempDir() // the doubt outlasts another backup
+	n.backup(dir)
+	n.exec("DROP STREAM s CASCADE")
+	n.restore(dir, "--stream", "s")
+	n.refuses("CLAIM CONSUMER again", "22023")
+	n.exec("ALTER CONSUMER again RESTART", "CLAIM CONSUMER again")
+}
+
+// TestRestoredNames fails if a reader can create its consumer before the restore does, or if a name that clients may
+// still use can come to mean something else after a restore.
+func TestRestoredNames(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.exec(`CREATE STREAM "a,'1" (v int) WITH (writers = 'any')`, `CREATE CONSUMER c ON "a,'1"`,
+		`ALTER STREAM "a,'1" RENAME TO s`, "ALTER STREAM s RENAME COLUMN v TO w", "INSERT INTO s VALUES (1), (2)")
+	n.backup(dir)
+	n.exec("DROP STREAM s CASCADE")
+
+	n.fill("other", 1)
+	n.exec("CREATE CONSUMER c ON other") // so the restore stops between the stream and its consumer
+	wantSays(t, n.fails(RestoreCommand(), dir), `consumer "c" already exists`)
+	n.exec("DROP CONSUMER c")
+	n.refuses("CREATE CONSUMER IF NOT EXISTS c ON s FROM END", "is being restored (SQLSTATE 57P03)")
+	n.restore(dir)
+	n.exec("CREATE CONSUMER IF NOT EXISTS c ON s FROM END")
+	n.want("SELECT entry_id, state FROM walle.consumers", "0 idle")
+	n.refuses(`CREATE STREAM "a,'1"`, "42939")
+	n.refuses("ALTER STREAM s ADD COLUMN v int", "42939")
+
+	n.exec("DROP STREAM s CASCADE", "CREATE STREAM s")
+	wantSays(t, n.restore(dir, "--stream", "s", "--as", "copy"), `may use the name "s"`)
+	n.refuses("CLAIM CONSUMER c", "22023")
+}
+
+// TestVersionsAcrossTrim fails if a restored stream has a version of a key twice.
+func TestVersionsAcrossTrim(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.exec("CREATE STREAM e (k text) WITH (writers = 'any', key = 'k')", "INSERT INTO e VALUES ('a'), ('a'), ('b')")
+	n.backup(dir)
+	n.exec("TRIM STREAM e BEFORE 4", "INSERT INTO e VALUES ('c')")
+	harmless := now()
+	n.exec("INSERT INTO e VALUES ('a')")
+	repeated := now()
+	n.backup(dir)
+	const versions = "SELECT string_agg(k || version, ' ' ORDER BY entry_id) FROM "
+	n.restore(dir, "--stream", "e", "--as", "whole", "--until", harmless)
+	n.want(versions+"whole", "a1 a2 b1 c1")
+	wantSays(t, n.restore(dir, "--stream", "e", "--as", "cut", "--until", repeated), "Entries 1 to 2 are left out")
+	n.want(versions+"cut", "b1 c1 a1")
+}
+
+// TestRestartSincePreviousRecord fails if a run that could not save all results keeps a position from within a replay.
+func TestRestartSincePreviousRecord(t *testing.T) {
+	previous := consumer{Name: "c", Entry: 10}
+	replaying := consumer{Name: "c", Entry: 7, Start: 2, Started: time.Unix(1, 0)}
+	if got := heldBack([]consumer{replaying}, []consumer{previous})[0].Entry; got != 2 {
+		t.Errorf("held back to %d", got)
+	}
+	if got := lowest([]consumer{previous}, []consumer{replaying})[0].Entry; got != 2 {
+		t.Errorf("a restart during the run leaves it at %d", got)
+	}
 }
 
 // TestRecoveryDuringRun fails if a position stays beyond ids that were issued again while the run copied entries.

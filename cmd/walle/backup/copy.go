@@ -242,6 +242,9 @@ func (c *copier) keepTrimmed(ctx context.Context, previous *stream) error {
 	}
 	continues, err := c.folder.continues(ctx, base, c.Last)
 	if continues {
+		if _, versioned := c.Schema.VersionIndex(); versioned {
+			c.Trimmed = c.Base.ID
+		}
 		c.Base = base
 	}
 	return err
@@ -259,7 +262,7 @@ func (c *copier) settle(ctx context.Context, previous *stream) {
 		}
 	}
 	if hasPrevious {
-		c.Term, c.Base, c.Last = previous.Term, previous.Base, previous.Last
+		c.Term, c.Base, c.Last, c.Trimmed = previous.Term, previous.Base, previous.Last, previous.Trimmed
 	} else {
 		c.Term, c.Base, c.Last, c.Unread = 0, position{}, position{}, true
 	}

@@ -50,6 +50,8 @@ type job struct {
 	err     error  // why it cannot be restored
 
 	laterSchema *catalog.Schema // of a later record, which extends Schema; may be nil
+	later       *laterConsumers // nil unless the job is between two records
+	orderly     position        // up to here no key repeats a version; zero if that is not known
 }
 
 // planner turns a selection into a plan. It needs no cluster.
@@ -105,8 +107,12 @@ func makePlan(ctx context.Context, h *history, s selection, warn func(string)) (
 		if j.between {
 			j.err = p.findEntries(ctx, j)
 		}
+		if j.err == nil {
+			j.err = j.trimRepeatedVersions(ctx)
+		}
 		j.consumersAt(p.until.at)
 	}
+	reserveNames(all.jobs)
 	return all, p.findTerms(ctx, all)
 }
 

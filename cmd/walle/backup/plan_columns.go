@@ -61,5 +61,13 @@ func (j *job) setColumns(t time.Time, later *stream, changes []catalog.NameChang
 		j.Schema = columnsAt(t, j.Schema, j.Schema, changes)
 	case later.Schema.Extends(j.Schema):
 		j.Schema, j.laterSchema = columnsAt(t, j.Schema, later.Schema, changes), later.Schema
+		j.FormerColumns = later.FormerColumns
 	}
+}
+
+// formerColumns returns the former names of the columns that the job restores.
+func (j *job) formerColumns() []catalog.FormerColumn {
+	return slices.DeleteFunc(slices.Clone(j.FormerColumns), func(c catalog.FormerColumn) bool {
+		return catalog.Inheritance{FormerColumns: []catalog.FormerColumn{c}}.Check(j.Schema) != nil
+	})
 }

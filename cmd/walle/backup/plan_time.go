@@ -54,7 +54,7 @@ func (p *planner) streamsAt(t time.Time, earlier, later *indexed) (jobs []*job) 
 		return earlier.streams[s.key()] != nil
 	}))
 	names, taken := namesAt(t, later.NameChanges), make(map[string]bool)
-	columns := columnChanges(later.NameChanges)
+	columns, homes := columnChanges(later.NameChanges), consumerHomes(t, later.record)
 	for _, s := range candidates {
 		name, changed := names[s.key()]
 		delete(names, s.key())
@@ -74,8 +74,11 @@ func (p *planner) streamsAt(t time.Time, earlier, later *indexed) (jobs []*job) 
 		taken[name] = true
 		j := &job{stream: s, as: name, folder: p.folders.of(s.key()), between: true}
 		j.setColumns(t, later.streams[s.key()], columns[s.key()])
-		if earlier.streams[s.key()] == nil || earlier.Began.After(t) {
-			j.forgetStarts()
+		if earlier != later {
+			j.later = &laterConsumers{homes: homes}
+			if now := later.streams[s.key()]; now != nil {
+				j.later.list = now.Consumers
+			}
 		}
 		jobs = append(jobs, j)
 	}
@@ -151,7 +154,7 @@ func (p *planner) findEntries(ctx context.Context, j *job) error {
 		return errUnread
 	}
 	first := cmp.Or(before, after)
-	j.Term, j.Base, j.Last = cmp.Or(after, before).Term, first.Base, first.Last
+	j.Term, j.Base, j.Last, j.Trimmed = cmp.Or(after, before).Term, first.Base, first.Last, first.Trimmed
 	if before == nil && j.Base.ID > 0 {
 		j.warning = fmt.Sprintf("it may have had entries before %d, which were trimmed before a backup had them",
 			j.Base.ID+1)
@@ -212,6 +215,10 @@ func (j *job) extend(ctx context.Context, after *stream, until target) error {
 		return err
 	}
 	if continues {
+		if j.Trimmed == 0 {
+			j.orderly = j.Last
+		}
+		j.Trimmed = max(after.Base.ID, after.Trimmed)
 		j.Last, err = j.folder.cut(ctx, j.Last, after.Last, until)
 		return err
 	}
@@ -228,7 +235,7 @@ func (j *job) extend(ctx context.Context, after *stream, until target) error {
 		if err := j.rewindConsumers(ctx, &later.stream); err != nil {
 			return err
 		}
-		j.Base, j.Last = later.Base, later.Last
+		j.Base, j.Last, j.Trimmed = later.Base, later.Last, later.Trimmed
 	default:
 		j.warning = fmt.Sprintf("a recovery has dropped some of its entries, perhaps before that time. "+
 			"They are restored, up to entry %d", j.Last.ID)

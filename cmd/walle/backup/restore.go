@@ -27,7 +27,8 @@ type restore struct {
 	noRetention bool
 	noRoles     bool // nor owners and grants
 
-	restored, there int // streams that this run has made, and that it has found
+	taken           map[string]streamKey // the streams that the cluster had when the run began
+	restored, there int                  // streams that this run has made, and that it has found
 }
 
 // run carries out a plan. An error about single streams is a *streamsError.
@@ -39,13 +40,12 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 	if err != nil {
 		return err
 	}
-	taken, err := r.takenNames(ctx)
-	if err != nil {
+	if r.taken, err = r.takenNames(ctx); err != nil {
 		return err
 	}
 	var total uint64
 	for _, j := range p.jobs {
-		if _, exists := taken[j.as]; j.err == nil && !exists {
+		if _, exists := r.taken[j.as]; j.err == nil && !exists {
 			total += uint64(j.Last.ID - j.Base.ID)
 		}
 	}
@@ -53,7 +53,7 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 	var failed []error
 	replicas := make(map[string]int)
 	for _, j := range p.jobs {
-		key, exists := taken[j.as]
+		key, exists := r.taken[j.as]
 		switch err = j.err; {
 		case err != nil:
 		case exists:
@@ -202,6 +202,11 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 	if err != nil {
 		return err
 	}
+	inherited, err := r.inheritance(ctx, j)
+	if err != nil {
+		return err
+	}
+	options = append(options, inherited...)
 	return r.copyFrom(ctx, "COPY walle.restore FROM STDIN ("+strings.Join(options, ", ")+")", func(w *rowWriter) error {
 		base := &replication.Entry{ID: j.Base.ID, Term: j.above, AppendedAt: j.Base.At,
 			GroupEnd: true, Chain: j.Base.Chain}
@@ -264,6 +269,17 @@ func (r *restore) options(j *job) ([]string, error) {
 		options = append(options, "access "+literal(string(access)))
 	}
 	return options, nil
+}
+
+// inheritance returns that option of COPY walle.restore, if the stream needs it.
+func (r *restore) inheritance(ctx context.Context, j *job) ([]string, error) {
+	awaited, err := r.awaited(ctx, j)
+	inherited := catalog.Inheritance{FormerColumns: j.formerColumns(), Awaited: awaited}
+	if err != nil || len(inherited.FormerColumns)+len(awaited) == 0 {
+		return nil, err
+	}
+	text, err := json.Marshal(inherited)
+	return []string{"inheritance " + literal(string(text))}, err
 }
 
 var errStopped = errors.New("the cluster takes no more rows")

@@ -1,0 +1,66 @@
+package backup
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/replication"
+)
+
+// A key of a shared stream starts again at version 1 once all its entries are trimmed. A trim has no time, so a job may
+// have entries from both sides of it. But the new version 1 proves that the key's earlier entries were gone by then.
+
+var errEnough = errors.New("the other entries are not needed")
+
+// trimRepeatedVersions moves Base past the entries whose versions were issued again.
+func (j *job) trimRepeatedVersions(ctx context.Context) error {
+	if _, versioned := j.Schema.VersionIndex(); !versioned || j.Trimmed <= j.Base.ID {
+		return nil
+	}
+	begun, err := j.firstVersions(ctx)
+	if err != nil || len(begun) == 0 {
+		return err
+	}
+	keyField, _ := j.Schema.KeyIndex()
+	base := j.Base
+	err = j.folder.read(ctx, j.Base, j.Last, func(e *replication.Entry) error {
+		if e.ID > j.Trimmed {
+			return errEnough
+		}
+		if key, _ := row.Field(e.Data, keyField); begun[string(key)] > e.ID {
+			base = positionOf(e)
+		}
+		return nil
+	})
+	if err != nil && !errors.Is(err, errEnough) {
+		return err
+	}
+	if base.ID > j.Base.ID {
+		j.warning = strings.TrimPrefix(fmt.Sprintf("%s. Entries %d to %d are left out: they had been trimmed, and a key "+
+			"has begun again at version 1. An earlier --until restores them", j.warning, j.Base.ID+1, base.ID), ". ")
+		j.Base = base
+	}
+	return nil
+}
+
+// firstVersions returns the last entry with version 1 of each key that may have begun again.
+func (j *job) firstVersions(ctx context.Context) (map[string]replication.EntryID, error) {
+	keyField, _ := j.Schema.KeyIndex()
+	versionField, _ := j.Schema.VersionIndex()
+	from := j.Base
+	if j.orderly.ID > from.ID {
+		from = j.orderly
+	}
+	begun := make(map[string]replication.EntryID)
+	return begun, j.folder.read(ctx, from, j.Last, func(e *replication.Entry) error {
+		if version, _ := row.Field(e.Data, versionField); len(version) == 8 && binary.BigEndian.Uint64(version) == 1 {
+			key, _ := row.Field(e.Data, keyField)
+			begun[string(key)] = e.ID
+		}
+		return nil
+	})
+}

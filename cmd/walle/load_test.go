@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/klauspost/compress/gzip"
@@ -327,6 +328,53 @@ func TestLoadShared(t *testing.T) {
 	fmt.Fprintln(input, "four")
 	input.Close()
 	loading.wantExit(exitRefused, "is not the one to which the load was appending")
+}
+
+// TestLoadNoticesRecovery fails if a load into a shared stream reports success although a recovery has dropped its lines.
+func TestLoadNoticesRecovery(t *testing.T) {
+	t.Parallel()
+	list := nodes(t, 4)
+	running := make([]*process, len(list))
+	for i, n := range list[:3] {
+		running[i] = n.launch(t, "--cluster", clusterFlag(list[:3]))
+	}
+	running[3] = list[3].launch(t, "--join", list[0].peer)
+	for i, n := range list {
+		n.wantServing(running[i])
+	}
+	conn := list[0].dial(t)
+	insist := func(statement string) { // until the nodes have found each other
+		for end := time.Now().Add(patience); ; {
+			if _, err := conn.Exec(t.Context(), statement); err == nil {
+				return
+			} else if !isTold(err, cannotConnectNow) && !isTold(err, "55000") || time.Now().After(end) {
+				t.Fatalf("%s: %v", statement, err)
+			}
+		}
+	}
+	execute(t, conn, "SET statement_timeout = '1min'")
+	execute(t, list[3].dial(t), "CREATE STREAM s WITH (writers = 'any', members = '{n2,n3,n4}', lease = '500ms')")
+	pipe := filepath.Join(t.TempDir(), "lines")
+	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+		t.Skip(err)
+	}
+	input, err := os.OpenFile(pipe, os.O_RDWR, 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	running[1].terminate()
+	loading := launch(t, "load", "--dsn", list[0].sql, "s", pipe)
+	for i, line := range []string{"lost", "lost too"} { // the second shows that the first has had its answer
+		fmt.Fprintln(input, line)
+		insist(fmt.Sprintf("SELECT * FROM tail('s', %d) LIMIT 1", i+1))
+	}
+	running[2].kill()
+	running[3].kill()
+	list[1].wantServing(list[1].launch(t))
+	insist("ALTER STREAM s RECOVER FROM n2")
+	fmt.Fprintln(input, "after the recovery")
+	input.Close()
+	loading.wantExit(exitRefused, "recover")
 }
 
 // forgetAnswer changes the mark of a load as if its lines were one batch, whose commit got no answer. first is

@@ -3,6 +3,7 @@ package pgfront
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/jackc/pgerrcode"
@@ -105,7 +106,11 @@ func planAck(s *session, stmt *sql.AckConsumer, types []query.OID, r *resolver) 
 
 func planCreateConsumer(s *session, stmt *sql.CreateConsumer, types []query.OID, r *resolver) (statementPlan, error) {
 	return s.planStart(stmt, stmt.From, types, r, func(ctx context.Context, from replication.EntryID) error {
-		return admin.CreateConsumer(ctx, adminSession{s}, stmt, from)
+		err := admin.CreateConsumer(ctx, adminSession{s}, stmt, from)
+		if errors.Is(err, admin.ErrAwaited) {
+			return errAwaited(stmt.Consumer)
+		}
+		return err
 	})
 }
 

@@ -65,6 +65,13 @@ func errUnsure(name string, why error) error {
 		WithDetail("%s", errOldList.Detail).WithHint("Try again, or on another node.")
 }
 
+func errAwaited(consumer string) error {
+	return pgerror.Newf(pgerrcode.CannotConnectNow, "consumer \"%s\" is being restored", consumer).
+		WithDetail("Its stream is restored, and the backup has its position.").
+		WithHint("Try again. If walle restore was interrupted, run it again, " +
+			"or choose the position yourself with CREATE CONSUMER … WITH (restored).")
+}
+
 func errClockInDoubt(ahead time.Duration) error {
 	return pgerror.Newf(pgerrcode.CannotConnectNow, "cannot trim while this node's clock is in doubt").
 		WithDetail("It is %v ahead of another node's, and no majority has told the time.", ahead.Round(time.Second)).

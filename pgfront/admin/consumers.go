@@ -3,6 +3,7 @@ package admin
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -51,16 +52,16 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	return err
 }
 
+// ErrAwaited is the error of CreateConsumer for a consumer that a restore has yet to create.
+var ErrAwaited = errors.New("the consumer is being restored")
+
 // mayCreateConsumer returns an error if a request does what is left to a restore.
 func mayCreateConsumer(s Session, req consumer.CreateRequest) error {
 	switch {
 	case req.FormerNames != nil && s.MustOwn(req.Stream) != nil: // otherwise any reader could block names
 		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of the stream to reserve names for it")
 	case !req.Restored && slices.Contains(req.Stream.Awaited, req.Name):
-		return pgerror.Newf(pgerrcode.CannotConnectNow, "consumer \"%s\" is being restored", req.Name).
-			WithDetail("Its stream is restored, and the backup has its position.").
-			WithHint("Try again. If walle restore was interrupted, run it again, " +
-				"or choose the position yourself with CREATE CONSUMER … WITH (restored).")
+		return ErrAwaited
 	}
 	return nil
 }

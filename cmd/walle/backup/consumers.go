@@ -60,6 +60,27 @@ func (c *cluster) consumers(ctx context.Context) (consumers, error) {
 	return all, err
 }
 
+// withNew returns c and the consumers that were created up to a later time, at their starts. Otherwise a reader would
+// create its consumer again after a restore, perhaps FROM END.
+func (c consumers) withNew(later consumers) consumers {
+	all, names, created := make(consumers), make(map[string]bool), make(map[streamKey]bool)
+	for stream, list := range c {
+		all[stream] = slices.Clip(list)
+		for _, o := range list {
+			names[o.Name], created[streamKey{stream, o.Created.UnixMicro()}] = true, true
+		}
+	}
+	for stream, list := range later {
+		for _, o := range list {
+			if renamed := created[streamKey{stream, o.Created.UnixMicro()}]; !renamed && !names[o.Name] {
+				o.Entry, o.AckedAt, o.Unread = o.Start, time.Time{}, false
+				all[stream] = append(all[stream], o)
+			}
+		}
+	}
+	return all
+}
+
 // recoveries has walle.streams.recovery_points of the streams that were ever recovered.
 type recoveries map[replication.StreamID][]replication.EntryID
 
@@ -108,13 +129,11 @@ func (p progress) asOf(later progress, stream replication.StreamID) []consumer {
 // not ahead of any stream: a result that was appended before its input was acknowledged is in the backup too. But a
 // recovery in between may have issued their ids again. If a stream has failed, any consumer's results may be missing.
 func (r *run) addConsumers(ctx context.Context, streams []stream, before progress, known map[streamKey]*stream) error {
-	if len(before.consumers) == 0 {
-		return nil
-	}
 	after, err := r.cluster.progress(ctx)
 	if err != nil {
 		return err
 	}
+	before.consumers = before.consumers.withNew(after.consumers)
 	partial := len(r.failed) > 0
 	for i := range streams {
 		s := &streams[i]

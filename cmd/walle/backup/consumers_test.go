@@ -184,6 +184,17 @@ func TestRestartSincePreviousRecord(t *testing.T) {
 	}
 }
 
+// TestConsumerCreatedDuringRun fails if such a consumer is missing, or has acknowledged what the run may not have saved.
+func TestConsumerCreatedDuringRun(t *testing.T) {
+	old := consumer{Name: "old", Created: time.Unix(1, 0), Entry: 4}
+	renamed := consumer{Name: "renamed", Created: old.Created, Entry: 5}
+	young := consumer{Name: "young", Created: time.Unix(2, 0), Start: 6, Entry: 9}
+	got := consumers{1: {old}}.withNew(consumers{1: {renamed, young}})[1]
+	if len(got) != 2 || got[0].Entry != 4 || got[1].Name != "young" || got[1].Entry != 6 {
+		t.Errorf("the record has %+v", got)
+	}
+}
+
 // TestRecoveryDuringRun fails if a position stays beyond ids that were issued again while the run copied entries.
 func TestRecoveryDuringRun(t *testing.T) {
 	before := progress{consumers{1: {{Name: "c", Entry: 10}}}, recoveries{1: {2}}}

@@ -68,7 +68,7 @@ func (c *Catalog) trimOnce(ctx context.Context) error {
 // enough: what a majority has saved is never needed again.
 func (c *Catalog) firstKept(s *Snapshot) (replication.EntryID, error) {
 	first := s.version - min(s.version, replication.EntryID(c.cfg.KeepChanges))
-	fits, err := c.cfg.Engine.FirstWithinHere(replication.SystemStream, uint64(c.cfg.KeepBytes))
+	fits, err := c.cfg.Engine.FirstWithinHere(replication.SystemStream, s.version, uint64(c.cfg.KeepBytes))
 	if known, _ := c.cfg.Engine.Known(replication.SystemStream); err == nil && fits > max(known.First, 1) {
 		first = max(first, min(fits, s.version))
 	}

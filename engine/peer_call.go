@@ -135,7 +135,7 @@ func (e *Engine) ServeCall(ctx context.Context, method string, body []byte) ([]b
 		return encodeSpace(e.cfg.Storage.Space()), nil
 	case method == methodWall:
 		return binary.BigEndian.AppendUint64(nil, uint64(e.cfg.Clock.Wall())), nil
-	case method == methodWithin && len(body) == 16:
+	case method == methodWithin && len(body) == 24:
 		return e.serveWithin(body)
 	case method == methodSynced:
 		return e.serveSynced(ctx), nil

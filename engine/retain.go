@@ -60,11 +60,12 @@ func (e *Engine) firstWithin(ctx context.Context, all ReadRequest, bytes int64) 
 	if bytes == 0 {
 		return all.From, nil
 	}
-	first, err := e.FirstWithinHere(all.Stream, uint64(bytes+bytes/retainSlack))
+	first, err := e.FirstWithinHere(all.Stream, all.To, uint64(bytes+bytes/retainSlack))
 	if err != nil || first <= all.From {
 		return all.From, err
 	}
 	request := binary.BigEndian.AppendUint64(nil, uint64(all.Stream))
+	request = binary.BigEndian.AppendUint64(request, uint64(all.To))
 	request = binary.BigEndian.AppendUint64(request, uint64(bytes))
 	first = min(all.To, agreed[replication.EntryID](ctx, e, all.Config, methodWithin, request))
 	return e.FirstOfGroup(ctx, all, first)
@@ -89,29 +90,33 @@ func (e *Engine) FirstOfGroup(ctx context.Context, all ReadRequest, first replic
 
 // methodWithin asks a member for the result of FirstWithinHere:
 //
-//	request  | stream 8 | bytes 8 |      answer  | entry 8 |
+//	request  | stream 8 | commit 8 | bytes 8 |      answer  | entry 8 |
 //
 // Older releases do not know it, and trim by their own estimate.
 const methodWithin = callPrefix + "within"
 
 func (e *Engine) serveWithin(body []byte) ([]byte, error) {
-	first, err := e.FirstWithinHere(replication.StreamID(binary.BigEndian.Uint64(body)), binary.BigEndian.Uint64(body[8:]))
+	word := func(i int) uint64 { return binary.BigEndian.Uint64(body[8*i:]) }
+	first, err := e.FirstWithinHere(replication.StreamID(word(0)), replication.EntryID(word(1)), word(2))
 	return binary.BigEndian.AppendUint64(nil, uint64(first)), ToPeer(err)
 }
 
 // FirstWithinHere returns the first entry from which on this node's replica takes at most so many
 // bytes; 0 if it cannot tell. A replica with gaps can tell only if that entry lies above them.
-func (e *Engine) FirstWithinHere(id replication.StreamID, bytes uint64) (replication.EntryID, error) {
+// Entries above commit do not count, because the next writer may drop them.
+func (e *Engine) FirstWithinHere(
+	id replication.StreamID, commit replication.EntryID, bytes uint64,
+) (replication.EntryID, error) {
 	storage, ok := e.cfg.Storage.(measured)
 	p, hosted := e.node.Progress(id)
 	if !ok || !hosted {
 		return 0, nil
 	}
-	flush, gaps, from := p.Flush(), p.Gaps(), p.First() // the news of the last commit may not be here yet
+	to, gaps, from := min(p.Flush(), commit), p.Gaps(), p.First() // the news of that commit may not be here yet
 	if len(gaps) > 0 {
 		from = gaps[len(gaps)-1].Hi + 1
 	}
-	first, err := storage.SeekSize(id, from, max(from, flush), bytes)
+	first, err := storage.SeekSize(id, from, max(from, to), bytes)
 	if err != nil || len(gaps) > 0 && first == from {
 		return 0, err
 	}

@@ -73,6 +73,16 @@ func TestRetainBytes(t *testing.T) {
 	}
 }
 
+// Entries that are not known to be committed must not displace those that are.
+func TestUncommittedBytesDoNotCount(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, 1)
+	f.appendMegabyte()
+	if first, err := f.Nodes[0].Engine.FirstWithinHere(stream, 500, 580_000); first != 1 || err != nil {
+		t.Errorf("the committed half is within the limit, and the first entry is %d: %v", first, err)
+	}
+}
+
 // bloated is a store on which entries seem to take four times their space.
 type bloated struct{ *store.Store }
 

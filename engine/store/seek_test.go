@@ -103,11 +103,14 @@ func TestSeekSize(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	for _, keep := range []int{0, 1, 20, 100, 200, 300, 1000} {
-		first, err := s.SeekSize(7, 1, entries, uint64(keep*size))
-		const slack = 10 // a pack
-		if kept := entries + 1 - int(first); err != nil || kept < 1 || kept > max(1, keep) || kept < min(keep*95/100, entries)-slack {
-			t.Errorf("%d entries take the space of %d: %v", kept, keep, err)
+	for _, to := range []int{entries, 250, 10} { // the entries above may not be committed, and must not count
+		for _, keep := range []int{0, 1, 20, 100, 200, 300, 1000} {
+			first, err := s.SeekSize(7, 1, replication.EntryID(to), uint64(keep*size))
+			const slack = 10 // a pack
+			kept := to + 1 - int(first)
+			if err != nil || kept < 1 || kept > max(1, keep) || kept < min(keep*95/100, to)-slack {
+				t.Errorf("%d entries up to %d take the space of %d: %v", kept, to, keep, err)
+			}
 		}
 	}
 }

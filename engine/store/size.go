@@ -39,7 +39,7 @@ func (s *Store) DiskUsage(stream replication.StreamID) (uint64, error) {
 	return size + more, err
 }
 
-// SeekSize returns the first entry of from..to from which on the stream takes at most so many bytes when it is
+// SeekSize returns the first entry of from..to from which on these entries take at most so many bytes when they are
 // compressed; to if even that entry takes more. The result depends only on the stream's own entries, and not on
 // the files that hold them.
 func (s *Store) SeekSize(stream replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error) {
@@ -49,7 +49,7 @@ func (s *Store) SeekSize(stream replication.StreamID, from, to replication.Entry
 	defer s.users.leave()
 	var beyond replication.EntryID
 	err := s.withStretches(stream, math.MaxInt, func(m *sizer, all []stretch, _ bool) (err error) {
-		beyond, _, err = m.fit(all, bytes, bytes)
+		beyond, err = m.fitUpTo(all, to, bytes)
 		return err
 	})
 	if err != nil {

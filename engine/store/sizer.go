@@ -2,6 +2,7 @@ package store
 
 import (
 	"cmp"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
@@ -31,6 +32,21 @@ func (m *sizer) total(all []stretch) (uint64, error) {
 		}
 	}
 	return scale(plain, compressed, sampled), nil
+}
+
+// fitUpTo returns the highest entry that does not fit into limit, or 0. It counts from entry to down, and leaves out
+// a pack that ends above it.
+func (m *sizer) fitUpTo(all []stretch, to replication.EntryID, limit uint64) (beyond replication.EntryID, err error) {
+	left := limit
+	if i := slices.IndexFunc(all, func(st stretch) bool { return st.last > to }); i >= 0 {
+		part := stretch{first: all[i].first, last: to, plain: all[i].plain}
+		if beyond, left, err = m.fitParts(&part, left, limit); beyond > 0 || err != nil {
+			return beyond, err
+		}
+		all = all[:i]
+	}
+	beyond, _, err = m.fit(all, left, limit)
+	return beyond, err
 }
 
 // fit counts stretches from the last one down until they take more than left, which is a part of limit. It returns the

@@ -481,3 +481,23 @@ func TestReadAfterRestartOfAll(t *testing.T) {
 		f.read(node, engine.ReadRequest{}, 1, 1000)
 	}
 }
+
+// A node without a replica must not hide which entry the others lack: the client would hear of a lost majority.
+func TestReadNamesMissingEntry(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, 3)
+	f.mustAppend(f.claim(0, engine.Wait, long), 3)
+	scan, err := f.Nodes[0].Engine.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config, From: 2})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer scan.Close()
+	for _, n := range f.Nodes {
+		if err := n.Engine.Delete(stream); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if scan.Next(f.ctx) || wantKind(t, scan.Err(), engine.KindNoStream).Entry != 2 {
+		t.Errorf("the read ends with %#v", scan.Err())
+	}
+}

@@ -406,8 +406,11 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 	if worst == nil {
 		return nil, s.nowhere()
 	}
-	if informative(worst.Kind) == 0 {
+	switch {
+	case informative(worst.Kind) == 0:
 		worst.Kind, worst.Entry = KindNoQuorum, s.cursor()
+	case worst.Kind == KindNoStream: // one node has no replica. Unless the stream was dropped, the others lack the entry
+		worst.Entry = s.cursor()
 	}
 	return nil, worst
 }

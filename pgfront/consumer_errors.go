@@ -53,6 +53,9 @@ func (e described) consumerNoQuorum() string {
 	if e.Stream == replication.SystemStream {
 		return e.noQuorum()
 	}
+	if e.Op == "read" && e.Entry != 0 {
+		return fmt.Sprintf("no node that answers has the position of consumer %s", e.stream)
+	}
 	return fmt.Sprintf("no majority of the replicas of consumer %s answers", e.stream)
 }
 

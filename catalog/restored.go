@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -194,12 +193,9 @@ type Restore struct {
 // BeginRestore makes the id of a stream whose entries are going to be written on this node. If access is not
 // nil, the stream gets it together with its name.
 func (c *Catalog) BeginRestore(ctx context.Context, req CreateRequest, access *rights.Access) (*Restore, error) {
-	err := c.requires(ctx, VersionPlacement, "Restoring a stream")
-	if err == nil && access != nil {
-		err = c.requires(ctx, VersionCopies, "Restoring the owner and grants of a stream")
-	}
+	err := c.requires(ctx, VersionCopies, "Restoring a stream") // older nodes would let a Restoring stream be claimed
 	if err == nil {
-		err = cmp.Or(c.checkMaxLease(ctx, req.MaxLease), c.checkMetrics(ctx, req.Metrics))
+		err = c.checkMaxLease(ctx, req.MaxLease)
 	}
 	if err == nil {
 		err = c.checkSchema(ctx, req.Schema)
@@ -226,13 +222,10 @@ func (c *Catalog) BeginRestore(ctx context.Context, req CreateRequest, access *r
 }
 
 // RaiseTerm returns the term that the stream's log must have promised before Finish. seen is the greatest term
-// in the backup, at most RestoreMax. Until all nodes are upgraded the term stays as it is, and raised is false.
-func (r *Restore) RaiseTerm(seen replication.Term, now time.Time) (term replication.Term, raised bool) {
-	if r.catalog.Snapshot().cluster < VersionCopies {
-		return seen, false
-	}
+// in the backup, at most RestoreMax.
+func (r *Restore) RaiseTerm(seen replication.Term, now time.Time) replication.Term {
 	r.term = restoredTerm(seen, now)
-	return r.term, true
+	return r.term
 }
 
 // Finish gives the stream its name, once all its entries are durable here. After an error the caller

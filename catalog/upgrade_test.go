@@ -103,6 +103,8 @@ func TestLimitsWaitForUpgrade(t *testing.T) {
 	wantKind(t, err, engine.KindUnsupported)
 	_, err = c.AlterStream(f.ctx, catalog.AlterRequest{Name: f.create(0, "s").Name, MaxLease: time.Second})
 	wantKind(t, err, engine.KindUnsupported)
+	_, err = c.BeginRestore(f.ctx, catalog.CreateRequest{Name: "r"}, nil) // its one replica would take appends
+	wantKind(t, err, engine.KindUnsupported)
 }
 
 // Before the upgrade is finished, the catalog does not record that new members are still copying. Afterwards it must

@@ -124,16 +124,9 @@ func (s *session) restore(ctx context.Context, p *copyPlan) error {
 		return ended(ctx, engine.Named(err, p.restore.Name))
 	}
 	admin.WarnFewMembers(adminSession{s}, restored)
-	if !to.raised {
-		s.notice("WARNING", errTermsNotRaised)
-	}
 	s.sendTag(countedTag("COPY", to.entries))
 	return nil
 }
-
-var errTermsNotRaised = &pgerror.Error{Code: pgerrcode.Warning,
-	Message: "the restored stream may repeat terms that were issued after its backup",
-	Detail:  "A restore raises the terms only when all nodes are upgraded."}
 
 // restoredAccess returns the owner and grants that the statement names, as far as their roles exist; nil if it names
 // none.
@@ -174,7 +167,6 @@ type restoreIn struct {
 	limit   uint64           // the greatest entry id and term
 	log     *engine.Import   // nil before the first row
 	term    replication.Term // the stream's claims begin above it
-	raised  bool             // term is above that of the first row
 	last    replication.Position
 	entries int64
 }
@@ -191,13 +183,13 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) (err e
 		ID: replication.EntryID(word(0)), Term: replication.Term(word(1)), AppendedAt: wall(int64(word(2))),
 		GroupEnd: fields[3][0] != 0, Chain: replication.Chain(word(4)),
 	}
-	if uint64(e.ID) > r.limit || uint64(e.Term) > r.limit || r.raised && e.Term > r.term {
+	if uint64(e.ID) > r.limit || uint64(e.Term) > r.limit || r.log != nil && e.Term > r.term {
 		return &pgerror.Error{Code: pgerrcode.BadCopyFileFormat,
 			Message: fmt.Sprintf("entry %d of term %d is out of range", e.ID, e.Term),
 			Detail:  fmt.Sprintf("Ids and terms are at most %d. The first row has the greatest term.", r.limit)}
 	}
 	if r.log == nil {
-		r.term, r.raised = r.restore.RaiseTerm(e.Term, r.engine.TimeOfDay(time.Now()))
+		r.term = r.restore.RaiseTerm(e.Term, r.engine.TimeOfDay(time.Now()))
 		r.last = e.Position()
 		r.log, err = r.engine.Import(r.restore.ID, e)
 		return err

@@ -23,21 +23,20 @@ func (s *Snapshot) Factor(d Desc) int {
 	return max(wanted, len(d.Config.Members))
 }
 
-// FactorWithoutDrains is Factor as it would be if no node were draining.
-func (s *Snapshot) FactorWithoutDrains(d Desc) int {
-	nodes := 0
+// nodesFor returns how many nodes may have a replica of d. Drained ones count, or a drain would hide a missing one.
+func (s *Snapshot) nodesFor(d *Desc) (nodes int) {
 	for i := range s.nodes {
 		if n := &s.nodes[i]; n.state != NodeDropped && d.within(n.Region) {
 			nodes++
 		}
 	}
-	return max(s.Factor(d), min(d.Recovery.Replicas, nodes))
+	return nodes
 }
 
-// nodesFor returns how many nodes may have a replica of d.
-func (s *Snapshot) nodesFor(d *Desc) (nodes int) {
+// activeNodes returns how many nodes take new replicas.
+func (s *Snapshot) activeNodes() (nodes int) {
 	for i := range s.nodes {
-		if n := &s.nodes[i]; n.state == NodeActive && d.within(n.Region) {
+		if s.nodes[i].state == NodeActive {
 			nodes++
 		}
 	}

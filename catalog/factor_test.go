@@ -84,13 +84,61 @@ func TestNewStreamAvoidsSingleMember(t *testing.T) {
 	}
 }
 
-// CREATE STREAM warns by this factor, so a drain must not lower it.
-func TestFactorWithoutDrains(t *testing.T) {
+// A drain must not hide that a stream lacks a replica.
+func TestLackingBesideDrainedNode(t *testing.T) {
 	m := newModel(t, 1, 1)
 	m.join(2, "n2")
-	m.fold.now.nodes[1].state = NodeDraining
+	m.apply(&nodeChanged{ID: 2, State: NodeDraining})
+	if names := m.lacking(); !slices.Equal(names, []string{"s0"}) {
+		t.Errorf("%q lack replicas", names)
+	}
+}
+
+// A drain must not cost a stream a replica. Drained nodes get only those for which there is no other node, and lose
+// them when there is one.
+func TestDefaultReplicasBesideDrainedNodes(t *testing.T) {
+	m := newModel(t, 5, 0)
+	single := m.create(CreateRequest{Name: "single", Members: []string{"n0001"}})
+	for _, n := range []replication.NodeID{3, 4, 5} {
+		m.apply(&nodeChanged{ID: n, State: NodeDraining})
+	}
+	s, v := &m.fold.now, view{down: func(n replication.NodeID) bool { return n == 3 || n == 5 }}
+	want := []replication.NodeID{1, 2, 4}
+	if members, err := s.place(Desc{Name: "new"}, Placement{}, v); !slices.Equal(members, want) {
+		t.Errorf("a new stream gets %v: %v", members, err)
+	}
+	if members, err := s.place(single, Placement{Reset: true}, v); !slices.Equal(members, want) {
+		t.Errorf("RESET gives %v: %v", members, err)
+	}
+	if members, err := s.place(single, Placement{Replicas: 3}, v); err == nil {
+		t.Errorf("three replicas on two active nodes are %v", members)
+	}
+	m.create(CreateRequest{Name: "s"})
+	m.join(6, "n6")
+	m.settle()
+	if d, _ := m.fold.now.Stream("s"); !slices.Equal(d.Config.Members, []replication.NodeID{1, 2, 6}) {
+		t.Errorf("with another node, the stream has %v", d.Config)
+	}
+}
+
+// RESET (replicas) must not shrink a stream whose members were started again in another region.
+func TestResetKeepsReplicas(t *testing.T) {
+	m := newModel(t, 3, 1)
 	d, _ := m.fold.now.Stream("s0")
-	if with, without := m.fold.now.Factor(d), m.fold.now.FactorWithoutDrains(d); with != 1 || without != 2 {
-		t.Errorf("the factor is %d, and %d without drains; want 1 and 2", with, without)
+	d.Regions, m.fold.now.nodes[0].Region = []string{"here"}, "here"
+	if members, err := m.fold.now.place(d, Placement{Reset: true}, view{}); err == nil {
+		t.Errorf("the stream gets %v", members)
+	}
+}
+
+// A drain must not lower the number of the catalog's replicas that a statement has set.
+func TestDrainKeepsSystemReplicas(t *testing.T) {
+	m := newModel(t, 5, 0)
+	m.apply(&systemSized{Replicas: 5})
+	m.settle()
+	m.apply(&nodeChanged{ID: 5, State: NodeDraining})
+	m.settle()
+	if system := m.fold.now.system; len(system.Members) != 5 {
+		t.Errorf("the catalog has %v", system)
 	}
 }

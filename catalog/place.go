@@ -72,18 +72,22 @@ func (s *Snapshot) named(d Desc, to Placement) ([]replication.NodeID, error) {
 	return members, nil
 }
 
-// chosen lets the topology choose the members of d.
+// chosen lets the topology choose the members of d. A number that the statement gives is refused if the active nodes
+// are too few. The default number is not: drained nodes make up for them.
 func (s *Snapshot) chosen(d Desc, to Placement, v view) ([]replication.NodeID, error) {
-	v.needy = true
+	replicas := cmp.Or(to.Replicas, len(d.Config.Members))
+	byDefault := replicas == 0 || to.Reset
+	v.needy, v.drained = true, byDefault
 	t := s.topology(v)
 	usable := t.usable(&d)
-	replicas := cmp.Or(to.Replicas, len(d.Config.Members))
-	if replicas == 0 || to.Reset {
+	if byDefault {
 		if usable == 1 { // one disk alone must not acknowledge entries: appends rather wait for an absent node
-			t = s.topology(view{down: v.down, needy: true, sizes: v.sizes})
+			v.away = nil
+			t = s.topology(v)
 			usable = t.usable(&d)
 		}
-		replicas = min(replicasDefault, usable)
+		// Members that have left the stream's regions are not usable, but the stream must not shrink for that.
+		replicas = min(replicasDefault, max(usable, len(except(d.Config.Members, s.dropped))))
 	}
 	if replicas < 1 || replicas > usable {
 		where := ""

@@ -96,7 +96,7 @@ func (p *planner) look(s *Snapshot) {
 	switch {
 	case len(s.system.Members) >= systemReplicasDefault || len(p.catalog.cfg.Founders) >= systemReplicasDefault:
 		p.small = time.Time{}
-	case !p.small.IsZero() && s.nodesFor(&Desc{}) < systemReplicasDefault:
+	case !p.small.IsZero() && s.activeNodes() < systemReplicasDefault:
 		p.small = time.Now()
 	}
 	for _, n := range s.nodes {

@@ -41,7 +41,7 @@ func (c *Catalog) SizeSystem(ctx context.Context, replicas int) error {
 	if err != nil {
 		return err
 	}
-	if active := s.nodesFor(&Desc{}); replicas > active {
+	if active := s.activeNodes(); replicas > active {
 		return invalid(fmt.Sprintf("%d replicas need as many nodes, and %d can take them.", replicas, active), s.nodesHint())
 	}
 	_, err = c.propose(ctx, "alter", &systemSized{Replicas: replicas})
@@ -73,7 +73,9 @@ func (s *Snapshot) systemReplicas(t *topology, d *Desc) int {
 		most = replicasDefault
 	}
 	for i := range t.sites {
-		if site := &t.sites[i]; site.class == other || site.stays && d.Config.Has(site.id) {
+		site := &t.sites[i]
+		stays := site.stays || s.widest > 0 && !site.gone // a drain does not lower the number that a statement has set
+		if site.class == other || stays && d.Config.Has(site.id) {
 			nodes++
 		}
 	}

@@ -18,6 +18,8 @@ type view struct {
 	// needy allows members on nodes that are down, if there are too few others. A new stream has
 	// three replicas even while one of three nodes restarts.
 	needy bool
+	// drained allows members on nodes that are drained, if there are too few others.
+	drained bool
 	// young says that the cluster has not had five nodes for systemGrowsAfter.
 	young bool
 	sizes *sizes
@@ -70,10 +72,12 @@ type site struct {
 type class uint8
 
 const (
-	never      class = iota
-	member           // it has a replica, which may stay
-	other            // it takes a new replica
-	lastResort       // its replica should leave it, or it is not connected
+	never       class = iota
+	member            // it has a replica, which may stay
+	other             // it takes a new replica
+	lastResort        // its replica should leave it, or it is not connected
+	drained           // it should have no replicas
+	drainedDown       // and is not connected either
 )
 
 func (s *Snapshot) topology(v view) *topology {
@@ -116,8 +120,14 @@ func (s *Snapshot) topology(v view) *topology {
 // yet, has not said where it stands.
 func (s *Snapshot) classOf(n *stateNode, v *view) class {
 	switch {
-	case n.state != NodeActive || v.isAway(n.ID) || n.Newest == 0 && s.cluster >= VersionMembership:
+	case n.state == NodeDropped || v.isAway(n.ID) || n.Newest == 0 && s.cluster >= VersionMembership:
 		return never
+	case n.state == NodeDraining && !v.drained:
+		return never
+	case n.state == NodeDraining && v.isDown(n.ID):
+		return drainedDown
+	case n.state == NodeDraining:
+		return drained
 	case !v.isDown(n.ID):
 		return other
 	case v.needy:
@@ -188,7 +198,7 @@ func (t *topology) choose(d *Desc, replicas int, keep bool) []replication.NodeID
 		t.inZone[s.zone]++
 		members = append(members, s.id)
 	}
-	rounds := [][2]class{{member, other}, {lastResort, lastResort}}
+	rounds := [][2]class{{member, other}, {lastResort, lastResort}, {drained, drained}, {drainedDown, drainedDown}}
 	if keep && len(d.Config.Members) <= replicas {
 		for _, m := range d.Config.Members {
 			if i := t.at[m]; t.class[i] == member {

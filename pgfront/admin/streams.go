@@ -46,9 +46,11 @@ func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error 
 	return nil
 }
 
-// WarnFewMembers warns if a new stream has fewer members than it should have, because nodes are absent or drained.
+// WarnFewMembers warns if a new stream has fewer members than it should have, because nodes are absent, or outside
+// of its regions.
 func WarnFewMembers(s Session, d catalog.Desc) {
-	members, factor := len(d.Config.Members), s.Cluster().Catalog.Snapshot().FactorWithoutDrains(d)
+	d.Regions = nil
+	members, factor := len(d.Config.Members), s.Cluster().Catalog.Snapshot().Factor(d)
 	if members >= factor {
 		return
 	}
@@ -56,7 +58,7 @@ func WarnFewMembers(s Session, d catalog.Desc) {
 		Code:    pgerrcode.Warning,
 		Message: fmt.Sprintf("%s \"%s\" has only %d of its %d replicas", cluster.Noun(d), d.Name, members, factor),
 		Detail:  "Too few of the nodes that may hold it are available. Until they are, its entries have fewer copies.",
-		Hint:    "Start the absent nodes, activate drained ones, or add others. The stream then gets its missing replicas automatically.",
+		Hint:    "Start the absent nodes, or add others in its regions. The missing replicas are then added.",
 	})
 }
 

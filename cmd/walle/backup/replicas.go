@@ -40,8 +40,8 @@ func (r *restore) fit(j *job, nodes map[string]int) {
 		}
 	}
 	if j.Replicas > room {
-		r.bar.Line(fmt.Sprintf("stream %q had %d replicas, and only %s take them. "+
-			"It gets up to three when more nodes join", j.as, j.Replicas, plural.Count(room, "node can", "nodes can")))
+		r.bar.Line(fmt.Sprintf("stream %q had %d replicas, and only %s active. "+
+			"It gets three, as far as there are nodes", j.as, j.Replicas, plural.Count(room, "node is", "nodes are")))
 		j.Replicas = 0
 	}
 }
@@ -85,7 +85,9 @@ func (r *restore) unfinished(ctx context.Context, wanted map[string]int) (map[st
 	var name string
 	var n uint64
 	for _, query := range []string{
-		`SELECT stream, 0 FROM walle.changes WHERE stream = ANY($1)`,
+		// A stream that waits for another node, as when a member is drained, may do so for ever.
+		`SELECT stream, 0 FROM walle.changes WHERE stream = ANY($1)
+			AND NOT (state = 'waiting' AND members IS NULL AND cardinality(old_members) > 1)`,
 		`SELECT stream, coalesce(missing + lag, 1) FROM walle.replicas WHERE stream = ANY($1)
 			AND (missing > 0 OR lag > 0 OR flush IS NULL) AND node IN (SELECT name FROM walle.nodes WHERE alive)`,
 	} {

@@ -19,7 +19,8 @@ import (
 // acknowledged (position.go). Such a log is claimed, placed, repaired and recovered like any stream, but Snapshot.Stream
 // and Snapshot.Streams leave it out. A Consumer is never changed in place.
 type Consumer struct {
-	// Stream is the stream that is read. It is 0 until a slot is bound, and only a slot outlives its stream.
+	// Stream is the stream that is read. It is 0 until a slot is bound. Only a slot outlives its stream, unless a
+	// recovery of the catalog loses that.
 	Stream replication.StreamID
 	Hold   bool     // Retention.Age waits for it: see hold.go
 	Plugin string   // the output plugin of a replication slot; "" for other consumers
@@ -27,6 +28,7 @@ type Consumer struct {
 	// StartID rises with each Start. Acknowledgements that name an earlier one do not count.
 	StartID   uint64
 	StartedAt time.Time
+	NamedAt   time.Time // when it was created or last renamed
 	// Unconfirmed says that a recovery of the catalog or a restore may have lost a later Start, so that the position may be
 	// ahead of the reader's work. The consumer cannot be claimed until it is restarted.
 	Unconfirmed bool
@@ -133,7 +135,7 @@ func (f *fold) startConsumer(e *replication.Entry, c *consumerStarted) outcome {
 
 // addConsumer makes a new stream the log of a consumer.
 func (f *fold) addConsumer(d *Desc, c Consumer) {
-	c.StartID, c.StartedAt = uint64(d.ID), d.CreatedAt
+	c.StartID, c.StartedAt, c.NamedAt = uint64(d.ID), d.CreatedAt, d.CreatedAt
 	for _, name := range c.FormerNames { // it is too late to reserve one that another stream has
 		if other, taken := f.now.Stream(name); taken && other.ID != c.Stream {
 			c.Unconfirmed = true
@@ -167,6 +169,15 @@ func (s *Snapshot) checkStart(c *Consumer) error {
 		return invalid("The stream was recovered while the statement ran.", "Repeat the statement.")
 	}
 	return nil
+}
+
+// rename gives a stream or a consumer the name that e asks for.
+func (d *Desc) rename(e *replication.Entry, name string) {
+	d.Name, d.Named = name, e.ID
+	if d.Consumer != nil {
+		d.Consumer = new(*d.Consumer)
+		d.Consumer.NamedAt = time.UnixMicro(e.AppendedAt).UTC()
+	}
 }
 
 // hold changes the Hold of a consumer.
@@ -228,6 +239,7 @@ func (e *encoder) consumer(c *Consumer) {
 		e.uvarint(uint64(c.StartedAt.UnixMicro()))
 		e.bool(c.Unconfirmed)
 		e.nameList(c.FormerNames)
+		e.uvarint(uint64(c.NamedAt.UnixMicro()))
 	}
 }
 
@@ -237,5 +249,5 @@ func (d *decoder) consumer() *Consumer {
 	}
 	return &Consumer{Stream: replication.StreamID(d.uvarint()), Hold: d.byte() == 1, Plugin: d.string(),
 		Start: d.position(), StartID: d.uvarint(), StartedAt: time.UnixMicro(int64(d.uvarint())).UTC(),
-		Unconfirmed: d.byte() == 1, FormerNames: d.nameList()}
+		Unconfirmed: d.byte() == 1, FormerNames: d.nameList(), NamedAt: time.UnixMicro(int64(d.uvarint())).UTC()}
 }

@@ -123,3 +123,45 @@ func TestHoldWhileUnconfirmed(t *testing.T) {
 		t.Errorf("of the entries from 3 it needs %d", got)
 	}
 }
+
+// A consumer that a recovered catalog has missed must come back as one, in whichever order the nodes search their disks.
+func TestFoundInAnyOrder(t *testing.T) {
+	const stream, id = firstStream + 100, firstStream + 101
+	shared := &streamFound{ID: stream, Node: 11, Was: &Desc{Name: "s", Shared: true}}
+	consumer := &streamFound{ID: id, Node: 12, Was: &Desc{Name: "c", Consumer: &Consumer{Stream: stream}}}
+	for what, order := range map[string][]*streamFound{
+		"the stream first":                     {shared, consumer},
+		"the consumer first":                   {consumer, shared},
+		"a node without a saved catalog first": {{ID: stream, Node: 12}, {ID: id, Node: 11}, consumer, shared},
+		"that node last":                       {consumer, shared, {ID: stream, Node: 12}, {ID: id, Node: 11}},
+	} {
+		l := withQuota(t)
+		l.add(&clusterRecovered{Survivor: 11, System: 5, Lost: []replication.NodeID{13}, Gathers: true})
+		for _, found := range order {
+			l.add(found)
+			l.saveAndLoad()
+		}
+		s := l.fold.snapshot()
+		streams, consumers := slices.Collect(s.Streams()), slices.Collect(s.ConsumersOf(stream))
+		if len(streams) != 1 || !streams[0].Shared || s.StreamsOn(11)+s.StreamsOn(12) != 2 {
+			t.Errorf("%s: the streams are %+v", what, streams)
+		}
+		if len(consumers) != 1 || consumers[0].Name != "c" || !consumers[0].Consumer.Unconfirmed || !consumers[0].Gathers() {
+			t.Errorf("%s: the consumers are %+v", what, consumers)
+		}
+	}
+}
+
+// A reader that creates its consumer again must be warned after each kind of recovery, and not before.
+func TestMayHaveLostConsumers(t *testing.T) {
+	l := withQuota(t)
+	s, other := l.add(created("s")).desc, l.add(created("other")).desc
+	s = l.recoverFrom(s.ID, 3, 0)
+	if !l.fold.now.MayHaveLostConsumers(s) || l.fold.now.MayHaveLostConsumers(other) {
+		t.Error("the recovery of one stream does not count for exactly that one")
+	}
+	l.add(&clusterRecovered{Survivor: 11, System: 5, Lost: []replication.NodeID{12, 13}, Gathers: true})
+	if later := l.add(created("later")).desc; !l.fold.now.MayHaveLostConsumers(later) {
+		t.Error("the recovery of the catalog does not count")
+	}
+}

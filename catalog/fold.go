@@ -289,7 +289,7 @@ func (f *fold) alter(e *replication.Entry, c *streamAltered) outcome {
 		d.Lease = c.Lease
 	}
 	if c.Name != "" && c.Name != old.Name {
-		d.Name, d.Named = c.Name, e.ID
+		d.rename(e, c.Name)
 		if _, taken := f.now.Find(d.Ref()); taken {
 			return outcome{err: existsError("alter", d.Ref())}
 		}

@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
@@ -132,31 +131,50 @@ func (s *Snapshot) knows(nodes []replication.NodeID) bool {
 }
 
 func (f *fold) found(e *replication.Entry, c *streamFound) outcome {
-	if !f.now.mayHaveLost(c.ID) {
+	var d Desc
+	switch old, _ := f.now.byID.Get(c.ID); {
+	case f.now.mayHaveLost(c.ID):
+		members := []replication.NodeID{c.Node}
+		created := &streamCreated{Name: foundName(c.ID), Members: members, Lease: LeaseDefault, Owner: rights.Bootstrap}
+		out := f.add(e, created, c.ID, replication.Configuration{Number: 1, Members: members})
+		if out.err != nil {
+			return out
+		}
+		d = f.gather(out.desc, f.now.Remaining(), true).desc
+	case c.Was != nil && f.now.undescribed(c.ID): // a node that knew less has found it first
+		d = *old
+	default:
 		return outcome{err: errMovedOn}
 	}
-	members := []replication.NodeID{c.Node}
-	created := &streamCreated{Name: fmt.Sprintf("lost_and_found_%d", c.ID), Members: members, Lease: LeaseDefault, Owner: rights.Bootstrap}
-	was := cmp.Or(c.Was, new(Desc))
-	created.Schema, created.Shared = was.Schema, was.Shared
-	if was.Consumer != nil && f.now.hasStream(was.Consumer.Stream) {
-		created.Consumer = was.Consumer
-		if _, taken := f.now.Consumer(was.Name); !taken { // otherwise its reader could create it again, FROM END
-			created.Name = was.Name
-		}
+	if c.Was != nil {
+		f.describe(&d, c.Was)
 	}
-	out := f.add(e, created, c.ID, replication.Configuration{Number: 1, Members: members})
-	if out.err != nil {
-		return out
-	}
-	out.desc.FormerColumns = was.FormerColumns
-	out.desc.doubtPosition()
-	return f.gather(out.desc, f.now.Remaining(), true)
+	return outcome{desc: d}
 }
 
-func (s *Snapshot) hasStream(id replication.StreamID) bool {
+func foundName(id replication.StreamID) string { return fmt.Sprintf("lost_and_found_%d", id) }
+
+// undescribed reports whether a stream was found with nothing but its entries, and has not been usable since.
+func (s *Snapshot) undescribed(id replication.StreamID) bool {
 	d, ok := s.byID.Get(id)
-	return ok && d.Consumer == nil
+	return ok && d.Gathers() && d.Config.Recovered == 0 && d.Name == foundName(id) &&
+		d.Schema == nil && !d.Shared && d.Consumer == nil
+}
+
+// describe makes a stream that was found the kind of log that it was. The stream of a consumer may be found later, by
+// another node, or never.
+func (f *fold) describe(d, was *Desc) {
+	f.remove(d)
+	d.Schema, d.Shared, d.FormerColumns = was.Schema, was.Shared, was.FormerColumns
+	if was.Consumer != nil {
+		if _, taken := f.now.Consumer(was.Name); !taken {
+			d.Name = was.Name
+		}
+		f.addConsumer(d, *was.Consumer)
+		d.doubtPosition()
+	}
+	f.put(d)
+	f.load(d, 1)
 }
 
 // mayHaveLost reports whether the catalog does not know a stream, and may have lost it in a recovery.

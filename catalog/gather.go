@@ -45,8 +45,11 @@ func (c *Catalog) gather(ctx context.Context) {
 	}
 }
 
-// gatherOnce decides about the streams whose nodes all answer.
+// gatherOnce decides about the streams whose nodes all answer, and have searched their disks: until then, one may yet
+// tell that a stream has columns or is a consumer. It asks them before that too, because a node that was never stopped
+// learns of the recovery that way.
 func (c *Catalog) gatherOnce(ctx context.Context, s *Snapshot) {
+	searches := func(n replication.NodeID) bool { return slices.Contains(s.unsearched, n) }
 	ready := slices.DeleteFunc(s.gathering.Values(), func(d *Desc) bool {
 		return slices.ContainsFunc(s.awaited(*d), func(n replication.NodeID) bool { return n != c.cfg.Self.ID && !c.cfg.Alive(n) })
 	})
@@ -60,7 +63,7 @@ func (c *Catalog) gatherOnce(ctx context.Context, s *Snapshot) {
 		var proposing errgroup.Group
 		proposing.SetLimit(proposedAtOnce)
 		for _, d := range streams {
-			if found, ok := answers.remainsOf(d.ID, s.awaited(*d)); ok {
+			if found, ok := answers.remainsOf(d.ID, s.awaited(*d)); ok && !slices.ContainsFunc(s.awaited(*d), searches) {
 				proposing.Go(func() error { c.endGathering(ctx, s.goOn(*d, found)); return nil })
 			}
 		}

@@ -47,11 +47,12 @@ func (s *Snapshot) Searching() (d Desc, ok bool) {
 // done. A copy without entries counts too: its terms are fencing tokens, and a new stream would issue them again.
 func (c *Catalog) search(ctx context.Context, s *Snapshot) (done bool) {
 	undone := cmp.Or(c.undone.Load(), s)
-	for _, id := range slices.Sorted(slices.Values(c.cfg.Engine.Stored())) { // a stream comes before its consumers
-		if !s.mayHaveLost(id) || !slices.ContainsFunc(c.cfg.Engine.Copies(id, false), engine.Copy.Usable) {
+	for _, id := range slices.Sorted(slices.Values(c.cfg.Engine.Stored())) {
+		was, _ := undone.byID.Get(id)
+		news := s.mayHaveLost(id) || was != nil && s.undescribed(id)
+		if !news || !slices.ContainsFunc(c.cfg.Engine.Copies(id, false), engine.Copy.Usable) {
 			continue
 		}
-		was, _ := undone.byID.Get(id)
 		switch out, err := c.propose(ctx, "create", &streamFound{ID: id, Node: c.cfg.Self.ID, Was: was}); {
 		case err == nil:
 			c.cfg.Logger.Warn("the recovered catalog had lost a stream, which is added again", "stream", out.desc.Name)
@@ -65,6 +66,13 @@ func (c *Catalog) search(ctx context.Context, s *Snapshot) (done bool) {
 	}
 	_, err := c.propose(ctx, "alter", &nodeSearched{Node: c.cfg.Self.ID, Unseen: s.unseen})
 	return err == nil
+}
+
+// MayHaveLostConsumers reports whether a stream was restored or recovered, or the catalog was. A consumer that is
+// missing may then have existed, and have had entries to read.
+func (s *Snapshot) MayHaveLostConsumers(d Desc) bool {
+	restored := d.Config.Number >= firstNumber(RestoreMargin)
+	return restored || d.Config.Recovered != 0 || s.system.Recovered != 0
 }
 
 // awaitRemaining returns once all remaining nodes have followed a recovery of the catalog. Until then no stream may be

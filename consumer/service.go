@@ -26,7 +26,7 @@ const (
 	End   replication.EntryID = math.MaxUint64 // the next entry that will be appended
 )
 
-// ErrOrphaned is in the chain of errors about a slot whose stream was dropped.
+// ErrOrphaned is in the chain of errors about a consumer whose stream was dropped, or lost in a recovery.
 var ErrOrphaned = errors.New("the stream of the consumer was dropped")
 
 // ErrUnconfirmed is in the chain of errors about a consumer that has to be restarted: see catalog.Consumer.
@@ -184,7 +184,7 @@ func (s Service) bounds(ctx context.Context, stream catalog.Desc) (b engine.Boun
 func errNoStream(d catalog.Desc) error {
 	err := &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: "The consumer is not bound to a stream yet."}
 	if d.Consumer.Stream != 0 {
-		err.Err, err.Detail, err.Hint = ErrOrphaned, "The stream of the consumer was dropped.", "Drop the consumer."
+		err.Err, err.Detail, err.Hint = ErrOrphaned, "The stream of the consumer was dropped or lost.", "Drop the consumer."
 	}
 	return d.Ref().Named(err)
 }

@@ -272,6 +272,9 @@ func (w *world) healConsumers() {
 	for _, d := range all {
 		r.name = d.Name
 		err := r.read(engine.Wait, ackTrimEvery)
+		if _, recovered := w.history.catalogRecovered(); recovered && errors.Is(err, consumer.ErrOrphaned) {
+			continue // it was found, and its stream was not
+		}
 		for try := 0; try < 5 && needsRestart(err); try++ { // retention goes on
 			r.restart(d, consumer.First)
 			err = r.read(engine.Wait, ackTrimEvery)

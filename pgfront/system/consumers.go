@@ -19,7 +19,8 @@ var consumersDesc = relation.SystemDesc("consumers", firstOID+30,
 	column("hold", datum.BoolOID), text("owner"), column("acked_at", datum.TimestamptzOID), bigint("term"),
 	text("reader_node"), text("plugin"), bigint("stream_id"), bigint("lease_ms"), column("members", datum.TextArrayOID),
 	column("created_at", datum.TimestamptzOID), bigint("copies"), bigint("max_lease_ms"),
-	bigint("start_entry_id"), column("started_at", datum.TimestamptzOID), column("former_names", datum.TextArrayOID))
+	bigint("start_entry_id"), column("started_at", datum.TimestamptzOID), column("former_names", datum.TextArrayOID),
+	bigint("consumer_id"), column("named_at", datum.TimestamptzOID))
 
 // Columns of walle.consumers. For all but the first two, other nodes are asked.
 const (
@@ -129,6 +130,7 @@ func (w *schema) consumerRow(snapshot *catalog.Snapshot, d catalog.Desc) []query
 		datum.Null, textOrNull(d.Consumer.Plugin), id, milliseconds(d.ClaimLease()),
 		datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members)), datum.Time(d.CreatedAt), datum.Null,
 		limit(d.MaxLease.Milliseconds()), start, datum.Time(d.Consumer.StartedAt), former,
+		number(d.ID), datum.Time(d.Consumer.NamedAt),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
@@ -43,6 +44,9 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	case err != nil:
 	case created:
 		WarnFewMembers(s, d)
+		if stmt.IfNotExists && from == consumer.End {
+			warnSkipped(s, d, stream)
+		}
 	case d.Consumer.Stream != stream.ID: // the caller would read one stream, and acknowledge for the other
 		return pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, but not on stream \"%s\"",
 			req.Name, stream.Name).WithHint("Consumers of all streams share one namespace. Choose another name.")
@@ -50,6 +54,22 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, skipping", req.Name))
 	}
 	return err
+}
+
+// warnSkipped tells which entries a new consumer skips, if it may replace one that was lost.
+func warnSkipped(s Session, d, stream catalog.Desc) {
+	known, _ := s.Cluster().Engine.Known(stream.ID)
+	first, last := max(known.First, 1), d.Consumer.Start.Entry
+	if first > last || !s.Cluster().Catalog.Snapshot().MayHaveLostConsumers(stream) {
+		return
+	}
+	s.Notice("WARNING", &pgerror.Error{
+		Code:    pgerrcode.Warning,
+		Message: fmt.Sprintf("new consumer \"%s\" skips entries %d to %d of stream \"%s\"", d.Name, first, last, stream.Name),
+		Detail:  "A restore or a recovery may have lost an earlier consumer of this name.",
+		Hint: fmt.Sprintf("If its reader has not processed them all, "+
+			"run ALTER CONSUMER %s RESTART FROM the first one that it needs.", quote.Name(d.Name)),
+	})
 }
 
 // ErrAwaited is the error of CreateConsumer for a consumer that a restore has yet to create.

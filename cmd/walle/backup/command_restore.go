@@ -36,7 +36,8 @@ func RestoreCommand() *cobra.Command {
 and grants. Entries keep their ids, terms and times. Streams and roles that exist stay as
 they are.
 
-With --until, the streams have the names and entries that they had at that time, including
+Without --until, each stream gets all entries that the backup has, so the streams may end at
+different times. With it, they have the names and entries that they had at that time, including
 those that were trimmed, dropped or renamed since. --list shows what can be restored.
 
 A stream appears under its name when all its entries are there. If the command is
@@ -112,11 +113,23 @@ func (o *restoreFlags) carryOut(ctx context.Context, p *plan, bar *terminal.Bar)
 	if err != nil {
 		return "", c.explain(err)
 	}
-	text := fmt.Sprintf("%s restored, as of %s", streamsAre(r.restored), p.asOf.UTC().Format(time.RFC3339))
+	return r.summary(p), nil
+}
+
+// summary names a time only if all streams end at it. A run reads one stream after the other, each to its end.
+func (r *restore) summary(p *plan) string {
+	text := streamsAre(r.restored) + " restored"
+	if p.later != nil {
+		text += ", as of " + timeText(p.asOf)
+	}
 	if r.there > 0 {
 		text += fmt.Sprintf("; %d had been restored before", r.there)
 	}
-	return text, nil
+	if !r.cut {
+		text += "\nEach stream ends where the backup stopped reading it. " +
+			"Streams that depend on each other need --until " + timeText(p.asOf)
+	}
+	return text
 }
 
 func (o *restoreFlags) selection(hasUntil bool) (s selection, err error) {

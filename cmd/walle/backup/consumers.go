@@ -19,6 +19,8 @@ import (
 // of their own, which may lie beyond the restored entries.
 type consumer struct {
 	Name        string
+	Named       time.Time // when it was created or last renamed
+	ID          replication.StreamID
 	Created     time.Time
 	Owner       string
 	Hold        bool `json:",omitempty"`
@@ -30,9 +32,20 @@ type consumer struct {
 	Started time.Time           // of that statement
 	Entry   replication.EntryID // the last one that is acknowledged
 	AckedAt time.Time           `json:",omitzero"`
-	Unread  bool                `json:",omitempty"` // Entry is not known, so it begins with the first entry
-	// Unconfirmed says that a RESTART may have taken it back from Entry.
+	Unread  bool                `json:",omitempty"` // Entry is not known: it is restored unconfirmed, at the first entry
+	// Unconfirmed says that its reader may need entries up to Entry again: the backup may lack a RESTART or a RENAME.
 	Unconfirmed bool `json:",omitempty"`
+}
+
+// key identifies a consumer. Its name does not: that can pass to another one.
+func (o consumer) key() streamKey { return streamKey{o.ID, o.Created.UnixMicro()} }
+
+func consumersByKey(list []consumer) map[streamKey]consumer {
+	index := make(map[streamKey]consumer, len(list))
+	for _, o := range list {
+		index[o.key()] = o
+	}
+	return index
 }
 
 // consumers has consumers by their streams.
@@ -40,7 +53,8 @@ type consumers map[replication.StreamID][]consumer
 
 func (c *cluster) consumers(ctx context.Context) (consumers, error) {
 	rows, _ := c.Query(ctx, `SELECT stream_id, name, created_at, owner, hold, lease_ms, coalesce(max_lease_ms, 0),
-		coalesce(entry_id, 0), acked_at, entry_id IS NULL, state = 'unconfirmed', start_entry_id - 1, started_at, former_names
+		coalesce(entry_id, 0), acked_at, entry_id IS NULL, state = 'unconfirmed', start_entry_id - 1, started_at,
+		former_names, consumer_id, named_at
 		FROM walle.consumers WHERE plugin IS NULL AND stream_id IS NOT NULL`)
 	all := make(consumers)
 	var stream replication.StreamID
@@ -48,9 +62,10 @@ func (c *cluster) consumers(ctx context.Context) (consumers, error) {
 	var ackedAt *time.Time
 	_, err := pgx.ForEachRow(rows, []any{
 		&stream, &o.Name, &o.Created, &o.Owner, &o.Hold, &o.LeaseMS, &o.MaxLeaseMS, &o.Entry, &ackedAt, &o.Unread,
-		&o.Unconfirmed, &o.Start, &o.Started, &o.FormerNames,
+		&o.Unconfirmed, &o.Start, &o.Started, &o.FormerNames, &o.ID, &o.Named,
 	}, func() error {
 		o.Created, o.Started, o.AckedAt = o.Created.UTC(), o.Started.UTC(), cmp.Or(ackedAt, new(time.Time)).UTC()
+		o.Named = o.Named.UTC()
 		all[stream] = append(all[stream], o)
 		return nil
 	})
@@ -60,20 +75,20 @@ func (c *cluster) consumers(ctx context.Context) (consumers, error) {
 	return all, err
 }
 
-// withNew returns c and the consumers that were created up to a later time, at their starts. Otherwise a reader would
-// create its consumer again after a restore, perhaps FROM END.
+// withNew returns c and the consumers that were created up to a later time, at their starts. These are unconfirmed: a
+// start may follow on results that the run has not saved.
 func (c consumers) withNew(later consumers) consumers {
-	all, names, created := make(consumers), make(map[string]bool), make(map[streamKey]bool)
+	all, names, known := make(consumers), make(map[string]bool), make(map[streamKey]bool)
 	for stream, list := range c {
 		all[stream] = slices.Clip(list)
 		for _, o := range list {
-			names[o.Name], created[streamKey{stream, o.Created.UnixMicro()}] = true, true
+			names[o.Name], known[o.key()] = true, true
 		}
 	}
 	for stream, list := range later {
 		for _, o := range list {
-			if renamed := created[streamKey{stream, o.Created.UnixMicro()}]; !renamed && !names[o.Name] {
-				o.Entry, o.AckedAt, o.Unread = o.Start, time.Time{}, false
+			if !known[o.key()] && !names[o.Name] {
+				o.Entry, o.AckedAt, o.Unread, o.Unconfirmed = o.Start, time.Time{}, false, true
 				all[stream] = append(all[stream], o)
 			}
 		}
@@ -118,9 +133,27 @@ func (c *cluster) progress(ctx context.Context) (p progress, err error) {
 // asOf returns the consumers of a stream, taken back by the restarts and recoveries up to a later progress. A later
 // position alone does not show a recovery: it may be unavailable, or far in the new entries.
 func (p progress) asOf(later progress, stream replication.StreamID) []consumer {
-	list := lowest(p.consumers[stream], later.consumers[stream])
+	list := doubtReplaced(lowest(p.consumers[stream], later.consumers[stream]), later.consumers[stream])
 	if known, points := len(p.recoveries[stream]), later.recoveries[stream]; len(points) > known {
 		return capped(list, slices.Min(points[known:]))
+	}
+	return list
+}
+
+// doubtReplaced makes those consumers in list unconfirmed that were dropped or renamed up to a later time. If another
+// one has the name then, they are not ahead of its start.
+func doubtReplaced(list, later []consumer) []consumer {
+	byName := make(map[string]consumer, len(later))
+	for _, o := range later {
+		byName[o.Name] = o
+	}
+	for i := range list {
+		o := &list[i]
+		next, named := byName[o.Name]
+		if named && next.key() != o.key() {
+			o.Entry = min(o.Entry, next.Start)
+		}
+		o.Unconfirmed = o.Unconfirmed || !named || next.key() != o.key() || next.Unconfirmed
 	}
 	return list
 }
@@ -156,33 +189,25 @@ func (r *run) addConsumers(ctx context.Context, streams []stream, before progres
 	return nil
 }
 
-// heldBack returns list without what was acknowledged since the previous record. A consumer that has acknowledged
+// heldBack returns list without what was acknowledged since the previous record. A consumer that may have acknowledged
 // entries, and has no position in that record, gets none.
 func heldBack(list, previous []consumer) []consumer {
-	created := make(map[string]time.Time, len(previous))
-	for _, o := range previous {
-		if !o.Unread {
-			created[o.Name] = o.Created
-		}
-	}
-	list = lowest(list, previous)
+	list, known := lowest(list, previous), consumersByKey(previous)
 	for i, o := range list {
-		list[i].Unread = o.Unread || !o.AckedAt.IsZero() && !created[o.Name].Equal(o.Created)
+		before, ok := known[o.key()]
+		moved := !o.AckedAt.IsZero() || !o.Started.Equal(o.Created)
+		list[i].Unread = o.Unread || moved && (!ok || before.Unread)
 	}
 	return list
 }
 
-// lowest returns list, with the position that a consumer has in others where that is lower. If it was restarted or
-// created anew between the two, it has been as low as that start.
+// lowest returns list, with the position that a consumer has in others where that is lower. If it was restarted between
+// the two, it has been as low as that start.
 func lowest(list, others []consumer) []consumer {
-	byName := make(map[string]consumer, len(others))
-	for _, o := range others {
-		byName[o.Name] = o
-	}
-	list = slices.Clone(list)
+	list, byKey := slices.Clone(list), consumersByKey(others)
 	for i := range list {
 		o := &list[i]
-		other, ok := byName[o.Name]
+		other, ok := byKey[o.key()]
 		if !ok {
 			continue
 		}
@@ -192,7 +217,7 @@ func lowest(list, others []consumer) []consumer {
 		} else if o.Started.After(other.Started) {
 			o.Entry = min(o.Entry, o.Start)
 		}
-		if !other.Unread && other.Created.Equal(o.Created) {
+		if !other.Unread {
 			o.Entry = min(o.Entry, other.Entry)
 		}
 	}
@@ -232,6 +257,9 @@ func (j *job) rewindConsumers(ctx context.Context, later *stream) error {
 		}
 	}
 	j.Consumers = capped(j.Consumers, common)
+	for i, o := range j.Consumers { // the two may differ in entries that were trimmed, too
+		j.Consumers[i].Unconfirmed = o.Unconfirmed || common > 0 && common == later.Base.ID && o.Entry == common
+	}
 	return nil
 }
 
@@ -304,19 +332,22 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 	case err != nil:
 		return fmt.Errorf("consumer %q: %w", o.Name, client.Explain(err))
 	}
-	if taken := slices.IndexFunc(o.FormerNames, func(name string) bool {
+	taken := slices.IndexFunc(o.FormerNames, func(name string) bool {
 		_, exists := r.taken[name]
 		return exists && name != j.as
-	}); taken >= 0 {
+	})
+	switch {
+	case taken >= 0:
 		warn("is unconfirmed, because its readers may use the name %q, which another stream has. "+
 			"Correct that, then run ALTER CONSUMER %s RESTART FROM %d", o.FormerNames[taken], name, next)
-	} else if o.Unconfirmed && !o.Unread {
-		warn("is unconfirmed, because the backup may lack a RESTART. "+
+	case o.Unread:
+		warn("is unconfirmed at the first entry, because the backup does not have its position. "+
+			"Run ALTER CONSUMER %s RESTART FROM the next entry that its reader needs, or drop it", name)
+	case o.Unconfirmed:
+		warn("is unconfirmed, because the backup may lack a RESTART or a RENAME. "+
 			"If its position is right, run ALTER CONSUMER %s RESTART FROM %d", name, next)
 	}
-	if o.Unread {
-		warn("begins with the first entry, because the backup does not have its position")
-	} else if next <= j.Base.ID {
+	if next <= j.Base.ID {
 		warn("is lost: it needs entry %d, and the backup begins with %d", next, j.Base.ID+1)
 	}
 	return nil
@@ -325,7 +356,7 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 // consumerOptions returns those of CREATE CONSUMER.
 func (r *restore) consumerOptions(o consumer) (string, error) {
 	options := fmt.Sprintf("restored, hold = %v, unconfirmed = %v, lease = '%dms'",
-		o.Hold, o.Unconfirmed && !o.Unread, o.LeaseMS)
+		o.Hold, o.Unconfirmed || o.Unread, o.LeaseMS)
 	if o.MaxLeaseMS > 0 {
 		options += fmt.Sprintf(", max_lease = '%dms'", o.MaxLeaseMS)
 	}

@@ -5,6 +5,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/walle-log/walle/cmd/walle/backup/place"
 	"github.com/walle-log/walle/replication"
 )
@@ -36,11 +39,11 @@ func TestConsumers(t *testing.T) {
 	wantSays(t, n.restore(dir, "--stream", "s", "--as", "copy"), `"late" of stream "copy" is left out`)
 	n.exec("DROP STREAM copy", "DROP STREAM s CASCADE")
 	wantSays(t, n.restore(dir, "--until", between), `"lost" of stream "s" is lost`)
-	n.want(positions, "ahead 10 unconfirmed, back 7 idle, it's 4 idle, lost 0 lost")
+	n.want(positions, "ahead 10 unconfirmed, back 7 idle, it's 4 idle, late 2 unconfirmed, lost 0 lost")
 
 	n.exec("DROP STREAM s CASCADE")
-	wantSays(t, n.restore(dir, "--stream", "s", "--until", beforeRestart), `"ahead" of stream "s" begins with the first`)
-	n.want(positions, "ahead 2 idle, back 2 idle, it's 4 idle, lost 0 lost")
+	wantSays(t, n.restore(dir, "--stream", "s", "--until", beforeRestart), `"ahead" of stream "s" is unconfirmed at the first`)
+	n.want(positions, "ahead 2 unconfirmed, back 2 unconfirmed, it's 4 idle, lost 0 lost")
 
 	n.exec("DROP STREAM s CASCADE")
 	n.restore(dir, "--stream", "s", "--until", "10")
@@ -72,7 +75,8 @@ func TestConsumersOfPartialRun(t *testing.T) {
 	n.backup(dir)
 	n.fill("results", 4)
 	n.exec("ACK CONSUMER old TO 8", "CREATE CONSUMER idle ON input FROM END",
-		"CREATE CONSUMER recent ON input", "CLAIM CONSUMER recent", "ACK CONSUMER recent TO 8")
+		"CREATE CONSUMER recent ON input", "CLAIM CONSUMER recent", "ACK CONSUMER recent TO 8",
+		"CREATE CONSUMER skips ON input", "ALTER CONSUMER skips RESTART FROM 9", "ALTER CONSUMER old RENAME TO renamed")
 	err := n.newRun(watched{place.Directory(dir), func(operation, name string) error {
 		if operation == "put" && strings.HasPrefix(name, streamsPrefix) {
 			return errKilled
@@ -83,8 +87,9 @@ func TestConsumersOfPartialRun(t *testing.T) {
 		t.Fatal("the run has saved the new results")
 	}
 	n.exec("DROP STREAM input CASCADE", "DROP STREAM results")
-	wantSays(t, n.restore(dir), "beyond entry 4", `"recent" of stream "input" begins with the first`)
-	n.want("SELECT name, entry_id FROM walle.consumers", "idle 10, old 4, recent 0")
+	wantSays(t, n.restore(dir), "beyond entry 4", `"recent" of stream "input" is unconfirmed at the first`)
+	n.want("SELECT name, entry_id, state FROM walle.consumers",
+		"idle 10 idle, recent 0 unconfirmed, renamed 4 idle, skips 0 unconfirmed")
 }
 
 // refuses demands that a statement fails with an error that has a text.
@@ -126,6 +131,87 @@ func TestStartsBetweenRuns(t *testing.T) {
 	n.restore(dir, "--stream", "s")
 	n.refuses("CLAIM CONSUMER again", "22023")
 	n.exec("ALTER CONSUMER again RESTART", "CLAIM CONSUMER again")
+}
+
+// TestConsumerNamesBetweenRuns fails if a restore to a time gives a name the position of another consumer, or leaves
+// out a name that a reader may have used then.
+func TestConsumerNamesBetweenRuns(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.fill("s", 10)
+	n.fill("other", 2)
+	for _, name := range []string{"a", "b", "c", "early", "far"} {
+		n.exec("CREATE CONSUMER "+name+" ON s", "CLAIM CONSUMER "+name, "ACK CONSUMER "+name+" TO 3", "RELEASE CONSUMER "+name)
+	}
+	n.exec("CREATE CONSUMER a_next ON s FROM END", "CREATE CONSUMER d ON s FROM END", "CREATE CONSUMER far_next ON other")
+	n.backup(dir)
+	n.exec("CREATE CONSUMER b_next ON s FROM END", "ALTER CONSUMER early RENAME TO renamed",
+		"CREATE CONSUMER anew ON s", "CREATE CONSUMER unseen ON s", "CREATE CONSUMER unseen_next ON s FROM END")
+	then := now()
+	for _, name := range []string{"a", "b", "far", "unseen"} {
+		n.exec("DROP CONSUMER "+name, "ALTER CONSUMER "+name+"_next RENAME TO "+name)
+	}
+	n.exec("ALTER CONSUMER c RENAME TO x", "ALTER CONSUMER d RENAME TO c", "ALTER CONSUMER x RENAME TO d",
+		"DROP CONSUMER anew", "CREATE CONSUMER anew ON s FROM END")
+	n.backup(dir)
+	n.exec("DROP STREAM s CASCADE", "DROP STREAM other CASCADE")
+
+	wantSays(t, n.restore(dir, "--until", then), "2 streams are restored, as of "+then)
+	const consumers = "SELECT name, stream, entry_id FROM walle.consumers WHERE state = "
+	n.want(consumers+"'idle'", "renamed s 3")
+	n.want(consumers+"'unconfirmed'",
+		"a s 3, a_next s 10, anew s 0, b s 3, c s 3, d s 10, far s 3, far_next other 0, unseen s 0")
+}
+
+// TestStreamsEndTogether fails if the time that a plain restore prints does not leave out results of entries that the
+// backup lacks.
+func TestStreamsEndTogether(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.fill("input", 3)
+	n.fill("results", 3)
+	must(t, n.newRun(during(dir, "put", streamsPrefix, func() {
+		n.fill("input", 2)
+		n.fill("results", 2)
+	})).backup(t.Context()))
+	n.exec("DROP STREAM input", "DROP STREAM results")
+	out := n.restore(dir)
+	n.wantStreams("input 1-3, results 1-5")
+	_, until, ok := strings.Cut(strings.TrimSpace(out), "--until ")
+	if !ok || strings.Contains(out, "as of") {
+		t.Fatal(out)
+	}
+	n.exec("DROP STREAM input", "DROP STREAM results")
+	n.restore(dir, "--until", until)
+	n.wantStreams("input 1-3, results 1-3")
+}
+
+// TestFromEndAfterRestore fails if a reader that creates its consumer again is not told which entries it skips.
+func TestFromEndAfterRestore(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.fill("s", 10)
+	n.exec("TRIM STREAM s BEFORE 3")
+	n.backup(dir)
+	n.restore(dir, "--stream", "s", "--as", "r")
+	var warnings []string
+	config := n.conn.Config()
+	config.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) {
+		if notice.Severity == "WARNING" && strings.Contains(notice.Message, "skips") {
+			warnings = append(warnings, notice.Message)
+		}
+	}
+	conn, err := pgx.ConnectConfig(t.Context(), config)
+	must(t, err)
+	defer conn.Close(t.Context())
+	for _, rest := range []string{"IF NOT EXISTS a ON s FROM END", "b ON r FROM END", "IF NOT EXISTS c ON r",
+		"IF NOT EXISTS d ON r FROM END", "IF NOT EXISTS d ON r FROM END"} {
+		_, err := conn.Exec(t.Context(), "CREATE CONSUMER "+rest)
+		must(t, err)
+	}
+	if len(warnings) != 1 || warnings[0] != `new consumer "d" skips entries 3 to 10 of stream "r"` {
+		t.Errorf("%q", warnings)
+	}
 }
 
 // TestRestoredNames fails if a reader can create its consumer before the restore does, or if a name that clients may
@@ -190,8 +276,26 @@ func TestConsumerCreatedDuringRun(t *testing.T) {
 	renamed := consumer{Name: "renamed", Created: old.Created, Entry: 5}
 	young := consumer{Name: "young", Created: time.Unix(2, 0), Start: 6, Entry: 9}
 	got := consumers{1: {old}}.withNew(consumers{1: {renamed, young}})[1]
-	if len(got) != 2 || got[0].Entry != 4 || got[1].Name != "young" || got[1].Entry != 6 {
+	if len(got) != 2 || got[0].Entry != 4 || got[1].Name != "young" || got[1].Entry != 6 || !got[1].Unconfirmed {
 		t.Errorf("the record has %+v", got)
+	}
+}
+
+// TestConsumerReplacedDuringRun fails if a consumer that has lost its name meanwhile is trusted, or misses its RESTART.
+func TestConsumerReplacedDuringRun(t *testing.T) {
+	before := progress{consumers: consumers{1: {{Name: "c", ID: 7, Entry: 10}}}}
+	for what, c := range map[string]struct {
+		after []consumer
+		want  replication.EntryID
+	}{
+		"dropped":               {nil, 10},
+		"created again":         {[]consumer{{Name: "c", ID: 8, Start: 4, Entry: 12}}, 4},
+		"restarted and renamed": {[]consumer{{Name: "d", ID: 7, Start: 2, Started: time.Unix(1, 0), Entry: 12}}, 2},
+	} {
+		got := before.asOf(progress{consumers: consumers{1: c.after}}, 1)[0]
+		if got.Entry != c.want || !got.Unconfirmed {
+			t.Errorf("%s: %+v", what, got)
+		}
 	}
 }
 

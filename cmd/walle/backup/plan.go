@@ -37,6 +37,7 @@ type plan struct {
 	nodes  []string // of the cluster that was backed up
 	jobs   []*job
 	rights *rights.Dump // nil if no roles are to be restored
+	later  *indexed     // the record after the target's time, or at it; nil without such a time
 }
 
 // job is a stream to restore, with the entries after Base up to Last.
@@ -50,7 +51,6 @@ type job struct {
 	err     error  // why it cannot be restored
 
 	laterSchema *catalog.Schema // of a later record, which extends Schema; may be nil
-	later       *laterConsumers // nil unless the job is between two records
 	orderly     position        // up to here no key repeats a version; zero if that is not known
 }
 
@@ -110,7 +110,9 @@ func makePlan(ctx context.Context, h *history, s selection, warn func(string)) (
 		if j.err == nil {
 			j.err = j.trimRepeatedVersions(ctx)
 		}
-		j.consumersAt(p.until.at)
+	}
+	if all.later != nil {
+		consumersAt(p.until.at, all.jobs, all.later)
 	}
 	reserveNames(all.jobs)
 	return all, p.findTerms(ctx, all)

@@ -1,67 +1,76 @@
 package backup
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
 
 // At a time T between two records, a consumer is no further back than the earlier record says, unless it was restarted
-// or created anew in between. The later record has only the last such start:
+// in between. The later record has only its last start, and the time since which it has had its name:
 //
 //	its last start is        the consumer is restored
 //	in the earlier record    at its position there
 //	between that and T       at that start, or at its later position if that was acknowledged by T
 //	after T, or it is gone   at its position in the earlier record, unconfirmed: there may have been a start before T too
+//
+//	it got its name
+//	by T                     under that name
+//	after T, or it is gone   unconfirmed, under its name in the earlier record, unless another one had that at T
+//
+// A name that a consumer got after T may have belonged to one that no record has. So it is restored too, without a
+// position. Its reader then has to wait for an operator, and cannot create it at another entry.
 
-// laterConsumers is what the record after the target's time says of consumers.
-type laterConsumers struct {
-	list  []consumer           // of the job's stream
-	homes map[string]streamKey // the streams of all that existed at that time
-}
-
-// consumerHomes returns the streams of those consumers of a record that existed at t, by their names.
-func consumerHomes(t time.Time, r *record) map[string]streamKey {
-	homes := make(map[string]streamKey)
-	for i := range r.Streams {
-		for _, o := range r.Streams[i].Consumers {
-			if !o.Created.After(t) {
-				homes[o.Name] = r.Streams[i].key()
+// consumersAt gives jobs the consumers of time t. later is the record after t, or the one that began at t.
+func consumersAt(t time.Time, jobs []*job, later *indexed) {
+	holders := make(map[string]streamKey) // the consumer that each name meant at t
+	for _, s := range later.streams {
+		for _, o := range s.Consumers {
+			if !o.Named.After(t) {
+				holders[o.Name] = o.key()
 			}
 		}
 	}
-	return homes
-}
-
-// consumersAt gives a job the consumers of a time; zero is the end of the backup.
-func (j *job) consumersAt(t time.Time) {
-	if t.IsZero() {
-		return
+	recorded := make([][]consumer, len(jobs))
+	for i, j := range jobs {
+		next := cmp.Or(later.streams[j.key()], new(stream)).Consumers
+		recorded[i] = slices.Concat(j.Consumers, next)
+		list := merged(t, j.Consumers, next)
+		j.Consumers = nil
+		for _, o := range list {
+			if holder, held := holders[o.Name]; !o.Named.After(t) && (!held || holder == o.key()) {
+				holders[o.Name], j.Consumers = o.key(), append(j.Consumers, o.at(t))
+			}
+		}
 	}
-	if j.later != nil {
-		j.Consumers = j.later.merged(t, j.key(), j.Consumers)
-	}
-	j.Consumers = slices.DeleteFunc(slices.Clone(j.Consumers), func(o consumer) bool { return o.Created.After(t) })
-	for i := range j.Consumers {
-		if o := &j.Consumers[i]; o.Started.After(t) {
-			o.Unread = true
-		} else if o.AckedAt.After(t) {
-			o.Entry = min(o.Entry, o.Start)
+	for i, j := range jobs {
+		for _, o := range recorded[i] {
+			if _, held := holders[o.Name]; !held && o.Named.After(t) {
+				o.Unread = true
+				holders[o.Name], j.Consumers = o.key(), append(j.Consumers, o)
+			}
 		}
 	}
 }
 
-// merged returns the consumers that a stream has in the earlier record, with what happened to them up to t.
-func (l *laterConsumers) merged(t time.Time, stream streamKey, earlier []consumer) (list []consumer) {
-	unmatched := make(map[string]consumer, len(l.list))
-	for _, o := range l.list {
-		unmatched[o.Name] = o
+// at returns o without what it did after t.
+func (o consumer) at(t time.Time) consumer {
+	if o.Started.After(t) {
+		o.Unread = true
+	} else if o.AckedAt.After(t) {
+		o.Entry = min(o.Entry, o.Start)
 	}
+	return o
+}
+
+// merged returns the consumers that a stream has in two records, with their last starts and names up to t.
+func merged(t time.Time, earlier, later []consumer) (list []consumer) {
+	unmatched := consumersByKey(later)
 	for _, o := range earlier {
-		next, remains := unmatched[o.Name]
-		delete(unmatched, o.Name)
-		switch home, exists := l.homes[o.Name]; {
-		case exists && home != stream: // it was dropped, and its name has gone to a consumer of another stream
-			continue
+		next, remains := unmatched[o.key()]
+		delete(unmatched, o.key())
+		name, named := o.Name, o.Named
+		switch {
 		case remains && next.Started.Equal(o.Started):
 			o.FormerNames, o.Unconfirmed = next.FormerNames, o.Unconfirmed || next.Unconfirmed
 		case remains && !next.Started.After(t):
@@ -69,10 +78,15 @@ func (l *laterConsumers) merged(t time.Time, stream streamKey, earlier []consume
 		default:
 			o.Unconfirmed = true
 		}
+		if remains && !next.Named.After(t) {
+			o.Name, o.Named = next.Name, next.Named
+		} else {
+			o.Name, o.Named, o.Unconfirmed = name, named, true
+		}
 		list = append(list, o)
 	}
-	for _, o := range l.list {
-		if _, ok := unmatched[o.Name]; ok {
+	for _, o := range later {
+		if _, ok := unmatched[o.key()]; ok {
 			list = append(list, o)
 		}
 	}
@@ -89,9 +103,11 @@ func reserveNames(jobs []*job) {
 	for _, j := range jobs {
 		j.Consumers = slices.Clone(j.Consumers)
 		for i := range j.Consumers {
-			names := append(slices.Clone(j.Consumers[i].FormerNames), j.Name)
+			o := &j.Consumers[i]
+			names := append(slices.Clone(o.FormerNames), j.Name)
 			slices.Sort(names)
-			j.Consumers[i].FormerNames = slices.DeleteFunc(slices.Compact(names), func(n string) bool { return planned[n] })
+			o.FormerNames = slices.DeleteFunc(slices.Compact(names), func(n string) bool { return planned[n] })
+			o.Unconfirmed = o.Unconfirmed || j.as != j.Name && planned[j.Name] // its reader may read the other stream
 		}
 	}
 }

@@ -35,7 +35,7 @@ func (p *planner) asOfTime(ctx context.Context) (*plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := &plan{asOf: t, nodes: later.Nodes, jobs: p.streamsAt(t, earlier, later)}
+	all := &plan{asOf: t, nodes: later.Nodes, later: later, jobs: p.streamsAt(t, earlier, later)}
 	if at < 0 && p.streams == nil {
 		if len(all.jobs) == 0 {
 			return nil, fmt.Errorf("--until is before the first backup, which was made at %s, "+
@@ -54,7 +54,7 @@ func (p *planner) streamsAt(t time.Time, earlier, later *indexed) (jobs []*job) 
 		return earlier.streams[s.key()] != nil
 	}))
 	names, taken := namesAt(t, later.NameChanges), make(map[string]bool)
-	columns, homes := columnChanges(later.NameChanges), consumerHomes(t, later.record)
+	columns := columnChanges(later.NameChanges)
 	for _, s := range candidates {
 		name, changed := names[s.key()]
 		delete(names, s.key())
@@ -74,12 +74,6 @@ func (p *planner) streamsAt(t time.Time, earlier, later *indexed) (jobs []*job) 
 		taken[name] = true
 		j := &job{stream: s, as: name, folder: p.folders.of(s.key()), between: true}
 		j.setColumns(t, later.streams[s.key()], columns[s.key()])
-		if earlier != later {
-			j.later = &laterConsumers{homes: homes}
-			if now := later.streams[s.key()]; now != nil {
-				j.later.list = now.Consumers
-			}
-		}
 		jobs = append(jobs, j)
 	}
 	for _, c := range later.NameChanges {

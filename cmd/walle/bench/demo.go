@@ -25,8 +25,6 @@ const (
 	demoNodes = 3
 	// demoPatience limits the start of a cluster.
 	demoPatience = time.Minute
-	// demoMinFree is less than the default of a node, as in walle demo.
-	demoMinFree = "128MiB"
 )
 
 // openDemo starts a cluster in a new directory below o.dir.
@@ -63,7 +61,7 @@ func (d *demo) open(ctx context.Context) error {
 		members = append(members, n.Name+"="+addr) // which the nodes tell each other
 	}
 	for _, n := range d.Nodes {
-		n.Flags = []string{"--cluster", strings.Join(members, ","), "--min-free", demoMinFree, "--log-level", "warn"}
+		n.Flags = []string{"--cluster", strings.Join(members, ","), "--log-level", "warn"}
 		if d.share > 0 {
 			n.Env = []string{fmt.Sprintf("GOMAXPROCS=%d", d.share)}
 		}

@@ -38,6 +38,7 @@ func (s *Store) Apply(writes []replication.Write, sync bool) (node.Pending, erro
 	if err != nil {
 		return nil, s.failure.fail(err)
 	}
+	s.pace.batchApplied(b.Len())
 	p, err := s.applyBatch(b, sync)
 	if err != nil {
 		return nil, err

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync/atomic"
 	"syscall"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -58,12 +57,11 @@ type failstopFS struct {
 	failure *failure
 	spare   uint64 // bytes that compactions leave free
 	backoff *compactionBackoff
-	outputs *atomic.Int32 // how many compactions are writing
-	void    *vfs.MemFS    // takes the place of the disk after a failure; nothing is written to it
+	void    *vfs.MemFS // takes the place of the disk after a failure; nothing is written to it
 }
 
 func newFailstopFS(fs vfs.FS, failure *failure, spare uint64, backoff *compactionBackoff) failstopFS {
-	return failstopFS{FS: fs, failure: failure, spare: spare, backoff: backoff, outputs: new(atomic.Int32), void: vfs.NewMem()}
+	return failstopFS{FS: fs, failure: failure, spare: spare, backoff: backoff, void: vfs.NewMem()}
 }
 
 // compactionOutput is how Pebble marks the files that a compaction writes.
@@ -123,8 +121,7 @@ func (fs failstopFS) createOutput(name string) (vfs.File, error) {
 		file, err = fs.FS.Create(name, compactionOutput)
 	}
 	if err == nil {
-		fs.outputs.Add(1)
-		return &outputFile{failstopFile: failstopFile{File: file, fs: fs, name: name}, since: time.Now()}, nil
+		return &outputFile{failstopFile: failstopFile{File: file, fs: fs, name: name}}, nil
 	}
 	err = changeError("create", name, err)
 	if isFull(err) {
@@ -250,32 +247,17 @@ func (f failstopFile) Close() error {
 }
 
 // outputFile is the output of a compaction. Pebble writes it with Write only, and syncs it
-// once it is complete. A compaction pauses half of the time, since appends need the
-// processors and the disk. It does not pause when two run at a time, because then
-// compactions have fallen behind.
+// once it is complete.
 type outputFile struct {
 	failstopFile
-	since time.Time // when the last pause ended
-	full  bool      // a write has found no space
+	full bool // a write has found no space
 }
 
-const (
-	// minCompactionRun is how long a compaction works between two pauses.
-	minCompactionRun = 2 * time.Millisecond
-	// maxCompactionPause limits a pause, so that compactions make progress on a busy machine.
-	maxCompactionPause = 20 * time.Millisecond
-	// pebbleBuffer is the size of Pebble's buffer for an output. A write of no more may be the last of its file, and
-	// Pebble (v2.1.7) panics if that of a blob file fails. So such a write may use the spare bytes, and never reports an error.
-	pebbleBuffer = 4 << 10
-)
+// pebbleBuffer is the size of Pebble's buffer for an output. A write of no more may be the last of its file, and
+// Pebble (v2.1.7) panics if that of a blob file fails. So such a write may use the spare bytes, and never reports an error.
+const pebbleBuffer = 4 << 10
 
 func (f *outputFile) Write(p []byte) (n int, err error) {
-	if ran := time.Since(f.since); ran > minCompactionRun {
-		if f.fs.outputs.Load() < 2 {
-			time.Sleep(min(ran, maxCompactionPause))
-		}
-		f.since = time.Now()
-	}
 	if len(p) <= pebbleBuffer && strings.HasSuffix(f.name, blobSuffix) {
 		return f.failstopFile.Write(p)
 	}
@@ -298,7 +280,6 @@ func (f *outputFile) Write(p []byte) (n int, err error) {
 
 // Close removes a blob file that has found no space. Pebble (v2.1.7) would keep it until the next start.
 func (f *outputFile) Close() error {
-	f.fs.outputs.Add(-1)
 	if f.full && strings.HasSuffix(f.name, blobSuffix) {
 		defer f.fs.Remove(f.name)
 	}

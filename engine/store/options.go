@@ -49,7 +49,7 @@ const (
 	minMemTableBytes     = 256 << 10
 	blockBytes           = 32 << 10    // of a block of a table or blob file, before compression
 	maxMemTables         = 4           // with this many, writes wait for a flush
-	maxSublevels         = 60          // with this many in L0, writes wait for a compaction
+	maxSublevels         = 80          // with this many in L0, writes wait for a compaction
 	slowDisk             = time.Second // a change that takes longer is logged
 )
 
@@ -93,10 +93,12 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		// wait. A flush of 64 MiB takes about a tenth of a second.
 		MemTableStopWritesThreshold: maxMemTables,
 		// With many streams, a compaction rewrites nearly all keys of the next level, however few it brings. So L0
-		// collects 12 flushes, half of this threshold, and the level below it is large; its size includes the values.
-		L0CompactionThreshold: 24,
-		L0StopWritesThreshold: maxSublevels,
-		LBaseMaxBytes:         4 << 30,
+		// collects 24 flushes, half of this threshold, and the level below it is about as large; its size includes the
+		// values. A larger one would be rewritten more often, and a smaller one would add levels.
+		L0CompactionThreshold:     48,
+		L0CompactionFileThreshold: 2000,
+		L0StopWritesThreshold:     maxSublevels,
+		LBaseMaxBytes:             16 * int64(c.MemTableBytes),
 		// Use fewer and larger files: a log is read in long runs.
 		FlushSplitBytes: 8 << 20,
 		// Run one compaction at a time, so that appends keep a core; run a second one only
@@ -115,8 +117,9 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		BytesPerSync:    1 << 20,
 	}
 	// When the first compaction has fallen behind: by sublevels of L0, or by bytes, which include the values.
-	o.Experimental.L0CompactionConcurrency = 24
+	o.Experimental.L0CompactionConcurrency = 40
 	o.Experimental.CompactionDebtConcurrency = 64 << 30
+	o.Experimental.LevelMultiplier = 6
 	// A range deletion (a trim) frees its space once its memtable has been flushed and
 	// compacted. Do not wait until the memtable is full.
 	o.FlushDelayDeleteRange = 10 * time.Second
@@ -180,6 +183,7 @@ type logger struct {
 	damaged   *damagedFiles
 	scheduler *scheduler
 	stalls    *stalls
+	pace      *pace
 
 	separation *separation
 }
@@ -218,6 +222,8 @@ func (l logger) events() *pebble.EventListener {
 				l.separation.compactionFailed(i.Err)
 			}
 		},
+		WALCreated:           func(pebble.WALCreateInfo) { l.pace.memtableFull() }, // each memtable has its own log
+		FlushBegin:           func(i pebble.FlushInfo) { l.pace.flushBegins(i.Input) },
 		BlobFileRewriteBegin: l.separation.rewriteBegins,
 		BlobFileRewriteEnd:   l.separation.rewriteEnded,
 		// A read of the damaged range returns a CorruptError, which its caller handles.

@@ -28,6 +28,7 @@ type Store struct {
 	backoff   *compactionBackoff
 	scheduler scheduler
 	stalls    stalls
+	pace      pace
 	users     users
 	trims     trims
 	sizes     sizes
@@ -71,6 +72,7 @@ func Open(config Config) (*Store, error) {
 	}
 	s.sizes.of = make(map[replication.StreamID]*streamSize)
 	s.compactor.ctx, s.compactor.stop = context.WithCancel(context.Background())
+	s.pace.hurryAt = int64(s.config.MemTableBytes) * 2 / 3
 	s.hot = newHotStreams(s.config.MemTableBytes)
 	if !config.ReadOnly {
 		if err := dir.restrictAccess(); err != nil {
@@ -107,13 +109,14 @@ func (s *Store) openDatabase() (err error) {
 			return s.dir.refuseDatabase(err)
 		}
 	}
-	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler, stalls: &s.stalls, separation: &s.separation}
+	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler, stalls: &s.stalls,
+		pace: &s.pace, separation: &s.separation}
 	s.separation.on.Store(!s.config.ValuesInTables || hasBlobFiles(s.config.FS, path))
 	logs := newLogFS(s.config.FS, s.config.MemTableBytes)
 	s.sealer.log = logs.synced
 	s.synced.fs, s.synced.path = s.config.FS, s.config.FS.PathJoin(path, syncedName)
 	var fs vfs.FS = &manifestFS{FS: markerFS{tableFS{logs}}, synced: &s.synced}
-	fs = newFailstopFS(fs, s.failure, compactionReserve(s.space.reserve), s.backoff)
+	fs = pacedFS{newFailstopFS(fs, s.failure, compactionReserve(s.space.reserve), s.backoff), &s.pace}
 	fs, s.watch = vfs.WithDiskHealthChecks(fs, slowDisk, nil, log.slow)
 	s.disk, s.options = fs, pebbleOptions(s.config, blobFS{fs, s}, created, s.hot, log)
 	s.db, err = pebble.Open(path, s.options)

@@ -1,0 +1,114 @@
+package store
+
+import (
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// pace spreads flushes and compactions over time, since appends need the processors and the disk. The replicas of a
+// stream get the same entries, so they do this work at the same moment, and at full speed it would delay a majority.
+type pace struct {
+	hurryAt int64 // bytes in the newest memtable from which on a flush does not pause
+
+	filled  atomic.Int64 // bytes applied to the newest memtable
+	full    atomic.Int64 // memtables that are being flushed, or wait for it
+	applied atomic.Int64 // when the last batch was applied, in Unix nanoseconds
+	outputs atomic.Int64 // files that compactions are writing
+}
+
+// A pause is a multiple of the time that the work has run since the last one.
+const (
+	noPause    = 0
+	shortPause = 1
+	longPause  = 5
+
+	// minRun is how long the work goes on between two pauses.
+	minRun = 2 * time.Millisecond
+	// maxPause limits a pause, so that the work makes progress on a busy machine.
+	maxPause = 20 * time.Millisecond
+	// idleAfter is how long after the last batch there are no appends to make way for. That also holds while a caller
+	// waits for a flush and keeps new batches out.
+	idleAfter = 20 * time.Millisecond
+)
+
+func (p *pace) batchApplied(bytes int) {
+	p.filled.Add(int64(bytes))
+	p.applied.Store(time.Now().UnixNano())
+}
+
+func (p *pace) memtableFull() {
+	p.full.Add(1)
+	p.filled.Store(0)
+}
+
+func (p *pace) flushBegins(memtables int) { p.full.Store(int64(memtables)) }
+
+func (p *pace) idle() bool { return time.Since(time.Unix(0, p.applied.Load())) > idleAfter }
+
+// flushPause lets a flush end before the next memtable is full.
+func (p *pace) flushPause() int {
+	if p.idle() || p.full.Load() > 1 || p.filled.Load() > p.hurryAt {
+		return noPause
+	}
+	return longPause
+}
+
+// compactionPause is for a compaction that writes the named file.
+func (p *pace) compactionPause(name string) int {
+	switch {
+	case p.outputs.Load() > 1: // Pebble starts a second compaction if the first has fallen behind
+		return noPause
+	case p.idle() || strings.HasSuffix(name, blobSuffix): // a rewrite frees space, and has to keep up with trims
+		return shortPause
+	}
+	return longPause
+}
+
+// pacedFS makes the pauses while flushes and compactions write their files.
+type pacedFS struct {
+	vfs.FS
+	pace *pace
+}
+
+func (fs pacedFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	file, err := fs.FS.Create(name, c)
+	switch {
+	case err != nil:
+		return nil, err
+	case c == flushOutput:
+		return &pacedFile{File: file, pause: fs.pace.flushPause, since: time.Now()}, nil
+	case c == compactionOutput:
+		fs.pace.outputs.Add(1)
+		pause := func() int { return fs.pace.compactionPause(name) }
+		return &pacedFile{File: file, pause: pause, since: time.Now(), open: &fs.pace.outputs}, nil
+	}
+	return file, nil
+}
+
+func (fs pacedFS) Unwrap() vfs.FS { return fs.FS }
+
+// pacedFile is a file that Pebble writes with Write only.
+type pacedFile struct {
+	vfs.File
+	pause func() int
+	since time.Time     // when the last pause ended
+	open  *atomic.Int64 // counts this file; may be nil
+}
+
+func (f *pacedFile) Write(p []byte) (int, error) {
+	if ran := time.Since(f.since); ran > minRun {
+		time.Sleep(min(time.Duration(f.pause())*ran, maxPause))
+		f.since = time.Now()
+	}
+	return f.File.Write(p)
+}
+
+func (f *pacedFile) Close() error {
+	if f.open != nil {
+		f.open.Add(-1)
+	}
+	return f.File.Close()
+}

@@ -123,7 +123,10 @@ func (n *Node) listen() {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.Store, n.Peer.ID = s, s.Identity().NodeID
+	n.Store = s
+	if n.Peer.ID == 0 { // a restart keeps the id, which the goroutines of other nodes read
+		n.Peer.ID = s.Identity().NodeID
+	}
 	n.Net, err = grpcnet.Listen(grpcnet.Config{Self: n.Peer, Cluster: number, Logger: logger(n.Peer.Name)}, n.Peer.Addr)
 	if err != nil {
 		t.Fatal(err)

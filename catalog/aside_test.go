@@ -99,11 +99,49 @@ func TestVoidCopyStays(t *testing.T) {
 	if got, want := f.readAside(1, d), []string{"known", "lost"}; !slices.Equal(got, want) {
 		t.Errorf("the void copy has %q, not %q", got, want)
 	}
-	if err := f.catalogs[0].DiscardCopies(f.ctx, s, n2, d.ID); err != nil || f.Nodes[1].Engine.Keeps(d.ID) {
+	if err := f.catalogs[0].DiscardCopy(f.ctx, s, n2, d.ID); err != nil || f.Nodes[1].Engine.Keeps(d.ID) {
 		t.Fatalf("the copy is not discarded: %v", err)
 	}
-	wantKind(t, f.catalogs[0].DiscardCopies(f.ctx, s, n2, d.ID), engine.KindInvalid)
+	wantKind(t, f.catalogs[0].DiscardCopy(f.ctx, s, n2, d.ID), engine.KindInvalid)
 	f.wantEntries(1, d, "known", "new")
+}
+
+// A node that two recoveries have given up has two void copies, and only the newer can be read. Discarding that one must
+// not delete the other unseen.
+func TestDiscardOneOfTwoCopies(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, 5)
+	d := f.placed([]string{"n1", "n2", "n3"}, "known")
+	for _, lost := range []string{"first", "second"} {
+		f.kill(0)
+		f.append(3, d, lost)
+		f.kill(1)
+		f.kill(2)
+		f.start(0)
+		if _, err := f.catalogs[3].RecoverStream(f.ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID}); err != nil {
+			t.Fatal(err)
+		}
+		f.start(1)
+		f.start(2)
+		f.agree()
+		f.settled(0, "s", 3)
+		f.move("s", "n1", "n2", "n3")
+		d = f.settled(0, "s", 3)
+		f.agree()
+	}
+	s := f.agree()
+	n2, _ := s.Node("n2")
+	for _, lost := range []string{"second", "first"} {
+		if got, want := f.readAside(1, d), []string{"known", lost}; !slices.Equal(got, want) {
+			t.Fatalf("the void copy has %q, not %q", got, want)
+		}
+		if err := f.catalogs[0].DiscardCopy(f.ctx, s, n2, d.ID); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if f.Nodes[1].Engine.Keeps(d.ID) {
+		t.Error("a copy is left")
+	}
 }
 
 // A survivor of a recovery has the configuration from before it. If it ran after a restart, before its node has read the
@@ -224,7 +262,7 @@ func TestDropNodeWithVoidCopy(t *testing.T) {
 	if e := wantKind(t, err, engine.KindNodeInUse); e.Hint != catalog.HintStranded {
 		t.Fatal(e.Detail)
 	}
-	if err := c.DiscardCopies(f.ctx, s, n4, d.ID); err != nil {
+	if err := c.DiscardCopy(f.ctx, s, n4, d.ID); err != nil {
 		t.Fatal(err)
 	}
 	f.close(3)

@@ -114,8 +114,8 @@ func (c *Catalog) Stranded(ctx context.Context, s *Snapshot, n replication.NodeI
 const HintStranded = "To read them, connect to the node, and SET read_consistency = 'set_aside'. " +
 	"To give them up, use ALTER NODE … DISCARD COPY OF."
 
-// DiscardCopies deletes the copies of a stream that are set aside on a node, because an operator says so.
-func (c *Catalog) DiscardCopies(ctx context.Context, s *Snapshot, n Node, id replication.StreamID) error {
+// DiscardCopy deletes the newest copy of a stream that is set aside on a node, because an operator says so.
+func (c *Catalog) DiscardCopy(ctx context.Context, s *Snapshot, n Node, id replication.StreamID) error {
 	if err := c.requires(ctx, VersionCopies, "DISCARD"); err != nil {
 		return err
 	}
@@ -174,7 +174,7 @@ func (c *Catalog) serveCopies(ctx context.Context, method string, body []byte) (
 	return json.Marshal(list)
 }
 
-// discard deletes this node's copies of a stream, unless the stream may still need them.
+// discard deletes this node's newest copy of a stream, unless the stream may still need one.
 func (c *Catalog) discard(s *Snapshot, id replication.StreamID) error {
 	self := c.cfg.Self
 	d, _ := s.described(id)
@@ -184,7 +184,7 @@ func (c *Catalog) discard(s *Snapshot, id replication.StreamID) error {
 			"The node deletes it by itself when they are complete. walle.changes shows the progress.")
 	}
 	discarded, err := c.cfg.Engine.Discard(id, d.Config)
-	if err == nil && discarded == 0 {
+	if err == nil && !discarded {
 		return invalid(fmt.Sprintf("Node %s has no copy of the stream that is set aside.", self.Name),
 			"walle.replicas shows the copies. To remove the replica of a member, use ALTER STREAM … SET (members = …).")
 	}

@@ -54,13 +54,10 @@ func (e *Engine) readFrom(id replication.StreamID, config replication.Configurat
 // later trims, so a Local read cannot do with it.
 func (e *Engine) localCopy(req ReadRequest) (p *node.Progress, key replication.StreamID, ok bool) {
 	if req.Aside {
-		copies := slices.DeleteFunc(slices.Clone(e.node.Aside(req.Stream)), func(c node.Copy) bool { return c.Damage != nil })
-		if len(copies) == 0 {
+		c, ok := newestOf(e.node.Aside(req.Stream))
+		if !ok || c.Damage != nil {
 			return nil, 0, false
 		}
-		c := slices.MaxFunc(copies, func(a, b node.Copy) int { // a move that was cut short leaves a part of a copy beside it
-			return cmp.Or(cmp.Compare(a.Log.State.Promised, b.Log.State.Promised), cmp.Compare(a.Log.End().ID, b.Log.End().ID))
-		})
 		return c.Progress(), c.Key, true
 	}
 	if p, ok := e.node.Progress(req.Stream); ok || req.Local {
@@ -90,6 +87,27 @@ type Copy struct {
 
 // Usable reports whether a stream can go on with c.
 func (c Copy) Usable() bool { return !c.Void && c.Damage == "" }
+
+// Compare orders the copies of a stream on one node. The greatest is the one that an operator can read, and discard:
+// the newest that is not damaged.
+func (c Copy) Compare(o Copy) int {
+	switch {
+	case c.Damage == "" && o.Damage != "":
+		return 1
+	case c.Damage != "" && o.Damage == "":
+		return -1
+	}
+	// A move that was cut short leaves a part of a copy beside it.
+	return cmp.Or(cmp.Compare(c.Promised, o.Promised), cmp.Compare(c.Tail, o.Tail))
+}
+
+// newestOf returns the greatest of some copies, by Copy.Compare.
+func newestOf(copies []node.Copy) (node.Copy, bool) {
+	if len(copies) == 0 {
+		return node.Copy{}, false
+	}
+	return slices.MaxFunc(copies, func(a, b node.Copy) int { return describe(a).Compare(describe(b)) }), true
+}
 
 // Status is what c would say about its log if it was a replica.
 func (c Copy) Status() replication.Status {

@@ -43,12 +43,16 @@ func (e *Engine) Delete(id replication.StreamID) error {
 	return nil
 }
 
-// Discard deletes the copies of a stream that an operator has named: all that are set aside on this node. config
-// is the stream's; zero if the catalog does not know the stream. It returns how many there were.
-func (e *Engine) Discard(id replication.StreamID, config replication.Configuration) (int, error) {
+// Discard deletes the copy of a stream that an operator has named, and reports whether there was one. Of several it
+// deletes only the one that could be read, so that the next can be. config is the stream's; zero if the catalog does
+// not know the stream.
+func (e *Engine) Discard(id replication.StreamID, config replication.Configuration) (bool, error) {
 	defer e.lock(id)()
-	copies := e.spare(id, config)
-	return len(copies), e.erase(id, copies, node.ReasonDiscarded)
+	c, ok := newestOf(e.kept(id))
+	if !ok || !slices.ContainsFunc(e.spare(id, config), func(s node.Copy) bool { return s.Key == c.Key }) {
+		return false, nil
+	}
+	return true, e.erase(id, []node.Copy{c}, node.ReasonDiscarded)
 }
 
 // Successors describes the members that have taken over a stream.

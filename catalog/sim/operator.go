@@ -128,7 +128,7 @@ func (o *operator) discard() {
 				id := ids[0]
 				w.tell("the operator discards the copy of stream %d on %s", id, n.Name)
 				w.ledger.name(w.hostOf(n.ID), id, w.now()+commandTimeout+deadTime)
-				if o.session.catalog.DiscardCopies(ctx, s, n, id) == nil {
+				if o.session.catalog.DiscardCopy(ctx, s, n, id) == nil {
 					w.ledger.name(w.hostOf(n.ID), id, w.now())
 					w.count("discarded copy")
 				}

@@ -3,6 +3,7 @@ package admin
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
@@ -11,7 +12,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// discardCopy deletes the copies of a stream that are set aside on a node.
+// discardCopy deletes the newest copy of a stream that is set aside on a node.
 func discardCopy(ctx context.Context, s Session, stmt *AlterNodeStmt) error {
 	snapshot, n, err := s.Cluster().Catalog.FindNode(ctx, stmt.Node, catalog.NodeActive)
 	var id replication.StreamID
@@ -19,12 +20,12 @@ func discardCopy(ctx context.Context, s Session, stmt *AlterNodeStmt) error {
 		id, err = keptID(snapshot, stmt.Discard)
 	}
 	if err == nil {
-		err = s.Cluster().Catalog.DiscardCopies(ctx, snapshot, n, id)
+		err = s.Cluster().Catalog.DiscardCopy(ctx, snapshot, n, id)
 	}
 	return err
 }
 
-// explainDiscard adds to top the copies that would be deleted.
+// explainDiscard adds to top the copy that would be deleted.
 func explainDiscard(
 	ctx context.Context, v *cluster.View, top *query.ExplainNode, snapshot *catalog.Snapshot, n catalog.Node, stream string,
 ) error {
@@ -34,7 +35,8 @@ func explainDiscard(
 	}
 	detail(top, "Safe", "no")
 	detail(top, "Reason", "A copy that is set aside may have entries that no member has.")
-	for _, c := range v.Catalog.Kept(ctx, snapshot, []replication.StreamID{id})[n.ID][id] {
+	if copies := v.Catalog.Kept(ctx, snapshot, []replication.StreamID{id})[n.ID][id]; len(copies) > 0 {
+		c := slices.MaxFunc(copies, engine.Copy.Compare)
 		child := &query.ExplainNode{Type: "Copy", Relation: stream}
 		detail(child, "First Entry", fmt.Sprint(c.First))
 		detail(child, "Last Entry", fmt.Sprint(c.Tail))

@@ -139,6 +139,9 @@ func (d *Demo) servers() ([]*server, error) {
 			SQL: fmt.Sprintf("127.0.0.1:%d", d.SQLPort+i*DemoPortStep), Peer: m.Addr,
 			Files: openFiles() / d.Nodes, Scrub: DefaultScrubRate, MinFree: demoMinFree, Drain: demoDrain,
 		}
+		if d.Nodes == 1 { // see awaitDispute
+			cfg.Node, cfg.Cluster = "", nil
+		}
 		if err := cfg.Validate(); err != nil {
 			return nil, err
 		}

@@ -83,6 +83,9 @@ func (s *server) serveHello(ctx context.Context, h grpcnet.Hello) (grpcnet.Hello
 		return s.describe()
 	}
 	if !h.Join {
+		if err := s.giveWay(h); err != nil {
+			return grpcnet.Hello{}, err
+		}
 		if err := s.refusal(h); err != nil {
 			return grpcnet.Hello{}, engine.ToPeer(err)
 		}

@@ -31,16 +31,18 @@ type reply struct {
 	err    error
 }
 
-// greet sends Hello to all addresses at once.
-func (b *addressBook) greet(ctx context.Context, addrs []string) []reply {
+// greet sends Hello to all addresses at once. It tells each which of the known nodes is expected there.
+func (b *addressBook) greet(ctx context.Context, known directory, addrs []string) []reply {
 	ctx, cancel := context.WithTimeout(ctx, MeetTimeout)
 	defer cancel()
 	addrs = slices.Compact(slices.Sorted(slices.Values(addrs)))
 	replies := make([]reply, len(addrs))
 	var asking sync.WaitGroup
 	for i, addr := range addrs {
+		h := b.formation.hello()
+		h.Expects = known.nameAt(addr)
 		asking.Go(func() {
-			answer, err := b.net.Hello(ctx, addr, b.formation.hello())
+			answer, err := b.net.Hello(ctx, addr, h)
 			replies[i] = reply{addr, answer, err}
 		})
 	}
@@ -78,6 +80,16 @@ func (d directory) add(r reply, cluster uint64) {
 	d[n.ID] = grpcnet.Peer{ID: n.ID, Name: cmp.Or(d[n.ID].Name, n.Name), Addr: r.addr}
 }
 
+// nameAt returns the name of the node at an address, or "".
+func (d directory) nameAt(addr string) string {
+	for _, p := range d {
+		if p.Addr == addr {
+			return p.Name
+		}
+	}
+	return ""
+}
+
 func (d directory) addrs() (addrs []string) {
 	for _, p := range d {
 		addrs = append(addrs, p.Addr)
@@ -93,7 +105,7 @@ func (d directory) addrs() (addrs []string) {
 func (b *addressBook) introduce(ctx context.Context, peers directory) error {
 	f := b.formation
 	trusted := slices.Concat(peers.addrs(), f.join)
-	for _, r := range b.greet(ctx, slices.Concat(trusted, f.seeds())) {
+	for _, r := range b.greet(ctx, peers, slices.Concat(trusted, f.seeds())) {
 		if err := r.dropped(); err != nil && slices.Contains(trusted, r.addr) {
 			return err
 		}
@@ -142,7 +154,7 @@ func (b *addressBook) searchOnce(ctx context.Context, c *catalog.Catalog) error 
 	if len(present) > 0 {
 		others = append(others, present[rand.IntN(len(present))])
 	}
-	replies := b.greet(ctx, slices.Concat(missing, others))
+	replies := b.greet(ctx, b.peers(), slices.Concat(missing, others))
 	for _, r := range replies {
 		// The flags may lead to a node that was given up as lost, and has a catalog of its own.
 		if err := r.dropped(); err != nil && slices.Contains(missing, r.addr) {

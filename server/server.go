@@ -37,7 +37,7 @@ type server struct {
 	files  fileShare
 	meters *metrics.Meters
 	// alive ends when the node cannot continue. Its cause is a *FatalError, a
-	// *catalog.RefusedError or a *disownedError.
+	// *catalog.RefusedError, a *disownedError or a *disputedError.
 	alive context.Context
 	kill  context.CancelCauseFunc
 
@@ -46,6 +46,7 @@ type server struct {
 	store        *store.Store
 	self         grpcnet.Peer
 	formation    *formation
+	sole         soleFounder
 	incarnations *incarnations
 	net          *grpcnet.Net
 	peers        *addressBook
@@ -86,7 +87,7 @@ func (s *server) open(ctx context.Context) error {
 	defer cancel(nil)
 	defer context.AfterFunc(s.alive, func() { cancel(context.Cause(s.alive)) })()
 	for _, step := range []func(context.Context) error{
-		s.openCerts, s.openPassword, s.openStore, s.incarnate, s.listen, s.form,
+		s.openCerts, s.openPassword, s.openStore, s.checkFounding, s.incarnate, s.listen, s.awaitDispute, s.form,
 		s.openClock, s.openEngine, s.openCatalog, s.setPassword, s.serveSQL, s.startMonitor, s.serveHTTP,
 	} {
 		err := step(ctx)
@@ -144,10 +145,10 @@ func (s *server) close() error {
 	return errors.Join(errs...)
 }
 
-// drainTime returns how long sessions may go on while the node closes. On a copy of another node they could
-// still append to streams that have no other replica.
+// drainTime returns how long sessions may go on while the node closes. On a copy of another node, or in a second
+// cluster, they could still append to streams that have no other replica.
 func (s *server) drainTime() time.Duration {
-	if errors.As(context.Cause(s.alive), new(*disownedError)) {
+	if cause := context.Cause(s.alive); errors.As(cause, new(*disownedError)) || errors.As(cause, new(*disputedError)) {
 		return 0
 	}
 	return s.cfg.Drain

@@ -2,6 +2,7 @@ package main
 
 import (
 	"path/filepath"
+	"regexp"
 	"testing"
 )
 
@@ -28,4 +29,25 @@ func TestJoin(t *testing.T) {
 	p = n2.launch(t, "--join", n1.peer)
 	n2.wantServing(p)
 	p.terminate()
+}
+
+// A node that has founded its cluster alone and lost its disk must not found a second one with the same flags, even if
+// the others are down at its next start.
+func TestSoleFounderLosesDisk(t *testing.T) {
+	t.Parallel()
+	list := nodes(t, 2)
+	n1, n2 := list[0], list[1]
+	founder := n1.launch(t, n1.alone()...)
+	joined := n2.launch(t, "--join", n1.peer)
+	n2.wantReady(joined)
+	founder.kill()
+
+	n1.data += "-empty"
+	cluster := []string{"--cluster", clusterFlag(list[:1])}
+	n1.launch(t, cluster...).wantExit(exitRefused, "expects node n1", "DROP NODE n1 FORCE", "--join "+n2.peer)
+	joined.terminate()
+	refused := n1.launch(t, cluster...)
+	refused.wantExit(exitRefused, "expects node n1")
+	token := regexp.MustCompile(`--accept-rollback (\w+)`).FindStringSubmatch(refused.out.String())[1]
+	n1.wantServing(n1.launch(t, append(n1.alone(), "--accept-rollback", token)...))
 }

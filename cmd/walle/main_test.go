@@ -188,8 +188,8 @@ func (n nodeArgs) launch(t *testing.T, more ...string) *process {
 	return launch(t, append([]string{"start", "--node", n.name, "--data", n.data, "--sql", n.sql, "--peer", n.peer, "--http", n.http}, more...)...)
 }
 
-// alone makes the node a cluster by itself.
-func (n nodeArgs) alone() []string { return []string{"--cluster", n.name + "=" + n.peer} }
+// alone makes node n1 a cluster by itself. With --cluster it would first wait for the nodes of an existing one.
+func (n nodeArgs) alone() []string { return []string{"--node="} }
 
 // wantServing waits until the node is healthy and has announced itself.
 func (n nodeArgs) wantServing(p *process) {

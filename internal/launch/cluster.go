@@ -74,6 +74,9 @@ func (c *Cluster) Kill() {
 
 // FoundFlags returns the flags with which nodes found a cluster.
 func FoundFlags(nodes []*Node) []string {
+	if len(nodes) == 1 && nodes[0].Name == "n1" {
+		return []string{"--node="} // with --cluster it would first wait for the nodes of an existing one
+	}
 	return []string{"--cluster", list(nodes, func(n *Node) string { return n.Name + "=" + n.Peer })}
 }
 

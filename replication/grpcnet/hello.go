@@ -19,6 +19,7 @@ type Hello struct {
 	Members []Peer // of the cluster, as far as this node knows
 	Join    bool   `json:",omitempty"` // the node wants to become a member of a formed cluster
 	Nodes   []Peer `json:",omitempty"` // in an answer: the nodes that are connected; after Join, all nodes, since Members may have left
+	Expects string `json:",omitempty"` // the name of the node that the asking one knows at this address, if any
 
 	Ask     bool      `json:",omitempty"` // the node is of another cluster, and wants to know the nodes of this one
 	Serving []Service `json:",omitempty"` // the answer to Ask: the nodes that take clients of other clusters

@@ -1,0 +1,134 @@
+package server
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication/grpcnet"
+)
+
+// A node that founds a cluster alone has nobody to ask whether that cluster exists already. If it has lost its disk, it
+// would found a second one, and issue the same entry ids and terms again. But the nodes that have joined the first
+// cluster search for it (search.go), and it gives way to them:
+//
+//   - With --cluster, it waits for them before it founds anything.
+//   - Afterwards they can stop it only while its cluster is young and has no other node. A forgotten node of a
+//     former cluster must not stop an established one.
+
+const (
+	// foundAfter is longer than a round of another node's search.
+	foundAfter = MeetTimeout + searchEvery/2
+	// youngFor is how long a cluster counts as just founded.
+	youngFor = 10 * time.Minute
+)
+
+// metaFounding is the record of a node that founds a cluster alone: JSON, a founding. Older releases ignore it.
+const metaFounding = "founding"
+
+type founding struct {
+	At time.Time `json:",omitzero"` // zero if the node never gives way
+	// DisputedBy is the node of another cluster that expects this one. It is stored because that node may be down at
+	// the next start.
+	DisputedBy grpcnet.Peer `json:",omitzero"`
+}
+
+// soleFounder is the state of that record.
+type soleFounder struct {
+	mu       sync.Mutex // guards founding, and is held while it is stored
+	founding founding
+}
+
+// disputedError ends a node that has founded a second cluster, or was about to.
+type disputedError struct{ self, by grpcnet.Peer }
+
+func (e *disputedError) Error() string {
+	return fmt.Sprintf("node %s at %s expects node %s of an existing cluster at this address, so this node must not found another. "+
+		"Nothing was deleted. If the node has run before, give --data its directory. If that is lost, run DROP NODE %s FORCE "+
+		"on another node, and start this one with an empty --data and with --join %[2]s in place of --cluster: "+
+		"see \"Replace a dead node\" in docs/operations/nodes.md. To run it as a separate cluster, add --accept-rollback %[5]s",
+		e.by.Name, e.by.Addr, e.self.Name, quote.Name(e.self.Name), e.token())
+}
+
+// token is the value of --accept-rollback for this data directory.
+func (e *disputedError) token() string { return fmt.Sprintf("%016x", uint64(e.self.ID)) }
+
+// foundsAlone reports whether the node is about to found a cluster without any other.
+func (f *formation) foundsAlone() bool { return f.number == 0 && len(f.seeds()) == 0 }
+
+// checkFounding returns an error if the founding was disputed before. The network must not be open yet.
+func (s *server) checkFounding(context.Context) error {
+	text, ok, err := s.store.Meta(metaFounding)
+	if err == nil && ok {
+		err = json.Unmarshal(text, &s.sole.founding)
+	}
+	if err != nil {
+		return fmt.Errorf("read the record %q: %w", metaFounding, err)
+	}
+	disputed := &disputedError{s.self, s.sole.founding.DisputedBy}
+	switch f := s.formation; {
+	case ok && f.number == 0 && !f.foundsAlone(): // it joins instead
+		return s.recordFounding(founding{})
+	case disputed.by.ID != 0 && s.cfg.AcceptRollback != disputed.token():
+		return disputed
+	case disputed.by.ID != 0:
+		s.log.Warn("this node runs as a separate cluster, although another one expects it", "expected_by", disputed.by.Name)
+		return s.recordFounding(founding{})
+	case f.foundsAlone():
+		return s.recordFounding(founding{At: time.Now()})
+	}
+	return nil
+}
+
+func (s *server) recordFounding(f founding) error {
+	s.sole.founding = f
+	text, err := json.Marshal(f)
+	if err != nil {
+		return err
+	}
+	return s.store.SetMeta(metaFounding, text)
+}
+
+// awaitDispute gives the nodes of an existing cluster the time to find this one. A node without --cluster
+// is for trying things out, and starts at once.
+func (s *server) awaitDispute(ctx context.Context) error {
+	if s.formation.foundsAlone() && len(s.cfg.Cluster) > 0 && !backoff.Sleep(ctx, foundAfter) {
+		return ctx.Err()
+	}
+	return nil
+}
+
+// giveWay ends the node if h disputes its founding, and then returns the answer to h.
+func (s *server) giveWay(h grpcnet.Hello) error {
+	if !misses(h, s.formation.hello()) {
+		return nil
+	}
+	s.sole.mu.Lock()
+	defer s.sole.mu.Unlock()
+	if time.Since(s.sole.founding.At).Abs() > youngFor || len(s.net.Peers()) > 0 {
+		return nil
+	}
+	if err := s.recordFounding(founding{At: s.sole.founding.At, DisputedBy: h.Node}); err != nil {
+		s.log.Warn("the refusal could not be stored", "error", err)
+	}
+	s.kill(&disputedError{s.self, h.Node})
+	// Without a code, the other node would take this one for another cluster's, and might exit too.
+	return &grpcnet.Error{Code: uint64(engine.KindShuttingDown), Message: "this node has another data directory, and stops"}
+}
+
+// misses reports whether h is from a node of another cluster that expects a node with the name of me at this address.
+func misses(h, me grpcnet.Hello) bool {
+	if h.Cluster == 0 || h.Cluster == me.Cluster {
+		return false
+	}
+	if h.Incarnation.Number == 0 { // an older release, which only names the founders
+		return slices.ContainsFunc(h.Members, func(p grpcnet.Peer) bool { return p.Name == me.Node.Name && p.Addr == me.Node.Addr })
+	}
+	return h.Expects == me.Node.Name
+}

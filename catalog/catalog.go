@@ -41,9 +41,12 @@ type Config struct {
 	// Lease is the lease of this node's claim on the system stream. After the node has
 	// died, no node can change the catalog for that long. 0 is 1 s.
 	Lease time.Duration
-	// SaveEvery is how many changes there are at least between two saves of the fold to
-	// disk; 0 is 1000. If the catalog has more streams than that, it is the number of
-	// streams, so that the cost of a change does not grow with the catalog.
+	// SavePause is the least time between two saves of the fold in the background; 0 is 100 ms.
+	// It is longer for a large catalog.
+	SavePause time.Duration
+	// SaveEvery is after how many unsaved changes the node waits for a save; 0 is 1000. If the
+	// catalog has more streams than that, it is the number of streams, so that the cost of a
+	// change does not grow with the catalog.
 	SaveEvery int
 	// KeepChanges is how many changes the system stream keeps; 0 is 100,000.
 	KeepChanges int
@@ -100,6 +103,9 @@ func (c *Config) complete() error {
 	if c.Lease == 0 {
 		c.Lease = time.Second
 	}
+	if c.SavePause == 0 {
+		c.SavePause = 100 * time.Millisecond
+	}
 	if c.SaveEvery == 0 {
 		c.SaveEvery = 1000
 	}
@@ -139,6 +145,7 @@ type Catalog struct {
 	abroad  neighbours
 	mover   mover
 	planner *planner
+	saver   *saver
 
 	closing   context.Context // ends at Close
 	stop      context.CancelFunc
@@ -192,7 +199,10 @@ func Open(cfg Config) (*Catalog, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.planner = newPlanner(c)
+	if err := c.loadUndone(); err != nil {
+		return nil, err
+	}
+	c.planner, c.saver = newPlanner(c), newSaver(c)
 	c.mover = mover{catalog: c, wake: make(chan struct{}, 1), moves: make(map[replication.StreamID]*move), steered: make(map[replication.StreamID]*steered)}
 	c.abroad.catalog, c.abroad.known = c, make(map[string]*neighbour)
 	if err := c.abroad.restore(); err != nil {
@@ -229,6 +239,7 @@ func Open(cfg Config) (*Catalog, error) {
 	c.current.Store(&current{snapshot: recalled, replaced: make(chan struct{})})
 	c.saved.Store(uint64(f.now.version))
 	c.running.Go(func() { (&updater{catalog: c, fold: f, lost: lost}).run(c.closing) })
+	c.running.Go(func() { c.saver.run(c.closing) })
 	c.running.Go(func() { c.announce(c.closing) })
 	c.running.Go(func() { c.mover.run(c.closing) })
 	c.running.Go(func() { c.planner.run(c.closing) })

@@ -1,6 +1,7 @@
 package catalog_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,7 +31,8 @@ type fixture struct {
 	zones    map[int]string // of nodes, by their index
 	saves    int            // Config.SaveEvery and Config.KeepChanges of the catalogs
 
-	keepBytes int // their Config.KeepBytes
+	keepBytes int           // their Config.KeepBytes
+	savePause time.Duration // their Config.SavePause; 0 is an hour, so that tests decide what is saved
 }
 
 func newFixture(t testing.TB, n int) *fixture { return foundedBy(t, n, n, 0) }
@@ -62,6 +64,7 @@ func (f *fixture) open(i int) {
 	n := f.Nodes[i]
 	c, err := catalog.Open(catalog.Config{
 		Engine: n.Engine, Meta: n.Store, Peers: n.Net, Founders: founders, Others: f.ids, Random: rand.Uint64, Lease: 500 * time.Millisecond, Number: 1, Ask: f.abroad.ask,
+		SavePause: cmp.Or(f.savePause, time.Hour),
 		SaveEvery: f.saves, KeepChanges: f.saves, KeepBytes: f.keepBytes, Alive: f.alive(i), Links: n.Net.Changed,
 		Self: catalog.Node{ID: n.Peer.ID, Name: n.Peer.Name, PeerAddr: n.Peer.Addr, SQLAddr: "sql of " + n.Peer.Name, Version: "test", Zone: f.zones[i]},
 		OnFatal: func(err error) {

@@ -43,3 +43,6 @@ func (c *Catalog) ToldSystem() replication.Configuration {
 	config, _, _ := (&decoder{buf: c.serveSystem(), as: VersionNewest}).system()
 	return config
 }
+
+// EmptySaved returns the saved form of a catalog without any change.
+func EmptySaved(founders []Node) []byte { return newFold(founders).encode() }

@@ -92,6 +92,11 @@ func (f *fold) clone() *fold {
 	return c
 }
 
+// encodable returns a copy that can only be encoded. Unlike clone, it takes constant time.
+func (f *fold) encodable() *fold {
+	return &fold{now: *f.snapshot(), chain: f.chain, seen: seenRequests{list: f.seen.inOrder()}}
+}
+
 // apply applies one entry, which must be the next.
 func (f *fold) apply(e *replication.Entry) (requestID, change, outcome, error) {
 	if e.ID != f.now.version+1 {
@@ -387,8 +392,7 @@ const seenMax = 8192
 
 // seenRequests holds the most recent requests.
 type seenRequests struct {
-	ring []requestID // once it is full, the oldest is at next
-	next int
+	list []requestID // the oldest first; elements are never overwritten, so copies can share them
 	set  map[requestID]struct{}
 }
 
@@ -401,17 +405,14 @@ func (s *seenRequests) add(r requestID) bool {
 		s.set = make(map[requestID]struct{})
 	}
 	s.set[r] = struct{}{}
-	if len(s.ring) < seenMax {
-		s.ring = append(s.ring, r)
-		return true
+	if s.list = append(s.list, r); len(s.list) > seenMax {
+		delete(s.set, s.list[0])
+		s.list = s.list[1:]
 	}
-	delete(s.set, s.ring[s.next])
-	s.ring[s.next] = r
-	s.next = (s.next + 1) % seenMax
 	return true
 }
 
 // inOrder lists the recorded requests, the oldest first.
 func (s *seenRequests) inOrder() []requestID {
-	return append(slices.Clone(s.ring[s.next:]), s.ring[:s.next]...)
+	return slices.Clip(s.list)
 }

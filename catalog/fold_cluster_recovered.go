@@ -51,6 +51,11 @@ func (c *clusterRecovered) decode(d *decoder) {
 }
 
 func (f *fold) recoverCluster(c *clusterRecovered) outcome {
+	for _, n := range c.Joined {
+		if n.ID == c.Survivor && f.now.nodeIndex(n.ID) < 0 { // it has never saved a catalog, and knows only the founders
+			f.announce(&nodeAnnounced{Node: n})
+		}
+	}
 	if f.now.nodeIndex(c.Survivor) < 0 || c.System <= f.now.system.Number {
 		return outcome{err: errMovedOn}
 	}

@@ -86,8 +86,7 @@ type updater struct {
 	lost     loss                   // the record on this node's disk
 	patience time.Duration          // with the next scan
 
-	unsavedBytes int // of the entries since the last save
-	savedBytes   int // of the catalog that was saved then
+	unsavedBytes int // of the entries since the last call of save
 }
 
 // run follows the system stream until ctx ends.
@@ -161,7 +160,10 @@ func (u *updater) catchUp(ctx context.Context) error {
 		return err
 	} else if diverged {
 		c.cfg.Logger.Warn("the catalog was recovered from another node, without changes that this node knows: it is read anew", "version", u.fold.now.version)
-		c.undone.Store(u.fold.snapshot())
+		if err := c.keepUndone(u.fold); err != nil {
+			return err
+		}
+		c.saver.flush() // or else a late write would count as one of the new fold
 		u.fold, u.dropped = newFold(c.cfg.Founders), nil
 		c.saved.Store(0)
 	}
@@ -397,28 +399,25 @@ func (u *updater) unsaved() int {
 	return int(u.fold.now.version - replication.EntryID(u.catalog.saved.Load()))
 }
 
-// saveIfDue saves the fold after many changes, or after large ones: only then can they be trimmed.
+// saveIfDue has the fold saved. It waits for the first save, so that the node has a catalog before it gets replicas. It also
+// waits after many changes, or large ones: only then can they be trimmed.
 func (u *updater) saveIfDue() {
-	many := u.unsaved() >= max(u.catalog.cfg.SaveEvery, u.fold.now.byID.Len())
-	large := u.unsavedBytes >= max(u.catalog.cfg.KeepBytes/2, u.savedBytes)
-	if u.hosting && (many || large) {
+	if !u.hosting || u.unsaved() == 0 {
+		return
+	}
+	c := u.catalog
+	many := u.unsaved() >= max(c.cfg.SaveEvery, u.fold.now.byID.Len())
+	large := u.unsavedBytes >= max(c.cfg.KeepBytes/2, int(c.saver.size.Load()))
+	if c.saved.Load() == 0 || many || large {
 		u.save()
+	} else {
+		c.saver.saveSoon(u.fold)
 	}
 }
 
-// save writes the fold to disk. The next start continues after it, so this node must have
-// hosted and deleted replicas for all its entries. If the fold cannot be written, the next
-// start only has to read more entries.
+// save writes the fold to disk, and waits for that.
 func (u *updater) save() {
-	saved := u.fold.encode()
-	u.unsavedBytes, u.savedBytes = 0, len(saved)
-	if err := u.catalog.cfg.Meta.SetMeta(metaFold, saved); err != nil {
-		u.catalog.cfg.Logger.Warn("the catalog could not be saved", "version", u.fold.now.version, "error", err)
-		return
-	}
-	u.catalog.saved.Store(uint64(u.fold.now.version))
-	select {
-	case u.catalog.saves <- struct{}{}:
-	default: // the signal is pending already
-	}
+	u.unsavedBytes = 0
+	u.catalog.saver.saveSoon(u.fold)
+	u.catalog.saver.flush()
 }

@@ -60,7 +60,7 @@ func (c *Catalog) search(ctx context.Context, s *Snapshot) (done bool) {
 			return false
 		}
 	}
-	c.undone.Store(nil)
+	c.dropUndone()
 	if !slices.Contains(s.unsearched, c.cfg.Self.ID) {
 		return true
 	}

@@ -125,6 +125,7 @@ func (p *process) open() error {
 		Engine: e, Meta: p.disk, Peers: p, Self: p.host.self, Founders: p.host.world.founders(),
 		Random: p.draw, OnFatal: p.fatal, Logger: logger,
 		Lease: p.host.world.weights.lease, SaveEvery: p.host.world.weights.save, KeepChanges: p.host.world.weights.keep,
+		SavePause:   p.host.world.weights.savePause(),
 		KeepBytes:   p.host.world.weights.keepBytes,
 		RetainEvery: p.host.world.weights.retainEvery(), RepairAfter: p.host.world.weights.repair,
 		Others: p.others, Alive: p.reaches, Links: p.host.world.net.Changed,

@@ -121,6 +121,15 @@ type weights struct {
 	repair     time.Duration                    // absent nodes are replaced after that time; 0: never
 }
 
+// savePause is the catalog's pause between saves in the background. In half of the worlds it is so long that nodes
+// restart with outdated catalogs, as those with a large one do.
+func (w weights) savePause() time.Duration {
+	if w.save%2 == 0 {
+		return time.Hour
+	}
+	return time.Duration(w.save) * 20 * time.Millisecond
+}
+
 func (w *world) drawWeights() {
 	r := w.chance(forWeights)
 	w.weights = weights{

@@ -102,6 +102,9 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if _, known := r.catalog.NodeByID(r.self.ID); !known {
+		joined = append(joined, catalog.Node{ID: r.self.ID, Name: r.self.Name})
+	}
 	left := r.catalog.Without(lost)
 	if left.Catalog {
 		return fmt.Errorf("a majority of the nodes with the catalog is left: start them, and run DROP NODE %s FORCE there", quote.Delimited(r.lost[0]))
@@ -142,8 +145,8 @@ func (r *recovery) read() error {
 	return nil
 }
 
-// checkCopies returns an error if another remaining node has a newer catalog. Each node saves it from time to time, and those
-// with a replica of it have all changes.
+// checkCopies returns an error if another remaining node has a newer catalog. Each node saves it soon after a change, and
+// those with a replica of it have all changes. A node of an older release may have replicas and no catalog at all.
 func (r *recovery) checkCopies(lost []replication.NodeID) error {
 	if r.catalog.System().Has(r.self.ID) {
 		return nil
@@ -152,10 +155,14 @@ func (r *recovery) checkCopies(lost []replication.NodeID) error {
 	switch {
 	case len(better) > 0:
 		return fmt.Errorf("node %s keeps no replica of the catalog. Run the command on one of %s", r.self.Name, r.names(better))
-	case r.catalog.Version() == 0:
+	case r.catalog.Version() > 0:
+		return nil
+	}
+	streams, err := r.store.Streams()
+	if namesake, ok := r.catalog.Node(r.self.Name); err == nil && (len(streams) == 0 || ok && namesake.ID != r.self.ID) {
 		return fmt.Errorf("node %s has not saved the catalog yet. Run the command on another remaining node", r.self.Name)
 	}
-	return nil
+	return err
 }
 
 // findLost finds the nodes that --lost names.
@@ -213,6 +220,7 @@ func (r *recovery) tell(left catalog.Left, joined []catalog.Node) {
 	for _, n := range joined {
 		remaining += ", " + n.Name
 	}
+	remaining = strings.TrimPrefix(remaining, ", ")
 	line("certain", fmt.Sprintf("Everything on the remaining nodes is kept: %s.", remaining))
 	for _, id := range left.Nodes {
 		n, _ := r.catalog.NodeByID(id)
@@ -225,6 +233,9 @@ func (r *recovery) tell(left catalog.Left, joined []catalog.Node) {
 	}
 	if l, ok, err := r.store.Load(replication.SystemStream); err == nil && ok && l.Tail != nil {
 		line("may be missing", fmt.Sprintf("changes of streams and nodes after %s", time.UnixMicro(l.Tail.AppendedAt).UTC().Format("2006-01-02 15:04:05 MST")))
+	} else if r.catalog.Version() == 0 {
+		line("missing", "all names, roles and options: this node has never saved the catalog. If another remaining node has, use that one.")
+		line("", "Streams reappear as lost_and_found_ followed by their ids.")
 	} else if err == nil && !ok {
 		line("may be missing", fmt.Sprintf("changes of streams and nodes after number %d, which this node has saved. Use the remaining node with the greatest number", r.catalog.Version()))
 	}

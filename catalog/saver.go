@@ -1,0 +1,72 @@
+package catalog
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/internal/backoff"
+)
+
+// saver writes the fold to disk soon after every change. If the nodes with the system stream are lost, the saved fold
+// is all that tells a node what its replicas are.
+//
+// It writes in a goroutine of its own, because a node whose disk hangs must still follow the catalog. Changes that
+// arrive during the pause after a write share the next one.
+type saver struct {
+	catalog *Catalog
+	next    atomic.Pointer[fold] // to be written; nil if there is none
+	wake    chan struct{}        // capacity 1: signals that next was set
+	writing chan struct{}        // capacity 1: a lock, so that folds reach the disk in order
+	size    atomic.Int64         // of the fold that was written last, in bytes
+}
+
+// saveRate limits how many bytes a second the saver writes while the catalog keeps changing.
+const saveRate = 2 << 20
+
+func newSaver(c *Catalog) *saver {
+	return &saver{catalog: c, wake: make(chan struct{}, 1), writing: make(chan struct{}, 1)}
+}
+
+// run saves until ctx ends.
+func (s *saver) run(ctx context.Context) {
+	for backoff.Sleep(ctx, max(s.catalog.cfg.SavePause, time.Duration(s.size.Load())*time.Second/saveRate)) {
+		select {
+		case <-s.wake:
+			s.flush()
+		case <-ctx.Done():
+		}
+	}
+}
+
+// saveSoon has f saved as it is now. The next start continues after it, so the node must have deleted the replicas of
+// all streams that it has dropped.
+func (s *saver) saveSoon(f *fold) {
+	s.next.Store(f.encodable())
+	select {
+	case s.wake <- struct{}{}:
+	default: // the signal is pending already
+	}
+}
+
+// flush returns once the fold of the last saveSoon is on disk. If it cannot be written, the next start only has to
+// read more entries.
+func (s *saver) flush() {
+	s.writing <- struct{}{}
+	defer func() { <-s.writing }()
+	c, f := s.catalog, s.next.Swap(nil)
+	if f == nil {
+		return
+	}
+	saved := f.encode()
+	s.size.Store(int64(len(saved)))
+	if err := c.cfg.Meta.SetMeta(metaFold, saved); err != nil {
+		c.cfg.Logger.Warn("the catalog could not be saved", "version", f.now.version, "error", err)
+		return
+	}
+	c.saved.Store(uint64(f.now.version))
+	select {
+	case c.saves <- struct{}{}:
+	default: // the signal is pending already
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"sync"
+	"time"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -29,27 +30,59 @@ const keepChanges = 100_000
 // keepBytes limits these changes when they are large. Any role can make those, by changing its own settings.
 const keepBytes = 32 << 20
 
-// trim trims the system stream after each save of the catalog, until ctx ends.
+// holesEvery is how often a member looks for changes that no replica has any more.
+const holesEvery = 5 * time.Second
+
+// trim trims the system stream after each save of the catalog, and while it has a hole, until ctx ends.
 func (c *Catalog) trim(ctx context.Context) {
+	tick := time.NewTicker(holesEvery)
+	defer tick.Stop()
 	for {
+		var least replication.EntryID
 		select {
 		case <-c.saves:
+		case <-tick.C:
+			hole := c.hole(ctx)
+			if hole == 0 {
+				continue
+			}
+			c.saver.flush()
+			least = hole + 1
 		case <-ctx.Done():
 			return
 		}
-		if err := c.trimOnce(ctx); err != nil && ctx.Err() == nil {
+		if err := c.trimOnce(ctx, least); err != nil && ctx.Err() == nil {
 			c.cfg.Logger.Debug("old changes of the catalog are not trimmed yet", "reason", err) // the next save tries again
 		}
 	}
 }
 
-func (c *Catalog) trimOnce(ctx context.Context) error {
+// hole returns the last entry that this node's replica lacks, if no member that answers is complete; otherwise 0.
+//
+// Disks may be lost one after the other before the gaps of the remaining members are filled. These nodes have usually
+// applied the entries, which they read from the lost ones. But no new node could read past the hole, and no operator can
+// trim the system stream. If a member with the entries returns after all, the trim has done no harm.
+func (c *Catalog) hole(ctx context.Context) replication.EntryID {
+	last := c.cfg.Engine.LastMissing(replication.SystemStream)
+	if last == 0 {
+		return 0
+	}
+	for _, r := range c.cfg.Engine.Reports(ctx, replication.SystemStream, c.system) {
+		if r.Status.Missing == 0 && r.Status.Commit >= last {
+			return 0
+		}
+	}
+	return last
+}
+
+// trimOnce trims the changes beyond the limits, and those below least, as far as a majority has saved them.
+func (c *Catalog) trimOnce(ctx context.Context, least replication.EntryID) error {
 	s := c.Snapshot()
 	if s.cluster < VersionPlacement || !s.system.Has(c.cfg.Self.ID) {
 		return nil // an older node could not continue from a saved catalog
 	}
 	first, err := c.firstKept(s)
-	if first == 0 {
+	if first = max(first, least); first == 0 {
 		return err
 	}
 	saved := c.savedVersions(ctx, s.system.Nodes())

@@ -47,13 +47,16 @@ func (w *waiting) deliver(req requestID, out outcome) {
 	}
 }
 
+// ErrOvertaken is the cause of an unknown outcome on a node that fell behind by more than the system stream keeps.
+var ErrOvertaken = errors.New("this node has missed the outcome")
+
 // abandon ends all waits: this node will not see the entries. They may have been applied.
 func (w *waiting) abandon() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, waiter := range w.on {
 		waiter.out.err = &engine.Error{Op: "append", Stream: replication.SystemStream, Kind: engine.KindUnknown,
-			Err: errors.New("this node has missed the outcome"), Hint: hintUnknown}
+			Err: ErrOvertaken, Hint: hintUnknown}
 		waiter.done()
 	}
 	w.on = nil

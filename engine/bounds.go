@@ -108,6 +108,16 @@ func (e *Engine) Known(id replication.StreamID) (b Bounds, hosted bool) {
 	return b, hosted
 }
 
+// LastMissing returns the last entry in the gaps of this node's replica; 0 if there is none.
+func (e *Engine) LastMissing(id replication.StreamID) replication.EntryID {
+	if p, hosted := e.node.Progress(id); hosted {
+		if gaps := p.Gaps(); len(gaps) > 0 {
+			return gaps[len(gaps)-1].Hi
+		}
+	}
+	return 0
+}
+
 // WaitCommit waits until this node knows that an entry above after is committed, and
 // returns the commit.
 func (e *Engine) WaitCommit(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID) (replication.EntryID, error) {

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -94,6 +95,12 @@ func (c *client) use(h *host, name string) {
 		before := len(c.world.history.statements)
 		_, shared := c.sharedStream()
 		step()
+		// The catalog's log may keep a single change here, so even a healthy node can fall behind by more than that. It
+		// then cannot know the outcome of its change, but must know that of the next try.
+		if made := c.world.history.statements[before:]; len(made) == 1 && errors.Is(made[0].err, catalog.ErrOvertaken) {
+			before++
+			step()
+		}
 		for _, s := range c.world.history.statements[before:] {
 			if engine.KindOf(s.err) == engine.KindNameReserved { // its stream was renamed, and has consumers
 				return

@@ -83,6 +83,8 @@ func TestFoundSeeds(t *testing.T) {
 		343677, // the catalog needs a member that was down from the beginning of its move to the end
 		319484, // a recovery from a catalog that was saved without its chain
 		316170, // an idle sequencer was replaced while it tried to rise
+		429769, // a healthy node falls behind by more than the catalog's log keeps
+		449514, // two disks are lost with the only copies of a change of the catalog
 	} {
 		runSeed(t, seed, make(map[string]int))
 	}

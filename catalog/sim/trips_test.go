@@ -31,22 +31,22 @@ func calm(hosts int, trip func(from, to int) time.Duration) weights {
 	}
 }
 
-// startWorld starts a cluster, and a session on each node.
+// startWorld starts the founders of a cluster, and a session on each.
 func startWorld(seed uint64, with weights) (sessions []*session, shut func()) {
-	w, hosts := &world{options: Options{Seed: seed}, began: time.Now(), over: make(chan struct{}), weights: with}, with.hosts
+	w, hosts := &world{options: Options{Seed: seed}, began: time.Now(), over: make(chan struct{}), weights: with}, with.hosts+with.joining
 	for i := range hosts {
 		w.hosts = append(w.hosts, newHost(w, i))
 	}
 	w.net = newNetwork(w, hosts)
-	for _, h := range w.hosts {
+	for _, h := range w.hosts[:with.hosts] {
 		h.start()
 	}
 	w.awaitVersion()
-	for _, h := range w.hosts {
+	for _, h := range w.hosts[:with.hosts] {
 		sessions = append(sessions, newSession(h.running()))
 	}
 	return sessions, func() {
-		for _, h := range w.hosts {
+		for _, h := range w.living() {
 			h.shut()
 		}
 		w.within(healing, w.calls.left) // what is left of processes that have crashed

@@ -1,0 +1,106 @@
+package sim
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+func createSome(t *testing.T, s *session, prefix string) {
+	t.Helper()
+	for i := range 5 {
+		if _, _, err := s.catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: fmt.Sprint(prefix, i)}); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+// forgetWrites restarts hosts, so that no writer has recent entries in memory.
+func forgetWrites(hosts []*host) {
+	for _, h := range hosts {
+		h.shut()
+		h.start()
+	}
+}
+
+// Two members of the catalog have read changes from the third, which is lost before their replicas have fetched them.
+// A new node must still get the catalog.
+func TestJoinPastHoleInCatalog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		with := calm(3, equal)
+		with.joining = 2
+		sessions, shut := startWorld(0, with)
+		defer shut()
+		w := sessions[0].process.host.world
+		n1, n2, n3, n4, n5 := w.hosts[0], w.hosts[1], w.hosts[2], w.hosts[3], w.hosts[4]
+		replace := func(lost, next, by *host) {
+			lose(lost)
+			lost.loseDisk()
+			time.Sleep(2 * time.Second)
+			if _, err := newSession(by.running()).catalog.ChangeNode(t.Context(), lost.self.Name, catalog.NodeDropped, true); err != nil {
+				t.Fatal(err)
+			}
+			if !next.admitted(by.running()) {
+				t.Fatalf("%v may not join", next)
+			}
+			next.start()
+			time.Sleep(20 * time.Second)
+		}
+		n3.shut()
+		createSome(t, sessions[0], "s")
+		forgetWrites(w.hosts[:2])
+		n3.slowCopies(stalled)
+		n4.slowCopies(stalled)
+		n3.start()
+		replace(n2, n4, n1)
+		for _, h := range []*host{n3, n4} {
+			if newSession(h.running()).engine.LastMissing(replication.SystemStream) == 0 {
+				t.Fatalf("%v has no gap", h)
+			}
+		}
+		replace(n1, n5, n3)
+		if s, err := newSession(n5.running()).catalog.Refresh(t.Context()); err != nil || s.Len() != 5 {
+			t.Errorf("the new node does not know all streams: %v", err)
+		}
+	})
+}
+
+// A node that falls behind by more than the catalog's log keeps cannot know the outcome of its change. It must say so,
+// and know the outcome of the next try.
+func TestOvertakenChange(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		with := calm(3, equal)
+		with.save, with.keep, with.unlimited = 1, 1, true
+		sessions, shut := startWorld(0, with)
+		defer shut()
+		w := sessions[0].process.host.world
+		time.Sleep(time.Second) // so that no change is under way
+		used := w.calls.start("a client", func() {
+			(&client{world: w, random: w.chance(forHealing), patient: true}).use(w.hosts[2], "a")
+		})
+		time.Sleep(roundTrip * 5 / 4) // it has looked the name up, and its change is under way
+		mend := cutOff(w.hosts[2])
+		createSome(t, sessions[0], "s")
+		s := sessions[0].catalog.Snapshot() // the members would first wait for n3 to tell what it has saved
+		trim := engine.TrimRequest{Stream: replication.SystemStream, Config: s.System(), First: s.Version() - 1}
+		if _, err := sessions[0].engine.Trim(t.Context(), trim); err != nil {
+			t.Error(err)
+		}
+		forgetWrites(w.hosts[:2])
+		mend()
+		<-used
+		if !slices.ContainsFunc(w.history.statements, func(s *statement) bool { return errors.Is(s.err, catalog.ErrOvertaken) }) {
+			t.Errorf("no outcome was missed: %v", w.history.statements)
+		}
+		if w.failed() {
+			t.Errorf("the node does not work again: %v", w.history.statements)
+		}
+	})
+}

@@ -151,18 +151,19 @@ func (m *measurement) tick(warmUp bool) {
 	m.progress(m.load, warmUp, m.rec.tick(m.ticked, memory))
 }
 
-// written returns the bytes that a node wrote for each byte stored; 0 if that is not known. There are two counts, and
-// both can only be too high. That of a process has every changed folio in full, of which the file system may write a
-// single block. That of the disk includes other programs.
+// written returns the bytes that the busiest node wrote for each byte stored; 0 if that is not known. Another node may be
+// behind. There are two counts, and both can only be too high. That of a process has every changed folio in full, of
+// which the file system may write a single block. That of the disk includes other programs.
 func (m *measurement) written(stored int64) float64 {
-	var most uint64
+	var most, all float64
 	for i, after := range m.after.dirtied {
-		most = max(most, after-min(after, m.before.dirtied[i]))
+		dirtied := float64(after - min(after, m.before.dirtied[i]))
+		most, all = max(most, dirtied), all+dirtied
 	}
-	if m.after.written > m.before.written {
-		most = min(most, (m.after.written-m.before.written)/demoNodes)
+	if disk := float64(m.after.written) - float64(m.before.written); 0 < disk && disk < all {
+		most *= disk / all
 	}
-	return float64(most) / float64(max(stored, 1))
+	return most / float64(max(stored, 1))
 }
 
 // processor returns nil if the processor time is not known, as when a node has died

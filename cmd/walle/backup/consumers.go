@@ -33,7 +33,7 @@ type consumer struct {
 	Entry   replication.EntryID // the last one that is acknowledged
 	AckedAt time.Time           `json:",omitzero"`
 	Unread  bool                `json:",omitempty"` // Entry is not known: it is restored unconfirmed, at the first entry
-	// Unconfirmed says that its reader may need entries up to Entry again: the backup may lack a RESTART or a RENAME.
+	// Unconfirmed says that its reader may need entries up to Entry again: see docs/operations/recover-consumers.md.
 	Unconfirmed bool `json:",omitempty"`
 }
 
@@ -170,7 +170,7 @@ func (r *run) addConsumers(ctx context.Context, streams []stream, before progres
 	partial := len(r.failed) > 0
 	for i := range streams {
 		s := &streams[i]
-		s.Consumers = before.asOf(after, s.ID)
+		s.Consumers, s.Recoveries = before.asOf(after, s.ID), after.recoveries[s.ID]
 		for _, o := range s.Consumers {
 			if o.Unread {
 				r.failed = append(r.failed, fmt.Errorf("stream %q: the position of consumer %q is not available", s.Name, o.Name))
@@ -344,7 +344,7 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 		warn("is unconfirmed at the first entry, because the backup does not have its position. "+
 			"Run ALTER CONSUMER %s RESTART FROM the next entry that its reader needs, or drop it", name)
 	case o.Unconfirmed:
-		warn("is unconfirmed, because the backup may lack a RESTART or a RENAME. "+
+		warn("is unconfirmed, because the backup may lack results, a RESTART or a RENAME. "+
 			"If its position is right, run ALTER CONSUMER %s RESTART FROM %d", name, next)
 	}
 	if next <= j.Base.ID {

@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -296,6 +297,41 @@ func TestConsumerReplacedDuringRun(t *testing.T) {
 		if got.Entry != c.want || !got.Unconfirmed {
 			t.Errorf("%s: %+v", what, got)
 		}
+	}
+}
+
+// TestRecoveryBetweenRuns fails if a restore to a time is silent about results that a later recovery may have dropped.
+func TestRecoveryBetweenRuns(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.fill("input", 3)
+	n.fill("results", 1)
+	n.exec("CREATE CONSUMER relay ON input")
+	n.backup(dir)
+	early := now()
+	n.fill("results", 2)
+	late := now()
+	n.backup(dir)
+	afterwards := now()
+	n.backup(dir)
+
+	// One node cannot lose a majority, so the test puts the recovery into the last two records.
+	h, err := openBackup(t.Context(), place.Directory(dir))
+	must(t, err)
+	for _, i := range []int{1, 2} {
+		r, err := h.read(t.Context(), i)
+		must(t, err)
+		results := slices.IndexFunc(r.Streams, func(s stream) bool { return s.Name == "results" })
+		r.Streams[results].Recoveries = []replication.EntryID{3}
+		must(t, h.write(t.Context(), h.records[i], r))
+	}
+
+	for until, want := range map[string]string{early: "idle", late: "unconfirmed", afterwards: "idle"} {
+		n.exec("DROP STREAM input CASCADE", "DROP STREAM results")
+		if out := n.restore(dir, "--until", until); until == late {
+			wantSays(t, out, "entries after 3, which a recovery dropped")
+		}
+		n.want("SELECT state FROM walle.consumers", want)
 	}
 }
 

@@ -52,6 +52,7 @@ type job struct {
 
 	laterSchema *catalog.Schema // of a later record, which extends Schema; may be nil
 	orderly     position        // up to here no key repeats a version; zero if that is not known
+	recovered   bool            // a recovery between the two records may have dropped entries that it had at the time
 }
 
 // planner turns a selection into a plan. It needs no cluster.
@@ -113,6 +114,7 @@ func makePlan(ctx context.Context, h *history, s selection, warn func(string)) (
 	}
 	if all.later != nil {
 		consumersAt(p.until.at, all.jobs, all.later)
+		doubtAfterRecovery(all.jobs)
 	}
 	reserveNames(all.jobs)
 	return all, p.findTerms(ctx, all)

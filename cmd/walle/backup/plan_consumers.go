@@ -53,6 +53,18 @@ func consumersAt(t time.Time, jobs []*job, later *indexed) {
 	}
 }
 
+// doubtAfterRecovery makes all consumers unconfirmed if a stream may lack entries: these may be the results of any.
+func doubtAfterRecovery(jobs []*job) {
+	if !slices.ContainsFunc(jobs, func(j *job) bool { return j.recovered }) {
+		return
+	}
+	for _, j := range jobs {
+		for i := range j.Consumers {
+			j.Consumers[i].Unconfirmed = true
+		}
+	}
+}
+
 // at returns o without what it did after t.
 func (o consumer) at(t time.Time) consumer {
 	if o.Started.After(t) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/replication"
 )
 
 // A time T lies between two records. The earlier one has the options, rights and trim points, which carry no times.
@@ -161,10 +162,24 @@ func (p *planner) findEntries(ctx context.Context, j *job) error {
 			return err
 		}
 	}
+	if point, ok := recoveryBetween(before, after); ok && point <= j.Last.ID {
+		j.recovered = true
+		j.warning = cmp.Or(j.warning, fmt.Sprintf("it may have had entries after %d, which a recovery dropped "+
+			"before a backup had them", point))
+	}
 	if !complete && j.warning == "" && j.Last.ID == cmp.Or(after, before).Last.ID {
 		j.warning = fmt.Sprintf("it may have had entries after %d, which no backup has read", j.Last.ID)
 	}
 	return nil
+}
+
+// recoveryBetween returns the lowest point of the recoveries that after has, and before has not. Either may be nil.
+func recoveryBetween(before, after *stream) (point replication.EntryID, ok bool) {
+	known := len(cmp.Or(before, new(stream)).Recoveries)
+	if after == nil || len(after.Recoveries) <= known {
+		return 0, false
+	}
+	return slices.Min(after.Recoveries[known:]), true
 }
 
 // versions returns a stream as the records before and after the target's time have it; either may be nil. Records that

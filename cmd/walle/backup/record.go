@@ -32,7 +32,8 @@ type stream struct {
 	// Trimmed is the last entry that was trimmed while the run read a stream with versions, if that is after Base.
 	Trimmed replication.EntryID `json:",omitempty"`
 
-	Consumers []consumer `json:",omitempty"`
+	Consumers  []consumer            `json:",omitempty"`
+	Recoveries []replication.EntryID `json:",omitempty"` // its recovery_points at the end of the run
 
 	Incomplete bool `json:",omitempty"` // the run could not read it to its end
 	Unread     bool `json:",omitempty"` // no run has read any of it, so Base and Last mean nothing

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -24,6 +25,11 @@ func (u *updater) overtake(ctx context.Context, first replication.EntryID) error
 	}
 	c.cfg.Logger.Info("changes of the catalog that this node has missed were trimmed: it continues from the catalog of another node",
 		"from", u.fold.now.version, "to", f.now.version)
+	if u.fold.now.version > 0 && !f.now.sameRecovery(&u.fold.now) {
+		if err := c.keepUndone(u.fold); err != nil {
+			return err
+		}
+	}
 	u.dropped = append(u.dropped, f.now.droppedSince(&u.fold.now, c.cfg.Engine.Stored())...)
 	u.fold, u.hosting = f, false
 	c.waiting.abandon()
@@ -34,7 +40,7 @@ func (u *updater) overtake(ctx context.Context, first replication.EntryID) error
 // those that have a replica on this node. The node may have made such a replica after it had saved the
 // older catalog, and before it crashed. An id belongs to one entry, and s includes it: so a stream that is
 // not there was dropped. But a recovery of the catalog may have lost a stream. Its copies stay, unless
-// the older snapshot is from after that recovery, and lists it.
+// the older snapshot is from after the same recovery, and lists it.
 func (s *Snapshot) droppedSince(old *Snapshot, hosted []replication.StreamID) (dropped []replication.StreamID) {
 	old.byID.Scan(func(id replication.StreamID, _ *Desc) bool {
 		hosted = append(hosted, id)
@@ -42,12 +48,21 @@ func (s *Snapshot) droppedSince(old *Snapshot, hosted []replication.StreamID) (d
 	})
 	high := s.unseen + replication.StreamID(s.version) + firstStream
 	for _, id := range hosted {
-		lost := s.mayHaveLost(id) && (s.unseen != old.unseen || !old.lists(id))
+		lost := s.mayHaveLost(id)
+		if old.lists(id) {
+			lost = !s.sameRecovery(old)
+		}
 		if !s.lists(id) && !lost && firstStream < id && id <= high {
 			dropped = append(dropped, id)
 		}
 	}
 	return dropped
+}
+
+// sameRecovery reports whether two snapshots follow the same last recovery of the catalog, or none. Counting recoveries
+// is not enough: one that starts from a node that has missed another begins a second history.
+func (s *Snapshot) sameRecovery(o *Snapshot) bool {
+	return s.system.Recovered == o.system.Recovered && slices.Equal(s.recovery.Survivors, o.recovery.Survivors)
 }
 
 // fetch returns the saved catalog of another node, of version least or later.

@@ -11,20 +11,24 @@ import (
 // lost: also if the node has known of that recovery for long.
 func TestDroppedSince(t *testing.T) {
 	const listed, lost, since = 20, 21, unseen + 30
-	at := func(recoveries replication.StreamID, streams ...replication.StreamID) *Snapshot {
-		f := newFold(nil)
-		f.now.version, f.now.unseen = 100, recoveries*unseen
+	recoveredOn := func(survivor replication.NodeID, streams ...replication.StreamID) *Snapshot { // 0: on none
+		f := newFold([]Node{{ID: 1, Name: "n1"}, {ID: 2, Name: "n2"}})
+		f.recoverCluster(&clusterRecovered{Survivor: survivor, System: unseen})
+		f.now.version = 100
 		for _, id := range streams {
 			f.put(&Desc{ID: id})
 		}
 		return &f.now
 	}
 	hosted := []replication.StreamID{replication.SystemStream, lost, since}
-	if got := at(1).droppedSince(at(0, listed), hosted); !slices.Equal(got, []replication.StreamID{since}) {
+	if got := recoveredOn(1).droppedSince(recoveredOn(0, listed), hosted); !slices.Equal(got, []replication.StreamID{since}) {
 		t.Errorf("a node that has missed the recovery deletes %v", got)
 	}
-	if got := at(1).droppedSince(at(1, listed), hosted); !slices.Equal(got, []replication.StreamID{since, listed}) {
+	if got := recoveredOn(1).droppedSince(recoveredOn(1, listed), hosted); !slices.Equal(got, []replication.StreamID{since, listed}) {
 		t.Errorf("a node that knows of the recovery deletes %v", got)
+	}
+	if got := recoveredOn(1).droppedSince(recoveredOn(2, listed, since), hosted); len(got) > 0 {
+		t.Errorf("a node that has followed another recovery deletes %v", got)
 	}
 }
 

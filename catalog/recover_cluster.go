@@ -72,7 +72,7 @@ func (u *updater) tellLoss(ctx context.Context) error {
 	if u.lost.System <= u.fold.now.system.Number {
 		return nil
 	}
-	if c := u.catalog; c.recoveredElsewhere(ctx, u.lost.System) {
+	if c := u.catalog; c.recoveredElsewhere(ctx, u.lost.System-unseen) {
 		if err := c.cfg.Meta.SetMeta(metaLoss, nil); err != nil {
 			return err
 		}
@@ -90,15 +90,15 @@ func (u *updater) tellLoss(ctx context.Context) error {
 }
 
 // recoveredElsewhere reports whether the cluster goes on with the copy of another node already. Two copies
-// that count would be two clusters.
-func (c *Catalog) recoveredElsewhere(ctx context.Context, number replication.ConfigNumber) bool {
+// that count would be two clusters. known is the last configuration of the system stream in this node's copy.
+func (c *Catalog) recoveredElsewhere(ctx context.Context, known replication.ConfigNumber) bool {
 	for _, n := range c.others() {
 		call, cancel := context.WithTimeout(ctx, directTimeout)
 		body, err := c.cfg.Peers.Call(call, n, methodSystem, nil)
 		cancel()
 		d := &decoder{buf: body, as: VersionNewest}
 		config, recovery, _ := d.system()
-		if err == nil && d.finish() == nil && config.Recovered >= number && recovery.voids(c.cfg.Self.ID) {
+		if err == nil && d.finish() == nil && config.Recovered > known && recovery.voids(c.cfg.Self.ID) {
 			return true
 		}
 	}

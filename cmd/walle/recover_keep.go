@@ -16,27 +16,35 @@ import (
 // The catalog that is recovered may be old. What it has missed must not cost entries: a node that has joined since
 // may have the only copies, and a retention may have been raised.
 
-// keepFlag returns the value of --keep for this node.
+// keepFlag returns the value of --keep for this node. It includes the last recovery that the node has followed.
 func (r *recovery) keepFlag() string {
+	identity := fmt.Sprintf("%016x", uint64(r.self.ID))
+	if followed := r.catalog.System().Recovered; followed > 0 {
+		identity += fmt.Sprintf(".%d", followed)
+	}
 	self, _ := r.catalog.NodeByID(r.self.ID)
-	return fmt.Sprintf("%s=%016x@%s", r.self.Name, uint64(r.self.ID), cmp.Or(self.PeerAddr, "HOST:PORT"))
+	return fmt.Sprintf("%s=%s@%s", r.self.Name, identity, cmp.Or(self.PeerAddr, "HOST:PORT"))
 }
 
-var keepValue = regexp.MustCompile(`^([^=]+)=([0-9a-f]{16})@(.+)$`)
+var keepValue = regexp.MustCompile(`^([^=]+)=([0-9a-f]{16})(?:\.([0-9]{1,10}))?@(.+)$`)
 
 // findJoined returns those nodes of --keep that the catalog does not know.
 func (r *recovery) findJoined(lost []replication.NodeID) (joined []catalog.Node, err error) {
 	for _, value := range r.keep {
 		parts := keepValue.FindStringSubmatch(value)
-		if parts == nil || server.CheckAddr(parts[3]) != nil {
+		if parts == nil || server.CheckAddr(parts[4]) != nil {
 			return nil, fmt.Errorf("--keep %s: give NAME=IDENTITY@HOST:PORT, as walle recover prints it on that node, with the node's --peer address", value)
 		}
-		id, _ := strconv.ParseUint(parts[2], 16, 64) // 16 hexadecimal digits
-		n := catalog.Node{ID: replication.NodeID(id), Name: parts[1], PeerAddr: parts[3]}
+		id, _ := strconv.ParseUint(parts[2], 16, 64)       // 16 hexadecimal digits
+		followed, _ := strconv.ParseUint(parts[3], 10, 64) // 0 if it is missing
+		n := catalog.Node{ID: replication.NodeID(id), Name: parts[1], PeerAddr: parts[4]}
 		namesake, taken := r.catalog.Node(n.Name)
 		switch {
 		case slices.Contains(lost, n.ID) || r.catalog.HasLeft(n.ID):
 			return nil, fmt.Errorf("--keep %s: that node is named in --lost, or was dropped", value)
+		case followed > uint64(r.catalog.System().Recovered):
+			return nil, fmt.Errorf("node %s has followed a recovery that node %s has missed. "+
+				"Run the command on a node that has followed it", n.Name, r.self.Name)
 		case taken && namesake.ID == n.ID:
 		case taken && !slices.Contains(lost, namesake.ID):
 			return nil, fmt.Errorf("--keep %s: this catalog has an earlier node %s. Add it to --lost", value, n.Name)

@@ -122,10 +122,14 @@ func TestRecoverKeepsLateNode(t *testing.T) {
 		return launch(t, append([]string{"recover", "--data", list[0].data, "--lost", "n2,n3"}, more...)...)
 	}
 	recovers("--keep", "n4").wantExit(exitRefused, "NAME=IDENTITY@HOST:PORT")
+	recovers("--keep", "n4="+id+".1048577@"+list[3].peer, "--yes").wantExit(exitRefused, "has followed a recovery")
 	recovers("--keep", keep, "--yes").wantExit(exitOK, "is kept: n1, n4.", `ALTER STREAM "orders" SET (retention = '86400000ms');`)
 	list[0].wantServing(list[0].launch(t))
-	list[3].wantServing(list[3].launch(t))
+	running[3] = list[3].launch(t)
+	list[3].wantServing(running[3])
 	first = list[0].dial(t)
 	count(first, "SELECT count(*) FROM orders", 2)
 	count(first, "SELECT count(*) FROM walle.streams WHERE retention_ms IS NULL", 1)
+	running[3].terminate()
+	launch(t, "recover", "--data", list[3].data).wantExit(exitOK, "--keep n4="+id+".1048577@")
 }

@@ -240,6 +240,7 @@ func Open(cfg Config) (*Catalog, error) {
 	c.saved.Store(uint64(f.now.version))
 	c.running.Go(func() { (&updater{catalog: c, fold: f, lost: lost}).run(c.closing) })
 	c.running.Go(func() { c.saver.run(c.closing) })
+	c.running.Go(func() { c.keepFresh(c.closing) })
 	c.running.Go(func() { c.announce(c.closing) })
 	c.running.Go(func() { c.mover.run(c.closing) })
 	c.running.Go(func() { c.planner.run(c.closing) })

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -22,6 +23,17 @@ func (c *Catalog) Refresh(ctx context.Context) (*Snapshot, error) {
 		return s, err
 	}
 	return c.freshAfterRecovery(ctx)
+}
+
+// refreshEvery is how often a node makes sure that it follows the catalog.
+const refreshEvery = 5 * time.Second
+
+// keepFresh refreshes the catalog until ctx ends. A replica that has missed a change of the system stream's members hears
+// nothing from the writer, and the scan that follows it asks the others only twice a minute.
+func (c *Catalog) keepFresh(ctx context.Context) {
+	for backoff.Sleep(ctx, refreshEvery) {
+		_, _ = c.Refresh(ctx) // the next one makes up for it
+	}
 }
 
 // freshAfterRecovery is for a node that has heard of a recovery of the catalog while it runs. If the recovery has undone

@@ -202,3 +202,31 @@ func TestCatalogGrowsInCrash(t *testing.T) {
 		w.within(healing, w.calls.left) // what is left of the processes that have crashed
 	})
 }
+
+// A node misses a change of the catalog's members, so its replica takes nothing from the writer any more. It must catch
+// up soon although it has no clients: a change of members may wait for it.
+func TestIdleNodeMissesMoveOfCatalog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		weights := calm(5, equal)
+		weights.unlimited = true // or else retention would refresh the catalog
+		sessions, shut := startWorld(0, weights)
+		defer shut()
+		first, net := sessions[0].catalog, sessions[0].process.host.world.net
+		isolate := func(by int) {
+			for i := range 4 {
+				net.cut(i, 4, by)
+				net.cut(4, i, by)
+			}
+		}
+		isolate(1)
+		if err := first.SizeSystem(t.Context(), 3); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(50 * time.Second)
+		isolate(-1)
+		time.Sleep(10 * time.Second)
+		if now, there := first.Snapshot().Version(), sessions[4].catalog.Snapshot().Version(); there != now {
+			t.Errorf("the catalog has version %d, and %d on n5", now, there)
+		}
+	})
+}

@@ -165,7 +165,7 @@ func (p *planner) findEntries(ctx context.Context, j *job) error {
 	if point, ok := recoveryBetween(before, after); ok && point <= j.Last.ID {
 		j.recovered = true
 		j.warning = cmp.Or(j.warning, fmt.Sprintf("it may have had entries after %d, which a recovery dropped "+
-			"before a backup had them", point))
+			"before a backup had them", j.Last.ID))
 	}
 	if !complete && j.warning == "" && j.Last.ID == cmp.Or(after, before).Last.ID {
 		j.warning = fmt.Sprintf("it may have had entries after %d, which no backup has read", j.Last.ID)

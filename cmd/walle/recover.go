@@ -95,10 +95,14 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := r.checkCopies(lost); err != nil {
+	kept, err := parseKeep(r.keep)
+	if err != nil {
 		return err
 	}
-	joined, err := r.findJoined(lost)
+	if err := r.checkCopies(slices.Concat(lost, r.outdated(kept))); err != nil {
+		return err
+	}
+	joined, err := r.findJoined(kept, lost)
 	if err != nil {
 		return err
 	}
@@ -147,11 +151,12 @@ func (r *recovery) read() error {
 
 // checkCopies returns an error if another remaining node has a newer catalog. Each node saves it soon after a change, and
 // those with a replica of it have all changes. A node of an older release may have replicas and no catalog at all.
-func (r *recovery) checkCopies(lost []replication.NodeID) error {
+// The copies of the nodes in useless do not count.
+func (r *recovery) checkCopies(useless []replication.NodeID) error {
 	if r.catalog.System().Has(r.self.ID) {
 		return nil
 	}
-	better := slices.DeleteFunc(slices.Clone(r.catalog.System().Nodes()), func(n replication.NodeID) bool { return slices.Contains(lost, n) })
+	better := slices.DeleteFunc(slices.Clone(r.catalog.System().Nodes()), func(n replication.NodeID) bool { return slices.Contains(useless, n) })
 	switch {
 	case len(better) > 0:
 		return fmt.Errorf("node %s keeps no replica of the catalog. Run the command on one of %s", r.self.Name, r.names(better))

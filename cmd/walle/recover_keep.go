@@ -28,9 +28,15 @@ func (r *recovery) keepFlag() string {
 
 var keepValue = regexp.MustCompile(`^([^=]+)=([0-9a-f]{16})(?:\.([0-9]{1,10}))?@(.+)$`)
 
-// findJoined returns those nodes of --keep that the catalog does not know.
-func (r *recovery) findJoined(lost []replication.NodeID) (joined []catalog.Node, err error) {
-	for _, value := range r.keep {
+// keptNode is a value of --keep.
+type keptNode struct {
+	catalog.Node
+	followed replication.ConfigNumber // the last recovery that it has followed
+	text     string
+}
+
+func parseKeep(values []string) (kept []keptNode, err error) {
+	for _, value := range values {
 		parts := keepValue.FindStringSubmatch(value)
 		if parts == nil || server.CheckAddr(parts[4]) != nil {
 			return nil, fmt.Errorf("--keep %s: give NAME=IDENTITY@HOST:PORT, as walle recover prints it on that node, with the node's --peer address", value)
@@ -38,18 +44,36 @@ func (r *recovery) findJoined(lost []replication.NodeID) (joined []catalog.Node,
 		id, _ := strconv.ParseUint(parts[2], 16, 64)       // 16 hexadecimal digits
 		followed, _ := strconv.ParseUint(parts[3], 10, 64) // 0 if it is missing
 		n := catalog.Node{ID: replication.NodeID(id), Name: parts[1], PeerAddr: parts[4]}
+		kept = append(kept, keptNode{n, replication.ConfigNumber(followed), value})
+	}
+	return kept, nil
+}
+
+// outdated returns those of kept that have missed a recovery that this node has followed.
+func (r *recovery) outdated(kept []keptNode) (ids []replication.NodeID) {
+	for _, n := range kept {
+		if n.followed < r.catalog.System().Recovered {
+			ids = append(ids, n.ID)
+		}
+	}
+	return ids
+}
+
+// findJoined returns those of kept that the catalog does not know.
+func (r *recovery) findJoined(kept []keptNode, lost []replication.NodeID) (joined []catalog.Node, err error) {
+	for _, n := range kept {
 		namesake, taken := r.catalog.Node(n.Name)
 		switch {
 		case slices.Contains(lost, n.ID) || r.catalog.HasLeft(n.ID):
-			return nil, fmt.Errorf("--keep %s: that node is named in --lost, or was dropped", value)
-		case followed > uint64(r.catalog.System().Recovered):
+			return nil, fmt.Errorf("--keep %s: that node is named in --lost, or was dropped", n.text)
+		case n.followed > r.catalog.System().Recovered:
 			return nil, fmt.Errorf("node %s has followed a recovery that node %s has missed. "+
-				"Run the command on a node that has followed it", n.Name, r.self.Name)
+				"Run the command on a node that has followed it, with the --keep of this one", n.Name, r.self.Name)
 		case taken && namesake.ID == n.ID:
 		case taken && !slices.Contains(lost, namesake.ID):
-			return nil, fmt.Errorf("--keep %s: this catalog has an earlier node %s. Add it to --lost", value, n.Name)
+			return nil, fmt.Errorf("--keep %s: this catalog has an earlier node %s. Add it to --lost", n.text, n.Name)
 		default:
-			joined = append(joined, n)
+			joined = append(joined, n.Node)
 		}
 	}
 	return joined, nil

@@ -28,7 +28,7 @@ func (s *Store) Apply(writes []replication.Write, sync bool) (node.Pending, erro
 	if err := s.checkStays(); err != nil {
 		return nil, err
 	}
-	dying := make(map[int]uint64) // by write
+	dying := make(map[int]count) // by write
 	for i := range writes {
 		if w := &writes[i]; w.Below > 1 {
 			dying[i] = s.countDying(w.Stream, w.Below-1)
@@ -44,8 +44,8 @@ func (s *Store) Apply(writes []replication.Write, sync bool) (node.Pending, erro
 		return nil, err
 	}
 	s.sizes.applied(writes)
-	for i, bytes := range dying {
-		s.trims.trimmed(writes[i].Stream, writes[i].Below, bytes)
+	for i, counted := range dying {
+		s.trims.trimmed(writes[i].Stream, writes[i].Below, counted)
 	}
 	return p, nil
 }

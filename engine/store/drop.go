@@ -22,7 +22,7 @@ func (s *Store) Drop(stream replication.StreamID) error {
 	err := errors.Join(
 		b.Delete(appendStreamKey(nil, stateSpace, stream), nil),
 		b.Delete(appendStreamKey(nil, commitSpace, stream), nil),
-		deleteEntries(b, stream, 0, lastEntryID))
+		s.deleteEntries(b, stream, 0, lastEntryID))
 	if err != nil {
 		return err
 	}
@@ -41,12 +41,16 @@ func (s *Store) Drop(stream replication.StreamID) error {
 // read after each new one: dropping a thousand streams would take a million steps.
 const fewPacks = 16
 
+// maxRangeDeletions is with how many range deletions a memtable is flushed early, for the same reason.
+const maxRangeDeletions = 512
+
 // deleteEntries adds to b, an indexed batch, the deletion of all packs whose last entry is
 // in low..high.
-func deleteEntries(b *pebble.Batch, stream replication.StreamID, low, high replication.EntryID) error {
+func (s *Store) deleteEntries(b *pebble.Batch, stream replication.StreamID, low, high replication.EntryID) error {
 	first, after := appendEntryKey(nil, stream, low), appendEntryKeyAfter(nil, stream, high)
 	keys, ok := fewKeys(b, first, after)
 	if !ok {
+		s.pace.rangeDeletions.Add(1)
 		return b.DeleteRange(first, after, nil)
 	}
 	for _, key := range keys {

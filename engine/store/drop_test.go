@@ -44,7 +44,7 @@ func TestFewPacksAreDeletedOneByOne(t *testing.T) {
 			}
 		}
 		before := int(b.Count())
-		if err := deleteEntries(b, 7, 0, lastEntryID); err != nil {
+		if err := s.deleteEntries(b, 7, 0, lastEntryID); err != nil {
 			t.Fatal(err)
 		}
 		got := 0

@@ -88,7 +88,7 @@ func (f *filling) erase(stream replication.StreamID, low, high replication.Entry
 		return err
 	}
 	f.store.extents.exclude(stream, low, high)
-	if err := deleteEntries(f.batch, stream, low, high); err != nil {
+	if err := f.store.deleteEntries(f.batch, stream, low, high); err != nil {
 		return err
 	}
 	for _, r := range rest {

@@ -17,6 +17,8 @@ type pace struct {
 	full    atomic.Int64 // memtables that are being flushed, or wait for it
 	applied atomic.Int64 // when the last batch was applied, in Unix nanoseconds
 	outputs atomic.Int64 // files that compactions are writing
+
+	rangeDeletions atomic.Int64 // in the newest memtable: see maxRangeDeletions
 }
 
 // A pause is a multiple of the time that the work has run since the last one.
@@ -42,6 +44,7 @@ func (p *pace) batchApplied(bytes int) {
 func (p *pace) memtableFull() {
 	p.full.Add(1)
 	p.filled.Store(0)
+	p.rangeDeletions.Store(0)
 }
 
 func (p *pace) flushBegins(memtables int) { p.full.Store(int64(memtables)) }

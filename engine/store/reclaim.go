@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -20,6 +21,11 @@ const (
 	maxCompacted = 32 << 20
 	// minCut is the size of the smallest table without blob files that is worth a cut.
 	minCut = 64 << 10
+
+	// restPerMiB is how long reclaim waits after it has had a MiB of tables compacted, which takes about a fiftieth of
+	// that in processor time. Otherwise a pass of retention would have the same tables compacted for every few streams.
+	restPerMiB = 10 * time.Second
+	maxRest    = time.Minute
 )
 
 // reclaim frees the space of dead entries once so many bytes have died since the last time; with 0, once any have.
@@ -27,11 +33,11 @@ const (
 // It cuts out the tables that hold nothing else, which needs no free space and frees their blob files too. The other
 // dead keys share tables with live ones, and have to be compacted.
 func (s *Store) reclaim(bytes uint64) {
-	died := s.trims.unmeasured()
-	for _, d := range died {
+	for _, d := range s.trims.unmeasured() {
 		s.measure(d)
 	}
-	if len(died) == 0 || s.trims.grown() < bytes {
+	urgent := bytes == 0
+	if !urgent && time.Now().Before(s.space.restUntil) || !s.trims.takeGrowth(bytes) {
 		return
 	}
 	// The deletions must be in tables. Otherwise each cut would wait for a flush, and all writes with the cut.
@@ -39,36 +45,60 @@ func (s *Store) reclaim(bytes uint64) {
 		s.failure.fail(fmt.Errorf("flush: %w", err))
 		return
 	}
+	s.cutDead()
+	written := s.compactDead(s.trims.list(), s.entryTables(), urgent)
+	s.space.restUntil = time.Now().Add(min(maxRest, time.Duration(scale(uint64(restPerMiB), written, 1<<20))))
+}
+
+// entryTables lists the tables of entries. They may be gone by the time it returns.
+func (s *Store) entryTables() []table {
+	l, err := s.layoutOf(allEntries)
+	if err != nil {
+		s.warnKept(err)
+		return nil
+	}
+	defer l.close()
+	return l.tables
+}
+
+// cutDead cuts out the dead tables of the streams that have tables of their own.
+func (s *Store) cutDead() {
+	alone := make(map[replication.StreamID]bool)
+	for _, t := range s.entryTables() {
+		low, _ := streamOfPrefix(t.Smallest.UserKey)
+		if high, _ := streamOfPrefix(t.Largest.UserKey); low == high {
+			alone[low] = true
+		}
+	}
 	for _, d := range s.trims.list() {
+		if !alone[d.stream] {
+			continue
+		}
 		if upTo, ok := s.trims.begin(d.stream); ok {
 			s.warnKept(s.cut(d.stream, upTo))
 			s.trims.end()
 			s.measure(d)
 		}
 	}
-	if l, err := s.layoutOf(allEntries); err == nil {
-		s.compactDead(s.trims.list(), l.tables, bytes == 0)
-		l.close()
-	}
-	s.trims.reclaimed()
 }
 
 // countEffort is about how many bytes countDying reads: enough for more than a block of keys.
 const countEffort = 256 << 10
 
-// countDying returns the length of a stream's packs up to last, or that of the first ones if there are many. It must be
+// countDying adds up the lengths of a stream's packs up to last, or of the first ones if there are many. It must be
 // called before they are deleted. Afterwards only measure can tell, which misses those within one block of keys.
-func (s *Store) countDying(stream replication.StreamID, last replication.EntryID) (bytes uint64) {
+func (s *Store) countDying(stream replication.StreamID, last replication.EntryID) (c count) {
 	it, err := s.packsUpTo(stream, last)
 	if err != nil {
-		return 0
+		return c
 	}
-	defer it.Close() // after an error the count is only too low
-	for effort, valid := countEffort, it.First(); valid && effort > 0; valid = it.Next() {
+	effort := countEffort
+	for valid := it.First(); valid && effort > 0; valid = it.Next() {
 		v := it.LazyValue()
-		bytes, effort = bytes+uint64(v.Len()), effort-keyEffort-len(v.ValueOrHandle)
+		c.bytes, effort = c.bytes+uint64(v.Len()), effort-keyEffort-len(v.ValueOrHandle)
 	}
-	return bytes
+	c.complete = it.Close() == nil && effort > 0
+	return c
 }
 
 // measure estimates the space of dead entries, to within a block of keys.
@@ -80,10 +110,11 @@ func (s *Store) measure(d deadEntries) {
 }
 
 // compactDead has the dead keys of neighboring streams compacted together, where that frees enough or space is urgent.
-// The streams must be in order. Compactions for new entries drop the remaining keys in passing.
-func (s *Store) compactDead(dead []deadEntries, tables []table, urgent bool) {
+// The streams must be in order. Compactions for new entries drop the remaining keys in passing. It returns the size of
+// the tables that will be compacted.
+func (s *Store) compactDead(dead []deadEntries, tables []table, urgent bool) uint64 {
 	if len(dead) == 0 {
-		return
+		return 0
 	}
 	last := dead[len(dead)-1]
 	span := pebble.KeyRange{Start: entriesUpTo(dead[0].stream, 0).Start, End: entriesUpTo(last.stream, last.upTo).End}
@@ -101,10 +132,11 @@ func (s *Store) compactDead(dead []deadEntries, tables []table, urgent bool) {
 	case worth && (written <= maxCompacted || len(dead) == 1):
 		s.compactLater(span)
 		s.trims.forget(dead)
+		return written
 	case len(dead) > 1:
-		s.compactDead(dead[:len(dead)/2], inSpan, urgent)
-		s.compactDead(dead[len(dead)/2:], inSpan, urgent)
+		return s.compactDead(dead[:len(dead)/2], inSpan, urgent) + s.compactDead(dead[len(dead)/2:], inSpan, urgent)
 	}
+	return 0
 }
 
 // reclaimEarlierReplica removes the tables that a dropped replica has left, before a new replica of the stream writes

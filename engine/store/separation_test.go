@@ -271,3 +271,19 @@ func TestSeparationBeginsLater(t *testing.T) {
 		closeStore(t, s)
 	}
 }
+
+// Trims that come while reclaim rests must be freed afterwards, although no further trim follows.
+func TestTrimsDuringRestAreFreed(t *testing.T) {
+	const streams, each = 40, 20
+	s := openPartitions(t, vfs.NewMem())
+	defer closeStore(t, s)
+	writePartitions(t, s, streams, each)
+	for id := range replication.StreamID(streams) {
+		writeSoon(t, s, replication.Write{Stream: id + 1, Below: each + 1})
+		s.CheckSpace()
+	}
+	for s.Metrics().BlobFiles.LiveSize > streams*each*partitionEntry*3/10 {
+		s.CheckSpace()
+		runtime.Gosched()
+	}
+}

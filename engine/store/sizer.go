@@ -3,6 +3,7 @@ package store
 import (
 	"cmp"
 	"slices"
+	"sync"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
@@ -37,6 +38,13 @@ func (m *sizer) total(all []stretch) (uint64, error) {
 // fitUpTo returns the highest entry that does not fit into limit, or 0. It counts from entry to down, and leaves out
 // a pack that ends above it.
 func (m *sizer) fitUpTo(all []stretch, to replication.EntryID, limit uint64) (beyond replication.EntryID, err error) {
+	var plain uint64
+	for _, st := range all {
+		plain += st.plain
+	}
+	if plain <= limit { // no sample is needed
+		return 0, nil
+	}
 	left := limit
 	if i := slices.IndexFunc(all, func(st stretch) bool { return st.last > to }); i >= 0 {
 		part := stretch{first: all[i].first, last: to, plain: all[i].plain}
@@ -106,7 +114,9 @@ func (m *sizer) sample(st *stretch) (err error) {
 	}
 	distance := max(blockBytes, st.plain/samplesOfStretch)
 	sampledBelow := func(offset uint64) uint64 { return offset/distance*blockBytes + min(offset%distance, blockBytes) }
-	var ratio compression
+	ratio := compressions.Get().(*compression)
+	defer compressions.Put(ratio)
+	ratio.reset()
 	var offset uint64
 	walkErr := m.walk(st.first, st.last, func(_ replication.EntryID, v pebble.LazyValue) bool {
 		before := sampledBelow(offset)
@@ -129,7 +139,12 @@ type compression struct {
 	block      []byte
 	weight     uint64 // of the values in block
 	compressed uint64 // the weights of all earlier blocks, each reduced as its block was
+	output     []byte
 }
+
+var compressions = sync.Pool{New: func() any { return new(compression) }}
+
+func (c *compression) reset() { *c = compression{block: c.block[:0], output: c.output} }
 
 func (c *compression) add(value []byte, weight uint64) {
 	if len(c.block)+len(value) > blockBytes {
@@ -141,8 +156,8 @@ func (c *compression) add(value []byte, weight uint64) {
 func (c *compression) endBlock() {
 	compressor := block.MakeCompressor(block.FastestCompression)
 	defer compressor.Close()
-	_, compressed := compressor.Compress(nil, c.block, blockkind.BlobValue)
-	c.compressed += scale(c.weight, uint64(min(len(compressed), len(c.block))), uint64(len(c.block)))
+	_, c.output = compressor.Compress(c.output[:0], c.block, blockkind.BlobValue)
+	c.compressed += scale(c.weight, uint64(min(len(c.output), len(c.block))), uint64(len(c.block)))
 	c.block, c.weight = c.block[:0], 0
 }
 

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -20,6 +21,8 @@ type space struct {
 	ballast bool       // the ballast file exists, or cannot be made
 	unknown bool       // the last check failed
 	seen    atomic.Pointer[node.Space]
+
+	restUntil time.Time // reclaim waits until then, unless the disk is nearly full
 }
 
 // Space returns the result of the last CheckSpace.
@@ -57,6 +60,9 @@ func (s *Store) CheckSpace() node.Space {
 	s.separation.diskLow.Store(now.Room != node.RoomEnough)
 	if s.separation.endRest() {
 		s.warnKept(s.compactParts())
+		s.flushLater()
+	}
+	if s.pace.rangeDeletions.Load() > maxRangeDeletions {
 		s.flushLater()
 	}
 	if now.Room == node.RoomEnough {

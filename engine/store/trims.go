@@ -18,7 +18,8 @@ import (
 type trims struct {
 	mu    sync.Mutex // guards below
 	dead  map[replication.StreamID]deadEntries
-	died  uint64 // see grown
+	grown bool   // entries have died since the last takeGrowth
+	died  uint64 // their bytes
 	wrote bool   // entries have been written since the start
 
 	cut     replication.StreamID // the stream that is being reclaimed
@@ -37,8 +38,14 @@ type deadEntries struct {
 
 func (d deadEntries) size() uint64 { return max(d.bytes, d.counted) }
 
+// count is the length of packs that a trim deletes.
+type count struct {
+	bytes    uint64
+	complete bool // these are all of them, so they need not be measured
+}
+
 // trimmed records that the deletion of the entries below first has been applied.
-func (t *trims) trimmed(stream replication.StreamID, first replication.EntryID, counted uint64) {
+func (t *trims) trimmed(stream replication.StreamID, first replication.EntryID, counted count) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.trimmedLocked(stream, first, counted)
@@ -50,11 +57,11 @@ func (t *trims) found(stream replication.StreamID, first replication.EntryID) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.wrote {
-		t.trimmedLocked(stream, first, 0)
+		t.trimmedLocked(stream, first, count{})
 	}
 }
 
-func (t *trims) trimmedLocked(stream replication.StreamID, first replication.EntryID, counted uint64) {
+func (t *trims) trimmedLocked(stream replication.StreamID, first replication.EntryID, counted count) {
 	if first <= 1 {
 		return
 	}
@@ -62,7 +69,11 @@ func (t *trims) trimmedLocked(stream replication.StreamID, first replication.Ent
 		t.dead = make(map[replication.StreamID]deadEntries)
 	}
 	d := t.dead[stream]
-	d.stream, d.upTo, d.counted = stream, max(d.upTo, first-1), d.counted+counted
+	if counted.complete && counted.bytes > 0 && d.measured == d.upTo {
+		d.measured, d.bytes = max(d.upTo, first-1), d.size()+counted.bytes
+	}
+	t.grown = t.grown || first-1 > d.upTo
+	d.stream, d.upTo, d.counted = stream, max(d.upTo, first-1), d.counted+counted.bytes
 	t.setLocked(d)
 }
 
@@ -129,17 +140,15 @@ func (t *trims) setLocked(d deadEntries) {
 	t.dead[d.stream] = d
 }
 
-// grown returns how many bytes have died since the last call of reclaimed.
-func (t *trims) grown() uint64 {
+// takeGrowth reports whether entries of at least so many bytes have died since it last returned true.
+func (t *trims) takeGrowth(bytes uint64) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.died
-}
-
-func (t *trims) reclaimed() {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.died = 0
+	if !t.grown || t.died < bytes {
+		return false
+	}
+	t.grown, t.died = false, 0
+	return true
 }
 
 // forget records that a compaction will remove dead entries.
@@ -159,7 +168,7 @@ func (t *trims) lookAgain() {
 	defer t.mu.Unlock()
 	for id, d := range t.dead {
 		d.measured = 0
-		t.dead[id] = d
+		t.dead[id], t.grown = d, true
 	}
 }
 

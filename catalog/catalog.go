@@ -152,10 +152,10 @@ type Catalog struct {
 	running   sync.WaitGroup
 	announced chan struct{}
 	caughtUp  chan struct{}
-	scan      atomic.Pointer[scan] // of the updater
-	limited   chan struct{}        // capacity 1: signals that a Retention has changed
-	saved     atomic.Uint64        // the version on disk
-	saves     chan struct{}        // capacity 1: signals that the catalog was saved
+	scan      atomic.Pointer[scan]      // of the updater
+	limited   chan replication.StreamID // streams that may keep less than before: see retainSoon
+	saved     atomic.Uint64             // the version on disk
+	saves     chan struct{}             // capacity 1: signals that the catalog was saved
 
 	heardSystem atomic.Pointer[systemAnswer] // the newest that findSystem has got, or that was committed here at the start
 	undone      atomic.Pointer[Snapshot]     // this node's catalog before a recovery undid changes in it, until search has used it
@@ -191,7 +191,8 @@ func Open(cfg Config) (*Catalog, error) {
 	}
 	c := &Catalog{
 		cfg: cfg, writer: writer{claiming: make(chan struct{}, 1)},
-		announced: make(chan struct{}), caughtUp: make(chan struct{}), limited: make(chan struct{}, 1), saves: make(chan struct{}, 1),
+		announced: make(chan struct{}), caughtUp: make(chan struct{}), saves: make(chan struct{}, 1),
+		limited:     make(chan replication.StreamID, maxLimited),
 		rightsQueue: rightsQueue{running: make(chan struct{}, 1)},
 		embargoes:   embargoes{begun: make(chan struct{}, 1), ends: make(map[embargo]time.Time)},
 	}
@@ -245,6 +246,7 @@ func Open(cfg Config) (*Catalog, error) {
 	c.running.Go(func() { c.mover.run(c.closing) })
 	c.running.Go(func() { c.planner.run(c.closing) })
 	c.running.Go(func() { c.retain(c.closing) })
+	c.running.Go(func() { c.retainLimited(c.closing) })
 	c.running.Go(func() { c.gather(c.closing) })
 	c.running.Go(c.abroad.run)
 	c.cfg.Engine.OnUnknown(func(ctx context.Context) { _, _ = c.Refresh(ctx) }) // if it fails, the read reports its own error

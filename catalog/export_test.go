@@ -46,3 +46,9 @@ func (c *Catalog) ToldSystem() replication.Configuration {
 
 // EmptySaved returns the saved form of a catalog without any change.
 func EmptySaved(founders []Node) []byte { return newFold(founders).encode() }
+
+// Passes returns a function that makes the next pass of retention.
+func (c *Catalog) Passes(ctx context.Context) func() {
+	var left firsts
+	return func() { left = c.trimStreams(ctx, left) }
+}

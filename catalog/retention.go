@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/replication"
 )
 
 // Retention limits which entries a stream keeps. A zero field is no limit.
@@ -49,63 +48,6 @@ func (d *decoder) retention() (r Retention) {
 		r = Retention{Age: time.Duration(d.uvarint()), Bytes: int64(d.uvarint())}
 	}
 	return r
-}
-
-// retain trims streams by their Retention until ctx ends. Each node does so for the
-// replicas that it has, at random times, so most of the time the node that comes second
-// finds nothing to trim. While the disk is low, it takes up to a tenth of the time.
-func (c *Catalog) retain(ctx context.Context) {
-	began := time.Now()
-	for earliest, next := began, began.Add(c.cfg.RetainEvery); ; {
-		select {
-		case now := <-time.After(c.lookIn()):
-			if now.Before(next) && (now.Before(earliest) || !c.diskLow(ctx)) {
-				continue
-			}
-		case <-c.limited:
-		case <-ctx.Done():
-			return
-		}
-		began = time.Now()
-		c.trimStreams(ctx)
-		earliest, next = began.Add(10*time.Since(began)), began.Add(c.cfg.RetainEvery)
-	}
-}
-
-// retainSoon makes retain begin a pass now.
-func (c *Catalog) retainSoon() {
-	select {
-	case c.limited <- struct{}{}:
-	default: // the signal is pending already
-	}
-}
-
-// lookIn returns how long to wait before the next look at the clock and the disk.
-func (c *Catalog) lookIn() time.Duration {
-	mean := c.cfg.RetainEvery / 64
-	return mean/2 + time.Duration(c.cfg.Random()%uint64(mean))
-}
-
-// diskLow reports whether the node will soon take no new entries.
-func (c *Catalog) diskLow(ctx context.Context) bool {
-	space := c.cfg.Engine.Spaces(ctx, []replication.NodeID{c.cfg.Self.ID})[0]
-	return space.Free < 2*space.Reserve
-}
-
-// trimStreams trims every stream once.
-func (c *Catalog) trimStreams(ctx context.Context) {
-	s, err := c.Refresh(ctx)
-	if err != nil {
-		return // a majority may answer the next time
-	}
-	for d := range s.Streams() {
-		if d.Retention == (Retention{}) || ctx.Err() != nil {
-			continue
-		}
-		if err := c.trimStream(ctx, d); err != nil && ctx.Err() == nil {
-			c.cfg.Logger.Info("old entries of a stream are not trimmed yet", "stream", d.Name, "reason", err)
-		}
-	}
 }
 
 // trimStream trims a stream by the Retention of d. The two limits are applied apart, since only the age waits for

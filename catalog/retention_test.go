@@ -1,6 +1,8 @@
 package catalog_test
 
 import (
+	"runtime"
+	"slices"
 	"testing"
 
 	"github.com/walle-log/walle/catalog"
@@ -39,4 +41,47 @@ func TestRetentionRemovedDuringPass(t *testing.T) {
 	if first := firstAfterPass(limit(1)); first != 3 {
 		t.Errorf("with the limit again, the first entry is %d, want 3", first)
 	}
+}
+
+// A member leaves a stream to the first live one, but only as long as that one trims it.
+func TestRetentionPassesToOtherMembers(t *testing.T) {
+	f := newFixture(t, 3)
+	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Retention: catalog.Retention{Bytes: 1}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	f.agree()
+	first, second := slices.Index(f.ids(), d.Config.Members[0]), slices.Index(f.ids(), d.Config.Members[1])
+	passes := map[int]func(){first: f.catalogs[first].Passes(f.ctx), second: f.catalogs[second].Passes(f.ctx)}
+	var last, kept replication.EntryID = 0, 1
+	pass := func(node int, want replication.EntryID, why string) {
+		t.Helper()
+		f.append(node, d, "a", "b")
+		last += 2
+		for i, n := range f.Nodes {
+			for f.catalogs[i] != nil {
+				if _, err := n.Engine.WaitCommit(f.ctx, d.ID, d.Config, last-1); err != nil {
+					t.Fatal(err)
+				}
+				if here, _ := n.Engine.Known(d.ID); here.First == kept {
+					break
+				}
+			}
+		}
+		passes[node]()
+		if b, _ := f.Nodes[node].Engine.Known(d.ID); b.First != want {
+			t.Fatalf("%s: the first entry is %d, want %d", why, b.First, want)
+		}
+		kept = want
+	}
+	pass(second, 1, "it is left to the first member")
+	pass(first, 4, "the first member trims")
+	pass(second, 4, "the first member has trimmed since the last pass")
+	pass(second, 8, "it has not")
+	pass(first, 10, "the first member is back")
+	f.kill(first)
+	for f.Nodes[second].Net.Connected(d.Config.Members[0]) {
+		runtime.Gosched()
+	}
+	pass(second, 12, "the first member is down")
 }

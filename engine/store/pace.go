@@ -26,11 +26,13 @@ const (
 	noPause    = 0
 	shortPause = 1
 	longPause  = 5
+	// firstFlushPause is that of a flush while the next memtable is empty.
+	firstFlushPause = 20
 
 	// minRun is how long the work goes on between two pauses.
 	minRun = 2 * time.Millisecond
 	// maxPause limits a pause, so that the work makes progress on a busy machine.
-	maxPause = 20 * time.Millisecond
+	maxPause = 40 * time.Millisecond
 	// idleAfter is how long after the last batch there are no appends to make way for. That also holds while a caller
 	// waits for a flush and keeps new batches out.
 	idleAfter = 20 * time.Millisecond
@@ -51,12 +53,13 @@ func (p *pace) flushBegins(memtables int) { p.full.Store(int64(memtables)) }
 
 func (p *pace) idle() bool { return time.Since(time.Unix(0, p.applied.Load())) > idleAfter }
 
-// flushPause lets a flush end before the next memtable is full.
+// flushPause gets shorter as the next memtable fills. So a flush takes most of the time that it has, at any rate of
+// appends, and still ends before that memtable is full.
 func (p *pace) flushPause() int {
-	if p.idle() || p.full.Load() > 1 || p.filled.Load() > p.hurryAt {
+	if p.idle() || p.full.Load() > 1 {
 		return noPause
 	}
-	return longPause
+	return int(firstFlushPause * max(0, p.hurryAt-p.filled.Load()) / p.hurryAt)
 }
 
 // compactionPause is for a compaction that writes the named file.

@@ -72,7 +72,7 @@ func Open(config Config) (*Store, error) {
 	}
 	s.sizes.of = make(map[replication.StreamID]*streamSize)
 	s.compactor.ctx, s.compactor.stop = context.WithCancel(context.Background())
-	s.pace.hurryAt = int64(s.config.MemTableBytes) * 2 / 3
+	s.pace.hurryAt = int64(s.config.MemTableBytes) * 9 / 10
 	s.hot = newHotStreams(s.config.MemTableBytes)
 	if !config.ReadOnly {
 		if err := dir.restrictAccess(); err != nil {

@@ -92,7 +92,7 @@ func (f *fixture) await(what string, is func() bool) {
 // append claims a stream on node i, appends texts and releases it.
 func (f *fixture) append(i int, d catalog.Desc, texts ...string) {
 	f.t.Helper()
-	claim, err := f.Nodes[i].Engine.Claim(f.ctx, engine.ClaimRequest{Stream: d.ID, Config: d.Config, Lease: 100 * time.Millisecond})
+	claim, err := f.Nodes[i].Engine.Claim(f.ctx, engine.ClaimRequest{Stream: d.ID, Config: d.Config, Lease: time.Second})
 	for _, text := range texts {
 		if err != nil {
 			break

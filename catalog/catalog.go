@@ -152,15 +152,15 @@ type Catalog struct {
 	running   sync.WaitGroup
 	announced chan struct{}
 	caughtUp  chan struct{}
-	scan      atomic.Pointer[scan]      // of the updater
-	limited   chan replication.StreamID // streams that may keep less than before: see retainSoon
-	saved     atomic.Uint64             // the version on disk
-	saves     chan struct{}             // capacity 1: signals that the catalog was saved
+	scan      atomic.Pointer[scan] // of the updater
+	saved     atomic.Uint64        // the version on disk
+	saves     chan struct{}        // capacity 1: signals that the catalog was saved
 
 	heardSystem atomic.Pointer[systemAnswer] // the newest that findSystem has got, or that was committed here at the start
 	undone      atomic.Pointer[Snapshot]     // this node's catalog before a recovery undid changes in it, until search has used it
 
 	embargoes embargoes
+	limited   limited
 
 	rightsQueue rightsQueue
 }
@@ -192,7 +192,7 @@ func Open(cfg Config) (*Catalog, error) {
 	c := &Catalog{
 		cfg: cfg, writer: writer{claiming: make(chan struct{}, 1)},
 		announced: make(chan struct{}), caughtUp: make(chan struct{}), saves: make(chan struct{}, 1),
-		limited:     make(chan replication.StreamID, maxLimited),
+		limited:     limited{some: make(chan struct{}, 1), streams: make(map[replication.StreamID]bool)},
 		rightsQueue: rightsQueue{running: make(chan struct{}, 1)},
 		embargoes:   embargoes{begun: make(chan struct{}, 1), ends: make(map[embargo]time.Time)},
 	}

@@ -47,8 +47,13 @@ func (c *Catalog) ToldSystem() replication.Configuration {
 // EmptySaved returns the saved form of a catalog without any change.
 func EmptySaved(founders []Node) []byte { return newFold(founders).encode() }
 
-// Passes returns a function that makes the next pass of retention.
-func (c *Catalog) Passes(ctx context.Context) func() {
-	var left firsts
-	return func() { left = c.trimStreams(ctx, left) }
+// Passes returns a function that makes the next pass of retention. With check, it is the one in checkEvery for the first stream.
+func (c *Catalog) Passes(ctx context.Context) func(check bool) {
+	var last pass
+	return func(check bool) {
+		if last.number = 0; check {
+			last.number = checkEvery - 1
+		}
+		last = c.trimStreams(ctx, last)
+	}
 }

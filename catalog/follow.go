@@ -340,7 +340,7 @@ func (u *updater) lose(ch change, out outcome) error {
 	switch ch := ch.(type) {
 	case *streamDropped:
 		if d.Consumer != nil && d.Consumer.Hold {
-			u.catalog.retainSoon(d)
+			u.catalog.limited.add(d)
 		}
 		for _, consumer := range out.consumers {
 			if err := u.delete(consumer.ID); err != nil {
@@ -354,7 +354,7 @@ func (u *updater) lose(ch change, out outcome) error {
 		}
 	case *streamAltered:
 		if ch.Retention != (Retention{}) || ch.Hold == Off {
-			u.catalog.retainSoon(d)
+			u.catalog.limited.add(d)
 		}
 	}
 	if u.hosting {

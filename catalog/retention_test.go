@@ -1,9 +1,10 @@
 package catalog_test
 
 import (
-	"runtime"
+	"cmp"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
@@ -52,36 +53,47 @@ func TestRetentionPassesToOtherMembers(t *testing.T) {
 	}
 	f.agree()
 	first, second := slices.Index(f.ids(), d.Config.Members[0]), slices.Index(f.ids(), d.Config.Members[1])
-	passes := map[int]func(){first: f.catalogs[first].Passes(f.ctx), second: f.catalogs[second].Passes(f.ctx)}
-	var last, kept replication.EntryID = 0, 1
-	pass := func(node int, want replication.EntryID, why string) {
+	passes := map[int]func(bool){first: f.catalogs[first].Passes(f.ctx), second: f.catalogs[second].Passes(f.ctx)}
+	want := engine.Bounds{First: 1}
+	step := func(node int, check, trims bool, why string) {
 		t.Helper()
 		f.append(node, d, "a", "b")
-		last += 2
-		for i, n := range f.Nodes {
-			for f.catalogs[i] != nil {
-				if _, err := n.Engine.WaitCommit(f.ctx, d.ID, d.Config, last-1); err != nil {
-					t.Fatal(err)
-				}
-				if here, _ := n.Engine.Known(d.ID); here.First == kept {
-					break
-				}
-			}
+		want.Commit += 2
+		f.awaitBounds(d, want)
+		if passes[node](check); trims {
+			want.First = want.Commit
 		}
-		passes[node]()
-		if b, _ := f.Nodes[node].Engine.Known(d.ID); b.First != want {
-			t.Fatalf("%s: the first entry is %d, want %d", why, b.First, want)
+		if b, _ := f.Nodes[node].Engine.Known(d.ID); b.First != want.First {
+			t.Fatalf("%s: the first entry is %d, want %d", why, b.First, want.First)
 		}
-		kept = want
 	}
-	pass(second, 1, "it is left to the first member")
-	pass(first, 4, "the first member trims")
-	pass(second, 4, "the first member has trimmed since the last pass")
-	pass(second, 8, "it has not")
-	pass(first, 10, "the first member is back")
+	step(second, false, false, "it is left to the first member")
+	step(first, false, true, "the first member trims")
+	step(second, false, false, "the first member has trimmed since the last pass")
+	step(second, false, true, "it has not")
+	step(second, false, false, "after its own trim, a member gives the first one another turn")
+	step(first, false, true, "the first member is back")
+	step(second, true, true, "now and then another member checks that")
 	f.kill(first)
 	for f.Nodes[second].Net.Connected(d.Config.Members[0]) {
-		runtime.Gosched()
+		<-time.After(time.Millisecond)
 	}
-	pass(second, 12, "the first member is down")
+	step(second, false, true, "the first member is down")
+}
+
+// awaitBounds waits until the replicas on all running nodes have these bounds.
+func (f *fixture) awaitBounds(d catalog.Desc, want engine.Bounds) {
+	f.t.Helper()
+	for i, n := range f.Nodes {
+		for f.catalogs[i] != nil {
+			here, err := n.Engine.Readable(f.ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, Local: true})
+			if err = cmp.Or(err, f.ctx.Err()); err != nil {
+				f.t.Fatalf("n%d has %+v, want %+v: %v", i+1, here, want, err)
+			}
+			if here.First == want.First && here.Commit == want.Commit {
+				break
+			}
+			<-time.After(time.Millisecond)
+		}
+	}
 }

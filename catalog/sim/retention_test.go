@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -10,37 +11,71 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
+// A new limit applies at once, however many streams get one.
+func TestManyNewLimits(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		with := calm(3, func(from, to int) time.Duration { return 50 * time.Millisecond })
+		with.unlimited = true // no pass comes
+		sessions, shut := startWorld(0, with)
+		defer shut()
+		s := sessions[0]
+		names := fillStreams(t, s, catalog.Retention{})
+		time.Sleep(2 * maxAge)
+		var altering sync.WaitGroup
+		for _, name := range names {
+			altering.Go(func() {
+				if _, err := s.catalog.AlterStream(t.Context(), catalog.AlterRequest{Name: name, Retention: catalog.Retention{Age: maxAge}}); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		altering.Wait()
+		expectTrimmed(t, s, time.Minute)
+	})
+}
+
 // Retention must keep up when the round trips for all streams, one after the other, take much longer than its period.
 func TestRetentionOfManyStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := apart(0, 3, func(from, to int) time.Duration { return 50 * time.Millisecond })
 		defer shut()
-		s, ctx := sessions[0], t.Context()
-		names := make([]string, 60)
-		for i := range names {
-			names[i] = fmt.Sprint("s", i)
-			_, _, err := s.catalog.CreateStream(ctx, catalog.CreateRequest{Name: names[i], Retention: catalog.Retention{Age: maxAge}})
-			if err == nil {
-				_, _, err = s.claim(ctx, names[i], engine.Wait)
-			}
-			if err != nil {
-				t.Fatal(err)
-			}
-		}
-		answered := make(chan error, len(names))
-		for _, name := range names {
-			if _, err := s.insert(ctx, name, [][]byte{[]byte("1")}, func(r engine.AppendResult) { answered <- r.Err }); err != nil {
-				t.Fatal(err)
-			}
-		}
-		for range names {
-			if err := <-answered; err != nil {
-				t.Fatal(err)
-			}
-		}
-		time.Sleep(maxAge + 3*retainEvery)
-		if old := s.process.host.world.old(); len(old) > 0 {
-			t.Errorf("%d replicas are not trimmed: %s", len(old), old[0])
-		}
+		fillStreams(t, sessions[0], catalog.Retention{Age: maxAge})
+		expectTrimmed(t, sessions[0], maxAge+3*retainEvery)
 	})
+}
+
+// fillStreams creates streams, and then appends an entry to all at once.
+func fillStreams(t *testing.T, s *session, r catalog.Retention) []string {
+	ctx := t.Context()
+	names := make([]string, 60)
+	for i := range names {
+		names[i] = fmt.Sprint("s", i)
+		_, _, err := s.catalog.CreateStream(ctx, catalog.CreateRequest{Name: names[i], Retention: r})
+		if err == nil {
+			_, _, err = s.claim(ctx, names[i], engine.Wait)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	answered := make(chan error, len(names))
+	for _, name := range names {
+		if _, err := s.insert(ctx, name, [][]byte{[]byte("1")}, func(r engine.AppendResult) { answered <- r.Err }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range names {
+		if err := <-answered; err != nil {
+			t.Fatal(err)
+		}
+	}
+	return names
+}
+
+func expectTrimmed(t *testing.T, s *session, after time.Duration) {
+	t.Helper()
+	time.Sleep(after)
+	if old := s.process.host.world.old(); len(old) > 0 {
+		t.Errorf("%d replicas are not trimmed: %s", len(old), old[0])
+	}
 }

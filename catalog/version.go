@@ -33,8 +33,10 @@ const (
 	// VersionCopies adds the copies that former members keep, the incarnations and clocks of nodes,
 	// max_lease, the quotas of roles, the columns of streams, shared streams, and consumers.
 	VersionCopies ClusterVersion = 6
+	// Version7 adds unique keys, conditions on appends to shared streams, and new positions of replication slots.
+	Version7 ClusterVersion = 7
 	// VersionNewest is the newest version that this program supports.
-	VersionNewest = VersionCopies
+	VersionNewest = Version7
 )
 
 // The first release reads a node's Version as plain text, so the cluster version

@@ -387,7 +387,7 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 func sendNotice(out *wire.Buffer, severity string, e *pgerror.Error) {
 	out.Send(&pgproto3.NoticeResponse{
 		Severity: severity, SeverityUnlocalized: severity, Code: e.Code,
-		Message: e.Message, Detail: e.Detail, Hint: e.Hint,
+		Message: e.Message, Detail: e.Detail, Hint: e.Hint, DataTypeName: e.Facts,
 	})
 }
 

@@ -266,9 +266,9 @@ func shown(m pgproto3.BackendMessage) (name, text string) {
 	case *pgproto3.ParameterDescription:
 		return name, fmt.Sprint(m.ParameterOIDs)
 	case *pgproto3.ErrorResponse:
-		return name, changing.ReplaceAllString(problem(m.Severity, m.Code, m.Message, int(m.Position), m.Detail, m.Hint, m.Where), "#")
+		return name, changing.ReplaceAllString(problem(m.Severity, m.Code, m.Message, int(m.Position), m.Detail, m.Hint, m.Where, m.DataTypeName), "#")
 	case *pgproto3.NoticeResponse:
-		return name, changing.ReplaceAllString(problem(m.Severity, m.Code, m.Message, int(m.Position), m.Detail, m.Hint, m.Where), "#")
+		return name, changing.ReplaceAllString(problem(m.Severity, m.Code, m.Message, int(m.Position), m.Detail, m.Hint, m.Where, m.DataTypeName), "#")
 	case *pgproto3.CopyData:
 		return name, strconv.Quote(string(m.Data))
 	}

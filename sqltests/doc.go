@@ -28,7 +28,7 @@
 // rows, valuesort lists one value a line and sorts them.
 //
 // An error's text is `SQLSTATE: message` and then a line each, where the server sends them, of
-// `DETAIL: …`, `HINT: …` and `POSITION: …`. In REGEX a dot matches line breaks too, so
+// `DETAIL: …`, `HINT: …`, `POSITION: …` and `FACTS: name=value …`. In REGEX a dot matches line breaks too, so
 // `23505: .*DETAIL: .*tail` reaches into the detail. Instead of REGEX the record may end with ---- and
 // the whole text, compared literally. A connection that breaks counts as `08006: connection lost`.
 //

@@ -187,6 +187,9 @@ func errorText(e *pgconn.PgError) string {
 	if e.Position != 0 {
 		fmt.Fprintf(&b, "\nPOSITION: %d", e.Position)
 	}
+	if strings.Contains(e.DataTypeName, "=") { // PostgreSQL has the name of a type there
+		fmt.Fprintf(&b, "\nFACTS: %s", e.DataTypeName)
+	}
 	return b.String()
 }
 

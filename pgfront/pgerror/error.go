@@ -27,6 +27,8 @@ type Error struct {
 
 	// What the error is about, as far as a client can act on it.
 	Schema, Table, Column, Constraint string
+	// Facts are name=value pairs for programs. See WithFact.
+	Facts string
 	// Routine is the function of PostgreSQL that has this error, where drivers look at that.
 	Routine string
 }

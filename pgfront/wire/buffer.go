@@ -32,6 +32,7 @@ func (b *Buffer) SendError(severity string, e *pgerror.Error) {
 		Severity: severity, SeverityUnlocalized: severity, Code: e.Code,
 		Message: e.Message, Detail: e.Detail, Hint: e.Hint, Where: e.Context, Position: int32(e.Position),
 		SchemaName: e.Schema, TableName: e.Table, ColumnName: e.Column, ConstraintName: e.Constraint, Routine: e.Routine,
+		DataTypeName: e.Facts,
 	})
 }
 

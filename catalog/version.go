@@ -101,6 +101,11 @@ func (c *Catalog) CheckAttempts(ctx context.Context) error {
 	return c.requires(ctx, VersionCopies, "A claim with a token")
 }
 
+// CheckConditions returns an error unless all nodes can decide a conditional append to a shared stream.
+func (c *Catalog) CheckConditions(ctx context.Context) error {
+	return c.requires(ctx, Version7, "An append that depends on a read of a shared stream")
+}
+
 // OlderThan lists the nodes that are not known to support version v. Dropped nodes do not count.
 func (s *Snapshot) OlderThan(v ClusterVersion) (old []replication.NodeID) {
 	for _, n := range s.nodes {

@@ -46,6 +46,7 @@ const (
 	KindForeignToken             // another role holds the stream with the claim's token
 	KindConsumed                 // the stream has consumers, and cannot be dropped without them
 	KindNameReserved             // consumers may still know another stream by the name
+	KindChanged                  // a conditional append: the stream now ends at Error.Tail; surely not applied
 )
 
 var kindNames = map[Kind]string{
@@ -57,7 +58,7 @@ var kindNames = map[Kind]string{
 	KindNotHere: "not on this node", KindRisen: "term has risen", KindNoNode: "no such node", KindNodeInUse: "node in use",
 	KindMoving: "members are changing", KindNotMoving: "members are not changing", KindQuota: "too many streams",
 	KindStale: "stale attempt", KindForeignToken: "token of another role", KindConsumed: "has consumers",
-	KindNameReserved: "name is reserved",
+	KindNameReserved: "name is reserved", KindChanged: "stream has changed",
 }
 
 func (k Kind) String() string {
@@ -92,7 +93,7 @@ type Error struct {
 	Attempt   uint64              // KindStale, KindFenced: the writer's attempt, if it is one of the same program
 	Remaining time.Duration       // KindHeld: of the lease
 	Entry     replication.EntryID // the entry, for KindCorrupt, KindEntryExists, KindHole, KindNotHere
-	Tail      replication.EntryID // KindEntryExists, KindHole: the last entry
+	Tail      replication.EntryID // KindEntryExists, KindHole, KindChanged: the last entry
 	First     replication.EntryID // KindTrimmed: the lowest kept
 	Detail    string              // more about the cause, as a sentence
 	Hint      string              // what to do next, as a sentence

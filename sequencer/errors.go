@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
 )
 
 // VersionError is the cause of an error of KindEntryExists or KindHole: a row's version is taken, or is not the next
@@ -19,6 +20,18 @@ type VersionError struct {
 
 func (e *VersionError) Error() string {
 	return fmt.Sprintf("version %d was given, and the key is at version %d", e.Given, e.Current)
+}
+
+// IsConflict reports whether err is a sequencer's decision against a request, because of a version or of
+// Request.Unchanged.
+func IsConflict(err error) bool {
+	_, ok := errors.AsType[*VersionError](err)
+	return ok || engine.KindOf(err) == engine.KindChanged
+}
+
+// changed returns the error of a conditional append to a stream that ends at tail.
+func changed(tail replication.EntryID) *engine.Error {
+	return &engine.Error{Op: "append", Kind: engine.KindChanged, Tail: tail}
 }
 
 // ErrBehind is the cause of an error of KindBusy: the request was not sent, because an earlier one of its session has

@@ -142,11 +142,16 @@ func (q *sequencer) decideAll(batch []job) error {
 // decide decides job i of the batch, and starts its append.
 func (q *sequencer) decide(j *job, i int) error {
 	d, rows := decision{inlet: j.inlet}, j.Rows
+	outdated := j.Unchanged != nil && *j.Unchanged != q.next-1
+	j.DryRun = j.DryRun || outdated // its versions are still checked, since that error says more
 	if q.versions != nil {
 		var err error
 		if rows, err = q.versions.decide(q.ctx, j, i, &d.Result); err != nil {
 			return err
 		}
+	}
+	if outdated && d.Err == nil {
+		d.Result = Result{AppendResult: engine.AppendResult{Err: changed(q.next - 1)}}
 	}
 	if j.DryRun {
 		rows = nil

@@ -20,6 +20,9 @@ type Request struct {
 	OnConflict []OnConflict  // for each row; nil is Fail for all. A stream without a key ignores it
 	Timeout    time.Duration // for the outcome, including any takeover; 0 is 10 s
 	DryRun     bool          // decide and answer, but append nothing
+	// Unchanged, if set, makes the append conditional: the stream must still end at that entry, counting the appends in
+	// flight. Otherwise the error is of KindChanged, unless a row's version is refused. It needs catalog.Version7.
+	Unchanged *replication.EntryID
 }
 
 // timeoutDefault is the default of Request.Timeout.
@@ -78,6 +81,11 @@ func (s *Session) Append(ctx context.Context, req Request, done func(Result)) er
 	if err := s.service.cfg.Engine.CheckGroup(req.Stream, req.Rows); err != nil {
 		return engine.Named(err, req.Name)
 	}
+	if req.Unchanged != nil {
+		if err := s.service.cfg.Catalog.CheckConditions(ctx); err != nil {
+			return err
+		}
+	}
 	req.Timeout = cmp.Or(req.Timeout, timeoutDefault)
 	r := &request{Request: req, session: s, failures: s.resumed.Load(), bytes: req.size(), done: done}
 	for {
@@ -102,7 +110,7 @@ func (s *Session) Append(ctx context.Context, req Request, done func(Result)) er
 	}
 }
 
-// Failed reports whether an append has failed since the last Resume. A *VersionError is an answer, not a failure.
+// Failed reports whether an append has failed since the last Resume. A conflict is an answer, not a failure.
 func (s *Session) Failed() bool { return s.failures.Load() != s.resumed.Load() }
 
 // Resume lets the session append again after a failure. Until then every append fails with ErrBehind: it was made in
@@ -135,7 +143,7 @@ func (r *request) answer(result Result) {
 	}
 	if result.Err != nil {
 		err := r.named(asError(result.Err))
-		if _, answered := err.Err.(*VersionError); !answered {
+		if !IsConflict(err) {
 			r.session.failures.CompareAndSwap(r.failures, r.failures+1) // an abandoned one may fail after Resume
 		}
 		result.Err = err

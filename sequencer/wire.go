@@ -15,10 +15,12 @@ import (
 //	opening   | stream | process | number |
 //	name      | 1 | name | catalog version |                 holds for the requests after it
 //	request   | 2 | timeout | dry run | rows | row … | on conflict |
+//	condition | 8 | unchanged | timeout | … |                a request, since catalog.Version7
 //
 //	ready     | 3 | recovered |
 //	applied   | 4 | seen | first | term | time | unchecked | versions | version … |
 //	conflict  | 5 | seen | kind | row | key | given | current | differs |
+//	changed   | 9 | seen |                                   answers a condition
 //	failed    | 6 | error |
 //	end       | 7 | error |
 //	error     | kind | node | remaining | entry | detail | hint | cause |
@@ -30,6 +32,8 @@ const (
 	recordConflict
 	recordFailed
 	recordEnd
+	recordCondition
+	recordChanged
 )
 
 // encoder writes the messages of one direction.
@@ -76,7 +80,12 @@ func (e *encoder) request(r *Request, version replication.EntryID) {
 		e.bytes([]byte(r.Name))
 		e.numbers(uint64(version))
 	}
-	e.numbers(recordRequest, uint64(r.Timeout), bit(r.DryRun), uint64(len(r.Rows)))
+	if r.Unchanged != nil {
+		e.numbers(recordCondition, uint64(*r.Unchanged))
+	} else {
+		e.numbers(recordRequest)
+	}
+	e.numbers(uint64(r.Timeout), bit(r.DryRun), uint64(len(r.Rows)))
 	for _, data := range r.Rows {
 		e.bytes(data)
 	}
@@ -104,6 +113,10 @@ func (e *encoder) answer(a *answer) {
 		e.numbers(recordConflict, uint64(a.seen), uint64(err.Kind), uint64(v.Row))
 		e.bytes(v.Key)
 		e.numbers(uint64(v.Given), uint64(v.Current), bit(v.Differs))
+		return
+	}
+	if err.Kind == engine.KindChanged {
+		e.numbers(recordChanged, uint64(a.seen))
 		return
 	}
 	e.numbers(recordFailed)
@@ -180,6 +193,10 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 			d.name, d.version = string(d.bytes()), replication.EntryID(d.number())
 		case recordRequest:
 			jobs = append(jobs, job{Request: d.request(in.stream), inlet: in, version: d.version})
+		case recordCondition:
+			unchanged := replication.EntryID(d.number())
+			jobs = append(jobs, job{Request: d.request(in.stream), inlet: in, version: d.version})
+			jobs[len(jobs)-1].Unchanged = &unchanged
 		default:
 			d.bad = true
 		}
@@ -247,6 +264,9 @@ func (d *decoder) readAnswer(kind uint64) (ok bool) {
 			Row: int(d.number()), Key: d.bytes(),
 			Given: int64(d.number()), Current: int64(d.number()), Differs: d.number() == 1,
 		}}
+	case recordChanged:
+		a.seen = replication.EntryID(d.number())
+		a.Err = changed(a.seen)
 	case recordFailed:
 		a.Err = d.error()
 	default:

@@ -23,6 +23,7 @@ func sampleJobs() (jobs []job, message []byte) {
 	jobs = []job{
 		{Request: Request{Name: "s", Rows: [][]byte{{1}, {}}, Timeout: time.Second}, version: 7},
 		{Request: Request{Name: "s", Rows: [][]byte{{}}, OnConflict: []OnConflict{2}, DryRun: true}, version: 7},
+		{Request: Request{Name: "t", Rows: [][]byte{{3}}, Unchanged: new(replication.EntryID(4))}, version: 9},
 		{Request: Request{Name: "t", Rows: [][]byte{{3}}}, version: 9},
 	}
 	var e encoder
@@ -42,6 +43,7 @@ func sampleReplies() (told recorder, message []byte) {
 		r.answer(&answer{Result{applied, []int64{8, 0, 9}, true}, 5})
 		r.answer(&answer{seen: 5})
 		r.answer(&answer{failed(&engine.Error{Op: "append", Kind: engine.KindEntryExists, Err: conflict}), 5})
+		r.answer(&answer{failed(changed(5)), 5})
 		r.answer(&answer{Result: failed(unknown("Gone."))})
 		r.end(&engine.Error{Op: "append", Kind: engine.KindHeld, Node: 1 << 63, Remaining: 9, Err: errors.New("held")})
 	}

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -29,11 +30,13 @@ func (w *world) checkSequences(revived map[int]bool) {
 	}
 	w.ledger.mu.Lock()
 	once, versions, order, answers := c.eachEntry(c.once), c.eachEntry(c.counted), c.eachEntry(c.inOrder), c.answers()
+	conditions := cmp.Or(c.eachEntry(c.unchanged), c.changes())
 	w.ledger.mu.Unlock()
 	w.judge("appends happen once", once)
 	w.judge("versions count entries", versions)
 	w.judge("sessions keep their order", order)
 	w.judge("answers are linearizable", answers)
+	w.judge("conditions hold", conditions)
 }
 
 // markRepeated tells the checkers of entries which payloads another statement has sent too.
@@ -141,9 +144,10 @@ func (c *sequenceCheck) inOrder(a *sharedAppend, e *record, before []*record) er
 // mayBeAnswered reports whether a sequencer may have taken a, and appended none of its own payloads.
 func (a *sharedAppend) mayBeAnswered() bool {
 	if a.outcome != unknown {
-		return a.result.Err == nil && a.outcome != done || errors.As(a.result.Err, new(*sequencer.VersionError))
+		return a.result.Err == nil && a.outcome != done || sequencer.IsConflict(a.result.Err)
 	}
-	return a.request.DryRun || a.request.OnConflict != nil || versionOf(a.request.Rows[0]) != 0
+	return a.request.DryRun || a.request.Unchanged != nil || a.request.OnConflict != nil ||
+		versionOf(a.request.Rows[0]) != 0
 }
 
 // recovered reports whether a recovery may have taken entries from the stream of a.

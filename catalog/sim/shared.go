@@ -178,6 +178,9 @@ func (c *client) nextAppend(d catalog.Desc) *sharedAppend {
 		a.request.Timeout = scaled(r, 2*(w.weights.delay+w.weights.sync), 2*time.Second)
 		a.request.Timeout += time.Duration(r.IntN(2)) * 2 * time.Second
 		a.request.DryRun, kind = r.IntN(30) == 0, appendKinds.draw(r)
+		if kind != insertAgain && r.IntN(6) == 0 {
+			a.request.Unchanged = new(w.appends.guessEnd(d.ID))
+		}
 	}
 	if kind == insertIfNew || kind == insertOrSkip { // the checkers of entries expect all of a group or nothing
 		a.payloads = 1
@@ -266,7 +269,8 @@ func (c *client) beginShared(a *sharedAppend, told *sync.WaitGroup) bool {
 type sharedAppends struct {
 	mu   sync.Mutex // guards the rest, and the results
 	list []*sharedAppend
-	told map[streamKey]int64 // the last version that a client was told of
+	told map[streamKey]int64                          // the last version that a client was told of
+	ends map[replication.StreamID]replication.EntryID // the same for the end of a stream
 }
 
 type streamKey struct {
@@ -284,7 +288,10 @@ func (s *sharedAppends) end(a *sharedAppend, r sequencer.Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if a.result = r; s.told == nil {
-		s.told = make(map[streamKey]int64)
+		s.told, s.ends = make(map[streamKey]int64), make(map[replication.StreamID]replication.EntryID)
+	}
+	if end, ok := a.toldEnd(); ok {
+		s.ends[a.desc.ID] = end
 	}
 	for _, o := range a.observations() {
 		s.told[o.streamKey] = o.version
@@ -295,6 +302,12 @@ func (s *sharedAppends) guess(stream replication.StreamID, key []byte) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.told[streamKey{stream, key[0]}]
+}
+
+func (s *sharedAppends) guessEnd(stream replication.StreamID) replication.EntryID {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ends[stream]
 }
 
 // repeat makes a the exact retry of an earlier append with given versions, if there is one. That may be in flight.

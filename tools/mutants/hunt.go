@@ -31,8 +31,26 @@ func (h hunter) String() string {
 	return [...]string{"seeds", "scripts", "stores", "nodes", "worlds", "shared", "senders", "scenes", "readers"}[h]
 }
 
-// isTests reports whether the hunter is the tests of a package, and so has no seeds.
-func (h hunter) isTests() bool { return h == scripts || h == senders || h == scenes }
+// test selects scripted tests. Unlike a seed, a script tells the same story after the simulator has changed.
+type test struct {
+	dir string // of the package
+	run string // as for go test -run; empty means all
+}
+
+// maybeTest returns the tests that have to catch the mutant; ok is false if seeds have to.
+func (m *mutant) maybeTest() (t test, ok bool) {
+	switch {
+	case m.test != test{}:
+		return m.test, true
+	case m.hunter == scripts:
+		return test{"replication", ""}, true
+	case m.hunter == senders:
+		return test{"pgfront/logical", ""}, true
+	case m.hunter == scenes:
+		return test{"catalog/sim", "^TestSequencer"}, true
+	}
+	return test{}, false
+}
 
 // options are the settings of a hunt.
 type options struct {
@@ -40,7 +58,7 @@ type options struct {
 	seeds    int               // a mutant survives if it passes this many
 	cores    int               // number of mutants hunted at the same time
 	patience time.Duration     // for one mutant
-	sane     map[hunter]string // the hunters' programs, built from the unchanged code
+	sane     map[string]string // the hunters' programs by package, built from the unchanged code
 }
 
 // verdict is the result for one mutant.
@@ -68,18 +86,18 @@ func (m *mutant) hunt(o options) verdict {
 		v.err = err
 		return v
 	}
-	binary, err := m.hunter.build(o.root, dir, list)
+	binary, err := m.build(o.root, dir, list)
 	if err != nil {
 		v.err = err
 		return v
 	}
 	began := time.Now()
 	for first := 1; first <= o.seeds; first = v.seed + 1 {
-		out, err := o.run(m.hunter, binary, first, o.seeds)
+		out, err := o.run(m, binary, first, o.seeds)
 		if v.read(out); err != nil {
 			v.err = err
 		}
-		if v.err != nil || !v.killed || m.hunter.isTests() || o.content(m.hunter, v.seed) {
+		if v.err != nil || !v.killed || v.seed == 0 || o.content(m, v.seed) {
 			break
 		}
 		v.killed = false // the unchanged code fails too
@@ -88,22 +106,20 @@ func (m *mutant) hunt(o options) verdict {
 	return v
 }
 
-// content reports whether a seed passes with the unchanged code.
-func (o *options) content(h hunter, seed int) bool {
-	out, err := o.run(h, o.sane[h], seed, seed)
+// content reports whether a seed of the mutant's hunter, or its test, passes with the unchanged code.
+func (o *options) content(m *mutant, seed int) bool {
+	pkg, _ := m.program()
+	out, err := o.run(m, o.sane[pkg], seed, seed)
 	return err == nil && len(out) == 0
 }
 
 // run runs a hunter's program and returns its output; nil if it found nothing.
-func (o *options) run(h hunter, binary string, first, last int) ([]byte, error) {
+func (o *options) run(m *mutant, binary string, first, last int) ([]byte, error) {
 	run := exec.Command(binary, "-first", strconv.Itoa(first), "-last", strconv.Itoa(last))
-	switch h {
-	case scripts, senders:
-		run = exec.Command(binary, "-test.failfast")
-		run.Dir = filepath.Join(o.root, "replication") // where its testdata is
-	case scenes:
-		run = exec.Command(binary, "-test.failfast", "-test.run=^TestSequencer")
-	case nodes, shared, readers:
+	if t, ok := m.maybeTest(); ok {
+		run = exec.Command(binary, "-test.failfast", "-test.run="+t.run)
+		run.Dir = filepath.Join(o.root, t.dir) // where its testdata is
+	} else if h := m.hunter; h == nodes || h == shared || h == readers {
 		run = exec.Command(binary, "-test.run=TestSeeds", fmt.Sprint("-shared=", h == shared),
 			fmt.Sprint("-consumers=", h == readers), "-seeds", fmt.Sprintf("%d..%d", first, last))
 	}
@@ -133,7 +149,7 @@ func (v *verdict) read(out []byte) {
 	if len(out) == 0 {
 		return
 	}
-	if !v.mutant.hunter.isTests() {
+	if _, ok := v.mutant.maybeTest(); !ok {
 		found := failedSeed.FindSubmatch(out)
 		if found == nil {
 			v.err = errors.New(string(out))
@@ -159,6 +175,8 @@ func (v verdict) String() string {
 		return fmt.Sprintf("caught by %q at seed %d, %v", v.by, v.seed, v.took.Round(time.Second/10))
 	case v.killed:
 		return fmt.Sprintf("caught by %s, %v", v.by, v.took.Round(time.Second/10))
+	case v.mutant.test != test{}:
+		return "SURVIVED " + v.mutant.test.run
 	}
 	return fmt.Sprintf("SURVIVED the %v", v.mutant.hunter)
 }

@@ -55,7 +55,7 @@ func run(args []string) error {
 	}
 	var chosen []mutant
 	for _, m := range mutants() {
-		ofProtocol := m.hunter == seeds || m.hunter == scripts || m.hunter == worlds
+		ofProtocol := m.test == test{} && (m.hunter == seeds || m.hunter == scripts || m.hunter == worlds)
 		if !name.MatchString(m.name) || *quick && !m.quick || *slow && m.quick || *by != "" && !ofProtocol {
 			continue
 		}
@@ -86,17 +86,18 @@ func huntAll(chosen []mutant, o options) ([]verdict, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	o.sane = make(map[hunter]string)
+	o.sane = make(map[string]string)
+	passed := make(map[test]bool)
 	for _, m := range chosen {
-		h := m.hunter
-		if o.sane[h] != "" {
-			continue
+		if pkg, _ := m.program(); o.sane[pkg] == "" {
+			if o.sane[pkg], err = m.build(o.root, dir, ""); err != nil {
+				return nil, err
+			}
 		}
-		if o.sane[h], err = h.build(o.root, dir, ""); err != nil {
-			return nil, err
-		}
-		if h.isTests() && !o.content(h, 0) {
-			return nil, fmt.Errorf("the %v fail with the code as it is", h)
+		if t, ok := m.maybeTest(); ok && !passed[t] {
+			if passed[t] = o.content(&m, 0); !passed[t] {
+				return nil, fmt.Errorf("go test ./%s -run '%s' fails with the code as it is", t.dir, t.run)
+			}
 		}
 	}
 	verdicts := make([]verdict, len(chosen))

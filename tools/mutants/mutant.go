@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // mutant is a small change that breaks the protocol on purpose.
@@ -20,6 +21,7 @@ type mutant struct {
 	new    string
 	rests  string // what depends on the line: an invariant of package replication, or another guarantee
 	hunter hunter // the program that has to catch it
+	test   test   // if set, this test has to catch it, and hunter does not count
 	quick  bool   // the first few seeds catch it, so a quick hunt includes it
 }
 
@@ -59,17 +61,25 @@ func (m *mutant) overlay(root, dir string) (list string, err error) {
 	return list, os.WriteFile(list, replace, 0o644)
 }
 
-// build builds the hunter's program in dir. Without list it uses the unchanged code.
-func (h hunter) build(root, dir, list string) (binary string, err error) {
-	binary = filepath.Join(dir, h.String())
-	args := []string{"build", "-o", binary, "./tools/mutants/" + h.String()}
-	switch h {
-	case scripts:
-		args = []string{"test", "-c", "-vet=off", "-o", binary, "./replication"}
-	case senders:
-		args = []string{"test", "-c", "-vet=off", "-o", binary, "./pgfront/logical"}
-	case nodes, shared, scenes, readers:
-		args = []string{"test", "-c", "-vet=off", "-o", binary, "./catalog/sim"}
+// program returns the package of the program that hunts the mutant, and whether the program is that package's tests.
+func (m *mutant) program() (pkg string, isTest bool) {
+	if t, ok := m.maybeTest(); ok {
+		return t.dir, true
+	}
+	switch m.hunter {
+	case nodes, shared, readers:
+		return "catalog/sim", true
+	}
+	return "tools/mutants/" + m.hunter.String(), false
+}
+
+// build builds the program that hunts the mutant in dir. Without list it uses the unchanged code.
+func (m *mutant) build(root, dir, list string) (binary string, err error) {
+	pkg, isTest := m.program()
+	binary = filepath.Join(dir, strings.ReplaceAll(pkg, "/", "-"))
+	args := []string{"build", "-o", binary, "./" + pkg}
+	if isTest {
+		args = []string{"test", "-c", "-vet=off", "-o", binary, "./" + pkg}
 	}
 	args = slices.Insert(args, 1, "-ldflags=-s -w", "-overlay="+list) // linking is faster without debug information
 	build := exec.Command("go", args...)

@@ -2,16 +2,19 @@ package main
 
 import (
 	"flag"
+	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
+	"strings"
 	"testing"
 	"time"
 )
 
 var hunt = flag.Bool("mutants", false, "build and hunt every mutant; takes long")
 
-// TestTable fails if the source does not contain the line of a mutant any more: such a mutant
-// tests nothing.
+// TestTable fails if the source does not contain the line of a mutant any more, or the test that
+// it names: such a mutant tests nothing.
 func TestTable(t *testing.T) {
 	names := make(map[string]bool)
 	for _, m := range mutants() {
@@ -22,7 +25,36 @@ func TestTable(t *testing.T) {
 		if _, err := m.patch("../.."); err != nil {
 			t.Error(err)
 		}
+		if named, ok := m.maybeTest(); ok && !exists(t, named) {
+			t.Errorf("mutant %q: %s has no test %s", m.name, named.dir, named.run)
+		}
 	}
+}
+
+var testFunc = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
+
+// exists reports whether a package has a test that named selects. A conversation must have its file.
+func exists(t *testing.T, named test) bool {
+	dir := filepath.Join("../..", named.dir)
+	function, subtest, _ := strings.Cut(named.run, "/")
+	if function == "TestConversations" {
+		_, err := os.Stat(filepath.Join(dir, "testdata", subtest))
+		return err == nil
+	}
+	selects := regexp.MustCompile(function)
+	files, _ := filepath.Glob(filepath.Join(dir, "*_test.go")) // the pattern is valid
+	for _, file := range files {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, found := range testFunc.FindAllSubmatch(text, -1) {
+			if selects.Match(found[1]) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // TestMutants fails if a mutant is not caught within a limited number of seeds. Run it with: go

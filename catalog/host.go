@@ -18,8 +18,11 @@ func (c *Catalog) host(s *Snapshot, d Desc) error {
 			return err
 		}
 	}
-	if d.Config.Has(self) {
-		return e.Host(d.ID, d.Config)
+	if !d.Config.Has(self) {
+		return nil
 	}
-	return nil
+	if d.Consumer != nil { // retention may wait for its next acknowledgement
+		e.UseReserve(d.ID)
+	}
+	return e.Host(d.ID, d.Config)
 }

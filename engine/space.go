@@ -54,6 +54,9 @@ func (e *Engine) Spaces(ctx context.Context, nodes []replication.NodeID) []NodeS
 // SpaceHere returns the disk space of this node, as it was last checked.
 func (e *Engine) SpaceHere() node.Space { return e.cfg.Storage.Space() }
 
+// UseReserve lets a stream's entries use the reserve of this node's disk: see node.Node.UseReserve.
+func (e *Engine) UseReserve(id replication.StreamID) { e.node.UseReserve(id) }
+
 // sized is a storage that can estimate a stream's size on disk.
 type sized interface {
 	DiskUsage(replication.StreamID) (uint64, error)

@@ -30,7 +30,8 @@ const (
 // consume makes the run one with consumers. If it is aimed at them, its streams live long enough to be read, more of them
 // have a retention, and recoveries lose entries.
 func (w *weights) consume(aimed bool) {
-	if w.consumed = true; !aimed {
+	w.consumed, w.faults = true, append(slices.Clip(w.faults), weighted[fault]{6, fault{"full disks", fillDisks}})
+	if !aimed {
 		return
 	}
 	w.names, w.unlimited = 1, w.operated && w.unlimited

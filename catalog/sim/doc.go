@@ -26,6 +26,7 @@
 //	pipe.go      the pipes of their sequencers
 //	consumers.go in some seeds, and in all with -consumers: readers that claim, acknowledge and restart consumers
 //	fault.go     what happens to nodes and links
+//	space.go     in the seeds with consumers: disks that fill
 //	rise.go      a fault that is aimed at the terms which clients are told
 //	operator.go  what an operator does: drain, replace, recover
 //	loss.go      lost disks, and both kinds of recovery

@@ -45,10 +45,12 @@ func (w *world) heal() {
 	for i := range max(len(hosts), w.weights.names) { // each host and each name at least once
 		last.use(hosts[i%len(hosts)], names[i%w.weights.names])
 	}
+	w.setRoom(node.RoomLow) // consumers and retention must work all the same: they free the space
 	w.healConsumers()
 	if old := w.within(maxAge+3*retainEvery, w.old); len(old) > 0 {
 		w.fail("old entries go", "%s", strings.Join(old, "\n"))
 	}
+	w.setRoom(node.RoomEnough)
 	if w.keyClient != nil {
 		w.keyClient.heal()
 	}

@@ -25,8 +25,9 @@ type host struct {
 	world   *world
 	index   int
 	self    catalog.Node
-	rate    float64     // speed of its clock
-	leaving atomic.Bool // an operator has asked to drop it while it runs
+	rate    float64       // speed of its clock
+	leaving atomic.Bool   // an operator has asked to drop it while it runs
+	room    atomic.Uint32 // a node.Room: that of its disk
 
 	mu     sync.Mutex    // guards the rest
 	state  state         // content of the disk, while no process runs

@@ -25,6 +25,9 @@ func (n *Node) Delete(key replication.StreamID, why Reason) error {
 	if err != nil {
 		return err
 	}
+	if stopped != nil {
+		n.reserveUsers.Delete(stream)
+	}
 	_, damaged := n.shardOf(stream).quarantine.LoadAndDelete(key)
 	if aside := n.removeCopy(key); stopped == nil && !damaged && !aside {
 		return nil

@@ -66,7 +66,7 @@ func (n *Node) placeFor(c Copy) (replication.StreamID, error) {
 func (n *Node) duplicate(c Copy, key replication.StreamID) error {
 	w := replication.Write{Stream: key, State: &c.Log.State, Commit: c.Log.State.Base.ID}
 	for from := c.Log.State.First; ; from = w.Entries[len(w.Entries)-1].ID + 1 {
-		if n.config.Storage.Space().Room.lowFor(c.Key) {
+		if n.lowFor(c.Key, n.config.Storage.Space().Room) {
 			return errNoRoom
 		}
 		var err error

@@ -19,6 +19,8 @@ type Node struct {
 	window  window
 	kept    atomic.Int64 // committed entries that writers keep for replicas that are behind, in bytes
 
+	reserveUsers sync.Map // has the ids of streams as keys: see UseReserve
+
 	stopping chan struct{} // closed when the node stops, by Close or by a failure
 	stopOnce sync.Once
 	cause    error // why it stopped; set before stopping is closed

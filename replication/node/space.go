@@ -23,9 +23,8 @@ const (
 	// RoomLow: less than the reserve is free. Replicas take entries that are on their way, and
 	// small writes, but ask for no new entries.
 	RoomLow
-	// RoomNone: most of the reserve is used. Now the catalog's stream counts the disk as full
-	// too. Until here it continues, because a DROP STREAM, which frees the space of a whole
-	// stream, is one of its small entries.
+	// RoomNone: most of the reserve is used. Now the streams that may use it count the disk
+	// as full too: see Node.UseReserve.
 	RoomNone
 )
 
@@ -33,12 +32,27 @@ func (r Room) String() string {
 	return [...]string{"enough", "low", "none"}[r]
 }
 
-// lowFor reports whether the replica of a stream treats the disk as nearly full.
-func (r Room) lowFor(stream replication.StreamID) bool {
-	if stream == replication.SystemStream {
-		return r == RoomNone
+// UseReserve lets this node's replica of a stream take entries until RoomNone, from now until it is deleted. That is for
+// streams whose small entries allow space to be freed. The catalog's is always one of them: DROP STREAM is such an entry.
+func (n *Node) UseReserve(stream replication.StreamID) {
+	if _, known := n.reserveUsers.LoadOrStore(stream, true); known {
+		return
 	}
-	return r != RoomEnough
+	s := n.shardOf(stream)
+	s.inbox.putCall(func() {
+		if r := s.replicas[stream]; r != nil {
+			s.notifyReplica(r)
+		}
+	})
+}
+
+// lowFor reports whether the replica of a stream treats a disk with so much room as nearly full.
+func (n *Node) lowFor(stream replication.StreamID, room Room) bool {
+	if room != RoomLow {
+		return room == RoomNone
+	}
+	_, may := n.reserveUsers.Load(stream)
+	return !may && stream != replication.SystemStream
 }
 
 // limitDisk limits the data that waits for the disk to a part of the reserve, so that all of it
@@ -135,5 +149,5 @@ func (n *Node) notifySpace(room Room) {
 
 // notifyReplica tells one replica how much room there is. Only the owner calls it.
 func (s *shard) notifyReplica(r *replica) {
-	s.step(&r.slot, replication.Space{Low: s.room.lowFor(r.stream)})
+	s.step(&r.slot, replication.Space{Low: s.node.lowFor(r.stream, s.room)})
 }

@@ -1,0 +1,53 @@
+package sim
+
+import (
+	"math/rand/v2"
+	"time"
+
+	"github.com/walle-log/walle/replication/node"
+)
+
+// reserve is that of the disks in runs with consumers. In the others, nodes do not watch their disks, which saves time.
+const reserve = 1 << 30
+
+// Space implements node.Storage. How full a disk is does not depend on its content here.
+func (d *disk) Space() node.Space {
+	if !d.host.world.weights.consumed {
+		return node.Space{}
+	}
+	room := node.Room(d.host.room.Load())
+	free := [...]uint64{node.RoomEnough: 4 * reserve, node.RoomLow: reserve / 4, node.RoomNone: reserve / 16}[room]
+	return node.Space{Free: free, Total: 8 * reserve, Reserve: reserve, Room: room}
+}
+
+// CheckSpace implements node.Storage.
+func (d *disk) CheckSpace() node.Space { return d.Space() }
+
+// fillDisks fills some disks for a while, each to its reserve or beyond.
+func fillDisks(w *world, r *rand.Rand) {
+	for _, h := range w.hosts {
+		if room := [...]node.Room{node.RoomEnough, node.RoomLow, node.RoomLow, node.RoomNone}[r.IntN(4)]; room != node.RoomEnough {
+			w.tell("the room on the disk of %s is %v", h, room)
+			h.room.Store(uint32(room))
+			defer h.room.Store(uint32(node.RoomEnough))
+		}
+	}
+	time.Sleep(noticeRoom)
+	w.lasts(r)
+	w.tell("the disks have room again")
+}
+
+// noticeRoom is more than an idle node takes to see that its disk has filled.
+const noticeRoom = 1500 * time.Millisecond
+
+// setRoom changes all disks, and returns when the nodes have noticed.
+func (w *world) setRoom(room node.Room) {
+	if !w.weights.consumed {
+		return
+	}
+	w.tell("the room on all disks is %v", room)
+	for _, h := range w.hosts {
+		h.room.Store(uint32(room))
+	}
+	time.Sleep(noticeRoom)
+}

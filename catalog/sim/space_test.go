@@ -1,0 +1,121 @@
+package sim
+
+import (
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// Each way to end a hold must work on disks that the held entries have filled, and retention must then trim them. Otherwise
+// the disks would stay full for ever.
+func TestHoldEndsOnFullDisks(t *testing.T) {
+	for name, end := range map[string]func(*heldStream) error{
+		"ACK": (*heldStream).ack,
+		"ACK after a restart of all nodes": func(h *heldStream) error {
+			forgetWrites(h.world.hosts)
+			time.Sleep(5 * time.Second)
+			return h.ack()
+		},
+		"ACK with a node down": func(h *heldStream) error {
+			defer lose(h.world.hosts[0])()
+			return h.ack()
+		},
+		"RESTART": func(h *heldStream) error {
+			_, err := h.service().Restart(h.t.Context(), h.holder, consumer.End)
+			return err
+		},
+		"hold = false": func(h *heldStream) error {
+			_, err := h.service().Catalog.AlterStream(h.t.Context(), catalog.AlterRequest{Name: "c", Consumer: true, Hold: catalog.Off})
+			return err
+		},
+		"DROP CONSUMER": func(h *heldStream) error { return h.service().Catalog.DropConsumer(h.t.Context(), "c", nil) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				h, shut := fillBehindHolder(t)
+				defer shut()
+				if err := end(h); err != nil {
+					t.Fatal(err)
+				}
+				if old := h.world.within(healing, h.world.old); len(old) > 0 {
+					t.Error(old[0])
+				}
+			})
+		})
+	}
+}
+
+// Acknowledgements must leave the last part of the reserve to promises and trims.
+func TestAcksStopAtLastReserve(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		h, shut := fillBehindHolder(t)
+		defer shut()
+		h.world.setRoom(node.RoomNone)
+		if err := h.ack(); engine.KindOf(err) != engine.KindDiskFull {
+			t.Errorf("the ACK ends with %v", err)
+		}
+	})
+}
+
+// heldStream is a stream with one old entry, which a consumer holds.
+type heldStream struct {
+	t      *testing.T
+	world  *world
+	holder catalog.Desc
+}
+
+// fillBehindHolder returns such a stream on disks that take no further entry.
+func fillBehindHolder(t *testing.T) (_ *heldStream, shut func()) {
+	with := calm(4, equal)
+	with.consumed = true
+	sessions, shut := startWorld(0, with)
+	s, ctx, members := sessions[0], t.Context(), []string{"n1", "n2", "n3"}
+	h := &heldStream{t: t, world: s.process.host.world}
+	insert := func() error {
+		answered := make(chan error, 1)
+		if _, err := s.insert(ctx, "s", [][]byte{[]byte("1")}, func(r engine.AppendResult) { answered <- r.Err }); err != nil {
+			return err
+		}
+		return <-answered
+	}
+	stream, _, err := s.catalog.CreateStream(ctx, catalog.CreateRequest{Name: "s", Members: members, Retention: catalog.Retention{Age: maxAge}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	log := catalog.CreateRequest{Name: "c", Members: members}
+	if h.holder, _, err = h.service().Create(ctx, consumer.CreateRequest{CreateRequest: log, Stream: stream, Hold: true}); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := s.claim(ctx, "s", engine.Wait); err != nil {
+		t.Fatal(err)
+	}
+	if err := insert(); err != nil {
+		t.Fatal(err)
+	}
+	h.world.setRoom(node.RoomLow)
+	time.Sleep(maxAge + 3*retainEvery)
+	if err, old := insert(), h.world.old(); engine.KindOf(err) != engine.KindDiskFull || len(old) != len(members) {
+		t.Fatalf("an append ends with %v, and %d replicas keep the held entry", err, len(old))
+	}
+	return h, shut
+}
+
+// service is that of the node without replicas.
+func (h *heldStream) service() consumer.Service {
+	e, c := h.world.hosts[3].running().parts()
+	return consumer.Service{Catalog: c, Engine: e}
+}
+
+func (h *heldStream) ack() error {
+	r, err := h.service().Claim(h.t.Context(), "c", engine.ClaimRequest{Mode: engine.Wait})
+	if err != nil {
+		return err
+	}
+	defer r.Drop()
+	return r.Ack(h.t.Context(), 1)
+}

@@ -46,12 +46,16 @@ const (
 	notInBlock                     // no ROLLBACK would undo it, so a transaction block refuses it
 	closesGroup                    // outside a block, its function first appends the buffered rows. notInBlock does that too
 	afterFailure                   // a failed transaction accepts it
+	queries                        // after it, the transaction cannot change its level or become writable
 )
 
 func (k *kind) has(r rules) bool { return k.rules&r != 0 }
 
 // admit returns an error if the row of a statement does not let it run now. All ways to run a statement pass here.
 func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error {
+	if k.has(queries) {
+		s.settings.BeginQuery()
+	}
 	if k.has(writes) && s.settings.ReadOnly() {
 		return errReadOnly(stmt)
 	}

@@ -9,19 +9,19 @@ func newStatementTable() statementTable {
 	const ddl = writes | audited | notInBlock
 	return tableOf(
 		// Appending
-		planned(planInsert, perObject, writes),
+		planned(planInsert, perObject, writes|queries),
 		planned(planRestore, perObject, ddl).when(isRestore),
-		planned(planCopy, perObject, writes|closesGroup).when(isCopyFrom),
+		planned(planCopy, perObject, writes|closesGroup|queries).when(isCopyFrom),
 		planned(planClaim, perObject, audited|closesGroup),
 		returning(readerFields, renewStream, perObject, none).when(renewsConsumer),
 		returning(claimFields, renewStream, perObject, none),
 		task(releaseStream, perObject, audited|closesGroup),
 
 		// Reading
-		planned(planSelect, perObject, none),
-		planned(planTail, perObject, none),
-		planned(planCopy, perObject, none),
-		planned(planExplain, perObject, none),
+		planned(planSelect, perObject, queries),
+		planned(planTail, perObject, queries),
+		planned(planCopy, perObject, queries),
+		planned(planExplain, perObject, queries),
 		task(listen, perObject, none),
 		task(unlisten, anyRole, none),
 

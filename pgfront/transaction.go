@@ -43,7 +43,7 @@ type transaction struct {
 type savepoint struct {
 	name     string
 	group    group
-	settings settings.Values
+	settings settings.Savepoint
 	channels int   // so many changes of channels came before
 	size     int64 // what was counted for it
 }
@@ -220,15 +220,18 @@ func awaitOutcome[R any](ctx context.Context, done <-chan R) (r R, ok bool) {
 func beginBlock(_ context.Context, s *session, stmt *sql.Begin) error {
 	if s.tx.block {
 		s.notice("WARNING", &pgerror.Error{Code: pgerrcode.ActiveSQLTransaction, Message: "there is already a transaction in progress"})
-		return nil
+		return s.settings.SetModes(stmt.Modes) // a driver may have sent the first BEGIN
 	}
 	if err := s.mustHoldNothing(); err != nil {
+		return err
+	}
+	if err := s.settings.SetModes(stmt.Modes); err != nil {
 		return err
 	}
 	s.deferred = -1 // earlier appends of the same Query belong to the block, and COMMIT answers for them
 	s.tx.block = true
 	s.box.HoldLatest(true) // PostgreSQL delivers notifications between transactions
-	return s.settings.Begin(stmt.Modes)
+	return nil
 }
 
 // commit ends a transaction block. Its tag is the tag of what has happened.

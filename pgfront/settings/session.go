@@ -28,16 +28,10 @@ type Session struct {
 
 	values   Values
 	before   *Values // what a rollback goes back to, nil if the transaction has changed nothing
-	inBlock  bool    // between BEGIN and the end of the transaction
-	modes    modes
+	defaults modes   // of new transactions
+	modes    modes   // see current
+	stage    stage
 	workMem  int64 // in bytes
-	readOnly bool  // default_transaction_read_only
-}
-
-// modes are the settings that belong to the transaction.
-type modes struct {
-	readOnly  bool
-	isolation string // as SHOW prints it; "" is the session's default
 }
 
 // Owner is the session, as far as its settings need it.
@@ -96,7 +90,8 @@ func (s *Session) Apply() {
 		Fetch: of("fetch_timeout"), Follower: of("follower_timeout"), Heartbeat: of("heartbeat_interval"),
 		Idle: of("idle_session_timeout"), IdleInBlock: of("idle_in_transaction_session_timeout")}
 	s.workMem = min(s.Number("work_mem")<<10, maxWorkMem)
-	s.readOnly = s.Get("default_transaction_read_only") == "on"
+	s.defaults.readOnly = s.Get("default_transaction_read_only") == "on"
+	s.defaults.isolation = Isolation(s.Get("default_transaction_isolation"))
 	s.owner.SettingsChanged()
 }
 
@@ -106,15 +101,6 @@ func (s *Session) AppendTimeout() time.Duration {
 		return min(t, s.Timeouts.Append)
 	}
 	return s.Timeouts.Append
-}
-
-// ReadOnly reports whether the transaction must not append. Without BEGIN, the setting for new
-// transactions decides.
-func (s *Session) ReadOnly() bool {
-	if s.inBlock || s.modes.readOnly {
-		return s.modes.readOnly
-	}
-	return s.readOnly
 }
 
 // ReadsLocal reports whether the session wants the data of this node, under the names that the node
@@ -141,10 +127,7 @@ func (s *Session) Wants(severity string) bool {
 func (s *Session) show(d *definition) string {
 	switch d.name {
 	case "transaction_isolation":
-		if s.modes.isolation != "" {
-			return s.modes.isolation
-		}
-		return s.Get("default_transaction_isolation")
+		return string(s.Isolation())
 	case "transaction_read_only":
 		return OnOff(s.ReadOnly() || s.owner.IsStandby())
 	case "in_hot_standby":
@@ -280,11 +263,10 @@ func (s *Session) set(name, text string, local bool) (string, error) {
 	}
 	switch d.name {
 	case "transaction_isolation":
-		s.modes.isolation = value
-		return value, nil
+		return value, s.SetModes(sql.TransactionModes{Isolation: value})
 	case "transaction_read_only":
 		only := value == "on"
-		return value, s.setModes(sql.TransactionModes{ReadOnly: &only})
+		return value, s.SetModes(sql.TransactionModes{ReadOnly: &only})
 	case "transaction_deferrable":
 		local = true
 	}
@@ -398,6 +380,10 @@ func (s *Session) reset(name string, local bool) error {
 	if err := s.mayChange(d, false); err != nil {
 		return err
 	}
+	if d.name == "transaction_isolation" || d.name == "transaction_read_only" {
+		_, err := s.set(d.name, s.Get("default_"+d.name), local)
+		return err
+	}
 	s.keepBefore()
 	if d.own { // it is known from now on, though empty
 		return s.grow(s.values.with(d.name, "", local))
@@ -479,6 +465,7 @@ func (s *Session) Setting(name string) (string, error) {
 
 // Set is set_config's.
 func (s *Session) Set(name string, value *string, local bool) (string, error) {
+	s.BeginQuery() // the call may be in any statement that has an expression
 	if value != nil {
 		return s.set(name, *value, local)
 	}

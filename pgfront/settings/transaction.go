@@ -1,22 +1,58 @@
 package settings
 
 import (
+	"cmp"
+
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// Begin starts a transaction block with the modes that BEGIN asks for.
-func (s *Session) Begin(m sql.TransactionModes) error {
-	s.inBlock, s.modes.readOnly = true, s.readOnly
-	return s.setModes(m)
+// Isolation is a level of isolation, as SHOW prints it. The levels that are not named here read what is committed.
+type Isolation string
+
+const (
+	RepeatableRead Isolation = "repeatable read"
+	Serializable   Isolation = "serializable"
+)
+
+// modes are the settings that belong to a transaction.
+type modes struct {
+	readOnly  bool
+	isolation Isolation
 }
+
+// stage says how far the modes of a transaction can still change.
+type stage uint8
+
+const (
+	following stage = iota // they are the session's defaults, and change with them
+	chosen                 // they change only if the transaction asks for that
+	fixed                  // a query has begun, so the transaction can only become read-only
+)
+
+// current returns the modes of the transaction.
+func (s *Session) current() modes {
+	if s.stage == following {
+		return s.defaults
+	}
+	return s.modes
+}
+
+// ReadOnly reports whether the transaction must not append.
+func (s *Session) ReadOnly() bool { return s.current().readOnly }
+
+// Isolation returns the level of the transaction.
+func (s *Session) Isolation() Isolation { return s.current().isolation }
+
+// BeginQuery fixes the modes of the transaction. Otherwise a query could lift the limits under which it runs.
+func (s *Session) BeginQuery() { s.modes, s.stage = s.current(), fixed }
 
 // RunSetTransaction runs SET TRANSACTION and SET SESSION CHARACTERISTICS.
 func (s *Session) RunSetTransaction(stmt *sql.SetTransaction) error {
 	if !stmt.Session {
-		return s.setModes(stmt.Modes)
+		return s.SetModes(stmt.Modes)
 	}
 	if stmt.Modes.Isolation != "" {
 		if _, err := s.set("default_transaction_isolation", stmt.Modes.Isolation, false); err != nil {
@@ -36,22 +72,22 @@ func (s *Session) RunSetTransaction(stmt *sql.SetTransaction) error {
 	return nil
 }
 
-// setModes takes what BEGIN and SET TRANSACTION ask for. Every level of
-// isolation is served: a transaction reads what is committed, and its appends
-// are exclusive.
-func (s *Session) setModes(m sql.TransactionModes) error {
+// SetModes takes what BEGIN and SET TRANSACTION ask for. From then on, the transaction does not follow the defaults.
+func (s *Session) SetModes(m sql.TransactionModes) error {
+	now := s.current()
+	next := modes{readOnly: now.readOnly, isolation: cmp.Or(Isolation(m.Isolation), now.isolation)}
 	if m.ReadOnly != nil {
-		if *m.ReadOnly && s.owner.HasAppended() {
-			return &pgerror.Error{
-				Code:    pgerrcode.ActiveSQLTransaction,
-				Message: "transaction read-only mode must be set before any append",
-			}
-		}
-		s.modes.readOnly = *m.ReadOnly
+		next.readOnly = *m.ReadOnly
 	}
-	if m.Isolation != "" {
-		s.modes.isolation = m.Isolation
+	switch {
+	case next.isolation != now.isolation && s.stage == fixed:
+		return errTooLate("SET TRANSACTION ISOLATION LEVEL must be called before any query")
+	case !next.readOnly && now.readOnly && s.stage == fixed:
+		return errTooLate("transaction read-write mode must be set before any query")
+	case next.readOnly && s.owner.HasAppended():
+		return errTooLate("transaction read-only mode must be set before any append")
 	}
+	s.modes, s.stage = next, max(s.stage, chosen)
 	if m.Deferrable != nil {
 		_, err := s.set("transaction_deferrable", OnOff(*m.Deferrable), true)
 		return err
@@ -59,12 +95,16 @@ func (s *Session) setModes(m sql.TransactionModes) error {
 	return nil
 }
 
+func errTooLate(message string) error {
+	return &pgerror.Error{Code: pgerrcode.ActiveSQLTransaction, Message: message}
+}
+
 // EndTransaction ends SET LOCAL, and takes back what a transaction has SET if it is rolled back.
 func (s *Session) EndTransaction(rollback bool) {
 	if rollback && s.before != nil {
 		s.change(*s.before)
 	}
-	s.before, s.inBlock, s.modes = nil, false, modes{}
+	s.before, s.stage = nil, following
 	if len(s.values.local) > 0 {
 		v := s.values
 		v.local = nil
@@ -74,13 +114,21 @@ func (s *Session) EndTransaction(rollback bool) {
 
 // Chain ends a transaction block, and begins another one with the same modes.
 func (s *Session) Chain(rollback bool) {
-	was := s.modes
 	s.EndTransaction(rollback)
-	s.inBlock, s.modes = true, was
+	s.stage = chosen
 }
 
-// Savepoint returns what RollbackTo goes back to.
-func (s *Session) Savepoint() Values { return s.values }
+// Savepoint is what RollbackTo goes back to.
+type Savepoint struct {
+	Values
+	readOnly bool
+}
+
+// Savepoint returns the settings as they are now.
+func (s *Session) Savepoint() Savepoint { return Savepoint{s.values, s.ReadOnly()} }
 
 // RollbackTo takes back what was set after a savepoint.
-func (s *Session) RollbackTo(savepoint Values) { s.change(savepoint) }
+func (s *Session) RollbackTo(p Savepoint) {
+	s.modes.readOnly = p.readOnly
+	s.change(p.Values)
+}

@@ -282,6 +282,9 @@ func (s *session) execute(p *portal, most int64) error {
 	if err != nil {
 		err = ended(ctx, err)
 	}
+	if !s.tx.block && p.prepared.kind.has(notInBlock|closesGroup) {
+		s.tx.pins = nil // it has ended the transaction, and later reads must see its effect
+	}
 	s.auditStatement(p.prepared.audited(), err)
 	s.timeStatement(p, began)
 	return err
@@ -290,7 +293,7 @@ func (s *session) execute(p *portal, most int64) error {
 // isPipelined tells what does not wait for the appends before it.
 func isPipelined(p statementPlan) bool {
 	insert, ok := p.(*insertPlan)
-	return ok && insert.query == nil
+	return ok && insert.query == nil && !insert.reads
 }
 
 // readsInput tells what reads messages while it runs.

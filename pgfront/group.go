@@ -16,12 +16,13 @@ import (
 // group is what a transaction is going to append, atomically: rows of one
 // stream. The zero group is empty.
 type group struct {
-	claim    *claim        // nil for a shared stream
-	shared   *sharedStream // nil for any other
-	rules    []rowRule     // of the first rows of a shared stream; the others have the zero rule
-	payloads [][]byte
-	bytes    int
-	first    replication.EntryID // the id of the first row, as the claim expects it
+	claim     *claim               // nil for a shared stream
+	shared    *sharedStream        // nil for any other
+	rules     []rowRule            // of the first rows of a shared stream; the others have the zero rule
+	unchanged *replication.EntryID // see sequencer.Request; checkReads sets it
+	payloads  [][]byte
+	bytes     int
+	first     replication.EntryID // the id of the first row, as the claim expects it
 	// promised: the client was told of ids, or asked for them. The group must get
 	// them, or fail.
 	promised bool

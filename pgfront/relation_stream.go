@@ -141,7 +141,7 @@ func (r *streamRelation) scan(ctx context.Context, spec relation.ScanSpec,
 	if within.fixed && within.commit == 0 { // a request cannot say that
 		return relation.RowsOf(buffered...), 0, nil
 	}
-	scan, err := r.read(ctx, req, spec.Keys)
+	scan, err := within.pin.read(ctx, r, req, spec.Keys)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -12,13 +12,14 @@ import (
 // snapshot is what one execution of a statement sees. A statement may read a stream many times, and a cursor may do so
 // for hours: each read must find the same stream with the same rows.
 type snapshot struct {
-	buffered int  // rows that the transaction had when the statement began. Its own come after them
-	empty    bool // it is before all entries
+	buffered int   // rows that the transaction had when the statement began. Its own come after them
+	empty    bool  // it is before all entries
+	pins     *pins // of the transaction; nil if the statement reads what is committed
 	views    map[dependency]*streamView
 }
 
 func (s *session) newSnapshot() *snapshot {
-	return &snapshot{buffered: len(s.tx.group.payloads), empty: s.tx.seesNothing}
+	return &snapshot{buffered: len(s.tx.group.payloads), empty: s.tx.seesNothing, pins: s.tx.pinsFor(&s.settings)}
 }
 
 // View is relation.Snapshot's.
@@ -32,7 +33,7 @@ func (sn *snapshot) View(rel relation.Relation, growing bool) relation.Relation 
 		sn.views = make(map[dependency]*streamView)
 	}
 	if sn.views[key] == nil {
-		sn.views[key] = &streamView{streamRelation: r, buffered: sn.buffered, growing: growing}
+		sn.views[key] = &streamView{streamRelation: r, buffered: sn.buffered, growing: growing, pins: sn.pins}
 		if sn.empty {
 			sn.views[key].found = r // with a commit of 0
 		}
@@ -42,12 +43,14 @@ func (sn *snapshot) View(rel relation.Relation, growing bool) relation.Relation 
 
 // streamView is a stream in a snapshot. Its first read decides which stream the name means, and where that ends.
 type streamView struct {
-	*streamRelation      // as it was planned
-	buffered        int  // see snapshot
-	growing         bool // the end is not fixed: what a tail is joined with must keep up with it
+	*streamRelation       // as it was planned
+	buffered        int   // see snapshot
+	growing         bool  // the end is not fixed: what a tail is joined with must keep up with it
+	pins            *pins // see snapshot
 
 	found  *streamRelation     // nil before the first read
 	commit replication.EntryID // of that read
+	pin    *pin                // if the transaction decides the end
 }
 
 // now returns a view for a single read.
@@ -59,19 +62,29 @@ func (r *streamRelation) now() *streamView {
 type extent struct {
 	fixed    bool                // it ends at commit, and not at what is committed now
 	commit   replication.EntryID // valid if fixed
+	pin      *pin                // not nil if the first entry is fixed too
 	buffered int                 // rows of the transaction
 }
 
 // streamRead is one read of a stream. It returns the commit that it has found.
 type streamRead func(*streamRelation, extent) (replication.EntryID, error)
 
-// pinned calls read with the stream and its extent.
-func (v *streamView) pinned(ctx context.Context, read streamRead) error {
+// visit calls read with the stream and its extent. entries are those that it asks for.
+func (v *streamView) visit(ctx context.Context, entries relation.Span, read streamRead) (err error) {
+	if v.found == nil && v.pins != nil {
+		if v.found, v.pin, err = v.pins.find(ctx, v.streamRelation); err != nil {
+			return err
+		}
+		v.commit = v.pin.Commit
+	}
+	if v.pin != nil && entries.To > int64(v.commit) {
+		v.pin.open = true
+	}
 	if v.found != nil {
 		return v.readAgain(ctx, read)
 	}
 	var found *streamRelation
-	err := v.named(ctx, func(r *streamRelation) (err error) {
+	err = v.named(ctx, func(r *streamRelation) (err error) {
 		found = r
 		v.commit, err = read(r, extent{buffered: v.buffered})
 		return err
@@ -88,8 +101,12 @@ func (v *streamView) readAgain(ctx context.Context, read streamRead) error {
 	if err == nil {
 		err = r.ready(ctx, v.growing && r.linearizable())
 	}
+	within := extent{fixed: !v.growing, commit: v.commit, buffered: v.buffered}
+	if err == nil && within.fixed && v.pin != nil {
+		within.pin, err = v.pin, v.pin.check(r.session)
+	}
 	if err == nil {
-		_, err = read(r, extent{fixed: !v.growing, commit: v.commit, buffered: v.buffered})
+		_, err = read(r, within)
 	}
 	if engine.KindOf(err) == engine.KindNoStream {
 		return &engine.Error{Op: "read", Name: r.desc.Name, Kind: engine.KindNoStream}
@@ -104,7 +121,7 @@ func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (rows rel
 	} else if spec.Entries.Empty() || spec.Entries.To < 1 {
 		return &rowList{}, nil
 	}
-	err = v.pinned(ctx, func(r *streamRelation, within extent) (commit replication.EntryID, err error) {
+	err = v.visit(ctx, spec.Entries, func(r *streamRelation, within extent) (commit replication.EntryID, err error) {
 		if rows != nil {
 			rows.Close() // of a stream that the name does not mean
 		}
@@ -123,12 +140,14 @@ func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (rows rel
 
 // CountRange is relation.RangeStats'.
 func (v *streamView) CountRange(ctx context.Context, entries relation.Span) (c relation.RangeCount, err error) {
-	err = v.pinned(ctx, func(r *streamRelation, within extent) (replication.EntryID, error) {
+	err = v.visit(ctx, entries, func(r *streamRelation, within extent) (replication.EntryID, error) {
 		b, err := r.bounds(ctx)
 		if err != nil {
 			return 0, err
 		}
-		if within.fixed {
+		if within.pin != nil { // entries that were trimmed since then still count
+			b = within.pin.Bounds
+		} else if within.fixed {
 			b.Commit = min(b.Commit, within.commit)
 		}
 		c, err = r.countRange(entries, b, within.buffered)

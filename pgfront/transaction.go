@@ -29,13 +29,14 @@ type transaction struct {
 	// statementTime is statementAt by the clock that dates entries, like began: TRIM … BEFORE now() must not follow a wrong one.
 	statementTime time.Time
 	group         group
+	pins          *pins // nil until it reads at REPEATABLE READ or above: see isolation.go
 	savepoints    []savepoint
 	channels      []channelChange
 	seesNothing   bool          // it uses the snapshot of a new replication slot, in which all streams are empty
 	latest        sql.Statement // that was last parsed, bound or run
 
 	rowsKept  memory.Charge // of group
-	notesKept memory.Charge // of savepoints and channels
+	notesKept memory.Charge // of savepoints, channels and pins
 	heldKept  memory.Charge // of the output that waits for the append
 }
 
@@ -67,7 +68,7 @@ func (s *session) addRow(g *group, payload []byte) error {
 	return g.add(payload)
 }
 
-// noteBytes is about the size of a savepoint or a channelChange.
+// noteBytes is about the size of a savepoint, a channelChange or a pin.
 const noteBytes = 512
 
 // note counts so many bytes more for the transaction.
@@ -128,6 +129,10 @@ func (s *session) finish(rollback bool) {
 // ReadyForQuery behind the outcome.
 func (s *session) commitImplicit() {
 	g := &s.tx.group
+	if err := s.checkReads(); err != nil {
+		s.dropDeferred()
+		s.fail(err)
+	}
 	if g.empty() {
 		s.finish(false)
 		s.sendReady()
@@ -178,14 +183,20 @@ func (s *session) failure(err error) []byte {
 
 // appendNow appends the transaction's group and waits for the outcome.
 func (s *session) appendNow(ctx context.Context) (engine.AppendResult, error) {
-	if s.tx.group.shared != nil {
-		return s.appendSharedNow(ctx)
+	if s.tx.group.shared == nil {
+		return s.appendTraced(ctx, nil)
 	}
-	return s.appendTraced(ctx, nil)
+	if err := s.checkReads(); err != nil {
+		return engine.AppendResult{}, err
+	}
+	return s.appendSharedNow(ctx)
 }
 
 // appendTraced is appendNow with measurements.
 func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine.AppendResult, error) {
+	if err := s.checkReads(); err != nil {
+		return engine.AppendResult{}, err
+	}
 	c := s.tx.group.claim
 	done := make(chan engine.AppendResult, 1)
 	err := s.startGroup(ctx, trace, func(r engine.AppendResult) {

@@ -34,6 +34,7 @@ func TestForeignTables(t *testing.T) {
 	t.Run("pushed down", func(t *testing.T) { testPushedDown(t, pg, stream) })
 	t.Run("join", func(t *testing.T) { testForeignJoin(t, pg) })
 	t.Run("transactions", func(t *testing.T) { testForeignTransactions(t, pg) })
+	t.Run("repeatable", func(t *testing.T) { testForeignRepeatable(t, pg, connect(t, c.DSN(2))) })
 	t.Run("refused", func(t *testing.T) { testForeignRefused(t, pg) })
 	t.Run("append", func(t *testing.T) { testDblink(t, pg, c, stream) })
 }
@@ -234,6 +235,18 @@ func testForeignTransactions(t *testing.T, pg *pgx.Conn) {
 		t.Errorf("fetched %v", got)
 	}
 	mustExec(t, pg, "ROLLBACK")
+}
+
+// testForeignRepeatable: the scans of one transaction agree, though another session appends on the same node.
+func testForeignRepeatable(t *testing.T, pg, other *pgx.Conn) {
+	const count = "SELECT count(*) FROM streams.events"
+	mustExec(t, pg, "BEGIN")
+	defer mustExec(t, pg, "COMMIT")
+	before := texts(t, pg, count)[0]
+	mustExec(t, other, "INSERT INTO events VALUES ('late')")
+	if after := texts(t, pg, count)[0]; after != before {
+		t.Errorf("%s entries, then %s", before, after)
+	}
 }
 
 // testForeignRefused: what cannot be done says why, on both sides.

@@ -230,6 +230,7 @@ func (w *walk) unreadable(to replication.EntryID, cause error) (Run, error) {
 			r.Last = high
 		}
 	}
+	r.Last = w.beforeIntact(r.First, r.Last)
 	// Entries that were trimmed meanwhile, or that became a gap, are not damaged.
 	state, err := w.state()
 	if err != nil {
@@ -246,6 +247,21 @@ func (w *walk) unreadable(to replication.EntryID, cause error) (Run, error) {
 	}
 	w.next, w.known = r.Last+1, false
 	return r, nil
+}
+
+// beforeIntact shortens the damaged run first..last so that it has no intact entry. The run becomes a gap, which would
+// hide that entry from members that have lost it. It gives up at a damaged block, where each try is expensive.
+func (w *walk) beforeIntact(first, last replication.EntryID) replication.EntryID {
+	for id := first + 1; id <= last; id++ {
+		at, ok, err := firstPosition(w.storage.Scan(node.ScanRequest{Stream: w.stream, From: id, To: last}))
+		if ok {
+			return at.ID - 1
+		}
+		if corrupt, ok := errors.AsType[*store.CorruptError](err); !ok || corrupt.InBlock() {
+			break
+		}
+	}
+	return last
 }
 
 // lowest returns the lowest entry, not below next, from which all entries up to high can

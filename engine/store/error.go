@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/cockroachdb/pebble/v2"
+
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -28,6 +30,9 @@ func (e *CorruptError) Error() string {
 	}
 	return fmt.Sprintf("stream %d: entry %d is damaged: %s", e.Stream, e.Entry, firstLine(e.Err))
 }
+
+// InBlock reports whether a block of a file that is still in use is damaged, and not only the entry.
+func (e *CorruptError) InBlock() bool { return pebble.IsCorruptionError(e.Err) }
 
 // firstLine returns the part of an error that is meant for people. Pebble adds details in
 // further lines.

@@ -90,9 +90,17 @@ func (m *sizer) fitParts(st *stretch, left, limit uint64) (beyond replication.En
 	return m.fit(parts, left, limit)
 }
 
-// fitPacks returns the last entry of the highest pack of a stretch that does not fit into left.
+// fitPacks returns the last entry of the highest pack of a stretch that does not fit into left. It adds up the packs
+// again, since some may have been lost with a damaged table: their bytes must not be charged to those above them.
 func (m *sizer) fitPacks(st *stretch, left uint64) (beyond replication.EntryID, err error) {
-	plain := st.plain // from the current pack on
+	var plain uint64 // from the current pack on
+	err = m.walk(st.first, st.last, func(_ replication.EntryID, v pebble.LazyValue) bool {
+		plain += uint64(v.Len())
+		return true
+	})
+	if err != nil {
+		return 0, err
+	}
 	err = m.walk(st.first, st.last, func(last replication.EntryID, v pebble.LazyValue) bool {
 		if scale(plain, st.compressed, st.plain) <= left {
 			return false

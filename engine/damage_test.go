@@ -20,10 +20,6 @@ func (d damaged) Scan(req node.ScanRequest) node.Scanner {
 	return &damagedScanner{Scanner: d.Storage.Scan(req), store: d, stream: req.Stream}
 }
 
-func (d damaged) SeekTime(replication.StreamID, replication.EntryID, replication.EntryID, int64) (replication.EntryID, bool, error) {
-	return 0, false, &store.CorruptError{Stream: stream, Err: errors.New("bits have flipped")}
-}
-
 type damagedScanner struct {
 	node.Scanner
 	store  damaged

@@ -129,11 +129,14 @@ func (e *Engine) firstYoung(ctx context.Context, all ReadRequest, age time.Durat
 	if age == 0 {
 		return all.From, nil
 	}
-	oldest := all
-	oldest.To = all.From
-	first, err := e.FirstSince(ctx, oldest, e.cfg.Clock.Wall()-(age+age/retainSlack).Microseconds())
-	if err != nil || first == all.From {
-		return first, err
+	// Most streams have nothing to trim, and need not ask for the time. If the first entry cannot be read, a later one
+	// may still show that it is old.
+	oldest, err := e.appendedAt(ctx, all, all.From)
+	if err == nil && oldest >= e.cfg.Clock.Wall()-(age+age/retainSlack).Microseconds() {
+		return all.From, nil
+	}
+	if err != nil && KindOf(err) != KindCorrupt {
+		return 0, err
 	}
 	doubt := e.clockDoubt(ctx) // this node may be the only member
 	now, err := e.agreedWall(ctx, all.Config)

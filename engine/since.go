@@ -2,56 +2,45 @@ package engine
 
 import (
 	"context"
+	"errors"
 
 	"github.com/walle-log/walle/replication"
 )
 
-// dated is a storage that can find entries by their time.
-type dated interface {
-	SeekTime(stream replication.StreamID, from, to replication.EntryID, wall int64) (id replication.EntryID, ok bool, err error)
-}
-
-// FirstSince returns the first of the entries From..To that was appended at or after wall,
-// in µs since 1970; To+1 if there is none. Both bounds must be set and lie within the
-// stream's.
+// FirstSince returns the first of the entries From..To that was appended at or after wall, in µs since 1970; To+1 if
+// there is none. Both bounds must be set and lie within the stream's.
+//
+// Streams are trimmed by the result, so a result above From has a witness: the entry before it was read like any
+// other, from an intact replica, and is older than wall. Entries that no replica can return are an error if the result
+// depends on their times. Rejected: a search inside the store, which cannot ask another member.
 func (e *Engine) FirstSince(ctx context.Context, req ReadRequest, wall int64) (replication.EntryID, error) {
-	if storage, ok := e.cfg.Storage.(dated); ok && !req.Aside && e.holds(req) {
-		id, ok, err := storage.SeekTime(req.Stream, req.From, req.To, wall)
-		if err == nil && !ok {
-			id = req.To + 1
-		}
-		if err == nil {
-			return id, nil
-		} // An entry that is damaged here may be whole on another member.
-	}
-	low, high := req.From, req.To
-	for low <= high {
-		middle := low + (high-low)/2
-		at, err := e.appendedAt(ctx, req, middle)
-		if err != nil {
+	search := newTimeSearch(req.From, req.To, wall)
+	var damage error
+	for id, ok := search.maybeGuess(); ok; id, ok = search.maybeGuess() {
+		at, err := e.appendedAt(ctx, req, id)
+		switch failed, _ := errors.AsType[*Error](err); {
+		case err == nil:
+			search.saw(id, at)
+		case KindOf(err) == KindTrimmed:
+			search.trimmed(max(id+1, failed.First) - 1)
+		case KindOf(err) == KindCorrupt && failed.Node == 0:
+			search.missed(id)
+			damage = err
+		default:
 			return 0, err
 		}
-		if at >= wall {
-			high = middle - 1
-		} else {
-			low = middle + 1
-		}
 	}
-	return low, nil
+	first, ok := search.maybeResult()
+	if !ok {
+		return 0, damage
+	}
+	return first, nil
 }
 
-// holds reports whether all entries of req are on this node.
-func (e *Engine) holds(req ReadRequest) bool {
-	s := e.newScanner(req, Bounds{First: req.From, Commit: req.To})
-	run, err := s.localRun()
-	return err == nil && run.From == req.From && run.To == req.To
-}
-
+// appendedAt returns the time of an entry of req. It reads the data too, since the checksum covers both.
 func (e *Engine) appendedAt(ctx context.Context, req ReadRequest, id replication.EntryID) (int64, error) {
-	scan, err := e.Read(ctx, ReadRequest{Stream: req.Stream, Config: req.Config, From: id, To: id, Local: req.Local, Aside: req.Aside})
-	if err != nil {
-		return 0, err
-	}
+	one := ReadRequest{Stream: req.Stream, Config: req.Config, From: id, To: id, Local: req.Local, Aside: req.Aside}
+	scan := e.newScanner(one, Bounds{First: id, Commit: id}) // within these bounds it returns the entry or an error
 	defer scan.Close()
 	if !scan.Next(ctx) {
 		return 0, scan.Err()

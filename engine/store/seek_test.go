@@ -1,7 +1,6 @@
 package store_test
 
 import (
-	"errors"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -9,22 +8,7 @@ import (
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
-	"github.com/walle-log/walle/replication/node"
 )
-
-// The time of a damaged entry must not count: streams are trimmed by it.
-func TestSeekTimeDamaged(t *testing.T) {
-	s := open(t, vfs.NewMem())
-	defer closeStore(t, s)
-	entries := (&storetest.Log{Term: 1}).Next(9)
-	entries[2].AppendedAt = 0 // the wanted one
-	if _, err := s.Apply([]replication.Write{{Stream: 1, State: &replication.State{First: 1}, Entries: entries}}, false); err != nil {
-		t.Fatal(err)
-	}
-	if id, _, err := s.SeekTime(1, 1, 9, 30); !errors.Is(err, node.ErrDamaged) {
-		t.Fatalf("found entry %d, %v", id, err)
-	}
-}
 
 // fill writes n entries of 1000 bytes to a stream.
 func fill(t *testing.T, s *store.Store, stream replication.StreamID, n int, entries func(*storetest.Log, int, int) []replication.Entry) {

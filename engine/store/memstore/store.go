@@ -142,7 +142,7 @@ func (s *Store) Read(q replication.Read) replication.ReadDone {
 	}
 	end, found := r.find(q.To)
 	if !found {
-		done.Err = &store.MissingError{Stream: q.Stream, Entry: q.To}
+		done.Bad, done.Err = q.To, &store.MissingError{Stream: q.Stream, Entry: q.To}
 		return done
 	}
 	end++
@@ -154,7 +154,9 @@ func (s *Store) Read(q replication.Read) replication.ReadDone {
 		start--
 		next--
 	}
-	done.Prev, done.PrevAt = r.position(start, next)
+	if done.Prev, done.PrevAt = r.position(start, next); done.Prev.ID != next {
+		done.Bad = next
+	}
 	done.Entries = slices.Clone(r.entries[start:end])
 	return done
 }
@@ -180,23 +182,6 @@ func (r *replica) position(i int, id replication.EntryID) (p replication.Positio
 	return p, 0
 }
 
-// SeekTime returns the first entry of from..to that was appended at or after
-// wall; ok is false if there is none.
-func (s *Store) SeekTime(stream replication.StreamID, from, to replication.EntryID, wall int64) (id replication.EntryID, ok bool, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	r := s.streams[stream]
-	if r == nil {
-		return 0, false, nil
-	}
-	for i := range r.entries {
-		if e := &r.entries[i]; e.ID >= from && e.ID <= to && e.AppendedAt >= wall {
-			return e.ID, true, nil
-		}
-	}
-	return 0, false, nil
-}
-
 // Scan implements node.Storage.
 func (s *Store) Scan(q node.ScanRequest) node.Scanner {
 	s.mu.Lock()
@@ -215,6 +200,14 @@ func (s *Store) Drop(stream replication.StreamID) error {
 	defer s.mu.Unlock()
 	delete(s.streams, stream)
 	return nil
+}
+
+// Lose removes the entries low..high without a trace in the state, as the replacement of a damaged table does.
+func (s *Store) Lose(stream replication.StreamID, low, high replication.EntryID) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	r := s.streams[stream]
+	r.entries = slices.Concat(r.upTo(low-1), r.entries[len(r.upTo(high)):])
 }
 
 // Clone returns an independent copy.

@@ -154,32 +154,6 @@ func testScanMoment(s *suite) {
 	s.wantIDs(1, "3-4 7-9")
 }
 
-// SeekTime finds the entry that a scan would find.
-func testSeekTime(s *suite) {
-	log := Log{Term: 1}
-	entries := log.Next(40) // at 10, 20, …
-	for i := 10; i < 20; i++ {
-		entries[i].AppendedAt = 150
-		entries[i].Seal(entries[i-1].Chain)
-	}
-	stored := slices.Concat(entries[2:22], entries[33:])
-	s.apply(replication.Write{Stream: 1, Entries: stored[:20]}, replication.Write{Stream: 1, Entries: stored[20:]})
-	for _, bounds := range [][2]replication.EntryID{{0, AllEntries}, {1, 40}, {5, 15}, {25, 30}, {30, 36}, {12, 12}} {
-		for wall := int64(-5); wall <= 410; wall += 5 {
-			var want replication.EntryID
-			for i := range stored {
-				if e := &stored[i]; want == 0 && e.ID >= bounds[0] && e.ID <= bounds[1] && e.AppendedAt >= wall {
-					want = e.ID
-				}
-			}
-			got, ok, err := s.storage.SeekTime(1, bounds[0], bounds[1], wall)
-			if err != nil || got != want || ok != (want != 0) {
-				s.Fatalf("in %v at %d: got %d, %v, %v; want %d", bounds, wall, got, ok, err, want)
-			}
-		}
-	}
-}
-
 // While a writer appends and trims, a reader always finds a run without holes.
 func testReaders(s *suite) {
 	const total = 300

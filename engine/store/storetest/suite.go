@@ -12,7 +12,6 @@ import (
 // Storage is what the suite tests.
 type Storage interface {
 	node.Storage
-	SeekTime(stream replication.StreamID, from, to replication.EntryID, wall int64) (id replication.EntryID, ok bool, err error)
 	Close() error
 }
 
@@ -36,7 +35,6 @@ func Run(t *testing.T, newDisk func(*testing.T) (open func() Storage)) {
 		{"scan sees one moment", testScanMoment},
 		{"drop", testDrop},
 		{"neighbours", testNeighbours},
-		{"seek by time", testSeekTime},
 		{"readers beside a writer", testReaders},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -1,0 +1,106 @@
+package engine
+
+import (
+	"math/bits"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// timeSearch looks for the first entry that was appended at or after wall. Times never fall along a stream. It guesses
+// by the times that it has seen, since entries often come at an even rate.
+type timeSearch struct {
+	from        replication.EntryID
+	wall        int64
+	early, late sighting // the wanted entry is above early, and not above late
+	left        int      // how many guesses a binary search of the rest may need, and some more
+	// The lowest and the highest entry between early and late that could not be read; 0 if there is none. The search
+	// takes all between them for unreadable too: trying each could take hours.
+	holeLow, holeHigh replication.EntryID
+}
+
+// sighting is the time of an entry.
+type sighting struct {
+	id   replication.EntryID
+	time int64
+	seen bool // if not, the entry is beside those that are searched, and has no time
+}
+
+// spareGuesses is how many more guesses there may be than in a binary search, after those of both ends.
+const spareGuesses = 2
+
+func newTimeSearch(from, to replication.EntryID, wall int64) *timeSearch {
+	return &timeSearch{
+		from: from, wall: wall, early: sighting{id: from - 1}, late: sighting{id: to + 1},
+		left: bits.Len64(uint64(to-from)) + spareGuesses,
+	}
+}
+
+// maybeGuess returns the next entry to read; ok is false if the search is over.
+func (t *timeSearch) maybeGuess() (id replication.EntryID, ok bool) {
+	switch {
+	case t.late.id <= t.early.id+1:
+		return 0, false
+	case t.holeHigh != 0 && t.holeHigh+1 < t.late.id:
+		return t.holeHigh + (t.late.id-t.holeHigh)/2, true
+	case t.holeHigh != 0:
+		return t.early.id + (t.holeLow-t.early.id)/2, t.early.id+1 < t.holeLow
+	case !t.late.seen:
+		return t.late.id - 1, true
+	case !t.early.seen:
+		return t.early.id + 1, true
+	}
+	return t.interpolate(), true
+}
+
+// interpolate returns an entry between early and late.
+func (t *timeSearch) interpolate() replication.EntryID {
+	span := t.late.id - t.early.id
+	part := float64(t.wall-t.early.time) / float64(t.late.time-t.early.time)
+	part += (0.5 - part) / 32 // so that the wanted entry is probably on the shorter side
+	id := t.early.id + replication.EntryID(part*float64(span))
+	// If the guesses were bad so far, the next ones have to halve the rest.
+	t.left = max(t.left-1, 0)
+	if most := max(replication.EntryID(1)<<min(t.left, 63), (span+1)/2); span > most {
+		id = min(max(id, t.late.id-most), t.early.id+most)
+	}
+	return min(max(id, t.early.id+1), t.late.id-1)
+}
+
+// saw takes the time of the guessed entry.
+func (t *timeSearch) saw(id replication.EntryID, time int64) {
+	if time < t.wall {
+		t.early = sighting{id, time, true}
+	} else {
+		t.late = sighting{id, time, true}
+	}
+	t.leaveHole()
+}
+
+// trimmed takes the news that the entries up to last are gone.
+func (t *timeSearch) trimmed(last replication.EntryID) {
+	t.early = sighting{id: last}
+	t.leaveHole()
+}
+
+// missed takes the news that the guessed entry cannot be read.
+func (t *timeSearch) missed(id replication.EntryID) {
+	if t.holeHigh == 0 {
+		t.holeLow = id
+	}
+	t.holeLow, t.holeHigh = min(t.holeLow, id), max(t.holeHigh, id)
+}
+
+func (t *timeSearch) leaveHole() {
+	if t.holeLow <= t.early.id || t.holeHigh >= t.late.id {
+		t.holeLow, t.holeHigh = 0, 0
+	}
+}
+
+// maybeResult returns the entry after the last one that was seen to be early, or from if there is none. ok is false if
+// the wanted entry may be in the hole.
+func (t *timeSearch) maybeResult() (id replication.EntryID, ok bool) {
+	if !t.early.seen {
+		return t.from, t.holeHigh == 0
+	}
+	return t.early.id + 1, t.holeHigh == 0
+}

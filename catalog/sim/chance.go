@@ -33,6 +33,7 @@ const (
 	forKeys
 	forShared
 	forConsumers
+	forDamage
 )
 
 // between returns a time from low to high.

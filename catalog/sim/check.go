@@ -15,8 +15,11 @@ func (w *world) check() {
 		w.judge("names are one story", err)
 		return
 	}
-	if err := w.checkCopies(log); err != nil { // it comes first: other failures may follow from it
+	if err := w.checkCopies(log); err != nil { // deletions come first: other failures may follow from them
 		w.failure = errors.Join(fmt.Errorf("copies are kept\n%w", err), w.failure)
+	}
+	if err := w.checkTrims(log); err != nil {
+		w.failure = errors.Join(fmt.Errorf("no entry is trimmed before its time\n%w", err), w.failure)
 	}
 	if w.failure != nil {
 		return

@@ -10,8 +10,7 @@ import (
 
 // checkCopies judges every change of a disk that has deleted or hidden a committed entry. The program must never lower
 // the number of disks that hold it below the stream's replication factor. The disks of nodes that are down count, and so
-// do copies that are set aside. The exceptions are a committed DROP, a trim that a client has asked for, and one that
-// the stream's retention permits.
+// do copies that are set aside. The exceptions are a committed DROP, and trims: see checkTrims.
 //
 // The ledger takes the evidence at the change itself. The verdict has to wait, because a node may know that a change of
 // the catalog is committed before any disk does.
@@ -25,14 +24,10 @@ func (w *world) checkCopies(log *catalogLog) error {
 		if len(past) == 0 { // the system stream, before its first entry
 			continue
 		}
-		if slices.ContainsFunc(past, func(s stage) bool { return s.dropped }) || d.trim && w.mayTrim(d, past) {
+		if d.trim || isDropped(past) {
 			continue
 		}
 		now := past[len(past)-1]
-		if d.trim {
-			return fmt.Errorf("at %v, %s trims entry %d of stream %d (%q), which has %d entries. No client has asked for that, and its retention is %+v",
-				d.at, d.host, d.ID, d.stream, now.Name, d.last, now.Retention)
-		}
 		factor, left := d.duty(past)
 		// A node cannot know that a disk is lost which it has just seen.
 		holders := slices.DeleteFunc(slices.Clone(d.holders), func(h *host) bool { lost := w.ledger.disks[h].lost; return lost > 0 && lost < left })
@@ -42,6 +37,10 @@ func (w *world) checkCopies(log *catalogLog) error {
 		}
 	}
 	return nil
+}
+
+func isDropped(past []stage) bool {
+	return slices.ContainsFunc(past, func(s stage) bool { return s.dropped })
 }
 
 func stagesUntil(stages []stage, at time.Duration) []stage {
@@ -82,36 +81,3 @@ func (w *world) describe(c replication.Configuration) string {
 
 // factor is the stream's replication factor.
 func (s stage) factor() int { return max(len(s.Config.Members), s.Recovery.Replicas) }
-
-// mayTrim reports whether a client or the stream's retention allows a trim.
-func (w *world) mayTrim(d deletion, past []stage) bool {
-	limit := past[0].Retention
-	size := entryBytes
-	for _, s := range past {
-		if len(s.Config.Members) == 1 { // there is no other disk to compare with
-			size = max(size, w.hostOf(s.Config.Members[0]).entryBytes())
-		}
-	}
-	return d.trimAsked > 0 && d.trimAsked <= d.at || past[0].Consumer != nil && d.ID < d.last ||
-		limit.Age > 0 && time.UnixMicro(d.AppendedAt).Sub(w.began)+limit.Age <= d.at ||
-		limit.Bytes > 0 && int64(d.last-d.ID+1)*size > limit.Bytes
-}
-
-// entryBytes is the true size of each entry.
-const entryBytes int64 = 100
-
-// entryBytes is what the host's disk estimates for an entry. One disk may count too much, as a real one does for
-// data that are not compressed yet.
-func (h *host) entryBytes() int64 {
-	if h.index+1 == h.world.weights.bloated {
-		return 3 * entryBytes
-	}
-	return entryBytes
-}
-
-// SeekSize returns the first entry of from..to from which on a stream takes at most so many bytes, by the estimate
-// of this disk; to if even that entry takes more.
-func (d *disk) SeekSize(_ replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error) {
-	fit := max(1, replication.EntryID(bytes/uint64(d.host.entryBytes())))
-	return max(from, to+1-min(fit, to)), nil
-}

@@ -27,6 +27,7 @@
 //	consumers.go in some seeds, and in all with -consumers: readers that claim, acknowledge and restart consumers
 //	fault.go     what happens to nodes and links
 //	space.go     in the seeds with consumers: disks that fill
+//	damage.go    in a sixth of the seeds: disks lose entries, in streams with a retention
 //	rise.go      a fault that is aimed at the terms which clients are told
 //	operator.go  what an operator does: drain, replace, recover
 //	loss.go      lost disks, and both kinds of recovery
@@ -38,6 +39,7 @@
 // The checkers (check.go) look at the disks, and at the answers that clients got:
 //
 //	copies.go    no deletion leaves a committed entry on fewer disks than the stream has replicas
+//	trims.go     no entry is trimmed before its time
 //	progress.go  after the faults, changes end, all members have all entries, and needless copies go
 //	names.go     which stream had a name, against the order of changes in the catalog's log
 //	entries.go   every acknowledged entry is there, once, complete and in order

@@ -114,7 +114,7 @@ func (p *process) open() error {
 	e, err := engine.Open(engine.Config{
 		Self: p.host.self.ID, Storage: p.disk, Transport: p, Peers: p, Links: p.host.world.net.Changed, Clock: p,
 		Random: p.draw, OnFatal: p.fatal, Logger: logger,
-		Starting: true,
+		Starting: true, ScrubBytes: p.host.world.weights.scrubBytes(), ScrubEvery: scrubEvery,
 	})
 	if err != nil {
 		return err

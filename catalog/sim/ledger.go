@@ -34,6 +34,7 @@ type record struct {
 	committedBy replication.Term
 	trimmed     bool          // some replica begins after it
 	trimAsked   time.Duration // when a client first asked to trim it; 0: never
+	damagedOn   []*host       // the disks that have lost it by damage, whether or not it is repaired
 }
 
 // lineage is all that was written of a stream. Several entries may have one id, so they form a tree.
@@ -236,12 +237,14 @@ func (l *ledger) compareLocked(h *host, before, after *memstore.Store, id replic
 		// The catalog trims its log as it likes. A copy that has missed a trim may go as if it had not.
 		needless := r.trimmed && (!trim || r.stream == replication.SystemStream)
 		named := !exists && h.world.now() <= l.named[namedCopy{h, r.stream}]
-		if r.committedBy == 0 || outdated || needless || named || slices.Contains(has, c) || holds(after, r) {
+		// A report of damage may reach the replica after the repair. It then fetches the entry once more.
+		refetched := exists && !trim && slices.Contains(r.damagedOn, h)
+		if r.committedBy == 0 || outdated || needless || named || refetched || slices.Contains(has, c) || holds(after, r) {
 			continue
 		}
 		l.deletions = append(l.deletions, deletion{
 			record: r, host: h, at: h.world.now(), config: was.State.Config.Number, trim: trim,
-			last: l.streams[r.stream].last, holders: l.holdersLocked(r),
+			last: l.streams[r.stream].last, holders: r.withDamaged(l.holdersLocked(r), h),
 		})
 	}
 }

@@ -222,6 +222,11 @@ func (s *session) trim(ctx context.Context, name string, first replication.Entry
 	}
 	w := s.process.host.world
 	defer w.ledger.askTrim(d.ID, first, w.now())
+	if w.weights.damaged {
+		if first, err = s.byTime(ctx, d, first); err != nil {
+			return d, err
+		}
+	}
 	_, err = s.engine.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: d.Config, First: first})
 	return d, err
 }

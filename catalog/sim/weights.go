@@ -94,6 +94,7 @@ type weights struct {
 	keyed      bool             // streams have columns and a key
 	consumed   bool             // the run has consumers
 	shared     bool             // some streams are shared
+	damaged    bool             // disks lose entries, and nodes scrub them
 	limits     sequencer.Config // of sequencers
 	spares     int              // hosts that replace lost ones
 	clients    int
@@ -180,6 +181,9 @@ func (w *world) drawWeights() {
 	}
 	if w.options.Consumers || hasConsumers(w.options) {
 		w.weights.consume(w.options.Consumers)
+	}
+	if w.weights.mayDamage(w.chance(forDamage)) {
+		w.weights.damage()
 	}
 }
 

@@ -1,0 +1,66 @@
+package sim
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// checkTrims demands that no disk has trimmed an entry before its time: a client has asked for the trim, or the entry is
+// beyond the stream's retention.
+func (w *world) checkTrims(log *catalogLog) error {
+	_, recovered := w.history.catalogRecovered()
+	stages := log.stages(recovered)
+	w.ledger.mu.Lock()
+	defer w.ledger.mu.Unlock()
+	for _, d := range w.ledger.deletions {
+		past := stagesUntil(stages[d.stream], d.at)
+		if !d.trim || len(past) == 0 || isDropped(past) || w.mayTrim(d, past) {
+			continue
+		}
+		now := past[len(past)-1]
+		return fmt.Errorf("at %v, %s trims entry %d of stream %d (%q), which is %v old and one of %d. "+
+			"No client has asked for that, and its retention is %+v",
+			d.at, d.host, d.ID, d.stream, now.Name, w.ageOf(d), d.last, now.Retention)
+	}
+	return nil
+}
+
+// ageOf returns how old an entry was when it was deleted.
+func (w *world) ageOf(d deletion) time.Duration {
+	return d.at - time.UnixMicro(d.AppendedAt).Sub(w.began)
+}
+
+// mayTrim reports whether a client or the stream's retention allows a trim.
+func (w *world) mayTrim(d deletion, past []stage) bool {
+	limit := past[0].Retention
+	size := entryBytes
+	for _, s := range past {
+		if len(s.Config.Members) == 1 { // there is no other disk to compare with
+			size = max(size, w.hostOf(s.Config.Members[0]).entryBytes())
+		}
+	}
+	return d.trimAsked > 0 && d.trimAsked <= d.at || past[0].Consumer != nil && d.ID < d.last ||
+		limit.Age > 0 && w.ageOf(d) >= limit.Age ||
+		limit.Bytes > 0 && int64(d.last-d.ID+1)*size > limit.Bytes
+}
+
+// entryBytes is the true size of each entry.
+const entryBytes int64 = 100
+
+// entryBytes is what the host's disk estimates for an entry. One disk may count too much, as a real one does for
+// data that are not compressed yet.
+func (h *host) entryBytes() int64 {
+	if h.index+1 == h.world.weights.bloated {
+		return 3 * entryBytes
+	}
+	return entryBytes
+}
+
+// SeekSize returns the first entry of from..to from which on a stream takes at most so many bytes, by the estimate
+// of this disk; to if even that entry takes more.
+func (d *disk) SeekSize(_ replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error) {
+	fit := max(1, replication.EntryID(bytes/uint64(d.host.entryBytes())))
+	return max(from, to+1-min(fit, to)), nil
+}

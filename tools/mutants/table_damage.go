@@ -1,0 +1,17 @@
+package main
+
+// damageMutants take entries that a disk has lost for something else.
+func damageMutants() []mutant {
+	// The search asks only this node's disk, which passes over a hole.
+	const checked = "scan := e.newScanner(one, Bounds{First: id, Commit: id})"
+	const skipping = "if _, gap := e.Lacks(one); !gap && e.cfg.Storage.Read(replication.Read{Stream: req.Stream, From: id, To: id}).Err != nil {\nreturn 0, nil\n}\n" + checked
+	const rests = "no entry is trimmed before its time"
+	return []mutant{
+		{name: "a search by time takes a hole for old entries", dir: "engine", file: "since.go", rests: rests,
+			test: test{"catalog/sim", "^TestTrimsByTimeMeetHole$"}, old: checked, new: skipping},
+		{name: "a search by time takes a hole for old entries, in random worlds", dir: "engine", file: "since.go", rests: rests,
+			hunter: nodes, old: checked, new: skipping},
+		{name: "entries that no replica has are old", dir: "engine", file: "since.go", rests: rests,
+			test: test{"engine", "^TestHoleInOnlyReplica$"}, old: "search.missed(id)", new: "search.saw(id, 0)"},
+	}
+}

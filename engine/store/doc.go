@@ -104,7 +104,8 @@
 // If data can be read, but differ from what was written, the disk has not failed.
 // The read returns a CorruptError with the stream and the entry, and all else goes
 // on. The damaged file is replaced: see damagedFiles. An empty value in the place of a state,
-// a commit or a pack stands for one that was lost: see lostValue.
+// a commit or a pack stands for one that was lost: see lostValue. A bad sector is
+// damage too: see sectorFS.
 //
 // # The cost of a write
 //

@@ -48,8 +48,8 @@ func (s *Store) Reread(stream replication.StreamID, from, to replication.EntryID
 	return nil
 }
 
-// DamageFound returns how many damaged files have been found since the start.
-func (s *Store) DamageFound() uint64 { return s.damaged.found.Load() }
+// DamageFound returns how many damaged files and bad sectors have been found since the start.
+func (s *Store) DamageFound() uint64 { return s.damaged.found.Load() + s.sectors.found() }
 
 // RereadStart reads what the next start needs: the stamp, the log, the manifest, the sizes of all files, the node's
 // records and the states of its replicas. It writes a damaged log or state again from memory, and returns a
@@ -78,7 +78,7 @@ func (s *Store) RereadStart() error {
 		if desc, err := pebble.Peek(path, s.config.FS); err != nil || !desc.Exists {
 			return cmp.Or(err, errors.New("the marker of its manifest is missing"))
 		}
-		return checkDatabase(s.config.FS, path)
+		return checkDatabase(s.sectors, path)
 	}
 	damage := check()
 	if damage != nil { // a write during the check can look like damage

@@ -34,6 +34,7 @@ type Store struct {
 	sizes     sizes
 	compactor compactor
 	damaged   damagedFiles
+	sectors   *sectorFS
 	intact    *intactPacks
 	disk      vfs.FS          // the file system that Pebble uses
 	options   *pebble.Options // of db
@@ -104,15 +105,16 @@ func (s *Store) openDatabase() (err error) {
 		return s.dir.refuse(Damaged, errors.New("its creation was not finished"))
 	}
 	path := s.dir.file(databaseName)
+	s.sectors = newSectorFS(s.config.FS, s.dir.file(stampName), s.config.Logger)
 	if created {
-		if err := checkDatabase(s.config.FS, path); err != nil {
+		if err := checkDatabase(s.sectors, path); err != nil {
 			return s.dir.refuseDatabase(err)
 		}
 	}
 	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler, stalls: &s.stalls,
 		pace: &s.pace, separation: &s.separation}
 	s.separation.on.Store(!s.config.ValuesInTables || hasBlobFiles(s.config.FS, path))
-	logs := newLogFS(s.config.FS, s.config.MemTableBytes)
+	logs := newLogFS(s.sectors, s.config.MemTableBytes)
 	s.sealer.log = logs.synced
 	s.synced.fs, s.synced.path = s.config.FS, s.config.FS.PathJoin(path, syncedName)
 	var fs vfs.FS = &manifestFS{FS: markerFS{tableFS{logs}}, synced: &s.synced}

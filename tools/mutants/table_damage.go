@@ -1,6 +1,6 @@
 package main
 
-// damageMutants take entries that a disk has lost for something else.
+// damageMutants mistake what a disk has lost.
 func damageMutants() []mutant {
 	// The search asks only this node's disk, which passes over a hole.
 	const checked = "scan := e.newScanner(one, Bounds{First: id, Commit: id})"
@@ -13,5 +13,9 @@ func damageMutants() []mutant {
 			hunter: nodes, old: checked, new: skipping},
 		{name: "entries that no replica has are old", dir: "engine", file: "since.go", rests: rests,
 			test: test{"engine", "^TestHoleInOnlyReplica$"}, old: "search.missed(id)", new: "search.saw(id, 0)"},
+		{name: "a bad sector is a failed read", dir: "engine/store", file: "sector.go", rests: "damage is a gap",
+			test: test{"engine/store", "^TestBadSector$"}, old: "errors.Is(err, syscall.EIO) || ", new: ""},
+		{name: "a disk that answers no read has bad sectors", dir: "engine/store", file: "sector.go", rests: "copies are kept",
+			test: test{"engine/store", "^TestFailedReadIsNoDamage$"}, old: "return err == nil\n", new: "return true\n"},
 	}
 }

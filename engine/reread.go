@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/engine/store"
@@ -18,7 +19,7 @@ type rereader interface {
 	DamageFound() uint64
 }
 
-// damageFound returns a number that rises whenever the storage finds another damaged file.
+// damageFound returns a number that rises whenever the storage finds another damaged file, or a bad sector.
 func (e *Engine) damageFound() uint64 {
 	if disk, ok := e.cfg.Storage.(rereader); ok {
 		return disk.DamageFound()
@@ -28,6 +29,8 @@ func (e *Engine) damageFound() uint64 {
 
 // startCheck is the last result of RereadStart. The check is the same for all streams, and may read a log of 64 MiB.
 type startCheck struct {
+	damaged atomic.Bool // err is about damage; for those who must not wait for a check
+
 	mu    sync.Mutex // held during the check; guards what follows
 	err   error
 	until time.Duration // the uptime at which it expires
@@ -48,7 +51,7 @@ func (e *Engine) checkStart() error {
 		return c.err
 	}
 	err := disk.RereadStart()
-	if isDamagedDirectory(err) && !isDamagedDirectory(c.err) {
+	if damaged := isDamagedDirectory(err); !c.damaged.Swap(damaged) && damaged {
 		e.cfg.Logger.Error("this node may not start again: drain it, and replace its disk", "error", err)
 	}
 	ended := e.uptime()

@@ -50,6 +50,8 @@ type damagedRun struct {
 	ticks       int // how often it was due to be checked since it was reported
 }
 
+func (d damagedRun) length() uint64 { return uint64(d.last - d.first + 1) }
+
 const (
 	// scrubStep is how many bytes are read at a time.
 	scrubStep = 256 << 10
@@ -77,9 +79,23 @@ func (s *scrub) run() {
 		return
 	}
 	for {
-		next := s.engine.cfg.Clock.Now().Add(s.engine.cfg.ScrubEvery)
-		if !s.round() || !s.rest(next.Sub(s.engine.cfg.Clock.Now())) {
+		next, found := s.engine.cfg.Clock.Now().Add(s.engine.cfg.ScrubEvery), s.engine.damageFound()
+		if !s.round() || !s.awaitRound(next, found) {
 			return
+		}
+	}
+}
+
+// awaitRound pauses until next, or until the storage has found more damage than found: a read reports only the entry
+// that it needs, and the file may have held many. It returns false if the engine closes.
+func (s *scrub) awaitRound(next replication.Time, found uint64) bool {
+	for {
+		left := next.Sub(s.engine.cfg.Clock.Now())
+		if !s.rest(min(left, scrubRecheck)) {
+			return false
+		}
+		if left <= scrubRecheck || s.engine.damageFound() != found {
+			return true
 		}
 	}
 }
@@ -223,6 +239,8 @@ func (s *scrub) recheck() {
 		d.ticks++
 		if d.ticks&(d.ticks-1) != 0 || !s.settled(d) {
 			left = append(left, d)
+		} else {
+			s.count(func(t *ScrubTotals) { t.Repaired += d.length() })
 		}
 	}
 	s.pending = left
@@ -239,9 +257,7 @@ func (s *scrub) settled(d damagedRun) bool {
 		switch {
 		case err != nil:
 		case !ok:
-			n := uint64(d.last - d.first + 1)
-			s.note(d.stream, func(k *Scrubbed) { k.Repaired += n })
-			s.count(func(t *ScrubTotals) { t.Repaired += n })
+			s.note(d.stream, func(k *Scrubbed) { k.Repaired += d.length() })
 			s.engine.cfg.Logger.Info("damaged entries are repaired", "stream", d.stream, "first", d.first, "last", d.last)
 			return true
 		case r.State == RunDamaged:

@@ -200,3 +200,24 @@ func TestScrubAlone(t *testing.T) {
 		t.Fatalf("%+v, %v", st, err)
 	}
 }
+
+// Damage that a read has met must be counted, and all of it repaired without waiting for the next round.
+func TestScrubFollowsRead(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, 3)
+	f.fill(7, 300)
+	n2 := f.Nodes[1]
+	f.settle(1)
+	n2.Tune = func(c *engine.Config) { c.ScrubBytes, c.ScrubEvery = math.MaxInt64, time.Hour }
+	n2.Start()
+	f.awaitTotals(n2, "after a round", func(t engine.ScrubTotals) bool { return t.Rounds == 1 })
+	fs, dir := n2.Disk()
+	if err := storetest.Damage(fs, dir, noise(7, 122)[:32]); err != nil {
+		t.Fatal(err)
+	}
+	if err := n2.Store.Reread(7, 1, 300); err == nil || n2.Engine.ScrubTotals().Ranges == 0 {
+		t.Fatalf("the totals are %+v after a read with the result %v", n2.Engine.ScrubTotals(), err)
+	}
+	f.awaitTotals(n2, "after the repair", func(t engine.ScrubTotals) bool { return t.Damaged > 0 && t.Repaired == t.Damaged })
+	f.wholeHere(1, 7, 300)
+}

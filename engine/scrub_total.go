@@ -5,9 +5,11 @@ type ScrubTotals struct {
 	Rounds   uint64 // completed rounds over all replicas
 	Entries  uint64 // undamaged entries; each round counts them again
 	Bytes    uint64 // size of their data
-	Ranges   uint64 // runs of damaged entries
+	Ranges   uint64 // runs of damaged entries, and the damaged files and bad sectors that any read has met
 	Damaged  uint64 // damaged entries
-	Repaired uint64 // damaged entries that were repaired, or trimmed
+	Repaired uint64 // damaged entries that were repaired, or deleted
+
+	MayNotStart bool // the last check has found damage in what the node needs to start again
 
 	// The current round: how many replicas it covers, and how many it has finished.
 	Replicas, Done int
@@ -16,8 +18,11 @@ type ScrubTotals struct {
 // ScrubTotals returns the counters of this node's scrub.
 func (e *Engine) ScrubTotals() ScrubTotals {
 	e.scrub.mu.Lock()
-	defer e.scrub.mu.Unlock()
-	return e.scrub.total
+	total := e.scrub.total
+	e.scrub.mu.Unlock()
+	total.Ranges += e.damageFound() // its entries may be repaired before the scrub gets to them
+	total.MayNotStart = e.startCheck.damaged.Load()
+	return total
 }
 
 // count updates the totals.

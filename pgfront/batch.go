@@ -13,10 +13,11 @@ import (
 // input, or only their ACK. contextAppended tells it, if all rows of the batch are appended at one point. So an ACK is
 // refused in other batches: after a failure, their client would skip or duplicate results.
 type batch struct {
-	several  bool // it is a Query of several statements
-	appends  int  // how many statements have appended, so far
-	complete bool // one has, and no row has been buffered or refused since
-	acked    bool // an ACK has followed rows
+	several  bool  // it is a Query of several statements
+	appends  int   // how many statements have appended, so far
+	complete bool  // one has, and no row has been buffered or refused since
+	acked    bool  // an ACK has followed rows
+	lastval  int64 // an entry of a shared stream that lastval() returns without a warning: see lastval.go
 }
 
 // noteAppend notes that a statement has appended all rows so far.

@@ -406,6 +406,9 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 		}
 		return &told
 	}
+	if in.own.shared != nil && in.durable > 0 {
+		s.batch.lastval = in.own.shared.last.Load()
+	}
 	s.batch.noteAppend()
 	s.sendTag(countedTag("COPY", in.durable))
 	return nil

@@ -75,16 +75,3 @@ func (q *querySession) PreparedStatements() []pgcatalog.PreparedStatement {
 
 // Channels lists what the session listens to.
 func (q *querySession) Channels() []string { return q.session.channels.names() }
-
-// LastEntry is the last entry_id that the session was given, in the stream with that OID,
-// or in any if it is 0. Those of an open transaction are promised thereby.
-func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool) {
-	if g := &q.session.tx.group; !g.empty() && (stream == 0 || stream == streamOID(g.desc().ID)) {
-		g.promised = true
-		return int64(g.next()) - 1, g.shared == nil // the rows of a shared stream have no ids yet
-	}
-	if id, ok = q.session.claims.lastEntry(stream); ok {
-		return id, true
-	}
-	return q.session.shared.lastEntry(stream)
-}

@@ -66,7 +66,7 @@ func planShow(s *session, stmt *sql.Show, _ []query.OID, _ *resolver) (statement
 func isDiscardAll(stmt *sql.Discard) bool { return stmt.Target == "ALL" }
 
 // discardAll also releases the session's claims, as PostgreSQL releases its locks.
-func discardAll(ctx context.Context, s *session, _ *sql.Discard) error {
+func discardAll(ctx context.Context, s *session, stmt *sql.Discard) error {
 	if err := s.claims.releaseAll(ctx); err != nil {
 		return err
 	}
@@ -74,8 +74,8 @@ func discardAll(ctx context.Context, s *session, _ *sql.Discard) error {
 	s.portals.closeAll()
 	s.statements.removeAll()
 	s.settings.Discard()
-	return nil
+	return discardSequences(ctx, s, stmt)
 }
 
-// discardNothing is DISCARD PLANS, SEQUENCES and TEMP.
+// discardNothing is DISCARD PLANS and TEMP.
 func discardNothing(context.Context, *session, *sql.Discard) error { return nil }

@@ -75,6 +75,7 @@ func newStatementTable() statementTable {
 		task(reset, perObject, none),
 		planned(planShow, perObject, none),
 		task(discardAll, anyRole, notInBlock).when(isDiscardAll),
+		task(discardSequences, anyRole, none).when(isDiscardSequences),
 		task(discardNothing, anyRole, none),
 
 		// Prepared statements and cursors. EXECUTE applies the row of the statement that it runs.

@@ -189,7 +189,11 @@ func (s *session) appendNow(ctx context.Context) (engine.AppendResult, error) {
 	if err := s.checkReads(); err != nil {
 		return engine.AppendResult{}, err
 	}
-	return s.appendSharedNow(ctx)
+	r, err := s.appendSharedNow(ctx)
+	if r.Last != 0 {
+		s.batch.lastval = int64(r.Last)
+	}
+	return r, err
 }
 
 // appendTraced is appendNow with measurements.
@@ -254,15 +258,19 @@ func commit(ctx context.Context, s *session, stmt *sql.Commit) (*result, error) 
 		s.endBlock(true, stmt.Chain)
 		return &result{tag: "ROLLBACK"}, nil
 	}
-	err := s.portals.readHeld(ctx)
+	var appended engine.AppendResult
+	shared, err := s.tx.group.shared != nil, s.portals.readHeld(ctx)
 	if err == nil && !s.tx.group.empty() {
-		if _, err = s.appendNow(ctx); err == nil {
+		if appended, err = s.appendNow(ctx); err == nil {
 			s.batch.noteAppend()
 		}
 	}
 	if err != nil {
 		s.finish(true)
 		return nil, err
+	}
+	if shared {
+		reportLastEntry(s, appended.Last)
 	}
 	s.portals.keepHeld()
 	s.channels.commit(ctx)

@@ -1,8 +1,10 @@
 package sqltests_test
 
 import (
+	"fmt"
 	"testing"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
@@ -35,5 +37,47 @@ func TestSerializableWithoutBlock(t *testing.T) {
 	wantCode(t, "an append after an outdated read", p.Close(), "40001")
 	if n := texts(t, rival, "SELECT count(*) FROM ledger")[0]; n != "1" {
 		t.Errorf("%s entries, want 1", n)
+	}
+}
+
+// TestLastEntry fails if a client can get the id of an earlier request, which may be another client's, without a warning.
+func TestLastEntry(t *testing.T) {
+	t.Parallel()
+	cfg, err := pgx.ParseConfig(cluster(t, 1).DSN(1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	warnings := 0
+	cfg.OnNotice = func(*pgconn.PgConn, *pgconn.Notice) { warnings++ }
+	conn, err := pgx.ConnectConfig(t.Context(), cfg)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(t.Context())
+	mustExec(t, conn, "CREATE STREAM orders (id text) WITH (writers = 'any', key = 'id')")
+	const skipped = "BEGIN; INSERT INTO orders VALUES ('a') ON CONFLICT (id) DO NOTHING; COMMIT; "
+	for _, step := range []struct{ sql, want string }{
+		{"BEGIN; INSERT INTO orders VALUES ('a'), ('b'); COMMIT; SELECT lastval()", `2, reported "2", 0 warnings`},
+		{"SELECT lastval() FROM generate_series(1, 3)", `2, reported "2", 1 warnings`},
+		{skipped + "SELECT currval('orders_entry_id_seq')", `2, reported "", 1 warnings`},
+	} {
+		warnings = 0
+		results, err := conn.PgConn().Exec(t.Context(), step.sql).ReadAll()
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := fmt.Sprintf("%s, reported %q, %d warnings",
+			results[len(results)-1].Rows[0][0], conn.PgConn().ParameterStatus("walle.last_entry_id"), warnings)
+		if got != step.want {
+			t.Errorf("%s\ngot %s, want %s", step.sql, got, step.want)
+		}
+	}
+	mustExec(t, conn, "CREATE STREAM owned")
+	for _, appends := range []string{"INSERT INTO orders VALUES ('c')", "CLAIM STREAM owned; INSERT INTO owned VALUES ('c')"} {
+		for _, discard := range []string{"DISCARD ALL", "DISCARD SEQUENCES"} {
+			mustExec(t, conn, appends, discard)
+			_, err = conn.Exec(t.Context(), "SELECT lastval()")
+			wantCode(t, "lastval() after "+discard, err, "55000")
+		}
 	}
 }

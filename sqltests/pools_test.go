@@ -43,6 +43,9 @@ unix_socket_dir =
 	mustExec(t, one, "CREATE STREAM pooled (cart text) WITH (writers = 'any', key = 'cart')")
 	for i, conn := range []*pgx.Conn{one, two, one} {
 		mustExec(t, conn, "BEGIN", "INSERT INTO pooled VALUES ('c7')", "COMMIT")
+		if last := conn.PgConn().ParameterStatus("walle.last_entry_id"); last != fmt.Sprint(2*i+1) {
+			t.Errorf("COMMIT reports entry %q, want %d", last, 2*i+1)
+		}
 		var version int
 		err := conn.QueryRow(t.Context(), "INSERT INTO pooled VALUES ($1) RETURNING version", "c7").Scan(&version)
 		if err != nil || version != 2*i+2 {

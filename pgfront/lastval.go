@@ -1,0 +1,68 @@
+package pgfront
+
+import (
+	"context"
+	"strconv"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
+)
+
+// The rows of a shared stream get their ids at the commit. After its answer, a connection pool may give the session to
+// another client, and the node cannot tell. So the last id leaves with that answer, and lastval() warns if it is asked
+// in a later batch.
+
+// lastEntryStatus is the parameter that COMMIT reports.
+const lastEntryStatus = "walle.last_entry_id"
+
+// reportLastEntry tells the client the last entry that its COMMIT has appended to a shared stream; 0 is none.
+func reportLastEntry(s *session, last replication.EntryID) {
+	value := ""
+	if last != 0 {
+		value = strconv.FormatUint(uint64(last), 10)
+	}
+	settingsOwner{s}.ReportSetting(lastEntryStatus, value)
+}
+
+// LastEntry is the last entry_id that the session was given, in the stream with that OID,
+// or in any if it is 0. Those of an open transaction are promised thereby.
+func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool) {
+	s := q.session
+	if g := &s.tx.group; !g.empty() && (stream == 0 || stream == streamOID(g.desc().ID)) {
+		g.promised = true
+		return int64(g.next()) - 1, g.shared == nil // the rows of a shared stream have no ids yet
+	}
+	if id, ok = s.claims.lastEntry(stream); ok {
+		return id, true
+	}
+	id, ok = s.shared.lastEntry(stream)
+	if ok && id != s.batch.lastval {
+		s.batch.lastval = id // one warning is enough, however many rows ask
+		s.notice("WARNING", errEarlierEntry)
+	}
+	return id, ok
+}
+
+var errEarlierEntry = pgerror.Newf(pgerrcode.Warning, "this entry_id is from an earlier request of the session").
+	WithDetail("If a connection pool shares the session, the entry may be that of another client.").
+	WithHint("Use RETURNING, or send \"COMMIT; SELECT lastval()\" as one query. COMMIT also reports the parameter %s.",
+		lastEntryStatus)
+
+func isDiscardSequences(stmt *sql.Discard) bool { return stmt.Target == "SEQUENCES" }
+
+// discardSequences makes lastval() and currval() undefined again.
+func discardSequences(_ context.Context, s *session, _ *sql.Discard) error {
+	s.claims.last.Store(nil)
+	for _, c := range s.claims.byStream {
+		c.last.Store(0)
+	}
+	s.shared.latest.Store(0)
+	for _, last := range s.shared.last {
+		last.Store(0)
+	}
+	return nil
+}

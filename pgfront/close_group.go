@@ -13,13 +13,13 @@ import (
 // in PostgreSQL, its error does not tell that the INSERT before it was rolled back, and the answer has to:
 //
 //	INSERT 0 1  ACK CONSUMER    both have succeeded
-//	INSERT 0 1  ERROR           the rows are durable, and the error's CONTEXT says so
+//	INSERT 0 1  ERROR           the rows are durable, and the error says so
 //	ERROR                       they are not, or their outcome is unknown
 //
 // The tag alone would not do: a Flush sends it early, and many drivers return only the error.
 
-// One of these ends the CONTEXT of such an error. Programs look for the first, and then repeat only their ACK. So it is
-// given only once the batch has come to an ACK: before that, further rows may follow.
+// One of these ends the CONTEXT of such an error, and the fact batch_appended says the same. After the first, programs
+// repeat only their ACK. So it is given only once the batch has come to an ACK: before that, further rows may follow.
 const (
 	contextAppended     = "the rows of the earlier statements were appended"
 	contextSomeAppended = "an earlier statement has appended rows"
@@ -49,16 +49,16 @@ func (s *session) noteClosed(err error) error {
 	if s.batch.appends == 0 {
 		return err
 	}
-	note := contextSomeAppended
+	note, appended := contextSomeAppended, "some"
 	if _, isAck := s.tx.latest.(*sql.AckConsumer); s.batch.complete && (isAck || s.batch.acked) {
-		note = contextAppended
+		note, appended = contextAppended, "all"
 	}
 	told := *s.server.explain(err)
 	if told.Context != "" {
 		told.Context += "\n"
 	}
 	told.Context += note
-	return &told
+	return told.WithFact("batch_appended", appended)
 }
 
 // failsBeforeClosing reports whether an error now is one of a statement that has yet to close the group.

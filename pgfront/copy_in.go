@@ -404,7 +404,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 		if in.follows || in.durable+in.unknown > 0 {
 			told.Hint = strings.TrimPrefix(told.Hint, nothingAppended)
 		}
-		return &told
+		return told.WithFact("rows_appended", in.durable).WithFact("rows_unknown", in.unknown)
 	}
 	if in.own.shared != nil && in.durable > 0 {
 		s.batch.lastval = in.own.shared.last.Load()

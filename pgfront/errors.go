@@ -374,8 +374,12 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 	switch e.Kind {
 	case engine.KindEntryExists:
 		out.Schema, out.Table, out.Constraint = schemaPublic, e.Name, pgcatalog.PrimaryKeyName(e.Name)
+		fallthrough
+	case engine.KindHole:
+		out = out.WithFact("last_entry_id", uint64(e.Tail))
 	case engine.KindTrimmed:
 		out.Schema, out.Table, out.Column, out.Constraint = schemaPublic, e.Name, "entry_id", trimmedConstraint
+		out = out.WithFact("first_entry_id", uint64(e.First))
 	}
 	if c.detail != nil {
 		out.Detail = c.detail(d)

@@ -239,11 +239,12 @@ func (s *session) syncMessage([]byte) error {
 // is ready for the next.
 func (s *session) endQuery() {
 	defer s.reserved.release()
-	if s.batch = (batch{}); s.tx.block {
+	if s.tx.block {
 		s.sendReady()
-		return
+	} else {
+		s.commitImplicit()
 	}
-	s.commitImplicit()
+	s.batch = batch{}
 }
 
 // flushMessage sends what there is.

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"context"
 	"errors"
-	"fmt"
 
 	"github.com/jackc/pgerrcode"
 
@@ -98,6 +97,7 @@ func trimmedTo(err error) (first replication.EntryID, ok bool) {
 // errNotCompared is the warning about rows that may differ from the entries that were appended with their
 // entry_id.
 func errNotCompared(stream string, first replication.EntryID) *pgerror.Error {
-	return &pgerror.Error{Code: pgerrcode.Warning, Message: fmt.Sprintf("rows for trimmed entries of stream \"%s\" were passed over without comparing their data", stream),
-		Detail: fmt.Sprintf("The lowest entry kept is %d.", first)}
+	return pgerror.Newf(pgerrcode.Warning,
+		"rows for trimmed entries of stream \"%s\" were passed over without comparing their data", stream).
+		WithDetail("The lowest entry kept is %d.", first).WithFact("compared", false)
 }

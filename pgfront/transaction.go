@@ -139,6 +139,10 @@ func (s *session) commitImplicit() {
 		s.deferred = -1
 		return
 	}
+	if s.batch.appends > 0 { // an error has to say so, which the outbox could not
+		s.commitNow()
+		return
+	}
 	if g.shared != nil {
 		s.commitShared()
 		return
@@ -162,6 +166,19 @@ func (s *session) commitImplicit() {
 	if s.queueAnswer(it) {
 		start(func(ctx context.Context) error { return c.Append(ctx, req, done) })
 	}
+}
+
+// commitNow is commitImplicit for an answer that only the session can write. It waits for the outcome.
+func (s *session) commitNow() {
+	ctx := s.life.resume()
+	defer s.end()
+	if _, err := s.appendNow(ctx); err != nil {
+		s.dropDeferred()
+		s.fail(err)
+	}
+	s.finish(false)
+	s.deferred = -1
+	s.sendReady()
 }
 
 // queueAnswer ends the implicit transaction, and lets its output wait in it for the outcome of the append.

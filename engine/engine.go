@@ -42,6 +42,8 @@ type Config struct {
 	ScrubBytes int64         // limit of what the scrub reads in a second; 0 turns it off
 	RepairRate int           // limit of what replicas on other nodes fetch here in a second, in bytes; 0 is no limit
 	ScrubEvery time.Duration // minimum time between the starts of two rounds of the scrub; 0 is ten minutes
+
+	KeptTerms func() int // see node.Config
 }
 
 // Peers sends other nodes the requests that are not part of the replication protocol.
@@ -119,7 +121,7 @@ func Open(c Config) (*Engine, error) {
 	n, err := node.Open(node.Config{
 		Self: c.Self, Storage: c.Storage, Transport: c.Transport, Clock: c.Clock,
 		Random: c.Random, OnFatal: c.OnFatal, OnSync: c.OnSync, Logger: c.Logger, RepairRate: c.RepairRate,
-		Limits: node.Limits{WindowBytes: c.WindowBytes},
+		Limits: node.Limits{WindowBytes: c.WindowBytes}, KeptTerms: c.KeptTerms,
 	})
 	if err != nil {
 		return nil, err

@@ -3,14 +3,15 @@ package engine
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/walle-log/walle/replication"
 )
 
 // Import writes the log of a new stream from outside, such as a backup. The stream's only member is
-// this node. Import leads the replica through the terms of the log's past, like a writer that rises
-// from one to the next. So entries keep their terms, times, groups and chains, and the replica checks
+// this node. For each batch, Import is a writer that has recovered those entries, and puts them back
+// under their history. So entries keep their terms, times, groups and chains, and the replica checks
 // and stores them as those of any writer. The next claim gets a greater term.
 //
 // Entries are written in the background, in batches of whole groups. One goroutine uses an Import.
@@ -134,7 +135,7 @@ func (i *Import) Finish(ctx context.Context, term replication.Term) error {
 		return nil // no writer ever had this stream
 	}
 	term = max(term, 1)
-	if err := i.rise(ctx, term); err != nil {
+	if err := i.rise(ctx, term, nil); err != nil {
 		return err
 	}
 	tail := i.log.tail.ID
@@ -155,28 +156,25 @@ func (i *Import) Close() { _ = i.wait() }
 
 // append writes whole groups, and returns once they are durable.
 func (i *Import) append(ctx context.Context, entries []replication.Entry) error {
-	for len(entries) > 0 {
-		term, n := entries[0].Term, 1
-		for n < len(entries) && entries[n].Term == term {
-			n++
-		}
-		if err := i.rise(ctx, term); err != nil {
-			return err
-		}
-		last := &entries[n-1]
-		full := false
-		if err := i.send(ctx, i.log.append(term, entries[:n]), func(m replication.Message) bool {
-			a, ok := m.(replication.Appended)
-			full = a.Full
-			return ok && (a.Flush >= last.ID || full)
-		}); err != nil {
-			return err
-		}
-		if full {
-			return &Error{Op: "import", Stream: i.stream, Kind: KindDiskFull}
-		}
-		i.log.tail, i.log.tailAt, entries = last.Position(), last.AppendedAt, entries[n:]
+	if len(entries) == 0 {
+		return nil
 	}
+	last := &entries[len(entries)-1]
+	if err := i.rise(ctx, last.Term, entries); err != nil {
+		return err
+	}
+	full := false
+	if err := i.send(ctx, i.log.append(last.Term, entries), func(m replication.Message) bool {
+		a, ok := m.(replication.Appended)
+		full = a.Full
+		return ok && (a.Flush >= last.ID || full)
+	}); err != nil {
+		return err
+	}
+	if full {
+		return &Error{Op: "import", Stream: i.stream, Kind: KindDiskFull}
+	}
+	i.log.tail, i.log.tailAt = last.Position(), last.AppendedAt
 	i.log.throttle.wait(ctx, i.engine.cfg.Clock, i.engine.node.WritePressure())
 	return nil
 }
@@ -187,8 +185,23 @@ func (l *importedLog) append(term replication.Term, entries []replication.Entry)
 	return replication.Append{Term: term, Prev: l.tail, PrevAt: l.tailAt, Entries: entries, Commit: l.tail.ID}
 }
 
-// rise takes the replica to a term, unless it is there.
-func (i *Import) rise(ctx context.Context, term replication.Term) error {
+// extend adds the terms of the next entries to the history, or without any a term that has no entry yet.
+func (l *importedLog) extend(term replication.Term, next []replication.Entry) {
+	if len(next) == 0 {
+		l.history = l.history.Extend(term, l.tail.ID+1)
+		return
+	}
+	h := slices.Clone(l.history)
+	for i := range next {
+		if e := &next[i]; h.TermAt(e.ID) != e.Term {
+			h = append(h, replication.Segment{Term: e.Term, Start: e.ID})
+		}
+	}
+	l.history = h
+}
+
+// rise takes the replica to a term, unless it is there. It is that of the last of the entries that come next, if any.
+func (i *Import) rise(ctx context.Context, term replication.Term, next []replication.Entry) error {
 	l := &i.log
 	if n := len(l.history); n > 0 && l.history[n-1].Term == term {
 		return nil
@@ -199,7 +212,10 @@ func (i *Import) rise(ctx context.Context, term replication.Term) error {
 	}); err != nil {
 		return err
 	}
-	l.history = l.history.Extend(term, l.tail.ID+1)
+	l.extend(term, next)
+	if kept := i.engine.cfg.KeptTerms; kept != nil && kept() > 0 && len(l.history) > kept() {
+		l.history = l.history.Trimmed(min(l.tail.ID, l.history[len(l.history)-kept()].Start))
+	}
 	return i.send(ctx, replication.Begin{
 		Term: term, History: l.history, Base: l.base, BaseAt: l.baseAt, Mark: l.tail, MarkAt: l.tailAt, Commit: l.tail.ID,
 	}, func(m replication.Message) bool {

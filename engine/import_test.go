@@ -3,10 +3,12 @@ package engine_test
 import (
 	"fmt"
 	"reflect"
+	"sync/atomic"
 	"testing"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
 )
 
 // entriesOf returns all entries of a stream.
@@ -73,6 +75,70 @@ func TestImport(t *testing.T) {
 			}
 			f.mustAppend(c, 10)
 		})
+	}
+}
+
+// stateMeter counts the terms in the states that are written.
+type stateMeter struct {
+	node.Storage
+	terms *atomic.Int64
+}
+
+func (m stateMeter) Apply(writes []replication.Write, sync bool) (node.Pending, error) {
+	for i := range writes {
+		if st := writes[i].State; st != nil {
+			m.terms.Add(int64(len(st.History)))
+		}
+	}
+	return m.Storage.Apply(writes, sync)
+}
+
+// A quiet stream has a term for each entry. Neither its import nor its later claims may write more as it gets older.
+func TestManyTerms(t *testing.T) {
+	const terms, kept, claims = 3000, 4, 50
+	f := newFixture(t, 1)
+	n, written := f.Nodes[0], new(atomic.Int64)
+	n.Stop()
+	n.Tune = func(c *engine.Config) { c.KeptTerms = func() int { return kept } }
+	n.Wrap = func(s node.Storage) node.Storage { return stateMeter{s, written} }
+	n.Start()
+	in, err := n.Engine.Import(stream+1, replication.Entry{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var all []replication.Entry
+	var chain replication.Chain
+	for i := range replication.EntryID(terms) {
+		e := replication.Entry{ID: i + 1, Term: replication.Term(i + 1), GroupEnd: true, Data: make([]byte, 1000)}
+		e.Seal(chain)
+		all, chain = append(all, e), e.Chain
+		if err := in.Add(f.ctx, e); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := in.Finish(f.ctx, terms+1); err != nil {
+		t.Fatal(err)
+	}
+	if got := written.Swap(0); got > 3*terms {
+		t.Errorf("the import of %d terms has written %d", terms, got)
+	}
+	for range claims {
+		c, err := n.Engine.Claim(f.ctx, engine.ClaimRequest{Stream: stream + 1, Config: f.config, Mode: engine.NoWait, Lease: long})
+		if err != nil {
+			t.Fatal(err)
+		}
+		f.mustAppend(c, 1)
+		if err := c.Release(f.ctx); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := written.Load(); got > claims*3*2*kept {
+		t.Errorf("%d claims have written %d terms", claims, got)
+	}
+	n.Stop()
+	n.Start()
+	if got := f.entriesOf(stream+1, f.config); len(got) != terms+claims || !reflect.DeepEqual(got[:terms], all) {
+		t.Errorf("%d entries, want %d with their terms", len(got), terms+claims)
 	}
 }
 

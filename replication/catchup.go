@@ -23,7 +23,7 @@ func (r *Replica) patience() time.Duration {
 
 // summarize tells another replica what is known to be committed here.
 func (r *Replica) summarize(env Envelope, out *Output) {
-	if r.commit == 0 || r.marks.ref != 0 {
+	if r.commit == 0 || r.commit < r.state.History.Forgotten(r.state.First) || r.marks.ref != 0 {
 		return // nothing to tell, or another disk read is under way; the other replica will ask again
 	}
 	if c, ok := r.markAt(r.commit, env, out); ok {

@@ -207,6 +207,24 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 		for _, n := range s.which(t, d) {
 			s.stepNode(n, Space{Low: d.Cmd == "fill"})
 		}
+	case "keep-terms": // keep-terms n=1: all replicas may shorten their histories
+		var keep int
+		d.ScanArgs(t, "n", &keep)
+		for _, id := range s.ids() {
+			s.stepNode(s.nodes[id], KeepTerms{N: keep})
+		}
+	case "terms": // terms w n=3: so many writers in turn claim on n1, append an entry and release
+		var n int
+		d.ScanArgs(t, "n", &n)
+		s.quiet = true
+		for i := range n {
+			name := fmt.Sprint(d.CmdArgs[0].Key, i+1)
+			for _, line := range []string{"claim " + name, "run", "append " + name + " " + name, "run", "release " + name, "run", "kill " + name} {
+				cmd, args, _ := datadriven.ParseLine(line)
+				s.command(t, &datadriven.TestData{Pos: d.Pos, Cmd: cmd, CmdArgs: args})
+			}
+		}
+		s.out.Reset()
 	case "release":
 		s.stepWriter(s.writer(t, d, 0), Close{Release: true})
 		s.tick()

@@ -25,7 +25,7 @@
 //	lease        time for which a replica lets no other claim finish
 //	hold-off     short time for which a replica keeps other claims away from a claim under way
 //	attempt      one of the numbered claims of a program; a later one succeeds an earlier one, without waiting for its lease
-//	history      which term each entry of a log was written in
+//	history      which term each entry of a log was written in; old terms are forgotten once no member needs them
 //	tail         the end of a log; flush: its end as far as it is durable
 //	commit       the highest entry known to be durable at a majority in the current term
 //	gap          a range of committed entries that a replica does not hold yet

@@ -2,6 +2,7 @@ package replication
 
 import (
 	"fmt"
+	"sort"
 	"strings"
 )
 
@@ -21,10 +22,17 @@ type History []Segment
 
 // TermAt is the term of entry id, or 0 before the first segment.
 func (h History) TermAt(id EntryID) Term {
-	for i := len(h) - 1; i >= 0; i-- {
-		if h[i].Start <= id {
-			return h[i].Term
-		}
+	if i := h.segmentAt(id); i >= 0 {
+		return h[i].Term
+	}
+	return 0
+}
+
+// Forgotten returns the entry with which h begins, if that is above first, the lowest entry of its log; otherwise 0.
+// That entry is committed, and the terms of those below it were forgotten: see KeepTerms.
+func (h History) Forgotten(first EntryID) EntryID {
+	if len(h) > 0 && h[0].Start > first {
+		return h[0].Start
 	}
 	return 0
 }
@@ -75,7 +83,7 @@ func Common(a History, aEnd EntryID, b History, bEnd EntryID) EntryID {
 			start = max(start, b[j].Start)
 		}
 		if start == 0 {
-			return end // neither has a segment here: before the first term
+			return end // neither has a segment here: before the first term, or trimmed or forgotten by both
 		}
 		end = start - 1
 	}
@@ -84,21 +92,15 @@ func Common(a History, aEnd EntryID, b History, bEnd EntryID) EntryID {
 
 // Trimmed returns h without the segments whose entries are all below id.
 func (h History) Trimmed(id EntryID) History {
-	n := 0
-	for n+1 < len(h) && h[n+1].Start <= id {
-		n++
-	}
-	return h[n:]
+	return h[max(h.segmentAt(id), 0):]
 }
 
 // segmentAt is the index of the segment that holds entry id, or -1.
 func (h History) segmentAt(id EntryID) int {
-	for i := len(h) - 1; i >= 0; i-- {
-		if h[i].Start <= id {
-			return i
-		}
+	if n := len(h); n == 0 || h[n-1].Start <= id {
+		return n - 1
 	}
-	return -1
+	return sort.Search(len(h), func(i int) bool { return h[i].Start > id }) - 1
 }
 
 // check returns an error unless terms and starts rise strictly.

@@ -21,7 +21,7 @@ func (r *Replica) begin(now Time, env Envelope, m Begin, out *Output) {
 			history: m.History, end: m.History[n-1].Start - 1, base: mark{m.Base, m.BaseAt},
 			common: mark{m.Mark, m.MarkAt}, commit: m.Commit,
 		})
-		r.state.History = m.History
+		r.state.History = r.shortened(m.History, out)
 		r.openPrepare, r.holdOff = nil, 0
 		r.grantLease(now)
 		r.raiseCommit(now, min(m.Commit, r.tail.ID))
@@ -87,6 +87,9 @@ func (r *Replica) commonWith(o outline) EntryID {
 	if keep < r.commit && r.state.History.TermAt(r.commit) == 0 {
 		keep = r.commit // everything up to there is trimmed here, so the history does not cover it
 	}
+	if r.settled() < r.forgottenBy(o) {
+		keep = max(keep, r.settled())
+	}
 	// Below the base the logs can't be compared. But a log that has helped to commit an
 	// entry must not end below it: if the other replicas fail, the id of that entry would
 	// be given out again (I5).
@@ -96,10 +99,20 @@ func (r *Replica) commonWith(o outline) EntryID {
 	return keep
 }
 
+// forgottenBy returns the entry below which the history of o does not cover entries that are kept; 0 if it covers all.
+func (r *Replica) forgottenBy(o outline) EntryID {
+	return o.history.Forgotten(max(r.state.First, o.base.ID+1))
+}
+
 // endAt returns the end of the log after a cut at keep. If the chain there is not in memory, it
 // takes the one from o, since the disk may not be able to give it. If o only knows a higher
-// point, which is committed, the replica jumps there as it does with an Append.
+// point, which is committed, the replica jumps there as it does with an Append. It also jumps if the
+// history of o begins above keep: the entries that it drops may be committed (I5).
 func (r *Replica) endAt(keep EntryID, o outline) mark {
+	if from := r.forgottenBy(o); keep < from {
+		must(from <= o.common.ID && o.common.ID <= o.commit, "I5", "stream %d: %+v has forgotten terms that are not committed", r.stream, o)
+		return o.common
+	}
 	if keep == o.base.ID {
 		return o.base
 	}

@@ -66,12 +66,17 @@ func (r *Replica) continueMeasure(now Time, out *Output) {
 	m.pause = min(2*max(m.pause, shortest), longest)
 	m.at = now.Add(r.staggered(m.pause))
 	m.answers = append(m.answers[:0], measured{r.self, r.durableTerm(), r.flush})
+	r.probeOthers(out)
+	r.raiseCommit(now, min(r.measuredCommit(), r.tail.ID)) // enough if there is only one member
+}
+
+// probeOthers asks the other members for their Status.
+func (r *Replica) probeOthers(out *Output) {
 	for _, to := range r.config.Nodes() {
 		if to != r.self {
 			r.answer(Envelope{From: to}, Probe{}, out)
 		}
 	}
-	r.raiseCommit(now, min(r.measuredCommit(), r.tail.ID)) // enough if there is only one member
 }
 
 // staggered returns d plus up to a quarter, so that streams which restart together do not ask

@@ -63,7 +63,7 @@ func (r *Replica) configure(c Configuration) {
 	if c.Recovered > r.config.Recovered {
 		r.trim.wanted = min(r.trim.wanted, r.heardCommit+1)
 	}
-	r.config = c
+	r.config, r.forgetting.complete = c, nil
 	r.resumeBackfill()
 }
 

@@ -53,6 +53,7 @@ type Replica struct {
 	trim        trimming
 	backfill    backfill
 	measure     measure
+	forgetting  forgetting
 }
 
 // pending is a write on its way to the disk.
@@ -139,10 +140,10 @@ func (l Loaded) End() Position {
 	return end
 }
 
-// assertHistory asserts that the history covers every entry kept.
+// assertHistory asserts that the history covers every entry kept, or begins within the log.
 func (r *Replica) assertHistory() {
 	h := r.state.History
-	must(h.check() == nil && (len(h) == 0 || h[0].Start <= r.state.First), "I2", "stream %d: history %v of a log from %d on", r.stream, h, r.state.First)
+	must(h.check() == nil && h.Forgotten(r.state.First) <= r.tail.ID, "I2", "stream %d: history %v of a log from %d on", r.stream, h, r.state.First)
 }
 
 // Commit is the highest entry known to be durable both at a majority and here.
@@ -177,6 +178,8 @@ func (r *Replica) Step(now Time, in Input, out *Output) {
 		r.configure(in.Config)
 	case Sources:
 		r.setSources(in.Nodes)
+	case KeepTerms:
+		r.forgetting.keep = in.N
 	case Tick:
 	default:
 		violated("I0", "input that is not for a replica")
@@ -228,6 +231,9 @@ func (r *Replica) receive(now Time, env Envelope, out *Output) {
 	case Refused:
 		r.fetchRefused(now, env.From)
 	case Status:
+		if env.Config == r.config.Number {
+			r.forgetting.heard(env.From, m)
+		}
 		r.measured(now, env, m, out)
 	case Summarize:
 		r.summarize(env, out)
@@ -262,10 +268,10 @@ func (r *Replica) write(w Write, cause Envelope, out *Output) {
 	}
 }
 
-// settled is the highest entry that this log shows to be committed. A trimmed entry or the end
-// of a gap is committed, even while the write that says so is on its way to the disk.
+// settled is the highest entry that this log shows to be committed. A trimmed entry, the end of a gap and the
+// beginning of a shortened history are committed, even while the write that says so is on its way to the disk.
 func (r *Replica) settled() EntryID {
-	id := max(r.commit, r.state.Base.ID)
+	id := max(r.commit, r.state.Base.ID, r.state.History.Forgotten(r.state.First))
 	if n := len(r.state.Gaps); n > 0 {
 		id = max(id, r.state.Gaps[n-1].Hi)
 	}

@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine/store"
@@ -30,6 +31,7 @@ type addressBook struct {
 
 	stop    context.CancelFunc // nil before keep
 	running sync.WaitGroup
+	version atomic.Uint32 // of the cluster; 0 before keep
 
 	mu     sync.Mutex // guards stored, and is held while the network's peers are edited
 	stored directory
@@ -112,6 +114,14 @@ func (b *addressBook) peers() directory {
 	return d
 }
 
+// keptTerms is node.Config's. With 128, a history has 4 KiB at most while all members run.
+func (b *addressBook) keptTerms() int {
+	if catalog.ClusterVersion(b.version.Load()) < catalog.Version7 {
+		return 0
+	}
+	return 128
+}
+
 // keep follows the catalog and the network until close. It calls leave if another node says that this
 // one was dropped.
 func (b *addressBook) keep(c *catalog.Catalog, leave func(error)) {
@@ -126,7 +136,9 @@ func (b *addressBook) keep(c *catalog.Catalog, leave func(error)) {
 		announced := make(map[replication.NodeID]string)
 		for ctx.Err() == nil {
 			replaced, changed := c.Watch(), b.net.Changed()
-			upgraded := c.Snapshot().ClusterVersion() >= catalog.VersionCopies
+			version := c.Snapshot().ClusterVersion()
+			b.version.Store(uint32(version))
+			upgraded := version >= catalog.VersionCopies
 			b.net.RequireIncarnations(upgraded)
 			if upgraded { // no node can go back to an older release any more
 				b.store.SeparateValues()

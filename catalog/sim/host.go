@@ -115,6 +115,7 @@ func (p *process) open() error {
 		Self: p.host.self.ID, Storage: p.disk, Transport: p, Peers: p, Links: p.host.world.net.Changed, Clock: p,
 		Random: p.draw, OnFatal: p.fatal, Logger: logger,
 		Starting: true, ScrubBytes: p.host.world.weights.scrubBytes(), ScrubEvery: scrubEvery,
+		KeptTerms: func() int { return 1 },
 	})
 	if err != nil {
 		return err

@@ -49,6 +49,7 @@ type copiedLog struct {
 	stream    replication.StreamID
 	history   replication.History
 	stateLost bool
+	neverCut  bool                // this has always been the stream's only replica, so no writer has replaced an entry
 	extent    extent              // no entries outside it belong to the log
 	exact     bool                // extent.high is the end of the log
 	copied    replication.EntryID // the last entry that was copied
@@ -241,8 +242,9 @@ func (c *entryCopier) copy(r *tableReader) error {
 }
 
 // vouched returns the entries of a pack, from low on, that belong to the log: they are not trimmed, and have the term
-// that the history gives them. Two entries with the same id and term are the same (I4). A replica without its
-// state never runs again, so all its entries are kept.
+// that the history gives them. Two entries with the same id and term are the same (I4). Where the history has
+// forgotten the term, the entry is fetched again, unless it cannot have been replaced. A replica without its state never
+// runs again, so all its entries are kept.
 func (l *copiedLog) vouched(p *pack, low replication.EntryID) (from, to replication.EntryID) {
 	if l.stateLost {
 		return low, p.last
@@ -255,7 +257,7 @@ func (l *copiedLog) vouched(p *pack, low replication.EntryID) (from, to replicat
 			l.unsure = min(p.last, l.extent.high) // it may stand for a lost end
 			break
 		}
-		if e.Term != l.history.TermAt(e.ID) {
+		if t := l.history.TermAt(e.ID); t != e.Term && (t != 0 || !l.neverCut) {
 			break
 		}
 	}
@@ -289,6 +291,7 @@ func (s *Store) newCopiedLog(stream replication.StreamID) (*copiedLog, error) {
 		return nil, err
 	}
 	l := &copiedLog{stream: stream, history: st.History, stateLost: err != nil, extent: extent{max(st.First, 1), lastEntryID}}
+	l.neverCut = st.Config.Number == 1 && len(st.Config.Members) == 1
 	if e, known := s.extents[stream]; known {
 		l.extent.high, l.exact = e.high, true
 	}

@@ -129,6 +129,38 @@ func TestIntactFilesOutliveDamage(t *testing.T) {
 	}
 }
 
+// A history that has forgotten an entry's term cannot vouch for it. The only replica that a stream ever had must keep it
+// all the same: no writer has replaced it, and there is no other copy.
+func TestEntriesWithForgottenTerms(t *testing.T) {
+	inBothLayouts(t, func(t *testing.T, fs vfs.FS) {
+		log := storetest.Log{Term: 1}
+		old := log.Sized(50, 1000)
+		log.Term = 2
+		old = append(old, log.Sized(50, 1000)...)
+		newest := log.Marked(1, 100)
+		var first, second []replication.Write
+		for i, members := range [][]replication.NodeID{{1}, {1}, {1, 2, 3}} {
+			id, st := replication.StreamID(i+1), inTerms(1, 51)
+			st.Config, st.History = replication.Configuration{Number: 1, Members: members}, st.History[1:]
+			first = append(first, replication.Write{Stream: id, State: st, Entries: old, Commit: 100})
+			second = append(second, replication.Write{Stream: id, Entries: newest})
+		}
+		writeTable(t, fs, first...)
+		writeTable(t, fs, second...)
+		damageEntry(t, fs, newest[0])
+		s := open(t, fs)
+		defer closeStore(t, s)
+		if _, _, err := s.Load(2); !errors.Is(err, node.ErrDamaged) {
+			t.Fatal("the damage is not found:", err)
+		}
+		writeSoon(t, s, replication.Write{Stream: 77, State: inTerms()})
+		wantEntries(t, s, 2, "1-100")
+		if read := s.Read(replication.Read{Stream: 3, From: 50, To: 50, MaxBytes: 1}); read.Err == nil {
+			t.Errorf("an entry that may have been replaced is read: %v", read.Entries)
+		}
+	})
+}
+
 // Entries that were replaced, trimmed or dropped must not come back when the block with their deletion is lost.
 // Those beside them in the older table stay, and so does the file.
 func TestDeletedEntriesStayDeleted(t *testing.T) { inBothLayouts(t, deletedEntriesStayDeleted) }

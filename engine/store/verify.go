@@ -147,8 +147,8 @@ func inconsistencies(st *replication.State, commit replication.EntryID) (wrong [
 			say("the history %v has a greater term than the promised one, %d", st.History, st.Promised)
 		}
 	}
-	if len(st.History) > 0 && st.History[0].Start > st.First {
-		say("the history %v does not include entry %d", st.History, st.First)
+	if st.History.Forgotten(st.First) > commit {
+		say("the history %v does not include entry %d", st.History, max(st.First, commit))
 	}
 	return wrong
 }
@@ -258,7 +258,7 @@ func (v *Verifier) check(e *replication.Entry) {
 		other = c
 	}
 	v.other = other
-	if t := v.state.History.TermAt(e.ID); v.intact && t != e.Term {
+	if t := v.state.History.TermAt(e.ID); v.intact && t != e.Term && e.ID >= v.state.History.Forgotten(v.state.First) {
 		v.report(e.ID, e.ID, "its term is %d, but %d according to the history", e.Term, t)
 	}
 	if v.known && e.AppendedAt < v.prev.AppendedAt {

@@ -24,6 +24,9 @@ type Config struct {
 	// RepairRate limits the bytes a second that the node reads for replicas that fetch missing entries; 0 is
 	// no limit.
 	RepairRate int
+	// KeptTerms returns how many terms of a stream's history must stay: see replication.KeepTerms. Nil, or a result
+	// of 0, keeps all, as release 0.3 requires of the replicas that it talks to or opens.
+	KeptTerms func() int
 	// OnFatal is called once, by its own goroutine, when the storage has failed and the node
 	// acknowledges nothing any more. It must not call Close, which waits for it.
 	OnFatal func(error)

@@ -179,6 +179,9 @@ func termOf(m replication.Message) replication.Term {
 // heartbeats and their answers. Then the machine is settled at once, while it is in the
 // processor's caches.
 func (s *shard) deliver(m *slot, e *replication.Envelope) {
+	if _, begins := e.Msg.(replication.Begin); begins && s.node.config.KeptTerms != nil {
+		s.stepMachine(m, replication.KeepTerms{N: s.node.config.KeptTerms()})
+	}
 	s.stepMachine(m, replication.Received{Envelope: *e})
 	if m.touched || m.due() <= s.now {
 		s.touch(m)

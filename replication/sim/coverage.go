@@ -90,6 +90,7 @@ const (
 	pathGapAtRestart
 	pathTrimmed
 	pathTrimOverGap
+	pathTermsForgotten
 	pathRefusedTerm
 	pathRefusedLease
 	pathHave
@@ -150,6 +151,7 @@ var pathNames = [paths]string{
 	"claim started", "claim won", "claim refused, held by another", "living writer asked for a new term", "living writer took a new term",
 	"writer fenced", "lease released", "claim adopted an uncommitted tail",
 	"replica truncated a tail", "gap opened", "gap shrank", "gap closed", "restart with a gap", "entries trimmed", "trim went over a gap",
+	"old terms forgotten",
 	"refused: term", "refused: lease", "fetched: have", "fetched: have not", "fetched: cannot tell",
 	"append did not connect", "append jumped", "heartbeat", "entries sent again", "answer to a claim that is gone",
 	"applied", "not applied: fenced", "not applied: no quorum", "not applied: closed", "not applied: full", "not applied: moved", "not applied: no space", "not applied: risen",

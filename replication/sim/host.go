@@ -245,6 +245,11 @@ func (h *host) deliver(p *parcel, kind message) {
 			w.refuseUnknown(h, env)
 			return
 		}
+		if keep := int(w.options.Seed % 3); kind == messageBegin && keep > 0 {
+			if h.stepReplica(replication.KeepTerms{N: keep}); !h.up {
+				return
+			}
+		}
 		known := h.seen.commit
 		h.stepReplica(replication.Received{Envelope: env})
 		if kind == messageStatus && h.seen.commit > known {

@@ -67,6 +67,11 @@ func (h *host) checkState(was, next *replication.State) {
 			w.fail(CheckTerms, "%v has history %v", h.id, next.History)
 		}
 	}
+	if from := next.History.Forgotten(next.First); from > w.ledger.frontier() {
+		w.fail(CheckTerms, "%v has history %v, committed is %d", h.id, next.History, w.ledger.frontier())
+	} else if from > 0 {
+		w.covered(pathTermsForgotten)
+	}
 	if n := len(next.History); n > 0 && next.History[n-1].Term > next.Promised {
 		w.fail(CheckTerms, "%v has history %v, promised %d", h.id, next.History, next.Promised)
 	}
@@ -192,7 +197,7 @@ func (h *host) checkTail(wr *replication.Write) {
 		}
 		h.checkRise(wr.Entries, at)
 		for i := range wr.Entries {
-			if e, t := &wr.Entries[i], now.state.History.TermAt(wr.Entries[i].ID); t != e.Term && (t != 0 || e.ID >= w.ledger.trimmed) {
+			if e, t := &wr.Entries[i], now.state.History.TermAt(wr.Entries[i].ID); t != e.Term && (t != 0 || e.ID >= max(w.ledger.trimmed, now.state.History.Forgotten(now.state.First))) {
 				w.fail(CheckTerms, "%v stores %v under history %v", h.id, *e, now.state.History)
 			}
 		}

@@ -7,5 +7,5 @@ import "slices"
 func mutants() []mutant {
 	return slices.Concat(promiseMutants(), attemptMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
-		sequencerMutants(), logicalMutants(), consumerMutants(), damageMutants())
+		sequencerMutants(), logicalMutants(), consumerMutants(), damageMutants(), historyMutants())
 }

@@ -1,0 +1,72 @@
+package replication
+
+import "slices"
+
+// The history is stored and sent with every claim, so it must not grow with the age of the stream. It is needed only to
+// find where two logs diverge, and no member's log diverges below an entry that all members hold and know to be
+// committed. So a replica whose history has become long asks the others how far they are, and at the next Begin forgets the
+// old terms below that entry (testdata/history/forget). Each entry still has its own term.
+//
+// A log that is older than the history belongs to a new member, or to one that has returned. It keeps what it knows to
+// be committed, and fetches the rest (testdata/history/returning).
+
+// KeepTerms lets a Replica forget all but the last N terms of its history, once that has twice as many. Until it gets this
+// input, it forgets only the terms of trimmed entries.
+type KeepTerms struct{ N int }
+
+func (KeepTerms) input() {}
+
+// forgetting is what a replica needs to shorten its history.
+type forgetting struct {
+	keep     int        // see KeepTerms; 0: all
+	complete []complete // of other members, in the current configuration
+}
+
+// complete says that a member has had all entries up to commit.
+type complete struct {
+	node   NodeID
+	commit EntryID
+}
+
+// long reports whether h has terms to forget.
+func (f *forgetting) long(h History) bool { return f.keep > 0 && len(h) > 2*f.keep }
+
+// heard records a member's answer.
+func (f *forgetting) heard(from NodeID, m Status) {
+	if m.Missing == 0 {
+		f.complete = slices.DeleteFunc(f.complete, func(c complete) bool { return c.node == from })
+		f.complete = append(f.complete, complete{from, m.Commit})
+	}
+}
+
+// shortened returns h without the terms that no member needs. If it is still long, the members are asked again.
+func (r *Replica) shortened(h History, out *Output) History {
+	f := &r.forgetting
+	if !f.long(h) {
+		return h
+	}
+	h = h.Trimmed(min(r.completeOnAll(), h[len(h)-f.keep].Start))
+	if f.long(h) {
+		r.probeOthers(out)
+	}
+	return h
+}
+
+// completeOnAll is the entry up to which every member is known to have had the whole committed log.
+func (r *Replica) completeOnAll() EntryID {
+	if len(r.state.Gaps) > 0 {
+		return 0
+	}
+	least := r.commit
+	for _, n := range r.config.Nodes() {
+		if n == r.self {
+			continue
+		}
+		i := slices.IndexFunc(r.forgetting.complete, func(c complete) bool { return c.node == n })
+		if i < 0 {
+			return 0
+		}
+		least = min(least, r.forgetting.complete[i].commit)
+	}
+	return least
+}

@@ -20,6 +20,7 @@ type restoreFlags struct {
 	commonFlags
 	streams     []string
 	as          string
+	from        uint64
 	until       string
 	list        bool
 	noRetention bool
@@ -46,7 +47,8 @@ interrupted or killed, run it again: it continues with the streams that are miss
 		Example: `  walle restore /mnt/backup/walle
   walle restore /mnt/backup/walle --list
   walle restore /mnt/backup/walle --until '2026-01-01 12:00+00'
-  walle restore /mnt/backup/walle --stream orders --as orders2 --until 1234`,
+  walle restore /mnt/backup/walle --stream orders --as orders2 --until 1234
+  walle restore /mnt/backup/walle --stream orders --as history --from 1`,
 		Args: onePlace,
 		RunE: func(cmd *cobra.Command, args []string) error { return o.restore(cmd, args[0]) },
 	}
@@ -55,10 +57,11 @@ interrupted or killed, run it again: it continues with the streams that are miss
 	f.StringArrayVar(&o.streams, "stream", nil,
 		"restore only the stream `NAME`, even if it was dropped or renamed, and no roles; may be repeated")
 	f.StringVar(&o.as, "as", "", "restore the stream under another `name`")
+	f.Uint64Var(&o.from, "from", 0, "begin the stream with this `entry_id`, even if it had been trimmed")
 	f.StringVar(&o.until, "until", "",
 		"restore the state at a `time or entry_id`. Entries that were appended together are never split")
 	f.BoolVar(&o.list, "list", false,
-		"only list the backups and streams in PLACE; with --until, what would be restored")
+		"only list the backups and streams in PLACE; with --from or --until, what would be restored")
 	f.BoolVar(&o.noRetention, "no-retention", false,
 		"leave out the retention of the streams, which may trim old entries at once")
 	f.BoolVar(&o.noRoles, "no-roles", false, "leave out roles, owners and grants")
@@ -66,7 +69,7 @@ interrupted or killed, run it again: it continues with the streams that are miss
 }
 
 func (o *restoreFlags) restore(cmd *cobra.Command, name string) error {
-	chosen, err := o.selection(cmd.Flags().Changed("until"))
+	chosen, err := o.selection(cmd.Flags().Changed("from"), cmd.Flags().Changed("until"))
 	if err != nil {
 		return err
 	}
@@ -79,7 +82,7 @@ func (o *restoreFlags) restore(cmd *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
-	if o.list && o.until == "" {
+	if o.list && o.until == "" && o.from == 0 {
 		return listHistory(ctx, cmd.OutOrStdout(), h, o.streams)
 	}
 	plan, err := makePlan(ctx, h, chosen, func(text string) { bar.Line("WARNING: " + text) })
@@ -132,8 +135,11 @@ func (r *restore) summary(p *plan) string {
 	return text
 }
 
-func (o *restoreFlags) selection(hasUntil bool) (s selection, err error) {
-	s = selection{streams: o.streams, as: o.as}
+func (o *restoreFlags) selection(hasFrom, hasUntil bool) (s selection, err error) {
+	s = selection{streams: o.streams, as: o.as, from: replication.EntryID(o.from)}
+	if hasFrom && (o.from == 0 || len(o.streams) != 1) {
+		return s, errors.New("--from needs one --stream, and an entry_id of at least 1")
+	}
 	if o.as != "" && len(o.streams) != 1 {
 		return s, errors.New("--as needs one --stream")
 	}

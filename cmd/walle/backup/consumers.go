@@ -263,30 +263,6 @@ func (j *job) rewindConsumers(ctx context.Context, later *stream) error {
 	return nil
 }
 
-// holds reports whether retention waits for a consumer of the stream.
-func (s *stream) holds() bool {
-	return slices.ContainsFunc(s.Consumers, func(o consumer) bool { return o.Hold })
-}
-
-// retainHeld gives a stream the retention that had to wait for its consumers with a hold. Only the run that has made the
-// stream does so. Later it may have other entries, and an operator may have chosen to keep them.
-func (r *restore) retainHeld(ctx context.Context, j *job, existed bool) error {
-	if !j.holds() || j.RetentionMS == 0 || r.noRetention {
-		return nil
-	}
-	statement := fmt.Sprintf("ALTER STREAM %s SET (retention = '%dms')", qualified(j.as), j.RetentionMS)
-	if !existed {
-		_, err := r.cluster.Exec(ctx, statement)
-		return err
-	}
-	var none bool
-	err := r.cluster.QueryRow(ctx, "SELECT retention_ms IS NULL FROM walle.streams WHERE name = $1", j.as).Scan(&none)
-	if none {
-		r.bar.Line(fmt.Sprintf("WARNING: stream %q has no retention. To give it that of the backup, run %s", j.as, statement))
-	}
-	return err
-}
-
 // restoreConsumers creates those consumers of a restored stream that are missing.
 func (r *restore) restoreConsumers(ctx context.Context, j *job) error {
 	if len(j.Consumers) == 0 {

@@ -18,6 +18,7 @@ import (
 type selection struct {
 	streams []string // nil: all
 	as      string
+	from    replication.EntryID // the first entry of the one stream; 0 is the first that it had
 	until   target
 }
 
@@ -53,6 +54,10 @@ type job struct {
 	laterSchema *catalog.Schema // of a later record, which extends Schema; may be nil
 	orderly     position        // up to here no key repeats a version; zero if that is not known
 	recovered   bool            // a recovery between the two records may have dropped entries that it had at the time
+
+	leftOut       span // trimmed entries that --from could add
+	forOldEntries bool // see retention.go
+	expiry        expiry
 }
 
 // planner turns a selection into a plan. It needs no cluster.
@@ -110,6 +115,10 @@ func makePlan(ctx context.Context, h *history, s selection, warn func(string)) (
 		}
 		if j.err == nil {
 			j.err = j.trimRepeatedVersions(ctx)
+		}
+		if j.err == nil && p.streams != nil {
+			j.forOldEntries = p.as != "" || p.from != 0
+			j.err = p.begin(ctx, j, p.from)
 		}
 	}
 	if all.later != nil {

@@ -64,7 +64,7 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 		}
 		if err == nil && key != j.key() { // the original stream keeps the consumers that it has
 			if err = r.restoreConsumers(ctx, j); err == nil {
-				err = r.retainHeld(ctx, j, exists)
+				err = r.retain(ctx, j, exists)
 			}
 		}
 		if err == nil {
@@ -174,8 +174,14 @@ func (r *restore) restoreStream(ctx context.Context, j *job) error {
 		return err
 	}
 	r.restored++
-	if r.cut {
-		r.bar.Line(fmt.Sprintf("stream %q ends with entry %d", j.as, j.Last.ID))
+	if j.Last.ID > j.Base.ID {
+		r.bar.Line(fmt.Sprintf("stream %q ends with entry %d, and begins with entry %d", j.as, j.Last.ID, j.Base.ID+1))
+	} else {
+		r.bar.Line(fmt.Sprintf("stream %q ends with entry %d, and is empty", j.as, j.Last.ID))
+	}
+	if j.leftOut.last > j.leftOut.base {
+		r.bar.Line(fmt.Sprintf("stream %q: the entries %s had been trimmed, and are left out. --from %d restores them too",
+			j.as, spansText(j.leftOut), j.leftOut.base+1))
 	}
 	if j.warning != "" {
 		r.bar.Line(fmt.Sprintf("WARNING: stream %q: %s", j.as, j.warning))
@@ -207,6 +213,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 		return err
 	}
 	options = append(options, inherited...)
+	j.expiry = j.newExpiry()
 	return r.copyFrom(ctx, "COPY walle.restore FROM STDIN ("+strings.Join(options, ", ")+")", func(w *rowWriter) error {
 		base := &replication.Entry{ID: j.Base.ID, Term: j.above, AppendedAt: j.Base.At,
 			GroupEnd: true, Chain: j.Base.Chain}
@@ -220,6 +227,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 			if j.hides(e.Data) {
 				return errLaterColumn
 			}
+			j.expiry.add(e)
 			r.pace.wait(ctx, e.Size())
 			return w.entry(e)
 		})
@@ -248,11 +256,8 @@ func (r *restore) options(j *job) ([]string, error) {
 		}
 		options = append(options, "regions "+literal(string(regions)))
 	}
-	if j.RetentionMS > 0 && !r.noRetention && !j.holds() { // see retainHeld
-		options = append(options, fmt.Sprintf("retention '%dms'", j.RetentionMS))
-	}
-	if j.RetentionBytes > 0 && !r.noRetention {
-		options = append(options, fmt.Sprintf("retention_bytes '%d'", j.RetentionBytes))
+	if !r.noRetention && !j.limitsWait() {
+		options = append(options, j.limits(" ")...)
 	}
 	if j.Schema != nil {
 		schema, err := json.Marshal(j.Schema)

@@ -1,0 +1,106 @@
+package backup
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// A restored stream gets the retention of its source, by which its entries may have expired since. A stream under its own
+// name is to take the source's place, so it keeps its limits, and the command says what they delete. A copy, or a stream
+// with --from, is made for the sake of old entries, so it does without limits that would delete some.
+
+// expiry counts the restored entries that the limits of their stream would delete.
+type expiry struct {
+	cutoff int64 // an entry before this AppendedAt is too old; 0 without that limit
+	held   replication.EntryID
+
+	old   int   // entries that are too old, and not held
+	bytes int64 // of all entries, before compression
+}
+
+// newExpiry counts on the holds of consumers only under the stream's own name: those of a copy are usually left out.
+func (j *job) newExpiry() expiry {
+	x := expiry{held: streamEnd}
+	if j.RetentionMS > 0 {
+		x.cutoff = time.Now().UnixMicro() - 1000*j.RetentionMS
+	}
+	for _, o := range j.Consumers {
+		if o.Hold && o.Entry >= j.Base.ID && !j.forOldEntries {
+			x.held = min(x.held, o.Entry+1)
+		}
+	}
+	return x
+}
+
+func (x *expiry) add(e *replication.Entry) {
+	x.bytes += int64(e.Size())
+	if e.AppendedAt < x.cutoff && e.ID < x.held {
+		x.old++
+	}
+}
+
+// loss says what the limits of a restored stream delete; "" if nothing.
+func (j *job) loss() string {
+	switch {
+	case j.expiry.old > 0:
+		return fmt.Sprintf("%d of the restored entries", j.expiry.old)
+	case j.RetentionBytes > 0 && j.expiry.bytes > j.RetentionBytes:
+		return "any restored entries beyond retention_bytes"
+	}
+	return ""
+}
+
+// limits returns the options for the retention of a stream, with or without the sign between name and value.
+func (j *job) limits(sign string) (options []string) {
+	if j.RetentionMS > 0 {
+		options = append(options, fmt.Sprintf("retention%s'%dms'", sign, j.RetentionMS))
+	}
+	if j.RetentionBytes > 0 {
+		options = append(options, fmt.Sprintf("retention_bytes%s'%dB'", sign, j.RetentionBytes))
+	}
+	return options
+}
+
+// limitsWait reports whether the limits are set after the restore: when consumers with a hold exist, and it is known
+// what the limits would delete.
+func (j *job) limitsWait() bool {
+	return j.forOldEntries || slices.ContainsFunc(j.Consumers, func(o consumer) bool { return o.Hold })
+}
+
+// retain gives a stream the limits that had to wait. Only the run that has made the stream does so. Later it may have
+// other entries, and an operator may have chosen to keep them.
+func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) {
+	limits := j.limits(" = ")
+	if limits == nil || r.noRetention {
+		return nil
+	}
+	statement := fmt.Sprintf("ALTER STREAM %s SET (%s)", qualified(j.as), strings.Join(limits, ", "))
+	switch loss := j.loss(); {
+	case existed && j.limitsWait():
+		var none bool
+		err = r.cluster.QueryRow(ctx, "SELECT retention_ms IS NULL AND retention_bytes IS NULL FROM walle.streams WHERE name = $1",
+			j.as).Scan(&none)
+		if none {
+			r.bar.Line(fmt.Sprintf("WARNING: stream %q has no retention. To give it that of the backup, run %s", j.as, statement))
+		}
+		return err
+	case existed:
+		return nil
+	case loss != "" && j.forOldEntries:
+		r.bar.Line(fmt.Sprintf("WARNING: stream %q has no retention, because that of the backup would delete %s. To set it, run %s",
+			j.as, loss, statement))
+		return nil
+	case loss != "":
+		r.bar.Line(fmt.Sprintf("WARNING: stream %q: its retention deletes %s within minutes. "+
+			"To keep them, drop it and restore it with --no-retention", j.as, loss))
+	}
+	if j.limitsWait() {
+		_, err = r.cluster.Exec(ctx, statement)
+	}
+	return err
+}

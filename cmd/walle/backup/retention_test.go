@@ -1,0 +1,67 @@
+package backup
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestRestoreFrom fails if entries that --list shows cannot be restored, or are left out in silence.
+func TestRestoreFrom(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	for _, first := range []string{"1", "11", "21"} {
+		n.fill("s", 10)
+		n.exec("TRIM STREAM s TO " + first)
+		n.backup(dir)
+	}
+	wantSays(t, n.restore(dir, "--list"), "1-30")
+	wantSays(t, n.restore(dir, "--stream", "s", "--as", "a"), "begins with entry 21", "entries 1-20 had been trimmed", "--from 1 ")
+	wantSays(t, n.restore(dir, "--stream", "s", "--as", "b", "--from", "1"), "ends with entry 30, and begins with entry 1")
+	n.restore(dir, "--stream", "s", "--as", "c", "--from", "15", "--until", "20")
+	n.restore(dir, "--stream", "s", "--as", "d", "--from", "25")
+	wantSays(t, n.fails(RestoreCommand(), dir, "--stream", "s", "--as", "x", "--from", "31"), "ends with entry 30")
+
+	n.fill("s", 10) // no backup has 31 to 35
+	n.exec("TRIM STREAM s TO 36")
+	n.backup(dir)
+	wantSays(t, n.fails(RestoreCommand(), dir, "--stream", "s", "--as", "x", "--from", "1"), "begin with 36")
+	n.restore(dir, "--stream", "s", "--as", "e", "--from", "1", "--until", "30")
+	n.wantStreams("a 21-30, b 1-30, c 15-20, d 25-30, e 1-30, s 36-40")
+}
+
+// TestRestoreFromRepeatsNoVersion fails if --from joins two lives of a key.
+func TestRestoreFromRepeatsNoVersion(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.exec("CREATE STREAM s (k int) WITH (writers = 'any', key = 'k')", "INSERT INTO s VALUES (1), (2)")
+	n.backup(dir)
+	n.exec("TRIM STREAM s TO 2", "INSERT INTO s VALUES (1)")
+	n.backup(dir)
+	wantSays(t, n.fails(RestoreCommand(), dir, "--stream", "s", "--as", "x", "--from", "1"), "--until 1", "--from 2")
+	n.wantStreams("s 2-3")
+}
+
+// TestRestoredRetention fails if retention deletes what a restore has brought back, and the command does not say so.
+func TestRestoredRetention(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.exec("CREATE STREAM held", "CREATE CONSUMER c ON held WITH (hold)", "ALTER STREAM held SET (retention = '1ms')",
+		"CREATE STREAM young WITH (retention = '1h')", "CREATE STREAM large WITH (retention_bytes = '100B')")
+	for _, name := range []string{"held", "young", "large"} {
+		n.fill(name, 10)
+	}
+	n.backup(dir)
+	wantSays(t, n.restore(dir, "--stream", "held", "--as", "held2"), "would delete 10 of the restored entries", "retention = '1ms'")
+	wantSays(t, n.restore(dir, "--stream", "large", "--as", "large2"), "would delete any restored entries beyond retention_bytes")
+	n.restore(dir, "--stream", "young", "--as", "young2")
+	n.want("SELECT name, coalesce(retention_ms, retention_bytes, 0) FROM walle.streams WHERE name ~ '2' ORDER BY 1",
+		"held2 0, large2 0, young2 3600000")
+
+	n.exec("DROP STREAM held CASCADE")
+	if out := n.restore(dir, "--stream", "held"); strings.Contains(out, "WARNING") {
+		t.Errorf("the consumer holds all entries:\n%s", out)
+	}
+	n.exec("DROP STREAM large")
+	wantSays(t, n.restore(dir, "--stream", "large"), "its retention deletes", "--no-retention")
+	n.want("SELECT retention_bytes FROM walle.streams WHERE name = 'large'", "100")
+}

@@ -40,6 +40,7 @@ func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error 
 		return nil
 	}
 	WarnFewMembers(s, d)
+	noticeUnits(s, stmt.Options, req.Retention)
 	if req.Replicas > 0 || req.Members != nil || req.Regions != nil {
 		noticeEven(s, "stream", len(d.Config.Members))
 	}
@@ -167,7 +168,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	if err != nil {
 		return err
 	}
-	_, sets := stmt.Action.(sql.SetOptions)
+	set, sets := stmt.Action.(sql.SetOptions)
 	if !sets && a.Lease != nil {
 		if d, _, _ := s.Cluster().Catalog.Stream(ctx, name); d.Shared { // AlterStream reports a name that is not found
 			*a.Lease = catalog.LeaseShared
@@ -183,7 +184,12 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	default:
 		a.Guard = s.MustOwn
 	}
+	expired := findExpiry(ctx, s, name, a.Retention)
 	d, err := s.Cluster().Catalog.AlterStream(ctx, a)
+	if err == nil {
+		noticeUnits(s, set.Options, a.Retention)
+		expired.notice(s, name)
+	}
 	if err == nil && a.Place != nil {
 		noticeMove(s, d, *a.Place)
 	}

@@ -1,0 +1,107 @@
+package admin
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
+)
+
+var (
+	// unclearAge matches a time without a unit, or with an m, which may be meant as months.
+	unclearAge = regexp.MustCompile(`(?i)^\s*[0-9.e+]+\s*m?\s*$`)
+	// unclearSize matches a size without a unit.
+	unclearSize = regexp.MustCompile(`(?i)^\s*[0-9.e+]+\s*$`)
+)
+
+// noticeUnits says how the limits of a statement were read, if they are easily meant otherwise.
+func noticeUnits(s Session, options []sql.Option, r catalog.Retention) {
+	for _, opt := range options {
+		switch {
+		case opt.Name == "retention" && unclearAge.MatchString(opt.Value):
+			s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "retention '%s' means %s", opt.Value, ageText(r.Age)).
+				WithHint("A number without a unit is in milliseconds, and m is minutes. Write the unit out, as in '7 days' or '6 months'."))
+		case opt.Name == "retention_bytes" && unclearSize.MatchString(opt.Value):
+			s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "retention_bytes '%s' means %s",
+				opt.Value, plural.Count(r.Bytes, "byte", "bytes")).WithHint("Give the size a unit, as in '10GB'."))
+		}
+	}
+}
+
+// ageText writes an age in the largest unit of which it has at least one.
+func ageText(age time.Duration) string {
+	unit, name := time.Second, "second"
+	switch {
+	case age >= 24*time.Hour:
+		unit, name = 24*time.Hour, "day"
+	case age >= time.Hour:
+		unit, name = time.Hour, "hour"
+	case age >= time.Minute:
+		unit, name = time.Minute, "minute"
+	}
+	if age != unit {
+		name += "s"
+	}
+	return fmt.Sprintf("%.6g %s", float64(age)/float64(unit), name)
+}
+
+// expiryTimeout limits the wait for a stream without a majority, whose limits must still be alterable.
+const expiryTimeout = time.Second
+
+// expiry is the entries of a stream that are beyond new limits already.
+type expiry struct {
+	entries, of replication.EntryID
+	uncounted   bool // the size limit could not be checked, or the stream could not be read
+}
+
+// findExpiry is called before the limits change, because the trim follows at once.
+func findExpiry(ctx context.Context, s Session, name string, r catalog.Retention) (x expiry) {
+	if r.Age <= 0 && r.Bytes <= 0 {
+		return x
+	}
+	ctx, cancel := context.WithTimeout(ctx, expiryTimeout)
+	defer cancel()
+	e := s.Cluster().Engine
+	d, _, err := s.Cluster().Catalog.Stream(ctx, name)
+	if err != nil || s.MustOwn(d) != nil { // the change reports it
+		return x
+	}
+	b, err := e.Bounds(ctx, d.ID, d.Config)
+	if err != nil || b.First > b.Commit {
+		return expiry{uncounted: err != nil}
+	}
+	first := b.First
+	if r.Age > 0 {
+		all := engine.ReadRequest{Stream: d.ID, Config: d.Config, From: b.First, To: b.Commit}
+		young, err := e.FirstSince(ctx, all, e.TimeOfDay(time.Now()).Add(-r.Age).UnixMicro())
+		first, x.uncounted = max(first, young), err != nil
+	}
+	if r.Bytes > 0 {
+		within, err := e.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Bytes: r.Bytes})
+		_, hosted := e.Known(d.ID)
+		first, x.uncounted = max(first, within), x.uncounted || err != nil || !hosted
+	}
+	x.entries, x.of = min(first, b.Commit+1)-b.First, b.Commit+1-b.First
+	return x
+}
+
+func (x expiry) notice(s Session, stream string) {
+	switch {
+	case x.entries > 0:
+		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion,
+			"the new limit deletes %d of the %d entries of stream \"%s\" now", x.entries, x.of, stream).
+			WithDetail("Consumers with a hold make retention wait, but not retention_bytes.").WithFact("entries_expired", x.entries))
+	case x.uncounted:
+		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion,
+			"any entries of stream \"%s\" that are beyond the new limit are deleted now", stream))
+	}
+}

@@ -131,6 +131,7 @@ func (v *Verifier) verifyValue(i int, stored []byte) error {
 		v.buf, err = v.layout.AppendField(v.buf[:0], i, value)
 	}
 	switch {
+	case err != nil && datum.StoredOutOfRange(v.layout.columns[i].Type, stored):
 	case err != nil:
 		return errors.New(message(err))
 	case !bytes.Equal(v.buf, stored):

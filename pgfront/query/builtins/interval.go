@@ -77,7 +77,7 @@ func intervalFunctions() map[string]any {
 			if typmod.Int() < 0 {
 				return v, nil
 			}
-			return datum.FitInterval(v.Interval(), int32(typmod.Int())), nil
+			return datum.FitInterval(v.Interval(), int32(typmod.Int()))
 		}),
 		"time_interval": Fn1(func(_ *Call, v Value) (Value, error) {
 			return datum.IntervalValue(datum.Interval{Micros: v.Micros()}), nil

@@ -203,10 +203,16 @@ func (p *arrayParser) skip() {
 	}
 }
 
+const maxDimensions = 6
+
+func tooManyDimensions(n int) error {
+	return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "number of array dimensions (%d) exceeds the maximum allowed (%d)", n, maxDimensions)
+}
+
 // dimension reads one pair of braces.
 func (p *arrayParser) dimension(depth int) error {
-	if depth >= 6 {
-		return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "number of array dimensions (%d) exceeds the maximum allowed (%d)", depth+1, 6)
+	if depth >= maxDimensions {
+		return tooManyDimensions(depth + 1)
 	}
 	if len(p.lens) == depth {
 		if len(p.elems) > 0 {

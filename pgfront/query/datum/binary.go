@@ -266,8 +266,8 @@ func parseArrayBinary(elem OID, data []byte, parse binaryParser) (Value, error) 
 	}
 	ndim, got := int(int32(be.Uint32(data))), OID(be.Uint32(data[8:]))
 	data = data[12:]
-	if ndim < 0 || ndim > 6 {
-		return Null, pgerror.Newf(pgerrcode.ProgramLimitExceeded, "number of array dimensions (%d) exceeds the maximum allowed (6)", ndim)
+	if ndim < 0 || ndim > maxDimensions {
+		return Null, tooManyDimensions(ndim)
 	}
 	if got != elem {
 		return Null, pgerror.Newf(pgerrcode.DatatypeMismatch, "binary data has array element type %d (%s) instead of expected %d (%s)",

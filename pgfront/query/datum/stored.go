@@ -1,6 +1,7 @@
 package datum
 
 import (
+	"cmp"
 	"encoding/binary"
 	"math"
 
@@ -30,13 +31,18 @@ var utf8Codec Codec
 
 // AppendStored appends the stored form of v, which is not null. It refuses a value that could not be read back.
 func AppendStored(buf []byte, t OID, v Value) ([]byte, error) {
-	if err := checkStorable(v); err != nil {
+	if err := checkStorable(t, v); err != nil {
 		return nil, err
 	}
 	return utf8Codec.AppendBinary(buf, t, v)
 }
 
-func checkStorable(v Value) (err error) {
+func checkStorable(t OID, v Value) (err error) {
+	if (t == TimestampOID || t == TimestamptzOID) && !v.IsNull() { // rounding and date_bin can leave the range
+		if us := v.Micros(); us != Infinity && us != NegInfinity && !ValidTimestamp(us) {
+			return timestampRange()
+		}
+	}
 	switch v.kind {
 	case KindNumeric:
 		d := v.Numeric()
@@ -48,13 +54,34 @@ func checkStorable(v Value) (err error) {
 			_, err = ParseJSON(string(AppendJSON(nil, v.JSON())))
 		}
 	case KindArray:
+		if n := len(v.Array().Dims); n > maxDimensions {
+			return tooManyDimensions(n)
+		}
 		for _, e := range v.Array().Elems {
-			if err = checkStorable(e); err != nil {
+			if err = checkStorable(ElemType(t), e); err != nil {
 				break
 			}
 		}
 	}
 	return err
+}
+
+// StoredOutOfRange reports whether data is one of the values beyond their type's limits that release 0.3 has stored.
+// A StoredReader reads or refuses them safely.
+func StoredOutOfRange(t OID, data []byte) bool {
+	if ElemType(t) != 0 && len(data) >= 4 && binary.BigEndian.Uint32(data) > maxDimensions {
+		return true
+	}
+	elem := cmp.Or(ElemType(t), t)
+	if elem != TimestampOID && elem != TimestamptzOID && elem != IntervalOID {
+		return false
+	}
+	v, err := new(StoredReader).Read(t, data)
+	if err == nil && elem == IntervalOID {
+		_, err = Fit(v, t, IntervalTypmod([]int{intervalFullRange, 0}), false)
+		return err != nil
+	}
+	return err == nil && checkStorable(t, v) != nil
 }
 
 // mayExceedLimits reports whether ParseJSON might refuse the text of a document, which functions may have built.

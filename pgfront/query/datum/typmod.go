@@ -31,7 +31,7 @@ func Fit(v Value, t OID, typmod int32, explicit bool) (Value, error) {
 	case TimestampOID, TimestamptzOID, TimeOID:
 		return Micros(RoundMicros(v.Micros(), int(typmod))), nil
 	case IntervalOID:
-		return FitInterval(v.Interval(), typmod), nil
+		return FitInterval(v.Interval(), typmod)
 	}
 	return v, nil
 }
@@ -166,7 +166,7 @@ func intervalUnitOf(typmod int32) string {
 }
 
 // FitInterval drops the fields below the last one of the mask and rounds the seconds.
-func FitInterval(iv Interval, typmod int32) Value {
+func FitInterval(iv Interval, typmod int32) (Value, error) {
 	mask := int(typmod>>16) & intervalFullRange
 	switch {
 	case mask == intervalFullRange || mask&maskSecond != 0:
@@ -182,9 +182,12 @@ func FitInterval(iv Interval, typmod int32) Value {
 		iv = Interval{Months: iv.Months / 12 * 12}
 	}
 	if precision := int(typmod & 0xffff); precision <= 6 {
+		if half := int64(math.Pow10(6-precision)) / 2; iv.Micros > math.MaxInt64-half || iv.Micros < math.MinInt64+half {
+			return Null, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "interval out of range")
+		}
 		iv.Micros = RoundMicros(iv.Micros, precision)
 	}
-	return IntervalValue(iv)
+	return IntervalValue(iv), nil
 }
 
 // Interval modifiers are a mask of fields in the high half and a precision in the low.

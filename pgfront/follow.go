@@ -27,6 +27,11 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 			return nil, err
 		}
 		req.From = b.Commit + 1
+		if spec.Resumes && b.Commit >= b.First {
+			r.session.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" begins with entry %d", r.desc.Name, req.From).
+				WithDetail("Its condition filters new entries, and does not make it return earlier ones.").
+				WithHint("Give the first entry, as in tail('stream', 1) or TAIL STREAM s FROM 1."))
+		}
 	case spec.Entries.From < 1:
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "a stream is followed from an entry_id of at least 1"}
 	}

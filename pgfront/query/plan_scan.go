@@ -193,9 +193,10 @@ func (n *scanNode) within(f *frame, bounds []bound) (spans []relation.Span, appe
 		if err != nil {
 			return nil, appended, err
 		}
-		if !v.IsNull() {
-			span = span.Intersect(relation.Span{From: v.Int(), To: math.MaxInt64})
+		if v.IsNull() {
+			return nil, appended, errNullStart
 		}
+		span = span.Intersect(relation.Span{From: max(v.Int(), 0), To: math.MaxInt64})
 	}
 	if listed {
 		return spansOf(points, span), appended, nil
@@ -273,6 +274,7 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 	}
 	spec := relation.ScanSpec{AppendedAt: appended, Descending: n.desc, Follow: n.follow, Columns: n.used,
 		Prefilters: prefiltersOf(n.filter, &f), Keys: indexKeysOf(rel, n.filter, &f), FirstName: n.firstName(&f)}
+	spec.Resumes = n.follow && n.resumes(appended)
 	if spec.Limit, err = n.limitHint(&f); err != nil {
 		return nil, err
 	}

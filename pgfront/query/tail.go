@@ -2,7 +2,9 @@ package query
 
 import (
 	"context"
+	"math"
 	"slices"
+	"strings"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
@@ -44,6 +46,21 @@ func (a *analyzer) tail(c *pg_query.FuncCall, as *pg_query.Alias, defined []*pg_
 		src.lateral = s.outer.referenced
 	}
 	return src, err
+}
+
+// errNullStart is usually the result of max(entry_id) + 1 over no rows, which means the very opposite of the default.
+var errNullStart = pgerror.Newf(pgerrcode.NullValueNotAllowedDataException, "the first entry of tail() must not be null").
+	WithHint("Use coalesce(…, 1) to begin with the first entry, or leave the argument out to begin with the next one.")
+
+// resumes reports whether the conditions of a tail seem to say where it begins, in a form that is only a filter: a time, or a
+// comparison of entry_id that is not a bound, as in $1 IS NULL OR entry_id > $1.
+func (n *scanNode) resumes(appended relation.Span) bool {
+	isID := func(e expr) bool { onTime, ok := n.boundColumn(e); return ok && !onTime }
+	compares := func(e expr) bool {
+		c, ok := e.(*call2)
+		return ok && strings.ContainsAny(c.name, "<>") && c.name != "<>" && (contains(c.left, isID) || contains(c.right, isID))
+	}
+	return appended.From > math.MinInt64 || slices.ContainsFunc(n.filter, func(e expr) bool { return contains(e, compares) })
 }
 
 func (a *analyzer) argument(n *pg_query.Node, t OID, s *scope) (expr, error) {

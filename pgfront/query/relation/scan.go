@@ -43,6 +43,8 @@ type ScanSpec struct {
 	FirstName string
 	// Follow goes on beyond the tail and waits for new entries until ctx is done.
 	Follow bool
+	// Resumes says that the reader of such a scan filters by entry_id or time, and so may expect entries that exist already.
+	Resumes bool
 }
 
 // IndexKey says that the reader will look only at rows whose column has one of some values.

@@ -1,6 +1,23 @@
 package client
 
-import "context"
+import (
+	"context"
+	"net"
+)
+
+// WrapSockets makes the client use wrap's result for each new socket.
+func (c *Client) WrapSockets(wrap func(net.Conn) net.Conn) {
+	for _, host := range c.hosts {
+		dial := host.DialFunc
+		host.DialFunc = func(ctx context.Context, network, address string) (net.Conn, error) {
+			socket, err := dial(ctx, network, address)
+			if err != nil {
+				return nil, err
+			}
+			return wrap(socket), nil
+		}
+	}
+}
 
 // Token lets a test act as one of the claim's own connections.
 func (c *Claim) Token() string { return c.candidate.token }

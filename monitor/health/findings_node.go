@@ -142,10 +142,7 @@ func (d *diagnosis) nodeUpkeep(n *nodeState) {
 	if r.Space.Free < 2*r.Space.Reserve && r.disk() != DiskFull {
 		add(Well, DiskFilling, freeSpace(n), "The disk of node %v is filling up: less than twice --min-free is left.", n)
 	}
-	if r.Damaged > 0 {
-		add(Well, Damage, "They are repaired from other copies. Check the hardware: see docs/operations/damage.md.",
-			"Node %v has found damaged entries on its disk since it started.", n)
-	}
+	d.nodeDamage(n)
 	if d.viewer.Monitors && r.Sessions > r.SessionsLimit/10*9 {
 		add(Well, SessionsNearLimit, "Close unused sessions, use a pool, or raise --max-connections.",
 			"Node %v has %d sessions, and takes at most %d.", n, r.Sessions, r.SessionsLimit)

@@ -34,7 +34,7 @@ type report struct {
 	Syncs    node.SyncTimes
 	Unsynced bool // its disk has not completed the sync that the request has asked for
 	Space    node.Space
-	Damaged  uint64 // entries that its scrub has found damaged
+	damageReport
 
 	Unconnected             []replication.NodeID
 	Sessions, SessionsLimit int64
@@ -74,7 +74,7 @@ func (c *Checker) answer(ctx context.Context, req request) report {
 func (c *Checker) describe() report {
 	e, now := c.cfg.Engine, time.Now()
 	r := report{
-		Started: c.started, Syncs: e.SyncTimes(), Space: e.SpaceHere(), Damaged: e.ScrubTotals().Damaged,
+		Started: c.started, Syncs: e.SyncTimes(), Space: e.SpaceHere(), damageReport: damageOf(e.ScrubTotals()),
 		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit,
 		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second),
 	}

@@ -43,18 +43,27 @@ func (d Desc) rewound(p Position) Position {
 
 // Ack is an entry of a consumer's log. Only the last one counts.
 //
-//	| format 1 | start id | entry | recovered |      the numbers are uvarints
+//	| format | start id | entry | recovered |      the numbers are uvarints
 type Ack struct {
 	StartID uint64 // as in Consumer
 	Position
+	// Skipped says that a slot was advanced here, and its subscriber has not confirmed these entries. It needs Version7.
+	Skipped bool
 }
 
-const ackFormat = 1
+const (
+	ackFormat     = 1
+	skippedFormat = 2
+)
 
 // Encode returns the data of the entry.
 func (a Ack) Encode() []byte {
 	e := &encoder{}
-	e.byte(ackFormat)
+	if a.Skipped {
+		e.byte(skippedFormat)
+	} else {
+		e.byte(ackFormat)
+	}
 	e.uvarint(a.StartID)
 	e.position(a.Position)
 	return e.buf
@@ -62,8 +71,9 @@ func (a Ack) Encode() []byte {
 
 func decodeAck(data []byte) (Ack, error) {
 	d := &decoder{buf: data}
-	d.bad = d.byte() != ackFormat
-	a := Ack{StartID: d.uvarint(), Position: d.position()}
+	format := d.byte()
+	d.bad = format != ackFormat && format != skippedFormat
+	a := Ack{StartID: d.uvarint(), Position: d.position(), Skipped: format == skippedFormat}
 	return a, d.finish()
 }
 

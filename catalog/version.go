@@ -33,7 +33,7 @@ const (
 	// VersionCopies adds the copies that former members keep, the incarnations and clocks of nodes,
 	// max_lease, the quotas of roles, the columns of streams, shared streams, and consumers.
 	VersionCopies ClusterVersion = 6
-	// Version7 adds unique keys, conditions on appends to shared streams, and new positions of replication slots.
+	// Version7 adds unique keys, conditions on appends to shared streams, and skips of replication slots.
 	Version7 ClusterVersion = 7
 	// VersionNewest is the newest version that this program supports.
 	VersionNewest = Version7

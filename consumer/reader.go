@@ -84,6 +84,9 @@ func (r *Reader) Stream() catalog.Desc { return r.at.Stream }
 // Acked reports whether anything had been acknowledged since the consumer was created or restarted, when it was claimed.
 func (r *Reader) Acked() bool { return !r.at.AckedAt.IsZero() }
 
+// Moved reports whether the position is that of a start or a Skip, and not one that a reader has come to.
+func (r *Reader) Moved() bool { return r.at.Skipped || r.at.Position == r.at.Log.Consumer.Start }
+
 // Position is the last entry that is acknowledged, or whose acknowledgement has an unknown outcome.
 func (r *Reader) Position() replication.EntryID { return r.at.Entry }
 
@@ -133,7 +136,14 @@ func (r *Reader) stream() (catalog.Desc, error) {
 // Ack records that all entries up to n are processed, and returns once that is durable. n may be the Position again. It
 // fails with KindInvalid if n is below that or beyond the stream's commit, with KindTrimmed if the entry after n is
 // gone, and with KindFenced if the reader has to claim again. After KindUnknown it can be repeated.
-func (r *Reader) Ack(ctx context.Context, n replication.EntryID) error {
+func (r *Reader) Ack(ctx context.Context, n replication.EntryID) error { return r.ack(ctx, n, false) }
+
+// Skip is like Ack, for entries that the reader is not to get. Before catalog.Version7 it is the same.
+func (r *Reader) Skip(ctx context.Context, n replication.EntryID) error {
+	return r.ack(ctx, n, r.service.Catalog.Snapshot().ClusterVersion() >= catalog.Version7)
+}
+
+func (r *Reader) ack(ctx context.Context, n replication.EntryID, skipped bool) error {
 	if err := r.Err(); err != nil {
 		return r.at.Log.Ref().Named(err)
 	}
@@ -141,7 +151,7 @@ func (r *Reader) Ack(ctx context.Context, n replication.EntryID) error {
 		return err
 	}
 	ack := r.at.Ack
-	ack.Entry = n
+	ack.Entry, ack.Skipped = n, skipped
 	last, err := r.append(ctx, ack)
 	if err == nil || engine.KindOf(err) == engine.KindUnknown {
 		r.at.Ack = ack // even if it is in doubt: a lower one must not follow it

@@ -70,7 +70,7 @@ func (s *session) runCommand(ctx context.Context, cmd logical.Command) error {
 		defer s.life.await()()
 		return s.auditSlot(cmd.Tag(), cmd.Slot, ended(ctx, s.slots.Drop(ctx, cmd)))
 	}
-	// IDENTIFY_SYSTEM. There is no log of the whole server, so its position is that of pg_current_wal_lsn().
+	// IDENTIFY_SYSTEM. Programs start at its position, and 0/0 leaves the choice to the slot.
 	return s.sendOneRow(ctx, identifyFields, datum.String(fmt.Sprint(s.server.cfg.Catalog.Number())), datum.Int(1),
 		datum.String(logical.LSN(0).String()), datum.String(s.database))
 }
@@ -100,8 +100,12 @@ func (s *session) createSlot(ctx context.Context, cmd logical.CreateSlot) error 
 		return ended(ctx, err)
 	}
 	s.tx.seesNothing = s.tx.seesNothing || cmd.UseSnapshot
+	at := logical.Origin
+	if logical.IsSyncSlot(cmd.Slot) {
+		at = logical.SyncOrigin
+	}
 	return s.sendOneRow(ctx, createSlotFields,
-		datum.String(cmd.Slot), datum.String(logical.Origin.String()), datum.Null, datum.String(cmd.Plugin))
+		datum.String(cmd.Slot), datum.String(at.String()), datum.Null, datum.String(cmd.Plugin))
 }
 
 // startReplication runs START_REPLICATION.

@@ -31,6 +31,11 @@ func (s slotsSession) Name() string {
 	return datum.TruncateName(cmp.Or(s.settings.Get("application_name"), s.user))
 }
 
+// IsSubscription knows PostgreSQL by two settings that it makes on each connection to a publisher.
+func (s slotsSession) IsSubscription() bool {
+	return s.settings.Get("search_path") == "" && s.settings.Get("extra_float_digits") == "3"
+}
+
 func (s slotsSession) OfSameUser(ctx context.Context) []activity.Session {
 	return slices.DeleteFunc(s.liveSessions(ctx), func(other activity.Session) bool { return other.User != s.user })
 }
@@ -70,6 +75,16 @@ func (q *querySession) Slots(ctx context.Context) ([]pgcatalog.Slot, error) {
 		return nil, err
 	}
 	return s.slots.List(ctx, now, s.liveSessions(ctx))
+}
+
+func (q *querySession) CurrentLSN(ctx context.Context) (uint64, error) {
+	s := q.session
+	now, err := systemSession{s}.KnownCatalog(ctx)
+	if err != nil {
+		return 0, err
+	}
+	at, err := s.slots.Current(ctx, now, s.liveSessions(ctx))
+	return uint64(at), err
 }
 
 func (q *querySession) Senders(ctx context.Context) ([]pgcatalog.Sender, error) {

@@ -67,8 +67,8 @@ func (r *replica) awaitReady() {
 	}
 }
 
-// next returns the row of the next transaction, without its term and its time.
-func (r *replica) next() (row string, err error) {
+// message returns the next message of the plugin.
+func (r *replica) message() (pglogrepl.XLogData, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), driverTimeout)
 	defer cancel()
 	for {
@@ -78,14 +78,21 @@ func (r *replica) next() (row string, err error) {
 			err = pgconn.ErrorResponseToPgError(failure)
 		}
 		if err != nil {
+			return pglogrepl.XLogData{}, err
+		}
+		if data, ok := m.(*pgproto3.CopyData); ok && data.Data[0] == pglogrepl.XLogDataByteID {
+			return pglogrepl.ParseXLogData(data.Data[1:])
+		}
+	}
+}
+
+// next returns the row of the next transaction, without its term and its time.
+func (r *replica) next() (row string, err error) {
+	for {
+		xlog, err := r.message()
+		if err != nil {
 			return "", err
 		}
-		data, ok := m.(*pgproto3.CopyData)
-		if !ok || data.Data[0] != pglogrepl.XLogDataByteID {
-			continue
-		}
-		xlog, err := pglogrepl.ParseXLogData(data.Data[1:])
-		r.must(err)
 		parsed, err := pglogrepl.Parse(xlog.WALData)
 		r.must(err)
 		switch m := parsed.(type) {
@@ -127,7 +134,7 @@ func TestReplication(t *testing.T) {
 	c := cluster(t, 3)
 	for name, test := range map[string]func(*testing.T, *sqltests.Cluster, *pgx.Conn){
 		"resume": testSlotResumes, "temporary": testTemporarySlot, "snapshot": testSlotSnapshot, "ended": testStreamingEnds,
-		"elsewhere": testPositionFromElsewhere,
+		"elsewhere": testPositionFromElsewhere, "sums": testSums, "stored": testStoredPositions, "earlier": testEarlierPosition,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -204,7 +211,7 @@ func testSlotSnapshot(t *testing.T, c *sqltests.Cluster, _ *pgx.Conn) {
 	r.must(r.exec("COMMIT"))
 	r.must(r.exec("DROP_REPLICATION_SLOT pg_1_sync_2_3"))
 	r.must(r.start("pg_1_sync_2_3", "snapshot", 0x2F))
-	r.receives("3 n=30")
+	r.receives("", "3 n=30") // a sync worker gets an empty transaction first
 }
 
 // testPositionFromElsewhere: a slot that is new, restored or restarted takes no position beyond its own. One that has

@@ -36,15 +36,23 @@ type subscriptions struct {
 func TestSubscription(t *testing.T) {
 	t.Parallel()
 	o, c := postgres(t, installed.Supported(), subscriberSettings...), cluster(t, 3)
-	for name, test := range map[string]func(subscriptions){
+	run := func(t *testing.T, tests map[string]func(subscriptions)) {
+		for name, test := range tests {
+			t.Run(name, func(t *testing.T) {
+				t.Parallel()
+				test(subscriptions{t, c, o, connect(t, c.DSN(1)), connect(t, o.DSN())})
+			})
+		}
+	}
+	t.Run("positions", func(t *testing.T) { // these end before the others begin: PostgreSQL has only ten origins
+		run(t, map[string]func(subscriptions){
+			"deaf": subscriptions.deaf, "restored": subscriptions.restored, "refilled": subscriptions.refilled,
+		})
+	})
+	run(t, map[string]func(subscriptions){
 		"guide": subscriptions.guide, "types": subscriptions.types, "later": subscriptions.later,
 		"mistakes": subscriptions.mistakes, "pg_recvlogical": subscriptions.recvlogical, "late": subscriptions.late,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(subscriptions{t, c, o, connect(t, c.DSN(1)), connect(t, o.DSN())})
-		})
-	}
+	})
 }
 
 func (s subscriptions) create(name, publications, options string) string {
@@ -178,6 +186,7 @@ func (s subscriptions) mistakes() {
 	s.refused("ALTER SUBSCRIPTION a ADD PUBLICATION b", "more than one publication")
 	s.ready("a")
 	mustExec(s, s.pg, "ALTER SUBSCRIPTION a SET PUBLICATION b")
+	s.logs(`slot "a" cannot change to stream "b"`)
 	s.logs(`belongs to another stream than "b"\s+DETAIL:[^\n]*\s+HINT:[^\n]*SET PUBLICATION with copy_data = false`)
 	mustExec(s, s.pg, "ALTER SUBSCRIPTION a SET PUBLICATION a WITH (copy_data = false)")
 	waitFor(s.T, s.walle, "true", "SELECT active::text FROM pg_replication_slots WHERE slot_name = 'a'")

@@ -15,6 +15,7 @@ type Sender struct {
 // TemporarySlot is a replication slot that ends with its session.
 type TemporarySlot struct {
 	Name, Plugin string
+	Stream       replication.StreamID // 0 until it is bound
 	Confirmed    replication.EntryID
 }
 

@@ -3,7 +3,7 @@
 // entries, and keeps each slot as a consumer.
 //
 // Each entry is a transaction with one INSERT. A subscriber stores the position of a transaction together with its
-// rows, and asks for that position when it returns, so it applies each entry exactly once. That rests on four rules.
+// rows, and asks for that position when it returns, so it applies each entry exactly once. That rests on six rules.
 // If one is broken, rows are lost or doubled, mostly without an error:
 //
 //	R1  A transaction ends after its commit, and not after the next commit. A subscriber's two workers hand a
@@ -14,6 +14,9 @@
 //	R4  What was trimmed is an error, never a later start. So is a stream that was dropped,
 //	    recreated or recovered, because its ids may mean other entries, and a position
 //	    that the slot cannot have sent.                                               slot.go, sync.go
+//	R5  A message's position plus its length never counts for a later entry. Many clients
+//	    confirm that sum.                                                                      sum.go
+//	R6  A table is not handed over before the apply worker knows where its slot is.            handover.go
 //
 // Start at Sender.Run.
 package logical

@@ -32,9 +32,9 @@ func (s *Sender) noteFeedback(m []byte) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, known := range []*LSN{&s.status.Written, &s.status.Flushed, &s.status.Applied} {
-		// Some clients add the length of a message to its position. What was not sent cannot be confirmed.
-		*known = max(*known, min(LSN(binary.BigEndian.Uint64(m[8*i:])), s.status.Sent))
+		*known = max(*known, s.reachedLocked(LSN(binary.BigEndian.Uint64(m[8*i:]))))
 	}
+	s.reported = max(s.reported, LSN(binary.BigEndian.Uint64(m)))
 	s.busyAt = time.Now()
 	s.status.RepliedAt = s.busyAt
 	if m[32] != 0 {
@@ -43,6 +43,14 @@ func (s *Sender) noteFeedback(m []byte) {
 		default:
 		}
 	}
+}
+
+// reachedLocked returns a position that a subscriber has surely reached if it reports l (R5).
+func (s *Sender) reachedLocked(l LSN) LSN {
+	if l = resolve(s.Plugin, l); !l.isExact() {
+		l -= min(l, s.reach)
+	}
+	return min(l, s.status.Sent)
 }
 
 // confirm stores what the subscriber has flushed.

@@ -2,6 +2,7 @@ package logical
 
 import (
 	"fmt"
+	"math"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -21,6 +22,9 @@ const (
 
 // Origin is the position before all entries, where a new slot is.
 const Origin LSN = endOffset
+
+// Unreachable is beyond all entries. It stands for the end of a stream that is not known.
+const Unreachable LSN = math.MaxInt64
 
 func changeOf(e replication.EntryID) LSN { return LSN(e) * perEntry }
 func commitOf(e replication.EntryID) LSN { return changeOf(e) + commitOffset }

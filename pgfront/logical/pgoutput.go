@@ -115,6 +115,8 @@ func (p *pgOutput) commit(buf []byte, e *replication.Entry) []byte {
 	return appendWords(append(buf, 'C', 0), uint64(commitOf(e.ID)), uint64(EndOf(e.ID)), uint64(CommitTime(e)))
 }
 
+func (p *pgOutput) commitLength(replication.EntryID) int { return 2 + 3*8 }
+
 func appendWords(buf []byte, words ...uint64) []byte {
 	for _, w := range words {
 		buf = binary.BigEndian.AppendUint64(buf, w)

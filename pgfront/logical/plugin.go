@@ -18,7 +18,7 @@ const (
 	TestDecoding = "test_decoding"
 )
 
-// Plugin is an output plugin with its options. Each of its other methods appends one message to buf.
+// Plugin is an output plugin with its options. The methods that take buf append one message to it.
 type Plugin interface {
 	// Publication is the stream that the options name; "" if they name none.
 	Publication() string
@@ -30,6 +30,8 @@ type Plugin interface {
 	begin(buf []byte, e *replication.Entry) []byte
 	insert(buf []byte, t *Table, row []datum.Value) ([]byte, error)
 	commit(buf []byte, e *replication.Entry) []byte
+	// commitLength is the greatest length of the commit message of an entry. Any goroutine may call it.
+	commitLength(replication.EntryID) int
 }
 
 // CheckPlugin returns an error unless there is a plugin of that name.

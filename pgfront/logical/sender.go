@@ -38,16 +38,22 @@ type Sender struct {
 	Client  Client
 	Plugin  Plugin
 	Timeout time.Duration // how long an idle subscriber may be silent; 0: for ever
+	// SyncFrom is the position of a sync worker that has entries to catch up with, and otherwise 0: see handover.go.
+	SyncFrom LSN
 
 	asked chan struct{} // the subscriber wants a keepalive
 
 	writing sync.Mutex // held while messages are made and sent; guards what follows
 	out     wire.Buffer
 	sent    replication.EntryID // the last entry whose messages are in out, or have left
+	longest int                 // the length of the longest message so far
+	now     uint64              // the time in the messages that are being made
 
-	mu     sync.Mutex // guards what follows. It is never held during a write
-	status Status
-	busyAt time.Time // when entries were last sent, or the subscriber was last heard
+	mu       sync.Mutex // guards what follows. It is never held during a write
+	status   Status
+	reported LSN       // the greatest position that the subscriber has called written, as it has said it
+	reach    LSN       // how far a sum may be beyond the position of its message
+	busyAt   time.Time // when entries were last sent, or the subscriber was last heard
 }
 
 // Status is a row of pg_stat_replication. Nodes exchange it as JSON, so a field keeps its name.
@@ -69,6 +75,11 @@ const (
 func (s *Sender) Run(ctx context.Context, after replication.EntryID) error {
 	s.asked, s.sent = make(chan struct{}, 1), after
 	s.noteSent()
+	if s.SyncFrom != 0 {
+		if err := s.sendProbe(); err != nil {
+			return err
+		}
+	}
 	ctx, stop := context.WithCancelCause(ctx)
 	var helpers sync.WaitGroup
 	for _, helper := range []func(context.Context) error{s.listen, s.confirm, s.keepAlive} {
@@ -81,7 +92,7 @@ func (s *Sender) Run(ctx context.Context, after replication.EntryID) error {
 	if err := context.Cause(ctx); err != ErrCopyDone {
 		return err
 	}
-	return last
+	return cmp.Or(s.checkHandOver(), last)
 }
 
 // Status says how far the subscriber has come. Any goroutine may call it.
@@ -91,18 +102,21 @@ func (s *Sender) Status() Status {
 	return s.status
 }
 
-func (s *Sender) stream(ctx context.Context) error {
-	var now uint64
-	encoder := &Encoder{Plugin: s.Plugin, Emit: func(at LSN, message []byte) {
-		buf, mark := s.out.Begin('d')
-		s.out.End(append(appendWords(append(buf, 'w'), uint64(at), uint64(at), now), message...), mark)
+// newEncoder returns an encoder for send.
+func (s *Sender) newEncoder() *Encoder {
+	return &Encoder{Plugin: s.Plugin, Emit: func(at LSN, message []byte) {
+		s.longest = max(s.longest, len(message))
+		s.dataLocked(shift(s.Plugin, at, len(message)), message)
 	}}
+}
+
+func (s *Sender) stream(ctx context.Context) error {
+	encoder := s.newEncoder()
 	err := s.sendKeepalive(false) // tells the subscriber where it starts
 	for err == nil && ctx.Err() == nil {
 		var table *Table
 		var entries []replication.Entry
 		if table, entries, err = s.Source.Next(ctx); err == nil {
-			now = clock()
 			err = s.send(encoder, table, entries)
 		}
 	}
@@ -113,6 +127,7 @@ func (s *Sender) stream(ctx context.Context) error {
 func (s *Sender) send(encoder *Encoder, table *Table, entries []replication.Entry) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
+	s.now = clock()
 	for i := range entries {
 		if err := encoder.Transaction(table, &entries[i]); err != nil {
 			return cmp.Or(s.flushLocked(), err) // the subscriber gets all that is before the bad entry
@@ -127,29 +142,35 @@ func (s *Sender) send(encoder *Encoder, table *Table, entries []replication.Entr
 	return s.flushLocked()
 }
 
+// dataLocked adds a message of the plugin to what has gathered.
+func (s *Sender) dataLocked(at LSN, message []byte) {
+	buf, mark := s.out.Begin('d')
+	s.out.End(append(appendWords(append(buf, 'w'), uint64(at), uint64(at), s.now), message...), mark)
+}
+
 // flushLocked sends the entries that have gathered.
 func (s *Sender) flushLocked() error {
 	s.noteSent()
-	return s.keepaliveLocked(false)
+	return s.keepaliveLocked(EndOf(s.sent), false)
 }
 
 // noteSent comes before the write, since the subscriber may answer before that returns.
 func (s *Sender) noteSent() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.status.Sent, s.busyAt = EndOf(s.sent), time.Now()
+	s.status.Sent, s.reach, s.busyAt = EndOf(s.sent), LSN(s.longest), time.Now()
 }
 
 func (s *Sender) sendKeepalive(wantsReply bool) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	return s.keepaliveLocked(wantsReply)
+	return s.keepaliveLocked(EndOf(s.sent), wantsReply)
 }
 
-// keepaliveLocked sends what has gathered, and a keepalive that names its last entry (R2).
-func (s *Sender) keepaliveLocked(wantsReply bool) error {
+// keepaliveLocked sends what has gathered, and a keepalive. Its position means the last entry sent (R2).
+func (s *Sender) keepaliveLocked(at LSN, wantsReply bool) error {
 	buf, mark := s.out.Begin('d')
-	s.out.End(append(appendWords(append(buf, 'k'), uint64(EndOf(s.sent)), clock()), flagByte(wantsReply)), mark)
+	s.out.End(append(appendWords(append(buf, 'k'), uint64(at), clock()), flagByte(wantsReply)), mark)
 	err := s.Client.Send(s.out.Bytes())
 	s.out.Reset()
 	return err

@@ -35,13 +35,14 @@ var testTable = &Table{OID: 1, Name: "t", Columns: []Column{{"id", datum.Int8OID
 	}}
 
 // start runs a sender for a subscriber that does not read yet.
-func start(t *testing.T, after replication.EntryID) *link {
+func start(t *testing.T, after replication.EntryID) *link { return startSender(t, &Sender{}, after) }
+
+func startSender(t *testing.T, s *Sender, after replication.EntryID) *link {
 	l := &link{pages: make(chan []replication.Entry, 9), feedback: make(chan []byte), reading: make(chan struct{}),
 		ended: make(chan error, 1), stored: make(chan replication.EntryID, 1)}
-	plugin := &pgOutput{codec: datum.NewCodec(datum.Style{}, nil), binary: true}
-	go func() {
-		l.ended <- (&Sender{Source: l, Client: l, Plugin: plugin, Timeout: time.Minute}).Run(t.Context(), after)
-	}()
+	s.Source, s.Client, s.Timeout = l, l, time.Minute
+	s.Plugin = &pgOutput{codec: datum.NewCodec(datum.Style{}, nil), binary: true}
+	go func() { l.ended <- s.Run(t.Context(), after) }()
 	return l
 }
 

@@ -19,6 +19,8 @@ type Slot struct {
 	// Unused says that the slot has sent nothing since it was created or restarted. A subscriber that is beyond it has
 	// its position from elsewhere: from another stream, or from before a restore or a recovery.
 	Unused bool
+	// Moved says that a statement has put the slot where it is. A subscriber that is behind it is meant to skip entries.
+	Moved bool
 }
 
 // History says which entries some ids mean. A new stream of the same name, and a recovery, issue ids again.
@@ -34,15 +36,23 @@ type Stream struct {
 	First, Commit replication.EntryID // the entries that it keeps
 }
 
-// Resume returns the entry after which a subscriber goes on that asks for a position (R4). As in PostgreSQL, it never
-// goes back before what the slot has confirmed.
+// Resume returns the entry after which a subscriber goes on that asks for a position (R4). That is before
+// what the slot has confirmed if the subscriber has lost entries, as after a restore from its backup.
 func (s Slot) Resume(stream Stream, asked LSN) (after replication.EntryID, err error) {
 	if err := s.Fits(stream); err != nil {
 		return 0, err
 	}
-	after = max(asked.Entry(), s.Confirmed)
-	if s.History == (History{}) && after == 0 {
+	switch unbound := s.History == (History{}); {
+	case !asked.isExact() && (unbound || s.isBeyond(asked)):
+		return 0, errInexact(asked)
+	case !asked.isExact():
+		after = s.Confirmed
+	case s.isBeyond(asked):
+		after = asked.Entry()
+	case unbound && asked.Entry() == 0:
 		after = stream.First - 1
+	default:
+		after = max(asked.Entry(), s.Confirmed)
 	}
 	if after+1 < stream.First {
 		return 0, ErrTrimmed(s.Name, stream.First)
@@ -55,9 +65,46 @@ func (s Slot) Resume(stream Stream, asked LSN) (after replication.EntryID, err e
 			WithHint("The position may be from another stream, or from before a restore. " + hintAgain)
 	}
 	if s.Unused && asked.Entry() > s.Confirmed {
-		return 0, s.errNotSent(stream, after)
+		return 0, s.errNotSent(stream, asked.Entry())
 	}
 	return after, nil
+}
+
+// isBeyond reports whether the slot has confirmed entries that a subscriber lacks. Some subscribers store the position
+// of the last row or commit that they have processed, and confirm its end, so such a position does not count.
+func (s Slot) isBeyond(asked LSN) bool {
+	return asked > Origin && asked < changeOf(s.Confirmed) && !s.Moved
+}
+
+// Warning returns what a subscriber has to know if Resume lets it go on after an entry, or nil.
+func (s Slot) Warning(asked LSN, after replication.EntryID) *pgerror.Error {
+	var w *pgerror.Error
+	switch {
+	case asked > Origin && asked.Entry() < after:
+		w = pgerror.Newf(pgerrcode.Warning,
+			"replication slot \"%s\" is at %v already, so it goes on there and not at %v", s.Name, EndOf(after), asked)
+	case !asked.isExact():
+		w = pgerror.Newf(pgerrcode.Warning, "replication slot \"%s\" goes on at %v and not at %v", s.Name, EndOf(after), asked).
+			WithDetail(detailInexact + " Entries that the slot has not confirmed are sent again.").WithHint(hintExact)
+	case after < s.Confirmed:
+		w = pgerror.Newf(pgerrcode.Warning,
+			"replication slot \"%s\" goes back from %v to %v", s.Name, EndOf(s.Confirmed), EndOf(after)).
+			WithDetail("The subscriber asks for entries that it has confirmed before, so they are sent again.").
+			WithHint("To go on at the slot's position, ask for 0/0.")
+	default:
+		return nil
+	}
+	return w.WithFact("next_entry_id", uint64(after+1))
+}
+
+const (
+	detailInexact = "The position is not that of a commit or its end. It may be a row's position plus its length."
+	hintExact     = "Store the position of a commit message as it was sent, and start from there."
+)
+
+func errInexact(asked LSN) error {
+	return pgerror.Newf(pgerrcode.InvalidParameterValue, "position %v does not say which entry comes next", asked).
+		WithDetail(detailInexact).WithHint(hintExact)
 }
 
 func (s Slot) errNotSent(stream Stream, after replication.EntryID) error {
@@ -107,7 +154,8 @@ func ErrDropped(slot string) error {
 func ErrTrimmed(slot string, first replication.EntryID) error {
 	return errLost(slot).
 		WithDetail("Entries that it has not confirmed were trimmed. The first entry kept is %d.", uint64(first)).
-		WithHint("To go on without them, run ALTER CONSUMER %s RESTART.", quote.Name(slot))
+		WithHint("To go on without them, run ALTER CONSUMER %s RESTART.", quote.Name(slot)).
+		WithFact("first_entry_id", uint64(first))
 }
 
 var (

@@ -18,6 +18,7 @@ type testDecoding struct {
 	publication string
 	xids, times bool
 	binary      bool
+	timeLength  int    // of the time in a commit message, with all digits of its fraction
 	value       []byte // scratch space
 }
 
@@ -47,6 +48,7 @@ func newTestDecoding(options []Option, codec *datum.Codec) (Plugin, error) {
 			return nil, err
 		}
 	}
+	p.timeLength = len(p.appendTime(nil, int64(clock())/10*10+1))
 	return p, nil
 }
 
@@ -56,22 +58,30 @@ func (p *testDecoding) Binary() bool        { return p.binary }
 func (p *testDecoding) describe(buf []byte, _ *Table) ([]byte, error) { return buf, nil }
 
 func (p *testDecoding) begin(buf []byte, e *replication.Entry) []byte {
-	return p.appendXID(append(buf, "BEGIN"...), e)
+	return p.appendXID(append(buf, "BEGIN"...), e.ID)
 }
 
 func (p *testDecoding) commit(buf []byte, e *replication.Entry) []byte {
-	buf = p.appendXID(append(buf, "COMMIT"...), e)
-	if p.times {
-		buf = append(p.codec.AppendText(append(buf, " (at "...), datum.TimestamptzOID, datum.Micros(CommitTime(e))), ')')
-	}
-	return buf
+	return p.appendTime(p.appendXID(append(buf, "COMMIT"...), e.ID), CommitTime(e))
 }
 
-func (p *testDecoding) appendXID(buf []byte, e *replication.Entry) []byte {
+func (p *testDecoding) commitLength(e replication.EntryID) int {
+	var xid [len(" 4294967295")]byte
+	return len("COMMIT") + len(p.appendXID(xid[:0], e)) + p.timeLength
+}
+
+func (p *testDecoding) appendTime(buf []byte, at int64) []byte {
+	if !p.times {
+		return buf
+	}
+	return append(p.codec.AppendText(append(buf, " (at "...), datum.TimestamptzOID, datum.Micros(at)), ')')
+}
+
+func (p *testDecoding) appendXID(buf []byte, e replication.EntryID) []byte {
 	if !p.xids {
 		return buf
 	}
-	return strconv.AppendUint(append(buf, ' '), uint64(XID(e.ID)), 10)
+	return strconv.AppendUint(append(buf, ' '), uint64(XID(e)), 10)
 }
 
 func (p *testDecoding) insert(buf []byte, t *Table, row []datum.Value) ([]byte, error) {

@@ -3,15 +3,13 @@ package slots
 import (
 	"cmp"
 	"context"
-
-	"github.com/jackc/pgerrcode"
+	"time"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/logical"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -23,6 +21,8 @@ type cursor struct {
 	plugin    string
 	reader    *consumer.Reader // nil for a temporary slot
 	temporary *temporarySlot
+	created   time.Time
+	hasMoved  bool // it had confirmed entries, or had just been restarted, when it was claimed
 
 	stream catalog.Desc
 	after  replication.EntryID // the last entry that is not to be sent
@@ -33,7 +33,7 @@ type cursor struct {
 func (m *Manager) open(ctx context.Context, name string) (*cursor, error) {
 	c := &cursor{manager: m, who: m.Session.Identity(), temporary: m.findTemporary(name)}
 	if c.temporary != nil {
-		c.slot, c.plugin = c.temporary.Slot, c.temporary.plugin
+		c.slot, c.plugin, c.created = c.temporary.Slot, c.temporary.plugin, c.temporary.created
 		return c, nil
 	}
 	if err := m.Session.MayServe(); err != nil {
@@ -46,9 +46,10 @@ func (m *Manager) open(ctx context.Context, name string) (*cursor, error) {
 	if err != nil {
 		return nil, describe(name, err)
 	}
-	kept := c.reader.Log().Consumer
-	c.plugin = pluginOf(c.reader.Log())
-	c.slot = logical.Slot{Name: name, Confirmed: c.reader.Position(),
+	log, kept := c.reader.Log(), c.reader.Log().Consumer
+	c.plugin, c.created = pluginOf(log), log.CreatedAt
+	c.hasMoved = c.reader.Position() != kept.Start.Entry || !c.reader.Acked() && kept.StartID != uint64(log.ID)
+	c.slot = logical.Slot{Name: name, Confirmed: c.reader.Position(), Moved: c.reader.Moved(),
 		History: logical.History{Stream: kept.Stream, Recovered: kept.Start.Recovered}}
 	c.slot.Unused = !c.reader.Acked() && !logical.IsSyncSlot(name) // see openOrReplace
 	return c, nil
@@ -60,75 +61,10 @@ func (c *cursor) close(ctx context.Context) {
 	}
 }
 
-// seek finds the stream, and the entry to go on with for a subscriber that asks for a position. Without a publication,
-// the stream is that of the slot, or else the one with the slot's name.
-func (c *cursor) seek(ctx context.Context, publication string, asked logical.LSN) (err error) {
-	own, bound := c.manager.Cluster.Catalog.Snapshot().StreamByID(c.slot.History.Stream)
-	switch {
-	case !bound && c.slot.History.Stream != 0:
-		return logical.ErrDropped(c.slot.Name)
-	case bound:
-		publication = cmp.Or(publication, own.Name)
-	}
-	if c.stream, err = c.manager.publication(ctx, cmp.Or(publication, c.slot.Name)); err != nil {
-		return err
-	}
-	// Retention does not wait for a slot before it is bound, so it may take the first entry meanwhile.
-	for range 3 {
-		if err = c.place(ctx, asked); engine.KindOf(err) != engine.KindTrimmed {
-			break
-		}
-	}
-	if err == nil && asked > logical.Origin && asked.Entry() < c.after {
-		c.manager.Session.Notice("WARNING", pgerror.Newf(pgerrcode.Warning,
-			"replication slot \"%s\" is at %v already, so it goes on there and not at %v",
-			c.slot.Name, logical.EndOf(c.after), asked))
-	}
-	return describe(c.slot.Name, err)
-}
-
-// place chooses the entry to go on with, and binds a new slot there.
-func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
-	view := c.manager.Cluster
-	var kept engine.Bounds
-	err := within(ctx, c.stream, func(ctx context.Context) (err error) {
-		if c.stream, err = view.Catalog.Gathered(ctx, c.stream); err != nil {
-			return err
-		}
-		if c.commit, err = view.Engine.ReadPoint(ctx, c.stream.ID, c.stream.Config); err == nil {
-			kept, err = view.Engine.Bounds(ctx, c.stream.ID, c.stream.Config)
-		}
-		return err
-	})
-	if err != nil {
-		return c.streamError(err)
-	}
-	stream := published(c.stream)
-	stream.First, stream.Commit = max(kept.First, 1), max(c.commit, kept.Commit)
-	if c.after, err = c.slot.Resume(stream, asked); err != nil || c.slot.History == stream.History {
-		return err
-	}
-	if c.reader != nil {
-		if err = mayBind(view.Catalog.Snapshot(), c.reader.Log(), c.stream); err != nil {
-			return err
-		}
-		at := catalog.Position{Entry: c.after, Recovered: stream.History.Recovered}
-		if _, err = view.Catalog.StartConsumer(ctx, c.reader.Log(), c.stream.ID, at); err != nil {
-			return err
-		}
-		if err = c.reader.Reload(ctx); err != nil {
-			return err
-		}
-	}
-	c.slot.History, c.slot.Confirmed = stream.History, c.after
-	c.noteTemporary(c.after)
-	return nil
-}
-
 // markUsed acknowledges the position of an unused slot, so that a subscriber may come back with a later one even if
 // none of its feedback was stored.
 func (c *cursor) markUsed(ctx context.Context) error {
-	if !c.slot.Unused {
+	if c.reader == nil || c.reader.Acked() || logical.IsSyncSlot(c.slot.Name) {
 		return nil
 	}
 	ack := func(ctx context.Context) error { return c.reader.Ack(ctx, c.after) }
@@ -173,11 +109,20 @@ func (c *cursor) check(now *catalog.Snapshot) (catalog.Desc, error) {
 
 // Confirm is logical.Source's.
 func (c *cursor) Confirm(ctx context.Context, entry replication.EntryID) error {
+	return c.advance(ctx, entry, false)
+}
+
+// advance moves the slot forward to an entry. skip says that its subscriber has not got the entries on the way.
+func (c *cursor) advance(ctx context.Context, entry replication.EntryID, skip bool) error {
 	if _, err := c.check(c.manager.Cluster.Catalog.Snapshot()); err != nil {
 		return err
 	}
 	if c.reader == nil {
-		c.noteTemporary(entry)
+		c.changeTemporary(func(t *logical.Slot) {
+			if entry > t.Confirmed {
+				t.Confirmed, t.Moved = entry, skip
+			}
+		})
 		return nil
 	}
 	err := cmp.Or(c.reader.Check(), c.reader.Log().Ref().Named(c.reader.Err()))
@@ -187,8 +132,12 @@ func (c *cursor) Confirm(ctx context.Context, entry replication.EntryID) error {
 		return errNoSlot(c.slot.Name).WithDetail("It has been renamed.").
 			WithHint("Run ALTER SUBSCRIPTION … SET (slot_name = %s).", quote.Name(c.reader.Log().Name))
 	case entry > c.reader.Position():
+		ack := c.reader.Ack
+		if skip {
+			ack = c.reader.Skip
+		}
 		// If the next entry is trimmed, it may have been sent before. Otherwise the scan fails.
-		if err = c.reader.Ack(ctx, entry); engine.KindOf(err) == engine.KindTrimmed {
+		if err = ack(ctx, entry); engine.KindOf(err) == engine.KindTrimmed {
 			err = nil
 		}
 	case c.reader.Valid() == 0 && c.reader.Renew(ctx) != nil: // a node that is cut off would be silent for ever
@@ -197,11 +146,8 @@ func (c *cursor) Confirm(ctx context.Context, entry replication.EntryID) error {
 	return cmp.Or(describe(c.slot.Name, err), c.manager.Session.MayServe())
 }
 
-func (c *cursor) noteTemporary(confirmed replication.EntryID) {
-	if c.temporary == nil {
-		return
-	}
+func (c *cursor) changeTemporary(change func(*logical.Slot)) {
 	c.manager.mu.Lock()
 	defer c.manager.mu.Unlock()
-	c.temporary.History, c.temporary.Confirmed = c.slot.History, max(c.temporary.Confirmed, confirmed)
+	change(&c.temporary.Slot)
 }

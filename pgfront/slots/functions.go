@@ -32,7 +32,7 @@ func (m *Manager) Advance(ctx context.Context, name string, to logical.LSN) (log
 			WithHint("To read entries again, use ALTER CONSUMER … RESTART FROM.")
 	}
 	last := min(to.Entry(), c.commit)
-	return logical.EndOf(last), c.Confirm(ctx, last)
+	return logical.EndOf(last), c.advance(ctx, last, true)
 }
 
 // maxChanges is after how many bytes Changes leaves the rest for its next call.

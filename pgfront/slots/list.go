@@ -17,26 +17,30 @@ import (
 // statusPatience is how long a list waits for the position of a slot.
 const statusPatience = time.Second
 
-// List returns the rows of pg_replication_slots, given the sessions of all nodes. A consumer of CREATE CONSUMER is among
-// them while a subscriber uses it.
+// List returns the rows of pg_replication_slots, given the sessions of all nodes.
 func (m *Manager) List(ctx context.Context, now *catalog.Snapshot, sessions []activity.Session) ([]pgcatalog.Slot, error) {
 	actor, err := m.Session.Identity()(now.Rights())
 	if err != nil {
 		return nil, err
 	}
 	users := streamers(sessions)
-	var kept []catalog.Desc
-	for d := range now.Consumers() {
-		if (d.Consumer.Plugin != "" || users[d.Name].Sender != nil) && sees(actor, now, d) {
-			kept = append(kept, d)
-		}
-	}
+	kept := slices.DeleteFunc(consumerSlots(now, users), func(d catalog.Desc) bool { return !sees(actor, now, d) })
 	list := make([]pgcatalog.Slot, len(kept))
 	err = cluster.InParallel(ctx, len(kept), func(i int) {
 		list[i] = m.describe(ctx, kept[i])
 		list[i].PID = users[kept[i].Name].PID
 	})
 	return append(list, temporarySlots(actor, sessions)...), err
+}
+
+// consumerSlots returns the consumers that are slots. One of CREATE CONSUMER is among them while a subscriber uses it.
+func consumerSlots(now *catalog.Snapshot, users map[string]activity.Session) (list []catalog.Desc) {
+	for d := range now.Consumers() {
+		if d.Consumer.Plugin != "" || users[d.Name].Sender != nil {
+			list = append(list, d)
+		}
+	}
+	return list
 }
 
 // streamers returns the sessions that stream through slots that are consumers, by the names of these.

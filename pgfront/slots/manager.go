@@ -35,6 +35,8 @@ type Session interface {
 	Identity() Identity
 	// Name is what walle.consumers shows as the reader.
 	Name() string
+	// IsSubscription reports whether the client is a PostgreSQL server. Only warnings may depend on that.
+	IsSubscription() bool
 	// OfSameUser lists the sessions of its user on all nodes.
 	OfSameUser(context.Context) []activity.Session
 	// Codec writes values as the session's settings say.
@@ -67,7 +69,8 @@ type Manager struct {
 // temporarySlot ends with its session. It holds no entries back: nothing would free them after a crash of the node.
 type temporarySlot struct {
 	logical.Slot
-	plugin string
+	plugin  string
+	created time.Time
 }
 
 const (
@@ -108,7 +111,7 @@ func within(ctx context.Context, d catalog.Desc, call func(context.Context) erro
 	return err
 }
 
-// Create creates a slot at logical.Origin. If a publication was checked before, the slot holds its entries from now on:
+// Create creates a slot before all entries. If a publication was checked before, the slot holds its entries from now on:
 // a subscription may be enabled much later.
 func (m *Manager) Create(ctx context.Context, c logical.CreateSlot) error {
 	checked := m.checked
@@ -150,7 +153,8 @@ func (m *Manager) createTemporary(c logical.CreateSlot) error {
 	if m.temporary == nil {
 		m.temporary = make(map[string]*temporarySlot)
 	}
-	m.temporary[c.Slot] = &temporarySlot{Slot: logical.Slot{Name: c.Slot}, plugin: c.Plugin}
+	m.temporary[c.Slot] = &temporarySlot{Slot: logical.Slot{Name: c.Slot}, plugin: c.Plugin,
+		created: m.Cluster.Engine.TimeOfDay(time.Now())}
 	return nil
 }
 
@@ -205,8 +209,26 @@ func (m *Manager) CheckPublications(ctx context.Context, names []string) error {
 	stream, err := m.publication(ctx, name)
 	if err == nil {
 		m.checked = stream.ID
+		m.warnOfOtherStream(stream)
 	}
 	return err
+}
+
+// warnOfOtherStream warns a subscription that seems to change its publication. It gives its name, which is usually that
+// of its slot too. But another subscription may have the same name, so this cannot be an error.
+func (m *Manager) warnOfOtherStream(stream catalog.Desc) {
+	now := m.Cluster.Catalog.Snapshot()
+	slot, exists := now.Consumer(m.Session.Name())
+	if !exists || !m.Session.IsSubscription() || slot.Consumer.Stream == 0 || slot.Consumer.Stream == stream.ID {
+		return
+	}
+	if actor, err := m.Session.Identity()(now.Rights()); err != nil || !sees(actor, now, slot) {
+		return
+	}
+	m.Session.Notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+		"a subscription that uses replication slot \"%s\" cannot change to stream \"%s\"", slot.Name, stream.Name).
+		WithDetail("It stops, and PostgreSQL forgets that its table is filled.").
+		WithHint("Set its former publication again with copy_data = false, or that table gets all entries again."))
 }
 
 // find returns the consumer that is a slot, if the session may use it.

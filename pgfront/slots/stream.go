@@ -36,10 +36,12 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 	if err != nil {
 		return err
 	}
-	if err := c.seek(ctx, plugin.Publication(), cmd.From); err != nil {
+	asked := cmd.Asked(plugin)
+	if err := c.seek(ctx, plugin.Publication(), asked); err != nil {
 		return err
 	}
-	if err := c.checkSync(ctx, cmd.From); err != nil {
+	c.warnOfNoPosition(asked)
+	if err := c.checkSync(ctx, asked); err != nil {
 		return err
 	}
 	if err := c.markUsed(ctx); err != nil {
@@ -51,6 +53,9 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 	}
 	defer source.scan.Close()
 	sender := &logical.Sender{Source: source, Client: client, Plugin: plugin, Timeout: timeout}
+	if logical.IsSyncSlot(cmd.Slot) && c.plugin == logical.PgOutput && c.after < c.commit {
+		sender.SyncFrom = asked
+	}
 	m.setSending(&sending{slot: cmd.Slot, sender: sender, tail: logical.EndOf(c.commit)})
 	defer m.setSending(nil)
 	if err := client.Begin(); err != nil {
@@ -90,7 +95,9 @@ func (m *Manager) Activity() (sender *activity.Sender, temporary []activity.Temp
 		sender = &activity.Sender{Slot: s.slot, CatchingUp: status.Sent < s.tail, Status: status}
 	}
 	for _, t := range m.temporary {
-		temporary = append(temporary, activity.TemporarySlot{Name: t.Name, Plugin: t.plugin, Confirmed: t.Confirmed})
+		temporary = append(temporary, activity.TemporarySlot{
+			Name: t.Name, Plugin: t.plugin, Stream: t.History.Stream, Confirmed: t.Confirmed,
+		})
 	}
 	return sender, temporary
 }

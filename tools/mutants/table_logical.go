@@ -1,6 +1,6 @@
 package main
 
-// logicalMutants break the four rules of package logical.
+// logicalMutants break the rules of package logical.
 func logicalMutants() []mutant {
 	list := []mutant{
 		{name: "a transaction ends at its commit", file: "lsn.go", rests: "R1",
@@ -23,7 +23,9 @@ func logicalMutants() []mutant {
 					}
 				`},
 		{name: "a slot skips what was trimmed", file: "slot.go", rests: "R4",
-			old: "if s.History == (History{}) && after == 0 {", new: "if after < stream.First {"},
+			old: "case unbound && asked.Entry() == 0:", new: "case max(asked.Entry(), s.Confirmed) < stream.First:"},
+		{name: "a subscriber that has lost entries goes on at its slot", file: "slot.go", rests: "R4",
+			old: "case s.isBeyond(asked):", new: "case false:"},
 		{name: "a slot goes on in a new stream of the same name", file: "slot.go", rests: "R4",
 			old: "case s.History.Stream != stream.History.Stream:", new: "case false:"},
 		{name: "a slot takes a position that it has not sent", file: "slot.go", rests: "R4",
@@ -32,6 +34,16 @@ func logicalMutants() []mutant {
 			old: "case s.History.Recovered != stream.History.Recovered:", new: "case false:"},
 		{name: "a table begins later than its subscription", file: "sync.go", rests: "R4",
 			old: "waits); i >= 0", new: "waits); i >= 0 && len(last) == 1"},
+		{name: "the sum of a row looks like a position", file: "sender.go", rests: "R5",
+			old: "shift(s.Plugin, at, len(message))", new: "at"},
+		{name: "the sum of a row is confirmed at face value", file: "feedback.go", rests: "R5",
+			old: "l -= min(l, s.reach)", new: ""},
+		{name: "a subscriber starts at the sum of a row", file: "slot.go", rests: "R5",
+			old: "case !asked.isExact():\n\t\tafter", new: "case false:\n\t\tafter"},
+		{name: "a sync worker may stop at its start", file: "handover.go", rests: "R6",
+			old: "s.reported > s.SyncFrom", new: "s.reported >= s.SyncFrom"},
+		{name: "a sync worker answers before it has looked at its goal", file: "handover.go", rests: "R6",
+			old: "[]byte{'C', 0}", new: "[]byte{'O', 0}"},
 	}
 	for i := range list {
 		m := &list[i]

@@ -22,6 +22,7 @@ type Statement struct {
 	Ticks   int
 	zone    zone
 	clock   datum.ZoneClock
+	lsn     *uint64 // of pg_current_wal_lsn(), once it was called
 }
 
 // zone is the one that was named last. A statement names one for all of its rows, and to find

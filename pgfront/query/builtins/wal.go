@@ -6,8 +6,22 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
-// There is no log of the whole server here: each stream is one, and its position is its last entry. So
-// the server's is 0/0, always, and tools that watch it see that nothing has to be copied anywhere.
+// currentLSN is pg_current_wal_lsn(). There is no log of the whole server, so it is a position to compare with those of
+// replication slots, and 0/0 without any. A statement finds it once, since that asks other nodes about each slot.
+func currentLSN(c *Call) (Value, error) {
+	s, err := slotsOf(c)
+	if err != nil {
+		return datum.Int(0), nil
+	}
+	if c.lsn == nil {
+		at, err := s.CurrentLSN(c.Ctx)
+		if err != nil {
+			return datum.Null, err
+		}
+		c.lsn = &at
+	}
+	return datum.Int(int64(*c.lsn)), nil
+}
 
 // lsnDifference is a - b in bytes.
 func lsnDifference(_ *Call, a, b Value) (Value, error) {
@@ -17,9 +31,9 @@ func lsnDifference(_ *Call, a, b Value) (Value, error) {
 }
 
 func walFunctions() map[string]any {
-	start := constantValue(datum.Int(0))
+	current := Fn0(currentLSN)
 	return map[string]any{
-		"pg_current_wal_lsn": start, "pg_current_wal_insert_lsn": start, "pg_current_wal_flush_lsn": start,
+		"pg_current_wal_lsn": current, "pg_current_wal_insert_lsn": current, "pg_current_wal_flush_lsn": current,
 		"pg_wal_lsn_diff": Fn2(lsnDifference), "pg_lsn_mi": Fn2(lsnDifference),
 	}
 }

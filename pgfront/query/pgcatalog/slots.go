@@ -14,6 +14,8 @@ type SessionSlots interface {
 	CheckPublications(ctx context.Context, names []string) error
 	Slots(context.Context) ([]Slot, error)
 	Senders(context.Context) ([]Sender, error)
+	// CurrentLSN is a position that no slot has reached unless it has caught up.
+	CurrentLSN(context.Context) (uint64, error)
 
 	CreateSlot(ctx context.Context, name, plugin string, temporary bool) (at uint64, err error)
 	DropSlot(ctx context.Context, name string) error

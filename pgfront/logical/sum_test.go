@@ -1,0 +1,69 @@
+package logical
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/replication"
+)
+
+// TestSums fails where a message's position plus its length confirms an entry whose commit has not been sent by then,
+// or lets a subscriber start after one (R5). It also fails where the sum of a commit, or a position as it was sent,
+// counts for less than it says.
+func TestSums(t *testing.T) {
+	codec := datum.NewCodec(datum.Style{Location: time.UTC}, nil)
+	timed, _ := newTestDecoding([]Option{{Name: "include-timestamp"}}, codec)
+	plugins := map[string]Plugin{
+		"pgoutput": &pgOutput{codec: codec}, "test_decoding": &testDecoding{codec: codec, xids: true},
+		"test_decoding without xids": &testDecoding{codec: codec}, "test_decoding with times": timed,
+	}
+	for name, plugin := range plugins {
+		for _, first := range []replication.EntryID{1, 980} { // the commit messages of test_decoding grow on the way
+			for size := range 3 * perEntry {
+				checkSums(t, name, plugin, first, size)
+			}
+		}
+	}
+}
+
+// checkSums sends entries of a size, and reports the sum of each message to the sender.
+func checkSums(t *testing.T, name string, plugin Plugin, first replication.EntryID, size int) {
+	l := &link{reading: make(chan struct{})}
+	close(l.reading)
+	page := make([]replication.Entry, 40)
+	for i := range page {
+		page[i] = replication.Entry{ID: first + replication.EntryID(i), AppendedAt: 1, Data: []byte(strings.Repeat("x", size))}
+	}
+	s := &Sender{Client: l, Plugin: plugin}
+	table := *testTable
+	table.Name = strings.Repeat("t", 1+size)
+	if err := s.send(s.newEncoder(), &table, page); err != nil {
+		t.Fatal(err)
+	}
+	stream := Stream{History: History{Stream: 1}, First: 1, Commit: first + 1000}
+	slot := Slot{History: stream.History, Confirmed: first - 1}
+	received := first - 1
+	for _, m := range l.received {
+		if m[0] != 'w' {
+			continue
+		}
+		at, message := lsnAt(m, 1), m[25:]
+		isCommit := message[0] == 'C'
+		if isCommit {
+			received++
+		}
+		for _, reported := range []LSN{at, at + LSN(len(message))} {
+			confirmed := s.reachedLocked(reported).Entry()
+			after, err := slot.Resume(stream, Start{From: reported}.Asked(plugin))
+			if confirmed > received || after > received || isCommit && (confirmed != received || after != received) {
+				t.Fatalf("%s: %v for %q at %v confirms entry %d, and starts after %d (%v); the subscriber has %d",
+					name, reported, message, at, confirmed, after, err, received)
+			}
+		}
+		if at > Origin && at.Entry() != received {
+			t.Fatalf("%s: %q is sent at %v, after entry %d", name, message, at, received)
+		}
+	}
+}

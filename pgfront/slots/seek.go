@@ -1,0 +1,144 @@
+package slots
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/logical"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
+// seek finds the stream, and the entry to go on with for a subscriber that asks for a position. Without a publication,
+// the stream is that of the slot, or else the one with the slot's name.
+func (c *cursor) seek(ctx context.Context, publication string, asked logical.LSN) (err error) {
+	own, bound := c.manager.Cluster.Catalog.Snapshot().StreamByID(c.slot.History.Stream)
+	switch {
+	case !bound && c.slot.History.Stream != 0:
+		return logical.ErrDropped(c.slot.Name)
+	case bound:
+		publication = cmp.Or(publication, own.Name)
+	}
+	if c.stream, err = c.manager.publication(ctx, cmp.Or(publication, c.slot.Name)); err != nil {
+		return err
+	}
+	before := c.slot
+	// Retention does not wait for a slot before it is bound, so it may take the first entry meanwhile.
+	for range 3 {
+		if err = c.place(ctx, asked); engine.KindOf(err) != engine.KindTrimmed {
+			break
+		}
+	}
+	if err != nil {
+		return describe(c.slot.Name, err)
+	}
+	if warning := before.Warning(asked, c.after); warning != nil {
+		c.manager.Session.Notice("WARNING", warning)
+	}
+	return nil
+}
+
+// place chooses the entry to go on with. It binds a new slot there, and moves a slot back that is beyond it.
+func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
+	stream, err := c.readBounds(ctx)
+	if err != nil {
+		return err
+	}
+	if c.slot.History == (logical.History{}) && asked.Entry() == 0 {
+		if err := c.checkUnbound(ctx, stream); err != nil {
+			return err
+		}
+	}
+	if c.after, err = c.slot.Resume(stream, asked); err != nil {
+		return err
+	}
+	if c.slot.History == stream.History && c.after >= c.slot.Confirmed {
+		return nil
+	}
+	if err := c.start(ctx, c.after); err != nil {
+		return err
+	}
+	if c.reader != nil {
+		if err := c.reader.Reload(ctx); err != nil {
+			return err
+		}
+	}
+	c.slot.History, c.slot.Confirmed = stream.History, c.after
+	return nil
+}
+
+// readBounds asks a majority which entries the stream has.
+func (c *cursor) readBounds(ctx context.Context) (logical.Stream, error) {
+	view := c.manager.Cluster
+	var kept engine.Bounds
+	err := within(ctx, c.stream, func(ctx context.Context) (err error) {
+		if c.stream, err = view.Catalog.Gathered(ctx, c.stream); err != nil {
+			return err
+		}
+		if c.commit, err = view.Engine.ReadPoint(ctx, c.stream.ID, c.stream.Config); err == nil {
+			kept, err = view.Engine.Bounds(ctx, c.stream.ID, c.stream.Config)
+		}
+		return err
+	})
+	if err != nil {
+		return logical.Stream{}, c.streamError(err)
+	}
+	stream := published(c.stream)
+	stream.First, stream.Commit = max(kept.First, 1), max(c.commit, kept.Commit)
+	return stream, nil
+}
+
+// checkUnbound returns an error if entries were appended and trimmed between the creation of a slot and its first use.
+// It binds such a slot before the last of them, so that it is lost like any other, and RESTART lets it go on.
+func (c *cursor) checkUnbound(ctx context.Context, stream logical.Stream) error {
+	if stream.First == 1 || logical.IsSyncSlot(c.slot.Name) { // checkSync knows where that one has to begin
+		return nil
+	}
+	trimmed, err := c.manager.Cluster.Engine.Beginning(ctx, c.stream.ID, c.stream.Config)
+	if err != nil {
+		return c.streamError(err)
+	}
+	if trimmed.AppendedAt < c.created.UnixMicro() {
+		return nil
+	}
+	return cmp.Or(c.start(ctx, trimmed.ID-1), logical.ErrTrimmed(c.slot.Name, trimmed.ID+1))
+}
+
+// start stores that the slot begins after an entry of the stream.
+func (c *cursor) start(ctx context.Context, after replication.EntryID) error {
+	history := published(c.stream).History
+	if c.reader == nil {
+		c.changeTemporary(func(t *logical.Slot) { t.History, t.Confirmed = history, after })
+		return nil
+	}
+	known := c.manager.Cluster.Catalog
+	if c.slot.History != history {
+		if err := mayBind(known.Snapshot(), c.reader.Log(), c.stream); err != nil {
+			return err
+		}
+	}
+	at := catalog.Position{Entry: after, Recovered: history.Recovered}
+	_, err := known.StartConsumer(ctx, c.reader.Log(), c.stream.ID, at)
+	return err
+}
+
+// warnOfNoPosition warns a subscription that asks for no position, if its slot has moved. Such a subscription follows
+// the slot, and nothing shows whether its table ends there. Other clients do that as a matter of course.
+func (c *cursor) warnOfNoPosition(asked logical.LSN) {
+	if asked != 0 || !c.hasMoved || !c.manager.Session.IsSubscription() {
+		return
+	}
+	c.manager.Session.Notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+		"subscription has no position of its own, and goes on with entry %d of replication slot \"%s\"",
+		uint64(c.after+1), c.slot.Name).
+		WithDetail("If the subscriber was restored from a backup, its table may lack earlier entries. "+
+			"If the slot was moved back, the table gets entries again.").
+		WithHint("If the table is ready and does not end with entry %d, run ALTER CONSUMER %s RESTART FROM its next entry.",
+			uint64(c.after), quote.Name(c.slot.Name)).
+		WithFact("next_entry_id", uint64(c.after+1)))
+}

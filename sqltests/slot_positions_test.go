@@ -1,0 +1,137 @@
+package sqltests_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pglogrepl"
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/sqltests"
+)
+
+// testSums: a program that confirms or stores a message's position plus its length goes on with its next entry.
+func testSums(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
+	mustExec(t, writer, "INSERT INTO sums SELECT 10 * generate_series(4, 9)")
+	r := newReplica(t, c.DSN(2))
+	r.create("sums", false)
+	r.must(r.start("sums", "sums", 0))
+	sums := r.sumsUpTo(9)
+	r.end = sums["C2"]
+	r.stop()
+	r.must(r.start("sums", "sums", 0))
+	r.receives("3 n=30")
+	r.sumsUpTo(6)
+	r.end = sums["I3"]
+	r.stop()
+	for _, from := range [][2]string{{"I3", "3 n=30"}, {"C4", "5 n=50"}} {
+		r.must(r.start("sums", "sums", sums[from[0]]))
+		r.receives(from[1])
+		r.end = 0
+		r.stop()
+	}
+}
+
+// sumsUpTo receives transactions, and returns the sums of their messages by type and number, such as C1.
+func (r *replica) sumsUpTo(transactions int) map[string]pglogrepl.LSN {
+	sums := make(map[string]pglogrepl.LSN)
+	for n := 1; n <= transactions; {
+		xlog, err := r.message()
+		r.must(err)
+		sums[fmt.Sprintf("%c%d", xlog.WALData[0], n)] = xlog.WALStart + pglogrepl.LSN(len(xlog.WALData))
+		if xlog.WALData[0] == 'C' {
+			n++
+		}
+	}
+	return sums
+}
+
+// testStoredPositions: the positions that subscribers of release 0.3 have stored keep their meaning, on a consumer as
+// that release created it, and the sum of such a position passes no entry.
+func testStoredPositions(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
+	mustExec(t, writer, "INSERT INTO stored VALUES (40)", "CREATE CONSUMER stored ON stored",
+		"CLAIM CONSUMER stored", "ACK CONSUMER stored TO 1", "RELEASE CONSUMER stored")
+	r := newReplica(t, c.DSN(2))
+	for _, stored := range []struct {
+		what string
+		at   pglogrepl.LSN
+		next int
+	}{
+		{"none", 0, 2}, {"the slot's first", 0xF, 2}, {"a row", 0x30, 3}, {"a commit", 0x38, 3}, {"an end", 0x2F, 3},
+		{"an end plus 1", 0x40, 4}, {"an end plus the commit's length", 0x2F + 26, 3}, {"a row plus its length", 0x20 + 70, 2},
+	} {
+		r.must(r.start("stored", "stored", stored.at))
+		row, err := r.next()
+		if want := fmt.Sprintf("%d n=%[1]d0", stored.next); row != want || int(r.end) != stored.next*16+15 {
+			t.Errorf("from %s: %q, which ends at %v (%v); want %q", stored.what, row, r.end, err, want)
+		}
+		r.end = 0
+		r.stop()
+	}
+}
+
+// testEarlierPosition: a subscriber that has lost entries gets them again, or an error. It does not get those that a
+// statement has skipped for it.
+func testEarlierPosition(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
+	const lag = "SELECT lag::text FROM walle.consumers WHERE name = 'earlier'"
+	mustExec(t, writer, "INSERT INTO earlier VALUES (40)")
+	r := newReplica(t, c.DSN(2))
+	r.create("earlier", false)
+	r.must(r.start("earlier", "earlier", 0))
+	r.receives("1 n=10", "2 n=20", "3 n=30", "4 n=40")
+	r.stop()
+	r.must(r.start("earlier", "earlier", 0x1F))
+	waitFor(t, writer, "3", lag) // the slot holds them again
+	r.receives("2 n=20")
+	r.stop()
+
+	mustExec(t, writer, "SELECT pg_replication_slot_advance('earlier', '0/3F')")
+	r.must(r.start("earlier", "earlier", 0x2F))
+	r.receives("4 n=40")
+	r.stop()
+
+	mustExec(t, writer, "TRIM STREAM earlier TO 3")
+	wantRefusal(t, r.start("earlier", "earlier", 0x1F), "can no longer get changes")
+	mustExec(t, writer, "ALTER CONSUMER earlier RESTART")
+	for range 2 {
+		r.must(r.start("earlier", "earlier", 0x1F))
+		r.receives("3 n=30")
+		r.end = 0
+		r.stop()
+	}
+}
+
+// TestSlotLag fails where PostgreSQL's usual query says that a slot has caught up although it is behind, or never says
+// so. It needs a cluster without other slots.
+func TestSlotLag(t *testing.T) {
+	t.Parallel()
+	c := cluster(t, 1)
+	conn := numbers(t, c, "long")
+	want := func(lags string, statements ...string) {
+		t.Helper()
+		mustExec(t, conn, statements...)
+		got := texts(t, conn, `SELECT slot_name || CASE WHEN confirmed_flush_lsn >= pg_current_wal_lsn() THEN '=' ELSE '<' END
+			FROM pg_replication_slots ORDER BY slot_name`)
+		if strings.Join(got, " ") != lags {
+			t.Errorf("after %q: %s, want %s", statements, got, lags)
+		}
+	}
+	create := func(slot string, temporary bool) string {
+		return fmt.Sprintf("SELECT pg_create_logical_replication_slot('%s', 'test_decoding', %t)", slot, temporary)
+	}
+	read := func(slot string) string {
+		return fmt.Sprintf("SELECT count(*) FROM pg_logical_slot_get_changes('%s', pg_current_wal_lsn(), NULL)", slot)
+	}
+	waitFor(t, conn, "0/0", "SELECT pg_current_wal_lsn()::text")
+	want("long<", create("long", false))
+	want("long<", "SELECT count(*) FROM pg_logical_slot_get_changes('long', NULL, 1)")
+	waitFor(t, conn, "32", "SELECT pg_wal_lsn_diff(pg_current_wal_lsn(), confirmed_flush_lsn)::text FROM pg_replication_slots")
+	want("long=", read("long"))
+	want("long< short<", "CREATE STREAM short (n int)", "CLAIM STREAM short", create("short", true))
+	want("long= short=", read("short"))
+	want("long= short<", "INSERT INTO short VALUES (1)")
+	want("long< short<", "INSERT INTO long VALUES (40)")
+	want("long= short=", read("long"), read("short"))
+	want("long< short<", "DROP STREAM long CASCADE")
+}

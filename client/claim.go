@@ -76,8 +76,8 @@ func (c *Claim) Tail() int64 { return c.tail.Load() }
 // Valid reports whether no other program can lead at this moment. If so, a read from local state that begins afterwards
 // misses no other leader's write. Valid makes no request, and stays correct if the machine was suspended.
 //
-// This holds for the stream, not for its name. If an administrator drops or renames the stream and creates another of
-// that name, the new one can have a leader while this claim is still valid, until its next renewal.
+// This holds for the stream, not for its name. If an administrator drops or renames the stream, ignores the warning
+// and creates another of that name, the new one can have a leader until this claim hears of that, at its next renewal.
 func (c *Claim) Valid() bool { return c.Remaining() > 0 }
 
 // Remaining is how long Valid stays true if no further renewal succeeds. It is zero once the claim has ended.

@@ -208,6 +208,20 @@ func TestRecreatedUnderClaim(t *testing.T) {
 	f.wantLog("one")
 }
 
+// TestLeaderOfNamesake fails where a claim stays valid beside the leader of another stream that has got the name.
+func TestLeaderOfNamesake(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	c, network := f.faultyClient()
+	claim := f.campaign(c)
+	network.cut(true)
+	f.exec("DROP STREAM %s", "CREATE STREAM %s")
+	f.campaign(f.client())
+	network.cut(false)
+	f.until("the first claim ends", func() bool { return !claim.Valid() })
+	f.fails(context.Cause(claim.Context()), client.ErrDiverged, "")
+}
+
 // TestNodeFaults fails where a leader is deposed, an entry is lost, repeated or reordered, or a follower or an observer
 // is left behind, when the leader's node is killed or frozen, or all nodes are restarted in turn.
 func TestNodeFaults(t *testing.T) {

@@ -19,7 +19,8 @@ const (
 	stagger        = 100 * time.Millisecond // head start of a host over the next one
 )
 
-// sessionSettings override the defaults of the role and of the connection string.
+// sessionSettings override the defaults of the role and of the connection string. Nodes recognize this package by them
+// (isGoClient in pgfront), so they cannot change.
 var sessionSettings = map[string]string{
 	"client_encoding":      "UTF8",
 	"read_consistency":     "linearizable",

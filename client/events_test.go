@@ -235,6 +235,25 @@ func TestConsume(t *testing.T) {
 	f.fails(f.client().Consume(f.ctx, "no such consumer", client.ConsumeOptions{}, nil), nil, "42704")
 }
 
+// TestConsumeBehindTrim fails if a trim of entries that the reader has got on another connection makes it lost.
+func TestConsumeBehindTrim(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.append(f.campaign(f.client()), "1", "2")
+	done := errors.New("done")
+	opts := client.ConsumeOptions{Lease: long, CreateOn: f.stream}
+	f.fails(f.client().Consume(f.ctx, f.stream, opts, func(_ context.Context, e client.Entry) error {
+		if e.Entry == 2 {
+			return done
+		}
+		f.exec("TRIM STREAM %s TO 2")
+		return nil
+	}), done, "")
+	if got := f.consumerField("entry_id"); got != "1" {
+		t.Errorf("the consumer is at entry %s", got)
+	}
+}
+
 // TestConsumeCutOff fails if a reader that reaches no node keeps its handler running, or does not go on afterwards.
 func TestConsumeCutOff(t *testing.T) {
 	t.Parallel()

@@ -295,7 +295,7 @@ func (l *link) answered(a answer) error {
 func (l *link) refusedLocked(r request, err error) error {
 	var fatal error
 	switch {
-	case r.appends == nil && hasCode(err, codeFenced, codeNotClaimed):
+	case r.appends == nil && hasCode(err, codeFenced, codeNotClaimed, codeNoStream, codeDenied):
 		return err
 	case r.appends == nil: // the appends behind it may succeed
 		return temporaryError{err}

@@ -16,8 +16,8 @@ func (c *Claim) move() (*conn, error) {
 	c.watch(conn)
 	g, err := c.candidate.claim(conn, "NOWAIT")
 	switch {
-	case hasCode(err, codeHeld): // by a claim that may yet fail; if it does not, the lease runs out
-		err = conn.fail(err)
+	case hasCode(err, codeHeld):
+		err = c.held(conn, err)
 	case err != nil:
 	case g.identity != c.identity:
 		conn.terminate()
@@ -33,6 +33,15 @@ func (c *Claim) move() (*conn, error) {
 		return nil, err
 	}
 	return conn, nil
+}
+
+// held returns the error of a move that has met another claim. That one may yet fail; if it does not, the lease runs out.
+// But if the name has passed to another stream, the other claim leads already.
+func (c *Claim) held(conn *conn, refusal error) error {
+	if now, err := c.stream.identify(conn); err == nil && now != c.identity {
+		return c.stream.replaced()
+	}
+	return conn.fail(refusal)
 }
 
 // reconcile settles the appends in doubt: those up to the new claim's tail are committed, and the rest never will be, so

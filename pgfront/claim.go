@@ -33,6 +33,9 @@ type claim struct {
 	capped atomic.Pointer[leaseCapped] // set once the lease exceeds max_lease; that is final
 	permit permit                      // to append; the session's goroutine owns it
 	named  uint64                      // the period of the lease in which the stream had its name, see stillNamed; the session's goroutine owns it
+
+	counted     bool        // its program counts the lease: it has a token, or renews by itself
+	mustReclaim atomic.Bool // an error has told the client to claim again, and it has not renewed since
 }
 
 // check returns an error once the role may not append any more, or not with this lease.
@@ -70,8 +73,12 @@ func (c *claim) note(err error) error {
 	if err == nil {
 		return nil
 	}
-	if engine.KindOf(err) == engine.KindFenced {
+	switch engine.KindOf(err) {
+	case engine.KindFenced:
 		c.told.Store(true)
+		c.mustReclaim.Store(true)
+	case engine.KindUnknown:
+		c.mustReclaim.Store(true)
 	}
 	return c.desc().Ref().Named(err)
 }
@@ -265,6 +272,7 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc cat
 		return nil, err
 	}
 	c := &claim{Claim: got, reader: reader, writer: o.writer, meters: s.server.cfg.Metrics, permit: permit}
+	c.counted = o.quiet || !o.attempt.IsZero()
 	c.meters.Writers.Add(1)
 	c.rename(desc)
 	s.claims.byStream[desc.ID] = c
@@ -326,7 +334,7 @@ func renewStream(ctx context.Context, s *session, stmt *sql.RenewStream) (*resul
 		err = c.check()
 	}
 	if err == nil && c.reader != nil {
-		err = c.reader.Check()
+		err = c.note(c.reader.Check())
 	}
 	if err != nil {
 		return nil, err
@@ -336,6 +344,7 @@ func renewStream(ctx context.Context, s *session, stmt *sql.RenewStream) (*resul
 	if err := c.Renew(ctx); err != nil {
 		return nil, ended(ctx, c.note(err))
 	}
+	c.mustReclaim.Store(false)
 	c.meters.Renewed(time.Since(s.tx.statementAt))
 	return s.claimResult(ctx, stmt, c, desc), nil
 }

@@ -2,27 +2,24 @@ package pgfront
 
 import (
 	"context"
-	"fmt"
-	"slices"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
-	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/replication"
 )
 
-// claims are the streams that a session has claimed.
+// claims are the streams that a session has claimed. claim_end.go has how they end.
 type claims struct {
 	catalog  *catalog.Catalog
 	meters   *metrics.Meters
 	waits    *quorumWaits
+	notice   func(severity string, e *pgerror.Error) // the session's
+	goClient bool                                    // see isGoClient
 	byStream map[replication.StreamID]*claim
 	last     atomic.Pointer[claim] // of the last entry that was appended
 	consumes bool                  // the session has claimed a consumer at some time
@@ -96,58 +93,6 @@ func notClaimed(desc catalog.Desc) error {
 	return &engine.Error{Op: "append", Stream: desc.ID, Name: desc.Name, Kind: engine.KindNotClaimed}
 }
 
-// release gives back the claim of a stream, if there is one.
-func (cs *claims) release(ctx context.Context, stream replication.StreamID) error {
-	c := cs.byStream[stream]
-	if c == nil {
-		return nil
-	}
-	delete(cs.byStream, stream)
-	if c.Err() != nil {
-		return nil
-	}
-	return ended(ctx, c.Release(ctx))
-}
-
-// makeWay ends the session's claim of a stream before its next one, which would wait for that lease. A later attempt
-// does not wait, so the lease stays and keeps rivals away.
-func (cs *claims) makeWay(ctx context.Context, desc catalog.Desc, next replication.Attempt) error {
-	c := cs.byStream[desc.ID]
-	switch {
-	case c == nil || !next.SharesSecret(c.Attempt()):
-		return cs.release(ctx, desc.ID)
-	case next.Role != c.Attempt().Role:
-		if c.Err() == nil {
-			return &engine.Error{Op: "claim", Stream: desc.ID, Kind: engine.KindForeignToken}
-		}
-	case !next.Succeeds(c.Attempt()):
-		return &engine.Error{Op: "claim", Stream: desc.ID, Kind: engine.KindStale, Attempt: c.Attempt().Number}
-	}
-	delete(cs.byStream, desc.ID)
-	c.Drop()
-	return await(ctx, c.Lost()) // or its successor would fence it, and the client would be told of a loss
-}
-
-// await waits until done is closed.
-func await(ctx context.Context, done <-chan struct{}) error {
-	select {
-	case <-done:
-		return nil
-	case <-ctx.Done():
-		return context.Cause(ctx)
-	}
-}
-
-// releaseAll gives back all claims, up to the first that fails.
-func (cs *claims) releaseAll(ctx context.Context) error {
-	for id := range cs.byStream {
-		if err := cs.release(ctx, id); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // answered notes the outcome of an append, for lastval() and currval(), and returns its error. Any
 // goroutine may call it.
 func (cs *claims) answered(c *claim, r engine.AppendResult) error {
@@ -174,47 +119,4 @@ func (cs *claims) lastEntry(stream query.OID) (id int64, ok bool) {
 // isOf reports whether c is the claim of the stream with this OID, or any claim if it is 0.
 func (c *claim) isOf(stream query.OID) bool {
 	return c != nil && (stream == 0 || streamOID(c.desc().ID) == stream)
-}
-
-// shutdownError is errShutdown, with how long the leases on the session's streams still run.
-func (cs *claims) shutdownError() *pgerror.Error {
-	var kept []string
-	for _, c := range cs.byStream {
-		if c.Err() == nil {
-			kept = append(kept, fmt.Sprintf("The lease on %s \"%s\" runs for up to %v more.",
-				cluster.Noun(*c.desc()), c.desc().Name, c.Lease()))
-		}
-	}
-	if len(kept) == 0 {
-		return errShutdown
-	}
-	slices.Sort(kept)
-	told := *errShutdown
-	told.Detail = strings.Join(kept, " ")
-	told.Hint = "Connect to another node, and claim again: CLAIM waits until the lease has run out, " +
-		"unless it has the same token."
-	return &told
-}
-
-// close ends all claims. After a Terminate it releases them, so that others can claim the streams at
-// once. Else their leases run out: a client whose connection broke may still believe in its claims,
-// and so may a client of a node that shuts down until it reads from the connection.
-func (cs *claims) close(terminated bool, timeout time.Duration) {
-	if !terminated {
-		for _, c := range cs.byStream {
-			c.Drop()
-		}
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	var releasing sync.WaitGroup
-	for _, c := range cs.byStream {
-		releasing.Go(func() {
-			if err := c.Release(ctx); err != nil {
-				c.Drop()
-			}
-		})
-	}
-	releasing.Wait()
 }

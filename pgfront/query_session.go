@@ -62,7 +62,7 @@ func (q *querySession) Unlock(ctx context.Context) error {
 		return &pgerror.Error{Code: pgerrcode.ActiveSQLTransaction, Message: "pg_advisory_unlock_all() cannot run in a transaction that has appended",
 			Hint: "COMMIT the transaction first."}
 	}
-	return q.session.claims.releaseAll(ctx)
+	return q.session.claims.leaveAll(ctx)
 }
 
 // Cursors is for pg_cursors.

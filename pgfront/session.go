@@ -101,6 +101,7 @@ func (s *Server) newSession(c *login.Client) (*session, error) {
 	session.settings.Apply()
 	session.life.renewScope()
 	session.open()
+	session.claims.goClient = isGoClient(c.Settings)
 	if err := s.register(session); err != nil { // from here on other sessions find it
 		session.box.Close(err)
 		return nil, err
@@ -147,7 +148,7 @@ func (s *session) open() {
 	s.box = outbox.New(s.conn, limit, s.failure)
 	s.waits = quorumWaits{settings: &s.settings, box: s.box}
 	s.claims = claims{
-		catalog: s.server.cfg.Catalog, meters: s.server.cfg.Metrics, waits: &s.waits,
+		catalog: s.server.cfg.Catalog, meters: s.server.cfg.Metrics, waits: &s.waits, notice: s.notice,
 		byStream: make(map[replication.StreamID]*claim),
 	}
 }

@@ -65,9 +65,9 @@ func planShow(s *session, stmt *sql.Show, _ []query.OID, _ *resolver) (statement
 
 func isDiscardAll(stmt *sql.Discard) bool { return stmt.Target == "ALL" }
 
-// discardAll also releases the session's claims, as PostgreSQL releases its locks.
+// discardAll also ends the session's claims, as PostgreSQL releases its locks.
 func discardAll(ctx context.Context, s *session, stmt *sql.Discard) error {
-	if err := s.claims.releaseAll(ctx); err != nil {
+	if err := s.claims.leaveAll(ctx); err != nil {
 		return err
 	}
 	s.channels.closeAll()

@@ -34,6 +34,7 @@ unix_socket_dir =
 		serve(t, "pgbouncer", config)
 	}
 	claimThroughPool(t, fmt.Sprintf("postgres://app@%s/walle?sslmode=disable", addr), "pgbouncer")
+	leaseOutlastsClient(t, fmt.Sprintf("postgres://app@%s/walle?sslmode=disable", addr), "pgbouncer_leader")
 
 	reads := fmt.Sprintf("postgres://app@%s/reads?sslmode=disable&default_query_exec_mode=exec", addr)
 	one, two := connect(t, reads), connect(t, reads)
@@ -54,6 +55,25 @@ unix_socket_dir =
 	}
 	_, err := two.Exec(t.Context(), "INSERT INTO pooled (cart, version) VALUES ('c7', 6)")
 	wantCode(t, "a version that another client has appended", err, "23505")
+
+	const claim = "CLAIM STREAM pooled_leader NOWAIT WITH (renew = 'client')"
+	mustExec(t, one, "CREATE STREAM pooled_leader WITH (lease = '1h')", claim)
+	_, err = two.Exec(t.Context(), claim)
+	wantCode(t, "the claim of a second client in the same session", err, "55P03")
+}
+
+// leaseOutlastsClient fails where a pool that has one session ends the lease of a client whose connection has broken.
+func leaseOutlastsClient(t *testing.T, dsn, stream string) {
+	t.Helper()
+	claim := "CLAIM STREAM " + stream + " NOWAIT"
+	anna := connect(t, dsn)
+	mustExec(t, anna, "CREATE STREAM "+stream+" WITH (lease = '1h')", claim+" WITH (token = 'anna', attempt = 1)")
+	anna.PgConn().Conn().Close()
+	next := connect(t, dsn)
+	_, err := next.Exec(t.Context(), claim)
+	wantCode(t, "a rival's claim", err, "55P03")
+	mustExec(t, next, claim+" WITH (token = 'anna', attempt = 2)", "RELEASE STREAM "+stream, claim)
+	next.Close(t.Context())
 }
 
 // testPgpool goes through Pgpool-II, which has to be in its raw mode: there is no primary here that it could look for.

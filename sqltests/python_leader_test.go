@@ -3,6 +3,7 @@ package sqltests_test
 import (
 	"bufio"
 	"io"
+	"os"
 	"os/exec"
 	"strings"
 	"testing"
@@ -53,12 +54,21 @@ func TestPythonLeader(t *testing.T) {
 	annaSays("anna leads")
 	annaSays("anna did job")
 
-	_, benSays := start("ben", c.DSN(2), c.DSN(3))
+	ben, benSays := start("ben", c.DSN(2), c.DSN(3))
 	benSays("ben waits")
 	if err := anna.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
 	job := benSays("ben did job ")
+
+	// A leader that is interrupted hands over at once.
+	if err := ben.Process.Signal(os.Interrupt); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := ben.Process.Wait(); err != nil {
+		t.Fatal(err)
+	}
+	mustExec(t, connect(t, c.DSN(2)), "CLAIM STREAM python_jobs NOWAIT")
 
 	// Each job has one entry, so its number is its id.
 	var wrong int

@@ -46,6 +46,8 @@ def apply_batch(walle: Connection, database: Connection) -> int:
     with database.transaction():
         [(done,)] = database.execute("SELECT entry_id FROM progress WHERE consumer = 'products' FOR UPDATE")
         if events := read_batch(walle, done):
+            if [entry_id for entry_id, *_ in events] != list(range(done + 1, done + 1 + len(events))):
+                raise RuntimeError(f"events after entry {done} are missing")
             database.cursor().executemany(APPLY, [(product, change, max(-change, 0)) for _, product, change in events])
             done = events[-1][0]
             database.execute("UPDATE progress SET entry_id = %s WHERE consumer = 'products'", [done])
@@ -72,6 +74,15 @@ def project(walle: Connection, postgres: str, name: str) -> NoReturn:
                 time.sleep(0.1)
 
 
+def project_and_release(walle: Connection, postgres: str, name: str) -> NoReturn:
+    """Project, and let the next reader begin at once afterwards."""
+    try:
+        project(walle, postgres, name)
+    finally:
+        with contextlib.suppress(psycopg.Error):  # then it waits for the lease
+            query(walle, "RELEASE CONSUMER products")
+
+
 def main() -> None:
     parser = argparse.ArgumentParser(description="Project the shop's events into PostgreSQL.")
     parser.add_argument("--postgres", required=True, metavar="URL", help="the database that gets the tables")
@@ -79,8 +90,8 @@ def main() -> None:
     parser.add_argument("urls", nargs="*", default=DEMO, metavar="URL", help="one for each node (default: walle demo)")
     args = parser.parse_args()
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s")
-    with contextlib.suppress(KeyboardInterrupt):  # closing the connection releases the claim
-        retry(args.urls, lambda walle: project(walle, args.postgres, args.name))
+    with contextlib.suppress(KeyboardInterrupt):
+        retry(args.urls, lambda walle: project_and_release(walle, args.postgres, args.name))
 
 
 if __name__ == "__main__":

@@ -101,6 +101,10 @@ def campaign(urls: list[str], name: str) -> None:
                     lead(conn, name, token, attempt)
                 except psycopg.errors.UndefinedTable:
                     query(conn, "CREATE STREAM IF NOT EXISTS python_jobs")
+                except KeyboardInterrupt:
+                    with contextlib.suppress(psycopg.Error):  # then the next leader waits for the lease
+                        query(conn, "RELEASE STREAM python_jobs")
+                    raise
         except psycopg.errors.LockNotAvailable:
             log.info("%s waits", name)
         except psycopg.Error as error:
@@ -116,7 +120,7 @@ def main() -> None:
     parser.add_argument("urls", nargs="*", default=DEMO, metavar="URL", help="one for each node (default: walle demo)")
     args = parser.parse_args()
     logging.basicConfig(level=logging.INFO, format="%(asctime)s %(message)s")
-    with contextlib.suppress(KeyboardInterrupt):  # closing the connection releases the claim
+    with contextlib.suppress(KeyboardInterrupt):
         campaign(args.urls, args.name)
 
 

@@ -1,0 +1,155 @@
+package pgfront
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/login"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
+// A session is not a program: a pool closes, resets and shares sessions without asking their clients.
+//
+//  1. Program A renews a lease of 30 s. Its connection to the pool breaks, so it goes by valid_ms.
+//  2. The pool sends DISCARD ALL, to prepare the session for its next client.
+//  3. If that released the claim, B would lead at once, beside A.
+//
+// So a claim whose program counts its lease ends early only by RELEASE. Otherwise it is detached: the session loses it,
+// and its lease runs out.
+
+// reliedOn reports whether the program may be going by the lease, whatever has become of its session.
+func (c *claim) reliedOn() bool {
+	return c.counted && !c.mustReclaim.Load() && c.capped.Load() == nil
+}
+
+// leave ends the session's claim of a stream, if there is one, for another reason than RELEASE. If it detaches the
+// claim, it tells the client, with the hint.
+func (cs *claims) leave(ctx context.Context, stream replication.StreamID, hint string) error {
+	c := cs.byStream[stream]
+	delete(cs.byStream, stream)
+	switch {
+	case c == nil || c.Err() != nil:
+		return nil
+	case !c.reliedOn():
+		return ended(ctx, c.Release(ctx))
+	}
+	cs.notice("WARNING", warnDetached(c, hint))
+	return ended(ctx, cs.detach(ctx, c))
+}
+
+// detach ends a claim once its appends are answered, and lets its lease run out.
+func (cs *claims) detach(ctx context.Context, c *claim) error {
+	err := cs.waits.box.Settle(ctx)
+	c.Drop()
+	if err != nil {
+		return err
+	}
+	return await(ctx, c.Lost()) // or its successor would fence it, and the client would be told of a loss
+}
+
+func warnDetached(c *claim, hint string) *pgerror.Error {
+	noun, name := cluster.Noun(*c.desc()), c.desc().Name
+	return pgerror.Newf(pgerrcode.Warning, "%s \"%s\" was not released, but this session no longer holds it", noun, name).
+		WithDetail("The program that claimed it may still rely on its lease, which runs for up to %v more.", c.Lease()).
+		WithHint("To free it at once, use RELEASE %s %s first.%s", strings.ToUpper(noun), quote.Name(name), hint)
+}
+
+// leaveAll ends all claims, up to the first that fails. It is for a pool's reset of the session.
+func (cs *claims) leaveAll(ctx context.Context) error {
+	for id := range cs.byStream {
+		if err := cs.leave(ctx, id, ""); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// makeWay ends the session's claim of a stream before its next one. A later attempt does not wait for the lease, so the
+// lease stays and keeps rivals away.
+func (cs *claims) makeWay(ctx context.Context, desc catalog.Desc, next replication.Attempt) error {
+	c := cs.byStream[desc.ID]
+	switch {
+	case c == nil || !next.SharesSecret(c.Attempt()):
+		return cs.leave(ctx, desc.ID, " If another client has claimed it, a pool shares this session: use session mode.")
+	case next.Role != c.Attempt().Role:
+		if c.Err() == nil {
+			return &engine.Error{Op: "claim", Stream: desc.ID, Kind: engine.KindForeignToken}
+		}
+	case !next.Succeeds(c.Attempt()):
+		return &engine.Error{Op: "claim", Stream: desc.ID, Kind: engine.KindStale, Attempt: c.Attempt().Number}
+	}
+	delete(cs.byStream, desc.ID)
+	c.Drop()
+	return await(ctx, c.Lost()) // as in detach
+}
+
+// await waits until done is closed.
+func await(ctx context.Context, done <-chan struct{}) error {
+	select {
+	case <-done:
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
+}
+
+// close ends all claims with the session. Without a Terminate their leases run out: a client whose connection broke may
+// still believe in its claims, and so may a client of a node that shuts down until it reads from the connection.
+func (cs *claims) close(terminated bool, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	var ending sync.WaitGroup
+	for _, c := range cs.byStream {
+		ending.Go(func() {
+			switch {
+			case !terminated:
+				c.Drop()
+			case c.reliedOn() && !cs.goClient:
+				_ = cs.detach(ctx, c) // it is dropped in any case
+			case c.Release(ctx) != nil:
+				c.Drop()
+			}
+		})
+	}
+	ending.Wait()
+}
+
+// isGoClient recognizes package client, of any release, by the settings with which it connects. A node can take its word
+// where it cannot take a driver's: it sends Terminate only to resign, and it checks that it skips no entry.
+func isGoClient(given []login.Setting) bool {
+	return slices.Contains(given, login.Setting{Name: "heartbeat_interval", Value: "250ms"}) &&
+		slices.Contains(given, login.Setting{Name: "lock_timeout", Value: "2s"}) &&
+		slices.Contains(given, login.Setting{Name: "idle_session_timeout", Value: "0"}) &&
+		slices.Contains(given, login.Setting{Name: "read_consistency", Value: "linearizable"})
+}
+
+// shutdownError is errShutdown, with how long the leases on the session's streams still run.
+func (cs *claims) shutdownError() *pgerror.Error {
+	var kept []string
+	for _, c := range cs.byStream {
+		if c.Err() == nil {
+			kept = append(kept, fmt.Sprintf("The lease on %s \"%s\" runs for up to %v more.",
+				cluster.Noun(*c.desc()), c.desc().Name, c.Lease()))
+		}
+	}
+	if len(kept) == 0 {
+		return errShutdown
+	}
+	slices.Sort(kept)
+	told := *errShutdown
+	told.Detail = strings.Join(kept, " ")
+	told.Hint = "Connect to another node, and claim again: CLAIM waits until the lease has run out, " +
+		"unless it has the same token."
+	return &told
+}

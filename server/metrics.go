@@ -108,6 +108,10 @@ func (s *server) collectNode(out metrics.Scrape) {
 		float64(g.Unavailable))
 	out.Gauge("walle_streams_underreplicated", "Streams that lack a complete copy, as this node sees them.",
 		float64(g.Underreplicated))
+	for problem, count := range g.Chores {
+		out.Gauge("walle_needs_attention", "Streams and consumers of this node that wait for a person.", float64(count),
+			"problem", string(problem))
+	}
 	out.Gauge("walle_replica_missing_entries", "Entries in the gaps of this node's replicas.", float64(g.MissingEntries))
 	for state, count := range map[string]int{
 		"complete": g.Complete, "incomplete": g.Incomplete, "damaged": g.Damaged, "absent": g.Absent, "set_aside": g.Aside,

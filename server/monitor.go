@@ -25,6 +25,7 @@ func (s *server) startMonitor(context.Context) error {
 	s.monitor.running.Go(func() { s.poll(ctx) })
 	s.monitor.running.Go(func() { s.sample(ctx) })
 	s.monitor.running.Go(func() { s.learnTails(ctx) })
+	s.monitor.running.Go(func() { s.sql.front.Cluster().Health.Watch(ctx) })
 	return nil
 }
 

@@ -242,3 +242,63 @@ groups:
           description: >-
             walle.consumers shows whether it has a reader. Start the reader, or find out why it is slow, before the
             stream's retention trims its entries or its hold fills the disks.
+
+  - name: walle-attention
+    rules:
+      - alert: WalleConsumerLost
+        expr: max by (job) (walle_needs_attention{problem="consumer_lost"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A consumer or a replication slot has lost entries, and cannot be read.
+          description: >-
+            walle status names it. To go on without the entries, run ALTER CONSUMER … RESTART, or create the subscription
+            again. Drop a consumer that is no longer used.
+
+      - alert: WalleConsumerUnconfirmed
+        expr: max by (job) (walle_needs_attention{problem="consumer_unconfirmed"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A consumer cannot be read until its position is confirmed.
+          description: >-
+            walle status names it. Check its position, and run ALTER CONSUMER … RESTART FROM
+            (docs/operations/recover-consumers.md).
+
+      - alert: WalleConsumerHolds
+        expr: max by (job) (walle_needs_attention{problem="consumer_holds"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A disk is filling up, and retention waits for a consumer or a replication slot.
+          description: >-
+            walle status names it. Start its reader or subscriber. To give its entries up, run
+            ALTER CONSUMER … SET (hold = false).
+
+      - alert: WalleRestoreUnfinished
+        expr: max by (job) (walle_needs_attention{problem="restore_unfinished"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: A restored stream still lacks its consumers, so their readers cannot start.
+          description: >-
+            walle status names the stream. Run walle restore again.
+
+      - alert: WalleMoveStuck
+        expr: max by (job) (walle_needs_attention{problem="move_stuck"}) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: Replicas should move, but there is no node for them.
+          description: >-
+            walle.changes has the details. Add a node, reduce the replicas, or cancel the drain or the change.
+
+      - alert: WalleVoidCopies
+        expr: max by (job) (walle_needs_attention{problem="void_copies"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: A node keeps copies that may have entries which a recovery has lost.
+          description: >-
+            walle.replicas lists them. Rescue the entries that you need, and discard the copies
+            (docs/operations/copies.md).

@@ -374,3 +374,51 @@ tests:
         expr: *firing
         exp_samples:
           - {labels: '{alertname="WalleCatalogBehind", instance="a"}', value: 1}
+
+  - name: consumers and streams wait for a person, as only one node knows
+    interval: 15s
+    input_series:
+      - series: 'walle_needs_attention{job="walle", instance="a", problem="consumer_lost"}'
+        values: 2x260 0x20
+      - series: 'walle_needs_attention{job="walle", instance="a", problem="consumer_unconfirmed"}'
+        values: 2x260 0x20
+      - series: 'walle_needs_attention{job="walle", instance="a", problem="consumer_holds"}'
+        values: 2x260 0x20
+      - series: 'walle_needs_attention{job="walle", instance="a", problem="restore_unfinished"}'
+        values: 2x260 0x20
+      - series: 'walle_needs_attention{job="walle", instance="a", problem="move_stuck"}'
+        values: 2x260 0x20
+      - series: 'walle_needs_attention{job="walle", instance="a", problem="void_copies"}'
+        values: 2x260 0x20
+      - series: 'walle_needs_attention{job="walle", instance="b", problem="consumer_lost"}'
+        values: 0x280
+    promql_expr_test:
+      - eval_time: 1m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 3m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleConsumerLost"}', value: 1}
+          - {labels: '{alertname="WalleConsumerUnconfirmed"}', value: 1}
+          - {labels: '{alertname="WalleConsumerHolds"}', value: 1}
+      - eval_time: 31m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleConsumerLost"}', value: 1}
+          - {labels: '{alertname="WalleConsumerUnconfirmed"}', value: 1}
+          - {labels: '{alertname="WalleConsumerHolds"}', value: 1}
+          - {labels: '{alertname="WalleRestoreUnfinished"}', value: 1}
+          - {labels: '{alertname="WalleMoveStuck"}', value: 1}
+      - eval_time: 61m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleConsumerLost"}', value: 1}
+          - {labels: '{alertname="WalleConsumerUnconfirmed"}', value: 1}
+          - {labels: '{alertname="WalleConsumerHolds"}', value: 1}
+          - {labels: '{alertname="WalleRestoreUnfinished"}', value: 1}
+          - {labels: '{alertname="WalleMoveStuck"}', value: 1}
+          - {labels: '{alertname="WalleVoidCopies"}', value: 1}
+      - eval_time: 67m
+        expr: *firing
+        exp_samples: []

@@ -3,7 +3,8 @@
 //
 // Each node describes itself (report.go). The node that is asked collects these reports (survey.go), compares the
 // replicas of each stream (copies.go), and puts the result into words (findings.go). It needs no majority and no fresh
-// catalog, and waits about a second at most, so it works best when the cluster works worst.
+// catalog, and waits about a second at most, so it works best when the cluster works worst. What takes longer to
+// find, such as lost consumers, each node looks for in the background (watch.go), and adds to its report.
 //
 // Start at Checker.Check.
 package health
@@ -37,6 +38,7 @@ type Checker struct {
 	cfg     Config
 	started time.Time
 
+	chores   atomic.Pointer[chores] // the result of Watch
 	polled   atomic.Pointer[survey] // the result of Poll
 	complete atomic.Pointer[survey] // the last one that has found all copies complete, without its replicas
 }
@@ -82,7 +84,7 @@ func (c *Checker) recheck(ctx context.Context) *survey {
 	}
 	ctx, cancel := context.WithTimeout(ctx, recheckTimeout)
 	defer cancel()
-	if s := c.survey(ctx, snapshot, request{}); s.calmSince(last) {
+	if s := c.survey(ctx, snapshot, request{Chores: true}); s.calmSince(last) {
 		return s
 	}
 	return nil
@@ -102,6 +104,9 @@ type Gauges struct {
 	// These count the replicas that this node has or should have, and its copies that are set aside.
 	Complete, Incomplete, Damaged, Absent, Aside int
 	MissingEntries                               uint64
+
+	// Chores counts, for each problem that waits for a person, the streams or consumers that this node has found.
+	Chores map[Problem]int
 }
 
 // Gauges asks no other node. It knows this node's replicas, its connections, and what Poll has learned last. The
@@ -127,6 +132,10 @@ func (c *Checker) Gauges() (g Gauges) {
 	}
 	if self != nil {
 		c.countReplicas(&g, s.snapshot, self)
+	}
+	g.Chores = make(map[Problem]int)
+	for _, p := range choreProblems {
+		g.Chores[p] = len(c.lastChores()[p])
 	}
 	return g
 }

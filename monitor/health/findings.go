@@ -46,6 +46,13 @@ const (
 	SessionsNearLimit  Problem = "sessions_near_limit"
 	VersionsDiffer     Problem = "versions_differ"
 	NodeDraining       Problem = "node_draining"
+
+	ConsumerLost        Problem = "consumer_lost"
+	ConsumerUnconfirmed Problem = "consumer_unconfirmed"
+	ConsumerHolds       Problem = "consumer_holds"
+	RestoreUnfinished   Problem = "restore_unfinished"
+	MoveStuck           Problem = "move_stuck"
+	VoidCopies          Problem = "void_copies"
 )
 
 // Finding is a row of walle.health.
@@ -83,6 +90,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 		}
 	}
 	d.placement()
+	d.chores()
 	d.versions()
 	slices.SortStableFunc(d.findings, func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) })
 	if len(d.findings) == 0 || d.findings[0].Status == Well {

@@ -139,7 +139,7 @@ func (d *diagnosis) nodeUpkeep(n *nodeState) {
 		add(Well, CertificateExpires, renew, "The certificate of node %v expires within %s.",
 			n, plural.Count(int(*left/(24*time.Hour))+1, "day", "days"))
 	}
-	if r.Space.Free < 2*r.Space.Reserve && r.disk() != DiskFull {
+	if isFilling(r.Space) && r.disk() != DiskFull {
 		add(Well, DiskFilling, freeSpace(n), "The disk of node %v is filling up: less than twice --min-free is left.", n)
 	}
 	d.nodeDamage(n)

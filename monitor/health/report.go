@@ -21,7 +21,8 @@ const Method = "health"
 
 // request says what a report should have besides the state of the node. At most one field is set.
 type request struct {
-	Replicas bool     // all replicas
+	Chores   bool     // its chores
+	Replicas bool     // those, and all replicas
 	Await    holdings // these replicas, once they have reached these commits or after awaitTime
 }
 
@@ -42,6 +43,7 @@ type report struct {
 	CertificateLeft         *time.Duration
 
 	Replicas holdings
+	Chores   chores `json:",omitempty"`
 }
 
 // Starting is the answer to Method of a node that has no Checker yet.
@@ -61,12 +63,16 @@ func (c *Checker) answer(ctx context.Context, req request) report {
 		return report{Replicas: c.await(ctx, req.Await)}
 	}
 	if !req.Replicas {
-		return c.describe()
+		r := c.describe()
+		if req.Chores {
+			r.Chores = c.lastChores()
+		}
+		return r
 	}
 	// An idle disk shows only now that it hangs. There is no need to wait for one that is overdue already.
 	synced := c.cfg.Engine.SyncTimes().Oldest < stalledSync && c.cfg.Engine.SyncedHere(ctx)
 	r := c.describe()
-	r.Unsynced, r.Replicas = !synced, c.holdings(c.cfg.Engine.Stored())
+	r.Unsynced, r.Replicas, r.Chores = !synced, c.holdings(c.cfg.Engine.Stored()), c.lastChores()
 	return r
 }
 
@@ -189,3 +195,6 @@ func (r *report) disk() Problem {
 	}
 	return ""
 }
+
+// isFilling reports whether a disk is full, or will be soon.
+func isFilling(s node.Space) bool { return s.Free < 2*s.Reserve }

@@ -47,7 +47,9 @@ Exit codes:
   0  well      all nodes answer, and every stream has all its copies
   3  degraded  all streams take appends, but something needs attention
   4  down      some streams cannot take appends, or no host answers
-  1  the command line is wrong, or the login was refused`,
+  1  the command line is wrong, or the login was refused
+
+With --wait, problems of consumers are printed, but leave the exit code at 0.`,
 		Example: `  walle status --dsn 10.0.0.1,10.0.0.2,10.0.0.3
   systemctl restart walle && walle status --wait --timeout 10m`,
 		Args: cobra.NoArgs,
@@ -83,6 +85,7 @@ func (o *options) run(ctx context.Context, out output.Printer, stderr io.Writer)
 		return err
 	case r.Status == down:
 		return ExitDown
+	case o.wait && r.unsettled() == nil && r.onlyConsumers(): // they are no reason to stop a rolling restart
 	case r.Status != well, o.wait && r.unsettled() != nil:
 		return ExitDegraded
 	}

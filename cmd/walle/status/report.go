@@ -48,6 +48,11 @@ func (r report) unsettled() *finding {
 	return nil
 }
 
+// onlyConsumers reports whether all would be well but for problems of consumers.
+func (r report) onlyConsumers() bool {
+	return !slices.ContainsFunc(r.Findings, func(f finding) bool { return f.Status != well && !f.Problem.IsOfConsumers() })
+}
+
 // These limits keep the report on a screen of 80 by 24 characters.
 const (
 	width       = 79

@@ -1,0 +1,77 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// IsOfConsumers reports whether a problem concerns only the readers of streams, and no node or copy.
+func (p Problem) IsOfConsumers() bool {
+	return p == ConsumerLost || p == ConsumerUnconfirmed || p == ConsumerHolds
+}
+
+// chores reports what the nodes have found to wait for a person.
+func (d *diagnosis) chores() {
+	if g := d.choresOf(ConsumerLost, d.nodes...); g.all > 0 {
+		d.add(Finding{Status: Degraded, Problem: ConsumerLost,
+			Reason: "Entries are gone that were not acknowledged by " + g.consumers() + ". A lost consumer cannot be read.",
+			NextStep: "To go on without these entries, run ALTER CONSUMER … RESTART. Drop what is no longer used, and " +
+				"create a lost slot's subscription again. walle consumer list shows them all."})
+	}
+	if g := d.choresOf(ConsumerUnconfirmed, d.nodes...); g.all > 0 {
+		d.add(Finding{Status: Degraded, Problem: ConsumerUnconfirmed,
+			Reason:   "After a recovery or a restore, reading waits for a confirmed position of " + g.consumers() + ".",
+			NextStep: "Check each position, and run ALTER CONSUMER … RESTART FROM: see docs/operations/recover-consumers.md."})
+	}
+	if g := d.choresOf(ConsumerHolds, d.nodes...); g.all > 0 {
+		d.add(Finding{Status: Degraded, Problem: ConsumerHolds,
+			Reason:   "A disk is filling up, and retention waits for " + g.consumers() + ".",
+			NextStep: "Start the reader or the subscriber. To give its entries up, run ALTER CONSUMER … SET (hold = false)."})
+	}
+	if g := d.choresOf(RestoreUnfinished, d.nodes...); g.all > 0 {
+		d.add(Finding{Problem: RestoreUnfinished, Reason: "A restore has yet to create the consumers of " + g.String() + ".",
+			NextStep: "If walle restore was interrupted, run it again."})
+	}
+	if g := d.choresOf(MoveStuck, d.nodes...); g.all > 0 {
+		d.add(Finding{Problem: MoveStuck, Reason: "Replicas of " + g.String() + " should move, but there is no node for them.",
+			NextStep: "Add a node, reduce the replicas, or cancel the change. SELECT * FROM walle.changes has the details."})
+	}
+	for _, n := range d.nodes {
+		if g := d.choresOf(VoidCopies, n); g.all > 0 {
+			d.add(Finding{Problem: VoidCopies, Node: n.Name,
+				Reason:   fmt.Sprintf("Node %v keeps a void copy of %v, which may have entries that a recovery has lost.", n, g),
+				NextStep: "Rescue the entries that you need, and discard the copy: see docs/operations/copies.md."})
+		}
+	}
+}
+
+// choresOf returns what some nodes have reported with a problem, and still exists.
+func (d *diagnosis) choresOf(p Problem, nodes ...*nodeState) *group {
+	var ids []replication.StreamID
+	for _, n := range nodes {
+		ids = append(ids, n.report.Chores[p]...)
+	}
+	slices.Sort(ids)
+	g := new(group)
+	for _, id := range slices.Compact(ids) {
+		if desc := d.latest.Kept(id); p == VoidCopies || !d.dropped(&desc) {
+			g.add(&desc, 0, d.viewer)
+		}
+	}
+	return g
+}
+
+// consumers is String for a group of consumers.
+func (g *group) consumers() string {
+	names := strings.Join(g.names, ", ")
+	switch {
+	case g.visible == 0:
+		return "consumers that this role cannot see"
+	case g.visible > len(g.names):
+		return fmt.Sprintf("%s and %d more", names, g.visible-len(g.names))
+	}
+	return list(g.names)
+}

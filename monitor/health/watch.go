@@ -1,0 +1,70 @@
+package health
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
+)
+
+// chores are the streams and consumers that wait for a person, by their problem. Finding them takes too long for a
+// report, so each node keeps looking among those of which it is a member.
+type chores map[Problem][]replication.StreamID
+
+// choreProblems are the problems that chores can have.
+var choreProblems = []Problem{ConsumerLost, ConsumerUnconfirmed, ConsumerHolds, RestoreUnfinished, MoveStuck, VoidCopies}
+
+func (c chores) add(p Problem, id replication.StreamID) { c[p] = append(c[p], id) }
+
+const (
+	// The pause between two looks grows with the catalog, so that they take about 1% of a core.
+	watchEvery     = time.Second
+	watchPerStream = 200 * time.Microsecond
+)
+
+// Watch looks for chores until ctx ends. The node runs it once.
+func (c *Checker) Watch(ctx context.Context) {
+	consumers := consumerWatch{cfg: c.cfg}
+	for ctx.Err() == nil {
+		snapshot, found := c.cfg.Catalog.Snapshot(), chores{}
+		if self, ok := snapshot.Node(c.cfg.Node); ok {
+			consumers.look(ctx, snapshot, self.ID, found)
+			c.lookAtStreams(snapshot, self.ID, found)
+		}
+		c.chores.Store(&found)
+		backoff.Sleep(ctx, max(watchEvery, time.Duration(snapshot.Len())*watchPerStream))
+	}
+}
+
+// lastChores returns what Watch has found last.
+func (c *Checker) lastChores() chores {
+	if found := c.chores.Load(); found != nil {
+		return *found
+	}
+	return nil
+}
+
+func (c *Checker) lookAtStreams(snapshot *catalog.Snapshot, self replication.NodeID, found chores) {
+	for d := range snapshot.Streams() {
+		if len(d.Awaited) > 0 && d.Config.Has(self) {
+			found.add(RestoreUnfinished, d.ID)
+		}
+	}
+	draining := func(n replication.NodeID) bool { return snapshot.StateOf(n) == catalog.NodeDraining }
+	for _, d := range c.cfg.Catalog.Waiting(snapshot) {
+		// Where a member has failed, the finding about that node or its copies says enough.
+		if d.Config.Old == nil && d.Config.Has(self) && (d.Request.Reverted || slices.ContainsFunc(d.Config.Members, draining)) {
+			found.add(MoveStuck, d.ID)
+		}
+	}
+	e := c.cfg.Engine
+	for _, id := range e.Stored() {
+		if e.CopiesAside(id) > 0 && slices.ContainsFunc(e.Copies(id, false), func(c engine.Copy) bool { return c.Void }) {
+			found.add(VoidCopies, id)
+		}
+	}
+}

@@ -1,0 +1,129 @@
+package health
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// consumerWatch finds the consumers that need a person, among those of this node's streams.
+//
+// A position costs a round trip, and there may be 10,000. But it only rises, so the last one that was read proves that a
+// consumer is not lost until a trim passes it. A consumer that keeps up is read about once in each period of retention.
+type consumerWatch struct {
+	cfg   Config
+	known map[history]*position
+}
+
+// history names the time in which the position of a consumer only rises: from a start or a recovery to the next.
+type history struct {
+	startID     uint64
+	stream, log replication.ConfigNumber
+}
+
+// position is what was last read of a consumer.
+type position struct {
+	entry   replication.EntryID
+	problem Problem // "", ConsumerLost or ConsumerHolds
+	askedAt time.Time
+}
+
+// suspect is a consumer that may have a problem.
+type suspect struct {
+	*position
+	log     catalog.Desc
+	mayHold bool // retention waits for it, and this node's disk is filling
+}
+
+const (
+	// A look reads this many positions at most, those first that it has not read for longest.
+	positionsPerLook = 200
+	positionsAtOnce  = 16
+	positionsTimeout = 3 * time.Second
+)
+
+func (w *consumerWatch) look(ctx context.Context, snapshot *catalog.Snapshot, self replication.NodeID, found chores) {
+	suspects := w.suspects(snapshot, self, found)
+	slices.SortStableFunc(suspects, func(a, b suspect) int { return a.askedAt.Compare(b.askedAt) })
+	ctx, cancel := context.WithTimeout(ctx, positionsTimeout)
+	defer cancel()
+	var asking errgroup.Group
+	asking.SetLimit(positionsAtOnce)
+	for _, s := range suspects[:min(len(suspects), positionsPerLook)] {
+		asking.Go(func() error { return w.read(ctx, s) })
+	}
+	_ = asking.Wait() // a consumer without a majority keeps its last problem, and has a finding of its own
+	for _, s := range suspects {
+		if s.problem == ConsumerLost || s.problem == ConsumerHolds && s.mayHold {
+			found.add(s.problem, s.log.ID)
+		}
+	}
+}
+
+// suspects adds the problems that the catalog shows to found, and returns the consumers whose positions decide.
+func (w *consumerWatch) suspects(snapshot *catalog.Snapshot, self replication.NodeID, found chores) (list []suspect) {
+	known, filling := make(map[history]*position, len(w.known)), isFilling(w.cfg.Engine.SpaceHere())
+	for d := range snapshot.Consumers() {
+		c := d.Consumer
+		stream, exists := snapshot.StreamByID(c.Stream)
+		switch {
+		case c.Stream == 0, exists && !stream.Config.Has(self), !exists && !d.Config.Has(self):
+		case !exists, c.Plugin != "" && stream.Config.Recovered != c.Start.Recovered:
+			found.add(ConsumerLost, d.ID)
+		case c.Unconfirmed:
+			found.add(ConsumerUnconfirmed, d.ID)
+		default:
+			key := history{c.StartID, stream.Config.Recovered, d.Config.Recovered}
+			p := w.known[key]
+			if p == nil {
+				p = &position{entry: snapshot.StartOf(c)}
+			}
+			known[key] = p
+			b, _ := w.cfg.Engine.Known(stream.ID)
+			mayHold := filling && c.Hold && stream.Retention.Age > 0 && p.entry < b.Commit
+			if p.entry+1 < b.First || mayHold {
+				list = append(list, suspect{p, d, mayHold})
+			}
+		}
+	}
+	w.known = known
+	return list
+}
+
+// read brings the position of a suspect up to date.
+func (w *consumerWatch) read(ctx context.Context, s suspect) error {
+	if ctx.Err() != nil {
+		return ctx.Err() // it is among the first of the next look
+	}
+	s.askedAt = time.Now()
+	status, err := consumer.Service{Catalog: w.cfg.Catalog, Engine: w.cfg.Engine}.Status(ctx, s.log)
+	if err != nil {
+		return err
+	}
+	s.entry, s.problem = status.Entry, ""
+	switch {
+	case status.Lost:
+		s.problem = ConsumerLost
+	case s.mayHold && status.Lag > 0 && w.isExpired(ctx, status.Stream, status.Entry+1):
+		s.problem = ConsumerHolds
+	}
+	return nil
+}
+
+// isExpired reports whether an entry is known to be older than its stream's retention.
+func (w *consumerWatch) isExpired(ctx context.Context, stream catalog.Desc, id replication.EntryID) bool {
+	e := w.cfg.Engine
+	scan, err := e.Read(ctx, engine.ReadRequest{Stream: stream.ID, Config: stream.Config, From: id, To: id, NoData: true})
+	if err != nil {
+		return false
+	}
+	defer scan.Close()
+	return scan.Next(ctx) && e.TimeOfDay(time.Now()).Sub(time.UnixMicro(scan.Entry().AppendedAt)) > stream.Retention.Age
+}

@@ -37,11 +37,17 @@ func registerYes(cmd *cobra.Command) {
 	cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
 }
 
-// confirm returns nil if the user agrees to a deed, by --yes or on the terminal.
-func (e extent) confirm(cmd *cobra.Command, conn *pgx.Conn, deed string) error {
+// confirm returns nil if the user agrees to a deed, by --yes or on the terminal. effects continues the deed with
+// what it does to other programs.
+func (e extent) confirm(cmd *cobra.Command, conn *pgx.Conn, deed string, effects func() (string, error)) error {
 	if yes, _ := cmd.Flags().GetBool("yes"); yes {
 		return nil
 	}
+	more, err := effects()
+	if err != nil {
+		return err
+	}
+	deed += more
 	if !terminal.IsInput(cmd.InOrStdin()) {
 		return fmt.Errorf("this would %s; add --yes to confirm", deed)
 	}

@@ -55,9 +55,10 @@ func (d *dropping) drop(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 		deed += " with " + countEntries(*e.tail-*e.first+1)
 	}
 	if d.cascade {
-		statement, deed = statement+" CASCADE", deed+", and its consumers"
+		statement += " CASCADE"
 	}
-	if err := e.confirm(cmd, conn, deed); err != nil {
+	effects := func() (string, error) { return dropEffects(cmd, conn, name, d.cascade) }
+	if err := e.confirm(cmd, conn, deed, effects); err != nil {
 		return err
 	}
 	if _, err = conn.Exec(cmd.Context(), statement); client.Code(err) == "2BP01" {

@@ -65,7 +65,8 @@ func (t *trimming) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 		return output.New(cmd).Result(result, "nothing to trim in "+quote.Word(name))
 	}
 	deed := fmt.Sprintf("delete %s from stream %q, ids %d to %d", countEntries(count), name, *e.first, to-1)
-	if err := e.confirm(cmd, conn, deed); err != nil {
+	effects := func() (string, error) { return trimEffects(cmd, conn, name, *e.first, to) }
+	if err := e.confirm(cmd, conn, deed, effects); err != nil {
 		return err
 	}
 	if _, err := conn.Exec(cmd.Context(), fmt.Sprintf("TRIM STREAM %s TO %d", SQL(name), to)); err != nil {

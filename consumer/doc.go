@@ -2,10 +2,12 @@
 //
 // A consumer is a child stream in the catalog, its log. To read, a program claims that log as it would claim any stream,
 // and each acknowledgement is an entry in it. So leases, fencing, placement and repair are those of streams. The package
-// reads no entries of the stream itself, checks no rights, and starts no goroutines.
+// reads no entries of the stream itself, checks no rights, and has no goroutines between calls.
 //
 //	service.go   Service creates and restarts consumers, and tells where they stand
 //	reader.go    Reader is the holder of a claim, and acknowledges                       start here
+//	delivery.go  Delivery keeps a reader with queries of its own from passing over a trim
+//	overtaken.go which consumers a trim has made lost
 //
 // These rules hold, and catalog/sim checks them:
 //

@@ -169,7 +169,7 @@ func (r *Reader) mayAck(ctx context.Context, n replication.EntryID) error {
 		return err
 	}
 	if n < r.at.Entry {
-		return &engine.Error{Op: "check", Kind: engine.KindInvalid,
+		return &engine.Error{Op: "check", Kind: engine.KindInvalid, Err: ErrOutOfRange, Entry: r.at.Entry + 1,
 			Detail: fmt.Sprintf("Cannot acknowledge entry %d: the consumer is at entry %d already.", n, r.at.Entry),
 			Hint:   "The position is unchanged. To read entries again, use ALTER CONSUMER … RESTART FROM."}
 	}
@@ -181,7 +181,7 @@ func (r *Reader) mayAck(ctx context.Context, n replication.EntryID) error {
 	}
 	switch {
 	case n > b.Commit:
-		return &engine.Error{Op: "check", Kind: engine.KindInvalid, Tail: b.Commit,
+		return &engine.Error{Op: "check", Kind: engine.KindInvalid, Err: ErrOutOfRange, Entry: r.at.Entry + 1, Tail: b.Commit,
 			Detail: fmt.Sprintf("Cannot acknowledge entry %d: the last committed entry is %d.", n, b.Commit),
 			Hint:   "The position is unchanged. Acknowledge the entry_id of the last entry that was processed."}
 	case n+1 < b.First:
@@ -230,7 +230,7 @@ func errLost(d catalog.Desc, position, first replication.EntryID) error {
 }
 
 func errUnconfirmed(p catalog.Progress) error {
-	return p.Log.Ref().Named(&engine.Error{Op: "claim", Kind: engine.KindInvalid, Err: ErrUnconfirmed,
+	return p.Log.Ref().Named(&engine.Error{Op: "claim", Kind: engine.KindInvalid, Err: ErrUnconfirmed, Entry: p.Entry + 1,
 		Detail: fmt.Sprintf("The position of consumer %q is unconfirmed after a recovery or a restore.", p.Log.Name),
 		Hint: fmt.Sprintf("A RESTART may have been lost. If the reader has processed stream %q up to entry %d, "+
 			"run ALTER CONSUMER %s RESTART FROM %d. Otherwise restart it from an earlier entry.",

@@ -32,6 +32,9 @@ var ErrOrphaned = errors.New("the stream of the consumer was dropped")
 // ErrUnconfirmed is in the chain of errors about a consumer that has to be restarted: see catalog.Consumer.
 var ErrUnconfirmed = errors.New("the position of the consumer is unconfirmed")
 
+// ErrOutOfRange is in the chain of errors about an acknowledgement below the position, or beyond the commit.
+var ErrOutOfRange = errors.New("the entry cannot be acknowledged")
+
 // CreateRequest asks for a new consumer.
 type CreateRequest struct {
 	// CreateRequest describes the consumer's log. Unless it says where the replicas are, the log has the regions of the

@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
 )
 
 // adminSession is a session as package admin sees it.
@@ -19,6 +20,7 @@ func (s adminSession) Notice(severity string, e *pgerror.Error) { s.notice(sever
 func (s adminSession) User() string                             { return s.user }
 func (s adminSession) Database() string                         { return s.database }
 func (s adminSession) Role() rights.OID                         { return s.access.role() }
+func (s adminSession) Sees(d *catalog.Desc) bool                { return s.access.sees(d) }
 func (s adminSession) MustOwn(d catalog.Desc) error             { return s.access.mustOwn(d) }
 func (s adminSession) MayCreate() (rights.OID, error)           { return s.access.mayCreate() }
 func (s adminSession) Codec() *query.Codec                      { return s.codec }
@@ -41,6 +43,11 @@ func (s adminSession) FindStream(
 		err = s.access.mayUse(&desc, needs)
 	}
 	return desc, err
+}
+
+func (s adminSession) Holds(id replication.StreamID) bool {
+	c := s.claims.byStream[id]
+	return c != nil && c.Err() == nil
 }
 
 func (s adminSession) WillDrop(name catalog.Ref) {

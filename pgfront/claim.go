@@ -35,7 +35,11 @@ type claim struct {
 	named  uint64                      // the period of the lease in which the stream had its name, see stillNamed; the session's goroutine owns it
 
 	counted     bool        // its program counts the lease: it has a token, or renews by itself
-	mustReclaim atomic.Bool // an error has told the client to claim again, and it has not renewed since
+	mustReclaim atomic.Bool // an error has told the client to claim again, and nothing has succeeded since
+
+	// These are for a consumer. The session's goroutine owns them.
+	delivery    *consumer.Delivery // nil if the client checks by itself that it skips no entry
+	rightStream bool               // the session has read the consumer's stream, or was warned that it reads another
 }
 
 // check returns an error once the role may not append any more, or not with this lease.
@@ -273,6 +277,9 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc cat
 	}
 	c := &claim{Claim: got, reader: reader, writer: o.writer, meters: s.server.cfg.Metrics, permit: permit}
 	c.counted = o.quiet || !o.attempt.IsZero()
+	if reader != nil && !s.claims.goClient {
+		c.delivery = consumer.NewDelivery(reader)
+	}
 	c.meters.Writers.Add(1)
 	c.rename(desc)
 	s.claims.byStream[desc.ID] = c
@@ -343,6 +350,11 @@ func renewStream(ctx context.Context, s *session, stmt *sql.RenewStream) (*resul
 	defer cancel()
 	if err := c.Renew(ctx); err != nil {
 		return nil, ended(ctx, c.note(err))
+	}
+	if c.delivery != nil {
+		if err := c.delivery.Check(); err != nil {
+			return nil, err
+		}
 	}
 	c.mustReclaim.Store(false)
 	c.meters.Renewed(time.Since(s.tx.statementAt))

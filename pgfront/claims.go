@@ -23,6 +23,7 @@ type claims struct {
 	byStream map[replication.StreamID]*claim
 	last     atomic.Pointer[claim] // of the last entry that was appended
 	consumes bool                  // the session has claimed a consumer at some time
+	lastScan *readerScan           // the last one that has begun since then
 }
 
 // find returns the claim of a stream. A lost claim is an error of its own once. After that the
@@ -99,6 +100,7 @@ func (cs *claims) answered(c *claim, r engine.AppendResult) error {
 	if r.Err == nil {
 		c.last.Store(int64(r.Last))
 		cs.last.Store(c)
+		c.mustReclaim.Store(false)
 	}
 	countAppend(cs.meters, r)
 	return c.note(r.Err)

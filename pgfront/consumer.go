@@ -96,11 +96,19 @@ func planAck(s *session, stmt *sql.AckConsumer, types []query.OID, r *resolver) 
 		if err == nil {
 			err = c.check()
 		}
+		if err == nil {
+			err = s.checkDelivered(ctx, c, n)
+		}
 		if err != nil {
 			return err
 		}
 		c.reader.Timeout = s.settings.AppendTimeout()
-		return ended(ctx, c.note(c.reader.Ack(ctx, n)))
+		s.claims.warnOfOtherStream(c, n)
+		if err := c.reader.Ack(ctx, n); err != nil {
+			return ended(ctx, c.note(err))
+		}
+		c.mustReclaim.Store(false)
+		return nil
 	})
 }
 

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"errors"
 	"fmt"
 	"strings"
 
@@ -8,7 +9,9 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -39,6 +42,21 @@ var consumerConditions = map[engine.Kind]condition{
 	engine.KindNotMoving: {sameCode, says("the members of consumer %s are not changing", described.name), nil, nil},
 	engine.KindStale: {sameCode, says("the attempt to claim consumer %s is stale", described.name),
 		described.attemptDetail, says("Give each CLAIM a greater attempt, and each run of a program its own token.")},
+}
+
+// withConsumerFacts tells programs apart the errors about a consumer's position, which all have the code 22023.
+func withConsumerFacts(out *pgerror.Error, e *engine.Error) *pgerror.Error {
+	switch {
+	case e.Consumer && e.Kind == engine.KindTrimmed:
+		return out.WithFact("state", "lost").WithFact("next_entry_id", uint64(e.Entry)).WithFact("first_entry_id", uint64(e.First))
+	case errors.Is(e.Err, consumer.ErrOrphaned):
+		return out.WithFact("state", "lost")
+	case errors.Is(e.Err, consumer.ErrUnconfirmed):
+		return out.WithFact("state", "unconfirmed").WithFact("next_entry_id", uint64(e.Entry))
+	case errors.Is(e.Err, consumer.ErrOutOfRange):
+		return out.WithFact("state", "active").WithFact("next_entry_id", uint64(e.Entry))
+	}
+	return out
 }
 
 // readerDetail names the reader that has the consumer now, or says why there is none.

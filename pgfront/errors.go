@@ -387,7 +387,7 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 	if c.hint != nil && out.Hint == "" {
 		out.Hint = c.hint(d)
 	}
-	return out
+	return withConsumerFacts(out, e)
 }
 
 // sendNotice adds a NoticeResponse.

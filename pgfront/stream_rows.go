@@ -22,6 +22,7 @@ type streamRows struct {
 	bytes         bool                 // the query uses the column data of a stream of bytes
 	prefilters    []relation.Prefilter // on the entry itself
 	permit        permit               // to read the stream; it is checked for each page
+	readers       *readerScan          // nil unless the session has claimed a consumer
 
 	// Declared columns are decoded in two steps: those that tests look at, and for rows that pass, the others that the
 	// query uses. A decoder is nil if it would have no column.
@@ -38,7 +39,7 @@ type streamRows struct {
 // newRows returns the rows for the entries of a scan, with the columns that spec asks for.
 func (r *streamRelation) newRows(scan engine.Scanner, spec relation.ScanSpec) *streamRows {
 	rows := &streamRows{scan: scan, stream: r.desc.Name, permit: r.permit(), own: make([]query.Value, len(r.rel.Columns))}
-	rows.meters = r.session.server.cfg.Metrics
+	rows.meters, rows.readers = r.session.server.cfg.Metrics, r.session.claims.beginScan(&r.desc, spec)
 	if r.desc.Schema == nil {
 		rows.bytes, rows.prefilters = needsData(spec), spec.Prefilters
 		return rows
@@ -69,6 +70,9 @@ func (r *streamRows) Next(ctx context.Context) bool {
 	for r.at < len(r.ahead) {
 		e := &r.ahead[r.at]
 		r.at++
+		if r.readers != nil {
+			r.readers.passed(e.ID)
+		}
 		if r.prefilters != nil && !r.passes(e) {
 			continue
 		}
@@ -141,6 +145,9 @@ func (r *streamRows) turn(ctx context.Context) bool {
 		e := r.scan.Entry()
 		r.ahead, r.at = r.scan.Ahead(), 0
 		r.meters.Read(e, r.ahead)
+		if r.readers != nil {
+			r.readers.passed(e.ID)
+		}
 		if r.tested != nil {
 			if err := r.tested.Decode(e.Data, r.own[dataColumn:]); err != nil {
 				return r.fail(e, err)

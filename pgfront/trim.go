@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -89,11 +90,15 @@ func trimStream(
 	if first < 1 {
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "a stream is trimmed to an entry_id of at least 1"}
 	}
+	before, _ := s.server.cfg.Engine.Known(desc.ID)
 	_, err = s.server.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: desc.ID, Config: desc.Config, First: replication.EntryID(first)})
 	var failed *engine.Error
 	if errors.As(err, &failed) && failed.Kind == engine.KindInvalid {
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("cannot trim stream \"%s\" to entry %d", desc.Name, first), Detail: failed.Detail,
 			Hint: cmp.Or(failed.Hint, "A stream can be trimmed at most to the entry after its last one.")}
+	}
+	if err == nil {
+		admin.WarnOvertaken(ctx, adminSession{s}, desc, before.First, replication.EntryID(first))
 	}
 	return &result{tag: stmt.Tag()}, ended(ctx, err)
 }

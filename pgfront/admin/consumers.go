@@ -56,17 +56,21 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	return err
 }
 
-// warnSkipped tells which entries a new consumer skips, if it may replace one that was lost.
+// warnSkipped tells which entries a new consumer skips. With IF NOT EXISTS it may replace one that has gone.
 func warnSkipped(s Session, d, stream catalog.Desc) {
 	known, _ := s.Cluster().Engine.Known(stream.ID)
 	first, last := max(known.First, 1), d.Consumer.Start.Entry
-	if first > last || !s.Cluster().Catalog.Snapshot().MayHaveLostConsumers(stream) {
+	if first > last {
 		return
+	}
+	detail := "A program that runs this at every start skips entries again whenever its consumer was dropped."
+	if s.Cluster().Catalog.Snapshot().MayHaveLostConsumers(stream) {
+		detail = "A restore or a recovery may have lost an earlier consumer of this name."
 	}
 	s.Notice("WARNING", &pgerror.Error{
 		Code:    pgerrcode.Warning,
 		Message: fmt.Sprintf("new consumer \"%s\" skips entries %d to %d of stream \"%s\"", d.Name, first, last, stream.Name),
-		Detail:  "A restore or a recovery may have lost an earlier consumer of this name.",
+		Detail:  detail,
 		Hint: fmt.Sprintf("If its reader has not processed them all, "+
 			"run ALTER CONSUMER %s RESTART FROM the first one that it needs.", quote.Name(d.Name)),
 	})
@@ -166,9 +170,21 @@ func AlterConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) (err
 func RestartConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer, from replication.EntryID) (catalog.Desc, error) {
 	d, err := ownConsumer(ctx, s, catalog.Ref{Name: stmt.Consumer, Consumer: true})
 	if err == nil {
+		err = mayRestart(s, d)
+	}
+	if err == nil {
 		d, err = s.Cluster().Consumers().Restart(ctx, d, from)
 	}
 	return d, skipMissing(s, stmt.Consumer, stmt.IfExists, warnUnheard(s, err))
+}
+
+// mayRestart returns an error unless the session sees the stream of a consumer. The new position, or the error about it,
+// tells where that stream begins or ends.
+func mayRestart(s Session, d catalog.Desc) error {
+	if stream, ok := s.Cluster().Catalog.Snapshot().StreamByID(d.Consumer.Stream); ok && !s.Sees(&stream) {
+		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for the stream of consumer %s", d.Name)
+	}
+	return nil
 }
 
 // ownConsumer looks up a consumer that the session may alter, in a fresh catalog.

@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
 )
 
 // Session is the session that runs a statement.
@@ -27,10 +28,14 @@ type Session interface {
 	StreamName(sql.Statement, sql.Name) (string, error)
 	// FindStream looks a stream up in a fresh catalog. The role must see it, and have the privileges, if any.
 	FindStream(ctx context.Context, stmt sql.Statement, name sql.Name, needs rights.Privileges) (catalog.Desc, error)
+	// Sees reports whether the role may know of a stream or a consumer.
+	Sees(*catalog.Desc) bool
 	// MustOwn returns an error unless the role may alter and drop a stream or a consumer.
 	MustOwn(catalog.Desc) error
 	// MayCreate returns the owner of a new stream, or an error if the role may not create one.
 	MayCreate() (owner rights.OID, err error)
+	// Holds reports whether the session has claimed a stream.
+	Holds(replication.StreamID) bool
 	// WillDrop keeps the client from being told that it has lost its claim of a stream that it drops itself.
 	WillDrop(catalog.Ref)
 

@@ -90,9 +90,13 @@ func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
 	}
 	req := catalog.DropRequest{Ref: catalog.Ref{Name: name}, IfExists: stmt.IfExists, Cascade: stmt.Cascade, Guard: s.MustOwn}
 	s.WillDrop(req.Ref)
+	leader := leaderWarning(ctx, s, name)
 	dropped, err := s.Cluster().Catalog.Drop(ctx, req)
 	if err = warnUnheard(s, err); err != nil {
 		return err
+	}
+	if dropped && leader != nil {
+		s.Notice("WARNING", leader)
 	}
 	if !dropped {
 		s.Notice("NOTICE", &pgerror.Error{
@@ -174,8 +178,10 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 			*a.Lease = catalog.LeaseShared
 		}
 	}
+	var leader *pgerror.Error
 	switch {
 	case a.Rename != "":
+		leader = leaderWarning(ctx, s, name)
 		a.Guard = func(d catalog.Desc) error { return mayRename(s, d) }
 	case sets && a.Lease != nil:
 		a.Guard = func(d catalog.Desc) error {
@@ -193,7 +199,10 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	if err == nil && a.Place != nil {
 		noticeMove(s, d, *a.Place)
 	}
-	return warnUnheard(s, err)
+	if err = warnUnheard(s, err); err == nil && leader != nil {
+		s.Notice("WARNING", leader)
+	}
+	return err
 }
 
 // mayRename returns an error unless the session may give another name to a stream.

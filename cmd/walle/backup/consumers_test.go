@@ -199,7 +199,7 @@ func TestFromEndAfterRestore(t *testing.T) {
 	config := n.conn.Config()
 	config.OnNotice = func(_ *pgconn.PgConn, notice *pgconn.Notice) {
 		if notice.Severity == "WARNING" && strings.Contains(notice.Message, "skips") {
-			warnings = append(warnings, notice.Message)
+			warnings = append(warnings, notice.Message+": "+notice.Detail)
 		}
 	}
 	conn, err := pgx.ConnectConfig(t.Context(), config)
@@ -210,7 +210,7 @@ func TestFromEndAfterRestore(t *testing.T) {
 		_, err := conn.Exec(t.Context(), "CREATE CONSUMER "+rest)
 		must(t, err)
 	}
-	if len(warnings) != 1 || warnings[0] != `new consumer "d" skips entries 3 to 10 of stream "r"` {
+	if len(warnings) != 2 || !strings.HasPrefix(warnings[1], `new consumer "d" skips entries 3 to 10 of stream "r": A restore`) {
 		t.Errorf("%q", warnings)
 	}
 }

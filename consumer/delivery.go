@@ -1,0 +1,91 @@
+package consumer
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Delivery is what a Reader is known to have got of its stream. A reader in SQL finds its entries with a query of its
+// own, and a query without a plain lower bound begins at the first entry that is kept:
+//
+//  1. The reader is at entry 5, and the stream is trimmed to entry 16.
+//  2. Its query returns entries 16 to 20, without an error.
+//  3. An acknowledgement of 20 would pass over 6 to 15.
+//
+// That acknowledgement is right only if the reader got those entries before the trim, which its scans tell. The Reader's
+// goroutine owns the Delivery and its Scans.
+type Delivery struct {
+	reader  *Reader
+	startID uint64              // the start of the consumer since which got counts
+	got     replication.EntryID // scans have passed all entries from the position up to this one
+}
+
+// NewDelivery returns the Delivery of a reader that has got nothing yet.
+func NewDelivery(r *Reader) *Delivery { return &Delivery{reader: r} }
+
+// through returns the entry up to which all are acknowledged or delivered.
+func (d *Delivery) through() replication.EntryID {
+	if d.startID != d.reader.at.StartID {
+		return d.reader.Position()
+	}
+	return max(d.got, d.reader.Position())
+}
+
+// Scan is one ascending scan of the reader's stream.
+type Scan struct {
+	delivery *Delivery
+	startID  uint64
+	from     replication.EntryID // 0 until it is known
+}
+
+// Scan notes that a scan begins. from is the lower bound of its query, or 0 if it has none.
+func (d *Delivery) Scan(from replication.EntryID) *Scan {
+	return &Scan{delivery: d, startID: d.reader.at.StartID, from: from}
+}
+
+// Passed notes that the scan has come to an entry.
+func (s *Scan) Passed(id replication.EntryID) {
+	d := s.delivery
+	if s.from == 0 {
+		// A query may scan more than it returns, as one that sorts does. So if it silently begins later this time, it
+		// may be skipping entries that its earlier scans have passed.
+		if s.from = id; id > d.reader.Position()+1 {
+			d.got = 0
+		}
+	}
+	if through := d.through(); s.from <= through+1 && s.startID == d.reader.at.StartID {
+		d.got, d.startID = max(through, id), s.startID
+	}
+}
+
+// Check fails with KindTrimmed if this node knows that entries were trimmed before they were delivered.
+func (d *Delivery) Check() error {
+	r := d.reader
+	b, _ := r.service.Engine.Known(r.at.Stream.ID)
+	if d.through()+1 >= b.First {
+		return nil
+	}
+	return errLost(r.at.Log, d.through(), b.First)
+}
+
+// MayAck returns an error if an acknowledgement of n would pass over entries that were trimmed before they were delivered.
+// It leaves all other checks to Reader.Ack.
+func (d *Delivery) MayAck(ctx context.Context, n replication.EntryID) error {
+	r := d.reader
+	stream, err := r.stream()
+	if err != nil || n <= d.through() {
+		return err
+	}
+	// The reader has its entries from elsewhere, perhaps from a node that knows of a later trim. Without a majority of
+	// the stream there is none.
+	_, _ = r.service.Engine.ReadPoint(ctx, stream.ID, stream.Config)
+	lost := d.Check()
+	if lost == nil {
+		return nil
+	}
+	if err := r.Renew(ctx); err != nil { // a successor may have acknowledged those entries
+		return r.at.Log.Ref().Named(err)
+	}
+	return lost
+}

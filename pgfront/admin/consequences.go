@@ -1,0 +1,81 @@
+package admin
+
+import (
+	"context"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
+// This file has the warnings about what a statement does to other programs.
+
+const (
+	// A statement waits this long for the positions of consumers, and for the writer, that it may have to warn of.
+	positionsPatience = 2 * time.Second
+	writerPatience    = 500 * time.Millisecond
+	// consumersNamed is how many consumers a warning names.
+	consumersNamed = 10
+)
+
+// WarnOvertaken warns of the consumers that a trim has made lost. It has removed the entries from first up to, but not
+// including, end.
+func WarnOvertaken(ctx context.Context, s Session, stream catalog.Desc, first, end replication.EntryID) {
+	if first >= end {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, positionsPatience)
+	defer cancel()
+	lost, unknown := s.Cluster().Consumers().Overtaken(ctx, stream.ID, first, end)
+	if lost != nil {
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" %s lost",
+			plural.Count(len(lost), "consumer", "consumers"), stream.Name, plural.Form(len(lost), "is", "are")).
+			WithDetail("The trim has removed entries that were not acknowledged by %s.", listConsumers(lost)).
+			WithHint("To go on without these entries, use ALTER CONSUMER … RESTART.").WithFact("lost_consumers", len(lost)))
+	}
+	if unknown != nil {
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" may be lost",
+			plural.Count(len(unknown), "consumer", "consumers"), stream.Name).
+			WithDetail("No position could be read in time for %s.", listConsumers(unknown)).
+			WithHint("walle.consumers shows which are lost."))
+	}
+}
+
+func listConsumers(list []catalog.Desc) string {
+	var names []string
+	for _, d := range list[:min(len(list), consumersNamed)] {
+		names = append(names, quote.Delimited(d.Name))
+	}
+	if len(list) > consumersNamed {
+		names = append(names, "…")
+	}
+	return strings.Join(names, ", ")
+}
+
+// leaderWarning returns the warning for a statement that takes a stream's name away, or nil if no other session leads
+// that stream. It must be called before the change: a dropped stream has no replicas to ask.
+func leaderWarning(ctx context.Context, s Session, name string) *pgerror.Error {
+	view := s.Cluster()
+	d, ok := view.Catalog.Snapshot().Stream(name)
+	if !ok || d.Shared || s.Holds(d.ID) || s.MustOwn(d) != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, writerPatience)
+	defer cancel()
+	w, ok := view.Engine.CurrentWriter(ctx, d.ID, d.Config)
+	if !ok {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.Warning, "stream \"%s\" had a writer, which may still act as its leader", name).
+		WithDetail("Writer \"%s\" on node %s has a lease of %v.",
+			quote.Line(w.Name), cluster.NodeName(view.Catalog.Snapshot(), w.Node), w.Lease).
+		WithHint("Wait for that long before another stream gets this name, or both may have a leader. "+
+			"The new stream's terms begin at 1.").WithFact("lease_ms", w.Lease.Milliseconds())
+}

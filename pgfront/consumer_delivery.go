@@ -1,0 +1,70 @@
+package pgfront
+
+import (
+	"context"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/replication"
+)
+
+// readerScan is an ascending scan in a session that has claimed consumers. It tells their deliveries how far it has come.
+type readerScan struct {
+	stream string
+	last   replication.EntryID
+	scans  []*consumer.Scan // one for each consumer of the stream
+}
+
+// beginScan returns nil if the scan is of no concern to a consumer.
+func (cs *claims) beginScan(stream *catalog.Desc, spec relation.ScanSpec) *readerScan {
+	if !cs.consumes || spec.Descending {
+		return nil
+	}
+	scan := &readerScan{stream: stream.Name}
+	for _, c := range cs.byStream {
+		if c.delivery != nil && c.reader.Stream().ID == stream.ID {
+			c.rightStream = true
+			scan.scans = append(scan.scans, c.delivery.Scan(replication.EntryID(max(spec.Entries.From, 0))))
+		}
+	}
+	cs.lastScan = scan
+	return scan
+}
+
+func (s *readerScan) passed(id replication.EntryID) {
+	s.last = id
+	for _, scan := range s.scans {
+		scan.Passed(id)
+	}
+}
+
+// checkDelivered returns an error if an ACK of n would skip trimmed entries.
+func (s *session) checkDelivered(ctx context.Context, c *claim, n replication.EntryID) error {
+	if c.delivery == nil {
+		return nil
+	}
+	ctx, cancel := s.server.bounded(ctx, s.settings.AppendTimeout(), "renew", *c.desc())
+	defer cancel()
+	return ended(ctx, c.note(c.delivery.MayAck(ctx, n)))
+}
+
+// warnOfOtherStream warns once if the n of an ACK seems to come from another stream. That is no error, because the
+// client may have read the right one in another session.
+func (cs *claims) warnOfOtherStream(c *claim, n replication.EntryID) {
+	scan := cs.lastScan
+	if c.rightStream || scan == nil || scan.last != n || n <= c.reader.Position() {
+		return
+	}
+	c.rightStream = true
+	cs.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "consumer \"%s\" is not a consumer of stream \"%s\"",
+		c.desc().Name, scan.stream).
+		WithDetail("This session has read that stream up to entry %d, and nothing of the consumer's stream \"%s\".",
+			n, c.reader.Stream().Name).
+		WithHint("Read the stream that CLAIM CONSUMER returns. To get skipped entries, use ALTER CONSUMER %s RESTART FROM %d.",
+			quote.Name(c.desc().Name), c.reader.Position()+1))
+}

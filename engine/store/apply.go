@@ -28,6 +28,7 @@ func (s *Store) Apply(writes []replication.Write, sync bool) (node.Pending, erro
 	if err := s.checkStays(); err != nil {
 		return nil, err
 	}
+	s.awaitCompactions()
 	dying := make(map[int]count) // by write
 	for i := range writes {
 		if w := &writes[i]; w.Below > 1 {

@@ -2,6 +2,7 @@ package store
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -19,6 +20,7 @@ type compactor struct {
 
 	mu    sync.Mutex
 	spans []pebble.KeyRange // the first one is being compacted
+	later []pebble.KeyRange // these wait for retryCompactions
 }
 
 // compactLater adds a span for the compactor. The caller must be a user of the store.
@@ -26,7 +28,7 @@ func (s *Store) compactLater(span pebble.KeyRange) {
 	c := &s.compactor
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, waiting := range c.spans[min(1, len(c.spans)):] {
+	for _, waiting := range slices.Concat(c.spans[min(1, len(c.spans)):], c.later) {
 		if covers(waiting, span) {
 			return
 		}
@@ -36,17 +38,43 @@ func (s *Store) compactLater(span pebble.KeyRange) {
 	}
 }
 
-// compactSpans runs until no span is left. A span that fails is tried again after the others: the disk may have room then.
+// compactSpans runs until no span is left. A span that fails is tried again after the others.
 func (s *Store) compactSpans(span pebble.KeyRange) {
 	c, retry := &s.compactor, backoff.Delay{Min: time.Second, Max: time.Minute}
 	for more := true; more && s.failure.first() == nil; {
 		err := s.db.Compact(c.ctx, span.Start, span.End, false)
-		if err == nil {
+		switch {
+		case err == nil:
 			retry.Reset()
-		} else if !retry.Wait(c.ctx) { // Pebble has reported the error
+		case isFull(err) && s.space.reserve > 0:
+			c.putOff()
+			s.room.yield()
+			return
+		case !retry.Wait(c.ctx): // Pebble has reported the error
 			return
 		}
 		span, more = c.next(err != nil)
+	}
+}
+
+// putOff sets all spans aside after the first has found no room, and makes that one the last. The others would mostly
+// fail too, since they share its tables in level 0.
+func (c *compactor) putOff() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.later, c.spans = slices.Concat(c.later, c.spans[1:], c.spans[:1]), nil
+}
+
+// retryCompactions lets the compactions that had no room try again.
+func (s *Store) retryCompactions() {
+	s.room.release()
+	c := &s.compactor
+	c.mu.Lock()
+	spans := c.later
+	c.later = nil
+	c.mu.Unlock()
+	for _, span := range spans {
+		s.compactLater(span)
 	}
 }
 

@@ -96,7 +96,7 @@
 // The store keeps Config.MinFree bytes of the disk free. CheckSpace, which the node
 // calls often, reports when less is left, and then the node accepts no new entries.
 // Writes under way, and the small writes that must go on, use that reserve. The
-// space of trimmed entries is freed (reclaim). If a write finds no space even so, the
+// space of trimmed entries is freed (reclaim), by compactions that may use the reserve too (compactionRoom). If a write finds no space even so, the
 // disk has failed, unless it is the output of a compaction.
 //
 // # When data are damaged

@@ -50,18 +50,16 @@ func (f *failure) first() error {
 //
 // One change may fail without stopping the rest: the output of a compaction that finds no
 // space. No caller depends on it. Pebble removes the file, keeps the tables that it wanted
-// to compact, and tries again when compactionBackoff allows it. Compactions leave spare bytes free for
-// the log and the memtables, which must find space.
+// to compact, and tries again when compactionRoom allows it.
 type failstopFS struct {
 	vfs.FS
 	failure *failure
-	spare   uint64 // bytes that compactions leave free
-	backoff *compactionBackoff
+	room    *compactionRoom
 	void    *vfs.MemFS // takes the place of the disk after a failure; nothing is written to it
 }
 
-func newFailstopFS(fs vfs.FS, failure *failure, spare uint64, backoff *compactionBackoff) failstopFS {
-	return failstopFS{FS: fs, failure: failure, spare: spare, backoff: backoff, void: vfs.NewMem()}
+func newFailstopFS(fs vfs.FS, failure *failure, room *compactionRoom) failstopFS {
+	return failstopFS{FS: fs, failure: failure, room: room, void: vfs.NewMem()}
 }
 
 // compactionOutput is how Pebble marks the files that a compaction writes.
@@ -114,7 +112,6 @@ func (fs failstopFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, err
 
 // createOutput creates the output file of a compaction, if there is space.
 func (fs failstopFS) createOutput(name string) (vfs.File, error) {
-	fs.backoff.wait()
 	var file vfs.File
 	err := fs.roomForOutput(name, 0)
 	if err == nil {
@@ -124,19 +121,17 @@ func (fs failstopFS) createOutput(name string) (vfs.File, error) {
 		return &outputFile{failstopFile: failstopFile{File: file, fs: fs, name: name}}, nil
 	}
 	err = changeError("create", name, err)
-	if isFull(err) {
-		fs.backoff.begin(err)
-	} else {
+	if !isFull(err) {
 		fs.failure.fail(err)
 	}
 	return nil, err
 }
 
-// roomForOutput returns an error if n more bytes would use up the space that compactions
-// must leave free.
+// roomForOutput counts n more bytes of a compaction, and returns an error if they would use up the
+// space that it must leave free.
 func (fs failstopFS) roomForOutput(name string, n int) error {
 	usage, err := fs.GetDiskUsage(fs.PathDir(name))
-	if err == nil && usage.AvailBytes < fs.spare+uint64(n) {
+	if err == nil && !fs.room.take(uint64(n), usage.AvailBytes) {
 		return fmt.Errorf("%d bytes are free: %w", usage.AvailBytes, syscall.ENOSPC)
 	}
 	return nil
@@ -231,8 +226,10 @@ func (f failstopFile) SyncTo(length int64) (full bool, err error) {
 	return full, nil
 }
 
+// Preallocate does nothing within the reserve, where a new log would take the space that a flush needs.
 func (f failstopFile) Preallocate(offset, length int64) error {
-	if f.fs.failure.first() != nil {
+	usage, err := f.fs.GetDiskUsage(f.fs.PathDir(f.name))
+	if f.fs.failure.first() != nil || err == nil && usage.AvailBytes < f.fs.room.reserve {
 		return nil
 	}
 	return f.File.Preallocate(offset, length)
@@ -259,6 +256,7 @@ const pebbleBuffer = 4 << 10
 
 func (f *outputFile) Write(p []byte) (n int, err error) {
 	if len(p) <= pebbleBuffer && strings.HasSuffix(f.name, blobSuffix) {
+		f.fs.room.take(uint64(len(p)), 0)
 		return f.failstopFile.Write(p)
 	}
 	f.fs.change("write", f.name, func() error {
@@ -267,7 +265,6 @@ func (f *outputFile) Write(p []byte) (n int, err error) {
 		}
 		if isFull(err) {
 			f.full = true
-			f.fs.backoff.begin(changeError("write", f.name, err))
 			return nil
 		}
 		return err
@@ -284,14 +281,4 @@ func (f *outputFile) Close() error {
 		defer f.fs.Remove(f.name)
 	}
 	return f.failstopFile.Close()
-}
-
-func (f *outputFile) Sync() error {
-	f.fs.backoff.end()
-	return f.failstopFile.Sync()
-}
-
-func (f *outputFile) SyncData() error {
-	f.fs.backoff.end()
-	return f.failstopFile.SyncData()
 }

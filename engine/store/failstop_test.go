@@ -2,15 +2,12 @@ package store
 
 import (
 	"errors"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"strings"
 	"sync/atomic"
 	"syscall"
 	"testing"
-	"testing/synctest"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
@@ -65,7 +62,7 @@ func TestCompactionFindsNoRoom(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			f := &failure{}
 			test.disk.FS = vfs.NewMem()
-			fs := newFailstopFS(&test.disk, f, 100, newCompactionBackoff(slog.New(slog.DiscardHandler)))
+			fs := newFailstopFS(&test.disk, f, &compactionRoom{reserve: 200})
 			file, err := fs.Create("out", test.category)
 			if err == nil {
 				_, err = file.Write(make([]byte, 200))
@@ -97,7 +94,7 @@ func TestFailureNamesTheChange(t *testing.T) {
 				return nil
 			}))
 			failed := new(failure)
-			file, err := newFailstopFS(tableFS{disk}, failed, 0, nil).Create("1.sst", flushOutput)
+			file, err := newFailstopFS(tableFS{disk}, failed, nil).Create("1.sst", flushOutput)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -112,52 +109,10 @@ func TestFailureNamesTheChange(t *testing.T) {
 	}
 }
 
-// Pebble repeats a failed compaction at once. On a full disk that must not keep a
-// processor busy, fill the log or delay Close.
-func TestCompactionsWaitForRoom(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		var log strings.Builder
-		disk := &tight{FS: vfs.NewMem(), free: 110}
-		l := newCompactionBackoff(slog.New(slog.NewTextHandler(&log, nil)))
-		fs := newFailstopFS(disk, &failure{}, 100, l)
-		compact := func() (took time.Duration, err error) {
-			began := time.Now()
-			file, err := fs.Create("out.sst", compactionOutput)
-			if err == nil {
-				if _, err = file.Write(make([]byte, 200)); err == nil {
-					err = file.Sync()
-				}
-				file.Close()
-			}
-			return time.Since(began), err
-		}
-		want := func(what string, waits time.Duration, full bool) {
-			t.Helper()
-			if took, err := compact(); took != waits || errors.Is(err, syscall.ENOSPC) != full {
-				t.Errorf("%s: it took %v, want %v: %v", what, took, waits, err)
-			}
-		}
-		want("the first that ends in the middle", 0, true)
-		want("its repetition", backoffTime, true)
-		disk.free = 10
-		want("one that would use up what is left", backoffTime, true)
-		disk.free = 1000
-		want("one that has room", backoffTime, false)
-		want("the next", 0, false)
-		disk.free = 10
-		want("one without again", 0, true)
-		if lines := strings.Count(log.String(), "\n"); lines != 3 {
-			t.Errorf("%d lines in the log:\n%s", lines, &log)
-		}
-		l.close()
-		want("one while the store is closed", 0, true)
-	})
-}
-
 // Pebble panics if the last write to a blob file fails, so a lack of room must be reported before or not at all.
 func TestLastWriteOfBlobFile(t *testing.T) {
 	disk, failed := &tight{FS: vfs.NewMem(), free: 10_000}, &failure{}
-	file, err := newFailstopFS(disk, failed, 9000, newCompactionBackoff(slog.New(slog.DiscardHandler))).Create("1.blob", compactionOutput)
+	file, err := newFailstopFS(disk, failed, &compactionRoom{reserve: 9000 * 64}).Create("1.blob", compactionOutput)
 	if err != nil {
 		t.Fatal(err)
 	}

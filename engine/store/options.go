@@ -97,14 +97,19 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		// values. A larger one would be rewritten more often, and a smaller one would add levels.
 		L0CompactionThreshold:     48,
 		L0CompactionFileThreshold: 2000,
-		L0StopWritesThreshold:     maxSublevels,
+		L0StopWritesThreshold:     math.MaxInt32, // see awaitCompactions
 		LBaseMaxBytes:             16 * int64(c.MemTableBytes),
 		// Use fewer and larger files: a log is read in long runs.
 		FlushSplitBytes: 8 << 20,
 		// Run one compaction at a time, so that appends keep a core; run a second one only
-		// if the first falls behind.
-		CompactionConcurrencyRange: func() (int, int) { return 1, 2 },
-		MaxOpenFiles:               cmp.Or(c.OpenFiles, 4096),
+		// if the first falls behind, and they do not compete for the last of the disk.
+		CompactionConcurrencyRange: func() (int, int) {
+			if log.separation.diskLow() {
+				return 1, 1
+			}
+			return 1, 2
+		},
+		MaxOpenFiles: cmp.Or(c.OpenFiles, 4096),
 
 		// Pebble reuses old log files (WAL recycling). That saves syncing a file's new
 		// size with each sync of its data.
@@ -184,6 +189,7 @@ type logger struct {
 	scheduler *scheduler
 	stalls    *stalls
 	pace      *pace
+	room      *compactionRoom
 
 	separation *separation
 }
@@ -217,6 +223,7 @@ func (l logger) events() *pebble.EventListener {
 			}
 		},
 		CompactionEnd: func(i pebble.CompactionInfo) {
+			l.room.ended(i.Err)
 			if i.Err != nil && !isFull(i.Err) && !errors.Is(i.Err, pebble.ErrCancelledCompaction) {
 				l.scheduler.failed()
 				l.separation.compactionFailed(i.Err)
@@ -224,8 +231,12 @@ func (l logger) events() *pebble.EventListener {
 		},
 		WALCreated:           func(pebble.WALCreateInfo) { l.pace.memtableFull() }, // each memtable has its own log
 		FlushBegin:           func(i pebble.FlushInfo) { l.pace.flushBegins(i.Input) },
+		FlushEnd:             func(pebble.FlushInfo) { l.stalls.flushed.Store(true) },
 		BlobFileRewriteBegin: l.separation.rewriteBegins,
-		BlobFileRewriteEnd:   l.separation.rewriteEnded,
+		BlobFileRewriteEnd: func(i pebble.BlobFileRewriteInfo) {
+			l.room.ended(i.Err)
+			l.separation.rewriteEnded(i)
+		},
 		// A read of the damaged range returns a CorruptError, which its caller handles.
 		DataCorruption: func(i pebble.DataCorruptionInfo) {
 			if l.failure.first() == nil { // after a failure the file may never have been written

@@ -9,7 +9,7 @@ import (
 
 // scheduler lets Pebble's compactions run, and pauses them after one has failed. With its own scheduler Pebble repeats
 // a failed compaction of level 0 at once, so a table that cannot be read takes a whole processor. A pause in the
-// file system, like compactionBackoff, would not help: such a compaction may fail before it creates a file.
+// file system would not help: such a compaction may fail before it creates a file.
 //
 // Pebble asks with TrySchedule. Once it has been refused it waits until grant calls it back.
 type scheduler struct {
@@ -18,6 +18,7 @@ type scheduler struct {
 	mu      sync.Mutex             // guards below; taken with Pebble's mutex held
 	db      pebble.DBForCompaction // nil while the database is not open
 	running int
+	held    bool          // see compactionRoom
 	pause   time.Duration // the length of the last pause
 	until   time.Time     // its end
 	timer   *time.Timer   // calls grant
@@ -48,6 +49,16 @@ func (s *scheduler) resume() {
 	s.grantInLocked(0)
 }
 
+// hold keeps compactions from starting, or ends that.
+func (s *scheduler) hold(held bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.held && !held {
+		s.grantInLocked(0)
+	}
+	s.held = held
+}
+
 // grant starts the compactions that wait, as far as they may run.
 func (s *scheduler) grant() {
 	s.granting.Lock()
@@ -74,7 +85,7 @@ func (s *scheduler) freeLocked() bool {
 		s.grantInLocked(left)
 		return false
 	}
-	return s.db != nil && s.running < s.db.GetAllowedWithoutPermission()
+	return s.db != nil && !s.held && s.running < s.db.GetAllowedWithoutPermission()
 }
 
 func (s *scheduler) grantInLocked(d time.Duration) {

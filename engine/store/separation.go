@@ -2,6 +2,7 @@ package store
 
 import (
 	"errors"
+	"math"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/walle-log/walle/replication/node"
 )
 
 // separation controls Pebble's value separation. A flush writes the packs to blob files, and only their keys to tables.
@@ -18,11 +21,12 @@ import (
 // Pebble deletes a blob file when no key refers to it. If a file holds both trimmed and live entries, Pebble rewrites
 // it without the trimmed ones once there is enough such garbage.
 type separation struct {
-	on        atomic.Bool
-	diskLow   atomic.Bool
-	unlimited atomic.Bool                         // compactions do not rewrite values, however scattered these are
-	restUntil atomic.Int64                        // in Unix nanoseconds: no blob file is rewritten before
-	rewriting atomic.Pointer[pebble.BlobFileInfo] // the input of the current rewrite; there is one at a time
+	on         atomic.Bool
+	lowGarbage atomic.Uint64                       // the bits of a float64: replaces maxGarbage while the disk is nearly full; otherwise 0
+	unlimited  atomic.Bool                         // compactions do not rewrite values, however scattered these are
+	restUntil  atomic.Int64                        // in Unix nanoseconds: no blob file is rewritten before
+	noGains    atomic.Int64                        // rewrites in a row that have freed nothing
+	rewriting  atomic.Pointer[pebble.BlobFileInfo] // the input of the current rewrite; there is one at a time
 }
 
 const (
@@ -38,7 +42,9 @@ const (
 
 	restAfterFailure = 5 * time.Second
 	// A rewrite frees nothing if the garbage belongs to the part of a table that was excised. Pebble would repeat it.
-	restAfterNoGain = 5 * time.Minute
+	// The rest doubles while compactParts does not help.
+	minRestAfterNoGain = time.Second
+	maxRestAfterNoGain = 5 * time.Minute
 )
 
 // SeparateValues ends Config.ValuesInTables.
@@ -51,18 +57,29 @@ func hasBlobFiles(fs vfs.FS, path string) bool {
 	return slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, blobSuffix) })
 }
 
+// spaceChecked sets the share of garbage that is left alone. On a large disk even a hundredth can be more than the reserve.
+func (s *separation) spaceChecked(now node.Space) {
+	var share float64
+	if now.Room != node.RoomEnough {
+		share = min(maxGarbageDiskLow, float64(now.Reserve)/16/float64(now.Total))
+	}
+	s.lowGarbage.Store(math.Float64bits(share))
+}
+
+func (s *separation) diskLow() bool { return s.lowGarbage.Load() != 0 }
+
 func (s *separation) policy() pebble.ValueSeparationPolicy {
 	p := pebble.ValueSeparationPolicy{
 		Enabled: s.on.Load(), MinimumSize: 1, MaxBlobReferenceDepth: maxBlobDepth, TargetGarbageRatio: maxGarbage,
 	}
-	if s.unlimited.Load() {
+	if s.unlimited.Load() || s.diskLow() {
 		p.MaxBlobReferenceDepth = 1 << 30
 	}
 	switch {
 	case time.Now().UnixNano() < s.restUntil.Load():
 		p.TargetGarbageRatio = 1
-	case s.diskLow.Load():
-		p.TargetGarbageRatio = maxGarbageDiskLow
+	case s.diskLow():
+		p.TargetGarbageRatio = math.Float64frombits(s.lowGarbage.Load())
 	}
 	return p
 }
@@ -78,11 +95,14 @@ func (s *separation) rewriteBegins(i pebble.BlobFileRewriteInfo) { s.rewriting.S
 
 func (s *separation) rewriteEnded(i pebble.BlobFileRewriteInfo) {
 	switch {
-	case errors.Is(i.Err, pebble.ErrCancelledCompaction):
+	case errors.Is(i.Err, pebble.ErrCancelledCompaction), isFull(i.Err): // see compactionRoom
 	case i.Err != nil:
 		s.restUntil.Store(time.Now().Add(restAfterFailure).UnixNano())
 	case i.Output.ValueSize >= i.Input.ValueSize:
-		s.restUntil.Store(time.Now().Add(restAfterNoGain).UnixNano())
+		rest := min(minRestAfterNoGain<<min(s.noGains.Add(1)-1, 16), maxRestAfterNoGain)
+		s.restUntil.Store(time.Now().Add(rest).UnixNano())
+	default:
+		s.noGains.Store(0)
 	}
 }
 

@@ -57,7 +57,10 @@ func (s *Store) CheckSpace() node.Space {
 	if now.Room != before.Room {
 		s.logRoom(now, before.Room)
 	}
-	s.separation.diskLow.Store(now.Room != node.RoomEnough)
+	s.separation.spaceChecked(now)
+	if s.room.grown(now.Free) {
+		s.retryCompactions()
+	}
 	if s.separation.endRest() {
 		s.warnKept(s.compactParts())
 		s.flushLater()
@@ -70,19 +73,21 @@ func (s *Store) CheckSpace() node.Space {
 		s.reclaim(max(1, min(muchTrimmed, now.Reserve/4)))
 		return now
 	}
-	if now.Free < ballastSize(now.Reserve)/4 {
+	if now.Room == node.RoomNone {
 		if err := s.dropBallast(now.Free); err != nil {
 			s.config.Logger.Error("the disk is full", "error", err)
 		}
 	}
-	if before.Room == node.RoomEnough {
-		s.trims.lookAgain()
-		if s.separation.on.Load() { // otherwise that would rewrite the entries
-			s.warnKept(s.compactDeletions())
-		}
-		s.flushLater()
+	if before.Room != node.RoomEnough {
+		s.reclaim(0)
+		return now
 	}
+	s.flushLater()
+	s.trims.lookAgain()
 	s.reclaim(0)
+	if s.separation.on.Load() { // otherwise that would rewrite the entries
+		s.warnKept(s.compactDeletions())
+	}
 	return now
 }
 
@@ -110,10 +115,6 @@ func (s *Store) logRoom(now node.Space, before node.Room) {
 // lastReserve returns the part of a reserve that is kept for writes that must go on when all
 // others have stopped.
 func lastReserve(reserve uint64) uint64 { return reserve / 8 }
-
-// compactionReserve returns the part of a reserve that compactions must not use: memtables that wait
-// to be written must still fit, as well as the writes under way.
-func compactionReserve(reserve uint64) uint64 { return reserve / 2 }
 
 // roomOf classifies the free space of a disk. A lower limit that was reached counts as
 // passed again only with an eighth more free space, so that the result does not change

@@ -2,11 +2,14 @@ package store
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
-// stalls adds up the time in which Pebble holds writes back, because flushes or compactions are behind.
+// stalls adds up the time in which writes are held back, because flushes or compactions are behind.
 type stalls struct {
+	flushed atomic.Bool // level 0 may have become too deep
+
 	mu    sync.Mutex // guards what follows
 	ended time.Duration
 	since time.Time // of the stall that is under way; zero if there is none
@@ -31,6 +34,27 @@ func (s *stalls) totalLocked() time.Duration {
 		return s.ended
 	}
 	return s.ended + time.Since(s.since)
+}
+
+// stallPoll is how often a write that waits for compactions looks at level 0.
+const stallPoll = 10 * time.Millisecond
+
+// awaitCompactions holds a write back while level 0 is too deep, and compactions are about to change that. Pebble's own
+// limit would also wait for those that have no room, and so keep out the trim or the drop that makes some.
+func (s *Store) awaitCompactions() {
+	behind := func() bool {
+		return len(s.db.DebugCurrentVersion().L0SublevelFiles) >= maxSublevels &&
+			!s.room.lacking() && !s.damaged.due.Load() && s.failure.first() == nil
+	}
+	if !s.stalls.flushed.Swap(false) || !behind() {
+		return
+	}
+	s.config.Logger.Warn("writes wait for compaction", "reason", "level 0 is too deep")
+	s.stalls.begin()
+	defer s.stalls.end()
+	for behind() {
+		time.Sleep(stallPoll)
+	}
 }
 
 // Stalled returns for how long writes have waited for flushes and compactions since Open, up to now.

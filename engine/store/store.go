@@ -25,7 +25,7 @@ type Store struct {
 	db        *pebble.DB
 	watch     io.Closer // watches for slow operations of the disk
 	failure   *failure
-	backoff   *compactionBackoff
+	room      compactionRoom
 	scheduler scheduler
 	stalls    stalls
 	pace      pace
@@ -66,8 +66,9 @@ func Open(config Config) (*Store, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Store{config: config, dir: dir, failure: &failure{notify: config.OnFatal}, backoff: newCompactionBackoff(config.Logger), extents: make(extents), values: make(map[replication.StreamID]*lastValues)}
+	s := &Store{config: config, dir: dir, failure: &failure{notify: config.OnFatal}, extents: make(extents), values: make(map[replication.StreamID]*lastValues)}
 	s.space.reserve, s.intact = reserveOf(config), new(intactPacks)
+	s.room = compactionRoom{reserve: s.space.reserve, log: config.Logger, scheduler: &s.scheduler}
 	if config.MemTableBytes == 0 {
 		s.config.MemTableBytes = memTableBytes(s.space.reserve)
 	}
@@ -112,13 +113,13 @@ func (s *Store) openDatabase() (err error) {
 		}
 	}
 	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler, stalls: &s.stalls,
-		pace: &s.pace, separation: &s.separation}
+		pace: &s.pace, separation: &s.separation, room: &s.room}
 	s.separation.on.Store(!s.config.ValuesInTables || hasBlobFiles(s.config.FS, path))
 	logs := newLogFS(s.sectors, s.config.MemTableBytes)
 	s.sealer.log = logs.synced
 	s.synced.fs, s.synced.path = s.config.FS, s.config.FS.PathJoin(path, syncedName)
 	var fs vfs.FS = &manifestFS{FS: markerFS{tableFS{logs}}, synced: &s.synced}
-	fs = pacedFS{newFailstopFS(fs, s.failure, compactionReserve(s.space.reserve), s.backoff), &s.pace}
+	fs = pacedFS{newFailstopFS(fs, s.failure, &s.room), &s.pace}
 	fs, s.watch = vfs.WithDiskHealthChecks(fs, slowDisk, nil, log.slow)
 	s.disk, s.options = fs, pebbleOptions(s.config, blobFS{fs, s}, created, s.hot, log)
 	s.db, err = pebble.Open(path, s.options)
@@ -294,7 +295,6 @@ func (s *Store) Close() error {
 	s.scheduler.Unregister() // Pebble (v2.1.7) panics if it may start a compaction that was cancelled
 	s.compactor.stop()
 	s.compactor.runs.Wait()
-	s.backoff.close()
 	s.stopSealing()
 	err := errors.Join(s.db.Close(), s.watch.Close(), s.synced.close())
 	if first := s.failure.first(); first != nil {

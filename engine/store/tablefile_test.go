@@ -68,7 +68,7 @@ func TestFlushWritesLargePieces(t *testing.T) {
 func TestTableIsNotWrittenAfterFailure(t *testing.T) {
 	disk, writes := countBlobWrites(vfs.NewMem())
 	failed := new(failure)
-	file, err := newFailstopFS(tableFS{disk}, failed, 0, nil).Create("1.sst", flushOutput)
+	file, err := newFailstopFS(tableFS{disk}, failed, nil).Create("1.sst", flushOutput)
 	if err != nil {
 		t.Fatal(err)
 	}

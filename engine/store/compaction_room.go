@@ -1,0 +1,94 @@
+package store
+
+import (
+	"log/slog"
+	"sync"
+)
+
+// compactionRoom decides how much of the disk a compaction may fill, and when one that did not fit is tried again.
+//
+// A compaction frees space only when it ends, so on a full disk it has to use the reserve. It leaves at least as much
+// free as it has written, for the log and the memtables, which must find space. So a small one runs on an almost empty
+// reserve, and a large one gives up while half of it is left.
+//
+// Pebble repeats a failed compaction at once and before all others, and it would fail in the same place. So compactions
+// are held until the disk has more space, or more entries have died.
+type compactionRoom struct {
+	reserve   uint64 // 0: nothing watches the disk, so nothing is held
+	log       *slog.Logger
+	scheduler *scheduler
+
+	mu      sync.Mutex // guards below; taken with Pebble's mutex held
+	written uint64     // by compactions since the last one ended
+	need    uint64     // free bytes with which a compaction that has failed may fit; 0 if none waits
+	short   bool       // a compaction has failed, and none has succeeded since it was let go again
+}
+
+// spare returns how many bytes a compaction must leave free when it has written so many.
+func (r *compactionRoom) spare(written uint64) uint64 {
+	return min(max(written, r.reserve/64), r.reserve/2)
+}
+
+// take counts n more bytes of output, and reports whether they fit on a disk with so many free bytes.
+func (r *compactionRoom) take(n, free uint64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.written += n
+	return free >= n+r.spare(r.written)
+}
+
+// ended records the result of a compaction.
+func (r *compactionRoom) ended(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	written := r.written
+	r.written = 0
+	if err == nil && r.short && r.need == 0 {
+		r.short = false
+		r.log.Info("compactions have room again")
+	}
+	if !isFull(err) {
+		return
+	}
+	if !r.short {
+		r.short = true
+		r.log.Warn("compactions wait for room on the disk", "error", err.Error())
+	}
+	r.scheduler.failed()
+	if r.reserve > 0 {
+		if need := (written + r.spare(written)) * 9 / 8; r.need == 0 || need < r.need {
+			r.need = need
+		}
+		r.scheduler.hold(true)
+	}
+}
+
+// yield lets other compactions run. The compactor calls it after one of its own has failed, which Pebble does not repeat.
+func (r *compactionRoom) yield() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.need = max(r.need, 1) // a release may have come too early for the compactor
+	r.scheduler.hold(false)
+}
+
+// grown reports whether a compaction that has failed may fit on a disk with so many free bytes.
+func (r *compactionRoom) grown(free uint64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return 0 < r.need && r.need <= free
+}
+
+// release lets all compactions try again.
+func (r *compactionRoom) release() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.need = 0
+	r.scheduler.hold(false)
+}
+
+// lacking reports whether compactions cannot be expected to catch up.
+func (r *compactionRoom) lacking() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.short
+}

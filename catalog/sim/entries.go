@@ -132,7 +132,7 @@ func (c *entryCheck) original() error {
 	return nil
 }
 
-// whole: a read must have no holes, and no incomplete group.
+// whole: a read must have no holes, and no incomplete group. Damage can make it fail in the middle of one.
 func (c *entryCheck) whole() error {
 	for _, s := range c.statements {
 		if slices.ContainsFunc(s.entries, func(e entry) bool { return c.repeated(e.payload) }) && s.entries[0].id > 1 {
@@ -146,7 +146,8 @@ func (c *entryCheck) whole() error {
 			} else if before := s.entries[i-1]; e.id != before.id+1 || e.payload.nth > 0 && e.payload.nth != before.payload.nth+1 {
 				return fmt.Errorf("entry %d, %v, follows entry %d, %v: %v", e.id, e.payload, before.id, before.payload, s)
 			}
-			if last := i == len(s.entries)-1 || s.entries[i+1].payload.nth == 0; last && e.payload.nth != e.payload.of-1 {
+			end := i == len(s.entries)-1
+			if last := end && s.err == nil || !end && s.entries[i+1].payload.nth == 0; last && e.payload.nth != e.payload.of-1 {
 				return fmt.Errorf("entry %d is only a part of its group: %v", e.id, s)
 			}
 		}

@@ -19,6 +19,7 @@ var (
 	allFlag   = flag.Bool("all", false, "go on after a failure")
 	logsFlag  = flag.Bool("logs", false, "the story has what nodes log, and send each other")
 	onlyFlag  = flag.Bool("operated", false, "only the seeds with an operator")
+	holesFlag = flag.Bool("damaged", false, "only the seeds whose disks lose entries")
 	keysFlag  = flag.Bool("keyed", false, "only the seeds whose streams have keys")
 	aimedFlag = flag.Bool("consumers", false, "worlds that are aimed at consumers")
 	smallFlag = flag.Bool("shared", false, "small worlds, in which most streams are shared")
@@ -41,7 +42,7 @@ func TestSeeds(t *testing.T) {
 	}
 	same, struck := 0, make(map[string]int)
 	for seed := first; seed <= last && (*allFlag || !t.Failed()); seed++ {
-		if *onlyFlag && !operated(seed) || *keysFlag && !hasKeys(seed) {
+		if *onlyFlag && !weightsOf(seed).operated || *holesFlag && !weightsOf(seed).damaged || *keysFlag && !hasKeys(seed) {
 			continue
 		}
 		if runSeed(t, seed, struck) {
@@ -49,7 +50,7 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	t.Logf("runs with each fault: %v", struck)
-	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !t.Failed() {
+	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !t.Failed() {
 		for _, fault := range allFaults() {
 			if struck[fault] == 0 {
 				t.Errorf("no run has had the fault %q", fault)
@@ -104,11 +105,11 @@ func allFaults() []string {
 	return all
 }
 
-// operated reports whether the run of a seed has an operator.
-func operated(seed uint64) bool {
+// weightsOf returns the parameters of the run of a seed.
+func weightsOf(seed uint64) weights {
 	w := &world{options: Options{Seed: seed}}
 	w.drawWeights()
-	return w.weights.operated
+	return w.weights
 }
 
 // runSeed runs a seed the requested number of times or until it fails, and reports whether

@@ -84,6 +84,12 @@ func TestPublishRefused(t *testing.T) {
 	f.publish(c, client.Event{Values: []any{"b", "pad", 250}})
 	f.wantItems("a1 pen", "a2 ink", "a3 cap", "b1 pad")
 
+	_, err = c.Publish(f.ctx, f.stream,
+		client.Event{Values: []any{"a", "cap"}, Version: 3, Idempotent: true}, item("c", "new", 1))
+	if conflict, ok := errors.AsType[*client.ConflictError](err); !ok || conflict.Current != 3 {
+		t.Errorf("events that are partly a retry: %v", err)
+	}
+
 	f.exec("TRIM STREAM %s TO 2")
 	_, err = c.Publish(f.ctx, f.stream, client.Event{Values: []any{"a", "other"}, Version: 1, Idempotent: true})
 	f.fails(err, client.ErrUnknown, "cannot be compared")

@@ -243,7 +243,7 @@ func (p *pipeline) receiveAll() error {
 				o.receipt.Version = bigint(msg.Values[2])
 			}
 		case *pgproto3.NoticeResponse:
-			o.uncompared = o.uncompared || strings.HasSuffix(msg.Message, "skipped without comparing their values")
+			o.uncompared = o.uncompared || isUncompared(msg)
 		case *pgproto3.ErrorResponse:
 			refusal := newServerError(msg)
 			if refusal.SeverityUnlocalized == "FATAL" {

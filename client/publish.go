@@ -8,9 +8,11 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
 )
 
 // Event is an entry for Publish.
@@ -26,6 +28,7 @@ type Event struct {
 	Version int64
 	// Idempotent makes it a success, and not a conflict, if the key has this Version with the same values. Set it to
 	// repeat a call that has failed with ErrUnknown, or with Version 1 if the key is the id of a request.
+	// If only some of the events of a call are in the stream, that is a conflict too.
 	Idempotent bool
 }
 
@@ -190,6 +193,7 @@ func (p *publication) find(ctx context.Context, l layout, row encodedEvent) erro
 	})
 }
 
+// currentVersion finds what older nodes say only in the DETAIL.
 var currentVersion = regexp.MustCompile(`The current version is (\d+)\.$`)
 
 // asConflict returns a ConflictError if err is one, and otherwise err.
@@ -198,10 +202,20 @@ func asConflict(err error) error {
 	if !ok || pg.ColumnName != "version" {
 		return err
 	}
-	match := currentVersion.FindStringSubmatch(pg.Detail)
-	if match == nil {
-		return err
+	text, ok := fact(pg.DataTypeName, "current_version")
+	if !ok {
+		match := currentVersion.FindStringSubmatch(pg.Detail)
+		if match == nil {
+			return err
+		}
+		text = match[1]
 	}
-	current, _ := strconv.ParseInt(match[1], 10, 64) // it is a bigint
+	current, _ := strconv.ParseInt(text, 10, 64) // it is a bigint
 	return &ConflictError{Current: current, cause: pg}
+}
+
+// isUncompared reports whether a notice says that a row was skipped without a comparison. Older nodes send no facts.
+func isUncompared(n *pgproto3.NoticeResponse) bool {
+	compared, _ := fact(n.DataTypeName, "compared")
+	return compared == "false" || strings.HasSuffix(n.Message, "skipped without comparing their values")
 }

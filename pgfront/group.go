@@ -19,6 +19,7 @@ type group struct {
 	claim     *claim               // nil for a shared stream
 	shared    *sharedStream        // nil for any other
 	rules     []rowRule            // of the first rows of a shared stream; the others have the zero rule
+	repeat    *repeatedRow         // the first row that a transaction block has skipped as a retry, or nil
 	unchanged *replication.EntryID // see sequencer.Request; checkReads sets it
 	payloads  [][]byte
 	bytes     int
@@ -71,7 +72,7 @@ const (
 func (g *group) open(c *claim) error {
 	switch {
 	case g.empty():
-		*g = group{claim: c, first: c.Next(), payloads: g.payloads[:0]}
+		*g = group{claim: c, first: c.Next(), repeat: g.repeat, payloads: g.payloads[:0]}
 	case g.claim != c:
 		return g.errOtherStream(c.desc())
 	}
@@ -82,7 +83,7 @@ func (g *group) open(c *claim) error {
 func (g *group) openShared(to *sharedStream) error {
 	switch {
 	case g.empty():
-		*g = group{shared: to, payloads: g.payloads[:0]}
+		*g = group{shared: to, repeat: g.repeat, payloads: g.payloads[:0]}
 	case g.desc().ID != to.desc.ID:
 		return g.errOtherStream(&to.desc)
 	}

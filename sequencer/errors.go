@@ -16,6 +16,7 @@ type VersionError struct {
 	Given   int64
 	Current int64 // of the key, without the rows of the request; 0 if the key is unknown
 	Differs bool  // SkipSame has found other data
+	Partial bool  // SkipSame has found the same data, but other rows of the request are new
 }
 
 func (e *VersionError) Error() string {

@@ -33,7 +33,7 @@ type OnConflict uint8
 
 const (
 	Fail      OnConflict = iota // none
-	SkipSame                    // a row whose given version exists with the same data
+	SkipSame                    // a row whose given version exists with the same data, unless other rows are new
 	SkipKnown                   // a row whose key has an entry
 )
 

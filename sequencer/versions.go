@@ -115,6 +115,9 @@ func (v *versions) decide(ctx context.Context, j *job, i int, result *Result) ([
 		if wrong, result.Unchecked, err = v.compare(ctx, j, repeated, accepted); err != nil {
 			return nil, err
 		}
+		if wrong == nil && len(accepted) > 0 && !result.Unchecked { // after a trim, rows of a retry may look new
+			wrong = v.partialRetry(rows, repeated)
+		}
 	}
 	if wrong != nil || j.DryRun {
 		for _, c := range slices.Backward(v.undo) {
@@ -125,7 +128,8 @@ func (v *versions) decide(ctx context.Context, j *job, i int, result *Result) ([
 		p := rows[wrong.row]
 		*result = Result{}
 		result.Err = &engine.Error{Op: "append", Kind: wrong.kind, Err: &VersionError{
-			Row: wrong.row, Key: p.key, Given: p.given, Current: v.current(p.latest), Differs: wrong.differs,
+			Row: wrong.row, Key: p.key, Given: p.given, Current: v.current(p.latest),
+			Differs: wrong.differs, Partial: wrong.partial,
 		}}
 		return nil, nil
 	}
@@ -137,6 +141,22 @@ type conflict struct {
 	row     int
 	kind    engine.Kind
 	differs bool
+	partial bool
+}
+
+// partialRetry returns a conflict if a job with new rows repeats one of an earlier job. Groups are atomic, so the job
+// is no retry, and the row only looks like its own: two transfers from one account may have equal debits.
+func (v *versions) partialRetry(rows []parsed, repeated []int) *conflict {
+	before := make(map[*latest]int64) // the versions of the keys that the job has changed
+	for _, c := range slices.Backward(v.undo) {
+		before[c.of] = v.current(&c.before)
+	}
+	for _, i := range repeated {
+		if version, changed := before[rows[i].latest]; !changed || rows[i].given <= version {
+			return &conflict{row: i, kind: engine.KindEntryExists, partial: true}
+		}
+	}
+	return nil
 }
 
 // assign gives the rows of a job their versions, in the cache too. repeated lists the rows that are skipped only if

@@ -19,7 +19,7 @@ import (
 //
 //	ready     | 3 | recovered |
 //	applied   | 4 | seen | first | term | time | unchecked | versions | version … |
-//	conflict  | 5 | seen | kind | row | key | given | current | differs |
+//	conflict  | 5 | seen | kind | row | key | given | current | 1 if it differs, 2 if partial |
 //	changed   | 9 | seen |                                   answers a condition
 //	failed    | 6 | error |
 //	end       | 7 | error |
@@ -112,7 +112,7 @@ func (e *encoder) answer(a *answer) {
 	if v, ok := err.Err.(*VersionError); ok {
 		e.numbers(recordConflict, uint64(a.seen), uint64(err.Kind), uint64(v.Row))
 		e.bytes(v.Key)
-		e.numbers(uint64(v.Given), uint64(v.Current), bit(v.Differs))
+		e.numbers(uint64(v.Given), uint64(v.Current), bit(v.Differs)+2*bit(v.Partial))
 		return
 	}
 	if err.Kind == engine.KindChanged {
@@ -260,10 +260,11 @@ func (d *decoder) readAnswer(kind uint64) (ok bool) {
 		}
 	case recordConflict:
 		a.seen = replication.EntryID(d.number())
-		a.Err = &engine.Error{Op: "append", Kind: engine.Kind(d.number()), Err: &VersionError{
-			Row: int(d.number()), Key: d.bytes(),
-			Given: int64(d.number()), Current: int64(d.number()), Differs: d.number() == 1,
-		}}
+		kind := engine.Kind(d.number())
+		v := &VersionError{Row: int(d.number()), Key: d.bytes(), Given: int64(d.number()), Current: int64(d.number())}
+		reason := d.number()
+		v.Differs, v.Partial = reason == 1, reason == 2
+		a.Err = &engine.Error{Op: "append", Kind: kind, Err: v}
 	case recordChanged:
 		a.seen = replication.EntryID(d.number())
 		a.Err = changed(a.seen)

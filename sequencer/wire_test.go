@@ -43,6 +43,7 @@ func sampleReplies() (told recorder, message []byte) {
 		r.answer(&answer{Result{applied, []int64{8, 0, 9}, true}, 5})
 		r.answer(&answer{seen: 5})
 		r.answer(&answer{failed(&engine.Error{Op: "append", Kind: engine.KindEntryExists, Err: conflict}), 5})
+		r.answer(&answer{failed(&engine.Error{Op: "append", Err: &VersionError{Key: []byte("k"), Partial: true}}), 5})
 		r.answer(&answer{failed(changed(5)), 5})
 		r.answer(&answer{Result: failed(unknown("Gone."))})
 		r.end(&engine.Error{Op: "append", Kind: engine.KindHeld, Node: 1 << 63, Remaining: 9, Err: errors.New("held")})

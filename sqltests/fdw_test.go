@@ -81,9 +81,12 @@ func testForeignColumns(t *testing.T, pg *pgx.Conn) {
 func testForeignShared(t *testing.T, pg *pgx.Conn) {
 	mustExec(t, pg, "INSERT INTO streams.events (cart) VALUES ('c7'), ('c7')",
 		"BEGIN", "INSERT INTO streams.events (cart) VALUES ('dropped')", "ROLLBACK",
-		"INSERT INTO streams.events (cart, version) VALUES ('c7', 2), ('c7', 3) ON CONFLICT DO NOTHING")
+		"INSERT INTO streams.events (cart, version) VALUES ('c7', 1), ('c7', 2) ON CONFLICT DO NOTHING",
+		"INSERT INTO streams.events (cart, version) VALUES ('c7', 3) ON CONFLICT DO NOTHING")
 	_, err := pg.Exec(t.Context(), "INSERT INTO streams.events (cart, version) VALUES ('c8', 1), ('c7', 3)")
 	wantCode(t, "a version that exists", err, "23505")
+	_, err = pg.Exec(t.Context(), "INSERT INTO streams.events (cart, version) VALUES ('c7', 3), ('c8', 1) ON CONFLICT DO NOTHING")
+	wantCode(t, "a transaction that is partly a retry", err, "23505")
 	got := texts(t, pg, "SELECT cart || '/' || version FROM streams.events ORDER BY entry_id")
 	if strings.Join(got, " ") != "c7/1 c7/2 c7/3" {
 		t.Errorf("the stream has %v", got)

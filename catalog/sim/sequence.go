@@ -85,8 +85,8 @@ func (c *sequenceCheck) once(a *sharedAppend, e *record, before []*record) error
 	switch {
 	case e.stream != a.desc.ID:
 		return errors.New("is in the wrong stream")
-	case a.repeated: // a retry may add the rest of its group
-	case a.request.DryRun || a.outcome == refused || a.outcome == missing:
+	case a.repeated && c.trimmed(a): // a retry may add the rest of its group
+	case !a.repeated && (a.request.DryRun || a.outcome == refused || a.outcome == missing):
 		return errors.New("was not to be appended")
 	case e.GroupEnd != (p.nth == p.of-1),
 		p.nth > 0 && len(before) > 0 && parsePayload(before[0].Data) != payload{p.statement, p.nth - 1, p.of}:
@@ -260,7 +260,7 @@ func (a *sharedAppend) consistent() error {
 	}
 	hole, skips := engine.KindOf(a.result.Err) == engine.KindHole, a.request.OnConflict != nil
 	if e.Given != versionOf(a.request.Rows[e.Row]) || hole && e.Given <= e.Current+1 ||
-		!hole && (e.Given > e.Current || skips != e.Differs) {
+		!hole && (e.Given > e.Current || skips != (e.Differs || e.Partial)) {
 		return fmt.Errorf("%+v is no reason to refuse it", e)
 	}
 	return nil

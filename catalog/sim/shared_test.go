@@ -209,7 +209,9 @@ func TestSequencerVersions(t *testing.T) {
 			s.Helper()
 			r := s.append(3, req)
 			got := fmt.Sprint(r.Versions, " from ", r.First)
-			if e, ok := errors.AsType[*sequencer.VersionError](r.Err); ok {
+			if e, ok := errors.AsType[*sequencer.VersionError](r.Err); ok && e.Partial {
+				got = fmt.Sprintf("%v: row %d, at %d, partial", engine.KindOf(r.Err), e.Row, e.Current)
+			} else if ok {
 				got = fmt.Sprintf("%v: row %d, at %d, differs %t", engine.KindOf(r.Err), e.Row, e.Current, e.Differs)
 			} else if r.Err != nil {
 				got = engine.KindOf(r.Err).String()
@@ -225,7 +227,9 @@ func TestSequencerVersions(t *testing.T) {
 		check("would leave a hole: row 0, at 1, differs false", s.rows(same, s.row(2, 3, 7)))
 		check("[0 0] from 0", s.rows(same, s.row(1, 1, 7), s.row(1, 2, 8)))
 		check("entry exists: row 1, at 2, differs true", s.rows(same, s.row(1, 3, 9), s.row(1, 1, 8)))
-		check("[0 3 0] from 5", s.rows(same, s.row(1, 2, 8), s.row(1, 3, 9), s.row(1, 3, 9)))
+		check("entry exists: row 0, at 2, partial", s.rows(same, s.row(1, 2, 8), s.row(1, 3, 9)))
+		check("entry exists: row 1, at 2, partial", s.rows(same, s.row(2, 0, 8), s.row(1, 2, 8)))
+		check("[3 0] from 5", s.rows(same, s.row(1, 3, 9), s.row(1, 3, 9)))
 		check("entry exists: row 1, at 3, differs true", s.rows(same, s.row(1, 4, 9), s.row(1, 4, 8)))
 		check("[0 1 0] from 6", s.rows(known, s.row(1, 0, 1), s.row(3, 0, 1), s.row(3, 0, 2)))
 		dry := s.next(3)

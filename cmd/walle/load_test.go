@@ -309,7 +309,8 @@ func TestLoadShared(t *testing.T) {
 	run("backup", place).wantExit(exitOK, "2 streams are in")
 	launch(t, "verify", "--backup", place).wantExit(exitOK, "verified 2 streams, 8 entries")
 	run("restore", place, "--stream", "s", "--as", "again").wantExit(exitOK)
-	execute(t, conn, "INSERT INTO again (k, version, n) VALUES ('a', 3, 1.2), ('a', 4, 0) ON CONFLICT DO NOTHING")
+	execute(t, conn, "INSERT INTO again (k, version, n) VALUES ('a', 3, 1.2) ON CONFLICT DO NOTHING",
+		"INSERT INTO again (k, version, n) VALUES ('a', 4, 0) ON CONFLICT DO NOTHING")
 	want("again", "a1 a2 a3 b1 b2 c1 a4")
 
 	// A load stays with its stream.

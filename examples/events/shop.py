@@ -21,8 +21,9 @@ Answer = tuple[HTTPStatus, str]
 
 def load(conn: Connection, product: str) -> tuple[int, int, set[str]]:
     """Return a product's version, its stock and the requests that have changed it."""
-    events = query(conn, "SELECT request, change FROM stock WHERE product = %s", product)
-    return len(events), sum(change for _, change in events), {request for request, _ in events}
+    events = query(conn, "SELECT version, request, change FROM stock WHERE product = %s", product)
+    version = events[-1][0] if events else 0
+    return version, sum(change for _, _, change in events), {request for _, request, _ in events}
 
 
 def change_stock(conn: Connection, product: str, request: str, change: int) -> Answer:
@@ -37,9 +38,13 @@ def change_stock(conn: Connection, product: str, request: str, change: int) -> A
             return HTTPStatus.OK, "done"
         if stock + change < 0:
             return HTTPStatus.CONFLICT, f"only {stock} left"
-        with contextlib.suppress(UniqueViolation):  # another worker was faster: decide again
+        try:
             insert = "INSERT INTO stock (product, version, request, change) VALUES (%s, %s, %s, %s)"
             query(conn, insert, product, version + 1, request, change)
+        except UniqueViolation as conflict:  # another worker was faster: decide again
+            facts = dict(pair.split("=") for pair in (conflict.diag.datatype_name or "").split())
+            log.debug("%s is at version %s, not %d", product, facts.get("current_version", "unknown"), version)
+        else:
             return HTTPStatus.OK, "done"
 
 

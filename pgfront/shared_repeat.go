@@ -1,0 +1,45 @@
+package pgfront
+
+import (
+	"encoding/binary"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// repeatedRow is a row of a transaction block that was skipped because its version exists with the same values. A group
+// is a retry as a whole or new as a whole. The sequencer checks that within a request, but a block drops the rows that
+// it skips, so the request of its COMMIT lacks them.
+type repeatedRow struct {
+	stream  replication.StreamID
+	key     string // as it is stored
+	version int64
+}
+
+// firstRepeat returns the first row of a request that was skipped as the retry of an entry, or nil. versions are those
+// of the result.
+func firstRepeat(desc *catalog.Desc, req sequencer.Request, versions []int64) *repeatedRow {
+	own := make(map[repeatedRow]bool) // a row may also repeat an earlier one of the request
+	for i, data := range req.Rows {
+		row := repeatedRow{desc.ID, string(fieldOf(data, desc.Schema.Key-1)), versions[i]}
+		if row.version != 0 {
+			own[row] = true
+			continue
+		}
+		row.version = int64(binary.BigEndian.Uint64(fieldOf(data, desc.Schema.Version-1)))
+		if req.OnConflict[i] == sequencer.SkipSame && !own[row] {
+			return &row
+		}
+	}
+	return nil
+}
+
+// refuseNew returns an error if the transaction of r, which may be nil, must not append new rows to a stream.
+func (r *repeatedRow) refuseNew(desc *catalog.Desc) error {
+	if r == nil || r.stream != desc.ID {
+		return nil
+	}
+	return errDuplicate(desc).WithDetail("%s %s.", describeKey(desc, []byte(r.key), r.version), problemPartial).
+		WithHint(hintPartial)
+}

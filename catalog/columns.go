@@ -100,7 +100,8 @@ func (c *columnsAltered) applyTo(old *Schema) (*Schema, error) {
 	if old == nil {
 		return nil, columnError(ColumnsNone, "")
 	}
-	s := &Schema{Columns: slices.Concat(old.Columns, c.Add), Key: old.Key, Version: old.Version}
+	s := new(*old)
+	s.Columns = slices.Concat(old.Columns, c.Add)
 	if from, to := c.Rename.From, c.Rename.To; from != "" {
 		switch i := s.Index(from); {
 		case slices.Contains(reservedColumns, from), i >= 0 && i+1 == s.Version:
@@ -123,6 +124,9 @@ func (c *Catalog) checkSchema(ctx context.Context, s *Schema) error {
 	}
 	if err := s.check(); err != nil {
 		return err
+	}
+	if s.IsUnique() {
+		return c.requires(ctx, Version7, "A unique key")
 	}
 	return c.requires(ctx, VersionCopies, "A stream with columns")
 }

@@ -19,7 +19,21 @@ type Schema struct {
 	// Version is the position of the column that counts each key's entries, from 1. Only a shared stream with a key
 	// has one. Its fields have eight bytes, big endian.
 	Version int `json:",omitempty"`
+	// Unique is the constraint on the key. With one, each key has only version 1. It needs a Version column.
+	Unique Uniqueness `json:",omitempty"`
 }
+
+// Uniqueness is how a key was declared unique, in the words of SQL. The two constraints differ only in the catalogs.
+type Uniqueness string
+
+const (
+	NotUnique  Uniqueness = ""
+	Unique     Uniqueness = "UNIQUE"
+	PrimaryKey Uniqueness = "PRIMARY KEY"
+)
+
+// uniquenesses are in the order of their numbers in the format.
+var uniquenesses = []Uniqueness{NotUnique, Unique, PrimaryKey}
 
 // Column is a declared column. The catalog does not interpret types or values.
 type Column struct {
@@ -62,6 +76,9 @@ func (s *Schema) VersionIndex() (n int, ok bool) {
 	return s.Version - 1, true
 }
 
+// IsUnique reports whether the stream has at most one entry for each key.
+func (s *Schema) IsUnique() bool { return s != nil && s.Unique != NotUnique }
+
 // Index returns the index of a column, or -1.
 func (s *Schema) Index(name string) int {
 	if s == nil {
@@ -82,7 +99,7 @@ func (s *Schema) Extends(old *Schema) bool {
 	if s == nil || old == nil {
 		return s == old
 	}
-	return s.Key == old.Key && s.Version == old.Version && len(s.Columns) >= len(old.Columns) &&
+	return s.Key == old.Key && s.Version == old.Version && s.Unique == old.Unique && len(s.Columns) >= len(old.Columns) &&
 		slices.EqualFunc(s.Columns[:len(old.Columns)], old.Columns, storedAlike)
 }
 
@@ -136,6 +153,8 @@ func (s *Schema) check() error {
 	case s.Version < 0 || s.Version > len(s.Columns),
 		s.Version > 0 && (s.Version == s.Key || s.Columns[s.Version-1].Tag != 0):
 		return invalid("The version is not a column of its own that the stream was created with.", "")
+	case !slices.Contains(uniquenesses, s.Unique), s.IsUnique() && s.Version == 0:
+		return invalid("Only the key of a shared stream can be UNIQUE or a PRIMARY KEY.", "")
 	}
 	seen, defaults := make(map[string]bool), 0
 	for _, c := range s.Columns {
@@ -156,11 +175,15 @@ func (s *Schema) check() error {
 	return nil
 }
 
+// schema begins with 0 for nil, or with 1 plus the number of the Uniqueness. Only a cluster that has had Version7 has
+// unique keys. That does not depend on e.as, which is lower for a while after the recovery of an old catalog.
 func (e *encoder) schema(s *Schema) {
-	if e.as < VersionCopies {
-		return
-	}
-	if e.bool(s != nil); s != nil {
+	switch {
+	case e.as < VersionCopies:
+	case s == nil:
+		e.byte(0)
+	default:
+		e.byte(byte(1 + slices.Index(uniquenesses, s.Unique)))
 		e.columns(s.Columns)
 		e.uvarint(uint64(s.Key))
 		e.uvarint(uint64(s.Version))
@@ -168,10 +191,14 @@ func (e *encoder) schema(s *Schema) {
 }
 
 func (d *decoder) schema() *Schema {
-	if d.as < VersionCopies || d.byte() == 0 {
+	if d.as < VersionCopies {
 		return nil
 	}
-	s := &Schema{Columns: d.columns(), Key: int(d.uvarint()), Version: int(d.uvarint())}
+	form := int(d.byte())
+	if d.bad = d.bad || form > len(uniquenesses); d.bad || form == 0 {
+		return nil
+	}
+	s := &Schema{Columns: d.columns(), Key: int(d.uvarint()), Version: int(d.uvarint()), Unique: uniquenesses[form-1]}
 	d.bad = d.bad || min(s.Key, s.Version) < 0 || max(s.Key, s.Version) > len(s.Columns)
 	return s
 }

@@ -126,6 +126,38 @@ func TestPublishWithoutAnswer(t *testing.T) {
 	f.wantItems("z1 opens", "a1 pen", "a2 ink", "z2 opens", "a3 cap", "b1 pad")
 }
 
+// TestPublishUnique fails if an event with a unique key is appended twice, or needs a version to be repeated.
+func TestPublishUnique(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.exec("DROP STREAM %s", "CREATE STREAM %s (cart text PRIMARY KEY, item text) WITH (writers = 'any')")
+	c, network := f.faultyClient()
+	once := func(cart, name string) client.Event { return client.Event{Values: []any{cart, name}, Idempotent: true} }
+	first := f.publish(c, once("a", "pen"))
+	if again := f.publish(c, once("a", "pen")); again != first || first.Version != 1 {
+		t.Errorf("the receipts are %+v and %+v", first, again)
+	}
+	for _, e := range []client.Event{item("a", "pen", 0), once("a", "other")} {
+		_, err := c.Publish(f.ctx, f.stream, e)
+		if conflict, ok := errors.AsType[*client.ConflictError](err); !ok || conflict.Current != 1 {
+			t.Errorf("%+v: %v", e, err)
+		}
+	}
+	f.publish(c, once("a", "pen"), once("b", "ink"))
+
+	network.deafen()
+	var publishing sync.WaitGroup
+	publishing.Go(func() {
+		if receipt, err := c.Publish(f.ctx, f.stream, item("c", "cap", 0)); err != nil || receipt.Entry != 3 {
+			t.Errorf("after a lost answer: %+v, %v", receipt, err)
+		}
+	})
+	f.until("the event is appended", func() bool { return len(f.items()) == 3 })
+	network.cut(false)
+	publishing.Wait()
+	f.wantItems("a1 pen", "b1 ink", "c1 cap")
+}
+
 // TestPublishToNamesake fails if an event whose answer is lost is repeated in the next stream of that name.
 func TestPublishToNamesake(t *testing.T) {
 	t.Parallel()

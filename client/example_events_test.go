@@ -31,11 +31,11 @@ func ExampleClient_Publish() {
 
 // With a request's id as the key, a payment is recorded once, however often the request is repeated.
 func ExampleEvent() {
-	execute("CREATE STREAM payments (request text, cents bigint) WITH (writers = 'any', key = 'request')")
+	execute("CREATE STREAM payments (request text PRIMARY KEY, cents bigint) WITH (writers = 'any')")
 	c := connect()
 	defer c.Close()
 	for range 2 {
-		receipt, err := c.Publish(ctx, "payments", client.Event{Values: []any{"req-93", 1250}, Version: 1, Idempotent: true})
+		receipt, err := c.Publish(ctx, "payments", client.Event{Values: []any{"req-93", 1250}, Idempotent: true})
 		check(err)
 		fmt.Println("entry", receipt.Entry)
 	}

@@ -16,7 +16,8 @@ type layout struct {
 	stream   stream
 	identity identity // that had the name when the layout was read
 	columns  []pgconn.FieldDescription
-	key      int // index of the key's column, or -1
+	key      int  // index of the key's column, or -1
+	unique   bool // each key has one entry
 }
 
 func (s stream) layout(conn *conn) (layout, error) {
@@ -35,13 +36,27 @@ func (s stream) layout(conn *conn) (layout, error) {
 	case !shared:
 		return layout{}, fmt.Errorf("stream %q is not shared: use Campaign, or create it WITH (writers = 'any')", string(s))
 	case key == "":
-		return layout{s, id, columns, -1}, nil
+		return layout{s, id, columns, -1, false}, nil
 	}
 	i := slices.IndexFunc(columns, func(c pgconn.FieldDescription) bool { return c.Name == key })
 	if i < 1 || columns[0].Name != "version" {
 		return layout{}, temporaryError{errors.New("the stream's columns have just changed")}
 	}
-	return layout{s, id, columns[1:], i - 1}, nil
+	unique, err := s.hasUniqueKey(conn)
+	return layout{s, id, columns[1:], i - 1, unique}, err
+}
+
+// versionOf returns the version that an event has to get; 0 if any will do.
+func (l layout) versionOf(e Event) int64 {
+	if l.unique && e.Version == 0 {
+		return 1
+	}
+	return e.Version
+}
+
+// canRepeat reports whether the stream would recognize all events if they came again.
+func (l layout) canRepeat(events []Event) bool {
+	return !slices.ContainsFunc(events, func(e Event) bool { return l.versionOf(e) == 0 })
 }
 
 // mustBeOf returns an error unless l is of the stream that has the name now.
@@ -70,6 +85,10 @@ var errMismatch = errors.New("the event does not fit the stream")
 
 // encode copies events into a batch. If they are repeated, all are idempotent.
 func (l layout) encode(events []Event, repeated bool) (*batch, error) {
+	if slices.ContainsFunc(events, func(e Event) bool { return e.Idempotent }) && !l.canRepeat(events) {
+		return nil, fmt.Errorf("%w: an idempotent event needs a Version, and so do those that are published with it",
+			errMismatch)
+	}
 	b := &batch{rows: make([]encodedEvent, len(events)), done: make(chan struct{})}
 	size := 0
 	for i, e := range events {
@@ -81,9 +100,9 @@ func (l layout) encode(events []Event, repeated bool) (*batch, error) {
 			size += len(p)
 		}
 		s := shape{values: len(params), binary: len(e.Values) == 0, returning: i == len(events)-1}
-		if e.Version != 0 {
+		if version := l.versionOf(e); version != 0 {
 			s.versioned, s.idempotent = true, repeated || e.Idempotent
-			params = append(params, strconv.AppendInt(nil, e.Version, 10))
+			params = append(params, strconv.AppendInt(nil, version, 10))
 		}
 		b.rows[i] = encodedEvent{s, params}
 	}

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -24,11 +23,11 @@ type Event struct {
 	Values []any
 
 	// Version is for a stream with a key. The event is appended as this version of its key, or not at all; a new key
-	// begins with 1. Zero takes the next version, whichever that is.
+	// begins with 1. Zero takes the next version, whichever that is. If the key is unique, zero means 1.
 	Version int64
 	// Idempotent makes it a success, and not a conflict, if the key has this Version with the same values. Set it to
-	// repeat a call that has failed with ErrUnknown, or with Version 1 if the key is the id of a request.
-	// If only some of the events of a call are in the stream, that is a conflict too.
+	// repeat a call that has failed with ErrUnknown, or if the key is the id of a request. If only some of the events
+	// of a call are in the stream, that is a conflict too, unless the key is unique.
 	Idempotent bool
 }
 
@@ -38,8 +37,8 @@ type Receipt struct {
 	Version int64 // zero if the stream has no key
 }
 
-// ConflictError means that an event's Version is not the next one of its key. None of the events was appended, and
-// none will be.
+// ConflictError means that an event's Version is not the next one of its key, or that its unique key exists. None of the
+// events was appended, and none will be.
 type ConflictError struct {
 	// Current is the key's version, or 0 for a new key.
 	Current int64
@@ -58,9 +57,9 @@ func (e *ConflictError) Unwrap() error { return e.cause }
 // Publish never appends an event twice. It repeats an attempt that is known to have failed, until ctx ends. If a node
 // fails before it has answered, the outcome depends on the events:
 //
-//   - If all have a Version, Publish repeats them until it knows the outcome. It recognizes them by their values, so
-//     include an id if two programs might publish the same ones. ErrUnknown is returned only if ctx ends first, or the
-//     cluster can no longer tell, as after a trim or a rename of the stream.
+//   - If the key is unique, or all have a Version, Publish repeats them until it knows the outcome. It recognizes them
+//     by their values, so include an id if two programs might publish the same ones. ErrUnknown is returned only if
+//     ctx ends first, or the cluster can no longer tell, as after a trim or a rename of the stream.
 //   - Otherwise it returns ErrUnknown.
 //
 // All events go to one stream, which had the name at some time during the call.
@@ -95,14 +94,7 @@ func checkEvents(events []Event) error {
 			return fmt.Errorf("an event has the negative version %d", e.Version)
 		}
 	}
-	if slices.ContainsFunc(events, func(e Event) bool { return e.Idempotent }) && !allVersioned(events) {
-		return errors.New("an idempotent event needs a Version, and so do those that are published with it")
-	}
 	return nil
-}
-
-func allVersioned(events []Event) bool {
-	return !slices.ContainsFunc(events, func(e Event) bool { return e.Version == 0 })
 }
 
 // publication is one call of Publish, across its attempts.
@@ -139,7 +131,7 @@ func (p *publication) try(ctx context.Context) error {
 	o := pipe.submit(ctx, b)
 	switch {
 	case o.unknown:
-		if p.inDoubt = true; allVersioned(p.events) {
+		if p.inDoubt = true; pipe.layout.canRepeat(p.events) {
 			return temporaryError{o.err}
 		}
 		if temporary, ok := errors.AsType[temporaryError](o.err); ok {
@@ -175,7 +167,7 @@ func (p *publication) find(ctx context.Context, l layout, row encodedEvent) erro
 	}
 	sql := fmt.Sprintf("SELECT entry_id, term FROM %s WHERE %s = $1 AND version = $2",
 		p.stream.sql(), pgx.Identifier{l.columns[l.key].Name}.Sanitize())
-	version := p.events[len(p.events)-1].Version
+	version := l.versionOf(p.events[len(p.events)-1])
 	return p.client.borrow(ctx, func(conn *conn) error {
 		r, err := conn.query(sql, string(row.params[l.key]), version)
 		if err != nil {

@@ -103,6 +103,15 @@ func (s stream) sharing(conn *conn) (shared bool, key string, err error) {
 	return true, string(r.row[0]), nil
 }
 
+// hasUniqueKey reports whether a shared stream's key is UNIQUE or its PRIMARY KEY.
+func (s stream) hasUniqueKey(conn *conn) (bool, error) {
+	r, err := conn.query("SELECT key FROM walle.streams WHERE name = $1 AND key_constraint IS NOT NULL", s)
+	if hasCode(err, codeNoColumn) { // a release without unique keys
+		return false, nil
+	}
+	return err == nil && r.row != nil, err
+}
+
 // extent is the range of entries that a stream keeps. If there are none, first is last.Entry+1.
 type extent struct {
 	first int64

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
@@ -64,7 +63,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 	if p.given, err = newGivenColumns(desc, stmt, stmt.Columns); err != nil {
 		return nil, err
 	}
-	if err := p.checkConflictColumns(); err != nil {
+	if err := p.planConflict(); err != nil {
 		return nil, err
 	}
 	env, known := s.env(r, types), len(r.used)
@@ -90,21 +89,6 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 	p.findDirect()
 	p.reads = len(r.used) > known
 	return p, nil
-}
-
-func (p *insertPlan) checkConflictColumns() error {
-	for _, c := range p.stmt.ConflictColumns {
-		if !slices.ContainsFunc(streamDesc(p.desc).Columns, func(k relation.Column) bool { return k.Name == c.Name }) {
-			return pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" does not exist", c.Name).At(c.Location)
-		}
-	}
-	if p.desc.Shared {
-		return p.planSharedConflict()
-	}
-	if list := p.stmt.ConflictColumns; len(list) > 1 || len(list) == 1 && list[0].Name != "entry_id" {
-		return errNoSuchConstraint().WithHint("Entries are unique by entry_id.")
-	}
-	return nil
 }
 
 // planQuery plans the SELECT that makes the rows.

@@ -112,6 +112,8 @@ func (g *givenColumns) encode(values []query.Value, isDefault []bool) ([]byte, e
 			g.row[g.version] = datum.Int(0) // the sequencer assigns it
 		} else if version.Int() < 1 {
 			return nil, errVersionNotPositive(g.desc.Name, version.Int())
+		} else if version.Int() > 1 && g.desc.Schema.IsUnique() {
+			return nil, errVersionNotFirst(g.desc.Name, version.Int())
 		}
 	}
 	return g.layout.Encode(g.row)

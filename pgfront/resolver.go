@@ -252,6 +252,9 @@ func streamDesc(desc catalog.Desc) *relation.Desc {
 		d.Options = []string{"writers=any"}
 		if key, ok := desc.Schema.KeyIndex(); ok {
 			d.Options = append(d.Options, "key="+desc.Schema.Columns[key].Name)
+			if desc.Schema.IsUnique() {
+				d.Unique = &relation.Unique{Column: dataColumn + key, Primary: desc.Schema.Unique == catalog.PrimaryKey}
+			}
 		}
 	}
 	return d

@@ -28,7 +28,8 @@ type Request struct {
 // timeoutDefault is the default of Request.Timeout.
 const timeoutDefault = 10 * time.Second
 
-// OnConflict says which rows are skipped.
+// OnConflict says which rows are skipped. If the key is unique, each row stands for itself: SkipSame skips it whatever
+// the other rows are, and is SkipKnown for a row without a version.
 type OnConflict uint8
 
 const (

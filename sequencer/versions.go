@@ -13,7 +13,8 @@ import (
 // versions decides the requests for a stream with a key. Only the sequencer's goroutine uses it.
 type versions struct {
 	sequencer            *sequencer
-	keyField, countField int // the indexes of the key and the version in a row
+	keyField, countField int  // the indexes of the key and the version in a row
+	unique               bool // each key has only version 1
 	cache                cache
 
 	// These are about the current batch.
@@ -45,7 +46,7 @@ type change struct {
 const versionBytes = 8
 
 func newVersions(q *sequencer) *versions {
-	v := &versions{sequencer: q, cache: newCache(q.next - 1)}
+	v := &versions{sequencer: q, unique: q.desc.Schema.IsUnique(), cache: newCache(q.next - 1)}
 	v.keyField, _ = q.desc.Schema.KeyIndex()
 	v.countField, _ = q.desc.Schema.VersionIndex()
 	return v
@@ -115,7 +116,8 @@ func (v *versions) decide(ctx context.Context, j *job, i int, result *Result) ([
 		if wrong, result.Unchecked, err = v.compare(ctx, j, repeated, accepted); err != nil {
 			return nil, err
 		}
-		if wrong == nil && len(accepted) > 0 && !result.Unchecked { // after a trim, rows of a retry may look new
+		// A unique key identifies its row. After a trim, rows of a true retry may look new.
+		if wrong == nil && len(accepted) > 0 && !v.unique && !result.Unchecked {
 			wrong = v.partialRetry(rows, repeated)
 		}
 	}
@@ -167,7 +169,9 @@ func (v *versions) assign(
 	accepted = allocate(&v.freeRows, len(rows), 256)[:0]
 	for i, p := range rows {
 		switch current, mode := v.current(p.latest), j.onConflict(i); {
-		case mode == SkipKnown && current > 0:
+		case current > 0 && (mode == SkipKnown || v.unique && mode == SkipSame && p.given == 0):
+		case current > 0 && v.unique && p.given != 1:
+			return nil, nil, &conflict{row: i, kind: engine.KindEntryExists}
 		case p.given == 0 || p.given == current+1:
 			versions[i] = current + 1
 			v.undo = append(v.undo, change{p.latest, *p.latest})

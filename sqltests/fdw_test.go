@@ -28,7 +28,9 @@ func TestForeignTables(t *testing.T) {
 	mustExec(t, stream, "CREATE STREAM typed (name varchar(9) NOT NULL, amount numeric(5,2) DEFAULT 1, tags text[])",
 		"CLAIM STREAM typed", "INSERT INTO typed VALUES ('anna', DEFAULT, '{a,b}'), ('ben', 2, NULL)")
 	mustExec(t, stream, "CREATE STREAM events (cart text) WITH (writers = 'any', key = 'cart')")
+	mustExec(t, stream, "CREATE STREAM payments (request int PRIMARY KEY, cents int) WITH (writers = 'any')")
 	pg := foreignServer(t, o, c)
+	t.Run("unique", func(t *testing.T) { testForeignUnique(t, pg) })
 	t.Run("shared", func(t *testing.T) { testForeignShared(t, pg) })
 	t.Run("columns", func(t *testing.T) { testForeignColumns(t, pg) })
 	t.Run("pushed down", func(t *testing.T) { testPushedDown(t, pg, stream) })
@@ -89,6 +91,17 @@ func testForeignShared(t *testing.T, pg *pgx.Conn) {
 	wantCode(t, "a transaction that is partly a retry", err, "23505")
 	got := texts(t, pg, "SELECT cart || '/' || version FROM streams.events ORDER BY entry_id")
 	if strings.Join(got, " ") != "c7/1 c7/2 c7/3" {
+		t.Errorf("the stream has %v", got)
+	}
+}
+
+// testForeignUnique: ON CONFLICT without a target, the only form that postgres_fdw sends, skips a unique key.
+func testForeignUnique(t *testing.T, pg *pgx.Conn) {
+	const insert = "INSERT INTO streams.payments (request, cents) VALUES "
+	mustExec(t, pg, insert+"(1, 10) ON CONFLICT DO NOTHING", insert+"(1, 11), (2, 20), (2, 21) ON CONFLICT DO NOTHING")
+	_, err := pg.Exec(t.Context(), insert+"(3, 30), (2, 20)")
+	wantCode(t, "a key that exists", err, "23505")
+	if got := texts(t, pg, "SELECT cents::text FROM streams.payments ORDER BY entry_id"); strings.Join(got, " ") != "10 20" {
 		t.Errorf("the stream has %v", got)
 	}
 }

@@ -115,6 +115,20 @@ func TestPsqlLikePostgreSQL(t *testing.T) {
 	}
 }
 
+// TestPsqlShowsUniqueKey fails if \d lacks a constraint of a stream whose key is unique.
+func TestPsqlShowsUniqueKey(t *testing.T) {
+	t.Parallel()
+	got := psql(t, cluster(t, 1).DSN(1), []string{
+		"CREATE STREAM payments (request uuid PRIMARY KEY) WITH (writers = 'any');", `\d payments`})[1]
+	const want = `Indexes:
+    "payments_pkey" PRIMARY KEY, btree (request)
+    "payments_entry_id_key" UNIQUE CONSTRAINT, btree (entry_id) REPLICA IDENTITY
+`
+	if !strings.Contains(got, want) {
+		t.Errorf("got\n%s\nwant\n%s", got, want)
+	}
+}
+
 // TestDump fails where pg_dump does not say at once, and in one line, that it cannot be used.
 func TestDump(t *testing.T) {
 	t.Parallel()

@@ -52,6 +52,7 @@ func TestSubscription(t *testing.T) {
 	run(t, map[string]func(subscriptions){
 		"guide": subscriptions.guide, "types": subscriptions.types, "later": subscriptions.later,
 		"mistakes": subscriptions.mistakes, "pg_recvlogical": subscriptions.recvlogical, "late": subscriptions.late,
+		"unique": subscriptions.unique,
 	})
 }
 
@@ -171,6 +172,16 @@ func (s subscriptions) late() {
 
 	mustExec(s, s.pg, "DROP TABLE late", table, "ALTER SUBSCRIPTION older REFRESH PUBLICATION")
 	s.logs(`trimmed before table "late" was synchronized\s+DETAIL:[^\n]*"older" began with entry 1,`)
+}
+
+// unique: a stream can be subscribed to although entry_id is not its primary key.
+func (s subscriptions) unique() {
+	mustExec(s, s.walle, "CREATE STREAM paid (request int PRIMARY KEY) WITH (writers = 'any')", "INSERT INTO paid VALUES (1)")
+	mustExec(s, s.pg, "CREATE TABLE paid (entry_id int8 PRIMARY KEY, term int8, appended_at timestamptz, version int8, request int)",
+		s.create("paid", "paid", ""))
+	s.ready("paid")
+	mustExec(s, s.walle, "INSERT INTO paid VALUES (2)")
+	s.same("paid", "paid.*")
 }
 
 // mistakes: what CREATE SUBSCRIPTION can know is its own error. The rest is in the subscriber's log.

@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // healing limits how long the cluster may take to recover after the last fault.
@@ -107,7 +108,8 @@ func (c *client) use(h *host, name string) {
 			if engine.KindOf(s.err) == engine.KindNameReserved { // its stream was renamed, and has consumers
 				return
 			}
-			if s.outcome != done && s.outcome != exists && !(shared && (s.verb == claim || s.verb == release)) {
+			if s.outcome != done && s.outcome != exists && !sequencer.IsConflict(s.err) && // a unique key may be taken
+				!(shared && (s.verb == claim || s.verb == release)) {
 				c.world.fail("all works again", "%v", s)
 			}
 		}

@@ -114,6 +114,8 @@ func (c *sequenceCheck) counted(a *sharedAppend, e *record, before []*record) er
 		return fmt.Errorf("has version %d, and was given %d", version, given)
 	case slices.Contains(a.request.OnConflict, sequencer.SkipKnown) && version != 1:
 		return fmt.Errorf("has version %d, and was only for a new key", version)
+	case a.desc.Schema.IsUnique() && version != 1:
+		return fmt.Errorf("has version %d, and its key is unique", version)
 	}
 	return nil
 }
@@ -147,7 +149,7 @@ func (a *sharedAppend) mayBeAnswered() bool {
 		return a.result.Err == nil && a.outcome != done || sequencer.IsConflict(a.result.Err)
 	}
 	return a.request.DryRun || a.request.Unchanged != nil || a.request.OnConflict != nil ||
-		versionOf(a.request.Rows[0]) != 0
+		versionOf(a.request.Rows[0]) != 0 || a.desc.Schema.IsUnique()
 }
 
 // recovered reports whether a recovery may have taken entries from the stream of a.
@@ -259,6 +261,9 @@ func (a *sharedAppend) consistent() error {
 		return nil
 	}
 	hole, skips := engine.KindOf(a.result.Err) == engine.KindHole, a.request.OnConflict != nil
+	if a.desc.Schema.IsUnique() && !hole && e.Current == 1 && (e.Given > 1 || e.Given == 0 && !skips) {
+		return nil
+	}
 	if e.Given != versionOf(a.request.Rows[e.Row]) || hole && e.Given <= e.Current+1 ||
 		!hole && (e.Given > e.Current || skips != (e.Differs || e.Partial)) {
 		return fmt.Errorf("%+v is no reason to refuse it", e)

@@ -78,6 +78,9 @@ func (w *world) share(req catalog.CreateRequest, statement int) catalog.CreateRe
 	if req.Shared && req.Schema != nil {
 		req.Schema.Columns = append(req.Schema.Columns, catalog.Column{Name: "version", NotNull: true})
 		req.Schema.Version = 1 + versionColumn
+		if w.options.Seed%7 == 3 {
+			req.Schema.Unique = catalog.Unique
+		}
 	}
 	return req
 }

@@ -76,6 +76,11 @@ func readCreation(ctx context.Context, s Session, req *catalog.CreateRequest, st
 			err = cmp.Or(err, ReadCreateOption(req, stmt, opt))
 		}
 	}
+	for _, key := range stmt.Unique {
+		if err == nil {
+			err = pgerror.At(setUnique(req, key), key.Location)
+		}
+	}
 	if _, keyed := req.Schema.KeyIndex(); keyed && req.Shared {
 		err = cmp.Or(err, addVersion(req.Schema))
 	}

@@ -111,6 +111,8 @@ func (v *Verifier) verifyField(i int, field []byte) error {
 		return errors.New("it is too long for a key")
 	case i+1 == schema.Version && len(field) == 8 && int64(binary.BigEndian.Uint64(field)) < 1:
 		return errors.New("it is not positive")
+	case i+1 == schema.Version && len(field) == 8 && binary.BigEndian.Uint64(field) > 1 && schema.IsUnique():
+		return errors.New("the key is unique, so it must be 1")
 	case c.Tag == 0:
 		return v.verifyValue(i, field)
 	case len(field) < tagSize || len(field) > tagSize && field[tagSize] != 1:

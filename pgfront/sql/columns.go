@@ -20,15 +20,18 @@ type ColumnDef struct {
 }
 
 // columnDefs is (name type …, …), as in CREATE TABLE.
-func (p *Parser) columnDefs() (defs []ColumnDef) {
+func (p *Parser) columnDefs() (defs []ColumnDef, unique []UniqueKey) {
 	open := p.peek()
 	tree := p.asTableStatement("CREATE TABLE t", min(p.closing(p.next)+1, len(p.tokens)))
 	for _, element := range tree.GetCreateStmt().GetTableElts() {
-		switch {
+		switch c := element.GetConstraint(); {
 		case element.GetColumnDef() != nil:
-			defs = append(defs, p.columnDef(element.GetColumnDef()))
-		case element.GetConstraint() != nil:
-			p.refuseConstraint(element.GetConstraint())
+			def, keys := p.columnDef(element.GetColumnDef())
+			defs, unique = append(defs, def), append(unique, keys...)
+		case isUnique(c):
+			unique = append(unique, p.uniqueKey(c, ""))
+		case c != nil:
+			p.refuseConstraint(c)
 		default:
 			p.refuse("LIKE", "List the columns.", open.start-p.base)
 		}
@@ -36,7 +39,7 @@ func (p *Parser) columnDefs() (defs []ColumnDef) {
 	if defs == nil {
 		p.refuse("an empty list of columns", "Leave out the parentheses for a stream of bytes.", open.start-p.base)
 	}
-	return defs
+	return defs, unique
 }
 
 // addedColumns is ADD [COLUMN] [IF NOT EXISTS] name type …, ADD …, as in ALTER TABLE.
@@ -45,7 +48,10 @@ func (p *Parser) addedColumns() (defs []ColumnDef) {
 	for _, node := range p.asTableStatement("ALTER TABLE t ", len(p.tokens)).GetAlterTableStmt().GetCmds() {
 		switch cmd := node.GetAlterTableCmd(); cmd.GetSubtype() {
 		case pg_query.AlterTableType_AT_AddColumn:
-			def := p.columnDef(cmd.GetDef().GetColumnDef())
+			def, unique := p.columnDef(cmd.GetDef().GetColumnDef())
+			if unique != nil {
+				p.refuse(addedUnique, hintAddedUnique, unique[0].Location)
+			}
 			def.IfNotExists = cmd.GetMissingOk()
 			defs = append(defs, def)
 		case pg_query.AlterTableType_AT_AddConstraint:
@@ -76,8 +82,8 @@ func (p *Parser) asTableStatement(beginning string, end int) *pg_query.Node {
 	return tree
 }
 
-func (p *Parser) columnDef(n *pg_query.ColumnDef) ColumnDef {
-	def := ColumnDef{Name: n.GetColname(), Type: n.GetTypeName(), Collated: n.GetCollClause() != nil}
+func (p *Parser) columnDef(n *pg_query.ColumnDef) (def ColumnDef, unique []UniqueKey) {
+	def = ColumnDef{Name: n.GetColname(), Type: n.GetTypeName(), Collated: n.GetCollClause() != nil}
 	p.refuseColumnOptions(n)
 	nullable := false
 	for _, node := range n.GetConstraints() {
@@ -86,6 +92,8 @@ func (p *Parser) columnDef(n *pg_query.ColumnDef) ColumnDef {
 			nullable = true
 		case pg_query.ConstrType_CONSTR_NOTNULL:
 			def.NotNull = true
+		case pg_query.ConstrType_CONSTR_UNIQUE, pg_query.ConstrType_CONSTR_PRIMARY:
+			unique = append(unique, p.uniqueKey(c, def.Name))
 		case pg_query.ConstrType_CONSTR_DEFAULT:
 			if def.Default != nil {
 				p.failAt(c.GetLocation(), pgerror.Newf(pgerrcode.SyntaxError,
@@ -103,7 +111,7 @@ func (p *Parser) columnDef(n *pg_query.ColumnDef) ColumnDef {
 		p.failAt(n.GetLocation(), pgerror.Newf(pgerrcode.SyntaxError,
 			"conflicting NULL/NOT NULL declarations for column \"%s\"", def.Name))
 	}
-	return def
+	return def, unique
 }
 
 func (p *Parser) refuseColumnOptions(n *pg_query.ColumnDef) {
@@ -150,7 +158,9 @@ func isConstant(n *pg_query.Node) bool {
 
 const (
 	hintNumbered = "The column entry_id numbers the entries."
-	hintKey      = "Entries are unique by entry_id. To find them by a column, add WITH (key = 'column')."
+
+	addedUnique     = "adding UNIQUE or PRIMARY KEY"
+	hintAddedUnique = "Declare the key in CREATE STREAM, and fill the new stream with INSERT … SELECT."
 )
 
 func (p *Parser) refuseConstraint(c *pg_query.Constraint) {
@@ -162,10 +172,8 @@ func (p *Parser) refuseConstraint(c *pg_query.Constraint) {
 		what = "FOREIGN KEY"
 	case pg_query.ConstrType_CONSTR_EXCLUSION:
 		what = "EXCLUDE"
-	case pg_query.ConstrType_CONSTR_PRIMARY:
-		what, hint = "PRIMARY KEY", hintKey
-	case pg_query.ConstrType_CONSTR_UNIQUE:
-		what, hint = "UNIQUE", hintKey
+	case pg_query.ConstrType_CONSTR_PRIMARY, pg_query.ConstrType_CONSTR_UNIQUE:
+		what, hint = addedUnique, hintAddedUnique
 	case pg_query.ConstrType_CONSTR_IDENTITY:
 		what, hint = "GENERATED AS IDENTITY", hintNumbered
 	case pg_query.ConstrType_CONSTR_GENERATED:

@@ -31,6 +31,7 @@ func (p piece) insert(src Source, n *pg_query.InsertStmt) (Statement, *pgerror.E
 		s.Columns = append(s.Columns, Column{Name: target.GetName(), Location: target.GetLocation()})
 	}
 	infer := n.GetOnConflictClause().GetInfer()
+	s.ConflictConstraint = infer.GetConname()
 	for _, element := range infer.GetIndexElems() {
 		column := Column{Name: element.GetIndexElem().GetName(), Location: infer.GetLocation()}
 		s.ConflictColumns = append(s.ConflictColumns, column)
@@ -47,7 +48,7 @@ func insertHint(n *pg_query.InsertStmt) string {
 	switch {
 	case conflict.GetAction() == pg_query.OnConflictAction_ONCONFLICT_UPDATE:
 		return "Entries never change. Use ON CONFLICT DO NOTHING."
-	case conflict.GetInfer().GetConname() != "", conflict.GetInfer().GetWhereClause() != nil:
+	case conflict.GetInfer().GetWhereClause() != nil:
 		return "Use ON CONFLICT DO NOTHING, or ON CONFLICT (entry_id) DO NOTHING."
 	case n.GetOverride() == pg_query.OverridingKind_OVERRIDING_USER_VALUE:
 		return "Leave out entry_id to have it given."

@@ -80,6 +80,7 @@ type CreateStream struct {
 	Stream      Name
 	IfNotExists bool
 	Columns     []ColumnDef // nil for a stream of bytes
+	Unique      []UniqueKey
 	Options     []Option
 }
 
@@ -160,6 +161,7 @@ type Insert struct {
 	OverridingSystem    bool // OVERRIDING SYSTEM VALUE
 	OnConflictDoNothing bool
 	ConflictColumns     []Column       // of ON CONFLICT (entry_id)
+	ConflictConstraint  string         // of ON CONFLICT ON CONSTRAINT name
 	Returning           *ReturningList // nil: no RETURNING
 }
 

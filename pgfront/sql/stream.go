@@ -29,7 +29,7 @@ func (s *CreateStream) Parse(p *Parser) {
 	s.IfNotExists = p.Maybe("if", "not", "exists")
 	s.Stream = p.Name()
 	if p.at(p.next, '(') {
-		s.Columns = p.columnDefs()
+		s.Columns, s.Unique = p.columnDefs()
 	}
 	if p.Maybe("with") {
 		s.Options = p.Options()

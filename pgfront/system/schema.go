@@ -84,7 +84,7 @@ var (
 		bigint("first_entry_id"), bigint("tail_entry_id"), column("created_at", datum.TimestamptzOID),
 		bigint("retention_ms"), bigint("retention_bytes"), column("regions", datum.TextArrayOID), bigint("replication_factor"), bigint("copies"),
 		bigint("max_lease_ms"), text("key"), column("metrics", datum.BoolOID), text("writers"), text("sequencer"),
-		column("recovery_points", datum.Int8ArrayOID))
+		column("recovery_points", datum.Int8ArrayOID), text("key_constraint"))
 	writersDesc = relation.SystemDesc("writers", firstOID+4,
 		text("stream"), bigint("term"), text("writer"), text("node"), bigint("lease_ms"), bigint("remaining_ms"),
 		column("since", datum.TimestamptzOID))
@@ -148,7 +148,7 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 			milliseconds(d.ClaimLease()),
 			datum.Null, datum.Null, datum.Time(d.CreatedAt), limit(d.Retention.Age.Milliseconds()), limit(d.Retention.Bytes), regionsOf(d),
 			number(l.snapshot.Factor(d)), datum.Null, limit(d.MaxLease.Milliseconds()), keyOf(d),
-			datum.Bool(d.Metrics), writersOf(d), datum.Null, recoveryPoints(d),
+			datum.Bool(d.Metrics), writersOf(d), datum.Null, recoveryPoints(d), keyConstraintOf(d),
 		}
 	}
 	const first, tail, copies, sequencer = 5, 6, 12, 17
@@ -189,6 +189,14 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 func keyOf(d catalog.Desc) query.Value {
 	if key, ok := d.Schema.KeyIndex(); ok {
 		return datum.String(d.Schema.Columns[key].Name)
+	}
+	return datum.Null
+}
+
+// keyConstraintOf is UNIQUE or PRIMARY KEY; null if a stream's key is not unique.
+func keyConstraintOf(d catalog.Desc) query.Value {
+	if d.Schema.IsUnique() {
+		return datum.String(string(d.Schema.Unique))
 	}
 	return datum.Null
 }

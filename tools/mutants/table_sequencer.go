@@ -44,6 +44,8 @@ func sequencerMutants() []mutant {
 			old: "!bytes.Equal(data, c.job.Rows[i])", new: "bytes.Equal(data, nil)"},
 		{name: "a group may be partly a retry", file: "versions.go", rests: "groups are atomic", hunter: scenes,
 			old: "if wrong == nil && len(accepted) > 0", new: "if false && len(accepted) > 0"},
+		{name: "a unique key gets a second version", file: "versions.go", rests: "keys are unique",
+			old: "case current > 0 && v.unique && p.given != 1:", new: "case false:"},
 		{name: "a condition ignores the appends in flight", file: "sequencer.go", rests: "conditions hold",
 			old: "*j.Unchanged != q.next-1", new: "*j.Unchanged != q.claim.Commit()"},
 		{name: "a node does not wait for what it has forwarded", file: "pipe.go", rests: "a session reads its appends",

@@ -25,7 +25,8 @@ func columnsAt(t time.Time, earlier, later *catalog.Schema, changes []catalog.Na
 		}
 		known[c.Column] = true
 	}
-	then := &catalog.Schema{Key: later.Key, Version: later.Version}
+	then := new(*later)
+	then.Columns = nil
 	for i, c := range later.Columns {
 		if names[i] == "" {
 			if slices.ContainsFunc(names[i:], func(name string) bool { return name != "" }) {

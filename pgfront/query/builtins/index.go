@@ -71,13 +71,13 @@ func indexDef(c *Call, v []Value) (Value, error) {
 	case !ok:
 		return Value{}, nil
 	case len(v) > 1 && v[1].Int() == 1:
-		return datum.String(k.Column()), nil
+		return datum.String(datum.QuoteIdent(k.ColumnName())), nil
 	case len(v) > 1 && v[1].Int() != 0:
 		return datum.String(""), nil
 	case len(v) > 2 && v[2].Bool() && c.Catalog.Visible(k.Stream):
-		return datum.String(k.Definition("")), nil
+		return datum.String(k.IndexDefinition("")), nil
 	}
-	return datum.String(k.Definition(datum.QuoteIdent(k.Stream.Schema) + ".")), nil
+	return datum.String(k.IndexDefinition(datum.QuoteIdent(k.Stream.Schema) + ".")), nil
 }
 
 // constraintDef is pg_get_constraintdef.
@@ -86,5 +86,5 @@ func constraintDef(c *Call, v []Value) (Value, error) {
 	if !ok {
 		return Value{}, nil
 	}
-	return datum.String("PRIMARY KEY (" + k.Column() + ")"), nil
+	return datum.String(k.Kind() + " (" + datum.QuoteIdent(k.ColumnName()) + ")"), nil
 }

@@ -14,7 +14,7 @@ import (
 // OID, the rows of this relation alone are made.
 
 // relationColumns are the columns by which a row of a catalog belongs to a relation: its name or that
-// of its primary key, or an OID that is made of the relation's.
+// of its index, or an OID that is made of the relation's.
 var relationColumns = map[string]bool{
 	"oid": true, "relid": true, "attrelid": true, "indrelid": true, "indexrelid": true, "conrelid": true, "conindid": true,
 	"adrelid": true, "prrelid": true, "prpubid": true, "pubname": true,
@@ -74,6 +74,21 @@ func (cat Catalog) keysOfStreams() []relation.IndexKey {
 	return []relation.IndexKey{{Column: 0, Values: names}}
 }
 
+// streamsOfIndex lists the names of the streams that may have an index with this name.
+func streamsOfIndex(name string) (streams []string) {
+	if stream, ok := strings.CutSuffix(name, "_pkey"); ok {
+		return []string{stream}
+	}
+	if both, ok := strings.CutSuffix(name, "_key"); ok { // the stream's name and the column's
+		for i, c := range both {
+			if c == '_' {
+				streams = append(streams, both[:i])
+			}
+		}
+	}
+	return streams
+}
+
 // find returns the relations to which some OIDs or names belong; ok is false if they cannot
 // be told from the values.
 func (cat Catalog) find(values []Value) (found []*relation.Desc, ok bool) {
@@ -83,11 +98,11 @@ func (cat Catalog) find(values []Value) (found []*relation.Desc, ok bool) {
 		switch v.Kind() {
 		case datum.KindNull:
 		case datum.KindString:
-			stream, isKey := strings.CutSuffix(v.Str(), "_pkey")
-			if isKey && len(v.Str()) > datum.NameLen-utf8.UTFMax {
+			streams := streamsOfIndex(v.Str())
+			if streams != nil && len(v.Str()) > datum.NameLen-2*utf8.UTFMax {
 				return nil, false // the name of the stream may have been cut
 			}
-			names = append(names, v.Str(), stream)
+			names = append(append(names, v.Str()), streams...)
 		default:
 			oids = append(oids, OID(v.Int())&^(indexBit|constraintBit|sequenceBit))
 		}

@@ -10,17 +10,17 @@ import (
 )
 
 // constraintRecord is what the views of information_schema on constraints have in common.
-func constraintRecord(cat Catalog, k PrimaryKey) record {
+func constraintRecord(cat Catalog, k Constraint) record {
 	return record{
-		"constraint_catalog": cat.databaseName(), "constraint_schema": text(k.Stream.Schema), "constraint_name": text(k.index.Name),
+		"constraint_catalog": cat.databaseName(), "constraint_schema": text(k.Stream.Schema), "constraint_name": text(k.Name()),
 		"table_catalog": cat.databaseName(), "table_schema": text(k.Stream.Schema), "table_name": text(k.Stream.Name),
 	}
 }
 
 // listConstraintRecords adds to each constraint's record what one view has besides.
-func listConstraintRecords(cat Catalog, more func(k PrimaryKey) record) []record {
+func listConstraintRecords(cat Catalog, more func(k Constraint) record) []record {
 	var list []record
-	for _, k := range cat.primaryKeys() {
+	for _, k := range cat.constraints() {
 		rec := constraintRecord(cat, k)
 		for name, v := range more(k) {
 			rec[name] = v
@@ -31,23 +31,27 @@ func listConstraintRecords(cat Catalog, more func(k PrimaryKey) record) []record
 }
 
 func listTableConstraints(cat Catalog) []record {
-	return listConstraintRecords(cat, func(PrimaryKey) record {
-		return record{"constraint_type": text("PRIMARY KEY"), "is_deferrable": yesNo(false), "initially_deferred": yesNo(false), "enforced": yesNo(true)}
+	return listConstraintRecords(cat, func(k Constraint) record {
+		rec := record{"constraint_type": text(k.Kind()), "is_deferrable": yesNo(false), "initially_deferred": yesNo(false), "enforced": yesNo(true)}
+		if !k.Primary {
+			rec["nulls_distinct"] = yesNo(true)
+		}
+		return rec
 	})
 }
 
 func listKeyColumns(cat Catalog) []record {
-	return listConstraintRecords(cat, func(k PrimaryKey) record {
-		return record{"column_name": text(k.index.Columns[0].Name), "ordinal_position": datum.Int(1)}
+	return listConstraintRecords(cat, func(k Constraint) record {
+		return record{"column_name": text(k.ColumnName()), "ordinal_position": datum.Int(1)}
 	})
 }
 
 func listConstraintColumns(cat Catalog) []record {
-	return listConstraintRecords(cat, func(k PrimaryKey) record { return record{"column_name": text(k.index.Columns[0].Name)} })
+	return listConstraintRecords(cat, func(k Constraint) record { return record{"column_name": text(k.ColumnName())} })
 }
 
 func listConstraintTables(cat Catalog) []record {
-	return listConstraintRecords(cat, func(PrimaryKey) record { return nil })
+	return listConstraintRecords(cat, func(Constraint) record { return nil })
 }
 
 // listTablePrivileges has the rights that have an effect: nobody can change an entry.

@@ -15,7 +15,7 @@ func IsPublished(d *relation.Desc) bool {
 }
 
 // ReplicaIdentity returns the OID of the index by which subscribers tell the rows of a stream apart.
-func ReplicaIdentity(stream *relation.Desc) OID { return primaryKey(stream).OID }
+func ReplicaIdentity(stream *relation.Desc) OID { return stream.OID | indexBit }
 
 // forPublications makes a lister of one record for each stream.
 func forPublications(describe func(*relation.Desc) record) lister {

@@ -17,13 +17,13 @@ func listNamespaces(cat Catalog) []record {
 	return list
 }
 
-// classes are the rows of pg_class: streams are followed by their primary keys.
+// classes are the rows of pg_class: streams are followed by their indexes.
 func (cat Catalog) classes() []*relation.Desc {
 	var list []*relation.Desc
 	for _, d := range cat.relations() {
 		list = append(list, d)
-		if key := primaryKey(d); key != nil {
-			list = append(list, key)
+		for _, k := range ConstraintsOf(d) {
+			list = append(list, k.index())
 		}
 	}
 	return list
@@ -39,6 +39,8 @@ func listClasses(cat Catalog) []record {
 		identity := byte('d') // as of a table; what has no rows of its own has none
 		if d.Kind != relation.KindTable || d.Schema != "public" {
 			identity = 'n'
+		} else if hasOtherPrimaryKey(d) {
+			identity = 'i'
 		}
 		access, options := accessTo(d), datum.Null
 		if d.Options != nil {

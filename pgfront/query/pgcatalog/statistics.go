@@ -105,14 +105,14 @@ func tableStats(relation string) lister {
 	}
 }
 
-// indexStats is the same for the primary keys.
+// indexStats is the same for the indexes.
 func indexStats(relation string) lister {
 	return func(cat Catalog) []record {
 		var list []record
-		for _, k := range cat.primaryKeys() {
+		for _, k := range cat.constraints() {
 			rec := noCounts(cat, relation)
 			rec["relid"], rec["schemaname"], rec["relname"] = oidValue(k.Stream.OID), text(k.Stream.Schema), text(k.Stream.Name)
-			rec["indexrelid"], rec["indexrelname"] = oidValue(k.index.OID), text(k.index.Name)
+			rec["indexrelid"], rec["indexrelname"] = oidValue(k.oid(indexBit)), text(k.Name())
 			list = append(list, rec)
 		}
 		return list

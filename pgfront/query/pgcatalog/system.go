@@ -130,12 +130,16 @@ func (cat Catalog) RelationByOID(oid OID) *relation.Desc {
 	if cat.Resolver == nil {
 		return nil
 	}
-	rel, ok := cat.Resolver.RelationByOID(oid &^ (indexBit | sequenceBit))
+	if oid&indexBit != 0 {
+		if k, ok := cat.IndexByOID(oid); ok {
+			return k.index()
+		}
+		return nil
+	}
+	rel, ok := cat.Resolver.RelationByOID(oid &^ sequenceBit)
 	switch {
 	case !ok:
 		return nil
-	case oid&indexBit != 0:
-		return primaryKey(rel.Desc())
 	case oid&sequenceBit != 0:
 		return SequenceOf(rel.Desc())
 	}

@@ -26,7 +26,7 @@ type Kind byte
 const (
 	KindTable Kind = 'r' // streams
 	KindView  Kind = 'v' // system relations
-	KindIndex Kind = 'i' // primary keys of streams, in the catalogs only
+	KindIndex Kind = 'i' // constraints of streams, in the catalogs only
 
 	KindSequence Kind = 'S' // numbers of entries, which only currval() knows
 )
@@ -44,8 +44,15 @@ type Desc struct {
 	AppendedAt int
 	Access     rights.Access // of a stream
 	Options    []string      // as pg_class.reloptions lists them
+	Unique     *Unique       // of a stream; nil unless its key is unique
 	// ByName says that the first column is a text, and that every scan returns the rows in its order.
 	ByName bool
+}
+
+// Unique is a constraint on a declared column.
+type Unique struct {
+	Column  int
+	Primary bool
 }
 
 // SystemDesc makes the description of a relation in schema walle.

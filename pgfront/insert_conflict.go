@@ -1,0 +1,82 @@
+package pgfront
+
+import (
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/pgcatalog"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// conflictTarget is the columns that ON CONFLICT names, directly or by a constraint.
+type conflictTarget []string
+
+// is reports whether the target has exactly these columns, in any order.
+func (t conflictTarget) is(columns ...string) bool {
+	missing := func(name string) bool { return !slices.Contains(t, name) }
+	return len(t) == len(columns) && !slices.ContainsFunc(columns, missing)
+}
+
+// planConflict reads ON CONFLICT. p.onConflict stays sequencer.Fail where a sequencer has no rows to skip.
+func (p *insertPlan) planConflict() error {
+	if !p.stmt.OnConflictDoNothing {
+		return nil
+	}
+	target, err := p.conflictTarget()
+	index, keyed := p.desc.Schema.KeyIndex()
+	switch {
+	case err != nil, target.is("entry_id"), target.is() && !(p.desc.Shared && keyed):
+		return err
+	case !p.desc.Shared:
+		return errNoSuchConstraint().WithHint("Entries are unique by entry_id.")
+	case !keyed:
+		return errNoSuchConstraint().WithHint("The stream has no key, so its rows have no conflicts.")
+	}
+	switch key := p.desc.Schema.Columns[index].Name; {
+	case target.is(key):
+		p.onConflict = sequencer.SkipKnown
+	case !target.is() && !target.is(key, catalog.VersionColumn):
+		return errNoSuchConstraint().WithHint("Use ON CONFLICT (%s, version) to repeat a version, "+
+			"or ON CONFLICT (%[1]s) to skip keys that exist.", quote.Name(key))
+	case p.desc.Schema.IsUnique(), slices.Contains(p.given.places, p.given.version):
+		p.onConflict = sequencer.SkipSame
+	}
+	return nil
+}
+
+func (p *insertPlan) conflictTarget() (target conflictTarget, err error) {
+	if name := p.stmt.ConflictConstraint; name != "" {
+		return constraintColumns(p.desc, name)
+	}
+	for _, c := range p.stmt.ConflictColumns {
+		if !slices.ContainsFunc(streamDesc(p.desc).Columns, func(k relation.Column) bool { return k.Name == c.Name }) {
+			return nil, pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" does not exist", c.Name).At(c.Location)
+		}
+		target = append(target, c.Name)
+	}
+	return target, nil
+}
+
+// constraintColumns returns the columns of a constraint that the catalogs show, or that an error may name.
+func constraintColumns(desc catalog.Desc, name string) (conflictTarget, error) {
+	for _, k := range pgcatalog.ConstraintsOf(streamDesc(desc)) {
+		if k.Name() == name {
+			return conflictTarget{k.ColumnName()}, nil
+		}
+	}
+	if key, keyed := desc.Schema.KeyIndex(); keyed && desc.Shared && name == versionConstraint(desc.Name) {
+		return conflictTarget{desc.Schema.Columns[key].Name, catalog.VersionColumn}, nil
+	}
+	return nil, pgerror.Newf(pgerrcode.UndefinedObject,
+		"constraint \"%s\" for table \"%s\" does not exist", name, desc.Name)
+}
+
+func errNoSuchConstraint() *pgerror.Error {
+	return pgerror.Newf(pgerrcode.InvalidColumnReference,
+		"there is no unique or exclusion constraint matching the ON CONFLICT specification")
+}

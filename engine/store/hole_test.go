@@ -14,8 +14,10 @@ import (
 func TestSeekSizeAboveHole(t *testing.T) {
 	const size, limit = 1000, 10_500
 	fs, log := vfs.NewMem(), storetest.Log{Term: 1}
-	lost := log.Noise(10, size)
-	writeTable(t, fs, replication.Write{Stream: 1, State: inTerms(1), Entries: lost})
+	first := log.Noise(10, size)
+	lost := first[1:]
+	writeTable(t, fs, replication.Write{Stream: 1, State: inTerms(1), Entries: first[:1]})
+	writeTable(t, fs, replication.Write{Stream: 1, Entries: lost})
 	s := open(t, fs)
 	defer closeStore(t, s)
 	for range 15 {
@@ -31,7 +33,7 @@ func TestSeekSizeAboveHole(t *testing.T) {
 	if err := s.Reread(1, 1, 10); err == nil {
 		t.Fatal("the damage is not found")
 	}
-	if left, err := storetest.Collect(s.Scan(node.ScanRequest{Stream: 1, To: storetest.AllEntries})); len(left) != 15 {
+	if left, err := storetest.Collect(s.Scan(node.ScanRequest{Stream: 1, To: storetest.AllEntries})); len(left) != 16 {
 		t.Fatalf("%s are left: %v", storetest.Ranges(left), err)
 	}
 	if got, err := s.SeekSize(1, 1, 25, limit); got != want || err != nil {

@@ -106,6 +106,11 @@ func (c *Catalog) CheckConditions(ctx context.Context) error {
 	return c.requires(ctx, Version7, "An append that depends on a read of a shared stream")
 }
 
+// CheckDeadlines returns an error unless the appends of all nodes to shared streams expire.
+func (c *Catalog) CheckDeadlines(ctx context.Context) error {
+	return c.requires(ctx, Version7, "SETTLE STREAM")
+}
+
 // OlderThan lists the nodes that are not known to support version v. Dropped nodes do not count.
 func (s *Snapshot) OlderThan(v ClusterVersion) (old []replication.NodeID) {
 	for _, n := range s.nodes {

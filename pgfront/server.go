@@ -120,6 +120,7 @@ type Server struct {
 	activity  *activity.Cluster
 	rightsNow rightsNow
 	drain     drainSignal
+	pauses    pauses
 
 	running sync.WaitGroup // connections
 	drained chan struct{}  // closed once the server stops and has no session
@@ -196,6 +197,7 @@ func (s *Server) Serve(l net.Listener) error {
 	stop := make(chan struct{})
 	defer close(stop)
 	s.running.Go(func() { s.watchSockets(stop) })
+	s.running.Go(func() { s.pauses.watch(stop) })
 	s.running.Go(func() { s.watchCatalog(stop) })
 	s.mu.Unlock()
 	for {

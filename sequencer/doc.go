@@ -22,6 +22,7 @@
 //	S5  The sequencer checks that the request's name still means the stream.
 //	S6  It decides only with a valid lease. After a gap it renews the lease, and then reads the catalog afresh.
 //	S7  After a request has failed, no request of its session that was made before Resume enters a pipe.
+//	S8  The sequencer takes no request long after its timeout.
 //
 // Start at Session.Append, then follow a request:
 //
@@ -34,6 +35,7 @@
 //	inlet.go      the sequencer's end of a pipe
 //	sequencer.go  takes batches, decides, appends
 //	lease.go      its claim, from the start to the handover
+//	expiry.go     deadlines, and Settle
 //	flight.go     answers in order
 //	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
 package sequencer

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
@@ -49,13 +50,15 @@ func (b *batcher) send(ctx context.Context, conn grpcnet.Pipe) {
 // forwarder is the link to a sequencer on another node.
 type forwarder struct {
 	batcher
-	cancel context.CancelFunc
+	cancel  context.CancelFunc
+	catalog *catalog.Catalog
+	origin  time.Time // see expiry.go; the batcher's mutex guards it
 }
 
 // dial opens a pipe to another node in the background.
 func (s *Service) dial(to replication.NodeID, open opening, r replier) link {
 	ctx, cancel := context.WithCancel(s.closing)
-	f := &forwarder{batcher: batcher{wake: make(chan struct{}, 1)}, cancel: cancel}
+	f := &forwarder{batcher: batcher{wake: make(chan struct{}, 1)}, cancel: cancel, catalog: s.cfg.Catalog}
 	f.add(func(e *encoder) { e.opening(open) })
 	s.running.Go(func() { // the sender's goroutine keeps Close waiting
 		defer r.abort()
@@ -77,7 +80,12 @@ func (s *Service) dial(to replication.NodeID, open opening, r replier) link {
 }
 
 func (f *forwarder) put(r *Request, version replication.EntryID) {
-	f.add(func(e *encoder) { e.request(r, version) })
+	f.add(func(e *encoder) {
+		if f.catalog.Snapshot().ClusterVersion() >= catalog.Version7 {
+			e.numbers(recordDeadline, uint64(sinceOrigin(&f.origin, r.deadline)))
+		}
+		e.request(r, version)
+	})
 }
 
 func (f *forwarder) close() { f.cancel() }
@@ -112,7 +120,7 @@ func (s *Service) Serve(from replication.NodeID, conn grpcnet.Pipe) {
 	defer s.running.Done()
 	stop := context.AfterFunc(s.closing, conn.Close) // later the sequencer ends the pipe, cleanly
 	message, err := conn.Recv()
-	var requests decoder
+	requests := decoder{origin: time.Now()}
 	open, ok := requests.opening(message)
 	if !stop() || err != nil || !ok {
 		return

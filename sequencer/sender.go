@@ -34,9 +34,12 @@ type sender struct {
 	retired bool          // it has ended, and the service has forgotten the sender
 }
 
-var errRetired = errors.New("the sender has ended")
+var (
+	errRetired = errors.New("the sender has ended")
+	errWaited  = errors.New("the sender had no room")
+)
 
-// add takes a request, once there is room for it.
+// add takes a request. If there is no room for it, it waits until there may be, and returns errWaited.
 func (d *sender) add(ctx context.Context, r *request) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -64,7 +67,7 @@ func (d *sender) add(ctx context.Context, r *request) error {
 // awaitRoomLocked releases the mutex while it waits. The last request may exceed the limit, or small ones would
 // keep a large one waiting for ever.
 func (d *sender) awaitRoomLocked(ctx context.Context) error {
-	for d.bytes >= d.service.cfg.PipeBytes {
+	if d.bytes >= d.service.cfg.PipeBytes {
 		if d.room == nil {
 			d.room = make(chan struct{})
 		}
@@ -78,6 +81,7 @@ func (d *sender) awaitRoomLocked(ctx context.Context) error {
 		if ctx.Err() != nil {
 			return &engine.Error{Kind: engine.KindCancelled, Err: context.Cause(ctx)}
 		}
+		return errWaited
 	}
 	return nil
 }

@@ -129,6 +129,9 @@ func (q *sequencer) decideAll(batch []job) error {
 	for i := 0; i < len(batch) && err == nil; i++ {
 		switch j := &batch[i]; {
 		case j.inlet.ended.Load():
+		case j.expired(): // S8
+			j.inlet.ended.Store(true)
+			err = q.flight.add(decision{inlet: j.inlet, refusal: tooLate()})
 		case j.Name != name: // S5. The whole pipe ends, so that the session's next request is not taken either
 			j.inlet.ended.Store(true)
 			err = q.flight.add(decision{inlet: j.inlet, refusal: refusal(engine.KindNoStream, "It has been renamed.")})

@@ -23,6 +23,8 @@ type Request struct {
 	// Unchanged, if set, makes the append conditional: the stream must still end at that entry, counting the appends in
 	// flight. Otherwise the error is of KindChanged, unless a row's version is refused. It needs catalog.Version7.
 	Unchanged *replication.EntryID
+
+	deadline time.Time // when Timeout is over, by this node's clock
 }
 
 // timeoutDefault is the default of Request.Timeout.
@@ -65,6 +67,9 @@ type Result struct {
 
 // Session is a series of appends that keep their order in each stream. One goroutine at a time uses it.
 type Session struct {
+	// Admit, if set, can refuse an append. Append calls it before the timeout begins, and again after each wait for room.
+	Admit func(context.Context) error
+
 	service *Service
 	sender  *sender // the one that it has used last, or nil
 
@@ -79,7 +84,7 @@ func (s *Service) NewSession() *Session { return &Session{service: s} }
 // the stream. If it returns an error, nothing was started, and done is not called. Otherwise done is called once, on
 // any goroutine; it must not block or call Append. By then, reads on this node find all that the decision saw.
 func (s *Session) Append(ctx context.Context, req Request, done func(Result)) error {
-	if err := s.service.cfg.Engine.CheckGroup(req.Stream, req.Rows); err != nil {
+	if err := s.service.cfg.Engine.CheckGroup(req.Stream, req.Rows); err != nil && (len(req.Rows) > 0 || !req.DryRun) {
 		return engine.Named(err, req.Name)
 	}
 	if req.Unchanged != nil {
@@ -99,9 +104,17 @@ func (s *Session) Append(ctx context.Context, req Request, done func(Result)) er
 				return r.named(asError(err))
 			}
 		}
-		switch err := s.sender.add(ctx, r); err {
+		var err error
+		if s.Admit != nil {
+			err = s.Admit(ctx)
+		}
+		if err == nil {
+			err = s.sender.add(ctx, r)
+		}
+		switch err {
 		case nil:
 			return nil
+		case errWaited:
 		case errRetired:
 			s.sender = nil
 		default:
@@ -128,7 +141,6 @@ type request struct {
 	session  *Session
 	failures uint64 // of the session, as far as its client knew
 	bytes    int
-	deadline time.Time
 	doubted  bool         // a fresh catalog decides whether its name still means the stream
 	done     func(Result) // nil once it is answered
 }

@@ -16,6 +16,7 @@ import (
 //	name      | 1 | name | catalog version |                 holds for the requests after it
 //	request   | 2 | timeout | dry run | rows | row … | on conflict |
 //	condition | 8 | unchanged | timeout | … |                a request, since catalog.Version7
+//	deadline  | 10 | time since the origin |                 of the requests after it, since catalog.Version7
 //
 //	ready     | 3 | recovered |
 //	applied   | 4 | seen | first | term | time | unchecked | versions | version … |
@@ -34,6 +35,7 @@ const (
 	recordEnd
 	recordCondition
 	recordChanged
+	recordDeadline
 )
 
 // encoder writes the messages of one direction.
@@ -144,10 +146,11 @@ type decoder struct {
 	rest []byte
 	bad  bool
 
-	name    string
-	version replication.EntryID
-	isReady bool
-	answer  answer // the current one
+	name             string
+	version          replication.EntryID
+	origin, deadline time.Time // see expiry.go
+	isReady          bool
+	answer           answer // the current one
 
 	freeRows     [][]byte
 	freeVersions []int64
@@ -191,6 +194,8 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 		switch d.number() {
 		case recordName:
 			d.name, d.version = string(d.bytes()), replication.EntryID(d.number())
+		case recordDeadline:
+			d.deadline = afterOrigin(d.origin, time.Duration(d.number()))
 		case recordRequest:
 			jobs = append(jobs, job{Request: d.request(in.stream), inlet: in, version: d.version})
 		case recordCondition:
@@ -206,6 +211,7 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 
 func (d *decoder) request(stream replication.StreamID) Request {
 	r := Request{Stream: stream, Name: d.name, Timeout: time.Duration(d.number()), DryRun: d.number() == 1}
+	r.deadline = d.deadline
 	r.Rows = allocate(&d.freeRows, d.count(), 64)
 	for i := range r.Rows {
 		r.Rows[i] = d.bytes()

@@ -4,20 +4,13 @@ import (
 	"net"
 	"syscall"
 	"time"
-
-	"golang.org/x/sys/unix"
 )
 
 // unacknowledged returns for how long the other end has said nothing although it was sent something;
 // 0 if it owes no answer. A client that is there but does not read answers, and owes none.
 func unacknowledged(tcp *net.TCPConn) time.Duration {
-	raw, err := tcp.SyscallConn()
-	if err != nil {
-		return 0 // closed by now
-	}
-	var info *unix.TCPInfo
-	err = raw.Control(func(fd uintptr) { info, _ = unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO) })
-	if err != nil || info == nil || info.Unacked == 0 {
+	info := tcpInfo(tcp)
+	if info == nil || info.Unacked == 0 {
 		return 0
 	}
 	return time.Duration(info.Last_ack_recv) * time.Millisecond

@@ -2,7 +2,7 @@ package main
 
 import "cmp"
 
-// sequencerMutants break the rules S1 to S7 of package sequencer, and its versions.
+// sequencerMutants break the rules S1 to S8 of package sequencer, and its versions.
 func sequencerMutants() []mutant {
 	list := []mutant{
 		{name: "a conflict is answered before what it saw is committed", file: "flight.go", rests: "S1",
@@ -36,6 +36,8 @@ func sequencerMutants() []mutant {
 			old: "	return q.refresh(ctx)\n", new: "	return nil\n"},
 		{name: "a session goes on behind a failure", file: "session.go", rests: "S7",
 			old: "return r.failures != r.session.failures.Load()", new: "return false"},
+		{name: "a late request is taken", file: "sequencer.go", rests: "S8", hunter: scenes,
+			old: "case j.expired():", new: "case false:"},
 		{name: "a refused group keeps its versions", file: "versions.go", rests: "versions have no holes",
 			old: "if wrong != nil || j.DryRun {", new: "if j.DryRun {"},
 		{name: "the cache forgets keys too early", file: "cache.go", rests: "versions do not repeat",

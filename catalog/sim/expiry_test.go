@@ -1,0 +1,66 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// A request that reaches the sequencer after Settle has returned must not be appended. One that arrives a little after
+// its timeout may be, and then reads must find it.
+func TestSequencerDropsLateRequest(t *testing.T) {
+	for late, want := range map[time.Duration]int64{2500 * time.Millisecond: 4, 8 * time.Second: 3} {
+		withShared(t, 2*time.Millisecond, func(s *sharing) {
+			s.must(s.append(3, s.next(0)))
+			req := s.next(0)
+			req.Timeout = 2 * time.Second
+			s.nodes[0].process.host.world.net.resetNext(late)
+			if r := s.append(3, req); engine.KindOf(r.Err) != engine.KindUnknown {
+				s.Fatalf("the append in a broken pipe: %v", r.Err)
+			}
+			settle := sequencer.Request{Stream: s.desc.ID, Name: "s", Timeout: req.Timeout}
+			if err := s.nodes[1].process.shared().Settle(s.Context(), settle); err != nil {
+				s.Fatal(err)
+			}
+			settled, err := s.nodes[1].engine.Bounds(s.Context(), s.desc.ID, s.desc.Config)
+			time.Sleep(2 * late) // the news of the break is slower still
+			if r := s.must(s.append(1, s.next(0))); err != nil || r.First != settled.Commit+1 || r.Versions[0] != want {
+				s.Errorf("%v late: the stream was settled at entry %d (%v), and the next append is entry %d, version %d; want version %d",
+					late, settled.Commit, err, r.First, r.Versions[0], want)
+			}
+		})
+	}
+}
+
+// Settle must outlast a sequencer that is cut off, and then that one's entries must never commit.
+func TestSequencerIsSettledByAnother(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		s.must(s.append(1, s.next(0)))
+		mend := cutOff(s.nodes[0].process.host)
+		stranded := s.start(s.nodes[0].process.shared().NewSession(), s.next(0))
+		settle := sequencer.Request{Stream: s.desc.ID, Name: "s", Timeout: 3 * time.Second}
+		err := s.nodes[1].process.shared().Settle(s.Context(), settle)
+		mend()
+		if r := <-stranded; err != nil || r.Err == nil {
+			s.Errorf("Settle ends with %v, and the append before it with %v", err, r.Err)
+		}
+		if r := s.must(s.append(1, s.next(0))); r.First != 3 {
+			s.Errorf("the next append is entry %d, want 3", r.First)
+		}
+	})
+}
+
+// A pipe that is so old that its deadlines arrive too early must be replaced, without failing an append.
+func TestSequencerPipeAges(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		req := s.next(0)
+		req.Timeout = 200 * time.Millisecond
+		for range 70 {
+			s.must(s.append(0, s.next(1)))
+			s.must(s.append(3, req))
+			time.Sleep(20 * time.Second)
+		}
+	})
+}

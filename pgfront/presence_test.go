@@ -1,0 +1,32 @@
+package pgfront
+
+import (
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/pgfront/socket"
+)
+
+// TestPresence fails if a session takes old data for a sign of its client, or misses a sign that spares it a probe.
+func TestPresence(t *testing.T) {
+	at := func(second int64) time.Time { return time.Unix(second, 0) }
+	for name, c := range map[string]struct {
+		peer   socket.Peer
+		paused bool
+		seen   int64
+	}{
+		"all was read":                  {socket.Peer{}, false, 60},
+		"all was read, after a pause":   {socket.Peer{}, true, 10},
+		"a FIN may be behind the data":  {socket.Peer{Unread: true, Received: maxBacklog}, false, 10},
+		"more came than buffers hold":   {socket.Peer{Unread: true, Received: maxBacklog + 1}, false, 20},
+		"an answer was acknowledged":    {socket.Peer{Unread: true, Acknowledged: 1}, false, 20},
+		"closed without waiting":        {socket.Peer{Closed: true}, false, 60},
+		"closed while the session ran":  {socket.Peer{Closed: true, Quiet: 30 * time.Second}, false, 30},
+		"closed while the node did not": {socket.Peer{Closed: true}, true, 10},
+	} {
+		p := presence{seen: at(10), looked: at(20)}
+		if p.note(at(60), c.peer, c.paused); !p.seen.Equal(at(c.seen)) {
+			t.Errorf("%s: seen at %d, want %d", name, p.seen.Unix(), c.seen)
+		}
+	}
+}

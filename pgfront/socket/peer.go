@@ -1,0 +1,25 @@
+package socket
+
+import (
+	"net"
+	"time"
+)
+
+// Peer is what the system knows of the other end of a connection.
+type Peer struct {
+	Closed  bool          // its FIN or its reset has arrived
+	Quiet   time.Duration // since its last data arrived
+	Unread  bool          // the system holds some of its data
+	Blocked bool          // it has acknowledged all that it was sent, and has no room for the rest
+
+	Received, Acknowledged uint64 // bytes from it and to it, so far
+}
+
+// Peer asks the system about the other end; ok is false if the system does not tell.
+func (c *Conn) Peer() (p Peer, ok bool) {
+	tcp, ok := c.Conn.(*net.TCPConn)
+	if !ok {
+		return p, false
+	}
+	return peerOf(tcp)
+}

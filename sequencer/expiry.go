@@ -1,0 +1,78 @@
+package sequencer
+
+import (
+	"context"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+)
+
+// A request whose outcome is unknown must not stay possible for ever, or its client could never send the rows again:
+//
+//  1. Request A waits in a node that hangs, or between two nodes. Its client gives up.
+//  2. The client does not find A's rows in the stream, and appends them as B.
+//  3. The node wakes up, and A is appended too.
+//
+// So a sequencer takes no request long after its deadline (S8). It ends the pipe there instead, cleanly. A request that
+// it has wrongly thought late goes into the next pipe, so only its lateness has to be certain to be noticed.
+
+// grace is how long after its deadline a request is still taken. It keeps a session with a very short timeout from
+// ending the pipe of all others again and again.
+const grace = time.Second
+
+// expired reports whether it is too late to take j. Older nodes send no deadlines.
+func (j *job) expired() bool { return !j.deadline.IsZero() && time.Since(j.deadline) > grace }
+
+func tooLate() *engine.Error {
+	return refusal(engine.KindNoQuorum, "An append has reached the stream's sequencer too late.")
+}
+
+// Nodes share no clock, so a deadline travels as the time since the pipe's origin. The sequencer's origin is before it
+// says ready, and the sender's is after it has heard that. So a deadline arrives early, never late. To allow for the
+// drift of clocks, it arrives earlier still as the pipe ages, until a request seems late and a new pipe takes over.
+
+// driftShare is the part of a pipe's age by which two clocks may have drifted apart.
+const driftShare = 1000
+
+// sinceOrigin returns what a sender says for a deadline. The first call sets the origin.
+func sinceOrigin(origin *time.Time, deadline time.Time) time.Duration {
+	if origin.IsZero() {
+		*origin = time.Now()
+	}
+	return deadline.Sub(*origin)
+}
+
+// afterOrigin is the inverse of sinceOrigin, on the sequencer's node.
+func afterOrigin(origin time.Time, since time.Duration) time.Time {
+	return origin.Add(since - since/driftShare)
+}
+
+// Settle returns once each request for the stream of req, which a node had queued before the call, is either committed
+// or never will be. Then reads on this node find the committed ones. Those requests must have had no longer timeout
+// than req, which has no rows.
+func (s *Service) Settle(ctx context.Context, req Request) error {
+	if err := s.cfg.Catalog.CheckDeadlines(ctx); err != nil {
+		return err
+	}
+	backoff.Sleep(ctx, req.Timeout+grace)
+	// Entries may still be on their way to a majority. An answer waits for them (S1), or comes from a newer claim.
+	req.DryRun = true
+	for giveUp := time.Now().Add(req.Timeout); ctx.Err() == nil; {
+		done := make(chan error, 1)
+		if err := s.NewSession().Append(ctx, req, func(r Result) { done <- r.Err }); err != nil {
+			return err
+		}
+		select {
+		case <-ctx.Done():
+		case err := <-done:
+			if engine.KindOf(err) != engine.KindUnknown {
+				return err
+			}
+			if time.Now().After(giveUp) {
+				return &engine.Error{Op: "append", Stream: req.Stream, Kind: engine.KindNoQuorum, Detail: asError(err).Detail}
+			}
+		}
+	}
+	return context.Cause(ctx)
+}

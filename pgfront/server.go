@@ -68,6 +68,8 @@ type Config struct {
 	Temp           *tempfile.Space // for what statements have no memory for; nil: they fail with 53200
 	ReleaseTimeout time.Duration   // for giving back the streams of a session that ends; 0: 5 s
 	Logger         *slog.Logger
+
+	FoundsAlone bool // see health.Config
 }
 
 func (c *Config) complete() error {
@@ -151,6 +153,7 @@ func New(c Config) (*Server, error) {
 	s.cluster.Health = health.NewChecker(health.Config{
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),
+		FoundsAlone: c.FoundsAlone,
 	})
 	s.cluster.History = &metrics.History{Node: c.Node, Peers: c.Peers}
 	s.kinds = newStatementTable()

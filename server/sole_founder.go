@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"net"
 	"slices"
 	"sync"
 	"time"
@@ -21,6 +22,8 @@ import (
 //   - With --cluster, it waits for them before it founds anything.
 //   - Afterwards they can stop it only while its cluster is young and has no other node. A forgotten node of a
 //     former cluster must not stop an established one.
+//
+// That fails if those nodes are down. So once others have joined, walle.health asks to give the founder their addresses.
 
 const (
 	// foundAfter is longer than a round of another node's search.
@@ -62,6 +65,11 @@ func (e *disputedError) token() string { return fmt.Sprintf("%016x", uint64(e.se
 // foundsAlone reports whether the node is about to found a cluster without any other.
 func (f *formation) foundsAlone() bool { return f.number == 0 && len(f.seeds()) == 0 }
 
+// wouldFoundAlone reports whether the node would do so after losing its disk. One with only --node would refuse to start.
+func (s *server) wouldFoundAlone() bool {
+	return len(s.formation.seeds()) == 0 && (s.cfg.Node == "" || len(s.cfg.Cluster) > 0)
+}
+
 // checkFounding returns an error if the founding was disputed before. The network must not be open yet.
 func (s *server) checkFounding(context.Context) error {
 	text, ok, err := s.store.Meta(metaFounding)
@@ -95,10 +103,11 @@ func (s *server) recordFounding(f founding) error {
 	return s.store.SetMeta(metaFounding, text)
 }
 
-// awaitDispute gives the nodes of an existing cluster the time to find this one. A node without --cluster
+// awaitDispute gives the nodes of an existing cluster the time to find this one. A node on loopback without --cluster
 // is for trying things out, and starts at once.
 func (s *server) awaitDispute(ctx context.Context) error {
-	if s.formation.foundsAlone() && len(s.cfg.Cluster) > 0 && !backoff.Sleep(ctx, foundAfter) {
+	host, _, _ := net.SplitHostPort(s.cfg.Peer)
+	if s.formation.foundsAlone() && (len(s.cfg.Cluster) > 0 || !isLoopback(host)) && !backoff.Sleep(ctx, foundAfter) {
 		return ctx.Err()
 	}
 	return nil

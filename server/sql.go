@@ -50,7 +50,7 @@ func (s *server) serveSQL(context.Context) error {
 		Certificates: s.certificates(), Audit: s.cfg.Audit, AcceptInsecure: s.cfg.AcceptInsecure,
 		MaxConnections: s.files.connections, Reserved: reservedConnections,
 		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: int64(s.cfg.Queries), Alive: s.reaches, Temp: temp,
-		Metrics: s.meters,
+		Metrics: s.meters, FoundsAlone: s.wouldFoundAlone(),
 	})
 	if err != nil {
 		return err

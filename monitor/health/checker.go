@@ -31,6 +31,7 @@ type Config struct {
 	Certificates  *certs.Directory // nil without TLS
 	Sessions      func() int64
 	SessionsLimit int64
+	FoundsAlone   bool // with an empty data directory, the node's flags would make it found a cluster without asking any other
 }
 
 // Checker examines the cluster from one node. Any goroutine may call it. It has no goroutines between calls.

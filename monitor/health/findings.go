@@ -44,6 +44,7 @@ const (
 	CertificateExpired Problem = "certificate_expired"
 	CertificateExpires Problem = "certificate_expires"
 	SessionsNearLimit  Problem = "sessions_near_limit"
+	FoundsAlone        Problem = "founds_alone"
 	VersionsDiffer     Problem = "versions_differ"
 	NodeDraining       Problem = "node_draining"
 

@@ -147,6 +147,10 @@ func (d *diagnosis) nodeUpkeep(n *nodeState) {
 		add(Well, SessionsNearLimit, "Close unused sessions, use a pool, or raise --max-connections.",
 			"Node %v has %d sessions, and takes at most %d.", n, r.Sessions, r.SessionsLimit)
 	}
+	if r.FoundsAlone && len(d.byID) > 1 {
+		add(Well, FoundsAlone, "Restart it with --join and the addresses of the other nodes, in place of --cluster.",
+			"If node %v loses its disk, its flags let it found a second cluster, which would issue the same entry ids again.", n)
+	}
 	if d.snapshot.StateOf(n.ID) == catalog.NodeDraining {
 		state := "is being drained"
 		if d.snapshot.Drained(n.ID) {

@@ -41,6 +41,7 @@ type report struct {
 	Sessions, SessionsLimit int64
 	ClockAhead              time.Duration // of its machine, if that is so far off that the node corrects it
 	CertificateLeft         *time.Duration
+	FoundsAlone             bool // see Config
 
 	Replicas holdings
 	Chores   chores `json:",omitempty"`
@@ -81,7 +82,7 @@ func (c *Checker) describe() report {
 	e, now := c.cfg.Engine, time.Now()
 	r := report{
 		Started: c.started, Syncs: e.SyncTimes(), Space: e.SpaceHere(), damageReport: damageOf(e.ScrubTotals()),
-		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit,
+		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit, FoundsAlone: c.cfg.FoundsAlone,
 		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second),
 	}
 	select {

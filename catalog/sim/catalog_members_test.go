@@ -1,0 +1,53 @@
+package sim
+
+import (
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/replication"
+)
+
+// After a crash of all nodes, one may reach none that has saved the move of the catalog. A node that has only heard of
+// the move must pass it on.
+func TestMoveOfCatalogIsPassedOn(t *testing.T) {
+	stageScene(t, calm(7, equal), func(s *scene) {
+		s.crash(6, 7)
+		s.must(s.on(1).catalog.SizeSystem(s.Context(), 3))
+		s.await("the catalog has moved", func() bool { c := s.world.newest().System(); return c.Old == nil && len(c.Members) == 3 })
+		time.Sleep(5 * time.Second)
+		moved := s.world.newest().System()
+		member := s.world.hostOf(moved.Members[0]).index + 1
+		s.crash(1, 2, 3, 4, 5)
+		s.deafen(7, member)
+		s.start(member, 6, 7)
+		s.await("n7 knows of the move", func() bool { return s.on(7).engine.Moved(replication.SystemStream) == moved.Number })
+		if caughtUp(s.on(6).catalog) {
+			s.Error("n6 has read the move from the catalog's log")
+		}
+	})
+}
+
+// A new member of the catalog is down from the beginning of the move to its end. When it is back, there is no majority
+// without it. So it must make its replica before it has read the catalog.
+func TestMemberMissesWholeMoveOfCatalog(t *testing.T) {
+	with := calm(3, equal)
+	with.joining = 1
+	stageScene(t, with, func(s *scene) {
+		s.join(4)
+		s.crash(3)
+		s.host(3).loseDisk()
+		_, err := s.on(1).catalog.ChangeNode(s.Context(), "n3", catalog.NodeDropped, true)
+		s.must(err)
+		s.await("the move has begun", func() bool { return s.world.newest().System().Old != nil })
+		if s.on(4).engine.Hosts(replication.SystemStream) {
+			s.Fatal("n4 has heard of the move")
+		}
+		s.crash(4)
+		s.await("the move has ended", func() bool { return s.world.newest().System().Old == nil })
+		time.Sleep(5 * time.Second)
+		s.crash(2)
+		s.start(4)
+		s.create(time.Second, 1)
+	})
+}

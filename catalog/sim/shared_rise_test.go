@@ -1,0 +1,38 @@
+package sim
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// The members of an idle sequencer have promised their terms to two other claims. Neither fences it, so it pauses before
+// it tries to rise. It must end its pipes before the senders give them up, or the outcome of their requests is unknown.
+func TestSequencerWaitsToRise(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		_, err := s.nodes[0].catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Lease: new(200 * time.Millisecond)})
+		if err != nil {
+			s.Fatal(err)
+		}
+		time.Sleep(time.Second)
+		s.must(s.append(0, s.next(0)))
+		s.must(s.append(3, s.next(0)))
+		time.Sleep(time.Second)
+		net := s.nodes[0].process.host.world.net
+		net.mute(replication.Prepare{}) // only its own replica promises a claim its term
+		for _, rival := range s.nodes[1:3] {
+			ctx, cancel := context.WithTimeout(s.Context(), 50*time.Millisecond)
+			_, err := rival.engine.Claim(ctx, engine.ClaimRequest{Stream: s.desc.ID, Config: s.desc.Config, Mode: engine.Force, Lease: time.Second, Writer: "rival"})
+			if cancel(); err == nil {
+				s.Fatal("a rival has got the stream")
+			}
+		}
+		net.mute(nil)
+		time.Sleep(200 * time.Millisecond) // the first refusal has made it renew its lease
+		s.must(s.append(3, s.next(0)))
+	})
+}

@@ -5,7 +5,8 @@ import "slices"
 // mutants returns all mutants: one-line mistakes that this protocol, or a similar one, had or
 // could have.
 func mutants() []mutant {
-	return slices.Concat(promiseMutants(), attemptMutants(), recoveryMutants(), appendMutants(), commitMutants(),
+	return slices.Concat(foundMutants(), simulatorMutants(),
+		promiseMutants(), attemptMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), damageMutants(), historyMutants())
 }

@@ -1,0 +1,91 @@
+package main
+
+// The mutants in this file bring back faults that a rare seed has found. Each names the script that tells the story of
+// that seed.
+
+func inSim(run string) test { return test{"catalog/sim", run} }
+
+// foundMutants bring back faults of the program.
+func foundMutants() []mutant {
+	const (
+		reads, progress = "reads see acks", "progress"
+		forgets         = "w.commit, w.base, w.first = 0, mark{}, 1"
+	)
+	outlasts := test{"replication", "TestConversations/members/claim_outlasts_loss"}
+	return []mutant{
+		{name: "a waiting claim keeps a commit that a recovery has lost", file: "membership.go", rests: "I5",
+			test: outlasts, old: forgets, new: "w.base, w.first = mark{}, 1"},
+		{name: "a waiting claim keeps a base that a recovery has lost", file: "membership.go", rests: "I5",
+			test: outlasts, old: forgets, new: "w.commit, w.first = 0, 1"},
+		{name: "a waiting claim keeps a trim that a recovery has lost", file: "membership.go", rests: "I5",
+			test: outlasts, old: forgets, new: "w.commit, w.base = 0, mark{}"},
+		{name: "a read falls back on bounds that a recovery has erased", dir: "engine", file: "bounds_cache.go", rests: reads,
+			test: inSim("TestReadDuringRecovery/asking"), old: "!still {", new: "!still && false {"},
+		{name: "a claim from before a recovery spares a read its question", dir: "engine", file: "bounds_cache.go", rests: reads,
+			test: inSim("TestReadDuringRecovery/leased"), old: "exclusive && e.acked[id] != nil", new: "exclusive"},
+		{name: "a read after a recovery ends with what a majority has", dir: "engine", file: "bounds_cache.go", rests: reads,
+			test: inSim("TestReadWhatOneSurvivorHas"), old: "config.SinceRecovery(answers[n].Last)", new: "true"},
+		{name: "a superseded claim does not hear of new members", dir: "engine", file: "membership.go", rests: progress,
+			test: inSim("TestSupersededClaimEnds/move"), old: "\te.moveSuperseded(id)\n", new: ""},
+		{name: "a superseded claim outlasts the DROP of its stream", dir: "engine", file: "gate.go", rests: progress,
+			test: inSim("TestSupersededClaimEnds/drop"), old: "claims := e.superseded[id]", new: "var claims []*Claim"},
+		{name: "a void copy that has moved keeps its node from surviving", dir: "catalog", file: "survivors.go", rests: progress,
+			test: test{"catalog", "TestGoOn"}, old: "return !c.Moved", new: "return true"},
+		{name: "a change waits for a survivor that has missed the first claim", dir: "catalog", file: "mover.go", rests: progress,
+			test: inSim("TestSurvivorMissesFirstClaim"), old: "case ours && !leased(reports) && behind(", new: "case false && behind("},
+		{name: "DROP NODE checks only a snapshot", dir: "catalog", file: "nodes.go", rests: "copies are kept",
+			test: inSim("TestDroppedNodeGetsReplica"), old: "to = nodeDroppedIfUnused", new: "to = NodeDropped"},
+		{name: "the fold drops a node that has got a replica", dir: "catalog", file: "fold_members.go", rests: "copies are kept",
+			test: test{"catalog", "TestFoldDropsOnlyUnusedNode"},
+			old:  "f.now.checkUnused(n.Node); err != nil", new: "f.now.checkUnused(n.Node); err != nil && false"},
+		{name: "a node does not pass on a move of the catalog", dir: "catalog", file: "call.go", rests: progress,
+			test: inSim("TestMoveOfCatalogIsPassedOn"), old: "c.rememberSystem(&systemAnswer{config.Number, body})", new: ""},
+		{name: "a start takes an uncommitted move of the catalog for committed", dir: "catalog", file: "catalog.go", rests: "I1",
+			test: test{"catalog", "TestUncommittedMoveOfCatalogIsNotTold"},
+			old:  "c.rememberSystem(systemOf(committed))", new: "_ = committed\n\tc.rememberSystem(systemOf(recalled))"},
+		{name: "a node tells of the catalog's members before it has caught up", dir: "catalog", file: "call.go", rests: "I1",
+			test: test{"catalog", "TestUncommittedMoveOfCatalogIsNotTold"},
+			old:  "\tdefault:\n\t}\n\treturn c.heardSystem", new: "\tdefault:\n\t\treturn systemOf(c.Snapshot()).body\n\t}\n\treturn c.heardSystem"},
+		{name: "a member that has missed the catalog's move reads before it hosts", dir: "catalog", file: "call.go", rests: progress,
+			test: inSim("TestMemberMissesWholeMoveOfCatalog"), old: "if !config.Has(self) ||", new: "if config.Old == nil || !config.Has(self) ||"},
+		{name: "the catalog's log is not trimmed beyond a hole", dir: "catalog", file: "trim.go", rests: progress,
+			test: inSim("TestJoinPastHoleInCatalog"), old: "least = hole + 1", new: ""},
+		{name: "sequencer: one that waits to rise keeps its pipes", dir: "sequencer", file: "lease.go", rests: "S4",
+			test: inSim("TestSequencerWaitsToRise"), old: "else if q.replaced() {", new: "else if false {"},
+	}
+}
+
+// simulatorMutants make the simulator of whole nodes fail a run in which the program is right.
+func simulatorMutants() []mutant {
+	list := []mutant{
+		{name: "a stream with a hole has settled", file: "progress.go", test: inSim("TestSurvivorBringsGap"),
+			old: "case w.hole(d) > 0:", new: "case false:"},
+		{name: "the operator insists on a DROP NODE that is refused", file: "operator.go", test: inSim("TestOperatorKeepsRefusedNode"),
+			old: "== engine.KindNodeInUse &&", new: "== engine.KindNodeInUse && false &&"},
+		{name: "a node must not hear of its own DROP", file: "host.go", test: inSim("TestNodeHearsOfOwnDrop"),
+			old: "&& p.host.leaving.Load():", new: "&& false:"},
+		{name: "a node may hear of its own DROP only while it closes", file: "host.go", test: inSim("TestNodeHearsOfOwnDrop"),
+			old: "&& p.host.leaving.Load():", new: "&& p.serving.Err() != nil:"},
+		{name: "a recovery must not undo a DROP", file: "loss.go", test: inSim("TestRecoveryUndoesDrop"),
+			old: "defer w.ledger.excuse(h, replication.SystemStream, w.now())", new: ""},
+		{name: "the operator drops only the nodes that were just lost", file: "operator.go", test: inSim("TestOperatorDropsLostNodeAgain"),
+			old: "if lost != nil && w.isLost(h.self.ID) {", new: "if slices.Contains(lost, h) {"},
+		{name: "a recovery must not undo a RENAME", file: "check.go", test: inSim("TestEntriesAfterUndoneRename"),
+			old: "s.verb != rename || s.began.at >= at", new: "at >= 0"},
+		{name: "an id keeps the age of its last entry", file: "entries.go", test: inSim("TestEntriesAfterReissuedID"),
+			old: "appended != nil && appended.began.order > s.ended.order", new: "false"},
+		{name: "a message outlasts walle recover", file: "network.go", test: inSim("TestNoMessageOutlastsRecovery"),
+			old: "!recovered || sent > at {", new: "!recovered || sent > at || true {"},
+		{name: "a new chain of the catalog has no parent", file: "ledger.go", test: inSim("TestCatalogLogAcrossNewChain"),
+			old: "|| anew && p.committedBy > 0 {", new: "|| anew && false {"},
+		{name: "the catalog's log is replayed with two chains", file: "log.go", test: inSim("TestCatalogLogAcrossNewChain"),
+			old: "e.Chain = chain\n", new: "\n"},
+		{name: "a healthy node is never overtaken", file: "heal.go", test: inSim("TestOvertakenChange"),
+			old: "len(made) == 1 && errors.Is(", new: "false && errors.Is("},
+	}
+	for i := range list {
+		m := &list[i]
+		m.name, m.dir, m.rests = "simulator: "+m.name, "catalog/sim", "no false alarms"
+	}
+	return list
+}

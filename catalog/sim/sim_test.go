@@ -62,35 +62,6 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// TestFoundSeeds runs seeds that have found faults, in the program or in a checker.
-func TestFoundSeeds(t *testing.T) {
-	for _, seed := range []uint64{
-		29492, 31528, 31953, // a recovery from empty members that keep void copies, and a read that outlasts it
-		51790,        // a claim that outlasts a recovery
-		52418,        // a survivor that has missed the first claim
-		54651, 55755, // reads before that claim
-		66086,        // a lone survivor with a gap
-		12961,        // a node gets a replica while it is dropped
-		37195,        // after a crash of all, a member of the catalog knows no node that has saved its move
-		39780,        // a claim that another on its node has replaced outlasts all its members
-		36968,        // a drained node has a void copy
-		15670, 35908, // a node hears of its own DROP
-		13041, 21156, // a recovery undoes a DROP
-		25563,  // a recovery undoes the DROP of a lost node
-		22526,  // a recovery undoes a RENAME
-		14258,  // an id is issued again after a trim by age
-		102401, // a message of a lost node arrives after walle recover
-		314693, // a node that has restarted tells others of an uncommitted move of the catalog
-		343677, // the catalog needs a member that was down from the beginning of its move to the end
-		319484, // a recovery from a catalog that was saved without its chain
-		316170, // an idle sequencer was replaced while it tried to rise
-		429769, // a healthy node falls behind by more than the catalog's log keeps
-		449514, // two disks are lost with the only copies of a change of the catalog
-	} {
-		runSeed(t, seed, make(map[string]int))
-	}
-}
-
 // allFaults lists the faults that the default range of seeds has to use, with those tasks of the operator that have succeeded.
 func allFaults() []string {
 	all := []string{

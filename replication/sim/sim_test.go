@@ -25,8 +25,8 @@ func TestSeed(t *testing.T) {
 	check(t, Run(o))
 }
 
-// TestSeeds runs a fixed range of seeds, so that a bug which one of them has shown does not
-// come back.
+// TestSeeds runs a fixed range of seeds, all of which must pass. A seed tells another story once
+// the simulator changes, so a bug that one has shown needs a conversation in ../testdata.
 func TestSeeds(t *testing.T) {
 	const each, steps = 60, 1500
 	for part := range longtest.Or[uint64](4, 20) {

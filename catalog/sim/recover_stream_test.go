@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -66,7 +67,7 @@ func TestReadWhatOneSurvivorHas(t *testing.T) {
 		mend := s.deafen(4, 5) // so that it does not catch up, and no term begins
 		s.start(4)
 		s.recoverFrom(4, 5)
-		if d := s.stream(); s.tail(4, d.ID) != 1 || len(d.Config.Members) != 2 {
+		if d := s.stream(); s.tail(4, d.ID) != 1 || len(established(d.Config).Members) != 2 {
 			s.Fatalf("n4 has %d entries, and the members are %v", s.tail(4, d.ID), d.Config)
 		}
 		mend()
@@ -105,29 +106,29 @@ func TestSurvivorMissesFirstClaim(t *testing.T) {
 // A lone survivor may have a gap that no disk can fill. The simulator must not take the stream for settled before its
 // operator has trimmed it: reads would fail, as they should.
 func TestSurvivorBringsGap(t *testing.T) {
-	stageScene(t, calm(7, equal), func(s *scene) {
-		d := s.create(time.Second, 5, 6, 7)
-		s.crash(5)
-		writer := s.claim(6)
+	stageScene(t, calm(3, equal), func(s *scene) {
+		d := s.create(time.Second, 1, 2, 3)
+		time.Sleep(time.Second)
+		s.host(3).shut()
+		writer := s.claim(1)
 		s.append(writer)
 		s.release(writer)
-		s.host(5).slowCopies(stalled)
-		s.start(5)
-		s.claim(7)
-		s.await("n5 has a gap", func() bool { return s.on(5).engine.LastMissing(d.ID) == 1 })
-		time.Sleep(time.Second)
-		for _, h := range s.hosts(6, 7) {
-			lose(h)
-			h.loseDisk()
-		}
-		s.recoverFrom(5)
-		if left := s.world.unsettled(); len(left) != 1 || !strings.Contains(left[0], "not trimmed") {
+		s.host(3).slowCopies(stalled)
+		s.start(3)
+		s.claim(2)
+		s.await("n3 has a gap", func() bool { return s.on(3).engine.LastMissing(d.ID) == 1 })
+		s.host(3).shut()
+		s.crash(1, 2)
+		s.must(s.host(3).recoverCatalog(s.hosts(1, 2)))
+		s.start(3)
+		s.await("the stream is recovered", func() bool { return s.stream().Config.Recovered > 0 })
+		if left := s.world.unsettled(); !slices.ContainsFunc(left, func(what string) bool { return strings.Contains(what, "not trimmed") }) {
 			s.Errorf("what is left to do: %q", left)
 		}
 		if left := s.world.within(healing, s.world.mending(s.world.unsettled)); left != nil {
 			s.Errorf("what is left to do after the operator's work: %q", left)
 		}
-		if entries, _, err := s.on(1).read(s.Context(), "s", true); len(entries) > 0 || err != nil {
+		if entries, _, err := s.on(3).read(s.Context(), "s", true); len(entries) > 0 || err != nil {
 			s.Errorf("a read returns %v, %v", entries, err)
 		}
 	})

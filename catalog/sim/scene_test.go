@@ -23,12 +23,12 @@ type scene struct {
 func stageScene(t *testing.T, with weights, script func(*scene)) {
 	synctest.Test(t, func(t *testing.T) {
 		with.unlimited = true
-		sessions, _ := startWorld(0, with)
-		s := &scene{t, sessions[0].process.host.world}
+		s := &scene{t, newWorld(0, with)}
+		for _, h := range s.world.hosts {
+			h.self.Zone = "" // the planner may move the catalog while only some nodes have announced their zones
+		}
+		startFounders(s.world)
 		defer s.end()
-		s.await("the nodes have announced their zones", func() bool { // or else the planner would move the catalog later
-			return !slices.ContainsFunc(s.world.newest().Nodes(), func(n catalog.Node) bool { return n.Zone == "" })
-		})
 		script(s)
 	})
 }

@@ -33,16 +33,26 @@ func calm(hosts int, trip func(from, to int) time.Duration) weights {
 
 // startWorld starts the founders of a cluster, and a session on each.
 func startWorld(seed uint64, with weights) (sessions []*session, shut func()) {
+	return startFounders(newWorld(seed, with))
+}
+
+// newWorld returns a cluster whose nodes have not started.
+func newWorld(seed uint64, with weights) *world {
 	w, hosts := &world{options: Options{Seed: seed}, began: time.Now(), over: make(chan struct{}), weights: with}, with.hosts+with.joining
 	for i := range hosts {
 		w.hosts = append(w.hosts, newHost(w, i))
 	}
 	w.net = newNetwork(w, hosts)
-	for _, h := range w.hosts[:with.hosts] {
+	return w
+}
+
+func startFounders(w *world) (sessions []*session, shut func()) {
+	founders := w.hosts[:w.weights.hosts]
+	for _, h := range founders {
 		h.start()
 	}
 	w.awaitVersion()
-	for _, h := range w.hosts[:with.hosts] {
+	for _, h := range founders {
 		sessions = append(sessions, newSession(h.running()))
 	}
 	return sessions, func() {

@@ -17,6 +17,7 @@ type ledger struct {
 	acked     replication.EntryID // the last entry that a client knows to be applied
 	trims     replication.EntryID // the highest trim requested
 	trimmed   replication.EntryID // the highest first entry of any replica
+	forgotten []forgotten         // ascending
 	writers   map[replication.Term]replication.ClaimID
 	promises  map[replication.Term][maxHosts]bool // which hosts have answered with a promise
 }

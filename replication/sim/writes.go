@@ -69,8 +69,9 @@ func (h *host) checkState(was, next *replication.State) {
 	}
 	if from := next.History.Forgotten(next.First); from > w.ledger.frontier() {
 		w.fail(CheckTerms, "%v has history %v, committed is %d", h.id, next.History, w.ledger.frontier())
-	} else if from > 0 {
+	} else if n := len(w.ledger.forgotten); from > 0 && (n == 0 || from > w.ledger.forgotten[n-1].below) {
 		w.covered(pathTermsForgotten)
+		w.ledger.forgotten = append(w.ledger.forgotten, forgotten{from, h.known})
 	}
 	if n := len(next.History); n > 0 && next.History[n-1].Term > next.Promised {
 		w.fail(CheckTerms, "%v has history %v, promised %d", h.id, next.History, next.Promised)
@@ -85,6 +86,12 @@ func (h *host) checkState(was, next *replication.State) {
 		w.fail(CheckLease, "%v says that the lease of term %d has ended, which no message said", h.id, next.Promised)
 	}
 	h.checkGaps(was, next)
+}
+
+// forgotten records that a replica was the first to forget the terms below an entry, and the members that it knew.
+type forgotten struct {
+	below  replication.EntryID
+	config replication.Configuration
 }
 
 // begunAt is the term of the last writer that this log is a prefix of.
@@ -151,7 +158,7 @@ func missingIn(gaps []replication.Gap) (n replication.EntryID) {
 // end below that, or its ids could be given out again.
 //
 // An entry that a later term has committed may go. That term did not count this replica, which had
-// not promised it, and its majority keeps the entry.
+// not promised it, and its majority keeps the entry. So may one whose term was forgotten while this node was no member.
 func (h *host) checkTruncate(above replication.EntryID, t replication.Term) {
 	w, now := h.world, &h.disk.visible
 	if above < now.tail() {
@@ -166,7 +173,8 @@ func (h *host) checkTruncate(above replication.EntryID, t replication.Term) {
 			continue
 		}
 		h.reached = id
-		if id >= w.ledger.trimmed {
+		i := slices.IndexFunc(w.ledger.forgotten, func(f forgotten) bool { return id < f.below })
+		if id >= w.ledger.trimmed && (i < 0 || w.ledger.forgotten[i].config.Has(h.id)) {
 			w.fail(CheckTruncate, "%v truncates above %d and drops %v, committed up to %d", h.id, above, *e, w.ledger.frontier())
 		}
 		return

@@ -196,10 +196,12 @@ func (s subscriptions) mistakes() {
 	s.refused(s.create("b", "b", "WITH (slot_name = a)"), `replication slot "a" already exists.*HINT:`)
 	s.refused("ALTER SUBSCRIPTION a ADD PUBLICATION b", "more than one publication")
 	s.ready("a")
+	waitFor(s.T, s.walle, "0", "SELECT lag::text FROM walle.consumers WHERE name = 'a'")
 	mustExec(s, s.pg, "ALTER SUBSCRIPTION a SET PUBLICATION b")
 	s.logs(`slot "a" cannot change to stream "b"`)
 	s.logs(`belongs to another stream than "b"\s+DETAIL:[^\n]*\s+HINT:[^\n]*SET PUBLICATION with copy_data = false`)
 	mustExec(s, s.pg, "ALTER SUBSCRIPTION a SET PUBLICATION a WITH (copy_data = false)")
+	s.logs(`slot "a" has sent stream "a" up to entry 1 already`)
 	waitFor(s.T, s.walle, "true", "SELECT active::text FROM pg_replication_slots WHERE slot_name = 'a'")
 
 	mustExec(s, s.pg, s.create("twin", "a", "WITH (slot_name = a, create_slot = false, copy_data = false)"))

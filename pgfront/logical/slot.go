@@ -84,7 +84,8 @@ func (s Slot) Warning(asked LSN, after replication.EntryID) *pgerror.Error {
 		w = pgerror.Newf(pgerrcode.Warning,
 			"replication slot \"%s\" is at %v already, so it goes on there and not at %v", s.Name, EndOf(after), asked)
 	case !asked.isExact():
-		w = pgerror.Newf(pgerrcode.Warning, "replication slot \"%s\" goes on at %v and not at %v", s.Name, EndOf(after), asked).
+		w = pgerror.Newf(pgerrcode.Warning,
+			"replication slot \"%s\" goes on at %v and not at %v", s.Name, EndOf(after), asked).
 			WithDetail(detailInexact + " Entries that the slot has not confirmed are sent again.").WithHint(hintExact)
 	case after < s.Confirmed:
 		w = pgerror.Newf(pgerrcode.Warning,

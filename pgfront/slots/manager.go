@@ -200,37 +200,6 @@ func (m *Manager) Check(ctx context.Context, name string) error {
 	return err
 }
 
-// CheckPublications returns an error unless the session can subscribe to these publications.
-func (m *Manager) CheckPublications(ctx context.Context, names []string) error {
-	name, err := logical.OnePublication(names)
-	if err != nil {
-		return err
-	}
-	stream, err := m.publication(ctx, name)
-	if err == nil {
-		m.checked = stream.ID
-		m.warnOfOtherStream(stream)
-	}
-	return err
-}
-
-// warnOfOtherStream warns a subscription that seems to change its publication. It gives its name, which is usually that
-// of its slot too. But another subscription may have the same name, so this cannot be an error.
-func (m *Manager) warnOfOtherStream(stream catalog.Desc) {
-	now := m.Cluster.Catalog.Snapshot()
-	slot, exists := now.Consumer(m.Session.Name())
-	if !exists || !m.Session.IsSubscription() || slot.Consumer.Stream == 0 || slot.Consumer.Stream == stream.ID {
-		return
-	}
-	if actor, err := m.Session.Identity()(now.Rights()); err != nil || !sees(actor, now, slot) {
-		return
-	}
-	m.Session.Notice("WARNING", pgerror.Newf(pgerrcode.Warning,
-		"a subscription that uses replication slot \"%s\" cannot change to stream \"%s\"", slot.Name, stream.Name).
-		WithDetail("It stops, and PostgreSQL forgets that its table is filled.").
-		WithHint("Set its former publication again with copy_data = false, or that table gets all entries again."))
-}
-
 // find returns the consumer that is a slot, if the session may use it.
 func (m *Manager) find(ctx context.Context, name string) (catalog.Desc, error) {
 	now, actor, err := m.fresh(ctx)
@@ -242,19 +211,6 @@ func (m *Manager) find(ctx context.Context, name string) (catalog.Desc, error) {
 		return d, errNoSlot(name)
 	}
 	return d, mayUse(actor, now, d)
-}
-
-// publication returns a stream, if the session may read it.
-func (m *Manager) publication(ctx context.Context, name string) (catalog.Desc, error) {
-	now, actor, err := m.fresh(ctx)
-	if err != nil {
-		return catalog.Desc{}, err
-	}
-	d, exists := now.Stream(name)
-	if !exists || !seesStream(actor, d) {
-		return d, errNoPublication(name)
-	}
-	return d, mayRead(actor, d)
 }
 
 const (

@@ -37,6 +37,7 @@ type clusterConfig struct {
 	nodes    int      // that found the cluster
 	spares   int      // nodes that join it
 	disk     int64    // size of a disk in bytes; 0 takes plain directories
+	holds    bool     // the run has a consumer with hold
 	loopback bool
 	distance network.Distance // between nodes, if not 0; not on loopback
 	logLevel string

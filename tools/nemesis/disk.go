@@ -114,13 +114,46 @@ func (d *disk) free() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.fills--; d.fills == 0 {
-		_ = os.Remove(d.filler()) // if that fails, the disk stays full, and the run shows it
-		if dir, err := os.Open(d.dir); err == nil {
-			_ = dir.Sync() // otherwise the next power failure would bring the file back
-			dir.Close()
-		}
+		d.removeLocked(d.filler())
 		d.freed = time.Now()
 	}
+}
+
+func (d *disk) removeLocked(filler string) {
+	_ = os.Remove(filler) // if that fails, the disk stays full, and the run shows it
+	if dir, err := os.Open(d.dir); err == nil {
+		_ = dir.Sync() // otherwise the next power failure would bring the file back
+		dir.Close()
+	}
+}
+
+// fillUpTo uses all but so many bytes of the disk until free is called, which is also needed after an error. Unlike fill,
+// it is no excuse for a node to end.
+func (d *disk) fillUpTo(left int64) (free func(), err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	path := filepath.Join(d.dir, "neighbor")
+	free = func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		d.removeLocked(path)
+	}
+	available, err := availableIn(d.dir)
+	if err != nil || available <= left {
+		return free, err
+	}
+	f, err := os.Create(path)
+	if err != nil {
+		return free, err
+	}
+	return free, errors.Join(allocate(f, available-left), f.Close())
+}
+
+// available returns how many bytes of the disk are free.
+func (d *disk) available() (int64, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return availableIn(d.dir)
 }
 
 // wasFull reports whether the disk is full, or was a moment ago.

@@ -115,6 +115,13 @@ func syncAll(dir string) error {
 
 func unmount(dir string) error { return unix.Unmount(dir, unix.MNT_DETACH) }
 
+// availableIn returns the free bytes of a directory's file system.
+func availableIn(dir string) (int64, error) {
+	var fs unix.Statfs_t
+	err := unix.Statfs(dir, &fs)
+	return int64(fs.Bavail) * int64(fs.Bsize), err
+}
+
 // allocate makes a file longer by n bytes that use space on the disk.
 func allocate(f *os.File, n int64) error {
 	end, err := f.Seek(0, io.SeekEnd)

@@ -21,6 +21,7 @@ func (*device) mount(string) error     { return nil }
 func (*device) cutPower(string) error  { return nil }
 func (*device) Close() error           { return nil }
 
-func allocate(*os.File, int64) error { return errNeedsLinux }
+func availableIn(string) (int64, error) { return 0, errNeedsLinux }
+func allocate(*os.File, int64) error    { return errNeedsLinux }
 
 func ownMounts() error { return nil }

@@ -28,7 +28,7 @@ const (
 	processes lane = iota
 	links
 	disks
-	operations // an operator does one thing at a time, so no two disks are lost at once
+	operations // an operator does one thing at a time, so no two disks are lost or damaged at once
 )
 
 // What a fault may need of a cluster.
@@ -36,6 +36,7 @@ func nothing(*cluster) bool       { return true }
 func ownNetwork(c *cluster) bool  { return c.network != nil }
 func spareNode(c *cluster) bool   { return c.cfg.spares > 0 }
 func limitedDisk(c *cluster) bool { return c.nodes[0].disk.medium >= memoryDisk }
+func heldStream(c *cluster) bool  { return c.cfg.holds && limitedDisk(c) }
 func powerSwitch(c *cluster) bool { return c.nodes[0].disk.medium >= blockDevice }
 
 // A strike is a fault in effect.
@@ -58,6 +59,7 @@ type scene struct {
 	cluster  *cluster
 	operator *operator
 	streams  []*stream
+	held     *aging // nil unless the run has holds
 	rand     *rand.Rand
 	now      clock
 	snapshot snapshot // the last one taken
@@ -107,6 +109,8 @@ func faults() []fault {
 		{"slow", links, ownNetwork, nil, slow},
 		{"clients", links, ownNetwork, nil, cutClients},
 		{"full", disks, limitedDisk, nil, fillDisks},
+		{"backlog", operations, heldStream, nil, backlog},
+		{"damage", operations, nothing, nil, damage},
 		{"members", operations, spareNode, nil, changeMembers},
 		{"replicas", operations, spareNode, nil, addReplica},
 		{"drain", operations, spareNode, nil, drainInVain},

@@ -32,7 +32,7 @@ type node struct {
 	seeds      []string // that flag, as it was last written
 
 	restores atomic.Int64 // how often its data was replaced
-	refusals atomic.Int64 // how often it has ended as an outcast
+	refusals atomic.Int64 // how often it has ended as an outcast, or because of damage
 
 	supervisor sync.WaitGroup
 
@@ -44,6 +44,7 @@ type node struct {
 	expect  int             // number of signals sent that may end the process
 	args    []string        // of its next start
 	outcast bool            // the cluster has to refuse it, so it may end with exit code 1
+	damaged bool            // its files are, so it may end with exit code 1 or 3
 	retired bool            // it must not start again
 	exits   []exit
 }
@@ -122,7 +123,8 @@ func (n *node) judge(err error) exit {
 		}
 	}
 	e := exit{how: how}
-	refused, panicked := n.outcast && how == "code 1", how == "code 2"
+	broken := n.damaged && (how == "code 1" || how == "code 3") && !n.disk.wasFull()
+	refused, panicked := broken || n.outcast && how == "code 1", how == "code 2"
 	if refused {
 		n.refusals.Add(1)
 		e.how = "refused"
@@ -232,6 +234,12 @@ func (n *node) setOutcast(outcast bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.outcast = outcast
+}
+
+func (n *node) setDamaged(damaged bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.damaged = damaged
 }
 
 func (n *node) isOutcast() bool {

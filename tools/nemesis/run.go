@@ -28,6 +28,7 @@ type config struct {
 	seed       uint64
 	streams    int
 	shared     bool          // there are also shared streams, with consumers
+	retention  bool          // there are also streams with a retention
 	pace       time.Duration // mean pause of a program between two actions
 	report     time.Duration // time between two lines of output
 	out        io.Writer
@@ -39,6 +40,8 @@ type run struct {
 	cluster   *cluster
 	streams   []*stream
 	consumers []*consumer
+	aging     []*aging
+	held      *aging       // one of these, or nil
 	sessions  atomic.Int64 // numbers those of the publishers
 	stats     *stats
 	began     time.Time
@@ -80,6 +83,9 @@ func (r *run) violations() []string {
 	}
 	for _, c := range r.consumers {
 		list = append(list, c.Violations()...)
+	}
+	for _, a := range r.aging {
+		list = append(list, a.Violations()...)
 	}
 	return list
 }
@@ -162,6 +168,11 @@ func (r *run) createStreams(ctx context.Context) error {
 			return err
 		}
 	}
+	if r.cfg.retention {
+		if err := r.createAging(ctx); err != nil {
+			return err
+		}
+	}
 	if !slices.ContainsFunc(r.cfg.kinds, func(f fault) bool { return f.lane == operations }) {
 		return nil
 	}
@@ -179,8 +190,8 @@ func (r *run) create(ctx context.Context, s *stream) error {
 }
 
 // startClients starts an owner and a rival for each stream. The relay stream has one program on
-// each node instead. It also starts the clients of shared streams, the clerks, and a reader for
-// each node.
+// each node instead. It also starts the clients of shared and aging streams, the clerks, and a
+// reader for each node.
 func (r *run) startClients(ctx context.Context, living *sync.WaitGroup) {
 	start := func(p *program, live func()) {
 		living.Go(live)
@@ -203,6 +214,7 @@ func (r *run) startClients(ctx context.Context, living *sync.WaitGroup) {
 		}
 	}
 	r.startShared(ctx, living)
+	r.startAging(ctx, living)
 	living.Go(func() { r.useNames(ctx) })
 	for _, n := range r.cluster.nodes {
 		reader := &reader{run: r, node: n.number, rand: rand.New(rand.NewPCG(r.cfg.seed, uint64(1000+n.number)))}
@@ -233,7 +245,7 @@ func (r *run) strike(ctx context.Context) {
 	})
 	s := schedule{
 		scene: &scene{
-			cluster: r.cluster, operator: r.newOperator(ctx), streams: r.streams,
+			cluster: r.cluster, operator: r.newOperator(ctx), streams: r.streams, held: r.held,
 			rand: rand.New(rand.NewPCG(r.cfg.seed, 0)), now: r.now, countExits: r.countExits,
 		},
 		kinds: r.cfg.kinds, stormsOnly: r.cfg.stormsOnly, stats: r.stats, say: r.say, fail: r.fail, failed: r.failed,
@@ -278,6 +290,7 @@ func (r *run) heal(ctx context.Context) {
 		}
 	}
 	r.awaitConsumers(ctx)
+	r.awaitAging(ctx)
 }
 
 // historyFile is the file for the record, if there are violations.

@@ -62,7 +62,7 @@ func shortRun(t *testing.T, faults string) *run {
 // TestRun fails if a short run finds a violation, or tests nothing.
 func TestRun(t *testing.T) {
 	r := shortRun(t, "kill,pause")
-	r.cfg.shared = true
+	r.cfg.shared, r.cfg.retention, r.cfg.cluster.holds = true, true, true
 	if err := r.execute(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +70,7 @@ func TestRun(t *testing.T) {
 		t.Error(v)
 	}
 	if s := r.stats; s.applied == 0 || s.reads == 0 || s.leased == 0 || s.named == 0 || s.published == 0 ||
-		s.consumed == 0 || s.faults["kill"]+s.faults["pause"] == 0 {
+		s.consumed == 0 || s.expired == 0 || s.faults["kill"]+s.faults["pause"] == 0 {
 		t.Errorf("nothing was tested: %s", s.line())
 	}
 }
@@ -97,6 +97,32 @@ func TestRollBack(t *testing.T) {
 	}
 	if err != nil {
 		t.Fatal(err)
+	}
+	r.countExits(r.cluster.nodes...)
+	for _, v := range r.violations() {
+		t.Error(v)
+	}
+}
+
+// TestDamage fails if the fault finds no table or blob file to damage, or if the node does not get over that.
+func TestDamage(t *testing.T) {
+	r, ctx := shortRun(t, "damage"), t.Context()
+	r.cfg.cluster.flags = []string{"--min-free", "16MiB"} // small memtables, so that the archive reaches the files
+	var err error
+	if r.cluster, err = startCluster(ctx, r.cfg.cluster, r.say); err != nil {
+		t.Fatal(err)
+	}
+	defer r.cluster.Close()
+	if err := r.createStreams(ctx); err != nil {
+		t.Fatal(err)
+	}
+	s := &scene{cluster: r.cluster, operator: r.newOperator(ctx), streams: r.streams, rand: rand.New(rand.NewPCG(1, 1))}
+	st, err := damage(s)
+	if err == nil {
+		err = st.heal()
+	}
+	if err != nil || !strings.Contains(st.what, ".sst") || !strings.Contains(st.what, ".blob") {
+		t.Fatalf("%s: %v", st.what, err)
 	}
 	r.countExits(r.cluster.nodes...)
 	for _, v := range r.violations() {

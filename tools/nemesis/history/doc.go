@@ -20,5 +20,7 @@
 // [Names.Check] checks it by name: entries acknowledged under a name must be found under it, or
 // under the names that the stream got later.
 //
+// [Retention] is the record of a stream that is trimmed by its age.
+//
 // All times come from one monotonic clock, and begin at the start of the run.
 package history

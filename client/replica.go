@@ -70,6 +70,9 @@ func (r *Replica) open(ctx context.Context, create bool) error {
 		if !holdsBytes(columns) {
 			return fmt.Errorf("stream %q has columns, but Replicate needs a stream of bytes", string(r.stream))
 		}
+		if err := r.warnOfRetention(conn); err != nil {
+			return err
+		}
 		id, err := r.stream.identify(conn)
 		if err != nil {
 			return err
@@ -79,6 +82,20 @@ func (r *Replica) open(ctx context.Context, create bool) error {
 		}
 		return nil
 	})
+}
+
+// warnOfRetention warns if retention may trim the stream. That is no error, since snapshots may be frequent enough.
+func (r *Replica) warnOfRetention(conn *conn) error {
+	found, err := conn.query(
+		"SELECT name FROM walle.streams WHERE name = $1 AND (retention_ms > 0 OR retention_bytes > 0)", r.stream)
+	if hasCode(err, codeNoColumn) { // a release without retention
+		return nil
+	}
+	if err == nil && found.row != nil {
+		r.client.log().Warn("walle: retention may trim the only snapshot of the state; use ALTER STREAM … "+
+			"RESET (retention, retention_bytes)", "stream", string(r.stream))
+	}
+	return err
 }
 
 // Close stops the replica, and resigns if it leads. No function of the state runs afterwards. It returns the error that

@@ -1,10 +1,12 @@
 package client_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"strings"
 	"sync"
 	"testing"
@@ -320,4 +322,28 @@ func TestFailingState(t *testing.T) {
 	f.fails(context.Cause(r.Context()), nil, "apply entry 1")
 	f.campaign(f.client())
 	f.fails(r.Close(), nil, "cannot digest it")
+}
+
+// TestReplicateWarnsOfRetention fails if nothing tells a program that retention may delete its state.
+func TestReplicateWarnsOfRetention(t *testing.T) {
+	f := newFixture(t)
+	for _, step := range []struct {
+		change string
+		warns  bool
+	}{
+		{"SET (retention = '7d')", true},
+		{"RESET (retention, retention_bytes)", false},
+		{"SET (retention_bytes = '1GB')", true},
+	} {
+		f.exec("ALTER STREAM %s " + step.change)
+		var log bytes.Buffer
+		c := f.client()
+		c.Logger = slog.New(slog.NewTextHandler(&log, nil))
+		r, err := c.Replicate(t.Context(), f.stream, new(text).state(), client.Options{})
+		f.ok(err)
+		f.ok(r.Close())
+		if strings.Contains(log.String(), "retention may trim") != step.warns {
+			t.Errorf("after %s, the log has %q", step.change, &log)
+		}
+	}
 }

@@ -111,6 +111,10 @@ func (in *copyIn) warnLineEnds(lines *copyformat.LinesReader) {
 		in.warn(fmt.Sprintf("line %d has a carriage return that ends no line, and stays in the entry", lines.Return),
 			`If the lines of the file end in a carriage return alone, convert them: tr '\r' '\n'.`)
 	}
+	if lines.Blank > 0 {
+		in.warn(fmt.Sprintf("line %d is empty, and becomes an entry that is not JSON", lines.Blank),
+			"To leave empty lines out, pass the input through: grep .")
+	}
 	if lines.CutOff > 0 {
 		in.warn(fmt.Sprintf("line %d, the last one, ends in the middle of a JSON value", lines.CutOff),
 			"The file may be cut off, or still being written.")

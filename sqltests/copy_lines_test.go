@@ -42,6 +42,8 @@ func TestCopyLinesWarnings(t *testing.T) {
 	for text, want := range map[string]string{
 		"1,a\r2,b\r":      "WARNING:  line 1 has a carriage return",
 		"{}\n{\"a\":[1,":  "WARNING:  line 2, the last one, ends in the middle of a JSON value",
+		"{}\n\n{}\n\n":    "WARNING:  line 2 is empty",
+		"a\n\nb\n":        "COPY 3",
 		"{\r\n[12:00] up": "COPY 2",
 	} {
 		in := filepath.Join(t.TempDir(), "in")

@@ -26,6 +26,10 @@ type LinesReader struct {
 	Return int64
 	// CutOff is the last line if it has no ending and IsCutOffJSON, otherwise 0.
 	CutOff int64
+	// Blank is the first empty line after one that looks like a JSON object, 0 if there is none.
+	Blank int64
+
+	object bool // the previous line looks so
 }
 
 func (in *LinesReader) Row(buf []byte, last bool) ([][]byte, int, error) {
@@ -56,6 +60,10 @@ func (in *LinesReader) Row(buf []byte, last bool) ([][]byte, int, error) {
 	if buf[n-1] != '\n' && IsCutOffJSON(line) {
 		in.CutOff = in.place.Line
 	}
+	if in.Blank == 0 && in.object && len(line) == 0 {
+		in.Blank = in.place.Line
+	}
+	in.object = bytes.HasPrefix(line, []byte("{")) && bytes.HasSuffix(line, []byte("}"))
 	in.place.Text, in.field[0] = line, line
 	return in.field[:], n, nil
 }

@@ -4,7 +4,10 @@ import (
 	"context"
 	"errors"
 
+	"github.com/jackc/pgerrcode"
+
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/replication"
 )
@@ -50,6 +53,7 @@ type streamView struct {
 
 	found  *streamRelation     // nil before the first read
 	commit replication.EntryID // of that read
+	first  replication.EntryID // of that read; 0 if a trim needs no warning
 	pin    *pin                // if the transaction decides the end
 }
 
@@ -81,6 +85,7 @@ func (v *streamView) visit(ctx context.Context, entries relation.Span, read stre
 		v.pin.open = true
 	}
 	if v.found != nil {
+		defer v.warnOfTrim(entries)
 		return v.readAgain(ctx, read)
 	}
 	var found *streamRelation
@@ -90,9 +95,30 @@ func (v *streamView) visit(ctx context.Context, entries relation.Span, read stre
 		return err
 	})
 	if err == nil {
-		v.found = found
+		v.found, v.first = found, found.firstKnown()
 	}
 	return err
+}
+
+// warnOfTrim warns once if a trim has taken some of entries since the statement's first read. Without a pin that is no
+// error, because a long query over a stream with retention would never succeed.
+func (v *streamView) warnOfTrim(entries relation.Span) {
+	if v.first == 0 || v.growing {
+		return
+	}
+	if now := v.found.firstKnown(); now > v.first && entries.From < int64(now) {
+		v.first = 0
+		v.session.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+			"stream \"%s\" was trimmed while the statement was reading it", v.desc.Name).
+			WithDetail("Parts of the result may include entries below %d, which other parts lack.", now).
+			WithHint("At REPEATABLE READ, this is an error.").WithFact("first_entry_id", uint64(now)))
+	}
+}
+
+// firstKnown is the lowest entry kept, as far as this node knows.
+func (r *streamRelation) firstKnown() replication.EntryID {
+	b, _ := r.session.server.cfg.Engine.Known(r.desc.ID)
+	return b.First
 }
 
 func (v *streamView) readAgain(ctx context.Context, read streamRead) error {

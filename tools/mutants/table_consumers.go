@@ -3,6 +3,7 @@ package main
 // consumerMutants make a consumer skip entries or lose its position, or retention ignore it.
 func consumerMutants() []mutant {
 	const skips, rises, holds = "consumers skip nothing", "a position falls only by RESTART or recovery", "retention waits for holds"
+	acrossTrim := test{"catalog/sim", "^TestAckAcrossTrim$"}
 	list := []mutant{
 		{name: "a consumer keeps its position when its stream is recovered", dir: "catalog", file: "position.go", rests: skips,
 			old: "now.Entry = min(now.Entry, r.Kept)", new: "_ = r"},
@@ -15,6 +16,12 @@ func consumerMutants() []mutant {
 			old: "Entry: from - 1, Recovered", new: "Entry: from, Recovered"},
 		{name: "a consumer accepts an ACK beyond the commit", dir: "consumer", file: "reader.go", rests: skips,
 			old: "	case n > b.Commit:\n", new: "	case false:\n"},
+		{name: "a consumer's ACK goes by a trim point that may be old", dir: "consumer", file: "delivery.go", rests: skips,
+			test: acrossTrim, old: "_, _ = r.service.Engine.ReadPoint(ctx, stream.ID, stream.Config)", new: "_ = stream"},
+		{name: "a consumer's scan counts although it begins after a gap", dir: "consumer", file: "delivery.go", rests: skips,
+			test: acrossTrim, old: "s.from <= through+1 && ", new: ""},
+		{name: "a consumer's scans count although a later one begins after a trim", dir: "consumer", file: "delivery.go", rests: skips,
+			test: acrossTrim, old: "d.got = 0", new: "_ = d"},
 		{name: "a consumer accepts an ACK before its position", dir: "consumer", file: "reader.go", rests: rises,
 			old: "if n < r.at.Entry {", new: "if false {"},
 		{name: "a consumer's position is read from one replica", dir: "catalog", file: "position.go", rests: rises,

@@ -230,6 +230,12 @@ func TestRestoredNames(t *testing.T) {
 	wantSays(t, n.fails(RestoreCommand(), dir), `consumer "c" already exists`)
 	n.exec("DROP CONSUMER c")
 	n.refuses("CREATE CONSUMER IF NOT EXISTS c ON s FROM END", "is being restored (SQLSTATE 57P03)")
+	const unfinished = `SELECT count(*) FROM walle.health WHERE problem = 'restore_unfinished' AND reason LIKE '%"s"%'`
+	for began := time.Now(); n.query(unfinished) != "1"; {
+		if time.Since(began) > time.Minute {
+			t.Fatal("walle.health does not tell of the unfinished restore")
+		}
+	}
 	n.restore(dir)
 	n.exec("CREATE CONSUMER IF NOT EXISTS c ON s FROM END")
 	n.want("SELECT entry_id, state FROM walle.consumers", "0 idle")

@@ -20,6 +20,9 @@ type NameChange struct {
 // nameChangesMax is how many the catalog remembers.
 const nameChangesMax = 4096
 
+// NameChanges lists the most recent changes, the oldest first. The caller must not change them.
+func (s *Snapshot) NameChanges() []NameChange { return s.nameChanges }
+
 // noteName records that e has renamed a stream, or dropped it if to is "".
 func (f *fold) noteName(e *replication.Entry, d *Desc, to string) {
 	if f.now.cluster >= VersionCopies && d.Consumer == nil {

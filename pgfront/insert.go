@@ -39,6 +39,7 @@ type insertPlan struct {
 	stamped   bool              // RETURNING has the term or appended_at
 
 	granted *rights.Actor // see mayStill
+	advisor advisor
 	sharedInsert
 
 	reads    bool      // some part of the statement reads a stream
@@ -87,6 +88,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 		return nil, err
 	}
 	p.findDirect()
+	p.advisor = newAdvisor(p)
 	p.reads = len(r.used) > known
 	return p, nil
 }
@@ -358,6 +360,7 @@ func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool
 	if err != nil {
 		return err
 	}
+	p.advisor.checkRow(row, defaults)
 	if id := p.given.id; id >= 0 && (defaults == nil || !defaults[id]) {
 		if row[id].IsNull() {
 			return rowcodec.NullError(p.desc.Name, "entry_id")

@@ -24,6 +24,8 @@ type streamRelation struct {
 	desc    catalog.Desc
 	rel     *relation.Desc
 	granted *rights.Actor // who was last found to be allowed to read it; nil if nobody was
+
+	warnedAt time.Time // of the last statement that historyScan has warned
 }
 
 func newStreamRelation(s *session, desc catalog.Desc) *streamRelation {
@@ -145,7 +147,7 @@ func (r *streamRelation) scan(ctx context.Context, spec relation.ScanSpec,
 	if err != nil {
 		return nil, 0, err
 	}
-	rows := r.newRows(scan, spec)
+	rows := r.newRows(r.watchHistories(scan, spec), spec)
 	if spec.Descending {
 		rows.before = buffered
 	} else {

@@ -92,6 +92,7 @@ func (s *served) listen(c *catalog.Catalog, node *enginetest.Node) {
 	index := keys.Open(keys.Config{Self: node.Peer.ID, Engine: node.Engine, Storage: node.Store,
 		Dir: segment.Disk(t.TempDir()), Logger: log}, c)
 	t.Cleanup(index.Close)
+	config.Keys = index
 	config.Sequencer = sequencer.Open(sequencer.Config{ // without pipes between the nodes
 		Self: node.Peer.ID, Engine: node.Engine, Catalog: c, Keys: index, Random: rand.Uint64, Logger: log})
 	t.Cleanup(config.Sequencer.Close)

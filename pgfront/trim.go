@@ -100,6 +100,9 @@ func trimStream(
 	if err == nil {
 		admin.WarnOvertaken(ctx, adminSession{s}, desc, before.First, replication.EntryID(first))
 	}
+	if err == nil && replication.EntryID(first) > max(before.First, 1) {
+		admin.WarnTrimmedKeys(adminSession{s}, desc)
+	}
 	return &result{tag: stmt.Tag()}, ended(ctx, err)
 }
 

@@ -117,7 +117,7 @@ func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDe
 		}
 	}
 	for defs = slices.Clone(defs); len(defs) > 0; {
-		_, err := s.Cluster().Catalog.AlterColumns(ctx, req)
+		err := alterColumns(ctx, s, req)
 		i := skippedColumn(defs, err)
 		if i < 0 {
 			return warnUnheard(s, explainColumns(name, err))
@@ -125,6 +125,26 @@ func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDe
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.DuplicateColumn,
 			"column \"%s\" of relation \"%s\" already exists, skipping", defs[i].Name, name))
 		defs, req.Add = slices.Delete(defs, i, i+1), slices.Delete(req.Add, i, i+1)
+	}
+	return nil
+}
+
+// alterColumns makes a change, and warns if it gives a column a name that another has had. A shared stream refuses that.
+func alterColumns(ctx context.Context, s Session, req catalog.ColumnsRequest) error {
+	d, err := s.Cluster().Catalog.AlterColumns(ctx, req)
+	if err != nil {
+		return err
+	}
+	reuses := func(c catalog.NameChange) bool {
+		given := c.From == req.Rename.To || slices.ContainsFunc(req.Add, func(a catalog.Column) bool { return a.Name == c.From })
+		return c.ID == d.ID && c.Column > 0 && c.From != "" && given && d.Schema.Index(c.From) != c.Column-1
+	}
+	changes := s.Cluster().Catalog.Snapshot().NameChanges()
+	if i := slices.IndexFunc(changes, reuses); i >= 0 {
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+			"the name \"%s\" has passed to another column of stream \"%s\"", changes[i].From, d.Name).
+			WithDetail("A writer that repeats an earlier row with its entry_id gets 23505, although the row is in the stream.").
+			WithHint("Check that the writer has no append with an unknown outcome."))
 	}
 	return nil
 }
@@ -144,7 +164,7 @@ func skippedColumn(defs []sql.ColumnDef, err error) int {
 // renameColumn carries out ALTER STREAM … RENAME COLUMN.
 func renameColumn(ctx context.Context, s Session, name string, action sql.RenameColumn) error {
 	req := catalog.ColumnsRequest{Name: name, Guard: s.MustOwn, Rename: catalog.ColumnRename(action)}
-	_, err := s.Cluster().Catalog.AlterColumns(ctx, req)
+	err := alterColumns(ctx, s, req)
 	if refused, ok := errors.AsType[*catalog.ColumnError](err); ok && refused.Problem == catalog.ColumnReserved &&
 		refused.Column == action.From {
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot rename system column \"%s\"", action.From)

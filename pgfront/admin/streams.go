@@ -41,6 +41,7 @@ func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error 
 	}
 	WarnFewMembers(s, d)
 	noticeUnits(s, stmt.Options, req.Retention)
+	warnRetainedKeys(s, d, req.Retention)
 	if req.Replicas > 0 || req.Members != nil || req.Regions != nil {
 		noticeEven(s, "stream", len(d.Config.Members))
 	}
@@ -200,6 +201,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	if err == nil {
 		noticeUnits(s, set.Options, a.Retention)
 		expired.notice(s, name)
+		warnRetainedKeys(s, d, a.Retention)
 	}
 	if err == nil && a.Place != nil {
 		noticeMove(s, d, *a.Place)

@@ -1,0 +1,166 @@
+package pgfront
+
+import (
+	"slices"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// advisor warns of an INSERT that asks to be guarded against duplicates or lost updates, and is not. Such a statement
+// cannot be refused, because it is right for a program that does not count on the guard. A prepared statement gets each
+// warning once.
+type advisor struct {
+	plan    *insertPlan
+	version int  // the index of the version among the values of a row; -1 if the statement has none
+	byKey   bool // ON CONFLICT skips a row for its key alone
+
+	// Each of these is true while its warning is still to be given.
+	mayNeverSkip, mayLackVersion, mayChange, mayForget, mayMiss bool
+}
+
+func newAdvisor(p *insertPlan) advisor {
+	a := advisor{plan: p, version: slices.Index(p.given.places, p.given.version)}
+	unique, skips := p.desc.Schema.IsUnique(), p.onConflict != sequencer.Fail
+	a.byKey = p.onConflict == sequencer.SkipKnown || skips && unique
+	a.mayNeverSkip = p.stmt.OnConflictDoNothing && !a.byKey
+	a.mayLackVersion = a.version >= 0 && !unique && slices.ContainsFunc(a.expressions(a.version), isComputed)
+	a.mayForget = a.version >= 0 && !unique
+	a.mayMiss = skips
+	if p.stmt.OnConflictDoNothing && (skips || p.given.id >= 0) {
+		for i, place := range p.given.places {
+			compared := !a.byKey || place == p.desc.Schema.Key-1
+			a.mayChange = a.mayChange || compared && slices.ContainsFunc(a.expressions(i), differsEachTime)
+		}
+	}
+	return a
+}
+
+// expressions returns those that make one value of the rows. A nil one stands for a query that does not show its own.
+func (a *advisor) expressions(value int) (list []*pg_query.Node) {
+	for _, row := range a.plan.stmt.Rows {
+		if row[value].Node != nil { // not DEFAULT
+			list = append(list, row[value].Node)
+		}
+	}
+	if q := a.plan.stmt.Query; q != nil {
+		if targets := q.GetTargetList(); len(targets) == len(a.plan.given.places) {
+			return append(list, targets[value].GetResTarget().GetVal())
+		}
+		return append(list, nil)
+	}
+	return list
+}
+
+// withoutCasts returns what an expression converts.
+func withoutCasts(n *pg_query.Node) *pg_query.Node {
+	for n.GetTypeCast() != nil {
+		n = n.GetTypeCast().GetArg()
+	}
+	return n
+}
+
+// isComputed reports whether a null from an expression may be an accident. One in a literal or a parameter is how ORMs
+// and postgres_fdw ask for the next version.
+func isComputed(n *pg_query.Node) bool {
+	n = withoutCasts(n)
+	return n.GetAConst() == nil && n.GetParamRef() == nil
+}
+
+// changingFunctions give another value in each attempt of a statement.
+var changingFunctions = []string{
+	"now", "transaction_timestamp", "statement_timestamp", "clock_timestamp", "random", "gen_random_uuid",
+}
+
+// differsEachTime reports whether an expression is the time or a random value.
+func differsEachTime(n *pg_query.Node) bool {
+	n = withoutCasts(n)
+	if name := n.GetFuncCall().GetFuncname(); name != nil {
+		return slices.Contains(changingFunctions, name[len(name)-1].GetString_().GetSval())
+	}
+	op := n.GetSqlvalueFunction().GetOp()
+	return op >= pg_query.SQLValueFunctionOp_SVFOP_CURRENT_DATE && op <= pg_query.SQLValueFunctionOp_SVFOP_LOCALTIMESTAMP_N
+}
+
+// checkRow looks at a row that is about to be added. isDefault is as for givenColumns.encode.
+func (a *advisor) checkRow(row []query.Value, isDefault []bool) {
+	p := a.plan
+	has := func(i int) bool { return i >= 0 && (isDefault == nil || !isDefault[i]) && !row[i].IsNull() }
+	if a.mayNeverSkip && !has(p.given.id) && !(has(a.version) && p.onConflict == sequencer.SkipSame) {
+		a.warn(&a.mayNeverSkip, errNeverSkips(&p.desc))
+	}
+	if a.mayLackVersion && !has(a.version) && (isDefault == nil || !isDefault[a.version]) {
+		a.warn(&a.mayLackVersion, errNullVersion)
+	}
+	if a.mayChange {
+		a.warn(&a.mayChange, errValueChanges)
+	}
+	if a.mayForget && has(a.version) && p.session.server.losesEntries(p.desc.ID) {
+		a.warn(&a.mayForget, errVersionsForgotten(p.desc.Name))
+	}
+	if a.mayMiss {
+		a.checkName()
+	}
+}
+
+// renamePatience is for how long after a RENAME clients may still be repeating earlier appends.
+const renamePatience = 10 * time.Minute
+
+// checkName warns if the first attempt of a retry may have gone to another stream with this name.
+func (a *advisor) checkName() {
+	s, desc := a.plan.session, &a.plan.desc
+	if a.mayMiss = false; s.settings.Get("shared_stream_id") != "" {
+		return
+	}
+	for _, c := range slices.Backward(s.server.cfg.Catalog.Snapshot().NameChanges()) {
+		if s.tx.statementTime.Sub(c.At) > renamePatience {
+			return
+		}
+		if c.Column == 0 && c.From == desc.Name && c.To != "" && c.ID != desc.ID {
+			s.notice("WARNING", errNamePassed(desc.Name))
+			return
+		}
+	}
+}
+
+func (a *advisor) warn(pending *bool, warning *pgerror.Error) {
+	*pending = false
+	a.plan.session.notice("WARNING", warning)
+}
+
+func errNeverSkips(desc *catalog.Desc) *pgerror.Error {
+	told := pgerror.Newf(pgerrcode.Warning, "ON CONFLICT can never skip this row of stream \"%s\"", desc.Name).
+		WithDetail("The row has nothing that must be unique, so it is appended each time that it is sent.")
+	switch key, keyed := desc.Schema.KeyIndex(); {
+	case !desc.Shared:
+		return told.WithHint("Give the row its entry_id.")
+	case desc.Schema.IsUnique():
+		return told.WithHint("Use ON CONFLICT DO NOTHING without a target.")
+	case keyed:
+		return told.WithHint("Use ON CONFLICT (%s) DO NOTHING to skip keys that exist, or declare the key as PRIMARY KEY "+
+			"in a new stream. If a key has many entries, give the row its version, and no target.",
+			quote.Name(desc.Schema.Columns[key].Name))
+	}
+	return told.WithHint("Create the stream with a PRIMARY KEY, such as the id of a request.")
+}
+
+var errNullVersion = pgerror.Newf(pgerrcode.Warning, "the version of a row is null, so it is not checked").
+	WithDetail("The row gets the next version of its key, whatever other sessions have appended.").
+	WithHint("For a key that may be new, use coalesce(max(version), 0) + 1. To take any version, leave the column out.")
+
+var errValueChanges = pgerror.Newf(pgerrcode.Warning, "ON CONFLICT would not recognize a retry of this row").
+	WithDetail("The row is identified by a value that differs each time, such as now() or gen_random_uuid().").
+	WithHint("Compute the value in the client, and send the same one in each attempt.")
+
+func errNamePassed(stream string) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.Warning, "the name \"%s\" has recently passed to another stream", stream).
+		WithDetail("ON CONFLICT does not find rows that an earlier attempt has appended to the renamed stream.").
+		WithHint("Set shared_stream_id before each attempt, so that a retry cannot reach another stream.")
+}

@@ -118,7 +118,10 @@ func (in *copyIn) openGroup(ctx context.Context) error {
 		if err := s.mustBeExpected(&p.desc); err != nil {
 			return err
 		}
-		return in.group.openShared(s.sharedStream(&p.desc))
+		if err := in.group.openShared(s.sharedStream(&p.desc)); err != nil {
+			return err
+		}
+		return s.shared.sequencer.Admit(ctx) // now that no data is in the way, it needs no probe: see presence.go
 	}
 	c, err := s.claims.forAppend(ctx, p.desc, p.id >= 0)
 	if err != nil {

@@ -24,8 +24,8 @@ import (
 const (
 	// minPatience is the least that "a short while" means, however short append_timeout is.
 	minPatience = time.Second
-	// maxBacklog is more than the buffers at both ends of a connection usually hold.
-	maxBacklog = 16 << 20
+	// The buffers at both ends of a connection usually hold more than minBacklog, and less than maxBacklog.
+	minBacklog, maxBacklog = 32 << 10, 16 << 20
 )
 
 // presence is what a session knows of when its client was connected.
@@ -49,7 +49,7 @@ func (p *presence) check(ctx context.Context) error {
 	}
 	woke := s.server.pauses.lastEnd()
 	p.note(now, peer, woke.After(p.seen) && woke.After(s.since))
-	if now.Sub(p.seen) < patience {
+	if now.Sub(p.seen) < patience || !peer.Closed && now.Sub(s.since) < patience {
 		return nil
 	}
 	if !peer.Closed && answersProbe(ctx, s, peer, patience) {
@@ -59,18 +59,19 @@ func (p *presence) check(ctx context.Context) error {
 	if ctx.Err() != nil {
 		return &engine.Error{Kind: engine.KindCancelled, Err: context.Cause(ctx)}
 	}
-	return &engine.Error{Kind: engine.KindNoQuorum, Detail: "The append has expired: its client seems to be gone."}
+	return &engine.Error{Op: "append", Kind: engine.KindNoQuorum,
+		Detail: "The append has expired: its client seems to be gone."}
 }
 
 // note concludes from what the system says now. After a pause of the node, old data may only just have arrived.
 func (p *presence) note(now time.Time, peer socket.Peer, paused bool) {
-	seen := p.seen
+	seen, received := p.seen, peer.Received-p.peer.Received
 	switch {
-	case !paused && !peer.Closed && !peer.Unread:
+	case !paused && !peer.Closed && (!peer.Unread || received < minBacklog):
 		seen = now
 	case !paused && peer.Closed: // a client need not wait for its answer
 		seen = now.Add(-peer.Quiet)
-	case peer.Acknowledged > p.peer.Acknowledged, peer.Received > p.peer.Received+maxBacklog:
+	case peer.Acknowledged > p.peer.Acknowledged, received > maxBacklog:
 		seen = p.looked
 	}
 	if seen.After(p.seen) {

@@ -17,9 +17,10 @@ func TestPresence(t *testing.T) {
 	}{
 		"all was read":                  {socket.Peer{}, false, 60},
 		"all was read, after a pause":   {socket.Peer{}, true, 10},
+		"too little came to hide a FIN": {socket.Peer{Unread: true, Received: minBacklog - 1}, false, 60},
 		"a FIN may be behind the data":  {socket.Peer{Unread: true, Received: maxBacklog}, false, 10},
 		"more came than buffers hold":   {socket.Peer{Unread: true, Received: maxBacklog + 1}, false, 20},
-		"an answer was acknowledged":    {socket.Peer{Unread: true, Acknowledged: 1}, false, 20},
+		"an answer was acknowledged":    {socket.Peer{Unread: true, Received: minBacklog, Acknowledged: 1}, false, 20},
 		"closed without waiting":        {socket.Peer{Closed: true}, false, 60},
 		"closed while the session ran":  {socket.Peer{Closed: true, Quiet: 30 * time.Second}, false, 30},
 		"closed while the node did not": {socket.Peer{Closed: true}, true, 10},

@@ -70,7 +70,8 @@ func (s *Service) Settle(ctx context.Context, req Request) error {
 				return err
 			}
 			if time.Now().After(giveUp) {
-				return &engine.Error{Op: "append", Stream: req.Stream, Kind: engine.KindNoQuorum, Detail: asError(err).Detail}
+				return &engine.Error{Op: "append", Stream: req.Stream, Kind: engine.KindNoQuorum,
+					Detail: asError(err).Detail}
 			}
 		}
 	}

@@ -73,7 +73,8 @@ func TestLastEntry(t *testing.T) {
 		}
 	}
 	mustExec(t, conn, "CREATE STREAM owned")
-	for _, appends := range []string{"INSERT INTO orders VALUES ('c')", "CLAIM STREAM owned; INSERT INTO owned VALUES ('c')"} {
+	const owned = "CLAIM STREAM owned; INSERT INTO owned VALUES ('c')"
+	for _, appends := range []string{"INSERT INTO orders VALUES ('c')", owned} {
 		for _, discard := range []string{"DISCARD ALL", "DISCARD SEQUENCES"} {
 			mustExec(t, conn, appends, discard)
 			_, err = conn.Exec(t.Context(), "SELECT lastval()")

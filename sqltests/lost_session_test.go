@@ -75,7 +75,8 @@ func TestLostSession(t *testing.T) {
 		t.Errorf("the client that has waited: %v", err)
 	}
 	waitFor(t, patient, "0", "SELECT count(*)::text FROM walle.sessions WHERE application_name = 'lost'")
-	mustExec(t, patient, "RESET append_timeout", "INSERT INTO readings VALUES ('last')") // it follows all that n1 has sent
+	// This append follows all that n1 has handed over.
+	mustExec(t, patient, "RESET append_timeout", "INSERT INTO readings VALUES ('last')")
 	got := texts(t, patient, "SELECT v || ' ' || count(*) FROM readings GROUP BY v ORDER BY v")
 	if fmt.Sprint(got) != "[last 1 patient 1]" {
 		t.Errorf("the stream has %v", got)

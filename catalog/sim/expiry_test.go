@@ -2,6 +2,7 @@ package sim
 
 import (
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/walle-log/walle/engine"
@@ -26,6 +27,7 @@ func TestSequencerDropsLateRequest(t *testing.T) {
 			}
 			settled, err := s.nodes[1].engine.Bounds(s.Context(), s.desc.ID, s.desc.Config)
 			time.Sleep(2 * late) // the news of the break is slower still
+			synctest.Wait()
 			if r := s.must(s.append(1, s.next(0))); err != nil || r.First != settled.Commit+1 || r.Versions[0] != want {
 				s.Errorf("%v late: settled at entry %d (%v), then came entry %d with version %d, want %d",
 					late, settled.Commit, err, r.First, r.Versions[0], want)

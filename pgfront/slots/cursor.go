@@ -42,6 +42,7 @@ func (m *Manager) open(ctx context.Context, name string) (*cursor, error) {
 	d, err := m.find(ctx, name)
 	if err == nil {
 		c.reader, err = m.claim(ctx, d, false)
+		err = c.who.hideTrim(m.Cluster.Catalog.Snapshot(), d, err)
 	}
 	if err != nil {
 		return nil, describe(name, err)

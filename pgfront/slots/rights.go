@@ -5,6 +5,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
@@ -64,4 +65,16 @@ func mayUse(actor *rights.Actor, now *catalog.Snapshot, slot catalog.Desc) error
 		return mayRead(actor, stream)
 	}
 	return nil
+}
+
+// hideTrim replaces the error about a lost slot, which tells where its stream begins, if the role cannot see that stream.
+func (who Identity) hideTrim(now *catalog.Snapshot, slot catalog.Desc, err error) error {
+	if engine.KindOf(err) != engine.KindTrimmed {
+		return err
+	}
+	stream, _ := now.StreamByID(slot.Consumer.Stream)
+	if actor, denied := who.replicator(now); denied == nil && actor.SeesStream(&stream.Access) {
+		return err
+	}
+	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for the stream of replication slot %s", slot.Name)
 }

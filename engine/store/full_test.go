@@ -76,10 +76,12 @@ func TestDropFreesSpaceDeepInReserve(t *testing.T) {
 	for name, free := range map[string]int64{"two fifths": crowdedReserve * 2 / 5, "a sixteenth": crowdedReserve / 16} {
 		t.Run(name, func(t *testing.T) {
 			withCrowded(t, false, func(t *testing.T, c *crowded) {
+				c.CheckSpace() // makes the ballast
 				c.leave(free)
+				before := c.Metrics().BlobFiles.LiveSize
 				c.drop(t, 4)
 				c.watch(10 * time.Second)
-				if freed := c.disk.Free() - free; freed < crowdedBytes*2/3 {
+				if freed := before - c.Metrics().BlobFiles.LiveSize; freed < crowdedBytes*2/3 {
 					t.Errorf("three quarters of %d bytes were dropped, and %d are freed", crowdedBytes, freed)
 				}
 				if lost := c.unreadable(t, c.Store, 4); lost > 0 {
@@ -99,7 +101,7 @@ func TestCompactionsResumeWithRoom(t *testing.T) {
 		if left := c.Metrics().BlobFiles.LiveSize; left < crowdedBytes*9/10 {
 			t.Fatalf("the compactions had room: %d bytes are left", left)
 		}
-		c.leave(crowdedReserve / 4)
+		c.leave(crowdedReserve * 2 / 5)
 		c.watch(10 * time.Second)
 		if left := c.Metrics().BlobFiles.LiveSize; left > crowdedBytes*6/10 {
 			t.Errorf("half of %d bytes were dropped, and %d are left", crowdedBytes, left)
@@ -154,6 +156,20 @@ func TestSmallShareIsFreed(t *testing.T) {
 		c.watch(10 * time.Second)
 		if freed := before - c.Metrics().BlobFiles.LiveSize; freed < 8*partitionEntry {
 			t.Errorf("ten entries were trimmed, and %d bytes are freed", freed)
+		}
+	})
+}
+
+// A compaction that lacks no more room than the ballast takes must get it.
+func TestBallastGoesForCompaction(t *testing.T) {
+	withCrowded(t, true, func(t *testing.T, c *crowded) {
+		c.CheckSpace() // makes the ballast
+		free := int64(crowdedReserve / 4)
+		c.leave(free)
+		c.drop(t, 5)
+		c.watch(time.Minute)
+		if freed := c.disk.Free() - free; freed < crowdedBytes/2 {
+			t.Errorf("four fifths of %d bytes were dropped, and %d are freed", crowdedBytes, freed)
 		}
 	})
 }

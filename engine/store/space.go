@@ -73,7 +73,7 @@ func (s *Store) CheckSpace() node.Space {
 		s.reclaim(max(1, min(muchTrimmed, now.Reserve/4)))
 		return now
 	}
-	if now.Room == node.RoomNone {
+	if now.Room == node.RoomNone || s.room.grown(now.Free+ballastSize(now.Reserve)) {
 		if err := s.dropBallast(now.Free); err != nil {
 			s.config.Logger.Error("the disk is full", "error", err)
 		}

@@ -127,7 +127,15 @@ assert Event.objects.create(cart="c7").pk == 1
 with transaction.atomic():
     BlockEvent.objects.create(cart="c7", version=2)
     _, first = BlockEvent.objects.bulk_create([BlockEvent(cart="c7"), BlockEvent(cart="c8", version=1)])
-BlockEvent.objects.bulk_create([first, BlockEvent(cart="c8", version=2)], ignore_conflicts=True)
+second = BlockEvent(cart="c8", version=2)
+try:
+    BlockEvent.objects.bulk_create([first, second], ignore_conflicts=True)
+except IntegrityError as conflict:
+    assert "other rows of the transaction are new" in str(conflict), conflict
+else:
+    raise AssertionError("half of a group was appended")
+for retried in (first, second):
+    BlockEvent.objects.bulk_create([retried], ignore_conflicts=True)
 try:
     Event.objects.create(cart="c7", version=3)
 except IntegrityError as conflict:

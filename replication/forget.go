@@ -9,12 +9,19 @@ import "slices"
 //
 // A log that is older than the history belongs to a new member, or to one that has returned. It keeps what it knows to
 // be committed, and fetches the rest (testdata/history/returning).
+//
+// After damage, storage needs the history to tell entries from those that a writer has replaced. It can do without if there
+// were none, or if another member has the entries. So a sole member that once had others forgets nothing more
+// (testdata/history/sole).
 
 // KeepTerms lets a Replica forget all but the last N terms of its history, once that has twice as many. Until it gets this
 // input, it forgets only the terms of trimmed entries.
 type KeepTerms struct{ N int }
 
 func (KeepTerms) input() {}
+
+// NeverShared reports whether the stream has always had this one member. No writer has then replaced an entry.
+func (c Configuration) NeverShared() bool { return c.Number == 1 && len(c.Members) == 1 }
 
 // forgetting is what a replica needs to shorten its history.
 type forgetting struct {
@@ -42,7 +49,7 @@ func (f *forgetting) heard(from NodeID, m Status) {
 // shortened returns h without the terms that no member needs. If it is still long, the members are asked again.
 func (r *Replica) shortened(h History, out *Output) History {
 	f := &r.forgetting
-	if !f.long(h) {
+	if !f.long(h) || len(r.config.Nodes()) == 1 && !r.config.NeverShared() {
 		return h
 	}
 	h = h.Trimmed(min(r.completeOnAll(), h[len(h)-f.keep].Start))

@@ -48,6 +48,7 @@ type entryCopier struct {
 type copiedLog struct {
 	stream    replication.StreamID
 	history   replication.History
+	forgotten replication.EntryID // see History.Forgotten
 	stateLost bool
 	neverCut  bool                // this has always been the stream's only replica, so no writer has replaced an entry
 	extent    extent              // no entries outside it belong to the log
@@ -227,7 +228,7 @@ func (c *entryCopier) copy(r *tableReader) error {
 	if low == p.first() && high == last {
 		return c.set(last, value)
 	}
-	if !contains(c.span, appendEntryKey(nil, stream, high)) {
+	if low > last || !contains(c.span, appendEntryKey(nil, stream, high)) {
 		high = 0
 	}
 	if trimmed := c.log.extent.low; last >= trimmed && (high < last || low > max(trimmed, p.first())) {
@@ -250,6 +251,9 @@ func (l *copiedLog) vouched(p *pack, low replication.EntryID) (from, to replicat
 		return low, p.last
 	}
 	from = max(low, l.extent.low)
+	if !l.neverCut {
+		from = max(from, l.forgotten)
+	}
 	for to = from - 1; to < min(p.last, l.extent.high); to++ {
 		var e replication.Entry
 		value, _, err := p.values(to+1, to+1)
@@ -257,7 +261,7 @@ func (l *copiedLog) vouched(p *pack, low replication.EntryID) (from, to replicat
 			l.unsure = min(p.last, l.extent.high) // it may stand for a lost end
 			break
 		}
-		if t := l.history.TermAt(e.ID); t != e.Term && (t != 0 || !l.neverCut) {
+		if e.ID >= l.forgotten && e.Term != l.history.TermAt(e.ID) {
 			break
 		}
 	}
@@ -291,7 +295,7 @@ func (s *Store) newCopiedLog(stream replication.StreamID) (*copiedLog, error) {
 		return nil, err
 	}
 	l := &copiedLog{stream: stream, history: st.History, stateLost: err != nil, extent: extent{max(st.First, 1), lastEntryID}}
-	l.neverCut = st.Config.Number == 1 && len(st.Config.Members) == 1
+	l.forgotten, l.neverCut = st.History.Forgotten(st.First), st.Config.NeverShared()
 	if e, known := s.extents[stream]; known {
 		l.extent.high, l.exact = e.high, true
 	}

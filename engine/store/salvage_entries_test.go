@@ -155,6 +155,9 @@ func TestEntriesWithForgottenTerms(t *testing.T) {
 		}
 		writeSoon(t, s, replication.Write{Stream: 77, State: inTerms()})
 		wantEntries(t, s, 2, "1-100")
+		if read := s.Read(replication.Read{Stream: 3, From: 51, To: 51, MaxBytes: 1}); read.Err != nil {
+			t.Errorf("the rest of its pack is lost: %v", read.Err)
+		}
 		if read := s.Read(replication.Read{Stream: 3, From: 50, To: 50, MaxBytes: 1}); read.Err == nil {
 			t.Errorf("an entry that may have been replaced is read: %v", read.Entries)
 		}

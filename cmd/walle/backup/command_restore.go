@@ -106,7 +106,7 @@ func (o *restoreFlags) carryOut(ctx context.Context, p *plan, bar *terminal.Bar)
 		return "", err
 	}
 	defer c.close(ctx)
-	r := &restore{cluster: c, bar: bar, pace: pace{limit: int64(o.rate)}, cut: o.until != "",
+	r := &restore{cluster: c, bar: bar, pace: pace{limit: int64(o.rate)}, from: o.from != 0, cut: o.until != "",
 		noRetention: o.noRetention, noRoles: o.noRoles}
 	err = r.run(ctx, p)
 	bar.Clear()

@@ -23,7 +23,7 @@ type restore struct {
 	cluster     *cluster
 	bar         *terminal.Bar
 	pace        pace
-	cut         bool // --until was given
+	from, cut   bool // --from and --until were given
 	noRetention bool
 	noRoles     bool // nor owners and grants
 
@@ -151,7 +151,7 @@ func (r *restore) compare(ctx context.Context, j *job, existing streamKey) error
 		differs = "with other columns"
 	case j.Last.ID == 0 && existing != j.key() && !afterRestore(b.term): // all empty streams have the same entries
 		differs = "but was created anew, and would repeat the terms of the backup"
-	case b.base.ID > j.Base.ID && !afterRestore(b.term):
+	case b.base.ID > j.Base.ID && (r.from || !afterRestore(b.term)):
 		differs = fmt.Sprintf("but is trimmed to entry %d", b.base.ID+1)
 	case longer && r.cut:
 		differs = fmt.Sprintf("with entries after %d", j.Last.ID)

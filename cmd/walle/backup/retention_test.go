@@ -16,6 +16,7 @@ func TestRestoreFrom(t *testing.T) {
 	}
 	wantSays(t, n.restore(dir, "--list"), "1-30")
 	wantSays(t, n.restore(dir, "--stream", "s", "--as", "a"), "begins with entry 21", "entries 1-20 had been trimmed", "--from 1 ")
+	wantSays(t, n.fails(RestoreCommand(), dir, "--stream", "s", "--as", "a", "--from", "1"), "is trimmed to entry 21")
 	wantSays(t, n.restore(dir, "--stream", "s", "--as", "b", "--from", "1"), "ends with entry 30, and begins with entry 1")
 	n.restore(dir, "--stream", "s", "--as", "c", "--from", "15", "--until", "20")
 	n.restore(dir, "--stream", "s", "--as", "d", "--from", "25")

@@ -60,6 +60,7 @@ const expiryTimeout = time.Second
 // expiry is the entries of a stream that are beyond new limits already.
 type expiry struct {
 	entries, of replication.EntryID
+	held        bool // they are beyond the age, for which consumers with a hold make it wait
 	uncounted   bool // the size limit could not be checked, or the stream could not be read
 }
 
@@ -84,10 +85,14 @@ func findExpiry(ctx context.Context, s Session, name string, r catalog.Retention
 		all := engine.ReadRequest{Stream: d.ID, Config: d.Config, From: b.First, To: b.Commit}
 		young, err := e.FirstSince(ctx, all, e.TimeOfDay(time.Now()).Add(-r.Age).UnixMicro())
 		first, x.uncounted = max(first, young), err != nil
+		for c := range s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID) {
+			x.held = x.held || c.Consumer.Hold
+		}
 	}
 	if r.Bytes > 0 {
 		within, err := e.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Bytes: r.Bytes})
 		_, hosted := e.Known(d.ID)
+		x.held = x.held && within < first
 		first, x.uncounted = max(first, within), x.uncounted || err != nil || !hosted
 	}
 	x.entries, x.of = min(first, b.Commit+1)-b.First, b.Commit+1-b.First
@@ -96,10 +101,14 @@ func findExpiry(ctx context.Context, s Session, name string, r catalog.Retention
 
 func (x expiry) notice(s Session, stream string) {
 	switch {
+	case x.entries > 0 && x.held:
+		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion,
+			"%d of the %d entries of stream \"%s\" are past the new retention", x.entries, x.of, stream).
+			WithDetail("They are deleted as far as the consumers with a hold have acknowledged them.").WithFact("entries_expired", x.entries))
 	case x.entries > 0:
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion,
 			"the new limit deletes %d of the %d entries of stream \"%s\" now", x.entries, x.of, stream).
-			WithDetail("Consumers with a hold make retention wait, but not retention_bytes.").WithFact("entries_expired", x.entries))
+			WithFact("entries_expired", x.entries))
 	case x.uncounted:
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion,
 			"any entries of stream \"%s\" that are beyond the new limit are deleted now", stream))

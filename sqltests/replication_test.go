@@ -135,6 +135,7 @@ func TestReplication(t *testing.T) {
 	for name, test := range map[string]func(*testing.T, *sqltests.Cluster, *pgx.Conn){
 		"resume": testSlotResumes, "temporary": testTemporarySlot, "snapshot": testSlotSnapshot, "ended": testStreamingEnds,
 		"elsewhere": testPositionFromElsewhere, "sums": testSums, "stored": testStoredPositions, "earlier": testEarlierPosition,
+		"plus": testCommitPlusOne,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

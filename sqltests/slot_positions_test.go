@@ -59,7 +59,7 @@ func testStoredPositions(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 		next int
 	}{
 		{"none", 0, 2}, {"the slot's first", 0xF, 2}, {"a row", 0x30, 3}, {"a commit", 0x38, 3}, {"an end", 0x2F, 3},
-		{"an end plus 1", 0x40, 4}, {"an end plus the commit's length", 0x2F + 26, 3}, {"a row plus its length", 0x20 + 70, 2},
+		{"an end plus 1", 0x40, 4}, {"a commit plus 1", 0x39, 4}, {"a row plus its length", 0x20 + 69, 2},
 	} {
 		r.must(r.start("stored", "stored", stored.at))
 		row, err := r.next()
@@ -71,32 +71,48 @@ func testStoredPositions(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 	}
 }
 
-// testEarlierPosition: a subscriber that has lost entries gets them again, or an error. It does not get those that a
-// statement has skipped for it.
-func testEarlierPosition(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
-	const lag = "SELECT lag::text FROM walle.consumers WHERE name = 'earlier'"
-	mustExec(t, writer, "INSERT INTO earlier VALUES (40)")
+// testCommitPlusOne: a program that confirms one beyond a commit, with later entries on their way, goes on with the next.
+func testCommitPlusOne(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
+	mustExec(t, writer, "INSERT INTO plus VALUES (40), (50)")
 	r := newReplica(t, c.DSN(2))
-	r.create("earlier", false)
-	r.must(r.start("earlier", "earlier", 0))
-	r.receives("1 n=10", "2 n=20", "3 n=30", "4 n=40")
+	r.create("plus", false)
+	r.must(r.start("plus", "plus", 0))
+	r.sumsUpTo(5)
+	r.end = 0x38 + 1
 	r.stop()
-	r.must(r.start("earlier", "earlier", 0x1F))
-	waitFor(t, writer, "3", lag) // the slot holds them again
-	r.receives("2 n=20")
-	r.stop()
-
-	mustExec(t, writer, "SELECT pg_replication_slot_advance('earlier', '0/3F')")
-	r.must(r.start("earlier", "earlier", 0x2F))
+	r.must(r.start("plus", "plus", 0))
 	r.receives("4 n=40")
-	r.stop()
+}
 
-	mustExec(t, writer, "TRIM STREAM earlier TO 3")
-	wantRefusal(t, r.start("earlier", "earlier", 0x1F), "can no longer get changes")
-	mustExec(t, writer, "ALTER CONSUMER earlier RESTART")
+// testEarlierPosition: a program that asks for the same position at each start, like pg_recvlogical --startpos, goes on
+// at its slot. A subscription gets its entries again, unless they are trimmed or a statement has skipped them.
+func testEarlierPosition(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
+	mustExec(t, writer, "INSERT INTO earlier VALUES (40), (50), (60)")
+	r := newReplica(t, c.DSN(2))
+	goesOn := func(from pglogrepl.LSN, rows ...string) {
+		t.Helper()
+		r.must(r.start("earlier", "earlier", from))
+		r.receives(rows...)
+		r.stop()
+	}
+	r.create("earlier", false)
+	goesOn(0, "1 n=10", "2 n=20")
+	goesOn(0x1F, "3 n=30")
+
+	r.must(r.exec("SELECT set_config('search_path', '', false); SET extra_float_digits = 3")) // as PostgreSQL does
+	r.must(r.start("earlier", "earlier", 0x2F))
+	r.end = 0
+	r.stop()
+	goesOn(0x1F, "2 n=20") // from an even older backup
+	mustExec(t, writer, "SELECT pg_replication_slot_advance('earlier', '0/4F')")
+	goesOn(0x2F, "5 n=50")
+	mustExec(t, writer, "TRIM STREAM earlier TO 4")
+	goesOn(0x1F, "6 n=60")
+
+	mustExec(t, writer, "ALTER CONSUMER earlier RESTART FROM 5")
 	for range 2 {
-		r.must(r.start("earlier", "earlier", 0x1F))
-		r.receives("3 n=30")
+		r.must(r.start("earlier", "earlier", 0x3F))
+		r.receives("5 n=50")
 		r.end = 0
 		r.stop()
 	}

@@ -97,7 +97,7 @@ func (s subscriptions) restored() {
 	s.disable("restored")
 	mustExec(s, s.pg, "DELETE FROM restored WHERE entry_id > 1", fmt.Sprintf(rewind, "0/1F"), "ALTER SUBSCRIPTION restored ENABLE")
 	waitFor(s.T, s.pg, "1 2 3", ids)
-	s.logs(`slot "restored" goes back from 0/3F to 0/1F`)
+	s.logs(`slot "restored" sends entries 2 to 3 again`)
 
 	s.disable("restored")
 	mustExec(s, s.pg, fmt.Sprintf(rewind, "0/0"), "ALTER SUBSCRIPTION restored ENABLE")
@@ -106,6 +106,21 @@ func (s subscriptions) restored() {
 	mustExec(s, s.walle, "ALTER CONSUMER restored RESTART FROM 3")
 	mustExec(s, s.pg, "ALTER SUBSCRIPTION restored ENABLE")
 	s.logs(`no position of its own, and goes on with entry 3 of replication slot "restored"`)
+}
+
+// filtered: PostgreSQL confirms the rows that a trigger discards, but does not store their position. The subscription
+// goes on although they are trimmed.
+func (s subscriptions) filtered() {
+	ids := s.filled("filtered")
+	mustExec(s, s.pg, "CREATE FUNCTION discard() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END'",
+		"CREATE TRIGGER discard BEFORE INSERT ON filtered FOR EACH ROW WHEN (NEW.n = 0) EXECUTE FUNCTION discard()",
+		"ALTER TABLE filtered ENABLE ALWAYS TRIGGER discard", s.create("filtered", "filtered", ""))
+	s.ready("filtered")
+	mustExec(s, s.walle, "INSERT INTO filtered VALUES (4), (0), (0)")
+	s.disable("filtered")
+	mustExec(s, s.walle, "INSERT INTO filtered VALUES (7)", "TRIM STREAM filtered TO 7")
+	mustExec(s, s.pg, "ALTER SUBSCRIPTION filtered ENABLE")
+	waitFor(s.T, s.pg, "1 2 3 4 7", ids)
 }
 
 // refilled: entries that the apply worker has discarded while a table was filled again count for its position.

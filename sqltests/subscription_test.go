@@ -47,6 +47,7 @@ func TestSubscription(t *testing.T) {
 	t.Run("positions", func(t *testing.T) { // these end before the others begin: PostgreSQL has only ten origins
 		run(t, map[string]func(subscriptions){
 			"deaf": subscriptions.deaf, "restored": subscriptions.restored, "refilled": subscriptions.refilled,
+			"filtered": subscriptions.filtered,
 		})
 	})
 	run(t, map[string]func(subscriptions){
@@ -243,6 +244,11 @@ func (s subscriptions) recvlogical() {
 		if out, _ := os.ReadFile(file); err != nil || !regexp.MustCompile(c[1]).Match(out) {
 			s.Errorf("pg_recvlogical %s: %v %s\n%q", c[0], err, said, out)
 		}
+	}
+	timed := "--slot notes --startpos 0/1F --endpos 0/2F -o include-timestamp --start --no-loop --file -"
+	said, err := run("pg_recvlogical", strings.Fields(timed)...)
+	if err != nil || strings.Contains(said, "'two'") || !strings.Contains(said, "WARNING:  a COMMIT line's position") {
+		s.Errorf("pg_recvlogical %s: %v %s", timed, err, said)
 	}
 	if said, err := run("pg_recvlogical", "--slot", "raw", "--drop-slot"); err != nil {
 		s.Errorf("pg_recvlogical --drop-slot: %v %s", err, said)

@@ -11,11 +11,11 @@
 //	R2  A keepalive never names more than was sent. The subscriber takes it for received.      sender.go
 //	R3  A transaction has the same entries each time it is sent. The two workers read them on
 //	    two connections, and an end on one must be an end on the other.                        encoder.go
-//	R4  What was trimmed is an error, never a later start. So is a stream that was dropped,
+//	R4  An unconfirmed entry that was trimmed is an error. So is a stream that was dropped,
 //	    recreated or recovered, because its ids may mean other entries, and a position
 //	    that the slot cannot have sent.                                               slot.go, sync.go
-//	R5  A message's position plus its length never counts for a later entry. Many clients
-//	    confirm that sum.                                                                      sum.go
+//	R5  A message's position plus its length never counts for a later entry in silence.
+//	    Many clients confirm that sum.                                                         sum.go
 //	R6  A table is not handed over before the apply worker knows where its slot is.            handover.go
 //
 // Start at Sender.Run.

@@ -115,7 +115,9 @@ func (p *pgOutput) commit(buf []byte, e *replication.Entry) []byte {
 	return appendWords(append(buf, 'C', 0), uint64(commitOf(e.ID)), uint64(EndOf(e.ID)), uint64(CommitTime(e)))
 }
 
-func (p *pgOutput) commitLength(replication.EntryID) int { return 2 + 3*8 }
+func (p *pgOutput) commitSpan(e replication.EntryID) (at, length LSN) {
+	return commitOf(e) + 1, 2 + 3*8
+}
 
 func appendWords(buf []byte, words ...uint64) []byte {
 	for _, w := range words {

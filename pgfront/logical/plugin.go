@@ -30,8 +30,9 @@ type Plugin interface {
 	begin(buf []byte, e *replication.Entry) []byte
 	insert(buf []byte, t *Table, row []datum.Value) ([]byte, error)
 	commit(buf []byte, e *replication.Entry) []byte
-	// commitLength is the greatest length of the commit message of an entry. Any goroutine may call it.
-	commitLength(replication.EntryID) int
+	// commitSpan is where the commit message of an entry is streamed, and its greatest length: see sum.go.
+	// Any goroutine may call it.
+	commitSpan(replication.EntryID) (at, length LSN)
 }
 
 // CheckPlugin returns an error unless there is a plugin of that name.

@@ -190,7 +190,7 @@ func TestKeepalive(t *testing.T) {
 		sent, keepalives := EndOf(4), 0
 		for _, m := range received {
 			if m[0] == 'w' && m[25] == 'C' {
-				sent = lsnAt(m, 1)
+				sent = lsnAt(m, 35)
 			} else if m[0] == 'k' {
 				if keepalives++; lsnAt(m, 1) != sent {
 					t.Errorf("a keepalive names %v after %v was sent", lsnAt(m, 1), sent)

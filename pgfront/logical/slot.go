@@ -19,8 +19,10 @@ type Slot struct {
 	// Unused says that the slot has sent nothing since it was created or restarted. A subscriber that is beyond it has
 	// its position from elsewhere: from another stream, or from before a restore or a recovery.
 	Unused bool
-	// Moved says that a statement has put the slot where it is. A subscriber that is behind it is meant to skip entries.
-	Moved bool
+	// Resends says that a subscriber that is behind the slot gets its entries again. That is right only for PostgreSQL,
+	// which stores its position with its rows, and only unless a statement has moved the slot to skip entries.
+	// Other clients may ask for the same position at each start.
+	Resends bool
 }
 
 // History says which entries some ids mean. A new stream of the same name, and a recovery, issue ids again.
@@ -36,18 +38,17 @@ type Stream struct {
 	First, Commit replication.EntryID // the entries that it keeps
 }
 
-// Resume returns the entry after which a subscriber goes on that asks for a position (R4). That is before
-// what the slot has confirmed if the subscriber has lost entries, as after a restore from its backup.
+// Resume returns the entry after which a subscriber goes on that asks for a position (R4). The caller passes on the Warning.
 func (s Slot) Resume(stream Stream, asked LSN) (after replication.EntryID, err error) {
 	if err := s.Fits(stream); err != nil {
 		return 0, err
 	}
 	switch unbound := s.History == (History{}); {
-	case !asked.isExact() && (unbound || s.isBeyond(asked)):
-		return 0, errInexact(asked)
-	case !asked.isExact():
+	case asked.isSum() && unbound:
+		return 0, errSum(asked)
+	case asked.isSum():
 		after = s.Confirmed
-	case s.isBeyond(asked):
+	case s.Resends && asked > Origin && asked.Entry() < s.Confirmed && asked.Entry()+1 >= stream.First:
 		after = asked.Entry()
 	case unbound && asked.Entry() == 0:
 		after = stream.First - 1
@@ -70,12 +71,6 @@ func (s Slot) Resume(stream Stream, asked LSN) (after replication.EntryID, err e
 	return after, nil
 }
 
-// isBeyond reports whether the slot has confirmed entries that a subscriber lacks. Some subscribers store the position
-// of the last row or commit that they have processed, and confirm its end, so such a position does not count.
-func (s Slot) isBeyond(asked LSN) bool {
-	return asked > Origin && asked < changeOf(s.Confirmed) && !s.Moved
-}
-
 // Warning returns what a subscriber has to know if Resume lets it go on after an entry, or nil.
 func (s Slot) Warning(asked LSN, after replication.EntryID) *pgerror.Error {
 	var w *pgerror.Error
@@ -83,15 +78,23 @@ func (s Slot) Warning(asked LSN, after replication.EntryID) *pgerror.Error {
 	case asked > Origin && asked.Entry() < after:
 		w = pgerror.Newf(pgerrcode.Warning,
 			"replication slot \"%s\" is at %v already, so it goes on there and not at %v", s.Name, EndOf(after), asked)
-	case !asked.isExact():
+		if s.Resends { // no error: PostgreSQL does not store the position of a transaction that has changed nothing
+			w = w.WithDetail("The subscription has confirmed entries %d to %d, and not all of them are kept. "+
+				"If its triggers have discarded them, all is well. If it was restored from a backup, its table lacks them.",
+				uint64(asked.Entry()+1), uint64(after)).WithHint("If the table lacks entries, subscribe again with an empty one.")
+		}
+	case asked.isSum():
 		w = pgerror.Newf(pgerrcode.Warning,
 			"replication slot \"%s\" goes on at %v and not at %v", s.Name, EndOf(after), asked).
-			WithDetail(detailInexact + " Entries that the slot has not confirmed are sent again.").WithHint(hintExact)
+			WithDetail(detailSum + " Entries that the slot has not confirmed are sent again.").WithHint(hintExact)
+	case asked.isLate() && after > s.Confirmed:
+		w = pgerror.Newf(pgerrcode.Warning, "position %v is taken for that of the row of entry %d", asked, uint64(after+1)).
+			WithDetail("If it is an earlier row's position plus its length, entries are skipped.").WithHint(hintExact)
 	case after < s.Confirmed:
 		w = pgerror.Newf(pgerrcode.Warning,
-			"replication slot \"%s\" goes back from %v to %v", s.Name, EndOf(s.Confirmed), EndOf(after)).
-			WithDetail("The subscriber asks for entries that it has confirmed before, so they are sent again.").
-			WithHint("To go on at the slot's position, ask for 0/0.")
+			"replication slot \"%s\" sends entries %d to %d again", s.Name, uint64(after+1), uint64(s.Confirmed)).
+			WithDetail("The subscription has confirmed them, but asks for them. " +
+				"It was restored from a backup, or its triggers have discarded them.")
 	default:
 		return nil
 	}
@@ -99,13 +102,13 @@ func (s Slot) Warning(asked LSN, after replication.EntryID) *pgerror.Error {
 }
 
 const (
-	detailInexact = "The position is not that of a commit or its end. It may be a row's position plus its length."
-	hintExact     = "Store the position of a commit message as it was sent, and start from there."
+	detailSum = "The position is not that of a commit or its end. It may be a row's position plus its length."
+	hintExact = "Store the position of a commit message as it was sent, and start from there."
 )
 
-func errInexact(asked LSN) error {
+func errSum(asked LSN) error {
 	return pgerror.Newf(pgerrcode.InvalidParameterValue, "position %v does not say which entry comes next", asked).
-		WithDetail(detailInexact).WithHint(hintExact)
+		WithDetail(detailSum).WithHint(hintExact)
 }
 
 func (s Slot) errNotSent(stream Stream, after replication.EntryID) error {

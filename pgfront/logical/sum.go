@@ -1,17 +1,27 @@
 package logical
 
+import (
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/replication"
+)
+
 // Many clients confirm, or store, a message's position plus its length. In PostgreSQL such a sum stays near the
 // message. Here 16 bytes are a whole entry, so at face value it would pass entries that the client has not received.
+// Others add 1 to a position. So each message is sent where its sum cannot be taken for either (R5):
 //
-// So a sum must not look like a position that means a later entry (R5). The last digit tells them apart:
+//	last digit
+//	0, 1, 8, F   exact: a row, a commit, an end, or one beyond a row or an end
+//	9, A, 3      with pgoutput: its commit message, one beyond that, and its sum. All three count as the end
+//	4, 6         a row that is sent late, since its sum would otherwise be one of the above
+//	any other    a sum. It does not say which entry was reached, unless it is that of a commit of test_decoding
 //
-//	0, 8, F                            a position: the row of an entry, its commit, its end
-//	an end plus its commit's length    that end; with pgoutput the digit is 9
-//	any other                          the sum of some other message. It does not say which entry was reached
+// If pgoutput's commit message were sent at the end, its sum would be one beyond the commit of a later entry, which
+// is what other clients report. Nothing that a client sends tells these two apart.
 //
-// A row whose sum would be of the first two kinds is sent at a slightly later position. A commit is not,
-// because clients store its position and stop at it. With pgoutput that is enough. The commit of test_decoding varies
-// in length, and at some lengths its sum cannot be told from a later position.
+// A length that is a multiple of 16 keeps the digit, so two doubts remain, and each gets a warning at the start: a late
+// row may be the sum of an earlier row, and the sum of a long commit of test_decoding may be exact.
 
 // commitLengthMax is at least the length of any plugin's commit message.
 const commitLengthMax = 64
@@ -19,32 +29,40 @@ const commitLengthMax = 64
 // isExact reports whether l says which entries a subscriber has.
 func (l LSN) isExact() bool {
 	digit := l % perEntry
-	return l <= Origin || digit == 0 || digit == commitOffset || digit == endOffset
+	return l <= Origin || digit <= 1 || digit == commitOffset || digit == endOffset
 }
 
-// resolve returns the end of a transaction if l is the sum of its commit message, and otherwise l.
+func (l LSN) isLate() bool { return !l.isExact() && (l%perEntry == 4 || l%perEntry == 6) }
+func (l LSN) isSum() bool  { return !l.isExact() && !l.isLate() }
+
+// resolve returns the end of a transaction if l comes from its commit message, and otherwise l.
 func resolve(p Plugin, l LSN) LSN {
 	if l.isExact() {
 		return l
 	}
 	for e := l.Entry(); e > 0 && EndOf(e)+commitLengthMax >= l; e-- {
-		if EndOf(e)+LSN(p.commitLength(e)) == l {
+		if at, length := p.commitSpan(e); l == at || l == at+1 || l == at+length {
 			return EndOf(e)
 		}
 	}
 	return l
 }
 
-// shift returns the position at which to send a message that belongs at another. That is still before the commit.
-func shift(p Plugin, at LSN, length int) LSN {
+// shift returns the position at which to send a message that belongs at another. Both mean the same entry.
+func shift(p Plugin, at LSN, length int) (sent LSN) {
 	if at%perEntry == endOffset {
-		return at
+		sent, _ = p.commitSpan(at.Entry())
+		return sent
 	}
-	for ; ; at++ {
-		if sum := resolve(p, at+LSN(length)); !sum.isExact() || sum.Entry() <= at.Entry() {
-			return at
+	for _, try := range [...]LSN{at, at + 1, at + 4, at + 6} {
+		switch sum := resolve(p, try+LSN(length)); {
+		case sum.isSum() || sum.Entry() <= at.Entry():
+			return try
+		case sum.isLate():
+			sent = try
 		}
 	}
+	return max(sent, at)
 }
 
 // Asked returns the position that a subscriber asks for; 0 if it leaves that to the slot.
@@ -53,4 +71,16 @@ func (c Start) Asked(p Plugin) LSN {
 		return 0
 	}
 	return resolve(p, c.From)
+}
+
+// SumWarning returns a warning if a subscriber may have come to an entry by a sum that was taken for a position.
+func SumWarning(p Plugin, after replication.EntryID) *pgerror.Error {
+	if at, length := p.commitSpan(after); after == 0 || at != EndOf(after) || length < perEntry {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.Warning, "a COMMIT line's position plus its length may be that of a later entry").
+		WithDetail("The next entry is %d. A subscriber that confirms or stores such sums may have skipped entries.",
+			uint64(after+1)).
+		WithHint("Use positions as they were sent. If the subscriber does, all is well.").
+		WithFact("next_entry_id", uint64(after+1))
 }

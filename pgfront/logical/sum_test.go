@@ -10,8 +10,8 @@ import (
 )
 
 // TestSums fails where a message's position plus its length confirms an entry whose commit has not been sent by then,
-// or lets a subscriber start after one (R5). It also fails where the sum of a commit, or a position as it was sent,
-// counts for less than it says.
+// or lets a subscriber start after one, without a warning (R5). It also fails where the sum of a commit, a position as it
+// was sent, or one beyond a commit, counts for less than it says.
 func TestSums(t *testing.T) {
 	codec := datum.NewCodec(datum.Style{Location: time.UTC}, nil)
 	timed, _ := newTestDecoding([]Option{{Name: "include-timestamp"}}, codec)
@@ -20,7 +20,7 @@ func TestSums(t *testing.T) {
 		"test_decoding without xids": &testDecoding{codec: codec}, "test_decoding with times": timed,
 	}
 	for name, plugin := range plugins {
-		for _, first := range []replication.EntryID{1, 980} { // the commit messages of test_decoding grow on the way
+		for _, first := range []replication.EntryID{1, 80, 980, 99_999_980, 999_999_980} { // the commit messages of test_decoding grow on the way
 			for size := range 3 * perEntry {
 				checkSums(t, name, plugin, first, size)
 			}
@@ -54,16 +54,43 @@ func checkSums(t *testing.T, name string, plugin Plugin, first replication.Entry
 		if isCommit {
 			received++
 		}
-		for _, reported := range []LSN{at, at + LSN(len(message))} {
+		exact := []LSN{at}
+		if isCommit {
+			exact = append(exact, at+1, EndOf(received), EndOf(received)+1)
+		}
+		if isCommit && plugin.Binary() {
+			exact = append(exact, lsnAt(message, 2)+1)
+		}
+		for _, reported := range exact {
+			after, err := Slot{}.Resume(stream, Start{From: reported}.Asked(plugin))
 			confirmed := s.reachedLocked(reported).Entry()
-			after, err := slot.Resume(stream, Start{From: reported}.Asked(plugin))
-			if confirmed > received || after > received || isCommit && (confirmed != received || after != received) {
+			if at > Origin && (err != nil || after != received || confirmed > received || isCommit && confirmed != received) {
 				t.Fatalf("%s: %v for %q at %v confirms entry %d, and starts after %d (%v); the subscriber has %d",
 					name, reported, message, at, confirmed, after, err, received)
 			}
 		}
+		sum := at + LSN(len(message))
+		asked, confirmed := Start{From: sum}.Asked(plugin), s.reachedLocked(sum).Entry()
+		after, err := slot.Resume(stream, asked)
+		right := confirmed <= received && (after <= received || asked.isLate() && slot.Warning(asked, after) != nil)
+		if isCommit {
+			right = confirmed == received && after == received || SumWarning(plugin, max(after, confirmed)) != nil
+		}
+		if err != nil || !right {
+			t.Fatalf("%s: the sum of %q at %v confirms entry %d, and starts after %d (%v); the subscriber has %d",
+				name, message, at, confirmed, after, err, received)
+		}
 		if at > Origin && at.Entry() != received {
 			t.Fatalf("%s: %q is sent at %v, after entry %d", name, message, at, received)
+		}
+	}
+}
+
+// TestSumWarning fails where a subscriber is warned although all its sums are recognized.
+func TestSumWarning(t *testing.T) {
+	for _, plugin := range []Plugin{&pgOutput{}, &testDecoding{xids: true}} {
+		if w := SumWarning(plugin, 99_999_999); w != nil {
+			t.Errorf("%T: %v", plugin, w)
 		}
 	}
 }

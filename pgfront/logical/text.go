@@ -65,9 +65,9 @@ func (p *testDecoding) commit(buf []byte, e *replication.Entry) []byte {
 	return p.appendTime(p.appendXID(append(buf, "COMMIT"...), e.ID), CommitTime(e))
 }
 
-func (p *testDecoding) commitLength(e replication.EntryID) int {
+func (p *testDecoding) commitSpan(e replication.EntryID) (at, length LSN) {
 	var xid [len(" 4294967295")]byte
-	return len("COMMIT") + len(p.appendXID(xid[:0], e)) + p.timeLength
+	return EndOf(e), LSN(len("COMMIT") + len(p.appendXID(xid[:0], e)) + p.timeLength)
 }
 
 func (p *testDecoding) appendTime(buf []byte, at int64) []byte {

@@ -50,9 +50,10 @@ func (m *Manager) open(ctx context.Context, name string) (*cursor, error) {
 	log, kept := c.reader.Log(), c.reader.Log().Consumer
 	c.plugin, c.created = pluginOf(log), log.CreatedAt
 	c.hasMoved = c.reader.Position() != kept.Start.Entry || !c.reader.Acked() && kept.StartID != uint64(log.ID)
-	c.slot = logical.Slot{Name: name, Confirmed: c.reader.Position(), Moved: c.reader.Moved(),
+	c.slot = logical.Slot{Name: name, Confirmed: c.reader.Position(),
 		History: logical.History{Stream: kept.Stream, Recovered: kept.Start.Recovered}}
 	c.slot.Unused = !c.reader.Acked() && !logical.IsSyncSlot(name) // see openOrReplace
+	c.slot.Resends = m.Session.IsSubscription() && !c.reader.Moved()
 	return c, nil
 }
 
@@ -119,11 +120,7 @@ func (c *cursor) advance(ctx context.Context, entry replication.EntryID, skip bo
 		return err
 	}
 	if c.reader == nil {
-		c.changeTemporary(func(t *logical.Slot) {
-			if entry > t.Confirmed {
-				t.Confirmed, t.Moved = entry, skip
-			}
-		})
+		c.changeTemporary(func(t *logical.Slot) { t.Confirmed = max(t.Confirmed, entry) })
 		return nil
 	}
 	err := cmp.Or(c.reader.Check(), c.reader.Log().Ref().Named(c.reader.Err()))

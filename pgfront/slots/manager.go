@@ -35,7 +35,7 @@ type Session interface {
 	Identity() Identity
 	// Name is what walle.consumers shows as the reader.
 	Name() string
-	// IsSubscription reports whether the client is a PostgreSQL server. Only warnings may depend on that.
+	// IsSubscription reports whether the client is a PostgreSQL server.
 	IsSubscription() bool
 	// OfSameUser lists the sessions of its user on all nodes.
 	OfSameUser(context.Context) []activity.Session

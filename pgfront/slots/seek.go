@@ -43,7 +43,8 @@ func (c *cursor) seek(ctx context.Context, publication string, asked logical.LSN
 	return nil
 }
 
-// place chooses the entry to go on with. It binds a new slot there, and moves a slot back that is beyond it.
+// place chooses the entry to go on with. It binds a new slot there. A slot that is beyond it stays where it is:
+// if it moved back, a trim that is already under way could make it lost.
 func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
 	stream, err := c.readBounds(ctx)
 	if err != nil {
@@ -57,7 +58,7 @@ func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
 	if c.after, err = c.slot.Resume(stream, asked); err != nil {
 		return err
 	}
-	if c.slot.History == stream.History && c.after >= c.slot.Confirmed {
+	if c.slot.History == stream.History {
 		return nil
 	}
 	if err := c.start(ctx, c.after); err != nil {
@@ -109,7 +110,7 @@ func (c *cursor) checkUnbound(ctx context.Context, stream logical.Stream) error 
 	return cmp.Or(c.start(ctx, trimmed.ID-1), logical.ErrTrimmed(c.slot.Name, trimmed.ID+1))
 }
 
-// start stores that the slot begins after an entry of the stream.
+// start binds the slot to the stream, after an entry.
 func (c *cursor) start(ctx context.Context, after replication.EntryID) error {
 	history := published(c.stream).History
 	if c.reader == nil {
@@ -117,10 +118,8 @@ func (c *cursor) start(ctx context.Context, after replication.EntryID) error {
 		return nil
 	}
 	known := c.manager.Cluster.Catalog
-	if c.slot.History != history {
-		if err := mayBind(known.Snapshot(), c.reader.Log(), c.stream); err != nil {
-			return err
-		}
+	if err := mayBind(known.Snapshot(), c.reader.Log(), c.stream); err != nil {
+		return err
 	}
 	at := catalog.Position{Entry: after, Recovered: history.Recovered}
 	_, err := known.StartConsumer(ctx, c.reader.Log(), c.stream.ID, at)

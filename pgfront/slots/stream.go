@@ -41,6 +41,9 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 		return err
 	}
 	c.warnOfNoPosition(asked)
+	if warning := logical.SumWarning(plugin, c.after); warning != nil {
+		m.Session.Notice("WARNING", warning)
+	}
 	if err := c.checkSync(ctx, asked); err != nil {
 		return err
 	}

@@ -28,10 +28,9 @@ import (
 // So a claim whose program counts its lease ends early only by RELEASE. Otherwise it is detached: the session loses it,
 // and its lease runs out.
 
-// reliedOn reports whether the program may be going by the lease, whatever has become of its session.
-func (c *claim) reliedOn() bool {
-	return c.counted && !c.mustReclaim.Load() && c.capped.Load() == nil
-}
+// isSpent reports whether the client was told to claim again. Only that CLAIM shows that it has given up the lease: until
+// then it may go by valid_ms.
+func (c *claim) isSpent() bool { return c.mustReclaim.Load() || c.capped.Load() != nil }
 
 // leave ends the session's claim of a stream, if there is one, for another reason than RELEASE. If it detaches the
 // claim, it tells the client, with the hint.
@@ -41,7 +40,7 @@ func (cs *claims) leave(ctx context.Context, stream replication.StreamID, hint s
 	switch {
 	case c == nil || c.Err() != nil:
 		return nil
-	case !c.reliedOn():
+	case !c.counted:
 		return ended(ctx, c.Release(ctx))
 	}
 	cs.notice("WARNING", warnDetached(c, hint))
@@ -80,7 +79,10 @@ func (cs *claims) leaveAll(ctx context.Context) error {
 func (cs *claims) makeWay(ctx context.Context, desc catalog.Desc, next replication.Attempt) error {
 	c := cs.byStream[desc.ID]
 	switch {
-	case c == nil || !next.SharesSecret(c.Attempt()):
+	case c == nil:
+		return nil
+	case !next.SharesSecret(c.Attempt()):
+		c.counted = c.counted && !c.isSpent()
 		return cs.leave(ctx, desc.ID, " If another client has claimed it, a pool shares this session: use session mode.")
 	case next.Role != c.Attempt().Role:
 		if c.Err() == nil {
@@ -115,7 +117,7 @@ func (cs *claims) close(terminated bool, timeout time.Duration) {
 			switch {
 			case !terminated:
 				c.Drop()
-			case c.reliedOn() && !cs.goClient:
+			case c.counted && !cs.goClient:
 				_ = cs.detach(ctx, c) // it is dropped in any case
 			case c.Release(ctx) != nil:
 				c.Drop()

@@ -59,11 +59,11 @@ func listConsumers(list []catalog.Desc) string {
 	return strings.Join(names, ", ")
 }
 
-// leaderWarning returns the warning for a statement that takes a stream's name away, or nil if no other session leads
-// that stream. It must be called before the change: a dropped stream has no replicas to ask.
-func leaderWarning(ctx context.Context, s Session, name string) *pgerror.Error {
+// leaderWarning returns the warning for a statement that takes the name of a stream or a consumer away, or nil if no
+// other session holds it. It must be called before the change: a dropped stream has no replicas to ask.
+func leaderWarning(ctx context.Context, s Session, ref catalog.Ref) *pgerror.Error {
 	view := s.Cluster()
-	d, ok := view.Catalog.Snapshot().Stream(name)
+	d, ok := view.Catalog.Snapshot().Find(ref)
 	if !ok || d.Shared || s.Holds(d.ID) || s.MustOwn(d) != nil {
 		return nil
 	}
@@ -73,9 +73,15 @@ func leaderWarning(ctx context.Context, s Session, name string) *pgerror.Error {
 	if !ok {
 		return nil
 	}
-	return pgerror.Newf(pgerrcode.Warning, "stream \"%s\" had a writer, which may still act as its leader", name).
-		WithDetail("Writer \"%s\" on node %s has a lease of %v.",
-			quote.Line(w.Name), cluster.NodeName(view.Catalog.Snapshot(), w.Node), w.Lease).
+	who, node := quote.Line(w.Name), cluster.NodeName(view.Catalog.Snapshot(), w.Node)
+	if ref.Consumer {
+		return pgerror.Newf(pgerrcode.Warning, "consumer \"%s\" had a reader, which may still process entries", ref.Name).
+			WithDetail("Reader \"%s\" on node %s has a lease of %v.", who, node, w.Lease).
+			WithHint("Wait for that long before another consumer gets this name, or both may have a reader.").
+			WithFact("lease_ms", w.Lease.Milliseconds())
+	}
+	return pgerror.Newf(pgerrcode.Warning, "stream \"%s\" had a writer, which may still act as its leader", ref.Name).
+		WithDetail("Writer \"%s\" on node %s has a lease of %v.", who, node, w.Lease).
 		WithHint("Wait for that long before another stream gets this name, or both may have a leader. "+
 			"The new stream's terms begin at 1.").WithFact("lease_ms", w.Lease.Milliseconds())
 }

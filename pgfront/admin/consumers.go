@@ -125,9 +125,14 @@ func mayHold(s Session, stream catalog.Desc) error {
 
 // DropConsumer runs DROP CONSUMER.
 func DropConsumer(ctx context.Context, s Session, stmt *sql.DropConsumer) error {
-	s.WillDrop(catalog.Ref{Name: stmt.Consumer, Consumer: true})
-	err := s.Cluster().Catalog.DropConsumer(ctx, stmt.Consumer, s.MustOwn)
-	return skipMissing(s, stmt.Consumer, stmt.IfExists, warnUnheard(s, err))
+	ref := catalog.Ref{Name: stmt.Consumer, Consumer: true}
+	s.WillDrop(ref)
+	reader := leaderWarning(ctx, s, ref)
+	err := warnUnheard(s, s.Cluster().Catalog.DropConsumer(ctx, stmt.Consumer, s.MustOwn))
+	if err == nil && reader != nil {
+		s.Notice("WARNING", reader)
+	}
+	return skipMissing(s, stmt.Consumer, stmt.IfExists, err)
 }
 
 // skipMissing turns the error that a consumer does not exist into a notice, if the statement says IF EXISTS.
@@ -220,7 +225,14 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 		}
 		return err
 	}
+	var reader *pgerror.Error
+	if a.Rename != "" {
+		reader = leaderWarning(ctx, s, catalog.Ref{Name: a.Name, Consumer: true})
+	}
 	d, err := s.Cluster().Catalog.AlterStream(ctx, a)
+	if err == nil && reader != nil {
+		s.Notice("WARNING", reader)
+	}
 	if err == nil && a.Place != nil {
 		noticeMove(s, d, *a.Place)
 	}

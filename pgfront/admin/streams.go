@@ -96,7 +96,7 @@ func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
 	}
 	req := catalog.DropRequest{Ref: catalog.Ref{Name: name}, IfExists: stmt.IfExists, Cascade: stmt.Cascade, Guard: s.MustOwn}
 	s.WillDrop(req.Ref)
-	leader := leaderWarning(ctx, s, name)
+	leader := leaderWarning(ctx, s, req.Ref)
 	dropped, err := s.Cluster().Catalog.Drop(ctx, req)
 	if err = warnUnheard(s, err); err != nil {
 		return err
@@ -187,7 +187,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	var leader *pgerror.Error
 	switch {
 	case a.Rename != "":
-		leader = leaderWarning(ctx, s, name)
+		leader = leaderWarning(ctx, s, catalog.Ref{Name: name})
 		a.Guard = func(d catalog.Desc) error { return mayRename(s, d) }
 	case sets && a.Lease != nil:
 		a.Guard = func(d catalog.Desc) error {

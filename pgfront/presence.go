@@ -63,13 +63,14 @@ func (p *presence) check(ctx context.Context) error {
 		Detail: "The append has expired: its client seems to be gone."}
 }
 
-// note concludes from what the system says now. After a pause of the node, old data may only just have arrived.
+// note concludes from what the system says now. After a pause of the node, or if the socket may have been full at the
+// last look, old data may only just have arrived, and a FIN may still be behind it.
 func (p *presence) note(now time.Time, peer socket.Peer, paused bool) {
 	seen, received := p.seen, peer.Received-p.peer.Received
-	switch {
-	case !paused && !peer.Closed && (!peer.Unread || received < minBacklog):
+	switch prompt := !paused && p.peer.Unread < minBacklog; {
+	case prompt && !peer.Closed && (peer.Unread == 0 || p.peer.Unread+received < minBacklog):
 		seen = now
-	case !paused && peer.Closed: // a client need not wait for its answer
+	case prompt && peer.Closed: // a client need not wait for its answer
 		seen = now.Add(-peer.Quiet)
 	case peer.Acknowledged > p.peer.Acknowledged, received > maxBacklog:
 		seen = p.looked

@@ -9,7 +9,7 @@ import (
 type Peer struct {
 	Closed  bool          // its FIN or its reset has arrived
 	Quiet   time.Duration // since its last data arrived
-	Unread  bool          // the system holds some of its data
+	Unread  uint64        // bytes of its data that the system holds
 	Blocked bool          // it has acknowledged all that it was sent, and has no room for the rest
 
 	Received, Acknowledged uint64 // bytes from it and to it, so far

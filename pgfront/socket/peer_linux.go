@@ -15,10 +15,19 @@ func peerOf(tcp *net.TCPConn) (p Peer, ok bool) {
 	return Peer{
 		Closed:   info.State != unix.BPF_TCP_ESTABLISHED,
 		Quiet:    time.Duration(info.Last_data_recv) * time.Millisecond,
-		Unread:   readable(tcp),
+		Unread:   unread(tcp),
 		Blocked:  info.Unacked == 0 && info.Notsent_bytes > 0,
 		Received: info.Bytes_received, Acknowledged: info.Bytes_acked,
 	}, true
+}
+
+// unread returns 0 if the connection is closed by now.
+func unread(tcp *net.TCPConn) uint64 {
+	var n uint32
+	if raw, err := tcp.SyscallConn(); err == nil {
+		_ = raw.Control(func(fd uintptr) { n, _ = unix.IoctlGetUint32(int(fd), unix.SIOCINQ) })
+	}
+	return uint64(n)
 }
 
 // tcpInfo returns nil if the connection is closed by now.

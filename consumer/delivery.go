@@ -13,12 +13,12 @@ import (
 //  2. Its query returns entries 16 to 20, without an error.
 //  3. An acknowledgement of 20 would pass over 6 to 15.
 //
-// That acknowledgement is right only if the reader got those entries before the trim, which its scans tell. The Reader's
-// goroutine owns the Delivery and its Scans.
+// That acknowledgement is right only if the reader got those entries before the trim. The Reader's goroutine owns the
+// Delivery and its Scans.
 type Delivery struct {
 	reader  *Reader
 	startID uint64              // the start of the consumer since which got counts
-	got     replication.EntryID // scans have passed all entries from the position up to this one
+	got     replication.EntryID // the reader has all entries that it wants from the position up to this one
 }
 
 // NewDelivery returns the Delivery of a reader that has got nothing yet.
@@ -32,28 +32,24 @@ func (d *Delivery) through() replication.EntryID {
 	return max(d.got, d.reader.Position())
 }
 
-// Scan is one ascending scan of the reader's stream.
+// Got notes that a query has returned an entry.
+func (d *Delivery) Got(id replication.EntryID) { d.Scan(id).Passed(id) }
+
+// Scan is one ascending scan of the reader's stream, whose query returns each entry that it wants before the scan goes on.
 type Scan struct {
 	delivery *Delivery
 	startID  uint64
-	from     replication.EntryID // 0 until it is known
+	from     replication.EntryID
 }
 
-// Scan notes that a scan begins. from is the lower bound of its query, or 0 if it has none.
-func (d *Delivery) Scan(from replication.EntryID) *Scan {
-	return &Scan{delivery: d, startID: d.reader.at.StartID, from: from}
+// Scan notes that a scan begins. from is the lower bound of its query.
+func (d *Delivery) Scan(from replication.EntryID) Scan {
+	return Scan{delivery: d, startID: d.reader.at.StartID, from: from}
 }
 
 // Passed notes that the scan has come to an entry.
-func (s *Scan) Passed(id replication.EntryID) {
+func (s Scan) Passed(id replication.EntryID) {
 	d := s.delivery
-	if s.from == 0 {
-		// A query may scan more than it returns, as one that sorts does. So if it silently begins later this time, it
-		// may be skipping entries that its earlier scans have passed.
-		if s.from = id; id > d.reader.Position()+1 {
-			d.got = 0
-		}
-	}
 	if through := d.through(); s.from <= through+1 && s.startID == d.reader.at.StartID {
 		d.got, d.startID = max(through, id), s.startID
 	}

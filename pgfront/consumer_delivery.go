@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/replication"
 )
@@ -17,7 +18,7 @@ import (
 type readerScan struct {
 	stream string
 	last   replication.EntryID
-	scans  []*consumer.Scan // one for each consumer of the stream
+	scans  []consumer.Scan // one for each consumer of the stream, if the scan delivers
 }
 
 // beginScan returns nil if the scan is of no concern to a consumer.
@@ -29,7 +30,9 @@ func (cs *claims) beginScan(stream *catalog.Desc, spec relation.ScanSpec) *reade
 	for _, c := range cs.byStream {
 		if c.delivery != nil && c.reader.Stream().ID == stream.ID {
 			c.rightStream = true
-			scan.scans = append(scan.scans, c.delivery.Scan(replication.EntryID(max(spec.Entries.From, 0))))
+			if spec.Returned && spec.Entries.From > 0 { // others count by the ids that they return: see returnedIDs
+				scan.scans = append(scan.scans, c.delivery.Scan(replication.EntryID(spec.Entries.From)))
+			}
 		}
 	}
 	cs.lastScan = scan
@@ -40,6 +43,33 @@ func (s *readerScan) passed(id replication.EntryID) {
 	s.last = id
 	for _, scan := range s.scans {
 		scan.Passed(id)
+	}
+}
+
+// returnedID is a column of a result that is the entry_id of a consumer's stream.
+type returnedID struct {
+	column   int
+	delivery *consumer.Delivery
+}
+
+// returnedIDs finds such columns. They tell what a reader has got, whatever its query has done to find it.
+func (cs *claims) returnedIDs(fields []query.Field) (ids []returnedID) {
+	if !cs.consumes {
+		return nil
+	}
+	for _, c := range cs.byStream {
+		for i, f := range fields {
+			if c.delivery != nil && f.TableOID == streamOID(c.reader.Stream().ID) && f.Column == entryColumn+1 {
+				ids = append(ids, returnedID{i, c.delivery})
+			}
+		}
+	}
+	return ids
+}
+
+func (r returnedID) sent(row []query.Value) {
+	if id := row[r.column]; !id.IsNull() {
+		r.delivery.Got(replication.EntryID(id.Int()))
 	}
 }
 

@@ -166,6 +166,7 @@ func countedTag(tag string, n int64) string { return tag + " " + strconv.FormatI
 // whether that was the end.
 func (s *session) sendRows(ctx context.Context, p *portal, most int64) (n int64, ended bool, err error) {
 	fields := p.prepared.plan.columns()
+	ids := s.claims.returnedIDs(fields)
 	for most == 0 || n < most {
 		if !p.result.rows.Next(ctx) {
 			return n, true, p.result.rows.Err()
@@ -176,6 +177,9 @@ func (s *session) sendRows(ctx context.Context, p *portal, most int64) (n int64,
 		}
 		if err := s.sendRow(ctx, fields, p.formats, row); err != nil {
 			return n, false, err
+		}
+		for _, id := range ids {
+			id.sent(row)
 		}
 		n++
 		if err := s.spill(); err != nil {

@@ -28,7 +28,7 @@ func TestAckAcrossTrim(t *testing.T) {
 		"read before the trim":    {func(r *trimmedRead) { r.scan(1, 1, 5); r.trim(); r.scan(6, 6, 8) }, 0},
 		"read on another node":    {func(r *trimmedRead) { r.trim() }, engine.KindTrimmed},
 		"one entry short":         {func(r *trimmedRead) { r.scan(1, 1, 4); r.trim(); r.scan(6, 6, 8) }, engine.KindTrimmed},
-		"scanned without a bound": {func(r *trimmedRead) { r.scan(0, 1, 10); r.trim(); r.scan(0, 6, 10) }, engine.KindTrimmed},
+		"returned after a gap":    {func(r *trimmedRead) { r.delivery.Got(1); r.delivery.Got(5); r.trim() }, engine.KindTrimmed},
 		"acknowledged by a rival": {func(r *trimmedRead) { r.takeOver(); r.trim() }, engine.KindFenced},
 	} {
 		t.Run(name, func(t *testing.T) {

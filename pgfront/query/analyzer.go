@@ -65,6 +65,7 @@ func (a *analyzer) prepareSelect(stmt *pg_query.SelectStmt, targets []Target) (*
 			return nil, err
 		}
 	}
+	markReturned(q.plan)
 	return &Prepared{fields: fieldsOf(q.columns), params: a.params, env: a.env, root: q.plan, reads: a.reads}, nil
 }
 

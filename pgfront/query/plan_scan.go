@@ -21,6 +21,8 @@ type scanNode struct {
 	follow bool
 	from   expr // first entry of tail()
 	name   expr // of the stream of tail(), unless it is a literal
+
+	returned bool // see relation.ScanSpec
 }
 
 // bound is a condition on entry_id or appended_at whose other side does not depend on the
@@ -274,7 +276,7 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 	}
 	spec := relation.ScanSpec{AppendedAt: appended, Descending: n.desc, Follow: n.follow, Columns: n.used,
 		Prefilters: prefiltersOf(n.filter, &f), Keys: indexKeysOf(rel, n.filter, &f), FirstName: n.firstName(&f)}
-	spec.Resumes = n.follow && n.resumes(appended)
+	spec.Resumes, spec.Returned = n.follow && n.resumes(appended), n.returned
 	if spec.Limit, err = n.limitHint(&f); err != nil {
 		return nil, err
 	}
@@ -339,6 +341,24 @@ func scansOf(p planNode) []*scanNode {
 		}
 	}
 	return nil
+}
+
+// markReturned marks the scans of a finished plan whose rows go straight to its result.
+func markReturned(p planNode) {
+	switch n := p.(type) {
+	case *scanNode:
+		n.returned = true
+	case *frameNode, *filterNode, *oneTimeFilterNode, *projectNode, *projectSetNode, *dropColumnsNode, *appendNode, *limitNode:
+		for _, in := range p.children() {
+			markReturned(in)
+		}
+	case *joinNode:
+		if n.leftFollows || n.lateral {
+			markReturned(n.left)
+		} else if n.rightFollows {
+			markReturned(n.right)
+		}
+	}
 }
 
 func (n *scanNode) String() string {

@@ -20,8 +20,6 @@ func consumerMutants() []mutant {
 			test: acrossTrim, old: "_, _ = r.service.Engine.ReadPoint(ctx, stream.ID, stream.Config)", new: "_ = stream"},
 		{name: "a consumer's scan counts although it begins after a gap", dir: "consumer", file: "delivery.go", rests: skips,
 			test: acrossTrim, old: "s.from <= through+1 && ", new: ""},
-		{name: "a consumer's scans count although a later one begins after a trim", dir: "consumer", file: "delivery.go", rests: skips,
-			test: acrossTrim, old: "d.got = 0", new: "_ = d"},
 		{name: "a consumer accepts an ACK before its position", dir: "consumer", file: "reader.go", rests: rises,
 			old: "if n < r.at.Entry {", new: "if false {"},
 		{name: "a consumer's position is read from one replica", dir: "catalog", file: "position.go", rests: rises,

@@ -45,6 +45,9 @@ type ScanSpec struct {
 	Follow bool
 	// Resumes says that the reader of such a scan filters by entry_id or time, and so may expect entries that exist already.
 	Resumes bool
+	// Returned says that each row that passes the reader's conditions is a row of the statement's result before the scan
+	// goes on. Rows that are aggregated or sorted are not.
+	Returned bool
 }
 
 // IndexKey says that the reader will look only at rows whose column has one of some values.

@@ -209,13 +209,16 @@ func (e described) ending() string {
 func (e described) text() string { return strings.TrimSuffix(e.Error.Error(), ".") }
 
 // complaint makes a message of the sentence that says what is wrong: it begins
-// in lower case, and has no full stop.
+// in lower case, unless with a keyword, and has no full stop.
 func (e described) complaint() string {
 	if e.Detail == "" {
 		return "invalid value: " + e.text()
 	}
 	first, size := utf8.DecodeRuneInString(e.Detail)
-	return string(unicode.ToLower(first)) + strings.TrimSuffix(e.Detail[size:], ".")
+	if second, _ := utf8.DecodeRuneInString(e.Detail[size:]); !unicode.IsUpper(second) {
+		first = unicode.ToLower(first)
+	}
+	return string(first) + strings.TrimSuffix(e.Detail[size:], ".")
 }
 
 // cause is engine's detail, or else the cause as a sentence.

@@ -47,3 +47,12 @@ func TestConditions(t *testing.T) {
 		}
 	}
 }
+
+// TestComplaint fails if a message spoils the keyword with which it begins.
+func TestComplaint(t *testing.T) {
+	for detail, want := range map[string]string{"A region is new.": "a region is new", "DISCARD is new.": "DISCARD is new"} {
+		if got := (described{Error: &engine.Error{Detail: detail}}).complaint(); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

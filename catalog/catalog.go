@@ -1,6 +1,7 @@
 package catalog
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"log/slog"
@@ -20,7 +21,7 @@ type Config struct {
 	Engine *engine.Engine
 	Meta   Meta
 	Peers  Peers
-	// Self is this node, as it is announced to the others.
+	// Self is this node, as it is announced to the others. Its Newest is VersionNewest by default.
 	Self Node
 	// Founders are the nodes that formed the cluster. All nodes have the same list, and it
 	// never changes, except for the addresses.
@@ -129,7 +130,7 @@ func (c *Config) complete() error {
 	if c.RetainEvery == 0 {
 		c.RetainEvery = 3 * time.Minute
 	}
-	c.Self.Newest = VersionNewest
+	c.Self.Newest = cmp.Or(c.Self.Newest, VersionNewest)
 	return nil
 }
 

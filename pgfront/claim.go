@@ -289,7 +289,13 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc cat
 	}
 	s.watchers.Go(func() { s.tellOfLoss(c, permit) })
 	s.watchers.Go(func() { s.leaveIfDrained(c) })
-	return s.claimResult(ctx, stmt, c, desc), nil
+	answer := s.claimResult(ctx, stmt, c, desc)
+	if reader == nil {
+		s.tx.pins.advance(desc.ID, c.Commit())
+	} else if known, ok := s.server.cfg.Engine.Known(reader.Stream().ID); ok {
+		s.tx.pins.advance(reader.Stream().ID, known.Commit)
+	}
+	return answer, nil
 }
 
 // claimOnce claims the stream that a name means now.

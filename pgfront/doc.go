@@ -24,7 +24,7 @@
 //	lifecycle      the running statement, and whether the session ends     lifecycle.go
 //	access         the role that it acts as, and what that role may do     access.go, permission.go
 //	transaction    its state and savepoints                                transaction.go
-//	pins           the streams as the transaction has first read them      isolation.go, snapshot.go
+//	pins           the streams as the transaction has first read them      isolation*.go, snapshot.go
 //	group          the rows that the transaction is going to append        group.go, close_group.go
 //	claims         the streams that the session may append to              claims.go, claim_end.go
 //	shared         the shared streams that it has appended to              shared.go, held.go

@@ -35,6 +35,10 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 	case spec.Entries.From < 1:
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "a stream is followed from an entry_id of at least 1"}
 	}
+	pin, err := r.pinTail(ctx, spec.Entries)
+	if err != nil {
+		return nil, err
+	}
 	scan, err := r.read(ctx, req, spec.Keys)
 	if err != nil {
 		return nil, err
@@ -44,6 +48,9 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 	r.session.server.cfg.Metrics.Tails.Add(1)
 	r.session.box.SetWriteTimeout(r.session.settings.Timeouts.Follower)
 	waiting := &follower{Scanner: scan, session: r.session, stream: r, end: r.session.life.await(), permit: r.permit()}
+	if pin != nil {
+		return &pinnedTail{r.newRows(waiting, spec), pin}, nil
+	}
 	return r.newRows(waiting, spec), nil
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -29,12 +30,14 @@ type pin struct {
 	name      string
 	recovered replication.ConfigNumber // after another recovery, the same ids may mean other entries
 	open      bool                     // a read would have found later entries too
+	seen      replication.EntryID      // if open, where that read has ended. It is below Commit after a CLAIM
 }
 
 // pinKey keeps local reads apart, since they also see entries that are not committed.
 type pinKey struct {
 	stream replication.StreamID
 	local  bool
+	tail   bool // the pin fixes no read: it only notes how far the tails of a SERIALIZABLE transaction have come
 }
 
 // pins are those of one transaction. No savepoint takes them back: the client has seen the rows.
@@ -56,10 +59,10 @@ func (t *transaction) pinsFor(set *settings.Session) *pins {
 }
 
 // find returns the stream that the name of planned means, and its pin, which is new unless the stream has one.
-func (ps *pins) find(ctx context.Context, planned *streamRelation) (found *streamRelation, _ *pin, err error) {
+func (ps *pins) find(ctx context.Context, planned *streamRelation, tail bool) (found *streamRelation, _ *pin, err error) {
 	s, p := planned.session, &pin{name: planned.desc.Name}
 	err = planned.named(ctx, func(r *streamRelation) (err error) {
-		found, p.pinKey = r, pinKey{r.desc.ID, s.settings.ReadsLocal()}
+		found, p.pinKey = r, pinKey{r.desc.ID, s.settings.ReadsLocal(), tail}
 		p.recovered, _ = s.server.recovered(p.stream)
 		p.Bounds, err = r.bounds(ctx)
 		return err
@@ -80,6 +83,31 @@ func (ps *pins) find(ctx context.Context, planned *streamRelation) (found *strea
 	return found, ps.byKey[p.pinKey], nil
 }
 
+// advance moves the pins of a stream up to the tail that a CLAIM returns, since its client goes on to read up to there.
+// ps may be nil.
+func (ps *pins) advance(stream replication.StreamID, tail replication.EntryID) {
+	if ps == nil {
+		return
+	}
+	for _, p := range ps.list {
+		if p.stream == stream && !p.tail {
+			p.Commit = max(p.Commit, tail)
+		}
+	}
+}
+
+// noteRead notes a read of entries that ends at commit. After a CLAIM has moved the pin, a read may catch up. One that
+// includes the old end may be the repetition of an earlier read, and cannot be both repeatable and complete.
+func (p *pin) noteRead(entries relation.Span, commit replication.EntryID) error {
+	if seen := int64(p.seen); p.open && entries.From <= seen && min(entries.To, int64(commit)) > seen {
+		return p.errGrown(commit)
+	}
+	if entries.To > int64(commit) && (!p.open || commit < p.seen) {
+		p.open, p.seen = true, commit
+	}
+	return nil
+}
+
 // recovered identifies the last recovery of a stream; ok is false if the stream is gone.
 func (s *Server) recovered(id replication.StreamID) (_ replication.ConfigNumber, ok bool) {
 	desc, ok := s.cfg.Catalog.Snapshot().StreamByID(id)
@@ -93,7 +121,7 @@ func (p *pin) check(s *session) error {
 		return p.errChanged("was recovered")
 	}
 	if g := &s.tx.group; !g.empty() && g.shared == nil && g.desc().ID == p.stream && g.first > p.Commit+1 {
-		return &engine.Error{Op: "append", Stream: p.stream, Name: p.name, Kind: engine.KindChanged, Tail: g.first - 1}
+		return p.errGrown(g.first - 1)
 	}
 	return nil
 }
@@ -144,6 +172,10 @@ func (p *pin) explain(err error) error {
 	return err
 }
 
+func (p *pin) errGrown(tail replication.EntryID) error {
+	return &engine.Error{Op: "append", Stream: p.stream, Name: p.name, Kind: engine.KindChanged, Tail: tail}
+}
+
 func (p *pin) errTrimmed() error { return p.errChanged("was trimmed") }
 
 func (p *pin) errChanged(how string) error {
@@ -164,6 +196,8 @@ func (s *session) checkReads() error {
 		target := p.stream == g.desc().ID
 		switch {
 		case !p.open:
+		case p.seen < p.Commit && (serializable || target && g.shared == nil):
+			return p.errGrown(p.Commit)
 		case target && g.shared == nil:
 			// At REPEATABLE READ too: a writer that reads after its CLAIM relies on knowing all entries.
 			if err := p.check(s); err != nil {
@@ -174,8 +208,10 @@ func (s *session) checkReads() error {
 			if err := p.check(s); err != nil {
 				return err
 			}
-			g.unchanged = &p.Commit
-		case g.shared != nil:
+			if g.unchanged == nil || p.Commit < *g.unchanged {
+				g.unchanged = new(p.Commit)
+			}
+		case g.shared != nil && !p.tail: // most tails are read in batches, whose results cannot change
 			return p.errUnchecked(pgerrcode.FeatureNotSupported, g).WithHint(nothingAppended +
 				"Use READ COMMITTED, and give each row the version that its key must get.")
 		default:
@@ -183,6 +219,25 @@ func (s *session) checkReads() error {
 				"Claim that stream too, read it only up to a known entry_id, or use REPEATABLE READ."))
 		}
 	}
+	return nil
+}
+
+// checkOnNode stands in for a sequencer of an older release. It returns an error unless a shared stream still ends at an
+// entry, and warns of the appends that may come between this check and the transaction's own.
+func checkOnNode(ctx context.Context, s *session, desc *catalog.Desc, end replication.EntryID) error {
+	ctx, cancel := s.server.bounded(ctx, s.settings.AppendTimeout(), "append", *desc)
+	defer cancel()
+	tail, err := s.server.cfg.Engine.ReadPoint(ctx, desc.ID, desc.Config)
+	if err != nil {
+		return ended(ctx, err)
+	}
+	if tail > end {
+		return &engine.Error{Op: "append", Stream: desc.ID, Kind: engine.KindChanged, Tail: tail}
+	}
+	s.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+		"cannot fully serialize an append to stream \"%s\" before all nodes are upgraded", desc.Name).
+		WithDetail("The stream has not grown since the transaction read it, but a concurrent append is not detected.").
+		WithHint("Upgrade all nodes, or give each row the version that its key must get."))
 	return nil
 }
 

@@ -13,8 +13,8 @@ import (
 )
 
 // The rows of a shared stream get their ids at the commit. After its answer, a connection pool may give the session to
-// another client, and the node cannot tell. So the last id leaves with that answer, and lastval() warns if it is asked
-// in a later batch.
+// another client, and the node cannot tell. So the last id leaves with that answer, and lastval() warns the first time
+// that it is asked in a later batch.
 
 // lastEntryStatus is the parameter that COMMIT reports.
 const lastEntryStatus = "walle.last_entry_id"
@@ -40,8 +40,8 @@ func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool) {
 		return id, true
 	}
 	id, ok = s.shared.lastEntry(stream)
-	if ok && id != s.batch.lastval {
-		s.batch.lastval = id // one warning is enough, however many rows ask
+	if ok && id != s.batch.lastval && !s.shared.warned {
+		s.shared.warned = true
 		s.notice("WARNING", errEarlierEntry)
 	}
 	return id, ok
@@ -61,6 +61,7 @@ func discardSequences(_ context.Context, s *session, _ *sql.Discard) error {
 		c.last.Store(0)
 	}
 	s.shared.latest.Store(0)
+	s.shared.warned = false
 	for _, last := range s.shared.last {
 		last.Store(0)
 	}

@@ -34,6 +34,7 @@ type served struct {
 
 	alive       func(replication.NodeID) bool // as in catalog.Config
 	repairAfter time.Duration
+	newest      catalog.ClusterVersion // that the nodes announce
 }
 
 // serve starts n nodes. They end with the test.
@@ -63,7 +64,8 @@ func (s *served) open(node *enginetest.Node, founders []catalog.Node) {
 	c, err := catalog.Open(catalog.Config{
 		Engine: node.Engine, Meta: node.Store, Peers: node.Net, Founders: founders, Random: rand.Uint64,
 		Alive: s.alive, RepairAfter: s.repairAfter,
-		Self: catalog.Node{ID: node.Peer.ID, Name: node.Peer.Name, PeerAddr: node.Peer.Addr, SQLAddr: "here", Version: "test"},
+		Self: catalog.Node{ID: node.Peer.ID, Name: node.Peer.Name, PeerAddr: node.Peer.Addr, SQLAddr: "here", Version: "test",
+			Newest: s.newest},
 		OnFatal: func(err error) {
 			if engine.KindOf(err) != engine.KindShuttingDown { // a test that stops a node closes the engine first
 				t.Errorf("catalog of %s: %v", node.Peer.Name, err)

@@ -35,7 +35,12 @@ func firstRepeat(desc *catalog.Desc, req sequencer.Request, versions []int64) *r
 	return nil
 }
 
-// refuseNew returns an error if the transaction of r, which may be nil, must not append new rows to a stream.
+// refuseNew returns an error if the transaction of r, which may be nil, must not append new rows to a stream. Only
+// the sequencer can tell whether the rows are still new:
+//
+//  1. A retry inserts its first row, which does not exist yet.
+//  2. The original group is appended.
+//  3. The retry's second row is skipped. Its first one now exists too, so it gets 40001, and may be repeated.
 func (r *repeatedRow) refuseNew(desc *catalog.Desc) error {
 	if r == nil || r.stream != desc.ID {
 		return nil

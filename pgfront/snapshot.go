@@ -76,13 +76,15 @@ type streamRead func(*streamRelation, extent) (replication.EntryID, error)
 // visit calls read with the stream and its extent. entries are those that it asks for.
 func (v *streamView) visit(ctx context.Context, entries relation.Span, read streamRead) (err error) {
 	if v.found == nil && v.pins != nil {
-		if v.found, v.pin, err = v.pins.find(ctx, v.streamRelation); err != nil {
+		if v.found, v.pin, err = v.pins.find(ctx, v.streamRelation, false); err != nil {
 			return err
 		}
 		v.commit = v.pin.Commit
 	}
-	if v.pin != nil && entries.To > int64(v.commit) {
-		v.pin.open = true
+	if v.pin != nil {
+		if err := v.pin.noteRead(entries, v.commit); err != nil {
+			return err
+		}
 	}
 	if v.found != nil {
 		defer v.warnOfTrim(entries)
@@ -173,6 +175,7 @@ func (v *streamView) CountRange(ctx context.Context, entries relation.Span) (c r
 		}
 		if within.pin != nil { // entries that were trimmed since then still count
 			b = within.pin.Bounds
+			b.Commit = within.commit // a CLAIM may have moved the pin
 		} else if within.fixed {
 			b.Commit = min(b.Commit, within.commit)
 		}

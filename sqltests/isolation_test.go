@@ -40,7 +40,8 @@ func TestSerializableWithoutBlock(t *testing.T) {
 	}
 }
 
-// TestLastEntry fails if a client can get the id of an earlier request, which may be another client's, without a warning.
+// TestLastEntry fails if a client can get the id of an earlier request, which may be another client's, without a warning,
+// or is warned more than once.
 func TestLastEntry(t *testing.T) {
 	t.Parallel()
 	cfg, err := pgx.ParseConfig(cluster(t, 1).DSN(1))
@@ -59,7 +60,7 @@ func TestLastEntry(t *testing.T) {
 	for _, step := range []struct{ sql, want string }{
 		{"BEGIN; INSERT INTO orders VALUES ('a'), ('b'); COMMIT; SELECT lastval()", `2, reported "2", 0 warnings`},
 		{"SELECT lastval() FROM generate_series(1, 3)", `2, reported "2", 1 warnings`},
-		{skipped + "SELECT currval('orders_entry_id_seq')", `2, reported "", 1 warnings`},
+		{skipped + "SELECT currval('orders_entry_id_seq')", `2, reported "", 0 warnings`},
 	} {
 		warnings = 0
 		results, err := conn.PgConn().Exec(t.Context(), step.sql).ReadAll()

@@ -111,7 +111,7 @@ func consoleKeepsText(v visitor) {
 	}
 	v.want(`"'=<b>"`+"\r\n2,1,", "GET /export", "stream", "<b>open", "format", "csv")
 	v.want(`,"'=1+1"`+"\r\n", "GET /export", "stream", "<b>open", "format", "csv", "where", "entry_id = 2")
-	v.want(`"\u003cb\u003eentry"}`+"\n", "GET /export", "stream", "<b>open", "format", "jsonl", "start", "1")
+	v.want(`"<b>entry"}`+"\n", "GET /export", "stream", "<b>open", "format", "jsonl", "start", "1")
 }
 
 // consoleOnlyReads tries to write without the switch. conn must keep its session and its claims.

@@ -1,31 +1,31 @@
 package console
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"fmt"
 	"mime"
 	"net/http"
 	"strconv"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/walle-log/walle/cmd/walle/row"
 )
 
 // exportFormat is a kind of file. Its functions append a line to a buffer.
 type exportFormat struct {
 	contentType string
-	header      func(out []byte, columns []column) []byte // may be nil
-	row         func(out []byte, columns []column, row [][]byte) []byte
+	header      func(row.Row, []byte) []byte // may be nil
+	entry       func(row.Row, []byte) []byte
 }
 
 func exportFormats() map[string]exportFormat {
 	return map[string]exportFormat{
-		"csv":   {"text/csv; charset=utf-8", appendCSVHeader, appendCSV},
-		"jsonl": {"application/jsonl; charset=utf-8", nil, appendJSON},
+		"csv":   {"text/csv; charset=utf-8", row.Row.AppendCSVHeader, row.Row.AppendCSV},
+		"jsonl": {"application/jsonl; charset=utf-8", nil, row.Row.AppendEntry},
 	}
 }
 
@@ -100,18 +100,20 @@ func (c *Console) export(ctx context.Context, d *download, q params) error {
 }
 
 func (t *table) send(ctx context.Context, d *download, s search, limit string) error {
-	if d.format.header != nil {
-		d.pending = d.format.header(d.pending, t.columns)
-	}
 	var names []string
+	entry := row.Row{Types: pgtype.NewMap()}
 	for _, c := range t.columns {
 		names = append(names, identifier(c.Name))
+		entry.Fields = append(entry.Fields, pgconn.FieldDescription{Name: c.Name, DataTypeOID: c.OID})
 	}
-	err := t.session.eachRow(ctx, t.query(strings.Join(names, ", "), s)+" LIMIT "+limit, func(row [][]byte) error {
-		if len(row) != len(t.columns) {
+	if d.format.header != nil {
+		d.pending = d.format.header(entry, d.pending)
+	}
+	err := t.session.eachRow(ctx, t.query(strings.Join(names, ", "), s)+" LIMIT "+limit, func(values [][]byte) error {
+		if entry.Values = values; len(values) != len(t.columns) {
 			return errNoCondition
 		}
-		if d.pending = d.format.row(d.pending, t.columns, row); len(d.pending) < exportChunk {
+		if d.pending = d.format.entry(entry, d.pending); len(d.pending) < exportChunk {
 			return nil
 		}
 		return d.flush()
@@ -129,81 +131,4 @@ func fileName(stream string) string {
 		}
 		return '_'
 	}, stream)
-}
-
-// exported returns the text of a value. A bytea is its bytes if they are text that cannot be mistaken for the
-// alternative, which is PostgreSQL's \x and hexadecimal digits.
-func exported(c column, sent []byte) []byte {
-	if c.OID != pgtype.ByteaOID {
-		return sent
-	}
-	data := decoded(c, sent)
-	binary := func(r rune) bool { return unicode.IsControl(r) && !strings.ContainsRune("\t\r\n", r) }
-	if !utf8.Valid(data) || bytes.ContainsFunc(data, binary) || bytes.HasPrefix(data, []byte(`\x`)) {
-		return sent
-	}
-	return data
-}
-
-// isNumber is false for NaN and the infinities.
-func isNumber(c column, sent []byte) bool {
-	return c.Numeric() && len(bytes.Trim(sent, "0123456789+-.e")) == 0 && json.Valid(sent)
-}
-
-func appendCSVHeader(out []byte, columns []column) []byte {
-	for _, c := range columns {
-		out = append(appendCSVText(out, []byte(c.Name)), ',')
-	}
-	return append(out[:len(out)-1], "\r\n"...)
-}
-
-func appendCSV(out []byte, columns []column, row [][]byte) []byte {
-	for i, c := range columns {
-		if row[i] == nil || isNumber(c, row[i]) {
-			out = append(out, row[i]...)
-		} else {
-			out = appendCSVText(out, exported(c, row[i]))
-		}
-		out = append(out, ',')
-	}
-	return append(out[:len(out)-1], "\r\n"...)
-}
-
-// appendCSVText puts an apostrophe before a text that a spreadsheet would take for a formula. Unlike encoding/csv it
-// quotes every text, which tells an empty one from null.
-func appendCSVText(out, text []byte) []byte {
-	out = append(out, '"')
-	visible := bytes.TrimLeftFunc(text, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsGraphic(r) })
-	if first, _ := utf8.DecodeRune(visible); strings.ContainsRune("=+-@＝＋－＠", first) {
-		out = append(out, '\'')
-	}
-	out = append(out, bytes.ReplaceAll(text, []byte(`"`), []byte(`""`))...)
-	return append(out, '"')
-}
-
-func appendJSON(out []byte, columns []column, row [][]byte) []byte {
-	out = append(out, '{')
-	for i, c := range columns {
-		out = append(appendMarshaled(out, c.Name), ':')
-		switch {
-		case row[i] == nil:
-			out = append(out, "null"...)
-		case isNumber(c, row[i]):
-			out = append(out, row[i]...)
-		case c.OID == pgtype.BoolOID:
-			out = strconv.AppendBool(out, string(row[i]) == "t")
-		case (c.OID == pgtype.JSONOID || c.OID == pgtype.JSONBOID) && json.Valid(row[i]):
-			out = appendMarshaled(out, json.RawMessage(row[i]))
-		default:
-			out = appendMarshaled(out, string(exported(c, row[i])))
-		}
-		out = append(out, ',')
-	}
-	return append(out[:len(out)-1], "}\n"...)
-}
-
-// appendMarshaled appends a string or valid JSON, on one line and with <, > and & escaped.
-func appendMarshaled[T string | json.RawMessage](out []byte, v T) []byte {
-	text, _ := json.Marshal(v) // it cannot fail for these
-	return append(out, text...)
 }

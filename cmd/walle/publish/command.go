@@ -20,6 +20,7 @@ import (
 type options struct {
 	cluster client.Flags
 	whole   bool
+	format  string
 	wait    time.Duration
 }
 
@@ -43,12 +44,15 @@ files, "walle load" is faster, and resumes by itself.`,
   walle append orders customer=anna amount=2.50
   walle append orders '{"customer": "ben", "amount": 0.8}'
   journalctl -f -o json | walle append log
+  walle tail --all --json log | walle append --format jsonl copy
   walle append --whole images <logo.png`,
 		ValidArgsFunction: stream.Complete,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case o.whole && len(args) > 1:
 				return errors.New("--whole reads the standard input, and takes no entries as arguments")
+			case o.format != "" && o.format != formatLines && o.format != formatJSON:
+				return fmt.Errorf("--format: %q is neither jsonl nor lines", o.format)
 			case o.wait < 0:
 				return errors.New("--wait cannot be negative")
 			}
@@ -62,6 +66,7 @@ files, "walle load" is faster, and resumes by itself.`,
 	}
 	f := cmd.Flags()
 	f.BoolVar(&o.whole, "whole", false, "append all of the standard input as one entry")
+	f.StringVar(&o.format, "format", "", "jsonl if each entry is a JSON object of columns, lines if it is the value itself")
 	f.DurationVar(&o.wait, "wait", 15*time.Second, "how long to wait if the stream has another writer")
 	output.Register(f)
 	o.cluster.Register(f)
@@ -74,6 +79,7 @@ func (o options) run(cmd *cobra.Command, conn *pgx.Conn, name string, entries []
 	if err != nil {
 		return err
 	}
+	t.input = reading{format: o.format, warn: output.Warner(cmd), warned: make(map[string]bool)}
 	var rows []row
 	switch {
 	case o.whole:

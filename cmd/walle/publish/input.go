@@ -82,7 +82,7 @@ func (t *target) progress(next int) string { return fmt.Sprintf("before line %d:
 // parseLines stops at the first bad line, and tells how many came before it.
 func (t *target) parseLines(lines [][]byte) (rows []row, parsed int, err error) {
 	for i, line := range lines {
-		if len(t.declared) > 1 && len(bytes.TrimSpace(line)) == 0 {
+		if t.takesObjects() && len(bytes.TrimSpace(line)) == 0 {
 			continue
 		}
 		r, err := t.parseEntry(line)

@@ -1,24 +1,52 @@
 package publish
 
 import (
-	"bytes"
-	"encoding/json"
+	"cmp"
 	"errors"
 	"fmt"
 	"strings"
-	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/walle-log/walle/cmd/walle/output"
+	form "github.com/walle-log/walle/cmd/walle/row"
+	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
 // row has the values of an entry by column. nil is null.
 type row map[string][]byte
 
+// The values of --format.
+const (
+	formatLines = "lines"
+	formatJSON  = "jsonl"
+)
+
+// reading says how the input is read.
+type reading struct {
+	format string // "" if the stream's columns decide
+	warn   func(text string)
+	warned map[string]bool
+}
+
+func (r *reading) warnOnce(text string) {
+	if !r.warned[text] {
+		r.warned[text] = true
+		r.warn("warning: " + text)
+	}
+}
+
+// takesObjects reports whether an entry is given as a JSON object, and not as the value itself.
+func (t *target) takesObjects() bool { return len(t.declared) > 1 || t.input.format == formatJSON }
+
+// takesBytes reports whether the stream's only column is a bytea. Its values are sent as they are: in text,
+// backslashes would be escapes.
+func (t *target) takesBytes() bool { return len(t.declared) == 1 && t.isBytea(t.declared[0]) }
+
+func (t *target) isBytea(column string) bool { return t.types[column] == pgtype.ByteaOID }
+
 // parseArguments makes a row of each argument, or one row of all if they have the form COLUMN=VALUE.
 func (t *target) parseArguments(args []string) (rows []row, err error) {
-	if len(t.declared) > 1 && !strings.HasPrefix(strings.TrimSpace(args[0]), "{") {
+	if t.beginsAssignments(args[0]) {
 		r, err := t.parseAssignments(args)
 		return []row{r}, err
 	}
@@ -31,6 +59,24 @@ func (t *target) parseArguments(args []string) (rows []row, err error) {
 	}
 	return rows, nil
 }
+
+func (t *target) beginsAssignments(first string) bool {
+	switch {
+	case t.input.format != "":
+		return false
+	case len(t.declared) > 1:
+		return !strings.HasPrefix(strings.TrimSpace(first), "{")
+	case !strings.HasPrefix(first, t.declared[0]+"="):
+		return false
+	case t.holdsBytes():
+		t.input.warnOnce(`the stream holds bytes, so "data=" is part of the entry`)
+		return false
+	}
+	return true
+}
+
+// holdsBytes reports whether the stream was created without columns.
+func (t *target) holdsBytes() bool { return t.takesBytes() && t.declared[0] == "data" }
 
 func (t *target) parseAssignments(args []string) (row, error) {
 	r := row{}
@@ -55,59 +101,80 @@ func (t *target) set(r row, column string, value []byte) error {
 	if _, repeated := r[column]; repeated {
 		return fmt.Errorf("column %q is given twice", column)
 	}
+	if t.isBytea(column) && !t.takesBytes() {
+		t.warnOfEscapes(column, string(value))
+	}
 	r[column] = value
 	return nil
+}
+
+func (t *target) warnOfEscapes(column, text string) {
+	if warning := form.EscapeWarning(datum.ByteaOID, text); warning != "" {
+		t.input.warnOnce(fmt.Sprintf("column %q: %s", column, warning))
+	}
 }
 
 // parseEntry parses an argument or a line. The row keeps the text.
 func (t *target) parseEntry(text []byte) (row, error) {
 	switch {
-	case len(t.declared) == 1:
-		return row{t.declared[0]: text}, nil
-	case !utf8.Valid(text): // package json would replace the bytes silently
-		return nil, errors.New("the text is not UTF-8")
-	case !json.Valid(text) || !bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
-		return nil, errors.New("expected a JSON object; " + t.listColumns())
+	case t.input.format == formatLines && len(t.declared) > 1:
+		return nil, errors.New("--format lines needs a stream with a single column; " + t.listColumns())
+	case !t.takesObjects():
+		return row{t.declared[0]: text}, t.checkValue(text)
 	}
-	r, decoder := row{}, json.NewDecoder(bytes.NewReader(text))
-	_, err := decoder.Token() // the brace
-	for err == nil && decoder.More() {
-		var value json.RawMessage
-		column, _ := decoder.Token() // if it fails, so does Decode
-		if err = decoder.Decode(&value); err == nil {
-			err = t.set(r, column.(string), t.valueText(value, t.types[column.(string)]))
+	object, err := form.ParseObject(string(text), t.isBytea)
+	if err == form.ErrNoObject {
+		err = fmt.Errorf("%w; %s", err, t.listColumns())
+	}
+	if err != nil {
+		return nil, err
+	}
+	r := row{}
+	for _, m := range object.Members {
+		value, err := t.valueOf(m)
+		if err != nil {
+			return nil, fmt.Errorf("column %q: %w", m.Name, err)
+		}
+		if err := t.set(r, m.Name, value); err != nil {
+			return nil, err
 		}
 	}
-	return r, err
+	return r, nil
 }
 
-// valueText converts valid JSON to the text of a value of a type. A number stays text, so it keeps all its digits.
-func (t *target) valueText(value json.RawMessage, oid uint32) []byte {
-	var text string
-	var elements []json.RawMessage
-	element, isArray := output.ElementType(t.conn.TypeMap(), oid)
-	switch {
-	case string(value) == "null":
+// valueOf returns a member as the parameter for its column.
+func (t *target) valueOf(m form.Member) ([]byte, error) {
+	text, null, err := m.Text(datum.OID(cmp.Or(t.types[m.Name], pgtype.TextOID)))
+	if null || err != nil {
+		return nil, err
+	}
+	if t.takesBytes() && t.isBytea(m.Name) {
+		t.warnOfEscapes(m.Name, text)
+		text, err = datum.ParseBytea(text)
+	}
+	return []byte(text), err
+}
+
+// checkValue looks at the value for a stream's only column, which may have been meant as a whole row.
+func (t *target) checkValue(value []byte) error {
+	if t.input.format != "" || len(value) == 0 || value[0] != '{' {
 		return nil
-	case oid == pgtype.JSONOID, oid == pgtype.JSONBOID:
-		return value
-	case json.Unmarshal(value, &text) == nil:
-		return []byte(text)
-	case !isArray || json.Unmarshal(value, &elements) != nil:
-		return value
 	}
-	items := make([]string, len(elements))
-	for i, e := range elements {
-		switch item := t.valueText(e, element); {
-		case item == nil:
-			items[i] = "NULL"
-		case e[0] == '[' && element != pgtype.JSONOID && element != pgtype.JSONBOID: // a further dimension
-			items[i] = string(t.valueText(e, oid))
-		default:
-			items[i] = `"` + elementEscapes.Replace(string(item)) + `"`
-		}
+	text, column := string(value), t.declared[0]
+	isEntry := form.IsEntry(text)
+	if !isEntry && (t.holdsBytes() || !strings.HasPrefix(strings.TrimSpace(text[1:]), `"`+column+`"`)) {
+		return nil
 	}
-	return []byte("{" + strings.Join(items, ",") + "}")
+	const choice = "--format jsonl appends the value in it, and --format lines the whole text"
+	object, err := form.ParseObject(text, t.isBytea)
+	switch isRow := err == nil && object.HasOnly(column); {
+	case isRow && isEntry:
+		return errors.New("this is an entry as walle tail --json prints it. " + choice)
+	case isRow:
+		t.input.warnOnce(fmt.Sprintf("an object with only the key %q is appended whole. %s", column, choice))
+	case isEntry:
+		t.input.warnOnce("entries of walle tail --json are appended whole, with their ids. Add --format lines if " +
+			"that is intended")
+	}
+	return nil
 }
-
-var elementEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)

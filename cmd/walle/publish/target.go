@@ -26,6 +26,7 @@ type target struct {
 	declared []string          // the columns besides entry_id, term and appended_at, in their order
 	types    map[string]uint32 // of these
 	sharedID string            // the stream_id of a shared stream, otherwise ""
+	input    reading
 	done     receipt
 }
 
@@ -123,9 +124,9 @@ func (t *target) statement(rows []row) (statement string, values [][]byte, forma
 		stream.SQL(t.name), strings.Join(columns, ", "), strings.Join(tuples, ", ")), values, formats
 }
 
-// format is binary for a stream of bytes, whose entries are taken as they are: in text, backslashes would be escapes.
+// format returns the format of a column's parameters.
 func (t *target) format(column string) int16 {
-	if len(t.declared) == 1 && t.types[column] == pgtype.ByteaOID {
+	if t.takesBytes() && t.isBytea(column) {
 		return pgtype.BinaryFormatCode
 	}
 	return pgtype.TextFormatCode

@@ -68,7 +68,7 @@ func (o options) run(cmd *cobra.Command, name string) error {
 	case given("since") && !given("entries"):
 		o.all = true
 	}
-	d := &display{printer: output.New(cmd)}
+	d := &display{printer: output.New(cmd), warn: output.Warner(cmd)}
 	r := &reader{options: o, name: name, show: d.show}
 	err := o.cluster.Resume(cmd.Context(), client.Resumption{
 		Endless: o.follow,

@@ -2,65 +2,62 @@ package tail
 
 import (
 	"cmp"
-	"encoding/base64"
-	"encoding/hex"
+	"fmt"
 	"slices"
 	"time"
-	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/row"
 )
 
 // The first columns of every stream.
 const (
-	idColumn      = 0
-	timeColumn    = 2
-	systemColumns = 3
+	idColumn   = 0
+	timeColumn = 2
 )
 
 // display prints entries.
 type display struct {
 	printer output.Printer
+	warn    func(text string)
+	warned  bool                      // of a value that a line cannot hold
 	table   *output.Table             // only on a terminal
 	fields  []pgconn.FieldDescription // of the table
 }
 
 // show prints an entry, which has all columns of its stream.
 func (d *display) show(entry output.Record) error {
-	if err := d.decodeBytes(&entry); err != nil {
-		return err
-	}
-	declared := entry
-	declared.Fields, declared.Values = entry.Fields[systemColumns:], entry.Values[systemColumns:]
-	switch {
+	var line []byte
+	switch declared := row.Row(entry).Declared(); {
 	case d.printer.JSON:
-		return d.printer.Object(entry)
+		line = row.Row(entry).AppendEntry(nil)
 	case d.printer.Terminal:
-		return d.addRow(entry, declared)
+		if len(declared.Fields) == 1 {
+			value, _ := declared.Line()
+			declared.Values = [][]byte{value}
+		}
+		return d.addRow(entry, output.Record(declared))
 	case len(declared.Fields) > 1:
-		return d.printer.Object(declared)
+		line = declared.AppendObject(nil)
+	default:
+		line = d.plainLine(entry.Values[idColumn], declared)
 	}
-	_, err := d.printer.Out.Write(append(slices.Clip(declared.Values[0]), '\n'))
+	_, err := d.printer.Out.Write(line)
 	return err
 }
 
-// decodeBytes replaces the hexadecimal data of a stream of bytes by the bytes themselves. JSON can hold only text, so
-// there any other data is in base64, under another name.
-func (d *display) decodeBytes(entry *output.Record) error {
-	field, text := entry.Fields[systemColumns], entry.Values[systemColumns]
-	if len(entry.Fields) > systemColumns+1 || field.DataTypeOID != pgtype.ByteaOID || text == nil {
-		return nil
+// plainLine returns the line for the only column of an entry. It warns of the first value that a line cannot hold.
+func (d *display) plainLine(id []byte, declared row.Row) []byte {
+	value, obstacle := declared.Line()
+	if obstacle != "" && !d.warned {
+		d.warned = true
+		d.warn(fmt.Sprintf("warning: the value of entry %s %s, which a plain line cannot show. Later entries may be "+
+			"affected too. --json prints exact values", id, obstacle))
 	}
-	data, err := hex.AppendDecode([]byte{}, text[len(`\x`):])
-	if d.printer.JSON && !utf8.Valid(data) {
-		field.Name, data = field.Name+"_base64", base64.StdEncoding.AppendEncode(nil, data)
-	}
-	entry.Fields = append(slices.Clip(entry.Fields[:systemColumns]), field)
-	entry.Values = append(slices.Clip(entry.Values[:systemColumns]), data)
-	return err
+	return append(slices.Clip(value), '\n')
 }
 
 func (d *display) addRow(entry, declared output.Record) error {

@@ -1,0 +1,62 @@
+package row
+
+import (
+	"bytes"
+	"encoding/json"
+	"strings"
+	"unicode"
+	"unicode/utf8"
+
+	"github.com/jackc/pgx/v5/pgtype"
+)
+
+// AppendCSVHeader appends a line with the names of the columns.
+func (r Row) AppendCSVHeader(to []byte) []byte {
+	for _, f := range r.Fields {
+		to = append(appendCSVText(to, []byte(f.Name)), ',')
+	}
+	return append(to[:len(to)-1], "\r\n"...)
+}
+
+// AppendCSV appends the row as a record of CSV.
+func (r Row) AppendCSV(to []byte) []byte {
+	for i, f := range r.Fields {
+		switch text := r.Values[i]; {
+		case text == nil, IsNumber(f.DataTypeOID) && json.Valid(text): // NaN is not
+			to = append(to, text...)
+		case f.DataTypeOID == pgtype.ByteaOID:
+			to = appendCSVText(to, readableBytea(text))
+		default:
+			to = appendCSVText(to, text)
+		}
+		to = append(to, ',')
+	}
+	return append(to[:len(to)-1], "\r\n"...)
+}
+
+// readableBytea returns the bytes themselves if they are a text that the type reads as the same bytes.
+func readableBytea(hex []byte) []byte {
+	data := bytesOf(pgtype.ByteaOID, hex)
+	special := func(r rune) bool { return r == '\\' || unicode.IsControl(r) && !strings.ContainsRune("\t\r\n", r) }
+	if !utf8.Valid(data) || bytes.ContainsFunc(data, special) {
+		return hex
+	}
+	return data
+}
+
+// appendCSVText puts an apostrophe before a formula. Unlike encoding/csv it quotes every text, which tells an empty
+// one from null.
+func appendCSVText(to, text []byte) []byte {
+	if to = append(to, '"'); IsFormula(string(text)) {
+		to = append(to, '\'')
+	}
+	to = append(to, bytes.ReplaceAll(text, []byte(`"`), []byte(`""`))...)
+	return append(to, '"')
+}
+
+// IsFormula reports whether a spreadsheet would run a text.
+func IsFormula(text string) bool {
+	visible := strings.TrimLeftFunc(text, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsGraphic(r) })
+	first, _ := utf8.DecodeRuneInString(visible)
+	return strings.ContainsRune("=+-@＝＋－＠", first)
+}

@@ -1,0 +1,18 @@
+// Package row has the forms in which commands write and read a row, so that walle append and walle load can read what
+// walle tail and the console's export have written.
+//
+//	line     the value of a stream's only column; a bytea as its bytes. It cannot hold every value
+//	object   {"k":1,"v":"a"}: the declared columns, much as PostgreSQL's row_to_json writes them
+//	entry    {"entry_id":7,"term":2,"appended_at":"2026-03-01T13:30:00Z","k":1,"v":"a"}
+//	CSV      for spreadsheets
+//
+// A bytea is a string in PostgreSQL's hexadecimal format. Only in the entry of a stream with no other column is it the
+// bytes themselves: as a string if they are UTF-8, and otherwise in base64, under the column's name with "_base64".
+//
+// JSON cannot tell some values apart: its own null from SQL's, or arrays that differ in their bounds. An object or an
+// entry with such a value ends with one more member, which has the value as SQL writes it:
+//
+//	{"k":1,"v":null,"walle.exact":{"v":"null"}}
+//
+// row.go, json.go and csv.go write these forms, and object.go reads JSON.
+package row

@@ -104,14 +104,18 @@ func (b *bucket) connect(ctx context.Context, e endpoint, typed string) error {
 func (b *bucket) String() string { return "s3://" + b.name + "/" + b.prefix }
 
 func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
-	return b.change(ctx, name, func() error { return b.put(ctx, name, data, nil) })
+	return b.change(ctx, name, func() error { return b.put(ctx, name, data, condition{}) })
 }
 
+// condition is what a write demands of the file that it replaces. The zero value demands nothing.
+type condition struct{ ifMatch, ifNoneMatch *string }
+
 // put makes one attempt. Content-MD5 is the checksum that all stores know, and Object Lock requires one.
-func (b *bucket) put(ctx context.Context, name string, data []byte, ifNoneMatch *string) error {
+func (b *bucket) put(ctx context.Context, name string, data []byte, c condition) error {
 	sum := md5.Sum(data)
 	_, err := b.client.PutObject(ctx, &s3.PutObjectInput{
-		Bucket: &b.name, Key: aws.String(b.prefix + name), Body: bytes.NewReader(data), IfNoneMatch: ifNoneMatch,
+		Bucket: &b.name, Key: aws.String(b.prefix + name), Body: bytes.NewReader(data),
+		IfMatch: c.ifMatch, IfNoneMatch: c.ifNoneMatch,
 		ContentMD5: aws.String(base64.StdEncoding.EncodeToString(sum[:])),
 	})
 	return err
@@ -144,17 +148,21 @@ func (b *bucket) change(ctx context.Context, name string, attempt func() error) 
 
 func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
 	var d download
-	err := b.retry(ctx, name, func() error { return b.fetch(ctx, name, &d) })
+	if err := b.get(ctx, name, &d); err != nil {
+		return nil, err
+	}
+	return d.data.Bytes(), nil
+}
+
+func (b *bucket) get(ctx context.Context, name string, d *download) error {
+	err := b.retry(ctx, name, func() error { return b.fetch(ctx, name, d) })
 	if answerOf(err).status == http.StatusForbidden {
 		// To keys that may not list the whole bucket, a store may say this instead of "no such key".
 		if key, failed := b.firstKey(ctx, b.prefix+name); failed == nil && key != b.prefix+name {
 			err = b.failed(name, fs.ErrNotExist)
 		}
 	}
-	if err != nil {
-		return nil, err
-	}
-	return d.data.Bytes(), nil
+	return err
 }
 
 // download is what has arrived of a file.

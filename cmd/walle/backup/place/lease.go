@@ -30,11 +30,29 @@ type holder struct {
 	Host  string
 	Until time.Time
 	Run   string // random, so that a run knows its own write when the answer to it was lost
+
+	etag string // of the file that this was read from, if the store has told it
 }
 
-// lease is the lock of a bucket. It relies on the clocks of the machines that write backups. Two runs that start at
-// the same moment can both get it, if they find an expired lock or if the store has no conditional writes. The one
-// that wrote first notices at its next renewal.
+// holderIn returns a holder without a run if the file is damaged.
+func holderIn(d *download) (h holder) {
+	if json.Unmarshal(d.data.Bytes(), &h) != nil {
+		h = holder{}
+	}
+	h.etag = d.etag
+	return h
+}
+
+func (h holder) unchanged() condition {
+	if h.etag == "" {
+		return condition{}
+	}
+	return condition{ifMatch: &h.etag}
+}
+
+// lease is the lock of a bucket. It relies on the clocks of the machines that write backups. If the store has no
+// conditional writes, two runs that start at the same moment can both get it. The one that wrote first notices at its
+// next renewal.
 type lease struct {
 	bucket    *bucket
 	host, run string
@@ -72,29 +90,8 @@ func (b *bucket) Lock(ctx context.Context) (func(), error) {
 }
 
 func (l *lease) acquire(ctx context.Context) error {
-	before, exists, err := l.read(ctx)
-	if err != nil {
-		return err
-	}
-	if time.Now().Before(before.Until) {
-		return before.refusal()
-	}
-	var ifNoneMatch *string
-	if !exists {
-		ifNoneMatch = aws.String("*")
-	}
-	err = l.bucket.retry(ctx, lockName, func() error {
-		err := l.write(ctx, leaseLasts, ifNoneMatch)
-		status := answerOf(err).status
-		if ifNoneMatch != nil && (status == http.StatusNotImplemented || status == http.StatusBadRequest) {
-			err = l.write(ctx, leaseLasts, nil)
-		}
-		if answerOf(err).status == http.StatusPreconditionFailed {
-			return nil // it may be the write of an earlier attempt
-		}
-		return err
-	})
-	if err != nil {
+	err := l.bucket.retry(ctx, lockName, func() error { return l.replace(ctx, leaseLasts, l.vacant) })
+	if err != nil && answerOf(err).status != http.StatusPreconditionFailed {
 		return err
 	}
 	after, exists, err := l.read(ctx)
@@ -103,11 +100,25 @@ func (l *lease) acquire(ctx context.Context) error {
 		return err
 	case !exists:
 		return errors.New("the store does not return the lock that was just written")
-	case after.Run != l.run:
+	case after.Run != l.run: // the write was refused, or the store ignores conditions
 		return after.refusal()
 	}
 	l.until = after.Until
 	return nil
+}
+
+// vacant checks that no other run holds the lock. This run may: the answer to an earlier attempt can have been lost.
+func (l *lease) vacant(ctx context.Context) (condition, error) {
+	h, exists, err := l.read(ctx)
+	switch {
+	case err != nil:
+		return condition{}, err
+	case !exists:
+		return condition{ifNoneMatch: aws.String("*")}, nil
+	case h.Run != l.run && time.Now().Before(h.Until):
+		return condition{}, final{h.refusal()}
+	}
+	return h.unchanged(), nil
 }
 
 func (h holder) refusal() error {
@@ -115,23 +126,42 @@ func (h holder) refusal() error {
 		ErrLocked, h.Host, h.Until.Local().Format(time.TimeOnly))
 }
 
-// read returns the holder of the lock, which is zero if the file is missing or damaged.
 func (l *lease) read(ctx context.Context) (h holder, exists bool, err error) {
-	data, err := l.bucket.Get(ctx, lockName)
+	var d download
+	err = l.bucket.get(ctx, lockName, &d)
 	if errors.Is(err, fs.ErrNotExist) {
 		return holder{}, false, nil
 	}
-	if err != nil || json.Unmarshal(data, &h) != nil {
-		h = holder{}
+	return holderIn(&d), true, err
+}
+
+// replace makes one attempt to write the lock, on the condition that it is still as check has found it.
+//
+// Stores without conditional writes refuse them with all kinds of errors, and those errors have other causes too. So no
+// error is taken as proof: the condition is dropped only after repeated refusals, and check precedes every write.
+func (l *lease) replace(ctx context.Context, lasts time.Duration, check func(context.Context) (condition, error)) error {
+	const enoughRefusals = 2
+	for refusals := 0; ; refusals++ {
+		c, err := check(ctx)
+		if err != nil {
+			return err
+		}
+		if refusals == enoughRefusals {
+			return l.write(ctx, lasts, condition{})
+		}
+		err = l.write(ctx, lasts, c)
+		taken := c.ifNoneMatch != nil && answerOf(err).status == http.StatusPreconditionFailed // whatever reads say
+		if err == nil || taken || transient(err) {
+			return err
+		}
 	}
-	return h, true, err
 }
 
 // write makes one attempt.
-func (l *lease) write(ctx context.Context, lasts time.Duration, ifNoneMatch *string) error {
+func (l *lease) write(ctx context.Context, lasts time.Duration, c condition) error {
 	until := time.Now().Add(lasts).UTC()
 	data, _ := json.Marshal(holder{Host: l.host, Until: until, Run: l.run}) // it has no error
-	err := l.bucket.put(ctx, lockName, data, ifNoneMatch)
+	err := l.bucket.put(ctx, lockName, data, c)
 	if err == nil {
 		l.until = until
 	}
@@ -148,26 +178,24 @@ func (l *lease) renew(ctx context.Context, enough time.Duration) error {
 	if !l.lost && time.Until(l.until) > enough {
 		return nil
 	}
-	if err := l.confirm(ctx); err != nil {
-		return err
-	}
-	return l.write(ctx, leaseLasts, nil)
+	return l.replace(ctx, leaseLasts, l.confirm)
 }
 
 // confirm makes one attempt to see that no other run has had the lock meanwhile.
-func (l *lease) confirm(ctx context.Context) error {
+func (l *lease) confirm(ctx context.Context) (condition, error) {
+	var h holder
 	if !l.lost {
 		var d download
 		if err := l.bucket.fetch(ctx, lockName, &d); err != nil && answerOf(err).code != "NoSuchKey" {
-			return err
+			return condition{}, err
 		}
-		var h holder
-		l.lost = json.Unmarshal(d.data.Bytes(), &h) != nil || h.Run != l.run
+		h = holderIn(&d)
+		l.lost = h.Run != l.run
 	}
 	if l.lost {
-		return final{fmt.Errorf("%s: %w", l.bucket, errLockLost)}
+		return condition{}, final{fmt.Errorf("%s: %w", l.bucket, errLockLost)}
 	}
-	return nil
+	return h.unchanged(), nil
 }
 
 // release removes the lock, or lets it expire now if the keys may not remove files.
@@ -175,12 +203,12 @@ func (l *lease) release(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, releaseLimit)
 	defer cancel()
 	_ = l.bucket.retry(ctx, lockName, func() error {
-		if err := l.confirm(ctx); err != nil {
+		if _, err := l.confirm(ctx); err != nil {
 			return err
 		}
 		err := l.bucket.remove(ctx, lockName)
 		if err != nil && !transient(err) {
-			err = l.write(ctx, -leaseLasts, nil) // also by a clock that is behind
+			err = l.replace(ctx, -leaseLasts, l.confirm) // also by a clock that is behind
 		}
 		return err
 	})

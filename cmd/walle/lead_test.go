@@ -32,6 +32,7 @@ func TestLead(t *testing.T) {
 		"cron":     leadTest.cron,
 		"guard":    leadTest.guard,
 		"grace":    leadTest.grace,
+		"stopped":  leadTest.stopped,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -87,13 +88,13 @@ func (l leadTest) exec(sql string) {
 	}
 }
 
-// command fails where the child lacks its input, arguments, variables or mask, or its exit code is lost.
+// command fails where the child lacks its input, files, arguments, variables or mask, or its exit code is lost.
 func (l leadTest) command() {
 	l.exec("CREATE STREAM command")
 	l.exec("CLAIM STREAM command; INSERT INTO command (data) VALUES ('a'), ('b')")
-	cmd := exec.Command("sh", "-c", `umask 002; echo input | "$@"`, "-", os.Args[0],
+	cmd := exec.Command("sh", "-c", `umask 002; echo input | "$@" 3>&1`, "-", os.Args[0],
 		"lead", "--dsn", l.address, "command", "--",
-		"sh", "-c", `cat; umask; echo "$0 $WALLE_STREAM $WALLE_TERM $WALLE_TAIL_ENTRY_ID"; exit 7`, "$HOME; --help")
+		"sh", "-c", `cat >&3; umask; echo "$0 $WALLE_STREAM $WALLE_TERM $WALLE_TAIL_ENTRY_ID"; exit 7`, "$HOME; --help")
 	cmd.Env = append(os.Environ(), asProgram+"=1")
 	out, _ := cmd.CombinedOutput()
 	want := regexp.MustCompile(`^input\n0?002\n\$HOME; --help command [2-9] 2\n$`)
@@ -175,22 +176,18 @@ func (l leadTest) grace() {
 	p.wantExit(76, "cleaned up")
 }
 
+// stopped fails where a command that a signal has stopped keeps the claim.
+func (l leadTest) stopped() {
+	first := l.lead("echo started; kill -STOP $$", "--lease", "3s")
+	first.untilSaid("started")
+	l.lead("echo next").wantExit(0, "next")
+	first.wantExit(76)
+}
+
 // guard fails where the command runs, or would be started, although its guard has died.
 func (l leadTest) guard() {
 	if runtime.GOOS != "linux" {
 		l.Skip("the guard is found through /proc")
-	}
-	killGuard := func(p *process) {
-		paths, _ := filepath.Glob("/proc/[0-9]*/stat")
-		for _, path := range paths {
-			stat, _ := os.ReadFile(path)
-			var pid, parent, group, session int
-			var name, state string
-			_, _ = fmt.Sscan(string(stat), &pid, &name, &state, &parent, &group, &session)
-			if parent == p.cmd.Process.Pid && session == pid { // only the guard has its own session
-				_ = syscall.Kill(pid, syscall.SIGKILL)
-			}
-		}
 	}
 	first := l.lead("echo started; exec sleep 600")
 	first.untilSaid("started")
@@ -201,9 +198,30 @@ func (l leadTest) guard() {
 	first.wantExit(76, "lead-guard has exited")
 }
 
+// killGuard kills the wrapper's only child.
+func killGuard(p *process) {
+	paths, _ := filepath.Glob("/proc/[0-9]*/stat")
+	for _, path := range paths {
+		stat, _ := os.ReadFile(path)
+		var pid, parent int
+		var name, state string
+		_, _ = fmt.Sscan(string(stat), &pid, &name, &state, &parent)
+		if parent == p.cmd.Process.Pid {
+			_ = syscall.Kill(pid, syscall.SIGKILL)
+			return
+		}
+	}
+}
+
 // waiting starts a wrapper for a stream that is held, and returns when that has connected.
 func (l leadTest) waiting() *process {
 	p := l.lead("true", "--dsn", "postgres://walle@"+l.address+"/walle?application_name="+l.stream)
+	l.untilConnected(p)
+	return p
+}
+
+// untilConnected waits for a session whose application_name is the stream's name.
+func (l leadTest) untilConnected(p *process) {
 	conn, err := pgx.Connect(l.Context(), "postgres://walle@"+l.address+"/walle")
 	if err != nil {
 		l.Fatal(err)
@@ -213,12 +231,10 @@ func (l leadTest) waiting() *process {
 		const sql = "SELECT pid FROM walle.sessions WHERE application_name = $1"
 		return conn.QueryRow(l.Context(), sql, l.stream).Scan(nil) == nil
 	})
-	return p
 }
 
-// takeover fails where a grandchild of a wrapper that was killed or frozen still runs when the successor starts.
-func (l leadTest) takeover(fault syscall.Signal) {
-	// The pipe has a writer for as long as the grandchild lives.
+// pipe makes $0/pipe. A process that has opened it for writing shows that it is alive.
+func (l leadTest) pipe() (wantNoWriter func()) {
 	pipe := filepath.Join(l.dir, "pipe")
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {
 		l.Fatal(err)
@@ -227,15 +243,23 @@ func (l leadTest) takeover(fault syscall.Signal) {
 	if err != nil {
 		l.Fatal(err)
 	}
-	defer syscall.Close(fd)
+	l.Cleanup(func() { syscall.Close(fd) })
+	return func() {
+		if _, err := syscall.Read(fd, make([]byte, 1)); err != nil {
+			l.Fatalf("a descendant still runs: %v", err)
+		}
+	}
+}
+
+// takeover fails where a grandchild of a wrapper that was killed or frozen still runs when the successor starts.
+func (l leadTest) takeover(fault syscall.Signal) {
+	wantNoWriter := l.pipe()
 	first := l.lead(`trap '' TERM; (echo started >&2; exec sleep 600) >"$0/pipe" & wait`, "--lease", "3s")
 	first.untilSaid("started")
 	next := l.lead("echo next")
 	_ = first.cmd.Process.Signal(fault)
 	next.wantExit(0, "next")
-	if _, err := syscall.Read(fd, make([]byte, 1)); err != nil {
-		l.Fatalf("the grandchild still runs: %v", err)
-	}
+	wantNoWriter()
 	if fault == syscall.SIGSTOP {
 		_ = first.cmd.Process.Signal(syscall.SIGCONT)
 		first.wantExit(76)

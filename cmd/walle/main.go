@@ -53,7 +53,7 @@ func (e *exitError) Unwrap() error { return e.err }
 const heapFloor = 64 << 20
 
 func main() {
-	if len(os.Args) < 2 || os.Args[1] != "lead" { // whose child inherits the user's own mask
+	if len(os.Args) < 2 || os.Args[1] != "lead" && os.Args[1] != lead.GuardName { // their command inherits the user's own mask
 		syscall.Umask(0o027 | syscall.Umask(0o077)) // other users must not read entries, nor copies of their files
 	}
 	floor := make([]byte, heapFloor) // never written to, so it uses no memory

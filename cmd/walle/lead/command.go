@@ -1,7 +1,13 @@
 // Package lead is the command walle lead, which runs a program on one machine at a time.
 //
-// There are three processes. The wrapper (command.go, supervise.go) holds the claim. The child (child.go) is the user's
-// command, in a process group of its own. The guard (guard.go) kills that group if the wrapper dies or freezes.
+// There are three processes, each the parent of the next, and each in its own process group:
+//
+//	the wrapper   holds the claim (command.go), decides when the command must end (supervise.go), and shares the
+//	              terminal with it (terminal.go)
+//	the guard     starts the command, and kills it if the wrapper dies or freezes (guard.go, guard_process.go)
+//	the command   with all that it starts, is the family (family.go)
+//
+// The guard is the command's parent so that it can still find the whole family after the wrapper has been killed.
 package lead
 
 import (
@@ -23,7 +29,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/stream"
 )
 
-// Exit codes besides the child's. The last three are those of shells.
+// Exit codes besides the command's. The last three are those of shells.
 const (
 	exitNotObtained = 75
 	exitLost        = 76
@@ -32,10 +38,10 @@ const (
 	exitSignal      = 128 // plus the signal's number
 )
 
-// Exit is how the command ends, unless its command line is wrong or the child succeeds.
+// Exit is how the command ends, unless its command line is wrong or the command succeeds.
 type Exit struct {
 	Code int
-	Err  error // nil if Code is the child's, which has said what there is to say
+	Err  error // nil if Code is the command's, which has said what there is to say
 }
 
 func (e *Exit) Error() string {
@@ -63,8 +69,9 @@ several machines: one runs the command, and the others wait to take over.
 
 The command runs without a shell, in its own process group. WALLE_STREAM,
 WALLE_TERM (the fencing token) and WALLE_TAIL_ENTRY_ID are set. Signals are
-passed on. If the lease cannot be renewed, the group gets SIGTERM, and SIGKILL
-before another machine can start. It is also killed if walle lead dies.
+passed on. If the lease cannot be renewed, the command and all that it has
+started get SIGTERM, and SIGKILL before another machine can start. They are also
+killed if walle lead dies, or stays suspended until the lease ends.
 
 The exit code is the command's; 75 if the claim was not obtained, 76 if it was
 lost, 126 if the command cannot be started, and 127 if it does not exist.`,
@@ -112,9 +119,20 @@ func (o *options) checkGrace(lease time.Duration) error {
 	return nil
 }
 
-// forwarded are the signals that go to the child.
+// forwarded are the signals that go to the command.
 var forwarded = []os.Signal{
 	syscall.SIGHUP, syscall.SIGINT, syscall.SIGQUIT, syscall.SIGTERM, syscall.SIGUSR1, syscall.SIGUSR2,
+}
+
+// catchForwarded leaves signals ignored that are, as under nohup, so that the command inherits that.
+func catchForwarded() chan os.Signal {
+	signals := make(chan os.Signal, len(forwarded))
+	for _, s := range forwarded {
+		if !signal.Ignored(s) {
+			signal.Notify(signals, s)
+		}
+	}
+	return signals
 }
 
 func (o *options) run(stream string, argv []string, stderr io.Writer) error {
@@ -125,37 +143,40 @@ func (o *options) run(stream string, argv []string, stderr io.Writer) error {
 	if _, err := exec.LookPath(argv[0]); err != nil { // now, and not when this machine has to take over
 		return cannotStart(err)
 	}
-	signals := make(chan os.Signal, len(forwarded))
-	for _, s := range forwarded {
-		if !signal.Ignored(s) { // as under nohup
-			signal.Notify(signals, s)
-		}
-	}
+	signals := catchForwarded()
 	defer signal.Stop(signals)
+	terminal := openTerminal()
+	defer terminal.close() // last, since it may end the process
 	guard, err := startGuard()
 	if err != nil {
 		return &Exit{exitCannotRun, err}
 	}
-	defer guard.dismiss()
-
 	c := walle.NewFromConfig(config)
 	c.Logger = slog.New(slog.NewTextHandler(stderr, nil))
-	defer c.Close() // resigns
+	defer func() {
+		guard.dismiss()
+		terminal.reclaim()
+		c.Close() // resigns
+	}()
+
 	claim, err := o.campaign(c, stream, guard, signals)
 	if err != nil {
+		terminal.interrupted = errors.Is(err, received{syscall.SIGINT})
 		return &Exit{exitNotObtained, fmt.Errorf("stream %q was not claimed: %w", stream, err)}
 	}
 	if err := o.checkGrace(claim.Lease()); err != nil {
 		return err
 	}
-	child, err := startChild(argv, []string{
+	env := []string{
 		"WALLE_STREAM=" + stream, fmt.Sprint("WALLE_TERM=", claim.Term()), fmt.Sprint("WALLE_TAIL_ENTRY_ID=", claim.Tail()),
-	})
-	if err != nil {
-		return cannotStart(err)
 	}
-	return supervise(claim, child, guard, signals, o.grace)
+	return newSupervisor(claim, guard, terminal, o.grace).run(argv, env, signals)
 }
+
+// received is a signal that has ended the wait for the claim.
+type received struct{ signal os.Signal }
+
+func (r received) Error() string { return fmt.Sprintf("received the signal %q", r.signal) }
 
 // campaign waits for the claim. The guard's death ends the wait. So does a signal, which wins over the claim.
 func (o *options) campaign(
@@ -178,7 +199,7 @@ func (o *options) campaign(
 	case s = <-signals:
 		cancel(nil)
 		<-done
-	case <-guard.done:
+	case <-guard.reports: // it has nothing to report yet
 		cancel(nil)
 		<-done
 		return nil, errNoGuard
@@ -188,10 +209,10 @@ func (o *options) campaign(
 		}
 		s = <-signals
 	}
-	return nil, fmt.Errorf("received the signal %q", s)
+	return nil, received{s}
 }
 
-func cannotStart(err error) error {
+func cannotStart(err error) *Exit {
 	code := exitCannotRun
 	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) {
 		code = exitNotFound

@@ -1,115 +1,142 @@
 package lead
 
 import (
-	"encoding/binary"
+	"encoding/gob"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"os/exec"
-	"os/signal"
+	"strconv"
 	"syscall"
 	"time"
-
-	"github.com/spf13/cobra"
 )
 
-// guard is a process that kills the child's group when the wrapper cannot: when its pipe from the wrapper closes, or
-// its last order has expired. The kernel's signal at a parent's death would not reach the child's own children.
+// guard is the wrapper's side of the guard process, whose own side is in guard_process.go.
 type guard struct {
-	cmd    *exec.Cmd
-	orders *os.File
-	done   chan struct{} // closed when it has exited
+	family    *family
+	socket    *os.File
+	orders    *gob.Encoder
+	reports   chan report             // closed when the guard has exited
+	ended     chan syscall.WaitStatus // gets the guard's own status
+	childless <-chan struct{}         // closed when the wrapper has no children left
 }
 
-// order tells the guard to kill a process group unless another order arrives in time.
+// order tells the guard to kill the family unless another order arrives in time. The first one starts the command.
 type order struct {
-	Group int64
-	After time.Duration
+	After      time.Duration
+	Argv, Env  []string
+	Foreground bool // the command gets the terminal
 }
 
-const guardCommand = "lead-guard"
+// report is a message from the guard. The first one says that it is ready, and the second answers the first order.
+type report struct {
+	Group   int    // the command has started, with this process id
+	Failure string // or it has not, and Code is the exit code for that
+	Code    int
 
-var errNoGuard = errors.New("the process walle " + guardCommand + " has exited")
+	Status    syscall.WaitStatus // the command has ended, stopped or continued
+	Childless bool               // the guard has no children left
+}
+
+// GuardName is the name of the hidden command that the guard runs.
+const GuardName = "lead-guard"
+
+var errNoGuard = errors.New("the process walle " + GuardName + " has exited")
 
 func startGuard() (*guard, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
 	}
-	r, w, err := os.Pipe()
+	g := &guard{family: newFamily(0), reports: make(chan report), ended: make(chan syscall.WaitStatus, 1)}
+	for _, p := range descendants(os.Getpid(), nil) {
+		g.family.spared = append(g.family.spared, p.pid)
+	}
+	adoptOrphans()
+	pid, socket, err := spawnGuard(self)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("start %s %s: %w", self, GuardName, err)
 	}
-	defer r.Close()
-	cmd := exec.Command(self, guardCommand)
-	cmd.Stdin, cmd.SysProcAttr = r, &syscall.SysProcAttr{Setsid: true} // out of reach of signals to the wrapper's group
-	cmd.Stderr = os.Stderr
-	ready, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
+	g.family.ancestor, g.socket, g.orders = pid, socket, gob.NewEncoder(socket)
+	g.childless = reap(pid, func(status syscall.WaitStatus) {
+		if hasEnded(status) {
+			g.ended <- status
+		} else if stopSignal(status) != 0 {
+			_ = syscall.Kill(pid, syscall.SIGCONT) // a stopped guard guards nothing
+		}
+	})
+	go receive(socket, g.reports)
+	if _, ready := <-g.reports; !ready {
+		return nil, errors.Join(errNoGuard, socket.Close())
 	}
-	if err == nil {
-		_, err = ready.Read(make([]byte, 1))
-	}
-	if err != nil {
-		w.Close()
-		return nil, fmt.Errorf("start %s %s: %w", self, guardCommand, err)
-	}
-	g := &guard{cmd, w, make(chan struct{})}
-	go func() {
-		_ = cmd.Wait() // any exit is a failure, until it is dismissed
-		close(g.done)
-	}()
 	return g, nil
 }
 
-// arm never blocks, and ignores errors: done tells of a guard that has died.
-func (g *guard) arm(group int, after time.Duration) {
-	_ = g.orders.SetWriteDeadline(time.Now().Add(time.Millisecond))
-	_ = binary.Write(g.orders, binary.BigEndian, order{int64(group), after})
+// spawnGuard passes the socket under the number that it has. ExtraFiles would replace the user's file 3.
+func spawnGuard(program string) (pid int, socket *os.File, err error) {
+	ends, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
+	if err != nil {
+		return 0, nil, err
+	}
+	defer syscall.Close(ends[1])
+	socket = openSocket(ends[0])
+	cmd := exec.Command(program, GuardName, strconv.Itoa(ends[1]))
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // out of reach of signals to the wrapper's group
+	if err := cmd.Start(); err != nil {
+		return 0, nil, errors.Join(err, socket.Close())
+	}
+	return cmd.Process.Pid, socket, nil
 }
 
-// dismiss ends the guard without letting it kill: the group's id may be reused. It can be called twice.
-func (g *guard) dismiss() {
-	_ = g.cmd.Process.Kill()
-	<-g.done
-	_ = g.orders.Close()
+// openSocket returns a file that has deadlines, and that no child inherits.
+func openSocket(fd int) *os.File {
+	syscall.CloseOnExec(fd)
+	_ = syscall.SetNonblock(fd, true) // a bad descriptor also fails the first read
+	return os.NewFile(uintptr(fd), GuardName)
 }
 
-// GuardCommand returns the hidden command that the guard runs.
-func GuardCommand() *cobra.Command {
-	return &cobra.Command{
-		Use: guardCommand, Hidden: true, Args: cobra.NoArgs,
-		Run: func(*cobra.Command, []string) {
-			signal.Ignore(forwarded...) // a service manager may send them to all processes
-			fmt.Println()
-			if group := awaitExpiry(os.Stdin); group > 1 && syscall.Kill(-int(group), syscall.SIGKILL) == syscall.EPERM {
-				warnOutOfReach(os.Stderr, int(group))
-			}
-		},
+// receive closes the channel when the other process has closed the socket.
+func receive[T any](socket *os.File, messages chan<- T) {
+	defer close(messages)
+	for decoder := gob.NewDecoder(socket); ; {
+		var m T
+		if decoder.Decode(&m) != nil {
+			return
+		}
+		messages <- m
 	}
 }
 
-// awaitExpiry returns the group of the last order, or 0 if there was none.
-func awaitExpiry(r io.Reader) (group int64) {
-	orders := make(chan order)
-	go func() {
-		defer close(orders)
-		for o := (order{}); binary.Read(r, binary.BigEndian, &o) == nil; {
-			orders <- o
-		}
-	}()
-	var expired <-chan time.Time
-	for {
-		select {
-		case o, ok := <-orders:
-			if !ok {
-				return group
-			}
-			group, expired = o.Group, time.After(o.After)
-		case <-expired:
-			return group
-		}
+// start has the guard start the command.
+func (g *guard) start(o order) error {
+	_ = g.orders.Encode(o) // the reports tell of a guard that has died
+	switch r, ok := <-g.reports; {
+	case !ok:
+		return &Exit{exitLost, errNoGuard}
+	case r.Group == 0:
+		return &Exit{r.Code, errors.New(r.Failure)}
+	default:
+		g.family.group = r.Group
+		return nil
+	}
+}
+
+// arm never blocks.
+func (g *guard) arm(after time.Duration) {
+	_ = g.socket.SetWriteDeadline(time.Now().Add(time.Millisecond))
+	_ = g.orders.Encode(order{After: after})
+}
+
+// dismiss returns when the guard and the family are gone. The guard kills the family when its orders end. If it has
+// died instead, the wrapper has adopted the family.
+func (g *guard) dismiss() {
+	_ = syscall.Shutdown(int(g.socket.Fd()), syscall.SHUT_WR)
+	for range g.reports {
+	}
+	_ = g.socket.Close()
+	if status := <-g.ended; status != 0 {
+		g.family.ancestor = os.Getpid()
+		g.family.destroy(g.childless)
 	}
 }

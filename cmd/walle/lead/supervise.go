@@ -12,88 +12,152 @@ import (
 	walle "github.com/walle-log/walle/client"
 )
 
-// supervise returns when the child's process group is gone.
+var (
+	errNotRenewed = errors.New("the lease could not be renewed in time")
+	errSuspended  = errors.New("it was suspended for longer than the lease")
+)
+
+// supervisor decides when the family gets SIGTERM and SIGKILL.
 //
 //	renewal ├──────────── valid_ms ────────────┤ a quarter of the lease ┤ another machine may start
 //	                      TERM ├── grace ──┤ KILL
-func supervise(claim *walle.Claim, child *child, guard *guard, signals <-chan os.Signal, grace time.Duration) error {
-	s := supervisor{
-		claim: claim, child: child,
+type supervisor struct {
+	claim    *walle.Claim
+	guard    *guard
+	family   *family
+	terminal *terminal
+	grace    time.Duration
+	margin   time.Duration // for the KILL to take effect
+
+	killAt      time.Time
+	terminated  error     // why the family got SIGTERM, if it has
+	signalled   bool      // the user has asked the command to end
+	suspendedAt time.Time // zero unless a signal has stopped the command
+
+	ended     bool
+	code      int       // the command's exit code, once it has ended
+	leaveBy   time.Time // for the processes that outlive the command, such as those of a shell script
+	childless bool      // the guard has no children left
+}
+
+func newSupervisor(claim *walle.Claim, g *guard, t *terminal, grace time.Duration) *supervisor {
+	return &supervisor{
+		claim: claim, guard: g, family: g.family, terminal: t,
 		grace: cmp.Or(grace, claim.Lease()/4), margin: min(claim.Lease()/40, 100*time.Millisecond),
+	}
+}
+
+// run starts the command, and returns when it is time to kill what is left of its family.
+func (s *supervisor) run(argv, env []string, signals <-chan os.Signal) error {
+	foreground := s.terminal.attach(s.family)
+	left := s.claim.Remaining() - s.margin
+	s.killAt = time.Now().Add(left)
+	if err := s.guard.start(order{After: left, Argv: argv, Env: env, Foreground: foreground}); err != nil {
+		return err
 	}
 	// Timers stop while the machine is suspended, so the lease is polled.
 	tick := time.NewTicker(s.margin)
 	defer tick.Stop()
-	lost, unguarded, exited := claim.Context().Done(), guard.done, child.done
-	var signalled bool    // the user has asked the command to end
-	var leaveBy time.Time // for the processes that outlive the child, such as those of a shell script
-	for exited != nil || until(leaveBy) > 0 && until(s.killAt) > 0 && !child.groupIsEmpty() {
+	for lost := s.claim.Context().Done(); !s.isOver(); {
 		s.enforceLease()
-		guard.arm(child.group(), until(s.killAt))
+		s.guard.arm(until(s.killAt))
 		select {
 		case <-tick.C:
+			s.terminal.poll()
 		case <-lost:
 			lost = nil
-		case <-unguarded:
-			unguarded = nil
-			s.enforceLease() // the guard also exits after it has acted on an expired lease
-			s.terminate(errNoGuard)
 		case sig := <-signals:
-			signalled = signalled || sig != syscall.SIGUSR1 && sig != syscall.SIGUSR2
-			child.signal(sig.(syscall.Signal))
-		case <-exited:
-			if exited = nil; signalled || s.stopped != nil {
-				leaveBy = time.Now().Add(s.grace)
+			s.forward(sig.(syscall.Signal))
+		case sig := <-s.terminal.signals:
+			s.enforceLease() // before a suspended command continues
+			s.terminal.handle(sig.(syscall.Signal))
+		case r, ok := <-s.guard.reports:
+			if !ok {
+				s.enforceLease() // the guard also exits after it has acted on an expired lease
+				s.terminate(errNoGuard)
+				return s.outcome()
 			}
+			s.observe(r)
 		}
 	}
-	code := child.finish()
-	guard.dismiss()
-	return s.outcome(code)
+	return s.outcome()
 }
 
-var errNotRenewed = errors.New("the lease could not be renewed in time")
+func (s *supervisor) isOver() bool {
+	return s.ended && (until(s.leaveBy) <= 0 || until(s.killAt) <= 0 || s.childless && s.family.groupIsEmpty())
+}
 
-// supervisor decides when the child's group gets SIGTERM and SIGKILL.
-type supervisor struct {
-	claim  *walle.Claim
-	child  *child
-	grace  time.Duration
-	margin time.Duration // for the KILL to take effect
+func (s *supervisor) forward(sig syscall.Signal) {
+	s.family.signalGroup(sig)
+	if sig != syscall.SIGUSR1 && sig != syscall.SIGUSR2 {
+		s.signalled = true
+		s.family.signalGroup(syscall.SIGCONT) // in case it is stopped
+	}
+}
 
-	killAt  time.Time
-	stopped error // why the group got SIGTERM, if it has
+func (s *supervisor) observe(r report) {
+	switch {
+	case r.Childless:
+		s.childless = true
+	case hasEnded(r.Status):
+		s.commandEnded(r.Status)
+	case stopSignal(r.Status) != 0:
+		s.suspendedAt = time.Now()
+		s.terminal.commandStopped(stopSignal(r.Status), until(s.killAt))
+	default:
+		s.suspendedAt = time.Time{}
+	}
+}
+
+func (s *supervisor) commandEnded(status syscall.WaitStatus) {
+	s.ended, s.code, s.suspendedAt = true, status.ExitStatus(), time.Time{}
+	if status.Signaled() {
+		s.code = exitSignal + int(status.Signal())
+		s.terminal.commandKilled(status.Signal(), s.signalled)
+	}
+	if s.signalled && s.terminated == nil {
+		s.family.signalStrays(syscall.SIGTERM) // the user's signal has reached only the group
+	}
+	if s.signalled || s.terminated != nil {
+		s.leaveBy = time.Now().Add(s.grace)
+	}
 }
 
 func (s *supervisor) enforceLease() {
 	// A claim that was taken by force is gone, but its successor waits for the rest of the lease.
-	if left := s.claim.Remaining(); s.stopped == nil && s.claim.Context().Err() == nil {
+	if left := s.claim.Remaining(); s.terminated == nil && s.claim.Context().Err() == nil {
 		s.killAt = time.Now().Add(left - s.margin)
 	}
 	if until(s.killAt) <= s.grace || s.claim.Context().Err() != nil {
 		s.terminate(errNotRenewed)
 	}
+	if !s.suspendedAt.IsZero() && time.Since(s.suspendedAt) > s.claim.Lease() {
+		s.terminate(errSuspended)
+	}
 	if until(s.killAt) <= 0 {
-		s.child.signal(syscall.SIGKILL)
+		s.family.signal(syscall.SIGKILL)
 	}
 }
 
 // terminate begins the grace period, unless that has begun.
 func (s *supervisor) terminate(why error) {
-	if s.stopped == nil {
-		s.stopped, s.killAt = why, time.Now().Add(min(until(s.killAt), s.grace))
-		s.child.signal(syscall.SIGTERM)
-		s.child.signal(syscall.SIGCONT) // in case it is stopped
+	if s.terminated != nil {
+		return
+	}
+	s.terminated, s.killAt = why, time.Now().Add(min(until(s.killAt), s.grace))
+	if until(s.killAt) > 0 {
+		s.family.signal(syscall.SIGTERM)
+		s.family.signal(syscall.SIGCONT) // in case it is stopped
 	}
 }
 
-func (s *supervisor) outcome(code int) error {
+func (s *supervisor) outcome() error {
 	switch {
-	case s.stopped != nil || until(s.killAt) <= 0:
-		why := cmp.Or(context.Cause(s.claim.Context()), s.stopped, errNotRenewed)
+	case s.terminated != nil || until(s.killAt) <= 0:
+		why := cmp.Or(context.Cause(s.claim.Context()), s.terminated, errNotRenewed)
 		return &Exit{exitLost, fmt.Errorf("the command was stopped: %w", why)}
-	case code != 0:
-		return &Exit{Code: code}
+	case s.code != 0:
+		return &Exit{Code: s.code}
 	}
 	return nil
 }

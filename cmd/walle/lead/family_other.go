@@ -5,3 +5,7 @@ package lead
 import "syscall"
 
 func dieWithParent(*syscall.SysProcAttr) {}
+
+func adoptOrphans() {}
+
+func descendants(int, []int) []process { return nil }

@@ -1,0 +1,86 @@
+package lead
+
+import (
+	"encoding/gob"
+	"os"
+	"os/exec"
+	"os/signal"
+	"strconv"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// GuardCommand returns the hidden command that the guard runs. Its argument is the socket to the wrapper.
+func GuardCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: GuardName, Hidden: true, Args: cobra.ExactArgs(1),
+		RunE: func(_ *cobra.Command, args []string) error {
+			fd, err := strconv.Atoi(args[0])
+			if err == nil {
+				runGuard(openSocket(fd))
+			}
+			return err
+		},
+	}
+}
+
+// runGuard ignores errors in sending reports: if the wrapper is gone, its orders end.
+func runGuard(socket *os.File) {
+	catchForwarded() // and drop them: a service manager may send them to all processes
+	adoptOrphans()
+	orders, reports := make(chan order), gob.NewEncoder(socket)
+	go receive(socket, orders)
+	_ = reports.Encode(report{})
+	first, ok := <-orders
+	if !ok {
+		return
+	}
+	expired := time.After(first.After)
+	pid, err := startCommand(first)
+	if err != nil {
+		exit := cannotStart(err)
+		_ = reports.Encode(report{Code: exit.Code, Failure: exit.Error()})
+		return
+	}
+	signal.Ignore(syscall.SIGTTOU) // for warnings; only now, so that the command does not inherit it
+	_ = reports.Encode(report{Group: pid})
+	childless := reap(pid, func(status syscall.WaitStatus) { _ = reports.Encode(report{Status: status}) })
+	go func() {
+		<-childless
+		_ = reports.Encode(report{Childless: true})
+	}()
+
+	awaitExpiry(orders, expired)
+	f := newFamily(os.Getpid())
+	f.group = pid
+	f.destroy(childless)
+}
+
+func startCommand(o order) (pid int, err error) {
+	cmd := exec.Command(o.Argv[0], o.Argv[1:]...)
+	cmd.Env = append(os.Environ(), o.Env...)
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Foreground: o.Foreground}
+	dieWithParent(cmd.SysProcAttr)
+	if err := cmd.Start(); err != nil {
+		return 0, err
+	}
+	return cmd.Process.Pid, nil
+}
+
+// awaitExpiry returns when the orders end, or the last one has expired.
+func awaitExpiry(orders <-chan order, expired <-chan time.Time) {
+	for {
+		select {
+		case o, ok := <-orders:
+			if !ok {
+				return
+			}
+			expired = time.After(o.After)
+		case <-expired:
+			return
+		}
+	}
+}

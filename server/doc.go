@@ -5,7 +5,7 @@
 //
 //   - how a new node becomes part of a cluster: formation.go for the founders, join.go for later nodes;
 //   - how nodes find and recognize each other: advertise.go, peers.go, search.go, incarnation.go and clock.go;
-//   - what a node tells its operator: http.go, ready.go, metrics.go and notify.go.
+//   - what a node tells its operator: http.go, ready.go, prestop.go, metrics.go and notify.go.
 //
 // Start with server.open in server.go, which lists the steps of a start.
 package server

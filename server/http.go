@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// httpServer serves /healthz and /readyz to everybody, and /metrics and the profiles of /debug/pprof/ to those who
-// may monitor the cluster.
+// httpServer serves /healthz, /readyz and /prestop to everybody, and /metrics and the profiles of /debug/pprof/ to
+// those who may monitor the cluster.
 type httpServer struct {
 	server  *http.Server
 	running sync.WaitGroup
@@ -51,6 +51,7 @@ func (s *server) serveHTTP(context.Context) error {
 		}
 		fmt.Fprintln(w, "ok")
 	})
+	mux.HandleFunc("/prestop", s.servePreStop)
 	serveProfiles(handle)
 	s.http = &httpServer{server: &http.Server{
 		Handler: mux, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: 2 * time.Minute,

@@ -445,8 +445,17 @@ func TestReady(t *testing.T) {
 	for i, p := range procs {
 		p.until("caught up", func() bool { return get(list[i].http, "/readyz?caught_up") == "ok\n" })
 	}
+	preStop := func(code int) {
+		t.Helper()
+		procs[0].until(fmt.Sprint("answered /prestop with ", code), func() bool {
+			got, _ := fetch(list[0].http, "/prestop?timeout=0s")
+			return got == code
+		})
+	}
+	preStop(http.StatusOK)
 	procs[2].kill()
 	answers(0, http.StatusOK)
+	preStop(http.StatusServiceUnavailable)
 	procs[1].kill()
 	answers(0, http.StatusServiceUnavailable, "1 of the 3", "n2, n3\n")
 	procs[0].kill() // after its restart it has not read the catalog

@@ -1,0 +1,29 @@
+package server
+
+import (
+	"testing"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// A node must delay its stop exactly if the return of other nodes would save a majority.
+func TestDependsOn(t *testing.T) {
+	type ids = []replication.NodeID
+	for name, c := range map[string]struct {
+		members, old, down ids
+		want               bool
+	}{
+		"all are up":           {members: ids{1, 2, 3}},
+		"one of three is down": {members: ids{1, 2, 3}, down: ids{2}, want: true},
+		"the majority is lost": {members: ids{1, 2, 3}, down: ids{2, 3}},
+		"one of five is down":  {members: ids{1, 2, 3, 4, 5}, down: ids{2}},
+		"two of five are down": {members: ids{1, 2, 3, 4, 5}, down: ids{2, 3}, want: true},
+		"a stream of others":   {members: ids{2, 3, 4}, down: ids{2}},
+		"the only replica":     {members: ids{1}, down: ids{2}},
+		"a move away":          {members: ids{2, 3, 4}, old: ids{1, 2, 3}, down: ids{2}, want: true},
+	} {
+		if got := dependsOn(replication.Configuration{Members: c.members, Old: c.old}, 1, c.down); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}

@@ -3,8 +3,10 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"reflect"
 	"strings"
 	"testing"
@@ -54,6 +56,58 @@ func TestChart(t *testing.T) {
 	} {
 		if !kept {
 			t.Errorf("not true: %s", promise)
+		}
+	}
+}
+
+// A pod must be able to wait for another that is down, and then still have its time to drain. One that hangs must not wait.
+func TestPodWaitsForMajority(t *testing.T) {
+	for values, wait := range map[string]int64{"replicas=3": 3600, "majorityWaitSeconds=null": 3600, "majorityWaitSeconds=0": 0} {
+		pod := mustRender(t, "insecure=true", values).set.Spec.Template.Spec
+		c := pod.Containers[0]
+		if c.Lifecycle == nil || c.Lifecycle.PreStop.HTTPGet.Path != fmt.Sprintf("/prestop?timeout=%ds", wait) ||
+			*pod.TerminationGracePeriodSeconds != wait+30 || *c.LivenessProbe.TerminationGracePeriodSeconds != 30 {
+			t.Errorf("%s: the hook is %v, within %d s", values, c.Lifecycle, *pod.TerminationGracePeriodSeconds)
+		}
+	}
+}
+
+// DoNotSchedule means nothing without minDomains, which Kubernetes refuses with ScheduleAnyway.
+func TestSpread(t *testing.T) {
+	for _, when := range []string{"DoNotSchedule", "ScheduleAnyway"} {
+		m := mustRender(t, "insecure=true,spread.zones="+when+",spread.machines="+when)
+		for _, c := range m.set.Spec.Template.Spec.TopologySpreadConstraints {
+			if (c.MinDomains != nil && *c.MinDomains >= 3) != (when == "DoNotSchedule") {
+				t.Errorf("%s: %v", when, &c)
+			}
+		}
+	}
+}
+
+// The chart must work as a dependency: with a condition, under aliases, and with build metadata in its version.
+func TestDependency(t *testing.T) {
+	need(t, "helm")
+	parent := t.TempDir()
+	err := os.WriteFile(filepath.Join(parent, "Chart.yaml"), []byte(`{apiVersion: v2, name: shop, version: 1.0.0, dependencies: [
+  {name: walle, version: 9.0.0+1a, alias: events}, {name: walle, version: 9.0.0+1a, alias: jobs, condition: jobs.enabled}]}`), 0o644)
+	if err == nil {
+		_, err = output("helm", "package", chart, "--version", "9.0.0+1a", "--destination", filepath.Join(parent, "charts"))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for values, wants := range map[string][]string{
+		"jobs.enabled=false": {"serviceName: shop-walle-nodes", "helm.sh/chart: events-9.0.0_1a"},
+		"jobs.enabled=true":  {"both be named shop-walle: set nameOverride"},
+		"jobs.enabled=true,jobs.nameOverride=jobs": {
+			"serviceName: shop-walle-nodes", "serviceName: shop-jobs-nodes", `app.kubernetes.io/name: "jobs"`,
+		},
+	} {
+		out, err := output("helm", "template", "shop", parent, "--set", "events.insecure=true,jobs.insecure=true,"+values)
+		for _, want := range wants {
+			if !strings.Contains(fmt.Sprint(string(out), err), want) {
+				t.Errorf("%s: %q is missing (error: %v)", values, want, err)
+			}
 		}
 	}
 }

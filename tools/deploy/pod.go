@@ -198,14 +198,24 @@ func (p *pod) probe(ctx context.Context, spec core.Container, r *prober) {
 	r.due = time.Now().Add(time.Duration(r.PeriodSeconds) * time.Second)
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(r.TimeoutSeconds)*time.Second)
 	defer cancel()
-	port := slices.IndexFunc(spec.Ports, func(c core.ContainerPort) bool { return c.Name == r.HTTPGet.Port.StrVal })
-	host := net.JoinHostPort(p.address, fmt.Sprint(spec.Ports[port].ContainerPort))
-	err := get(ctx, p.world, strings.ToLower(string(r.HTTPGet.Scheme))+"://"+host+r.HTTPGet.Path)
+	err := get(ctx, p.world, p.url(spec, r.HTTPGet))
 	if r.failures++; err == nil {
 		r.failures, r.passing, r.verdict = 0, true, nil
 	} else if r.failures >= r.FailureThreshold {
 		r.passing, r.verdict = false, err
 	}
+}
+
+// preStop runs the hook that precedes SIGTERM.
+func (p *pod) preStop(ctx context.Context) error {
+	spec := p.spec().Containers[0]
+	return get(ctx, p.world, p.url(spec, spec.Lifecycle.PreStop.HTTPGet))
+}
+
+func (p *pod) url(spec core.Container, action *core.HTTPGetAction) string {
+	port := slices.IndexFunc(spec.Ports, func(c core.ContainerPort) bool { return c.Name == action.Port.StrVal })
+	host := net.JoinHostPort(p.address, fmt.Sprint(spec.Ports[port].ContainerPort))
+	return strings.ToLower(string(action.Scheme)) + "://" + host + action.Path
 }
 
 // get demands status 200. Like the kubelet, it has no certificate and verifies none.

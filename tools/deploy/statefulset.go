@@ -33,6 +33,9 @@ func (s *statefulSet) upgrade(ctx context.Context, values ...string) (err error)
 		if err := s.awaitReady(ctx); err != nil {
 			return err
 		}
+		if err := p.preStop(ctx); err != nil {
+			return err
+		}
 		s.recreate(p.ordinal)
 	}
 	return s.awaitReady(ctx)

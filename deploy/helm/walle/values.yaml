@@ -1,6 +1,10 @@
 # The number of nodes, at least three. Raise it at any time. Before you lower it, drain and drop the last nodes.
 replicas: 3
 
+# Replaces "walle" in the names of the objects, so that one release can have several clusters. Never change it later:
+# under a new name, the pods get new volumes.
+nameOverride: ""
+
 image:
   repository: walle # build it from the Containerfile, and push it to your registry
   tag: latest
@@ -21,7 +25,7 @@ storage: # Kubernetes cannot change these in an existing StatefulSet
   className: "" # the default class
 
 # The value is whenUnsatisfiable of a topology spread constraint. DoNotSchedule leaves a pod pending rather than
-# crowding a zone or a machine; for zones, it needs machines with the label topology.kubernetes.io/zone.
+# share a machine, or use fewer than three zones; for zones, it needs the label topology.kubernetes.io/zone.
 spread:
   zones: ScheduleAnyway
   machines: DoNotSchedule
@@ -39,6 +43,9 @@ extraArgs: []
 
 # Keep it above --drain-time, which is 10 s.
 terminationGracePeriodSeconds: 30
+
+# How long a deleted pod keeps running if a stream needs it for its majority because another pod is down.
+majorityWaitSeconds: 3600
 
 podAnnotations: {}
 nodeSelector: {}

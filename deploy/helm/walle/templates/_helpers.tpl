@@ -1,8 +1,24 @@
+{{/* Not .Chart.Name, which follows an alias: a cluster that is renamed loses its volumes. */}}
+{{- define "walle.app" -}}
+{{ .Values.nameOverride | default "walle" }}
+{{- end }}
+
 {{/* The name of the StatefulSet, and of the Service for clients. Kubernetes appends up to 11 characters in labels. */}}
 {{- define "walle.name" -}}
-{{- $name := ternary .Release.Name (printf "%s-walle" .Release.Name) (contains "walle" .Release.Name) -}}
+{{- $app := include "walle.app" . -}}
+{{- $name := ternary .Release.Name (printf "%s-%s" .Release.Name $app) (contains $app .Release.Name) -}}
 {{- if gt (len $name) 52 }}{{ fail "the release name is too long: the StatefulSet's name can have 52 characters" }}{{ end -}}
 {{- $name -}}
+{{- end }}
+
+{{/* Fails if another alias of this chart has the same name. .Release is the only map that all aliases share. */}}
+{{- define "walle.reserveName" -}}
+{{- $name := include "walle.name" . -}}
+{{- $key := print "walle/" $name -}}
+{{- with get .Release $key -}}
+{{- fail (printf "%s and %s would both be named %s: set nameOverride for the one that is new" . $.Chart.Name $name) -}}
+{{- end -}}
+{{- $_ := set .Release $key .Chart.Name -}}
 {{- end }}
 
 {{/* The domain of the pods' names. */}}
@@ -19,14 +35,14 @@
 {{- end }}
 
 {{- define "walle.selector" -}}
-app.kubernetes.io/name: walle
+app.kubernetes.io/name: {{ include "walle.app" . | quote }}
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- end }}
 
 {{- define "walle.labels" -}}
 {{ include "walle.selector" . }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
-helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
+helm.sh/chart: {{ regexReplaceAll "[-_.]+$" (printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" | trunc 63) "" }}
 {{- end }}
 
 {{/* What the node's container and its init container have in common. */}}

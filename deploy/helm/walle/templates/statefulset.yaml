@@ -6,6 +6,9 @@
 {{- if and .Values.insecure (or $password (ne .Values.service.type "ClusterIP")) }}
 {{- fail "a password, and a Service of a type other than ClusterIP, need tls.secretName" }}
 {{- end }}
+{{- include "walle.reserveName" . }}
+{{- /* After helm upgrade --reuse-values, the value may be missing. */}}
+{{- $majorityWait := ternary .Values.majorityWaitSeconds 3600 (hasKey .Values "majorityWaitSeconds") | int }}
 {{- $scheme := ternary "HTTP" "HTTPS" .Values.insecure -}}
 apiVersion: apps/v1
 kind: StatefulSet
@@ -28,7 +31,7 @@ spec:
     spec:
       automountServiceAccountToken: false
       enableServiceLinks: false # a node reads its flags from variables that begin with WALLE_
-      terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ add $majorityWait .Values.terminationGracePeriodSeconds }}
       imagePullSecrets: {{- toYaml .Values.imagePullSecrets | nindent 8 }}
       nodeSelector: {{- toYaml .Values.nodeSelector | nindent 8 }}
       tolerations: {{- toYaml .Values.tolerations | nindent 8 }}
@@ -41,15 +44,22 @@ spec:
         fsGroup: 900
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: {type: RuntimeDefault}
+      # The skew counts only zones and machines that exist. With fewer than minDomains, each gets at most one pod.
       topologySpreadConstraints:
         - topologyKey: topology.kubernetes.io/zone
           maxSkew: 1
           whenUnsatisfiable: {{ .Values.spread.zones }}
+          {{- if eq .Values.spread.zones "DoNotSchedule" }}
+          minDomains: 3
+          {{- end }}
           labelSelector:
             matchLabels: {{- include "walle.selector" . | nindent 14 }}
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
           whenUnsatisfiable: {{ .Values.spread.machines }}
+          {{- if eq .Values.spread.machines "DoNotSchedule" }}
+          minDomains: 1000 # not replicas, whose change must restart no pod
+          {{- end }}
           labelSelector:
             matchLabels: {{- include "walle.selector" . | nindent 14 }}
       {{- if $tls }}
@@ -114,6 +124,11 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
+            terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }} # a hung node does not answer preStop
+          # With the policy Parallel, a rollout deletes a pod even while one with a lower number is down.
+          lifecycle:
+            preStop:
+              httpGet: {path: "/prestop?timeout={{ $majorityWait }}s", port: metrics, scheme: {{ $scheme }}}
           terminationMessagePolicy: FallbackToLogsOnError
           volumeMounts:
             - {name: data, mountPath: /var/lib/walle}

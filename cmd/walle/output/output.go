@@ -20,6 +20,8 @@ type Printer struct {
 	JSON     bool // the command has --json
 	Terminal bool
 	Color    bool
+	Width    int  // that tables must fit; 0 is no limit
+	Cut      bool // tables show only the beginning of a huge value
 }
 
 // Register adds --json to the flags of a command.
@@ -27,11 +29,19 @@ func Register(flags *pflag.FlagSet) {
 	flags.Bool("json", false, "print JSON, one object on each line")
 }
 
+// RegisterFull adds --full to a command whose tables hold values of any size. Other commands never cut a value.
+func RegisterFull(flags *pflag.FlagSet) {
+	flags.Bool("full", false, "on a terminal, print each row on one line, and do not cut huge values")
+}
+
 // New returns the printer of a command whose flags are registered.
 func New(cmd *cobra.Command) Printer {
 	p := Printer{Out: cmd.OutOrStdout(), JSON: cmd.Flag("json").Value.String() == "true"}
 	p.Terminal = terminal.Is(p.Out)
 	p.Color = p.Terminal && os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+	if full := cmd.Flag("full"); p.Terminal && (full == nil || full.Value.String() == "false") {
+		p.Width, p.Cut = terminal.Width(p.Out), full != nil
+	}
 	return p
 }
 

@@ -32,6 +32,33 @@ func TestTable(t *testing.T) {
 	}
 }
 
+// On a terminal no line may be wider than the screen, and only a huge value may lose anything. A pipe gets all of it.
+func TestTableFits(t *testing.T) {
+	x := func(n int) string { return strings.Repeat("x", n) }
+	rule := func(n int) string { return strings.Repeat("─", n) }
+	screen := Printer{Terminal: true, Width: 30, Cut: true}
+	for _, c := range []struct {
+		name       string
+		p          Printer
+		a, b, want string
+	}{
+		{"exactly", screen, x(20), x(8), "A" + strings.Repeat(" ", 21) + "B\n" + rule(20) + "  " + rule(8) + "\n" +
+			x(20) + "  " + x(8) + "\n"},
+		{"wrapped", screen, "1", x(26) + "日本", "A  B\n─  " + rule(27) + "\n1  " + x(26) + "\n   日本\n"},
+		{"record", screen, x(30), "2", rule(30) + "\nA  " + x(27) + "\n   xxx\nB  2\n"},
+		{"huge", Printer{Cut: true}, "1", x(999) + "äöü", "A  B\n1  " + x(999) + "ä… (" + Bytes(1005) + "; --full shows all)\n"},
+		{"pipe", Printer{}, "1", x(5000), "A  B\n1  " + x(5000) + "\n"},
+	} {
+		var out strings.Builder
+		c.p.Out = &out
+		table := c.p.Table(Left("A"), Left("B"))
+		_ = table.Add(Plain.Cell(c.a), Plain.Cell(c.b))
+		if err := table.Flush(); err != nil || out.String() != c.want {
+			t.Errorf("%s: got %v and\n%s\nwant\n%s", c.name, err, &out, c.want)
+		}
+	}
+}
+
 // A value must keep all its digits in JSON, and lose its control characters.
 func TestRecordJSON(t *testing.T) {
 	for _, c := range []struct {

@@ -1,6 +1,7 @@
 package output
 
 import (
+	"cmp"
 	"encoding/json"
 	"io"
 	"strings"
@@ -21,15 +22,14 @@ func Left(title string) Column { return Column{Title: title} }
 func Right(title string) Column { return Column{Title: title, Right: true} }
 
 const (
-	maxPadding = 60 // a longer value moves the rest of its own row, and does not widen the column
-	gutter     = "  "
+	maxPadding = 60 // unless the table has to fit, a longer value moves the rest of its own row
 
 	// A live table holds rows back to find the widths of its columns, but only within these limits.
 	liveDelay = 100 * time.Millisecond
 	liveBytes = 256 << 10
 )
 
-// Table aligns rows. It prints nothing if there are none.
+// Table aligns rows, and makes them fit the printer's width. It prints nothing if there are none.
 type Table struct {
 	printer Printer
 	columns []Column
@@ -39,7 +39,7 @@ type Table struct {
 	widths  []int
 	pending [][]Cell // escaped
 	bytes   int      // of pending
-	begun   bool     // the head is printed
+	begun   bool     // a row is printed
 	err     error
 }
 
@@ -66,8 +66,11 @@ func (t *Table) Add(cells ...Cell) error {
 	defer t.mu.Unlock()
 	row := make([]Cell, len(cells))
 	for i, c := range cells {
+		if t.printer.Cut {
+			c.Text = cut(c.Text)
+		}
 		row[i] = c.Style.Cell(Escape(c.Text))
-		t.widths[i] = max(t.widths[i], min(displayWidth(row[i].Text), maxPadding))
+		t.widths[i] = max(t.widths[i], min(displayWidth(row[i].Text), cmp.Or(t.printer.Width, maxPadding)))
 		t.bytes += len(row[i].Text) + len(gutter)
 	}
 	t.pending = append(t.pending, row)
@@ -90,44 +93,14 @@ func (t *Table) Flush() error {
 
 func (t *Table) flushLocked() {
 	var b strings.Builder
+	view := t.printer.layout(t.columns, t.widths)
 	for _, row := range t.pending {
-		if !t.begun {
-			b.WriteString(t.head())
-			t.begun = true
-		}
-		b.WriteString(t.line(row))
+		b.WriteString(view.row(row, !t.begun))
+		t.begun = true
 	}
 	if t.pending, t.bytes = nil, 0; t.err == nil && b.Len() > 0 {
 		_, t.err = io.WriteString(t.printer.Out, b.String())
 	}
-}
-
-func (t *Table) head() string {
-	var titles, rules []Cell
-	titled := false
-	for i, c := range t.columns {
-		titles = append(titles, Bold.Cell(Escape(c.Title)))
-		rules = append(rules, Faint.Cell(strings.Repeat("─", t.widths[i])))
-		titled = titled || c.Title != ""
-	}
-	switch {
-	case !titled:
-		return ""
-	case t.printer.Terminal:
-		return t.line(titles) + t.line(rules)
-	}
-	return t.line(titles)
-}
-
-func (t *Table) line(row []Cell) string {
-	parts := make([]string, len(row))
-	for i, c := range row {
-		text, padding := t.printer.paint(c.Style, c.Text), strings.Repeat(" ", max(t.widths[i]-displayWidth(c.Text), 0))
-		if parts[i] = text + padding; t.columns[i].Right {
-			parts[i] = padding + text
-		}
-	}
-	return strings.TrimRight(strings.Join(parts, gutter), " ") + "\n"
 }
 
 // Row is what a command shows of a JSON object.
@@ -136,8 +109,16 @@ type Row interface {
 	Cells() []Cell
 }
 
-// Rows prints a table.
+// Rows prints a table, or with --json each row as an object.
 func Rows[R Row](p Printer, rows []R) error {
+	if p.JSON {
+		for _, row := range rows {
+			if err := p.Object(row); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
 	var zero R
 	t := p.Table(zero.Columns()...)
 	for _, row := range rows {

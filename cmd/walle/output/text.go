@@ -35,15 +35,43 @@ func Escape(text string) string {
 // displayWidth is the number of columns that escaped text takes on a terminal.
 func displayWidth(text string) (columns int) {
 	for _, r := range text {
-		switch kind := width.LookupRune(r).Kind(); {
-		case unicode.In(r, unicode.Mn, unicode.Me, unicode.Cf):
-		case kind == width.EastAsianWide, kind == width.EastAsianFullwidth:
-			columns += 2
-		default:
-			columns++
-		}
+		columns += runeWidth(r)
 	}
 	return columns
+}
+
+func runeWidth(r rune) int {
+	switch kind := width.LookupRune(r).Kind(); {
+	case unicode.In(r, unicode.Mn, unicode.Me, unicode.Cf):
+		return 0
+	case kind == width.EastAsianWide, kind == width.EastAsianFullwidth:
+		return 2
+	}
+	return 1
+}
+
+// splitAt splits escaped text after as many characters as fit a number of columns, but after at least one.
+func splitAt(text string, columns int) (head, rest string) {
+	for i, r := range text {
+		if columns -= runeWidth(r); columns < 0 && i > 0 {
+			return text[:i], text[i:]
+		}
+	}
+	return text, ""
+}
+
+// maxValue is how many characters of a value a table shows, if it cuts values.
+const maxValue = 1000
+
+// cut replaces the end of a huge value by a note.
+func cut(text string) string {
+	characters := 0
+	for i := range text {
+		if characters++; characters > maxValue {
+			return text[:i] + "… (" + Bytes(int64(len(text))) + "; --full shows all)"
+		}
+	}
+	return text
 }
 
 // Unknown stands for a value that is missing.

@@ -20,12 +20,20 @@ func IsInput(r io.Reader) bool {
 	return ok && Is(file)
 }
 
+// Width returns the number of columns of the terminal w. It is 0 if w is no terminal, or does not tell.
+func Width(w io.Writer) int {
+	if file, ok := w.(*os.File); ok {
+		if columns, _, err := term.GetSize(int(file.Fd())); err == nil {
+			return columns
+		}
+	}
+	return 0
+}
+
 // fit cuts text so that it does not wrap on the terminal w: a carriage return could not take it back.
 func fit(w io.Writer, text []rune) []rune {
-	if file, ok := w.(*os.File); ok {
-		if columns, _, err := term.GetSize(int(file.Fd())); err == nil && columns > 0 {
-			return text[:min(len(text), columns-1)]
-		}
+	if columns := Width(w); columns > 0 {
+		return text[:min(len(text), columns-1)]
 	}
 	return text
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/backup/place"
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/size"
@@ -28,6 +29,7 @@ type commonFlags struct {
 
 func (o *commonFlags) register(cmd *cobra.Command) {
 	o.cluster.Register(cmd.Flags())
+	output.Register(cmd.Flags())
 	cmd.Flags().Var(&o.rate, "max-rate",
 		"how much data to copy in a second, such as 20MB, to leave room for other work (default: no limit)")
 	cmd.Flags().StringVar(&o.endpoint, "endpoint", "", "`URL` of the store, for a place that begins with s3://")
@@ -125,11 +127,12 @@ func (o *backupFlags) backup(cmd *cobra.Command, name, program string) error {
 	s := r.summary
 	text := fmt.Sprintf("%s in %s; %s new (%.1f MB)", streamsAre(s.streams), p,
 		plural.Count(s.entries, "entry was", "entries were"), float64(s.bytes)/1e6)
+	result := map[string]any{"place": fmt.Sprint(p), "streams": s.streams, "new_entries": s.entries, "new_bytes": s.bytes}
 	if o.prune {
+		result["pruned_backups"], result["pruned_files"] = s.records, s.files
 		text += fmt.Sprintf("; pruned %s and %s", count(s.records, "earlier backup"), count(s.files, "file"))
 	}
-	_, err = fmt.Fprintln(cmd.OutOrStdout(), text)
-	return err
+	return output.New(cmd).Result(result, text)
 }
 
 func streamsAre(n int) string { return plural.Count(n, "stream is", "streams are") }

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/cmd/walle/backup/place"
+	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/replication"
 )
@@ -83,27 +84,23 @@ func (o *restoreFlags) restore(cmd *cobra.Command, name string) error {
 		return err
 	}
 	if o.list && o.until == "" && o.from == 0 {
-		return listHistory(ctx, cmd.OutOrStdout(), h, o.streams)
+		return listHistory(ctx, output.New(cmd), h, o.streams)
 	}
 	plan, err := makePlan(ctx, h, chosen, func(text string) { bar.Line("WARNING: " + text) })
 	switch {
 	case err != nil:
 		return err
 	case o.list:
-		return listPlan(cmd.OutOrStdout(), plan)
+		return listPlan(output.New(cmd), plan)
 	}
-	text, err := o.carryOut(ctx, plan, bar)
-	if err == nil {
-		_, err = fmt.Fprintln(cmd.OutOrStdout(), text)
-	}
-	return err
+	return o.carryOut(ctx, plan, bar, output.New(cmd))
 }
 
-// carryOut returns the summary of a restore.
-func (o *restoreFlags) carryOut(ctx context.Context, p *plan, bar *terminal.Bar) (string, error) {
+// carryOut restores what is planned, and prints a summary.
+func (o *restoreFlags) carryOut(ctx context.Context, p *plan, bar *terminal.Bar, out output.Printer) error {
 	c, err := connect(ctx, o.cluster, bar.Line)
 	if err != nil {
-		return "", err
+		return err
 	}
 	defer c.close(ctx)
 	r := &restore{cluster: c, bar: bar, pace: pace{limit: int64(o.rate)}, from: o.from != 0, cut: o.until != "",
@@ -111,28 +108,34 @@ func (o *restoreFlags) carryOut(ctx context.Context, p *plan, bar *terminal.Bar)
 	err = r.run(ctx, p)
 	bar.Clear()
 	if ctx.Err() != nil {
-		return "", errors.New("interrupted. The same command restores the streams that are missing")
+		return errors.New("interrupted. The same command restores the streams that are missing")
 	}
 	if err != nil {
-		return "", c.explain(err)
+		return c.explain(err)
 	}
-	return r.summary(p), nil
+	return r.printSummary(out, p)
 }
 
-// summary names a time only if all streams end at it. A run reads one stream after the other, each to its end.
-func (r *restore) summary(p *plan) string {
+// printSummary names a time only if all streams end at it. A run reads one stream after the other, each to its end.
+func (r *restore) printSummary(out output.Printer, p *plan) error {
+	result := map[string]any{"restored": r.restored, "restored_before": r.there, "as_of": nil}
 	text := streamsAre(r.restored) + " restored"
 	if p.later != nil {
+		result["as_of"] = timeText(p.asOf)
 		text += ", as of " + timeText(p.asOf)
 	}
 	if r.there > 0 {
 		text += fmt.Sprintf("; %d had been restored before", r.there)
 	}
-	if !r.cut {
-		text += "\nEach stream ends where the backup stopped reading it. " +
-			"Streams that depend on each other need --until " + timeText(p.asOf)
+	if r.cut {
+		return out.Result(result, text)
 	}
-	return text
+	result["consistent_until"] = timeText(p.asOf)
+	if err := out.Result(result, text); err != nil || out.JSON {
+		return err
+	}
+	return out.Line(output.Plain, "Each stream ends where the backup stopped reading it. "+
+		"Streams that depend on each other need --until "+timeText(p.asOf))
 }
 
 func (o *restoreFlags) selection(hasFrom, hasUntil bool) (s selection, err error) {

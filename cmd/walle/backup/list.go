@@ -1,32 +1,33 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
-	"text/tabwriter"
+
+	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/replication"
 )
 
 // listHistory prints the records of a backup, and every stream that is in one of them, or those with some names.
-func listHistory(ctx context.Context, to io.Writer, h *history, names []string) error {
-	out := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(out, "BACKUP\tSTREAMS\tENTRIES\tROLES\tNOTE")
+func listHistory(ctx context.Context, out output.Printer, h *history, names []string) error {
+	var backups []listedBackup
 	var lives []*life
 	byKey := make(map[streamKey]*life)
 	for i, n := range h.records {
 		r, err := h.read(ctx, i)
 		if errors.Is(err, errDamaged) {
-			fmt.Fprintf(out, "%s\t\t\t\tdamaged\n", timeText(n.began))
+			backups = append(backups, listedBackup{Began: timeText(n.began), Damaged: true})
 			continue
 		}
 		if err != nil {
 			return err
 		}
-		fmt.Fprintln(out, recordRow(r))
+		backups = append(backups, listBackup(r))
 		for _, s := range r.Streams {
 			if byKey[s.key()] == nil {
 				byKey[s.key()] = &life{}
@@ -35,30 +36,62 @@ func listHistory(ctx context.Context, to io.Writer, h *history, names []string) 
 			byKey[s.key()].add(s, i)
 		}
 	}
-	fmt.Fprintln(out, "\nSTREAM\tID\tENTRIES\tCREATED\tLAST BACKUP\tNOTE")
+	var streams []listedStream
 	for _, l := range lives {
 		if names == nil || slices.ContainsFunc(l.names, func(n string) bool { return slices.Contains(names, n) }) {
-			fmt.Fprintln(out, l.row(h))
+			streams = append(streams, l.list(h))
 		}
 	}
-	return out.Flush()
+	err := output.Rows(out, backups)
+	if !out.JSON && len(streams) > 0 {
+		err = cmp.Or(err, out.Line(output.Plain, ""))
+	}
+	return cmp.Or(err, output.Rows(out, streams))
 }
 
-func recordRow(r *record) string {
-	var entries uint64
-	streams, incomplete, roles, note := r.byKey(), 0, 0, ""
-	for _, s := range streams {
-		if entries += uint64(s.Last.ID - s.Base.ID); s.Incomplete {
-			incomplete++
+// listedBackup is what --list shows of a record.
+type listedBackup struct {
+	Began      string `json:"backup"`
+	Streams    int    `json:"streams"`
+	Entries    uint64 `json:"entries"`
+	Roles      int    `json:"roles"`
+	Incomplete int    `json:"incomplete_streams"`
+	Damaged    bool   `json:"damaged"` // then the numbers are not known
+}
+
+func listBackup(r *record) listedBackup {
+	b := listedBackup{Began: timeText(r.Began)}
+	for _, s := range r.byKey() {
+		b.Streams++
+		b.Entries += uint64(s.Last.ID - s.Base.ID)
+		if s.Incomplete {
+			b.Incomplete++
 		}
 	}
 	if r.Rights != nil {
-		roles = len(r.Rights.Roles)
+		b.Roles = len(r.Rights.Roles)
 	}
-	if incomplete > 0 {
-		note = count(incomplete, "stream") + " incomplete"
+	return b
+}
+
+func (listedBackup) Columns() []output.Column {
+	return []output.Column{
+		output.Left("BACKUP"), output.Right("STREAMS"), output.Right("ENTRIES"), output.Right("ROLES"), output.Left("NOTE"),
 	}
-	return fmt.Sprintf("%s\t%d\t%d\t%d\t%s", timeText(r.Began), len(streams), entries, roles, note)
+}
+
+func (b listedBackup) Cells() []output.Cell {
+	if b.Damaged {
+		return []output.Cell{output.Cyan.Cell(b.Began), {}, {}, {}, output.Red.Cell("damaged")}
+	}
+	note := ""
+	if b.Incomplete > 0 {
+		note = count(b.Incomplete, "stream") + " incomplete"
+	}
+	return []output.Cell{
+		output.Cyan.Cell(b.Began), {Text: fmt.Sprint(b.Streams)}, {Text: fmt.Sprint(b.Entries)},
+		{Text: fmt.Sprint(b.Roles)}, output.Yellow.Cell(note),
+	}
 }
 
 // life is a stream through all records.
@@ -83,47 +116,107 @@ func (l *life) add(s stream, record int) {
 	}
 }
 
-func (l *life) row(h *history) string {
+func (l *life) list(h *history) listedStream {
+	dropped := l.last.Dropped || l.record < len(h.records)-1
+	return listedStream{
+		Name: l.last.Name, ID: l.last.ID, Entries: rangesOf(l.entries...),
+		Created: timeText(l.last.Created), LastBackup: timeText(h.records[l.record].began),
+		Dropped: dropped, Incomplete: l.last.Incomplete && !dropped,
+		FormerNames: slices.DeleteFunc(slices.Clone(l.names), func(name string) bool { return name == l.last.Name }),
+	}
+}
+
+// listedStream is what --list shows of a life.
+type listedStream struct {
+	Name        string               `json:"stream"`
+	ID          replication.StreamID `json:"stream_id"`
+	Entries     ranges               `json:"ranges"`
+	Created     string               `json:"created_at"`
+	LastBackup  string               `json:"last_backup"`
+	Dropped     bool                 `json:"dropped"`
+	Incomplete  bool                 `json:"incomplete"`
+	FormerNames []string             `json:"former_names"`
+}
+
+func (listedStream) Columns() []output.Column {
+	return []output.Column{
+		output.Left("STREAM"), output.Right("ID"), output.Left("ENTRIES"), output.Left("CREATED"),
+		output.Left("LAST BACKUP"), output.Left("NOTE"),
+	}
+}
+
+func (s listedStream) Cells() []output.Cell {
 	var notes []string
-	if l.last.Dropped || l.record < len(h.records)-1 {
+	if s.Dropped {
 		notes = append(notes, "dropped")
-	} else if l.last.Incomplete {
+	}
+	if s.Incomplete {
 		notes = append(notes, "incomplete")
 	}
-	for _, name := range l.names {
-		if name != l.last.Name {
-			notes = append(notes, "was "+shown(name))
-		}
+	for _, name := range s.FormerNames {
+		notes = append(notes, "was "+shown(name))
 	}
-	return fmt.Sprintf("%s\t%d\t%s\t%s\t%s\t%s", shown(l.last.Name), l.last.ID, spansText(l.entries...),
-		timeText(l.last.Created), timeText(h.records[l.record].began), strings.Join(notes, ", "))
+	return []output.Cell{
+		output.Cyan.Cell(shown(s.Name)), {Text: fmt.Sprintf("%d", s.ID)}, {Text: s.Entries.String()}, {Text: s.Created},
+		{Text: s.LastBackup}, output.Yellow.Cell(strings.Join(notes, ", ")),
+	}
 }
 
 // listPlan prints what a restore would make.
-func listPlan(to io.Writer, p *plan) error {
-	out := tabwriter.NewWriter(to, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(out, "STREAM\tID\tENTRIES\tNOTE")
+func listPlan(out output.Printer, p *plan) error {
+	var streams []plannedStream
 	for _, j := range p.jobs {
-		entries, note := spansText(span{j.Base.ID, j.Last.ID}), j.warning
+		s := plannedStream{Name: j.as, ID: j.ID}
 		if j.err != nil {
-			entries, note = "", "cannot be restored: "+j.err.Error()
+			s.Error = j.err.Error()
+		} else {
+			s.Entries, s.Warning = rangesOf(span{j.Base.ID, j.Last.ID}), j.warning
 		}
-		fmt.Fprintf(out, "%s\t%d\t%s\t%s\n", shown(j.as), j.ID, entries, note)
+		streams = append(streams, s)
 	}
-	return out.Flush()
+	return output.Rows(out, streams)
 }
 
-func spansText(spans ...span) string {
-	var parts []string
+// plannedStream is what --list shows of a job.
+type plannedStream struct {
+	Name    string               `json:"stream"`
+	ID      replication.StreamID `json:"stream_id"`
+	Entries ranges               `json:"ranges"`
+	Warning string               `json:"warning,omitempty"`
+	Error   string               `json:"error,omitempty"`
+}
+
+func (plannedStream) Columns() []output.Column {
+	return []output.Column{output.Left("STREAM"), output.Right("ID"), output.Left("ENTRIES"), output.Left("NOTE")}
+}
+
+func (s plannedStream) Cells() []output.Cell {
+	entries, note := s.Entries.String(), output.Yellow.Cell(s.Warning)
+	if s.Error != "" {
+		entries, note = "", output.Red.Cell("cannot be restored: "+s.Error)
+	}
+	return []output.Cell{output.Cyan.Cell(shown(s.Name)), {Text: fmt.Sprintf("%d", s.ID)}, {Text: entries}, note}
+}
+
+// ranges has the first and the last entry of spans that are not empty.
+type ranges [][2]replication.EntryID
+
+func rangesOf(spans ...span) ranges {
+	list := ranges{} // an array in JSON, even if it stays empty
 	for _, s := range spans {
 		if s.last > s.base {
-			parts = append(parts, fmt.Sprintf("%d-%d", s.base+1, s.last))
+			list = append(list, [2]replication.EntryID{s.base + 1, s.last})
 		}
 	}
-	if parts == nil {
-		return "none"
+	return list
+}
+
+func (list ranges) String() string {
+	var parts []string
+	for _, r := range list {
+		parts = append(parts, fmt.Sprintf("%d-%d", r[0], r[1]))
 	}
-	return strings.Join(parts, ", ")
+	return cmp.Or(strings.Join(parts, ", "), "none")
 }
 
 // shown quotes a name that has spaces or characters that a terminal must not get.

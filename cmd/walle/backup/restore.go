@@ -181,7 +181,7 @@ func (r *restore) restoreStream(ctx context.Context, j *job) error {
 	}
 	if j.leftOut.last > j.leftOut.base {
 		r.bar.Line(fmt.Sprintf("stream %q: the entries %s had been trimmed, and are left out. --from %d restores them too",
-			j.as, spansText(j.leftOut), j.leftOut.base+1))
+			j.as, rangesOf(j.leftOut), j.leftOut.base+1))
 	}
 	if j.warning != "" {
 		r.bar.Line(fmt.Sprintf("WARNING: stream %q: %s", j.as, j.warning))

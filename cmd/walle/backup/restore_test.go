@@ -241,7 +241,11 @@ func TestList(t *testing.T) {
 	wantSays(t, list(), " 2 13 1 ", " 1 15 1 ", " 1-20 ", "was a", `"odd\x1b"`, "dropped")
 	wantSays(t, list("--until", then), `stream "brief" existed then`, "NOTE a ", " 1-20 ",
 		"1-3 it may have had entries after 3")
-	n.restore(dir, "--stream", "a", "--as", "old_name")
+	wantSays(t, list("--json"), `Z","streams":2,"entries":13,"roles":1,"incomplete_streams":0,"damaged":false} {"backup":`,
+		`{"stream":"b",`, `"ranges":[[1,20]],`, `"dropped":false,"incomplete":false,"former_names":["a"]}`)
+	wantSays(t, list("--json", "--until", then), `{"stream":"odd\u001b",`, `"ranges":[[1,3]],"warning":"it may have had`)
+	wantSays(t, n.backup(dir, "--json"), `{"new_bytes":0,"new_entries":0,"place":"`, `"streams":1}`)
+	wantSays(t, n.restore(dir, "--stream", "a", "--as", "old_name", "--json"), `"restored":1,"restored_before":0}`)
 	n.restore(dir, "--stream", "b", "--as", "new_name", "--until", then)
 	n.restore(dir, "--stream", "b", "--as", "trimmed", "--until", "5")
 	n.wantStreams("b 6-20, new_name 1-20, old_name 6-20, trimmed 1-0")

@@ -1,5 +1,5 @@
-// Package stream is the command walle stream, which lists, shows, creates, trims and drops streams. It also has what
-// other commands need to take a stream's name or a time as an argument.
+// Package stream is the command walle stream, which lists, shows, creates, alters, trims and drops streams. It also
+// has what other commands need to take a stream's name or a time as an argument.
 package stream
 
 import (
@@ -15,17 +15,18 @@ func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "stream",
 		Aliases: []string{"streams"},
-		Short:   "List, show, create, trim and drop streams",
+		Short:   "List, show, create, alter, trim and drop streams",
 		Example: `  walle stream create orders --retention 7d
   walle stream list
   walle stream show orders
+  walle stream alter orders --lease 5s
   walle stream trim orders --keep 1000`,
 	}
 	cluster := new(client.Flags)
 	cluster.Register(cmd.PersistentFlags())
 	output.Register(cmd.PersistentFlags())
-	cmd.AddCommand(listCommand(cluster), showCommand(cluster), createCommand(cluster), trimCommand(cluster),
-		dropCommand(cluster))
+	cmd.AddCommand(listCommand(cluster), showCommand(cluster), createCommand(cluster), alterCommand(cluster),
+		trimCommand(cluster), dropCommand(cluster))
 	return cmd
 }
 

@@ -1,9 +1,6 @@
 package stream
 
 import (
-	"fmt"
-	"strings"
-
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
@@ -12,19 +9,9 @@ import (
 	"github.com/walle-log/walle/cmd/walle/output"
 )
 
-// optionFlags are the options of CREATE STREAM that have flags of their own. The node checks their values.
-var optionFlags = []struct{ name, usage string }{
-	{"key", "the `column` to index"},
-	{"replicas", "the `number` of nodes that hold a copy (default: 3)"},
-	{"retention", "trim entries that are older than this `duration`, such as 7d"},
-	{"retention-bytes", "trim the oldest entries beyond this `size`, such as 10GB"},
-	{"lease", "how long a silent writer keeps its claim, a `duration` (default: 10s)"},
-}
-
-// creation is the flags of walle stream create, besides optionFlags.
+// creation is the flags of walle stream create, besides those of options.
 type creation struct {
 	columns     string
-	with        []string
 	shared      bool
 	ifNotExists bool
 }
@@ -46,11 +33,9 @@ func createCommand(cluster *client.Flags) *cobra.Command {
 	}
 	f := cmd.Flags()
 	f.StringVar(&c.columns, "columns", "", "the stream's columns, as a `list` in SQL")
-	for _, option := range optionFlags {
-		f.String(option.name, "", option.usage)
-	}
+	f.String("key", "", "the `column` to index")
+	registerOptions(f)
 	f.BoolVar(&c.shared, "shared", false, "let any number of sessions append, without a claim")
-	f.StringArrayVar(&c.with, "with", nil, "any other option of CREATE STREAM, as `name=value`; can be repeated")
 	f.BoolVar(&c.ifNotExists, "if-not-exists", false, "succeed without a change if the stream exists")
 	return cmd
 }
@@ -73,28 +58,19 @@ func (c *creation) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 }
 
 func (c *creation) statement(cmd *cobra.Command, name string) (string, error) {
-	var options []string
-	for _, option := range optionFlags {
-		if f := cmd.Flag(option.name); f.Changed {
-			options = append(options, strings.ReplaceAll(f.Name, "-", "_")+" = "+Literal(f.Value.String()))
-		}
+	list, err := givenOptions(cmd.Flags())
+	if err != nil {
+		return "", err
 	}
 	if c.shared {
-		options = append(options, "writers = 'any'")
-	}
-	for _, assignment := range c.with {
-		option, value, ok := strings.Cut(assignment, "=")
-		if !ok || option == "" {
-			return "", fmt.Errorf("--with: expected name=value, not %q", assignment)
-		}
-		options = append(options, pgx.Identifier{option}.Sanitize()+" = "+Literal(value))
+		list = append(list, option{"writers", "any"})
 	}
 	statement := "CREATE STREAM " + SQL(name)
 	if cmd.Flag("columns").Changed {
 		statement += " (" + c.columns + "\n)" // the list may end with a comment
 	}
-	if len(options) > 0 {
-		statement += " WITH (" + strings.Join(options, ", ") + ")"
+	if len(list) > 0 {
+		statement += " WITH " + list.sql()
 	}
 	return statement, nil
 }

@@ -1,0 +1,92 @@
+package stream
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/spf13/cobra"
+
+	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
+)
+
+// alteration is what walle stream alter changes. It either sets or resets, so that one statement does all or nothing.
+type alteration struct {
+	set   options
+	reset []string
+}
+
+func alterCommand(cluster *client.Flags) *cobra.Command {
+	var a alteration
+	cmd := &cobra.Command{
+		Use:   "alter STREAM",
+		Short: "Change the options of a stream",
+		Long: `Set options of a stream, or reset them to their defaults. The others stay as they
+are. A retention may delete entries at once, so the command asks first; without a
+terminal it then needs --yes.`,
+		Example: `  walle stream alter orders --retention 30d --lease 5s
+  walle stream alter orders --with metrics=true
+  walle stream alter orders --reset retention,retention-bytes`,
+		Args: func(cmd *cobra.Command, args []string) (err error) {
+			switch a.set, err = givenOptions(cmd.Flags()); {
+			case err != nil:
+				return err
+			case len(a.set) == 0 && len(a.reset) == 0:
+				return errors.New("give an option to change; walle stream alter --help lists them")
+			case len(a.set) > 0 && len(a.reset) > 0:
+				return errors.New("--reset cannot be combined with options to set; use two commands")
+			}
+			return OneName(cmd, args)
+		},
+		ValidArgsFunction: Complete,
+		RunE:              action(a.run).on(cluster),
+	}
+	registerOptions(cmd.Flags())
+	cmd.Flags().StringSliceVar(&a.reset, "reset", nil, "give these `options` their defaults")
+	registerYes(cmd)
+	return cmd
+}
+
+func (a *alteration) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
+	if err := a.confirmRetention(cmd, conn, name); err != nil {
+		return err
+	}
+	if _, err := conn.Exec(cmd.Context(), "ALTER STREAM "+SQL(name)+" "+a.sql()); err != nil {
+		return err
+	}
+	return output.New(cmd).Result(map[string]any{"stream": name, "altered": true}, "altered stream "+quote.Word(name))
+}
+
+func (a *alteration) sql() string {
+	if len(a.set) > 0 {
+		return "SET " + a.set.sql()
+	}
+	var names []string
+	for _, name := range a.reset {
+		names = append(names, pgx.Identifier{optionName(name)}.Sanitize())
+	}
+	return "RESET (" + strings.Join(names, ", ") + ")"
+}
+
+// confirmRetention asks before a limit is set. It asks for an empty stream too, so that a script which lacks --yes
+// fails in its first test.
+func (a *alteration) confirmRetention(cmd *cobra.Command, conn *pgx.Conn, name string) error {
+	var limits []string
+	for _, o := range a.set {
+		if strings.HasPrefix(o.name, "retention") && o.value != "-1" {
+			limits = append(limits, o.name+" = "+o.value)
+		}
+	}
+	if len(limits) == 0 {
+		return nil
+	}
+	e, err := findExtent(cmd, conn, name)
+	if err != nil {
+		return err
+	}
+	deed := fmt.Sprintf("delete all entries of stream %q beyond %s", name, strings.Join(limits, " or "))
+	return e.confirm(cmd, conn, deed, func() (string, error) { return ", now and in future", nil })
+}

@@ -1,0 +1,52 @@
+package stream
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/spf13/pflag"
+)
+
+// option is an option of a stream. The node checks its name and its value.
+type option struct{ name, value string }
+
+type options []option
+
+// registerOptions adds flags for the options that both CREATE STREAM and ALTER STREAM can set.
+func registerOptions(f *pflag.FlagSet) {
+	f.String("replicas", "", "the `number` of nodes that hold a copy (default: 3)")
+	f.String("retention", "", "trim entries that are older than this `duration`, such as 7d")
+	f.String("retention-bytes", "", "trim the oldest entries beyond this `size`, such as 10GB")
+	f.String("lease", "", "how long a silent writer keeps its claim, a `duration` (default: 10s)")
+	f.StringArray("with", nil, "any other option of the stream, as `name=value`; can be repeated")
+}
+
+// givenOptions returns the options on the command line.
+func givenOptions(flags *pflag.FlagSet) (list options, err error) {
+	for _, name := range []string{"key", "replicas", "retention", "retention-bytes", "lease"} {
+		if flags.Changed(name) {
+			list = append(list, option{optionName(name), flags.Lookup(name).Value.String()})
+		}
+	}
+	for _, assignment := range flags.Lookup("with").Value.(pflag.SliceValue).GetSlice() {
+		name, value, ok := strings.Cut(assignment, "=")
+		if !ok || name == "" {
+			return nil, fmt.Errorf("--with: expected name=value, not %q", assignment)
+		}
+		list = append(list, option{optionName(name), value})
+	}
+	return list, nil
+}
+
+// optionName accepts the spelling of a flag for that of an option.
+func optionName(name string) string { return strings.ReplaceAll(name, "-", "_") }
+
+// sql returns the list in parentheses.
+func (list options) sql() string {
+	var assignments []string
+	for _, o := range list {
+		assignments = append(assignments, pgx.Identifier{o.name}.Sanitize()+" = "+Literal(o.value))
+	}
+	return "(" + strings.Join(assignments, ", ") + ")"
+}

@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"text/tabwriter"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -12,6 +12,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
 )
@@ -36,6 +37,7 @@ the SQL statements ALTER NODE and DROP NODE. A node is added by "walle start --j
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	o.cluster.Register(cmd.PersistentFlags())
+	output.Register(cmd.PersistentFlags())
 	list := &cobra.Command{Use: "list", Short: "List the nodes", Args: cobra.NoArgs, RunE: func(cmd *cobra.Command, _ []string) error { return o.list(cmd) }}
 	drain := &cobra.Command{
 		Use:   "drain NODE",
@@ -49,7 +51,7 @@ move: the same command shows the progress again.`,
 		Use:   "cancel NODE",
 		Short: "Let a drained node have replicas again",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return o.change(cmd, "ALTER NODE "+quoted(args[0])+" CANCEL", "node "+args[0]+" is active")
+			return o.change(cmd, "ALTER NODE "+quoted(args[0])+" CANCEL", nodeState{Node: args[0], State: "active"}, "is active")
 		},
 	}
 	drop := &cobra.Command{
@@ -60,7 +62,8 @@ move: the same command shows the progress again.`,
 			if o.force {
 				statement += " FORCE"
 			}
-			return o.change(cmd, statement, "node "+args[0]+" was dropped, and must not come back with its old data")
+			return o.change(cmd, statement, nodeState{Node: args[0], State: "dropped"},
+				"was dropped, and must not come back with its old data")
 		},
 	}
 	drop.Flags().BoolVar(&o.force, "force", false, "the node is lost for good: replace its replicas")
@@ -90,63 +93,24 @@ func (o *nodeOptions) connect(ctx context.Context, say func(string)) (*pgx.Conn,
 	return conn, client.Explain(err)
 }
 
-func (o *nodeOptions) list(cmd *cobra.Command) error {
-	for retried := false; ; retried = true {
-		conn, err := o.connect(cmd.Context(), func(text string) { warn(cmd, text) })
-		if err != nil {
-			return err
-		}
-		err = listNodes(cmd, conn)
-		lost := conn.IsClosed()
-		conn.Close(context.WithoutCancel(cmd.Context()))
-		if err == nil || !lost || retried {
-			return err
-		}
-	}
-}
-
-func listNodes(cmd *cobra.Command, conn *pgx.Conn) error {
-	out := tabwriter.NewWriter(cmd.OutOrStdout(), 0, 0, 2, ' ', 0)
-	fmt.Fprintln(out, "NODE\tSTATE\tALIVE\tSTREAMS\tREGION\tZONE\tADDRESS\tVERSION")
-	rows, _ := conn.Query(cmd.Context(), "SELECT name, state, alive, coalesce(streams::text, ''), coalesce(region, ''), coalesce(zone, ''), sql_addr, version FROM walle.nodes ORDER BY name")
-	var name, state, streams, region, zone, addr, version string
-	var alive bool
-	_, err := pgx.ForEachRow(rows, []any{&name, &state, &alive, &streams, &region, &zone, &addr, &version}, func() error {
-		_, err := fmt.Fprintf(out, "%s\t%s\t%v\t%s\t%s\t%s\t%s\t%s\n", quote.Line(name), state, alive, streams,
-			quote.Line(region), quote.Line(zone), quote.Line(addr), quote.Line(version))
-		return err
-	})
-	if err != nil {
-		return client.Explain(err)
-	}
-	if err := out.Flush(); err != nil {
-		return err
-	}
-	warnOfFewCopies(cmd, conn)
-	return nil
-}
-
 func warn(cmd *cobra.Command, text string) {
 	fmt.Fprintln(cmd.ErrOrStderr(), "walle:", quote.Lines(text))
 }
 
-// warnOfFewCopies names the streams that lack copies: the nodes that are left may all look well.
-func warnOfFewCopies(cmd *cobra.Command, conn *pgx.Conn) {
-	few, err := withFewCopies(cmd.Context(), conn)
-	var names []string
-	for _, s := range few {
-		names = append(names, fmt.Sprintf("%s (%d of %d)", s.Stream, s.Copies, s.Factor))
-	}
-	switch {
-	case err != nil:
-		warn(cmd, fmt.Sprint("it is not known whether all streams have their copies: ", client.Explain(err)))
-	case len(few) > 0:
-		warn(cmd, fmt.Sprintf("too few copies of %s: %s. See walle.changes.", plural.Count(len(few), "stream", "streams"), shortList(names)))
-	}
+// nodeState is the outcome of a change of a node.
+type nodeState struct {
+	Node  string   `json:"node"`
+	State string   `json:"state"`
+	Void  []string `json:"void_copies,omitempty"` // the names of their streams
 }
 
-// change executes a statement, and prints done.
-func (o *nodeOptions) change(cmd *cobra.Command, statement, done string) error {
+// print prints the state, or a sentence about the node with this predicate.
+func (s nodeState) print(cmd *cobra.Command, predicate string) error {
+	return output.New(cmd).Result(s, "node "+s.Node+" "+predicate)
+}
+
+// change executes a statement, and prints its outcome.
+func (o *nodeOptions) change(cmd *cobra.Command, statement string, outcome nodeState, predicate string) error {
 	conn, err := o.connect(cmd.Context(), func(text string) { warn(cmd, text) })
 	if err != nil {
 		return err
@@ -155,8 +119,7 @@ func (o *nodeOptions) change(cmd *cobra.Command, statement, done string) error {
 	if _, err := conn.Exec(cmd.Context(), statement); err != nil {
 		return client.Explain(err)
 	}
-	_, err = fmt.Fprintln(cmd.OutOrStdout(), quote.Line(done))
-	return err
+	return outcome.print(cmd, predicate)
 }
 
 // draining is the progress of a node that is drained.
@@ -179,19 +142,18 @@ const (
 
 // tellDrained says what can be done with a drained node. Once it is stopped, DROP NODE cannot see its void copies.
 func tellDrained(cmd *cobra.Command, conn *pgx.Conn, node string) error {
-	const query = `SELECT string_agg(DISTINCT stream, ', ') FROM walle.replicas
+	const query = `SELECT array_agg(DISTINCT stream) FROM walle.replicas
 		WHERE node = $1 AND state = 'void' AND stream <> '(catalog)'`
-	var void *string
-	if err := conn.QueryRow(cmd.Context(), query, node).Scan(&void); err != nil {
+	s := nodeState{Node: node, State: "drained"}
+	if err := conn.QueryRow(cmd.Context(), query, node).Scan(&s.Void); err != nil {
 		return client.Explain(err)
 	}
 	advice := "It can be stopped, or removed: walle node drop " + quote.Word(node)
-	if void != nil {
+	if len(s.Void) > 0 {
 		advice = "It can be stopped. Before you remove it, rescue or discard its void copies, " +
-			"which may have entries that a recovery has lost: " + quote.Line(*void)
+			"which may have entries that a recovery has lost: " + strings.Join(s.Void, ", ")
 	}
-	_, err := fmt.Fprintf(cmd.OutOrStdout(), "node %s has no replicas. %s\n", quote.Line(node), advice)
-	return err
+	return s.print(cmd, "has no replicas. "+advice)
 }
 
 // drain starts to drain a node, and shows the progress until it has no replicas.

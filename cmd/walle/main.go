@@ -21,6 +21,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/consumers"
 	"github.com/walle-log/walle/cmd/walle/lead"
 	"github.com/walle-log/walle/cmd/walle/load"
+	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/publish"
 	"github.com/walle-log/walle/cmd/walle/status"
 	"github.com/walle-log/walle/cmd/walle/stream"
@@ -34,6 +35,8 @@ const (
 	exitOK      = 0
 	exitRefused = 1 // the node did not start, or the command line is wrong
 	exitFatal   = 3 // the storage failed; acknowledged entries are safe on the other replicas
+
+	exitNoReader = 128 + int(syscall.SIGPIPE) // what a shell reports if a write finds the pipe closed
 )
 
 // exitError is an error with its own exit code. Any other error, including a wrong command line, is exitRefused.
@@ -73,9 +76,12 @@ func run(args []string, stdout, stderr io.Writer) int {
 	root.SetArgs(args)
 	root.SetOut(stdout)
 	root.SetErr(stderr)
-	err := root.ExecuteContext(ctx)
-	if err == nil {
+	err := blameCommand(root, args, root.ExecuteContext(ctx))
+	switch {
+	case err == nil:
 		return exitOK
+	case errors.Is(err, output.ErrNoReader):
+		return exitNoReader
 	}
 	if exit, ok := errors.AsType[status.Exit](err); ok {
 		return int(exit)

@@ -251,6 +251,9 @@ func TestRefusedCommandLines(t *testing.T) {
 	for _, test := range []struct{ args, says string }{
 		{"nonsense", "unknown command"},
 		{"strat", "did you mean start or stream?"},
+		{"tial orders", "did you mean tail?"},
+		{"--dsn h:1 tial", "did you mean tail?"},
+		{"stream craete s --shared", "did you mean create?"},
 		{"start --nonsense", "unknown flag"},
 		{"start --drain 1s", "did you mean --drain-time?"},
 		{"demo --ndoes 3", "did you mean --nodes?"},

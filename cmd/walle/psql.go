@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -37,6 +38,12 @@ variables. The defaults are those of "walle demo" and "walle start".`,
 		Example: `  walle sql -c 'SELECT name, alive FROM walle.nodes'
   walle sql --dsn app@10.0.0.1:7432,10.0.0.2:7432 --certs certs
   walle sql -- -f schema.sql`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if dash := cmd.ArgsLenAtDash(); dash >= 0 {
+				args = args[:dash]
+			}
+			return onlyNames(args, cluster.DSN != "")
+		},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			switch {
 			case cluster.DSN == "" && len(args) > 0 && client.IsURL(args[0]):
@@ -62,9 +69,30 @@ variables. The defaults are those of "walle demo" and "walle start".`,
 	})
 	cmd.Flags().StringArrayVarP(&statements, "command", "c", nil, "run this `statement`; can be repeated")
 	output.Register(cmd.Flags())
+	output.RegisterFull(cmd.Flags())
 	cluster.Register(cmd.Flags())
 	cluster.RegisterAlias(cmd.Flags(), "url")
 	return cmd
+}
+
+// conninfo matches the beginning of a connection string of keyword=value pairs.
+var conninfo = regexp.MustCompile(`^\s*\w+\s*=`)
+
+// onlyNames refuses arguments that were meant to be run. psql would take them for the names of a database and a role,
+// or ignore them, and could succeed without having done anything.
+func onlyNames(args []string, hasDatabase bool) error {
+	for i, arg := range args {
+		switch {
+		case i == 0 && !hasDatabase && (client.IsURL(arg) || conninfo.MatchString(arg)):
+		case client.IsURL(arg), conninfo.MatchString(arg):
+			return errors.New("give the address of the cluster once, after --dsn")
+		case strings.HasSuffix(arg, ".sql"):
+			return errors.New("a file of statements needs psql's option -f: walle sql -- -f FILE")
+		case strings.ContainsAny(arg, " \t\n;\\"), i > 1, i > 0 && hasDatabase:
+			return errors.New("each statement needs -c, and quotes: walle sql -c 'STATEMENT'")
+		}
+	}
+	return nil
 }
 
 // runStatements has the exit codes of psql -c.

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -19,6 +20,20 @@ func knownCommand(root *cobra.Command, args []string) error {
 		return nil
 	}
 	return fmt.Errorf("unknown command %q for %q%s", args[0], root.CommandPath(), didYouMean("", alike(root, args[0])))
+}
+
+// blameCommand replaces an error about an unknown flag if the command is unknown too. cobra parses the flags first,
+// although they may be right for the command that was meant.
+func blameCommand(root *cobra.Command, args []string, err error) error {
+	if _, unknownFlag := errors.AsType[*pflag.NotExistError](err); !unknownFlag {
+		return err
+	}
+	group, rest, _ := root.Find(args) // it has just succeeded
+	group.FParseErrWhitelist.UnknownFlags = true
+	if !group.HasSubCommands() || group.ParseFlags(rest) != nil {
+		return err
+	}
+	return cmp.Or(knownCommand(group, group.Flags().Args()), err)
 }
 
 // withSubcommands makes a command that only groups others print its help, or suggest one of them.

@@ -50,34 +50,34 @@ type exchange struct {
 	in      io.Reader
 	printer output.Printer
 
+	refusal error // the node's
+	ready   bool  // the last answer has come
+
 	// Of the present result:
 	record  output.Record
 	table   *output.Table // nil unless it has rows to print as a table
 	rows    int
+	open    bool // more rows may come
 	copying bool // to the standard output
 }
 
 func (e *exchange) run(ctx context.Context, statement string) error {
-	if err := e.send(&pgproto3.Query{String: statement}); err != nil {
-		return err
-	}
-	var refusal error
-	for {
-		msg, err := e.conn.ReceiveMessage(ctx)
-		if err != nil {
-			return err
-		}
-		switch msg := msg.(type) {
-		case *pgproto3.ReadyForQuery:
-			return refusal
-		case *pgproto3.ErrorResponse:
-			refusal = explain(pgconn.ErrorResponseToPgError(msg))
-		default:
-			if err := e.handle(msg); err != nil {
-				return err
-			}
+	err := e.send(&pgproto3.Query{String: statement})
+	for err == nil && !e.ready {
+		if e.open { // only here, so that a closed pipe cancels no statement that has nothing to print yet
+			err = e.printer.WhileRead(ctx, e.receiveRows)
+		} else {
+			err = e.receive(ctx)
 		}
 	}
+	return cmp.Or(err, e.refusal)
+}
+
+func (e *exchange) receiveRows(ctx context.Context) (err error) {
+	for err == nil && e.open {
+		err = e.receive(ctx)
+	}
+	return err
 }
 
 // explain adds an error's context, which names the line of a COPY.
@@ -97,9 +97,19 @@ func (e *exchange) send(msg pgproto3.FrontendMessage) error {
 	return err
 }
 
-func (e *exchange) handle(msg pgproto3.BackendMessage) error {
+// receive handles one message.
+func (e *exchange) receive(ctx context.Context) error {
+	msg, err := e.conn.ReceiveMessage(ctx)
+	if err != nil {
+		return err
+	}
 	switch msg := msg.(type) {
+	case *pgproto3.ReadyForQuery:
+		e.ready = true
+	case *pgproto3.ErrorResponse:
+		e.open, e.refusal = false, explain(pgconn.ErrorResponseToPgError(msg))
 	case *pgproto3.RowDescription:
+		e.open = true
 		e.describe(msg)
 	case *pgproto3.DataRow:
 		e.record.Values = msg.Values
@@ -108,7 +118,7 @@ func (e *exchange) handle(msg pgproto3.BackendMessage) error {
 		}
 		return e.table.Add(e.record.Cells()...)
 	case *pgproto3.CopyOutResponse:
-		e.copying = true
+		e.open, e.copying = true, true
 	case *pgproto3.CopyData:
 		return e.copyOut(msg.Data)
 	case *pgproto3.CopyInResponse:
@@ -140,7 +150,7 @@ func (e *exchange) endTable() (err error) {
 // complete ends a result. Rows and copied data get no tag, so that a pipe receives nothing else.
 func (e *exchange) complete(tag string) error {
 	hadTable, rows, copying := e.table != nil, e.rows, e.copying
-	e.rows, e.copying = 0, false
+	e.rows, e.open, e.copying = 0, false, false
 	switch err := e.endTable(); {
 	case err != nil, e.printer.JSON, copying, hadTable && !e.printer.Terminal:
 		return err

@@ -3,6 +3,7 @@ package tail
 
 import (
 	"cmp"
+	"context"
 	"errors"
 
 	"github.com/jackc/pgx/v5"
@@ -55,6 +56,7 @@ entries that contain line breaks.`,
 	f.BoolVarP(&o.follow, "follow", "f", false, "wait for new entries, until you press Ctrl-C")
 	cmd.MarkFlagsMutuallyExclusive("entries", "from", "all")
 	output.Register(f)
+	output.RegisterFull(f)
 	o.cluster.Register(f)
 	return cmd
 }
@@ -70,10 +72,12 @@ func (o options) run(cmd *cobra.Command, name string) error {
 	}
 	d := &display{printer: output.New(cmd), warn: output.Warner(cmd)}
 	r := &reader{options: o, name: name, show: d.show}
-	err := o.cluster.Resume(cmd.Context(), client.Resumption{
-		Endless: o.follow,
-		Warn:    output.Warner(cmd),
-		Work:    func(conn *pgx.Conn) error { return r.read(cmd.Context(), conn) },
+	err := d.printer.WhileRead(cmd.Context(), func(ctx context.Context) error {
+		return o.cluster.Resume(ctx, client.Resumption{
+			Endless: o.follow,
+			Warn:    output.Warner(cmd),
+			Work:    func(conn *pgx.Conn) error { return r.read(ctx, conn) },
+		})
 	})
 	return cmp.Or(d.flush(), err)
 }

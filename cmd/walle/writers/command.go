@@ -33,11 +33,13 @@ claim tells a program that it leads.`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: stream.Complete,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			switch {
-			case watch && len(args) == 0:
-				return watchAll(cmd, cluster)
-			case watch:
-				return watchOne(cmd, cluster, args[0])
+			if watch {
+				return output.New(cmd).WhileRead(cmd.Context(), func(ctx context.Context) error {
+					if len(args) == 0 {
+						return watchAll(ctx, cmd, cluster)
+					}
+					return watchOne(ctx, cmd, cluster, args[0])
+				})
 			}
 			return cluster.Session(cmd.Context(), output.Warner(cmd), func(conn *pgx.Conn) error {
 				objects, err := find(cmd.Context(), conn, args)

@@ -43,8 +43,7 @@ func (j journal) add(name string, h holder) error {
 }
 
 // watchOne is told of each change.
-func watchOne(cmd *cobra.Command, cluster client.Flags, name string) error {
-	ctx := cmd.Context()
+func watchOne(ctx context.Context, cmd *cobra.Command, cluster client.Flags, name string) error {
 	var observer *walle.Client
 	// The observer would wait for ever for a cluster at a mistyped address.
 	err := cluster.Session(ctx, output.Warner(cmd), func(conn *pgx.Conn) error {
@@ -74,8 +73,8 @@ func watchOne(cmd *cobra.Command, cluster client.Flags, name string) error {
 const pollEvery = time.Second
 
 // watchAll polls, because a session can listen to only so many streams, and not to those that are created later.
-func watchAll(cmd *cobra.Command, cluster client.Flags) error {
-	ctx, j := cmd.Context(), newJournal(cmd)
+func watchAll(ctx context.Context, cmd *cobra.Command, cluster client.Flags) error {
+	j := newJournal(cmd)
 	var known map[string]holder
 	poll := func(conn *pgx.Conn) error {
 		for {

@@ -7,6 +7,7 @@ import (
 	"io"
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -49,7 +50,10 @@ func newShell(t *testing.T) shell {
 
 func (s shell) execute(ctx context.Context, in io.Reader, out io.Writer, args ...string) error {
 	root := rootCommand()
-	root.SetArgs(append(args, "--dsn", "walle@"+servers.Hosts(s.nodes)))
+	if !slices.Contains(args, "--dsn") {
+		args = append(args, "--dsn", "walle@"+servers.Hosts(s.nodes))
+	}
+	root.SetArgs(args)
 	root.SetIn(in)
 	root.SetOut(out)
 	root.SetErr(io.Discard)
@@ -114,7 +118,8 @@ func TestEverydayCommands(t *testing.T) {
 		{"bytes", testBytes}, {"columns", testColumns}, {"names", testNames}, {"deleting", testDeleting},
 		{"sql", testStatements}, {"writers", testWriters}, {"replaced", testReplacedStream},
 		{"shared", testSharedStream}, {"consumers", testConsumers},
-		{"failover", testTailFailover}, // last, because it kills a node
+		{"altering", testAltering}, {"nodes", testNodes}, {"closed pipe", testClosedPipe}, {"lost commit", testLostCommit},
+		{"failover", testFailover}, // last, because it kills a node
 	} {
 		t.Run(c.name, func(t *testing.T) { c.test(shell{t, all}) })
 	}
@@ -270,6 +275,35 @@ func testReplacedStream(s shell) {
 	s.want("appended…", "", "append", "was", "x", "y", "z")
 	reader.next("b")
 	reader.next(`error: the name "was" has passed to another stream`)
+}
+
+// Options must change only as given, and a retention only with --yes.
+func testAltering(s shell) {
+	s.want("created stream tuned", "", "stream", "create", "tuned", "--retention-bytes", "1GB")
+	s.want("altered stream tuned", "", "stream", "alter", "tuned", "--lease", "3s", "--with", "max_lease=1min")
+	s.want("error: this would delete…beyond retention = 7d…--yes…", "", "stream", "alter", "tuned", "--retention", "7d")
+	s.want(`{…"lease_ms":3000,…"retention_ms":null,…}`, "", "stream", "list", "tuned", "--json")
+	s.want(`{"altered":true,"stream":"tuned"}`, "", "stream", "alter", "tuned", "--retention", "7d", "-y", "--json")
+	s.want("altered stream tuned", "", "stream", "alter", "tuned", "--reset", "lease,retention-bytes")
+	s.want("…\nLease 10s\nRetention 7d\n…", "", "stream", "show", "tuned")
+	s.want("error: give an option…", "", "stream", "alter", "tuned")
+	s.want("error: --reset cannot be combined…", "", "stream", "alter", "tuned", "--reset", "lease", "--replicas", "1")
+	s.want("error: …42P01…", "", "stream", "alter", "untuned", "--lease", "3s")
+}
+
+// The nodes must be listed with the same fields for every script, and as JSON.
+func testNodes(s shell) {
+	s.want("NODE STATE ALIVE STREAMS REGION ZONE ADDRESS VERSION\nn1 active true … "+s.nodes[0].SQL+" …", "", "node", "list")
+	s.want(`{"name":"n1",…"alive":true,…}`+"\n"+`{"name":"n2",…}`+"\n"+`{"name":"n3",…}`, "", "node", "list", "--json")
+	s.want(`{"node":"n3","state":"active"}`, "", "node", "cancel", "n3", "--json")
+}
+
+// A command whose node dies while its input is quiet must go on at another node, without waiting for its own lease.
+func testFailover(s shell) {
+	claimed, shared := startAppending(s, "claimed", "--lease=1h"), startAppending(s, "unclaimed", "--shared")
+	testTailFailover(s)
+	claimed()
+	shared()
 }
 
 // A follower whose node dies must print every match once, in order.

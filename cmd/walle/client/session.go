@@ -25,16 +25,6 @@ func (f Flags) Session(ctx context.Context, notice func(string), work func(*pgx.
 	return Explain(err)
 }
 
-// WriterSession is Session on a node that is not drained.
-func (f Flags) WriterSession(ctx context.Context, notice func(string), work func(*pgx.Conn) error) error {
-	cfg, err := f.Config(notice)
-	if err != nil {
-		return err
-	}
-	_, err = session(ctx, ForWriter(cfg), work)
-	return Explain(err)
-}
-
 // once drops a notice that repeats the previous one: each system relation in a query gives the same warning.
 func once(notice func(string)) func(string) {
 	var previous string
@@ -102,7 +92,7 @@ func (f Flags) Resume(ctx context.Context, r Resumption) error {
 			warned = time.Now()
 			delay.Reset()
 		}
-		cfg = rotate(cfg) // a node that is cut off from its peers still accepts connections
+		cfg = Rotate(cfg) // a node that is cut off from its peers still accepts connections
 		delay.Wait(ctx)
 	}
 }
@@ -116,8 +106,8 @@ func sameHost(a, b *pgconn.FallbackConfig) bool { return a.Host == b.Host && a.P
 
 func countHosts(cfg *pgx.ConnConfig) int { return len(slices.CompactFunc(hosts(cfg), sameHost)) }
 
-// rotate returns a copy of cfg in which the first host is the last.
-func rotate(cfg *pgx.ConnConfig) *pgx.ConnConfig {
+// Rotate returns a copy of cfg in which the first host is the last.
+func Rotate(cfg *pgx.ConnConfig) *pgx.ConnConfig {
 	cfg = cfg.Copy()
 	all := hosts(cfg)
 	if next := slices.IndexFunc(all, func(h *pgconn.FallbackConfig) bool { return !sameHost(h, all[0]) }); next > 0 {

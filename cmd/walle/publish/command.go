@@ -2,11 +2,11 @@
 package publish
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/catalog/quote"
@@ -37,9 +37,10 @@ For a stream of bytes, or one with a single column, an entry is the value itself
 For a stream with several columns it is a JSON object, and columns that it leaves
 out get their defaults. Arguments of the form COLUMN=VALUE together make one row.
 
-The command claims the stream while it runs, unless the stream is shared. It never
-sends an entry twice: after a failure it says which entries were appended. For
-files, "walle load" is faster, and resumes by itself.`,
+The command claims the stream while it runs, unless the stream is shared. If its
+node fails, it continues on the next one, and neither loses nor repeats an entry.
+If it has to give up, it says which entries were appended. For files, "walle load"
+is faster, and can also resume after it was stopped.`,
 		Example: `  walle append log 'backup done'
   walle append orders customer=anna amount=2.50
   walle append orders '{"customer": "ben", "amount": 0.8}'
@@ -59,9 +60,11 @@ files, "walle load" is faster, and resumes by itself.`,
 			return stream.OneName(cmd, args[:min(len(args), 1)])
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return o.cluster.WriterSession(cmd.Context(), output.Warner(cmd), func(conn *pgx.Conn) error {
-				return o.run(cmd, conn, args[0], args[1:])
-			})
+			done, err := o.run(cmd, args[0], args[1:])
+			if err != nil {
+				return client.Explain(err)
+			}
+			return output.New(cmd).Result(done, done.String())
 		},
 	}
 	f := cmd.Flags()
@@ -73,38 +76,40 @@ files, "walle load" is faster, and resumes by itself.`,
 	return cmd
 }
 
-func (o options) run(cmd *cobra.Command, conn *pgx.Conn, name string, entries []string) error {
+func (o options) run(cmd *cobra.Command, name string, entries []string) (receipt, error) {
 	ctx := cmd.Context()
-	t, err := findTarget(ctx, conn, name)
+	cfg, err := o.cluster.Config(output.Warner(cmd))
 	if err != nil {
-		return err
+		return receipt{}, err
 	}
-	t.input = reading{format: o.format, warn: output.Warner(cmd), warned: make(map[string]bool)}
+	w, err := newWriter(ctx, cfg, name, output.Warner(cmd))
+	if err != nil {
+		return receipt{}, err
+	}
+	defer w.close()
+	w.target.input = reading{format: o.format, warn: output.Warner(cmd), warned: make(map[string]bool)}
 	var rows []row
 	switch {
 	case o.whole:
-		rows, err = t.readWhole(ctx, cmd.InOrStdin())
+		rows, err = w.target.readWhole(ctx, cmd.InOrStdin())
 	case len(entries) > 0:
-		rows, err = t.parseArguments(entries)
+		rows, err = w.target.parseArguments(entries)
 	}
 	if err != nil {
-		return err
+		return receipt{}, err
 	}
-	if err := t.claim(ctx, o.wait); err != nil {
-		return err
+	if err := w.begin(ctx, o.wait); err != nil {
+		return receipt{}, err
 	}
 	if rows != nil {
-		err = t.insert(ctx, rows)
+		err = w.insert(ctx, rows)
 	} else {
 		if terminal.IsInput(cmd.InOrStdin()) {
 			output.Warner(cmd)("each line that you type is appended; end with Ctrl-D")
 		}
-		err = t.appendLines(ctx, cmd.InOrStdin())
+		err = w.appendLines(ctx, cmd.InOrStdin())
 	}
-	if err != nil {
-		return err
-	}
-	return output.New(cmd).Result(t.done, t.done.String())
+	return w.done, err
 }
 
 // receipt tells what was acknowledged. In a shared stream, entries of others may lie between the two ids.
@@ -113,6 +118,10 @@ type receipt struct {
 	Entries int64  `json:"entries"`
 	First   int64  `json:"first_entry_id,omitempty"`
 	Last    int64  `json:"last_entry_id,omitempty"`
+}
+
+func (r *receipt) add(g group) {
+	r.Entries, r.First, r.Last = r.Entries+g.size, cmp.Or(r.First, g.last-g.size+1), g.last
 }
 
 func (r receipt) String() string {

@@ -48,14 +48,14 @@ func (t *target) readWhole(ctx context.Context, in io.Reader) ([]row, error) {
 }
 
 // appendLines appends lines until the input ends. Its error says how far it has come.
-func (t *target) appendLines(ctx context.Context, in io.Reader) error {
+func (w *writer) appendLines(ctx context.Context, in io.Reader) error {
 	r := bufio.NewReaderSize(in, bufferSize)
 	for next := 1; ; { // the number of the first line that is not appended
-		lines, readErr := interruptible(ctx, func() ([][]byte, error) { return readBatch(r, maxValues/len(t.declared)) })
-		rows, parsed, parseErr := t.parseLines(lines)
+		lines, readErr := interruptible(ctx, func() ([][]byte, error) { return readBatch(r, maxValues/len(w.target.declared)) })
+		rows, parsed, parseErr := w.target.parseLines(lines)
 		if len(rows) > 0 {
-			if err := t.insert(ctx, rows); err != nil {
-				return fmt.Errorf("%s: %w\n%s", lineRange(next, next+parsed-1), err, t.progress(next))
+			if err := w.insert(ctx, rows); err != nil {
+				return fmt.Errorf("%s: %w\n%s", lineRange(next, next+parsed-1), err, w.progress(next))
 			}
 		}
 		next += parsed
@@ -63,9 +63,9 @@ func (t *target) appendLines(ctx context.Context, in io.Reader) error {
 		case err == io.EOF:
 			return nil
 		case err == context.Canceled, err == errInterrupted:
-			return fmt.Errorf("%w\n%s", errInterrupted, t.progress(next))
+			return fmt.Errorf("%w\n%s", errInterrupted, w.progress(next))
 		case err != nil:
-			return fmt.Errorf("line %d: %w\n%s", next, err, t.progress(next))
+			return fmt.Errorf("line %d: %w\n%s", next, err, w.progress(next))
 		}
 	}
 }
@@ -77,7 +77,7 @@ func lineRange(first, last int) string {
 	return fmt.Sprintf("lines %d to %d", first, last)
 }
 
-func (t *target) progress(next int) string { return fmt.Sprintf("before line %d: %s", next, t.done) }
+func (w *writer) progress(next int) string { return fmt.Sprintf("before line %d: %s", next, w.done) }
 
 // parseLines stops at the first bad line, and tells how many came before it.
 func (t *target) parseLines(lines [][]byte) (rows []row, parsed int, err error) {

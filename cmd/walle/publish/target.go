@@ -1,21 +1,16 @@
 package publish
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/stream"
 )
 
@@ -25,14 +20,12 @@ type target struct {
 	name     string
 	declared []string          // the columns besides entry_id, term and appended_at, in their order
 	types    map[string]uint32 // of these
-	sharedID string            // the stream_id of a shared stream, otherwise ""
 	input    reading
-	done     receipt
 }
 
 // findTarget reads the catalog, and not the stream, because the role may lack SELECT.
 func findTarget(ctx context.Context, conn *pgx.Conn, name string) (*target, error) {
-	t := &target{conn: conn, name: name, types: make(map[string]uint32), done: receipt{Stream: name}}
+	t := &target{conn: conn, name: name, types: make(map[string]uint32)}
 	rows, _ := conn.Query(ctx, `SELECT attname::text, atttypid FROM pg_attribute
 		WHERE attrelid = $1::text::regclass AND attnum > 3 ORDER BY attnum`, stream.SQL(name))
 	var column string
@@ -42,59 +35,6 @@ func findTarget(ctx context.Context, conn *pgx.Conn, name string) (*target, erro
 		return nil
 	})
 	return t, err
-}
-
-// claim makes the session the stream's writer. The end of the session releases it.
-func (t *target) claim(ctx context.Context, wait time.Duration) error {
-	mode := "WAIT"
-	if wait < time.Millisecond {
-		mode = "NOWAIT"
-	}
-	if _, err := t.conn.Exec(ctx, fmt.Sprintf("SET lock_timeout = %d", wait.Milliseconds())); err != nil {
-		return err
-	}
-	_, err := t.conn.Exec(ctx, "CLAIM STREAM "+stream.SQL(t.name)+" "+mode+" WITH (writer = 'walle append')")
-	switch {
-	case client.Code(err) == "55P03" && mode == "WAIT":
-		return t.claim(ctx, 0) // its error names the writer, or the lack of a majority
-	case client.Code(err) == "42809": // a shared stream needs no claim
-		const query = "SELECT stream_id::text FROM walle.streams WHERE name = $1"
-		return t.conn.QueryRow(ctx, query, t.name).Scan(&t.sharedID)
-	case ctx.Err() != nil:
-		return errInterrupted
-	}
-	return err
-}
-
-var (
-	errInterrupted = errors.New("interrupted")
-	errUnknown     = errors.New("the outcome is unknown")
-)
-
-// insert appends rows atomically. It waits for the outcome even if ctx ends. Unless the error is errUnknown, the rows
-// are not in the stream.
-func (t *target) insert(ctx context.Context, rows []row) error {
-	statement, values, formats := t.statement(rows)
-	var batch pgconn.Batch
-	if t.sharedID != "" { // without a claim, nothing else keeps the rows from the next stream of the name
-		batch.ExecParams("SELECT set_config('shared_stream_id', $1, true)", [][]byte{[]byte(t.sharedID)}, nil, nil, nil)
-	}
-	batch.ExecParams(statement, values, nil, formats, nil)
-	results, err := t.conn.PgConn().ExecBatch(context.WithoutCancel(ctx), &batch).ReadAll()
-	if err != nil {
-		if t.conn.IsClosed() || client.Code(err) == "08007" {
-			return fmt.Errorf("%w, so check with walle tail before you append again: %w", errUnknown, err)
-		}
-		if t.sharedID != "" && client.Code(err) == "40001" {
-			return fmt.Errorf("the name %q has passed to another stream", t.name)
-		}
-		return err
-	}
-	for _, returned := range results[len(results)-1].Rows {
-		id, _ := strconv.ParseInt(string(returned[0]), 10, 64) // it is a bigint
-		t.done.Entries, t.done.First, t.done.Last = t.done.Entries+1, cmp.Or(t.done.First, id), id
-	}
-	return nil
 }
 
 // statement returns an INSERT with a parameter for each value.
@@ -120,7 +60,7 @@ func (t *target) statement(rows []row) (statement string, values [][]byte, forma
 	for i, column := range columns {
 		columns[i] = pgx.Identifier{column}.Sanitize()
 	}
-	return fmt.Sprintf("INSERT INTO %s (%s) VALUES %s RETURNING entry_id",
+	return fmt.Sprintf("INSERT INTO %s (%s) VALUES %s",
 		stream.SQL(t.name), strings.Join(columns, ", "), strings.Join(tuples, ", ")), values, formats
 }
 

@@ -1,0 +1,135 @@
+package main
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"net"
+	"sync"
+	"sync/atomic"
+	"testing"
+)
+
+// cutter passes connections on to a node, and cuts the first one that commits.
+type cutter struct {
+	node      string
+	delivered bool   // the node gets the COMMIT, and only its answer is lost
+	meanwhile func() // runs before the client notices
+	once      sync.Once
+}
+
+// listen returns the cutter's address.
+func (c *cutter) listen(t *testing.T) string {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	var sessions sync.WaitGroup
+	t.Cleanup(func() { l.Close(); sessions.Wait() })
+	sessions.Go(func() {
+		for client, err := l.Accept(); err == nil; client, err = l.Accept() {
+			sessions.Go(func() { c.serve(client) })
+		}
+	})
+	return l.Addr().String()
+}
+
+func (c *cutter) serve(client net.Conn) {
+	defer client.Close()
+	node, err := net.Dial("tcp", c.node)
+	if err != nil {
+		return
+	}
+	defer node.Close()
+	var cut atomic.Bool
+	answered := make(chan struct{})
+	go func() {
+		defer close(answered)
+		if pass(client, node, func([]byte) bool { return cut.Load() }); !cut.Load() {
+			client.Close()
+		}
+	}()
+	commit := pass(node, client, func(sent []byte) (first bool) {
+		if bytes.HasPrefix(sent, []byte("Q")) && bytes.Contains(sent, []byte("COMMIT")) {
+			c.once.Do(func() { first = true })
+		}
+		return first
+	})
+	if commit == nil {
+		return
+	}
+	if cut.Store(true); c.delivered {
+		_, _ = node.Write(commit)
+		<-answered
+	}
+	node.Close()
+	c.meanwhile()
+}
+
+// pass copies data, and returns the first that it is told to withhold.
+func pass(to io.Writer, from io.Reader, withhold func([]byte) bool) []byte {
+	buf := make([]byte, 64<<10)
+	for {
+		n, err := from.Read(buf)
+		if err != nil {
+			return nil
+		}
+		if withhold(buf[:n]) {
+			return buf[:n]
+		}
+		_, _ = to.Write(buf[:n]) // the next read fails too
+	}
+}
+
+// Lines whose COMMIT gets no answer must be in the stream once, whether it has arrived or not, and whatever another
+// writer does meanwhile.
+func testLostCommit(s shell) {
+	s.want("CREATE ROLE", "", "sql", "-c", "CREATE ROLE producer")
+	const three = "appended 3 entries to …"
+	for i, c := range []struct {
+		options, role string
+		delivered     bool
+		rival         []string // what another writer appends meanwhile
+		says, has     string
+	}{
+		{"lease = '1h'", "walle", true, nil, three + "ids 1 to 3", "a\nb\nc"},
+		{"lease = '1h'", "walle", false, nil, three + "ids 1 to 3", "a\nb\nc"},
+		{"lease = '1h'", "producer", true, nil, three + "ids 1 to 3", "a\nb\nc"},
+		{"lease = '2s'", "walle", true, []string{"x"}, three + "ids 1 to 3", "a\nb\nc\nx"},
+		{"lease = '2s'", "walle", false, []string{"a", "b", "c"}, three + "ids 4 to 6", "a\nb\nc\na\nb\nc"},
+		{"writers = 'any'", "walle", true, []string{"x"}, three + "ids 1 to 3", "a\nb\nc\nx"},
+		{"writers = 'any'", "walle", false, []string{"a", "b", "x"}, three + "ids 4 to 6", "a\nb\nx\na\nb\nc"},
+		{"writers = 'any'", "producer", true, nil, "error: lines 1 to 3: the outcome is unknown…SELECT…", "a\nb\nc"},
+	} {
+		s.Run(fmt.Sprint(i), func(t *testing.T) {
+			t.Parallel()
+			s, name := shell{t, s.nodes}, fmt.Sprint("cut", i)
+			s.want("…", "", "sql", "-c", "CREATE STREAM "+name+" WITH ("+c.options+")",
+				"-c", "GRANT INSERT ON "+name+" TO producer")
+			proxy := &cutter{node: s.nodes[0].SQL, delivered: c.delivered, meanwhile: func() {
+				if c.rival != nil {
+					s.want("appended…", "", append([]string{"append", name, "--wait", patience.String()}, c.rival...)...)
+				}
+			}}
+			// SETTLE STREAM takes twice the append_timeout.
+			dsn := fmt.Sprintf("postgres://walle@%s/walle?append_timeout=2s&role=%s", proxy.listen(t), c.role)
+			s.want(c.says, "a\nb\nc\n", "append", name, "--dsn", dsn)
+			s.want(c.has, "", "tail", name)
+		})
+	}
+}
+
+// startAppending has a command append a line to a new stream. finish has it append a second one.
+func startAppending(s shell, name, option string) (finish func()) {
+	s.want("created stream "+name, "", "stream", "create", name, option)
+	in, typed := io.Pipe()
+	appending := s.start(in, "append", name)
+	fmt.Fprintln(typed, "one")
+	s.start(nil, "tail", "-f", name).next("one")
+	return func() {
+		fmt.Fprintln(typed, "two")
+		typed.Close()
+		appending.next("appended 2 entries to " + name + ", ids 1 to 2")
+		s.want("one\ntwo", "", "tail", name)
+	}
+}

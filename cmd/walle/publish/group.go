@@ -1,0 +1,175 @@
+package publish
+
+import (
+	"context"
+	"crypto/sha256"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgtype"
+
+	"github.com/walle-log/walle/cmd/walle/stream"
+)
+
+// group is the rows of one transaction, which become consecutive entries. COMMIT is sent only after the answer to the
+// INSERT. So a session that has died while the input was quiet leaves no doubt, and one that dies later leaves enough
+// to find the rows by.
+type group struct {
+	size int64
+	last int64 // the id of its last entry; in a shared stream, COMMIT tells it
+
+	// With a claim, the term tells these entries from any others with their ids.
+	term int64
+
+	// A shared stream has only the values, and only if the role may read it.
+	digests []digest
+	after   int64 // an entry that was there before the group
+}
+
+// digest stands for the values of a row, as the stream stores them.
+type digest [sha256.Size]byte
+
+func digestOf(values [][]byte) digest {
+	h := sha256.New()
+	for _, v := range values {
+		fmt.Fprint(h, v == nil, len(v), ":")
+		h.Write(v)
+	}
+	return digest(h.Sum(nil))
+}
+
+// inBinary is for results that must not depend on the settings of a session.
+var inBinary = []int16{pgtype.BinaryFormatCode}
+
+func bigint(value []byte) int64 { return int64(binary.BigEndian.Uint64(value)) }
+
+// stage begins a transaction, and inserts rows.
+func (w *writer) stage(ctx context.Context, rows []row) (group, error) {
+	var batch pgconn.Batch
+	batch.ExecParams("BEGIN ISOLATION LEVEL READ COMMITTED", nil, nil, nil, nil)
+	if w.stream.shared { // without a claim, nothing else keeps the rows from the next stream of the name
+		batch.ExecParams(fmt.Sprintf("SET LOCAL shared_stream_id = '%d'", w.stream.id), nil, nil, nil, nil)
+	}
+	insert, values, formats := w.target.statement(rows)
+	switch {
+	case !w.stream.shared:
+		insert += " RETURNING entry_id, term"
+	case w.stream.canRead:
+		batch.ExecParams("SELECT coalesce(max(entry_id), 0) FROM "+stream.SQL(w.target.name), nil, nil, nil, inBinary)
+		insert += " RETURNING " + w.comparedColumns()
+	}
+	batch.ExecParams(insert, values, nil, formats, inBinary)
+	results, err := w.conn.PgConn().ExecBatch(ctx, &batch).ReadAll()
+	if err != nil {
+		return group{}, err
+	}
+	g, returned := group{size: int64(len(rows))}, results[len(results)-1].Rows
+	switch {
+	case !w.stream.shared:
+		g.last, g.term = bigint(returned[g.size-1][0]), bigint(returned[g.size-1][1])
+	case w.stream.canRead:
+		g.after = max(w.done.Last, bigint(results[len(results)-2].Rows[0][0]))
+		for _, values := range returned {
+			g.digests = append(g.digests, digestOf(values))
+		}
+	}
+	return g, nil
+}
+
+// comparedColumns lists the columns of a shared stream whose values are known before COMMIT.
+func (w *writer) comparedColumns() string {
+	var columns []string
+	for _, column := range w.target.declared {
+		if column != "version" || !w.stream.keyed {
+			columns = append(columns, pgx.Identifier{column}.Sanitize())
+		}
+	}
+	return strings.Join(columns, ", ")
+}
+
+// commit returns the group also with an error, which leaves it in doubt unless it is a refusal.
+func (w *writer) commit(ctx context.Context, g group) (group, error) {
+	if !w.stream.shared {
+		return g, w.conn.PgConn().Exec(ctx, "COMMIT").Close()
+	}
+	results, err := w.conn.PgConn().Exec(ctx, "COMMIT; SELECT lastval()").ReadAll()
+	switch {
+	case err == nil:
+		g.last, err = strconv.ParseInt(string(results[1].Rows[0][0]), 10, 64)
+	case len(results) > 0 && results[0].Err == nil: // the SQLSTATE is not that of the COMMIT
+		err = fmt.Errorf("find the ids of the entries: %v", err)
+	}
+	return g, err
+}
+
+// isRefusal reports whether the error of a COMMIT shows that its rows will never be in the stream.
+func isRefusal(err error) bool {
+	told, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && told.Severity == "ERROR" && told.Code != "57P01" &&
+		!strings.HasPrefix(told.Code, "08") && !strings.HasPrefix(told.Code, "XX")
+}
+
+var errCannotRead = errors.New("the role needs the privilege SELECT to find out")
+
+// find looks for the group of an earlier session, and returns it with its ids. If it is not found, it never will be.
+func (w *writer) find(ctx context.Context, g group) (_ group, found bool, err error) {
+	switch {
+	case !w.stream.shared && w.claim.tail < g.last:
+		return g, false, nil
+	case !w.stream.shared && w.claim.term == g.term+1: // no other writer has come between
+		return g, true, nil
+	case !w.stream.canRead, w.stream.shared && g.digests == nil:
+		return g, false, errCannotRead
+	}
+	if _, err := w.conn.Exec(ctx, "SET read_consistency = 'linearizable'"); err != nil {
+		return g, false, err
+	}
+	if w.stream.shared {
+		g.last, err = w.findShared(ctx, g)
+		found = g.last > 0
+	} else {
+		query := "SELECT term = $2 FROM " + stream.SQL(w.target.name) + " WHERE entry_id = $1"
+		err = w.conn.QueryRow(ctx, query, g.last, g.term).Scan(&found)
+	}
+	if err == nil {
+		_, err = w.conn.Exec(ctx, "RESET read_consistency")
+	}
+	return g, found, err
+}
+
+// findShared returns the last entry of a group, or 0. Nothing fences the earlier session, so rows that are missing
+// may still arrive until the stream is settled.
+func (w *writer) findShared(ctx context.Context, g group) (last int64, err error) {
+	if last, err = w.search(ctx, g); err == nil && last == 0 {
+		if _, err = w.conn.Exec(ctx, "SETTLE STREAM "+stream.SQL(w.target.name)); err == nil {
+			last, err = w.search(ctx, g)
+		}
+	}
+	if err == nil && last > 0 {
+		w.warn(fmt.Sprintf("WARNING: an append got no answer, and is not repeated, because entries %d to %d have its "+
+			"values. If another program appends the same values, they may be its entries", last-g.size+1, last))
+	}
+	return last, err
+}
+
+// search returns the last of the first consecutive entries that have the group's values, or 0.
+func (w *writer) search(ctx context.Context, g group) (last int64, err error) {
+	query := fmt.Sprintf("SELECT entry_id, %s FROM %s WHERE entry_id > %d ORDER BY entry_id",
+		w.comparedColumns(), stream.SQL(w.target.name), g.after)
+	rows := w.conn.PgConn().ExecParams(ctx, query, nil, nil, nil, inBinary)
+	var window []digest
+	for last == 0 && rows.NextRow() {
+		window = append(window[max(len(window)+1-len(g.digests), 0):], digestOf(rows.Values()[1:]))
+		if slices.Equal(window, g.digests) {
+			last = bigint(rows.Values()[0])
+		}
+	}
+	_, err = rows.Close()
+	return last, err
+}

@@ -56,8 +56,10 @@ func (l leadTest) orphans() {
 // suspend fails where Ctrl-Z does not bring the shell back, or fg does not give the command the terminal again.
 func (l leadTest) suspend() {
 	s := l.shell()
-	for _, output := range []string{"", "| cat"} {
-		s.press("$LEAD sh -c '. ./ask; . ./ask' "+output+"\n", "question")
+	const twice = " sh -c '. ./ask; . ./ask'"
+	nested := "$LEAD ${LEAD/ " + l.stream + " / inner }"
+	for _, line := range []string{"$LEAD" + twice, "$LEAD" + twice + " | cat", nested + twice} {
+		s.press(line+"\n", "question")
 		s.press("one\n", "answer: one")
 		s.press("\x1a", "Stopped", "prompt>")
 		s.press("fg\n", "./ask")

@@ -142,6 +142,9 @@ func (t *terminal) resumeCommand() {
 // suspendJob stops the wrapper's group, so that the shell takes the terminal back.
 func (t *terminal) suspendJob(left time.Duration) {
 	t.suspending = true
+	if t.foreground() == t.family.group {
+		t.setForeground(t.own) // the parent may be another walle lead, which knows only this group
+	}
 	t.ignoring(syscall.SIGTTOU, func() {
 		fmt.Fprintf(os.Stderr, "\nwalle: the command is suspended, and loses the claim within %v\n", left.Round(time.Second))
 	})

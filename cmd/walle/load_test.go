@@ -283,6 +283,11 @@ func TestLoadShared(t *testing.T) {
 	run("load", "lines", inputFile(t, "lines", "one\ntwo\n")).wantExit(exitOK, "2 lines are in stream lines")
 	wantLines(t, conn, "lines", []string{"one", "two"})
 
+	run("load", "--create", "--shared", "--key", "k", "made", inputFile(t, "made", "k,version\na,7\n\na,7\n")).
+		wantExit(exitOK, "writers = 'any'", "4 lines: 2 rows, 1 header, 1 skipped empty line")
+	want("made", "a1 a2")
+	execute(t, conn, "DROP STREAM made")
+
 	// A pipe is checked as it is read, so a bad row stops the load after the others, and leaves its mark.
 	pipe := filepath.Join(t.TempDir(), "rows.csv")
 	if err := syscall.Mkfifo(pipe, 0o600); err != nil {

@@ -63,10 +63,10 @@ func holdsBytes(columns []table.Column) bool {
 }
 
 // createStatement returns the CREATE STREAM for some columns, with their remarks as comments.
-func createStatement(stream string, columns []table.Choice) string {
+func createStatement(stream string, columns []table.Choice, shared bool) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "CREATE STREAM %s (\n", quote.Name(stream))
-	options := ""
+	var options []string
 	for i, c := range columns {
 		fmt.Fprintf(&b, "    %s %s", quote.Name(c.Name), datum.TypeName(c.Type))
 		if i < len(columns)-1 {
@@ -76,8 +76,14 @@ func createStatement(stream string, columns []table.Choice) string {
 			b.WriteString("  -- " + quote.Line(c.Remark))
 		}
 		if b.WriteString("\n"); c.Key {
-			options = fmt.Sprintf(" WITH (key = %s)", datum.QuoteLiteral(c.Name))
+			options = append(options, "key = "+datum.QuoteLiteral(c.Name))
 		}
 	}
-	return b.String() + ")" + options
+	if shared {
+		options = append(options, "writers = 'any'")
+	}
+	if b.WriteString(")"); options != nil {
+		fmt.Fprintf(&b, " WITH (%s)", strings.Join(options, ", "))
+	}
+	return b.String()
 }

@@ -136,6 +136,7 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	if err := l.run(cmd.Context()); err != nil {
 		return l.explain(err, cmd, s.file)
 	}
+	r.account()
 	bar.Clear()
 	// The mark goes last. A run that is killed before it has reported success must not make the next one start anew.
 	if _, err := fmt.Fprintln(cmd.OutOrStdout(), l.mark.summary()); err != nil {

@@ -18,7 +18,7 @@ const byteOrderMark = "\ufeff"
 // decoding says how an input becomes text.
 type decoding struct {
 	checked bool // the input was read to its end before. Otherwise compressed data are checked first
-	utf16   bool // UTF-16 is converted, and not refused
+	utf16   bool // UTF-16 is converted, and not refused. The text keeps or gets a mark, which overrides --encoding
 	say     func(string)
 }
 
@@ -42,7 +42,11 @@ func (d decoding) decode(from io.Reader) (text *bufio.Reader, release func(), er
 	}
 	head, err = firstBytes(text)
 	if order := utf16Order(head); err == nil && order != nil && d.utf16 {
-		text = bufio.NewReaderSize(&utf16Reader{from: text, order: order}, readSize)
+		converted := &utf16Reader{from: text, order: order}
+		if order.Uint16(head) != 0xfeff {
+			converted.text = []byte(byteOrderMark)
+		}
+		text = bufio.NewReaderSize(converted, readSize)
 		head, err = firstBytes(text)
 	}
 	if d.utf16 { // the error about a zero byte in a later line names its column
@@ -55,7 +59,7 @@ func (d decoding) decode(from io.Reader) (text *bufio.Reader, release func(), er
 		release()
 		return nil, nil, err
 	}
-	if bytes.HasPrefix(head, []byte(byteOrderMark)) {
+	if bytes.HasPrefix(head, []byte(byteOrderMark)) && !d.utf16 {
 		_, _ = text.Discard(len(byteOrderMark)) // it is buffered
 	}
 	return text, release, nil

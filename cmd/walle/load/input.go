@@ -93,6 +93,7 @@ type reader struct {
 	say     func(text string)
 	columns bool          // the stream has some
 	bytes   atomic.Uint64 // read from the inputs, before decompression
+	tally   table.Tally   // of the lines of tables. Only the goroutine that reads may use it, until it has finished
 }
 
 // check reads the files among the inputs to their end, so that a bad one is refused before anything is appended. An
@@ -172,12 +173,19 @@ func (r *reader) readOne(in input, parse parser, yield func(line []byte) bool) e
 	text, release, err := how.decode(counted{from, &r.bytes})
 	if err == nil {
 		defer release()
-		err = parse(table.Source{Text: text, Say: say, Growing: changed}, yield)
+		err = parse(table.Source{Text: text, Say: say, Growing: changed, Tally: &r.tally}, yield)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
+}
+
+// account says what has become of the lines, if some were skipped or joined. The inputs must have been read.
+func (r *reader) account() {
+	if text := r.tally.String(); text != "" {
+		r.say(text)
+	}
 }
 
 // counted counts the bytes that are read.

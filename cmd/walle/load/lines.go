@@ -8,6 +8,7 @@ import (
 	"io"
 
 	"github.com/walle-log/walle/cmd/walle/load/table"
+	"github.com/walle-log/walle/cmd/walle/row"
 	"github.com/walle-log/walle/pgfront/copyformat"
 )
 
@@ -82,6 +83,9 @@ func (s *splitter) check(line []byte, ended bool) error {
 		return errLongLine
 	case s.number == 1 && (string(line) == "[" || string(line) == "{"):
 		s.say("warning: this looks like indented JSON, but each line becomes an entry. jq -c writes JSON Lines")
+	case s.number == 1 && row.IsEntry(string(line)):
+		s.say("warning: these are entries as walle tail --json prints them, and each is appended whole, with its id. " +
+			"walle append --format jsonl appends only their data")
 	case hasReturn && !s.warned:
 		s.warned = true
 		s.say(fmt.Sprintf("warning: line %d has a carriage return that ends no line. It stays in the entry", s.number))

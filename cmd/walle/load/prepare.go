@@ -61,7 +61,7 @@ func (p *preparation) prepare(ctx context.Context) ([]table.Column, error) {
 		return nil, err
 	}
 	if creating {
-		err = p.create(ctx, createStatement(p.stream, chosen))
+		err = p.create(ctx, createStatement(p.stream, chosen, p.table.shared))
 	}
 	if err == nil && p.dryRun {
 		err = p.count(ctx, columns != nil)
@@ -161,7 +161,8 @@ func (p *preparation) design(ctx context.Context) ([]table.Choice, error) {
 			return nil, err
 		}
 	}
-	return designer.Columns(p.table.key)
+	p.table.Designed = true
+	return designer.Columns(p.table.key, p.table.shared && p.table.key != "")
 }
 
 func (p *preparation) check(ctx context.Context, columns []table.Column) error {
@@ -189,11 +190,13 @@ func (p *preparation) create(ctx context.Context, statement string) error {
 // count ends a dry run with the warnings that a load would give.
 func (p *preparation) count(ctx context.Context, columns bool) error {
 	var n int64
-	err := (&reader{say: p.say, columns: columns}).read(p.inputs, func([]byte) bool { n++; return ctx.Err() == nil })
+	r := &reader{say: p.say, columns: columns}
+	err := r.read(p.inputs, func([]byte) bool { n++; return ctx.Err() == nil })
 	if errors.Is(err, errStopped) {
 		return ctx.Err()
 	}
 	if err == nil {
+		r.account()
 		p.bar.Clear()
 		unit := (&mark{Rows: columns}).unit()
 		_, err = fmt.Fprintf(p.cmd.OutOrStdout(), "%s can be loaded into stream %s\n",

@@ -20,6 +20,7 @@ type tableFlags struct {
 	table.Options
 	set    *pflag.FlagSet
 	create bool
+	shared bool
 	key    string
 
 	format, encoding, delimiter, names, null, decimal, dateOrder string
@@ -29,10 +30,13 @@ func (t *tableFlags) register(all *pflag.FlagSet) {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	f.BoolVar(&t.create, "create", false, "create the stream if it does not exist, with a column for each field")
 	f.StringVar(&t.key, "key", "", "the `column` that --create makes the stream's key")
+	f.BoolVar(&t.shared, "shared", false, "let --create make a shared stream, to which any number of sessions can append")
 	f.StringVar(&t.format, "format", "", "csv, tsv, jsonl, or lines for a stream with one column (default: detected)")
 	f.StringVar(&t.encoding, "encoding", "", "`name` of the files' encoding, such as WIN1252 (default: UTF-8 or UTF-16)")
 	f.StringVar(&t.delimiter, "delimiter", "", "the `character` between fields (default: detected)")
 	f.BoolVar(&t.NoQuotes, "no-quotes", false, "read quotes as part of the values")
+	f.BoolVar(&t.Quotes, "quotes", false, "trust the quotes, even around lines that look like rows")
+	f.BoolVar(&t.KeepEmpty, "keep-empty", false, "append a row of nulls for a line whose fields are all empty")
 	f.IntVar(&t.HeaderLine, "header-line", 0, "the `number` of the line that names the fields (default: detected)")
 	f.StringVar(&t.names, "columns", "", "`names` of the fields, separated by commas, if the files have no header")
 	f.StringVar(&t.null, "null", "", "a `text` that stands for null, beside an empty field")
@@ -77,6 +81,10 @@ func (t *tableFlags) read() error {
 		return errors.New("--header-line: the first line is 1")
 	case t.key != "" && !t.create:
 		return errors.New("--key needs --create")
+	case t.shared && !t.create:
+		return errors.New("--shared needs --create")
+	case t.Quotes && t.NoQuotes:
+		return errors.New("--quotes and --no-quotes exclude each other")
 	}
 	return err
 }

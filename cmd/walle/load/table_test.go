@@ -44,7 +44,7 @@ func readTable(t *testing.T, columns []table.Column, text string, args ...string
 		for _, c := range chosen {
 			columns = append(columns, c.Column)
 		}
-		told = strings.Join(strings.Fields(createStatement("s", chosen)), " ")
+		told = strings.Join(strings.Fields(createStatement("s", chosen, o.table.shared)), " ")
 	}
 	err := p.check(t.Context(), columns)
 	if err == nil {
@@ -117,7 +117,7 @@ func TestSavedInOtherWays(t *testing.T) {
 		{"year first", dated("2024/02/01", "2024/01/31"), ""},
 		{"month names", dated("1 Feb 2024", `"January 31, 2024"`), ""},
 		{"header as words", change(cleanFile, "customer_name", "Customer Name ", "day", "DAY"), ""},
-		{"empty rows", "\n" + change(cleanFile, "\n", "\n\n  \n,,,\n"), ""},
+		{"empty rows", "\n" + change(cleanFile, "\n", "\n\n  \n,,,\n"), "line 5 has only empty fields"},
 		{"empty last column", change(cleanFile, "\n", ",\n"), ""},
 		{"title", "Orders,,,\n,,,\n" + cleanFile, "the header is in line 3"},
 		{"title with a comma", "Orders, May 2024\n\n" + separated(";"), "the header is in line 3"},
@@ -136,6 +136,7 @@ func TestSavedInOtherWays(t *testing.T) {
 			t.Errorf("%s: %q, and %q", c.name, rows, told)
 		}
 		rows, told = readTable(t, nil, c.text)
+		told = strings.Replace(told, `-- "1234,5" in line 2 is read with a decimal comma `, "", 1)
 		if rows != cleanRows || !strings.Contains(told, "amount numeric, day date, note text") {
 			t.Errorf("%s, with --create: %q, and %q", c.name, rows, told)
 		}
@@ -215,7 +216,7 @@ func TestValues(t *testing.T) {
 		{columns{count, price}, "n,p\n1.000,1\n", "", "may have a decimal or a thousands separator"},
 		{columns{count, price}, "n,p\n1.5,1\n", "", "is not a whole number"},
 		{columns{count, withDefault}, "n\n1\n", "1|usual\n", `column "d" is not in the file`},
-		{columns{count, withDefault}, "n,d\n\"\",\"\"\n2,\n3, x \n4,\"a\r\nb\"\n", "2|∅\n3| x \n4|a\r\nb\n", ""},
+		{columns{count, withDefault}, "n,d\n\"\",\"\"\n2,\n3, x \n4,\"a\r\nb\"\n", "∅|\n2|∅\n3| x \n4|a\r\nb\n", ""},
 		{columns{count, withDefault}, "{\"n\":\"1\"}\n{\"d\":null}\n{\"d\":\"\"}\n", "1|usual\n∅|∅\n∅|\n", ""},
 		{columns{withDefault, count}, "d,n\nTotal,5\n", "Total|5\n", "may be a row of totals"},
 		{columns{document}, `{"b":1,"doc":2}` + "\n", `{"b": 1, "doc": 2}` + "\n", ""},

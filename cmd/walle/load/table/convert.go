@@ -33,6 +33,9 @@ func (c *Converter) Survey(source Source, yield func([]byte) bool) (undecided bo
 	p := c.newPass()
 	p.surveying = true
 	err = p.run(source, yield)
+	if err == nil {
+		err = p.file.lines.checkEncoding()
+	}
 	c.notations = nil
 	for _, t := range p.columns {
 		c.notations = append(c.notations, t.notation)
@@ -75,6 +78,8 @@ type target struct {
 	seenIn                     int    // the line of that record
 	toldNotation, toldRounding bool
 	toldCentury, toldSpelling  bool
+	toldEscapes                bool
+	dayBeforeYear              bool // see namedMonth
 }
 
 func (t *target) integer() bool { return datum.IsInteger(t.Type) }
@@ -128,14 +133,24 @@ func (p *pass) open(source Source) (err error) {
 		return err
 	}
 	f, only := p.file, p.columns[0]
-	if f.Format == JSONLines && len(p.columns) == 1 && isJSON(only.Type) && !f.hasOnlyKey(p.names) {
-		f.Format = Lines
+	f.isBytea = func(field string) bool {
+		i := p.names.find(field)
+		return i >= 0 && p.columns[i].Type == datum.ByteaOID
+	}
+	if f.Format == JSONLines && len(p.columns) == 1 && isJSON(only.Type) {
+		if isRow, err := f.isRow(p.names); err != nil {
+			return err
+		} else if !isRow {
+			f.Format = Lines
+		}
 	}
 	switch {
 	case f.Format == Lines && len(p.columns) > 1:
 		return errors.New("--format lines needs a stream with a single column")
 	case f.Format == Lines:
-		f.header = []string{only.Name}
+		if f.header = []string{only.Name}; only.verbatim {
+			f.readVerbatim(only.Type == datum.ByteaOID)
+		}
 	case f.Format == Delimited:
 		return p.checkHeader()
 	}
@@ -224,6 +239,9 @@ func (p *pass) convert(r record) error {
 
 // convertCell returns the binary form of a cell, which is valid until the next record.
 func (p *pass) convertCell(column *target, from cell) ([]byte, error) {
+	if err := from.read(column.Type); err != nil {
+		return nil, err
+	}
 	mayBeEmpty := column.verbatim || from.json != nil && isJSON(column.Type)
 	switch {
 	case from.null && from.quoted && from.text == "" && column.NotNull && mayBeEmpty:

@@ -43,6 +43,9 @@ func yearFirst(text string) bool { return leadingDigits(text) == 4 && len(text) 
 var (
 	// relativeDate matches the words whose meaning would change when a load is resumed.
 	relativeDate = regexp.MustCompile(`(?i)\b(now|today|tomorrow|yesterday)\b`)
+	// namedMonth matches 15-Jan-24 and Jan 15, 24. The year is last, unless an option or another value shows that it
+	// is first. That is only a convention, so it decides nothing about other dates.
+	namedMonth = regexp.MustCompile(`(?i)^(\d\d?[-/. ]*[a-z]{3,9}|[a-z]{3,9}[-/. ]*\d\d?)[-/., ]+\d\d\b`)
 	// bareNumber matches what PostgreSQL would cut into a year, a month and a day, though it may be none.
 	bareNumber = regexp.MustCompile(`^(\d{5,7}|\d{9,})([ T.,]|$)|^\d+[.,]\d+$`)
 )

@@ -7,6 +7,9 @@ import (
 	"strings"
 )
 
+// maxFields limits the memory for a record, whose fields take far more than their text.
+const maxFields = 1 << 18
+
 // splitter cuts one record of CSV into fields. encoding/csv does not tell "" from an empty field, changes line
 // endings within quotes, and cannot try several delimiters on the same lines.
 type splitter struct {
@@ -25,6 +28,9 @@ func (f *file) split(after int, delimiter byte, cells []cell) (record, int, erro
 	}
 	s := splitter{f.lines, delimiter, after, first, first.text}
 	for more := true; more; {
+		if len(cells) == maxFields {
+			return record{}, 0, lineError(first.number, "it has more than %d fields", maxFields)
+		}
 		var c cell
 		if inner, ok := strings.CutPrefix(strings.TrimLeft(s.rest, " "), `"`); ok && !f.NoQuotes {
 			s.rest, c.quoted = inner, true
@@ -65,6 +71,7 @@ func (s *splitter) quoted() (text string, more bool, err error) {
 	var b strings.Builder
 	for {
 		part, rest, found := strings.Cut(s.rest, `"`)
+		b.Grow(len(part) + len("\r\n")) // it doubles, and so leaves less garbage than WriteString
 		b.WriteString(part)
 		switch s.rest = rest; {
 		case !found:
@@ -75,7 +82,7 @@ func (s *splitter) quoted() (text string, more bool, err error) {
 			} else if err != nil {
 				return "", false, err
 			}
-			s.rest = s.line.text
+			s.rest = s.line.mark + s.line.text
 		case strings.HasPrefix(rest, `"`):
 			b.WriteByte('"')
 			s.rest = rest[1:]

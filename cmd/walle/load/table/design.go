@@ -7,6 +7,7 @@ import (
 	"io"
 	"net/netip"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -23,6 +24,8 @@ type Designer struct {
 	calendar calendar
 	names    *names
 	columns  []*sketch
+	crowded  map[string]bool // the nameKeys of fields that differ only beyond the length of a name
+	commas   bool            // a file separates its fields by commas
 }
 
 // sketch is what the values of a new column have had in common so far.
@@ -35,6 +38,8 @@ type sketch struct {
 	inexact  Notations // in which one of them is no bigint
 	typed    bool      // some value is more than text
 	reason   string    // why the type is text
+	list     string    // the first number that may be a list, with its line
+	noList   bool      // a separator shows that the values are numbers
 }
 
 // Choice is a column of a new stream.
@@ -44,7 +49,7 @@ type Choice struct {
 }
 
 func NewDesigner(o Options) *Designer {
-	return &Designer{options: o, calendar: newCalendar(nil), names: newNames()}
+	return &Designer{options: o, calendar: newCalendar(nil), names: newNames(), crowded: make(map[string]bool)}
 }
 
 // Add reads a file. It calls yield with nil for each row, and stops if that returns false.
@@ -56,6 +61,7 @@ func (d *Designer) Add(source Source, yield func([]byte) bool) error {
 	if f.Format == Lines {
 		f.header = []string{"line"}
 	}
+	d.commas = d.commas || f.Format == Delimited && f.Delimiter == ','
 	header := record{line: f.headerAt}
 	for _, name := range f.header {
 		if name != "" {
@@ -83,17 +89,12 @@ func (d *Designer) Add(source Source, yield func([]byte) bool) error {
 
 func (d *Designer) addRecord(r record) error {
 	for _, c := range r.cells {
-		i := d.names.find(c.name)
-		switch {
-		case c.name == "":
-			return lineError(r.line, "a key is empty, so no column can be named after it")
-		case i == noColumn && len(d.columns) == maxColumns:
-			return cellError(r.line, c.name, fmt.Errorf("a stream cannot have more than %d columns", maxColumns))
-		case i == noColumn:
-			i = len(d.columns)
-			d.names.add(columnName(c.name))
-			d.columns = append(d.columns,
-				&sketch{field: c.name, seenIn: -1, possible: cmp.Or(d.options.Decimal, numbers.all)})
+		i, err := d.columnOf(c.name, r.line)
+		if err != nil {
+			return err
+		}
+		if err := c.read(datum.TextOID); err != nil {
+			return cellError(r.line, c.name, err)
 		}
 		s := d.columns[i]
 		if s.seenIn == r.line {
@@ -113,8 +114,45 @@ func (d *Designer) addRecord(r record) error {
 	return nil
 }
 
+// columnOf returns the index of a field's column, which it adds if there is none.
+func (d *Designer) columnOf(field string, line int) (int, error) {
+	i := d.names.find(field)
+	if i >= 0 && field != d.columns[i].field && differsLate(field, d.columns[i].field) {
+		d.crowded[nameKey(field)] = true
+		d.names.rename(i, abridgedName(d.columns[i].field))
+		i = noColumn
+	}
+	switch {
+	case field == "":
+		return 0, lineError(line, "a key is empty, so no column can be named after it")
+	case i == severalColumns:
+		return 0, cellError(line, field, errors.New("several columns have such a name. Create the stream yourself"))
+	case i != noColumn:
+		return i, nil
+	case len(d.columns) == maxColumns:
+		return 0, cellError(line, field, fmt.Errorf("a stream cannot have more than %d columns", maxColumns))
+	case d.crowded[nameKey(field)]:
+		d.names.add(abridgedName(field))
+	default:
+		d.names.add(columnName(field))
+	}
+	d.columns = append(d.columns,
+		&sketch{field: strings.Clone(field), seenIn: -1, possible: cmp.Or(d.options.Decimal, numbers.all)})
+	return len(d.columns) - 1, nil
+}
+
+// differsLate reports whether two fields are named after the same column only because its name is cut.
+func differsLate(a, b string) bool { return (isLong(a) || isLong(b)) && fullName(a) != fullName(b) }
+
 func (d *Designer) addValue(s *sketch, c cell, line int) {
 	t := d.typeOf(s, c)
+	if text := strings.TrimSpace(c.text); t == datum.NumericOID && !s.noList && !allDigits(text) {
+		if !listShape.MatchString(text) {
+			s.noList = strings.ContainsAny(text, ".,")
+		} else if s.list == "" {
+			s.list = fmt.Sprintf("%s in line %d", shown(text), line)
+		}
+	}
 	s.typed = s.typed || t != datum.TextOID
 	if s.typ = commonType(s.typ, t); s.typ == datum.TextOID && s.reason == "" {
 		s.reason = fmt.Sprintf("line %d has %s", line, shown(c.text))
@@ -143,18 +181,18 @@ var uuidShape = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`
 func (d *Designer) typeOf(s *sketch, c cell) datum.OID {
 	text := strings.TrimSpace(c.text)
 	switch {
-	case c.json == nil || c.json.Kind == datum.JSONBool:
+	case c.json == nil || c.json.JSON == "true" || c.json.JSON == "false":
 		if strings.EqualFold(text, "true") || strings.EqualFold(text, "false") {
 			return datum.BoolOID
 		}
 		if r := readNumber(text); r.valid() != 0 && !isIdentifier(text) && s.addNumber(r) {
 			return datum.NumericOID
 		}
-	case c.json.Kind == datum.JSONNumber:
+	case c.json.IsNumber():
 		if s.addNumber(readings{text, text}) {
 			return datum.NumericOID
 		}
-	case c.json.Kind != datum.JSONString:
+	case !c.json.IsString():
 		if _, err := datum.ParseJSON(text); err != nil {
 			return datum.JSONOID
 		}
@@ -191,8 +229,19 @@ func (s *sketch) addNumber(r readings) bool {
 	return true
 }
 
-// Columns returns the columns for the files so far. key names one of them, or is "".
-func (d *Designer) Columns(key string) (columns []Choice, err error) {
+// mayBeLists reports whether the numbers of a column are as likely to be lists. Only in a file that has other
+// delimiters, and no decimal points, does a single comma pass for a decimal one.
+func (d *Designer) mayBeLists(s *sketch) bool {
+	hasPoints := func(other *sketch) bool {
+		return other.typ == datum.NumericOID && other.noList && other.possible == DecimalPoint
+	}
+	return s.list != "" && !s.noList && d.options.Decimal == 0 &&
+		(d.commas || s.possible&DecimalComma == 0 || slices.ContainsFunc(d.columns, hasPoints))
+}
+
+// Columns returns the columns for the files so far. key names one of them, or is "". A versioned stream has a column
+// version of its own.
+func (d *Designer) Columns(key string, versioned bool) (columns []Choice, err error) {
 	keyIndex := d.names.find(key)
 	switch {
 	case len(d.columns) == 0:
@@ -203,6 +252,9 @@ func (d *Designer) Columns(key string) (columns []Choice, err error) {
 	for i, s := range d.columns {
 		c := Choice{Column: Column{Name: d.names.all[i], Type: s.typ, Typmod: -1}}
 		c.Key, c.NotNull = i == keyIndex, i == keyIndex
+		if versioned && c.Name == "version" {
+			c.Name += "_"
+		}
 		var remarks []string
 		if !strings.EqualFold(s.field, c.Name) {
 			remarks = append(remarks, "field "+shown(s.field))
@@ -210,8 +262,13 @@ func (d *Designer) Columns(key string) (columns []Choice, err error) {
 		switch {
 		case s.typ == 0:
 			c.Type, remarks = datum.TextOID, append(remarks, "no values")
+		case s.typ == datum.NumericOID && d.mayBeLists(s):
+			c.Type = datum.TextOID
+			remarks = append(remarks, "text, because "+s.list+" may be a list. With --decimal it is a number")
 		case s.typ == datum.NumericOID && s.possible != 0 && s.possible&s.inexact == 0:
 			c.Type = datum.Int8OID
+		case s.typ == datum.NumericOID && s.list != "" && !s.noList && s.possible == DecimalComma:
+			remarks = append(remarks, s.list+" is read with a decimal comma")
 		case s.typ == datum.TextOID && s.typed:
 			remarks = append(remarks, "text, because "+s.reason)
 		}

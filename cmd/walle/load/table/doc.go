@@ -2,10 +2,12 @@
 //
 // Files come from spreadsheets and from people, so the package detects the delimiter, the header, the decimal
 // separator and the order of day and month. A value that has two meanings is an error, unless an option or another
-// value of the file decides. Every error names its line and column.
+// value of the file decides, and a guess never decides another. Every error names its line and column.
 //
 //	lines.go                        text → lines
 //	file.go, header.go, json.go     lines → records: values with the names that the file gives them
+//	quotes.go, title.go             doubts about which lines are rows
+//	tally.go                        what has become of each line
 //	design.go                       records → the columns of a new stream
 //	convert.go, value.go            records → rows in PostgreSQL's binary form
 //	notation.go                     which way a file writes its numbers and dates

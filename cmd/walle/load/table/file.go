@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -10,7 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/cmd/walle/row"
 )
 
 // cell is a value as a file has it.
@@ -19,7 +20,7 @@ type cell struct {
 	text   string
 	null   bool
 	quoted bool
-	json   *datum.JSON // nil if the file is not JSON
+	json   *row.Member // nil if the file is not JSON. Otherwise read sets text and null
 }
 
 // record is a row as a file has it. It is valid until the next one is read.
@@ -33,22 +34,52 @@ type file struct {
 	Options // Format and Delimiter are those that were detected
 	lines   *lineReader
 	say     func(text string)
+	tally   *Tally
+	told    doubt
 	cells   []cell // of the last record
+	isBytea func(column string) bool
+	whole   wholeLines
 
 	header    []string // the names of a delimited file's fields; "" if a field has none
 	keys      []string // the nameKey of each, up to width
-	headerAt  int      // the header's line
-	width     int      // fields that a row must have
-	padded    bool     // the header has a space after each delimiter
-	allQuoted bool     // the header has every field in quotes
+	isKey     map[string]bool
+	beginsKey [256]bool
+	headerAt  int  // the header's line
+	width     int  // fields that a row must have
+	padded    bool // the header has a space after each delimiter
+	allQuoted bool // the header has every field in quotes
+	exported  bool // the header is that of the console's export
+
+	quotedIn, bareQuoteIn int // the first line with a quoted field, and with a quote in another field
+}
+
+// doubt is a set of warnings, each of which is given once for a file.
+type doubt uint8
+
+const (
+	emptyRows doubt = 1 << iota
+	joinedRows
+	mixedQuotes
+	guardedFormulas
+	innerReturns
+)
+
+// once reports whether a warning is yet to be given, and notes it.
+func (f *file) once(d doubt) bool {
+	first := f.told&d == 0
+	f.told |= d
+	return first
 }
 
 // open reads a source up to its first row. columns is nil if the stream is yet to be created.
 func open(source Source, o Options, columns *names) (*file, error) {
-	f := &file{Options: o, lines: newLineReader(source, o.Encoding), say: source.Say}
+	f := &file{Options: o, lines: newLineReader(source, o.Encoding), say: source.Say,
+		tally: cmp.Or(source.Tally, new(Tally)), isBytea: func(string) bool { return false }}
 	first, err := f.firstText()
 	if err == io.EOF {
-		f.Format = JSONLines // the format without a header
+		if f.Format != Lines {
+			f.Format = JSONLines // the format without a header
+		}
 		return f, nil
 	}
 	if err != nil {
@@ -105,11 +136,12 @@ func (f *file) next() (r record, err error) {
 			return r, err
 		}
 		for _, c := range r.cells {
-			if err := checkText(c.text); err != nil {
+			if err := checkText(c.text); err != nil && !f.whole.binary {
 				return r, cellError(r.line, c.name, err)
 			}
 		}
 		if r.line > 0 {
+			f.tally.Rows++
 			return r, nil
 		}
 	}
@@ -132,10 +164,17 @@ func (f *file) nextDelimited() (record, error) {
 	if err != nil {
 		return r, err
 	}
+	if len(r.cells) >= f.width {
+		if err := f.checkQuotes(r, lines); err != nil {
+			return r, err
+		}
+	}
 	f.lines.discard(lines)
 	f.cells = r.cells
+	f.tally.Joined += int64(lines - 1)
 	switch {
-	case filled(r.cells) == 0 && (f.width > 1 || !r.cells[0].quoted):
+	case filled(r.cells) == 0 && f.skipsEmpty(r):
+		f.tally.Empty++
 		return record{}, nil
 	case len(r.cells) < f.width:
 		return r, cellError(r.line, f.header[len(r.cells)],
@@ -143,6 +182,7 @@ func (f *file) nextDelimited() (record, error) {
 	}
 	if repeats, inOrder := f.repeatsHeader(r.cells); inOrder {
 		f.say(fmt.Sprintf("line %d repeats the header, and is skipped", r.line))
+		f.tally.Repeats++
 		return record{}, nil
 	} else if repeats {
 		return r, lineError(r.line, "this repeats the header with its fields in another order. "+
@@ -154,6 +194,21 @@ func (f *file) nextDelimited() (record, error) {
 	return f.nameCells(r)
 }
 
+// skipsEmpty reports whether a record of blank fields is skipped. A spreadsheet saves an empty row as COPY writes a row
+// of nulls. Quotes show that a field is a value, unless the file quotes every field.
+func (f *file) skipsEmpty(r record) bool {
+	quoted := slices.ContainsFunc(r.cells, func(c cell) bool { return c.quoted })
+	switch {
+	case len(r.cells) < f.width:
+	case f.KeepEmpty, quoted && (f.width == 1 || !f.allQuoted):
+		return false
+	case f.once(emptyRows):
+		f.say(fmt.Sprintf("warning: line %d has only empty fields, and is skipped like all such lines. --keep-empty "+
+			"appends them as rows of nulls", r.line))
+	}
+	return true
+}
+
 var totals = regexp.MustCompile(`(?i)^((grand |sub)?totals?|sum|summe|gesamt):?$`)
 
 // repeatsHeader reports whether a row has the header's names in some spelling, and whether it has them in their order.
@@ -163,7 +218,9 @@ func (f *file) repeatsHeader(cells []cell) (repeats, inOrder bool) {
 	}
 	keys := make([]string, f.width)
 	for i := range keys {
-		keys[i] = nameKey(strings.TrimSpace(cells[i].text))
+		if keys[i] = nameKey(strings.TrimSpace(cells[i].text)); !f.isKey[keys[i]] {
+			return false, false
+		}
 	}
 	if slices.Equal(keys, f.keys) {
 		return true, true
@@ -176,11 +233,10 @@ func (f *file) repeatsHeader(cells []cell) (repeats, inOrder bool) {
 // cost of nameKey.
 func (f *file) beginsNoName(c cell) bool {
 	if c.text == "" {
-		return !slices.Contains(f.keys, "")
+		return !f.isKey[""]
 	}
 	first := unicode.ToLower(rune(c.text[0]))
-	return (first >= 'a' && first <= 'z' || first >= '0' && first <= '9') &&
-		!slices.ContainsFunc(f.keys, func(key string) bool { return key != "" && rune(key[0]) == first })
+	return (first >= 'a' && first <= 'z' || first >= '0' && first <= '9') && !f.beginsKey[first]
 }
 
 // nameCells gives the cells the names of the header, and finds the nulls.
@@ -205,6 +261,10 @@ func (f *file) nameCells(r record) (record, error) {
 		if !c.quoted || emptyIsNull {
 			c.null = c.text == "" || f.Null != nil && c.text == *f.Null
 		}
+		if f.exported && strings.HasPrefix(c.text, "'") && row.IsFormula(c.text[1:]) && f.once(guardedFormulas) {
+			f.say(fmt.Sprintf("warning: line %d, column %q: %s keeps its apostrophe, which the console's export may "+
+				"have added. An export as JSON Lines has the exact values", r.line, c.name, shown(c.text)))
+		}
 		named = append(named, c)
 	}
 	return record{r.line, named}, nil
@@ -215,8 +275,12 @@ func (f *file) errUnnamed(line, i int, c cell) error {
 		return lineError(line, "field %d, %s, has no name in the header. --ignore-unknown leaves it out",
 			i+1, shown(c.text))
 	}
-	return lineError(line, "field %d, %s, comes after the last column, %q. A value that contains %q needs quotes",
-		i+1, shown(c.text), f.header[f.width-1], string(f.Delimiter))
+	hint := ""
+	if f.width == 1 {
+		hint = ". If each line is one value, name a --delimiter that the file does not contain"
+	}
+	return lineError(line, "field %d, %s, comes after the last column, %q. A value that contains %q needs quotes%s",
+		i+1, shown(c.text), f.header[f.width-1], string(f.Delimiter), hint)
 }
 
 // filled counts the cells that are not blank.

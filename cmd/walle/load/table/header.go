@@ -12,6 +12,12 @@ import (
 // headerSearch is how many lines are searched for the header.
 const headerSearch = 50
 
+// A sample ends a few records after it has reached sampleBytes, since it takes many times the memory of its text.
+const (
+	sampleBytes  = 256 << 10
+	largeRecords = 5
+)
+
 // candidate is a record that may be the header.
 type candidate struct {
 	record
@@ -51,6 +57,12 @@ func (f *file) readHeader(columns *names) (err error) {
 	}
 	f.Delimiter = h.delimiter
 	f.lines.discard(h.after + h.lines)
+	f.tally.Above += int64(h.after)
+	if h.lines > 0 {
+		f.tally.Headers++
+		f.tally.Joined += int64(h.lines - 1)
+	}
+	f.Quotes = f.Quotes || h.lines > 0 && allQuoted(h.cells)
 	return f.takeNames(h.record)
 }
 
@@ -83,9 +95,15 @@ func (f *file) takeNames(header record) error {
 	if f.headerAt = header.line; f.width == 0 {
 		return lineError(header.line, "the header is empty")
 	}
+	f.isKey = make(map[string]bool)
 	for _, name := range f.header[:f.width] {
-		f.keys = append(f.keys, nameKey(name))
+		key := nameKey(name)
+		f.keys, f.isKey[key] = append(f.keys, key), true
+		if key != "" {
+			f.beginsKey[key[0]] = true
+		}
 	}
+	f.exported = f.allQuoted && len(f.header) > 3 && slices.Equal(f.header[:3], systemColumns[:3])
 	return nil
 }
 
@@ -181,7 +199,7 @@ func (f *file) headerByShape(skip int) (candidate, error) {
 			return c, lineError(c.line, "this may be a title, since line %d looks like a header too. Name the header's "+
 				"line with --header-line", next)
 		}
-		return c, nil
+		return c, f.checkGuessedHeader(sample[:i], c, sample[i+1:])
 	}
 	_, _, err := f.split(skip, ',', nil)
 	return candidate{}, cmp.Or(f.lines.failure(), err, errors.New("the file has no header"))
@@ -232,7 +250,7 @@ func (f *file) sample(skip int) (best []candidate, width int) {
 	for _, d := range f.delimiters() {
 		var sample []candidate
 		widths := make(map[int]int)
-		for after := skip; after < headerSearch; {
+		for after, large := skip, 0; after < headerSearch && large < largeRecords; {
 			r, lines, err := f.split(after, d, nil)
 			if err == io.EOF {
 				break
@@ -243,7 +261,9 @@ func (f *file) sample(skip int) (best []candidate, width int) {
 					widths[len(r.cells)]++
 				}
 			}
-			after += max(lines, 1)
+			if after += max(lines, 1); err == nil && f.lines.last.end > sampleBytes {
+				large++
+			}
 		}
 		for _, c := range sample {
 			if n := len(c.cells); widths[n] > most && (widths[n] > 1 || len(sample) < 5) {
@@ -262,27 +282,4 @@ func isComment(cells []cell) bool { return strings.HasPrefix(cells[0].text, "#")
 func isValue(c cell) bool {
 	text := strings.TrimSpace(c.text)
 	return text != "" && (readNumber(text).valid() != 0 || dateShape.MatchString(text))
-}
-
-// checkTitle tells the user which lines above the header are skipped. It refuses to skip what may be a row.
-func (f *file) checkTitle(skip int, header candidate) error {
-	var title *record
-	for after := skip; after < header.after; after++ {
-		r, _, err := f.split(after, header.delimiter, nil)
-		if err != nil {
-			l, _ := f.lines.peek(after)
-			r = record{l.number, []cell{{text: l.text}}}
-		}
-		if n := filled(r.cells); n > 1 && n >= filled(header.cells) && !isComment(r.cells) {
-			return lineError(r.line, "this may be a row, but the header is in line %d. --header-line %d skips "+
-				"all lines above that", header.line, header.line)
-		} else if n > 0 && title == nil {
-			title = &r
-		}
-	}
-	if title != nil {
-		f.say(fmt.Sprintf("the header is in line %d. The lines above it are skipped: %s",
-			header.line, shown(title.cells[0].text)))
-	}
-	return nil
 }

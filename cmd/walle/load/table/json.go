@@ -1,80 +1,95 @@
 package table
 
 import (
+	"cmp"
 	"errors"
+	"fmt"
+	"slices"
 	"strings"
 
+	"github.com/walle-log/walle/cmd/walle/row"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
-// nextLine reads a record of JSON Lines or of Lines. It returns a zero record for a blank line.
+// nextLine reads a record of JSON Lines or of Lines. It returns a zero record for a blank line that is skipped.
 func (f *file) nextLine() (record, error) {
+	if f.whole.verbatim {
+		return f.nextVerbatim()
+	}
 	l, err := f.lines.peek(0)
 	if err != nil {
 		return record{}, err
 	}
 	f.lines.discard(1)
 	switch {
-	case isBlank(l.text):
+	case isBlank(l.text) && (f.Format != Lines || !f.KeepEmpty):
+		f.tally.Empty++
 		return record{}, nil
 	case f.Format == Lines:
-		return record{l.number, append(f.cells[:0], cell{name: f.header[0], text: l.text, quoted: true})}, nil
+		return f.wholeLine(l.number, l.text), nil
 	}
-	if err := checkText(l.text); err != nil {
+	object, err := f.parseObject(l.text)
+	if err != nil {
 		return record{}, lineError(l.number, "%w", err)
 	}
-	object, err := datum.ParseRawJSON(l.text)
-	switch text := strings.TrimSpace(l.text); {
-	case text == "{":
-		return record{}, lineError(l.number, "this is indented JSON. Convert it to JSON Lines: jq -c .")
-	case text[0] == '[':
-		return record{}, lineError(l.number, "this is a JSON array. Convert it to JSON Lines: jq -c '.[]'")
-	case err != nil:
-		return record{}, lineError(l.number, "%w", plain(err))
-	case object.Kind != datum.JSONObject:
-		return record{}, lineError(l.number, "%s is not a JSON object", shown(text))
-	}
 	f.cells = f.cells[:0]
-	for i, value := range object.Elems {
-		c := cell{name: object.Keys[i], text: value.Raw, null: value.Kind == datum.JSONNull, json: value}
-		if value.Kind == datum.JSONString {
-			c.text, c.quoted = value.Text, true
+	for _, members := range [][]row.Member{object.System, object.Members} {
+		for i, m := range members {
+			f.cells = append(f.cells, cell{name: m.Name, quoted: m.IsString(), json: &members[i]})
 		}
-		f.cells = append(f.cells, c)
 	}
 	return record{l.number, f.cells}, nil
 }
 
-// hasOnlyKey reports whether the first line is an object with no other key than the name of a column.
-func (f *file) hasOnlyKey(columns *names) bool {
+// parseObject explains why a line is no object.
+func (f *file) parseObject(line string) (row.Object, error) {
+	if err := checkText(line); err != nil {
+		return row.Object{}, err
+	}
+	object, err := row.ParseObject(line, f.isBytea)
+	switch text := strings.TrimSpace(line); {
+	case err != row.ErrNoObject:
+	case text == "{":
+		err = fmt.Errorf("this is indented JSON. Convert it to JSON Lines: %s", "jq -c .")
+	case text[0] == '[':
+		err = errors.New("this is a JSON array. Convert it to JSON Lines: jq -c '.[]'")
+	default:
+		_, err = datum.ParseRawJSON(line)
+		err = cmp.Or(plain(err), fmt.Errorf("%s is not a JSON object", shown(text)))
+	}
+	return object, err
+}
+
+// read gives a cell of JSON its text for a type.
+func (c *cell) read(t datum.OID) (err error) {
+	if c.json == nil {
+		return nil
+	}
+	if c.text, c.null, err = c.json.Text(t); err != nil {
+		return err
+	}
+	return checkText(c.text)
+}
+
+// isRow reports whether the first line is a row for a stream whose only column is JSON, and not that column's value.
+func (f *file) isRow(columns *names) (bool, error) {
 	first, _ := f.firstText()
-	object, err := datum.ParseRawJSON(first.text)
-	return err == nil && object.Kind == datum.JSONObject &&
-		(len(object.Keys) == 0 || len(object.Keys) == 1 && columns.has(object.Keys[0]))
+	object, err := row.ParseObject(first.text, f.isBytea)
+	other := func(m row.Member) bool { return !columns.has(m.Name) }
+	switch {
+	case err != nil, len(object.Members) > 1, slices.ContainsFunc(object.Members, other):
+		return false, nil
+	case object.System != nil && !f.IgnoreUnknown:
+		return false, lineError(first.number, "this is an entry as walle tail --json prints it. --ignore-unknown "+
+			"appends the value in it, and --format lines the whole text")
+	}
+	f.say(fmt.Sprintf("line %d has no key but %q, so the lines are read as rows. --format lines appends them whole",
+		first.number, columns.all[0]))
+	return true, nil
 }
 
 func isJSON(t datum.OID) bool { return t == datum.JSONOID || t == datum.JSONBOID }
-
-// arrayLiteral writes a JSON value as an array of SQL, or as one of its elements.
-func arrayLiteral(value *datum.JSON, element datum.OID, outermost bool) string {
-	text := value.Raw
-	switch {
-	case value.Kind == datum.JSONNull:
-		return "NULL"
-	case value.Kind == datum.JSONArray && (outermost || !isJSON(element)):
-		elements := make([]string, len(value.Elems))
-		for i, e := range value.Elems {
-			elements[i] = arrayLiteral(e, element, false)
-		}
-		return "{" + strings.Join(elements, ",") + "}"
-	case value.Kind == datum.JSONString && !isJSON(element):
-		text = value.Text
-	}
-	return `"` + elementEscapes.Replace(text) + `"`
-}
-
-var elementEscapes = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // plain returns an error of package datum without its SQLSTATE, and with its detail.
 func plain(err error) error {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
@@ -19,30 +20,46 @@ const byteOrderMark = "\ufeff"
 
 type line struct {
 	number int
+	mark   string // a byte order mark before the text, or "". Each of several joined files may have one
 	text   string
 	ending string // "\n", "\r\n", "\r", or "" at the end of the file
 }
 
-// lineReader cuts a text into lines, and keeps those that were looked at until they are discarded.
+// lineReader cuts a text into lines, and keeps those that were looked at until they are discarded. It keeps only their
+// bytes, since a quote that is never closed makes it look at millions of short lines.
 type lineReader struct {
 	source   Source
-	encoding *datum.Encoding
+	encoding *datum.Encoding // nil: UTF-8
 	scanner  *bufio.Scanner
-	ahead    []line
-	read     int   // the number of the last line in ahead
-	err      error // what follows ahead; io.EOF at the end
+	searched int   // how many bytes of the scanner's next line are known to have no ending
+	read     int   // the number of the last line that was read
+	err      error // what follows that line; io.EOF at the end
+
+	ahead strings.Builder // from start on, the lines that are kept
+	start int
+	kept  int    // how many
+	last  cursor // the line that peek has returned last, from which the next one is quickly found
+
+	// Of the lines that were converted from the encoding and are not ASCII:
+	validUTF8, otherBytes bool
 }
+
+// cursor is the place of a line in lineReader.ahead. The index -1 is before the first one.
+type cursor struct{ index, begin, end int }
 
 func newLineReader(source Source, encoding *datum.Encoding) *lineReader {
-	scanner := bufio.NewScanner(source.Text)
-	scanner.Buffer(make([]byte, 64<<10), maxRecord)
-	scanner.Split(cutLine)
-	return &lineReader{source: source, encoding: encoding, scanner: scanner}
+	r := &lineReader{source: source, encoding: encoding, scanner: bufio.NewScanner(source.Text), last: cursor{index: -1}}
+	r.scanner.Buffer(make([]byte, 64<<10), maxRecord)
+	r.scanner.Split(r.cutLine)
+	return r
 }
 
-// cutLine is a bufio.SplitFunc for lines with their endings.
-func cutLine(data []byte, atEOF bool) (int, []byte, error) {
-	end := bytes.IndexAny(data, "\r\n") + 1
+// cutLine is a bufio.SplitFunc for lines with their endings. It is called again after each read of a long line.
+func (r *lineReader) cutLine(data []byte, atEOF bool) (int, []byte, error) {
+	end := bytes.IndexAny(data[r.searched:], "\r\n") + 1
+	if end > 0 {
+		end += r.searched
+	}
 	switch {
 	case end > 0 && bytes.HasPrefix(data[end-1:], []byte("\r\n")):
 		end++
@@ -50,28 +67,54 @@ func cutLine(data []byte, atEOF bool) (int, []byte, error) {
 	case atEOF && len(data) > 0:
 		end = len(data)
 	default:
+		r.searched = max(len(data)-len("\r"), 0)
 		return 0, nil, nil
 	}
+	r.searched = 0
 	return end, data[:end], nil
 }
 
 // peek returns the line that comes after i others.
 func (r *lineReader) peek(i int) (line, error) {
-	for len(r.ahead) <= i && r.err == nil {
+	for r.kept <= i && r.err == nil {
 		r.err = r.readLine()
 	}
-	if i < len(r.ahead) {
-		return r.ahead[i], nil
+	if i >= r.kept {
+		return line{}, r.err
 	}
-	return line{}, r.err
+	r.seek(i)
+	whole := r.ahead.String()[r.last.begin:r.last.end]
+	unmarked := strings.TrimPrefix(whole, byteOrderMark)
+	text := strings.TrimRight(unmarked, "\r\n")
+	return line{r.read - r.kept + 1 + i, whole[:len(whole)-len(unmarked)], text, unmarked[len(text):]}, nil
 }
 
-func (r *lineReader) discard(n int) {
-	if n == len(r.ahead) {
-		r.ahead = r.ahead[:0]
-	} else {
-		r.ahead = r.ahead[n:]
+// seek moves the cursor to a line that is kept.
+func (r *lineReader) seek(i int) {
+	if i < r.last.index {
+		r.last = cursor{index: -1, end: r.start}
 	}
+	for all := r.ahead.String(); r.last.index < i; {
+		r.last = cursor{r.last.index + 1, r.last.end, len(all)}
+		if r.last.index < r.kept-1 {
+			r.last.end = r.last.begin + strings.IndexAny(all[r.last.begin:], "\r\n") + 1
+			if strings.HasPrefix(all[r.last.end-1:], "\r\n") {
+				r.last.end++
+			}
+		}
+	}
+}
+
+// discard drops the first n lines, which must have been looked at.
+func (r *lineReader) discard(n int) {
+	if n == r.kept {
+		r.ahead.Reset()
+		r.start = 0
+	} else if n > 0 {
+		r.seek(n - 1)
+		r.start = r.last.end
+	}
+	r.kept, r.last = r.kept-n, cursor{index: -1, end: r.start}
 }
 
 // failure returns the error that has ended the text early, if it was met already.
@@ -83,39 +126,66 @@ func (r *lineReader) failure() error {
 }
 
 func (r *lineReader) readLine() error {
-	r.read++
+	number := r.read + 1
 	if !r.scanner.Scan() {
 		if errors.Is(r.scanner.Err(), bufio.ErrTooLong) {
-			return lineError(r.read, "it has more than 64 MiB")
+			return lineError(number, "it has more than 64 MiB")
 		}
 		return cmp.Or(r.scanner.Err(), io.EOF)
 	}
-	data := r.scanner.Bytes()
-	if r.encoding != nil {
-		var err error
-		if data, err = r.encoding.Decode(data); err != nil {
-			return lineError(r.read, "%w", plain(err))
-		}
-	}
-	whole := strings.TrimPrefix(string(data), byteOrderMark) // each of several joined files may have one
-	text := strings.TrimRight(whole, "\r\n")
-	if len(text) == len(whole) {
-		if err := r.checkUnended(); err != nil {
+	data, err := r.decode(r.scanner.Bytes(), number)
+	switch {
+	case err != nil:
+		return lineError(number, "%w", plain(err))
+	case len(data) == 0: // the file has only a mark
+		return nil
+	case data[len(data)-1] != '\n' && data[len(data)-1] != '\r':
+		if err := r.checkUnended(number); err != nil {
 			return err
 		}
 	}
-	r.ahead = append(r.ahead, line{r.read, text, whole[len(text):]})
+	r.ahead.Grow(len(data)) // it doubles, and so leaves less garbage than Write
+	r.ahead.Write(data)
+	r.read, r.kept = number, r.kept+1
 	return nil
 }
 
+// decode converts a line to UTF-8. A byte order mark shows that the rest of the file needs no conversion.
+func (r *lineReader) decode(data []byte, number int) ([]byte, error) {
+	if unmarked, marked := bytes.CutPrefix(data, []byte(byteOrderMark)); marked {
+		if r.encoding = nil; number == 1 {
+			data = unmarked
+		}
+	}
+	switch {
+	case r.encoding == nil:
+		return data, nil
+	case !r.encoding.Converts():
+	case !utf8.Valid(data):
+		r.otherBytes = true
+	case utf8.RuneCount(data) < len(data) && !r.validUTF8 && !r.otherBytes:
+		r.validUTF8 = true
+		r.source.Say(fmt.Sprintf("warning: line %d is valid UTF-8, but is read as %s", number, r.encoding.Name))
+	}
+	return r.encoding.Decode(data)
+}
+
+// checkEncoding is for the end of the file. In an encoding of single bytes, a text is hardly valid UTF-8 by chance.
+func (r *lineReader) checkEncoding() error {
+	if r.encoding == nil || r.encoding.MaxBytes() > 1 || !r.validUTF8 || r.otherBytes {
+		return nil
+	}
+	return fmt.Errorf("the file is in UTF-8, not in %s. Load it without --encoding", r.encoding.Name)
+}
+
 // checkUnended is for a line without an ending, which may be cut off.
-func (r *lineReader) checkUnended() error {
+func (r *lineReader) checkUnended(number int) error {
 	switch {
 	case r.scanner.Err() != nil:
 		return r.scanner.Err()
 	case r.source.Growing():
-		return lineError(r.read, "%w: it has no line ending, and the file is still being written", ErrUnfinished)
+		return lineError(number, "%w: it has no line ending, and the file is still being written", ErrUnfinished)
 	}
-	r.source.Say(fmt.Sprintf("warning: line %d, the last one, has no line ending. It is taken as complete", r.read))
+	r.source.Say(fmt.Sprintf("warning: line %d, the last one, has no line ending. It is taken as complete", number))
 	return nil
 }

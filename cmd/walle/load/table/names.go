@@ -3,6 +3,7 @@ package table
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"slices"
 	"strings"
 	"unicode"
@@ -16,7 +17,9 @@ import (
 // in any case: "Order ID" is order_id.
 type names struct {
 	all   []string
-	found map[string]int // by a field's name
+	exact map[string]int
+	byKey map[string]int // by nameKey; may be severalColumns
+	found map[string]int // recent results of find
 }
 
 const (
@@ -24,32 +27,55 @@ const (
 	severalColumns = -2
 )
 
-func newNames() *names { return &names{found: make(map[string]int)} }
+func newNames() *names {
+	return &names{exact: make(map[string]int), byKey: make(map[string]int), found: make(map[string]int)}
+}
 
 func (n *names) add(column string) {
 	n.all = append(n.all, column)
-	n.found[column] = len(n.all) - 1
+	n.index(len(n.all) - 1)
+}
+
+// rename leaves the former name without a column.
+func (n *names) rename(i int, column string) {
+	delete(n.exact, n.all[i])
+	delete(n.byKey, nameKey(n.all[i]))
+	n.all[i] = column
+	n.index(i)
+}
+
+func (n *names) index(i int) {
+	key := nameKey(n.all[i])
+	if _, taken := n.byKey[key]; taken {
+		n.byKey[key] = severalColumns
+	} else {
+		n.byKey[key] = i
+	}
+	n.exact[n.all[i]] = i
+	clear(n.found)
 }
 
 // find returns the index of a field's column, noColumn or severalColumns.
 func (n *names) find(field string) int {
-	if i, ok := n.found[field]; ok {
+	i, ok := n.exact[field]
+	if !ok {
+		i, ok = n.found[field]
+	}
+	if ok {
 		return i
 	}
-	found, key := noColumn, nameKey(field)
-	for i, column := range n.all {
-		if nameKey(column) != key {
-			continue
-		}
-		if found != noColumn {
-			return severalColumns
-		}
-		found = i
+	if isLong(field) {
+		i, ok = n.exact[abridgedName(field)]
 	}
-	if found != noColumn && len(n.found) < 1<<16 {
-		n.found[strings.Clone(field)] = found
+	if !ok {
+		if i, ok = n.byKey[nameKey(field)]; !ok {
+			i = noColumn
+		}
 	}
-	return found
+	if len(n.found) < 1<<16 && len(field) < 1<<10 {
+		n.found[strings.Clone(field)] = i
+	}
+	return i
 }
 
 func (n *names) has(field string) bool { return n.find(field) != noColumn }
@@ -69,12 +95,35 @@ func nameKey(name string) string {
 // systemColumns are the names that a declared column cannot have.
 var systemColumns = []string{"entry_id", "term", "appended_at", "tableoid", "xmin", "xmax", "cmin", "cmax", "ctid"}
 
-// columnName returns the name of a new column for a field: its words in lower case, joined by underscores.
-func columnName(field string) string {
+// fullName returns the words of a field's name in lower case, joined by underscores.
+func fullName(field string) string {
 	words := strings.FieldsFunc(strings.ToLower(norm.NFKC.String(field)), func(r rune) bool {
 		return !unicode.In(r, unicode.Letter, unicode.Number, unicode.Mark)
 	})
-	name := datum.TruncateName(cmp.Or(strings.Join(words, "_"), field))
+	return cmp.Or(strings.Join(words, "_"), field)
+}
+
+// isLong reports whether a column's name cannot hold a field's.
+func isLong(field string) bool {
+	full := fullName(field)
+	return datum.TruncateName(full) != full
+}
+
+// abridgedName is columnName for fields that differ only beyond the length of a name, as the questions of a survey
+// do. It has the beginning, the end and a checksum, so it does not depend on the other fields or on their order.
+func abridgedName(field string) string {
+	if !isLong(field) {
+		return columnName(field)
+	}
+	full := fullName(field)
+	end := strings.ToValidUTF8(full[len(full)-23:], "")
+	return fmt.Sprintf("%s_%s_%08x", strings.TrimRight(datum.CutName(full, 30), "_"), strings.TrimLeft(end, "_"),
+		crc32.ChecksumIEEE([]byte(full)))
+}
+
+// columnName returns the name of a new column for a field.
+func columnName(field string) string {
+	name := datum.TruncateName(fullName(field))
 	if slices.Contains(systemColumns, name) {
 		return name + "_"
 	}

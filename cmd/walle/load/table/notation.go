@@ -67,6 +67,7 @@ type notation struct {
 	possible Notations
 	reason   string // why the others are not; "" if an option has excluded them
 	assumed  bool   // the reason is no value of this column
+	weak     bool   // the type is a guess, and the values that give the reason may be lists and no numbers
 }
 
 // errUndecided means that a value has several meanings, but later lines may decide.
@@ -86,6 +87,10 @@ func (p *pass) choose(column *target, text string, r readings) (int, error) {
 			shown(text), n.kind.names[valid.first()], n.kind.names[n.possible.first()], n.reason)
 	case n.possible&^valid != 0:
 		n.possible, n.reason = n.possible&valid, fmt.Sprintf("like %s in line %d", shown(text), p.line)
+		n.weak = p.options.Designed && n.kind == numbers
+	}
+	if n.weak && valid != n.kind.all && !listShape.MatchString(text) {
+		n.weak = false
 	}
 	if !r.agree(n.possible) {
 		if p.surveying {
@@ -104,13 +109,15 @@ func (p *pass) choose(column *target, text string, r readings) (int, error) {
 	return n.possible.first(), nil
 }
 
-// assume decides the notation of a column whose own values do not. The other columns decide if they are unanimous.
+// assume decides the notation of a column whose own values do not. The other columns decide if they are unanimous,
+// but none whose own notation is a guess.
 // Failing that, a point is decimal in JSON and in files that separate fields by commas, unless the column has integers.
 func (p *pass) assume(column *target, text string, r readings) bool {
 	n := &column.notation
 	common, reason := n.kind.all, ""
 	for i := range p.columns {
-		if other := &p.columns[i]; other.notation.kind == n.kind && !other.notation.assumed {
+		if other := &p.columns[i]; other.notation.kind == n.kind && !other.notation.assumed &&
+			!other.notation.weak {
 			if common&^other.notation.possible != 0 {
 				reason = fmt.Sprintf("%s of column %q", other.notation.reason, other.Name)
 			}

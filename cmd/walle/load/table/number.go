@@ -1,12 +1,16 @@
 package table
 
 import (
+	"regexp"
 	"strings"
 	"unicode/utf8"
 )
 
 // groupMarks may separate thousands in either notation: spaces, of which two do not break, and apostrophes.
 const groupMarks = " \u00a0\u202f'’"
+
+// listShape matches numbers with commas that may as well be lists of whole numbers: 3,10 but not 3,05 or 1,000.
+var listShape = regexp.MustCompile(`^(0|[1-9]\d*)(,(0|[1-9]\d*))+$`)
 
 // readNumber returns a number as SQL writes it, for each notation in which the text is one.
 func readNumber(text string) readings {

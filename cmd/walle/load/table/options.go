@@ -25,12 +25,15 @@ type Options struct {
 	Encoding      *datum.Encoding // nil: UTF-8
 	Delimiter     byte
 	NoQuotes      bool     // a quote is a character like any other
+	Quotes        bool     // the file quotes its values, whatever its lines look like
+	KeepEmpty     bool     // a row of empty fields is a row of nulls, and is not skipped
 	HeaderLine    int      // counted from 1
 	Names         []string // of the fields. Without HeaderLine, the file has no header
 	Null          *string  // stands for null, beside an empty field
 	IgnoreUnknown bool     // fields without a column are left out
 	Decimal       Notations
 	DateOrder     Notations
+	Designed      bool           // the columns were chosen from the files, so their types are guesses
 	Zone          *time.Location // of times that name none; nil: UTC
 }
 
@@ -39,6 +42,7 @@ type Source struct {
 	Text    io.Reader
 	Say     func(text string) // shows a note or a warning
 	Growing func() bool       // reports whether the file is still being written
+	Tally   *Tally            // is increased; may be nil
 }
 
 // Column is a column of a stream.

@@ -5,11 +5,15 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/walle-log/walle/cmd/walle/row"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
 // appendValue appends the binary form of a cell that is not null.
 func (p *pass) appendValue(buf []byte, column *target, from cell) ([]byte, error) {
+	if p.file.whole.binary {
+		return append(buf, from.text...), nil
+	}
 	v, err := p.value(column, from)
 	if err == nil && column.Typmod >= 0 {
 		v, err = p.fit(column, v)
@@ -22,22 +26,24 @@ func (p *pass) appendValue(buf []byte, column *target, from cell) ([]byte, error
 
 func (p *pass) value(column *target, from cell) (datum.Value, error) {
 	text := from.text
-	switch {
-	case from.json != nil && isJSON(column.Type):
-		text = from.json.Raw
-	case from.json != nil && from.json.Kind == datum.JSONArray && column.element != 0:
-		text = arrayLiteral(from.json, column.element, true)
-	case !column.verbatim:
+	if !column.verbatim && !(isJSON(column.Type) && (from.quoted || from.json != nil)) {
 		text = strings.TrimSpace(text)
 	}
 	switch column.notation.kind {
 	case numbers:
-		return p.number(column, text, from.json != nil && from.json.Kind == datum.JSONNumber)
+		return p.number(column, text, from.json != nil && from.json.IsNumber())
 	case dates:
 		return p.date(column, text)
 	}
-	if cmp.Or(column.element, column.Type) == datum.TimeOID {
+	switch cmp.Or(column.element, column.Type) {
+	case datum.TimeOID:
 		return p.timeOfDay(column, text)
+	case datum.IntervalOID:
+		return p.interval(column, text)
+	}
+	if warning := row.EscapeWarning(column.Type, text); warning != "" && !column.toldEscapes {
+		column.toldEscapes = true
+		p.file.say(fmt.Sprintf("warning: line %d, column %q: %s", p.line, column.Name, warning))
 	}
 	return p.local[0].ParseText(column.Type, text)
 }
@@ -72,7 +78,15 @@ func (p *pass) date(column *target, written string) (datum.Value, error) {
 	if err = cmp.Or(err, checkDate(written)); err != nil {
 		return datum.Null, err
 	}
-	order, err := p.choose(column, written, p.local.read(column.Type, text))
+	r := p.local.read(column.Type, text)
+	conventional := column.notation.possible&r.valid()&DayFirst != 0 && !yearFirst(text) && namedMonth.MatchString(text)
+	if conventional && column.dayBeforeYear {
+		return p.parseWhole(column, DayFirst.first(), text)
+	}
+	order, err := p.choose(column, written, r)
+	if conventional && err != nil && err != errUndecided {
+		order, err, column.dayBeforeYear = DayFirst.first(), nil, true
+	}
 	if err != nil {
 		return datum.Null, err
 	}

@@ -1,0 +1,209 @@
+package load
+
+import (
+	"encoding/binary"
+	"fmt"
+	"io"
+	"runtime"
+	"strings"
+	"testing"
+	"testing/iotest"
+
+	"github.com/walle-log/walle/cmd/walle/load/table"
+	"github.com/walle-log/walle/pgfront/query/datum"
+)
+
+// reading is a file, and what a load makes of it. Without columns, the load chooses them.
+type reading struct {
+	columns                 []table.Column
+	text, flags, rows, says string
+}
+
+// wantReadings fails unless each file gives its rows, and its message or none.
+func wantReadings(t *testing.T, readings []reading) {
+	t.Helper()
+	for _, c := range readings {
+		rows, told := readTable(t, c.columns, c.text, strings.Fields(c.flags)...)
+		if rows != c.rows || !strings.Contains(told, c.says) || c.says == "" && told != "" {
+			t.Errorf("%.200q %s: %q, and %q", c.text, c.flags, rows, told)
+		}
+	}
+}
+
+var (
+	twoTexts = []table.Column{column("a", datum.TextOID), column("b", datum.TextOID)}
+	oneText  = twoTexts[:1]
+)
+
+// Quotes must not swallow rows unnoticed, and must still hold values of several lines.
+func TestQuotesAroundRows(t *testing.T) {
+	const tabs = "a\tb\nx\t\"Til\ny\tLow\n\nz\t12\"\n"
+	wantReadings(t, []reading{
+		{twoTexts, tabs, "", "", "line 2: quotes join lines 2 to 5 into one row, but 3 of them"},
+		{nil, tabs, "", "", "add --no-quotes"},
+		{twoTexts, tabs, "--no-quotes --keep-empty", "x|\"Til\ny|Low\nz|12\"\n", ""},
+		{twoTexts, tabs, "--quotes", "x|Til\ny\tLow\n\nz\t12\n", ""},
+		{twoTexts, "a,b\n1,\"Til\n2,12\"\n", "", "", "quotes join lines 2 to 3"},
+		{twoTexts, "a,b\n1,\"Main St\nRome, Italy\"\n", "", "1|Main St\nRome, Italy\n", "warning: quotes join"},
+		{twoTexts, "a\tb\n1\t\"one\ntwo\n\ufeffthree\"\n", "", "1|one\ntwo\n\ufeffthree\n", ""},
+		{twoTexts, "a\tb\n1\t\"Heroes\"\n2\t12\"\n", "", "1|Heroes\n2|12\"\n", "line 3 has a quote in a value"},
+	})
+}
+
+// The header and the first rows must not be skipped as a title, nor a title be refused where the file shows it.
+func TestTitleOrHeader(t *testing.T) {
+	const doubt, names = "may be a title above the header", "Name\nMüller, Hans\nMeier, Anna\n"
+	wantReadings(t, []reading{
+		{nil, names, "", "", doubt},
+		{nil, names, "--header-line 1", "", "name a --delimiter"},
+		{nil, names, "--delimiter ;", "Müller, Hans\nMeier, Anna\n", "name text"},
+		{nil, strings.ReplaceAll(names, "\n", "\n\n"), "", "", doubt},
+		{nil, "author\nHomer\nSappho\n\nAusten,Jane\nWoolf,Virginia\n", "", "", doubt},
+		{nil, "shop,town\na,Ulm\nb,Kiel,north,large\nc,Kiel,north,small\nd,Kiel,west,small\n", "", "", doubt},
+		{nil, "Report\nname,n\nanna,1\n", "", "anna|1\n", "the header is in line 2"},
+		{nil, "Report\n\nname,city\nanna,Rome\n", "", "anna|Rome\n", "the header is in line 3"},
+		{nil, "Report,,\na,b,c\nx,y,z\n", "", "x|y|z\n", "the header is in line 2"},
+	})
+}
+
+// A row of nulls must be appended, or be reported with the flag that appends it.
+func TestEmptyRows(t *testing.T) {
+	const pairs = "a,b\nx,y\n,\n\n\"\",\"\"\n"
+	wantReadings(t, []reading{
+		{twoTexts, pairs, "", "x|y\n|\n", "line 3 has only empty fields"},
+		{twoTexts, pairs, "--keep-empty", "x|y\n∅|∅\n|\n", ""},
+		{oneText, "a\nx\n\n", "", "x\n", "--keep-empty"},
+		{oneText, "a\nx\n\n", "--keep-empty", "x\n∅\n", ""},
+	})
+}
+
+// The summary must add up to the lines of the input.
+func TestEveryLineIsCounted(t *testing.T) {
+	var tally table.Tally
+	for _, text := range []string{"Title\n\na,b\nx,\"1\r\n2\r3\"\n\n,\nA,B\ny,z\n", "\n{\"a\":1}\n"} {
+		source := table.Source{Text: iotest.OneByteReader(strings.NewReader(text)), Say: func(string) {}, Tally: &tally}
+		if err := table.NewConverter(twoTexts, table.Options{}).Rows(source, func([]byte) bool { return true }); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const want = "the input has 12 lines: 3 rows, 1 header, 2 lines joined to the previous ones by quotes, " +
+		"2 skipped lines above a header, 1 skipped repeat of a header, 3 skipped empty lines"
+	if got := tally.String(); got != want {
+		t.Error(got)
+	}
+}
+
+// A list must not become a number, and must not decide how the numbers of another column are read.
+func TestListsOrNumbers(t *testing.T) {
+	const list = "may be a list"
+	wantReadings(t, []reading{
+		{nil, "k,v\na,\"101,205,310\"\nb,7\n", "", "a|101,205,310\nb|7\n", list},
+		{nil, "k,v\na,\"101,205,310\"\n", "--decimal point", "a|101205310\n", "v bigint"},
+		{nil, "k;v\na;101,205,310\n", "", "a|101,205,310\n", list},
+		{nil, "k,v\n1.250,\"3,10\"\n", "", "1.250|3,10\n", list},
+		{nil, "k\tv\n9.99\t4,17\n", "", "9.99|4,17\n", list},
+		{nil, "k;v\na;4,17\n", "", "a|4.17\n", "is read with a decimal comma"},
+		{nil, "k,v\na,\"4,17\"\nb,\"4,05\"\n", "", "a|4.17\nb|4.05\n", "v numeric"},
+		{nil, "k;v\n1.250;3,10\n", "", "", "--decimal"},
+		{nil, "k;v\n1.250;3,10\n2;3,05\n", "", "1250|3.10\n2|3.05\n", `of column "v"`},
+	})
+}
+
+// --encoding must not turn Unicode into other characters.
+func TestEncodingOfUnicode(t *testing.T) {
+	const text, flag = "a\nMüller\n", "--encoding WIN1252"
+	wantReadings(t, []reading{
+		{oneText, "\ufeff" + text, flag, "Müller\n", ""},
+		{oneText, inUTF16(binary.LittleEndian, "\ufeff"+text), flag, "Müller\n", ""},
+		{oneText, inUTF16(binary.BigEndian, text), flag, "Müller\n", ""},
+		{oneText, "a\nM\xfcller\n\ufeffMüller\n", flag, "Müller\nMüller\n", ""},
+		{oneText, text, flag, "", "the file is in UTF-8, not in WIN1252"},
+		{oneText, text + "M\xfcller\n", flag, "MÃ¼ller\nMüller\n", "line 2 is valid UTF-8"},
+		{oneText, "\ufeff", "", "", ""},
+	})
+}
+
+// Intervals and short dates must be read as they were meant.
+func TestIntervalsAndNamedMonths(t *testing.T) {
+	only := func(t datum.OID) []table.Column { return []table.Column{column("a", t)} }
+	interval, date := only(datum.IntervalOID), only(datum.DateOID)
+	const split = "has a separator within a number"
+	wantReadings(t, []reading{
+		{interval, "a\n\"1,5 hours\"\n", "", "", split},
+		{interval, "a\n\"1,5 hours\"\n", "--decimal comma", "01:30:00\n", ""},
+		{interval, "a\n1.500 hours\n", "--decimal comma", "", split},
+		{interval, "a\n1 500 hours\n", "", "", split},
+		{interval, "a\n\"1 day, 2:03:04\"\n", "", "1 day 02:03:04\n", ""},
+		{only(datum.ArrayType(datum.IntervalOID)), `{"a":["1,5 hours"]}` + "\n", "", "", split},
+		{date, "a\n15-Jan-24\n\"Feb 3, 24\"\n", "", "2024-01-15\n2024-02-03\n", "as a date in 2024"},
+		{nil, "a\n15-Jan-24\n", "", "2024-01-15\n", "a date"},
+		{date, "a\n15-Jan-24\n", "--date-order ymd", "2015-01-24\n", "as a date in 2015"},
+		{date, "a\n15-Jan-24\n99-Jan-24\n", "", "2015-01-24\n1999-01-24\n", "is read year first"},
+		{date, "a\n15-Jan-24\n01/02/2024\n", "", "", "--date-order"},
+	})
+}
+
+// Fields that differ only at their end must get a column each, and find it again in any order.
+func TestLongNames(t *testing.T) {
+	question := strings.Repeat("How satisfied are you ", 4)
+	header := func(a, b, c string) string { return question + a + "," + question + b + "," + question + c + "\n" }
+	designer := table.NewDesigner(table.Options{})
+	if err := designer.Add(table.Source{Text: strings.NewReader(header("[Price]", "[Größe]", "[Speed]"))}, nil); err != nil {
+		t.Fatal(err)
+	}
+	chosen, err := designer.Columns("", false)
+	if err != nil || len(chosen) != 3 || !strings.Contains(chosen[2].Name, "_speed_") {
+		t.Fatal(chosen, err)
+	}
+	columns := []table.Column{chosen[0].Column, chosen[1].Column, chosen[2].Column}
+	wantReadings(t, []reading{{columns, header("[Speed]", "[Price]", "[Größe]") + "s,p,g\n", "", "p|g|s\n", ""}})
+}
+
+// A line must reach its column as it stands, and what may have been changed on its way must be reported.
+func TestWholeLinesAndExports(t *testing.T) {
+	bytes, document := []table.Column{column("a", datum.ByteaOID)}, []table.Column{column("a", datum.JSONBOID)}
+	const lines, entry = "--format lines", `{"entry_id":1,"term":1,"appended_at":"2026-03-01T13:30:00Z","a":7}` + "\n"
+	wantReadings(t, []reading{
+		{bytes, "\\\\\n\\x41\n\n\xff\x00\n", lines, "\\x5c5c\n\\x5c783431\n\\x\n\\xff00\n", ""},
+		{oneText, "a\rb\r\n \n", lines, "a\rb\n \n", "has a carriage return that ends no line"},
+		{oneText, "a\rb\r", lines, "a\nb\n", ""},
+		{bytes, "a\n\\101\n", "", "\\x41\n", "its backslashes are read as in SQL"},
+		{document, entry, "", "", "this is an entry as walle tail --json prints it"},
+		{document, entry, "--ignore-unknown", "7\n", "are read as rows"},
+		{oneText, `"entry_id","term","appended_at","a"` + "\n" + `1,1,"","'=1"` + "\n", "--ignore-unknown", "'=1\n",
+			"keeps its apostrophe"},
+		{nil, "k,version\na,1\n", "--create --shared --key k", "a|1\n",
+			`version_ bigint -- field "version" ) WITH (key = 'k', writers = 'any')`},
+	})
+}
+
+// allocatedFor returns how many bytes are allocated while a text is converted, and the error.
+func allocatedFor(text io.Reader) (allocated uint64, err error) {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	err = table.NewConverter(twoTexts, table.Options{IgnoreUnknown: true}).Rows(
+		table.Source{Text: text, Say: func(string) {}}, func([]byte) bool { return true })
+	runtime.ReadMemStats(&after)
+	return after.TotalAlloc - before.TotalAlloc, err
+}
+
+// Memory must stay in proportion to the text, however short its lines are and however many fields are left out.
+func TestAllocationsFollowTheText(t *testing.T) {
+	var unknown strings.Builder
+	for i := range 100 {
+		fmt.Fprintf(&unknown, ",field %d", i)
+	}
+	for _, c := range []struct{ text, says string }{
+		{"a,b\n1,\"x\n" + strings.Repeat("2,y\n", 1<<18), "never closed"},
+		{"a,b" + unknown.String() + "\n" + strings.Repeat("1,2"+strings.Repeat(",3", 100)+"\n", 5000), "<nil>"},
+		{`{"a":[` + strings.Repeat("1,", 1<<19) + "1]}\n", "<nil>"},
+	} {
+		allocated, err := allocatedFor(strings.NewReader(c.text))
+		if !strings.Contains(fmt.Sprint(err), c.says) || allocated > 20*uint64(len(c.text)) {
+			t.Errorf("%.20q: %d bytes for %d, %v", c.text, allocated, len(c.text), err)
+		}
+	}
+	if _, err := allocatedFor(strings.NewReader("a,b\n1,2" + strings.Repeat(",", 1<<18) + "\n")); err == nil {
+		t.Error("a record may have any number of fields")
+	}
+}

@@ -1,0 +1,51 @@
+package table
+
+import (
+	"fmt"
+	"io"
+	"strings"
+)
+
+// wholeLines says how the format Lines is read. Its zero value is for a type that has no blank values.
+type wholeLines struct {
+	verbatim     bool // a line is taken as COPY … (FORMAT lines) and walle append take it
+	binary       bool // it need not be text
+	returnIsData bool // a carriage return alone ends no line
+}
+
+// readVerbatim prepares for a column that takes any text, or any bytes.
+func (f *file) readVerbatim(binary bool) {
+	f.whole = wholeLines{verbatim: true, binary: binary}
+	for i := 0; i < headerSearch && !f.whole.returnIsData; i++ {
+		l, _ := f.lines.peek(i)
+		f.whole.returnIsData = strings.HasSuffix(l.ending, "\n")
+	}
+}
+
+func (f *file) nextVerbatim() (record, error) {
+	l, err := f.lines.peek(0)
+	if err != nil {
+		return record{}, err
+	}
+	first, lines := l.number, 1
+	var value strings.Builder
+	for value.WriteString(l.mark + l.text); l.ending == "\r" && f.whole.returnIsData && value.Len() <= maxRow; lines++ {
+		if f.once(innerReturns) {
+			f.say(fmt.Sprintf("warning: line %d has a carriage return that ends no line. It stays in the value", first))
+		}
+		value.WriteString(l.ending)
+		if l, err = f.lines.peek(lines); err == io.EOF {
+			break
+		} else if err != nil {
+			return record{}, err
+		}
+		value.WriteString(l.mark + l.text)
+	}
+	f.lines.discard(lines)
+	return f.wholeLine(first, value.String()), nil
+}
+
+func (f *file) wholeLine(number int, text string) record {
+	f.cells = append(f.cells[:0], cell{name: f.header[0], text: text, quoted: true})
+	return record{number, f.cells}
+}

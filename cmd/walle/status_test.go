@@ -62,6 +62,7 @@ func (w *watched) countsWork() {
 		`walle_stream_has_writer{stream="orders"} 0`)
 	w.wantRow(`SELECT count(DISTINCT node) || ' ' || sum(appended_bytes) || ' ' || count(append_p99_ms) FROM walle.metrics`,
 		"3 5 1")
+	w.wantRow("SELECT sum(failed_appends) || ' ' || sum(rejected_appends) FROM walle.metrics", "1 1")
 
 	const once = "INSERT INTO events (id) VALUES (1) ON CONFLICT (id) DO NOTHING"
 	w.exec("CREATE STREAM events (id int) WITH (writers = 'any', key = 'id')", once, once, "DROP STREAM events")

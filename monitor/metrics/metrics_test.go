@@ -9,6 +9,7 @@ import (
 func TestSample(t *testing.T) {
 	m := New()
 	m.Appended(1, 1, time.Minute)
+	m.AppendFailed(AppendRejected)
 	before := m.Reading()
 	for range 98 {
 		m.Appended(2, 10, 700*time.Microsecond)
@@ -16,8 +17,10 @@ func TestSample(t *testing.T) {
 	m.Appended(2, 10, 100*time.Millisecond)
 	m.Appended(2, 10, 100*time.Millisecond)
 	m.AppendFailed(AppendUnknown)
+	m.AppendFailed(AppendRejected)
 	s := m.Reading().Since(before)
-	if s.Appends != 100 || s.Entries != 200 || s.Bytes != 1000 || s.Failed != 1 || s.Sync != (Latency{}) {
+	if s.Appends != 100 || s.Entries != 200 || s.Bytes != 1000 || s.Failed != 2 || *s.Rejected != 1 ||
+		s.Sync != (Latency{}) {
 		t.Errorf("sample: %+v", s)
 	}
 	p50, p99 := s.Append.P50.Seconds(), s.Append.P99.Seconds()

@@ -15,6 +15,9 @@ type Sample struct {
 	Appends, Failed, Entries, Bytes, Read, Errors uint64
 	Append, Sync                                  Latency
 
+	// Rejected is the part of Failed with the outcome AppendRejected. A node of release 0.3 does not send it.
+	Rejected *uint64
+
 	// These are from the end of the interval.
 	Sessions, Writers, Tails int64
 	DiskBytes, FreeBytes     uint64
@@ -33,12 +36,15 @@ type Reading struct {
 func (m *Meters) Reading() Reading {
 	r := Reading{append: countsOf(m.appendTime), sync: countsOf(m.syncTime), totals: Sample{
 		At: time.Now(), Appends: m.appends[appendCommitted].Load(), Entries: m.entries.Load(), Bytes: m.bytes.Load(),
-		Read: m.read.Load(), Errors: m.fails.Load(),
+		Read: m.read.Load(), Errors: m.fails.Load(), Rejected: new(m.appends[AppendRejected].Load()),
 		Sessions: m.Sessions.Load(), Writers: m.Writers.Load(), Tails: m.Tails.Load(),
 	}}
 	for outcome := appendCommitted + 1; int(outcome) < len(m.appends); outcome++ {
-		r.totals.Failed += m.appends[outcome].Load()
+		if outcome != AppendRejected {
+			r.totals.Failed += m.appends[outcome].Load()
+		}
 	}
+	r.totals.Failed += *r.totals.Rejected // read only once, so that the part never exceeds the whole
 	return r
 }
 
@@ -48,6 +54,7 @@ func (r Reading) Since(earlier Reading) Sample {
 	s.Length = s.At.Sub(before.At)
 	s.Appends -= before.Appends
 	s.Failed -= before.Failed
+	s.Rejected = new(*s.Rejected - *before.Rejected)
 	s.Entries -= before.Entries
 	s.Bytes -= before.Bytes
 	s.Read -= before.Read

@@ -17,7 +17,8 @@ var metricsDesc = relation.SystemDesc("metrics", firstOID+21,
 	bigint("appends"), bigint("failed_appends"), bigint("appended_entries"), bigint("appended_bytes"),
 	bigint("read_bytes"), bigint("errors"),
 	double("append_p50_ms"), double("append_p99_ms"), double("fsync_p50_ms"), double("fsync_p99_ms"),
-	bigint("sessions"), bigint("writers"), bigint("followers"), bigint("disk_bytes"), bigint("disk_free_bytes"))
+	bigint("sessions"), bigint("writers"), bigint("followers"), bigint("disk_bytes"), bigint("disk_free_bytes"),
+	bigint("rejected_appends"))
 
 // listMetrics shows the samples only to those who watch over the cluster. Like listHealth, it needs no majority.
 func (w *schema) listMetrics(ctx context.Context) (rows [][]query.Value, err error) {
@@ -35,11 +36,16 @@ func (w *schema) listMetrics(ctx context.Context) (rows [][]query.Value, err err
 			w.session.WarnSilent(n.Node, "its samples are not listed")
 		}
 		for _, s := range n.Samples {
+			rejected := datum.Null
+			if s.Rejected != nil {
+				rejected = number(*s.Rejected)
+			}
 			rows = append(rows, []query.Value{
 				datum.String(n.Node), datum.Time(s.At), datum.Float(s.Length.Round(time.Millisecond).Seconds()),
 				number(s.Appends), number(s.Failed), number(s.Entries), number(s.Bytes), number(s.Read), number(s.Errors),
 				latency(s.Append.P50), latency(s.Append.P99), latency(s.Sync.P50), latency(s.Sync.P99),
 				number(s.Sessions), number(s.Writers), number(s.Tails), number(s.DiskBytes), number(s.FreeBytes),
+				rejected,
 			})
 		}
 	}

@@ -8,28 +8,18 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"time"
 )
 
-const (
-	sampleSeconds = 5 // between two samples of walle.metrics
-	maxDiskLines  = 6
-)
-
-// sample is a row of walle.metrics. Counts are rates per second.
-type sample struct {
-	Time                                 int64 // seconds since 1970
-	Node                                 string
-	Appends, Entries, Failed             *float64
-	AppendedBytes, ReadBytes             *float64
-	AppendMedian, AppendSlow, SyncedSlow *float64 // ms
-}
+const maxDiskLines = 6
 
 // chart is what the script draws.
 type chart struct {
-	Title string  `json:"-"`
-	Unit  string  `json:"unit"` // "/s", "B/s" or "ms"
-	Times []int64 `json:"times"`
-	Lines []line  `json:"lines"`
+	Title   string  `json:"-"`
+	Unit    string  `json:"unit"` // "/s", "B/s" or "ms"
+	Times   []int64 `json:"times"`
+	Lines   []line  `json:"lines"`
+	Partial []bool  `json:"partial"` // for each time, whether the sample of a node is missing
 }
 
 type line struct {
@@ -44,72 +34,136 @@ func (c chart) JSON() (string, error) {
 	return string(text), err
 }
 
-func loadCharts(ctx context.Context, s *session, q params) (any, error) {
+type chartsView struct {
+	Charts  []chart
+	Missing []string // the nodes that lack a sample
+}
+
+func (h *history) loadCharts(ctx context.Context, s *session, q params) (any, error) {
 	minutes, err := strconv.Atoi(q.Get("minutes"))
 	if err != nil || minutes < 1 || minutes > 60 {
 		minutes = 15
 	}
-	// The last second is left out, because not all nodes may have taken that sample yet.
-	samples, err := selectAll[sample](ctx, s, fmt.Sprintf(
-		`SELECT extract(epoch FROM sampled_at)::bigint, node,
-       appends / seconds, appended_entries / seconds, failed_appends / seconds,
-       appended_bytes / seconds, read_bytes / seconds, append_p50_ms, append_p99_ms, fsync_p99_ms
-FROM walle.metrics
-WHERE sampled_at BETWEEN now() - interval '%d minutes' AND now() - interval '1 second' AND seconds > 0
-ORDER BY 1`, minutes))
-	return some(chartsOf(samples), err)
+	samples, err := h.read(ctx, s, time.Duration(minutes)*time.Minute)
+	if err != nil || len(samples) == 0 {
+		return some(chartsView{}, err)
+	}
+	var nodes []string
+	const sql = "SELECT array_agg(name ORDER BY name) FROM walle.nodes WHERE state <> 'dropped'"
+	err = s.conn.QueryRow(ctx, s.note(sql)).Scan(&nodes)
+	return some(chartsOf(samples, nodes), err)
 }
 
-// chartsOf takes samples in the order of their time.
-func chartsOf(samples []sample) []chart {
-	if len(samples) == 0 {
-		return nil
-	}
-	var times []int64
+// timeline is samples in the order of their time, at least one.
+type timeline struct {
+	samples []sample
+	times   []int64  // from the first sample to the last, without holes
+	partial []bool   // for each time, whether the sample of a node is missing
+	missing []string // these nodes
+}
+
+func timelineOf(samples []sample, nodes []string) timeline {
+	l := timeline{samples: samples}
 	for t := samples[0].Time; t <= samples[len(samples)-1].Time; t += sampleSeconds {
-		times = append(times, t)
+		l.times = append(l.times, t)
 	}
-	// over returns a value of all nodes for each time.
-	over := func(combine func(a, b float64) float64, value func(sample) *float64) []*float64 {
-		values := make([]*float64, len(times))
-		for _, s := range samples {
-			i := (s.Time - times[0]) / sampleSeconds
-			if v := value(s); v != nil {
-				values[i] = new(combine(*cmp.Or(values[i], new(0.0)), *v))
+	taken := map[sampleID]bool{}
+	for _, s := range samples {
+		taken[sampleID{s.Time, s.Node}] = true
+	}
+	l.partial = make([]bool, len(l.times))
+	for _, node := range nodes {
+		for i, t := range l.times {
+			if !taken[sampleID{t, node}] {
+				l.partial[i], l.missing = true, append(l.missing, node)
 			}
 		}
-		return values
+		l.missing = slices.Compact(l.missing)
 	}
-	sum := func(a, b float64) float64 { return a + b }
-	worst := func(a, b float64) float64 { return max(a, b) }
+	return l
+}
+
+// over combines a value of all nodes, for each time.
+func (l timeline) over(combine func(a, b float64) float64, value func(sample) *float64) []*float64 {
+	values := make([]*float64, len(l.times))
+	for _, s := range l.samples {
+		i := (s.Time - l.times[0]) / sampleSeconds
+		if v := value(s); v != nil {
+			values[i] = new(combine(*cmp.Or(values[i], new(0.0)), *v))
+		}
+	}
+	return values
+}
+
+func (l timeline) worst(value func(sample) *float64) []*float64 {
+	return l.over(func(a, b float64) float64 { return max(a, b) }, value)
+}
+
+// sum has a gap instead of a zero where a sample is missing: that node may have done all the work.
+func (l timeline) sum(value func(sample) *float64) []*float64 {
+	values := l.over(func(a, b float64) float64 { return a + b }, value)
+	for i, v := range values {
+		if l.partial[i] && !positive(v) {
+			values[i] = nil
+		}
+	}
+	return values
+}
+
+func positive(v *float64) bool { return v != nil && *v > 0 }
+
+// appendLines tells failures of the cluster from rejections. A conflict of versions is normal in an event store.
+func appendLines(l timeline) []line {
+	lines := []line{
+		{"entries", "--line-1", l.sum(func(s sample) *float64 { return s.Entries })},
+		{"appends", "--line-2", l.sum(func(s sample) *float64 { return s.Appends })},
+	}
+	for _, rare := range []line{
+		{"rejected", "--line-6", l.sum(func(s sample) *float64 { return s.Rejected })},
+		{"failed", "--line-bad", l.sum(func(s sample) *float64 {
+			if s.Rejected == nil {
+				return nil
+			}
+			return new(*s.Failed - *s.Rejected)
+		})},
+		{"failed or rejected", "--line-3", l.sum(func(s sample) *float64 {
+			if s.Rejected != nil {
+				return nil
+			}
+			return s.Failed
+		})},
+	} {
+		if slices.ContainsFunc(rare.Values, positive) {
+			lines = append(lines, rare)
+		}
+	}
+	return lines
+}
+
+// chartsOf takes at least one sample, in the order of their time, and the names of the cluster's nodes.
+func chartsOf(samples []sample, nodes []string) chartsView {
+	l := timelineOf(samples, nodes)
 	var disks []line
 	for i, name := range slowestDisks(samples) {
-		disks = append(disks, line{name, fmt.Sprintf("--line-%d", i+1), over(worst, func(s sample) *float64 {
+		disks = append(disks, line{printable(name), fmt.Sprintf("--line-%d", i+1), l.worst(func(s sample) *float64 {
 			if s.Node != name {
 				return nil
 			}
 			return s.SyncedSlow
 		})})
 	}
-	appends := []line{
-		{"entries", "--line-1", over(sum, func(s sample) *float64 { return s.Entries })},
-		{"appends", "--line-2", over(sum, func(s sample) *float64 { return s.Appends })},
-	}
-	if slices.ContainsFunc(samples, func(s sample) bool { return s.Failed != nil && *s.Failed > 0 }) {
-		appends = append(appends, line{"failed", "--line-bad", over(sum, func(s sample) *float64 { return s.Failed })})
-	}
-	return []chart{
-		{"Appends", "/s", times, appends},
-		{"Append latency, slowest node", "ms", times, []line{
-			{"p99", "--line-3", over(worst, func(s sample) *float64 { return s.AppendSlow })},
-			{"median", "--line-1", over(worst, func(s sample) *float64 { return s.AppendMedian })},
-		}},
-		{"Throughput", "B/s", times, []line{
-			{"appended", "--line-1", over(sum, func(s sample) *float64 { return s.AppendedBytes })},
-			{"read", "--line-2", over(sum, func(s sample) *float64 { return s.ReadBytes })},
-		}},
-		{"Disk sync, p99", "ms", times, disks},
-	}
+	return chartsView{Missing: l.missing, Charts: []chart{
+		{"Appends", "/s", l.times, appendLines(l), l.partial},
+		{"Append latency, slowest node", "ms", l.times, []line{
+			{"p99", "--line-3", l.worst(func(s sample) *float64 { return s.AppendSlow })},
+			{"median", "--line-1", l.worst(func(s sample) *float64 { return s.AppendMedian })},
+		}, l.partial},
+		{"Throughput", "B/s", l.times, []line{
+			{"appended", "--line-1", l.sum(func(s sample) *float64 { return s.AppendedBytes })},
+			{"read", "--line-2", l.sum(func(s sample) *float64 { return s.ReadBytes })},
+		}, l.partial},
+		{"Disk sync, p99", "ms", l.times, disks, l.partial},
+	}}
 }
 
 // slowestDisks returns the names of the nodes that get a line, sorted.

@@ -10,7 +10,7 @@
 // No query may cost more with more streams or entries. Lists are paged by key, and a search stops after a while and
 // says how far it has come.
 //
-// guard.go decides which requests are served, and readonly.go which SQL.
+// guard.go decides which requests are served, and readonly.go which SQL. visible.go escapes control characters.
 package console
 
 import (
@@ -50,6 +50,7 @@ type Console struct {
 	pool      *pool
 	guard     *guard
 	sample    sampleWriter
+	history   history
 	templates *template.Template
 	server    *http.Server
 	cancel    context.CancelFunc // ends all requests
@@ -120,7 +121,7 @@ func (c *Console) routes() http.Handler {
 	for path, p := range pages() {
 		private.HandleFunc("GET "+path, c.servePage(p))
 	}
-	for name, load := range panels() {
+	for name, load := range panels(&c.history) {
 		private.HandleFunc("GET /panel/"+name, c.servePanel(name, panelTimeout, load))
 	}
 	private.HandleFunc("POST /panel/result", c.servePanel("result", statementTimeout, runStatement))

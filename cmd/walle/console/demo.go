@@ -64,6 +64,7 @@ func (c *Console) actOnDemo(r *http.Request) error {
 	defer cancel()
 	switch {
 	case r.PostFormValue("stop") != "":
+		c.saveSamples(ctx)
 		return c.cfg.Demo.Stop(r.PostFormValue("stop"))
 	case r.PostFormValue("start") != "":
 		return c.cfg.Demo.Start(ctx, r.PostFormValue("start"))
@@ -76,6 +77,16 @@ func (c *Console) actOnDemo(r *http.Request) error {
 		c.sample.stop()
 	}
 	return nil
+}
+
+// saveSamples reads the samples that the nodes have taken since the charts were drawn, before one of them stops.
+func (c *Console) saveSamples(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if s, err := c.pool.open(ctx); err == nil {
+		defer s.release()
+		_, _ = c.history.read(ctx, s, time.Minute) // the charts show which samples are missing
+	}
 }
 
 const (

@@ -13,8 +13,8 @@ import (
 
 const (
 	entriesPerPage = 50
-	// A list shows the beginning of each value, and less with many columns. The page of an entry shows more.
-	previewBytes    = 2 << 10
+	// A list shows the beginning of each value, and less with many columns. An opened entry shows more.
+	previewBytes    = 512
 	previewRowBytes = 32 << 10
 	valueBytes      = 64 << 10
 
@@ -26,11 +26,11 @@ const (
 // entry is a row of a stream. Its numbers are text, as the node has sent them.
 type entry struct {
 	ID, Term, Time string
-	Values         []value
+	Fields         []field // the declared columns
 }
 
-// read returns at most limit entries of a search, with at most maxBytes of each value.
-func (t *table) read(ctx context.Context, s search, view string, limit, maxBytes int) (entries []entry, err error) {
+// read returns at most limit entries of a search.
+func (t *table) read(ctx context.Context, s search, d display, limit int) (entries []entry, err error) {
 	declared := t.columns[entryColumns:]
 	targets := []string{"entry_id", "term", "to_char(appended_at, 'YYYY-MM-DD HH24:MI:SS.MS')"}
 	for _, c := range declared {
@@ -38,18 +38,15 @@ func (t *table) read(ctx context.Context, s search, view string, limit, maxBytes
 		if c.OID == pgtype.ByteaOID {
 			format = "substr(%s, 1, %d)"
 		}
-		targets = append(targets, fmt.Sprintf(format, identifier(c.Name), maxBytes+1))
+		targets = append(targets, fmt.Sprintf(format, identifier(c.Name), d.maxBytes+1))
 	}
 	sql := fmt.Sprintf("%s LIMIT %d", t.query(strings.Join(targets, ", "), s), limit)
 	err = t.session.eachRow(ctx, sql, func(row [][]byte) error {
 		if len(row) != len(targets) || len(entries) == limit {
 			return errNoCondition
 		}
-		e := entry{ID: string(row[0]), Term: string(row[1]), Time: string(row[2])}
-		for i, c := range declared {
-			e.Values = append(e.Values, valueOf(c, row[entryColumns+i], view, maxBytes))
-		}
-		entries = append(entries, e)
+		fields := d.fields(declared, row[entryColumns:])
+		entries = append(entries, entry{ID: string(row[0]), Term: string(row[1]), Time: string(row[2]), Fields: fields})
 		return nil
 	})
 	return entries, err
@@ -60,12 +57,12 @@ var errNoCondition = errors.New("the filter must be one condition")
 
 // page returns a page of a search, and the part of its span that is left for the next one.
 func (t *table) page(ctx context.Context, s search, view string) (entries []entry, rest span, err error) {
-	maxBytes := min(previewBytes, previewRowBytes/len(t.columns))
+	d := display{view: view, maxBytes: min(previewBytes, previewRowBytes/len(t.columns)), oneLine: true}
 	began := time.Now()
 	rest = s.within
 	for size := int64(firstWindow); !rest.empty() && time.Since(began) < searchTime; size *= 2 {
 		s.within = rest.window(size, s.oldestFirst)
-		found, err := t.read(ctx, s, view, entriesPerPage-len(entries), maxBytes)
+		found, err := t.read(ctx, s, d, entriesPerPage-len(entries))
 		if entries = append(entries, found...); err != nil {
 			return nil, rest, err
 		}
@@ -99,9 +96,10 @@ type entriesView struct {
 	Columns    []column // the declared ones
 	Entries    []entry
 	Kept       span
-	Next       int64 // the entry at which the next page starts; 0 if there is none
-	Unsearched int64 // entries that are left, if the search has stopped before the page was full
-	Joins      bool  // these are all entries since the parameter "after"
+	ByKey      string // the condition, if the user has given a key
+	Next       int64  // the entry at which the next page starts; 0 if there is none
+	Unsearched int64  // entries that are left, if the search has stopped before the page was full
+	Joins      bool   // these are all entries since the parameter "after"
 }
 
 // loadEntries shows a page of entries. The live tail passes "after", the last entry that it has considered, and gets
@@ -124,6 +122,9 @@ func loadEntries(ctx context.Context, s *session, q params) (any, error) {
 	entries, rest, err := t.page(ctx, wanted, q.Get("view"))
 	view := entriesView{Columns: t.columns[entryColumns:], Entries: entries, Kept: t.kept}
 	view.Joins = following && rest.empty()
+	if wanted.byKey {
+		view.ByKey = wanted.where
+	}
 	switch {
 	case wanted.oldestFirst && !rest.empty():
 		view.Next = rest.From
@@ -138,8 +139,7 @@ func loadEntries(ctx context.Context, s *session, q params) (any, error) {
 
 type entryView struct {
 	entry
-	Columns        []column // the declared ones
-	Previous, Next int64    // 0 if there is none
+	Previous, Next int64 // 0 if there is none
 }
 
 func loadEntry(ctx context.Context, s *session, q params) (any, error) {
@@ -152,14 +152,14 @@ func loadEntry(ctx context.Context, s *session, q params) (any, error) {
 	if err != nil || id < t.kept.From || id > t.kept.To {
 		return nil, missing
 	}
-	entries, err := t.read(ctx, search{within: span{id, id}}, q.Get("view"), 1, valueBytes)
+	entries, err := t.read(ctx, search{within: span{id, id}}, display{view: q.Get("view"), maxBytes: valueBytes}, 1)
 	if err != nil {
 		return nil, err
 	}
 	if len(entries) == 0 {
 		return nil, missing
 	}
-	view := entryView{entry: entries[0], Columns: t.columns[entryColumns:]}
+	view := entryView{entry: entries[0]}
 	if id > t.kept.From {
 		view.Previous = id - 1
 	}

@@ -26,6 +26,10 @@ func templateFuncs() template.FuncMap {
 		"join":   strings.Join,
 		"list":   func(items ...any) []any { return items },
 		"link":   params{}.Link,
+
+		"visible": visible,
+		"lines":   func(text string) verbatim { return verbatim(printable(text)) },
+		"exact":   func(text string) verbatim { return verbatim(text) }, // for what a form sends back
 	}
 }
 

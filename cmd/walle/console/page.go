@@ -51,7 +51,16 @@ func (c *Console) servePage(p page) http.HandlerFunc {
 }
 
 func parseTemplates() (*template.Template, error) {
-	return template.New("").Funcs(templateFuncs()).ParseFS(files, "templates/*.html")
+	all, err := template.New("").Funcs(templateFuncs()).ParseFS(files, "templates/*.html")
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range all.Templates() {
+		if t.Tree != nil {
+			makeVisible(t.Tree.Root)
+		}
+	}
+	return all, nil
 }
 
 func (c *Console) render(w http.ResponseWriter, status int, name string, data any) {

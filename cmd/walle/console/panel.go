@@ -19,11 +19,11 @@ const panelTimeout = 6 * time.Second
 type loader func(context.Context, *session, params) (any, error)
 
 // panels returns the panels that only read, by name. The template of each is "panel-" and its name.
-func panels() map[string]loader {
+func panels(h *history) map[string]loader {
 	return map[string]loader{
-		"health": loadHealth, "verdict": loadVerdict, "charts": loadCharts, "moves": loadMoves,
+		"health": loadHealth, "verdict": loadVerdict, "charts": h.loadCharts, "moves": loadMoves,
 		"streams": loadStreams, "summary": loadSummary, "replicas": loadReplicas, "terms": loadTerms,
-		"columns": loadColumns, "entries": loadEntries, "entry": loadEntry,
+		"columns": loadColumns, "entries": loadEntries, "entry": loadEntry, "fields": loadEntry,
 		"consumers": loadConsumers, "writers": loadWriters, "sessions": loadSessions,
 	}
 }

@@ -20,12 +20,14 @@ func TestBrowser(t *testing.T) {
 	w.run(t, "link", testLink)
 	w.run(t, "streams", testStreams)
 	w.run(t, "entries", testEntries)
+	w.run(t, "events", testEvents)
 	w.run(t, "details", testDetails)
 	w.run(t, "consumers", testConsumers)
 	w.run(t, "leaders", testLeaders)
 	w.run(t, "SQL", testSQLPage)
 	w.run(t, "overview", testOverview)
 	w.run(t, "markup", testMarkup)
+	w.run(t, "control characters", testControlCharacters)
 	w.run(t, "other origins", testOtherOrigins)
 	w.run(t, "live tail", testLiveTail)
 	w.run(t, "hung node", testHungNode)
@@ -102,7 +104,7 @@ func testEntries(u user) {
 	must(u.T, u.writer.QueryRow(u.Context(), "SELECT appended_at::text FROM orders WHERE entry_id = 78").Scan(&appended))
 	u.open("/stream", "stream", "orders", "start", appended, "order", "oldest")
 	u.seeEntries(78, 127)
-	u.open("/stream", "stream", "orders", "start", "1000", "view", "json",
+	u.open("/stream", "stream", "orders", "start", "1000",
 		"where", "(doc->>'order')::int IN (5, 976, 977, 1001) -- a comment")
 	u.until(`$$("#entries tbody tr").map(r => r.dataset.key) == "977,976,5" && $("[rel=next]").hidden`)
 	u.look("entries-json")
@@ -111,15 +113,61 @@ func testEntries(u user) {
 	u.shoot("entries-error")
 
 	u.open("/stream", "stream", "audit_log")
-	u.see("#entries", `\x00\xffA`, "… cut")
+	u.see("#entries", `\x00\xffA`, "…")
 	u.press(".segments a[href*=hex]")
 	u.see("#entries", "00 ff 41")
 	u.look("entries-hex")
-	u.open("/entry", "stream", "audit_log", "id", "1", "view", "json")
+	u.open("/entry", "stream", "audit_log", "id", "1")
 	u.see("#entry", `"id": 9007199254740993`) // which is no float64
 	u.look("entry")
 	u.open("/entry", "stream", "audit_log", "id", "4")
 	u.see("#entry", "the first 64 KiB")
+}
+
+// An event takes one line, whose payload is on the screen. It opens in place and folds, and its key finds it.
+func testEvents(u user) {
+	u.sql("CREATE STREAM carts (cart text, id uuid, type text, data jsonb) WITH (key = 'cart', writers = 'any')",
+		`INSERT INTO carts (cart, id, type, data)
+		SELECT (ARRAY['cart-17', 'cart-204', 'O''Brien'])[i % 3 + 1], md5(i::text)::uuid, 'ItemsAdded', jsonb_build_object(
+			'gift', i % 2 = 0, 'note', null, 'total', i * 12.5, 'customer', '{"name": "Anna <b>", "city": "Graz"}'::jsonb,
+			'items', (SELECT jsonb_agg(jsonb_build_object('sku', md5(n::text), 'count', n)) FROM generate_series(1, i * i) n))
+		FROM generate_series(1, 12) i`)
+	if _, err := u.writer.Exec(u.Context(), "INSERT INTO carts (cart, version) VALUES ('cart-17', 1)"); err == nil {
+		u.Fatal("no conflict of versions") // the overview shows it
+	}
+	const oneLine = `$$(".expands").every(r => r.offsetHeight < 40 && r.querySelector(".key")) &&
+		$(".scroll").scrollWidth == $(".scroll").clientWidth`
+	u.open("/stream", "stream", "carts")
+	u.seeEntries(12, 1)
+	u.until(oneLine)
+	u.look("events")
+	u.press("[data-key='12'] .expand")
+	u.see("[data-key='12'] + .opened", `"count": 144`, `"name": "Anna <b>"`) // beyond what the list has read
+	u.press(".opened details details summary")
+	u.until(`!$(".opened").innerText.includes("sku") && $(".opened").innerText.includes("Graz")`)
+	u.look("events-opened")
+	u.press("[data-key='12'] .expand")
+	u.until(`!$(".opened")`)
+
+	for text, want := range map[string]string{" cart-17 ": "12,9,6,3", "O'Brien": "11,8,5,2", "version = 2": "6,5,4"} {
+		u.fill("[name=where]", text)
+		u.press(".search button")
+		u.until(`$$("#entries tbody tr").map(r => r.dataset.key) == %q`, want)
+	}
+	u.open("/stream", "stream", "carts", "where", "cart-1")
+	u.see("#entries", `"cart" = 'cart-1'`, "No entry has this key")
+	u.look("events-key")
+
+	u.open("/sql")
+	for _, id := range []string{"2", "1"} {
+		u.fill("textarea", "SELECT entry_id, id, data FROM carts WHERE entry_id >= "+id)
+		u.press(".editor button")
+		u.until(`$(".expands td").innerText.trim() == %s && `+oneLine, id)
+		u.press(".expand")
+		u.see(".opened", "entry_id "+id)
+	}
+	u.look("sql-events")
+	u.sql("DROP STREAM carts")
 }
 
 func testDetails(u user) {
@@ -180,8 +228,21 @@ func testOverview(u user) {
 	u.see("#streams", "shop-2")
 	u.until(`$$("#consumers tbody tr").map(r => r.dataset.key) == "billing,mailer"`)
 	u.until(`$$("#charts canvas").length == 4`)
-	u.see("#charts", "entries", "p99", "n2")
+	u.see("#charts", "entries", "p99", "n2", "rejected")
+	u.until(`!$("#charts").innerText.includes("failed")`)
 	u.look("overview")
+
+	// The last time is at the right edge and has seconds, but is not clipped. uPlot draws after this script has ended.
+	u.until(`(() => {
+		CanvasRenderingContext2D.prototype.fillText = function (text, x) {
+			if (text == "00:05:15") window.fits = x + this.measureText(text).width / 2 <= this.canvas.width;
+		};
+		const element = $("[data-chart]"), chart = JSON.parse(element.dataset.chart);
+		const lines = chart.lines.map(l => ({ ...l, values: [1, 1, 1, 1] }));
+		element.dataset.chart = JSON.stringify({ ...chart, times: [300, 305, 310, 315], partial: [], lines });
+		dispatchEvent(new Event("resize"));
+		return window.fits;
+	})()`)
 
 	const dark = `getComputedStyle(document.body).color == "rgb(230, 233, 240)"`
 	u.press("#theme")
@@ -219,6 +280,19 @@ func testMarkup(u user) {
 	u.sql("DROP STREAM "+name+" CASCADE", "RESET application_name")
 	u.open("/sql")
 	u.takeComplaints() // of that violation
+}
+
+// Control characters in a name are escaped, and the forms of its page still find the stream.
+func testControlCharacters(u user) {
+	const name = "a\u202e\x1bb"
+	u.sql("CREATE STREAM "+identifier(name)+" WITH (writers = 'any')", "INSERT INTO "+identifier(name)+" (data) VALUES ('x')")
+	u.open("/stream", "stream", name)
+	u.see("h1", `a\u202e\x1bb`)
+	u.press(".search button")
+	u.until(`location.search.includes("order=")`)
+	u.seeEntries(1, 1)
+	u.look("control-characters")
+	u.sql("DROP STREAM " + identifier(name))
 }
 
 // Another site on this machine gets nothing from the browser that has the cookie.
@@ -266,6 +340,8 @@ func testHungNode(u user) {
 	u.see("#health", "The cluster is degraded")
 	u.see("[data-key=n1]", "Node hung")
 	u.see("#streams", "2 of 3 copies", "n1 no answer")
+	u.see("#charts", "No samples from n1")
+	u.see("#charts figure:last-child", "n1") // its past
 	u.shoot("overview-hung")
 }
 

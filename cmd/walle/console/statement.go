@@ -1,8 +1,10 @@
 package console
 
 import (
+	"bytes"
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -13,15 +15,22 @@ const (
 	statementTimeout = 30 * time.Second
 	maxResultRows    = 1000    // of all statements together
 	maxResultBytes   = 4 << 20 // the same
+	// JSON in colours is many times larger, so the rows after this many bytes are plain text.
+	maxColouredBytes = 256 << 10
+	// A row can be opened if one of its values is larger than this, or has several lines.
+	plainBytes = 80
 )
 
 // result is the answer to one statement.
 type result struct {
 	Columns []column
-	Rows    [][]value
+	Rows    []resultRow
 	Tag     string
 	Cut     bool // it has more rows
 }
+
+// resultRow is a row on one line, and its whole values unless that line shows them.
+type resultRow struct{ Line, Whole []field }
 
 // results is the answers to the statements of the SQL page.
 type results struct {
@@ -101,16 +110,28 @@ func (r *results) add(rows *pgconn.ResultReader, full func()) error {
 			full()
 			continue
 		}
-		row := make([]value, len(answer.Columns))
-		for i, sent := range rows.Values() {
-			row[i] = valueOf(answer.Columns[i], sent, "text", valueBytes)
-			r.bytes += len(row[i].Text) + len("<td></td>")
-		}
-		answer.Rows, r.rows = append(answer.Rows, row), r.rows+1
+		answer.Rows = append(answer.Rows, r.format(answer.Columns, rows.Values()))
 	}
 	tag, err := rows.Close()
 	if answer.Tag = tag.String(); err == nil || answer.Rows != nil {
 		r.List = append(r.List, answer)
 	}
 	return err
+}
+
+// format returns a row for the page, and counts it towards the limits.
+func (r *results) format(columns []column, sent [][]byte) resultRow {
+	view := ""
+	if r.bytes > maxColouredBytes {
+		view = "text"
+	}
+	row := resultRow{Line: display{view: view, maxBytes: previewBytes, oneLine: true}.fields(columns, sent)}
+	if slices.ContainsFunc(sent, func(v []byte) bool { return len(v) > plainBytes || bytes.ContainsRune(v, '\n') }) {
+		row.Whole = display{view: view, maxBytes: valueBytes}.fields(columns, sent)
+	}
+	r.rows++
+	for _, v := range sent {
+		r.bytes += min(len(v), valueBytes) + len("<td></td>")
+	}
+	return row
 }

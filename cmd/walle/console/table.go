@@ -26,6 +26,8 @@ func (c column) Numeric() bool {
 	return false
 }
 
+func (c column) textual() bool { return c.OID == pgtype.TextOID || c.OID == pgtype.VarcharOID }
+
 // entryColumns is how many columns every stream begins with: entry_id, term and appended_at.
 const entryColumns = 3
 
@@ -54,19 +56,26 @@ type table struct {
 	session  *session
 	relation string // quoted
 	columns  []column
+	key      *column // nil if there is none, or the page has no search
 	kept     span
+	local    bool // it reads the node's own copy
 }
 
 // openTable prepares a session to read the stream of a page. The transaction cannot write, and its end undoes whatever
 // a condition has done with set_config.
 func openTable(ctx context.Context, s *session, q params) (*table, error) {
-	t := &table{session: s, relation: relationOf(q.Get("stream"))}
+	t := &table{session: s, relation: relationOf(q.Get("stream")), local: q.Get("local") != ""}
 	var err error
 	if t.columns, err = listColumns(ctx, s, q.Get("stream")); err != nil {
 		return nil, err
 	}
+	if strings.TrimSpace(q.Get("where")) != "" {
+		if t.key, err = keyColumn(ctx, s, q.Get("stream"), t.columns); err != nil {
+			return nil, err
+		}
+	}
 	begin := "BEGIN READ ONLY"
-	if q.Get("local") == "" {
+	if !t.local {
 		begin += "; SET LOCAL read_consistency = 'default'"
 	}
 	if err := s.exec(ctx, begin); err != nil {
@@ -79,14 +88,21 @@ func openTable(ctx context.Context, s *session, q params) (*table, error) {
 // search says which entries are wanted, and in which order.
 type search struct {
 	within      span
-	where       string // the user's condition
+	where       string // a condition
+	byKey       bool   // the user has given a key, not the condition
 	oldestFirst bool
 }
 
 // searchOf reads the parameters start, where and order.
 func (t *table) searchOf(ctx context.Context, q params) (search, error) {
 	s := search{within: t.kept, where: strings.TrimSpace(q.Get("where")), oldestFirst: q.Get("order") == "oldest"}
-	if err := checkNoSignal(s.where); err != nil {
+	condition, err := t.keyCondition(ctx, s.where)
+	if err != nil {
+		return s, err
+	}
+	if condition != "" {
+		s.where, s.byKey = condition, true
+	} else if err := checkNoSignal(s.where); err != nil {
 		return s, err
 	}
 	start := strings.TrimSpace(q.Get("start"))

@@ -3,35 +3,66 @@ package console
 import (
 	"bytes"
 	"encoding/hex"
-	"encoding/json"
 	"fmt"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/jackc/pgx/v5/pgtype"
 )
 
-// value is one column of a row, as a page shows it.
+// value is one column of a row, as a page shows it. It has one of Text, Tokens and Members.
 type value struct {
 	Text               string
+	Tokens             []token  // JSON on one line
+	Members            []member // JSON that can be folded
 	Null, Cut, Numeric bool
+	Long               bool // a table may clip it, to make room for other columns
 }
 
-// valueOf formats what a node has sent, in a view: "json", "hex", or else as text. It keeps at most maxBytes of it.
-func valueOf(c column, sent []byte, view string, maxBytes int) value {
+// shortBytes is the size of a value that a table never clips.
+const shortBytes = 20
+
+// display says how values are shown.
+type display struct {
+	view     string // "text", "hex", or else JSON in colours where a value is JSON
+	maxBytes int    // of each value
+	oneLine  bool
+}
+
+// value formats what a node has sent.
+func (d display) value(c column, sent []byte) value {
 	data := decoded(c, sent)
-	v := value{Null: sent == nil, Cut: len(data) > maxBytes, Numeric: c.Numeric()}
-	data = data[:min(len(data), maxBytes)]
+	v := value{Null: sent == nil, Cut: len(data) > d.maxBytes, Numeric: c.Numeric(), Long: len(data) > shortBytes}
+	data = data[:min(len(data), d.maxBytes)]
+	inHex := d.view == "hex" && (c.OID == pgtype.ByteaOID || c.textual())
 	switch {
-	case view == "hex" && (c.OID == pgtype.ByteaOID || c.OID == pgtype.TextOID || c.OID == pgtype.VarcharOID):
+	case inHex && d.oneLine:
+		v.Text = fmt.Sprintf("% x", data)
+		v.Long = len(v.Text) > shortBytes
+	case inHex:
 		v.Text = strings.TrimSuffix(hex.Dump(data), "\n")
-	case view == "json":
-		v.Text = printable(indented(data))
+	case d.view == "text" || !isDocument(data, v.Cut):
+		v.Text = string(data)
+	case d.oneLine:
+		v.Tokens = tokensOf(data)
 	default:
-		v.Text = printable(data)
+		v.Members, _ = membersOf(tokensOf(data), 0)
 	}
 	return v
+}
+
+// field is a value with its column, where a row is shown from top to bottom.
+type field struct {
+	column
+	Value value
+}
+
+// fields formats the values of a row.
+func (d display) fields(columns []column, row [][]byte) []field {
+	fields := make([]field, len(columns))
+	for i, c := range columns {
+		fields[i] = field{c, d.value(c, row[i])}
+	}
+	return fields
 }
 
 // decoded returns the bytes of a bytea, and the text of any other type.
@@ -42,47 +73,4 @@ func decoded(c column, sent []byte) []byte {
 		}
 	}
 	return sent
-}
-
-// printable escapes bytes that are not UTF-8, and characters that are invisible or reorder the text around them.
-func printable(data []byte) string {
-	var text strings.Builder
-	for len(data) > 0 {
-		r, size := utf8.DecodeRune(data)
-		switch {
-		case r == '\n' || r == '\t':
-			text.WriteRune(r)
-		case size == 1 && (r == utf8.RuneError || unicode.IsControl(r)):
-			fmt.Fprintf(&text, `\x%02x`, data[0])
-		case unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r):
-			fmt.Fprintf(&text, `\u%04x`, r)
-		default:
-			text.WriteRune(r)
-		}
-		data = data[size:]
-	}
-	return text.String()
-}
-
-// maxIndent keeps the size of indented JSON in proportion, however deeply it is nested.
-const maxIndent = 16
-
-// indented lays JSON out on lines, without changing its numbers or the order of its keys. It returns other data as is.
-func indented(data []byte) []byte {
-	var lines bytes.Buffer
-	if json.Indent(&lines, bytes.TrimSpace(data), "", "") != nil {
-		return data
-	}
-	var out []byte
-	depth := 0
-	for line := range bytes.Lines(lines.Bytes()) {
-		if line[0] == '}' || line[0] == ']' {
-			depth--
-		}
-		out = append(append(out, strings.Repeat("  ", min(depth, maxIndent))...), line...)
-		if bytes.HasSuffix(line, []byte("{\n")) || bytes.HasSuffix(line, []byte("[\n")) {
-			depth++
-		}
-	}
-	return out
 }

@@ -2,7 +2,7 @@
 
 /**
  * @typedef {{label: string, color: string, values: (number | null)[]}} Line
- * @typedef {{unit: string, times: number[], lines: Line[]}} Chart
+ * @typedef {{unit: string, times: number[], lines: Line[], partial: boolean[]}} Chart
  */
 
 const height = 132;
@@ -53,7 +53,8 @@ function options(chart, width) {
   return {
     width,
     height,
-    padding: [10, 16, 0, 0],
+    padding: [10, 30, 0, 0], // on the right, half of a time with its seconds
+    hooks: { drawClear: [shade] },
     cursor: { y: false, drag: { x: false }, sync: { key: "overview" } },
     legend: { markers: { width: 0, fill: (_, i) => (i ? color(chart.lines[i - 1].color) : "") } },
     scales: { x: { time: false }, y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.15 : 1] } },
@@ -89,6 +90,25 @@ function options(chart, width) {
       })),
     ],
   };
+}
+
+/**
+ * Shades the intervals for which the sample of a node is missing.
+ * @param {uPlot} plot
+ */
+function shade(plot) {
+  const element = plot.root.parentElement;
+  if (!element) return; // the plot was replaced before it was drawn
+  /** @type {Chart} */
+  const { times, partial } = JSON.parse(element.dataset.chart ?? "");
+  /** @param {number} i */
+  const x = (i) => Math.round(plot.valToPos(times[Math.max(0, i)], "x", true));
+  plot.ctx.save();
+  plot.ctx.fillStyle = color("--shade");
+  for (const [i, missing] of partial.entries()) {
+    if (missing) plot.ctx.fillRect(x(i - 1), plot.bbox.top, x(i) - x(i - 1), plot.bbox.height);
+  }
+  plot.ctx.restore();
 }
 
 /**

@@ -4,6 +4,7 @@
 import { drawCharts } from "./charts.js";
 import { offerFollow } from "./follow.js";
 import { fetchPanel, keepFresh, morph } from "./panels.js";
+import { onRowClick } from "./rows.js";
 
 /** Ends the request of the form that was sent last. */
 let sending = new AbortController();
@@ -69,6 +70,7 @@ function switchTheme() {
 }
 
 document.addEventListener("submit", onSubmit);
+document.addEventListener("click", onRowClick);
 document.addEventListener("keydown", onKey);
 document.getElementById("theme")?.addEventListener("click", switchTheme);
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", drawCharts);

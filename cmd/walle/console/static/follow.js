@@ -1,6 +1,7 @@
 // The live tail. Entry ids stay strings here, because a number would round them.
 
 import { fetchPanel, morph, sleep, visible } from "./panels.js";
+import { close } from "./rows.js";
 
 const pollMillis = 400;
 const maxRows = 300;
@@ -71,12 +72,15 @@ function show(panel, content) {
  * @param {HTMLElement} panel
  */
 function trim(panel) {
-  const surplus = [...panel.querySelectorAll("tbody tr")].slice(maxRows);
+  const surplus = [...panel.querySelectorAll("tr[data-key]")].slice(maxRows);
   const link = panel.querySelector("a[rel=next]");
   if (surplus.length === 0 || !(link instanceof HTMLAnchorElement)) return;
   const url = new URL(link.href);
   url.searchParams.set("start", surplus[0].getAttribute("data-key") ?? "");
   link.href = url.href;
   link.hidden = false;
-  for (const row of surplus) row.remove();
+  for (const row of surplus) {
+    close(row);
+    row.remove();
+  }
 }

@@ -113,5 +113,6 @@ function update(old, fresh) {
   for (const { name, value } of fresh.attributes) {
     if (old.getAttribute(name) !== value) old.setAttribute(name, value);
   }
+  if (old instanceof HTMLTemplateElement && fresh instanceof HTMLTemplateElement) old.content.replaceChildren(fresh.content);
   if (!old.hasAttribute("data-chart")) morph(old, fresh); // a chart's children are uPlot's
 }

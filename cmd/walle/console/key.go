@@ -45,6 +45,13 @@ func maybeKey(text string, columns []column) (key string, ok bool) {
 	return text, !signOfCondition.MatchString(text)
 }
 
+var word = regexp.MustCompile(`[\pL\pN_]+`)
+
+func namesColumn(text string, columns []column) bool {
+	words := word.FindAllString(strings.ToLower(text), -1)
+	return slices.ContainsFunc(columns, func(c column) bool { return slices.Contains(words, strings.ToLower(c.Name)) })
+}
+
 // equals returns the condition that the column has a value.
 func (c column) equals(text string) string {
 	if c.OID == pgtype.ByteaOID && !strings.HasPrefix(text, `\x`) {
@@ -61,7 +68,7 @@ func (t *table) keyCondition(ctx context.Context, text string) (string, error) {
 	if key, ok := maybeKey(text, t.columns); ok {
 		return t.key.equals(key), nil
 	}
-	if !t.key.textual() || t.local { // a local read has no index
+	if !t.key.textual() || t.local || namesColumn(text, t.columns) { // a local read has no index
 		return "", nil
 	}
 	// O'Brien and YQ== look like conditions. They are keys if the index has them.

@@ -70,7 +70,7 @@ function options(chart, width) {
       },
       {
         ...axis,
-        size: chart.unit === "B/s" ? 68 : 52,
+        size: 68, // the same in all charts, so that their times line up
         space: 28,
         incrs: chart.unit === "B/s" ? Array.from({ length: 44 }, (_, i) => 2 ** i) : undefined,
         grid: { stroke: color("--border"), width: 1 },

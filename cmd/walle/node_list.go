@@ -36,7 +36,7 @@ type listedNode struct {
 
 func (listedNode) Columns() []output.Column {
 	return []output.Column{
-		output.Left("NODE"), output.Left("STATE"), output.Left("ALIVE"), output.Right("STREAMS"),
+		output.Left("NODE"), output.Left("STATE"), output.Left("ALIVE"), output.Left("STREAMS"),
 		output.Left("REGION"), output.Left("ZONE"), output.Left("ADDRESS"), output.Left("VERSION"),
 	}
 }

@@ -76,7 +76,7 @@ func listBackup(r *record) listedBackup {
 
 func (listedBackup) Columns() []output.Column {
 	return []output.Column{
-		output.Left("BACKUP"), output.Right("STREAMS"), output.Right("ENTRIES"), output.Right("ROLES"), output.Left("NOTE"),
+		output.Left("BACKUP"), output.Left("STREAMS"), output.Left("ENTRIES"), output.Left("ROLES"), output.Left("NOTE"),
 	}
 }
 
@@ -140,7 +140,7 @@ type listedStream struct {
 
 func (listedStream) Columns() []output.Column {
 	return []output.Column{
-		output.Left("STREAM"), output.Right("ID"), output.Left("ENTRIES"), output.Left("CREATED"),
+		output.Left("STREAM"), output.Left("ID"), output.Left("ENTRIES"), output.Left("CREATED"),
 		output.Left("LAST BACKUP"), output.Left("NOTE"),
 	}
 }
@@ -187,7 +187,7 @@ type plannedStream struct {
 }
 
 func (plannedStream) Columns() []output.Column {
-	return []output.Column{output.Left("STREAM"), output.Right("ID"), output.Left("ENTRIES"), output.Left("NOTE")}
+	return []output.Column{output.Left("STREAM"), output.Left("ID"), output.Left("ENTRIES"), output.Left("NOTE")}
 }
 
 func (s plannedStream) Cells() []output.Cell {

@@ -110,7 +110,8 @@ func (w *writer) reconnect(ctx context.Context) error {
 func (w *writer) insert(ctx context.Context, rows []row) error {
 	err := w.try(ctx, rows)
 	if w.mayRetry(err) && ctx.Err() == nil {
-		w.warn(fmt.Sprint("connecting again: ", client.Explain(err)))
+		cause, _, _ := strings.Cut(client.Explain(err).Error(), "\n") // without a HINT to do what the writer does
+		w.warn("connecting again: " + cause)
 	}
 	delay := backoff.Delay{Min: 20 * time.Millisecond, Max: time.Second}
 	for failed := time.Now(); w.mayRetry(err) && time.Since(failed) < patience; {

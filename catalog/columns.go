@@ -38,6 +38,9 @@ func (c *Catalog) AlterColumns(ctx context.Context, req ColumnsRequest) (Desc, e
 			return Desc{}, engine.Named(err, req.Name)
 		}
 	}
+	if req.Rename.From != "" {
+		req.Guard = req.Guard.and(mayRenameColumn)
+	}
 	return c.change(ctx, "alter", Ref{Name: req.Name}, req.Guard, func(d Desc) change {
 		ch.ID = d.ID
 		return &ch

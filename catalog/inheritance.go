@@ -12,22 +12,17 @@ type Inheritance struct {
 
 // Check returns an error unless a stream with a schema can have i.
 func (i Inheritance) Check(s *Schema) error {
+	limit := ListError{"former names of a stream's columns", FormerNamesMax, "List fewer names."}
+	if err := limit.check(len(i.FormerColumns)); err != nil {
+		return err
+	}
 	for _, former := range i.FormerColumns {
-		if s == nil || former.Index < 0 || former.Index >= len(s.Columns) {
+		if s == nil || len(former.Name) > NameMax || former.Index < 0 || former.Index >= len(s.Columns) {
 			return invalid(fmt.Sprintf("The former name %q is not that of a column.", former.Name), "")
 		}
 		if n := s.Index(former.Name); n >= 0 && n != former.Index {
 			return columnError(ColumnFormer, former.Name)
 		}
 	}
-	return checkNames(i.Awaited)
-}
-
-func checkNames(list []string) error {
-	for _, name := range list {
-		if err := checkName(name); err != nil {
-			return err
-		}
-	}
-	return nil
+	return checkNames(i.Awaited, "consumers of a restored stream", AwaitedMax)
 }

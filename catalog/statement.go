@@ -56,7 +56,7 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 		err = c.requires(ctx, VersionCopies, "A consumer")
 	}
 	if err == nil && name.Consumer {
-		err = checkNames(req.Consumer.FormerNames)
+		err = checkNames(req.Consumer.FormerNames, "former names of a consumer's stream", FormerNamesMax)
 	}
 	if err == nil && len(req.Regions) > 0 {
 		err = c.requires(ctx, VersionPlacement, "A region")
@@ -173,6 +173,7 @@ func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (Desc, erro
 		if err := checkName(req.Rename); err != nil {
 			return Desc{}, err
 		}
+		req.Guard = req.Guard.and(func(d Desc) error { return c.Snapshot().mayRename(d) })
 	}
 	if req.Lease != nil {
 		if err := checkLease(*req.Lease); err != nil {

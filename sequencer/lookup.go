@@ -51,10 +51,10 @@ func (v *versions) walk(
 
 // comparison finds out whether rows are the same as the entries with their keys and versions.
 type comparison struct {
-	job    *job
-	rows   map[keyVersion][]int // those that are still to be compared
-	oldest map[string]int64     // the lowest version among the rows of each key
-	wrong  *conflict
+	job   *job
+	rows  map[keyVersion][]int // those that are still to be compared
+	ahead map[string][]int64   // the versions of each key that no walk has passed yet, ascending
+	wrong *conflict
 }
 
 type keyVersion struct {
@@ -73,26 +73,53 @@ func (c *comparison) with(data []byte, p parsed) {
 	delete(c.rows, at)
 }
 
+// visit compares an entry on the way down its key. The walk is done if the next version that is wanted is far away.
+func (c *comparison) visit(e *replication.Entry, p parsed) (done bool) {
+	c.with(e.Data, p)
+	ahead := c.ahead[string(p.key)]
+	n, _ := slices.BinarySearch(ahead, p.given)
+	c.ahead[string(p.key)] = ahead[:n]
+	return n == 0 || p.given-ahead[n-1] > keys.Near
+}
+
+// compareFar compares the versions of a key that are far below its latest one. It searches for each run of them.
+func (v *versions) compareFar(ctx context.Context, c *comparison, key []byte, from replication.EntryID) error {
+	q := v.sequencer
+	h := keys.History{Stream: q.stream, Config: q.desc.Config, Key: key, KeyColumn: v.keyField, VersionColumn: v.countField}
+	for ahead := c.ahead[string(key)]; len(ahead) > 0; ahead = c.ahead[string(key)] {
+		at, err := q.service.cfg.Keys.Seek(ctx, h, ahead[len(ahead)-1], engine.Bounds{First: v.first, Commit: from})
+		if err == nil {
+			err = v.walk(ctx, [][]byte{key}, at.Through, c.visit)
+		}
+		if err != nil || len(c.ahead[string(key)]) == len(ahead) { // the rest is trimmed
+			return err
+		}
+	}
+	return nil
+}
+
 // compare compares the repeated rows of a job with the rows that the job appends, and with the log. unchecked says that
 // an entry was trimmed.
 func (v *versions) compare(
 	ctx context.Context, j *job, repeated []int, accepted [][]byte,
 ) (wrong *conflict, unchecked bool, err error) {
 	q := v.sequencer
-	c := comparison{job: j, rows: make(map[keyVersion][]int), oldest: make(map[string]int64)}
+	c := comparison{job: j, rows: make(map[keyVersion][]int), ahead: make(map[string][]int64)}
 	var list [][]byte
 	var from replication.EntryID
 	for _, i := range repeated {
 		p, _ := v.parse(j.Rows[i])
 		at := keyVersion{string(p.key), p.given}
 		c.rows[at] = append(c.rows[at], i)
-		oldest, listed := c.oldest[at.key]
-		if !listed {
-			list, oldest = append(list, p.key), p.given
+		if c.ahead[at.key] == nil {
+			list = append(list, p.key)
 		}
-		c.oldest[at.key] = min(oldest, p.given)
+		c.ahead[at.key] = append(c.ahead[at.key], p.given)
 		l, _ := v.cache.get(p.key)
 		from = max(from, min(l.entry, q.next-1))
+	}
+	for _, ahead := range c.ahead {
+		slices.Sort(ahead)
 	}
 	for _, data := range accepted {
 		p, _ := v.parse(data)
@@ -106,9 +133,9 @@ func (v *versions) compare(
 			return nil, false, err
 		}
 	}
-	err = v.walk(ctx, list, from, func(e *replication.Entry, p parsed) (done bool) {
-		c.with(e.Data, p)
-		return p.given <= c.oldest[string(p.key)]
-	})
+	err = v.walk(ctx, slices.Clone(list), from, c.visit)
+	for i := 0; i < len(list) && err == nil; i++ {
+		err = v.compareFar(ctx, &c, list[i], from)
+	}
 	return c.wrong, len(c.rows) > 0, err
 }

@@ -21,5 +21,6 @@
 //	build.go    how they follow the replica, and are merged
 //	search.go   candidates
 //	scanner.go  a look-up
+//	version.go  where a version of a key is
 //	member.go   a look-up on another node
 package keys

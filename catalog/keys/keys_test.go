@@ -83,6 +83,11 @@ func (f *fixture) append(n, keys int) {
 		b.Add(make([]byte, 90))
 		payloads = append(payloads, b.Bytes())
 	}
+	f.appendRows(payloads)
+}
+
+// appendRows appends entries, and makes a round.
+func (f *fixture) appendRows(payloads [][]byte) {
 	done := make(chan error, 1)
 	req := engine.AppendRequest{Payloads: payloads}
 	f.must(f.claim.Append(f.Context(), req, func(r engine.AppendResult) { done <- r.Err }))

@@ -1,0 +1,71 @@
+package keys
+
+import (
+	"context"
+	"encoding/binary"
+	"math"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/replication"
+)
+
+// Near is about how many entries of a key are read in the time of a few searches.
+const Near = 64
+
+// History is the entries of one key of a shared stream. Their versions rise by one from each to the next: a key begins
+// again at version 1 only after all its entries are trimmed.
+type History struct {
+	Stream        replication.StreamID
+	Config        replication.Configuration
+	Key           []byte // as it is stored
+	KeyColumn     int    // as row.Field counts
+	VersionColumn int
+}
+
+// Bracket says where a version is. The key has at most Near entries in After+1..Through.
+type Bracket struct {
+	// After is 0, or an entry up to which the key has some versions, but none above the one that was sought.
+	After replication.EntryID
+	// Through is an entry behind which the key has only later versions. It may be below the first entry.
+	Through replication.EntryID
+}
+
+// Seek finds a version among the entries within bounds, by bisection. The first look-up is for the latest entry, which is
+// enough for a short history.
+func (x *Index) Seek(ctx context.Context, h History, version int64, within engine.Bounds) (Bracket, error) {
+	found := Bracket{Through: within.Commit}
+	below, above := int64(0), int64(math.MaxInt64) // the versions next to the entries that are left
+	left := span{max(within.First, 1), within.Commit}
+	for middle := left.high; !left.empty() && above-below > Near; middle = left.low + (left.high-left.low)/2 {
+		id, v, err := x.latest(ctx, h, span{left.low, middle})
+		switch {
+		case err != nil:
+			return Bracket{}, err
+		case id == 0:
+			left.low = middle + 1
+		case v <= version:
+			left.low, below, found.After = middle+1, v, id
+		default:
+			left.high, above, found.Through = id-1, v, id-1
+		}
+	}
+	return found, nil
+}
+
+// latest returns the last entry of a history within s, and its version; 0 if there is none.
+func (x *Index) latest(ctx context.Context, h History, s span) (id replication.EntryID, version int64, err error) {
+	read := engine.ReadRequest{Stream: h.Stream, Config: h.Config, To: s.high, Descending: true, Few: 1}
+	scan := x.ReadWithin(Request{ReadRequest: read, Column: h.KeyColumn, Keys: [][]byte{h.Key}},
+		engine.Bounds{First: s.low, Commit: s.high})
+	defer scan.Close()
+	if !scan.Next(ctx) {
+		return 0, 0, scan.Err()
+	}
+	e := scan.Entry()
+	field, _ := row.Field(e.Data, h.VersionColumn)
+	if len(field) != 8 {
+		return 0, 0, &engine.Error{Op: "read", Stream: h.Stream, Kind: engine.KindCorrupt, Entry: e.ID}
+	}
+	return e.ID, int64(binary.BigEndian.Uint64(field)), nil
+}

@@ -15,7 +15,8 @@ type delimitedReader struct {
 	lines   lineCutter
 	header  bool // is yet to come
 
-	fields [][]byte // of the last line
+	fields [][]byte // of the last line, but no more than there are columns
+	count  int      // of all its fields
 	buf    []byte   // of those that are not in it as they stand
 }
 
@@ -34,7 +35,7 @@ func (in *delimitedReader) Row(buf []byte, last bool) ([][]byte, int, error) {
 	if err := in.split(line); err != nil {
 		return nil, 0, err
 	}
-	if len(in.fields) > len(in.columns) {
+	if in.count > len(in.columns) {
 		return nil, 0, badCopy("extra data after last expected column")
 	}
 	if in.options.ForceNull != nil || in.options.ForceNotNull != nil {
@@ -54,8 +55,8 @@ func (in *delimitedReader) checkHeader(line []byte) error {
 	if err := in.split(line); err != nil {
 		return err
 	}
-	if len(in.fields) != len(in.columns) {
-		return badCopy("wrong number of fields in header line: got %d, expected %d", len(in.fields), len(in.columns))
+	if in.count != len(in.columns) {
+		return badCopy("wrong number of fields in header line: got %d, expected %d", in.count, len(in.columns))
 	}
 	for i, f := range in.fields {
 		switch {
@@ -82,7 +83,7 @@ func (in *delimitedReader) force() {
 
 // split cuts a line into fields.
 func (in *delimitedReader) split(line []byte) error {
-	in.fields, in.buf = in.fields[:0], in.buf[:0]
+	in.fields, in.count, in.buf = in.fields[:0], 0, in.buf[:0]
 	if cap(in.buf) <= len(line) { // so that fields stay where they are, and are never nil
 		in.buf = make([]byte, 0, 2*len(line)+1)
 	}
@@ -117,11 +118,11 @@ func (in *delimitedReader) splitText(line []byte) error {
 // addText resolves the backslashes of a field.
 func (in *delimitedReader) addText(raw []byte) error {
 	if string(raw) == in.options.Null {
-		in.fields = append(in.fields, nil)
+		in.add(nil)
 		return nil
 	}
 	if bytes.IndexByte(raw, '\\') < 0 {
-		in.fields = append(in.fields, raw)
+		in.add(raw)
 		return nil
 	}
 	start, ascii := len(in.buf), true
@@ -137,7 +138,7 @@ func (in *delimitedReader) addText(raw []byte) error {
 		raw = raw[i+1+n:]
 	}
 	field := in.buf[start:len(in.buf):len(in.buf)]
-	in.fields = append(in.fields, field)
+	in.add(field)
 	if ascii {
 		return nil
 	}
@@ -226,5 +227,12 @@ func (in *delimitedReader) addCSV(field []byte, quoted bool) {
 	if !quoted && string(field) == in.options.Null {
 		field = nil
 	}
-	in.fields = append(in.fields, field)
+	in.add(field)
+}
+
+// add adds a field, or only counts it if it has no column: a line of commas must not take 24 bytes for each.
+func (in *delimitedReader) add(field []byte) {
+	if in.count++; in.count <= len(in.columns) {
+		in.fields = append(in.fields, field)
+	}
 }

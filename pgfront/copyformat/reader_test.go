@@ -159,3 +159,18 @@ func FuzzReader(tf *testing.F) {
 		}
 	})
 }
+
+// Fields without a column must be counted for the error, but take no memory.
+func TestExtraFields(t *testing.T) {
+	line := []byte(strings.Repeat("1,", 1000) + "1\n")
+	for want, o := range map[string]Options{
+		"extra data after last expected column": {Format: Text, Delimiter: ','},
+		"got 1001, expected 2":                  {Format: CSV, Delimiter: ',', Quote: '"', Escape: '"', Header: true, Match: true},
+	} {
+		in := NewReader(o, []string{"a", "b"}, new(Place))
+		_, _, err := in.Row(line, true)
+		if kept := len(in.(*delimitedReader).fields); err == nil || !strings.Contains(err.Error(), want) || kept > 2 {
+			t.Errorf("%v, with %d fields in memory; want %q", err, kept, want)
+		}
+	}
+}

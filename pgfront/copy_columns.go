@@ -6,6 +6,7 @@ import (
 	"github.com/walle-log/walle/pgfront/copyformat"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 )
 
@@ -15,12 +16,14 @@ type columnsIn struct {
 	given  *givenColumns
 	inputs []*datum.ColumnInput // for each field
 	values []query.Value
+	room   memory.Room
 	isText bool // the format is lines, and a line is the text form of a value
 }
 
 func newColumnsIn(in *copyIn) *columnsIn {
 	given, format := in.plan.given, int16(in.plan.options.Format.Code())
 	c := &columnsIn{copyIn: in, given: given, values: make([]query.Value, len(given.targets))}
+	c.room = memory.Room{Node: in.session.server.memory, Account: in.session.account}
 	codec := *in.codec
 	if in.plan.options.Format == copyformat.Lines && given.targets[0].Type != datum.ByteaOID {
 		c.isText, format, codec.Client = true, datum.TextFormat, nil
@@ -54,7 +57,7 @@ func (c *columnsIn) row(ctx context.Context, fields [][]byte) error {
 
 // read sets the values of some fields.
 func (c *columnsIn) read(fields [][]byte) (err error) {
-	size := 0
+	size, tally := 0, memory.Tally{Room: c.room}
 	for i, field := range fields {
 		if field == nil {
 			c.values[i] = datum.Null
@@ -68,6 +71,9 @@ func (c *columnsIn) read(fields [][]byte) (err error) {
 		}
 		if size += len(c.values[i].Str()); err == nil && size > maxGroupBytes { // char(n) grows
 			err = datum.CheckLength(size)
+		}
+		if err == nil {
+			err = tally.Add(c.values[i])
 		}
 		if err != nil {
 			c.place.About(c.columns[i], fields[i], c.plan.options.Format)

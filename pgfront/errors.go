@@ -113,7 +113,7 @@ var conditions = map[engine.Kind]condition{
 	engine.KindInternal: {pgerrcode.InternalError, says("internal error: %s", described.text), nil, nil},
 	engine.KindNoStream: {pgerrcode.UndefinedTable, says("relation %s does not exist", described.name), nil, nil},
 	engine.KindNotClaimed: {pgerrcode.ObjectNotInPrerequisiteState, says("stream %s is not claimed by this session", described.name),
-		nil, says("Use %s first.", described.claimStatement)},
+		nil, says("Use %s first. A stream that is created WITH (writers = 'any') needs no claim.", described.claimStatement)},
 	engine.KindFenced: {pgerror.Fenced, says("the writer of stream %s was fenced by a newer term", described.name),
 		described.fencedDetail, says("The entries that were being appended are not in the stream. To append again, use %s.", described.claimStatement)},
 	engine.KindHeld: {pgerrcode.LockNotAvailable, says("stream %s is held by another writer", described.name),
@@ -324,11 +324,15 @@ const trimmedConstraint = "first_entry_id"
 func (s *Server) explain(err error) *pgerror.Error {
 	var told *pgerror.Error
 	var failed *engine.Error
+	var long *catalog.ListError
 	switch {
 	case errors.As(err, &failed) && failed.Kind == engine.KindUnknown: // its cause may be a told one
 		return s.describe(failed)
 	case errors.As(err, &told):
 		return told
+	case errors.As(err, &long):
+		return &pgerror.Error{Code: pgerrcode.ProgramLimitExceeded, Message: "too many " + long.Of,
+			Detail: long.Error(), Hint: long.Hint}
 	case errors.As(err, &failed):
 		return s.describe(failed)
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):

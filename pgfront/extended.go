@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/wire"
 )
 
@@ -121,7 +122,7 @@ func (s *session) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]query.
 	case n == 0:
 		return nil, nil
 	}
-	args := make([]query.Value, n)
+	args, tally := make([]query.Value, n), memory.Tally{Room: memory.Room{Node: s.server.memory, Account: s.account}}
 	for i := range args {
 		data := m.Value()
 		if m.Broken() {
@@ -131,6 +132,9 @@ func (s *session) bindArgs(p *prepared, formats []int16, m *wire.Body) ([]query.
 			continue // null
 		}
 		v, err := s.codec.Parse(types[i], formatOf(formats, i), data)
+		if err == nil {
+			err = tally.Add(v)
+		}
 		if err != nil {
 			return nil, err
 		}

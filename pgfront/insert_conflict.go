@@ -64,12 +64,12 @@ func (p *insertPlan) conflictTarget() (target conflictTarget, err error) {
 
 // constraintColumns returns the columns of a constraint that the catalogs show, or that an error may name.
 func constraintColumns(desc catalog.Desc, name string) (conflictTarget, error) {
-	for _, k := range pgcatalog.ConstraintsOf(streamDesc(desc)) {
-		if k.Name() == name {
-			return conflictTarget{k.ColumnName()}, nil
+	for _, k := range pgcatalog.IndexesOf(streamDesc(desc)) {
+		if k.Unique && k.Name() == name {
+			return k.ColumnNames(), nil
 		}
 	}
-	if key, keyed := desc.Schema.KeyIndex(); keyed && desc.Shared && name == versionConstraint(desc.Name) {
+	if key, keyed := desc.Schema.KeyIndex(); keyed && desc.Shared && name == pgcatalog.VersionKeyName(desc.Name) {
 		return conflictTarget{desc.Schema.Columns[key].Name, catalog.VersionColumn}, nil
 	}
 	return nil, pgerror.Newf(pgerrcode.UndefinedObject,

@@ -1,7 +1,9 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
+	"math"
 
 	"github.com/walle-log/walle/catalog/keys"
 	"github.com/walle-log/walle/engine"
@@ -30,6 +32,43 @@ func (r *streamRelation) read(ctx context.Context, req engine.ReadRequest,
 		}
 	}
 	return cfg.Engine.Read(ctx, req)
+}
+
+// seekVersions cuts req to about the entries that have the wanted versions of its key.
+func (r *streamRelation) seekVersions(ctx context.Context, req *engine.ReadRequest, spec relation.ScanSpec, p *pin) error {
+	if spec.Versions == nil || len(spec.Keys) == 0 || !r.HasIndex(spec.Keys[0].Column) {
+		return nil
+	}
+	key := r.rel.Key
+	stored := storedKeys(&r.rel.Columns[key.Column], spec.Keys[0].Values)
+	b, err := r.bounds(ctx)
+	// A read that asks for trimmed entries fails, whatever their versions are.
+	if err != nil || len(stored) != 1 || req.From != 0 && req.From < b.First || p != nil && p.First < b.First {
+		return err
+	}
+	b.First, b.Commit = max(b.First, req.From), min(b.Commit, cmp.Or(req.To, b.Commit))
+	h := keys.History{Stream: req.Stream, Config: req.Config, Key: stored[0],
+		KeyColumn: key.Column - dataColumn, VersionColumn: key.Version - dataColumn}
+	index := r.session.server.cfg.Keys
+	if spec.Versions.To != math.MaxInt64 {
+		at, err := index.Seek(ctx, h, spec.Versions.To, b)
+		if err != nil {
+			return err
+		}
+		if at.Through < b.Commit {
+			req.To = max(at.Through, b.First)
+		}
+	}
+	if spec.Versions.From > 1 {
+		at, err := index.Seek(ctx, h, spec.Versions.From-1, b)
+		if err != nil {
+			return err
+		}
+		if at.After != 0 {
+			req.From = at.After + 1
+		}
+	}
+	return nil
 }
 
 // storedKeys returns the bytes of each value as a row would store them in column c. A value that c cannot have is left

@@ -133,6 +133,13 @@ func (r *streamRelation) scan(ctx context.Context, spec relation.ScanSpec,
 	if err := r.narrow(ctx, &req, spec.AppendedAt); err != nil {
 		return nil, 0, err
 	}
+	from := req.From
+	if err := r.seekVersions(ctx, &req, spec, within.pin); err != nil {
+		return nil, 0, err
+	}
+	if req.From != from { // so the scan does not see where the history begins
+		spec.Entries.From = int64(req.From)
+	}
 	buffered, err := r.buffered(spec.Entries, within.buffered)
 	if err != nil {
 		return nil, 0, err

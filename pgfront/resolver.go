@@ -248,13 +248,18 @@ func streamOID(id replication.StreamID) query.OID {
 func streamDesc(desc catalog.Desc) *relation.Desc {
 	d := relation.StreamDesc(desc.Name, streamOID(desc.ID), rowcodec.Columns(desc.Schema)...)
 	d.Access = desc.Access
+	key, keyed := desc.Schema.KeyIndex()
+	if keyed {
+		d.Key = &relation.Key{Column: dataColumn + key, Unique: desc.Schema.IsUnique(),
+			Primary: desc.Schema.Unique == catalog.PrimaryKey}
+	}
+	if version, ok := desc.Schema.VersionIndex(); ok && keyed {
+		d.Key.Version = dataColumn + version
+	}
 	if desc.Shared {
 		d.Options = []string{"writers=any"}
-		if key, ok := desc.Schema.KeyIndex(); ok {
+		if keyed {
 			d.Options = append(d.Options, "key="+desc.Schema.Columns[key].Name)
-			if desc.Schema.IsUnique() {
-				d.Unique = &relation.Unique{Column: dataColumn + key, Primary: desc.Schema.Unique == catalog.PrimaryKey}
-			}
 		}
 	}
 	return d

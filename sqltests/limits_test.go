@@ -48,6 +48,13 @@ var beyond = map[string]func(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) 
 	"the depth of a JSON text":   simply(func() string { return "SELECT (repeat('[', 6002) || repeat(']', 6002))::json" }),
 	"the dimensions of an array": simply(func() string { return "SELECT '{{{{{{{1}}}}}}}'::int[]" }),
 	"the elements of an array":   simply(func() string { return "SELECT array_fill(1, ARRAY[134217728])" }),
+	"a value whose numbers have large exponents, written out": simply(func() string {
+		return "SELECT ('[1' || repeat(',1e131000', 5000) || ']')::jsonb"
+	}),
+	"the tokens of a `jsonpath`": simply(func() string { return "SELECT ('$' || repeat('.a', 500000))::jsonpath" }),
+	"the `former_names` of a consumer": simply(func() string {
+		return "CREATE CONSUMER c ON s WITH (former_names = 'a" + strings.Repeat(",a", 10_000) + "')"
+	}),
 	"grouping sets": simply(func() string {
 		return "SELECT 1 FROM s GROUP BY CUBE (entry_id" + strings.Repeat(", entry_id", 12) + ")"
 	}),
@@ -161,4 +168,25 @@ func TestLimits(t *testing.T) {
 			mustExec(t, conn, "INSERT INTO s (data) VALUES ('after')")
 		})
 	}
+}
+
+// TestInputThatGrows fails if values that each fit can together take more memory than the node has.
+func TestInputThatGrows(t *testing.T) {
+	t.Parallel()
+	c := cluster(t, 1)
+	if err := errors.Join(c.Act(t.Context(), 1, "kill"), c.Act(t.Context(), 1, "start", "--query-memory", "64MiB")); err != nil {
+		t.Fatal(err)
+	}
+	conn := connect(t, c.DSN(1))
+	mustExec(t, conn, "CREATE STREAM s (a jsonb, b jsonb)", "CLAIM STREAM s")
+	document := "[1" + strings.Repeat(",1e-16000", 3000) + "]" // 48 MB when it is written out
+
+	_, err := conn.PgConn().CopyFrom(t.Context(), strings.NewReader(document+"\t"+document+"\n"), "COPY s FROM STDIN")
+	wantCode(t, "a row of COPY", err, "53200")
+	both := [][]byte{[]byte(document), []byte(document)}
+	err = conn.PgConn().ExecParams(t.Context(), "SELECT $1::jsonb ? 'a' OR $2::jsonb ? 'a'", both, nil, nil, nil).Read().Err
+	wantCode(t, "parameters", err, "53200")
+	// The third default is not looked at.
+	err = refusalOf(t, conn, "CREATE STREAM d (a char(400000) DEFAULT '', b char(400000) DEFAULT '', c int DEFAULT 1/0)")
+	wantCode(t, "defaults", err, "54000")
 }

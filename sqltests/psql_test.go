@@ -23,6 +23,9 @@ const declaredColumns = `who varchar(20) NOT NULL DEFAULT 'it''s me', amount num
 	n bigint DEFAULT -1, paid boolean DEFAULT true, doc jsonb DEFAULT '{"a":1}', tags char(2)[] DEFAULT '{}',
 	day date DEFAULT '2024-02-29', took interval day to second(2), at timestamp(0)`
 
+// assignedColumns gives a table the defaults that every stream shows.
+const assignedColumns = "ALTER term SET DEFAULT walle.writer_term(), ALTER appended_at SET DEFAULT clock_timestamp()"
+
 // psql runs the steps in one session of psql and returns what it has printed for each.
 func psql(t *testing.T, dsn string, steps []string) []string {
 	t.Helper()
@@ -95,6 +98,10 @@ func TestPsqlLikePostgreSQL(t *testing.T) {
 	o := oracle(t)
 	mustExec(t, connect(t, o.DSN()), fmt.Sprintf(streamAsTable, "letters"),
 		strings.Replace(fmt.Sprintf(streamAsTable, "parcels"), "data bytea NOT NULL", declaredColumns, 1),
+		"CREATE SCHEMA walle", "CREATE FUNCTION walle.writer_term() RETURNS bigint RETURN 1",
+		"ALTER TABLE letters "+assignedColumns, "ALTER TABLE parcels "+assignedColumns,
+		// A stream has an identity without a sequence in the catalogs.
+		"UPDATE pg_attribute SET attidentity = 'd' WHERE attnum = 1 AND attrelid IN ('letters'::regclass, 'parcels'::regclass)",
 		"SET client_min_messages = error", // about wal_level
 		"CREATE PUBLICATION letters FOR TABLE letters WITH (publish = 'insert')",
 		"CREATE PUBLICATION parcels FOR TABLE parcels WITH (publish = 'insert')")
@@ -115,17 +122,28 @@ func TestPsqlLikePostgreSQL(t *testing.T) {
 	}
 }
 
-// TestPsqlShowsUniqueKey fails if \d lacks a constraint of a stream whose key is unique.
-func TestPsqlShowsUniqueKey(t *testing.T) {
+// TestPsqlShowsKey fails if \d lacks the index or the constraint on the key of a stream.
+func TestPsqlShowsKey(t *testing.T) {
 	t.Parallel()
-	got := psql(t, cluster(t, 1).DSN(1), []string{
-		"CREATE STREAM payments (request uuid PRIMARY KEY) WITH (writers = 'any');", `\d payments`})[1]
-	const want = `Indexes:
+	dsn := cluster(t, 1).DSN(1)
+	for _, c := range []struct{ name, definition, want string }{
+		{"payments", "(request uuid PRIMARY KEY) WITH (writers = 'any')", `
     "payments_pkey" PRIMARY KEY, btree (request)
     "payments_entry_id_key" UNIQUE CONSTRAINT, btree (entry_id) REPLICA IDENTITY
-`
-	if !strings.Contains(got, want) {
-		t.Errorf("got\n%s\nwant\n%s", got, want)
+`},
+		{"events", "(cart text) WITH (writers = 'any', key = 'cart')", `
+    "events_pkey" PRIMARY KEY, btree (entry_id)
+    "events_version_key" UNIQUE CONSTRAINT, btree (cart, version)
+`},
+		{"orders", "(customer text) WITH (key = 'customer')", `
+    "orders_pkey" PRIMARY KEY, btree (entry_id)
+    "orders_customer_idx" btree (customer)
+`},
+	} {
+		got := psql(t, dsn, []string{"CREATE STREAM " + c.name + c.definition + ";", `\d ` + c.name})[1]
+		if !strings.Contains(got, "Indexes:"+c.want) {
+			t.Errorf("got\n%s\nwant%s", got, c.want)
+		}
 	}
 }
 

@@ -20,7 +20,7 @@ import (
 
 // readColumns looks up the types of some columns, and evaluates their defaults.
 func readColumns(ctx context.Context, s Session, defs []sql.ColumnDef) ([]catalog.Column, error) {
-	planner := s.Planner()
+	planner, defaults := s.Planner(), 0
 	columns := make([]catalog.Column, len(defs))
 	for i, def := range defs {
 		t, typmod, err := planner.Type(def.Type)
@@ -33,6 +33,9 @@ func readColumns(ctx context.Context, s Session, defs []sql.ColumnDef) ([]catalo
 		columns[i] = catalog.Column{Name: def.Name, Type: uint32(t), Typmod: typmod, NotNull: def.NotNull}
 		if err == nil && def.Default != nil {
 			err = readDefault(ctx, s, &columns[i], def.Default)
+		}
+		if defaults += len(columns[i].Default) + len(columns[i].DefaultText); err == nil && defaults > catalog.DefaultsMax {
+			err = errDefaultsTooLarge()
 		}
 		if err != nil {
 			return nil, err
@@ -197,8 +200,12 @@ func explainColumns(stream string, err error) error {
 	case catalog.ColumnsTooMany:
 		return pgerror.Newf(pgerrcode.TooManyColumns, "tables can have at most %d columns", catalog.ColumnsMax)
 	case catalog.DefaultsTooLarge:
-		return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "the defaults of a stream cannot have more than 1 MiB")
+		return errDefaultsTooLarge()
 	}
 	return pgerror.Newf(pgerrcode.WrongObjectType, "stream \"%s\" was created without columns", stream).
 		WithHint("Its entries stay plain bytes. Create another stream with a list of columns, and fill it with INSERT … SELECT.")
+}
+
+func errDefaultsTooLarge() error {
+	return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "the defaults of a stream cannot have more than 1 MiB")
 }

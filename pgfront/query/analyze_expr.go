@@ -84,7 +84,7 @@ func (a *analyzer) literal(c *pg_query.A_Const) (expr, error) {
 	case *pg_query.A_Const_Ival:
 		return newConstant(datum.Int(int64(v.Ival.Ival)), datum.Int4OID), nil
 	case *pg_query.A_Const_Fval:
-		return numberLiteral(v.Fval.Fval)
+		return a.numberLiteral(v.Fval.Fval)
 	case *pg_query.A_Const_Sval:
 		return newConstant(datum.String(v.Sval.Sval), datum.UnknownOID), nil
 	case *pg_query.A_Const_Boolval:
@@ -98,7 +98,7 @@ func (a *analyzer) literal(c *pg_query.A_Const) (expr, error) {
 
 // numberLiteral is int4 (the least one, which the parser does not see as an integer), int8
 // if the digits fit, else numeric.
-func numberLiteral(s string) (expr, error) {
+func (a *analyzer) numberLiteral(s string) (expr, error) {
 	if v, err := datum.ParseInt(datum.Int4OID, s); err == nil {
 		return newConstant(v, datum.Int4OID), nil
 	}
@@ -109,7 +109,7 @@ func numberLiteral(s string) (expr, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newConstant(datum.Numeric(d), datum.NumericOID), nil
+	return newConstant(datum.Numeric(d), datum.NumericOID), a.constants.Add(datum.Numeric(d))
 }
 
 func (a *analyzer) param(p *pg_query.ParamRef) (expr, error) {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/query/syntax"
@@ -29,14 +30,17 @@ type analyzer struct {
 	reads []relation.Relation
 	// hasTail says that tail() was called so far.
 	hasTail bool
+	// constants counts the values of the plan that can be much larger than their text.
+	constants memory.Tally
 }
 
 func newAnalyzer(env Env) *analyzer {
 	return &analyzer{
-		env:     env,
-		catalog: env.catalog(),
-		params:  &params{types: append([]OID(nil), env.ParamTypes...)},
-		codec:   NewCodec(env),
+		env:       env,
+		catalog:   env.catalog(),
+		params:    &params{types: append([]OID(nil), env.ParamTypes...)},
+		codec:     NewCodec(env),
+		constants: memory.Tally{Room: env.room()},
 	}
 }
 

@@ -64,7 +64,13 @@ func (e Env) catalog() pgcatalog.Catalog {
 }
 
 // NewCodec makes the codec for env's session as its settings are now.
-func NewCodec(env Env) *Codec { return env.catalog().Codec() }
+func NewCodec(env Env) *Codec {
+	codec := env.catalog().Codec()
+	codec.Room = env.room().Check
+	return codec
+}
+
+func (e Env) room() memory.Room { return memory.Room{Node: e.Memory, Account: e.Account} }
 
 // Field describes a column of a result, as RowDescription does.
 type Field struct {

@@ -66,7 +66,7 @@ func (a *analyzer) coerceUnknown(e expr, t OID, typmod int32, at int32) (expr, e
 		if err != nil {
 			return nil, pgerror.At(err, at)
 		}
-		return newConstant(v, t), nil
+		return newConstant(v, t), a.constants.Add(v)
 	case *paramRef:
 		return e, a.params.infer(e, t)
 	}
@@ -118,14 +118,14 @@ func (a *analyzer) fold(e expr, immutable bool) (expr, error) {
 	if len(e.inputs()) == 0 || !immutable {
 		return e, nil
 	}
-	v, err := e.eval(&frame{run: &run{env: a.env, Statement: builtins.Statement{Catalog: a.catalog, Codec: a.codec}}})
+	v, err := e.eval(&frame{run: &run{env: a.env, Statement: builtins.Statement{Catalog: a.catalog, Codec: a.codec, Memory: a.env.Memory}}})
 	if err != nil {
 		return e, nil // an error only if it is evaluated: it may stand in a CASE
 	}
 	if outgrows(v, e.inputs()) {
 		return e, nil
 	}
-	return newConstant(v, e.typ()), nil
+	return newConstant(v, e.typ()), a.constants.Add(v)
 }
 
 // outgrows reports whether v is much larger than the constants that it was computed from, as 'x'::char(10000000) is.

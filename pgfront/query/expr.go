@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
 )
 
 // expr is a typed expression. Its evaluation has no side effect but that of volatile
@@ -222,8 +223,13 @@ func columnRange(e expr) (low, high int, ok bool) {
 
 // evalAll evaluates a list into out.
 func evalAll(list []expr, f *frame, out []Value) error {
+	var tally memory.Tally
 	for i, e := range list {
 		v, err := e.eval(f)
+		if err == nil && len(list) > 1 && mayBeLarge(v) {
+			tally.Room = f.run.Room()
+			err = tally.Add(v)
+		}
 		if err != nil {
 			return err
 		}

@@ -2,6 +2,7 @@ package query
 
 import (
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/overload"
 )
 
@@ -108,12 +109,16 @@ func (c *arrayCast) eval(f *frame) (Value, error) {
 	}
 	a := v.Array()
 	out := &datum.Array{Elem: datum.ElemType(c.t), Dims: a.Dims, Elems: make([]Value, len(a.Elems))}
+	tally := memory.Tally{Room: f.run.Room()}
 	for i, e := range a.Elems {
 		if err := f.run.Tick(); err != nil {
 			return Value{}, err
 		}
 		c.slot.value = e
 		if out.Elems[i], err = c.elem.eval(f); err != nil {
+			return Value{}, err
+		}
+		if err := tally.Add(out.Elems[i]); err != nil {
 			return Value{}, err
 		}
 	}
@@ -141,7 +146,7 @@ func (a *analyzer) applyTypmod(e expr, t OID, typmod int32, ctx overload.CastCon
 	}
 	m := &modifier{arg: e, t: t, typmod: typmod, explicit: ctx == overload.ExplicitCast}
 	if c, ok := e.(*constant); ok {
-		if v, err := datum.Fit(c.value, t, typmod, m.explicit); err == nil {
+		if v, err := datum.Fit(c.value, t, typmod, m.explicit); err == nil && !outgrows(v, m.inputs()) {
 			return &constant{value: v, t: t, typmod: typmod}
 		}
 	}
@@ -155,7 +160,10 @@ func (m *modifier) eval(f *frame) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	return datum.Fit(v, m.t, m.typmod, m.explicit)
+	if v, err = datum.Fit(v, m.t, m.typmod, m.explicit); err == nil && len(v.Str()) >= longText { // char(n) grows
+		err = f.run.Interrupted()
+	}
+	return v, err
 }
 
 func (m *modifier) String() string { return m.arg.String() + "::" + datum.FormatType(m.t, m.typmod) }

@@ -1,8 +1,11 @@
 package query
 
 import (
+	"cmp"
+
 	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
 )
 
 // SlowToEncode tells whether the text or binary form of v may take long to make.
@@ -23,6 +26,9 @@ func large(v Value) bool {
 	return false
 }
 
+// mayBeLarge tells whether some thousand values like v may fill the memory.
+func mayBeLarge(v Value) bool { return len(v.Str()) >= 1<<10 || large(v) }
+
 const (
 	longText   = 16 << 10 // bytes
 	longNumber = 4 << 10  // bits
@@ -32,12 +38,17 @@ const (
 // detach runs compute as Limit.RunDetached does. Constants are computed without a context.
 func (r *run) detach(compute func() (Value, error)) (Value, error) {
 	if r.Ctx == nil {
-		return compute()
+		return bounded(compute())
 	}
 	if err := r.Interrupted(); err != nil {
 		return Value{}, err
 	}
-	return r.env.Memory.RunDetached(r.Ctx, compute)
+	return bounded(r.env.Memory.RunDetached(r.Ctx, compute))
+}
+
+// bounded refuses a text that is too long. Many functions can double one, so nested calls would have no limit.
+func bounded(v Value, err error) (Value, error) {
+	return v, cmp.Or(err, datum.CheckLength(len(v.Str())))
 }
 
 // detach calls fn, which has the call for itself: the next execution of the statement may come
@@ -55,10 +66,17 @@ func (c *callExpr) detach(r *run, fn func(*builtins.Call) (Value, error)) (Value
 	}
 	c.info.Memo = own.Memo
 	if size := len(v.Str()); size >= longText { // it stays in memory as long as a cursor is on its row
-		err = r.Ledger.Set(c, int64(size), 0)
+		return v, r.Ledger.Set(c, int64(size), 0)
+	}
+	if !selectors[c.name] { // a result may have one argument many times over
+		tally := memory.Tally{Room: r.Room()}
+		err = tally.Add(v)
 	}
 	return v, err
 }
+
+// selectors are functions that return a part of an argument. To measure it would take longer than to find it.
+var selectors = map[string]bool{"->": true, "#>": true, "jsonb_extract_path": true}
 
 // expensive are functions that may take long, or make a long text, for a small number.
 var expensive = map[string]bool{

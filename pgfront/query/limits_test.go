@@ -67,7 +67,7 @@ func TestMemory(t *testing.T) {
 		{"select string_to_array(repeat('a,', 10000000), ',')", "53200"},
 		{"select regexp_split_to_array(repeat('a,', 10000000), ',')", "53200"},
 		{"select regexp_matches(repeat('a,', 10000000), ',', 'g')", "53200"},
-		{"select ('[' || repeat('1,', 10000000) || '1]')::jsonb", "54000"},
+		{"select ('[' || repeat('1,', 3000000) || '1]')::jsonb", "53200"},
 	} {
 		err := runUntil(t.Context(), c.sql)
 		if codeOf(err) != c.code {
@@ -76,10 +76,46 @@ func TestMemory(t *testing.T) {
 	}
 }
 
+// TestGrowth fails where a short statement builds a value of gigabytes, or one whose text would have them.
+func TestGrowth(t *testing.T) {
+	list := func(item string, n int) string { return strings.Repeat(item+", ", n-1) + item }
+	nest := func(before, inner, after string, n int) string {
+		return strings.Repeat(before, n) + inner + strings.Repeat(after, n)
+	}
+	for _, c := range []struct{ sql, code string }{
+		{"select " + list("'x'::char(10000000)", 100), "53200"},
+		{"select concat(" + list("'x'::char(10000000)", 100) + ")", "53200"},
+		{"select array[" + list("'x'::char(15000)", 9000) + "]", "53200"},
+		{"select 0 in (" + list("1e-16000", 5000) + ")", "53200"},
+		{"select 0 in (" + list("'1e-16000'::numeric", 5000) + ")", "53200"},
+		{"select '[" + list("1e131000", 5000) + "]'::jsonb", "53200"},
+		{"select '{" + list("1e-16000", 5000) + "}'::numeric[]", "53200"},
+		{"select '$[" + list("1e-16000", 5000) + "]'::jsonpath", "54000"},
+		{"select array_fill('1e-16000'::text, array[5000])::numeric[]", "53200"},
+		{"select array_fill(repeat('x', 10000), array[1000000])", "53200"},
+		{"select array_replace(array_fill(''::text, array[2000]), '', repeat('x', 1000000))", "53200"},
+		{"select array_to_string(array_fill(1, array[2000]), repeat('x', 1000000))", "54000"},
+		{"select regexp_replace(repeat('x', 1000000), '.+', repeat('\\&', 2000))", "54000"},
+		{"select jsonb_pretty('" + nest("[", list("1", 10000), "]", 5000) + "')", "54000"},
+		{"select length(lpad('', 60000000, '𝄞'))", "54000"},
+		{"select " + nest("row(", "1", ")", 32) + "::text", "54000"},
+		{"select " + nest("(select x * x from (select ", "99999::numeric", ") t(x))", 30), "22003"},
+	} {
+		if err := runUntil(t.Context(), c.sql); codeOf(err) != c.code {
+			t.Errorf("%.80s\n%.200v, want %s", c.sql, err, c.code)
+		}
+	}
+	// Here the node has memory enough.
+	if _, err := evalText(t.Context(), "length(encode(repeat('x', 40000000)::bytea, 'hex'))"); codeOf(err) != "54000" {
+		t.Errorf("a text of 80 MB: %v", err)
+	}
+}
+
 // runUntil runs a statement to its end with a small work_mem, on a node with little more memory.
 func runUntil(ctx context.Context, sql string) error {
 	env := memEnv()
 	env.WorkMem, env.Memory = 4<<20, memory.NewLimit(0)
+	env.Memory.Collect() // or the garbage of earlier statements would become room
 	env.Memory.Bytes = env.Memory.Heap() + (16 << 20)
 	p, err := PlanText(sql, env)
 	if err != nil {

@@ -276,7 +276,7 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 	}
 	spec := relation.ScanSpec{AppendedAt: appended, Descending: n.desc, Follow: n.follow, Columns: n.used,
 		Prefilters: prefiltersOf(n.filter, &f), Keys: indexKeysOf(rel, n.filter, &f), FirstName: n.firstName(&f)}
-	spec.Resumes, spec.Returned = n.follow && n.resumes(appended), n.returned
+	spec.Resumes, spec.Returned, spec.Versions = n.follow && n.resumes(appended), n.returned, n.versionSpan(&f)
 	if spec.Limit, err = n.limitHint(&f); err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 )
@@ -107,8 +108,13 @@ const maxRow = datum.MaxText
 // would not be.
 func evalRow(list []expr, f *frame, out []Value) error {
 	total := int64(0)
+	var others memory.Tally
 	for i, e := range list {
 		v, err := e.eval(f)
+		if err == nil && len(list) > 1 && v.Kind() != datum.KindString && large(v) {
+			others.Room = f.run.Room()
+			err = others.Add(v)
+		}
 		if err != nil {
 			return err
 		}

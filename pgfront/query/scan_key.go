@@ -130,9 +130,11 @@ func firstByKey(n *aggNode) planNode {
 		return nil
 	}
 	desc := scan.rel.Desc()
-	entryID, appendedAt := (&column{index: desc.EntryID}).String(), (&column{index: desc.AppendedAt}).String()
+	rising := []int{desc.EntryID, desc.AppendedAt, scan.versionColumn()}
 	for _, name := range []string{"min", "max"} {
-		other := func(c *aggCall) bool { return c.text != name+"("+entryID+")" && c.text != name+"("+appendedAt+")" }
+		other := func(c *aggCall) bool {
+			return !slices.ContainsFunc(rising, func(i int) bool { return c.text == name+"("+(&column{index: i}).String()+")" })
+		}
 		if !slices.ContainsFunc(n.calls, other) {
 			first, one := *scan, &constant{value: datum.Int(1), t: datum.Int8OID, typmod: -1}
 			first.desc, first.limit = name == "max", []expr{one}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/query/syntax"
 )
 
@@ -366,7 +365,8 @@ func (b *selectBuilder) useScanOrder(distinct bool) {
 	}
 	scan := scans[0]
 	if len(b.order) > 0 {
-		if !followsEntries(b.order, scan.rel.Desc()) || b.on != nil || distinct {
+		otherOrder := func(s *scanNode) bool { return !followsEntries(b.order, s) }
+		if slices.ContainsFunc(scans, otherOrder) || b.on != nil || distinct {
 			return
 		}
 		if b.order[0].desc {
@@ -388,14 +388,15 @@ func (b *selectBuilder) useScanOrder(distinct bool) {
 
 // followsEntries reports whether rows have the order of keys when they have that of entry_id, or
 // its reverse. It is unique, so whatever comes behind it does not matter. appended_at goes the same
-// way, but several rows may have one.
-func followsEntries(keys []sortKey, d *relation.Desc) bool {
+// way, but several rows may have one. The version of a single key is as good as entry_id.
+func followsEntries(keys []sortKey, scan *scanNode) bool {
+	d := scan.rel.Desc()
 	for _, k := range keys {
 		c, ok := k.e.(*column)
 		switch {
 		case !ok || k.desc != keys[0].desc:
 			return false
-		case c.index == d.EntryID:
+		case c.index == d.EntryID, c.index == scan.versionColumn():
 			return true
 		case c.index != d.AppendedAt:
 			return false

@@ -79,7 +79,8 @@ func hintFor(what string) string {
 	case "ALTER TABLE", "ALTER FOREIGN TABLE":
 		return "Use ALTER STREAM name."
 	case "CREATE INDEX":
-		return "Entries are found by entry_id and appended_at without an index."
+		return "Entries are found by entry_id and appended_at without an index. " +
+			"To index one other column, create the stream WITH (key = 'column')."
 	case "CREATE VIEW", "CREATE MATERIALIZED VIEW":
 		return "Use WITH in the query."
 	case "CREATE DATABASE":

@@ -24,7 +24,7 @@ with connection.cursor() as cursor:
 out = io.StringIO()
 call_command("inspectdb", "django", stdout=out)
 written = out.getvalue()
-assert "entry_id = models.BigIntegerField(primary_key=True)" in written, written
+assert "entry_id = models.BigAutoField(primary_key=True)" in written, written
 assert "unable to" not in written.lower(), written
 module = {"__name__": "walle_app.models"}
 exec(written.replace("    class Meta:\n", "    class Meta:\n        app_label = 'walle_app'\n"), module)

@@ -99,3 +99,20 @@ with Session(engine) as session:
         raise AssertionError("version 3 was appended twice")
 with Session(engine) as session:
     assert session.query(Event).count() == 3
+
+# Generated classes can append, with or without a claim.
+keys = [(k["name"], k["column_names"]) for k in inspect(engine).get_unique_constraints("alchemy_events")]
+assert keys == [("alchemy_events_version_key", ["cart", "version"])], keys
+base = automap_base()
+base.prepare(autoload_with=engine)
+with Session(autocommit) as session:
+    event = base.classes.alchemy_events(cart="c7")
+    session.add(event)
+    session.commit()
+    assert (event.entry_id, event.version) == (4, 4)
+with Session(engine) as session:
+    session.execute(text("CLAIM STREAM alchemy_orders FORCE"))
+    order = base.classes.alchemy_orders(customer="ben")
+    session.add(order)
+    session.commit()
+    assert order.entry_id == 2 and order.term > 0 and order.appended_at is not None

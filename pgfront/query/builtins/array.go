@@ -257,6 +257,9 @@ func arrayToText(c *Call, v []Value) (Value, error) {
 		} else {
 			b.WriteString(c.Codec.Text(a.Elem, e))
 		}
+		if err := datum.CheckLength(b.Len()); err != nil {
+			return Value{}, err
+		}
 	}
 	return datum.String(b.String()), nil
 }
@@ -348,9 +351,10 @@ func arrayFill(c *Call, v []Value) (Value, error) {
 		out.Dims = nil
 		return filled, err
 	}
-	for range n {
-		out.Elems = append(out.Elems, v[0])
+	if err := c.Room().Check(n * v[0].Size()); err != nil {
+		return Value{}, err
 	}
+	out.Elems = slices.Repeat(v[:1], int(n))
 	return filled, err
 }
 

@@ -44,7 +44,7 @@ func indexHasProperty(c *Call, index, name Value) (Value, error) {
 
 // indexColumnHasProperty is pg_index_column_has_property(index, column, name).
 func indexColumnHasProperty(c *Call, index, column, name Value) (Value, error) {
-	if _, ok := c.Catalog.IndexByOID(OID(index.Int())); !ok || column.Int() != 1 {
+	if k, ok := c.Catalog.IndexByOID(OID(index.Int())); !ok || column.Int() < 1 || column.Int() > int64(len(k.Columns)) {
 		return Value{}, nil
 	}
 	return property(name, columnProperties, notOfColumns)
@@ -70,14 +70,14 @@ func indexDef(c *Call, v []Value) (Value, error) {
 	switch {
 	case !ok:
 		return Value{}, nil
-	case len(v) > 1 && v[1].Int() == 1:
-		return datum.String(datum.QuoteIdent(k.ColumnName())), nil
+	case len(v) > 1 && v[1].Int() >= 1 && v[1].Int() <= int64(len(k.Columns)):
+		return datum.String(datum.QuoteIdent(k.ColumnNames()[v[1].Int()-1])), nil
 	case len(v) > 1 && v[1].Int() != 0:
 		return datum.String(""), nil
 	case len(v) > 2 && v[2].Bool() && c.Catalog.Visible(k.Stream):
-		return datum.String(k.IndexDefinition("")), nil
+		return datum.String(k.Definition("")), nil
 	}
-	return datum.String(k.IndexDefinition(datum.QuoteIdent(k.Stream.Schema) + ".")), nil
+	return datum.String(k.Definition(datum.QuoteIdent(k.Stream.Schema) + ".")), nil
 }
 
 // constraintDef is pg_get_constraintdef.
@@ -86,5 +86,5 @@ func constraintDef(c *Call, v []Value) (Value, error) {
 	if !ok {
 		return Value{}, nil
 	}
-	return datum.String(k.Kind() + " (" + datum.QuoteIdent(k.ColumnName()) + ")"), nil
+	return datum.String(k.Kind() + " " + k.ColumnList()), nil
 }

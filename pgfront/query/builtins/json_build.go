@@ -99,15 +99,11 @@ func appendJSONRecord(c *datum.Codec, buf []byte, r *datum.Record) ([]byte, erro
 }
 
 // fromText makes a json or jsonb value of JSON text.
-func fromText(result OID, buf []byte) (Value, error) {
-	if result != datum.JSONBOID {
+func fromText(c *Call, buf []byte) (Value, error) {
+	if c.Result != datum.JSONBOID {
 		return datum.String(string(buf)), nil
 	}
-	j, err := datum.ParseJSON(string(buf))
-	if err != nil {
-		return Value{}, err
-	}
-	return datum.JSONValue(j), nil
+	return c.Codec.ParseText(datum.JSONBOID, string(buf))
 }
 
 func toJSON(c *Call, v Value) (Value, error) {
@@ -115,7 +111,7 @@ func toJSON(c *Call, v Value) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	return fromText(c.Result, buf)
+	return fromText(c, buf)
 }
 
 func buildArray(c *Call, v []Value) (Value, error) {
@@ -129,7 +125,7 @@ func buildArray(c *Call, v []Value) (Value, error) {
 			return Value{}, err
 		}
 	}
-	return fromText(c.Result, append(buf, ']'))
+	return fromText(c, append(buf, ']'))
 }
 
 // buildObject is json_build_object: names and values in turn.
@@ -148,7 +144,7 @@ func buildObject(c *Call, v []Value) (Value, error) {
 			return Value{}, err
 		}
 	}
-	return fromText(c.Result, append(buf, '}'))
+	return fromText(c, append(buf, '}'))
 }
 
 func appendPair(c *Call, buf []byte, i int, v []Value) ([]byte, error) {

@@ -174,7 +174,7 @@ func objectOfTexts(c *Call, v []Value) (Value, error) {
 			buf = datum.AppendJSONString(buf, values[i].Str())
 		}
 	}
-	return fromText(c.Result, append(buf, '}'))
+	return fromText(c, append(buf, '}'))
 }
 
 func textPairs(v []Value) (keys, values []Value, err error) {
@@ -226,7 +226,7 @@ func prettyArray(c *Call, v []Value) (Value, error) {
 			return Value{}, err
 		}
 	}
-	return fromText(c.Result, append(buf, ']'))
+	return fromText(c, append(buf, ']'))
 }
 
 // prettyRow is row_to_json(row, pretty).

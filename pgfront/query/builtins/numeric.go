@@ -118,10 +118,16 @@ func numericScale(_ *Call, a Value) (Value, error) {
 	return datum.Int(int64(datum.Scale(a.Numeric()))), nil
 }
 
+// multiply checks the product, because each one can double the number of digits.
+func multiply(a, b *apd.Decimal) (*apd.Decimal, error) {
+	product := datum.MulNumeric(a, b)
+	return product, datum.CheckNumeric(product)
+}
+
 func numericFunctions() map[string]any {
 	return map[string]any{
 		"numeric_add": numeric2(datum.AddNumeric), "numeric_sub": numeric2(datum.SubNumeric),
-		"numeric_mul": numeric2(datum.MulNumeric), "numeric_div": numeric2e(datum.DivNumeric),
+		"numeric_mul": numeric2e(multiply), "numeric_div": numeric2e(datum.DivNumeric),
 		"numeric_mod": numeric2e(datum.ModNumeric), "numeric_div_trunc": numeric2e(datum.DivTruncNumeric),
 		"numeric_uminus": numeric1(datum.NegNumeric), "numeric_uplus": Fn1(same), "numeric_abs": numeric1(numericAbs),
 		"numeric_sign": numeric1(numericSign), "numeric_floor": numeric1(numericFloor), "numeric_ceil": numeric1(numericCeil),

@@ -107,9 +107,9 @@ func regexpReplace(c *Call, v []Value) (Value, error) {
 	return datum.String(b.String()), err
 }
 
-// expandReplacement writes the replacement: \1 … \9 are groups, \& the whole match.
+// expandReplacement writes the replacement: \1 … \9 are groups, \& the whole match. It stops once b is too long.
 func expandReplacement(b *strings.Builder, with, s string, loc []int) {
-	for i := 0; i < len(with); i++ {
+	for i := 0; i < len(with) && b.Len() <= datum.MaxText; i++ {
 		if with[i] != '\\' || i+1 == len(with) {
 			b.WriteByte(with[i])
 			continue

@@ -64,6 +64,9 @@ func (s *Statement) Interrupted() error {
 	return s.Ledger.Check(s.Memory)
 }
 
+// Room decides whether the statement may build a large value.
+func (s *Statement) Room() memory.Room { return memory.Room{Node: s.Memory, Account: s.Ledger.Account} }
+
 // NewBudget counts what an operator keeps, up to work_mem. what names it in the message.
 func (s *Statement) NewBudget(what string) memory.Budget {
 	return memory.Budget{Node: s.Memory, Ledger: &s.Ledger, WorkMem: s.WorkMem, What: what}

@@ -4,6 +4,7 @@ import (
 	"crypto/md5"
 	"encoding/hex"
 	"math"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -104,6 +105,9 @@ func pad(s string, n int64, fill string, left bool) (Value, error) {
 	}
 	runes := int64(utf8.RuneCountInString(fill))
 	missing := n - have
+	if missing/runes*int64(len(fill)) > datum.MaxText {
+		return Value{}, datum.ErrTooLong()
+	}
 	filling := strings.Repeat(fill, int(missing/runes)) + fill[:datum.ByteOffset(fill, int(missing%runes))]
 	if left {
 		return datum.String(filling + s), nil
@@ -138,11 +142,14 @@ func replaceText(_ *Call, s, from, to Value) (Value, error) {
 }
 
 func reverseText(s string) string {
-	runes := []rune(s)
-	for i, j := 0, len(runes)-1; i < j; i, j = i+1, j-1 {
-		runes[i], runes[j] = runes[j], runes[i]
+	var b strings.Builder
+	b.Grow(len(s))
+	for s != "" {
+		r, size := utf8.DecodeLastRuneInString(s)
+		b.WriteRune(r)
+		s = s[:len(s)-size]
 	}
-	return string(runes)
+	return b.String()
 }
 
 // initcap capitalizes the first letter of each run of letters and digits.
@@ -201,18 +208,21 @@ func splitPart(_ *Call, s, sep, n Value) (Value, error) {
 	if n.Int() == 0 {
 		return Value{}, pgerror.Newf(pgerrcode.InvalidParameterValue, "field position must not be zero")
 	}
-	parts := []string{s.Str()}
+	parts, count := slices.Values([]string{s.Str()}), int64(1)
 	if sep.Str() != "" {
-		parts = strings.Split(s.Str(), sep.Str())
+		parts, count = strings.SplitSeq(s.Str(), sep.Str()), int64(strings.Count(s.Str(), sep.Str()))+1
 	}
-	i := n.Int() - 1
+	skip := n.Int() - 1
 	if n.Int() < 0 {
-		i = int64(len(parts)) + n.Int()
+		skip = count + n.Int()
 	}
-	if i < 0 || i >= int64(len(parts)) {
-		return datum.String(""), nil
+	for part := range parts {
+		if skip == 0 {
+			return datum.String(part), nil
+		}
+		skip--
 	}
-	return datum.String(parts[i]), nil
+	return datum.String(""), nil
 }
 
 func translate(_ *Call, s, from, to Value) (Value, error) {

@@ -42,7 +42,7 @@ func (c *Codec) appendArray(buf []byte, typ OID, a *Array) []byte {
 		}
 	}
 	rest := a.Elems
-	return c.appendDim(buf, a, a.Dims, &rest)
+	return c.appendDim(buf, a, a.Dims, &rest, new(quoting))
 }
 
 func appendBounds(buf []byte, dims []Dim) []byte {
@@ -53,14 +53,14 @@ func appendBounds(buf []byte, dims []Dim) []byte {
 	return append(buf, '=')
 }
 
-func (c *Codec) appendDim(buf []byte, a *Array, dims []Dim, rest *[]Value) []byte {
+func (c *Codec) appendDim(buf []byte, a *Array, dims []Dim, rest *[]Value, q *quoting) []byte {
 	buf = append(buf, '{')
 	for i := range int(dims[0].Len) {
 		if i > 0 {
 			buf = append(buf, ',')
 		}
 		if len(dims) > 1 {
-			buf = c.appendDim(buf, a, dims[1:], rest)
+			buf = c.appendDim(buf, a, dims[1:], rest, q)
 			continue
 		}
 		e := (*rest)[0]
@@ -69,7 +69,7 @@ func (c *Codec) appendDim(buf []byte, a *Array, dims []Dim, rest *[]Value) []byt
 			buf = append(buf, "NULL"...)
 			continue
 		}
-		buf = appendQuotedElem(buf, c.Text(a.Elem, e))
+		buf = appendQuotedElem(buf, q.text(c, a.Elem, e))
 	}
 	return append(buf, '}')
 }
@@ -91,6 +91,7 @@ func appendQuotedElem(buf []byte, s string) []byte {
 
 // appendRecord prints (a,"b c",).
 func (c *Codec) appendRecord(buf []byte, r *Record) []byte {
+	var q quoting
 	buf = append(buf, '(')
 	for i, f := range r.Fields {
 		if i > 0 {
@@ -99,7 +100,7 @@ func (c *Codec) appendRecord(buf []byte, r *Record) []byte {
 		if f.IsNull() {
 			continue
 		}
-		buf = appendQuotedField(buf, c.Text(r.Types[i], f))
+		buf = appendQuotedField(buf, q.text(c, r.Types[i], f))
 	}
 	return append(buf, ')')
 }
@@ -126,10 +127,11 @@ type arrayParser struct {
 	rest  string
 	lens  []int32 // of each dimension, -1 until the first one is closed
 	elems []Value
+	size  meter
 }
 
 func (c *Codec) parseArray(elem OID, t *pgdata.Type, s string) (Value, error) {
-	p := arrayParser{codec: c, elem: elem, text: s, rest: trimSpace(s)}
+	p := arrayParser{codec: c, elem: elem, text: s, rest: trimSpace(s), size: newMeter(len(s), c.Room)}
 	lowers, err := p.bounds()
 	if err != nil {
 		return Null, err
@@ -281,11 +283,14 @@ func (p *arrayParser) element(depth int) error {
 	}
 	if !quoted && !p.codec.style.NullText && strings.EqualFold(text, "null") {
 		p.elems = append(p.elems, Null)
-		return nil
+		return p.size.add(Null.Size())
 	}
 	v, err := p.codec.ParseText(p.elem, text)
+	if err != nil {
+		return err
+	}
 	p.elems = append(p.elems, v)
-	return err
+	return p.size.add(v.Size())
 }
 
 func (p *arrayParser) scanElement() (text string, quoted, ok bool) {

@@ -183,7 +183,7 @@ func (c *Codec) parseBinary(typ OID, data []byte) (Value, error) {
 		return c.parseClientText(typ, data[1:])
 	}
 	if t := pgdata.Load().TypeByOID(uint32(typ)); t != nil && (t.IsArray() || typ == OIDVectorOID || typ == Int2VectorOID) {
-		return parseArrayBinary(OID(t.Elem), data, c.parseBinary)
+		return parseArrayBinary(OID(t.Elem), data, c.parseBinary, newMeter(len(data), c.Room))
 	}
 	return Null, pgerror.Unsupported("binary input of type %s", TypeName(typ))
 }
@@ -259,7 +259,7 @@ func readInterval(data []byte) Interval {
 // binaryParser reads the binary form of a value.
 type binaryParser func(typ OID, data []byte) (Value, error)
 
-func parseArrayBinary(elem OID, data []byte, parse binaryParser) (Value, error) {
+func parseArrayBinary(elem OID, data []byte, parse binaryParser, size meter) (Value, error) {
 	be := binary.BigEndian
 	if len(data) < 12 {
 		return Null, insufficientData()
@@ -292,6 +292,9 @@ func parseArrayBinary(elem OID, data []byte, parse binaryParser) (Value, error) 
 	}
 	for range count {
 		v, rest, err := parseSized(elem, data, parse)
+		if err == nil {
+			err = size.add(v.Size())
+		}
 		if err != nil {
 			return Null, err
 		}

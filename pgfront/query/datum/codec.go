@@ -17,6 +17,8 @@ const (
 type Codec struct {
 	Now    Clock     // for 'now', 'today' …
 	Client *Encoding // of texts in Parse and Append; nil: UTF-8
+	// Room is asked while a large value is parsed. It returns an error if the value must not have so many bytes.
+	Room   func(bytes int64) error
 	style  Style
 	names  Names
 	second secondText
@@ -87,9 +89,17 @@ func (c *Codec) smallDocument(typ OID, data []byte) (v Value, ok bool) {
 
 // Append appends v, which must not be null, in a format, as results and COPY have it.
 func (c *Codec) Append(buf []byte, typ OID, format int16, v Value) ([]byte, error) {
-	if format == TextFormat {
-		at := len(buf)
-		return c.Client.EncodeFrom(c.AppendText(buf, typ, v), at)
+	switch {
+	case format != TextFormat:
+		return c.AppendBinary(buf, typ, v)
+	case v.kind == KindRecord || v.kind == KindArray:
+		return c.appendNested(buf, typ, v)
 	}
-	return c.AppendBinary(buf, typ, v)
+	return c.Client.EncodeFrom(c.AppendText(buf, typ, v), len(buf))
+}
+
+// appendNested is Append for a value whose text may be too long: see quoting.
+func (c *Codec) appendNested(buf []byte, typ OID, v Value) (_ []byte, err error) {
+	defer pgerror.Recover(&err)
+	return c.Client.EncodeFrom(c.AppendText(buf, typ, v), len(buf))
 }

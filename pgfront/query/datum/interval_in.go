@@ -120,6 +120,9 @@ func isSigned(token string) bool { return token[0] == '-' || token[0] == '+' }
 func scanInterval(t string) ([]string, bool) {
 	var tokens []string
 	for i := 0; i < len(t); {
+		if len(tokens) > maxDatetimeParts {
+			return nil, false
+		}
 		start, c, sign := i, t[i], ""
 		switch {
 		case isLetter(c):
@@ -273,7 +276,7 @@ func roundRat(n *big.Rat) *big.Int {
 // clock adds [-]hh:mm[:ss[.f]].
 func (p *intervalParser) clock(tok string) bool {
 	neg := tok[0] == '-'
-	parts := strings.Split(strings.TrimLeft(tok, "+-"), ":")
+	parts := strings.SplitN(strings.TrimLeft(tok, "+-"), ":", 4)
 	if len(parts) > 3 {
 		return false
 	}
@@ -348,7 +351,7 @@ func (p *intervalParser) isoPart(part, separator, letters string, units ...strin
 }
 
 func (p *intervalParser) isoOrdered(part, separator string, units []string) bool {
-	numbers := strings.Split(part[1:], separator) // the first may have a sign
+	numbers := strings.SplitN(part[1:], separator, len(units)+1) // the first may have a sign
 	numbers[0] = part[:1] + numbers[0]
 	if n := len(part); len(numbers) == 1 && (separator == "-" && n == 8 || separator == ":" && n == 6) {
 		numbers = []string{part[:n-4], part[n-4 : n-2], part[n-2:]}

@@ -47,17 +47,27 @@ func (j *JSON) clone() *JSON {
 }
 
 func (j *JSON) without(n *int) bool {
-	*n -= 1 + len(j.Text)/64 + len(j.Keys)
+	*n -= 1 + int(j.scalarSize()/64) + len(j.Keys)
 	return *n < 0 || slices.ContainsFunc(j.Elems, func(e *JSON) bool { return e.without(n) })
 }
 
-func (j *JSON) size() int64 {
-	size := int64(96 + len(j.Text))
+// jsonNodeSize is about the memory of a node without its contents.
+const jsonNodeSize = 96
+
+func (j *JSON) scalarSize() int64 {
+	if j.Kind == JSONNumber {
+		return extraDigits(j.Number)
+	}
+	return int64(len(j.Text))
+}
+
+func (j *JSON) sizeUpTo(most int64) int64 {
+	size := jsonNodeSize + j.scalarSize()
 	for _, k := range j.Keys {
 		size += int64(16 + len(k))
 	}
-	for _, e := range j.Elems {
-		size += e.size()
+	for i := 0; i < len(j.Elems) && size <= most; i++ {
+		size += j.Elems[i].sizeUpTo(most - size)
 	}
 	return size
 }

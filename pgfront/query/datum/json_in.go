@@ -7,6 +7,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
+	"github.com/cockroachdb/apd/v3"
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -21,13 +22,18 @@ const maxJSONNodes = 1 << 21
 // ParseJSON reads a JSON text as jsonb does: keys are sorted, of equal keys the last stays,
 // numbers keep their scale.
 func ParseJSON(s string) (*JSON, error) {
-	return (&jsonParser{text: s}).document()
+	return parseJSON(s, nil)
+}
+
+// parseJSON is ParseJSON with a Codec.Room.
+func parseJSON(s string, room func(bytes int64) error) (*JSON, error) {
+	return (&jsonParser{text: s, size: newMeter(len(s), room)}).document()
 }
 
 // ParseRawJSON reads a JSON text as type json keeps it: every node knows its text, and
 // objects their order and duplicates.
 func ParseRawJSON(s string) (*JSON, error) {
-	return (&jsonParser{text: s, raw: true}).document()
+	return (&jsonParser{text: s, raw: true, size: newMeter(len(s), nil)}).document()
 }
 
 type jsonParser struct {
@@ -35,6 +41,9 @@ type jsonParser struct {
 	pos   int
 	raw   bool
 	nodes int
+	size  meter
+	// scientific are the numbers that are written out at the end, if the whole document is within the limits.
+	scientific []*apd.Decimal
 }
 
 func (p *jsonParser) document() (*JSON, error) {
@@ -44,6 +53,9 @@ func (p *jsonParser) document() (*JSON, error) {
 	}
 	if p.space(); p.pos < len(p.text) {
 		return nil, p.expected("end of input")
+	}
+	for _, d := range p.scientific {
+		writeOut(d)
 	}
 	return j, nil
 }
@@ -105,10 +117,13 @@ func (p *jsonParser) value(depth int) (*JSON, error) {
 	p.space()
 	start := p.pos
 	j, err := p.node(depth)
-	if err == nil && p.raw {
+	if err != nil {
+		return nil, err
+	}
+	if p.raw {
 		j.Raw = p.text[start:p.pos]
 	}
-	return j, err
+	return j, p.size.add(jsonNodeSize + j.scalarSize())
 }
 
 func (p *jsonParser) node(depth int) (*JSON, error) {
@@ -144,9 +159,12 @@ func (p *jsonParser) number() (*JSON, error) {
 	if !valid {
 		return nil, p.fail("Token \"%s\" is invalid.", word)
 	}
-	d, err := ParseNumeric(word)
+	d, err := parseScientific(word)
 	if err != nil {
 		return nil, err
+	}
+	if d.Exponent > 0 {
+		p.scientific = append(p.scientific, d)
 	}
 	p.pos += len(word)
 	return &JSON{Kind: JSONNumber, Number: d}, nil

@@ -57,8 +57,12 @@ func AppendJSONString(buf []byte, s string) []byte {
 }
 
 // PrettyJSON prints a jsonb as jsonb_pretty does.
-func PrettyJSON(j *JSON) string { return string(appendPretty(nil, j, 0)) }
+func PrettyJSON(j *JSON) (Value, error) {
+	text := appendPretty(nil, j, 0)
+	return Bytes(text), CheckLength(len(text))
+}
 
+// appendPretty stops once the text is too long.
 func appendPretty(buf []byte, j *JSON, depth int) []byte {
 	open, end := byte('['), byte(']')
 	switch j.Kind {
@@ -80,7 +84,9 @@ func appendPretty(buf []byte, j *JSON, depth int) []byte {
 		if j.Kind == JSONObject {
 			buf = append(AppendJSONString(buf, j.Keys[i]), ": "...)
 		}
-		buf = appendPretty(buf, e, depth+1)
+		if buf = appendPretty(buf, e, depth+1); len(buf) > MaxText {
+			return buf
+		}
 	}
 	line(depth)
 	return append(buf, end)

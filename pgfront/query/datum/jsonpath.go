@@ -70,7 +70,7 @@ func ParsePath(s string) (*Path, error) {
 	if err != nil {
 		return nil, err
 	}
-	p := pathParser{tokens: tokens}
+	p := pathParser{tokens: tokens, size: newMeter(len(s), nil)}
 	path := &Path{}
 	if p.word("strict") {
 		path.Strict = true
@@ -90,8 +90,9 @@ func ParsePath(s string) (*Path, error) {
 type pathParser struct {
 	tokens    []pathToken
 	depth     int
-	inFilter  int // @ is allowed
-	subscript int // last is allowed
+	inFilter  int   // @ is allowed
+	subscript int   // last is allowed
+	size      meter // of the numbers
 }
 
 func (p *pathParser) peek() pathToken { return p.tokens[0] }
@@ -393,6 +394,9 @@ func (p *pathParser) literal() (*JSON, error) {
 		return &JSON{Kind: JSONString, Text: t.text}, nil
 	case t.kind == pathNumber:
 		d, err := ParseNumeric(t.text)
+		if err == nil {
+			err = p.size.add(extraDigits(d))
+		}
 		p.next()
 		return &JSON{Kind: JSONNumber, Number: d}, err
 	case p.word("null"):

@@ -31,12 +31,19 @@ type pathToken struct {
 // pathMarks are tried in this order.
 var pathMarks = []string{"**", "&&", "||", "==", "!=", "<>", "<=", ">=", "<", ">", "=", "!", "+", "-", "*", "/", "%", "(", ")", "[", "]", "{", "}", "?", ".", ",", "@", "$"}
 
+// maxPathTokens bounds the memory of a path: some 200 bytes a token.
+const maxPathTokens = 1_000_000
+
 func scanPath(s string) ([]pathToken, error) {
 	var tokens []pathToken
 	for {
 		s = strings.TrimLeft(s, " \t\n\r\f")
 		if s == "" {
 			return append(tokens, pathToken{}), nil
+		}
+		if len(tokens) == maxPathTokens {
+			return nil, pgerror.Newf(pgerrcode.StatementTooComplex, "jsonpath is too long").
+				WithDetail("It may have %d tokens.", maxPathTokens)
 		}
 		token, rest, err := scanPathToken(s)
 		if err != nil {

@@ -32,6 +32,16 @@ func NumericFromInt(n int64) *apd.Decimal { return apd.New(n, 0) }
 
 // ParseNumeric reads what numeric_in reads.
 func ParseNumeric(s string) (*apd.Decimal, error) {
+	d, err := parseScientific(s)
+	if err == nil {
+		writeOut(d)
+	}
+	return d, err
+}
+
+// parseScientific is ParseNumeric, but the result may have a positive exponent. It is no numeric before writeOut, which
+// takes milliseconds and 54 kB for 1e131000.
+func parseScientific(s string) (*apd.Decimal, error) {
 	if d := new(apd.Decimal); setSmallNumeric(d, s) {
 		return d, nil
 	}
@@ -44,19 +54,44 @@ func ParseNumeric(s string) (*apd.Decimal, error) {
 		return nil, invalidSyntax("numeric", s)
 	}
 	if scale > maxNumericScale || len(strings.TrimLeft(digits, "0"))-scale > maxNumericWeight && strings.Trim(digits, "0") != "" {
-		return nil, pgerror.Newf(pgerrcode.NumericValueOutOfRange, "value overflows numeric format")
+		return nil, errNumericOverflow()
 	}
 	d := new(apd.Decimal)
 	if _, ok := d.Coeff.SetString(digits, 10); !ok {
 		return nil, invalidSyntax("numeric", s)
 	}
-	if scale < 0 {
-		d.Coeff.Mul(&d.Coeff, pow10(-scale))
-		scale = 0
+	if d.Coeff.Sign() == 0 {
+		scale, neg = max(scale, 0), false
 	}
-	d.Exponent = int32(-scale)
-	d.Negative = neg && d.Coeff.Sign() != 0
+	d.Exponent, d.Negative = int32(-scale), neg
 	return d, nil
+}
+
+// writeOut turns a positive exponent into zeros.
+func writeOut(d *apd.Decimal) {
+	if d.Exponent > 0 {
+		d.Coeff.Mul(&d.Coeff, pow10(int(d.Exponent)))
+		d.Exponent = 0
+	}
+}
+
+// extraDigits is about how many more digits d has when it is written out than a usual number.
+func extraDigits(d *apd.Decimal) int64 {
+	const usual = 40
+	digits, exponent := int64(d.Coeff.BitLen())*30103/100000, int64(d.Exponent)
+	return max(digits+exponent, digits, -exponent, usual) - usual
+}
+
+// CheckNumeric returns an error if d has more digits than a numeric may have.
+func CheckNumeric(d *apd.Decimal) error {
+	if Scale(d) > maxNumericScale || !d.Coeff.IsUint64() && int(d.NumDigits())-Scale(d) > maxNumericWeight {
+		return errNumericOverflow()
+	}
+	return nil
+}
+
+func errNumericOverflow() error {
+	return pgerror.Newf(pgerrcode.NumericValueOutOfRange, "value overflows numeric format")
 }
 
 func specialNumeric(s string) *apd.Decimal {

@@ -6,9 +6,6 @@ import (
 	"math"
 
 	"github.com/cockroachdb/apd/v3"
-	"github.com/jackc/pgerrcode"
-
-	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
 // The rows of streams store values in PostgreSQL's binary form, with texts in UTF-8. Unlike the input of a client, a
@@ -45,10 +42,7 @@ func checkStorable(t OID, v Value) (err error) {
 	}
 	switch v.kind {
 	case KindNumeric:
-		d := v.Numeric()
-		if Scale(d) > maxNumericScale || !d.Coeff.IsUint64() && int(d.NumDigits())-Scale(d) > maxNumericWeight {
-			return pgerror.Newf(pgerrcode.NumericValueOutOfRange, "value overflows numeric format")
-		}
+		return CheckNumeric(v.Numeric())
 	case KindJSON:
 		if _, stored := v.JSONText(); !stored && v.JSON().mayExceedLimits() {
 			_, err = ParseJSON(string(AppendJSON(nil, v.JSON())))
@@ -138,7 +132,7 @@ func (r *StoredReader) Read(t OID, data []byte) (Value, error) {
 	case size > 0 && size == fixedSize(t):
 		return parseFixed(t, data)
 	case ElemType(t) != 0:
-		return parseArrayBinary(ElemType(t), data, r.Read)
+		return parseArrayBinary(ElemType(t), data, r.Read, meter{most: math.MaxInt64})
 	}
 	return Null, badBinary(TypeName(t))
 }

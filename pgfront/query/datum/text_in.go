@@ -140,7 +140,7 @@ func (c *Codec) parseOther(typ OID, s string) (Value, error) {
 		}
 		return String(s), nil
 	case JSONBOID:
-		j, err := ParseJSON(s)
+		j, err := parseJSON(s, c.Room)
 		return wrap(JSONValue, j, err)
 	case JSONPathOID:
 		path, err := ParsePath(s)
@@ -364,8 +364,12 @@ func (c *Codec) parseVector(typ OID, s string) (Value, error) {
 		elem = OIDOID
 	}
 	var elems []Value
-	for _, f := range strings.Fields(s) {
+	size := newMeter(len(s), c.Room)
+	for f := range strings.FieldsSeq(s) {
 		v, err := c.ParseText(elem, f)
+		if err == nil {
+			err = size.add(v.Size())
+		}
 		if err != nil {
 			return Null, err
 		}

@@ -171,6 +171,8 @@ func (v Value) Exceeds(n int) bool { return v.without(&n) }
 func (v Value) without(n *int) bool {
 	*n -= 1 + len(v.Str())/64
 	switch v.kind {
+	case KindNumeric:
+		*n -= int(extraDigits(v.Numeric()) / 64)
 	case KindArray:
 		return *n < 0 || slices.ContainsFunc(v.Array().Elems, func(e Value) bool { return e.without(n) })
 	case KindRecord:
@@ -185,27 +187,31 @@ func (v Value) without(n *int) bool {
 	return *n < 0
 }
 
-// Size estimates the memory of v in bytes, for the accounting of sorts and hash tables.
-func (v Value) Size() int64 {
+// Size estimates the memory of v in bytes, for the accounting of sorts and hash tables. It is that of a copy: parts
+// that are shared count each time, and a number counts with all its digits.
+func (v Value) Size() int64 { return v.SizeUpTo(math.MaxInt64) }
+
+// SizeUpTo is Size, but stops counting once the size exceeds most.
+func (v Value) SizeUpTo(most int64) int64 {
 	size := int64(unsafe.Sizeof(v)) + int64(len(v.Str()))
+	var parts []Value
 	switch v.kind {
 	case KindNumeric:
-		size += 64
+		size += 64 + extraDigits(v.Numeric())
 	case KindInterval:
 		size += 24
 	case KindArray:
-		for _, e := range v.Array().Elems {
-			size += e.Size()
-		}
+		parts = v.Array().Elems
 	case KindRecord:
-		for _, f := range v.Record().Fields {
-			size += f.Size()
-		}
+		parts = v.Record().Fields
 	case KindJSON:
 		if text, ok := v.JSONText(); ok {
-			return size + 96 + 8*int64(len(text)) // with the tree that it may get
+			return size + jsonNodeSize + 8*int64(len(text)) // with the tree that it may get
 		}
-		size += v.JSON().size()
+		size += v.JSON().sizeUpTo(most)
+	}
+	for i := 0; i < len(parts) && size <= most; i++ {
+		size += parts[i].SizeUpTo(most - size)
 	}
 	return size
 }

@@ -20,9 +20,12 @@ func listAttributes(cat Catalog) []record {
 				"attrelid": oidValue(d.OID), "attname": text(c.Name), "attnum": datum.Int(int64(i + 1)),
 				"atttypid": oidValue(c.Type), "atttypmod": datum.Int(int64(c.Typmod())), "attlen": datum.Int(int64(t.Len)),
 				"attbyval": datum.Bool(t.ByVal), "attstorage": char(t.Storage), "attalign": char(t.Align),
-				"attnotnull": datum.Bool(c.NotNull), "atthasdef": datum.Bool(c.Default != ""),
+				"attnotnull": datum.Bool(c.NotNull), "atthasdef": datum.Bool(defaultOf(d, i) != ""),
 				"attstattarget": datum.Int(-1), "attcacheoff": datum.Int(-1), "attislocal": datum.Bool(true),
 				"attcollation": oidValue(OID(t.Collation)),
+			}
+			if i == d.EntryID {
+				rec["attidentity"] = char('d')
 			}
 			if t.IsArray() && d.EntryID >= 0 {
 				rec["attndims"] = datum.Int(1)
@@ -33,14 +36,31 @@ func listAttributes(cat Catalog) []record {
 	return list
 }
 
+// defaultOf returns the default of column i as SQL; "" if it has none. The columns that an append fills in have one, so
+// that a generated model leaves them out.
+//
+// Tools recognize a generated id either as an identity or by nextval(), so entry_id is both. These defaults only
+// describe: no statement can call nextval() or writer_term().
+func defaultOf(d *relation.Desc, i int) string {
+	switch {
+	case d.EntryID < 0 || i > d.AppendedAt:
+		return d.Columns[i].Default
+	case i == d.EntryID:
+		return "nextval(" + datum.QuoteLiteral(datum.QuoteIdent(SequenceOf(d).Name)) + "::regclass)"
+	case i == d.AppendedAt:
+		return "clock_timestamp()"
+	}
+	return "walle.writer_term()"
+}
+
 // listDefaults lists pg_attrdef. The OID of a row is made of its stream's and the number of its column.
 func listDefaults(cat Catalog) []record {
 	var list []record
 	for _, d := range cat.relations() {
-		for i, c := range d.Columns {
-			if c.Default != "" {
+		for i := range d.Columns {
+			if value := defaultOf(d, i); value != "" {
 				list = append(list, record{"oid": oidValue(d.OID<<11 | OID(i+1)), "adrelid": oidValue(d.OID),
-					"adnum": datum.Int(int64(i + 1)), "adbin": text(c.Default)})
+					"adnum": datum.Int(int64(i + 1)), "adbin": text(value)})
 			}
 		}
 	}
@@ -71,8 +91,12 @@ func infoColumn(cat Catalog, d *relation.Desc, i int, c relation.Column) record 
 			rec["data_type"] = text("ARRAY")
 		}
 	}
-	if c.Default != "" {
-		rec["column_default"] = text(c.Default)
+	if value := defaultOf(d, i); value != "" {
+		rec["column_default"] = text(value)
+	}
+	if i == d.EntryID {
+		rec["is_identity"], rec["identity_generation"] = yesNo(true), text("BY DEFAULT")
+		rec["identity_start"], rec["identity_increment"] = text("1"), text("1")
 	}
 	for name, n := range measuresOf(c.Type, c.Typmod()) {
 		rec[name] = datum.Int(int64(n))

@@ -3,6 +3,7 @@ package pgcatalog
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -13,8 +14,9 @@ import (
 // behaves: no two entries have the same, and one is found without a scan. Tools that map
 // tables to objects, or that edit and page through them, ask for such a key.
 //
-// A unique key is a second constraint. If it is the PRIMARY KEY, entry_id is only UNIQUE. But entry_id stays the
-// replica identity, because a key may come again after a trim.
+// A key is a second index. That of a shared stream is a constraint: on the key if that is unique, else on the key and
+// the version. If it is the PRIMARY KEY, entry_id is only UNIQUE. But entry_id stays the replica identity, because a key
+// may come again after a trim.
 
 // The OIDs of a constraint and of its index are the stream's with one of these bits.
 const (
@@ -27,22 +29,28 @@ const (
 // StreamOID is the OID of the stream to which an index, constraint or sequence belongs.
 func StreamOID(oid OID) OID { return oid &^ (indexBit | constraintBit | sequenceBit) }
 
-// Constraint is UNIQUE or PRIMARY KEY on a column of a stream.
-type Constraint struct {
+// Index is an index of a stream. One that is Unique is also a constraint.
+type Index struct {
 	Stream  *relation.Desc
-	Column  int
+	Columns []int
+	Unique  bool
 	Primary bool
 }
 
-// ConstraintsOf returns the constraint on entry_id, followed by any on the key; nil if the relation is no stream.
-func ConstraintsOf(d *relation.Desc) []Constraint {
-	switch {
-	case d.EntryID < 0:
+// IndexesOf returns the index on entry_id, followed by any on the key; nil if the relation is no stream.
+func IndexesOf(d *relation.Desc) []Index {
+	if d.EntryID < 0 {
 		return nil
-	case d.Unique == nil:
-		return []Constraint{{d, d.EntryID, true}}
 	}
-	return []Constraint{{d, d.EntryID, !d.Unique.Primary}, {d, d.Unique.Column, d.Unique.Primary}}
+	list := []Index{{d, []int{d.EntryID}, true, !hasOtherPrimaryKey(d)}}
+	switch key := d.Key; {
+	case key == nil:
+		return list
+	case key.Version == 0 || key.Unique:
+		return append(list, Index{d, []int{key.Column}, key.Unique, key.Primary})
+	default:
+		return append(list, Index{d, []int{key.Column, key.Version}, true, false})
+	}
 }
 
 // PrimaryKeyName names the primary key of a stream.
@@ -51,26 +59,54 @@ func PrimaryKeyName(stream string) string {
 	return datum.CutName(stream, datum.NameLen-len(suffix)) + suffix
 }
 
-// UniqueName names UNIQUE on a column. As in PostgreSQL, the longer part is cut first.
-func UniqueName(stream, column string) string {
-	const room = datum.NameLen - len("__key")
+// VersionKeyName names the rule that each version of a key exists once.
+func VersionKeyName(stream string) string {
+	const suffix = "_version_key"
+	return datum.CutName(stream, datum.NameLen-len(suffix)) + suffix
+}
+
+// UniqueName names UNIQUE on a column.
+func UniqueName(stream, column string) string { return indexName(stream, column, "_key") }
+
+// indexName cuts the longer part first, as PostgreSQL does.
+func indexName(stream, column, suffix string) string {
+	room := datum.NameLen - len("_") - len(suffix)
 	forColumn := min(len(column), max(room/2, room-len(stream)))
-	return datum.CutName(stream, room-forColumn) + "_" + datum.CutName(column, forColumn) + "_key"
+	return datum.CutName(stream, room-forColumn) + "_" + datum.CutName(column, forColumn) + suffix
 }
 
-// Name is that of the constraint and of its index.
-func (k Constraint) Name() string {
-	if k.Primary {
+// Name is that of the index, and of its constraint.
+func (k Index) Name() string {
+	switch {
+	case k.Primary:
 		return PrimaryKeyName(k.Stream.Name)
+	case len(k.Columns) > 1:
+		return VersionKeyName(k.Stream.Name)
+	case k.Unique:
+		return UniqueName(k.Stream.Name, k.ColumnNames()[0])
 	}
-	return UniqueName(k.Stream.Name, k.ColumnName())
+	return indexName(k.Stream.Name, k.ColumnNames()[0], "_idx")
 }
 
-// ColumnName is not quoted.
-func (k Constraint) ColumnName() string { return k.Stream.Columns[k.Column].Name }
+// ColumnNames are not quoted.
+func (k Index) ColumnNames() (names []string) {
+	for _, i := range k.Columns {
+		names = append(names, k.Stream.Columns[i].Name)
+	}
+	return names
+}
+
+// ColumnList is the columns as SQL, in parentheses.
+func (k Index) ColumnList() string {
+	names := k.ColumnNames()
+	for i, name := range names {
+		names[i] = datum.QuoteIdent(name)
+	}
+	return "(" + strings.Join(names, ", ") + ")"
+}
 
 // Kind is the constraint's keyword.
-func (k Constraint) Kind() string {
+func (k Index) Kind() string {
 	if k.Primary {
 		return "PRIMARY KEY"
 	}
@@ -78,33 +114,44 @@ func (k Constraint) Kind() string {
 }
 
 // oid returns the OID of the index or of the constraint, depending on the bit.
-func (k Constraint) oid(bit OID) OID {
-	if k.Column != k.Stream.EntryID {
+func (k Index) oid(bit OID) OID {
+	if k.Columns[0] != k.Stream.EntryID {
 		bit |= keyBit
 	}
 	return k.Stream.OID | bit
 }
 
-func (k Constraint) index() *relation.Desc {
-	column := k.Stream.Columns[k.Column]
+func (k Index) index() *relation.Desc {
+	var columns []relation.Column
+	for _, i := range k.Columns {
+		c := k.Stream.Columns[i]
+		columns = append(columns, relation.Column{Name: c.Name, Type: c.Type, Modifier: c.Modifier})
+	}
 	return &relation.Desc{
 		Schema: k.Stream.Schema, Name: k.Name(), OID: k.oid(indexBit), Kind: relation.KindIndex,
-		Columns: []relation.Column{{Name: column.Name, Type: column.Type, Modifier: column.Modifier}},
-		EntryID: -1, AppendedAt: -1, Access: rights.Access{Owner: k.Stream.Access.Owner},
+		Columns: columns, EntryID: -1, AppendedAt: -1, Access: rights.Access{Owner: k.Stream.Access.Owner},
 	}
 }
 
-// IndexDefinition is the statement that would make the index.
-func (k Constraint) IndexDefinition(schema string) string {
-	return fmt.Sprintf("CREATE UNIQUE INDEX %s ON %s%s USING btree (%s)",
-		datum.QuoteIdent(k.Name()), schema, datum.QuoteIdent(k.Stream.Name), datum.QuoteIdent(k.ColumnName()))
+// Definition is the statement that would make the index.
+func (k Index) Definition(schema string) string {
+	kind := "INDEX"
+	if k.Unique {
+		kind = "UNIQUE INDEX"
+	}
+	return fmt.Sprintf("CREATE %s %s ON %s%s USING btree %s",
+		kind, datum.QuoteIdent(k.Name()), schema, datum.QuoteIdent(k.Stream.Name), k.ColumnList())
 }
 
-func (cat Catalog) constraints() (list []Constraint) {
+func (cat Catalog) indexes() (list []Index) {
 	for _, d := range cat.relations() {
-		list = append(list, ConstraintsOf(d)...)
+		list = append(list, IndexesOf(d)...)
 	}
 	return list
+}
+
+func (cat Catalog) constraints() []Index {
+	return slices.DeleteFunc(cat.indexes(), func(k Index) bool { return !k.Unique })
 }
 
 // indexByName finds the index of that name, nil if there is none.
@@ -115,7 +162,7 @@ func (cat Catalog) indexByName(schema, name string) *relation.Desc {
 	if found, ok := cat.find([]Value{text(name)}); ok {
 		cat.Resolver = &foundRelations{cat.Resolver, found}
 	}
-	for _, k := range cat.constraints() {
+	for _, k := range cat.indexes() {
 		if k.Name() == name && (schema == k.Stream.Schema || schema == "" && cat.Visible(k.index())) {
 			return k.index()
 		}
@@ -123,28 +170,28 @@ func (cat Catalog) indexByName(schema, name string) *relation.Desc {
 	return nil
 }
 
-// IndexByOID finds a constraint by the OID of its index.
-func (cat Catalog) IndexByOID(oid OID) (Constraint, bool) { return cat.constraintByOID(oid, indexBit) }
+// IndexByOID finds an index.
+func (cat Catalog) IndexByOID(oid OID) (Index, bool) { return cat.constraintByOID(oid, indexBit) }
 
 // ConstraintByOID finds a constraint by its own OID.
-func (cat Catalog) ConstraintByOID(oid OID) (Constraint, bool) {
+func (cat Catalog) ConstraintByOID(oid OID) (Index, bool) {
 	return cat.constraintByOID(oid, constraintBit)
 }
 
-func (cat Catalog) constraintByOID(oid, bit OID) (Constraint, bool) {
+func (cat Catalog) constraintByOID(oid, bit OID) (Index, bool) {
 	if d := cat.RelationByOID(StreamOID(oid)); d != nil {
-		for _, k := range ConstraintsOf(d) {
-			if k.oid(bit) == oid {
+		for _, k := range IndexesOf(d) {
+			if k.oid(bit) == oid && (k.Unique || bit == indexBit) {
 				return k, true
 			}
 		}
 	}
-	return Constraint{}, false
+	return Index{}, false
 }
 
 // hasOtherPrimaryKey reports whether the replica identity of a stream is not its primary key.
 func hasOtherPrimaryKey(stream *relation.Desc) bool {
-	return stream.Unique != nil && stream.Unique.Primary
+	return stream.Key != nil && stream.Key.Primary
 }
 
 // operatorClass returns the default class of B-trees for the type of a key.
@@ -160,21 +207,35 @@ func operatorClass(t OID) OID {
 	return OID(row[0].Int())
 }
 
+// numbers returns the attnum of each column.
+func (k Index) numbers() (list []Value) {
+	for _, i := range k.Columns {
+		list = append(list, datum.Int(int64(i+1)))
+	}
+	return list
+}
+
 func listIndexes(cat Catalog) []record {
-	vector := func(t, v OID) Value { return datum.VectorValue(t, []Value{oidValue(v)}) }
-	yes, classes := datum.Bool(true), make(map[OID]OID)
+	yes, classOf := datum.Bool(true), make(map[OID]OID)
 	var list []record
-	for _, k := range cat.constraints() {
-		t := k.Stream.Columns[k.Column].Type
-		if classes[t] == 0 {
-			classes[t] = operatorClass(t)
+	for _, k := range cat.indexes() {
+		var collations, classes, options []Value
+		for _, i := range k.Columns {
+			t := k.Stream.Columns[i].Type
+			if classOf[t] == 0 {
+				classOf[t] = operatorClass(t)
+			}
+			collations = append(collations, oidValue(OID(datum.TypeInfo(t).Collation)))
+			classes, options = append(classes, oidValue(classOf[t])), append(options, datum.Int(0))
 		}
+		count := datum.Int(int64(len(k.Columns)))
 		list = append(list, record{
-			"indexrelid": oidValue(k.oid(indexBit)), "indrelid": oidValue(k.Stream.OID), "indnatts": datum.Int(1), "indnkeyatts": datum.Int(1),
-			"indisunique": yes, "indisprimary": datum.Bool(k.Primary), "indimmediate": yes, "indisvalid": yes, "indisready": yes, "indislive": yes,
+			"indexrelid": oidValue(k.oid(indexBit)), "indrelid": oidValue(k.Stream.OID), "indnatts": count, "indnkeyatts": count,
+			"indisunique": datum.Bool(k.Unique), "indisprimary": datum.Bool(k.Primary),
+			"indimmediate": yes, "indisvalid": yes, "indisready": yes, "indislive": yes,
 			"indisreplident": datum.Bool(!k.Primary && hasOtherPrimaryKey(k.Stream)),
-			"indkey":         vector(datum.Int2OID, OID(k.Column+1)), "indcollation": vector(datum.OIDOID, OID(datum.TypeInfo(t).Collation)),
-			"indclass": vector(datum.OIDOID, classes[t]), "indoption": vector(datum.Int2OID, 0),
+			"indkey":         datum.VectorValue(datum.Int2OID, k.numbers()), "indcollation": datum.VectorValue(datum.OIDOID, collations),
+			"indclass": datum.VectorValue(datum.OIDOID, classes), "indoption": datum.VectorValue(datum.Int2OID, options),
 		})
 	}
 	return list
@@ -182,9 +243,9 @@ func listIndexes(cat Catalog) []record {
 
 func listIndexDefs(cat Catalog) []record {
 	var list []record
-	for _, k := range cat.constraints() {
+	for _, k := range cat.indexes() {
 		list = append(list, record{"schemaname": text(k.Stream.Schema), "tablename": text(k.Stream.Name), "indexname": text(k.Name()),
-			"indexdef": text(k.IndexDefinition(datum.QuoteIdent(k.Stream.Schema) + "."))})
+			"indexdef": text(k.Definition(datum.QuoteIdent(k.Stream.Schema) + "."))})
 	}
 	return list
 }
@@ -200,7 +261,7 @@ func listConstraints(cat Catalog) []record {
 			"oid": oidValue(k.oid(constraintBit)), "conname": text(k.Name()), "connamespace": oidValue(SchemaOID(k.Stream.Schema)),
 			"contype": char(kind), "convalidated": datum.Bool(true), "conrelid": oidValue(k.Stream.OID), "conindid": oidValue(k.oid(indexBit)),
 			"confupdtype": char(' '), "confdeltype": char(' '), "confmatchtype": char(' '), "conislocal": datum.Bool(true),
-			"connoinherit": datum.Bool(true), "conkey": datum.ArrayValue(datum.NewArray(datum.Int2OID, []Value{datum.Int(int64(k.Column + 1))})),
+			"connoinherit": datum.Bool(true), "conkey": datum.ArrayValue(datum.NewArray(datum.Int2OID, k.numbers())),
 		})
 	}
 	return list

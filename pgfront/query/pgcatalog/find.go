@@ -79,10 +79,10 @@ func streamsOfIndex(name string) (streams []string) {
 	if stream, ok := strings.CutSuffix(name, "_pkey"); ok {
 		return []string{stream}
 	}
-	if both, ok := strings.CutSuffix(name, "_key"); ok { // the stream's name and the column's
-		for i, c := range both {
+	if strings.HasSuffix(name, "_key") || strings.HasSuffix(name, "_idx") { // after the stream's name and the column's
+		for i, c := range name[:len(name)-len("_key")] {
 			if c == '_' {
-				streams = append(streams, both[:i])
+				streams = append(streams, name[:i])
 			}
 		}
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // constraintRecord is what the views of information_schema on constraints have in common.
-func constraintRecord(cat Catalog, k Constraint) record {
+func constraintRecord(cat Catalog, k Index) record {
 	return record{
 		"constraint_catalog": cat.databaseName(), "constraint_schema": text(k.Stream.Schema), "constraint_name": text(k.Name()),
 		"table_catalog": cat.databaseName(), "table_schema": text(k.Stream.Schema), "table_name": text(k.Stream.Name),
@@ -18,7 +18,7 @@ func constraintRecord(cat Catalog, k Constraint) record {
 }
 
 // listConstraintRecords adds to each constraint's record what one view has besides.
-func listConstraintRecords(cat Catalog, more func(k Constraint) record) []record {
+func listConstraintRecords(cat Catalog, more func(k Index) record) []record {
 	var list []record
 	for _, k := range cat.constraints() {
 		rec := constraintRecord(cat, k)
@@ -31,7 +31,7 @@ func listConstraintRecords(cat Catalog, more func(k Constraint) record) []record
 }
 
 func listTableConstraints(cat Catalog) []record {
-	return listConstraintRecords(cat, func(k Constraint) record {
+	return listConstraintRecords(cat, func(k Index) record {
 		rec := record{"constraint_type": text(k.Kind()), "is_deferrable": yesNo(false), "initially_deferred": yesNo(false), "enforced": yesNo(true)}
 		if !k.Primary {
 			rec["nulls_distinct"] = yesNo(true)
@@ -40,18 +40,20 @@ func listTableConstraints(cat Catalog) []record {
 	})
 }
 
-func listKeyColumns(cat Catalog) []record {
-	return listConstraintRecords(cat, func(k Constraint) record {
-		return record{"column_name": text(k.ColumnName()), "ordinal_position": datum.Int(1)}
-	})
-}
-
-func listConstraintColumns(cat Catalog) []record {
-	return listConstraintRecords(cat, func(k Constraint) record { return record{"column_name": text(k.ColumnName())} })
+// listKeyColumns has a row for each column of a constraint. A view without ordinal_position ignores it.
+func listKeyColumns(cat Catalog) (list []record) {
+	for _, k := range cat.constraints() {
+		for i, name := range k.ColumnNames() {
+			rec := constraintRecord(cat, k)
+			rec["column_name"], rec["ordinal_position"] = text(name), datum.Int(int64(i+1))
+			list = append(list, rec)
+		}
+	}
+	return list
 }
 
 func listConstraintTables(cat Catalog) []record {
-	return listConstraintRecords(cat, func(Constraint) record { return nil })
+	return listConstraintRecords(cat, func(Index) record { return nil })
 }
 
 // listTablePrivileges has the rights that have an effect: nobody can change an entry.

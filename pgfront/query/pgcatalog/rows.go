@@ -22,7 +22,7 @@ func (cat Catalog) classes() []*relation.Desc {
 	var list []*relation.Desc
 	for _, d := range cat.relations() {
 		list = append(list, d)
-		for _, k := range ConstraintsOf(d) {
+		for _, k := range IndexesOf(d) {
 			list = append(list, k.index())
 		}
 	}

@@ -109,7 +109,7 @@ func tableStats(relation string) lister {
 func indexStats(relation string) lister {
 	return func(cat Catalog) []record {
 		var list []record
-		for _, k := range cat.constraints() {
+		for _, k := range cat.indexes() {
 			rec := noCounts(cat, relation)
 			rec["relid"], rec["schemaname"], rec["relname"] = oidValue(k.Stream.OID), text(k.Stream.Schema), text(k.Stream.Name)
 			rec["indexrelid"], rec["indexrelname"] = oidValue(k.oid(indexBit)), text(k.Name())

@@ -190,7 +190,7 @@ var systemListers = sync.OnceValue(func() map[relationKey]lister {
 		"table_constraints": listTableConstraints, "key_column_usage": listKeyColumns,
 		"table_privileges": listTablePrivileges, "role_table_grants": listTablePrivileges, "enabled_roles": listEnabledRoles,
 		"routines": listRoutines, "parameters": listParameters,
-		"constraint_column_usage": listConstraintColumns, "constraint_table_usage": listConstraintTables,
+		"constraint_column_usage": listKeyColumns, "constraint_table_usage": listConstraintTables,
 		"information_schema_catalog_name": func(cat Catalog) []record { return []record{{"catalog_name": cat.databaseName()}} },
 	} {
 		m[relationKey{"information_schema", name}] = list

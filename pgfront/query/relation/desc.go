@@ -44,15 +44,18 @@ type Desc struct {
 	AppendedAt int
 	Access     rights.Access // of a stream
 	Options    []string      // as pg_class.reloptions lists them
-	Unique     *Unique       // of a stream; nil unless its key is unique
+	Key        *Key          // of a stream; nil if it has none
 	// ByName says that the first column is a text, and that every scan returns the rows in its order.
 	ByName bool
 }
 
-// Unique is a constraint on a declared column.
-type Unique struct {
-	Column  int
-	Primary bool
+// Key is the indexed column of a stream.
+type Key struct {
+	Column int
+	// Version is the column that counts the entries of each key, and so rises along entry_id; 0 if there is none.
+	Version int
+	Unique  bool
+	Primary bool // it is Unique, and was declared as PRIMARY KEY
 }
 
 // SystemDesc makes the description of a relation in schema walle.

@@ -39,6 +39,8 @@ type ScanSpec struct {
 	Prefilters []Prefilter
 	// Keys are the values of indexed columns, for an Indexed relation. They are a hint, too.
 	Keys []IndexKey
+	// Versions bounds the version if Keys has a single value of the relation's Key. It is a hint, too; nil is no bound.
+	Versions *Span
 	// FirstName is the lowest name that the reader will look at, if the relation is ByName. It is a hint, too.
 	FirstName string
 	// Follow goes on beyond the tail and waits for new entries until ctx is done.

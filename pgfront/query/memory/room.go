@@ -1,0 +1,59 @@
+package memory
+
+import (
+	"math"
+
+	"github.com/walle-log/walle/pgfront/query/datum"
+)
+
+// Room decides whether a session may have values that it does not keep for long: the constants of a statement, the
+// parameters of a Bind, a row, or the result of a function. They are refused only if they are larger than a text may be,
+// so a usual statement does not fail because others have filled the heap. The zero value allows all.
+type Room struct {
+	Node    *Limit
+	Account *Account // nil: no role's limits apply
+}
+
+// Check returns an error if values must not have so many bytes. The node needs room for a copy of them, because that is
+// what becomes of a value: a text, an entry or a row of a sort.
+func (r Room) Check(bytes int64) error {
+	if bytes <= datum.MaxText {
+		return nil
+	}
+	if r.Account != nil {
+		var charge Charge
+		defer charge.Release()
+		if err := charge.Count(r.Account, bytes); err != nil {
+			return err
+		}
+		if role := r.Account.role; role.needsReserve(bytes) {
+			return role.refusal()
+		}
+	}
+	if !r.Node.Fits(bytes) {
+		return r.Node.refusal()
+	}
+	return nil
+}
+
+// Tally adds up values that are in memory together.
+type Tally struct {
+	Room  Room
+	bytes int64
+}
+
+// Add counts one more value. It fails if there is no room for all of them.
+func (t *Tally) Add(v datum.Value) error {
+	most := int64(math.MaxInt64)
+	if t.Room.Node != nil {
+		most = max(t.Room.Node.Bytes, datum.MaxText)
+	}
+	if text, ok := v.JSONText(); ok { // most never get a tree
+		v = datum.String(text)
+	}
+	before := t.bytes
+	if t.bytes += v.SizeUpTo(most); before/budgetStep == t.bytes/budgetStep {
+		return nil
+	}
+	return t.Room.Check(t.bytes)
+}

@@ -97,7 +97,7 @@ public class App {
         equal(list(d.getTables(null, "public", "jd%", new String[] {"TABLE"}), "TABLE_NAME", "TABLE_TYPE"), List.of("jdbc TABLE"));
         equal(list(d.getTables(null, "walle", "nodes", null), "TABLE_NAME", "TABLE_TYPE"), List.of("nodes VIEW"));
         equal(list(d.getColumns(null, "public", "jdbc", "%"), "COLUMN_NAME", "TYPE_NAME", "NULLABLE"),
-            List.of("entry_id int8 0", "term int8 0", "appended_at timestamptz 0", "data bytea 0"));
+            List.of("entry_id bigserial 0", "term int8 0", "appended_at timestamptz 0", "data bytea 0"));
         equal(list(d.getPrimaryKeys(null, "public", "jdbc"), "COLUMN_NAME", "KEY_SEQ", "PK_NAME"), List.of("entry_id 1 jdbc_pkey"));
         equal(list(d.getIndexInfo(null, "public", "jdbc", true, false), "INDEX_NAME", "COLUMN_NAME", "NON_UNIQUE", "ASC_OR_DESC"), List.of("jdbc_pkey entry_id f A"));
         equal(list(d.getBestRowIdentifier(null, "public", "jdbc", DatabaseMetaData.bestRowSession, false), "COLUMN_NAME"), List.of("entry_id"));

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
@@ -84,7 +83,7 @@ FROM walle.metrics
 WHERE sampled_at BETWEEN now() - interval '%.0f minutes' AND now() - interval '1 second' AND seconds > 0
 ORDER BY 1`
 	samples, err := selectAll[sample](ctx, s, fmt.Sprintf(sql, "rejected_appends", period.Minutes()))
-	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == pgerrcode.UndefinedColumn { // release 0.3
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42703" { // release 0.3 lacks the column
 		s.Statements = nil
 		return selectAll[sample](ctx, s, fmt.Sprintf(sql, "NULL::bigint", period.Minutes()))
 	}

@@ -66,33 +66,32 @@ const hintQuotes = "If the file does not quote its values, add --no-quotes"
 
 var errOpenQuote = errors.New("its opening quote is never closed. " + hintQuotes)
 
-// quoted reads a field after its opening quote.
+// offset returns where the rest of the current line begins among the lines that are kept.
+func (s *splitter) offset() int { return s.lines.last.end - len(s.line.ending) - len(s.rest) }
+
+// quoted reads a field after its opening quote. It copies nothing before it has found the closing one.
 func (s *splitter) quoted() (text string, more bool, err error) {
-	var b strings.Builder
-	for {
-		part, rest, found := strings.Cut(s.rest, `"`)
-		b.Grow(len(part) + len("\r\n")) // it doubles, and so leaves less garbage than WriteString
-		b.WriteString(part)
+	for begin := s.offset(); ; {
+		_, rest, found := strings.Cut(s.rest, `"`)
 		switch s.rest = rest; {
 		case !found:
-			b.WriteString(s.line.ending)
 			s.at++
-			if s.line, err = s.lines.peek(s.at); err == io.EOF || b.Len() > maxRecord {
+			if s.line, err = s.lines.peek(s.at); err == io.EOF || err == nil && s.lines.last.begin-begin > maxRecord {
 				return "", false, errOpenQuote
 			} else if err != nil {
 				return "", false, err
 			}
-			s.rest = s.line.mark + s.line.text
+			s.rest = s.line.text
 		case strings.HasPrefix(rest, `"`):
-			b.WriteByte('"')
 			s.rest = rest[1:]
 		default:
+			text = s.lines.ahead.String()[begin : s.offset()-len(`"`)]
 			after, more := s.bare()
 			if !isBlank(after) {
 				return "", false, fmt.Errorf("%s follows its closing quote in line %d. A quote within quotes is "+
 					"written twice. %s", shown(after), s.line.number, hintQuotes)
 			}
-			return b.String(), more, nil
+			return strings.ReplaceAll(text, `""`, `"`), more, nil
 		}
 	}
 }

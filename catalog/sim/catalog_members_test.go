@@ -15,7 +15,7 @@ func TestMoveOfCatalogIsPassedOn(t *testing.T) {
 		s.crash(6, 7)
 		s.must(s.on(1).catalog.SizeSystem(s.Context(), 3))
 		s.await("the catalog has moved", func() bool { c := s.world.newest().System(); return c.Old == nil && len(c.Members) == 3 })
-		time.Sleep(5 * time.Second)
+		s.elapse(5 * time.Second)
 		moved := s.world.newest().System()
 		member := s.world.hostOf(moved.Members[0]).index + 1
 		s.crash(1, 2, 3, 4, 5)
@@ -45,7 +45,7 @@ func TestMemberMissesWholeMoveOfCatalog(t *testing.T) {
 		}
 		s.crash(4)
 		s.await("the move has ended", func() bool { return s.world.newest().System().Old == nil })
-		time.Sleep(5 * time.Second)
+		s.elapse(5 * time.Second)
 		s.crash(2)
 		s.start(4)
 		s.create(time.Second, 1)

@@ -17,7 +17,7 @@ func TestDroppedNodeGetsReplica(t *testing.T) {
 				s.Errorf("DROP NODE: %v. The node has the only replica of a stream", err)
 			}
 		})
-		time.Sleep(4 * roundTrip)
+		s.elapse(4 * roundTrip)
 		s.create(time.Second, 6)
 		mend()
 		<-dropped

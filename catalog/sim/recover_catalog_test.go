@@ -21,7 +21,7 @@ func TestRecoveryUndoesDrop(t *testing.T) {
 			_, err := s.on(writer).catalog.Drop(s.Context(), catalog.DropRequest{Ref: catalog.Ref{Name: "s"}})
 			return err
 		})
-		time.Sleep(time.Second)
+		s.elapse(time.Second)
 		s.crash(1, 2, 3)
 		s.must(s.host(survivor).recoverCatalog(s.hosts(writer, followers[1])))
 		s.start(survivor)
@@ -64,12 +64,12 @@ func TestNoMessageOutlastsRecovery(t *testing.T) {
 			d := s.create(time.Second, 2)
 			_, err := s.claim(1).insert(s.Context(), "s", [][]byte{[]byte("1")}, func(engine.AppendResult) {})
 			s.must(err)
-			time.Sleep(roundTrip / 4) // the entry is on its way
+			s.elapse(roundTrip / 4) // the entry is on its way
 			s.crash(1)
 			if recovered {
 				s.world.recovers(replication.SystemStream, s.hosts(2))
 			}
-			time.Sleep(roundTrip)
+			s.elapse(roundTrip)
 			if got := s.tail(2, d.ID); got != want {
 				s.Errorf("recovered: %t. %d entries have arrived, want %d", recovered, got, want)
 			}

@@ -60,7 +60,7 @@ func TestReadWhatOneSurvivorHas(t *testing.T) {
 		s.create(time.Minute, 4, 5, 6, 7)
 		writer := s.claim(7)
 		s.append(writer)
-		time.Sleep(time.Second)
+		s.elapse(time.Second)
 		s.crash(4)
 		s.append(writer)
 		s.crash(6, 7)
@@ -86,12 +86,12 @@ func TestSurvivorMissesFirstClaim(t *testing.T) {
 		s.append(writer)
 		s.release(writer)
 		s.crash(7, 8, 9)
-		time.Sleep(3*time.Second/2 - s.world.now()%time.Second) // the planner looks each second, and must not choose the members
-		s.recoverFrom(4, 5, 6)                                  // n4 and n5 are the members
+		s.elapse(3*time.Second/2 - s.world.now()%time.Second) // the planner looks each second, and must not choose the members
+		s.recoverFrom(4, 5, 6)                                // n4 and n5 are the members
 		s.crash(6)
 		s.host(1).slowCopies(stalled)
 		s.move(1, 4, 6)
-		time.Sleep(10 * time.Second)
+		s.elapse(10 * time.Second)
 		if config := s.stream().Config; config.Old == nil {
 			s.Fatalf("the change has ended without n6: %v", config)
 		}
@@ -108,7 +108,7 @@ func TestSurvivorMissesFirstClaim(t *testing.T) {
 func TestSurvivorBringsGap(t *testing.T) {
 	stageScene(t, calm(3, equal), func(s *scene) {
 		d := s.create(time.Second, 1, 2, 3)
-		time.Sleep(time.Second)
+		s.elapse(time.Second)
 		s.host(3).shut()
 		writer := s.claim(1)
 		s.append(writer)

@@ -45,6 +45,9 @@ func (s *scene) end() {
 	w.within(healing, w.calls.left)
 }
 
+// elapse lets simulated time pass.
+func (s *scene) elapse(d time.Duration) { time.Sleep(d) }
+
 func (s *scene) host(n int) *host { return s.world.hosts[n-1] }
 
 func (s *scene) hosts(nodes ...int) (hosts []*host) {

@@ -18,10 +18,10 @@ func TestSequencerWaitsToRise(t *testing.T) {
 		if err != nil {
 			s.Fatal(err)
 		}
-		time.Sleep(time.Second)
+		s.elapse(time.Second)
 		s.must(s.append(0, s.next(0)))
 		s.must(s.append(3, s.next(0)))
-		time.Sleep(time.Second)
+		s.elapse(time.Second)
 		net := s.nodes[0].process.host.world.net
 		net.mute(replication.Prepare{}) // only its own replica promises a claim its term
 		for _, rival := range s.nodes[1:3] {
@@ -32,7 +32,7 @@ func TestSequencerWaitsToRise(t *testing.T) {
 			}
 		}
 		net.mute(nil)
-		time.Sleep(200 * time.Millisecond) // the first refusal has made it renew its lease
+		s.elapse(200 * time.Millisecond) // the first refusal has made it renew its lease
 		s.must(s.append(3, s.next(0)))
 	})
 }

@@ -40,6 +40,9 @@ func withShared(t *testing.T, trip time.Duration, test func(*sharing)) {
 	})
 }
 
+// elapse lets simulated time pass.
+func (s *sharing) elapse(d time.Duration) { time.Sleep(d) }
+
 // next returns a request for the next version of a key.
 func (s *sharing) next(key int) sequencer.Request {
 	return s.rows(sequencer.Fail, s.row(key, 0, 0))

@@ -29,7 +29,7 @@ func TestSupersededClaimEnds(t *testing.T) {
 				request := engine.ClaimRequest{Stream: d.ID, Config: d.Config, Mode: engine.Force, Lease: d.Lease, Writer: "w", Quiet: true}
 				old, err := s.on(1).engine.Claim(s.Context(), request)
 				s.must(err)
-				time.Sleep(2 * d.Lease)                 // it has nothing to send any more
+				s.elapse(2 * d.Lease)                   // it has nothing to send any more
 				s.world.net.mute(replication.Refused{}) // n2 tells it once that it is fenced
 				newer, err := s.on(1).engine.Claim(s.Context(), request)
 				s.must(err)

@@ -141,3 +141,20 @@ func (s *Store) checkFileSizes() error {
 	}
 	return nil
 }
+
+// IsTableOfEntries reports whether the content of a file is a complete table that begins with the key of an entry.
+// Tools that inject faults choose their files by it.
+func IsTableOfEntries(content []byte) bool {
+	table, err := sstable.NewMemReader(content, sstable.ReaderOptions{})
+	if err != nil {
+		return false
+	}
+	defer table.Close()
+	it, err := table.NewIter(sstable.NoTransforms, nil, nil, sstable.DebugHandlesBlobContext)
+	if err != nil {
+		return false
+	}
+	defer it.Close()
+	first := it.First()
+	return first != nil && first.K.UserKey[0] == entrySpace
+}

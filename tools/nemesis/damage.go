@@ -10,8 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/engine/store"
 )
 
 // damage flips bits in the files of one node's entries, while it runs or is off. Then one stream is read there, so that the
@@ -128,23 +129,8 @@ func (d *disk) flipBits(r *rand.Rand) (names []string, err error) {
 
 // holdsEntries reports whether a table is complete and has keys of entries. The others have what only a new node replaces.
 func holdsEntries(path string) bool {
-	const entrySpace = 4 // the first byte of these keys: see package store
 	content, err := os.ReadFile(path)
-	if err != nil {
-		return false
-	}
-	table, err := sstable.NewMemReader(content, sstable.ReaderOptions{})
-	if err != nil {
-		return false
-	}
-	defer table.Close()
-	it, err := table.NewIter(sstable.NoTransforms, nil, nil, sstable.DebugHandlesBlobContext)
-	if err != nil {
-		return false
-	}
-	defer it.Close()
-	first := it.First()
-	return first != nil && first.K.UserKey[0] == entrySpace
+	return err == nil && store.IsTableOfEntries(content)
 }
 
 // flipBit changes any bit of a file durably, and returns the offset of its byte.

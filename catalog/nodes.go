@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
 )
 

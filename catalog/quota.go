@@ -4,9 +4,9 @@ import (
 	"cmp"
 	"fmt"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // The fold enforces a role's max_streams, so two nodes cannot both use the last free place. A quota only refuses

@@ -8,9 +8,9 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/certs"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )

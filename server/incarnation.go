@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/replication/incarnation"
 )

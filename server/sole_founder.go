@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 

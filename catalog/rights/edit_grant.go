@@ -1,7 +1,7 @@
 package rights
 
 import (
-	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // Grant is GRANT or REVOKE of privileges on objects.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // RoleOptions are the options of CREATE and ALTER ROLE. What is nil or 0 stays as it is.

@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // Every node keeps all roles in memory, and each change writes a whole role to the catalog's log. So their size is

@@ -18,9 +18,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/internal/atomicfile"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/server"
 )
 

@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/cmd/walle/backup"
 	"github.com/walle-log/walle/cmd/walle/bench"
 	"github.com/walle-log/walle/cmd/walle/client"
@@ -27,6 +26,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/cmd/walle/tail"
 	"github.com/walle-log/walle/cmd/walle/writers"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/server"
 )
 

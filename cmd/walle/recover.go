@@ -14,10 +14,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/server"

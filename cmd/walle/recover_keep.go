@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/server"
 )

@@ -10,10 +10,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/internal/size"
 )
 

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
 )
 

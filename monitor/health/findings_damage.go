@@ -3,9 +3,9 @@ package health
 import (
 	"fmt"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // damageReport is the part of a report about the damage that a node has found on its disk since it started.

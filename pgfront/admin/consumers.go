@@ -10,10 +10,10 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // Fenced is the code of an append, or a notice, after another writer has taken the stream.

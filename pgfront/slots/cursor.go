@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/replication"
 )

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/walle-log/walle/catalog/quote"
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // start decides where a run begins.

@@ -10,8 +10,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // Printer is the standard output of a command.

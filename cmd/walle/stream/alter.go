@@ -8,9 +8,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // alteration is what walle stream alter changes. It either sets or resets, so that one statement does all or nothing.

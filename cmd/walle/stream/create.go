@@ -4,9 +4,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // creation is the flags of walle stream create, besides those of options.

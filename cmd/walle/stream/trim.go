@@ -7,9 +7,9 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/catalog/quote"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/internal/quote"
 )
 
 // trimming is the flags of walle stream trim, of which one is set.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"math"
 
-	"github.com/walle-log/walle/catalog/keys"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"

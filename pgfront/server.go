@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/keys"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/activity"

@@ -13,10 +13,10 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/keys"
-	"github.com/walle-log/walle/catalog/keys/segment"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/replication"

@@ -6,7 +6,7 @@
 //
 //	any node                                  the member with the claim
 //
-//	Session ─┐                                      ┌─► versions ─► catalog/keys
+//	Session ─┐                                      ┌─► versions ─► keys
 //	Session ─┼─► sender ═══ pipe ═══► inlet ─┬─► sequencer ─► engine.Claim
 //	Session ─┘      ▲                 inlet ─┘                     │
 //	                └═══════════ answers ◄═══════ flight ◄─────────┘

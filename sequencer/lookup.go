@@ -5,8 +5,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/walle-log/walle/catalog/keys"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
 )
 

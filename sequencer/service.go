@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/keys"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 )

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/walle-log/walle/catalog/keys/segment"
+	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 )
 

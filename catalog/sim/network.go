@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/walle-log/walle/catalog/keys"
+	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/replication/node"

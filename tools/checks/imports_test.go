@@ -7,7 +7,7 @@ import (
 )
 
 // layers may import only those before them.
-var layers = []string{"internal", "certs", "replication", "engine", "catalog", "sequencer", "consumer", "monitor", "pgfront", "server", "cmd"}
+var layers = []string{"internal", "certs", "replication", "engine", "catalog", "keys", "sequencer", "consumer", "control", "monitor", "pgfront", "server", "cmd"}
 
 // forTests are the packages beside the layers that the product's tests may import.
 var forTests = []string{"sqltests", "sqltests/installed", "tools/fuzztest", "tools/longtest"}

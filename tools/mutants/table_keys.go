@@ -4,9 +4,9 @@ package main
 func keyMutants() []mutant {
 	const rests = "a look-up returns what a scan does"
 	return []mutant{
-		{name: "a damaged block of the index is trusted", dir: "catalog/keys/segment", file: "read.go",
+		{name: "a damaged block of the index is trusted", dir: "keys/segment", file: "read.go",
 			rests: rests, hunter: nodes, old: "b.record(blockRecords) != b.checksum(r.seed, n)", new: "false"},
-		{name: "a look-up takes the end of the index for that of the stream", dir: "catalog/keys", file: "scanner.go",
+		{name: "a look-up takes the end of the index for that of the stream", dir: "keys", file: "scanner.go",
 			rests: rests, hunter: nodes, old: "s.search(own, list, indexed)", new: "s.search(own, list, s.rest)"},
 	}
 }

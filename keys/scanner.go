@@ -6,8 +6,8 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/walle-log/walle/catalog/keys/segment"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/walle-log/walle/catalog/keys/segment"
+	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -9,10 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/walle-log/walle/catalog/keys/segment"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/walle-log/walle/catalog/keys/segment"
+	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )

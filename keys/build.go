@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
-	"github.com/walle-log/walle/catalog/keys/segment"
 	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )

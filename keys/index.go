@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/keys/segment"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )

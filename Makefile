@@ -53,4 +53,4 @@ explore:
 # Whole nodes in simulated time, with changes of names and crashes of all: about 50 ms a seed.
 SEEDS ?= 1..100000
 nodes:
-	go test -v -timeout 0 ./catalog/sim -args -seeds $(SEEDS)
+	go test -v -timeout 0 ./server/sim -args -seeds $(SEEDS)

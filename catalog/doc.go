@@ -28,6 +28,6 @@
 //
 // The log of a consumer is a stream too: consumer.go and position.go have what package consumer needs of the catalog.
 //
-// Package catalog/rights decides what roles may do, and catalog/sim runs whole nodes in simulated time.
+// Package catalog/rights decides what roles may do, and server/sim runs whole nodes in simulated time.
 // docs/internals/catalog.md gives the reasons.
 package catalog

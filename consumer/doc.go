@@ -9,7 +9,7 @@
 //	delivery.go  Delivery keeps a reader with queries of its own from passing over a trim
 //	overtaken.go which consumers a trim has made lost
 //
-// These rules hold, and catalog/sim checks them:
+// These rules hold, and server/sim checks them:
 //
 //   - A position is never beyond the commit of the stream.
 //   - It falls only by a restart, or by a recovery of the stream or of the log.

@@ -44,7 +44,6 @@ func TestImportDirection(t *testing.T) {
 			}
 			to := layer(own)
 			switch {
-			case f.dir() == "catalog/sim" && to < layer("pgfront") && to >= 0: // it runs all of a node below SQL
 			case from >= 0 && to > from:
 				t.Errorf("%s imports %s: imports go %s", f.name, p, strings.Join(layers, " <- "))
 			case under(f.dir(), "cmd") && under(own, "client"):

@@ -47,7 +47,7 @@ func (m *mutant) maybeTest() (t test, ok bool) {
 	case m.hunter == senders:
 		return test{"pgfront/logical", ""}, true
 	case m.hunter == scenes:
-		return test{"catalog/sim", "^TestSequencer"}, true
+		return test{"server/sim", "^TestSequencer"}, true
 	}
 	return test{}, false
 }

@@ -68,7 +68,7 @@ func (m *mutant) program() (pkg string, isTest bool) {
 	}
 	switch m.hunter {
 	case nodes, shared, readers:
-		return "catalog/sim", true
+		return "server/sim", true
 	}
 	return "tools/mutants/" + m.hunter.String(), false
 }

@@ -3,7 +3,7 @@ package main
 // consumerMutants make a consumer skip entries or lose its position, or retention ignore it.
 func consumerMutants() []mutant {
 	const skips, rises, holds = "consumers skip nothing", "a position falls only by RESTART or recovery", "retention waits for holds"
-	acrossTrim := test{"catalog/sim", "^TestAckAcrossTrim$"}
+	acrossTrim := test{"server/sim", "^TestAckAcrossTrim$"}
 	list := []mutant{
 		{name: "a consumer keeps its position when its stream is recovered", dir: "catalog", file: "position.go", rests: skips,
 			old: "now.Entry = min(now.Entry, r.Kept)", new: "_ = r"},

@@ -8,7 +8,7 @@ func damageMutants() []mutant {
 	const rests = "no entry is trimmed before its time"
 	return []mutant{
 		{name: "a search by time takes a hole for old entries", dir: "engine", file: "since.go", rests: rests,
-			test: test{"catalog/sim", "^TestTrimsByTimeMeetHole$"}, old: checked, new: skipping},
+			test: test{"server/sim", "^TestTrimsByTimeMeetHole$"}, old: checked, new: skipping},
 		{name: "a search by time takes a hole for old entries, in random worlds", dir: "engine", file: "since.go", rests: rests,
 			hunter: nodes, old: checked, new: skipping},
 		{name: "entries that no replica has are old", dir: "engine", file: "since.go", rests: rests,

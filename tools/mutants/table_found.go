@@ -3,7 +3,7 @@ package main
 // The mutants in this file bring back faults that a rare seed has found. Each names the script that tells the story of
 // that seed.
 
-func inSim(run string) test { return test{"catalog/sim", run} }
+func inSim(run string) test { return test{"server/sim", run} }
 
 // foundMutants bring back faults of the program.
 func foundMutants() []mutant {
@@ -85,7 +85,7 @@ func simulatorMutants() []mutant {
 	}
 	for i := range list {
 		m := &list[i]
-		m.name, m.dir, m.rests = "simulator: "+m.name, "catalog/sim", "no false alarms"
+		m.name, m.dir, m.rests = "simulator: "+m.name, "server/sim", "no false alarms"
 	}
 	return list
 }

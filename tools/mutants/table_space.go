@@ -5,9 +5,9 @@ func spaceMutants() []mutant {
 	const frees = "whatever frees space works on a full disk"
 	return []mutant{
 		{name: "acknowledgements do not use the reserve", dir: "catalog", file: "host.go", rests: frees,
-			test: test{"catalog/sim", "^TestHoldEndsOnFullDisks$"}, old: "e.UseReserve(d.ID)", new: ""},
+			test: test{"server/sim", "^TestHoldEndsOnFullDisks$"}, old: "e.UseReserve(d.ID)", new: ""},
 		{name: "acknowledgements use all of the reserve", dir: "replication/node", file: "space.go", rests: "the last reserve",
-			test: test{"catalog/sim", "^TestAcksStopAtLastReserve$"}, old: "if room != RoomLow {", new: "if room == RoomEnough {"},
+			test: test{"server/sim", "^TestAcksStopAtLastReserve$"}, old: "if room != RoomLow {", new: "if room == RoomEnough {"},
 		{name: "compactions stop at half of the reserve", dir: "engine/store", file: "compaction_room.go", rests: frees,
 			test: test{"engine/store", "^TestDropFreesSpaceDeepInReserve$"}, old: "max(written, r.reserve/64)", new: "r.reserve"},
 		{name: "a compaction that does not fit is repeated", dir: "engine/store", file: "compaction_room.go", rests: "an idle node rests",

@@ -98,7 +98,7 @@ func runSeed(t *testing.T, seed uint64, struck map[string]int) (same bool) {
 			struck[fault]++
 		}
 		if r.Failure != nil {
-			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./catalog/sim -args -shared=%t -consumers=%t -seeds %d -times 50",
+			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -seeds %d -times 50",
 				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, seed)
 			return false
 		}

@@ -92,7 +92,8 @@ func (f *filling) erase(stream replication.StreamID, low, high replication.Entry
 		return err
 	}
 	for _, r := range rest {
-		if err := f.batch.Set(appendEntryKey(nil, stream, r.last), r.value, nil); err != nil {
+		key := appendEntryKey(nil, stream, r.last)
+		if err := errors.Join(f.batch.Delete(key, nil), f.batch.Set(key, r.value, nil)); err != nil { // see tableDeletions
 			return err
 		}
 	}

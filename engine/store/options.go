@@ -139,7 +139,7 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		// No bloom filters: the store never looks up keys that do not exist.
 		o.Levels[i].FilterPolicy = pebble.NoFilterPolicy
 	}
-	o.BlockPropertyCollectors = []func() pebble.BlockPropertyCollector{newBlockStreams, newEndsCollector}
+	o.BlockPropertyCollectors = []func() pebble.BlockPropertyCollector{newBlockStreams, newEndsCollector, newDeletionsCollector}
 	// Use fast compression: entries are often compressed or encrypted already, and fsync
 	// limits the speed more often than the disk's throughput does.
 	o.ApplyCompressionSettings(func() pebble.DBCompressionSettings { return pebble.DBCompressionFastest })

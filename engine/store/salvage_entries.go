@@ -25,7 +25,7 @@ import (
 //  2. The writer of term 2 replaces it by another entry 7, which is committed, and is written to table B.
 //  3. The block of B is damaged. The entry in A is intact, and must never be returned.
 //
-// So such a key is in doubt, and is copied only as far as the stream's state vouches for it: see vouched. If anything
+// So such a key is in doubt, and is copied only as far as the stream's state confirms it: see verified. If anything
 // else is left out but trimmed entries, its file is kept beside the damaged one.
 type entryCopier struct {
 	store *Store
@@ -223,7 +223,11 @@ func (c *entryCopier) copy(r *tableReader) error {
 	}
 	low, high := max(p.first(), c.log.copied+1), last // a pack that was in doubt may overlap this one
 	if slices.ContainsFunc(c.damaged, func(d *tableReader) bool { return d.mayHaveReplaced(r.key) }) {
-		low, high = c.log.vouched(&p, low)
+		deleted := slices.ContainsFunc(c.damaged, func(d *tableReader) bool { return d.mayHaveDeleted(r.key) })
+		if deleted && !c.log.neverCut {
+			low = max(low, c.log.forgotten) // the history cannot tell whether those below it were replaced
+		}
+		low, high = c.log.verified(&p, low)
 	}
 	if low == p.first() && high == last {
 		return c.set(last, value)
@@ -242,18 +246,14 @@ func (c *entryCopier) copy(r *tableReader) error {
 	return c.set(high, p.part(low, high).value)
 }
 
-// vouched returns the entries of a pack, from low on, that belong to the log: they are not trimmed, and have the term
-// that the history gives them. Two entries with the same id and term are the same (I4). Where the history has
-// forgotten the term, the entry is fetched again, unless it cannot have been replaced. A replica without its state never
-// runs again, so all its entries are kept.
-func (l *copiedLog) vouched(p *pack, low replication.EntryID) (from, to replication.EntryID) {
+// verified returns the entries of a pack, from low on, that belong to the log: they are not trimmed, and have the term
+// that the history gives them, if it still has one. Two entries with the same id and term are the same (I4). A replica
+// without its state never runs again, so all its entries are kept.
+func (l *copiedLog) verified(p *pack, low replication.EntryID) (from, to replication.EntryID) {
 	if l.stateLost {
 		return low, p.last
 	}
 	from = max(low, l.extent.low)
-	if !l.neverCut {
-		from = max(from, l.forgotten)
-	}
 	for to = from - 1; to < min(p.last, l.extent.high); to++ {
 		var e replication.Entry
 		value, _, err := p.values(to+1, to+1)

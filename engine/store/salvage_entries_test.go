@@ -129,21 +129,34 @@ func TestIntactFilesOutliveDamage(t *testing.T) {
 	}
 }
 
-// A history that has forgotten an entry's term cannot vouch for it. The only replica that a stream ever had must keep it
-// all the same: no writer has replaced it, and there is no other copy.
+// withForgottenTerms returns 100 entries in two terms, and a state that knows only the second one.
+func withForgottenTerms(config replication.Configuration) (*storetest.Log, replication.Write) {
+	log := &storetest.Log{Term: 1}
+	entries := log.Sized(50, 1000)
+	log.Term = 2
+	st := inTerms(1, 51)
+	st.Config, st.History = config, st.History[1:]
+	return log, replication.Write{State: st, Entries: append(entries, log.Sized(50, 1000)...), Commit: 100}
+}
+
+// A history that has forgotten an entry's term cannot confirm it. Damage in a newer table must not cost that entry,
+// because there may be no other copy: the stream was restored with one replica, or moved to one.
 func TestEntriesWithForgottenTerms(t *testing.T) {
 	inBothLayouts(t, func(t *testing.T, fs vfs.FS) {
-		log := storetest.Log{Term: 1}
-		old := log.Sized(50, 1000)
-		log.Term = 2
-		old = append(old, log.Sized(50, 1000)...)
-		newest := log.Marked(1, 100)
 		var first, second []replication.Write
-		for i, members := range [][]replication.NodeID{{1}, {1}, {1, 2, 3}} {
-			id, st := replication.StreamID(i+1), inTerms(1, 51)
-			st.Config, st.History = replication.Configuration{Number: 1, Members: members}, st.History[1:]
-			first = append(first, replication.Write{Stream: id, State: st, Entries: old, Commit: 100})
-			second = append(second, replication.Write{Stream: id, Entries: newest})
+		var newest []replication.Entry
+		for i, config := range []replication.Configuration{
+			{Number: 1, Members: []replication.NodeID{1}}, // only begins the damaged block
+			{Number: 1, Members: []replication.NodeID{1}},
+			{Number: 3, Members: []replication.NodeID{1}},
+			{Number: 1, Members: []replication.NodeID{1, 2, 3}},
+		} {
+			log, w := withForgottenTerms(config)
+			w.Stream = replication.StreamID(i + 1)
+			if newest == nil {
+				newest = log.Marked(1, 100)
+			}
+			first, second = append(first, w), append(second, replication.Write{Stream: w.Stream, Entries: newest})
 		}
 		writeTable(t, fs, first...)
 		writeTable(t, fs, second...)
@@ -154,12 +167,40 @@ func TestEntriesWithForgottenTerms(t *testing.T) {
 			t.Fatal("the damage is not found:", err)
 		}
 		writeSoon(t, s, replication.Write{Stream: 77, State: inTerms()})
-		wantEntries(t, s, 2, "1-100")
-		if read := s.Read(replication.Read{Stream: 3, From: 51, To: 51, MaxBytes: 1}); read.Err != nil {
-			t.Errorf("the rest of its pack is lost: %v", read.Err)
+		for _, w := range first {
+			wantEntries(t, s, w.Stream, "1-100")
 		}
-		if read := s.Read(replication.Read{Stream: 3, From: 50, To: 50, MaxBytes: 1}); read.Err == nil {
-			t.Errorf("an entry that may have been replaced is read: %v", read.Entries)
+	})
+}
+
+// An entry that a writer has replaced must not come back with the loss of the block that replaced it, even if the
+// history no longer has its term. Those in other packs stay.
+func TestReplacedEntriesWithForgottenTerms(t *testing.T) {
+	inBothLayouts(t, func(t *testing.T, fs vfs.FS) {
+		old := (&storetest.Log{Term: 1}).Sized(40, 1000)
+		writeTable(t, fs, replication.Write{Stream: 1, State: inTerms(1), Entries: old})
+		log := storetest.Log{Term: 2, Prev: old[37].Position()}
+		replacing := log.Marked(2, 100)
+		writeTable(t, fs, replication.Write{Stream: 1, Truncate: true, Above: 38, State: inTerms(1, 39), Entries: replacing})
+		log.Term = 3
+		st := inTerms(1, 39, 41)
+		st.Config, st.History = replication.Configuration{Number: 3, Members: []replication.NodeID{1}}, st.History[2:]
+		writeTable(t, fs, replication.Write{Stream: 1, State: st, Entries: log.Sized(1, 100), Commit: 41})
+		damageEntry(t, fs, replacing[0])
+
+		s := open(t, fs)
+		defer closeStore(t, s)
+		read := func(id replication.EntryID) error {
+			return s.Read(replication.Read{Stream: 1, From: id, To: id, MaxBytes: 1}).Err
+		}
+		if read(39) == nil {
+			t.Fatal("the damage is not found")
+		}
+		writeSoon(t, s, replication.Write{Stream: 77, State: inTerms()})
+		for id, readable := range map[replication.EntryID]bool{1: true, 30: true, 39: false, 40: false, 41: true} {
+			if err := read(id); (err == nil) != readable {
+				t.Errorf("entry %d is read with the error %v", id, err)
+			}
 		}
 	})
 }

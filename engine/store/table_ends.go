@@ -38,8 +38,11 @@ func decodeEnds(properties map[string]string) map[replication.StreamID]replicati
 	return ends
 }
 
-// endsCollector collects tableEnds for one table. Blocks do not have the property.
-type endsCollector struct{ ends []streamEnd }
+// endsCollector collects tableEnds for one table.
+type endsCollector struct {
+	tableProperty
+	ends []streamEnd
+}
 
 type streamEnd struct {
 	stream replication.StreamID
@@ -77,12 +80,16 @@ func (c *endsCollector) FinishTable(buf []byte) ([]byte, error) {
 	return buf, nil
 }
 
-func (*endsCollector) Name() string                                { return tableEnds }
-func (*endsCollector) AddRangeKeys(sstable.Span) error             { return nil }
-func (*endsCollector) FinishDataBlock(buf []byte) ([]byte, error)  { return buf, nil }
-func (*endsCollector) AddPrevDataBlockToIndexBlock()               {}
-func (*endsCollector) FinishIndexBlock(buf []byte) ([]byte, error) { return buf, nil }
-func (*endsCollector) SupportsSuffixReplacement() bool             { return false }
-func (*endsCollector) AddCollectedWithSuffixReplacement(_, _, _ []byte) error {
+func (*endsCollector) Name() string { return tableEnds }
+
+// tableProperty completes the collector of a property that only whole tables have, and their blocks do not.
+type tableProperty struct{}
+
+func (tableProperty) AddRangeKeys(sstable.Span) error             { return nil }
+func (tableProperty) FinishDataBlock(buf []byte) ([]byte, error)  { return buf, nil }
+func (tableProperty) AddPrevDataBlockToIndexBlock()               {}
+func (tableProperty) FinishIndexBlock(buf []byte) ([]byte, error) { return buf, nil }
+func (tableProperty) SupportsSuffixReplacement() bool             { return false }
+func (tableProperty) AddCollectedWithSuffixReplacement(_, _, _ []byte) error {
 	return errors.ErrUnsupported
 }

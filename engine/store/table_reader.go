@@ -30,6 +30,7 @@ type tableReader struct {
 	blockEnds [][]byte // above the last key of each block; read at the first damage
 	deletions []rangeDeletion
 	ends      map[replication.StreamID]replication.EntryID // see tableEnds
+	deleted   extents                                      // see tableDeletions
 
 	key   sstable.InternalKey // the current one; UserKey is nil at the end
 	value pebble.LazyValue    // see blobReader
@@ -81,7 +82,7 @@ func (r *tableReader) open(s *Store) (err error) {
 		r.lost, r.lostDeletions = []pebble.KeyRange{r.span}, true
 		return ignoreDamage(err)
 	}
-	r.ends = decodeEnds(r.file.UserProperties)
+	r.ends, r.deleted = decodeEnds(r.file.UserProperties), decodeDeletions(r.file.UserProperties)
 	err = r.readDeletions()
 	r.lostDeletions = err != nil
 	if err := ignoreDamage(err); err != nil {
@@ -227,6 +228,13 @@ func (r *tableReader) mayHaveReplaced(key sstable.InternalKey) bool {
 	stream, id := splitEntryKey(key.UserKey)
 	_, has := r.ends[stream]
 	return r.lostDeletions || (has || r.ends == nil) && r.hasLost(stream, id, id)
+}
+
+// mayHaveDeleted narrows mayHaveReplaced to what can change an entry: a deletion, with or without a new value.
+func (r *tableReader) mayHaveDeleted(key sstable.InternalKey) bool {
+	stream, id := splitEntryKey(key.UserKey)
+	e := r.deleted[stream]
+	return r.mayHaveReplaced(key) && (r.lostDeletions || r.deleted == nil || e.low <= id && id <= e.high)
 }
 
 // lastLost returns an entry up to which the table may have lost some of low..high; 0 if it has lost none of them.

@@ -29,7 +29,9 @@ type streamRelation struct {
 }
 
 func newStreamRelation(s *session, desc catalog.Desc) *streamRelation {
-	return &streamRelation{session: s, desc: desc, rel: streamDesc(desc)}
+	rel := streamDesc(desc)
+	rel.LateIDs = desc.Shared && s.tx.block
+	return &streamRelation{session: s, desc: desc, rel: rel}
 }
 
 func (r *streamRelation) Desc() *relation.Desc { return r.rel }

@@ -77,6 +77,8 @@ func testForeignColumns(t *testing.T, pg *pgx.Conn) {
 	if got, remote := texts(t, pg, query), remoteSQL(t, pg, query); got[0] != "anna1.00b" || !strings.Contains(remote, "amount <") {
 		t.Errorf("%s\nanswers %v, and asks for %s", query, got, remote)
 	}
+	// PostgreSQL must be able to evaluate every default that a stream shows.
+	mustExec(t, pg, "CREATE SCHEMA defaults", "IMPORT FOREIGN SCHEMA public FROM SERVER walle INTO defaults OPTIONS (import_default 'true')")
 }
 
 // testForeignShared: an imported shared stream takes appends, which commit with PostgreSQL's transaction.

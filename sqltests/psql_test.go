@@ -23,8 +23,8 @@ const declaredColumns = `who varchar(20) NOT NULL DEFAULT 'it''s me', amount num
 	n bigint DEFAULT -1, paid boolean DEFAULT true, doc jsonb DEFAULT '{"a":1}', tags char(2)[] DEFAULT '{}',
 	day date DEFAULT '2024-02-29', took interval day to second(2), at timestamp(0)`
 
-// assignedColumns gives a table the defaults that every stream shows.
-const assignedColumns = "ALTER term SET DEFAULT walle.writer_term(), ALTER appended_at SET DEFAULT clock_timestamp()"
+// assignedColumns gives a table the defaults that every stream shows, but for that of term.
+const assignedColumns = "ALTER term SET DEFAULT 0, ALTER appended_at SET DEFAULT clock_timestamp()"
 
 // psql runs the steps in one session of psql and returns what it has printed for each.
 func psql(t *testing.T, dsn string, steps []string) []string {
@@ -98,8 +98,11 @@ func TestPsqlLikePostgreSQL(t *testing.T) {
 	o := oracle(t)
 	mustExec(t, connect(t, o.DSN()), fmt.Sprintf(streamAsTable, "letters"),
 		strings.Replace(fmt.Sprintf(streamAsTable, "parcels"), "data bytea NOT NULL", declaredColumns, 1),
-		"CREATE SCHEMA walle", "CREATE FUNCTION walle.writer_term() RETURNS bigint RETURN 1",
 		"ALTER TABLE letters "+assignedColumns, "ALTER TABLE parcels "+assignedColumns,
+		// PostgreSQL stores no null as the default of a column, but it does for an argument.
+		"CREATE SCHEMA walle", "CREATE FUNCTION walle.null_term(term bigint DEFAULT NULL) RETURNS bigint RETURN term",
+		"UPDATE pg_attrdef SET adbin = (SELECT proargdefaults FROM pg_proc WHERE proname = 'null_term') "+
+			"WHERE adnum = 2 AND adrelid IN ('letters'::regclass, 'parcels'::regclass)",
 		// A stream has an identity without a sequence in the catalogs.
 		"UPDATE pg_attribute SET attidentity = 'd' WHERE attnum = 1 AND attrelid IN ('letters'::regclass, 'parcels'::regclass)",
 		"SET client_min_messages = error", // about wal_level

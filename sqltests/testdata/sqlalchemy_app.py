@@ -1,6 +1,7 @@
 """An application on SQLAlchemy and psycopg2: python3 sqlalchemy_app.py DSN. Exits with a traceback on surprise."""
 
 import sys
+import warnings
 
 from sqlalchemy import BigInteger, Column, MetaData, Table, Text, create_engine, func, inspect, select, text
 from sqlalchemy.exc import IntegrityError
@@ -104,7 +105,7 @@ with Session(engine) as session:
 keys = [(k["name"], k["column_names"]) for k in inspect(engine).get_unique_constraints("alchemy_events")]
 assert keys == [("alchemy_events_version_key", ["cart", "version"])], keys
 base = automap_base()
-base.prepare(autoload_with=engine)
+base.prepare(autoload_with=autocommit)
 with Session(autocommit) as session:
     event = base.classes.alchemy_events(cart="c7")
     session.add(event)
@@ -116,3 +117,11 @@ with Session(engine) as session:
     session.add(order)
     session.commit()
     assert order.entry_id == 2 and order.term > 0 and order.appended_at is not None
+
+# A shared stream that was reflected in a transaction takes inserts in transactions, where it cannot return ids.
+events = Table("alchemy_events", MetaData(), autoload_with=engine)
+with warnings.catch_warnings(), engine.begin() as conn:
+    warnings.filterwarnings("ignore", "Column 'alchemy_events.entry_id' is marked as a member of the primary key")
+    conn.execute(events.insert().values(cart="c9"))
+with Session(engine) as session:
+    assert session.query(Event).filter_by(cart="c9").count() == 1

@@ -24,7 +24,7 @@ func listAttributes(cat Catalog) []record {
 				"attstattarget": datum.Int(-1), "attcacheoff": datum.Int(-1), "attislocal": datum.Bool(true),
 				"attcollation": oidValue(OID(t.Collation)),
 			}
-			if i == d.EntryID {
+			if isIdentity(d, i) {
 				rec["attidentity"] = char('d')
 			}
 			if t.IsArray() && d.EntryID >= 0 {
@@ -36,21 +36,26 @@ func listAttributes(cat Catalog) []record {
 	return list
 }
 
+// isIdentity reports whether column i is shown as a generated id. Tools add RETURNING for such a column to every INSERT,
+// so entry_id is none where that would fail.
+func isIdentity(d *relation.Desc, i int) bool { return i == d.EntryID && !d.LateIDs }
+
 // defaultOf returns the default of column i as SQL; "" if it has none. The columns that an append fills in have one, so
-// that a generated model leaves them out.
+// that a generated model leaves them out. Some tools recognize a generated id only by nextval().
 //
-// Tools recognize a generated id either as an identity or by nextval(), so entry_id is both. These defaults only
-// describe: no statement can call nextval() or writer_term().
+// IMPORT FOREIGN SCHEMA can copy these defaults into PostgreSQL, so they name nothing that only WALLE has.
 func defaultOf(d *relation.Desc, i int) string {
 	switch {
 	case d.EntryID < 0 || i > d.AppendedAt:
 		return d.Columns[i].Default
+	case isIdentity(d, i):
+		return "nextval(NULL::regclass)"
 	case i == d.EntryID:
-		return "nextval(" + datum.QuoteLiteral(datum.QuoteIdent(SequenceOf(d).Name)) + "::regclass)"
+		return ""
 	case i == d.AppendedAt:
 		return "clock_timestamp()"
 	}
-	return "walle.writer_term()"
+	return "NULL::bigint"
 }
 
 // listDefaults lists pg_attrdef. The OID of a row is made of its stream's and the number of its column.
@@ -94,7 +99,7 @@ func infoColumn(cat Catalog, d *relation.Desc, i int, c relation.Column) record 
 	if value := defaultOf(d, i); value != "" {
 		rec["column_default"] = text(value)
 	}
-	if i == d.EntryID {
+	if isIdentity(d, i) {
 		rec["is_identity"], rec["identity_generation"] = yesNo(true), text("BY DEFAULT")
 		rec["identity_start"], rec["identity_increment"] = text("1"), text("1")
 	}

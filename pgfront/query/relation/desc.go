@@ -45,6 +45,8 @@ type Desc struct {
 	Access     rights.Access // of a stream
 	Options    []string      // as pg_class.reloptions lists them
 	Key        *Key          // of a stream; nil if it has none
+	// LateIDs says that an INSERT cannot return its entry_id now: the stream is shared, and the session in a transaction block.
+	LateIDs bool
 	// ByName says that the first column is a text, and that every scan returns the rows in its order.
 	ByName bool
 }

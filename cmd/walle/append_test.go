@@ -85,26 +85,27 @@ func pass(to io.Writer, from io.Reader, withhold func([]byte) bool) []byte {
 // writer does meanwhile.
 func testLostCommit(s shell) {
 	s.want("CREATE ROLE", "", "sql", "-c", "CREATE ROLE producer")
-	const three = "appended 3 entries to …"
+	const three, unique = "appended 3 entries to …", "(data bytea PRIMARY KEY) WITH (writers = 'any')"
 	for i, c := range []struct {
 		options, role string
 		delivered     bool
 		rival         []string // what another writer appends meanwhile
 		says, has     string
 	}{
-		{"lease = '1h'", "walle", true, nil, three + "ids 1 to 3", "a\nb\nc"},
-		{"lease = '1h'", "walle", false, nil, three + "ids 1 to 3", "a\nb\nc"},
-		{"lease = '1h'", "producer", true, nil, three + "ids 1 to 3", "a\nb\nc"},
-		{"lease = '2s'", "walle", true, []string{"x"}, three + "ids 1 to 3", "a\nb\nc\nx"},
-		{"lease = '2s'", "walle", false, []string{"a", "b", "c"}, three + "ids 4 to 6", "a\nb\nc\na\nb\nc"},
-		{"writers = 'any'", "walle", true, []string{"x"}, three + "ids 1 to 3", "a\nb\nc\nx"},
-		{"writers = 'any'", "walle", false, []string{"a", "b", "x"}, three + "ids 4 to 6", "a\nb\nx\na\nb\nc"},
-		{"writers = 'any'", "producer", true, nil, "error: lines 1 to 3: the outcome is unknown…SELECT…", "a\nb\nc"},
+		{"WITH (lease = '1h')", "walle", true, nil, three + "ids 1 to 3", "a\nb\nc"},
+		{"WITH (lease = '1h')", "walle", false, nil, three + "ids 1 to 3", "a\nb\nc"},
+		{"WITH (lease = '1h')", "producer", true, nil, three + "ids 1 to 3", "a\nb\nc"},
+		{"WITH (lease = '2s')", "walle", true, []string{"x"}, three + "ids 1 to 3", "a\nb\nc\nx"},
+		{"WITH (lease = '2s')", "walle", false, []string{"a", "b", "c"}, three + "ids 4 to 6", "a\nb\nc\na\nb\nc"},
+		{unique, "walle", true, []string{"x"}, three + "ids 1 to 3", "a\nb\nc\nx"},
+		{"WITH (writers = 'any')", "walle", false, []string{"a", "b", "c"}, "error: lines 1 to 3: the outcome is unknown…entries 1 to 3…", "a\nb\nc"},
+		{"WITH (writers = 'any')", "walle", false, []string{"a", "b", "x"}, three + "ids 4 to 6", "a\nb\nx\na\nb\nc"},
+		{"WITH (writers = 'any')", "producer", true, nil, "error: lines 1 to 3: the outcome is unknown…SELECT…", "a\nb\nc"},
 	} {
 		s.Run(fmt.Sprint(i), func(t *testing.T) {
 			t.Parallel()
 			s, name := shell{t, s.nodes}, fmt.Sprint("cut", i)
-			s.want("…", "", "sql", "-c", "CREATE STREAM "+name+" WITH ("+c.options+")",
+			s.want("…", "", "sql", "-c", "CREATE STREAM "+name+" "+c.options,
 				"-c", "GRANT INSERT ON "+name+" TO producer")
 			proxy := &cutter{node: s.nodes[0].SQL, delivered: c.delivered, meanwhile: func() {
 				if c.rival != nil {
@@ -117,6 +118,19 @@ func testLostCommit(s shell) {
 			s.want(c.has, "", "tail", name)
 		})
 	}
+}
+
+// A column that the input does not name may be renamed while the command runs.
+func testRenamedColumn(s shell) {
+	s.want("CREATE STREAM", "", "sql", "-c", "CREATE STREAM renamed (a int, b int) WITH (writers = 'any')")
+	in, typed := io.Pipe()
+	appending := s.start(in, "append", "renamed")
+	fmt.Fprintln(typed, `{"a": 1}`)
+	s.start(nil, "tail", "-f", "renamed").next("…1…")
+	s.want("ALTER STREAM", "", "sql", "-c", "ALTER STREAM renamed RENAME COLUMN b TO c")
+	fmt.Fprintln(typed, `{"a": 2}`)
+	typed.Close()
+	appending.next("appended 2 entries to renamed, ids 1 to 2")
 }
 
 // startAppending has a command append a line to a new stream. finish has it append a second one.

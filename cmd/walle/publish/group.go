@@ -10,7 +10,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
@@ -28,8 +27,10 @@ type group struct {
 	term int64
 
 	// A shared stream has only the values, and only if the role may read it.
-	digests []digest
-	after   int64 // an entry that was there before the group
+	columns    string // those that the rows name, as a list in SQL
+	digests    []digest
+	after      int64 // an entry that was there before the group
+	identified bool  // the stream refuses a second entry with the values of a row
 }
 
 // digest stands for the values of a row, as the stream stores them.
@@ -56,25 +57,28 @@ func (w *writer) stage(ctx context.Context, rows []row) (group, error) {
 	if w.stream.shared { // without a claim, nothing else keeps the rows from the next stream of the name
 		batch.ExecParams(fmt.Sprintf("SET LOCAL shared_stream_id = '%d'", w.stream.id), nil, nil, nil, nil)
 	}
-	insert, values, formats := w.target.statement(rows)
+	columns := w.target.columnsOf(rows)
+	insert, values, formats := w.target.statement(columns, rows)
+	g := group{size: int64(len(rows)), columns: sqlList(w.knownBeforeCommit(columns, rows))}
 	switch {
 	case !w.stream.shared:
 		insert += " RETURNING entry_id, term"
 	case w.stream.canRead:
 		batch.ExecParams("SELECT coalesce(max(entry_id), 0) FROM "+stream.SQL(w.target.name), nil, nil, nil, inBinary)
-		insert += " RETURNING " + w.comparedColumns()
+		insert += " RETURNING " + g.columns
 	}
 	batch.ExecParams(insert, values, nil, formats, inBinary)
 	results, err := w.conn.PgConn().ExecBatch(ctx, &batch).ReadAll()
 	if err != nil {
 		return group{}, err
 	}
-	g, returned := group{size: int64(len(rows))}, results[len(results)-1].Rows
+	returned := results[len(results)-1].Rows
 	switch {
 	case !w.stream.shared:
 		g.last, g.term = bigint(returned[g.size-1][0]), bigint(returned[g.size-1][1])
 	case w.stream.canRead:
 		g.after = max(w.done.Last, bigint(results[len(results)-2].Rows[0][0]))
+		g.identified = w.stream.key != "" && allGive(rows, w.stream.key) && (w.stream.unique || allGive(rows, "version"))
 		for _, values := range returned {
 			g.digests = append(g.digests, digestOf(values))
 		}
@@ -82,15 +86,17 @@ func (w *writer) stage(ctx context.Context, rows []row) (group, error) {
 	return g, nil
 }
 
-// comparedColumns lists the columns of a shared stream whose values are known before COMMIT.
-func (w *writer) comparedColumns() string {
-	var columns []string
-	for _, column := range w.target.declared {
-		if column != "version" || !w.stream.keyed {
-			columns = append(columns, pgx.Identifier{column}.Sanitize())
-		}
+// knownBeforeCommit returns those of the columns whose values a shared stream can return in a transaction block.
+func (w *writer) knownBeforeCommit(columns []string, rows []row) []string {
+	if w.stream.key == "" || allGive(rows, "version") {
+		return columns
 	}
-	return strings.Join(columns, ", ")
+	return slices.DeleteFunc(slices.Clone(columns), func(column string) bool { return column == "version" })
+}
+
+// allGive reports whether each row has a value for a column.
+func allGive(rows []row, column string) bool {
+	return !slices.ContainsFunc(rows, func(r row) bool { return r[column] == nil })
 }
 
 // commit returns the group also with an error, which leaves it in doubt unless it is a refusal.
@@ -151,9 +157,9 @@ func (w *writer) findShared(ctx context.Context, g group) (last int64, err error
 			last, err = w.search(ctx, g)
 		}
 	}
-	if err == nil && last > 0 {
-		w.warn(fmt.Sprintf("WARNING: an append got no answer, and is not repeated, because entries %d to %d have its "+
-			"values. If another program appends the same values, they may be its entries", last-g.size+1, last))
+	if err == nil && last > 0 && !g.identified {
+		return 0, fmt.Errorf("entries %d to %d have the same values, but another program may have appended them "+
+			"(a PRIMARY KEY or versions would tell)", last-g.size+1, last)
 	}
 	return last, err
 }
@@ -161,7 +167,7 @@ func (w *writer) findShared(ctx context.Context, g group) (last int64, err error
 // search returns the last of the first consecutive entries that have the group's values, or 0.
 func (w *writer) search(ctx context.Context, g group) (last int64, err error) {
 	query := fmt.Sprintf("SELECT entry_id, %s FROM %s WHERE entry_id > %d ORDER BY entry_id",
-		w.comparedColumns(), stream.SQL(w.target.name), g.after)
+		g.columns, stream.SQL(w.target.name), g.after)
 	rows := w.conn.PgConn().ExecParams(ctx, query, nil, nil, nil, inBinary)
 	var window []digest
 	for last == 0 && rows.NextRow() {

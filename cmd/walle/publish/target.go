@@ -37,15 +37,19 @@ func findTarget(ctx context.Context, conn *pgx.Conn, name string) (*target, erro
 	return t, err
 }
 
-// statement returns an INSERT with a parameter for each value.
-func (t *target) statement(rows []row) (statement string, values [][]byte, formats []int16) {
+// columnsOf lists the columns that an INSERT of rows has to name.
+func (t *target) columnsOf(rows []row) []string {
 	named := map[string]bool{t.declared[0]: true} // the list cannot be empty
 	for _, r := range rows {
 		for column := range r {
 			named[column] = true
 		}
 	}
-	columns := slices.Sorted(maps.Keys(named))
+	return slices.Sorted(maps.Keys(named))
+}
+
+// statement returns an INSERT with a parameter for each value.
+func (t *target) statement(columns []string, rows []row) (statement string, values [][]byte, formats []int16) {
 	var tuples []string
 	for _, r := range rows {
 		items := slices.Repeat([]string{"DEFAULT"}, len(columns))
@@ -57,11 +61,16 @@ func (t *target) statement(rows []row) (statement string, values [][]byte, forma
 		}
 		tuples = append(tuples, "("+strings.Join(items, ", ")+")")
 	}
-	for i, column := range columns {
-		columns[i] = pgx.Identifier{column}.Sanitize()
-	}
 	return fmt.Sprintf("INSERT INTO %s (%s) VALUES %s",
-		stream.SQL(t.name), strings.Join(columns, ", "), strings.Join(tuples, ", ")), values, formats
+		stream.SQL(t.name), sqlList(columns), strings.Join(tuples, ", ")), values, formats
+}
+
+func sqlList(columns []string) string {
+	quoted := make([]string, len(columns))
+	for i, column := range columns {
+		quoted[i] = pgx.Identifier{column}.Sanitize()
+	}
+	return strings.Join(quoted, ", ")
 }
 
 // format returns the format of a column's parameters.

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/internal/backoff"
 )
 
@@ -39,8 +40,9 @@ type writer struct {
 type identity struct {
 	id      int64
 	shared  bool
-	keyed   bool
-	canRead bool // the role has the privilege SELECT
+	key     string // a column; "" if the stream has none
+	unique  bool   // a value of the key has one entry at most
+	canRead bool   // the role has the privilege SELECT
 }
 
 // newWriter connects, and finds the stream. It does not claim it yet.
@@ -71,13 +73,15 @@ func (w *writer) enter(ctx context.Context) (identity, error) {
 	if s.shared = client.Code(err) == "42809"; err != nil && !s.shared {
 		return s, err
 	}
-	const query = "SELECT stream_id, has_table_privilege('public.' || quote_ident(name), 'SELECT'), %s " +
-		"FROM walle.streams WHERE name = $1"
-	keyed := "false" // a release without shared streams may lack the column
+	const query = `SELECT stream_id, has_table_privilege($2::text, 'SELECT'), %s,
+		EXISTS (SELECT FROM pg_constraint WHERE conrelid = $2::text::regclass AND cardinality(conkey) = 1 AND conkey[1] > 3)
+		FROM walle.streams WHERE name = $1`
+	key := "''" // a release without shared streams may lack the column
 	if s.shared {
-		keyed = "key IS NOT NULL"
+		key = "coalesce(key::text, '')"
 	}
-	err = w.conn.QueryRow(ctx, fmt.Sprintf(query, keyed), w.target.name).Scan(&s.id, &s.canRead, &s.keyed)
+	name := w.target.name
+	err = w.conn.QueryRow(ctx, fmt.Sprintf(query, key), name, stream.SQL(name)).Scan(&s.id, &s.canRead, &s.key, &s.unique)
 	if err == pgx.ErrNoRows {
 		err = fmt.Errorf("stream %q was dropped or renamed", w.target.name)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
 )
 
 // Status is the weight of a finding. The worst one is the verdict.
@@ -119,10 +120,27 @@ func (d *diagnosis) allWell() Finding {
 	return Finding{Reason: nodes + ", and every stream has all its copies."}
 }
 
+// toRegainMajority is the next step after a majority is lost. It must not suggest a recovery where space is all that lacks.
+func toRegainMajority(nodes []*nodeState) string {
+	const failed = "Bring the failed nodes or disks back, and nothing is lost. Only if they are gone for good, " +
+		"see docs/operations/recovery.md."
+	const full = "Free space on the full disks, and nothing is lost: see docs/operations/disk-full.md."
+	anyFull := slices.ContainsFunc(nodes, func(n *nodeState) bool {
+		return n.report.Space.Room == node.RoomLow || n.report.Space.Room == node.RoomNone
+	})
+	anyFailed := slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.absence != "" || n.report.disk() == DiskHung })
+	switch {
+	case anyFull && anyFailed:
+		return full + " " + failed
+	case anyFull:
+		return full
+	}
+	return failed
+}
+
 // availability reports what cannot take appends.
 func (d *diagnosis) availability() {
-	const recovery = "Bring the failed nodes or disks back, and nothing is lost. Only if they are gone for good, " +
-		"see docs/operations/recovery.md."
+	recovery := toRegainMajority(d.nodes)
 	unavailable := &d.copies.unavailable
 	switch system := d.snapshot.System(); {
 	case len(d.nodes) == 0:

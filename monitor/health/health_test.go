@@ -41,6 +41,24 @@ func TestDiskFaults(t *testing.T) {
 	}
 }
 
+// Full disks must lead an operator to free space, and not to a recovery.
+func TestNextStepWithoutMajority(t *testing.T) {
+	full, down := &nodeState{report: report{Space: node.Space{Room: node.RoomLow}}}, &nodeState{absence: NodeDown}
+	for _, test := range []struct {
+		nodes           []*nodeState
+		space, recovery bool
+	}{
+		{[]*nodeState{full, full}, true, false},
+		{[]*nodeState{down, down}, false, true},
+		{[]*nodeState{full, down}, true, true},
+	} {
+		step := toRegainMajority(test.nodes)
+		if strings.Contains(step, "disk-full.md") != test.space || strings.Contains(step, "recovery.md") != test.recovery {
+			t.Errorf("%+v: %s", test, step)
+		}
+	}
+}
+
 // A copy is complete only if it is there, undamaged, without gaps, and has reached the others.
 func TestMissing(t *testing.T) {
 	s := &survey{

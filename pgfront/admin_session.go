@@ -16,7 +16,7 @@ import (
 type adminSession struct{ *session }
 
 func (s adminSession) Cluster() *cluster.View                   { return s.server.cluster }
-func (s adminSession) Notice(severity string, e *pgerror.Error) { s.notice(severity, e) }
+func (s adminSession) Notice(severity string, e *pgerror.Error) { s.out.notice(severity, e) }
 func (s adminSession) User() string                             { return s.user }
 func (s adminSession) Database() string                         { return s.database }
 func (s adminSession) Role() rights.OID                         { return s.access.role() }

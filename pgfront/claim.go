@@ -16,7 +16,6 @@ import (
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/sql"
-	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -110,9 +109,7 @@ func (s *session) tellOfLoss(c *claim, permit permit) {
 }
 
 func (s *session) notifyLoss(err error) {
-	var out wire.Buffer
-	sendNotice(&out, "NOTICE", s.encoding.readableError(s.server.explain(err)))
-	s.box.Notify(out.Bytes())
+	s.out.notify("NOTICE", s.server.explain(err))
 }
 
 // whilePermitted returns nil when the claim has ended, or the error for which it has ended it. The lease runs out: the
@@ -285,7 +282,7 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc cat
 	s.claims.byStream[desc.ID] = c
 	if reader != nil && !s.claims.consumes {
 		s.claims.consumes = true
-		s.box.SetFailed(false) // nobody has looked at it so far
+		s.out.box.SetFailed(false) // nobody has looked at it so far
 	}
 	s.watchers.Go(func() { s.tellOfLoss(c, permit) })
 	s.watchers.Go(func() { s.leaveIfDrained(c) })

@@ -49,7 +49,7 @@ func (cs *claims) leave(ctx context.Context, stream replication.StreamID, hint s
 
 // detach ends a claim once its appends are answered, and lets its lease run out.
 func (cs *claims) detach(ctx context.Context, c *claim) error {
-	err := cs.waits.box.Settle(ctx)
+	err := cs.waits.box.AwaitAppends(ctx)
 	c.Drop()
 	if err != nil {
 		return err

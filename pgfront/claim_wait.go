@@ -16,7 +16,6 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -148,9 +147,6 @@ func (s *session) tellOfEmbargo(desc catalog.Desc, mode engine.Mode) {
 
 // tellOfWait sends a NOTICE at once. Any goroutine may call it.
 func (s *session) tellOfWait(desc catalog.Desc, what, detail string) {
-	var out wire.Buffer
-	sendNotice(&out, "NOTICE", s.encoding.readableError(
-		&pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Detail: detail,
-			Message: fmt.Sprintf("claim of %s \"%s\" waits for %s", cluster.Noun(desc), desc.Name, what)}))
-	s.box.Notify(out.Bytes())
+	s.out.notify("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Detail: detail,
+		Message: fmt.Sprintf("claim of %s \"%s\" waits for %s", cluster.Noun(desc), desc.Name, what)})
 }

@@ -36,10 +36,10 @@ func (s *session) closeGroup(ctx context.Context, stmt sql.Statement) error {
 			WithHint("COMMIT the transaction first.")
 	}
 	if _, err := s.appendNow(ctx); err != nil {
-		s.dropDeferred()
+		s.out.discard()
 		return err
 	}
-	s.deferred = -1
+	s.out.release()
 	s.batch.noteAppend()
 	return nil
 }
@@ -63,13 +63,5 @@ func (s *session) noteClosed(err error) error {
 
 // failsBeforeClosing reports whether an error now is one of a statement that has yet to close the group.
 func (s *session) failsBeforeClosing() bool {
-	return s.deferred >= 0 && s.tx.latest != nil && s.server.kinds.kindOf(s.tx.latest).has(notInBlock|closesGroup)
-}
-
-// dropDeferred removes the output that has waited for an append, once that will not succeed.
-func (s *session) dropDeferred() {
-	if s.deferred >= 0 {
-		s.out.Truncate(s.deferred)
-	}
-	s.deferred, s.held = -1, nil
+	return s.out.reply != nil && s.tx.latest != nil && s.server.kinds.kindOf(s.tx.latest).has(notInBlock|closesGroup)
 }

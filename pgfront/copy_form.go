@@ -122,14 +122,14 @@ func (in *copyIn) warnLineEnds(lines *copyformat.LinesReader) {
 }
 
 func (in *copyIn) warn(message, hint string) {
-	in.session.notice("WARNING", &pgerror.Error{Code: pgerrcode.Warning, Message: message, Hint: hint})
+	in.session.out.notice("WARNING", &pgerror.Error{Code: pgerrcode.Warning, Message: message, Hint: hint})
 }
 
 // noteMarker tells a client that may have meant to end its data with \. that it did not. In the format
 // lines it is an entry.
 func (in *copyIn) noteMarker(line int64) {
 	if line > 0 {
-		in.session.notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf(`line %d is "\." and an entry, as all lines are`, line),
+		in.session.out.notice("NOTICE", &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: fmt.Sprintf(`line %d is "\." and an entry, as all lines are`, line),
 			Hint: "Lines that are typed into psql end with Ctrl-D."})
 	}
 }

@@ -65,7 +65,7 @@ func (s *session) copyFrom(ctx context.Context, p *copyPlan) error {
 
 	buf, mark := s.out.Begin('G')
 	s.out.End(appendCopyFormats(buf, p.options.Format, p.width), mark)
-	s.flush()
+	s.out.flush()
 	err := in.receive(ctx)
 	if err == nil {
 		in.warnHeaderOnly()
@@ -386,7 +386,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 			in.group.cut(in.start)
 			return ended(ctx, err)
 		}
-		s.sendTag(countedTag("COPY", int64(len(in.group.payloads)-in.start)))
+		s.out.sendTag(countedTag("COPY", int64(len(in.group.payloads)-in.start)))
 		return nil
 	}
 	if err == nil && !in.own.empty() {
@@ -413,7 +413,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 		s.batch.lastval = in.own.shared.last.Load()
 	}
 	s.batch.noteAppend()
-	s.sendTag(countedTag("COPY", in.durable))
+	s.out.sendTag(countedTag("COPY", in.durable))
 	return nil
 }
 

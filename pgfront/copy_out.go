@@ -16,8 +16,8 @@ func (s *session) copyTo(ctx context.Context, p *copyPlan) error {
 		return err
 	}
 	defer r.rows.Close()
-	out := &copyOut{session: s, plan: p, fields: p.source.columns(), codec: p.codec(s),
-		encoding: p.options.LineEncoding(s.encoding.client.Load())}
+	out := &copyOut{session: s, plan: p, fields: p.source.columns(),
+		encoder: rowEncoder{p.codec(s), s.server.memory}, encoding: p.options.LineEncoding(s.encoding.client.Load())}
 	out.writer = copyformat.Writer{Options: p.options, Columns: len(out.fields)}
 	if err := out.begin(); err != nil {
 		return err
@@ -32,7 +32,7 @@ func (s *session) copyTo(ctx context.Context, p *copyPlan) error {
 			return err
 		}
 		n++
-		if err := s.spill(); err != nil {
+		if err := s.out.spill(&s.tx.group); err != nil {
 			return err
 		}
 		if s.reserved.size > 0 {
@@ -44,7 +44,7 @@ func (s *session) copyTo(ctx context.Context, p *copyPlan) error {
 		return err
 	}
 	out.end()
-	s.sendTag(countedTag("COPY", n))
+	s.out.sendTag(countedTag("COPY", n))
 	return nil
 }
 
@@ -54,7 +54,7 @@ type copyOut struct {
 	plan     *copyPlan
 	writer   copyformat.Writer // its options are those of all formats
 	fields   []query.Field
-	codec    *query.Codec
+	encoder  rowEncoder
 	encoding *datum.Encoding // of lines, nil: UTF-8
 	head     string          // of the binary format, until it is sent with the first row: drivers look for it there
 	scratch  []byte
@@ -112,7 +112,7 @@ func (c *copyOut) row(ctx context.Context, row []query.Value) (err error) {
 	out := &c.session.out
 	buf, mark := out.Begin('d')
 	if c.writer.Format == copyformat.Binary {
-		if buf, err = c.session.appendRow(ctx, c.codec, append(buf, c.head...), c.fields, []int16{datum.BinaryFormat}, row); err != nil {
+		if buf, err = c.encoder.appendRow(ctx, append(buf, c.head...), c.fields, []int16{datum.BinaryFormat}, row); err != nil {
 			return err
 		}
 		c.head = ""
@@ -125,7 +125,7 @@ func (c *copyOut) row(ctx context.Context, row []query.Value) (err error) {
 			buf = append(buf, c.writer.Null...)
 			continue
 		}
-		if c.scratch, err = c.session.appendValue(ctx, c.codec, c.scratch[:0], f.Type, datum.TextFormat, row[i]); err != nil {
+		if c.scratch, err = c.encoder.appendValue(ctx, c.scratch[:0], f.Type, datum.TextFormat, row[i]); err != nil {
 			return err
 		}
 		buf = c.writer.Append(buf, c.scratch, c.writer.ForceAll || c.writer.ForceQuote[f.Name])

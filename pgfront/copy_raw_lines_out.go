@@ -22,7 +22,7 @@ func (c *copyOut) rawLine(ctx context.Context, row []query.Value) (err error) {
 	}
 	if field.Type == datum.ByteaOID {
 		c.scratch = append(c.scratch[:0], value.Bytes()...)
-	} else if c.scratch, err = c.session.appendValue(ctx, c.codec, c.scratch[:0], field.Type, datum.TextFormat, value); err != nil {
+	} else if c.scratch, err = c.encoder.appendValue(ctx, c.scratch[:0], field.Type, datum.TextFormat, value); err != nil {
 		return err
 	}
 	if fault := copyformat.LineFault(c.scratch); fault != "" {

@@ -124,7 +124,7 @@ func (s *session) restore(ctx context.Context, p *copyPlan) error {
 		return ended(ctx, engine.Named(err, p.restore.Name))
 	}
 	admin.WarnFewMembers(adminSession{s}, restored)
-	s.sendTag(countedTag("COPY", to.entries))
+	s.out.sendTag(countedTag("COPY", to.entries))
 	return nil
 }
 
@@ -139,7 +139,7 @@ func (s *session) restoredAccess(p *copyPlan) (*rights.Access, error) {
 	}
 	access, missing := s.server.cfg.Catalog.Snapshot().Rights().LoadAccess(rights.Streams, *p.access, s.access.role())
 	for _, role := range missing {
-		s.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+		s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
 			"role %q does not exist, so its rights on stream %q are not restored", role, p.restore.Name))
 	}
 	return &access, nil
@@ -155,7 +155,7 @@ func (s *session) receiveBinary(ctx context.Context, p *copyPlan, name string, c
 	in.use = func(_ context.Context, fields [][]byte) error { return use(in, fields) }
 	buf, mark := s.out.Begin('G')
 	s.out.End(appendCopyFormats(buf, copyformat.Binary, p.width), mark)
-	s.flush()
+	s.out.flush()
 	return in.receive(ctx)
 }
 

@@ -62,7 +62,7 @@ func (s *session) restoreRoles(ctx context.Context, p *copyPlan) error {
 	if err != nil {
 		return ended(ctx, err)
 	}
-	s.sendTag(countedTag("COPY", int64(restored)))
+	s.out.sendTag(countedTag("COPY", int64(restored)))
 	return nil
 }
 

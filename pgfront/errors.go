@@ -11,14 +11,12 @@ import (
 	"unicode/utf8"
 
 	"github.com/jackc/pgerrcode"
-	"github.com/jackc/pgproto3/v2"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
-	"github.com/walle-log/walle/pgfront/wire"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -395,20 +393,4 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 		out.Hint = c.hint(d)
 	}
 	return withConsumerFacts(out, e)
-}
-
-// sendNotice adds a NoticeResponse.
-func sendNotice(out *wire.Buffer, severity string, e *pgerror.Error) {
-	out.Send(&pgproto3.NoticeResponse{
-		Severity: severity, SeverityUnlocalized: severity, Code: e.Code,
-		Message: e.Message, Detail: e.Detail, Hint: e.Hint, DataTypeName: e.Facts,
-	})
-}
-
-// failureMessages are an ErrorResponse and the end of its implicit transaction.
-func failureMessages(e *pgerror.Error) []byte {
-	var out wire.Buffer
-	out.SendError("ERROR", e)
-	out.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
-	return out.Bytes()
 }

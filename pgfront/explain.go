@@ -208,9 +208,10 @@ func (e *explainPlan) insert(ctx context.Context, p *insertPlan, args []query.Va
 	n := int64(len(s.tx.group.payloads) - before)
 	var times *appendTimes
 	if !s.tx.block && n > 0 {
-		s.deferred = -1 // nothing is held back for it
 		var err error
-		if times, err = s.appendTimed(ctx); err != nil {
+		times, err = s.appendTimed(ctx)
+		s.out.release() // whatever the outcome: the INSERT has written no messages
+		if err != nil {
 			return nil, nil, err
 		}
 		s.batch.noteAppend()

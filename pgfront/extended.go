@@ -179,23 +179,15 @@ func (s *session) describeMessage(body []byte) error {
 			buf = binary.BigEndian.AppendUint32(buf, uint32(t))
 		}
 		s.out.End(buf, mark)
-		return s.sendColumns(p.columns(), nil)
+		return s.out.sendColumns(p.columns(), nil)
 	case 'P':
 		p, err := s.portals.find(name)
 		if err != nil {
 			return err
 		}
-		return s.sendColumns(p.prepared.columns(), p.formats)
+		return s.out.sendColumns(p.prepared.columns(), p.formats)
 	}
 	return pgerror.Protocol("invalid DESCRIBE message subtype %d", what)
-}
-
-func (s *session) sendColumns(fields []query.Field, formats []int16) error {
-	if fields == nil {
-		s.out.Send(&pgproto3.NoData{})
-		return nil
-	}
-	return s.sendRowDescription(fields, formats)
 }
 
 func (s *session) executeMessage(body []byte) error {
@@ -253,11 +245,11 @@ func (s *session) endQuery() {
 
 // flushMessage sends what there is.
 func (s *session) flushMessage([]byte) error {
-	if next := s.reader.Rest(); len(s.held) > 0 && len(next) > 0 && next[0] == 'S' {
+	if next := s.reader.Rest(); s.out.reply.hasGaps() && len(next) > 0 && next[0] == 'S' {
 		return nil // the client has not waited for the results: its Sync is here
 	}
-	s.flush()
-	return s.mustHoldNothing()
+	s.out.flush()
+	return s.out.mustHaveNoGaps()
 }
 
 // execute runs a portal, or goes on with it. Rows beyond most are left for the
@@ -279,7 +271,7 @@ func (s *session) execute(p *portal, most int64) error {
 			defer s.watch.stop()
 		}
 		// What the session has appended comes before all that it asks for now.
-		if err := s.box.Settle(ctx); err != nil {
+		if err := s.out.box.AwaitAppends(ctx); err != nil {
 			return ended(ctx, err)
 		}
 	}
@@ -316,13 +308,13 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 	switch {
 	case r == nil: // COPY has said everything itself
 		return nil
-	case r.held != nil:
-		return s.hold(ctx, r.held, most, p.formats)
+	case r.insert != nil && r.rows == nil:
+		return s.out.sendOrLeaveGap(ctx, r.insert, most, p.formats)
 	case p.ended:
-		s.sendTag(r.endTag(0))
+		s.out.sendTag(r.endTag(0))
 		return nil
 	case r.rows == nil:
-		s.sendTag(r.tag)
+		s.out.sendTag(r.tag)
 		return nil
 	}
 	from := s.out.Len()
@@ -330,17 +322,17 @@ func (s *session) executeIn(ctx context.Context, p *portal, most int64) error {
 	if err != nil {
 		return located(stmt, err)
 	}
-	if r.returned != nil {
-		r.returned.noteEncoded(from, s.out.Len(), int(n), p.formats)
-	}
-	if !last {
+	if last {
+		p.ended = true
+		s.out.sendTag(r.endTag(n))
+	} else {
 		s.out.Send(&pgproto3.PortalSuspended{})
-		return nil
 	}
-	p.ended = true
-	s.sendTag(r.endTag(n))
-	if p.cursor != nil {
-		return nil // it may go back
+	if r.insert != nil {
+		r.insert.all.addSpan(span{result: r.insert, from: from, to: s.out.Len(), most: most, formats: p.formats})
+	}
+	if !last || p.cursor != nil { // a cursor may go back
+		return nil
 	}
 	return r.rows.Close()
 }

@@ -126,6 +126,9 @@ func (f *fetchPlan) run(ctx context.Context, _ []query.Value) (*result, error) {
 	} else if err := s.mayGoOn(p); err != nil {
 		return nil, err
 	}
+	if p.result.insert != nil { // the rows of FETCH are in no span of the reply
+		p.result.insert.all.exposed = true
+	}
 	if f.stmt.Move && f.stmt.Count == 0 && f.stmt.Direction != sql.FetchAbsolute {
 		n := int64(0)
 		if p.cursor.onRow() {

@@ -28,7 +28,7 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 		}
 		req.From = b.Commit + 1
 		if spec.Resumes && b.Commit >= b.First {
-			r.session.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" begins with entry %d", r.desc.Name, req.From).
+			r.session.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" begins with entry %d", r.desc.Name, req.From).
 				WithDetail("Its condition filters new entries, and does not make it return earlier ones.").
 				WithHint("Give the first entry, as in tail('stream', 1) or TAIL STREAM s FROM 1."))
 		}
@@ -46,7 +46,7 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 	r.session.followers++
 	r.session.followed = true
 	r.session.server.cfg.Metrics.Tails.Add(1)
-	r.session.box.SetWriteTimeout(r.session.settings.Timeouts.Follower)
+	r.session.out.box.SetWriteTimeout(r.session.settings.Timeouts.Follower)
 	waiting := &follower{Scanner: scan, session: r.session, stream: r, end: r.session.life.await(), permit: r.permit()}
 	if pin != nil {
 		return &pinnedTail{r.newRows(waiting, spec), pin}, nil
@@ -174,7 +174,7 @@ func (f *follower) Close() error {
 	}
 	f.session.server.cfg.Metrics.Tails.Add(-1)
 	if f.session.followers--; f.session.followers == 0 {
-		f.session.box.SetWriteTimeout(0)
+		f.session.out.box.SetWriteTimeout(0)
 	}
 	f.end()
 	f.end = nil
@@ -198,11 +198,11 @@ func (q *querySession) AwaitTails(ctx context.Context, ready <-chan struct{}) er
 // awaitEntries sends the rows so far, and calls wait. It interrupts wait for each heartbeat, and when a FETCH has
 // waited long enough. stream is nil if it waits for several.
 func (s *session) awaitEntries(ctx context.Context, stream *streamRelation, wait func(context.Context) error) error {
-	if err := s.mustHoldNothing(); err != nil {
+	if err := s.out.mustHaveNoGaps(); err != nil {
 		return err
 	}
-	s.flush()
-	if err := s.box.Err(); err != nil {
+	s.out.flush()
+	if err := s.out.box.Err(); err != nil {
 		return err
 	}
 	until, bounded := ctx.Value(fetchUntil{}).(time.Time)
@@ -246,8 +246,8 @@ func (s *session) heartbeat(r *streamRelation) error {
 		}
 	}
 	s.out.Send(&pgproto3.ParameterStatus{Name: heartbeatStatus, Value: tail})
-	s.flush()
-	return s.box.Err()
+	s.out.flush()
+	return s.out.box.Err()
 }
 
 // fetchGrace is how long a FETCH waits at least, so that it finds what is there.

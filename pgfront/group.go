@@ -29,12 +29,8 @@ type group struct {
 	promised bool
 	// stamp is the term and time that the client was told. The group must get
 	// them, too. It is zero until told is called.
-	stamp engine.Stamp
-	// returned are the results that show the stamp, outside of a transaction block. flushed is true
-	// once any of them may have left the session. See returning.go.
-	returned []*returned
-	flushed  bool
-	warned   bool // a query was told that it does not see the rows of a shared stream
+	stamp  engine.Stamp
+	warned bool // a query was told that it does not see the rows of a shared stream
 }
 
 // desc is the stream of a group that was opened.
@@ -44,9 +40,6 @@ func (g *group) desc() *catalog.Desc {
 	}
 	return g.claim.desc()
 }
-
-// holdsTerm reports whether rows with the group's term wait in the session, and the client has seen none.
-func (g *group) holdsTerm() bool { return len(g.returned) > 0 && !g.flushed }
 
 // told is a row with the id, term and time of the first entry. From then on the group must get them, or
 // fail.

@@ -265,7 +265,7 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 		return nil, err
 	}
 	if in.trimmedTo > 0 {
-		s.notice("WARNING", errNotCompared(p.desc.Name, in.trimmedTo))
+		s.out.notice("WARNING", errNotCompared(p.desc.Name, in.trimmedTo))
 	}
 	if p.desc.Shared {
 		return in.sharedResult(ctx, args)
@@ -382,7 +382,7 @@ func (in *insertion) place(ctx context.Context, id int64, data []byte) (taken bo
 		return false, nil
 	}
 	if g.empty() { // what is in flight may yet fail, and then the next id is another
-		if err := p.session.box.Settle(ctx); err != nil {
+		if err := p.session.out.box.AwaitAppends(ctx); err != nil {
 			return false, err
 		}
 		if g.first = g.claim.Next(); id == int64(g.first) {
@@ -428,13 +428,12 @@ func inserted(rows int) *result {
 	return &result{tag: countedTag(insertTag, int64(rows))}
 }
 
-// result is what the client is told. Outside of a transaction block that is held
-// back until the append's outcome is known.
+// result is what the client is told. Outside of a transaction block that waits for the append, in a reply.
 func (in *insertion) result(ctx context.Context, args []query.Value) (*result, error) {
 	p, s := in.plan, in.plan.session
 	payloads := in.group.payloads[in.start:]
 	if !s.tx.block && len(payloads) > 0 {
-		s.deferFrom(s.out.Len())
+		s.out.openReply()
 	}
 	if p.returning == nil {
 		return inserted(len(payloads)), nil
@@ -450,9 +449,9 @@ func (in *insertion) result(ctx context.Context, args []query.Value) (*result, e
 		return nil, err
 	}
 	out := rowResult(insertTag, rows...)
-	if p.stamped && !s.tx.block {
-		out.returned = &returned{plan: p, args: args, payloads: payloads, first: first, rows: rows}
-		in.group.returned = append(in.group.returned, out.returned)
+	if p.stamped && !s.tx.block && !in.group.empty() {
+		out.insert = &insertResult{plan: p, args: args, from: in.start, to: len(in.group.payloads), rows: rows}
+		s.out.openReply().addResult(out.insert)
 	}
 	return out, nil
 }
@@ -471,15 +470,21 @@ func (e entryRow) with(data []byte, decoder *rowcodec.Decoder, width int) ([]que
 	return row, decoder.Decode(data, row[dataColumn:])
 }
 
+// only returns some of idColumns, given by their indices.
+func (e entryRow) only(columns []int, version int64) []query.Value {
+	ids := [...]query.Value{number(e.id), number(e.term), e.at, number(version)}
+	row := make([]query.Value, len(columns))
+	for i, column := range columns {
+		row[i] = ids[column]
+	}
+	return row
+}
+
 // evalReturning evaluates RETURNING for rows that begin with e.
-func (p *insertPlan) evalReturning(ctx context.Context, args []query.Value, payloads [][]byte, e entryRow) ([][]query.Value, error) {
-	rows := make([][]query.Value, len(payloads))
+func (p *insertPlan) evalReturning(ctx context.Context, args []query.Value, payloads [][]byte, e entryRow) (rows [][]query.Value, err error) {
+	rows = make([][]query.Value, len(payloads))
 	for i, data := range payloads {
-		row, err := e.with(data, p.decoder, dataColumn+len(p.given.layout.Columns()))
-		if err == nil {
-			rows[i], err = p.returning.Eval(ctx, args, row)
-		}
-		if err != nil {
+		if rows[i], err = p.returningOf(ctx, args, e, 0, data); err != nil {
 			return nil, err
 		}
 		e.id++
@@ -487,9 +492,14 @@ func (p *insertPlan) evalReturning(ctx context.Context, args []query.Value, payl
 	return rows, nil
 }
 
-// deferFrom holds back what is sent from here on until the Sync.
-func (s *session) deferFrom(at int) {
-	if s.deferred < 0 {
-		s.deferred = at
+// returningOf evaluates RETURNING for one row. Unless version is 0, it replaces the one in data.
+func (p *insertPlan) returningOf(ctx context.Context, args []query.Value, e entryRow, version int64, data []byte) ([]query.Value, error) {
+	row, err := e.with(data, p.decoder, dataColumn+len(p.given.layout.Columns()))
+	if err != nil {
+		return nil, err
 	}
+	if column, ok := p.desc.Schema.VersionIndex(); ok && version != 0 {
+		row[dataColumn+column] = number(version)
+	}
+	return p.returning.Eval(ctx, args, row)
 }

@@ -124,7 +124,7 @@ func (a *advisor) checkName() {
 			return
 		}
 		if c.Column == 0 && c.From == desc.Name && c.To != "" && c.ID != desc.ID {
-			s.notice("WARNING", errNamePassed(desc.Name))
+			s.out.notice("WARNING", errNamePassed(desc.Name))
 			return
 		}
 	}
@@ -132,7 +132,7 @@ func (a *advisor) checkName() {
 
 func (a *advisor) warn(pending *bool, warning *pgerror.Error) {
 	*pending = false
-	a.plan.session.notice("WARNING", warning)
+	a.plan.session.out.notice("WARNING", warning)
 }
 
 func errNeverSkips(desc *catalog.Desc) *pgerror.Error {

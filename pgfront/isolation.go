@@ -215,7 +215,7 @@ func (s *session) checkReads() error {
 			return p.errUnchecked(pgerrcode.FeatureNotSupported, g).WithHint(nothingAppended +
 				"Use READ COMMITTED, and give each row the version that its key must get.")
 		default:
-			s.notice("WARNING", p.errUnchecked(pgerrcode.Warning, g).WithHint(
+			s.out.notice("WARNING", p.errUnchecked(pgerrcode.Warning, g).WithHint(
 				"Claim that stream too, read it only up to a known entry_id, or use REPEATABLE READ."))
 		}
 	}
@@ -234,7 +234,7 @@ func checkOnNode(ctx context.Context, s *session, desc *catalog.Desc, end replic
 	if tail > end {
 		return &engine.Error{Op: "append", Stream: desc.ID, Kind: engine.KindChanged, Tail: tail}
 	}
-	s.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+	s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
 		"cannot fully serialize an append to stream \"%s\" before all nodes are upgraded", desc.Name).
 		WithDetail("The stream has not grown since the transaction read it, but a concurrent append is not detected.").
 		WithHint("Upgrade all nodes, or give each row the version that its key must get."))

@@ -17,7 +17,7 @@ func (s *session) noteBackslashes(text string) {
 		return
 	}
 	s.toldOfBackslashes = true
-	s.notice("NOTICE", &pgerror.Error{Code: pgerrcode.NonstandardUseOfEscapeCharacter, Message: "backslashes of a JSON text were read as escapes of a bytea",
+	s.out.notice("NOTICE", &pgerror.Error{Code: pgerrcode.NonstandardUseOfEscapeCharacter, Message: "backslashes of a JSON text were read as escapes of a bytea",
 		Detail: `The type bytea has \\ for one backslash.`,
 		Hint:   "To keep a text as it is, append convert_to('…', 'UTF8'), or a parameter that the driver sends as bytea."})
 }

@@ -42,7 +42,7 @@ func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool) {
 	id, ok = s.shared.lastEntry(stream)
 	if ok && id != s.batch.lastval && !s.shared.warned {
 		s.shared.warned = true
-		s.notice("WARNING", errEarlierEntry)
+		s.out.notice("WARNING", errEarlierEntry)
 	}
 	return id, ok
 }

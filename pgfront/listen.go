@@ -98,7 +98,7 @@ func (cs *channels) change(ctx context.Context, c channelChange) error {
 func (cs *channels) commit(ctx context.Context) {
 	for _, c := range cs.session.tx.channels {
 		if err := cs.apply(ctx, c); err != nil {
-			cs.session.notice("WARNING", cs.session.server.explain(err))
+			cs.session.out.notice("WARNING", cs.session.server.explain(err))
 		}
 	}
 }
@@ -145,7 +145,7 @@ func (cs *channels) close(channel string) {
 		delete(cs.listening, channel)
 		l.cancel()
 		<-l.done
-		cs.session.box.ForgetLatest(channel)
+		cs.session.out.box.ForgetLatest(channel)
 	}
 }
 
@@ -213,7 +213,7 @@ func (l *listener) notify(payload string) {
 	var out wire.Buffer
 	readable := l.session.encoding.readable
 	out.Send(&pgproto3.NotificationResponse{Channel: readable(l.channel), Payload: readable(payload)})
-	l.session.box.NotifyLatest(l.channel, out.Bytes())
+	l.session.out.box.NotifyLatest(l.channel, out.Bytes())
 }
 
 func (l *listener) hasEnded() bool {
@@ -227,7 +227,5 @@ func (l *listener) hasEnded() bool {
 
 // ended says why there will be no more notifications.
 func (l *listener) ended(why *pgerror.Error) {
-	var out wire.Buffer
-	sendNotice(&out, "WARNING", l.session.encoding.readableError(why))
-	l.session.box.Notify(out.Bytes())
+	l.session.out.notify("WARNING", why)
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/socket"
-	"github.com/walle-log/walle/pgfront/wire"
 )
 
 // A client that gets no answer closes its connection, and later sends its rows to another node. What it has sent to this
@@ -86,9 +85,7 @@ var probe = &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: "check
 
 // answersProbe reports whether the client's socket is open. before is what the system has just said of it.
 func answersProbe(ctx context.Context, s *session, before socket.Peer, patience time.Duration) bool {
-	var out wire.Buffer
-	sendNotice(&out, "DEBUG", probe)
-	s.box.Notify(out.Bytes())
+	s.out.notify("DEBUG", probe)
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	for delay := (backoff.Delay{Min: time.Millisecond, Max: 20 * time.Millisecond}); ctx.Err() == nil; {

@@ -46,7 +46,7 @@ func (w *quorumWaits) committed(ctx context.Context, c *claim, id replication.En
 // decided waits until the outcome of all that c has sent is known, or ends as
 // 08007.
 func (w *quorumWaits) decided(ctx context.Context, c *claim) error {
-	if err := w.box.Settle(ctx); err != nil { // what is refused is never committed
+	if err := w.box.AwaitAppends(ctx); err != nil { // what is refused is never committed
 		return err
 	}
 	return w.committed(ctx, c, c.Next()-1)

@@ -108,7 +108,7 @@ func (r *streamRelation) ownDecided(ctx context.Context) error {
 		return r.session.waits.decided(ctx, g.claim)
 	case !g.warned:
 		g.warned = true
-		r.session.notice("WARNING", errRowsUnseen(r.desc.Name))
+		r.session.out.notice("WARNING", errRowsUnseen(r.desc.Name))
 	}
 	return nil
 }

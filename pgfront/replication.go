@@ -46,11 +46,11 @@ func (s *session) replicationCommand(text string) (is bool, err error) {
 	}
 	ctx := s.life.begin(text, time.Now()) // statement_timeout does not apply
 	defer s.end()
-	if err = s.box.Settle(ctx); err == nil {
+	if err = s.out.box.AwaitAppends(ctx); err == nil {
 		err = s.runCommand(ctx, cmd)
 	}
 	if err = ended(ctx, err); err == nil {
-		s.sendTag(cmd.Tag())
+		s.out.sendTag(cmd.Tag())
 	}
 	return true, err
 }
@@ -83,10 +83,10 @@ var (
 )
 
 func (s *session) sendOneRow(ctx context.Context, fields []query.Field, row ...query.Value) error {
-	if err := s.sendRowDescription(fields, nil); err != nil {
+	if err := s.out.sendRowDescription(fields, nil); err != nil {
 		return err
 	}
-	return s.sendRow(ctx, fields, nil, row)
+	return s.out.sendRow(ctx, fields, nil, row)
 }
 
 // createSlot runs CREATE_REPLICATION_SLOT. A new slot is before all entries, so its snapshot is empty: a subscriber
@@ -111,15 +111,15 @@ func (s *session) createSlot(ctx context.Context, cmd logical.CreateSlot) error 
 // startReplication runs START_REPLICATION.
 func (s *session) startReplication(ctx context.Context, cmd logical.Start) error {
 	timeout, _ := settings.ParseDuration(s.settings.Get("wal_sender_timeout")) // it was checked when it was set
-	s.box.SetWriteTimeout(timeout)
-	defer s.box.SetWriteTimeout(0)
+	s.out.box.SetWriteTimeout(timeout)
+	defer s.out.box.SetWriteTimeout(0)
 	defer s.life.await()()
 	client := &subscriber{session: s}
 	err := ended(ctx, s.slots.Stream(ctx, cmd, client, timeout))
 	s.broken = client.broken
 	if err == nil {
 		s.out.Send(&pgproto3.CopyDone{})
-		s.sendTag("COPY 0")
+		s.out.sendTag("COPY 0")
 	}
 	return err
 }
@@ -134,11 +134,11 @@ func (c *subscriber) Begin() error {
 	s := c.session
 	buf, mark := s.out.Begin('W') // CopyBothResponse
 	s.out.End(append(buf, 0, 0, 0), mark)
-	s.flush()
-	return s.box.Err()
+	s.out.flush()
+	return s.out.box.Err()
 }
 
-func (c *subscriber) Send(messages []byte) error { return c.session.box.Send(messages) }
+func (c *subscriber) Send(messages []byte) error { return c.session.out.box.Send(messages) }
 
 func (c *subscriber) Receive(ctx context.Context) ([]byte, error) {
 	kind, body, err := c.message(ctx)

@@ -137,7 +137,7 @@ func (s *session) listed(ctx context.Context) *catalog.Snapshot {
 		return fresh
 	}
 	if ctx.Err() == nil {
-		s.notice("WARNING", errOldList)
+		s.out.notice("WARNING", errOldList)
 	}
 	return s.server.cfg.Catalog.Snapshot()
 }

@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"github.com/jackc/pgproto3/v2"
 	"os"
 	"runtime/debug"
 	"sync"
 	"time"
 
 	"github.com/jackc/pgerrcode"
+	"github.com/jackc/pgproto3/v2"
 
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/outbox"
@@ -31,7 +31,7 @@ type session struct {
 	server *Server
 	conn   *socket.Conn
 	reader *wire.Reader
-	box    *outbox.Outbox
+	out    output
 
 	pid, secret    int32
 	user, database string
@@ -43,7 +43,6 @@ type session struct {
 	temp         *tempfile.Space // its role's part of it
 
 	reserved reservation // of the server's messageBudget
-	out      wire.Buffer // what goes to the box next
 	settings settings.Session
 	codec    *query.Codec   // for values, as the settings say
 	encoding clientEncoding // of texts, as the settings say
@@ -65,10 +64,6 @@ type session struct {
 	waits   quorumWaits
 	// skipping: after an error, messages are passed over up to the Sync.
 	skipping bool
-	// deferred is the offset in out from which the answer depends on the append that the Sync will
-	// start; -1 if there is none.
-	deferred int
-	held     []gap // in out, at or after deferred: see held.go
 
 	readLong          bool // a long message has arrived since the session last waited
 	toldOfBackslashes bool // see noteBackslashes
@@ -103,12 +98,12 @@ func (s *Server) newSession(c *login.Client) (*session, error) {
 	session.open()
 	session.claims.goClient = isGoClient(c.Settings)
 	if err := s.register(session); err != nil { // from here on other sessions find it
-		session.box.Close(err)
+		session.out.box.Close(err)
 		return nil, err
 	}
 	if err := session.life.setReadDeadline(time.Time{}); err != nil {
 		s.unregister(session)
-		session.box.Close(err)
+		session.out.box.Close(err)
 		return nil, err
 	}
 	c.Reader.Admit()
@@ -122,8 +117,9 @@ func (s *Server) makeSession(c *login.Client) *session {
 	session := &session{
 		server: s, conn: c.Conn, reader: c.Reader, user: c.User, database: c.Database, since: time.Now(),
 		statements: make(statements), portals: make(portals),
-		deferred: -1, life: lifecycle{conn: c.Conn},
+		life: lifecycle{conn: c.Conn},
 	}
+	session.out = output{server: s, settings: &session.settings, encoding: &session.encoding}
 	session.watch.session, session.ending = session, session.end
 	session.reserved = reservation{life: &session.life}
 	session.channels = channels{session: session, listening: make(map[string]*listener)}
@@ -135,7 +131,7 @@ func (s *Server) makeSession(c *login.Client) *session {
 
 // welcome is what the client of a new session hears first.
 func (s *session) welcome(c *login.Client) {
-	c.Welcome(&s.out)
+	c.Welcome(&s.out.Buffer)
 	s.settings.ReportAll()
 	s.out.Send(&pgproto3.BackendKeyData{ProcessID: uint32(s.pid), SecretKey: uint32(s.secret)})
 	s.sendReady()
@@ -145,10 +141,10 @@ func (s *session) welcome(c *login.Client) {
 func (s *session) open() {
 	limit := outbox.DefaultLimits
 	limit.LowMemory = func() bool { return s.account.Role().Crowded() }
-	s.box = outbox.New(s.conn, limit, s.failure)
-	s.waits = quorumWaits{settings: &s.settings, box: s.box}
+	s.out.box, s.out.account = outbox.New(s.conn, limit), s.account
+	s.waits = quorumWaits{settings: &s.settings, box: s.out.box}
 	s.claims = claims{
-		catalog: s.server.cfg.Catalog, meters: s.server.cfg.Metrics, waits: &s.waits, notice: s.notice,
+		catalog: s.server.cfg.Catalog, meters: s.server.cfg.Metrics, waits: &s.waits, notice: s.out.notice,
 		byStream: make(map[replication.StreamID]*claim),
 	}
 }
@@ -168,19 +164,19 @@ func (s *session) serve() {
 				told = s.shutdownError()
 			}
 		}
-		farewell.SendError("FATAL", s.encoding.readableError(s.server.countError(told)))
+		farewell.SendError("FATAL", s.out.reported(told))
 		broken = nil
 	}
 	if broken == nil {
 		s.out.Raw(farewell.Bytes())
-		s.flush()
+		s.out.flush()
 	}
 	s.channels.closeAll()
 	s.claims.close(err == nil, s.server.cfg.ReleaseTimeout)
-	s.box.Close(broken)
-	if told != nil && told == s.box.Err() {
+	s.out.box.Close(broken)
+	if told != nil && told == s.out.box.Err() {
 		s.server.cfg.Logger.Warn("disconnected a client that follows a stream and does not read", "pid", s.pid, "client", s.conn.RemoteAddr())
-		s.box.SendFarewell(farewell.Bytes())
+		s.out.box.SendFarewell(farewell.Bytes())
 	}
 	if told != nil {
 		s.conn.Linger()
@@ -194,7 +190,7 @@ func (s *session) drop() {
 	s.portals.closeAll()
 	s.retries.close()
 	s.tx.group = group{}
-	s.dropDeferred()
+	s.out.discard()
 }
 
 // loop answers messages. It returns nil after a Terminate, a *pgerror.Error that
@@ -235,12 +231,12 @@ func (s *session) rest() error {
 		s.readLong = false
 		s.life.shorten()
 	}
-	if !s.reader.Buffered() && s.deferred < 0 {
-		s.flush()
+	if !s.reader.Buffered() && s.out.reply == nil {
+		s.out.flush()
 		s.retries.close()
 		s.waits.rest()
 	}
-	if err := s.box.Err(); err != nil {
+	if err := s.out.box.Err(); err != nil {
 		return err
 	}
 	if s.life.rest(s.tx.isOpen()) {
@@ -269,7 +265,7 @@ func (s *session) awaitMessage() (kind byte, body []byte, err error) {
 	if s.tx.block {
 		limit, reason = s.settings.Timeouts.IdleInBlock, errIdleInBlock
 	}
-	if limit == 0 || s.reader.Buffered() || s.box.InFlight() > 0 {
+	if limit == 0 || s.reader.Buffered() || s.out.box.InFlight() > 0 {
 		return s.receive()
 	}
 	if err := s.life.setReadDeadline(time.Now().Add(limit)); err != nil {
@@ -333,47 +329,8 @@ func (s *session) end() { s.life.end(s.tx.state()) }
 func (s *session) interrupt(cause *pgerror.Error) {
 	if !s.life.interrupt(cause) && cause == errCancelled {
 		// What the client waits for can only be appends.
-		s.box.Abandon()
+		s.out.box.Abandon()
 	}
-}
-
-// flush hands what there is to the outbox, unless it has gaps.
-func (s *session) flush() {
-	if s.out.Len() == 0 || len(s.held) > 0 {
-		return
-	}
-	// An error of the connection is found out by the loop.
-	_ = s.box.Send(s.out.Bytes())
-	s.out.Reset()
-	s.tx.group.flushed = len(s.tx.group.returned) > 0
-	if s.deferred > 0 {
-		s.deferred = 0
-	}
-}
-
-// spillAt is how much output is gathered before it is sent unasked.
-const spillAt = 64 << 10
-
-// maxDeferred is how much output is held back for the outcome of an append.
-const maxDeferred = 256 << 10
-
-// spill sends what there is if it is much.
-func (s *session) spill() error {
-	if len(s.held) > 0 {
-		return s.countHeld()
-	}
-	limit := spillAt
-	if s.deferred >= 0 {
-		limit = maxDeferred
-	}
-	if g := &s.tx.group; g.holdsTerm() { // enough for RETURNING *, with the data in hex
-		limit += 2*g.bytes + 128*len(g.payloads)
-	}
-	if s.out.Len() < limit {
-		return nil
-	}
-	s.flush()
-	return s.box.Err()
 }
 
 // sendReady says that the session waits for the next statement.
@@ -443,17 +400,10 @@ func (s *session) functionCall([]byte) error {
 // fail tells the client of a statement's error, and dooms the transaction.
 func (s *session) fail(err error) {
 	s.tx.fail()
-	s.box.SetFailed(true)
-	if len(s.held) > 0 || s.failsBeforeClosing() { // otherwise earlier results stay, as in PostgreSQL
-		s.dropDeferred()
+	s.out.box.SetFailed(true)
+	if s.out.reply.hasGaps() || s.failsBeforeClosing() { // otherwise earlier results stay, as in PostgreSQL
+		s.out.discard()
 	}
-	s.deferred = -1 // no append follows, and the client may wait for the error before it sends Sync
-	s.out.SendError("ERROR", s.encoding.readableError(s.server.countError(s.noteClosed(err))))
-}
-
-// notice tells the client something that is no error, if it wants to hear it.
-func (s *session) notice(severity string, e *pgerror.Error) {
-	if s.settings.Wants(severity) {
-		sendNotice(&s.out, severity, s.encoding.readableError(e))
-	}
+	s.out.release() // no append follows, and the client may wait for the error before it sends Sync
+	s.out.SendError("ERROR", s.out.reported(s.noteClosed(err)))
 }

@@ -36,7 +36,7 @@ func (s *session) inAnyBlock() bool { return s.tx.block || s.batch.several }
 // warnOutsideBlock warns of a statement whose effect ends with its transaction, which may be at once.
 func (s *session) warnOutsideBlock(what string) {
 	if !s.inAnyBlock() {
-		s.notice("WARNING", errNoBlock(what))
+		s.out.notice("WARNING", errNoBlock(what))
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 // settingsOwner is a session as package settings sees it.
 type settingsOwner struct{ *session }
 
-func (s settingsOwner) Notice(severity string, e *pgerror.Error) { s.notice(severity, e) }
+func (s settingsOwner) Notice(severity string, e *pgerror.Error) { s.out.notice(severity, e) }
 func (s settingsOwner) Actor() (*rights.Actor, error)            { return s.access.actor() }
 func (s settingsOwner) IsStandby() bool                          { return s.server.isDrained() }
 func (s settingsOwner) HasAppended() bool                        { return !s.tx.group.empty() }
@@ -33,6 +33,7 @@ func (s settingsOwner) SettingsChanged() {
 	s.view.style = pgcatalog.StyleOf(s.view)
 	s.codec = query.NewCodec(s.env(&resolver{session: s.session}, nil))
 	s.codec.Client = converting(s.settings.Get("client_encoding"))
+	s.out.encoder = rowEncoder{s.codec, s.server.memory}
 	s.encoding.client.Store(s.codec.Client)
 	s.conn.Tune(s.settings.Keepalive())
 	s.life.setApplication(s.settings.Get("application_name"))

@@ -44,11 +44,11 @@ func (s *session) noteMessage(kind byte) {
 		}
 		return
 	}
-	if all.client == mayWait && all.sequencer != nil && all.sequencer.Failed() && s.out.Len() == 0 && s.box.Empty() {
+	if all.client == mayWait && all.sequencer != nil && all.sequencer.Failed() && s.out.Len() == 0 && s.out.box.Empty() {
 		all.sequencer.Resume()
 	}
-	if all.client == mayWait && s.claims.consumes && s.out.Len() == 0 && s.box.Empty() {
-		s.box.SetFailed(false)
+	if all.client == mayWait && s.claims.consumes && s.out.Len() == 0 && s.out.box.Empty() {
+		s.out.box.SetFailed(false)
 	}
 	all.client = inRequest
 }

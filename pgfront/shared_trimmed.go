@@ -102,7 +102,7 @@ func (h *historyScan) check(key []byte) {
 	}
 	r.warnedAt = r.session.tx.statementAt
 	text := keyText(datum.OID(r.desc.Schema.Columns[r.desc.Schema.Key-1].Type), key)
-	r.session.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+	r.session.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
 		"the first entries of a key of stream \"%s\" have been trimmed", r.desc.Name).
 		WithDetail("Key %s begins at version %d.", text, first).
 		WithHint("State that is computed from its entries lacks the earlier ones.").

@@ -75,7 +75,7 @@ func (s *session) maySignal(other *activity.Session, signal activity.Signal) err
 
 func (s *session) warnUnreachable(nodes []activity.Unreachable, consequence string) {
 	for _, n := range nodes {
-		s.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "node \"%s\" does not answer: %s", n.Node, consequence).
+		s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "node \"%s\" does not answer: %s", n.Node, consequence).
 			WithDetail("Cause: %v.", n.Err).
 			WithHint("If the node is running, repeat the statement there. A node that is down has no sessions."))
 	}
@@ -132,7 +132,7 @@ func (l localSessions) Signal(pid int32, signal activity.Signal) bool {
 
 // describe returns what others see of the session. Any goroutine may call it.
 func (s *session) describe() activity.Session {
-	now, inFlight := s.life.seen(), s.box.InFlight()
+	now, inFlight := s.life.seen(), s.out.box.InFlight()
 	if inFlight > 0 && now.state == "idle" { // its goroutine is, but the client waits for appends
 		now.state = "active"
 	}

@@ -88,7 +88,7 @@ func (s *session) simpleStatement(stmt sql.Statement) error {
 		p.formats = f.formats()
 	}
 	if fields := p.prepared.columns(); fields != nil {
-		if err := s.sendRowDescription(fields, p.formats); err != nil {
+		if err := s.out.sendRowDescription(fields, p.formats); err != nil {
 			return err
 		}
 	}

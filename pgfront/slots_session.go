@@ -24,7 +24,7 @@ import (
 type slotsSession struct{ *session }
 
 func (s slotsSession) Codec() *query.Codec                      { return s.codec }
-func (s slotsSession) Notice(severity string, e *pgerror.Error) { s.notice(severity, e) }
+func (s slotsSession) Notice(severity string, e *pgerror.Error) { s.out.notice(severity, e) }
 func (s slotsSession) OID(id replication.StreamID) query.OID    { return streamOID(id) }
 
 func (s slotsSession) Name() string {

@@ -110,7 +110,7 @@ func (v *streamView) warnOfTrim(entries relation.Span) {
 	}
 	if now := v.found.firstKnown(); now > v.first && entries.From < int64(now) {
 		v.first = 0
-		v.session.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+		v.session.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
 			"stream \"%s\" was trimmed while the statement was reading it", v.desc.Name).
 			WithDetail("Parts of the result may include entries below %d, which other parts lack.", now).
 			WithHint("At REPEATABLE READ, this is an error.").WithFact("first_entry_id", uint64(now)))

@@ -41,7 +41,7 @@ func (s systemSession) overview(ctx context.Context, enough freshness) (*catalog
 	case err == nil || ctx.Err() != nil:
 		return fresh, ended(ctx, err)
 	case usable:
-		s.notice("WARNING", errOldOverview)
+		s.out.notice("WARNING", errOldOverview)
 		return s.server.cfg.Catalog.Snapshot(), nil
 	}
 	return nil, errNoOverview
@@ -65,10 +65,10 @@ func (s systemSession) RelayedTo(cluster string) int  { return s.server.relays.C
 
 func (s systemSession) MemoryOf(role rights.OID) int64 { return s.server.shares.memoryOf(role) }
 
-func (s systemSession) Warn(warning *pgerror.Error) { s.notice("WARNING", warning) }
+func (s systemSession) Warn(warning *pgerror.Error) { s.out.notice("WARNING", warning) }
 
 func (s systemSession) WarnSilent(node, consequence string) {
-	s.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "node \"%s\" does not answer: %s", node, consequence))
+	s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "node \"%s\" does not answer: %s", node, consequence))
 }
 
 func (s systemSession) FreshCatalog(ctx context.Context) (*catalog.Snapshot, error) {

@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/outbox"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/settings"
@@ -37,7 +36,6 @@ type transaction struct {
 
 	rowsKept  memory.Charge // of group
 	notesKept memory.Charge // of savepoints, channels and pins
-	heldKept  memory.Charge // of the output that waits for the append
 }
 
 // savepoint is a state of a transaction to go back to.
@@ -80,7 +78,6 @@ func (t *transaction) note(a *memory.Account, bytes int64) error {
 func (t *transaction) release() {
 	t.rowsKept.Release()
 	t.notesKept.Release()
-	t.heldKept.Release()
 }
 
 func (t *transaction) status() byte {
@@ -121,148 +118,24 @@ func (s *session) finish(rollback bool) {
 	s.settings.EndTransaction(rollback)
 	s.tx.release()
 	s.tx = transaction{}
-	s.box.HoldLatest(false)
+	s.out.box.HoldLatest(false)
 	s.portals.endTransaction()
-}
-
-// commitImplicit starts to append what was buffered without BEGIN, and queues
-// ReadyForQuery behind the outcome.
-func (s *session) commitImplicit() {
-	g := &s.tx.group
-	if err := s.checkReads(); err != nil {
-		s.dropDeferred()
-		s.fail(err)
-	}
-	if g.empty() {
-		s.finish(false)
-		s.sendReady()
-		s.deferred = -1
-		return
-	}
-	if s.batch.appends > 0 { // an error has to say so, which the outbox could not
-		s.commitNow()
-		return
-	}
-	if g.shared != nil {
-		s.commitShared()
-		return
-	}
-	c := g.claim
-	it := &outbox.Answer{Stream: c.desc().ID, Keep: max(s.deferred, 0)}
-	done := func(r engine.AppendResult) { s.box.Resolve(it, s.claims.answered(c, r)) }
-	start := func(call func(context.Context) error) {
-		ctx := s.life.resume() // an append that waits for room can be cancelled
-		defer s.end()
-		if err := call(ctx); err != nil {
-			s.box.Resolve(it, ended(ctx, c.note(err)))
-		}
-	}
-	if g.holdsTerm() { // the answer is not final before the writer has taken the group
-		start(func(ctx context.Context) error { return s.startGroup(ctx, nil, done) })
-		s.queueAnswer(it)
-		return
-	}
-	req := g.request(s.settings.AppendTimeout())
-	if s.queueAnswer(it) {
-		start(func(ctx context.Context) error { return c.Append(ctx, req, done) })
-	}
-}
-
-// commitNow is commitImplicit for an answer that only the session can write. It waits for the outcome.
-func (s *session) commitNow() {
-	ctx := s.life.resume()
-	defer s.end()
-	if _, err := s.appendNow(ctx); err != nil {
-		s.dropDeferred()
-		s.fail(err)
-	}
-	s.finish(false)
-	s.deferred = -1
-	s.sendReady()
-}
-
-// queueAnswer ends the implicit transaction, and lets its output wait in it for the outcome of the append.
-// It returns false if the client has gone.
-func (s *session) queueAnswer(it *outbox.Answer) bool {
-	s.finish(false)
-	s.deferred = -1
-	s.sendReady()
-	messages := s.out.Bytes()
-	s.out.Reset() // first, or a large buffer would be kept while Queue waits
-	return s.box.Queue(it, messages) == nil
-}
-
-// failure is what the client is sent instead of an answer, when the append at
-// its Sync has failed. The outbox's goroutine calls it.
-func (s *session) failure(err error) []byte {
-	return failureMessages(s.encoding.readableError(s.server.countError(err)))
-}
-
-// appendNow appends the transaction's group and waits for the outcome.
-func (s *session) appendNow(ctx context.Context) (engine.AppendResult, error) {
-	if s.tx.group.shared == nil {
-		return s.appendTraced(ctx, nil)
-	}
-	if err := s.checkReads(); err != nil {
-		return engine.AppendResult{}, err
-	}
-	r, err := s.appendSharedNow(ctx)
-	if r.Last != 0 {
-		s.batch.lastval = int64(r.Last)
-	}
-	return r, err
-}
-
-// appendTraced is appendNow with measurements.
-func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine.AppendResult, error) {
-	if err := s.checkReads(); err != nil {
-		return engine.AppendResult{}, err
-	}
-	c := s.tx.group.claim
-	done := make(chan engine.AppendResult, 1)
-	err := s.startGroup(ctx, trace, func(r engine.AppendResult) {
-		r.Err = s.claims.answered(c, r)
-		done <- r
-	})
-	if err != nil {
-		return engine.AppendResult{}, ended(ctx, c.note(err))
-	}
-	r, ok := awaitOutcome(ctx, done)
-	if !ok {
-		return r, outbox.ErrAbandoned(c.desc().ID)
-	}
-	return r, r.Err
-}
-
-// awaitOutcome waits for the outcome of an append; ok is false if the statement was cancelled first. A shutdown does not
-// end the wait: an append has its own timeout.
-func awaitOutcome[R any](ctx context.Context, done <-chan R) (r R, ok bool) {
-	for stop := ctx.Done(); ; stop = nil {
-		select {
-		case r = <-done:
-			return r, true
-		case <-stop:
-			if context.Cause(ctx) != errShutdown {
-				return r, false
-			}
-		}
-	}
 }
 
 func beginBlock(_ context.Context, s *session, stmt *sql.Begin) error {
 	if s.tx.block {
-		s.notice("WARNING", &pgerror.Error{Code: pgerrcode.ActiveSQLTransaction, Message: "there is already a transaction in progress"})
+		s.out.notice("WARNING", &pgerror.Error{Code: pgerrcode.ActiveSQLTransaction, Message: "there is already a transaction in progress"})
 		return s.settings.SetModes(stmt.Modes) // a driver may have sent the first BEGIN
 	}
-	if err := s.mustHoldNothing(); err != nil {
+	if err := s.out.mustHaveNoGaps(); err != nil {
 		return err
 	}
 	if err := s.settings.SetModes(stmt.Modes); err != nil {
 		return err
 	}
-	s.deferred = -1 // earlier appends of the same Query belong to the block, and COMMIT answers for them
+	s.out.release() // earlier appends of the same Query belong to the block, and COMMIT answers for them
 	s.tx.block = true
-	s.box.HoldLatest(true) // PostgreSQL delivers notifications between transactions
+	s.out.box.HoldLatest(true) // PostgreSQL delivers notifications between transactions
 	return nil
 }
 
@@ -297,8 +170,11 @@ func commit(ctx context.Context, s *session, stmt *sql.Commit) (*result, error) 
 
 func rollback(_ context.Context, s *session, stmt *sql.Rollback) error {
 	if !s.tx.block {
-		if err := cmp.Or(s.mustHoldNothing(), s.noTransaction("ROLLBACK", stmt.Chain)); err != nil {
+		if err := cmp.Or(s.out.mustHaveNoGaps(), s.noTransaction("ROLLBACK", stmt.Chain)); err != nil {
 			return err
+		}
+		if r := s.out.reply; r != nil {
+			r.results = nil // their rows are dropped, so no later append may rewrite them
 		}
 	}
 	s.endBlock(true, stmt.Chain)
@@ -334,7 +210,7 @@ func (s *session) noTransaction(what string, chain bool) error {
 	if chain {
 		return &pgerror.Error{Code: pgerrcode.NoActiveSQLTransaction, Message: what + " AND CHAIN can only be used in transaction blocks"}
 	}
-	s.notice("WARNING", &pgerror.Error{Code: pgerrcode.NoActiveSQLTransaction, Message: "there is no transaction in progress"})
+	s.out.notice("WARNING", &pgerror.Error{Code: pgerrcode.NoActiveSQLTransaction, Message: "there is no transaction in progress"})
 	return nil
 }
 

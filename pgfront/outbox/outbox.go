@@ -7,10 +7,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/socket"
 	"github.com/walle-log/walle/pgfront/wire"
-	"github.com/walle-log/walle/replication"
 )
 
 // Outbox holds the messages to one client in their order. Only the session's goroutine may call Send, Queue, Close
@@ -18,64 +16,75 @@ import (
 type Outbox struct {
 	conn    net.Conn
 	limit   Limits
-	failure func(error) []byte // makes what is sent for an append that has failed
 	running sync.WaitGroup
 
-	mu        sync.Mutex // guards what follows
-	work      sync.Cond  // wakes the writer
-	room      sync.Cond  // wakes a session that waits for room
-	items     []*Answer  // in order; those before head are gone
-	head      int
-	bytes     int               // of items
-	urgent    []byte            // messages that are sent ahead of the items
-	latest    map[string][]byte // urgent messages by key: a later one replaces one that was not sent
-	held      bool              // latest waits
-	writing   bool              // a goroutine is in conn.Write
-	inFlight  int               // items that are not answered
-	settled   chan struct{}     // closed when inFlight is 0; nil unless Settle has asked for it
-	failed    bool              // see Failed
-	closed    bool
-	err       error         // of the connection; it sticks
-	timeout   time.Duration // how long a write may make no progress; 0 is no limit
-	unsent    []byte        // the rest of a write that has timed out
-	completed wire.Buffer   // scratch space for Answer.Complete
+	mu       sync.Mutex // guards what follows
+	work     sync.Cond  // wakes the writer
+	notFull  sync.Cond  // wakes a session that has reached its limits
+	items    []Reply    // in order; those before head are gone
+	head     int
+	bytes    int               // of items
+	urgent   []byte            // messages that are sent ahead of the items
+	latest   map[string][]byte // urgent messages by key: a later one replaces one that was not sent
+	held     bool              // latest waits
+	writing  bool              // a goroutine is in conn.Write
+	inFlight int               // items that are not resolved
+	resolved chan struct{}     // closed when inFlight is 0; nil unless AwaitAppends has asked for it
+	failed   bool              // see Failed
+	closed   bool
+	err      error         // of the connection; it sticks
+	timeout  time.Duration // how long a write may make no progress; 0 is no limit
+	unsent   []byte        // the rest of a write that has timed out
 }
 
 // Limits bound an outbox: the session waits while either is exceeded. Its client
 // waits, too, since the session reads no messages.
 type Limits struct {
-	Answers int
+	Replies int
 	Bytes   int
-	// LowMemory reports whether the node has no memory left. Then a few answers are enough. It may be nil.
+	// LowMemory reports whether the node has no memory left. Then a few replies are enough. It may be nil.
 	LowMemory func() bool
 }
 
-// DefaultLimits leave room for a deep pipeline of appends.
-var DefaultLimits = Limits{Answers: 16384, Bytes: 4 << 20}
+// DefaultLimits allow a deep pipeline of appends.
+var DefaultLimits = Limits{Replies: 16384, Bytes: 4 << 20}
 
-// Answer is what the client is sent once the outcome of an append is known. The outbox's mutex guards waits,
-// answered and err.
-type Answer struct {
-	Stream replication.StreamID // that is appended to
-	Keep   int                  // how many bytes of the messages are sent even if the append fails
-	// Complete, if it is set, writes the answer to an append that has succeeded, in place of its messages. The outbox's
-	// goroutine calls it. Growth is about how many bytes it adds to them.
-	Complete func(out *wire.Buffer, messages []byte)
-	Growth   int
-	// Series, if it is set, is told before the client is that the outcome will not be waited for.
-	Series interface{ Abandon() }
+// Reply is what the client is sent once the outcome of an append is known. An implementation embeds a Ticket. The outbox
+// calls the methods with its mutex held.
+type Reply interface {
+	// Write adds the messages for an append that has ended with err. The outbox's goroutine calls it, once.
+	Write(out *wire.Buffer, err error)
+	// Size is about how many bytes Write adds. It must not change after Queue.
+	Size() int
+	// Abandon says that nobody will wait for the outcome, and returns the error that replaces it.
+	Abandon() error
 
-	bytes    []byte
-	waits    bool // for Resolve
-	answered bool
-	err      error
-	inline   [32]byte // for bytes: as much as an INSERT is answered with
+	ticket() *Ticket
 }
 
-// New starts the goroutine that writes to conn. failure makes the messages that replace the answer to a failed append.
-func New(conn net.Conn, limit Limits, failure func(error) []byte) *Outbox {
-	o := &Outbox{conn: conn, limit: limit, failure: failure}
-	o.work.L, o.room.L = &o.mu, &o.mu
+// Ticket is the state of a Reply in an outbox, whose mutex guards it.
+type Ticket struct {
+	waits    bool // it is queued, and not resolved
+	resolved bool
+	err      error
+}
+
+func (t *Ticket) ticket() *Ticket { return t }
+
+// ready is messages that wait only for their turn.
+type ready struct {
+	Ticket
+	messages []byte
+}
+
+func (r *ready) Write(out *wire.Buffer, _ error) { out.Raw(r.messages) }
+func (r *ready) Size() int                       { return len(r.messages) }
+func (r *ready) Abandon() error                  { return nil }
+
+// New starts the goroutine that writes to conn.
+func New(conn net.Conn, limit Limits) *Outbox {
+	o := &Outbox{conn: conn, limit: limit}
+	o.work.L, o.notFull.L = &o.mu, &o.mu
 	o.running.Go(o.write)
 	return o
 }
@@ -94,38 +103,37 @@ func (o *Outbox) Send(messages []byte) error {
 		}
 		return o.err
 	}
-	o.addLocked(&Answer{bytes: append([]byte(nil), messages...)})
+	o.addLocked(&ready{messages: bytes.Clone(messages)})
 	return o.err
 }
 
-// Queue adds an answer with a copy of its messages. The caller passes the outcome of the append to Resolve, before
-// this call or after it.
-func (o *Outbox) Queue(it *Answer, messages []byte) error {
-	it.bytes = append(it.inline[:0], messages...)
+// Queue adds a reply. The caller passes the outcome of its append to Resolve, before this call or after it.
+func (o *Outbox) Queue(r Reply) error {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.err != nil {
 		return o.err
 	}
-	if it.waits = !it.answered; it.waits {
+	if t := r.ticket(); !t.resolved {
+		t.waits = true
 		o.inFlight++
 	}
-	o.addLocked(it)
+	o.addLocked(r)
 	return o.err
 }
 
-func (o *Outbox) addLocked(it *Answer) {
-	if o.head > len(o.items)/2 { // what is gone takes more room than what is there
+func (o *Outbox) addLocked(r Reply) {
+	if o.head > len(o.items)/2 { // most of the slice is gone
 		o.items = o.items[:copy(o.items, o.items[o.head:])]
 		o.head = 0
 	}
-	o.items = append(o.items, it)
-	o.bytes += len(it.bytes) + it.Growth
-	if o.lenLocked() == 1 && !it.waits {
+	o.items = append(o.items, r)
+	o.bytes += r.Size()
+	if o.lenLocked() == 1 && !r.ticket().waits {
 		o.work.Signal()
 	}
 	for o.err == nil && o.fullLocked() {
-		o.room.Wait()
+		o.notFull.Wait()
 	}
 }
 
@@ -133,38 +141,39 @@ func (o *Outbox) addLocked(it *Answer) {
 const fewBytes = 64 << 10
 
 func (o *Outbox) fullLocked() bool {
-	return o.lenLocked() > o.limit.Answers || o.bytes > o.limit.Bytes || o.bytes > fewBytes && o.limit.LowMemory != nil && o.limit.LowMemory()
+	return o.lenLocked() > o.limit.Replies || o.bytes > o.limit.Bytes || o.bytes > fewBytes && o.limit.LowMemory != nil && o.limit.LowMemory()
 }
 
 func (o *Outbox) lenLocked() int { return len(o.items) - o.head }
 
-// Resolve records the outcome of an append. Only the first call for an answer counts.
-func (o *Outbox) Resolve(it *Answer, err error) {
+// Resolve records the outcome of an append. Only the first call for a reply counts.
+func (o *Outbox) Resolve(r Reply, err error) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.resolveLocked(it, err)
+	o.resolveLocked(r.ticket(), err)
 }
 
-func (o *Outbox) resolveLocked(it *Answer, err error) {
-	if it.answered {
+func (o *Outbox) resolveLocked(t *Ticket, err error) {
+	if t.resolved {
 		return
 	}
-	it.answered, it.err = true, err
+	t.resolved, t.err = true, err
 	o.failed = o.failed || err != nil
-	if !it.waits { // it has no place yet
+	if !t.waits { // it is not queued yet
 		return
 	}
-	it.waits = false
-	if o.inFlight--; o.inFlight == 0 && o.settled != nil {
-		close(o.settled)
-		o.settled = nil
+	t.waits = false
+	o.inFlight--
+	if o.inFlight == 0 && o.resolved != nil {
+		close(o.resolved)
+		o.resolved = nil
 	}
-	if o.lenLocked() > 0 && o.items[o.head] == it {
+	if o.lenLocked() > 0 && o.items[o.head].ticket() == t {
 		o.work.Signal()
 	}
 }
 
-// Failed reports whether an answer has been an error, or SetFailed has said so, since SetFailed(false).
+// Failed reports whether an append has failed, or SetFailed has said so, since SetFailed(false).
 func (o *Outbox) Failed() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -178,40 +187,30 @@ func (o *Outbox) SetFailed(failed bool) {
 	o.failed = failed
 }
 
-// Abandon answers all that waits: its outcome will not be waited for.
+// Abandon resolves all replies that wait, without the outcomes of their appends.
 func (o *Outbox) Abandon() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	for _, it := range o.items[o.head:] {
-		if !it.waits {
-			continue
+	for _, r := range o.items[o.head:] {
+		if t := r.ticket(); t.waits {
+			o.resolveLocked(t, r.Abandon())
 		}
-		if it.Series != nil {
-			it.Series.Abandon()
-		}
-		o.resolveLocked(it, ErrAbandoned(it.Stream))
 	}
 }
 
-// ErrAbandoned is the answer to a client that does not wait for its append.
-func ErrAbandoned(stream replication.StreamID) error {
-	return &engine.Error{Op: "append", Stream: stream, Kind: engine.KindUnknown,
-		Detail: "The statement was cancelled while it waited for its quorum."}
-}
-
-// Settle waits until everything in flight has been answered.
-func (o *Outbox) Settle(ctx context.Context) error {
+// AwaitAppends waits until all queued replies are resolved.
+func (o *Outbox) AwaitAppends(ctx context.Context) error {
 	o.mu.Lock()
-	if o.inFlight > 0 && o.settled == nil {
-		o.settled = make(chan struct{})
+	if o.inFlight > 0 && o.resolved == nil {
+		o.resolved = make(chan struct{})
 	}
-	settled := o.settled
+	resolved := o.resolved
 	o.mu.Unlock()
-	if settled == nil {
+	if resolved == nil {
 		return nil
 	}
 	select {
-	case <-settled:
+	case <-resolved:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()
@@ -262,7 +261,7 @@ func (o *Outbox) HoldLatest(held bool) {
 	}
 }
 
-// Close sends what is left, after all that waits has been answered, and ends
+// Close sends what is left, after all that waits has been resolved, and ends
 // the writer. With broken set nothing more is sent.
 func (o *Outbox) Close(broken error) {
 	o.mu.Lock()
@@ -286,60 +285,51 @@ func (o *Outbox) Err() error {
 func (o *Outbox) write() {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	var buf []byte
+	var out wire.Buffer
 	for o.err == nil {
-		buf = o.takeLocked(buf[:0])
+		out.Truncate(0)
+		o.collectLocked(&out)
 		switch {
-		case len(buf) > 0:
-			o.room.Broadcast()
-			o.writeLocked(buf)
+		case out.Len() > 0:
+			o.notFull.Broadcast()
+			o.writeLocked(out.Bytes())
 		case o.closed && o.lenLocked() == 0 && !o.writing:
 			return
 		default:
 			o.work.Wait()
 		}
-		if cap(buf) > o.limit.Bytes {
-			buf = nil
+		if cap(out.Bytes()) > o.limit.Bytes {
+			out = wire.Buffer{}
 		}
 	}
 	o.items, o.head, o.bytes, o.urgent = nil, 0, 0, nil
-	o.room.Broadcast()
+	o.notFull.Broadcast()
 }
 
-// takeLocked appends to buf what can be sent now, unless a write is under way.
-func (o *Outbox) takeLocked(buf []byte) []byte {
+// collectLocked moves what can be sent now to out, unless a write is under way.
+func (o *Outbox) collectLocked(out *wire.Buffer) {
 	if o.writing {
-		return buf
+		return
 	}
-	buf = append(buf, o.urgent...)
+	out.Raw(o.urgent)
 	o.urgent = o.urgent[:0]
 	if !o.held {
 		for _, message := range o.latest {
-			buf = append(buf, message...)
+			out.Raw(message)
 		}
 		clear(o.latest)
 	}
-	for o.lenLocked() > 0 && !o.items[o.head].waits {
-		it := o.items[o.head]
-		switch {
-		case it.err != nil:
-			buf = append(buf, it.bytes[:it.Keep]...)
-			buf = append(buf, o.failure(it.err)...)
-		case it.Complete != nil:
-			it.Complete(&o.completed, it.bytes)
-			buf = append(buf, o.completed.Bytes()...)
-			o.completed.Reset()
-		default:
-			buf = append(buf, it.bytes...)
+	for ; o.lenLocked() > 0; o.head++ {
+		r := o.items[o.head]
+		t := r.ticket()
+		if t.waits {
+			return
 		}
-		o.bytes -= len(it.bytes) + it.Growth
+		r.Write(out, t.err)
+		o.bytes -= r.Size()
 		o.items[o.head] = nil
-		o.head++
 	}
-	if o.head == len(o.items) {
-		o.items, o.head = o.items[:0], 0
-	}
-	return buf
+	o.items, o.head = o.items[:0], 0
 }
 
 // SetWriteTimeout makes the client read: one that reads nothing for this long is disconnected.
@@ -374,14 +364,14 @@ func (o *Outbox) SendFarewell(why []byte) {
 	}
 }
 
-// Empty reports whether all answers have been written, or are being written.
+// Empty reports whether all messages have been written, or are being written.
 func (o *Outbox) Empty() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	return o.lenLocked() == 0
 }
 
-// InFlight is how many answers wait for their append.
+// InFlight is how many replies wait for their append.
 func (o *Outbox) InFlight() int {
 	o.mu.Lock()
 	defer o.mu.Unlock()

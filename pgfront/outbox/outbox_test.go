@@ -12,13 +12,32 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/walle-log/walle/pgfront/wire"
 )
+
+// text is a Reply that is replaced by the error of its append.
+type text struct {
+	Ticket
+	messages string
+}
+
+func (r *text) Size() int      { return len(r.messages) }
+func (r *text) Abandon() error { return errors.New("unknown") }
+
+func (r *text) Write(out *wire.Buffer, err error) {
+	if err != nil {
+		out.Raw([]byte(err.Error()))
+	} else {
+		out.Raw([]byte(r.messages))
+	}
+}
 
 // TestOutboxOrder says that everything reaches the client in its order, whatever
 // the order of the answers, and that asides come between messages, once each.
 func TestOutboxOrder(t *testing.T) {
 	client, server := net.Pipe()
-	o := New(server, Limits{Answers: 10, Bytes: 500}, func(error) []byte { return []byte("!") })
+	o := New(server, Limits{Replies: 10, Bytes: 500})
 	received := make(chan []byte)
 	go func() {
 		all, _ := io.ReadAll(client)
@@ -37,16 +56,16 @@ func TestOutboxOrder(t *testing.T) {
 			}
 			continue
 		}
-		it := &Answer{Keep: 4}
-		if err := o.Queue(it, []byte("keep"+line)); err != nil {
+		it := &text{messages: line}
+		if err := o.Queue(it); err != nil {
 			t.Fatal(err)
 		}
 		var outcome error
 		if random.IntN(4) == 0 {
 			outcome = broken
-			want.WriteString("keep!")
+			want.WriteString("broken")
 		} else {
-			want.WriteString("keep" + line)
+			want.WriteString(line)
 		}
 		answers.Go(func() {
 			o.Resolve(it, outcome)
@@ -56,7 +75,7 @@ func TestOutboxOrder(t *testing.T) {
 			answers.Go(func() { o.Notify([]byte("{}")) })
 		}
 	}
-	if err := o.Settle(context.Background()); err != nil {
+	if err := o.AwaitAppends(context.Background()); err != nil {
 		t.Fatal(err)
 	}
 	answers.Wait()
@@ -75,13 +94,13 @@ func TestOutboxOrder(t *testing.T) {
 // goes on when the connection breaks.
 func TestOutboxBounds(t *testing.T) {
 	client, server := net.Pipe()
-	o := New(server, Limits{Answers: 3, Bytes: 1 << 20}, nil)
+	o := New(server, Limits{Replies: 3, Bytes: 1 << 20})
 	sent := make(chan int)
 	go func() {
 		defer close(sent)
 		for i := range 100 {
-			it := &Answer{}
-			if o.Queue(it, []byte("x")) != nil {
+			it := &text{messages: "x"}
+			if o.Queue(it) != nil {
 				return
 			}
 			o.Resolve(it, nil)
@@ -108,14 +127,14 @@ func TestOutboxBounds(t *testing.T) {
 // while the node has no memory left, and that its session goes on when it reads.
 func TestOutboxCrowded(t *testing.T) {
 	client, server := net.Pipe()
-	o := New(server, Limits{Answers: 1000, Bytes: 1 << 30, LowMemory: func() bool { return true }}, nil)
+	o := New(server, Limits{Replies: 1000, Bytes: 1 << 30, LowMemory: func() bool { return true }})
 	var sent atomic.Int64
 	ended := make(chan struct{})
 	go func() {
 		defer close(ended)
 		for range 100 {
-			it := &Answer{}
-			if o.Queue(it, make([]byte, fewBytes/2)) == nil {
+			it := &text{messages: strings.Repeat("x", fewBytes/2)}
+			if o.Queue(it) == nil {
 				o.Resolve(it, nil)
 				sent.Add(1)
 			}
@@ -139,19 +158,19 @@ func TestOutboxCrowded(t *testing.T) {
 	}
 }
 
-// TestOutboxAbandon says that who gives up waiting is answered at once.
+// TestOutboxAbandon says that a client that gives up waiting is answered at once.
 func TestOutboxAbandon(t *testing.T) {
 	client, server := net.Pipe()
 	defer client.Close()
-	o := New(server, DefaultLimits, func(err error) []byte { return []byte(err.Error()) })
-	it := &Answer{}
-	if err := o.Queue(it, []byte("applied")); err != nil {
+	o := New(server, DefaultLimits)
+	it := &text{messages: "applied"}
+	if err := o.Queue(it); err != nil {
 		t.Fatal(err)
 	}
 	ctx, cancel := context.WithCancel(context.Background())
 	cancel()
-	if o.Settle(ctx) == nil {
-		t.Error("settled with an append in flight")
+	if o.AwaitAppends(ctx) == nil {
+		t.Error("the wait ended with an append in flight")
 	}
 	o.Abandon()
 	buf := make([]byte, 100)
@@ -168,7 +187,7 @@ func TestOutboxAbandon(t *testing.T) {
 func TestOutboxLatest(t *testing.T) {
 	client, server := net.Pipe()
 	defer client.Close()
-	o := New(server, DefaultLimits, nil)
+	o := New(server, DefaultLimits)
 	notify := func(key string, messages ...string) {
 		for _, m := range messages {
 			o.NotifyLatest(key, []byte(m))

@@ -1,0 +1,215 @@
+package pgfront
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// This file appends the group of a transaction. At a Sync the session usually only starts the append, and leaves the
+// reply to the outbox. Everywhere else it waits for the outcome.
+
+// commitImplicit starts to append what was buffered without BEGIN, and queues
+// ReadyForQuery behind the outcome.
+func (s *session) commitImplicit() {
+	g := &s.tx.group
+	if err := s.checkReads(); err != nil {
+		s.out.discard()
+		s.fail(err)
+	}
+	if g.empty() {
+		s.finish(false)
+		s.sendReady()
+		s.out.release()
+		return
+	}
+	if s.batch.appends > 0 { // an error has to say so, which the outbox could not
+		s.commitNow()
+		return
+	}
+	if g.shared != nil {
+		s.commitShared()
+		return
+	}
+	c, r := g.claim, s.out.openReply()
+	r.stream = c.desc().ID
+	done := func(outcome engine.AppendResult) { s.out.box.Resolve(r, s.claims.answered(c, outcome)) }
+	start := func(call func(context.Context) error) {
+		ctx := s.life.resume() // an append that waits for capacity can be cancelled
+		defer s.end()
+		if err := call(ctx); err != nil {
+			s.out.box.Resolve(r, ended(ctx, c.note(err)))
+		}
+	}
+	if r.isRevisable() { // the messages are not final before the writer has accepted the group
+		start(func(ctx context.Context) error { return s.startGroup(ctx, nil, done) })
+		s.queueReply()
+		return
+	}
+	req := g.request(s.settings.AppendTimeout())
+	if s.queueReply() {
+		start(func(ctx context.Context) error { return c.Append(ctx, req, done) })
+	}
+}
+
+// commitNow is commitImplicit for a reply that only the session can write. It waits for the outcome.
+func (s *session) commitNow() {
+	ctx := s.life.resume()
+	defer s.end()
+	if _, err := s.appendNow(ctx); err != nil {
+		s.out.discard()
+		s.fail(err)
+	}
+	s.finish(false)
+	s.out.release()
+	s.sendReady()
+}
+
+// queueReply ends the implicit transaction, and hands its reply to the outbox. It returns false if the client has gone.
+func (s *session) queueReply() bool {
+	s.finish(false)
+	s.sendReady()
+	return s.out.queue()
+}
+
+// commitShared is commitImplicit for a shared stream.
+func (s *session) commitShared() {
+	g, r := s.tx.group, s.out.openReply()
+	var gaps *results
+	if r.hasGaps() {
+		if !s.out.prepareGaps(len(g.payloads)) {
+			s.commitNow()
+			return
+		}
+		gaps = r.results
+	}
+	r.stream, r.series = g.shared.desc.ID, s.shared.sequencer
+	ctx := s.life.resume() // an append that waits for capacity can be cancelled
+	err := s.startShared(ctx, &g, s.sharedRequest(&g), func(outcome sequencer.Result) {
+		if gaps != nil {
+			gaps.outcome = outcome
+		}
+		s.out.box.Resolve(r, outcome.Err)
+	})
+	if err != nil {
+		s.out.box.Resolve(r, err)
+	}
+	s.end()
+	s.queueReply() // only now, so that noteReady finds what has arrived during that wait
+}
+
+// appendNow appends the transaction's group and waits for the outcome.
+func (s *session) appendNow(ctx context.Context) (engine.AppendResult, error) {
+	if s.tx.group.shared == nil {
+		return s.appendTraced(ctx, nil)
+	}
+	if err := s.checkReads(); err != nil {
+		return engine.AppendResult{}, err
+	}
+	r, err := s.appendSharedNow(ctx)
+	if r.Last != 0 {
+		s.batch.lastval = int64(r.Last)
+	}
+	return r, err
+}
+
+// appendTraced is appendNow with measurements.
+func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine.AppendResult, error) {
+	if err := s.checkReads(); err != nil {
+		return engine.AppendResult{}, err
+	}
+	c := s.tx.group.claim
+	done := make(chan engine.AppendResult, 1)
+	err := s.startGroup(ctx, trace, func(r engine.AppendResult) {
+		r.Err = s.claims.answered(c, r)
+		done <- r
+	})
+	if err != nil {
+		return engine.AppendResult{}, ended(ctx, c.note(err))
+	}
+	r, ok := awaitOutcome(ctx, done)
+	if !ok {
+		return r, errAbandoned(c.desc().ID)
+	}
+	return r, r.Err
+}
+
+// appendSharedNow is appendNow for a shared stream. It also fills the gaps of the reply.
+func (s *session) appendSharedNow(ctx context.Context) (engine.AppendResult, error) {
+	g := s.tx.group
+	s.tx.group = group{}
+	r, err := s.askSequencer(ctx, &g, s.sharedRequest(&g))
+	if err != nil || !s.out.reply.hasGaps() {
+		return r.AppendResult, err
+	}
+	if err := s.out.rewrite(context.WithoutCancel(ctx), r, g.payloads); err != nil {
+		// Any other code would promise that nothing was appended.
+		told := s.server.describe(&engine.Error{Op: "append", Stream: g.shared.desc.ID, Kind: engine.KindUnknown,
+			Detail: fmt.Sprintf("The rows are in the stream, but RETURNING has failed: %s.", s.server.explain(err).Message),
+			Hint:   "Do not append them again."})
+		return r.AppendResult, told.WithFact("rows_appended", uint64(r.Last-r.First)+1)
+	}
+	return r.AppendResult, nil
+}
+
+// startGroup starts to append the transaction's group, as claim.Append does. If the term in the reply may have to be
+// revised, it returns only when the writer has accepted the group or refused it. It does not wait for the commit, so the
+// appends of a pipeline still share their syncs.
+func (s *session) startGroup(ctx context.Context, trace *engine.Trace, done func(engine.AppendResult)) error {
+	c := s.tx.group.claim
+	req := s.tx.group.request(s.settings.AppendTimeout())
+	req.Trace = trace
+	if !s.out.reply.isRevisable() {
+		return c.Append(ctx, req, done)
+	}
+	for {
+		risen, err := c.offer(ctx, req, done)
+		if !risen {
+			return err
+		}
+		req.Stamp.Term = c.Stamp().Term
+		predicted := engine.AppendResult{First: req.First, Term: req.Stamp.Term, AppendedAt: req.Stamp.At}
+		if err := s.out.rewrite(ctx, sequencer.Result{AppendResult: predicted}, req.Payloads); err != nil {
+			return err
+		}
+	}
+}
+
+// offer starts an append and waits until the writer has accepted or refused it. If the writer refuses it because the
+// term has risen, done is not called.
+func (c *claim) offer(ctx context.Context, req engine.AppendRequest, done func(engine.AppendResult)) (risen bool, err error) {
+	verdict := make(chan bool, 2) // of Taken and of the result
+	req.Taken = func() { verdict <- false }
+	err = c.Append(ctx, req, func(r engine.AppendResult) {
+		risen := engine.KindOf(r.Err) == engine.KindRisen
+		if !risen {
+			done(r)
+		}
+		verdict <- risen
+	})
+	if err != nil {
+		return false, err
+	}
+	risen, ok := awaitOutcome(ctx, verdict)
+	if !ok {
+		return false, errAbandoned(c.desc().ID)
+	}
+	return risen, nil
+}
+
+// awaitOutcome waits for the outcome of an append; ok is false if the statement was cancelled first. A shutdown does not
+// end the wait: an append has its own timeout.
+func awaitOutcome[R any](ctx context.Context, done <-chan R) (r R, ok bool) {
+	for stop := ctx.Done(); ; stop = nil {
+		select {
+		case r = <-done:
+			return r, true
+		case <-stop:
+			if context.Cause(ctx) != errShutdown {
+				return r, false
+			}
+		}
+	}
+}

@@ -1,0 +1,138 @@
+package pgfront
+
+import (
+	"context"
+	"encoding/binary"
+
+	"github.com/jackc/pgproto3/v2"
+
+	"github.com/walle-log/walle/pgfront/outbox"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/pgfront/wire"
+)
+
+// output gathers a session's messages, and hands them to its outbox. The session's goroutine owns it.
+type output struct {
+	wire.Buffer
+	box *outbox.Outbox
+
+	reply *reply        // nil unless the last messages wait for an append that has yet to start
+	kept  memory.Charge // of messages that cannot be sent because the reply has gaps
+
+	server   *Server
+	settings *settings.Session
+	account  *memory.Account
+	encoding *clientEncoding
+	encoder  rowEncoder // as the settings say
+}
+
+// flush hands the messages to the outbox, unless they have gaps. Those of a reply go too: an error of the append then
+// follows them, instead of replacing them.
+func (o *output) flush() {
+	if o.Len() == 0 || o.reply.hasGaps() {
+		return
+	}
+	_ = o.box.Send(o.Bytes()) // the session's loop finds an error of the connection
+	o.Reset()
+	if o.reply != nil {
+		o.reply.from = 0
+		o.reply.expose()
+	}
+}
+
+const (
+	// spillAt is how much output is gathered before it is sent unasked.
+	spillAt = 64 << 10
+	// spillReplyAt is the same for output that waits for an append.
+	spillReplyAt = 256 << 10
+)
+
+// spill sends the messages if they are many. g is the transaction's group.
+func (o *output) spill(g *group) error {
+	limit := spillAt
+	switch {
+	case o.reply.hasGaps():
+		return o.chargeForGaps()
+	case o.reply.isRevisable(): // enough for RETURNING *, with the data in hex
+		limit = spillReplyAt + 2*g.bytes + idRowBytes*len(g.payloads)
+	case o.reply != nil:
+		limit = spillReplyAt
+	}
+	if o.Len() < limit {
+		return nil
+	}
+	o.flush()
+	return o.box.Err()
+}
+
+// reported counts an error that is about to be sent, and returns it in the client's terms. Any goroutine may call it.
+func (o *output) reported(err error) *pgerror.Error {
+	return o.encoding.readableError(o.server.countError(err))
+}
+
+// notice tells the client something that is no error, if it wants to hear it.
+func (o *output) notice(severity string, e *pgerror.Error) {
+	if o.settings.Wants(severity) {
+		sendNotice(&o.Buffer, severity, o.encoding.readableError(e))
+	}
+}
+
+// notify sends a notice at once, ahead of all messages that wait. Any goroutine may call it.
+func (o *output) notify(severity string, e *pgerror.Error) {
+	var out wire.Buffer
+	sendNotice(&out, severity, o.encoding.readableError(e))
+	o.box.Notify(out.Bytes())
+}
+
+// sendNotice adds a NoticeResponse.
+func sendNotice(out *wire.Buffer, severity string, e *pgerror.Error) {
+	out.Send(&pgproto3.NoticeResponse{
+		Severity: severity, SeverityUnlocalized: severity, Code: e.Code,
+		Message: e.Message, Detail: e.Detail, Hint: e.Hint, DataTypeName: e.Facts,
+	})
+}
+
+// sendColumns answers Describe; nil fields say that there are no rows.
+func (o *output) sendColumns(fields []query.Field, formats []int16) error {
+	if fields == nil {
+		o.Send(&pgproto3.NoData{})
+		return nil
+	}
+	return o.sendRowDescription(fields, formats)
+}
+
+// sendRowDescription describes rows; formats are as Bind gave them.
+func (o *output) sendRowDescription(fields []query.Field, formats []int16) error {
+	buf, mark := o.Begin('T')
+	buf = binary.BigEndian.AppendUint16(buf, uint16(len(fields)))
+	for i, f := range fields {
+		var err error
+		if buf, err = o.encoder.codec.Append(buf, datum.NameOID, datum.TextFormat, datum.String(f.Name)); err != nil {
+			return err
+		}
+		buf = append(buf, 0)
+		buf = binary.BigEndian.AppendUint32(buf, uint32(f.TableOID))
+		buf = binary.BigEndian.AppendUint16(buf, uint16(f.Column))
+		buf = binary.BigEndian.AppendUint32(buf, uint32(f.Type))
+		buf = binary.BigEndian.AppendUint16(buf, uint16(f.Size))
+		buf = binary.BigEndian.AppendUint32(buf, uint32(f.Typmod))
+		buf = binary.BigEndian.AppendUint16(buf, uint16(formatOf(formats, i)))
+	}
+	o.End(buf, mark)
+	return nil
+}
+
+func (o *output) sendRow(ctx context.Context, fields []query.Field, formats []int16, row []query.Value) error {
+	return o.encoder.writeRow(ctx, &o.Buffer, fields, formats, row)
+}
+
+func (o *output) sendTag(tag string) { writeTag(&o.Buffer, tag) }
+
+func writeTag(out *wire.Buffer, tag string) {
+	buf, mark := out.Begin('C')
+	out.End(append(append(buf, tag...), 0), mark)
+}

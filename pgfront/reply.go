@@ -1,0 +1,130 @@
+package pgfront
+
+import (
+	"context"
+
+	"github.com/jackc/pgproto3/v2"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/outbox"
+	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// reply is the output that waits for the append of an implicit transaction. It begins with the answer to the first
+// INSERT, and ends with ReadyForQuery:
+//
+//	ParseComplete  BindComplete | INSERT 0 1  BindComplete  [DataRow  INSERT 0 1]  ReadyForQuery
+//	                           from                          span
+//
+// If the append fails, its error replaces everything after from. The spans show what the append assigns to the rows, so
+// they are written again when that is known, or changes: see reply_results.go.
+//
+// Until the transaction ends, the messages are in the session's output, and the session's goroutine owns the reply. It
+// ends in one of three ways:
+//
+//	output.queue     at the Sync. The outbox writes it once the append is resolved, while the session goes on
+//	output.release   the session has waited for the append itself, or none will follow: it becomes ordinary output
+//	output.discard   the append will not succeed
+type reply struct {
+	outbox.Ticket
+	out     *output
+	from    int      // an offset in the messages
+	results *results // nil unless an INSERT shows what the append assigns
+
+	// These are set at the Sync.
+	stream   replication.StreamID
+	series   *sequencer.Session // nil unless the stream is shared
+	messages []byte
+	inline   [32]byte // for messages: enough for the answer to one INSERT
+}
+
+// hasGaps reports whether some spans cannot be written before the append. r may be nil.
+func (r *reply) hasGaps() bool {
+	return r != nil && r.results != nil && !r.results.known && len(r.results.spans) > 0
+}
+
+// isRevisable reports whether the results show a predicted term, and the client has seen none of them. r may be nil.
+func (r *reply) isRevisable() bool {
+	return r != nil && r.results != nil && r.results.known && !r.results.exposed
+}
+
+// expose notes that the client may have seen the results, so that they cannot be revised. r may be nil.
+func (r *reply) expose() {
+	if r != nil && r.results != nil {
+		r.results.exposed = true
+	}
+}
+
+// Write is outbox.Reply's.
+func (r *reply) Write(out *wire.Buffer, err error) {
+	switch {
+	case err != nil:
+		out.Raw(r.messages[:r.from])
+		out.SendError("ERROR", r.out.reported(err))
+		out.Send(&pgproto3.ReadyForQuery{TxStatus: 'I'})
+	case r.results != nil:
+		// Queued results have only numbers and times, which can always be computed and encoded.
+		_ = r.results.evaluate(context.Background(), nil)
+		_ = r.results.write(context.Background(), out, r.messages)
+	default:
+		out.Raw(r.messages)
+	}
+}
+
+// Size is outbox.Reply's.
+func (r *reply) Size() int {
+	if r.results == nil {
+		return len(r.messages)
+	}
+	return len(r.messages) + r.results.growth
+}
+
+// Abandon is outbox.Reply's.
+func (r *reply) Abandon() error {
+	if r.series != nil {
+		r.series.Abandon()
+	}
+	return errAbandoned(r.stream)
+}
+
+// errAbandoned is the answer to a client that does not wait for its append.
+func errAbandoned(stream replication.StreamID) error {
+	return &engine.Error{Op: "append", Stream: stream, Kind: engine.KindUnknown,
+		Detail: "The statement was cancelled while it waited for its quorum."}
+}
+
+// openReply returns the reply of the transaction. If there is none yet, it begins here.
+func (o *output) openReply() *reply {
+	if o.reply == nil {
+		o.reply = &reply{out: o, from: o.Len()}
+	}
+	return o.reply
+}
+
+// queue hands the output to the outbox, as the messages of its reply. It returns false if the client has gone.
+func (o *output) queue() bool {
+	r := o.reply
+	if !r.hasGaps() { // the messages are final
+		r.results = nil
+	}
+	r.messages = append(r.inline[:0], o.Bytes()...)
+	o.release()
+	o.Reset() // first, or a large buffer would be kept while Queue waits
+	return o.box.Queue(r) == nil
+}
+
+// release ends the reply, if there is one, and keeps its messages.
+func (o *output) release() {
+	o.reply = nil
+	o.kept.Release()
+}
+
+// discard ends the reply, if there is one, and removes its messages.
+func (o *output) discard() {
+	if o.reply != nil {
+		o.Truncate(o.reply.from)
+	}
+	o.release()
+}

@@ -1,0 +1,221 @@
+package pgfront
+
+import (
+	"context"
+	"slices"
+
+	"github.com/jackc/pgproto3/v2"
+
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// results are the results in a reply that show what the append assigns: ids, term, time, versions, or the number of rows
+// that ON CONFLICT has not skipped. Execute has to answer before the append starts, and how depends on the stream.
+//
+// A claim predicts all of that, so the spans are written at once. But the writer's term may rise before it accepts the
+// group, and then it refuses it. Unless the client has seen the results, the session rewrites them and appends again.
+//
+// For a shared stream only the sequencer knows, so the spans are gaps, and nothing is sent until they are filled. A
+// client that needs such a result before the Sync gets an error. To append early for it would break up the transaction.
+type results struct {
+	list    []*insertResult // in the order of their rows
+	spans   []span          // in the order of the messages
+	known   bool            // the results have their rows
+	exposed bool            // some of them may have left the session
+
+	// The next evaluate and write go by these.
+	outcome  sequencer.Result
+	encoder  rowEncoder
+	encoding *clientEncoding
+	warns    bool // the client wants warnings
+
+	growth int // about how many bytes the gaps of a queued reply will have
+}
+
+// insertResult is the result of one INSERT among results.
+type insertResult struct {
+	all      *results
+	plan     *insertPlan
+	args     []query.Value // only if RETURNING has to be evaluated
+	from, to int           // its rows in the group
+
+	appended int64
+	rows     [][]query.Value // of RETURNING; a portal that sends predicted rows shares them
+	written  int             // how many of them
+}
+
+// span is where the answer to one Execute is in the messages of a reply.
+type span struct {
+	result   *insertResult
+	from, to int
+	most     int64 // rows; 0 is all
+	formats  []int16
+}
+
+const (
+	// maxBehindGap limits the output of a reply with gaps.
+	maxBehindGap = 32 << 20
+	// The outbox fills the gaps only if the group and the output are so small.
+	maxQueuedRows, maxQueuedBytes = 256, 16 << 10
+	// idRowBytes is about the size of a row of ids.
+	idRowBytes = 128
+)
+
+// addResult adds the result of an INSERT to the reply.
+func (r *reply) addResult(result *insertResult) {
+	if r.results == nil {
+		r.results = &results{known: !result.plan.desc.Shared}
+	}
+	result.all = r.results
+	r.results.list = append(r.results.list, result)
+}
+
+// addSpan notes where the answer to an Execute is.
+func (all *results) addSpan(at span) { all.spans = append(all.spans, at) }
+
+// sendOrLeaveGap answers an Execute of an INSERT into a shared stream.
+func (o *output) sendOrLeaveGap(ctx context.Context, r *insertResult, most int64, formats []int16) error {
+	at := span{result: r, from: o.Len(), to: o.Len(), most: most, formats: formats}
+	switch {
+	case r.all.known: // a later statement has made the session append
+		return at.write(ctx, &o.Buffer, o.encoder)
+	case o.reply == nil || o.reply.results != r.all: // an error has dropped its rows
+		return errInFailed
+	}
+	r.all.addSpan(at)
+	return o.chargeForGaps()
+}
+
+// chargeForGaps counts the memory of output that has gaps, with what they will need.
+func (o *output) chargeForGaps() error {
+	switch size := o.Len() + len(o.reply.results.spans)*idRowBytes; {
+	case size > maxBehindGap:
+		return errTooMuchHeld
+	case size > spillAt:
+		return o.kept.Keep(o.account, int64(size))
+	}
+	return nil
+}
+
+// mustHaveNoGaps returns an error if the output has gaps. It precedes whatever would keep them from being filled.
+func (o *output) mustHaveNoGaps() error {
+	if o.reply.hasGaps() {
+		return errResultHeld
+	}
+	return nil
+}
+
+// prepareGaps prepares the reply for the outbox's goroutine to fill its gaps, after the append of so many rows. It
+// returns false if only the session can fill them.
+func (o *output) prepareGaps(rows int) bool {
+	all := o.reply.results
+	evaluates := func(at span) bool { return !at.result.plan.returnsOnlyIDs() }
+	if rows > maxQueuedRows || o.Len() > maxQueuedBytes || slices.ContainsFunc(all.spans, evaluates) {
+		return false
+	}
+	o.configure(all)
+	all.encoder.codec = datum.NewCodec(o.encoder.codec.Style(), nil) // the session goes on using its own
+	all.growth = idRowBytes * rows
+	return true
+}
+
+// configure makes results follow the session's current settings.
+func (o *output) configure(all *results) {
+	all.encoder, all.encoding, all.warns = o.encoder, o.encoding, o.settings.Wants("WARNING")
+}
+
+// rewrite writes the spans of the reply for an outcome of the group with these payloads.
+func (o *output) rewrite(ctx context.Context, outcome sequencer.Result, payloads [][]byte) error {
+	all := o.reply.results
+	all.outcome = outcome
+	o.configure(all)
+	if err := all.evaluate(ctx, payloads); err != nil {
+		return err
+	}
+	var out wire.Buffer
+	if err := all.write(ctx, &out, o.Bytes()); err != nil {
+		return err
+	}
+	o.Buffer = out
+	return nil
+}
+
+// evaluate computes all results for the outcome. payloads may be nil if RETURNING has only ids.
+func (all *results) evaluate(ctx context.Context, payloads [][]byte) error {
+	o := &all.outcome
+	row, next := 0, entryRow{id: o.First, term: o.Term, at: datum.Time(o.AppendedAt)}
+	for _, r := range all.list {
+		r.appended, r.rows, r.written = 0, r.rows[:0], 0 // in place, for the portal
+		for ; row < r.to; row++ {
+			version := int64(0)
+			if o.Versions != nil {
+				version = o.Versions[row]
+				if version == 0 { // the row was skipped
+					continue
+				}
+			}
+			entry := next
+			next.id++
+			if row < r.from {
+				continue
+			}
+			r.appended++
+			switch p := r.plan; {
+			case p.ids != nil:
+				r.rows = append(r.rows, entry.only(p.ids, version))
+			case p.returning != nil:
+				values, err := p.returningOf(ctx, r.args, entry, version, payloads[row])
+				if err != nil {
+					return err
+				}
+				r.rows = append(r.rows, values)
+			}
+		}
+	}
+	all.known = true
+	return nil
+}
+
+// write adds messages to out, with the spans written anew. Afterwards their offsets are those in out.
+func (all *results) write(ctx context.Context, out *wire.Buffer, messages []byte) error {
+	copied := 0
+	for i := range all.spans {
+		at := &all.spans[i]
+		out.Raw(messages[copied:at.from])
+		if i == 0 && all.outcome.Unchecked && all.warns {
+			sendNotice(out, "WARNING", all.encoding.readableError(errVersionsNotCompared(at.result.plan.desc.Name)))
+		}
+		copied, at.from = at.to, out.Len()
+		if err := at.write(ctx, out, all.encoder); err != nil {
+			return err
+		}
+		at.to = out.Len()
+	}
+	out.Raw(messages[copied:])
+	return nil
+}
+
+// write adds the next rows of the result, and the message that ends an Execute.
+func (at span) write(ctx context.Context, out *wire.Buffer, encoder rowEncoder) error {
+	r := at.result
+	if r.plan.returning == nil {
+		writeTag(out, countedTag(insertTag, r.appended))
+		return nil
+	}
+	n := int64(0)
+	for ; r.written < len(r.rows) && (at.most == 0 || n < at.most); n++ {
+		if err := encoder.writeRow(ctx, out, r.plan.columns(), at.formats, r.rows[r.written]); err != nil {
+			return err
+		}
+		r.written++
+	}
+	if at.most > 0 && n == at.most {
+		out.Send(&pgproto3.PortalSuspended{})
+	} else {
+		writeTag(out, countedTag(insertTag, n))
+	}
+	return nil
+}

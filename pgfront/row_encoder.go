@@ -1,0 +1,77 @@
+package pgfront
+
+import (
+	"context"
+	"encoding/binary"
+
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/wire"
+)
+
+// rowEncoder encodes rows for a client. One goroutine at a time uses it.
+type rowEncoder struct {
+	codec  *query.Codec
+	memory *memory.Limit // of the node
+}
+
+// writeRow adds a DataRow. One that cannot be encoded leaves no trace.
+func (e rowEncoder) writeRow(ctx context.Context, out *wire.Buffer, fields []query.Field, formats []int16, row []query.Value) error {
+	buf, mark := out.Begin('D')
+	buf, err := e.appendRow(ctx, buf, fields, formats, row)
+	if err == nil {
+		out.End(buf, mark)
+	}
+	return err
+}
+
+// appendRow appends a row as a DataRow and COPY's binary format have it: the number of values, and then each value
+// after its length. The binary forms of an entry's id and data are made here, since scans consist of them.
+func (e rowEncoder) appendRow(ctx context.Context, buf []byte, fields []query.Field, formats []int16, row []query.Value) ([]byte, error) {
+	be := binary.BigEndian
+	buf = be.AppendUint16(buf, uint16(len(fields)))
+	for i := range fields {
+		switch v, typ, format := row[i], fields[i].Type, formatOf(formats, i); {
+		case v.IsNull():
+			buf = be.AppendUint32(buf, ^uint32(0))
+		case format == datum.BinaryFormat && typ == datum.Int8OID:
+			buf = be.AppendUint64(be.AppendUint32(buf, 8), uint64(v.Int()))
+		case format == datum.BinaryFormat && typ == datum.ByteaOID:
+			buf = append(be.AppendUint32(buf, uint32(len(v.Str()))), v.Str()...)
+		default:
+			at := len(buf)
+			var err error
+			if buf, err = e.appendValue(ctx, append(buf, 0, 0, 0, 0), typ, format, v); err != nil {
+				return nil, err
+			}
+			be.PutUint32(buf[at:], uint32(len(buf)-at-4))
+		}
+	}
+	return buf, nil
+}
+
+// appendValue appends a value in a format. A large document takes its time, and may be cancelled.
+func (e rowEncoder) appendValue(ctx context.Context, buf []byte, typ query.OID, format int16, v query.Value) ([]byte, error) {
+	if !query.SlowToEncode(typ, v) {
+		return e.codec.Append(buf, typ, format, v)
+	}
+	own := *e.codec // the session goes on with the other
+	out, err := e.memory.RunDetached(ctx, func() (query.Value, error) {
+		b, err := own.Append(nil, typ, format, v)
+		return datum.Bytes(b), err
+	})
+	return append(buf, out.Bytes()...), err
+}
+
+// formatOf is the format of column i: one format stands for all columns, none
+// for text.
+func formatOf(formats []int16, i int) int16 {
+	switch len(formats) {
+	case 0:
+		return datum.TextFormat
+	case 1:
+		return formats[0]
+	}
+	return formats[i]
+}

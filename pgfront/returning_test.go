@@ -76,4 +76,15 @@ func TestReturningTermAcrossRise(t *testing.T) {
 	if got = acrossRise([]string{"INSERT INTO s VALUES ('g') RETURNING " + row}, true); len(got) != 2 || got[1] != "40001" {
 		t.Fatalf("after a Flush: %q", got)
 	}
+
+	send(&pgproto3.Parse{Query: "INSERT INTO s VALUES ('g'), ('h') RETURNING " + row},
+		&pgproto3.Bind{DestinationPortal: "p"}, &pgproto3.Execute{Portal: "p", MaxRows: 1})
+	got = acrossRise([]string{"INSERT INTO s VALUES ('i') RETURNING " + row}, false, &pgproto3.Execute{Portal: "p"})
+	if want := stored(7); !slices.Equal(got, []string{want[0], want[2], want[1]}) {
+		t.Fatalf("with a portal that is resumed after another INSERT: %q", got)
+	}
+	send(&pgproto3.Parse{Query: "INSERT INTO s VALUES ('j') RETURNING " + row}, &pgproto3.Bind{DestinationPortal: "p"})
+	if got = acrossRise([]string{"FETCH ALL FROM p"}, false); !slices.Equal(got, []string{"40001"}) {
+		t.Fatalf("after a FETCH: %q", got)
+	}
 }

@@ -27,7 +27,7 @@
 //	pins           the streams as the transaction has first read them      isolation*.go, snapshot.go
 //	group          the rows that the transaction is going to append        group.go, close_group.go
 //	claims         the streams that the session may append to              claims.go, claim_end.go
-//	shared         the shared streams that it has appended to              shared.go, held.go
+//	shared         the shared streams that it has appended to              shared.go
 //	statements     prepared statements                                     prepared.go
 //	portals        portals and cursors                                     portal.go, cursor.go
 //	channels       LISTEN                                                  listen.go

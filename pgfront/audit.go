@@ -3,12 +3,12 @@ package pgfront
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 )
@@ -33,28 +33,40 @@ func (s *Server) audit(event string, about ...any) {
 	}
 }
 
-func (s *Server) auditLogin(session *session, c *login.Client) {
-	s.audit("login", "role", c.User, "client", c.Conn.RemoteAddr().String(), "pid", session.pid, "database", c.Database,
-		"proof", string(c.Proof))
+// auditTrail writes the lines of one session.
+type auditTrail struct {
+	server *Server
+	access *access
+	who    []any // the attributes with which each line begins
 }
 
-// auditStatement notes the outcome of a statement, if that belongs to the trail.
-func (s *session) auditStatement(p *prepared, err error) {
-	if !s.server.cfg.Audit {
+func newAuditTrail(s *session) auditTrail {
+	return auditTrail{server: s.server, access: &s.access,
+		who: []any{"role", s.user, "client", s.conn.RemoteAddr().String(), "pid", s.pid}}
+}
+
+// write writes a line. Any goroutine may call it.
+func (t *auditTrail) write(event string, about ...any) {
+	t.server.audit(event, slices.Concat(t.who, about)...)
+}
+
+// statement notes the outcome of a statement, if that belongs to the trail.
+func (t *auditTrail) statement(p *prepared, err error) {
+	if !t.server.cfg.Audit {
 		return
 	}
 	var told *pgerror.Error
 	if err != nil {
-		told = s.server.explain(err)
+		told = t.server.explain(err)
 	}
-	stmt, unseen, roles := p.stmt, s.access.missed, s.access.requested
-	s.access.missed, s.access.requested = false, nil
+	stmt, unseen, roles := p.stmt, t.access.missed, t.access.requested
+	t.access.missed, t.access.requested = false, nil
 	if !p.kind.has(audited) && roles == nil && !isRefusal(told) {
 		return
 	}
-	about := []any{"role", s.user, "client", s.conn.RemoteAddr().String(), "pid", s.pid, "statement", auditedStatement(stmt)}
-	if a := &s.access; a.current != a.signedIn {
-		about = append(about, "as", s.access.roleName(a.current))
+	about := []any{"statement", auditedStatement(stmt)}
+	if a := t.access; a.current != a.signedIn {
+		about = append(about, "as", a.roleName(a.current))
 	}
 	if told == nil {
 		about = append(about, "outcome", "ok")
@@ -71,19 +83,19 @@ func (s *session) auditStatement(p *prepared, err error) {
 		}
 		about = append(about, "object", object)
 	}
-	s.server.audit("statement", about...)
+	t.write("statement", about...)
 }
 
-// auditSlot notes the outcome of a command or a function that uses a replication slot, and returns its error.
-func (s *session) auditSlot(command, slot string, err error) error {
-	about := []any{"role", s.user, "client", s.conn.RemoteAddr().String(), "pid", s.pid, "command", command, "object", slot}
+// slot notes the outcome of a command or a function that uses a replication slot, and returns its error.
+func (t *auditTrail) slot(command, slot string, err error) error {
+	about := []any{"command", command, "object", slot}
 	if err == nil {
 		about = append(about, "outcome", "ok")
 	} else {
-		told := s.server.explain(err)
+		told := t.server.explain(err)
 		about = append(about, "outcome", told.Code, "error", clipped(told.Message))
 	}
-	s.server.audit("slot", about...)
+	t.write("slot", about...)
 	return err
 }
 
@@ -101,10 +113,10 @@ func isRefusal(told *pgerror.Error) bool {
 	return told != nil && (told.Code == pgerrcode.InsufficientPrivilege || told.Code == pgerrcode.UndefinedTable)
 }
 
-// auditLoss notes why a session has lost its claim, if another one has taken the stream.
-func (s *session) auditLoss(c *claim, why error) {
+// loss notes why a session has lost its claim, if another one has taken the stream.
+func (t *auditTrail) loss(c *claim, why error) {
 	if engine.KindOf(why) == engine.KindFenced {
-		s.server.audit("fenced", "role", s.user, "client", s.conn.RemoteAddr().String(), "pid", s.pid, "stream", c.desc().Label(), "term", uint64(c.Term()))
+		t.write("fenced", "stream", c.desc().Label(), "term", uint64(c.Term()))
 	}
 }
 

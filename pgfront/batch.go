@@ -28,7 +28,7 @@ func (s *session) admitToBatch(stmt sql.Statement) error {
 	b, refused := &s.batch, false
 	switch stmt := stmt.(type) {
 	case *sql.AckConsumer:
-		if s.claims.consumes && s.out.box.Failed() { // see shared_resume.go
+		if s.claims.consumes && s.out.box.Failed() { // see pipeline.go
 			return errAckBehind
 		}
 		appends := b.appends

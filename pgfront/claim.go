@@ -86,58 +86,6 @@ func (c *claim) note(err error) error {
 	return c.desc().Ref().Named(err)
 }
 
-// tellOfLoss waits until the claim ends, and ends it if the role may not append any more. It tells the client unless
-// the client has ended it. It runs in a goroutine of its own, and has its own permit.
-func (s *session) tellOfLoss(c *claim, permit permit) {
-	err := s.whilePermitted(c, &permit)
-	c.meters.ClaimEnded(endOfClaim(c, err))
-	if err != nil {
-		s.notifyLoss(err)
-		return
-	}
-	err = c.Err()
-	s.auditLoss(c, err)
-	switch engine.KindOf(err) {
-	case engine.KindNotClaimed, engine.KindShuttingDown:
-		return
-	case engine.KindNoStream:
-		if c.told.Load() { // this session has dropped it
-			return
-		}
-	}
-	s.notifyLoss(c.desc().Ref().Named(err))
-}
-
-func (s *session) notifyLoss(err error) {
-	s.out.notify("NOTICE", s.server.explain(err))
-}
-
-// whilePermitted returns nil when the claim has ended, or the error for which it has ended it. The lease runs out: the
-// client may go by valid_ms until it has heard of the error. A claim whose lease exceeds a new max_lease is not renewed
-// any more either, but it is kept, so that the client can release that long lease.
-func (s *session) whilePermitted(c *claim, permit *permit) error {
-	defer permit.close()
-	for {
-		held, err := permit.hold(context.Background())
-		if capped, ok := errors.AsType[*leaseCapped](err); ok {
-			c.capped.Store(capped)
-			c.Quieten()
-			s.notifyLoss(err)
-			permit.lease = 0
-			continue
-		}
-		if err != nil {
-			c.Drop()
-			return err
-		}
-		select {
-		case <-c.Lost():
-			return nil
-		case <-held.Done():
-		}
-	}
-}
-
 // claimFields describe the row of CLAIM and RENEW.
 var claimFields = []query.Field{
 	field("stream", datum.TextOID), field("term", datum.Int8OID), field("writer", datum.TextOID),
@@ -284,8 +232,9 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc cat
 		s.claims.consumes = true
 		s.out.box.SetFailed(false) // nobody has looked at it so far
 	}
-	s.watchers.Go(func() { s.tellOfLoss(c, permit) })
-	s.watchers.Go(func() { s.leaveIfDrained(c) })
+	watcher := &claimWatcher{claim: c, permit: permit, server: s.server, out: &s.out, life: &s.life, audit: &s.audit}
+	s.watchers.Go(watcher.reportLoss)
+	s.watchers.Go(watcher.leaveIfDrained)
 	answer := s.claimResult(ctx, stmt, c, desc)
 	if reader == nil {
 		s.tx.pins.advance(desc.ID, c.Commit())

@@ -87,7 +87,7 @@ func (s *session) commitShared() {
 	}
 	r.stream, r.series = g.shared.desc.ID, s.shared.sequencer
 	ctx := s.life.resume() // an append that waits for capacity can be cancelled
-	err := s.startShared(ctx, &g, s.sharedRequest(&g), func(outcome sequencer.Result) {
+	err := s.shared.start(ctx, &g, s.shared.request(&g), func(outcome sequencer.Result) {
 		if gaps != nil {
 			gaps.outcome = outcome
 		}
@@ -140,7 +140,7 @@ func (s *session) appendTraced(ctx context.Context, trace *engine.Trace) (engine
 func (s *session) appendSharedNow(ctx context.Context) (engine.AppendResult, error) {
 	g := s.tx.group
 	s.tx.group = group{}
-	r, err := s.askSequencer(ctx, &g, s.sharedRequest(&g))
+	r, err := s.shared.submit(ctx, &g, s.shared.request(&g))
 	if err != nil || !s.out.reply.hasGaps() {
 		return r.AppendResult, err
 	}

@@ -28,7 +28,7 @@ func (s *Server) serveConn(conn *socket.Conn, pending *login.Pending) {
 	}
 	defer s.unregister(session)
 	client.OnDistrust(session.life.expel)
-	s.auditLogin(session, client)
+	session.audit.write("login", "database", client.Database, "proof", string(client.Proof))
 	session.serve()
 	client.Close() // once walle.sessions no longer shows the session, its slot is free
 }

@@ -19,8 +19,9 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// copyPlan is COPY. It talks to the client itself, so run is not used.
+// copyPlan is COPY. It talks to the client itself, so it has transfer in place of run.
 type copyPlan struct {
+	session *session
 	stmt    *sql.Copy
 	options copyformat.Options
 
@@ -53,7 +54,7 @@ func planCopy(s *session, stmt *sql.Copy, _ []query.OID, r *resolver) (statement
 	if err != nil {
 		return nil, err
 	}
-	p := &copyPlan{stmt: stmt, options: options}
+	p := &copyPlan{session: s, stmt: stmt, options: options}
 	if stmt.From {
 		return p, planCopyFrom(s, p, r)
 	}
@@ -170,16 +171,17 @@ func tableTree(stmt *sql.Copy, columns []sql.Column) *pg_query.SelectStmt {
 		LimitOption: pg_query.LimitOption_LIMIT_OPTION_DEFAULT, Op: pg_query.SetOperation_SETOP_NONE}
 }
 
-func (s *session) copy(ctx context.Context, p *copyPlan) error {
+// transfer runs the COPY, up to its command tag.
+func (p *copyPlan) transfer(ctx context.Context) error {
 	switch {
 	case p.restore != nil:
-		return s.restore(ctx, p)
+		return p.restoreStream(ctx)
 	case isRestore(p.stmt):
-		return s.restoreRoles(ctx, p)
+		return p.restoreRoles(ctx)
 	case p.stmt.From:
-		return s.copyFrom(ctx, p)
+		return p.copyFrom(ctx)
 	}
-	return s.copyTo(ctx, p)
+	return p.copyTo(ctx)
 }
 
 // tableColumns are the columns that COPY s TO reads; nil means all. Without a list, a stream with columns writes what
@@ -219,7 +221,8 @@ var errOneColumn = &pgerror.Error{Code: pgerrcode.FeatureNotSupported, Message: 
 
 // codec is the session's, for the values of a COPY. Lines are converted as a whole: in some encodings a
 // backslash may be half of a letter.
-func (p *copyPlan) codec(s *session) *query.Codec {
+func (p *copyPlan) codec() *query.Codec {
+	s := p.session
 	if f := p.options.Format; f == copyformat.Binary || f == copyformat.Lines || s.codec.Client == nil {
 		return s.codec
 	}

@@ -34,7 +34,8 @@ const (
 // copyFrom appends what the client sends: within a transaction block to its
 // group, else in groups of its own, which are started without waiting for each
 // other.
-func (s *session) copyFrom(ctx context.Context, p *copyPlan) error {
+func (p *copyPlan) copyFrom(ctx context.Context) error {
+	s := p.session
 	follows := !s.tx.group.empty()
 	if !s.tx.block {
 		if err := s.closeGroup(ctx, p.stmt); err != nil {
@@ -45,7 +46,7 @@ func (s *session) copyFrom(ctx context.Context, p *copyPlan) error {
 		return err
 	}
 	in := &copyIn{session: s, plan: p, columns: p.inputColumns(), group: &s.tx.group, follows: follows}
-	in.codec = p.codec(s)
+	in.codec = p.codec()
 	in.decoder = copyformat.NewDecoder(p.options.Format, p.options.LineEncoding(s.encoding.client.Load()))
 	in.place.Relation = p.desc.Name
 	in.reader = copyformat.NewReader(p.options, in.columns, &in.place)
@@ -115,10 +116,10 @@ type copyIn struct {
 func (in *copyIn) openGroup(ctx context.Context) error {
 	s, p := in.session, in.plan
 	if p.desc.Shared {
-		if err := s.mustBeExpected(&p.desc); err != nil {
+		if err := s.shared.mustBeExpected(&p.desc); err != nil {
 			return err
 		}
-		if err := in.group.openShared(s.sharedStream(&p.desc)); err != nil {
+		if err := in.group.openShared(s.shared.open(&p.desc)); err != nil {
 			return err
 		}
 		return s.shared.sequencer.Admit(ctx) // now that no data is in the way, it needs no probe: see presence.go
@@ -348,7 +349,7 @@ func (in *copyIn) append(ctx context.Context) error {
 func (in *copyIn) startGroup(ctx context.Context, g *group, done func(error)) error {
 	s, c := in.session, g.claim
 	if g.shared != nil {
-		return s.startShared(ctx, g, s.sharedRequest(g), func(r sequencer.Result) { done(r.Err) })
+		return s.shared.start(ctx, g, s.shared.request(g), func(r sequencer.Result) { done(r.Err) })
 	}
 	g.promised = true // groups in flight keep their order, or fail
 	req := g.request(s.settings.AppendTimeout())

@@ -10,14 +10,15 @@ import (
 )
 
 // copyTo sends the rows of a query as CopyData, one message a row.
-func (s *session) copyTo(ctx context.Context, p *copyPlan) error {
+func (p *copyPlan) copyTo(ctx context.Context) error {
+	s := p.session
 	r, err := p.source.run(ctx, nil)
 	if err != nil {
 		return err
 	}
 	defer r.rows.Close()
 	out := &copyOut{session: s, plan: p, fields: p.source.columns(),
-		encoder: rowEncoder{p.codec(s), s.server.memory}, encoding: p.options.LineEncoding(s.encoding.client.Load())}
+		encoder: rowEncoder{p.codec(), s.server.memory}, encoding: p.options.LineEncoding(s.encoding.client.Load())}
 	out.writer = copyformat.Writer{Options: p.options, Columns: len(out.fields)}
 	if err := out.begin(); err != nil {
 		return err

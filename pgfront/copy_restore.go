@@ -34,12 +34,12 @@ func isRestore(stmt *sql.Copy) bool {
 }
 
 func planRestore(s *session, stmt *sql.Copy, _ []query.OID, _ *resolver) (statementPlan, error) {
-	p := &copyPlan{stmt: stmt, restore: &catalog.CreateRequest{Owner: s.access.role()}, width: len(backupDesc.Columns)}
+	p := &copyPlan{session: s, stmt: stmt, restore: &catalog.CreateRequest{Owner: s.access.role()}, width: len(backupDesc.Columns)}
 	if stmt.Columns != nil || stmt.Where != nil {
 		return nil, pgerror.Unsupported("COPY walle.restore with columns or WHERE")
 	}
 	if stmt.Stream.Name == restoreRolesName {
-		return planRestoreRoles(stmt)
+		return planRestoreRoles(s, stmt)
 	}
 	for _, opt := range stmt.Options {
 		var err error
@@ -80,14 +80,15 @@ func planRestore(s *session, stmt *sql.Copy, _ []query.OID, _ *resolver) (statem
 	return p, nil
 }
 
-// restore makes the stream.
-func (s *session) restore(ctx context.Context, p *copyPlan) error {
+// restoreStream makes the stream.
+func (p *copyPlan) restoreStream(ctx context.Context) error {
+	s := p.session
 	req := *p.restore
 	var err error
 	if req.Owner, err = s.access.mayCreate(); err != nil {
 		return err
 	}
-	access, err := s.restoredAccess(p)
+	access, err := p.restoredAccess()
 	if err != nil {
 		return err
 	}
@@ -108,7 +109,7 @@ func (s *session) restore(ctx context.Context, p *copyPlan) error {
 	for _, c := range backupDesc.Columns {
 		columns = append(columns, c.Name)
 	}
-	err = s.receiveBinary(ctx, p, req.Name, columns, func(in *copyIn, fields [][]byte) error {
+	err = p.receiveBinary(ctx, req.Name, columns, func(in *copyIn, fields [][]byte) error {
 		return to.row(ctx, in, fields)
 	})
 	if err == nil {
@@ -130,7 +131,8 @@ func (s *session) restore(ctx context.Context, p *copyPlan) error {
 
 // restoredAccess returns the owner and grants that the statement names, as far as their roles exist; nil if it names
 // none.
-func (s *session) restoredAccess(p *copyPlan) (*rights.Access, error) {
+func (p *copyPlan) restoredAccess() (*rights.Access, error) {
+	s := p.session
 	if p.access == nil {
 		return nil, nil
 	}
@@ -146,8 +148,9 @@ func (s *session) restoredAccess(p *copyPlan) (*rights.Access, error) {
 }
 
 // receiveBinary passes the rows that the client sends to use. name and columns are for errors.
-func (s *session) receiveBinary(ctx context.Context, p *copyPlan, name string, columns []string,
+func (p *copyPlan) receiveBinary(ctx context.Context, name string, columns []string,
 	use func(in *copyIn, fields [][]byte) error) error {
+	s := p.session
 	in := &copyIn{session: s, plan: p, codec: s.codec, columns: columns}
 	in.decoder = copyformat.NewDecoder(copyformat.Binary, nil)
 	in.place.Relation = name

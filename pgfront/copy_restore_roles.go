@@ -21,8 +21,8 @@ import (
 
 const restoreRolesName = "restore_roles"
 
-func planRestoreRoles(stmt *sql.Copy) (statementPlan, error) {
-	p := &copyPlan{stmt: stmt, width: 1}
+func planRestoreRoles(s *session, stmt *sql.Copy) (statementPlan, error) {
+	p := &copyPlan{session: s, stmt: stmt, width: 1}
 	for _, opt := range stmt.Options {
 		switch {
 		case opt.Name == "format" && opt.Value == "binary":
@@ -40,12 +40,13 @@ func planRestoreRoles(stmt *sql.Copy) (statementPlan, error) {
 	return p, nil
 }
 
-func (s *session) restoreRoles(ctx context.Context, p *copyPlan) error {
+func (p *copyPlan) restoreRoles(ctx context.Context) error {
+	s := p.session
 	if err := s.access.mustBeSuper(p.stmt); err != nil {
 		return err
 	}
 	var dump *rights.Dump
-	err := s.receiveBinary(ctx, p, restoreRolesName, []string{"dump"}, func(_ *copyIn, fields [][]byte) (err error) {
+	err := p.receiveBinary(ctx, restoreRolesName, []string{"dump"}, func(_ *copyIn, fields [][]byte) (err error) {
 		if dump != nil || len(fields) != 1 {
 			return errNotOneDump
 		}

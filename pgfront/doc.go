@@ -1,5 +1,5 @@
 // Package pgfront speaks PostgreSQL's protocol. It owns the sessions of clients: it turns their messages into
-// statements, and statements into requests to catalog and engine.
+// statements, and statements into requests to catalog and engine. docs/concepts.md explains the terms.
 //
 // Start at statements.go. Its table has a row for each kind of statement: the function that handles it, the right that
 // it needs, and whether it writes or is audited.
@@ -11,31 +11,40 @@
 //	plan.go                  finds the statement's row, looks its names up, and gives it types
 //	kind.go                  applies the row's rules before each run
 //	insert.go, select.go …   run the plan, as does package admin
-//	result.go                encodes the rows and the command tag; errors.go has the SQLSTATEs
+//	output.go                gathers the rows and the command tag; errors.go has the SQLSTATEs
 //	package outbox           sends them in order
 //
-// Appends leave this path. INSERT only buffers rows in the transaction's group. The group is started at the Sync, and
-// its answer waits in the outbox for the quorum, while the session goes on with the next message. So one session has a
-// thousand appends in flight, without a goroutine for any of them, and they are answered in their order. Other
-// statements first wait for them. The group of a shared stream goes to package sequencer instead of a claim: see shared.go.
+// Appends leave this path. INSERT only buffers rows in the transaction's group, and its answer begins a reply (reply.go).
+// At the Sync, commit.go starts the append, and the reply waits in the outbox for the quorum while the session goes on
+// with the next message. So one session has a thousand appends in flight, without a goroutine for any of them, and they
+// are answered in their order. Other statements first wait for them. The group of a shared stream goes to package
+// sequencer instead of a claim: see shared.go.
 //
-// # The state of a session
+// # The parts of a session
 //
-//	lifecycle      the running statement, and whether the session ends     lifecycle.go
-//	access         the role that it acts as, and what that role may do     access.go, permission.go
-//	transaction    its state and savepoints                                transaction.go
-//	pins           the streams as the transaction has first read them      isolation*.go, snapshot.go
-//	group          the rows that the transaction is going to append        group.go, close_group.go
-//	claims         the streams that the session may append to              claims.go, claim_end.go
-//	shared         the shared streams that it has appended to              shared.go
-//	statements     prepared statements                                     prepared.go
-//	portals        portals and cursors                                     portal.go, cursor.go
-//	channels       LISTEN                                                  listen.go
-//	reservation    its part of the memory for large messages               reservation.go
-//	roleShare      what all sessions of its role use of the node           role_share.go
+//	lifecycle       the running statement, and whether the session ends     lifecycle.go
+//	output          the messages that have yet to go to the outbox          output.go
+//	reply           those of them that wait for an append                   reply.go, reply_results.go
+//	access          the role that it acts as, and what that role may do     access.go, permission.go
+//	auditTrail      its lines in the audit trail                            audit.go
+//	transaction     its state and savepoints                                transaction.go
+//	pins            the streams as the transaction has first read them      isolation*.go, snapshot.go
+//	group           the rows that the transaction is going to append        group.go, close_group.go
+//	batch           the statements since the last Sync                      batch.go
+//	pipeline        whether the client has waited for its answers           pipeline.go
+//	claims          the streams that the session may append to              claims.go, claim_end.go
+//	claimWatcher    reports the loss of one claim                           claim_watcher.go
+//	sharedStreams   appends to shared streams                               shared.go
+//	resolver        finds the relations that a plan names                   resolver*.go
+//	statements      prepared statements                                     prepared.go
+//	portals         portals and cursors                                     portal.go, cursor.go
+//	channels        LISTEN                                                  listen.go
+//	subscriber      the commands of logical replication                     replication.go
+//	reservation     its part of the memory for large messages               reservation.go
+//	roleShare       what all sessions of its role use of the node           role_share.go
 //
-// One goroutine per connection, the session's, runs everything. A second one writes what had to wait. A third, for each
-// claim, waits to report its loss.
+// One goroutine per connection, the session's, runs everything. The outbox's goroutine writes what had to wait. Each
+// claimWatcher has two more.
 //
 // # The packages below
 //

@@ -44,21 +44,6 @@ func (s *Server) untilDrained() context.Context {
 	return d.ctx
 }
 
-// leaveIfDrained ends the session if its node is drained before c has ended. It runs in a goroutine of its own.
-func (s *session) leaveIfDrained(c *claim) {
-	select {
-	case <-c.Lost():
-		return
-	case <-s.server.untilDrained().Done():
-		s.life.leave()
-	}
-	select {
-	case <-c.Lost():
-	case <-time.After(drainPatience):
-		s.life.stop()
-	}
-}
-
 // shutdownError is what the client is told when its session ends because the node stops or is drained.
 func (s *session) shutdownError() *pgerror.Error {
 	told := *s.claims.shutdownError()

@@ -282,7 +282,7 @@ func (s *session) execute(p *portal, most int64) error {
 	if !s.tx.block && p.prepared.kind.has(notInBlock|closesGroup) {
 		s.tx.pins = nil // it has ended the transaction, and later reads must see its effect
 	}
-	s.auditStatement(p.prepared.audited(), err)
+	s.audit.statement(p.prepared.audited(), err)
 	s.timeStatement(p, began)
 	return err
 }
@@ -351,7 +351,7 @@ func (s *session) run(ctx context.Context, p *portal) error {
 	}
 	if isCopy {
 		p.ended = true
-		return s.copy(ctx, copying)
+		return copying.transfer(ctx)
 	}
 	p.role = s.access.role()
 	r, err := p.prepared.plan.run(ctx, p.args)

@@ -8,6 +8,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -187,4 +188,29 @@ func mayStill(
 		return nil
 	}
 	return errNoPrivilege(name)
+}
+
+// maySignal allows a signal with pg_signal_backend, or with the rights of the other session's role.
+func (ac *access) maySignal(other *activity.Session, signal activity.Signal) error {
+	a, err := ac.actor()
+	if err != nil {
+		return err
+	}
+	isSuper := func(r *rights.Role, exists bool) bool { return exists && r.Has(rights.Superuser) }
+	may := a.Has(other.Role) || a.Has(rights.PgSignalBackend)
+	if ac.believed { // all such clients act as a superuser, so their names have to tell them apart
+		may = other.User == ac.user || may && isSuper(a.State.ByName(ac.user))
+	}
+	superusers, whose := "cancel superuser query", "query is being canceled"
+	if signal == activity.Terminate {
+		superusers, whose = "terminate superuser process", "process is being terminated"
+	}
+	switch {
+	case isSuper(a.State.ByOID(other.Role)) && !a.Super():
+		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be a superuser to %s", superusers)
+	case !may:
+		return pgerror.Newf(pgerrcode.InsufficientPrivilege,
+			"must be a member of the role whose %s or member of pg_signal_backend", whose)
+	}
+	return nil
 }

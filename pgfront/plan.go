@@ -3,11 +3,9 @@ package pgfront
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -42,7 +40,7 @@ func (s *session) makePlan(p *prepared) error {
 	r := &resolver{session: s, snapshot: s.server.cfg.Catalog.Snapshot()}
 	p.kind = s.server.kinds.kindOf(p.stmt)
 	made, err := p.kind.plan(s, p.stmt, p.types, r)
-	if fresh := s.newerCatalog(r, err); fresh != nil {
+	if fresh := r.newerCatalog(err); fresh != nil {
 		r = &resolver{session: s, snapshot: fresh, refreshed: true}
 		made, err = p.kind.plan(s, p.stmt, p.types, r)
 	}
@@ -50,68 +48,21 @@ func (s *session) makePlan(p *prepared) error {
 		return r.doubt
 	}
 	if err != nil {
-		s.auditStatement(p, err)
+		s.audit.statement(p, err)
 		return located(p.stmt, err)
 	}
 	p.plan, p.names, p.deps, p.from = made, r, r.used, r.snapshot.Version()
 	return nil
 }
 
-// newerCatalog returns a fresh catalog if a statement was planned with an old one, and that may be why it failed, or it
-// needs fresh columns or names. Otherwise, or if this node finds no newer one, it returns nil.
-func (s *session) newerCatalog(r *resolver, failure error) *catalog.Snapshot {
-	suspect := pgerror.HasCode(failure, pgerrcode.UndefinedColumn, pgerrcode.SyntaxError) &&
-		!s.settings.ReadsLocal() && slices.ContainsFunc(r.used, func(d dependency) bool { return d.schema != nil })
-	patience := listPatience
-	switch {
-	case r.refreshed:
-		return nil
-	case s.needsFreshColumns(r):
-		patience = lookupPatience
-	case !suspect && !s.wantsFreshNames(r):
-		return nil
-	}
-	if fresh := s.tryRefresh(patience); fresh.Version() != r.snapshot.Version() {
-		return fresh
-	}
-	return nil
-}
-
-// tryRefresh returns a fresh catalog, or what this node knows if it gets none in time.
-func (s *session) tryRefresh(patience time.Duration) *catalog.Snapshot {
-	ctx, cancel := context.WithTimeout(s.life.running(), patience)
-	defer cancel()
-	if fresh, err := s.server.cfg.Catalog.Refresh(ctx); err == nil {
-		return fresh
-	}
-	return s.server.cfg.Catalog.Snapshot()
-}
-
-// wantsFreshNames reports whether a plan should know all renames. A tail continues from an id that its client got
-// elsewhere, such as from CLAIM CONSUMER on another node. In the name's previous stream it would find other entries.
-func (s *session) wantsFreshNames(r *resolver) bool { return r.follows && !s.settings.ReadsLocal() }
-
-// needsFreshColumns reports whether a plan must know all changes of columns that were acknowledged on any node.
-func (s *session) needsFreshColumns(r *resolver) bool {
-	return r.readsColumns && s.settings.Get("read_consistency") == "linearizable"
-}
-
-// outdates reports whether one of some names now means another stream, or other columns.
-func (r *resolver) outdates(deps []dependency) bool {
-	return slices.ContainsFunc(deps, func(d dependency) bool {
-		now, ok := r.find(d.name)
-		return !ok || now.ID != d.id || !now.Schema.Equal(d.schema)
-	})
-}
-
 // refresh makes p ready to run once more. It plans p again if its streams have changed.
 func (s *session) refresh(p *prepared) error {
-	if s.needsFreshColumns(p.names) {
+	if p.names.needsFreshColumns() {
 		if _, err := s.server.freshCatalog(s.life.running()); err != nil {
 			return err
 		}
-	} else if s.wantsFreshNames(p.names) {
-		s.tryRefresh(listPatience)
+	} else if p.names.wantsFreshNames() {
+		p.names.tryRefresh(listPatience)
 	}
 	snapshot := s.server.cfg.Catalog.Snapshot()
 	p.names.reset(snapshot)

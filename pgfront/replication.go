@@ -17,8 +17,13 @@ import (
 	"github.com/walle-log/walle/pgfront/settings"
 )
 
-// A client that connects with replication=database is a subscriber. Beside SQL it may send replication commands, each
-// alone in a Query. They have a grammar of their own, and no rows in the table of statements.
+// subscriber is a client that has connected with replication=database. Beside SQL it may send replication commands, each
+// alone in a Query. They have a grammar of their own, and no rows in the table of statements. While it streams, package
+// slots uses it as the connection.
+type subscriber struct {
+	session *session
+	broken  error // why the session cannot go on; only Receive sets it
+}
 
 // subscriberPatience is how long a subscriber waits to be let in by a node that may be cut off.
 const subscriberPatience = 2 * time.Second
@@ -35,8 +40,9 @@ func (s *Server) admitSubscriber() error {
 	return nil
 }
 
-// replicationCommand runs the text of a Query, if it is a replication command.
-func (s *session) replicationCommand(text string) (is bool, err error) {
+// run runs the text of a Query, if it is a replication command.
+func (c *subscriber) run(text string) (is bool, err error) {
+	s := c.session
 	cmd, err := logical.Parse(text)
 	switch {
 	case cmd == nil:
@@ -47,7 +53,7 @@ func (s *session) replicationCommand(text string) (is bool, err error) {
 	ctx := s.life.begin(text, time.Now()) // statement_timeout does not apply
 	defer s.end()
 	if err = s.out.box.AwaitAppends(ctx); err == nil {
-		err = s.runCommand(ctx, cmd)
+		err = c.runCommand(ctx, cmd)
 	}
 	if err = ended(ctx, err); err == nil {
 		s.out.sendTag(cmd.Tag())
@@ -55,23 +61,24 @@ func (s *session) replicationCommand(text string) (is bool, err error) {
 	return true, err
 }
 
-func (s *session) runCommand(ctx context.Context, cmd logical.Command) error {
+func (c *subscriber) runCommand(ctx context.Context, cmd logical.Command) error {
+	s := c.session
 	if start, ok := cmd.(logical.Start); ok {
-		return s.auditSlot(start.Tag(), start.Slot, s.startReplication(ctx, start))
+		return s.audit.slot(start.Tag(), start.Slot, c.startReplication(ctx, start))
 	}
 	s.watch.start()
 	defer s.watch.stop()
 	switch cmd := cmd.(type) {
 	case logical.CreateSlot:
-		return s.auditSlot(cmd.Tag(), cmd.Slot, s.createSlot(ctx, cmd))
+		return s.audit.slot(cmd.Tag(), cmd.Slot, c.createSlot(ctx, cmd))
 	case logical.AlterSlot:
 		return s.slots.Check(ctx, cmd.Slot)
 	case logical.DropSlot:
 		defer s.life.await()()
-		return s.auditSlot(cmd.Tag(), cmd.Slot, ended(ctx, s.slots.Drop(ctx, cmd)))
+		return s.audit.slot(cmd.Tag(), cmd.Slot, ended(ctx, s.slots.Drop(ctx, cmd)))
 	}
 	// IDENTIFY_SYSTEM. Programs start at its position, and 0/0 leaves the choice to the slot.
-	return s.sendOneRow(ctx, identifyFields, datum.String(fmt.Sprint(s.server.cfg.Catalog.Number())), datum.Int(1),
+	return c.sendOneRow(ctx, identifyFields, datum.String(fmt.Sprint(s.server.cfg.Catalog.Number())), datum.Int(1),
 		datum.String(logical.LSN(0).String()), datum.String(s.database))
 }
 
@@ -82,16 +89,18 @@ var (
 		field("snapshot_name", datum.TextOID), field("output_plugin", datum.TextOID)}
 )
 
-func (s *session) sendOneRow(ctx context.Context, fields []query.Field, row ...query.Value) error {
-	if err := s.out.sendRowDescription(fields, nil); err != nil {
+func (c *subscriber) sendOneRow(ctx context.Context, fields []query.Field, row ...query.Value) error {
+	out := &c.session.out
+	if err := out.sendRowDescription(fields, nil); err != nil {
 		return err
 	}
-	return s.out.sendRow(ctx, fields, nil, row)
+	return out.sendRow(ctx, fields, nil, row)
 }
 
 // createSlot runs CREATE_REPLICATION_SLOT. A new slot is before all entries, so its snapshot is empty: a subscriber
 // copies no rows, and gets all of them from the stream.
-func (s *session) createSlot(ctx context.Context, cmd logical.CreateSlot) error {
+func (c *subscriber) createSlot(ctx context.Context, cmd logical.CreateSlot) error {
+	s := c.session
 	if cmd.UseSnapshot && !s.tx.block {
 		return pgerror.Newf(pgerrcode.NoActiveSQLTransaction,
 			"CREATE_REPLICATION_SLOT … (SNAPSHOT 'use') must be called inside a transaction")
@@ -104,30 +113,24 @@ func (s *session) createSlot(ctx context.Context, cmd logical.CreateSlot) error 
 	if logical.IsSyncSlot(cmd.Slot) {
 		at = logical.SyncOrigin
 	}
-	return s.sendOneRow(ctx, createSlotFields,
+	return c.sendOneRow(ctx, createSlotFields,
 		datum.String(cmd.Slot), datum.String(at.String()), datum.Null, datum.String(cmd.Plugin))
 }
 
 // startReplication runs START_REPLICATION.
-func (s *session) startReplication(ctx context.Context, cmd logical.Start) error {
+func (c *subscriber) startReplication(ctx context.Context, cmd logical.Start) error {
+	s := c.session
 	timeout, _ := settings.ParseDuration(s.settings.Get("wal_sender_timeout")) // it was checked when it was set
 	s.out.box.SetWriteTimeout(timeout)
 	defer s.out.box.SetWriteTimeout(0)
 	defer s.life.await()()
-	client := &subscriber{session: s}
-	err := ended(ctx, s.slots.Stream(ctx, cmd, client, timeout))
-	s.broken = client.broken
+	err := ended(ctx, s.slots.Stream(ctx, cmd, c, timeout))
+	s.broken = c.broken
 	if err == nil {
 		s.out.Send(&pgproto3.CopyDone{})
 		s.out.sendTag("COPY 0")
 	}
 	return err
-}
-
-// subscriber is a session's connection as package slots sees it.
-type subscriber struct {
-	session *session
-	broken  error // why the session cannot go on; only Receive sets it
 }
 
 func (c *subscriber) Begin() error {

@@ -1,9 +1,7 @@
 package pgfront
 
 import (
-	"context"
 	"slices"
-	"time"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -97,51 +95,6 @@ func (r *resolver) findByOID(oid query.OID) (catalog.Desc, bool) {
 	return desc, r.session.access.mayFind(&desc, ok && desc.Consumer == nil)
 }
 
-// caughtUp reports whether this node knows what the names mean.
-func (s *Server) caughtUp() bool {
-	select {
-	case <-s.cfg.Catalog.CaughtUp():
-		return true
-	default:
-		return false
-	}
-}
-
-// lookupPatience is how long to ask the cluster about a stream that this node
-// does not know: when all nodes have just started, none knows how far the
-// catalog goes before the lease of its last writer is over.
-const lookupPatience = 5 * time.Second
-
-// freshCatalog is the catalog with all that happened before the call.
-func (s *Server) freshCatalog(ctx context.Context) (*catalog.Snapshot, error) {
-	bounded, cancel := context.WithTimeout(ctx, lookupPatience)
-	defer cancel()
-	fresh, err := s.cfg.Catalog.Refresh(bounded)
-	return fresh, ended(bounded, err)
-}
-
-// listPatience is how long a list of streams waits for others that do not answer:
-// after that it shows what this node knows.
-const listPatience = time.Second
-
-// listed is the catalog for a list of streams: with all that was changed on any
-// node before the call. If this node cannot find that out, the client is warned.
-func (s *session) listed(ctx context.Context) *catalog.Snapshot {
-	if s.settings.ReadsLocal() {
-		return s.server.cfg.Catalog.Snapshot()
-	}
-	bounded, cancel := context.WithTimeout(ctx, listPatience)
-	defer cancel()
-	fresh, err := s.server.cfg.Catalog.Refresh(bounded)
-	if err == nil {
-		return fresh
-	}
-	if ctx.Err() == nil {
-		s.out.notice("WARNING", errOldList)
-	}
-	return s.server.cfg.Catalog.Snapshot()
-}
-
 func (r *resolver) systemRelations() []relation.Relation {
 	return system.Relations(r.session.server.cluster, systemSession{r.session})
 }
@@ -180,12 +133,6 @@ func (r *resolver) Relations() []relation.Relation {
 		}
 	}
 	return list
-}
-
-func (r *resolver) refreshList() {
-	if r.snapshot != nil && !r.refreshed && !r.listed {
-		r.snapshot, r.listed = r.session.listed(r.session.life.running()), true
-	}
 }
 
 // Find is relation.Resolver's.

@@ -37,6 +37,7 @@ type session struct {
 	user, database string
 	since          time.Time
 	access         access
+	audit          auditTrail
 
 	account      *memory.Account // what the session keeps in memory
 	settingsKept memory.Charge
@@ -50,14 +51,15 @@ type session struct {
 	claims     claims
 	shared     sharedStreams
 	batch      batch
+	pipeline   pipeline
 	channels   channels
-	watchers   sync.WaitGroup // a goroutine for each claim, and for each channel listened to
+	watchers   sync.WaitGroup // the goroutines that watch claims and channels
 	statements statements
 	portals    portals
 	followers  int  // open scans that follow a stream
 	followed   bool // the running statement has begun such a scan
 	slots      slots.Manager
-	subscribes bool // the client has connected for logical replication
+	subscriber *subscriber // nil unless the client has connected for logical replication
 
 	tx      transaction
 	retries retries
@@ -106,6 +108,7 @@ func (s *Server) newSession(c *login.Client) (*session, error) {
 		session.out.box.Close(err)
 		return nil, err
 	}
+	session.audit = newAuditTrail(session) // now that it has a pid
 	c.Reader.Admit()
 	session.end()
 	session.welcome(c)
@@ -121,9 +124,14 @@ func (s *Server) makeSession(c *login.Client) *session {
 	}
 	session.out = output{server: s, settings: &session.settings, encoding: &session.encoding}
 	session.watch.session, session.ending = session, session.end
+	session.shared.session = session
+	session.pipeline = pipeline{reader: c.Reader, conn: c.Conn, out: &session.out, shared: &session.shared, claims: &session.claims}
 	session.reserved = reservation{life: &session.life}
 	session.channels = channels{session: session, listening: make(map[string]*listener)}
-	session.subscribes, session.slots = c.Replication, slots.Manager{Cluster: s.cluster, Session: slotsSession{session}}
+	session.slots = slots.Manager{Cluster: s.cluster, Session: slotsSession{session}}
+	if c.Replication {
+		session.subscriber = &subscriber{session: session}
+	}
 	session.view = &querySession{Session: &session.settings, session: session}
 	session.settings = settings.NewSession(s.settings, settingsOwner{session}, c.User)
 	return session
@@ -207,7 +215,7 @@ func (s *session) loop() error {
 			}
 		}
 		kind, body, err := s.awaitMessage()
-		s.noteMessage(kind)
+		s.pipeline.noteMessage(kind)
 		switch {
 		case err != nil:
 			if err := s.unread(kind, err); err != nil {
@@ -335,7 +343,7 @@ func (s *session) interrupt(cause *pgerror.Error) {
 
 // sendReady says that the session waits for the next statement.
 func (s *session) sendReady() {
-	s.noteReady()
+	s.pipeline.noteReady()
 	buf, mark := s.out.Begin('Z')
 	s.out.End(append(buf, s.tx.status()), mark)
 }

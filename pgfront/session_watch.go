@@ -58,12 +58,13 @@ func (w *watch) look() {
 	w.armed, w.done = false, done
 	w.mu.Unlock()
 	defer close(done)
-	w.session.readAhead()
+	w.readAhead()
 }
 
 // readAhead reads messages until there is no room for more, the client is gone,
 // or the reading is made to stop.
-func (s *session) readAhead() {
+func (w *watch) readAhead() {
+	s := w.session
 	for {
 		switch err := s.reader.Fill(); {
 		case err == nil:

@@ -9,7 +9,6 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
@@ -35,42 +34,16 @@ func (s *session) signal(pid int32, signal activity.Signal) (bool, error) {
 	other, unreachable := all.Find(ctx, nodes, pid)
 	done := false
 	if other != nil {
-		if err := s.maySignal(other, signal); err != nil {
+		if err := s.access.maySignal(other, signal); err != nil {
 			return false, err
 		}
 		done, unreachable = all.Signal(ctx, nodes, other, signal)
 	}
 	if done && signal == activity.Terminate {
-		s.server.audit("terminated", "role", s.user, "client", s.conn.RemoteAddr().String(), "pid", s.pid,
-			"other_pid", pid, "other_role", other.User, "other_node", other.Node)
+		s.audit.write("terminated", "other_pid", pid, "other_role", other.User, "other_node", other.Node)
 	}
 	s.warnUnreachable(unreachable, fmt.Sprintf("the session with PID %d may still be running", pid))
 	return done, nil
-}
-
-// maySignal allows a signal with pg_signal_backend, or with the rights of the other session's role.
-func (s *session) maySignal(other *activity.Session, signal activity.Signal) error {
-	a, err := s.access.actor()
-	if err != nil {
-		return err
-	}
-	isSuper := func(r *rights.Role, exists bool) bool { return exists && r.Has(rights.Superuser) }
-	may := a.Has(other.Role) || a.Has(rights.PgSignalBackend)
-	if s.access.believed { // all such clients act as a superuser, so their names have to tell them apart
-		may = other.User == s.user || may && isSuper(a.State.ByName(s.user))
-	}
-	superusers, whose := "cancel superuser query", "query is being canceled"
-	if signal == activity.Terminate {
-		superusers, whose = "terminate superuser process", "process is being terminated"
-	}
-	switch {
-	case isSuper(a.State.ByOID(other.Role)) && !a.Super():
-		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be a superuser to %s", superusers)
-	case !may:
-		return pgerror.Newf(pgerrcode.InsufficientPrivilege,
-			"must be a member of the role whose %s or member of pg_signal_backend", whose)
-	}
-	return nil
 }
 
 func (s *session) warnUnreachable(nodes []activity.Unreachable, consequence string) {

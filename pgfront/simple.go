@@ -29,8 +29,8 @@ func (s *session) simpleText(text string, valid bool) error {
 	if !valid {
 		return errFormat
 	}
-	if s.subscribes {
-		if is, err := s.replicationCommand(text); is {
+	if s.subscriber != nil {
+		if is, err := s.subscriber.run(text); is {
 			return err
 		}
 	}

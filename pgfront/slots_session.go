@@ -62,7 +62,7 @@ func (s slotsSession) MayServe() error {
 // The following make querySession a pgcatalog.SessionSlots.
 
 func (q *querySession) CheckPublications(ctx context.Context, names []string) error {
-	if !q.session.subscribes {
+	if q.session.subscriber == nil {
 		return nil
 	}
 	return q.session.slots.CheckPublications(ctx, names)
@@ -142,7 +142,7 @@ func (s *session) changeSlot(function, slot string, change func() error) error {
 	if err == nil {
 		err = change()
 	}
-	return s.auditSlot(function, slot, err)
+	return s.audit.slot(function, slot, err)
 }
 
 func (s *session) mayChangeSlots() error {

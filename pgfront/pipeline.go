@@ -1,11 +1,27 @@
 package pgfront
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/walle-log/walle/pgfront/socket"
+	"github.com/walle-log/walle/pgfront/wire"
+)
 
 // After an append to a shared stream has failed, those that the client has sent without knowing of it must fail too
 // (S7 of package sequencer). The protocol does not say what a client has read. But a request that arrives before the
 // last ReadyForQuery has left was surely sent without it, and a client that does not pipeline never sends one. All
 // other requests count as retries, although they may only have been slow. The same goes for an ACK after any error.
+
+// pipeline finds out whether the client has waited for all answers before its next request.
+type pipeline struct {
+	reader *wire.Reader
+	conn   *socket.Conn
+	out    *output
+	shared *sharedStreams
+	claims *claims
+
+	next clientState
+}
 
 // clientState is what a session knows of its client's next message.
 type clientState uint8
@@ -21,34 +37,38 @@ const (
 const noRequest = "Hdcf"
 
 // noteReady looks for input before ReadyForQuery is sent. Afterwards, a quick retry might be there.
-func (s *session) noteReady() {
-	s.shared.client = mayWait
+func (p *pipeline) noteReady() {
+	p.next = mayWait
 	switch {
-	case s.shared.sequencer == nil && !s.claims.consumes:
-	case s.reader.BufferedOtherThan(noRequest):
-		s.shared.client = isFarAhead
-	case s.reader.Buffered() || s.conn.HasInput():
-		s.shared.client = isAhead
+	case p.shared.sequencer == nil && !p.claims.consumes:
+	case p.reader.BufferedOtherThan(noRequest):
+		p.next = isFarAhead
+	case p.reader.Buffered() || p.conn.HasInput():
+		p.next = isAhead
 	}
 }
 
 // noteMessage lets appends and ACKs go on after a failure, if the client may have waited for all answers.
-func (s *session) noteMessage(kind byte) {
-	all := &s.shared
-	if all.client == inRequest {
+func (p *pipeline) noteMessage(kind byte) {
+	if p.next == inRequest {
 		return
 	}
 	if strings.IndexByte(noRequest, kind) >= 0 {
-		if all.client == isAhead {
-			all.client = mayWait
+		if p.next == isAhead {
+			p.next = mayWait
 		}
 		return
 	}
-	if all.client == mayWait && all.sequencer != nil && all.sequencer.Failed() && s.out.Len() == 0 && s.out.box.Empty() {
-		all.sequencer.Resume()
+	if series := p.shared.sequencer; series != nil && series.Failed() && p.hasWaited() {
+		series.Resume()
 	}
-	if all.client == mayWait && s.claims.consumes && s.out.Len() == 0 && s.out.box.Empty() {
-		s.out.box.SetFailed(false)
+	if p.claims.consumes && p.hasWaited() {
+		p.out.box.SetFailed(false)
 	}
-	all.client = inRequest
+	p.next = inRequest
+}
+
+// hasWaited reports whether the client may have read all answers before it sent the request that begins.
+func (p *pipeline) hasWaited() bool {
+	return p.next == mayWait && p.out.Len() == 0 && p.out.box.Empty()
 }

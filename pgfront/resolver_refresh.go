@@ -1,0 +1,110 @@
+package pgfront
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/pgfront/pgerror"
+)
+
+// A node's copy of the catalog may lag behind. This file decides when a plan needs a fresh one.
+
+// newerCatalog returns a fresh catalog if a statement was planned with an old one, and that may be why it failed, or it
+// needs fresh columns or names. Otherwise, or if this node finds no newer one, it returns nil.
+func (r *resolver) newerCatalog(failure error) *catalog.Snapshot {
+	suspect := pgerror.HasCode(failure, pgerrcode.UndefinedColumn, pgerrcode.SyntaxError) &&
+		!r.session.settings.ReadsLocal() && slices.ContainsFunc(r.used, func(d dependency) bool { return d.schema != nil })
+	patience := listPatience
+	switch {
+	case r.refreshed:
+		return nil
+	case r.needsFreshColumns():
+		patience = lookupPatience
+	case !suspect && !r.wantsFreshNames():
+		return nil
+	}
+	if fresh := r.tryRefresh(patience); fresh.Version() != r.snapshot.Version() {
+		return fresh
+	}
+	return nil
+}
+
+// tryRefresh returns a fresh catalog, or what this node knows if it gets none in time.
+func (r *resolver) tryRefresh(patience time.Duration) *catalog.Snapshot {
+	ctx, cancel := context.WithTimeout(r.session.life.running(), patience)
+	defer cancel()
+	if fresh, err := r.session.server.cfg.Catalog.Refresh(ctx); err == nil {
+		return fresh
+	}
+	return r.session.server.cfg.Catalog.Snapshot()
+}
+
+// wantsFreshNames reports whether a plan should know all renames. A tail continues from an id that its client got
+// elsewhere, such as from CLAIM CONSUMER on another node. In the name's previous stream it would find other entries.
+func (r *resolver) wantsFreshNames() bool { return r.follows && !r.session.settings.ReadsLocal() }
+
+// needsFreshColumns reports whether a plan must know all changes of columns that were acknowledged on any node.
+func (r *resolver) needsFreshColumns() bool {
+	return r.readsColumns && r.session.settings.Get("read_consistency") == "linearizable"
+}
+
+// outdates reports whether one of some names now means another stream, or other columns.
+func (r *resolver) outdates(deps []dependency) bool {
+	return slices.ContainsFunc(deps, func(d dependency) bool {
+		now, ok := r.find(d.name)
+		return !ok || now.ID != d.id || !now.Schema.Equal(d.schema)
+	})
+}
+
+// caughtUp reports whether this node knows what the names mean.
+func (s *Server) caughtUp() bool {
+	select {
+	case <-s.cfg.Catalog.CaughtUp():
+		return true
+	default:
+		return false
+	}
+}
+
+// lookupPatience is how long to ask the cluster about a stream that this node
+// does not know: when all nodes have just started, none knows how far the
+// catalog goes before the lease of its last writer is over.
+const lookupPatience = 5 * time.Second
+
+// freshCatalog is the catalog with all that happened before the call.
+func (s *Server) freshCatalog(ctx context.Context) (*catalog.Snapshot, error) {
+	bounded, cancel := context.WithTimeout(ctx, lookupPatience)
+	defer cancel()
+	fresh, err := s.cfg.Catalog.Refresh(bounded)
+	return fresh, ended(bounded, err)
+}
+
+// listPatience is how long a list of streams waits for others that do not answer:
+// after that it shows what this node knows.
+const listPatience = time.Second
+
+// refreshList prepares for a list of streams, which should have all that was changed on any node before the call. If
+// this node cannot find that out, the client is warned.
+func (r *resolver) refreshList() {
+	if r.snapshot == nil || r.refreshed || r.listed {
+		return
+	}
+	r.listed = true
+	s := r.session
+	if !s.settings.ReadsLocal() {
+		ctx := s.life.running()
+		fresh, err := s.server.refreshWithin(ctx, listPatience)
+		if err == nil {
+			r.snapshot = fresh
+			return
+		}
+		if ctx.Err() == nil {
+			s.out.notice("WARNING", errOldList)
+		}
+	}
+	r.snapshot = s.server.cfg.Catalog.Snapshot()
+}

@@ -29,8 +29,8 @@ func (s *session) simpleText(text string, valid bool) error {
 	if !valid {
 		return errFormat
 	}
-	if s.subscribes {
-		if is, err := s.replicationCommand(text); is {
+	if s.subscriber != nil {
+		if is, err := s.subscriber.run(text); is {
 			return err
 		}
 	}
@@ -88,7 +88,7 @@ func (s *session) simpleStatement(stmt sql.Statement) error {
 		p.formats = f.formats()
 	}
 	if fields := p.prepared.columns(); fields != nil {
-		if err := s.sendRowDescription(fields, p.formats); err != nil {
+		if err := s.out.sendRowDescription(fields, p.formats); err != nil {
 			return err
 		}
 	}

@@ -4,7 +4,8 @@ WORKDIR /src
 COPY go.mod go.sum ./
 RUN go mod download
 COPY . .
-RUN go build -o /out/walle ./cmd/walle && go run ./tools/notices >/out/THIRD_PARTY_NOTICES
+ENV GOFLAGS=-tags=pebblegozstd
+RUN go build -ldflags='-s -w' -o /out/walle ./cmd/walle && go run ./tools/notices >/out/THIRD_PARTY_NOTICES
 
 FROM docker.io/library/debian:bookworm-slim
 RUN useradd --system --user-group --uid 900 --home-dir /var/lib/walle --create-home walle

@@ -1,6 +1,11 @@
 # The commands of the README and of CI; plain go does the rest.
 .PHONY: demo install test long bench ci release nemesis explore nodes deploy
 
+# Without this tag, Pebble compiles a zstd in C that the store never uses. It is in the environment, so that the tests
+# which build the program have it too.
+override GOFLAGS := $(shell go env GOFLAGS) -tags=pebblegozstd
+export GOFLAGS
+
 # pg_query_go v5 defines strchrnul, which macOS declares itself from 15.4 on. Older versions must not get the flag.
 ifeq ($(shell uname -s),Darwin)
 ifeq ($(shell echo 'void *f = strchrnul;' | $(CC) -include string.h -fsyntax-only -xc - 2>/dev/null && echo yes),yes)
@@ -13,7 +18,7 @@ demo:
 	go run ./cmd/walle demo
 
 install:
-	go install ./cmd/walle
+	go install -ldflags='-s -w' ./cmd/walle
 
 # The packages with the longest tests begin first: at the end of the list, they would run alone.
 test:

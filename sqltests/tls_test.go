@@ -12,7 +12,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/sqltests"
-	"github.com/walle-log/walle/tools/longtest"
 )
 
 // secureCluster starts nodes with the certificates in dir, which end with the test.
@@ -36,7 +35,6 @@ func secureCluster(t *testing.T, dir string, n int) *sqltests.Cluster {
 // TestClientsTLS fails where an application cannot use the certificates as walle cert makes them, or meets something
 // on a connection with TLS that it does not meet on one without.
 func TestClientsTLS(t *testing.T) {
-	longtest.Only(t)
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "certs")
 	testClients(t, secureCluster(t, dir, 2))
@@ -44,7 +42,6 @@ func TestClientsTLS(t *testing.T) {
 
 // TestClientsPassword fails where an application cannot log in with a password, or cannot bind it to the connection.
 func TestClientsPassword(t *testing.T) {
-	longtest.Only(t)
 	t.Parallel()
 	c := secureCluster(t, filepath.Join(t.TempDir(), "certs"), 2)
 	mustExec(t, connect(t, c.DSN(1)), "ALTER USER walle PASSWORD 'secret'")

@@ -12,6 +12,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 const (
@@ -30,16 +32,11 @@ var sessionSettings = map[string]string{
 	"heartbeat_interval":   "250ms", // and an idle follower within probeAfter
 }
 
-// splitHosts returns a configuration for each host. With sslmode=prefer, pgx lists a host twice.
+// splitHosts returns a configuration for each host.
 func splitHosts(config *pgconn.Config) (hosts []*pgconn.Config) {
-	first := &pgconn.FallbackConfig{Host: config.Host, Port: config.Port, TLSConfig: config.TLSConfig}
-	for _, f := range slices.Concat([]*pgconn.FallbackConfig{first}, config.Fallbacks) {
-		if n := len(hosts) - 1; n >= 0 && hosts[n].Host == f.Host && hosts[n].Port == f.Port {
-			hosts[n].Fallbacks = append(hosts[n].Fallbacks, f)
-			continue
-		}
+	for _, host := range pghost.List(config) {
 		h := config.Copy()
-		h.Host, h.Port, h.TLSConfig, h.Fallbacks = f.Host, f.Port, f.TLSConfig, nil
+		pghost.Set(h, host)
 		h.Database = cmp.Or(h.Database, "walle")
 		h.ConnectTimeout = cmp.Or(h.ConnectTimeout, connectTimeout)
 		h.RuntimeParams = make(map[string]string)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 // Test for these errors with errors.Is.
@@ -57,8 +59,7 @@ func (e serverError) Error() string {
 
 // isNodeFailure reports whether the error is about the node or the session, and not about the statement.
 func (e serverError) isNodeFailure() bool {
-	return e.SeverityUnlocalized == "FATAL" || strings.HasPrefix(e.Code, "57") ||
-		slices.Contains([]string{"08001", "08006", "08007", "40001", "58030"}, e.Code)
+	return pghost.NodeFailed(e) || e.SeverityUnlocalized == "FATAL" || hasCode(e, "57014", "40001")
 }
 
 // sqlState is empty unless err comes from the cluster.

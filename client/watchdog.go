@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgproto3"
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 // A frozen node breaks no connection, and its kernel answers TCP keepalives. So a connection watches for silence while
@@ -94,21 +94,11 @@ func (c *conn) Write(p []byte) (written int, err error) {
 	return written + n, err
 }
 
-// probe asks the node for GSS encryption, which it declines before any login. Only a timeout counts: a node that shuts
-// down refuses new connections while it still serves the old ones.
+// probe returns errFrozen if the node does not answer on a second connection.
 func (c *conn) probe() error {
 	ctx, cancel := context.WithTimeout(context.Background(), c.probeAfter+min(2*c.handshake, time.Second))
 	defer cancel()
-	socket, err := c.redial(ctx)
-	if err == nil {
-		defer socket.Close()
-		defer context.AfterFunc(ctx, func() { _ = socket.SetDeadline(time.Now()) })()
-		request, _ := new(pgproto3.GSSEncRequest).Encode(nil) // it never fails
-		if _, err = socket.Write(request); err == nil {
-			_, err = socket.Read(make([]byte, 1))
-		}
-	}
-	if os.IsTimeout(err) {
+	if pghost.Frozen(ctx, c.redial) {
 		return errFrozen
 	}
 	return nil

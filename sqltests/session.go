@@ -4,13 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"regexp"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 // A Session is one connection to one node. Its methods are called by one goroutine at a time, but
@@ -199,30 +200,16 @@ func SplitDSN(dsn string) ([]string, error) {
 	if err != nil {
 		return nil, fmt.Errorf("dsn %q: %w", dsn, err)
 	}
-	var hosts []string
-	add := func(host string, port uint16) {
-		if at := net.JoinHostPort(host, fmt.Sprint(port)); !slices.Contains(hosts, at) {
-			hosts = append(hosts, at)
-		}
-	}
-	add(cfg.Host, cfg.Port)
-	for _, f := range cfg.Fallbacks {
-		add(f.Host, f.Port)
-	}
-	dsns := make([]string, len(hosts))
-	for i, at := range hosts {
-		host, port, err := net.SplitHostPort(at)
-		if err != nil {
-			return nil, fmt.Errorf("dsn %q: %w", dsn, err)
-		}
-		settings := fmt.Sprintf("host=%s port=%s user=%s dbname=%s", quote(host), port, quote(cfg.User), quote(cfg.Database))
+	var dsns []string
+	for _, h := range pghost.List(cfg) {
+		settings := fmt.Sprintf("host=%s port=%d user=%s dbname=%s", quote(h[0].Host), h[0].Port, quote(cfg.User), quote(cfg.Database))
 		if cfg.Password != "" {
 			settings += " password=" + quote(cfg.Password)
 		}
 		if cfg.TLSConfig == nil {
 			settings += " sslmode=disable"
 		}
-		dsns[i] = settings
+		dsns = append(dsns, settings)
 	}
 	return dsns, nil
 }

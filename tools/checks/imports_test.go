@@ -20,7 +20,7 @@ var homes = map[string][]string{
 	"github.com/pganalyze/pg_query_go":        {"pgfront"},
 	"github.com/jackc/pgerrcode":              {"pgfront"},
 	"github.com/jackc/pgproto3":               {"pgfront"},
-	"github.com/jackc/pgx":                    {"pgfront", "client", "cmd", "sqltests", "tools", "examples"},
+	"github.com/jackc/pgx":                    {"pgfront", "client", "internal/pghost", "cmd", "sqltests", "tools", "examples"},
 	"github.com/spf13/cobra":                  {"cmd"},
 	"github.com/cockroachdb/datadriven":       {}, // tests only, as are the next
 	"github.com/anishathalye/porcupine":       {"tools"},
@@ -58,8 +58,8 @@ func TestImportDirection(t *testing.T) {
 
 // TestClientImports fails where the client would make its users build more than pgx, or need a C compiler.
 func TestClientImports(t *testing.T) {
-	// Package clienttest also imports those in internal.
-	light := []string{"client", "client/clienttest", "internal/launch", "internal/port"}
+	// Package client imports pghost, and clienttest also the others in internal.
+	light := []string{"client", "client/clienttest", "internal/launch", "internal/pghost", "internal/port"}
 	for _, f := range goFiles(t) {
 		if !slices.Contains(light, f.dir()) || f.test() {
 			continue
@@ -67,7 +67,8 @@ func TestClientImports(t *testing.T) {
 		for _, p := range f.imports() {
 			host, _, _ := strings.Cut(p, "/")
 			standard := !strings.Contains(host, ".") && p != "C"
-			helper := f.dir() != "client" && slices.Contains(light, strings.TrimPrefix(p, module+"/"))
+			own := strings.TrimPrefix(p, module+"/")
+			helper := own == "internal/pghost" || f.dir() != "client" && slices.Contains(light, own)
 			if !standard && !helper && !under(p, "github.com/jackc/pgx/v5") {
 				t.Errorf("%s imports %s: the client needs only pgx and the standard library", f.name, p)
 			}

@@ -122,7 +122,9 @@ func TestSQLStatesInOnePlace(t *testing.T) {
 			t.Errorf("SQLSTATE %s in each of %v", code, files)
 		}
 	}
-	below := func(f goFile) bool { return layer(f.dir()) >= 0 && layer(f.dir()) < layer("pgfront/x") }
+	below := func(f goFile) bool { // pghost is part of the clients
+		return layer(f.dir()) >= 0 && layer(f.dir()) < layer("pgfront/x") && f.dir() != "internal/pghost"
+	}
 	for code, files := range codes(t, below) {
 		t.Errorf("SQLSTATE %s in %v: give the error a kind", code, files)
 	}

@@ -10,12 +10,13 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"slices"
 	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 // Timeout limits the time that one host may take to open a session, unless connect_timeout is set.
@@ -59,15 +60,13 @@ func ConnectTo(ctx context.Context, cfg *pgx.ConnConfig, addr string) (*pgx.Conn
 		return nil, err
 	}
 	other := cfg.Copy()
-	other.Fallbacks = slices.DeleteFunc(other.Fallbacks, func(f *pgconn.FallbackConfig) bool {
-		return f.Host != cfg.Host || f.Port != cfg.Port
-	})
-	other.Host, other.Port, other.Database = host, uint16(n), database
-	nameServer(other.TLSConfig, host)
-	for _, f := range other.Fallbacks { // the attempt without TLS, if cfg allows it
-		f.Host, f.Port = host, uint16(n)
-		nameServer(f.TLSConfig, host)
+	attempts := pghost.List(&other.Config)[0]
+	for _, attempt := range attempts {
+		attempt.Host, attempt.Port = host, uint16(n)
+		nameServer(attempt.TLSConfig, host)
 	}
+	pghost.Set(&other.Config, attempts)
+	other.Database = database
 	return Connect(ctx, other)
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 // Session calls work with a new session. The error has its DETAIL and HINT.
@@ -55,7 +56,7 @@ func session(ctx context.Context, cfg *pgx.ConnConfig, work func(*pgx.Conn) erro
 	}
 	defer conn.Close(context.WithoutCancel(ctx))
 	err = work(conn)
-	if err != nil && (conn.IsClosed() || slices.Contains([]string{"57P01", "57P03", "08006", "58030"}, Code(err))) {
+	if err != nil && (conn.IsClosed() || pghost.NodeFailed(err)) {
 		return lost, err
 	}
 	return finished, err
@@ -85,7 +86,7 @@ func (f Flags) Resume(ctx context.Context, r Resumption) error {
 			return nil
 		case ctx.Err() != nil && err != nil:
 			return errors.New("interrupted")
-		case end == finished, end == unreachable && attempt == 1, !r.Endless && attempt > countHosts(cfg):
+		case end == finished, end == unreachable && attempt == 1, !r.Endless && attempt > len(pghost.List(&cfg.Config)):
 			return Explain(err)
 		case time.Since(warned) > warnEvery:
 			r.Warn(fmt.Sprint("connecting again: ", Explain(err)))
@@ -97,23 +98,11 @@ func (f Flags) Resume(ctx context.Context, r Resumption) error {
 	}
 }
 
-// hosts lists the attempts of a connection. A host has two if it is tried with and without TLS.
-func hosts(cfg *pgx.ConnConfig) []*pgconn.FallbackConfig {
-	return append([]*pgconn.FallbackConfig{{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}}, cfg.Fallbacks...)
-}
-
-func sameHost(a, b *pgconn.FallbackConfig) bool { return a.Host == b.Host && a.Port == b.Port }
-
-func countHosts(cfg *pgx.ConnConfig) int { return len(slices.CompactFunc(hosts(cfg), sameHost)) }
-
 // Rotate returns a copy of cfg in which the first host is the last.
 func Rotate(cfg *pgx.ConnConfig) *pgx.ConnConfig {
 	cfg = cfg.Copy()
-	all := hosts(cfg)
-	if next := slices.IndexFunc(all, func(h *pgconn.FallbackConfig) bool { return !sameHost(h, all[0]) }); next > 0 {
-		all = slices.Concat(all[next:], all[:next])
-	}
-	cfg.Host, cfg.Port, cfg.TLSConfig, cfg.Fallbacks = all[0].Host, all[0].Port, all[0].TLSConfig, all[1:]
+	hosts := pghost.List(&cfg.Config)
+	pghost.Set(&cfg.Config, append(hosts[1:], hosts[0])...)
 	return cfg
 }
 

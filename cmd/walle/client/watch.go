@@ -2,21 +2,20 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
-	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 // watchedConn is a connection that fails when its node freezes.
 //
-// TCP keepalives do not notice a frozen process, because its kernel answers them. A deadline does not fit either:
-// CLAIM and other statements may wait for any time. So when the client has been waiting for a while, a second
-// connection probes whether the node still answers at all.
+// A deadline does not fit, because CLAIM and other statements may wait for any time. So when the client has been
+// waiting for a while, a second connection probes whether the node still answers at all.
 type watchedConn struct {
 	net.Conn
 	stop     context.CancelFunc // ends watch
@@ -38,8 +37,7 @@ func dialWatched(ctx context.Context, dial pgconn.DialFunc, network, address str
 	go c.watch(ctx, timeout, func() bool {
 		ctx, cancel := context.WithTimeout(ctx, 2*timeout)
 		defer cancel()
-		err, ok := errors.AsType[net.Error](probe(ctx, dial, network, address))
-		return ok && err.Timeout()
+		return pghost.Frozen(ctx, func(ctx context.Context) (net.Conn, error) { return dial(ctx, network, address) })
 	})
 	return c, nil
 }
@@ -60,22 +58,6 @@ func (c *watchedConn) watch(ctx context.Context, every time.Duration, probeTimes
 			return
 		}
 	}
-}
-
-// probe asks the node for GSS encryption, which it declines before any login. Only a timeout shows that the node is
-// frozen: one that shuts down refuses new connections while it still serves the old ones.
-func probe(ctx context.Context, dial pgconn.DialFunc, network, address string) error {
-	conn, err := dial(ctx, network, address)
-	if err != nil {
-		return err
-	}
-	defer conn.Close()
-	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
-	request, _ := new(pgproto3.GSSEncRequest).Encode(nil) // it never fails
-	if _, err = conn.Write(request); err == nil {
-		_, err = conn.Read(make([]byte, 1))
-	}
-	return err
 }
 
 func (c *watchedConn) Read(p []byte) (int, error) {

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"sync"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 const (
@@ -57,18 +57,12 @@ func newPool(cfg *pgx.ConnConfig) *pool {
 	return &pool{cfg: cfg, hosts: splitHosts(cfg)}
 }
 
-// splitHosts returns a configuration for each host of cfg. A host may have two attempts, with TLS and without.
+// splitHosts returns a configuration for each host of cfg.
 func splitHosts(cfg *pgx.ConnConfig) (hosts []host) {
-	first := &pgconn.FallbackConfig{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}
-	for _, attempt := range slices.Concat([]*pgconn.FallbackConfig{first}, cfg.Fallbacks) {
-		address := net.JoinHostPort(attempt.Host, strconv.Itoa(int(attempt.Port)))
-		if i := indexOf(hosts, address); i >= 0 {
-			hosts[i].cfg.Fallbacks = append(hosts[i].cfg.Fallbacks, attempt)
-			continue
-		}
+	for _, h := range pghost.List(&cfg.Config) {
 		one := cfg.Copy()
-		one.Host, one.Port, one.TLSConfig, one.Fallbacks = attempt.Host, attempt.Port, attempt.TLSConfig, nil
-		hosts = append(hosts, host{address, one})
+		pghost.Set(&one.Config, h)
+		hosts = append(hosts, host{h.Addr(), one})
 	}
 	return hosts
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/load/table"
+	"github.com/walle-log/walle/internal/pghost"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -65,14 +66,6 @@ const (
 	codeNoStream     = "42P01"
 	codeShuttingDown = "57P01"
 )
-
-// codeOf returns the SQLSTATE of an error from the cluster, or "".
-func codeOf(err error) string {
-	if told, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return told.Code
-	}
-	return ""
-}
 
 // notApplied reports whether the error of a commit shows that its entries will never be in the stream.
 func notApplied(err error) bool {
@@ -158,9 +151,9 @@ func (s *sqlSession) claim(ctx context.Context, stream string, shared bool) (c c
 
 // classify marks the errors after which the load continues with another session.
 func (s *sqlSession) classify(err error) error {
-	code := codeOf(err)
+	code := client.Code(err)
 	if err != nil && code == "" && (s.conn == nil || s.conn.IsClosed()) ||
-		strings.HasPrefix(code, "08") || strings.HasPrefix(code, "57P") || code == codeTermRisen ||
+		pghost.NodeFailed(err) || code == codeTermRisen ||
 		code == codeFieldCount { // a column was added
 		return lostError{err}
 	}
@@ -219,7 +212,7 @@ func (s *sqlSession) count(ctx context.Context, r run) (found, trimmed int64, er
 				"SELECT count(*) FROM "+s.stream+" WHERE entry_id BETWEEN $1 AND $2 AND term = $3",
 				r.Entry+trimmed, r.lastEntry(), int64(r.Term)).Scan(&found)
 		}
-		if codeOf(err) != codeTrimmed {
+		if client.Code(err) != codeTrimmed {
 			break
 		}
 	}
@@ -239,7 +232,7 @@ func (s *sqlSession) compare(ctx context.Context, first int64, lines [][]byte) (
 		err = send(first+int64(last), lines[last:])
 	}
 	switch {
-	case codeOf(err) == codeOtherData:
+	case client.Code(err) == codeOtherData:
 		return different, nil
 	case err != nil:
 		return different, s.classify(err)

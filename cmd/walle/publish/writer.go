@@ -12,6 +12,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 // patience is how long a writer tries to append some rows after the first failure.
@@ -136,7 +137,7 @@ func (w *writer) mayRetry(err error) bool {
 	case code == "":
 		return w.conn.IsClosed()
 	default: // 40001: the term has risen, or the stream was replaced; 55000: the node has ended the claim
-		return strings.HasPrefix(code, "08") || strings.HasPrefix(code, "57P") || code == "40001" || code == "55000"
+		return pghost.NodeFailed(err) || code == "40001" || code == "55000"
 	}
 }
 

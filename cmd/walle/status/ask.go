@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/internal/pghost"
 )
 
 // patience is how long all hosts together have to answer. A node needs up to a second if others hang.
@@ -55,17 +56,11 @@ func ask(ctx context.Context, cfg *pgx.ConnConfig) (report, error) {
 	return unanswered(failures)
 }
 
-// eachHost returns a configuration for each host of cfg. One host may have several attempts, with and without TLS.
+// eachHost returns a configuration for each host of cfg.
 func eachHost(cfg *pgx.ConnConfig) (hosts []*pgx.ConnConfig) {
-	first := &pgconn.FallbackConfig{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}
-	for _, attempt := range append([]*pgconn.FallbackConfig{first}, cfg.Fallbacks...) {
-		same := func(c *pgx.ConnConfig) bool { return c.Host == attempt.Host && c.Port == attempt.Port }
-		if i := slices.IndexFunc(hosts, same); i >= 0 {
-			hosts[i].Fallbacks = append(hosts[i].Fallbacks, attempt)
-			continue
-		}
+	for _, attempts := range pghost.List(&cfg.Config) {
 		host := cfg.Copy()
-		host.Host, host.Port, host.TLSConfig, host.Fallbacks = attempt.Host, attempt.Port, attempt.TLSConfig, nil
+		pghost.Set(&host.Config, attempts)
 		host.ValidateConnect = nil // a drained node can tell as well as any other
 		hosts = append(hosts, host)
 	}

@@ -1,0 +1,83 @@
+// Package pghost is what a client needs to move between the nodes of a cluster: the hosts of a connection string
+// ([List]), the errors after which another node may succeed ([NodeFailed]), and a probe that tells a frozen node from a
+// slow statement ([Frozen]).
+//
+// Package client and the commands share it, so it imports only pgx and the standard library.
+package pghost
+
+import (
+	"context"
+	"errors"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/jackc/pgx/v5/pgproto3"
+)
+
+// Host is the attempts to connect to one address. With sslmode=prefer there are two, with TLS and without.
+type Host []*pgconn.FallbackConfig
+
+// Addr returns host:port.
+func (h Host) Addr() string { return addr(h[0]) }
+
+func addr(attempt *pgconn.FallbackConfig) string {
+	return net.JoinHostPort(attempt.Host, strconv.Itoa(int(attempt.Port)))
+}
+
+// List returns each host of cfg once, in the order in which they are tried. They share their TLS settings with cfg.
+func List(cfg *pgconn.Config) (hosts []Host) {
+	first := &pgconn.FallbackConfig{Host: cfg.Host, Port: cfg.Port, TLSConfig: cfg.TLSConfig}
+	for _, attempt := range slices.Concat([]*pgconn.FallbackConfig{first}, cfg.Fallbacks) {
+		i := slices.IndexFunc(hosts, func(h Host) bool { return h.Addr() == addr(attempt) })
+		if i < 0 {
+			i, hosts = len(hosts), append(hosts, nil)
+		}
+		hosts[i] = append(hosts[i], attempt)
+	}
+	return hosts
+}
+
+// Set replaces the hosts of cfg. There must be at least one.
+func Set(cfg *pgconn.Config, hosts ...Host) {
+	attempts := slices.Concat(hosts...)
+	cfg.Host, cfg.Port, cfg.TLSConfig, cfg.Fallbacks = attempts[0].Host, attempts[0].Port, attempts[0].TLSConfig, attempts[1:]
+}
+
+// NodeFailed reports whether err has a SQLSTATE that is about the node and not about the statement, so that another node
+// may succeed. It does not tell whether an append was applied.
+func NodeFailed(err error) bool {
+	told, ok := errors.AsType[*pgconn.PgError](err)
+	switch {
+	case !ok:
+		return false
+	case told.Code == "08P01": // from a node, a protocol violation; PgBouncer also ends a session with it when its node fails
+		return told.Severity == "FATAL"
+	case told.Code == "58030": // the node's disk has failed a read
+		return true
+	}
+	// 08: a connection has failed, or an outcome is unknown. 57P: the node starts, stops, is drained or has no majority.
+	return strings.HasPrefix(told.Code, "08") || strings.HasPrefix(told.Code, "57P")
+}
+
+// Frozen reports whether a node leaves a new connection unanswered until ctx ends. TCP keepalives do not notice a frozen
+// process, because its kernel answers them.
+//
+// The probe asks for GSS encryption, which a node declines before any login. Only a timeout counts: a node that shuts
+// down refuses new connections while it still serves the old ones.
+func Frozen(ctx context.Context, dial func(context.Context) (net.Conn, error)) bool {
+	conn, err := dial(ctx)
+	if err == nil {
+		defer conn.Close()
+		defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Now()) })()
+		request, _ := new(pgproto3.GSSEncRequest).Encode(nil) // it never fails
+		if _, err = conn.Write(request); err == nil {
+			_, err = conn.Read(make([]byte, 1))
+		}
+	}
+	failure, ok := errors.AsType[net.Error](err)
+	return ok && failure.Timeout()
+}

@@ -2,9 +2,9 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
@@ -58,46 +58,39 @@ type options struct {
 	seeds    int               // a mutant survives if it passes this many
 	cores    int               // number of mutants hunted at the same time
 	patience time.Duration     // for one mutant
-	sane     map[string]string // the hunters' programs by package, built from the unchanged code
+	glance   time.Duration     // if not 0, the time after which a slow mutant is left undecided
+	programs map[string]string // of the hunters, by package
 }
 
 // verdict is the result for one mutant.
 type verdict struct {
-	mutant mutant
-	killed bool
-	by     string        // the checker or test that caught it
-	seed   int           // the seed that caught it; 0 for scripts
-	took   time.Duration // duration of the hunt
-	err    error         // why the hunt was not possible
+	mutant    mutant
+	killed    bool
+	undecided bool          // its time was too short to tell
+	by        string        // the checker or test that caught it
+	seed      int           // the seed that caught it; 0 for scripts
+	took      time.Duration // duration of the hunt
+	err       error         // why the hunt was not possible
 }
 
-// hunt builds the mutant and runs its hunter. A seed that also fails with the unchanged code
-// does not count.
+// hunt runs the mutant's hunter. A seed that also fails with the unchanged code does not count.
 func (m *mutant) hunt(o options) verdict {
 	v := verdict{mutant: *m}
-	dir, err := os.MkdirTemp("", "mutant")
-	if err != nil {
-		v.err = err
-		return v
-	}
-	defer os.RemoveAll(dir)
-	list, err := m.overlay(o.root, dir)
-	if err != nil {
-		v.err = err
-		return v
-	}
-	binary, err := m.build(o.root, dir, list)
-	if err != nil {
-		v.err = err
-		return v
+	_, scripted := m.maybeTest()
+	glances := o.glance > 0 && !m.quick && !scripted
+	if glances {
+		o.patience = o.glance
 	}
 	began := time.Now()
 	for first := 1; first <= o.seeds; first = v.seed + 1 {
-		out, err := o.run(m, binary, first, o.seeds)
-		if v.read(out); err != nil {
-			v.err = err
+		out, err := o.run(m, m.name, first, o.seeds)
+		if errors.Is(err, errTooLong) && glances {
+			v.undecided = true
+			break
 		}
-		if v.err != nil || !v.killed || v.seed == 0 || o.content(m, v.seed) {
+		v.read(out)
+		v.err = cmp.Or(err, v.err)
+		if v.err != nil || !v.killed || v.seed == 0 || o.passes(m, v.seed) {
 			break
 		}
 		v.killed = false // the unchanged code fails too
@@ -106,15 +99,18 @@ func (m *mutant) hunt(o options) verdict {
 	return v
 }
 
-// content reports whether a seed of the mutant's hunter, or its test, passes with the unchanged code.
-func (o *options) content(m *mutant, seed int) bool {
-	pkg, _ := m.program()
-	out, err := o.run(m, o.sane[pkg], seed, seed)
+// passes reports whether a seed of the mutant's hunter, or its test, passes with no mutant turned on.
+func (o *options) passes(m *mutant, seed int) bool {
+	out, err := o.run(m, "", seed, seed)
 	return err == nil && len(out) == 0
 }
 
-// run runs a hunter's program and returns its output; nil if it found nothing.
-func (o *options) run(m *mutant, binary string, first, last int) ([]byte, error) {
+var errTooLong = errors.New("took too long")
+
+// run runs the hunter of m with the mutant of that name turned on, and returns its output; nil if it found nothing.
+func (o *options) run(m *mutant, active string, first, last int) ([]byte, error) {
+	pkg, _ := m.program()
+	binary := o.programs[pkg]
 	run := exec.Command(binary, "-first", strconv.Itoa(first), "-last", strconv.Itoa(last))
 	if t, ok := m.maybeTest(); ok {
 		run = exec.Command(binary, "-test.failfast", "-test.run="+t.run)
@@ -123,6 +119,7 @@ func (o *options) run(m *mutant, binary string, first, last int) ([]byte, error)
 		run = exec.Command(binary, "-test.run=TestSeeds", fmt.Sprint("-shared=", h == shared),
 			fmt.Sprint("-consumers=", h == readers), "-seeds", fmt.Sprintf("%d..%d", first, last))
 	}
+	run.Env = append(run.Environ(), mutantVariable+"="+active)
 	var out bytes.Buffer
 	run.Stdout, run.Stderr = &out, &out
 	if err := run.Start(); err != nil {
@@ -132,7 +129,7 @@ func (o *options) run(m *mutant, binary string, first, last int) ([]byte, error)
 	err := run.Wait()
 	switch {
 	case !watchdog.Stop():
-		return nil, fmt.Errorf("took longer than %v", o.patience)
+		return nil, fmt.Errorf("%w: %v", errTooLong, o.patience)
 	case err == nil:
 		return nil, nil
 	}
@@ -171,6 +168,8 @@ func (v verdict) String() string {
 	switch {
 	case v.err != nil:
 		return fmt.Sprintf("could not be hunted: %v", v.err)
+	case v.undecided:
+		return fmt.Sprintf("undecided after %v", v.took.Round(time.Second))
 	case v.killed && v.seed > 0:
 		return fmt.Sprintf("caught by %q at seed %d, %v", v.by, v.seed, v.took.Round(time.Second/10))
 	case v.killed:

@@ -2,11 +2,13 @@
 // notice each break. A test that catches no bug has no value.
 //
 //	go run ./tools/mutants               all of them; prints a table of what caught each
-//	go run ./tools/mutants -quick        those that the first few seeds catch, in two minutes
+//	go run ./tools/mutants -quick        those that the first few seeds catch
+//	go run ./tools/mutants -tenth 3      every tenth one, as in CI
 //	go run ./tools/mutants -run lease    those whose name matches
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -28,12 +30,17 @@ func main() {
 // when the mutant was marked as quick.
 const quickSeeds = 1000
 
+// glance is how long -tenth hunts a mutant that is neither quick nor has a script. It may need thousands of seeds, and
+// other ones after each change of a simulator, so only the full hunt can say that it survives.
+const glance = 10 * time.Second
+
 func run(args []string) error {
 	flags := flag.NewFlagSet("mutants", flag.ContinueOnError)
 	var o options
 	match := flags.String("run", "", "only mutants whose name matches this `expression`")
 	slow := flags.Bool("slow", false, "only those that a quick hunt leaves out")
 	quick := flags.Bool("quick", false, "only those that the first few seeds catch")
+	tenth := flags.Int("tenth", -1, "only those whose number ends in this `digit`; slow ones may stay undecided")
 	by := flags.String("by", "", "another `hunter` for all of the protocol: seeds, scripts or worlds")
 	flags.StringVar(&o.root, "root", ".", "`directory` of the module")
 	flags.IntVar(&o.seeds, "seeds", 20000, "how many seeds each mutant may survive")
@@ -53,8 +60,14 @@ func run(args []string) error {
 	if *quick {
 		o.seeds = quickSeeds
 	}
+	if *tenth >= 0 {
+		o.glance = glance
+	}
 	var chosen []mutant
-	for _, m := range mutants() {
+	for i, m := range mutants() {
+		if *tenth >= 0 && i%10 != *tenth {
+			continue
+		}
 		ofProtocol := m.test == test{} && (m.hunter == seeds || m.hunter == scripts || m.hunter == worlds)
 		if !name.MatchString(m.name) || *quick && !m.quick || *slow && m.quick || *by != "" && !ofProtocol {
 			continue
@@ -72,6 +85,9 @@ func run(args []string) error {
 		}
 		chosen = append(chosen, m)
 	}
+	if len(chosen) == 0 {
+		return errors.New("no mutant fits these flags")
+	}
 	verdicts, err := huntAll(chosen, o)
 	if err != nil {
 		return err
@@ -81,24 +97,21 @@ func run(args []string) error {
 
 // huntAll hunts all mutants, several at a time, and keeps their order.
 func huntAll(chosen []mutant, o options) ([]verdict, error) {
-	dir, err := os.MkdirTemp("", "sane")
+	dir, err := os.MkdirTemp("", "mutants")
 	if err != nil {
 		return nil, err
 	}
 	defer os.RemoveAll(dir)
-	o.sane = make(map[string]string)
+	if o.programs, err = build(o.root, dir, chosen); err != nil {
+		return nil, err
+	}
 	passed := make(map[test]bool)
 	for _, m := range chosen {
-		if pkg, _ := m.program(); o.sane[pkg] == "" {
-			if o.sane[pkg], err = m.build(o.root, dir, ""); err != nil {
-				return nil, err
-			}
+		t, ok := m.maybeTest()
+		if ok && !passed[t] && !o.passes(&m, 0) {
+			return nil, fmt.Errorf("go test ./%s -run '%s' fails with the code as it is", t.dir, t.run)
 		}
-		if t, ok := m.maybeTest(); ok && !passed[t] {
-			if passed[t] = o.content(&m, 0); !passed[t] {
-				return nil, fmt.Errorf("go test ./%s -run '%s' fails with the code as it is", t.dir, t.run)
-			}
-		}
+		passed[t] = true
 	}
 	verdicts := make([]verdict, len(chosen))
 	tokens := make(chan struct{}, o.cores)
@@ -125,7 +138,10 @@ func report(verdicts []verdict) error {
 		if v.seed > 0 {
 			seed = fmt.Sprint(v.seed)
 		}
-		if !v.killed {
+		switch {
+		case v.undecided:
+			by = "undecided"
+		case !v.killed:
 			by, alive = "nothing", alive+1
 		}
 		fmt.Printf("| %s | %s | %s | %s | %s |\n", v.mutant.name, v.mutant.file, v.mutant.rests, by, seed)

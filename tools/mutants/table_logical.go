@@ -4,9 +4,9 @@ package main
 func logicalMutants() []mutant {
 	list := []mutant{
 		{name: "a transaction ends at its commit", file: "lsn.go", rests: "R1",
-			old: "commitOffset = 8", new: "commitOffset = 15"},
+			old: "changeOf(e) + commitOffset", new: "changeOf(e) + endOffset"},
 		{name: "a transaction ends after the next commit", file: "lsn.go", rests: "R1",
-			old: "endOffset    = 15", new: "endOffset    = 25"},
+			old: "changeOf(e) + endOffset", new: "changeOf(e) + 25"},
 		{name: "a keepalive names the end of the page", file: "sender.go", rests: "R2",
 			old: "s.sent = entries[i].ID", new: "s.sent = entries[len(entries)-1].ID"},
 		{name: "a page of entries is one transaction", file: "sender.go", rests: "R3",

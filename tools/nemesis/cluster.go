@@ -8,6 +8,7 @@ import (
 	"maps"
 	"net/http"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -36,6 +37,7 @@ type clusterConfig struct {
 	dir      string   // of logs and data
 	nodes    int      // that found the cluster
 	spares   int      // nodes that join it
+	vacant   int      // machines that stay down until the operator lets them join
 	disk     int64    // size of a disk in bytes; 0 takes plain directories
 	holds    bool     // the run has a consumer with hold
 	loopback bool
@@ -48,7 +50,7 @@ type clusterConfig struct {
 func startCluster(ctx context.Context, cfg clusterConfig, say func(format string, args ...any)) (_ *cluster, err error) {
 	c := &cluster{cfg: cfg, advertises: knowsAdvertise(ctx, cfg.walle)}
 	var dirs []string
-	for i := range cfg.nodes + cfg.spares {
+	for i := range cfg.nodes + cfg.spares + cfg.vacant {
 		dirs = append(dirs, filepath.Join(cfg.dir, fmt.Sprintf("n%d", i+1)))
 	}
 	if !cfg.loopback {
@@ -67,7 +69,7 @@ func startCluster(ctx context.Context, cfg clusterConfig, say func(format string
 	}
 	for i, d := range disks {
 		n := c.newNode(i+1, filepath.Base(d.dir), d)
-		n.joins = i >= cfg.nodes
+		n.joins, n.vacant = i >= cfg.nodes, i >= cfg.nodes+cfg.spares
 		c.nodes = append(c.nodes, n)
 	}
 	if err := c.start(ctx); err != nil {
@@ -165,9 +167,17 @@ func (c *cluster) ready(ctx context.Context, n *node) error {
 	return errors.Join(fmt.Errorf("%s: %s", answer.Status, reason), err)
 }
 
-// serving returns when each of the nodes answers.
+// members returns the nodes that are not vacant.
+func (c *cluster) members() []*node {
+	return slices.DeleteFunc(slices.Clone(c.nodes), func(n *node) bool { return !n.isMember() })
+}
+
+// serving returns when each member among the nodes answers.
 func (c *cluster) serving(ctx context.Context, nodes []*node) error {
 	for _, n := range nodes {
+		if !n.isMember() {
+			continue
+		}
 		if err := c.await(ctx, n, "SELECT 1"); err != nil {
 			return err
 		}

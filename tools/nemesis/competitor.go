@@ -145,7 +145,7 @@ func (r *run) judgeConsumers(ctx context.Context) {
 	for _, c := range r.consumers {
 		last := &competitor{run: r, consumer: c, who: "last competitor"}
 		err := r.retry(ctx, func(ctx context.Context) error {
-			return r.with(ctx, r.cluster.nodes[0], func(conn *pgx.Conn) error {
+			return r.with(ctx, r.cluster.members()[0], func(conn *pgx.Conn) error {
 				turn, err := last.claim(ctx, conn, "FORCE")
 				if err == nil {
 					c.Took(turn)

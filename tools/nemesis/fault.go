@@ -72,7 +72,13 @@ func (s *scene) someNode() *node {
 	if s.rand.IntN(2) == 0 {
 		return s.writersNode()
 	}
-	return s.cluster.nodes[s.rand.IntN(len(s.cluster.nodes))]
+	members := s.cluster.members()
+	return members[s.rand.IntN(len(members))]
+}
+
+// upTo returns a random duration.
+func (s *scene) upTo(most time.Duration) time.Duration {
+	return time.Duration(s.rand.Int64N(int64(most)))
 }
 
 // writersNode returns the node on which some stream's writer runs.
@@ -144,7 +150,7 @@ func (s *scene) end(sig syscall.Signal, nodes ...*node) (strike, error) {
 func (s *scene) startInTurn(ups []func()) {
 	for i, next := range s.rand.Perm(len(ups)) {
 		if i > 0 {
-			time.Sleep(time.Duration(s.rand.Int64N(int64(2 * time.Second))))
+			time.Sleep(s.upTo(2 * time.Second))
 		}
 		ups[next]()
 	}

@@ -17,7 +17,7 @@ func (c *cluster) configure(n *node) {
 		if i < c.cfg.nodes {
 			founders = append(founders, other.name+"="+other.peer)
 		}
-		if other != n {
+		if other != n && other.isMember() {
 			others = append(others, other.peer)
 		}
 	}

@@ -28,9 +28,11 @@ func (r *run) judge(ctx context.Context) error {
 			r.fail("%s cannot be settled any more: %v", s.Name, err)
 			continue
 		}
-		for _, n := range r.cluster.nodes {
-			if err := r.retry(ctx, func(ctx context.Context) error { return r.readBack(ctx, s, n, tail) }); err != nil {
-				r.fail("%s cannot be read from %s: %v", s.Name, n.name, err)
+		for _, n := range r.cluster.members() {
+			for _, consistency := range []string{"linearizable", "default"} {
+				if err := r.retry(ctx, func(ctx context.Context) error { return r.readBack(ctx, s, n, consistency, tail) }); err != nil {
+					r.fail("%s cannot be read from %s with consistency %s: %v", s.Name, n.name, consistency, err)
+				}
 			}
 		}
 		if err := r.retry(ctx, func(ctx context.Context) error { return r.converged(ctx, s, tail) }); err != nil {
@@ -42,7 +44,7 @@ func (r *run) judge(ctx context.Context) error {
 	}
 	r.judgeAging(ctx)
 	r.judgeNames(ctx)
-	for _, n := range r.cluster.nodes {
+	for _, n := range r.cluster.members() {
 		if err := r.retry(ctx, func(ctx context.Context) error { return r.cluster.ready(ctx, n) }); err != nil {
 			r.fail("%s is not ready: %v", n.name, err)
 		}
@@ -66,8 +68,8 @@ func (r *run) retry(ctx context.Context, f func(context.Context) error) error {
 	}
 }
 
-// errHopeless ends a retry early; the record contains the violation.
-var errHopeless = errors.New("the log is wrong")
+// errHopeless ends a retry early.
+var errHopeless = errors.New("a wrong answer")
 
 // settle claims a stream by force. After that its log does not change any more.
 func (r *run) settle(ctx context.Context, s *stream) (tail int64, err error) {
@@ -75,7 +77,7 @@ func (r *run) settle(ctx context.Context, s *stream) (tail int64, err error) {
 		return r.settleShared(ctx, s)
 	}
 	err = r.retry(ctx, func(ctx context.Context) error {
-		return r.with(ctx, r.cluster.nodes[0], func(conn *pgx.Conn) error {
+		return r.with(ctx, r.cluster.members()[0], func(conn *pgx.Conn) error {
 			if _, err := conn.Exec(ctx, fmt.Sprintf("CLAIM STREAM %s FORCE", s.Name)); err != nil {
 				return err
 			}
@@ -97,9 +99,12 @@ func (r *run) with(ctx context.Context, n *node, f func(*pgx.Conn) error) error 
 }
 
 // readBack reads a whole stream from a node, and compares it with everything that clients saw.
-func (r *run) readBack(ctx context.Context, s *stream, n *node, tail int64) error {
+func (r *run) readBack(ctx context.Context, s *stream, n *node, consistency string, tail int64) error {
 	c := cursor{stream: s, who: "last reader at " + n.name}
 	return r.with(ctx, n, func(conn *pgx.Conn) error {
+		if _, err := conn.Exec(ctx, "SET read_consistency = '"+consistency+"'"); err != nil {
+			return err
+		}
 		var first int64
 		if err := conn.QueryRow(ctx, "SELECT coalesce(min(entry_id), 0) FROM "+s.Name).Scan(&first); err != nil {
 			return err
@@ -124,7 +129,7 @@ func (r *run) readBack(ctx context.Context, s *stream, n *node, tail int64) erro
 
 // converged checks that every replica has the whole stream.
 func (r *run) converged(ctx context.Context, s *stream, tail int64) error {
-	return r.with(ctx, r.cluster.nodes[0], func(conn *pgx.Conn) error {
+	return r.with(ctx, r.cluster.members()[0], func(conn *pgx.Conn) error {
 		rows, err := conn.Query(ctx, "SELECT node, reached, coalesce(flush, 0), coalesce(commit, 0), coalesce(missing, 0) FROM walle.replicas WHERE stream = $1", s.Name)
 		if err != nil {
 			return err
@@ -156,9 +161,12 @@ func (r *run) converged(ctx context.Context, s *stream, tail int64) error {
 // verify lets each member read its own copy from its disk, whatever it reports about it.
 func (r *run) verify(ctx context.Context, s *stream, members []string, tail int64) error {
 	query := fmt.Sprintf("SELECT coalesce(max(entry_id), 0), count(*) FILTER (WHERE status <> 'ok') FROM walle.verify('%s')", s.Name)
-	for _, n := range r.cluster.nodes {
+	for _, n := range r.cluster.members() {
 		if !slices.Contains(members, n.name) {
 			continue
+		}
+		if err := r.readBack(ctx, s, n, "local", tail); err != nil {
+			return fmt.Errorf("the copy on %s: %w", n.name, err)
 		}
 		var last, bad int64
 		if err := r.with(ctx, n, func(conn *pgx.Conn) error { return conn.QueryRow(ctx, query).Scan(&last, &bad) }); err != nil {

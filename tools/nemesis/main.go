@@ -6,6 +6,7 @@
 //	go run ./tools/nemesis -nodes 5 -duration 30m
 //	go run ./tools/nemesis -faults kill,pause -seed 7
 //	go run ./tools/nemesis -faults wipe,kill -storms
+//	go run ./tools/nemesis -replace                 replaces all machines, again and again
 //	go run ./tools/nemesis recovery                 measures how long recovery takes
 //
 // Every node has its own network namespace and its own file system in memory. Without root, the
@@ -59,6 +60,7 @@ func command(ctx context.Context, args []string, out io.Writer) error {
 	repairAfter := flags.Duration("repair-after", 3*time.Second, "of the nodes")
 	repairRate := flags.String("repair-rate", "2", "of the nodes, in `MiB` a second")
 	flags.BoolVar(&cfg.stormsOnly, "storms", false, "always several faults at once, never one alone")
+	flags.BoolVar(&cfg.replace, "replace", false, "the operator replaces all machines, in rounds, in place of its other procedures; no spares")
 	flags.DurationVar(&cfg.patience, "patience", 10*time.Minute, "how long one step of an operator may take, such as the copies for a new node")
 	flags.StringVar(&cfg.cluster.walle, "walle", "", "the walle `binary` (default: built from this module)")
 	dir := flags.String("dir", "", "`directory` in which one is made for logs and data (default: that for temporary files)")
@@ -86,6 +88,9 @@ func command(ctx context.Context, args []string, out io.Writer) error {
 	}
 	if n := cfg.cluster.spares; n < 0 || n > 4 {
 		return fmt.Errorf("-spares %d: 0 to 4", n)
+	}
+	if cfg.replace {
+		cfg.cluster.spares, cfg.cluster.vacant = 0, cfg.cluster.nodes+1 // one new machine may be lost
 	}
 	if cfg.cluster.dir, err = os.MkdirTemp(*dir, "nemesis"); err != nil {
 		return err

@@ -48,14 +48,14 @@ func (r *run) useNames(ctx context.Context) {
 func (r *run) awaitVersion(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
-	for _, n := range r.cluster.nodes {
+	for _, n := range r.cluster.members() {
 		_ = r.cluster.await(ctx, n, "SELECT 1 / count(*) FROM walle.nodes WHERE cluster_version > 1")
 	}
 }
 
 // judgeNames reads the streams of the clerks from every node, and checks them.
 func (r *run) judgeNames(ctx context.Context) {
-	for _, n := range r.cluster.nodes {
+	for _, n := range r.cluster.members() {
 		err := r.retry(ctx, func(ctx context.Context) error {
 			return r.with(ctx, n, func(conn *pgx.Conn) error {
 				for _, names := range r.names {

@@ -44,6 +44,7 @@ type node struct {
 	expect  int             // number of signals sent that may end the process
 	args    []string        // of its next start
 	outcast bool            // the cluster has to refuse it, so it may end with exit code 1
+	vacant  bool            // the machine is not in the cluster, and stays down
 	damaged bool            // its files are, so it may end with exit code 1 or 3
 	retired bool            // it must not start again
 	exits   []exit
@@ -88,7 +89,7 @@ func (n *node) start() (*launch.Process, error) {
 	defer out.Close()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.awaitLocked(func() bool { return n.holds == 0 || n.retired })
+	n.awaitLocked(func() bool { return n.holds == 0 && !n.vacant || n.retired })
 	if n.retired {
 		return nil, nil
 	}
@@ -234,6 +235,25 @@ func (n *node) setOutcast(outcast bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.outcast = outcast
+}
+
+// setVacant kills the node and keeps it down, or lets it start as a new one.
+func (n *node) setVacant(vacant bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.vacant = vacant
+	if vacant {
+		n.signalLocked(syscall.SIGKILL)
+	} else {
+		n.outcast = false
+	}
+	n.announceLocked()
+}
+
+func (n *node) isMember() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return !n.vacant
 }
 
 func (n *node) setDamaged(damaged bool) {

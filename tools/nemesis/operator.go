@@ -36,7 +36,7 @@ func (o *operator) insist(what string, try func() error) error {
 		switch waited := time.Since(began).Round(time.Second); {
 		case err == nil:
 			return nil
-		case isBug(err) || waited > o.patience:
+		case isBug(err) || errors.Is(err, errHopeless) || waited > o.patience:
 			return fmt.Errorf("%s: after %v: %w", what, waited, err)
 		case time.Since(said) > remind:
 			said = time.Now()
@@ -70,16 +70,16 @@ func (o *operator) on(n *node, do step) error {
 func (o *operator) anywhere(what string, do step) error {
 	return o.insist(what, func() error {
 		for {
-			if n := o.cluster.nodes[rand.IntN(len(o.cluster.nodes))]; !n.isOutcast() {
+			if n := o.cluster.nodes[rand.IntN(len(o.cluster.nodes))]; n.isMember() && !n.isOutcast() {
 				return o.on(n, do)
 			}
 		}
 	})
 }
 
-// everywhere repeats a step on each node until it succeeds there.
+// everywhere repeats a step on each member until it succeeds there.
 func (o *operator) everywhere(what string, do step) error {
-	for _, n := range o.cluster.nodes {
+	for _, n := range o.cluster.members() {
 		if err := o.insist(what, func() error { return o.on(n, do) }); err != nil {
 			return err
 		}

@@ -230,7 +230,7 @@ func (r *run) judgeAging(ctx context.Context) {
 		if a.Age < r.now()+judgePatience || r.failed() {
 			continue
 		}
-		for _, n := range r.cluster.nodes {
+		for _, n := range r.cluster.members() {
 			err := r.retry(ctx, func(ctx context.Context) error {
 				return r.with(ctx, n, func(conn *pgx.Conn) error {
 					next, err := a.read(ctx, conn, 1, last)

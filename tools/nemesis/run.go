@@ -24,6 +24,7 @@ type config struct {
 	duration   time.Duration
 	kinds      []fault
 	stormsOnly bool
+	replace    bool          // the schedule is that of rotation.go
 	patience   time.Duration // of the operator, for one step
 	seed       uint64
 	streams    int
@@ -128,7 +129,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 }
 
 // whole reports whether no node waits for its replacement.
-func (r *run) whole() bool { return !slices.ContainsFunc(r.cluster.nodes, (*node).isOutcast) }
+func (r *run) whole() bool { return !slices.ContainsFunc(r.cluster.members(), (*node).isOutcast) }
 
 func (r *run) failed() bool { return len(r.violations()) > 0 }
 
@@ -136,10 +137,10 @@ func (r *run) newOperator(ctx context.Context) *operator {
 	return &operator{ctx: ctx, cluster: r.cluster, patience: r.cfg.patience, say: r.say}
 }
 
-// leaveOut drops the faults that are not possible with this cluster.
+// leaveOut drops the faults that are not possible with this cluster, or with this schedule.
 func (r *run) leaveOut() {
 	r.cfg.kinds = slices.DeleteFunc(slices.Clone(r.cfg.kinds), func(f fault) bool {
-		return !f.needs(r.cluster)
+		return !f.needs(r.cluster) || r.cfg.replace && f.lane == operations
 	})
 	for _, f := range r.cfg.kinds {
 		r.stats.faults[f.name] = 0 // the summary shows kinds that never struck, too
@@ -252,6 +253,10 @@ func (r *run) strike(ctx context.Context) {
 	}
 	faulty, stop := context.WithTimeout(ctx, r.cfg.duration)
 	defer stop()
+	if r.cfg.replace {
+		s.replaceAll(faulty)
+		return
+	}
 	s.run(faulty)
 }
 

@@ -144,7 +144,7 @@ func (s *schedule) prepareLane(ctx context.Context, kinds []fault) (inject func(
 	first := next(ctx)
 	return func(ctx context.Context) {
 		for f := first; ctx.Err() == nil; f = next(ctx) {
-			_ = pause(ctx, time.Duration(scene.rand.Int64N(int64(3*time.Second))))
+			_ = pause(ctx, scene.upTo(3*time.Second))
 			s.once(ctx, &scene, f, "several at once", 5*time.Second)
 		}
 	}

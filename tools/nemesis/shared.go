@@ -58,7 +58,7 @@ func (r *run) settleShared(ctx context.Context, s *stream) (tail int64, err erro
 	s.Name += "_settled"
 	last := &publisher{run: r, stream: s, who: "last publisher", rand: rand.New(rand.NewPCG(r.cfg.seed, 0))}
 	err = r.retry(ctx, func(ctx context.Context) error {
-		return r.with(ctx, r.cluster.nodes[0], func(conn *pgx.Conn) error {
+		return r.with(ctx, r.cluster.members()[0], func(conn *pgx.Conn) error {
 			if _, err := conn.Exec(ctx, rename); err != nil {
 				return err
 			}

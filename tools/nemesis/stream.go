@@ -19,6 +19,7 @@ type stream struct {
 	released atomic.Int64 // when it was released; 0 if it is claimed, or its lease has to expire
 	writer   atomic.Int64 // the node of the last successful claim, or of the sequencer; 0 before
 	trimmed  atomic.Int64 // the highest trim that was requested
+	acks     atomic.Int64 // appends that were acknowledged
 	stats    *stats
 
 	mu   sync.Mutex // guards what follows
@@ -54,6 +55,7 @@ func (s *stream) suffers() bool {
 
 // acknowledged ends the hits that happened before the append was called.
 func (s *stream) acknowledged(done history.Span) {
+	s.acks.Add(1)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var rest []hit

@@ -64,12 +64,12 @@ func (n *Net) learn(ctx context.Context, p *peer, addr string) {
 
 // dial connects to the peer at addr.
 func (p *peer) dial(ctx context.Context, addr string) (net.Conn, error) {
-	conn, err := dial(ctx, addr)
+	conn, err := p.network.Dial(ctx, addr)
 	p.mu.Lock()
 	source := p.address.source
 	p.mu.Unlock()
 	if source != "" && errors.As(err, new(*net.DNSError)) {
-		conn, err = dial(ctx, source)
+		conn, err = p.network.Dial(ctx, source)
 	}
 	failure, failed := errors.AsType[net.Error](err)
 	p.absent.Store(failed && !failure.Timeout() && ctx.Err() == nil)

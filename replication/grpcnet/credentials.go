@@ -57,7 +57,7 @@ func (c *nodeCredentials) ClientHandshake(ctx context.Context, _ string, conn ne
 func (c *nodeCredentials) redial(ctx context.Context, conn net.Conn) (net.Conn, credentials.AuthInfo, error) {
 	to := conn.RemoteAddr().String()
 	conn.Close()
-	plain, err := dial(ctx, to)
+	plain, err := c.net.cfg.Network.Dial(ctx, to)
 	if err != nil {
 		return nil, nil, err
 	}

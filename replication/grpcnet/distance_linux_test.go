@@ -14,7 +14,7 @@ func TestFarConnectionsUseBBR(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer listener.Close()
-	conn, err := dial(t.Context(), listener.Addr().String())
+	conn, err := tcp{}.Dial(t.Context(), listener.Addr().String())
 	if err != nil {
 		t.Fatal(err)
 	}

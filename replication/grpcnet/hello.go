@@ -74,7 +74,7 @@ func (n *Net) hello(ctx context.Context, addr string, h Hello) (answer Hello, er
 	if err != nil {
 		return answer, err
 	}
-	conn, err := n.newConn(addr, askWindow, dial)
+	conn, err := n.newConn(addr, askWindow, n.cfg.Network.Dial)
 	if err != nil {
 		return answer, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}

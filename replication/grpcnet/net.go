@@ -29,6 +29,7 @@ type Config struct {
 	Cluster uint64 // 0: this node is in no cluster yet, and only Hello works. See SetCluster
 	Version string // of the program, for people
 	Logger  *slog.Logger
+	Network Network // nil means TCP
 
 	// Lineage ends with this process, and is durable. Mark returns how far its data directory has synced.
 	// Without them the node is like one of an older release.
@@ -60,7 +61,14 @@ type Config struct {
 	DialBack    time.Duration // how long a lane is down before the node with the greater id dials it, too
 }
 
+// Network makes the connections between nodes.
+type Network interface {
+	Listen(addr string) (net.Listener, error)
+	Dial(ctx context.Context, addr string) (net.Conn, error)
+}
+
 func (c Config) withDefaults() Config {
+	c.Network = cmp.Or[Network](c.Network, tcp{})
 	c.Logger = cmp.Or(c.Logger, slog.New(slog.DiscardHandler))
 	c.ControlBytes = cmp.Or(c.ControlBytes, 8<<20)
 	c.LogBytes = cmp.Or(c.LogBytes, 48<<20) // as much as all writers of a node have in flight
@@ -153,12 +161,11 @@ func Listen(cfg Config, addr string) (*Net, error) {
 		return nil, errors.New("grpcnet: this node has no identity")
 	}
 	cfg = cfg.withDefaults()
-	listener, err := net.Listen("tcp", addr)
+	listener, err := cfg.Network.Listen(addr)
 	if err != nil {
 		return nil, fmt.Errorf("grpcnet: %w", err)
 	}
 	cfg.Self.Addr = withBoundPort(cfg.Self.Addr, listener.Addr())
-	listener = distantListener{listener}
 	if cfg.Certificates != nil {
 		listener = certs.NewListener(listener)
 	}

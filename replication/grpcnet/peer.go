@@ -43,6 +43,7 @@ type LaneStatus struct {
 type peer struct {
 	ID         replication.NodeID
 	Name       string
+	network    Network
 	live, bulk *lane
 	version    atomic.Pointer[string]
 	absent     atomic.Bool // see PeerStatus
@@ -57,7 +58,7 @@ type peer struct {
 }
 
 func (n *Net) newPeer(info Peer) *peer {
-	p := &peer{ID: info.ID, Name: info.Name, address: address{addr: info.Addr}}
+	p := &peer{ID: info.ID, Name: info.Name, network: n.cfg.Network, address: address{addr: info.Addr}}
 	p.ctx, p.stop = context.WithCancelCause(n.ctx)
 	p.live = &lane{net: n, peer: p, since: time.Now(), err: errNotYet, name: "live", method: methodLive, probed: true, queue: newQueue(n.cfg.ControlBytes, n.cfg.LogBytes)}
 	p.bulk = &lane{net: n, peer: p, since: time.Now(), err: errNotYet, name: "bulk", method: methodBulk, queue: newQueue(0, n.cfg.BulkBytes)}

@@ -1,5 +1,9 @@
-// Package enginetest runs engines for tests in one process, with real stores in memory and
-// real connections on loopback.
+// Package enginetest runs engines for tests in one process, with real stores in memory.
+//
+// Inside a testing/synctest bubble, the nodes use the bubble's clock and a network in memory, so waiting for a lease
+// takes no time. That clock advances only while all goroutines block on channels, timers or the network: a test must
+// pause in a loop that polls, and must not hold a mutex to keep a node waiting. Outside a bubble, as in a benchmark,
+// the nodes use the machine's clock and TCP on loopback.
 package enginetest
 
 import (
@@ -11,11 +15,14 @@ import (
 	"slices"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/internal/memnet"
 	"github.com/walle-log/walle/internal/port"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
@@ -24,8 +31,9 @@ import (
 
 // Cluster is a set of nodes that are connected to each other.
 type Cluster struct {
-	t     testing.TB
-	Nodes []*Node
+	t       testing.TB
+	network grpcnet.Network // nil outside a bubble
+	Nodes   []*Node
 }
 
 // Node is one node of a Cluster.
@@ -55,13 +63,10 @@ const number = 7
 // New starts a cluster of n nodes, n1, n2, ... They are closed with the test.
 func New(t testing.TB, n int) *Cluster {
 	c := &Cluster{t: t}
-	ports, err := port.Hold(n) // a node that restarts gets the same address
-	if err != nil {
-		t.Fatal(err)
-	}
+	addr := c.openNetwork(n)
 	for i := range n {
 		c.Nodes = append(c.Nodes, &Node{
-			Peer:    grpcnet.Peer{Name: fmt.Sprintf("n%d", i+1), Addr: ports.Addr(i)},
+			Peer:    grpcnet.Peer{Name: fmt.Sprintf("n%d", i+1), Addr: addr(i)},
 			cluster: c, fs: vfs.NewMem(), hosted: make(map[replication.StreamID]replication.Configuration),
 		})
 	}
@@ -75,11 +80,49 @@ func New(t testing.TB, n int) *Cluster {
 		for _, node := range c.Nodes {
 			node.Stop()
 		}
-		if err := ports.Close(); err != nil {
-			t.Error(err)
-		}
 	})
 	return c
+}
+
+// inBubble reports whether the caller runs in a bubble, whose clock starts in the year 2000.
+func inBubble() bool { return time.Now().Year() < 2020 }
+
+// openNetwork prepares the network for n nodes, and returns their addresses by index. A node that restarts gets the
+// same address.
+func (c *Cluster) openNetwork(n int) (addr func(int) string) {
+	if inBubble() {
+		network := new(memnet.Network)
+		c.network = network
+		c.t.Cleanup(network.Wait)
+		return func(i int) string { return fmt.Sprintf("n%d:1", i+1) }
+	}
+	ports, err := port.Hold(n)
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	c.t.Cleanup(func() {
+		if err := ports.Close(); err != nil {
+			c.t.Error(err)
+		}
+	})
+	return ports.Addr
+}
+
+// bubbleClock is a node.Clock that follows package time. Like the machine's, it is above 0 when it is first read.
+type bubbleClock struct{ start time.Time }
+
+func (c bubbleClock) Now() replication.Time { return replication.Time(time.Since(c.start) + 1) }
+func (c bubbleClock) Wall() int64           { return time.Now().UnixMicro() }
+
+func (c *Cluster) newClock() node.Clock {
+	if inBubble() {
+		return bubbleClock{time.Now()}
+	}
+	clock, err := node.NewSystemClock()
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return clock
 }
 
 // Configuration returns a configuration whose members are the nodes with the given
@@ -127,7 +170,8 @@ func (n *Node) listen() {
 	if n.Peer.ID == 0 { // a restart keeps the id, which the goroutines of other nodes read
 		n.Peer.ID = s.Identity().NodeID
 	}
-	n.Net, err = grpcnet.Listen(grpcnet.Config{Self: n.Peer, Cluster: number, Logger: logger(n.Peer.Name)}, n.Peer.Addr)
+	config := grpcnet.Config{Self: n.Peer, Cluster: number, Network: n.cluster.network, Logger: logger(n.Peer.Name)}
+	n.Net, err = grpcnet.Listen(config, n.Peer.Addr)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -136,21 +180,18 @@ func (n *Node) listen() {
 func (n *Node) serve() {
 	t := n.cluster.t
 	t.Helper()
-	clock, err := node.NewSystemClock()
-	if err != nil {
-		t.Fatal(err)
-	}
 	var storage node.Storage = n.Store
 	if n.Wrap != nil {
 		storage = n.Wrap(storage)
 	}
 	config := engine.Config{
-		Self: n.Peer.ID, Storage: storage, Transport: n.Net, Peers: n.Net, Links: n.Net.Changed, Clock: clock,
-		Random: rand.Uint64, OnFatal: n.fail, Logger: logger(n.Peer.Name),
+		Self: n.Peer.ID, Storage: storage, Transport: n.Net, Peers: n.Net, Links: n.Net.Changed,
+		Clock: n.cluster.newClock(), Random: rand.Uint64, OnFatal: n.fail, Logger: logger(n.Peer.Name),
 	}
 	if n.Tune != nil {
 		n.Tune(&config)
 	}
+	var err error
 	n.Engine, err = engine.Open(config)
 	if err != nil {
 		t.Fatal(err)
@@ -218,4 +259,10 @@ func (n *Node) Start() {
 	n.listen()
 	n.serve()
 	n.host()
+}
+
+// Run runs a test in a bubble, in parallel with other tests.
+func Run(t *testing.T, test func(*testing.T)) {
+	t.Parallel()
+	synctest.Test(t, test)
 }

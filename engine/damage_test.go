@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -53,29 +54,33 @@ func (f *fixture) damage(i int, ids ...replication.EntryID) {
 
 // A damaged entry must be read from another member, whichever node is asked.
 func TestReadAroundDamage(t *testing.T) {
-	f := newFixture(t, 4, 0, 1, 2)
-	f.mustAppend(f.claim(0, engine.Wait, long), 2000)
-	f.read(2, engine.ReadRequest{}, 1, 2000)
-	f.damage(2, 1, 700, 701, 2000)
-	for _, descending := range []bool{false, true} {
-		f.read(2, engine.ReadRequest{Descending: descending}, 1, 2000)
-		f.read(3, engine.ReadRequest{Descending: descending}, 1, 2000)
-	}
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 4, 0, 1, 2)
+		f.mustAppend(f.claim(0, engine.Wait, long), 2000)
+		f.read(2, engine.ReadRequest{}, 1, 2000)
+		f.damage(2, 1, 700, 701, 2000)
+		for _, descending := range []bool{false, true} {
+			f.read(2, engine.ReadRequest{Descending: descending}, 1, 2000)
+			f.read(3, engine.ReadRequest{Descending: descending}, 1, 2000)
+		}
+	})
 }
 
 // Damage that no member can repair must be reported, with the entry, and must not hide the
 // entries before it.
 func TestDamageIsTold(t *testing.T) {
-	f := newFixture(t, 2, 0)
-	f.mustAppend(f.brief(0), 100)
-	f.damage(0, 70)
-	for node := range f.Nodes {
-		if _, err := f.Nodes[node].Engine.WaitCommit(f.ctx, stream, f.config, 99); err != nil {
-			t.Fatal(err)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 2, 0)
+		f.mustAppend(f.brief(0), 100)
+		f.damage(0, 70)
+		for node := range f.Nodes {
+			if _, err := f.Nodes[node].Engine.WaitCommit(f.ctx, stream, f.config, 99); err != nil {
+				t.Fatal(err)
+			}
+			n, err := f.tryRead(node, engine.ReadRequest{}, 1, 100)
+			if e := wantKind(t, err, engine.KindCorrupt); e.Entry != 70 || n != 69 {
+				t.Fatalf("n%d: after %d entries %+v", node+1, n, e)
+			}
 		}
-		n, err := f.tryRead(node, engine.ReadRequest{}, 1, 100)
-		if e := wantKind(t, err, engine.KindCorrupt); e.Entry != 70 || n != 69 {
-			t.Fatalf("n%d: after %d entries %+v", node+1, n, e)
-		}
-	}
+	})
 }

@@ -3,54 +3,62 @@ package engine_test
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
-// hanging is a storage whose syncs wait while its gate is locked.
+// hanging is a storage whose syncs can be made to wait.
 type hanging struct {
 	node.Storage
-	gate *sync.RWMutex
+	resumed *atomic.Pointer[chan struct{}] // if set, syncs wait until it is closed
 }
 
-type gated struct {
+type hangingSync struct {
 	node.Pending
-	gate *sync.RWMutex
+	of hanging
 }
 
 func (h hanging) Apply(writes []replication.Write, sync bool) (node.Pending, error) {
 	p, err := h.Storage.Apply(writes, sync)
-	return gated{p, h.gate}, err
+	return hangingSync{p, h}, err
 }
 
-func (g gated) Wait() error {
-	g.gate.RLock()
-	defer g.gate.RUnlock()
-	return g.Pending.Wait()
+func (s hangingSync) Wait() error {
+	if resumed := s.of.resumed.Load(); resumed != nil {
+		<-*resumed
+	}
+	return s.Pending.Wait()
 }
 
 // mayHang restarts a node, and returns a function that makes its syncs hang until resume is called or the test ends.
 func (f *fixture) mayHang(i int) (hang func() (resume func())) {
-	gate, n := new(sync.RWMutex), f.Nodes[i]
+	gate, n := new(atomic.Pointer[chan struct{}]), f.Nodes[i]
 	n.Stop()
 	n.Wrap = func(s node.Storage) node.Storage { return hanging{s, gate} }
 	n.Start()
 	f.Host(stream, f.config)
 	return func() func() {
-		gate.Lock()
-		resume := sync.OnceFunc(gate.Unlock)
+		resumed := make(chan struct{})
+		gate.Store(&resumed)
+		resume := sync.OnceFunc(func() { close(resumed) })
 		f.t.Cleanup(resume)
 		return resume
 	}
 }
 
+// until polls a condition.
 func (f *fixture) until(what string, is func() bool) {
 	f.t.Helper()
 	for !is() {
-		if f.ctx.Err() != nil {
+		select {
+		case <-time.After(time.Millisecond):
+		case <-f.ctx.Done():
 			f.t.Fatalf("not in time: %s", what)
 		}
 	}
@@ -58,16 +66,17 @@ func (f *fixture) until(what string, is func() bool) {
 
 // A hung disk must show on a node that writes nothing, and to the other nodes.
 func TestIdleHungDisk(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 3)
-	hang1, hang2 := f.mayHang(1), f.mayHang(2)
-	e := f.Nodes[0].Engine
-	f.until("a majority syncs", func() bool { return len(e.Syncing(f.ctx, f.config)) >= 2 })
-	resume := hang1()
-	hang2()
-	f.until("only n1 syncs", func() bool { s := e.Syncing(f.ctx, f.config); return len(s) == 1 && s[f.Nodes[0].Peer.ID] })
-	resume()
-	f.until("n2 syncs again", func() bool { return e.Synced(f.ctx, f.Nodes[1].Peer.ID) })
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		hang1, hang2 := f.mayHang(1), f.mayHang(2)
+		e := f.Nodes[0].Engine
+		f.until("a majority syncs", func() bool { return len(e.Syncing(f.ctx, f.config)) >= 2 })
+		resume := hang1()
+		hang2()
+		f.until("only n1 syncs", func() bool { s := e.Syncing(f.ctx, f.config); return len(s) == 1 && s[f.Nodes[0].Peer.ID] })
+		resume()
+		f.until("n2 syncs again", func() bool { return e.Synced(f.ctx, f.Nodes[1].Peer.ID) })
+	})
 }
 
 // older makes the peers of a node answer as those of a release without engine/commits.
@@ -85,23 +94,25 @@ func TestLags(t *testing.T) {
 	t.Parallel()
 	for name, tune := range map[string]func(*engine.Config){"same release": nil, "older peers": func(c *engine.Config) { c.Peers = older{c.Peers} }} {
 		t.Run(name, func(t *testing.T) {
-			f := newFixture(t, 3)
-			f.Nodes[2].Tune = tune
-			hang := f.mayHang(2)
-			lags := func() []engine.Lag {
-				return f.Nodes[2].Engine.Lags(f.ctx, map[replication.StreamID]replication.Configuration{stream: f.config})
-			}
-			c := f.claim(0, engine.Wait, long)
-			resume := hang()
-			f.mustAppend(c, 3)
-			f.until("it lacks entries", func() bool { l := lags(); return len(l) == 1 && l[0].Reason == "lacks 3 of its entries" })
-			resume()
-			f.until("it has caught up", func() bool { return lags() == nil })
-			f.Nodes[0].Stop()
-			f.Nodes[1].Stop()
-			if lags() == nil {
-				t.Error("it has caught up without a majority")
-			}
+			enginetest.Run(t, func(t *testing.T) {
+				f := newFixture(t, 3)
+				f.Nodes[2].Tune = tune
+				hang := f.mayHang(2)
+				lags := func() []engine.Lag {
+					return f.Nodes[2].Engine.Lags(f.ctx, map[replication.StreamID]replication.Configuration{stream: f.config})
+				}
+				c := f.claim(0, engine.Wait, long)
+				resume := hang()
+				f.mustAppend(c, 3)
+				f.until("it lacks entries", func() bool { l := lags(); return len(l) == 1 && l[0].Reason == "lacks 3 of its entries" })
+				resume()
+				f.until("it has caught up", func() bool { return lags() == nil })
+				f.Nodes[0].Stop()
+				f.Nodes[1].Stop()
+				if lags() == nil {
+					t.Error("it has caught up without a majority")
+				}
+			})
 		})
 	}
 }

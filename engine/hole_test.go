@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -18,6 +19,7 @@ func (f *fixture) withHole() (times []int64) {
 		c := f.brief(0)
 		for range 10 {
 			f.mustAppendData(c, noise(stream, c.Next()))
+			<-time.After(time.Millisecond) // the next entry gets a later time
 		}
 		for i := range f.Nodes {
 			f.waitCommitted(i, c.Next()-1)
@@ -62,54 +64,57 @@ func (f *fixture) firstSince(wall int64) (replication.EntryID, error) {
 
 // Entries that one replica has lost must not pass for old ones: the other members know their times.
 func TestHoleIsNotOld(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 3)
-	times := f.withHole()
-	for _, want := range []replication.EntryID{15, 11, 20, 21} {
-		if got, err := f.firstSince(times[want]); got != want || err != nil {
-			t.Errorf("the time of entry %d finds entry %d: %v", want, got, err)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		times := f.withHole()
+		for _, want := range []replication.EntryID{15, 11, 20, 21} {
+			if got, err := f.firstSince(times[want]); got != want || err != nil {
+				t.Errorf("the time of entry %d finds entry %d: %v", want, got, err)
+			}
 		}
-	}
+	})
 }
 
 // Entries that no replica has must fail a search by time if its result depends on them, and only then. Otherwise they
 // would stop retention for good.
 func TestHoleInOnlyReplica(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 1)
-	times := f.withHole()
-	for want := replication.EntryID(1); want <= 30; want++ {
-		got, err := f.firstSince(times[want])
-		if unknown := want >= 11 && want <= 21; unknown && engine.KindOf(err) != engine.KindCorrupt || !unknown && (got != want || err != nil) {
-			t.Errorf("the time of entry %d finds entry %d: %v", want, got, err)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 1)
+		times := f.withHole()
+		for want := replication.EntryID(1); want <= 30; want++ {
+			got, err := f.firstSince(times[want])
+			if unknown := want >= 11 && want <= 21; unknown && engine.KindOf(err) != engine.KindCorrupt || !unknown && (got != want || err != nil) {
+				t.Errorf("the time of entry %d finds entry %d: %v", want, got, err)
+			}
 		}
-	}
-	if _, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 11}); err != nil {
-		t.Fatal(err)
-	}
-	if got, err := f.firstSince(times[25]); got != 25 || err != nil {
-		t.Errorf("after a trim, the time of entry 25 finds entry %d: %v", got, err)
-	}
-	if _, err := f.Nodes[0].Engine.FirstRetained(f.ctx, engine.RetainRequest{Stream: stream, Config: f.config, Age: time.Hour}); engine.KindOf(err) != engine.KindCorrupt {
-		t.Errorf("retention begins at entries of unknown age: %v", err)
-	}
-	if first := f.retain(0, time.Microsecond, 0); first != 31 {
-		t.Errorf("all entries are old, and the stream begins at entry %d", first)
-	}
+		if _, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 11}); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := f.firstSince(times[25]); got != 25 || err != nil {
+			t.Errorf("after a trim, the time of entry 25 finds entry %d: %v", got, err)
+		}
+		if _, err := f.Nodes[0].Engine.FirstRetained(f.ctx, engine.RetainRequest{Stream: stream, Config: f.config, Age: time.Hour}); engine.KindOf(err) != engine.KindCorrupt {
+			t.Errorf("retention begins at entries of unknown age: %v", err)
+		}
+		if first := f.retain(0, time.Microsecond, 0); first != 31 {
+			t.Errorf("all entries are old, and the stream begins at entry %d", first)
+		}
+	})
 }
 
 // An intact entry between two damaged ones must not count as damaged: it may be the last copy.
 func TestIntactBetweenDamaged(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 1)
-	f.mustAppend(f.brief(0), 30)
-	f.damage(0, 10, 11, 13)
-	f.waitCommitted(0, 30)
-	v, err := f.Nodes[0].Engine.Verify(stream, 10, 0, 1000)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r, _, err := v.Next(f.ctx); r.State != engine.RunDamaged || r.Last != 11 || err != nil {
-		t.Errorf("the first run is %+v: %v", r, err)
-	}
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 1)
+		f.mustAppend(f.brief(0), 30)
+		f.damage(0, 10, 11, 13)
+		f.waitCommitted(0, 30)
+		v, err := f.Nodes[0].Engine.Verify(stream, 10, 0, 1000)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r, _, err := v.Next(f.ctx); r.State != engine.RunDamaged || r.Last != 11 || err != nil {
+			t.Errorf("the first run is %+v: %v", r, err)
+		}
+	})
 }

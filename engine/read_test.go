@@ -2,13 +2,14 @@ package engine_test
 
 import (
 	"context"
-	"runtime"
+	"fmt"
 	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -16,72 +17,78 @@ import (
 // A read that follows returns every entry once, in order, as it is committed, on members
 // and on other nodes. It continues after a call that was cancelled.
 func TestFollow(t *testing.T) {
-	f := newFixture(t, 4, 0, 1, 2)
-	c := f.claim(0, engine.Wait, long)
-	f.mustAppend(c, 10)
-	for _, node := range []int{0, 2, 3} {
-		next := c.Next()
-		s, err := f.Nodes[node].Engine.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config, From: next - 5, Follow: true})
-		if err != nil {
-			t.Fatal(err)
-		}
-		expect := func(from, to replication.EntryID) {
-			t.Helper()
-			for id := from; id <= to; id++ {
-				if !s.Next(f.ctx) || s.Entry().ID != id || string(s.Entry().Data) != string(payload(id)) {
-					t.Fatalf("n%d: want entry %d, got %v, %v", node+1, id, s.Entry(), s.Err())
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 4, 0, 1, 2)
+		c := f.claim(0, engine.Wait, long)
+		f.mustAppend(c, 10)
+		for _, node := range []int{0, 2, 3} {
+			next := c.Next()
+			s, err := f.Nodes[node].Engine.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config, From: next - 5, Follow: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			expect := func(from, to replication.EntryID) {
+				t.Helper()
+				for id := from; id <= to; id++ {
+					if !s.Next(f.ctx) || s.Entry().ID != id || string(s.Entry().Data) != string(payload(id)) {
+						t.Fatalf("n%d: want entry %d, got %v, %v", node+1, id, s.Entry(), s.Err())
+					}
 				}
 			}
+			expect(next-5, next-1)
+			short, cancel := context.WithTimeout(f.ctx, 20*time.Millisecond)
+			if s.Next(short) {
+				t.Fatalf("n%d: entry %v before it was appended", node+1, s.Entry())
+			}
+			cancel()
+			wantKind(t, s.Err(), engine.KindCancelled)
+			f.mustAppend(c, 500)
+			expect(next, next+499)
+			if err := s.Close(); err != nil {
+				t.Fatal(err)
+			}
 		}
-		expect(next-5, next-1)
-		short, cancel := context.WithTimeout(f.ctx, 20*time.Millisecond)
-		if s.Next(short) {
-			t.Fatalf("n%d: entry %v before it was appended", node+1, s.Entry())
-		}
-		cancel()
-		wantKind(t, s.Err(), engine.KindCancelled)
-		f.mustAppend(c, 500)
-		expect(next, next+499)
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
-	}
+	})
 }
 
 // Trimmed entries are gone on every node. A read of them fails instead of returning fewer.
 func TestTrim(t *testing.T) {
-	f := newFixture(t, 4, 0, 1, 2)
-	c := f.claim(0, engine.Wait, long)
-	f.mustAppend(c, 100)
-	trim := func(node int, first replication.EntryID) (replication.EntryID, error) {
-		return f.Nodes[node].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: first})
-	}
-	_, err := trim(1, 102)
-	wantKind(t, err, engine.KindInvalid)
-	for _, node := range []int{1, 0, 3} { // the first trim has done it for the second and third
-		if first, err := trim(node, 41); err != nil || first != 41 {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 4, 0, 1, 2)
+		c := f.claim(0, engine.Wait, long)
+		f.mustAppend(c, 100)
+		trim := func(node int, first replication.EntryID) (replication.EntryID, error) {
+			return f.Nodes[node].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: first})
+		}
+		_, err := trim(1, 102)
+		wantKind(t, err, engine.KindInvalid)
+		for _, node := range []int{1, 0, 3} { // the first trim has done it for the second and third
+			if first, err := trim(node, 41); err != nil || first != 41 {
+				t.Fatalf("trimmed to %d, %v", first, err)
+			}
+		}
+		for node := range f.Nodes {
+			waitFirst(f, node, 41)
+			f.read(node, engine.ReadRequest{}, 41, 100)
+			f.read(node, engine.ReadRequest{Descending: true}, 41, 100)
+			_, err := f.tryRead(node, engine.ReadRequest{From: 1, To: 50}, 1, 50)
+			if e := wantKind(t, err, engine.KindTrimmed); e.First != 41 {
+				t.Fatalf("%+v", e)
+			}
+		}
+		if first, err := trim(0, 101); err != nil || first != 101 {
 			t.Fatalf("trimmed to %d, %v", first, err)
 		}
-	}
-	for node := range f.Nodes {
-		waitFirst(f, node, 41)
-		f.read(node, engine.ReadRequest{}, 41, 100)
-		f.read(node, engine.ReadRequest{Descending: true}, 41, 100)
-		_, err := f.tryRead(node, engine.ReadRequest{From: 1, To: 50}, 1, 50)
-		if e := wantKind(t, err, engine.KindTrimmed); e.First != 41 {
-			t.Fatalf("%+v", e)
-		}
-	}
-	if first, err := trim(0, 101); err != nil || first != 101 {
-		t.Fatalf("trimmed to %d, %v", first, err)
-	}
-	f.mustAppend(c, 1)
-	waitFirst(f, 0, 101)
-	f.read(0, engine.ReadRequest{}, 101, 101)
+		f.mustAppend(c, 1)
+		waitFirst(f, 0, 101)
+		f.read(0, engine.ReadRequest{}, 101, 101)
+	})
 }
 
 // Once a trim has returned, no read on the same node may find the trimmed entries, even if the replica here is
 // the last to drop them.
+//
+// It runs outside a bubble, where replicas fall behind each other by chance.
 func TestReadAfterTrim(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, 4, 0, 1, 2)
@@ -100,209 +107,211 @@ func TestReadAfterTrim(t *testing.T) {
 // A replica that was down during a trim must be trimmed later, though the node has heard from the others that the
 // entries are gone.
 func TestTrimMissed(t *testing.T) {
-	f := newFixture(t, 3)
-	c := f.claim(0, engine.Wait, long)
-	f.mustAppend(c, 100)
-	if err := c.Release(f.ctx); err != nil {
-		t.Fatal(err)
-	}
-	f.Nodes[2].Stop()
-	trim := engine.TrimRequest{Stream: stream, Config: f.config, First: 50}
-	if _, err := f.Nodes[0].Engine.Trim(f.ctx, trim); err != nil {
-		t.Fatal(err)
-	}
-	f.Nodes[2].Start()
-	waitFirst(f, 2, 50)
-	if _, err := f.Nodes[2].Engine.Trim(f.ctx, trim); err != nil {
-		t.Fatal(err)
-	}
-	for {
-		here, err := f.Nodes[2].Engine.Readable(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config, Local: true})
-		if err != nil {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		c := f.claim(0, engine.Wait, long)
+		f.mustAppend(c, 100)
+		if err := c.Release(f.ctx); err != nil {
 			t.Fatal(err)
 		}
-		if here.First == 50 {
-			return
+		f.Nodes[2].Stop()
+		trim := engine.TrimRequest{Stream: stream, Config: f.config, First: 50}
+		if _, err := f.Nodes[0].Engine.Trim(f.ctx, trim); err != nil {
+			t.Fatal(err)
 		}
-		if f.ctx.Err() != nil {
-			t.Fatalf("the replica begins with entry %d", here.First)
+		f.Nodes[2].Start()
+		waitFirst(f, 2, 50)
+		if _, err := f.Nodes[2].Engine.Trim(f.ctx, trim); err != nil {
+			t.Fatal(err)
 		}
-		runtime.Gosched()
-	}
+		f.until("the replica is trimmed", func() bool {
+			here, err := f.Nodes[2].Engine.Readable(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config, Local: true})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return here.First == 50
+		})
+	})
 }
 
 func waitFirst(f *fixture, node int, first replication.EntryID) {
 	f.t.Helper()
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for {
+	f.until(fmt.Sprintf("n%d begins at entry %d", node+1, first), func() bool {
 		b, err := f.Nodes[node].Engine.Bounds(f.ctx, stream, f.config)
 		if err != nil {
 			f.t.Fatal(err)
 		}
-		if b.First >= first {
-			return
-		}
-		select {
-		case <-tick.C:
-		case <-f.ctx.Done():
-			f.t.Fatalf("first on n%d is %d, want %d", node+1, b.First, first)
-		}
-	}
+		return b.First >= first
+	})
 }
 
 // A reader must not silently skip entries that are trimmed before it reaches them.
 func TestTrimOvertakesReader(t *testing.T) {
-	f := newFixture(t, 3)
-	c := f.claim(0, engine.Wait, long)
-	const entries = 6000 // several pages
-	f.mustAppendGroups(c, entries)
-	s, err := f.Nodes[0].Engine.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	if !s.Next(f.ctx) || s.Entry().ID != 1 {
-		t.Fatal(s.Err())
-	}
-	if _, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: entries - 99}); err != nil {
-		t.Fatal(err)
-	}
-	waitFirst(f, 0, entries-99)
-	last := replication.EntryID(1)
-	for s.Next(f.ctx) {
-		if last++; s.Entry().ID != last {
-			t.Fatalf("entry %d after %d", s.Entry().ID, last-1)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		c := f.claim(0, engine.Wait, long)
+		const entries = 6000 // several pages
+		f.mustAppendGroups(c, entries)
+		s, err := f.Nodes[0].Engine.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config})
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
-	wantKind(t, s.Err(), engine.KindTrimmed)
+		defer s.Close()
+		if !s.Next(f.ctx) || s.Entry().ID != 1 {
+			t.Fatal(s.Err())
+		}
+		if _, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: entries - 99}); err != nil {
+			t.Fatal(err)
+		}
+		waitFirst(f, 0, entries-99)
+		last := replication.EntryID(1)
+		for s.Next(f.ctx) {
+			if last++; s.Entry().ID != last {
+				t.Fatalf("entry %d after %d", s.Entry().ID, last-1)
+			}
+		}
+		wantKind(t, s.Err(), engine.KindTrimmed)
+	})
 }
 
 // A read of all entries must not fail because some are trimmed before it has begun, or
 // behind its last one. It may still return those that a member has kept: the trim came later.
 func TestTrimBeforeReader(t *testing.T) {
-	f := newFixture(t, 4, 0, 1, 2)
-	f.mustAppend(f.claim(0, engine.Wait, long), 100)
-	for node := range f.Nodes {
-		for i, descending := range []bool{false, true} {
-			f.read(node, engine.ReadRequest{}, replication.EntryID(1+10*node+5*i), 100)
-			s, err := f.Nodes[node].Engine.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config, Descending: descending})
-			if err != nil {
-				t.Fatal(err)
-			}
-			first := replication.EntryID(1 + 10*node + 5*(i+1))
-			if _, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: first}); err != nil {
-				t.Fatal(err)
-			}
-			for n := range f.Nodes {
-				waitFirst(f, n, first)
-			}
-			var ids []replication.EntryID
-			for s.Next(f.ctx) {
-				ids = append(ids, s.Entry().ID)
-			}
-			slices.Sort(ids)
-			if s.Err() != nil || len(ids) == 0 || ids[0] > first || len(ids) != int(101-ids[0]) {
-				t.Errorf("n%d, descending %v: %d entries from %v, %v; want at least those from %d on", node+1, descending, len(ids), ids[:min(1, len(ids))], s.Err(), first)
-			}
-			if err := s.Close(); err != nil {
-				t.Error(err)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 4, 0, 1, 2)
+		f.mustAppend(f.claim(0, engine.Wait, long), 100)
+		for node := range f.Nodes {
+			for i, descending := range []bool{false, true} {
+				f.read(node, engine.ReadRequest{}, replication.EntryID(1+10*node+5*i), 100)
+				s, err := f.Nodes[node].Engine.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config, Descending: descending})
+				if err != nil {
+					t.Fatal(err)
+				}
+				first := replication.EntryID(1 + 10*node + 5*(i+1))
+				if _, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: first}); err != nil {
+					t.Fatal(err)
+				}
+				for n := range f.Nodes {
+					waitFirst(f, n, first)
+				}
+				var ids []replication.EntryID
+				for s.Next(f.ctx) {
+					ids = append(ids, s.Entry().ID)
+				}
+				slices.Sort(ids)
+				if s.Err() != nil || len(ids) == 0 || ids[0] > first || len(ids) != int(101-ids[0]) {
+					t.Errorf("n%d, descending %v: %d entries from %v, %v; want at least those from %d on", node+1, descending, len(ids), ids[:min(1, len(ids))], s.Err(), first)
+				}
+				if err := s.Close(); err != nil {
+					t.Error(err)
+				}
 			}
 		}
-	}
+	})
 }
 
 // A read must not find a stream empty because all that it had at first is trimmed after an append.
 func TestTrimBeyondReader(t *testing.T) {
-	f := newFixture(t, 1)
-	c, e := f.claim(0, engine.Wait, long), f.Nodes[0].Engine
-	f.mustAppend(c, 7)
-	s, err := e.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	f.mustAppend(c, 1)
-	if _, err := e.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 8}); err != nil {
-		t.Fatal(err)
-	}
-	waitFirst(f, 0, 8)
-	if !s.Next(f.ctx) || s.Entry().ID != 8 {
-		t.Errorf("the read does not return entry 8: %v", s.Err())
-	}
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 1)
+		c, e := f.claim(0, engine.Wait, long), f.Nodes[0].Engine
+		f.mustAppend(c, 7)
+		s, err := e.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Close()
+		f.mustAppend(c, 1)
+		if _, err := e.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 8}); err != nil {
+			t.Fatal(err)
+		}
+		waitFirst(f, 0, 8)
+		if !s.Next(f.ctx) || s.Entry().ID != 8 {
+			t.Errorf("the read does not return entry 8: %v", s.Err())
+		}
+	})
 }
 
 // A replica that missed entries must not hide them: the read gets them from another
 // member.
 func TestReadAcrossGap(t *testing.T) {
-	f := newFixture(t, 3)
-	c := f.claim(0, engine.Wait, long)
-	f.mustAppend(c, 10)
-	f.Nodes[2].Stop()
-	f.mustAppendGroups(c, 5000)
-	f.Nodes[2].Start()
-	f.mustAppend(c, 10)
-	f.read(2, engine.ReadRequest{}, 1, 5020)
-	f.read(2, engine.ReadRequest{Descending: true}, 1, 5020)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		c := f.claim(0, engine.Wait, long)
+		f.mustAppend(c, 10)
+		f.Nodes[2].Stop()
+		f.mustAppendGroups(c, 5000)
+		f.Nodes[2].Start()
+		f.mustAppend(c, 10)
+		f.read(2, engine.ReadRequest{}, 1, 5020)
+		f.read(2, engine.ReadRequest{Descending: true}, 1, 5020)
+	})
 }
 
 // When a member stops, a read from it goes on with another member.
 func TestReadOutlivesMember(t *testing.T) {
-	f := newFixture(t, 4, 0, 1, 2)
-	c := f.claim(0, engine.Wait, long)
-	const entries = 8000
-	f.mustAppendGroups(c, entries)
-	if _, err := f.Nodes[3].Engine.WaitCommit(f.ctx, stream, f.config, entries-1); err != nil {
-		t.Fatal(err)
-	}
-	s, err := f.Nodes[3].Engine.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config, To: entries})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer s.Close()
-	for id := replication.EntryID(1); id <= entries; id++ {
-		if !s.Next(f.ctx) || s.Entry().ID != id {
-			t.Fatalf("want entry %d, got %v, %v", id, s.Entry(), s.Err())
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 4, 0, 1, 2)
+		c := f.claim(0, engine.Wait, long)
+		const entries = 8000
+		f.mustAppendGroups(c, entries)
+		if _, err := f.Nodes[3].Engine.WaitCommit(f.ctx, stream, f.config, entries-1); err != nil {
+			t.Fatal(err)
 		}
-		if id == 100 {
-			f.Nodes[1].Stop()
+		s, err := f.Nodes[3].Engine.Read(f.ctx, engine.ReadRequest{Stream: stream, Config: f.config, To: entries})
+		if err != nil {
+			t.Fatal(err)
 		}
-		if id == 3000 {
-			f.Nodes[2].Stop()
+		defer s.Close()
+		for id := replication.EntryID(1); id <= entries; id++ {
+			if !s.Next(f.ctx) || s.Entry().ID != id {
+				t.Fatalf("want entry %d, got %v, %v", id, s.Entry(), s.Err())
+			}
+			if id == 100 {
+				f.Nodes[1].Stop()
+			}
+			if id == 3000 {
+				f.Nodes[2].Stop()
+			}
 		}
-	}
-	if s.Next(f.ctx) {
-		t.Fatalf("entry %d after the last", s.Entry().ID)
-	}
+		if s.Next(f.ctx) {
+			t.Fatalf("entry %d after the last", s.Entry().ID)
+		}
+	})
 }
 
 // A linearizable read returns what was acknowledged on any node, also after the writer has
 // died before the others heard that it was committed.
 func TestReadPoint(t *testing.T) {
-	f := newFixture(t, 3)
-	c := f.claim(0, engine.Wait, 3*time.Second)
-	for n := replication.EntryID(1); n <= 50; n++ {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		c := f.claim(0, engine.Wait, 3*time.Second)
+		for n := replication.EntryID(1); n <= 50; n++ {
+			f.mustAppend(c, 1)
+			point, err := f.Nodes[2].Engine.ReadPoint(f.ctx, stream, f.config)
+			if err != nil || point < n {
+				t.Fatalf("entry %d is acknowledged, the read point is %d, %v", n, point, err)
+			}
+			if got, err := f.tryRead(2, engine.ReadRequest{}, 1, n); err != nil || got < int(n) {
+				t.Fatalf("entry %d is acknowledged, a read gives %d entries, %v", n, got, err)
+			}
+		}
 		f.mustAppend(c, 1)
+		f.Nodes[0].Stop()
 		point, err := f.Nodes[2].Engine.ReadPoint(f.ctx, stream, f.config)
-		if err != nil || point < n {
-			t.Fatalf("entry %d is acknowledged, the read point is %d, %v", n, point, err)
+		if err != nil || point < 51 {
+			t.Fatalf("the read point is %d, %v", point, err)
 		}
-		if got, err := f.tryRead(2, engine.ReadRequest{}, 1, n); err != nil || got < int(n) {
-			t.Fatalf("entry %d is acknowledged, a read gives %d entries, %v", n, got, err)
-		}
-	}
-	f.mustAppend(c, 1)
-	f.Nodes[0].Stop()
-	point, err := f.Nodes[2].Engine.ReadPoint(f.ctx, stream, f.config)
-	if err != nil || point < 51 {
-		t.Fatalf("the read point is %d, %v", point, err)
-	}
-	f.read(2, engine.ReadRequest{}, 1, 51)
+		f.read(2, engine.ReadRequest{}, 1, 51)
+	})
 }
 
 // The same holds on a node without a replica: the member that it reads from may be behind
 // the one that told it the read point.
+//
+// It runs outside a bubble, where replicas fall behind each other by chance.
 func TestReadPointWithoutReplica(t *testing.T) {
+	t.Parallel()
 	f := newFixture(t, 4, 0, 1, 2)
 	c := f.claim(0, engine.Wait, time.Minute) // a lease that ends lets ReadPoint claim the stream itself
 	entries := uint64(4000)
@@ -338,60 +347,63 @@ func TestReadPointWithoutReplica(t *testing.T) {
 }
 
 func TestStatus(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 3)
-	f.mustAppend(f.claim(0, engine.Wait, time.Minute), 10)
-	for node := range f.Nodes {
-		if _, err := f.Nodes[node].Engine.WaitCommit(f.ctx, stream, f.config, 9); err != nil {
-			t.Fatal(err)
-		}
-	}
-	f.Nodes[2].Stop()
-	list, err := f.Nodes[1].Engine.Status(f.ctx, stream, f.config)
-	if err != nil {
-		t.Fatal(err)
-	}
-	reached := 0
-	for i, r := range list {
-		if r.Node != f.config.Members[i] {
-			t.Fatalf("member %d is %v, want %v", i, r.Node, f.config.Members[i])
-		}
-		if r.Node == f.Nodes[2].Peer.ID && (r.Reached || r.Hosted) {
-			t.Fatalf("a stopped node answered %+v", r)
-		}
-		if r.Reached {
-			reached++
-			if s := r.Status; !r.Hosted || s.Holder != "test on n1" || s.Lease != time.Minute || s.Flush != 10 {
-				t.Fatalf("%+v", r)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.mustAppend(f.claim(0, engine.Wait, time.Minute), 10)
+		for node := range f.Nodes {
+			if _, err := f.Nodes[node].Engine.WaitCommit(f.ctx, stream, f.config, 9); err != nil {
+				t.Fatal(err)
 			}
 		}
-	}
-	if reached != 2 {
-		t.Fatalf("%d members were reached", reached)
-	}
+		f.Nodes[2].Stop()
+		list, err := f.Nodes[1].Engine.Status(f.ctx, stream, f.config)
+		if err != nil {
+			t.Fatal(err)
+		}
+		reached := 0
+		for i, r := range list {
+			if r.Node != f.config.Members[i] {
+				t.Fatalf("member %d is %v, want %v", i, r.Node, f.config.Members[i])
+			}
+			if r.Node == f.Nodes[2].Peer.ID && (r.Reached || r.Hosted) {
+				t.Fatalf("a stopped node answered %+v", r)
+			}
+			if r.Reached {
+				reached++
+				if s := r.Status; !r.Hosted || s.Holder != "test on n1" || s.Lease != time.Minute || s.Flush != 10 {
+					t.Fatalf("%+v", r)
+				}
+			}
+		}
+		if reached != 2 {
+			t.Fatalf("%d members were reached", reached)
+		}
+	})
 }
 
 // A replica that its writer never reached must not be taken for the whole stream: a read
 // on it returns what the others have, and respects their trim, also when no writer is
 // left.
 func TestReadOnStraggler(t *testing.T) {
-	f := newFixture(t, 3)
-	f.Nodes[2].Stop()
-	f.mustAppend(f.brief(0), 100)
-	if _, err := f.Nodes[1].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 10}); err != nil {
-		t.Fatal(err)
-	}
-	f.Nodes[0].Stop()
-	f.Nodes[1].Stop()
-	for _, n := range f.Nodes {
-		n.Start()
-	}
-	f.read(0, engine.ReadRequest{}, 10, 100) // the others know the commit
-	if _, err := f.Nodes[2].Engine.ReadPoint(f.ctx, stream, f.config); err != nil {
-		t.Fatal(err)
-	}
-	f.read(2, engine.ReadRequest{}, 10, 100)
-	f.read(2, engine.ReadRequest{Descending: true}, 10, 100)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.Nodes[2].Stop()
+		f.mustAppend(f.brief(0), 100)
+		if _, err := f.Nodes[1].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 10}); err != nil {
+			t.Fatal(err)
+		}
+		f.Nodes[0].Stop()
+		f.Nodes[1].Stop()
+		for _, n := range f.Nodes {
+			n.Start()
+		}
+		f.read(0, engine.ReadRequest{}, 10, 100) // the others know the commit
+		if _, err := f.Nodes[2].Engine.ReadPoint(f.ctx, stream, f.config); err != nil {
+			t.Fatal(err)
+		}
+		f.read(2, engine.ReadRequest{}, 10, 100)
+		f.read(2, engine.ReadRequest{Descending: true}, 10, 100)
+	})
 }
 
 // heldBack is a storage whose syncs wait for end once slow is closed.
@@ -424,35 +436,39 @@ func (p heldBackPending) Wait() error {
 // replica there is the last to have it: a program that appends, disconnects and connects
 // again finds its entries.
 func TestReadAfterAcknowledged(t *testing.T) {
-	f := newFixture(t, 3)
-	slow, end := make(chan struct{}), make(chan struct{})
-	f.Nodes[0].Wrap = func(s node.Storage) node.Storage { return heldBack{s, slow, end} }
-	f.Nodes[0].Stop()
-	f.Nodes[0].Start()
-	c := f.claim(0, engine.Wait, long)
-	f.mustAppend(c, 1)
-	f.read(0, engine.ReadRequest{}, 1, 1) // so that the node's knowledge counts as fresh
-	close(slow)
-	defer close(end)
-	f.mustAppend(c, 1)
-	c.Drop()
-	if n, err := f.tryRead(0, engine.ReadRequest{}, 1, 2); err != nil || n != 2 {
-		t.Fatalf("%d of 2 entries: %v", n, err)
-	}
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		slow, end := make(chan struct{}), make(chan struct{})
+		f.Nodes[0].Wrap = func(s node.Storage) node.Storage { return heldBack{s, slow, end} }
+		f.Nodes[0].Stop()
+		f.Nodes[0].Start()
+		c := f.claim(0, engine.Wait, long)
+		f.mustAppend(c, 1)
+		f.read(0, engine.ReadRequest{}, 1, 1) // so that the node's knowledge counts as fresh
+		close(slow)
+		defer close(end)
+		f.mustAppend(c, 1)
+		c.Drop()
+		if n, err := f.tryRead(0, engine.ReadRequest{}, 1, 2); err != nil || n != 2 {
+			t.Fatalf("%d of 2 entries: %v", n, err)
+		}
+	})
 }
 
 // The first read after a restart of all nodes must return every acknowledged entry,
 // although no node knows then which entries are committed.
 func TestFirstReadAfterRestartOfAll(t *testing.T) {
-	f := newFixture(t, 4, 0, 1, 2)
-	f.mustAppend(f.brief(0), 10)
-	for _, n := range f.Nodes {
-		n.Stop()
-	}
-	for _, n := range f.Nodes {
-		n.Start()
-	}
-	f.readsAll(10, 0, 1, 2, 3)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 4, 0, 1, 2)
+		f.mustAppend(f.brief(0), 10)
+		for _, n := range f.Nodes {
+			n.Stop()
+		}
+		for _, n := range f.Nodes {
+			n.Start()
+		}
+		f.readsAll(10, 0, 1, 2, 3)
+	})
 }
 
 // readsAll demands that a first read on each of the nodes returns so many entries.
@@ -469,17 +485,10 @@ func (f *fixture) readsAll(entries int, nodes ...int) {
 // content with what another member knows.
 func (f *fixture) waitCommitted(node int, id replication.EntryID) {
 	f.t.Helper()
-	for {
-		list, err := f.Nodes[node].Engine.Status(f.ctx, stream, f.config)
-		if err != nil {
-			f.t.Fatal(err)
-		}
-		for _, r := range list {
-			if r.Node == f.Nodes[node].Peer.ID && r.Status.Commit >= id {
-				return
-			}
-		}
-	}
+	f.until(fmt.Sprintf("n%d commits entry %d", node+1, id), func() bool {
+		p, ok := f.Nodes[node].Engine.Progress(stream)
+		return ok && p.Commit() >= id
+	})
 }
 
 // waitFlush waits until all members have an entry on their disks.
@@ -511,42 +520,45 @@ func (d discreet) Send(envelopes []replication.Envelope) {
 // A read must not miss the last entries of a writer that died before it told the others
 // that they are committed, even if the others heard from it a moment ago.
 func TestReadAfterWriterDied(t *testing.T) {
-	f := newFixture(t, 4, 0, 1, 2)
-	f.mustAppend(f.brief(1), 10)
-	f.readsAll(10, 1, 2, 3)
-	f.Nodes[0].Tune = func(c *engine.Config) { c.Transport = discreet{c.Transport} }
-	f.Nodes[0].Stop()
-	f.Nodes[0].Start()
-	c := f.claim(0, engine.Wait, long)
-	f.readsAll(10, 1, 2, 3) // so that their knowledge counts as fresh
-	f.mustAppend(c, 10)
-	f.waitFlush(1, 20)
-	var lost []<-chan struct{}
-	for _, n := range f.Nodes[1:] {
-		lost = append(lost, n.Net.Changed())
-	}
-	f.Nodes[0].Stop()
-	for _, link := range lost {
-		<-link
-	}
-	f.readsAll(20, 1, 2, 3)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 4, 0, 1, 2)
+		f.mustAppend(f.brief(1), 10)
+		f.readsAll(10, 1, 2, 3)
+		f.Nodes[0].Tune = func(c *engine.Config) { c.Transport = discreet{c.Transport} }
+		f.Nodes[0].Stop()
+		f.Nodes[0].Start()
+		c := f.claim(0, engine.Wait, long)
+		f.readsAll(10, 1, 2, 3) // so that their knowledge counts as fresh
+		f.mustAppend(c, 10)
+		f.waitFlush(1, 20)
+		var lost []<-chan struct{}
+		for _, n := range f.Nodes[1:] {
+			lost = append(lost, n.Net.Changed())
+		}
+		f.Nodes[0].Stop()
+		for _, link := range lost {
+			<-link
+		}
+		f.readsAll(20, 1, 2, 3)
+	})
 }
 
 // A read must not miss entries that only one of the remaining disks has: whether they were
 // acknowledged is decided after the lease of their writer.
 func TestReadOfLastCopy(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 3)
-	f.mustAppend(f.brief(0), 10)
-	f.readsAll(10, 0, 1, 2)
-	f.Nodes[2].Stop()
-	f.Nodes[0].Tune = func(c *engine.Config) { c.Transport = discreet{c.Transport} }
-	f.Nodes[0].Stop()
-	f.Nodes[0].Start()
-	f.mustAppend(f.brief(0), 10)
-	f.Nodes[0].Stop()
-	f.Nodes[2].Start()
-	f.readsAll(20, 2, 1)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.mustAppend(f.brief(0), 10)
+		f.readsAll(10, 0, 1, 2)
+		f.Nodes[2].Stop()
+		f.Nodes[0].Tune = func(c *engine.Config) { c.Transport = discreet{c.Transport} }
+		f.Nodes[0].Stop()
+		f.Nodes[0].Start()
+		f.mustAppend(f.brief(0), 10)
+		f.Nodes[0].Stop()
+		f.Nodes[2].Start()
+		f.readsAll(20, 2, 1)
+	})
 }
 
 // withheld is a transport that loses the appends to one member.
@@ -565,26 +577,28 @@ func (w withheld) Send(envelopes []replication.Envelope) {
 // TestTrimBeforeNews: a trim of all entries that a replica knows reaches it before the
 // later entries do. The stream was never empty, so no read may show it as empty.
 func TestTrimBeforeNews(t *testing.T) {
-	f := newFixture(t, 3)
-	var from atomic.Uint64
-	f.Nodes[0].Tune = func(c *engine.Config) { c.Transport = withheld{c.Transport, &from} }
-	f.Nodes[0].Stop()
-	f.Nodes[0].Start()
-	c := f.claim(0, engine.Wait, long)
-	f.mustAppend(c, 10)
-	f.read(2, engine.ReadRequest{}, 1, 10)
-	from.Store(uint64(f.Nodes[2].Peer.ID))
-	f.mustAppend(c, 2)
-	if _, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 11}); err != nil {
-		t.Fatal(err)
-	}
-	tick := time.NewTicker(time.Millisecond)
-	defer tick.Stop()
-	for known := (engine.Bounds{}); known.First < 11 && f.ctx.Err() == nil; {
-		<-tick.C
-		known, _ = f.Nodes[2].Engine.Known(stream)
-	}
-	if n, err := f.tryRead(2, engine.ReadRequest{}, 11, 12); n != 2 || err != nil {
-		t.Errorf("read %d entries, %v", n, err)
-	}
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		var from atomic.Uint64
+		f.Nodes[0].Tune = func(c *engine.Config) { c.Transport = withheld{c.Transport, &from} }
+		f.Nodes[0].Stop()
+		f.Nodes[0].Start()
+		c := f.claim(0, engine.Wait, long)
+		f.mustAppend(c, 10)
+		f.read(2, engine.ReadRequest{}, 1, 10)
+		from.Store(uint64(f.Nodes[2].Peer.ID))
+		f.mustAppend(c, 2)
+		if _, err := f.Nodes[0].Engine.Trim(f.ctx, engine.TrimRequest{Stream: stream, Config: f.config, First: 11}); err != nil {
+			t.Fatal(err)
+		}
+		tick := time.NewTicker(time.Millisecond)
+		defer tick.Stop()
+		for known := (engine.Bounds{}); known.First < 11 && f.ctx.Err() == nil; {
+			<-tick.C
+			known, _ = f.Nodes[2].Engine.Known(stream)
+		}
+		if n, err := f.tryRead(2, engine.ReadRequest{}, 11, 12); n != 2 || err != nil {
+			t.Errorf("read %d entries, %v", n, err)
+		}
+	})
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/engine/store/storetest"
 )
 
@@ -35,55 +36,58 @@ func (f *fixture) damageFirstEntry() {
 
 // An operator relies on a verification before the next disk is replaced, so the cache must not hide damage from it.
 func TestVerifyBypassesCache(t *testing.T) {
-	t.Parallel()
-	f := cached(t, nil)
-	f.damageFirstEntry()
-	v, err := f.Nodes[0].Engine.Verify(7, 0, 0, 100)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r, _, err := v.Next(f.ctx); r.State != engine.RunDamaged || err != nil {
-		t.Errorf("the first run is %+v: %v", r, err)
-	}
+	enginetest.Run(t, func(t *testing.T) {
+		f := cached(t, nil)
+		f.damageFirstEntry()
+		v, err := f.Nodes[0].Engine.Verify(7, 0, 0, 100)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r, _, err := v.Next(f.ctx); r.State != engine.RunDamaged || err != nil {
+			t.Errorf("the first run is %+v: %v", r, err)
+		}
+	})
 }
 
 // Nor from the scrub, which would never find any in a store that fits into the cache. The block has the last entry
 // too, without which the replica could not be loaded again.
 func TestScrubBypassesCache(t *testing.T) {
-	t.Parallel()
-	f := cached(t, scrubFast)
-	f.damageFirstEntry()
-	f.awaitScrub(0, 0, 7, "repaired", func(k engine.Scrubbed) bool { return k.Damaged > 0 && k.Repaired == k.Damaged })
-	f.Nodes[0].Stop()
-	f.Nodes[0].Start()
-	f.wholeHere(0, 7, 20)
+	enginetest.Run(t, func(t *testing.T) {
+		f := cached(t, scrubFast)
+		f.damageFirstEntry()
+		f.awaitScrub(0, 0, 7, "repaired", func(k engine.Scrubbed) bool { return k.Damaged > 0 && k.Repaired == k.Damaged })
+		f.Nodes[0].Stop()
+		f.Nodes[0].Start()
+		f.wholeHere(0, 7, 20)
+	})
 }
 
 // A node that could not start again must neither pass a verification, nor let other nodes delete their copies.
 func TestDamagedManifestIsNotVouchedFor(t *testing.T) {
-	t.Parallel()
-	f := cached(t, nil)
-	e := f.Nodes[0].Engine
-	f.awaitVouched(true)
-	fs, dir := f.Nodes[0].Disk()
-	names, err := fs.List(dir + "/db")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, name := range names {
-		if !strings.HasPrefix(name, "MANIFEST-") {
-			continue
-		}
-		emptied, err := fs.Create(dir+"/db/"+name, vfs.WriteCategoryUnspecified)
+	enginetest.Run(t, func(t *testing.T) {
+		f := cached(t, nil)
+		e := f.Nodes[0].Engine
+		f.awaitVouched(true)
+		fs, dir := f.Nodes[0].Disk()
+		names, err := fs.List(dir + "/db")
 		if err != nil {
 			t.Fatal(err)
 		}
-		emptied.Close()
-	}
-	f.awaitVouched(false)
-	if _, err := e.Verify(7, 0, 0, 100); engine.KindOf(err) != engine.KindCorrupt {
-		t.Errorf("a verification returns %v", err)
-	}
+		for _, name := range names {
+			if !strings.HasPrefix(name, "MANIFEST-") {
+				continue
+			}
+			emptied, err := fs.Create(dir+"/db/"+name, vfs.WriteCategoryUnspecified)
+			if err != nil {
+				t.Fatal(err)
+			}
+			emptied.Close()
+		}
+		f.awaitVouched(false)
+		if _, err := e.Verify(7, 0, 0, 100); engine.KindOf(err) != engine.KindCorrupt {
+			t.Errorf("a verification returns %v", err)
+		}
+	})
 }
 
 // awaitVouched waits until n1, as the only member, does or does not vouch for stream 7.
@@ -101,16 +105,17 @@ func (f *fixture) awaitVouched(vouched bool) {
 
 // A former member that returns late must not delete its copy on a word that was given before damage was found.
 func TestDamageEndsVoucher(t *testing.T) {
-	t.Parallel()
-	f := cached(t, nil)
-	e := f.Nodes[0].Engine
-	f.awaitVouched(true)
-	f.damageFirstEntry()
-	v, err := e.Verify(7, 0, 0, 100)
-	if err == nil {
-		_, _, err = v.Next(f.ctx)
-	}
-	if err != nil || e.Vouched(f.ctx, 7, f.Configuration(0)) {
-		t.Errorf("the damaged replica is vouched for: %v", err)
-	}
+	enginetest.Run(t, func(t *testing.T) {
+		f := cached(t, nil)
+		e := f.Nodes[0].Engine
+		f.awaitVouched(true)
+		f.damageFirstEntry()
+		v, err := e.Verify(7, 0, 0, 100)
+		if err == nil {
+			_, _, err = v.Next(f.ctx)
+		}
+		if err != nil || e.Vouched(f.ctx, 7, f.Configuration(0)) {
+			t.Errorf("the damaged replica is vouched for: %v", err)
+		}
+	})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -61,26 +62,29 @@ func (f *fixture) appendMegabyte() {
 // A limit in bytes must keep about that much, in whole groups, and never less than the
 // last group.
 func TestRetainBytes(t *testing.T) {
-	f := newFixture(t, 3)
-	f.appendMegabyte()
-	for _, step := range []struct {
-		bytes int64
-		want  replication.EntryID
-	}{{2_000_000, 1}, {580_000, 401}, {260_000, 701}, {1, 901}, {1, 901}} {
-		if first := f.retain(1, 0, step.bytes); first != step.want {
-			t.Errorf("%d bytes: the first entry is %d, want %d", step.bytes, first, step.want)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.appendMegabyte()
+		for _, step := range []struct {
+			bytes int64
+			want  replication.EntryID
+		}{{2_000_000, 1}, {580_000, 401}, {260_000, 701}, {1, 901}, {1, 901}} {
+			if first := f.retain(1, 0, step.bytes); first != step.want {
+				t.Errorf("%d bytes: the first entry is %d, want %d", step.bytes, first, step.want)
+			}
 		}
-	}
+	})
 }
 
 // Entries that are not known to be committed must not displace those that are.
 func TestUncommittedBytesDoNotCount(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 1)
-	f.appendMegabyte()
-	if first, err := f.Nodes[0].Engine.FirstWithinHere(stream, 500, 580_000); first != 1 || err != nil {
-		t.Errorf("the committed half is within the limit, and the first entry is %d: %v", first, err)
-	}
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 1)
+		f.appendMegabyte()
+		if first, err := f.Nodes[0].Engine.FirstWithinHere(stream, 500, 580_000); first != 1 || err != nil {
+			t.Errorf("the committed half is within the limit, and the first entry is %d: %v", first, err)
+		}
+	})
 }
 
 // bloated is a store on which entries seem to take four times their space.
@@ -93,19 +97,20 @@ func (b bloated) SeekSize(stream replication.StreamID, from, to replication.Entr
 // Entries must not be deleted because a minority overestimates their size, not even while the
 // members that know better are down.
 func TestRetainBytesByMajority(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 3)
-	f.Nodes[0].Wrap = func(s node.Storage) node.Storage { return bloated{s.(*store.Store)} }
-	f.Nodes[0].Stop()
-	f.Nodes[0].Start()
-	f.appendMegabyte()
-	if first := f.retain(0, 0, 2_000_000); first != 1 {
-		t.Errorf("the stream is within its limit, and the first entry is %d", first)
-	}
-	f.Nodes[2].Stop()
-	if first := f.retain(0, 0, 580_000); first != 401 {
-		t.Errorf("half of the stream is within its limit, and the first entry is %d", first)
-	}
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.Nodes[0].Wrap = func(s node.Storage) node.Storage { return bloated{s.(*store.Store)} }
+		f.Nodes[0].Stop()
+		f.Nodes[0].Start()
+		f.appendMegabyte()
+		if first := f.retain(0, 0, 2_000_000); first != 1 {
+			t.Errorf("the stream is within its limit, and the first entry is %d", first)
+		}
+		f.Nodes[2].Stop()
+		if first := f.retain(0, 0, 580_000); first != 401 {
+			t.Errorf("half of the stream is within its limit, and the first entry is %d", first)
+		}
+	})
 }
 
 // aheadClock is a clock whose time of day is a year ahead.
@@ -116,41 +121,44 @@ func (c aheadClock) Wall() int64 { return c.Clock.Wall() + (365 * 24 * time.Hour
 // Entries must not be deleted because the clock of a minority is wrong. Once they are old
 // for a majority, all of them go, and the next one gets the next id.
 func TestRetainAge(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 3)
-	c := f.claim(2, engine.Wait, long)
-	f.mustAppend(c, 10)
-	f.read(0, engine.ReadRequest{}, 1, 10)
-	for wrong, want := range []replication.EntryID{1, 11} {
-		n := f.Nodes[wrong]
-		n.Tune = func(c *engine.Config) { c.Clock = aheadClock{c.Clock} }
-		n.Stop()
-		n.Start()
-		f.read(wrong, engine.ReadRequest{}, 1, 10)
-		if first := f.retain(wrong, time.Hour, 0); first != want {
-			t.Errorf("%d clocks are ahead: the first entry is %d, want %d", wrong+1, first, want)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		c := f.claim(2, engine.Wait, long)
+		f.mustAppend(c, 10)
+		f.read(0, engine.ReadRequest{}, 1, 10)
+		for wrong, want := range []replication.EntryID{1, 11} {
+			n := f.Nodes[wrong]
+			n.Tune = func(c *engine.Config) { c.Clock = aheadClock{c.Clock} }
+			n.Stop()
+			n.Start()
+			f.read(wrong, engine.ReadRequest{}, 1, 10)
+			if first := f.retain(wrong, time.Hour, 0); first != want {
+				t.Errorf("%d clocks are ahead: the first entry is %d, want %d", wrong+1, first, want)
+			}
 		}
-	}
-	f.mustAppend(c, 1)
-	f.read(2, engine.ReadRequest{}, 11, 11)
+		f.mustAppend(c, 1)
+		f.read(2, engine.ReadRequest{}, 11, 11)
+	})
 }
 
 // Young entries must not be deleted because their time is damaged on one node.
 func TestRetainDamaged(t *testing.T) {
-	f := newFixture(t, 3)
-	f.mustAppend(f.claim(2, engine.Wait, long), 10)
-	f.read(0, engine.ReadRequest{}, 1, 10)
-	done := f.Nodes[0].Store.Read(replication.Read{Stream: stream, From: 1, To: 10, MaxBytes: 1 << 20})
-	if len(done.Entries) != 10 {
-		t.Fatal(done.Entries, done.Err)
-	}
-	for i := range done.Entries[:5] {
-		done.Entries[i].AppendedAt = 1
-	}
-	if _, err := f.Nodes[0].Store.Apply([]replication.Write{{Stream: stream, Entries: done.Entries}}, false); err != nil {
-		t.Fatal(err)
-	}
-	if first := f.retain(0, time.Hour, 0); first != 1 {
-		t.Errorf("the first entry is %d", first)
-	}
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.mustAppend(f.claim(2, engine.Wait, long), 10)
+		f.read(0, engine.ReadRequest{}, 1, 10)
+		done := f.Nodes[0].Store.Read(replication.Read{Stream: stream, From: 1, To: 10, MaxBytes: 1 << 20})
+		if len(done.Entries) != 10 {
+			t.Fatal(done.Entries, done.Err)
+		}
+		for i := range done.Entries[:5] {
+			done.Entries[i].AppendedAt = 1
+		}
+		if _, err := f.Nodes[0].Store.Apply([]replication.Write{{Stream: stream, Entries: done.Entries}}, false); err != nil {
+			t.Fatal(err)
+		}
+		if first := f.retain(0, time.Hour, 0); first != 1 {
+			t.Errorf("the first entry is %d", first)
+		}
+	})
 }

@@ -112,54 +112,56 @@ func (f *fixture) wholeHere(i int, id replication.StreamID, n int) {
 // Damage on a disk must be found without any read of the entry, must be repaired from the
 // other members, and must not affect other streams.
 func TestScrubMendsBlock(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 3)
-	f.fill(7, 300)
-	f.fill(8, 300)
-	n2 := f.Nodes[1]
-	n2.Tune = scrubFast
-	f.settle(1)
-	fs, dir := n2.Disk()
-	// Near the beginning of its block: the database searches for the flipped bit from
-	// there.
-	if err := storetest.Damage(fs, dir, noise(7, 122)[:32]); err != nil {
-		t.Fatal(err)
-	}
-	n2.Start()
-	f.awaitScrub(0, 1, 7, "mended", func(k engine.Scrubbed) bool {
-		return k.Damaged > 0 && k.Repaired == k.Damaged && k.At > 0 && k.To == 300
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.fill(7, 300)
+		f.fill(8, 300)
+		n2 := f.Nodes[1]
+		n2.Tune = scrubFast
+		f.settle(1)
+		fs, dir := n2.Disk()
+		// Near the beginning of its block: the database searches for the flipped bit from
+		// there.
+		if err := storetest.Damage(fs, dir, noise(7, 122)[:32]); err != nil {
+			t.Fatal(err)
+		}
+		n2.Start()
+		f.awaitScrub(0, 1, 7, "mended", func(k engine.Scrubbed) bool {
+			return k.Damaged > 0 && k.Repaired == k.Damaged && k.At > 0 && k.To == 300
+		})
+		f.awaitScrub(1, 1, 8, "over", func(k engine.Scrubbed) bool { return k.Damaged == 0 && k.At > 0 && k.To == 300 })
+		f.wholeHere(1, 7, 300)
+		f.wholeHere(1, 8, 300)
+		n2.Stop()
+		n2.Start()
+		f.wholeHere(1, 7, 300)
 	})
-	f.awaitScrub(1, 1, 8, "over", func(k engine.Scrubbed) bool { return k.Damaged == 0 && k.At > 0 && k.To == 300 })
-	f.wholeHere(1, 7, 300)
-	f.wholeHere(1, 8, 300)
-	n2.Stop()
-	n2.Start()
-	f.wholeHere(1, 7, 300)
 }
 
 // The same holds for damage that the database cannot notice, because it was given wrong
 // bytes: in the data, and in the chain.
 func TestScrubMendsEntry(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 3)
-	f.fill(7, 30)
-	n2 := f.Nodes[1]
-	n2.Tune = scrubFast
-	data, chain := f.entry(1, 7, 10), f.entry(1, 7, 20)
-	data.Data[0]++
-	chain.Chain++
-	for _, e := range []replication.Entry{data, chain} {
-		if _, err := n2.Store.Apply([]replication.Write{{Stream: 7, Entries: []replication.Entry{e}}}, false); err != nil {
-			t.Fatal(err)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.fill(7, 30)
+		n2 := f.Nodes[1]
+		n2.Tune = scrubFast
+		data, chain := f.entry(1, 7, 10), f.entry(1, 7, 20)
+		data.Data[0]++
+		chain.Chain++
+		for _, e := range []replication.Entry{data, chain} {
+			if _, err := n2.Store.Apply([]replication.Write{{Stream: 7, Entries: []replication.Entry{e}}}, false); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	n2.Stop()
-	n2.Start()
-	f.awaitScrub(0, 1, 7, "mended", func(k engine.Scrubbed) bool { return k.Damaged == 2 && k.Repaired == 2 })
-	f.wholeHere(1, 7, 30)
-	f.awaitTotals(n2, "of a mended replica", func(t engine.ScrubTotals) bool {
-		return t.Ranges == 2 && t.Damaged == 2 && t.Repaired == 2 && t.Rounds > 1 &&
-			t.Entries >= 28+30 && t.Bytes >= t.Entries*uint64(len(noise(7, 1)))/2 && t.Replicas == 1 && t.Done <= 1
+		n2.Stop()
+		n2.Start()
+		f.awaitScrub(0, 1, 7, "mended", func(k engine.Scrubbed) bool { return k.Damaged == 2 && k.Repaired == 2 })
+		f.wholeHere(1, 7, 30)
+		f.awaitTotals(n2, "of a mended replica", func(t engine.ScrubTotals) bool {
+			return t.Ranges == 2 && t.Damaged == 2 && t.Repaired == 2 && t.Rounds > 1 &&
+				t.Entries >= 28+30 && t.Bytes >= t.Entries*uint64(len(noise(7, 1)))/2 && t.Replicas == 1 && t.Done <= 1
+		})
 	})
 }
 
@@ -176,48 +178,51 @@ func (f *fixture) entry(i int, stream replication.StreamID, id replication.Entry
 // A single replica cannot be repaired: its damage is reported once, and the other entries
 // stay readable.
 func TestScrubAlone(t *testing.T) {
-	f := newFixture(t, 1)
-	f.fill(7, 30)
-	n := f.Nodes[0]
-	n.Tune = scrubFast
-	bad := f.entry(0, 7, 10)
-	bad.Data[0]++
-	if _, err := n.Store.Apply([]replication.Write{{Stream: 7, Entries: []replication.Entry{bad}}}, false); err != nil {
-		t.Fatal(err)
-	}
-	n.Stop()
-	n.Start()
-	rounds := map[int64]bool{}
-	f.awaitScrub(0, 0, 7, "read three times", func(k engine.Scrubbed) bool {
-		if k.Damaged > 1 || k.Repaired > 0 {
-			t.Fatalf("%+v", k)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 1)
+		f.fill(7, 30)
+		n := f.Nodes[0]
+		n.Tune = scrubFast
+		bad := f.entry(0, 7, 10)
+		bad.Data[0]++
+		if _, err := n.Store.Apply([]replication.Write{{Stream: 7, Entries: []replication.Entry{bad}}}, false); err != nil {
+			t.Fatal(err)
 		}
-		rounds[k.At] = true
-		return k.Damaged == 1 && len(rounds) > 3
+		n.Stop()
+		n.Start()
+		rounds := map[int64]bool{}
+		f.awaitScrub(0, 0, 7, "read three times", func(k engine.Scrubbed) bool {
+			if k.Damaged > 1 || k.Repaired > 0 {
+				t.Fatalf("%+v", k)
+			}
+			rounds[k.At] = true
+			return k.Damaged == 1 && len(rounds) > 3
+		})
+		st, err := n.Engine.Status(f.ctx, 7, f.config)
+		if err != nil || st[0].Status.Gaps != 0 {
+			t.Fatalf("%+v, %v", st, err)
+		}
 	})
-	st, err := n.Engine.Status(f.ctx, 7, f.config)
-	if err != nil || st[0].Status.Gaps != 0 {
-		t.Fatalf("%+v, %v", st, err)
-	}
 }
 
 // Damage that a read has met must be counted, and all of it repaired without waiting for the next round.
 func TestScrubFollowsRead(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 3)
-	f.fill(7, 300)
-	n2 := f.Nodes[1]
-	f.settle(1)
-	n2.Tune = func(c *engine.Config) { c.ScrubBytes, c.ScrubEvery = math.MaxInt64, time.Hour }
-	n2.Start()
-	f.awaitTotals(n2, "after a round", func(t engine.ScrubTotals) bool { return t.Rounds == 1 })
-	fs, dir := n2.Disk()
-	if err := storetest.Damage(fs, dir, noise(7, 122)[:32]); err != nil {
-		t.Fatal(err)
-	}
-	if err := n2.Store.Reread(7, 1, 300); err == nil || n2.Engine.ScrubTotals().Ranges == 0 {
-		t.Fatalf("the totals are %+v after a read with the result %v", n2.Engine.ScrubTotals(), err)
-	}
-	f.awaitTotals(n2, "after the repair", func(t engine.ScrubTotals) bool { return t.Damaged > 0 && t.Repaired == t.Damaged })
-	f.wholeHere(1, 7, 300)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		f.fill(7, 300)
+		n2 := f.Nodes[1]
+		f.settle(1)
+		n2.Tune = func(c *engine.Config) { c.ScrubBytes, c.ScrubEvery = math.MaxInt64, time.Hour }
+		n2.Start()
+		f.awaitTotals(n2, "after a round", func(t engine.ScrubTotals) bool { return t.Rounds == 1 })
+		fs, dir := n2.Disk()
+		if err := storetest.Damage(fs, dir, noise(7, 122)[:32]); err != nil {
+			t.Fatal(err)
+		}
+		if err := n2.Store.Reread(7, 1, 300); err == nil || n2.Engine.ScrubTotals().Ranges == 0 {
+			t.Fatalf("the totals are %+v after a read with the result %v", n2.Engine.ScrubTotals(), err)
+		}
+		f.awaitTotals(n2, "after the repair", func(t engine.ScrubTotals) bool { return t.Damaged > 0 && t.Repaired == t.Damaged })
+		f.wholeHere(1, 7, 300)
+	})
 }

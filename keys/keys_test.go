@@ -148,93 +148,98 @@ func (f *fixture) files() []string {
 // TestLifeOfAnIndex: look-ups are right at each stage, also on a node without a replica, and files stay few, survive
 // a restart, and go with their entries.
 func TestLifeOfAnIndex(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	f := newFixture(t, 2, dir)
-	for range 40 {
-		f.append(25, 7)
-	}
-	f.append(3, 7)
-	f.wantIndexed(1000)
-	if names := f.files(); len(names) > 9 {
-		t.Errorf("40 batches are in the files %v", names)
-	}
-	f.check(f.index, 1, 0, 6, 99)
-	other := f.cluster.Nodes[1]
-	f.check(newIndex(Config{Engine: other.Engine, Storage: other.Store, Dir: segment.Disk(t.TempDir())}), 1, 0, 3)
+	enginetest.Run(t, func(t *testing.T) {
+		dir := t.TempDir()
+		f := newFixture(t, 2, dir)
+		for range 40 {
+			f.append(25, 7)
+		}
+		f.append(3, 7)
+		f.wantIndexed(1000)
+		if names := f.files(); len(names) > 9 {
+			t.Errorf("40 batches are in the files %v", names)
+		}
+		f.check(f.index, 1, 0, 6, 99)
+		other := f.cluster.Nodes[1]
+		f.check(newIndex(Config{Engine: other.Engine, Storage: other.Store, Dir: segment.Disk(t.TempDir())}), 1, 0, 3)
 
-	f.open(dir, testBatch)
-	f.wantIndexed(1000)
-	for _, first := range []int{990, 1002} {
-		req := engine.TrimRequest{Stream: testStream, Config: f.config, First: replication.EntryID(first)}
-		_, err := f.index.cfg.Engine.Trim(t.Context(), req)
-		f.must(err)
-		f.check(f.index, first, 1, 2)
-	}
-	f.append(testBatch, 7)
-	if names := f.files(); len(names) != 1 {
-		t.Errorf("after a trim there are the files %v", names)
-	}
-	if f.index.keep(nil); len(f.files()) > 0 {
-		t.Errorf("a dropped stream leaves %v", f.files())
-	}
+		f.open(dir, testBatch)
+		f.wantIndexed(1000)
+		for _, first := range []int{990, 1002} {
+			req := engine.TrimRequest{Stream: testStream, Config: f.config, First: replication.EntryID(first)}
+			_, err := f.index.cfg.Engine.Trim(t.Context(), req)
+			f.must(err)
+			f.check(f.index, first, 1, 2)
+		}
+		f.append(testBatch, 7)
+		if names := f.files(); len(names) != 1 {
+			t.Errorf("after a trim there are the files %v", names)
+		}
+		if f.index.keep(nil); len(f.files()) > 0 {
+			t.Errorf("a dropped stream leaves %v", f.files())
+		}
+	})
 }
 
 // TestOtherHistory: after a recovery, the ids in the index may be those of other entries.
 func TestOtherHistory(t *testing.T) {
-	t.Parallel()
-	lost := t.TempDir()
-	newFixture(t, 1, lost).append(100, 3)
-	for _, lookUpFirst := range []bool{true, false} {
-		f, dir := newFixture(t, 1, t.TempDir()), t.TempDir()
-		f.append(100, 7)
-		f.must(os.CopyFS(dir, os.DirFS(lost)))
-		if f.open(dir, testBatch); !lookUpFirst {
-			f.append(testBatch, 7)
+	enginetest.Run(t, func(t *testing.T) {
+		lost := t.TempDir()
+		newFixture(t, 1, lost).append(100, 3)
+		for _, lookUpFirst := range []bool{true, false} {
+			f, dir := newFixture(t, 1, t.TempDir()), t.TempDir()
+			f.append(100, 7)
+			f.must(os.CopyFS(dir, os.DirFS(lost)))
+			if f.open(dir, testBatch); !lookUpFirst {
+				f.append(testBatch, 7)
+				f.index.round()
+			}
+			f.check(f.index, 1, 1)
 			f.index.round()
+			f.wantIndexed(len(f.keys))
+			f.check(f.index, 1, 1)
 		}
-		f.check(f.index, 1, 1)
-		f.index.round()
-		f.wantIndexed(len(f.keys))
-		f.check(f.index, 1, 1)
-	}
+	})
 }
 
 // TestLostFiles: files that are removed under a running node are built again.
 func TestLostFiles(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	f := newFixture(t, 1, dir)
-	f.append(100, 7)
-	f.must(os.RemoveAll(dir))
-	f.check(f.index, 1, 1)
-	f.index.round()
-	f.wantIndexed(100)
+	enginetest.Run(t, func(t *testing.T) {
+		dir := t.TempDir()
+		f := newFixture(t, 1, dir)
+		f.append(100, 7)
+		f.must(os.RemoveAll(dir))
+		f.check(f.index, 1, 1)
+		f.index.round()
+		f.wantIndexed(100)
+	})
 }
 
 // TestHole: after a power failure, a file may be missing between two others.
 func TestHole(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	f := newFixture(t, 1, dir)
-	for range 3 {
-		f.append(20, 7)
-	}
-	f.must(f.index.cfg.Dir.Remove(f.index.stream(testStream).list()[1].Name()))
-	f.open(dir, testBatch)
-	f.wantIndexed(20)
-	f.check(f.index, 1, 1)
+	enginetest.Run(t, func(t *testing.T) {
+		dir := t.TempDir()
+		f := newFixture(t, 1, dir)
+		for range 3 {
+			f.append(20, 7)
+		}
+		f.must(f.index.cfg.Dir.Remove(f.index.stream(testStream).list()[1].Name()))
+		f.open(dir, testBatch)
+		f.wantIndexed(20)
+		f.check(f.index, 1, 1)
+	})
 }
 
 // TestFullDisk: the index leaves the reserve to the store.
 func TestFullDisk(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, 1, t.TempDir())
-	f.append(100, 7)
-	f.disk.full.Store(true)
-	f.append(1000, 7)
-	f.wantIndexed(100)
-	f.check(f.index, 1, 1)
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 1, t.TempDir())
+		f.append(100, 7)
+		f.disk.full.Store(true)
+		f.append(1000, 7)
+		f.wantIndexed(100)
+		f.check(f.index, 1, 1)
+	})
 }
 
 // BenchmarkLookUp finds the latest entry of a key, and all its ten entries, among a million.

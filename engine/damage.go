@@ -2,15 +2,10 @@ package engine
 
 import (
 	"context"
-	"encoding/binary"
 
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
-
-// methodDamage asks a member why its replica is quarantined:
-//
-//	request  | stream 8 |      answer  | text |
-const methodDamage = callPrefix + "damage"
 
 // damageOf returns a member's description of what is wrong with its replica.
 func (e *Engine) damageOf(ctx context.Context, member replication.NodeID, id replication.StreamID) string {
@@ -19,7 +14,7 @@ func (e *Engine) damageOf(ctx context.Context, member replication.NodeID, id rep
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
 	defer cancel()
-	why, err := e.cfg.Peers.Call(ctx, member, methodDamage, binary.BigEndian.AppendUint64(nil, uint64(id)))
+	why, err := e.cfg.Peers.Call(ctx, member, rpc.Damage, rpc.Encode(id))
 	if err != nil || len(why) == 0 {
 		return "damaged"
 	}
@@ -34,4 +29,9 @@ func (e *Engine) damageHere(id replication.StreamID) string {
 		return why.Error()
 	}
 	return ""
+}
+
+// serveDamage answers rpc.Damage.
+func (e *Engine) serveDamage(_ context.Context, request []byte) ([]byte, error) {
+	return []byte(e.damageHere(rpc.Decode[replication.StreamID](request)[0])), nil
 }

@@ -4,14 +4,10 @@ import (
 	"context"
 	"time"
 
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
-
-// methodSynced asks a node whether its disk has synced lately:
-//
-//	request  empty      answer  | 1 if it has, else 0 |
-const methodSynced = callPrefix + "synced"
 
 // syncPatience is how long an idle disk has for the sync that shows that it works.
 const syncPatience = 400 * time.Millisecond
@@ -24,7 +20,7 @@ func (e *Engine) Synced(ctx context.Context, n replication.NodeID) bool {
 		defer cancel()
 		return e.node.Synced(ctx)
 	}
-	answer, err := e.cfg.Peers.Call(ctx, n, methodSynced, nil)
+	answer, err := e.cfg.Peers.Call(ctx, n, rpc.Synced, nil)
 	if err != nil {
 		return KindOf(FromPeer(err)) == KindUnsupported
 	}
@@ -37,11 +33,12 @@ func (e *Engine) SyncedHere(ctx context.Context) bool { return e.Synced(ctx, e.c
 // SyncTimes says how quick this node's disk is.
 func (e *Engine) SyncTimes() node.SyncTimes { return e.node.SyncTimes() }
 
-func (e *Engine) serveSynced(ctx context.Context) []byte {
-	if e.Synced(ctx, e.cfg.Self) {
-		return []byte{1}
+// serveSynced answers rpc.Synced.
+func (e *Engine) serveSynced(ctx context.Context, _ []byte) ([]byte, error) {
+	if e.SyncedHere(ctx) {
+		return []byte{1}, nil
 	}
-	return []byte{0}
+	return []byte{0}, nil
 }
 
 // Syncing returns the members whose disks have synced lately. It returns as soon as they are a majority, and

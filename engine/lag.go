@@ -2,7 +2,6 @@ package engine
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"slices"
 	"sync"
@@ -10,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -98,38 +98,28 @@ func (e *Engine) commitsOn(
 	}
 }
 
-// methodCommits asks for the commits of at most commitsMax streams. The answer leaves out those without a replica there:
-//
-//	request  | stream 8 | …      answer  | stream 8 | commit 8 | …
-const (
-	methodCommits = callPrefix + "commits"
-	commitsMax    = 8192
-)
-
 func (e *Engine) askCommits(ctx context.Context, n replication.NodeID, ids []replication.StreamID, into commits) error {
-	for some := range slices.Chunk(ids, commitsMax) {
-		var body []byte
-		for _, id := range some {
-			body = binary.BigEndian.AppendUint64(body, uint64(id))
-		}
-		answer, err := e.cfg.Peers.Call(ctx, n, methodCommits, body)
+	for some := range slices.Chunk(ids, rpc.MaxStreams) {
+		answer, err := e.cfg.Peers.Call(ctx, n, rpc.Commits, rpc.Encode(some...))
 		if err != nil {
 			return FromPeer(err)
 		}
-		for ; len(answer) >= 16; answer = answer[16:] {
-			into[replication.StreamID(binary.BigEndian.Uint64(answer))] = replication.EntryID(binary.BigEndian.Uint64(answer[8:]))
+		for w := rpc.Decode[uint64](answer); len(w) >= 2; w = w[2:] {
+			into[replication.StreamID(w[0])] = replication.EntryID(w[1])
 		}
 	}
 	return nil
 }
 
-func (e *Engine) serveCommits(body []byte) (answer []byte) {
-	for id := range slices.Chunk(body, 8) {
-		if p, ok := e.node.Progress(replication.StreamID(binary.BigEndian.Uint64(id))); ok {
-			answer = binary.BigEndian.AppendUint64(append(answer, id...), uint64(p.Commit()))
+// serveCommits answers rpc.Commits.
+func (e *Engine) serveCommits(_ context.Context, request []byte) ([]byte, error) {
+	var answer []uint64
+	for _, id := range rpc.Decode[replication.StreamID](request) {
+		if p, ok := e.node.Progress(id); ok {
+			answer = append(answer, uint64(id), uint64(p.Commit()))
 		}
 	}
-	return answer
+	return rpc.Encode(answer...), nil
 }
 
 // probesAtOnce is how many questions probeCommits has under way.

@@ -2,14 +2,13 @@ package engine
 
 import (
 	"context"
-	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/replication/node"
@@ -113,103 +112,65 @@ func (e *Engine) ServeScan(ctx context.Context, req node.ScanRequest, send func(
 	return ToPeer(s.Err())
 }
 
-// callPrefix begins the name of every method that this package serves.
-const callPrefix = "engine/"
-
-// methodBounds asks for a replica's bounds once its commit is above an entry, or after a
-// time:
-//
-//	request  | stream 8 | after 8 | wait ms 8 |      answer  | first 8 | commit 8 |
-const methodBounds = callPrefix + "bounds"
-
-// maxBoundsWait limits how long a member delays its answer to methodBounds.
+// maxBoundsWait limits how long a member delays its answer to rpc.Bounds.
 const maxBoundsWait = 20 * time.Second
 
-// Serves reports whether ServeCall handles a method.
-func (e *Engine) Serves(method string) bool { return strings.HasPrefix(method, callPrefix) }
-
-// ServeCall answers a call of another node's engine.
-func (e *Engine) ServeCall(ctx context.Context, method string, body []byte) ([]byte, error) {
-	switch {
-	case method == methodSpace:
-		return encodeSpace(e.cfg.Storage.Space()), nil
-	case method == methodWall:
-		return binary.BigEndian.AppendUint64(nil, uint64(e.cfg.Clock.Wall())), nil
-	case method == methodWithin && len(body) == 24:
-		return e.serveWithin(body)
-	case method == methodSynced:
-		return e.serveSynced(ctx), nil
-	case method == methodCommits && len(body)%8 == 0 && len(body) <= 8*commitsMax:
-		return e.serveCommits(body), nil
-	case (method == methodToken || method == methodSince) && len(body) == 16:
-		return e.serveClaim(method, body), nil
-	case method == methodVersion && len(body) == 16:
-		return e.serveVersion(ctx, body), nil
-	case (method == methodVouch || method == methodVerify) && len(body) == 16:
-		return e.serveVouch(method, body), nil
-	case method == methodScrubbed && len(body)%8 == 0:
-		return e.serveScrubbed(body), nil
-	case method == methodSizes && len(body)%8 == 0 && len(body) <= 8*SizesMax:
-		return e.serveSizes(ctx, body), nil
-	case method == methodDamage && len(body) == 8:
-		return []byte(e.damageHere(replication.StreamID(binary.BigEndian.Uint64(body)))), nil
-	case method != methodBounds || len(body) != 24:
-		return nil, ToPeer(&Error{Op: "call", Kind: KindUnsupported, Err: fmt.Errorf("method %q with %d bytes", method, len(body))})
-	}
-	id := replication.StreamID(binary.BigEndian.Uint64(body))
-	after := replication.EntryID(binary.BigEndian.Uint64(body[8:]))
-	wait := min(maxBoundsWait, time.Duration(binary.BigEndian.Uint64(body[16:]))*time.Millisecond)
-	b, err := e.localBounds(ctx, id, after, wait)
-	if err != nil {
-		return nil, ToPeer(err)
-	}
-	out := binary.BigEndian.AppendUint64(nil, uint64(b.First))
-	return binary.BigEndian.AppendUint64(out, uint64(b.Commit)), nil
+// Register makes mux answer the calls of other nodes' engines.
+func (e *Engine) Register(mux *rpc.Mux) {
+	mux.Handle(rpc.Bounds, e.serveBounds)
+	mux.Handle(rpc.Within, e.serveWithin)
+	mux.Handle(rpc.Wall, e.serveWall)
+	mux.Handle(rpc.Space, e.serveSpace)
+	mux.Handle(rpc.Sizes, e.serveSizes)
+	mux.Handle(rpc.Synced, e.serveSynced)
+	mux.Handle(rpc.Commits, e.serveCommits)
+	mux.Handle(rpc.Damage, e.serveDamage)
+	mux.Handle(rpc.ClaimTerm, e.serveClaim(rpc.ClaimTerm))
+	mux.Handle(rpc.ClaimSince, e.serveClaim(rpc.ClaimSince))
+	mux.Handle(rpc.StateVersion, e.serveVersion)
+	mux.Handle(rpc.Scrubbed, e.serveScrubbed)
+	mux.Handle(rpc.Verified, e.serveVouch(rpc.Verified))
+	mux.Handle(rpc.Verify, e.serveVouch(rpc.Verify))
 }
 
-// callForWord calls a method that takes a stream and a number, and returns a number; 0 if the call fails.
-func (e *Engine) callForWord(
-	ctx context.Context, to replication.NodeID, method string, id replication.StreamID, word uint64,
-) uint64 {
-	body := binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(nil, uint64(id)), word)
-	answer, err := e.cfg.Peers.Call(ctx, to, method, body)
-	if err != nil || len(answer) != 8 {
-		return 0
-	}
-	return binary.BigEndian.Uint64(answer)
+// serveBounds answers rpc.Bounds.
+func (e *Engine) serveBounds(ctx context.Context, request []byte) ([]byte, error) {
+	w := rpc.Decode[uint64](request)
+	wait := min(maxBoundsWait, time.Duration(w[2])*time.Millisecond)
+	b, err := e.localBounds(ctx, replication.StreamID(w[0]), replication.EntryID(w[1]), wait)
+	return rpc.Encode(b.First, b.Commit), err
 }
 
-// streamAndWord decodes the request of callForWord.
-func streamAndWord(body []byte) (replication.StreamID, uint64) {
-	return replication.StreamID(binary.BigEndian.Uint64(body)), binary.BigEndian.Uint64(body[8:])
-}
-
-// askBounds calls methodBounds of a member.
+// askBounds calls rpc.Bounds of a member.
 func (e *Engine) askBounds(ctx context.Context, member replication.NodeID, id replication.StreamID, after replication.EntryID, wait time.Duration) (Bounds, error) {
-	body := binary.BigEndian.AppendUint64(nil, uint64(id))
-	body = binary.BigEndian.AppendUint64(body, uint64(after))
-	body = binary.BigEndian.AppendUint64(body, uint64(wait.Milliseconds()))
 	if err := e.refuseVoid(ctx, member, id); err != nil {
 		return Bounds{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait+e.cfg.QuestionTimeout)
 	defer cancel()
-	answer, err := e.cfg.Peers.Call(ctx, member, methodBounds, body)
+	request := rpc.Encode(uint64(id), uint64(after), uint64(wait.Milliseconds()))
+	answer, err := rpc.CallWords(ctx, e.cfg.Peers, member, rpc.Bounds, request, 2)
 	if err != nil {
 		return Bounds{}, FromPeer(err)
 	}
-	if len(answer) != 16 {
-		return Bounds{}, fmt.Errorf("node %v answered %d bytes for the bounds of stream %d", member, len(answer), id)
-	}
-	return Bounds{
-		First:  replication.EntryID(binary.BigEndian.Uint64(answer)),
-		Commit: replication.EntryID(binary.BigEndian.Uint64(answer[8:])),
-	}, nil
+	return Bounds{First: replication.EntryID(answer[0]), Commit: replication.EntryID(answer[1])}, nil
 }
 
 // ErrNotSent is in the chain of an error of Call if the other node surely did not act on
 // it.
 var ErrNotSent = grpcnet.ErrNotSent
+
+// Answer answers a call of another node with the handlers of mux, and encodes an error with ToPeer.
+func Answer(ctx context.Context, mux *rpc.Mux, method string, request []byte) ([]byte, error) {
+	answer, err := mux.Serve(ctx, method, request)
+	if errors.Is(err, rpc.ErrUnsupported) {
+		err = &Error{Op: "call", Kind: KindUnsupported, Err: err}
+	}
+	if err != nil {
+		return nil, ToPeer(err)
+	}
+	return answer, nil
+}
 
 // ToPeer encodes an error for another node, where FromPeer makes an *Error of it again.
 func ToPeer(err error) error {
@@ -249,6 +210,6 @@ func FromPeer(err error) error {
 // Responds reports whether the process of another node answers before ctx ends. Unlike a question about a stream,
 // this does not wait for the goroutine that owns the stream.
 func (e *Engine) Responds(ctx context.Context, to replication.NodeID) bool {
-	_, err := e.cfg.Peers.Call(ctx, to, methodWall, nil)
+	_, err := e.cfg.Peers.Call(ctx, to, rpc.Wall, nil)
 	return err == nil
 }

@@ -2,12 +2,12 @@ package engine
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -64,10 +64,8 @@ func (e *Engine) firstWithin(ctx context.Context, all ReadRequest, bytes int64) 
 	if err != nil || first <= all.From {
 		return all.From, err
 	}
-	request := binary.BigEndian.AppendUint64(nil, uint64(all.Stream))
-	request = binary.BigEndian.AppendUint64(request, uint64(all.To))
-	request = binary.BigEndian.AppendUint64(request, uint64(bytes))
-	first = min(all.To, agreed[replication.EntryID](ctx, e, all.Config, methodWithin, request))
+	request := rpc.Encode(uint64(all.Stream), uint64(all.To), uint64(bytes))
+	first = min(all.To, agreed[replication.EntryID](ctx, e, all.Config, rpc.Within, e.serveWithin, request))
 	return e.FirstOfGroup(ctx, all, first)
 }
 
@@ -88,17 +86,11 @@ func (e *Engine) FirstOfGroup(ctx context.Context, all ReadRequest, first replic
 	return first, scan.Err()
 }
 
-// methodWithin asks a member for the result of FirstWithinHere:
-//
-//	request  | stream 8 | commit 8 | bytes 8 |      answer  | entry 8 |
-//
-// Older releases do not know it, and trim by their own estimate.
-const methodWithin = callPrefix + "within"
-
-func (e *Engine) serveWithin(body []byte) ([]byte, error) {
-	word := func(i int) uint64 { return binary.BigEndian.Uint64(body[8*i:]) }
-	first, err := e.FirstWithinHere(replication.StreamID(word(0)), replication.EntryID(word(1)), word(2))
-	return binary.BigEndian.AppendUint64(nil, uint64(first)), ToPeer(err)
+// serveWithin answers rpc.Within. Older releases do not know that method, and trim by their own estimate.
+func (e *Engine) serveWithin(_ context.Context, request []byte) ([]byte, error) {
+	w := rpc.Decode[uint64](request)
+	first, err := e.FirstWithinHere(replication.StreamID(w[0]), replication.EntryID(w[1]), w[2])
+	return rpc.Encode(first), err
 }
 
 // FirstWithinHere returns the first entry from which on this node's replica takes at most so many
@@ -146,15 +138,15 @@ func (e *Engine) firstYoung(ctx context.Context, all ReadRequest, age time.Durat
 	return e.FirstSince(ctx, all, now-age.Microseconds()-doubt.Microseconds())
 }
 
-// methodWall asks a node for its wall clock:
-//
-//	request  |      answer  | µs since 1970 8 |
-const methodWall = callPrefix + "wall"
+// serveWall answers rpc.Wall.
+func (e *Engine) serveWall(context.Context, []byte) ([]byte, error) {
+	return rpc.Encode(uint64(e.cfg.Clock.Wall())), nil
+}
 
 // agreedWall returns the latest time that the wall clocks of a majority of the members have
 // reached. So one wrong clock cannot make entries old.
 func (e *Engine) agreedWall(ctx context.Context, config replication.Configuration) (int64, error) {
-	wall := agreed[replication.Time](ctx, e, config, methodWall, nil)
+	wall := agreed[replication.Time](ctx, e, config, rpc.Wall, e.serveWall, nil)
 	if wall == 0 {
 		return 0, &Error{Op: "trim", Kind: KindNoQuorum, Err: errors.New("a majority of the members does not tell the time")}
 	}
@@ -163,7 +155,10 @@ func (e *Engine) agreedWall(ctx context.Context, config replication.Configuratio
 
 // agreed calls a method that answers with a number on all members, and returns the highest number that
 // a majority has reached; 0 if no majority answers. While the members change, it needs both majorities.
-func agreed[T replication.EntryID | replication.Time](ctx context.Context, e *Engine, config replication.Configuration, method string, request []byte) T {
+// here answers for this node.
+func agreed[T replication.EntryID | replication.Time](
+	ctx context.Context, e *Engine, config replication.Configuration, method string, here rpc.Handler, request []byte,
+) T {
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
 	defer cancel()
 	nodes := config.Nodes()
@@ -171,8 +166,10 @@ func agreed[T replication.EntryID | replication.Time](ctx context.Context, e *En
 	var asking sync.WaitGroup
 	for i, n := range nodes {
 		asking.Go(func() {
-			if answer, err := e.callMember(ctx, n, method, request); err == nil && len(answer) == 8 {
-				numbers[i] = T(binary.BigEndian.Uint64(answer))
+			if n != e.cfg.Self {
+				numbers[i] = T(rpc.CallWord(ctx, e.cfg.Peers, n, method, request))
+			} else if answer, err := here(ctx, request); err == nil {
+				numbers[i] = T(rpc.Decode[uint64](answer)[0])
 			}
 		})
 	}
@@ -181,12 +178,4 @@ func agreed[T replication.EntryID | replication.Time](ctx context.Context, e *En
 		number := numbers[slices.Index(nodes, n)]
 		return number, number != 0
 	})
-}
-
-// callMember calls a method on a member, which may be this node.
-func (e *Engine) callMember(ctx context.Context, member replication.NodeID, method string, request []byte) ([]byte, error) {
-	if member == e.cfg.Self {
-		return e.ServeCall(ctx, method, request)
-	}
-	return e.cfg.Peers.Call(ctx, member, method, request)
 }

@@ -2,14 +2,13 @@ package engine
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
-	"fmt"
 	"math"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -270,58 +269,31 @@ func (s *scrub) settled(d damagedRun) bool {
 	return KindOf(err) == KindNoStream
 }
 
-// methodScrubbed asks a node for the results of its scrub for some of its replicas:
-//
-//	request  [stream 8]      answer  [to 8 | at 8 | damaged 8 | repaired 8]
-const methodScrubbed = callPrefix + "scrubbed"
-
-const scrubbedSize = 32
-
 // Scrubbed asks a node for the results of its scrub for its replicas of some streams.
 func (e *Engine) Scrubbed(ctx context.Context, member replication.NodeID, ids []replication.StreamID) ([]Scrubbed, error) {
 	if member == e.cfg.Self {
 		return e.scrub.about(ids), nil
 	}
-	body := make([]byte, 0, 8*len(ids))
-	for _, id := range ids {
-		body = binary.BigEndian.AppendUint64(body, uint64(id))
-	}
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
 	defer cancel()
-	answer, err := e.cfg.Peers.Call(ctx, member, methodScrubbed, body)
+	answer, err := rpc.CallWords(ctx, e.cfg.Peers, member, rpc.Scrubbed, rpc.Encode(ids...), 4*len(ids))
 	if err != nil {
 		return nil, FromPeer(err)
 	}
-	if len(answer) != scrubbedSize*len(ids) {
-		return nil, fmt.Errorf("node %v answered %d bytes for the scrub of %d streams", member, len(answer), len(ids))
-	}
-	list := make([]Scrubbed, len(ids))
-	for i := range list {
-		b := answer[scrubbedSize*i:]
-		list[i] = Scrubbed{
-			To:       replication.EntryID(binary.BigEndian.Uint64(b)),
-			At:       int64(binary.BigEndian.Uint64(b[8:])),
-			Damaged:  binary.BigEndian.Uint64(b[16:]),
-			Repaired: binary.BigEndian.Uint64(b[24:]),
-		}
+	list := make([]Scrubbed, 0, len(ids))
+	for w := range slices.Chunk(answer, 4) {
+		list = append(list, Scrubbed{To: replication.EntryID(w[0]), At: int64(w[1]), Damaged: w[2], Repaired: w[3]})
 	}
 	return list, nil
 }
 
-// serveScrubbed answers methodScrubbed.
-func (e *Engine) serveScrubbed(body []byte) []byte {
-	ids := make([]replication.StreamID, len(body)/8)
-	for i := range ids {
-		ids[i] = replication.StreamID(binary.BigEndian.Uint64(body[8*i:]))
+// serveScrubbed answers rpc.Scrubbed.
+func (e *Engine) serveScrubbed(_ context.Context, request []byte) ([]byte, error) {
+	var answer []uint64
+	for _, k := range e.scrub.about(rpc.Decode[replication.StreamID](request)) {
+		answer = append(answer, uint64(k.To), uint64(k.At), k.Damaged, k.Repaired)
 	}
-	answer := make([]byte, 0, scrubbedSize*len(ids))
-	for _, k := range e.scrub.about(ids) {
-		answer = binary.BigEndian.AppendUint64(answer, uint64(k.To))
-		answer = binary.BigEndian.AppendUint64(answer, uint64(k.At))
-		answer = binary.BigEndian.AppendUint64(answer, k.Damaged)
-		answer = binary.BigEndian.AppendUint64(answer, k.Repaired)
-	}
-	return answer
+	return rpc.Encode(answer...), nil
 }
 
 // about returns the results of some replicas.

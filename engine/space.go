@@ -2,11 +2,11 @@ package engine
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -20,11 +20,6 @@ type NodeSpace struct {
 
 // Full reports whether the node takes no new entries.
 func (s NodeSpace) Full() bool { return s.Room != node.RoomEnough }
-
-// methodSpace asks a node for its disk space:
-//
-//	request  |      answer  | free 8 | total 8 | reserve 8 | room 1 |
-const methodSpace = callPrefix + "space"
 
 const (
 	spaceAge     = 100 * time.Millisecond // how long an answer is reused, so that thousands of refused appends ask once
@@ -86,7 +81,7 @@ func (e *Engine) spaceOf(ctx context.Context, n replication.NodeID) NodeSpace {
 		return seen.NodeSpace
 	}
 	answer := NodeSpace{Node: n}
-	if body, err := e.cfg.Peers.Call(ctx, n, methodSpace, nil); err == nil {
+	if body, err := e.cfg.Peers.Call(ctx, n, rpc.Space, nil); err == nil {
 		answer.Space, err = decodeSpace(body)
 		answer.Known = err == nil
 	}
@@ -96,19 +91,16 @@ func (e *Engine) spaceOf(ctx context.Context, n replication.NodeID) NodeSpace {
 	return answer
 }
 
-func encodeSpace(s node.Space) []byte {
-	b := binary.BigEndian.AppendUint64(nil, s.Free)
-	b = binary.BigEndian.AppendUint64(b, s.Total)
-	b = binary.BigEndian.AppendUint64(b, s.Reserve)
-	return append(b, byte(s.Room))
+// serveSpace answers rpc.Space.
+func (e *Engine) serveSpace(context.Context, []byte) ([]byte, error) {
+	s := e.cfg.Storage.Space()
+	return append(rpc.Encode(s.Free, s.Total, s.Reserve), byte(s.Room)), nil
 }
 
 func decodeSpace(b []byte) (s node.Space, err error) {
 	if len(b) != 25 || node.Room(b[24]) > node.RoomNone {
 		return s, fmt.Errorf("%d bytes for the room on a disk", len(b))
 	}
-	return node.Space{
-		Free: binary.BigEndian.Uint64(b), Total: binary.BigEndian.Uint64(b[8:]), Reserve: binary.BigEndian.Uint64(b[16:]),
-		Room: node.Room(b[24]),
-	}, nil
+	w := rpc.Decode[uint64](b)
+	return node.Space{Free: w[0], Total: w[1], Reserve: w[2], Room: node.Room(b[24])}, nil
 }

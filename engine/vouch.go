@@ -2,13 +2,13 @@ package engine
 
 import (
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -18,15 +18,7 @@ import (
 // finds damage in any file, and after a while, and then reads them again. A node that could not start again vouches for
 // nothing.
 
-// methodVouch asks a member whether it vouches for its replica during a change (see changeOf). methodVerify also makes
-// it begin or resume reading the replica if it does not:
-//
-//	request  | stream 8 | change 8 |      answer  | vouchNot, vouchRead or vouchCopied 8 |
-const (
-	methodVouch  = callPrefix + "vouch"
-	methodVerify = callPrefix + "verify"
-)
-
+// The answers to rpc.Verified and rpc.Verify.
 const (
 	vouchNot    = iota
 	vouchRead   // it has read all entries
@@ -77,23 +69,25 @@ func (e *Engine) Vouched(ctx context.Context, id replication.StreamID, config re
 		}
 		ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
 		defer cancel()
-		return e.callForWord(ctx, member, method, id, uint64(changeOf(config)))
+		return rpc.CallWord(ctx, e.cfg.Peers, member, method, rpc.Encode(uint64(id), uint64(changeOf(config))))
 	}
-	copied := func(m replication.NodeID) bool { return ask(methodVouch, m) == vouchCopied }
+	copied := func(m replication.NodeID) bool { return ask(rpc.Verified, m) == vouchCopied }
 	if len(config.Members) > 1 && slices.ContainsFunc(config.Members, copied) {
 		return true
 	}
 	all := true
 	for _, m := range config.Members {
-		all = ask(methodVerify, m) != vouchNot && all
+		all = ask(rpc.Verify, m) != vouchNot && all
 	}
 	return all
 }
 
-// serveVouch answers methodVouch and methodVerify.
-func (e *Engine) serveVouch(method string, body []byte) []byte {
-	id, change := streamAndWord(body)
-	return binary.BigEndian.AppendUint64(nil, e.vouch(method, id, replication.ConfigNumber(change)))
+// serveVouch returns the handler of rpc.Verified or rpc.Verify.
+func (e *Engine) serveVouch(method string) rpc.Handler {
+	return func(_ context.Context, request []byte) ([]byte, error) {
+		w := rpc.Decode[uint64](request)
+		return rpc.Encode(e.vouch(method, replication.StreamID(w[0]), replication.ConfigNumber(w[1]))), nil
+	}
 }
 
 func (e *Engine) vouch(method string, id replication.StreamID, change replication.ConfigNumber) uint64 {
@@ -119,9 +113,9 @@ func (e *Engine) vouchEntries(method string, id replication.StreamID, change rep
 	switch {
 	case v.read:
 		answer = vouchRead
-	case method == methodVouch && v.copied && v.damage == damage:
+	case method == rpc.Verified && v.copied && v.damage == damage:
 		answer = vouchCopied
-	case method == methodVerify && !v.reading:
+	case method == rpc.Verify && !v.reading:
 		v.reading, v.until = true, 0
 		e.vouchers.reading.Go(func() { e.verifyReplica(id, v, p.Commit()) })
 	}

@@ -3,10 +3,10 @@ package engine
 import (
 	"cmp"
 	"context"
-	"encoding/binary"
 	"slices"
 	"time"
 
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -87,23 +87,14 @@ func superseded(s replication.Status, config replication.Configuration, replicas
 	return config.Blocks(func(n replication.NodeID) bool { return fences[n] })
 }
 
-// These methods ask a node about one of its claims: for its term, and for the time at which it began to serve, in
-// microseconds. The answer is 0 unless that claim serves:
-//
-//	request  | stream 8 | nonce 8 |      answer  | value 8 |
-const (
-	methodToken = callPrefix + "token"
-	methodSince = callPrefix + "since"
-)
-
 // tokenOf returns the term of a claim; 0 if it does not serve, or its node does not tell.
 func (e *Engine) tokenOf(ctx context.Context, id replication.StreamID, claim replication.ClaimID) replication.Term {
-	return replication.Term(e.askClaim(ctx, methodToken, id, claim))
+	return replication.Term(e.askClaim(ctx, rpc.ClaimTerm, id, claim))
 }
 
 // WriterSince returns when a writer's claim became ready; false if it has ended, or its node does not tell.
 func (e *Engine) WriterSince(ctx context.Context, id replication.StreamID, w Writer) (time.Time, bool) {
-	since := e.askClaim(ctx, methodSince, id, w.Claim)
+	since := e.askClaim(ctx, rpc.ClaimSince, id, w.Claim)
 	return time.UnixMicro(int64(since)).UTC(), since != 0
 }
 
@@ -113,12 +104,15 @@ func (e *Engine) askClaim(ctx context.Context, method string, id replication.Str
 	}
 	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
 	defer cancel()
-	return e.callForWord(ctx, c.Node, method, id, c.Nonce)
+	return rpc.CallWord(ctx, e.cfg.Peers, c.Node, method, rpc.Encode(uint64(id), c.Nonce))
 }
 
-func (e *Engine) serveClaim(method string, body []byte) []byte {
-	id, nonce := streamAndWord(body)
-	return binary.BigEndian.AppendUint64(nil, e.claimHere(method, id, nonce))
+// serveClaim returns the handler of rpc.ClaimTerm or rpc.ClaimSince.
+func (e *Engine) serveClaim(method string) rpc.Handler {
+	return func(_ context.Context, request []byte) ([]byte, error) {
+		w := rpc.Decode[uint64](request)
+		return rpc.Encode(e.claimHere(method, replication.StreamID(w[0]), w[1])), nil
+	}
 }
 
 func (e *Engine) claimHere(method string, id replication.StreamID, nonce uint64) uint64 {
@@ -128,7 +122,7 @@ func (e *Engine) claimHere(method string, id replication.StreamID, nonce uint64)
 	switch {
 	case c == nil || c.writer.ID().Nonce != nonce || c.Err() != nil:
 		return 0
-	case method == methodSince:
+	case method == rpc.ClaimSince:
 		return uint64(c.since)
 	}
 	return uint64(c.Term())

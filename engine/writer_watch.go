@@ -2,11 +2,11 @@ package engine
 
 import (
 	"context"
-	"encoding/binary"
 	"sync"
 	"time"
 
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -155,16 +155,10 @@ func (w *WriterWatch) awaitChange(ctx context.Context, config replication.Config
 	return changed
 }
 
-// methodVersion asks a member for the version of its replica's state, once that differs from a known one. The answer
-// is 0 if that does not happen within watchPauseMax:
-//
-//	request  | stream 8 | known 8 |      answer  | version 8 |
-const methodVersion = callPrefix + "version"
-
 // nextVersion returns the version of a replica's state once it is not the known one; 0 if the node does not tell.
 func (e *Engine) nextVersion(ctx context.Context, n replication.NodeID, id replication.StreamID, known uint64) uint64 {
 	if n != e.cfg.Self {
-		return e.callForWord(ctx, n, methodVersion, id, known)
+		return rpc.CallWord(ctx, e.cfg.Peers, n, rpc.StateVersion, rpc.Encode(uint64(id), known))
 	}
 	p, hosted := e.node.Progress(id)
 	if !hosted {
@@ -181,9 +175,10 @@ func (e *Engine) nextVersion(ctx context.Context, n replication.NodeID, id repli
 	}
 }
 
-func (e *Engine) serveVersion(ctx context.Context, body []byte) []byte {
+// serveVersion answers rpc.StateVersion.
+func (e *Engine) serveVersion(ctx context.Context, request []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, watchPauseMax)
 	defer cancel()
-	id, known := streamAndWord(body)
-	return binary.BigEndian.AppendUint64(nil, e.nextVersion(ctx, e.cfg.Self, id, known))
+	w := rpc.Decode[uint64](request)
+	return rpc.Encode(e.nextVersion(ctx, e.cfg.Self, replication.StreamID(w[0]), w[1])), nil
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -57,7 +58,7 @@ func newFixture(t testing.TB, nodes int, dir string) *fixture {
 	f.must(err)
 	f.disk = &watchedDisk{Storage: n.Store}
 	f.open(dir, testBatch)
-	n.Handle(func(ctx context.Context, _ string, body []byte) ([]byte, error) { return f.index.ServeCall(ctx, body) })
+	n.Calls.Handle(rpc.Keys, func(ctx context.Context, body []byte) ([]byte, error) { return f.index.ServeCall(ctx, body) })
 	return f
 }
 

@@ -8,15 +8,14 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
-// Method asks a member for the next part of a look-up. Numbers are big endian.
+// question begins a request of rpc.Keys, which asks a member for the next part of a look-up. Numbers are big endian.
 //
 //	request  | question | size 4 | key | size 4 | key …
 //	answer   | the last entry that it has passed 8 | entryHead | size 4 | data | entryHead …
-const Method = "keys/read"
-
 type question struct {
 	Stream      replication.StreamID
 	From, To    replication.EntryID
@@ -47,7 +46,7 @@ func (s *scanner) askMember(ctx context.Context) error {
 	for _, key := range s.req.Keys {
 		body = appendSized(body, key)
 	}
-	answer, err := s.index.cfg.Engine.CallMember(ctx, s.req.Stream, s.req.Config, Method, body)
+	answer, err := s.index.cfg.Engine.CallMember(ctx, s.req.Stream, s.req.Config, rpc.Keys, body)
 	if err == nil {
 		err = s.receive(answer)
 	}
@@ -79,7 +78,7 @@ func (s *scanner) receive(answer []byte) error {
 	return nil
 }
 
-// ServeCall answers Method.
+// ServeCall answers rpc.Keys.
 func (x *Index) ServeCall(ctx context.Context, body []byte) ([]byte, error) {
 	d := decoder{rest: body}
 	var q question

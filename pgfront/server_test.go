@@ -18,7 +18,6 @@ import (
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/pgfront"
-	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -105,12 +104,7 @@ func (s *served) listen(c *catalog.Catalog, node *enginetest.Node) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node.Handle(func(ctx context.Context, method string, body []byte) ([]byte, error) {
-		if method == activity.Method {
-			return front.Activity().ServeCall(body)
-		}
-		return c.ServeCall(ctx, method, body)
-	})
+	front.Activity().Register(node.Calls)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
@@ -46,7 +47,7 @@ func askError(ctx context.Context, err error) error {
 func (s *server) describe() (grpcnet.Hello, error) {
 	r := s.running.Load()
 	if r == nil || r.catalog == nil {
-		return grpcnet.Hello{}, &grpcnet.Error{Code: uint64(engine.KindNoQuorum), Message: errStarting.Error()}
+		return grpcnet.Hello{}, &grpcnet.Error{Code: uint64(engine.KindNoQuorum), Message: rpc.ErrStarting.Error()}
 	}
 	answer := s.formation.hello()
 	for _, n := range r.catalog.Snapshot().Nodes() {

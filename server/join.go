@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
@@ -136,7 +137,7 @@ func (s *server) admit(ctx context.Context, h grpcnet.Hello) error {
 		select {
 		case <-time.After(meetEvery):
 		case <-ctx.Done():
-			return errStarting
+			return rpc.ErrStarting
 		}
 	}
 	err := admitTo(ctx, r.catalog, catalog.Node{ID: h.Node.ID, Name: h.Node.Name, PeerAddr: h.Node.Addr})

@@ -14,15 +14,13 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/internal/size"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/metrics"
-	"github.com/walle-log/walle/pgfront/activity"
-	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/replication/node"
@@ -63,15 +61,13 @@ type server struct {
 	// running is used by the network's handlers. The network starts before engine and
 	// catalog, so that nodes can meet; until then running is nil.
 	running atomic.Pointer[running]
+	calls   rpc.Mux // each part registers its handlers once it runs
 }
 
 type running struct {
 	engine    *engine.Engine
 	catalog   *catalog.Catalog
-	keys      *keys.Index
 	sequencer *sequencer.Service
-	activity  *activity.Cluster // nil until the node serves clients
-	cluster   *cluster.View     // likewise
 }
 
 func newServer(cfg Config, log *slog.Logger) *server {
@@ -248,6 +244,7 @@ func (s *server) listen(context.Context) (err error) {
 	s.net, s.self = n, n.Self()
 	s.formation.addr = s.self.Addr
 	s.incarnations.keep(n)
+	s.calls.Handle(rpc.Health, health.Starting)
 	n.Serve(grpcnet.Handlers{Deliver: s.deliver, Scan: s.serveScan, Call: s.serveCall, Pipe: s.servePipe, Hello: s.serveHello})
 	return nil
 }
@@ -273,6 +270,8 @@ func (s *server) openEngine(context.Context) (err error) {
 func (s *server) openCatalog(context.Context) error {
 	// Accept envelopes from here on: the catalog needs them to open.
 	s.running.Store(&running{engine: s.engine})
+	s.engine.Register(&s.calls)
+	s.calls.Handle(rpc.Clock, s.clock.ServeCall)
 	if err := s.listenSQL(); err != nil { // so that its address can be announced
 		return err
 	}
@@ -294,7 +293,8 @@ func (s *server) openCatalog(context.Context) error {
 	s.sequencer = sequencer.Open(sequencer.Config{
 		Self: s.self.ID, Engine: s.engine, Catalog: c, Keys: s.keys, Peers: s.net, Random: rand.Uint64, Logger: s.log,
 	})
-	s.running.Store(&running{engine: s.engine, catalog: c, keys: s.keys, sequencer: s.sequencer})
+	s.running.Store(&running{engine: s.engine, catalog: c, sequencer: s.sequencer})
+	s.calls.Handle(rpc.Keys, s.keys.ServeCall)
 	s.peers.keep(c, s.leave)
 	return nil
 }
@@ -320,12 +320,10 @@ func (s *server) deliver(envelopes []replication.Envelope) {
 	}
 }
 
-var errStarting = errors.New("this node is starting")
-
 func (s *server) serveScan(ctx context.Context, req node.ScanRequest, send func(*replication.Entry) error) error {
 	r := s.running.Load()
 	if r == nil {
-		return errStarting
+		return rpc.ErrStarting
 	}
 	return r.engine.ServeScan(ctx, req, send)
 }
@@ -337,30 +335,10 @@ func (s *server) servePipe(from replication.NodeID, p grpcnet.Pipe) {
 }
 
 func (s *server) serveCall(ctx context.Context, _ replication.NodeID, method string, body []byte) ([]byte, error) {
-	r := s.running.Load()
-	switch {
-	case method == health.Method && (r == nil || r.cluster == nil):
-		return health.Starting(), nil
-	case r == nil, method == metrics.Method && r.cluster == nil:
-		return nil, errStarting
-	case method == health.Method:
-		return r.cluster.Health.ServeCall(ctx, body)
-	case method == metrics.Method:
-		return r.cluster.History.ServeCall()
-	case method == clock.Method:
-		return s.clock.Serve(), nil
-	case r.engine.Serves(method):
-		return r.engine.ServeCall(ctx, method, body)
-	case r.catalog == nil, method == activity.Method && r.activity == nil:
-		return nil, errStarting
-	case method == activity.Method:
-		return r.activity.ServeCall(body)
-	case method == keys.Method:
-		return r.keys.ServeCall(ctx, body)
-	case r.catalog.Serves(method):
+	if r := s.running.Load(); r != nil && r.catalog != nil && r.catalog.Serves(method) {
 		return r.catalog.ServeCall(ctx, method, body)
 	}
-	return nil, fmt.Errorf("this node does not know the method %q", method)
+	return engine.Answer(ctx, &s.calls, method, body)
 }
 
 // announcedWithin waits until the catalog has this node's current addresses.

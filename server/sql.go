@@ -11,6 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/pgfront"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 	"github.com/walle-log/walle/replication"
@@ -56,10 +57,9 @@ func (s *server) serveSQL(context.Context) error {
 		return err
 	}
 	s.sql.front = front
-	s.running.Store(&running{
-		engine: s.engine, catalog: s.catalog, keys: s.keys, sequencer: s.sequencer,
-		activity: front.Activity(), cluster: front.Cluster(),
-	})
+	front.Activity().Register(&s.calls)
+	front.Cluster().Health.Register(&s.calls)
+	s.calls.Handle(rpc.Metrics, front.Cluster().History.ServeCall)
 	s.sql.running.Go(func() {
 		if err := front.Serve(s.sql.listener); err != nil {
 			s.die(err)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/clock"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -72,8 +73,8 @@ func (c cluster) start(i int) {
 
 func (c cluster) call(_ context.Context, to replication.NodeID, method string, _ []byte) ([]byte, error) {
 	switch m := c[to]; {
-	case !m.older && method == clock.Method:
-		return m.clock.Serve(), nil
+	case !m.older && method == rpc.Clock:
+		return m.clock.ServeCall(context.Background(), nil)
 	case m.older && method == "engine/wall":
 		return binary.BigEndian.AppendUint64(nil, uint64(m.Wall())), nil
 	}

@@ -2,28 +2,21 @@ package clock
 
 import (
 	"context"
-	"encoding/binary"
 	"time"
+
+	"github.com/walle-log/walle/internal/rpc"
 )
-
-// Method asks a node for its machine's clock, and for the time of the majority if it has ever learned that. Both are in µs since 1970:
-//
-//	request  |      answer  | machine 8 | [majority 8] |
-const Method = "clock/read"
-
-// methodOlder is how the engine of an older release tells its machine's clock. The first release knows neither method.
-const methodOlder = "engine/wall"
 
 // readTimeout limits the wait for an answer. So a reading is exact to half of it.
 const readTimeout = time.Second
 
-// Serve answers Method.
-func (c *Clock) Serve() []byte {
-	answer := binary.BigEndian.AppendUint64(nil, uint64(c.cfg.Machine.Wall()))
+// ServeCall answers rpc.Clock.
+func (c *Clock) ServeCall(context.Context, []byte) ([]byte, error) {
+	times := []uint64{uint64(c.cfg.Machine.Wall())}
 	if agreed, ok := c.majority(); ok {
-		answer = binary.BigEndian.AppendUint64(answer, uint64(agreed.wall(c.Now())))
+		times = append(times, uint64(agreed.wall(c.Now())))
 	}
-	return answer
+	return rpc.Encode(times...), nil
 }
 
 // reading is the answer of a peer.
@@ -38,18 +31,19 @@ func (c *Clock) read(ctx context.Context, p Peer) (r reading, ok bool) {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	asked := c.Now()
-	answer, err := c.cfg.Call(ctx, p.ID, Method, nil)
-	if err != nil {
-		answer, err = c.cfg.Call(ctx, p.ID, methodOlder, nil)
+	answer, err := c.cfg.Call(ctx, p.ID, rpc.Clock, nil)
+	if err != nil { // an older release has only this method, and the first release has neither
+		answer, err = c.cfg.Call(ctx, p.ID, rpc.Wall, nil)
 	}
 	took := c.Now().Sub(asked)
-	if err != nil || len(answer) < 8 || took > readTimeout { // the process may have been paused
+	times := rpc.Decode[uint64](answer)
+	if err != nil || len(times) == 0 || took > readTimeout { // the process may have been paused
 		return reading{}, false
 	}
 	at := asked.Add(took / 2)
-	r = reading{peer: p.Name, machine: originOf(int64(binary.BigEndian.Uint64(answer)), at)}
-	if r.known = len(answer) >= 16; r.known {
-		r.agreed = originOf(int64(binary.BigEndian.Uint64(answer[8:])), at)
+	r = reading{peer: p.Name, machine: originOf(int64(times[0]), at)}
+	if r.known = len(times) > 1; r.known {
+		r.agreed = originOf(int64(times[1]), at)
 	}
 	return r, true
 }

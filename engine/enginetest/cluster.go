@@ -13,6 +13,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -24,6 +25,7 @@ import (
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/internal/memnet"
 	"github.com/walle-log/walle/internal/port"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/replication/node"
@@ -42,6 +44,7 @@ type Node struct {
 	Store  *store.Store   // nil while the node is down
 	Net    *grpcnet.Net   // nil while the node is down
 	Engine *engine.Engine // nil while the node is down
+	Calls  *rpc.Mux       // has only the handlers of the engine after each start
 	// Wrap, if set, wraps the store at the next start.
 	Wrap func(node.Storage) node.Storage
 	// Tune, if set, changes the engine's configuration at the next start.
@@ -51,7 +54,6 @@ type Node struct {
 	fs      *vfs.MemFS
 	hosted  map[replication.StreamID]replication.Configuration // the streams that Host gave to the node, also before its last start
 	calls   atomic.Pointer[Calls]
-	up      atomic.Pointer[engine.Engine]
 }
 
 // Calls answers the calls that the engine does not handle.
@@ -196,7 +198,9 @@ func (n *Node) serve() {
 	if err != nil {
 		t.Fatal(err)
 	}
-	n.up.Store(n.Engine)
+	calls := new(rpc.Mux)
+	n.Calls = calls
+	n.Engine.Register(calls)
 	var peers []grpcnet.Peer
 	for _, p := range n.cluster.Nodes {
 		peers = append(peers, p.Peer)
@@ -205,19 +209,14 @@ func (n *Node) serve() {
 	n.Net.Serve(grpcnet.Handlers{
 		Deliver: n.Engine.Deliver,
 		Scan:    n.Engine.ServeScan,
-		Call:    n.call,
-		Hello:   func(context.Context, grpcnet.Hello) (grpcnet.Hello, error) { return grpcnet.Hello{}, nil },
+		Call: func(ctx context.Context, _ replication.NodeID, method string, body []byte) ([]byte, error) {
+			if other := n.calls.Load(); other != nil && !strings.HasPrefix(method, "engine/") && method != rpc.Sessions {
+				return (*other)(ctx, method, body)
+			}
+			return engine.Answer(ctx, calls, method, body)
+		},
+		Hello: func(context.Context, grpcnet.Hello) (grpcnet.Hello, error) { return grpcnet.Hello{}, nil },
 	})
-}
-
-func (n *Node) call(ctx context.Context, _ replication.NodeID, method string, body []byte) ([]byte, error) {
-	if e := n.up.Load(); e.Serves(method) {
-		return e.ServeCall(ctx, method, body)
-	}
-	if calls := n.calls.Load(); calls != nil {
-		return (*calls)(ctx, method, body)
-	}
-	return nil, fmt.Errorf("no method %q", method)
 }
 
 // host makes the node hold its streams. After a restart the store does not know a replica

@@ -85,7 +85,8 @@ func TestReportEncoding(t *testing.T) {
 	if err := json.Unmarshal([]byte(`{"Replicas":"AQI="}`), &got); err == nil {
 		t.Error("half a replica is accepted")
 	}
-	if err := json.Unmarshal(Starting(), &got); err != nil || !got.Opening {
+	starting, _ := Starting(t.Context(), nil)
+	if err := json.Unmarshal(starting, &got); err != nil || !got.Opening {
 		t.Errorf("a node that starts says %+v, %v", got, err)
 	}
 }

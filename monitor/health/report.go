@@ -5,21 +5,19 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Method is the call that asks a node about itself. Its request and its report are JSON, so a field keeps its name.
-const Method = "health"
-
-// request says what a report should have besides the state of the node. At most one field is set.
+// request says what a report should have besides the state of the node. At most one field is set. Both are sent as
+// JSON, by rpc.Health, so a field keeps its name.
 type request struct {
 	Chores   bool     // its chores
 	Replicas bool     // those, and all replicas
@@ -47,17 +45,11 @@ type report struct {
 	Chores   chores `json:",omitempty"`
 }
 
-// Starting is the answer to Method of a node that has no Checker yet.
-func Starting() []byte { return []byte(`{"Opening":true}`) }
+// Starting answers rpc.Health on a node that has no Checker yet.
+func Starting(context.Context, []byte) ([]byte, error) { return []byte(`{"Opening":true}`), nil }
 
-// ServeCall answers another node's call of Method.
-func (c *Checker) ServeCall(ctx context.Context, body []byte) ([]byte, error) {
-	var req request
-	if err := json.Unmarshal(body, &req); err != nil {
-		return nil, fmt.Errorf("read a request about health: %w", err)
-	}
-	return json.Marshal(c.answer(ctx, req))
-}
+// Register makes mux answer the calls of other nodes about the health of this one.
+func (c *Checker) Register(mux *rpc.Mux) { mux.Handle(rpc.Health, rpc.JSON(c.answer)) }
 
 func (c *Checker) answer(ctx context.Context, req request) report {
 	if req.Await != nil {

@@ -3,7 +3,6 @@ package health
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
@@ -12,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 )
@@ -84,18 +84,11 @@ func (c *Checker) survey(ctx context.Context, snapshot *catalog.Snapshot, req re
 	return s
 }
 
-func (c *Checker) ask(ctx context.Context, n *nodeState, req request) (r report, err error) {
+func (c *Checker) ask(ctx context.Context, n *nodeState, req request) (report, error) {
 	if n.Name == c.cfg.Node {
 		return c.answer(ctx, req), nil
 	}
-	body, err := json.Marshal(req)
-	if err == nil {
-		body, err = c.cfg.Peers.Call(ctx, n.ID, Method, body)
-	}
-	if err == nil {
-		err = json.Unmarshal(body, &r)
-	}
-	return r, err
+	return rpc.CallJSON[report](ctx, c.cfg.Peers, n.ID, rpc.Health, req)
 }
 
 // absenceOf says why a node has given no report, right after the call.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/internal/rpc"
 )
 
 const (
@@ -15,9 +16,7 @@ const (
 	// keptSamples cover an hour.
 	keptSamples = int(time.Hour / Interval)
 
-	// Method is the call that returns a node's samples, as JSON.
-	Method = "metrics"
-	// askTimeout is how long a node may take to answer it.
+	// askTimeout is how long a node may take to answer rpc.Metrics.
 	askTimeout = 800 * time.Millisecond
 )
 
@@ -43,8 +42,8 @@ func (h *History) own() []Sample {
 	return h.samples
 }
 
-// ServeCall answers another node's call of Method.
-func (h *History) ServeCall() ([]byte, error) { return json.Marshal(h.own()) }
+// ServeCall answers rpc.Metrics.
+func (h *History) ServeCall(context.Context, []byte) ([]byte, error) { return json.Marshal(h.own()) }
 
 // NodeSamples are the samples of one node, oldest first.
 type NodeSamples struct {
@@ -65,12 +64,7 @@ func (h *History) Of(ctx context.Context, nodes []catalog.Node) []NodeSamples {
 			answer.Samples = h.own()
 			continue
 		}
-		asking.Go(func() {
-			var body []byte
-			if body, answer.Err = h.Peers.Call(ctx, n.ID, Method, nil); answer.Err == nil {
-				answer.Err = json.Unmarshal(body, &answer.Samples)
-			}
-		})
+		asking.Go(func() { answer.Samples, answer.Err = rpc.CallJSON[[]Sample](ctx, h.Peers, n.ID, rpc.Metrics, nil) })
 	}
 	asking.Wait()
 	return list

@@ -7,7 +7,6 @@ package activity
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -101,9 +101,6 @@ func (c *Cluster) Signal(ctx context.Context, nodes []catalog.Node, s *Session, 
 	return len(signalled) > 0, unreachable
 }
 
-// Method is the name of the call between nodes.
-const Method = "sessions"
-
 // request selects the session with a PID, or all without one. The answer lists those that exist.
 type request struct {
 	PID    int32
@@ -134,27 +131,17 @@ func (c *Cluster) askAll(ctx context.Context, nodes []catalog.Node, r request) (
 	return slices.Concat(answers...), missing
 }
 
-func (c *Cluster) ask(ctx context.Context, node replication.NodeID, r request) (sessions []Session, err error) {
-	body, err := json.Marshal(r)
-	if err == nil {
-		body, err = c.Peers.Call(ctx, node, Method, body)
-	}
+func (c *Cluster) ask(ctx context.Context, node replication.NodeID, r request) ([]Session, error) {
+	sessions, err := rpc.CallJSON[[]Session](ctx, c.Peers, node, rpc.Sessions, r)
 	if err != nil && ctx.Err() != nil {
 		return nil, fmt.Errorf("no answer within %v", askTimeout)
-	}
-	if err == nil {
-		err = json.Unmarshal(body, &sessions)
 	}
 	return sessions, err
 }
 
-// ServeCall answers another node's call of Method.
-func (c *Cluster) ServeCall(body []byte) ([]byte, error) {
-	var r request
-	if err := json.Unmarshal(body, &r); err != nil {
-		return nil, fmt.Errorf("read a request about sessions: %w", err)
-	}
-	return json.Marshal(c.answer(r))
+// Register makes mux answer the calls of other nodes about the sessions of this one.
+func (c *Cluster) Register(mux *rpc.Mux) {
+	mux.Handle(rpc.Sessions, rpc.JSON(func(_ context.Context, r request) []Session { return c.answer(r) }))
 }
 
 func (c *Cluster) answer(r request) []Session {

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -76,7 +76,7 @@ func (v *View) SizesOf(ctx context.Context, streams []catalog.Desc, list []Copie
 				continue
 			}
 			q := open[n]
-			if q == nil || len(q.ids) == engine.SizesMax {
+			if q == nil || len(q.ids) == rpc.MaxStreams {
 				q = &question{node: n}
 				open[n], questions = q, append(questions, q)
 			}

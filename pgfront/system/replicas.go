@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -117,7 +118,7 @@ func askByNode[T any](ctx context.Context, list []statusOf, ask func(context.Con
 				continue
 			}
 			q := open[r.Node]
-			if q == nil || len(q.ids) == engine.SizesMax {
+			if q == nil || len(q.ids) == rpc.MaxStreams {
 				q = &question{node: r.Node}
 				open[r.Node] = q
 				questions = append(questions, q)

@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store/memstore"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
@@ -72,6 +73,7 @@ type process struct {
 	serving  context.Context // ends when the process begins to close
 	stop     context.CancelFunc
 	sessions sync.WaitGroup
+	calls    rpc.Mux
 
 	mu        sync.Mutex // guards the rest
 	random    *rand.Rand
@@ -123,6 +125,7 @@ func (p *process) open() error {
 	p.mu.Lock()
 	p.engine = e
 	p.mu.Unlock()
+	e.Register(&p.calls)
 	c, err := catalog.Open(catalog.Config{
 		Engine: e, Meta: p.disk, Peers: p, Self: p.host.self, Founders: p.host.world.founders(),
 		Random: p.draw, OnFatal: p.fatal, Logger: logger,
@@ -138,6 +141,7 @@ func (p *process) open() error {
 	var index *keys.Index
 	if p.files != nil {
 		index = keys.Open(keys.Config{Self: p.host.self.ID, Engine: e, Storage: p.disk, Dir: p.files, Logger: logger, Batch: keyBatch}, c)
+		p.calls.Handle(rpc.Keys, index.ServeCall)
 	}
 	p.mu.Lock()
 	p.catalog, p.keys = c, index

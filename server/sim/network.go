@@ -9,7 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/replication/node"
@@ -293,19 +294,11 @@ func (p *process) Call(ctx context.Context, to replication.NodeID, method string
 	return out, nil
 }
 
-var errStarting = errors.New("this node is starting")
-
 func (p *process) serveCall(ctx context.Context, method string, body []byte) ([]byte, error) {
-	e, c := p.parts()
-	switch {
-	case e != nil && e.Serves(method):
-		return e.ServeCall(ctx, method, body)
-	case c != nil && method == keys.Method:
-		return p.keys.ServeCall(ctx, body)
-	case c != nil && c.Serves(method):
+	if _, c := p.parts(); c != nil && c.Serves(method) {
 		return c.ServeCall(ctx, method, body)
 	}
-	return nil, errStarting
+	return engine.Answer(ctx, &p.calls, method, body)
 }
 
 // Scan implements engine.Peers. All entries arrive at once.
@@ -321,7 +314,7 @@ func (p *process) Scan(ctx context.Context, to replication.NodeID, req node.Scan
 func (p *process) serveScan(ctx context.Context, req node.ScanRequest) (entries []replication.Entry, err error) {
 	e, _ := p.parts()
 	if e == nil {
-		return nil, errStarting
+		return nil, rpc.ErrStarting
 	}
 	err = e.ServeScan(ctx, req, func(e *replication.Entry) error {
 		copied := *e

@@ -1,0 +1,102 @@
+package rpc
+
+import "math"
+
+// The methods, each with its request and its answer. A name stands for a word: a number of 8 bytes, big endian.
+// Brackets enclose what is repeated.
+const (
+	// Bounds asks for a replica's bounds, once its commit is above an entry or some milliseconds have passed.
+	Bounds = "engine/bounds" // stream, after, wait → first, commit
+	// Within asks for the first entry from which on a replica takes at most so many bytes; 0 if the node cannot tell.
+	Within = "engine/within" // stream, commit, bytes → entry
+	// Wall asks for a node's time of day, in µs since 1970.
+	Wall = "engine/wall" // → time
+	// Clock asks for the time of a node's machine, and for that of the majority if the node has ever learned it.
+	Clock = "clock/read" // → machine, and perhaps majority
+
+	// Space asks for the space on a node's disk.
+	Space = "engine/space" // → free, total, reserve, and one byte: a node.Room
+	// Sizes asks how many bytes some replicas take on the disk.
+	Sizes = "engine/sizes" // [stream] → [bytes]
+	// Synced asks whether a node's disk has synced recently.
+	Synced = "engine/synced" // → one byte: 1 if it has, else 0
+	// Commits asks for the commits of some streams. The answer leaves out those without a replica on the node.
+	Commits = "engine/commits" // [stream] → [stream, commit]
+	// Damage asks why a replica is quarantined.
+	Damage = "engine/damage" // stream → text
+	// ClaimTerm asks a node for the term of one of its claims; 0 unless that claim serves.
+	ClaimTerm = "engine/token" // stream, nonce → term
+	// ClaimSince asks when a claim began to serve, in µs since 1970; 0 unless it serves.
+	ClaimSince = "engine/since" // stream, nonce → time
+	// StateVersion asks for the version of a replica's state, once it is not the known one; 0 after a second.
+	StateVersion = "engine/version" // stream, known → version
+
+	// Scrubbed asks for the results of a node's scrub.
+	Scrubbed = "engine/scrubbed" // [stream] → [to, at, damaged, repaired]
+	// Verified asks whether a member has verified its replica during a change of members.
+	Verified = "engine/vouch" // stream, change → 0 if not, 1 if it has read all entries, 2 if it has copied them
+	// Verify is like Verified, but also makes the member read its replica if it has not.
+	Verify = "engine/verify"
+
+	// Append sends a change of the catalog to the node that writes the system stream.
+	Append = "catalog/append" // the change, encoded as in an entry →
+	// Relay is like Append, for a node that may be able to reach the writer.
+	Relay = "catalog/relay"
+	// Announce sends a node's addresses and version.
+	Announce = "catalog/announce" // the node, encoded as in an entry →
+	// System asks which nodes hold the system stream.
+	System = "catalog/system" // → its configuration, its recovery and all nodes, encoded as in an entry
+	// Reached is answered once the node's snapshot of the catalog has a version.
+	Reached = "catalog/reached" // the version, as a uvarint →
+	// Saved asks for the version of the catalog that a node has on disk.
+	Saved = "catalog/saved" // → the version, as a uvarint
+	// Fetch asks for a part of that catalog.
+	Fetch = "catalog/fetch" // see catalog.serveFetch
+	// Copies asks for the copies of streams that take no part in them.
+	Copies = "catalog/copies" // see catalog.serveCopies → JSON
+	// Discard deletes such a copy.
+	Discard = "catalog/discard" // see catalog.serveCopies →
+
+	// Keys asks a member for the next part of a look-up by key.
+	Keys = "keys/read" // see keys/member.go
+	// Health asks a node about its own state.
+	Health = "health" // JSON → JSON
+	// Metrics asks for a node's recent samples.
+	Metrics = "metrics" // → JSON
+	// Sessions lists or signals a node's sessions.
+	Sessions = "sessions" // JSON → JSON
+)
+
+const (
+	// MaxStreams is how many streams a request of Sizes or Commits may name.
+	MaxStreams = 8192
+	// MaxChange limits a change of the catalog, in bytes. A GRANT on 100,000 streams has less than 1 MiB.
+	MaxChange = 8 << 20
+)
+
+// requests has the sizes that a request of each method may have. A handler gets no other.
+var requests = map[string]sizes{
+	Bounds: words(3, 3), Within: words(3, 3), Wall: anySize, Clock: anySize,
+
+	Space: anySize, Sizes: words(0, MaxStreams), Synced: anySize, Commits: words(0, MaxStreams), Damage: words(1, 1),
+	ClaimTerm: words(2, 2), ClaimSince: words(2, 2), StateVersion: words(2, 2),
+
+	Scrubbed: {max: anySize.max, unit: wordSize}, Verified: words(2, 2), Verify: words(2, 2),
+
+	Append: changeSize, Relay: changeSize, Announce: changeSize, Reached: changeSize,
+	System: anySize, Saved: anySize, Fetch: anySize, Copies: anySize, Discard: anySize,
+
+	Keys: anySize, Health: anySize, Metrics: anySize, Sessions: anySize,
+}
+
+// sizes are the multiples of unit from min to max, in bytes.
+type sizes struct{ min, max, unit int }
+
+var (
+	anySize    = sizes{max: math.MaxInt, unit: 1}
+	changeSize = sizes{max: MaxChange, unit: 1}
+)
+
+func words(least, most int) sizes { return sizes{least * wordSize, most * wordSize, wordSize} }
+
+func (s sizes) has(n int) bool { return s.min <= n && n <= s.max && n%s.unit == 0 }

@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// withoutGaps must return the longest beginning of a run without a missing entry. If it
+// WithoutGaps must return the longest beginning of a run without a missing entry. If it
 // were one entry longer, the scan would read an entry that is not here; if shorter, the
 // scan would never end.
 func TestWithoutGaps(t *testing.T) {
@@ -17,7 +17,7 @@ func TestWithoutGaps(t *testing.T) {
 		gaps := randomGaps(rng)
 		run := node.ScanRequest{From: replication.EntryID(1 + rng.IntN(30)), Descending: rng.IntN(2) == 0}
 		run.To = run.From + replication.EntryID(rng.IntN(30))
-		got := withoutGaps(run, gaps)
+		got := run.WithoutGaps(gaps)
 
 		var want []replication.EntryID
 		for id, n := firstOf(run), run.To-run.From+1; n > 0 && !missing(gaps, id); n, id = n-1, after(run, id) {

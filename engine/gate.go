@@ -120,7 +120,7 @@ func (e *Engine) membersHold(ctx context.Context, c node.Copy, s Successors) (bo
 	if c.Void {
 		last = c.Log.Tail.ID
 	}
-	own, ok, err := firstPosition(e.cfg.Storage.Scan(node.ScanRequest{Stream: c.Key, From: 1, To: last, Descending: true, NoData: true}))
+	own, ok, err := node.FirstPosition(e.cfg.Storage.Scan(node.ScanRequest{Stream: c.Key, From: 1, To: last, Descending: true, NoData: true}))
 	switch {
 	case errors.Is(err, node.ErrDamaged):
 		return s.Config.Recovered == 0, nil
@@ -146,20 +146,12 @@ func (e *Engine) positionOn(ctx context.Context, member replication.NodeID, id r
 	} else if scan, failed := e.cfg.Peers.Scan(ctx, member, req); failed != nil {
 		err = failed
 	} else {
-		at, _, err = firstPosition(scan)
+		at, _, err = node.FirstPosition(scan)
 	}
 	if err == nil && at.ID != entry {
 		err = fmt.Errorf("node %v does not have entry %d", member, entry)
 	}
 	return at, FromPeer(err)
-}
-
-// firstPosition returns the position of the first entry of a scan, and closes it.
-func firstPosition(scan node.Scanner) (at replication.Position, ok bool, err error) {
-	if ok = scan.Next(); ok {
-		at = scan.Entry().Position()
-	}
-	return at, ok, errors.Join(scan.Err(), scan.Close())
 }
 
 // erase deletes copies of a stream. The caller has the stream's lock.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
 )
 
 // Import writes the log of a new stream from outside, such as a backup. The stream's only member is
@@ -37,7 +38,7 @@ type importedLog struct {
 	base, tail     replication.Position
 	baseAt, tailAt int64
 	history        replication.History
-	throttle       throttle
+	throttle       node.Throttle
 }
 
 // importBatch is how many bytes are written at a time. Appends to other streams wait for at most so
@@ -54,7 +55,7 @@ func (e *Engine) Import(id replication.StreamID, base replication.Entry) (*Impor
 	base.Term, base.GroupEnd = 0, true
 	i := &Import{engine: e, stream: id, config: config, claim: e.node.NewClaimID(), last: base}
 	i.log = importedLog{base: base.Position(), tail: base.Position(), baseAt: base.AppendedAt, tailAt: base.AppendedAt}
-	i.log.throttle.since = e.cfg.Clock.Now()
+	i.log.throttle.Since = e.cfg.Clock.Now()
 	return i, nil
 }
 
@@ -175,7 +176,7 @@ func (i *Import) append(ctx context.Context, entries []replication.Entry) error 
 		return &Error{Op: "import", Stream: i.stream, Kind: KindDiskFull}
 	}
 	i.log.tail, i.log.tailAt = last.Position(), last.AppendedAt
-	i.log.throttle.wait(ctx, i.engine.cfg.Clock, i.engine.node.WritePressure())
+	i.log.throttle.Wait(ctx, i.engine.cfg.Clock, i.engine.node.WritePressure())
 	return nil
 }
 

@@ -53,7 +53,7 @@ func (e *Engine) Lacks(req ReadRequest) (first replication.EntryID, ok bool) {
 	if !hosted {
 		return from, true
 	}
-	run := withoutGaps(node.ScanRequest{From: from, To: to}, p.Gaps())
+	run := node.ScanRequest{From: from, To: to}.WithoutGaps(p.Gaps())
 	if run.From > run.To {
 		return from, true
 	}
@@ -94,7 +94,7 @@ type scanner struct {
 	commit   replication.EntryID // the highest entry known to be committed
 	begun    bool                // an entry has been returned
 	page     page
-	throttle throttle
+	throttle node.Throttle
 	remote   *memberScan              // an open scan of members[0], or nil
 	members  []replication.NodeID     // the other members; the first is tried next
 	listed   replication.ConfigNumber // the configuration that members is from
@@ -198,9 +198,9 @@ func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
 	}
 	switch s.page.bytes {
 	case firstPageBytes: // a short read has no second page, and needs no clock
-		s.throttle.since = s.engine.cfg.Clock.Now()
+		s.throttle.Since = s.engine.cfg.Clock.Now()
 	case maxPageBytes:
-		s.throttle.wait(ctx, s.engine.cfg.Clock, s.engine.node.WritePressure())
+		s.throttle.Wait(ctx, s.engine.cfg.Clock, s.engine.node.WritePressure())
 	}
 	for {
 		if ctx.Err() != nil || s.engine.closing.Err() != nil {
@@ -298,7 +298,7 @@ func (s *scanner) localRun() (node.ScanRequest, error) {
 	}
 	run.To = min(run.To, commit)
 	run.From = max(run.From, p.First())
-	return withoutGaps(run, p.Gaps()), nil
+	return run.WithoutGaps(p.Gaps()), nil
 }
 
 // detouring reports whether the cursor is in the run that is read from a member.
@@ -311,23 +311,6 @@ func (s *scanner) detouring() bool {
 	}
 	s.detour = 0
 	return false
-}
-
-// withoutGaps ends run before the first gap in its direction. The result is empty if run
-// begins in a gap.
-func withoutGaps(run node.ScanRequest, gaps []replication.Gap) node.ScanRequest {
-	for _, g := range gaps {
-		switch {
-		case g.Hi < run.From || g.Lo > run.To:
-		case run.Descending && g.Hi >= run.To, !run.Descending && g.Lo <= run.From:
-			return emptyRun(run)
-		case run.Descending:
-			run.From = g.Hi + 1
-		default:
-			run.To = g.Lo - 1
-		}
-	}
-	return run
 }
 
 func emptyRun(run node.ScanRequest) node.ScanRequest {

@@ -171,7 +171,7 @@ func (w *walk) pass(g replication.Gap, to replication.EntryID) Run {
 // read checks the entries of run up to the first gap. It stops before the first damaged
 // entry, unless that is the next one.
 func (w *walk) read(run node.ScanRequest, gaps []replication.Gap, bytes int64) (Run, error) {
-	run = withoutGaps(run, gaps)
+	run = run.WithoutGaps(gaps)
 	r := Run{First: run.From, State: RunWhole}
 	scan := w.storage.Scan(run)
 	for r.Bytes < bytes && scan.Next() && scan.Entry().ID == w.next {
@@ -253,7 +253,7 @@ func (w *walk) unreadable(to replication.EntryID, cause error) (Run, error) {
 // hide that entry from members that have lost it. It gives up at a damaged block, where each try is expensive.
 func (w *walk) beforeIntact(first, last replication.EntryID) replication.EntryID {
 	for id := first + 1; id <= last; id++ {
-		at, ok, err := firstPosition(w.storage.Scan(node.ScanRequest{Stream: w.stream, From: id, To: last}))
+		at, ok, err := node.FirstPosition(w.storage.Scan(node.ScanRequest{Stream: w.stream, From: id, To: last}))
 		if ok {
 			return at.ID - 1
 		}

@@ -54,6 +54,24 @@ type ScanRequest struct {
 	NoData     bool // Entry.Data may stay nil: the caller needs only the header columns
 }
 
+// WithoutGaps ends run before the first gap in its direction. The result is empty if run
+// begins in a gap.
+func (run ScanRequest) WithoutGaps(gaps []replication.Gap) ScanRequest {
+	for _, g := range gaps {
+		switch {
+		case g.Hi < run.From || g.Lo > run.To:
+		case run.Descending && g.Hi >= run.To, !run.Descending && g.Lo <= run.From:
+			run.From, run.To = 1, 0
+			return run
+		case run.Descending:
+			run.From = g.Hi + 1
+		default:
+			run.To = g.Lo - 1
+		}
+	}
+	return run
+}
+
 // Scanner is an iterator over stored entries. It skips missing entries (trimmed, or in a gap).
 // The caller knows the first entry and the gaps, and compares the ids.
 type Scanner interface {
@@ -64,4 +82,12 @@ type Scanner interface {
 	Entry() *replication.Entry
 	Err() error
 	Close() error
+}
+
+// FirstPosition returns the position of the first entry of a scan, and closes it.
+func FirstPosition(scan Scanner) (at replication.Position, ok bool, err error) {
+	if ok = scan.Next(); ok {
+		at = scan.Entry().Position()
+	}
+	return at, ok, errors.Join(scan.Err(), scan.Close())
 }

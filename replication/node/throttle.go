@@ -1,0 +1,33 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// maxPauseRatio limits the pause between two pages of a long scan to this multiple of the time
+// spent on the last page. So a scan keeps at least a fifth of its speed on a busy node.
+const maxPauseRatio = 4
+
+// Throttle slows long scans down in favour of appends: an append has a client waiting for
+// each answer, a scan of a million entries only for the last one.
+type Throttle struct {
+	Since replication.Time // when work for the current page began
+}
+
+// Wait pauses before the next page of a long scan. pressure is how long Node.WritePressure
+// asks background work to pause; Wait limits it, and ends early when ctx does.
+func (c *Throttle) Wait(ctx context.Context, clock Clock, pressure time.Duration) {
+	worked := time.Duration(clock.Now() - c.Since)
+	if pause := min(pressure, maxPauseRatio*worked); pause > 0 {
+		over := time.NewTimer(pause)
+		defer over.Stop()
+		select {
+		case <-over.C:
+		case <-ctx.Done():
+		}
+	}
+	c.Since = clock.Now()
+}

@@ -14,7 +14,7 @@ import (
 // A restored stream gets its entries before it gets its name:
 //
 //  1. An entry of kind restoreBegun gives the stream an id, and names the node that takes the entries.
-//  2. That node writes them (engine.Import). No name leads to the stream, so no session uses it.
+//  2. That node writes them (package engine/restore). No name leads to the stream, so no session uses it.
 //  3. When they are durable, restoreDone gives the stream its name. That node is its only old member,
 //     and the mover lets the others copy from it.
 //  4. Until they have taken over, the stream is Restoring, and cannot be claimed. The change may be taken back, and

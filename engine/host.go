@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/walle-log/walle/engine/restore"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -152,4 +153,18 @@ func (e *Engine) tryVacate(id replication.StreamID) (over bool) {
 			"stream", id, "reason", err)
 	}
 	return over
+}
+
+// Import begins to write the log of a stream that has no replica yet, with this node as its only member. For base, see
+// restore.Begin.
+func (e *Engine) Import(id replication.StreamID, base replication.Entry) (*restore.Import, error) {
+	config := replication.Configuration{Number: 1, Members: []replication.NodeID{e.cfg.Self}}
+	if err := e.Host(id, config); err != nil {
+		return nil, err
+	}
+	return restore.Begin(restore.Config{
+		Self: e.cfg.Self, Node: e.node, Clock: e.cfg.Clock, Closing: e.closing,
+		GroupEntries: e.cfg.GroupEntries, GroupBytes: e.cfg.GroupBytes, KeptTerms: e.cfg.KeptTerms,
+		Failure: e.partFailure, Ended: e.partEnded,
+	}, id, config, base), nil
 }

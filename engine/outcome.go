@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/walle-log/walle/engine/restore"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -95,6 +96,25 @@ func (e *Engine) failure(op string, id replication.StreamID, err error) *Error {
 		out.Kind = KindCancelled
 	}
 	return out
+}
+
+// partFailure is failure for the packages below this one, which have errors of their own.
+func (e *Engine) partFailure(op string, id replication.StreamID, err error) error {
+	if invalid, ok := errors.AsType[*restore.InvalidError](err); ok {
+		return &Error{Op: op, Stream: id, Kind: KindInvalid, Entry: invalid.Entry, Err: err, Detail: invalid.Detail}
+	}
+	switch {
+	case errors.Is(err, restore.ErrDiskFull):
+		return &Error{Op: op, Stream: id, Kind: KindDiskFull}
+	case errors.Is(err, restore.ErrRefused):
+		return &Error{Op: op, Stream: id, Kind: KindNoStream, Err: err}
+	}
+	return e.failure(op, id, err)
+}
+
+// partEnded is ended for the packages below this one.
+func (e *Engine) partEnded(ctx context.Context, op string, id replication.StreamID) error {
+	return e.ended(ctx, op, id)
 }
 
 // ended returns the error of an operation whose context has ended, or whose engine has

@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/restore"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/copyformat"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -165,7 +166,7 @@ type restoreIn struct {
 	restore *catalog.Restore
 	rows    *rowcodec.Verifier
 	limit   uint64           // the greatest entry id and term
-	log     *engine.Import   // nil before the first row
+	log     *restore.Import  // nil before the first row
 	term    replication.Term // the stream's claims begin above it
 	last    replication.Position
 	entries int64

@@ -1,7 +1,18 @@
-package engine
+// Package restore writes the log of a new stream from outside, such as a backup. The stream's only member is this
+// node. Package catalog then gives the stream its name and its other members. docs/concepts.md explains the terms.
+//
+//	Begin -> Add, Add, ... -> Finish -> Close
+//
+// For each batch, an Import acts as a writer that has recovered those entries, and puts them back under their history.
+// So entries keep their terms, times, groups and chains, and the replica checks and stores them like those of any
+// writer. The next claim gets a greater term.
+//
+// Start with Import. Callers get one from engine.Engine.Import.
+package restore
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -10,14 +21,39 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Import writes the log of a new stream from outside, such as a backup. The stream's only member is
-// this node. For each batch, Import is a writer that has recovered those entries, and puts them back
-// under their history. So entries keep their terms, times, groups and chains, and the replica checks
-// and stores them as those of any writer. The next claim gets a greater term.
-//
-// Entries are written in the background, in batches of whole groups. One goroutine uses an Import.
+// Config is what an Import needs from the engine.
+type Config struct {
+	Self    replication.NodeID
+	Node    *node.Node
+	Clock   node.Clock
+	Closing context.Context // ends when the engine closes
+
+	GroupEntries, GroupBytes int        // limits of one group
+	KeptTerms                func() int // see node.Config
+
+	// Failure turns an error of this package into one of the engine. Ended returns that for a context that has ended.
+	Failure func(op string, id replication.StreamID, err error) error
+	Ended   func(ctx context.Context, op string, id replication.StreamID) error
+}
+
+// InvalidError means that the entries are not a log.
+type InvalidError struct {
+	Entry  replication.EntryID
+	Detail string
+}
+
+func (e *InvalidError) Error() string { return e.Detail }
+
+var (
+	// ErrDiskFull means that the replica takes no more entries.
+	ErrDiskFull = errors.New("the disk is full")
+	// ErrRefused means that the replica is gone, or belongs to another writer.
+	ErrRefused = errors.New("the replica refuses")
+)
+
+// Import is a log that is being written, in the background and in batches of whole groups. One goroutine uses it.
 type Import struct {
-	engine *Engine
+	cfg    Config
 	stream replication.StreamID
 	config replication.Configuration
 	claim  replication.ClaimID
@@ -45,19 +81,18 @@ type importedLog struct {
 // much.
 const importBatch = 1 << 20
 
-// Import begins to write the log of a stream that has no replica yet. The log continues after base, the
-// last entry that was trimmed, whose Data are not needed; without one base is zero.
-func (e *Engine) Import(id replication.StreamID, base replication.Entry) (*Import, error) {
-	config := replication.Configuration{Number: 1, Members: []replication.NodeID{e.cfg.Self}}
-	if err := e.Host(id, config); err != nil {
-		return nil, err
-	}
+// Begin begins to write the log of a stream whose empty replica this node hosts in config. The log continues after
+// base, the last entry that was trimmed, whose Data are not needed; without one base is zero.
+func Begin(cfg Config, id replication.StreamID, config replication.Configuration, base replication.Entry) *Import {
 	base.Term, base.GroupEnd = 0, true
-	i := &Import{engine: e, stream: id, config: config, claim: e.node.NewClaimID(), last: base}
+	i := &Import{cfg: cfg, stream: id, config: config, claim: cfg.Node.NewClaimID(), last: base}
 	i.log = importedLog{base: base.Position(), tail: base.Position(), baseAt: base.AppendedAt, tailAt: base.AppendedAt}
-	i.log.throttle.Since = e.cfg.Clock.Now()
-	return i, nil
+	i.log.throttle.Since = cfg.Clock.Now()
+	return i
 }
+
+// fail returns the engine's error for err.
+func (i *Import) fail(err error) error { return i.cfg.Failure("import", i.stream, err) }
 
 // Add adds the next entry. Its Data must not change afterwards.
 func (i *Import) Add(ctx context.Context, entry replication.Entry) error {
@@ -89,11 +124,11 @@ func (i *Import) check(entry *replication.Entry) error {
 		err = fmt.Errorf("entry %d: term %d cannot follow term %d", entry.ID, entry.Term, i.last.Term)
 	case entry.AppendedAt < i.last.AppendedAt:
 		err = fmt.Errorf("entry %d is older than the one before", entry.ID)
-	case i.group.entries >= i.engine.cfg.GroupEntries || i.group.bytes+len(entry.Data) > i.engine.cfg.GroupBytes:
+	case i.group.entries >= i.cfg.GroupEntries || i.group.bytes+len(entry.Data) > i.cfg.GroupBytes:
 		err = fmt.Errorf("entry %d: its group is too large", entry.ID)
 	}
 	if err != nil {
-		return &Error{Op: "import", Stream: i.stream, Kind: KindInvalid, Entry: entry.ID, Err: err, Detail: err.Error()}
+		return i.fail(&InvalidError{entry.ID, err.Error()})
 	}
 	return nil
 }
@@ -127,7 +162,7 @@ func (i *Import) Finish(ctx context.Context, term replication.Term) error {
 		return err
 	}
 	if !i.last.GroupEnd {
-		return &Error{Op: "import", Stream: i.stream, Kind: KindInvalid, Entry: i.last.ID, Detail: fmt.Sprintf("The group of entry %d is not complete.", i.last.ID)}
+		return i.fail(&InvalidError{i.last.ID, fmt.Sprintf("The group of entry %d is not complete.", i.last.ID)})
 	}
 	if err := i.append(ctx, i.batch); err != nil {
 		return err
@@ -173,10 +208,10 @@ func (i *Import) append(ctx context.Context, entries []replication.Entry) error 
 		return err
 	}
 	if full {
-		return &Error{Op: "import", Stream: i.stream, Kind: KindDiskFull}
+		return i.fail(ErrDiskFull)
 	}
 	i.log.tail, i.log.tailAt = last.Position(), last.AppendedAt
-	i.log.throttle.Wait(ctx, i.engine.cfg.Clock, i.engine.node.WritePressure())
+	i.log.throttle.Wait(ctx, i.cfg.Clock, i.cfg.Node.WritePressure())
 	return nil
 }
 
@@ -214,7 +249,7 @@ func (i *Import) rise(ctx context.Context, term replication.Term, next []replica
 		return err
 	}
 	l.extend(term, next)
-	if kept := i.engine.cfg.KeptTerms; kept != nil && kept() > 0 && len(l.history) > kept() {
+	if kept := i.cfg.KeptTerms; kept != nil && kept() > 0 && len(l.history) > kept() {
 		l.history = l.history.Trimmed(min(l.tail.ID, l.history[len(l.history)-kept()].Start))
 	}
 	return i.send(ctx, replication.Begin{
@@ -230,22 +265,21 @@ const importAgain = 2 * time.Millisecond
 
 // send sends m to the replica until an answer satisfies.
 func (i *Import) send(ctx context.Context, m replication.Message, satisfies func(replication.Message) bool) error {
-	e := i.engine
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	defer context.AfterFunc(e.closing, cancel)()
+	defer context.AfterFunc(i.cfg.Closing, cancel)()
 	for {
-		answer := e.node.AskAs(ctx, i.claim, i.stream, i.config, m, true)[e.cfg.Self].Msg
+		answer := i.cfg.Node.AskAs(ctx, i.claim, i.stream, i.config, m, true)[i.cfg.Self].Msg
 		if answer != nil && satisfies(answer) {
 			return nil
 		}
 		if r, refused := answer.(replication.Refused); refused {
-			return &Error{Op: "import", Stream: i.stream, Kind: KindNoStream, Err: fmt.Errorf("the replica refuses %T: %v", m, r)}
+			return i.fail(fmt.Errorf("%w %T: %v", ErrRefused, m, r))
 		}
 		select {
 		case <-time.After(importAgain):
 		case <-ctx.Done():
-			return e.ended(ctx, "import", i.stream)
+			return i.cfg.Ended(ctx, "import", i.stream)
 		}
 	}
 }

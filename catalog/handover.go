@@ -9,14 +9,14 @@ import (
 
 // Handover is the rest of a change of members, or of a recovery. The new members decide alone as soon as one
 // full copy is among them, because a configuration with a dead old member has no spare. But the other copies are
-// needed until every member holds every entry, and the members vouch for them (engine.Vouched).
+// needed until every member holds every entry, and the members have verified them (scrub.Verifier.MembersVerified).
 //
 // The catalog only records where to look for entries, and what operators may rely on. A node does not delete its copy
 // because of it, but after it has asked the members itself (engine.DeleteCopied).
 type Handover struct {
 	Open bool // it has not been seen yet that all members are complete
 	// Guessed says that Sources lists all other nodes, because the change is from before VersionCopies. Most such changes
-	// ended long ago, so the members need not vouch.
+	// ended long ago, so the members need not verify their entries.
 	Guessed bool
 	engine.Sources
 }

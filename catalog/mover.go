@@ -163,7 +163,7 @@ func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
 		// The old members of the system stream may be the only ones that have saved the catalog (trim.go).
 		// The new ones save it before they know the configuration.
 		// A replica that is alone does not repair damage, so a single member verifies its entries while the old ones are there.
-		if len(config.Members) > 1 || len(config.Nodes()) == 1 || c.cfg.Engine.Vouched(ctx, d.ID, config) {
+		if len(config.Members) > 1 || len(config.Nodes()) == 1 || c.cfg.Engine.Verifier.MembersVerified(ctx, d.ID, config) {
 			m.decide(ctx, d, config.Members)
 		}
 	case ours && !leased(reports) && behind(reports, config.Recovered): // as in closeHandover

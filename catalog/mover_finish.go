@@ -39,7 +39,7 @@ func (m *mover) closeHandover(ctx context.Context, seen *progress, d Desc, repor
 	case d.Config.Complete(reports, seen.point):
 		copies := m.catalog.Snapshot().Sources(d)
 		kept := !d.Handover.Guessed && len(copies.Former)+len(copies.Lost) > 0
-		if kept && !m.catalog.cfg.Engine.Vouched(ctx, d.ID, d.Config) {
+		if kept && !m.catalog.cfg.Engine.Verifier.MembersVerified(ctx, d.ID, d.Config) {
 			return false // damaged entries are fetched from those copies
 		}
 		_, err := m.catalog.propose(ctx, "alter", &streamFilled{ID: d.ID, From: d.Config.Number})

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -82,6 +83,9 @@ func (c *Config) complete() error {
 
 // Engine gives access to all streams from one node. Any goroutine may call it.
 type Engine struct {
+	Scrubber *scrub.Scrubber
+	Verifier *scrub.Verifier
+
 	refreshConfigs atomic.Pointer[func(context.Context)] // see OnUnknown
 
 	cfg     Config
@@ -89,12 +93,8 @@ type Engine struct {
 	node    *node.Node
 	closing context.Context // ends at Close
 	stop    context.CancelFunc
-	scrub   scrub
 	started atomic.Bool
 	moves   sync.WaitGroup // of void copies
-
-	vouchers   vouchers
-	startCheck startCheck
 
 	mu     sync.Mutex // guards what follows
 	claims map[replication.StreamID]*Claim
@@ -132,20 +132,24 @@ func Open(c Config) (*Engine, error) {
 		spaces: make(map[replication.NodeID]spaceSeen), moved: make(map[replication.StreamID]replication.Configuration),
 		sources: make(map[replication.StreamID]Sources), changing: make(map[replication.StreamID]chan struct{}),
 		vacating: make(map[replication.StreamID]*replication.Configuration),
-		vouchers: vouchers{turn: make(chan struct{}, 1), of: make(map[replication.StreamID]*voucher)},
 	}
 	e.opened = time.Now()
 	e.started.Store(!c.Starting)
 	e.closing, e.stop = context.WithCancel(context.Background())
-	e.scrub.start(e)
+	e.Verifier = scrub.NewVerifier(scrub.Config{
+		Self: c.Self, Node: n, Storage: c.Storage, Peers: decodingPeers{c.Peers}, Clock: c.Clock, Logger: c.Logger,
+		Closing: e.closing, Timeout: c.QuestionTimeout, Failure: e.partFailure, Ended: e.partEnded,
+		ScrubBytes: c.ScrubBytes, ScrubEvery: c.ScrubEvery, RepairRate: c.RepairRate,
+	})
+	e.Scrubber = scrub.StartScrubber(e.Verifier)
 	return e, nil
 }
 
 // Close ends every claim, read and question, and stops the replicas.
 func (e *Engine) Close() error {
 	e.stop()
-	e.scrub.running.Wait()
-	e.vouchers.wait()
+	e.Scrubber.Wait()
+	e.Verifier.Wait()
 	defer e.moves.Wait() // they end with the node
 	return e.node.Close()
 }

@@ -73,7 +73,7 @@ func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Su
 	if !s.Config.Complete(e.Reports(ctx, id, s.Config), s.Point) {
 		return false, nil
 	}
-	if !e.Vouched(ctx, id, s.Config) {
+	if !e.Verifier.MembersVerified(ctx, id, s.Config) {
 		return false, nil
 	}
 	var copied []node.Copy
@@ -161,7 +161,7 @@ func (e *Engine) erase(id replication.StreamID, copies []node.Copy, why node.Rea
 			return e.failure("delete", id, err)
 		}
 		if c.Key == id {
-			e.vouchers.forget(id)
+			e.Verifier.Forget(id)
 		}
 	}
 	return nil

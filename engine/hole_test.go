@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -109,11 +110,11 @@ func TestIntactBetweenDamaged(t *testing.T) {
 		f.mustAppend(f.brief(0), 30)
 		f.damage(0, 10, 11, 13)
 		f.waitCommitted(0, 30)
-		v, err := f.Nodes[0].Engine.Verify(stream, 10, 0, 1000)
+		v, err := f.Nodes[0].Engine.Verifier.Verify(stream, 10, 0, 1000)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r, _, err := v.Next(f.ctx); r.State != engine.RunDamaged || r.Last != 11 || err != nil {
+		if r, _, err := v.Next(f.ctx); r.State != scrub.RunDamaged || r.Last != 11 || err != nil {
 			t.Errorf("the first run is %+v: %v", r, err)
 		}
 	})

@@ -27,7 +27,7 @@ func (e *Engine) Host(id replication.StreamID, config replication.Configuration)
 
 // host makes or restores the replica, and tells it what has changed while it did not run.
 func (e *Engine) host(id replication.StreamID, config replication.Configuration) error {
-	e.noteEmpty(id, config)
+	e.Verifier.NoteEmpty(id, config)
 	if err := e.node.Host(id, config); err != nil {
 		return err
 	}

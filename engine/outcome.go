@@ -5,6 +5,7 @@ import (
 	"errors"
 
 	"github.com/walle-log/walle/engine/restore"
+	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -103,7 +104,15 @@ func (e *Engine) partFailure(op string, id replication.StreamID, err error) erro
 	if invalid, ok := errors.AsType[*restore.InvalidError](err); ok {
 		return &Error{Op: op, Stream: id, Kind: KindInvalid, Entry: invalid.Entry, Err: err, Detail: invalid.Detail}
 	}
+	if start, ok := errors.AsType[*scrub.StartError](err); ok {
+		return &Error{Op: op, Stream: id, Kind: KindCorrupt, Node: e.cfg.Self, Err: start.Err,
+			Detail: start.Error(), Hint: "The node may not start again. Drain it while it runs, and replace its disk."}
+	}
 	switch {
+	case errors.Is(err, scrub.ErrNoReplica):
+		return noStream(op, id)
+	case errors.Is(err, scrub.ErrNoBorder):
+		return &Error{Op: op, Stream: id, Kind: KindInvalid, Detail: "A run has at least one entry."}
 	case errors.Is(err, restore.ErrDiskFull):
 		return &Error{Op: op, Stream: id, Kind: KindDiskFull}
 	case errors.Is(err, restore.ErrRefused):

@@ -128,9 +128,8 @@ func (e *Engine) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.ClaimTerm, e.serveClaim(rpc.ClaimTerm))
 	mux.Handle(rpc.ClaimSince, e.serveClaim(rpc.ClaimSince))
 	mux.Handle(rpc.StateVersion, e.serveVersion)
-	mux.Handle(rpc.Scrubbed, e.serveScrubbed)
-	mux.Handle(rpc.Verified, e.serveVouch(rpc.Verified))
-	mux.Handle(rpc.Verify, e.serveVouch(rpc.Verify))
+	e.Scrubber.Register(mux)
+	e.Verifier.Register(mux)
 }
 
 // serveBounds answers rpc.Bounds.
@@ -205,6 +204,14 @@ func FromPeer(err error) error {
 		e.Err = errors.New(g.Message)
 	}
 	return e
+}
+
+// decodingPeers applies FromPeer to the errors of calls, for the packages below this one.
+type decodingPeers struct{ peers Peers }
+
+func (d decodingPeers) Call(ctx context.Context, to replication.NodeID, method string, request []byte) ([]byte, error) {
+	answer, err := d.peers.Call(ctx, to, method, request)
+	return answer, FromPeer(err)
 }
 
 // Responds reports whether the process of another node answers before ctx ends. Unlike a question about a stream,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/engine/store/storetest"
 )
 
@@ -39,11 +40,11 @@ func TestVerifyBypassesCache(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := cached(t, nil)
 		f.damageFirstEntry()
-		v, err := f.Nodes[0].Engine.Verify(7, 0, 0, 100)
+		v, err := f.Nodes[0].Engine.Verifier.Verify(7, 0, 0, 100)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if r, _, err := v.Next(f.ctx); r.State != engine.RunDamaged || err != nil {
+		if r, _, err := v.Next(f.ctx); r.State != scrub.RunDamaged || err != nil {
 			t.Errorf("the first run is %+v: %v", r, err)
 		}
 	})
@@ -55,7 +56,7 @@ func TestScrubBypassesCache(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := cached(t, scrubFast)
 		f.damageFirstEntry()
-		f.awaitScrub(0, 0, 7, "repaired", func(k engine.Scrubbed) bool { return k.Damaged > 0 && k.Repaired == k.Damaged })
+		f.awaitScrub(0, 0, 7, "repaired", func(k scrub.Result) bool { return k.Damaged > 0 && k.Repaired == k.Damaged })
 		f.Nodes[0].Stop()
 		f.Nodes[0].Start()
 		f.wholeHere(0, 7, 20)
@@ -63,11 +64,11 @@ func TestScrubBypassesCache(t *testing.T) {
 }
 
 // A node that could not start again must neither pass a verification, nor let other nodes delete their copies.
-func TestDamagedManifestIsNotVouchedFor(t *testing.T) {
+func TestDamagedManifestIsNotVerified(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := cached(t, nil)
 		e := f.Nodes[0].Engine
-		f.awaitVouched(true)
+		f.awaitVerified(true)
 		fs, dir := f.Nodes[0].Disk()
 		names, err := fs.List(dir + "/db")
 		if err != nil {
@@ -83,39 +84,39 @@ func TestDamagedManifestIsNotVouchedFor(t *testing.T) {
 			}
 			emptied.Close()
 		}
-		f.awaitVouched(false)
-		if _, err := e.Verify(7, 0, 0, 100); engine.KindOf(err) != engine.KindCorrupt {
+		f.awaitVerified(false)
+		if _, err := e.Verifier.Verify(7, 0, 0, 100); engine.KindOf(err) != engine.KindCorrupt {
 			t.Errorf("a verification returns %v", err)
 		}
 	})
 }
 
-// awaitVouched waits until n1, as the only member, does or does not vouch for stream 7.
-func (f *fixture) awaitVouched(vouched bool) {
+// awaitVerified waits until n1, as the only member, has or has not verified stream 7.
+func (f *fixture) awaitVerified(verified bool) {
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for f.Nodes[0].Engine.Vouched(f.ctx, 7, f.Configuration(0)) != vouched {
+	for f.Nodes[0].Engine.Verifier.MembersVerified(f.ctx, 7, f.Configuration(0)) != verified {
 		select {
 		case <-tick.C:
 		case <-f.ctx.Done():
-			f.t.Fatalf("Vouched never returns %v", vouched)
+			f.t.Fatalf("MembersVerified never returns %v", verified)
 		}
 	}
 }
 
 // A former member that returns late must not delete its copy on a word that was given before damage was found.
-func TestDamageEndsVoucher(t *testing.T) {
+func TestDamageEndsVerification(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := cached(t, nil)
 		e := f.Nodes[0].Engine
-		f.awaitVouched(true)
+		f.awaitVerified(true)
 		f.damageFirstEntry()
-		v, err := e.Verify(7, 0, 0, 100)
+		v, err := e.Verifier.Verify(7, 0, 0, 100)
 		if err == nil {
 			_, _, err = v.Next(f.ctx)
 		}
-		if err != nil || e.Vouched(f.ctx, 7, f.Configuration(0)) {
-			t.Errorf("the damaged replica is vouched for: %v", err)
+		if err != nil || e.Verifier.MembersVerified(f.ctx, 7, f.Configuration(0)) {
+			t.Errorf("the damaged replica counts as verified: %v", err)
 		}
 	})
 }

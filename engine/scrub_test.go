@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -66,12 +67,12 @@ func (f *fixture) settle(i int) {
 
 // awaitScrub waits until node i reports a result for member's replica that satisfies
 // pleases.
-func (f *fixture) awaitScrub(i, member int, id replication.StreamID, what string, pleases func(engine.Scrubbed) bool) {
+func (f *fixture) awaitScrub(i, member int, id replication.StreamID, what string, pleases func(scrub.Result) bool) {
 	f.t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
 	for {
-		list, err := f.Nodes[i].Engine.Scrubbed(f.ctx, f.Nodes[member].Peer.ID, []replication.StreamID{id})
+		list, err := f.Nodes[i].Engine.Scrubber.Results(f.ctx, f.Nodes[member].Peer.ID, []replication.StreamID{id})
 		if err == nil && pleases(list[0]) {
 			return
 		}
@@ -84,15 +85,15 @@ func (f *fixture) awaitScrub(i, member int, id replication.StreamID, what string
 }
 
 // awaitTotals waits until the totals of a node's scrub satisfy pleases.
-func (f *fixture) awaitTotals(n *enginetest.Node, what string, pleases func(engine.ScrubTotals) bool) {
+func (f *fixture) awaitTotals(n *enginetest.Node, what string, pleases func(scrub.Totals) bool) {
 	f.t.Helper()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for !pleases(n.Engine.ScrubTotals()) {
+	for !pleases(n.Engine.Scrubber.Totals()) {
 		select {
 		case <-tick.C:
 		case <-f.ctx.Done():
-			f.t.Fatalf("the totals are %+v, never those %s", n.Engine.ScrubTotals(), what)
+			f.t.Fatalf("the totals are %+v, never those %s", n.Engine.Scrubber.Totals(), what)
 		}
 	}
 }
@@ -126,10 +127,10 @@ func TestScrubMendsBlock(t *testing.T) {
 			t.Fatal(err)
 		}
 		n2.Start()
-		f.awaitScrub(0, 1, 7, "mended", func(k engine.Scrubbed) bool {
+		f.awaitScrub(0, 1, 7, "mended", func(k scrub.Result) bool {
 			return k.Damaged > 0 && k.Repaired == k.Damaged && k.At > 0 && k.To == 300
 		})
-		f.awaitScrub(1, 1, 8, "over", func(k engine.Scrubbed) bool { return k.Damaged == 0 && k.At > 0 && k.To == 300 })
+		f.awaitScrub(1, 1, 8, "over", func(k scrub.Result) bool { return k.Damaged == 0 && k.At > 0 && k.To == 300 })
 		f.wholeHere(1, 7, 300)
 		f.wholeHere(1, 8, 300)
 		n2.Stop()
@@ -156,9 +157,9 @@ func TestScrubMendsEntry(t *testing.T) {
 		}
 		n2.Stop()
 		n2.Start()
-		f.awaitScrub(0, 1, 7, "mended", func(k engine.Scrubbed) bool { return k.Damaged == 2 && k.Repaired == 2 })
+		f.awaitScrub(0, 1, 7, "mended", func(k scrub.Result) bool { return k.Damaged == 2 && k.Repaired == 2 })
 		f.wholeHere(1, 7, 30)
-		f.awaitTotals(n2, "of a mended replica", func(t engine.ScrubTotals) bool {
+		f.awaitTotals(n2, "of a mended replica", func(t scrub.Totals) bool {
 			return t.Ranges == 2 && t.Damaged == 2 && t.Repaired == 2 && t.Rounds > 1 &&
 				t.Entries >= 28+30 && t.Bytes >= t.Entries*uint64(len(noise(7, 1)))/2 && t.Replicas == 1 && t.Done <= 1
 		})
@@ -191,7 +192,7 @@ func TestScrubAlone(t *testing.T) {
 		n.Stop()
 		n.Start()
 		rounds := map[int64]bool{}
-		f.awaitScrub(0, 0, 7, "read three times", func(k engine.Scrubbed) bool {
+		f.awaitScrub(0, 0, 7, "read three times", func(k scrub.Result) bool {
 			if k.Damaged > 1 || k.Repaired > 0 {
 				t.Fatalf("%+v", k)
 			}
@@ -214,15 +215,15 @@ func TestScrubFollowsRead(t *testing.T) {
 		f.settle(1)
 		n2.Tune = func(c *engine.Config) { c.ScrubBytes, c.ScrubEvery = math.MaxInt64, time.Hour }
 		n2.Start()
-		f.awaitTotals(n2, "after a round", func(t engine.ScrubTotals) bool { return t.Rounds == 1 })
+		f.awaitTotals(n2, "after a round", func(t scrub.Totals) bool { return t.Rounds == 1 })
 		fs, dir := n2.Disk()
 		if err := storetest.Damage(fs, dir, noise(7, 122)[:32]); err != nil {
 			t.Fatal(err)
 		}
-		if err := n2.Store.Reread(7, 1, 300); err == nil || n2.Engine.ScrubTotals().Ranges == 0 {
-			t.Fatalf("the totals are %+v after a read with the result %v", n2.Engine.ScrubTotals(), err)
+		if err := n2.Store.Reread(7, 1, 300); err == nil || n2.Engine.Scrubber.Totals().Ranges == 0 {
+			t.Fatalf("the totals are %+v after a read with the result %v", n2.Engine.Scrubber.Totals(), err)
 		}
-		f.awaitTotals(n2, "after the repair", func(t engine.ScrubTotals) bool { return t.Damaged > 0 && t.Repaired == t.Damaged })
+		f.awaitTotals(n2, "after the repair", func(t scrub.Totals) bool { return t.Damaged > 0 && t.Repaired == t.Damaged })
 		f.wholeHere(1, 7, 300)
 	})
 }

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -53,7 +53,7 @@ func (r *verifyRelation) Scan(ctx context.Context, spec relation.ScanSpec) (rela
 	if err := r.stream.mayStill(); err != nil {
 		return nil, err
 	}
-	v, err := r.stream.session.server.cfg.Engine.Verify(r.stream.desc.ID, from, to, replication.EntryID(r.border))
+	v, err := r.stream.session.server.cfg.Engine.Verifier.Verify(r.stream.desc.ID, from, to, replication.EntryID(r.border))
 	if err != nil {
 		return nil, err
 	}
@@ -70,7 +70,7 @@ func (r *verifyRelation) Scan(ctx context.Context, spec relation.ScanSpec) (rela
 }
 
 type verifyRows struct {
-	verification *engine.Verification
+	verification *scrub.Check
 	row          []query.Value
 	err          error
 }
@@ -85,14 +85,14 @@ func (v *verifyRows) Next(ctx context.Context) bool {
 		return false
 	}
 	chain := datum.Null
-	if run.State == engine.RunWhole {
+	if run.State == scrub.RunWhole {
 		chain = datum.String(fmt.Sprintf("%016x", uint64(run.Chain)))
 	}
 	v.row = []query.Value{number(run.First), number(run.Last), datum.String(run.State.String()), chain, detailOf(run)}
 	return true
 }
 
-func detailOf(run engine.Run) query.Value {
+func detailOf(run scrub.Run) query.Value {
 	if run.Err == nil {
 		return datum.Null
 	}

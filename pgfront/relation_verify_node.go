@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -27,7 +28,7 @@ func (s *session) verifyNode(ctx context.Context) (rows [][]query.Value, err err
 	if err := s.mustReadAll(cfg.Catalog.Snapshot(), verifyNodeDesc); err != nil {
 		return nil, err
 	}
-	if err := cfg.Engine.VerifyStart(0); err != nil {
+	if err := cfg.Engine.Verifier.VerifyStart(0); err != nil {
 		return nil, err
 	}
 	for d := range cfg.Catalog.Here() {
@@ -48,17 +49,17 @@ func (s *session) verifyNode(ctx context.Context) (rows [][]query.Value, err err
 }
 
 // faultsOf returns the runs of a replica that are not whole. Entry 0 stands for its state.
-func faultsOf(ctx context.Context, e *engine.Engine, d catalog.Desc) (faults []engine.Run, err error) {
+func faultsOf(ctx context.Context, e *engine.Engine, d catalog.Desc) (faults []scrub.Run, err error) {
 	if why := e.Quarantined(d.ID); why != nil {
-		return []engine.Run{{State: engine.RunDamaged, Err: why}}, nil
+		return []scrub.Run{{State: scrub.RunDamaged, Err: why}}, nil
 	}
 	if d.Consumer == nil && d.ID != replication.SystemStream {
 		return nil, nil
 	}
-	v, err := e.Verify(d.ID, 0, 0, math.MaxInt64)
+	v, err := e.Verifier.Verify(d.ID, 0, 0, math.MaxInt64)
 	for more := err == nil; more; {
-		var run engine.Run
-		if run, more, err = v.Next(ctx); more && run.State != engine.RunWhole {
+		var run scrub.Run
+		if run, more, err = v.Next(ctx); more && run.State != scrub.RunWhole {
 			faults = append(faults, run)
 		}
 	}

@@ -5,7 +5,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -70,22 +70,22 @@ func (s *server) metrics() *prometheus.Registry {
 func (s *server) scrubMetrics(r *prometheus.Registry) {
 	for _, m := range []struct {
 		name, help string
-		value      func(engine.ScrubTotals) uint64
+		value      func(scrub.Totals) uint64
 	}{
-		{"rounds", "Completed scrub rounds over all replicas of this node.", func(t engine.ScrubTotals) uint64 { return t.Rounds }},
-		{"entries", "Undamaged entries that the scrub has read, counted in each round.", func(t engine.ScrubTotals) uint64 { return t.Entries }},
-		{"bytes", "Bytes of data in undamaged entries that the scrub has read.", func(t engine.ScrubTotals) uint64 { return t.Bytes }},
-		{"damaged_ranges", "Ranges of damaged entries that the scrub has found.", func(t engine.ScrubTotals) uint64 { return t.Ranges }},
-		{"damaged_entries", "Damaged entries that the scrub has found.", func(t engine.ScrubTotals) uint64 { return t.Damaged }},
-		{"repaired_entries", "Damaged entries that have been repaired or trimmed.", func(t engine.ScrubTotals) uint64 { return t.Repaired }},
+		{"rounds", "Completed scrub rounds over all replicas of this node.", func(t scrub.Totals) uint64 { return t.Rounds }},
+		{"entries", "Undamaged entries that the scrub has read, counted in each round.", func(t scrub.Totals) uint64 { return t.Entries }},
+		{"bytes", "Bytes of data in undamaged entries that the scrub has read.", func(t scrub.Totals) uint64 { return t.Bytes }},
+		{"damaged_ranges", "Ranges of damaged entries that the scrub has found.", func(t scrub.Totals) uint64 { return t.Ranges }},
+		{"damaged_entries", "Damaged entries that the scrub has found.", func(t scrub.Totals) uint64 { return t.Damaged }},
+		{"repaired_entries", "Damaged entries that have been repaired or trimmed.", func(t scrub.Totals) uint64 { return t.Repaired }},
 	} {
 		r.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{Name: "walle_scrub_" + m.name + "_total", Help: m.help},
-			func() float64 { return float64(m.value(s.engine.ScrubTotals())) }))
+			func() float64 { return float64(m.value(s.engine.Scrubber.Totals())) }))
 	}
 	r.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 		Name: "walle_scrub_round_ratio", Help: "Progress of the current scrub round, from 0 to 1, by replicas.",
 	}, func() float64 {
-		t := s.engine.ScrubTotals()
+		t := s.engine.Scrubber.Totals()
 		return float64(t.Done) / float64(max(1, t.Replicas))
 	}))
 }

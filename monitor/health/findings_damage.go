@@ -3,7 +3,7 @@ package health
 import (
 	"fmt"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 )
@@ -15,7 +15,7 @@ type damageReport struct {
 	MayNotStart bool
 }
 
-func damageOf(t engine.ScrubTotals) damageReport {
+func damageOf(t scrub.Totals) damageReport {
 	return damageReport{Damaged: t.Ranges, Unrepaired: t.Damaged - t.Repaired, MayNotStart: t.MayNotStart}
 }
 

@@ -6,20 +6,20 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/scrub"
 )
 
 // Damage that needs a person must change the verdict, and all other damage must be a note.
 func TestDamageFindings(t *testing.T) {
 	for _, test := range []struct {
-		found  engine.ScrubTotals
+		found  scrub.Totals
 		status Status
 		says   string
 	}{
-		{engine.ScrubTotals{Ranges: 1}, Well, "has found damaged entries"}, // a read has met a bad sector
-		{engine.ScrubTotals{Ranges: 1, Damaged: 5, Repaired: 5}, Well, "has found damaged entries"},
-		{engine.ScrubTotals{Ranges: 2, Damaged: 5, Repaired: 3}, Degraded, "has not repaired 2 damaged entries"},
-		{engine.ScrubTotals{Ranges: 1, MayNotStart: true}, Degraded, "may not start again"},
+		{scrub.Totals{Ranges: 1}, Well, "has found damaged entries"}, // a read has met a bad sector
+		{scrub.Totals{Ranges: 1, Damaged: 5, Repaired: 5}, Well, "has found damaged entries"},
+		{scrub.Totals{Ranges: 2, Damaged: 5, Repaired: 3}, Degraded, "has not repaired 2 damaged entries"},
+		{scrub.Totals{Ranges: 1, MayNotStart: true}, Degraded, "may not start again"},
 	} {
 		n, d := &nodeState{Node: catalog.Node{ID: 1, Name: "n1"}}, &diagnosis{}
 		sent, err := json.Marshal(report{damageReport: damageOf(test.found)})

@@ -73,7 +73,7 @@ func (c *Checker) answer(ctx context.Context, req request) report {
 func (c *Checker) describe() report {
 	e, now := c.cfg.Engine, time.Now()
 	r := report{
-		Started: c.started, Syncs: e.SyncTimes(), Space: e.SpaceHere(), damageReport: damageOf(e.ScrubTotals()),
+		Started: c.started, Syncs: e.SyncTimes(), Space: e.SpaceHere(), damageReport: damageOf(e.Scrubber.Totals()),
 		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit, FoundsAlone: c.cfg.FoundsAlone,
 		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second),
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -59,5 +60,5 @@ func asideRow(d catalog.Desc, node string, c engine.Copy) []query.Value {
 	const missing, lag = 4, 5
 	log[missing], log[lag] = datum.Null, datum.Null
 	return slices.Concat([]query.Value{datum.String(d.Label()), datum.String(node), datum.Bool(true)},
-		log, verified(engine.Scrubbed{}), []query.Value{datum.String(state), number(c.Bytes)})
+		log, verified(scrub.Result{}), []query.Value{datum.String(state), number(c.Bytes)})
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
@@ -25,10 +26,10 @@ var replicasDesc = relation.SystemDesc("replicas", firstOID+3,
 func (w *schema) listReplicas(ctx context.Context, l listing) ([][]query.Value, error) {
 	aside, frozen := w.listAside(ctx, l)
 	list, err := w.memberStatuses(ctx, l)
-	var scrubbed map[replicaKey]engine.Scrubbed
+	var scrubbed map[replicaKey]scrub.Result
 	var sizes map[replicaKey]uint64
 	if l.needs(11, 14) {
-		scrubbed = askByNode(ctx, list, w.cluster.Engine.Scrubbed)
+		scrubbed = askByNode(ctx, list, w.cluster.Engine.Scrubber.Results)
 	}
 	if l.needs(16, 16) {
 		sizes = askByNode(ctx, list, w.cluster.Engine.Sizes)
@@ -86,8 +87,8 @@ func standing(r engine.ReplicaStatus, tail replication.EntryID) []query.Value {
 }
 
 // verified is the columns of the scrub.
-func verified(k engine.Scrubbed) []query.Value {
-	if k == (engine.Scrubbed{}) {
+func verified(k scrub.Result) []query.Value {
+	if k == (scrub.Result{}) {
 		return make([]query.Value, 4)
 	}
 	at := datum.Null

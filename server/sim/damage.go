@@ -66,7 +66,7 @@ func (d *disk) lose(id replication.StreamID, low, high replication.EntryID) bool
 }
 
 // damage records that a disk is about to lose entries. It refuses unless each member has them, and the members are not
-// changing: a member that has vouched for its entries may be the only one soon.
+// changing: a member that has verified its entries may be the only one soon.
 func (l *ledger) damage(h *host, id replication.StreamID, low, high replication.EntryID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

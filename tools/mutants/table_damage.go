@@ -15,7 +15,7 @@ func damageMutants() []mutant {
 			test: test{"engine", "^TestHoleInOnlyReplica$"}, old: "search.missed(id)", new: "search.saw(id, 0)"},
 		{name: "lost packs are charged to those above them", dir: "engine/store", file: "sizer.go", rests: rests,
 			test: test{"engine/store", "^TestSeekSizeAboveHole$"}, old: "plain += uint64(v.Len())", new: "plain = st.plain"},
-		{name: "an intact entry between two holes is damaged", dir: "engine", file: "walk.go", rests: "copies are kept",
+		{name: "an intact entry between two holes is damaged", dir: "engine/scrub", file: "walk.go", rests: "copies are kept",
 			test: test{"engine", "^TestIntactBetweenDamaged$"}, old: "r.Last = w.beforeIntact(r.First, r.Last)", new: ""},
 		{name: "a bad sector is a failed read", dir: "engine/store", file: "sector.go", rests: "damage is a gap",
 			test: test{"engine/store", "^TestBadSector$"}, old: "errors.Is(err, syscall.EIO) || ", new: ""},

@@ -1,4 +1,4 @@
-package engine
+package scrub
 
 import (
 	"context"
@@ -12,7 +12,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// scrub reads all committed entries on this node, slowly and again and again, so that
+// Scrubber reads all committed entries on this node, slowly and again and again, so that
 // damage is found while other members can still repair it. The replica treats damaged
 // entries as a gap and fetches them, as it does after a read has found damage.
 //
@@ -20,22 +20,23 @@ import (
 // configured rate. No iterator stays open during a pause. The reads go through the block
 // cache, which keeps blocks that were used twice, so that a scrub does not displace them.
 // The cache also hides damage, so each round begins with the files: see files.
-type scrub struct {
-	engine  *Engine
-	running sync.WaitGroup
+type Scrubber struct {
+	cfg      Config
+	verifier *Verifier
+	running  sync.WaitGroup
 
 	// Used by the goroutine only.
 	pending []damagedRun // reported to the replica, and not repaired yet
 	again   *time.Ticker // when to check them again
 
 	mu    sync.Mutex // guards what follows
-	seen  map[replication.StreamID]*Scrubbed
-	total ScrubTotals
+	seen  map[replication.StreamID]*Result
+	total Totals
 }
 
-// Scrubbed is what a node's scrub knows about one replica. It starts from zero when the
+// Result is what a node's scrub knows about one replica. It starts from zero when the
 // node starts.
-type Scrubbed struct {
+type Result struct {
 	To       replication.EntryID // the last entry that was verified
 	At       int64               // when the last full pass over the replica ended, in µs since 1970; 0 if there was none
 	Damaged  uint64              // entries found damaged
@@ -63,22 +64,30 @@ const (
 	scrubDelay = 5 * time.Second
 )
 
-func (s *scrub) start(e *Engine) {
-	s.engine, s.seen = e, make(map[replication.StreamID]*Scrubbed)
-	if e.cfg.ScrubBytes > 0 {
+// StartScrubber starts the scrub, unless Config.ScrubBytes is 0.
+func StartScrubber(v *Verifier) *Scrubber {
+	s := &Scrubber{cfg: v.cfg, verifier: v, seen: make(map[replication.StreamID]*Result)}
+	if s.cfg.ScrubBytes > 0 {
 		s.running.Go(s.run)
 	}
+	return s
 }
 
+// Register makes mux answer the calls of other nodes about the scrub.
+func (s *Scrubber) Register(mux *rpc.Mux) { mux.Handle(rpc.Scrubbed, s.serveResults) }
+
+// Wait returns once the scrub has stopped. Config.Closing must have ended.
+func (s *Scrubber) Wait() { s.running.Wait() }
+
 // run is the goroutine: it does one round after the other.
-func (s *scrub) run() {
+func (s *Scrubber) run() {
 	s.again = time.NewTicker(scrubRecheck)
 	defer s.again.Stop()
-	if !s.rest(min(scrubDelay, s.engine.cfg.ScrubEvery)) {
+	if !s.pause(min(scrubDelay, s.cfg.ScrubEvery)) {
 		return
 	}
 	for {
-		next, found := s.engine.cfg.Clock.Now().Add(s.engine.cfg.ScrubEvery), s.engine.damageFound()
+		next, found := s.cfg.Clock.Now().Add(s.cfg.ScrubEvery), s.verifier.damageFound()
 		if !s.round() || !s.awaitRound(next, found) {
 			return
 		}
@@ -87,47 +96,47 @@ func (s *scrub) run() {
 
 // awaitRound pauses until next, or until the storage has found more damage than found: a read reports only the entry
 // that it needs, and the file may have held many. It returns false if the engine closes.
-func (s *scrub) awaitRound(next replication.Time, found uint64) bool {
+func (s *Scrubber) awaitRound(next replication.Time, found uint64) bool {
 	for {
-		left := next.Sub(s.engine.cfg.Clock.Now())
-		if !s.rest(min(left, scrubRecheck)) {
+		left := next.Sub(s.cfg.Clock.Now())
+		if !s.pause(min(left, scrubRecheck)) {
 			return false
 		}
-		if left <= scrubRecheck || s.engine.damageFound() != found {
+		if left <= scrubRecheck || s.verifier.damageFound() != found {
 			return true
 		}
 	}
 }
 
 // round checks all replicas. It returns false if the engine closes.
-func (s *scrub) round() bool {
-	streams, err := s.engine.cfg.Storage.Streams()
+func (s *Scrubber) round() bool {
+	streams, err := s.cfg.Storage.Streams()
 	if err != nil {
-		s.engine.cfg.Logger.Error("the scrub cannot list replicas", "error", err)
-		return s.engine.closing.Err() == nil
+		s.cfg.Logger.Error("the scrub cannot list replicas", "error", err)
+		return s.cfg.Closing.Err() == nil
 	}
 	s.forget(streams)
-	s.count(func(t *ScrubTotals) { t.Replicas, t.Done = len(streams), 0 })
+	s.count(func(t *Totals) { t.Replicas, t.Done = len(streams), 0 })
 	s.files()
 	for _, id := range streams {
 		if !s.replica(id) {
 			return false
 		}
-		s.count(func(t *ScrubTotals) { t.Done++ })
+		s.count(func(t *Totals) { t.Done++ })
 	}
-	s.count(func(t *ScrubTotals) { t.Rounds++ })
+	s.count(func(t *Totals) { t.Rounds++ })
 	return true
 }
 
 // files reads what a scan would get from memory. Damaged tables are replaced, and the rest of the round finds the
 // entries that were lost with them. Rejected: Reread after each step. It opens several tables for each small stream.
-func (s *scrub) files() {
-	disk, ok := s.engine.cfg.Storage.(rereader)
+func (s *Scrubber) files() {
+	disk, ok := s.cfg.Storage.(rereader)
 	if !ok {
 		return
 	}
 	var read int64
-	err := errors.Join(s.engine.checkStart(), disk.RereadSome(func(bytes int) bool {
+	err := errors.Join(s.verifier.checkStart(), disk.RereadSome(func(bytes int) bool {
 		if read += int64(bytes); read < scrubStep {
 			return true
 		}
@@ -136,15 +145,15 @@ func (s *scrub) files() {
 		return going
 	}))
 	if isDamagedDirectory(err) {
-		s.count(func(t *ScrubTotals) { t.Ranges++ })
+		s.count(func(t *Totals) { t.Ranges++ })
 	}
-	if err != nil && s.engine.closing.Err() == nil {
-		s.engine.cfg.Logger.Error("the scrub cannot read a file", "error", err)
+	if err != nil && s.cfg.Closing.Err() == nil {
+		s.cfg.Logger.Error("the scrub cannot read a file", "error", err)
 	}
 }
 
 // forget deletes the results of streams that this node does not hold any more.
-func (s *scrub) forget(here []replication.StreamID) {
+func (s *Scrubber) forget(here []replication.StreamID) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for id := range s.seen {
@@ -155,8 +164,8 @@ func (s *scrub) forget(here []replication.StreamID) {
 }
 
 // replica checks one replica. It returns false if the engine closes.
-func (s *scrub) replica(id replication.StreamID) bool {
-	w, err := s.engine.newWalk(id, 0)
+func (s *Scrubber) replica(id replication.StreamID) bool {
+	w, err := s.verifier.newWalk(id, 0)
 	for ok := true; err == nil; {
 		var r Run
 		r, ok, err = w.step(limit{to: math.MaxInt64, bytes: scrubStep})
@@ -164,63 +173,63 @@ func (s *scrub) replica(id replication.StreamID) bool {
 			break
 		}
 		if !ok {
-			s.note(id, func(k *Scrubbed) { k.At = s.engine.cfg.Clock.Wall() })
+			s.note(id, func(k *Result) { k.At = s.cfg.Clock.Wall() })
 			return s.pace(scrubVisit)
 		}
-		s.take(id, r)
+		s.record(id, r)
 		if !s.pace(r.Bytes) {
 			return false
 		}
 	}
-	if KindOf(err) != KindNoStream && s.engine.closing.Err() == nil {
-		s.engine.cfg.Logger.Error("the scrub cannot read a replica", "stream", id, "error", err)
+	if !errors.Is(err, ErrNoReplica) && s.cfg.Closing.Err() == nil {
+		s.cfg.Logger.Error("the scrub cannot read a replica", "stream", id, "error", err)
 	}
 	return s.pace(scrubVisit)
 }
 
-// take records the result for a run of entries, and reports new damage to the replica.
-func (s *scrub) take(id replication.StreamID, r Run) {
+// record records the result for a run of entries, and reports new damage to the replica.
+func (s *Scrubber) record(id replication.StreamID, r Run) {
 	n := uint64(r.Last - r.First + 1)
-	s.note(id, func(k *Scrubbed) { k.To = max(k.To, r.Last) })
+	s.note(id, func(k *Result) { k.To = max(k.To, r.Last) })
 	if r.State == RunWhole {
-		s.count(func(t *ScrubTotals) { t.Entries += n; t.Bytes += uint64(r.Bytes) })
+		s.count(func(t *Totals) { t.Entries += n; t.Bytes += uint64(r.Bytes) })
 	}
 	known := func(d damagedRun) bool { return d.stream == id && d.first == r.First && d.last == r.Last }
 	if r.State != RunDamaged || slices.ContainsFunc(s.pending, known) {
 		return
 	}
-	s.note(id, func(k *Scrubbed) { k.Damaged += n })
-	s.count(func(t *ScrubTotals) { t.Ranges++; t.Damaged += n })
-	s.engine.cfg.Logger.Error("entries are damaged", "stream", id, "first", r.First, "last", r.Last, "error", r.Err)
+	s.note(id, func(k *Result) { k.Damaged += n })
+	s.count(func(t *Totals) { t.Ranges++; t.Damaged += n })
+	s.cfg.Logger.Error("entries are damaged", "stream", id, "first", r.First, "last", r.Last, "error", r.Err)
 	s.pending = append(s.pending, damagedRun{stream: id, first: r.First, last: r.Last})
-	s.engine.node.Damaged(id, r.First, r.Last)
+	s.cfg.Node.Damaged(id, r.First, r.Last)
 }
 
 // note changes the result of a replica.
-func (s *scrub) note(id replication.StreamID, change func(*Scrubbed)) {
+func (s *Scrubber) note(id replication.StreamID, change func(*Result)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k := s.seen[id]
 	if k == nil {
-		k = &Scrubbed{}
+		k = &Result{}
 		s.seen[id] = k
 	}
 	change(k)
 }
 
 // pace pauses for as long as reading so many bytes should take at the configured rate.
-func (s *scrub) pace(bytes int64) bool {
-	return s.rest(time.Duration(float64(bytes) / float64(s.engine.cfg.ScrubBytes) * float64(time.Second)))
+func (s *Scrubber) pace(bytes int64) bool {
+	return s.pause(time.Duration(float64(bytes) / float64(s.cfg.ScrubBytes) * float64(time.Second)))
 }
 
-// rest pauses for d, and checks reported damage meanwhile. It returns false if the engine
+// pause waits for d, and checks reported damage meanwhile. It returns false if the engine
 // closes.
-func (s *scrub) rest(d time.Duration) bool {
+func (s *Scrubber) pause(d time.Duration) bool {
 	over := time.NewTimer(d)
 	defer over.Stop()
 	for {
 		select {
-		case <-s.engine.closing.Done():
+		case <-s.cfg.Closing.Done():
 			return false
 		case <-over.C:
 			return true
@@ -232,23 +241,23 @@ func (s *scrub) rest(d time.Duration) bool {
 
 // recheck checks reported damage again, each run at growing intervals: a check is
 // expensive, and a stream with one replica cannot be repaired.
-func (s *scrub) recheck() {
+func (s *Scrubber) recheck() {
 	left := s.pending[:0]
 	for _, d := range s.pending {
 		d.ticks++
-		if d.ticks&(d.ticks-1) != 0 || !s.settled(d) {
+		if d.ticks&(d.ticks-1) != 0 || !s.repaired(d) {
 			left = append(left, d)
 		} else {
-			s.count(func(t *ScrubTotals) { t.Repaired += d.length() })
+			s.count(func(t *Totals) { t.Repaired += d.length() })
 		}
 	}
 	s.pending = left
 }
 
-// settled checks damaged entries again. It returns true if they are repaired or their
+// repaired checks damaged entries again. It returns true if they are repaired or their
 // stream is gone. It reports entries again that are neither repaired nor being fetched.
-func (s *scrub) settled(d damagedRun) bool {
-	w, err := s.engine.newWalk(d.stream, d.first)
+func (s *Scrubber) repaired(d damagedRun) bool {
+	w, err := s.verifier.newWalk(d.stream, d.first)
 	for err == nil {
 		var r Run
 		var ok bool
@@ -256,51 +265,51 @@ func (s *scrub) settled(d damagedRun) bool {
 		switch {
 		case err != nil:
 		case !ok:
-			s.note(d.stream, func(k *Scrubbed) { k.Repaired += d.length() })
-			s.engine.cfg.Logger.Info("damaged entries are repaired", "stream", d.stream, "first", d.first, "last", d.last)
+			s.note(d.stream, func(k *Result) { k.Repaired += d.length() })
+			s.cfg.Logger.Info("damaged entries are repaired", "stream", d.stream, "first", d.first, "last", d.last)
 			return true
 		case r.State == RunDamaged:
-			s.engine.node.Damaged(d.stream, r.First, r.Last)
+			s.cfg.Node.Damaged(d.stream, r.First, r.Last)
 			return false
 		case r.State == RunGap:
 			return false
 		}
 	}
-	return KindOf(err) == KindNoStream
+	return errors.Is(err, ErrNoReplica)
 }
 
-// Scrubbed asks a node for the results of its scrub for its replicas of some streams.
-func (e *Engine) Scrubbed(ctx context.Context, member replication.NodeID, ids []replication.StreamID) ([]Scrubbed, error) {
-	if member == e.cfg.Self {
-		return e.scrub.about(ids), nil
+// Results asks a node for the results of its scrub for its replicas of some streams.
+func (s *Scrubber) Results(ctx context.Context, member replication.NodeID, ids []replication.StreamID) ([]Result, error) {
+	if member == s.cfg.Self {
+		return s.resultsHere(ids), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
-	answer, err := rpc.CallWords(ctx, e.cfg.Peers, member, rpc.Scrubbed, rpc.Encode(ids...), 4*len(ids))
+	answer, err := rpc.CallWords(ctx, s.cfg.Peers, member, rpc.Scrubbed, rpc.Encode(ids...), 4*len(ids))
 	if err != nil {
-		return nil, FromPeer(err)
+		return nil, err
 	}
-	list := make([]Scrubbed, 0, len(ids))
+	list := make([]Result, 0, len(ids))
 	for w := range slices.Chunk(answer, 4) {
-		list = append(list, Scrubbed{To: replication.EntryID(w[0]), At: int64(w[1]), Damaged: w[2], Repaired: w[3]})
+		list = append(list, Result{To: replication.EntryID(w[0]), At: int64(w[1]), Damaged: w[2], Repaired: w[3]})
 	}
 	return list, nil
 }
 
-// serveScrubbed answers rpc.Scrubbed.
-func (e *Engine) serveScrubbed(_ context.Context, request []byte) ([]byte, error) {
+// serveResults answers rpc.Scrubbed.
+func (s *Scrubber) serveResults(_ context.Context, request []byte) ([]byte, error) {
 	var answer []uint64
-	for _, k := range e.scrub.about(rpc.Decode[replication.StreamID](request)) {
+	for _, k := range s.resultsHere(rpc.Decode[replication.StreamID](request)) {
 		answer = append(answer, uint64(k.To), uint64(k.At), k.Damaged, k.Repaired)
 	}
 	return rpc.Encode(answer...), nil
 }
 
-// about returns the results of some replicas.
-func (s *scrub) about(ids []replication.StreamID) []Scrubbed {
+// resultsHere returns the results of some replicas.
+func (s *Scrubber) resultsHere(ids []replication.StreamID) []Result {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	list := make([]Scrubbed, len(ids))
+	list := make([]Result, len(ids))
 	for i, id := range ids {
 		if k := s.seen[id]; k != nil {
 			list[i] = *k

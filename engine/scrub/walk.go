@@ -1,4 +1,4 @@
-package engine
+package scrub
 
 import (
 	"errors"
@@ -63,12 +63,12 @@ type limit struct {
 }
 
 // newWalk starts at entry from, or at the replica's first entry if that is higher.
-func (e *Engine) newWalk(id replication.StreamID, from replication.EntryID) (*walk, error) {
-	p, ok := e.node.Progress(id)
+func (v *Verifier) newWalk(id replication.StreamID, from replication.EntryID) (*walk, error) {
+	p, ok := v.cfg.Node.Progress(id)
 	if !ok {
-		return nil, noStream("verify", id)
+		return nil, ErrNoReplica
 	}
-	w := &walk{storage: e.cfg.Storage, stream: id, progress: p, next: max(from, 1)}
+	w := &walk{storage: v.cfg.Storage, stream: id, progress: p, next: max(from, 1)}
 	if before, ok := w.entry(w.next - 1); ok && w.next > p.First() {
 		w.prev, w.known = before, true
 	}
@@ -79,7 +79,7 @@ func (e *Engine) newWalk(id replication.StreamID, from replication.EntryID) (*wa
 func (w *walk) step(l limit) (r Run, ok bool, err error) {
 	for {
 		if w.progress.Gone() {
-			return Run{}, false, noStream("verify", w.stream)
+			return Run{}, false, ErrNoReplica
 		}
 		// The commit is read before the gaps: see Progress.publish.
 		commit, gaps := w.progress.Commit(), w.progress.Gaps()
@@ -153,7 +153,7 @@ func (w *walk) state() (replication.State, error) {
 	case err != nil:
 		return replication.State{}, err
 	case !ok && w.progress.Gone():
-		return replication.State{}, noStream("verify", w.stream)
+		return replication.State{}, ErrNoReplica
 	case !ok: // nothing has been written yet
 		return replication.State{First: 1}, nil
 	}

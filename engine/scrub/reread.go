@@ -1,4 +1,4 @@
-package engine
+package scrub
 
 import (
 	"errors"
@@ -20,8 +20,8 @@ type rereader interface {
 }
 
 // damageFound returns a number that rises whenever the storage finds another damaged file, or a bad sector.
-func (e *Engine) damageFound() uint64 {
-	if disk, ok := e.cfg.Storage.(rereader); ok {
+func (v *Verifier) damageFound() uint64 {
+	if disk, ok := v.cfg.Storage.(rereader); ok {
 		return disk.DamageFound()
 	}
 	return 0
@@ -38,23 +38,23 @@ type startCheck struct {
 
 // checkStart returns an error if the node could not load its replicas after a restart. A result is used again for nine
 // times as long as the check took, but for no more than a second.
-func (e *Engine) checkStart() error {
-	disk, ok := e.cfg.Storage.(rereader)
+func (v *Verifier) checkStart() error {
+	disk, ok := v.cfg.Storage.(rereader)
 	if !ok {
 		return nil
 	}
-	c := &e.startCheck
+	c := &v.startCheck
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	began := e.uptime()
+	began := v.uptime()
 	if began < c.until {
 		return c.err
 	}
 	err := disk.RereadStart()
 	if damaged := isDamagedDirectory(err); !c.damaged.Swap(damaged) && damaged {
-		e.cfg.Logger.Error("this node may not start again: drain it, and replace its disk", "error", err)
+		v.cfg.Logger.Error("this node may not start again: drain it, and replace its disk", "error", err)
 	}
-	ended := e.uptime()
+	ended := v.uptime()
 	c.err, c.until = err, ended+min(9*(ended-began), time.Second)
 	return err
 }

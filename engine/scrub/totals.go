@@ -1,7 +1,7 @@
-package engine
+package scrub
 
-// ScrubTotals counts the work of this node's scrub on all replicas since the node's start.
-type ScrubTotals struct {
+// Totals counts the work of this node's scrub on all replicas since the node's start.
+type Totals struct {
 	Rounds   uint64 // completed rounds over all replicas
 	Entries  uint64 // undamaged entries; each round counts them again
 	Bytes    uint64 // size of their data
@@ -15,18 +15,18 @@ type ScrubTotals struct {
 	Replicas, Done int
 }
 
-// ScrubTotals returns the counters of this node's scrub.
-func (e *Engine) ScrubTotals() ScrubTotals {
-	e.scrub.mu.Lock()
-	total := e.scrub.total
-	e.scrub.mu.Unlock()
-	total.Ranges += e.damageFound() // its entries may be repaired before the scrub gets to them
-	total.MayNotStart = e.startCheck.damaged.Load()
+// Totals returns the counters of this node's scrub.
+func (s *Scrubber) Totals() Totals {
+	s.mu.Lock()
+	total := s.total
+	s.mu.Unlock()
+	total.Ranges += s.verifier.damageFound() // its entries may be repaired before the scrub gets to them
+	total.MayNotStart = s.verifier.startCheck.damaged.Load()
 	return total
 }
 
 // count updates the totals.
-func (s *scrub) count(change func(*ScrubTotals)) {
+func (s *Scrubber) count(change func(*Totals)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	change(&s.total)

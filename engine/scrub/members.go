@@ -1,0 +1,187 @@
+package scrub
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
+
+// A member's counters say which entries it has stored, not whether it can still read them. So before other copies are
+// deleted, the entries of the members are verified: one member has received all of them during this change of members,
+// or each has read them from its disk. A single member always reads them. A node forgets its result when it restarts,
+// when it finds damage in any file, and after a while, and then reads the entries again. On a node that could not start
+// again, no replica counts as verified.
+
+// The answers to rpc.Verified and rpc.Verify.
+const (
+	unverified        = iota
+	verifiedByReading // it has read all entries
+	verifiedByCopying // its replica began empty, and checks each entry as it arrives
+)
+
+// verifyStepBytes is how many bytes of one replica are read before the next has its turn.
+const verifyStepBytes = 4 << 20
+
+// verifiedFor is how long a verification lasts, beyond twice the time that it took: other members may need longer.
+const verifiedFor = time.Minute
+
+// verification is the state of one replica during one change.
+type verification struct {
+	change  replication.ConfigNumber
+	began   time.Duration // the uptime when it was made
+	until   time.Duration // when it expires; 0 until the result is first used
+	damage  uint64        // damageFound when it was made
+	copied  bool          // see verifiedByCopying
+	read    bool
+	reading bool
+	stopped replication.EntryID // where the last attempt ended
+}
+
+// changeOf identifies the change of members that c belongs to, by the configuration that ends it.
+func changeOf(c replication.Configuration) replication.ConfigNumber {
+	if c.Old != nil {
+		return c.Number + 1
+	}
+	return c.Number
+}
+
+// MembersVerified reports whether the members of config, which must be complete, have verified their entries. If not,
+// they do so in the background and repair what is damaged, and the caller asks again later.
+func (v *Verifier) MembersVerified(ctx context.Context, id replication.StreamID, config replication.Configuration) bool {
+	ask := func(method string, member replication.NodeID) uint64 {
+		if member == v.cfg.Self {
+			return v.replicaVerified(method, id, changeOf(config))
+		}
+		ctx, cancel := context.WithTimeout(ctx, v.cfg.Timeout)
+		defer cancel()
+		return rpc.CallWord(ctx, v.cfg.Peers, member, method, rpc.Encode(uint64(id), uint64(changeOf(config))))
+	}
+	copied := func(m replication.NodeID) bool { return ask(rpc.Verified, m) == verifiedByCopying }
+	if len(config.Members) > 1 && slices.ContainsFunc(config.Members, copied) {
+		return true
+	}
+	all := true
+	for _, m := range config.Members {
+		all = ask(rpc.Verify, m) != unverified && all
+	}
+	return all
+}
+
+// serveVerified returns the handler of rpc.Verified or rpc.Verify.
+func (v *Verifier) serveVerified(method string) rpc.Handler {
+	return func(_ context.Context, request []byte) ([]byte, error) {
+		w := rpc.Decode[uint64](request)
+		return rpc.Encode(v.replicaVerified(method, replication.StreamID(w[0]), replication.ConfigNumber(w[1]))), nil
+	}
+}
+
+func (v *Verifier) replicaVerified(method string, id replication.StreamID, change replication.ConfigNumber) uint64 {
+	if answer := v.entriesVerified(method, id, change); answer != unverified && v.checkStart() == nil {
+		return answer
+	}
+	return unverified
+}
+
+func (v *Verifier) entriesVerified(method string, id replication.StreamID, change replication.ConfigNumber) uint64 {
+	p, hosted := v.cfg.Node.Progress(id)
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if !hosted || v.cfg.Closing.Err() != nil {
+		return unverified
+	}
+	r, now, damage := v.of[id], v.uptime(), v.damageFound()
+	if r == nil || r.change < change || !r.reading && (r.damage != damage || r.until != 0 && now > r.until) {
+		r = &verification{change: change, began: now, damage: damage}
+		v.of[id] = r
+	}
+	answer := uint64(unverified)
+	switch {
+	case r.read:
+		answer = verifiedByReading
+	case method == rpc.Verified && r.copied && r.damage == damage:
+		answer = verifiedByCopying
+	case method == rpc.Verify && !r.reading:
+		r.reading, r.until = true, 0
+		v.reading.Go(func() { v.verifyReplica(id, r, p.Commit()) })
+	}
+	if answer != unverified && r.until == 0 {
+		r.until = now + 2*(now-r.began) + verifiedFor
+	}
+	return answer
+}
+
+// NoteEmpty records that the replica which is about to be hosted in config begins empty, if it does.
+func (v *Verifier) NoteEmpty(id replication.StreamID, config replication.Configuration) {
+	if _, hosted := v.cfg.Node.Progress(id); hosted || config.Number == 1 {
+		return
+	}
+	if _, stored, err := v.cfg.Storage.Load(id); stored || err != nil {
+		return
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	v.of[id] = &verification{change: changeOf(config), began: v.uptime(), damage: v.damageFound(), copied: true}
+}
+
+// verifyReplica reads a replica up to entry to, or up to the first entry that is not intact. The next attempt resumes
+// there.
+func (v *Verifier) verifyReplica(id replication.StreamID, r *verification, to replication.EntryID) {
+	at := r.stopped // only this goroutine changes it
+	w, err := v.newWalk(id, at)
+	for more := true; more && err == nil; {
+		at = w.next
+		more, err = v.verifyStep(w, to)
+	}
+	if err != nil && at != r.stopped && !errors.Is(err, ErrNoReplica) && v.cfg.Closing.Err() == nil {
+		v.cfg.Logger.Warn("the replica cannot be verified yet, so other nodes keep their copies", "stream", id, "reason", err)
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	r.reading, r.stopped, r.read = false, at, err == nil
+}
+
+// verifyStep reads the next entries of w, at the rate at which a new member could copy them.
+func (v *Verifier) verifyStep(w *walk, to replication.EntryID) (more bool, err error) {
+	v.turn <- struct{}{}
+	defer func() { <-v.turn }()
+	if err := v.cfg.Closing.Err(); err != nil {
+		return false, err
+	}
+	run, ok, err := w.stepOnDisk(limit{to: to, bytes: verifyStepBytes})
+	switch {
+	case err != nil || !ok:
+		return false, err
+	case run.State != RunWhole:
+		if run.State == RunDamaged {
+			v.cfg.Node.Damaged(w.stream, run.First, run.Last)
+		}
+		return false, errors.Join(fmt.Errorf("entries %d to %d: %v", run.First, run.Last, run.State), run.Err)
+	}
+	if rate := v.cfg.RepairRate; rate > 0 {
+		select {
+		case <-time.After(time.Duration(run.Bytes) * time.Second / time.Duration(rate)):
+		case <-v.cfg.Closing.Done():
+		}
+	}
+	return true, nil
+}
+
+// Forget deletes what is known about a replica.
+func (v *Verifier) Forget(id replication.StreamID) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	delete(v.of, id)
+}
+
+// Wait returns when no replica is read any more. Config.Closing must have ended.
+func (v *Verifier) Wait() {
+	v.mu.Lock()
+	v.of = make(map[replication.StreamID]*verification)
+	v.mu.Unlock() // no reading begins after this
+	v.reading.Wait()
+}

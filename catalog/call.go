@@ -162,7 +162,7 @@ func (c *Catalog) serveRelay(ctx context.Context, body []byte) error {
 		c.writer.setWay(way{}) // the writer may be reachable from here now
 	}
 	if c.writer.held() == nil && c.writer.knownWay().node == 0 {
-		if holders, _ := c.cfg.Engine.Holders(ctx, replication.SystemStream, c.system, false); len(holders) > 0 && holders[0] != c.cfg.Self.ID {
+		if holders, _ := c.cfg.Engine.Status.Holders(ctx, replication.SystemStream, c.system, false); len(holders) > 0 && holders[0] != c.cfg.Self.ID {
 			c.writer.setWay(way{node: holders[0]})
 		}
 	}

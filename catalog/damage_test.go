@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -80,9 +80,9 @@ func (f *fixture) move(name string, members ...string) catalog.Desc {
 
 func (f *fixture) isDamaged(d catalog.Desc) bool {
 	f.t.Helper()
-	replicas, err := f.Nodes[0].Engine.Status(f.ctx, d.ID, d.Config)
+	replicas, err := f.Nodes[0].Engine.Status.Replicas(f.ctx, d.ID, d.Config)
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	return slices.ContainsFunc(replicas, func(r engine.ReplicaStatus) bool { return r.Damage != "" })
+	return slices.ContainsFunc(replicas, func(r status.Replica) bool { return r.Damage != "" })
 }

@@ -52,7 +52,7 @@ func (c *Catalog) lookIn() time.Duration {
 
 // diskLow reports whether the node will soon take no new entries.
 func (c *Catalog) diskLow() bool {
-	space := c.cfg.Engine.SpaceHere()
+	space := c.cfg.Engine.Status.SpaceHere()
 	return space.Free < 2*space.Reserve
 }
 

@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -41,7 +41,7 @@ func (w *scale) weigh(ctx context.Context, c *Catalog, s *Snapshot) *sizes {
 	var asking errgroup.Group
 	for n, ids := range ask {
 		asking.Go(func() error {
-			answer, err := c.cfg.Engine.Sizes(ctx, n, ids)
+			answer, err := c.cfg.Engine.Status.Sizes(ctx, n, ids)
 			mu.Lock()
 			defer mu.Unlock()
 			for i, id := range ids {
@@ -58,7 +58,7 @@ func (w *scale) weigh(ctx context.Context, c *Catalog, s *Snapshot) *sizes {
 		c.cfg.Logger.Debug("a node does not say how large its replicas are", "reason", err)
 	}
 	if w.from = more; more == 0 {
-		w.known = s.sizes(w.next, c.cfg.Engine.Spaces(ctx, s.ids()))
+		w.known = s.sizes(w.next, c.cfg.Engine.Status.Spaces(ctx, s.ids()))
 	}
 	return w.known
 }
@@ -104,7 +104,7 @@ func (s *Snapshot) ids() (ids []replication.NodeID) {
 }
 
 // sizes sums up the sizes of the streams for their nodes.
-func (s *Snapshot) sizes(of map[replication.StreamID]float64, spaces []engine.NodeSpace) *sizes {
+func (s *Snapshot) sizes(of map[replication.StreamID]float64, spaces []status.NodeSpace) *sizes {
 	known := &sizes{of: of, held: make(map[replication.NodeID]float64), room: make(map[replication.NodeID]float64)}
 	sum, answers := 0.0, 0.0
 	for _, space := range spaces {

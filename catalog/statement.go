@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
@@ -283,7 +284,7 @@ func (c *Catalog) settle(ctx context.Context, d Desc) error {
 		// While the members delete their replicas, some refuse and others do not. If one is down as well, the
 		// question would wait for it, although the answers of the others are enough.
 		ask, cancel := context.WithTimeout(ctx, 20*wait)
-		holders, known := c.cfg.Engine.Holders(ask, d.ID, d.Config, time.Since(began) < engine.ElectionTime)
+		holders, known := c.cfg.Engine.Status.Holders(ask, d.ID, d.Config, time.Since(began) < status.ElectionTime)
 		cancel()
 		holders = slices.DeleteFunc(holders, func(n replication.NodeID) bool { return n == c.cfg.Self.ID || c.hasHeard(ctx, n, version) })
 		if known && len(holders) == 0 {

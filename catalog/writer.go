@@ -223,7 +223,7 @@ func (c *Catalog) claimSystem(ctx context.Context) error {
 // members know. It is 0 if there is none, or if the claim is this node's, from before its
 // last start.
 func (c *Catalog) seenHolder(ctx context.Context) replication.NodeID {
-	replicas, err := c.cfg.Engine.Status(ctx, replication.SystemStream, c.system)
+	replicas, err := c.cfg.Engine.Status.Replicas(ctx, replication.SystemStream, c.system)
 	if err != nil {
 		return 0
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -133,7 +134,7 @@ func (e *Engine) Copies(id replication.StreamID, sizes bool) (list []Copy) {
 	for _, c := range e.kept(id) {
 		d := describe(c)
 		d.Moved = c.Key != id
-		if storage, ok := e.cfg.Storage.(sized); ok && sizes {
+		if storage, ok := e.cfg.Storage.(status.Sized); ok && sizes {
 			d.Bytes, _ = storage.DiskUsage(c.Key) // not known is 0
 		}
 		list = append(list, d)
@@ -156,3 +157,9 @@ func describe(c node.Copy) Copy {
 	}
 	return d
 }
+
+// CopiesAside counts the copies of a stream that are set aside on this node.
+func (e *Engine) CopiesAside(id replication.StreamID) int { return len(e.node.Aside(id)) }
+
+// Quarantined returns why the replica on this node takes no part in its stream; nil if it does, or if there is none.
+func (e *Engine) Quarantined(id replication.StreamID) error { return e.node.Quarantined(id) }

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -23,10 +24,10 @@ func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 		return nil, err
 	}
 	e.settleClock(ctx)
-	status := w.Status()
-	next := status.Next
+	ready := w.Status()
+	next := ready.Next
 	c := &Claim{
-		engine: e, stream: req.Stream, lease: req.Lease, writer: w, tail: next - 1, next: next, at: status.TailAt,
+		engine: e, stream: req.Stream, lease: req.Lease, writer: w, tail: next - 1, next: next, at: ready.TailAt,
 		acked: e.acknowledgedBy(req.Stream), attempt: req.Attempt, since: e.cfg.Clock.Wall(),
 	}
 	raise(c.acked, c.tail)
@@ -113,7 +114,7 @@ type Claim struct {
 // change, or when a claim that failed half-way has left a higher promise on a replica.
 func (c *Claim) Term() replication.Term { return c.writer.Status().Term }
 
-// Known reports whether Holders, called with elected, has named this claim to every node that began to ask after the last call
+// Known reports whether status.Inspector.Holders, called with elected, has named this claim to every node that began to ask after the last call
 // of ClaimRequest.Elected.
 func (c *Claim) Known() bool { return c.writer.Known() }
 
@@ -442,4 +443,15 @@ func (c *Claim) forget() {
 	if len(e.superseded[c.stream]) == 0 {
 		delete(e.superseded, c.stream)
 	}
+}
+
+// serving describes this node's claim on a stream, if that has the given nonce and has not ended.
+func (e *Engine) serving(id replication.StreamID, nonce uint64) status.Claim {
+	e.mu.Lock()
+	c := e.claims[id]
+	e.mu.Unlock()
+	if c == nil || c.writer.ID().Nonce != nonce || c.Err() != nil {
+		return status.Claim{}
+	}
+	return status.Claim{Term: c.Term(), Since: c.since}
 }

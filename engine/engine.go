@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/scrub"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -83,6 +84,7 @@ func (c *Config) complete() error {
 
 // Engine gives access to all streams from one node. Any goroutine may call it.
 type Engine struct {
+	Status   *status.Inspector
 	Scrubber *scrub.Scrubber
 	Verifier *scrub.Verifier
 
@@ -101,8 +103,7 @@ type Engine struct {
 	// superseded has the claims that a newer one on this node has replaced, and that may not know it yet.
 	superseded map[replication.StreamID][]*Claim
 	cache      map[replication.StreamID]boundsCache
-	acked      map[replication.StreamID]*atomic.Uint64 // see acknowledgedBy
-	spaces     map[replication.NodeID]spaceSeen
+	acked      map[replication.StreamID]*atomic.Uint64            // see acknowledgedBy
 	moved      map[replication.StreamID]replication.Configuration // of streams whose members have changed
 	sources    map[replication.StreamID]Sources
 	// changing has the streams whose replicas or copies are being made, stopped, moved or deleted, with a channel that
@@ -129,13 +130,18 @@ func Open(c Config) (*Engine, error) {
 	e := &Engine{
 		cfg: c, node: n, claims: make(map[replication.StreamID]*Claim), superseded: make(map[replication.StreamID][]*Claim),
 		cache: make(map[replication.StreamID]boundsCache), acked: make(map[replication.StreamID]*atomic.Uint64),
-		spaces: make(map[replication.NodeID]spaceSeen), moved: make(map[replication.StreamID]replication.Configuration),
+		moved:   make(map[replication.StreamID]replication.Configuration),
 		sources: make(map[replication.StreamID]Sources), changing: make(map[replication.StreamID]chan struct{}),
 		vacating: make(map[replication.StreamID]*replication.Configuration),
 	}
 	e.opened = time.Now()
 	e.started.Store(!c.Starting)
 	e.closing, e.stop = context.WithCancel(context.Background())
+	e.Status = status.New(status.Config{
+		Self: c.Self, Node: n, Storage: c.Storage, Peers: decodingPeers{c.Peers}, Clock: c.Clock,
+		Closing: e.closing, Timeout: c.QuestionTimeout, Failure: e.partFailure, Ended: e.partEnded,
+		Newest: e.newest, Ask: e.ask, Statuses: e.statuses, Serving: e.serving,
+	})
 	e.Verifier = scrub.NewVerifier(scrub.Config{
 		Self: c.Self, Node: n, Storage: c.Storage, Peers: decodingPeers{c.Peers}, Clock: c.Clock, Logger: c.Logger,
 		Closing: e.closing, Timeout: c.QuestionTimeout, Failure: e.partFailure, Ended: e.partEnded,
@@ -175,3 +181,6 @@ func (e *Engine) Hosts(id replication.StreamID) bool {
 	_, ok := e.node.Progress(id)
 	return ok || e.node.Quarantined(id) != nil
 }
+
+// UseReserve lets a stream's entries use the reserve of this node's disk: see node.Node.UseReserve.
+func (e *Engine) UseReserve(id replication.StreamID) { e.node.UseReserve(id) }

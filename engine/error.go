@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -118,6 +119,11 @@ func (e *Error) Error() string {
 }
 
 func (e *Error) Unwrap() error { return e.Err }
+
+// Is lets the packages below this one, which do not know Kind, find rpc.ErrUnsupported in the answer of an older node.
+func (e *Error) Is(target error) bool {
+	return target == rpc.ErrUnsupported && e.Kind == KindUnsupported
+}
 
 // Named adds the stream's name to err, unless it has one.
 func Named(err error, name string) error {

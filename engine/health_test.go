@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -70,12 +71,12 @@ func TestIdleHungDisk(t *testing.T) {
 		f := newFixture(t, 3)
 		hang1, hang2 := f.mayHang(1), f.mayHang(2)
 		e := f.Nodes[0].Engine
-		f.until("a majority syncs", func() bool { return len(e.Syncing(f.ctx, f.config)) >= 2 })
+		f.until("a majority syncs", func() bool { return len(e.Status.Syncing(f.ctx, f.config)) >= 2 })
 		resume := hang1()
 		hang2()
-		f.until("only n1 syncs", func() bool { s := e.Syncing(f.ctx, f.config); return len(s) == 1 && s[f.Nodes[0].Peer.ID] })
+		f.until("only n1 syncs", func() bool { s := e.Status.Syncing(f.ctx, f.config); return len(s) == 1 && s[f.Nodes[0].Peer.ID] })
 		resume()
-		f.until("n2 syncs again", func() bool { return e.Synced(f.ctx, f.Nodes[1].Peer.ID) })
+		f.until("n2 syncs again", func() bool { return e.Status.Synced(f.ctx, f.Nodes[1].Peer.ID) })
 	})
 }
 
@@ -98,8 +99,8 @@ func TestLags(t *testing.T) {
 				f := newFixture(t, 3)
 				f.Nodes[2].Tune = tune
 				hang := f.mayHang(2)
-				lags := func() []engine.Lag {
-					return f.Nodes[2].Engine.Lags(f.ctx, map[replication.StreamID]replication.Configuration{stream: f.config})
+				lags := func() []status.Lag {
+					return f.Nodes[2].Engine.Status.Lags(f.ctx, map[replication.StreamID]replication.Configuration{stream: f.config})
 				}
 				c := f.claim(0, engine.Wait, long)
 				resume := hang()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/engine/restore"
 	"github.com/walle-log/walle/engine/scrub"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -109,6 +110,8 @@ func (e *Engine) partFailure(op string, id replication.StreamID, err error) erro
 			Detail: start.Error(), Hint: "The node may not start again. Drain it while it runs, and replace its disk."}
 	}
 	switch {
+	case errors.Is(err, status.ErrNoQuorum):
+		return &Error{Op: op, Stream: id, Kind: KindNoQuorum}
 	case errors.Is(err, scrub.ErrNoReplica):
 		return noStream(op, id)
 	case errors.Is(err, scrub.ErrNoBorder):

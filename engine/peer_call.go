@@ -120,14 +120,7 @@ func (e *Engine) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.Bounds, e.serveBounds)
 	mux.Handle(rpc.Within, e.serveWithin)
 	mux.Handle(rpc.Wall, e.serveWall)
-	mux.Handle(rpc.Space, e.serveSpace)
-	mux.Handle(rpc.Sizes, e.serveSizes)
-	mux.Handle(rpc.Synced, e.serveSynced)
-	mux.Handle(rpc.Commits, e.serveCommits)
-	mux.Handle(rpc.Damage, e.serveDamage)
-	mux.Handle(rpc.ClaimTerm, e.serveClaim(rpc.ClaimTerm))
-	mux.Handle(rpc.ClaimSince, e.serveClaim(rpc.ClaimSince))
-	mux.Handle(rpc.StateVersion, e.serveVersion)
+	e.Status.Register(mux)
 	e.Scrubber.Register(mux)
 	e.Verifier.Register(mux)
 }
@@ -212,11 +205,4 @@ type decodingPeers struct{ peers Peers }
 func (d decodingPeers) Call(ctx context.Context, to replication.NodeID, method string, request []byte) ([]byte, error) {
 	answer, err := d.peers.Call(ctx, to, method, request)
 	return answer, FromPeer(err)
-}
-
-// Responds reports whether the process of another node answers before ctx ends. Unlike a question about a stream,
-// this does not wait for the goroutine that owns the stream.
-func (e *Engine) Responds(ctx context.Context, to replication.NodeID) bool {
-	_, err := e.cfg.Peers.Call(ctx, to, rpc.Wall, nil)
-	return err == nil
 }

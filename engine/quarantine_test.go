@@ -44,7 +44,7 @@ func TestDamagedReplica(t *testing.T) {
 			if point, err := f.Nodes[i].Engine.ReadPoint(f.ctx, stream, f.config); err != nil || point != 200 {
 				t.Fatalf("n%d: read point %d, %v", i+1, point, err)
 			}
-			list, err := f.Nodes[i].Engine.Status(f.ctx, stream, f.config)
+			list, err := f.Nodes[i].Engine.Status.Replicas(f.ctx, stream, f.config)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -68,13 +68,3 @@ type TrimRequest struct {
 	Config replication.Configuration
 	First  replication.EntryID
 }
-
-// ReplicaStatus is the state of one member's replica of a stream.
-type ReplicaStatus struct {
-	Node    replication.NodeID
-	Reached bool                     // false if it did not answer; then Status is zero
-	Hosted  bool                     // false if it holds no replica, or a damaged one
-	Damage  string                   // why its replica is quarantined; "" if it is not
-	Config  replication.ConfigNumber // of the term that it has promised
-	Status  replication.Status
-}

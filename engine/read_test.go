@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -356,7 +357,7 @@ func TestStatus(t *testing.T) {
 			}
 		}
 		f.Nodes[2].Stop()
-		list, err := f.Nodes[1].Engine.Status(f.ctx, stream, f.config)
+		list, err := f.Nodes[1].Engine.Status.Replicas(f.ctx, stream, f.config)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -495,11 +496,11 @@ func (f *fixture) waitCommitted(node int, id replication.EntryID) {
 func (f *fixture) waitFlush(node int, id replication.EntryID) {
 	f.t.Helper()
 	for everywhere := false; !everywhere; {
-		list, err := f.Nodes[node].Engine.Status(f.ctx, stream, f.config)
+		list, err := f.Nodes[node].Engine.Status.Replicas(f.ctx, stream, f.config)
 		if err != nil {
 			f.t.Fatal(err)
 		}
-		everywhere = !slices.ContainsFunc(list, func(r engine.ReplicaStatus) bool { return r.Status.Flush < id })
+		everywhere = !slices.ContainsFunc(list, func(r status.Replica) bool { return r.Status.Flush < id })
 	}
 }
 

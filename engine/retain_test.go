@@ -24,7 +24,7 @@ func (f *fixture) retain(node int, age time.Duration, bytes int64) (first replic
 	if err != nil {
 		f.t.Fatal(err)
 	}
-	list, err := e.Status(f.ctx, stream, f.config)
+	list, err := e.Status.Replicas(f.ctx, stream, f.config)
 	if err != nil {
 		f.t.Fatal(err)
 	}

@@ -199,7 +199,7 @@ func TestScrubAlone(t *testing.T) {
 			rounds[k.At] = true
 			return k.Damaged == 1 && len(rounds) > 3
 		})
-		st, err := n.Engine.Status(f.ctx, 7, f.config)
+		st, err := n.Engine.Status.Replicas(f.ctx, 7, f.config)
 		if err != nil || st[0].Status.Gaps != 0 {
 			t.Fatalf("%+v, %v", st, err)
 		}

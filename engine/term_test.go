@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -20,14 +21,14 @@ func (f *fixture) promise(node int, term replication.Term) {
 }
 
 // awaitPromise returns the answers of Status once a node has promised a term.
-func (f *fixture) awaitPromise(node int, term replication.Term) []engine.ReplicaStatus {
+func (f *fixture) awaitPromise(node int, term replication.Term) []status.Replica {
 	f.t.Helper()
 	for {
-		replicas, err := f.Nodes[node].Engine.Status(f.ctx, stream, f.config)
+		replicas, err := f.Nodes[node].Engine.Status.Replicas(f.ctx, stream, f.config)
 		if err != nil {
 			f.t.Fatal(err)
 		}
-		if slices.ContainsFunc(replicas, func(r engine.ReplicaStatus) bool { return r.Node == f.Nodes[node].Peer.ID && r.Status.Promised >= term }) {
+		if slices.ContainsFunc(replicas, func(r status.Replica) bool { return r.Node == f.Nodes[node].Peer.ID && r.Status.Promised >= term }) {
 			return replicas
 		}
 	}
@@ -50,10 +51,10 @@ func TestRiseShowsNoTriedTerm(t *testing.T) {
 		if c.Term() != won {
 			t.Errorf("the claim has won term %d, and shows %d", won, c.Term())
 		}
-		rising := slices.DeleteFunc(slices.Clone(replicas), func(r engine.ReplicaStatus) bool { return r.Status.Follows() })
-		for _, answers := range [][]engine.ReplicaStatus{replicas, rising} {
+		rising := slices.DeleteFunc(slices.Clone(replicas), func(r status.Replica) bool { return r.Status.Follows() })
+		for _, answers := range [][]status.Replica{replicas, rising} {
 			for _, node := range []int{0, 3} {
-				if w, ok := f.Nodes[node].Engine.WriterOf(f.ctx, stream, next, answers); !ok || w.Term != won || w.Name != "test on n1" {
+				if w, ok := f.Nodes[node].Engine.Status.WriterOf(f.ctx, stream, next, answers); !ok || w.Term != won || w.Name != "test on n1" {
 					t.Errorf("n%d shows writer %+v for %+v", node+1, w, answers)
 				}
 			}
@@ -67,7 +68,7 @@ func TestFailedClaimShowsNoTerm(t *testing.T) {
 		f := newFixture(t, 2)
 		f.brief(0).Drop()
 		f.promise(1, 9)
-		if w, ok := f.Nodes[0].Engine.WriterOf(f.ctx, stream, f.config, f.awaitPromise(1, 9)); ok && w.Name != "brief" {
+		if w, ok := f.Nodes[0].Engine.Status.WriterOf(f.ctx, stream, f.config, f.awaitPromise(1, 9)); ok && w.Name != "brief" {
 			t.Errorf("the writer is %+v", w)
 		}
 		if _, err := f.tryClaim(0, engine.NoWait, long); engine.KindOf(err) == engine.KindHeld && wantKind(t, err, engine.KindHeld).Term == 9 {

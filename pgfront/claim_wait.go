@@ -12,6 +12,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
@@ -91,22 +92,22 @@ func (w *claimWait) look(ctx context.Context) (kind, reason string) {
 	if now, ok := cfg.Catalog.Snapshot().StreamByID(w.desc.ID); ok {
 		w.desc.Config = now.Config
 	}
-	replicas, err := cfg.Engine.Status(ctx, w.desc.ID, w.desc.Config)
+	replicas, err := cfg.Engine.Status.Replicas(ctx, w.desc.ID, w.desc.Config)
 	if err != nil {
 		return "a majority of its replicas", ""
 	}
-	replicas = slices.DeleteFunc(replicas, func(r engine.ReplicaStatus) bool { return !r.Hosted })
+	replicas = slices.DeleteFunc(replicas, func(r status.Replica) bool { return !r.Hosted })
 	if reached := len(replicas); reached < w.desc.Config.Quorum() {
 		return "a majority of its replicas", fmt.Sprintf("%d of %s %s.", reached,
 			plural.Count(len(w.desc.Config.Members), "member", "members"), plural.Form(reached, "answers", "answer"))
 	}
-	writer, written := cfg.Engine.WriterOf(ctx, w.desc.ID, w.desc.Config, replicas)
+	writer, written := cfg.Engine.Status.WriterOf(ctx, w.desc.ID, w.desc.Config, replicas)
 	return w.blocker(replicas, writer, written)
 }
 
 // blocker says what holds up a claim that reaches a majority. Replicas that have promised the stream to the claim report
 // its own reservation and lease, which are no reason to wait.
-func (w *claimWait) blocker(replicas []engine.ReplicaStatus, writer engine.Writer, written bool) (kind, reason string) {
+func (w *claimWait) blocker(replicas []status.Replica, writer status.Writer, written bool) (kind, reason string) {
 	var own, others time.Duration
 	won := false
 	for _, r := range replicas {
@@ -133,7 +134,7 @@ func (w *claimWait) blocker(replicas []engine.ReplicaStatus, writer engine.Write
 }
 
 // holder is a sentence about the writer of a stream.
-func (s *Server) holder(w engine.Writer) string {
+func (s *Server) holder(w status.Writer) string {
 	return fmt.Sprintf("It belongs to writer \"%s\" on node %s, and runs for another %v unless it is renewed.",
 		quote.Line(w.Name), cluster.NodeName(s.cfg.Catalog.Snapshot(), w.Node), w.Remaining.Round(time.Millisecond))
 }

@@ -21,7 +21,7 @@ func (s *Server) fullDisks(stream replication.StreamID) string {
 		}
 	}
 	var full []string
-	for _, n := range s.cfg.Engine.Spaces(context.Background(), members) {
+	for _, n := range s.cfg.Engine.Status.Spaces(context.Background(), members) {
 		if n.Full() {
 			full = append(full, fmt.Sprintf("Node %s has %s of disk space free, and keeps %s in reserve.",
 				cluster.NodeName(snapshot, n.Node), mebibytes(n.Free), mebibytes(n.Reserve)))

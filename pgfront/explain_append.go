@@ -84,7 +84,7 @@ func (s *Server) roundTrips(ctx context.Context, id replication.StreamID, config
 		asking.Go(func() {
 			began := time.Now()
 			// A member that does not answer has no time; the append will tell.
-			if st, err := s.cfg.Engine.Status(ctx, id, one); err == nil && st[0].Reached {
+			if st, err := s.cfg.Engine.Status.Replicas(ctx, id, one); err == nil && st[0].Reached {
 				times[i] = time.Since(began)
 			}
 		})

@@ -29,11 +29,11 @@ type lifecycle struct {
 	leaving  bool                    // the server shuts down: the session ends once it is resting
 	stopped  bool                    // the session ends now
 	expelled *pgerror.Error          // why, if that is not the server's shutdown
-	status   status                  // for walle.sessions
+	status   sessionStatus           // for walle.sessions
 }
 
-// status is what others see of a session.
-type status struct {
+// sessionStatus is what others see of a session.
+type sessionStatus struct {
 	application string
 	statement   string // the running one, or the last one
 	state       string // active, idle, idle in transaction …
@@ -86,7 +86,7 @@ func (l *lifecycle) running() context.Context {
 }
 
 // seen is what walle.sessions shows.
-func (l *lifecycle) seen() status {
+func (l *lifecycle) seen() sessionStatus {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.status

@@ -5,19 +5,20 @@ import (
 	"encoding/json"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/pgfront/cluster"
 )
 
 // writerFeed tells a listener which client is the writer of its stream.
 type writerFeed struct {
 	*listener
-	watch *engine.WriterWatch
-	told  engine.Writer
+	watch *status.WriterWatch
+	told  status.Writer
 }
 
 // followWriter notifies the client of the present writer, and returns the feed for the changes.
 func (l *listener) followWriter(ctx context.Context) (feed, error) {
-	watch, err := l.session.server.cfg.Engine.WatchWriter(ctx, l.desc.ID, l.desc.Config)
+	watch, err := l.session.server.cfg.Engine.Status.WatchWriter(ctx, l.desc.ID, l.desc.Config)
 	if err != nil {
 		return nil, err
 	}
@@ -31,7 +32,7 @@ func (f *writerFeed) next(ctx context.Context) error {
 	if err := f.watch.Update(ctx, f.desc.Config); err != nil {
 		return err
 	}
-	var writer engine.Writer
+	var writer status.Writer
 	var err error
 	if now, exists := cfg.Catalog.Snapshot().StreamByID(f.desc.ID); exists {
 		f.desc.Config, writer = now.Config, f.watch.Writer()
@@ -44,7 +45,7 @@ func (f *writerFeed) next(ctx context.Context) error {
 	return err
 }
 
-func (f *writerFeed) tell(w engine.Writer) {
+func (f *writerFeed) tell(w status.Writer) {
 	f.told = w
 	if w.Claim.IsZero() {
 		f.notify("{}")

@@ -227,7 +227,7 @@ func (r *streamRelation) DiskUsage() (bytes int64, ok bool, err error) {
 	if !ok || !r.session.access.sees(&now) {
 		return 0, false, nil
 	}
-	n, ok, err := r.session.server.cfg.Engine.DiskUsage(r.desc.ID)
+	n, ok, err := r.session.server.cfg.Engine.Status.DiskUsage(r.desc.ID)
 	return int64(n), ok, err
 }
 

@@ -146,7 +146,7 @@ func (d *sender) lost(p *pipe) bool {
 	ctx, cancel := context.WithTimeout(d.service.closing, p.lease/4)
 	defer cancel()
 	responds := make(chan bool, 1)
-	go func() { responds <- cfg.Engine.Responds(ctx, p.node) }()
+	go func() { responds <- cfg.Engine.Status.Responds(ctx, p.node) }()
 	reports := cfg.Engine.Reports(ctx, d.stream, desc.Config)
 	_, answers := reports[p.node]
 	busy := <-responds // a large group may keep an overloaded node from both answering and renewing

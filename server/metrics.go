@@ -95,7 +95,7 @@ func (s *server) collectNode(out metrics.Scrape) {
 	out.Gauge("walle_build_info", "1, with the version of the program.", 1, "version", s.cfg.Version)
 	out.Flag("walle_ready", "1 if /readyz passed at the last check, a few seconds ago.", s.monitor.ready.Load())
 	out.Gauge("walle_fsync_oldest_seconds", "How long the oldest write has been waiting for the disk.",
-		s.engine.SyncTimes().Oldest.Seconds())
+		s.engine.Status.SyncTimes().Oldest.Seconds())
 	out.Counter("walle_write_stall_seconds_total", "Time in which writes waited for flushes and compactions.",
 		s.store.Stalled().Seconds())
 	out.Gauge("walle_disk_min_free_bytes", "The value of --min-free.", float64(s.store.Space().Reserve))

@@ -42,7 +42,7 @@ func (s *server) isNeeded(ctx context.Context) bool {
 	)
 	for _, n := range snapshot.Nodes() {
 		asking.Go(func() {
-			if n.ID != self && !s.engine.Synced(ctx, n.ID) {
+			if n.ID != self && !s.engine.Status.Synced(ctx, n.ID) {
 				mu.Lock()
 				defer mu.Unlock()
 				down = append(down, n.ID)

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/replication"
 )
@@ -53,9 +53,9 @@ func (s *server) serves(ctx context.Context) error {
 		syncing   map[replication.NodeID]bool
 		asking    sync.WaitGroup
 	)
-	asking.Go(func() { answering = s.engine.Answering(ctx, replication.SystemStream, config) })
-	asking.Go(func() { syncing = s.engine.Syncing(ctx, config) })
-	synced := s.engine.Synced(ctx, s.store.Identity().NodeID)
+	asking.Go(func() { answering = s.engine.Status.Answering(ctx, replication.SystemStream, config) })
+	asking.Go(func() { syncing = s.engine.Status.Syncing(ctx, config) })
+	synced := s.engine.Status.Synced(ctx, s.store.Identity().NodeID)
 	asking.Wait()
 	answers := func(n replication.NodeID) bool { return slices.Contains(answering, n) }
 	syncs := func(n replication.NodeID) bool { return syncing[n] }
@@ -110,12 +110,12 @@ func (s *server) caughtUp(ctx context.Context) error {
 			replicas[d.ID] = d.Config
 		}
 	}
-	lags := s.engine.Lags(ctx, replicas)
+	lags := s.engine.Status.Lags(ctx, replicas)
 	if len(lags) == 0 {
 		return nil
 	}
 	// The page is open to everybody, so it shows no name of a stream.
-	first := slices.MinFunc(lags, func(a, b engine.Lag) int { return cmp.Compare(a.Stream, b.Stream) })
+	first := slices.MinFunc(lags, func(a, b status.Lag) int { return cmp.Compare(a.Stream, b.Stream) })
 	which := fmt.Sprintf("the stream with stream_id %d", first.Stream)
 	if first.Stream == replication.SystemStream {
 		which = "the catalog"

@@ -76,7 +76,7 @@ func (s *server) sizesAndLags() map[replication.StreamID]uint64 {
 		if d.Consumer != nil {
 			value, known = s.sql.front.Cluster().Consumers().KnownLag(d.Desc)
 		} else {
-			value, known, _ = s.engine.DiskUsage(d.ID)
+			value, known, _ = s.engine.Status.DiskUsage(d.ID)
 		}
 		if known {
 			values[d.ID] = value
@@ -86,7 +86,7 @@ func (s *server) sizesAndLags() map[replication.StreamID]uint64 {
 }
 
 func (s *server) collectStream(ctx context.Context, out metrics.Scrape, d catalog.Desc) {
-	if h, ok := s.engine.Holding(d.ID); ok && !h.Damaged {
+	if h, ok := s.engine.Status.Holding(d.ID); ok && !h.Damaged {
 		out.Gauge("walle_stream_tail_entry_id", "Last entry that this node's replica knows to be committed.",
 			float64(h.Commit), "stream", d.Name)
 	}

@@ -95,7 +95,7 @@ func (c *Checker) recheck(ctx context.Context) *survey {
 func (c *Checker) Poll(ctx context.Context) bool {
 	s := c.survey(ctx, c.cfg.Catalog.Snapshot(), request{})
 	c.polled.Store(s)
-	return s.calmSince(s) && c.cfg.Engine.SyncTimes().Last < slowSync
+	return s.calmSince(s) && c.cfg.Engine.Status.SyncTimes().Last < slowSync
 }
 
 // Gauges counts streams and replicas by their state. The catalog counts as a stream.

@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
@@ -63,7 +63,7 @@ func (c *Checker) answer(ctx context.Context, req request) report {
 		return r
 	}
 	// An idle disk shows only now that it hangs. There is no need to wait for one that is overdue already.
-	synced := c.cfg.Engine.SyncTimes().Oldest < stalledSync && c.cfg.Engine.SyncedHere(ctx)
+	synced := c.cfg.Engine.Status.SyncTimes().Oldest < stalledSync && c.cfg.Engine.Status.SyncedHere(ctx)
 	r := c.describe()
 	r.Unsynced, r.Replicas, r.Chores = !synced, c.holdings(c.cfg.Engine.Stored()), c.lastChores()
 	return r
@@ -73,7 +73,7 @@ func (c *Checker) answer(ctx context.Context, req request) report {
 func (c *Checker) describe() report {
 	e, now := c.cfg.Engine, time.Now()
 	r := report{
-		Started: c.started, Syncs: e.SyncTimes(), Space: e.SpaceHere(), damageReport: damageOf(e.Scrubber.Totals()),
+		Started: c.started, Syncs: e.Status.SyncTimes(), Space: e.Status.SpaceHere(), damageReport: damageOf(e.Scrubber.Totals()),
 		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit, FoundsAlone: c.cfg.FoundsAlone,
 		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second),
 	}
@@ -96,7 +96,7 @@ func (c *Checker) describe() report {
 func (c *Checker) holdings(ids []replication.StreamID) holdings {
 	list := make(holdings, len(ids))
 	for _, id := range ids {
-		if h, ok := c.cfg.Engine.Holding(id); ok {
+		if h, ok := c.cfg.Engine.Status.Holding(id); ok {
 			list[id] = h
 		}
 	}
@@ -114,7 +114,7 @@ func (c *Checker) await(ctx context.Context, want holdings) holdings {
 	defer cancel()
 	ids := slices.Collect(maps.Keys(want))
 	reached := func(id replication.StreamID) bool {
-		h, ok := c.cfg.Engine.Holding(id)
+		h, ok := c.cfg.Engine.Status.Holding(id)
 		return ok && h.Commit >= want[id].Commit
 	}
 	for behind := slices.Clone(ids); ctx.Err() == nil; backoff.Sleep(ctx, awaitPause) {
@@ -129,7 +129,7 @@ func (c *Checker) await(ctx context.Context, want holdings) holdings {
 // for each:
 //
 //	| stream | commit | missing | 1 if damaged |
-type holdings map[replication.StreamID]engine.Holding
+type holdings map[replication.StreamID]status.Holding
 
 func (list holdings) MarshalJSON() ([]byte, error) {
 	var packed []byte // null if there are none
@@ -160,7 +160,7 @@ func (list *holdings) UnmarshalJSON(text []byte) error {
 			}
 			fields[i], packed = n, packed[size:]
 		}
-		(*list)[replication.StreamID(fields[0])] = engine.Holding{
+		(*list)[replication.StreamID(fields[0])] = status.Holding{
 			Commit: replication.EntryID(fields[1]), Missing: fields[2], Damaged: fields[3] == 1,
 		}
 	}

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
@@ -73,7 +73,7 @@ func (c *Checker) survey(ctx context.Context, snapshot *catalog.Snapshot, req re
 			if req.Replicas && n.absence == "" {
 				n.replicas, n.report.Replicas = n.report.Replicas, nil
 				if n.older {
-					n.replicas = c.cfg.Engine.HoldingsOn(ctx, n.ID, s.streamsOn(n.ID))
+					n.replicas = c.cfg.Engine.Status.HoldingsOn(ctx, n.ID, s.streamsOn(n.ID))
 				} else if n.replicas == nil {
 					n.replicas = holdings{}
 				}
@@ -127,7 +127,7 @@ func (c *Checker) surveyReplicas(ctx context.Context) *survey {
 	for n, want := range behind {
 		asking.Go(func() {
 			if n.older {
-				maps.Copy(n.replicas, c.cfg.Engine.HoldingsOn(ctx, n.ID, s.streamsOn(n.ID)))
+				maps.Copy(n.replicas, c.cfg.Engine.Status.HoldingsOn(ctx, n.ID, s.streamsOn(n.ID)))
 			} else if r, err := c.ask(ctx, n, request{Await: want}); err == nil {
 				maps.Copy(n.replicas, r.Replicas)
 			}
@@ -160,7 +160,7 @@ func (s *survey) compare() map[*nodeState]holdings {
 				if behind[n] == nil {
 					behind[n] = make(holdings)
 				}
-				behind[n][d.ID] = engine.Holding{Commit: commit}
+				behind[n][d.ID] = status.Holding{Commit: commit}
 			}
 		}
 	}

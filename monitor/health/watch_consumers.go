@@ -69,7 +69,7 @@ func (w *consumerWatch) look(ctx context.Context, snapshot *catalog.Snapshot, se
 
 // suspects adds the problems that the catalog shows to found, and returns the consumers whose positions decide.
 func (w *consumerWatch) suspects(snapshot *catalog.Snapshot, self replication.NodeID, found chores) (list []suspect) {
-	known, filling := make(map[history]*position, len(w.known)), isFilling(w.cfg.Engine.SpaceHere())
+	known, filling := make(map[history]*position, len(w.known)), isFilling(w.cfg.Engine.Status.SpaceHere())
 	for d := range snapshot.Consumers() {
 		c := d.Consumer
 		stream, exists := snapshot.StreamByID(c.Stream)

@@ -69,7 +69,7 @@ func leaderWarning(ctx context.Context, s Session, ref catalog.Ref) *pgerror.Err
 	}
 	ctx, cancel := context.WithTimeout(ctx, writerPatience)
 	defer cancel()
-	w, ok := view.Engine.CurrentWriter(ctx, d.ID, d.Config)
+	w, ok := view.Engine.Status.CurrentWriter(ctx, d.ID, d.Config)
 	if !ok {
 		return nil
 	}

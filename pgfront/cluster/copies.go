@@ -87,7 +87,7 @@ func (v *View) SizesOf(ctx context.Context, streams []catalog.Desc, list []Copie
 	sizes := make([]uint64, len(streams))
 	_ = InParallel(ctx, len(questions), func(i int) { // a node of an older release does not answer
 		q := questions[i]
-		answer, _ := v.Engine.Sizes(ctx, q.node, q.ids)
+		answer, _ := v.Engine.Status.Sizes(ctx, q.node, q.ids)
 		for k, size := range answer {
 			sizes[q.streams[k]] = size
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/scrub"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -56,7 +57,7 @@ func asideRow(d catalog.Desc, node string, c engine.Copy) []query.Value {
 	case d.Gathers():
 		state = "recovering"
 	}
-	log := standing(engine.ReplicaStatus{Hosted: c.Damage == "", Status: c.Status(), Damage: c.Damage}, 0)
+	log := standing(status.Replica{Hosted: c.Damage == "", Status: c.Status(), Damage: c.Damage}, 0)
 	const missing, lag = 4, 5
 	log[missing], log[lag] = datum.Null, datum.Null
 	return slices.Concat([]query.Value{datum.String(d.Label()), datum.String(node), datum.Bool(true)},

@@ -135,7 +135,7 @@ func (w *schema) consumerRow(snapshot *catalog.Snapshot, d catalog.Desc) []query
 }
 
 func (w *schema) addReader(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc, row []query.Value) {
-	if reader, ok := w.cluster.Engine.CurrentWriter(ctx, d.ID, d.Config); ok {
+	if reader, ok := w.cluster.Engine.Status.CurrentWriter(ctx, d.ID, d.Config); ok {
 		row[consumerReader], row[consumerState] = datum.String(reader.Name), datum.String("active")
 		row[consumerTerm], row[consumerNode] = number(reader.Term), datum.String(cluster.NodeName(snapshot, reader.Node))
 	}

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/scrub"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
@@ -32,7 +32,7 @@ func (w *schema) listReplicas(ctx context.Context, l listing) ([][]query.Value, 
 		scrubbed = askByNode(ctx, list, w.cluster.Engine.Scrubber.Results)
 	}
 	if l.needs(16, 16) {
-		sizes = askByNode(ctx, list, w.cluster.Engine.Sizes)
+		sizes = askByNode(ctx, list, w.cluster.Engine.Status.Sizes)
 	}
 	var rows [][]query.Value
 	for _, st := range list {
@@ -64,14 +64,14 @@ func (w *schema) memberStatuses(ctx context.Context, l listing) ([]statusOf, err
 	for i, d := range l.streams {
 		list[i].desc = d
 		for _, n := range d.Config.Nodes() {
-			list[i].replicas = append(list[i].replicas, engine.ReplicaStatus{Node: n})
+			list[i].replicas = append(list[i].replicas, status.Replica{Node: n})
 		}
 	}
 	return list, nil
 }
 
 // standing is the columns from flush to damage.
-func standing(r engine.ReplicaStatus, tail replication.EntryID) []query.Value {
+func standing(r status.Replica, tail replication.EntryID) []query.Value {
 	damage := datum.Null
 	if r.Damage != "" {
 		damage = datum.String(r.Damage)

@@ -8,7 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -107,7 +107,7 @@ func (w *schema) listNodes(ctx context.Context) ([][]query.Value, error) {
 	for _, n := range snapshot.Nodes() {
 		ids = append(ids, n.ID)
 	}
-	spaces := w.cluster.Engine.Spaces(ctx, ids)
+	spaces := w.cluster.Engine.Status.Spaces(ctx, ids)
 	system := snapshot.System()
 	var rows [][]query.Value
 	for i, n := range snapshot.Nodes() {
@@ -223,8 +223,8 @@ func (w *schema) sequencerOf(ctx context.Context, snapshot *catalog.Snapshot, d 
 	if !d.Shared {
 		return datum.Null
 	}
-	replicas, _ := w.cluster.Engine.Status(ctx, d.ID, d.Config) // without answers, no writer is found
-	writer, ok := w.cluster.Engine.WriterOf(ctx, d.ID, d.Config, replicas)
+	replicas, _ := w.cluster.Engine.Status.Replicas(ctx, d.ID, d.Config) // without answers, no writer is found
+	writer, ok := w.cluster.Engine.Status.WriterOf(ctx, d.ID, d.Config, replicas)
 	if !ok {
 		return datum.Null
 	}
@@ -242,7 +242,7 @@ func regionsOf(d catalog.Desc) query.Value {
 // statusOf is how the replicas of one stream stand.
 type statusOf struct {
 	desc     catalog.Desc
-	replicas []engine.ReplicaStatus
+	replicas []status.Replica
 }
 
 // statuses asks the members of some streams.
@@ -251,7 +251,7 @@ func (w *schema) statuses(ctx context.Context, descs []catalog.Desc) ([]statusOf
 	errs := make([]error, len(descs))
 	err := cluster.InParallel(ctx, len(descs), func(i int) {
 		list[i].desc = descs[i]
-		list[i].replicas, errs[i] = w.cluster.Engine.Status(ctx, descs[i].ID, descs[i].Config)
+		list[i].replicas, errs[i] = w.cluster.Engine.Status.Replicas(ctx, descs[i].ID, descs[i].Config)
 	})
 	for _, e := range errs {
 		if e != nil && err == nil {
@@ -271,7 +271,7 @@ func (w *schema) listWriters(ctx context.Context, l listing) ([][]query.Value, e
 	rows := make([][]query.Value, len(list))
 	err = cluster.InParallel(ctx, len(list), func(i int) {
 		d := list[i].desc
-		writer, ok := w.cluster.Engine.WriterOf(ctx, d.ID, d.Config, list[i].replicas)
+		writer, ok := w.cluster.Engine.Status.WriterOf(ctx, d.ID, d.Config, list[i].replicas)
 		if !ok {
 			return
 		}
@@ -281,7 +281,7 @@ func (w *schema) listWriters(ctx context.Context, l listing) ([][]query.Value, e
 			milliseconds(writer.Lease), milliseconds(writer.Remaining), datum.Null,
 		}
 		if l.needs(since, since) && w.cluster.Alive(writer.Node) {
-			if at, ok := w.cluster.Engine.WriterSince(ctx, d.ID, writer); ok {
+			if at, ok := w.cluster.Engine.Status.WriterSince(ctx, d.ID, writer); ok {
 				rows[i][since] = datum.Time(at)
 			}
 		}

@@ -13,8 +13,8 @@ func (c *client) view() {
 		if err != nil {
 			return d, err
 		}
-		replicas, err := c.session.engine.Status(ctx, d.ID, d.Config)
-		if writer, ok := c.session.engine.WriterOf(ctx, d.ID, d.Config, replicas); ok {
+		replicas, err := c.session.engine.Status.Replicas(ctx, d.ID, d.Config)
+		if writer, ok := c.session.engine.Status.WriterOf(ctx, d.ID, d.Config, replicas); ok {
 			s.term, s.writer = writer.Term, writer.Name
 		}
 		return d, err

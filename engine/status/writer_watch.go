@@ -1,4 +1,4 @@
-package engine
+package status
 
 import (
 	"context"
@@ -17,8 +17,8 @@ import (
 // It asks the members when the state of a replica has changed, when the lease may have expired, and otherwise once
 // in watchPauseMax: the replica here may be cut off, and a lease may begin again after a gap.
 type WriterWatch struct {
-	engine *Engine
-	stream replication.StreamID
+	inspector *Inspector
+	stream    replication.StreamID
 
 	followed replication.Status // of the writer, when a majority first followed it; zero if there is no writer
 	until    replication.Time   // when its lease expires unless it is renewed
@@ -36,23 +36,23 @@ const (
 	watchDoubts = 4
 )
 
-// WatchWriter returns a watch that knows the present writer, or KindNoQuorum.
-func (e *Engine) WatchWriter(
+// WatchWriter returns a watch that knows the present writer, or an error if no majority answers.
+func (in *Inspector) WatchWriter(
 	ctx context.Context, id replication.StreamID, config replication.Configuration,
 ) (*WriterWatch, error) {
 	w := &WriterWatch{
-		engine: e, stream: id, pause: backoff.Delay{Min: watchPauseMin, Max: watchPauseMax},
+		inspector: in, stream: id, pause: backoff.Delay{Min: watchPauseMin, Max: watchPauseMax},
 		versions: make(map[replication.NodeID]uint64),
 	}
 	for began := time.Now(); ; w.pause.Wait(ctx) {
 		answered := w.look(ctx, config)
 		switch {
-		case ctx.Err() != nil || e.closing.Err() != nil:
-			return nil, e.ended(ctx, "listen", id)
+		case ctx.Err() != nil || in.cfg.Closing.Err() != nil:
+			return nil, in.cfg.Ended(ctx, "listen", id)
 		case answered && (w.doubts == 0 || w.doubts > watchDoubts): // else a writer may be about to complete a rise
 			return w, nil
-		case !answered && time.Since(began) >= e.cfg.QuestionTimeout:
-			return nil, &Error{Op: "listen", Stream: id, Kind: KindNoQuorum}
+		case !answered && time.Since(began) >= in.cfg.Timeout:
+			return nil, in.cfg.Failure("listen", id, ErrNoQuorum)
 		}
 	}
 }
@@ -62,18 +62,18 @@ func (w *WriterWatch) Writer() Writer { return writerOf(w.followed, w.followed.P
 
 // Update waits until the writer may have changed, at most for about a second, and finds out.
 func (w *WriterWatch) Update(ctx context.Context, config replication.Configuration) error {
-	e, pause := w.engine, w.pause.Next()
+	in, pause := w.inspector, w.pause.Next()
 	if !w.followed.Claim.IsZero() {
-		pause = min(pause, max(w.until.Sub(e.cfg.Clock.Now()), watchOverdue))
+		pause = min(pause, max(w.until.Sub(in.cfg.Clock.Now()), watchOverdue))
 	}
-	if w.awaitChange(ctx, e.newest(w.stream, config), pause) {
+	if w.awaitChange(ctx, in.cfg.Newest(w.stream, config), pause) {
 		w.pause.Reset()
 	}
 	answered := w.look(ctx, config)
-	if ctx.Err() != nil || e.closing.Err() != nil {
-		return e.ended(ctx, "listen", w.stream)
+	if ctx.Err() != nil || in.cfg.Closing.Err() != nil {
+		return in.cfg.Ended(ctx, "listen", w.stream)
 	}
-	if !answered && e.cfg.Clock.Now() >= w.until {
+	if !answered && in.cfg.Clock.Now() >= w.until {
 		w.followed = replication.Status{}
 	}
 	return nil
@@ -81,12 +81,12 @@ func (w *WriterWatch) Update(ctx context.Context, config replication.Configurati
 
 // look asks the members, and reports whether a majority has answered.
 func (w *WriterWatch) look(ctx context.Context, config replication.Configuration) bool {
-	e := w.engine
-	config = e.newest(w.stream, config)
-	answers := e.statuses(ctx, w.stream, config, false, e.cfg.QuestionTimeout)
+	in := w.inspector
+	config = in.cfg.Newest(w.stream, config)
+	answers := in.cfg.Statuses(ctx, w.stream, config, false, in.cfg.Timeout)
 	decided := w.decide(config, answers)
 	if !decided && w.doubts >= watchDoubts {
-		decided = w.decide(config, e.statuses(ctx, w.stream, config, true, e.cfg.QuestionTimeout/4))
+		decided = w.decide(config, in.cfg.Statuses(ctx, w.stream, config, true, in.cfg.Timeout/4))
 	}
 	if w.doubts++; decided {
 		w.doubts = 0
@@ -104,7 +104,7 @@ func (w *WriterWatch) decide(config replication.Configuration, answers map[repli
 		if remaining == 0 || !s.Follows() {
 			continue
 		}
-		w.until = w.engine.cfg.Clock.Now() + remaining
+		w.until = w.inspector.cfg.Clock.Now() + remaining
 		switch {
 		case s.Holder.IsNode():
 			w.followed = replication.Status{}
@@ -129,9 +129,9 @@ func (w *WriterWatch) mayHold(s replication.Status) bool {
 // awaitChange waits until the state of a replica changes, and returns true; or until the pause is over. It watches
 // the replica on this node. Without one it watches all members, since any of them may hang.
 func (w *WriterWatch) awaitChange(ctx context.Context, config replication.Configuration, pause time.Duration) bool {
-	e, nodes := w.engine, config.Nodes()
-	if _, hosted := e.node.Progress(w.stream); hosted {
-		nodes = []replication.NodeID{e.cfg.Self}
+	in, nodes := w.inspector, config.Nodes()
+	if _, hosted := in.cfg.Node.Progress(w.stream); hosted {
+		nodes = []replication.NodeID{in.cfg.Self}
 	}
 	ctx, cancel := context.WithTimeout(ctx, pause)
 	defer cancel()
@@ -139,7 +139,7 @@ func (w *WriterWatch) awaitChange(ctx context.Context, config replication.Config
 	var asking sync.WaitGroup
 	for i, n := range nodes {
 		asking.Go(func() {
-			if versions[i] = e.nextVersion(ctx, n, w.stream, w.versions[n]); versions[i] != 0 {
+			if versions[i] = in.nextVersion(ctx, n, w.stream, w.versions[n]); versions[i] != 0 {
 				cancel()
 			}
 		})
@@ -156,11 +156,11 @@ func (w *WriterWatch) awaitChange(ctx context.Context, config replication.Config
 }
 
 // nextVersion returns the version of a replica's state once it is not the known one; 0 if the node does not tell.
-func (e *Engine) nextVersion(ctx context.Context, n replication.NodeID, id replication.StreamID, known uint64) uint64 {
-	if n != e.cfg.Self {
-		return rpc.CallWord(ctx, e.cfg.Peers, n, rpc.StateVersion, rpc.Encode(uint64(id), known))
+func (in *Inspector) nextVersion(ctx context.Context, n replication.NodeID, id replication.StreamID, known uint64) uint64 {
+	if n != in.cfg.Self {
+		return rpc.CallWord(ctx, in.cfg.Peers, n, rpc.StateVersion, rpc.Encode(uint64(id), known))
 	}
-	p, hosted := e.node.Progress(id)
+	p, hosted := in.cfg.Node.Progress(id)
 	if !hosted {
 		return 0
 	}
@@ -169,16 +169,18 @@ func (e *Engine) nextVersion(ctx context.Context, n replication.NodeID, id repli
 		if version != known {
 			return version
 		}
-		if await(ctx, changed) != nil {
+		select {
+		case <-changed:
+		case <-ctx.Done():
 			return 0
 		}
 	}
 }
 
 // serveVersion answers rpc.StateVersion.
-func (e *Engine) serveVersion(ctx context.Context, request []byte) ([]byte, error) {
+func (in *Inspector) serveVersion(ctx context.Context, request []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, watchPauseMax)
 	defer cancel()
 	w := rpc.Decode[uint64](request)
-	return rpc.Encode(e.nextVersion(ctx, e.cfg.Self, replication.StreamID(w[0]), w[1])), nil
+	return rpc.Encode(in.nextVersion(ctx, in.cfg.Self, replication.StreamID(w[0]), w[1])), nil
 }

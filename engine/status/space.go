@@ -1,4 +1,4 @@
-package engine
+package status
 
 import (
 	"context"
@@ -34,66 +34,64 @@ type spaceSeen struct {
 
 // Spaces returns the disk space of nodes, in their order. It waits only briefly for those
 // that do not answer.
-func (e *Engine) Spaces(ctx context.Context, nodes []replication.NodeID) []NodeSpace {
+func (in *Inspector) Spaces(ctx context.Context, nodes []replication.NodeID) []NodeSpace {
 	ctx, cancel := context.WithTimeout(ctx, spaceTimeout)
 	defer cancel()
 	list := make([]NodeSpace, len(nodes))
 	var asking sync.WaitGroup
 	for i, n := range nodes {
-		asking.Go(func() { list[i] = e.spaceOf(ctx, n) })
+		asking.Go(func() { list[i] = in.spaceOf(ctx, n) })
 	}
 	asking.Wait()
 	return list
 }
 
 // SpaceHere returns the disk space of this node, as it was last checked.
-func (e *Engine) SpaceHere() node.Space { return e.cfg.Storage.Space() }
+func (in *Inspector) SpaceHere() node.Space { return in.cfg.Storage.Space() }
 
-// UseReserve lets a stream's entries use the reserve of this node's disk: see node.Node.UseReserve.
-func (e *Engine) UseReserve(id replication.StreamID) { e.node.UseReserve(id) }
-
-// sized is a storage that can estimate a stream's size on disk.
-type sized interface {
+// Sized is a storage that can estimate a stream's size on disk.
+type Sized interface {
 	DiskUsage(replication.StreamID) (uint64, error)
 }
 
 // DiskUsage estimates how many bytes a stream's entries take on this node's disk; ok is
 // false if this node has no replica, or its storage cannot tell.
-func (e *Engine) DiskUsage(id replication.StreamID) (bytes uint64, ok bool, err error) {
-	storage, ok := e.cfg.Storage.(sized)
-	if !ok || !e.Hosts(id) {
+func (in *Inspector) DiskUsage(id replication.StreamID) (bytes uint64, ok bool, err error) {
+	storage, ok := in.cfg.Storage.(Sized)
+	_, hosted := in.Holding(id)
+	if !ok || !hosted {
 		return 0, false, nil
 	}
 	if bytes, err = storage.DiskUsage(id); err != nil {
-		return 0, false, e.failure("disk usage", id, err)
+		return 0, false, in.cfg.Failure("disk usage", id, err)
 	}
 	return bytes, true, nil
 }
 
-func (e *Engine) spaceOf(ctx context.Context, n replication.NodeID) NodeSpace {
-	if n == e.cfg.Self {
-		return NodeSpace{Node: n, Known: true, Space: e.cfg.Storage.Space()}
+func (in *Inspector) spaceOf(ctx context.Context, n replication.NodeID) NodeSpace {
+	if n == in.cfg.Self {
+		return NodeSpace{Node: n, Known: true, Space: in.cfg.Storage.Space()}
 	}
-	e.mu.Lock()
-	seen, ok := e.spaces[n]
-	e.mu.Unlock()
-	if ok && e.cfg.Clock.Now().Sub(seen.at) < spaceAge {
+	in.mu.Lock()
+	seen, ok := in.spaces[n]
+	in.mu.Unlock()
+	if ok && in.cfg.Clock.Now().Sub(seen.at) < spaceAge {
 		return seen.NodeSpace
 	}
 	answer := NodeSpace{Node: n}
-	if body, err := e.cfg.Peers.Call(ctx, n, rpc.Space, nil); err == nil {
+	if body, err := in.cfg.Peers.Call(ctx, n, rpc.Space, nil); err == nil {
 		answer.Space, err = decodeSpace(body)
 		answer.Known = err == nil
 	}
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	e.spaces[n] = spaceSeen{at: e.cfg.Clock.Now(), NodeSpace: answer}
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.spaces[n] = spaceSeen{at: in.cfg.Clock.Now(), NodeSpace: answer}
 	return answer
 }
 
 // serveSpace answers rpc.Space.
-func (e *Engine) serveSpace(context.Context, []byte) ([]byte, error) {
-	s := e.cfg.Storage.Space()
+func (in *Inspector) serveSpace(context.Context, []byte) ([]byte, error) {
+	s := in.cfg.Storage.Space()
 	return append(rpc.Encode(s.Free, s.Total, s.Reserve), byte(s.Room)), nil
 }
 

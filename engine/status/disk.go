@@ -1,7 +1,8 @@
-package engine
+package status
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"github.com/walle-log/walle/internal/rpc"
@@ -9,33 +10,33 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-// syncPatience is how long an idle disk has for the sync that shows that it works.
-const syncPatience = 400 * time.Millisecond
+// syncTimeout is how long an idle disk has for the sync that shows that it works.
+const syncTimeout = 400 * time.Millisecond
 
 // Synced reports whether the disk of a node has synced lately; false if the node does not answer. A node of an
 // older release cannot tell, and counts as healthy if it answers.
-func (e *Engine) Synced(ctx context.Context, n replication.NodeID) bool {
-	if n == e.cfg.Self {
-		ctx, cancel := context.WithTimeout(ctx, syncPatience)
+func (in *Inspector) Synced(ctx context.Context, n replication.NodeID) bool {
+	if n == in.cfg.Self {
+		ctx, cancel := context.WithTimeout(ctx, syncTimeout)
 		defer cancel()
-		return e.node.Synced(ctx)
+		return in.cfg.Node.Synced(ctx)
 	}
-	answer, err := e.cfg.Peers.Call(ctx, n, rpc.Synced, nil)
+	answer, err := in.cfg.Peers.Call(ctx, n, rpc.Synced, nil)
 	if err != nil {
-		return KindOf(FromPeer(err)) == KindUnsupported
+		return errors.Is(err, rpc.ErrUnsupported)
 	}
 	return len(answer) == 1 && answer[0] == 1
 }
 
 // SyncedHere is Synced for this node.
-func (e *Engine) SyncedHere(ctx context.Context) bool { return e.Synced(ctx, e.cfg.Self) }
+func (in *Inspector) SyncedHere(ctx context.Context) bool { return in.Synced(ctx, in.cfg.Self) }
 
 // SyncTimes says how quick this node's disk is.
-func (e *Engine) SyncTimes() node.SyncTimes { return e.node.SyncTimes() }
+func (in *Inspector) SyncTimes() node.SyncTimes { return in.cfg.Node.SyncTimes() }
 
 // serveSynced answers rpc.Synced.
-func (e *Engine) serveSynced(ctx context.Context, _ []byte) ([]byte, error) {
-	if e.SyncedHere(ctx) {
+func (in *Inspector) serveSynced(ctx context.Context, _ []byte) ([]byte, error) {
+	if in.SyncedHere(ctx) {
 		return []byte{1}, nil
 	}
 	return []byte{0}, nil
@@ -43,7 +44,7 @@ func (e *Engine) serveSynced(ctx context.Context, _ []byte) ([]byte, error) {
 
 // Syncing returns the members whose disks have synced lately. It returns as soon as they are a majority, and
 // at the latest when ctx ends.
-func (e *Engine) Syncing(ctx context.Context, config replication.Configuration) map[replication.NodeID]bool {
+func (in *Inspector) Syncing(ctx context.Context, config replication.Configuration) map[replication.NodeID]bool {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	type answer struct {
@@ -53,7 +54,7 @@ func (e *Engine) Syncing(ctx context.Context, config replication.Configuration) 
 	nodes := config.Nodes()
 	answers := make(chan answer, len(nodes))
 	for _, n := range nodes {
-		go func() { answers <- answer{n, e.Synced(ctx, n)} }()
+		go func() { answers <- answer{n, in.Synced(ctx, n)} }()
 	}
 	syncing := make(map[replication.NodeID]bool)
 	for range nodes {

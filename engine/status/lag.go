@@ -1,7 +1,8 @@
-package engine
+package status
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -19,17 +20,17 @@ type Lag struct {
 	Reason string // continues a sentence about the replica
 }
 
-// lagPatience is how long the replicas of busy streams have to reach the commits that the others have reported.
-const lagPatience = 500 * time.Millisecond
+// lagTimeout is how long the replicas of busy streams have to reach the commits that the others have reported.
+const lagTimeout = 500 * time.Millisecond
 
 // Lags returns the replicas on this node that lack entries which another member knew to be committed when the
 // call began, or of which that cannot be told. It needs one call to each peer for thousands of streams.
-func (e *Engine) Lags(ctx context.Context, streams map[replication.StreamID]replication.Configuration) (lags []Lag) {
-	reported := e.commitsOfMembers(ctx, streams)
-	ctx, cancel := context.WithTimeout(ctx, lagPatience)
+func (in *Inspector) Lags(ctx context.Context, streams map[replication.StreamID]replication.Configuration) (lags []Lag) {
+	reported := in.commitsOfMembers(ctx, streams)
+	ctx, cancel := context.WithTimeout(ctx, lagTimeout)
 	defer cancel()
 	for id, config := range streams {
-		if reason := e.lag(ctx, id, config, reported); reason != "" {
+		if reason := in.lag(ctx, id, config, reported); reason != "" {
 			lags = append(lags, Lag{id, reason})
 		}
 	}
@@ -39,12 +40,12 @@ func (e *Engine) Lags(ctx context.Context, streams map[replication.StreamID]repl
 // commits are the commits that one node knows, of the streams of which it has a replica.
 type commits map[replication.StreamID]replication.EntryID
 
-func (e *Engine) lag(ctx context.Context, id replication.StreamID, config replication.Configuration, reported map[replication.NodeID]commits) string {
-	p, ok := e.node.Progress(id)
+func (in *Inspector) lag(ctx context.Context, id replication.StreamID, config replication.Configuration, reported map[replication.NodeID]commits) string {
+	p, ok := in.cfg.Node.Progress(id)
 	if !ok {
 		return "is missing or damaged"
 	}
-	if !config.Majority(func(n replication.NodeID) bool { _, ok := reported[n][id]; return ok || n == e.cfg.Self }) {
+	if !config.Majority(func(n replication.NodeID) bool { _, ok := reported[n][id]; return ok || n == in.cfg.Self }) {
 		return "cannot be compared, because no majority of the members answers"
 	}
 	var want replication.EntryID
@@ -53,7 +54,10 @@ func (e *Engine) lag(ctx context.Context, id replication.StreamID, config replic
 	}
 	for p.Commit() < want && ctx.Err() == nil {
 		if changed := p.Changed(); p.Commit() < want {
-			_ = await(ctx, changed) // what is still missing is counted below
+			select {
+			case <-changed:
+			case <-ctx.Done(): // what is still missing is counted below
+			}
 		}
 	}
 	missing := want - min(want, p.Commit())
@@ -66,43 +70,43 @@ func (e *Engine) lag(ctx context.Context, id replication.StreamID, config replic
 	return ""
 }
 
-// commitsOfMembers asks the other members of some streams, within the question timeout.
-func (e *Engine) commitsOfMembers(ctx context.Context, streams map[replication.StreamID]replication.Configuration) map[replication.NodeID]commits {
+// commitsOfMembers asks the other members of some streams, within Config.Timeout.
+func (in *Inspector) commitsOfMembers(ctx context.Context, streams map[replication.StreamID]replication.Configuration) map[replication.NodeID]commits {
 	shared := make(map[replication.NodeID][]replication.StreamID)
 	for id, config := range streams {
 		for _, n := range config.Nodes() {
 			shared[n] = append(shared[n], id)
 		}
 	}
-	delete(shared, e.cfg.Self)
-	ctx, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
+	delete(shared, in.cfg.Self)
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout)
 	defer cancel()
 	reported := make(map[replication.NodeID]commits)
 	var asking sync.WaitGroup
 	for n, ids := range shared {
 		known := make(commits, len(ids))
 		reported[n] = known
-		asking.Go(func() { e.commitsOn(ctx, n, ids, streams, known) })
+		asking.Go(func() { in.commitsOn(ctx, n, ids, streams, known) })
 	}
 	asking.Wait()
 	return reported
 }
 
 // commitsOn asks a node of any release.
-func (e *Engine) commitsOn(
+func (in *Inspector) commitsOn(
 	ctx context.Context, n replication.NodeID, ids []replication.StreamID,
 	configs map[replication.StreamID]replication.Configuration, into commits,
 ) {
-	if KindOf(e.askCommits(ctx, n, ids, into)) == KindUnsupported {
-		e.probeCommits(ctx, n, ids, configs, into)
+	if errors.Is(in.askCommits(ctx, n, ids, into), rpc.ErrUnsupported) {
+		in.probeCommits(ctx, n, ids, configs, into)
 	}
 }
 
-func (e *Engine) askCommits(ctx context.Context, n replication.NodeID, ids []replication.StreamID, into commits) error {
+func (in *Inspector) askCommits(ctx context.Context, n replication.NodeID, ids []replication.StreamID, into commits) error {
 	for some := range slices.Chunk(ids, rpc.MaxStreams) {
-		answer, err := e.cfg.Peers.Call(ctx, n, rpc.Commits, rpc.Encode(some...))
+		answer, err := in.cfg.Peers.Call(ctx, n, rpc.Commits, rpc.Encode(some...))
 		if err != nil {
-			return FromPeer(err)
+			return err
 		}
 		for w := rpc.Decode[uint64](answer); len(w) >= 2; w = w[2:] {
 			into[replication.StreamID(w[0])] = replication.EntryID(w[1])
@@ -112,10 +116,10 @@ func (e *Engine) askCommits(ctx context.Context, n replication.NodeID, ids []rep
 }
 
 // serveCommits answers rpc.Commits.
-func (e *Engine) serveCommits(_ context.Context, request []byte) ([]byte, error) {
+func (in *Inspector) serveCommits(_ context.Context, request []byte) ([]byte, error) {
 	var answer []uint64
 	for _, id := range rpc.Decode[replication.StreamID](request) {
-		if p, ok := e.node.Progress(id); ok {
+		if p, ok := in.cfg.Node.Progress(id); ok {
 			answer = append(answer, uint64(id), uint64(p.Commit()))
 		}
 	}
@@ -126,14 +130,14 @@ func (e *Engine) serveCommits(_ context.Context, request []byte) ([]byte, error)
 const probesAtOnce = 1024
 
 // probeCommits is askCommits for a node of an older release, which has to be asked about each stream.
-func (e *Engine) probeCommits(ctx context.Context, n replication.NodeID, ids []replication.StreamID, configs map[replication.StreamID]replication.Configuration, into commits) {
+func (in *Inspector) probeCommits(ctx context.Context, n replication.NodeID, ids []replication.StreamID, configs map[replication.StreamID]replication.Configuration, into commits) {
 	answers := make([]replication.Message, len(ids))
 	var probing errgroup.Group
 	probing.SetLimit(probesAtOnce)
 	for i, id := range ids {
 		only := replication.Configuration{Number: configs[id].Number, Members: []replication.NodeID{n}}
 		probing.Go(func() error {
-			answers[i] = e.node.Ask(ctx, id, only, replication.Probe{}, true)[n].Msg
+			answers[i] = in.cfg.Node.Ask(ctx, id, only, replication.Probe{}, true)[n].Msg
 			return nil
 		})
 	}

@@ -1,4 +1,4 @@
-package engine
+package status
 
 import (
 	"context"
@@ -16,10 +16,10 @@ type Holding struct {
 }
 
 // Holding describes this node's replica of a stream; false if there is none. It does not touch the disk.
-func (e *Engine) Holding(id replication.StreamID) (Holding, bool) {
-	p, ok := e.node.Progress(id)
+func (in *Inspector) Holding(id replication.StreamID) (Holding, bool) {
+	p, ok := in.cfg.Node.Progress(id)
 	if !ok {
-		damaged := e.node.Quarantined(id) != nil
+		damaged := in.cfg.Node.Quarantined(id) != nil
 		return Holding{Damaged: damaged}, damaged
 	}
 	h := Holding{Commit: p.Commit()}
@@ -31,17 +31,14 @@ func (e *Engine) Holding(id replication.StreamID) (Holding, bool) {
 
 // HoldingsOn asks another node, which may run any release, about its replicas of some streams. It learns only their
 // commits, and leaves out those that do not answer.
-func (e *Engine) HoldingsOn(
+func (in *Inspector) HoldingsOn(
 	ctx context.Context, n replication.NodeID, streams map[replication.StreamID]replication.Configuration,
 ) map[replication.StreamID]Holding {
 	known := make(commits, len(streams))
-	e.commitsOn(ctx, n, slices.Collect(maps.Keys(streams)), streams, known)
+	in.commitsOn(ctx, n, slices.Collect(maps.Keys(streams)), streams, known)
 	holdings := make(map[replication.StreamID]Holding, len(known))
 	for id, commit := range known {
 		holdings[id] = Holding{Commit: commit}
 	}
 	return holdings
 }
-
-// CopiesAside counts the copies of a stream that are set aside on this node.
-func (e *Engine) CopiesAside(id replication.StreamID) int { return len(e.node.Aside(id)) }

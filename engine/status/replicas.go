@@ -1,0 +1,89 @@
+package status
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
+
+// Replica is the state of one member's replica of a stream.
+type Replica struct {
+	Node    replication.NodeID
+	Reached bool                     // false if it did not answer; then Status is zero
+	Hosted  bool                     // false if it holds no replica, or a damaged one
+	Damage  string                   // why its replica is quarantined; "" if it is not
+	Config  replication.ConfigNumber // of the term that it has promised
+	Status  replication.Status
+}
+
+// Replicas asks every node that has a replica for the state of its replica, and returns the answers in the
+// order of the configuration. It returns within Config.Timeout, even if members
+// hang.
+func (in *Inspector) Replicas(ctx context.Context, id replication.StreamID, config replication.Configuration) ([]Replica, error) {
+	config = in.cfg.Newest(id, config)
+	answers := in.cfg.Ask(ctx, id, config, replication.Probe{}, true)
+	if ctx.Err() != nil || in.cfg.Closing.Err() != nil {
+		return nil, in.cfg.Ended(ctx, "status", id)
+	}
+	nodes := config.Nodes()
+	list := make([]Replica, len(nodes))
+	for i, m := range nodes {
+		list[i].Node, list[i].Config = m, answers[m].Config
+		switch a := answers[m].Msg.(type) {
+		case replication.Status:
+			list[i].Reached, list[i].Hosted, list[i].Status = true, true, a
+		case replication.Refused:
+			list[i].Reached = true
+			if a.Reason == replication.RefusedDamaged {
+				list[i].Damage = in.damageOf(ctx, m, id)
+			}
+		}
+	}
+	return list, nil
+}
+
+// Answering returns the members whose replicas answer. It returns as soon as they are a
+// majority, and at the latest when ctx ends or after Config.Timeout.
+func (in *Inspector) Answering(ctx context.Context, id replication.StreamID, config replication.Configuration) []replication.NodeID {
+	var members []replication.NodeID
+	for m, a := range in.cfg.Ask(ctx, id, in.cfg.Newest(id, config), replication.Probe{}, false) {
+		if _, ok := a.Msg.(replication.Status); ok {
+			members = append(members, m)
+		}
+	}
+	return members
+}
+
+// damageOf returns a member's description of what is wrong with its replica.
+func (in *Inspector) damageOf(ctx context.Context, member replication.NodeID, id replication.StreamID) string {
+	if member == in.cfg.Self {
+		return in.damageHere(id)
+	}
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout)
+	defer cancel()
+	why, err := in.cfg.Peers.Call(ctx, member, rpc.Damage, rpc.Encode(id))
+	if err != nil || len(why) == 0 {
+		return "damaged"
+	}
+	return string(why)
+}
+
+func (in *Inspector) damageHere(id replication.StreamID) string {
+	if why := in.cfg.Node.Quarantined(id); why != nil {
+		return why.Error()
+	}
+	return ""
+}
+
+// serveDamage answers rpc.Damage.
+func (in *Inspector) serveDamage(_ context.Context, request []byte) ([]byte, error) {
+	return []byte(in.damageHere(rpc.Decode[replication.StreamID](request)[0])), nil
+}
+
+// Responds reports whether the process of another node answers before ctx ends. Unlike a question about a stream,
+// this does not wait for the goroutine that owns the stream.
+func (in *Inspector) Responds(ctx context.Context, to replication.NodeID) bool {
+	_, err := in.cfg.Peers.Call(ctx, to, rpc.Wall, nil)
+	return err == nil
+}

@@ -1,0 +1,82 @@
+// Package status answers questions about the state of replicas, writers and disks, on this node and on others. System
+// views, health checks and the control plane use it. It changes nothing. docs/concepts.md explains the terms.
+//
+//	replicas.go       what each member of a stream says about its replica; start here
+//	writer.go         the writer of a stream, as those answers show it; writer_watch.go follows it over time
+//	holders.go        the nodes on which a writer may be
+//	holding.go        how much of its stream a replica holds; lag.go compares that with the other members
+//	disk.go           whether a disk syncs; space.go and sizes.go say how full it is, and with what
+//
+// A node that is down or hangs is a normal result: every question has a timeout, and returns the answers that it has.
+//
+// Callers use the field Status of engine.Engine, and the tests are in that package.
+package status
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// Config is what an Inspector needs from the engine.
+type Config struct {
+	Self    replication.NodeID
+	Node    *node.Node
+	Storage node.Storage
+	Peers   rpc.Peers[replication.NodeID]
+	Clock   node.Clock
+	Closing context.Context // ends when the engine closes
+	Timeout time.Duration   // how long to wait for another node's answer
+
+	// Newest returns the newest known configuration of a stream, at least the given one.
+	Newest func(replication.StreamID, replication.Configuration) replication.Configuration
+	// Ask sends a message to the members, and waits until a majority or all have answered, or until Timeout.
+	Ask func(ctx context.Context, id replication.StreamID, config replication.Configuration, m replication.Message, all bool) node.Answers
+	// Statuses is Ask for a Probe, with its own timeout. It leaves out void replicas.
+	Statuses func(ctx context.Context, id replication.StreamID, config replication.Configuration, all bool, within time.Duration) map[replication.NodeID]replication.Status
+	// Serving returns the claim of this node that has a nonce; the zero Claim unless it serves.
+	Serving func(id replication.StreamID, nonce uint64) Claim
+
+	// Failure turns an error of this package into one of the engine. Ended returns that for a context that has ended.
+	Failure func(op string, id replication.StreamID, err error) error
+	Ended   func(ctx context.Context, op string, id replication.StreamID) error
+}
+
+// Claim is what only its own node knows about a claim.
+type Claim struct {
+	Term  replication.Term // the last one that it has won
+	Since int64            // when it began to serve, in µs since 1970
+}
+
+// ErrNoQuorum means that no majority of the members answers.
+var ErrNoQuorum = errors.New("no quorum")
+
+// Inspector asks the questions of one node, and answers those of the others. Any goroutine may call it.
+type Inspector struct {
+	cfg Config
+
+	mu     sync.Mutex // guards spaces
+	spaces map[replication.NodeID]spaceSeen
+}
+
+// New returns an Inspector.
+func New(cfg Config) *Inspector {
+	return &Inspector{cfg: cfg, spaces: make(map[replication.NodeID]spaceSeen)}
+}
+
+// Register makes mux answer the calls of other nodes' inspectors.
+func (in *Inspector) Register(mux *rpc.Mux) {
+	mux.Handle(rpc.Space, in.serveSpace)
+	mux.Handle(rpc.Sizes, in.serveSizes)
+	mux.Handle(rpc.Synced, in.serveSynced)
+	mux.Handle(rpc.Commits, in.serveCommits)
+	mux.Handle(rpc.Damage, in.serveDamage)
+	mux.Handle(rpc.ClaimTerm, in.serveClaim(rpc.ClaimTerm))
+	mux.Handle(rpc.ClaimSince, in.serveClaim(rpc.ClaimSince))
+	mux.Handle(rpc.StateVersion, in.serveVersion)
+}

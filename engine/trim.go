@@ -1,0 +1,94 @@
+package engine
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// trimTimeout is how long Trim tries again for replicas that have yet to learn that the
+// entries to trim are committed.
+const trimTimeout = 2 * time.Second
+
+// Trim deletes the entries below req.First, as far as they are committed. It returns the
+// lowest entry kept, once the trim is durable on a majority. Later reads on this node do not
+// find the trimmed entries. It fails with KindInvalid if the stream was recovered after req.Config: req.First was
+// chosen in a log whose ids may belong to other entries now.
+func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
+	b, err := e.Bounds(ctx, req.Stream, req.Config)
+	if err == nil && req.First > b.Commit+1 { // this node may not know the latest commit yet
+		b.Commit, err = e.ReadPoint(ctx, req.Stream, req.Config)
+	}
+	if err != nil {
+		return 0, err
+	}
+	if req.First > b.Commit+1 {
+		return 0, &Error{Op: "trim", Stream: req.Stream, Kind: KindInvalid, Tail: b.Commit,
+			Detail: fmt.Sprintf("The last committed entry is %d.", b.Commit)}
+	}
+	if req.First <= b.First && !e.keepsBelow(req.Stream, req.First) {
+		return b.First, nil
+	}
+	e.tellWriter(req)
+	tick := time.NewTicker(5 * time.Millisecond)
+	defer tick.Stop()
+	end := time.NewTimer(trimTimeout)
+	defer end.Stop()
+	for {
+		first, err := e.trimOnce(ctx, req)
+		if err != nil || first >= req.First {
+			return first, err
+		}
+		select {
+		case <-tick.C:
+		case <-end.C:
+			return first, nil
+		case <-ctx.Done():
+			return 0, e.ended(ctx, "trim", req.Stream)
+		}
+	}
+}
+
+// keepsBelow reports whether the replica on this node still has entries below first. It may have missed a trim.
+func (e *Engine) keepsBelow(id replication.StreamID, first replication.EntryID) bool {
+	p, hosted := e.node.Progress(id)
+	return hosted && p.First() < first
+}
+
+// tellWriter tells the stream's writer, if it is on this node, to pass the trim on to
+// members that cannot be reached now.
+func (e *Engine) tellWriter(req TrimRequest) {
+	e.mu.Lock()
+	c := e.claims[req.Stream]
+	e.mu.Unlock()
+	if c != nil && e.Recovered(req.Stream) <= req.Config.Recovered {
+		c.writer.TrimTo(req.First)
+	}
+}
+
+// trimOnce tries once, and returns the lowest entry that a majority keeps.
+func (e *Engine) trimOnce(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
+	config := e.newest(req.Stream, req.Config)
+	if config.Recovered > req.Config.Recovered {
+		return 0, &Error{Op: "trim", Stream: req.Stream, Kind: KindInvalid,
+			Detail: "The stream was recovered while the statement ran, so its ids may belong to other entries now.",
+			Hint:   "Repeat the statement to trim the recovered stream."}
+	}
+	answers := e.ask(ctx, req.Stream, config, replication.Trim{First: req.First}, false)
+	if ctx.Err() != nil || e.closing.Err() != nil {
+		return 0, e.ended(ctx, "trim", req.Stream)
+	}
+	first := replication.Reached(config, func(n replication.NodeID) (replication.EntryID, bool) {
+		t, ok := answers[n].Msg.(replication.Trimmed)
+		return t.First, ok
+	})
+	if first == 0 {
+		return 0, &Error{Op: "trim", Stream: req.Stream, Kind: KindUnknown,
+			Err:  fmt.Errorf("%d of %d members answer", len(answers), len(config.Nodes())),
+			Hint: "Repeat the statement. A trim can safely be repeated."}
+	}
+	e.remember(req.Stream, config, Bounds{First: first}) // the replica here may be the last to follow
+	return first, nil
+}

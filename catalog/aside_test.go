@@ -49,20 +49,20 @@ func TestFormerMemberKeepsCopy(t *testing.T) {
 	f.kill(1)
 	d = f.move("s", "n2", "n3", "n4")
 	former := f.Nodes[0]
-	f.await("a copy that is set aside", func() bool { return !former.Engine.Hosts(d.ID) && former.Engine.Keeps(d.ID) })
+	f.await("a copy that is set aside", func() bool { return !former.Engine.Hosts(d.ID) && former.Engine.HasCopy(d.ID) })
 	if lent := f.catalogs[0].Snapshot().Lent(former.Peer.ID); len(lent) != 1 {
 		t.Errorf("the catalog says that the members need %d copies of n1", len(lent))
 	}
 	if left := f.catalogs[0].Snapshot().Without([]replication.NodeID{f.Nodes[2].Peer.ID}); len(left.Partial) != 1 {
 		t.Errorf("the loss of a member is said to lose nothing while the others copy: %+v", left)
 	}
-	if settled, err := former.Engine.DeleteCopied(f.ctx, d.ID, engine.Successors{Config: d.Config, Point: 2}); settled || err != nil || !former.Engine.Keeps(d.ID) {
+	if settled, err := former.Engine.DeleteCopied(f.ctx, d.ID, engine.Successors{Config: d.Config, Point: 2}); settled || err != nil || !former.Engine.HasCopy(d.ID) {
 		t.Fatalf("n1 gives up its copy while n2 is down: %v", err)
 	}
 
 	f.start(1)
 	f.settled(0, "s", 3)
-	f.await("the deletion of the copy", func() bool { return !former.Engine.Keeps(d.ID) })
+	f.await("the deletion of the copy", func() bool { return !former.Engine.HasCopy(d.ID) })
 	f.wantEntries(0, d, "a", "b")
 }
 
@@ -99,7 +99,7 @@ func TestVoidCopyStays(t *testing.T) {
 	if got, want := f.readAside(1, d), []string{"known", "lost"}; !slices.Equal(got, want) {
 		t.Errorf("the void copy has %q, not %q", got, want)
 	}
-	if err := f.catalogs[0].DiscardCopy(f.ctx, s, n2, d.ID); err != nil || f.Nodes[1].Engine.Keeps(d.ID) {
+	if err := f.catalogs[0].DiscardCopy(f.ctx, s, n2, d.ID); err != nil || f.Nodes[1].Engine.HasCopy(d.ID) {
 		t.Fatalf("the copy is not discarded: %v", err)
 	}
 	wantKind(t, f.catalogs[0].DiscardCopy(f.ctx, s, n2, d.ID), engine.KindInvalid)
@@ -139,7 +139,7 @@ func TestDiscardOneOfTwoCopies(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if f.Nodes[1].Engine.Keeps(d.ID) {
+	if f.Nodes[1].Engine.HasCopy(d.ID) {
 		t.Error("a copy is left")
 	}
 }
@@ -170,7 +170,7 @@ func TestSurvivorStaysFrozen(t *testing.T) {
 	for _, i := range []int{former, member} {
 		f.kill(i)
 		f.Nodes[i].Start()
-		if e := f.Nodes[i].Engine; e.Hosts(d.ID) || !e.Keeps(d.ID) {
+		if e := f.Nodes[i].Engine; e.Hosts(d.ID) || !e.HasCopy(d.ID) {
 			t.Errorf("the copy on n%d is not set aside after a restart", i+1)
 		}
 		f.open(i)

@@ -184,7 +184,7 @@ func (m *mover) copied(config replication.Configuration, reports map[replication
 func (m *mover) settle(ctx context.Context, d Desc) {
 	ctx, cancel := m.catalog.bounded(ctx)
 	defer cancel()
-	_ = m.catalog.cfg.Engine.Settle(ctx, d.ID, d.Config)
+	_ = m.catalog.cfg.Engine.StartTerm(ctx, d.ID, d.Config)
 }
 
 // findPoint finds out what the copies must have: all that is committed. What replicas know of that may be behind.
@@ -287,7 +287,7 @@ func (s *Snapshot) described(id replication.StreamID) (Desc, bool) {
 // the stream.
 func (m *mover) follow(d Desc) {
 	m.catalog.Embargo(d) // starts this node's count
-	if e := m.catalog.cfg.Engine; d.Config.Number > 1 && !d.Gathers() && (d.Config.Old != nil || e.Hosts(d.ID) || e.Keeps(d.ID) || e.HasClaim(d.ID)) {
+	if e := m.catalog.cfg.Engine; d.Config.Number > 1 && !d.Gathers() && (d.Config.Old != nil || e.Hosts(d.ID) || e.HasCopy(d.ID) || e.HasClaim(d.ID)) {
 		m.steer(d.ID)
 		m.add(d.ID)
 	}

@@ -14,7 +14,7 @@ func (m *mover) finish(ctx context.Context, seen *progress, d Desc, reports map[
 		return false // the node stops
 	}
 	closes := d.Handover.Open && d.Config.Has(c.cfg.Self.ID)
-	if !closes && !e.Keeps(d.ID) {
+	if !closes && !e.HasCopy(d.ID) {
 		return true
 	}
 	if !seen.served && !m.findPoint(ctx, seen, d) {

@@ -33,7 +33,7 @@ func TestShrinkRepairsDamage(t *testing.T) {
 				t.Errorf("n1 has %d entries, not %d", len(got), len(want))
 			}
 			former := f.Nodes[2].Engine
-			f.await("the deletion of the copy", func() bool { return !former.Hosts(d.ID) && !former.Keeps(d.ID) })
+			f.await("the deletion of the copy", func() bool { return !former.Hosts(d.ID) && !former.HasCopy(d.ID) })
 		})
 	}
 }

@@ -205,8 +205,8 @@ func (r *Reader) append(ctx context.Context, ack catalog.Ack) (replication.Entry
 	}
 }
 
-// trimPatience is how long an acknowledgement waits for a trim of the log.
-const trimPatience = 250 * time.Millisecond
+// trimTimeout is how long an acknowledgement waits for a trim of the log.
+const trimTimeout = 250 * time.Millisecond
 
 // trim keeps the log small. last is an entry of it that is committed.
 func (r *Reader) trim(ctx context.Context, last replication.EntryID) {
@@ -219,7 +219,7 @@ func (r *Reader) trim(ctx context.Context, last replication.EntryID) {
 	default:
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, trimPatience)
+	ctx, cancel := context.WithTimeout(ctx, trimTimeout)
 	defer cancel()
 	_, _ = r.service.Engine.Trim(ctx, req) // the next one makes up for it
 }

@@ -115,13 +115,13 @@ func (c Copy) Status() replication.Status {
 	return replication.Status{Last: c.History.LastTerm(c.Tail), Tail: c.Tail, Flush: c.Tail, Commit: c.Commit, First: c.First, Missing: c.Missing, Gaps: c.Gaps}
 }
 
-// Keeps reports whether this node has a copy of a stream that is set aside, or damaged.
-func (e *Engine) Keeps(id replication.StreamID) bool {
+// HasCopy reports whether this node has a copy of a stream that is set aside, or damaged.
+func (e *Engine) HasCopy(id replication.StreamID) bool {
 	return len(e.node.Aside(id)) > 0 || e.node.Quarantined(id) != nil
 }
 
-// kept lists the copies of a stream that are set aside here, and its replica if that is damaged.
-func (e *Engine) kept(id replication.StreamID) []node.Copy {
+// inactiveCopies lists the copies of a stream that are set aside here, and its replica if that is damaged.
+func (e *Engine) inactiveCopies(id replication.StreamID) []node.Copy {
 	copies := e.node.Aside(id)
 	if why := e.node.Quarantined(id); why != nil {
 		copies = append(slices.Clip(copies), node.Copy{Key: id, Damage: why})
@@ -131,7 +131,7 @@ func (e *Engine) kept(id replication.StreamID) []node.Copy {
 
 // Copies describes the copies of a stream that this node keeps.
 func (e *Engine) Copies(id replication.StreamID, sizes bool) (list []Copy) {
-	for _, c := range e.kept(id) {
+	for _, c := range e.inactiveCopies(id) {
 		d := describe(c)
 		d.Moved = c.Key != id
 		if storage, ok := e.cfg.Storage.(status.Sized); ok && sizes {

@@ -8,9 +8,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// beginningPatience is how long Beginning waits for a member that has trimmed as much as this node
+// beginningTimeout is how long Beginning waits for a member that has trimmed as much as this node
 // knows of.
-const beginningPatience = 2 * time.Second
+const beginningTimeout = 2 * time.Second
 
 // Beginning returns what a copy of a stream's log needs to know of the past that is gone: the last entry
 // that was trimmed, without Data, and as its Term the greatest one that a claim has had so far. The entry
@@ -35,7 +35,7 @@ func (e *Engine) Beginning(ctx context.Context, id replication.StreamID, config 
 		switch {
 		case ctx.Err() != nil || e.closing.Err() != nil:
 			return base, e.ended(ctx, "read", id)
-		case base.ID+1 < bounds.First && time.Since(began) > beginningPatience:
+		case base.ID+1 < bounds.First && time.Since(began) > beginningTimeout:
 			return base, &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: fmt.Errorf("no member tells what is before entry %d", bounds.First)}
 		}
 	}

@@ -173,7 +173,7 @@ func (e *Engine) ReadPoint(ctx context.Context, id replication.StreamID, config 
 			return 0, &Error{Op: "read", Stream: id, Kind: KindNoQuorum,
 				Err: fmt.Errorf("%d of %d members answer", len(answers), len(config.Nodes()))}
 		case enough && !leased(answers):
-			if err := e.resolve(ctx, id, config); err != nil {
+			if err := e.StartTerm(ctx, id, config); err != nil {
 				return 0, err
 			}
 		}
@@ -255,9 +255,9 @@ func leased(answers map[replication.NodeID]replication.Status) bool {
 	return false
 }
 
-// resolve claims a stream and releases it at once. The claim decides which entries are
-// committed.
-func (e *Engine) resolve(ctx context.Context, id replication.StreamID, config replication.Configuration) error {
+// StartTerm lets a term begin on a stream that has no writer, with the newest configuration: it claims the stream and
+// releases it at once. The claim decides which entries are committed.
+func (e *Engine) StartTerm(ctx context.Context, id replication.StreamID, config replication.Configuration) error {
 	c, err := e.Claim(ctx, ClaimRequest{
 		Stream: id, Config: config, Mode: NoWait, Lease: 100 * time.Millisecond, Writer: "resolver", internal: true,
 	})

@@ -23,7 +23,7 @@ func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 	if err != nil {
 		return nil, err
 	}
-	e.settleClock(ctx)
+	e.compareClock(ctx)
 	ready := w.Status()
 	next := ready.Next
 	c := &Claim{
@@ -49,8 +49,8 @@ const hostTimeout = 2 * time.Second
 
 // claimHosted claims a stream. It tries again while members may still learn of the stream.
 func (e *Engine) claimHosted(ctx context.Context, req ClaimRequest) (*node.Writer, error) {
-	patience := time.NewTimer(hostTimeout)
-	defer patience.Stop()
+	timeout := time.NewTimer(hostTimeout)
+	defer timeout.Stop()
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -72,7 +72,7 @@ func (e *Engine) claimHosted(ctx context.Context, req ClaimRequest) (*node.Write
 		}
 		select {
 		case <-tick.C:
-		case <-patience.C:
+		case <-timeout.C:
 			return nil, failed
 		case <-ctx.Done():
 		}

@@ -1,13 +1,36 @@
-// Package engine offers the streams of a cluster by StreamID, as plain requests and
-// results: claim, append, read, trim, status. It does not know stream names (package
-// catalog) or SQL (package pgfront), and of the protocol only what replication/node
-// reports.
+// Package engine offers the streams of a cluster by StreamID, as plain requests and results: claim, append, read,
+// trim, host, delete. It does not know stream names (package catalog) or SQL (package pgfront), and of the protocol
+// only what replication/node reports. docs/concepts.md explains the terms.
+//
+// A stream is identified by its id and its configuration, which the caller takes from the catalog. The engine keeps no
+// directory of streams, but it remembers the newest configuration of those whose members have changed.
+//
+// # Types
 //
 //	Engine    one for each node; start reading here
 //	Claim     the right to append: predicted entry ids, back-pressure
 //	Scanner   committed entries, from this node's replica or from another member's
 //	Error     the only error type, compared by Kind
 //
-// A stream is identified by its id and its configuration, which the caller takes from the
-// catalog. The engine keeps no directory of streams.
+// # Files
+//
+//	claim.go                     claiming and appending
+//	bounds.go, bounds_cache.go   how far a stream may be read
+//	read.go, page.go             reading; since.go searches by time
+//	trim.go, retain.go           trimming, and what a limit of age or size keeps
+//	host.go, membership.go       starting and stopping replicas as the members change
+//	aside.go, gate.go            copies that take no part in their stream, and the only place that deletes one
+//	peer_call.go                 calls and scans between nodes; internal/rpc has the formats
+//	outcome.go                   the only place that turns errors of lower layers into a Kind
+//
+// # Packages below
+//
+// None of them imports this one, except enginetest.
+//
+//	store        the disk
+//	clock        the time of day on which a majority of the nodes agrees
+//	status       the state of replicas, writers and disks: Engine.Status
+//	scrub        checks of stored entries: Engine.Scrubber and Engine.Verifier
+//	restore      writes a log from a backup: Engine.Import
+//	enginetest   a cluster of engines for tests
 package engine

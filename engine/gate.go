@@ -31,7 +31,7 @@ func (e *Engine) Delete(id replication.StreamID) error {
 	}
 	e.afterMove(id, nil)
 	defer e.lock(id)()
-	if err := e.erase(id, append(slices.Clip(e.kept(id)), node.Copy{Key: id}), node.ReasonDropped); err != nil {
+	if err := e.erase(id, append(slices.Clip(e.inactiveCopies(id)), node.Copy{Key: id}), node.ReasonDropped); err != nil {
 		return err
 	}
 	e.mu.Lock()
@@ -48,7 +48,7 @@ func (e *Engine) Delete(id replication.StreamID) error {
 // not know the stream.
 func (e *Engine) Discard(id replication.StreamID, config replication.Configuration) (bool, error) {
 	defer e.lock(id)()
-	c, ok := newestOf(e.kept(id))
+	c, ok := newestOf(e.inactiveCopies(id))
 	if !ok || !slices.ContainsFunc(e.spare(id, config), func(s node.Copy) bool { return s.Key == c.Key }) {
 		return false, nil
 	}
@@ -63,9 +63,9 @@ type Successors struct {
 }
 
 // DeleteCopied deletes those copies of a stream of which every member holds every entry. It asks the members after the copies
-// were set aside. settled is false if it has to be called again, because a member is not complete, does not answer, or
+// were set aside. done is false if it has to be called again, because a member is not complete, does not answer, or
 // has yet to verify its entries. Copies with entries that the stream does not have stay.
-func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Successors) (settled bool, err error) {
+func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Successors) (done bool, err error) {
 	copies := e.spare(id, s.Config)
 	if len(copies) == 0 || s.Config.Old != nil || len(s.Config.Members) < s.Replicas {
 		return true, nil // the next configuration calls again
@@ -102,7 +102,7 @@ func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Su
 // cannot: the node would forget that it has promised and acknowledged something, and vote with an empty one.
 func (e *Engine) spare(id replication.StreamID, config replication.Configuration) []node.Copy {
 	member := e.newest(id, config).Has(e.cfg.Self)
-	return slices.DeleteFunc(slices.Clone(e.kept(id)), func(c node.Copy) bool { return member && !c.Void })
+	return slices.DeleteFunc(slices.Clone(e.inactiveCopies(id)), func(c node.Copy) bool { return member && !c.Void })
 }
 
 // membersHold reports whether the log of the members, which are complete, includes that of c. Equal chains at

@@ -28,7 +28,7 @@ func (f *fixture) withHole() (times []int64) {
 		if err := c.Release(f.ctx); err != nil {
 			f.t.Fatal(err)
 		}
-		f.settle(0)
+		f.flushAndStop(0)
 		n.Start()
 	}
 	times = []int64{0}

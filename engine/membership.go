@@ -125,12 +125,6 @@ func (e *Engine) reports(ctx context.Context, id replication.StreamID, config re
 	return reports
 }
 
-// Settle lets a term begin on a stream that has no writer, with the newest configuration: it claims
-// the stream and releases it at once.
-func (e *Engine) Settle(ctx context.Context, id replication.StreamID, config replication.Configuration) error {
-	return e.resolve(ctx, id, config)
-}
-
 // Forget makes this node ask again which entries of a stream exist. The last ones may be lost.
 func (e *Engine) Forget(id replication.StreamID) {
 	e.mu.Lock()

@@ -40,8 +40,8 @@ type packScanner interface {
 
 func (p *page) empty() bool { return p.at == len(p.Entries) }
 
-// take returns the next entry if it is id, else nil.
-func (p *page) take(id replication.EntryID) *replication.Entry {
+// pop returns the next entry if it is id, else nil.
+func (p *page) pop(id replication.EntryID) *replication.Entry {
 	if p.empty() || p.Entries[p.at].ID != id {
 		return nil
 	}

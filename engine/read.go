@@ -193,7 +193,7 @@ func (s *scanner) cursor() replication.EntryID {
 
 // next returns the entry at the cursor.
 func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
-	if e := s.page.take(s.cursor()); e != nil {
+	if e := s.page.pop(s.cursor()); e != nil {
 		return e, nil
 	}
 	switch s.page.bytes {
@@ -230,7 +230,7 @@ func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
 			}
 			continue
 		}
-		return s.page.take(s.cursor()), nil
+		return s.page.pop(s.cursor()), nil
 	}
 }
 
@@ -436,7 +436,7 @@ func (s *scanner) fromMember(ctx context.Context) (*replication.Entry, error) {
 		if err := s.page.receive(ctx, s.remote, run); err != nil {
 			return nil, err
 		}
-		if e := s.page.take(s.cursor()); e != nil {
+		if e := s.page.pop(s.cursor()); e != nil {
 			return e, nil
 		}
 		if fresh {

@@ -17,7 +17,7 @@ import (
 func cached(t *testing.T, tune func(*engine.Config)) *fixture {
 	f := newFixture(t, 2)
 	f.fill(7, 20)
-	f.settle(0)
+	f.flushAndStop(0)
 	f.Nodes[0].Tune = tune
 	f.Nodes[0].Start()
 	if _, err := f.Nodes[0].Engine.WaitCommit(f.ctx, 7, f.config, 19); err != nil {

@@ -58,8 +58,8 @@ func (f *fixture) fill(id replication.StreamID, n int) {
 	}
 }
 
-// settle makes a node write everything into tables, and leaves it stopped.
-func (f *fixture) settle(i int) {
+// flushAndStop makes a node write everything into tables, and leaves it stopped.
+func (f *fixture) flushAndStop(i int) {
 	f.Nodes[i].Stop()
 	f.Nodes[i].Start()
 	f.Nodes[i].Stop()
@@ -119,7 +119,7 @@ func TestScrubMendsBlock(t *testing.T) {
 		f.fill(8, 300)
 		n2 := f.Nodes[1]
 		n2.Tune = scrubFast
-		f.settle(1)
+		f.flushAndStop(1)
 		fs, dir := n2.Disk()
 		// Near the beginning of its block: the database searches for the flipped bit from
 		// there.
@@ -212,7 +212,7 @@ func TestScrubFollowsRead(t *testing.T) {
 		f := newFixture(t, 3)
 		f.fill(7, 300)
 		n2 := f.Nodes[1]
-		f.settle(1)
+		f.flushAndStop(1)
 		n2.Tune = func(c *engine.Config) { c.ScrubBytes, c.ScrubEvery = math.MaxInt64, time.Hour }
 		n2.Start()
 		f.awaitTotals(n2, "after a round", func(t scrub.Totals) bool { return t.Rounds == 1 })

@@ -9,15 +9,15 @@ import (
 
 // comparing is a clock that corrects the machine's time of day by that of other nodes: see package clock.
 type comparing interface {
-	Settle(context.Context)
+	EnsureCompared(context.Context)
 	Correct(wall int64) int64
 	Doubt() time.Duration
 }
 
-// settleClock makes sure that the clock has been compared before a new writer dates its first entry.
-func (e *Engine) settleClock(ctx context.Context) {
+// compareClock makes sure that the clock has been compared before a new writer dates its first entry.
+func (e *Engine) compareClock(ctx context.Context) {
 	if c, ok := e.cfg.Clock.(comparing); ok {
-		c.Settle(ctx)
+		c.EnsureCompared(ctx)
 	}
 }
 
@@ -27,7 +27,7 @@ func (e *Engine) clockDoubt(ctx context.Context) time.Duration {
 	if !ok {
 		return 0
 	}
-	c.Settle(ctx)
+	c.EnsureCompared(ctx)
 	return c.Doubt()
 }
 

@@ -34,6 +34,6 @@ func settleStream(ctx context.Context, s *session, stmt *SettleStreamStmt) error
 	}
 	timeout := s.settings.Timeouts.Append
 	backoff.Sleep(ctx, timeout+2*minPatience) // until the session has handed it over, or has dropped it: see presence.go
-	err = s.server.cfg.Sequencer.Settle(ctx, sequencer.Request{Stream: desc.ID, Name: desc.Name, Timeout: timeout})
+	err = s.server.cfg.Sequencer.AwaitDecided(ctx, sequencer.Request{Stream: desc.ID, Name: desc.Name, Timeout: timeout})
 	return s.server.explainShared(&desc, nil, err)
 }

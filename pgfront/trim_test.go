@@ -17,9 +17,9 @@ type disputedClock struct {
 	ahead atomic.Int64
 }
 
-func (*disputedClock) Settle(context.Context)   {}
-func (*disputedClock) Correct(wall int64) int64 { return wall }
-func (c *disputedClock) Doubt() time.Duration   { return time.Duration(c.ahead.Load()) }
+func (*disputedClock) EnsureCompared(context.Context) {}
+func (*disputedClock) Correct(wall int64) int64       { return wall }
+func (c *disputedClock) Doubt() time.Duration         { return time.Duration(c.ahead.Load()) }
 
 // TestTrimWithDisputedClock: now() of a node that may be years ahead must not choose the entries to delete.
 func TestTrimWithDisputedClock(t *testing.T) {

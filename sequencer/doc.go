@@ -35,7 +35,7 @@
 //	inlet.go      the sequencer's end of a pipe
 //	sequencer.go  takes batches, decides, appends
 //	lease.go      its claim, from the start to the handover
-//	expiry.go     deadlines, and Settle
+//	expiry.go     deadlines, and AwaitDecided
 //	flight.go     answers in order
 //	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
 package sequencer

@@ -48,10 +48,10 @@ func afterOrigin(origin time.Time, since time.Duration) time.Time {
 	return origin.Add(since - since/driftShare)
 }
 
-// Settle returns once each request for the stream of req, which a node had queued before the call, is either committed
+// AwaitDecided returns once each request for the stream of req, which a node had queued before the call, is either committed
 // or never will be. Then reads on this node find the committed ones. Those requests must have had no longer timeout
 // than req, which has no rows.
-func (s *Service) Settle(ctx context.Context, req Request) error {
+func (s *Service) AwaitDecided(ctx context.Context, req Request) error {
 	if err := s.cfg.Catalog.CheckDeadlines(ctx); err != nil {
 		return err
 	}

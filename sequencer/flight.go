@@ -52,8 +52,8 @@ func (f *flight) add(d decision) error {
 	return nil
 }
 
-// takeBack removes the last decision, whose append the engine has not started, and returns the first failure.
-func (f *flight) takeBack(err error) error {
+// rollBack removes the last decision, whose append the engine has not started, and returns the first failure.
+func (f *flight) rollBack(err error) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.decisions.unpush()

@@ -14,13 +14,13 @@ import (
 // Writer is the name under which a sequencer claims its stream.
 const Writer = "sequencer"
 
-// quorumPatience limits each wait for a majority that is not the wait of an append.
-const quorumPatience = 3 * time.Second
+// quorumTimeout limits each wait for a majority that is not the wait of an append.
+const quorumTimeout = 3 * time.Second
 
 // begin claims the stream. It does not wait for another lease: the error names the node that has it.
 func (q *sequencer) begin() (err error) {
 	cfg := &q.service.cfg
-	ctx, cancel := context.WithTimeout(q.ctx, quorumPatience)
+	ctx, cancel := context.WithTimeout(q.ctx, quorumTimeout)
 	defer cancel()
 	select {
 	case <-cfg.Catalog.CaughtUp():
@@ -100,7 +100,7 @@ func (q *sequencer) name(batch []job) (string, error) {
 	version := q.service.cfg.Catalog.Snapshot().Version()
 	d, err := q.described()
 	if err == nil && slices.ContainsFunc(batch, func(j job) bool { return j.Name != d.Name && j.version > version }) {
-		ctx, cancel := context.WithTimeout(q.ctx, quorumPatience)
+		ctx, cancel := context.WithTimeout(q.ctx, quorumTimeout)
 		defer cancel()
 		if err = q.refresh(ctx); err == nil {
 			d, err = q.described()
@@ -111,7 +111,7 @@ func (q *sequencer) name(batch []job) (string, error) {
 
 // confirm makes sure that the lease is valid, and then that this node knows all changes of the catalog.
 func (q *sequencer) confirm() error {
-	ctx, cancel := context.WithTimeout(q.ctx, quorumPatience)
+	ctx, cancel := context.WithTimeout(q.ctx, quorumTimeout)
 	defer cancel()
 	period, valid := q.claim.Period()
 	for ; !valid; period, valid = q.claim.Period() {
@@ -170,7 +170,7 @@ func (q *sequencer) keep() {
 			timer.Reset(lease / 4)
 			if err := q.renew(); err == nil {
 				leased = time.Now()
-			} else if time.Since(leased) > max(lease, quorumPatience) {
+			} else if time.Since(leased) > max(lease, quorumTimeout) {
 				q.stop(withoutMajority(err))
 			} else if q.replaced() {
 				q.stop(refusal(engine.KindNotClaimed, "Another node has claimed the stream."))
@@ -218,7 +218,7 @@ func (q *sequencer) handOver() {
 		why = asError(cause)
 	}
 	q.enter(stopping)
-	ctx, cancel := context.WithTimeout(context.Background(), quorumPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), quorumTimeout)
 	defer cancel()
 	if q.flight.await(ctx) != nil {
 		q.claim.Drop()

@@ -39,7 +39,7 @@ func (b *batcher) send(ctx context.Context, conn grpcnet.Pipe) {
 		}
 		runtime.Gosched() // goroutines that are ready to run may have more for this message
 		b.mu.Lock()
-		message := b.records.take()
+		message := b.records.flush()
 		b.mu.Unlock()
 		if len(message) > 0 && conn.Send(message) != nil {
 			return

@@ -21,8 +21,8 @@ func (d *sender) run() {
 	delay := backoff.Delay{Min: time.Millisecond, Max: 50 * time.Millisecond}
 	for r := (route{service: s, why: new(engine.Error)}); !d.retire(); {
 		if desc, ok := s.cfg.Catalog.Snapshot().StreamByID(d.stream); ok {
-			node, patience := r.next(desc)
-			p := d.serve(desc, node, patience)
+			node, timeout := r.next(desc)
+			p := d.serve(desc, node, timeout)
 			if r.note(p); p.answered {
 				delay.Reset()
 			}
@@ -69,7 +69,7 @@ func (r *route) turn(stream replication.StreamID) time.Duration {
 }
 
 // next returns the node to try next, and how long to wait for it.
-func (r *route) next(desc catalog.Desc) (node replication.NodeID, patience time.Duration) {
+func (r *route) next(desc catalog.Desc) (node replication.NodeID, timeout time.Duration) {
 	cfg, lease := &r.service.cfg, desc.ClaimLease()
 	switch held := r.why.Kind == engine.KindHeld || r.why.Kind == engine.KindFenced; {
 	case held && r.why.Node != 0 && r.why.Node != r.last:
@@ -87,7 +87,7 @@ func (r *route) next(desc catalog.Desc) (node replication.NodeID, patience time.
 }
 
 // serve opens a pipe to a node, and returns it when it has ended.
-func (d *sender) serve(desc catalog.Desc, node replication.NodeID, patience time.Duration) *pipe {
+func (d *sender) serve(desc catalog.Desc, node replication.NodeID, timeout time.Duration) *pipe {
 	s := d.service
 	p := &pipe{sender: d, node: node, lease: desc.ClaimLease(), opened: make(chan struct{}), ended: make(chan struct{})}
 	open := opening{stream: d.stream, process: s.process, number: s.pipes.Add(1)}
@@ -95,7 +95,7 @@ func (d *sender) serve(desc catalog.Desc, node replication.NodeID, patience time
 	if p.local() {
 		p.link = s.attach(s.cfg.Self, open, p)
 	} else {
-		p.link, late = s.dial(node, open, p), time.After(patience)
+		p.link, late = s.dial(node, open, p), time.After(timeout)
 	}
 	select {
 	case <-p.opened:
@@ -120,7 +120,7 @@ func (d *sender) watch(p *pipe) {
 			again = time.After(p.lease/2 - silence)
 		default:
 			again = time.After(p.lease / 8)
-			if silence >= quorumPatience && p.abandoned() || d.lost(p) {
+			if silence >= quorumTimeout && p.abandoned() || d.lost(p) {
 				return
 			}
 		}
@@ -151,7 +151,7 @@ func (d *sender) lost(p *pipe) bool {
 	_, answers := reports[p.node]
 	busy := <-responds // a large group may keep an overloaded node from both answering and renewing
 	silence, owes := p.silence()
-	alive := answers || busy && silence < quorumPatience
+	alive := answers || busy && silence < quorumTimeout
 	return owes && silence >= p.lease/4*3 && desc.Config.Majority(func(n replication.NodeID) bool {
 		r, ok := reports[n]
 		return ok && (r.Status.Claim.Node != p.node || !alive && r.Status.Remaining <= p.lease/3)
@@ -161,7 +161,7 @@ func (d *sender) lost(p *pipe) bool {
 // refuseRenamed fails the waiting requests whose names do not mean the stream any more.
 func (d *sender) refuseRenamed() {
 	d.refuse(func(r *request) *engine.Error { r.doubted = true; return nil })
-	ctx, cancel := context.WithTimeout(d.service.closing, quorumPatience)
+	ctx, cancel := context.WithTimeout(d.service.closing, quorumTimeout)
 	defer cancel()
 	fresh, err := d.service.cfg.Catalog.Refresh(ctx)
 	if err != nil {

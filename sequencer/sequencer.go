@@ -167,7 +167,7 @@ func (q *sequencer) decide(j *job, i int) error {
 	// here it would end the claim for everybody.
 	req := engine.AppendRequest{Payloads: rows, First: q.next, Timeout: max(j.Timeout, timeoutDefault)}
 	if err := q.claim.Append(q.ctx, req, q.flight.callback()); err != nil {
-		return q.flight.takeBack(err)
+		return q.flight.rollBack(err)
 	}
 	q.next = d.seen + 1
 	return nil

@@ -44,8 +44,8 @@ type encoder struct {
 	name string // of the last request
 }
 
-// take returns the message so far. The next one goes into the rest of its memory.
-func (e *encoder) take() []byte {
+// flush returns the message so far. The next one goes into the rest of its memory.
+func (e *encoder) flush() []byte {
 	message := e.buf[:len(e.buf):len(e.buf)]
 	if e.buf = e.buf[len(e.buf):]; cap(e.buf) < blockBytes/8 || len(message) > blockBytes {
 		e.buf = make([]byte, 0, blockBytes)

@@ -30,7 +30,7 @@ func sampleJobs() (jobs []job, message []byte) {
 	for i := range jobs {
 		e.request(&jobs[i].Request, jobs[i].version)
 	}
-	return jobs, e.take()
+	return jobs, e.flush()
 }
 
 func sampleReplies() (told recorder, message []byte) {
@@ -48,7 +48,7 @@ func sampleReplies() (told recorder, message []byte) {
 		r.answer(&answer{Result: failed(unknown("Gone."))})
 		r.end(&engine.Error{Op: "append", Kind: engine.KindHeld, Node: 1 << 63, Remaining: 9, Err: errors.New("held")})
 	}
-	return told, e.take()
+	return told, e.flush()
 }
 
 type writing struct{ *encoder }

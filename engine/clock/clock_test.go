@@ -104,7 +104,7 @@ func TestMajorityDecides(t *testing.T) {
 				for _, m := range c[1:] {
 					m.older = older
 				}
-				c[0].clock.Settle(t.Context())
+				c[0].clock.EnsureCompared(t.Context())
 				c[0].wantOff(t, test.want)
 				if log := c[0].log.String(); !strings.Contains(log, test.warning) || test.warning == "" && log != "" {
 					t.Errorf("%v: the log has %q, want %q", test.offs, log, test.warning)
@@ -165,12 +165,12 @@ func TestAllClocksAreSet(t *testing.T) {
 func TestStartWithoutMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(0, 0, 0)
-		c[1].clock.Settle(t.Context())
+		c[1].clock.EnsureCompared(t.Context())
 		c[2].down.Store(true)
 		c[0].off.Store(int64(decade))
 		<-time.After(time.Hour)
 		c.start(0)
-		c[0].clock.Settle(t.Context())
+		c[0].clock.EnsureCompared(t.Context())
 		c[0].wantOff(t, 0)
 	})
 }

@@ -32,9 +32,9 @@ func (c *Clock) Run(ctx context.Context) {
 	}
 }
 
-// Settle compares the clocks unless the node knows the majority's time already. A writer calls it once it has won its claim:
+// EnsureCompared compares the clocks unless the node knows the majority's time already. A writer calls it once it has won its claim:
 // the nodes that it needs are connected by then, but Run may not have asked them yet.
-func (c *Clock) Settle(ctx context.Context) {
+func (c *Clock) EnsureCompared(ctx context.Context) {
 	if _, known := c.majority(); !known {
 		c.compare(ctx)
 	}

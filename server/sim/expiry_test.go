@@ -22,7 +22,7 @@ func TestSequencerDropsLateRequest(t *testing.T) {
 				s.Fatalf("the append in a broken pipe: %v", r.Err)
 			}
 			settle := sequencer.Request{Stream: s.desc.ID, Name: "s", Timeout: req.Timeout}
-			if err := s.nodes[1].process.shared().Settle(s.Context(), settle); err != nil {
+			if err := s.nodes[1].process.shared().AwaitDecided(s.Context(), settle); err != nil {
 				s.Fatal(err)
 			}
 			settled, err := s.nodes[1].engine.Bounds(s.Context(), s.desc.ID, s.desc.Config)
@@ -43,7 +43,7 @@ func TestSequencerIsSettledByAnother(t *testing.T) {
 		mend := cutOff(s.nodes[0].process.host)
 		stranded := s.start(s.nodes[0].process.shared().NewSession(), s.next(0))
 		settle := sequencer.Request{Stream: s.desc.ID, Name: "s", Timeout: 3 * time.Second}
-		err := s.nodes[1].process.shared().Settle(s.Context(), settle)
+		err := s.nodes[1].process.shared().AwaitDecided(s.Context(), settle)
 		mend()
 		if r := <-stranded; err != nil || r.Err == nil {
 			s.Errorf("Settle ends with %v, and the append before it with %v", err, r.Err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/codec"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -58,20 +59,21 @@ func (s *scanner) askMember(ctx context.Context) error {
 }
 
 func (s *scanner) receive(answer []byte) error {
-	d := decoder{rest: answer}
+	d := codec.NewDecoder(answer)
 	var passed replication.EntryID
 	var entries []replication.Entry
-	for d.fixed(&passed); d.more(); {
+	d.BigEndian(&passed)
+	for d.More() {
 		var h entryHead
-		d.fixed(&h)
+		d.BigEndian(&h)
 		e := replication.Entry{ID: h.ID, Term: h.Term, AppendedAt: h.AppendedAt, GroupEnd: h.GroupEnd,
-			Sum: h.Sum, Chain: h.Chain, Data: d.sized()}
+			Sum: h.Sum, Chain: h.Chain, Data: readSized(&d)}
 		if err := e.Check(); err != nil {
 			return err
 		}
 		entries = append(entries, e)
 	}
-	if d.err != nil || !s.rest.has(passed) {
+	if d.Err() != nil || !s.rest.has(passed) {
 		return errMalformed
 	}
 	s.planned, s.received = passed, entries
@@ -80,16 +82,16 @@ func (s *scanner) receive(answer []byte) error {
 
 // ServeCall answers rpc.Keys.
 func (x *Index) ServeCall(ctx context.Context, body []byte) ([]byte, error) {
-	d := decoder{rest: body}
+	d := codec.NewDecoder(body)
 	var q question
-	d.fixed(&q)
+	d.BigEndian(&q)
 	req := Request{Column: int(q.Column),
 		ReadRequest: engine.ReadRequest{Stream: q.Stream, From: q.From, Descending: q.Descending, Few: int(q.Few)}}
-	for d.more() {
-		req.Keys = append(req.Keys, d.sized())
+	for d.More() {
+		req.Keys = append(req.Keys, readSized(&d))
 	}
 	asked := span{q.From, q.To}
-	if d.err != nil || q.From == 0 || asked.empty() {
+	if d.Err() != nil || q.From == 0 || asked.empty() {
 		return nil, errMalformed
 	}
 	ctx, cancel := context.WithTimeout(ctx, answerTime)
@@ -138,29 +140,11 @@ func appendSized(b, data []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(b, uint32(len(data))), data...)
 }
 
-var errMalformed = errors.New("malformed message of a look-up")
-
-// decoder reads a message. After an error it returns zeros.
-type decoder struct {
-	rest []byte
-	err  error
-}
-
-func (d *decoder) more() bool { return len(d.rest) > 0 }
-
-func (d *decoder) fixed(v any) {
-	n, err := binary.Decode(d.rest, binary.BigEndian, v)
-	if d.rest = d.rest[n:]; err != nil {
-		d.rest, d.err = nil, errMalformed
-	}
-}
-
-func (d *decoder) sized() (data []byte) {
+// readSized reads what appendSized has written.
+func readSized(d *codec.Decoder) []byte {
 	var size uint32
-	if d.fixed(&size); uint64(size) > uint64(len(d.rest)) {
-		d.rest, d.err = nil, errMalformed
-		return nil
-	}
-	data, d.rest = d.rest[:size], d.rest[size:]
-	return data
+	d.BigEndian(&size)
+	return d.Next(int(size))
 }
+
+var errMalformed = errors.New("malformed message of a look-up")

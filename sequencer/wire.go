@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/codec"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -143,8 +144,7 @@ func (e *encoder) error(err *engine.Error) {
 
 // decoder reads the messages of one direction. What it returns refers to them. After an error it returns zeros.
 type decoder struct {
-	rest []byte
-	bad  bool
+	codec.Decoder
 
 	name             string
 	version          replication.EntryID
@@ -156,87 +156,63 @@ type decoder struct {
 	freeVersions []int64
 }
 
-func (d *decoder) number() uint64 {
-	n, size := binary.Uvarint(d.rest)
-	if size <= 0 {
-		d.rest, d.bad = nil, true
-		return 0
-	}
-	d.rest = d.rest[size:]
-	return n
-}
-
-// count reads the length of a list, each of whose items has at least a byte.
-func (d *decoder) count() int {
-	n := d.number()
-	if n > uint64(len(d.rest)) {
-		d.rest, d.bad = nil, true
-		return 0
-	}
-	return int(n)
-}
-
-func (d *decoder) bytes() (b []byte) {
-	n := d.count()
-	b, d.rest = d.rest[:n:n], d.rest[n:]
-	return b
-}
-
 func (d *decoder) opening(message []byte) (o opening, ok bool) {
-	d.rest = message
-	o = opening{stream: replication.StreamID(d.number()), process: d.number(), number: d.number()}
-	return o, !d.bad && len(d.rest) == 0
+	d.Decoder = codec.NewDecoder(message)
+	o = opening{stream: replication.StreamID(d.Uvarint()), process: d.Uvarint(), number: d.Uvarint()}
+	return o, d.Finish() == nil
 }
 
 // jobs appends the requests in a message to jobs.
 func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool) {
-	for d.rest = message; len(d.rest) > 0 && !d.bad; {
-		switch d.number() {
+	d.Decoder = codec.NewDecoder(message)
+	for d.More() {
+		switch d.Uvarint() {
 		case recordName:
-			d.name, d.version = string(d.bytes()), replication.EntryID(d.number())
+			d.name, d.version = string(d.Bytes()), replication.EntryID(d.Uvarint())
 		case recordDeadline:
-			d.deadline = afterOrigin(d.origin, time.Duration(d.number()))
+			d.deadline = afterOrigin(d.origin, time.Duration(d.Uvarint()))
 		case recordRequest:
 			jobs = append(jobs, job{Request: d.request(in.stream), inlet: in, version: d.version})
 		case recordCondition:
-			unchanged := replication.EntryID(d.number())
+			unchanged := replication.EntryID(d.Uvarint())
 			jobs = append(jobs, job{Request: d.request(in.stream), inlet: in, version: d.version})
 			jobs[len(jobs)-1].Unchanged = &unchanged
 		default:
-			d.bad = true
+			return jobs, false
 		}
 	}
-	return jobs, !d.bad
+	return jobs, d.Err() == nil
 }
 
 func (d *decoder) request(stream replication.StreamID) Request {
-	r := Request{Stream: stream, Name: d.name, Timeout: time.Duration(d.number()), DryRun: d.number() == 1}
+	r := Request{Stream: stream, Name: d.name, Timeout: time.Duration(d.Uvarint()), DryRun: d.Uvarint() == 1}
 	r.deadline = d.deadline
-	r.Rows = allocate(&d.freeRows, d.count(), 64)
+	r.Rows = allocate(&d.freeRows, d.Count(1), 64)
 	for i := range r.Rows {
-		r.Rows[i] = d.bytes()
+		r.Rows[i] = d.Bytes()
 	}
-	if n := d.count(); n > 0 {
+	if n := d.Count(1); n > 0 {
 		r.OnConflict = make([]OnConflict, n)
 	}
 	for i := range r.OnConflict {
-		r.OnConflict[i] = OnConflict(d.number())
+		r.OnConflict[i] = OnConflict(d.Uvarint())
 	}
 	return r
 }
 
 // replies passes the records of a message to r. It returns false if the pipe has ended, or the message is malformed.
 func (d *decoder) replies(message []byte, r replier) bool {
-	for d.rest = message; len(d.rest) > 0; {
-		switch kind := d.number(); {
+	d.Decoder = codec.NewDecoder(message)
+	for d.More() {
+		switch kind := d.Uvarint(); {
 		case kind == recordEnd:
-			if why := d.error(); !d.bad {
+			if why := d.error(); d.Err() == nil {
 				r.end(why)
 			}
 			return false
 		case kind == recordReady && !d.isReady:
-			recovered := replication.ConfigNumber(d.number())
-			if d.isReady = !d.bad; d.isReady {
+			recovered := replication.ConfigNumber(d.Uvarint())
+			if d.isReady = d.Err() == nil; d.isReady {
 				r.ready(recovered)
 			}
 		case d.readAnswer(kind):
@@ -245,50 +221,50 @@ func (d *decoder) replies(message []byte, r replier) bool {
 			return false
 		}
 	}
-	return !d.bad
+	return d.Err() == nil
 }
 
 func (d *decoder) readAnswer(kind uint64) (ok bool) {
 	a := &d.answer
 	switch *a = (answer{}); kind {
 	case recordApplied:
-		a.seen, a.First = replication.EntryID(d.number()), replication.EntryID(d.number())
-		term, at := replication.Term(d.number()), time.UnixMicro(int64(d.number())).UTC()
+		a.seen, a.First = replication.EntryID(d.Uvarint()), replication.EntryID(d.Uvarint())
+		term, at := replication.Term(d.Uvarint()), time.UnixMicro(int64(d.Uvarint())).UTC()
 		if a.First != 0 {
 			a.Last, a.Term, a.AppendedAt = a.seen, term, at
 		}
-		a.Unchecked = d.number() == 1
-		if n := d.count(); n > 0 {
+		a.Unchecked = d.Uvarint() == 1
+		if n := d.Count(1); n > 0 {
 			a.Versions = allocate(&d.freeVersions, n, 256)
 		}
 		for i := range a.Versions {
-			a.Versions[i] = int64(d.number())
+			a.Versions[i] = int64(d.Uvarint())
 		}
 	case recordConflict:
-		a.seen = replication.EntryID(d.number())
-		kind := engine.Kind(d.number())
-		v := &VersionError{Row: int(d.number()), Key: d.bytes(), Given: int64(d.number()), Current: int64(d.number())}
-		reason := d.number()
+		a.seen = replication.EntryID(d.Uvarint())
+		kind := engine.Kind(d.Uvarint())
+		v := &VersionError{Row: int(d.Uvarint()), Key: d.Bytes(), Given: int64(d.Uvarint()), Current: int64(d.Uvarint())}
+		reason := d.Uvarint()
 		v.Differs, v.Partial = reason == 1, reason == 2
 		a.Err = &engine.Error{Op: "append", Kind: kind, Err: v}
 	case recordChanged:
-		a.seen = replication.EntryID(d.number())
+		a.seen = replication.EntryID(d.Uvarint())
 		a.Err = changed(a.seen)
 	case recordFailed:
 		a.Err = d.error()
 	default:
 		return false
 	}
-	return !d.bad
+	return d.Err() == nil
 }
 
 func (d *decoder) error() *engine.Error {
 	err := &engine.Error{
-		Op: "append", Kind: engine.Kind(d.number()), Node: replication.NodeID(d.number()),
-		Remaining: time.Duration(d.number()), Entry: replication.EntryID(d.number()),
-		Detail: string(d.bytes()), Hint: string(d.bytes()),
+		Op: "append", Kind: engine.Kind(d.Uvarint()), Node: replication.NodeID(d.Uvarint()),
+		Remaining: time.Duration(d.Uvarint()), Entry: replication.EntryID(d.Uvarint()),
+		Detail: string(d.Bytes()), Hint: string(d.Bytes()),
 	}
-	if cause := d.bytes(); len(cause) > 0 {
+	if cause := d.Bytes(); len(cause) > 0 {
 		err.Err = errors.New(string(cause))
 	}
 	return err

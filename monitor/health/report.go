@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/codec"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -151,18 +152,13 @@ func (list *holdings) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	*list = make(holdings)
-	for len(packed) > 0 {
-		var fields [4]uint64
-		for i := range fields {
-			n, size := binary.Uvarint(packed)
-			if size <= 0 {
-				return errors.New("the list of replicas is malformed")
-			}
-			fields[i], packed = n, packed[size:]
-		}
-		(*list)[replication.StreamID(fields[0])] = status.Holding{
-			Commit: replication.EntryID(fields[1]), Missing: fields[2], Damaged: fields[3] == 1,
-		}
+	d := codec.NewDecoder(packed)
+	for d.More() {
+		id := replication.StreamID(d.Uvarint())
+		(*list)[id] = status.Holding{Commit: replication.EntryID(d.Uvarint()), Missing: d.Uvarint(), Damaged: d.Uvarint() == 1}
+	}
+	if d.Err() != nil {
+		return errors.New("the list of replicas is malformed")
 	}
 	return nil
 }

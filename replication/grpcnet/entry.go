@@ -59,7 +59,7 @@ func (p *cursor) read(c *coder, e *replication.Entry) {
 	var flags uint8
 	octet(c, &flags)
 	if flags >= 1<<entryFlags {
-		c.fail(fmt.Errorf("entry flags are %#x", flags))
+		c.Fail(fmt.Errorf("entry flags are %#x", flags))
 	}
 	e.GroupEnd = flags&entryGroupEnd != 0
 	e.ID, e.Term, e.AppendedAt = p.id+1, p.term, p.at

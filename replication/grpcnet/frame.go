@@ -3,12 +3,13 @@ package grpcnet
 import (
 	"bytes"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"math/bits"
 	"sync"
 
 	"google.golang.org/grpc/mem"
+
+	"github.com/walle-log/walle/internal/codec"
 )
 
 // wireVersion is the version of this package's wire format. Nodes with different versions
@@ -31,14 +32,14 @@ type layout interface {
 	size() int
 }
 
-// codec implements encoding.CodecV2 for layouts.
-type codec struct{ pool blockPool }
+// frameCodec implements encoding.CodecV2 for layouts.
+type frameCodec struct{ pool blockPool }
 
 // Name is part of the content type, so that other gRPC programs fail early.
-func (*codec) Name() string { return "walle" }
+func (*frameCodec) Name() string { return "walle" }
 
 // Marshal implements encoding.CodecV2.
-func (k *codec) Marshal(v any) (mem.BufferSlice, error) {
+func (k *frameCodec) Marshal(v any) (mem.BufferSlice, error) {
 	l, ok := v.(layout)
 	if !ok {
 		return nil, fmt.Errorf("grpcnet: %T has no layout", v)
@@ -46,8 +47,8 @@ func (k *codec) Marshal(v any) (mem.BufferSlice, error) {
 	block := k.pool.Get(l.size())
 	c := coder{writing: true, b: (*block)[:0]}
 	l.code(&c)
-	if c.err != nil {
-		return nil, c.err
+	if c.Err() != nil {
+		return nil, c.Err()
 	}
 	*block = c.b
 	return c.buffers(block, &k.pool), nil
@@ -55,7 +56,7 @@ func (k *codec) Marshal(v any) (mem.BufferSlice, error) {
 
 // Unmarshal implements encoding.CodecV2. The data is copied once, into a buffer that is never
 // reused, so the decoded value may refer to it.
-func (*codec) Unmarshal(data mem.BufferSlice, v any) error {
+func (*frameCodec) Unmarshal(data mem.BufferSlice, v any) error {
 	l, ok := v.(layout)
 	if !ok {
 		return fmt.Errorf("grpcnet: %T has no layout", v)
@@ -86,13 +87,10 @@ func encode(l layout) []byte {
 
 // decode reads l from all of b.
 func decode(b []byte, l layout) error {
-	c := coder{b: b}
+	c := coder{Decoder: codec.NewDecoder(b)}
 	l.code(&c)
-	if c.err == nil && len(c.b) > 0 {
-		c.fail(fmt.Errorf("%d bytes too many", len(c.b)))
-	}
-	if c.err != nil {
-		return fmt.Errorf("grpcnet: decode %T of %d bytes: %w", l, len(b), c.err)
+	if err := c.Finish(); err != nil {
+		return fmt.Errorf("grpcnet: decode %T of %d bytes: %w", l, len(b), err)
 	}
 	return nil
 }
@@ -100,11 +98,12 @@ func decode(b []byte, l layout) error {
 // coder writes or reads the fields of a layout, in order. After an error it
 // reads zeros.
 type coder struct {
+	codec.Decoder // has the error, also while writing
+
 	writing bool
-	b       []byte // writing: the bytes so far; reading: the bytes left
+	b       []byte // writing: the bytes so far
 	copying bool   // writing: copy all payloads
 	refs    []ref  // writing: payloads that are sent from their own memory
-	err     error
 }
 
 // ref is a payload that belongs before b[at:].
@@ -113,38 +112,13 @@ type ref struct {
 	data []byte
 }
 
-var errShort = errors.New("ends too early")
-
-func (c *coder) fail(err error) {
-	if c.err == nil {
-		c.err = err
-	}
-	c.b = nil
-}
-
-// next returns the next n bytes, or nil if there are fewer.
-func (c *coder) next(n int) []byte {
-	if n < 0 || n > len(c.b) {
-		c.fail(errShort)
-		return nil
-	}
-	b := c.b[:n:n]
-	c.b = c.b[n:]
-	return b
-}
-
 // uvarint codes a number that is mostly small.
 func uvarint[T ~uint64 | ~uint](c *coder, v *T) {
 	if c.writing {
 		c.b = binary.AppendUvarint(c.b, uint64(*v))
 		return
 	}
-	x, n := binary.Uvarint(c.b)
-	if n <= 0 {
-		c.fail(errShort)
-	}
-	*v = T(x)
-	c.next(max(n, 0))
+	*v = T(c.Uvarint())
 }
 
 // varint codes a signed number that is mostly near 0.
@@ -153,12 +127,7 @@ func varint[T ~int64 | ~int](c *coder, v *T) {
 		c.b = binary.AppendVarint(c.b, int64(*v))
 		return
 	}
-	x, n := binary.Varint(c.b)
-	if n <= 0 {
-		c.fail(errShort)
-	}
-	*v = T(x)
-	c.next(max(n, 0))
+	*v = T(c.Varint())
 }
 
 // word codes eight bytes, for checksums and random identities.
@@ -167,10 +136,7 @@ func word[T ~uint64](c *coder, v *T) {
 		c.b = binary.LittleEndian.AppendUint64(c.b, uint64(*v))
 		return
 	}
-	*v = 0
-	if b := c.next(8); b != nil {
-		*v = T(binary.LittleEndian.Uint64(b))
-	}
+	*v = T(c.Fixed64())
 }
 
 func octet[T ~uint8](c *coder, v *T) {
@@ -178,10 +144,7 @@ func octet[T ~uint8](c *coder, v *T) {
 		c.b = append(c.b, uint8(*v))
 		return
 	}
-	*v = 0
-	if b := c.next(1); b != nil {
-		*v = T(b[0])
-	}
+	*v = T(c.Byte())
 }
 
 func flag(c *coder, v *bool) {
@@ -191,21 +154,18 @@ func flag(c *coder, v *bool) {
 	}
 	octet(c, &x)
 	if x > 1 {
-		c.fail(fmt.Errorf("flag is %d", x))
+		c.Fail(fmt.Errorf("flag is %d", x))
 	}
 	*v = x == 1
 }
 
-// count codes how many items follow that take at least size bytes each. It refuses numbers that
-// do not fit into the remaining bytes, so it is safe to allocate as many items.
+// count codes how many items follow that take at least size bytes each. It is safe to allocate as many.
 func count(c *coder, n *int, size int) {
-	x := uint64(*n)
-	uvarint(c, &x)
-	if !c.writing && x > uint64(len(c.b)/size) {
-		c.fail(fmt.Errorf("count %d of %d bytes each, %d bytes left", x, size, len(c.b)))
-		x = 0
+	if c.writing {
+		c.b = binary.AppendUvarint(c.b, uint64(*n))
+		return
 	}
-	*n = int(x)
+	*n = c.Count(size)
 }
 
 func text[T ~string](c *coder, s *T) {
@@ -215,7 +175,7 @@ func text[T ~string](c *coder, s *T) {
 		c.b = append(c.b, *s...)
 		return
 	}
-	*s = T(c.next(n))
+	*s = T(c.Next(n))
 }
 
 // payload codes bytes. Large ones are not copied. When reading, the result is part of the
@@ -225,7 +185,7 @@ func payload(c *coder, p *[]byte) {
 	count(c, &n, 1)
 	switch {
 	case !c.writing:
-		*p = c.next(n)
+		*p = c.Next(n)
 	case c.copying || n < copyBelow:
 		c.b = append(c.b, *p...)
 	default:

@@ -56,7 +56,7 @@ func (s *supplement) code(c *coder) {
 		codeIncarnation(c, &s.lineage[i])
 	}
 	if !c.writing {
-		c.b = nil
+		c.Next(len(c.Rest()))
 	}
 }
 
@@ -75,7 +75,7 @@ func (b *handshake) code(c *coder) {
 	uvarint(c, &b.wire)
 	text(c, &b.name)
 	if !c.writing && b.wire != wireVersion {
-		c.b = nil // another version: the rest is unknown
+		c.Next(len(c.Rest())) // another version: the rest is unknown
 		return
 	}
 	word(c, &b.cluster)

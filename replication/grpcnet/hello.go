@@ -48,7 +48,7 @@ func (h *hello) code(c *coder) {
 		c.b = append(c.b, h.json...)
 		return
 	}
-	h.json = c.next(len(c.b))
+	h.json = c.Next(len(c.Rest()))
 }
 
 func (h *hello) size() int { return len(h.json) }

@@ -64,7 +64,7 @@ func (f *envelopes) code(c *coder) {
 	if !c.writing {
 		f.mark = 0
 	}
-	if k := kindMark; f.mark != 0 || !c.writing && len(c.b) > 0 && kind(c.b[0]) == kindMark {
+	if k := kindMark; f.mark != 0 || !c.writing && c.More() && kind(c.Rest()[0]) == kindMark {
 		octet(c, &k)
 		uvarint(c, &f.mark)
 	}
@@ -76,11 +76,11 @@ func (f *envelopes) code(c *coder) {
 	}
 	clear(f.list)
 	f.list = f.list[:0]
-	for c.err == nil && len(c.b) > 0 {
+	for c.More() {
 		e := replication.Envelope{From: f.from, To: f.to}
 		readEnvelope(c, &e)
 		if len(f.list) == maxEnvelopes {
-			c.fail(fmt.Errorf("more than %d messages in a frame", maxEnvelopes))
+			c.Fail(fmt.Errorf("more than %d messages in a frame", maxEnvelopes))
 		}
 		f.list = append(f.list, e)
 	}
@@ -220,7 +220,7 @@ func body(c *coder, k kind, m *replication.Message) {
 	case kindPong:
 		as(c, m, func(c *coder, m *pong) { varint(c, &m.SentAt) })
 	default:
-		c.fail(fmt.Errorf("message of kind %d", k))
+		c.Fail(fmt.Errorf("message of kind %d", k))
 	}
 }
 

@@ -103,7 +103,7 @@ func normal(e replication.Envelope) replication.Envelope {
 // TestRoundTrip fails if a field of any message is not sent, or if a frame is larger than its
 // queue has counted.
 func TestRoundTrip(t *testing.T) {
-	k := new(codec)
+	k := new(frameCodec)
 	check := func(seed int64) bool {
 		r := rand.New(rand.NewSource(seed))
 		var sent envelopes
@@ -180,7 +180,7 @@ func fillHighest(v reflect.Value) {
 // TestEntriesAreNotCopied fails if a large payload is copied into a frame.
 func TestEntriesAreNotCopied(t *testing.T) {
 	data := make([]byte, copyBelow)
-	out, err := new(codec).Marshal(&envelopes{list: []replication.Envelope{{Msg: replication.Append{Entries: []replication.Entry{{Data: data}}}}}})
+	out, err := new(frameCodec).Marshal(&envelopes{list: []replication.Envelope{{Msg: replication.Append{Entries: []replication.Entry{{Data: data}}}}}})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -132,7 +132,7 @@ type Net struct {
 	listener    net.Listener
 	server      *grpc.Server
 	credentials credentials.TransportCredentials
-	codec       *codec
+	codec       *frameCodec
 	handlers    Handlers // set before the first goroutine that reads it starts
 	cluster     atomic.Uint64
 	insecure    atomic.Uint64                                // connections without TLS, in spite of certificates
@@ -170,7 +170,7 @@ func Listen(cfg Config, addr string) (*Net, error) {
 		listener = certs.NewListener(listener)
 	}
 	n := &Net{
-		cfg: cfg, log: cfg.Logger, start: time.Now(), listener: listener, codec: new(codec),
+		cfg: cfg, log: cfg.Logger, start: time.Now(), listener: listener, codec: new(frameCodec),
 		changed: make(chan struct{}), refusals: make(map[string]struct{}),
 	}
 	n.ctx, n.cancel = context.WithCancelCause(context.Background())

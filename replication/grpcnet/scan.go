@@ -5,9 +5,11 @@ import (
 	"fmt"
 	"io"
 
+	"google.golang.org/grpc"
+
+	"github.com/walle-log/walle/internal/codec"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
-	"google.golang.org/grpc"
 )
 
 // scanFrame is how many bytes of entries a scan puts into a frame.
@@ -113,7 +115,7 @@ type entryFrame struct {
 	room []byte // memory for the bytes, reused for each frame
 }
 
-func (f *entryFrame) code(c *coder) { f.rest = coder{b: c.next(len(c.b))} }
+func (f *entryFrame) code(c *coder) { f.rest = coder{Decoder: codec.NewDecoder(c.Next(len(c.Rest())))} }
 func (f *entryFrame) size() int     { return 0 }
 
 // buffer gives the memory of the previous frame, which is not needed any more, to the codec.
@@ -128,7 +130,7 @@ func (s *scanner) Next() bool {
 	if s.done {
 		return false
 	}
-	for len(s.frame.rest.b) == 0 {
+	for !s.frame.rest.More() {
 		if err := s.stream.RecvMsg(&s.frame); err != nil {
 			if err != io.EOF {
 				s.fail(answerError(s.stream, err))
@@ -139,7 +141,7 @@ func (s *scanner) Next() bool {
 		s.prev = cursor{}
 	}
 	s.prev.read(&s.frame.rest, &s.entry)
-	if err := s.frame.rest.err; err != nil {
+	if err := s.frame.rest.Err(); err != nil {
 		s.fail(err)
 		return false
 	}

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/engine/scrub"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -82,6 +84,10 @@ func (c *Config) complete() error {
 
 // Engine gives access to all streams from one node. Any goroutine may call it.
 type Engine struct {
+	Status   *status.Inspector
+	Scrubber *scrub.Scrubber
+	Verifier *scrub.Verifier
+
 	refreshConfigs atomic.Pointer[func(context.Context)] // see OnUnknown
 
 	cfg     Config
@@ -89,20 +95,15 @@ type Engine struct {
 	node    *node.Node
 	closing context.Context // ends at Close
 	stop    context.CancelFunc
-	scrub   scrub
 	started atomic.Bool
 	moves   sync.WaitGroup // of void copies
-
-	vouchers   vouchers
-	startCheck startCheck
 
 	mu     sync.Mutex // guards what follows
 	claims map[replication.StreamID]*Claim
 	// superseded has the claims that a newer one on this node has replaced, and that may not know it yet.
 	superseded map[replication.StreamID][]*Claim
 	cache      map[replication.StreamID]boundsCache
-	acked      map[replication.StreamID]*atomic.Uint64 // see acknowledgedBy
-	spaces     map[replication.NodeID]spaceSeen
+	acked      map[replication.StreamID]*atomic.Uint64            // see acknowledgedBy
 	moved      map[replication.StreamID]replication.Configuration // of streams whose members have changed
 	sources    map[replication.StreamID]Sources
 	// changing has the streams whose replicas or copies are being made, stopped, moved or deleted, with a channel that
@@ -129,23 +130,32 @@ func Open(c Config) (*Engine, error) {
 	e := &Engine{
 		cfg: c, node: n, claims: make(map[replication.StreamID]*Claim), superseded: make(map[replication.StreamID][]*Claim),
 		cache: make(map[replication.StreamID]boundsCache), acked: make(map[replication.StreamID]*atomic.Uint64),
-		spaces: make(map[replication.NodeID]spaceSeen), moved: make(map[replication.StreamID]replication.Configuration),
+		moved:   make(map[replication.StreamID]replication.Configuration),
 		sources: make(map[replication.StreamID]Sources), changing: make(map[replication.StreamID]chan struct{}),
 		vacating: make(map[replication.StreamID]*replication.Configuration),
-		vouchers: vouchers{turn: make(chan struct{}, 1), of: make(map[replication.StreamID]*voucher)},
 	}
 	e.opened = time.Now()
 	e.started.Store(!c.Starting)
 	e.closing, e.stop = context.WithCancel(context.Background())
-	e.scrub.start(e)
+	e.Status = status.New(status.Config{
+		Self: c.Self, Node: n, Storage: c.Storage, Peers: decodingPeers{c.Peers}, Clock: c.Clock,
+		Closing: e.closing, Timeout: c.QuestionTimeout, Failure: e.partFailure, Ended: e.partEnded,
+		Newest: e.newest, Ask: e.ask, Statuses: e.statuses, Serving: e.serving,
+	})
+	e.Verifier = scrub.NewVerifier(scrub.Config{
+		Self: c.Self, Node: n, Storage: c.Storage, Peers: decodingPeers{c.Peers}, Clock: c.Clock, Logger: c.Logger,
+		Closing: e.closing, Timeout: c.QuestionTimeout, Failure: e.partFailure, Ended: e.partEnded,
+		ScrubBytes: c.ScrubBytes, ScrubEvery: c.ScrubEvery, RepairRate: c.RepairRate,
+	})
+	e.Scrubber = scrub.StartScrubber(e.Verifier)
 	return e, nil
 }
 
 // Close ends every claim, read and question, and stops the replicas.
 func (e *Engine) Close() error {
 	e.stop()
-	e.scrub.running.Wait()
-	e.vouchers.wait()
+	e.Scrubber.Wait()
+	e.Verifier.Wait()
 	defer e.moves.Wait() // they end with the node
 	return e.node.Close()
 }
@@ -171,3 +181,6 @@ func (e *Engine) Hosts(id replication.StreamID) bool {
 	_, ok := e.node.Progress(id)
 	return ok || e.node.Quarantined(id) != nil
 }
+
+// UseReserve lets a stream's entries use the reserve of this node's disk: see node.Node.UseReserve.
+func (e *Engine) UseReserve(id replication.StreamID) { e.node.UseReserve(id) }

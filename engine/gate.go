@@ -31,7 +31,7 @@ func (e *Engine) Delete(id replication.StreamID) error {
 	}
 	e.afterMove(id, nil)
 	defer e.lock(id)()
-	if err := e.erase(id, append(slices.Clip(e.kept(id)), node.Copy{Key: id}), node.ReasonDropped); err != nil {
+	if err := e.erase(id, append(slices.Clip(e.inactiveCopies(id)), node.Copy{Key: id}), node.ReasonDropped); err != nil {
 		return err
 	}
 	e.mu.Lock()
@@ -48,7 +48,7 @@ func (e *Engine) Delete(id replication.StreamID) error {
 // not know the stream.
 func (e *Engine) Discard(id replication.StreamID, config replication.Configuration) (bool, error) {
 	defer e.lock(id)()
-	c, ok := newestOf(e.kept(id))
+	c, ok := newestOf(e.inactiveCopies(id))
 	if !ok || !slices.ContainsFunc(e.spare(id, config), func(s node.Copy) bool { return s.Key == c.Key }) {
 		return false, nil
 	}
@@ -63,9 +63,9 @@ type Successors struct {
 }
 
 // DeleteCopied deletes those copies of a stream of which every member holds every entry. It asks the members after the copies
-// were set aside. settled is false if it has to be called again, because a member is not complete, does not answer, or
+// were set aside. done is false if it has to be called again, because a member is not complete, does not answer, or
 // has yet to verify its entries. Copies with entries that the stream does not have stay.
-func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Successors) (settled bool, err error) {
+func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Successors) (done bool, err error) {
 	copies := e.spare(id, s.Config)
 	if len(copies) == 0 || s.Config.Old != nil || len(s.Config.Members) < s.Replicas {
 		return true, nil // the next configuration calls again
@@ -73,7 +73,7 @@ func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Su
 	if !s.Config.Complete(e.Reports(ctx, id, s.Config), s.Point) {
 		return false, nil
 	}
-	if !e.Vouched(ctx, id, s.Config) {
+	if !e.Verifier.MembersVerified(ctx, id, s.Config) {
 		return false, nil
 	}
 	var copied []node.Copy
@@ -102,7 +102,7 @@ func (e *Engine) DeleteCopied(ctx context.Context, id replication.StreamID, s Su
 // cannot: the node would forget that it has promised and acknowledged something, and vote with an empty one.
 func (e *Engine) spare(id replication.StreamID, config replication.Configuration) []node.Copy {
 	member := e.newest(id, config).Has(e.cfg.Self)
-	return slices.DeleteFunc(slices.Clone(e.kept(id)), func(c node.Copy) bool { return member && !c.Void })
+	return slices.DeleteFunc(slices.Clone(e.inactiveCopies(id)), func(c node.Copy) bool { return member && !c.Void })
 }
 
 // membersHold reports whether the log of the members, which are complete, includes that of c. Equal chains at
@@ -120,7 +120,7 @@ func (e *Engine) membersHold(ctx context.Context, c node.Copy, s Successors) (bo
 	if c.Void {
 		last = c.Log.Tail.ID
 	}
-	own, ok, err := firstPosition(e.cfg.Storage.Scan(node.ScanRequest{Stream: c.Key, From: 1, To: last, Descending: true, NoData: true}))
+	own, ok, err := node.FirstPosition(e.cfg.Storage.Scan(node.ScanRequest{Stream: c.Key, From: 1, To: last, Descending: true, NoData: true}))
 	switch {
 	case errors.Is(err, node.ErrDamaged):
 		return s.Config.Recovered == 0, nil
@@ -146,20 +146,12 @@ func (e *Engine) positionOn(ctx context.Context, member replication.NodeID, id r
 	} else if scan, failed := e.cfg.Peers.Scan(ctx, member, req); failed != nil {
 		err = failed
 	} else {
-		at, _, err = firstPosition(scan)
+		at, _, err = node.FirstPosition(scan)
 	}
 	if err == nil && at.ID != entry {
 		err = fmt.Errorf("node %v does not have entry %d", member, entry)
 	}
 	return at, FromPeer(err)
-}
-
-// firstPosition returns the position of the first entry of a scan, and closes it.
-func firstPosition(scan node.Scanner) (at replication.Position, ok bool, err error) {
-	if ok = scan.Next(); ok {
-		at = scan.Entry().Position()
-	}
-	return at, ok, errors.Join(scan.Err(), scan.Close())
 }
 
 // erase deletes copies of a stream. The caller has the stream's lock.
@@ -169,7 +161,7 @@ func (e *Engine) erase(id replication.StreamID, copies []node.Copy, why node.Rea
 			return e.failure("delete", id, err)
 		}
 		if c.Key == id {
-			e.vouchers.forget(id)
+			e.Verifier.Forget(id)
 		}
 	}
 	return nil

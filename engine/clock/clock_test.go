@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/clock"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -72,8 +73,8 @@ func (c cluster) start(i int) {
 
 func (c cluster) call(_ context.Context, to replication.NodeID, method string, _ []byte) ([]byte, error) {
 	switch m := c[to]; {
-	case !m.older && method == clock.Method:
-		return m.clock.Serve(), nil
+	case !m.older && method == rpc.Clock:
+		return m.clock.ServeCall(context.Background(), nil)
 	case m.older && method == "engine/wall":
 		return binary.BigEndian.AppendUint64(nil, uint64(m.Wall())), nil
 	}
@@ -103,7 +104,7 @@ func TestMajorityDecides(t *testing.T) {
 				for _, m := range c[1:] {
 					m.older = older
 				}
-				c[0].clock.Settle(t.Context())
+				c[0].clock.EnsureCompared(t.Context())
 				c[0].wantOff(t, test.want)
 				if log := c[0].log.String(); !strings.Contains(log, test.warning) || test.warning == "" && log != "" {
 					t.Errorf("%v: the log has %q, want %q", test.offs, log, test.warning)
@@ -164,12 +165,12 @@ func TestAllClocksAreSet(t *testing.T) {
 func TestStartWithoutMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(0, 0, 0)
-		c[1].clock.Settle(t.Context())
+		c[1].clock.EnsureCompared(t.Context())
 		c[2].down.Store(true)
 		c[0].off.Store(int64(decade))
 		<-time.After(time.Hour)
 		c.start(0)
-		c[0].clock.Settle(t.Context())
+		c[0].clock.EnsureCompared(t.Context())
 		c[0].wantOff(t, 0)
 	})
 }

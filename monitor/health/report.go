@@ -5,21 +5,20 @@ import (
 	"encoding/binary"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/codec"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Method is the call that asks a node about itself. Its request and its report are JSON, so a field keeps its name.
-const Method = "health"
-
-// request says what a report should have besides the state of the node. At most one field is set.
+// request says what a report should have besides the state of the node. At most one field is set. Both are sent as
+// JSON, by rpc.Health, so a field keeps its name.
 type request struct {
 	Chores   bool     // its chores
 	Replicas bool     // those, and all replicas
@@ -47,17 +46,11 @@ type report struct {
 	Chores   chores `json:",omitempty"`
 }
 
-// Starting is the answer to Method of a node that has no Checker yet.
-func Starting() []byte { return []byte(`{"Opening":true}`) }
+// Starting answers rpc.Health on a node that has no Checker yet.
+func Starting(context.Context, []byte) ([]byte, error) { return []byte(`{"Opening":true}`), nil }
 
-// ServeCall answers another node's call of Method.
-func (c *Checker) ServeCall(ctx context.Context, body []byte) ([]byte, error) {
-	var req request
-	if err := json.Unmarshal(body, &req); err != nil {
-		return nil, fmt.Errorf("read a request about health: %w", err)
-	}
-	return json.Marshal(c.answer(ctx, req))
-}
+// Register makes mux answer the calls of other nodes about the health of this one.
+func (c *Checker) Register(mux *rpc.Mux) { mux.Handle(rpc.Health, rpc.JSON(c.answer)) }
 
 func (c *Checker) answer(ctx context.Context, req request) report {
 	if req.Await != nil {
@@ -71,7 +64,7 @@ func (c *Checker) answer(ctx context.Context, req request) report {
 		return r
 	}
 	// An idle disk shows only now that it hangs. There is no need to wait for one that is overdue already.
-	synced := c.cfg.Engine.SyncTimes().Oldest < stalledSync && c.cfg.Engine.SyncedHere(ctx)
+	synced := c.cfg.Engine.Status.SyncTimes().Oldest < stalledSync && c.cfg.Engine.Status.SyncedHere(ctx)
 	r := c.describe()
 	r.Unsynced, r.Replicas, r.Chores = !synced, c.holdings(c.cfg.Engine.Stored()), c.lastChores()
 	return r
@@ -81,7 +74,7 @@ func (c *Checker) answer(ctx context.Context, req request) report {
 func (c *Checker) describe() report {
 	e, now := c.cfg.Engine, time.Now()
 	r := report{
-		Started: c.started, Syncs: e.SyncTimes(), Space: e.SpaceHere(), damageReport: damageOf(e.ScrubTotals()),
+		Started: c.started, Syncs: e.Status.SyncTimes(), Space: e.Status.SpaceHere(), damageReport: damageOf(e.Scrubber.Totals()),
 		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit, FoundsAlone: c.cfg.FoundsAlone,
 		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second),
 	}
@@ -104,7 +97,7 @@ func (c *Checker) describe() report {
 func (c *Checker) holdings(ids []replication.StreamID) holdings {
 	list := make(holdings, len(ids))
 	for _, id := range ids {
-		if h, ok := c.cfg.Engine.Holding(id); ok {
+		if h, ok := c.cfg.Engine.Status.Holding(id); ok {
 			list[id] = h
 		}
 	}
@@ -122,7 +115,7 @@ func (c *Checker) await(ctx context.Context, want holdings) holdings {
 	defer cancel()
 	ids := slices.Collect(maps.Keys(want))
 	reached := func(id replication.StreamID) bool {
-		h, ok := c.cfg.Engine.Holding(id)
+		h, ok := c.cfg.Engine.Status.Holding(id)
 		return ok && h.Commit >= want[id].Commit
 	}
 	for behind := slices.Clone(ids); ctx.Err() == nil; backoff.Sleep(ctx, awaitPause) {
@@ -137,7 +130,7 @@ func (c *Checker) await(ctx context.Context, want holdings) holdings {
 // for each:
 //
 //	| stream | commit | missing | 1 if damaged |
-type holdings map[replication.StreamID]engine.Holding
+type holdings map[replication.StreamID]status.Holding
 
 func (list holdings) MarshalJSON() ([]byte, error) {
 	var packed []byte // null if there are none
@@ -159,18 +152,13 @@ func (list *holdings) UnmarshalJSON(text []byte) error {
 		return err
 	}
 	*list = make(holdings)
-	for len(packed) > 0 {
-		var fields [4]uint64
-		for i := range fields {
-			n, size := binary.Uvarint(packed)
-			if size <= 0 {
-				return errors.New("the list of replicas is malformed")
-			}
-			fields[i], packed = n, packed[size:]
-		}
-		(*list)[replication.StreamID(fields[0])] = engine.Holding{
-			Commit: replication.EntryID(fields[1]), Missing: fields[2], Damaged: fields[3] == 1,
-		}
+	d := codec.NewDecoder(packed)
+	for d.More() {
+		id := replication.StreamID(d.Uvarint())
+		(*list)[id] = status.Holding{Commit: replication.EntryID(d.Uvarint()), Missing: d.Uvarint(), Damaged: d.Uvarint() == 1}
+	}
+	if d.Err() != nil {
+		return errors.New("the list of replicas is malformed")
 	}
 	return nil
 }

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/scrub"
+	"github.com/walle-log/walle/engine/status"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -24,13 +26,13 @@ var replicasDesc = relation.SystemDesc("replicas", firstOID+3,
 func (w *schema) listReplicas(ctx context.Context, l listing) ([][]query.Value, error) {
 	aside, frozen := w.listAside(ctx, l)
 	list, err := w.memberStatuses(ctx, l)
-	var scrubbed map[replicaKey]engine.Scrubbed
+	var scrubbed map[replicaKey]scrub.Result
 	var sizes map[replicaKey]uint64
 	if l.needs(11, 14) {
-		scrubbed = askByNode(ctx, list, w.cluster.Engine.Scrubbed)
+		scrubbed = askByNode(ctx, list, w.cluster.Engine.Scrubber.Results)
 	}
 	if l.needs(16, 16) {
-		sizes = askByNode(ctx, list, w.cluster.Engine.Sizes)
+		sizes = askByNode(ctx, list, w.cluster.Engine.Status.Sizes)
 	}
 	var rows [][]query.Value
 	for _, st := range list {
@@ -62,14 +64,14 @@ func (w *schema) memberStatuses(ctx context.Context, l listing) ([]statusOf, err
 	for i, d := range l.streams {
 		list[i].desc = d
 		for _, n := range d.Config.Nodes() {
-			list[i].replicas = append(list[i].replicas, engine.ReplicaStatus{Node: n})
+			list[i].replicas = append(list[i].replicas, status.Replica{Node: n})
 		}
 	}
 	return list, nil
 }
 
 // standing is the columns from flush to damage.
-func standing(r engine.ReplicaStatus, tail replication.EntryID) []query.Value {
+func standing(r status.Replica, tail replication.EntryID) []query.Value {
 	damage := datum.Null
 	if r.Damage != "" {
 		damage = datum.String(r.Damage)
@@ -85,8 +87,8 @@ func standing(r engine.ReplicaStatus, tail replication.EntryID) []query.Value {
 }
 
 // verified is the columns of the scrub.
-func verified(k engine.Scrubbed) []query.Value {
-	if k == (engine.Scrubbed{}) {
+func verified(k scrub.Result) []query.Value {
+	if k == (scrub.Result{}) {
 		return make([]query.Value, 4)
 	}
 	at := datum.Null
@@ -117,7 +119,7 @@ func askByNode[T any](ctx context.Context, list []statusOf, ask func(context.Con
 				continue
 			}
 			q := open[r.Node]
-			if q == nil || len(q.ids) == engine.SizesMax {
+			if q == nil || len(q.ids) == rpc.MaxStreams {
 				q = &question{node: r.Node}
 				open[r.Node] = q
 				questions = append(questions, q)

@@ -48,7 +48,7 @@ func (h *hello) code(c *coder) {
 		c.b = append(c.b, h.json...)
 		return
 	}
-	h.json = c.next(len(c.b))
+	h.json = c.Next(len(c.Rest()))
 }
 
 func (h *hello) size() int { return len(h.json) }
@@ -74,7 +74,7 @@ func (n *Net) hello(ctx context.Context, addr string, h Hello) (answer Hello, er
 	if err != nil {
 		return answer, err
 	}
-	conn, err := n.newConn(addr, askWindow, dial)
+	conn, err := n.newConn(addr, askWindow, n.cfg.Network.Dial)
 	if err != nil {
 		return answer, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}

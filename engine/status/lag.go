@@ -1,0 +1,150 @@
+package status
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
+
+// Lag says why the replica of a stream on this node has not caught up.
+type Lag struct {
+	Stream replication.StreamID
+	Reason string // continues a sentence about the replica
+}
+
+// lagTimeout is how long the replicas of busy streams have to reach the commits that the others have reported.
+const lagTimeout = 500 * time.Millisecond
+
+// Lags returns the replicas on this node that lack entries which another member knew to be committed when the
+// call began, or of which that cannot be told. It needs one call to each peer for thousands of streams.
+func (in *Inspector) Lags(ctx context.Context, streams map[replication.StreamID]replication.Configuration) (lags []Lag) {
+	reported := in.commitsOfMembers(ctx, streams)
+	ctx, cancel := context.WithTimeout(ctx, lagTimeout)
+	defer cancel()
+	for id, config := range streams {
+		if reason := in.lag(ctx, id, config, reported); reason != "" {
+			lags = append(lags, Lag{id, reason})
+		}
+	}
+	return lags
+}
+
+// commits are the commits that one node knows, of the streams of which it has a replica.
+type commits map[replication.StreamID]replication.EntryID
+
+func (in *Inspector) lag(ctx context.Context, id replication.StreamID, config replication.Configuration, reported map[replication.NodeID]commits) string {
+	p, ok := in.cfg.Node.Progress(id)
+	if !ok {
+		return "is missing or damaged"
+	}
+	if !config.Majority(func(n replication.NodeID) bool { _, ok := reported[n][id]; return ok || n == in.cfg.Self }) {
+		return "cannot be compared, because no majority of the members answers"
+	}
+	var want replication.EntryID
+	for _, n := range config.Nodes() {
+		want = max(want, reported[n][id])
+	}
+	for p.Commit() < want && ctx.Err() == nil {
+		if changed := p.Changed(); p.Commit() < want {
+			select {
+			case <-changed:
+			case <-ctx.Done(): // what is still missing is counted below
+			}
+		}
+	}
+	missing := want - min(want, p.Commit())
+	for _, g := range p.Gaps() {
+		missing += g.Hi - g.Lo + 1
+	}
+	if missing > 0 {
+		return fmt.Sprintf("lacks %d of its entries", missing)
+	}
+	return ""
+}
+
+// commitsOfMembers asks the other members of some streams, within Config.Timeout.
+func (in *Inspector) commitsOfMembers(ctx context.Context, streams map[replication.StreamID]replication.Configuration) map[replication.NodeID]commits {
+	shared := make(map[replication.NodeID][]replication.StreamID)
+	for id, config := range streams {
+		for _, n := range config.Nodes() {
+			shared[n] = append(shared[n], id)
+		}
+	}
+	delete(shared, in.cfg.Self)
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout)
+	defer cancel()
+	reported := make(map[replication.NodeID]commits)
+	var asking sync.WaitGroup
+	for n, ids := range shared {
+		known := make(commits, len(ids))
+		reported[n] = known
+		asking.Go(func() { in.commitsOn(ctx, n, ids, streams, known) })
+	}
+	asking.Wait()
+	return reported
+}
+
+// commitsOn asks a node of any release.
+func (in *Inspector) commitsOn(
+	ctx context.Context, n replication.NodeID, ids []replication.StreamID,
+	configs map[replication.StreamID]replication.Configuration, into commits,
+) {
+	if errors.Is(in.askCommits(ctx, n, ids, into), rpc.ErrUnsupported) {
+		in.probeCommits(ctx, n, ids, configs, into)
+	}
+}
+
+func (in *Inspector) askCommits(ctx context.Context, n replication.NodeID, ids []replication.StreamID, into commits) error {
+	for some := range slices.Chunk(ids, rpc.MaxStreams) {
+		answer, err := in.cfg.Peers.Call(ctx, n, rpc.Commits, rpc.Encode(some...))
+		if err != nil {
+			return err
+		}
+		for w := rpc.Decode[uint64](answer); len(w) >= 2; w = w[2:] {
+			into[replication.StreamID(w[0])] = replication.EntryID(w[1])
+		}
+	}
+	return nil
+}
+
+// serveCommits answers rpc.Commits.
+func (in *Inspector) serveCommits(_ context.Context, request []byte) ([]byte, error) {
+	var answer []uint64
+	for _, id := range rpc.Decode[replication.StreamID](request) {
+		if p, ok := in.cfg.Node.Progress(id); ok {
+			answer = append(answer, uint64(id), uint64(p.Commit()))
+		}
+	}
+	return rpc.Encode(answer...), nil
+}
+
+// probesAtOnce is how many questions probeCommits has under way.
+const probesAtOnce = 1024
+
+// probeCommits is askCommits for a node of an older release, which has to be asked about each stream.
+func (in *Inspector) probeCommits(ctx context.Context, n replication.NodeID, ids []replication.StreamID, configs map[replication.StreamID]replication.Configuration, into commits) {
+	answers := make([]replication.Message, len(ids))
+	var probing errgroup.Group
+	probing.SetLimit(probesAtOnce)
+	for i, id := range ids {
+		only := replication.Configuration{Number: configs[id].Number, Members: []replication.NodeID{n}}
+		probing.Go(func() error {
+			answers[i] = in.cfg.Node.Ask(ctx, id, only, replication.Probe{}, true)[n].Msg
+			return nil
+		})
+	}
+	_ = probing.Wait() // it returns no errors
+	for i, id := range ids {
+		if s, ok := answers[i].(replication.Status); ok {
+			into[id] = s.Commit
+		}
+	}
+}

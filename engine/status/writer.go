@@ -1,0 +1,124 @@
+package status
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
+
+// Writer describes the writer of a stream.
+type Writer struct {
+	Term      replication.Term // a term that it has won, never one that it only tries to get
+	Name      string
+	Node      replication.NodeID
+	Claim     replication.ClaimID
+	Lease     time.Duration
+	Remaining time.Duration // of the lease
+}
+
+// WriterOf finds the writer of a stream in the answers of Replicas. A claim that is still waiting, or
+// has failed, is not the writer, although replicas may have promised it the greatest term.
+func (in *Inspector) WriterOf(ctx context.Context, id replication.StreamID, config replication.Configuration, replicas []Replica) (Writer, bool) {
+	config = in.cfg.Newest(id, config)
+	for _, s := range leases(replicas) {
+		if superseded(s, config, replicas) {
+			continue
+		}
+		term := s.Promised
+		if !s.Follows() { // only its node knows whether this is a new claim or a writer that rises
+			term = in.termOf(ctx, id, s.Claim)
+		}
+		if term != 0 {
+			return writerOf(s, term), true
+		}
+	}
+	return Writer{}, false
+}
+
+// CurrentWriter is WriterOf for the first majority that answers. Unlike Replicas, it does not wait for a member that is down.
+func (in *Inspector) CurrentWriter(ctx context.Context, id replication.StreamID, config replication.Configuration) (Writer, bool) {
+	var replicas []Replica
+	for n, s := range in.cfg.Statuses(ctx, id, in.cfg.Newest(id, config), false, in.cfg.Timeout) {
+		replicas = append(replicas, Replica{Node: n, Reached: true, Hosted: true, Status: s})
+	}
+	return in.WriterOf(ctx, id, config, replicas)
+}
+
+func writerOf(s replication.Status, term replication.Term) Writer {
+	return Writer{
+		Term: term, Name: s.Holder.String(), Node: s.Claim.Node, Claim: s.Claim, Lease: s.Lease, Remaining: s.Remaining,
+	}
+}
+
+// leases returns the statuses of the replicas that reserve the stream for a claim. Those that
+// follow their claim come first, and of those the ones with the newest term and the longest lease.
+func leases(replicas []Replica) (list []replication.Status) {
+	for _, r := range replicas {
+		if r.Status.Remaining > 0 && !r.Status.Claim.IsZero() {
+			list = append(list, r.Status)
+		}
+	}
+	followed := func(s replication.Status) replication.Term {
+		if s.Follows() {
+			return s.Promised
+		}
+		return 0
+	}
+	slices.SortFunc(list, func(a, b replication.Status) int {
+		return cmp.Or(cmp.Compare(followed(b), followed(a)), cmp.Compare(b.Remaining, a.Remaining))
+	})
+	return slices.CompactFunc(list, func(a, b replication.Status) bool { return a.Claim == b.Claim && a.Last == b.Last })
+}
+
+// superseded reports whether a later term has begun than the one that s has promised, or a majority
+// has promised later terms to other claims.
+func superseded(s replication.Status, config replication.Configuration, replicas []Replica) bool {
+	fences := make(map[replication.NodeID]bool)
+	for _, r := range replicas {
+		if r.Status.Last > s.Promised {
+			return true
+		}
+		fences[r.Node] = r.Status.Promised > s.Promised && r.Status.Claim != s.Claim
+	}
+	return config.Blocks(func(n replication.NodeID) bool { return fences[n] })
+}
+
+// termOf returns the term of a claim; 0 if it does not serve, or its node does not tell.
+func (in *Inspector) termOf(ctx context.Context, id replication.StreamID, claim replication.ClaimID) replication.Term {
+	return replication.Term(in.askClaim(ctx, rpc.ClaimTerm, id, claim))
+}
+
+// WriterSince returns when a writer's claim became ready; false if it has ended, or its node does not tell.
+func (in *Inspector) WriterSince(ctx context.Context, id replication.StreamID, w Writer) (time.Time, bool) {
+	since := in.askClaim(ctx, rpc.ClaimSince, id, w.Claim)
+	return time.UnixMicro(int64(since)).UTC(), since != 0
+}
+
+func (in *Inspector) askClaim(ctx context.Context, method string, id replication.StreamID, c replication.ClaimID) uint64 {
+	if c.Node == in.cfg.Self {
+		return in.claimHere(method, id, c.Nonce)
+	}
+	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout)
+	defer cancel()
+	return rpc.CallWord(ctx, in.cfg.Peers, c.Node, method, rpc.Encode(uint64(id), c.Nonce))
+}
+
+// serveClaim returns the handler of rpc.ClaimTerm or rpc.ClaimSince.
+func (in *Inspector) serveClaim(method string) rpc.Handler {
+	return func(_ context.Context, request []byte) ([]byte, error) {
+		w := rpc.Decode[uint64](request)
+		return rpc.Encode(in.claimHere(method, replication.StreamID(w[0]), w[1])), nil
+	}
+}
+
+func (in *Inspector) claimHere(method string, id replication.StreamID, nonce uint64) uint64 {
+	c := in.cfg.Serving(id, nonce)
+	if method == rpc.ClaimSince {
+		return uint64(c.Since)
+	}
+	return uint64(c.Term)
+}

@@ -82,10 +82,22 @@ func (d *Demo) serve(ctx context.Context, nodes *DemoNodes, start time.Time) err
 
 and try
 
+    -- A stream has one writer at a time: the session that has claimed it.
     CREATE STREAM IF NOT EXISTS messages (sender text, body text);
     CLAIM STREAM messages;
     INSERT INTO messages VALUES ('anna', 'hello');
     SELECT * FROM messages;
+
+    -- A shared stream takes appends from every session.
+    CREATE STREAM IF NOT EXISTS visits (page text) WITH (writers = 'any');
+    INSERT INTO visits VALUES ('/home'), ('/pricing');
+
+    -- A consumer keeps a reader's position.
+    CREATE CONSUMER IF NOT EXISTS stats ON visits;
+    CLAIM CONSUMER stats;
+    SELECT entry_id, page FROM visits WHERE entry_id = 1;
+    ACK CONSUMER stats TO 1;
+    SELECT name, entry_id, lag FROM walle.consumers;
 
 `, time.Since(start).Round(time.Millisecond), console, nodes.Addresses()[0])
 	return nodes.wait(ctx)

@@ -142,6 +142,9 @@ func TestDemo(t *testing.T) {
 		if n := strings.Count(out, "| hello\n"); n != run+1 || strings.Contains(out, "ERROR") {
 			t.Errorf("run %d: %d entries are shown:\n%s\n%s", run+1, n, lines, out)
 		}
+		if lag := fmt.Sprintf(" stats |        1 |   %d\n", 2*run+1); !strings.Contains(out, lag) {
+			t.Errorf("run %d: the consumer is not shown as %q:\n%s", run+1, lag, out)
+		}
 		stop()
 	}
 }
@@ -174,12 +177,13 @@ func startDemo(t *testing.T, bin, data string, port int) (printed string, stop f
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	kill := context.AfterFunc(ctx, func() { cmd.Process.Kill() }) // ends the reading, too
 	lines := bufio.NewScanner(out)
-	for !strings.Contains(printed, "SELECT ") && lines.Scan() {
+	const last = "FROM walle.consumers;"
+	for !strings.Contains(printed, last) && lines.Scan() {
 		printed += lines.Text() + "\n"
 	}
-	if !strings.Contains(printed, "SELECT ") {
+	if !strings.Contains(printed, last) {
 		cancel()
-		t.Fatalf("the demo suggests no SELECT:\n%s", printed)
+		t.Fatalf("the demo's suggestions do not end with %q:\n%s", last, printed)
 	}
 	return printed, func() {
 		defer cancel()

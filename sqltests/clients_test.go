@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -69,12 +70,14 @@ func play(t *testing.T, file, dsn string, steps []step) {
 // kindListed is where psql 18 names the kind of relation that was asked for. Earlier versions say "relation".
 var kindListed = regexp.MustCompile(`^ *List of \w+|^Did not find any \w+`)
 
-// masked is output without what depends on psql's version, and without the last column of a claim, which is the
-// time that is left of it.
+// masked is output without what depends on psql's version, and without a claim's valid_ms and stream_id.
 func (s step) masked(output string) string {
 	output = kindListed.ReplaceAllString(output, "")
 	if !strings.HasPrefix(s.statement, "CLAIM") && !strings.HasPrefix(s.statement, "RENEW") {
 		return output
+	}
+	if strings.Contains(s.statement, " CONSUMER ") { // next_entry_id lies between the two
+		return regexp.MustCompile(`(?m) +\d+( \| +\d+ \|) +\d+$`).ReplaceAllString(output, "$1")
 	}
 	return regexp.MustCompile(`(?m)\d+$`).ReplaceAllString(output, "")
 }
@@ -96,14 +99,30 @@ func fenced(t *testing.T, file, language string) (blocks []string, lines []int) 
 	return blocks, lines
 }
 
-// TestREADME fails where the session of the README does not do what it shows.
+// TestREADME fails where the SQL of the README does not do what its comments say.
 func TestREADME(t *testing.T) {
 	t.Parallel()
-	c := cluster(t, 3)
-	sessions, lines := fenced(t, "../README.md", "psql")
-	for i, text := range sessions {
-		play(t, "README.md", c.DSN(1), transcript(text, lines[i]))
+	blocks, _ := fenced(t, "../README.md", "sql")
+	recorded, err := os.ReadFile("testdata/readme.txt")
+	if err != nil {
+		t.Fatal(err)
 	}
+	steps := transcript(string(recorded), 1)
+	var statements []string
+	for _, s := range steps {
+		statements = append(statements, s.statement)
+	}
+	if shown := regexp.MustCompile(`(?m)^\w.*?;`).FindAllString(blocks[0], -1); !slices.Equal(shown, statements) {
+		t.Errorf("the README has the statements\n%q\nbut testdata/readme.txt has\n%q", shown, statements)
+	}
+	play(t, "testdata/readme.txt", cluster(t, 3).DSN(1), steps)
+}
+
+// TestPsqlGuide fails where the session of the guide does not do what it shows.
+func TestPsqlGuide(t *testing.T) {
+	t.Parallel()
+	sessions, lines := fenced(t, "../docs/guide/psql.md", "psql")
+	play(t, "psql.md", cluster(t, 3).DSN(1), transcript(sessions[0], lines[0]))
 }
 
 // TestPsql fails where psql shows a stream otherwise than PostgreSQL would show such a table.

@@ -57,15 +57,15 @@ func TestLeader(t *testing.T) {
 	}
 }
 
-// TestLeaderInREADME fails where the README shows other code than the example has.
-func TestLeaderInREADME(t *testing.T) {
+// TestLeaderInGuide fails where the guide shows other code than the example has.
+func TestLeaderInGuide(t *testing.T) {
 	source, err := os.ReadFile("../examples/leader/main.go")
 	if err != nil {
 		t.Fatal(err)
 	}
-	blocks, _ := fenced(t, "../README.md", "go")
+	blocks, _ := fenced(t, "../docs/guide/leader.md", "go")
 	if !strings.HasSuffix(strings.ReplaceAll(string(source), "\n\t", "\n"), blocks[0]+"}\n") {
-		t.Error("the README's Go code is not the end of examples/leader/main.go")
+		t.Error("the guide's Go code is not the end of examples/leader/main.go")
 	}
 }
 

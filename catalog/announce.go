@@ -17,7 +17,7 @@ func (c *Catalog) announce(ctx context.Context) {
 		return
 	}
 	close(c.announced)
-	for replaced := c.Watch(); c.Snapshot().cluster < VersionPlacement; replaced = c.Watch() {
+	for replaced := c.Watch(); c.Snapshot().ClusterVersion() < VersionPlacement; replaced = c.Watch() {
 		select {
 		case <-replaced:
 		case <-ctx.Done():
@@ -62,8 +62,8 @@ func RefusedBy(err error) (*RefusedError, bool) {
 	return &RefusedError{strings.TrimSpace(e.Detail + " " + e.Hint)}, true
 }
 
-// as returns n as a catalog of a cluster version has it.
-func (n Node) as(v ClusterVersion) Node {
+// As returns n as a catalog of a cluster version has it.
+func (n Node) As(v ClusterVersion) Node {
 	if v < VersionPlacement {
 		n.Region, n.Zone = "", ""
 	}
@@ -78,27 +78,26 @@ func (c *Catalog) announceOnce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if n, ok := s.NodeByID(c.cfg.Self.ID); ok && n == c.cfg.Self.as(s.cluster) {
+	if n, ok := s.NodeByID(c.cfg.Self.ID); ok && n == c.cfg.Self.As(s.ClusterVersion()) {
 		return nil
 	}
 	if err := s.Refusal(c.cfg.Self); err != nil {
 		return err
 	}
-	_, err = c.propose(ctx, "announce", &nodeAnnounced{Node: c.cfg.Self})
+	_, err = c.propose(ctx, "announce", &NodeAnnounced{Node: c.cfg.Self})
 	return err
 }
 
 // announceThrough asks another node to announce this one. A node that has moved may reach
 // too few others, and those of older releases learn its new address only from the catalog.
 func (c *Catalog) announceThrough(ctx context.Context, alone error) error {
-	e := &encoder{as: c.Snapshot().cluster}
-	e.node(&c.cfg.Self)
+	body := EncodeNode(c.Snapshot().ClusterVersion(), c.cfg.Self)
 	for _, n := range c.Snapshot().Nodes() {
 		if n.ID == c.cfg.Self.ID {
 			continue
 		}
 		call, cancel := context.WithTimeout(ctx, callTimeout)
-		_, err := c.cfg.Peers.Call(call, n.ID, methodAnnounce, e.buf)
+		_, err := c.cfg.Peers.Call(call, n.ID, methodAnnounce, body)
 		cancel()
 		if err == nil {
 			return nil
@@ -112,23 +111,30 @@ func (c *Catalog) announceThrough(ctx context.Context, alone error) error {
 
 // serveAnnounce announces another node, which cannot do it itself.
 func (c *Catalog) serveAnnounce(ctx context.Context, body []byte) error {
-	ch := &nodeAnnounced{}
-	err := ch.decodeAs(VersionPlacement, body)
+	n, err := DecodeNode(VersionPlacement, body)
 	if err != nil {
-		err = ch.decodeAs(VersionFirst, body) // from a node that does not know that all are upgraded
+		n, err = DecodeNode(VersionFirst, body) // from a node that does not know that all are upgraded
 	}
 	if err != nil {
 		return &engine.Error{Op: "announce", Kind: engine.KindInvalid, Err: err}
 	}
-	if known, ok := c.Snapshot().NodeByID(ch.Node.ID); ok && known == ch.Node {
+	if known, ok := c.Snapshot().NodeByID(n.ID); ok && known == n {
 		return nil
 	}
-	_, err = c.propose(ctx, "announce", ch)
+	_, err = c.propose(ctx, "announce", &NodeAnnounced{Node: n})
 	return err
 }
 
-func (c *nodeAnnounced) decodeAs(v ClusterVersion, body []byte) error {
-	d := &decoder{buf: body, as: v}
-	c.decode(d)
-	return d.finish()
+// EncodeNode returns n in the format of a cluster version.
+func EncodeNode(as ClusterVersion, n Node) []byte {
+	e := &encoder{as: as}
+	e.node(&n)
+	return e.buf
+}
+
+// DecodeNode is the inverse of EncodeNode.
+func DecodeNode(as ClusterVersion, buf []byte) (n Node, err error) {
+	d := &decoder{buf: buf, as: as}
+	d.node(&n)
+	return n, d.finish()
 }

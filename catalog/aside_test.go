@@ -29,7 +29,7 @@ func (f *fixture) settled(i int, name string, members int) (d catalog.Desc) {
 	f.t.Helper()
 	f.await("complete members", func() bool {
 		d, _ = f.catalogs[i].Snapshot().Stream(name)
-		return d.Config.Old == nil && len(d.Config.Members) == members && !d.Handover.Open && !d.Gathers()
+		return d.Config.Old == nil && len(d.Config.Members) == members && !d.Backfill.Open && !d.IsRecovering()
 	})
 	return d
 }
@@ -50,7 +50,7 @@ func TestFormerMemberKeepsCopy(t *testing.T) {
 	d = f.move("s", "n2", "n3", "n4")
 	former := f.Nodes[0]
 	f.await("a copy that is set aside", func() bool { return !former.Engine.Hosts(d.ID) && former.Engine.Keeps(d.ID) })
-	if lent := f.catalogs[0].Snapshot().Lent(former.Peer.ID); len(lent) != 1 {
+	if lent := f.catalogs[0].Snapshot().StillNeeded(former.Peer.ID); len(lent) != 1 {
 		t.Errorf("the catalog says that the members need %d copies of n1", len(lent))
 	}
 	if left := f.catalogs[0].Snapshot().Without([]replication.NodeID{f.Nodes[2].Peer.ID}); len(left.Partial) != 1 {
@@ -93,7 +93,7 @@ func TestVoidCopyStays(t *testing.T) {
 	f.wantEntries(1, d, "known", "new")
 
 	n2, _ := s.Node("n2")
-	if got := f.catalogs[0].Kept(f.ctx, s, nil)[n2.ID][d.ID]; len(got) != 1 || !got[0].Void || got[0].Tail != 2 {
+	if got := f.catalogs[0].SetAside(f.ctx, s, nil)[n2.ID][d.ID]; len(got) != 1 || !got[0].Void || got[0].Tail != 2 {
 		t.Fatalf("n2 keeps %+v", got)
 	}
 	if got, want := f.readAside(1, d), []string{"known", "lost"}; !slices.Equal(got, want) {
@@ -163,7 +163,7 @@ func TestSurvivorStaysFrozen(t *testing.T) {
 	}()
 	const former, member = 0, 2
 	for _, i := range []int{former, member} {
-		f.await("the gathering", func() bool { now, _ := f.catalogs[i].Snapshot().Stream("s"); return now.Gathers() })
+		f.await("the gathering", func() bool { now, _ := f.catalogs[i].Snapshot().Stream("s"); return now.IsRecovering() })
 	}
 	cancel()
 	<-ended
@@ -228,7 +228,7 @@ func TestRecoverOldCatalog(t *testing.T) {
 	if _, err := f.catalogs[0].ChangeNode(f.ctx, "n4", catalog.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
 		t.Fatalf("the node for which the recovery waits is dropped without force: %v", err)
 	}
-	if len(f.catalogs[0].Snapshot().Lent(f.Nodes[3].Peer.ID)) != 1 {
+	if len(f.catalogs[0].Snapshot().StillNeeded(f.Nodes[3].Peer.ID)) != 1 {
 		t.Error("the node for which the recovery waits would count as drained")
 	}
 
@@ -259,7 +259,7 @@ func TestDropNodeWithVoidCopy(t *testing.T) {
 	n4, _ := s.Node("n4")
 	f.await("a connection", func() bool { return f.alive(0)(n4.ID) })
 	_, err := c.ChangeNode(f.ctx, "n4", catalog.NodeDropped, false)
-	if e := wantKind(t, err, engine.KindNodeInUse); e.Hint != catalog.HintStranded {
+	if e := wantKind(t, err, engine.KindNodeInUse); e.Hint != catalog.HintOrphaned {
 		t.Fatal(e.Detail)
 	}
 	if err := c.DiscardCopy(f.ctx, s, n4, d.ID); err != nil {

@@ -65,9 +65,9 @@ func (c *Catalog) identify(ctx context.Context, addresses []string) (uint64, err
 		switch {
 		case a.err != nil:
 		case a.number == c.cfg.Number:
-			return 0, invalid(fmt.Sprintf("%s is a node of this cluster.", a.addr), "Give the addresses of another cluster. To name this one, use ALTER CLUSTER walle RENAME TO.")
+			return 0, Invalid(fmt.Sprintf("%s is a node of this cluster.", a.addr), "Give the addresses of another cluster. To name this one, use ALTER CLUSTER walle RENAME TO.")
 		case a.number != found.number:
-			return 0, invalid(fmt.Sprintf("%s and %s are nodes of two clusters.", found.addr, a.addr), "Give each cluster a name of its own.")
+			return 0, Invalid(fmt.Sprintf("%s and %s are nodes of two clusters.", found.addr, a.addr), "Give each cluster a name of its own.")
 		}
 	}
 	return found.number, err

@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -41,7 +42,7 @@ const (
 // reached, this node becomes the writer; and while the other one still renews its lease, other
 // nodes are asked to pass the change on. If the change is appended twice by that, it counts once.
 func (c *Catalog) forward(ctx context.Context, to way, body []byte) error {
-	err := c.handOver(ctx, to, body)
+	err := c.sendChange(ctx, to, body)
 	if err == nil {
 		return nil
 	}
@@ -62,12 +63,12 @@ func (c *Catalog) forward(ctx context.Context, to way, body []byte) error {
 func (c *Catalog) relay(ctx context.Context, writer replication.NodeID, body []byte, failed error) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	through := slices.DeleteFunc(slices.Clone(c.Snapshot().system.Nodes()), func(n replication.NodeID) bool { return n == writer || n == c.cfg.Self.ID })
+	through := slices.DeleteFunc(slices.Clone(c.Snapshot().System().Nodes()), func(n replication.NodeID) bool { return n == writer || n == c.cfg.Self.ID })
 	outcomes := make(chan error, len(through))
 	for _, n := range through {
 		go func() {
 			to := way{node: n, relayed: true}
-			err := c.handOver(ctx, to, body)
+			err := c.sendChange(ctx, to, body)
 			if err == nil {
 				c.writer.setWay(to)
 			}
@@ -91,8 +92,8 @@ func unreached(err error) bool {
 	return errors.Is(err, engine.ErrNotSent) || engine.KindOf(err) == engine.KindUnknown
 }
 
-// handOver sends a change to one node.
-func (c *Catalog) handOver(ctx context.Context, to way, body []byte) error {
+// sendChange sends a change to one node.
+func (c *Catalog) sendChange(ctx context.Context, to way, body []byte) error {
 	method, timeout := methodAppend, directTimeout
 	if to.relayed {
 		method, timeout = methodRelay, relayTimeout
@@ -173,7 +174,7 @@ func (c *Catalog) serveRelay(ctx context.Context, body []byte) error {
 	if to.node == 0 || to.relayed {
 		return &engine.Error{Op: "append", Stream: replication.SystemStream, Kind: engine.KindNotClaimed}
 	}
-	err := c.handOver(ctx, to, body)
+	err := c.sendChange(ctx, to, body)
 	if err != nil {
 		c.writer.setWay(way{}) // the writer may have changed
 	}
@@ -191,16 +192,17 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 	for _, n := range c.others() {
 		asking.Go(func() {
 			body, err := c.cfg.Peers.Call(ctx, n, methodSystem, nil)
-			d := &decoder{buf: body, as: VersionNewest}
-			if config, recovery, nodes := d.system(); err == nil && d.finish() == nil && config.Number > 1 {
-				c.cfg.Met(nodes)
-				// These fail only when the node stops.
-				if recovery.voids(c.cfg.Self.ID) {
-					_ = c.cfg.Engine.Void(replication.SystemStream, config.Recovered)
-				}
-				_ = c.goBySystem(config)
-				c.rememberSystem(&systemAnswer{config.Number, body})
+			info, malformed := DecodeSystemInfo(body)
+			if err != nil || malformed != nil || info.Config.Number <= 1 {
+				return
 			}
+			c.cfg.Met(info.Nodes)
+			// These fail only when the node stops.
+			if info.Recovery.Voids(c.cfg.Self.ID) {
+				_ = c.cfg.Engine.Void(replication.SystemStream, info.Config.Recovered)
+			}
+			_ = c.applySystemConfig(info.Config)
+			c.rememberSystem(&systemAnswer{info.Config.Number, body})
 		})
 	}
 	asking.Wait()
@@ -227,7 +229,7 @@ func (c *Catalog) rememberSystem(a *systemAnswer) {
 func (c *Catalog) serveSystem() []byte {
 	select {
 	case <-c.caughtUp:
-		if s := c.Snapshot(); s.system.Number >= c.heardSystem.Load().number {
+		if s := c.Snapshot(); s.System().Number >= c.heardSystem.Load().number {
 			return systemOf(s).body
 		}
 	default:
@@ -236,17 +238,15 @@ func (c *Catalog) serveSystem() []byte {
 }
 
 func systemOf(s *Snapshot) *systemAnswer {
-	e := &encoder{as: VersionNewest}
-	e.system(s)
-	return &systemAnswer{s.system.Number, e.buf}
+	return &systemAnswer{s.System().Number, s.EncodeSystemInfo()}
 }
 
-// goBySystem makes this node go by a configuration of the system stream before it has caught up. If it is a member, it
+// applySystemConfig makes this node go by a configuration of the system stream before it has caught up. If it is a member, it
 // gets its replica now: there may be no majority without it, and so nothing to catch up with.
 //
 // An empty replica must not take the place of one that this node has deleted. But a node saves the configuration without
 // it before it leaves (see adopt), and from then on it ignores the earlier ones, also after a restart.
-func (c *Catalog) goBySystem(config replication.Configuration) error {
+func (c *Catalog) applySystemConfig(config replication.Configuration) error {
 	e, self := c.cfg.Engine, c.cfg.Self.ID
 	recovered := e.Recovered(replication.SystemStream)
 	if err := e.Configure(replication.SystemStream, config); err != nil {
@@ -273,29 +273,39 @@ func (c *Catalog) others() (others []replication.NodeID) {
 	return others
 }
 
-// system writes where the system stream is, and all nodes with their addresses.
-func (e *encoder) system(s *Snapshot) {
+// SystemInfo is what a node tells one that cannot read the system stream: where that is, and how to reach all nodes.
+type SystemInfo struct {
+	Config   replication.Configuration
+	Recovery Recovery
+	Nodes    []Node
+}
+
+// EncodeSystemInfo returns the SystemInfo of s, encoded.
+func (s *Snapshot) EncodeSystemInfo() []byte {
+	e := &encoder{as: VersionNewest}
 	e.configuration(s.system)
 	e.recovery(s.recovery)
 	e.uvarint(uint64(len(s.nodes)))
 	for i := range s.nodes {
 		e.node(&s.nodes[i].Node)
 	}
+	return e.buf
 }
 
-func (d *decoder) system() (replication.Configuration, Recovery, []Node) {
-	config, recovery := d.configuration(), d.recovery()
-	var nodes []Node
+// DecodeSystemInfo is the inverse of EncodeSystemInfo.
+func DecodeSystemInfo(buf []byte) (SystemInfo, error) {
+	d := &decoder{buf: buf, as: VersionNewest}
+	info := SystemInfo{Config: d.configuration(), Recovery: d.recovery()}
 	for n := d.uvarint(); n > 0 && !d.bad; n-- {
 		var node Node
 		d.node(&node)
-		nodes = append(nodes, node)
+		info.Nodes = append(info.Nodes, node)
 	}
-	return config, recovery, nodes
+	return info, d.finish()
 }
 
 func checkChange(body []byte) error {
-	if _, _, err := decodeChange(body); err != nil {
+	if _, _, err := DecodeChange(body); err != nil {
 		return &engine.Error{Op: "append", Kind: engine.KindInvalid, Err: err}
 	}
 	return nil
@@ -303,12 +313,11 @@ func checkChange(body []byte) error {
 
 // serveReached returns once this node's snapshot shows a version.
 func (c *Catalog) serveReached(ctx context.Context, body []byte) error {
-	d := &decoder{buf: body}
-	version := replication.EntryID(d.uvarint())
-	if err := d.finish(); err != nil {
-		return &engine.Error{Op: "call", Kind: engine.KindInvalid, Err: err}
+	version, size := binary.Uvarint(body)
+	if size <= 0 || size < len(body) {
+		return &engine.Error{Op: "call", Kind: engine.KindInvalid, Err: ErrMalformed}
 	}
-	_, err := c.waitVersion(ctx, version)
+	_, err := c.waitVersion(ctx, replication.EntryID(version))
 	return err
 }
 
@@ -316,8 +325,6 @@ func (c *Catalog) serveReached(ctx context.Context, body []byte) error {
 func (c *Catalog) hasReached(ctx context.Context, node replication.NodeID, version replication.EntryID) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	e := &encoder{}
-	e.uvarint(uint64(version))
-	_, err := c.cfg.Peers.Call(ctx, node, methodReached, e.buf)
+	_, err := c.cfg.Peers.Call(ctx, node, methodReached, binary.AppendUvarint(nil, uint64(version)))
 	return engine.FromPeer(err)
 }

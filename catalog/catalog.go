@@ -160,8 +160,8 @@ type Catalog struct {
 	heardSystem atomic.Pointer[systemAnswer] // the newest that findSystem has got, or that was committed here at the start
 	undone      atomic.Pointer[Snapshot]     // this node's catalog before a recovery undid changes in it, until search has used it
 
-	embargoes embargoes
-	limited   limited
+	leaseWaits leaseWaits
+	limited    limited
 
 	rightsQueue rightsQueue
 }
@@ -177,7 +177,7 @@ type current struct {
 func SystemConfiguration(founders []Node) replication.Configuration {
 	byName := slices.SortedFunc(slices.Values(founders), func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
 	c := replication.Configuration{Number: 1}
-	for _, n := range byName[:min(len(byName), systemReplicasDefault)] {
+	for _, n := range byName[:min(len(byName), SystemReplicasDefault)] {
 		c.Members = append(c.Members, n.ID)
 	}
 	slices.Sort(c.Members)
@@ -195,7 +195,7 @@ func Open(cfg Config) (*Catalog, error) {
 		announced: make(chan struct{}), caughtUp: make(chan struct{}), saves: make(chan struct{}, 1),
 		limited:     limited{some: make(chan struct{}, 1), streams: make(map[replication.StreamID]bool)},
 		rightsQueue: rightsQueue{running: make(chan struct{}, 1)},
-		embargoes:   embargoes{begun: make(chan struct{}, 1), ends: make(map[embargo]time.Time)},
+		leaseWaits:  leaseWaits{begun: make(chan struct{}, 1), ends: make(map[RecoveryID]time.Time)},
 	}
 	f, err := c.load()
 	if err != nil {
@@ -215,11 +215,11 @@ func Open(cfg Config) (*Catalog, error) {
 	if err != nil {
 		return nil, err
 	}
-	c.system = f.now.system
+	c.system = f.Now().System()
 	if lost.System > c.system.Number {
 		c.system = lost.alone(cfg.Self.ID)
-	} else if f.now.recovery.voids(cfg.Self.ID) { // otherwise the node would read the changes that the recovery has undone
-		if err := c.cfg.Engine.Void(replication.SystemStream, f.now.system.Recovered); err != nil {
+	} else if f.Now().SystemDesc().Recovery.Voids(cfg.Self.ID) { // otherwise the node would read the changes that the recovery has undone
+		if err := c.cfg.Engine.Void(replication.SystemStream, f.Now().System().Recovered); err != nil {
 			return nil, err
 		}
 	}
@@ -228,7 +228,7 @@ func Open(cfg Config) (*Catalog, error) {
 			return nil, err
 		}
 	}
-	if err := c.cfg.Engine.SetSources(replication.SystemStream, f.now.Sources(f.now.systemDesc())); err != nil {
+	if err := c.cfg.Engine.SetSources(replication.SystemStream, f.Now().Sources(f.Now().SystemDesc())); err != nil {
 		return nil, err
 	}
 	if c.system.Has(c.cfg.Self.ID) {
@@ -239,7 +239,7 @@ func Open(cfg Config) (*Catalog, error) {
 	committed, recalled := c.recall(f)
 	c.rememberSystem(systemOf(committed))
 	c.current.Store(&current{snapshot: recalled, replaced: make(chan struct{})})
-	c.saved.Store(uint64(f.now.version))
+	c.saved.Store(uint64(f.Now().Version()))
 	c.running.Go(func() { (&updater{catalog: c, fold: f, lost: lost}).run(c.closing) })
 	c.running.Go(func() { c.saver.run(c.closing) })
 	c.running.Go(func() { c.keepFresh(c.closing) })
@@ -251,7 +251,7 @@ func Open(cfg Config) (*Catalog, error) {
 	c.running.Go(func() { c.gather(c.closing) })
 	c.running.Go(c.abroad.run)
 	c.cfg.Engine.OnUnknown(func(ctx context.Context) { _, _ = c.Refresh(ctx) }) // if it fails, the read reports its own error
-	c.running.Go(func() { c.liftEmbargoes(c.closing) })
+	c.running.Go(func() { c.endLeaseWaits(c.closing) })
 	c.running.Go(func() { c.trim(c.closing) })
 	return c, nil
 }

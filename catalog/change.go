@@ -9,24 +9,24 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// requestID identifies one request for a change, so that an entry counts once even if a
+// RequestID identifies one request for a change, so that an entry counts once even if a
 // retry has appended it twice. It is random.
-type requestID uint64
+type RequestID uint64
 
-// change is the content of one entry of the system stream. The structs below are its
+// Change is the content of one entry of the system stream. The structs below are its
 // kinds.
-type change interface {
+type Change interface {
 	kind() byte
 	encode(*encoder)
 	decode(*decoder)
 }
 
-// nodeAnnounced gives a node's addresses and versions. It adds the node if its identity is
+// NodeAnnounced gives a node's addresses and versions. It adds the node if its identity is
 // new.
-type nodeAnnounced struct{ Node Node }
+type NodeAnnounced struct{ Node Node }
 
-// streamCreated creates a stream. The stream's id is that of the entry, plus firstStream.
-type streamCreated struct {
+// StreamCreated creates a stream. The stream's id is that of the entry, plus firstStream.
+type StreamCreated struct {
 	Name      string
 	Members   []replication.NodeID
 	Lease     time.Duration
@@ -43,111 +43,111 @@ type streamCreated struct {
 	Reads     string        // as in CreateRequest
 }
 
-func (c *streamCreated) ref() Ref { return Ref{Name: c.Name, Consumer: c.Consumer != nil} }
+func (c *StreamCreated) ref() Ref { return Ref{Name: c.Name, Consumer: c.Consumer != nil} }
 
-func (c *streamCreated) owner() rights.OID { return cmp.Or(c.Owner, rights.Bootstrap) }
+func (c *StreamCreated) owner() rights.OID { return cmp.Or(c.Owner, rights.Bootstrap) }
 
-// streamDropped is a tombstone: the members delete their replicas. It has no effect if the
+// StreamDropped is a tombstone: the members delete their replicas. It has no effect if the
 // stream has another name by then, because the statement meant the stream with that name.
-type streamDropped struct {
+type StreamDropped struct {
 	ID    replication.StreamID
 	Named string // "" matches any name: written before VersionNames
 	// Cascade drops the stream's consumers too. Without it, the change has no effect if there are any.
 	Cascade bool
 }
 
-// streamAltered changes a stream's name or options. It has no effect if the stream no
+// StreamAltered changes a stream's name or options. It has no effect if the stream no
 // longer has the name by which the statement found it.
-type streamAltered struct {
+type StreamAltered struct {
 	ID    replication.StreamID
 	Name  string        // "" keeps it
 	Lease time.Duration // 0 keeps it
-	Named string        // as in streamDropped
+	Named string        // as in StreamDropped
 	// Retention changes the stream's; 0 keeps a limit, and NoLimit removes it.
 	Retention Retention
-	Place     *placeAltered // nil keeps where the replicas are
+	Place     *PlaceAltered // nil keeps where the replicas are
 	MaxLease  time.Duration // 0 keeps it, and NoLimit removes it
 	Metrics   Switch
 	Hold      Switch // of a consumer
 }
 
-// placeAltered changes where the replicas of a stream are. The whole change has no effect unless the
+// PlaceAltered changes where the replicas of a stream are. The whole change has no effect unless the
 // stream's configuration has number From.
-type placeAltered struct {
+type PlaceAltered struct {
 	From    replication.ConfigNumber
 	Members []replication.NodeID // nil keeps them
 	Pinned  bool                 // as in Desc
 	Regions []string             // as in Desc
-	// Replicas is how many the stream should have, even if the change is reverted. It is stored from VersionCopies on.
+	// Replicas is how many the stream should have, even if the change is reverted. It is stored from Version6 on.
 	Replicas int
 }
 
 // The numbers of the kinds are part of the format: never change or reuse one.
-func (*nodeAnnounced) kind() byte    { return 1 }
-func (*streamCreated) kind() byte    { return 2 }
-func (*streamDropped) kind() byte    { return 3 }
-func (*streamAltered) kind() byte    { return 4 }
-func (*streamMoved) kind() byte      { return 5 }
-func (*nodeChanged) kind() byte      { return 6 }
-func (*streamRecovered) kind() byte  { return 7 }
-func (*streamRestored) kind() byte   { return 9 }
-func (*clusterRecovered) kind() byte { return 10 }
-func (*rightsChanged) kind() byte    { return 11 }
-func (*versionRaised) kind() byte    { return 12 }
-func (*systemSized) kind() byte      { return 13 }
-func (*streamFilled) kind() byte     { return 14 }
-func (*embargoesLifted) kind() byte  { return 15 }
-func (*streamGathered) kind() byte   { return 16 }
-func (*streamFound) kind() byte      { return 17 }
-func (*leaseNoted) kind() byte       { return 18 }
-func (*columnsAltered) kind() byte   { return 19 }
-func (*nodeSearched) kind() byte     { return 20 }
-func (*consumerStarted) kind() byte  { return 21 }
+func (*NodeAnnounced) kind() byte    { return 1 }
+func (*StreamCreated) kind() byte    { return 2 }
+func (*StreamDropped) kind() byte    { return 3 }
+func (*StreamAltered) kind() byte    { return 4 }
+func (*StreamMoved) kind() byte      { return 5 }
+func (*NodeChanged) kind() byte      { return 6 }
+func (*StreamRecovered) kind() byte  { return 7 }
+func (*StreamRestored) kind() byte   { return 9 }
+func (*ClusterRecovered) kind() byte { return 10 }
+func (*RightsChanged) kind() byte    { return 11 }
+func (*VersionRaised) kind() byte    { return 12 }
+func (*SystemSized) kind() byte      { return 13 }
+func (*StreamBackfilled) kind() byte { return 14 }
+func (*LeaseWaitsEnded) kind() byte  { return 15 }
+func (*StreamResumed) kind() byte    { return 16 }
+func (*StreamFound) kind() byte      { return 17 }
+func (*LeaseNoted) kind() byte       { return 18 }
+func (*ColumnsAltered) kind() byte   { return 19 }
+func (*NodeSearched) kind() byte     { return 20 }
+func (*ConsumerStarted) kind() byte  { return 21 }
 
-func newChange(kind byte) change {
+func newChange(kind byte) Change {
 	switch kind {
 	case 1:
-		return new(nodeAnnounced)
+		return new(NodeAnnounced)
 	case 2:
-		return new(streamCreated)
+		return new(StreamCreated)
 	case 3:
-		return new(streamDropped)
+		return new(StreamDropped)
 	case 4:
-		return new(streamAltered)
+		return new(StreamAltered)
 	case 5:
-		return new(streamMoved)
+		return new(StreamMoved)
 	case 6:
-		return new(nodeChanged)
+		return new(NodeChanged)
 	case 7:
-		return new(streamRecovered)
+		return new(StreamRecovered)
 	case 10:
-		return new(clusterRecovered)
+		return new(ClusterRecovered)
 	case 8:
-		return new(clusterChanged)
+		return new(ClusterChanged)
 	case 9:
-		return new(streamRestored)
+		return new(StreamRestored)
 	case 11:
-		return new(rightsChanged)
+		return new(RightsChanged)
 	case 12:
-		return new(versionRaised)
+		return new(VersionRaised)
 	case 13:
-		return new(systemSized)
+		return new(SystemSized)
 	case 14:
-		return new(streamFilled)
+		return new(StreamBackfilled)
 	case 15:
-		return new(embargoesLifted)
+		return new(LeaseWaitsEnded)
 	case 16:
-		return new(streamGathered)
+		return new(StreamResumed)
 	case 17:
-		return new(streamFound)
+		return new(StreamFound)
 	case 18:
-		return new(leaseNoted)
+		return new(LeaseNoted)
 	case 19:
-		return new(columnsAltered)
+		return new(ColumnsAltered)
 	case 20:
-		return new(nodeSearched)
+		return new(NodeSearched)
 	case 21:
-		return new(consumerStarted)
+		return new(ConsumerStarted)
 	}
 	return nil
 }
@@ -160,8 +160,8 @@ func newChange(kind byte) change {
 // request is little endian. Numbers are uvarints; strings and lists begin with their
 // length. New fields go to the end, under a new cluster version.
 
-// encodeChange returns the entry for c in the format of a cluster version.
-func encodeChange(as ClusterVersion, req requestID, c change) []byte {
+// EncodeChange returns the entry for c in the format of a cluster version.
+func EncodeChange(as ClusterVersion, req RequestID, c Change) []byte {
 	e := &encoder{as: as}
 	e.byte(byte(as))
 	e.byte(c.kind())
@@ -170,9 +170,9 @@ func encodeChange(as ClusterVersion, req requestID, c change) []byte {
 	return e.buf
 }
 
-// decodeChange is the inverse of encodeChange. An unknown version or kind is an error: the
+// DecodeChange is the inverse of EncodeChange. An unknown version or kind is an error: the
 // fold cannot go on without the entry.
-func decodeChange(buf []byte) (requestID, change, error) {
+func DecodeChange(buf []byte) (RequestID, Change, error) {
 	d := &decoder{buf: buf}
 	d.as = ClusterVersion(d.byte())
 	if d.as < VersionFirst || d.as > VersionNewest {
@@ -183,15 +183,15 @@ func decodeChange(buf []byte) (requestID, change, error) {
 	if c == nil {
 		return 0, nil, fmt.Errorf("catalog entry of unknown kind %d", kind)
 	}
-	req := requestID(d.fixed64())
+	req := RequestID(d.fixed64())
 	c.decode(d)
 	return req, c, d.finish()
 }
 
-func (c *nodeAnnounced) encode(e *encoder) { e.node(&c.Node) }
-func (c *nodeAnnounced) decode(d *decoder) { d.node(&c.Node) }
+func (c *NodeAnnounced) encode(e *encoder) { e.node(&c.Node) }
+func (c *NodeAnnounced) decode(d *decoder) { d.node(&c.Node) }
 
-func (c *streamCreated) encode(e *encoder) {
+func (c *StreamCreated) encode(e *encoder) {
 	e.string(c.Name)
 	e.members(c.Members)
 	e.uvarint(uint64(c.Lease))
@@ -213,7 +213,7 @@ func (c *streamCreated) encode(e *encoder) {
 	}
 }
 
-func (c *streamCreated) decode(d *decoder) {
+func (c *StreamCreated) decode(d *decoder) {
 	c.Name = d.string()
 	c.Members = d.members()
 	c.Lease = time.Duration(d.uvarint())
@@ -235,21 +235,21 @@ func (c *streamCreated) decode(d *decoder) {
 	}
 }
 
-func (c *streamDropped) encode(e *encoder) {
+func (c *StreamDropped) encode(e *encoder) {
 	e.uvarint(uint64(c.ID))
 	e.named(c.Named)
-	if e.as >= VersionCopies {
+	if e.as >= Version6 {
 		e.bool(c.Cascade)
 	}
 }
 
-func (c *streamDropped) decode(d *decoder) {
+func (c *StreamDropped) decode(d *decoder) {
 	c.ID = replication.StreamID(d.uvarint())
 	c.Named = d.named()
-	c.Cascade = d.as >= VersionCopies && d.byte() == 1
+	c.Cascade = d.as >= Version6 && d.byte() == 1
 }
 
-func (c *streamAltered) encode(e *encoder) {
+func (c *StreamAltered) encode(e *encoder) {
 	e.uvarint(uint64(c.ID))
 	e.string(c.Name)
 	e.uvarint(uint64(c.Lease))
@@ -261,7 +261,7 @@ func (c *streamAltered) encode(e *encoder) {
 	e.option(c.Hold)
 }
 
-func (c *streamAltered) decode(d *decoder) {
+func (c *StreamAltered) decode(d *decoder) {
 	c.ID = replication.StreamID(d.uvarint())
 	c.Name = d.string()
 	c.Lease = time.Duration(d.uvarint())

@@ -32,17 +32,17 @@ func (c *Catalog) ClaimRef(ctx context.Context, name Ref, mode engine.Mode, try 
 	d, ok, err := find(ctx, name)
 	for ok && err == nil {
 		if d.Shared {
-			return nil, d, name.Named(invalid("A shared stream cannot be claimed.", "Append to it without a claim."))
+			return nil, d, name.Named(Invalid("A shared stream cannot be claimed.", "Append to it without a claim."))
 		}
 		if d, err = c.awaitRestored(ctx, d); err != nil {
 			break
 		}
-		if d, err = c.Gathered(ctx, d); err != nil {
+		if d, err = c.AwaitRecovered(ctx, d); err != nil {
 			break
 		}
 		again := lookup{catalog: c, name: name}
 		claim, failed := c.tryWhileNamed(ctx, d, func(named context.Context, d Desc) (*engine.Claim, error) {
-			d, err := c.awaitEmbargo(named, d, mode)
+			d, err := c.awaitLeases(named, d, mode)
 			if err != nil {
 				return nil, err
 			}
@@ -55,7 +55,7 @@ func (c *Catalog) ClaimRef(ctx context.Context, name Ref, mode engine.Mode, try 
 		d, ok, err = again.result(ctx, claim)
 		same := err == nil && ok && d.ID == tried
 		switch {
-		case same && claim != nil && c.Embargo(d) == 0: // it may have been recovered while the claim waited
+		case same && claim != nil && c.LeaseWait(d) == 0: // it may have been recovered while the claim waited
 			return claim, d, nil
 		case same && claim == nil && mode == engine.NoWait:
 			return nil, d, name.Named(&engine.Error{Op: "claim", Stream: d.ID, Kind: engine.KindNoQuorum,
@@ -65,7 +65,7 @@ func (c *Catalog) ClaimRef(ctx context.Context, name Ref, mode engine.Mode, try 
 		}
 	}
 	if err == nil {
-		err = name.errorOf("claim", engine.KindNoStream)
+		err = name.ErrorOf("claim", engine.KindNoStream)
 	}
 	return nil, Desc{}, name.Named(err)
 }

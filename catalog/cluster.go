@@ -50,11 +50,11 @@ func (c *Catalog) Number() uint64 { return c.cfg.Number }
 // CreateCluster gives another cluster a name. With connect it asks the nodes at the addresses first,
 // and returns an error if none answers.
 func (c *Catalog) CreateCluster(ctx context.Context, to Cluster, connect bool) error {
-	if err := checkName(to.Name); err != nil {
+	if err := CheckName(to.Name); err != nil {
 		return err
 	}
-	if len(c.Snapshot().clusters) >= clustersMax {
-		return invalid(fmt.Sprintf("There are %d clusters already.", clustersMax), "Drop those that are not needed.")
+	if len(c.Snapshot().Clusters()) >= clustersMax {
+		return Invalid(fmt.Sprintf("There are %d clusters already.", clustersMax), "Drop those that are not needed.")
 	}
 	return c.setCluster(ctx, "", to, connect)
 }
@@ -66,31 +66,31 @@ func (c *Catalog) ReaddressCluster(ctx context.Context, to Cluster, connect bool
 
 // RenameCluster changes the name of a cluster.
 func (c *Catalog) RenameCluster(ctx context.Context, name, to string) error {
-	if err := checkName(to); err != nil {
+	if err := CheckName(to); err != nil {
 		return err
 	}
-	return c.changeCluster(ctx, &clusterChanged{Name: name, To: Cluster{Name: to}})
+	return c.changeCluster(ctx, &ClusterChanged{Name: name, To: Cluster{Name: to}})
 }
 
 // NameSelf gives this cluster a name, in place of the one that it may have.
 func (c *Catalog) NameSelf(ctx context.Context, name string) error {
-	if err := checkName(name); err != nil {
+	if err := CheckName(name); err != nil {
 		return err
 	}
 	s, err := c.Refresh(ctx)
 	if err != nil {
 		return err
 	}
-	ch := &clusterChanged{To: Cluster{Name: name}}
-	if i := slices.IndexFunc(s.clusters, func(o Cluster) bool { return o.IsSelf() }); i >= 0 {
-		ch.Name = s.clusters[i].Name
+	ch := &ClusterChanged{To: Cluster{Name: name}}
+	if i := slices.IndexFunc(s.Clusters(), func(o Cluster) bool { return o.IsSelf() }); i >= 0 {
+		ch.Name = s.Clusters()[i].Name
 	}
 	return c.changeCluster(ctx, ch)
 }
 
 // DropCluster removes the name of a cluster. The sessions on it go on.
 func (c *Catalog) DropCluster(ctx context.Context, name string) error {
-	return c.changeCluster(ctx, &clusterChanged{Name: name})
+	return c.changeCluster(ctx, &ClusterChanged{Name: name})
 }
 
 func (c *Catalog) setCluster(ctx context.Context, name string, to Cluster, connect bool) error {
@@ -114,7 +114,7 @@ func (c *Catalog) setCluster(ctx context.Context, name string, to Cluster, conne
 			return err
 		}
 	}
-	err = c.changeCluster(ctx, &clusterChanged{Name: name, To: to})
+	err = c.changeCluster(ctx, &ClusterChanged{Name: name, To: to})
 	if err == nil && connect {
 		c.ReachCluster(ctx, to.Name) // its nodes have just answered
 	}
@@ -123,7 +123,7 @@ func (c *Catalog) setCluster(ctx context.Context, name string, to Cluster, conne
 
 // changeCluster makes a change, and waits until the other nodes that can be reached know it: a client
 // may connect to any of them next.
-func (c *Catalog) changeCluster(ctx context.Context, ch *clusterChanged) error {
+func (c *Catalog) changeCluster(ctx context.Context, ch *ClusterChanged) error {
 	if err := c.requires(ctx, VersionPlacement, "Naming other clusters"); err != nil {
 		return err
 	}
@@ -141,21 +141,21 @@ func (c *Catalog) spread(ctx context.Context) (unheard []string) {
 	defer cancel()
 	s := c.Snapshot()
 	var telling sync.WaitGroup
-	failed := make([]bool, len(s.nodes))
-	for i := range s.nodes {
-		n := &s.nodes[i]
+	nodes := s.Nodes()
+	failed := make([]bool, len(nodes))
+	for i, n := range nodes {
 		switch {
-		case n.ID == c.cfg.Self.ID || n.state == NodeDropped:
+		case n.ID == c.cfg.Self.ID || s.StateOf(n.ID) == NodeDropped:
 		case !c.cfg.Alive(n.ID):
 			failed[i] = true
 		default: // a node that does not answer learns it later
-			telling.Go(func() { failed[i] = c.hasReached(ctx, n.ID, s.version) != nil })
+			telling.Go(func() { failed[i] = c.hasReached(ctx, n.ID, s.Version()) != nil })
 		}
 	}
 	telling.Wait()
 	for i := range failed {
 		if failed[i] {
-			unheard = append(unheard, s.nodes[i].Name)
+			unheard = append(unheard, nodes[i].Name)
 		}
 	}
 	return unheard
@@ -163,17 +163,17 @@ func (c *Catalog) spread(ctx context.Context) (unheard []string) {
 
 func checkAddresses(addresses []string) error {
 	if len(addresses) > addressesMax {
-		return invalid(fmt.Sprintf("There are %d addresses.", len(addresses)), fmt.Sprintf("A cluster has at most %d. Its other nodes are found by themselves.", addressesMax))
+		return Invalid(fmt.Sprintf("There are %d addresses.", len(addresses)), fmt.Sprintf("A cluster has at most %d. Its other nodes are found by themselves.", addressesMax))
 	}
 	for _, a := range addresses {
 		host, port, err := net.SplitHostPort(a)
 		number, bad := strconv.ParseUint(port, 10, 16)
 		if err != nil || host == "" || bad != nil || number == 0 || len(a) > addressMax || strings.ContainsFunc(a, isNoAddress) {
-			return invalid(fmt.Sprintf("%q is not an address.", a), "Give host:port, as in --peer of the nodes: address = 'h1:7433,h2:7433'.")
+			return Invalid(fmt.Sprintf("%q is not an address.", a), "Give host:port, as in --peer of the nodes: address = 'h1:7433,h2:7433'.")
 		}
 	}
 	if len(addresses) == 0 {
-		return invalid("A cluster needs an address.", "Give the --peer address of one or more of its nodes: address = 'h1:7433,h2:7433'.")
+		return Invalid("A cluster needs an address.", "Give the --peer address of one or more of its nodes: address = 'h1:7433,h2:7433'.")
 	}
 	return nil
 }

@@ -13,37 +13,37 @@ func TestFoldClusters(t *testing.T) {
 	l.fold.now.cluster = VersionPlacement
 	eu := Cluster{Name: "eu", Addresses: []string{"h1:1", "h2:1"}, Number: 7}
 	down := Cluster{Name: "asia", Addresses: []string{"h3:1"}}
-	wantErr := func(c *clusterChanged, want error) {
+	wantErr := func(c *ClusterChanged, want error) {
 		t.Helper()
-		if out := l.add(c); !errors.Is(out.err, want) {
-			t.Fatalf("%+v: %v, want %v", c, out.err, want)
+		if out := l.add(c); !errors.Is(out.Err, want) {
+			t.Fatalf("%+v: %v, want %v", c, out.Err, want)
 		}
 	}
-	wantErr(&clusterChanged{To: eu}, nil)
-	wantErr(&clusterChanged{To: down}, nil)
-	wantErr(&clusterChanged{To: Cluster{Name: "eu", Addresses: []string{"h9:1"}}}, ErrClusterExists)
-	wantErr(&clusterChanged{Name: "us", To: eu}, ErrNoCluster)
-	wantErr(&clusterChanged{Name: "us"}, ErrNoCluster)
-	wantErr(&clusterChanged{Name: "asia", To: Cluster{Name: "eu"}}, ErrClusterExists)
+	wantErr(&ClusterChanged{To: eu}, nil)
+	wantErr(&ClusterChanged{To: down}, nil)
+	wantErr(&ClusterChanged{To: Cluster{Name: "eu", Addresses: []string{"h9:1"}}}, ErrClusterExists)
+	wantErr(&ClusterChanged{Name: "us", To: eu}, ErrNoCluster)
+	wantErr(&ClusterChanged{Name: "us"}, ErrNoCluster)
+	wantErr(&ClusterChanged{Name: "asia", To: Cluster{Name: "eu"}}, ErrClusterExists)
 
 	// The first node that reaches a cluster decides which one it is.
-	found := func(number uint64, addresses ...string) *clusterChanged {
-		return &clusterChanged{Name: "asia", To: Cluster{Name: "asia", Addresses: addresses, Number: number}, Found: true}
+	found := func(number uint64, addresses ...string) *ClusterChanged {
+		return &ClusterChanged{Name: "asia", To: Cluster{Name: "asia", Addresses: addresses, Number: number}, Found: true}
 	}
 	wantErr(found(8, "h4:1"), nil) // the addresses have changed since
 	wantErr(found(9, "h3:1"), nil)
 	wantErr(found(10, "h3:1"), nil)
-	wantErr(&clusterChanged{Name: "asia", To: Cluster{Name: "zoo"}}, nil)
+	wantErr(&ClusterChanged{Name: "asia", To: Cluster{Name: "zoo"}}, nil)
 	want := []Cluster{eu, {Name: "zoo", Addresses: []string{"h3:1"}, Number: 9}}
-	if got := l.fold.snapshot().Clusters(); !reflect.DeepEqual(got, want) {
+	if got := l.fold.Snapshot().Clusters(); !reflect.DeepEqual(got, want) {
 		t.Fatalf("clusters %+v, want %+v", got, want)
 	}
 
-	saved, err := decodeFold(l.fold.encode())
+	saved, err := decodeFold(l.fold.Encode())
 	if err != nil || !reflect.DeepEqual(saved.now.clusters, want) {
 		t.Fatalf("clusters %+v after a restart, want %+v: %v", saved.now.clusters, want, err)
 	}
-	wantErr(&clusterChanged{Name: "eu"}, nil)
+	wantErr(&ClusterChanged{Name: "eu"}, nil)
 	if _, ok := l.fold.now.Cluster("eu"); ok {
 		t.Fatal("the cluster was dropped, and is there")
 	}

@@ -56,7 +56,8 @@ func (e *encoder) node(n *Node) {
 	}
 }
 
-var errMalformed = errors.New("malformed catalog bytes")
+// ErrMalformed means that bytes are not in a format of the catalog.
+var ErrMalformed = errors.New("malformed catalog bytes")
 
 // decoder reads fields from the front of buf. After the first missing field, bad is true
 // and all further fields are zero.
@@ -147,7 +148,7 @@ func (d *decoder) node(n *Node) {
 // finish returns an error if bytes are left, or if some were missing.
 func (d *decoder) finish() error {
 	if d.bad || len(d.buf) > 0 {
-		return errMalformed
+		return ErrMalformed
 	}
 	return nil
 }

@@ -26,47 +26,47 @@ type ColumnRename struct{ From, To string }
 // AlterColumns changes the columns of a stream, all or none, and returns its new description. Like AlterStream it
 // waits until the stream's writer knows. If the columns do not allow the change, the error has a *ColumnError.
 func (c *Catalog) AlterColumns(ctx context.Context, req ColumnsRequest) (Desc, error) {
-	if err := c.requires(ctx, VersionCopies, "A change of columns"); err != nil {
+	if err := c.requires(ctx, Version6, "A change of columns"); err != nil {
 		return Desc{}, engine.Named(err, req.Name)
 	}
-	ch := columnsAltered{Named: req.Name, Add: slices.Clone(req.Add), Rename: req.Rename}
+	ch := ColumnsAltered{Named: req.Name, Add: slices.Clone(req.Add), Rename: req.Rename}
 	for i := range ch.Add {
-		ch.Add[i].Tag = tagOf(ch.Add[i])
+		ch.Add[i].Tag = TagOf(ch.Add[i])
 	}
 	if len(ch.Add) > 0 { // the fold checks again, but the entry must not be too large
-		if err := (&Schema{Columns: ch.Add}).check(); err != nil {
+		if err := (&Schema{Columns: ch.Add}).Check(); err != nil {
 			return Desc{}, engine.Named(err, req.Name)
 		}
 	}
 	if req.Rename.From != "" {
-		req.Guard = req.Guard.and(mayRenameColumn)
+		req.Guard = req.Guard.and(MayRenameColumn)
 	}
-	return c.change(ctx, "alter", Ref{Name: req.Name}, req.Guard, func(d Desc) change {
+	return c.change(ctx, "alter", Ref{Name: req.Name}, req.Guard, func(d Desc) Change {
 		ch.ID = d.ID
 		return &ch
 	})
 }
 
-// tagOf returns the Tag of a new column. A value's place in a row does not say whose it is:
+// TagOf returns the Tag of a new column. A value's place in a row does not say whose it is:
 //
 //  1. Column a is added, and rows get values for it.
 //  2. The catalog is recovered from a node that had not heard of a.
 //  3. Column b is added at the same place. The values of a must not be read as b's.
 //
 // The tag depends on the name and the type, so adding a again brings its values back.
-func tagOf(c Column) uint32 {
+func TagOf(c Column) uint32 {
 	return max(crc32.ChecksumIEEE(fmt.Appendf(nil, "%d %d %s", c.Type, c.Typmod, c.Name)), 1)
 }
 
-// columnsAltered is the entry of a ColumnsRequest.
-type columnsAltered struct {
+// ColumnsAltered is the entry of a ColumnsRequest.
+type ColumnsAltered struct {
 	ID     replication.StreamID
-	Named  string // as in streamDropped
+	Named  string // as in StreamDropped
 	Add    []Column
 	Rename ColumnRename
 }
 
-func (c *columnsAltered) encode(e *encoder) {
+func (c *ColumnsAltered) encode(e *encoder) {
 	e.uvarint(uint64(c.ID))
 	e.string(c.Named)
 	e.columns(c.Add)
@@ -74,32 +74,32 @@ func (c *columnsAltered) encode(e *encoder) {
 	e.string(c.Rename.To)
 }
 
-func (c *columnsAltered) decode(d *decoder) {
+func (c *ColumnsAltered) decode(d *decoder) {
 	c.ID = replication.StreamID(d.uvarint())
 	c.Named = d.string()
 	c.Add = d.columns()
 	c.Rename = ColumnRename{From: d.string(), To: d.string()}
 }
 
-func (f *fold) alterColumns(e *replication.Entry, c *columnsAltered) outcome {
+func (f *Fold) alterColumns(e *replication.Entry, c *ColumnsAltered) Outcome {
 	old, ok := f.meant(c.ID, c.Named)
 	if !ok {
-		return outcome{err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
 	}
 	schema, err := c.applyTo(old.Schema)
 	if err != nil {
-		return outcome{desc: *old, err: err}
+		return Outcome{Desc: *old, Err: err}
 	}
 	d, err := old.withColumns(schema)
 	if err != nil {
-		return outcome{desc: *old, err: err}
+		return Outcome{Desc: *old, Err: err}
 	}
 	f.noteColumns(e, old, schema)
 	f.put(&d)
-	return outcome{desc: d}
+	return Outcome{Desc: d}
 }
 
-func (c *columnsAltered) applyTo(old *Schema) (*Schema, error) {
+func (c *ColumnsAltered) applyTo(old *Schema) (*Schema, error) {
 	if old == nil {
 		return nil, columnError(ColumnsNone, "")
 	}
@@ -117,7 +117,7 @@ func (c *columnsAltered) applyTo(old *Schema) (*Schema, error) {
 			s.Columns[i].Name = to
 		}
 	}
-	return s, s.check()
+	return s, s.Check()
 }
 
 // checkSchema returns an error if a new stream cannot have s.
@@ -125,13 +125,13 @@ func (c *Catalog) checkSchema(ctx context.Context, s *Schema) error {
 	if s == nil {
 		return nil
 	}
-	if err := s.check(); err != nil {
+	if err := s.Check(); err != nil {
 		return err
 	}
 	if s.IsUnique() {
 		return c.requires(ctx, Version7, "A unique key")
 	}
-	return c.requires(ctx, VersionCopies, "A stream with columns")
+	return c.requires(ctx, Version6, "A stream with columns")
 }
 
 // spreadPatience is how long spreadColumns waits for a node.

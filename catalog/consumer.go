@@ -100,41 +100,41 @@ func (c *Catalog) StartConsumer(ctx context.Context, d Desc, stream replication.
 	if err := c.awaitRemaining(ctx); err != nil { // the StartID is made like an id
 		return Desc{}, err
 	}
-	out, err := c.propose(ctx, "alter", &consumerStarted{ID: d.ID, Stream: stream, Start: at})
+	out, err := c.propose(ctx, "alter", &ConsumerStarted{ID: d.ID, Stream: stream, Start: at})
 	if err == nil {
-		err = c.settle(ctx, out.desc)
+		err = c.settle(ctx, out.Desc)
 	}
-	return out.desc, d.Ref().Named(err)
+	return out.Desc, d.Ref().Named(err)
 }
 
-// consumerStarted is the entry of StartConsumer.
-type consumerStarted struct {
+// ConsumerStarted is the entry of StartConsumer.
+type ConsumerStarted struct {
 	ID     replication.StreamID
 	Stream replication.StreamID
 	Start  Position
 }
 
-func (f *fold) startConsumer(e *replication.Entry, c *consumerStarted) outcome {
+func (f *Fold) startConsumer(e *replication.Entry, c *ConsumerStarted) Outcome {
 	d, ok := f.now.StreamByID(c.ID)
 	switch {
 	case !ok || d.Consumer == nil:
-		return outcome{err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
 	case c.Stream == 0 || d.Consumer.Stream != 0 && d.Consumer.Stream != c.Stream:
-		return outcome{err: invalid("The consumer reads another stream.", "")}
+		return Outcome{Err: Invalid("The consumer reads another stream.", "")}
 	}
 	next := *d.Consumer
 	next.Stream, next.Start, next.StartID = c.Stream, c.Start, uint64(f.newID(e))
 	next.StartedAt, next.Unconfirmed = time.UnixMicro(e.AppendedAt).UTC(), false
 	if err := f.now.checkStart(&next); err != nil {
-		return outcome{err: err}
+		return Outcome{Err: err}
 	}
 	d.Consumer = &next
 	f.put(&d)
-	return outcome{desc: d}
+	return Outcome{Desc: d}
 }
 
 // addConsumer makes a new stream the log of a consumer.
-func (f *fold) addConsumer(d *Desc, c Consumer) {
+func (f *Fold) addConsumer(d *Desc, c Consumer) {
 	c.StartID, c.StartedAt, c.NamedAt = uint64(d.ID), d.CreatedAt, d.CreatedAt
 	for _, name := range c.FormerNames { // it is too late to reserve one that another stream has
 		if other, taken := f.now.Stream(name); taken && other.ID != c.Stream {
@@ -164,9 +164,9 @@ func (s *Snapshot) checkStart(c *Consumer) error {
 	}
 	switch stream, ok := s.byID.Get(c.Stream); {
 	case !ok || stream.Consumer != nil:
-		return invalid("The stream of the consumer was dropped.", "")
-	case stream.Gathers() || stream.Config.Recovered != c.Start.Recovered:
-		return invalid("The stream was recovered while the statement ran.", "Repeat the statement.")
+		return Invalid("The stream of the consumer was dropped.", "")
+	case stream.IsRecovering() || stream.Config.Recovered != c.Start.Recovered:
+		return Invalid("The stream was recovered while the statement ran.", "Repeat the statement.")
 	}
 	return nil
 }
@@ -201,14 +201,14 @@ func errConsumed(stream *Desc, consumers []Desc) error {
 	if len(consumers) > consumersShown {
 		names = append(names, "…")
 	}
-	err := stream.Ref().errorOf("drop", engine.KindConsumed)
+	err := stream.Ref().ErrorOf("drop", engine.KindConsumed)
 	err.Detail = fmt.Sprintf("It has %s: %s.", plural.Count(len(consumers), "consumer", "consumers"), strings.Join(names, ", "))
 	return err
 }
 
 // dropConsumers drops the consumers of a stream, and returns them. A slot stays: its subscriber has to learn that it is
 // lost, and expects to drop it.
-func (f *fold) dropConsumers(consumers []Desc) []Desc {
+func (f *Fold) dropConsumers(consumers []Desc) []Desc {
 	dropped := slices.DeleteFunc(consumers, func(d Desc) bool { return d.Consumer.Plugin != "" })
 	for i := range dropped {
 		f.remove(&dropped[i])
@@ -216,18 +216,18 @@ func (f *fold) dropConsumers(consumers []Desc) []Desc {
 	return dropped
 }
 
-func (c *consumerStarted) encode(e *encoder) {
+func (c *ConsumerStarted) encode(e *encoder) {
 	e.uvarint(uint64(c.ID))
 	e.uvarint(uint64(c.Stream))
 	e.position(c.Start)
 }
 
-func (c *consumerStarted) decode(d *decoder) {
+func (c *ConsumerStarted) decode(d *decoder) {
 	c.ID, c.Stream, c.Start = replication.StreamID(d.uvarint()), replication.StreamID(d.uvarint()), d.position()
 }
 
 func (e *encoder) consumer(c *Consumer) {
-	if e.as < VersionCopies {
+	if e.as < Version6 {
 		return
 	}
 	if e.bool(c != nil); c != nil {
@@ -244,7 +244,7 @@ func (e *encoder) consumer(c *Consumer) {
 }
 
 func (d *decoder) consumer() *Consumer {
-	if d.as < VersionCopies || d.byte() == 0 {
+	if d.as < Version6 || d.byte() == 0 {
 		return nil
 	}
 	return &Consumer{Stream: replication.StreamID(d.uvarint()), Hold: d.byte() == 1, Plugin: d.string(),

@@ -15,27 +15,27 @@ type Desc struct {
 	Lease     time.Duration // the default lease of claims, but see ClaimLease
 	MaxLease  time.Duration // the longest lease that a claim may have; 0: LeaseMax
 	CreatedAt time.Time
-	// FormerLease is the longest Lease that was replaced by a shorter one, or that of NoteLease. Embargo is true after a recovery,
+	// FormerLease is the longest Lease that was replaced by a shorter one, or that of NoteLease. LeaseWait is true after a recovery,
 	// while claims have to wait. See embargo.go.
 	FormerLease time.Duration
-	Embargo     bool
+	LeaseWait   bool
 	// Named is the version of the change that gave the stream its name; 0 if that was
 	// before this node's start.
-	Named     replication.EntryID
-	Retention Retention
-	Pinned    bool     // a statement has named the members: they do not move for balance
-	Regions   []string // where the replicas may be; none: everywhere
-	Request   Request
-	Restoring bool // it takes no appends yet: see restored.go
-	Recovery  Recovery
-	Handover  Handover
-	Gathering Gathering
-	Access    rights.Access // who may do what with it
-	Metrics   bool          // nodes export metrics with its name
-	Schema    *Schema       // nil for a stream of bytes
-	Shared    bool          // every session may append, through package sequencer; none can claim it
-	Consumer  *Consumer     // nil unless it is the log of a consumer
-	Rewinds   []Rewind      // of its recoveries, the oldest first
+	Named       replication.EntryID
+	Retention   Retention
+	Pinned      bool     // a statement has named the members: they do not move for balance
+	Regions     []string // where the replicas may be; none: everywhere
+	PendingMove PendingMove
+	Restoring   bool // it takes no appends yet: see restored.go
+	Recovery    Recovery
+	Backfill    Backfill
+	Recovering  Recovering
+	Access      rights.Access // who may do what with it
+	Metrics     bool          // nodes export metrics with its name
+	Schema      *Schema       // nil for a stream of bytes
+	Shared      bool          // every session may append, through package sequencer; none can claim it
+	Consumer    *Consumer     // nil unless it is the log of a consumer
+	Rewinds     []Rewind      // of its recoveries, the oldest first
 
 	FormerColumns []FormerColumn // nil unless it is Shared
 	Awaited       []string       // as in Inheritance, without the consumers that have been created since

@@ -59,7 +59,7 @@ func (s *Snapshot) Dump(began time.Time) *Dump {
 	for i := range s.nodes {
 		nodes = append(nodes, s.nodes[i].ID)
 	}
-	for _, n := range except(nodes, nil) {
+	for _, n := range Except(nodes, nil) {
 		d.Nodes = append(d.Nodes, fmt.Sprintf("%016x", uint64(n)))
 	}
 	for _, r := range s.restoring {
@@ -76,8 +76,8 @@ func (s *Snapshot) Dump(began time.Time) *Dump {
 
 func (s *Snapshot) dumpStream(d *Desc) StreamDump {
 	access := s.rights.DumpAccess(d.Access)
-	replicas := max(len(d.Config.Members), d.Recovery.Replicas)
-	if d.Recovery.Survivors == nil && d.Recovery.Replicas == replicasDefault {
+	replicas := max(len(d.Config.Members), d.Recovery.TargetReplicas)
+	if d.Recovery.Survivors == nil && d.Recovery.TargetReplicas == replicasDefault {
 		replicas = 0 // it was created with the default while there were too few nodes
 	}
 	return StreamDump{

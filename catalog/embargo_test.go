@@ -52,8 +52,8 @@ func TestEmbargoAfterRecovery(t *testing.T) {
 	if err := claim(f.ctx, 3, "short", engine.Wait); err != nil {
 		t.Fatal(err)
 	}
-	f.await("the end of the short embargo", func() bool { return !stream("short").Embargo })
-	f.await("new copies", func() bool { d := stream("long"); return d.Config.Old == nil && d.Recovery.Replicas == 0 })
+	f.await("the end of the short embargo", func() bool { return !stream("short").LeaseWait })
+	f.await("new copies", func() bool { d := stream("long"); return d.Config.Old == nil && d.Recovery.TargetReplicas == 0 })
 	f.close(4)
 	f.open(4)
 	f.agree()

@@ -8,16 +8,16 @@ import (
 
 // AnnounceOther writes a node into the catalog as that node would.
 func (c *Catalog) AnnounceOther(ctx context.Context, n Node) error {
-	_, err := c.propose(ctx, "announce", &nodeAnnounced{Node: n})
+	_, err := c.propose(ctx, "announce", &NodeAnnounced{Node: n})
 	return err
 }
 
 // DropChange returns the entry that drops a stream.
-func DropChange(d Desc) []byte { return encodeChange(VersionNewest, 1, &streamDropped{ID: d.ID}) }
+func DropChange(d Desc) []byte { return EncodeChange(VersionNewest, 1, &StreamDropped{ID: d.ID}) }
 
 // CreateChange returns the entry that creates a stream with the name and the members of d.
 func CreateChange(d Desc) []byte {
-	return encodeChange(VersionNewest, 1, &streamCreated{Name: d.Name, Members: d.Config.Members, Lease: LeaseDefault})
+	return EncodeChange(VersionNewest, 1, &StreamCreated{Name: d.Name, Members: d.Config.Members, Lease: LeaseDefault})
 }
 
 // RetainBy trims a stream as a pass does that began when the stream had description d.
@@ -35,17 +35,17 @@ func (c *Catalog) EndChange(ctx context.Context, d Desc) {
 
 // MoveChange returns the entry that begins to move the catalog.
 func MoveChange(from replication.Configuration, to []replication.NodeID) []byte {
-	return encodeChange(VersionNewest, 1, &streamMoved{ID: replication.SystemStream, From: from.Number, Members: to, Old: from.Members})
+	return EncodeChange(VersionNewest, 1, &StreamMoved{ID: replication.SystemStream, From: from.Number, Members: to, Old: from.Members})
 }
 
 // ToldSystem returns the configuration of the system stream that this node tells others.
 func (c *Catalog) ToldSystem() replication.Configuration {
-	config, _, _ := (&decoder{buf: c.serveSystem(), as: VersionNewest}).system()
-	return config
+	info, _ := DecodeSystemInfo(c.serveSystem())
+	return info.Config
 }
 
 // EmptySaved returns the saved form of a catalog without any change.
-func EmptySaved(founders []Node) []byte { return newFold(founders).encode() }
+func EmptySaved(founders []Node) []byte { return NewFold(founders).Encode() }
 
 // Passes returns a function that makes the next pass of retention. With check, it is the one in checkEvery for the first stream.
 func (c *Catalog) Passes(ctx context.Context) func(check bool) {

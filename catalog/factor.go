@@ -10,14 +10,14 @@ import (
 // Factor returns how many replicas a stream should have. That is more than it has after a recovery. A stream that was
 // made while there were too few nodes lacks a replica only once there is a node for it.
 func (s *Snapshot) Factor(d Desc) int {
-	wanted := d.Recovery.Replicas
+	wanted := d.Recovery.TargetReplicas
 	switch {
 	case d.ID == replication.SystemStream && s.widest > 0 && s.widest <= s.nodesFor(&d):
 		wanted = s.widest
 	case wanted == 0:
 	case d.ID == replication.SystemStream: // it does with three if the cluster stays smaller than it was
 		wanted = min(wanted, cmp.Or(s.widest, replicasDefault))
-	case d.Recovery.Survivors == nil && !d.Request.Reverted:
+	case d.Recovery.Survivors == nil && !d.PendingMove.Reverted:
 		wanted = min(wanted, s.nodesFor(&d))
 	}
 	return max(wanted, len(d.Config.Members))
@@ -33,8 +33,8 @@ func (s *Snapshot) nodesFor(d *Desc) (nodes int) {
 	return nodes
 }
 
-// activeNodes returns how many nodes take new replicas.
-func (s *Snapshot) activeNodes() (nodes int) {
+// ActiveNodes returns how many nodes take new replicas.
+func (s *Snapshot) ActiveNodes() (nodes int) {
 	for i := range s.nodes {
 		if s.nodes[i].state == NodeActive {
 			nodes++
@@ -43,15 +43,15 @@ func (s *Snapshot) activeNodes() (nodes int) {
 	return nodes
 }
 
-// lacking yields the streams that have fewer replicas than their Factor or a reverted Request, and that do not move yet,
+// lacking yields the streams that have fewer replicas than their Factor or a reverted PendingMove, and that do not move yet,
 // like waiting. It leaves out those that waiting yields.
-func (s *Snapshot) lacking(v view) iter.Seq[Desc] {
+func (s *Snapshot) lacking(v View) iter.Seq[Desc] {
 	return func(yield func(Desc) bool) {
 		t := s.topology(v)
 		lacks := func(d *Desc) bool {
-			return d.Config.Old == nil && (d.Request.Reverted || s.Factor(*d) > len(d.Config.Members)) && !t.leaves(d)
+			return d.Config.Old == nil && (d.PendingMove.Reverted || s.Factor(*d) > len(d.Config.Members)) && !t.leaves(d)
 		}
-		if d := s.systemDesc(); lacks(&d) {
+		if d := s.SystemDesc(); lacks(&d) {
 			if d, _ = s.placeSystem(t); !yield(d) {
 				return
 			}
@@ -70,10 +70,10 @@ func (s *Snapshot) lacking(v view) iter.Seq[Desc] {
 
 // refill begins to give streams the replicas that they lack since a recovery, or since they were made while there were too
 // few nodes, and tries reverted Requests again. placeSystem does so for the system stream.
-func (s *Snapshot) refill(t *topology, v view) (steps []change) {
+func (s *Snapshot) refill(t *topology, v View) (steps []Change) {
 	enough := t.choices + choicesMax
 	s.fewer.Scan(func(_ replication.StreamID, d *Desc) bool {
-		if v.resting[d.ID].IsZero() {
+		if v.Resting[d.ID].IsZero() {
 			steps = append(steps, t.refillStep(d)...)
 		}
 		return t.choices < enough
@@ -82,7 +82,7 @@ func (s *Snapshot) refill(t *topology, v view) (steps []change) {
 }
 
 // refillStep returns the step of refill for d, if it can begin now.
-func (t *topology) refillStep(d *Desc) []change {
+func (t *topology) refillStep(d *Desc) []Change {
 	members, retries := t.refilled(d)
 	next := d.with(members, d.Config.Members)
 	if members == nil || retries && !t.wellOn(&next) || !t.takes(next.Config, copiesAtOnce) {
@@ -90,20 +90,20 @@ func (t *topology) refillStep(d *Desc) []change {
 	}
 	t.expect(d, members)
 	if retries {
-		return []change{d.retry(members)}
+		return []Change{d.retry(members)}
 	}
-	return []change{next.step("")}
+	return []Change{next.Step("")}
 }
 
-// refilled returns the members that d should get next, and whether that is another try of its Request. They are nil if
+// refilled returns the members that d should get next, and whether that is another try of its PendingMove. They are nil if
 // there is no node for another replica.
 func (t *topology) refilled(d *Desc) (members []replication.NodeID, retries bool) {
-	if d.Request.Reverted {
+	if d.PendingMove.Reverted {
 		if members = t.requested(d); members != nil {
 			return members, true
 		}
 	}
-	if replicas := min(d.Recovery.Replicas, t.usable(d)); replicas > len(d.Config.Members) {
+	if replicas := min(d.Recovery.TargetReplicas, t.usable(d)); replicas > len(d.Config.Members) {
 		return t.choose(d, replicas, true), false
 	}
 	return nil, false

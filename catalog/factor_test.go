@@ -8,7 +8,7 @@ import (
 )
 
 func (m *model) lacking() (names []string) {
-	for d := range m.fold.now.lacking(view{}) {
+	for d := range m.fold.now.lacking(View{}) {
 		names = append(names, d.Name)
 	}
 	return names
@@ -32,18 +32,18 @@ func TestLackingAfterRecovery(t *testing.T) {
 	d, _ := m.fold.now.Stream("s0")
 	recovered := d.survivedBy([]replication.NodeID{1}, d.Config.Number+1)
 	m.fold.replace(&d, &recovered)
-	m.apply(&nodeChanged{ID: 2, State: NodeDropped})
-	m.apply(&nodeChanged{ID: 3, State: NodeDropped})
+	m.apply(&NodeChanged{ID: 2, State: NodeDropped})
+	m.apply(&NodeChanged{ID: 3, State: NodeDropped})
 	if names := m.lacking(); !slices.Equal(names, []string{"s0"}) {
 		t.Fatalf("%q lack replicas", names)
 	}
 	d, _ = m.fold.now.Stream("s0")
-	next, err := m.fold.now.moved(d, Placement{Replicas: 1}, view{})
+	next, err := m.fold.now.Moved(d, Placement{Replicas: 1}, View{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.apply(&streamAltered{ID: d.ID, Place: &placeAltered{From: d.Config.Number, Members: next.Config.Members}})
-	m.apply(next.with(next.Config.Members, nil).step(""))
+	m.apply(&StreamAltered{ID: d.ID, Place: &PlaceAltered{From: d.Config.Number, Members: next.Config.Members}})
+	m.apply(next.with(next.Config.Members, nil).Step(""))
 	if names := m.lacking(); names != nil {
 		t.Errorf("after the statement, %q lack replicas", names)
 	}
@@ -56,17 +56,17 @@ func TestFactorOutlastsStatement(t *testing.T) {
 		d, _ := m.fold.now.Stream("s0")
 		next := d
 		if to.Reset { // it was made with one replica
-			next.Recovery.Replicas = 0
+			next.Recovery.TargetReplicas = 0
 			m.fold.replace(&d, &next)
 			d, _ = m.fold.now.Stream("s0")
 		} else { // its one replica moves, as for other regions
 			m.join(2, "n2")
 			next = d.with([]replication.NodeID{2}, d.Config.Members)
 		}
-		place, changes := placeChange(d, next, to)
-		m.apply(&streamAltered{ID: d.ID, Place: place})
-		if d, _ = m.fold.now.Stream("s0"); !changes || d.Recovery.Replicas != replicasDefault {
-			t.Errorf("%+v: the stream is to get %d replicas; a change: %v", to, d.Recovery.Replicas, changes)
+		place, changes := PlaceChange(d, next, to)
+		m.apply(&StreamAltered{ID: d.ID, Place: place})
+		if d, _ = m.fold.now.Stream("s0"); !changes || d.Recovery.TargetReplicas != replicasDefault {
+			t.Errorf("%+v: the stream is to get %d replicas; a change: %v", to, d.Recovery.TargetReplicas, changes)
 		}
 	}
 }
@@ -88,7 +88,7 @@ func TestNewStreamAvoidsSingleMember(t *testing.T) {
 func TestLackingBesideDrainedNode(t *testing.T) {
 	m := newModel(t, 1, 1)
 	m.join(2, "n2")
-	m.apply(&nodeChanged{ID: 2, State: NodeDraining})
+	m.apply(&NodeChanged{ID: 2, State: NodeDraining})
 	if names := m.lacking(); !slices.Equal(names, []string{"s0"}) {
 		t.Errorf("%q lack replicas", names)
 	}
@@ -100,17 +100,17 @@ func TestDefaultReplicasBesideDrainedNodes(t *testing.T) {
 	m := newModel(t, 5, 0)
 	single := m.create(CreateRequest{Name: "single", Members: []string{"n0001"}})
 	for _, n := range []replication.NodeID{3, 4, 5} {
-		m.apply(&nodeChanged{ID: n, State: NodeDraining})
+		m.apply(&NodeChanged{ID: n, State: NodeDraining})
 	}
-	s, v := &m.fold.now, view{down: func(n replication.NodeID) bool { return n == 3 || n == 5 }}
+	s, v := &m.fold.now, View{Down: func(n replication.NodeID) bool { return n == 3 || n == 5 }}
 	want := []replication.NodeID{1, 2, 4}
-	if members, err := s.place(Desc{Name: "new"}, Placement{}, v); !slices.Equal(members, want) {
+	if members, err := s.Place(Desc{Name: "new"}, Placement{}, v); !slices.Equal(members, want) {
 		t.Errorf("a new stream gets %v: %v", members, err)
 	}
-	if members, err := s.place(single, Placement{Reset: true}, v); !slices.Equal(members, want) {
+	if members, err := s.Place(single, Placement{Reset: true}, v); !slices.Equal(members, want) {
 		t.Errorf("RESET gives %v: %v", members, err)
 	}
-	if members, err := s.place(single, Placement{Replicas: 3}, v); err == nil {
+	if members, err := s.Place(single, Placement{Replicas: 3}, v); err == nil {
 		t.Errorf("three replicas on two active nodes are %v", members)
 	}
 	m.create(CreateRequest{Name: "s"})
@@ -126,7 +126,7 @@ func TestResetKeepsReplicas(t *testing.T) {
 	m := newModel(t, 3, 1)
 	d, _ := m.fold.now.Stream("s0")
 	d.Regions, m.fold.now.nodes[0].Region = []string{"here"}, "here"
-	if members, err := m.fold.now.place(d, Placement{Reset: true}, view{}); err == nil {
+	if members, err := m.fold.now.Place(d, Placement{Reset: true}, View{}); err == nil {
 		t.Errorf("the stream gets %v", members)
 	}
 }
@@ -134,9 +134,9 @@ func TestResetKeepsReplicas(t *testing.T) {
 // A drain must not lower the number of the catalog's replicas that a statement has set.
 func TestDrainKeepsSystemReplicas(t *testing.T) {
 	m := newModel(t, 5, 0)
-	m.apply(&systemSized{Replicas: 5})
+	m.apply(&SystemSized{Replicas: 5})
 	m.settle()
-	m.apply(&nodeChanged{ID: 5, State: NodeDraining})
+	m.apply(&NodeChanged{ID: 5, State: NodeDraining})
 	m.settle()
 	if system := m.fold.now.system; len(system.Members) != 5 {
 		t.Errorf("the catalog has %v", system)

@@ -8,8 +8,8 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// clusterChanged creates, changes, renames or drops the name of a cluster.
-type clusterChanged struct {
+// ClusterChanged creates, changes, renames or drops the name of a cluster.
+type ClusterChanged struct {
 	Name string  // its name so far; "" creates it
 	To   Cluster // without a Name: drops it; without Addresses: keeps those, and the Number
 	// Found: no statement made the change, but a node that has reached the cluster and tells its
@@ -17,15 +17,15 @@ type clusterChanged struct {
 	Found bool
 }
 
-func (*clusterChanged) kind() byte { return 8 }
+func (*ClusterChanged) kind() byte { return 8 }
 
-func (c *clusterChanged) encode(e *encoder) {
+func (c *ClusterChanged) encode(e *encoder) {
 	e.string(c.Name)
 	e.cluster(&c.To)
 	e.bool(c.Found)
 }
 
-func (c *clusterChanged) decode(d *decoder) {
+func (c *ClusterChanged) decode(d *decoder) {
 	c.Name = d.string()
 	c.To = d.cluster()
 	c.Found = d.byte() == 1
@@ -69,9 +69,9 @@ var (
 	ErrClusterExists = errors.New("there is a cluster of this name")
 )
 
-func (f *fold) changeCluster(c *clusterChanged) outcome {
-	refused := func(why error) outcome {
-		return outcome{err: &engine.Error{Op: "change", Kind: engine.KindInvalid, Err: why}}
+func (f *Fold) changeCluster(c *ClusterChanged) Outcome {
+	refused := func(why error) Outcome {
+		return Outcome{Err: &engine.Error{Op: "change", Kind: engine.KindInvalid, Err: why}}
 	}
 	old, known := f.now.Cluster(c.Name)
 	if c.Name != "" && !known {
@@ -81,7 +81,7 @@ func (f *fold) changeCluster(c *clusterChanged) outcome {
 		return refused(ErrClusterExists)
 	}
 	if c.Found && (old.Number != 0 || !slices.Equal(old.Addresses, c.To.Addresses)) {
-		return outcome{}
+		return Outcome{}
 	}
 	to := c.To
 	if to.Addresses == nil {
@@ -93,5 +93,5 @@ func (f *fold) changeCluster(c *clusterChanged) outcome {
 		slices.SortFunc(clusters, func(a, b Cluster) int { return strings.Compare(a.Name, b.Name) })
 	}
 	f.now.clusters = clusters
-	return outcome{}
+	return Outcome{}
 }

@@ -6,29 +6,29 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// clusterRecovered lets a cluster go on that has lost a majority of the nodes with the catalog for good.
+// ClusterRecovered lets a cluster go on that has lost a majority of the nodes with the catalog for good.
 // One node's copy of the catalog counts from now on. Changes that only the lost nodes had are lost.
-type clusterRecovered struct {
+type ClusterRecovered struct {
 	Survivor replication.NodeID       // the node whose copy of the system stream counts
 	System   replication.ConfigNumber // the configuration in which it is alone
 	Lost     []replication.NodeID     // nodes that must never come back
-	// Gathers makes each stream wait for the copies of all remaining nodes. Entries from before VersionCopies trust
+	// ComparesCopies makes each stream wait for the copies of all remaining nodes. Entries from before Version6 trust
 	// the members that this catalog knows.
-	Gathers bool
-	Joined  []Node // remaining nodes that have joined since the last change that the survivor knows
+	ComparesCopies bool
+	Joined         []Node // remaining nodes that have joined since the last change that the survivor knows
 }
 
-// unseen is more than the number of changes that the lost nodes can have made without the survivor. By
+// RecoveryGap is more than the number of changes that the lost nodes can have made without the survivor. By
 // so much the numbers of streams and configurations rise, because some may have been given out that
 // the survivor does not know, and other nodes have data under them.
-const unseen = 1 << 20
+const RecoveryGap = 1 << 20
 
-func (c *clusterRecovered) encode(e *encoder) {
+func (c *ClusterRecovered) encode(e *encoder) {
 	e.fixed64(uint64(c.Survivor))
 	e.uvarint(uint64(c.System))
 	e.members(c.Lost)
-	if e.as >= VersionCopies {
-		e.bool(c.Gathers)
+	if e.as >= Version6 {
+		e.bool(c.ComparesCopies)
 		e.uvarint(uint64(len(c.Joined)))
 		for i := range c.Joined {
 			e.node(&c.Joined[i])
@@ -36,12 +36,12 @@ func (c *clusterRecovered) encode(e *encoder) {
 	}
 }
 
-func (c *clusterRecovered) decode(d *decoder) {
+func (c *ClusterRecovered) decode(d *decoder) {
 	c.Survivor = replication.NodeID(d.fixed64())
 	c.System = replication.ConfigNumber(d.uvarint())
 	c.Lost = d.members()
-	if d.as >= VersionCopies {
-		c.Gathers = d.byte() == 1
+	if d.as >= Version6 {
+		c.ComparesCopies = d.byte() == 1
 		for range d.count(12) {
 			var n Node
 			d.node(&n)
@@ -50,35 +50,35 @@ func (c *clusterRecovered) decode(d *decoder) {
 	}
 }
 
-func (f *fold) recoverCluster(c *clusterRecovered) outcome {
+func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 	for _, n := range c.Joined {
 		if n.ID == c.Survivor && f.now.nodeIndex(n.ID) < 0 { // it has never saved a catalog, and knows only the founders
-			f.announce(&nodeAnnounced{Node: n})
+			f.announce(&NodeAnnounced{Node: n})
 		}
 	}
 	if f.now.nodeIndex(c.Survivor) < 0 || c.System <= f.now.system.Number {
-		return outcome{err: errMovedOn}
+		return Outcome{Err: ErrMovedOn}
 	}
 	written := VersionPlacement
-	if c.Gathers {
-		written = VersionCopies
+	if c.ComparesCopies {
+		written = Version6
 	}
 	f.now.cluster = max(f.now.cluster, written)
 	survivor, _ := f.now.NodeByID(c.Survivor)
 	survivor.Newest = max(survivor.Newest, written) // it has written this, and its announcement may be lost
 	f.putNode(survivor)
-	f.now.unseen += unseen
-	system := f.now.systemDesc().survivedBy([]replication.NodeID{c.Survivor}, c.System)
-	f.now.system, f.now.recovery, f.now.handover = system.Config, system.Recovery, Handover{}
+	f.now.unseen += RecoveryGap
+	system := f.now.SystemDesc().survivedBy([]replication.NodeID{c.Survivor}, c.System)
+	f.now.system, f.now.recovery, f.now.backfill = system.Config, system.Recovery, Backfill{}
 	for _, n := range c.Lost {
-		f.changeNode(&nodeChanged{ID: n, State: NodeDropped}) // no effect on a node that was dropped before
+		f.changeNode(&NodeChanged{ID: n, State: NodeDropped}) // no effect on a node that was dropped before
 	}
 	for _, n := range c.Joined {
 		if f.now.nodeIndex(n.ID) < 0 {
-			f.announce(&nodeAnnounced{Node: n})
+			f.announce(&NodeAnnounced{Node: n})
 		}
 	}
-	if c.Gathers {
+	if c.ComparesCopies {
 		f.now.restoring = nil // a change that is lost may have ended a restore: its node must not abandon the stream
 		f.now.unsearched = f.now.Remaining()
 		f.now.lastLost = f.now.unseen + replication.StreamID(f.now.version) + firstStream
@@ -90,17 +90,17 @@ func (f *fold) recoverCluster(c *clusterRecovered) outcome {
 	})
 	remaining := f.now.Remaining()
 	for _, old := range streams {
-		if c.Gathers {
+		if c.ComparesCopies {
 			d := *old
 			d.Retention = Retention{} // a change that is lost may have raised it
 			d.doubtPosition()
-			f.gather(d, remaining, true)
+			f.beginRecovery(d, remaining, true)
 			continue
 		}
 		d := old.without(c.Lost)
 		f.replace(old, &d)
 	}
-	return outcome{}
+	return Outcome{}
 }
 
 // without returns d as it goes on after the loss of nodes. If it has no replica on the others, it keeps
@@ -108,8 +108,8 @@ func (f *fold) recoverCluster(c *clusterRecovered) outcome {
 func (d Desc) without(lost []replication.NodeID) Desc {
 	left := func(n replication.NodeID) bool { return !slices.Contains(lost, n) }
 	survivors := slices.DeleteFunc(slices.Clone(d.Config.Nodes()), func(n replication.NodeID) bool { return !left(n) })
-	number := d.Config.Number + unseen
-	if len(survivors) > 0 && len(survivors) <= survivorsMax && !d.Config.Majority(left) {
+	number := d.Config.Number + RecoveryGap
+	if len(survivors) > 0 && len(survivors) <= SurvivorsMax && !d.Config.Majority(left) {
 		return d.survivedBy(survivors, number)
 	}
 	d.Config.Number = number

@@ -9,9 +9,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Gathering is the first half of a recovery. The stream stands still: all nodes set their replicas aside, so that
-// these do not change while they are compared (gather.go). A streamGathered ends it.
-type Gathering struct {
+// Recovering is the first half of a recovery. The stream stands still: all nodes set their replicas aside, so that
+// these do not change while they are compared (gather.go). A StreamResumed ends it.
+type Recovering struct {
 	Since replication.EntryID  // the version of the catalog at which it began; 0: there is none
 	Nodes []replication.NodeID // whose copies count
 	// Recoveries counts the recoveries of the catalog since the stream last went on.
@@ -19,47 +19,47 @@ type Gathering struct {
 }
 
 // Stale reports whether the catalog was recovered, so that the stream may have had later configurations than it knows.
-func (g Gathering) Stale() bool { return g.Recoveries > 0 }
+func (g Recovering) Stale() bool { return g.Recoveries > 0 }
 
-// Gathers reports whether d waits for the end of a recovery.
-func (d Desc) Gathers() bool { return d.Gathering.Since > 0 }
+// IsRecovering reports whether d waits for the end of a recovery.
+func (d Desc) IsRecovering() bool { return d.Recovering.Since > 0 }
 
-// streamGathered lets a stream go on with what its nodes have. It has no effect unless the stream's Gathering began
+// StreamResumed lets a stream go on with what its nodes have. It has no effect unless the stream's recovery began
 // at Since.
-type streamGathered struct {
+type StreamResumed struct {
 	ID       replication.StreamID
 	Since    replication.EntryID
 	Config   replication.Configuration
 	Recovery Recovery
-	Handover Handover
+	Backfill Backfill
 	Kept     replication.EntryID // as in Rewind
 }
 
-// streamFound brings back a stream that was created after the last change in a recovered catalog. A node has its
+// StreamFound brings back a stream that was created after the last change in a recovered catalog. A node has its
 // entries. Its name and options are lost.
-type streamFound struct {
+type StreamFound struct {
 	ID   replication.StreamID
 	Node replication.NodeID
 	Was  *Desc // from the catalog that the node had before the recovery; nil if that does not have the stream either
 }
 
-func (c *streamGathered) encode(e *encoder) {
+func (c *StreamResumed) encode(e *encoder) {
 	e.uvarint(uint64(c.ID))
 	e.uvarint(uint64(c.Since))
 	e.configuration(c.Config)
 	e.recovery(c.Recovery)
-	e.handover(c.Handover)
+	e.backfill(c.Backfill)
 	e.uvarint(uint64(c.Kept))
 }
 
-func (c *streamGathered) decode(d *decoder) {
+func (c *StreamResumed) decode(d *decoder) {
 	c.ID = replication.StreamID(d.uvarint())
 	c.Since = replication.EntryID(d.uvarint())
-	c.Config, c.Recovery, c.Handover = d.configuration(), d.recovery(), d.handover()
+	c.Config, c.Recovery, c.Backfill = d.configuration(), d.recovery(), d.backfill()
 	c.Kept = replication.EntryID(d.uvarint())
 }
 
-func (c *streamFound) encode(e *encoder) {
+func (c *StreamFound) encode(e *encoder) {
 	e.uvarint(uint64(c.ID))
 	e.fixed64(uint64(c.Node))
 	if e.bool(c.Was != nil); c.Was != nil {
@@ -67,7 +67,7 @@ func (c *streamFound) encode(e *encoder) {
 	}
 }
 
-func (c *streamFound) decode(d *decoder) {
+func (c *StreamFound) decode(d *decoder) {
 	c.ID = replication.StreamID(d.uvarint())
 	c.Node = replication.NodeID(d.fixed64())
 	if d.byte() == 1 {
@@ -75,24 +75,32 @@ func (c *streamFound) decode(d *decoder) {
 	}
 }
 
-func (e *encoder) gathering(g Gathering) {
+func (e *encoder) recovering(g Recovering) {
 	e.uvarint(uint64(g.Since))
 	e.members(g.Nodes)
 	e.uvarint(uint64(g.Recoveries))
 }
 
-func (d *decoder) gathering() Gathering {
-	return Gathering{Since: replication.EntryID(d.uvarint()), Nodes: d.members(), Recoveries: uint32(d.uvarint())}
+func (d *decoder) recovering() Recovering {
+	return Recovering{Since: replication.EntryID(d.uvarint()), Nodes: d.members(), Recoveries: uint32(d.uvarint())}
 }
 
-// gather begins the Gathering of a stream.
-func (f *fold) gather(d Desc, nodes []replication.NodeID, stale bool) outcome {
-	d.Gathering = Gathering{Since: f.now.version, Nodes: nodes, Recoveries: d.Gathering.Recoveries}
+// beginRecovery begins the recovery of a stream.
+func (f *Fold) beginRecovery(d Desc, nodes []replication.NodeID, stale bool) Outcome {
+	d.Recovering = Recovering{Since: f.now.version, Nodes: nodes, Recoveries: d.Recovering.Recoveries}
 	if stale {
-		d.Gathering.Recoveries++
+		d.Recovering.Recoveries++
 	}
 	f.put(&d)
-	return outcome{desc: d}
+	return Outcome{Desc: d}
+}
+
+// Recovering lists the streams that wait for the end of a recovery.
+func (s *Snapshot) Recovering() (list []Desc) {
+	for _, d := range s.recovering.Values() {
+		list = append(list, *d)
+	}
+	return list
 }
 
 // Remaining lists the nodes that are not dropped.
@@ -101,28 +109,28 @@ func (s *Snapshot) Remaining() []replication.NodeID {
 	for i := range s.nodes {
 		nodes = append(nodes, s.nodes[i].ID)
 	}
-	return except(nodes, s.dropped)
+	return Except(nodes, s.dropped)
 }
 
-func (f *fold) gathered(c *streamGathered) outcome {
+func (f *Fold) resume(c *StreamResumed) Outcome {
 	old, ok := f.now.byID.Get(c.ID)
 	switch {
 	case !ok:
-		return outcome{err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
-	case !old.Gathers() || old.Gathering.Since != c.Since || !f.now.knows(c.Config.Nodes()):
-		return outcome{desc: *old, err: errMovedOn}
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+	case !old.IsRecovering() || old.Recovering.Since != c.Since || !f.now.knows(c.Config.Nodes()):
+		return Outcome{Desc: *old, Err: ErrMovedOn}
 	}
 	d := *old
-	d.Config, d.Recovery, d.Handover, d.Gathering = c.Config, c.Recovery, c.Handover, Gathering{}
+	d.Config, d.Recovery, d.Backfill, d.Recovering = c.Config, c.Recovery, c.Backfill, Recovering{}
 	if d.Config.Recovered != old.Config.Recovered {
 		d.Rewinds = append(slices.Clip(d.Rewinds), Rewind{From: old.Config.Recovered, Kept: c.Kept})
 	}
-	d.Request = Request{} // the nodes that it names may be lost; Recovery keeps their number
+	d.PendingMove = PendingMove{} // the nodes that it names may be lost; Recovery keeps their number
 	d.Pinned = d.Pinned && slices.Equal(d.Config.Members, old.Config.Members)
 	f.load(old, -1)
 	f.load(&d, 1)
 	f.put(&d)
-	return outcome{desc: d}
+	return Outcome{Desc: d}
 }
 
 // knows reports whether all of some nodes are in the catalog.
@@ -130,40 +138,40 @@ func (s *Snapshot) knows(nodes []replication.NodeID) bool {
 	return !slices.ContainsFunc(nodes, func(n replication.NodeID) bool { return s.nodeIndex(n) < 0 })
 }
 
-func (f *fold) found(e *replication.Entry, c *streamFound) outcome {
+func (f *Fold) found(e *replication.Entry, c *StreamFound) Outcome {
 	var d Desc
 	switch old, _ := f.now.byID.Get(c.ID); {
-	case f.now.mayHaveLost(c.ID):
+	case f.now.MayHaveLost(c.ID):
 		members := []replication.NodeID{c.Node}
-		created := &streamCreated{Name: foundName(c.ID), Members: members, Lease: LeaseDefault, Owner: rights.Bootstrap}
+		created := &StreamCreated{Name: foundName(c.ID), Members: members, Lease: LeaseDefault, Owner: rights.Bootstrap}
 		out := f.add(e, created, c.ID, replication.Configuration{Number: 1, Members: members})
-		if out.err != nil {
+		if out.Err != nil {
 			return out
 		}
-		d = f.gather(out.desc, f.now.Remaining(), true).desc
-	case c.Was != nil && f.now.undescribed(c.ID): // a node that knew less has found it first
+		d = f.beginRecovery(out.Desc, f.now.Remaining(), true).Desc
+	case c.Was != nil && f.now.Undescribed(c.ID): // a node that knew less has found it first
 		d = *old
 	default:
-		return outcome{err: errMovedOn}
+		return Outcome{Err: ErrMovedOn}
 	}
 	if c.Was != nil {
 		f.describe(&d, c.Was)
 	}
-	return outcome{desc: d}
+	return Outcome{Desc: d}
 }
 
 func foundName(id replication.StreamID) string { return fmt.Sprintf("lost_and_found_%d", id) }
 
-// undescribed reports whether a stream was found with nothing but its entries, and has not been usable since.
-func (s *Snapshot) undescribed(id replication.StreamID) bool {
+// Undescribed reports whether a stream was found with nothing but its entries, and has not been usable since.
+func (s *Snapshot) Undescribed(id replication.StreamID) bool {
 	d, ok := s.byID.Get(id)
-	return ok && d.Gathers() && d.Config.Recovered == 0 && d.Name == foundName(id) &&
+	return ok && d.IsRecovering() && d.Config.Recovered == 0 && d.Name == foundName(id) &&
 		d.Schema == nil && !d.Shared && d.Consumer == nil
 }
 
 // describe makes a stream that was found the kind of log that it was. The stream of a consumer may be found later, by
 // another node, or never.
-func (f *fold) describe(d, was *Desc) {
+func (f *Fold) describe(d, was *Desc) {
 	f.remove(d)
 	d.Schema, d.Shared, d.FormerColumns = was.Schema, was.Shared, was.FormerColumns
 	if was.Consumer != nil {
@@ -177,13 +185,13 @@ func (f *fold) describe(d, was *Desc) {
 	f.load(d, 1)
 }
 
-// mayHaveLost reports whether the catalog does not know a stream, and may have lost it in a recovery.
-func (s *Snapshot) mayHaveLost(id replication.StreamID) bool {
-	return firstStream < id && id <= max(s.unseen+firstStream, s.lastLost) && !s.lists(id)
+// MayHaveLost reports whether the catalog does not know a stream, and may have lost it in a recovery.
+func (s *Snapshot) MayHaveLost(id replication.StreamID) bool {
+	return firstStream < id && id <= max(s.unseen+firstStream, s.lastLost) && !s.Has(id)
 }
 
-// lists reports whether the catalog has a stream, perhaps one that is being restored.
-func (s *Snapshot) lists(id replication.StreamID) bool {
-	_, ok := s.described(id)
+// Has reports whether the catalog has a stream, perhaps one that is being restored.
+func (s *Snapshot) Has(id replication.StreamID) bool {
+	_, ok := s.Describe(id)
 	return ok || slices.ContainsFunc(s.restoring, func(r restoring) bool { return r.id == id })
 }

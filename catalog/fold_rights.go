@@ -9,40 +9,40 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// rightsChanged is what a statement about roles or rights does. The node of the statement computes it from a
+// RightsChanged is what a statement about roles or rights does. The node of the statement computes it from a
 // State, and the entry has no effect if that is not the current one any more. So the fold need not know
 // the rules of GRANT, which may differ between releases.
-type rightsChanged struct {
+type RightsChanged struct {
 	From replication.EntryID // the version of that State
 	rights.Change
 	// WithinQuotas refuses the change if it gives a role more streams than it may own. A superuser can do that.
 	WithinQuotas bool
 }
 
-func (c *rightsChanged) encode(e *encoder) {
+func (c *RightsChanged) encode(e *encoder) {
 	e.uvarint(uint64(c.From))
 	e.rightsChange(&c.Change)
-	if e.as >= VersionCopies {
+	if e.as >= Version6 {
 		e.bool(c.WithinQuotas)
 	}
 }
 
-func (c *rightsChanged) decode(d *decoder) {
+func (c *RightsChanged) decode(d *decoder) {
 	c.From = replication.EntryID(d.uvarint())
 	c.Change = d.rightsChange()
-	c.WithinQuotas = d.as >= VersionCopies && d.byte() == 1
+	c.WithinQuotas = d.as >= Version6 && d.byte() == 1
 }
 
-// errRightsMovedOn is the outcome of a change that another one has overtaken: the statement computes it anew.
-var errRightsMovedOn = errors.New("another statement has changed roles or rights at the same time")
+// ErrRightsMovedOn is the outcome of a change that another one has overtaken: the statement computes it anew.
+var ErrRightsMovedOn = errors.New("another statement has changed roles or rights at the same time")
 
-func (f *fold) changeRights(e *replication.Entry, c *rightsChanged) outcome {
+func (f *Fold) changeRights(e *replication.Entry, c *RightsChanged) Outcome {
 	if c.From != f.now.rights.Version || f.inUse(c.Dropped) {
-		return outcome{err: &engine.Error{Op: "change", Kind: engine.KindInvalid, Err: errRightsMovedOn}}
+		return Outcome{Err: &engine.Error{Op: "change", Kind: engine.KindInvalid, Err: ErrRightsMovedOn}}
 	}
 	if c.WithinQuotas {
 		if err := f.now.checkTransfers(&c.Change); err != nil {
-			return outcome{err: err}
+			return Outcome{Err: err}
 		}
 	}
 	f.now.rights = f.now.rights.With(&c.Change, e.ID)
@@ -56,12 +56,12 @@ func (f *fold) changeRights(e *replication.Entry, c *rightsChanged) outcome {
 			}
 		}
 	}
-	return outcome{}
+	return Outcome{}
 }
 
 // inUse reports whether a stream belongs to one of the roles, or has a grant to or from one. A stream may have
 // been created since the statement looked.
-func (f *fold) inUse(roles []rights.OID) bool {
+func (f *Fold) inUse(roles []rights.OID) bool {
 	if len(roles) == 0 {
 		return false
 	}

@@ -15,24 +15,24 @@ import (
 // log is a system stream whose entries a test writes itself.
 type log struct {
 	t    testing.TB
-	fold *fold
-	next requestID
+	fold *Fold
+	next RequestID
 }
 
 func newLog(t testing.TB) *log {
-	return &log{t: t, fold: newFold([]Node{{ID: 11, Name: "n1"}, {ID: 13, Name: "n3"}, {ID: 12, Name: "n2"}})}
+	return &log{t: t, fold: NewFold([]Node{{ID: 11, Name: "n1"}, {ID: 13, Name: "n3"}, {ID: 12, Name: "n2"}})}
 }
 
 // add appends c as a new request and applies it to the fold.
-func (l *log) add(c change) outcome {
+func (l *log) add(c Change) Outcome {
 	l.next++
 	return l.addAs(l.next, c)
 }
 
-func (l *log) addAs(req requestID, c change) outcome {
+func (l *log) addAs(req RequestID, c Change) Outcome {
 	l.t.Helper()
-	e := &replication.Entry{ID: l.fold.now.version + 1, AppendedAt: 1e15, Data: encodeChange(VersionNewest, req, c)}
-	_, got, out, err := l.fold.apply(e)
+	e := &replication.Entry{ID: l.fold.now.version + 1, AppendedAt: 1e15, Data: EncodeChange(VersionNewest, req, c)}
+	_, got, out, err := l.fold.Apply(e)
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -42,10 +42,10 @@ func (l *log) addAs(req requestID, c change) outcome {
 	return out
 }
 
-func (l *log) wantKind(out outcome, kind engine.Kind) {
+func (l *log) wantKind(out Outcome, kind engine.Kind) {
 	l.t.Helper()
-	if out.err == nil || engine.KindOf(out.err) != kind {
-		l.t.Fatalf("outcome %v, want %v", out.err, kind)
+	if out.Err == nil || engine.KindOf(out.Err) != kind {
+		l.t.Fatalf("outcome %v, want %v", out.Err, kind)
 	}
 }
 
@@ -57,36 +57,36 @@ func names(s *Snapshot) []string {
 	return list
 }
 
-func created(name string) *streamCreated {
-	return &streamCreated{Name: name, Members: []replication.NodeID{11, 12, 13}, Lease: LeaseDefault}
+func created(name string) *StreamCreated {
+	return &StreamCreated{Name: name, Members: []replication.NodeID{11, 12, 13}, Lease: LeaseDefault}
 }
 
 // The effect of an entry must depend only on the entries before it. Otherwise two nodes
 // could have two different catalogs.
 func TestFold(t *testing.T) {
 	l := newLog(t)
-	a := l.add(created("a")).desc
+	a := l.add(created("a")).Desc
 	if want := replication.StreamID(1 + firstStream); a.ID != want {
 		t.Fatalf("first stream has id %d, want %d", a.ID, want)
 	}
 	l.wantKind(l.add(created("a")), engine.KindExists)
-	b := l.add(created("b")).desc
-	l.wantKind(l.add(&streamAltered{ID: b.ID, Name: "a"}), engine.KindExists)
-	if d := l.add(&streamAltered{ID: b.ID, Name: "c", Lease: time.Second}).desc; d.Name != "c" || d.Lease != time.Second || d.ID != b.ID {
+	b := l.add(created("b")).Desc
+	l.wantKind(l.add(&StreamAltered{ID: b.ID, Name: "a"}), engine.KindExists)
+	if d := l.add(&StreamAltered{ID: b.ID, Name: "c", Lease: time.Second}).Desc; d.Name != "c" || d.Lease != time.Second || d.ID != b.ID {
 		t.Fatalf("altered to %+v", d)
 	}
-	if d := l.add(&streamAltered{ID: b.ID, Lease: time.Minute}).desc; d.Name != "c" || d.Lease != time.Minute {
+	if d := l.add(&StreamAltered{ID: b.ID, Lease: time.Minute}).Desc; d.Name != "c" || d.Lease != time.Minute {
 		t.Fatalf("altered to %+v", d)
 	}
-	l.add(&streamDropped{ID: a.ID})
-	l.wantKind(l.add(&streamDropped{ID: a.ID}), engine.KindNoStream)
-	l.wantKind(l.add(&streamAltered{ID: a.ID, Name: "x"}), engine.KindNoStream)
-	if again := l.add(created("a")).desc; again.ID <= b.ID {
+	l.add(&StreamDropped{ID: a.ID})
+	l.wantKind(l.add(&StreamDropped{ID: a.ID}), engine.KindNoStream)
+	l.wantKind(l.add(&StreamAltered{ID: a.ID, Name: "x"}), engine.KindNoStream)
+	if again := l.add(created("a")).Desc; again.ID <= b.ID {
 		t.Fatalf("stream id %d was used before", again.ID)
 	}
-	l.wantKind(l.add(&streamCreated{Name: "z", Members: []replication.NodeID{11, 99}}), engine.KindInvalid)
+	l.wantKind(l.add(&StreamCreated{Name: "z", Members: []replication.NodeID{11, 99}}), engine.KindInvalid)
 
-	s := l.fold.snapshot()
+	s := l.fold.Snapshot()
 	if got := names(s); !slices.Equal(got, []string{"a", "c"}) {
 		t.Fatalf("streams %v", got)
 	}
@@ -99,16 +99,16 @@ func TestFold(t *testing.T) {
 // could drop or rename a stream that it did not mean.
 func TestFoldAsksForNameAndID(t *testing.T) {
 	l := newLog(t)
-	old := l.add(created("jobs")).desc
-	l.add(&streamAltered{ID: old.ID, Name: "archive", Named: "jobs"})
+	old := l.add(created("jobs")).Desc
+	l.add(&StreamAltered{ID: old.ID, Name: "archive", Named: "jobs"})
 	l.add(created("jobs"))
-	l.wantKind(l.add(&streamDropped{ID: old.ID, Named: "jobs"}), engine.KindNoStream)
-	l.wantKind(l.add(&streamAltered{ID: old.ID, Name: "x", Named: "jobs"}), engine.KindNoStream)
-	if got := names(l.fold.snapshot()); !slices.Equal(got, []string{"archive", "jobs"}) {
+	l.wantKind(l.add(&StreamDropped{ID: old.ID, Named: "jobs"}), engine.KindNoStream)
+	l.wantKind(l.add(&StreamAltered{ID: old.ID, Name: "x", Named: "jobs"}), engine.KindNoStream)
+	if got := names(l.fold.Snapshot()); !slices.Equal(got, []string{"archive", "jobs"}) {
 		t.Fatalf("streams %v", got)
 	}
-	if out := l.add(&streamDropped{ID: old.ID, Named: "archive"}); out.err != nil {
-		t.Fatal(out.err)
+	if out := l.add(&StreamDropped{ID: old.ID, Named: "archive"}); out.Err != nil {
+		t.Fatal(out.Err)
 	}
 }
 
@@ -118,8 +118,8 @@ func TestClusterVersion(t *testing.T) {
 	l := newLog(t)
 	announce := func(id replication.NodeID, newest, want ClusterVersion) {
 		t.Helper()
-		l.add(&nodeAnnounced{Node{ID: id, Name: fmt.Sprint("n", id-10), Version: "v1", Newest: newest}})
-		if got := l.fold.snapshot().ClusterVersion(); got != want {
+		l.add(&NodeAnnounced{Node{ID: id, Name: fmt.Sprint("n", id-10), Version: "v1", Newest: newest}})
+		if got := l.fold.Snapshot().ClusterVersion(); got != want {
 			t.Fatalf("cluster version %d after n%d announced %d, want %d", got, id-10, newest, want)
 		}
 	}
@@ -134,17 +134,17 @@ func TestClusterVersion(t *testing.T) {
 func TestNodePlace(t *testing.T) {
 	l := newLog(t)
 	n := Node{ID: 11, Name: "n1", Region: "eu", Zone: "eu-a"}
-	l.add(&nodeAnnounced{n})
+	l.add(&NodeAnnounced{n})
 	for cluster, want := range map[ClusterVersion]Node{VersionMembership: {ID: 11, Name: "n1"}, VersionPlacement: n} {
 		l.fold.now.cluster = cluster
-		back, err := decodeFold(l.fold.encode())
+		back, err := decodeFold(l.fold.Encode())
 		if err != nil {
 			t.Fatal(err)
 		}
 		if got, _ := back.now.NodeByID(11); got != want {
 			t.Errorf("saved by cluster version %d: %+v", cluster, got)
 		}
-		if _, c, err := decodeChange(encodeChange(cluster, 1, &nodeAnnounced{n})); err != nil || c.(*nodeAnnounced).Node != want {
+		if _, c, err := DecodeChange(EncodeChange(cluster, 1, &NodeAnnounced{n})); err != nil || c.(*NodeAnnounced).Node != want {
 			t.Errorf("announced in cluster version %d: %+v, %v", cluster, c, err)
 		}
 	}
@@ -170,21 +170,21 @@ func TestAnnouncedVersion(t *testing.T) {
 func TestFoldCountsRequestOnce(t *testing.T) {
 	l := newLog(t)
 	first := l.addAs(77, created("a"))
-	l.add(&streamDropped{ID: first.desc.ID})
-	if out := l.addAs(77, created("a")); !out.repeats {
+	l.add(&StreamDropped{ID: first.Desc.ID})
+	if out := l.addAs(77, created("a")); !out.Repeats {
 		t.Fatalf("retry did %+v", out)
 	}
-	if s := l.fold.snapshot(); s.Len() != 0 {
+	if s := l.fold.Snapshot(); s.Len() != 0 {
 		t.Fatalf("the dropped stream is back: %v", names(s))
 	}
 }
 
 func TestFoldNodes(t *testing.T) {
 	l := newLog(t)
-	l.add(&nodeAnnounced{Node{ID: 12, Name: "n2", PeerAddr: "h2:7433", SQLAddr: "h2:7432", Version: "1"}})
-	l.add(&nodeAnnounced{Node{ID: 14, Name: "n0"}})
-	l.wantKind(l.add(&nodeAnnounced{Node{ID: 15, Name: "n2"}}), engine.KindExists)
-	s := l.fold.snapshot()
+	l.add(&NodeAnnounced{Node{ID: 12, Name: "n2", PeerAddr: "h2:7433", SQLAddr: "h2:7432", Version: "1"}})
+	l.add(&NodeAnnounced{Node{ID: 14, Name: "n0"}})
+	l.wantKind(l.add(&NodeAnnounced{Node{ID: 15, Name: "n2"}}), engine.KindExists)
+	s := l.fold.Snapshot()
 	var got []string
 	for _, n := range s.Nodes() {
 		got = append(got, n.Name)
@@ -203,10 +203,10 @@ func TestFoldNodes(t *testing.T) {
 // DROP NODE without FORCE must not drop a node that has got a replica since the statement looked.
 func TestFoldDropsOnlyUnusedNode(t *testing.T) {
 	l := newLog(t)
-	l.add(&nodeAnnounced{Node{ID: 14, Name: "n4"}})
-	l.wantKind(l.add(&nodeChanged{ID: 12, State: nodeDroppedIfUnused}), engine.KindNodeInUse)
-	l.add(&nodeChanged{ID: 14, State: nodeDroppedIfUnused})
-	if s := l.fold.snapshot(); s.StateOf(12) != NodeActive || s.StateOf(14) != NodeDropped {
+	l.add(&NodeAnnounced{Node{ID: 14, Name: "n4"}})
+	l.wantKind(l.add(&NodeChanged{ID: 12, State: NodeDroppedIfUnused}), engine.KindNodeInUse)
+	l.add(&NodeChanged{ID: 14, State: NodeDroppedIfUnused})
+	if s := l.fold.Snapshot(); s.StateOf(12) != NodeActive || s.StateOf(14) != NodeDropped {
 		t.Fatalf("n2 is %v, and n4 is %v", s.StateOf(12), s.StateOf(14))
 	}
 }
@@ -216,7 +216,7 @@ func TestSnapshotStays(t *testing.T) {
 	l := newLog(t)
 	var kept []*Snapshot
 	for i := range 500 {
-		kept = append(kept, l.fold.snapshot())
+		kept = append(kept, l.fold.Snapshot())
 		l.add(created(fmt.Sprintf("s%03d", i)))
 	}
 	for i, s := range kept {
@@ -232,16 +232,16 @@ func TestSnapshotStays(t *testing.T) {
 func TestSavedFold(t *testing.T) {
 	l := newLog(t)
 	for i := range 100 {
-		d := l.add(created(fmt.Sprint("s", i))).desc
+		d := l.add(created(fmt.Sprint("s", i))).Desc
 		if i%3 == 0 {
-			l.add(&streamDropped{ID: d.ID})
+			l.add(&StreamDropped{ID: d.ID})
 		}
 	}
-	back, err := decodeFold(l.fold.encode())
+	back, err := decodeFold(l.fold.Encode())
 	if err != nil {
 		t.Fatal(err)
 	}
-	was, is := l.fold.snapshot(), back.snapshot()
+	was, is := l.fold.Snapshot(), back.Snapshot()
 	if was.Version() != is.Version() || !slices.Equal(names(was), names(is)) || !reflect.DeepEqual(was.nodes, is.nodes) {
 		t.Fatalf("saved %d %v %v, restored %d %v %v", was.Version(), names(was), was.nodes, is.Version(), names(is), is.nodes)
 	}
@@ -252,7 +252,7 @@ func TestSavedFold(t *testing.T) {
 		}
 	}
 	restored := &log{t: t, fold: back, next: 1000}
-	if out := restored.addAs(1, created("again")); !out.repeats {
+	if out := restored.addAs(1, created("again")); !out.Repeats {
 		t.Fatal("the restored fold forgot the requests it had seen")
 	}
 }
@@ -263,14 +263,14 @@ func TestRetention(t *testing.T) {
 	l := newLog(t)
 	s := created("s")
 	s.Retention = Retention{Age: time.Hour, Bytes: NoLimit}
-	d := l.add(s).desc
+	d := l.add(s).Desc
 	for _, step := range []struct{ change, want Retention }{
 		{Retention{}, Retention{Age: time.Hour}},
 		{Retention{Bytes: 5}, Retention{Age: time.Hour, Bytes: 5}},
 		{Retention{Age: NoLimit}, Retention{Bytes: 5}},
 		{Retention{Age: time.Minute}, Retention{Age: time.Minute, Bytes: 5}},
 	} {
-		if d = l.add(&streamAltered{ID: d.ID, Retention: step.change}).desc; d.Retention != step.want {
+		if d = l.add(&StreamAltered{ID: d.ID, Retention: step.change}).Desc; d.Retention != step.want {
 			t.Fatalf("%+v after %+v, want %+v", d.Retention, step.change, step.want)
 		}
 	}
@@ -279,11 +279,11 @@ func TestRetention(t *testing.T) {
 		want    Retention
 	}{{VersionNames, Retention{}}, {VersionMembership, d.Retention}} {
 		l.fold.now.cluster = v.cluster
-		back, err := decodeFold(l.fold.encode())
+		back, err := decodeFold(l.fold.Encode())
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got, _ := back.snapshot().Stream("s"); got.Retention != v.want {
+		if got, _ := back.Snapshot().Stream("s"); got.Retention != v.want {
 			t.Errorf("saved by cluster version %d: %+v", v.cluster, got.Retention)
 		}
 	}
@@ -291,7 +291,7 @@ func TestRetention(t *testing.T) {
 
 func TestSeenRequestsForgetsTheOldest(t *testing.T) {
 	var s seenRequests
-	for r := range requestID(seenMax + 10) {
+	for r := range RequestID(seenMax + 10) {
 		s.add(r)
 	}
 	if !s.add(0) || s.add(seenMax) || len(s.set) != seenMax {
@@ -304,15 +304,15 @@ func TestSeenRequestsForgetsTheOldest(t *testing.T) {
 
 func FuzzDecodeChange(tf *testing.F) {
 	f := fuzztest.Varied(tf)
-	for _, c := range []change{created("s"), &streamDropped{ID: 20}, &streamAltered{ID: 3, Name: "x"}, &nodeAnnounced{Node{ID: 4, Name: "n"}}, twoRoles} {
-		f.Add(encodeChange(VersionNewest, 9, c))
+	for _, c := range []Change{created("s"), &StreamDropped{ID: 20}, &StreamAltered{ID: 3, Name: "x"}, &NodeAnnounced{Node{ID: 4, Name: "n"}}, twoRoles} {
+		f.Add(EncodeChange(VersionNewest, 9, c))
 	}
 	f.Fuzz(func(t *testing.T, buf []byte) {
-		req, c, err := decodeChange(buf)
+		req, c, err := DecodeChange(buf)
 		if err != nil {
 			return
 		}
-		_, again, err := decodeChange(encodeChange(VersionNewest, req, c))
+		_, again, err := DecodeChange(EncodeChange(VersionNewest, req, c))
 		if err != nil || !reflect.DeepEqual(again, c) {
 			t.Fatalf("%+v came back as %+v, %v", c, again, err)
 		}
@@ -323,16 +323,16 @@ func FuzzDecodeFold(tf *testing.F) {
 	f := fuzztest.Varied(tf)
 	l := newLog(f)
 	l.add(created("a"))
-	f.Add(l.fold.encode())
+	f.Add(l.fold.Encode())
 	l.fold.now.cluster = VersionNewest
 	l.add(twoRoles)
-	f.Add(l.fold.encode())
+	f.Add(l.fold.Encode())
 	f.Fuzz(func(t *testing.T, buf []byte) {
 		fold, err := decodeFold(buf)
 		if err != nil {
 			return
 		}
-		if _, err := decodeFold(fold.encode()); err != nil {
+		if _, err := decodeFold(fold.Encode()); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -349,7 +349,7 @@ func BenchmarkFold(b *testing.B) {
 			b.ResetTimer()
 			for i := range b.N {
 				l.add(created(fmt.Sprintf("t%09d", i)))
-				_ = l.fold.snapshot()
+				_ = l.fold.Snapshot()
 			}
 		})
 	}
@@ -360,33 +360,33 @@ func BenchmarkFold(b *testing.B) {
 func TestFoldRestores(t *testing.T) {
 	l := newLog(t)
 	for id, name := range map[replication.NodeID]string{11: "n1", 12: "n2", 13: "n3"} {
-		l.add(&nodeAnnounced{Node{ID: id, Name: name, Version: "v1", Newest: VersionNewest}})
+		l.add(&NodeAnnounced{Node{ID: id, Name: name, Version: "v1", Newest: VersionNewest}})
 	}
 	begin := func(name string) replication.StreamID {
 		t.Helper()
-		out := l.add(&streamRestored{Step: restoreBegun, Node: 12, Stream: *created(name)})
-		if out.err != nil {
-			t.Fatal(out.err)
+		out := l.add(&StreamRestored{Step: RestoreBegun, Node: 12, Stream: *created(name)})
+		if out.Err != nil {
+			t.Fatal(out.Err)
 		}
-		return out.desc.ID
+		return out.Desc.ID
 	}
 	a, b, c := begin("a"), begin("b"), begin("c")
-	saved, err := decodeFold(l.fold.encode())
+	saved, err := decodeFold(l.fold.Encode())
 	if err != nil || !slices.Equal(saved.now.restoring, l.fold.now.restoring) || len(saved.now.restoring) != 3 {
 		t.Fatalf("saved %v, %v", saved.now.restoring, err)
 	}
-	d := l.add(&streamRestored{Step: restoreDone, ID: a, Stream: *created("a")}).desc
+	d := l.add(&StreamRestored{Step: RestoreDone, ID: a, Stream: *created("a")}).Desc
 	if d.ID != a || d.Config.Number != 2 || !slices.Equal(d.Config.Old, []replication.NodeID{12}) || len(d.Config.Members) != 3 {
 		t.Fatalf("restored %+v", d)
 	}
-	l.wantKind(l.add(&streamRestored{Step: restoreAbandoned, ID: a}), engine.KindNoStream)
-	if out := l.add(&streamRestored{Step: restoreAbandoned, ID: b}); out.err != nil || out.desc.ID != b {
+	l.wantKind(l.add(&StreamRestored{Step: RestoreAbandoned, ID: a}), engine.KindNoStream)
+	if out := l.add(&StreamRestored{Step: RestoreAbandoned, ID: b}); out.Err != nil || out.Desc.ID != b {
 		t.Fatal(out)
 	}
-	l.wantKind(l.add(&streamRestored{Step: restoreDone, ID: b, Stream: *created("b")}), engine.KindNoStream)
-	l.add(&nodeChanged{ID: 12, State: NodeDropped})
-	l.wantKind(l.add(&streamRestored{Step: restoreDone, ID: c, Stream: *created("c")}), engine.KindNoStream)
-	if got := names(l.fold.snapshot()); !slices.Equal(got, []string{"a"}) {
+	l.wantKind(l.add(&StreamRestored{Step: RestoreDone, ID: b, Stream: *created("b")}), engine.KindNoStream)
+	l.add(&NodeChanged{ID: 12, State: NodeDropped})
+	l.wantKind(l.add(&StreamRestored{Step: RestoreDone, ID: c, Stream: *created("c")}), engine.KindNoStream)
+	if got := names(l.fold.Snapshot()); !slices.Equal(got, []string{"a"}) {
 		t.Fatalf("streams %v", got)
 	}
 }

@@ -18,51 +18,40 @@ const metaFold = "catalog"
 
 // load returns the fold that was saved last, or that of an empty system stream if there is
 // none.
-func (c *Catalog) load() (*fold, error) {
+func (c *Catalog) load() (*Fold, error) {
 	buf, ok, err := c.cfg.Meta.Meta(metaFold)
 	if err != nil {
 		return nil, fmt.Errorf("read the saved catalog: %w", err)
 	}
 	if !ok {
-		return newFold(c.cfg.Founders), nil
+		return NewFold(c.cfg.Founders), nil
 	}
-	f, err := c.decodeSaved(buf)
+	f, err := LoadFold(buf, c.cfg.Founders)
 	if err != nil {
 		return nil, fmt.Errorf("read the saved catalog: %w", err)
-	}
-	return f, nil
-}
-
-func (c *Catalog) decodeSaved(buf []byte) (*fold, error) {
-	f, err := decodeFold(buf)
-	if err != nil {
-		return nil, err
-	}
-	if f.now.system.Members == nil { // saved before its members could change
-		f.now.system = SystemConfiguration(c.cfg.Founders)
 	}
 	return f, nil
 }
 
 // recall returns the catalog as far as this node's disk has it: f, and the entries after it. committed has only
 // those that are known to be committed. all has the others too, and is shown until the node has caught up.
-func (c *Catalog) recall(f *fold) (committed, all *Snapshot) {
-	f, committed = f.clone(), f.snapshot()
+func (c *Catalog) recall(f *Fold) (committed, all *Snapshot) {
+	f, committed = f.Clone(), f.Snapshot()
 	known, _ := c.cfg.Engine.Known(replication.SystemStream)
-	scan, err := c.cfg.Engine.Read(c.closing, engine.ReadRequest{Stream: replication.SystemStream, From: f.now.version + 1, Local: true})
+	scan, err := c.cfg.Engine.Read(c.closing, engine.ReadRequest{Stream: replication.SystemStream, From: f.Now().Version() + 1, Local: true})
 	if err != nil {
 		return committed, committed
 	}
 	defer scan.Close()
 	for scan.Next(c.closing) {
-		if _, _, _, err := f.apply(scan.Entry()); err != nil {
+		if _, _, _, err := f.Apply(scan.Entry()); err != nil {
 			break // if the entry is committed, catchUp reports the error
 		}
-		if f.now.version == known.Commit {
-			committed = f.snapshot()
+		if f.Now().Version() == known.Commit {
+			committed = f.Snapshot()
 		}
 	}
-	return committed, f.snapshot()
+	return committed, f.Snapshot()
 }
 
 // updater keeps the catalog up to date. It applies the entries of the system stream to the
@@ -80,7 +69,7 @@ func (c *Catalog) recall(f *fold) (committed, all *Snapshot) {
 // So it must not miss the tombstone of a dropped stream. If that was trimmed, see overtake.
 type updater struct {
 	catalog  *Catalog
-	fold     *fold
+	fold     *Fold
 	hosting  bool                   // it has caught up, and hosts replicas
 	dropped  []replication.StreamID // while catching up: streams whose replicas must be deleted
 	lost     loss                   // the record on this node's disk
@@ -114,10 +103,10 @@ var errFold = errors.New("the catalog cannot be kept")
 func (u *updater) insist(ctx context.Context, step func(context.Context) error) bool {
 	delay := backoff.Delay{Min: 10 * time.Millisecond, Max: time.Second}
 	for {
-		before := u.fold.now.version
+		before := u.fold.Now().Version()
 		err := step(ctx)
 		if trimmed := new(engine.Error); errors.As(err, &trimmed) && trimmed.Kind == engine.KindTrimmed {
-			err = u.overtake(ctx, trimmed.First)
+			err = u.installSnapshot(ctx, trimmed.First)
 		}
 		switch {
 		case ctx.Err() != nil:
@@ -133,7 +122,7 @@ func (u *updater) insist(ctx context.Context, step func(context.Context) error) 
 			}
 			continue
 		}
-		if u.fold.now.version != before {
+		if u.fold.Now().Version() != before {
 			delay.Reset()
 		}
 		wait := delay.Next()
@@ -159,15 +148,15 @@ func (u *updater) catchUp(ctx context.Context) error {
 	if diverged, err := u.diverged(ctx, point); err != nil {
 		return err
 	} else if diverged {
-		c.cfg.Logger.Warn("the catalog was recovered from another node, without changes that this node knows: it is read anew", "version", u.fold.now.version)
+		c.cfg.Logger.Warn("the catalog was recovered from another node, without changes that this node knows: it is read anew", "version", u.fold.Now().Version())
 		if err := c.keepUndone(u.fold); err != nil {
 			return err
 		}
 		c.saver.flush() // or else a late write would count as one of the new fold
-		u.fold, u.dropped = newFold(c.cfg.Founders), nil
+		u.fold, u.dropped = NewFold(c.cfg.Founders), nil
 		c.saved.Store(0)
 	}
-	if point > u.fold.now.version {
+	if point > u.fold.Now().Version() {
 		if err := u.read(ctx, engine.ReadRequest{To: point}); err != nil {
 			return err
 		}
@@ -197,23 +186,23 @@ func (u *updater) host() error {
 	}
 	var hosts errgroup.Group
 	hosts.SetLimit(hostsAtOnce)
-	for d := range u.fold.now.Logs() {
-		hosts.Go(func() error { return u.catalog.host(&u.fold.now, d) })
+	for d := range u.fold.Now().Logs() {
+		hosts.Go(func() error { return u.catalog.host(u.fold.Now(), d) })
 	}
 	for _, id := range u.catalog.cfg.Engine.Stored() {
-		if !u.fold.now.lists(id) { // a recovered catalog has lost it: see search
+		if !u.fold.Now().Has(id) { // a recovered catalog has lost it: see search
 			hosts.Go(func() error { return u.catalog.cfg.Engine.SetAside(id) })
 		}
 	}
 	if err := hosts.Wait(); err != nil {
 		return err
 	}
-	if system := u.fold.now.systemDesc(); system.Config.Number > 1 {
+	if system := u.fold.Now().SystemDesc(); system.Config.Number > 1 {
 		if err := u.adopt(system); err != nil {
 			return err
 		}
 	}
-	if u.lost.System > 0 && u.lost.System <= u.fold.now.system.Number && u.unsaved() == 0 {
+	if u.lost.System > 0 && u.lost.System <= u.fold.Now().System().Number && u.unsaved() == 0 {
 		if err := u.catalog.cfg.Meta.SetMeta(metaLoss, nil); err != nil { // the saved catalog has it now
 			return err
 		}
@@ -221,9 +210,9 @@ func (u *updater) host() error {
 	}
 	u.dropped, u.hosting = nil, true
 	u.catalog.cfg.Engine.Started()
-	u.catalog.show(u.fold.snapshot())
-	u.catalog.mover.follow(u.fold.now.systemDesc())
-	for d := range u.fold.now.Logs() {
+	u.catalog.show(u.fold.Snapshot())
+	u.catalog.mover.follow(u.fold.Now().SystemDesc())
+	for d := range u.fold.Now().Logs() {
 		u.catalog.mover.follow(d)
 	}
 	u.saveIfDue()
@@ -241,10 +230,10 @@ type scan struct {
 func (u *updater) follow(ctx context.Context) error {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
-	before := u.fold.now.version
+	before := u.fold.Now().Version()
 	u.catalog.scan.Store(&scan{end: end, may: time.Now().Add(u.patience)})
 	err := u.read(ctx, engine.ReadRequest{Follow: true})
-	if u.patience = min(2*max(u.patience, followPatience), scanPatience); u.fold.now.version > before {
+	if u.patience = min(2*max(u.patience, followPatience), scanPatience); u.fold.Now().Version() > before {
 		u.patience = 0
 	}
 	return err
@@ -255,7 +244,7 @@ const scanPatience = time.Second
 
 // read applies the entries after the fold's version, as far as req says.
 func (u *updater) read(ctx context.Context, req engine.ReadRequest) error {
-	req.Stream, req.Config, req.From = replication.SystemStream, u.catalog.system, u.fold.now.version+1
+	req.Stream, req.Config, req.From = replication.SystemStream, u.catalog.system, u.fold.Now().Version()+1
 	scan, err := u.catalog.cfg.Engine.Read(ctx, req)
 	if err != nil {
 		return err
@@ -274,85 +263,85 @@ func (u *updater) read(ctx context.Context, req engine.ReadRequest) error {
 // if the entry asks for it. A stream is hosted before a snapshot lists it, and deleted
 // after a snapshot no longer does.
 func (u *updater) take(e *replication.Entry) error {
-	cluster := u.fold.now.cluster
-	req, ch, out, err := u.fold.apply(e)
+	cluster := u.fold.Now().ClusterVersion()
+	req, ch, out, err := u.fold.Apply(e)
 	if err != nil {
 		return err
 	}
 	u.unsavedBytes += len(e.Data)
-	if now := u.fold.now.cluster; now != cluster {
+	if now := u.fold.Now().ClusterVersion(); now != cluster {
 		u.catalog.cfg.Logger.Info("all nodes read newer formats, which are written from now on: no node can go back to an older release",
 			"cluster_version", now)
 	}
-	changed := out.err == nil && !out.repeats
+	changed := out.Err == nil && !out.Repeats
 	if changed && u.hosting {
-		if err := u.gain(ch, out.desc); err != nil {
+		if err := u.gain(ch, out.Desc); err != nil {
 			return err
 		}
 	}
-	if u.hosting && cluster < VersionCopies && u.fold.now.cluster >= VersionCopies { // see guessHandovers
+	if u.hosting && cluster < Version6 && u.fold.Now().ClusterVersion() >= Version6 { // see guessBackfills
 		if err := u.host(); err != nil {
 			return err
 		}
 	} else if u.hosting {
-		u.catalog.show(u.fold.snapshot())
+		u.catalog.show(u.fold.Snapshot())
 	}
 	if changed {
 		if err := u.lose(ch, out); err != nil {
 			return err
 		}
 	}
-	if !out.repeats {
+	if !out.Repeats {
 		u.catalog.waiting.deliver(req, out)
 	}
 	return nil
 }
 
 // gain makes the replicas on this node that a change asks for, before a snapshot shows it.
-func (u *updater) gain(ch change, d Desc) error {
+func (u *updater) gain(ch Change, d Desc) error {
 	switch ch := ch.(type) {
-	case *streamCreated:
-		return u.catalog.host(&u.fold.now, d)
-	case *streamMoved:
+	case *StreamCreated:
+		return u.catalog.host(u.fold.Now(), d)
+	case *StreamMoved:
 		return u.adopt(d)
-	case *streamAltered:
+	case *StreamAltered:
 		if ch.Place != nil && ch.Place.Members != nil {
 			return u.adopt(d)
 		}
-	case *streamRecovered, *streamGathered, *streamFound:
+	case *StreamRecovered, *StreamResumed, *StreamFound:
 		u.catalog.cfg.Engine.Forget(d.ID) // what it knows of the stream's entries may be lost
 		return u.adopt(d)
-	case *streamFilled:
+	case *StreamBackfilled:
 		return u.catalog.cfg.Engine.SetSources(d.ID, engine.Sources{})
-	case *clusterRecovered:
+	case *ClusterRecovered:
 		return u.clusterRecovered()
-	case *streamRestored:
-		if ch.Step == restoreDone {
-			return u.catalog.host(&u.fold.now, d)
+	case *StreamRestored:
+		if ch.Step == RestoreDone {
+			return u.catalog.host(u.fold.Now(), d)
 		}
 	}
 	return nil
 }
 
 // lose does what follows from a change once a snapshot shows it: replicas leave this node.
-func (u *updater) lose(ch change, out outcome) error {
-	d := out.desc
+func (u *updater) lose(ch Change, out Outcome) error {
+	d := out.Desc
 	switch ch := ch.(type) {
-	case *streamDropped:
+	case *StreamDropped:
 		if d.Consumer != nil && d.Consumer.Hold {
 			u.catalog.limited.add(d)
 		}
-		for _, consumer := range out.consumers {
+		for _, consumer := range out.Consumers {
 			if err := u.delete(consumer.ID); err != nil {
 				return err
 			}
 		}
 		return u.delete(d.ID)
-	case *streamRestored:
-		if ch.Step == restoreAbandoned && d.Config.Has(u.catalog.cfg.Self.ID) {
+	case *StreamRestored:
+		if ch.Step == RestoreAbandoned && d.Config.Has(u.catalog.cfg.Self.ID) {
 			return u.delete(d.ID)
 		}
-	case *streamAltered:
+	case *StreamAltered:
 		if ch.Retention != (Retention{}) || ch.Hold == Off {
 			u.catalog.limited.add(d)
 		}
@@ -369,12 +358,12 @@ func (u *updater) adopt(d Desc) error {
 	if d.ID == replication.SystemStream {
 		u.save()
 	}
-	return u.catalog.host(&u.fold.now, d)
+	return u.catalog.host(u.fold.Now(), d)
 }
 
-// clusterRecovered makes this node go by the new configurations of all streams.
+// ClusterRecovered makes this node go by the new configurations of all streams.
 func (u *updater) clusterRecovered() error {
-	for d := range u.fold.now.Logs() {
+	for d := range u.fold.Now().Logs() {
 		u.catalog.cfg.Engine.Forget(d.ID)
 	}
 	if err := u.host(); err != nil {
@@ -396,7 +385,7 @@ func (u *updater) delete(id replication.StreamID) error {
 
 // unsaved returns how many changes are not in the catalog on disk.
 func (u *updater) unsaved() int {
-	return int(u.fold.now.version - replication.EntryID(u.catalog.saved.Load()))
+	return int(u.fold.Now().Version() - replication.EntryID(u.catalog.saved.Load()))
 }
 
 // saveIfDue has the fold saved. It waits for the first save, so that the node has a catalog before it gets replicas. It also
@@ -406,7 +395,7 @@ func (u *updater) saveIfDue() {
 		return
 	}
 	c := u.catalog
-	many := u.unsaved() >= max(c.cfg.SaveEvery, u.fold.now.byID.Len())
+	many := u.unsaved() >= max(c.cfg.SaveEvery, u.fold.Now().LogCount())
 	large := u.unsavedBytes >= max(c.cfg.KeepBytes/2, int(c.saver.size.Load()))
 	if c.saved.Load() == 0 || many || large {
 		u.save()

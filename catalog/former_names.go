@@ -26,7 +26,7 @@ func (a formerName) before(b formerName) bool {
 }
 
 // reserveName keeps the name that a stream is losing, for as long as one of its present consumers exists.
-func (f *fold) reserveName(stream *Desc) {
+func (f *Fold) reserveName(stream *Desc) {
 	for _, d := range slices.Collect(f.now.ConsumersOf(stream.ID)) {
 		if !slices.Contains(d.Consumer.FormerNames, stream.Name) {
 			d.Consumer = new(*d.Consumer)
@@ -47,7 +47,7 @@ func (s *Snapshot) checkReserved(op string, r Ref, taker replication.StreamID) (
 		}
 		d, _ := s.byID.Get(n.log)
 		if stream, exists := s.byID.Get(d.Consumer.Stream); exists && stream.ID != taker { // a slot outlives its stream
-			err = r.errorOf(op, engine.KindNameReserved)
+			err = r.ErrorOf(op, engine.KindNameReserved)
 		}
 		return err == nil
 	})
@@ -79,7 +79,7 @@ func (d Desc) withColumns(to *Schema) (Desc, error) {
 }
 
 func (e *encoder) nameList(list []string) {
-	if e.as < VersionCopies {
+	if e.as < Version6 {
 		return
 	}
 	e.uvarint(uint64(len(list)))
@@ -89,7 +89,7 @@ func (e *encoder) nameList(list []string) {
 }
 
 func (d *decoder) nameList() (list []string) {
-	if d.as < VersionCopies {
+	if d.as < Version6 {
 		return nil
 	}
 	for range d.count(1) {
@@ -99,7 +99,7 @@ func (d *decoder) nameList() (list []string) {
 }
 
 func (e *encoder) formerColumns(list []FormerColumn) {
-	if e.as < VersionCopies {
+	if e.as < Version6 {
 		return
 	}
 	e.uvarint(uint64(len(list)))
@@ -110,7 +110,7 @@ func (e *encoder) formerColumns(list []FormerColumn) {
 }
 
 func (d *decoder) formerColumns() (list []FormerColumn) {
-	if d.as < VersionCopies {
+	if d.as < Version6 {
 		return nil
 	}
 	for range d.count(2) {

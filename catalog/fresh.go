@@ -19,7 +19,7 @@ func (c *Catalog) Refresh(ctx context.Context) (*Snapshot, error) {
 		return nil, err
 	}
 	s, err := c.fresh(ctx)
-	if err != nil || s.system.Recovered >= c.cfg.Engine.Recovered(replication.SystemStream) {
+	if err != nil || s.System().Recovered >= c.cfg.Engine.Recovered(replication.SystemStream) {
 		return s, err
 	}
 	return c.freshAfterRecovery(ctx)
@@ -41,11 +41,11 @@ func (c *Catalog) keepFresh(ctx context.Context) {
 func (c *Catalog) freshAfterRecovery(ctx context.Context) (*Snapshot, error) {
 	recovered := c.cfg.Engine.Recovered(replication.SystemStream)
 	s, err := c.fresh(ctx)
-	if err != nil || s.system.Recovered >= recovered {
+	if err != nil || s.System().Recovered >= recovered {
 		return s, err
 	}
-	c.cfg.OnFatal(fmt.Errorf("catalog: %w: %w", errFold, errDiverged))
-	return nil, &engine.Error{Op: "read", Stream: replication.SystemStream, Kind: engine.KindNoQuorum, Err: errDiverged}
+	c.cfg.OnFatal(fmt.Errorf("catalog: %w: %w", errFold, ErrDiverged))
+	return nil, &engine.Error{Op: "read", Stream: replication.SystemStream, Kind: engine.KindNoQuorum, Err: ErrDiverged}
 }
 
 func (c *Catalog) awaitCaughtUp(ctx context.Context) error {

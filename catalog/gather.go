@@ -19,7 +19,7 @@ const (
 	gatheredAtOnce = 1024
 )
 
-// gather ends the Gatherings of streams, and brings back those that a recovered catalog has lost, until ctx ends. Every
+// gather ends the recoveries of streams, and brings back those that a recovered catalog has lost, until ctx ends. Every
 // node does so. They all get the same answers, and only the first decision counts.
 func (c *Catalog) gather(ctx context.Context) {
 	if c.awaitCaughtUp(ctx) != nil {
@@ -28,11 +28,11 @@ func (c *Catalog) gather(ctx context.Context) {
 	var searched replication.StreamID
 	for {
 		replaced, s := c.Watch(), c.Snapshot()
-		if searched != s.unseen && s.cluster >= VersionCopies && c.search(ctx, s) {
-			searched = s.unseen
+		if searched != s.SkippedIDs() && s.ClusterVersion() >= Version6 && c.search(ctx, s) {
+			searched = s.SkippedIDs()
 		}
 		var again <-chan time.Time
-		if s.gathering.Len() > 0 || searched != s.unseen {
+		if len(s.Recovering()) > 0 || searched != s.SkippedIDs() {
 			c.gatherOnce(ctx, s)
 			replaced, again = nil, time.After(gatherEvery)
 		}
@@ -49,22 +49,22 @@ func (c *Catalog) gather(ctx context.Context) {
 // tell that a stream has columns or is a consumer. It asks them before that too, because a node that was never stopped
 // learns of the recovery that way.
 func (c *Catalog) gatherOnce(ctx context.Context, s *Snapshot) {
-	searches := func(n replication.NodeID) bool { return slices.Contains(s.unsearched, n) }
-	ready := slices.DeleteFunc(s.gathering.Values(), func(d *Desc) bool {
-		return slices.ContainsFunc(s.awaited(*d), func(n replication.NodeID) bool { return n != c.cfg.Self.ID && !c.cfg.Alive(n) })
+	searches := func(n replication.NodeID) bool { return slices.Contains(s.Unsearched(), n) }
+	ready := slices.DeleteFunc(s.Recovering(), func(d Desc) bool {
+		return slices.ContainsFunc(s.Awaited(d), func(n replication.NodeID) bool { return n != c.cfg.Self.ID && !c.cfg.Alive(n) })
 	})
 	for streams := range slices.Chunk(ready, gatheredAtOnce) {
 		var ids []replication.StreamID
 		var nodes []replication.NodeID
 		for _, d := range streams {
-			ids, nodes = append(ids, d.ID), except(slices.Concat(nodes, s.awaited(*d)), nil)
+			ids, nodes = append(ids, d.ID), Except(slices.Concat(nodes, s.Awaited(d)), nil)
 		}
-		answers := c.askCopies(ctx, nodes, s.copiesRequest(ids...))
+		answers := c.askCopies(ctx, nodes, newCopiesRequest(s, ids...))
 		var proposing errgroup.Group
 		proposing.SetLimit(proposedAtOnce)
 		for _, d := range streams {
-			if found, ok := answers.remainsOf(d.ID, s.awaited(*d)); ok && !slices.ContainsFunc(s.awaited(*d), searches) {
-				proposing.Go(func() error { c.endGathering(ctx, s.goOn(*d, found)); return nil })
+			if found, ok := answers.remainsOf(d.ID, s.Awaited(d)); ok && !slices.ContainsFunc(s.Awaited(d), searches) {
+				proposing.Go(func() error { c.resume(ctx, s.Resume(d, found)); return nil })
 			}
 		}
 		_ = proposing.Wait() // it returns no errors
@@ -72,8 +72,8 @@ func (c *Catalog) gatherOnce(ctx context.Context, s *Snapshot) {
 }
 
 // remainsOf returns what some nodes have of a stream; ok is false if one has not answered.
-func (k Kept) remainsOf(id replication.StreamID, nodes []replication.NodeID) (found remains, ok bool) {
-	found = make(remains)
+func (k SetAside) remainsOf(id replication.StreamID, nodes []replication.NodeID) (found Remains, ok bool) {
+	found = make(Remains)
 	for _, n := range nodes {
 		streams, answered := k[n]
 		if !answered {
@@ -86,25 +86,25 @@ func (k Kept) remainsOf(id replication.StreamID, nodes []replication.NodeID) (fo
 	return found, true
 }
 
-func (c *Catalog) endGathering(ctx context.Context, next *streamGathered) {
-	if d, _ := c.Snapshot().StreamByID(next.ID); d.Gathering.Since != next.Since {
+func (c *Catalog) resume(ctx context.Context, next *StreamResumed) {
+	if d, _ := c.Snapshot().StreamByID(next.ID); d.Recovering.Since != next.Since {
 		return // another node was faster
 	}
 	if out, err := c.propose(ctx, "alter", next); err == nil {
-		c.cfg.Logger.Info("a stream goes on after a recovery", "stream", out.desc.Name, "configuration", out.desc.Config)
+		c.cfg.Logger.Info("a stream goes on after a recovery", "stream", out.Desc.Name, "configuration", out.Desc.Config)
 	}
 }
 
-// gatherPatience is how long a statement waits for the end of a Gathering.
+// gatherPatience is how long a statement waits for the end of a recovery.
 const gatherPatience = 3 * time.Second
 
-// Gathered returns d once it does not wait for the end of a recovery. Until then it is not known which
+// AwaitRecovered returns d once it does not wait for the end of a recovery. Until then it is not known which
 // entries it has.
-func (c *Catalog) Gathered(ctx context.Context, d Desc) (Desc, error) {
-	d, err := c.awaitWhile(ctx, "read", d, Desc.Gathers)
-	if err == nil && d.Gathers() {
+func (c *Catalog) AwaitRecovered(ctx context.Context, d Desc) (Desc, error) {
+	d, err := c.awaitWhile(ctx, "read", d, Desc.IsRecovering)
+	if err == nil && d.IsRecovering() {
 		err = &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name,
-			Detail: c.GatheringDetail(c.Snapshot(), d), Hint: HintGathering}
+			Detail: c.RecoveringDetail(c.Snapshot(), d), Hint: HintRecovering}
 	}
 	return d, err
 }
@@ -134,14 +134,14 @@ func (c *Catalog) awaitWhile(ctx context.Context, op string, d Desc, busy func(D
 	}
 }
 
-// HintGathering says what to do about a Gathering that does not end.
-const HintGathering = "Start all remaining nodes. If one is lost for good as well, use DROP NODE … FORCE."
+// HintRecovering says what to do about a recovery that does not end.
+const HintRecovering = "Start all remaining nodes. If one is lost for good as well, use DROP NODE … FORCE."
 
-// GatheringDetail says what the Gathering of d waits for.
-func (c *Catalog) GatheringDetail(s *Snapshot, d Desc) string {
-	silent := slices.DeleteFunc(s.awaited(d), func(n replication.NodeID) bool { return n == c.cfg.Self.ID || c.cfg.Alive(n) })
+// RecoveringDetail says what the recovery of d waits for.
+func (c *Catalog) RecoveringDetail(s *Snapshot, d Desc) string {
+	silent := slices.DeleteFunc(s.Awaited(d), func(n replication.NodeID) bool { return n == c.cfg.Self.ID || c.cfg.Alive(n) })
 	if len(silent) == 0 {
 		return "The recovery of the stream is comparing the remaining copies."
 	}
-	return fmt.Sprintf("The recovery of the stream waits for nodes that may have its newest entries: %s.", s.names(silent))
+	return fmt.Sprintf("The recovery of the stream waits for nodes that may have its newest entries: %s.", s.NodeNames(silent))
 }

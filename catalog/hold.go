@@ -17,7 +17,7 @@ import (
 // holders has the consumers of a stream that have Hold, by their StartIDs.
 type holders map[uint64]Desc
 
-func (s *Snapshot) holders(stream replication.StreamID) holders {
+func holdersOf(s *Snapshot, stream replication.StreamID) holders {
 	found := make(holders)
 	for d := range s.ConsumersOf(stream) {
 		if d.Consumer.Hold {
@@ -67,17 +67,17 @@ func (c *Catalog) nextEntries(ctx context.Context, h holders, first replication.
 			ctx, cancel := context.WithTimeout(ctx, callTimeout)
 			defer cancel()
 			p, err := c.ProgressOf(ctx, h[start])
-			next[i] = c.Snapshot().needed(p, first)
+			next[i] = c.Snapshot().NextNeeded(p, first)
 			return err
 		})
 	}
 	return next, reading.Wait()
 }
 
-// needed returns the entry with which a consumer goes on, in a stream that begins with first. A recovery can take a
+// NextNeeded returns the entry with which a consumer goes on, in a stream that begins with first. A recovery can take a
 // position back to entries that were acknowledged and trimmed. The consumer is lost then, but has missed nothing, and
 // needs all that is left. That cannot be told from a loss by TRIM, so any recovery counts.
-func (s *Snapshot) needed(p Progress, first replication.EntryID) replication.EntryID {
+func (s *Snapshot) NextNeeded(p Progress, first replication.EntryID) replication.EntryID {
 	if p.Log.Consumer != nil && p.Log.Consumer.Unconfirmed {
 		return first
 	}

@@ -5,12 +5,12 @@ import "errors"
 // host makes this node go by d, a stream of s: it hosts a replica if it is a member. The mover sees to the rest.
 func (c *Catalog) host(s *Snapshot, d Desc) error {
 	e, self := c.cfg.Engine, c.cfg.Self.ID
-	if d.Recovery.voids(self) {
+	if d.Recovery.Voids(self) {
 		if err := e.Void(d.ID, d.Config.Recovered); err != nil {
 			return err
 		}
 	}
-	if d.Gathers() {
+	if d.IsRecovering() {
 		return e.Freeze(d.ID)
 	}
 	if d.Config.Number > 1 {

@@ -18,11 +18,11 @@ func (i Inheritance) Check(s *Schema) error {
 	}
 	for _, former := range i.FormerColumns {
 		if s == nil || len(former.Name) > NameMax || former.Index < 0 || former.Index >= len(s.Columns) {
-			return invalid(fmt.Sprintf("The former name %q is not that of a column.", former.Name), "")
+			return Invalid(fmt.Sprintf("The former name %q is not that of a column.", former.Name), "")
 		}
 		if n := s.Index(former.Name); n >= 0 && n != former.Index {
 			return columnError(ColumnFormer, former.Name)
 		}
 	}
-	return checkNames(i.Awaited, "consumers of a restored stream", AwaitedMax)
+	return CheckNames(i.Awaited, "consumers of a restored stream", AwaitedMax)
 }

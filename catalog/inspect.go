@@ -13,18 +13,18 @@ import (
 func Inspect(meta Meta, storage node.Storage, founders []Node) (*Snapshot, error) {
 	f, err := (&Catalog{cfg: Config{Meta: meta, Founders: founders}}).load()
 	if err != nil {
-		return newFold(founders).snapshot(), err
+		return NewFold(founders).Snapshot(), err
 	}
 	loaded, ok, err := storage.Load(replication.SystemStream)
-	if err != nil || !ok || f.now.version >= loaded.Commit || f.now.voidsSystem(loaded.State) {
-		return f.snapshot(), err
+	if err != nil || !ok || f.Now().Version() >= loaded.Commit || f.Now().VoidsSystem(loaded.State) {
+		return f.Snapshot(), err
 	}
-	if first := loaded.State.First; f.now.version+1 < first {
-		return f.snapshot(), fmt.Errorf("entries %d..%d of the system stream were trimmed while this node was absent, and it has not fetched a newer catalog yet", f.now.version+1, first-1)
+	if first := loaded.State.First; f.Now().Version()+1 < first {
+		return f.Snapshot(), fmt.Errorf("entries %d..%d of the system stream were trimmed while this node was absent, and it has not fetched a newer catalog yet", f.Now().Version()+1, first-1)
 	}
-	scan := storage.Scan(node.ScanRequest{Stream: replication.SystemStream, From: f.now.version + 1, To: loaded.Commit})
+	scan := storage.Scan(node.ScanRequest{Stream: replication.SystemStream, From: f.Now().Version() + 1, To: loaded.Commit})
 	for scan.Next() && err == nil {
-		_, _, _, err = f.apply(scan.Entry())
+		_, _, _, err = f.Apply(scan.Entry())
 	}
 	if err == nil {
 		err = scan.Err()
@@ -32,8 +32,8 @@ func Inspect(meta Meta, storage node.Storage, founders []Node) (*Snapshot, error
 	if cerr := scan.Close(); err == nil {
 		err = cerr
 	}
-	if err == nil && f.now.version < loaded.Commit {
-		err = fmt.Errorf("entries %d..%d of the system stream are not here", f.now.version+1, loaded.Commit)
+	if err == nil && f.Now().Version() < loaded.Commit {
+		err = fmt.Errorf("entries %d..%d of the system stream are not here", f.Now().Version()+1, loaded.Commit)
 	}
-	return f.snapshot(), err
+	return f.Snapshot(), err
 }

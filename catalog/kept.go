@@ -27,27 +27,27 @@ type copiesRequest struct {
 	Recovered replication.ConfigNumber
 }
 
-// copiesRequest asks about streams as they are in s.
-func (s *Snapshot) copiesRequest(streams ...replication.StreamID) copiesRequest {
-	return copiesRequest{Version: s.version, Recovered: s.system.Recovered, Streams: streams}
+// newCopiesRequest asks about streams as they are in s.
+func newCopiesRequest(s *Snapshot, streams ...replication.StreamID) copiesRequest {
+	return copiesRequest{Version: s.Version(), Recovered: s.System().Recovered, Streams: streams}
 }
 
-// Kept has the copies that are set aside or damaged, by node and stream. A node that has not answered is left out.
-type Kept map[replication.NodeID]map[replication.StreamID][]engine.Copy
+// SetAside has the copies that are set aside or damaged, by node and stream. A node that has not answered is left out.
+type SetAside map[replication.NodeID]map[replication.StreamID][]engine.Copy
 
-// Kept asks all connected nodes for the copies that they keep of some streams of s; with nil, of all streams, also
+// SetAside asks all connected nodes for the copies that they keep of some streams of s; with nil, of all streams, also
 // those that s does not know.
-func (c *Catalog) Kept(ctx context.Context, s *Snapshot, streams []replication.StreamID) Kept {
+func (c *Catalog) SetAside(ctx context.Context, s *Snapshot, streams []replication.StreamID) SetAside {
 	ctx, cancel := context.WithTimeout(ctx, 2*directTimeout)
 	defer cancel()
 	nodes := slices.DeleteFunc(s.Remaining(), func(n replication.NodeID) bool { return n != c.cfg.Self.ID && !c.cfg.Alive(n) })
 	return c.askCopies(ctx, nodes, copiesRequest{Streams: streams, Sizes: true})
 }
 
-func (c *Catalog) askCopies(ctx context.Context, nodes []replication.NodeID, req copiesRequest) Kept {
+func (c *Catalog) askCopies(ctx context.Context, nodes []replication.NodeID, req copiesRequest) SetAside {
 	var mu sync.Mutex
 	var asking sync.WaitGroup
-	kept := make(Kept)
+	kept := make(SetAside)
 	for _, n := range nodes {
 		asking.Go(func() {
 			var list []engine.Copy
@@ -67,10 +67,10 @@ func (c *Catalog) askCopies(ctx context.Context, nodes []replication.NodeID, req
 	return kept
 }
 
-// Kept describes a stream of which a node may keep a copy: the system stream too, or one that the catalog has lost, whose
+// DescribeAny describes a stream of which a node may keep a copy: the system stream too, or one that the catalog has lost, whose
 // name is then made of its id.
-func (s *Snapshot) Kept(id replication.StreamID) Desc {
-	if d, ok := s.described(id); ok {
+func (s *Snapshot) DescribeAny(id replication.StreamID) Desc {
+	if d, ok := s.Describe(id); ok {
 		return d
 	}
 	return Desc{ID: id, Name: fmt.Sprintf(unknownName, id)}
@@ -78,8 +78,8 @@ func (s *Snapshot) Kept(id replication.StreamID) Desc {
 
 const unknownName = "(stream %d)"
 
-// KeptID is the inverse of Kept.
-func (s *Snapshot) KeptID(name string) (id replication.StreamID, ok bool) {
+// FindAny is the inverse of Kept.
+func (s *Snapshot) FindAny(name string) (id replication.StreamID, ok bool) {
 	if d, ok := s.Stream(name); ok {
 		return d.ID, true
 	}
@@ -91,35 +91,35 @@ func (s *Snapshot) KeptID(name string) (id replication.StreamID, ok bool) {
 		return replication.SystemStream, true
 	}
 	_, err := fmt.Sscanf(name, unknownName, &id)
-	return id, err == nil && s.Kept(id).Name == name
+	return id, err == nil && s.DescribeAny(id).Name == name
 }
 
-// Stranded names the streams of which a node keeps a copy with entries that no member may have: the copy is void, or the
+// Orphaned names the streams of which a node keeps a copy with entries that no member may have: the copy is void, or the
 // catalog has lost its stream. Only a node that answers can tell.
-func (c *Catalog) Stranded(ctx context.Context, s *Snapshot, n replication.NodeID) (names []string) {
+func (c *Catalog) Orphaned(ctx context.Context, s *Snapshot, n replication.NodeID) (names []string) {
 	if !c.cfg.Alive(n) {
 		return nil
 	}
 	for id, copies := range c.askCopies(ctx, []replication.NodeID{n}, copiesRequest{})[n] {
 		void := slices.ContainsFunc(copies, func(c engine.Copy) bool { return c.Void })
-		if id != replication.SystemStream && (void || s.mayHaveLost(id)) {
-			names = append(names, s.Kept(id).Label())
+		if id != replication.SystemStream && (void || s.MayHaveLost(id)) {
+			names = append(names, s.DescribeAny(id).Label())
 		}
 	}
 	slices.Sort(names)
 	return names
 }
 
-// HintStranded says what to do about the copies that Stranded finds.
-const HintStranded = "To read them, connect to the node, and SET read_consistency = 'set_aside'. " +
+// HintOrphaned says what to do about the copies that Orphaned finds.
+const HintOrphaned = "To read them, connect to the node, and SET read_consistency = 'set_aside'. " +
 	"To give them up, use ALTER NODE … DISCARD COPY OF."
 
 // DiscardCopy deletes the newest copy of a stream that is set aside on a node, because an operator says so.
 func (c *Catalog) DiscardCopy(ctx context.Context, s *Snapshot, n Node, id replication.StreamID) error {
-	if err := c.requires(ctx, VersionCopies, "DISCARD"); err != nil {
+	if err := c.requires(ctx, Version6, "DISCARD"); err != nil {
 		return err
 	}
-	_, err := c.callCopies(ctx, n.ID, methodDiscard, s.copiesRequest(id))
+	_, err := c.callCopies(ctx, n.ID, methodDiscard, newCopiesRequest(s, id))
 	if err != nil && engine.KindOf(err) != engine.KindInvalid && ctx.Err() == nil {
 		return &engine.Error{Op: "discard", Kind: engine.KindInvalid, Err: err,
 			Detail: fmt.Sprintf("Node %s does not answer.", n.Name), Hint: "Start the node, and repeat the statement."}
@@ -145,7 +145,7 @@ func (c *Catalog) callCopies(ctx context.Context, n replication.NodeID, method s
 func (c *Catalog) serveCopies(ctx context.Context, method string, body []byte) ([]byte, error) {
 	var req copiesRequest
 	if err := json.Unmarshal(body, &req); err != nil || method == methodDiscard && len(req.Streams) != 1 {
-		return nil, &engine.Error{Op: "call", Kind: engine.KindInvalid, Err: errMalformed}
+		return nil, &engine.Error{Op: "call", Kind: engine.KindInvalid, Err: ErrMalformed}
 	}
 	s := c.Snapshot()
 	if req.Version > 0 {
@@ -153,9 +153,9 @@ func (c *Catalog) serveCopies(ctx context.Context, method string, body []byte) (
 		if err == nil {
 			s, err = c.waitVersion(ctx, req.Version)
 		}
-		if err == nil && s.system.Recovered < req.Recovered {
+		if err == nil && s.System().Recovered < req.Recovered {
 			_, _ = c.Refresh(ctx) // it ends the node, unless its own catalog still has a majority
-			err = &engine.Error{Op: "call", Kind: engine.KindNoQuorum, Err: errDiverged}
+			err = &engine.Error{Op: "call", Kind: engine.KindNoQuorum, Err: ErrDiverged}
 		}
 		if err != nil {
 			return nil, err
@@ -177,15 +177,15 @@ func (c *Catalog) serveCopies(ctx context.Context, method string, body []byte) (
 // discard deletes this node's newest copy of a stream, unless the stream may still need one.
 func (c *Catalog) discard(s *Snapshot, id replication.StreamID) error {
 	self := c.cfg.Self
-	d, _ := s.described(id)
+	d, _ := s.Describe(id)
 	usable := slices.ContainsFunc(c.cfg.Engine.Copies(id, false), engine.Copy.Usable)
-	if d.Gathers() || usable && slices.Contains(d.Handover.Former, self.ID) {
-		return invalid(fmt.Sprintf("The members of the stream may still need the copy on node %s.", self.Name),
+	if d.IsRecovering() || usable && slices.Contains(d.Backfill.Former, self.ID) {
+		return Invalid(fmt.Sprintf("The members of the stream may still need the copy on node %s.", self.Name),
 			"The node deletes it by itself when they are complete. walle.changes shows the progress.")
 	}
 	discarded, err := c.cfg.Engine.Discard(id, d.Config)
 	if err == nil && !discarded {
-		return invalid(fmt.Sprintf("Node %s has no copy of the stream that is set aside.", self.Name),
+		return Invalid(fmt.Sprintf("Node %s has no copy of the stream that is set aside.", self.Name),
 			"walle.replicas shows the copies. To remove the replica of a member, use ALTER STREAM … SET (members = …).")
 	}
 	return err

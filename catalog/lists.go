@@ -35,17 +35,17 @@ func (e ListError) check(items int) error {
 	return &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: e.Error(), Hint: e.Hint, Err: &e}
 }
 
-// checkNames returns an error unless list has valid names, and not too many.
-func checkNames(list []string, of string, most int) error {
+// CheckNames returns an error unless list has valid names, and not too many.
+func CheckNames(list []string, of string, most int) error {
 	err := ListError{of, most, "List fewer names."}.check(len(list))
 	for i := 0; i < len(list) && err == nil; i++ {
-		err = checkName(list[i])
+		err = CheckName(list[i])
 	}
 	return err
 }
 
-// mayRename returns an error if a consumer of a stream cannot reserve one more name.
-func (s *Snapshot) mayRename(stream Desc) (err error) {
+// MayRename returns an error if a consumer of a stream cannot reserve one more name.
+func (s *Snapshot) MayRename(stream Desc) (err error) {
 	for d := range s.ConsumersOf(stream.ID) {
 		if names := d.Consumer.FormerNames; err == nil && !slices.Contains(names, stream.Name) {
 			hint := fmt.Sprintf("Drop consumer %q, and create it again.", d.Name)
@@ -55,18 +55,8 @@ func (s *Snapshot) mayRename(stream Desc) (err error) {
 	return err
 }
 
-// mayRenameColumn returns an error if a stream cannot reserve one more name of a column.
-func mayRenameColumn(stream Desc) error {
+// MayRenameColumn returns an error if a stream cannot reserve one more name of a column.
+func MayRenameColumn(stream Desc) error {
 	const hint = "Copy the entries into a new stream."
 	return ListError{"former names of a stream's columns", RenamesMax, hint}.check(len(stream.FormerColumns) + 1)
-}
-
-// and returns a Guard that asks g first, and then next.
-func (g Guard) and(next Guard) Guard {
-	return func(d Desc) error {
-		if err := g.check(d); err != nil {
-			return err
-		}
-		return next(d)
-	}
 }

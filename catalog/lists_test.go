@@ -21,13 +21,13 @@ func TestListLimits(t *testing.T) {
 	}{
 		"awaited":        {AwaitedMax, func(n int) error { return Inheritance{Awaited: names(n)}.Check(schema) }},
 		"former columns": {FormerNamesMax, func(n int) error { return Inheritance{FormerColumns: make([]FormerColumn, n)}.Check(schema) }},
-		"column renames": {RenamesMax, func(n int) error { return mayRenameColumn(Desc{FormerColumns: make([]FormerColumn, n-1)}) }},
+		"column renames": {RenamesMax, func(n int) error { return MayRenameColumn(Desc{FormerColumns: make([]FormerColumn, n-1)}) }},
 		"stream renames": {RenamesMax, func(n int) error {
 			l := newLog(t)
-			l.add(&versionRaised{})
-			s := l.add(created("s")).desc
+			l.add(&VersionRaised{})
+			s := l.add(created("s")).Desc
 			l.consume("c", Consumer{Stream: s.ID, FormerNames: names(n - 1)})
-			return l.fold.now.mayRename(s)
+			return l.fold.now.MayRename(s)
 		}},
 	} {
 		if err := c.try(c.most); err != nil {

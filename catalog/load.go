@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// sizes is what the planner has heard of the sizes of replicas. nil says that all are empty.
-type sizes struct {
-	of   map[replication.StreamID]float64 // bytes of a replica
+// Sizes is what the planner has heard of the sizes of replicas. nil says that all are empty.
+type Sizes struct {
+	Of   map[replication.StreamID]float64 // bytes of a replica
 	held map[replication.NodeID]float64   // bytes of all replicas on a node, when the moves under way have ended
 	room map[replication.NodeID]float64   // bytes that the node has left for more
 }
@@ -115,7 +115,7 @@ func (t *topology) compare(i int) {
 // anything but wait for round trips, and the next plan.
 func (t *topology) effortOf(d *Desc) float64 {
 	if t.sizes != nil {
-		if size, known := t.sizes.of[d.ID]; known && size <= smallBytes {
+		if size, known := t.sizes.Of[d.ID]; known && size <= smallBytes {
 			return smallEffort
 		}
 	}
@@ -126,7 +126,7 @@ func (t *topology) effortOf(d *Desc) float64 {
 func (t *topology) shareOf(d *Desc) load {
 	share := load{replicas: 1 / max(t.mean.replicas, 1)}
 	if t.mean.fill > 0 {
-		share.fill = t.sizes.of[d.ID] / t.capacity / t.mean.fill
+		share.fill = t.sizes.Of[d.ID] / t.capacity / t.mean.fill
 	}
 	return share
 }
@@ -135,7 +135,7 @@ func (t *topology) shareOf(d *Desc) load {
 func (t *topology) expect(d *Desc, members []replication.NodeID) {
 	size := 0.0
 	if t.sizes != nil {
-		size = t.sizes.of[d.ID]
+		size = t.sizes.Of[d.ID]
 	}
 	change := func(n replication.NodeID, by float64) {
 		i := t.at[n]

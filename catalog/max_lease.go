@@ -22,16 +22,16 @@ func (c *Catalog) checkMaxLease(ctx context.Context, limit time.Duration) error 
 		return nil
 	}
 	if limit != NoLimit {
-		if err := checkLease(limit); err != nil {
+		if err := CheckLease(limit); err != nil {
 			return err
 		}
 	}
-	return c.requires(ctx, VersionCopies, "The option max_lease")
+	return c.requires(ctx, Version6, "The option max_lease")
 }
 
 // limitLeases changes the MaxLease of a stream; 0 keeps it. It may take from a claim the right to its lease, so
 // Snapshot.Rights changes as it does for a REVOKE.
-func (f *fold) limitLeases(d *Desc, limit time.Duration) {
+func (f *Fold) limitLeases(d *Desc, limit time.Duration) {
 	if limit != 0 {
 		d.MaxLease = max(limit, 0)
 		renewed := *f.now.rights
@@ -40,13 +40,13 @@ func (f *fold) limitLeases(d *Desc, limit time.Duration) {
 }
 
 func (e *encoder) maxLease(limit time.Duration) {
-	if e.as >= VersionCopies {
+	if e.as >= Version6 {
 		e.uvarint(uint64(limit))
 	}
 }
 
 func (d *decoder) maxLease() time.Duration {
-	if d.as < VersionCopies {
+	if d.as < Version6 {
 		return 0
 	}
 	return time.Duration(d.uvarint())

@@ -20,12 +20,12 @@ func (c *Catalog) MoveStream(ctx context.Context, name string, to Placement) (De
 }
 
 // alterPlace carries out an AlterRequest with a Place. ch has the other changes of the stream.
-func (c *Catalog) alterPlace(ctx context.Context, name Ref, ch *streamAltered, to Placement, guard Guard) (Desc, error) {
+func (c *Catalog) alterPlace(ctx context.Context, name Ref, ch *StreamAltered, to Placement, guard Guard) (Desc, error) {
 	if err := c.requires(ctx, VersionPlacement, "A change of the members"); err != nil {
 		return Desc{}, name.Named(err)
 	}
-	others := *ch != (streamAltered{Named: ch.Named})
-	return c.changeMembers(ctx, name, func(d Desc) (change, error) {
+	others := *ch != (StreamAltered{Named: ch.Named})
+	return c.changeMembers(ctx, name, func(d Desc) (Change, error) {
 		if err := guard.check(d); err != nil {
 			return nil, err
 		}
@@ -33,7 +33,7 @@ func (c *Catalog) alterPlace(ctx context.Context, name Ref, ch *streamAltered, t
 		if err != nil {
 			return nil, err
 		}
-		place, changes := placeChange(d, next, to)
+		place, changes := PlaceChange(d, next, to)
 		if !changes && !others {
 			return nil, nil
 		}
@@ -42,10 +42,10 @@ func (c *Catalog) alterPlace(ctx context.Context, name Ref, ch *streamAltered, t
 	})
 }
 
-// placeChange returns the change from d to next, which a statement has asked for with to, and whether it changes anything.
+// PlaceChange returns the change from d to next, which a statement has asked for with to, and whether it changes anything.
 // Unless the statement gives the number of replicas, a stream that has too few still gets more when there are nodes.
-func placeChange(d, next Desc, to Placement) (p *placeAltered, changes bool) {
-	p = &placeAltered{From: d.Config.Number, Pinned: next.Pinned, Regions: next.Regions}
+func PlaceChange(d, next Desc, to Placement) (p *PlaceAltered, changes bool) {
+	p = &PlaceAltered{From: d.Config.Number, Pinned: next.Pinned, Regions: next.Regions}
 	if next.Config.Number != d.Config.Number {
 		p.Members = next.Config.Members
 	}
@@ -53,10 +53,10 @@ func placeChange(d, next Desc, to Placement) (p *placeAltered, changes bool) {
 	case to.Reset:
 		p.Replicas = replicasDefault
 	case to.Members == nil && to.Replicas == 0:
-		p.Replicas = d.Recovery.Replicas
+		p.Replicas = d.Recovery.TargetReplicas
 	}
 	p.Replicas = max(p.Replicas, len(next.Config.Members))
-	resizes := p.Replicas != max(len(d.Config.Members), d.Recovery.Replicas)
+	resizes := p.Replicas != max(len(d.Config.Members), d.Recovery.TargetReplicas)
 	return p, resizes || p.Members != nil || next.Pinned != d.Pinned || !slices.Equal(next.Regions, d.Regions)
 }
 
@@ -67,22 +67,22 @@ func (c *Catalog) CancelMove(ctx context.Context, name string, guard Guard) (Des
 
 // CancelMoveOf is CancelMove for a stream or a consumer.
 func (c *Catalog) CancelMoveOf(ctx context.Context, name Ref, guard Guard) (Desc, error) {
-	return c.changeMembers(ctx, name, func(d Desc) (change, error) {
+	return c.changeMembers(ctx, name, func(d Desc) (Change, error) {
 		if err := guard.check(d); err != nil {
 			return nil, err
 		}
 		back, err := c.Snapshot().MovedBack(d)
-		return back.step(name.Name), err
+		return back.Step(name.Name), err
 	})
 }
 
 // changeMembers proposes what of returns for a stream; nil changes nothing.
-func (c *Catalog) changeMembers(ctx context.Context, name Ref, of func(Desc) (change, error)) (Desc, error) {
+func (c *Catalog) changeMembers(ctx context.Context, name Ref, of func(Desc) (Change, error)) (Desc, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	d, ok, err := c.FindFresh(ctx, name)
 	if err == nil && !ok {
-		err = name.errorOf("alter", engine.KindNoStream)
+		err = name.ErrorOf("alter", engine.KindNoStream)
 	}
 	if err != nil {
 		return Desc{}, name.Named(err)
@@ -92,32 +92,32 @@ func (c *Catalog) changeMembers(ctx context.Context, name Ref, of func(Desc) (ch
 		return d, name.Named(err)
 	}
 	out, err := c.propose(ctx, "alter", ch)
-	return out.desc, name.Named(err)
+	return out.Desc, name.Named(err)
 }
 
 // Moved returns d as it is while its members change as a statement asks for, or with its present members
 // if they are right already.
 func (c *Catalog) Moved(d Desc, to Placement) (Desc, error) {
-	return c.Snapshot().moved(d, to, c.planner.view())
+	return c.Snapshot().Moved(d, to, c.planner.view())
 }
 
-func (s *Snapshot) moved(d Desc, to Placement, v view) (Desc, error) {
+func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
 	if d.Config.Old != nil {
 		return d, &engine.Error{Op: "alter", Kind: engine.KindMoving, Name: d.Name, Consumer: d.Consumer != nil,
-			Detail: fmt.Sprintf("They change from %s to %s.", s.names(d.Config.Old), s.names(d.Config.Members))}
+			Detail: fmt.Sprintf("They change from %s to %s.", s.NodeNames(d.Config.Old), s.NodeNames(d.Config.Members))}
 	}
 	next := d
 	if to.Regions != nil {
 		next.Regions = *to.Regions
 	}
-	members, err := s.place(next, to, v)
+	members, err := s.Place(next, to, v)
 	if err != nil {
 		return d, err
 	}
 	next.Pinned = to.Members != nil
-	// A change to the same members replaces a Request, and ends a Handover that waits for more members.
-	waits := d.Recovery.Replicas > 0 && (d.Recovery.Survivors != nil || d.Handover.Open)
-	settles := d.Request.Reverted || waits && (to.Replicas > 0 || to.Members != nil)
+	// A change to the same members replaces a PendingMove, and ends a Backfill that waits for more members.
+	waits := d.Recovery.TargetReplicas > 0 && (d.Recovery.Survivors != nil || d.Backfill.Open)
+	settles := d.PendingMove.Reverted || waits && (to.Replicas > 0 || to.Members != nil)
 	if slices.Equal(members, d.Config.Members) && !settles {
 		return next, nil
 	}
@@ -126,12 +126,12 @@ func (s *Snapshot) moved(d Desc, to Placement, v view) (Desc, error) {
 
 // MovedBack returns d with the members that it had before the change under way.
 func (s *Snapshot) MovedBack(d Desc) (Desc, error) {
-	if d.Config.Old == nil && d.Request.Reverted {
+	if d.Config.Old == nil && d.PendingMove.Reverted {
 		return d.with(d.Config.Members, nil), nil
 	}
 	if d.Config.Old == nil {
 		return d, &engine.Error{Op: "alter", Kind: engine.KindNotMoving, Name: d.Name, Consumer: d.Consumer != nil,
-			Detail: fmt.Sprintf("They are %s.", s.names(d.Config.Members))}
+			Detail: fmt.Sprintf("They are %s.", s.NodeNames(d.Config.Members))}
 	}
 	return d.with(d.Config.Old, nil), nil
 }
@@ -142,13 +142,13 @@ func (d Desc) with(members, old []replication.NodeID) Desc {
 	return d
 }
 
-// step returns the change that leads to d's configuration. named is as in streamMoved.
-func (d Desc) step(named string) *streamMoved {
-	return &streamMoved{ID: d.ID, Named: named, From: d.Config.Number - 1, Members: d.Config.Members, Old: d.Config.Old, Pinned: d.Pinned}
+// Step returns the change that leads to d's configuration. named is as in StreamMoved.
+func (d Desc) Step(named string) *StreamMoved {
+	return &StreamMoved{ID: d.ID, Named: named, From: d.Config.Number - 1, Members: d.Config.Members, Old: d.Config.Old, Pinned: d.Pinned}
 }
 
-// names lists nodes for a message.
-func (s *Snapshot) names(nodes []replication.NodeID) string {
+// NodeNames lists nodes for a message.
+func (s *Snapshot) NodeNames(nodes []replication.NodeID) string {
 	var names []string
 	for _, id := range nodes {
 		n, _ := s.NodeByID(id) // the fold keeps the members of every stream
@@ -161,10 +161,10 @@ func (s *Snapshot) names(nodes []replication.NodeID) string {
 // waiting yields the streams with a member that has to leave its node, and that do not move yet.
 // Each is returned as it will be while it moves. Config.Old is nil if there is no other node for a
 // replica. The system stream comes first.
-func (s *Snapshot) waiting(v view) iter.Seq[Desc] {
+func (s *Snapshot) waiting(v View) iter.Seq[Desc] {
 	return func(yield func(Desc) bool) {
 		t := s.topology(v)
-		if d := s.systemDesc(); d.Config.Old == nil && t.leaves(&d) {
+		if d := s.SystemDesc(); d.Config.Old == nil && t.leaves(&d) {
 			d, _ = s.placeSystem(t)
 			if !yield(d) {
 				return
@@ -185,19 +185,21 @@ func (s *Snapshot) waiting(v view) iter.Seq[Desc] {
 // Waiting lists the streams of s that do not move yet, but have a member on a node that is drained, dropped or absent
 // for long, or too few members. Each is returned as it will be while it moves. Config.Old is nil if there is
 // no other node for a replica.
-func (c *Catalog) Waiting(s *Snapshot) []Desc {
-	v := c.planner.view()
+func (c *Catalog) Waiting(s *Snapshot) []Desc { return s.Waiting(c.planner.view()) }
+
+// Waiting lists the streams that do not move yet, but have a member that has to leave its node, or too few members.
+// Each is returned as it will be while it moves. Config.Old is nil if there is no other node for a replica.
+func (s *Snapshot) Waiting(v View) []Desc {
 	return slices.AppendSeq(slices.Collect(s.waiting(v)), s.lacking(v))
 }
 
-// Leaving lists the streams that have to leave a node if it is drained or dropped, like
-// Catalog.Waiting.
+// Leaving lists the streams that have to leave a node if it is drained or dropped, like Waiting.
 func (s *Snapshot) Leaving(id replication.NodeID) []Desc {
 	without := *s
 	without.nodes = slices.Clone(s.nodes)
 	without.nodes[s.nodeIndex(id)].state = NodeDraining
 	var list []Desc
-	for d := range without.waiting(view{}) {
+	for d := range without.waiting(View{}) {
 		if d.Config.Has(id) {
 			list = append(list, d)
 		}

@@ -11,7 +11,7 @@ import (
 
 func (m *model) join(id replication.NodeID, name string) {
 	m.t.Helper()
-	m.apply(&nodeAnnounced{Node: Node{ID: id, Name: name, Newest: VersionNewest}})
+	m.apply(&NodeAnnounced{Node: Node{ID: id, Name: name, Newest: VersionNewest}})
 }
 
 // A change whose new member was dropped would wait for its copy for ever.
@@ -19,8 +19,8 @@ func TestPlanTakesBack(t *testing.T) {
 	m := newModel(t, 3, 1)
 	m.join(4, "n4")
 	d, _ := m.fold.now.Stream("s0")
-	m.apply(d.with([]replication.NodeID{1, 2, 4}, d.Config.Members).step(""))
-	m.apply(&nodeChanged{ID: 4, State: NodeDropped})
+	m.apply(d.with([]replication.NodeID{1, 2, 4}, d.Config.Members).Step(""))
+	m.apply(&NodeChanged{ID: 4, State: NodeDropped})
 	m.settle()
 	if d, _ = m.fold.now.Stream("s0"); d.Config.Old != nil || !slices.Equal(d.Config.Members, []replication.NodeID{1, 2, 3}) {
 		t.Errorf("the stream has %v", d.Config)
@@ -30,8 +30,8 @@ func TestPlanTakesBack(t *testing.T) {
 // The replica of a dead node must be replaced even if another member is drained and has to stay.
 func TestPlanKeepsDrainedMember(t *testing.T) {
 	m := newModel(t, 3, 1)
-	m.apply(&nodeChanged{ID: 2, State: NodeDraining})
-	m.apply(&nodeChanged{ID: 3, State: NodeDropped})
+	m.apply(&NodeChanged{ID: 2, State: NodeDraining})
+	m.apply(&NodeChanged{ID: 3, State: NodeDropped})
 	m.join(4, "n4")
 	m.settle()
 	if d, _ := m.fold.now.Stream("s0"); !slices.Equal(d.Config.Members, []replication.NodeID{1, 2, 4}) {
@@ -43,7 +43,7 @@ func TestPlanKeepsDrainedMember(t *testing.T) {
 // to leave.
 func TestPlanShrinksSystemStream(t *testing.T) {
 	m := newModel(t, 5, 0)
-	m.apply(&nodeChanged{ID: 1, State: NodeDraining})
+	m.apply(&NodeChanged{ID: 1, State: NodeDraining})
 	m.settle()
 	if system := m.fold.now.system; system.Has(1) || len(system.Members) != 3 {
 		t.Errorf("the system stream has %v", system)
@@ -56,7 +56,7 @@ func TestPlanGrowsSystemStream(t *testing.T) {
 		m := newModel(t, founders, 0)
 		for i := range replication.NodeID(founders) {
 			if i > 1 {
-				m.apply(&nodeChanged{ID: i + 1, State: NodeDropped})
+				m.apply(&NodeChanged{ID: i + 1, State: NodeDropped})
 			}
 		}
 		for i := range 5 {
@@ -76,7 +76,7 @@ func TestPlanWaitsBeforeGrowth(t *testing.T) {
 	m.join(10, "m1")
 	m.join(11, "m2")
 	for _, young := range []bool{true, false} {
-		if _, grows := m.fold.now.placeSystem(m.fold.now.topology(view{young: young})); grows == young {
+		if _, grows := m.fold.now.placeSystem(m.fold.now.topology(View{Young: young})); grows == young {
 			t.Errorf("young %v: it grows: %v", young, grows)
 		}
 	}
@@ -86,9 +86,9 @@ func TestPlanWaitsBeforeGrowth(t *testing.T) {
 func TestPlanSizesSystemStream(t *testing.T) {
 	m := newModel(t, 7, 0)
 	for _, replicas := range []int{3, 7, 1, 2, 0} {
-		m.apply(&systemSized{Replicas: replicas})
+		m.apply(&SystemSized{Replicas: replicas})
 		var err error
-		if m.fold, err = decodeFold(m.fold.encode()); err != nil {
+		if m.fold, err = decodeFold(m.fold.Encode()); err != nil {
 			t.Fatal(err)
 		}
 		m.settle()
@@ -104,8 +104,8 @@ func TestPlanMovesSystemStreamWhileNodeIsDown(t *testing.T) {
 	for id := range replication.NodeID(3) {
 		m.join(4+id, fmt.Sprint("m", id))
 	}
-	m.apply(&nodeChanged{ID: 1, State: NodeDraining})
-	d, ok := m.fold.now.placeSystem(m.fold.now.topology(view{down: func(n replication.NodeID) bool { return n == 6 }}))
+	m.apply(&NodeChanged{ID: 1, State: NodeDraining})
+	d, ok := m.fold.now.placeSystem(m.fold.now.topology(View{Down: func(n replication.NodeID) bool { return n == 6 }}))
 	if !ok || len(d.Config.Members) != 3 || slices.Contains(d.Config.Members, 1) {
 		t.Errorf("the system stream gets %v", d.Config)
 	}
@@ -114,7 +114,7 @@ func TestPlanMovesSystemStreamWhileNodeIsDown(t *testing.T) {
 // What a statement is told about a node must not change the catalog, nor count replicas twice.
 func TestLeaving(t *testing.T) {
 	m := newModel(t, 6, 40)
-	before := m.fold.snapshot()
+	before := m.fold.Snapshot()
 	held := before.Replicas(1)
 	leaving := before.Leaving(1)
 	if len(leaving) != held {

@@ -25,17 +25,17 @@ func (c *Catalog) checkMetrics(ctx context.Context, on bool) error {
 	if !on {
 		return nil
 	}
-	return c.requires(ctx, VersionCopies, "The option metrics")
+	return c.requires(ctx, Version6, "The option metrics")
 }
 
 func (e *encoder) option(s Switch) {
-	if e.as >= VersionCopies {
+	if e.as >= Version6 {
 		e.uvarint(uint64(s))
 	}
 }
 
 func (d *decoder) option() Switch {
-	if d.as < VersionCopies {
+	if d.as < Version6 {
 		return 0
 	}
 	return Switch(d.uvarint())

@@ -111,14 +111,14 @@ func (m *mover) due() (due []*move, next time.Duration) {
 }
 
 func (m *mover) visitOnce(ctx context.Context, mv *move) {
-	d, ok := m.catalog.Snapshot().described(mv.id)
-	if ok && !d.Gathers() && !m.visit(ctx, mv, d) {
+	d, ok := m.catalog.Snapshot().Describe(mv.id)
+	if ok && !d.IsRecovering() && !m.visit(ctx, mv, d) {
 		return
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now, ok := m.catalog.Snapshot().described(mv.id)
-	if reopened := now.Handover.Open && !d.Handover.Open; !ok || now.Config.Number == d.Config.Number && !reopened {
+	now, ok := m.catalog.Snapshot().Describe(mv.id)
+	if reopened := now.Backfill.Open && !d.Backfill.Open; !ok || now.Config.Number == d.Config.Number && !reopened {
 		delete(m.moves, mv.id)
 	}
 }
@@ -166,17 +166,17 @@ func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
 		if len(config.Members) > 1 || len(config.Nodes()) == 1 || c.cfg.Engine.Vouched(ctx, d.ID, config) {
 			m.decide(ctx, d, config.Members)
 		}
-	case ours && !leased(reports) && behind(reports, config.Recovered): // as in closeHandover
+	case ours && !leased(reports) && behind(reports, config.Recovered): // as in closeBackfill
 		m.settle(ctx, d)
 	}
 	return false
 }
 
 // copied reports whether the old members may leave. Until the upgrade is finished, one of them may run a release that
-// deletes its copy at once, and no Handover shows who is still copying. So all new members must be complete then.
+// deletes its copy at once, and no Backfill shows who is still copying. So all new members must be complete then.
 func (m *mover) copied(config replication.Configuration, reports map[replication.NodeID]replication.Report, point replication.EntryID) bool {
 	next := replication.Configuration{Members: config.Members, Recovered: config.Recovered}
-	return config.Copied(reports, point) && (m.catalog.Snapshot().cluster >= VersionCopies || next.Complete(reports, point))
+	return config.Copied(reports, point) && (m.catalog.Snapshot().ClusterVersion() >= Version6 || next.Complete(reports, point))
 }
 
 // settle tries to let a term begin on a stream without a writer. The next visit sees whether it worked. The claim would
@@ -198,7 +198,7 @@ func (m *mover) findPoint(ctx context.Context, seen *progress, d Desc) bool {
 
 // decide proposes to let members be all members of d.
 func (m *mover) decide(ctx context.Context, d Desc, members []replication.NodeID) {
-	_, err := m.catalog.propose(ctx, "alter", &streamMoved{ID: d.ID, From: d.Config.Number, Members: members})
+	_, err := m.catalog.propose(ctx, "alter", &StreamMoved{ID: d.ID, From: d.Config.Number, Members: members})
 	if err != nil && ctx.Err() == nil {
 		m.catalog.cfg.Logger.Debug("the next step of a change of members is not decided", "stream", d.Name, "reason", err)
 	}
@@ -274,10 +274,10 @@ func (c *Catalog) known(ctx context.Context, config replication.Configuration, r
 	return enough
 }
 
-// described finds a stream by its id, the system stream among them.
-func (s *Snapshot) described(id replication.StreamID) (Desc, bool) {
+// Describe finds a stream by its id, the system stream among them.
+func (s *Snapshot) Describe(id replication.StreamID) (Desc, bool) {
 	if id == replication.SystemStream {
-		return s.systemDesc(), true
+		return s.SystemDesc(), true
 	}
 	return s.StreamByID(id)
 }
@@ -286,8 +286,8 @@ func (s *Snapshot) described(id replication.StreamID) (Desc, bool) {
 // snapshot must show the configuration: with an older one the mover would find nothing to do, and forget
 // the stream.
 func (m *mover) follow(d Desc) {
-	m.catalog.Embargo(d) // starts this node's count
-	if e := m.catalog.cfg.Engine; d.Config.Number > 1 && !d.Gathers() && (d.Config.Old != nil || e.Hosts(d.ID) || e.Keeps(d.ID) || e.HasClaim(d.ID)) {
+	m.catalog.LeaseWait(d) // starts this node's count
+	if e := m.catalog.cfg.Engine; d.Config.Number > 1 && !d.IsRecovering() && (d.Config.Old != nil || e.Hosts(d.ID) || e.Keeps(d.ID) || e.HasClaim(d.ID)) {
 		m.steer(d.ID)
 		m.add(d.ID)
 	}

@@ -13,7 +13,7 @@ func (m *mover) finish(ctx context.Context, seen *progress, d Desc, reports map[
 	if !d.Config.Has(c.cfg.Self.ID) && e.Leave(d.ID, d.Config) != nil {
 		return false // the node stops
 	}
-	closes := d.Handover.Open && d.Config.Has(c.cfg.Self.ID)
+	closes := d.Backfill.Open && d.Config.Has(c.cfg.Self.ID)
 	if !closes && !e.Keeps(d.ID) {
 		return true
 	}
@@ -21,28 +21,28 @@ func (m *mover) finish(ctx context.Context, seen *progress, d Desc, reports map[
 		return false
 	}
 	if m.ourTurn(seen, d.Config) && closes {
-		closes = !m.closeHandover(ctx, seen, d, reports)
+		closes = !m.closeBackfill(ctx, seen, d, reports)
 	}
-	settled, err := e.DeleteCopied(ctx, d.ID, engine.Successors{Config: d.Config, Point: seen.point, Replicas: d.Recovery.Replicas})
+	settled, err := e.DeleteCopied(ctx, d.ID, engine.Successors{Config: d.Config, Point: seen.point, Replicas: d.Recovery.TargetReplicas})
 	if err != nil && ctx.Err() == nil {
 		c.cfg.Logger.Debug("a copy that is set aside is not deleted yet", "stream", d.Name, "reason", err)
 	}
 	return settled && !closes
 }
 
-// closeHandover closes the Handover of d if all members are complete, and reports whether nothing is left to do
+// closeBackfill closes the Backfill of d if all members are complete, and reports whether nothing is left to do
 // in this configuration.
-func (m *mover) closeHandover(ctx context.Context, seen *progress, d Desc, reports map[replication.NodeID]replication.Report) (done bool) {
+func (m *mover) closeBackfill(ctx context.Context, seen *progress, d Desc, reports map[replication.NodeID]replication.Report) (done bool) {
 	switch {
-	case len(d.Config.Members) < d.Recovery.Replicas && d.Handover.Former != nil:
+	case len(d.Config.Members) < d.Recovery.TargetReplicas && d.Backfill.Former != nil:
 		return true // those copies are needed until the stream has more members
 	case d.Config.Complete(reports, seen.point):
 		copies := m.catalog.Snapshot().Sources(d)
-		kept := !d.Handover.Guessed && len(copies.Former)+len(copies.Lost) > 0
+		kept := !d.Backfill.Guessed && len(copies.Former)+len(copies.Lost) > 0
 		if kept && !m.catalog.cfg.Engine.Vouched(ctx, d.ID, d.Config) {
 			return false // damaged entries are fetched from those copies
 		}
-		_, err := m.catalog.propose(ctx, "alter", &streamFilled{ID: d.ID, From: d.Config.Number})
+		_, err := m.catalog.propose(ctx, "alter", &StreamBackfilled{ID: d.ID, From: d.Config.Number})
 		return err == nil
 	case !leased(reports) && behind(reports, d.Config.Recovered):
 		// The others take a survivor that has missed the first claim for void, and do not let it catch up.

@@ -24,14 +24,14 @@ const nameChangesMax = 4096
 func (s *Snapshot) NameChanges() []NameChange { return s.nameChanges }
 
 // noteName records that e has renamed a stream, or dropped it if to is "".
-func (f *fold) noteName(e *replication.Entry, d *Desc, to string) {
-	if f.now.cluster >= VersionCopies && d.Consumer == nil {
+func (f *Fold) noteName(e *replication.Entry, d *Desc, to string) {
+	if f.now.cluster >= Version6 && d.Consumer == nil {
 		f.noteChange(e, d, NameChange{From: d.Name, To: to})
 	}
 }
 
 // noteColumns records that e has given a stream other columns.
-func (f *fold) noteColumns(e *replication.Entry, d *Desc, to *Schema) {
+func (f *Fold) noteColumns(e *replication.Entry, d *Desc, to *Schema) {
 	for i, c := range to.Columns {
 		change := NameChange{To: c.Name, Column: i + 1}
 		if i < len(d.Schema.Columns) {
@@ -43,7 +43,7 @@ func (f *fold) noteColumns(e *replication.Entry, d *Desc, to *Schema) {
 	}
 }
 
-func (f *fold) noteChange(e *replication.Entry, d *Desc, c NameChange) {
+func (f *Fold) noteChange(e *replication.Entry, d *Desc, c NameChange) {
 	c.At, c.ID, c.Created = time.UnixMicro(e.AppendedAt).UTC(), d.ID, d.CreatedAt
 	list := append(f.now.nameChanges, c)
 	f.now.nameChanges = list[max(0, len(list)-nameChangesMax):]

@@ -217,7 +217,7 @@ func (c *Catalog) askNeighbour(ctx context.Context, n *neighbour) error {
 		to := cluster
 		to.Number = found.number
 		// If that fails, the next answer brings it.
-		_, _ = c.propose(ctx, "change", &clusterChanged{Name: cluster.Name, To: to, Found: true})
+		_, _ = c.propose(ctx, "change", &ClusterChanged{Name: cluster.Name, To: to, Found: true})
 	}
 	return err
 }

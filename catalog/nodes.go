@@ -3,6 +3,7 @@ package catalog
 import (
 	"context"
 	"fmt"
+	"iter"
 	"slices"
 
 	"github.com/walle-log/walle/engine"
@@ -25,7 +26,7 @@ func (c *Catalog) Admit(ctx context.Context, n Node) error {
 	if _, ok := s.NodeByID(n.ID); ok { // the answer to its first request was lost
 		return nil
 	}
-	_, err = c.propose(ctx, "join", &nodeAnnounced{Node: n})
+	_, err = c.propose(ctx, "join", &NodeAnnounced{Node: n})
 	return err
 }
 
@@ -61,7 +62,7 @@ func (c *Catalog) FindNode(ctx context.Context, name string, to NodeState) (*Sna
 	}
 	n, ok := s.Node(name)
 	if !ok || s.StateOf(n.ID) == NodeDropped {
-		return nil, Node{}, &engine.Error{Op: "alter", Kind: engine.KindNoNode, Name: name, Hint: s.nodesHint()}
+		return nil, Node{}, &engine.Error{Op: "alter", Kind: engine.KindNoNode, Name: name, Hint: s.NodesHint()}
 	}
 	return s, n, nil
 }
@@ -80,11 +81,11 @@ func (c *Catalog) ChangeNode(ctx context.Context, name string, to NodeState, for
 		if err := c.upgradeWithoutLost(ctx, VersionMembership, changeOfNodes); err != nil {
 			return false, err
 		}
-		if !force && s.cluster >= VersionCopies {
-			to = nodeDroppedIfUnused
+		if !force && s.ClusterVersion() >= Version6 {
+			to = NodeDroppedIfUnused
 		}
 	}
-	_, err = c.propose(ctx, "alter", &nodeChanged{ID: n.ID, State: to})
+	_, err = c.propose(ctx, "alter", &NodeChanged{ID: n.ID, State: to})
 	return err == nil, err
 }
 
@@ -96,23 +97,23 @@ func (c *Catalog) droppable(ctx context.Context, s *Snapshot, n Node, force bool
 	if force {
 		return nil
 	}
-	if err := s.checkUnused(n); err != nil {
+	if err := s.CheckUnused(n); err != nil {
 		return err
 	}
-	if names := c.Stranded(ctx, s, n.ID); names != nil {
-		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name, Hint: HintStranded,
+	if names := c.Orphaned(ctx, s, n.ID); names != nil {
+		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name, Hint: HintOrphaned,
 			Detail: fmt.Sprintf("Its void copies may have entries that a recovery has lost, such as those of %q.", names[0])}
 	}
 	return nil
 }
 
-// checkUnused returns an error if the cluster needs anything that a node has.
-func (s *Snapshot) checkUnused(n Node) *engine.Error {
+// CheckUnused returns an error if the cluster needs anything that a node has.
+func (s *Snapshot) CheckUnused(n Node) *engine.Error {
 	if len(s.Awaiting(n.ID)) > 0 {
 		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
-			Detail: "A recovery waits for it: it may have the newest entries of streams.", Hint: HintGathering}
+			Detail: "A recovery waits for it: it may have the newest entries of streams.", Hint: HintRecovering}
 	}
-	if held := s.Replicas(n.ID) + len(s.Lent(n.ID)); held > 0 {
+	if held := s.Replicas(n.ID) + len(s.StillNeeded(n.ID)); held > 0 {
 		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
 			Detail: fmt.Sprintf("Replicas on it: %d.", held),
 			Hint: fmt.Sprintf("Move them to other nodes first: ALTER NODE %s DRAIN. "+
@@ -140,14 +141,21 @@ func (s *Snapshot) HasLeft(id replication.NodeID) bool {
 	return slices.Contains(s.dropped, id) && s.nodeIndex(id) < 0
 }
 
-// Held lists the streams that have a replica on a node, the system stream first.
-func (s *Snapshot) Held(id replication.NodeID) []Desc {
-	var list []Desc
-	if s.system.Has(id) {
-		list = append(list, s.systemDesc())
+// Held yields the streams and consumers that have a replica on a node, by id. The system stream comes first.
+func (s *Snapshot) Held(id replication.NodeID) iter.Seq[Desc] {
+	return func(yield func(Desc) bool) {
+		if s.system.Has(id) && !yield(s.SystemDesc()) {
+			return
+		}
+		for d := range s.on(id, 0) {
+			if !yield(*d) {
+				return
+			}
+		}
 	}
-	for d := range s.on(id, 0) {
-		list = append(list, *d)
-	}
-	return list
+}
+
+// Here yields everything of which this node is a member: the system stream, streams and the logs of consumers.
+func (c *Catalog) Here() iter.Seq[Desc] {
+	return func(yield func(Desc) bool) { c.Snapshot().Held(c.cfg.Self.ID)(yield) }
 }

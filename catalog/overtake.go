@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -12,69 +13,69 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// overtake continues from the catalog that another node has saved, because the next entries of the
+// installSnapshot continues from the catalog that another node has saved, because the next entries of the
 // system stream were trimmed: this node is new, or was absent for long. first is the lowest entry that
 // is left.
 //
 // The node then catches up as after a start. So it makes no replica that only this saved catalog lists.
-func (u *updater) overtake(ctx context.Context, first replication.EntryID) error {
+func (u *updater) installSnapshot(ctx context.Context, first replication.EntryID) error {
 	c := u.catalog
 	f, err := c.fetch(ctx, first)
 	if err != nil {
 		return err
 	}
 	c.cfg.Logger.Info("changes of the catalog that this node has missed were trimmed: it continues from the catalog of another node",
-		"from", u.fold.now.version, "to", f.now.version)
-	if u.fold.now.version > 0 && !f.now.sameRecovery(&u.fold.now) {
+		"from", u.fold.Now().Version(), "to", f.Now().Version())
+	if u.fold.Now().Version() > 0 && !f.Now().SameRecovery(u.fold.Now()) {
 		if err := c.keepUndone(u.fold); err != nil {
 			return err
 		}
 	}
-	u.dropped = append(u.dropped, f.now.droppedSince(&u.fold.now, c.cfg.Engine.Stored())...)
+	u.dropped = append(u.dropped, f.Now().DroppedSince(u.fold.Now(), c.cfg.Engine.Stored())...)
 	u.fold, u.hosting = f, false
 	c.waiting.abandon()
-	return c.goBySystem(f.now.system)
+	return c.applySystemConfig(f.Now().System())
 }
 
-// droppedSince lists the streams that s does not have any more: those of an older snapshot, and
+// DroppedSince lists the streams that s does not have any more: those of an older snapshot, and
 // those that have a replica on this node. The node may have made such a replica after it had saved the
 // older catalog, and before it crashed. An id belongs to one entry, and s includes it: so a stream that is
 // not there was dropped. But a recovery of the catalog may have lost a stream. Its copies stay, unless
 // the older snapshot is from after the same recovery, and lists it.
-func (s *Snapshot) droppedSince(old *Snapshot, hosted []replication.StreamID) (dropped []replication.StreamID) {
+func (s *Snapshot) DroppedSince(old *Snapshot, hosted []replication.StreamID) (dropped []replication.StreamID) {
 	old.byID.Scan(func(id replication.StreamID, _ *Desc) bool {
 		hosted = append(hosted, id)
 		return true
 	})
 	high := s.unseen + replication.StreamID(s.version) + firstStream
 	for _, id := range hosted {
-		lost := s.mayHaveLost(id)
-		if old.lists(id) {
-			lost = !s.sameRecovery(old)
+		lost := s.MayHaveLost(id)
+		if old.Has(id) {
+			lost = !s.SameRecovery(old)
 		}
-		if !s.lists(id) && !lost && firstStream < id && id <= high {
+		if !s.Has(id) && !lost && firstStream < id && id <= high {
 			dropped = append(dropped, id)
 		}
 	}
 	return dropped
 }
 
-// sameRecovery reports whether two snapshots follow the same last recovery of the catalog, or none. Counting recoveries
+// SameRecovery reports whether two snapshots follow the same last recovery of the catalog, or none. Counting recoveries
 // is not enough: one that starts from a node that has missed another begins a second history.
-func (s *Snapshot) sameRecovery(o *Snapshot) bool {
+func (s *Snapshot) SameRecovery(o *Snapshot) bool {
 	return s.system.Recovered == o.system.Recovered && slices.Equal(s.recovery.Survivors, o.recovery.Survivors)
 }
 
 // fetch returns the saved catalog of another node, of version least or later.
-func (c *Catalog) fetch(ctx context.Context, least replication.EntryID) (*fold, error) {
+func (c *Catalog) fetch(ctx context.Context, least replication.EntryID) (*Fold, error) {
 	failed := errors.New("no other node has answered")
 	for _, n := range c.others() {
 		f, err := c.fetchFrom(ctx, n)
 		switch {
 		case err != nil:
-		case f.now.version < least:
-			err = fmt.Errorf("it has version %d, and %d is needed", f.now.version, least)
-		case f.now.system.Recovered < c.cfg.Engine.Recovered(replication.SystemStream):
+		case f.Now().Version() < least:
+			err = fmt.Errorf("it has version %d, and %d is needed", f.Now().Version(), least)
+		case f.Now().System().Recovered < c.cfg.Engine.Recovered(replication.SystemStream):
 			err = errors.New("it is from before a recovery, which may have undone its last changes")
 		default:
 			return f, nil
@@ -89,65 +90,62 @@ func (c *Catalog) fetch(ctx context.Context, least replication.EntryID) (*fold, 
 const partMax = 1 << 20
 
 // fetchFrom returns the saved catalog of a node, which sends it in parts.
-func (c *Catalog) fetchFrom(ctx context.Context, n replication.NodeID) (*fold, error) {
+func (c *Catalog) fetchFrom(ctx context.Context, n replication.NodeID) (*Fold, error) {
 	var whole []byte
 	var sum uint64
 	for {
-		d, err := c.fetchPart(ctx, n, len(whole))
+		answer, err := c.fetchPart(ctx, n, len(whole))
 		if err != nil {
 			return nil, err
 		}
-		now, size := d.fixed64(), d.uvarint()
+		if len(answer) < 8 {
+			return nil, ErrMalformed
+		}
+		now := binary.LittleEndian.Uint64(answer)
 		if len(whole) > 0 && now != sum { // the node has saved a newer one
 			whole = nil
 			continue
 		}
-		if d.bad || len(d.buf) == 0 {
-			return nil, errMalformed
+		size, width := binary.Uvarint(answer[8:])
+		if width <= 0 || len(answer) == 8+width {
+			return nil, ErrMalformed
 		}
-		sum, whole = now, append(whole, d.buf...)
+		sum, whole = now, append(whole, answer[8+width:]...)
 		if uint64(len(whole)) < size {
 			continue
 		}
 		if xxhash.Sum64(whole) != sum {
-			return nil, errMalformed
+			return nil, ErrMalformed
 		}
-		f, err := c.decodeSaved(whole)
+		f, err := LoadFold(whole, c.cfg.Founders)
 		if err != nil {
 			return nil, err
 		}
-		f.now.byID.Scan(func(_ replication.StreamID, d *Desc) bool {
-			d.Named = f.now.version // it may have lost its name meanwhile, and got it back
-			return true
-		})
+		f.RenewNames()
 		return f, nil
 	}
 }
 
-func (c *Catalog) fetchPart(ctx context.Context, n replication.NodeID, from int) (*decoder, error) {
+func (c *Catalog) fetchPart(ctx context.Context, n replication.NodeID, from int) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	e := &encoder{}
-	e.uvarint(uint64(from))
-	body, err := c.cfg.Peers.Call(ctx, n, methodFetch, e.buf)
-	return &decoder{buf: body}, engine.FromPeer(err)
+	body, err := c.cfg.Peers.Call(ctx, n, methodFetch, binary.AppendUvarint(nil, uint64(from)))
+	return body, engine.FromPeer(err)
 }
 
 // serveFetch sends a part of the saved catalog:
 //
 //	request  | offset uvarint |      answer  | checksum of the whole 8 | its size uvarint | part … |
 func (c *Catalog) serveFetch(body []byte) ([]byte, error) {
-	d := &decoder{buf: body}
-	from := d.uvarint()
+	from, width := binary.Uvarint(body)
 	whole, ok, err := c.cfg.Meta.Meta(metaFold)
 	switch {
 	case err != nil:
 		return nil, err
-	case d.finish() != nil || !ok || from >= uint64(len(whole)):
+	case width <= 0 || width < len(body) || !ok || from >= uint64(len(whole)):
 		return nil, engine.ToPeer(&engine.Error{Op: "fetch", Kind: engine.KindInvalid, Detail: "There is no such part of a saved catalog."})
 	}
-	e := &encoder{}
-	e.fixed64(xxhash.Sum64(whole))
-	e.uvarint(uint64(len(whole)))
-	return append(e.buf, whole[from:min(from+partMax, uint64(len(whole)))]...), nil
+	answer := binary.LittleEndian.AppendUint64(nil, xxhash.Sum64(whole))
+	answer = binary.AppendUvarint(answer, uint64(len(whole)))
+	return append(answer, whole[from:min(from+partMax, uint64(len(whole)))]...), nil
 }

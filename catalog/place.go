@@ -21,8 +21,8 @@ type Placement struct {
 // replicasDefault is the default number of a stream's replicas.
 const replicasDefault = 3
 
-// place returns the members that d should have in its regions, sorted.
-func (s *Snapshot) place(d Desc, to Placement, v view) (members []replication.NodeID, err error) {
+// Place returns the members that d should have in its regions, sorted.
+func (s *Snapshot) Place(d Desc, to Placement, v View) (members []replication.NodeID, err error) {
 	if err := s.checkRegions(d.Regions); err != nil {
 		return nil, err
 	}
@@ -37,9 +37,9 @@ func (s *Snapshot) checkRegions(regions []string) error {
 	for i, r := range regions {
 		switch {
 		case !slices.ContainsFunc(s.nodes, func(n stateNode) bool { return n.Region == r && n.state != NodeDropped }):
-			return invalid(fmt.Sprintf("There is no node in region %q.", r), s.regionsHint())
+			return Invalid(fmt.Sprintf("There is no node in region %q.", r), s.regionsHint())
 		case slices.Contains(regions[:i], r):
-			return invalid(fmt.Sprintf("Region %q is named twice.", r), "")
+			return Invalid(fmt.Sprintf("Region %q is named twice.", r), "")
 		}
 	}
 	return nil
@@ -48,7 +48,7 @@ func (s *Snapshot) checkRegions(regions []string) error {
 // named returns the nodes that a statement names.
 func (s *Snapshot) named(d Desc, to Placement) ([]replication.NodeID, error) {
 	if len(to.Members) == 0 || to.Replicas != 0 && to.Replicas != len(to.Members) {
-		return nil, invalid(fmt.Sprintf("There %s %s, and replicas is %d.",
+		return nil, Invalid(fmt.Sprintf("There %s %s, and replicas is %d.",
 			plural.Form(len(to.Members), "is", "are"), plural.Count(len(to.Members), "member", "members"), to.Replicas),
 			"Give one of the two options only.")
 	}
@@ -57,13 +57,13 @@ func (s *Snapshot) named(d Desc, to Placement) ([]replication.NodeID, error) {
 		n, ok := s.Node(name)
 		switch {
 		case !ok:
-			return nil, invalid(fmt.Sprintf("There is no node %q.", name), s.nodesHint())
+			return nil, Invalid(fmt.Sprintf("There is no node %q.", name), s.NodesHint())
 		case s.StateOf(n.ID) != NodeActive:
-			return nil, invalid(fmt.Sprintf("Node %q is %v, and takes no new replicas.", name, s.StateOf(n.ID)), s.nodesHint())
+			return nil, Invalid(fmt.Sprintf("Node %q is %v, and takes no new replicas.", name, s.StateOf(n.ID)), s.NodesHint())
 		case slices.Contains(members, n.ID):
-			return nil, invalid(fmt.Sprintf("Node %q is named twice.", name), "Each member holds one replica.")
+			return nil, Invalid(fmt.Sprintf("Node %q is named twice.", name), "Each member holds one replica.")
 		case !d.within(n.Region):
-			return nil, invalid(fmt.Sprintf("Node %q is not in the regions of the stream, %s.", name, strings.Join(d.Regions, ", ")),
+			return nil, Invalid(fmt.Sprintf("Node %q is not in the regions of the stream, %s.", name, strings.Join(d.Regions, ", ")),
 				"Name other nodes, or give other regions in the same statement.")
 		}
 		members = append(members, n.ID)
@@ -74,7 +74,7 @@ func (s *Snapshot) named(d Desc, to Placement) ([]replication.NodeID, error) {
 
 // chosen lets the topology choose the members of d. A number that the statement gives is refused if the active nodes
 // are too few. The default number is not: drained nodes make up for them.
-func (s *Snapshot) chosen(d Desc, to Placement, v view) ([]replication.NodeID, error) {
+func (s *Snapshot) chosen(d Desc, to Placement, v View) ([]replication.NodeID, error) {
 	replicas := cmp.Or(to.Replicas, len(d.Config.Members))
 	byDefault := replicas == 0 || to.Reset
 	v.needy, v.drained = true, byDefault
@@ -82,26 +82,26 @@ func (s *Snapshot) chosen(d Desc, to Placement, v view) ([]replication.NodeID, e
 	usable := t.usable(&d)
 	if byDefault {
 		if usable == 1 { // one disk alone must not acknowledge entries: appends rather wait for an absent node
-			v.away = nil
+			v.Away = nil
 			t = s.topology(v)
 			usable = t.usable(&d)
 		}
 		// Members that have left the stream's regions are not usable, but the stream must not shrink for that.
-		replicas = min(replicasDefault, max(usable, len(except(d.Config.Members, s.dropped))))
+		replicas = min(replicasDefault, max(usable, len(Except(d.Config.Members, s.dropped))))
 	}
 	if replicas < 1 || replicas > usable {
 		where := ""
 		if len(d.Regions) > 0 {
 			where = " in " + strings.Join(d.Regions, ", ")
 		}
-		return nil, invalid(fmt.Sprintf("%s, and %d%s can take them.",
-			plural.Count(replicas, "replica needs a node", "replicas need as many nodes"), usable, where), s.nodesHint())
+		return nil, Invalid(fmt.Sprintf("%s, and %d%s can take them.",
+			plural.Count(replicas, "replica needs a node", "replicas need as many nodes"), usable, where), s.NodesHint())
 	}
 	return t.choose(&d, replicas, false), nil
 }
 
-// nodesHint names the nodes that take replicas.
-func (s *Snapshot) nodesHint() string {
+// NodesHint names the nodes that take replicas.
+func (s *Snapshot) NodesHint() string {
 	var names []string
 	for _, n := range s.nodes {
 		if n.state == NodeActive {
@@ -139,7 +139,7 @@ func (d *decoder) regions() []string {
 	return d.strings()
 }
 
-func (e *encoder) placeAltered(p *placeAltered) {
+func (e *encoder) placeAltered(p *PlaceAltered) {
 	if e.as < VersionPlacement {
 		return
 	}
@@ -150,17 +150,17 @@ func (e *encoder) placeAltered(p *placeAltered) {
 		e.bool(p.Pinned)
 		e.strings(p.Regions)
 	}
-	if p != nil && e.as >= VersionCopies {
+	if p != nil && e.as >= Version6 {
 		e.uvarint(uint64(p.Replicas))
 	}
 }
 
-func (d *decoder) placeAltered() *placeAltered {
+func (d *decoder) placeAltered() *PlaceAltered {
 	if d.as < VersionPlacement || d.byte() == 0 {
 		return nil
 	}
-	p := &placeAltered{From: replication.ConfigNumber(d.uvarint()), Members: d.members(), Pinned: d.byte() == 1, Regions: d.strings()}
-	if d.as >= VersionCopies {
+	p := &PlaceAltered{From: replication.ConfigNumber(d.uvarint()), Members: d.members(), Pinned: d.byte() == 1, Regions: d.strings()}
+	if d.as >= Version6 {
 		p.Replicas = int(d.uvarint())
 	}
 	return p

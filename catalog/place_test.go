@@ -19,7 +19,7 @@ func (m *model) stand(id replication.NodeID, where string) {
 		n = Node{ID: id, Name: fmt.Sprintf("n%04d", id), Newest: VersionNewest}
 	}
 	n.Region, n.Zone, _ = strings.Cut(where, "/")
-	m.apply(&nodeAnnounced{Node: n})
+	m.apply(&NodeAnnounced{Node: n})
 }
 
 // zoned returns a cluster with a node in each of these zones.
@@ -33,7 +33,7 @@ func zoned(t testing.TB, zones ...string) *model {
 
 func (m *model) create(req CreateRequest) Desc {
 	m.t.Helper()
-	ch, err := newStream(m.fold.snapshot(), req, m.view())
+	ch, err := NewStream(m.fold.Snapshot(), req, m.view())
 	if err != nil {
 		m.t.Fatal(err)
 	}
@@ -100,7 +100,7 @@ func TestSpreadIsBest(t *testing.T) {
 		for _, i := range r.Perm(len(zones))[:replicas] {
 			d.Config.Members = append(d.Config.Members, replication.NodeID(i+1))
 		}
-		top := m.fold.now.topology(view{})
+		top := m.fold.now.topology(View{})
 		got := top.choose(&d, replicas, false)
 		for set := range 1 << len(zones) {
 			var other []replication.NodeID
@@ -129,7 +129,7 @@ func TestPlaceRefuses(t *testing.T) {
 		{CreateRequest{Regions: []string{"us"}, Members: []string{"n0001"}}, `Node "n0001" is not in the regions of the stream, us.`, "Name other nodes, or give other regions in the same statement."},
 	} {
 		c.req.Name = "s"
-		_, err := newStream(m.fold.snapshot(), c.req, view{})
+		_, err := NewStream(m.fold.Snapshot(), c.req, View{})
 		if e, ok := err.(*engine.Error); !ok || e.Kind != engine.KindInvalid || e.Detail != c.detail || e.Hint != c.hint {
 			t.Errorf("%+v: %v", c.req, err)
 		}
@@ -140,19 +140,19 @@ func TestPlaceRefuses(t *testing.T) {
 func TestRegionsStay(t *testing.T) {
 	m := zoned(t, "eu/a", "eu/b", "us/a", "us/b")
 	m.create(CreateRequest{Name: "s", Replicas: 1, Regions: []string{"eu"}})
-	back, err := decodeFold(m.fold.encode())
+	back, err := decodeFold(m.fold.Encode())
 	if err != nil {
 		t.Fatal(err)
 	}
 	m.fold = back
 	d, _ := m.fold.now.Stream("s")
-	m.apply(&nodeChanged{ID: d.Config.Members[0], State: NodeDraining})
+	m.apply(&NodeChanged{ID: d.Config.Members[0], State: NodeDraining})
 	m.settle()
 	if got := m.zones("s"); !strings.HasPrefix(got, "eu/") {
 		t.Errorf("a drained replica moved from eu to %s", got)
 	}
 	d, _ = m.fold.now.Stream("s")
-	next, err := m.fold.now.moved(d, Placement{Regions: &[]string{"us"}}, view{})
+	next, err := m.fold.now.Moved(d, Placement{Regions: &[]string{"us"}}, View{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -29,16 +29,16 @@ func largeModel(b *testing.B) *model {
 	for i := range largeNodes {
 		m.stand(replication.NodeID(i+1), zoneOf(i))
 	}
-	m.sizes = &sizes{of: make(map[replication.StreamID]float64), held: make(map[replication.NodeID]float64), room: make(map[replication.NodeID]float64)}
+	m.sizes = &Sizes{Of: make(map[replication.StreamID]float64), held: make(map[replication.NodeID]float64), room: make(map[replication.NodeID]float64)}
 	const each = largeNodes / 3 // nodes in a region
 	for i := range largeStreams {
-		ch := &streamCreated{Name: fmt.Sprintf("s%07d", i)}
+		ch := &StreamCreated{Name: fmt.Sprintf("s%07d", i)}
 		for region, k := range [3]int{i, 7*i + i/each, 31*i + 5*(i/each)} {
 			ch.Members = append(ch.Members, replication.NodeID(3*(k%each)+region+1))
 		}
 		m.apply(ch)
 		size := float64(int64(1<<20) << (i / each % 10))
-		m.sizes.of[replication.StreamID(m.fold.now.version)+firstStream] = size
+		m.sizes.Of[replication.StreamID(m.fold.now.version)+firstStream] = size
 		for _, n := range ch.Members {
 			m.sizes.held[n] += size
 		}
@@ -53,8 +53,8 @@ func zoneOf(i int) string { return fmt.Sprintf("r%d/z%d", i%3, i%largeZones) }
 
 // clone returns a copy that can be changed.
 func (m *model) clone() *model {
-	return &model{t: m.t, fold: m.fold.clone(), away: map[replication.NodeID]bool{},
-		sizes: &sizes{of: m.sizes.of, held: maps.Clone(m.sizes.held), room: maps.Clone(m.sizes.room)}}
+	return &model{t: m.t, fold: m.fold.Clone(), away: map[replication.NodeID]bool{},
+		sizes: &Sizes{Of: m.sizes.Of, held: maps.Clone(m.sizes.held), room: maps.Clone(m.sizes.room)}}
 }
 
 // copying is a move under way.
@@ -81,7 +81,7 @@ func (m *model) play(done func(idle bool) bool) (r result) {
 	coming := make(map[replication.NodeID]int)
 	for quiet := 0; !done(quiet > largeStreams/lookedAt && len(moves) == 0); {
 		began := time.Now()
-		steps := m.fold.now.plan(m.view(), &m.from)
+		steps := m.fold.now.Plan(m.view(), &m.from)
 		planned := time.Since(began)
 		r.planning += planned
 		r.longest = max(r.longest, planned)
@@ -90,12 +90,12 @@ func (m *model) play(done func(idle bool) bool) (r result) {
 		for _, step := range steps {
 			quiet = 0
 			m.apply(step)
-			if move, ok := step.(*streamMoved); ok && move.Old != nil {
+			if move, ok := step.(*StreamMoved); ok && move.Old != nil {
 				c := &copying{stream: move.ID, ready: r.took + copyLatency}
 				for _, n := range move.Members {
 					if !(replication.Configuration{Members: move.Old}).Has(n) {
 						c.targets = append(c.targets, n)
-						c.left = m.sizes.of[move.ID]
+						c.left = m.sizes.Of[move.ID]
 						r.bytes += c.left
 						coming[n]++
 					}
@@ -122,8 +122,8 @@ func (m *model) play(done func(idle bool) bool) (r result) {
 			for _, n := range c.targets {
 				coming[n]--
 			}
-			d, _ := m.fold.now.described(c.stream)
-			m.apply(&streamMoved{ID: c.stream, From: d.Config.Number, Members: d.Config.Members})
+			d, _ := m.fold.now.Describe(c.stream)
+			m.apply(&StreamMoved{ID: c.stream, From: d.Config.Number, Members: d.Config.Members})
 		}
 		moves = under
 	}

@@ -20,29 +20,29 @@ const (
 	choicesMax = 400
 )
 
-// lookout is where a plan ended, so that the next one continues there.
-type lookout struct {
+// PlanCursor is where a plan ended, so that the next one continues there.
+type PlanCursor struct {
 	leaving placed               // in the streams that have to leave a node
 	all     replication.StreamID // in all streams
 }
 
-// plan returns the next changes of members. It depends only on the snapshot, the view, and where the plan
+// Plan returns the next changes of members. It depends only on the snapshot, the view, and where the plan
 // before ended, and its time does not grow with the number of streams.
-func (s *Snapshot) plan(v view, from *lookout) (steps []change) {
+func (s *Snapshot) Plan(v View, from *PlanCursor) (steps []Change) {
 	t := s.topology(v)
 	for _, d := range s.Moving() {
 		if next, ok := t.redirected(d); ok {
 			t.expect(&d, next.Config.Members)
-			steps = append(steps, next.step(""))
+			steps = append(steps, next.Step(""))
 		}
 	}
 	for i := range s.nodes {
 		if n := &s.nodes[i]; n.state == NodeDropped && s.Replicas(n.ID) == 0 {
-			steps = append(steps, &nodeChanged{ID: n.ID, State: nodeRemoved})
+			steps = append(steps, &NodeChanged{ID: n.ID, State: nodeRemoved})
 		}
 	}
 	if d, ok := s.placeSystem(t); ok {
-		steps = append(steps, d.step(""))
+		steps = append(steps, d.Step(""))
 	}
 	return slices.Concat(steps, s.repair(t, from), s.refill(t, v), s.improve(t, from))
 }
@@ -71,7 +71,7 @@ func (t *topology) redirected(d Desc) (next Desc, ok bool) {
 }
 
 // repair moves replicas away from nodes that are drained, dropped or absent for long.
-func (s *Snapshot) repair(t *topology, from *lookout) (steps []change) {
+func (s *Snapshot) repair(t *topology, from *PlanCursor) (steps []Change) {
 	left, enough := lookedAt, t.choices+choicesMax
 	for at, d := range s.leaving(t, from.leaving) {
 		if left == 0 || t.choices > enough {
@@ -81,7 +81,7 @@ func (s *Snapshot) repair(t *topology, from *lookout) (steps []change) {
 		left--
 		if next, ok := t.replaced(d); ok && t.takes(next.Config, copiesAtOnce) {
 			t.expect(d, next.Config.Members)
-			steps = append(steps, next.step(""))
+			steps = append(steps, next.Step(""))
 		}
 	}
 	from.leaving = placed{}
@@ -89,7 +89,7 @@ func (s *Snapshot) repair(t *topology, from *lookout) (steps []change) {
 }
 
 // improve moves replicas where that makes the spread of a stream better, or the nodes more equal.
-func (s *Snapshot) improve(t *topology, from *lookout) (steps []change) {
+func (s *Snapshot) improve(t *topology, from *PlanCursor) (steps []Change) {
 	left, enough, more := lookedAt, t.choices+choicesMax, false
 	s.byID.Ascend(from.all, func(id replication.StreamID, d *Desc) bool {
 		if from.all = id; left == 0 || t.choices > enough {
@@ -97,7 +97,7 @@ func (s *Snapshot) improve(t *topology, from *lookout) (steps []change) {
 			return false
 		}
 		left--
-		if d.Pinned || d.Config.Old != nil || d.Request.Reverted || !t.wellOn(d) {
+		if d.Pinned || d.Config.Old != nil || d.PendingMove.Reverted || !t.wellOn(d) {
 			return true
 		}
 		members, ok := t.spreadOut(d)
@@ -109,7 +109,7 @@ func (s *Snapshot) improve(t *topology, from *lookout) (steps []change) {
 		}
 		if next := d.with(members, d.Config.Members); t.takes(next.Config, extraAtOnce) {
 			t.expect(d, members)
-			steps = append(steps, next.step(""))
+			steps = append(steps, next.Step(""))
 		}
 		return true
 	})
@@ -191,7 +191,7 @@ func (t *topology) spreadOut(d *Desc) (members []replication.NodeID, ok bool) {
 
 // bestSpread returns the best spread that a stream with the regions and the number of replicas of d can have.
 func (t *topology) bestSpread(d *Desc) spread {
-	w := wish{strings.Join(d.Regions, ","), len(d.Config.Members)}
+	w := spreadKey{strings.Join(d.Regions, ","), len(d.Config.Members)}
 	best, known := t.best[w]
 	if !known {
 		best = t.spread(d, t.choose(&Desc{Regions: d.Regions}, w.replicas, false))

@@ -26,7 +26,7 @@ const (
 // plans. plan.go decides what moves.
 type planner struct {
 	catalog *Catalog
-	lookout lookout
+	lookout PlanCursor
 	scale   scale
 	last    *Snapshot // of the last plan
 	lastAt  time.Time
@@ -71,22 +71,22 @@ func (p *planner) planOnce(ctx context.Context, s *Snapshot) (busy bool) {
 	p.look(s)
 	writes := p.catalog.writer.held() != nil
 	// If no node writes the catalog, proposing a change makes one of them the writer.
-	if s.cluster < VersionMembership || !writes && (s.settled(p.isAway) && s.fewer.Len() == 0 || p.catalog.cfg.Random()%8 > 0) {
+	if s.ClusterVersion() < VersionMembership || !writes && (s.Settled(p.isAway) || p.catalog.cfg.Random()%8 > 0) {
 		return false
 	}
 	v := p.view()
-	maps.DeleteFunc(p.resting, func(_ replication.StreamID, tried time.Time) bool { return time.Since(tried) >= retryAfter })
-	v.sizes, v.resting = p.scale.weigh(ctx, p.catalog, s), p.resting
-	steps := append(s.plan(v, &p.lookout), p.returned(s)...)
+	maps.DeleteFunc(p.resting, func(_ replication.StreamID, tried time.Time) bool { return time.Since(tried) >= RetryAfter })
+	v.Sizes, v.Resting = p.scale.weigh(ctx, p.catalog, s), p.resting
+	steps := append(s.Plan(v, &p.lookout), p.returned(s)...)
 	p.propose(ctx, s, steps)
-	return len(steps) > 0 || writes && s.moving.Len() > 0
+	return len(steps) > 0 || writes && s.AnyMoving()
 }
 
 // view returns what this node knows of the others, except for sizes. Any goroutine may call it.
-func (p *planner) view() view {
+func (p *planner) view() View {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return view{away: p.isAway, down: p.isDown, young: time.Since(p.small) < systemGrowsAfter}
+	return View{Away: p.isAway, Down: p.isDown, Young: time.Since(p.small) < SystemGrowsAfter}
 }
 
 // look notes which nodes are connected.
@@ -94,12 +94,12 @@ func (p *planner) look(s *Snapshot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case len(s.system.Members) >= systemReplicasDefault || len(p.catalog.cfg.Founders) >= systemReplicasDefault:
+	case len(s.System().Members) >= SystemReplicasDefault || len(p.catalog.cfg.Founders) >= SystemReplicasDefault:
 		p.small = time.Time{}
-	case !p.small.IsZero() && s.activeNodes() < systemReplicasDefault:
+	case !p.small.IsZero() && s.ActiveNodes() < SystemReplicasDefault:
 		p.small = time.Now()
 	}
-	for _, n := range s.nodes {
+	for _, n := range s.Nodes() {
 		if p.catalog.cfg.Alive(n.ID) {
 			delete(p.absent, n.ID)
 		} else if _, known := p.absent[n.ID]; !known {
@@ -125,7 +125,7 @@ func (p *planner) isAway(n replication.NodeID) bool {
 }
 
 // propose makes the changes of a plan for s.
-func (p *planner) propose(ctx context.Context, s *Snapshot, steps []change) {
+func (p *planner) propose(ctx context.Context, s *Snapshot, steps []Change) {
 	descs := make([]Desc, len(steps))
 	var proposing errgroup.Group
 	proposing.SetLimit(proposedAtOnce)
@@ -139,13 +139,13 @@ func (p *planner) propose(ctx context.Context, s *Snapshot, steps []change) {
 				p.catalog.cfg.Logger.Debug("a replica does not move yet", "reason", err)
 				return nil
 			}
-			descs[i] = out.desc
+			descs[i] = out.Desc
 			return nil
 		})
 	}
 	_ = proposing.Wait() // it returns no errors
 	for _, d := range descs {
-		if before, ok := s.described(d.ID); ok && d.Name != "" {
+		if before, ok := s.Describe(d.ID); ok && d.Name != "" {
 			p.note(s, before, d)
 		}
 	}
@@ -155,11 +155,11 @@ func (p *planner) propose(ctx context.Context, s *Snapshot, steps []change) {
 func (p *planner) note(s *Snapshot, before, d Desc) {
 	log := p.catalog.cfg.Logger
 	switch {
-	case before.Request.Reverted && !d.Request.Reverted:
-		log.Info("a change of members is tried again", "stream", d.Name, "members", s.names(d.Config.Members))
+	case before.PendingMove.Reverted && !d.PendingMove.Reverted:
+		log.Info("a change of members is tried again", "stream", d.Name, "members", s.NodeNames(d.Config.Members))
 		p.resting[d.ID] = time.Now()
 	case before.Config.Old != nil && d.Config.Old != nil:
-		log.Warn("a change of members goes on with another node, because one is lost", "stream", d.Name, "members", s.names(d.Config.Members))
+		log.Warn("a change of members goes on with another node, because one is lost", "stream", d.Name, "members", s.NodeNames(d.Config.Members))
 	case before.Config.Old != nil && p.repairs[d.ID] != before.Config.Number:
 		log.Warn("a change of members is taken back, because a node is lost and no other can take its place", "stream", d.Name)
 	case slices.ContainsFunc(d.Config.Old, p.isAway):
@@ -170,14 +170,14 @@ func (p *planner) note(s *Snapshot, before, d Desc) {
 
 // canFollow reports whether the new members of the system stream know the catalog. A node that starts has to
 // read it before it has a replica, and could not if that needed its own.
-func (c *Catalog) canFollow(ctx context.Context, step change) bool {
-	m, ok := step.(*streamMoved)
+func (c *Catalog) canFollow(ctx context.Context, step Change) bool {
+	m, ok := step.(*StreamMoved)
 	if !ok {
 		return true
 	}
 	if m.ID != replication.SystemStream {
 		d, _ := c.Snapshot().StreamByID(m.ID)
-		return !d.Gathers() // the fold would refuse the step
+		return !d.IsRecovering() // the fold would refuse the step
 	}
 	ctx, cancel := context.WithTimeout(ctx, moveTurn)
 	defer cancel()
@@ -188,22 +188,22 @@ func (c *Catalog) canFollow(ctx context.Context, step change) bool {
 }
 
 // returned takes back the repairs whose absent node is there again.
-func (p *planner) returned(s *Snapshot) (steps []change) {
+func (p *planner) returned(s *Snapshot) (steps []Change) {
 	for id, number := range p.repairs {
-		d, ok := s.described(id)
+		d, ok := s.Describe(id)
 		switch {
 		case !ok || d.Config.Number != number:
 			delete(p.repairs, id)
 		case !slices.ContainsFunc(d.Config.Old, p.isAway):
-			steps = append(steps, &streamMoved{ID: id, From: number, Members: d.Config.Old})
+			steps = append(steps, &StreamMoved{ID: id, From: number, Members: d.Config.Old})
 		}
 	}
 	return steps
 }
 
-// settled reports whether every replica is where it may stay.
-func (s *Snapshot) settled(away func(replication.NodeID) bool) bool {
-	return !slices.ContainsFunc(s.nodes, func(n stateNode) bool {
+// Settled reports whether no stream lacks a replica, and every replica is where it may stay.
+func (s *Snapshot) Settled(away func(replication.NodeID) bool) bool {
+	return s.fewer.Len() == 0 && !slices.ContainsFunc(s.nodes, func(n stateNode) bool {
 		return n.state != NodeActive || away(n.ID) && s.Replicas(n.ID) > 0
 	})
 }

@@ -15,14 +15,14 @@ import (
 // model applies the plans of a cluster without any network: each change is carried out at once.
 type model struct {
 	t     testing.TB
-	fold  *fold
+	fold  *Fold
 	away  map[replication.NodeID]bool
-	from  lookout
-	sizes *sizes
+	from  PlanCursor
+	sizes *Sizes
 }
 
-func (m *model) view() view {
-	return view{away: func(n replication.NodeID) bool { return m.away[n] }, down: func(n replication.NodeID) bool { return m.away[n] }, sizes: m.sizes}
+func (m *model) view() View {
+	return View{Away: func(n replication.NodeID) bool { return m.away[n] }, Down: func(n replication.NodeID) bool { return m.away[n] }, Sizes: m.sizes}
 }
 
 func newModel(t testing.TB, nodes, streams int) *model {
@@ -30,10 +30,10 @@ func newModel(t testing.TB, nodes, streams int) *model {
 	for i := range nodes {
 		founders = append(founders, Node{ID: replication.NodeID(i + 1), Name: fmt.Sprintf("n%04d", i+1), Newest: VersionNewest})
 	}
-	m := &model{t: t, fold: newFold(founders), away: make(map[replication.NodeID]bool)}
+	m := &model{t: t, fold: NewFold(founders), away: make(map[replication.NodeID]bool)}
 	m.fold.raiseVersion()
 	for i := range streams {
-		ch, err := newStream(m.fold.snapshot(), CreateRequest{Name: fmt.Sprint("s", i), Lease: time.Second}, view{})
+		ch, err := NewStream(m.fold.Snapshot(), CreateRequest{Name: fmt.Sprint("s", i), Lease: time.Second}, View{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,11 +42,11 @@ func newModel(t testing.TB, nodes, streams int) *model {
 	return m
 }
 
-func (m *model) apply(c change) {
+func (m *model) apply(c Change) {
 	m.t.Helper()
 	m.fold.now.version++
-	if out := m.fold.change(&replication.Entry{ID: m.fold.now.version}, c); out.err != nil {
-		m.t.Fatalf("%+v: %v", c, out.err)
+	if out := m.fold.change(&replication.Entry{ID: m.fold.now.version}, c); out.Err != nil {
+		m.t.Fatalf("%+v: %v", c, out.Err)
 	}
 }
 
@@ -54,15 +54,15 @@ func (m *model) apply(c change) {
 func (m *model) settle() (copied int) {
 	m.t.Helper()
 	for range 100_000 {
-		steps := m.fold.now.plan(m.view(), &m.from)
-		if len(steps) == 0 && m.from == (lookout{}) {
+		steps := m.fold.now.Plan(m.view(), &m.from)
+		if len(steps) == 0 && m.from == (PlanCursor{}) {
 			return copied
 		}
 		for _, step := range steps {
 			m.apply(step)
-			if move, ok := step.(*streamMoved); ok {
+			if move, ok := step.(*StreamMoved); ok {
 				copied++
-				m.apply(&streamMoved{ID: move.ID, From: move.From + 1, Members: move.Members})
+				m.apply(&StreamMoved{ID: move.ID, From: move.From + 1, Members: move.Members})
 			}
 		}
 	}
@@ -84,8 +84,8 @@ func (m *model) loads() (fewest, most int) {
 func TestPlanEvacuates(t *testing.T) {
 	for name, leave := range map[string]func(*model){
 		"absent":  func(m *model) { m.away[1] = true },
-		"drained": func(m *model) { m.apply(&nodeChanged{ID: 1, State: NodeDraining}) },
-		"dropped": func(m *model) { m.apply(&nodeChanged{ID: 1, State: NodeDropped}) },
+		"drained": func(m *model) { m.apply(&NodeChanged{ID: 1, State: NodeDraining}) },
+		"dropped": func(m *model) { m.apply(&NodeChanged{ID: 1, State: NodeDropped}) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := newModel(t, 6, 60)
@@ -112,7 +112,7 @@ func TestPlanWaitsForNode(t *testing.T) {
 	if copied := m.settle(); copied != 0 {
 		t.Fatalf("%d replicas moved to no node", copied)
 	}
-	m.apply(&nodeAnnounced{Node: Node{ID: 4, Name: "n4", Newest: VersionNewest}})
+	m.apply(&NodeAnnounced{Node: Node{ID: 4, Name: "n4", Newest: VersionNewest}})
 	if copied := m.settle(); copied != 11 || m.fold.now.system.Has(2) {
 		t.Fatalf("%d of 11 replicas moved", copied)
 	}
@@ -122,13 +122,13 @@ func TestPlanWaitsForNode(t *testing.T) {
 // of those streams change already.
 func TestPlanReplacesNewMember(t *testing.T) {
 	m := newModel(t, 3, 10)
-	m.apply(&nodeAnnounced{Node: Node{ID: 4, Name: "n4", Newest: VersionNewest}})
-	m.apply(&nodeChanged{ID: 1, State: NodeDraining})
-	for _, step := range m.fold.now.plan(m.view(), &m.from) {
+	m.apply(&NodeAnnounced{Node: Node{ID: 4, Name: "n4", Newest: VersionNewest}})
+	m.apply(&NodeChanged{ID: 1, State: NodeDraining})
+	for _, step := range m.fold.now.Plan(m.view(), &m.from) {
 		m.apply(step) // it never ends
 	}
-	m.apply(&nodeChanged{ID: 4, State: NodeDropped})
-	m.apply(&nodeAnnounced{Node: Node{ID: 5, Name: "n5", Newest: VersionNewest}})
+	m.apply(&NodeChanged{ID: 4, State: NodeDropped})
+	m.apply(&NodeAnnounced{Node: Node{ID: 5, Name: "n5", Newest: VersionNewest}})
 	m.settle()
 	if _, there := m.fold.now.NodeByID(4); there || m.fold.now.StreamsOn(1) > 0 || m.fold.now.system.Has(1) {
 		t.Fatalf("the lost node is a member still: %+v", m.fold.now.nodes)
@@ -139,9 +139,9 @@ func TestPlanReplacesNewMember(t *testing.T) {
 func TestPlanBalances(t *testing.T) {
 	m := newModel(t, 3, 40)
 	for i := range 5 {
-		m.apply(&streamCreated{Name: fmt.Sprint("pinned", i), Members: []replication.NodeID{1, 2}, Pinned: true})
+		m.apply(&StreamCreated{Name: fmt.Sprint("pinned", i), Members: []replication.NodeID{1, 2}, Pinned: true})
 	}
-	m.apply(&nodeAnnounced{Node: Node{ID: 4, Name: "n4", Newest: VersionNewest}})
+	m.apply(&NodeAnnounced{Node: Node{ID: 4, Name: "n4", Newest: VersionNewest}})
 	m.settle()
 	if fewest, most := m.loads(); most-fewest > 1 {
 		t.Errorf("nodes have from %d to %d replicas", fewest, most)
@@ -205,7 +205,7 @@ func TestPlanUsesNewZone(t *testing.T) {
 func TestPlanBalancesBytes(t *testing.T) {
 	const gib = 1 << 30
 	m := newModel(t, 5, 0)
-	m.sizes = &sizes{of: map[replication.StreamID]float64{}, held: map[replication.NodeID]float64{}, room: map[replication.NodeID]float64{}}
+	m.sizes = &Sizes{Of: map[replication.StreamID]float64{}, held: map[replication.NodeID]float64{}, room: map[replication.NodeID]float64{}}
 	for id := range replication.NodeID(5) {
 		m.sizes.room[id+1] = 1000 * gib
 	}
@@ -214,10 +214,10 @@ func TestPlanBalancesBytes(t *testing.T) {
 		if i%10 == 0 {
 			size = 20 * gib
 		}
-		ch := &streamCreated{Name: fmt.Sprint("s", i), Members: []replication.NodeID{replication.NodeID(i%10)/2 + 1}}
+		ch := &StreamCreated{Name: fmt.Sprint("s", i), Members: []replication.NodeID{replication.NodeID(i%10)/2 + 1}}
 		m.apply(ch)
 		d, _ := m.fold.now.Stream(ch.Name)
-		m.sizes.of[d.ID] = size
+		m.sizes.Of[d.ID] = size
 		m.sizes.held[ch.Members[0]] += size
 		m.sizes.room[ch.Members[0]] -= size
 	}
@@ -241,10 +241,10 @@ func TestPlanBalancesBytes(t *testing.T) {
 // would seem to have room, and get the next stream too.
 func TestSizesOfCompleteReplicas(t *testing.T) {
 	m := newModel(t, 3, 0)
-	m.apply(&streamCreated{Name: "s", Members: []replication.NodeID{3}})
+	m.apply(&StreamCreated{Name: "s", Members: []replication.NodeID{3}})
 	d, _ := m.fold.now.Stream("s")
-	m.apply(d.with([]replication.NodeID{1}, d.Config.Members).step(""))
-	if ask, _ := m.fold.now.someStreams(0, view{}); len(ask) != 1 || !slices.Equal(ask[3], []replication.StreamID{d.ID}) {
+	m.apply(d.with([]replication.NodeID{1}, d.Config.Members).Step(""))
+	if ask, _ := m.fold.now.SizeQueries(0, View{}); len(ask) != 1 || !slices.Equal(ask[3], []replication.StreamID{d.ID}) {
 		t.Errorf("asked are %v", ask)
 	}
 }
@@ -258,21 +258,21 @@ func TestPlansEnd(t *testing.T) {
 			zones = append(zones, fmt.Sprintf("%d/%d", r.IntN(2), r.IntN(3)))
 		}
 		m := zoned(t, zones...)
-		m.sizes = &sizes{of: map[replication.StreamID]float64{}, held: map[replication.NodeID]float64{}, room: map[replication.NodeID]float64{}}
+		m.sizes = &Sizes{Of: map[replication.StreamID]float64{}, held: map[replication.NodeID]float64{}, room: map[replication.NodeID]float64{}}
 		for i := range zones {
 			m.sizes.room[replication.NodeID(i+1)] = math.Exp2(34 + 10*r.Float64())
 		}
 		for i := range 60 {
-			ch := &streamCreated{Name: fmt.Sprint("s", i)}
+			ch := &StreamCreated{Name: fmt.Sprint("s", i)}
 			for _, k := range r.Perm(len(zones))[:1+r.IntN(3)] {
 				ch.Members = append(ch.Members, replication.NodeID(k+1))
 			}
 			slices.Sort(ch.Members)
 			m.apply(ch)
 			d, _ := m.fold.now.Stream(ch.Name)
-			m.sizes.of[d.ID] = math.Exp2(20 + 13*r.Float64())
+			m.sizes.Of[d.ID] = math.Exp2(20 + 13*r.Float64())
 			for _, n := range ch.Members {
-				m.sizes.held[n] += m.sizes.of[d.ID]
+				m.sizes.held[n] += m.sizes.Of[d.ID]
 			}
 		}
 		if moved := m.settle(); moved > 240 {
@@ -286,7 +286,7 @@ func TestSizesOfSilentNode(t *testing.T) {
 	m := newModel(t, 2, 0)
 	space := engine.NodeSpace{Node: 1, Known: true}
 	space.Free, space.Reserve = 100, 20
-	if got := m.fold.now.sizes(nil, []engine.NodeSpace{space, {Node: 2}}); got.room[2] != 80 {
+	if got := m.fold.now.SumSizes(nil, []engine.NodeSpace{space, {Node: 2}}); got.room[2] != 80 {
 		t.Errorf("the room is %v", got.room)
 	}
 }

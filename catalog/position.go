@@ -69,7 +69,8 @@ func (a Ack) Encode() []byte {
 	return e.buf
 }
 
-func decodeAck(data []byte) (Ack, error) {
+// DecodeAck is the inverse of Ack.Encode.
+func DecodeAck(data []byte) (Ack, error) {
 	d := &decoder{buf: data}
 	format := d.byte()
 	d.bad = format != ackFormat && format != skippedFormat
@@ -99,7 +100,7 @@ func (c *Catalog) ProgressOf(ctx context.Context, d Desc) (Progress, error) {
 	defer cancel()
 	err := c.awaitCaughtUp(starting) // until then the snapshot may have a RESTART that is not committed
 	if err == nil {
-		d, err = c.Gathered(ctx, d)
+		d, err = c.AwaitRecovered(ctx, d)
 	}
 	for err == nil {
 		var last replication.EntryID
@@ -123,16 +124,16 @@ func (c *Catalog) ProgressAt(ctx context.Context, d Desc, last replication.Entry
 	if err != nil {
 		return Progress{}, d.Ref().Named(err)
 	}
-	p, ok := c.Snapshot().progress(d.ID, ack, at)
-	if ok && p.Stream.Gathers() {
-		_, err = c.Gathered(ctx, p.Stream)
+	p, ok := c.Snapshot().Progress(d.ID, ack, at)
+	if ok && p.Stream.IsRecovering() {
+		_, err = c.AwaitRecovered(ctx, p.Stream)
 	} else if ok && (ack.Recovered > p.Stream.Config.Recovered || ack.StartID > p.Log.Consumer.StartID) {
 		_, err = c.Refresh(ctx) // the reader's node knew more
 	} else if ok {
 		return p, nil
 	}
-	if p, ok = c.Snapshot().progress(d.ID, ack, at); !ok {
-		return Progress{}, d.Ref().errorOf("read", engine.KindNoStream)
+	if p, ok = c.Snapshot().Progress(d.ID, ack, at); !ok {
+		return Progress{}, d.Ref().ErrorOf("read", engine.KindNoStream)
 	}
 	return p, err
 }
@@ -145,7 +146,7 @@ func (c *Catalog) KnownProgress(ctx context.Context, d Desc) (p Progress, ok boo
 		return Progress{}, false
 	}
 	ack, at, err := c.readAck(ctx, engine.ReadRequest{Stream: d.ID, From: b.Commit, To: b.Commit, Local: true})
-	p, ok = c.Snapshot().progress(d.ID, ack, at)
+	p, ok = c.Snapshot().Progress(d.ID, ack, at)
 	return p, ok && err == nil
 }
 
@@ -178,15 +179,15 @@ func (c *Catalog) scanAck(ctx context.Context, req engine.ReadRequest) (Ack, tim
 		}
 		return Ack{}, time.Time{}, err
 	}
-	ack, err := decodeAck(scan.Entry().Data)
+	ack, err := DecodeAck(scan.Entry().Data)
 	if err != nil {
 		return Ack{}, time.Time{}, &engine.Error{Op: "read", Stream: req.Stream, Kind: engine.KindCorrupt, Entry: req.To, Err: err}
 	}
 	return ack, time.UnixMicro(scan.Entry().AppendedAt).UTC(), nil
 }
 
-// progress returns where a consumer stands whose log ends with ack. ok is false if it was dropped.
-func (s *Snapshot) progress(log replication.StreamID, ack Ack, at time.Time) (p Progress, ok bool) {
+// Progress returns where a consumer stands whose log ends with ack. ok is false if it was dropped.
+func (s *Snapshot) Progress(log replication.StreamID, ack Ack, at time.Time) (p Progress, ok bool) {
 	if p.Log, ok = s.StreamByID(log); !ok {
 		return p, false
 	}
@@ -211,7 +212,7 @@ func (d *decoder) position() Position {
 }
 
 func (e *encoder) rewinds(list []Rewind) {
-	if e.as < VersionCopies {
+	if e.as < Version6 {
 		return
 	}
 	e.uvarint(uint64(len(list)))
@@ -222,7 +223,7 @@ func (e *encoder) rewinds(list []Rewind) {
 }
 
 func (d *decoder) rewinds() (list []Rewind) {
-	if d.as < VersionCopies {
+	if d.as < Version6 {
 		return nil
 	}
 	for range d.count(2) {

@@ -10,11 +10,11 @@ func TestAckFormats(t *testing.T) {
 		"\x01\x07\x2a\x03": {StartID: 7, Position: at},
 		"\x02\x07\x2a\x03": {StartID: 7, Position: at, Skipped: true},
 	} {
-		if got, err := decodeAck([]byte(data)); got != ack || err != nil || string(ack.Encode()) != data {
+		if got, err := DecodeAck([]byte(data)); got != ack || err != nil || string(ack.Encode()) != data {
 			t.Errorf("%x is read as %+v (%v), and %+v is written as %x", data, got, err, ack, ack.Encode())
 		}
 	}
-	if _, err := decodeAck([]byte("\x03\x07\x2a\x03")); err == nil {
+	if _, err := DecodeAck([]byte("\x03\x07\x2a\x03")); err == nil {
 		t.Error("an unknown format is read")
 	}
 }

@@ -19,7 +19,7 @@ func (s *Snapshot) Owned(role rights.OID) int {
 }
 
 // countOwned adds to the number of streams that a role owns.
-func (f *fold) countOwned(role rights.OID, more int) {
+func (f *Fold) countOwned(role rights.OID, more int) {
 	if n := f.now.Owned(role) + more; n > 0 {
 		f.now.owned.Set(role, n)
 	} else {
@@ -40,11 +40,11 @@ func (s *Snapshot) checkQuota(role rights.OID, more int) error {
 }
 
 // checkNew returns an error if the name of a new stream is not free, or if its owner may not have another one.
-func (s *Snapshot) checkNew(op string, c *streamCreated) outcome {
+func (s *Snapshot) checkNew(op string, c *StreamCreated) Outcome {
 	if d, ok := s.Find(c.ref()); ok {
-		return outcome{desc: d, err: existsError(op, c.ref())}
+		return Outcome{Desc: d, Err: existsError(op, c.ref())}
 	}
-	return outcome{err: cmp.Or(s.checkReserved(op, c.ref(), 0), s.checkQuota(c.owner(), 1))}
+	return Outcome{Err: cmp.Or(s.checkReserved(op, c.ref(), 0), s.checkQuota(c.owner(), 1))}
 }
 
 // checkTransfers returns an error if a change gives a role more streams than it may own.

@@ -15,7 +15,7 @@ import (
 func withQuota(t *testing.T) *log {
 	l := newLog(t)
 	for id, name := range map[replication.NodeID]string{11: "n1", 12: "n2", 13: "n3"} {
-		l.add(&nodeAnnounced{Node{ID: id, Name: name, Version: "v1", Newest: VersionNewest}})
+		l.add(&NodeAnnounced{Node{ID: id, Name: name, Version: "v1", Newest: VersionNewest}})
 	}
 	if err := l.changeRights(rights.Change{Last: anna, Roles: []rights.Role{{OID: anna, Name: "anna", Settings: []string{"max_streams=2"}}}}); err != nil {
 		t.Fatal(err)
@@ -23,7 +23,7 @@ func withQuota(t *testing.T) *log {
 	return l
 }
 
-func ofAnna(name string) *streamCreated {
+func ofAnna(name string) *StreamCreated {
 	c := created(name)
 	c.Owner = anna
 	return c
@@ -31,7 +31,7 @@ func ofAnna(name string) *streamCreated {
 
 func (l *log) saveAndLoad() {
 	l.t.Helper()
-	f, err := decodeFold(l.fold.encode())
+	f, err := decodeFold(l.fold.Encode())
 	if err != nil {
 		l.t.Fatal(err)
 	}
@@ -42,19 +42,19 @@ func (l *log) saveAndLoad() {
 // it a stream, and also after a restart.
 func TestFoldMaxStreams(t *testing.T) {
 	l := withQuota(t)
-	first, foreign := l.add(ofAnna("a")).desc, l.add(created("foreign")).desc
-	restored := l.add(&streamRestored{Step: restoreBegun, Node: 11, Stream: *ofAnna("r")}).desc
+	first, foreign := l.add(ofAnna("a")).Desc, l.add(created("foreign")).Desc
+	restored := l.add(&StreamRestored{Step: RestoreBegun, Node: 11, Stream: *ofAnna("r")}).Desc
 	l.add(ofAnna("b"))
 	l.saveAndLoad()
 	l.wantKind(l.add(ofAnna("c")), engine.KindQuota)
 	l.wantKind(l.add(ofAnna("a")), engine.KindExists)
-	l.wantKind(l.add(&streamRestored{Step: restoreDone, ID: restored.ID, Stream: *ofAnna("r")}), engine.KindQuota)
-	l.wantKind(l.add(&streamRestored{Step: restoreBegun, Node: 11, Stream: *ofAnna("r")}), engine.KindQuota)
-	transfer := &rightsChanged{From: l.fold.now.rights.Version, WithinQuotas: true, Change: rights.Change{
+	l.wantKind(l.add(&StreamRestored{Step: RestoreDone, ID: restored.ID, Stream: *ofAnna("r")}), engine.KindQuota)
+	l.wantKind(l.add(&StreamRestored{Step: RestoreBegun, Node: 11, Stream: *ofAnna("r")}), engine.KindQuota)
+	transfer := &RightsChanged{From: l.fold.now.rights.Version, WithinQuotas: true, Change: rights.Change{
 		Streams: []rights.StreamAccess{{Access: rights.Access{Owner: anna}, Streams: []replication.StreamID{foreign.ID}}}}}
 	l.wantKind(l.add(transfer), engine.KindQuota)
-	l.add(&streamDropped{ID: first.ID})
-	if err := l.add(transfer).err; err != nil || l.fold.now.Owned(anna) != 2 || l.fold.now.Owned(rights.Bootstrap) != 0 {
+	l.add(&StreamDropped{ID: first.ID})
+	if err := l.add(transfer).Err; err != nil || l.fold.now.Owned(anna) != 2 || l.fold.now.Owned(rights.Bootstrap) != 0 {
 		t.Errorf("anna owns %d and walle %d: %v", l.fold.now.Owned(anna), l.fold.now.Owned(rights.Bootstrap), err)
 	}
 }
@@ -64,17 +64,17 @@ func TestLimitsAfterRecovery(t *testing.T) {
 	l := withQuota(t)
 	capped := ofAnna("a")
 	capped.MaxLease = time.Minute
-	a := l.add(capped).desc
+	a := l.add(capped).Desc
 	l.add(ofAnna("b"))
-	l.add(&streamAltered{ID: a.ID, MaxLease: time.Second})
+	l.add(&StreamAltered{ID: a.ID, MaxLease: time.Second})
 	l.changeRights(rights.Change{Roles: []rights.Role{{OID: rights.Bootstrap, Name: "walle", Settings: []string{"max_streams=0"}}}})
-	l.add(&clusterRecovered{Survivor: 11, System: 5, Lost: []replication.NodeID{12, 13}, Gathers: true})
+	l.add(&ClusterRecovered{Survivor: 11, System: 5, Lost: []replication.NodeID{12, 13}, ComparesCopies: true})
 	l.saveAndLoad()
 	if d, _ := l.fold.now.Stream("a"); d.MaxLease != time.Second || d.ClaimLease() != time.Second {
 		t.Errorf("max_lease is %v, and a claim gets %v", d.MaxLease, d.ClaimLease())
 	}
-	l.wantKind(l.add(&streamCreated{Name: "c", Members: []replication.NodeID{11}, Owner: anna}), engine.KindQuota)
-	if err := l.add(&streamFound{ID: a.ID + 100, Node: 11}).err; err != nil {
+	l.wantKind(l.add(&StreamCreated{Name: "c", Members: []replication.NodeID{11}, Owner: anna}), engine.KindQuota)
+	if err := l.add(&StreamFound{ID: a.ID + 100, Node: 11}).Err; err != nil {
 		t.Errorf("a stream that the recovery has lost does not come back: %v", err)
 	}
 }
@@ -83,9 +83,9 @@ func TestLimitsAfterRecovery(t *testing.T) {
 func TestFoldIgnoresSizeLimits(t *testing.T) {
 	l := newLog(t)
 	role := rights.Role{OID: anna, Name: "anna", Settings: []string{"a.b=" + strings.Repeat("x", 1<<20), "a.c=1"}}
-	entry := encodeChange(VersionRoles, 1, &rightsChanged{Change: rights.Change{Last: anna, Roles: []rights.Role{role}}})
-	if _, _, out, err := l.fold.apply(&replication.Entry{ID: 1, Data: entry}); err != nil || out.err != nil {
-		t.Fatal(err, out.err)
+	entry := EncodeChange(VersionRoles, 1, &RightsChanged{Change: rights.Change{Last: anna, Roles: []rights.Role{role}}})
+	if _, _, out, err := l.fold.Apply(&replication.Entry{ID: 1, Data: entry}); err != nil || out.Err != nil {
+		t.Fatal(err, out.Err)
 	}
 	for setting, want := range map[string]string{"a.c": "<nil>", "a.b": "<nil>", "a.c=2": `settings of role "anna" are too large`} {
 		e, err := l.fold.now.rights.NewEdit(anna, rightsStreams{&l.fold.now})

@@ -11,20 +11,20 @@ import (
 // RecoverStream lets a stream that has lost a majority of its replicas for good go on with the copies of survivors. d is
 // the stream as the caller has checked it. Entries that only other nodes have are lost, also if they were acknowledged.
 func (c *Catalog) RecoverStream(ctx context.Context, d Desc, survivors []replication.NodeID) (Desc, error) {
-	needs := VersionCopies
+	needs := Version6
 	// The earlier kind of recovery compares no copies, so it is only for clusters in which an older release runs.
 	older := len(c.runningOlder(c.Snapshot())) > 0
-	if older && len(survivors) <= survivorsMax && except(survivors, d.Config.Nodes()) == nil {
+	if older && len(survivors) <= SurvivorsMax && Except(survivors, d.Config.Nodes()) == nil {
 		needs = VersionPlacement
 	}
 	if err := c.upgradeWithoutLost(ctx, needs, "Recovery"); err != nil {
 		return Desc{}, d.Ref().Named(err)
 	}
-	out, err := c.propose(ctx, "alter", &streamRecovered{ID: d.ID, Named: d.Name, From: d.Config.Number, Survivors: survivors})
+	out, err := c.propose(ctx, "alter", &StreamRecovered{ID: d.ID, Named: d.Name, From: d.Config.Number, Survivors: survivors})
 	if err == nil {
-		out.desc, err = c.Gathered(ctx, out.desc)
+		out.Desc, err = c.AwaitRecovered(ctx, out.Desc)
 	}
-	return out.desc, d.Ref().Named(err)
+	return out.Desc, d.Ref().Named(err)
 }
 
 // Survivors finds the nodes that a statement names.
@@ -33,9 +33,9 @@ func (s *Snapshot) Survivors(names []string) (members []replication.NodeID, err 
 		n, ok := s.Node(name)
 		switch {
 		case !ok:
-			return nil, invalid(fmt.Sprintf("There is no node %q.", name), s.nodesHint())
+			return nil, Invalid(fmt.Sprintf("There is no node %q.", name), s.NodesHint())
 		case slices.Contains(members, n.ID):
-			return nil, invalid(fmt.Sprintf("Node %q is named twice.", name), "")
+			return nil, Invalid(fmt.Sprintf("Node %q is named twice.", name), "")
 		}
 		members = append(members, n.ID)
 	}

@@ -20,7 +20,7 @@ import (
 const metaLoss = "recovery"
 
 type loss struct {
-	Request requestID // of the change, so that it counts once
+	Request RequestID // of the change, so that it counts once
 	System  replication.ConfigNumber
 	Lost    []replication.NodeID
 	Joined  []Node
@@ -34,9 +34,9 @@ type Disk interface {
 
 // Recover decides that node self goes on without lost nodes. No node may run on the data directory,
 // whose catalog s is, and the lost nodes must never run again. joined are the remaining nodes that s does not know.
-func (s *Snapshot) Recover(disk Disk, self replication.NodeID, lost []replication.NodeID, joined []Node, random uint64) error {
-	l := loss{requestID(random), s.system.Number + unseen, lost, joined}
-	if err := s.prepareSystem(disk, self, l.alone(self)); err != nil {
+func Recover(s *Snapshot, disk Disk, self replication.NodeID, lost []replication.NodeID, joined []Node, random uint64) error {
+	l := loss{RequestID(random), s.System().Number + RecoveryGap, lost, joined}
+	if err := prepareSystem(s, disk, self, l.alone(self)); err != nil {
 		return err
 	}
 	if err := cutDoubtful(disk); err != nil {
@@ -69,10 +69,10 @@ func lossAt(meta Meta) (l loss, err error) {
 // tellLoss writes the decision on this node's disk into the catalog, if it is not there yet. Until then
 // nothing else may change, because numbers could be given out twice.
 func (u *updater) tellLoss(ctx context.Context) error {
-	if u.lost.System <= u.fold.now.system.Number {
+	if u.lost.System <= u.fold.Now().System().Number {
 		return nil
 	}
-	if c := u.catalog; c.recoveredElsewhere(ctx, u.lost.System-unseen) {
+	if c := u.catalog; c.recoveredElsewhere(ctx, u.lost.System-RecoveryGap) {
 		if err := c.cfg.Meta.SetMeta(metaLoss, nil); err != nil {
 			return err
 		}
@@ -80,8 +80,8 @@ func (u *updater) tellLoss(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	body := encodeChange(VersionCopies, u.lost.Request,
-		&clusterRecovered{Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost, Gathers: true, Joined: u.lost.Joined})
+	body := EncodeChange(Version6, u.lost.Request,
+		&ClusterRecovered{Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost, ComparesCopies: true, Joined: u.lost.Joined})
 	for attempt := newAttempt(); ; attempt.delay.Wait(ctx) {
 		if err := u.catalog.submit(ctx, body); err == nil || ctx.Err() != nil {
 			return ctx.Err()
@@ -96,9 +96,8 @@ func (c *Catalog) recoveredElsewhere(ctx context.Context, known replication.Conf
 		call, cancel := context.WithTimeout(ctx, directTimeout)
 		body, err := c.cfg.Peers.Call(call, n, methodSystem, nil)
 		cancel()
-		d := &decoder{buf: body, as: VersionNewest}
-		config, recovery, _ := d.system()
-		if err == nil && d.finish() == nil && config.Recovered > known && recovery.voids(c.cfg.Self.ID) {
+		info, malformed := DecodeSystemInfo(body)
+		if err == nil && malformed == nil && info.Config.Recovered > known && info.Recovery.Voids(c.cfg.Self.ID) {
 			return true
 		}
 	}
@@ -109,14 +108,14 @@ func (c *Catalog) recoveredElsewhere(ctx context.Context, known replication.Conf
 // node has heard of them from a node that is lost.
 func (u *updater) diverged(ctx context.Context, point replication.EntryID) (bool, error) {
 	f, e := u.fold, u.catalog.cfg.Engine
-	if f.chain == 0 || point < f.now.version {
-		return point < f.now.version, nil
+	if f.Position().Chain == 0 || point < f.Now().Version() {
+		return point < f.Now().Version(), nil
 	}
 	scan, err := e.Read(ctx, engine.ReadRequest{
-		Stream: replication.SystemStream, Config: u.catalog.system, From: f.now.version, To: f.now.version, NoData: true})
-	if trimmed := new(engine.Error); errors.As(err, &trimmed) && trimmed.First == f.now.version+1 { // the log began anew: see prepareSystem
+		Stream: replication.SystemStream, Config: u.catalog.system, From: f.Now().Version(), To: f.Now().Version(), NoData: true})
+	if trimmed := new(engine.Error); errors.As(err, &trimmed) && trimmed.First == f.Now().Version()+1 { // the log began anew: see prepareSystem
 		base, err := e.Beginning(ctx, replication.SystemStream, u.catalog.system)
-		return err == nil && base.Chain != f.chain, err
+		return err == nil && base.Chain != f.Position().Chain, err
 	}
 	if err != nil { // if it was trimmed, the node continues from another saved catalog
 		return false, err
@@ -125,5 +124,5 @@ func (u *updater) diverged(ctx context.Context, point replication.EntryID) (bool
 	if !scan.Next(ctx) {
 		return false, scan.Err()
 	}
-	return scan.Entry().Chain != f.chain, nil
+	return scan.Entry().Chain != f.Position().Chain, nil
 }

@@ -15,7 +15,7 @@ import (
 // saved catalog, from which the other nodes continue (overtake.go).
 
 // prepareSystem makes a node's replica of the system stream fit to go on alone, in config.
-func (s *Snapshot) prepareSystem(disk Disk, self replication.NodeID, config replication.Configuration) error {
+func prepareSystem(s *Snapshot, disk Disk, self replication.NodeID, config replication.Configuration) error {
 	saved, err := savedPosition(disk)
 	if err != nil {
 		return fmt.Errorf("read the saved catalog: %w", err)
@@ -25,7 +25,7 @@ func (s *Snapshot) prepareSystem(disk Disk, self replication.NodeID, config repl
 		return err
 	}
 	state := log.State
-	member := s.system.Has(self) && !s.voidsSystem(state)
+	member := s.System().Has(self) && !s.VoidsSystem(state)
 	write := replication.Write{Stream: replication.SystemStream, Seq: 1, Below: saved.ID + 1, Commit: max(log.Commit, saved.ID), State: &state}
 	switch gaps := state.Gaps; {
 	case !member || !reaches(disk, log, saved): // if it was a member once, the saved catalog includes what its copy had committed
@@ -65,7 +65,7 @@ func cutDoubtful(disk Disk) error {
 	var cut replication.EntryID
 	scan := disk.Scan(node.ScanRequest{Stream: replication.SystemStream, From: max(log.Commit, saved.ID) + 1, To: math.MaxInt64})
 	for cut == 0 && scan.Next() {
-		if _, ch, err := decodeChange(scan.Entry().Data); err == nil && (givesUpEntries(ch) || takesID(ch)) {
+		if _, ch, err := DecodeChange(scan.Entry().Data); err == nil && (givesUpEntries(ch) || takesID(ch)) {
 			cut = scan.Entry().ID
 		}
 	}
@@ -76,31 +76,31 @@ func cutDoubtful(disk Disk) error {
 	return writeDurably(disk, replication.Write{Stream: replication.SystemStream, Seq: 1, State: &log.State, Truncate: true, Above: cut - 1})
 }
 
-func givesUpEntries(ch change) bool {
+func givesUpEntries(ch Change) bool {
 	switch ch := ch.(type) {
-	case *streamDropped:
+	case *StreamDropped:
 		return true
-	case *streamRestored:
-		return ch.Step == restoreAbandoned
-	case *nodeChanged:
+	case *StreamRestored:
+		return ch.Step == RestoreAbandoned
+	case *NodeChanged:
 		return ch.State >= NodeDropped
 	}
 	return false
 }
 
-func takesID(ch change) bool {
+func takesID(ch Change) bool {
 	switch ch := ch.(type) {
-	case *streamCreated:
+	case *StreamCreated:
 		return true
-	case *streamRestored:
-		return ch.Step == restoreBegun
+	case *StreamRestored:
+		return ch.Step == RestoreBegun
 	}
 	return false
 }
 
-// voidsSystem reports whether a replica of the system stream is from before its last recovery. The survivor's own is not: it has
+// VoidsSystem reports whether a replica of the system stream is from before its last recovery. The survivor's own is not: it has
 // promised a term in order to write the recovery.
-func (s *Snapshot) voidsSystem(replica replication.State) bool {
+func (s *Snapshot) VoidsSystem(replica replication.State) bool {
 	return replica.Config.Number < s.system.Recovered
 }
 
@@ -110,11 +110,11 @@ func savedPosition(meta Meta) (replication.Position, error) {
 	if err != nil || !ok {
 		return replication.Position{}, err
 	}
-	f, err := decodeFold(buf)
+	f, err := LoadFold(buf, nil)
 	if err != nil {
 		return replication.Position{}, err
 	}
-	return replication.Position{ID: f.now.version, Chain: f.chain}, nil
+	return f.Position(), nil
 }
 
 // reaches reports whether a replica of the system stream has come as far as a committed entry.

@@ -48,7 +48,7 @@ func TestRecoverStream(t *testing.T) {
 	f.start(2)
 	f.await("three replicas", func() bool {
 		d, _ = f.catalogs[3].Snapshot().Stream("s")
-		return d.Config.Old == nil && len(d.Config.Members) == 3 && d.Recovery.Replicas == 0
+		return d.Config.Old == nil && len(d.Config.Members) == 3 && d.Recovery.TargetReplicas == 0
 	})
 	f.append(4, d, "end")
 	for i := range f.Nodes {
@@ -265,7 +265,7 @@ func (f *fixture) recoverOn(i int, lost ...int) {
 	}
 	s, err := catalog.Inspect(n.Store, n.Store, founders)
 	if err == nil {
-		err = s.Recover(n.Store, n.Peer.ID, ids, nil, rand.Uint64())
+		err = catalog.Recover(s, n.Store, n.Peer.ID, ids, nil, rand.Uint64())
 	}
 	if err != nil {
 		f.t.Fatal(err)

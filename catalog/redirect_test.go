@@ -25,14 +25,14 @@ func TestPlanRedirects(t *testing.T) {
 	} {
 		for how, lose := range map[string]func(*model){
 			"absent":  func(m *model) { m.away[c.lost] = true },
-			"dropped": func(m *model) { m.apply(&nodeChanged{ID: c.lost, State: NodeDropped}) },
+			"dropped": func(m *model) { m.apply(&NodeChanged{ID: c.lost, State: NodeDropped}) },
 		} {
 			m := newModel(t, c.nodes, 0)
-			m.apply(&streamCreated{Name: "s", Members: c.old, Pinned: true})
+			m.apply(&StreamCreated{Name: "s", Members: c.old, Pinned: true})
 			d, _ := m.fold.now.Stream("s")
-			m.apply(d.with(c.members, c.old).step(""))
+			m.apply(d.with(c.members, c.old).Step(""))
 			lose(m)
-			for _, step := range m.fold.now.plan(m.view(), &m.from) {
+			for _, step := range m.fold.now.Plan(m.view(), &m.from) {
 				m.apply(step)
 			}
 			if d, _ = m.fold.now.Stream("s"); !slices.Equal(d.Config.Members, c.want) || !slices.Equal(d.Config.Old, c.wantOld) {
@@ -45,10 +45,10 @@ func TestPlanRedirects(t *testing.T) {
 // A drain can end while a member that stays is absent. To take it back would only make the next plan begin it again.
 func TestPlanLetsChangeEnd(t *testing.T) {
 	m := newModel(t, 4, 0)
-	m.apply(&streamCreated{Name: "s", Members: []replication.NodeID{1, 2, 3}})
+	m.apply(&StreamCreated{Name: "s", Members: []replication.NodeID{1, 2, 3}})
 	d, _ := m.fold.now.Stream("s")
 	d = d.with([]replication.NodeID{1, 2, 4}, d.Config.Members)
-	m.apply(d.step(""))
+	m.apply(d.Step(""))
 	m.away[2], m.away[3] = true, true
 	if next, ok := m.fold.now.topology(m.view()).redirected(d); ok {
 		t.Errorf("the stream gets %v", next.Config)

@@ -39,8 +39,8 @@ func (r Ref) Named(err error) error {
 	return &with
 }
 
-// errorOf returns an error of some kind about r.
-func (r Ref) errorOf(op string, kind engine.Kind) *engine.Error {
+// ErrorOf returns an error of some kind about r.
+func (r Ref) ErrorOf(op string, kind engine.Kind) *engine.Error {
 	return &engine.Error{Op: op, Kind: kind, Name: r.Name, Consumer: r.Consumer}
 }
 

@@ -12,12 +12,12 @@ import (
 func (m *model) ask(to Placement) Desc {
 	m.t.Helper()
 	d := m.stream()
-	next, err := m.fold.now.moved(d, to, view{})
+	next, err := m.fold.now.Moved(d, to, View{})
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	if place, changes := placeChange(d, next, to); changes {
-		m.apply(&streamAltered{ID: d.ID, Place: place})
+	if place, changes := PlaceChange(d, next, to); changes {
+		m.apply(&StreamAltered{ID: d.ID, Place: place})
 	}
 	return m.stream()
 }
@@ -30,10 +30,10 @@ func (m *model) stream() Desc {
 // reverted returns a cluster whose stream s was on some nodes, until a statement asked for others. That was reverted.
 func reverted(t *testing.T, on []replication.NodeID, to Placement) (m *model, before, asked Desc) {
 	m = newModel(t, 5, 0)
-	m.apply(&streamCreated{Name: "s", Members: on})
+	m.apply(&StreamCreated{Name: "s", Members: on})
 	before, asked = m.stream(), m.ask(to)
-	m.apply(asked.with(asked.Config.Old, nil).step(""))
-	saved, err := decodeFold(m.fold.encode())
+	m.apply(asked.with(asked.Config.Old, nil).Step(""))
+	saved, err := decodeFold(m.fold.Encode())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,19 +59,19 @@ func TestRevertedRequestIsRetried(t *testing.T) {
 		if factor := m.fold.now.Factor(m.stream()); m.lacking() == nil || factor < len(asked.Config.Members) {
 			t.Errorf("%s: %q are listed, and the replication factor is %d", name, m.lacking(), factor)
 		}
-		down := view{down: func(replication.NodeID) bool { return true }}
-		if steps := m.fold.now.plan(down, &m.from); steps != nil {
+		down := View{Down: func(replication.NodeID) bool { return true }}
+		if steps := m.fold.now.Plan(down, &m.from); steps != nil {
 			t.Errorf("%s: it is tried again while the nodes are down", name)
 		}
-		for _, step := range m.fold.now.plan(view{}, &m.from) {
+		for _, step := range m.fold.now.Plan(View{}, &m.from) {
 			m.apply(step)
 		}
-		m.apply(m.stream().with(m.stream().Config.Members, nil).step(""))
+		m.apply(m.stream().with(m.stream().Config.Members, nil).Step(""))
 		d := m.stream()
 		if len(d.Config.Members) != len(asked.Config.Members) || d.Pinned && !slices.Equal(d.Config.Members, asked.Config.Members) {
 			t.Errorf("%s: the stream has %v", name, d.Config)
 		}
-		if m.lacking() != nil || d.Request.Members != nil {
+		if m.lacking() != nil || d.PendingMove.Members != nil {
 			t.Errorf("%s: it is not over: %+v", name, d)
 		}
 	}
@@ -80,9 +80,9 @@ func TestRevertedRequestIsRetried(t *testing.T) {
 // A move must not count as complete on its old members because its new one is lost, and no other node is there yet.
 func TestRequestWaitsForNode(t *testing.T) {
 	m := newModel(t, 2, 0)
-	m.apply(&streamCreated{Name: "s", Members: []replication.NodeID{1}})
+	m.apply(&StreamCreated{Name: "s", Members: []replication.NodeID{1}})
 	asked := m.ask(Placement{Members: []string{"n0002"}})
-	m.apply(asked.with(asked.Config.Old, nil).step(""))
+	m.apply(asked.with(asked.Config.Old, nil).Step(""))
 	m.away[2] = true
 	if steps := m.fold.now.refill(m.fold.now.topology(m.view()), m.view()); steps != nil || m.lacking() == nil {
 		t.Fatalf("the plan is %+v, and %q are listed", steps, m.lacking())
@@ -101,17 +101,17 @@ func TestRequestIsCancelled(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m.apply(back.step("s"))
+		m.apply(back.Step("s"))
 	}
 	for name, c := range requests {
 		for how, end := range map[string]func(*model){
 			"CANCEL":              cancel,
-			"CANCEL during a try": func(m *model) { m.apply(m.fold.now.plan(view{}, &m.from)[0]); cancel(m) },
-			"a statement":         func(m *model) { d := m.ask(Placement{Replicas: len(c.on)}); m.apply(d.with(c.on, nil).step("")) },
+			"CANCEL during a try": func(m *model) { m.apply(m.fold.now.Plan(View{}, &m.from)[0]); cancel(m) },
+			"a statement":         func(m *model) { d := m.ask(Placement{Replicas: len(c.on)}); m.apply(d.with(c.on, nil).Step("")) },
 		} {
 			m, before, _ := reverted(t, c.on, c.to)
 			end(m)
-			if d := m.stream(); m.lacking() != nil || !slices.Equal(d.Config.Members, c.on) || !reflect.DeepEqual(d.wishes(), before.wishes()) {
+			if d := m.stream(); m.lacking() != nil || !slices.Equal(d.Config.Members, c.on) || !reflect.DeepEqual(d.placement(), before.placement()) {
 				t.Errorf("%s, after %s: %+v", name, how, d)
 			}
 		}
@@ -121,7 +121,7 @@ func TestRequestIsCancelled(t *testing.T) {
 // A stream that was to grow when there are nodes must stay as it is once a statement says so.
 func TestStatementLowersFactor(t *testing.T) {
 	m := newModel(t, 3, 0)
-	m.apply(&streamCreated{Name: "s", Members: []replication.NodeID{1}, Replicas: replicasDefault})
+	m.apply(&StreamCreated{Name: "s", Members: []replication.NodeID{1}, Replicas: replicasDefault})
 	if d := m.ask(Placement{Replicas: 1}); m.fold.now.Factor(d) != 1 {
 		t.Errorf("the replication factor is %d", m.fold.now.Factor(d))
 	}
@@ -132,7 +132,7 @@ func TestCatalogLacksRequestedReplicas(t *testing.T) {
 	m := newModel(t, 3, 0)
 	m.join(4, "n4")
 	m.join(5, "n5")
-	m.apply(&systemSized{Replicas: 5})
+	m.apply(&SystemSized{Replicas: 5})
 	if names := m.lacking(); !slices.Equal(names, []string{SystemName}) {
 		t.Errorf("%q lack replicas", names)
 	}

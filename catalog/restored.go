@@ -13,48 +13,49 @@ import (
 
 // A restored stream gets its entries before it gets its name:
 //
-//  1. An entry of kind restoreBegun gives the stream an id, and names the node that takes the entries.
+//  1. An entry of kind RestoreBegun gives the stream an id, and names the node that takes the entries.
 //  2. That node writes them (engine.Import). No name leads to the stream, so no session uses it.
-//  3. When they are durable, restoreDone gives the stream its name. That node is its only old member,
+//  3. When they are durable, RestoreDone gives the stream its name. That node is its only old member,
 //     and the mover lets the others copy from it.
 //  4. Until they have taken over, the stream is Restoring, and cannot be claimed. The change may be taken back, and
 //     a writer would then go on with one disk.
 //
-// If anything fails before step 3, restoreAbandoned makes the node delete what it has. Of restoreDone and
-// restoreAbandoned only the first counts. So a node that has crashed, and does not know whether its
-// restoreDone is on its way, can abandon the stream when it starts.
+// If anything fails before step 3, RestoreAbandoned makes the node delete what it has. Of RestoreDone and
+// RestoreAbandoned only the first counts. So a node that has crashed, and does not know whether its
+// RestoreDone is on its way, can abandon the stream when it starts.
 
-// streamRestored is one of these steps.
-type streamRestored struct {
-	Step        restoreStep
-	ID          replication.StreamID // 0 in restoreBegun: the id is made as in streamCreated
-	Node        replication.NodeID   // restoreBegun: the node that takes the entries
-	Stream      streamCreated        // restoreBegun and restoreDone: the stream as it shall be
-	Term        replication.Term     // restoreDone: its claims begin above this
-	Access      *rights.Access       // restoreDone: its owner and grants; nil means those of a new stream
-	Inheritance Inheritance          // restoreDone
+// StreamRestored is one of these steps.
+type StreamRestored struct {
+	Step        RestoreStep
+	ID          replication.StreamID // 0 in RestoreBegun: the id is made as in StreamCreated
+	Node        replication.NodeID   // RestoreBegun: the node that takes the entries
+	Stream      StreamCreated        // RestoreBegun and RestoreDone: the stream as it shall be
+	Term        replication.Term     // RestoreDone: its claims begin above this
+	Access      *rights.Access       // RestoreDone: its owner and grants; nil means those of a new stream
+	Inheritance Inheritance          // RestoreDone
 }
 
-type restoreStep uint8
+// RestoreStep says which step a StreamRestored is. The numbers are part of the format.
+type RestoreStep uint8
 
 const (
-	restoreBegun restoreStep = iota + 1
-	restoreDone
-	restoreAbandoned
+	RestoreBegun RestoreStep = iota + 1
+	RestoreDone
+	RestoreAbandoned
 )
 
-// restoring is a stream between restoreBegun and the step after it.
+// restoring is a stream between RestoreBegun and the step after it.
 type restoring struct {
 	id   replication.StreamID
 	node replication.NodeID
 }
 
-func (c *streamRestored) encode(e *encoder) {
+func (c *StreamRestored) encode(e *encoder) {
 	e.byte(byte(c.Step))
 	e.uvarint(uint64(c.ID))
 	e.fixed64(uint64(c.Node))
 	c.Stream.encode(e)
-	if e.as >= VersionCopies {
+	if e.as >= Version6 {
 		e.uvarint(uint64(c.Term))
 		if e.bool(c.Access != nil); c.Access != nil {
 			e.access(*c.Access)
@@ -64,12 +65,12 @@ func (c *streamRestored) encode(e *encoder) {
 	}
 }
 
-func (c *streamRestored) decode(d *decoder) {
-	c.Step = restoreStep(d.byte())
+func (c *StreamRestored) decode(d *decoder) {
+	c.Step = RestoreStep(d.byte())
 	c.ID = replication.StreamID(d.uvarint())
 	c.Node = replication.NodeID(d.fixed64())
 	c.Stream.decode(d)
-	if d.as >= VersionCopies {
+	if d.as >= Version6 {
 		c.Term = replication.Term(d.uvarint())
 		if d.byte() == 1 {
 			c.Access = new(d.access())
@@ -94,18 +95,18 @@ func (d *decoder) restoring() (list []restoring) {
 	return list
 }
 
-func (f *fold) restored(e *replication.Entry, c *streamRestored) outcome {
-	if c.Step == restoreBegun {
+func (f *Fold) restored(e *replication.Entry, c *StreamRestored) Outcome {
+	if c.Step == RestoreBegun {
 		return f.beginRestore(e, c)
 	}
 	i := slices.IndexFunc(f.now.restoring, func(r restoring) bool { return r.id == c.ID })
 	if i < 0 {
-		return outcome{err: &engine.Error{Op: "restore", Kind: engine.KindNoStream, Name: c.Stream.Name, Detail: "The restore was abandoned, or has ended."}}
+		return Outcome{Err: &engine.Error{Op: "restore", Kind: engine.KindNoStream, Name: c.Stream.Name, Detail: "The restore was abandoned, or has ended."}}
 	}
 	r := f.now.restoring[i]
-	out := outcome{desc: Desc{ID: r.id, Config: replication.Configuration{Number: 1, Members: []replication.NodeID{r.node}}}}
-	if c.Step == restoreDone {
-		if out = f.finishRestore(e, c, r); out.err != nil {
+	out := Outcome{Desc: Desc{ID: r.id, Config: replication.Configuration{Number: 1, Members: []replication.NodeID{r.node}}}}
+	if c.Step == RestoreDone {
+		if out = f.finishRestore(e, c, r); out.Err != nil {
 			return out
 		}
 	}
@@ -113,12 +114,12 @@ func (f *fold) restored(e *replication.Entry, c *streamRestored) outcome {
 	return out
 }
 
-func (f *fold) finishRestore(e *replication.Entry, c *streamRestored, r restoring) outcome {
-	if refused := f.now.checkNew("restore", &c.Stream); refused.err != nil {
+func (f *Fold) finishRestore(e *replication.Entry, c *StreamRestored, r restoring) Outcome {
+	if refused := f.now.checkNew("restore", &c.Stream); refused.Err != nil {
 		return refused
 	}
 	if c.Access != nil && !f.now.rights.Knows(*c.Access) {
-		return outcome{err: &engine.Error{Op: "restore", Kind: engine.KindInvalid, Name: c.Stream.Name,
+		return Outcome{Err: &engine.Error{Op: "restore", Kind: engine.KindInvalid, Name: c.Stream.Name,
 			Detail: "A role that has rights on the stream was dropped."}}
 	}
 	config := replication.Configuration{Number: firstNumber(c.Term), Members: []replication.NodeID{r.node}}
@@ -126,18 +127,18 @@ func (f *fold) finishRestore(e *replication.Entry, c *streamRestored, r restorin
 		config = replication.Configuration{Number: config.Number + 1, Members: c.Stream.Members, Old: config.Members}
 	}
 	out := f.add(e, &c.Stream, r.id, config)
-	if out.err != nil {
+	if out.Err != nil {
 		return out
 	}
-	out.desc.FormerColumns, out.desc.Awaited = c.Inheritance.FormerColumns, c.Inheritance.Awaited
+	out.Desc.FormerColumns, out.Desc.Awaited = c.Inheritance.FormerColumns, c.Inheritance.Awaited
 	if c.Access != nil {
-		out.desc.Access = *c.Access
+		out.Desc.Access = *c.Access
 	}
-	if config.Old != nil && f.now.cluster >= VersionCopies {
-		out.desc.Request = Request{Members: config.Members, before: out.desc.wishes()}
-		out.desc.Restoring = len(config.Members) > 1
+	if config.Old != nil && f.now.cluster >= Version6 {
+		out.Desc.PendingMove = PendingMove{Members: config.Members, before: out.Desc.placement()}
+		out.Desc.Restoring = len(config.Members) > 1
 	}
-	f.put(new(out.desc))
+	f.put(new(out.Desc))
 	return out
 }
 
@@ -145,7 +146,7 @@ func (f *fold) finishRestore(e *replication.Entry, c *streamRestored, r restorin
 // is the operator's decision to go on with what is there.
 func (d Desc) mayStayAlone() bool {
 	c := d.Config
-	return c.Recovered == 0 && (c.Old != nil || len(c.Members) == 1 && d.Recovery.Replicas > 1)
+	return c.Recovered == 0 && (c.Old != nil || len(c.Members) == 1 && d.Recovery.TargetReplicas > 1)
 }
 
 // RestoringDetail explains to a client why a Restoring stream takes no appends.
@@ -161,21 +162,31 @@ func (c *Catalog) awaitRestored(ctx context.Context, d Desc) (Desc, error) {
 	return d, err
 }
 
-func (f *fold) beginRestore(e *replication.Entry, c *streamRestored) outcome {
-	if refused := f.now.checkNew("restore", &c.Stream); refused.err != nil {
+func (f *Fold) beginRestore(e *replication.Entry, c *StreamRestored) Outcome {
+	if refused := f.now.checkNew("restore", &c.Stream); refused.Err != nil {
 		return refused
 	}
 	if f.now.StateOf(c.Node) != NodeActive {
-		return outcome{err: &engine.Error{Op: "restore", Kind: engine.KindInvalid, Name: c.Stream.Name,
+		return Outcome{Err: &engine.Error{Op: "restore", Kind: engine.KindInvalid, Name: c.Stream.Name,
 			Detail: "The node of this session takes no new replicas.", Hint: "Connect to another node."}}
 	}
 	id := f.newID(e)
 	f.now.restoring = append(slices.Clip(f.now.restoring), restoring{id, c.Node})
-	return outcome{desc: Desc{ID: id}}
+	return Outcome{Desc: Desc{ID: id}}
+}
+
+// RestoresOn lists the streams whose restore a node has begun, and neither finished nor abandoned.
+func (s *Snapshot) RestoresOn(node replication.NodeID) (ids []replication.StreamID) {
+	for _, r := range s.restoring {
+		if r.node == node {
+			ids = append(ids, r.id)
+		}
+	}
+	return ids
 }
 
 // forgetRestores forgets the streams that a dropped node was restoring: it never comes back.
-func (f *fold) forgetRestores(node replication.NodeID) {
+func (f *Fold) forgetRestores(node replication.NodeID) {
 	f.now.restoring = slices.DeleteFunc(slices.Clone(f.now.restoring), func(r restoring) bool { return r.node == node })
 }
 
@@ -193,7 +204,7 @@ type Restore struct {
 // BeginRestore makes the id of a stream whose entries are going to be written on this node. If access is not
 // nil, the stream gets it together with its name.
 func (c *Catalog) BeginRestore(ctx context.Context, req CreateRequest, access *rights.Access) (*Restore, error) {
-	err := c.requires(ctx, VersionCopies, "Restoring a stream") // older nodes would let a Restoring stream be claimed
+	err := c.requires(ctx, Version6, "Restoring a stream") // older nodes would let a Restoring stream be claimed
 	if err == nil {
 		err = c.checkMaxLease(ctx, req.MaxLease)
 	}
@@ -213,46 +224,46 @@ func (c *Catalog) BeginRestore(ctx context.Context, req CreateRequest, access *r
 		return nil, engine.Named(err, req.Name)
 	}
 	r := &Restore{catalog: c, req: req, access: access}
-	out, err := r.propose(ctx, restoreBegun)
+	out, err := r.propose(ctx, RestoreBegun)
 	if err != nil {
 		return nil, engine.Named(err, req.Name)
 	}
-	r.ID = out.desc.ID
+	r.ID = out.Desc.ID
 	return r, nil
 }
 
 // RaiseTerm returns the term that the stream's log must have promised before Finish. seen is the greatest term
 // in the backup, at most RestoreMax.
 func (r *Restore) RaiseTerm(seen replication.Term, now time.Time) replication.Term {
-	r.term = restoredTerm(seen, now)
+	r.term = RestoredTerm(seen, now)
 	return r.term
 }
 
 // Finish gives the stream its name, once all its entries are durable here. After an error the caller
 // has to call Abandon; if the outcome is unknown, the stream may keep its name even so.
 func (r *Restore) Finish(ctx context.Context) (Desc, error) {
-	out, err := r.propose(ctx, restoreDone)
-	r.catalog.spreadColumns(ctx, out.desc)
-	return out.desc, engine.Named(err, r.req.Name)
+	out, err := r.propose(ctx, RestoreDone)
+	r.catalog.spreadColumns(ctx, out.Desc)
+	return out.Desc, engine.Named(err, r.req.Name)
 }
 
-func (r *Restore) propose(ctx context.Context, step restoreStep) (outcome, error) {
+func (r *Restore) propose(ctx context.Context, step RestoreStep) (Outcome, error) {
 	c := r.catalog
-	stream, err := newStream(c.Snapshot(), r.req, c.planner.view())
+	stream, err := NewStream(c.Snapshot(), r.req, c.planner.view())
 	if err != nil {
-		return outcome{}, err
+		return Outcome{}, err
 	}
 	// This node has the entries already, so it is a member if it can be.
 	d := Desc{Name: r.req.Name, Regions: r.req.Regions, Config: replication.Configuration{Members: []replication.NodeID{c.cfg.Self.ID}}}
 	to := Placement{Members: r.req.Members, Replicas: r.req.Replicas, Reset: r.req.Replicas == 0}
-	if stream.Members, err = c.Snapshot().place(d, to, c.planner.view()); err != nil {
-		return outcome{}, err
+	if stream.Members, err = c.Snapshot().Place(d, to, c.planner.view()); err != nil {
+		return Outcome{}, err
 	}
 	// If the change to these members is taken back, only this node is left. The planner must then add others.
 	if len(stream.Members) > 1 {
 		stream.Replicas = max(stream.Replicas, len(stream.Members))
 	}
-	return c.propose(ctx, "restore", &streamRestored{
+	return c.propose(ctx, "restore", &StreamRestored{
 		Step: step, ID: r.ID, Node: c.cfg.Self.ID, Stream: *stream, Term: r.term, Access: r.access,
 		Inheritance: r.Inheritance})
 }
@@ -268,7 +279,7 @@ const abandonEvery = time.Second
 func (c *Catalog) abandonRestore(id replication.StreamID) {
 	c.running.Go(func() {
 		for c.closing.Err() == nil {
-			_, err := c.propose(c.closing, "restore", &streamRestored{Step: restoreAbandoned, ID: id})
+			_, err := c.propose(c.closing, "restore", &StreamRestored{Step: RestoreAbandoned, ID: id})
 			if err == nil || engine.KindOf(err) == engine.KindNoStream {
 				return
 			}
@@ -282,10 +293,8 @@ func (c *Catalog) abandonRestore(id replication.StreamID) {
 
 // abandonRestores abandons what this node was restoring before it stopped.
 func (u *updater) abandonRestores() {
-	for _, r := range u.fold.now.restoring {
-		if r.node == u.catalog.cfg.Self.ID {
-			u.catalog.cfg.Logger.Info("a restore was interrupted: its entries are deleted", "stream", fmt.Sprint(r.id))
-			u.catalog.abandonRestore(r.id)
-		}
+	for _, id := range u.fold.Now().RestoresOn(u.catalog.cfg.Self.ID) {
+		u.catalog.cfg.Logger.Info("a restore was interrupted: its entries are deleted", "stream", fmt.Sprint(id))
+		u.catalog.abandonRestore(id)
 	}
 }

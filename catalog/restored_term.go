@@ -17,7 +17,7 @@ import (
 const (
 	// RestoreMargin is the least by which a restore raises the term. It covers the claims of the source since the
 	// backup, and three recoveries of its whole cluster.
-	RestoreMargin replication.Term = 4 * unseen << 32
+	RestoreMargin replication.Term = 4 * RecoveryGap << 32
 
 	// RestoreMax is the greatest entry id and term that a restore accepts from a superuser. It leaves room for
 	// the margin, and for further claims and appends. RestoreMaxUnprivileged applies to other roles. It is lower,
@@ -26,12 +26,12 @@ const (
 	RestoreMaxUnprivileged = 2 << 61
 )
 
-// termClockStart is the time from which restoredTerm counts.
+// termClockStart is the time from which RestoredTerm counts.
 var termClockStart = time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// restoredTerm returns the term above which the claims of a restored stream begin. seen is the greatest term in its
+// RestoredTerm returns the term above which the claims of a restored stream begin. seen is the greatest term in its
 // backup. The result rises with both arguments, by a million a second at least, which no series of claims does.
-func restoredTerm(seen replication.Term, now time.Time) replication.Term {
+func RestoredTerm(seen replication.Term, now time.Time) replication.Term {
 	since := max(0, now.Sub(termClockStart))
 	// Seconds in the upper bits: this soon overtakes the recoveries of an earlier restore.
 	clock := min(replication.Term(since/time.Second), RestoreMaxUnprivileged>>32-1)<<32 |

@@ -15,12 +15,12 @@ import (
 func TestRestoredTerm(t *testing.T) {
 	for _, year := range []int{1970, 2025, 2030, 2100, 2300} {
 		now := time.Date(year, 6, 1, 0, 0, 0, 0, time.UTC)
-		for _, seen := range []replication.Term{0, 7, unseen << 32, 1 << 61, RestoreMax} {
-			term := restoredTerm(seen, now)
-			if recovered := seen + (3*unseen+1000)<<32; term <= recovered || term > 1<<63-1<<56 {
+		for _, seen := range []replication.Term{0, 7, RecoveryGap << 32, 1 << 61, RestoreMax} {
+			term := RestoredTerm(seen, now)
+			if recovered := seen + (3*RecoveryGap+1000)<<32; term <= recovered || term > 1<<63-1<<56 {
 				t.Errorf("%d: term %d becomes %d", year, seen, term)
 			}
-			if later := restoredTerm(seen, now.Add(time.Millisecond)); year >= 2025 && year <= 2100 && later < term+1000 {
+			if later := RestoredTerm(seen, now.Add(time.Millisecond)); year >= 2025 && year <= 2100 && later < term+1000 {
 				t.Errorf("%d: term %d becomes %d, and then %d", year, seen, term, later)
 			}
 		}
@@ -37,15 +37,15 @@ func newestLog(t *testing.T) *log {
 // A recovery of a restored stream must raise its terms. Its grants must name no role that is gone.
 func TestRestoredStream(t *testing.T) {
 	l := newestLog(t)
-	id := l.add(&streamRestored{Step: restoreBegun, Node: 12, Stream: *created("s")}).desc.ID
-	if settled := l.fold.snapshot().Dump(time.Now()).Settled; settled >= id {
+	id := l.add(&StreamRestored{Step: RestoreBegun, Node: 12, Stream: *created("s")}).Desc.ID
+	if settled := l.fold.Snapshot().Dump(time.Now()).Settled; settled >= id {
 		t.Errorf("stream %d can still appear, but ids up to %d are settled", id, settled)
 	}
-	done := &streamRestored{Step: restoreDone, ID: id, Stream: *created("s"), Term: restoredTerm(5, time.Now())}
+	done := &StreamRestored{Step: RestoreDone, ID: id, Stream: *created("s"), Term: RestoredTerm(5, time.Now())}
 	done.Access = &rights.Access{Owner: rights.FirstOID}
 	l.wantKind(l.add(done), engine.KindInvalid)
 	done.Access.Owner = rights.PgMonitor
-	d := l.add(done).desc
+	d := l.add(done).Desc
 	if d.Access.Owner != rights.PgMonitor {
 		t.Errorf("the owner is %d", d.Access.Owner)
 	}
@@ -58,14 +58,14 @@ func TestRestoredStream(t *testing.T) {
 func TestNameChanges(t *testing.T) {
 	l := newestLog(t)
 	l.add(created("taken"))
-	id := l.add(created("s")).desc.ID
+	id := l.add(created("s")).Desc.ID
 	for i := range nameChangesMax {
-		l.add(&streamAltered{ID: id, Name: fmt.Sprint("s", i)})
+		l.add(&StreamAltered{ID: id, Name: fmt.Sprint("s", i)})
 	}
-	before := l.fold.snapshot()
-	l.wantKind(l.add(&streamAltered{ID: id, Name: "taken"}), engine.KindExists)
-	l.add(&streamDropped{ID: id})
-	list := l.fold.snapshot().nameChanges
+	before := l.fold.Snapshot()
+	l.wantKind(l.add(&StreamAltered{ID: id, Name: "taken"}), engine.KindExists)
+	l.add(&StreamDropped{ID: id})
+	list := l.fold.Snapshot().nameChanges
 	first, last := list[0], list[len(list)-1]
 	if len(list) != nameChangesMax || first.From != "s0" || first.To != "s1" || last.ID != id || last.To != "" {
 		t.Fatalf("%d changes, from %+v to %+v", len(list), first, last)
@@ -73,7 +73,7 @@ func TestNameChanges(t *testing.T) {
 	if before.nameChanges[0].From != "s" {
 		t.Errorf("a snapshot has changed: %+v", before.nameChanges[0])
 	}
-	back, err := decodeFold(l.fold.encode())
+	back, err := decodeFold(l.fold.Encode())
 	if err != nil || !reflect.DeepEqual(back.now.nameChanges, list) {
 		t.Errorf("the saved changes differ, %v", err)
 	}

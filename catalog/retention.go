@@ -65,7 +65,7 @@ func (c *Catalog) trimBy(ctx context.Context, d Desc, limit Retention) error {
 	first, err := e.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Age: limit.Age, Bytes: limit.Bytes})
 	var asked holders
 	if first > 0 && limit.Age > 0 {
-		asked = c.Snapshot().holders(d.ID)
+		asked = holdersOf(c.Snapshot(), d.ID)
 		first, err = c.firstHeld(ctx, d, asked, first)
 	}
 	if first == 0 {
@@ -76,8 +76,8 @@ func (c *Catalog) trimBy(ctx context.Context, d Desc, limit Retention) error {
 		return err
 	}
 	now, ok := s.StreamByID(d.ID)
-	if !ok || now.Retention != d.Retention || now.Gathers() || now.Config.Recovered != d.Config.Recovered ||
-		limit.Age > 0 && !s.holders(d.ID).among(asked) {
+	if !ok || now.Retention != d.Retention || now.IsRecovering() || now.Config.Recovered != d.Config.Recovered ||
+		limit.Age > 0 && !holdersOf(s, d.ID).among(asked) {
 		return nil // the next pass uses the new description
 	}
 	_, err = e.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: now.Config, First: first})

@@ -66,11 +66,16 @@ func (c *Catalog) trimStreams(ctx context.Context, last pass) pass {
 	if err != nil {
 		return last // a majority may answer the next time
 	}
-	streams := slices.DeleteFunc(slices.Collect(s.on(c.cfg.Self.ID, 0)), func(d *Desc) bool { return d.Retention == Retention{} })
+	var streams []replication.StreamID
+	for d := range s.Held(c.cfg.Self.ID) {
+		if d.Retention != (Retention{}) {
+			streams = append(streams, d.ID)
+		}
+	}
 	this := pass{number: last.number + 1, firsts: make(map[replication.StreamID]replication.EntryID, len(streams))}
 	var mu sync.Mutex // guards this.firsts
 	timetable.Run(ctx, len(streams), c.cfg.RetainEvery*5/6, trimsAtOnce, func(i int) {
-		d := *streams[i]
+		d, _ := s.StreamByID(streams[i])
 		known, _ := c.cfg.Engine.Known(d.ID)
 		mu.Lock()
 		this.firsts[d.ID] = known.First

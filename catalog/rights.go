@@ -27,7 +27,7 @@ func (c *Catalog) ChangeRights(ctx context.Context, by rights.OID, edit func(*ri
 	for {
 		changed, err := c.changeRights(ctx, by, edit)
 		switch {
-		case errors.Is(err, errRightsMovedOn):
+		case errors.Is(err, ErrRightsMovedOn):
 		case err != nil || !changed:
 			return nil, err
 		default:
@@ -42,7 +42,7 @@ func (c *Catalog) changeRights(ctx context.Context, by rights.OID, edit func(*ri
 	if err != nil {
 		return false, err
 	}
-	e, err := s.rights.NewEdit(by, rightsStreams{s})
+	e, err := s.Rights().NewEdit(by, rightsStreams{s})
 	if err == nil {
 		err = edit(e)
 	}
@@ -57,13 +57,13 @@ func (c *Catalog) changeRights(ctx context.Context, by rights.OID, edit func(*ri
 		return false, nil
 	}
 	if slices.ContainsFunc(ch.Roles, func(r rights.Role) bool { return r.HasQuota() }) {
-		if err := c.requires(ctx, VersionCopies, "A quota of a role"); err != nil {
+		if err := c.requires(ctx, Version6, "A quota of a role"); err != nil {
 			return false, err
 		}
 	}
-	entry := &rightsChanged{From: s.rights.Version, Change: ch, WithinQuotas: !e.By.Super()}
-	if size := len(encodeChange(s.cluster, 0, entry)); size > changeMax {
-		return false, invalid(fmt.Sprintf("The change has %d bytes.", size), "Change the rights of fewer roles or streams at a time.")
+	entry := &RightsChanged{From: s.Rights().Version, Change: ch, WithinQuotas: !e.By.Super()}
+	if size := len(EncodeChange(s.ClusterVersion(), 0, entry)); size > changeMax {
+		return false, Invalid(fmt.Sprintf("The change has %d bytes.", size), "Change the rights of fewer roles or streams at a time.")
 	}
 	_, err = c.propose(ctx, "change", entry)
 	return true, err

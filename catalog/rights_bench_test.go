@@ -14,7 +14,7 @@ func BenchmarkGrantAll(b *testing.B) {
 	for i := range 100_000 {
 		l.add(created(fmt.Sprintf("s%09d", i)))
 	}
-	s := l.fold.snapshot()
+	s := l.fold.Snapshot()
 	for b.Loop() {
 		e, err := s.rights.NewEdit(rights.Bootstrap, rightsStreams{s})
 		if err == nil {
@@ -24,8 +24,8 @@ func BenchmarkGrantAll(b *testing.B) {
 			b.Fatal(err)
 		}
 		change, _ := e.Change()
-		entry := encodeChange(VersionNewest, 0, &rightsChanged{From: s.rights.Version, Change: change})
+		entry := EncodeChange(VersionNewest, 0, &RightsChanged{From: s.rights.Version, Change: change})
 		b.ReportMetric(float64(len(entry)), "B/entry")
-		l.add(&rightsChanged{From: l.fold.now.rights.Version, Change: change})
+		l.add(&RightsChanged{From: l.fold.now.rights.Version, Change: change})
 	}
 }

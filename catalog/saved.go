@@ -16,8 +16,8 @@ import (
 //
 // Everything is encoded as in an entry (change.go).
 
-// encode returns the saved form of f.
-func (f *fold) encode() []byte {
+// Encode returns the saved form of f.
+func (f *Fold) Encode() []byte {
 	e := &encoder{as: f.now.cluster}
 	e.byte(byte(f.now.cluster))
 	e.uvarint(uint64(f.now.version))
@@ -52,9 +52,9 @@ func (f *fold) encode() []byte {
 	if e.as >= VersionRoles {
 		e.rights(f.now.rights)
 	}
-	if e.as >= VersionCopies {
+	if e.as >= Version6 {
 		e.uvarint(uint64(f.now.widest))
-		e.handover(f.now.handover)
+		e.backfill(f.now.backfill)
 		e.nameChanges(f.now.nameChanges)
 		e.members(f.now.unsearched)
 		e.uvarint(uint64(f.now.lastLost))
@@ -62,14 +62,35 @@ func (f *fold) encode() []byte {
 	return e.buf
 }
 
+// LoadFold returns the fold that Encode has saved, in a cluster with these founders.
+func LoadFold(buf []byte, founders []Node) (*Fold, error) {
+	f, err := decodeFold(buf)
+	if err != nil {
+		return nil, err
+	}
+	if f.now.system.Members == nil { // saved before its members could change
+		f.now.system = SystemConfiguration(founders)
+	}
+	return f, nil
+}
+
+// RenewNames makes the name of every stream count as new (Desc.Named). It is for a fold that was just loaded from
+// another node: in the changes that this node has missed, a stream may have lost its name and got it back.
+func (f *Fold) RenewNames() {
+	f.now.byID.Scan(func(_ replication.StreamID, d *Desc) bool {
+		d.Named = f.now.version
+		return true
+	})
+}
+
 // decodeFold is the inverse of encode.
-func decodeFold(buf []byte) (*fold, error) {
+func decodeFold(buf []byte) (*Fold, error) {
 	d := &decoder{buf: buf}
 	d.as = ClusterVersion(d.byte())
 	if d.as < VersionFirst || d.as > VersionNewest {
 		return nil, fmt.Errorf("saved catalog of cluster version %d, this program knows up to %d", d.as, VersionNewest)
 	}
-	f := newFold(nil)
+	f := NewFold(nil)
 	f.now.cluster = d.as
 	f.now.version = replication.EntryID(d.uvarint())
 	for range d.count(12) {
@@ -86,7 +107,7 @@ func decodeFold(buf []byte) (*fold, error) {
 		}
 	}
 	for range d.count(8) {
-		f.seen.add(requestID(d.fixed64()))
+		f.seen.add(RequestID(d.fixed64()))
 	}
 	if d.as >= VersionMembership {
 		f.now.system = d.configuration()
@@ -102,9 +123,9 @@ func decodeFold(buf []byte) (*fold, error) {
 	if d.as >= VersionRoles {
 		f.now.rights = d.rights()
 	}
-	if d.as >= VersionCopies {
+	if d.as >= Version6 {
 		f.now.widest = int(d.uvarint())
-		f.now.handover = d.handover()
+		f.now.backfill = d.backfill()
 		f.now.nameChanges = d.nameChanges()
 		f.now.unsearched = d.members()
 		f.now.lastLost = replication.StreamID(d.uvarint())
@@ -113,10 +134,10 @@ func decodeFold(buf []byte) (*fold, error) {
 }
 
 // restore adds a saved stream. Its members must be known.
-func (f *fold) restore(s *Desc) error {
+func (f *Fold) restore(s *Desc) error {
 	for _, m := range s.Config.Nodes() {
 		if f.now.nodeIndex(m) < 0 {
-			return fmt.Errorf("%w: stream %d lies on unknown node %v", errMalformed, s.ID, m)
+			return fmt.Errorf("%w: stream %d lies on unknown node %v", ErrMalformed, s.ID, m)
 		}
 	}
 	f.put(s)
@@ -138,10 +159,10 @@ func (e *encoder) desc(d *Desc) {
 	if e.as >= VersionRoles {
 		e.access(d.Access)
 	}
-	if e.as >= VersionCopies {
-		e.handover(d.Handover)
-		e.gathering(d.Gathering)
-		e.request(d.Request)
+	if e.as >= Version6 {
+		e.backfill(d.Backfill)
+		e.recovering(d.Recovering)
+		e.pendingMove(d.PendingMove)
 		e.bool(d.Restoring)
 	}
 	e.maxLease(d.MaxLease)
@@ -171,8 +192,8 @@ func (d *decoder) desc() *Desc {
 	if d.as >= VersionRoles {
 		s.Access = d.access()
 	}
-	if d.as >= VersionCopies {
-		s.Handover, s.Gathering, s.Request = d.handover(), d.gathering(), d.request()
+	if d.as >= Version6 {
+		s.Backfill, s.Recovering, s.PendingMove = d.backfill(), d.recovering(), d.pendingMove()
 		s.Restoring = d.byte() == 1
 	}
 	s.MaxLease = d.maxLease()

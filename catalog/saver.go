@@ -15,7 +15,7 @@ import (
 // arrive during the pause after a write share the next one.
 type saver struct {
 	catalog *Catalog
-	next    atomic.Pointer[fold] // to be written; nil if there is none
+	next    atomic.Pointer[Fold] // to be written; nil if there is none
 	wake    chan struct{}        // capacity 1: signals that next was set
 	writing chan struct{}        // capacity 1: a lock, so that folds reach the disk in order
 	size    atomic.Int64         // of the fold that was written last, in bytes
@@ -41,8 +41,8 @@ func (s *saver) run(ctx context.Context) {
 
 // saveSoon has f saved as it is now. The next start continues after it, so the node must have deleted the replicas of
 // all streams that it has dropped.
-func (s *saver) saveSoon(f *fold) {
-	s.next.Store(f.encodable())
+func (s *saver) saveSoon(f *Fold) {
+	s.next.Store(f.Encodable())
 	select {
 	case s.wake <- struct{}{}:
 	default: // the signal is pending already
@@ -58,13 +58,13 @@ func (s *saver) flush() {
 	if f == nil {
 		return
 	}
-	saved := f.encode()
+	saved := f.Encode()
 	s.size.Store(int64(len(saved)))
 	if err := c.cfg.Meta.SetMeta(metaFold, saved); err != nil {
-		c.cfg.Logger.Warn("the catalog could not be saved", "version", f.now.version, "error", err)
+		c.cfg.Logger.Warn("the catalog could not be saved", "version", f.Now().Version(), "error", err)
 		return
 	}
-	c.saved.Store(uint64(f.now.version))
+	c.saved.Store(uint64(f.Now().Version()))
 	select {
 	case c.saves <- struct{}{}:
 	default: // the signal is pending already

@@ -107,7 +107,7 @@ func TestRecoverWithoutSavedCatalog(t *testing.T) {
 	}
 	s, err := catalog.Inspect(n2.Store, n2.Store, founders)
 	if err == nil {
-		err = s.Recover(n2.Store, n2.Peer.ID, []replication.NodeID{n1.ID}, []catalog.Node{{ID: n2.Peer.ID, Name: n2.Peer.Name}}, 1)
+		err = catalog.Recover(s, n2.Store, n2.Peer.ID, []replication.NodeID{n1.ID}, []catalog.Node{{ID: n2.Peer.ID, Name: n2.Peer.Name}}, 1)
 	}
 	if err != nil {
 		t.Fatal(err)
@@ -115,7 +115,7 @@ func TestRecoverWithoutSavedCatalog(t *testing.T) {
 	f.open(1)
 	f.await("the stream", func() bool {
 		found, ok := f.catalogs[1].Snapshot().StreamByID(d.ID)
-		return ok && !found.Gathers()
+		return ok && !found.IsRecovering()
 	})
 	f.wantEntries(1, f.settled(1, fmt.Sprint("lost_and_found_", uint64(d.ID)), 1), "a", "b")
 }

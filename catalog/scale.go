@@ -12,16 +12,12 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-const (
-	// weighEvery is how often the sizes of all streams are asked for, if that takes less time.
-	weighEvery = 30 * time.Second
-	// weighedAtOnce is of how many streams the sizes are asked for with each plan.
-	weighedAtOnce = 1000
-)
+// weighEvery is how often the sizes of all streams are asked for, if that takes less time.
+const weighEvery = 30 * time.Second
 
 // scale learns the sizes of replicas, a few with each plan. It belongs to the planner's goroutine.
 type scale struct {
-	known *sizes                           // of the last round
+	known *Sizes                           // of the last round
 	next  map[replication.StreamID]float64 // of this round, so far
 	from  replication.StreamID             // the first stream that this round has not asked for
 	began time.Time                        // of this round
@@ -29,14 +25,14 @@ type scale struct {
 }
 
 // weigh asks for some more sizes, and returns those of the last complete round.
-func (w *scale) weigh(ctx context.Context, c *Catalog, s *Snapshot) *sizes {
-	if s.cluster < VersionPlacement || s.everywhere() || w.from == 0 && !w.due(s) {
+func (w *scale) weigh(ctx context.Context, c *Catalog, s *Snapshot) *Sizes {
+	if s.ClusterVersion() < VersionPlacement || s.FullyReplicated() || w.from == 0 && !w.due(s) {
 		return w.known
 	}
 	if w.from == 0 {
-		w.began, w.count, w.next = time.Now(), s.byID.Len(), make(map[replication.StreamID]float64, s.byID.Len())
+		w.began, w.count, w.next = time.Now(), s.LogCount(), make(map[replication.StreamID]float64, s.LogCount())
 	}
-	ask, more := s.someStreams(w.from, c.planner.view())
+	ask, more := s.SizeQueries(w.from, c.planner.view())
 	var mu sync.Mutex // guards w.next
 	var asking errgroup.Group
 	for n, ids := range ask {
@@ -48,7 +44,7 @@ func (w *scale) weigh(ctx context.Context, c *Catalog, s *Snapshot) *sizes {
 				if err == nil {
 					w.next[id] = float64(answer[i])
 				} else if w.known != nil {
-					w.next[id] = w.known.of[id]
+					w.next[id] = w.known.Of[id]
 				}
 			}
 			return err
@@ -58,19 +54,22 @@ func (w *scale) weigh(ctx context.Context, c *Catalog, s *Snapshot) *sizes {
 		c.cfg.Logger.Debug("a node does not say how large its replicas are", "reason", err)
 	}
 	if w.from = more; more == 0 {
-		w.known = s.sizes(w.next, c.cfg.Engine.Spaces(ctx, s.ids()))
+		w.known = s.SumSizes(w.next, c.cfg.Engine.Spaces(ctx, s.NodeIDs()))
 	}
 	return w.known
 }
 
 // due reports whether the next round should begin: the last one is old, or lacks many streams.
 func (w *scale) due(s *Snapshot) bool {
-	return time.Since(w.began) >= weighEvery || s.byID.Len() > w.count+w.count/4
+	return time.Since(w.began) >= weighEvery || s.LogCount() > w.count+w.count/4
 }
 
-// someStreams returns which nodes to ask for the sizes of the next streams, and the first stream after
+// weighedAtOnce is of how many streams the sizes are asked for with each plan.
+const weighedAtOnce = 1000
+
+// SizeQueries returns which nodes to ask for the sizes of the next streams, and the first stream after
 // these; 0 if there is none.
-func (s *Snapshot) someStreams(from replication.StreamID, v view) (ask map[replication.NodeID][]replication.StreamID, more replication.StreamID) {
+func (s *Snapshot) SizeQueries(from replication.StreamID, v View) (ask map[replication.NodeID][]replication.StreamID, more replication.StreamID) {
 	ask = make(map[replication.NodeID][]replication.StreamID)
 	left := weighedAtOnce
 	s.byID.Ascend(from, func(id replication.StreamID, d *Desc) bool {
@@ -91,21 +90,22 @@ func (s *Snapshot) someStreams(from replication.StreamID, v view) (ask map[repli
 	return ask, more
 }
 
-// everywhere reports whether every node has a replica of every stream, so that none can move.
-func (s *Snapshot) everywhere() bool {
+// FullyReplicated reports whether every node has a replica of every stream, so that none can move.
+func (s *Snapshot) FullyReplicated() bool {
 	return !slices.ContainsFunc(s.nodes, func(n stateNode) bool { return s.StreamsOn(n.ID) < s.byID.Len() })
 }
 
-func (s *Snapshot) ids() (ids []replication.NodeID) {
+// NodeIDs lists all nodes, also the dropped ones that still have replicas.
+func (s *Snapshot) NodeIDs() (ids []replication.NodeID) {
 	for _, n := range s.nodes {
 		ids = append(ids, n.ID)
 	}
 	return ids
 }
 
-// sizes sums up the sizes of the streams for their nodes.
-func (s *Snapshot) sizes(of map[replication.StreamID]float64, spaces []engine.NodeSpace) *sizes {
-	known := &sizes{of: of, held: make(map[replication.NodeID]float64), room: make(map[replication.NodeID]float64)}
+// SumSizes sums up the sizes of the streams for their nodes.
+func (s *Snapshot) SumSizes(of map[replication.StreamID]float64, spaces []engine.NodeSpace) *Sizes {
+	known := &Sizes{Of: of, held: make(map[replication.NodeID]float64), room: make(map[replication.NodeID]float64)}
 	sum, answers := 0.0, 0.0
 	for _, space := range spaces {
 		if space.Known {

@@ -43,7 +43,7 @@ type Column struct {
 	NotNull     bool   `json:",omitempty"`
 	Default     []byte // as a row stores it; nil is null
 	DefaultText string `json:",omitempty"` // the default as SQL
-	// Tag is 0 unless the column was added later. Then rows carry it beside the value: see tagOf.
+	// Tag is 0 unless the column was added later. Then rows carry it beside the value: see TagOf.
 	Tag uint32 `json:",omitempty"`
 }
 
@@ -139,8 +139,8 @@ func columnError(problem ColumnProblem, column string) error {
 	return &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: cause.Error(), Err: cause}
 }
 
-// check returns an error unless a stream can have s.
-func (s *Schema) check() error {
+// Check returns an error unless a stream can have s.
+func (s *Schema) Check() error {
 	switch {
 	case s == nil:
 		return nil
@@ -149,18 +149,18 @@ func (s *Schema) check() error {
 	case len(s.Columns) > ColumnsMax:
 		return columnError(ColumnsTooMany, "")
 	case s.Key < 0 || s.Key > len(s.Columns) || s.Key > 0 && s.Columns[s.Key-1].Tag != 0:
-		return invalid("The key is not one of the columns that the stream was created with.", "")
+		return Invalid("The key is not one of the columns that the stream was created with.", "")
 	case s.Version < 0 || s.Version > len(s.Columns),
 		s.Version > 0 && (s.Version == s.Key || s.Columns[s.Version-1].Tag != 0):
-		return invalid("The version is not a column of its own that the stream was created with.", "")
+		return Invalid("The version is not a column of its own that the stream was created with.", "")
 	case !slices.Contains(uniquenesses, s.Unique), s.IsUnique() && s.Version == 0:
-		return invalid("Only the key of a shared stream can be UNIQUE or a PRIMARY KEY.", "")
+		return Invalid("Only the key of a shared stream can be UNIQUE or a PRIMARY KEY.", "")
 	}
 	seen, defaults := make(map[string]bool), 0
 	for _, c := range s.Columns {
 		switch {
 		case c.Name == "" || len(c.Name) > NameMax || !utf8.ValidString(c.Name) || slices.Contains([]byte(c.Name), 0):
-			return invalid(fmt.Sprintf("The name %q is not valid for a column.", c.Name), "")
+			return Invalid(fmt.Sprintf("The name %q is not valid for a column.", c.Name), "")
 		case slices.Contains(reservedColumns, c.Name):
 			return columnError(ColumnReserved, c.Name)
 		case seen[c.Name]:
@@ -179,7 +179,7 @@ func (s *Schema) check() error {
 // unique keys. That does not depend on e.as, which is lower for a while after the recovery of an old catalog.
 func (e *encoder) schema(s *Schema) {
 	switch {
-	case e.as < VersionCopies:
+	case e.as < Version6:
 	case s == nil:
 		e.byte(0)
 	default:
@@ -191,7 +191,7 @@ func (e *encoder) schema(s *Schema) {
 }
 
 func (d *decoder) schema() *Schema {
-	if d.as < VersionCopies {
+	if d.as < Version6 {
 		return nil
 	}
 	form := int(d.byte())

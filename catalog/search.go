@@ -13,34 +13,41 @@ import (
 // A recovered catalog may have lost streams, and any remaining node may have their entries. So the recovery is not over
 // until each of these nodes has searched its disk, even if the catalog knows no stream that could wait for them.
 
-// nodeSearched says that a node has followed a recovery of the catalog, and named all lost streams of which it has entries.
-type nodeSearched struct {
+// NodeSearched says that a node has followed a recovery of the catalog, and named all lost streams of which it has entries.
+type NodeSearched struct {
 	Node   replication.NodeID
 	Unseen replication.StreamID // identifies the recovery, as in Snapshot
 }
 
-func (c *nodeSearched) encode(e *encoder) {
+func (c *NodeSearched) encode(e *encoder) {
 	e.fixed64(uint64(c.Node))
 	e.uvarint(uint64(c.Unseen))
 }
 
-func (c *nodeSearched) decode(d *decoder) {
+func (c *NodeSearched) decode(d *decoder) {
 	c.Node = replication.NodeID(d.fixed64())
 	c.Unseen = replication.StreamID(d.uvarint())
 }
 
-func (f *fold) searched(c *nodeSearched) outcome {
+func (f *Fold) searched(c *NodeSearched) Outcome {
 	if c.Unseen == f.now.unseen {
-		f.now.unsearched = except(f.now.unsearched, []replication.NodeID{c.Node})
+		f.now.unsearched = Except(f.now.unsearched, []replication.NodeID{c.Node})
 	}
-	return outcome{}
+	return Outcome{}
 }
+
+// SkippedIDs is how many ids of streams were left out by recoveries of the catalog. It identifies the last one.
+func (s *Snapshot) SkippedIDs() replication.StreamID { return s.unseen }
+
+// Unsearched lists the nodes that have not searched their disks since the last recovery of the catalog. The caller
+// must not change it.
+func (s *Snapshot) Unsearched() []replication.NodeID { return s.unsearched }
 
 // Searching describes the recovery of the catalog like that of a stream, while it waits for nodes to search their disks.
 func (s *Snapshot) Searching() (d Desc, ok bool) {
-	d = s.systemDesc()
-	d.Gathering = Gathering{Since: s.version, Nodes: s.unsearched, Recoveries: 1}
-	return d, s.awaited(d) != nil
+	d = s.SystemDesc()
+	d.Recovering = Recovering{Since: s.version, Nodes: s.unsearched, Recoveries: 1}
+	return d, s.Awaited(d) != nil
 }
 
 // search gives names to the streams of which this node has a copy, and which s has lost. It reports whether that is
@@ -48,23 +55,26 @@ func (s *Snapshot) Searching() (d Desc, ok bool) {
 func (c *Catalog) search(ctx context.Context, s *Snapshot) (done bool) {
 	undone := cmp.Or(c.undone.Load(), s)
 	for _, id := range slices.Sorted(slices.Values(c.cfg.Engine.Stored())) {
-		was, _ := undone.byID.Get(id)
-		news := s.mayHaveLost(id) || was != nil && s.undescribed(id)
+		var was *Desc
+		if d, ok := undone.StreamByID(id); ok {
+			was = &d
+		}
+		news := s.MayHaveLost(id) || was != nil && s.Undescribed(id)
 		if !news || !slices.ContainsFunc(c.cfg.Engine.Copies(id, false), engine.Copy.Usable) {
 			continue
 		}
-		switch out, err := c.propose(ctx, "create", &streamFound{ID: id, Node: c.cfg.Self.ID, Was: was}); {
+		switch out, err := c.propose(ctx, "create", &StreamFound{ID: id, Node: c.cfg.Self.ID, Was: was}); {
 		case err == nil:
-			c.cfg.Logger.Warn("the recovered catalog had lost a stream, which is added again", "stream", out.desc.Name)
-		case err != error(errMovedOn) && engine.KindOf(err) != engine.KindExists:
+			c.cfg.Logger.Warn("the recovered catalog had lost a stream, which is added again", "stream", out.Desc.Name)
+		case err != error(ErrMovedOn) && engine.KindOf(err) != engine.KindExists:
 			return false
 		}
 	}
 	c.dropUndone()
-	if !slices.Contains(s.unsearched, c.cfg.Self.ID) {
+	if !slices.Contains(s.Unsearched(), c.cfg.Self.ID) {
 		return true
 	}
-	_, err := c.propose(ctx, "alter", &nodeSearched{Node: c.cfg.Self.ID, Unseen: s.unseen})
+	_, err := c.propose(ctx, "alter", &NodeSearched{Node: c.cfg.Self.ID, Unseen: s.SkippedIDs()})
 	return err == nil
 }
 
@@ -81,24 +91,24 @@ func (s *Snapshot) MayHaveLostConsumers(d Desc) bool {
 func (c *Catalog) awaitRemaining(ctx context.Context) error {
 	for late := time.After(gatherPatience); ; {
 		replaced, s := c.Watch(), c.Snapshot()
-		d, waits := s.awaitsRemaining()
+		d, waits := s.AwaitsRemaining()
 		if !waits {
 			return nil
 		}
 		select {
 		case <-replaced:
 		case <-late:
-			return &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name, Detail: c.GatheringDetail(s, d), Hint: HintGathering}
+			return &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name, Detail: c.RecoveringDetail(s, d), Hint: HintRecovering}
 		case <-ctx.Done():
 			return c.ended(ctx, "read")
 		}
 	}
 }
 
-// awaitsRemaining returns a stream that waits for the end of the catalog's recovery, or else the catalog if that does.
-func (s *Snapshot) awaitsRemaining() (Desc, bool) {
-	for _, d := range s.gathering.Values() {
-		if d.Gathering.Stale() {
+// AwaitsRemaining returns a stream that waits for the end of the catalog's recovery, or else the catalog if that does.
+func (s *Snapshot) AwaitsRemaining() (Desc, bool) {
+	for _, d := range s.recovering.Values() {
+		if d.Recovering.Stale() {
 			return *d, true
 		}
 	}

@@ -9,17 +9,17 @@ import (
 // that its key is unique.
 func TestFoldShared(t *testing.T) {
 	l := newLog(t)
-	l.add(&versionRaised{})
+	l.add(&VersionRaised{})
 	create := created("s")
 	create.Shared = true
 	create.Schema = &Schema{Key: 1, Version: 2, Unique: PrimaryKey, Columns: []Column{{Name: "cart"}, {Name: "version"}}}
-	id := l.add(create).desc.ID
-	l.add(&columnsAltered{ID: id, Add: []Column{{Name: "note", Tag: 7}}})
-	renamed := l.add(&columnsAltered{ID: id, Rename: ColumnRename{"version", "v"}})
-	if e, ok := errors.AsType[*ColumnError](renamed.err); !ok || e.Problem != ColumnReserved {
-		t.Errorf("renaming the version: %v", renamed.err)
+	id := l.add(create).Desc.ID
+	l.add(&ColumnsAltered{ID: id, Add: []Column{{Name: "note", Tag: 7}}})
+	renamed := l.add(&ColumnsAltered{ID: id, Rename: ColumnRename{"version", "v"}})
+	if e, ok := errors.AsType[*ColumnError](renamed.Err); !ok || e.Problem != ColumnReserved {
+		t.Errorf("renaming the version: %v", renamed.Err)
 	}
-	saved, err := decodeFold(l.fold.encode())
+	saved, err := decodeFold(l.fold.Encode())
 	if err != nil {
 		t.Fatal(err)
 	}

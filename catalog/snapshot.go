@@ -15,31 +15,31 @@ import (
 // without locks. Snapshots share the parts that did not change, so a new one costs the
 // same however many streams there are.
 type Snapshot struct {
-	version   replication.EntryID
-	cluster   ClusterVersion
-	byName    *btree.Map[string, *Desc]
-	byID      *btree.Map[replication.StreamID, *Desc]
-	consumers *btree.Map[string, *Desc]               // by name; byID has them too, and byName does not
-	children  *btree.BTreeG[child]                    // the consumers by their streams
-	reserved  *btree.BTreeG[formerName]               // the FormerNames of all consumers
-	nodes     []stateNode                             // sorted by name; never changed in place
-	nodeAt    map[replication.NodeID]int              // the index in nodes; never changed in place
-	streams   *btree.Map[replication.NodeID, int]     // how many streams have a replica on a node
-	placed    *btree.BTreeG[placed]                   // the replicas of all streams, those under way among them
-	moving    *btree.Map[replication.StreamID, *Desc] // the streams whose members change
-	fewer     *btree.Map[replication.StreamID, *Desc] // those that lack replicas or have a reverted Request, and do not move
-	keyed     *btree.Map[replication.StreamID, *Desc] // those that have a key
-	filling   *btree.Map[replication.StreamID, *Desc] // those whose Handover is open, or that gather
-	gathering *btree.Map[replication.StreamID, *Desc] // those that wait for the end of a recovery
-	owned     *btree.Map[rights.OID, int]             // how many streams a role owns
-	handover  Handover                                // of the system stream
-	system    replication.Configuration               // of the system stream
-	widest    int                                     // how many replicas a statement has given the system stream; 0: none has
-	recovery  Recovery                                // of the system stream
-	unseen    replication.StreamID                    // how many ids of streams were left out by recoveries
-	lastLost  replication.StreamID                    // the highest id that a recovery since VersionCopies may have lost
-	dropped   []replication.NodeID                    // nodes that were dropped; they must never come back
-	clusters  []Cluster                               // sorted by name; replaced as a whole
+	version     replication.EntryID
+	cluster     ClusterVersion
+	byName      *btree.Map[string, *Desc]
+	byID        *btree.Map[replication.StreamID, *Desc]
+	consumers   *btree.Map[string, *Desc]               // by name; byID has them too, and byName does not
+	children    *btree.BTreeG[child]                    // the consumers by their streams
+	reserved    *btree.BTreeG[formerName]               // the FormerNames of all consumers
+	nodes       []stateNode                             // sorted by name; never changed in place
+	nodeAt      map[replication.NodeID]int              // the index in nodes; never changed in place
+	streams     *btree.Map[replication.NodeID, int]     // how many streams have a replica on a node
+	placed      *btree.BTreeG[placed]                   // the replicas of all streams, those under way among them
+	moving      *btree.Map[replication.StreamID, *Desc] // the streams whose members change
+	fewer       *btree.Map[replication.StreamID, *Desc] // those that lack replicas or have a reverted PendingMove, and do not move
+	keyed       *btree.Map[replication.StreamID, *Desc] // those that have a key
+	backfilling *btree.Map[replication.StreamID, *Desc] // those whose Backfill is open, or that gather
+	recovering  *btree.Map[replication.StreamID, *Desc] // those that wait for the end of a recovery
+	owned       *btree.Map[rights.OID, int]             // how many streams a role owns
+	backfill    Backfill                                // of the system stream
+	system      replication.Configuration               // of the system stream
+	widest      int                                     // how many replicas a statement has given the system stream; 0: none has
+	recovery    Recovery                                // of the system stream
+	unseen      replication.StreamID                    // how many ids of streams were left out by recoveries
+	lastLost    replication.StreamID                    // the highest id that a recovery since Version6 may have lost
+	dropped     []replication.NodeID                    // nodes that were dropped; they must never come back
+	clusters    []Cluster                               // sorted by name; replaced as a whole
 
 	nameChanges []NameChange // the oldest first; only appended to
 
@@ -57,21 +57,6 @@ type placed struct {
 
 func (a placed) before(b placed) bool {
 	return a.node < b.node || a.node == b.node && a.stream < b.stream
-}
-
-// Here yields everything of which this node is a member: the system stream, streams and the logs of consumers.
-func (c *Catalog) Here() iter.Seq[Desc] {
-	return func(yield func(Desc) bool) {
-		s, self := c.Snapshot(), c.cfg.Self.ID
-		if s.system.Has(self) && !yield(s.systemDesc()) {
-			return
-		}
-		for d := range s.on(self, 0) {
-			if !yield(*d) {
-				return
-			}
-		}
-	}
 }
 
 // on yields the streams with a replica on a node, after a stream.
@@ -139,6 +124,9 @@ func (s *Snapshot) Keyed() iter.Seq[Desc] {
 
 // Len is how many streams there are, without consumers.
 func (s *Snapshot) Len() int { return s.byName.Len() }
+
+// LogCount is how many streams and consumers there are.
+func (s *Snapshot) LogCount() int { return s.byID.Len() }
 
 // Nodes lists the nodes in the order of their names.
 func (s *Snapshot) Nodes() []Node {

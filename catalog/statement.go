@@ -53,17 +53,17 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 		err = c.checkShared(ctx, req)
 	}
 	if err == nil && name.Consumer {
-		err = c.requires(ctx, VersionCopies, "A consumer")
+		err = c.requires(ctx, Version6, "A consumer")
 	}
 	if err == nil && name.Consumer {
-		err = checkNames(req.Consumer.FormerNames, "former names of a consumer's stream", FormerNamesMax)
+		err = CheckNames(req.Consumer.FormerNames, "former names of a consumer's stream", FormerNamesMax)
 	}
 	if err == nil && len(req.Regions) > 0 {
 		err = c.requires(ctx, VersionPlacement, "A region")
 	}
-	var ch *streamCreated
+	var ch *StreamCreated
 	if err == nil {
-		ch, err = newStream(c.Snapshot(), req, c.planner.view())
+		ch, err = NewStream(c.Snapshot(), req, c.planner.view())
 	}
 	if err != nil {
 		return Desc{}, false, name.Named(err)
@@ -76,9 +76,9 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 		err = c.awaitRemaining(ctx)
 	}
 	if err == nil && !exists {
-		var out outcome
+		var out Outcome
 		out, err = c.propose(ctx, "create", ch)
-		d, exists = out.desc, engine.KindOf(err) == engine.KindExists
+		d, exists = out.Desc, engine.KindOf(err) == engine.KindExists
 		if !exists {
 			c.spreadColumns(ctx, d)
 			return d, err == nil, name.Named(err)
@@ -89,7 +89,7 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 		return Desc{}, false, name.Named(err)
 	}
 	if !req.IfNotExists {
-		return Desc{}, false, existsError("create", name)
+		return Desc{}, false, name.ErrorOf("create", engine.KindExists)
 	}
 	return d, false, nil
 }
@@ -120,8 +120,8 @@ type DropRequest struct {
 
 // Drop is DropStream with all options.
 func (c *Catalog) Drop(ctx context.Context, req DropRequest) (dropped bool, err error) {
-	_, err = c.change(ctx, "drop", req.Ref, req.Guard, func(d Desc) change {
-		return &streamDropped{ID: d.ID, Named: req.Name, Cascade: req.Cascade}
+	_, err = c.change(ctx, "drop", req.Ref, req.Guard, func(d Desc) Change {
+		return &StreamDropped{ID: d.ID, Named: req.Name, Cascade: req.Cascade}
 	})
 	if req.IfExists && engine.KindOf(err) == engine.KindNoStream {
 		return false, nil
@@ -137,12 +137,12 @@ func (c *Catalog) DropExactly(ctx context.Context, s rights.Stream, cascade bool
 	if err := c.awaitRemaining(ctx); err != nil {
 		return err
 	}
-	out, err := c.propose(ctx, "drop", &streamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
+	out, err := c.propose(ctx, "drop", &StreamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
 	if engine.KindOf(err) == engine.KindNoStream {
 		return nil
 	}
 	if err == nil {
-		err = c.settle(ctx, out.desc)
+		err = c.settle(ctx, out.Desc)
 	}
 	return Ref{Name: s.Name, Consumer: s.Consumer}.Named(err)
 }
@@ -167,16 +167,16 @@ type AlterRequest struct {
 // returns an *UnheardError. It does not wait until replicas have moved.
 func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (Desc, error) {
 	name := Ref{Name: req.Name, Consumer: req.Consumer}
-	ch := streamAltered{Name: req.Rename, Named: req.Name, Retention: req.Retention, MaxLease: req.MaxLease}
+	ch := StreamAltered{Name: req.Rename, Named: req.Name, Retention: req.Retention, MaxLease: req.MaxLease}
 	ch.Metrics, ch.Hold = req.Metrics, req.Hold
 	if req.Rename != "" {
-		if err := checkName(req.Rename); err != nil {
+		if err := CheckName(req.Rename); err != nil {
 			return Desc{}, err
 		}
-		req.Guard = req.Guard.and(func(d Desc) error { return c.Snapshot().mayRename(d) })
+		req.Guard = req.Guard.and(func(d Desc) error { return c.Snapshot().MayRename(d) })
 	}
 	if req.Lease != nil {
-		if err := checkLease(*req.Lease); err != nil {
+		if err := CheckLease(*req.Lease); err != nil {
 			return Desc{}, name.Named(err)
 		}
 		ch.Lease = *req.Lease
@@ -190,7 +190,7 @@ func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (Desc, erro
 	if req.Place != nil {
 		return c.alterPlace(ctx, name, &ch, *req.Place, req.Guard)
 	}
-	return c.change(ctx, "alter", name, req.Guard, func(d Desc) change {
+	return c.change(ctx, "alter", name, req.Guard, func(d Desc) Change {
 		ch.ID = d.ID
 		return &ch
 	})
@@ -198,7 +198,7 @@ func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (Desc, erro
 
 // change changes the stream that has a name. If the name has moved to another stream when
 // the change is applied, the change has no effect, and is tried again on that stream.
-func (c *Catalog) change(ctx context.Context, op string, name Ref, guard Guard, of func(Desc) change) (Desc, error) {
+func (c *Catalog) change(ctx context.Context, op string, name Ref, guard Guard, of func(Desc) Change) (Desc, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	d, ok, err := c.find(ctx, name)
@@ -212,18 +212,18 @@ func (c *Catalog) change(ctx context.Context, op string, name Ref, guard Guard, 
 			return Desc{}, err
 		}
 		ch := of(d)
-		if _, drops := ch.(*streamDropped); drops {
+		if _, drops := ch.(*StreamDropped); drops {
 			if err := c.awaitRemaining(ctx); err != nil {
 				return Desc{}, err
 			}
 		}
-		var out outcome
+		var out Outcome
 		out, err = c.propose(ctx, op, ch)
 		if engine.KindOf(err) != engine.KindNoStream {
 			if err == nil {
-				err = c.settle(ctx, out.desc)
+				err = c.settle(ctx, out.Desc)
 			}
-			return out.desc, name.Named(err)
+			return out.Desc, name.Named(err)
 		}
 		// The snapshot includes the refused entry, so it is fresh enough. The name may
 		// even belong to the same stream again.
@@ -231,7 +231,7 @@ func (c *Catalog) change(ctx context.Context, op string, name Ref, guard Guard, 
 		err = nil
 	}
 	if err == nil {
-		err = name.errorOf(op, engine.KindNoStream)
+		err = name.ErrorOf(op, engine.KindNoStream)
 	}
 	return Desc{}, name.Named(err)
 }
@@ -306,23 +306,23 @@ func (c *Catalog) hasHeard(ctx context.Context, n replication.NodeID, version re
 	return err == nil || engine.KindOf(err) == engine.KindUnsupported // a node of the first release
 }
 
-// newStream returns the change for req, or an error if req is not valid.
-func newStream(s *Snapshot, req CreateRequest, v view) (*streamCreated, error) {
-	if err := checkName(req.Name); err != nil {
+// NewStream returns the change for req, or an error if req is not valid.
+func NewStream(s *Snapshot, req CreateRequest, v View) (*StreamCreated, error) {
+	if err := CheckName(req.Name); err != nil {
 		return nil, err
 	}
 	lease := cmp.Or(req.Lease, LeaseDefault)
 	if req.Shared {
 		lease = cmp.Or(req.Lease, LeaseShared)
 	}
-	if err := checkLease(lease); err != nil {
+	if err := CheckLease(lease); err != nil {
 		return nil, err
 	}
-	members, err := s.place(Desc{Name: req.Name, Regions: req.Regions}, Placement{Members: req.Members, Replicas: req.Replicas}, v)
+	members, err := s.Place(Desc{Name: req.Name, Regions: req.Regions}, Placement{Members: req.Members, Replicas: req.Replicas}, v)
 	if err != nil {
 		return nil, err
 	}
-	ch := &streamCreated{Name: req.Name, Members: members, Lease: lease, MaxLease: req.MaxLease,
+	ch := &StreamCreated{Name: req.Name, Members: members, Lease: lease, MaxLease: req.MaxLease,
 		Retention: req.Retention, Pinned: req.Members != nil, Regions: req.Regions, Owner: req.Owner,
 		Schema: req.Schema, Shared: req.Shared, Metrics: req.Metrics, Consumer: req.Consumer, Reads: req.Reads}
 	if req.Members == nil && req.Replicas == 0 && len(members) < replicasDefault {
@@ -331,25 +331,38 @@ func newStream(s *Snapshot, req CreateRequest, v view) (*streamCreated, error) {
 	return ch, nil
 }
 
-func checkName(name string) error {
+// CheckName returns an error unless name is valid for a stream, a consumer or a cluster.
+func CheckName(name string) error {
 	switch {
 	case name == "":
-		return invalid("A stream's name is not empty.", "")
+		return Invalid("A stream's name is not empty.", "")
 	case len(name) > NameMax:
-		return invalid(fmt.Sprintf("The name has %d bytes.", len(name)), fmt.Sprintf("A stream's name has at most %d bytes.", NameMax))
+		return Invalid(fmt.Sprintf("The name has %d bytes.", len(name)), fmt.Sprintf("A stream's name has at most %d bytes.", NameMax))
 	case !utf8.ValidString(name) || slices.Contains([]byte(name), 0):
-		return invalid("The name is not valid UTF-8 text.", "")
+		return Invalid("The name is not valid UTF-8 text.", "")
 	}
 	return nil
 }
 
-func checkLease(lease time.Duration) error {
+// CheckLease returns an error if a lease is too short or too long.
+func CheckLease(lease time.Duration) error {
 	if lease < LeaseMin || lease > LeaseMax {
-		return invalid(fmt.Sprintf("The lease is %v.", lease), fmt.Sprintf("A lease is from %v to %v.", LeaseMin, LeaseMax))
+		return Invalid(fmt.Sprintf("The lease is %v.", lease), fmt.Sprintf("A lease is from %v to %v.", LeaseMin, LeaseMax))
 	}
 	return nil
 }
 
-func invalid(detail, hint string) error {
+// Invalid returns an error of engine.KindInvalid.
+func Invalid(detail, hint string) error {
 	return &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: detail, Hint: hint}
+}
+
+// and returns a Guard that asks g first, and then next.
+func (g Guard) and(next Guard) Guard {
+	return func(d Desc) error {
+		if err := g.check(d); err != nil {
+			return err
+		}
+		return next(d)
+	}
 }

@@ -67,7 +67,7 @@ func (m *mover) keepSteering(ctx context.Context, s *steered) {
 // steerOnce does what can be done now, and returns when to look again; 0: nothing is left to do.
 func (m *mover) steerOnce(ctx context.Context, s *steered) time.Duration {
 	c := m.catalog
-	d, ok := c.Snapshot().described(s.id)
+	d, ok := c.Snapshot().Describe(s.id)
 	if !ok || !c.cfg.Engine.HasClaim(s.id) {
 		return 0
 	}
@@ -76,7 +76,7 @@ func (m *mover) steerOnce(ctx context.Context, s *steered) time.Duration {
 		if s.hurry {
 			rest = followPatience
 		}
-		if !d.Embargo && !c.known(ctx, d.Config, rest) { // after a recovery it must stop renewing its lease with lost members
+		if !d.LeaseWait && !c.known(ctx, d.Config, rest) { // after a recovery it must stop renewing its lease with lost members
 			return movePauseMin
 		}
 		c.cfg.Engine.MoveClaim(s.id)

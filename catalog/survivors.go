@@ -9,29 +9,29 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// remains is what the nodes of a Gathering have of its stream. A node without a copy is left out.
-type remains map[replication.NodeID][]engine.Copy
+// Remains is what the nodes of a recovery have of its stream. A node without a copy is left out.
+type Remains map[replication.NodeID][]engine.Copy
 
-// goOn decides how a stream goes on with its remains. No committed entry in them is lost: the members have
+// Resume decides how a stream goes on with its remains. No committed entry in them is lost: the members have
 // the log that includes all others, and the other copies fill its gaps.
-func (s *Snapshot) goOn(d Desc, found remains) *streamGathered {
+func (s *Snapshot) Resume(d Desc, found Remains) *StreamResumed {
 	newest := found.newest(d)
 	holders := found.usable(newest, d.Config.Recovered)
-	next := &streamGathered{ID: d.ID, Since: d.Gathering.Since, Config: d.Config, Recovery: d.Recovery}
-	// A stream that was restored before VersionCopies may have terms far above the numbers of its configurations.
+	next := &StreamResumed{ID: d.ID, Since: d.Recovering.Since, Config: d.Config, Recovery: d.Recovery}
+	// A stream that was restored before Version6 may have terms far above the numbers of its configurations.
 	aboveTerms := firstNumber(found.promised())
 	number := max(newest.Number+1, aboveTerms)
-	if d.Gathering.Stale() {
-		// Terms begin at this number. It is above all that the catalog may have missed, also the end of an earlier Gathering.
-		missed := replication.ConfigNumber(d.Gathering.Recoveries) * unseen
-		number = max(newest.Number+unseen, max(d.Config.Number, aboveTerms-1)+missed, replication.ConfigNumber(s.unseen))
+	if d.Recovering.Stale() {
+		// Terms begin at this number. It is above all that the catalog may have missed, also the end of an earlier recovery.
+		missed := replication.ConfigNumber(d.Recovering.Recoveries) * RecoveryGap
+		number = max(newest.Number+RecoveryGap, max(d.Config.Number, aboveTerms-1)+missed, replication.ConfigNumber(s.unseen))
 	}
 	members, survivors := holders.choose()
 	switch {
 	case members == nil: // it was never claimed, or all that had entries are lost
-		members = except(newest.Nodes(), slices.Concat(except(newest.Nodes(), s.awaited(d)), found.occupied()))
+		members = Except(newest.Nodes(), slices.Concat(Except(newest.Nodes(), s.Awaited(d)), found.occupied()))
 		survivors = members
-	case d.Gathering.Stale() && newest.Old == nil && except(newest.Members, survivors) == nil:
+	case d.Recovering.Stale() && newest.Old == nil && Except(newest.Members, survivors) == nil:
 		members = newest.Members // none is lost, so any majority of them has all that was committed
 	}
 	if members == nil { // it can only be dropped
@@ -39,26 +39,26 @@ func (s *Snapshot) goOn(d Desc, found remains) *streamGathered {
 		return next
 	}
 	next.Config = replication.Configuration{Number: number, Members: members, Recovered: number}
-	replicas := max(d.Recovery.Replicas, len(newest.Members))
+	replicas := max(d.Recovery.TargetReplicas, len(newest.Members))
 	if newest.Recovered > d.Config.Recovered { // the catalog has missed a recovery, after which the stream was still to grow back
 		replicas = max(replicas, len(d.Config.Members))
 	} else { // otherwise it is not known from where on that recovery has issued ids again
 		next.Kept = holders.committed()
 	}
-	next.Recovery = Recovery{Survivors: survivors, Replicas: replicas}.after(next.Config, false)
-	others := slices.Concat(d.Config.Nodes(), d.Handover.Former, d.Handover.Lost, slices.Collect(maps.Keys(found)))
-	next.Handover = Handover{Open: true, Sources: engine.Sources{
-		Former: except(survivors, next.Config.Nodes()),
-		Lost:   except(others, slices.Concat(survivors, next.Config.Nodes())),
+	next.Recovery = Recovery{Survivors: survivors, TargetReplicas: replicas}.after(next.Config, false)
+	others := slices.Concat(d.Config.Nodes(), d.Backfill.Former, d.Backfill.Lost, slices.Collect(maps.Keys(found)))
+	next.Backfill = Backfill{Open: true, Sources: engine.Sources{
+		Former: Except(survivors, next.Config.Nodes()),
+		Lost:   Except(others, slices.Concat(survivors, next.Config.Nodes())),
 	}}
 	return next
 }
 
-// awaited lists the nodes whose copies the Gathering of d needs.
-func (s *Snapshot) awaited(d Desc) []replication.NodeID { return except(d.Gathering.Nodes, s.dropped) }
+// Awaited lists the nodes whose copies the recovery of d needs.
+func (s *Snapshot) Awaited(d Desc) []replication.NodeID { return Except(d.Recovering.Nodes, s.dropped) }
 
 // newest returns the last configuration that d is known to have had.
-func (found remains) newest(d Desc) replication.Configuration {
+func (found Remains) newest(d Desc) replication.Configuration {
 	newest := d.Config
 	for _, copies := range found {
 		for _, c := range copies {
@@ -71,7 +71,7 @@ func (found remains) newest(d Desc) replication.Configuration {
 }
 
 // promised returns the greatest term that a copy has promised.
-func (found remains) promised() (term replication.Term) {
+func (found Remains) promised() (term replication.Term) {
 	for _, copies := range found {
 		for _, c := range copies {
 			term = max(term, c.Promised)
@@ -81,7 +81,7 @@ func (found remains) promised() (term replication.Term) {
 }
 
 // occupied lists the nodes that have a copy in the place of the replica.
-func (found remains) occupied() (nodes []replication.NodeID) {
+func (found Remains) occupied() (nodes []replication.NodeID) {
 	for n, copies := range found {
 		if slices.ContainsFunc(copies, func(c engine.Copy) bool { return !c.Moved }) {
 			nodes = append(nodes, n)
@@ -95,7 +95,7 @@ type logs map[replication.NodeID]engine.Copy
 
 // usable returns the copies that are neither damaged nor void. Their nodes know of the recoveries up to configuration
 // known. If there was a later one, newest tells its survivors at best.
-func (found remains) usable(newest replication.Configuration, known replication.ConfigNumber) logs {
+func (found Remains) usable(newest replication.Configuration, known replication.ConfigNumber) logs {
 	usable := make(logs)
 	for n, copies := range found {
 		survived := newest.Recovered == known || newest.Number == newest.Recovered && newest.Has(n) ||
@@ -130,7 +130,7 @@ func (l logs) choose() (members, survivors []replication.NodeID) {
 		held := func(n replication.NodeID) uint64 { return uint64(l[n].Tail) - l[n].Missing }
 		members = append(members, slices.MaxFunc(nodes[1:], func(a, b replication.NodeID) int { return cmp.Compare(held(a), held(b)) }))
 	}
-	return except(members, nil), except(nodes, nil)
+	return Except(members, nil), Except(nodes, nil)
 }
 
 // committed returns the last entry that one of the copies knows to be committed.

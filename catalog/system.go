@@ -9,48 +9,48 @@ import (
 )
 
 const (
-	// systemReplicasDefault is up to how many replicas the system stream has, unless a statement sets their number.
-	systemReplicasDefault = 5
+	// SystemReplicasDefault is up to how many replicas the system stream has, unless a statement sets their number.
+	SystemReplicasDefault = 5
 	// SystemReplicasMax limits that number. Each replica makes changes of the catalog slower.
 	SystemReplicasMax = 9
-	// systemGrowsAfter is how long a cluster has five nodes before the system stream grows to five replicas. While machines
+	// SystemGrowsAfter is how long a cluster has five nodes before the system stream grows to five replicas. While machines
 	// are being added, the first five may all be in one zone, or some may be about to leave.
-	systemGrowsAfter = time.Minute
+	SystemGrowsAfter = time.Minute
 )
 
-// systemSized sets how many replicas the system stream should have. The planner then moves them.
-type systemSized struct {
+// SystemSized sets how many replicas the system stream should have. The planner then moves them.
+type SystemSized struct {
 	Replicas int // 0 lets the catalog choose
 }
 
-func (c *systemSized) encode(e *encoder) { e.uvarint(uint64(c.Replicas)) }
-func (c *systemSized) decode(d *decoder) { c.Replicas = int(d.uvarint()) }
+func (c *SystemSized) encode(e *encoder) { e.uvarint(uint64(c.Replicas)) }
+func (c *SystemSized) decode(d *decoder) { c.Replicas = int(d.uvarint()) }
 
-func (f *fold) sizeSystem(c *systemSized) outcome {
+func (f *Fold) sizeSystem(c *SystemSized) Outcome {
 	f.now.widest = c.Replicas
-	return outcome{}
+	return Outcome{}
 }
 
 // SizeSystem sets how many nodes keep the catalog, from 1 to SystemReplicasMax; 0 lets the catalog choose. It
 // does not wait until the replicas have moved.
 func (c *Catalog) SizeSystem(ctx context.Context, replicas int) error {
-	if err := c.requires(ctx, VersionCopies, "A number of the catalog's replicas"); err != nil {
+	if err := c.requires(ctx, Version6, "A number of the catalog's replicas"); err != nil {
 		return err
 	}
 	s, err := c.Refresh(ctx)
 	if err != nil {
 		return err
 	}
-	if active := s.activeNodes(); replicas > active {
-		return invalid(fmt.Sprintf("%d replicas need as many nodes, and %d can take them.", replicas, active), s.nodesHint())
+	if active := s.ActiveNodes(); replicas > active {
+		return Invalid(fmt.Sprintf("%d replicas need as many nodes, and %d can take them.", replicas, active), s.NodesHint())
 	}
-	_, err = c.propose(ctx, "alter", &systemSized{Replicas: replicas})
+	_, err = c.propose(ctx, "alter", &SystemSized{Replicas: replicas})
 	return err
 }
 
 // placeSystem returns the system stream as it should be. Config.Old is nil if it stays as it is.
 func (s *Snapshot) placeSystem(t *topology) (next Desc, changes bool) {
-	d := s.systemDesc()
+	d := s.SystemDesc()
 	if d.Config.Old != nil {
 		return d, false
 	}
@@ -68,8 +68,8 @@ func (s *Snapshot) placeSystem(t *topology) (next Desc, changes bool) {
 // systemReplicas returns how many replicas the system stream should have: as many as a statement has set, or five. If
 // there are too few nodes for that, it is the greatest odd number that fits, but never less than three if it had them.
 func (s *Snapshot) systemReplicas(t *topology, d *Desc) int {
-	most, nodes := cmp.Or(s.widest, systemReplicasDefault), 0
-	if s.widest == 0 && t.young && max(len(d.Config.Members), d.Recovery.Replicas) <= replicasDefault {
+	most, nodes := cmp.Or(s.widest, SystemReplicasDefault), 0
+	if s.widest == 0 && t.young && max(len(d.Config.Members), d.Recovery.TargetReplicas) <= replicasDefault {
 		most = replicasDefault
 	}
 	for i := range t.sites {
@@ -84,7 +84,7 @@ func (s *Snapshot) systemReplicas(t *topology, d *Desc) int {
 	case nodes >= most:
 		return most
 	case odd < replicasDefault:
-		return max(now, min(d.Recovery.Replicas, nodes)) // two are better than one
+		return max(now, min(d.Recovery.TargetReplicas, nodes)) // two are better than one
 	case odd < now && !t.leaves(d):
 		return now
 	}

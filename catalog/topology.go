@@ -10,25 +10,25 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// view is what a node knows of the others beside the catalog. The zero value says that all are
+// View is what a node knows of the others beside the catalog. The zero value says that all are
 // connected, and that no stream has entries.
-type view struct {
-	away func(replication.NodeID) bool // absent for so long that its replicas are replaced
-	down func(replication.NodeID) bool // not connected now: it takes no new replicas
+type View struct {
+	Away func(replication.NodeID) bool // absent for so long that its replicas are replaced
+	Down func(replication.NodeID) bool // not connected now: it takes no new replicas
 	// needy allows members on nodes that are down, if there are too few others. A new stream has
 	// three replicas even while one of three nodes restarts.
 	needy bool
 	// drained allows members on nodes that are drained, if there are too few others.
 	drained bool
-	// young says that the cluster has not had five nodes for systemGrowsAfter.
-	young bool
-	sizes *sizes
-	// resting has the streams whose Request was tried again less than retryAfter ago, and when.
-	resting map[replication.StreamID]time.Time
+	// Young says that the cluster has not had five nodes for SystemGrowsAfter.
+	Young bool
+	Sizes *Sizes
+	// Resting has the streams whose PendingMove was tried again less than RetryAfter ago, and when.
+	Resting map[replication.StreamID]time.Time
 }
 
-func (v *view) isAway(n replication.NodeID) bool { return v.away != nil && v.away(n) }
-func (v *view) isDown(n replication.NodeID) bool { return v.down != nil && v.down(n) }
+func (v *View) isAway(n replication.NodeID) bool { return v.Away != nil && v.Away(n) }
+func (v *View) isDown(n replication.NodeID) bool { return v.Down != nil && v.Down(n) }
 
 // topology is the nodes as the choice of members sees them. It is made for one statement or one plan,
 // and changes with each stream that is placed. One goroutine uses it.
@@ -40,7 +40,7 @@ type topology struct {
 	regions []string                   // names, by number
 
 	young    bool // as in view
-	sizes    *sizes
+	sizes    *Sizes
 	mean     load    // of the nodes that take replicas
 	capacity float64 // of these, on average
 	least    load    // as a multiple of the mean: none of these has less
@@ -51,7 +51,7 @@ type topology struct {
 	share            load  // what a replica of the stream adds to a node
 
 	choices int // made so far
-	best    map[wish]spread
+	best    map[spreadKey]spread
 }
 
 // site is a node. It is small, since choose goes through all nodes.
@@ -80,8 +80,8 @@ const (
 	drainedDown       // and is not connected either
 )
 
-func (s *Snapshot) topology(v view) *topology {
-	t := &topology{at: make(map[replication.NodeID]int, len(s.nodes)), young: v.young, sizes: v.sizes, best: make(map[wish]spread)}
+func (s *Snapshot) topology(v View) *topology {
+	t := &topology{at: make(map[replication.NodeID]int, len(s.nodes)), young: v.Young, sizes: v.Sizes, best: make(map[spreadKey]spread)}
 	regions, zones := make(map[string]int32), make(map[[2]string]int32)
 	for i := range s.nodes {
 		n := &s.nodes[i]
@@ -118,7 +118,7 @@ func (s *Snapshot) topology(v view) *topology {
 
 // classOf returns the class of a node without a replica. One that was admitted, and has not started
 // yet, has not said where it stands.
-func (s *Snapshot) classOf(n *stateNode, v *view) class {
+func (s *Snapshot) classOf(n *stateNode, v *View) class {
 	switch {
 	case n.state == NodeDropped || v.isAway(n.ID) || n.Newest == 0 && s.cluster >= VersionMembership:
 		return never
@@ -295,8 +295,8 @@ func (t *topology) spread(d *Desc, members []replication.NodeID) (sp spread) {
 	return sp
 }
 
-// wish is what the best spread of a stream depends on.
-type wish struct {
+// spreadKey is what the best spread of a stream depends on.
+type spreadKey struct {
 	regions  string
 	replicas int
 }

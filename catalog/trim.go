@@ -78,32 +78,32 @@ func (c *Catalog) hole(ctx context.Context) replication.EntryID {
 // trimOnce trims the changes beyond the limits, and those below least, as far as a majority has saved them.
 func (c *Catalog) trimOnce(ctx context.Context, least replication.EntryID) error {
 	s := c.Snapshot()
-	if s.cluster < VersionPlacement || !s.system.Has(c.cfg.Self.ID) {
+	if s.ClusterVersion() < VersionPlacement || !s.System().Has(c.cfg.Self.ID) {
 		return nil // an older node could not continue from a saved catalog
 	}
 	first, err := c.firstKept(s)
 	if first = max(first, least); first == 0 {
 		return err
 	}
-	saved := c.savedVersions(ctx, s.system.Nodes())
-	first = min(first, replication.Reached(s.system, func(n replication.NodeID) (replication.EntryID, bool) {
+	saved := c.savedVersions(ctx, s.System().Nodes())
+	first = min(first, replication.Reached(s.System(), func(n replication.NodeID) (replication.EntryID, bool) {
 		v, ok := saved[n]
 		return v, ok
 	}))
 	if first == 0 {
 		return nil
 	}
-	_, err = c.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: replication.SystemStream, Config: s.system, First: first})
+	_, err = c.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: replication.SystemStream, Config: s.System(), First: first})
 	return err
 }
 
 // firstKept returns the first change that is within both limits; 0 if all are. This node's estimate of the size is
 // enough: what a majority has saved is never needed again.
 func (c *Catalog) firstKept(s *Snapshot) (replication.EntryID, error) {
-	first := s.version - min(s.version, replication.EntryID(c.cfg.KeepChanges))
-	fits, err := c.cfg.Engine.FirstWithinHere(replication.SystemStream, s.version, uint64(c.cfg.KeepBytes))
+	first := s.Version() - min(s.Version(), replication.EntryID(c.cfg.KeepChanges))
+	fits, err := c.cfg.Engine.FirstWithinHere(replication.SystemStream, s.Version(), uint64(c.cfg.KeepBytes))
 	if known, _ := c.cfg.Engine.Known(replication.SystemStream); err == nil && fits > max(known.First, 1) {
-		first = max(first, min(fits, s.version))
+		first = max(first, min(fits, s.Version()))
 	}
 	return first, err
 }

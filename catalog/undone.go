@@ -7,9 +7,9 @@ import "fmt"
 const metaUndone = "undone"
 
 // keepUndone keeps a fold whose last changes a recovery has undone, until dropUndone.
-func (c *Catalog) keepUndone(f *fold) error {
-	c.undone.Store(f.snapshot())
-	return c.cfg.Meta.SetMeta(metaUndone, f.encode())
+func (c *Catalog) keepUndone(f *Fold) error {
+	c.undone.Store(f.Snapshot())
+	return c.cfg.Meta.SetMeta(metaUndone, f.Encode())
 }
 
 func (c *Catalog) loadUndone() error {
@@ -17,11 +17,11 @@ func (c *Catalog) loadUndone() error {
 	if err != nil || len(buf) == 0 {
 		return err
 	}
-	f, err := c.decodeSaved(buf)
+	f, err := LoadFold(buf, c.cfg.Founders)
 	if err != nil {
 		return fmt.Errorf("read the saved catalog from before the recovery: %w", err)
 	}
-	c.undone.Store(f.snapshot())
+	c.undone.Store(f.Snapshot())
 	return nil
 }
 

@@ -11,7 +11,7 @@ import (
 func TestUniqueWaitsForUpgrade(t *testing.T) {
 	f := halfUpgraded(t, 3, 2)
 	c := f.catalogs[0]
-	older := catalog.Node{ID: f.Nodes[2].Peer.ID, Name: "n3", Version: "0.3", Newest: catalog.VersionCopies}
+	older := catalog.Node{ID: f.Nodes[2].Peer.ID, Name: "n3", Version: "0.3", Newest: catalog.Version6}
 	if err := c.AnnounceOther(f.ctx, older); err != nil {
 		t.Fatal(err)
 	}

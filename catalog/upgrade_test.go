@@ -144,10 +144,10 @@ func TestChangeDuringUpgrade(t *testing.T) {
 		t.Fatal(err)
 	}
 	s := f.agree()
-	if unmoved, _ := s.Stream("unmoved"); unmoved.Config.Number == 1 && unmoved.Handover.Open {
+	if unmoved, _ := s.Stream("unmoved"); unmoved.Config.Number == 1 && unmoved.Backfill.Open {
 		t.Error("a stream whose members have never changed is not complete")
 	}
-	if !slices.ContainsFunc(s.Lent(f.Nodes[0].Peer.ID), func(lent catalog.Desc) bool { return lent.ID == d.ID }) {
+	if !slices.ContainsFunc(s.StillNeeded(f.Nodes[0].Peer.ID), func(lent catalog.Desc) bool { return lent.ID == d.ID }) {
 		t.Error("the copy on n1 is not needed, although n2 is down")
 	}
 	f.start(1)

@@ -30,9 +30,9 @@ const (
 	VersionPlacement ClusterVersion = 4
 	// VersionRoles adds roles, and the owners and grants of streams.
 	VersionRoles ClusterVersion = 5
-	// VersionCopies adds the copies that former members keep, the incarnations and clocks of nodes,
+	// Version6 adds the copies that former members keep, the incarnations and clocks of nodes,
 	// max_lease, the quotas of roles, the columns of streams, shared streams, and consumers.
-	VersionCopies ClusterVersion = 6
+	Version6 ClusterVersion = 6
 	// Version7 adds unique keys, conditions on appends to shared streams, and skips of replication slots.
 	Version7 ClusterVersion = 7
 	// VersionNewest is the newest version that this program supports.
@@ -74,14 +74,14 @@ func (c *Catalog) requires(ctx context.Context, v ClusterVersion, what string) e
 	defer cancel()
 	for {
 		replaced, s := c.Watch(), c.Snapshot()
-		if s.cluster >= v {
+		if s.ClusterVersion() >= v {
 			return nil
 		}
-		if old := slices.DeleteFunc(s.OlderThan(v), s.neverRan); len(old) > 0 {
+		if old := slices.DeleteFunc(s.OlderThan(v), s.NeverRan); len(old) > 0 {
 			return &engine.Error{Op: "check", Kind: engine.KindUnsupported,
 				Detail: fmt.Sprintf("%s is not supported before all nodes are upgraded.", what),
 				Hint: fmt.Sprintf("Upgrade %s. Then cluster_version in walle.nodes is at least %d. If a node is lost for good, use DROP NODE … FORCE.",
-					s.names(old), v)}
+					s.NodeNames(old), v)}
 		}
 		select {
 		case <-replaced:
@@ -93,12 +93,12 @@ func (c *Catalog) requires(ctx context.Context, v ClusterVersion, what string) e
 
 // CheckSessionCalls returns an error unless all nodes can answer calls about their sessions.
 func (c *Catalog) CheckSessionCalls(ctx context.Context) error {
-	return c.requires(ctx, VersionCopies, "A list of the sessions of all nodes")
+	return c.requires(ctx, Version6, "A list of the sessions of all nodes")
 }
 
 // CheckAttempts returns an error unless all nodes understand claims with a token.
 func (c *Catalog) CheckAttempts(ctx context.Context) error {
-	return c.requires(ctx, VersionCopies, "A claim with a token")
+	return c.requires(ctx, Version6, "A claim with a token")
 }
 
 // CheckConditions returns an error unless all nodes can decide a conditional append to a shared stream.
@@ -121,8 +121,8 @@ func (s *Snapshot) OlderThan(v ClusterVersion) (old []replication.NodeID) {
 	return old
 }
 
-// neverRan reports whether a node has not announced itself yet.
-func (s *Snapshot) neverRan(id replication.NodeID) bool {
+// NeverRan reports whether a node has not announced itself yet.
+func (s *Snapshot) NeverRan(id replication.NodeID) bool {
 	n, _ := s.NodeByID(id)
 	return n.Version == ""
 }
@@ -132,34 +132,34 @@ func (s *Snapshot) neverRan(id replication.NodeID) bool {
 // first write an entry that raises the version. A node that was only down cannot read that entry with its old
 // program, and goes on once it is upgraded.
 
-// versionRaised gives the cluster VersionCopies, whatever its nodes have announced. It is written in that format.
-type versionRaised struct{}
+// VersionRaised gives the cluster Version6, whatever its nodes have announced. It is written in that format.
+type VersionRaised struct{}
 
-func (*versionRaised) encode(*encoder) {}
-func (*versionRaised) decode(*decoder) {}
+func (*VersionRaised) encode(*encoder) {}
+func (*VersionRaised) decode(*decoder) {}
 
-func (f *fold) raiseVersionPastLost() outcome {
-	f.raiseTo(VersionCopies)
-	return outcome{}
+func (f *Fold) raiseVersionPastLost() Outcome {
+	f.raiseTo(Version6)
+	return Outcome{}
 }
 
 // requiresOfRunning is like requires, but leaves out the nodes that are not connected.
 func (c *Catalog) requiresOfRunning(ctx context.Context, v ClusterVersion, what string) error {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	for replaced := c.Watch(); c.Snapshot().cluster < v; replaced = c.Watch() {
+	for replaced := c.Watch(); c.Snapshot().ClusterVersion() < v; replaced = c.Watch() {
 		s, err := c.Refresh(ctx)
 		if err != nil {
 			return err
 		}
 		running := c.runningOlder(s)
-		if s.cluster >= v || len(running) == 0 {
+		if s.ClusterVersion() >= v || len(running) == 0 {
 			return nil
 		}
-		if old := slices.DeleteFunc(running, s.neverRan); len(old) > 0 {
+		if old := slices.DeleteFunc(running, s.NeverRan); len(old) > 0 {
 			return &engine.Error{Op: "check", Kind: engine.KindUnsupported,
 				Detail: fmt.Sprintf("%s is not supported before all nodes that run are upgraded.", what),
-				Hint:   fmt.Sprintf("Upgrade %s. Nodes that are lost need no upgrade.", s.names(old))}
+				Hint:   fmt.Sprintf("Upgrade %s. Nodes that are lost need no upgrade.", s.NodeNames(old))}
 		}
 		select {
 		case <-replaced:
@@ -170,23 +170,23 @@ func (c *Catalog) requiresOfRunning(ctx context.Context, v ClusterVersion, what 
 	return nil
 }
 
-// runningOlder lists the connected nodes that are not known to support VersionCopies.
+// runningOlder lists the connected nodes that are not known to support Version6.
 func (c *Catalog) runningOlder(s *Snapshot) []replication.NodeID {
-	return slices.DeleteFunc(s.OlderThan(VersionCopies), func(n replication.NodeID) bool { return !c.cfg.Alive(n) })
+	return slices.DeleteFunc(s.OlderThan(Version6), func(n replication.NodeID) bool { return !c.cfg.Alive(n) })
 }
 
-// upgradeWithoutLost gives the cluster at least version v, if the nodes that run allow it. v is VersionCopies at most.
+// upgradeWithoutLost gives the cluster at least version v, if the nodes that run allow it. v is Version6 at most.
 func (c *Catalog) upgradeWithoutLost(ctx context.Context, v ClusterVersion, what string) error {
-	if err := c.requiresOfRunning(ctx, v, what); err != nil || c.Snapshot().cluster >= v {
+	if err := c.requiresOfRunning(ctx, v, what); err != nil || c.Snapshot().ClusterVersion() >= v {
 		return err
 	}
-	req := requestID(c.cfg.Random())
-	_, err := c.request(ctx, "alter", req, encodeChange(VersionCopies, req, &versionRaised{}))
+	req := RequestID(c.cfg.Random())
+	_, err := c.request(ctx, "alter", req, EncodeChange(Version6, req, &VersionRaised{}))
 	return err
 }
 
 // raiseVersion raises the cluster's version to the newest that all nodes support.
-func (f *fold) raiseVersion() {
+func (f *Fold) raiseVersion() {
 	least := VersionNewest
 	for i := range f.now.nodes {
 		if f.now.nodes[i].state != NodeDropped {
@@ -197,9 +197,9 @@ func (f *fold) raiseVersion() {
 }
 
 // raiseTo gives the cluster at least version v.
-func (f *fold) raiseTo(v ClusterVersion) {
-	if f.now.cluster < VersionCopies && v >= VersionCopies {
-		f.guessHandovers()
+func (f *Fold) raiseTo(v ClusterVersion) {
+	if f.now.cluster < Version6 && v >= Version6 {
+		f.guessBackfills()
 	}
 	f.now.cluster = max(f.now.cluster, v)
 }

@@ -13,23 +13,23 @@ import (
 // yet.
 type waiting struct {
 	mu sync.Mutex // guards what follows
-	on map[requestID]*waiter
+	on map[RequestID]*waiter
 }
 
 // waiter receives the outcome of a request.
 type waiter struct {
-	out  outcome
+	out  Outcome
 	done context.CancelFunc // ends the context that add returned
 }
 
 // add returns a waiter for req, and a context that ends when the outcome is there, or with
 // ctx.
-func (w *waiting) add(ctx context.Context, req requestID) (*waiter, context.Context) {
+func (w *waiting) add(ctx context.Context, req RequestID) (*waiter, context.Context) {
 	ctx, done := context.WithCancel(ctx)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.on == nil {
-		w.on = make(map[requestID]*waiter)
+		w.on = make(map[RequestID]*waiter)
 	}
 	w.on[req] = &waiter{done: done}
 	return w.on[req], ctx
@@ -37,7 +37,7 @@ func (w *waiting) add(ctx context.Context, req requestID) (*waiter, context.Cont
 
 // deliver passes an outcome to its waiter, if there is one. The fold's goroutine calls it
 // for every entry.
-func (w *waiting) deliver(req requestID, out outcome) {
+func (w *waiting) deliver(req RequestID, out Outcome) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if waiter := w.on[req]; waiter != nil {
@@ -55,7 +55,7 @@ func (w *waiting) abandon() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, waiter := range w.on {
-		waiter.out.err = &engine.Error{Op: "append", Stream: replication.SystemStream, Kind: engine.KindUnknown,
+		waiter.out.Err = &engine.Error{Op: "append", Stream: replication.SystemStream, Kind: engine.KindUnknown,
 			Err: ErrOvertaken, Hint: hintUnknown}
 		waiter.done()
 	}
@@ -63,7 +63,7 @@ func (w *waiting) abandon() {
 }
 
 // remove ends the wait for req; delivered is true if the outcome has arrived.
-func (w *waiting) remove(req requestID) (delivered bool) {
+func (w *waiting) remove(req RequestID) (delivered bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	waiter := w.on[req]

@@ -83,13 +83,13 @@ func (w *writer) release() error {
 // propose makes a change. It returns the outcome once this node's snapshot shows the
 // change. It tries again until the outcome is known or ctx ends. If the request is
 // appended twice by that, it counts once.
-func (c *Catalog) propose(ctx context.Context, op string, ch change) (outcome, error) {
-	req := requestID(c.cfg.Random())
-	return c.request(ctx, op, req, encodeChange(c.Snapshot().ClusterVersion(), req, ch))
+func (c *Catalog) propose(ctx context.Context, op string, ch Change) (Outcome, error) {
+	req := RequestID(c.cfg.Random())
+	return c.request(ctx, op, req, EncodeChange(c.Snapshot().ClusterVersion(), req, ch))
 }
 
 // request makes the change that body has. See propose.
-func (c *Catalog) request(ctx context.Context, op string, req requestID, body []byte) (outcome, error) {
+func (c *Catalog) request(ctx context.Context, op string, req RequestID, body []byte) (Outcome, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	waiter, undecided := c.waiting.add(ctx, req)
@@ -104,14 +104,14 @@ func (c *Catalog) request(ctx context.Context, op string, req requestID, body []
 		attempt.failed(err)
 		if engine.KindOf(err) == engine.KindDiskFull && !attempt.unknown {
 			c.waiting.remove(req)
-			return outcome{}, err
+			return Outcome{}, err
 		}
 		attempt.delay.Wait(undecided)
 	}
 	if c.waiting.remove(req) {
-		return waiter.out, waiter.out.err
+		return waiter.out, waiter.out.Err
 	}
-	return outcome{}, c.gaveUp(ctx, op, attempt)
+	return Outcome{}, c.gaveUp(ctx, op, attempt)
 }
 
 // awaitFolded waits until the fold has applied an entry that is committed, which ends

@@ -215,7 +215,7 @@ func (r *Reader) trim(ctx context.Context, last replication.EntryID) {
 	switch {
 	case last%every == 0:
 		req.First -= every / 32 // so that a replica that is a little behind keeps an entry too
-	case last == r.Tail()+1 && log.Handover.Open: // after a recovery, its members may wait for entries that none has
+	case last == r.Tail()+1 && log.Backfill.Open: // after a recovery, its members may wait for entries that none has
 	default:
 		return
 	}

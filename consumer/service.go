@@ -106,7 +106,7 @@ func (s Service) restart(ctx context.Context, d, stream catalog.Desc, from repli
 func (s Service) start(
 	ctx context.Context, stream catalog.Desc, from replication.EntryID, allowLost bool,
 ) (at catalog.Position, err error) {
-	if stream, err = s.Catalog.Gathered(ctx, stream); err != nil {
+	if stream, err = s.Catalog.AwaitRecovered(ctx, stream); err != nil {
 		return at, err
 	}
 	commit, err := s.Engine.ReadPoint(ctx, stream.ID, stream.Config)
@@ -177,7 +177,7 @@ func lag(p catalog.Progress, b engine.Bounds) uint64 {
 }
 
 func (s Service) bounds(ctx context.Context, stream catalog.Desc) (b engine.Bounds, err error) {
-	if stream, err = s.Catalog.Gathered(ctx, stream); err == nil {
+	if stream, err = s.Catalog.AwaitRecovered(ctx, stream); err == nil {
 		b, err = s.Engine.Bounds(ctx, stream.ID, stream.Config)
 	}
 	return b, stream.Ref().Named(err)

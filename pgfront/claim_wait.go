@@ -140,9 +140,9 @@ func (s *Server) holder(w engine.Writer) string {
 
 // tellOfEmbargo tells the client if its claim has to wait because the stream was recovered.
 func (s *session) tellOfEmbargo(desc catalog.Desc, mode engine.Mode) {
-	left := s.server.cfg.Catalog.Embargo(desc)
+	left := s.server.cfg.Catalog.LeaseWait(desc)
 	if left > 0 && mode != engine.NoWait && s.settings.Wants("NOTICE") {
-		s.tellOfWait(desc, "the leases of its lost replicas", catalog.EmbargoDetail(left))
+		s.tellOfWait(desc, "the leases of its lost replicas", catalog.LeaseWaitDetail(left))
 	}
 }
 

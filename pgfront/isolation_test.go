@@ -14,7 +14,7 @@ import (
 // TestSerializableBeforeUpgrade fails if a cluster whose sequencers cannot check a read refuses the append, makes it
 // without a warning, or makes it although the node can see that the stream has grown.
 func TestSerializableBeforeUpgrade(t *testing.T) {
-	s := &served{t: t, nodes: enginetest.New(t, 1), newest: catalog.VersionCopies}
+	s := &served{t: t, nodes: enginetest.New(t, 1), newest: catalog.Version6}
 	s.open(s.nodes.Nodes[0], foundersOf(s.nodes))
 	var notices string
 	rival, conn := s.connect(0), s.connect(0, func(c *pgx.ConnConfig) {

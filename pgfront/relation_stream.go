@@ -314,6 +314,6 @@ func wall(micros int64) int64 {
 // gathered returns once a stream does not wait for the end of a recovery.
 func (s *Server) gathered(ctx context.Context, id replication.StreamID) error {
 	d, _ := s.cfg.Catalog.Snapshot().StreamByID(id)
-	_, err := s.cfg.Catalog.Gathered(ctx, d)
+	_, err := s.cfg.Catalog.AwaitRecovered(ctx, d)
 	return err
 }

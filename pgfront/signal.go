@@ -29,7 +29,7 @@ func (q *querySession) TerminateBackend(pid int32) (bool, error) {
 func (s *session) signal(pid int32, signal activity.Signal) (bool, error) {
 	ctx, all := s.life.running(), s.server.activity
 	var nodes []catalog.Node
-	if snapshot := s.server.cfg.Catalog.Snapshot(); snapshot.ClusterVersion() >= catalog.VersionCopies {
+	if snapshot := s.server.cfg.Catalog.Snapshot(); snapshot.ClusterVersion() >= catalog.Version6 {
 		nodes = snapshot.Nodes()
 	}
 	other, unreachable := all.Find(ctx, nodes, pid)

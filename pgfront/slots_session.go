@@ -98,7 +98,7 @@ func (q *querySession) Senders(ctx context.Context) ([]pgcatalog.Sender, error) 
 // liveSessions lists the sessions of all nodes that are connected to this one, since a subscriber may be on any.
 func (s *session) liveSessions(ctx context.Context) []activity.Session {
 	now := s.server.cfg.Catalog.Snapshot()
-	if now.ClusterVersion() < catalog.VersionCopies {
+	if now.ClusterVersion() < catalog.Version6 {
 		return s.server.activity.Local.List()
 	}
 	nodes := slices.DeleteFunc(slices.Clone(now.Nodes()), func(n catalog.Node) bool { return !s.server.cfg.Alive(n.ID) })

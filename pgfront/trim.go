@@ -61,7 +61,7 @@ func trimStream(
 ) (*result, error) {
 	desc, err := adminSession{s}.FindStream(ctx, stmt, stmt.Stream, rights.Truncate) // fresh: it cannot be taken back
 	if err == nil {
-		desc, err = s.server.cfg.Catalog.Gathered(ctx, desc)
+		desc, err = s.server.cfg.Catalog.AwaitRecovered(ctx, desc)
 	}
 	if err != nil {
 		return nil, err

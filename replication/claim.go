@@ -388,7 +388,7 @@ func (w *Writer) riseLater(now Time) {
 // begin opens the term: new entries belong to it from here on. serve sends Begin to the
 // replicas that promised.
 func (w *Writer) begin(now Time) {
-	w.token = w.term
+	w.wonTerm = w.term
 	w.start, w.startAt = w.window.tail()+1, now
 	w.history = w.history.UpTo(w.window.tail()).Extend(w.term, w.start)
 	must(w.history.check() == nil, "I2", "stream %d: %v", w.cfg.Stream, w.history)

@@ -7,8 +7,8 @@ package replication
 //  1. w1 serves at term 5, and rises to 7. Only n3 promises that, and w1 dies
 //  2. w2 hears only of n1 and n2, and wins term 6. The next claim wins 7
 
-// Token is the last term that this claim has won and begun; 0 if there is none yet.
-func (w *Writer) Token() Term { return w.token }
+// WonTerm is the last term that this claim has won and begun; 0 if there is none yet.
+func (w *Writer) WonTerm() Term { return w.wonTerm }
 
 // RivalToken is the term of the claim that Refusal names, if that claim is known to have won
 // it; otherwise 0.

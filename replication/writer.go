@@ -87,7 +87,7 @@ type Writer struct {
 	newer Configuration // the configuration of the next term, if it is another
 
 	term    Term    // the term in force, or the one that the current round tries
-	token   Term    // see Token
+	wonTerm Term    // see WonTerm
 	history History // the history of the log in window; new entries belong to its last segment
 	window  window
 	start   EntryID // first entry of the term in force; nothing commits before a majority has all below it
@@ -128,7 +128,7 @@ func (w *Writer) ID() ClaimID { return w.cfg.Claim }
 // Phase is the present state of the writer.
 func (w *Writer) Phase() Phase { return w.phase }
 
-// Term is the term in force, or the term that the claim is trying to get. Clients are told Token.
+// Term is the term in force, or the term that the claim is trying to get. Clients are told WonTerm.
 func (w *Writer) Term() Term { return w.term }
 
 // Next is the id of the next proposed entry.

@@ -64,12 +64,12 @@ func (q *sequencer) eligible(s *catalog.Snapshot) (catalog.Desc, error) {
 	switch {
 	case !ok || !d.Shared:
 		return d, refusal(engine.KindNoStream, "It has been dropped.")
-	case d.Gathers():
+	case d.IsRecovering():
 		return d, refusal(engine.KindNoQuorum, "The stream is being recovered.")
 	case d.Restoring:
 		return d, refusal(engine.KindNoQuorum, catalog.RestoringDetail)
-	case cfg.Catalog.Embargo(d) > 0:
-		return d, refusal(engine.KindNoQuorum, catalog.EmbargoDetail(cfg.Catalog.Embargo(d)))
+	case cfg.Catalog.LeaseWait(d) > 0:
+		return d, refusal(engine.KindNoQuorum, catalog.LeaseWaitDetail(cfg.Catalog.LeaseWait(d)))
 	case !d.Config.Has(cfg.Self):
 		return d, refusal(engine.KindNotHere, "The stream's members are changing.")
 	}

@@ -138,7 +138,7 @@ func (b *addressBook) keep(c *catalog.Catalog, leave func(error)) {
 			replaced, changed := c.Watch(), b.net.Changed()
 			version := c.Snapshot().ClusterVersion()
 			b.version.Store(uint32(version))
-			upgraded := version >= catalog.VersionCopies
+			upgraded := version >= catalog.Version6
 			b.net.RequireIncarnations(upgraded)
 			if upgraded { // no node can go back to an older release any more
 				b.store.SeparateValues()

@@ -124,7 +124,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 		fmt.Fprint(r.out, "\nNothing is changed yet. To go on without these nodes, run the command again with --yes.\n")
 		return nil
 	}
-	if err := r.catalog.Recover(r.store, r.self.ID, lost, joined, rand.Uint64()); err != nil {
+	if err := catalog.Recover(r.catalog, r.store, r.self.ID, lost, joined, rand.Uint64()); err != nil {
 		return err
 	}
 	fmt.Fprintf(r.out, "\nStart node %s now, with its usual flags, and the other remaining nodes after it.\n", r.self.Name)
@@ -248,8 +248,8 @@ func (r *recovery) tell(left catalog.Left, joined []catalog.Node) {
 		line("", fmt.Sprintf("entries of %s, acknowledged ones among them: %s", plural.Count(n, "stream", "streams"), shortList(left.Partial)))
 		line("", "Usually the last ones; many more if the remaining replicas were behind, or still copying.")
 	}
-	if left.Embargo > 0 {
-		line("claims wait", fmt.Sprintf("for the leases that the lost nodes may have granted: up to %v from the start", left.Embargo))
+	if left.LeaseWait > 0 {
+		line("claims wait", fmt.Sprintf("for the leases that the lost nodes may have granted: up to %v from the start", left.LeaseWait))
 	}
 	if n := len(left.Gone); n > 0 {
 		line("lost", fmt.Sprintf("%s without a replica on the remaining nodes: %s", plural.Count(n, "stream", "streams"), shortList(left.Gone)))
@@ -259,7 +259,7 @@ func (r *recovery) tell(left catalog.Left, joined []catalog.Node) {
 
 // tellUpgrades names the remaining nodes whose release cannot read a recovered catalog.
 func (r *recovery) tellUpgrades(lost []replication.NodeID) {
-	old := slices.DeleteFunc(r.catalog.OlderThan(catalog.VersionCopies), func(n replication.NodeID) bool { return slices.Contains(lost, n) })
+	old := slices.DeleteFunc(r.catalog.OlderThan(catalog.Version6), func(n replication.NodeID) bool { return slices.Contains(lost, n) })
 	if len(old) > 0 {
 		fmt.Fprintf(r.out, "  %-16sStart %s with this release: the older one cannot read a recovered catalog.\n", "upgrade", r.names(old))
 	}

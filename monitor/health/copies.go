@@ -12,7 +12,7 @@ import (
 // logs yields everything that has replicas: the catalog, the streams, and the consumers, which count as streams here.
 func logs(snapshot *catalog.Snapshot) iter.Seq[catalog.Desc] {
 	return func(yield func(catalog.Desc) bool) {
-		if yield(snapshot.Kept(replication.SystemStream)) {
+		if yield(snapshot.DescribeAny(replication.SystemStream)) {
 			snapshot.Logs()(yield)
 		}
 	}
@@ -81,7 +81,7 @@ func (s *survey) census(viewer Viewer) census {
 		switch {
 		case d.ID == replication.SystemStream:
 			c.catalogDown = !available
-		case d.Gathers():
+		case d.IsRecovering():
 			c.recovering.add(&d, 0, viewer)
 			c.unavailable.add(&d, 0, viewer)
 		case !available:

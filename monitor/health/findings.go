@@ -140,7 +140,7 @@ func (d *diagnosis) availability() {
 		}
 		d.add(Finding{Status: Down, Problem: NoMajority, Reason: reason, NextStep: recovery}.about(unavailable))
 	case d.copies.recovering.all > 0:
-		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: catalog.HintGathering,
+		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: catalog.HintRecovering,
 			Reason: "Appends fail for " + unavailable.String() + ", and a recovery has not finished."}.about(unavailable))
 	case unavailable.all > 0:
 		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: recovery,
@@ -159,7 +159,7 @@ func (d *diagnosis) placement() {
 		}.about(g))
 	}
 	var moving group
-	for _, desc := range slices.Concat(d.snapshot.Moving(), d.snapshot.Filling()) {
+	for _, desc := range slices.Concat(d.snapshot.Moving(), d.snapshot.Backfilling()) {
 		moving.add(&desc, 0, d.viewer)
 	}
 	if moving.all > 0 {

@@ -57,7 +57,7 @@ func (d *diagnosis) choresOf(p Problem, nodes ...*nodeState) *group {
 	slices.Sort(ids)
 	g := new(group)
 	for _, id := range slices.Compact(ids) {
-		if desc := d.latest.Kept(id); p == VoidCopies || !d.dropped(&desc) {
+		if desc := d.latest.DescribeAny(id); p == VoidCopies || !d.dropped(&desc) {
 			g.add(&desc, 0, d.viewer)
 		}
 	}

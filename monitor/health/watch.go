@@ -57,7 +57,7 @@ func (c *Checker) lookAtStreams(snapshot *catalog.Snapshot, self replication.Nod
 	draining := func(n replication.NodeID) bool { return snapshot.StateOf(n) == catalog.NodeDraining }
 	for _, d := range c.cfg.Catalog.Waiting(snapshot) {
 		// Where a member has failed, the finding about that node or its copies says enough.
-		if d.Config.Old == nil && d.Config.Has(self) && (d.Request.Reverted || slices.ContainsFunc(d.Config.Members, draining)) {
+		if d.Config.Old == nil && d.Config.Has(self) && (d.PendingMove.Reverted || slices.ContainsFunc(d.Config.Members, draining)) {
 			found.add(MoveStuck, d.ID)
 		}
 	}

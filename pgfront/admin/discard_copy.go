@@ -35,7 +35,7 @@ func explainDiscard(
 	}
 	detail(top, "Safe", "no")
 	detail(top, "Reason", "A copy that is set aside may have entries that no member has.")
-	if copies := v.Catalog.Kept(ctx, snapshot, []replication.StreamID{id})[n.ID][id]; len(copies) > 0 {
+	if copies := v.Catalog.SetAside(ctx, snapshot, []replication.StreamID{id})[n.ID][id]; len(copies) > 0 {
 		c := slices.MaxFunc(copies, engine.Copy.Compare)
 		child := &query.ExplainNode{Type: "Copy", Relation: stream}
 		detail(child, "First Entry", fmt.Sprint(c.First))
@@ -48,7 +48,7 @@ func explainDiscard(
 
 // keptID finds a stream by the name that walle.replicas shows.
 func keptID(snapshot *catalog.Snapshot, name string) (replication.StreamID, error) {
-	id, ok := snapshot.KeptID(name)
+	id, ok := snapshot.FindAny(name)
 	if !ok {
 		return 0, &engine.Error{Op: "alter", Kind: engine.KindNoStream, Name: name}
 	}

@@ -87,7 +87,7 @@ func ExplainDropNode(ctx context.Context, s Session, stmt *DropNodeStmt) (*query
 	if err != nil {
 		return nil, err
 	}
-	held := snapshot.Replicas(n.ID) + len(snapshot.Lent(n.ID))
+	held := snapshot.Replicas(n.ID) + len(snapshot.StillNeeded(n.ID))
 	var lost []string
 	if stmt.Force {
 		if lost, err = needing(ctx, s.Cluster(), snapshot, n.ID); err != nil {
@@ -99,7 +99,7 @@ func ExplainDropNode(ctx context.Context, s Session, stmt *DropNodeStmt) (*query
 	if running {
 		detail(top, "Running", "yes")
 	}
-	stranded := s.Cluster().Catalog.Stranded(ctx, snapshot, n.ID)
+	stranded := s.Cluster().Catalog.Orphaned(ctx, snapshot, n.ID)
 	switch awaiting := snapshot.Awaiting(n.ID); {
 	case lost != nil:
 		detail(top, "Safe", "no")

@@ -89,7 +89,7 @@ func DropNode(ctx context.Context, s Session, stmt *DropNodeStmt) error {
 		if err == nil && other {
 			err = checkLoss(ctx, s.Cluster(), snapshot, n)
 		}
-		if err == nil && other && snapshot.Replicas(n.ID)+len(snapshot.Lent(n.ID)) > 0 && answers(ctx, s.Cluster(), n.ID) {
+		if err == nil && other && snapshot.Replicas(n.ID)+len(snapshot.StillNeeded(n.ID)) > 0 && answers(ctx, s.Cluster(), n.ID) {
 			err = errRuns(n.Name)
 		}
 		if err != nil {
@@ -185,8 +185,8 @@ func needing(
 ) ([]string, error) {
 	// A stream that is being recovered has no majority, and waits for this very decision. For one that has gone on
 	// without the node, it has been made.
-	held := slices.DeleteFunc(slices.Concat(snapshot.Held(node), snapshot.Lent(node)), func(d catalog.Desc) bool {
-		return d.Gathers() || slices.Contains(d.Handover.Lost, node)
+	held := slices.DeleteFunc(slices.Concat(slices.Collect(snapshot.Held(node)), snapshot.StillNeeded(node)), func(d catalog.Desc) bool {
+		return d.IsRecovering() || slices.Contains(d.Backfill.Lost, node)
 	})
 	needs := make([]bool, len(held))
 	if err := cluster.InParallel(ctx, len(held), func(i int) {

@@ -139,12 +139,12 @@ func planRecovery(ctx context.Context, v *cluster.View, d catalog.Desc, nodes []
 			Hint:    fmt.Sprintf("Name all that are left: RECOVER FROM %s.", strings.Join(all, ", ")),
 		}
 	}
-	if d.Gathering.Stale() { // its members may be others by now, and any remaining node may have its newest entries
+	if d.Recovering.Stale() { // its members may be others by now, and any remaining node may have its newest entries
 		return r, &pgerror.Error{
 			Code:    pgerrcode.ObjectNotInPrerequisiteState,
 			Message: fmt.Sprintf("%s \"%s\" is being recovered already", cluster.Noun(d), d.Name),
-			Detail:  v.Catalog.GatheringDetail(snapshot, d),
-			Hint:    catalog.HintGathering,
+			Detail:  v.Catalog.RecoveringDetail(snapshot, d),
+			Hint:    catalog.HintRecovering,
 		}
 	}
 	for _, n := range snapshot.Sources(d).Former { // its copy may have more than a new member has
@@ -171,7 +171,7 @@ func errSilentFormer(node string) error {
 }
 
 // longerVoid lists the nodes with void copies of d that are longer than the logs of all survivors.
-func (r recovery) longerVoid(d catalog.Desc, kept catalog.Kept) (nodes []replication.NodeID) {
+func (r recovery) longerVoid(d catalog.Desc, kept catalog.SetAside) (nodes []replication.NodeID) {
 	var last replication.EntryID
 	for _, status := range r.survivors {
 		last = max(last, status.Flush)
@@ -189,14 +189,14 @@ func (r recovery) longerVoid(d catalog.Desc, kept catalog.Kept) (nodes []replica
 // replicas first, and so does not miss one that is set aside meanwhile.
 func usableCopies(
 	ctx context.Context, v *cluster.View, snapshot *catalog.Snapshot, d catalog.Desc,
-) (map[replication.NodeID]replication.Status, catalog.Kept) {
+) (map[replication.NodeID]replication.Status, catalog.SetAside) {
 	usable := make(map[replication.NodeID]replication.Status)
 	if others := slices.DeleteFunc(snapshot.Remaining(), func(n replication.NodeID) bool { return d.Config.Has(n) || !v.Alive(n) }); len(others) > 0 {
 		for n, r := range v.Engine.ReportsOf(ctx, d.ID, d.Config, others) {
 			usable[n] = r.Status
 		}
 	}
-	kept := v.Catalog.Kept(ctx, snapshot, []replication.StreamID{d.ID})
+	kept := v.Catalog.SetAside(ctx, snapshot, []replication.StreamID{d.ID})
 	for n, streams := range kept {
 		for _, c := range streams[d.ID] {
 			if c.Usable() {

@@ -78,7 +78,7 @@ func (c *cursor) readBounds(ctx context.Context) (logical.Stream, error) {
 	view := c.manager.Cluster
 	var kept engine.Bounds
 	err := within(ctx, c.stream, func(ctx context.Context) (err error) {
-		if c.stream, err = view.Catalog.Gathered(ctx, c.stream); err != nil {
+		if c.stream, err = view.Catalog.AwaitRecovered(ctx, c.stream); err != nil {
 			return err
 		}
 		if c.commit, err = view.Engine.ReadPoint(ctx, c.stream.ID, c.stream.Config); err == nil {

@@ -18,7 +18,7 @@ import (
 func (w *schema) listAside(ctx context.Context, l listing) (rows [][]query.Value, frozen map[replicaKey]bool) {
 	var ids []replication.StreamID
 	for _, name := range l.names {
-		if id, ok := l.snapshot.KeptID(name.Str()); ok && !slices.Contains(ids, id) {
+		if id, ok := l.snapshot.FindAny(name.Str()); ok && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
@@ -26,12 +26,12 @@ func (w *schema) listAside(ctx context.Context, l listing) (rows [][]query.Value
 		return nil, nil
 	}
 	frozen = make(map[replicaKey]bool)
-	for n, streams := range w.cluster.Catalog.Kept(ctx, l.snapshot, ids) {
+	for n, streams := range w.cluster.Catalog.SetAside(ctx, l.snapshot, ids) {
 		for id, copies := range streams {
-			d := l.snapshot.Kept(id)
+			d := l.snapshot.DescribeAny(id)
 			for _, c := range copies {
 				replica := d.Config.Has(n) && !c.Void
-				if !w.session.Sees(&d) || replica && !d.Gathers() { // a damaged member has its row already
+				if !w.session.Sees(&d) || replica && !d.IsRecovering() { // a damaged member has its row already
 					continue
 				}
 				frozen[replicaKey{n, id}] = frozen[replicaKey{n, id}] || replica
@@ -52,7 +52,7 @@ func asideRow(d catalog.Desc, node string, c engine.Copy) []query.Value {
 	switch {
 	case c.Void || d.Config.Number == 0:
 		state = "void"
-	case d.Gathers():
+	case d.IsRecovering():
 		state = "recovering"
 	}
 	log := standing(engine.ReplicaStatus{Hosted: c.Damage == "", Status: c.Status(), Damage: c.Damage}, 0)

@@ -41,14 +41,14 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 		return nil, err
 	}
 	system, searches := snapshot.Searching()
-	recovers := func(d catalog.Desc) bool { return d.Gathers() || searches && d.ID == system.ID }
+	recovers := func(d catalog.Desc) bool { return d.IsRecovering() || searches && d.ID == system.ID }
 	waiting := slices.DeleteFunc(w.cluster.Catalog.Waiting(snapshot), recovers)
 	waits := make(map[replication.StreamID]bool, len(waiting))
 	for _, d := range waiting {
 		waits[d.ID] = true
 	}
 	// A stream has one row: the next change includes what is left of the last one.
-	filling := slices.DeleteFunc(snapshot.Filling(), func(d catalog.Desc) bool { return waits[d.ID] })
+	filling := slices.DeleteFunc(snapshot.Backfilling(), func(d catalog.Desc) bool { return waits[d.ID] })
 	moving := slices.Concat(snapshot.Moving(), filling)
 	if searches {
 		moving = slices.Insert(slices.DeleteFunc(moving, func(d catalog.Desc) bool { return d.ID == system.ID }), 0, system)
@@ -59,12 +59,12 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	if len(all) < changes { // operators take an empty result to mean that the next node may go
 		w.session.Warn(errUnseenChanges)
 	}
-	if snapshot.ClusterVersion() < catalog.VersionCopies {
+	if snapshot.ClusterVersion() < catalog.Version6 {
 		w.session.Warn(errUnrecordedChanges)
 	}
 	rows := make([][]query.Value, len(all))
 	return rows, cluster.InParallel(ctx, len(all), func(i int) {
-		if d := all[i]; i < len(moving) && (d.Config.Old == nil || d.Gathers()) {
+		if d := all[i]; i < len(moving) && (d.Config.Old == nil || d.IsRecovering()) {
 			rows[i] = w.handoverRow(ctx, snapshot, d)
 		} else {
 			rows[i] = w.changeRow(ctx, snapshot, d, i >= len(moving))
@@ -85,13 +85,13 @@ func (w *schema) changeRow(ctx context.Context, snapshot *catalog.Snapshot, d ca
 	}
 	old, members, state, detail := datum.TextArray(cluster.NodeNames(snapshot, d.Config.Old)), datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members)), "copying", silent
 	switch {
-	case waits && d.Config.Old == nil && d.Request.Reverted:
+	case waits && d.Config.Old == nil && d.PendingMove.Reverted:
 		old, members, state, missing = members, datum.Null, "waiting", 0
 		detail = "The change was reverted, and there are too few nodes to try it again. Add a node, or use ALTER STREAM … CANCEL."
 	case waits && d.Config.Old == nil:
 		old, members, state, missing = members, datum.Null, "waiting", 0
 		detail = "There is no other node for a replica. Add a node, or reduce the replicas."
-	case waits && d.Request.Reverted:
+	case waits && d.PendingMove.Reverted:
 		state, detail = "waiting", strings.TrimSpace("The change was reverted, and will be tried again. "+silent)
 	case waits:
 		state, detail = "waiting", "Other streams are moved first."
@@ -108,8 +108,8 @@ func (w *schema) changeRow(ctx context.Context, snapshot *catalog.Snapshot, d ca
 func (w *schema) handoverRow(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc) []query.Value {
 	sources := snapshot.Sources(d)
 	old := datum.TextArray(cluster.NodeNames(snapshot, slices.Concat(d.Config.Nodes(), sources.Former, sources.Lost)))
-	if d.Gathers() {
-		return []query.Value{datum.String(d.Label()), old, datum.Null, datum.String("recovering"), number(0), datum.String(w.cluster.Catalog.GatheringDetail(snapshot, d)),
+	if d.IsRecovering() {
+		return []query.Value{datum.String(d.Label()), old, datum.Null, datum.String("recovering"), number(0), datum.String(w.cluster.Catalog.RecoveringDetail(snapshot, d)),
 			number(snapshot.Factor(d)), datum.Null}
 	}
 	c := w.cluster.CopiesOf(ctx, d, cluster.AnyNode)

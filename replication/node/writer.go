@@ -218,7 +218,7 @@ func (w *Writer) due() replication.Time {
 func (w *Writer) publish() {
 	w.setStatus(WriterStatus{
 		Phase:      w.machine.Phase(),
-		Term:       w.machine.Token(),
+		Term:       w.machine.WonTerm(),
 		Next:       w.machine.Next(),
 		NextTerm:   w.machine.NextTerm(),
 		TailAt:     w.machine.TailAt(),

@@ -80,4 +80,4 @@ func (w *world) describe(c replication.Configuration) string {
 }
 
 // factor is the stream's replication factor.
-func (s stage) factor() int { return max(len(s.Config.Members), s.Recovery.Replicas) }
+func (s stage) factor() int { return max(len(s.Config.Members), s.Recovery.TargetReplicas) }

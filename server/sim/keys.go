@@ -57,7 +57,7 @@ func (c *keyClient) act(p *process) {
 	case 1:
 		p.files.damage(c.random)
 	default:
-		if _, err := s.catalog.Gathered(ctx, d); err == nil {
+		if _, err := s.catalog.AwaitRecovered(ctx, d); err == nil {
 			_ = c.compare(ctx, s, d) // reads may fail during faults
 		}
 	}

@@ -129,7 +129,7 @@ func (l *catalogLog) stages(recovered bool) map[replication.StreamID][]stage {
 
 // described returns all streams of a catalog, the system stream among them.
 func described(s *catalog.Snapshot) map[replication.StreamID]catalog.Desc {
-	all := map[replication.StreamID]catalog.Desc{replication.SystemStream: s.Kept(replication.SystemStream)}
+	all := map[replication.StreamID]catalog.Desc{replication.SystemStream: s.DescribeAny(replication.SystemStream)}
 	for d := range s.Logs() {
 		all[d.ID] = d
 	}

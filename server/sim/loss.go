@@ -87,7 +87,7 @@ func (s *session) recover(ctx context.Context, d catalog.Desc, named []*host) er
 	w := s.process.host.world
 	reports := s.engine.Reports(ctx, d.ID, d.Config)
 	answers := func(n replication.NodeID) bool { _, ok := reports[n]; return ok }
-	if d.Gathers() || d.Config.Majority(answers) || !slices.Equal(w.hostsOf(d.Config, func(h *host) bool { return answers(h.self.ID) }), named) {
+	if d.IsRecovering() || d.Config.Majority(answers) || !slices.Equal(w.hostsOf(d.Config, func(h *host) bool { return answers(h.self.ID) }), named) {
 		return fmt.Errorf("%d replicas answer, and %v are named", len(reports), named)
 	}
 	survivors := slices.Concat(named, s.formerMembers(ctx, d))
@@ -113,7 +113,7 @@ func (s *session) formerMembers(ctx context.Context, d catalog.Desc) (hosts []*h
 		return nil
 	}
 	reports := s.engine.ReportsOf(ctx, d.ID, d.Config, others)
-	kept := s.catalog.Kept(ctx, snapshot, []replication.StreamID{d.ID})
+	kept := s.catalog.SetAside(ctx, snapshot, []replication.StreamID{d.ID})
 	for _, n := range others {
 		if _, ok := reports[n]; ok || slices.ContainsFunc(kept[n][d.ID], engine.Copy.Usable) {
 			hosts = append(hosts, s.process.host.world.hostOf(n))
@@ -161,5 +161,5 @@ func (h *host) recoverCatalog(lost []*host) error {
 		}
 	}
 	defer w.ledger.excuse(h, replication.SystemStream, w.now()) // the recovery undoes a DROP that may have failed
-	return s.Recover(disk, h.self.ID, named, joined, w.chance(forNonces).Uint64())
+	return catalog.Recover(s, disk, h.self.ID, named, joined, w.chance(forNonces).Uint64())
 }

@@ -122,7 +122,7 @@ func (o *operator) discard() {
 	w := o.world
 	o.try(func(ctx context.Context) error {
 		s := o.session.catalog.Snapshot()
-		kept := o.session.catalog.Kept(ctx, s, nil)
+		kept := o.session.catalog.SetAside(ctx, s, nil)
 		for _, n := range s.Nodes() {
 			if ids := slices.Sorted(maps.Keys(kept[n.ID])); len(ids) > 0 {
 				id := ids[0]
@@ -294,7 +294,7 @@ func (o *operator) recoverWithout(d catalog.Desc, gone, survivors []*host) {
 	w.within(commandTimeout, func() (behind []string) {
 		for _, p := range w.processes() {
 			if _, c := p.parts(); c != nil {
-				if now, ok := c.Snapshot().StreamByID(d.ID); ok && now.Config.Number <= d.Config.Number && !now.Gathers() {
+				if now, ok := c.Snapshot().StreamByID(d.ID); ok && now.Config.Number <= d.Config.Number && !now.IsRecovering() {
 					behind = append(behind, p.String())
 				}
 			}

@@ -15,21 +15,21 @@ import (
 // replaced, each member has all entries, and no other node keeps a copy that the members make needless.
 func (w *world) unsettled() (found []string) {
 	s, living := w.newest(), w.living()
-	filling := s.Filling()
+	filling := s.Backfilling()
 	if _, searches := s.Searching(); searches {
 		found = append(found, "the recovery of the catalog waits for a node to search its disk")
 	}
 	for _, d := range described(s) {
 		lost := slices.ContainsFunc(d.Config.Members, w.isLost)
-		short := lost || d.Recovery.Replicas > len(d.Config.Members)
+		short := lost || d.Recovery.TargetReplicas > len(d.Config.Members)
 		spare := len(living) > len(d.Config.Members) || lost && len(living) == len(d.Config.Members) // lost members are replaced all at once
 		var left []string
 		switch {
-		case d.Config.Old != nil || d.Gathers():
+		case d.Config.Old != nil || d.IsRecovering():
 			left = []string{"its members still change"}
 		case w.hole(d) > 0:
 			left = []string{"it is not trimmed beyond the entries that no disk has"}
-		case d.Request.Reverted && !lost && !slices.ContainsFunc(d.Request.Members, w.isLost) && len(living) >= len(d.Request.Members):
+		case d.PendingMove.Reverted && !lost && !slices.ContainsFunc(d.PendingMove.Members, w.isLost) && len(living) >= len(d.PendingMove.Members):
 			left = []string{"its reverted change is not tried again"}
 		case short && spare && d.ID != replication.SystemStream:
 			left = []string{"it does not get the replicas that it lacks"}

@@ -28,7 +28,7 @@ func TestReadDuringRecovery(t *testing.T) {
 	beginRecovery := func(s *scene, d catalog.Desc) {
 		c := s.on(1).catalog
 		s.world.calls.start("RECOVER FROM", func() { _, _ = c.RecoverStream(s.Context(), d, idsOf(s.hosts(7))) })
-		s.await("n6 knows of the recovery", func() bool { now, _ := s.on(6).catalog.Snapshot().Stream("s"); return now.Gathers() })
+		s.await("n6 knows of the recovery", func() bool { now, _ := s.on(6).catalog.Snapshot().Stream("s"); return now.IsRecovering() })
 	}
 	read := func(s *scene, d catalog.Desc) {
 		s.connect(6, 7)

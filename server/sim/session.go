@@ -176,7 +176,7 @@ func (s *session) read(ctx context.Context, name string, linearizable bool) ([]e
 	}
 	for began := time.Now(); ; {
 		var entries []entry
-		_, err := s.catalog.Gathered(ctx, d)
+		_, err := s.catalog.AwaitRecovered(ctx, d)
 		if err == nil && linearizable {
 			_, err = s.engine.ReadPoint(ctx, d.ID, d.Config)
 		}
@@ -215,7 +215,7 @@ func (s *session) scan(ctx context.Context, d catalog.Desc) (entries []entry, er
 func (s *session) trim(ctx context.Context, name string, first replication.EntryID) (catalog.Desc, error) {
 	d, err := s.stream(ctx, name, s.catalog.Fresh) // a trim cannot be undone
 	if err == nil {
-		d, err = s.catalog.Gathered(ctx, d)
+		d, err = s.catalog.AwaitRecovered(ctx, d)
 	}
 	if err != nil {
 		return d, err

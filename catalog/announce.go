@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 )
@@ -17,7 +18,7 @@ func (c *Catalog) announce(ctx context.Context) {
 		return
 	}
 	close(c.announced)
-	for replaced := c.Watch(); c.Snapshot().ClusterVersion() < VersionPlacement; replaced = c.Watch() {
+	for replaced := c.Watch(); c.Snapshot().ClusterVersion() < state.VersionPlacement; replaced = c.Watch() {
 		select {
 		case <-replaced:
 		case <-ctx.Done():
@@ -62,14 +63,6 @@ func RefusedBy(err error) (*RefusedError, bool) {
 	return &RefusedError{strings.TrimSpace(e.Detail + " " + e.Hint)}, true
 }
 
-// As returns n as a catalog of a cluster version has it.
-func (n Node) As(v ClusterVersion) Node {
-	if v < VersionPlacement {
-		n.Region, n.Zone = "", ""
-	}
-	return n
-}
-
 func (c *Catalog) announceOnce(ctx context.Context) error {
 	s, err := c.Refresh(ctx)
 	if engine.KindOf(err) == engine.KindNoQuorum {
@@ -84,14 +77,14 @@ func (c *Catalog) announceOnce(ctx context.Context) error {
 	if err := s.Refusal(c.cfg.Self); err != nil {
 		return err
 	}
-	_, err = c.propose(ctx, "announce", &NodeAnnounced{Node: c.cfg.Self})
+	_, err = c.propose(ctx, "announce", &state.NodeAnnounced{Node: c.cfg.Self})
 	return err
 }
 
 // announceThrough asks another node to announce this one. A node that has moved may reach
 // too few others, and those of older releases learn its new address only from the catalog.
 func (c *Catalog) announceThrough(ctx context.Context, alone error) error {
-	body := EncodeNode(c.Snapshot().ClusterVersion(), c.cfg.Self)
+	body := state.EncodeNode(c.Snapshot().ClusterVersion(), c.cfg.Self)
 	for _, n := range c.Snapshot().Nodes() {
 		if n.ID == c.cfg.Self.ID {
 			continue
@@ -111,9 +104,9 @@ func (c *Catalog) announceThrough(ctx context.Context, alone error) error {
 
 // serveAnnounce announces another node, which cannot do it itself.
 func (c *Catalog) serveAnnounce(ctx context.Context, body []byte) error {
-	n, err := DecodeNode(VersionPlacement, body)
+	n, err := state.DecodeNode(state.VersionPlacement, body)
 	if err != nil {
-		n, err = DecodeNode(VersionFirst, body) // from a node that does not know that all are upgraded
+		n, err = state.DecodeNode(state.VersionFirst, body) // from a node that does not know that all are upgraded
 	}
 	if err != nil {
 		return &engine.Error{Op: "announce", Kind: engine.KindInvalid, Err: err}
@@ -121,20 +114,6 @@ func (c *Catalog) serveAnnounce(ctx context.Context, body []byte) error {
 	if known, ok := c.Snapshot().NodeByID(n.ID); ok && known == n {
 		return nil
 	}
-	_, err = c.propose(ctx, "announce", &NodeAnnounced{Node: n})
+	_, err = c.propose(ctx, "announce", &state.NodeAnnounced{Node: n})
 	return err
-}
-
-// EncodeNode returns n in the format of a cluster version.
-func EncodeNode(as ClusterVersion, n Node) []byte {
-	e := &encoder{as: as}
-	e.node(&n)
-	return e.buf
-}
-
-// DecodeNode is the inverse of EncodeNode.
-func DecodeNode(as ClusterVersion, buf []byte) (n Node, err error) {
-	d := &decoder{buf: buf, as: as}
-	d.node(&n)
-	return n, d.finish()
 }

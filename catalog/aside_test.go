@@ -7,14 +7,15 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
 
 // placed creates stream s on some nodes, with entries that all of them have.
-func (f *fixture) placed(members []string, texts ...string) catalog.Desc {
+func (f *fixture) placed(members []string, texts ...string) state.Desc {
 	f.t.Helper()
-	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: members, Lease: catalog.LeaseMin})
+	d, _, err := f.catalogs[0].CreateStream(f.ctx, state.CreateRequest{Name: "s", Members: members, Lease: state.LeaseMin})
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -25,7 +26,7 @@ func (f *fixture) placed(members []string, texts ...string) catalog.Desc {
 }
 
 // settled waits until a stream has all its members, and node i knows that they are complete.
-func (f *fixture) settled(i int, name string, members int) (d catalog.Desc) {
+func (f *fixture) settled(i int, name string, members int) (d state.Desc) {
 	f.t.Helper()
 	f.await("complete members", func() bool {
 		d, _ = f.catalogs[i].Snapshot().Stream(name)
@@ -34,7 +35,7 @@ func (f *fixture) settled(i int, name string, members int) (d catalog.Desc) {
 	return d
 }
 
-func (f *fixture) wantEntries(i int, d catalog.Desc, want ...string) {
+func (f *fixture) wantEntries(i int, d state.Desc, want ...string) {
 	f.t.Helper()
 	if got := f.read(i, d); !slices.Equal(got, want) {
 		f.t.Errorf("n%d reads %q, not %q", i+1, got, want)
@@ -181,7 +182,7 @@ func TestSurvivorStaysFrozen(t *testing.T) {
 }
 
 // readAside returns the entries of the copy that is set aside on node i.
-func (f *fixture) readAside(i int, d catalog.Desc) (texts []string) {
+func (f *fixture) readAside(i int, d state.Desc) (texts []string) {
 	f.t.Helper()
 	scan, err := f.Nodes[i].Engine.Read(f.ctx, engine.ReadRequest{Stream: d.ID, Local: true, Aside: true})
 	if err != nil {
@@ -207,13 +208,13 @@ func TestRecoverOldCatalog(t *testing.T) {
 	all := f.agree()
 	f.copied(replication.SystemStream, all.System(), all.Version())
 	f.kill(0)
-	if _, err := f.catalogs[1].MoveStream(f.ctx, "s", catalog.Placement{Members: []string{"n2", "n3", "n4"}}); err != nil {
+	if _, err := f.catalogs[1].MoveStream(f.ctx, "s", state.Placement{Members: []string{"n2", "n3", "n4"}}); err != nil {
 		t.Fatal(err)
 	}
 	moved := f.settled(3, "s", 3)
 	f.append(3, moved, "after")
 	f.copied(moved.ID, moved.Config, 2)
-	unknown, _, err := f.catalogs[3].CreateStream(f.ctx, catalog.CreateRequest{Name: "unknown", Members: []string{"n4"}})
+	unknown, _, err := f.catalogs[3].CreateStream(f.ctx, state.CreateRequest{Name: "unknown", Members: []string{"n4"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -225,7 +226,7 @@ func TestRecoverOldCatalog(t *testing.T) {
 	f.open(0)
 	_, _, err = f.catalogs[0].Claim(f.ctx, "s", engine.Wait, nil)
 	wantKind(t, err, engine.KindNoQuorum)
-	if _, err := f.catalogs[0].ChangeNode(f.ctx, "n4", catalog.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
+	if _, err := f.catalogs[0].ChangeNode(f.ctx, "n4", state.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
 		t.Fatalf("the node for which the recovery waits is dropped without force: %v", err)
 	}
 	if len(f.catalogs[0].Snapshot().StillNeeded(f.Nodes[3].Peer.ID)) != 1 {
@@ -250,7 +251,7 @@ func TestDropNodeWithVoidCopy(t *testing.T) {
 	if _, err := c.RecoverStream(f.ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID}); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := c.ChangeNode(f.ctx, "n4", catalog.NodeDraining, false); err != nil {
+	if _, err := c.ChangeNode(f.ctx, "n4", state.NodeDraining, false); err != nil {
 		t.Fatal(err)
 	}
 	f.start(3)
@@ -258,7 +259,7 @@ func TestDropNodeWithVoidCopy(t *testing.T) {
 	s := f.agree()
 	n4, _ := s.Node("n4")
 	f.await("a connection", func() bool { return f.alive(0)(n4.ID) })
-	_, err := c.ChangeNode(f.ctx, "n4", catalog.NodeDropped, false)
+	_, err := c.ChangeNode(f.ctx, "n4", state.NodeDropped, false)
 	if e := wantKind(t, err, engine.KindNodeInUse); e.Hint != catalog.HintOrphaned {
 		t.Fatal(e.Detail)
 	}
@@ -266,7 +267,7 @@ func TestDropNodeWithVoidCopy(t *testing.T) {
 		t.Fatal(err)
 	}
 	f.close(3)
-	if _, err := c.ChangeNode(f.ctx, "n4", catalog.NodeDropped, false); err != nil {
+	if _, err := c.ChangeNode(f.ctx, "n4", state.NodeDropped, false); err != nil {
 		t.Fatal(err)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 )
 
@@ -14,7 +15,7 @@ import (
 type answer struct {
 	addr   string
 	number uint64 // of its cluster
-	nodes  []Node
+	nodes  []state.Node
 	err    error
 }
 
@@ -65,9 +66,9 @@ func (c *Catalog) identify(ctx context.Context, addresses []string) (uint64, err
 		switch {
 		case a.err != nil:
 		case a.number == c.cfg.Number:
-			return 0, Invalid(fmt.Sprintf("%s is a node of this cluster.", a.addr), "Give the addresses of another cluster. To name this one, use ALTER CLUSTER walle RENAME TO.")
+			return 0, state.Invalid(fmt.Sprintf("%s is a node of this cluster.", a.addr), "Give the addresses of another cluster. To name this one, use ALTER CLUSTER walle RENAME TO.")
 		case a.number != found.number:
-			return 0, Invalid(fmt.Sprintf("%s and %s are nodes of two clusters.", found.addr, a.addr), "Give each cluster a name of its own.")
+			return 0, state.Invalid(fmt.Sprintf("%s and %s are nodes of two clusters.", found.addr, a.addr), "Give each cluster a name of its own.")
 		}
 	}
 	return found.number, err

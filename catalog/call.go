@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -192,7 +193,7 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 	for _, n := range c.others() {
 		asking.Go(func() {
 			body, err := c.cfg.Peers.Call(ctx, n, methodSystem, nil)
-			info, malformed := DecodeSystemInfo(body)
+			info, malformed := state.DecodeSystemInfo(body)
 			if err != nil || malformed != nil || info.Config.Number <= 1 {
 				return
 			}
@@ -237,7 +238,7 @@ func (c *Catalog) serveSystem() []byte {
 	return c.heardSystem.Load().body
 }
 
-func systemOf(s *Snapshot) *systemAnswer {
+func systemOf(s *state.Snapshot) *systemAnswer {
 	return &systemAnswer{s.System().Number, s.EncodeSystemInfo()}
 }
 
@@ -273,39 +274,8 @@ func (c *Catalog) others() (others []replication.NodeID) {
 	return others
 }
 
-// SystemInfo is what a node tells one that cannot read the system stream: where that is, and how to reach all nodes.
-type SystemInfo struct {
-	Config   replication.Configuration
-	Recovery Recovery
-	Nodes    []Node
-}
-
-// EncodeSystemInfo returns the SystemInfo of s, encoded.
-func (s *Snapshot) EncodeSystemInfo() []byte {
-	e := &encoder{as: VersionNewest}
-	e.configuration(s.system)
-	e.recovery(s.recovery)
-	e.uvarint(uint64(len(s.nodes)))
-	for i := range s.nodes {
-		e.node(&s.nodes[i].Node)
-	}
-	return e.buf
-}
-
-// DecodeSystemInfo is the inverse of EncodeSystemInfo.
-func DecodeSystemInfo(buf []byte) (SystemInfo, error) {
-	d := &decoder{buf: buf, as: VersionNewest}
-	info := SystemInfo{Config: d.configuration(), Recovery: d.recovery()}
-	for n := d.uvarint(); n > 0 && !d.bad; n-- {
-		var node Node
-		d.node(&node)
-		info.Nodes = append(info.Nodes, node)
-	}
-	return info, d.finish()
-}
-
 func checkChange(body []byte) error {
-	if _, _, err := DecodeChange(body); err != nil {
+	if _, _, err := state.DecodeChange(body); err != nil {
 		return &engine.Error{Op: "append", Kind: engine.KindInvalid, Err: err}
 	}
 	return nil
@@ -315,7 +285,7 @@ func checkChange(body []byte) error {
 func (c *Catalog) serveReached(ctx context.Context, body []byte) error {
 	version, size := binary.Uvarint(body)
 	if size <= 0 || size < len(body) {
-		return &engine.Error{Op: "call", Kind: engine.KindInvalid, Err: ErrMalformed}
+		return &engine.Error{Op: "call", Kind: engine.KindInvalid, Err: state.ErrMalformed}
 	}
 	_, err := c.waitVersion(ctx, replication.EntryID(version))
 	return err

@@ -5,12 +5,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -22,17 +21,17 @@ type Config struct {
 	Meta   Meta
 	Peers  Peers
 	// Self is this node, as it is announced to the others. Its Newest is VersionNewest by default.
-	Self Node
+	Self state.Node
 	// Founders are the nodes that formed the cluster. All nodes have the same list, and it
 	// never changes, except for the addresses.
-	Founders []Node
+	Founders []state.Node
 	Random   func() uint64
 	// Others lists the nodes that Peers can reach. A new node's catalog has only the founders,
 	// which may all have left. nil means the nodes of the catalog.
 	Others func() []replication.NodeID
 	// Met is called with the nodes of the cluster as another node knows them, while this node
 	// cannot read the system stream: it may be on nodes that this one has never met. May be nil.
-	Met func([]Node)
+	Met func([]state.Node)
 	// OnFatal is called, at most once, when the catalog cannot follow the system stream
 	// any more. A *RefusedError says that the node does not belong to the cluster.
 	OnFatal func(error)
@@ -66,7 +65,7 @@ type Config struct {
 	Number uint64
 	// Ask asks the node at an address, which may be of another cluster, for the number of its cluster
 	// and for the nodes there that serve clients. nil: other clusters cannot be reached.
-	Ask func(ctx context.Context, addr string) (number uint64, nodes []Node, err error)
+	Ask func(ctx context.Context, addr string) (number uint64, nodes []state.Node, err error)
 }
 
 // Meta keeps small records on the node's disk.
@@ -93,7 +92,7 @@ func (c *Config) complete() error {
 	fatal, once := c.OnFatal, new(sync.Once)
 	c.OnFatal = func(err error) { once.Do(func() { fatal(err) }) }
 	if c.Met == nil {
-		c.Met = func([]Node) {}
+		c.Met = func([]state.Node) {}
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -123,14 +122,14 @@ func (c *Config) complete() error {
 		c.Links = func() <-chan struct{} { return nil }
 	}
 	if c.Ask == nil {
-		c.Ask = func(context.Context, string) (uint64, []Node, error) {
+		c.Ask = func(context.Context, string) (uint64, []state.Node, error) {
 			return 0, nil, errors.New("this node does not ask other clusters")
 		}
 	}
 	if c.RetainEvery == 0 {
 		c.RetainEvery = 3 * time.Minute
 	}
-	c.Self.Newest = cmp.Or(c.Self.Newest, VersionNewest)
+	c.Self.Newest = cmp.Or(c.Self.Newest, state.VersionNewest)
 	return nil
 }
 
@@ -157,8 +156,8 @@ type Catalog struct {
 	saved     atomic.Uint64        // the version on disk
 	saves     chan struct{}        // capacity 1: signals that the catalog was saved
 
-	heardSystem atomic.Pointer[systemAnswer] // the newest that findSystem has got, or that was committed here at the start
-	undone      atomic.Pointer[Snapshot]     // this node's catalog before a recovery undid changes in it, until search has used it
+	heardSystem atomic.Pointer[systemAnswer]   // the newest that findSystem has got, or that was committed here at the start
+	undone      atomic.Pointer[state.Snapshot] // this node's catalog before a recovery undid changes in it, until search has used it
 
 	leaseWaits leaseWaits
 	limited    limited
@@ -168,20 +167,8 @@ type Catalog struct {
 
 // current is a snapshot with a channel that is closed when a newer one replaces it.
 type current struct {
-	snapshot *Snapshot
+	snapshot *state.Snapshot
 	replaced chan struct{}
-}
-
-// SystemConfiguration returns the configuration of the system stream of a cluster with
-// these founders.
-func SystemConfiguration(founders []Node) replication.Configuration {
-	byName := slices.SortedFunc(slices.Values(founders), func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
-	c := replication.Configuration{Number: 1}
-	for _, n := range byName[:min(len(byName), SystemReplicasDefault)] {
-		c.Members = append(c.Members, n.ID)
-	}
-	slices.Sort(c.Members)
-	return c
 }
 
 // Open loads the catalog that this node saved last, and follows the system stream from
@@ -195,7 +182,7 @@ func Open(cfg Config) (*Catalog, error) {
 		announced: make(chan struct{}), caughtUp: make(chan struct{}), saves: make(chan struct{}, 1),
 		limited:     limited{some: make(chan struct{}, 1), streams: make(map[replication.StreamID]bool)},
 		rightsQueue: rightsQueue{running: make(chan struct{}, 1)},
-		leaseWaits:  leaseWaits{begun: make(chan struct{}, 1), ends: make(map[RecoveryID]time.Time)},
+		leaseWaits:  leaseWaits{begun: make(chan struct{}, 1), ends: make(map[state.RecoveryID]time.Time)},
 	}
 	f, err := c.load()
 	if err != nil {
@@ -271,10 +258,10 @@ func (c *Catalog) Close() error {
 func (c *Catalog) CaughtUp() <-chan struct{} { return c.caughtUp }
 
 // Snapshot returns the catalog as this node knows it now.
-func (c *Catalog) Snapshot() *Snapshot { return c.current.Load().snapshot }
+func (c *Catalog) Snapshot() *state.Snapshot { return c.current.Load().snapshot }
 
 // show makes s the current snapshot.
-func (c *Catalog) show(s *Snapshot) {
+func (c *Catalog) show(s *state.Snapshot) {
 	old := c.current.Swap(&current{snapshot: s, replaced: make(chan struct{})})
 	close(old.replaced)
 }

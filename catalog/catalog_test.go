@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
@@ -57,16 +58,16 @@ func foundedBy(t testing.TB, n, founders, saves int) *fixture {
 // open opens the catalog of a running node.
 func (f *fixture) open(i int) {
 	f.t.Helper()
-	var founders []catalog.Node
+	var founders []state.Node
 	for _, n := range f.Nodes[:f.founders] {
-		founders = append(founders, catalog.Node{ID: n.Peer.ID, Name: n.Peer.Name})
+		founders = append(founders, state.Node{ID: n.Peer.ID, Name: n.Peer.Name})
 	}
 	n := f.Nodes[i]
 	c, err := catalog.Open(catalog.Config{
 		Engine: n.Engine, Meta: n.Store, Peers: n.Net, Founders: founders, Others: f.ids, Random: rand.Uint64, Lease: 500 * time.Millisecond, Number: 1, Ask: f.abroad.ask,
 		SavePause: cmp.Or(f.savePause, time.Hour),
 		SaveEvery: f.saves, KeepChanges: f.saves, KeepBytes: f.keepBytes, Alive: f.alive(i), Links: n.Net.Changed,
-		Self: catalog.Node{ID: n.Peer.ID, Name: n.Peer.Name, PeerAddr: n.Peer.Addr, SQLAddr: "sql of " + n.Peer.Name, Version: "test", Zone: f.zones[i]},
+		Self: state.Node{ID: n.Peer.ID, Name: n.Peer.Name, PeerAddr: n.Peer.Addr, SQLAddr: "sql of " + n.Peer.Name, Version: "test", Zone: f.zones[i]},
 		OnFatal: func(err error) {
 			if f.refused != nil && engine.KindOf(err) != engine.KindShuttingDown {
 				f.refused <- err
@@ -118,9 +119,9 @@ func (f *fixture) start(i int) {
 	f.open(i)
 }
 
-func (f *fixture) create(i int, name string) catalog.Desc {
+func (f *fixture) create(i int, name string) state.Desc {
 	f.t.Helper()
-	d, created, err := f.catalogs[i].CreateStream(f.ctx, catalog.CreateRequest{Name: name})
+	d, created, err := f.catalogs[i].CreateStream(f.ctx, state.CreateRequest{Name: name})
 	if err != nil || !created {
 		f.t.Fatalf("create %q on n%d: created %v, %v", name, i+1, created, err)
 	}
@@ -128,14 +129,14 @@ func (f *fixture) create(i int, name string) catalog.Desc {
 }
 
 // agree waits until all running nodes have the same catalog.
-func (f *fixture) agree() *catalog.Snapshot {
+func (f *fixture) agree() *state.Snapshot {
 	f.t.Helper()
 	for _, c := range f.catalogs {
 		if c != nil {
 			<-c.Announced() // otherwise a node may not have announced itself yet
 		}
 	}
-	var first *catalog.Snapshot
+	var first *state.Snapshot
 	for i, c := range f.catalogs {
 		if c == nil {
 			continue
@@ -158,7 +159,7 @@ func (f *fixture) agree() *catalog.Snapshot {
 	return first
 }
 
-func describe(s *catalog.Snapshot) string {
+func describe(s *state.Snapshot) string {
 	var b strings.Builder
 	for d := range s.Streams() {
 		d.Named = 0 // Named depends on the node's start
@@ -211,7 +212,7 @@ func TestStreams(t *testing.T) {
 		if got, ok := c.Snapshot().Stream(name); !ok || got.ID != d.ID {
 			t.Fatalf("created %+v, the snapshot has %+v", d, got)
 		}
-		if len(d.Config.Members) != 3 || d.Lease != catalog.LeaseDefault || time.Since(d.CreatedAt) > time.Minute {
+		if len(d.Config.Members) != 3 || d.Lease != state.LeaseDefault || time.Since(d.CreatedAt) > time.Minute {
 			t.Fatalf("created %+v", d)
 		}
 		claim, err := f.Nodes[i].Engine.Claim(f.ctx, engine.ClaimRequest{Stream: d.ID, Config: d.Config, Lease: time.Second})
@@ -221,9 +222,9 @@ func TestStreams(t *testing.T) {
 		claim.Drop()
 	}
 	f.agree()
-	_, _, err := f.catalogs[2].CreateStream(f.ctx, catalog.CreateRequest{Name: "s0"})
+	_, _, err := f.catalogs[2].CreateStream(f.ctx, state.CreateRequest{Name: "s0"})
 	wantKind(t, err, engine.KindExists)
-	d, created, err := f.catalogs[2].CreateStream(f.ctx, catalog.CreateRequest{Name: "s0", IfNotExists: true})
+	d, created, err := f.catalogs[2].CreateStream(f.ctx, state.CreateRequest{Name: "s0", IfNotExists: true})
 	if err != nil || created || d.Name != "s0" {
 		t.Fatalf("%+v, %v, %v", d, created, err)
 	}
@@ -260,7 +261,7 @@ func TestAlter(t *testing.T) {
 	wantKind(t, err, engine.KindExists)
 	_, err = f.catalogs[2].AlterStream(f.ctx, catalog.AlterRequest{Name: "a", Rename: "x"})
 	wantKind(t, err, engine.KindNoStream)
-	long := 2 * catalog.LeaseMax
+	long := 2 * state.LeaseMax
 	_, err = f.catalogs[2].AlterStream(f.ctx, catalog.AlterRequest{Name: "c", Lease: &long})
 	wantKind(t, err, engine.KindInvalid)
 	f.agree()
@@ -268,7 +269,7 @@ func TestAlter(t *testing.T) {
 
 func TestCreateRefused(t *testing.T) {
 	f := newFixture(t, 3)
-	for _, req := range []catalog.CreateRequest{
+	for _, req := range []state.CreateRequest{
 		{Name: ""},
 		{Name: string(make([]byte, 64))},
 		{Name: "a\xffb"},
@@ -287,7 +288,7 @@ func TestCreateRefused(t *testing.T) {
 			t.Fatalf("%+v is refused without a reason", req)
 		}
 	}
-	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n3"}})
+	d, _, err := f.catalogs[0].CreateStream(f.ctx, state.CreateRequest{Name: "s", Members: []string{"n3"}})
 	if err != nil || !slices.Equal(d.Config.Members, []replication.NodeID{f.Nodes[2].Peer.ID}) {
 		t.Fatalf("%+v, %v", d, err)
 	}
@@ -330,7 +331,7 @@ func TestOneWins(t *testing.T) {
 		var wg sync.WaitGroup
 		for i := range 30 {
 			wg.Go(func() {
-				d, created, err := f.catalogs[i%3].CreateStream(f.ctx, catalog.CreateRequest{Name: name})
+				d, created, err := f.catalogs[i%3].CreateStream(f.ctx, state.CreateRequest{Name: name})
 				switch {
 				case err == nil && created:
 					winners <- d.ID
@@ -378,7 +379,7 @@ func TestNoQuorum(t *testing.T) {
 	f.kill(2)
 	ctx, cancel := context.WithTimeout(f.ctx, 300*time.Millisecond)
 	defer cancel()
-	_, _, err := f.catalogs[0].CreateStream(ctx, catalog.CreateRequest{Name: "b"})
+	_, _, err := f.catalogs[0].CreateStream(ctx, state.CreateRequest{Name: "b"})
 	if k := engine.KindOf(err); k != engine.KindCancelled && k != engine.KindUnknown {
 		t.Fatal(err)
 	}
@@ -436,7 +437,7 @@ func TestManyStreams(t *testing.T) {
 		for w := range workers {
 			wg.Go(func() {
 				for i := from + w; i < to; i += workers {
-					if _, _, err := f.catalogs[i%3].CreateStream(f.ctx, catalog.CreateRequest{Name: fmt.Sprintf("s%05d", i)}); err != nil {
+					if _, _, err := f.catalogs[i%3].CreateStream(f.ctx, state.CreateRequest{Name: fmt.Sprintf("s%05d", i)}); err != nil {
 						t.Error(err)
 						return
 					}

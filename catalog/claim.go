@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 )
 
@@ -16,15 +17,15 @@ import (
 // the name finds the claim there, and waits until this node knows of the change (settle). An
 // earlier change is seen by the second look-up. So the session never appends under a name that belongs to another
 // stream. try passes elected on to the engine, so that the second look-up costs no time.
-func (c *Catalog) Claim(ctx context.Context, name string, mode engine.Mode, try Try) (*engine.Claim, Desc, error) {
-	return c.ClaimRef(ctx, Ref{Name: name}, mode, try)
+func (c *Catalog) Claim(ctx context.Context, name string, mode engine.Mode, try Try) (*engine.Claim, state.Desc, error) {
+	return c.ClaimRef(ctx, state.Ref{Name: name}, mode, try)
 }
 
 // Try claims the stream d, and passes elected on to the engine.
-type Try func(ctx context.Context, d Desc, elected func()) (*engine.Claim, error)
+type Try func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error)
 
 // ClaimRef is Claim for a stream or a consumer.
-func (c *Catalog) ClaimRef(ctx context.Context, name Ref, mode engine.Mode, try Try) (*engine.Claim, Desc, error) {
+func (c *Catalog) ClaimRef(ctx context.Context, name state.Ref, mode engine.Mode, try Try) (*engine.Claim, state.Desc, error) {
 	find := c.Find
 	if mode == engine.Force { // fencing the writer of the wrong stream could not be undone
 		find = c.FindFresh
@@ -32,7 +33,7 @@ func (c *Catalog) ClaimRef(ctx context.Context, name Ref, mode engine.Mode, try 
 	d, ok, err := find(ctx, name)
 	for ok && err == nil {
 		if d.Shared {
-			return nil, d, name.Named(Invalid("A shared stream cannot be claimed.", "Append to it without a claim."))
+			return nil, d, name.Named(state.Invalid("A shared stream cannot be claimed.", "Append to it without a claim."))
 		}
 		if d, err = c.awaitRestored(ctx, d); err != nil {
 			break
@@ -41,7 +42,7 @@ func (c *Catalog) ClaimRef(ctx context.Context, name Ref, mode engine.Mode, try 
 			break
 		}
 		again := lookup{catalog: c, name: name}
-		claim, failed := c.tryWhileNamed(ctx, d, func(named context.Context, d Desc) (*engine.Claim, error) {
+		claim, failed := c.tryWhileNamed(ctx, d, func(named context.Context, d state.Desc) (*engine.Claim, error) {
 			d, err := c.awaitLeases(named, d, mode)
 			if err != nil {
 				return nil, err
@@ -67,20 +68,20 @@ func (c *Catalog) ClaimRef(ctx context.Context, name Ref, mode engine.Mode, try 
 	if err == nil {
 		err = name.ErrorOf("claim", engine.KindNoStream)
 	}
-	return nil, Desc{}, name.Named(err)
+	return nil, state.Desc{}, name.Named(err)
 }
 
 // lookup finds the stream that a name means while a claim begins to serve.
 type lookup struct {
 	catalog *Catalog
-	name    Ref
+	name    state.Ref
 
 	mu     sync.Mutex
 	latest chan meaning // nil before the first start
 }
 
 type meaning struct {
-	desc Desc
+	desc state.Desc
 	ok   bool
 	err  error
 }
@@ -97,7 +98,7 @@ func (l *lookup) start(ctx context.Context) {
 }
 
 // result returns what the last start has found, if a change of the name since then must have met the claim.
-func (l *lookup) result(ctx context.Context, claim *engine.Claim) (Desc, bool, error) {
+func (l *lookup) result(ctx context.Context, claim *engine.Claim) (state.Desc, bool, error) {
 	if claim == nil || !claim.Known() {
 		return l.catalog.FindFresh(ctx, l.name)
 	}
@@ -113,7 +114,7 @@ var errRenamed = errors.New("the name means another stream now")
 
 // tryWhileNamed calls try with a context that ends when d loses its name. Otherwise a
 // claim could wait for a stream that is gone. The error is then of KindNoStream.
-func (c *Catalog) tryWhileNamed(ctx context.Context, d Desc, try func(context.Context, Desc) (*engine.Claim, error)) (*engine.Claim, error) {
+func (c *Catalog) tryWhileNamed(ctx context.Context, d state.Desc, try func(context.Context, state.Desc) (*engine.Claim, error)) (*engine.Claim, error) {
 	named, cancel := context.WithCancelCause(ctx)
 	var watching sync.WaitGroup
 	watching.Go(func() { c.watchName(named, d, cancel) })
@@ -127,7 +128,7 @@ func (c *Catalog) tryWhileNamed(ctx context.Context, d Desc, try func(context.Co
 }
 
 // watchName calls cancel when d's name belongs to another stream, or to none.
-func (c *Catalog) watchName(ctx context.Context, d Desc, cancel context.CancelCauseFunc) {
+func (c *Catalog) watchName(ctx context.Context, d state.Desc, cancel context.CancelCauseFunc) {
 	for {
 		replaced := c.Watch()
 		if now, ok := c.Snapshot().Find(d.Ref()); !ok || now.ID != d.ID {

@@ -2,252 +2,39 @@ package catalog
 
 import (
 	"context"
-	"fmt"
-	"iter"
-	"slices"
-	"strings"
-	"time"
 
-	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/plural"
-	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
-// Consumer marks a stream as the log of a consumer: its entries are the positions that a reader of another stream has
-// acknowledged (position.go). Such a log is claimed, placed, repaired and recovered like any stream, but Snapshot.Stream
-// and Snapshot.Streams leave it out. A Consumer is never changed in place.
-type Consumer struct {
-	// Stream is the stream that is read. It is 0 until a slot is bound. Only a slot outlives its stream, unless a
-	// recovery of the catalog loses that.
-	Stream replication.StreamID
-	Hold   bool     // Retention.Age waits for it: see hold.go
-	Plugin string   // the output plugin of a replication slot; "" for other consumers
-	Start  Position // where it was created, bound or restarted
-	// StartID rises with each Start. Acknowledgements that name an earlier one do not count.
-	StartID   uint64
-	StartedAt time.Time
-	NamedAt   time.Time // when it was created or last renamed
-	// Unconfirmed says that a recovery of the catalog or a restore may have lost a later Start, so that the position may be
-	// ahead of the reader's work. The consumer cannot be claimed until it is restarted.
-	Unconfirmed bool
-	// FormerNames are the names that its stream has lost. No other stream can get them: see former_names.go.
-	FormerNames []string
-}
-
-// child is a consumer of a stream.
-type child struct{ stream, log replication.StreamID }
-
-func (a child) before(b child) bool {
-	return a.stream < b.stream || a.stream == b.stream && a.log < b.log
-}
-
-// Consumer finds a consumer by its name.
-func (s *Snapshot) Consumer(name string) (Desc, bool) { return s.Find(Ref{Name: name, Consumer: true}) }
-
-// Consumers yields all consumers in the order of their names.
-func (s *Snapshot) Consumers() iter.Seq[Desc] {
-	return func(yield func(Desc) bool) {
-		s.consumers.Scan(func(_ string, d *Desc) bool { return yield(*d) })
-	}
-}
-
-// ConsumersOf yields the consumers of a stream, the oldest first.
-func (s *Snapshot) ConsumersOf(stream replication.StreamID) iter.Seq[Desc] {
-	return func(yield func(Desc) bool) {
-		s.children.Ascend(child{stream: stream}, func(c child) bool {
-			d, _ := s.byID.Get(c.log)
-			return c.stream == stream && yield(*d)
-		})
-	}
-}
-
-// Logs yields all that has replicas, except the system stream: the streams, and then the consumers.
-func (s *Snapshot) Logs() iter.Seq[Desc] {
-	return func(yield func(Desc) bool) {
-		for d := range s.Streams() {
-			if !yield(d) {
-				return
-			}
-		}
-		s.Consumers()(yield)
-	}
-}
-
 // FindConsumer is like Stream.
-func (c *Catalog) FindConsumer(ctx context.Context, name string) (Desc, bool, error) {
-	return c.Find(ctx, Ref{Name: name, Consumer: true})
+func (c *Catalog) FindConsumer(ctx context.Context, name string) (state.Desc, bool, error) {
+	return c.Find(ctx, state.Ref{Name: name, Consumer: true})
 }
 
 // FreshConsumer is like Fresh.
-func (c *Catalog) FreshConsumer(ctx context.Context, name string) (Desc, bool, error) {
-	return c.FindFresh(ctx, Ref{Name: name, Consumer: true})
+func (c *Catalog) FreshConsumer(ctx context.Context, name string) (state.Desc, bool, error) {
+	return c.FindFresh(ctx, state.Ref{Name: name, Consumer: true})
 }
 
 // DropConsumer deletes a consumer, also one that is claimed. Its errors are those of DropStream.
 func (c *Catalog) DropConsumer(ctx context.Context, name string, guard Guard) error {
-	_, err := c.Drop(ctx, DropRequest{Ref: Ref{Name: name, Consumer: true}, Guard: guard})
+	_, err := c.Drop(ctx, DropRequest{Ref: state.Ref{Name: name, Consumer: true}, Guard: guard})
 	return err
 }
 
 // StartConsumer gives a consumer a new Start in a stream, and binds it to that stream if it has none. It returns once
 // the node of the consumer's reader knows; if that takes too long, it returns an *UnheardError. If the stream has
 // been dropped or recovered since at was chosen, it fails with KindInvalid.
-func (c *Catalog) StartConsumer(ctx context.Context, d Desc, stream replication.StreamID, at Position) (Desc, error) {
+func (c *Catalog) StartConsumer(ctx context.Context, d state.Desc, stream replication.StreamID, at state.Position) (state.Desc, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	if err := c.awaitRemaining(ctx); err != nil { // the StartID is made like an id
-		return Desc{}, err
+		return state.Desc{}, err
 	}
-	out, err := c.propose(ctx, "alter", &ConsumerStarted{ID: d.ID, Stream: stream, Start: at})
+	out, err := c.propose(ctx, "alter", &state.ConsumerStarted{ID: d.ID, Stream: stream, Start: at})
 	if err == nil {
 		err = c.settle(ctx, out.Desc)
 	}
 	return out.Desc, d.Ref().Named(err)
-}
-
-// ConsumerStarted is the entry of StartConsumer.
-type ConsumerStarted struct {
-	ID     replication.StreamID
-	Stream replication.StreamID
-	Start  Position
-}
-
-func (f *Fold) startConsumer(e *replication.Entry, c *ConsumerStarted) Outcome {
-	d, ok := f.now.StreamByID(c.ID)
-	switch {
-	case !ok || d.Consumer == nil:
-		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
-	case c.Stream == 0 || d.Consumer.Stream != 0 && d.Consumer.Stream != c.Stream:
-		return Outcome{Err: Invalid("The consumer reads another stream.", "")}
-	}
-	next := *d.Consumer
-	next.Stream, next.Start, next.StartID = c.Stream, c.Start, uint64(f.newID(e))
-	next.StartedAt, next.Unconfirmed = time.UnixMicro(e.AppendedAt).UTC(), false
-	if err := f.now.checkStart(&next); err != nil {
-		return Outcome{Err: err}
-	}
-	d.Consumer = &next
-	f.put(&d)
-	return Outcome{Desc: d}
-}
-
-// addConsumer makes a new stream the log of a consumer.
-func (f *Fold) addConsumer(d *Desc, c Consumer) {
-	c.StartID, c.StartedAt, c.NamedAt = uint64(d.ID), d.CreatedAt, d.CreatedAt
-	for _, name := range c.FormerNames { // it is too late to reserve one that another stream has
-		if other, taken := f.now.Stream(name); taken && other.ID != c.Stream {
-			c.Unconfirmed = true
-		}
-	}
-	d.Consumer, d.Access = &c, rights.Access{Owner: d.Access.Owner} // default privileges are for streams
-	stream, _ := f.now.StreamByID(c.Stream)
-	if i := slices.Index(stream.Awaited, d.Name); i >= 0 {
-		stream.Awaited = slices.Concat(stream.Awaited[:i], stream.Awaited[i+1:])
-		f.put(&stream)
-	}
-}
-
-// doubtPosition makes a consumer Unconfirmed. A slot needs no mark: any recovery of its stream ends it.
-func (d *Desc) doubtPosition() {
-	if d.Consumer != nil && d.Consumer.Plugin == "" {
-		d.Consumer = new(*d.Consumer)
-		d.Consumer.Unconfirmed = true
-	}
-}
-
-// checkStart returns an error if the stream of a consumer is not what it was when the statement chose the Start.
-func (s *Snapshot) checkStart(c *Consumer) error {
-	if c == nil || c.Stream == 0 {
-		return nil
-	}
-	switch stream, ok := s.byID.Get(c.Stream); {
-	case !ok || stream.Consumer != nil:
-		return Invalid("The stream of the consumer was dropped.", "")
-	case stream.IsRecovering() || stream.Config.Recovered != c.Start.Recovered:
-		return Invalid("The stream was recovered while the statement ran.", "Repeat the statement.")
-	}
-	return nil
-}
-
-// rename gives a stream or a consumer the name that e asks for.
-func (d *Desc) rename(e *replication.Entry, name string) {
-	d.Name, d.Named = name, e.ID
-	if d.Consumer != nil {
-		d.Consumer = new(*d.Consumer)
-		d.Consumer.NamedAt = time.UnixMicro(e.AppendedAt).UTC()
-	}
-}
-
-// hold changes the Hold of a consumer.
-func (d *Desc) hold(hold Switch) {
-	if d.Consumer != nil {
-		next := *d.Consumer
-		next.Hold = hold.apply(next.Hold)
-		d.Consumer = &next
-	}
-}
-
-// consumersShown is how many consumers an error names.
-const consumersShown = 5
-
-// errConsumed is the outcome of a drop of a stream that has these consumers.
-func errConsumed(stream *Desc, consumers []Desc) error {
-	var names []string
-	for _, d := range consumers[:min(len(consumers), consumersShown)] {
-		names = append(names, quote.Line(d.Name))
-	}
-	if len(consumers) > consumersShown {
-		names = append(names, "…")
-	}
-	err := stream.Ref().ErrorOf("drop", engine.KindConsumed)
-	err.Detail = fmt.Sprintf("It has %s: %s.", plural.Count(len(consumers), "consumer", "consumers"), strings.Join(names, ", "))
-	return err
-}
-
-// dropConsumers drops the consumers of a stream, and returns them. A slot stays: its subscriber has to learn that it is
-// lost, and expects to drop it.
-func (f *Fold) dropConsumers(consumers []Desc) []Desc {
-	dropped := slices.DeleteFunc(consumers, func(d Desc) bool { return d.Consumer.Plugin != "" })
-	for i := range dropped {
-		f.remove(&dropped[i])
-	}
-	return dropped
-}
-
-func (c *ConsumerStarted) encode(e *encoder) {
-	e.uvarint(uint64(c.ID))
-	e.uvarint(uint64(c.Stream))
-	e.position(c.Start)
-}
-
-func (c *ConsumerStarted) decode(d *decoder) {
-	c.ID, c.Stream, c.Start = replication.StreamID(d.uvarint()), replication.StreamID(d.uvarint()), d.position()
-}
-
-func (e *encoder) consumer(c *Consumer) {
-	if e.as < Version6 {
-		return
-	}
-	if e.bool(c != nil); c != nil {
-		e.uvarint(uint64(c.Stream))
-		e.bool(c.Hold)
-		e.string(c.Plugin)
-		e.position(c.Start)
-		e.uvarint(c.StartID)
-		e.uvarint(uint64(c.StartedAt.UnixMicro()))
-		e.bool(c.Unconfirmed)
-		e.nameList(c.FormerNames)
-		e.uvarint(uint64(c.NamedAt.UnixMicro()))
-	}
-}
-
-func (d *decoder) consumer() *Consumer {
-	if d.as < Version6 || d.byte() == 0 {
-		return nil
-	}
-	return &Consumer{Stream: replication.StreamID(d.uvarint()), Hold: d.byte() == 1, Plugin: d.string(),
-		Start: d.position(), StartID: d.uvarint(), StartedAt: time.UnixMicro(int64(d.uvarint())).UTC(),
-		Unconfirmed: d.byte() == 1, FormerNames: d.nameList(), NamedAt: time.UnixMicro(int64(d.uvarint())).UTC()}
 }

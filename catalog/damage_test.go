@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -58,9 +58,9 @@ func TestReplaceDamagedReplica(t *testing.T) {
 }
 
 // move changes the members of a stream, and waits until that is complete.
-func (f *fixture) move(name string, members ...string) catalog.Desc {
+func (f *fixture) move(name string, members ...string) state.Desc {
 	f.t.Helper()
-	d, err := f.catalogs[0].MoveStream(f.ctx, name, catalog.Placement{Members: members})
+	d, err := f.catalogs[0].MoveStream(f.ctx, name, state.Placement{Members: members})
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -78,7 +78,7 @@ func (f *fixture) move(name string, members ...string) catalog.Desc {
 	return d
 }
 
-func (f *fixture) isDamaged(d catalog.Desc) bool {
+func (f *fixture) isDamaged(d state.Desc) bool {
 	f.t.Helper()
 	replicas, err := f.Nodes[0].Engine.Status(f.ctx, d.ID, d.Config)
 	if err != nil {

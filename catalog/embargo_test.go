@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -17,15 +18,15 @@ func TestEmbargoAfterRecovery(t *testing.T) {
 	t.Parallel()
 	f := foundedBy(t, 5, 5, 1)
 	claim := func(ctx context.Context, node int, name string, mode engine.Mode) error {
-		_, _, err := f.catalogs[node].Claim(ctx, name, mode, func(ctx context.Context, d catalog.Desc, elected func()) (*engine.Claim, error) {
+		_, _, err := f.catalogs[node].Claim(ctx, name, mode, func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
 			return f.Nodes[node].Engine.Claim(ctx, engine.ClaimRequest{Stream: d.ID, Config: d.Config, Mode: mode, Lease: time.Second, Elected: elected})
 		})
 		return err
 	}
-	f.await("the newest version", func() bool { return f.catalogs[3].Snapshot().ClusterVersion() == catalog.VersionNewest })
-	short := catalog.LeaseMin
+	f.await("the newest version", func() bool { return f.catalogs[3].Snapshot().ClusterVersion() == state.VersionNewest })
+	short := state.LeaseMin
 	for name, lease := range map[string]time.Duration{"long": time.Hour, "short": short} {
-		d, _, err := f.catalogs[3].CreateStream(f.ctx, catalog.CreateRequest{Name: name, Members: []string{"n1", "n2", "n3"}, Lease: lease})
+		d, _, err := f.catalogs[3].CreateStream(f.ctx, state.CreateRequest{Name: name, Members: []string{"n1", "n2", "n3"}, Lease: lease})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -42,7 +43,7 @@ func TestEmbargoAfterRecovery(t *testing.T) {
 	defer giveUp()
 	waited := make(chan error, 1)
 	go func() { waited <- claim(waiting, 3, "long", engine.Force) }()
-	stream := func(name string) catalog.Desc { d, _ := f.catalogs[3].Snapshot().Stream(name); return d }
+	stream := func(name string) state.Desc { d, _ := f.catalogs[3].Snapshot().Stream(name); return d }
 	for _, name := range []string{"long", "short"} {
 		if _, err := f.catalogs[3].RecoverStream(f.ctx, stream(name), []replication.NodeID{f.Nodes[0].Peer.ID}); err != nil {
 			t.Fatal(err)

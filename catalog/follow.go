@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
@@ -18,15 +19,15 @@ const metaFold = "catalog"
 
 // load returns the fold that was saved last, or that of an empty system stream if there is
 // none.
-func (c *Catalog) load() (*Fold, error) {
+func (c *Catalog) load() (*state.Fold, error) {
 	buf, ok, err := c.cfg.Meta.Meta(metaFold)
 	if err != nil {
 		return nil, fmt.Errorf("read the saved catalog: %w", err)
 	}
 	if !ok {
-		return NewFold(c.cfg.Founders), nil
+		return state.NewFold(c.cfg.Founders), nil
 	}
-	f, err := LoadFold(buf, c.cfg.Founders)
+	f, err := state.LoadFold(buf, c.cfg.Founders)
 	if err != nil {
 		return nil, fmt.Errorf("read the saved catalog: %w", err)
 	}
@@ -35,7 +36,7 @@ func (c *Catalog) load() (*Fold, error) {
 
 // recall returns the catalog as far as this node's disk has it: f, and the entries after it. committed has only
 // those that are known to be committed. all has the others too, and is shown until the node has caught up.
-func (c *Catalog) recall(f *Fold) (committed, all *Snapshot) {
+func (c *Catalog) recall(f *state.Fold) (committed, all *state.Snapshot) {
 	f, committed = f.Clone(), f.Snapshot()
 	known, _ := c.cfg.Engine.Known(replication.SystemStream)
 	scan, err := c.cfg.Engine.Read(c.closing, engine.ReadRequest{Stream: replication.SystemStream, From: f.Now().Version() + 1, Local: true})
@@ -69,7 +70,7 @@ func (c *Catalog) recall(f *Fold) (committed, all *Snapshot) {
 // So it must not miss the tombstone of a dropped stream. If that was trimmed, see overtake.
 type updater struct {
 	catalog  *Catalog
-	fold     *Fold
+	fold     *state.Fold
 	hosting  bool                   // it has caught up, and hosts replicas
 	dropped  []replication.StreamID // while catching up: streams whose replicas must be deleted
 	lost     loss                   // the record on this node's disk
@@ -153,7 +154,7 @@ func (u *updater) catchUp(ctx context.Context) error {
 			return err
 		}
 		c.saver.flush() // or else a late write would count as one of the new fold
-		u.fold, u.dropped = NewFold(c.cfg.Founders), nil
+		u.fold, u.dropped = state.NewFold(c.cfg.Founders), nil
 		c.saved.Store(0)
 	}
 	if point > u.fold.Now().Version() {
@@ -279,7 +280,7 @@ func (u *updater) take(e *replication.Entry) error {
 			return err
 		}
 	}
-	if u.hosting && cluster < Version6 && u.fold.Now().ClusterVersion() >= Version6 { // see guessBackfills
+	if u.hosting && cluster < state.Version6 && u.fold.Now().ClusterVersion() >= state.Version6 { // see guessBackfills
 		if err := u.host(); err != nil {
 			return err
 		}
@@ -298,25 +299,25 @@ func (u *updater) take(e *replication.Entry) error {
 }
 
 // gain makes the replicas on this node that a change asks for, before a snapshot shows it.
-func (u *updater) gain(ch Change, d Desc) error {
+func (u *updater) gain(ch state.Change, d state.Desc) error {
 	switch ch := ch.(type) {
-	case *StreamCreated:
+	case *state.StreamCreated:
 		return u.catalog.host(u.fold.Now(), d)
-	case *StreamMoved:
+	case *state.StreamMoved:
 		return u.adopt(d)
-	case *StreamAltered:
+	case *state.StreamAltered:
 		if ch.Place != nil && ch.Place.Members != nil {
 			return u.adopt(d)
 		}
-	case *StreamRecovered, *StreamResumed, *StreamFound:
+	case *state.StreamRecovered, *state.StreamResumed, *state.StreamFound:
 		u.catalog.cfg.Engine.Forget(d.ID) // what it knows of the stream's entries may be lost
 		return u.adopt(d)
-	case *StreamBackfilled:
+	case *state.StreamBackfilled:
 		return u.catalog.cfg.Engine.SetSources(d.ID, engine.Sources{})
-	case *ClusterRecovered:
+	case *state.ClusterRecovered:
 		return u.clusterRecovered()
-	case *StreamRestored:
-		if ch.Step == RestoreDone {
+	case *state.StreamRestored:
+		if ch.Step == state.RestoreDone {
 			return u.catalog.host(u.fold.Now(), d)
 		}
 	}
@@ -324,10 +325,10 @@ func (u *updater) gain(ch Change, d Desc) error {
 }
 
 // lose does what follows from a change once a snapshot shows it: replicas leave this node.
-func (u *updater) lose(ch Change, out Outcome) error {
+func (u *updater) lose(ch state.Change, out state.Outcome) error {
 	d := out.Desc
 	switch ch := ch.(type) {
-	case *StreamDropped:
+	case *state.StreamDropped:
 		if d.Consumer != nil && d.Consumer.Hold {
 			u.catalog.limited.add(d)
 		}
@@ -337,12 +338,12 @@ func (u *updater) lose(ch Change, out Outcome) error {
 			}
 		}
 		return u.delete(d.ID)
-	case *StreamRestored:
-		if ch.Step == RestoreAbandoned && d.Config.Has(u.catalog.cfg.Self.ID) {
+	case *state.StreamRestored:
+		if ch.Step == state.RestoreAbandoned && d.Config.Has(u.catalog.cfg.Self.ID) {
 			return u.delete(d.ID)
 		}
-	case *StreamAltered:
-		if ch.Retention != (Retention{}) || ch.Hold == Off {
+	case *state.StreamAltered:
+		if ch.Retention != (state.Retention{}) || ch.Hold == state.Off {
 			u.catalog.limited.add(d)
 		}
 	}
@@ -354,7 +355,7 @@ func (u *updater) lose(ch Change, out Outcome) error {
 
 // adopt makes this node go by a stream's newest configuration. That of the system stream is saved
 // first: a node that has left it must not make an empty replica of it at its next start.
-func (u *updater) adopt(d Desc) error {
+func (u *updater) adopt(d state.Desc) error {
 	if d.ID == replication.SystemStream {
 		u.save()
 	}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
@@ -12,7 +13,7 @@ import (
 
 // Refresh returns a snapshot with every change that had been made on any node when the
 // call began.
-func (c *Catalog) Refresh(ctx context.Context) (*Snapshot, error) {
+func (c *Catalog) Refresh(ctx context.Context) (*state.Snapshot, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	if err := c.awaitCaughtUp(ctx); err != nil {
@@ -38,14 +39,14 @@ func (c *Catalog) keepFresh(ctx context.Context) {
 
 // freshAfterRecovery is for a node that has heard of a recovery of the catalog while it runs. If the recovery has undone
 // changes that it knows, its snapshot has a high version, but never shows the recovery. Then the node has to start again.
-func (c *Catalog) freshAfterRecovery(ctx context.Context) (*Snapshot, error) {
+func (c *Catalog) freshAfterRecovery(ctx context.Context) (*state.Snapshot, error) {
 	recovered := c.cfg.Engine.Recovered(replication.SystemStream)
 	s, err := c.fresh(ctx)
 	if err != nil || s.System().Recovered >= recovered {
 		return s, err
 	}
-	c.cfg.OnFatal(fmt.Errorf("catalog: %w: %w", errFold, ErrDiverged))
-	return nil, &engine.Error{Op: "read", Stream: replication.SystemStream, Kind: engine.KindNoQuorum, Err: ErrDiverged}
+	c.cfg.OnFatal(fmt.Errorf("catalog: %w: %w", errFold, state.ErrDiverged))
+	return nil, &engine.Error{Op: "read", Stream: replication.SystemStream, Kind: engine.KindNoQuorum, Err: state.ErrDiverged}
 }
 
 func (c *Catalog) awaitCaughtUp(ctx context.Context) error {
@@ -63,7 +64,7 @@ func (c *Catalog) awaitCaughtUp(ctx context.Context) error {
 }
 
 // fresh is like Refresh, but does not wait until the node has caught up.
-func (c *Catalog) fresh(ctx context.Context) (*Snapshot, error) {
+func (c *Catalog) fresh(ctx context.Context) (*state.Snapshot, error) {
 	point, err := c.cfg.Engine.ReadPoint(ctx, replication.SystemStream, c.system)
 	if engine.KindOf(err) == engine.KindNoQuorum && c.findSystem(ctx) {
 		point, err = c.cfg.Engine.ReadPoint(ctx, replication.SystemStream, c.system)
@@ -78,7 +79,7 @@ func (c *Catalog) fresh(ctx context.Context) (*Snapshot, error) {
 const followPatience = 50 * time.Millisecond
 
 // waitVersion waits for a snapshot of version v or later; v must be committed.
-func (c *Catalog) waitVersion(ctx context.Context, v replication.EntryID) (*Snapshot, error) {
+func (c *Catalog) waitVersion(ctx context.Context, v replication.EntryID) (*state.Snapshot, error) {
 	late := time.NewTicker(followPatience)
 	defer late.Stop()
 	for {
@@ -107,16 +108,16 @@ func (c *Catalog) followAnew() {
 
 // Stream finds a stream by its name. It uses the node's Snapshot, and a fresh one only if
 // the name is not there. It waits until the node has caught up.
-func (c *Catalog) Stream(ctx context.Context, name string) (d Desc, ok bool, err error) {
-	return c.Find(ctx, Ref{Name: name})
+func (c *Catalog) Stream(ctx context.Context, name string) (d state.Desc, ok bool, err error) {
+	return c.Find(ctx, state.Ref{Name: name})
 }
 
 // Find is Stream for a stream or a consumer.
-func (c *Catalog) Find(ctx context.Context, r Ref) (d Desc, ok bool, err error) {
+func (c *Catalog) Find(ctx context.Context, r state.Ref) (d state.Desc, ok bool, err error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	if err := c.awaitCaughtUp(ctx); err != nil {
-		return Desc{}, false, r.Named(err)
+		return state.Desc{}, false, r.Named(err)
 	}
 	if d, ok := c.Snapshot().Find(r); ok {
 		return d, true, nil
@@ -126,15 +127,15 @@ func (c *Catalog) Find(ctx context.Context, r Ref) (d Desc, ok bool, err error) 
 
 // Fresh finds a stream by its name, in a snapshot with every change that had been made on
 // any node when the call began.
-func (c *Catalog) Fresh(ctx context.Context, name string) (d Desc, ok bool, err error) {
-	return c.FindFresh(ctx, Ref{Name: name})
+func (c *Catalog) Fresh(ctx context.Context, name string) (d state.Desc, ok bool, err error) {
+	return c.FindFresh(ctx, state.Ref{Name: name})
 }
 
 // FindFresh is Fresh for a stream or a consumer.
-func (c *Catalog) FindFresh(ctx context.Context, r Ref) (d Desc, ok bool, err error) {
+func (c *Catalog) FindFresh(ctx context.Context, r state.Ref) (d state.Desc, ok bool, err error) {
 	s, err := c.Refresh(ctx)
 	if err != nil {
-		return Desc{}, false, r.Named(err)
+		return state.Desc{}, false, r.Named(err)
 	}
 	d, ok = s.Find(r)
 	return d, ok, nil

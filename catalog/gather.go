@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -28,7 +29,7 @@ func (c *Catalog) gather(ctx context.Context) {
 	var searched replication.StreamID
 	for {
 		replaced, s := c.Watch(), c.Snapshot()
-		if searched != s.SkippedIDs() && s.ClusterVersion() >= Version6 && c.search(ctx, s) {
+		if searched != s.SkippedIDs() && s.ClusterVersion() >= state.Version6 && c.search(ctx, s) {
 			searched = s.SkippedIDs()
 		}
 		var again <-chan time.Time
@@ -48,16 +49,16 @@ func (c *Catalog) gather(ctx context.Context) {
 // gatherOnce decides about the streams whose nodes all answer, and have searched their disks: until then, one may yet
 // tell that a stream has columns or is a consumer. It asks them before that too, because a node that was never stopped
 // learns of the recovery that way.
-func (c *Catalog) gatherOnce(ctx context.Context, s *Snapshot) {
+func (c *Catalog) gatherOnce(ctx context.Context, s *state.Snapshot) {
 	searches := func(n replication.NodeID) bool { return slices.Contains(s.Unsearched(), n) }
-	ready := slices.DeleteFunc(s.Recovering(), func(d Desc) bool {
+	ready := slices.DeleteFunc(s.Recovering(), func(d state.Desc) bool {
 		return slices.ContainsFunc(s.Awaited(d), func(n replication.NodeID) bool { return n != c.cfg.Self.ID && !c.cfg.Alive(n) })
 	})
 	for streams := range slices.Chunk(ready, gatheredAtOnce) {
 		var ids []replication.StreamID
 		var nodes []replication.NodeID
 		for _, d := range streams {
-			ids, nodes = append(ids, d.ID), Except(slices.Concat(nodes, s.Awaited(d)), nil)
+			ids, nodes = append(ids, d.ID), state.Except(slices.Concat(nodes, s.Awaited(d)), nil)
 		}
 		answers := c.askCopies(ctx, nodes, newCopiesRequest(s, ids...))
 		var proposing errgroup.Group
@@ -72,8 +73,8 @@ func (c *Catalog) gatherOnce(ctx context.Context, s *Snapshot) {
 }
 
 // remainsOf returns what some nodes have of a stream; ok is false if one has not answered.
-func (k SetAside) remainsOf(id replication.StreamID, nodes []replication.NodeID) (found Remains, ok bool) {
-	found = make(Remains)
+func (k SetAside) remainsOf(id replication.StreamID, nodes []replication.NodeID) (found state.Remains, ok bool) {
+	found = make(state.Remains)
 	for _, n := range nodes {
 		streams, answered := k[n]
 		if !answered {
@@ -86,7 +87,7 @@ func (k SetAside) remainsOf(id replication.StreamID, nodes []replication.NodeID)
 	return found, true
 }
 
-func (c *Catalog) resume(ctx context.Context, next *StreamResumed) {
+func (c *Catalog) resume(ctx context.Context, next *state.StreamResumed) {
 	if d, _ := c.Snapshot().StreamByID(next.ID); d.Recovering.Since != next.Since {
 		return // another node was faster
 	}
@@ -100,17 +101,17 @@ const gatherPatience = 3 * time.Second
 
 // AwaitRecovered returns d once it does not wait for the end of a recovery. Until then it is not known which
 // entries it has.
-func (c *Catalog) AwaitRecovered(ctx context.Context, d Desc) (Desc, error) {
-	d, err := c.awaitWhile(ctx, "read", d, Desc.IsRecovering)
+func (c *Catalog) AwaitRecovered(ctx context.Context, d state.Desc) (state.Desc, error) {
+	d, err := c.awaitWhile(ctx, "read", d, state.Desc.IsRecovering)
 	if err == nil && d.IsRecovering() {
 		err = &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name,
-			Detail: c.RecoveringDetail(c.Snapshot(), d), Hint: HintRecovering}
+			Detail: c.RecoveringDetail(c.Snapshot(), d), Hint: state.HintRecovering}
 	}
 	return d, err
 }
 
 // awaitWhile returns the description of a stream once it is not busy, or as it is after gatherPatience.
-func (c *Catalog) awaitWhile(ctx context.Context, op string, d Desc, busy func(Desc) bool) (Desc, error) {
+func (c *Catalog) awaitWhile(ctx context.Context, op string, d state.Desc, busy func(state.Desc) bool) (state.Desc, error) {
 	if !busy(d) {
 		return d, nil
 	}
@@ -134,11 +135,8 @@ func (c *Catalog) awaitWhile(ctx context.Context, op string, d Desc, busy func(D
 	}
 }
 
-// HintRecovering says what to do about a recovery that does not end.
-const HintRecovering = "Start all remaining nodes. If one is lost for good as well, use DROP NODE … FORCE."
-
 // RecoveringDetail says what the recovery of d waits for.
-func (c *Catalog) RecoveringDetail(s *Snapshot, d Desc) string {
+func (c *Catalog) RecoveringDetail(s *state.Snapshot, d state.Desc) string {
 	silent := slices.DeleteFunc(s.Awaited(d), func(n replication.NodeID) bool { return n == c.cfg.Self.ID || c.cfg.Alive(n) })
 	if len(silent) == 0 {
 		return "The recovery of the stream is comparing the remaining copies."

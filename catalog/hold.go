@@ -7,6 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -15,9 +16,9 @@ import (
 // read from a majority of its log. If that fails, nothing is trimmed for its age.
 
 // holders has the consumers of a stream that have Hold, by their StartIDs.
-type holders map[uint64]Desc
+type holders map[uint64]state.Desc
 
-func holdersOf(s *Snapshot, stream replication.StreamID) holders {
+func holdersOf(s *state.Snapshot, stream replication.StreamID) holders {
 	found := make(holders)
 	for d := range s.ConsumersOf(stream) {
 		if d.Consumer.Hold {
@@ -39,7 +40,7 @@ func (h holders) among(others holders) bool {
 
 // firstHeld returns the first entry of d that one of its holders needs, or the first of its group, but at most limit.
 // It returns 0 if that is the first entry kept, or with an error. A consumer that is lost holds nothing, but see needed.
-func (c *Catalog) firstHeld(ctx context.Context, d Desc, h holders, limit replication.EntryID) (replication.EntryID, error) {
+func (c *Catalog) firstHeld(ctx context.Context, d state.Desc, h holders, limit replication.EntryID) (replication.EntryID, error) {
 	// This comes before the positions. Otherwise a consumer that goes on meanwhile, and a trim up to there by another
 	// node, would make it look lost.
 	kept, _ := c.cfg.Engine.Known(d.ID)
@@ -72,20 +73,6 @@ func (c *Catalog) nextEntries(ctx context.Context, h holders, first replication.
 		})
 	}
 	return next, reading.Wait()
-}
-
-// NextNeeded returns the entry with which a consumer goes on, in a stream that begins with first. A recovery can take a
-// position back to entries that were acknowledged and trimmed. The consumer is lost then, but has missed nothing, and
-// needs all that is left. That cannot be told from a loss by TRIM, so any recovery counts.
-func (s *Snapshot) NextNeeded(p Progress, first replication.EntryID) replication.EntryID {
-	if p.Log.Consumer != nil && p.Log.Consumer.Unconfirmed {
-		return first
-	}
-	next := p.Entry + 1
-	if p.Log.Config.Recovered != 0 || p.Stream.Config.Recovered != 0 || s.system.Recovered != 0 {
-		return max(next, first)
-	}
-	return next
 }
 
 // consumersAtOnce is how many consumers of a stream are asked at the same time.

@@ -1,9 +1,13 @@
 package catalog
 
-import "errors"
+import (
+	"errors"
+
+	"github.com/walle-log/walle/catalog/state"
+)
 
 // host makes this node go by d, a stream of s: it hosts a replica if it is a member. The mover sees to the rest.
-func (c *Catalog) host(s *Snapshot, d Desc) error {
+func (c *Catalog) host(s *state.Snapshot, d state.Desc) error {
 	e, self := c.cfg.Engine, c.cfg.Self.ID
 	if d.Recovery.Voids(self) {
 		if err := e.Void(d.ID, d.Config.Recovered); err != nil {

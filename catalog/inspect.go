@@ -3,6 +3,7 @@ package catalog
 import (
 	"fmt"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -10,10 +11,10 @@ import (
 // Inspect returns the catalog as far as a data directory has it. It is for tools that read
 // the directory while no node runs on it. If there is an error, the snapshot may be
 // outdated.
-func Inspect(meta Meta, storage node.Storage, founders []Node) (*Snapshot, error) {
+func Inspect(meta Meta, storage node.Storage, founders []state.Node) (*state.Snapshot, error) {
 	f, err := (&Catalog{cfg: Config{Meta: meta, Founders: founders}}).load()
 	if err != nil {
-		return NewFold(founders).Snapshot(), err
+		return state.NewFold(founders).Snapshot(), err
 	}
 	loaded, ok, err := storage.Load(replication.SystemStream)
 	if err != nil || !ok || f.Now().Version() >= loaded.Commit || f.Now().VoidsSystem(loaded.State) {

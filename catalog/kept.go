@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -28,7 +28,7 @@ type copiesRequest struct {
 }
 
 // newCopiesRequest asks about streams as they are in s.
-func newCopiesRequest(s *Snapshot, streams ...replication.StreamID) copiesRequest {
+func newCopiesRequest(s *state.Snapshot, streams ...replication.StreamID) copiesRequest {
 	return copiesRequest{Version: s.Version(), Recovered: s.System().Recovered, Streams: streams}
 }
 
@@ -37,7 +37,7 @@ type SetAside map[replication.NodeID]map[replication.StreamID][]engine.Copy
 
 // SetAside asks all connected nodes for the copies that they keep of some streams of s; with nil, of all streams, also
 // those that s does not know.
-func (c *Catalog) SetAside(ctx context.Context, s *Snapshot, streams []replication.StreamID) SetAside {
+func (c *Catalog) SetAside(ctx context.Context, s *state.Snapshot, streams []replication.StreamID) SetAside {
 	ctx, cancel := context.WithTimeout(ctx, 2*directTimeout)
 	defer cancel()
 	nodes := slices.DeleteFunc(s.Remaining(), func(n replication.NodeID) bool { return n != c.cfg.Self.ID && !c.cfg.Alive(n) })
@@ -67,36 +67,9 @@ func (c *Catalog) askCopies(ctx context.Context, nodes []replication.NodeID, req
 	return kept
 }
 
-// DescribeAny describes a stream of which a node may keep a copy: the system stream too, or one that the catalog has lost, whose
-// name is then made of its id.
-func (s *Snapshot) DescribeAny(id replication.StreamID) Desc {
-	if d, ok := s.Describe(id); ok {
-		return d
-	}
-	return Desc{ID: id, Name: fmt.Sprintf(unknownName, id)}
-}
-
-const unknownName = "(stream %d)"
-
-// FindAny is the inverse of Kept.
-func (s *Snapshot) FindAny(name string) (id replication.StreamID, ok bool) {
-	if d, ok := s.Stream(name); ok {
-		return d.ID, true
-	}
-	if consumer, labelled := strings.CutPrefix(name, consumerLabel); labelled {
-		d, ok := s.Consumer(consumer)
-		return d.ID, ok
-	}
-	if name == SystemName {
-		return replication.SystemStream, true
-	}
-	_, err := fmt.Sscanf(name, unknownName, &id)
-	return id, err == nil && s.DescribeAny(id).Name == name
-}
-
 // Orphaned names the streams of which a node keeps a copy with entries that no member may have: the copy is void, or the
 // catalog has lost its stream. Only a node that answers can tell.
-func (c *Catalog) Orphaned(ctx context.Context, s *Snapshot, n replication.NodeID) (names []string) {
+func (c *Catalog) Orphaned(ctx context.Context, s *state.Snapshot, n replication.NodeID) (names []string) {
 	if !c.cfg.Alive(n) {
 		return nil
 	}
@@ -115,8 +88,8 @@ const HintOrphaned = "To read them, connect to the node, and SET read_consistenc
 	"To give them up, use ALTER NODE … DISCARD COPY OF."
 
 // DiscardCopy deletes the newest copy of a stream that is set aside on a node, because an operator says so.
-func (c *Catalog) DiscardCopy(ctx context.Context, s *Snapshot, n Node, id replication.StreamID) error {
-	if err := c.requires(ctx, Version6, "DISCARD"); err != nil {
+func (c *Catalog) DiscardCopy(ctx context.Context, s *state.Snapshot, n state.Node, id replication.StreamID) error {
+	if err := c.requires(ctx, state.Version6, "DISCARD"); err != nil {
 		return err
 	}
 	_, err := c.callCopies(ctx, n.ID, methodDiscard, newCopiesRequest(s, id))
@@ -145,7 +118,7 @@ func (c *Catalog) callCopies(ctx context.Context, n replication.NodeID, method s
 func (c *Catalog) serveCopies(ctx context.Context, method string, body []byte) ([]byte, error) {
 	var req copiesRequest
 	if err := json.Unmarshal(body, &req); err != nil || method == methodDiscard && len(req.Streams) != 1 {
-		return nil, &engine.Error{Op: "call", Kind: engine.KindInvalid, Err: ErrMalformed}
+		return nil, &engine.Error{Op: "call", Kind: engine.KindInvalid, Err: state.ErrMalformed}
 	}
 	s := c.Snapshot()
 	if req.Version > 0 {
@@ -155,7 +128,7 @@ func (c *Catalog) serveCopies(ctx context.Context, method string, body []byte) (
 		}
 		if err == nil && s.System().Recovered < req.Recovered {
 			_, _ = c.Refresh(ctx) // it ends the node, unless its own catalog still has a majority
-			err = &engine.Error{Op: "call", Kind: engine.KindNoQuorum, Err: ErrDiverged}
+			err = &engine.Error{Op: "call", Kind: engine.KindNoQuorum, Err: state.ErrDiverged}
 		}
 		if err != nil {
 			return nil, err
@@ -175,17 +148,17 @@ func (c *Catalog) serveCopies(ctx context.Context, method string, body []byte) (
 }
 
 // discard deletes this node's newest copy of a stream, unless the stream may still need one.
-func (c *Catalog) discard(s *Snapshot, id replication.StreamID) error {
+func (c *Catalog) discard(s *state.Snapshot, id replication.StreamID) error {
 	self := c.cfg.Self
 	d, _ := s.Describe(id)
 	usable := slices.ContainsFunc(c.cfg.Engine.Copies(id, false), engine.Copy.Usable)
 	if d.IsRecovering() || usable && slices.Contains(d.Backfill.Former, self.ID) {
-		return Invalid(fmt.Sprintf("The members of the stream may still need the copy on node %s.", self.Name),
+		return state.Invalid(fmt.Sprintf("The members of the stream may still need the copy on node %s.", self.Name),
 			"The node deletes it by itself when they are complete. walle.changes shows the progress.")
 	}
 	discarded, err := c.cfg.Engine.Discard(id, d.Config)
 	if err == nil && !discarded {
-		return Invalid(fmt.Sprintf("Node %s has no copy of the stream that is set aside.", self.Name),
+		return state.Invalid(fmt.Sprintf("Node %s has no copy of the stream that is set aside.", self.Name),
 			"walle.replicas shows the copies. To remove the replica of a member, use ALTER STREAM … SET (members = …).")
 	}
 	return err

@@ -2,30 +2,25 @@ package catalog
 
 import (
 	"context"
-	"fmt"
-	"iter"
-	"slices"
-	"strings"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/replication"
 )
 
 // MoveStream starts to change the members of a stream, and returns once the change is decided. The
 // replicas are then copied in the background (mover.go). If the stream has these members already,
 // nothing changes, and Config.Old of the result is nil.
-func (c *Catalog) MoveStream(ctx context.Context, name string, to Placement) (Desc, error) {
+func (c *Catalog) MoveStream(ctx context.Context, name string, to state.Placement) (state.Desc, error) {
 	return c.AlterStream(ctx, AlterRequest{Name: name, Place: &to})
 }
 
 // alterPlace carries out an AlterRequest with a Place. ch has the other changes of the stream.
-func (c *Catalog) alterPlace(ctx context.Context, name Ref, ch *StreamAltered, to Placement, guard Guard) (Desc, error) {
-	if err := c.requires(ctx, VersionPlacement, "A change of the members"); err != nil {
-		return Desc{}, name.Named(err)
+func (c *Catalog) alterPlace(ctx context.Context, name state.Ref, ch *state.StreamAltered, to state.Placement, guard Guard) (state.Desc, error) {
+	if err := c.requires(ctx, state.VersionPlacement, "A change of the members"); err != nil {
+		return state.Desc{}, name.Named(err)
 	}
-	others := *ch != (StreamAltered{Named: ch.Named})
-	return c.changeMembers(ctx, name, func(d Desc) (Change, error) {
+	others := *ch != (state.StreamAltered{Named: ch.Named})
+	return c.changeMembers(ctx, name, func(d state.Desc) (state.Change, error) {
 		if err := guard.check(d); err != nil {
 			return nil, err
 		}
@@ -33,7 +28,7 @@ func (c *Catalog) alterPlace(ctx context.Context, name Ref, ch *StreamAltered, t
 		if err != nil {
 			return nil, err
 		}
-		place, changes := PlaceChange(d, next, to)
+		place, changes := state.PlaceChange(d, next, to)
 		if !changes && !others {
 			return nil, nil
 		}
@@ -42,32 +37,14 @@ func (c *Catalog) alterPlace(ctx context.Context, name Ref, ch *StreamAltered, t
 	})
 }
 
-// PlaceChange returns the change from d to next, which a statement has asked for with to, and whether it changes anything.
-// Unless the statement gives the number of replicas, a stream that has too few still gets more when there are nodes.
-func PlaceChange(d, next Desc, to Placement) (p *PlaceAltered, changes bool) {
-	p = &PlaceAltered{From: d.Config.Number, Pinned: next.Pinned, Regions: next.Regions}
-	if next.Config.Number != d.Config.Number {
-		p.Members = next.Config.Members
-	}
-	switch {
-	case to.Reset:
-		p.Replicas = replicasDefault
-	case to.Members == nil && to.Replicas == 0:
-		p.Replicas = d.Recovery.TargetReplicas
-	}
-	p.Replicas = max(p.Replicas, len(next.Config.Members))
-	resizes := p.Replicas != max(len(d.Config.Members), d.Recovery.TargetReplicas)
-	return p, resizes || p.Members != nil || next.Pinned != d.Pinned || !slices.Equal(next.Regions, d.Regions)
-}
-
 // CancelMove takes back a change of a stream's members that has not ended, or that waits for another try.
-func (c *Catalog) CancelMove(ctx context.Context, name string, guard Guard) (Desc, error) {
-	return c.CancelMoveOf(ctx, Ref{Name: name}, guard)
+func (c *Catalog) CancelMove(ctx context.Context, name string, guard Guard) (state.Desc, error) {
+	return c.CancelMoveOf(ctx, state.Ref{Name: name}, guard)
 }
 
 // CancelMoveOf is CancelMove for a stream or a consumer.
-func (c *Catalog) CancelMoveOf(ctx context.Context, name Ref, guard Guard) (Desc, error) {
-	return c.changeMembers(ctx, name, func(d Desc) (Change, error) {
+func (c *Catalog) CancelMoveOf(ctx context.Context, name state.Ref, guard Guard) (state.Desc, error) {
+	return c.changeMembers(ctx, name, func(d state.Desc) (state.Change, error) {
 		if err := guard.check(d); err != nil {
 			return nil, err
 		}
@@ -77,7 +54,7 @@ func (c *Catalog) CancelMoveOf(ctx context.Context, name Ref, guard Guard) (Desc
 }
 
 // changeMembers proposes what of returns for a stream; nil changes nothing.
-func (c *Catalog) changeMembers(ctx context.Context, name Ref, of func(Desc) (Change, error)) (Desc, error) {
+func (c *Catalog) changeMembers(ctx context.Context, name state.Ref, of func(state.Desc) (state.Change, error)) (state.Desc, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	d, ok, err := c.FindFresh(ctx, name)
@@ -85,7 +62,7 @@ func (c *Catalog) changeMembers(ctx context.Context, name Ref, of func(Desc) (Ch
 		err = name.ErrorOf("alter", engine.KindNoStream)
 	}
 	if err != nil {
-		return Desc{}, name.Named(err)
+		return state.Desc{}, name.Named(err)
 	}
 	ch, err := of(d)
 	if err != nil || ch == nil {
@@ -97,112 +74,11 @@ func (c *Catalog) changeMembers(ctx context.Context, name Ref, of func(Desc) (Ch
 
 // Moved returns d as it is while its members change as a statement asks for, or with its present members
 // if they are right already.
-func (c *Catalog) Moved(d Desc, to Placement) (Desc, error) {
+func (c *Catalog) Moved(d state.Desc, to state.Placement) (state.Desc, error) {
 	return c.Snapshot().Moved(d, to, c.planner.view())
-}
-
-func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
-	if d.Config.Old != nil {
-		return d, &engine.Error{Op: "alter", Kind: engine.KindMoving, Name: d.Name, Consumer: d.Consumer != nil,
-			Detail: fmt.Sprintf("They change from %s to %s.", s.NodeNames(d.Config.Old), s.NodeNames(d.Config.Members))}
-	}
-	next := d
-	if to.Regions != nil {
-		next.Regions = *to.Regions
-	}
-	members, err := s.Place(next, to, v)
-	if err != nil {
-		return d, err
-	}
-	next.Pinned = to.Members != nil
-	// A change to the same members replaces a PendingMove, and ends a Backfill that waits for more members.
-	waits := d.Recovery.TargetReplicas > 0 && (d.Recovery.Survivors != nil || d.Backfill.Open)
-	settles := d.PendingMove.Reverted || waits && (to.Replicas > 0 || to.Members != nil)
-	if slices.Equal(members, d.Config.Members) && !settles {
-		return next, nil
-	}
-	return next.with(members, d.Config.Members), nil
-}
-
-// MovedBack returns d with the members that it had before the change under way.
-func (s *Snapshot) MovedBack(d Desc) (Desc, error) {
-	if d.Config.Old == nil && d.PendingMove.Reverted {
-		return d.with(d.Config.Members, nil), nil
-	}
-	if d.Config.Old == nil {
-		return d, &engine.Error{Op: "alter", Kind: engine.KindNotMoving, Name: d.Name, Consumer: d.Consumer != nil,
-			Detail: fmt.Sprintf("They are %s.", s.NodeNames(d.Config.Members))}
-	}
-	return d.with(d.Config.Old, nil), nil
-}
-
-// with returns d with the next configuration.
-func (d Desc) with(members, old []replication.NodeID) Desc {
-	d.Config = replication.Configuration{Number: d.Config.Number + 1, Members: members, Old: old, Recovered: d.Config.Recovered}
-	return d
-}
-
-// Step returns the change that leads to d's configuration. named is as in StreamMoved.
-func (d Desc) Step(named string) *StreamMoved {
-	return &StreamMoved{ID: d.ID, Named: named, From: d.Config.Number - 1, Members: d.Config.Members, Old: d.Config.Old, Pinned: d.Pinned}
-}
-
-// NodeNames lists nodes for a message.
-func (s *Snapshot) NodeNames(nodes []replication.NodeID) string {
-	var names []string
-	for _, id := range nodes {
-		n, _ := s.NodeByID(id) // the fold keeps the members of every stream
-		names = append(names, quote.Line(n.Name))
-	}
-	slices.Sort(names)
-	return strings.Join(names, ", ")
-}
-
-// waiting yields the streams with a member that has to leave its node, and that do not move yet.
-// Each is returned as it will be while it moves. Config.Old is nil if there is no other node for a
-// replica. The system stream comes first.
-func (s *Snapshot) waiting(v View) iter.Seq[Desc] {
-	return func(yield func(Desc) bool) {
-		t := s.topology(v)
-		if d := s.SystemDesc(); d.Config.Old == nil && t.leaves(&d) {
-			d, _ = s.placeSystem(t)
-			if !yield(d) {
-				return
-			}
-		}
-		for _, d := range s.leaving(t, placed{}) {
-			next, ok := t.replaced(d)
-			if ok {
-				t.expect(d, next.Config.Members)
-			}
-			if !yield(next) {
-				return
-			}
-		}
-	}
 }
 
 // Waiting lists the streams of s that do not move yet, but have a member on a node that is drained, dropped or absent
 // for long, or too few members. Each is returned as it will be while it moves. Config.Old is nil if there is
 // no other node for a replica.
-func (c *Catalog) Waiting(s *Snapshot) []Desc { return s.Waiting(c.planner.view()) }
-
-// Waiting lists the streams that do not move yet, but have a member that has to leave its node, or too few members.
-// Each is returned as it will be while it moves. Config.Old is nil if there is no other node for a replica.
-func (s *Snapshot) Waiting(v View) []Desc {
-	return slices.AppendSeq(slices.Collect(s.waiting(v)), s.lacking(v))
-}
-
-// Leaving lists the streams that have to leave a node if it is drained or dropped, like Waiting.
-func (s *Snapshot) Leaving(id replication.NodeID) []Desc {
-	without := *s
-	without.nodes = slices.Clone(s.nodes)
-	without.nodes[s.nodeIndex(id)].state = NodeDraining
-	var list []Desc
-	for d := range without.waiting(View{}) {
-		if d.Config.Has(id) {
-			list = append(list, d)
-		}
-	}
-	return list
-}
+func (c *Catalog) Waiting(s *state.Snapshot) []state.Desc { return s.Waiting(c.planner.view()) }

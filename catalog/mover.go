@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
@@ -131,7 +132,7 @@ func (m *mover) visitOnce(ctx context.Context, mv *move) {
 //  2. When a term has served and the entries are copied, the old members may leave. If too few new
 //     members answer, the change is taken back.
 //  3. A node that has left sets its replica aside, and deletes it when all members are complete (see finish).
-func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
+func (m *mover) visit(ctx context.Context, mv *move, d state.Desc) (done bool) {
 	c, config := m.catalog, d.Config
 	if mv.seen.number != config.Number {
 		mv.seen = progress{number: config.Number, since: time.Now(), heard: time.Now()}
@@ -176,19 +177,19 @@ func (m *mover) visit(ctx context.Context, mv *move, d Desc) (done bool) {
 // deletes its copy at once, and no Backfill shows who is still copying. So all new members must be complete then.
 func (m *mover) copied(config replication.Configuration, reports map[replication.NodeID]replication.Report, point replication.EntryID) bool {
 	next := replication.Configuration{Members: config.Members, Recovered: config.Recovered}
-	return config.Copied(reports, point) && (m.catalog.Snapshot().ClusterVersion() >= Version6 || next.Complete(reports, point))
+	return config.Copied(reports, point) && (m.catalog.Snapshot().ClusterVersion() >= state.Version6 || next.Complete(reports, point))
 }
 
 // settle tries to let a term begin on a stream without a writer. The next visit sees whether it worked. The claim would
 // wait for ever if the stream is dropped meanwhile, and all other visits with it.
-func (m *mover) settle(ctx context.Context, d Desc) {
+func (m *mover) settle(ctx context.Context, d state.Desc) {
 	ctx, cancel := m.catalog.bounded(ctx)
 	defer cancel()
 	_ = m.catalog.cfg.Engine.Settle(ctx, d.ID, d.Config)
 }
 
 // findPoint finds out what the copies must have: all that is committed. What replicas know of that may be behind.
-func (m *mover) findPoint(ctx context.Context, seen *progress, d Desc) bool {
+func (m *mover) findPoint(ctx context.Context, seen *progress, d state.Desc) bool {
 	ctx, cancel := context.WithTimeout(ctx, moveGivesUp)
 	defer cancel()
 	point, err := m.catalog.cfg.Engine.ReadPoint(ctx, d.ID, d.Config)
@@ -197,8 +198,8 @@ func (m *mover) findPoint(ctx context.Context, seen *progress, d Desc) bool {
 }
 
 // decide proposes to let members be all members of d.
-func (m *mover) decide(ctx context.Context, d Desc, members []replication.NodeID) {
-	_, err := m.catalog.propose(ctx, "alter", &StreamMoved{ID: d.ID, From: d.Config.Number, Members: members})
+func (m *mover) decide(ctx context.Context, d state.Desc, members []replication.NodeID) {
+	_, err := m.catalog.propose(ctx, "alter", &state.StreamMoved{ID: d.ID, From: d.Config.Number, Members: members})
 	if err != nil && ctx.Err() == nil {
 		m.catalog.cfg.Logger.Debug("the next step of a change of members is not decided", "stream", d.Name, "reason", err)
 	}
@@ -222,7 +223,7 @@ func (m *mover) ourTurn(seen *progress, config replication.Configuration) bool {
 }
 
 // takeBack proposes to let the old members of d be all members again.
-func (m *mover) takeBack(ctx context.Context, d Desc) {
+func (m *mover) takeBack(ctx context.Context, d state.Desc) {
 	m.catalog.cfg.Logger.Warn("a change of members is taken back, because too few of the new ones answer", "stream", d.Name, "configuration", d.Config)
 	m.decide(ctx, d, d.Config.Old)
 }
@@ -274,18 +275,10 @@ func (c *Catalog) known(ctx context.Context, config replication.Configuration, r
 	return enough
 }
 
-// Describe finds a stream by its id, the system stream among them.
-func (s *Snapshot) Describe(id replication.StreamID) (Desc, bool) {
-	if id == replication.SystemStream {
-		return s.SystemDesc(), true
-	}
-	return s.StreamByID(id)
-}
-
 // follow lets the mover see to a configuration that the node has adopted, if there may be something to do here. The
 // snapshot must show the configuration: with an older one the mover would find nothing to do, and forget
 // the stream.
-func (m *mover) follow(d Desc) {
+func (m *mover) follow(d state.Desc) {
 	m.catalog.LeaseWait(d) // starts this node's count
 	if e := m.catalog.cfg.Engine; d.Config.Number > 1 && !d.IsRecovering() && (d.Config.Old != nil || e.Hosts(d.ID) || e.Keeps(d.ID) || e.HasClaim(d.ID)) {
 		m.steer(d.ID)

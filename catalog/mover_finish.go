@@ -3,12 +3,13 @@ package catalog
 import (
 	"context"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
 
 // finish does what is left once a term has served among the new members alone, and reports whether that is done.
-func (m *mover) finish(ctx context.Context, seen *progress, d Desc, reports map[replication.NodeID]replication.Report) (done bool) {
+func (m *mover) finish(ctx context.Context, seen *progress, d state.Desc, reports map[replication.NodeID]replication.Report) (done bool) {
 	c, e := m.catalog, m.catalog.cfg.Engine
 	if !d.Config.Has(c.cfg.Self.ID) && e.Leave(d.ID, d.Config) != nil {
 		return false // the node stops
@@ -32,7 +33,7 @@ func (m *mover) finish(ctx context.Context, seen *progress, d Desc, reports map[
 
 // closeBackfill closes the Backfill of d if all members are complete, and reports whether nothing is left to do
 // in this configuration.
-func (m *mover) closeBackfill(ctx context.Context, seen *progress, d Desc, reports map[replication.NodeID]replication.Report) (done bool) {
+func (m *mover) closeBackfill(ctx context.Context, seen *progress, d state.Desc, reports map[replication.NodeID]replication.Report) (done bool) {
 	switch {
 	case len(d.Config.Members) < d.Recovery.TargetReplicas && d.Backfill.Former != nil:
 		return true // those copies are needed until the stream has more members
@@ -42,7 +43,7 @@ func (m *mover) closeBackfill(ctx context.Context, seen *progress, d Desc, repor
 		if kept && !m.catalog.cfg.Engine.Vouched(ctx, d.ID, d.Config) {
 			return false // damaged entries are fetched from those copies
 		}
-		_, err := m.catalog.propose(ctx, "alter", &StreamBackfilled{ID: d.ID, From: d.Config.Number})
+		_, err := m.catalog.propose(ctx, "alter", &state.StreamBackfilled{ID: d.ID, From: d.Config.Number})
 		return err == nil
 	case !leased(reports) && behind(reports, d.Config.Recovered):
 		// The others take a survivor that has missed the first claim for void, and do not let it catch up.

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 )
 
@@ -17,9 +18,9 @@ type neighbours struct {
 	catalog *Catalog
 	asking  sync.WaitGroup
 
-	mu    sync.Mutex            // guards what follows
-	known map[string]*neighbour // by name
-	saved map[uint64][]Node     // as on disk, by the number of the cluster
+	mu    sync.Mutex              // guards what follows
+	known map[string]*neighbour   // by name
+	saved map[uint64][]state.Node // as on disk, by the number of the cluster
 }
 
 // metaClusters is the record of the nodes of other clusters: JSON, by the number of the cluster. When this node starts,
@@ -38,14 +39,14 @@ func (ns *neighbours) restore() error {
 }
 
 // save stores the nodes of a cluster, and forgets clusters that were dropped.
-func (ns *neighbours) save(number uint64, nodes []Node) {
+func (ns *neighbours) save(number uint64, nodes []state.Node) {
 	ns.mu.Lock()
 	defer ns.mu.Unlock()
 	if slices.Equal(ns.saved[number], nodes) {
 		return
 	}
 	s := ns.catalog.Snapshot()
-	saved := map[uint64][]Node{number: nodes}
+	saved := map[uint64][]state.Node{number: nodes}
 	for _, c := range s.Clusters() {
 		if old := ns.saved[c.Number]; old != nil && c.Number != number {
 			saved[c.Number] = old
@@ -68,7 +69,7 @@ type neighbour struct {
 	wake chan struct{}      // capacity 1: ask at once
 
 	mu      sync.Mutex // guards what follows
-	cluster Cluster
+	cluster state.Cluster
 	state   ClusterState
 	via     string        // the address that has answered last; "" if the last question failed
 	asked   chan struct{} // closed when the next question has an outcome
@@ -76,10 +77,10 @@ type neighbour struct {
 
 // ClusterState is what this node knows of another cluster.
 type ClusterState struct {
-	Number uint64    // of the cluster; 0 if no node has answered yet
-	Nodes  []Node    // that serve clients, as one of them has told last; they stay when none answers
-	Asked  time.Time // of the last question; zero if there was none
-	Err    error     // why no node has answered it
+	Number uint64       // of the cluster; 0 if no node has answered yet
+	Nodes  []state.Node // that serve clients, as one of them has told last; they stay when none answers
+	Asked  time.Time    // of the last question; zero if there was none
+	Err    error        // why no node has answered it
 }
 
 const (
@@ -152,7 +153,7 @@ func (ns *neighbours) find(name string) *neighbour {
 }
 
 // change takes the cluster's new addresses and number. What was known of another cluster is forgotten.
-func (n *neighbour) change(to Cluster) {
+func (n *neighbour) change(to state.Cluster) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	another := n.state.Number != 0 && n.state.Number != to.Number
@@ -217,13 +218,13 @@ func (c *Catalog) askNeighbour(ctx context.Context, n *neighbour) error {
 		to := cluster
 		to.Number = found.number
 		// If that fails, the next answer brings it.
-		_, _ = c.propose(ctx, "change", &ClusterChanged{Name: cluster.Name, To: to, Found: true})
+		_, _ = c.propose(ctx, "change", &state.ClusterChanged{Name: cluster.Name, To: to, Found: true})
 	}
 	return err
 }
 
 // learn keeps the outcome of a question, unless the cluster has changed since.
-func (n *neighbour) learn(asked Cluster, found answer, err error) {
+func (n *neighbour) learn(asked state.Cluster, found answer, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	close(n.asked)
@@ -258,7 +259,7 @@ func (c *Catalog) ReachCluster(ctx context.Context, name string) ClusterState {
 	}
 	n := c.abroad.find(name)
 	if n == nil {
-		return ClusterState{Err: ErrNoCluster}
+		return ClusterState{Err: state.ErrNoCluster}
 	}
 	n.mu.Lock()
 	state, asked := n.state, n.asked
@@ -276,7 +277,7 @@ func (c *Catalog) ReachCluster(ctx context.Context, name string) ClusterState {
 
 // ClusterFailed says that a node of a cluster does not serve a client. Others are preferred until the next answer
 // lists it again. That node's cluster needs some seconds to notice that it hangs.
-func (c *Catalog) ClusterFailed(name string, node Node) {
+func (c *Catalog) ClusterFailed(name string, node state.Node) {
 	n := c.abroad.find(name)
 	if n == nil {
 		return
@@ -287,5 +288,5 @@ func (c *Catalog) ClusterFailed(name string, node Node) {
 		n.askSoon()
 		return
 	}
-	n.state.Nodes = slices.DeleteFunc(slices.Clone(n.state.Nodes), func(o Node) bool { return o == node })
+	n.state.Nodes = slices.DeleteFunc(slices.Clone(n.state.Nodes), func(o state.Node) bool { return o == node })
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 )
 
@@ -23,20 +24,20 @@ func (a *abroad) move(at map[string]uint64) {
 	a.at = at
 }
 
-func (a *abroad) ask(_ context.Context, addr string) (uint64, []catalog.Node, error) {
+func (a *abroad) ask(_ context.Context, addr string) (uint64, []state.Node, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	number := a.at[addr]
 	if number == 0 {
 		return 0, nil, errors.New("connection refused")
 	}
-	var nodes []catalog.Node
+	var nodes []state.Node
 	for other, n := range a.at {
 		if n == number {
-			nodes = append(nodes, catalog.Node{Name: other, PeerAddr: other, SQLAddr: "sql of " + other})
+			nodes = append(nodes, state.Node{Name: other, PeerAddr: other, SQLAddr: "sql of " + other})
 		}
 	}
-	slices.SortFunc(nodes, func(a, b catalog.Node) int { return len(a.Name) - len(b.Name) })
+	slices.SortFunc(nodes, func(a, b state.Node) int { return len(a.Name) - len(b.Name) })
 	return number, nodes, nil
 }
 
@@ -46,7 +47,7 @@ func TestNeighbourMoves(t *testing.T) {
 	f := newFixture(t, 2)
 	f.agree()
 	f.abroad.move(map[string]uint64{"h1:1": 7, "h11:1": 7})
-	if err := f.catalogs[0].CreateCluster(f.ctx, catalog.Cluster{Name: "eu", Addresses: []string{"h1:1"}}, true); err != nil {
+	if err := f.catalogs[0].CreateCluster(f.ctx, state.Cluster{Name: "eu", Addresses: []string{"h1:1"}}, true); err != nil {
 		t.Fatal(err)
 	}
 	if c, ok := f.catalogs[1].Snapshot().Cluster("eu"); !ok || c.Number != 7 {
@@ -66,7 +67,7 @@ func TestNeighbourMoves(t *testing.T) {
 		}
 		asked = !s.Asked.IsZero()
 	}
-	err := f.catalogs[0].CreateCluster(f.ctx, catalog.Cluster{Name: "both", Addresses: []string{"h1:1", "h11:1"}}, true)
+	err := f.catalogs[0].CreateCluster(f.ctx, state.Cluster{Name: "both", Addresses: []string{"h1:1", "h11:1"}}, true)
 	if e := wantKind(t, err, engine.KindInvalid); e.Detail != "h1:1 and h11:1 are nodes of two clusters." {
 		t.Fatalf("a name for two clusters: %s", e.Detail)
 	}
@@ -76,7 +77,7 @@ func TestNeighbourMoves(t *testing.T) {
 func TestNeighbourDown(t *testing.T) {
 	f := newFixture(t, 1)
 	f.agree()
-	eu := catalog.Cluster{Name: "eu", Addresses: []string{"h1:1"}}
+	eu := state.Cluster{Name: "eu", Addresses: []string{"h1:1"}}
 	if err := f.catalogs[0].CreateCluster(f.ctx, eu, true); !errors.Is(err, catalog.ErrNoAnswer) {
 		t.Fatalf("a cluster that is down: %v", err)
 	}

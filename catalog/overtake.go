@@ -5,10 +5,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -37,37 +37,8 @@ func (u *updater) installSnapshot(ctx context.Context, first replication.EntryID
 	return c.applySystemConfig(f.Now().System())
 }
 
-// DroppedSince lists the streams that s does not have any more: those of an older snapshot, and
-// those that have a replica on this node. The node may have made such a replica after it had saved the
-// older catalog, and before it crashed. An id belongs to one entry, and s includes it: so a stream that is
-// not there was dropped. But a recovery of the catalog may have lost a stream. Its copies stay, unless
-// the older snapshot is from after the same recovery, and lists it.
-func (s *Snapshot) DroppedSince(old *Snapshot, hosted []replication.StreamID) (dropped []replication.StreamID) {
-	old.byID.Scan(func(id replication.StreamID, _ *Desc) bool {
-		hosted = append(hosted, id)
-		return true
-	})
-	high := s.unseen + replication.StreamID(s.version) + firstStream
-	for _, id := range hosted {
-		lost := s.MayHaveLost(id)
-		if old.Has(id) {
-			lost = !s.SameRecovery(old)
-		}
-		if !s.Has(id) && !lost && firstStream < id && id <= high {
-			dropped = append(dropped, id)
-		}
-	}
-	return dropped
-}
-
-// SameRecovery reports whether two snapshots follow the same last recovery of the catalog, or none. Counting recoveries
-// is not enough: one that starts from a node that has missed another begins a second history.
-func (s *Snapshot) SameRecovery(o *Snapshot) bool {
-	return s.system.Recovered == o.system.Recovered && slices.Equal(s.recovery.Survivors, o.recovery.Survivors)
-}
-
 // fetch returns the saved catalog of another node, of version least or later.
-func (c *Catalog) fetch(ctx context.Context, least replication.EntryID) (*Fold, error) {
+func (c *Catalog) fetch(ctx context.Context, least replication.EntryID) (*state.Fold, error) {
 	failed := errors.New("no other node has answered")
 	for _, n := range c.others() {
 		f, err := c.fetchFrom(ctx, n)
@@ -90,7 +61,7 @@ func (c *Catalog) fetch(ctx context.Context, least replication.EntryID) (*Fold, 
 const partMax = 1 << 20
 
 // fetchFrom returns the saved catalog of a node, which sends it in parts.
-func (c *Catalog) fetchFrom(ctx context.Context, n replication.NodeID) (*Fold, error) {
+func (c *Catalog) fetchFrom(ctx context.Context, n replication.NodeID) (*state.Fold, error) {
 	var whole []byte
 	var sum uint64
 	for {
@@ -99,7 +70,7 @@ func (c *Catalog) fetchFrom(ctx context.Context, n replication.NodeID) (*Fold, e
 			return nil, err
 		}
 		if len(answer) < 8 {
-			return nil, ErrMalformed
+			return nil, state.ErrMalformed
 		}
 		now := binary.LittleEndian.Uint64(answer)
 		if len(whole) > 0 && now != sum { // the node has saved a newer one
@@ -108,16 +79,16 @@ func (c *Catalog) fetchFrom(ctx context.Context, n replication.NodeID) (*Fold, e
 		}
 		size, width := binary.Uvarint(answer[8:])
 		if width <= 0 || len(answer) == 8+width {
-			return nil, ErrMalformed
+			return nil, state.ErrMalformed
 		}
 		sum, whole = now, append(whole, answer[8+width:]...)
 		if uint64(len(whole)) < size {
 			continue
 		}
 		if xxhash.Sum64(whole) != sum {
-			return nil, ErrMalformed
+			return nil, state.ErrMalformed
 		}
-		f, err := LoadFold(whole, c.cfg.Founders)
+		f, err := state.LoadFold(whole, c.cfg.Founders)
 		if err != nil {
 			return nil, err
 		}

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -26,9 +27,9 @@ const (
 // plans. plan.go decides what moves.
 type planner struct {
 	catalog *Catalog
-	lookout PlanCursor
+	lookout state.PlanCursor
 	scale   scale
-	last    *Snapshot // of the last plan
+	last    *state.Snapshot // of the last plan
 	lastAt  time.Time
 	repairs map[replication.StreamID]replication.ConfigNumber // changes under way because a node is absent
 	resting map[replication.StreamID]time.Time                // as in view
@@ -64,18 +65,20 @@ func (p *planner) run(ctx context.Context) {
 }
 
 // due reports whether a plan may find something new: a change under way has ended, or time has passed.
-func (p *planner) due(s *Snapshot) bool { return s != p.last || time.Since(p.lastAt) >= planEvery }
+func (p *planner) due(s *state.Snapshot) bool {
+	return s != p.last || time.Since(p.lastAt) >= planEvery
+}
 
 // planOnce makes the changes that s needs, and reports whether any are under way. Others may wait for their end.
-func (p *planner) planOnce(ctx context.Context, s *Snapshot) (busy bool) {
+func (p *planner) planOnce(ctx context.Context, s *state.Snapshot) (busy bool) {
 	p.look(s)
 	writes := p.catalog.writer.held() != nil
 	// If no node writes the catalog, proposing a change makes one of them the writer.
-	if s.ClusterVersion() < VersionMembership || !writes && (s.Settled(p.isAway) || p.catalog.cfg.Random()%8 > 0) {
+	if s.ClusterVersion() < state.VersionMembership || !writes && (s.Settled(p.isAway) || p.catalog.cfg.Random()%8 > 0) {
 		return false
 	}
 	v := p.view()
-	maps.DeleteFunc(p.resting, func(_ replication.StreamID, tried time.Time) bool { return time.Since(tried) >= RetryAfter })
+	maps.DeleteFunc(p.resting, func(_ replication.StreamID, tried time.Time) bool { return time.Since(tried) >= state.RetryAfter })
 	v.Sizes, v.Resting = p.scale.weigh(ctx, p.catalog, s), p.resting
 	steps := append(s.Plan(v, &p.lookout), p.returned(s)...)
 	p.propose(ctx, s, steps)
@@ -83,20 +86,20 @@ func (p *planner) planOnce(ctx context.Context, s *Snapshot) (busy bool) {
 }
 
 // view returns what this node knows of the others, except for sizes. Any goroutine may call it.
-func (p *planner) view() View {
+func (p *planner) view() state.View {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return View{Away: p.isAway, Down: p.isDown, Young: time.Since(p.small) < SystemGrowsAfter}
+	return state.View{Away: p.isAway, Down: p.isDown, Young: time.Since(p.small) < state.SystemGrowsAfter}
 }
 
 // look notes which nodes are connected.
-func (p *planner) look(s *Snapshot) {
+func (p *planner) look(s *state.Snapshot) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	switch {
-	case len(s.System().Members) >= SystemReplicasDefault || len(p.catalog.cfg.Founders) >= SystemReplicasDefault:
+	case len(s.System().Members) >= state.SystemReplicasDefault || len(p.catalog.cfg.Founders) >= state.SystemReplicasDefault:
 		p.small = time.Time{}
-	case !p.small.IsZero() && s.ActiveNodes() < SystemReplicasDefault:
+	case !p.small.IsZero() && s.ActiveNodes() < state.SystemReplicasDefault:
 		p.small = time.Now()
 	}
 	for _, n := range s.Nodes() {
@@ -125,8 +128,8 @@ func (p *planner) isAway(n replication.NodeID) bool {
 }
 
 // propose makes the changes of a plan for s.
-func (p *planner) propose(ctx context.Context, s *Snapshot, steps []Change) {
-	descs := make([]Desc, len(steps))
+func (p *planner) propose(ctx context.Context, s *state.Snapshot, steps []state.Change) {
+	descs := make([]state.Desc, len(steps))
 	var proposing errgroup.Group
 	proposing.SetLimit(proposedAtOnce)
 	for i, step := range steps {
@@ -152,7 +155,7 @@ func (p *planner) propose(ctx context.Context, s *Snapshot, steps []Change) {
 }
 
 // note logs a change that was made because a node is absent, and remembers a repair or another try.
-func (p *planner) note(s *Snapshot, before, d Desc) {
+func (p *planner) note(s *state.Snapshot, before, d state.Desc) {
 	log := p.catalog.cfg.Logger
 	switch {
 	case before.PendingMove.Reverted && !d.PendingMove.Reverted:
@@ -170,8 +173,8 @@ func (p *planner) note(s *Snapshot, before, d Desc) {
 
 // canFollow reports whether the new members of the system stream know the catalog. A node that starts has to
 // read it before it has a replica, and could not if that needed its own.
-func (c *Catalog) canFollow(ctx context.Context, step Change) bool {
-	m, ok := step.(*StreamMoved)
+func (c *Catalog) canFollow(ctx context.Context, step state.Change) bool {
+	m, ok := step.(*state.StreamMoved)
 	if !ok {
 		return true
 	}
@@ -188,22 +191,15 @@ func (c *Catalog) canFollow(ctx context.Context, step Change) bool {
 }
 
 // returned takes back the repairs whose absent node is there again.
-func (p *planner) returned(s *Snapshot) (steps []Change) {
+func (p *planner) returned(s *state.Snapshot) (steps []state.Change) {
 	for id, number := range p.repairs {
 		d, ok := s.Describe(id)
 		switch {
 		case !ok || d.Config.Number != number:
 			delete(p.repairs, id)
 		case !slices.ContainsFunc(d.Config.Old, p.isAway):
-			steps = append(steps, &StreamMoved{ID: id, From: number, Members: d.Config.Old})
+			steps = append(steps, &state.StreamMoved{ID: id, From: number, Members: d.Config.Old})
 		}
 	}
 	return steps
-}
-
-// Settled reports whether no stream lacks a replica, and every replica is where it may stay.
-func (s *Snapshot) Settled(away func(replication.NodeID) bool) bool {
-	return s.fewer.Len() == 0 && !slices.ContainsFunc(s.nodes, func(n stateNode) bool {
-		return n.state != NodeActive || away(n.ID) && s.Replicas(n.ID) > 0
-	})
 }

@@ -2,100 +2,16 @@ package catalog
 
 import (
 	"context"
-	"slices"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
 
-// Position is how far a consumer has come in its stream. A recovery of the stream may lose entries, and give their ids
-// to new ones, so an id alone does not say what was read.
-type Position struct {
-	Entry     replication.EntryID      // the last one that is acknowledged; 0 if none is
-	Recovered replication.ConfigNumber // Config.Recovered of the stream when Entry was read
-}
-
-// Rewind is what a recovery of a stream means for positions in it.
-type Rewind struct {
-	From replication.ConfigNumber // Config.Recovered before the recovery
-	// Kept is the last entry that the survivors knew to be committed. They may have further ones, but those can be from
-	// a writer that was fenced, and other than what a consumer has read under their ids.
-	Kept replication.EntryID
-}
-
-// rewound returns p as a position in the stream as it is now.
-func (d Desc) rewound(p Position) Position {
-	if p.Recovered == d.Config.Recovered {
-		return p
-	}
-	now := Position{Recovered: d.Config.Recovered}
-	since := slices.IndexFunc(d.Rewinds, func(r Rewind) bool { return r.From == p.Recovered })
-	if since < 0 { // a recovered catalog has lost that recovery, so nothing is known of the entries that were read
-		return now
-	}
-	now.Entry = p.Entry
-	for _, r := range d.Rewinds[since:] {
-		now.Entry = min(now.Entry, r.Kept)
-	}
-	return now
-}
-
-// Ack is an entry of a consumer's log. Only the last one counts.
-//
-//	| format | start id | entry | recovered |      the numbers are uvarints
-type Ack struct {
-	StartID uint64 // as in Consumer
-	Position
-	// Skipped says that a slot was advanced here, and its subscriber has not confirmed these entries. It needs Version7.
-	Skipped bool
-}
-
-const (
-	ackFormat     = 1
-	skippedFormat = 2
-)
-
-// Encode returns the data of the entry.
-func (a Ack) Encode() []byte {
-	e := &encoder{}
-	if a.Skipped {
-		e.byte(skippedFormat)
-	} else {
-		e.byte(ackFormat)
-	}
-	e.uvarint(a.StartID)
-	e.position(a.Position)
-	return e.buf
-}
-
-// DecodeAck is the inverse of Ack.Encode.
-func DecodeAck(data []byte) (Ack, error) {
-	d := &decoder{buf: data}
-	format := d.byte()
-	d.bad = format != ackFormat && format != skippedFormat
-	a := Ack{StartID: d.uvarint(), Position: d.position(), Skipped: format == skippedFormat}
-	return a, d.finish()
-}
-
-// Progress is where a consumer stands.
-type Progress struct {
-	Log    Desc // the consumer
-	Stream Desc // zero if the consumer is not bound yet, or has outlived its stream
-	// Ack is the last acknowledgement, or else the Start, as a position in Stream.
-	Ack
-	AckedAt time.Time // zero if nothing was acknowledged since the Start
-}
-
-// StartOf returns the last entry before the Start of a consumer, in its stream as that is now.
-func (s *Snapshot) StartOf(c *Consumer) replication.EntryID {
-	stream, _ := s.StreamByID(c.Stream)
-	return stream.rewound(c.Start).Entry
-}
-
 // ProgressOf returns where a consumer stands, with every acknowledgement that was answered before the call. It takes
 // restarts and recoveries from this node's Snapshot.
-func (c *Catalog) ProgressOf(ctx context.Context, d Desc) (Progress, error) {
+func (c *Catalog) ProgressOf(ctx context.Context, d state.Desc) (state.Progress, error) {
 	starting, cancel := c.bounded(ctx)
 	defer cancel()
 	err := c.awaitCaughtUp(starting) // until then the snapshot may have a RESTART that is not committed
@@ -107,7 +23,7 @@ func (c *Catalog) ProgressOf(ctx context.Context, d Desc) (Progress, error) {
 		if last, err = c.cfg.Engine.ReadPoint(ctx, d.ID, d.Config); err != nil {
 			break
 		}
-		var p Progress
+		var p state.Progress
 		if p, err = c.ProgressAt(ctx, d, last); err == nil {
 			return p, nil
 		}
@@ -115,14 +31,14 @@ func (c *Catalog) ProgressOf(ctx context.Context, d Desc) (Progress, error) {
 			err = nil
 		}
 	}
-	return Progress{}, d.Ref().Named(err)
+	return state.Progress{}, d.Ref().Named(err)
 }
 
 // ProgressAt is like ProgressOf for a caller that knows the last entry of the consumer's log.
-func (c *Catalog) ProgressAt(ctx context.Context, d Desc, last replication.EntryID) (Progress, error) {
+func (c *Catalog) ProgressAt(ctx context.Context, d state.Desc, last replication.EntryID) (state.Progress, error) {
 	ack, at, err := c.readAck(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, From: last, To: last})
 	if err != nil {
-		return Progress{}, d.Ref().Named(err)
+		return state.Progress{}, d.Ref().Named(err)
 	}
 	p, ok := c.Snapshot().Progress(d.ID, ack, at)
 	if ok && p.Stream.IsRecovering() {
@@ -133,17 +49,17 @@ func (c *Catalog) ProgressAt(ctx context.Context, d Desc, last replication.Entry
 		return p, nil
 	}
 	if p, ok = c.Snapshot().Progress(d.ID, ack, at); !ok {
-		return Progress{}, d.Ref().ErrorOf("read", engine.KindNoStream)
+		return state.Progress{}, d.Ref().ErrorOf("read", engine.KindNoStream)
 	}
 	return p, err
 }
 
 // KnownProgress is like ProgressOf, but asks no other node, and may be behind. ok is false unless this node has a
 // replica of the consumer's log.
-func (c *Catalog) KnownProgress(ctx context.Context, d Desc) (p Progress, ok bool) {
+func (c *Catalog) KnownProgress(ctx context.Context, d state.Desc) (p state.Progress, ok bool) {
 	b, hosted := c.cfg.Engine.Known(d.ID)
 	if !hosted {
-		return Progress{}, false
+		return state.Progress{}, false
 	}
 	ack, at, err := c.readAck(ctx, engine.ReadRequest{Stream: d.ID, From: b.Commit, To: b.Commit, Local: true})
 	p, ok = c.Snapshot().Progress(d.ID, ack, at)
@@ -151,9 +67,9 @@ func (c *Catalog) KnownProgress(ctx context.Context, d Desc) (p Progress, ok boo
 }
 
 // readAck reads entry req.To of a consumer's log. It returns the zero Ack if the log is empty.
-func (c *Catalog) readAck(ctx context.Context, req engine.ReadRequest) (Ack, time.Time, error) {
+func (c *Catalog) readAck(ctx context.Context, req engine.ReadRequest) (state.Ack, time.Time, error) {
 	if req.To == 0 {
-		return Ack{}, time.Time{}, nil
+		return state.Ack{}, time.Time{}, nil
 	}
 	ack, at, err := c.scanAck(ctx, req)
 	if engine.KindOf(err) != engine.KindTrimmed || req.Local {
@@ -163,13 +79,13 @@ func (c *Catalog) readAck(ctx context.Context, req engine.ReadRequest) (Ack, tim
 	if last, failed := c.cfg.Engine.ReadPoint(ctx, req.Stream, req.Config); failed != nil || last == req.To {
 		err = failed
 	}
-	return Ack{}, time.Time{}, err
+	return state.Ack{}, time.Time{}, err
 }
 
-func (c *Catalog) scanAck(ctx context.Context, req engine.ReadRequest) (Ack, time.Time, error) {
+func (c *Catalog) scanAck(ctx context.Context, req engine.ReadRequest) (state.Ack, time.Time, error) {
 	scan, err := c.cfg.Engine.Read(ctx, req)
 	if err != nil {
-		return Ack{}, time.Time{}, err
+		return state.Ack{}, time.Time{}, err
 	}
 	defer scan.Close()
 	if !scan.Next(ctx) {
@@ -177,57 +93,11 @@ func (c *Catalog) scanAck(ctx context.Context, req engine.ReadRequest) (Ack, tim
 			err = &engine.Error{Op: "read", Stream: req.Stream, Kind: engine.KindNoQuorum,
 				Detail: "The consumer was recovered while its position was read."}
 		}
-		return Ack{}, time.Time{}, err
+		return state.Ack{}, time.Time{}, err
 	}
-	ack, err := DecodeAck(scan.Entry().Data)
+	ack, err := state.DecodeAck(scan.Entry().Data)
 	if err != nil {
-		return Ack{}, time.Time{}, &engine.Error{Op: "read", Stream: req.Stream, Kind: engine.KindCorrupt, Entry: req.To, Err: err}
+		return state.Ack{}, time.Time{}, &engine.Error{Op: "read", Stream: req.Stream, Kind: engine.KindCorrupt, Entry: req.To, Err: err}
 	}
 	return ack, time.UnixMicro(scan.Entry().AppendedAt).UTC(), nil
-}
-
-// Progress returns where a consumer stands whose log ends with ack. ok is false if it was dropped.
-func (s *Snapshot) Progress(log replication.StreamID, ack Ack, at time.Time) (p Progress, ok bool) {
-	if p.Log, ok = s.StreamByID(log); !ok {
-		return p, false
-	}
-	c := p.Log.Consumer
-	p.Ack = Ack{StartID: c.StartID, Position: c.Start}
-	if ack.StartID >= c.StartID { // a later start is one that a recovered catalog has lost
-		p.Ack, p.AckedAt = ack, at
-	}
-	if stream, exists := s.StreamByID(c.Stream); exists {
-		p.Stream, p.Position = stream, stream.rewound(p.Position)
-	}
-	return p, true
-}
-
-func (e *encoder) position(p Position) {
-	e.uvarint(uint64(p.Entry))
-	e.uvarint(uint64(p.Recovered))
-}
-
-func (d *decoder) position() Position {
-	return Position{Entry: replication.EntryID(d.uvarint()), Recovered: replication.ConfigNumber(d.uvarint())}
-}
-
-func (e *encoder) rewinds(list []Rewind) {
-	if e.as < Version6 {
-		return
-	}
-	e.uvarint(uint64(len(list)))
-	for _, r := range list {
-		e.uvarint(uint64(r.From))
-		e.uvarint(uint64(r.Kept))
-	}
-}
-
-func (d *decoder) rewinds() (list []Rewind) {
-	if d.as < Version6 {
-		return nil
-	}
-	for range d.count(2) {
-		list = append(list, Rewind{From: replication.ConfigNumber(d.uvarint()), Kept: replication.EntryID(d.uvarint())})
-	}
-	return list
 }

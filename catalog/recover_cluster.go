@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -20,10 +21,10 @@ import (
 const metaLoss = "recovery"
 
 type loss struct {
-	Request RequestID // of the change, so that it counts once
+	Request state.RequestID // of the change, so that it counts once
 	System  replication.ConfigNumber
 	Lost    []replication.NodeID
-	Joined  []Node
+	Joined  []state.Node
 }
 
 // Disk is the data directory of a node that does not run.
@@ -34,8 +35,8 @@ type Disk interface {
 
 // Recover decides that node self goes on without lost nodes. No node may run on the data directory,
 // whose catalog s is, and the lost nodes must never run again. joined are the remaining nodes that s does not know.
-func Recover(s *Snapshot, disk Disk, self replication.NodeID, lost []replication.NodeID, joined []Node, random uint64) error {
-	l := loss{RequestID(random), s.System().Number + RecoveryGap, lost, joined}
+func Recover(s *state.Snapshot, disk Disk, self replication.NodeID, lost []replication.NodeID, joined []state.Node, random uint64) error {
+	l := loss{state.RequestID(random), s.System().Number + state.RecoveryGap, lost, joined}
 	if err := prepareSystem(s, disk, self, l.alone(self)); err != nil {
 		return err
 	}
@@ -72,7 +73,7 @@ func (u *updater) tellLoss(ctx context.Context) error {
 	if u.lost.System <= u.fold.Now().System().Number {
 		return nil
 	}
-	if c := u.catalog; c.recoveredElsewhere(ctx, u.lost.System-RecoveryGap) {
+	if c := u.catalog; c.recoveredElsewhere(ctx, u.lost.System-state.RecoveryGap) {
 		if err := c.cfg.Meta.SetMeta(metaLoss, nil); err != nil {
 			return err
 		}
@@ -80,8 +81,8 @@ func (u *updater) tellLoss(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	body := EncodeChange(Version6, u.lost.Request,
-		&ClusterRecovered{Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost, ComparesCopies: true, Joined: u.lost.Joined})
+	body := state.EncodeChange(state.Version6, u.lost.Request,
+		&state.ClusterRecovered{Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost, ComparesCopies: true, Joined: u.lost.Joined})
 	for attempt := newAttempt(); ; attempt.delay.Wait(ctx) {
 		if err := u.catalog.submit(ctx, body); err == nil || ctx.Err() != nil {
 			return ctx.Err()
@@ -96,7 +97,7 @@ func (c *Catalog) recoveredElsewhere(ctx context.Context, known replication.Conf
 		call, cancel := context.WithTimeout(ctx, directTimeout)
 		body, err := c.cfg.Peers.Call(call, n, methodSystem, nil)
 		cancel()
-		info, malformed := DecodeSystemInfo(body)
+		info, malformed := state.DecodeSystemInfo(body)
 		if err == nil && malformed == nil && info.Config.Recovered > known && info.Recovery.Voids(c.cfg.Self.ID) {
 			return true
 		}

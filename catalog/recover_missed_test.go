@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -16,7 +17,7 @@ import (
 // The tests here recover a catalog that has missed changes. None of them may cost an entry of a remaining node.
 
 // beforeLoss returns a cluster with the catalog on n1, n2 and n3, and a stream s with one entry on n4.
-func beforeLoss(t *testing.T) (*fixture, catalog.Desc) {
+func beforeLoss(t *testing.T) (*fixture, state.Desc) {
 	f := foundedBy(t, 4, 3, 0)
 	f.join(3, 0)
 	d := f.placed([]string{"n4"}, "kept")
@@ -33,7 +34,7 @@ func (f *fixture) catalogCopied() {
 func TestRecoverMissedEndOfRestore(t *testing.T) {
 	t.Parallel()
 	f, _ := beforeLoss(t)
-	restore, err := f.catalogs[3].BeginRestore(f.ctx, catalog.CreateRequest{Name: "restored", Members: []string{"n4"}}, nil)
+	restore, err := f.catalogs[3].BeginRestore(f.ctx, state.CreateRequest{Name: "restored", Members: []string{"n4"}}, nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,7 +59,7 @@ func TestRecoverMissedEmptyStream(t *testing.T) {
 	t.Parallel()
 	f, _ := beforeLoss(t)
 	f.kill(0)
-	d, _, err := f.catalogs[3].CreateStream(f.ctx, catalog.CreateRequest{Name: "leader", Members: []string{"n4"}})
+	d, _, err := f.catalogs[3].CreateStream(f.ctx, state.CreateRequest{Name: "leader", Members: []string{"n4"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -166,7 +167,7 @@ func TestRecoverWithoutStreamsWaits(t *testing.T) {
 	f.catalogCopied()
 	f.close(0)
 	f.kill(0)
-	d, _, err := f.catalogs[3].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n4"}})
+	d, _, err := f.catalogs[3].CreateStream(f.ctx, state.CreateRequest{Name: "s", Members: []string{"n4"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -179,10 +180,10 @@ func TestRecoverWithoutStreamsWaits(t *testing.T) {
 	<-f.catalogs[0].CaughtUp()
 	brief, cancel := context.WithTimeout(f.ctx, 200*time.Millisecond)
 	defer cancel()
-	if _, _, err := f.catalogs[0].CreateStream(brief, catalog.CreateRequest{Name: "new"}); err == nil {
+	if _, _, err := f.catalogs[0].CreateStream(brief, state.CreateRequest{Name: "new"}); err == nil {
 		t.Fatal("a stream was created before n4 has heard of the recovery")
 	}
-	_, err = f.catalogs[0].ChangeNode(f.ctx, "n4", catalog.NodeDropped, false)
+	_, err = f.catalogs[0].ChangeNode(f.ctx, "n4", state.NodeDropped, false)
 	wantKind(t, err, engine.KindNodeInUse)
 	f.start(3)
 	f.wantEntries(0, f.settled(0, fmt.Sprint("lost_and_found_", d.ID), 1), "kept")
@@ -199,7 +200,7 @@ func TestRecoverWaitsBeforeCreateAndDrop(t *testing.T) {
 	}
 	f.recoverOn(0, 1, 2)
 	f.open(0)
-	c, req := f.catalogs[0], catalog.CreateRequest{Name: "new"}
+	c, req := f.catalogs[0], state.CreateRequest{Name: "new"}
 	var errs [3]error
 	var statements sync.WaitGroup
 	statements.Go(func() { _, _, errs[0] = c.CreateStream(f.ctx, req) })
@@ -235,7 +236,7 @@ func TestUncommittedMoveOfCatalogIsNotTold(t *testing.T) {
 func TestRecoverMissedConsumers(t *testing.T) {
 	t.Parallel()
 	f, s := beforeLoss(t)
-	create := func(req catalog.CreateRequest) catalog.Desc {
+	create := func(req state.CreateRequest) state.Desc {
 		t.Helper()
 		req.Members = []string{"n4"}
 		d, _, err := f.catalogs[3].CreateStream(f.ctx, req)
@@ -245,12 +246,12 @@ func TestRecoverMissedConsumers(t *testing.T) {
 		f.append(3, d)
 		return d
 	}
-	create(catalog.CreateRequest{Name: "old", Consumer: &catalog.Consumer{Stream: s.ID}})
+	create(state.CreateRequest{Name: "old", Consumer: &state.Consumer{Stream: s.ID}})
 	f.catalogCopied()
 	f.kill(0)
-	schema := &catalog.Schema{Columns: []catalog.Column{{Name: "version"}, {Name: "k"}}, Version: 1, Key: 2}
-	shared := create(catalog.CreateRequest{Name: "shared", Shared: true, Schema: schema})
-	create(catalog.CreateRequest{Name: "new", Consumer: &catalog.Consumer{Stream: shared.ID, Hold: true}})
+	schema := &state.Schema{Columns: []state.Column{{Name: "version"}, {Name: "k"}}, Version: 1, Key: 2}
+	shared := create(state.CreateRequest{Name: "shared", Shared: true, Schema: schema})
+	create(state.CreateRequest{Name: "new", Consumer: &state.Consumer{Stream: shared.ID, Hold: true}})
 	f.close(3) // it saves its catalog
 	for i := 1; i < 4; i++ {
 		f.kill(i)
@@ -270,7 +271,7 @@ func TestRecoverMissedConsumers(t *testing.T) {
 	if !old.Consumer.Unconfirmed {
 		t.Error("the old consumer goes on, although it may have been restarted")
 	}
-	at := catalog.Position{Recovered: f.settled(0, "s", 1).Config.Recovered}
+	at := state.Position{Recovered: f.settled(0, "s", 1).Config.Recovered}
 	if old, err := c.StartConsumer(f.ctx, old, s.ID, at); err != nil || old.Consumer.Unconfirmed {
 		t.Errorf("after a restart: %+v, %v", old.Consumer, err)
 	}

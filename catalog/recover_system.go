@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -15,7 +16,7 @@ import (
 // saved catalog, from which the other nodes continue (overtake.go).
 
 // prepareSystem makes a node's replica of the system stream fit to go on alone, in config.
-func prepareSystem(s *Snapshot, disk Disk, self replication.NodeID, config replication.Configuration) error {
+func prepareSystem(s *state.Snapshot, disk Disk, self replication.NodeID, config replication.Configuration) error {
 	saved, err := savedPosition(disk)
 	if err != nil {
 		return fmt.Errorf("read the saved catalog: %w", err)
@@ -65,7 +66,7 @@ func cutDoubtful(disk Disk) error {
 	var cut replication.EntryID
 	scan := disk.Scan(node.ScanRequest{Stream: replication.SystemStream, From: max(log.Commit, saved.ID) + 1, To: math.MaxInt64})
 	for cut == 0 && scan.Next() {
-		if _, ch, err := DecodeChange(scan.Entry().Data); err == nil && (givesUpEntries(ch) || takesID(ch)) {
+		if _, ch, err := state.DecodeChange(scan.Entry().Data); err == nil && (givesUpEntries(ch) || takesID(ch)) {
 			cut = scan.Entry().ID
 		}
 	}
@@ -76,32 +77,26 @@ func cutDoubtful(disk Disk) error {
 	return writeDurably(disk, replication.Write{Stream: replication.SystemStream, Seq: 1, State: &log.State, Truncate: true, Above: cut - 1})
 }
 
-func givesUpEntries(ch Change) bool {
+func givesUpEntries(ch state.Change) bool {
 	switch ch := ch.(type) {
-	case *StreamDropped:
+	case *state.StreamDropped:
 		return true
-	case *StreamRestored:
-		return ch.Step == RestoreAbandoned
-	case *NodeChanged:
-		return ch.State >= NodeDropped
+	case *state.StreamRestored:
+		return ch.Step == state.RestoreAbandoned
+	case *state.NodeChanged:
+		return ch.State >= state.NodeDropped
 	}
 	return false
 }
 
-func takesID(ch Change) bool {
+func takesID(ch state.Change) bool {
 	switch ch := ch.(type) {
-	case *StreamCreated:
+	case *state.StreamCreated:
 		return true
-	case *StreamRestored:
-		return ch.Step == RestoreBegun
+	case *state.StreamRestored:
+		return ch.Step == state.RestoreBegun
 	}
 	return false
-}
-
-// VoidsSystem reports whether a replica of the system stream is from before its last recovery. The survivor's own is not: it has
-// promised a term in order to write the recovery.
-func (s *Snapshot) VoidsSystem(replica replication.State) bool {
-	return replica.Config.Number < s.system.Recovered
 }
 
 // savedPosition returns the last entry of the system stream that a node's saved catalog includes.
@@ -110,7 +105,7 @@ func savedPosition(meta Meta) (replication.Position, error) {
 	if err != nil || !ok {
 		return replication.Position{}, err
 	}
-	f, err := LoadFold(buf, nil)
+	f, err := state.LoadFold(buf, nil)
 	if err != nil {
 		return replication.Position{}, err
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -17,7 +18,7 @@ import (
 func TestRecoverStream(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, 5)
-	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
+	d, _, err := f.catalogs[0].CreateStream(f.ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -35,7 +36,7 @@ func TestRecoverStream(t *testing.T) {
 	}
 	f.append(3, d, "new")
 	for {
-		_, err = f.catalogs[3].MoveStream(f.ctx, "s", catalog.Placement{Members: []string{"n1", "n2", "n3"}})
+		_, err = f.catalogs[3].MoveStream(f.ctx, "s", state.Placement{Members: []string{"n1", "n2", "n3"}})
 		if engine.KindOf(err) != engine.KindMoving {
 			break
 		}
@@ -90,7 +91,7 @@ func (f *fixture) await(what string, is func() bool) {
 }
 
 // append claims a stream on node i, appends texts and releases it.
-func (f *fixture) append(i int, d catalog.Desc, texts ...string) {
+func (f *fixture) append(i int, d state.Desc, texts ...string) {
 	f.t.Helper()
 	claim, err := f.Nodes[i].Engine.Claim(f.ctx, engine.ClaimRequest{Stream: d.ID, Config: d.Config, Lease: time.Second})
 	for _, text := range texts {
@@ -112,7 +113,7 @@ func (f *fixture) append(i int, d catalog.Desc, texts ...string) {
 }
 
 // read returns all entries of a stream as node i reads them.
-func (f *fixture) read(i int, d catalog.Desc) (texts []string) {
+func (f *fixture) read(i int, d state.Desc) (texts []string) {
 	f.t.Helper()
 	if _, err := f.Nodes[i].Engine.ReadPoint(f.ctx, d.ID, d.Config); err != nil {
 		f.t.Fatal(err)
@@ -162,7 +163,7 @@ func TestRecoverCluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, n := range s.Nodes()[:2] {
-		if s.StateOf(n.ID) != catalog.NodeActive {
+		if s.StateOf(n.ID) != state.NodeActive {
 			t.Errorf("node %s is %v", n.Name, s.StateOf(n.ID))
 		}
 	}
@@ -259,9 +260,9 @@ func (f *fixture) recoverOn(i int, lost ...int) {
 	}
 	n := f.Nodes[i]
 	n.Start()
-	var founders []catalog.Node
+	var founders []state.Node
 	for _, n := range f.Nodes[:f.founders] {
-		founders = append(founders, catalog.Node{ID: n.Peer.ID, Name: n.Peer.Name})
+		founders = append(founders, state.Node{ID: n.Peer.ID, Name: n.Peer.Name})
 	}
 	s, err := catalog.Inspect(n.Store, n.Store, founders)
 	if err == nil {

@@ -3,7 +3,7 @@ package catalog_test
 import (
 	"testing"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 )
 
@@ -11,7 +11,7 @@ import (
 func (f *fixture) join(i, through int) {
 	f.t.Helper()
 	n := f.Nodes[i].Peer
-	if err := f.catalogs[through].Admit(f.ctx, catalog.Node{ID: n.ID, Name: n.Name, PeerAddr: n.Addr}); err != nil {
+	if err := f.catalogs[through].Admit(f.ctx, state.Node{ID: n.ID, Name: n.Name, PeerAddr: n.Addr}); err != nil {
 		f.t.Fatal(err)
 	}
 	f.open(i)
@@ -26,12 +26,12 @@ func (f *fixture) join(i, through int) {
 func (f *fixture) drain(i, through int) {
 	f.t.Helper()
 	c, name := f.catalogs[through], f.Nodes[i].Peer.Name
-	if _, err := c.ChangeNode(f.ctx, name, catalog.NodeDraining, false); err != nil {
+	if _, err := c.ChangeNode(f.ctx, name, state.NodeDraining, false); err != nil {
 		f.t.Fatal(err)
 	}
 	for {
 		changed := c.Watch()
-		_, err := c.ChangeNode(f.ctx, name, catalog.NodeDropped, false)
+		_, err := c.ChangeNode(f.ctx, name, state.NodeDropped, false)
 		if err == nil {
 			break
 		}

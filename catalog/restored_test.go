@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -14,7 +15,7 @@ import (
 // refill begins to restore a stream on node i, and writes n entries.
 func (f *fixture) refill(i int, name string, n int) *catalog.Restore {
 	f.t.Helper()
-	r, err := f.catalogs[i].BeginRestore(f.ctx, catalog.CreateRequest{Name: name}, nil)
+	r, err := f.catalogs[i].BeginRestore(f.ctx, state.CreateRequest{Name: name}, nil)
 	if err != nil {
 		f.t.Fatal(err)
 	}
@@ -54,7 +55,7 @@ func (f *fixture) wantGone(i int, id replication.StreamID) {
 func TestRestore(t *testing.T) {
 	f := newFixture(t, 3)
 	f.create(0, "taken")
-	_, err := f.catalogs[1].BeginRestore(f.ctx, catalog.CreateRequest{Name: "taken"}, nil)
+	_, err := f.catalogs[1].BeginRestore(f.ctx, state.CreateRequest{Name: "taken"}, nil)
 	wantKind(t, err, engine.KindExists)
 
 	r := f.refill(1, "s", 1000)
@@ -109,7 +110,7 @@ func TestRestoreTakenBack(t *testing.T) {
 	}
 	claim := func() error {
 		_, _, err := f.catalogs[0].Claim(f.ctx, "s", engine.NoWait,
-			func(ctx context.Context, d catalog.Desc, elected func()) (*engine.Claim, error) {
+			func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
 				req := engine.ClaimRequest{Stream: d.ID, Config: d.Config, Lease: time.Minute, Elected: elected}
 				return f.Nodes[0].Engine.Claim(ctx, req)
 			})

@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/timetable"
 	"github.com/walle-log/walle/replication"
@@ -68,7 +69,7 @@ func (c *Catalog) trimStreams(ctx context.Context, last pass) pass {
 	}
 	var streams []replication.StreamID
 	for d := range s.Held(c.cfg.Self.ID) {
-		if d.Retention != (Retention{}) {
+		if d.Retention != (state.Retention{}) {
 			streams = append(streams, d.ID)
 		}
 	}
@@ -89,12 +90,12 @@ func (c *Catalog) trimStreams(ctx context.Context, last pass) pass {
 }
 
 // isFirstLive reports whether this node is the first live member of a stream.
-func (c *Catalog) isFirstLive(d Desc) bool {
+func (c *Catalog) isFirstLive(d state.Desc) bool {
 	members := d.Config.Nodes()
 	return !slices.ContainsFunc(members[:slices.Index(members, c.cfg.Self.ID)], c.cfg.Alive)
 }
 
-func (c *Catalog) trimOrLog(ctx context.Context, d Desc) {
+func (c *Catalog) trimOrLog(ctx context.Context, d state.Desc) {
 	err := c.trimStream(ctx, d)
 	if err != nil && ctx.Err() == nil && engine.KindOf(err) != engine.KindTrimmed { // another member was faster
 		c.cfg.Logger.Info("old entries of a stream are not trimmed yet", "stream", d.Name, "reason", err)

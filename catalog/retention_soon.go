@@ -6,6 +6,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/timetable"
 	"github.com/walle-log/walle/replication"
 )
@@ -19,7 +20,7 @@ type limited struct {
 }
 
 // add adds d, or the stream that it has held if it is a consumer.
-func (l *limited) add(d Desc) {
+func (l *limited) add(d state.Desc) {
 	id := d.ID
 	if d.Consumer != nil {
 		id = d.Consumer.Stream

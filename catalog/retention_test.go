@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -16,14 +17,14 @@ func TestRetentionRemovedDuringPass(t *testing.T) {
 	f := newFixture(t, 1)
 	c := f.catalogs[0]
 	f.create(0, "s")
-	limit := func(bytes int64) catalog.Desc {
-		d, err := c.AlterStream(f.ctx, catalog.AlterRequest{Name: "s", Retention: catalog.Retention{Bytes: bytes}})
+	limit := func(bytes int64) state.Desc {
+		d, err := c.AlterStream(f.ctx, catalog.AlterRequest{Name: "s", Retention: state.Retention{Bytes: bytes}})
 		if err != nil {
 			t.Fatal(err)
 		}
 		return d
 	}
-	firstAfterPass := func(d catalog.Desc) replication.EntryID {
+	firstAfterPass := func(d state.Desc) replication.EntryID {
 		if err := c.RetainBy(f.ctx, d); err != nil && engine.KindOf(err) != engine.KindTrimmed { // by the node's own pass
 			t.Fatal(err)
 		}
@@ -35,7 +36,7 @@ func TestRetentionRemovedDuringPass(t *testing.T) {
 	}
 
 	limited := limit(1)
-	f.append(0, limit(catalog.NoLimit), "a", "b", "c")
+	f.append(0, limit(state.NoLimit), "a", "b", "c")
 	if first := firstAfterPass(limited); first != 1 {
 		t.Errorf("without a limit, the first entry is %d, want 1", first)
 	}
@@ -47,7 +48,7 @@ func TestRetentionRemovedDuringPass(t *testing.T) {
 // A member leaves a stream to the first live one, but only as long as that one trims it.
 func TestRetentionPassesToOtherMembers(t *testing.T) {
 	f := newFixture(t, 3)
-	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Retention: catalog.Retention{Bytes: 1}})
+	d, _, err := f.catalogs[0].CreateStream(f.ctx, state.CreateRequest{Name: "s", Retention: state.Retention{Bytes: 1}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -82,7 +83,7 @@ func TestRetentionPassesToOtherMembers(t *testing.T) {
 }
 
 // awaitBounds waits until the replicas on all running nodes have these bounds.
-func (f *fixture) awaitBounds(d catalog.Desc, want engine.Bounds) {
+func (f *fixture) awaitBounds(d state.Desc, want engine.Bounds) {
 	f.t.Helper()
 	for i, n := range f.Nodes {
 		for f.catalogs[i] != nil {

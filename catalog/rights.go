@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"slices"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 )
 
 // ChangeRights makes a change of roles and rights in the name of a role. edit computes it; it is called again if
@@ -16,7 +16,7 @@ import (
 func (c *Catalog) ChangeRights(ctx context.Context, by rights.OID, edit func(*rights.Edit) error) (unheard []string, err error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	if err := c.requires(ctx, VersionRoles, "A change of roles or rights"); err != nil {
+	if err := c.requires(ctx, state.VersionRoles, "A change of roles or rights"); err != nil {
 		return nil, err
 	}
 	leave, ok := c.rightsQueue.enter(ctx, by)
@@ -27,7 +27,7 @@ func (c *Catalog) ChangeRights(ctx context.Context, by rights.OID, edit func(*ri
 	for {
 		changed, err := c.changeRights(ctx, by, edit)
 		switch {
-		case errors.Is(err, ErrRightsMovedOn):
+		case errors.Is(err, state.ErrRightsMovedOn):
 		case err != nil || !changed:
 			return nil, err
 		default:
@@ -42,7 +42,7 @@ func (c *Catalog) changeRights(ctx context.Context, by rights.OID, edit func(*ri
 	if err != nil {
 		return false, err
 	}
-	e, err := s.Rights().NewEdit(by, rightsStreams{s})
+	e, err := s.EditRights(by)
 	if err == nil {
 		err = edit(e)
 	}
@@ -57,37 +57,14 @@ func (c *Catalog) changeRights(ctx context.Context, by rights.OID, edit func(*ri
 		return false, nil
 	}
 	if slices.ContainsFunc(ch.Roles, func(r rights.Role) bool { return r.HasQuota() }) {
-		if err := c.requires(ctx, Version6, "A quota of a role"); err != nil {
+		if err := c.requires(ctx, state.Version6, "A quota of a role"); err != nil {
 			return false, err
 		}
 	}
-	entry := &RightsChanged{From: s.Rights().Version, Change: ch, WithinQuotas: !e.By.Super()}
-	if size := len(EncodeChange(s.ClusterVersion(), 0, entry)); size > changeMax {
-		return false, Invalid(fmt.Sprintf("The change has %d bytes.", size), "Change the rights of fewer roles or streams at a time.")
+	entry := &state.RightsChanged{From: s.Rights().Version, Change: ch, WithinQuotas: !e.By.Super()}
+	if size := len(state.EncodeChange(s.ClusterVersion(), 0, entry)); size > changeMax {
+		return false, state.Invalid(fmt.Sprintf("The change has %d bytes.", size), "Change the rights of fewer roles or streams at a time.")
 	}
 	_, err = c.propose(ctx, "change", entry)
 	return true, err
-}
-
-// rightsStreams is a snapshot as package rights sees it.
-type rightsStreams struct{ *Snapshot }
-
-func (s rightsStreams) Find(name string) (rights.Stream, bool) {
-	d, ok := s.Stream(name)
-	return d.ForRights(), ok
-}
-
-func (s rightsStreams) All() iter.Seq[rights.Stream] {
-	return func(yield func(rights.Stream) bool) {
-		for d := range s.Logs() {
-			if !yield(d.ForRights()) {
-				return
-			}
-		}
-	}
-}
-
-// ForRights returns d as package rights sees it.
-func (d *Desc) ForRights() rights.Stream {
-	return rights.Stream{ID: d.ID, Name: d.Name, Consumer: d.Consumer != nil, Access: d.Access}
 }

@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/backoff"
 )
 
@@ -15,10 +16,10 @@ import (
 // arrive during the pause after a write share the next one.
 type saver struct {
 	catalog *Catalog
-	next    atomic.Pointer[Fold] // to be written; nil if there is none
-	wake    chan struct{}        // capacity 1: signals that next was set
-	writing chan struct{}        // capacity 1: a lock, so that folds reach the disk in order
-	size    atomic.Int64         // of the fold that was written last, in bytes
+	next    atomic.Pointer[state.Fold] // to be written; nil if there is none
+	wake    chan struct{}              // capacity 1: signals that next was set
+	writing chan struct{}              // capacity 1: a lock, so that folds reach the disk in order
+	size    atomic.Int64               // of the fold that was written last, in bytes
 }
 
 // saveRate limits how many bytes a second the saver writes while the catalog keeps changing.
@@ -41,7 +42,7 @@ func (s *saver) run(ctx context.Context) {
 
 // saveSoon has f saved as it is now. The next start continues after it, so the node must have deleted the replicas of
 // all streams that it has dropped.
-func (s *saver) saveSoon(f *Fold) {
+func (s *saver) saveSoon(f *state.Fold) {
 	s.next.Store(f.Encodable())
 	select {
 	case s.wake <- struct{}{}:

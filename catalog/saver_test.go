@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -21,7 +22,7 @@ func TestRecoverFromJoinedNode(t *testing.T) {
 			f.savePause = pause
 			f.agree()
 			create := func(name string) {
-				if _, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: name, Members: []string{"n1"}}); err != nil {
+				if _, _, err := f.catalogs[0].CreateStream(f.ctx, state.CreateRequest{Name: name, Members: []string{"n1"}}); err != nil {
 					t.Fatal(err)
 				}
 			}
@@ -60,7 +61,7 @@ func TestUndoneCatalogSurvivesCrash(t *testing.T) {
 	}
 	f.open(1)
 	f.agree()
-	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n2"}, Shared: true})
+	d, _, err := f.catalogs[0].CreateStream(f.ctx, state.CreateRequest{Name: "s", Members: []string{"n2"}, Shared: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +92,7 @@ func TestRecoverWithoutSavedCatalog(t *testing.T) {
 	f := foundedBy(t, 2, 1, 0)
 	f.join(1, 0)
 	f.agree()
-	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n2"}})
+	d, _, err := f.catalogs[0].CreateStream(f.ctx, state.CreateRequest{Name: "s", Members: []string{"n2"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -101,13 +102,13 @@ func TestRecoverWithoutSavedCatalog(t *testing.T) {
 	f.kill(0)
 	n1, n2 := f.Nodes[0].Peer, f.Nodes[1]
 	n2.Start()
-	founders := []catalog.Node{{ID: n1.ID, Name: n1.Name}}
+	founders := []state.Node{{ID: n1.ID, Name: n1.Name}}
 	if err := n2.Store.SetMeta("catalog", catalog.EmptySaved(founders)); err != nil {
 		t.Fatal(err)
 	}
 	s, err := catalog.Inspect(n2.Store, n2.Store, founders)
 	if err == nil {
-		err = catalog.Recover(s, n2.Store, n2.Peer.ID, []replication.NodeID{n1.ID}, []catalog.Node{{ID: n2.Peer.ID, Name: n2.Peer.Name}}, 1)
+		err = catalog.Recover(s, n2.Store, n2.Peer.ID, []replication.NodeID{n1.ID}, []state.Node{{ID: n2.Peer.ID, Name: n2.Peer.Name}}, 1)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -6,56 +6,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/replication"
 )
-
-// A recovered catalog may have lost streams, and any remaining node may have their entries. So the recovery is not over
-// until each of these nodes has searched its disk, even if the catalog knows no stream that could wait for them.
-
-// NodeSearched says that a node has followed a recovery of the catalog, and named all lost streams of which it has entries.
-type NodeSearched struct {
-	Node   replication.NodeID
-	Unseen replication.StreamID // identifies the recovery, as in Snapshot
-}
-
-func (c *NodeSearched) encode(e *encoder) {
-	e.fixed64(uint64(c.Node))
-	e.uvarint(uint64(c.Unseen))
-}
-
-func (c *NodeSearched) decode(d *decoder) {
-	c.Node = replication.NodeID(d.fixed64())
-	c.Unseen = replication.StreamID(d.uvarint())
-}
-
-func (f *Fold) searched(c *NodeSearched) Outcome {
-	if c.Unseen == f.now.unseen {
-		f.now.unsearched = Except(f.now.unsearched, []replication.NodeID{c.Node})
-	}
-	return Outcome{}
-}
-
-// SkippedIDs is how many ids of streams were left out by recoveries of the catalog. It identifies the last one.
-func (s *Snapshot) SkippedIDs() replication.StreamID { return s.unseen }
-
-// Unsearched lists the nodes that have not searched their disks since the last recovery of the catalog. The caller
-// must not change it.
-func (s *Snapshot) Unsearched() []replication.NodeID { return s.unsearched }
-
-// Searching describes the recovery of the catalog like that of a stream, while it waits for nodes to search their disks.
-func (s *Snapshot) Searching() (d Desc, ok bool) {
-	d = s.SystemDesc()
-	d.Recovering = Recovering{Since: s.version, Nodes: s.unsearched, Recoveries: 1}
-	return d, s.Awaited(d) != nil
-}
 
 // search gives names to the streams of which this node has a copy, and which s has lost. It reports whether that is
 // done. A copy without entries counts too: its terms are fencing tokens, and a new stream would issue them again.
-func (c *Catalog) search(ctx context.Context, s *Snapshot) (done bool) {
+func (c *Catalog) search(ctx context.Context, s *state.Snapshot) (done bool) {
 	undone := cmp.Or(c.undone.Load(), s)
 	for _, id := range slices.Sorted(slices.Values(c.cfg.Engine.Stored())) {
-		var was *Desc
+		var was *state.Desc
 		if d, ok := undone.StreamByID(id); ok {
 			was = &d
 		}
@@ -63,10 +23,10 @@ func (c *Catalog) search(ctx context.Context, s *Snapshot) (done bool) {
 		if !news || !slices.ContainsFunc(c.cfg.Engine.Copies(id, false), engine.Copy.Usable) {
 			continue
 		}
-		switch out, err := c.propose(ctx, "create", &StreamFound{ID: id, Node: c.cfg.Self.ID, Was: was}); {
+		switch out, err := c.propose(ctx, "create", &state.StreamFound{ID: id, Node: c.cfg.Self.ID, Was: was}); {
 		case err == nil:
 			c.cfg.Logger.Warn("the recovered catalog had lost a stream, which is added again", "stream", out.Desc.Name)
-		case err != error(ErrMovedOn) && engine.KindOf(err) != engine.KindExists:
+		case err != error(state.ErrMovedOn) && engine.KindOf(err) != engine.KindExists:
 			return false
 		}
 	}
@@ -74,15 +34,8 @@ func (c *Catalog) search(ctx context.Context, s *Snapshot) (done bool) {
 	if !slices.Contains(s.Unsearched(), c.cfg.Self.ID) {
 		return true
 	}
-	_, err := c.propose(ctx, "alter", &NodeSearched{Node: c.cfg.Self.ID, Unseen: s.SkippedIDs()})
+	_, err := c.propose(ctx, "alter", &state.NodeSearched{Node: c.cfg.Self.ID, Unseen: s.SkippedIDs()})
 	return err == nil
-}
-
-// MayHaveLostConsumers reports whether a stream was restored or recovered, or the catalog was. A consumer that is
-// missing may then have existed, and have had entries to read.
-func (s *Snapshot) MayHaveLostConsumers(d Desc) bool {
-	restored := d.Config.Number >= firstNumber(RestoreMargin)
-	return restored || d.Config.Recovered != 0 || s.system.Recovered != 0
 }
 
 // awaitRemaining returns once all remaining nodes have followed a recovery of the catalog. Until then no stream may be
@@ -98,19 +51,9 @@ func (c *Catalog) awaitRemaining(ctx context.Context) error {
 		select {
 		case <-replaced:
 		case <-late:
-			return &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name, Detail: c.RecoveringDetail(s, d), Hint: HintRecovering}
+			return &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name, Detail: c.RecoveringDetail(s, d), Hint: state.HintRecovering}
 		case <-ctx.Done():
 			return c.ended(ctx, "read")
 		}
 	}
-}
-
-// AwaitsRemaining returns a stream that waits for the end of the catalog's recovery, or else the catalog if that does.
-func (s *Snapshot) AwaitsRemaining() (Desc, bool) {
-	for _, d := range s.recovering.Values() {
-		if d.Recovering.Stale() {
-			return *d, true
-		}
-	}
-	return s.Searching()
 }

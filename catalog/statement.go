@@ -7,40 +7,22 @@ import (
 	"fmt"
 	"slices"
 	"time"
-	"unicode/utf8"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
 
-// CreateRequest asks for a new stream.
-type CreateRequest struct {
-	Name        string
-	IfNotExists bool
-	Replicas    int           // 0: as many as Members has; without Members three, or as many as there are nodes
-	Members     []string      // names of nodes; nil lets the catalog choose
-	Lease       time.Duration // 0: LeaseDefault, or LeaseShared
-	MaxLease    time.Duration // 0 or NoLimit: LeaseMax
-	Retention   Retention
-	Regions     []string   // where the replicas may be; none: everywhere
-	Owner       rights.OID // 0 is rights.Bootstrap
-	Schema      *Schema    // nil for a stream of bytes
-	Metrics     bool       // as in Desc
-	Shared      bool       // as in Desc; with a key, Schema must have a Version
-	Consumer    *Consumer  // nil unless it is the log of a consumer
-	Reads       string     // with Consumer: the name that its stream must still have; "" matches any
-}
-
 // CreateStream creates a stream, and returns once this node's Snapshot has it. With
 // IfNotExists, an existing stream is returned, and created is false.
-func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, created bool, err error) {
-	name := Ref{Name: req.Name, Consumer: req.Consumer != nil}
+func (c *Catalog) CreateStream(ctx context.Context, req state.CreateRequest) (d state.Desc, created bool, err error) {
+	name := state.Ref{Name: req.Name, Consumer: req.Consumer != nil}
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	if err := c.awaitCaughtUp(ctx); err != nil {
-		return Desc{}, false, name.Named(err)
+		return state.Desc{}, false, name.Named(err)
 	}
 	err = c.canRetain(ctx, req.Retention)
 	if err == nil {
@@ -53,20 +35,20 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 		err = c.checkShared(ctx, req)
 	}
 	if err == nil && name.Consumer {
-		err = c.requires(ctx, Version6, "A consumer")
+		err = c.requires(ctx, state.Version6, "A consumer")
 	}
 	if err == nil && name.Consumer {
-		err = CheckNames(req.Consumer.FormerNames, "former names of a consumer's stream", FormerNamesMax)
+		err = state.CheckNames(req.Consumer.FormerNames, "former names of a consumer's stream", state.FormerNamesMax)
 	}
 	if err == nil && len(req.Regions) > 0 {
-		err = c.requires(ctx, VersionPlacement, "A region")
+		err = c.requires(ctx, state.VersionPlacement, "A region")
 	}
-	var ch *StreamCreated
+	var ch *state.StreamCreated
 	if err == nil {
-		ch, err = NewStream(c.Snapshot(), req, c.planner.view())
+		ch, err = state.NewStream(c.Snapshot(), req, c.planner.view())
 	}
 	if err != nil {
-		return Desc{}, false, name.Named(err)
+		return state.Desc{}, false, name.Named(err)
 	}
 	d, exists := c.Snapshot().Find(name)
 	if exists { // it may have been dropped on another node
@@ -76,7 +58,7 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 		err = c.awaitRemaining(ctx)
 	}
 	if err == nil && !exists {
-		var out Outcome
+		var out state.Outcome
 		out, err = c.propose(ctx, "create", ch)
 		d, exists = out.Desc, engine.KindOf(err) == engine.KindExists
 		if !exists {
@@ -86,10 +68,10 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 		err = nil
 	}
 	if err != nil {
-		return Desc{}, false, name.Named(err)
+		return state.Desc{}, false, name.Named(err)
 	}
 	if !req.IfNotExists {
-		return Desc{}, false, name.ErrorOf("create", engine.KindExists)
+		return state.Desc{}, false, name.ErrorOf("create", engine.KindExists)
 	}
 	return d, false, nil
 }
@@ -97,7 +79,7 @@ func (c *Catalog) CreateStream(ctx context.Context, req CreateRequest) (d Desc, 
 // Guard returns an error if a stream must not be changed. It is asked for the very stream that the change is
 // about: a name may have moved to another one since the caller has looked it up. If its error says that there is no such
 // stream, the change takes as long as if that was true.
-type Guard func(Desc) error
+type Guard func(state.Desc) error
 
 // DropStream deletes a stream. Its id is never used again. It returns once nothing can be
 // appended to the stream any more; if that takes too long, it returns an *UnheardError.
@@ -107,12 +89,12 @@ func (c *Catalog) DropStream(ctx context.Context, name string, ifExists bool) (d
 
 // DropGuarded is DropStream with a Guard.
 func (c *Catalog) DropGuarded(ctx context.Context, name string, ifExists bool, guard Guard) (dropped bool, err error) {
-	return c.Drop(ctx, DropRequest{Ref: Ref{Name: name}, IfExists: ifExists, Guard: guard})
+	return c.Drop(ctx, DropRequest{Ref: state.Ref{Name: name}, IfExists: ifExists, Guard: guard})
 }
 
 // DropRequest asks to drop a stream or a consumer.
 type DropRequest struct {
-	Ref
+	state.Ref
 	IfExists bool
 	Cascade  bool  // the stream's consumers are dropped too; otherwise they make it fail with KindConsumed
 	Guard    Guard // nil: any stream may be dropped
@@ -120,8 +102,8 @@ type DropRequest struct {
 
 // Drop is DropStream with all options.
 func (c *Catalog) Drop(ctx context.Context, req DropRequest) (dropped bool, err error) {
-	_, err = c.change(ctx, "drop", req.Ref, req.Guard, func(d Desc) Change {
-		return &StreamDropped{ID: d.ID, Named: req.Name, Cascade: req.Cascade}
+	_, err = c.change(ctx, "drop", req.Ref, req.Guard, func(d state.Desc) state.Change {
+		return &state.StreamDropped{ID: d.ID, Named: req.Name, Cascade: req.Cascade}
 	})
 	if req.IfExists && engine.KindOf(err) == engine.KindNoStream {
 		return false, nil
@@ -137,60 +119,60 @@ func (c *Catalog) DropExactly(ctx context.Context, s rights.Stream, cascade bool
 	if err := c.awaitRemaining(ctx); err != nil {
 		return err
 	}
-	out, err := c.propose(ctx, "drop", &StreamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
+	out, err := c.propose(ctx, "drop", &state.StreamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
 	if engine.KindOf(err) == engine.KindNoStream {
 		return nil
 	}
 	if err == nil {
 		err = c.settle(ctx, out.Desc)
 	}
-	return Ref{Name: s.Name, Consumer: s.Consumer}.Named(err)
+	return state.Ref{Name: s.Name, Consumer: s.Consumer}.Named(err)
 }
 
 // AlterRequest asks for a change of a stream.
 type AlterRequest struct {
 	Name     string
 	Consumer bool           // Name is that of a consumer
-	Hold     Switch         // of a consumer
+	Hold     state.Switch   // of a consumer
 	Rename   string         // the new name, "" keeps it
 	Lease    *time.Duration // nil keeps it
 	MaxLease time.Duration  // 0 keeps it, and NoLimit removes it
 	// Retention changes the stream's; 0 keeps a limit, and NoLimit removes it.
-	Retention Retention
-	Place     *Placement // nil keeps where the replicas are
-	Metrics   Switch
+	Retention state.Retention
+	Place     *state.Placement // nil keeps where the replicas are
+	Metrics   state.Switch
 	Guard     Guard // nil: any stream may be changed
 }
 
 // AlterStream changes a stream, and returns its new description. It returns once the
 // session that has claimed the stream uses the new name; if that takes too long, it
 // returns an *UnheardError. It does not wait until replicas have moved.
-func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (Desc, error) {
-	name := Ref{Name: req.Name, Consumer: req.Consumer}
-	ch := StreamAltered{Name: req.Rename, Named: req.Name, Retention: req.Retention, MaxLease: req.MaxLease}
+func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (state.Desc, error) {
+	name := state.Ref{Name: req.Name, Consumer: req.Consumer}
+	ch := state.StreamAltered{Name: req.Rename, Named: req.Name, Retention: req.Retention, MaxLease: req.MaxLease}
 	ch.Metrics, ch.Hold = req.Metrics, req.Hold
 	if req.Rename != "" {
-		if err := CheckName(req.Rename); err != nil {
-			return Desc{}, err
+		if err := state.CheckName(req.Rename); err != nil {
+			return state.Desc{}, err
 		}
-		req.Guard = req.Guard.and(func(d Desc) error { return c.Snapshot().MayRename(d) })
+		req.Guard = req.Guard.and(func(d state.Desc) error { return c.Snapshot().MayRename(d) })
 	}
 	if req.Lease != nil {
-		if err := CheckLease(*req.Lease); err != nil {
-			return Desc{}, name.Named(err)
+		if err := state.CheckLease(*req.Lease); err != nil {
+			return state.Desc{}, name.Named(err)
 		}
 		ch.Lease = *req.Lease
 	}
 	if err := c.canRetain(ctx, req.Retention); err != nil {
-		return Desc{}, name.Named(err)
+		return state.Desc{}, name.Named(err)
 	}
-	if err := cmp.Or(c.checkMaxLease(ctx, req.MaxLease), c.checkMetrics(ctx, req.Metrics == On)); err != nil {
-		return Desc{}, name.Named(err)
+	if err := cmp.Or(c.checkMaxLease(ctx, req.MaxLease), c.checkMetrics(ctx, req.Metrics == state.On)); err != nil {
+		return state.Desc{}, name.Named(err)
 	}
 	if req.Place != nil {
 		return c.alterPlace(ctx, name, &ch, *req.Place, req.Guard)
 	}
-	return c.change(ctx, "alter", name, req.Guard, func(d Desc) Change {
+	return c.change(ctx, "alter", name, req.Guard, func(d state.Desc) state.Change {
 		ch.ID = d.ID
 		return &ch
 	})
@@ -198,7 +180,7 @@ func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (Desc, erro
 
 // change changes the stream that has a name. If the name has moved to another stream when
 // the change is applied, the change has no effect, and is tried again on that stream.
-func (c *Catalog) change(ctx context.Context, op string, name Ref, guard Guard, of func(Desc) Change) (Desc, error) {
+func (c *Catalog) change(ctx context.Context, op string, name state.Ref, guard Guard, of func(state.Desc) state.Change) (state.Desc, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	d, ok, err := c.find(ctx, name)
@@ -206,18 +188,18 @@ func (c *Catalog) change(ctx context.Context, op string, name Ref, guard Guard, 
 		if err := guard.check(d); err != nil {
 			if engine.KindOf(err) == engine.KindNoStream {
 				if _, _, unsure := c.FindFresh(ctx, name); unsure != nil {
-					return Desc{}, unsure
+					return state.Desc{}, unsure
 				}
 			}
-			return Desc{}, err
+			return state.Desc{}, err
 		}
 		ch := of(d)
-		if _, drops := ch.(*StreamDropped); drops {
+		if _, drops := ch.(*state.StreamDropped); drops {
 			if err := c.awaitRemaining(ctx); err != nil {
-				return Desc{}, err
+				return state.Desc{}, err
 			}
 		}
-		var out Outcome
+		var out state.Outcome
 		out, err = c.propose(ctx, op, ch)
 		if engine.KindOf(err) != engine.KindNoStream {
 			if err == nil {
@@ -233,10 +215,10 @@ func (c *Catalog) change(ctx context.Context, op string, name Ref, guard Guard, 
 	if err == nil {
 		err = name.ErrorOf(op, engine.KindNoStream)
 	}
-	return Desc{}, name.Named(err)
+	return state.Desc{}, name.Named(err)
 }
 
-func (g Guard) check(d Desc) error {
+func (g Guard) check(d state.Desc) error {
 	if g == nil {
 		return nil
 	}
@@ -245,8 +227,8 @@ func (g Guard) check(d Desc) error {
 
 // find finds the stream that a statement wants to change. Before VersionNames an entry
 // does not contain the name, so the name must be looked up afresh.
-func (c *Catalog) find(ctx context.Context, name Ref) (Desc, bool, error) {
-	if c.Snapshot().ClusterVersion() < VersionNames {
+func (c *Catalog) find(ctx context.Context, name state.Ref) (state.Desc, bool, error) {
+	if c.Snapshot().ClusterVersion() < state.VersionNames {
 		return c.FindFresh(ctx, name)
 	}
 	return c.Find(ctx, name)
@@ -273,7 +255,7 @@ func (e *UnheardError) Error() string {
 //  3. The session inserts into x, and the insert is acknowledged. But the entry is in y.
 //
 // A later claim sees the change by itself: see Claim.
-func (c *Catalog) settle(ctx context.Context, d Desc) error {
+func (c *Catalog) settle(ctx context.Context, d state.Desc) error {
 	c.spreadColumns(ctx, d)
 	version, began := c.Snapshot().Version(), time.Now()
 	unheard := &UnheardError{Stream: d.Name, Consumer: d.Consumer != nil}
@@ -306,60 +288,9 @@ func (c *Catalog) hasHeard(ctx context.Context, n replication.NodeID, version re
 	return err == nil || engine.KindOf(err) == engine.KindUnsupported // a node of the first release
 }
 
-// NewStream returns the change for req, or an error if req is not valid.
-func NewStream(s *Snapshot, req CreateRequest, v View) (*StreamCreated, error) {
-	if err := CheckName(req.Name); err != nil {
-		return nil, err
-	}
-	lease := cmp.Or(req.Lease, LeaseDefault)
-	if req.Shared {
-		lease = cmp.Or(req.Lease, LeaseShared)
-	}
-	if err := CheckLease(lease); err != nil {
-		return nil, err
-	}
-	members, err := s.Place(Desc{Name: req.Name, Regions: req.Regions}, Placement{Members: req.Members, Replicas: req.Replicas}, v)
-	if err != nil {
-		return nil, err
-	}
-	ch := &StreamCreated{Name: req.Name, Members: members, Lease: lease, MaxLease: req.MaxLease,
-		Retention: req.Retention, Pinned: req.Members != nil, Regions: req.Regions, Owner: req.Owner,
-		Schema: req.Schema, Shared: req.Shared, Metrics: req.Metrics, Consumer: req.Consumer, Reads: req.Reads}
-	if req.Members == nil && req.Replicas == 0 && len(members) < replicasDefault {
-		ch.Replicas = replicasDefault
-	}
-	return ch, nil
-}
-
-// CheckName returns an error unless name is valid for a stream, a consumer or a cluster.
-func CheckName(name string) error {
-	switch {
-	case name == "":
-		return Invalid("A stream's name is not empty.", "")
-	case len(name) > NameMax:
-		return Invalid(fmt.Sprintf("The name has %d bytes.", len(name)), fmt.Sprintf("A stream's name has at most %d bytes.", NameMax))
-	case !utf8.ValidString(name) || slices.Contains([]byte(name), 0):
-		return Invalid("The name is not valid UTF-8 text.", "")
-	}
-	return nil
-}
-
-// CheckLease returns an error if a lease is too short or too long.
-func CheckLease(lease time.Duration) error {
-	if lease < LeaseMin || lease > LeaseMax {
-		return Invalid(fmt.Sprintf("The lease is %v.", lease), fmt.Sprintf("A lease is from %v to %v.", LeaseMin, LeaseMax))
-	}
-	return nil
-}
-
-// Invalid returns an error of engine.KindInvalid.
-func Invalid(detail, hint string) error {
-	return &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: detail, Hint: hint}
-}
-
 // and returns a Guard that asks g first, and then next.
 func (g Guard) and(next Guard) Guard {
-	return func(d Desc) error {
+	return func(d state.Desc) error {
 		if err := g.check(d); err != nil {
 			return err
 		}

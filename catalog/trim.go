@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -78,7 +79,7 @@ func (c *Catalog) hole(ctx context.Context) replication.EntryID {
 // trimOnce trims the changes beyond the limits, and those below least, as far as a majority has saved them.
 func (c *Catalog) trimOnce(ctx context.Context, least replication.EntryID) error {
 	s := c.Snapshot()
-	if s.ClusterVersion() < VersionPlacement || !s.System().Has(c.cfg.Self.ID) {
+	if s.ClusterVersion() < state.VersionPlacement || !s.System().Has(c.cfg.Self.ID) {
 		return nil // an older node could not continue from a saved catalog
 	}
 	first, err := c.firstKept(s)
@@ -99,7 +100,7 @@ func (c *Catalog) trimOnce(ctx context.Context, least replication.EntryID) error
 
 // firstKept returns the first change that is within both limits; 0 if all are. This node's estimate of the size is
 // enough: what a majority has saved is never needed again.
-func (c *Catalog) firstKept(s *Snapshot) (replication.EntryID, error) {
+func (c *Catalog) firstKept(s *state.Snapshot) (replication.EntryID, error) {
 	first := s.Version() - min(s.Version(), replication.EntryID(c.cfg.KeepChanges))
 	fits, err := c.cfg.Engine.FirstWithinHere(replication.SystemStream, s.Version(), uint64(c.cfg.KeepBytes))
 	if known, _ := c.cfg.Engine.Known(replication.SystemStream); err == nil && fits > max(known.First, 1) {

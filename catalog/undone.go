@@ -1,13 +1,17 @@
 package catalog
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/walle-log/walle/catalog/state"
+)
 
 // metaUndone is the record of Catalog.undone: a saved fold, or empty. The recovered catalog replaces the saved one before
 // search has run, and a crash in between must not lose the only description of a stream.
 const metaUndone = "undone"
 
 // keepUndone keeps a fold whose last changes a recovery has undone, until dropUndone.
-func (c *Catalog) keepUndone(f *Fold) error {
+func (c *Catalog) keepUndone(f *state.Fold) error {
 	c.undone.Store(f.Snapshot())
 	return c.cfg.Meta.SetMeta(metaUndone, f.Encode())
 }
@@ -17,7 +21,7 @@ func (c *Catalog) loadUndone() error {
 	if err != nil || len(buf) == 0 {
 		return err
 	}
-	f, err := LoadFold(buf, c.cfg.Founders)
+	f, err := state.LoadFold(buf, c.cfg.Founders)
 	if err != nil {
 		return fmt.Errorf("read the saved catalog from before the recovery: %w", err)
 	}

@@ -3,7 +3,7 @@ package catalog_test
 import (
 	"testing"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 )
 
@@ -11,12 +11,12 @@ import (
 func TestUniqueWaitsForUpgrade(t *testing.T) {
 	f := halfUpgraded(t, 3, 2)
 	c := f.catalogs[0]
-	older := catalog.Node{ID: f.Nodes[2].Peer.ID, Name: "n3", Version: "0.3", Newest: catalog.Version6}
+	older := state.Node{ID: f.Nodes[2].Peer.ID, Name: "n3", Version: "0.3", Newest: state.Version6}
 	if err := c.AnnounceOther(f.ctx, older); err != nil {
 		t.Fatal(err)
 	}
-	req := catalog.CreateRequest{Name: "s", Shared: true, Schema: &catalog.Schema{
-		Key: 2, Version: 1, Unique: catalog.Unique, Columns: []catalog.Column{{Name: "version"}, {Name: "k"}},
+	req := state.CreateRequest{Name: "s", Shared: true, Schema: &state.Schema{
+		Key: 2, Version: 1, Unique: state.Unique, Columns: []state.Column{{Name: "version"}, {Name: "k"}},
 	}}
 	_, _, err := c.CreateStream(f.ctx, req)
 	wantKind(t, err, engine.KindUnsupported)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -24,7 +25,7 @@ func halfUpgraded(t *testing.T, n, upgraded int) *fixture {
 	for i := range upgraded {
 		f.open(i)
 	}
-	if v := f.agree().ClusterVersion(); v != catalog.VersionFirst {
+	if v := f.agree().ClusterVersion(); v != state.VersionFirst {
 		t.Fatalf("the cluster has version %d", v)
 	}
 	return f
@@ -34,7 +35,7 @@ func halfUpgraded(t *testing.T, n, upgraded int) *fixture {
 func TestDropNodesThatWereNotUpgraded(t *testing.T) {
 	f := halfUpgraded(t, 5, 3)
 	for _, name := range []string{"n4", "n5"} {
-		if _, err := f.catalogs[0].ChangeNode(f.ctx, name, catalog.NodeDropped, true); err != nil {
+		if _, err := f.catalogs[0].ChangeNode(f.ctx, name, state.NodeDropped, true); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -42,7 +43,7 @@ func TestDropNodesThatWereNotUpgraded(t *testing.T) {
 	f.open(1)
 	f.join(5, 1)
 	s, err := f.catalogs[1].Refresh(f.ctx)
-	if err != nil || s.ClusterVersion() != catalog.VersionNewest || s.StateOf(f.Nodes[3].Peer.ID) != catalog.NodeDropped {
+	if err != nil || s.ClusterVersion() != state.VersionNewest || s.StateOf(f.Nodes[3].Peer.ID) != state.NodeDropped {
 		t.Fatalf("version %d, n4 is %v: %v", s.ClusterVersion(), s.StateOf(f.Nodes[3].Peer.ID), err)
 	}
 }
@@ -50,7 +51,7 @@ func TestDropNodesThatWereNotUpgraded(t *testing.T) {
 // A stream that needs such a node must be able to go on without it, or the node could never be dropped.
 func TestRecoverStreamBeforeUpgrade(t *testing.T) {
 	f := halfUpgraded(t, 3, 2)
-	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n1", "n3"}})
+	d, _, err := f.catalogs[0].CreateStream(f.ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n3"}})
 	if err == nil {
 		d, err = f.catalogs[0].RecoverStream(f.ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID})
 	}
@@ -65,14 +66,14 @@ func TestDropNodeWaitsForRunningNodes(t *testing.T) {
 	f := halfUpgraded(t, 5, 3)
 	f.Nodes[3].Start()
 	f.await("a link to n4", func() bool { return f.alive(0)(f.Nodes[3].Peer.ID) })
-	if err := f.catalogs[0].AnnounceOther(f.ctx, catalog.Node{ID: f.Nodes[3].Peer.ID, Name: "n4", Version: "first"}); err != nil {
+	if err := f.catalogs[0].AnnounceOther(f.ctx, state.Node{ID: f.Nodes[3].Peer.ID, Name: "n4", Version: "first"}); err != nil {
 		t.Fatal(err)
 	}
-	_, err := f.catalogs[0].ChangeNode(f.ctx, "n5", catalog.NodeDropped, true)
+	_, err := f.catalogs[0].ChangeNode(f.ctx, "n5", state.NodeDropped, true)
 	if hint := wantKind(t, err, engine.KindUnsupported).Hint; !strings.HasPrefix(hint, "Upgrade n4.") {
 		t.Errorf("the hint is %q", hint)
 	}
-	if v := f.agree().ClusterVersion(); v != catalog.VersionFirst {
+	if v := f.agree().ClusterVersion(); v != state.VersionFirst {
 		t.Errorf("the cluster has version %d", v)
 	}
 }
@@ -81,7 +82,7 @@ func TestDropNodeWaitsForRunningNodes(t *testing.T) {
 func TestLimitsWaitForUpgrade(t *testing.T) {
 	f := halfUpgraded(t, 3, 2)
 	c := f.catalogs[0]
-	older := catalog.Node{ID: f.Nodes[2].Peer.ID, Name: "n3", Version: "0.2", Newest: catalog.VersionRoles}
+	older := state.Node{ID: f.Nodes[2].Peer.ID, Name: "n3", Version: "0.2", Newest: state.VersionRoles}
 	if err := c.AnnounceOther(f.ctx, older); err != nil {
 		t.Fatal(err)
 	}
@@ -94,16 +95,16 @@ func TestLimitsWaitForUpgrade(t *testing.T) {
 	}
 	wantKind(t, set("max_streams=1"), engine.KindUnsupported)
 	wantKind(t, set("query_memory=1MB"), engine.KindUnsupported)
-	_, _, err := c.CreateStream(f.ctx, catalog.CreateRequest{Name: "s", MaxLease: time.Second})
+	_, _, err := c.CreateStream(f.ctx, state.CreateRequest{Name: "s", MaxLease: time.Second})
 	wantKind(t, err, engine.KindUnsupported)
-	columns := []catalog.Column{{Name: "a"}}
-	_, _, err = c.CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Schema: &catalog.Schema{Columns: columns}})
+	columns := []state.Column{{Name: "a"}}
+	_, _, err = c.CreateStream(f.ctx, state.CreateRequest{Name: "s", Schema: &state.Schema{Columns: columns}})
 	wantKind(t, err, engine.KindUnsupported)
 	_, err = c.AlterColumns(f.ctx, catalog.ColumnsRequest{Name: "s", Add: columns})
 	wantKind(t, err, engine.KindUnsupported)
 	_, err = c.AlterStream(f.ctx, catalog.AlterRequest{Name: f.create(0, "s").Name, MaxLease: time.Second})
 	wantKind(t, err, engine.KindUnsupported)
-	_, err = c.BeginRestore(f.ctx, catalog.CreateRequest{Name: "r"}, nil) // its one replica would take appends
+	_, err = c.BeginRestore(f.ctx, state.CreateRequest{Name: "r"}, nil) // its one replica would take appends
 	wantKind(t, err, engine.KindUnsupported)
 }
 
@@ -112,11 +113,11 @@ func TestLimitsWaitForUpgrade(t *testing.T) {
 func TestChangeDuringUpgrade(t *testing.T) {
 	t.Parallel()
 	f := halfUpgraded(t, 5, 4)
-	older := catalog.Node{ID: f.Nodes[4].Peer.ID, Name: "n5", Version: "0.2", Newest: catalog.VersionRoles}
+	older := state.Node{ID: f.Nodes[4].Peer.ID, Name: "n5", Version: "0.2", Newest: state.VersionRoles}
 	if err := f.catalogs[0].AnnounceOther(f.ctx, older); err != nil {
 		t.Fatal(err)
 	}
-	d, _, err := f.catalogs[0].CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
+	d, _, err := f.catalogs[0].CreateStream(f.ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -125,7 +126,7 @@ func TestChangeDuringUpgrade(t *testing.T) {
 	f.close(1)
 	f.Nodes[1].Stop()
 	f.append(3, d, "a", "b")
-	if d, err = f.catalogs[0].MoveStream(f.ctx, "s", catalog.Placement{Members: []string{"n2", "n3", "n4"}}); err != nil {
+	if d, err = f.catalogs[0].MoveStream(f.ctx, "s", state.Placement{Members: []string{"n2", "n3", "n4"}}); err != nil {
 		t.Fatal(err)
 	}
 	reports := make(map[replication.NodeID]replication.Report)
@@ -140,14 +141,14 @@ func TestChangeDuringUpgrade(t *testing.T) {
 	}
 	f.catalogs[0].EndChange(f.ctx, d) // as release 0.2 would
 
-	if _, err := f.catalogs[0].ChangeNode(f.ctx, "n5", catalog.NodeDropped, true); err != nil {
+	if _, err := f.catalogs[0].ChangeNode(f.ctx, "n5", state.NodeDropped, true); err != nil {
 		t.Fatal(err)
 	}
 	s := f.agree()
 	if unmoved, _ := s.Stream("unmoved"); unmoved.Config.Number == 1 && unmoved.Backfill.Open {
 		t.Error("a stream whose members have never changed is not complete")
 	}
-	if !slices.ContainsFunc(s.StillNeeded(f.Nodes[0].Peer.ID), func(lent catalog.Desc) bool { return lent.ID == d.ID }) {
+	if !slices.ContainsFunc(s.StillNeeded(f.Nodes[0].Peer.ID), func(lent state.Desc) bool { return lent.ID == d.ID }) {
 		t.Error("the copy on n1 is not needed, although n2 is down")
 	}
 	f.start(1)
@@ -159,12 +160,12 @@ func TestRecoverStreamRaisesVersion(t *testing.T) {
 	t.Parallel()
 	f := halfUpgraded(t, 3, 2)
 	c := f.catalogs[0]
-	older := catalog.Node{ID: f.Nodes[2].Peer.ID, Name: "n3", Version: "0.2", Newest: catalog.VersionRoles}
+	older := state.Node{ID: f.Nodes[2].Peer.ID, Name: "n3", Version: "0.2", Newest: state.VersionRoles}
 	if err := c.AnnounceOther(f.ctx, older); err != nil {
 		t.Fatal(err)
 	}
 	f.await("the end of the link to n3", func() bool { return !f.alive(0)(older.ID) })
-	d, _, err := c.CreateStream(f.ctx, catalog.CreateRequest{Name: "s", Members: []string{"n1", "n3"}})
+	d, _, err := c.CreateStream(f.ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n3"}})
 	if err == nil {
 		d, err = c.RecoverStream(f.ctx, d, []replication.NodeID{f.Nodes[0].Peer.ID})
 	}

@@ -4,72 +4,15 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
 
-// ClusterVersion is a version of the formats that nodes exchange and store. A cluster's
-// version is the lowest one that its nodes have announced, and never falls. Data that an
-// earlier release cannot read, such as an entry of the catalog, a message or a record on
-// disk, are written only once the cluster's version allows it. Until then a node can go
-// back to the release before.
-type ClusterVersion uint32
-
-const (
-	// VersionFirst is the version of nodes that announce none.
-	VersionFirst ClusterVersion = 1
-	// VersionNames adds to a change of a stream the name by which the statement found it.
-	VersionNames ClusterVersion = 2
-	// VersionMembership adds options of streams and changes of their members.
-	VersionMembership ClusterVersion = 3
-	// VersionPlacement adds regions and zones, other clusters, and streams that were recovered or
-	// restored.
-	VersionPlacement ClusterVersion = 4
-	// VersionRoles adds roles, and the owners and grants of streams.
-	VersionRoles ClusterVersion = 5
-	// Version6 adds the copies that former members keep, the incarnations and clocks of nodes,
-	// max_lease, the quotas of roles, the columns of streams, shared streams, and consumers.
-	Version6 ClusterVersion = 6
-	// Version7 adds unique keys, conditions on appends to shared streams, and skips of replication slots.
-	Version7 ClusterVersion = 7
-	// VersionNewest is the newest version that this program supports.
-	VersionNewest = Version7
-)
-
-// The first release reads a node's Version as plain text, so the cluster version
-// is announced at its end: "v1.4.0 (cluster version 2)".
-const (
-	versionMark = " (cluster version "
-	versionEnd  = ")"
-)
-
-// announcedVersion returns n's versions as they are written in an entry.
-func (n *Node) announcedVersion() string {
-	if n.Newest == 0 {
-		return n.Version
-	}
-	return fmt.Sprint(n.Version, versionMark, uint32(n.Newest), versionEnd)
-}
-
-// setAnnouncedVersion is the inverse of announcedVersion.
-func (n *Node) setAnnouncedVersion(text string) {
-	n.Version, n.Newest = text, 0
-	at := strings.LastIndex(text, versionMark)
-	if at < 0 || !strings.HasSuffix(text, versionEnd) {
-		return
-	}
-	number := text[at+len(versionMark) : len(text)-len(versionEnd)]
-	if v, err := strconv.ParseUint(number, 10, 32); err == nil {
-		n.Version, n.Newest = text[:at], ClusterVersion(v)
-	}
-}
-
 // requires returns an error if a node does not support version v, which what needs. In a
 // new cluster it waits until all nodes have announced themselves.
-func (c *Catalog) requires(ctx context.Context, v ClusterVersion, what string) error {
+func (c *Catalog) requires(ctx context.Context, v state.ClusterVersion, what string) error {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	for {
@@ -93,58 +36,26 @@ func (c *Catalog) requires(ctx context.Context, v ClusterVersion, what string) e
 
 // CheckSessionCalls returns an error unless all nodes can answer calls about their sessions.
 func (c *Catalog) CheckSessionCalls(ctx context.Context) error {
-	return c.requires(ctx, Version6, "A list of the sessions of all nodes")
+	return c.requires(ctx, state.Version6, "A list of the sessions of all nodes")
 }
 
 // CheckAttempts returns an error unless all nodes understand claims with a token.
 func (c *Catalog) CheckAttempts(ctx context.Context) error {
-	return c.requires(ctx, Version6, "A claim with a token")
+	return c.requires(ctx, state.Version6, "A claim with a token")
 }
 
 // CheckConditions returns an error unless all nodes can decide a conditional append to a shared stream.
 func (c *Catalog) CheckConditions(ctx context.Context) error {
-	return c.requires(ctx, Version7, "An append that depends on a read of a shared stream")
+	return c.requires(ctx, state.Version7, "An append that depends on a read of a shared stream")
 }
 
 // CheckDeadlines returns an error unless the appends of all nodes to shared streams expire.
 func (c *Catalog) CheckDeadlines(ctx context.Context) error {
-	return c.requires(ctx, Version7, "SETTLE STREAM")
-}
-
-// OlderThan lists the nodes that are not known to support version v. Dropped nodes do not count.
-func (s *Snapshot) OlderThan(v ClusterVersion) (old []replication.NodeID) {
-	for _, n := range s.nodes {
-		if n.state != NodeDropped && n.Newest < v {
-			old = append(old, n.ID)
-		}
-	}
-	return old
-}
-
-// NeverRan reports whether a node has not announced itself yet.
-func (s *Snapshot) NeverRan(id replication.NodeID) bool {
-	n, _ := s.NodeByID(id)
-	return n.Version == ""
-}
-
-// A node that is lost before its upgrade would hold the cluster's version down for ever, and the statements that
-// deal with lost nodes need a newer one. So these statements only need the nodes that run to be upgraded. They
-// first write an entry that raises the version. A node that was only down cannot read that entry with its old
-// program, and goes on once it is upgraded.
-
-// VersionRaised gives the cluster Version6, whatever its nodes have announced. It is written in that format.
-type VersionRaised struct{}
-
-func (*VersionRaised) encode(*encoder) {}
-func (*VersionRaised) decode(*decoder) {}
-
-func (f *Fold) raiseVersionPastLost() Outcome {
-	f.raiseTo(Version6)
-	return Outcome{}
+	return c.requires(ctx, state.Version7, "SETTLE STREAM")
 }
 
 // requiresOfRunning is like requires, but leaves out the nodes that are not connected.
-func (c *Catalog) requiresOfRunning(ctx context.Context, v ClusterVersion, what string) error {
+func (c *Catalog) requiresOfRunning(ctx context.Context, v state.ClusterVersion, what string) error {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	for replaced := c.Watch(); c.Snapshot().ClusterVersion() < v; replaced = c.Watch() {
@@ -171,35 +82,16 @@ func (c *Catalog) requiresOfRunning(ctx context.Context, v ClusterVersion, what 
 }
 
 // runningOlder lists the connected nodes that are not known to support Version6.
-func (c *Catalog) runningOlder(s *Snapshot) []replication.NodeID {
-	return slices.DeleteFunc(s.OlderThan(Version6), func(n replication.NodeID) bool { return !c.cfg.Alive(n) })
+func (c *Catalog) runningOlder(s *state.Snapshot) []replication.NodeID {
+	return slices.DeleteFunc(s.OlderThan(state.Version6), func(n replication.NodeID) bool { return !c.cfg.Alive(n) })
 }
 
 // upgradeWithoutLost gives the cluster at least version v, if the nodes that run allow it. v is Version6 at most.
-func (c *Catalog) upgradeWithoutLost(ctx context.Context, v ClusterVersion, what string) error {
+func (c *Catalog) upgradeWithoutLost(ctx context.Context, v state.ClusterVersion, what string) error {
 	if err := c.requiresOfRunning(ctx, v, what); err != nil || c.Snapshot().ClusterVersion() >= v {
 		return err
 	}
-	req := RequestID(c.cfg.Random())
-	_, err := c.request(ctx, "alter", req, EncodeChange(Version6, req, &VersionRaised{}))
+	req := state.RequestID(c.cfg.Random())
+	_, err := c.request(ctx, "alter", req, state.EncodeChange(state.Version6, req, &state.VersionRaised{}))
 	return err
-}
-
-// raiseVersion raises the cluster's version to the newest that all nodes support.
-func (f *Fold) raiseVersion() {
-	least := VersionNewest
-	for i := range f.now.nodes {
-		if f.now.nodes[i].state != NodeDropped {
-			least = min(least, f.now.nodes[i].Newest)
-		}
-	}
-	f.raiseTo(least)
-}
-
-// raiseTo gives the cluster at least version v.
-func (f *Fold) raiseTo(v ClusterVersion) {
-	if f.now.cluster < Version6 && v >= Version6 {
-		f.guessBackfills()
-	}
-	f.now.cluster = max(f.now.cluster, v)
 }

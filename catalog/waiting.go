@@ -5,6 +5,7 @@ import (
 	"errors"
 	"sync"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -13,23 +14,23 @@ import (
 // yet.
 type waiting struct {
 	mu sync.Mutex // guards what follows
-	on map[RequestID]*waiter
+	on map[state.RequestID]*waiter
 }
 
 // waiter receives the outcome of a request.
 type waiter struct {
-	out  Outcome
+	out  state.Outcome
 	done context.CancelFunc // ends the context that add returned
 }
 
 // add returns a waiter for req, and a context that ends when the outcome is there, or with
 // ctx.
-func (w *waiting) add(ctx context.Context, req RequestID) (*waiter, context.Context) {
+func (w *waiting) add(ctx context.Context, req state.RequestID) (*waiter, context.Context) {
 	ctx, done := context.WithCancel(ctx)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.on == nil {
-		w.on = make(map[RequestID]*waiter)
+		w.on = make(map[state.RequestID]*waiter)
 	}
 	w.on[req] = &waiter{done: done}
 	return w.on[req], ctx
@@ -37,7 +38,7 @@ func (w *waiting) add(ctx context.Context, req RequestID) (*waiter, context.Cont
 
 // deliver passes an outcome to its waiter, if there is one. The fold's goroutine calls it
 // for every entry.
-func (w *waiting) deliver(req RequestID, out Outcome) {
+func (w *waiting) deliver(req state.RequestID, out state.Outcome) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if waiter := w.on[req]; waiter != nil {
@@ -63,7 +64,7 @@ func (w *waiting) abandon() {
 }
 
 // remove ends the wait for req; delivered is true if the outcome has arrived.
-func (w *waiting) remove(req RequestID) (delivered bool) {
+func (w *waiting) remove(req state.RequestID) (delivered bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	waiter := w.on[req]

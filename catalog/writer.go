@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
@@ -83,13 +84,13 @@ func (w *writer) release() error {
 // propose makes a change. It returns the outcome once this node's snapshot shows the
 // change. It tries again until the outcome is known or ctx ends. If the request is
 // appended twice by that, it counts once.
-func (c *Catalog) propose(ctx context.Context, op string, ch Change) (Outcome, error) {
-	req := RequestID(c.cfg.Random())
-	return c.request(ctx, op, req, EncodeChange(c.Snapshot().ClusterVersion(), req, ch))
+func (c *Catalog) propose(ctx context.Context, op string, ch state.Change) (state.Outcome, error) {
+	req := state.RequestID(c.cfg.Random())
+	return c.request(ctx, op, req, state.EncodeChange(c.Snapshot().ClusterVersion(), req, ch))
 }
 
 // request makes the change that body has. See propose.
-func (c *Catalog) request(ctx context.Context, op string, req RequestID, body []byte) (Outcome, error) {
+func (c *Catalog) request(ctx context.Context, op string, req state.RequestID, body []byte) (state.Outcome, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	waiter, undecided := c.waiting.add(ctx, req)
@@ -104,14 +105,14 @@ func (c *Catalog) request(ctx context.Context, op string, req RequestID, body []
 		attempt.failed(err)
 		if engine.KindOf(err) == engine.KindDiskFull && !attempt.unknown {
 			c.waiting.remove(req)
-			return Outcome{}, err
+			return state.Outcome{}, err
 		}
 		attempt.delay.Wait(undecided)
 	}
 	if c.waiting.remove(req) {
 		return waiter.out, waiter.out.Err
 	}
-	return Outcome{}, c.gaveUp(ctx, op, attempt)
+	return state.Outcome{}, c.gaveUp(ctx, op, attempt)
 }
 
 // awaitFolded waits until the fold has applied an entry that is committed, which ends

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -17,9 +17,9 @@ const askedAtOnce = 16
 // unknown are those that may, because their positions could not be read before ctx ended.
 func (s Service) Overtaken(
 	ctx context.Context, stream replication.StreamID, first, end replication.EntryID,
-) (lost, unknown []catalog.Desc) {
+) (lost, unknown []state.Desc) {
 	snapshot := s.Catalog.Snapshot()
-	suspects := slices.DeleteFunc(slices.Collect(snapshot.ConsumersOf(stream)), func(d catalog.Desc) bool {
+	suspects := slices.DeleteFunc(slices.Collect(snapshot.ConsumersOf(stream)), func(d state.Desc) bool {
 		return snapshot.StartOf(d.Consumer)+1 >= end
 	})
 	next := make([]replication.EntryID, len(suspects)) // 0 if it is not known

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
@@ -20,19 +20,19 @@ type Reader struct {
 	Timeout time.Duration
 
 	service Service
-	at      catalog.Progress
+	at      state.Progress
 }
 
 // Claim claims a consumer. Of req it uses the mode and what describes the claimant; a Lease of 0 is the consumer's. It
 // fails with KindTrimmed if the consumer is lost, with ErrUnconfirmed if it is that, and otherwise as
 // catalog.Catalog.Claim does.
 func (s Service) Claim(ctx context.Context, name string, req engine.ClaimRequest) (*Reader, error) {
-	try := func(ctx context.Context, d catalog.Desc, elected func()) (*engine.Claim, error) {
+	try := func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
 		req := req
 		req.Stream, req.Config, req.Elected, req.Lease = d.ID, d.Config, elected, cmp.Or(req.Lease, d.ClaimLease())
 		return s.Engine.Claim(ctx, req)
 	}
-	claim, d, err := s.Catalog.ClaimRef(ctx, catalog.Ref{Name: name, Consumer: true}, req.Mode, try)
+	claim, d, err := s.Catalog.ClaimRef(ctx, state.Ref{Name: name, Consumer: true}, req.Mode, try)
 	if err != nil {
 		return nil, err
 	}
@@ -40,8 +40,8 @@ func (s Service) Claim(ctx context.Context, name string, req engine.ClaimRequest
 }
 
 // Resume makes a Reader of a claim that catalog.Catalog.ClaimRef has just returned. If it fails, it ends the claim.
-func (s Service) Resume(ctx context.Context, claim *engine.Claim, d catalog.Desc) (*Reader, error) {
-	r := &Reader{Claim: claim, service: s, at: catalog.Progress{Log: d}}
+func (s Service) Resume(ctx context.Context, claim *engine.Claim, d state.Desc) (*Reader, error) {
+	r := &Reader{Claim: claim, service: s, at: state.Progress{Log: d}}
 	if err := r.Reload(ctx); err != nil {
 		claim.Abandon(ctx)
 		return nil, err
@@ -76,10 +76,10 @@ func (r *Reader) Reload(ctx context.Context) error {
 }
 
 // Log is the consumer, as it was when it was claimed.
-func (r *Reader) Log() catalog.Desc { return r.at.Log }
+func (r *Reader) Log() state.Desc { return r.at.Log }
 
 // Stream is the stream to read, as it was when the consumer was claimed; zero if the consumer is not bound.
-func (r *Reader) Stream() catalog.Desc { return r.at.Stream }
+func (r *Reader) Stream() state.Desc { return r.at.Stream }
 
 // Acked reports whether anything had been acknowledged since the consumer was created or restarted, when it was claimed.
 func (r *Reader) Acked() bool { return !r.at.AckedAt.IsZero() }
@@ -92,7 +92,7 @@ func (r *Reader) Position() replication.EntryID { return r.at.Entry }
 
 // Bind makes a slot a consumer of a stream, from the first entry kept. It does nothing if the slot reads that stream
 // already, and fails with KindInvalid if it reads another.
-func (r *Reader) Bind(ctx context.Context, stream catalog.Desc) error {
+func (r *Reader) Bind(ctx context.Context, stream state.Desc) error {
 	if r.at.Stream.ID == stream.ID {
 		return nil
 	}
@@ -111,7 +111,7 @@ func (r *Reader) Check() error {
 
 // stream returns the stream as it is now. A node that has not heard of a restart or a recovery does no harm: the
 // acknowledgement names the start and the recovery that the reader knew.
-func (r *Reader) stream() (catalog.Desc, error) {
+func (r *Reader) stream() (state.Desc, error) {
 	snapshot := r.service.Catalog.Snapshot()
 	log, exists := snapshot.StreamByID(r.at.Log.ID)
 	if !exists {
@@ -140,7 +140,7 @@ func (r *Reader) Ack(ctx context.Context, n replication.EntryID) error { return 
 
 // Skip is like Ack, for entries that the reader is not to get. Before catalog.Version7 it is the same.
 func (r *Reader) Skip(ctx context.Context, n replication.EntryID) error {
-	return r.ack(ctx, n, r.service.Catalog.Snapshot().ClusterVersion() >= catalog.Version7)
+	return r.ack(ctx, n, r.service.Catalog.Snapshot().ClusterVersion() >= state.Version7)
 }
 
 func (r *Reader) ack(ctx context.Context, n replication.EntryID, skipped bool) error {
@@ -191,7 +191,7 @@ func (r *Reader) mayAck(ctx context.Context, n replication.EntryID) error {
 }
 
 // append appends to the log, and returns the id of the entry.
-func (r *Reader) append(ctx context.Context, ack catalog.Ack) (replication.EntryID, error) {
+func (r *Reader) append(ctx context.Context, ack state.Ack) (replication.EntryID, error) {
 	done := make(chan engine.AppendResult, 1)
 	req := engine.AppendRequest{Payloads: [][]byte{ack.Encode()}, Timeout: r.Timeout}
 	if err := r.Append(ctx, req, func(result engine.AppendResult) { done <- result }); err != nil {
@@ -225,11 +225,11 @@ func (r *Reader) trim(ctx context.Context, last replication.EntryID) {
 }
 
 // errLost is the error about a consumer that needs the entry after position, while its stream begins with first.
-func errLost(d catalog.Desc, position, first replication.EntryID) error {
+func errLost(d state.Desc, position, first replication.EntryID) error {
 	return d.Ref().Named(&engine.Error{Op: "read", Kind: engine.KindTrimmed, Entry: position + 1, First: first})
 }
 
-func errUnconfirmed(p catalog.Progress) error {
+func errUnconfirmed(p state.Progress) error {
 	return p.Log.Ref().Named(&engine.Error{Op: "claim", Kind: engine.KindInvalid, Err: ErrUnconfirmed, Entry: p.Entry + 1,
 		Detail: fmt.Sprintf("The position of consumer %q is unconfirmed after a recovery or a restore.", p.Log.Name),
 		Hint: fmt.Sprintf("A RESTART may have been lost. If the reader has processed stream %q up to entry %d, "+

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -39,8 +40,8 @@ var ErrOutOfRange = errors.New("the entry cannot be acknowledged")
 type CreateRequest struct {
 	// CreateRequest describes the consumer's log. Unless it says where the replicas are, the log has the regions of the
 	// stream, and as many replicas if the stream has more than usual.
-	catalog.CreateRequest
-	Stream catalog.Desc        // zero for a slot that is bound later
+	state.CreateRequest
+	Stream state.Desc          // zero for a slot that is bound later
 	From   replication.EntryID // the first entry to read, First or End
 	// Restored accepts a From that is trimmed. A restore needs that for a consumer that was lost.
 	Restored bool
@@ -52,9 +53,9 @@ type CreateRequest struct {
 }
 
 // Create creates a consumer. With IfNotExists it returns one that has the name already, and created is false.
-func (s Service) Create(ctx context.Context, req CreateRequest) (d catalog.Desc, created bool, err error) {
+func (s Service) Create(ctx context.Context, req CreateRequest) (d state.Desc, created bool, err error) {
 	log := req.CreateRequest
-	log.Consumer = &catalog.Consumer{Stream: req.Stream.ID, Hold: req.Hold, Plugin: req.Plugin,
+	log.Consumer = &state.Consumer{Stream: req.Stream.ID, Hold: req.Hold, Plugin: req.Plugin,
 		Unconfirmed: req.Unconfirmed, FormerNames: req.FormerNames}
 	log.Reads = req.Stream.Name
 	if req.Stream.ID == 0 {
@@ -66,7 +67,7 @@ func (s Service) Create(ctx context.Context, req CreateRequest) (d catalog.Desc,
 		}
 	}
 	if log.Consumer.Start, err = s.start(ctx, req.Stream, req.From, req.Restored); err != nil {
-		return catalog.Desc{}, false, err
+		return state.Desc{}, false, err
 	}
 	if log.Members == nil && log.Regions == nil {
 		log.Regions = req.Stream.Regions
@@ -82,7 +83,7 @@ const usualReplicas = 3
 
 // Restart makes a consumer go on with entry from, First or End. A Reader that has claimed it is fenced, unless it calls
 // Reload. If the Reader's node does not confirm that in time, the error is a *catalog.UnheardError.
-func (s Service) Restart(ctx context.Context, d catalog.Desc, from replication.EntryID) (catalog.Desc, error) {
+func (s Service) Restart(ctx context.Context, d state.Desc, from replication.EntryID) (state.Desc, error) {
 	snapshot, err := s.Catalog.Refresh(ctx)
 	if err != nil {
 		return d, d.Ref().Named(err)
@@ -94,7 +95,7 @@ func (s Service) Restart(ctx context.Context, d catalog.Desc, from replication.E
 	return s.restart(ctx, d, stream, from)
 }
 
-func (s Service) restart(ctx context.Context, d, stream catalog.Desc, from replication.EntryID) (catalog.Desc, error) {
+func (s Service) restart(ctx context.Context, d, stream state.Desc, from replication.EntryID) (state.Desc, error) {
 	at, err := s.start(ctx, stream, from, false)
 	if err != nil {
 		return d, err
@@ -104,8 +105,8 @@ func (s Service) restart(ctx context.Context, d, stream catalog.Desc, from repli
 
 // start returns the position before entry from.
 func (s Service) start(
-	ctx context.Context, stream catalog.Desc, from replication.EntryID, allowLost bool,
-) (at catalog.Position, err error) {
+	ctx context.Context, stream state.Desc, from replication.EntryID, allowLost bool,
+) (at state.Position, err error) {
 	if stream, err = s.Catalog.AwaitRecovered(ctx, stream); err != nil {
 		return at, err
 	}
@@ -127,12 +128,12 @@ func (s Service) start(
 	case from < first && !allowLost:
 		return at, &engine.Error{Op: "read", Stream: stream.ID, Name: stream.Name, Kind: engine.KindTrimmed, First: first}
 	}
-	return catalog.Position{Entry: from - 1, Recovered: stream.Config.Recovered}, nil
+	return state.Position{Entry: from - 1, Recovered: stream.Config.Recovered}, nil
 }
 
 // Status is where a consumer stands.
 type Status struct {
-	Stream  catalog.Desc        // zero if the consumer is not bound, or its stream was dropped
+	Stream  state.Desc          // zero if the consumer is not bound, or its stream was dropped
 	Entry   replication.EntryID // the last one that is acknowledged
 	Lag     uint64              // how many committed entries follow it
 	AckedAt time.Time           // zero if nothing was acknowledged since the consumer was created or restarted
@@ -143,7 +144,7 @@ type Status struct {
 
 // Status returns where a consumer stands, with every acknowledgement that was answered before the call. Its Lag is as
 // fresh as a read of the stream on this node.
-func (s Service) Status(ctx context.Context, d catalog.Desc) (Status, error) {
+func (s Service) Status(ctx context.Context, d state.Desc) (Status, error) {
 	// The bounds come first: a consumer that goes on meanwhile, with a trim behind it, must not look lost.
 	var b engine.Bounds
 	stream, exists := s.Catalog.Snapshot().StreamByID(d.Consumer.Stream)
@@ -166,17 +167,17 @@ func (s Service) Status(ctx context.Context, d catalog.Desc) (Status, error) {
 
 // KnownLag returns the lag of a consumer without asking other nodes. ok is false unless this node has a replica of the
 // consumer's log, and knows something of its stream.
-func (s Service) KnownLag(d catalog.Desc) (entries uint64, ok bool) {
+func (s Service) KnownLag(d state.Desc) (entries uint64, ok bool) {
 	p, ok := s.Catalog.KnownProgress(context.Background(), d)
 	b, hosted := s.Engine.Known(p.Stream.ID)
 	return lag(p, b), ok && (hosted || b.Commit > 0)
 }
 
-func lag(p catalog.Progress, b engine.Bounds) uint64 {
+func lag(p state.Progress, b engine.Bounds) uint64 {
 	return uint64(b.Commit - min(p.Entry, b.Commit))
 }
 
-func (s Service) bounds(ctx context.Context, stream catalog.Desc) (b engine.Bounds, err error) {
+func (s Service) bounds(ctx context.Context, stream state.Desc) (b engine.Bounds, err error) {
 	if stream, err = s.Catalog.AwaitRecovered(ctx, stream); err == nil {
 		b, err = s.Engine.Bounds(ctx, stream.ID, stream.Config)
 	}
@@ -184,7 +185,7 @@ func (s Service) bounds(ctx context.Context, stream catalog.Desc) (b engine.Boun
 }
 
 // errNoStream is the error about a slot that has no stream, yet or any more.
-func errNoStream(d catalog.Desc) error {
+func errNoStream(d state.Desc) error {
 	err := &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: "The consumer is not bound to a stream yet."}
 	if d.Consumer.Stream != 0 {
 		err.Err, err.Detail, err.Hint = ErrOrphaned, "The stream of the consumer was dropped or lost.", "Drop the consumer."

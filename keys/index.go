@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
@@ -133,7 +134,7 @@ func (x *Index) run(c *catalog.Catalog) {
 }
 
 // wanted returns the key column of each stream that this node should index.
-func (x *Index) wanted(s *catalog.Snapshot) map[replication.StreamID]int {
+func (x *Index) wanted(s *state.Snapshot) map[replication.StreamID]int {
 	columns := make(map[replication.StreamID]int)
 	for d := range s.Keyed() {
 		if d.Config.Has(x.cfg.Self) {

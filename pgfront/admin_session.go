@@ -3,8 +3,8 @@ package pgfront
 import (
 	"context"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -20,8 +20,8 @@ func (s adminSession) Notice(severity string, e *pgerror.Error) { s.notice(sever
 func (s adminSession) User() string                             { return s.user }
 func (s adminSession) Database() string                         { return s.database }
 func (s adminSession) Role() rights.OID                         { return s.access.role() }
-func (s adminSession) Sees(d *catalog.Desc) bool                { return s.access.sees(d) }
-func (s adminSession) MustOwn(d catalog.Desc) error             { return s.access.mustOwn(d) }
+func (s adminSession) Sees(d *state.Desc) bool                  { return s.access.sees(d) }
+func (s adminSession) MustOwn(d state.Desc) error               { return s.access.mustOwn(d) }
 func (s adminSession) MayCreate() (rights.OID, error)           { return s.access.mayCreate() }
 func (s adminSession) Codec() *query.Codec                      { return s.codec }
 func (s adminSession) RoleDefault(set *sql.Set) (string, error) { return s.settings.RoleDefault(set) }
@@ -37,7 +37,7 @@ func (s adminSession) StreamName(stmt sql.Statement, name sql.Name) (string, err
 
 func (s adminSession) FindStream(
 	ctx context.Context, stmt sql.Statement, name sql.Name, needs rights.Privileges,
-) (catalog.Desc, error) {
+) (state.Desc, error) {
 	desc, err := s.streamNamed(ctx, stmt, name, true)
 	if err == nil && needs != 0 {
 		err = s.access.mayUse(&desc, needs)
@@ -50,7 +50,7 @@ func (s adminSession) Holds(id replication.StreamID) bool {
 	return c != nil && c.Err() == nil
 }
 
-func (s adminSession) WillDrop(name catalog.Ref) {
+func (s adminSession) WillDrop(name state.Ref) {
 	for _, c := range s.claims.byStream {
 		if c.desc().Ref() == name {
 			c.told.Store(true)

@@ -8,7 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
@@ -23,8 +23,8 @@ import (
 // claim is a stream or a consumer that the session has claimed.
 type claim struct {
 	*engine.Claim
-	known  atomic.Pointer[catalog.Desc] // see desc
-	reader *consumer.Reader             // nil unless it is a consumer; the session's goroutine owns it
+	known  atomic.Pointer[state.Desc] // see desc
+	reader *consumer.Reader           // nil unless it is a consumer; the session's goroutine owns it
 	writer string
 	meters *metrics.Meters
 	given  atomic.Bool                 // Release has been called
@@ -67,9 +67,9 @@ func (c *claim) Release(ctx context.Context) error {
 }
 
 // desc is the stream, as the session last found it. Any goroutine may call it.
-func (c *claim) desc() *catalog.Desc { return c.known.Load() }
+func (c *claim) desc() *state.Desc { return c.known.Load() }
 
-func (c *claim) rename(now catalog.Desc) { c.known.Store(&now) }
+func (c *claim) rename(now state.Desc) { c.known.Store(&now) }
 
 // note keeps what an append, or a renewal, said of the claim, and returns it with
 // the stream's name. Any goroutine may call it.
@@ -168,7 +168,7 @@ const (
 )
 
 // claimResult answers CLAIM and RENEW.
-func (s *session) claimResult(ctx context.Context, stmt sql.Statement, c *claim, desc catalog.Desc) *result {
+func (s *session) claimResult(ctx context.Context, stmt sql.Statement, c *claim, desc state.Desc) *result {
 	row := c.row(s.tx.statementAt, s.leaseBound(ctx, c, desc))
 	if c.reader != nil {
 		row = s.readerRow(c.reader, row)
@@ -179,7 +179,7 @@ func (s *session) claimResult(ctx context.Context, stmt sql.Statement, c *claim,
 // leaseBound returns how long claims would wait after a recovery. A lease that is longer than that counts in full only if
 // every member has granted it. If one does not, the catalog has to note the lease, which makes all later recoveries slower.
 // A claim with a token has it noted at once, or its successor would have to do that while a node is down.
-func (s *session) leaseBound(ctx context.Context, c *claim, desc catalog.Desc) time.Duration {
+func (s *session) leaseBound(ctx context.Context, c *claim, desc state.Desc) time.Duration {
 	if c.Lease() <= desc.LeaseBound() {
 		return desc.LeaseBound()
 	}
@@ -204,7 +204,7 @@ var claimModes = map[sql.ClaimMode]engine.Mode{
 const noWaitTimeout = 2 * time.Second
 
 // bounded ends ctx after a time in which a majority should have answered op.
-func (s *Server) bounded(ctx context.Context, most time.Duration, op string, desc catalog.Desc) (context.Context, context.CancelFunc) {
+func (s *Server) bounded(ctx context.Context, most time.Duration, op string, desc state.Desc) (context.Context, context.CancelFunc) {
 	cause := s.describe(&engine.Error{Op: op, Stream: desc.ID, Name: desc.Name, Kind: engine.KindNoQuorum,
 		Detail: fmt.Sprintf("No majority answered within %v.", most), Hint: "Look at walle.replicas, and try again."})
 	return context.WithTimeoutCause(ctx, most, cause)
@@ -250,10 +250,10 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 }
 
 // claimNamed claims the stream that has the name of desc.
-func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc catalog.Desc) (*result, error) {
+func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc state.Desc) (*result, error) {
 	var o claimOptions
 	mode := claimModes[stmt.Mode]
-	got, desc, err := s.server.cfg.Catalog.ClaimRef(ctx, desc.Ref(), mode, func(ctx context.Context, desc catalog.Desc, elected func()) (*engine.Claim, error) {
+	got, desc, err := s.server.cfg.Catalog.ClaimRef(ctx, desc.Ref(), mode, func(ctx context.Context, desc state.Desc, elected func()) (*engine.Claim, error) {
 		var err error
 		if o, err = readClaimOptions(stmt, desc, s.access.role()); err != nil {
 			return nil, err
@@ -299,7 +299,7 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc cat
 }
 
 // claimOnce claims the stream that a name means now.
-func (s *session) claimOnce(ctx context.Context, desc catalog.Desc, mode engine.Mode, o claimOptions, elected func()) (*engine.Claim, error) {
+func (s *session) claimOnce(ctx context.Context, desc state.Desc, mode engine.Mode, o claimOptions, elected func()) (*engine.Claim, error) {
 	if err := s.access.mayClaim(&desc); err != nil {
 		return nil, err
 	}

@@ -10,7 +10,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
@@ -76,7 +76,7 @@ func (cs *claims) leaveAll(ctx context.Context) error {
 
 // makeWay ends the session's claim of a stream before its next one. A later attempt does not wait for the lease, so the
 // lease stays and keeps rivals away.
-func (cs *claims) makeWay(ctx context.Context, desc catalog.Desc, next replication.Attempt) error {
+func (cs *claims) makeWay(ctx context.Context, desc state.Desc, next replication.Attempt) error {
 	c := cs.byStream[desc.ID]
 	switch {
 	case c == nil:

@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -93,7 +93,7 @@ type claimOptions struct {
 const maxWriter = 4 << 10
 
 // readClaimOptions returns the options of a statement without parameters, which role runs.
-func readClaimOptions(stmt *sql.ClaimStream, desc catalog.Desc, role rights.OID) (o claimOptions, err error) {
+func readClaimOptions(stmt *sql.ClaimStream, desc state.Desc, role rights.OID) (o claimOptions, err error) {
 	o.lease = desc.ClaimLease()
 	hasToken := false
 	for _, opt := range stmt.Options {

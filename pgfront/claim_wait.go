@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
@@ -27,7 +28,7 @@ type claimWait struct {
 	session *session
 	permit  permit
 	stop    context.CancelCauseFunc
-	desc    catalog.Desc
+	desc    state.Desc
 	force   bool                                // the claim fences another writer
 	own     atomic.Pointer[replication.ClaimID] // nil before the claim has begun
 	cancel  context.CancelFunc
@@ -38,7 +39,7 @@ type claimWait struct {
 // claimLook is how often a claimWait asks the replicas.
 const claimLook = 2 * time.Second
 
-func newClaimWait(s *session, desc catalog.Desc, lease time.Duration, force bool, stop context.CancelCauseFunc) *claimWait {
+func newClaimWait(s *session, desc state.Desc, lease time.Duration, force bool, stop context.CancelCauseFunc) *claimWait {
 	ctx, cancel := context.WithCancel(context.Background())
 	w := &claimWait{session: s, permit: s.permitToClaim(&desc, lease), stop: stop, desc: desc, force: force, cancel: cancel, done: make(chan struct{})}
 	quiet := !s.settings.Wants("NOTICE")
@@ -139,7 +140,7 @@ func (s *Server) holder(w engine.Writer) string {
 }
 
 // tellOfEmbargo tells the client if its claim has to wait because the stream was recovered.
-func (s *session) tellOfEmbargo(desc catalog.Desc, mode engine.Mode) {
+func (s *session) tellOfEmbargo(desc state.Desc, mode engine.Mode) {
 	left := s.server.cfg.Catalog.LeaseWait(desc)
 	if left > 0 && mode != engine.NoWait && s.settings.Wants("NOTICE") {
 		s.tellOfWait(desc, "the leases of its lost replicas", catalog.LeaseWaitDetail(left))
@@ -147,7 +148,7 @@ func (s *session) tellOfEmbargo(desc catalog.Desc, mode engine.Mode) {
 }
 
 // tellOfWait sends a NOTICE at once. Any goroutine may call it.
-func (s *session) tellOfWait(desc catalog.Desc, what, detail string) {
+func (s *session) tellOfWait(desc state.Desc, what, detail string) {
 	var out wire.Buffer
 	sendNotice(&out, "NOTICE", s.encoding.readableError(
 		&pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Detail: detail,

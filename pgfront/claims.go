@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -28,7 +29,7 @@ type claims struct {
 
 // find returns the claim of a stream. A lost claim is an error of its own once. After that the
 // stream is not claimed.
-func (cs *claims) find(ctx context.Context, desc catalog.Desc) (*claim, error) {
+func (cs *claims) find(ctx context.Context, desc state.Desc) (*claim, error) {
 	c := cs.byStream[desc.ID]
 	if c == nil {
 		return nil, notClaimed(desc)
@@ -80,7 +81,7 @@ func (cs *claims) stillNamed(ctx context.Context, c *claim) error {
 // forAppend returns the claim for an append. With ids it may repeat what
 // the claim has in doubt. Then an error must not say that nothing is in the stream,
 // as those about a lost lease or a lost claim do.
-func (cs *claims) forAppend(ctx context.Context, desc catalog.Desc, ids bool) (_ *claim, err error) {
+func (cs *claims) forAppend(ctx context.Context, desc state.Desc, ids bool) (_ *claim, err error) {
 	defer func() { countFailedAppend(cs.meters, err) }()
 	if c := cs.byStream[desc.ID]; ids && c != nil && c.Valid() == 0 && engine.KindOf(c.Err()) != engine.KindNoStream {
 		if err := cs.waits.decided(ctx, c); err != nil {
@@ -90,7 +91,7 @@ func (cs *claims) forAppend(ctx context.Context, desc catalog.Desc, ids bool) (_
 	return cs.find(ctx, desc)
 }
 
-func notClaimed(desc catalog.Desc) error {
+func notClaimed(desc state.Desc) error {
 	return &engine.Error{Op: "append", Stream: desc.ID, Name: desc.Name, Kind: engine.KindNotClaimed}
 }
 

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/admin"
@@ -51,7 +51,7 @@ func (s *session) readerRow(r *consumer.Reader, row []query.Value) []query.Value
 }
 
 // claimed finds the stream or the consumer that CLAIM, RENEW, RELEASE or ACK names, if the session may claim it.
-func (s *session) claimed(ctx context.Context, stmt sql.Statement, n sql.Name) (catalog.Desc, error) {
+func (s *session) claimed(ctx context.Context, stmt sql.Statement, n sql.Name) (state.Desc, error) {
 	if !sql.OfConsumer(stmt) {
 		d, err := s.stream(ctx, stmt, n, rights.Insert)
 		return d, cmp.Or(err, refuseShared(&d))
@@ -66,13 +66,13 @@ func (s *session) claimed(ctx context.Context, stmt sql.Statement, n sql.Name) (
 	case err != nil:
 		return d, errUnsure(n.Name, ended(bounded, err))
 	case !s.access.mayFind(&d, ok):
-		return catalog.Desc{}, errNoConsumer(n.Name)
+		return state.Desc{}, errNoConsumer(n.Name)
 	}
 	return d, s.access.mayClaim(&d)
 }
 
 // resume gives a claim of a consumer its reader. If that fails, it ends the claim.
-func (s *session) resume(ctx context.Context, got *engine.Claim, d catalog.Desc) (*consumer.Reader, error) {
+func (s *session) resume(ctx context.Context, got *engine.Claim, d state.Desc) (*consumer.Reader, error) {
 	if d.Consumer == nil {
 		return nil, nil
 	}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -22,7 +22,7 @@ type readerScan struct {
 }
 
 // beginScan returns nil if the scan is of no concern to a consumer.
-func (cs *claims) beginScan(stream *catalog.Desc, spec relation.ScanSpec) *readerScan {
+func (cs *claims) beginScan(stream *state.Desc, spec relation.ScanSpec) *readerScan {
 	if !cs.consumes || spec.Descending {
 		return nil
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
@@ -86,5 +86,5 @@ func (e described) consumerNoQuorumHint() string {
 }
 
 func errNoConsumer(name string) error {
-	return catalog.Ref{Name: name, Consumer: true}.Named(&engine.Error{Op: "read", Kind: engine.KindNoStream})
+	return state.Ref{Name: name, Consumer: true}.Named(&engine.Error{Op: "read", Kind: engine.KindNoStream})
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/copyformat"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -24,17 +24,17 @@ type copyPlan struct {
 	stmt    *sql.Copy
 	options copyformat.Options
 
-	desc     catalog.Desc
+	desc     state.Desc
 	given    *givenColumns // FROM
 	id, data int           // where these columns are in a row of the input, or of the format lines; -1: nowhere
 	width    int
 
 	source *selectPlan // TO
 
-	restore *catalog.CreateRequest // the stream that COPY walle.restore makes; otherwise nil
-	access  *rights.AccessDump     // its owner and grants; nil: those of a new stream
+	restore *state.CreateRequest // the stream that COPY walle.restore makes; otherwise nil
+	access  *rights.AccessDump   // its owner and grants; nil: those of a new stream
 
-	inheritance catalog.Inheritance // of that stream
+	inheritance state.Inheritance // of that stream
 
 	onlyMissing bool // COPY walle.restore_roles has the option roles 'missing'
 }

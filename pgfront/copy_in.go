@@ -13,8 +13,8 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/copyformat"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -398,7 +398,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 	}
 	if err != nil {
 		told := *s.server.explain(ended(ctx, err))
-		if told.Constraint != "" && told.Column == catalog.VersionColumn { // the current version stays at the end
+		if told.Constraint != "" && told.Column == state.VersionColumn { // the current version stays at the end
 			told.Detail = in.became() + " " + told.Detail
 			told.Context = "" // the input has moved on since that row
 		} else {

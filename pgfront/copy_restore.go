@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/copyformat"
@@ -34,7 +35,7 @@ func isRestore(stmt *sql.Copy) bool {
 }
 
 func planRestore(s *session, stmt *sql.Copy, _ []query.OID, _ *resolver) (statementPlan, error) {
-	p := &copyPlan{stmt: stmt, restore: &catalog.CreateRequest{Owner: s.access.role()}, width: len(backupDesc.Columns)}
+	p := &copyPlan{stmt: stmt, restore: &state.CreateRequest{Owner: s.access.role()}, width: len(backupDesc.Columns)}
 	if stmt.Columns != nil || stmt.Where != nil {
 		return nil, pgerror.Unsupported("COPY walle.restore with columns or WHERE")
 	}
@@ -100,9 +101,9 @@ func (s *session) restore(ctx context.Context, p *copyPlan) error {
 		return ended(ctx, err)
 	}
 	restore.Inheritance = p.inheritance
-	to := restoreIn{engine: s.server.cfg.Engine, restore: restore, rows: rows, limit: catalog.RestoreMaxUnprivileged}
+	to := restoreIn{engine: s.server.cfg.Engine, restore: restore, rows: rows, limit: state.RestoreMaxUnprivileged}
 	if s.access.mustBeSuper(p.stmt) == nil {
-		to.limit = catalog.RestoreMax
+		to.limit = state.RestoreMax
 	}
 	var columns []string
 	for _, c := range backupDesc.Columns {
@@ -114,7 +115,7 @@ func (s *session) restore(ctx context.Context, p *copyPlan) error {
 	if err == nil {
 		err = to.finish(ctx)
 	}
-	var restored catalog.Desc
+	var restored state.Desc
 	if err == nil {
 		restored, err = restore.Finish(ctx)
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgproto3/v2"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -324,7 +324,7 @@ const trimmedConstraint = "first_entry_id"
 func (s *Server) explain(err error) *pgerror.Error {
 	var told *pgerror.Error
 	var failed *engine.Error
-	var long *catalog.ListError
+	var long *state.ListError
 	switch {
 	case errors.As(err, &failed) && failed.Kind == engine.KindUnknown: // its cause may be a told one
 		return s.describe(failed)
@@ -359,7 +359,7 @@ func (s *Server) describe(e *engine.Error) *pgerror.Error {
 	case d.Name != "":
 		d.stream = `"` + quote.Line(d.Name) + `"`
 	case e.Stream == replication.SystemStream:
-		d.stream = `"` + catalog.SystemName + `"`
+		d.stream = `"` + state.SystemName + `"`
 	default:
 		d.stream = fmt.Sprintf("number %d", uint64(e.Stream))
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -38,7 +38,7 @@ type group struct {
 }
 
 // desc is the stream of a group that was opened.
-func (g *group) desc() *catalog.Desc {
+func (g *group) desc() *state.Desc {
 	if g.shared != nil {
 		return &g.shared.desc
 	}
@@ -90,7 +90,7 @@ func (g *group) openShared(to *sharedStream) error {
 	return nil
 }
 
-func (g *group) errOtherStream(other *catalog.Desc) error {
+func (g *group) errOtherStream(other *state.Desc) error {
 	return pgerror.Newf(pgerrcode.FeatureNotSupported, "appends to two streams in one transaction are not supported").
 		WithDetail("The transaction has appended to \"%s\", and this statement appends to \"%s\".", g.desc().Name, other.Name)
 }

@@ -9,8 +9,8 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -25,7 +25,7 @@ import (
 type insertPlan struct {
 	session *session
 	stmt    *sql.Insert
-	desc    catalog.Desc
+	desc    state.Desc
 	types   []query.OID
 	given   *givenColumns
 

@@ -7,7 +7,7 @@ import (
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -135,7 +135,7 @@ func (a *advisor) warn(pending *bool, warning *pgerror.Error) {
 	a.plan.session.notice("WARNING", warning)
 }
 
-func errNeverSkips(desc *catalog.Desc) *pgerror.Error {
+func errNeverSkips(desc *state.Desc) *pgerror.Error {
 	told := pgerror.Newf(pgerrcode.Warning, "ON CONFLICT can never skip this row of stream \"%s\"", desc.Name).
 		WithDetail("The row has nothing that must be unique, so it is appended each time that it is sent.")
 	switch key, keyed := desc.Schema.KeyIndex(); {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -15,7 +15,7 @@ import (
 
 // givenColumns are the columns for which INSERT or COPY gives values, in the statement's order.
 type givenColumns struct {
-	desc    catalog.Desc
+	desc    state.Desc
 	layout  *rowcodec.Layout
 	targets []query.Target
 	places  []int // of each target in the layout; notDeclared for a column of all streams
@@ -30,7 +30,7 @@ type givenColumns struct {
 const notDeclared = -2
 
 // newGivenColumns checks a list of columns. No list means the declared columns without the version, or data.
-func newGivenColumns(desc catalog.Desc, stmt sql.Statement, list []sql.Column) (*givenColumns, error) {
+func newGivenColumns(desc state.Desc, stmt sql.Statement, list []sql.Column) (*givenColumns, error) {
 	g := &givenColumns{desc: desc, layout: rowcodec.New(desc.Name, desc.Schema), id: -1, version: -1}
 	if place, ok := desc.Schema.VersionIndex(); ok {
 		g.version = place

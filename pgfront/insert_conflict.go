@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
@@ -40,7 +40,7 @@ func (p *insertPlan) planConflict() error {
 	switch key := p.desc.Schema.Columns[index].Name; {
 	case target.is(key):
 		p.onConflict = sequencer.SkipKnown
-	case !target.is() && !target.is(key, catalog.VersionColumn):
+	case !target.is() && !target.is(key, state.VersionColumn):
 		return errNoSuchConstraint().WithHint("Use ON CONFLICT (%s, version) to repeat a version, "+
 			"or ON CONFLICT (%[1]s) to skip keys that exist.", quote.Name(key))
 	case p.desc.Schema.IsUnique(), slices.Contains(p.given.places, p.given.version):
@@ -63,14 +63,14 @@ func (p *insertPlan) conflictTarget() (target conflictTarget, err error) {
 }
 
 // constraintColumns returns the columns of a constraint that the catalogs show, or that an error may name.
-func constraintColumns(desc catalog.Desc, name string) (conflictTarget, error) {
+func constraintColumns(desc state.Desc, name string) (conflictTarget, error) {
 	for _, k := range pgcatalog.IndexesOf(streamDesc(desc)) {
 		if k.Unique && k.Name() == name {
 			return k.ColumnNames(), nil
 		}
 	}
 	if key, keyed := desc.Schema.KeyIndex(); keyed && desc.Shared && name == pgcatalog.VersionKeyName(desc.Name) {
-		return conflictTarget{desc.Schema.Columns[key].Name, catalog.VersionColumn}, nil
+		return conflictTarget{desc.Schema.Columns[key].Name, state.VersionColumn}, nil
 	}
 	return nil, pgerror.Newf(pgerrcode.UndefinedObject,
 		"constraint \"%s\" for table \"%s\" does not exist", name, desc.Name)

@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -224,7 +224,7 @@ func (s *session) checkReads() error {
 
 // checkOnNode stands in for a sequencer of an older release. It returns an error unless a shared stream still ends at an
 // entry, and warns of the appends that may come between this check and the transaction's own.
-func checkOnNode(ctx context.Context, s *session, desc *catalog.Desc, end replication.EntryID) error {
+func checkOnNode(ctx context.Context, s *session, desc *state.Desc, end replication.EntryID) error {
 	ctx, cancel := s.server.bounded(ctx, s.settings.AppendTimeout(), "append", *desc)
 	defer cancel()
 	tail, err := s.server.cfg.Engine.ReadPoint(ctx, desc.ID, desc.Config)

@@ -7,14 +7,14 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/enginetest"
 )
 
 // TestSerializableBeforeUpgrade fails if a cluster whose sequencers cannot check a read refuses the append, makes it
 // without a warning, or makes it although the node can see that the stream has grown.
 func TestSerializableBeforeUpgrade(t *testing.T) {
-	s := &served{t: t, nodes: enginetest.New(t, 1), newest: catalog.Version6}
+	s := &served{t: t, nodes: enginetest.New(t, 1), newest: state.Version6}
 	s.open(s.nodes.Nodes[0], foundersOf(s.nodes))
 	var notices string
 	rival, conn := s.connect(0), s.connect(0, func(c *pgx.ConnConfig) {

@@ -11,8 +11,8 @@ import (
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgproto3/v2"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -24,7 +24,7 @@ import (
 type listener struct {
 	session *session
 	channel string // has the stream's name when it was listened to
-	desc    catalog.Desc
+	desc    state.Desc
 	permit  permit
 	cancel  context.CancelFunc
 	done    chan struct{}
@@ -37,7 +37,7 @@ type feed func(context.Context) error
 // effect when that commits.
 type channelChange struct {
 	channel string // "" is every channel
-	desc    catalog.Desc
+	desc    state.Desc
 	listen  bool
 	writer  bool // the channel is that of the stream's writer
 }

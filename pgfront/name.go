@@ -6,8 +6,8 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 )
@@ -45,7 +45,7 @@ func errNoRelation(stmt sql.Statement, n sql.Name) *pgerror.Error {
 }
 
 // stream finds the stream that a verb names. The session needs some privileges on it.
-func (s *session) stream(ctx context.Context, stmt sql.Statement, n sql.Name, needs rights.Privileges) (catalog.Desc, error) {
+func (s *session) stream(ctx context.Context, stmt sql.Statement, n sql.Name, needs rights.Privileges) (state.Desc, error) {
 	desc, err := s.streamNamed(ctx, stmt, n, false)
 	if err == nil {
 		err = s.access.mayUse(&desc, needs)
@@ -55,14 +55,14 @@ func (s *session) stream(ctx context.Context, stmt sql.Statement, n sql.Name, ne
 
 // streamNamed finds a stream of which the session may know. With fresh, what this node knows is not enough. It never is for a
 // stream that is hidden from the session: that takes as long as if there was none, and the right to see it may be new.
-func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Name, fresh bool) (catalog.Desc, error) {
+func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Name, fresh bool) (state.Desc, error) {
 	name, err := s.streamName(stmt, n)
 	if err != nil {
-		return catalog.Desc{}, err
+		return state.Desc{}, err
 	}
 	bounded, cancel := context.WithTimeout(ctx, lookupPatience)
 	defer cancel()
-	var desc catalog.Desc
+	var desc state.Desc
 	var ok bool
 	if !fresh {
 		desc, ok, err = s.server.cfg.Catalog.Stream(bounded, name)
@@ -75,7 +75,7 @@ func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Nam
 	case err != nil:
 		return desc, errDoubt(name, ended(bounded, err))
 	case !s.access.mayFind(&desc, ok):
-		return catalog.Desc{}, errNoRelation(stmt, n)
+		return state.Desc{}, errNoRelation(stmt, n)
 	}
 	return desc, nil
 }

@@ -5,8 +5,8 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -26,13 +26,13 @@ import (
 // A stream with which a role may do nothing at all does not exist for it: see sees.
 
 // sees reports whether the session may know of a stream or a consumer. A role that sees a stream sees its consumers.
-func (ac *access) sees(d *catalog.Desc) bool {
+func (ac *access) sees(d *state.Desc) bool {
 	a, err := ac.actor()
 	return err == nil && (a.SeesStream(&d.Access) || a.SeesStream(ac.consumed(d))) && a.MaySchema(rights.Usage)
 }
 
 // consumed returns the access to the stream that d reads. If d is no consumer of a stream, it returns its own.
-func (ac *access) consumed(d *catalog.Desc) *rights.Access {
+func (ac *access) consumed(d *state.Desc) *rights.Access {
 	if d.Consumer != nil {
 		if stream, ok := ac.catalog.Snapshot().StreamByID(d.Consumer.Stream); ok {
 			return &stream.Access
@@ -42,7 +42,7 @@ func (ac *access) consumed(d *catalog.Desc) *rights.Access {
 }
 
 // mayClaim returns an error unless the session may claim a stream or a consumer.
-func (ac *access) mayClaim(d *catalog.Desc) error {
+func (ac *access) mayClaim(d *state.Desc) error {
 	if d.Consumer == nil {
 		return ac.mayUse(d, rights.Insert)
 	}
@@ -54,7 +54,7 @@ func (ac *access) mayClaim(d *catalog.Desc) error {
 }
 
 // mayConsume returns an error unless a owns a consumer, and may read its stream.
-func mayConsume(now *catalog.Snapshot, a *rights.Actor, d *catalog.Desc) error {
+func mayConsume(now *state.Snapshot, a *rights.Actor, d *state.Desc) error {
 	if !a.Owns(&d.Access) {
 		return errNotOwner(d)
 	}
@@ -64,7 +64,7 @@ func mayConsume(now *catalog.Snapshot, a *rights.Actor, d *catalog.Desc) error {
 	return nil
 }
 
-func errNotOwner(d *catalog.Desc) error {
+func errNotOwner(d *state.Desc) error {
 	if d.Consumer != nil {
 		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of consumer %s", d.Name)
 	}
@@ -73,14 +73,14 @@ func errNotOwner(d *catalog.Desc) error {
 
 // mayFind is sees for what a statement names. If no stream has the name, d is empty: the answer takes as long as if one
 // had it.
-func (ac *access) mayFind(d *catalog.Desc, exists bool) bool {
+func (ac *access) mayFind(d *state.Desc, exists bool) bool {
 	may := ac.sees(d)
 	ac.missed = ac.missed || exists && !may
 	return exists && may
 }
 
 // mayUse returns an error unless the session has some privileges on a stream.
-func (ac *access) mayUse(d *catalog.Desc, p rights.Privileges) error {
+func (ac *access) mayUse(d *state.Desc, p rights.Privileges) error {
 	a, err := ac.actor()
 	if err != nil || a.MayStream(&d.Access, p) {
 		return err
@@ -94,7 +94,7 @@ func errNoPrivilege(stream string) error {
 
 // mustOwn returns an error unless the session may alter and drop a stream or a consumer. The owner of a stream may do so
 // with its consumers.
-func (ac *access) mustOwn(d catalog.Desc) error {
+func (ac *access) mustOwn(d state.Desc) error {
 	a, err := ac.actor()
 	switch {
 	case err != nil || a.Owns(&d.Access) || a.Owns(ac.consumed(&d)):
@@ -164,7 +164,7 @@ var systemReaders = map[string]rights.OID{
 
 // mayRun is mayUse for a plan, which runs again and again. last is who was found to have the privileges the last
 // time: as long as no rights have changed, that is not looked up again.
-func (ac *access) mayRun(d *catalog.Desc, p rights.Privileges, last **rights.Actor) error {
+func (ac *access) mayRun(d *state.Desc, p rights.Privileges, last **rights.Actor) error {
 	a, err := ac.actor()
 	if err != nil || a == *last {
 		return err
@@ -180,7 +180,7 @@ func (ac *access) mayRun(d *catalog.Desc, p rights.Privileges, last **rights.Act
 // the client knows: the role may not see a new one. The rights on a stream are gone with it, so after DROP only a
 // superuser goes on.
 func mayStill(
-	now *catalog.Snapshot, a *rights.Actor, stream replication.StreamID, name string, p rights.Privileges,
+	now *state.Snapshot, a *rights.Actor, stream replication.StreamID, name string, p rights.Privileges,
 ) error {
 	d, exists := now.StreamByID(stream)
 	if a.Super() || exists && a.MayStream(&d.Access, p) {

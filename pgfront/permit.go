@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/replication"
 )
@@ -29,12 +29,12 @@ type permit struct {
 }
 
 // permit returns one for the role in whose name the session acts.
-func (s *session) permit(d *catalog.Desc, needs rights.Privileges) permit {
+func (s *session) permit(d *state.Desc, needs rights.Privileges) permit {
 	return permit{server: s.server, user: s.access.signedIn, role: s.access.role(), stream: d.ID, name: d.Name, needs: needs}
 }
 
 // permitToClaim returns one for a claim with a lease.
-func (s *session) permitToClaim(d *catalog.Desc, lease time.Duration) permit {
+func (s *session) permitToClaim(d *state.Desc, lease time.Duration) permit {
 	p := s.permit(d, rights.Insert)
 	p.lease = lease
 	return p

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -59,7 +59,7 @@ func (s *session) makePlan(p *prepared) error {
 
 // newerCatalog returns a fresh catalog if a statement was planned with an old one, and that may be why it failed, or it
 // needs fresh columns or names. Otherwise, or if this node finds no newer one, it returns nil.
-func (s *session) newerCatalog(r *resolver, failure error) *catalog.Snapshot {
+func (s *session) newerCatalog(r *resolver, failure error) *state.Snapshot {
 	suspect := pgerror.HasCode(failure, pgerrcode.UndefinedColumn, pgerrcode.SyntaxError) &&
 		!s.settings.ReadsLocal() && slices.ContainsFunc(r.used, func(d dependency) bool { return d.schema != nil })
 	patience := listPatience
@@ -78,7 +78,7 @@ func (s *session) newerCatalog(r *resolver, failure error) *catalog.Snapshot {
 }
 
 // tryRefresh returns a fresh catalog, or what this node knows if it gets none in time.
-func (s *session) tryRefresh(patience time.Duration) *catalog.Snapshot {
+func (s *session) tryRefresh(patience time.Duration) *state.Snapshot {
 	ctx, cancel := context.WithTimeout(s.life.running(), patience)
 	defer cancel()
 	if fresh, err := s.server.cfg.Catalog.Refresh(ctx); err == nil {

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/memory"
@@ -23,7 +23,7 @@ import (
 type dependency struct {
 	name   string
 	id     replication.StreamID
-	schema *catalog.Schema
+	schema *state.Schema
 }
 
 // prepared is a statement with its plan, if it has one.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -38,7 +38,7 @@ func errOldBackupFormat(stream string) error {
 
 // columnsForBackup returns the columns of a stream as JSON, or null. Every entry that is committed by now was encoded
 // with these columns or fewer, whichever node its writer used.
-func (s *session) columnsForBackup(ctx context.Context, desc catalog.Desc) (query.Value, error) {
+func (s *session) columnsForBackup(ctx context.Context, desc state.Desc) (query.Value, error) {
 	if desc.Schema == nil {
 		return datum.Null, nil
 	}

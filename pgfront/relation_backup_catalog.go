@@ -7,8 +7,8 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -38,7 +38,7 @@ func (s *session) dumpCatalog(ctx context.Context) ([][]query.Value, error) {
 }
 
 // mustReadAll refuses a view to the roles that may not read all data.
-func (s *session) mustReadAll(snapshot *catalog.Snapshot, view *relation.Desc) error {
+func (s *session) mustReadAll(snapshot *state.Snapshot, view *relation.Desc) error {
 	if a, ok := snapshot.Rights().Actor(s.access.role()); ok && a.Has(rights.PgReadAllData) {
 		return nil
 	}

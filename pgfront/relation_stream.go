@@ -7,8 +7,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -21,14 +21,14 @@ import (
 // the session's transaction has buffered.
 type streamRelation struct {
 	session *session
-	desc    catalog.Desc
+	desc    state.Desc
 	rel     *relation.Desc
 	granted *rights.Actor // who was last found to be allowed to read it; nil if nobody was
 
 	warnedAt time.Time // of the last statement that historyScan has warned
 }
 
-func newStreamRelation(s *session, desc catalog.Desc) *streamRelation {
+func newStreamRelation(s *session, desc state.Desc) *streamRelation {
 	return &streamRelation{session: s, desc: desc, rel: streamDesc(desc)}
 }
 

@@ -4,7 +4,7 @@ import (
 	"context"
 	"math"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -48,7 +48,7 @@ func (s *session) verifyNode(ctx context.Context) (rows [][]query.Value, err err
 }
 
 // faultsOf returns the runs of a replica that are not whole. Entry 0 stands for its state.
-func faultsOf(ctx context.Context, e *engine.Engine, d catalog.Desc) (faults []engine.Run, err error) {
+func faultsOf(ctx context.Context, e *engine.Engine, d state.Desc) (faults []engine.Run, err error) {
 	if why := e.Quarantined(d.ID); why != nil {
 		return []engine.Run{{State: engine.RunDamaged, Err: why}}, nil
 	}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -19,7 +19,7 @@ import (
 // streams it has found, and looks them up again each time the plan runs.
 type resolver struct {
 	session  *session
-	snapshot *catalog.Snapshot // nil: whatever is current
+	snapshot *state.Snapshot // nil: whatever is current
 	used     []dependency
 	// refreshed: the snapshot is as fresh as can be.
 	refreshed bool
@@ -35,11 +35,11 @@ type resolver struct {
 }
 
 // reset makes the resolver of a plan look names up again, in the catalog as it is now.
-func (r *resolver) reset(now *catalog.Snapshot) {
+func (r *resolver) reset(now *state.Snapshot) {
 	*r = resolver{session: r.session, snapshot: now, readsColumns: r.readsColumns, follows: r.follows}
 }
 
-func (r *resolver) now() *catalog.Snapshot {
+func (r *resolver) now() *state.Snapshot {
 	if r.snapshot != nil {
 		return r.snapshot
 	}
@@ -47,14 +47,14 @@ func (r *resolver) now() *catalog.Snapshot {
 }
 
 // streamFor finds the stream that a statement names.
-func (r *resolver) streamFor(stmt sql.Statement, n sql.Name) (catalog.Desc, error) {
+func (r *resolver) streamFor(stmt sql.Statement, n sql.Name) (state.Desc, error) {
 	name, err := r.session.streamName(stmt, n)
 	if err != nil {
-		return catalog.Desc{}, err
+		return state.Desc{}, err
 	}
 	desc, ok := r.lookup(name)
 	if !ok {
-		return catalog.Desc{}, errNoRelation(stmt, n)
+		return state.Desc{}, errNoRelation(stmt, n)
 	}
 	return desc, nil
 }
@@ -62,7 +62,7 @@ func (r *resolver) streamFor(stmt sql.Statement, n sql.Name) (catalog.Desc, erro
 // lookup finds a stream by its name. For a plan, one that this node has not heard
 // of is asked for, once: it may have been made on another a moment ago. So is
 // every name until the node has caught up since its start.
-func (r *resolver) lookup(name string) (catalog.Desc, bool) {
+func (r *resolver) lookup(name string) (state.Desc, bool) {
 	desc, ok := r.find(name)
 	if r.snapshot == nil {
 		return desc, ok
@@ -72,7 +72,7 @@ func (r *resolver) lookup(name string) (catalog.Desc, bool) {
 		fresh, err := r.session.server.freshCatalog(r.session.life.running())
 		if err != nil {
 			r.doubt = errDoubt(name, err)
-			return catalog.Desc{}, false
+			return state.Desc{}, false
 		}
 		r.snapshot = fresh
 		desc, ok = r.find(name)
@@ -87,12 +87,12 @@ func (r *resolver) lookup(name string) (catalog.Desc, bool) {
 
 // find finds a stream of which the session may know. To all others the answer is the same, and takes as
 // long, as to names that no stream has.
-func (r *resolver) find(name string) (catalog.Desc, bool) {
+func (r *resolver) find(name string) (state.Desc, bool) {
 	desc, ok := r.now().Stream(name)
 	return desc, r.session.access.mayFind(&desc, ok)
 }
 
-func (r *resolver) findByOID(oid query.OID) (catalog.Desc, bool) {
+func (r *resolver) findByOID(oid query.OID) (state.Desc, bool) {
 	desc, ok := r.now().StreamByID(replication.StreamID(oid - firstStreamOID))
 	return desc, r.session.access.mayFind(&desc, ok && desc.Consumer == nil)
 }
@@ -113,7 +113,7 @@ func (s *Server) caughtUp() bool {
 const lookupPatience = 5 * time.Second
 
 // freshCatalog is the catalog with all that happened before the call.
-func (s *Server) freshCatalog(ctx context.Context) (*catalog.Snapshot, error) {
+func (s *Server) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
 	bounded, cancel := context.WithTimeout(ctx, lookupPatience)
 	defer cancel()
 	fresh, err := s.cfg.Catalog.Refresh(bounded)
@@ -126,7 +126,7 @@ const listPatience = time.Second
 
 // listed is the catalog for a list of streams: with all that was changed on any
 // node before the call. If this node cannot find that out, the client is warned.
-func (s *session) listed(ctx context.Context) *catalog.Snapshot {
+func (s *session) listed(ctx context.Context) *state.Snapshot {
 	if s.settings.ReadsLocal() {
 		return s.server.cfg.Catalog.Snapshot()
 	}
@@ -245,13 +245,13 @@ func streamOID(id replication.StreamID) query.OID {
 	return query.OID(firstStreamOID + uint32(id))
 }
 
-func streamDesc(desc catalog.Desc) *relation.Desc {
+func streamDesc(desc state.Desc) *relation.Desc {
 	d := relation.StreamDesc(desc.Name, streamOID(desc.ID), rowcodec.Columns(desc.Schema)...)
 	d.Access = desc.Access
 	key, keyed := desc.Schema.KeyIndex()
 	if keyed {
 		d.Key = &relation.Key{Column: dataColumn + key, Unique: desc.Schema.IsUnique(),
-			Primary: desc.Schema.Unique == catalog.PrimaryKey}
+			Primary: desc.Schema.Unique == state.PrimaryKey}
 	}
 	if version, ok := desc.Schema.VersionIndex(); ok && keyed {
 		d.Key.Version = dataColumn + version

@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/keys"
@@ -34,7 +35,7 @@ type served struct {
 
 	alive       func(replication.NodeID) bool // as in catalog.Config
 	repairAfter time.Duration
-	newest      catalog.ClusterVersion // that the nodes announce
+	newest      state.ClusterVersion // that the nodes announce
 }
 
 // serve starts n nodes. They end with the test.
@@ -51,20 +52,20 @@ func serveNodes(t testing.TB, nodes *enginetest.Cluster, options ...func(*pgfron
 	return s
 }
 
-func foundersOf(nodes *enginetest.Cluster) (founders []catalog.Node) {
+func foundersOf(nodes *enginetest.Cluster) (founders []state.Node) {
 	for _, node := range nodes.Nodes {
-		founders = append(founders, catalog.Node{ID: node.Peer.ID, Name: node.Peer.Name})
+		founders = append(founders, state.Node{ID: node.Peer.ID, Name: node.Peer.Name})
 	}
 	return founders
 }
 
 // open starts a node of a cluster.
-func (s *served) open(node *enginetest.Node, founders []catalog.Node) {
+func (s *served) open(node *enginetest.Node, founders []state.Node) {
 	t := s.t
 	c, err := catalog.Open(catalog.Config{
 		Engine: node.Engine, Meta: node.Store, Peers: node.Net, Founders: founders, Random: rand.Uint64,
 		Alive: s.alive, RepairAfter: s.repairAfter,
-		Self: catalog.Node{ID: node.Peer.ID, Name: node.Peer.Name, PeerAddr: node.Peer.Addr, SQLAddr: "here", Version: "test",
+		Self: state.Node{ID: node.Peer.ID, Name: node.Peer.Name, PeerAddr: node.Peer.Addr, SQLAddr: "here", Version: "test",
 			Newest: s.newest},
 		OnFatal: func(err error) {
 			if engine.KindOf(err) != engine.KindShuttingDown { // a test that stops a node closes the engine first

@@ -3,7 +3,7 @@ package pgfront
 import (
 	"encoding/binary"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -19,7 +19,7 @@ type repeatedRow struct {
 
 // firstRepeat returns the first row of a request that was skipped as the retry of an entry, or nil. versions are those
 // of the result.
-func firstRepeat(desc *catalog.Desc, req sequencer.Request, versions []int64) *repeatedRow {
+func firstRepeat(desc *state.Desc, req sequencer.Request, versions []int64) *repeatedRow {
 	own := make(map[repeatedRow]bool) // a row may also repeat an earlier one of the request
 	for i, data := range req.Rows {
 		row := repeatedRow{desc.ID, string(fieldOf(data, desc.Schema.Key-1)), versions[i]}
@@ -41,7 +41,7 @@ func firstRepeat(desc *catalog.Desc, req sequencer.Request, versions []int64) *r
 //  1. A retry inserts its first row, which does not exist yet.
 //  2. The original group is appended.
 //  3. The retry's second row is skipped. Its first one now exists too, so it gets 40001, and may be repeated.
-func (r *repeatedRow) refuseNew(desc *catalog.Desc) error {
+func (r *repeatedRow) refuseNew(desc *state.Desc) error {
 	if r == nil || r.stream != desc.ID {
 		return nil
 	}

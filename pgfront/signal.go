@@ -8,8 +8,8 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
@@ -28,8 +28,8 @@ func (q *querySession) TerminateBackend(pid int32) (bool, error) {
 // about many sessions goes on with the others.
 func (s *session) signal(pid int32, signal activity.Signal) (bool, error) {
 	ctx, all := s.life.running(), s.server.activity
-	var nodes []catalog.Node
-	if snapshot := s.server.cfg.Catalog.Snapshot(); snapshot.ClusterVersion() >= catalog.Version6 {
+	var nodes []state.Node
+	if snapshot := s.server.cfg.Catalog.Snapshot(); snapshot.ClusterVersion() >= state.Version6 {
 		nodes = snapshot.Nodes()
 	}
 	other, unreachable := all.Find(ctx, nodes, pid)

@@ -6,8 +6,8 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/settings"
 )
@@ -26,7 +26,7 @@ const (
 )
 
 // overview returns the catalog for a relation of schema walle.
-func (s systemSession) overview(ctx context.Context, enough freshness) (*catalog.Snapshot, error) {
+func (s systemSession) overview(ctx context.Context, enough freshness) (*state.Snapshot, error) {
 	known := s.server.cfg.Catalog.Snapshot()
 	usable := enough == anyRead && known.Version() > 0
 	if usable && s.settings.ReadsLocal() {
@@ -47,7 +47,7 @@ func (s systemSession) overview(ctx context.Context, enough freshness) (*catalog
 	return nil, errNoOverview
 }
 
-func (s *Server) refreshWithin(ctx context.Context, patience time.Duration) (*catalog.Snapshot, error) {
+func (s *Server) refreshWithin(ctx context.Context, patience time.Duration) (*state.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	return s.cfg.Catalog.Refresh(ctx)
@@ -59,7 +59,7 @@ var errOldOverview = &pgerror.Error{Code: pgerrcode.Warning, Message: "the list 
 type systemSession struct{ *session }
 
 func (s systemSession) Actor() (*rights.Actor, error) { return s.access.actor() }
-func (s systemSession) Sees(d *catalog.Desc) bool     { return s.access.sees(d) }
+func (s systemSession) Sees(d *state.Desc) bool       { return s.access.sees(d) }
 func (s systemSession) Settings() []settings.Shown    { return s.settings.All() }
 func (s systemSession) RelayedTo(cluster string) int  { return s.server.relays.Count(cluster) }
 
@@ -71,10 +71,10 @@ func (s systemSession) WarnSilent(node, consequence string) {
 	s.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "node \"%s\" does not answer: %s", node, consequence))
 }
 
-func (s systemSession) FreshCatalog(ctx context.Context) (*catalog.Snapshot, error) {
+func (s systemSession) FreshCatalog(ctx context.Context) (*state.Snapshot, error) {
 	return s.overview(ctx, onlyFresh)
 }
 
-func (s systemSession) KnownCatalog(ctx context.Context) (*catalog.Snapshot, error) {
+func (s systemSession) KnownCatalog(ctx context.Context) (*state.Snapshot, error) {
 	return s.overview(ctx, anyRead)
 }

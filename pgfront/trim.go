@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgerrcode"
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -108,7 +108,7 @@ func trimStream(
 
 // firstSince returns the first entry that was appended at a time or later; the next entry of the stream
 // if there is none. It returns 1 unless it has seen an older entry: a trim must not rest on the bounds alone.
-func firstSince(ctx context.Context, s *session, desc catalog.Desc, at int64) (replication.EntryID, error) {
+func firstSince(ctx context.Context, s *session, desc state.Desc, at int64) (replication.EntryID, error) {
 	b, err := s.server.cfg.Engine.Bounds(ctx, desc.ID, desc.Config)
 	if err != nil || b.First > b.Commit {
 		return 1, err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -58,7 +59,7 @@ func withoutMajority(err error) error {
 }
 
 // eligible returns the stream's description, or an error if this node may not be its sequencer now.
-func (q *sequencer) eligible(s *catalog.Snapshot) (catalog.Desc, error) {
+func (q *sequencer) eligible(s *state.Snapshot) (state.Desc, error) {
 	cfg := &q.service.cfg
 	d, ok := s.StreamByID(q.stream)
 	switch {
@@ -67,7 +68,7 @@ func (q *sequencer) eligible(s *catalog.Snapshot) (catalog.Desc, error) {
 	case d.IsRecovering():
 		return d, refusal(engine.KindNoQuorum, "The stream is being recovered.")
 	case d.Restoring:
-		return d, refusal(engine.KindNoQuorum, catalog.RestoringDetail)
+		return d, refusal(engine.KindNoQuorum, state.RestoringDetail)
 	case cfg.Catalog.LeaseWait(d) > 0:
 		return d, refusal(engine.KindNoQuorum, catalog.LeaseWaitDetail(cfg.Catalog.LeaseWait(d)))
 	case !d.Config.Has(cfg.Self):
@@ -77,7 +78,7 @@ func (q *sequencer) eligible(s *catalog.Snapshot) (catalog.Desc, error) {
 }
 
 // described is eligible for a sequencer that has its claim. A recovery may have changed the log that it knows.
-func (q *sequencer) described() (catalog.Desc, error) {
+func (q *sequencer) described() (state.Desc, error) {
 	d, err := q.eligible(q.service.cfg.Catalog.Snapshot())
 	switch {
 	case err != nil:

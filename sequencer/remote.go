@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
@@ -81,7 +82,7 @@ func (s *Service) dial(to replication.NodeID, open opening, r replier) link {
 
 func (f *forwarder) put(r *Request, version replication.EntryID) {
 	f.add(func(e *encoder) {
-		if f.catalog.Snapshot().ClusterVersion() >= catalog.Version7 {
+		if f.catalog.Snapshot().ClusterVersion() >= state.Version7 {
 			e.numbers(recordDeadline, uint64(sinceOrigin(&f.origin, r.deadline)))
 		}
 		e.request(r, version)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
@@ -69,7 +69,7 @@ func (r *route) turn(stream replication.StreamID) time.Duration {
 }
 
 // next returns the node to try next, and how long to wait for it.
-func (r *route) next(desc catalog.Desc) (node replication.NodeID, patience time.Duration) {
+func (r *route) next(desc state.Desc) (node replication.NodeID, patience time.Duration) {
 	cfg, lease := &r.service.cfg, desc.ClaimLease()
 	switch held := r.why.Kind == engine.KindHeld || r.why.Kind == engine.KindFenced; {
 	case held && r.why.Node != 0 && r.why.Node != r.last:
@@ -87,7 +87,7 @@ func (r *route) next(desc catalog.Desc) (node replication.NodeID, patience time.
 }
 
 // serve opens a pipe to a node, and returns it when it has ended.
-func (d *sender) serve(desc catalog.Desc, node replication.NodeID, patience time.Duration) *pipe {
+func (d *sender) serve(desc state.Desc, node replication.NodeID, patience time.Duration) *pipe {
 	s := d.service
 	p := &pipe{sender: d, node: node, lease: desc.ClaimLease(), opened: make(chan struct{}), ended: make(chan struct{})}
 	open := opening{stream: d.stream, process: s.process, number: s.pipes.Add(1)}

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -22,7 +22,7 @@ type sequencer struct {
 
 	// These are set before it serves.
 	claim *engine.Claim
-	desc  catalog.Desc // as it was then
+	desc  state.Desc // as it was then
 
 	// Only its goroutine uses these.
 	next     replication.EntryID // the id of the next entry

@@ -5,20 +5,20 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication/grpcnet"
 )
 
 // askCluster asks the node at addr for its cluster, and for the nodes there that take clients of this one.
-func (s *server) askCluster(ctx context.Context, addr string) (uint64, []catalog.Node, error) {
+func (s *server) askCluster(ctx context.Context, addr string) (uint64, []state.Node, error) {
 	answer, err := s.net.Hello(ctx, addr, grpcnet.Hello{Node: s.self, Cluster: s.formation.number, Version: s.cfg.Version, Ask: true})
 	if err != nil {
 		return 0, nil, askError(ctx, err)
 	}
-	var nodes []catalog.Node
+	var nodes []state.Node
 	for _, n := range answer.Serving {
-		nodes = append(nodes, catalog.Node{Name: n.Name, PeerAddr: n.PeerAddr, SQLAddr: n.SQLAddr})
+		nodes = append(nodes, state.Node{Name: n.Name, PeerAddr: n.PeerAddr, SQLAddr: n.SQLAddr})
 	}
 	return answer.Cluster, nodes, nil
 }
@@ -50,7 +50,7 @@ func (s *server) describe() (grpcnet.Hello, error) {
 	}
 	answer := s.formation.hello()
 	for _, n := range r.catalog.Snapshot().Nodes() {
-		if n.Newest >= catalog.VersionPlacement && s.reaches(n.ID) {
+		if n.Newest >= state.VersionPlacement && s.reaches(n.ID) {
 			answer.Serving = append(answer.Serving, grpcnet.Service{Name: n.Name, PeerAddr: n.PeerAddr, SQLAddr: n.SQLAddr})
 		}
 	}

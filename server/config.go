@@ -11,7 +11,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/size"
 )
 
@@ -113,7 +113,7 @@ func (c *Config) Validate() error {
 func (c *Config) checkPlace() error {
 	for _, p := range []struct{ flag, name string }{{"--region", c.Region}, {"--zone", c.Zone}} {
 		if !Nameable(p.name) {
-			return fmt.Errorf("%s %q: a name has at most %d bytes, and no blanks, quotes, braces, commas, equals signs and backslashes", p.flag, p.name, catalog.NameMax)
+			return fmt.Errorf("%s %q: a name has at most %d bytes, and no blanks, quotes, braces, commas, equals signs and backslashes", p.flag, p.name, state.NameMax)
 		}
 	}
 	return nil
@@ -121,7 +121,7 @@ func (c *Config) checkPlace() error {
 
 // Nameable reports whether name can be that of a node, region or zone: statements and flags can spell it.
 func Nameable(name string) bool {
-	return len(name) <= catalog.NameMax && utf8.ValidString(name) && !strings.ContainsFunc(name, func(r rune) bool {
+	return len(name) <= state.NameMax && utf8.ValidString(name) && !strings.ContainsFunc(name, func(r rune) bool {
 		return unicode.IsSpace(r) || unicode.IsControl(r) || strings.ContainsRune(`,={}"'\`, r)
 	})
 }
@@ -133,7 +133,7 @@ func (c *Config) checkNewName() error {
 	case c.Node == "":
 		return errors.New("a new node needs a name in the cluster: give --node")
 	case !Nameable(c.Node):
-		return fmt.Errorf("--node %q: a name has at most %d bytes, and no blanks, quotes, braces, commas, equals signs and backslashes", c.Node, catalog.NameMax)
+		return fmt.Errorf("--node %q: a name has at most %d bytes, and no blanks, quotes, braces, commas, equals signs and backslashes", c.Node, state.NameMax)
 	}
 	return nil
 }
@@ -179,8 +179,8 @@ func ParseCluster(text string) ([]Member, error) {
 		if !ok || name == "" {
 			return nil, fmt.Errorf("--cluster: %q is not name=host:port", part)
 		}
-		if len(name) > catalog.NameMax {
-			return nil, fmt.Errorf("--cluster: the name %q has more than %d bytes", name, catalog.NameMax)
+		if len(name) > state.NameMax {
+			return nil, fmt.Errorf("--cluster: the name %q has more than %d bytes", name, state.NameMax)
 		}
 		if err := CheckAddr(addr); err != nil {
 			return nil, fmt.Errorf("--cluster: %s: %w", name, err)

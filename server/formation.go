@@ -14,7 +14,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
@@ -71,7 +71,7 @@ func (f *formation) restore(s *store.Store) error {
 }
 
 // Founders returns the founding members that a data directory names, or none if it belongs to no cluster yet.
-func Founders(s *store.Store) ([]catalog.Node, error) {
+func Founders(s *store.Store) ([]state.Node, error) {
 	if !s.Identity().Formed() {
 		return nil, nil
 	}
@@ -79,9 +79,9 @@ func Founders(s *store.Store) ([]catalog.Node, error) {
 	return catalogNodes(founders), err
 }
 
-func catalogNodes(peers []grpcnet.Peer) (nodes []catalog.Node) {
+func catalogNodes(peers []grpcnet.Peer) (nodes []state.Node) {
 	for _, p := range peers {
-		nodes = append(nodes, catalog.Node{ID: p.ID, Name: p.Name, PeerAddr: p.Addr})
+		nodes = append(nodes, state.Node{ID: p.ID, Name: p.Name, PeerAddr: p.Addr})
 	}
 	return nodes
 }

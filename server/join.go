@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication/grpcnet"
@@ -118,7 +119,7 @@ func (s *server) refusal(h grpcnet.Hello) error {
 	}
 	select {
 	case <-r.catalog.CaughtUp():
-		if err := r.catalog.Snapshot().Refusal(catalog.Node{ID: h.Node.ID, Name: h.Node.Name}); engine.KindOf(err) == engine.KindNoNode {
+		if err := r.catalog.Snapshot().Refusal(state.Node{ID: h.Node.ID, Name: h.Node.Name}); engine.KindOf(err) == engine.KindNoNode {
 			return err
 		}
 	default:
@@ -139,7 +140,7 @@ func (s *server) admit(ctx context.Context, h grpcnet.Hello) error {
 			return errStarting
 		}
 	}
-	err := admitTo(ctx, r.catalog, catalog.Node{ID: h.Node.ID, Name: h.Node.Name, PeerAddr: h.Node.Addr})
+	err := admitTo(ctx, r.catalog, state.Node{ID: h.Node.ID, Name: h.Node.Name, PeerAddr: h.Node.Addr})
 	var e *engine.Error
 	if errors.As(err, &e) && e.Kind == engine.KindExists {
 		if other, ok := r.catalog.Snapshot().Node(h.Node.Name); ok {
@@ -150,7 +151,7 @@ func (s *server) admit(ctx context.Context, h grpcnet.Hello) error {
 }
 
 // admitTo writes n into c. A refusal ends the new node, so it must not rest on an outdated catalog.
-func admitTo(ctx context.Context, c *catalog.Catalog, n catalog.Node) error {
+func admitTo(ctx context.Context, c *catalog.Catalog, n state.Node) error {
 	fresh, err := c.Refresh(ctx)
 	if err != nil {
 		return err
@@ -175,7 +176,7 @@ func refusalOf(err error) string {
 }
 
 // hintTaken says what to do if a new node has the name of another one.
-func (s *server) hintTaken(other catalog.Node) string {
+func (s *server) hintTaken(other state.Node) string {
 	if s.reaches(other.ID) {
 		return fmt.Sprintf("That node runs at %s: give this one another --node.", other.PeerAddr)
 	}

@@ -4,7 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/replication/node"
@@ -125,7 +125,7 @@ func (s *server) collectPeers(out metrics.Scrape) {
 	for _, p := range s.net.Peers() {
 		_, listed := snapshot.NodeByID(p.ID)
 		// A node's replacement may have its name, and a series that is there twice would fail the scrape.
-		if listed && snapshot.StateOf(p.ID) == catalog.NodeDropped || seen[p.Name] {
+		if listed && snapshot.StateOf(p.ID) == state.NodeDropped || seen[p.Name] {
 			continue
 		}
 		seen[p.Name] = true

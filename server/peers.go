@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
@@ -116,7 +117,7 @@ func (b *addressBook) peers() directory {
 
 // keptTerms is node.Config's. With 128, a history has 4 KiB at most while all members run.
 func (b *addressBook) keptTerms() int {
-	if catalog.ClusterVersion(b.version.Load()) < catalog.Version7 {
+	if state.ClusterVersion(b.version.Load()) < state.Version7 {
 		return 0
 	}
 	return 128
@@ -138,7 +139,7 @@ func (b *addressBook) keep(c *catalog.Catalog, leave func(error)) {
 			replaced, changed := c.Watch(), b.net.Changed()
 			version := c.Snapshot().ClusterVersion()
 			b.version.Store(uint32(version))
-			upgraded := version >= catalog.Version6
+			upgraded := version >= state.Version6
 			b.net.RequireIncarnations(upgraded)
 			if upgraded { // no node can go back to an older release any more
 				b.store.SeparateValues()
@@ -155,7 +156,7 @@ func (b *addressBook) keep(c *catalog.Catalog, leave func(error)) {
 
 // follow adds the new nodes of s, and removes those that have left. It takes an address only when the
 // catalog changes it, since d may have a newer one. announced has the addresses of the call before.
-func (d directory) follow(s *catalog.Snapshot, announced map[replication.NodeID]string) {
+func (d directory) follow(s *state.Snapshot, announced map[replication.NodeID]string) {
 	for _, n := range s.Nodes() {
 		before, seen := announced[n.ID]
 		announced[n.ID] = n.PeerAddr
@@ -183,7 +184,7 @@ func (b *addressBook) ids() (ids []replication.NodeID) {
 }
 
 // meet adds nodes of which another node has told this one.
-func (b *addressBook) meet(nodes []catalog.Node) {
+func (b *addressBook) meet(nodes []state.Node) {
 	b.edit(func(d directory) {
 		for _, n := range nodes {
 			if _, known := d[n.ID]; !known && n.PeerAddr != "" {

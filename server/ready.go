@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/replication"
@@ -78,7 +78,7 @@ func (s *server) serves(ctx context.Context) error {
 }
 
 // catalogNodesExcept names the nodes that keep the catalog, without those for which good returns true.
-func catalogNodesExcept(snapshot *catalog.Snapshot, good func(replication.NodeID) bool) string {
+func catalogNodesExcept(snapshot *state.Snapshot, good func(replication.NodeID) bool) string {
 	var names []string
 	for _, n := range snapshot.Nodes() {
 		if snapshot.System().Has(n.ID) && !good(n.ID) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/engine/store"
@@ -278,7 +279,7 @@ func (s *server) openCatalog(context.Context) error {
 	}
 	c, err := catalog.Open(catalog.Config{
 		Engine: s.engine, Meta: s.store, Peers: s.net,
-		Self: catalog.Node{
+		Self: state.Node{
 			ID: s.self.ID, Name: s.self.Name, PeerAddr: s.self.Addr,
 			SQLAddr: s.cfg.sqlAddress(s.sqlAddr(), s.self.Addr), Version: s.cfg.Version, Region: s.cfg.Region, Zone: s.cfg.Zone,
 		},

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/cluster"
@@ -16,7 +16,7 @@ const maxNamed = 1000
 
 // named is a stream or a consumer that has series of its own.
 type named struct {
-	catalog.Desc
+	state.Desc
 	stream string // that it reads, if it is a consumer
 }
 
@@ -25,7 +25,7 @@ type named struct {
 func (s *server) named() (list []named, omitted int) {
 	snapshot := s.catalog.Snapshot()
 	for d := range snapshot.Logs() {
-		var stream catalog.Desc
+		var stream state.Desc
 		if d.Consumer != nil {
 			stream, _ = snapshot.StreamByID(d.Consumer.Stream)
 		}
@@ -85,7 +85,7 @@ func (s *server) sizesAndLags() map[replication.StreamID]uint64 {
 	return values
 }
 
-func (s *server) collectStream(ctx context.Context, out metrics.Scrape, d catalog.Desc) {
+func (s *server) collectStream(ctx context.Context, out metrics.Scrape, d state.Desc) {
 	if h, ok := s.engine.Holding(d.ID); ok && !h.Damaged {
 		out.Gauge("walle_stream_tail_entry_id", "Last entry that this node's replica knows to be committed.",
 			float64(h.Commit), "stream", d.Name)

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/internal/plural"
@@ -34,7 +35,7 @@ type recovery struct {
 
 	store   *store.Store
 	self    grpcnet.Peer
-	catalog *catalog.Snapshot
+	catalog *state.Snapshot
 }
 
 func recoverCommand() *cobra.Command {
@@ -107,7 +108,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 		return err
 	}
 	if _, known := r.catalog.NodeByID(r.self.ID); !known {
-		joined = append(joined, catalog.Node{ID: r.self.ID, Name: r.self.Name})
+		joined = append(joined, state.Node{ID: r.self.ID, Name: r.self.Name})
 	}
 	left := r.catalog.Without(lost)
 	if left.Catalog {
@@ -217,7 +218,7 @@ func (r *recovery) checkSilent(ctx context.Context, lost []replication.NodeID) e
 }
 
 // tell says what remains without the lost nodes.
-func (r *recovery) tell(left catalog.Left, joined []catalog.Node) {
+func (r *recovery) tell(left state.Left, joined []state.Node) {
 	names := strings.Join(r.lost, ", ")
 	fmt.Fprintf(r.out, "Without %s, the cluster goes on with the catalog of node %s.\n\n", names, r.self.Name)
 	line := func(what, text string) { fmt.Fprintf(r.out, "  %-16s%s\n", what, quote.Line(text)) }
@@ -259,7 +260,7 @@ func (r *recovery) tell(left catalog.Left, joined []catalog.Node) {
 
 // tellUpgrades names the remaining nodes whose release cannot read a recovered catalog.
 func (r *recovery) tellUpgrades(lost []replication.NodeID) {
-	old := slices.DeleteFunc(r.catalog.OlderThan(catalog.Version6), func(n replication.NodeID) bool { return slices.Contains(lost, n) })
+	old := slices.DeleteFunc(r.catalog.OlderThan(state.Version6), func(n replication.NodeID) bool { return slices.Contains(lost, n) })
 	if len(old) > 0 {
 		fmt.Fprintf(r.out, "  %-16sStart %s with this release: the older one cannot read a recovered catalog.\n", "upgrade", r.names(old))
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/server"
@@ -30,7 +30,7 @@ var keepValue = regexp.MustCompile(`^([^=]+)=([0-9a-f]{16})(?:\.([0-9]{1,10}))?@
 
 // keptNode is a value of --keep.
 type keptNode struct {
-	catalog.Node
+	state.Node
 	followed replication.ConfigNumber // the last recovery that it has followed
 	text     string
 }
@@ -43,7 +43,7 @@ func parseKeep(values []string) (kept []keptNode, err error) {
 		}
 		id, _ := strconv.ParseUint(parts[2], 16, 64)       // 16 hexadecimal digits
 		followed, _ := strconv.ParseUint(parts[3], 10, 64) // 0 if it is missing
-		n := catalog.Node{ID: replication.NodeID(id), Name: parts[1], PeerAddr: parts[4]}
+		n := state.Node{ID: replication.NodeID(id), Name: parts[1], PeerAddr: parts[4]}
 		kept = append(kept, keptNode{n, replication.ConfigNumber(followed), value})
 	}
 	return kept, nil
@@ -60,7 +60,7 @@ func (r *recovery) outdated(kept []keptNode) (ids []replication.NodeID) {
 }
 
 // findJoined returns those of kept that the catalog does not know.
-func (r *recovery) findJoined(kept []keptNode, lost []replication.NodeID) (joined []catalog.Node, err error) {
+func (r *recovery) findJoined(kept []keptNode, lost []replication.NodeID) (joined []state.Node, err error) {
 	for _, n := range kept {
 		namesake, taken := r.catalog.Node(n.Name)
 		switch {

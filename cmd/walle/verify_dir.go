@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -28,7 +29,7 @@ const systemName = "system"
 // dirVerify verifies a data directory.
 type dirVerify struct {
 	store   *store.Store
-	names   *catalog.Snapshot
+	names   *state.Snapshot
 	report  *verifyReport
 	state   *verifyState
 	keeping bool // the progress can be saved

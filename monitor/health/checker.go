@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -49,8 +50,8 @@ func NewChecker(cfg Config) *Checker { return &Checker{cfg: cfg, started: time.N
 
 // Viewer says what the findings may reveal. The verdict is the same for all viewers.
 type Viewer struct {
-	Sees     func(*catalog.Desc) bool // whether a stream may be named and counted
-	Monitors bool                     // whether sizes and numbers of sessions may be given
+	Sees     func(*state.Desc) bool // whether a stream may be named and counted
+	Monitors bool                   // whether sizes and numbers of sessions may be given
 }
 
 // Check asks all nodes, and returns at least one finding, the worst first.
@@ -126,7 +127,7 @@ func (c *Checker) Gauges() (g Gauges) {
 			n.report = polled.byID[n.ID].report
 		}
 	}
-	copies := s.census(Viewer{Sees: func(*catalog.Desc) bool { return false }})
+	copies := s.census(Viewer{Sees: func(*state.Desc) bool { return false }})
 	g.Unavailable, g.Underreplicated = copies.unavailable.all, copies.incomplete
 	if copies.catalogDown {
 		g.Unavailable++
@@ -141,7 +142,7 @@ func (c *Checker) Gauges() (g Gauges) {
 	return g
 }
 
-func (c *Checker) countReplicas(g *Gauges, snapshot *catalog.Snapshot, self *nodeState) {
+func (c *Checker) countReplicas(g *Gauges, snapshot *state.Snapshot, self *nodeState) {
 	for d := range logs(snapshot) {
 		h, hosted := self.replicas[d.ID]
 		switch g.MissingEntries += h.Missing; {

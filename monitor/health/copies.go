@@ -3,15 +3,15 @@ package health
 import (
 	"iter"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
 // logs yields everything that has replicas: the catalog, the streams, and the consumers, which count as streams here.
-func logs(snapshot *catalog.Snapshot) iter.Seq[catalog.Desc] {
-	return func(yield func(catalog.Desc) bool) {
+func logs(snapshot *state.Snapshot) iter.Seq[state.Desc] {
+	return func(yield func(state.Desc) bool) {
 		if yield(snapshot.DescribeAny(replication.SystemStream)) {
 			snapshot.Logs()(yield)
 		}
@@ -42,7 +42,7 @@ type group struct {
 
 const namedStreams = 3
 
-func (g *group) add(d *catalog.Desc, missing uint64, viewer Viewer) {
+func (g *group) add(d *state.Desc, missing uint64, viewer Viewer) {
 	switch g.all++; {
 	case d.ID == replication.SystemStream:
 		g.catalog = true
@@ -55,7 +55,7 @@ func (g *group) add(d *catalog.Desc, missing uint64, viewer Viewer) {
 	}
 }
 
-func nameOf(d *catalog.Desc) string {
+func nameOf(d *state.Desc) string {
 	if d.Consumer != nil {
 		return "consumer " + quote.Delimited(d.Name)
 	}
@@ -71,7 +71,7 @@ func groupOf(groups map[replication.NodeID]*group, n replication.NodeID) *group 
 
 func (s *survey) census(viewer Viewer) census {
 	c := census{lacking: make(map[replication.NodeID]*group), damaged: make(map[replication.NodeID]*group)}
-	var d catalog.Desc // one for all, since Viewer.Sees moves it to the heap
+	var d state.Desc // one for all, since Viewer.Sees moves it to the heap
 	for d = range logs(s.snapshot) {
 		available := d.Config.Majority(func(n replication.NodeID) bool { return s.accepts(n, d.ID) })
 		complete := s.completeCopies(&d) >= s.snapshot.Factor(d)
@@ -96,7 +96,7 @@ func (s *survey) census(viewer Viewer) census {
 }
 
 // dropped reports whether a stream was dropped during the survey, which is why its replicas are gone.
-func (s *survey) dropped(d *catalog.Desc) bool {
+func (s *survey) dropped(d *state.Desc) bool {
 	_, exists := s.latest.StreamByID(d.ID)
 	return !exists && d.ID != replication.SystemStream
 }
@@ -131,7 +131,7 @@ func (s *survey) missing(id replication.NodeID, stream replication.StreamID) (en
 	return entries, entries == 0
 }
 
-func (s *survey) completeCopies(d *catalog.Desc) (copies int) {
+func (s *survey) completeCopies(d *state.Desc) (copies int) {
 	for _, n := range d.Config.Nodes() {
 		if _, complete := s.missing(n, d.ID); complete {
 			copies++
@@ -141,7 +141,7 @@ func (s *survey) completeCopies(d *catalog.Desc) (copies int) {
 }
 
 // explain adds a stream that lacks copies to the groups of its reasons.
-func (s *survey) explain(c *census, d *catalog.Desc, viewer Viewer) {
+func (s *survey) explain(c *census, d *state.Desc, viewer Viewer) {
 	members := 0
 	for _, id := range d.Config.Nodes() {
 		n := s.byID[id]

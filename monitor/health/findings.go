@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
@@ -140,7 +140,7 @@ func (d *diagnosis) availability() {
 		}
 		d.add(Finding{Status: Down, Problem: NoMajority, Reason: reason, NextStep: recovery}.about(unavailable))
 	case d.copies.recovering.all > 0:
-		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: catalog.HintRecovering,
+		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: state.HintRecovering,
 			Reason: "Appends fail for " + unavailable.String() + ", and a recovery has not finished."}.about(unavailable))
 	case unavailable.all > 0:
 		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: recovery,

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 )
 
@@ -21,7 +21,7 @@ func TestDamageFindings(t *testing.T) {
 		{engine.ScrubTotals{Ranges: 2, Damaged: 5, Repaired: 3}, Degraded, "has not repaired 2 damaged entries"},
 		{engine.ScrubTotals{Ranges: 1, MayNotStart: true}, Degraded, "may not start again"},
 	} {
-		n, d := &nodeState{Node: catalog.Node{ID: 1, Name: "n1"}}, &diagnosis{}
+		n, d := &nodeState{Node: state.Node{ID: 1, Name: "n1"}}, &diagnosis{}
 		sent, err := json.Marshal(report{damageReport: damageOf(test.found)})
 		if err == nil {
 			err = json.Unmarshal(sent, &n.report)

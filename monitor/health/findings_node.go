@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/internal/size"
@@ -151,7 +151,7 @@ func (d *diagnosis) nodeUpkeep(n *nodeState) {
 		add(Well, FoundsAlone, "Restart it with --join and the addresses of the other nodes, in place of --cluster.",
 			"If node %v loses its disk, its flags let it found a second cluster, which would issue the same entry ids again.", n)
 	}
-	if d.snapshot.StateOf(n.ID) == catalog.NodeDraining {
+	if d.snapshot.StateOf(n.ID) == state.NodeDraining {
 		state := "is being drained"
 		if d.snapshot.Drained(n.ID) {
 			state = "is drained"

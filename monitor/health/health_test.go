@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -26,7 +26,7 @@ func TestDiskFaults(t *testing.T) {
 		{report{Syncs: node.SyncTimes{Oldest: 26 * time.Second}}, "node n1 hangs: a write has been waiting for 26s.", false},
 		{report{Space: node.Space{Room: node.RoomLow, Free: 5}}, "node n1 is full, so it takes no new entries.", false},
 	} {
-		n := &nodeState{Node: catalog.Node{ID: 1, Name: "n1"}, report: test.report}
+		n := &nodeState{Node: state.Node{ID: 1, Name: "n1"}, report: test.report}
 		var said string
 		if n.fault() != "" {
 			said, _ = n.describeDisk(Viewer{})
@@ -58,14 +58,14 @@ func TestMissing(t *testing.T) {
 
 // A finding must not reveal the names, the number or the size of streams that its viewer cannot see.
 func TestGroupHidesStreams(t *testing.T) {
-	viewer := Viewer{Sees: func(d *catalog.Desc) bool { return d.Name != "secret" }}
+	viewer := Viewer{Sees: func(d *state.Desc) bool { return d.Name != "secret" }}
 	var g group
-	g.add(&catalog.Desc{ID: 100, Name: "secret"}, 5, viewer)
+	g.add(&state.Desc{ID: 100, Name: "secret"}, 5, viewer)
 	if got := g.String(); got != "streams that this role cannot see" {
 		t.Error(got)
 	}
 	for _, name := range []string{"a", "b\n", "c", "d"} {
-		g.add(&catalog.Desc{ID: 100, Name: name}, 1, viewer)
+		g.add(&state.Desc{ID: 100, Name: name}, 1, viewer)
 	}
 	if got := g.String(); got != `4 streams ("a", U&"b\000A", "c", …)` || g.entries != 4 {
 		t.Error(got, g.entries)

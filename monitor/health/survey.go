@@ -10,7 +10,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
@@ -30,9 +30,9 @@ const (
 // survey is what the nodes have said at one time.
 type survey struct {
 	at       time.Time
-	snapshot *catalog.Snapshot // at the start
-	latest   *catalog.Snapshot // at the end
-	nodes    []*nodeState      // by name, without those that were dropped
+	snapshot *state.Snapshot // at the start
+	latest   *state.Snapshot // at the end
+	nodes    []*nodeState    // by name, without those that were dropped
 	byID     map[replication.NodeID]*nodeState
 	// commits has the highest commit of each stream that a member has reported at first.
 	commits map[replication.StreamID]replication.EntryID
@@ -40,17 +40,17 @@ type survey struct {
 
 // nodeState is what is known of one node.
 type nodeState struct {
-	catalog.Node
+	state.Node
 	absence  Problem // NodeDown, NodeHung or NodeStarting if it has given no report
 	older    bool    // it answers, but its release has no reports
 	report   report
 	replicas holdings // nil if it was not asked for them; then they count as complete
 }
 
-func newSurvey(snapshot *catalog.Snapshot) *survey {
+func newSurvey(snapshot *state.Snapshot) *survey {
 	s := &survey{at: time.Now(), snapshot: snapshot, latest: snapshot, byID: make(map[replication.NodeID]*nodeState)}
 	for _, n := range snapshot.Nodes() {
-		if snapshot.StateOf(n.ID) != catalog.NodeDropped {
+		if snapshot.StateOf(n.ID) != state.NodeDropped {
 			s.byID[n.ID] = &nodeState{Node: n}
 			s.nodes = append(s.nodes, s.byID[n.ID])
 		}
@@ -59,7 +59,7 @@ func newSurvey(snapshot *catalog.Snapshot) *survey {
 }
 
 // survey asks all nodes at the same time.
-func (c *Checker) survey(ctx context.Context, snapshot *catalog.Snapshot, req request) *survey {
+func (c *Checker) survey(ctx context.Context, snapshot *state.Snapshot, req request) *survey {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout+time.Duration(snapshot.Len())*askPerStream)
 	defer cancel()
 	s := newSurvey(snapshot)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
@@ -48,13 +48,13 @@ func (c *Checker) lastChores() chores {
 	return nil
 }
 
-func (c *Checker) lookAtStreams(snapshot *catalog.Snapshot, self replication.NodeID, found chores) {
+func (c *Checker) lookAtStreams(snapshot *state.Snapshot, self replication.NodeID, found chores) {
 	for d := range snapshot.Streams() {
 		if len(d.Awaited) > 0 && d.Config.Has(self) {
 			found.add(RestoreUnfinished, d.ID)
 		}
 	}
-	draining := func(n replication.NodeID) bool { return snapshot.StateOf(n) == catalog.NodeDraining }
+	draining := func(n replication.NodeID) bool { return snapshot.StateOf(n) == state.NodeDraining }
 	for _, d := range c.cfg.Catalog.Waiting(snapshot) {
 		// Where a member has failed, the finding about that node or its copies says enough.
 		if d.Config.Old == nil && d.Config.Has(self) && (d.PendingMove.Reverted || slices.ContainsFunc(d.Config.Members, draining)) {

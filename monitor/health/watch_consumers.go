@@ -7,7 +7,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -38,7 +38,7 @@ type position struct {
 // suspect is a consumer that may have a problem.
 type suspect struct {
 	*position
-	log     catalog.Desc
+	log     state.Desc
 	mayHold bool // retention waits for it, and this node's disk is filling
 }
 
@@ -49,7 +49,7 @@ const (
 	positionsTimeout = 3 * time.Second
 )
 
-func (w *consumerWatch) look(ctx context.Context, snapshot *catalog.Snapshot, self replication.NodeID, found chores) {
+func (w *consumerWatch) look(ctx context.Context, snapshot *state.Snapshot, self replication.NodeID, found chores) {
 	suspects := w.suspects(snapshot, self, found)
 	slices.SortStableFunc(suspects, func(a, b suspect) int { return a.askedAt.Compare(b.askedAt) })
 	ctx, cancel := context.WithTimeout(ctx, positionsTimeout)
@@ -68,7 +68,7 @@ func (w *consumerWatch) look(ctx context.Context, snapshot *catalog.Snapshot, se
 }
 
 // suspects adds the problems that the catalog shows to found, and returns the consumers whose positions decide.
-func (w *consumerWatch) suspects(snapshot *catalog.Snapshot, self replication.NodeID, found chores) (list []suspect) {
+func (w *consumerWatch) suspects(snapshot *state.Snapshot, self replication.NodeID, found chores) (list []suspect) {
 	known, filling := make(map[history]*position, len(w.known)), isFilling(w.cfg.Engine.SpaceHere())
 	for d := range snapshot.Consumers() {
 		c := d.Consumer
@@ -118,7 +118,7 @@ func (w *consumerWatch) read(ctx context.Context, s suspect) error {
 }
 
 // isExpired reports whether an entry is known to be older than its stream's retention.
-func (w *consumerWatch) isExpired(ctx context.Context, stream catalog.Desc, id replication.EntryID) bool {
+func (w *consumerWatch) isExpired(ctx context.Context, stream state.Desc, id replication.EntryID) bool {
 	e := w.cfg.Engine
 	scan, err := e.Read(ctx, engine.ReadRequest{Stream: stream.ID, Config: stream.Config, From: id, To: id, NoData: true})
 	if err != nil {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 )
 
 const (
@@ -54,7 +55,7 @@ type NodeSamples struct {
 }
 
 // Of asks nodes for their samples, and returns them in the same order, within a second.
-func (h *History) Of(ctx context.Context, nodes []catalog.Node) []NodeSamples {
+func (h *History) Of(ctx context.Context, nodes []state.Node) []NodeSamples {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	list := make([]NodeSamples, len(nodes))

@@ -16,6 +16,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -67,17 +68,17 @@ type Unreachable struct {
 }
 
 // List returns the sessions of those nodes that answer, and the other nodes.
-func (c *Cluster) List(ctx context.Context, nodes []catalog.Node) ([]Session, []Unreachable) {
+func (c *Cluster) List(ctx context.Context, nodes []state.Node) ([]Session, []Unreachable) {
 	return c.askAll(ctx, nodes, request{})
 }
 
 // Find returns the session with a process number, unless there is none or its node does not answer. One of this node
 // is found without asking others.
-func (c *Cluster) Find(ctx context.Context, nodes []catalog.Node, pid int32) (*Session, []Unreachable) {
+func (c *Cluster) Find(ctx context.Context, nodes []state.Node, pid int32) (*Session, []Unreachable) {
 	if s, ok := c.Local.Find(pid); ok {
 		return &s, nil
 	}
-	var candidates []catalog.Node
+	var candidates []state.Node
 	for _, n := range nodes {
 		if mayHave(n.Name, pid) {
 			candidates = append(candidates, n)
@@ -92,11 +93,11 @@ func (c *Cluster) Find(ctx context.Context, nodes []catalog.Node, pid int32) (*S
 
 // Signal sends a signal to a session that Find has returned, and reports whether that has received it. After an
 // Unreachable the outcome is unknown.
-func (c *Cluster) Signal(ctx context.Context, nodes []catalog.Node, s *Session, signal Signal) (bool, []Unreachable) {
+func (c *Cluster) Signal(ctx context.Context, nodes []state.Node, s *Session, signal Signal) (bool, []Unreachable) {
 	if s.Node == c.Self { // also on a node that has not read the catalog
 		return c.Local.Signal(s.PID, signal), nil
 	}
-	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n catalog.Node) bool { return n.Name != s.Node })
+	nodes = slices.DeleteFunc(slices.Clone(nodes), func(n state.Node) bool { return n.Name != s.Node })
 	signalled, unreachable := c.askAll(ctx, nodes, request{PID: s.PID, Signal: signal})
 	return len(signalled) > 0, unreachable
 }
@@ -113,7 +114,7 @@ type request struct {
 // askTimeout is how long a node may take to answer.
 const askTimeout = 3 * time.Second
 
-func (c *Cluster) askAll(ctx context.Context, nodes []catalog.Node, r request) (all []Session, missing []Unreachable) {
+func (c *Cluster) askAll(ctx context.Context, nodes []state.Node, r request) (all []Session, missing []Unreachable) {
 	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	answers, errs := make([][]Session, len(nodes)), make([]error, len(nodes))

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -53,8 +53,8 @@ func readCatalogReplicas(stmt *AlterClusterStmt) (replicas int, err error) {
 		if !sets {
 			continue
 		}
-		if replicas, err = strconv.Atoi(opt.Value); err != nil || replicas < 1 || replicas > catalog.SystemReplicasMax {
-			return 0, sql.InvalidValue(stmt, opt, fmt.Sprintf("The catalog has from 1 to %d replicas.", catalog.SystemReplicasMax))
+		if replicas, err = strconv.Atoi(opt.Value); err != nil || replicas < 1 || replicas > state.SystemReplicasMax {
+			return 0, sql.InvalidValue(stmt, opt, fmt.Sprintf("The catalog has from 1 to %d replicas.", state.SystemReplicasMax))
 		}
 	}
 	return replicas, nil

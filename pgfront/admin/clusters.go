@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -44,7 +45,7 @@ func CreateCluster(ctx context.Context, s Session, stmt *CreateClusterStmt) erro
 	if err == nil {
 		err = s.Cluster().Catalog.CreateCluster(ctx, to, connect)
 	}
-	if errors.Is(err, catalog.ErrClusterExists) && stmt.IfNotExists {
+	if errors.Is(err, state.ErrClusterExists) && stmt.IfNotExists {
 		noticeSkipped(s, "cluster \"%s\" already exists, skipping", stmt.Cluster)
 		err = nil
 	}
@@ -105,7 +106,7 @@ func renameCluster(ctx context.Context, s Session, stmt *AlterClusterStmt, to st
 	} else {
 		err = s.Cluster().Catalog.RenameCluster(ctx, stmt.Cluster, to)
 	}
-	if errors.Is(err, catalog.ErrClusterExists) {
+	if errors.Is(err, state.ErrClusterExists) {
 		return clusterError(to, err)
 	}
 	return clusterError(stmt.Cluster, unlessAbsent(s, stmt.Cluster, stmt.IfExists, err))
@@ -136,7 +137,7 @@ func DropCluster(ctx context.Context, s Session, stmt *DropClusterStmt) error {
 
 // unlessAbsent turns the error about a cluster that does not exist into a notice if the statement says IF EXISTS.
 func unlessAbsent(s Session, name string, ifExists bool, err error) error {
-	if !ifExists || !errors.Is(err, catalog.ErrNoCluster) {
+	if !ifExists || !errors.Is(err, state.ErrNoCluster) {
 		return err
 	}
 	noticeSkipped(s, "cluster \"%s\" does not exist, skipping", name)
@@ -161,7 +162,7 @@ func checkClusterName(s Session, name string) error {
 }
 
 // readCluster reads the options of CREATE and ALTER CLUSTER.
-func readCluster(stmt sql.Statement, name string, options []sql.Option) (to catalog.Cluster, connect bool, err error) {
+func readCluster(stmt sql.Statement, name string, options []sql.Option) (to state.Cluster, connect bool, err error) {
 	to.Name, connect = name, true
 	for _, opt := range options {
 		switch {
@@ -184,9 +185,9 @@ func readCluster(stmt sql.Statement, name string, options []sql.Option) (to cata
 func clusterError(name string, err error) error {
 	var failed *engine.Error
 	switch {
-	case errors.Is(err, catalog.ErrNoCluster):
+	case errors.Is(err, state.ErrNoCluster):
 		return pgerror.Newf(pgerrcode.InvalidCatalogName, "cluster \"%s\" does not exist", name)
-	case errors.Is(err, catalog.ErrClusterExists):
+	case errors.Is(err, state.ErrClusterExists):
 		return pgerror.Newf(pgerrcode.DuplicateDatabase, "cluster \"%s\" already exists", name)
 	case errors.Is(err, catalog.ErrNoAnswer) && errors.As(err, &failed):
 		return &pgerror.Error{

@@ -11,6 +11,7 @@ import (
 	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -19,9 +20,9 @@ import (
 )
 
 // readColumns looks up the types of some columns, and evaluates their defaults.
-func readColumns(ctx context.Context, s Session, defs []sql.ColumnDef) ([]catalog.Column, error) {
+func readColumns(ctx context.Context, s Session, defs []sql.ColumnDef) ([]state.Column, error) {
 	planner, defaults := s.Planner(), 0
-	columns := make([]catalog.Column, len(defs))
+	columns := make([]state.Column, len(defs))
 	for i, def := range defs {
 		t, typmod, err := planner.Type(def.Type)
 		if err == nil {
@@ -30,11 +31,11 @@ func readColumns(ctx context.Context, s Session, defs []sql.ColumnDef) ([]catalo
 		if err == nil && def.Collated && datum.TypeInfo(t).Collation == 0 {
 			err = pgerror.Newf(pgerrcode.DatatypeMismatch, "collations are not supported by type %s", datum.TypeName(t))
 		}
-		columns[i] = catalog.Column{Name: def.Name, Type: uint32(t), Typmod: typmod, NotNull: def.NotNull}
+		columns[i] = state.Column{Name: def.Name, Type: uint32(t), Typmod: typmod, NotNull: def.NotNull}
 		if err == nil && def.Default != nil {
 			err = readDefault(ctx, s, &columns[i], def.Default)
 		}
-		if defaults += len(columns[i].Default) + len(columns[i].DefaultText); err == nil && defaults > catalog.DefaultsMax {
+		if defaults += len(columns[i].Default) + len(columns[i].DefaultText); err == nil && defaults > state.DefaultsMax {
 			err = errDefaultsTooLarge()
 		}
 		if err != nil {
@@ -44,7 +45,7 @@ func readColumns(ctx context.Context, s Session, defs []sql.ColumnDef) ([]catalo
 	return columns, nil
 }
 
-func readDefault(ctx context.Context, s Session, c *catalog.Column, node *pg_query.Node) error {
+func readDefault(ctx context.Context, s Session, c *state.Column, node *pg_query.Node) error {
 	t := datum.OID(c.Type)
 	exprs, err := s.Planner().Exprs([]*pg_query.Node{node}, []query.Target{{Name: c.Name, Type: t, Typmod: c.Typmod}})
 	if told, ok := errors.AsType[*pgerror.Error](err); ok && told.Code == pgerrcode.DatatypeMismatch {
@@ -84,7 +85,7 @@ func defaultText(t datum.OID, text string, literal *pg_query.A_Const) string {
 }
 
 // setKey reads the option key of CREATE STREAM.
-func setKey(schema *catalog.Schema, opt sql.Option) error {
+func setKey(schema *state.Schema, opt sql.Option) error {
 	i := schema.Index(opt.Value)
 	if i >= 0 {
 		schema.Key, schema.Columns[i].NotNull = i+1, true
@@ -96,12 +97,12 @@ func setKey(schema *catalog.Schema, opt sql.Option) error {
 }
 
 // addVersion gives a shared stream with a key its column version. It comes first, after the columns of all streams.
-func addVersion(schema *catalog.Schema) error {
-	if schema.Index(catalog.VersionColumn) >= 0 {
+func addVersion(schema *state.Schema) error {
+	if schema.Index(state.VersionColumn) >= 0 {
 		return pgerror.Newf(pgerrcode.DuplicateColumn, "column name \"version\" conflicts with a system column name").
 			WithHint("A shared stream with a key has the column version, besides those that you declare.")
 	}
-	version := catalog.Column{Name: catalog.VersionColumn, Type: uint32(datum.Int8OID), Typmod: -1, NotNull: true}
+	version := state.Column{Name: state.VersionColumn, Type: uint32(datum.Int8OID), Typmod: -1, NotNull: true}
 	schema.Columns, schema.Version, schema.Key = slices.Insert(schema.Columns, 0, version), 1, schema.Key+1
 	return nil
 }
@@ -138,8 +139,8 @@ func alterColumns(ctx context.Context, s Session, req catalog.ColumnsRequest) er
 	if err != nil {
 		return err
 	}
-	reuses := func(c catalog.NameChange) bool {
-		given := c.From == req.Rename.To || slices.ContainsFunc(req.Add, func(a catalog.Column) bool { return a.Name == c.From })
+	reuses := func(c state.NameChange) bool {
+		given := c.From == req.Rename.To || slices.ContainsFunc(req.Add, func(a state.Column) bool { return a.Name == c.From })
 		return c.ID == d.ID && c.Column > 0 && c.From != "" && given && d.Schema.Index(c.From) != c.Column-1
 	}
 	changes := s.Cluster().Catalog.Snapshot().NameChanges()
@@ -154,7 +155,7 @@ func alterColumns(ctx context.Context, s Session, req catalog.ColumnsRequest) er
 
 // skippedColumn returns the index of the column with IF NOT EXISTS that err says exists, or -1.
 func skippedColumn(defs []sql.ColumnDef, err error) int {
-	if refused, ok := errors.AsType[*catalog.ColumnError](err); ok && refused.Problem == catalog.ColumnExists {
+	if refused, ok := errors.AsType[*state.ColumnError](err); ok && refused.Problem == state.ColumnExists {
 		for i, def := range slices.Backward(defs) {
 			if def.IfNotExists && def.Name == refused.Column {
 				return i
@@ -166,9 +167,9 @@ func skippedColumn(defs []sql.ColumnDef, err error) int {
 
 // renameColumn carries out ALTER STREAM … RENAME COLUMN.
 func renameColumn(ctx context.Context, s Session, name string, action sql.RenameColumn) error {
-	req := catalog.ColumnsRequest{Name: name, Guard: s.MustOwn, Rename: catalog.ColumnRename(action)}
+	req := catalog.ColumnsRequest{Name: name, Guard: s.MustOwn, Rename: state.ColumnRename(action)}
 	err := alterColumns(ctx, s, req)
-	if refused, ok := errors.AsType[*catalog.ColumnError](err); ok && refused.Problem == catalog.ColumnReserved &&
+	if refused, ok := errors.AsType[*state.ColumnError](err); ok && refused.Problem == state.ColumnReserved &&
 		refused.Column == action.From {
 		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot rename system column \"%s\"", action.From)
 	}
@@ -177,29 +178,29 @@ func renameColumn(ctx context.Context, s Session, name string, action sql.Rename
 
 // explainColumns turns a *catalog.ColumnError into PostgreSQL's error. stream is "" if it does not exist yet.
 func explainColumns(stream string, err error) error {
-	refused, ok := errors.AsType[*catalog.ColumnError](err)
+	refused, ok := errors.AsType[*state.ColumnError](err)
 	if !ok {
 		return err
 	}
 	switch column := refused.Column; refused.Problem {
-	case catalog.ColumnExists:
+	case state.ColumnExists:
 		if stream == "" {
 			return pgerror.Newf(pgerrcode.DuplicateColumn, "column \"%s\" specified more than once", column)
 		}
 		return pgerror.Newf(pgerrcode.DuplicateColumn, "column \"%s\" of relation \"%s\" already exists", column, stream)
-	case catalog.ColumnMissing:
+	case state.ColumnMissing:
 		return pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" does not exist", column)
-	case catalog.ColumnReserved:
+	case state.ColumnReserved:
 		return pgerror.Newf(pgerrcode.DuplicateColumn, "column name \"%s\" conflicts with a system column name", column).
 			WithHint("Every stream has the columns entry_id, term and appended_at, besides those that you declare.")
-	case catalog.ColumnFormer:
+	case state.ColumnFormer:
 		return pgerror.Newf(pgerrcode.ReservedName,
 			"column name \"%s\" is reserved: another column of shared stream \"%s\" has had it", column, stream).
 			WithDetail("A client that repeats an INSERT would not recognize its own row.").
 			WithHint("Choose another name.")
-	case catalog.ColumnsTooMany:
-		return pgerror.Newf(pgerrcode.TooManyColumns, "tables can have at most %d columns", catalog.ColumnsMax)
-	case catalog.DefaultsTooLarge:
+	case state.ColumnsTooMany:
+		return pgerror.Newf(pgerrcode.TooManyColumns, "tables can have at most %d columns", state.ColumnsMax)
+	case state.DefaultsTooLarge:
 		return errDefaultsTooLarge()
 	}
 	return pgerror.Newf(pgerrcode.WrongObjectType, "stream \"%s\" was created without columns", stream).

@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
@@ -27,7 +27,7 @@ const (
 
 // WarnOvertaken warns of the consumers that a trim has made lost. It has removed the entries from first up to, but not
 // including, end.
-func WarnOvertaken(ctx context.Context, s Session, stream catalog.Desc, first, end replication.EntryID) {
+func WarnOvertaken(ctx context.Context, s Session, stream state.Desc, first, end replication.EntryID) {
 	if first >= end {
 		return
 	}
@@ -48,7 +48,7 @@ func WarnOvertaken(ctx context.Context, s Session, stream catalog.Desc, first, e
 	}
 }
 
-func listConsumers(list []catalog.Desc) string {
+func listConsumers(list []state.Desc) string {
 	var names []string
 	for _, d := range list[:min(len(list), consumersNamed)] {
 		names = append(names, quote.Delimited(d.Name))
@@ -61,7 +61,7 @@ func listConsumers(list []catalog.Desc) string {
 
 // leaderWarning returns the warning for a statement that takes the name of a stream or a consumer away, or nil if no
 // other session holds it. It must be called before the change: a dropped stream has no replicas to ask.
-func leaderWarning(ctx context.Context, s Session, ref catalog.Ref) *pgerror.Error {
+func leaderWarning(ctx context.Context, s Session, ref state.Ref) *pgerror.Error {
 	view := s.Cluster()
 	d, ok := view.Catalog.Snapshot().Find(ref)
 	if !ok || d.Shared || s.Holds(d.ID) || s.MustOwn(d) != nil {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
@@ -57,7 +58,7 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 }
 
 // warnSkipped tells which entries a new consumer skips. With IF NOT EXISTS it may replace one that has gone.
-func warnSkipped(s Session, d, stream catalog.Desc) {
+func warnSkipped(s Session, d, stream state.Desc) {
 	known, _ := s.Cluster().Engine.Known(stream.ID)
 	first, last := max(known.First, 1), d.Consumer.Start.Entry
 	if first > last {
@@ -115,7 +116,7 @@ func errConsumerOption(stmt sql.Statement, opt sql.Option) error {
 }
 
 // mayHold returns an error unless the session owns a stream. Otherwise any reader could fill the disks.
-func mayHold(s Session, stream catalog.Desc) error {
+func mayHold(s Session, stream state.Desc) error {
 	if s.MustOwn(stream) == nil {
 		return nil
 	}
@@ -125,7 +126,7 @@ func mayHold(s Session, stream catalog.Desc) error {
 
 // DropConsumer runs DROP CONSUMER.
 func DropConsumer(ctx context.Context, s Session, stmt *sql.DropConsumer) error {
-	ref := catalog.Ref{Name: stmt.Consumer, Consumer: true}
+	ref := state.Ref{Name: stmt.Consumer, Consumer: true}
 	s.WillDrop(ref)
 	reader := leaderWarning(ctx, s, ref)
 	err := warnUnheard(s, s.Cluster().Catalog.DropConsumer(ctx, stmt.Consumer, s.MustOwn))
@@ -152,14 +153,14 @@ func IsConsumerRecovery(stmt *sql.AlterConsumer) bool {
 
 // AlterConsumer runs ALTER CONSUMER, except for RESTART.
 func AlterConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) (err error) {
-	name := catalog.Ref{Name: stmt.Consumer, Consumer: true}
+	name := state.Ref{Name: stmt.Consumer, Consumer: true}
 	switch action := stmt.Action.(type) {
 	case sql.CancelMove:
 		_, err = s.Cluster().Catalog.CancelMoveOf(ctx, name, s.MustOwn)
 	case sql.RecoverStream:
 		err = recoverStream(ctx, s, name, action.Nodes)
 	case sql.SetOwner:
-		var d catalog.Desc
+		var d state.Desc
 		if d, err = ownConsumer(ctx, s, name); err == nil {
 			err = changeRights(ctx, s, true, func(e *rights.Edit) error {
 				return e.SetConsumerOwner(d.ForRights(), roleName(e, action.To))
@@ -172,8 +173,8 @@ func AlterConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) (err
 }
 
 // RestartConsumer runs ALTER CONSUMER … RESTART, and returns the consumer; zero if it was skipped.
-func RestartConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer, from replication.EntryID) (catalog.Desc, error) {
-	d, err := ownConsumer(ctx, s, catalog.Ref{Name: stmt.Consumer, Consumer: true})
+func RestartConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer, from replication.EntryID) (state.Desc, error) {
+	d, err := ownConsumer(ctx, s, state.Ref{Name: stmt.Consumer, Consumer: true})
 	if err == nil {
 		err = mayRestart(s, d)
 	}
@@ -185,7 +186,7 @@ func RestartConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer, fr
 
 // mayRestart returns an error unless the session sees the stream of a consumer. The new position, or the error about it,
 // tells where that stream begins or ends.
-func mayRestart(s Session, d catalog.Desc) error {
+func mayRestart(s Session, d state.Desc) error {
 	if stream, ok := s.Cluster().Catalog.Snapshot().StreamByID(d.Consumer.Stream); ok && !s.Sees(&stream) {
 		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for the stream of consumer %s", d.Name)
 	}
@@ -193,7 +194,7 @@ func mayRestart(s Session, d catalog.Desc) error {
 }
 
 // ownConsumer looks up a consumer that the session may alter, in a fresh catalog.
-func ownConsumer(ctx context.Context, s Session, name catalog.Ref) (catalog.Desc, error) {
+func ownConsumer(ctx context.Context, s Session, name state.Ref) (state.Desc, error) {
 	d, ok, err := s.Cluster().Catalog.FindFresh(ctx, name)
 	if err == nil && !ok {
 		err = name.Named(&engine.Error{Op: "alter", Kind: engine.KindNoStream})
@@ -202,7 +203,7 @@ func ownConsumer(ctx context.Context, s Session, name catalog.Ref) (catalog.Desc
 		err = s.MustOwn(d)
 	}
 	if err != nil {
-		return catalog.Desc{}, err
+		return state.Desc{}, err
 	}
 	return d, nil
 }
@@ -214,12 +215,12 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 		return err
 	}
 	_, sets := stmt.Action.(sql.SetOptions)
-	a.Guard = func(d catalog.Desc) error {
+	a.Guard = func(d state.Desc) error {
 		err := s.MustOwn(d)
 		if err == nil && sets && a.Lease != nil {
 			err = CheckLease(*a.Lease, cmp.Or(a.MaxLease, d.MaxLease))
 		}
-		if err == nil && a.Hold == catalog.On {
+		if err == nil && a.Hold == state.On {
 			stream, _ := s.Cluster().Catalog.Snapshot().StreamByID(d.Consumer.Stream)
 			err = mayHold(s, stream)
 		}
@@ -227,7 +228,7 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 	}
 	var reader *pgerror.Error
 	if a.Rename != "" {
-		reader = leaderWarning(ctx, s, catalog.Ref{Name: a.Name, Consumer: true})
+		reader = leaderWarning(ctx, s, state.Ref{Name: a.Name, Consumer: true})
 	}
 	d, err := s.Cluster().Catalog.AlterStream(ctx, a)
 	if err == nil && reader != nil {
@@ -255,11 +256,11 @@ func readConsumerAlteration(stmt *sql.AlterConsumer) (catalog.AlterRequest, erro
 		var err error
 		switch {
 		case opt.Name == "hold" && resets:
-			a.Hold = catalog.Off
+			a.Hold = state.Off
 		case opt.Name == "hold":
 			var on bool
 			on, err = flagOption(stmt, opt)
-			a.Hold = catalog.SwitchTo(on)
+			a.Hold = state.SwitchTo(on)
 		case slices.Contains(logOptions, opt.Name):
 			err = read(&a, stmt, opt)
 		default:

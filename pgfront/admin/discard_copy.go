@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
@@ -14,7 +14,7 @@ import (
 
 // discardCopy deletes the newest copy of a stream that is set aside on a node.
 func discardCopy(ctx context.Context, s Session, stmt *AlterNodeStmt) error {
-	snapshot, n, err := s.Cluster().Catalog.FindNode(ctx, stmt.Node, catalog.NodeActive)
+	snapshot, n, err := s.Cluster().Catalog.FindNode(ctx, stmt.Node, state.NodeActive)
 	var id replication.StreamID
 	if err == nil {
 		id, err = keptID(snapshot, stmt.Discard)
@@ -27,7 +27,7 @@ func discardCopy(ctx context.Context, s Session, stmt *AlterNodeStmt) error {
 
 // explainDiscard adds to top the copy that would be deleted.
 func explainDiscard(
-	ctx context.Context, v *cluster.View, top *query.ExplainNode, snapshot *catalog.Snapshot, n catalog.Node, stream string,
+	ctx context.Context, v *cluster.View, top *query.ExplainNode, snapshot *state.Snapshot, n state.Node, stream string,
 ) error {
 	id, err := keptID(snapshot, stream)
 	if err != nil {
@@ -47,7 +47,7 @@ func explainDiscard(
 }
 
 // keptID finds a stream by the name that walle.replicas shows.
-func keptID(snapshot *catalog.Snapshot, name string) (replication.StreamID, error) {
+func keptID(snapshot *state.Snapshot, name string) (replication.StreamID, error) {
 	id, ok := snapshot.FindAny(name)
 	if !ok {
 		return 0, &engine.Error{Op: "alter", Kind: engine.KindNoStream, Name: name}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -60,12 +61,12 @@ func ExplainAlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) (
 	detail(top, "Safe", safe)
 	detail(top, "Reason", reason)
 	detail(top, "Members", strings.Join(cluster.NodeNames(snapshot, next.Config.Members), ", "))
-	return top, explainCopies(ctx, s.Cluster(), top, snapshot, []catalog.Desc{next})
+	return top, explainCopies(ctx, s.Cluster(), top, snapshot, []state.Desc{next})
 }
 
 // ExplainAlterNode says where the replicas of a node would go, or which copies would be deleted.
 func ExplainAlterNode(ctx context.Context, s Session, stmt *AlterNodeStmt) (*query.ExplainNode, error) {
-	snapshot, n, err := s.Cluster().Catalog.FindNode(ctx, stmt.Node, catalog.NodeDraining)
+	snapshot, n, err := s.Cluster().Catalog.FindNode(ctx, stmt.Node, state.NodeDraining)
 	if err != nil {
 		return nil, err
 	}
@@ -83,7 +84,7 @@ func ExplainAlterNode(ctx context.Context, s Session, stmt *AlterNodeStmt) (*que
 
 // ExplainDropNode says whether the cluster can do without a node.
 func ExplainDropNode(ctx context.Context, s Session, stmt *DropNodeStmt) (*query.ExplainNode, error) {
-	snapshot, n, err := s.Cluster().Catalog.FindNode(ctx, stmt.Node, catalog.NodeDropped)
+	snapshot, n, err := s.Cluster().Catalog.FindNode(ctx, stmt.Node, state.NodeDropped)
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +126,7 @@ func ExplainDropNode(ctx context.Context, s Session, stmt *DropNodeStmt) (*query
 
 // explainLeaving adds to top where the replicas of a node would go.
 func explainLeaving(
-	ctx context.Context, v *cluster.View, top *query.ExplainNode, snapshot *catalog.Snapshot, node replication.NodeID,
+	ctx context.Context, v *cluster.View, top *query.ExplainNode, snapshot *state.Snapshot, node replication.NodeID,
 ) error {
 	leaving := snapshot.Leaving(node)
 	detail(top, "No Other Node For", someNames(staying(leaving)))
@@ -134,7 +135,7 @@ func explainLeaving(
 
 // explainCopies adds to top what is copied to each node when the members of streams change as described.
 func explainCopies(
-	ctx context.Context, v *cluster.View, top *query.ExplainNode, snapshot *catalog.Snapshot, streams []catalog.Desc,
+	ctx context.Context, v *cluster.View, top *query.ExplainNode, snapshot *state.Snapshot, streams []state.Desc,
 ) error {
 	list := make([]cluster.Copies, len(streams))
 	if err := cluster.InParallel(ctx, len(streams), func(i int) { list[i] = v.CopiesOf(ctx, streams[i], cluster.AnyNode) }); err != nil {

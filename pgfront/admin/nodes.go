@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
@@ -48,9 +48,9 @@ func AlterNode(ctx context.Context, s Session, stmt *AlterNodeStmt) error {
 	if stmt.Discard != "" {
 		return discardCopy(ctx, s, stmt)
 	}
-	to := catalog.NodeActive
+	to := state.NodeActive
 	if stmt.Drain {
-		to = catalog.NodeDraining
+		to = state.NodeDraining
 	}
 	changed, err := s.Cluster().Catalog.ChangeNode(ctx, stmt.Node, to, false)
 	switch {
@@ -84,7 +84,7 @@ func (stmt *DropNodeStmt) Object() string { return stmt.Node }
 // DropNode runs DROP NODE.
 func DropNode(ctx context.Context, s Session, stmt *DropNodeStmt) error {
 	if stmt.Force {
-		snapshot, n, err := s.Cluster().Catalog.FindNode(ctx, stmt.Node, catalog.NodeDropped)
+		snapshot, n, err := s.Cluster().Catalog.FindNode(ctx, stmt.Node, state.NodeDropped)
 		other := n.Name != s.Cluster().Node // the catalog refuses to drop this one, whatever its streams need
 		if err == nil && other {
 			err = checkLoss(ctx, s.Cluster(), snapshot, n)
@@ -96,7 +96,7 @@ func DropNode(ctx context.Context, s Session, stmt *DropNodeStmt) error {
 			return err
 		}
 	}
-	_, err := s.Cluster().Catalog.ChangeNode(ctx, stmt.Node, catalog.NodeDropped, stmt.Force)
+	_, err := s.Cluster().Catalog.ChangeNode(ctx, stmt.Node, state.NodeDropped, stmt.Force)
 	return err
 }
 
@@ -155,7 +155,7 @@ func noticeLeaving(s Session, node string) {
 }
 
 // staying names those of the leaving streams for whose replicas there is no other node.
-func staying(leaving []catalog.Desc) (names []string) {
+func staying(leaving []state.Desc) (names []string) {
 	for _, d := range leaving {
 		if d.Config.Old == nil {
 			names = append(names, d.Label())
@@ -167,7 +167,7 @@ func staying(leaving []catalog.Desc) (names []string) {
 const hintNoPlace = "Add a node with walle start --join, or reduce the replicas of these streams."
 
 // checkLoss returns an error if streams could not go on, or would lose entries, without a node.
-func checkLoss(ctx context.Context, v *cluster.View, snapshot *catalog.Snapshot, n catalog.Node) error {
+func checkLoss(ctx context.Context, v *cluster.View, snapshot *state.Snapshot, n state.Node) error {
 	lost, err := needing(ctx, v, snapshot, n.ID)
 	if err != nil || lost == nil {
 		return err
@@ -181,16 +181,16 @@ func checkLoss(ctx context.Context, v *cluster.View, snapshot *catalog.Snapshot,
 // needing lists the streams that need a node: the other replicas that answer are no majority, or
 // none of them has all entries.
 func needing(
-	ctx context.Context, v *cluster.View, snapshot *catalog.Snapshot, node replication.NodeID,
+	ctx context.Context, v *cluster.View, snapshot *state.Snapshot, node replication.NodeID,
 ) ([]string, error) {
 	// A stream that is being recovered has no majority, and waits for this very decision. For one that has gone on
 	// without the node, it has been made.
-	held := slices.DeleteFunc(slices.Concat(slices.Collect(snapshot.Held(node)), snapshot.StillNeeded(node)), func(d catalog.Desc) bool {
+	held := slices.DeleteFunc(slices.Concat(slices.Collect(snapshot.Held(node)), snapshot.StillNeeded(node)), func(d state.Desc) bool {
 		return d.IsRecovering() || slices.Contains(d.Backfill.Lost, node)
 	})
 	needs := make([]bool, len(held))
 	if err := cluster.InParallel(ctx, len(held), func(i int) {
-		copies := v.CopiesOf(ctx, held[i], func(n replication.NodeID) bool { return n != node && snapshot.StateOf(n) != catalog.NodeDropped })
+		copies := v.CopiesOf(ctx, held[i], func(n replication.NodeID) bool { return n != node && snapshot.StateOf(n) != state.NodeDropped })
 		needs[i] = !held[i].Config.Majority(copies.Answers) || !copies.Complete()
 	}); err != nil {
 		return nil, err

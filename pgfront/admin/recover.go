@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
@@ -34,7 +35,7 @@ func IsRecovery(stmt *sql.AlterStream) bool {
 }
 
 // recoverStream lets a stream go on with the replicas of the named nodes, and the copies of former members.
-func recoverStream(ctx context.Context, s Session, name catalog.Ref, nodes []string) error {
+func recoverStream(ctx context.Context, s Session, name state.Ref, nodes []string) error {
 	d, ok, err := s.Cluster().Catalog.FindFresh(ctx, name)
 	if err == nil && !ok {
 		err = name.Named(&engine.Error{Op: "alter", Kind: engine.KindNoStream})
@@ -74,7 +75,7 @@ func recoverStream(ctx context.Context, s Session, name catalog.Ref, nodes []str
 
 // claimsWait is how long claims may have to wait after the recovery of d: its embargo, or a longer lease that a
 // survivor has granted and that was not released.
-func (r recovery) claimsWait(d catalog.Desc) time.Duration {
+func (r recovery) claimsWait(d state.Desc) time.Duration {
 	wait := d.LeaseBound()
 	for _, status := range r.survivors {
 		wait = max(wait, status.Lease) // a copy that was set aside does not know when it began
@@ -84,7 +85,7 @@ func (r recovery) claimsWait(d catalog.Desc) time.Duration {
 
 // planRecovery returns an error if a stream can go on without a recovery, or if more of its members are left than
 // the named nodes.
-func planRecovery(ctx context.Context, v *cluster.View, d catalog.Desc, nodes []string) (recovery, error) {
+func planRecovery(ctx context.Context, v *cluster.View, d state.Desc, nodes []string) (recovery, error) {
 	snapshot := v.Catalog.Snapshot()
 	named, err := snapshot.Survivors(nodes)
 	if err != nil {
@@ -144,7 +145,7 @@ func planRecovery(ctx context.Context, v *cluster.View, d catalog.Desc, nodes []
 			Code:    pgerrcode.ObjectNotInPrerequisiteState,
 			Message: fmt.Sprintf("%s \"%s\" is being recovered already", cluster.Noun(d), d.Name),
 			Detail:  v.Catalog.RecoveringDetail(snapshot, d),
-			Hint:    catalog.HintRecovering,
+			Hint:    state.HintRecovering,
 		}
 	}
 	for _, n := range snapshot.Sources(d).Former { // its copy may have more than a new member has
@@ -171,7 +172,7 @@ func errSilentFormer(node string) error {
 }
 
 // longerVoid lists the nodes with void copies of d that are longer than the logs of all survivors.
-func (r recovery) longerVoid(d catalog.Desc, kept catalog.SetAside) (nodes []replication.NodeID) {
+func (r recovery) longerVoid(d state.Desc, kept catalog.SetAside) (nodes []replication.NodeID) {
 	var last replication.EntryID
 	for _, status := range r.survivors {
 		last = max(last, status.Flush)
@@ -188,7 +189,7 @@ func (r recovery) longerVoid(d catalog.Desc, kept catalog.SetAside) (nodes []rep
 // all the same. Former members have such copies, also if they have not yet set their replicas aside. It asks for
 // replicas first, and so does not miss one that is set aside meanwhile.
 func usableCopies(
-	ctx context.Context, v *cluster.View, snapshot *catalog.Snapshot, d catalog.Desc,
+	ctx context.Context, v *cluster.View, snapshot *state.Snapshot, d state.Desc,
 ) (map[replication.NodeID]replication.Status, catalog.SetAside) {
 	usable := make(map[replication.NodeID]replication.Status)
 	if others := slices.DeleteFunc(snapshot.Remaining(), func(n replication.NodeID) bool { return d.Config.Has(n) || !v.Alive(n) }); len(others) > 0 {
@@ -209,7 +210,7 @@ func usableCopies(
 
 // copiesLeft asks all replicas of a stream. One that is taken for lost loses its entries. So it also asks nodes that
 // are not connected, since they may be back in a moment, and is patient with connected ones that do not answer.
-func copiesLeft(ctx context.Context, v *cluster.View, d catalog.Desc) cluster.Copies {
+func copiesLeft(ctx context.Context, v *cluster.View, d state.Desc) cluster.Copies {
 	const tries = 5 // of a second each
 	nodes := d.Config.Nodes()
 	for try := 1; ; try++ {
@@ -222,7 +223,7 @@ func copiesLeft(ctx context.Context, v *cluster.View, d catalog.Desc) cluster.Co
 }
 
 // explainRecovery says what is left of a stream.
-func explainRecovery(ctx context.Context, v *cluster.View, d catalog.Desc, nodes []string) (*query.ExplainNode, error) {
+func explainRecovery(ctx context.Context, v *cluster.View, d state.Desc, nodes []string) (*query.ExplainNode, error) {
 	r, err := planRecovery(ctx, v, d, nodes)
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -24,7 +24,7 @@ var (
 )
 
 // noticeUnits says how the limits of a statement were read, if they are easily meant otherwise.
-func noticeUnits(s Session, options []sql.Option, r catalog.Retention) {
+func noticeUnits(s Session, options []sql.Option, r state.Retention) {
 	for _, opt := range options {
 		switch {
 		case opt.Name == "retention" && unclearAge.MatchString(opt.Value):
@@ -65,7 +65,7 @@ type expiry struct {
 }
 
 // findExpiry is called before the limits change, because the trim follows at once.
-func findExpiry(ctx context.Context, s Session, name string, r catalog.Retention) (x expiry) {
+func findExpiry(ctx context.Context, s Session, name string, r state.Retention) (x expiry) {
 	if r.Age <= 0 && r.Bytes <= 0 {
 		return x
 	}

@@ -3,8 +3,8 @@ package admin
 import (
 	"context"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -27,17 +27,17 @@ type Session interface {
 	// StreamName checks that a name is in the schema of streams, and returns its last part.
 	StreamName(sql.Statement, sql.Name) (string, error)
 	// FindStream looks a stream up in a fresh catalog. The role must see it, and have the privileges, if any.
-	FindStream(ctx context.Context, stmt sql.Statement, name sql.Name, needs rights.Privileges) (catalog.Desc, error)
+	FindStream(ctx context.Context, stmt sql.Statement, name sql.Name, needs rights.Privileges) (state.Desc, error)
 	// Sees reports whether the role may know of a stream or a consumer.
-	Sees(*catalog.Desc) bool
+	Sees(*state.Desc) bool
 	// MustOwn returns an error unless the role may alter and drop a stream or a consumer.
-	MustOwn(catalog.Desc) error
+	MustOwn(state.Desc) error
 	// MayCreate returns the owner of a new stream, or an error if the role may not create one.
 	MayCreate() (owner rights.OID, err error)
 	// Holds reports whether the session has claimed a stream.
 	Holds(replication.StreamID) bool
 	// WillDrop keeps the client from being told that it has lost its claim of a stream that it drops itself.
-	WillDrop(catalog.Ref)
+	WillDrop(state.Ref)
 
 	// Codec reads values as the session's settings say.
 	Codec() *query.Codec

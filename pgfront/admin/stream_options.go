@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/size"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -20,7 +21,7 @@ import (
 )
 
 // ReadCreateOption reads an option of CREATE STREAM … WITH.
-func ReadCreateOption(req *catalog.CreateRequest, stmt sql.Statement, opt sql.Option) (err error) {
+func ReadCreateOption(req *state.CreateRequest, stmt sql.Statement, opt sql.Option) (err error) {
 	switch opt.Name {
 	case "replicas":
 		n, err := strconv.Atoi(opt.Value)
@@ -75,9 +76,9 @@ func readAlteration(name string, stmt *sql.AlterStream) (catalog.AlterRequest, e
 }
 
 // placement returns what the statement says about the members, to add to it.
-func placement(a *catalog.AlterRequest) *catalog.Placement {
+func placement(a *catalog.AlterRequest) *state.Placement {
 	if a.Place == nil {
-		a.Place = &catalog.Placement{}
+		a.Place = &state.Placement{}
 	}
 	return a.Place
 }
@@ -98,7 +99,7 @@ func readSetOption(req *catalog.AlterRequest, stmt sql.Statement, opt sql.Option
 	case "metrics":
 		var on bool
 		on, err = flagOption(stmt, opt)
-		req.Metrics = catalog.SwitchTo(on)
+		req.Metrics = state.SwitchTo(on)
 	case "members":
 		if placement(req).Members, err = memberNames(opt.Value); err != nil {
 			return sql.InvalidValue(stmt, opt, "Name the nodes like '{n1,n2,n3}'.")
@@ -123,16 +124,16 @@ func readSetOption(req *catalog.AlterRequest, stmt sql.Statement, opt sql.Option
 func resetOption(req *catalog.AlterRequest, stmt sql.Statement, opt sql.Option) error {
 	switch opt.Name {
 	case "lease":
-		lease := catalog.LeaseDefault
+		lease := state.LeaseDefault
 		req.Lease = &lease
 	case "max_lease":
-		req.MaxLease = catalog.NoLimit
+		req.MaxLease = state.NoLimit
 	case "retention":
-		req.Retention.Age = catalog.NoLimit
+		req.Retention.Age = state.NoLimit
 	case "retention_bytes":
-		req.Retention.Bytes = catalog.NoLimit
+		req.Retention.Bytes = state.NoLimit
 	case "metrics":
-		req.Metrics = catalog.Off
+		req.Metrics = state.Off
 	case "members":
 		placement(req) // the catalog chooses them
 	case "replicas":
@@ -178,7 +179,7 @@ const noLimit = "-1"
 // interval.
 func ageOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	if opt.Value == noLimit {
-		return catalog.NoLimit, nil
+		return state.NoLimit, nil
 	}
 	age, ok := settings.ParseDuration(opt.Value)
 	if !ok {
@@ -207,7 +208,7 @@ func parseInterval(text string) (time.Duration, bool) {
 // bytesOption reads how much of a stream is kept: a size as for a setting, or with a unit such as GiB.
 func bytesOption(stmt sql.Statement, opt sql.Option) (int64, error) {
 	if opt.Value == noLimit {
-		return catalog.NoLimit, nil
+		return state.NoLimit, nil
 	}
 	n, ok := size.Parse(opt.Value)
 	if !ok {
@@ -220,11 +221,11 @@ func bytesOption(stmt sql.Statement, opt sql.Option) (int64, error) {
 // without a unit.
 func LeaseOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	lease, ok := settings.ParseDuration(opt.Value)
-	if !ok || lease < catalog.LeaseMin || lease > catalog.LeaseMax {
+	if !ok || lease < state.LeaseMin || lease > state.LeaseMax {
 		return 0, &pgerror.Error{
 			Code:     pgerrcode.InvalidParameterValue,
 			Message:  fmt.Sprintf("invalid value for option \"%s\": \"%s\"", opt.Name, opt.Value),
-			Hint:     fmt.Sprintf("A lease is from %v to %v, such as '10s'.", catalog.LeaseMin, catalog.LeaseMax),
+			Hint:     fmt.Sprintf("A lease is from %v to %v, such as '10s'.", state.LeaseMin, state.LeaseMax),
 			Position: stmt.Position(opt.Location),
 		}
 	}
@@ -233,7 +234,7 @@ func LeaseOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 
 func maxLeaseOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 	if opt.Value == noLimit {
-		return catalog.NoLimit, nil
+		return state.NoLimit, nil
 	}
 	return LeaseOption(stmt, opt)
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
@@ -27,7 +28,7 @@ func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error 
 	if err != nil {
 		return err
 	}
-	req := catalog.CreateRequest{Name: name, IfNotExists: stmt.IfNotExists, Owner: owner}
+	req := state.CreateRequest{Name: name, IfNotExists: stmt.IfNotExists, Owner: owner}
 	if err := readCreation(ctx, s, &req, stmt); err != nil {
 		return err
 	}
@@ -50,7 +51,7 @@ func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error 
 
 // WarnFewMembers warns if a new stream has fewer members than it should have, because nodes are absent, or outside
 // of its regions.
-func WarnFewMembers(s Session, d catalog.Desc) {
+func WarnFewMembers(s Session, d state.Desc) {
 	d.Regions = nil
 	members, factor := len(d.Config.Members), s.Cluster().Catalog.Snapshot().Factor(d)
 	if members >= factor {
@@ -65,10 +66,10 @@ func WarnFewMembers(s Session, d catalog.Desc) {
 }
 
 // readCreation reads the columns and the options of CREATE STREAM.
-func readCreation(ctx context.Context, s Session, req *catalog.CreateRequest, stmt *sql.CreateStream) error {
+func readCreation(ctx context.Context, s Session, req *state.CreateRequest, stmt *sql.CreateStream) error {
 	columns, err := readColumns(ctx, s, stmt.Columns)
 	if len(columns) > 0 {
-		req.Schema = &catalog.Schema{Columns: columns}
+		req.Schema = &state.Schema{Columns: columns}
 	}
 	for _, opt := range stmt.Options {
 		if opt.Name == "key" {
@@ -94,7 +95,7 @@ func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
 	if err != nil {
 		return err
 	}
-	req := catalog.DropRequest{Ref: catalog.Ref{Name: name}, IfExists: stmt.IfExists, Cascade: stmt.Cascade, Guard: s.MustOwn}
+	req := catalog.DropRequest{Ref: state.Ref{Name: name}, IfExists: stmt.IfExists, Cascade: stmt.Cascade, Guard: s.MustOwn}
 	s.WillDrop(req.Ref)
 	leader := leaderWarning(ctx, s, req.Ref)
 	dropped, err := s.Cluster().Catalog.Drop(ctx, req)
@@ -146,7 +147,7 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 	case sql.CancelMove:
 		_, err = s.Cluster().Catalog.CancelMove(ctx, name, s.MustOwn)
 	case sql.RecoverStream:
-		err = recoverStream(ctx, s, catalog.Ref{Name: name}, action.Nodes)
+		err = recoverStream(ctx, s, state.Ref{Name: name}, action.Nodes)
 	case sql.SetOwner:
 		err = setOwner(ctx, s, name, action.To)
 	case sql.AddColumns:
@@ -181,16 +182,16 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	set, sets := stmt.Action.(sql.SetOptions)
 	if !sets && a.Lease != nil {
 		if d, _, _ := s.Cluster().Catalog.Stream(ctx, name); d.Shared { // AlterStream reports a name that is not found
-			*a.Lease = catalog.LeaseShared
+			*a.Lease = state.LeaseShared
 		}
 	}
 	var leader *pgerror.Error
 	switch {
 	case a.Rename != "":
-		leader = leaderWarning(ctx, s, catalog.Ref{Name: name})
-		a.Guard = func(d catalog.Desc) error { return mayRename(s, d) }
+		leader = leaderWarning(ctx, s, state.Ref{Name: name})
+		a.Guard = func(d state.Desc) error { return mayRename(s, d) }
 	case sets && a.Lease != nil:
-		a.Guard = func(d catalog.Desc) error {
+		a.Guard = func(d state.Desc) error {
 			return cmp.Or(s.MustOwn(d), CheckLease(*a.Lease, cmp.Or(a.MaxLease, d.MaxLease)))
 		}
 	default:
@@ -213,7 +214,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 }
 
 // mayRename returns an error unless the session may give another name to a stream.
-func mayRename(s Session, d catalog.Desc) error {
+func mayRename(s Session, d state.Desc) error {
 	err := s.MustOwn(d)
 	if err == nil {
 		_, err = s.MayCreate()
@@ -222,7 +223,7 @@ func mayRename(s Session, d catalog.Desc) error {
 }
 
 // noticeMove says what a statement about the members of a stream has begun.
-func noticeMove(s Session, d catalog.Desc, to catalog.Placement) {
+func noticeMove(s Session, d state.Desc, to state.Placement) {
 	if to.Replicas > 0 || to.Members != nil {
 		noticeEven(s, cluster.Noun(d), len(d.Config.Members))
 	}

@@ -3,12 +3,12 @@ package admin
 import (
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
 // warnRetainedKeys tells the owner of a shared stream what the limits that a statement has set mean for its keys.
-func warnRetainedKeys(s Session, d catalog.Desc, set catalog.Retention) {
+func warnRetainedKeys(s Session, d state.Desc, set state.Retention) {
 	switch {
 	case set.Age <= 0 && set.Bytes <= 0:
 	case d.Schema.IsUnique(): // that is the usual way to bound the time for retries
@@ -19,7 +19,7 @@ func warnRetainedKeys(s Session, d catalog.Desc, set catalog.Retention) {
 }
 
 // WarnTrimmedKeys warns that a shared stream with a key forgets the versions of the entries that it loses.
-func WarnTrimmedKeys(s Session, d catalog.Desc) {
+func WarnTrimmedKeys(s Session, d state.Desc) {
 	switch _, versioned := d.Schema.VersionIndex(); {
 	case d.Schema.IsUnique():
 		s.Notice("WARNING", errKeysForgotten(pgerrcode.Warning, d.Name))

@@ -3,7 +3,7 @@ package admin
 import (
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
@@ -11,11 +11,11 @@ import (
 )
 
 // setUnique makes the column of a constraint the key of a new stream, whose options have been read.
-func setUnique(req *catalog.CreateRequest, key sql.UniqueKey) error {
+func setUnique(req *state.CreateRequest, key sql.UniqueKey) error {
 	schema, i := req.Schema, req.Schema.Index(key.Column)
-	kind, name := catalog.Unique, pgcatalog.UniqueName(req.Name, key.Column)
+	kind, name := state.Unique, pgcatalog.UniqueName(req.Name, key.Column)
 	if key.Primary {
-		kind, name = catalog.PrimaryKey, pgcatalog.PrimaryKeyName(req.Name)
+		kind, name = state.PrimaryKey, pgcatalog.PrimaryKeyName(req.Name)
 	}
 	switch {
 	case !req.Shared:
@@ -25,7 +25,7 @@ func setUnique(req *catalog.CreateRequest, key sql.UniqueKey) error {
 	case i < 0:
 		return pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" named in key does not exist", key.Column).
 			WithHint("The key is one of the declared columns.")
-	case key.Primary && schema.Unique == catalog.PrimaryKey:
+	case key.Primary && schema.Unique == state.PrimaryKey:
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition,
 			"multiple primary keys for table \"%s\" are not allowed", req.Name)
 	case schema.Key != 0 && schema.Key != i+1:
@@ -36,7 +36,7 @@ func setUnique(req *catalog.CreateRequest, key sql.UniqueKey) error {
 			WithHint("Leave it out. The constraint is called %s, and follows renames.", quote.Name(name))
 	}
 	schema.Key, schema.Columns[i].NotNull = i+1, true
-	if schema.Unique != catalog.PrimaryKey { // as in PostgreSQL, it absorbs UNIQUE
+	if schema.Unique != state.PrimaryKey { // as in PostgreSQL, it absorbs UNIQUE
 		schema.Unique = kind
 	}
 	return nil

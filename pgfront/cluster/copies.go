@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -18,7 +18,7 @@ type Copies struct {
 
 // CopiesOf asks those replicas of a stream that are on connected nodes, and for which asked returns
 // true. So it does not wait for nodes that are down.
-func (v *View) CopiesOf(ctx context.Context, d catalog.Desc, asked func(replication.NodeID) bool) Copies {
+func (v *View) CopiesOf(ctx context.Context, d state.Desc, asked func(replication.NodeID) bool) Copies {
 	var nodes []replication.NodeID
 	for _, n := range d.Config.Nodes() {
 		if v.Alive(n) && asked(n) {
@@ -32,7 +32,7 @@ func (v *View) CopiesOf(ctx context.Context, d catalog.Desc, asked func(replicat
 }
 
 // CopiesOn asks the replicas of a stream on these nodes, and waits for those that do not answer.
-func (v *View) CopiesOn(ctx context.Context, d catalog.Desc, nodes []replication.NodeID) Copies {
+func (v *View) CopiesOn(ctx context.Context, d state.Desc, nodes []replication.NodeID) Copies {
 	c := Copies{Reports: v.Engine.Reports(ctx, d.ID, replication.Configuration{Number: d.Config.Number, Members: nodes})}
 	for _, r := range c.Reports {
 		c.first, c.commit = max(c.first, r.Status.First), max(c.commit, r.Status.Commit)
@@ -62,7 +62,7 @@ func (c Copies) Missing(n replication.NodeID) uint64 {
 func (c Copies) Entries() uint64 { return uint64(c.commit + 1 - min(max(c.first, 1), c.commit+1)) }
 
 // SizesOf returns how many bytes a complete copy of each stream takes on a disk; 0 if that is not known.
-func (v *View) SizesOf(ctx context.Context, streams []catalog.Desc, list []Copies) []uint64 {
+func (v *View) SizesOf(ctx context.Context, streams []state.Desc, list []Copies) []uint64 {
 	type question struct {
 		node    replication.NodeID
 		ids     []replication.StreamID
@@ -117,12 +117,12 @@ func (c Copies) lastTerm() (term replication.Term) {
 
 // Count returns how many replicas of d have all entries. One that follows a writer counts although it is some entries
 // behind.
-func (c Copies) Count(snapshot *catalog.Snapshot, d catalog.Desc) (count int) {
+func (c Copies) Count(snapshot *state.Snapshot, d state.Desc) (count int) {
 	term := c.lastTerm()
 	for n, r := range c.Reports {
 		void := r.Config < d.Config.Recovered && !slices.Contains(d.Recovery.Survivors, n)
 		follows := r.Status.Remaining > 0 && r.Status.Last == term && r.Status.Missing == 0
-		if d.Config.Has(n) && !void && snapshot.StateOf(n) != catalog.NodeDropped && (follows || c.Missing(n) == 0) {
+		if d.Config.Has(n) && !void && snapshot.StateOf(n) != state.NodeDropped && (follows || c.Missing(n) == 0) {
 			count++
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/health"
@@ -35,7 +36,7 @@ func (v *View) Consumers() consumer.Service {
 }
 
 // NodeName returns the name of a node, or its id if the catalog does not have it.
-func NodeName(snapshot *catalog.Snapshot, id replication.NodeID) string {
+func NodeName(snapshot *state.Snapshot, id replication.NodeID) string {
 	if n, ok := snapshot.NodeByID(id); ok {
 		return n.Name
 	}
@@ -43,7 +44,7 @@ func NodeName(snapshot *catalog.Snapshot, id replication.NodeID) string {
 }
 
 // NodeNames returns the names of nodes, sorted.
-func NodeNames(snapshot *catalog.Snapshot, nodes []replication.NodeID) (names []string) {
+func NodeNames(snapshot *state.Snapshot, nodes []replication.NodeID) (names []string) {
 	for _, n := range nodes {
 		names = append(names, NodeName(snapshot, n))
 	}
@@ -70,7 +71,7 @@ func InParallel(ctx context.Context, n int, do func(int)) error {
 }
 
 // Noun says what d is, for a message: "stream" or "consumer".
-func Noun(d catalog.Desc) string {
+func Noun(d state.Desc) string {
 	if d.Consumer != nil {
 		return "consumer"
 	}

@@ -17,6 +17,7 @@ import (
 	"sync"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/socket"
@@ -33,7 +34,7 @@ type Config struct {
 // Catalog knows the nodes of other clusters. *catalog.Catalog is one.
 type Catalog interface {
 	ReachCluster(ctx context.Context, name string) catalog.ClusterState
-	ClusterFailed(name string, node catalog.Node)
+	ClusterFailed(name string, node state.Node)
 }
 
 // Proxy has the relayed clients of one node. Any goroutine may call its methods.

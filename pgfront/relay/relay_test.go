@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/certs/certstest"
 	"github.com/walle-log/walle/pgfront/login"
@@ -27,12 +28,12 @@ type farNodes []string
 func (f farNodes) ReachCluster(context.Context, string) catalog.ClusterState {
 	state := catalog.ClusterState{Number: farNumber}
 	for _, addr := range f {
-		state.Nodes = append(state.Nodes, catalog.Node{SQLAddr: addr})
+		state.Nodes = append(state.Nodes, state.Node{SQLAddr: addr})
 	}
 	return state
 }
 
-func (farNodes) ClusterFailed(string, catalog.Node) {}
+func (farNodes) ClusterFailed(string, state.Node) {}
 
 // serveNode starts a node of a cluster, and returns its address and the requests that it gets.
 func serveNode(t *testing.T, cluster uint64) (string, <-chan login.Request) {

@@ -3,13 +3,13 @@ package rowcodec
 import (
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
 // Check returns an error unless rows can have the types, defaults and key of a schema. The catalog checks the rest.
-func Check(schema *catalog.Schema) error {
+func Check(schema *state.Schema) error {
 	if schema == nil {
 		return nil
 	}
@@ -33,8 +33,8 @@ func Check(schema *catalog.Schema) error {
 }
 
 // checkVersion matters for a restore, whose columns come from outside.
-func checkVersion(c catalog.Column) error {
-	if c.Name != catalog.VersionColumn || datum.OID(c.Type) != datum.Int8OID || !c.NotNull || c.Default != nil {
+func checkVersion(c state.Column) error {
+	if c.Name != state.VersionColumn || datum.OID(c.Type) != datum.Int8OID || !c.NotNull || c.Default != nil {
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" cannot hold the versions of keys", c.Name)
 	}
 	return nil
@@ -53,7 +53,7 @@ func CheckType(column string, t datum.OID) error {
 }
 
 // checkKey accepts the types whose equal values have equal bytes, since the index compares bytes.
-func checkKey(c catalog.Column) error {
+func checkKey(c state.Column) error {
 	switch t := datum.OID(c.Type); {
 	case datum.IsInteger(t), datum.IsMoment(t), t == datum.NumericOID && c.Typmod >= 0:
 	case t == datum.TextOID, t == datum.VarcharOID, t == datum.ByteaOID, t == datum.UUIDOID:

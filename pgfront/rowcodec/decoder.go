@@ -3,7 +3,7 @@ package rowcodec
 import (
 	"encoding/binary"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
@@ -19,11 +19,11 @@ type usedColumn struct {
 	index int
 	skip  int // the fields between the previous used column and this one
 	typ   datum.OID
-	added *catalog.Column // nil unless it has a tag
+	added *state.Column // nil unless it has a tag
 }
 
 // NewDecoder returns a decoder of the columns that are true in used; nil means all.
-func NewDecoder(schema *catalog.Schema, used []bool) *Decoder {
+func NewDecoder(schema *state.Schema, used []bool) *Decoder {
 	if schema == nil {
 		return &Decoder{bytes: true}
 	}
@@ -69,7 +69,7 @@ func (d *Decoder) Decode(data []byte, values []datum.Value) (err error) {
 }
 
 // Exceeds reports whether the data of an entry has fields beyond the columns of a schema.
-func Exceeds(schema *catalog.Schema, data []byte) bool {
+func Exceeds(schema *state.Schema, data []byte) bool {
 	if schema == nil {
 		return false
 	}
@@ -78,7 +78,7 @@ func Exceeds(schema *catalog.Schema, data []byte) bool {
 }
 
 // addedValue returns the bytes of the value that a field has for an added column, nil for null.
-func addedValue(c *catalog.Column, field []byte) []byte {
+func addedValue(c *state.Column, field []byte) []byte {
 	switch {
 	case len(field) < tagSize || binary.BigEndian.Uint32(field) != c.Tag:
 		return c.Default

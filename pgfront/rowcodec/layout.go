@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -17,7 +17,7 @@ import (
 // Layout encodes the rows of one stream. One goroutine at a time uses it.
 type Layout struct {
 	stream  string
-	schema  *catalog.Schema // nil for a stream of bytes
+	schema  *state.Schema // nil for a stream of bytes
 	columns []relation.Column
 
 	field []byte // scratch space for one field
@@ -30,12 +30,12 @@ type Layout struct {
 const maxBlock = 32 << 10
 
 // New returns the layout of a stream, whose name is for errors.
-func New(stream string, schema *catalog.Schema) *Layout {
+func New(stream string, schema *state.Schema) *Layout {
 	return &Layout{stream: stream, schema: schema, columns: Columns(schema)}
 }
 
 // Columns describes the declared columns of a stream, or its column data. The caller must not change the list.
-func Columns(schema *catalog.Schema) []relation.Column {
+func Columns(schema *state.Schema) []relation.Column {
 	if schema == nil {
 		return relation.DataColumns
 	}
@@ -146,7 +146,7 @@ func (l *Layout) encodeField(i int, v datum.Value) (field []byte, err error) {
 		l.field = field[:0]
 	}
 	switch {
-	case i+1 == l.schema.Key && len(field) > catalog.KeyMax:
+	case i+1 == l.schema.Key && len(field) > state.KeyMax:
 		return nil, l.keyError(c.Name, len(field))
 	case c.Tag != 0 && c.Default != nil && bytes.Equal(field[tagSize+1:], c.Default):
 		return nil, nil
@@ -164,7 +164,7 @@ func NullError(stream, column string) error {
 
 func (l *Layout) keyError(column string, size int) error {
 	err := pgerror.Newf(pgerrcode.ProgramLimitExceeded,
-		"key size %d exceeds maximum %d for stream \"%s\"", size, catalog.KeyMax, l.stream)
+		"key size %d exceeds maximum %d for stream \"%s\"", size, state.KeyMax, l.stream)
 	err.Schema, err.Table, err.Column = "public", l.stream, column
 	return err.WithHint("Use a hash of the value as the key.")
 }

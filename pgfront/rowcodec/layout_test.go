@@ -5,19 +5,19 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
-func textColumn(tag uint32, defaultValue ...string) catalog.Column {
-	c := catalog.Column{Name: fmt.Sprint("c", tag), Type: uint32(datum.TextOID), Typmod: -1, Tag: tag}
+func textColumn(tag uint32, defaultValue ...string) state.Column {
+	c := state.Column{Name: fmt.Sprint("c", tag), Type: uint32(datum.TextOID), Typmod: -1, Tag: tag}
 	for _, text := range defaultValue {
 		c.Default = []byte(text)
 	}
 	return c
 }
 
-func layoutOf(columns ...catalog.Column) *Layout { return New("s", &catalog.Schema{Columns: columns}) }
+func layoutOf(columns ...state.Column) *Layout { return New("s", &state.Schema{Columns: columns}) }
 
 // encode encodes a row of texts, of which - is null.
 func encode(t *testing.T, l *Layout, texts ...string) []byte {
@@ -94,11 +94,11 @@ func TestRowsAreKept(t *testing.T) {
 
 // TestAllocations fails if a scan allocates for each row, or decodes a column that it does not use.
 func TestAllocations(t *testing.T) {
-	schema, values := &catalog.Schema{}, []datum.Value{}
+	schema, values := &state.Schema{}, []datum.Value{}
 	for typ, text := range map[datum.OID]string{datum.Int8OID: "1", datum.TextOID: "a", datum.NumericOID: "1.50",
 		datum.JSONBOID: `{"a": 1}`, datum.IntervalOID: "1 day", datum.DateOID: "2024-01-01"} {
 		v, _ := datum.NewCodec(datum.DefaultStyle(), nil).ParseText(typ, text)
-		schema.Columns, values = append(schema.Columns, catalog.Column{Type: uint32(typ), Typmod: -1}), append(values, v)
+		schema.Columns, values = append(schema.Columns, state.Column{Type: uint32(typ), Typmod: -1}), append(values, v)
 	}
 	data, err := New("s", schema).Encode(values)
 	if err != nil {

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"regexp"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -23,7 +23,7 @@ type Verifier struct {
 
 // NewVerifier returns an error unless CREATE STREAM and ALTER STREAM could have made the types and defaults of a
 // schema, which may be nil.
-func NewVerifier(schema *catalog.Schema) (*Verifier, error) {
+func NewVerifier(schema *state.Schema) (*Verifier, error) {
 	if err := Check(schema); err != nil {
 		return nil, errors.New(message(err))
 	}
@@ -107,7 +107,7 @@ func (v *Verifier) verifyField(i int, field []byte) error {
 		return errNull
 	case field == nil:
 		return nil
-	case i+1 == schema.Key && len(field) > catalog.KeyMax:
+	case i+1 == schema.Key && len(field) > state.KeyMax:
 		return errors.New("it is too long for a key")
 	case i+1 == schema.Version && len(field) == 8 && int64(binary.BigEndian.Uint64(field)) < 1:
 		return errors.New("it is not positive")

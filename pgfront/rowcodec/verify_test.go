@@ -3,7 +3,7 @@ package rowcodec
 import (
 	"testing"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
@@ -28,7 +28,7 @@ func TestOutOfRange(t *testing.T) {
 		datum.ArrayType(datum.TimestamptzOID): array(datum.TimestamptzOID, 1, datum.Micros(-last)),
 		datum.ArrayType(datum.Int4OID):        array(datum.Int4OID, 7, datum.Int(1)),
 	} {
-		schema := &catalog.Schema{Columns: []catalog.Column{{Name: "v", Type: uint32(typ), Typmod: -1}}}
+		schema := &state.Schema{Columns: []state.Column{{Name: "v", Type: uint32(typ), Typmod: -1}}}
 		if _, err := New("s", schema).Encode([]datum.Value{v}); err == nil {
 			t.Errorf("a value of %s is stored", datum.TypeName(typ))
 		}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/logical"
@@ -20,7 +20,7 @@ type lag struct{ confirmed, end logical.LSN }
 // Current is pg_current_wal_lsn(), given the sessions of all nodes. The streams have no common end, but programs compare
 // this position with those of slots. So it is the greatest end that some slot has yet to reach, and no slot that is
 // behind seems to have caught up. If none is behind, it is one that all have reached.
-func (m *Manager) Current(ctx context.Context, now *catalog.Snapshot, sessions []activity.Session) (logical.LSN, error) {
+func (m *Manager) Current(ctx context.Context, now *state.Snapshot, sessions []activity.Session) (logical.LSN, error) {
 	lags, err := m.lags(ctx, now, sessions)
 	if err != nil || len(lags) == 0 {
 		return 0, err
@@ -43,13 +43,13 @@ func (m *Manager) Current(ctx context.Context, now *catalog.Snapshot, sessions [
 }
 
 // lags covers every slot whose position the role can see, in pg_replication_slots or in pg_stat_replication.
-func (m *Manager) lags(ctx context.Context, now *catalog.Snapshot, sessions []activity.Session) ([]lag, error) {
+func (m *Manager) lags(ctx context.Context, now *state.Snapshot, sessions []activity.Session) ([]lag, error) {
 	actor, err := m.Session.Identity()(now.Rights())
 	if err != nil {
 		return nil, err
 	}
 	users := streamers(sessions)
-	kept := slices.DeleteFunc(consumerSlots(now, users), func(d catalog.Desc) bool {
+	kept := slices.DeleteFunc(consumerSlots(now, users), func(d state.Desc) bool {
 		return !sees(actor, now, d) && !seesSession(actor, users[d.Name])
 	})
 	lags := make([]lag, len(kept))
@@ -64,7 +64,7 @@ func (m *Manager) lags(ctx context.Context, now *catalog.Snapshot, sessions []ac
 	return lags, err
 }
 
-func (m *Manager) lagOf(ctx context.Context, now *catalog.Snapshot, d catalog.Desc) lag {
+func (m *Manager) lagOf(ctx context.Context, now *state.Snapshot, d state.Desc) lag {
 	slot := m.describe(ctx, d)
 	l := lag{logical.LSN(slot.Confirmed), m.end(ctx, now, d.Consumer.Stream)}
 	// A lost slot never moves, and that of a sync worker is gone in a moment. Neither is to distort the lag of the others.
@@ -76,7 +76,7 @@ func (m *Manager) lagOf(ctx context.Context, now *catalog.Snapshot, d catalog.De
 }
 
 // end returns the end of a stream, with every append that was answered before the call, or else logical.Unreachable.
-func (m *Manager) end(ctx context.Context, now *catalog.Snapshot, stream replication.StreamID) logical.LSN {
+func (m *Manager) end(ctx context.Context, now *state.Snapshot, stream replication.StreamID) logical.LSN {
 	d, exists := now.StreamByID(stream)
 	if stream == 0 || !exists {
 		return logical.Unreachable

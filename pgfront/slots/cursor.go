@@ -5,7 +5,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
@@ -24,7 +24,7 @@ type cursor struct {
 	created   time.Time
 	hasMoved  bool // it had confirmed entries, or had just been restarted, when it was claimed
 
-	stream catalog.Desc
+	stream state.Desc
 	after  replication.EntryID // the last entry that is not to be sent
 	commit replication.EntryID // of the stream, when it was opened
 }
@@ -73,7 +73,7 @@ func (c *cursor) markUsed(ctx context.Context) error {
 	return describe(c.slot.Name, within(ctx, c.reader.Log(), ack))
 }
 
-func published(d catalog.Desc) logical.Stream {
+func published(d state.Desc) logical.Stream {
 	return logical.Stream{Name: d.Name, History: logical.History{Stream: d.ID, Recovered: d.Config.Recovered}}
 }
 
@@ -89,7 +89,7 @@ func (c *cursor) streamError(err error) error {
 }
 
 // check returns the stream as a catalog has it, or an error if it must not be sent any more.
-func (c *cursor) check(now *catalog.Snapshot) (catalog.Desc, error) {
+func (c *cursor) check(now *state.Snapshot) (state.Desc, error) {
 	d, exists := now.StreamByID(c.stream.ID)
 	actor, err := c.who.replicator(now)
 	switch {

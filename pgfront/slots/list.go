@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/logical"
@@ -18,13 +18,13 @@ import (
 const statusPatience = time.Second
 
 // List returns the rows of pg_replication_slots, given the sessions of all nodes.
-func (m *Manager) List(ctx context.Context, now *catalog.Snapshot, sessions []activity.Session) ([]pgcatalog.Slot, error) {
+func (m *Manager) List(ctx context.Context, now *state.Snapshot, sessions []activity.Session) ([]pgcatalog.Slot, error) {
 	actor, err := m.Session.Identity()(now.Rights())
 	if err != nil {
 		return nil, err
 	}
 	users := streamers(sessions)
-	kept := slices.DeleteFunc(consumerSlots(now, users), func(d catalog.Desc) bool { return !sees(actor, now, d) })
+	kept := slices.DeleteFunc(consumerSlots(now, users), func(d state.Desc) bool { return !sees(actor, now, d) })
 	list := make([]pgcatalog.Slot, len(kept))
 	err = cluster.InParallel(ctx, len(kept), func(i int) {
 		list[i] = m.describe(ctx, kept[i])
@@ -34,7 +34,7 @@ func (m *Manager) List(ctx context.Context, now *catalog.Snapshot, sessions []ac
 }
 
 // consumerSlots returns the consumers that are slots. One of CREATE CONSUMER is among them while a subscriber uses it.
-func consumerSlots(now *catalog.Snapshot, users map[string]activity.Session) (list []catalog.Desc) {
+func consumerSlots(now *state.Snapshot, users map[string]activity.Session) (list []state.Desc) {
 	for d := range now.Consumers() {
 		if d.Consumer.Plugin != "" || users[d.Name].Sender != nil {
 			list = append(list, d)
@@ -54,9 +54,9 @@ func streamers(sessions []activity.Session) map[string]activity.Session {
 	return bySlot
 }
 
-func pluginOf(slot catalog.Desc) string { return cmp.Or(slot.Consumer.Plugin, logical.PgOutput) }
+func pluginOf(slot state.Desc) string { return cmp.Or(slot.Consumer.Plugin, logical.PgOutput) }
 
-func (m *Manager) describe(ctx context.Context, d catalog.Desc) pgcatalog.Slot {
+func (m *Manager) describe(ctx context.Context, d state.Desc) pgcatalog.Slot {
 	ctx, cancel := context.WithTimeout(ctx, statusPatience)
 	defer cancel()
 	slot := pgcatalog.Slot{Name: d.Name, Plugin: pluginOf(d)}

@@ -17,8 +17,8 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/activity"
@@ -87,9 +87,9 @@ func (m *Manager) consumers() consumer.Service {
 }
 
 // fresh returns the catalog with all changes up to now, and the session's role, if that may use slots.
-func (m *Manager) fresh(ctx context.Context) (*catalog.Snapshot, *rights.Actor, error) {
-	var now *catalog.Snapshot
-	err := within(ctx, catalog.Desc{ID: replication.SystemStream}, func(ctx context.Context) (err error) {
+func (m *Manager) fresh(ctx context.Context) (*state.Snapshot, *rights.Actor, error) {
+	var now *state.Snapshot
+	err := within(ctx, state.Desc{ID: replication.SystemStream}, func(ctx context.Context) (err error) {
 		now, err = m.Cluster.Catalog.Refresh(ctx)
 		return err
 	})
@@ -101,7 +101,7 @@ func (m *Manager) fresh(ctx context.Context) (*catalog.Snapshot, *rights.Actor, 
 }
 
 // within calls what needs a majority of the replicas of d, and does not wait longer than patience.
-func within(ctx context.Context, d catalog.Desc, call func(context.Context) error) error {
+func within(ctx context.Context, d state.Desc, call func(context.Context) error) error {
 	bounded, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
 	err := call(bounded)
@@ -130,7 +130,7 @@ func (m *Manager) Create(ctx context.Context, c logical.CreateSlot) error {
 		return m.createTemporary(c)
 	}
 	req := consumer.CreateRequest{
-		CreateRequest: catalog.CreateRequest{Name: c.Slot, Owner: actor.Role.OID, Lease: lease},
+		CreateRequest: state.CreateRequest{Name: c.Slot, Owner: actor.Role.OID, Lease: lease},
 		Hold:          true, Plugin: c.Plugin,
 	}
 	if stream, exists := now.StreamByID(checked); checked != 0 && exists && mayRead(actor, stream) == nil {
@@ -183,7 +183,7 @@ func (m *Manager) Drop(ctx context.Context, c logical.DropSlot) error {
 	case !isLost(err): // nobody can use a lost slot
 		return describe(d.Name, err)
 	}
-	return describe(d.Name, m.Cluster.Catalog.DropConsumer(ctx, d.Name, func(now catalog.Desc) error {
+	return describe(d.Name, m.Cluster.Catalog.DropConsumer(ctx, d.Name, func(now state.Desc) error {
 		if now.ID != d.ID {
 			return errNoSlot(d.Name)
 		}
@@ -201,10 +201,10 @@ func (m *Manager) Check(ctx context.Context, name string) error {
 }
 
 // find returns the consumer that is a slot, if the session may use it.
-func (m *Manager) find(ctx context.Context, name string) (catalog.Desc, error) {
+func (m *Manager) find(ctx context.Context, name string) (state.Desc, error) {
 	now, actor, err := m.fresh(ctx)
 	if err != nil {
-		return catalog.Desc{}, err
+		return state.Desc{}, err
 	}
 	d, exists := now.Consumer(name)
 	if !exists || !sees(actor, now, d) {
@@ -220,7 +220,7 @@ const (
 )
 
 // claim claims the consumer of a slot. If that is active, it fails with KindHeld, or waits.
-func (m *Manager) claim(ctx context.Context, d catalog.Desc, wait bool) (reader *consumer.Reader, err error) {
+func (m *Manager) claim(ctx context.Context, d state.Desc, wait bool) (reader *consumer.Reader, err error) {
 	req := engine.ClaimRequest{Mode: engine.NoWait, Writer: m.Session.Name()}
 	for began := time.Now(); ; {
 		err = within(ctx, d, func(ctx context.Context) (err error) {

@@ -5,7 +5,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
@@ -28,10 +28,10 @@ func (m *Manager) CheckPublications(ctx context.Context, names []string) error {
 }
 
 // publication returns a stream, if the session may read it.
-func (m *Manager) publication(ctx context.Context, name string) (catalog.Desc, error) {
+func (m *Manager) publication(ctx context.Context, name string) (state.Desc, error) {
 	now, actor, err := m.fresh(ctx)
 	if err != nil {
-		return catalog.Desc{}, err
+		return state.Desc{}, err
 	}
 	d, exists := now.Stream(name)
 	if !exists || !seesStream(actor, d) {
@@ -43,7 +43,7 @@ func (m *Manager) publication(ctx context.Context, name string) (catalog.Desc, e
 // refillWarning returns a warning if a subscription that looks up a stream may be about to fill its table a second
 // time, or nil. It gives its name, which is usually that of its slot too. But another subscription may have the same
 // name, and the table may have been emptied, so this cannot be an error.
-func (m *Manager) refillWarning(ctx context.Context, stream catalog.Desc) *pgerror.Error {
+func (m *Manager) refillWarning(ctx context.Context, stream state.Desc) *pgerror.Error {
 	if !m.Session.IsSubscription() {
 		return nil
 	}

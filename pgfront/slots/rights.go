@@ -3,14 +3,14 @@ package slots
 import (
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
 // replicator returns the role, if it may use slots.
-func (who Identity) replicator(now *catalog.Snapshot) (*rights.Actor, error) {
+func (who Identity) replicator(now *state.Snapshot) (*rights.Actor, error) {
 	actor, err := who(now.Rights())
 	if err == nil && !actor.Replicates() {
 		err = pgerror.Newf(pgerrcode.InsufficientPrivilege,
@@ -20,11 +20,11 @@ func (who Identity) replicator(now *catalog.Snapshot) (*rights.Actor, error) {
 	return actor, err
 }
 
-func seesStream(actor *rights.Actor, stream catalog.Desc) bool {
+func seesStream(actor *rights.Actor, stream state.Desc) bool {
 	return actor.SeesStream(&stream.Access) && actor.MaySchema(rights.Usage)
 }
 
-func mayRead(actor *rights.Actor, stream catalog.Desc) error {
+func mayRead(actor *rights.Actor, stream state.Desc) error {
 	switch {
 	case !actor.MaySchema(rights.Usage):
 		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for schema public").
@@ -38,7 +38,7 @@ func mayRead(actor *rights.Actor, stream catalog.Desc) error {
 
 // mayBind returns an error unless the owner of a slot may read a stream. Otherwise another role could make it useless
 // to its owner.
-func mayBind(now *catalog.Snapshot, slot, stream catalog.Desc) error {
+func mayBind(now *state.Snapshot, slot, stream state.Desc) error {
 	if owner, ok := now.Rights().Actor(slot.Access.Owner); ok && mayRead(owner, stream) == nil {
 		return nil
 	}
@@ -48,14 +48,14 @@ func mayBind(now *catalog.Snapshot, slot, stream catalog.Desc) error {
 }
 
 // sees reports whether a role may know of a slot: its own, one without a stream, or one of a stream that it sees.
-func sees(actor *rights.Actor, now *catalog.Snapshot, slot catalog.Desc) bool {
+func sees(actor *rights.Actor, now *state.Snapshot, slot state.Desc) bool {
 	stream, bound := now.StreamByID(slot.Consumer.Stream)
 	return actor.Owns(&slot.Access) || !bound || seesStream(actor, stream)
 }
 
 // mayUse returns an error unless a role with REPLICATION may move or drop a slot. As in PostgreSQL, that need not be its
 // own. A consumer of CREATE CONSUMER serves as a slot only for its owner.
-func mayUse(actor *rights.Actor, now *catalog.Snapshot, slot catalog.Desc) error {
+func mayUse(actor *rights.Actor, now *state.Snapshot, slot state.Desc) error {
 	switch stream, bound := now.StreamByID(slot.Consumer.Stream); {
 	case actor.Owns(&slot.Access):
 		return nil
@@ -68,7 +68,7 @@ func mayUse(actor *rights.Actor, now *catalog.Snapshot, slot catalog.Desc) error
 }
 
 // hideTrim replaces the error about a lost slot, which tells where its stream begins, if the role cannot see that stream.
-func (who Identity) hideTrim(now *catalog.Snapshot, slot catalog.Desc, err error) error {
+func (who Identity) hideTrim(now *state.Snapshot, slot state.Desc, err error) error {
 	if engine.KindOf(err) != engine.KindTrimmed {
 		return err
 	}

@@ -6,7 +6,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/logical"
@@ -121,7 +121,7 @@ func (c *cursor) start(ctx context.Context, after replication.EntryID) error {
 	if err := mayBind(known.Snapshot(), c.reader.Log(), c.stream); err != nil {
 		return err
 	}
-	at := catalog.Position{Entry: after, Recovered: history.Recovered}
+	at := state.Position{Entry: after, Recovered: history.Recovered}
 	_, err := known.StartConsumer(ctx, c.reader.Log(), c.stream.ID, at)
 	return err
 }

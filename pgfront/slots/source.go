@@ -4,7 +4,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -18,8 +18,8 @@ type source struct {
 	*cursor
 	scan    engine.Scanner
 	page    []replication.Entry
-	checked *catalog.Snapshot // the last one in which the stream could be sent
-	schema  *catalog.Schema   // of table
+	checked *state.Snapshot // the last one in which the stream could be sent
+	schema  *state.Schema   // of table
 	table   *logical.Table
 }
 
@@ -54,7 +54,7 @@ func (s *source) Next(ctx context.Context) (*logical.Table, []replication.Entry,
 	err := s.adopt(s.manager.Cluster.Catalog.Snapshot())
 	// This node may get an entry before the ADD COLUMN that came first. The subscriber would lack that value for ever.
 	if err == nil && slices.ContainsFunc(s.page, s.hasUnknownColumn) {
-		var now *catalog.Snapshot
+		var now *state.Snapshot
 		if now, _, err = s.manager.fresh(ctx); err == nil {
 			err = s.adopt(now)
 		}
@@ -67,7 +67,7 @@ func (s *source) hasUnknownColumn(e replication.Entry) bool {
 }
 
 // adopt checks the stream against a catalog, and takes its columns from there.
-func (s *source) adopt(now *catalog.Snapshot) error {
+func (s *source) adopt(now *state.Snapshot) error {
 	if now == s.checked {
 		return nil
 	}
@@ -81,7 +81,7 @@ func (s *source) adopt(now *catalog.Snapshot) error {
 	return nil
 }
 
-func newTable(d catalog.Desc, oid datum.OID) *logical.Table {
+func newTable(d state.Desc, oid datum.OID) *logical.Table {
 	t := &logical.Table{OID: oid, Name: d.Name}
 	for _, c := range relation.StreamDesc(d.Name, oid, rowcodec.Columns(d.Schema)...).Columns {
 		t.Columns = append(t.Columns, logical.Column{Name: c.Name, Type: c.Type, Typmod: c.Typmod()})

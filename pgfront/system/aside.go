@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
@@ -47,7 +47,7 @@ func (w *schema) listAside(ctx context.Context, l listing) (rows [][]query.Value
 
 // asideRow describes a copy. It does not try to catch up, so missing and lag are null: checks for members that are
 // behind do not find it.
-func asideRow(d catalog.Desc, node string, c engine.Copy) []query.Value {
+func asideRow(d state.Desc, node string, c engine.Copy) []query.Value {
 	state := "former"
 	switch {
 	case c.Void || d.Config.Number == 0:

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -21,8 +21,8 @@ type streamTable struct {
 
 // listing says what a query wants to know of streams.
 type listing struct {
-	snapshot *catalog.Snapshot
-	streams  []catalog.Desc
+	snapshot *state.Snapshot
+	streams  []state.Desc
 	names    []query.Value // the names that the query asks for; nil: all
 	columns  []bool        // as in relation.ScanSpec
 }
@@ -61,7 +61,7 @@ func (t *streamTable) Scan(ctx context.Context, spec relation.ScanSpec) (relatio
 	l.names = append([]query.Value{}, spec.Keys[0].Values...)
 	l.streams = visible(t.session, streamsNamed(snapshot, l.names))
 	if t.desc.ByName {
-		slices.SortFunc(l.streams, func(a, b catalog.Desc) int { return strings.Compare(a.Name, b.Name) })
+		slices.SortFunc(l.streams, func(a, b state.Desc) int { return strings.Compare(a.Name, b.Name) })
 	}
 	rows, err := t.list(ctx, l)
 	return relation.RowsOf(rows...), err
@@ -110,8 +110,8 @@ func (p *pagedRows) Next(ctx context.Context) bool {
 
 func (p *pagedRows) Err() error { return p.err }
 
-func streamsNamed(snapshot *catalog.Snapshot, names []query.Value) []catalog.Desc {
-	var list []catalog.Desc
+func streamsNamed(snapshot *state.Snapshot, names []query.Value) []state.Desc {
+	var list []state.Desc
 	found := map[string]bool{}
 	for _, name := range names {
 		if desc, ok := snapshot.Stream(name.Str()); ok && !found[desc.Name] {
@@ -123,6 +123,6 @@ func streamsNamed(snapshot *catalog.Snapshot, names []query.Value) []catalog.Des
 }
 
 // visible returns those streams of a list that the session may know of. The list is changed.
-func visible(s Session, list []catalog.Desc) []catalog.Desc {
-	return slices.DeleteFunc(list, func(d catalog.Desc) bool { return !s.Sees(&d) })
+func visible(s Session, list []state.Desc) []state.Desc {
+	return slices.DeleteFunc(list, func(d state.Desc) bool { return !s.Sees(&d) })
 }

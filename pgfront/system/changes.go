@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -41,17 +41,17 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 		return nil, err
 	}
 	system, searches := snapshot.Searching()
-	recovers := func(d catalog.Desc) bool { return d.IsRecovering() || searches && d.ID == system.ID }
+	recovers := func(d state.Desc) bool { return d.IsRecovering() || searches && d.ID == system.ID }
 	waiting := slices.DeleteFunc(w.cluster.Catalog.Waiting(snapshot), recovers)
 	waits := make(map[replication.StreamID]bool, len(waiting))
 	for _, d := range waiting {
 		waits[d.ID] = true
 	}
 	// A stream has one row: the next change includes what is left of the last one.
-	filling := slices.DeleteFunc(snapshot.Backfilling(), func(d catalog.Desc) bool { return waits[d.ID] })
+	filling := slices.DeleteFunc(snapshot.Backfilling(), func(d state.Desc) bool { return waits[d.ID] })
 	moving := slices.Concat(snapshot.Moving(), filling)
 	if searches {
-		moving = slices.Insert(slices.DeleteFunc(moving, func(d catalog.Desc) bool { return d.ID == system.ID }), 0, system)
+		moving = slices.Insert(slices.DeleteFunc(moving, func(d state.Desc) bool { return d.ID == system.ID }), 0, system)
 	}
 	changes := len(moving) + len(waiting)
 	moving = visible(w.session, moving)
@@ -59,7 +59,7 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	if len(all) < changes { // operators take an empty result to mean that the next node may go
 		w.session.Warn(errUnseenChanges)
 	}
-	if snapshot.ClusterVersion() < catalog.Version6 {
+	if snapshot.ClusterVersion() < state.Version6 {
 		w.session.Warn(errUnrecordedChanges)
 	}
 	rows := make([][]query.Value, len(all))
@@ -72,7 +72,7 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	})
 }
 
-func (w *schema) changeRow(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc, waits bool) []query.Value {
+func (w *schema) changeRow(ctx context.Context, snapshot *state.Snapshot, d state.Desc, waits bool) []query.Value {
 	c := w.cluster.CopiesOf(ctx, d, cluster.AnyNode)
 	missing, silent := uint64(0), ""
 	for _, m := range d.Config.Members {
@@ -105,7 +105,7 @@ func (w *schema) changeRow(ctx context.Context, snapshot *catalog.Snapshot, d ca
 
 // handoverRow shows a stream that has its new members, which may not be complete yet, or that is being recovered. Its
 // old members are all nodes whose copies count.
-func (w *schema) handoverRow(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc) []query.Value {
+func (w *schema) handoverRow(ctx context.Context, snapshot *state.Snapshot, d state.Desc) []query.Value {
 	sources := snapshot.Sources(d)
 	old := datum.TextArray(cluster.NodeNames(snapshot, slices.Concat(d.Config.Nodes(), sources.Former, sources.Lost)))
 	if d.IsRecovering() {
@@ -127,7 +127,7 @@ func (w *schema) handoverRow(ctx context.Context, snapshot *catalog.Snapshot, d 
 }
 
 // hasSources reports whether other copies may still fill the gaps of d's members, so that a trim would be premature.
-func (w *schema) hasSources(snapshot *catalog.Snapshot, d catalog.Desc) bool {
+func (w *schema) hasSources(snapshot *state.Snapshot, d state.Desc) bool {
 	sources := snapshot.Sources(d)
 	return len(sources.Former) > 0 || slices.ContainsFunc(sources.Lost, w.cluster.Alive)
 }

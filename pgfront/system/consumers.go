@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -52,20 +52,20 @@ func (t consumerTable) Scan(ctx context.Context, spec relation.ScanSpec) (relati
 }
 
 // consumersFor lists the consumers that may have some keys, in the order of their names.
-func consumersFor(snapshot *catalog.Snapshot, keys []relation.IndexKey) (list []catalog.Desc) {
+func consumersFor(snapshot *state.Snapshot, keys []relation.IndexKey) (list []state.Desc) {
 	if len(keys) == 0 {
 		return slices.Collect(snapshot.Consumers())
 	}
 	key := slices.MinFunc(keys, func(a, b relation.IndexKey) int { return a.Column - b.Column })
 	for _, name := range key.Values {
-		if d, ok := snapshot.Find(catalog.Ref{Name: name.Str(), Consumer: key.Column == consumerName}); ok && d.Consumer != nil {
+		if d, ok := snapshot.Find(state.Ref{Name: name.Str(), Consumer: key.Column == consumerName}); ok && d.Consumer != nil {
 			list = append(list, d)
 		} else if ok {
 			list = slices.AppendSeq(list, snapshot.ConsumersOf(d.ID))
 		}
 	}
-	slices.SortFunc(list, func(a, b catalog.Desc) int { return strings.Compare(a.Name, b.Name) })
-	return slices.CompactFunc(list, func(a, b catalog.Desc) bool { return a.ID == b.ID })
+	slices.SortFunc(list, func(a, b state.Desc) int { return strings.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(list, func(a, b state.Desc) bool { return a.ID == b.ID })
 }
 
 // listConsumers lists consumers. One whose replicas do not answer in time is shown as unavailable.
@@ -115,7 +115,7 @@ func (w *schema) refreshStreams(ctx context.Context, l listing) {
 }
 
 // consumerRow has what the catalog says of a consumer.
-func (w *schema) consumerRow(snapshot *catalog.Snapshot, d catalog.Desc) []query.Value {
+func (w *schema) consumerRow(snapshot *state.Snapshot, d state.Desc) []query.Value {
 	name, id, owner, start, former := datum.Null, datum.Null, datum.Null, datum.Null, datum.Null
 	if stream, ok := snapshot.StreamByID(d.Consumer.Stream); ok && w.session.Sees(&stream) {
 		name, id = datum.String(stream.Name), number(stream.ID)
@@ -134,14 +134,14 @@ func (w *schema) consumerRow(snapshot *catalog.Snapshot, d catalog.Desc) []query
 	}
 }
 
-func (w *schema) addReader(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc, row []query.Value) {
+func (w *schema) addReader(ctx context.Context, snapshot *state.Snapshot, d state.Desc, row []query.Value) {
 	if reader, ok := w.cluster.Engine.CurrentWriter(ctx, d.ID, d.Config); ok {
 		row[consumerReader], row[consumerState] = datum.String(reader.Name), datum.String("active")
 		row[consumerTerm], row[consumerNode] = number(reader.Term), datum.String(cluster.NodeName(snapshot, reader.Node))
 	}
 }
 
-func (w *schema) addPosition(ctx context.Context, d catalog.Desc, row []query.Value) {
+func (w *schema) addPosition(ctx context.Context, d state.Desc, row []query.Value) {
 	if d.Consumer.Stream == 0 {
 		row[consumerState] = datum.String("unbound")
 		return

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -27,7 +27,7 @@ func (w *schema) listMetrics(ctx context.Context) (rows [][]query.Value, err err
 		return nil, err
 	}
 	snapshot := w.cluster.Catalog.Snapshot()
-	dropped := func(n catalog.Node) bool { return snapshot.StateOf(n.ID) == catalog.NodeDropped }
+	dropped := func(n state.Node) bool { return snapshot.StateOf(n.ID) == state.NodeDropped }
 	for _, n := range w.cluster.History.Of(ctx, slices.DeleteFunc(snapshot.Nodes(), dropped)) {
 		if ctx.Err() != nil {
 			return nil, ctx.Err()

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
@@ -24,11 +24,11 @@ type Session interface {
 	// Actor is the role in whose name the session acts.
 	Actor() (*rights.Actor, error)
 	// Sees reports whether the session may know of a stream.
-	Sees(*catalog.Desc) bool
+	Sees(*state.Desc) bool
 	// FreshCatalog returns the catalog with all changes up to now, or an error.
-	FreshCatalog(context.Context) (*catalog.Snapshot, error)
+	FreshCatalog(context.Context) (*state.Snapshot, error)
 	// KnownCatalog falls back to what this node knows, and warns the client of that.
-	KnownCatalog(context.Context) (*catalog.Snapshot, error)
+	KnownCatalog(context.Context) (*state.Snapshot, error)
 	Settings() []settings.Shown
 	// Sessions lists the sessions of this node.
 	Sessions() []activity.Session
@@ -129,7 +129,7 @@ func (w *schema) listNodes(ctx context.Context) ([][]query.Value, error) {
 }
 
 // nodeState is the state of a node, or "drained" when the cluster needs nothing that it has.
-func nodeState(snapshot *catalog.Snapshot, id replication.NodeID) string {
+func nodeState(snapshot *state.Snapshot, id replication.NodeID) string {
 	if snapshot.Drained(id) {
 		return "drained"
 	}
@@ -186,7 +186,7 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 }
 
 // keyOf is the name of a stream's key column; null if it has none.
-func keyOf(d catalog.Desc) query.Value {
+func keyOf(d state.Desc) query.Value {
 	if key, ok := d.Schema.KeyIndex(); ok {
 		return datum.String(d.Schema.Columns[key].Name)
 	}
@@ -194,7 +194,7 @@ func keyOf(d catalog.Desc) query.Value {
 }
 
 // keyConstraintOf is UNIQUE or PRIMARY KEY; null if a stream's key is not unique.
-func keyConstraintOf(d catalog.Desc) query.Value {
+func keyConstraintOf(d state.Desc) query.Value {
 	if d.Schema.IsUnique() {
 		return datum.String(string(d.Schema.Unique))
 	}
@@ -202,7 +202,7 @@ func keyConstraintOf(d catalog.Desc) query.Value {
 }
 
 // writersOf is the option writers.
-func writersOf(d catalog.Desc) query.Value {
+func writersOf(d state.Desc) query.Value {
 	if d.Shared {
 		return datum.String("any")
 	}
@@ -210,7 +210,7 @@ func writersOf(d catalog.Desc) query.Value {
 }
 
 // recoveryPoints lists for each recovery the last entry that it has surely kept.
-func recoveryPoints(d catalog.Desc) query.Value {
+func recoveryPoints(d state.Desc) query.Value {
 	points := make([]query.Value, len(d.Rewinds))
 	for i, r := range d.Rewinds {
 		points[i] = number(r.Kept)
@@ -219,7 +219,7 @@ func recoveryPoints(d catalog.Desc) query.Value {
 }
 
 // sequencerOf is the node that holds the lease of a shared stream; null if none is found.
-func (w *schema) sequencerOf(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc) query.Value {
+func (w *schema) sequencerOf(ctx context.Context, snapshot *state.Snapshot, d state.Desc) query.Value {
 	if !d.Shared {
 		return datum.Null
 	}
@@ -232,7 +232,7 @@ func (w *schema) sequencerOf(ctx context.Context, snapshot *catalog.Snapshot, d 
 }
 
 // regionsOf is where the replicas of a stream may be; null if that is everywhere.
-func regionsOf(d catalog.Desc) query.Value {
+func regionsOf(d state.Desc) query.Value {
 	if len(d.Regions) == 0 {
 		return datum.Null
 	}
@@ -241,12 +241,12 @@ func regionsOf(d catalog.Desc) query.Value {
 
 // statusOf is how the replicas of one stream stand.
 type statusOf struct {
-	desc     catalog.Desc
+	desc     state.Desc
 	replicas []engine.ReplicaStatus
 }
 
 // statuses asks the members of some streams.
-func (w *schema) statuses(ctx context.Context, descs []catalog.Desc) ([]statusOf, error) {
+func (w *schema) statuses(ctx context.Context, descs []state.Desc) ([]statusOf, error) {
 	list := make([]statusOf, len(descs))
 	errs := make([]error, len(descs))
 	err := cluster.InParallel(ctx, len(descs), func(i int) {

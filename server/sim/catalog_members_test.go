@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -37,7 +37,7 @@ func TestMemberMissesWholeMoveOfCatalog(t *testing.T) {
 		s.join(4)
 		s.crash(3)
 		s.host(3).loseDisk()
-		_, err := s.on(1).catalog.ChangeNode(s.Context(), "n3", catalog.NodeDropped, true)
+		_, err := s.on(1).catalog.ChangeNode(s.Context(), "n3", state.NodeDropped, true)
 		s.must(err)
 		s.await("the move has begun", func() bool { return s.world.newest().System().Old != nil })
 		if s.on(4).engine.Hosts(replication.SystemStream) {

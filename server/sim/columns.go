@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
 )
@@ -19,15 +20,15 @@ const (
 )
 
 // schema returns the columns of a new stream.
-func (w *world) schema() *catalog.Schema {
+func (w *world) schema() *state.Schema {
 	if !w.weights.keyed {
 		return nil
 	}
-	return &catalog.Schema{Key: 1 + keyColumn, Columns: []catalog.Column{{Name: "key", NotNull: true}, {Name: "payload"}}}
+	return &state.Schema{Key: 1 + keyColumn, Columns: []state.Column{{Name: "key", NotNull: true}, {Name: "payload"}}}
 }
 
 // rowsOf returns the entries of payloads in a stream with a schema. The value of an added column is its tag.
-func rowsOf(schema *catalog.Schema, payloads [][]byte) (rows [][]byte) {
+func rowsOf(schema *state.Schema, payloads [][]byte) (rows [][]byte) {
 	if schema == nil {
 		return payloads
 	}
@@ -43,16 +44,16 @@ func rowsOf(schema *catalog.Schema, payloads [][]byte) (rows [][]byte) {
 	return rows
 }
 
-func tagOf(c catalog.Column) []byte { return binary.BigEndian.AppendUint32(nil, c.Tag) }
+func tagOf(c state.Column) []byte { return binary.BigEndian.AppendUint32(nil, c.Tag) }
 
 // alter adds a column, or renames the last one. The nodes must agree on the result in the end.
-func (c *keyClient) alter(ctx context.Context, s *session, d catalog.Desc) {
+func (c *keyClient) alter(ctx context.Context, s *session, d state.Desc) {
 	c.added++
 	req, name := catalog.ColumnsRequest{Name: d.Name}, fmt.Sprint("c", c.added)
 	if c.random.IntN(3) == 0 {
-		req.Rename = catalog.ColumnRename{From: d.Schema.Columns[len(d.Schema.Columns)-1].Name, To: name}
+		req.Rename = state.ColumnRename{From: d.Schema.Columns[len(d.Schema.Columns)-1].Name, To: name}
 	} else {
-		req.Add = []catalog.Column{{Name: name}}
+		req.Add = []state.Column{{Name: name}}
 	}
 	altered, err := s.catalog.AlterColumns(ctx, req)
 	c.world.tell("%s alters the columns of %s, %+v: %v", s.process, d.Name, req, err)
@@ -85,7 +86,7 @@ func (c *keyClient) checkAltered() {
 
 // checkColumns checks that a reader with the columns of d finds each value in the column that it was written for.
 // After a recovery of the catalog that need not be so: then the tags tell the reader.
-func (w *world) checkColumns(d catalog.Desc, entries []replication.Entry) {
+func (w *world) checkColumns(d state.Desc, entries []replication.Entry) {
 	if _, recovered := w.history.catalogRecovered(); recovered {
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -143,7 +144,7 @@ func (r *reader) create() {
 	}
 }
 
-func (r *reader) restart(d catalog.Desc, from replication.EntryID) {
+func (r *reader) restart(d state.Desc, from replication.EntryID) {
 	ctx, cancel := r.statement()
 	defer cancel()
 	now, err := r.service.Restart(ctx, d, from)
@@ -161,13 +162,13 @@ func (r *reader) drop() {
 func (r *reader) move() {
 	ctx, cancel := r.statement()
 	defer cancel()
-	to := catalog.Placement{Members: r.members()}
+	to := state.Placement{Members: r.members()}
 	_, err := r.session.catalog.AlterStream(ctx, catalog.AlterRequest{Name: r.name, Consumer: true, Place: &to})
 	r.told(err, "move to %v", to.Members)
 }
 
 // look asks for the position, as walle.consumers and retention do.
-func (r *reader) look(d catalog.Desc) {
+func (r *reader) look(d state.Desc) {
 	ctx, cancel := r.statement()
 	defer cancel()
 	began := r.world.now()
@@ -265,7 +266,7 @@ func (r *reader) ack(held *consumer.Reader, n replication.EntryID) error {
 // the time to go wrong first.
 func (w *world) healConsumers() {
 	all := slices.Collect(w.newest().Consumers())
-	if !w.weights.unlimited && slices.ContainsFunc(all, func(d catalog.Desc) bool { return d.Consumer.Hold }) {
+	if !w.weights.unlimited && slices.ContainsFunc(all, func(d state.Desc) bool { return d.Consumer.Hold }) {
 		time.Sleep(maxAge + retainEvery)
 	}
 	r := &reader{client: client{world: w, random: w.chance(forConsumers), patient: true}, eager: true}
@@ -335,7 +336,7 @@ func (o *operator) rewind() {
 
 // readAhead lets a new consumer process entries that a recovery is about to lose. It returns a function that issues their
 // ids again, and only then acknowledges them. Chance hardly ever keeps a reader for so long.
-func (o *operator) readAhead(d catalog.Desc) (acknowledge func()) {
+func (o *operator) readAhead(d state.Desc) (acknowledge func()) {
 	w, processes := o.world, o.world.processes()
 	i := slices.IndexFunc(processes, func(p *process) bool { return !d.Config.Has(p.host.self.ID) })
 	if madeBy(d) == 0 || i < 0 || !processes[i].connect() {

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -103,7 +103,7 @@ func (r *record) withDamaged(holders []*host, deleting *host) []*host {
 }
 
 // byTime returns where TRIM STREAM … BEFORE trims to, for the time of entry id. That must not be beyond the entry.
-func (s *session) byTime(ctx context.Context, d catalog.Desc, id replication.EntryID) (replication.EntryID, error) {
+func (s *session) byTime(ctx context.Context, d state.Desc, id replication.EntryID) (replication.EntryID, error) {
 	w := s.process.host.world
 	at, ok := w.ledger.appendedAt(d.ID, id)
 	b, err := s.engine.Bounds(ctx, d.ID, d.Config)

@@ -6,7 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -14,12 +14,12 @@ import (
 // A replica has lost its first entries, and does not know it yet. Neither retention nor a trim by time may take them
 // for old ones, and retention must still trim them once they are.
 func TestTrimsByTimeMeetHole(t *testing.T) {
-	for name, meet := range map[string]func(context.Context, *session, catalog.Desc) error{
-		"retention": func(context.Context, *session, catalog.Desc) error {
+	for name, meet := range map[string]func(context.Context, *session, state.Desc) error{
+		"retention": func(context.Context, *session, state.Desc) error {
 			time.Sleep(2 * retainEvery)
 			return nil
 		},
-		"TRIM BEFORE": func(ctx context.Context, s *session, d catalog.Desc) error {
+		"TRIM BEFORE": func(ctx context.Context, s *session, d state.Desc) error {
 			_, err := s.trim(ctx, d.Name, 2)
 			return err
 		},
@@ -32,7 +32,7 @@ func TestTrimsByTimeMeetHole(t *testing.T) {
 				defer shut()
 				s, w := sessions[0], sessions[0].process.host.world
 				time.Sleep(scrubEvery * 6 / 10) // the first round is over
-				d := appendOneByOne(t, s, catalog.Retention{Age: maxAge}, 6)
+				d := appendOneByOne(t, s, state.Retention{Age: maxAge}, 6)
 				if !s.process.disk.lose(d.ID, 1, 4) {
 					t.Fatal("the entries are not on all disks")
 				}
@@ -53,8 +53,8 @@ func TestTrimsByTimeMeetHole(t *testing.T) {
 }
 
 // appendOneByOne creates a stream with n entries, each of which has a time of its own.
-func appendOneByOne(t *testing.T, s *session, r catalog.Retention, n replication.EntryID) catalog.Desc {
-	d, _, err := s.catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: "s", Retention: r, Lease: time.Minute})
+func appendOneByOne(t *testing.T, s *session, r state.Retention, n replication.EntryID) state.Desc {
+	d, _, err := s.catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Retention: r, Lease: time.Minute})
 	if err == nil {
 		_, _, err = s.claim(t.Context(), d.Name, engine.Wait)
 	}

@@ -5,7 +5,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -15,7 +15,7 @@ import (
 type trimmedRead struct {
 	t        *testing.T
 	near     consumer.Service // of a member
-	stream   catalog.Desc
+	stream   state.Desc
 	delivery *consumer.Delivery
 }
 
@@ -51,7 +51,7 @@ func newTrimmedRead(t *testing.T, member, far *session) *trimmedRead {
 	load.run(10 * time.Millisecond)
 	time.Sleep(time.Second)
 	r.stream, _ = member.catalog.Snapshot().Stream("s")
-	_, _, err := r.near.Create(t.Context(), consumer.CreateRequest{CreateRequest: catalog.CreateRequest{Name: "c"}, Stream: r.stream})
+	_, _, err := r.near.Create(t.Context(), consumer.CreateRequest{CreateRequest: state.CreateRequest{Name: "c"}, Stream: r.stream})
 	r.must(err)
 	held, err := consumer.Service{Catalog: far.catalog, Engine: far.engine}.Claim(t.Context(), "c", engine.ClaimRequest{Mode: engine.Wait})
 	r.must(err)

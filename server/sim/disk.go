@@ -22,27 +22,27 @@ type disk struct {
 	mu       sync.Mutex // guards the rest
 	records  map[string][]byte
 	dropped  map[replication.StreamID]replication.ConfigNumber // streams whose replicas were deleted, and their configurations
-	states   []state                                           // since the last sync, which made the first one durable
+	states   []diskImage                                       // since the last sync, which made the first one durable
 	changes  int                                               // number of changes up to the last of states
 	detached bool                                              // its process has ended: further changes have no effect
 	ready    time.Time                                         // when the last sync ends
 }
 
-// state is the content of a disk after one of its changes. It is immutable.
-type state struct {
+// diskImage is the content of a disk after one of its changes. It is immutable.
+type diskImage struct {
 	streams *memstore.Store
 	records map[string][]byte
 	dropped map[replication.StreamID]replication.ConfigNumber
 }
 
 // newDisk returns a disk with the content of s.
-func newDisk(h *host, s state) *disk {
+func newDisk(h *host, s diskImage) *disk {
 	h.world.ledger.mount(h, s.streams)
-	return &disk{Store: s.streams.Clone(), host: h, records: s.records, dropped: s.dropped, states: []state{s}}
+	return &disk{Store: s.streams.Clone(), host: h, records: s.records, dropped: s.dropped, states: []diskImage{s}}
 }
 
 // crash returns what the next process finds if this one crashes.
-func (d *disk) crash(r *rand.Rand) state {
+func (d *disk) crash(r *rand.Rand) diskImage {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.detached = true
@@ -50,7 +50,7 @@ func (d *disk) crash(r *rand.Rand) state {
 }
 
 // last returns what the next process finds if this one closes cleanly.
-func (d *disk) last() state {
+func (d *disk) last() diskImage {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.detached = true
@@ -60,7 +60,7 @@ func (d *disk) last() state {
 // changedLocked records the state after a change. The change is durable once the returned
 // pending has been waited for. writes is nil if the change is not one of Apply.
 func (d *disk) changedLocked(writes []replication.Write) *pending {
-	d.states = append(d.states, state{streams: d.Store.Clone(), records: d.records, dropped: d.dropped})
+	d.states = append(d.states, diskImage{streams: d.Store.Clone(), records: d.records, dropped: d.dropped})
 	if !d.detached {
 		d.host.world.ledger.changed(d.host, d.states[len(d.states)-1].streams, writes)
 	}

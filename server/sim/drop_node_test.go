@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 )
 
@@ -13,7 +14,7 @@ func TestDroppedNodeGetsReplica(t *testing.T) {
 	stageScene(t, calm(6, equal), func(s *scene) {
 		mend := s.deafen(2, 6) // the statement waits for the list of n6's void copies
 		dropped := s.world.calls.start("DROP NODE", func() {
-			if _, err := s.on(2).catalog.ChangeNode(s.Context(), "n6", catalog.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
+			if _, err := s.on(2).catalog.ChangeNode(s.Context(), "n6", state.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
 				s.Errorf("DROP NODE: %v. The node has the only replica of a stream", err)
 			}
 		})
@@ -37,7 +38,7 @@ func TestOperatorKeepsRefusedNode(t *testing.T) {
 		s.start(5)
 		s.recoverFrom(5)
 		o := s.operator()
-		o.setState(s.host(7), catalog.NodeDraining)
+		o.setState(s.host(7), state.NodeDraining)
 		s.start(7)
 		s.await("n7 is drained", func() bool { return s.world.newest().Drained(s.host(7).self.ID) && caughtUp(s.on(7).catalog) })
 		dropped := make(chan bool, 1)
@@ -54,7 +55,7 @@ func TestOperatorKeepsRefusedNode(t *testing.T) {
 func TestNodeHearsOfOwnDrop(t *testing.T) {
 	stageScene(t, calm(6, equal), func(s *scene) {
 		o, h := s.operator(), s.host(6)
-		o.setState(h, catalog.NodeDraining)
+		o.setState(h, state.NodeDraining)
 		p := h.running()
 		s.world.calls.start("the operator", func() { o.remove(h) })
 		s.await("the operator has asked for the DROP", h.leaving.Load)

@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -48,7 +48,7 @@ func TestCatalogOutlivesWriter(t *testing.T) {
 				}
 				defer loss.lose(sessions[writer].process.host)()
 				lost := time.Now()
-				if _, _, err := sessions[(writer+1)%5].catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: "s"}); err != nil {
+				if _, _, err := sessions[(writer+1)%5].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s"}); err != nil {
 					t.Fatal(err)
 				}
 				if took := time.Since(lost); took > loss.most {
@@ -69,7 +69,7 @@ func TestManyWaitForDeadWriter(t *testing.T) {
 			sessions, shut := apart(seed, 5, equal)
 			defer shut()
 			writer := sessions[0]
-			_, _, err := writer.catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: "s", Replicas: 3, Lease: lease})
+			_, _, err := writer.catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Replicas: 3, Lease: lease})
 			if err == nil {
 				_, _, err = writer.claim(t.Context(), "s", engine.Wait)
 			}
@@ -103,7 +103,7 @@ func TestDeafWriterLosesStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := far(4)
 		defer shut()
-		_, _, err := sessions[3].catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Lease: time.Second})
+		_, _, err := sessions[3].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Lease: time.Second})
 		if err == nil {
 			_, _, err = sessions[3].claim(t.Context(), "s", engine.Wait)
 		}
@@ -128,7 +128,7 @@ func TestDeafClaimGivesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := far(4)
 		defer shut()
-		_, _, err := sessions[0].catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Lease: time.Second})
+		_, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Lease: time.Second})
 		if err == nil {
 			_, _, err = sessions[0].claim(t.Context(), "s", engine.Wait)
 		}
@@ -165,7 +165,7 @@ func TestFarNodeFollowsCatalog(t *testing.T) {
 		sessions, shut := far(7) // n6 and n7 have no replica of the catalog
 		defer shut()
 		for range 3 {
-			if _, _, err := sessions[0].catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: fmt.Sprint("s", time.Now().UnixMicro())}); err != nil {
+			if _, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: fmt.Sprint("s", time.Now().UnixMicro())}); err != nil {
 				t.Fatal(err)
 			}
 			time.Sleep(10 * roundTrip)
@@ -181,7 +181,7 @@ func TestHoldersNameWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := far(4)
 		defer shut()
-		d, _, err := sessions[0].catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Lease: time.Minute})
+		d, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Lease: time.Minute})
 		if err == nil {
 			_, _, err = sessions[0].claim(t.Context(), "s", engine.Wait)
 		}
@@ -212,7 +212,7 @@ func TestFormerWriterSendsChanges(t *testing.T) {
 		defer shut()
 		create := func(node int, name string) time.Duration {
 			began := time.Now()
-			if _, _, err := sessions[node].catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: name}); err != nil {
+			if _, _, err := sessions[node].catalog.CreateStream(t.Context(), state.CreateRequest{Name: name}); err != nil {
 				t.Fatalf("n%d: %v", node+1, err)
 			}
 			return time.Since(began)

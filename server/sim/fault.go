@@ -6,7 +6,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -123,7 +123,7 @@ func stayAway(w *world, r *rand.Rand) {
 	for _, h := range w.take(r, 1) {
 		h.crash(r)
 		time.Sleep(w.weights.repair + between(r, time.Second, 5*time.Second))
-		if _, ok := w.newest().NodeByID(h.self.ID); ok && w.weights.repair > 0 && slices.ContainsFunc(w.newest().Moving(), func(d catalog.Desc) bool {
+		if _, ok := w.newest().NodeByID(h.self.ID); ok && w.weights.repair > 0 && slices.ContainsFunc(w.newest().Moving(), func(d state.Desc) bool {
 			return !slices.Contains(d.Config.Members, h.self.ID)
 		}) {
 			w.count("repair")

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 )
 
 // grant makes a role with the number of the statement, and lets it read the stream.
 func (c *client) grant() {
-	c.do(&statement{verb: grant, name: c.name}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
+	c.do(&statement{verb: grant, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		_, err := c.session.catalog.ChangeRights(ctx, rights.Bootstrap, func(e *rights.Edit) error {
 			if err := e.CreateRole(s.grantee(), rights.RoleOptions{}); err != nil {
 				return err
@@ -23,7 +23,7 @@ func (c *client) grant() {
 		if refused, ok := errors.AsType[*rights.Error](err); ok && refused.Reason == rights.NoStream {
 			err = &engine.Error{Op: "grant", Kind: engine.KindNoStream, Name: s.name, Err: err}
 		}
-		return catalog.Desc{}, err
+		return state.Desc{}, err
 	})
 }
 
@@ -31,7 +31,7 @@ func (s *statement) grantee() string { return fmt.Sprint("role", s.number) }
 
 // checkGrants compares the roles and grants at the end with what clients were told. Two statements at the same
 // time must not undo each other, and a rename or a move must not lose a grant.
-func checkGrants(statements []*statement, end *catalog.Snapshot) error {
+func checkGrants(statements []*statement, end *state.Snapshot) error {
 	granted := make(map[rights.OID]bool)
 	for d := range end.Streams() {
 		for _, item := range d.Access.ACL {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -117,7 +118,7 @@ func (c *client) use(h *host, name string) {
 }
 
 // strays lists the replicas on a disk whose streams do not exist. A recovered catalog may have lost a stream, or its DROP.
-func (p *process) strays(s *catalog.Snapshot) (found []string) {
+func (p *process) strays(s *state.Snapshot) (found []string) {
 	ids, _ := p.disk.Streams()
 	at, recovered := p.host.world.history.catalogRecovered()
 	for _, key := range ids {
@@ -142,7 +143,7 @@ func (w *world) within(d time.Duration, find func() []string) []string {
 // differ lists the differences between the nodes' catalogs, and between the catalogs and
 // the disks.
 func (w *world) differ() (found []string) {
-	var first *catalog.Snapshot
+	var first *state.Snapshot
 	for _, h := range w.living() {
 		_, c := h.running().parts()
 		now := c.Snapshot()
@@ -157,7 +158,7 @@ func (w *world) differ() (found []string) {
 	return found
 }
 
-func namesIn(s *catalog.Snapshot) (list []string) {
+func namesIn(s *state.Snapshot) (list []string) {
 	for d := range s.Streams() {
 		list = append(list, d.Name+" "+d.Lease.String())
 	}

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/keys"
@@ -24,13 +25,13 @@ import (
 type host struct {
 	world   *world
 	index   int
-	self    catalog.Node
+	self    state.Node
 	rate    float64       // speed of its clock
 	leaving atomic.Bool   // an operator has asked to drop it while it runs
 	room    atomic.Uint32 // a node.Room: that of its disk
 
 	mu     sync.Mutex    // guards the rest
-	state  state         // content of the disk, while no process runs
+	state  diskImage     // content of the disk, while no process runs
 	files  *keyFiles     // of its last process
 	up     *process      // nil while no process runs
 	lives  int           // number of its processes so far
@@ -48,9 +49,9 @@ func newHost(w *world, i int) *host {
 	name := fmt.Sprintf("n%d", i+1)
 	return &host{
 		world: w, index: i,
-		self:  catalog.Node{ID: nodeID(i), Name: name, PeerAddr: name + ":7433", SQLAddr: name + ":5432", Version: "sim", Zone: fmt.Sprint("z", i%2)},
+		self:  state.Node{ID: nodeID(i), Name: name, PeerAddr: name + ":7433", SQLAddr: name + ":5432", Version: "sim", Zone: fmt.Sprint("z", i%2)},
 		rate:  1 + w.weights.drift*(2*r.Float64()-1),
-		state: state{streams: &memstore.Store{}, records: map[string][]byte{}, dropped: map[replication.StreamID]replication.ConfigNumber{}},
+		state: diskImage{streams: &memstore.Store{}, records: map[string][]byte{}, dropped: map[replication.StreamID]replication.ConfigNumber{}},
 	}
 }
 
@@ -274,7 +275,7 @@ func (h *host) down() *process {
 }
 
 // leaveDisk sets the content of the disk for the next process.
-func (h *host) leaveDisk(s state) {
+func (h *host) leaveDisk(s diskImage) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.state = s

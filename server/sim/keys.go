@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
@@ -29,8 +29,8 @@ func (p payload) key() []byte { return []byte{byte((p.statement + p.nth) % keyCo
 type keyClient struct {
 	world   *world
 	random  *rand.Rand
-	added   int            // changes of columns so far
-	altered []catalog.Desc // their results, as far as it was told
+	added   int          // changes of columns so far
+	altered []state.Desc // their results, as far as it was told
 }
 
 func (c *keyClient) run() {
@@ -64,7 +64,7 @@ func (c *keyClient) act(p *process) {
 }
 
 // compare checks a random look-up against scans before and after it. It returns the error of any of the three.
-func (c *keyClient) compare(ctx context.Context, s *session, d catalog.Desc) error {
+func (c *keyClient) compare(ctx context.Context, s *session, d state.Desc) error {
 	recovered := s.engine.Recovered(d.ID)
 	all := engine.ReadRequest{Stream: d.ID, Config: d.Config}
 	before, err := collect(ctx, 0)(s.engine.Read(ctx, all))

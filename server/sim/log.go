@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/replication"
 )
@@ -22,7 +23,7 @@ type change struct {
 	record
 	parent   *change       // nil for the first
 	at       time.Duration // when it was appended
-	snapshot *catalog.Snapshot
+	snapshot *state.Snapshot
 	beaten   bool // another entry with its id is committed, and it is not
 }
 
@@ -47,7 +48,7 @@ func (w *world) catalogLog() (*catalogLog, error) {
 }
 
 // replay sets the snapshot of c.
-func (c *change) replay(founders []catalog.Node) (err error) {
+func (c *change) replay(founders []state.Node) (err error) {
 	w := replication.Write{Stream: replication.SystemStream, State: &replication.State{First: 1}, Commit: c.ID}
 	var chain replication.Chain
 	for _, c := range c.line() {
@@ -94,7 +95,7 @@ func (l *catalogLog) ends(at time.Duration) (ends []*change) {
 
 // stage is a stream as the catalog describes it from some time on.
 type stage struct {
-	catalog.Desc
+	state.Desc
 	at      time.Duration
 	dropped bool
 }
@@ -107,7 +108,7 @@ func (l *catalogLog) stages(recovered bool) map[replication.StreamID][]stage {
 		if c.beaten && !recovered {
 			continue
 		}
-		var before map[replication.StreamID]catalog.Desc
+		var before map[replication.StreamID]state.Desc
 		if c.parent != nil {
 			before = described(c.parent.snapshot)
 		}
@@ -128,8 +129,8 @@ func (l *catalogLog) stages(recovered bool) map[replication.StreamID][]stage {
 }
 
 // described returns all streams of a catalog, the system stream among them.
-func described(s *catalog.Snapshot) map[replication.StreamID]catalog.Desc {
-	all := map[replication.StreamID]catalog.Desc{replication.SystemStream: s.DescribeAny(replication.SystemStream)}
+func described(s *state.Snapshot) map[replication.StreamID]state.Desc {
+	all := map[replication.StreamID]state.Desc{replication.SystemStream: s.DescribeAny(replication.SystemStream)}
 	for d := range s.Logs() {
 		all[d.ID] = d
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/replication"
@@ -83,7 +84,7 @@ func idsOf(hosts []*host) (ids []replication.NodeID) {
 
 // recover is ALTER STREAM … RECOVER FROM. As the statement, it demands that exactly the named members answer, and adds the
 // former members that have a copy.
-func (s *session) recover(ctx context.Context, d catalog.Desc, named []*host) error {
+func (s *session) recover(ctx context.Context, d state.Desc, named []*host) error {
 	w := s.process.host.world
 	reports := s.engine.Reports(ctx, d.ID, d.Config)
 	answers := func(n replication.NodeID) bool { _, ok := reports[n]; return ok }
@@ -106,7 +107,7 @@ func (s *session) recover(ctx context.Context, d catalog.Desc, named []*host) er
 var errNothingLeft = errors.New("no node has a copy of the stream")
 
 // formerMembers lists the other hosts that answer, and have a copy with which a stream can go on.
-func (s *session) formerMembers(ctx context.Context, d catalog.Desc) (hosts []*host) {
+func (s *session) formerMembers(ctx context.Context, d state.Desc) (hosts []*host) {
 	snapshot := s.catalog.Snapshot()
 	others := slices.DeleteFunc(snapshot.Remaining(), func(n replication.NodeID) bool { return d.Config.Has(n) || !s.process.reaches(n) })
 	if len(others) == 0 {
@@ -134,7 +135,7 @@ func (h *host) recoverCatalog(lost []*host) error {
 	}
 	var named []replication.NodeID
 	for _, n := range s.Nodes() {
-		if s.StateOf(n.ID) != catalog.NodeDropped && (w.isLost(n.ID) || slices.Contains(lost, w.hostOf(n.ID))) {
+		if s.StateOf(n.ID) != state.NodeDropped && (w.isLost(n.ID) || slices.Contains(lost, w.hostOf(n.ID))) {
 			named = append(named, n.ID)
 		}
 	}
@@ -154,9 +155,9 @@ func (h *host) recoverCatalog(lost []*host) error {
 	if s.Version() < w.newest().Version() {
 		w.count("recovery of an old catalog")
 	}
-	var joined []catalog.Node
+	var joined []state.Node
 	for _, other := range w.living() {
-		if _, known := s.NodeByID(other.self.ID); !known && w.newest().StateOf(other.self.ID) != catalog.NodeDropped {
+		if _, known := s.NodeByID(other.self.ID); !known && w.newest().StateOf(other.self.ID) != state.NodeDropped {
 			joined = append(joined, other.self)
 		}
 	}

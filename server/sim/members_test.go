@@ -8,7 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -23,7 +23,7 @@ type load struct {
 
 func newLoad(t *testing.T, s *session) *load {
 	l := &load{t: t, session: s}
-	_, _, err := s.catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Lease: 10 * time.Second})
+	_, _, err := s.catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Lease: 10 * time.Second})
 	if err == nil {
 		_, _, err = s.claim(t.Context(), "s", engine.Wait)
 	}
@@ -49,7 +49,7 @@ func (l *load) run(d time.Duration) {
 
 // change changes the members, as n2 asks for it.
 func (l *load) change(by *session, members ...string) {
-	if _, err := by.catalog.MoveStream(l.t.Context(), "s", catalog.Placement{Members: members}); err != nil {
+	if _, err := by.catalog.MoveStream(l.t.Context(), "s", state.Placement{Members: members}); err != nil {
 		l.t.Fatal(err)
 	}
 }
@@ -168,7 +168,7 @@ func TestCatalogGrowsInCrash(t *testing.T) {
 		w.net = newNetwork(w, 3)
 		w.hosts[0].start()
 		for i := range 9 { // n1 saves the catalog, and trims its log
-			if _, _, err := newSession(w.hosts[0].running()).catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: fmt.Sprint("s", i)}); err != nil {
+			if _, _, err := newSession(w.hosts[0].running()).catalog.CreateStream(t.Context(), state.CreateRequest{Name: fmt.Sprint("s", i)}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -192,7 +192,7 @@ func TestCatalogGrowsInCrash(t *testing.T) {
 			time.Sleep(2 * time.Second)
 		}
 		for _, h := range w.hosts {
-			if _, _, err := newSession(h.running()).catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: h.self.Name}); err != nil {
+			if _, _, err := newSession(h.running()).catalog.CreateStream(t.Context(), state.CreateRequest{Name: h.self.Name}); err != nil {
 				t.Errorf("no stream can be created on %v: %v", h, err)
 			}
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -61,7 +62,7 @@ func (o *operator) insist(command func(context.Context) error) {
 }
 
 // setState is ALTER NODE, or DROP NODE with FORCE.
-func (o *operator) setState(h *host, to catalog.NodeState) {
+func (o *operator) setState(h *host, to state.NodeState) {
 	o.world.tell("the operator wants %s to be %v", h, to)
 	o.insist(func(ctx context.Context) error {
 		s, err := o.session.catalog.Refresh(ctx)
@@ -77,7 +78,7 @@ func (o *operator) drain() {
 	w := o.world
 	hosts := w.living()
 	h := hosts[o.random.IntN(len(hosts))]
-	o.setState(h, catalog.NodeDraining)
+	o.setState(h, state.NodeDraining)
 	w.count("drain")
 	left := w.within(between(o.random, time.Second, 6*time.Second), func() []string {
 		if w.newest().Drained(h.self.ID) {
@@ -86,7 +87,7 @@ func (o *operator) drain() {
 		return []string{h.String()}
 	})
 	if left != nil || o.random.IntN(3) == 0 || !h.take() || !o.remove(h) {
-		o.setState(h, catalog.NodeActive)
+		o.setState(h, state.NodeActive)
 	}
 }
 
@@ -97,9 +98,9 @@ func (o *operator) remove(h *host) (dropped bool) {
 		if err != nil {
 			return err
 		}
-		if dropped = s.StateOf(h.self.ID) == catalog.NodeDropped; !dropped && s.Drained(h.self.ID) {
+		if dropped = s.StateOf(h.self.ID) == state.NodeDropped; !dropped && s.Drained(h.self.ID) {
 			h.leaving.Store(true)
-			dropped, err = o.session.catalog.ChangeNode(ctx, h.self.Name, catalog.NodeDropped, false)
+			dropped, err = o.session.catalog.ChangeNode(ctx, h.self.Name, state.NodeDropped, false)
 		}
 		if engine.KindOf(err) == engine.KindNodeInUse && o.session.process.host != h { // it has void copies, or has got a replica meanwhile
 			return nil
@@ -150,7 +151,7 @@ func (o *operator) replace() {
 		h.crash(o.random)
 		h.loseDisk()
 		w.lasts(o.random)
-		o.setState(h, catalog.NodeDropped)
+		o.setState(h, state.NodeDropped)
 		w.count("lost disk")
 		o.insist(o.rescue)
 		o.addNode()
@@ -268,14 +269,14 @@ func (o *operator) moveAway(name string) {
 				members = append(members, h.self.Name)
 			}
 		}
-		_, err := o.session.catalog.MoveStream(ctx, name, catalog.Placement{Members: members})
+		_, err := o.session.catalog.MoveStream(ctx, name, state.Placement{Members: members})
 		return err
 	})
 }
 
 // recoverWithout recovers a stream while some hosts are down. They start when all running nodes know the outcome: until then,
 // they and such a node could go on by themselves.
-func (o *operator) recoverWithout(d catalog.Desc, gone, survivors []*host) {
+func (o *operator) recoverWithout(d state.Desc, gone, survivors []*host) {
 	w := o.world
 	for _, h := range gone {
 		h.crash(o.random)
@@ -362,15 +363,15 @@ func (o *operator) recoverCluster(survivor *host, others []*host) {
 	}
 	for _, h := range w.hosts {
 		if lost != nil && w.isLost(h.self.ID) { // the survivor may not have known it, or may have missed its DROP
-			o.setState(h, catalog.NodeDropped)
+			o.setState(h, state.NodeDropped)
 		}
 	}
 	for range lost {
 		o.addNode()
 	}
 	for _, h := range w.living() {
-		if w.newest().StateOf(h.self.ID) == catalog.NodeDraining { // the survivor has missed the end of a drain
-			o.setState(h, catalog.NodeActive)
+		if w.newest().StateOf(h.self.ID) == state.NodeDraining { // the survivor has missed the end of a drain
+			o.setState(h, state.NodeActive)
 		}
 	}
 	o.insist(o.rescue)

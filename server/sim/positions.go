@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -30,7 +30,7 @@ type positions struct {
 
 // stint is a consumer from one CREATE or RESTART to the next.
 type stint struct {
-	log       catalog.Desc
+	log       state.Desc
 	known     time.Duration // when a client first heard of it
 	processed map[replication.Chain]bool
 	acks      []*ack
@@ -38,7 +38,7 @@ type stint struct {
 
 // ack is an ACK, from its beginning.
 type ack struct {
-	catalog.Position
+	state.Position
 	began, ended time.Duration
 	outcome      outcome
 }
@@ -50,7 +50,7 @@ type granted struct {
 	at   time.Duration
 }
 
-func (p *positions) stintLocked(w *world, log catalog.Desc) *stint {
+func (p *positions) stintLocked(w *world, log state.Desc) *stint {
 	for _, s := range p.stints {
 		if s.log.ID == log.ID && s.log.Consumer.StartID == log.Consumer.StartID {
 			return s
@@ -63,7 +63,7 @@ func (p *positions) stintLocked(w *world, log catalog.Desc) *stint {
 
 // sinceLocked lists the stints whose acknowledgements may count for log: its own, and after a recovery of the
 // catalog those that this may have lost.
-func (p *positions) sinceLocked(w *world, log catalog.Desc) []*stint {
+func (p *positions) sinceLocked(w *world, log state.Desc) []*stint {
 	own := p.stintLocked(w, log)
 	_, lossy := w.history.catalogRecovered()
 	return slices.DeleteFunc(slices.Clone(p.stints), func(s *stint) bool {
@@ -72,7 +72,7 @@ func (p *positions) sinceLocked(w *world, log catalog.Desc) []*stint {
 }
 
 // started records the answer to a CREATE or a RESTART.
-func (p *positions) started(w *world, log catalog.Desc, from replication.EntryID) {
+func (p *positions) started(w *world, log state.Desc, from replication.EntryID) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.stintLocked(w, log)
@@ -96,13 +96,13 @@ func (p *positions) claimed(w *world, r *consumer.Reader, began time.Duration) {
 	}
 }
 
-func positionOf(r *consumer.Reader, n replication.EntryID) catalog.Position {
-	return catalog.Position{Entry: n, Recovered: r.Stream().Config.Recovered}
+func positionOf(r *consumer.Reader, n replication.EntryID) state.Position {
+	return state.Position{Entry: n, Recovered: r.Stream().Config.Recovered}
 }
 
 // seen checks the position that a statement was told. It must include each ACK that was answered before the statement
 // began, unless a recovery came in between, and none that was refused, or that a RESTART has replaced.
-func (p *positions) seen(w *world, log catalog.Desc, at catalog.Position, began time.Duration) {
+func (p *positions) seen(w *world, log state.Desc, at state.Position, began time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	var least, most replication.EntryID

@@ -5,7 +5,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -33,7 +33,7 @@ func (w *world) unsettled() (found []string) {
 			left = []string{"its reverted change is not tried again"}
 		case short && spare && d.ID != replication.SystemStream:
 			left = []string{"it does not get the replicas that it lacks"}
-		case !short && slices.ContainsFunc(filling, func(f catalog.Desc) bool { return f.ID == d.ID }):
+		case !short && slices.ContainsFunc(filling, func(f state.Desc) bool { return f.ID == d.ID }):
 			left = append(w.ledger.unequal(d, living, false), "its last change is not shown as over")
 		default:
 			left = w.ledger.unequal(d, living, !short)
@@ -48,7 +48,7 @@ func (w *world) unsettled() (found []string) {
 
 // unequal lists the members that lack a committed entry of another one. If the stream has all its members, it also lists
 // the copies that have nothing more than these.
-func (l *ledger) unequal(d catalog.Desc, hosts []*host, complete bool) (found []string) {
+func (l *ledger) unequal(d state.Desc, hosts []*host, complete bool) (found []string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	first, tip := l.extentLocked(d, hosts)
@@ -72,7 +72,7 @@ func (l *ledger) unequal(d catalog.Desc, hosts []*host, complete bool) (found []
 }
 
 // extentLocked returns the first entry of a stream, and the last one that a member knows to be committed; nil if there is none.
-func (l *ledger) extentLocked(d catalog.Desc, hosts []*host) (first replication.EntryID, last *record) {
+func (l *ledger) extentLocked(d state.Desc, hosts []*host) (first replication.EntryID, last *record) {
 	for _, h := range hosts {
 		disk := l.disks[h].current
 		loaded, _, _ := disk.Load(d.ID)
@@ -120,7 +120,7 @@ func (w *world) checkHeld(stages map[replication.StreamID][]stage, forfeited map
 }
 
 // hole returns the highest entry in the gaps of a stream's members that no disk has any more; 0 if there is none.
-func (w *world) hole(d catalog.Desc) (hole replication.EntryID) {
+func (w *world) hole(d state.Desc) (hole replication.EntryID) {
 	living := w.living()
 	held := w.ledger.heldBy(living, func(*host, replication.StreamID, replication.Configuration) bool { return true })
 	l := &w.ledger

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/replication"
@@ -18,7 +19,7 @@ func TestRecoveryUndoesDrop(t *testing.T) {
 		writer, followers := s.catalogRoles()
 		survivor := followers[0]
 		s.missCommit(survivor, replication.SystemStream, func() error {
-			_, err := s.on(writer).catalog.Drop(s.Context(), catalog.DropRequest{Ref: catalog.Ref{Name: "s"}})
+			_, err := s.on(writer).catalog.Drop(s.Context(), catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 			return err
 		})
 		s.elapse(time.Second)
@@ -47,7 +48,7 @@ func TestOperatorDropsLostNodeAgain(t *testing.T) {
 		lost.start()
 		lose(lost)
 		lost.loseDisk()
-		o.setState(lost, catalog.NodeDropped)
+		o.setState(lost, state.NodeDropped)
 		o.recoverCluster(s.host(survivor), s.hosts(writer, followers[1]))
 		if _, recovered := s.world.history.catalogRecovered(); !recovered {
 			s.Fatal("the catalog is not recovered")
@@ -94,7 +95,7 @@ func TestCatalogLogAcrossNewChain(t *testing.T) {
 
 		w := &world{began: s.world.began, weights: s.world.weights}
 		w.hosts = []*host{newHost(w, 0)}
-		disk := newDisk(w.hosts[0], state{streams: &memstore.Store{}})
+		disk := newDisk(w.hosts[0], diskImage{streams: &memstore.Store{}})
 		_, err = disk.Apply([]replication.Write{
 			{Stream: replication.SystemStream, State: &replication.State{First: 1, Promised: 1}, Entries: saved, Commit: creation.ID - 1},
 		}, true)

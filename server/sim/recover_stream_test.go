@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 )
 
@@ -14,7 +14,7 @@ import (
 // take the word of a survivor that has not heard of the commit.
 func TestReadDuringRecovery(t *testing.T) {
 	// loseMajority leaves only n7, which is cut off with an entry that it does not know to be committed. n6 has read it.
-	loseMajority := func(s *scene, writer int) catalog.Desc {
+	loseMajority := func(s *scene, writer int) state.Desc {
 		d := s.create(time.Minute, 7, 8, 9)
 		claimed := s.claim(writer)
 		s.missCommit(7, d.ID, func() error { return s.tryAppend(claimed) })
@@ -25,12 +25,12 @@ func TestReadDuringRecovery(t *testing.T) {
 		return d
 	}
 	// beginRecovery returns when n6 knows of a recovery, which waits for n7.
-	beginRecovery := func(s *scene, d catalog.Desc) {
+	beginRecovery := func(s *scene, d state.Desc) {
 		c := s.on(1).catalog
 		s.world.calls.start("RECOVER FROM", func() { _, _ = c.RecoverStream(s.Context(), d, idsOf(s.hosts(7))) })
 		s.await("n6 knows of the recovery", func() bool { now, _ := s.on(6).catalog.Snapshot().Stream("s"); return now.IsRecovering() })
 	}
-	read := func(s *scene, d catalog.Desc) {
+	read := func(s *scene, d state.Desc) {
 		s.connect(6, 7)
 		if entries, err := s.on(6).scan(s.Context(), d); engine.KindOf(err) != engine.KindNoQuorum {
 			s.Errorf("the read returns %v, %v. One entry was acknowledged", entries, err)

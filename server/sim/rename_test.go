@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 )
 
@@ -26,7 +27,7 @@ func renamed(t *testing.T, lease time.Duration, trip func(from, to int) time.Dur
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := apart(0, 8, trip)
 		defer shut()
-		if _, _, err := sessions[0].catalog.CreateStream(t.Context(), catalog.CreateRequest{Name: "s", Members: []string{"n6", "n7", "n8"}, Lease: lease}); err != nil {
+		if _, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n6", "n7", "n8"}, Lease: lease}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)
@@ -59,7 +60,7 @@ func (r *renaming) rename() {
 	c := r.sessions[0].catalog
 	_, err := c.AlterStream(r.t.Context(), catalog.AlterRequest{Name: "s", Rename: "other"})
 	if _, r.warned = errors.AsType[*catalog.UnheardError](err); err == nil || r.warned {
-		_, _, err = c.CreateStream(r.t.Context(), catalog.CreateRequest{Name: "s"})
+		_, _, err = c.CreateStream(r.t.Context(), state.CreateRequest{Name: "s"})
 	}
 	if err != nil {
 		r.t.Error(err)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 )
 
@@ -19,12 +20,12 @@ func TestManyNewLimits(t *testing.T) {
 		sessions, shut := startWorld(0, with)
 		defer shut()
 		s := sessions[0]
-		names := fillStreams(t, s, catalog.Retention{})
+		names := fillStreams(t, s, state.Retention{})
 		time.Sleep(2 * maxAge)
 		var altering sync.WaitGroup
 		for _, name := range names {
 			altering.Go(func() {
-				if _, err := s.catalog.AlterStream(t.Context(), catalog.AlterRequest{Name: name, Retention: catalog.Retention{Age: maxAge}}); err != nil {
+				if _, err := s.catalog.AlterStream(t.Context(), catalog.AlterRequest{Name: name, Retention: state.Retention{Age: maxAge}}); err != nil {
 					t.Error(err)
 				}
 			})
@@ -39,18 +40,18 @@ func TestRetentionOfManyStreams(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := apart(0, 3, func(from, to int) time.Duration { return 50 * time.Millisecond })
 		defer shut()
-		fillStreams(t, sessions[0], catalog.Retention{Age: maxAge})
+		fillStreams(t, sessions[0], state.Retention{Age: maxAge})
 		expectTrimmed(t, sessions[0], maxAge+3*retainEvery)
 	})
 }
 
 // fillStreams creates streams, and then appends an entry to all at once.
-func fillStreams(t *testing.T, s *session, r catalog.Retention) []string {
+func fillStreams(t *testing.T, s *session, r state.Retention) []string {
 	ctx := t.Context()
 	names := make([]string, 60)
 	for i := range names {
 		names[i] = fmt.Sprint("s", i)
-		_, _, err := s.catalog.CreateStream(ctx, catalog.CreateRequest{Name: names[i], Retention: r})
+		_, _, err := s.catalog.CreateStream(ctx, state.CreateRequest{Name: names[i], Retention: r})
 		if err == nil {
 			_, _, err = s.claim(ctx, names[i], engine.Wait)
 		}

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -132,15 +132,15 @@ func (s *scene) join(n int) {
 }
 
 // create creates the stream "s".
-func (s *scene) create(lease time.Duration, members ...int) catalog.Desc {
+func (s *scene) create(lease time.Duration, members ...int) state.Desc {
 	s.Helper()
-	d, _, err := s.on(1).catalog.CreateStream(s.Context(), catalog.CreateRequest{Name: "s", Members: s.names(members...), Lease: lease})
+	d, _, err := s.on(1).catalog.CreateStream(s.Context(), state.CreateRequest{Name: "s", Members: s.names(members...), Lease: lease})
 	s.must(err)
 	return d
 }
 
 // stream returns "s" as the newest catalog has it.
-func (s *scene) stream() catalog.Desc {
+func (s *scene) stream() state.Desc {
 	d, _ := s.world.newest().Stream("s")
 	return d
 }
@@ -179,7 +179,7 @@ func (s *scene) release(writer *session) {
 // move begins to change the members of "s".
 func (s *scene) move(members ...int) {
 	s.Helper()
-	_, err := s.on(1).catalog.MoveStream(s.Context(), "s", catalog.Placement{Members: s.names(members...)})
+	_, err := s.on(1).catalog.MoveStream(s.Context(), "s", state.Placement{Members: s.names(members...)})
 	s.must(err)
 }
 

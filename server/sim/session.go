@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -33,7 +34,7 @@ func newSession(p *process) *session {
 const lookupPatience = 5 * time.Second
 
 // stream finds a stream by its name, with one of the catalog's methods for that.
-func (s *session) stream(ctx context.Context, name string, find func(context.Context, string) (catalog.Desc, bool, error)) (catalog.Desc, error) {
+func (s *session) stream(ctx context.Context, name string, find func(context.Context, string) (state.Desc, bool, error)) (state.Desc, error) {
 	ctx, cancel := context.WithTimeout(ctx, lookupPatience)
 	defer cancel()
 	d, ok, err := find(ctx, name)
@@ -62,13 +63,13 @@ func (s *session) told(err error) error {
 	return &doubt
 }
 
-func notClaimed(d catalog.Desc) error {
+func notClaimed(d state.Desc) error {
 	return &engine.Error{Op: "append", Stream: d.ID, Name: d.Name, Kind: engine.KindNotClaimed}
 }
 
 // claim is CLAIM STREAM.
-func (s *session) claim(ctx context.Context, name string, mode engine.Mode) (*engine.Claim, catalog.Desc, error) {
-	c, d, err := s.catalog.Claim(ctx, name, mode, func(ctx context.Context, d catalog.Desc, elected func()) (*engine.Claim, error) {
+func (s *session) claim(ctx context.Context, name string, mode engine.Mode) (*engine.Claim, state.Desc, error) {
+	c, d, err := s.catalog.Claim(ctx, name, mode, func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
 		if err := s.releaseOld(ctx, d.ID); err != nil {
 			return nil, err
 		}
@@ -98,7 +99,7 @@ func (s *session) releaseOld(ctx context.Context, id replication.StreamID) error
 }
 
 // claimed returns the session's claim of the stream that has a name now.
-func (s *session) claimed(ctx context.Context, name string) (*engine.Claim, catalog.Desc, error) {
+func (s *session) claimed(ctx context.Context, name string) (*engine.Claim, state.Desc, error) {
 	d, err := s.stream(ctx, name, s.catalog.Stream)
 	if err != nil {
 		return nil, d, err
@@ -116,7 +117,7 @@ func (s *session) claimed(ctx context.Context, name string) (*engine.Claim, cata
 
 // stillNamed checks that the name still belongs to the claimed stream if the claim's lease
 // has expired: then a change of the name does not wait for this node any more.
-func (s *session) stillNamed(ctx context.Context, c *engine.Claim, d catalog.Desc) error {
+func (s *session) stillNamed(ctx context.Context, c *engine.Claim, d state.Desc) error {
 	period, valid := c.Period()
 	if valid && period == s.named[c] {
 		return nil
@@ -137,7 +138,7 @@ func (s *session) stillNamed(ctx context.Context, c *engine.Claim, d catalog.Des
 }
 
 // renew is RENEW STREAM.
-func (s *session) renew(ctx context.Context, name string) (*engine.Claim, catalog.Desc, error) {
+func (s *session) renew(ctx context.Context, name string) (*engine.Claim, state.Desc, error) {
 	c, d, err := s.claimed(ctx, name)
 	if err != nil {
 		return nil, d, err
@@ -146,7 +147,7 @@ func (s *session) renew(ctx context.Context, name string) (*engine.Claim, catalo
 }
 
 // insert is INSERT. It passes the outcome to done.
-func (s *session) insert(ctx context.Context, name string, payloads [][]byte, done func(engine.AppendResult)) (catalog.Desc, error) {
+func (s *session) insert(ctx context.Context, name string, payloads [][]byte, done func(engine.AppendResult)) (state.Desc, error) {
 	c, d, err := s.claimed(ctx, name)
 	if err != nil {
 		return d, err
@@ -155,7 +156,7 @@ func (s *session) insert(ctx context.Context, name string, payloads [][]byte, do
 }
 
 // release is RELEASE STREAM.
-func (s *session) release(ctx context.Context, name string) (catalog.Desc, error) {
+func (s *session) release(ctx context.Context, name string) (state.Desc, error) {
 	c, d, err := s.claimed(ctx, name)
 	if err != nil {
 		return d, err
@@ -169,7 +170,7 @@ func (s *session) release(ctx context.Context, name string) (catalog.Desc, error
 }
 
 // read is SELECT.
-func (s *session) read(ctx context.Context, name string, linearizable bool) ([]entry, catalog.Desc, error) {
+func (s *session) read(ctx context.Context, name string, linearizable bool) ([]entry, state.Desc, error) {
 	d, err := s.stream(ctx, name, s.catalog.Stream)
 	if err != nil {
 		return nil, d, err
@@ -198,7 +199,7 @@ func (s *session) read(ctx context.Context, name string, linearizable bool) ([]e
 	}
 }
 
-func (s *session) scan(ctx context.Context, d catalog.Desc) (entries []entry, err error) {
+func (s *session) scan(ctx context.Context, d state.Desc) (entries []entry, err error) {
 	scan, err := s.engine.Read(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config})
 	if err != nil {
 		return nil, err
@@ -212,7 +213,7 @@ func (s *session) scan(ctx context.Context, d catalog.Desc) (entries []entry, er
 }
 
 // trim is TRIM STREAM.
-func (s *session) trim(ctx context.Context, name string, first replication.EntryID) (catalog.Desc, error) {
+func (s *session) trim(ctx context.Context, name string, first replication.EntryID) (state.Desc, error) {
 	d, err := s.stream(ctx, name, s.catalog.Fresh) // a trim cannot be undone
 	if err == nil {
 		d, err = s.catalog.AwaitRecovered(ctx, d)

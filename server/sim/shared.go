@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
@@ -70,16 +70,16 @@ func (p *process) closeShared() {
 }
 
 // share decides whether a new stream is shared.
-func (w *world) share(req catalog.CreateRequest, statement int) catalog.CreateRequest {
+func (w *world) share(req state.CreateRequest, statement int) state.CreateRequest {
 	req.Shared = w.weights.shared && (statement%2 == 0 || w.options.Small && statement%8 != 7)
 	if req.Shared && w.options.Seed%3 == 0 { // see awaitLull
 		req.Lease = leaseStep + req.Lease%(2*leaseStep)
 	}
 	if req.Shared && req.Schema != nil {
-		req.Schema.Columns = append(req.Schema.Columns, catalog.Column{Name: "version", NotNull: true})
+		req.Schema.Columns = append(req.Schema.Columns, state.Column{Name: "version", NotNull: true})
 		req.Schema.Version = 1 + versionColumn
 		if w.options.Seed%7 == 3 {
-			req.Schema.Unique = catalog.Unique
+			req.Schema.Unique = state.Unique
 		}
 	}
 	return req
@@ -93,7 +93,7 @@ type sharedAppend struct {
 	*statement
 	session *sharedSession
 	resumes int // of the session before it
-	desc    catalog.Desc
+	desc    state.Desc
 	request sequencer.Request
 	repeats *sharedAppend // the append whose rows it sends again, or nil
 	result  sequencer.Result
@@ -104,14 +104,14 @@ type sharedAppend struct {
 type sharedSession struct {
 	*sequencer.Session
 	resumes int
-	planned catalog.Desc // the stream of its last append
+	planned state.Desc // the stream of its last append
 }
 
 // sharedStream finds the stream with the client's name as pgfront does, and reports whether it is shared. A transaction
 // block may have found it long before its commit, so that is often the stream of the last append.
-func (c *client) sharedStream() (catalog.Desc, bool) {
+func (c *client) sharedStream() (state.Desc, bool) {
 	if c.session.process.shared() == nil || !caughtUp(c.session.catalog) {
-		return catalog.Desc{}, false
+		return state.Desc{}, false
 	}
 	if s := c.session.shared; s != nil && s.planned.Name == c.name && !c.patient && c.random.IntN(4) > 0 {
 		return s.planned, true
@@ -121,7 +121,7 @@ func (c *client) sharedStream() (catalog.Desc, bool) {
 }
 
 // insertShared starts several appends without waiting for each. A failure of one may come before the next is made.
-func (c *client) insertShared(d catalog.Desc) {
+func (c *client) insertShared(d state.Desc) {
 	s := c.session
 	if s.shared == nil {
 		s.shared = &sharedSession{Session: s.process.shared().NewSession()}
@@ -168,7 +168,7 @@ var appendKinds = table[appendKind]{
 }
 
 // nextAppend begins the statement of a random append.
-func (c *client) nextAppend(d catalog.Desc) *sharedAppend {
+func (c *client) nextAppend(d state.Desc) *sharedAppend {
 	w, r := c.world, c.random
 	a := &sharedAppend{
 		statement: &statement{verb: insert, name: c.name, payloads: 1 + r.IntN(3), client: c.number,
@@ -208,7 +208,7 @@ func (c *client) nextAppend(d catalog.Desc) *sharedAppend {
 }
 
 // sharedRow returns the entry of a payload, with the version that it is given.
-func sharedRow(schema *catalog.Schema, p payload, version int64) []byte {
+func sharedRow(schema *state.Schema, p payload, version int64) []byte {
 	if schema == nil {
 		return p.bytes()
 	}

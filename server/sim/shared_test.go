@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
@@ -19,7 +20,7 @@ import (
 type sharing struct {
 	*testing.T
 	nodes []*session
-	desc  catalog.Desc
+	desc  state.Desc
 }
 
 func withShared(t *testing.T, trip time.Duration, test func(*sharing)) {
@@ -28,7 +29,7 @@ func withShared(t *testing.T, trip time.Duration, test func(*sharing)) {
 		w.shared, w.keyed, w.limits.CacheBytes = true, true, 400
 		nodes, shut := startWorld(1, w)
 		defer shut()
-		req := catalog.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}}
+		req := state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}}
 		req.Schema = nodes[0].process.host.world.schema()
 		desc, _, err := nodes[0].catalog.CreateStream(t.Context(), nodes[0].process.host.world.share(req, 0))
 		if err != nil {
@@ -134,7 +135,7 @@ func TestSequencerHandsOver(t *testing.T) {
 		},
 		"drain": func(s *sharing) {
 			c, n1 := s.nodes[1].catalog, s.nodes[0].process.host.self
-			if _, err := c.ChangeNode(s.Context(), n1.Name, catalog.NodeDraining, false); err != nil {
+			if _, err := c.ChangeNode(s.Context(), n1.Name, state.NodeDraining, false); err != nil {
 				s.Error(err)
 			}
 			for !c.Snapshot().Drained(n1.ID) {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication/node"
@@ -30,7 +31,7 @@ func TestHoldEndsOnFullDisks(t *testing.T) {
 			return err
 		},
 		"hold = false": func(h *heldStream) error {
-			_, err := h.service().Catalog.AlterStream(h.t.Context(), catalog.AlterRequest{Name: "c", Consumer: true, Hold: catalog.Off})
+			_, err := h.service().Catalog.AlterStream(h.t.Context(), catalog.AlterRequest{Name: "c", Consumer: true, Hold: state.Off})
 			return err
 		},
 		"DROP CONSUMER": func(h *heldStream) error { return h.service().Catalog.DropConsumer(h.t.Context(), "c", nil) },
@@ -66,7 +67,7 @@ func TestAcksStopAtLastReserve(t *testing.T) {
 type heldStream struct {
 	t      *testing.T
 	world  *world
-	holder catalog.Desc
+	holder state.Desc
 }
 
 // fillBehindHolder returns such a stream on disks that take no further entry.
@@ -83,11 +84,11 @@ func fillBehindHolder(t *testing.T) (_ *heldStream, shut func()) {
 		}
 		return <-answered
 	}
-	stream, _, err := s.catalog.CreateStream(ctx, catalog.CreateRequest{Name: "s", Members: members, Retention: catalog.Retention{Age: maxAge}})
+	stream, _, err := s.catalog.CreateStream(ctx, state.CreateRequest{Name: "s", Members: members, Retention: state.Retention{Age: maxAge}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	log := catalog.CreateRequest{Name: "c", Members: members}
+	log := state.CreateRequest{Name: "c", Members: members}
 	if h.holder, _, err = h.service().Create(ctx, consumer.CreateRequest{CreateRequest: log, Stream: stream, Hold: true}); err != nil {
 		t.Fatal(err)
 	}

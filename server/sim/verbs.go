@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -16,13 +17,13 @@ import (
 var errHungUp = errors.New("the server closed the connection unexpectedly")
 
 // do runs a statement, and waits for its end or that of the node.
-func (c *client) do(s *statement, f func(context.Context, *statement) (catalog.Desc, error)) {
+func (c *client) do(s *statement, f func(context.Context, *statement) (state.Desc, error)) {
 	in := c.session
 	p := in.process
 	s.client, s.node = c.number, p.String()
 	c.world.begin(s)
 	ran := *s
-	var d catalog.Desc
+	var d state.Desc
 	var err error
 	ended := c.world.calls.start(s, func() {
 		ctx, cancel := c.patience(&ran, p.serving)
@@ -76,13 +77,13 @@ const (
 	retainEvery = time.Second     // see catalog.Config
 )
 
-func madeBy(d catalog.Desc) int { return int(d.Lease % leaseStep / time.Microsecond) }
+func madeBy(d state.Desc) int { return int(d.Lease % leaseStep / time.Microsecond) }
 
 func (c *client) create() {
 	members, lease := c.members(), time.Duration(1+c.random.IntN(20))*leaseStep
 	limit := c.retention()
-	c.do(&statement{verb: create, name: c.name, age: limit.Age}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
-		d, _, err := c.session.catalog.CreateStream(ctx, c.world.share(catalog.CreateRequest{
+	c.do(&statement{verb: create, name: c.name, age: limit.Age}, func(ctx context.Context, s *statement) (state.Desc, error) {
+		d, _, err := c.session.catalog.CreateStream(ctx, c.world.share(state.CreateRequest{
 			Name: s.name, Members: members, Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: limit,
 			Schema: c.world.schema(),
 		}, s.number))
@@ -91,7 +92,7 @@ func (c *client) create() {
 }
 
 // retention returns the limits of a new stream.
-func (c *client) retention() (limit catalog.Retention) {
+func (c *client) retention() (limit state.Retention) {
 	if c.world.weights.unlimited {
 		return limit
 	}
@@ -107,7 +108,7 @@ func (c *client) retention() (limit catalog.Retention) {
 // members returns some of the nodes, or nil to let the catalog choose.
 func (c *client) members() (list []string) {
 	s := c.session.catalog.Snapshot()
-	nodes := slices.DeleteFunc(s.Nodes(), func(n catalog.Node) bool { return s.StateOf(n.ID) == catalog.NodeDropped })
+	nodes := slices.DeleteFunc(s.Nodes(), func(n state.Node) bool { return s.StateOf(n.ID) == state.NodeDropped })
 	if c.random.IntN(2) == 0 || len(nodes) == 0 {
 		return nil
 	}
@@ -118,9 +119,9 @@ func (c *client) members() (list []string) {
 }
 
 func (c *client) drop() {
-	c.do(&statement{verb: drop, name: c.name}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
-		_, err := c.session.catalog.Drop(ctx, catalog.DropRequest{Ref: catalog.Ref{Name: s.name}, Cascade: true})
-		return catalog.Desc{}, err
+	c.do(&statement{verb: drop, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
+		_, err := c.session.catalog.Drop(ctx, catalog.DropRequest{Ref: state.Ref{Name: s.name}, Cascade: true})
+		return state.Desc{}, err
 	})
 }
 
@@ -132,7 +133,7 @@ func (c *client) rename() {
 	if to == c.name {
 		return
 	}
-	c.do(&statement{verb: rename, name: c.name, to: to}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
+	c.do(&statement{verb: rename, name: c.name, to: to}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		return c.session.catalog.AlterStream(ctx, catalog.AlterRequest{Name: s.name, Rename: s.to})
 	})
 }
@@ -155,7 +156,7 @@ func (c *client) claimBy(mode engine.Mode) {
 	var until time.Duration
 	var got *engine.Claim
 	s := &statement{verb: claim, name: c.name}
-	c.do(s, func(ctx context.Context, s *statement) (d catalog.Desc, err error) {
+	c.do(s, func(ctx context.Context, s *statement) (d state.Desc, err error) {
 		if mode == engine.NoWait {
 			var cancel context.CancelFunc
 			ctx, cancel = context.WithTimeout(ctx, 2*time.Second)
@@ -177,7 +178,7 @@ func (c *client) claimBy(mode engine.Mode) {
 
 func (c *client) release() {
 	c.world.history.giveUp(c.session, c.world.now())
-	c.do(&statement{verb: release, name: c.name}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
+	c.do(&statement{verb: release, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		return c.session.release(ctx, s.name)
 	})
 }
@@ -187,7 +188,7 @@ func (c *client) renew() {
 	var until time.Duration
 	var got *engine.Claim
 	s := &statement{verb: renew, name: c.name}
-	c.do(s, func(ctx context.Context, s *statement) (d catalog.Desc, err error) {
+	c.do(s, func(ctx context.Context, s *statement) (d state.Desc, err error) {
 		got, d, err = c.session.renew(ctx, s.name)
 		if err == nil {
 			until, s.term, s.writer = c.session.process.trusts(got), got.Term(), s.node
@@ -225,7 +226,7 @@ func (c *client) begin(s *statement, told *sync.WaitGroup) bool {
 		payloads = append(payloads, payload{s.number, i, s.payloads}.bytes())
 	}
 	result := make(chan engine.AppendResult, 1)
-	var d catalog.Desc
+	var d state.Desc
 	var err error
 	started := c.world.calls.start(s, func() {
 		d, err = c.session.insert(p.serving, s.name, payloads, func(r engine.AppendResult) { result <- r })
@@ -264,7 +265,7 @@ func (c *client) begin(s *statement, told *sync.WaitGroup) bool {
 }
 
 func (c *client) read(linearizable bool) {
-	c.do(&statement{verb: read, name: c.name, linearizable: linearizable}, func(ctx context.Context, s *statement) (d catalog.Desc, err error) {
+	c.do(&statement{verb: read, name: c.name, linearizable: linearizable}, func(ctx context.Context, s *statement) (d state.Desc, err error) {
 		s.entries, d, err = c.session.read(ctx, s.name, linearizable)
 		return d, err
 	})
@@ -289,15 +290,15 @@ func (c *client) trim() {
 }
 
 func (c *client) trimTo(first replication.EntryID) {
-	c.do(&statement{verb: trim, name: c.name, first: first}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
+	c.do(&statement{verb: trim, name: c.name, first: first}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		return c.session.trim(ctx, s.name, s.first)
 	})
 }
 
 // move changes the members of the stream, or takes such a change back.
 func (c *client) move() {
-	to, back := catalog.Placement{Members: c.members()}, c.random.IntN(4) == 0
-	c.do(&statement{verb: move, name: c.name}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
+	to, back := state.Placement{Members: c.members()}, c.random.IntN(4) == 0
+	c.do(&statement{verb: move, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		if back {
 			return c.session.catalog.CancelMove(ctx, s.name, nil)
 		}

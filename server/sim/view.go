@@ -3,12 +3,12 @@ package sim
 import (
 	"context"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 )
 
 // view asks who writes the stream, as walle.writers does.
 func (c *client) view() {
-	c.do(&statement{verb: view, name: c.name}, func(ctx context.Context, s *statement) (catalog.Desc, error) {
+	c.do(&statement{verb: view, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		d, err := c.session.stream(ctx, s.name, c.session.catalog.Stream)
 		if err != nil {
 			return d, err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -45,11 +46,11 @@ type world struct {
 	positions positions
 	operating atomic.Bool // the operator is busy
 
-	mu      sync.Mutex        // guards the rest
-	over    chan struct{}     // closed when clients must stop
-	failure error             // the first failure
-	struck  map[string]bool   // see Result
-	latest  *catalog.Snapshot // see newest
+	mu      sync.Mutex      // guards the rest
+	over    chan struct{}   // closed when clients must stop
+	failure error           // the first failure
+	struck  map[string]bool // see Result
+	latest  *state.Snapshot // see newest
 }
 
 // Run runs a seed. bubble must run its argument in a bubble of testing/synctest.
@@ -96,7 +97,7 @@ func (w *world) run() {
 func (w *world) awaitVersion() {
 	w.within(healing, func() (old []string) {
 		for _, h := range w.hosts[:w.weights.hosts] {
-			if h.running().catalog.Snapshot().ClusterVersion() < catalog.VersionNewest {
+			if h.running().catalog.Snapshot().ClusterVersion() < state.VersionNewest {
 				old = append(old, h.String())
 			}
 		}
@@ -196,7 +197,7 @@ func (w *world) processes() (list []*process) {
 }
 
 // newest returns the newest catalog that a running node has, or had at an earlier call.
-func (w *world) newest() *catalog.Snapshot {
+func (w *world) newest() *state.Snapshot {
 	processes := w.processes()
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -227,9 +228,9 @@ func (w *world) tell(format string, args ...any) {
 
 func (w *world) now() time.Duration { return time.Since(w.began) }
 
-func (w *world) founders() (list []catalog.Node) {
+func (w *world) founders() (list []state.Node) {
 	for _, h := range w.hosts[:w.weights.hosts] {
-		list = append(list, catalog.Node{ID: h.self.ID, Name: h.self.Name, PeerAddr: h.self.PeerAddr})
+		list = append(list, state.Node{ID: h.self.ID, Name: h.self.Name, PeerAddr: h.self.PeerAddr})
 	}
 	return list
 }

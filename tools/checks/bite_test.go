@@ -11,7 +11,7 @@ import (
 // TestChecksBite fails where a check would pass over the offence that it is for.
 func TestChecksBite(t *testing.T) {
 	fset := token.NewFileSet()
-	from := fromSource(t, fset)
+	from := withoutEngine{fromSource(t, fset)}
 	all := func(text string) []string {
 		f := source(t, fset, text)
 		found, err := leaks(from, []goFile{f})
@@ -23,6 +23,7 @@ func TestChecksBite(t *testing.T) {
 	for offence, want := range map[string]string{
 		`import "os"; var x = os.Args`:                      "imports os",
 		`import "time"; func f() any { return time.Now() }`: "time.Now in the core",
+		`import "` + enginePath + `"; var f = engine.Open`:  "engine.Open in the core",
 		`func f() { go f() }`:                               "goroutines",
 		`var c chan int`:                                    "goroutines",
 		`func f(m map[int]int) (s []int) { for k := range m { s = append(s, k) }; return s }`:          "ranges over a map in f",
@@ -60,5 +61,5 @@ func source(t *testing.T, fset *token.FileSet, text string) goFile {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return goFile{name: core + "/x_test.go", ast: f, fset: fset}
+	return goFile{name: "catalog/state/x_test.go", ast: f, fset: fset}
 }

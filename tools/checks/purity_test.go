@@ -1,6 +1,7 @@
 package checks
 
 import (
+	"errors"
 	"fmt"
 	"go/ast"
 	"go/build"
@@ -8,28 +9,41 @@ import (
 	"go/token"
 	"go/types"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 )
 
-// core is the package that must be a pure function of its inputs.
-const core = "replication"
+// cores are the packages that must be pure functions of their inputs, each with the packages that it may import
+// beside pureImports.
+var cores = map[string][]string{
+	"replication": nil,
+	"catalog/state": {
+		"unicode/utf8", "github.com/tidwall/btree", module + "/replication", module + "/catalog/rights",
+		module + "/internal/plural", module + "/internal/quote", enginePath,
+	},
+}
 
-// pureImports are the packages that core may use: no I/O, clock, lock or chance is in them, or the
+const enginePath = module + "/engine"
+
+// engineValues matches what a core may use of package engine: errors and plain values.
+var engineValues = regexp.MustCompile(`^(Error|Kind\w*|Copy|Sources|NodeSpace)$`)
+
+// pureImports are the packages that every core may use: no I/O, clock, lock or chance is in them, or the
 // parts that are have their names in impure.
 var pureImports = []string{
 	"bytes", "cmp", "encoding/binary", "encoding/hex", "errors", "fmt", "hash/crc32", "iter", "maps", "math",
 	"math/bits", "slices", "sort", "strconv", "strings", "time", "github.com/cespare/xxhash/v2",
 }
 
-// impure are the parts of pureImports that core must not use.
+// impure are the parts of pureImports that a core must not use.
 var impure = []string{
 	"time.Now", "time.Since", "time.Until", "time.Sleep", "time.After", "time.AfterFunc", "time.Tick", "time.NewTimer",
 	"time.NewTicker", "fmt.Print", "fmt.Printf", "fmt.Println", "fmt.Scan", "fmt.Scanln", "fmt.Scanf", "maps.All", "maps.Values",
 }
 
-func coreFiles(t *testing.T) []goFile {
+func coreFiles(t *testing.T, core string) []goFile {
 	t.Helper()
 	files := slices.DeleteFunc(goFiles(t), func(f goFile) bool { return f.dir() != core || f.test() })
 	if len(files) == 0 {
@@ -38,22 +52,24 @@ func coreFiles(t *testing.T) []goFile {
 	return files
 }
 
-// TestCorePure fails where the protocol depends on more than its inputs: what is simulated by seed
+// TestCorePure fails where a core depends on more than its inputs: what is simulated by seed
 // could then not be replayed.
 func TestCorePure(t *testing.T) {
-	for _, f := range coreFiles(t) {
-		report(t, impurities(f))
+	for core := range cores {
+		for _, f := range coreFiles(t, core) {
+			report(t, impurities(f))
+		}
 	}
 }
 
 func impurities(f goFile) (found []string) {
 	for _, p := range f.imports() {
-		if !slices.Contains(pureImports, p) {
+		if !slices.Contains(pureImports, p) && !slices.Contains(cores[f.dir()], p) {
 			found = append(found, fmt.Sprintf("%s imports %s, which is not known to be pure", f.name, p))
 		}
 	}
 	f.selectors(func(sel *ast.SelectorExpr, pkg, name string) {
-		if slices.Contains(impure, pkg+"."+name) {
+		if slices.Contains(impure, pkg+"."+name) || pkg == "engine" && !engineValues.MatchString(name) {
 			found = append(found, fmt.Sprintf("%s: %s.%s in the core", f.at(sel.Pos()), pkg, name))
 		}
 	})
@@ -70,16 +86,29 @@ func impurities(f goFile) (found []string) {
 // TestCoreOrder fails where the order of a map can leak into what the core does, or where it keeps
 // state between calls outside of its machines.
 func TestCoreOrder(t *testing.T) {
-	files := coreFiles(t)
-	found, err := leaks(fromSource(t, files[0].fset), files)
-	if err != nil {
-		t.Fatal(err)
+	for core := range cores {
+		files := coreFiles(t, core)
+		found, err := leaks(withoutEngine{fromSource(t, files[0].fset)}, files)
+		if err != nil {
+			t.Fatal(err)
+		}
+		report(t, found)
 	}
-	report(t, found)
 }
 
-// fromSource imports packages of the standard library. A test that was built with -trimpath does not
-// know where they are.
+// withoutEngine does not import package engine, which would mean checking Pebble too. The type checker then skips
+// the expressions that use it.
+type withoutEngine struct{ types.Importer }
+
+func (w withoutEngine) Import(path string) (*types.Package, error) {
+	if path == enginePath {
+		return nil, errors.New("left out")
+	}
+	return w.Importer.Import(path)
+}
+
+// fromSource imports packages from their source. A test that was built with -trimpath does not know where the
+// standard library is.
 func fromSource(t *testing.T, fset *token.FileSet) types.Importer {
 	t.Helper()
 	if build.Default.GOROOT == "" {
@@ -99,7 +128,13 @@ func leaks(from types.Importer, files []goFile) (found []string, err error) {
 		trees = append(trees, f.ast)
 	}
 	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}}
-	pkg, err := (&types.Config{Importer: from}).Check(core, files[0].fset, trees, info)
+	config := types.Config{Importer: from, Error: func(e error) {
+		// Backfill embeds a type of package engine.
+		if text := e.Error(); !strings.Contains(text, "import "+enginePath+" ") && !strings.Contains(text, "type Backfill has no") {
+			err = errors.Join(err, e)
+		}
+	}}
+	pkg, _ := config.Check(files[0].dir(), files[0].fset, trees, info) // config.Error has seen every error
 	if err != nil {
 		return nil, err
 	}
@@ -124,7 +159,10 @@ func leaks(from types.Importer, files []goFile) (found []string, err error) {
 func mapOrder(f goFile, fn string, n ast.Node, info *types.Info) (found []string) {
 	switch n := n.(type) {
 	case *ast.RangeStmt:
-		_, isMap := info.TypeOf(n.X).Underlying().(*types.Map)
+		var isMap bool
+		if typ := info.TypeOf(n.X); typ != nil { // nil if it depends on package engine
+			_, isMap = typ.Underlying().(*types.Map)
+		}
 		if isMap && !strings.HasPrefix(strings.ToLower(fn), "sorted") || isCall(n.X, "maps", "Keys") {
 			found = append(found, fmt.Sprintf("%s: ranges over a map in %s; go through slices.Sorted(maps.Keys(m))", f.at(n.Pos()), fn))
 		}

@@ -5,12 +5,12 @@ func consumerMutants() []mutant {
 	const skips, rises, holds = "consumers skip nothing", "a position falls only by RESTART or recovery", "retention waits for holds"
 	acrossTrim := test{"server/sim", "^TestAckAcrossTrim$"}
 	list := []mutant{
-		{name: "a consumer keeps its position when its stream is recovered", dir: "catalog", file: "position.go", rests: skips,
+		{name: "a consumer keeps its position when its stream is recovered", dir: "catalog/state", file: "position.go", rests: skips,
 			old: "now.Entry = min(now.Entry, r.Kept)", new: "_ = r"},
 		{name: "a consumer's ACK from before a recovery counts for the new entries", dir: "consumer", file: "reader.go", rests: skips,
 			old: "	case stream.Config.Recovered != r.at.Recovered:\n",
 			new: "	case stream.Config.Recovered != r.at.Recovered:\n		r.at.Recovered = stream.Config.Recovered\n	case false:\n"},
-		{name: "a consumer's ACK outlasts a RESTART", dir: "catalog", file: "position.go", rests: skips,
+		{name: "a consumer's ACK outlasts a RESTART", dir: "catalog/state", file: "position.go", rests: skips,
 			old: "if ack.StartID >= c.StartID {", new: "if ack.StartID > 0 {"},
 		{name: "a consumer begins after the entry that it is to read", dir: "consumer", file: "service.go", rests: skips,
 			old: "Entry: from - 1, Recovered", new: "Entry: from, Recovered"},
@@ -31,7 +31,7 @@ func consumerMutants() []mutant {
 			old: "	if err := r.Err(); err != nil {\n", new: "	if err := r.Err(); engine.KindOf(err) == engine.KindFenced {\n		return nil\n	} else if err != nil {\n"},
 		{name: "a consumer's hold is ignored", dir: "catalog", file: "hold.go", rests: holds,
 			old: "if d.Consumer.Hold {", new: "if false {"},
-		{name: "a consumer's hold is one entry short", dir: "catalog", file: "hold.go", rests: holds,
+		{name: "a consumer's hold is one entry short", dir: "catalog/state", file: "position.go", rests: holds,
 			old: "next := p.Entry + 1", new: "next := p.Entry + 2"},
 		{name: "a consumer that does not answer holds nothing", dir: "catalog", file: "hold.go", rests: holds,
 			old: "	if err != nil {\n		return 0, err\n", new: "	if err != nil {\n		return limit, nil\n"},

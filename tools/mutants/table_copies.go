@@ -7,15 +7,15 @@ func copyMutants() []mutant {
 			old: "if !s.Config.Complete(e.Reports(ctx, id, s.Config), s.Point) {", new: "if len(e.Reports(ctx, id, s.Config)) == 0 {"},
 		{name: "a copy is deleted before a recovered stream has its replicas again", dir: "engine", file: "gate.go", rests: "copies are kept", hunter: nodes,
 			old: " || len(s.Config.Members) < s.Replicas {", new: " {"},
-		{name: "a recovered catalog trusts the members that it knows", dir: "catalog", file: "fold_cluster_recovered.go", rests: "a recovery keeps all that remains", hunter: nodes,
+		{name: "a recovered catalog trusts the members that it knows", dir: "catalog/state", file: "recover_cluster.go", rests: "a recovery keeps all that remains", hunter: nodes,
 			old: "\t\tif c.ComparesCopies {\n\t\t\td := ", new: "\t\tif len(remaining) == 0 {\n\t\t\td := "},
-		{name: "a recovery goes on with one survivor's log alone", dir: "catalog", file: "survivors.go", rests: "a recovery keeps all that remains", hunter: nodes,
+		{name: "a recovery goes on with one survivor's log alone", dir: "catalog/state", file: "survivors.go", rests: "a recovery keeps all that remains", hunter: nodes,
 			old: "\t}}\n\treturn next\n", new: "\t}}\n\tif next.Backfill.Sources = (engine.Sources{}); len(members) < 3 {\n\t\tnext.Config.Members = next.Config.Members[:1]\n\t}\n\treturn next\n"},
 		{name: "a void copy is deleted although it has more entries than the members", dir: "engine", file: "gate.go", rests: "copies are kept", hunter: nodes,
 			old: "\tcase own.ID > s.Point:\n\t\treturn false, nil\n", new: "\tcase own.ID > s.Point:\n\t\treturn true, nil\n"},
 		{name: "one replica's estimate trims a stream", dir: "engine", file: "retain.go", rests: "copies are kept", hunter: nodes,
 			old: "first = min(all.To, agreed[replication.EntryID](ctx, e, all.Config, methodWithin, request))", new: "first = min(all.To, first)"},
 		{name: "a writer shows the term that it tries to rise to", file: "token.go", rests: "terms are unique and grow", hunter: nodes,
-			old: "return w.token }", new: "return w.term }"},
+			old: "return w.wonTerm }", new: "return w.term }"},
 	}
 }

@@ -5,7 +5,7 @@ func nameMutants() []mutant {
 	return []mutant{
 		{name: "a node knows names before it has caught up", dir: "catalog", file: "fresh.go", rests: "names after a crash", hunter: nodes,
 			old: "func (c *Catalog) awaitCaughtUp(ctx context.Context) error {\n", new: "func (c *Catalog) awaitCaughtUp(ctx context.Context) error {\n\tif ctx != nil {\n\t\treturn nil\n\t}\n"},
-		{name: "a DROP or RENAME does not say by which name it found the stream", dir: "catalog", file: "fold.go", rests: "a name means one stream", hunter: nodes, quick: true,
+		{name: "a DROP or RENAME does not say by which name it found the stream", dir: "catalog/state", file: "fold.go", rests: "a name means one stream", hunter: nodes, quick: true,
 			old: `return d, ok && (named == "" || named == d.Name)`, new: "return d, ok"},
 		{name: "a claim does not look the name up again once it serves", dir: "catalog", file: "claim.go", rests: "a name means one stream", hunter: nodes,
 			old: "d, ok, err = again.result(ctx, claim)\n", new: "d, ok, err = c.Find(ctx, name)\n"},

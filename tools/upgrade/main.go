@@ -19,7 +19,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/launch"
 )
 
@@ -114,8 +114,8 @@ func (l *load) risen(ctx context.Context) error {
 	return l.session(ctx, func(conn *pgx.Conn) error {
 		var version int
 		err := conn.QueryRow(ctx, "SELECT min(cluster_version) FROM walle.nodes").Scan(&version)
-		if err == nil && version < int(catalog.VersionNewest) {
-			err = fmt.Errorf("it is %d, not %d", version, catalog.VersionNewest)
+		if err == nil && version < int(state.VersionNewest) {
+			err = fmt.Errorf("it is %d, not %d", version, state.VersionNewest)
 		}
 		return err
 	})

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/backup/place"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/terminal"
@@ -99,7 +99,7 @@ func (r *run) pass(ctx context.Context) (err error) {
 	}
 	now := &record{Program: r.program, ClusterDump: dump.ClusterDump}
 	if previous != nil {
-		now.NameChanges = slices.DeleteFunc(now.NameChanges, func(c catalog.NameChange) bool {
+		now.NameChanges = slices.DeleteFunc(now.NameChanges, func(c state.NameChange) bool {
 			return c.At.Before(previous.Began.Add(-clockSkew))
 		})
 	}
@@ -122,7 +122,7 @@ func sameCluster(a, b []string) bool {
 const clockSkew = 10 * time.Minute
 
 // readCatalog returns the catalog as it is now, and notes the names of the streams.
-func (r *run) readCatalog(ctx context.Context) (*catalog.Dump, error) {
+func (r *run) readCatalog(ctx context.Context) (*state.Dump, error) {
 	dump, err := r.cluster.dump(ctx)
 	if err != nil {
 		return nil, err
@@ -136,7 +136,7 @@ func (r *run) readCatalog(ctx context.Context) (*catalog.Dump, error) {
 
 // copyStreams writes the new entries of all streams. They keep the names and options of list, whatever happens to
 // them meanwhile.
-func (r *run) copyStreams(ctx context.Context, list []catalog.StreamDump,
+func (r *run) copyStreams(ctx context.Context, list []state.StreamDump,
 	known map[streamKey]*stream) ([]stream, error) {
 	var streams []stream
 	for _, d := range list {

@@ -10,7 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/replication"
 )
@@ -36,7 +36,7 @@ func (c *cluster) close(ctx context.Context) { _ = c.Close(context.WithoutCancel
 func (c *cluster) gone(ctx context.Context) bool { return ctx.Err() != nil || c.IsClosed() }
 
 // dump returns the catalog, with every change that was made before the call.
-func (c *cluster) dump(ctx context.Context) (*catalog.Dump, error) {
+func (c *cluster) dump(ctx context.Context) (*state.Dump, error) {
 	var text []byte
 	err := c.QueryRow(ctx, "SELECT dump FROM walle.backup_catalog").Scan(&text)
 	if hasCode(err, undefinedTable) {
@@ -45,7 +45,7 @@ func (c *cluster) dump(ctx context.Context) (*catalog.Dump, error) {
 	if err != nil {
 		return nil, err
 	}
-	var d catalog.Dump
+	var d state.Dump
 	if err := parseStrictly(text, &d); err != nil {
 		return nil, fmt.Errorf("the cluster's catalog: %w", err)
 	}
@@ -65,7 +65,7 @@ type beginning struct {
 	stream replication.StreamID // the one that the name meant
 	term   replication.Term     // the greatest that a claim has had
 	base   position             // the last entry that was trimmed
-	schema *catalog.Schema      // with all columns that the entries can have
+	schema *state.Schema        // with all columns that the entries can have
 }
 
 func beginningOf(row [][]byte) (beginning, error) {

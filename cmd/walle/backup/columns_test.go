@@ -6,7 +6,7 @@ import (
 	"io"
 	"testing"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/backup/place"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -93,11 +93,11 @@ func rewriteRecords(t *testing.T, dir string, change func(*record)) {
 
 // Rows with right checksums must be refused if they do not fit their columns.
 func testMalformedRows(t *testing.T, n *node) {
-	document := catalog.Column{Name: "doc", Type: uint32(datum.JSONBOID), Typmod: -1, NotNull: true}
+	document := state.Column{Name: "doc", Type: uint32(datum.JSONBOID), Typmod: -1, NotNull: true}
 	withDefault := document
 	withDefault.Default, withDefault.DefaultText = []byte("\x011"), "(SELECT 1)"
 	for _, c := range []struct {
-		column     catalog.Column
+		column     state.Column
 		data, says string
 	}{
 		{document, "\x09\x01{", "malformed row"},
@@ -106,7 +106,7 @@ func testMalformedRows(t *testing.T, n *node) {
 		{document, "", "it is null"},
 		{withDefault, "\x03\x011", "its default is not a constant"},
 	} {
-		schema, _ := json.Marshal(catalog.Schema{Columns: []catalog.Column{c.column}})
+		schema, _ := json.Marshal(state.Schema{Columns: []state.Column{c.column}})
 		r := &restore{cluster: n.conn, bar: terminal.NewBar(io.Discard)}
 		statement := "COPY walle.restore FROM STDIN (FORMAT binary, stream 'bad', columns " +
 			literal(string(schema)) + ")"
@@ -124,7 +124,7 @@ func testMalformedRows(t *testing.T, n *node) {
 	n.fill("bytes", 2)
 	n.backup(other)
 	rewriteRecords(t, other, func(r *record) {
-		r.Streams[len(r.Streams)-1].Schema = &catalog.Schema{Columns: []catalog.Column{document}}
+		r.Streams[len(r.Streams)-1].Schema = &state.Schema{Columns: []state.Column{document}}
 	})
 	if damage := verify(t, other); len(damage) != 1 || damage[0].Stream != "bytes" || damage[0].Last != 2 {
 		t.Errorf("%+v", damage)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/replication"
 )
@@ -145,7 +145,7 @@ func (c *copier) begin(b beginning) (err error) {
 
 // checkRange refuses what no cluster would restore. Earlier releases let a role create such a stream.
 func checkRange(id replication.EntryID, term replication.Term) error {
-	if id > catalog.RestoreMax || term > catalog.RestoreMax {
+	if id > state.RestoreMax || term > state.RestoreMax {
 		return fmt.Errorf("entry %d or term %d is too great to be restored. Copy the entries to a new stream", id, term)
 	}
 	return nil

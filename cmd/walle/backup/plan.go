@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -51,9 +51,9 @@ type job struct {
 	warning string // how it may differ from what was asked for
 	err     error  // why it cannot be restored
 
-	laterSchema *catalog.Schema // of a later record, which extends Schema; may be nil
-	orderly     position        // up to here no key repeats a version; zero if that is not known
-	recovered   bool            // a recovery between the two records may have dropped entries that it had at the time
+	laterSchema *state.Schema // of a later record, which extends Schema; may be nil
+	orderly     position      // up to here no key repeats a version; zero if that is not known
+	recovered   bool          // a recovery between the two records may have dropped entries that it had at the time
 
 	leftOut       span // trimmed entries that --from could add
 	forOldEntries bool // see retention.go

@@ -4,12 +4,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 )
 
 // columnsAt returns the columns that a stream had at t, which lies between two of its records. changes are those of
 // this stream's columns that the later record has. later must extend earlier.
-func columnsAt(t time.Time, earlier, later *catalog.Schema, changes []catalog.NameChange) *catalog.Schema {
+func columnsAt(t time.Time, earlier, later *state.Schema, changes []state.NameChange) *state.Schema {
 	names := make([]string, len(later.Columns))
 	for i, c := range earlier.Columns {
 		names[i] = c.Name
@@ -44,8 +44,8 @@ func columnsAt(t time.Time, earlier, later *catalog.Schema, changes []catalog.Na
 }
 
 // columnChanges indexes the changes of columns by stream.
-func columnChanges(changes []catalog.NameChange) map[streamKey][]catalog.NameChange {
-	index := make(map[streamKey][]catalog.NameChange)
+func columnChanges(changes []state.NameChange) map[streamKey][]state.NameChange {
+	index := make(map[streamKey][]state.NameChange)
 	for _, c := range changes {
 		if c.Column > 0 {
 			index[changedKey(c)] = append(index[changedKey(c)], c)
@@ -55,7 +55,7 @@ func columnChanges(changes []catalog.NameChange) map[streamKey][]catalog.NameCha
 }
 
 // setColumns gives a job the columns of time t. later is its stream in the next record, and may be nil.
-func (j *job) setColumns(t time.Time, later *stream, changes []catalog.NameChange) {
+func (j *job) setColumns(t time.Time, later *stream, changes []state.NameChange) {
 	switch {
 	case j.Schema == nil:
 	case later == nil: // it was dropped: only its renames are known
@@ -67,8 +67,8 @@ func (j *job) setColumns(t time.Time, later *stream, changes []catalog.NameChang
 }
 
 // formerColumns returns the former names of the columns that the job restores.
-func (j *job) formerColumns() []catalog.FormerColumn {
-	return slices.DeleteFunc(slices.Clone(j.FormerColumns), func(c catalog.FormerColumn) bool {
-		return catalog.Inheritance{FormerColumns: []catalog.FormerColumn{c}}.Check(j.Schema) != nil
+func (j *job) formerColumns() []state.FormerColumn {
+	return slices.DeleteFunc(slices.Clone(j.FormerColumns), func(c state.FormerColumn) bool {
+		return state.Inheritance{FormerColumns: []state.FormerColumn{c}}.Check(j.Schema) != nil
 	})
 }

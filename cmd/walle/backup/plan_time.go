@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -83,7 +83,7 @@ func (p *planner) streamsAt(t time.Time, earlier, later *indexed) (jobs []*job) 
 		switch {
 		case name == "" || c.Created.After(t):
 		case slices.Contains(p.streams, name): // another stream that has had the name must not take its place
-			unseen := stream{StreamDump: catalog.StreamDump{Name: name, ID: c.ID, Created: c.Created}}
+			unseen := stream{StreamDump: state.StreamDump{Name: name, ID: c.ID, Created: c.Created}}
 			jobs = append(jobs, &job{stream: unseen, as: name, err: errors.New("it " + neverSaved)})
 		default:
 			p.warnOf(name, neverSaved)
@@ -102,7 +102,7 @@ func (p *planner) warnOf(name, text string) {
 }
 
 // namesAt returns the names at t of the streams that changes mention; "" for one that had been dropped.
-func namesAt(t time.Time, changes []catalog.NameChange) map[streamKey]string {
+func namesAt(t time.Time, changes []state.NameChange) map[streamKey]string {
 	names := make(map[streamKey]string)
 	for _, c := range changes {
 		if c.Column > 0 {
@@ -117,7 +117,7 @@ func namesAt(t time.Time, changes []catalog.NameChange) map[streamKey]string {
 	return names
 }
 
-func changedKey(c catalog.NameChange) streamKey { return streamKey{c.ID, c.Created.UnixMicro()} }
+func changedKey(c state.NameChange) streamKey { return streamKey{c.ID, c.Created.UnixMicro()} }
 
 // rightsFor returns the roles of the earlier record, and those of the later one that streams have got since. Either
 // may be nil.

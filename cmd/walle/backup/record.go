@@ -9,7 +9,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -19,13 +19,13 @@ const formatVersion = 2
 // record is the cluster as one run saw it. Its catalog is that of one moment. See catalog.Dump on adding a field.
 type record struct {
 	Program string // version of the program that wrote it
-	catalog.ClusterDump
+	state.ClusterDump
 	Streams []stream
 }
 
 // stream is a stream in a record. The backup has its entries after Base, up to Last.
 type stream struct {
-	catalog.StreamDump
+	state.StreamDump
 	Term replication.Term // the greatest that a claim has had
 	Base position         // the last entry that was trimmed
 	Last position

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgtype"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/row"
@@ -142,7 +142,7 @@ func (r *restore) compare(ctx context.Context, j *job, existing streamKey) error
 	if len(entries) > 0 && positionOf(&entries[0]).same(j.Last) {
 		has, entries = true, entries[1:]
 	}
-	afterRestore := func(t replication.Term) bool { return t > j.Term+catalog.RestoreMargin }
+	afterRestore := func(t replication.Term) bool { return t > j.Term+state.RestoreMargin }
 	var differs string
 	switch longer := len(entries) > 0 && !afterRestore(entries[0].Term); {
 	case !has || longer && j.Last.ID == 0:
@@ -279,7 +279,7 @@ func (r *restore) options(j *job) ([]string, error) {
 // inheritance returns that option of COPY walle.restore, if the stream needs it.
 func (r *restore) inheritance(ctx context.Context, j *job) ([]string, error) {
 	awaited, err := r.awaited(ctx, j)
-	inherited := catalog.Inheritance{FormerColumns: j.formerColumns(), Awaited: awaited}
+	inherited := state.Inheritance{FormerColumns: j.formerColumns(), Awaited: awaited}
 	if err != nil || len(inherited.FormerColumns)+len(awaited) == 0 {
 		return nil, err
 	}

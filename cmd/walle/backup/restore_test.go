@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/replication"
 )
@@ -126,12 +126,12 @@ func TestBadRows(t *testing.T) {
 			}
 		}
 	}
-	refused(catalog.RestoreMax)
+	refused(state.RestoreMax)
 	n.exec("CREATE USER tenant", "GRANT CREATE ON SCHEMA public TO tenant", "SET ROLE tenant")
-	refused(catalog.RestoreMaxUnprivileged)
+	refused(state.RestoreMaxUnprivileged)
 
 	// The greatest stream that a tenant can make must survive a backup.
-	must(t, begin("great", replication.Entry{ID: catalog.RestoreMaxUnprivileged, Term: catalog.RestoreMaxUnprivileged}))
+	must(t, begin("great", replication.Entry{ID: state.RestoreMaxUnprivileged, Term: state.RestoreMaxUnprivileged}))
 	n.fill("great", 1)
 	dir := t.TempDir()
 	n.backup(dir)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/backup/place"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/pgfront/rowcodec"
@@ -64,10 +64,10 @@ type verifier struct {
 // versions is a stream as the records have it, without repetitions.
 type versions struct {
 	key    streamKey
-	names  []string        // the last one is the newest
-	ranges [][2]position   // Base and Last
-	unread bool            // in the newest record
-	schema *catalog.Schema // of the last record with the stream. It reads the rows of all
+	names  []string      // the last one is the newest
+	ranges [][2]position // Base and Last
+	unread bool          // in the newest record
+	schema *state.Schema // of the last record with the stream. It reads the rows of all
 }
 
 func (v *verifier) readRecords(ctx context.Context) error {

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/query/datum"
 )
 
@@ -257,8 +257,8 @@ func (p *pass) convertCell(column *target, from cell) ([]byte, error) {
 		return nil, err
 	}
 	value := slices.Clip(buf[len(p.buf):])
-	if p.buf = buf; column.Key && len(value) > catalog.KeyMax {
-		return nil, fmt.Errorf("a key cannot have more than %d bytes", catalog.KeyMax)
+	if p.buf = buf; column.Key && len(value) > state.KeyMax {
+		return nil, fmt.Errorf("a key cannot have more than %d bytes", state.KeyMax)
 	}
 	return value, nil
 }

@@ -1,0 +1,172 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Backfill is the rest of a change of members, or of a recovery. The new members decide alone as soon as one
+// full copy is among them, because a configuration with a dead old member has no spare. But the other copies are
+// needed until every member holds every entry, and the members vouch for them (engine.Vouched).
+//
+// The catalog only records where to look for entries, and what operators may rely on. A node does not delete its copy
+// because of it, but after it has asked the members itself (engine.DeleteCopied).
+type Backfill struct {
+	Open bool // it has not been seen yet that all members are complete
+	// Guessed says that Sources lists all other nodes, because the change is from before Version6. Most such changes
+	// ended long ago, so the members need not vouch.
+	Guessed bool
+	engine.Sources
+}
+
+// lists reports whether the members may fetch entries from a copy on a node.
+func (h Backfill) lists(n replication.NodeID) bool {
+	return slices.Contains(h.Former, n) || slices.Contains(h.Lost, n)
+}
+
+// nextBackfill returns h when configuration next follows old.
+func (f *Fold) nextBackfill(h Backfill, old, next replication.Configuration) Backfill {
+	if f.now.cluster < Version6 {
+		return Backfill{}
+	}
+	return Backfill{Open: true, Sources: engine.Sources{
+		Former: Except(slices.Concat(h.Former, old.Nodes()), next.Nodes()),
+		Lost:   Except(h.Lost, next.Nodes()),
+	}}
+}
+
+// guessBackfills opens the Backfill of each stream whose members have ever changed. Before Version6 the catalog
+// did not record the end of a change, so new members may still be copying, and any other node may have the entries
+// that they lack.
+func (f *Fold) guessBackfills() {
+	nodes := f.now.Remaining()
+	guess := func(d Desc) Backfill {
+		others := Except(nodes, d.Config.Nodes())
+		former := slices.DeleteFunc(slices.Clone(others), d.Recovery.Voids)
+		return Backfill{Open: true, Guessed: true, Sources: engine.Sources{
+			Former: Except(former, nil),
+			Lost:   Except(others, former),
+		}}
+	}
+	if f.now.system.Number > 1 {
+		f.now.backfill = guess(f.now.SystemDesc())
+	}
+	for _, old := range f.now.byID.Values() {
+		if d := *old; d.Config.Number > 1 {
+			d.Backfill = guess(d)
+			f.put(&d)
+		}
+	}
+}
+
+// Except returns the nodes that are not among others, sorted and without duplicates; nil if there are none.
+func Except(nodes, others []replication.NodeID) (rest []replication.NodeID) {
+	for _, n := range nodes {
+		if !slices.Contains(others, n) {
+			rest = append(rest, n)
+		}
+	}
+	slices.Sort(rest)
+	return slices.Compact(rest)
+}
+
+// StreamBackfilled closes the Backfill of a stream: all members of configuration From were seen to be complete. It
+// has no effect in another configuration.
+type StreamBackfilled struct {
+	ID   replication.StreamID
+	From replication.ConfigNumber
+}
+
+func (c *StreamBackfilled) encode(e *encoder) {
+	e.uvarint(uint64(c.ID))
+	e.uvarint(uint64(c.From))
+}
+
+func (c *StreamBackfilled) decode(d *decoder) {
+	c.ID = replication.StreamID(d.uvarint())
+	c.From = replication.ConfigNumber(d.uvarint())
+}
+
+func (e *encoder) backfill(h Backfill) {
+	e.bool(h.Open)
+	e.bool(h.Guessed)
+	e.members(h.Former)
+	e.members(h.Lost)
+}
+
+func (d *decoder) backfill() Backfill {
+	open, guessed := d.byte() == 1, d.byte() == 1
+	return Backfill{Open: open, Guessed: guessed, Sources: engine.Sources{Former: d.members(), Lost: d.members()}}
+}
+
+func (f *Fold) closeBackfill(c *StreamBackfilled) Outcome {
+	d, ok := f.now.Describe(c.ID)
+	switch {
+	case !ok:
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+	case d.Config.Number != c.From || d.IsRecovering():
+		return Outcome{Desc: d, Err: ErrMovedOn}
+	}
+	d.Backfill = Backfill{}
+	if d.ID == replication.SystemStream {
+		f.now.backfill = d.Backfill
+	} else {
+		f.put(&d)
+	}
+	return Outcome{Desc: d}
+}
+
+// Backfilling lists the streams that have their new members, and whose Backfill is open or which wait for a recovery. The
+// system stream may be among them.
+func (s *Snapshot) Backfilling() (list []Desc) {
+	if s.backfill.Open && s.system.Old == nil {
+		list = append(list, s.SystemDesc())
+	}
+	s.backfilling.Scan(func(_ replication.StreamID, d *Desc) bool {
+		if d.Config.Old == nil {
+			list = append(list, *d)
+		}
+		return true
+	})
+	return list
+}
+
+// StillNeeded lists the streams that may need the copy of a node that is not their member: it has left them, a recovery has
+// gone on without it and may leave gaps, or their recovery waits for it.
+func (s *Snapshot) StillNeeded(id replication.NodeID) (list []Desc) {
+	if s.backfill.lists(id) {
+		list = append(list, s.SystemDesc())
+	}
+	s.backfilling.Scan(func(_ replication.StreamID, d *Desc) bool {
+		if d.Backfill.lists(id) || slices.Contains(d.Recovering.Nodes, id) && !d.Config.Has(id) {
+			list = append(list, *d)
+		}
+		return true
+	})
+	return list
+}
+
+// Awaiting names the streams whose recovery waits for a node.
+func (s *Snapshot) Awaiting(id replication.NodeID) (names []string) {
+	for _, d := range s.recovering.Values() {
+		if slices.Contains(d.Recovering.Nodes, id) {
+			names = append(names, d.Label())
+		}
+	}
+	if names == nil && slices.Contains(s.unsearched, id) {
+		return []string{"streams that the recovered catalog does not know"}
+	}
+	return names
+}
+
+// Drained reports whether a node that is being drained has nothing any more that the cluster needs.
+func (s *Snapshot) Drained(id replication.NodeID) bool {
+	return s.StateOf(id) == NodeDraining && s.Replicas(id) == 0 && len(s.StillNeeded(id)) == 0
+}
+
+// Sources returns the nodes that may have a copy of d beside its members, without those that were dropped.
+func (s *Snapshot) Sources(d Desc) engine.Sources {
+	return engine.Sources{Former: Except(d.Backfill.Former, s.dropped), Lost: Except(d.Backfill.Lost, s.dropped)}
+}

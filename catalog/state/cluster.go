@@ -1,0 +1,123 @@
+package state
+
+import (
+	"errors"
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/engine"
+)
+
+// ClusterChanged creates, changes, renames or drops the name of a cluster.
+type ClusterChanged struct {
+	Name string  // its name so far; "" creates it
+	To   Cluster // without a Name: drops it; without Addresses: keeps those, and the Number
+	// Found: no statement made the change, but a node that has reached the cluster and tells its
+	// Number. It has no effect if the cluster has other addresses or a number by then.
+	Found bool
+}
+
+func (*ClusterChanged) kind() byte { return 8 }
+
+func (c *ClusterChanged) encode(e *encoder) {
+	e.string(c.Name)
+	e.cluster(&c.To)
+	e.bool(c.Found)
+}
+
+func (c *ClusterChanged) decode(d *decoder) {
+	c.Name = d.string()
+	c.To = d.cluster()
+	c.Found = d.byte() == 1
+}
+
+func (e *encoder) cluster(c *Cluster) {
+	e.string(c.Name)
+	e.uvarint(uint64(len(c.Addresses)))
+	for _, a := range c.Addresses {
+		e.string(a)
+	}
+	e.fixed64(c.Number)
+}
+
+func (d *decoder) cluster() Cluster {
+	c := Cluster{Name: d.string()}
+	for range d.count(1) {
+		c.Addresses = append(c.Addresses, d.string())
+	}
+	c.Number = d.fixed64()
+	return c
+}
+
+func (e *encoder) clusters(list []Cluster) {
+	e.uvarint(uint64(len(list)))
+	for i := range list {
+		e.cluster(&list[i])
+	}
+}
+
+func (d *decoder) clusters() (list []Cluster) {
+	for range d.count(10) {
+		list = append(list, d.cluster())
+	}
+	return list
+}
+
+// The reasons why a change of another cluster has no effect. errors.Is finds them.
+var (
+	ErrNoCluster     = errors.New("there is no cluster of this name")
+	ErrClusterExists = errors.New("there is a cluster of this name")
+)
+
+func (f *Fold) changeCluster(c *ClusterChanged) Outcome {
+	refused := func(why error) Outcome {
+		return Outcome{Err: &engine.Error{Op: "change", Kind: engine.KindInvalid, Err: why}}
+	}
+	old, known := f.now.Cluster(c.Name)
+	if c.Name != "" && !known {
+		return refused(ErrNoCluster)
+	}
+	if _, taken := f.now.Cluster(c.To.Name); taken && c.To.Name != c.Name {
+		return refused(ErrClusterExists)
+	}
+	if c.Found && (old.Number != 0 || !slices.Equal(old.Addresses, c.To.Addresses)) {
+		return Outcome{}
+	}
+	to := c.To
+	if to.Addresses == nil {
+		to.Addresses, to.Number = old.Addresses, old.Number
+	}
+	clusters := slices.DeleteFunc(slices.Clone(f.now.clusters), func(o Cluster) bool { return o.Name == c.Name })
+	if to.Name != "" {
+		clusters = append(clusters, to)
+		slices.SortFunc(clusters, func(a, b Cluster) int { return strings.Compare(a.Name, b.Name) })
+	}
+	f.now.clusters = clusters
+	return Outcome{}
+}
+
+// Cluster is a cluster that clients reach by its name: another one, or this one itself.
+type Cluster struct {
+	Name      string
+	Addresses []string // where its nodes listen for other nodes, as a statement gave them; of this cluster none
+	// Number tells the cluster from all others. The name does not mean another cluster, even if that
+	// one answers at the addresses: two nodes could take clients to two clusters. 0: none of its nodes
+	// has been reached yet.
+	Number uint64
+}
+
+// IsSelf reports whether the name means the cluster that has it in its catalog.
+func (c *Cluster) IsSelf() bool { return len(c.Addresses) == 0 }
+
+// Clusters lists the clusters that have a name, in the order of their names. The caller must not change it.
+func (s *Snapshot) Clusters() []Cluster { return s.clusters }
+
+// Cluster finds a cluster by its name.
+func (s *Snapshot) Cluster(name string) (Cluster, bool) {
+	for _, c := range s.clusters {
+		if c.Name == name {
+			return c, true
+		}
+	}
+	return Cluster{}, false
+}

@@ -1,0 +1,86 @@
+package state
+
+import (
+	"fmt"
+	"hash/crc32"
+	"slices"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// ColumnRename gives a column another name. The zero value renames none.
+type ColumnRename struct{ From, To string }
+
+// TagOf returns the Tag of a new column. A value's place in a row does not say whose it is:
+//
+//  1. Column a is added, and rows get values for it.
+//  2. The catalog is recovered from a node that had not heard of a.
+//  3. Column b is added at the same place. The values of a must not be read as b's.
+//
+// The tag depends on the name and the type, so adding a again brings its values back.
+func TagOf(c Column) uint32 {
+	return max(crc32.ChecksumIEEE(fmt.Appendf(nil, "%d %d %s", c.Type, c.Typmod, c.Name)), 1)
+}
+
+// ColumnsAltered is the entry of a ColumnsRequest.
+type ColumnsAltered struct {
+	ID     replication.StreamID
+	Named  string // as in StreamDropped
+	Add    []Column
+	Rename ColumnRename
+}
+
+func (c *ColumnsAltered) encode(e *encoder) {
+	e.uvarint(uint64(c.ID))
+	e.string(c.Named)
+	e.columns(c.Add)
+	e.string(c.Rename.From)
+	e.string(c.Rename.To)
+}
+
+func (c *ColumnsAltered) decode(d *decoder) {
+	c.ID = replication.StreamID(d.uvarint())
+	c.Named = d.string()
+	c.Add = d.columns()
+	c.Rename = ColumnRename{From: d.string(), To: d.string()}
+}
+
+func (f *Fold) alterColumns(e *replication.Entry, c *ColumnsAltered) Outcome {
+	old, ok := f.meant(c.ID, c.Named)
+	if !ok {
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+	}
+	schema, err := c.applyTo(old.Schema)
+	if err != nil {
+		return Outcome{Desc: *old, Err: err}
+	}
+	d, err := old.withColumns(schema)
+	if err != nil {
+		return Outcome{Desc: *old, Err: err}
+	}
+	f.noteColumns(e, old, schema)
+	f.put(&d)
+	return Outcome{Desc: d}
+}
+
+func (c *ColumnsAltered) applyTo(old *Schema) (*Schema, error) {
+	if old == nil {
+		return nil, columnError(ColumnsNone, "")
+	}
+	s := new(*old)
+	s.Columns = slices.Concat(old.Columns, c.Add)
+	if from, to := c.Rename.From, c.Rename.To; from != "" {
+		switch i := s.Index(from); {
+		case slices.Contains(reservedColumns, from), i >= 0 && i+1 == s.Version:
+			return nil, columnError(ColumnReserved, from)
+		case i < 0:
+			return nil, columnError(ColumnMissing, from)
+		case from == to:
+			return nil, columnError(ColumnExists, to)
+		default:
+			s.Columns[i].Name = to
+		}
+	}
+	return s, s.Check()
+}

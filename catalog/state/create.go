@@ -1,0 +1,81 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+	"unicode/utf8"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/engine"
+)
+
+// CreateRequest asks for a new stream.
+type CreateRequest struct {
+	Name        string
+	IfNotExists bool
+	Replicas    int           // 0: as many as Members has; without Members three, or as many as there are nodes
+	Members     []string      // names of nodes; nil lets the catalog choose
+	Lease       time.Duration // 0: LeaseDefault, or LeaseShared
+	MaxLease    time.Duration // 0 or NoLimit: LeaseMax
+	Retention   Retention
+	Regions     []string   // where the replicas may be; none: everywhere
+	Owner       rights.OID // 0 is rights.Bootstrap
+	Schema      *Schema    // nil for a stream of bytes
+	Metrics     bool       // as in Desc
+	Shared      bool       // as in Desc; with a key, Schema must have a Version
+	Consumer    *Consumer  // nil unless it is the log of a consumer
+	Reads       string     // with Consumer: the name that its stream must still have; "" matches any
+}
+
+// NewStream returns the change for req, or an error if req is not valid.
+func NewStream(s *Snapshot, req CreateRequest, v View) (*StreamCreated, error) {
+	if err := CheckName(req.Name); err != nil {
+		return nil, err
+	}
+	lease := cmp.Or(req.Lease, LeaseDefault)
+	if req.Shared {
+		lease = cmp.Or(req.Lease, LeaseShared)
+	}
+	if err := CheckLease(lease); err != nil {
+		return nil, err
+	}
+	members, err := s.Place(Desc{Name: req.Name, Regions: req.Regions}, Placement{Members: req.Members, Replicas: req.Replicas}, v)
+	if err != nil {
+		return nil, err
+	}
+	ch := &StreamCreated{Name: req.Name, Members: members, Lease: lease, MaxLease: req.MaxLease,
+		Retention: req.Retention, Pinned: req.Members != nil, Regions: req.Regions, Owner: req.Owner,
+		Schema: req.Schema, Shared: req.Shared, Metrics: req.Metrics, Consumer: req.Consumer, Reads: req.Reads}
+	if req.Members == nil && req.Replicas == 0 && len(members) < replicasDefault {
+		ch.Replicas = replicasDefault
+	}
+	return ch, nil
+}
+
+// CheckName returns an error unless name is valid for a stream, a consumer or a cluster.
+func CheckName(name string) error {
+	switch {
+	case name == "":
+		return Invalid("A stream's name is not empty.", "")
+	case len(name) > NameMax:
+		return Invalid(fmt.Sprintf("The name has %d bytes.", len(name)), fmt.Sprintf("A stream's name has at most %d bytes.", NameMax))
+	case !utf8.ValidString(name) || slices.Contains([]byte(name), 0):
+		return Invalid("The name is not valid UTF-8 text.", "")
+	}
+	return nil
+}
+
+// CheckLease returns an error if a lease is too short or too long.
+func CheckLease(lease time.Duration) error {
+	if lease < LeaseMin || lease > LeaseMax {
+		return Invalid(fmt.Sprintf("The lease is %v.", lease), fmt.Sprintf("A lease is from %v to %v.", LeaseMin, LeaseMax))
+	}
+	return nil
+}
+
+// Invalid returns an error of engine.KindInvalid.
+func Invalid(detail, hint string) error {
+	return &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: detail, Hint: hint}
+}

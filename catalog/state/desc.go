@@ -1,0 +1,68 @@
+package state
+
+import (
+	"time"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/replication"
+)
+
+// Desc describes a stream. It is never changed in place.
+type Desc struct {
+	ID        replication.StreamID
+	Name      string
+	Config    replication.Configuration
+	Lease     time.Duration // the default lease of claims, but see ClaimLease
+	MaxLease  time.Duration // the longest lease that a claim may have; 0: LeaseMax
+	CreatedAt time.Time
+	// FormerLease is the longest Lease that was replaced by a shorter one, or that of NoteLease. LeaseWait is true after a recovery,
+	// while claims have to wait. See embargo.go.
+	FormerLease time.Duration
+	LeaseWait   bool
+	// Named is the version of the change that gave the stream its name; 0 if that was
+	// before this node's start.
+	Named       replication.EntryID
+	Retention   Retention
+	Pinned      bool     // a statement has named the members: they do not move for balance
+	Regions     []string // where the replicas may be; none: everywhere
+	PendingMove PendingMove
+	Restoring   bool // it takes no appends yet: see restored.go
+	Recovery    Recovery
+	Backfill    Backfill
+	Recovering  Recovering
+	Access      rights.Access // who may do what with it
+	Metrics     bool          // nodes export metrics with its name
+	Schema      *Schema       // nil for a stream of bytes
+	Shared      bool          // every session may append, through package sequencer; none can claim it
+	Consumer    *Consumer     // nil unless it is the log of a consumer
+	Rewinds     []Rewind      // of its recoveries, the oldest first
+
+	FormerColumns []FormerColumn // nil unless it is Shared
+	Awaited       []string       // as in Inheritance, without the consumers that have been created since
+}
+
+// Node describes a node of the cluster.
+type Node struct {
+	ID       replication.NodeID
+	Name     string
+	PeerAddr string // where other nodes reach it
+	SQLAddr  string // where clients reach it
+	Version  string // version of its program
+	Region   string // where it stands; "" if that was not said
+	Zone     string // the part of its region that may fail as a whole
+	// Newest is the newest cluster version that its program supports; 0 if it has not
+	// announced one.
+	Newest ClusterVersion
+}
+
+// Limits of a stream's options.
+const (
+	LeaseDefault = 10 * time.Second
+	LeaseShared  = time.Second // the default of a shared stream: appends pause this long if its sequencer dies
+	LeaseMin     = 100 * time.Millisecond
+	LeaseMax     = time.Hour
+
+	// NameMax is the maximum length of a stream's name in bytes, the same as in
+	// PostgreSQL.
+	NameMax = 63
+)

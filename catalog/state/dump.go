@@ -1,0 +1,89 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/replication"
+)
+
+// Dump is what a backup keeps of a Snapshot. It is sent and stored as JSON, so the names of its fields are part of the
+// backup format. Readers refuse fields that they do not know. Give a new field omitempty: older programs can then
+// read every backup that does not use the feature.
+type Dump struct {
+	ClusterDump
+	Streams []StreamDump
+}
+
+// ClusterDump is the part of a Dump that is not about a single stream.
+type ClusterDump struct {
+	Began time.Time // the dump has every change that was acknowledged before
+	// Nodes has the identities of all nodes that the cluster has ever had. The founders stay on the list, so two
+	// dumps are of one cluster if they share a node.
+	Nodes []string
+	// Settled is an id up to which no stream can appear any more: one that is not in the dump was dropped.
+	Settled     replication.StreamID `json:",omitempty"`
+	NameChanges []NameChange         `json:",omitempty"`
+	Rights      *rights.Dump         `json:",omitempty"`
+}
+
+// StreamDump is a Desc in a Dump.
+type StreamDump struct {
+	Name           string
+	ID             replication.StreamID
+	Created        time.Time
+	Replicas       int // 0 is the default
+	LeaseMS        int64
+	MaxLeaseMS     int64 `json:",omitempty"` // 0 is no limit
+	RetentionMS    int64 // 0 is no limit
+	RetentionBytes int64
+	Regions        []string           `json:",omitempty"`
+	Access         *rights.AccessDump `json:",omitempty"`
+	Schema         *Schema            `json:",omitempty"`
+	Shared         bool               `json:",omitempty"`
+	Metrics        bool               `json:",omitempty"`
+	FormerColumns  []FormerColumn     `json:",omitempty"`
+}
+
+// Dump returns all that a backup needs of s, including the password verifiers. began is a time before s was read.
+func (s *Snapshot) Dump(began time.Time) *Dump {
+	d := &Dump{ClusterDump: ClusterDump{
+		Began:       began.UTC().Truncate(time.Microsecond),
+		Settled:     s.unseen + replication.StreamID(s.version) + firstStream,
+		NameChanges: s.nameChanges,
+		Rights:      s.rights.Dump(),
+	}}
+	nodes := slices.Clone(s.dropped)
+	for i := range s.nodes {
+		nodes = append(nodes, s.nodes[i].ID)
+	}
+	for _, n := range Except(nodes, nil) {
+		d.Nodes = append(d.Nodes, fmt.Sprintf("%016x", uint64(n)))
+	}
+	for _, r := range s.restoring {
+		d.Settled = min(d.Settled, r.id-1)
+	}
+	s.byID.Scan(func(_ replication.StreamID, desc *Desc) bool {
+		if desc.Consumer == nil {
+			d.Streams = append(d.Streams, s.dumpStream(desc))
+		}
+		return true
+	})
+	return d
+}
+
+func (s *Snapshot) dumpStream(d *Desc) StreamDump {
+	access := s.rights.DumpAccess(d.Access)
+	replicas := max(len(d.Config.Members), d.Recovery.TargetReplicas)
+	if d.Recovery.Survivors == nil && d.Recovery.TargetReplicas == replicasDefault {
+		replicas = 0 // it was created with the default while there were too few nodes
+	}
+	return StreamDump{
+		Name: d.Name, ID: d.ID, Created: d.CreatedAt, Replicas: replicas, LeaseMS: d.Lease.Milliseconds(),
+		RetentionMS: d.Retention.Age.Milliseconds(), RetentionBytes: d.Retention.Bytes, Regions: d.Regions,
+		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared, Metrics: d.Metrics,
+		FormerColumns: d.FormerColumns,
+	}
+}

@@ -1,0 +1,426 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/tidwall/btree"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// firstStream is added to the id of an entry to get the id of the stream that it creates.
+// Lower ids are reserved for the system's own streams.
+const firstStream = 15
+
+// Fold builds a Snapshot from the entries of the system stream. The effect of an entry
+// depends only on the entries before it, so all nodes get the same result. An entry that
+// is not valid at its place, such as one that creates a name which the entry before has
+// taken, has no effect on any node. One goroutine owns a fold.
+type Fold struct {
+	now   Snapshot          // not shared: snapshot copies its trees
+	chain replication.Chain // of the last entry; 0 if it is not known
+	seen  seenRequests
+}
+
+// Outcome is the effect of an entry.
+type Outcome struct {
+	Desc    Desc  // the stream that it created, changed or dropped
+	Err     error // an *engine.Error if it had no effect
+	Repeats bool  // the request was seen before, so the entry had no effect
+
+	Consumers []Desc // those that were dropped with the stream
+}
+
+// NewFold returns the fold before the first entry: it has only the founders.
+func NewFold(founders []Node) *Fold {
+	f := &Fold{now: Snapshot{
+		cluster:     VersionFirst,
+		byName:      btree.NewMap[string, *Desc](0),
+		byID:        btree.NewMap[replication.StreamID, *Desc](0),
+		consumers:   btree.NewMap[string, *Desc](0),
+		children:    btree.NewBTreeGOptions(child.before, btree.Options{NoLocks: true}),
+		reserved:    btree.NewBTreeGOptions(formerName.before, btree.Options{NoLocks: true}),
+		moving:      btree.NewMap[replication.StreamID, *Desc](0),
+		fewer:       btree.NewMap[replication.StreamID, *Desc](0),
+		keyed:       btree.NewMap[replication.StreamID, *Desc](0),
+		backfilling: btree.NewMap[replication.StreamID, *Desc](0),
+		recovering:  btree.NewMap[replication.StreamID, *Desc](0),
+		owned:       btree.NewMap[rights.OID, int](0),
+		system:      SystemConfiguration(founders),
+		streams:     btree.NewMap[replication.NodeID, int](0),
+		placed:      btree.NewBTreeGOptions(placed.before, btree.Options{NoLocks: true}),
+		rights:      rights.Initial(),
+	}}
+	for _, n := range founders {
+		f.putNode(n)
+	}
+	return f
+}
+
+// Now returns the current catalog without copying it. It changes with the next Apply, so it must not be kept.
+func (f *Fold) Now() *Snapshot { return &f.now }
+
+// Position is the last entry that was applied. Its Chain is 0 if that is not known.
+func (f *Fold) Position() replication.Position {
+	return replication.Position{ID: f.now.version, Chain: f.chain}
+}
+
+// Snapshot returns an immutable copy of the current catalog.
+func (f *Fold) Snapshot() *Snapshot {
+	s := f.now
+	s.byName = f.now.byName.Copy()
+	s.byID = f.now.byID.Copy()
+	s.consumers = f.now.consumers.Copy()
+	s.children = f.now.children.Copy()
+	s.reserved = f.now.reserved.Copy()
+	s.moving = f.now.moving.Copy()
+	s.fewer = f.now.fewer.Copy()
+	s.keyed = f.now.keyed.Copy()
+	s.backfilling = f.now.backfilling.Copy()
+	s.recovering = f.now.recovering.Copy()
+	s.owned = f.now.owned.Copy()
+	s.placed = f.now.placed.Copy()
+	s.streams = f.now.streams.Copy()
+	s.nameChanges = slices.Clip(f.now.nameChanges)
+	return &s
+}
+
+// Clone returns an independent copy.
+func (f *Fold) Clone() *Fold {
+	c := &Fold{now: *f.Snapshot(), chain: f.chain}
+	for _, r := range f.seen.inOrder() {
+		c.seen.add(r)
+	}
+	return c
+}
+
+// Encodable returns a copy that can only be encoded. Unlike clone, it takes constant time.
+func (f *Fold) Encodable() *Fold {
+	return &Fold{now: *f.Snapshot(), chain: f.chain, seen: seenRequests{list: f.seen.inOrder()}}
+}
+
+// Apply applies one entry, which must be the next.
+func (f *Fold) Apply(e *replication.Entry) (RequestID, Change, Outcome, error) {
+	if e.ID != f.now.version+1 {
+		return 0, nil, Outcome{}, fmt.Errorf("catalog at version %d got entry %d", f.now.version, e.ID)
+	}
+	req, c, err := DecodeChange(e.Data)
+	if err != nil {
+		return 0, nil, Outcome{}, fmt.Errorf("entry %d: %w", e.ID, err)
+	}
+	if f.chain != 0 && f.chain.Next(e.Sum) != e.Chain {
+		return 0, nil, Outcome{}, fmt.Errorf("entry %d: %w", e.ID, ErrDiverged)
+	}
+	f.now.version, f.chain = e.ID, e.Chain
+	if !f.seen.add(req) {
+		return req, c, Outcome{Repeats: true}, nil
+	}
+	return req, c, f.change(e, c), nil
+}
+
+// ErrDiverged means that the catalog was recovered without changes that this node knows. The node has to
+// read it anew, which it does at its start.
+var ErrDiverged = errors.New("the catalog was recovered from another node, without changes that this node knows: start this node again")
+
+func (f *Fold) change(e *replication.Entry, c Change) Outcome {
+	switch c := c.(type) {
+	case *NodeAnnounced:
+		return f.announce(c)
+	case *StreamCreated:
+		return f.create(e, c)
+	case *LeaseNoted:
+		return f.noteLease(c)
+	case *LeaseWaitsEnded:
+		return f.endLeaseWaits(c)
+	case *StreamDropped:
+		return f.drop(e, c)
+	case *StreamAltered:
+		return f.alter(e, c)
+	case *ColumnsAltered:
+		return f.alterColumns(e, c)
+	case *StreamMoved:
+		return f.move(c)
+	case *SystemSized:
+		return f.sizeSystem(c)
+	case *VersionRaised:
+		return f.raiseVersionPastLost()
+	case *NodeChanged:
+		return f.changeNode(c)
+	case *StreamRecovered:
+		return f.recoverStream(c)
+	case *ClusterRecovered:
+		return f.recoverCluster(c)
+	case *ClusterChanged:
+		return f.changeCluster(c)
+	case *StreamRestored:
+		return f.restored(e, c)
+	case *RightsChanged:
+		return f.changeRights(e, c)
+	case *StreamBackfilled:
+		return f.closeBackfill(c)
+	case *StreamResumed:
+		return f.resume(c)
+	case *StreamFound:
+		return f.found(e, c)
+	case *NodeSearched:
+		return f.searched(c)
+	case *ConsumerStarted:
+		return f.startConsumer(e, c)
+	}
+	panic(fmt.Sprintf("catalog: change %T without a fold", c))
+}
+
+func (f *Fold) announce(c *NodeAnnounced) Outcome {
+	if err := f.now.Refusal(c.Node); err != nil {
+		return Outcome{Err: err}
+	}
+	f.putNode(c.Node)
+	f.raiseVersion()
+	return Outcome{}
+}
+
+// putNode adds n, or replaces the node with the same identity.
+func (f *Fold) putNode(n Node) {
+	put, nodes := stateNode{Node: n}, slices.Clone(f.now.nodes)
+	if i := f.now.nodeIndex(n.ID); i >= 0 {
+		put.state = nodes[i].state
+		nodes = slices.Delete(nodes, i, i+1)
+	}
+	i, _ := slices.BinarySearchFunc(nodes, n.Name, func(o stateNode, name string) int {
+		return strings.Compare(o.Name, name)
+	})
+	f.now.setNodes(slices.Insert(nodes, i, put))
+}
+
+func (f *Fold) create(e *replication.Entry, c *StreamCreated) Outcome {
+	if refused := f.now.checkNew("create", c); refused.Err != nil {
+		return refused
+	}
+	if err := f.now.checkStart(c.Consumer); err != nil {
+		return Outcome{Err: err}
+	}
+	if c.Reads != "" { // a name that was lost before the consumer existed is not reserved
+		if _, ok := f.meant(c.Consumer.Stream, c.Reads); !ok {
+			return Outcome{Err: Invalid("The stream was renamed while the statement ran.", "Repeat the statement.")}
+		}
+	}
+	return f.add(e, c, f.newID(e), replication.Configuration{Number: 1, Members: c.Members})
+}
+
+// newID returns the id of the stream that e makes.
+func (f *Fold) newID(e *replication.Entry) replication.StreamID {
+	return f.now.unseen + replication.StreamID(e.ID) + firstStream
+}
+
+// add adds a stream with an id and its first configuration.
+func (f *Fold) add(e *replication.Entry, c *StreamCreated, id replication.StreamID, config replication.Configuration) Outcome {
+	if d, ok := f.now.Find(c.ref()); ok {
+		return Outcome{Desc: d, Err: existsError("create", c.ref())}
+	}
+	for _, m := range c.Members {
+		if f.now.nodeIndex(m) < 0 {
+			return Outcome{Err: &engine.Error{Op: "create", Kind: engine.KindInvalid, Name: c.Name,
+				Detail: fmt.Sprintf("There is no node with identity %v.", m)}}
+		}
+	}
+	owner := c.owner()
+	if _, ok := f.now.rights.ByOID(owner); !ok {
+		return Outcome{Err: &engine.Error{Op: "create", Kind: engine.KindInvalid, Name: c.Name, Detail: "The role was dropped."}}
+	}
+	d := &Desc{
+		ID:        id,
+		Name:      c.Name,
+		Config:    config,
+		Lease:     c.Lease,
+		MaxLease:  max(c.MaxLease, 0),
+		CreatedAt: time.UnixMicro(e.AppendedAt).UTC(),
+		Named:     e.ID,
+		Retention: Retention{}.with(c.Retention),
+		Pinned:    c.Pinned || f.now.cluster < VersionMembership,
+		Regions:   c.Regions,
+		Recovery:  Recovery{TargetReplicas: c.Replicas},
+		Access:    f.now.rights.NewStream(owner),
+		Schema:    c.Schema,
+		Shared:    c.Shared,
+		Metrics:   c.Metrics,
+	}
+	if c.Consumer != nil {
+		f.addConsumer(d, *c.Consumer)
+	}
+	f.put(d)
+	f.load(d, 1)
+	return Outcome{Desc: *d}
+}
+
+func (f *Fold) drop(e *replication.Entry, c *StreamDropped) Outcome {
+	d, ok := f.meant(c.ID, c.Named)
+	if !ok {
+		return Outcome{Err: &engine.Error{Op: "drop", Kind: engine.KindNoStream, Stream: c.ID}}
+	}
+	consumers := slices.Collect(f.now.ConsumersOf(d.ID))
+	if len(consumers) > 0 && !c.Cascade {
+		return Outcome{Err: errConsumed(d, consumers)}
+	}
+	f.noteName(e, d, "")
+	f.remove(d)
+	return Outcome{Desc: *d, Consumers: f.dropConsumers(consumers)}
+}
+
+// remove takes d off all lists.
+func (f *Fold) remove(d *Desc) {
+	if d.Consumer != nil {
+		f.now.children.Delete(child{d.Consumer.Stream, d.ID})
+		for _, name := range d.Consumer.FormerNames {
+			f.now.reserved.Delete(formerName{name, d.ID})
+		}
+	}
+	f.now.byID.Delete(d.ID)
+	f.now.namespace(d.Ref()).Delete(d.Name)
+	f.now.moving.Delete(d.ID)
+	f.now.fewer.Delete(d.ID)
+	f.now.keyed.Delete(d.ID)
+	f.now.backfilling.Delete(d.ID)
+	f.now.recovering.Delete(d.ID)
+	f.countOwned(d.Access.Owner, -1)
+	f.load(d, -1)
+}
+
+func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
+	old, ok := f.meant(c.ID, c.Named)
+	if !ok {
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+	}
+	d := *old
+	d.Retention = old.Retention.with(c.Retention)
+	if c.Lease != 0 {
+		d.Lease = c.Lease
+	}
+	if c.Name != "" && c.Name != old.Name {
+		d.rename(e, c.Name)
+		if _, taken := f.now.Find(d.Ref()); taken {
+			return Outcome{Err: existsError("alter", d.Ref())}
+		}
+		if err := f.now.checkReserved("alter", d.Ref(), d.ID); err != nil {
+			return Outcome{Err: err}
+		}
+	}
+	if p := c.Place; p != nil {
+		if err := f.follows(old, p.From, p.Members); err != nil {
+			return Outcome{Desc: *old, Err: err}
+		}
+		d = d.asked(p, f.now.cluster)
+	}
+	if d.Name != old.Name {
+		f.noteName(e, old, d.Name)
+		f.reserveName(old)
+	}
+	f.limitLeases(&d, c.MaxLease)
+	d.Metrics = c.Metrics.apply(d.Metrics)
+	d.hold(c.Hold)
+	f.replace(old, &d)
+	return Outcome{Desc: d}
+}
+
+// replace replaces the description of a stream.
+func (f *Fold) replace(old, d *Desc) {
+	if d.Name != old.Name {
+		f.now.namespace(old.Ref()).Delete(old.Name)
+	}
+	if d.Config.Number != old.Config.Number { // it has other members
+		f.load(old, -1)
+		f.load(d, 1)
+		d.Backfill = f.nextBackfill(old.Backfill, old.Config, d.Config)
+	}
+	f.put(d)
+}
+
+// meant finds the stream that a statement refers to. The stream must still have the name
+// by which the statement found it.
+func (f *Fold) meant(id replication.StreamID, named string) (*Desc, bool) {
+	d, ok := f.now.byID.Get(id)
+	return d, ok && (named == "" || named == d.Name)
+}
+
+// put replaces the description of a stream that has kept its name.
+func (f *Fold) put(d *Desc) {
+	f.keepLeases(d)
+	d.Restoring = d.Restoring && d.mayStayAlone()
+	f.now.namespace(d.Ref()).Set(d.Name, d)
+	if d.Consumer != nil && d.Consumer.Stream != 0 {
+		f.now.children.Set(child{d.Consumer.Stream, d.ID})
+		for _, name := range d.Consumer.FormerNames {
+			f.now.reserved.Set(formerName{name, d.ID})
+		}
+	}
+	if old, replaced := f.now.byID.Set(d.ID, d); replaced {
+		f.countOwned(old.Access.Owner, -1)
+	}
+	f.countOwned(d.Access.Owner, 1)
+	list(f.now.moving, d, d.Config.Old != nil)
+	list(f.now.fewer, d, d.Config.Old == nil && (d.Recovery.TargetReplicas > 0 || d.PendingMove.Reverted))
+	_, keyed := d.Schema.KeyIndex()
+	list(f.now.keyed, d, keyed)
+	list(f.now.backfilling, d, d.Backfill.Open || d.IsRecovering())
+	list(f.now.recovering, d, d.IsRecovering())
+}
+
+// list puts d on a list of streams, or takes it off.
+func list(streams *btree.Map[replication.StreamID, *Desc], d *Desc, on bool) {
+	if on {
+		streams.Set(d.ID, d)
+	} else {
+		streams.Delete(d.ID)
+	}
+}
+
+// load counts the replicas of d on their nodes: by is 1, or -1 if they leave.
+func (f *Fold) load(d *Desc, by int) {
+	for _, m := range d.Config.Nodes() {
+		f.now.streams.Set(m, f.now.StreamsOn(m)+by)
+		if p := (placed{m, d.ID}); by > 0 {
+			f.now.placed.Set(p)
+		} else {
+			f.now.placed.Delete(p)
+		}
+	}
+}
+
+func existsError(op string, r Ref) *engine.Error { return r.ErrorOf(op, engine.KindExists) }
+
+// seenMax is how many requests are remembered. A retry is recognized as long as fewer
+// other changes lie between it and the first try. That is many more than can be under way
+// at a time.
+const seenMax = 8192
+
+// seenRequests holds the most recent requests.
+type seenRequests struct {
+	list []RequestID // the oldest first; elements are never overwritten, so copies can share them
+	set  map[RequestID]struct{}
+}
+
+// add records r. It returns false if r was recorded before.
+func (s *seenRequests) add(r RequestID) bool {
+	if _, ok := s.set[r]; ok {
+		return false
+	}
+	if s.set == nil {
+		s.set = make(map[RequestID]struct{})
+	}
+	s.set[r] = struct{}{}
+	if s.list = append(s.list, r); len(s.list) > seenMax {
+		delete(s.set, s.list[0])
+		s.list = s.list[1:]
+	}
+	return true
+}
+
+// inOrder lists the recorded requests, the oldest first.
+func (s *seenRequests) inOrder() []RequestID {
+	return slices.Clip(s.list)
+}

@@ -1,0 +1,120 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Programs hold names, and positions or rows that make sense only with what those names meant. After a rename the old
+// name is an error, which does no harm. The harm comes when it is given to something else:
+//
+//  1. Consumer c reads stream a, which is renamed. A new stream gets the name a.
+//  2. The reader of c goes on reading a, and acknowledges the ids of the new stream. Entries of its own are skipped.
+//
+// Fencing the reader would not help, because it may claim again and use the same name. So the fold refuses step 1.
+
+// formerName is a name that the stream of a consumer has had.
+type formerName struct {
+	name string
+	log  replication.StreamID // the consumer
+}
+
+func (a formerName) before(b formerName) bool {
+	return a.name < b.name || a.name == b.name && a.log < b.log
+}
+
+// reserveName keeps the name that a stream is losing, for as long as one of its present consumers exists.
+func (f *Fold) reserveName(stream *Desc) {
+	for _, d := range slices.Collect(f.now.ConsumersOf(stream.ID)) {
+		if !slices.Contains(d.Consumer.FormerNames, stream.Name) {
+			d.Consumer = new(*d.Consumer)
+			d.Consumer.FormerNames = append(slices.Clip(d.Consumer.FormerNames), stream.Name)
+			f.put(&d)
+		}
+	}
+}
+
+// checkReserved returns an error if a name is reserved for a stream other than taker, which is 0 for a new one.
+func (s *Snapshot) checkReserved(op string, r Ref, taker replication.StreamID) (err error) {
+	if r.Consumer {
+		return nil
+	}
+	s.reserved.Ascend(formerName{name: r.Name}, func(n formerName) bool {
+		if n.name != r.Name {
+			return false
+		}
+		d, _ := s.byID.Get(n.log)
+		if stream, exists := s.byID.Get(d.Consumer.Stream); exists && stream.ID != taker { // a slot outlives its stream
+			err = r.ErrorOf(op, engine.KindNameReserved)
+		}
+		return err == nil
+	})
+	return err
+}
+
+// FormerColumn is a name that a column of a shared stream has had. No other column can get it: a client that repeats a
+// row would write other columns than before, and be told of a conflict with its own row. Backups store it as JSON.
+type FormerColumn struct {
+	Name  string
+	Index int // in Schema.Columns
+}
+
+// withColumns returns d with a Schema that extends its own, or an error if that gives a FormerColumn to another column.
+func (d Desc) withColumns(to *Schema) (Desc, error) {
+	for _, former := range d.FormerColumns {
+		if i := to.Index(former.Name); i >= 0 && i != former.Index {
+			return d, columnError(ColumnFormer, former.Name)
+		}
+	}
+	for i, c := range d.Schema.Columns {
+		former := FormerColumn{c.Name, i}
+		if d.Shared && c.Name != to.Columns[i].Name && !slices.Contains(d.FormerColumns, former) {
+			d.FormerColumns = append(slices.Clip(d.FormerColumns), former)
+		}
+	}
+	d.Schema = to
+	return d, nil
+}
+
+func (e *encoder) nameList(list []string) {
+	if e.as < Version6 {
+		return
+	}
+	e.uvarint(uint64(len(list)))
+	for _, name := range list {
+		e.string(name)
+	}
+}
+
+func (d *decoder) nameList() (list []string) {
+	if d.as < Version6 {
+		return nil
+	}
+	for range d.count(1) {
+		list = append(list, d.string())
+	}
+	return list
+}
+
+func (e *encoder) formerColumns(list []FormerColumn) {
+	if e.as < Version6 {
+		return
+	}
+	e.uvarint(uint64(len(list)))
+	for _, c := range list {
+		e.string(c.Name)
+		e.uvarint(uint64(c.Index))
+	}
+}
+
+func (d *decoder) formerColumns() (list []FormerColumn) {
+	if d.as < Version6 {
+		return nil
+	}
+	for range d.count(2) {
+		list = append(list, FormerColumn{d.string(), int(d.uvarint())})
+	}
+	return list
+}

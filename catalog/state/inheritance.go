@@ -1,0 +1,28 @@
+package state
+
+import "fmt"
+
+// Inheritance is what a restored stream gets from its original, and a new stream cannot have.
+type Inheritance struct {
+	FormerColumns []FormerColumn `json:",omitempty"`
+	// Awaited names the consumers that the restore creates once the stream has its name. Nobody else may: a reader's
+	// CREATE CONSUMER IF NOT EXISTS … FROM END would skip all entries after the position in the backup.
+	Awaited []string `json:",omitempty"`
+}
+
+// Check returns an error unless a stream with a schema can have i.
+func (i Inheritance) Check(s *Schema) error {
+	limit := ListError{"former names of a stream's columns", FormerNamesMax, "List fewer names."}
+	if err := limit.check(len(i.FormerColumns)); err != nil {
+		return err
+	}
+	for _, former := range i.FormerColumns {
+		if s == nil || len(former.Name) > NameMax || former.Index < 0 || former.Index >= len(s.Columns) {
+			return Invalid(fmt.Sprintf("The former name %q is not that of a column.", former.Name), "")
+		}
+		if n := s.Index(former.Name); n >= 0 && n != former.Index {
+			return columnError(ColumnFormer, former.Name)
+		}
+	}
+	return CheckNames(i.Awaited, "consumers of a restored stream", AwaitedMax)
+}

@@ -1,0 +1,104 @@
+package state
+
+import (
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// After a recovery, a writer may still rely on a lease that only the lost replicas granted. The
+// survivors cannot wait for a lease that they have never heard of. So the stream is under an
+// embargo: sessions cannot claim it for the time of Desc.LeaseBound. The claims of the nodes
+// themselves, which move replicas and append nothing, do not wait.
+//
+// Each node counts from the moment when it hears of the recovery, so no clocks are compared.
+// The first node whose time is over lifts the embargo in the catalog. Otherwise a node would
+// wait again after each restart.
+
+// LeaseBound is the longest lease that the stream has ever had as its option, or by NoteLease. A writer relies on a
+// longer one only as far as every member has granted it (engine.Claim.Assured), and then the survivors
+// wait for it by themselves.
+func (d Desc) LeaseBound() time.Duration { return max(d.Lease, d.FormerLease) }
+
+// keepLeases records in d which leases may outlast its change from the stream's present description.
+func (f *Fold) keepLeases(d *Desc) {
+	old, ok := f.now.byID.Get(d.ID)
+	if !ok {
+		return
+	}
+	if d.Lease < old.Lease && f.now.cluster >= Version6 {
+		d.FormerLease = old.LeaseBound()
+	}
+	d.LeaseWait = d.LeaseWait || d.Config.Recovered > old.Config.Recovered
+}
+
+// LeaseNoted raises the LeaseBound of a stream. It has no effect during a recovery, whose embargo may have begun already.
+type LeaseNoted struct {
+	ID    replication.StreamID
+	Lease time.Duration
+}
+
+func (c *LeaseNoted) encode(e *encoder) {
+	e.uvarint(uint64(c.ID))
+	e.uvarint(uint64(c.Lease))
+}
+
+func (c *LeaseNoted) decode(d *decoder) {
+	c.ID, c.Lease = replication.StreamID(d.uvarint()), time.Duration(d.uvarint())
+}
+
+func (f *Fold) noteLease(c *LeaseNoted) Outcome {
+	d, ok := f.now.StreamByID(c.ID)
+	if !ok || d.LeaseWait || d.IsRecovering() {
+		return Outcome{Err: ErrMovedOn}
+	}
+	d.FormerLease = max(d.FormerLease, c.Lease)
+	f.put(&d)
+	return Outcome{Desc: d}
+}
+
+func (e *encoder) leases(d *Desc) {
+	if e.as >= Version6 {
+		e.uvarint(uint64(d.FormerLease))
+		e.bool(d.LeaseWait)
+	}
+}
+
+func (d *decoder) leases(s *Desc) {
+	if d.as >= Version6 {
+		s.FormerLease, s.LeaseWait = time.Duration(d.uvarint()), d.byte() == 1
+	}
+}
+
+// RecoveryID names one recovery of one stream.
+type RecoveryID struct {
+	Stream    replication.StreamID
+	Recovered replication.ConfigNumber
+}
+
+// LeaseWaitsEnded ends embargoes. It has no effect on a stream that has been recovered again.
+type LeaseWaitsEnded struct{ Over []RecoveryID }
+
+func (c *LeaseWaitsEnded) encode(e *encoder) {
+	e.uvarint(uint64(len(c.Over)))
+	for _, over := range c.Over {
+		e.uvarint(uint64(over.Stream))
+		e.uvarint(uint64(over.Recovered))
+	}
+}
+
+func (c *LeaseWaitsEnded) decode(d *decoder) {
+	for range d.count(2) {
+		c.Over = append(c.Over, RecoveryID{replication.StreamID(d.uvarint()), replication.ConfigNumber(d.uvarint())})
+	}
+}
+
+func (f *Fold) endLeaseWaits(c *LeaseWaitsEnded) Outcome {
+	for _, over := range c.Over {
+		if d, ok := f.now.StreamByID(over.Stream); ok && d.Config.Recovered == over.Recovered {
+			d.LeaseWait = false
+			f.put(&d)
+		}
+	}
+	return Outcome{}
+}

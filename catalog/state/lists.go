@@ -1,0 +1,62 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/walle-log/walle/engine"
+)
+
+// Every node keeps the whole catalog in memory, so the lists of names in a Desc have limits. Statements check them, and
+// the fold does not: it must treat an entry as earlier releases do.
+const (
+	// FormerNamesMax limits the former names of a consumer's stream, and those of the columns of a stream.
+	FormerNamesMax = 10_000
+	// RenamesMax is how many of them renames may add. It leaves room for restores, which add one each.
+	RenamesMax = FormerNamesMax / 2
+	// AwaitedMax limits the consumers that a restore brings back with one stream.
+	AwaitedMax = 100_000
+)
+
+// ListError is the cause of an error about a list that would be too long.
+type ListError struct {
+	Of   string // what it lists
+	Most int
+	Hint string
+}
+
+func (e *ListError) Error() string { return fmt.Sprintf("There may be %d %s.", e.Most, e.Of) }
+
+// check returns e as an error if a list has too many items.
+func (e ListError) check(items int) error {
+	if items <= e.Most {
+		return nil
+	}
+	return &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: e.Error(), Hint: e.Hint, Err: &e}
+}
+
+// CheckNames returns an error unless list has valid names, and not too many.
+func CheckNames(list []string, of string, most int) error {
+	err := ListError{of, most, "List fewer names."}.check(len(list))
+	for i := 0; i < len(list) && err == nil; i++ {
+		err = CheckName(list[i])
+	}
+	return err
+}
+
+// MayRename returns an error if a consumer of a stream cannot reserve one more name.
+func (s *Snapshot) MayRename(stream Desc) (err error) {
+	for d := range s.ConsumersOf(stream.ID) {
+		if names := d.Consumer.FormerNames; err == nil && !slices.Contains(names, stream.Name) {
+			hint := fmt.Sprintf("Drop consumer %q, and create it again.", d.Name)
+			err = ListError{"former names of a consumer's stream", RenamesMax, hint}.check(len(names) + 1)
+		}
+	}
+	return err
+}
+
+// MayRenameColumn returns an error if a stream cannot reserve one more name of a column.
+func MayRenameColumn(stream Desc) error {
+	const hint = "Copy the entries into a new stream."
+	return ListError{"former names of a stream's columns", RenamesMax, hint}.check(len(stream.FormerColumns) + 1)
+}

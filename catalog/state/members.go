@@ -1,0 +1,227 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/replication"
+)
+
+// StreamMoved decides the next configuration of a stream. It has no effect unless the present one
+// has number From, so two nodes may propose the same step.
+type StreamMoved struct {
+	ID      replication.StreamID
+	Named   string // as in StreamDropped; "" for the later steps of a change
+	From    replication.ConfigNumber
+	Members []replication.NodeID
+	Old     []replication.NodeID
+	Pinned  bool // as in Desc; for the first step of a change
+}
+
+// NodeChanged changes the state of a node.
+type NodeChanged struct {
+	ID    replication.NodeID
+	State NodeState
+}
+
+// NodeState says which replicas a node may have.
+type NodeState uint8
+
+const (
+	NodeActive   NodeState = iota // it gets its share
+	NodeDraining                  // its replicas move to other nodes; it can become active again
+	NodeDropped                   // its data count as lost: its replicas are replaced, and it must never come back
+	nodeRemoved                   // it has no replicas any more, and leaves the catalog
+	// NodeDroppedIfUnused is only in changes, from Version6 on. It means NodeDropped, unless the node has got a
+	// replica since the statement checked that.
+	NodeDroppedIfUnused
+)
+
+func (s NodeState) String() string {
+	return [...]string{"active", "draining", "dropped", "removed"}[min(s, nodeRemoved)]
+}
+
+func (c *StreamMoved) encode(e *encoder) {
+	e.uvarint(uint64(c.ID))
+	e.string(c.Named)
+	e.uvarint(uint64(c.From))
+	e.members(c.Members)
+	e.members(c.Old)
+	e.bool(c.Pinned)
+}
+
+func (c *StreamMoved) decode(d *decoder) {
+	c.ID = replication.StreamID(d.uvarint())
+	c.Named = d.string()
+	c.From = replication.ConfigNumber(d.uvarint())
+	c.Members = d.members()
+	c.Old = d.members()
+	c.Pinned = d.byte() == 1
+}
+
+func (c *NodeChanged) encode(e *encoder) {
+	e.fixed64(uint64(c.ID))
+	e.byte(byte(c.State))
+}
+
+func (c *NodeChanged) decode(d *decoder) {
+	c.ID = replication.NodeID(d.fixed64())
+	c.State = NodeState(d.byte())
+}
+
+func (e *encoder) configuration(c replication.Configuration) {
+	e.uvarint(uint64(c.Number))
+	e.members(c.Members)
+	if e.as >= VersionMembership {
+		e.members(c.Old)
+	}
+	if e.as >= VersionPlacement {
+		e.uvarint(uint64(c.Recovered))
+	}
+}
+
+func (d *decoder) configuration() replication.Configuration {
+	c := replication.Configuration{Number: replication.ConfigNumber(d.uvarint()), Members: d.members()}
+	if d.as >= VersionMembership {
+		c.Old = d.members()
+	}
+	if d.as >= VersionPlacement {
+		c.Recovered = replication.ConfigNumber(d.uvarint())
+	}
+	return c
+}
+
+func (e *encoder) pinned(v bool) {
+	if e.as >= VersionMembership {
+		e.bool(v)
+	}
+}
+
+// pinned decodes Desc.Pinned. Before VersionMembership nothing says whether a statement had named the
+// members, so they stay.
+func (d *decoder) pinned() bool { return d.as < VersionMembership || d.byte() == 1 }
+
+// ErrMovedOn is the outcome of a step that another one has overtaken.
+var ErrMovedOn = &engine.Error{Op: "alter", Kind: engine.KindMoving, Detail: "Another change began at the same time.", Hint: "Look at walle.changes, and try again."}
+
+// errRecovering is the outcome of a step while the stream's true members are not known.
+var errRecovering = &engine.Error{Op: "alter", Kind: engine.KindMoving, Detail: "The stream is being recovered.", Hint: "walle.changes shows what the recovery waits for."}
+
+// follows returns an error unless members can be the next ones of d, after configuration from.
+func (f *Fold) follows(d *Desc, from replication.ConfigNumber, members []replication.NodeID) error {
+	for _, m := range members {
+		if f.now.nodeIndex(m) < 0 {
+			return &engine.Error{Op: "alter", Kind: engine.KindInvalid, Detail: fmt.Sprintf("There is no node with identity %v.", m)}
+		}
+	}
+	if d.IsRecovering() {
+		return errRecovering
+	}
+	if d.Config.Number != from {
+		return ErrMovedOn
+	}
+	return nil
+}
+
+func (f *Fold) move(c *StreamMoved) Outcome {
+	next := replication.Configuration{Number: c.From + 1, Members: c.Members, Old: c.Old}
+	if c.ID == replication.SystemStream {
+		d := f.now.SystemDesc()
+		if err := f.follows(&d, c.From, slices.Concat(c.Members, c.Old)); err != nil {
+			return Outcome{Desc: d, Err: err}
+		}
+		next.Recovered = f.now.system.Recovered
+		f.now.system, f.now.backfill = next, f.nextBackfill(d.Backfill, d.Config, next)
+		f.now.recovery = f.now.recovery.after(next, false)
+		return Outcome{Desc: f.now.SystemDesc()}
+	}
+	old, ok := f.meant(c.ID, c.Named)
+	if !ok {
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+	}
+	if err := f.follows(old, c.From, slices.Concat(c.Members, c.Old)); err != nil {
+		return Outcome{Desc: *old, Err: err}
+	}
+	d := *old
+	next.Recovered = old.Config.Recovered
+	d.Config = next
+	if c.Old != nil {
+		d.Pinned = c.Pinned
+	}
+	d = d.afterStep(old.Config, c.Named != "")
+	d.Recovery = d.Recovery.after(next, c.Named != "")
+	f.replace(old, &d)
+	return Outcome{Desc: d}
+}
+
+// changeNode changes a node's state. A dropped node gives its name free at once: with three nodes,
+// the one that replaces it has to join before its replicas can move.
+func (f *Fold) changeNode(c *NodeChanged) Outcome {
+	i := f.now.nodeIndex(c.ID)
+	if i < 0 {
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindInvalid, Detail: "The node has left the cluster."}}
+	}
+	n := f.now.nodes[i]
+	if c.State == NodeDroppedIfUnused {
+		if err := f.now.CheckUnused(n.Node); err != nil {
+			return Outcome{Err: err}
+		}
+		c = &NodeChanged{ID: c.ID, State: NodeDropped}
+	}
+	switch {
+	case n.state == NodeDropped && c.State != nodeRemoved:
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindInvalid, Name: n.Name, Detail: "The node is dropped already."}}
+	case c.State == nodeRemoved && (f.now.StreamsOn(n.ID) > 0 || f.now.system.Has(c.ID)):
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindInvalid, Name: n.Name, Detail: fmt.Sprintf("The node still has %s.", plural.Count(f.now.Replicas(n.ID), "replica", "replicas"))}}
+	}
+	f.now.setNodes(slices.Delete(slices.Clone(f.now.nodes), i, i+1))
+	if c.State >= NodeDropped {
+		f.forgetRestores(c.ID)
+	}
+	if c.State >= NodeDropped && !slices.Contains(f.now.dropped, c.ID) {
+		f.now.dropped = append(slices.Clip(f.now.dropped), c.ID)
+		n.Name = fmt.Sprintf("%s (dropped, %v)", n.Name, n.ID)
+	}
+	if c.State != nodeRemoved {
+		f.putNode(n.Node)
+		f.now.nodes[f.now.nodeIndex(n.ID)].state = c.State // putNode has made a new list
+	} else {
+		f.now.streams.Delete(n.ID)
+	}
+	f.raiseVersion()
+	return Outcome{}
+}
+
+// SystemName stands for the system stream in lists of streams.
+const SystemName = "(catalog)"
+
+// SystemDesc describes the system stream like any other.
+func (s *Snapshot) SystemDesc() Desc {
+	return Desc{ID: replication.SystemStream, Name: SystemName, Config: s.system, Lease: LeaseDefault, Recovery: s.recovery, Backfill: s.backfill}
+}
+
+// Moving lists the streams whose members change, the system stream among them.
+func (s *Snapshot) Moving() []Desc {
+	var list []Desc
+	if s.system.Old != nil {
+		list = append(list, s.SystemDesc())
+	}
+	s.moving.Scan(func(_ replication.StreamID, d *Desc) bool {
+		list = append(list, *d)
+		return true
+	})
+	return list
+}
+
+// AnyMoving reports whether the members of a stream other than the system stream are changing.
+func (s *Snapshot) AnyMoving() bool { return s.moving.Len() > 0 }
+
+// StateOf returns the state of a node.
+func (s *Snapshot) StateOf(id replication.NodeID) NodeState {
+	if i := s.nodeIndex(id); i >= 0 {
+		return s.nodes[i].state
+	}
+	return NodeDropped
+}

@@ -1,0 +1,131 @@
+package state
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/replication"
+)
+
+// PlaceChange returns the change from d to next, which a statement has asked for with to, and whether it changes anything.
+// Unless the statement gives the number of replicas, a stream that has too few still gets more when there are nodes.
+func PlaceChange(d, next Desc, to Placement) (p *PlaceAltered, changes bool) {
+	p = &PlaceAltered{From: d.Config.Number, Pinned: next.Pinned, Regions: next.Regions}
+	if next.Config.Number != d.Config.Number {
+		p.Members = next.Config.Members
+	}
+	switch {
+	case to.Reset:
+		p.Replicas = replicasDefault
+	case to.Members == nil && to.Replicas == 0:
+		p.Replicas = d.Recovery.TargetReplicas
+	}
+	p.Replicas = max(p.Replicas, len(next.Config.Members))
+	resizes := p.Replicas != max(len(d.Config.Members), d.Recovery.TargetReplicas)
+	return p, resizes || p.Members != nil || next.Pinned != d.Pinned || !slices.Equal(next.Regions, d.Regions)
+}
+
+func (s *Snapshot) Moved(d Desc, to Placement, v View) (Desc, error) {
+	if d.Config.Old != nil {
+		return d, &engine.Error{Op: "alter", Kind: engine.KindMoving, Name: d.Name, Consumer: d.Consumer != nil,
+			Detail: fmt.Sprintf("They change from %s to %s.", s.NodeNames(d.Config.Old), s.NodeNames(d.Config.Members))}
+	}
+	next := d
+	if to.Regions != nil {
+		next.Regions = *to.Regions
+	}
+	members, err := s.Place(next, to, v)
+	if err != nil {
+		return d, err
+	}
+	next.Pinned = to.Members != nil
+	// A change to the same members replaces a PendingMove, and ends a Backfill that waits for more members.
+	waits := d.Recovery.TargetReplicas > 0 && (d.Recovery.Survivors != nil || d.Backfill.Open)
+	settles := d.PendingMove.Reverted || waits && (to.Replicas > 0 || to.Members != nil)
+	if slices.Equal(members, d.Config.Members) && !settles {
+		return next, nil
+	}
+	return next.with(members, d.Config.Members), nil
+}
+
+// MovedBack returns d with the members that it had before the change under way.
+func (s *Snapshot) MovedBack(d Desc) (Desc, error) {
+	if d.Config.Old == nil && d.PendingMove.Reverted {
+		return d.with(d.Config.Members, nil), nil
+	}
+	if d.Config.Old == nil {
+		return d, &engine.Error{Op: "alter", Kind: engine.KindNotMoving, Name: d.Name, Consumer: d.Consumer != nil,
+			Detail: fmt.Sprintf("They are %s.", s.NodeNames(d.Config.Members))}
+	}
+	return d.with(d.Config.Old, nil), nil
+}
+
+// with returns d with the next configuration.
+func (d Desc) with(members, old []replication.NodeID) Desc {
+	d.Config = replication.Configuration{Number: d.Config.Number + 1, Members: members, Old: old, Recovered: d.Config.Recovered}
+	return d
+}
+
+// Step returns the change that leads to d's configuration. named is as in StreamMoved.
+func (d Desc) Step(named string) *StreamMoved {
+	return &StreamMoved{ID: d.ID, Named: named, From: d.Config.Number - 1, Members: d.Config.Members, Old: d.Config.Old, Pinned: d.Pinned}
+}
+
+// NodeNames lists nodes for a message.
+func (s *Snapshot) NodeNames(nodes []replication.NodeID) string {
+	var names []string
+	for _, id := range nodes {
+		n, _ := s.NodeByID(id) // the fold keeps the members of every stream
+		names = append(names, quote.Line(n.Name))
+	}
+	slices.Sort(names)
+	return strings.Join(names, ", ")
+}
+
+// waiting yields the streams with a member that has to leave its node, and that do not move yet.
+// Each is returned as it will be while it moves. Config.Old is nil if there is no other node for a
+// replica. The system stream comes first.
+func (s *Snapshot) waiting(v View) iter.Seq[Desc] {
+	return func(yield func(Desc) bool) {
+		t := s.topology(v)
+		if d := s.SystemDesc(); d.Config.Old == nil && t.leaves(&d) {
+			d, _ = s.placeSystem(t)
+			if !yield(d) {
+				return
+			}
+		}
+		for _, d := range s.leaving(t, placed{}) {
+			next, ok := t.replaced(d)
+			if ok {
+				t.expect(d, next.Config.Members)
+			}
+			if !yield(next) {
+				return
+			}
+		}
+	}
+}
+
+// Waiting lists the streams that do not move yet, but have a member that has to leave its node, or too few members.
+// Each is returned as it will be while it moves. Config.Old is nil if there is no other node for a replica.
+func (s *Snapshot) Waiting(v View) []Desc {
+	return slices.AppendSeq(slices.Collect(s.waiting(v)), s.lacking(v))
+}
+
+// Leaving lists the streams that have to leave a node if it is drained or dropped, like Waiting.
+func (s *Snapshot) Leaving(id replication.NodeID) []Desc {
+	without := *s
+	without.nodes = slices.Clone(s.nodes)
+	without.nodes[s.nodeIndex(id)].state = NodeDraining
+	var list []Desc
+	for d := range without.waiting(View{}) {
+		if d.Config.Has(id) {
+			list = append(list, d)
+		}
+	}
+	return list
+}

@@ -1,0 +1,71 @@
+package state
+
+import (
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// NameChange is a RENAME, a DROP or an ADD COLUMN. The catalog remembers the most recent ones, so that a restore can
+// tell which names and columns the streams had at a time between two backups.
+type NameChange struct {
+	At      time.Time
+	ID      replication.StreamID
+	Created time.Time // of the stream
+	From    string    // "" if the column was added
+	To      string    `json:",omitempty"` // "" if the stream was dropped
+	Column  int       `json:",omitempty"` // the position of the column, from 1; 0 if the change is of the stream's name
+}
+
+// nameChangesMax is how many the catalog remembers.
+const nameChangesMax = 4096
+
+// NameChanges lists the most recent changes, the oldest first. The caller must not change them.
+func (s *Snapshot) NameChanges() []NameChange { return s.nameChanges }
+
+// noteName records that e has renamed a stream, or dropped it if to is "".
+func (f *Fold) noteName(e *replication.Entry, d *Desc, to string) {
+	if f.now.cluster >= Version6 && d.Consumer == nil {
+		f.noteChange(e, d, NameChange{From: d.Name, To: to})
+	}
+}
+
+// noteColumns records that e has given a stream other columns.
+func (f *Fold) noteColumns(e *replication.Entry, d *Desc, to *Schema) {
+	for i, c := range to.Columns {
+		change := NameChange{To: c.Name, Column: i + 1}
+		if i < len(d.Schema.Columns) {
+			change.From = d.Schema.Columns[i].Name
+		}
+		if change.From != change.To {
+			f.noteChange(e, d, change)
+		}
+	}
+}
+
+func (f *Fold) noteChange(e *replication.Entry, d *Desc, c NameChange) {
+	c.At, c.ID, c.Created = time.UnixMicro(e.AppendedAt).UTC(), d.ID, d.CreatedAt
+	list := append(f.now.nameChanges, c)
+	f.now.nameChanges = list[max(0, len(list)-nameChangesMax):]
+}
+
+func (e *encoder) nameChanges(list []NameChange) {
+	e.uvarint(uint64(len(list)))
+	for _, c := range list {
+		e.uvarint(uint64(c.At.UnixMicro()))
+		e.uvarint(uint64(c.ID))
+		e.uvarint(uint64(c.Created.UnixMicro()))
+		e.string(c.From)
+		e.string(c.To)
+		e.uvarint(uint64(c.Column))
+	}
+}
+
+func (d *decoder) nameChanges() (list []NameChange) {
+	micros := func() time.Time { return time.UnixMicro(int64(d.uvarint())).UTC() }
+	for range d.count(6) {
+		list = append(list, NameChange{micros(), replication.StreamID(d.uvarint()), micros(), d.string(), d.string(),
+			int(d.uvarint())})
+	}
+	return list
+}

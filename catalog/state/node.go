@@ -1,0 +1,95 @@
+package state
+
+import (
+	"fmt"
+	"iter"
+	"slices"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/replication"
+)
+
+// Refusal returns an error if n cannot be a node of the cluster. RefusedBy recognizes it.
+func (s *Snapshot) Refusal(n Node) error {
+	if slices.Contains(s.dropped, n.ID) {
+		return &engine.Error{Op: "announce", Kind: engine.KindNoNode, Name: n.Name,
+			Detail: fmt.Sprintf("Node %s was dropped from the cluster, and other nodes replace it.", n.Name),
+			Hint:   "To use this machine again, remove the data directory, and start the node with --join."}
+	}
+	if other, ok := s.Node(n.Name); ok && other.ID != n.ID {
+		return &engine.Error{Op: "announce", Kind: engine.KindExists, Name: n.Name,
+			Detail: fmt.Sprintf("The cluster has a node %s with another data directory.", n.Name)}
+	}
+	return nil
+}
+
+// CheckUnused returns an error if the cluster needs anything that a node has.
+func (s *Snapshot) CheckUnused(n Node) *engine.Error {
+	if len(s.Awaiting(n.ID)) > 0 {
+		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
+			Detail: "A recovery waits for it: it may have the newest entries of streams.", Hint: HintRecovering}
+	}
+	if held := s.Replicas(n.ID) + len(s.StillNeeded(n.ID)); held > 0 {
+		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name,
+			Detail: fmt.Sprintf("Replicas on it: %d.", held),
+			Hint: fmt.Sprintf("Move them to other nodes first: ALTER NODE %s DRAIN. "+
+				"If its disk is lost for good: DROP NODE %[1]s FORCE.", quote.Name(n.Name))}
+	}
+	return nil
+}
+
+// Replicas returns how many replicas a node has, with that of the system stream.
+func (s *Snapshot) Replicas(id replication.NodeID) int {
+	if s.system.Has(id) {
+		return s.StreamsOn(id) + 1
+	}
+	return s.StreamsOn(id)
+}
+
+// StreamsOn returns how many streams have a replica on a node.
+func (s *Snapshot) StreamsOn(id replication.NodeID) int {
+	n, _ := s.streams.Get(id)
+	return n
+}
+
+// HasLeft reports whether a node was dropped, and has no replica any more.
+func (s *Snapshot) HasLeft(id replication.NodeID) bool {
+	return slices.Contains(s.dropped, id) && s.nodeIndex(id) < 0
+}
+
+// Held yields the streams and consumers that have a replica on a node, by id. The system stream comes first.
+func (s *Snapshot) Held(id replication.NodeID) iter.Seq[Desc] {
+	return func(yield func(Desc) bool) {
+		if s.system.Has(id) && !yield(s.SystemDesc()) {
+			return
+		}
+		for d := range s.on(id, 0) {
+			if !yield(*d) {
+				return
+			}
+		}
+	}
+}
+
+// As returns n as a catalog of a cluster version has it.
+func (n Node) As(v ClusterVersion) Node {
+	if v < VersionPlacement {
+		n.Region, n.Zone = "", ""
+	}
+	return n
+}
+
+// EncodeNode returns n in the format of a cluster version.
+func EncodeNode(as ClusterVersion, n Node) []byte {
+	e := &encoder{as: as}
+	e.node(&n)
+	return e.buf
+}
+
+// DecodeNode is the inverse of EncodeNode.
+func DecodeNode(as ClusterVersion, buf []byte) (n Node, err error) {
+	d := &decoder{buf: buf, as: as}
+	d.node(&n)
+	return n, d.finish()
+}

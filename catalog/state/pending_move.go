@@ -1,0 +1,113 @@
+package state
+
+import (
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// PendingMove is a change of members that a statement has asked for, and that is not complete. Nodes revert a change whose
+// new members do not answer, so that appends do not wait. But the statement was acknowledged, and an operator relies on it.
+// So the PendingMove stays, walle.changes lists it, and the planner tries again, until it is complete or cancelled.
+type PendingMove struct {
+	Members  []replication.NodeID // nil: there is none. Unless the stream is pinned, only their number counts
+	Reverted bool                 // it is not under way now
+	before   placement            // what CANCEL restores
+}
+
+// placement are the fields of a Desc that a statement about its members sets.
+type placement struct {
+	replicas int // Recovery.TargetReplicas
+	pinned   bool
+	regions  []string
+}
+
+func (d Desc) placement() placement { return placement{d.Recovery.TargetReplicas, d.Pinned, d.Regions} }
+
+// RetryAfter is the time between two tries of a PendingMove. Appends may wait a moment in each try that fails.
+const RetryAfter = 10 * time.Second
+
+// asked returns d after a statement about its members, or after another try of its PendingMove.
+func (d Desc) asked(p *PlaceAltered, cluster ClusterVersion) Desc {
+	before, fewest := d.placement(), len(d.Config.Members)
+	if d.PendingMove.Members != nil {
+		before = d.PendingMove.before
+	}
+	d.Pinned, d.Regions = p.Pinned, p.Regions
+	if p.Members != nil {
+		d, fewest = d.with(p.Members, d.Config.Members), min(fewest, len(p.Members))
+	}
+	if p.Members != nil && cluster >= Version6 {
+		d.PendingMove = PendingMove{Members: p.Members, before: before}
+	}
+	switch {
+	case p.Replicas == 0: // written before Version6
+		d.Recovery = d.Recovery.after(d.Config, true)
+	case p.Replicas > fewest:
+		d.Recovery.TargetReplicas = p.Replicas
+	default:
+		d.Recovery.TargetReplicas = 0
+	}
+	return d
+}
+
+// afterStep returns d with what a step from configuration old means for its PendingMove.
+func (d Desc) afterStep(old replication.Configuration, stated bool) Desc {
+	switch r := d.PendingMove; {
+	case r.Members == nil || d.Config.Old != nil:
+	case stated: // CANCEL
+		d.Recovery.TargetReplicas, d.Pinned, d.Regions = r.before.replicas, r.before.pinned, r.before.regions
+		d.PendingMove = PendingMove{}
+	case r.Reverted: // the step belongs to another change, such as a repair
+	case slices.Equal(d.Config.Members, old.Members):
+		d.PendingMove = PendingMove{}
+	default:
+		d.PendingMove.Reverted = true
+	}
+	return d
+}
+
+// requested returns the members for another try of the PendingMove of d; nil if there are too few nodes. As in a change under
+// way, other nodes take the place of named ones that cannot keep a replica.
+func (t *topology) requested(d *Desc) []replication.NodeID {
+	from := *d
+	if d.Pinned {
+		from.Config.Old = d.Config.Members
+		from.Config.Members = slices.DeleteFunc(slices.Clone(d.PendingMove.Members), func(m replication.NodeID) bool {
+			i, known := t.at[m]
+			return !known || !t.sites[i].stays
+		})
+	}
+	members := t.choose(&from, len(d.PendingMove.Members), d.Pinned)
+	stuck := d.Pinned && slices.Equal(members, d.Config.Members) && !slices.Equal(members, d.PendingMove.Members)
+	if stuck || len(members) < len(d.PendingMove.Members) {
+		return nil
+	}
+	return members
+}
+
+// retry returns the change that tries the PendingMove of d again, with members.
+func (d Desc) retry(members []replication.NodeID) *StreamAltered {
+	return &StreamAltered{ID: d.ID, Place: &PlaceAltered{
+		From: d.Config.Number, Members: members, Pinned: d.Pinned, Regions: d.Regions,
+		Replicas: max(d.Recovery.TargetReplicas, len(members)),
+	}}
+}
+
+func (e *encoder) pendingMove(r PendingMove) {
+	if e.members(r.Members); r.Members != nil {
+		e.bool(r.Reverted)
+		e.uvarint(uint64(r.before.replicas))
+		e.bool(r.before.pinned)
+		e.strings(r.before.regions)
+	}
+}
+
+func (d *decoder) pendingMove() (r PendingMove) {
+	if r.Members = d.members(); r.Members != nil {
+		r.Reverted = d.byte() == 1
+		r.before = placement{replicas: int(d.uvarint()), pinned: d.byte() == 1, regions: d.strings()}
+	}
+	return r
+}

@@ -1,0 +1,152 @@
+package state
+
+import (
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// NextNeeded returns the entry with which a consumer goes on, in a stream that begins with first. A recovery can take a
+// position back to entries that were acknowledged and trimmed. The consumer is lost then, but has missed nothing, and
+// needs all that is left. That cannot be told from a loss by TRIM, so any recovery counts.
+func (s *Snapshot) NextNeeded(p Progress, first replication.EntryID) replication.EntryID {
+	if p.Log.Consumer != nil && p.Log.Consumer.Unconfirmed {
+		return first
+	}
+	next := p.Entry + 1
+	if p.Log.Config.Recovered != 0 || p.Stream.Config.Recovered != 0 || s.system.Recovered != 0 {
+		return max(next, first)
+	}
+	return next
+}
+
+// Position is how far a consumer has come in its stream. A recovery of the stream may lose entries, and give their ids
+// to new ones, so an id alone does not say what was read.
+type Position struct {
+	Entry     replication.EntryID      // the last one that is acknowledged; 0 if none is
+	Recovered replication.ConfigNumber // Config.Recovered of the stream when Entry was read
+}
+
+// Rewind is what a recovery of a stream means for positions in it.
+type Rewind struct {
+	From replication.ConfigNumber // Config.Recovered before the recovery
+	// Kept is the last entry that the survivors knew to be committed. They may have further ones, but those can be from
+	// a writer that was fenced, and other than what a consumer has read under their ids.
+	Kept replication.EntryID
+}
+
+// rewound returns p as a position in the stream as it is now.
+func (d Desc) rewound(p Position) Position {
+	if p.Recovered == d.Config.Recovered {
+		return p
+	}
+	now := Position{Recovered: d.Config.Recovered}
+	since := slices.IndexFunc(d.Rewinds, func(r Rewind) bool { return r.From == p.Recovered })
+	if since < 0 { // a recovered catalog has lost that recovery, so nothing is known of the entries that were read
+		return now
+	}
+	now.Entry = p.Entry
+	for _, r := range d.Rewinds[since:] {
+		now.Entry = min(now.Entry, r.Kept)
+	}
+	return now
+}
+
+// Ack is an entry of a consumer's log. Only the last one counts.
+//
+//	| format | start id | entry | recovered |      the numbers are uvarints
+type Ack struct {
+	StartID uint64 // as in Consumer
+	Position
+	// Skipped says that a slot was advanced here, and its subscriber has not confirmed these entries. It needs Version7.
+	Skipped bool
+}
+
+const (
+	ackFormat     = 1
+	skippedFormat = 2
+)
+
+// Encode returns the data of the entry.
+func (a Ack) Encode() []byte {
+	e := &encoder{}
+	if a.Skipped {
+		e.byte(skippedFormat)
+	} else {
+		e.byte(ackFormat)
+	}
+	e.uvarint(a.StartID)
+	e.position(a.Position)
+	return e.buf
+}
+
+// DecodeAck is the inverse of Ack.Encode.
+func DecodeAck(data []byte) (Ack, error) {
+	d := &decoder{buf: data}
+	format := d.byte()
+	d.bad = format != ackFormat && format != skippedFormat
+	a := Ack{StartID: d.uvarint(), Position: d.position(), Skipped: format == skippedFormat}
+	return a, d.finish()
+}
+
+// Progress is where a consumer stands.
+type Progress struct {
+	Log    Desc // the consumer
+	Stream Desc // zero if the consumer is not bound yet, or has outlived its stream
+	// Ack is the last acknowledgement, or else the Start, as a position in Stream.
+	Ack
+	AckedAt time.Time // zero if nothing was acknowledged since the Start
+}
+
+// StartOf returns the last entry before the Start of a consumer, in its stream as that is now.
+func (s *Snapshot) StartOf(c *Consumer) replication.EntryID {
+	stream, _ := s.StreamByID(c.Stream)
+	return stream.rewound(c.Start).Entry
+}
+
+// Progress returns where a consumer stands whose log ends with ack. ok is false if it was dropped.
+func (s *Snapshot) Progress(log replication.StreamID, ack Ack, at time.Time) (p Progress, ok bool) {
+	if p.Log, ok = s.StreamByID(log); !ok {
+		return p, false
+	}
+	c := p.Log.Consumer
+	p.Ack = Ack{StartID: c.StartID, Position: c.Start}
+	if ack.StartID >= c.StartID { // a later start is one that a recovered catalog has lost
+		p.Ack, p.AckedAt = ack, at
+	}
+	if stream, exists := s.StreamByID(c.Stream); exists {
+		p.Stream, p.Position = stream, stream.rewound(p.Position)
+	}
+	return p, true
+}
+
+func (e *encoder) position(p Position) {
+	e.uvarint(uint64(p.Entry))
+	e.uvarint(uint64(p.Recovered))
+}
+
+func (d *decoder) position() Position {
+	return Position{Entry: replication.EntryID(d.uvarint()), Recovered: replication.ConfigNumber(d.uvarint())}
+}
+
+func (e *encoder) rewinds(list []Rewind) {
+	if e.as < Version6 {
+		return
+	}
+	e.uvarint(uint64(len(list)))
+	for _, r := range list {
+		e.uvarint(uint64(r.From))
+		e.uvarint(uint64(r.Kept))
+	}
+}
+
+func (d *decoder) rewinds() (list []Rewind) {
+	if d.as < Version6 {
+		return nil
+	}
+	for range d.count(2) {
+		list = append(list, Rewind{From: replication.ConfigNumber(d.uvarint()), Kept: replication.EntryID(d.uvarint())})
+	}
+	return list
+}

@@ -1,0 +1,152 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// ClusterRecovered lets a cluster go on that has lost a majority of the nodes with the catalog for good.
+// One node's copy of the catalog counts from now on. Changes that only the lost nodes had are lost.
+type ClusterRecovered struct {
+	Survivor replication.NodeID       // the node whose copy of the system stream counts
+	System   replication.ConfigNumber // the configuration in which it is alone
+	Lost     []replication.NodeID     // nodes that must never come back
+	// ComparesCopies makes each stream wait for the copies of all remaining nodes. Entries from before Version6 trust
+	// the members that this catalog knows.
+	ComparesCopies bool
+	Joined         []Node // remaining nodes that have joined since the last change that the survivor knows
+}
+
+// RecoveryGap is more than the number of changes that the lost nodes can have made without the survivor. By
+// so much the numbers of streams and configurations rise, because some may have been given out that
+// the survivor does not know, and other nodes have data under them.
+const RecoveryGap = 1 << 20
+
+func (c *ClusterRecovered) encode(e *encoder) {
+	e.fixed64(uint64(c.Survivor))
+	e.uvarint(uint64(c.System))
+	e.members(c.Lost)
+	if e.as >= Version6 {
+		e.bool(c.ComparesCopies)
+		e.uvarint(uint64(len(c.Joined)))
+		for i := range c.Joined {
+			e.node(&c.Joined[i])
+		}
+	}
+}
+
+func (c *ClusterRecovered) decode(d *decoder) {
+	c.Survivor = replication.NodeID(d.fixed64())
+	c.System = replication.ConfigNumber(d.uvarint())
+	c.Lost = d.members()
+	if d.as >= Version6 {
+		c.ComparesCopies = d.byte() == 1
+		for range d.count(12) {
+			var n Node
+			d.node(&n)
+			c.Joined = append(c.Joined, n)
+		}
+	}
+}
+
+func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
+	for _, n := range c.Joined {
+		if n.ID == c.Survivor && f.now.nodeIndex(n.ID) < 0 { // it has never saved a catalog, and knows only the founders
+			f.announce(&NodeAnnounced{Node: n})
+		}
+	}
+	if f.now.nodeIndex(c.Survivor) < 0 || c.System <= f.now.system.Number {
+		return Outcome{Err: ErrMovedOn}
+	}
+	written := VersionPlacement
+	if c.ComparesCopies {
+		written = Version6
+	}
+	f.now.cluster = max(f.now.cluster, written)
+	survivor, _ := f.now.NodeByID(c.Survivor)
+	survivor.Newest = max(survivor.Newest, written) // it has written this, and its announcement may be lost
+	f.putNode(survivor)
+	f.now.unseen += RecoveryGap
+	system := f.now.SystemDesc().survivedBy([]replication.NodeID{c.Survivor}, c.System)
+	f.now.system, f.now.recovery, f.now.backfill = system.Config, system.Recovery, Backfill{}
+	for _, n := range c.Lost {
+		f.changeNode(&NodeChanged{ID: n, State: NodeDropped}) // no effect on a node that was dropped before
+	}
+	for _, n := range c.Joined {
+		if f.now.nodeIndex(n.ID) < 0 {
+			f.announce(&NodeAnnounced{Node: n})
+		}
+	}
+	if c.ComparesCopies {
+		f.now.restoring = nil // a change that is lost may have ended a restore: its node must not abandon the stream
+		f.now.unsearched = f.now.Remaining()
+		f.now.lastLost = f.now.unseen + replication.StreamID(f.now.version) + firstStream
+	}
+	var streams []*Desc
+	f.now.byID.Scan(func(_ replication.StreamID, d *Desc) bool {
+		streams = append(streams, d)
+		return true
+	})
+	remaining := f.now.Remaining()
+	for _, old := range streams {
+		if c.ComparesCopies {
+			d := *old
+			d.Retention = Retention{} // a change that is lost may have raised it
+			d.doubtPosition()
+			f.beginRecovery(d, remaining, true)
+			continue
+		}
+		d := old.without(c.Lost)
+		f.replace(old, &d)
+	}
+	return Outcome{}
+}
+
+// without returns d as it goes on after the loss of nodes. If it has no replica on the others, it keeps
+// its members, and can only be dropped.
+func (d Desc) without(lost []replication.NodeID) Desc {
+	left := func(n replication.NodeID) bool { return !slices.Contains(lost, n) }
+	survivors := slices.DeleteFunc(slices.Clone(d.Config.Nodes()), func(n replication.NodeID) bool { return !left(n) })
+	number := d.Config.Number + RecoveryGap
+	if len(survivors) > 0 && len(survivors) <= SurvivorsMax && !d.Config.Majority(left) {
+		return d.survivedBy(survivors, number)
+	}
+	d.Config.Number = number
+	return d
+}
+
+// DroppedSince lists the streams that s does not have any more: those of an older snapshot, and
+// those that have a replica on this node. The node may have made such a replica after it had saved the
+// older catalog, and before it crashed. An id belongs to one entry, and s includes it: so a stream that is
+// not there was dropped. But a recovery of the catalog may have lost a stream. Its copies stay, unless
+// the older snapshot is from after the same recovery, and lists it.
+func (s *Snapshot) DroppedSince(old *Snapshot, hosted []replication.StreamID) (dropped []replication.StreamID) {
+	old.byID.Scan(func(id replication.StreamID, _ *Desc) bool {
+		hosted = append(hosted, id)
+		return true
+	})
+	high := s.unseen + replication.StreamID(s.version) + firstStream
+	for _, id := range hosted {
+		lost := s.MayHaveLost(id)
+		if old.Has(id) {
+			lost = !s.SameRecovery(old)
+		}
+		if !s.Has(id) && !lost && firstStream < id && id <= high {
+			dropped = append(dropped, id)
+		}
+	}
+	return dropped
+}
+
+// SameRecovery reports whether two snapshots follow the same last recovery of the catalog, or none. Counting recoveries
+// is not enough: one that starts from a node that has missed another begins a second history.
+func (s *Snapshot) SameRecovery(o *Snapshot) bool {
+	return s.system.Recovered == o.system.Recovered && slices.Equal(s.recovery.Survivors, o.recovery.Survivors)
+}
+
+// VoidsSystem reports whether a replica of the system stream is from before its last recovery. The survivor's own is not: it has
+// promised a term in order to write the recovery.
+func (s *Snapshot) VoidsSystem(replica replication.State) bool {
+	return replica.Config.Number < s.system.Recovered
+}

@@ -1,0 +1,60 @@
+package state
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// A node that continues from the catalog of another must delete dropped streams, but no copy of a stream that a recovery has
+// lost: also if the node has known of that recovery for long.
+func TestDroppedSince(t *testing.T) {
+	const listed, lost, since = 20, 21, RecoveryGap + 30
+	recoveredOn := func(survivor replication.NodeID, streams ...replication.StreamID) *Snapshot { // 0: on none
+		f := NewFold([]Node{{ID: 1, Name: "n1"}, {ID: 2, Name: "n2"}})
+		f.recoverCluster(&ClusterRecovered{Survivor: survivor, System: RecoveryGap})
+		f.now.version = 100
+		for _, id := range streams {
+			f.put(&Desc{ID: id})
+		}
+		return &f.now
+	}
+	hosted := []replication.StreamID{replication.SystemStream, lost, since}
+	if got := recoveredOn(1).DroppedSince(recoveredOn(0, listed), hosted); !slices.Equal(got, []replication.StreamID{since}) {
+		t.Errorf("a node that has missed the recovery deletes %v", got)
+	}
+	if got := recoveredOn(1).DroppedSince(recoveredOn(1, listed), hosted); !slices.Equal(got, []replication.StreamID{since, listed}) {
+		t.Errorf("a node that knows of the recovery deletes %v", got)
+	}
+	if got := recoveredOn(1).DroppedSince(recoveredOn(2, listed, since), hosted); len(got) > 0 {
+		t.Errorf("a node that has followed another recovery deletes %v", got)
+	}
+}
+
+// Stream ids grow with the catalog's version, so those that a recovery has lost may be far above unseen.
+func TestLostInLongCatalog(t *testing.T) {
+	const version = 3 * RecoveryGap
+	f := NewFold([]Node{{ID: 1, Name: "n1"}})
+	f.now.version = version
+	before := f.Snapshot()
+	lost := f.newID(&replication.Entry{ID: version + 5})
+	f.now.version++
+	if out := f.recoverCluster(&ClusterRecovered{Survivor: 1, System: RecoveryGap, ComparesCopies: true}); out.Err != nil {
+		t.Fatal(out.Err)
+	}
+	since := f.newID(&replication.Entry{ID: version + 2})
+	f.now.version += 10
+	saved, err := decodeFold(f.Encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, s := range []*Snapshot{&f.now, &saved.now} {
+		if !s.MayHaveLost(lost) {
+			t.Errorf("stream %d would get no name", lost)
+		}
+		if got := s.DroppedSince(before, []replication.StreamID{lost, since}); !slices.Equal(got, []replication.StreamID{since}) {
+			t.Errorf("a node deletes %v, not only %d", got, since)
+		}
+	}
+}

@@ -1,0 +1,200 @@
+package state
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Recovering is the first half of a recovery. The stream stands still: all nodes set their replicas aside, so that
+// these do not change while they are compared (gather.go). A StreamResumed ends it.
+type Recovering struct {
+	Since replication.EntryID  // the version of the catalog at which it began; 0: there is none
+	Nodes []replication.NodeID // whose copies count
+	// Recoveries counts the recoveries of the catalog since the stream last went on.
+	Recoveries uint32
+}
+
+// Stale reports whether the catalog was recovered, so that the stream may have had later configurations than it knows.
+func (g Recovering) Stale() bool { return g.Recoveries > 0 }
+
+// IsRecovering reports whether d waits for the end of a recovery.
+func (d Desc) IsRecovering() bool { return d.Recovering.Since > 0 }
+
+// StreamResumed lets a stream go on with what its nodes have. It has no effect unless the stream's recovery began
+// at Since.
+type StreamResumed struct {
+	ID       replication.StreamID
+	Since    replication.EntryID
+	Config   replication.Configuration
+	Recovery Recovery
+	Backfill Backfill
+	Kept     replication.EntryID // as in Rewind
+}
+
+// StreamFound brings back a stream that was created after the last change in a recovered catalog. A node has its
+// entries. Its name and options are lost.
+type StreamFound struct {
+	ID   replication.StreamID
+	Node replication.NodeID
+	Was  *Desc // from the catalog that the node had before the recovery; nil if that does not have the stream either
+}
+
+func (c *StreamResumed) encode(e *encoder) {
+	e.uvarint(uint64(c.ID))
+	e.uvarint(uint64(c.Since))
+	e.configuration(c.Config)
+	e.recovery(c.Recovery)
+	e.backfill(c.Backfill)
+	e.uvarint(uint64(c.Kept))
+}
+
+func (c *StreamResumed) decode(d *decoder) {
+	c.ID = replication.StreamID(d.uvarint())
+	c.Since = replication.EntryID(d.uvarint())
+	c.Config, c.Recovery, c.Backfill = d.configuration(), d.recovery(), d.backfill()
+	c.Kept = replication.EntryID(d.uvarint())
+}
+
+func (c *StreamFound) encode(e *encoder) {
+	e.uvarint(uint64(c.ID))
+	e.fixed64(uint64(c.Node))
+	if e.bool(c.Was != nil); c.Was != nil {
+		e.desc(c.Was)
+	}
+}
+
+func (c *StreamFound) decode(d *decoder) {
+	c.ID = replication.StreamID(d.uvarint())
+	c.Node = replication.NodeID(d.fixed64())
+	if d.byte() == 1 {
+		c.Was = d.desc()
+	}
+}
+
+func (e *encoder) recovering(g Recovering) {
+	e.uvarint(uint64(g.Since))
+	e.members(g.Nodes)
+	e.uvarint(uint64(g.Recoveries))
+}
+
+func (d *decoder) recovering() Recovering {
+	return Recovering{Since: replication.EntryID(d.uvarint()), Nodes: d.members(), Recoveries: uint32(d.uvarint())}
+}
+
+// beginRecovery begins the recovery of a stream.
+func (f *Fold) beginRecovery(d Desc, nodes []replication.NodeID, stale bool) Outcome {
+	d.Recovering = Recovering{Since: f.now.version, Nodes: nodes, Recoveries: d.Recovering.Recoveries}
+	if stale {
+		d.Recovering.Recoveries++
+	}
+	f.put(&d)
+	return Outcome{Desc: d}
+}
+
+// Recovering lists the streams that wait for the end of a recovery.
+func (s *Snapshot) Recovering() (list []Desc) {
+	for _, d := range s.recovering.Values() {
+		list = append(list, *d)
+	}
+	return list
+}
+
+// Remaining lists the nodes that are not dropped.
+func (s *Snapshot) Remaining() []replication.NodeID {
+	var nodes []replication.NodeID
+	for i := range s.nodes {
+		nodes = append(nodes, s.nodes[i].ID)
+	}
+	return Except(nodes, s.dropped)
+}
+
+func (f *Fold) resume(c *StreamResumed) Outcome {
+	old, ok := f.now.byID.Get(c.ID)
+	switch {
+	case !ok:
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+	case !old.IsRecovering() || old.Recovering.Since != c.Since || !f.now.knows(c.Config.Nodes()):
+		return Outcome{Desc: *old, Err: ErrMovedOn}
+	}
+	d := *old
+	d.Config, d.Recovery, d.Backfill, d.Recovering = c.Config, c.Recovery, c.Backfill, Recovering{}
+	if d.Config.Recovered != old.Config.Recovered {
+		d.Rewinds = append(slices.Clip(d.Rewinds), Rewind{From: old.Config.Recovered, Kept: c.Kept})
+	}
+	d.PendingMove = PendingMove{} // the nodes that it names may be lost; Recovery keeps their number
+	d.Pinned = d.Pinned && slices.Equal(d.Config.Members, old.Config.Members)
+	f.load(old, -1)
+	f.load(&d, 1)
+	f.put(&d)
+	return Outcome{Desc: d}
+}
+
+// knows reports whether all of some nodes are in the catalog.
+func (s *Snapshot) knows(nodes []replication.NodeID) bool {
+	return !slices.ContainsFunc(nodes, func(n replication.NodeID) bool { return s.nodeIndex(n) < 0 })
+}
+
+func (f *Fold) found(e *replication.Entry, c *StreamFound) Outcome {
+	var d Desc
+	switch old, _ := f.now.byID.Get(c.ID); {
+	case f.now.MayHaveLost(c.ID):
+		members := []replication.NodeID{c.Node}
+		created := &StreamCreated{Name: foundName(c.ID), Members: members, Lease: LeaseDefault, Owner: rights.Bootstrap}
+		out := f.add(e, created, c.ID, replication.Configuration{Number: 1, Members: members})
+		if out.Err != nil {
+			return out
+		}
+		d = f.beginRecovery(out.Desc, f.now.Remaining(), true).Desc
+	case c.Was != nil && f.now.Undescribed(c.ID): // a node that knew less has found it first
+		d = *old
+	default:
+		return Outcome{Err: ErrMovedOn}
+	}
+	if c.Was != nil {
+		f.describe(&d, c.Was)
+	}
+	return Outcome{Desc: d}
+}
+
+func foundName(id replication.StreamID) string { return fmt.Sprintf("lost_and_found_%d", id) }
+
+// Undescribed reports whether a stream was found with nothing but its entries, and has not been usable since.
+func (s *Snapshot) Undescribed(id replication.StreamID) bool {
+	d, ok := s.byID.Get(id)
+	return ok && d.IsRecovering() && d.Config.Recovered == 0 && d.Name == foundName(id) &&
+		d.Schema == nil && !d.Shared && d.Consumer == nil
+}
+
+// describe makes a stream that was found the kind of log that it was. The stream of a consumer may be found later, by
+// another node, or never.
+func (f *Fold) describe(d, was *Desc) {
+	f.remove(d)
+	d.Schema, d.Shared, d.FormerColumns = was.Schema, was.Shared, was.FormerColumns
+	if was.Consumer != nil {
+		if _, taken := f.now.Consumer(was.Name); !taken {
+			d.Name = was.Name
+		}
+		f.addConsumer(d, *was.Consumer)
+		d.doubtPosition()
+	}
+	f.put(d)
+	f.load(d, 1)
+}
+
+// MayHaveLost reports whether the catalog does not know a stream, and may have lost it in a recovery.
+func (s *Snapshot) MayHaveLost(id replication.StreamID) bool {
+	return firstStream < id && id <= max(s.unseen+firstStream, s.lastLost) && !s.Has(id)
+}
+
+// Has reports whether the catalog has a stream, perhaps one that is being restored.
+func (s *Snapshot) Has(id replication.StreamID) bool {
+	_, ok := s.Describe(id)
+	return ok || slices.ContainsFunc(s.restoring, func(r restoring) bool { return r.id == id })
+}
+
+// HintRecovering says what to do about a recovery that does not end.
+const HintRecovering = "Start all remaining nodes. If one is lost for good as well, use DROP NODE … FORCE."

@@ -1,0 +1,85 @@
+package state
+
+import (
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/tidwall/btree"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Ref is the name of a stream or of a consumer. Each of the two has a namespace of its own.
+type Ref struct {
+	Name     string
+	Consumer bool
+}
+
+// Ref returns the name by which d is found.
+func (d Desc) Ref() Ref { return Ref{Name: d.Name, Consumer: d.Consumer != nil} }
+
+// consumerLabel begins the Label of a consumer.
+const consumerLabel = "consumer "
+
+// Label names d in a list that has both streams and consumers.
+func (d Desc) Label() string {
+	if d.Consumer != nil {
+		return consumerLabel + d.Name
+	}
+	return d.Name
+}
+
+// Named is engine.Named for a Ref.
+func (r Ref) Named(err error) error {
+	e, ok := errors.AsType[*engine.Error](err)
+	if !ok || e.Name != "" {
+		return err
+	}
+	with := *e
+	with.Name, with.Consumer = r.Name, r.Consumer
+	return &with
+}
+
+// ErrorOf returns an error of some kind about r.
+func (r Ref) ErrorOf(op string, kind engine.Kind) *engine.Error {
+	return &engine.Error{Op: op, Kind: kind, Name: r.Name, Consumer: r.Consumer}
+}
+
+// Find finds a stream or a consumer.
+func (s *Snapshot) Find(r Ref) (Desc, bool) { return found(s.namespace(r).Get(r.Name)) }
+
+func (s *Snapshot) namespace(r Ref) *btree.Map[string, *Desc] {
+	if r.Consumer {
+		return s.consumers
+	}
+	return s.byName
+}
+
+// DescribeAny describes a stream of which a node may keep a copy: the system stream too, or one that the catalog has lost, whose
+// name is then made of its id.
+func (s *Snapshot) DescribeAny(id replication.StreamID) Desc {
+	if d, ok := s.Describe(id); ok {
+		return d
+	}
+	return Desc{ID: id, Name: fmt.Sprintf(unknownName, id)}
+}
+
+const unknownName = "(stream %d)"
+
+// FindAny is the inverse of Kept.
+func (s *Snapshot) FindAny(name string) (id replication.StreamID, ok bool) {
+	if d, ok := s.Stream(name); ok {
+		return d.ID, true
+	}
+	if consumer, labelled := strings.CutPrefix(name, consumerLabel); labelled {
+		d, ok := s.Consumer(consumer)
+		return d.ID, ok
+	}
+	if name == SystemName {
+		return replication.SystemStream, true
+	}
+	_, err := fmt.Sscanf(name, unknownName, &id)
+	return id, err == nil && s.DescribeAny(id).Name == name
+}

@@ -1,0 +1,178 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// A restored stream gets its entries before it gets its name:
+//
+//  1. An entry of kind RestoreBegun gives the stream an id, and names the node that takes the entries.
+//  2. That node writes them (engine.Import). No name leads to the stream, so no session uses it.
+//  3. When they are durable, RestoreDone gives the stream its name. That node is its only old member,
+//     and the mover lets the others copy from it.
+//  4. Until they have taken over, the stream is Restoring, and cannot be claimed. The change may be taken back, and
+//     a writer would then go on with one disk.
+//
+// If anything fails before step 3, RestoreAbandoned makes the node delete what it has. Of RestoreDone and
+// RestoreAbandoned only the first counts. So a node that has crashed, and does not know whether its
+// RestoreDone is on its way, can abandon the stream when it starts.
+
+// StreamRestored is one of these steps.
+type StreamRestored struct {
+	Step        RestoreStep
+	ID          replication.StreamID // 0 in RestoreBegun: the id is made as in StreamCreated
+	Node        replication.NodeID   // RestoreBegun: the node that takes the entries
+	Stream      StreamCreated        // RestoreBegun and RestoreDone: the stream as it shall be
+	Term        replication.Term     // RestoreDone: its claims begin above this
+	Access      *rights.Access       // RestoreDone: its owner and grants; nil means those of a new stream
+	Inheritance Inheritance          // RestoreDone
+}
+
+// RestoreStep says which step a StreamRestored is. The numbers are part of the format.
+type RestoreStep uint8
+
+const (
+	RestoreBegun RestoreStep = iota + 1
+	RestoreDone
+	RestoreAbandoned
+)
+
+// restoring is a stream between RestoreBegun and the step after it.
+type restoring struct {
+	id   replication.StreamID
+	node replication.NodeID
+}
+
+func (c *StreamRestored) encode(e *encoder) {
+	e.byte(byte(c.Step))
+	e.uvarint(uint64(c.ID))
+	e.fixed64(uint64(c.Node))
+	c.Stream.encode(e)
+	if e.as >= Version6 {
+		e.uvarint(uint64(c.Term))
+		if e.bool(c.Access != nil); c.Access != nil {
+			e.access(*c.Access)
+		}
+		e.formerColumns(c.Inheritance.FormerColumns)
+		e.nameList(c.Inheritance.Awaited)
+	}
+}
+
+func (c *StreamRestored) decode(d *decoder) {
+	c.Step = RestoreStep(d.byte())
+	c.ID = replication.StreamID(d.uvarint())
+	c.Node = replication.NodeID(d.fixed64())
+	c.Stream.decode(d)
+	if d.as >= Version6 {
+		c.Term = replication.Term(d.uvarint())
+		if d.byte() == 1 {
+			c.Access = new(d.access())
+		}
+		c.Inheritance = Inheritance{FormerColumns: d.formerColumns(), Awaited: d.nameList()}
+	}
+}
+
+// restoring encodes the streams that are being restored, for the saved fold.
+func (e *encoder) restoring(list []restoring) {
+	e.uvarint(uint64(len(list)))
+	for _, r := range list {
+		e.uvarint(uint64(r.id))
+		e.fixed64(uint64(r.node))
+	}
+}
+
+func (d *decoder) restoring() (list []restoring) {
+	for range d.count(9) {
+		list = append(list, restoring{replication.StreamID(d.uvarint()), replication.NodeID(d.fixed64())})
+	}
+	return list
+}
+
+func (f *Fold) restored(e *replication.Entry, c *StreamRestored) Outcome {
+	if c.Step == RestoreBegun {
+		return f.beginRestore(e, c)
+	}
+	i := slices.IndexFunc(f.now.restoring, func(r restoring) bool { return r.id == c.ID })
+	if i < 0 {
+		return Outcome{Err: &engine.Error{Op: "restore", Kind: engine.KindNoStream, Name: c.Stream.Name, Detail: "The restore was abandoned, or has ended."}}
+	}
+	r := f.now.restoring[i]
+	out := Outcome{Desc: Desc{ID: r.id, Config: replication.Configuration{Number: 1, Members: []replication.NodeID{r.node}}}}
+	if c.Step == RestoreDone {
+		if out = f.finishRestore(e, c, r); out.Err != nil {
+			return out
+		}
+	}
+	f.now.restoring = slices.Delete(slices.Clone(f.now.restoring), i, i+1)
+	return out
+}
+
+func (f *Fold) finishRestore(e *replication.Entry, c *StreamRestored, r restoring) Outcome {
+	if refused := f.now.checkNew("restore", &c.Stream); refused.Err != nil {
+		return refused
+	}
+	if c.Access != nil && !f.now.rights.Knows(*c.Access) {
+		return Outcome{Err: &engine.Error{Op: "restore", Kind: engine.KindInvalid, Name: c.Stream.Name,
+			Detail: "A role that has rights on the stream was dropped."}}
+	}
+	config := replication.Configuration{Number: firstNumber(c.Term), Members: []replication.NodeID{r.node}}
+	if !slices.Equal(c.Stream.Members, config.Members) {
+		config = replication.Configuration{Number: config.Number + 1, Members: c.Stream.Members, Old: config.Members}
+	}
+	out := f.add(e, &c.Stream, r.id, config)
+	if out.Err != nil {
+		return out
+	}
+	out.Desc.FormerColumns, out.Desc.Awaited = c.Inheritance.FormerColumns, c.Inheritance.Awaited
+	if c.Access != nil {
+		out.Desc.Access = *c.Access
+	}
+	if config.Old != nil && f.now.cluster >= Version6 {
+		out.Desc.PendingMove = PendingMove{Members: config.Members, before: out.Desc.placement()}
+		out.Desc.Restoring = len(config.Members) > 1
+	}
+	f.put(new(out.Desc))
+	return out
+}
+
+// mayStayAlone reports whether a Restoring stream has one member against its will, or may go back to that. A recovery
+// is the operator's decision to go on with what is there.
+func (d Desc) mayStayAlone() bool {
+	c := d.Config
+	return c.Recovered == 0 && (c.Old != nil || len(c.Members) == 1 && d.Recovery.TargetReplicas > 1)
+}
+
+// RestoringDetail explains to a client why a Restoring stream takes no appends.
+const RestoringDetail = "The stream is being restored, and its other replicas have not joined yet."
+
+func (f *Fold) beginRestore(e *replication.Entry, c *StreamRestored) Outcome {
+	if refused := f.now.checkNew("restore", &c.Stream); refused.Err != nil {
+		return refused
+	}
+	if f.now.StateOf(c.Node) != NodeActive {
+		return Outcome{Err: &engine.Error{Op: "restore", Kind: engine.KindInvalid, Name: c.Stream.Name,
+			Detail: "The node of this session takes no new replicas.", Hint: "Connect to another node."}}
+	}
+	id := f.newID(e)
+	f.now.restoring = append(slices.Clip(f.now.restoring), restoring{id, c.Node})
+	return Outcome{Desc: Desc{ID: id}}
+}
+
+// RestoresOn lists the streams whose restore a node has begun, and neither finished nor abandoned.
+func (s *Snapshot) RestoresOn(node replication.NodeID) (ids []replication.StreamID) {
+	for _, r := range s.restoring {
+		if r.node == node {
+			ids = append(ids, r.id)
+		}
+	}
+	return ids
+}
+
+// forgetRestores forgets the streams that a dropped node was restoring: it never comes back.
+func (f *Fold) forgetRestores(node replication.NodeID) {
+	f.now.restoring = slices.DeleteFunc(slices.Clone(f.now.restoring), func(r restoring) bool { return r.node == node })
+}

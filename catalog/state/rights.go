@@ -1,0 +1,103 @@
+package state
+
+import (
+	"errors"
+	"iter"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// RightsChanged is what a statement about roles or rights does. The node of the statement computes it from a
+// State, and the entry has no effect if that is not the current one any more. So the fold need not know
+// the rules of GRANT, which may differ between releases.
+type RightsChanged struct {
+	From replication.EntryID // the version of that State
+	rights.Change
+	// WithinQuotas refuses the change if it gives a role more streams than it may own. A superuser can do that.
+	WithinQuotas bool
+}
+
+func (c *RightsChanged) encode(e *encoder) {
+	e.uvarint(uint64(c.From))
+	e.rightsChange(&c.Change)
+	if e.as >= Version6 {
+		e.bool(c.WithinQuotas)
+	}
+}
+
+func (c *RightsChanged) decode(d *decoder) {
+	c.From = replication.EntryID(d.uvarint())
+	c.Change = d.rightsChange()
+	c.WithinQuotas = d.as >= Version6 && d.byte() == 1
+}
+
+// ErrRightsMovedOn is the outcome of a change that another one has overtaken: the statement computes it anew.
+var ErrRightsMovedOn = errors.New("another statement has changed roles or rights at the same time")
+
+func (f *Fold) changeRights(e *replication.Entry, c *RightsChanged) Outcome {
+	if c.From != f.now.rights.Version || f.inUse(c.Dropped) {
+		return Outcome{Err: &engine.Error{Op: "change", Kind: engine.KindInvalid, Err: ErrRightsMovedOn}}
+	}
+	if c.WithinQuotas {
+		if err := f.now.checkTransfers(&c.Change); err != nil {
+			return Outcome{Err: err}
+		}
+	}
+	f.now.rights = f.now.rights.With(&c.Change, e.ID)
+	for i := range c.Streams {
+		for _, id := range c.Streams[i].Streams {
+			// A stream may have been dropped since: the statement came before that.
+			if old, ok := f.now.byID.Get(id); ok {
+				d := *old
+				d.Access = c.Streams[i].Access
+				f.put(&d)
+			}
+		}
+	}
+	return Outcome{}
+}
+
+// inUse reports whether a stream belongs to one of the roles, or has a grant to or from one. A stream may have
+// been created since the statement looked.
+func (f *Fold) inUse(roles []rights.OID) bool {
+	if len(roles) == 0 {
+		return false
+	}
+	found := false
+	f.now.byID.Scan(func(_ replication.StreamID, d *Desc) bool {
+		found = slices.ContainsFunc(roles, d.Access.RefersTo)
+		return !found
+	})
+	return found
+}
+
+// ForRights returns d as package rights sees it.
+func (d *Desc) ForRights() rights.Stream {
+	return rights.Stream{ID: d.ID, Name: d.Name, Consumer: d.Consumer != nil, Access: d.Access}
+}
+
+// EditRights begins a change of roles and rights in the name of a role.
+func (s *Snapshot) EditRights(by rights.OID) (*rights.Edit, error) {
+	return s.rights.NewEdit(by, rightsStreams{s})
+}
+
+// rightsStreams is a snapshot as package rights sees it.
+type rightsStreams struct{ *Snapshot }
+
+func (s rightsStreams) Find(name string) (rights.Stream, bool) {
+	d, ok := s.Stream(name)
+	return d.ForRights(), ok
+}
+
+func (s rightsStreams) All() iter.Seq[rights.Stream] {
+	return func(yield func(rights.Stream) bool) {
+		for d := range s.Logs() {
+			if !yield(d.ForRights()) {
+				return
+			}
+		}
+	}
+}

@@ -1,0 +1,180 @@
+package state
+
+import (
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/tidwall/btree"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/replication"
+)
+
+// Snapshot is the catalog at one version. It is immutable, so any goroutine may call it
+// without locks. Snapshots share the parts that did not change, so a new one costs the
+// same however many streams there are.
+type Snapshot struct {
+	version     replication.EntryID
+	cluster     ClusterVersion
+	byName      *btree.Map[string, *Desc]
+	byID        *btree.Map[replication.StreamID, *Desc]
+	consumers   *btree.Map[string, *Desc]               // by name; byID has them too, and byName does not
+	children    *btree.BTreeG[child]                    // the consumers by their streams
+	reserved    *btree.BTreeG[formerName]               // the FormerNames of all consumers
+	nodes       []stateNode                             // sorted by name; never changed in place
+	nodeAt      map[replication.NodeID]int              // the index in nodes; never changed in place
+	streams     *btree.Map[replication.NodeID, int]     // how many streams have a replica on a node
+	placed      *btree.BTreeG[placed]                   // the replicas of all streams, those under way among them
+	moving      *btree.Map[replication.StreamID, *Desc] // the streams whose members change
+	fewer       *btree.Map[replication.StreamID, *Desc] // those that lack replicas or have a reverted PendingMove, and do not move
+	keyed       *btree.Map[replication.StreamID, *Desc] // those that have a key
+	backfilling *btree.Map[replication.StreamID, *Desc] // those whose Backfill is open, or that gather
+	recovering  *btree.Map[replication.StreamID, *Desc] // those that wait for the end of a recovery
+	owned       *btree.Map[rights.OID, int]             // how many streams a role owns
+	backfill    Backfill                                // of the system stream
+	system      replication.Configuration               // of the system stream
+	widest      int                                     // how many replicas a statement has given the system stream; 0: none has
+	recovery    Recovery                                // of the system stream
+	unseen      replication.StreamID                    // how many ids of streams were left out by recoveries
+	lastLost    replication.StreamID                    // the highest id that a recovery since Version6 may have lost
+	dropped     []replication.NodeID                    // nodes that were dropped; they must never come back
+	clusters    []Cluster                               // sorted by name; replaced as a whole
+
+	nameChanges []NameChange // the oldest first; only appended to
+
+	unsearched []replication.NodeID // those that a recovery of the catalog waits for: see search.go
+
+	restoring []restoring
+	rights    *rights.State // roles, and all access but that to streams
+}
+
+// placed is a stream with a replica on a node.
+type placed struct {
+	node   replication.NodeID
+	stream replication.StreamID
+}
+
+func (a placed) before(b placed) bool {
+	return a.node < b.node || a.node == b.node && a.stream < b.stream
+}
+
+// on yields the streams with a replica on a node, after a stream.
+func (s *Snapshot) on(node replication.NodeID, after replication.StreamID) iter.Seq[*Desc] {
+	return func(yield func(*Desc) bool) {
+		s.placed.Ascend(placed{node, after + 1}, func(p placed) bool {
+			d, _ := s.byID.Get(p.stream)
+			return p.node == node && yield(d)
+		})
+	}
+}
+
+// stateNode is a node with its state.
+type stateNode struct {
+	Node
+	state NodeState
+}
+
+// Version is the last entry of the system stream that the snapshot includes.
+func (s *Snapshot) Version() replication.EntryID { return s.version }
+
+// ClusterVersion is the newest version that all nodes of the cluster support.
+func (s *Snapshot) ClusterVersion() ClusterVersion { return s.cluster }
+
+// Rights returns the roles. It returns the same pointer until a statement has changed a role or any rights,
+// also those to a stream, which are in its Desc, or a stream's MaxLease.
+func (s *Snapshot) Rights() *rights.State { return s.rights }
+
+// System returns the members of the system stream.
+func (s *Snapshot) System() replication.Configuration { return s.system }
+
+// Stream finds a stream by its name.
+func (s *Snapshot) Stream(name string) (Desc, bool) { return found(s.byName.Get(name)) }
+
+// StreamByID finds a stream, or the log of a consumer, by its id.
+func (s *Snapshot) StreamByID(id replication.StreamID) (Desc, bool) { return found(s.byID.Get(id)) }
+
+func found(d *Desc, ok bool) (Desc, bool) {
+	if !ok {
+		return Desc{}, false
+	}
+	return *d, true
+}
+
+// Streams yields all streams in the order of their names.
+func (s *Snapshot) Streams() iter.Seq[Desc] {
+	return func(yield func(Desc) bool) {
+		s.byName.Scan(func(_ string, d *Desc) bool { return yield(*d) })
+	}
+}
+
+// StreamsFrom yields the streams whose names are first or greater, in the order of their names.
+func (s *Snapshot) StreamsFrom(first string) iter.Seq[Desc] {
+	return func(yield func(Desc) bool) {
+		s.byName.Ascend(first, func(_ string, d *Desc) bool { return yield(*d) })
+	}
+}
+
+// Keyed yields the streams that have a key.
+func (s *Snapshot) Keyed() iter.Seq[Desc] {
+	return func(yield func(Desc) bool) {
+		s.keyed.Scan(func(_ replication.StreamID, d *Desc) bool { return yield(*d) })
+	}
+}
+
+// Len is how many streams there are, without consumers.
+func (s *Snapshot) Len() int { return s.byName.Len() }
+
+// LogCount is how many streams and consumers there are.
+func (s *Snapshot) LogCount() int { return s.byID.Len() }
+
+// Nodes lists the nodes in the order of their names.
+func (s *Snapshot) Nodes() []Node {
+	nodes := make([]Node, len(s.nodes))
+	for i := range s.nodes {
+		nodes[i] = s.nodes[i].Node
+	}
+	return nodes
+}
+
+// Node finds a node by its name.
+func (s *Snapshot) Node(name string) (Node, bool) {
+	i, ok := slices.BinarySearchFunc(s.nodes, name, func(n stateNode, name string) int {
+		return strings.Compare(n.Name, name)
+	})
+	if !ok {
+		return Node{}, false
+	}
+	return s.nodes[i].Node, true
+}
+
+// NodeByID finds a node by its identity.
+func (s *Snapshot) NodeByID(id replication.NodeID) (Node, bool) {
+	if i := s.nodeIndex(id); i >= 0 {
+		return s.nodes[i].Node, true
+	}
+	return Node{}, false
+}
+
+func (s *Snapshot) nodeIndex(id replication.NodeID) int {
+	if i, ok := s.nodeAt[id]; ok {
+		return i
+	}
+	return -1
+}
+
+// setNodes replaces the list of nodes.
+func (s *Snapshot) setNodes(nodes []stateNode) {
+	s.nodes, s.nodeAt = nodes, make(map[replication.NodeID]int, len(nodes))
+	for i := range nodes {
+		s.nodeAt[nodes[i].ID] = i
+	}
+}
+
+// Describe finds a stream by its id, the system stream among them.
+func (s *Snapshot) Describe(id replication.StreamID) (Desc, bool) {
+	if id == replication.SystemStream {
+		return s.SystemDesc(), true
+	}
+	return s.StreamByID(id)
+}

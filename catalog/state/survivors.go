@@ -1,0 +1,149 @@
+package state
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Remains is what the nodes of a recovery have of its stream. A node without a copy is left out.
+type Remains map[replication.NodeID][]engine.Copy
+
+func (found Remains) nodes() []replication.NodeID { return slices.Sorted(maps.Keys(found)) }
+
+// Resume decides how a stream goes on with its remains. No committed entry in them is lost: the members have
+// the log that includes all others, and the other copies fill its gaps.
+func (s *Snapshot) Resume(d Desc, found Remains) *StreamResumed {
+	newest := found.newest(d)
+	holders := found.usable(newest, d.Config.Recovered)
+	next := &StreamResumed{ID: d.ID, Since: d.Recovering.Since, Config: d.Config, Recovery: d.Recovery}
+	// A stream that was restored before Version6 may have terms far above the numbers of its configurations.
+	aboveTerms := firstNumber(found.promised())
+	number := max(newest.Number+1, aboveTerms)
+	if d.Recovering.Stale() {
+		// Terms begin at this number. It is above all that the catalog may have missed, also the end of an earlier recovery.
+		missed := replication.ConfigNumber(d.Recovering.Recoveries) * RecoveryGap
+		number = max(newest.Number+RecoveryGap, max(d.Config.Number, aboveTerms-1)+missed, replication.ConfigNumber(s.unseen))
+	}
+	members, survivors := holders.choose()
+	switch {
+	case members == nil: // it was never claimed, or all that had entries are lost
+		members = Except(newest.Nodes(), slices.Concat(Except(newest.Nodes(), s.Awaited(d)), found.occupied()))
+		survivors = members
+	case d.Recovering.Stale() && newest.Old == nil && Except(newest.Members, survivors) == nil:
+		members = newest.Members // none is lost, so any majority of them has all that was committed
+	}
+	if members == nil { // it can only be dropped
+		next.Config.Number = number
+		return next
+	}
+	next.Config = replication.Configuration{Number: number, Members: members, Recovered: number}
+	replicas := max(d.Recovery.TargetReplicas, len(newest.Members))
+	if newest.Recovered > d.Config.Recovered { // the catalog has missed a recovery, after which the stream was still to grow back
+		replicas = max(replicas, len(d.Config.Members))
+	} else { // otherwise it is not known from where on that recovery has issued ids again
+		next.Kept = holders.committed()
+	}
+	next.Recovery = Recovery{Survivors: survivors, TargetReplicas: replicas}.after(next.Config, false)
+	others := slices.Concat(d.Config.Nodes(), d.Backfill.Former, d.Backfill.Lost, found.nodes())
+	next.Backfill = Backfill{Open: true, Sources: engine.Sources{
+		Former: Except(survivors, next.Config.Nodes()),
+		Lost:   Except(others, slices.Concat(survivors, next.Config.Nodes())),
+	}}
+	return next
+}
+
+// Awaited lists the nodes whose copies the recovery of d needs.
+func (s *Snapshot) Awaited(d Desc) []replication.NodeID { return Except(d.Recovering.Nodes, s.dropped) }
+
+// newest returns the last configuration that d is known to have had.
+func (found Remains) newest(d Desc) replication.Configuration {
+	newest := d.Config
+	for _, n := range found.nodes() {
+		for _, c := range found[n] {
+			if !c.Void && c.Config.Number >= newest.Number {
+				newest = c.Config
+			}
+		}
+	}
+	return newest
+}
+
+// promised returns the greatest term that a copy has promised.
+func (found Remains) promised() (term replication.Term) {
+	for _, n := range found.nodes() {
+		for _, c := range found[n] {
+			term = max(term, c.Promised)
+		}
+	}
+	return term
+}
+
+// occupied lists the nodes that have a copy in the place of the replica.
+func (found Remains) occupied() (nodes []replication.NodeID) {
+	for _, n := range found.nodes() {
+		if slices.ContainsFunc(found[n], func(c engine.Copy) bool { return !c.Moved }) {
+			nodes = append(nodes, n)
+		}
+	}
+	return nodes
+}
+
+// logs has the copies with which a stream can go on.
+type logs map[replication.NodeID]engine.Copy
+
+// usable returns the copies that are neither damaged nor void. Their nodes know of the recoveries up to configuration
+// known. If there was a later one, newest tells its survivors at best.
+func (found Remains) usable(newest replication.Configuration, known replication.ConfigNumber) logs {
+	usable := make(logs)
+	for _, n := range found.nodes() {
+		survived := newest.Recovered == known || newest.Number == newest.Recovered && newest.Has(n) ||
+			newest.Number == newest.Recovered+1 && slices.Contains(newest.Old, n)
+		for _, c := range found[n] {
+			if c.Usable() && (survived || c.Config.Number >= newest.Recovered) {
+				usable[n] = c
+			}
+		}
+	}
+	return usable
+}
+
+// choose returns the members with which a stream goes on, and the survivors, whose copies are not void.
+//
+// The first member has the log that a claim among all of them would choose. The second one is the most complete of the
+// others. There is no third, because the first claim must not do without the first.
+func (l logs) choose() (members, survivors []replication.NodeID) {
+	if len(l) == 0 {
+		return nil, nil
+	}
+	nodes := slices.Sorted(maps.Keys(l))
+	furthest := l[slices.MaxFunc(nodes, func(a, b replication.NodeID) int { return cmp.Compare(l[a].Commit, l[b].Commit) })]
+	slices.SortStableFunc(nodes, func(a, b replication.NodeID) int {
+		x, y := l[a], l[b]
+		return cmp.Or(cmp.Compare(y.History.LastTerm(y.Tail), x.History.LastTerm(x.Tail)), cmp.Compare(y.Tail, x.Tail), cmp.Compare(x.Missing, y.Missing))
+	})
+	// Without a majority, the log of the highest term may lack what another one knows to be committed. Then it is void.
+	nodes = nodes[slices.IndexFunc(nodes, func(n replication.NodeID) bool { return includes(l[n], furthest) }):]
+	members = nodes[:1:1]
+	if len(nodes) > 1 {
+		held := func(n replication.NodeID) uint64 { return uint64(l[n].Tail) - l[n].Missing }
+		members = append(members, slices.MaxFunc(nodes[1:], func(a, b replication.NodeID) int { return cmp.Compare(held(a), held(b)) }))
+	}
+	return Except(members, nil), Except(nodes, nil)
+}
+
+// committed returns the last entry that one of the copies knows to be committed.
+func (l logs) committed() (commit replication.EntryID) {
+	for _, n := range slices.Sorted(maps.Keys(l)) {
+		commit = max(commit, l[n].Commit)
+	}
+	return commit
+}
+
+// includes reports whether the log of c has all that other knows to be committed.
+func includes(c, other engine.Copy) bool {
+	return c.Commit >= other.Commit || c.Tail >= other.Commit && c.History.TermAt(other.Commit) == other.History.TermAt(other.Commit)
+}

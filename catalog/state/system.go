@@ -1,0 +1,119 @@
+package state
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+const (
+	// SystemReplicasDefault is up to how many replicas the system stream has, unless a statement sets their number.
+	SystemReplicasDefault = 5
+	// SystemReplicasMax limits that number. Each replica makes changes of the catalog slower.
+	SystemReplicasMax = 9
+	// SystemGrowsAfter is how long a cluster has five nodes before the system stream grows to five replicas. While machines
+	// are being added, the first five may all be in one zone, or some may be about to leave.
+	SystemGrowsAfter = time.Minute
+)
+
+// SystemSized sets how many replicas the system stream should have. The planner then moves them.
+type SystemSized struct {
+	Replicas int // 0 lets the catalog choose
+}
+
+func (c *SystemSized) encode(e *encoder) { e.uvarint(uint64(c.Replicas)) }
+func (c *SystemSized) decode(d *decoder) { c.Replicas = int(d.uvarint()) }
+
+func (f *Fold) sizeSystem(c *SystemSized) Outcome {
+	f.now.widest = c.Replicas
+	return Outcome{}
+}
+
+// placeSystem returns the system stream as it should be. Config.Old is nil if it stays as it is.
+func (s *Snapshot) placeSystem(t *topology) (next Desc, changes bool) {
+	d := s.SystemDesc()
+	if d.Config.Old != nil {
+		return d, false
+	}
+	members, ok := t.spreadOut(&d)
+	if replicas := s.systemReplicas(t, &d); replicas != len(d.Config.Members) || t.leaves(&d) {
+		members = t.choose(&d, replicas, true)
+		ok = len(members) == replicas && !slices.Equal(members, d.Config.Members)
+	}
+	if !ok {
+		return d, false
+	}
+	return d.with(members, d.Config.Members), true
+}
+
+// systemReplicas returns how many replicas the system stream should have: as many as a statement has set, or five. If
+// there are too few nodes for that, it is the greatest odd number that fits, but never less than three if it had them.
+func (s *Snapshot) systemReplicas(t *topology, d *Desc) int {
+	most, nodes := cmp.Or(s.widest, SystemReplicasDefault), 0
+	if s.widest == 0 && t.young && max(len(d.Config.Members), d.Recovery.TargetReplicas) <= replicasDefault {
+		most = replicasDefault
+	}
+	for i := range t.sites {
+		site := &t.sites[i]
+		stays := site.stays || s.widest > 0 && !site.gone // a drain does not lower the number that a statement has set
+		if site.class == other || stays && d.Config.Has(site.id) {
+			nodes++
+		}
+	}
+	now, odd := min(len(d.Config.Members), most), nodes+nodes%2-1
+	switch {
+	case nodes >= most:
+		return most
+	case odd < replicasDefault:
+		return max(now, min(d.Recovery.TargetReplicas, nodes)) // two are better than one
+	case odd < now && !t.leaves(d):
+		return now
+	}
+	return odd
+}
+
+// SystemInfo is what a node tells one that cannot read the system stream: where that is, and how to reach all nodes.
+type SystemInfo struct {
+	Config   replication.Configuration
+	Recovery Recovery
+	Nodes    []Node
+}
+
+// EncodeSystemInfo returns the SystemInfo of s, encoded.
+func (s *Snapshot) EncodeSystemInfo() []byte {
+	e := &encoder{as: VersionNewest}
+	e.configuration(s.system)
+	e.recovery(s.recovery)
+	e.uvarint(uint64(len(s.nodes)))
+	for i := range s.nodes {
+		e.node(&s.nodes[i].Node)
+	}
+	return e.buf
+}
+
+// DecodeSystemInfo is the inverse of EncodeSystemInfo.
+func DecodeSystemInfo(buf []byte) (SystemInfo, error) {
+	d := &decoder{buf: buf, as: VersionNewest}
+	info := SystemInfo{Config: d.configuration(), Recovery: d.recovery()}
+	for n := d.uvarint(); n > 0 && !d.bad; n-- {
+		var node Node
+		d.node(&node)
+		info.Nodes = append(info.Nodes, node)
+	}
+	return info, d.finish()
+}
+
+// SystemConfiguration returns the configuration of the system stream of a cluster with
+// these founders.
+func SystemConfiguration(founders []Node) replication.Configuration {
+	byName := slices.SortedFunc(slices.Values(founders), func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
+	c := replication.Configuration{Number: 1}
+	for _, n := range byName[:min(len(byName), SystemReplicasDefault)] {
+		c.Members = append(c.Members, n.ID)
+	}
+	slices.Sort(c.Members)
+	return c
+}

@@ -1,0 +1,116 @@
+package state
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// ClusterVersion is a version of the formats that nodes exchange and store. A cluster's
+// version is the lowest one that its nodes have announced, and never falls. Data that an
+// earlier release cannot read, such as an entry of the catalog, a message or a record on
+// disk, are written only once the cluster's version allows it. Until then a node can go
+// back to the release before.
+type ClusterVersion uint32
+
+const (
+	// VersionFirst is the version of nodes that announce none.
+	VersionFirst ClusterVersion = 1
+	// VersionNames adds to a change of a stream the name by which the statement found it.
+	VersionNames ClusterVersion = 2
+	// VersionMembership adds options of streams and changes of their members.
+	VersionMembership ClusterVersion = 3
+	// VersionPlacement adds regions and zones, other clusters, and streams that were recovered or
+	// restored.
+	VersionPlacement ClusterVersion = 4
+	// VersionRoles adds roles, and the owners and grants of streams.
+	VersionRoles ClusterVersion = 5
+	// Version6 adds the copies that former members keep, the incarnations and clocks of nodes,
+	// max_lease, the quotas of roles, the columns of streams, shared streams, and consumers.
+	Version6 ClusterVersion = 6
+	// Version7 adds unique keys, conditions on appends to shared streams, and skips of replication slots.
+	Version7 ClusterVersion = 7
+	// VersionNewest is the newest version that this program supports.
+	VersionNewest = Version7
+)
+
+// The first release reads a node's Version as plain text, so the cluster version
+// is announced at its end: "v1.4.0 (cluster version 2)".
+const (
+	versionMark = " (cluster version "
+	versionEnd  = ")"
+)
+
+// announcedVersion returns n's versions as they are written in an entry.
+func (n *Node) announcedVersion() string {
+	if n.Newest == 0 {
+		return n.Version
+	}
+	return fmt.Sprint(n.Version, versionMark, uint32(n.Newest), versionEnd)
+}
+
+// setAnnouncedVersion is the inverse of announcedVersion.
+func (n *Node) setAnnouncedVersion(text string) {
+	n.Version, n.Newest = text, 0
+	at := strings.LastIndex(text, versionMark)
+	if at < 0 || !strings.HasSuffix(text, versionEnd) {
+		return
+	}
+	number := text[at+len(versionMark) : len(text)-len(versionEnd)]
+	if v, err := strconv.ParseUint(number, 10, 32); err == nil {
+		n.Version, n.Newest = text[:at], ClusterVersion(v)
+	}
+}
+
+// OlderThan lists the nodes that are not known to support version v. Dropped nodes do not count.
+func (s *Snapshot) OlderThan(v ClusterVersion) (old []replication.NodeID) {
+	for _, n := range s.nodes {
+		if n.state != NodeDropped && n.Newest < v {
+			old = append(old, n.ID)
+		}
+	}
+	return old
+}
+
+// NeverRan reports whether a node has not announced itself yet.
+func (s *Snapshot) NeverRan(id replication.NodeID) bool {
+	n, _ := s.NodeByID(id)
+	return n.Version == ""
+}
+
+// A node that is lost before its upgrade would hold the cluster's version down for ever, and the statements that
+// deal with lost nodes need a newer one. So these statements only need the nodes that run to be upgraded. They
+// first write an entry that raises the version. A node that was only down cannot read that entry with its old
+// program, and goes on once it is upgraded.
+
+// VersionRaised gives the cluster Version6, whatever its nodes have announced. It is written in that format.
+type VersionRaised struct{}
+
+func (*VersionRaised) encode(*encoder) {}
+func (*VersionRaised) decode(*decoder) {}
+
+func (f *Fold) raiseVersionPastLost() Outcome {
+	f.raiseTo(Version6)
+	return Outcome{}
+}
+
+// raiseVersion raises the cluster's version to the newest that all nodes support.
+func (f *Fold) raiseVersion() {
+	least := VersionNewest
+	for i := range f.now.nodes {
+		if f.now.nodes[i].state != NodeDropped {
+			least = min(least, f.now.nodes[i].Newest)
+		}
+	}
+	f.raiseTo(least)
+}
+
+// raiseTo gives the cluster at least version v.
+func (f *Fold) raiseTo(v ClusterVersion) {
+	if f.now.cluster < Version6 && v >= Version6 {
+		f.guessBackfills()
+	}
+	f.now.cluster = max(f.now.cluster, v)
+}

@@ -9,6 +9,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/cmd/walle/verify"
 )
 
 // trio starts three nodes, and returns a session and the address of the cluster.
@@ -163,8 +165,8 @@ func TestBackup(t *testing.T) {
 		t.Fatal(err)
 	}
 	launch(t, append(one, "bad")...).wantExit(exitRefused, `stream "bad": `, filepath.Base(files[0])+" is damaged at entry ")
-	launch(t, "verify", "--backup", place).wantExit(exitDamaged, "entries 1 to 1001", filepath.Base(files[0]))
-	launch(t, "verify", "--backup", t.TempDir()).wantExit(exitUnverified, "there is no complete backup")
+	launch(t, "verify", "--backup", place).wantExit(verify.ExitDamaged, "entries 1 to 1001", filepath.Base(files[0]))
+	launch(t, "verify", "--backup", t.TempDir()).wantExit(verify.ExitUnverified, "there is no complete backup")
 	var streams int
 	if err := to.QueryRow(t.Context(), "SELECT count(*) FROM walle.streams WHERE name IN ('bad', 'x')").Scan(&streams); err != nil || streams > 0 {
 		t.Errorf("%d streams are half-made, %v", streams, err)

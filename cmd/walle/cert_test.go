@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/cmd/walle/verify"
 )
 
 // certificatesFor makes a CA, certificates for nodes n1, n2, … and for the role walle, and returns their directory.
@@ -139,7 +141,7 @@ func TestSecureCluster(t *testing.T) {
 	// What covers the whole cluster must not pass over what the role does not see.
 	appDSN := list[1].secureDSN(dir, "app")
 	launch(t, "backup", "--prune", backup, "--dsn", appDSN).wantExit(exitRefused, `role "app" must be able to read all streams`)
-	launch(t, "verify", "--cluster", appDSN).wantExit(exitUnverified, `role "app" must be able to read all streams`)
+	launch(t, "verify", "--cluster", appDSN).wantExit(verify.ExitUnverified, `role "app" must be able to read all streams`)
 	launch(t, "node", "list", "--dsn", appDSN).wantExit(exitOK, "n4")
 	for _, page := range []string{"/metrics", "/debug/pprof/"} {
 		if code, body := fetch(list[0].http, page); code != http.StatusForbidden {

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/walle-log/walle/cmd/walle/verify"
 )
 
 func eachCommand(cmd *cobra.Command, visit func(cmd *cobra.Command, words []string)) {
@@ -20,7 +22,7 @@ func TestUsageErrors(t *testing.T) {
 	eachCommand(rootCommand(), func(cmd *cobra.Command, words []string) {
 		want := exitRefused
 		if cmd.Name() == "verify" { // 1 means damage there
-			want = exitUnverified
+			want = verify.ExitUnverified
 		}
 		mistakes := [][]string{{"--no-such-flag"}, {"-dsn=" + url}, {"--help=" + url}}
 		if cmd.Flag("dsn") != nil && cmd.Name() != "sql" {

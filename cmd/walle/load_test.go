@@ -15,6 +15,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/klauspost/compress/gzip"
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/walle-log/walle/cmd/walle/client"
 )
 
 // inputFile writes a file, and returns its name.
@@ -353,7 +355,7 @@ func TestLoadNoticesRecovery(t *testing.T) {
 		for end := time.Now().Add(patience); ; {
 			if _, err := conn.Exec(t.Context(), statement); err == nil {
 				return
-			} else if !isTold(err, cannotConnectNow) && !isTold(err, "55000") || time.Now().After(end) {
+			} else if client.Code(err) != cannotConnectNow && client.Code(err) != "55000" || time.Now().After(end) {
 				t.Fatalf("%s: %v", statement, err)
 			}
 		}

@@ -18,13 +18,16 @@ import (
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/console"
 	"github.com/walle-log/walle/cmd/walle/consumers"
+	"github.com/walle-log/walle/cmd/walle/exit"
 	"github.com/walle-log/walle/cmd/walle/lead"
 	"github.com/walle-log/walle/cmd/walle/load"
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/publish"
+	"github.com/walle-log/walle/cmd/walle/recovery"
 	"github.com/walle-log/walle/cmd/walle/status"
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/cmd/walle/tail"
+	"github.com/walle-log/walle/cmd/walle/verify"
 	"github.com/walle-log/walle/cmd/walle/writers"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/server"
@@ -38,15 +41,6 @@ const (
 
 	exitNoReader = 128 + int(syscall.SIGPIPE) // what a shell reports if a write finds the pipe closed
 )
-
-// exitError is an error with its own exit code. Any other error, including a wrong command line, is exitRefused.
-type exitError struct {
-	code int
-	err  error
-}
-
-func (e *exitError) Error() string { return e.err.Error() }
-func (e *exitError) Unwrap() error { return e.err }
 
 // heapFloor is a minimum of heap growth between two garbage collections. A node's heap is
 // small compared to the data that pass through it (memtables are not part of it). If a
@@ -83,21 +77,21 @@ func run(args []string, stdout, stderr io.Writer) int {
 	case errors.Is(err, output.ErrNoReader):
 		return exitNoReader
 	}
-	if exit, ok := errors.AsType[status.Exit](err); ok {
-		return int(exit)
+	if verdict, ok := errors.AsType[status.Exit](err); ok {
+		return int(verdict)
 	}
-	if exit, ok := errors.AsType[*lead.Exit](err); ok {
-		if exit.Err == nil {
-			return exit.Code
+	if end, ok := errors.AsType[*lead.Exit](err); ok {
+		if end.Err == nil {
+			return end.Code
 		}
-		err = &exitError{exit.Code, exit.Err}
+		err = &exit.Error{Code: end.Code, Err: end.Err}
 	}
 	fmt.Fprintf(stderr, "walle: %s\n", quote.Lines(client.Redact(err.Error(), args)))
 	var fatal *server.FatalError
-	var coded *exitError
+	var coded *exit.Error
 	switch {
 	case errors.As(err, &coded):
-		return coded.code
+		return coded.Code
 	case errors.As(err, &fatal):
 		fmt.Fprintln(stderr, "walle: stopped: nothing has been acknowledged since, and nothing that was acknowledged is lost")
 		return exitFatal
@@ -137,7 +131,7 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 	)
 	addGroup(root, "Run a cluster:", startCommand(), nodeCommand(), certCommand())
 	addGroup(root, "Protect the data:",
-		backup.Command(version()), backup.RestoreCommand(), verifyCommand(), recoverCommand())
+		backup.Command(version()), backup.RestoreCommand(), verify.Command(), recovery.Command(version()))
 	root.AddCommand(versionCommand(), manCommand(), lead.GuardCommand())
 	return root
 }

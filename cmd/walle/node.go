@@ -17,6 +17,9 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 )
 
+// cannotConnectNow is the SQLSTATE of a node that reaches no majority.
+const cannotConnectNow = "57P03"
+
 // nodeOptions are the flags of walle node.
 type nodeOptions struct {
 	cluster client.Flags
@@ -183,7 +186,7 @@ func (o *nodeOptions) drain(cmd *cobra.Command, node string) error {
 		case ctx.Err() != nil:
 			return fmt.Errorf("interrupted, but the replicas continue to move. To see the progress: walle node drain %s. To stop it: walle node cancel %[1]s",
 				quote.Word(node))
-		case isTold(err, cannotConnectNow): // the catalog's writer may have stopped a moment ago
+		case client.Code(err) == cannotConnectNow: // the catalog's writer may have stopped a moment ago
 			warn(cmd, client.Explain(err).Error())
 			continue
 		case err != nil && !conn.IsClosed():

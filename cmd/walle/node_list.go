@@ -61,7 +61,7 @@ func (n listedNode) Cells() []output.Cell {
 
 // warnOfFewCopies names the streams that lack copies: the nodes that are left may all look well.
 func warnOfFewCopies(cmd *cobra.Command, conn *pgx.Conn) {
-	few, err := withFewCopies(cmd.Context(), conn)
+	few, err := client.WithFewCopies(cmd.Context(), conn)
 	var names []string
 	for _, s := range few {
 		names = append(names, fmt.Sprintf("%s (%d of %d)", s.Stream, s.Copies, s.Factor))
@@ -71,6 +71,6 @@ func warnOfFewCopies(cmd *cobra.Command, conn *pgx.Conn) {
 		warn(cmd, fmt.Sprint("it is not known whether all streams have their copies: ", client.Explain(err)))
 	case len(few) > 0:
 		warn(cmd, fmt.Sprintf("too few copies of %s: %s. See walle.changes.",
-			plural.Count(len(few), "stream", "streams"), shortList(names)))
+			plural.Count(len(few), "stream", "streams"), output.ShortList(names)))
 	}
 }

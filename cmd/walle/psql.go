@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/exit"
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/query"
 )
@@ -99,16 +100,16 @@ func onlyNames(args []string, hasDatabase bool) error {
 func runStatements(cmd *cobra.Command, cluster client.Flags, statements []string) error {
 	cfg, err := cluster.PsqlConfig(output.Warner(cmd))
 	if err != nil {
-		return &exitError{exitNoConnection, err}
+		return &exit.Error{Code: exitNoConnection, Err: err}
 	}
 	conn, err := client.Connect(cmd.Context(), cfg)
 	if err != nil {
-		return &exitError{exitNoConnection, client.Explain(err)}
+		return &exit.Error{Code: exitNoConnection, Err: client.Explain(err)}
 	}
 	defer conn.Close(context.WithoutCancel(cmd.Context()))
 	err = client.Explain(query.Run(cmd.Context(), conn, statements, cmd.InOrStdin(), output.New(cmd)))
 	if err != nil && conn.IsClosed() {
-		return &exitError{exitNoConnection, err}
+		return &exit.Error{Code: exitNoConnection, Err: err}
 	}
 	return err
 }
@@ -122,7 +123,7 @@ func runPsql(cluster client.Flags, options []string) error {
 	}
 	args, env, err := cluster.Psql()
 	if err != nil {
-		return &exitError{exitNoConnection, err}
+		return &exit.Error{Code: exitNoConnection, Err: err}
 	}
 	for name, value := range env {
 		if err := os.Setenv(name, value); err != nil {

@@ -5,6 +5,9 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/verify"
 )
 
 // Two of three nodes are lost for good. The last one goes on, after it was told so while it was stopped,
@@ -37,14 +40,14 @@ func TestRecover(t *testing.T) {
 
 	list[0].wantServing(list[0].launch(t))
 	for alone, entries := list[0].dial(t), 0; entries != 100; { // until the stream has gathered
-		if err := alone.QueryRow(t.Context(), "SELECT count(*) FROM orders").Scan(&entries); err != nil && !isTold(err, cannotConnectNow) || err == nil && entries != 100 {
+		if err := alone.QueryRow(t.Context(), "SELECT count(*) FROM orders").Scan(&entries); err != nil && client.Code(err) != cannotConnectNow || err == nil && entries != 100 {
 			t.Fatalf("%d entries: %v", entries, err)
 		}
 	}
 	// One copy of three must not look healthy.
 	dsn := "postgres://walle@" + list[0].sql + "/walle"
 	launch(t, "node", "list", "--dsn", dsn).wantExit(exitOK, "too few copies of 2 streams: (catalog) (1 of 3), orders (1 of 3)")
-	launch(t, "verify", "--cluster", dsn).wantExit(exitUnverified, `stream "orders" has 1 of its 3 copies`)
+	launch(t, "verify", "--cluster", dsn).wantExit(verify.ExitUnverified, `stream "orders" has 1 of its 3 copies`)
 	// The lost nodes come back with their old data. They are a majority of the cluster as they know it.
 	for i, n := range list[1:] {
 		running[i+1] = n.launch(t)
@@ -93,7 +96,7 @@ func TestRecoverKeepsLateNode(t *testing.T) {
 	count := func(conn *pgx.Conn, query string, want int) {
 		t.Helper()
 		for got := -1; got != want; {
-			if err := conn.QueryRow(t.Context(), query).Scan(&got); err != nil && !isTold(err, cannotConnectNow) {
+			if err := conn.QueryRow(t.Context(), query).Scan(&got); err != nil && client.Code(err) != cannotConnectNow {
 				t.Fatalf("%s: %v", query, err)
 			}
 		}

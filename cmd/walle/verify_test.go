@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,11 +13,10 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/jackc/pgx/v5"
 
-	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/cmd/walle/verify"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
-	"github.com/walle-log/walle/replication/node"
 )
 
 // noise is the data of entry id of a stream. It cannot be compressed.
@@ -79,26 +77,6 @@ func withStore(t *testing.T, dir string, use func(*store.Store)) {
 	}
 }
 
-// spoil gives the database an entry with changed data, so that the database's own
-// checksums are right.
-func spoil(t *testing.T, dir string, stream replication.StreamID, id replication.EntryID) {
-	t.Helper()
-	withStore(t, dir, func(s *store.Store) {
-		list, err := storetest.Collect(s.Scan(node.ScanRequest{Stream: stream, From: id, To: id}))
-		if err != nil || len(list) != 1 {
-			t.Fatalf("entry %d of stream %d: %v, %v", id, stream, list, err)
-		}
-		list[0].Data[0]++
-		p, err := s.Apply([]replication.Write{{Stream: stream, Entries: list}}, true)
-		if err == nil {
-			err = p.Wait()
-		}
-		if err != nil {
-			t.Fatal(err)
-		}
-	})
-}
-
 // Damage on one of three disks must be found, with its entry, both offline and in the
 // running cluster. The cluster must repair it, and report that.
 func TestVerify(t *testing.T) {
@@ -124,9 +102,9 @@ func TestVerify(t *testing.T) {
 	cluster := []string{"verify", "--cluster", list[0].dsn()}
 	launch(t, cluster...).wantExit(exitOK, "verified 2 streams, 600 entries")
 	n2 := list[1]
-	launch(t, "verify", n2.data).wantExit(exitUnverified, "in use", "--dsn")
+	launch(t, "verify", n2.data).wantExit(verify.ExitUnverified, "in use", "--dsn")
 	running[1].terminate()
-	launch(t, cluster...).wantExit(exitUnverified, "node n2 cannot be reached")
+	launch(t, cluster...).wantExit(verify.ExitUnverified, "node n2 cannot be reached")
 
 	// Flip a bit of a table.
 	settle(t, n2.data)
@@ -135,13 +113,13 @@ func TestVerify(t *testing.T) {
 		t.Fatal(err)
 	}
 	p := launch(t, "verify", n2.data)
-	p.wantExit(exitDamaged, `stream "orders" (`, "), entries 1", "checksum mismatch", "it fetches these entries from n1, n3")
+	p.wantExit(verify.ExitDamaged, `stream "orders" (`, "), entries 1", "checksum mismatch", "it fetches these entries from n1, n3")
 	if strings.Contains(p.out.String(), "bills") {
 		t.Fatalf("other streams are damaged:\n%s", p.out)
 	}
 	running[1] = n2.launch(t, "--scrub-rate", "0")
 	n2.wantServing(running[1])
-	launch(t, cluster...).wantExit(exitDamaged, `stream "orders"`, "on node n2, entries 1") // the first read has replaced the table
+	launch(t, cluster...).wantExit(verify.ExitDamaged, `stream "orders"`, "on node n2, entries 1") // the first read has replaced the table
 	running[1].until("mended what was found", func() bool {
 		p := launch(t, cluster...)
 		<-p.done
@@ -158,7 +136,7 @@ func TestVerify(t *testing.T) {
 	}
 	spoil(t, n2.data, bills, 10)
 	launch(t, "verify", "--stream", "orders", n2.data).wantExit(exitOK, "verified 1 stream, 300 entries")
-	launch(t, "verify", "--json", "--stream", fmt.Sprint(bills), n2.data).wantExit(exitDamaged, `"stream":"bills"`, `"entry_id":10`, `"damaged":1`)
+	launch(t, "verify", "--json", "--stream", fmt.Sprint(bills), n2.data).wantExit(verify.ExitDamaged, `"stream":"bills"`, `"entry_id":10`, `"damaged":1`)
 	running[1] = n2.launch(t)
 	n2.wantServing(running[1])
 	var damaged, repaired, others int64
@@ -187,7 +165,7 @@ func TestVerify(t *testing.T) {
 		}
 		return same == 2
 	})
-	launch(t, cluster...).wantExit(exitUnverified, `node n2 cannot be reached: another node, "n1", answers`)
+	launch(t, cluster...).wantExit(verify.ExitUnverified, `node n2 cannot be reached: another node, "n1", answers`)
 }
 
 // A node whose streams are empty must still be checked, and so must the logs of its consumers.
@@ -204,10 +182,6 @@ func TestVerifyWithoutEntries(t *testing.T) {
 			t.Fatal(text, err)
 		}
 	}
-	v := clusterVerify{report: &verifyReport{bar: terminal.NewBar(io.Discard)}}
-	if err := v.checkNames(t.Context(), conn.Config(), []clusterStream{{name: "s"}}); err != nil || v.report.Unread == nil {
-		t.Errorf("a name that means another stream by now is not reported: %v", err)
-	}
 	running.terminate()
 	var log replication.StreamID
 	withStore(t, n.data, func(s *store.Store) {
@@ -220,7 +194,7 @@ func TestVerifyWithoutEntries(t *testing.T) {
 	spoil(t, n.data, log, 1)
 	running = n.launch(t, "--scrub-rate", "0")
 	n.wantServing(running)
-	launch(t, "verify", "--dsn", n.dsn()).wantExit(exitDamaged, `stream "consumer c"`, "entry 1")
+	launch(t, "verify", "--dsn", n.dsn()).wantExit(verify.ExitDamaged, `stream "consumer c"`, "entry 1")
 
 	markers, _ := filepath.Glob(filepath.Join(n.data, "db", "marker.manifest.*"))
 	if len(markers) != 1 || os.Remove(markers[0]) != nil {
@@ -229,7 +203,7 @@ func TestVerifyWithoutEntries(t *testing.T) {
 	running.until("found that it cannot start again", func() bool { // it remembers its last check for a moment
 		p := launch(t, "verify", "--dsn", n.dsn(), "--stream", "s")
 		<-p.done
-		return p.cmd.ProcessState.ExitCode() == exitDamaged && strings.Contains(p.out.String(), "the data directory on node")
+		return p.cmd.ProcessState.ExitCode() == verify.ExitDamaged && strings.Contains(p.out.String(), "the data directory on node")
 	})
 }
 
@@ -245,81 +219,12 @@ func TestVerifyRefused(t *testing.T) {
 		{t.TempDir(), "is no data directory"},
 		{"--cluster postgres://app@127.0.0.1:1/walle", "failed to connect"},
 	} {
-		launch(t, append([]string{"verify"}, strings.Fields(test.args)...)...).wantExit(exitUnverified, "walle: ", test.says)
+		launch(t, append([]string{"verify"}, strings.Fields(test.args)...)...).wantExit(verify.ExitUnverified, "walle: ", test.says)
 	}
 }
 
-// soon is a context that ends after it was checked a number of times.
-type soon struct {
-	context.Context
-	looks int
-}
-
-func (s *soon) Err() error {
-	if s.looks--; s.looks < 0 {
-		return context.Canceled
-	}
-	return nil
-}
-
-// A run after an interrupted one must continue where that stopped, include its counts, and
-// report its findings again. A run after a complete one must start from the beginning.
-func TestVerifyResumes(t *testing.T) {
-	dir := filepath.Join(t.TempDir(), "n1")
-	const entries = 19999 // the end of a group
-	withStore(t, dir, func(s *store.Store) {
-		log := storetest.Log{Term: 1}
-		state := &replication.State{First: 1, Promised: 1, History: replication.History{{Term: 1, Start: 1}}}
-		for _, stream := range []replication.StreamID{20, 21} {
-			log := log
-			list := log.Sized(entries, 1000)
-			if stream == 20 {
-				list[99].Data[0]++
-			}
-			for part := range slices.Chunk(list, 1000) {
-				w := replication.Write{Stream: stream, State: state, Entries: part, Commit: part[len(part)-1].ID}
-				if _, err := s.Apply([]replication.Write{w}, false); err != nil {
-					t.Fatal(err)
-				}
-			}
-		}
-	})
-	verify := func(ctx context.Context) (*verifyReport, string, error) {
-		var out strings.Builder
-		r := &verifyReport{out: &out, bar: terminal.NewBar(io.Discard)}
-		err := verifyDir(ctx, verifyOptions{dir: dir}, r)
-		return r, out.String(), err
-	}
-	var before uint64
-	stops := 0
-	for {
-		r, said, err := verify(&soon{t.Context(), 3})
-		if !strings.Contains(said, "entry 100:") {
-			t.Fatalf("after %d stops the damage is not told:\n%s", stops, said)
-		}
-		if r.Entries <= before || len(r.Findings) != 1 {
-			t.Fatalf("after %d stops: %d entries, %d before; %d findings: %v", stops, r.Entries, before, len(r.Findings), r.Findings)
-		}
-		before = r.Entries
-		if err == nil {
-			if r.Entries != 2*entries || r.Streams != 2 {
-				t.Fatalf("%d entries of %d streams in the end", r.Entries, r.Streams)
-			}
-			break
-		}
-		stops++
-	}
-	if stops < 3 {
-		t.Fatalf("it was through after %d stops", stops)
-	}
-	if _, err := os.Stat(dir + ".verify"); !os.IsNotExist(err) {
-		t.Fatalf("what is to be resumed is left over: %v", err)
-	}
-	if _, _, err := verify(&soon{t.Context(), 3}); err == nil {
-		t.Fatal("the run was not interrupted")
-	}
-	spoil(t, dir, 20, 1) // what was checked before the node wrote again does not count
-	if r, _, err := verify(t.Context()); err != nil || r.Entries != 2*entries || len(r.Findings) != 2 {
-		t.Fatalf("%d entries anew, with %v: %v", r.Entries, r.Findings, err)
-	}
+// spoil changes an entry in a data directory, in a way that the database cannot notice.
+func spoil(t *testing.T, dir string, stream replication.StreamID, id replication.EntryID) {
+	t.Helper()
+	withStore(t, dir, func(s *store.Store) { storetest.Spoil(t, s, stream, id) })
 }

@@ -123,3 +123,12 @@ func Milliseconds(ms int64) string {
 
 // Time formats a time in the user's zone.
 func Time(t time.Time) string { return t.Local().Format(time.DateTime) }
+
+// ShortList joins the first ten names, and counts the rest.
+func ShortList(names []string) string {
+	const shown = 10
+	if len(names) <= shown {
+		return quote.Line(strings.Join(names, ", "))
+	}
+	return fmt.Sprintf("%s and %d more", quote.Line(strings.Join(names[:shown], ", ")), len(names)-shown)
+}

@@ -1,4 +1,4 @@
-package main
+package verify
 
 import (
 	"context"
@@ -20,22 +20,22 @@ import (
 	"github.com/walle-log/walle/server"
 )
 
-// verifyStep is how many bytes are checked between two updates of the progress.
-const verifyStep = 4 << 20
+// stepBytes is how many bytes are checked between two updates of the progress.
+const stepBytes = 4 << 20
 
 // systemName is the name of the catalog's stream in this command.
 const systemName = "system"
 
-// dirVerify verifies a data directory.
-type dirVerify struct {
+// dirVerifier verifies a data directory.
+type dirVerifier struct {
 	store   *store.Store
 	names   *state.Snapshot
-	report  *verifyReport
-	state   *verifyState
+	report  *report
+	state   *progress
 	keeping bool // the progress can be saved
 }
 
-func verifyDir(ctx context.Context, o verifyOptions, r *verifyReport) (err error) {
+func verifyDir(ctx context.Context, o options, r *report) (err error) {
 	// Discard Pebble's messages: it would log the damage as well, in its own words.
 	s, err := store.Open(store.Config{Dir: o.dir, ReadOnly: true, Logger: slog.New(slog.DiscardHandler)})
 	var refused *store.DirectoryError
@@ -52,10 +52,10 @@ func verifyDir(ctx context.Context, o verifyOptions, r *verifyReport) (err error
 	if o.resume == "" {
 		o.resume = filepath.Clean(o.dir) + ".verify"
 	}
-	v := &dirVerify{store: s, report: r, keeping: true}
+	v := &dirVerifier{store: s, report: r, keeping: true}
 	v.readNames()
 	resumed := false
-	if v.state, resumed, err = loadVerifyState(o, s); err != nil {
+	if v.state, resumed, err = loadProgress(o, s); err != nil {
 		return err
 	}
 	streams, err := v.chosen(o.streams)
@@ -74,7 +74,7 @@ func verifyDir(ctx context.Context, o verifyOptions, r *verifyReport) (err error
 
 // readNames reads the names of streams from the catalog. If that finds damage, it is
 // reported when the system stream is checked.
-func (v *dirVerify) readNames() {
+func (v *dirVerifier) readNames() {
 	founders, err := server.Founders(v.store)
 	if err != nil {
 		v.report.bar.Line("the founding members of the cluster are not known: " + err.Error())
@@ -84,7 +84,7 @@ func (v *dirVerify) readNames() {
 	}
 }
 
-func (v *dirVerify) name(id replication.StreamID) string {
+func (v *dirVerifier) name(id replication.StreamID) string {
 	if d, ok := v.names.StreamByID(node.StreamOf(id)); ok {
 		return d.Label()
 	}
@@ -95,7 +95,7 @@ func (v *dirVerify) name(id replication.StreamID) string {
 }
 
 // chosen returns the requested streams, by name or id; all if none are requested.
-func (v *dirVerify) chosen(asked []string) ([]replication.StreamID, error) {
+func (v *dirVerifier) chosen(asked []string) ([]replication.StreamID, error) {
 	here, err := v.store.VerifiedStreams()
 	if err != nil || len(asked) == 0 {
 		return here, err
@@ -116,7 +116,7 @@ func (v *dirVerify) chosen(asked []string) ([]replication.StreamID, error) {
 }
 
 // run checks one stream after the other.
-func (v *dirVerify) run(ctx context.Context, streams []replication.StreamID) error {
+func (v *dirVerifier) run(ctx context.Context, streams []replication.StreamID) error {
 	total := v.state.Tally.Entries
 	for _, id := range streams {
 		if id <= v.state.Through {
@@ -144,7 +144,7 @@ func (v *dirVerify) run(ctx context.Context, streams []replication.StreamID) err
 }
 
 // left returns how many entries of a stream are still to be checked.
-func (v *dirVerify) left(id replication.StreamID) (uint64, error) {
+func (v *dirVerifier) left(id replication.StreamID) (uint64, error) {
 	check, err := v.store.Verify(id, v.at(id))
 	if err != nil {
 		return 0, err
@@ -153,14 +153,14 @@ func (v *dirVerify) left(id replication.StreamID) (uint64, error) {
 }
 
 // at returns the position from which to check a stream.
-func (v *dirVerify) at(id replication.StreamID) store.Checkpoint {
+func (v *dirVerifier) at(id replication.StreamID) store.Checkpoint {
 	if id == v.state.In {
 		return v.state.At
 	}
 	return store.Checkpoint{}
 }
 
-func (v *dirVerify) stream(ctx context.Context, id replication.StreamID) error {
+func (v *dirVerifier) stream(ctx context.Context, id replication.StreamID) error {
 	check, err := v.store.Verify(id, v.at(id))
 	if err != nil {
 		return err
@@ -174,7 +174,7 @@ func (v *dirVerify) stream(ctx context.Context, id replication.StreamID) error {
 		var bytes int64
 		var found []store.Damage
 		before := check.Left()
-		bytes, found, done, err = check.Step(verifyStep)
+		bytes, found, done, err = check.Step(stepBytes)
 		if err != nil {
 			return fmt.Errorf("stream %q (%d), at entry %d: %w", name, id, check.Next(), err)
 		}
@@ -197,7 +197,7 @@ func (v *dirVerify) stream(ctx context.Context, id replication.StreamID) error {
 }
 
 // keep saves the progress. A failure is only reported, once.
-func (v *dirVerify) keep(now bool) {
+func (v *dirVerifier) keep(now bool) {
 	if err := v.state.save(now); err != nil && v.keeping {
 		v.keeping = false
 		v.report.bar.Line("the progress cannot be saved, so an interrupted run starts from the beginning: " + err.Error())
@@ -205,7 +205,7 @@ func (v *dirVerify) keep(now bool) {
 }
 
 // hint returns advice for an operator about d.
-func (v *dirVerify) hint(check *store.Verifier, d store.Damage) string {
+func (v *dirVerifier) hint(check *store.Verifier, d store.Damage) string {
 	var others []string
 	for _, m := range check.Members() {
 		if m == v.store.Identity().NodeID {

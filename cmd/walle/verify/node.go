@@ -1,4 +1,4 @@
-package main
+package verify
 
 import (
 	"cmp"
@@ -10,6 +10,12 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+)
+
+// The SQLSTATEs that the command tells apart.
+const (
+	undefinedTable = "42P01"
+	dataCorrupted  = "XX001"
 )
 
 // clusterNode is a row of walle.nodes.
@@ -36,7 +42,7 @@ func (n clusterNode) connect(ctx context.Context, cfg *pgx.ConnConfig) (*pgx.Con
 }
 
 // rest has a node check what the entries of its streams do not cover: see walle.verify_node.
-func (v *clusterVerify) rest(ctx context.Context, node string, chosen func(stream string) bool) {
+func (v *clusterVerifier) rest(ctx context.Context, node string, chosen func(stream string) bool) {
 	var s clusterStream
 	var r verifiedRun
 	rows, _ := v.nodes[node].Query(ctx,
@@ -48,8 +54,8 @@ func (v *clusterVerify) rest(ctx context.Context, node string, chosen func(strea
 		return nil
 	})
 	switch told, _ := errors.AsType[*pgconn.PgError](err); {
-	case err == nil, isTold(err, undefinedTable): // a node of an earlier release
-	case isTold(err, dataCorrupted):
+	case err == nil, client.Code(err) == undefinedTable: // a node of an earlier release
+	case client.Code(err) == dataCorrupted:
 		v.report.damage(finding{Node: node, What: cmp.Or(told.Detail, told.Message), Hint: told.Hint})
 	default:
 		v.report.unread("the catalog and the consumers on node %s: %v", node, err)
@@ -58,7 +64,7 @@ func (v *clusterVerify) rest(ctx context.Context, node string, chosen func(strea
 
 // checkNames reports the streams whose names have passed to others during the run. Nodes are asked by name, so they may
 // have verified those instead.
-func (v *clusterVerify) checkNames(ctx context.Context, cfg *pgx.ConnConfig, streams []clusterStream) error {
+func (v *clusterVerifier) checkNames(ctx context.Context, cfg *pgx.ConnConfig, streams []clusterStream) error {
 	conn, err := client.Connect(ctx, cfg)
 	if err != nil {
 		return client.Explain(err)

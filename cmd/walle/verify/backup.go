@@ -1,4 +1,4 @@
-package main
+package verify
 
 import (
 	"context"
@@ -9,7 +9,7 @@ import (
 )
 
 // verifyBackup checks that all records of a backup can be restored.
-func verifyBackup(ctx context.Context, o verifyOptions, r *verifyReport) error {
+func verifyBackup(ctx context.Context, o options, r *report) error {
 	r.began = time.Now()
 	p, err := place.Open(ctx, o.backup, place.Options{Endpoint: o.endpoint, Notify: r.bar.Line})
 	if err != nil {

@@ -1,4 +1,13 @@
-package main
+// Package verify is the command walle verify, which checks stored entries for damage. It changes no data itself, but a
+// running node repairs the damage that it is made to find.
+//
+//	command.go  the flags, the report and the exit codes; start here
+//	dir.go      checks the data directory of a stopped node; resume.go saves the progress
+//	cluster.go  has each member verify its replicas, and compares their chains; node.go covers the rest of a node
+//	backup.go   checks a backup
+//
+// docs/concepts.md explains the terms.
+package verify
 
 import (
 	"encoding/json"
@@ -11,6 +20,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/exit"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
@@ -19,16 +29,16 @@ import (
 
 // Exit codes of walle verify.
 const (
-	exitDamaged    = 1
-	exitUnverified = 2 // the command line is wrong, or something could not be read
+	ExitDamaged    = 1
+	ExitUnverified = 2 // the command line is wrong, or something could not be read
 )
 
 func unverified(format string, args ...any) error {
-	return &exitError{exitUnverified, fmt.Errorf(format, args...)}
+	return &exit.Error{Code: ExitUnverified, Err: fmt.Errorf(format, args...)}
 }
 
-// verifyOptions are the flags of walle verify.
-type verifyOptions struct {
+// options are the flags of walle verify.
+type options struct {
 	dir      string
 	cluster  client.Flags
 	backup   string
@@ -39,8 +49,9 @@ type verifyOptions struct {
 	json     bool
 }
 
-func verifyCommand() *cobra.Command {
-	var o verifyOptions
+// Command returns walle verify.
+func Command() *cobra.Command {
+	var o options
 	cmd := &cobra.Command{
 		Use:   "verify {DIR | --dsn DSN | --backup PLACE}",
 		Short: "Check all entries of a data directory, a cluster or a backup for damage",
@@ -78,7 +89,7 @@ not be verified or the command line is wrong.`,
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			r := &verifyReport{out: cmd.OutOrStdout(), json: o.json, bar: terminal.NewBar(cmd.ErrOrStderr())}
+			r := &report{out: cmd.OutOrStdout(), json: o.json, bar: terminal.NewBar(cmd.ErrOrStderr())}
 			if o.cluster.DSN != "" {
 				return r.end(verifyCluster(cmd.Context(), o, r))
 			}
@@ -89,7 +100,9 @@ not be verified or the command line is wrong.`,
 			return r.end(verifyDir(cmd.Context(), o, r))
 		},
 	}
-	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error { return &exitError{exitUnverified, flagError(cmd, err)} })
+	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		return &exit.Error{Code: ExitUnverified, Err: cmd.Root().FlagErrorFunc()(cmd, err)}
+	})
 	f := cmd.Flags()
 	o.cluster.Register(f)
 	o.cluster.RegisterAlias(f, "cluster")
@@ -134,8 +147,8 @@ func (f finding) String() string {
 	return fmt.Sprintf("DAMAGE: %s: %s\nHINT: %s", where, quote.Line(f.What), quote.Lines(f.Hint))
 }
 
-// verifyReport writes the findings of a run, and sums them up.
-type verifyReport struct {
+// report writes the findings of a run, and sums them up.
+type report struct {
 	out   io.Writer
 	json  bool
 	bar   *terminal.Bar
@@ -154,13 +167,13 @@ type tally struct {
 }
 
 // damage reports a finding.
-func (r *verifyReport) damage(f finding) {
+func (r *report) damage(f finding) {
 	f.What, _, _ = strings.Cut(f.What, "\n") // Pebble adds details in further lines
 	r.Findings = append(r.Findings, f)
 	r.tell(f)
 }
 
-func (r *verifyReport) tell(f finding) {
+func (r *report) tell(f finding) {
 	r.bar.Clear()
 	if r.json {
 		json.NewEncoder(r.out).Encode(f)
@@ -170,19 +183,19 @@ func (r *verifyReport) tell(f finding) {
 }
 
 // unread reports something that could not be verified.
-func (r *verifyReport) unread(format string, args ...any) {
+func (r *report) unread(format string, args ...any) {
 	what := fmt.Sprintf(format, args...)
 	r.Unread = append(r.Unread, what)
 	r.bar.Line("NOT VERIFIED: " + what)
 }
 
 // end writes the summary, and returns the error that determines the exit code.
-func (r *verifyReport) end(err error) error {
+func (r *report) end(err error) error {
 	r.bar.Clear()
 	if err != nil {
-		var known *exitError
+		var known *exit.Error
 		if !errors.As(err, &known) {
-			err = &exitError{exitUnverified, err}
+			err = &exit.Error{Code: ExitUnverified, Err: err}
 		}
 		return err
 	}
@@ -198,11 +211,9 @@ func (r *verifyReport) end(err error) error {
 	}
 	switch n := len(r.Findings); {
 	case n > 0:
-		return &exitError{exitDamaged, fmt.Errorf("damage in %s", plural.Count(n, "place", "places"))}
+		return &exit.Error{Code: ExitDamaged, Err: fmt.Errorf("damage in %s", plural.Count(n, "place", "places"))}
 	case len(r.Unread) > 0:
 		return unverified("some data could not be verified")
 	}
 	return nil
 }
-
-// bytesText formats a number of bytes for people.

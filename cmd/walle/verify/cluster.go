@@ -1,4 +1,4 @@
-package main
+package verify
 
 import (
 	"cmp"
@@ -19,21 +19,21 @@ import (
 )
 
 const (
-	// verifyPiece is how many entries are verified at a time.
-	verifyPiece = 1 << 16
-	// verifyBorder is the multiple at which runs end, so that their chains can be
+	// pieceEntries is how many entries are verified at a time.
+	pieceEntries = 1 << 16
+	// runBorder is the multiple at which runs end, so that their chains can be
 	// compared.
-	verifyBorder = 1 << 12
-	// verifyPatience is how long to wait until a member knows that the entries are
+	runBorder = 1 << 12
+	// commitTimeout is how long to wait until a member knows that the entries are
 	// committed.
-	verifyPatience = 5 * time.Second
+	commitTimeout = 5 * time.Second
 )
 
-// clusterVerify verifies the replicas of a cluster.
-type clusterVerify struct {
-	report *verifyReport
+// clusterVerifier verifies the replicas of a cluster.
+type clusterVerifier struct {
+	report *report
 	nodes  map[string]*pgx.Conn // by name; nil if it cannot be reached
-	few    []fewCopies
+	few    []client.FewCopies
 }
 
 // clusterStream is the state of a stream at the beginning of the run.
@@ -44,13 +44,13 @@ type clusterStream struct {
 	first, tail int64
 }
 
-func verifyCluster(ctx context.Context, o verifyOptions, r *verifyReport) error {
+func verifyCluster(ctx context.Context, o options, r *report) error {
 	r.began = time.Now()
 	cfg, err := o.cluster.Config(nil)
 	if err != nil {
 		return err
 	}
-	v := &clusterVerify{report: r, nodes: make(map[string]*pgx.Conn)}
+	v := &clusterVerifier{report: r, nodes: make(map[string]*pgx.Conn)}
 	defer v.close()
 	streams, err := v.open(ctx, cfg)
 	if err != nil {
@@ -90,7 +90,7 @@ func verifyCluster(ctx context.Context, o verifyOptions, r *verifyReport) error 
 }
 
 // open asks a node for all nodes and streams, and connects to the nodes.
-func (v *clusterVerify) open(ctx context.Context, cfg *pgx.ConnConfig) ([]clusterStream, error) {
+func (v *clusterVerifier) open(ctx context.Context, cfg *pgx.ConnConfig) ([]clusterStream, error) {
 	conn, err := client.Connect(ctx, cfg)
 	if err != nil {
 		return nil, client.Explain(err)
@@ -99,7 +99,7 @@ func (v *clusterVerify) open(ctx context.Context, cfg *pgx.ConnConfig) ([]cluste
 	if err := client.ReadsAll(ctx, conn); err != nil {
 		return nil, unverified("%w", err)
 	}
-	if v.few, err = withFewCopies(ctx, conn); err != nil {
+	if v.few, err = client.WithFewCopies(ctx, conn); err != nil {
 		v.report.unread("it is not known whether all streams have their copies: %v", err)
 	}
 	rows, _ := conn.Query(ctx, "SELECT name, node_id, sql_addr FROM walle.nodes ORDER BY name")
@@ -129,7 +129,7 @@ func (v *clusterVerify) open(ctx context.Context, cfg *pgx.ConnConfig) ([]cluste
 	})
 }
 
-func (v *clusterVerify) close() {
+func (v *clusterVerifier) close() {
 	for _, conn := range v.nodes {
 		if conn != nil {
 			conn.Close(context.Background())
@@ -154,11 +154,11 @@ func chosenOf(streams []clusterStream, asked []string) ([]clusterStream, error) 
 }
 
 // stream verifies the replicas of one stream, piece by piece.
-func (v *clusterVerify) stream(ctx context.Context, s clusterStream) error {
+func (v *clusterVerifier) stream(ctx context.Context, s clusterStream) error {
 	agreed := s.first - 1 // up to here everything that could be compared is equal
-	for from := s.first; from <= s.tail; from += verifyPiece {
-		to := min(s.tail, from+verifyPiece-1)
-		copies := v.ask(ctx, s, from, to, verifyBorder)
+	for from := s.first; from <= s.tail; from += pieceEntries {
+		to := min(s.tail, from+pieceEntries-1)
+		copies := v.ask(ctx, s, from, to, runBorder)
 		if ctx.Err() != nil {
 			return unverified("stopped at %.0f %%", v.report.bar.Part()*100)
 		}
@@ -189,7 +189,7 @@ type verifiedRun struct {
 }
 
 // ask makes all reachable members verify the entries from..to.
-func (v *clusterVerify) ask(ctx context.Context, s clusterStream, from, to, border int64) map[string]copied {
+func (v *clusterVerifier) ask(ctx context.Context, s clusterStream, from, to, border int64) map[string]copied {
 	var mu sync.Mutex
 	var running sync.WaitGroup
 	copies := make(map[string]copied)
@@ -214,7 +214,7 @@ func (v *clusterVerify) ask(ctx context.Context, s clusterStream, from, to, bord
 func askNode(ctx context.Context, conn *pgx.Conn, s clusterStream, from, to, border int64) (runs []verifiedRun, err error) {
 	name := strings.ReplaceAll(pgx.Identifier{s.name}.Sanitize(), "'", "''")
 	text := fmt.Sprintf("SELECT * FROM (SELECT first_entry_id, entry_id, status, chain, detail FROM walle.verify('%s', %d) WHERE entry_id >= $1 AND entry_id <= $2) v", name, border)
-	end := time.Now().Add(verifyPatience)
+	end := time.Now().Add(commitTimeout)
 	pause := time.NewTicker(100 * time.Millisecond)
 	defer pause.Stop()
 	for {
@@ -236,7 +236,7 @@ func askNode(ctx context.Context, conn *pgx.Conn, s clusterStream, from, to, bor
 }
 
 // judge reports the damage of one replica.
-func (v *clusterVerify) judge(s clusterStream, node string, to int64, c copied) {
+func (v *clusterVerifier) judge(s clusterStream, node string, to int64, c copied) {
 	var pg *pgconn.PgError
 	switch {
 	case errors.As(c.err, &pg) && pg.Code == dataCorrupted:
@@ -258,7 +258,7 @@ func (v *clusterVerify) judge(s clusterStream, node string, to int64, c copied) 
 	}
 }
 
-func (v *clusterVerify) judgeRun(s clusterStream, node string, r verifiedRun) {
+func (v *clusterVerifier) judgeRun(s clusterStream, node string, r verifiedRun) {
 	switch r.Status {
 	case "ok":
 	case "gap":
@@ -294,8 +294,8 @@ func difference(copies map[string]copied) (at int64, ok bool) {
 
 // tellDifference finds and reports the first of the entries from..to that differs between
 // replicas.
-func (v *clusterVerify) tellDifference(ctx context.Context, s clusterStream, from, to int64) error {
-	from = max(from, to-to%verifyBorder-verifyBorder)
+func (v *clusterVerifier) tellDifference(ctx context.Context, s clusterStream, from, to int64) error {
+	from = max(from, to-to%runBorder-runBorder)
 	copies := v.ask(ctx, s, from, to, 1)
 	at, ok := difference(copies)
 	if !ok {

@@ -1,4 +1,4 @@
-package main
+package recovery
 
 import (
 	"context"
@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/certs"
+	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
@@ -26,20 +27,22 @@ import (
 
 // recovery is a run of walle recover: it lets a cluster go on without nodes that are lost for good.
 type recovery struct {
-	dir   string
-	certs string   // directory of the certificates, if the nodes use TLS
-	lost  []string // names of the lost nodes
-	keep  []string // remaining nodes that the catalog may not know, as keepFlag writes them
-	sure  bool
-	out   io.Writer
+	dir     string
+	certs   string   // directory of the certificates, if the nodes use TLS
+	lost    []string // names of the lost nodes
+	keep    []string // remaining nodes that the catalog may not know, as keepFlag writes them
+	sure    bool
+	out     io.Writer
+	version string
 
 	store   *store.Store
 	self    grpcnet.Peer
 	catalog *state.Snapshot
 }
 
-func recoverCommand() *cobra.Command {
-	var r recovery
+// Command returns walle recover. version is the program's.
+func Command(version string) *cobra.Command {
+	r := recovery{version: version}
 	cmd := &cobra.Command{
 		Use:   "recover",
 		Short: "Go on after a majority of the nodes is lost for good",
@@ -188,7 +191,7 @@ func (r *recovery) findLost() (lost []replication.NodeID, err error) {
 
 // checkSilent returns an error if a lost node runs.
 func (r *recovery) checkSilent(ctx context.Context, lost []replication.NodeID) error {
-	cfg := grpcnet.Config{Self: r.self, Cluster: r.store.Identity().Cluster, Version: version(), Logger: slog.New(slog.DiscardHandler)}
+	cfg := grpcnet.Config{Self: r.self, Cluster: r.store.Identity().Cluster, Version: r.version, Logger: slog.New(slog.DiscardHandler)}
 	if r.certs != "" {
 		var err error
 		if cfg.Certificates, err = certs.Open(r.certs, r.self.Name, time.Now(), cfg.Logger); err != nil {
@@ -203,7 +206,7 @@ func (r *recovery) checkSilent(ctx context.Context, lost []replication.NodeID) e
 	for _, id := range lost {
 		n, _ := r.catalog.NodeByID(id)
 		ask, cancel := context.WithTimeout(ctx, server.MeetTimeout)
-		answer, err := net.Hello(ask, n.PeerAddr, grpcnet.Hello{Node: r.self, Cluster: r.store.Identity().Cluster, Version: version()})
+		answer, err := net.Hello(ask, n.PeerAddr, grpcnet.Hello{Node: r.self, Cluster: r.store.Identity().Cluster, Version: r.version})
 		cancel()
 		if errors.Is(err, grpcnet.ErrTLS) {
 			return fmt.Errorf("cannot find out whether node %s runs at %s, as --certs should be the same as for walle start: %w", n.Name, n.PeerAddr, err)
@@ -246,14 +249,14 @@ func (r *recovery) tell(left state.Left, joined []state.Node) {
 		line("may be missing", fmt.Sprintf("changes of streams and nodes after number %d, which this node has saved. Use the remaining node with the greatest number", r.catalog.Version()))
 	}
 	if n := len(left.Partial); n > 0 {
-		line("", fmt.Sprintf("entries of %s, acknowledged ones among them: %s", plural.Count(n, "stream", "streams"), shortList(left.Partial)))
+		line("", fmt.Sprintf("entries of %s, acknowledged ones among them: %s", plural.Count(n, "stream", "streams"), output.ShortList(left.Partial)))
 		line("", "Usually the last ones; many more if the remaining replicas were behind, or still copying.")
 	}
 	if left.LeaseWait > 0 {
 		line("claims wait", fmt.Sprintf("for the leases that the lost nodes may have granted: up to %v from the start", left.LeaseWait))
 	}
 	if n := len(left.Gone); n > 0 {
-		line("lost", fmt.Sprintf("%s without a replica on the remaining nodes: %s", plural.Count(n, "stream", "streams"), shortList(left.Gone)))
+		line("lost", fmt.Sprintf("%s without a replica on the remaining nodes: %s", plural.Count(n, "stream", "streams"), output.ShortList(left.Gone)))
 	}
 	line("never again", fmt.Sprintf("%s must not run with their old data. Remove their data directories.", names))
 }
@@ -264,15 +267,6 @@ func (r *recovery) tellUpgrades(lost []replication.NodeID) {
 	if len(old) > 0 {
 		fmt.Fprintf(r.out, "  %-16sStart %s with this release: the older one cannot read a recovered catalog.\n", "upgrade", r.names(old))
 	}
-}
-
-// shortList lists the first names.
-func shortList(names []string) string {
-	const shown = 10
-	if len(names) <= shown {
-		return quote.Line(strings.Join(names, ", "))
-	}
-	return fmt.Sprintf("%s and %d more", quote.Line(strings.Join(names[:shown], ", ")), len(names)-shown)
 }
 
 func (r *recovery) nodes() (ids []replication.NodeID) {

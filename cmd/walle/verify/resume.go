@@ -1,4 +1,4 @@
-package main
+package verify
 
 import (
 	"encoding/json"
@@ -10,14 +10,13 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/internal/atomicfile"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/incarnation"
-
-	"github.com/walle-log/walle/internal/atomicfile"
 )
 
-// verifyState is the progress of a run over a data directory, as it is saved in a file.
-type verifyState struct {
+// progress is the progress of a run over a data directory, as it is saved in a file.
+type progress struct {
 	Node    replication.NodeID   `json:"node"`
 	Mark    incarnation.Mark     `json:"mark"`    // rises when the node runs
 	Asked   []string             `json:"only"`    // --stream
@@ -32,14 +31,14 @@ type verifyState struct {
 	saved time.Time
 }
 
-// saveVerifyEvery is the interval between two saves. A kill loses the work of at most that
+// saveEvery is the interval between two saves. A kill loses the work of at most that
 // time.
-const saveVerifyEvery = 2 * time.Second
+const saveEvery = 2 * time.Second
 
-// loadVerifyState returns the progress of an earlier run with the same arguments, with
+// loadProgress returns the progress of an earlier run with the same arguments, with
 // resumed true, or that of a new run.
-func loadVerifyState(o verifyOptions, s *store.Store) (st *verifyState, resumed bool, err error) {
-	fresh := &verifyState{Node: s.Identity().NodeID, Mark: s.FoundMark(), Asked: o.streams, Began: time.Now(), path: o.resume}
+func loadProgress(o options, s *store.Store) (st *progress, resumed bool, err error) {
+	fresh := &progress{Node: s.Identity().NodeID, Mark: s.FoundMark(), Asked: o.streams, Began: time.Now(), path: o.resume}
 	if o.restart {
 		return fresh, false, nil
 	}
@@ -47,7 +46,7 @@ func loadVerifyState(o verifyOptions, s *store.Store) (st *verifyState, resumed 
 	if errors.Is(err, fs.ErrNotExist) {
 		return fresh, false, nil
 	}
-	old := &verifyState{path: o.resume}
+	old := &progress{path: o.resume}
 	if err == nil {
 		err = json.Unmarshal(text, old)
 	}
@@ -61,8 +60,8 @@ func loadVerifyState(o verifyOptions, s *store.Store) (st *verifyState, resumed 
 }
 
 // save writes the state, unless it was written a moment ago.
-func (s *verifyState) save(now bool) error {
-	if !now && time.Since(s.saved) < saveVerifyEvery {
+func (s *progress) save(now bool) error {
+	if !now && time.Since(s.saved) < saveEvery {
 		return nil
 	}
 	s.saved = time.Now()
@@ -74,7 +73,7 @@ func (s *verifyState) save(now bool) error {
 }
 
 // remove deletes the saved progress.
-func (s *verifyState) remove() error {
+func (s *progress) remove() error {
 	if err := os.Remove(s.path); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}

@@ -1,0 +1,123 @@
+package verify
+
+import (
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/client/clienttest"
+	"github.com/walle-log/walle/cmd/walle/terminal"
+	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/storetest"
+	"github.com/walle-log/walle/replication"
+)
+
+func withStore(t *testing.T, dir string, use func(*store.Store)) {
+	t.Helper()
+	s, err := store.Open(store.Config{Dir: dir})
+	if err != nil {
+		t.Fatal(err)
+	}
+	use(s)
+	if err := s.Close(); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// soon is a context that ends after it was checked a number of times.
+type soon struct {
+	context.Context
+	looks int
+}
+
+func (s *soon) Err() error {
+	if s.looks--; s.looks < 0 {
+		return context.Canceled
+	}
+	return nil
+}
+
+// A run after an interrupted one must continue where that stopped, include its counts, and
+// report its findings again. A run after a complete one must start from the beginning.
+func TestVerifyResumes(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "n1")
+	const entries = 19999 // the end of a group
+	withStore(t, dir, func(s *store.Store) {
+		log := storetest.Log{Term: 1}
+		state := &replication.State{First: 1, Promised: 1, History: replication.History{{Term: 1, Start: 1}}}
+		for _, stream := range []replication.StreamID{20, 21} {
+			log := log
+			list := log.Sized(entries, 1000)
+			if stream == 20 {
+				list[99].Data[0]++
+			}
+			for part := range slices.Chunk(list, 1000) {
+				w := replication.Write{Stream: stream, State: state, Entries: part, Commit: part[len(part)-1].ID}
+				if _, err := s.Apply([]replication.Write{w}, false); err != nil {
+					t.Fatal(err)
+				}
+			}
+		}
+	})
+	verify := func(ctx context.Context) (*report, string, error) {
+		var out strings.Builder
+		r := &report{out: &out, bar: terminal.NewBar(io.Discard)}
+		err := verifyDir(ctx, options{dir: dir}, r)
+		return r, out.String(), err
+	}
+	var before uint64
+	stops := 0
+	for {
+		r, said, err := verify(&soon{t.Context(), 3})
+		if !strings.Contains(said, "entry 100:") {
+			t.Fatalf("after %d stops the damage is not told:\n%s", stops, said)
+		}
+		if r.Entries <= before || len(r.Findings) != 1 {
+			t.Fatalf("after %d stops: %d entries, %d before; %d findings: %v", stops, r.Entries, before, len(r.Findings), r.Findings)
+		}
+		before = r.Entries
+		if err == nil {
+			if r.Entries != 2*entries || r.Streams != 2 {
+				t.Fatalf("%d entries of %d streams in the end", r.Entries, r.Streams)
+			}
+			break
+		}
+		stops++
+	}
+	if stops < 3 {
+		t.Fatalf("it was through after %d stops", stops)
+	}
+	if _, err := os.Stat(dir + ".verify"); !os.IsNotExist(err) {
+		t.Fatalf("what is to be resumed is left over: %v", err)
+	}
+	if _, _, err := verify(&soon{t.Context(), 3}); err == nil {
+		t.Fatal("the run was not interrupted")
+	}
+	withStore(t, dir, func(s *store.Store) { storetest.Spoil(t, s, 20, 1) })
+	// What was checked before the node wrote again does not count.
+	if r, _, err := verify(t.Context()); err != nil || r.Entries != 2*entries || len(r.Findings) != 2 {
+		t.Fatalf("%d entries anew, with %v: %v", r.Entries, r.Findings, err)
+	}
+}
+
+// Nodes are asked by name, so a name that has passed to another stream during the run must be reported.
+func TestNamePassesToAnotherStream(t *testing.T) {
+	conn, err := pgx.Connect(t.Context(), clienttest.Start(t).URL())
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close(context.Background())
+	if _, err := conn.Exec(t.Context(), "CREATE STREAM s"); err != nil {
+		t.Fatal(err)
+	}
+	v := clusterVerifier{report: &report{bar: terminal.NewBar(io.Discard)}}
+	if err := v.checkNames(t.Context(), conn.Config(), []clusterStream{{name: "s"}}); err != nil || v.report.Unread == nil {
+		t.Errorf("a name that means another stream by now is not reported: %v", err)
+	}
+}

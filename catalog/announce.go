@@ -11,37 +11,40 @@ import (
 	"github.com/walle-log/walle/internal/backoff"
 )
 
-// announce tells the cluster this node's addresses and versions, unless the catalog has
+// announcer keeps what the catalog says about this node up to date.
+type announcer struct{ catalog *Catalog }
+
+// run tells the cluster this node's addresses and versions, unless the catalog has
 // them already, and its region and zone once the cluster's version allows that.
-func (c *Catalog) announce(ctx context.Context) {
-	if !c.insistAnnounce(ctx) {
+func (a *announcer) run(ctx context.Context) {
+	if !a.retry(ctx) {
 		return
 	}
-	close(c.announced)
-	for replaced := c.Watch(); c.Snapshot().ClusterVersion() < state.VersionPlacement; replaced = c.Watch() {
+	close(a.catalog.announced)
+	for replaced := a.catalog.Watch(); a.catalog.Snapshot().ClusterVersion() < state.VersionPlacement; replaced = a.catalog.Watch() {
 		select {
 		case <-replaced:
 		case <-ctx.Done():
 			return
 		}
 	}
-	c.insistAnnounce(ctx)
+	a.retry(ctx)
 }
 
-// insistAnnounce tries until the catalog has what it can have of this node. It returns false if ctx
+// retry tries until the catalog has what it can have of this node. It returns false if ctx
 // ends first, or if the cluster refuses the node.
-func (c *Catalog) insistAnnounce(ctx context.Context) bool {
+func (a *announcer) retry(ctx context.Context) bool {
 	delay := backoff.Delay{Min: 50 * time.Millisecond, Max: 5 * time.Second}
 	for {
-		err := c.announceOnce(ctx)
+		err := a.announceOnce(ctx)
 		if err == nil {
 			return true
 		}
 		if refused, ok := RefusedBy(err); ok {
-			c.cfg.OnFatal(refused)
+			a.catalog.cfg.OnFatal(refused)
 			return false
 		}
-		c.cfg.Logger.Info("the cluster does not know this node's addresses yet", "reason", err)
+		a.catalog.cfg.Logger.Info("the cluster does not know this node's addresses yet", "reason", err)
 		if !delay.Wait(ctx) {
 			return false
 		}
@@ -63,34 +66,34 @@ func RefusedBy(err error) (*RefusedError, bool) {
 	return &RefusedError{strings.TrimSpace(e.Detail + " " + e.Hint)}, true
 }
 
-func (c *Catalog) announceOnce(ctx context.Context) error {
-	s, err := c.Refresh(ctx)
+func (a *announcer) announceOnce(ctx context.Context) error {
+	s, err := a.catalog.Refresh(ctx)
 	if engine.KindOf(err) == engine.KindNoQuorum {
-		return c.announceThrough(ctx, err)
+		return a.announceThrough(ctx, err)
 	}
 	if err != nil {
 		return err
 	}
-	if n, ok := s.NodeByID(c.cfg.Self.ID); ok && n == c.cfg.Self.As(s.ClusterVersion()) {
+	if n, ok := s.NodeByID(a.catalog.cfg.Self.ID); ok && n == a.catalog.cfg.Self.As(s.ClusterVersion()) {
 		return nil
 	}
-	if err := s.Refusal(c.cfg.Self); err != nil {
+	if err := s.Refusal(a.catalog.cfg.Self); err != nil {
 		return err
 	}
-	_, err = c.propose(ctx, "announce", &state.NodeAnnounced{Node: c.cfg.Self})
+	_, err = a.catalog.Propose(ctx, "announce", &state.NodeAnnounced{Node: a.catalog.cfg.Self})
 	return err
 }
 
 // announceThrough asks another node to announce this one. A node that has moved may reach
 // too few others, and those of older releases learn its new address only from the catalog.
-func (c *Catalog) announceThrough(ctx context.Context, alone error) error {
-	body := state.EncodeNode(c.Snapshot().ClusterVersion(), c.cfg.Self)
-	for _, n := range c.Snapshot().Nodes() {
-		if n.ID == c.cfg.Self.ID {
+func (a *announcer) announceThrough(ctx context.Context, alone error) error {
+	body := state.EncodeNode(a.catalog.Snapshot().ClusterVersion(), a.catalog.cfg.Self)
+	for _, n := range a.catalog.Snapshot().Nodes() {
+		if n.ID == a.catalog.cfg.Self.ID {
 			continue
 		}
 		call, cancel := context.WithTimeout(ctx, callTimeout)
-		_, err := c.cfg.Peers.Call(call, n.ID, methodAnnounce, body)
+		_, err := a.catalog.cfg.Peers.Call(call, n.ID, methodAnnounce, body)
 		cancel()
 		if err == nil {
 			return nil
@@ -114,6 +117,6 @@ func (c *Catalog) serveAnnounce(ctx context.Context, body []byte) error {
 	if known, ok := c.Snapshot().NodeByID(n.ID); ok && known == n {
 		return nil
 	}
-	_, err = c.propose(ctx, "announce", &state.NodeAnnounced{Node: n})
+	_, err = c.Propose(ctx, "announce", &state.NodeAnnounced{Node: n})
 	return err
 }

@@ -129,7 +129,7 @@ func (c *Catalog) ServeCall(ctx context.Context, method string, body []byte) ([]
 	case methodFetch:
 		return c.serveFetch(body)
 	case methodCopies, methodDiscard:
-		answer, err := c.serveCopies(ctx, method, body)
+		answer, err := c.Copies.serve(ctx, method, body)
 		return answer, engine.ToPeer(err)
 	}
 	serve := map[string]func(context.Context, []byte) error{
@@ -291,8 +291,8 @@ func (c *Catalog) serveReached(ctx context.Context, body []byte) error {
 	return err
 }
 
-// hasReached returns once another node's snapshot shows a version.
-func (c *Catalog) hasReached(ctx context.Context, node replication.NodeID, version replication.EntryID) error {
+// AwaitVersionOn returns once another node's snapshot shows a version.
+func (c *Catalog) AwaitVersionOn(ctx context.Context, node replication.NodeID, version replication.EntryID) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	_, err := c.cfg.Peers.Call(ctx, node, methodReached, binary.AppendUvarint(nil, uint64(version)))

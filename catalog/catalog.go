@@ -54,18 +54,10 @@ type Config struct {
 	KeepBytes int
 	// Alive reports whether a node is connected to this one; nil: all are.
 	Alive func(replication.NodeID) bool
-	// Links returns a channel that is closed when Alive may have changed; nil: never.
-	Links func() <-chan struct{}
 	// RepairAfter is how long a node may be absent before its replicas are replaced; 0: for ever.
 	RepairAfter time.Duration
-	// RetainEvery is how often streams are trimmed by their Retention; 0 is 3 minutes.
-	// While the disk has little space, it is up to 64 times as often.
-	RetainEvery time.Duration
 	// Number is that of this cluster, which no other has.
 	Number uint64
-	// Ask asks the node at an address, which may be of another cluster, for the number of its cluster
-	// and for the nodes there that serve clients. nil: other clusters cannot be reached.
-	Ask func(ctx context.Context, addr string) (number uint64, nodes []state.Node, err error)
 }
 
 // Meta keeps small records on the node's disk.
@@ -118,17 +110,6 @@ func (c *Config) complete() error {
 	if c.Alive == nil {
 		c.Alive = func(replication.NodeID) bool { return true }
 	}
-	if c.Links == nil {
-		c.Links = func() <-chan struct{} { return nil }
-	}
-	if c.Ask == nil {
-		c.Ask = func(context.Context, string) (uint64, []state.Node, error) {
-			return 0, nil, errors.New("this node does not ask other clusters")
-		}
-	}
-	if c.RetainEvery == 0 {
-		c.RetainEvery = 3 * time.Minute
-	}
 	c.Self.Newest = cmp.Or(c.Self.Newest, state.VersionNewest)
 	return nil
 }
@@ -136,15 +117,21 @@ func (c *Config) complete() error {
 // Catalog is one node's copy of the catalog, and the means to change it. Any goroutine may
 // call it.
 type Catalog struct {
+	// Changed has the streams whose members may have changed, for package control/mover.
+	Changed *Queue
+	// Limited has the streams that may keep fewer entries than before, for package control/retention.
+	Limited    *Queue
+	Presence   *Presence
+	Copies     *Copies
+	LeaseWaits LeaseWaits
+	Undone     *Undone
+
 	cfg     Config
 	system  replication.Configuration // configuration of the system stream
 	current atomic.Pointer[current]
 
 	writer  writer
 	waiting waiting
-	abroad  neighbours
-	mover   mover
-	planner *planner
 	saver   *saver
 
 	closing   context.Context // ends at Close
@@ -156,11 +143,7 @@ type Catalog struct {
 	saved     atomic.Uint64        // the version on disk
 	saves     chan struct{}        // capacity 1: signals that the catalog was saved
 
-	heardSystem atomic.Pointer[systemAnswer]   // the newest that findSystem has got, or that was committed here at the start
-	undone      atomic.Pointer[state.Snapshot] // this node's catalog before a recovery undid changes in it, until search has used it
-
-	leaseWaits leaseWaits
-	limited    limited
+	heardSystem atomic.Pointer[systemAnswer] // the newest that findSystem has got, or that was committed here at the start
 
 	rightsQueue rightsQueue
 }
@@ -180,23 +163,20 @@ func Open(cfg Config) (*Catalog, error) {
 	c := &Catalog{
 		cfg: cfg, writer: writer{claiming: make(chan struct{}, 1)},
 		announced: make(chan struct{}), caughtUp: make(chan struct{}), saves: make(chan struct{}, 1),
-		limited:     limited{some: make(chan struct{}, 1), streams: make(map[replication.StreamID]bool)},
+		Changed: newQueue(), Limited: newQueue(),
 		rightsQueue: rightsQueue{running: make(chan struct{}, 1)},
-		leaseWaits:  leaseWaits{begun: make(chan struct{}, 1), ends: make(map[state.RecoveryID]time.Time)},
+		LeaseWaits:  LeaseWaits{begun: make(chan struct{}, 1), ends: make(map[state.RecoveryID]time.Time)},
 	}
 	f, err := c.load()
 	if err != nil {
 		return nil, err
 	}
-	if err := c.loadUndone(); err != nil {
+	c.Undone, err = loadUndone(cfg.Meta, cfg.Founders)
+	if err != nil {
 		return nil, err
 	}
-	c.planner, c.saver = newPlanner(c), newSaver(c)
-	c.mover = mover{catalog: c, wake: make(chan struct{}, 1), moves: make(map[replication.StreamID]*move), steered: make(map[replication.StreamID]*steered)}
-	c.abroad.catalog, c.abroad.known = c, make(map[string]*neighbour)
-	if err := c.abroad.restore(); err != nil {
-		return nil, err
-	}
+	c.Presence = &Presence{cfg: &c.cfg, small: time.Now(), absent: make(map[replication.NodeID]time.Time)}
+	c.Copies, c.saver = &Copies{c}, newSaver(c)
 	c.closing, c.stop = context.WithCancel(context.Background())
 	lost, err := lossAt(cfg.Meta)
 	if err != nil {
@@ -230,16 +210,9 @@ func Open(cfg Config) (*Catalog, error) {
 	c.running.Go(func() { (&updater{catalog: c, fold: f, lost: lost}).run(c.closing) })
 	c.running.Go(func() { c.saver.run(c.closing) })
 	c.running.Go(func() { c.keepFresh(c.closing) })
-	c.running.Go(func() { c.announce(c.closing) })
-	c.running.Go(func() { c.mover.run(c.closing) })
-	c.running.Go(func() { c.planner.run(c.closing) })
-	c.running.Go(func() { c.retain(c.closing) })
-	c.running.Go(func() { c.retainLimited(c.closing) })
-	c.running.Go(func() { c.gather(c.closing) })
-	c.running.Go(c.abroad.run)
+	c.running.Go(func() { (&announcer{c}).run(c.closing) })
 	c.cfg.Engine.OnUnknown(func(ctx context.Context) { _, _ = c.Refresh(ctx) }) // if it fails, the read reports its own error
-	c.running.Go(func() { c.endLeaseWaits(c.closing) })
-	c.running.Go(func() { c.trim(c.closing) })
+	c.running.Go(func() { (&systemTrimmer{c}).run(c.closing) })
 	return c, nil
 }
 

@@ -32,7 +32,7 @@ func (c *Catalog) StartConsumer(ctx context.Context, d state.Desc, stream replic
 	if err := c.awaitRemaining(ctx); err != nil { // the StartID is made like an id
 		return state.Desc{}, err
 	}
-	out, err := c.propose(ctx, "alter", &state.ConsumerStarted{ID: d.ID, Stream: stream, Start: at})
+	out, err := c.Propose(ctx, "alter", &state.ConsumerStarted{ID: d.ID, Stream: stream, Start: at})
 	if err == nil {
 		err = c.settle(ctx, out.Desc)
 	}

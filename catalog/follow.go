@@ -150,7 +150,7 @@ func (u *updater) catchUp(ctx context.Context) error {
 		return err
 	} else if diverged {
 		c.cfg.Logger.Warn("the catalog was recovered from another node, without changes that this node knows: it is read anew", "version", u.fold.Now().Version())
-		if err := c.keepUndone(u.fold); err != nil {
+		if err := c.Undone.keep(u.fold); err != nil {
 			return err
 		}
 		c.saver.flush() // or else a late write would count as one of the new fold
@@ -212,9 +212,9 @@ func (u *updater) host() error {
 	u.dropped, u.hosting = nil, true
 	u.catalog.cfg.Engine.Started()
 	u.catalog.show(u.fold.Snapshot())
-	u.catalog.mover.follow(u.fold.Now().SystemDesc())
+	u.notifyJobs(u.fold.Now().SystemDesc())
 	for d := range u.fold.Now().Logs() {
-		u.catalog.mover.follow(d)
+		u.notifyJobs(d)
 	}
 	u.saveIfDue()
 	return nil
@@ -330,7 +330,7 @@ func (u *updater) lose(ch state.Change, out state.Outcome) error {
 	switch ch := ch.(type) {
 	case *state.StreamDropped:
 		if d.Consumer != nil && d.Consumer.Hold {
-			u.catalog.limited.add(d)
+			u.catalog.Limited.add(limitedBy(d))
 		}
 		for _, consumer := range out.Consumers {
 			if err := u.delete(consumer.ID); err != nil {
@@ -344,11 +344,11 @@ func (u *updater) lose(ch state.Change, out state.Outcome) error {
 		}
 	case *state.StreamAltered:
 		if ch.Retention != (state.Retention{}) || ch.Hold == state.Off {
-			u.catalog.limited.add(d)
+			u.catalog.Limited.add(limitedBy(d))
 		}
 	}
 	if u.hosting {
-		u.catalog.mover.follow(d)
+		u.notifyJobs(d)
 	}
 	return nil
 }
@@ -410,4 +410,20 @@ func (u *updater) save() {
 	u.unsavedBytes = 0
 	u.catalog.saver.saveSoon(u.fold)
 	u.catalog.saver.flush()
+}
+
+// notifyJobs tells the jobs of package control about a stream that the current snapshot shows as d.
+func (u *updater) notifyJobs(d state.Desc) {
+	u.catalog.LeaseWait(d) // starts this node's count
+	if d.Config.Number > 1 {
+		u.catalog.Changed.add(d.ID)
+	}
+}
+
+// limitedBy returns the stream whose retention depends on d: d itself, or its stream if d is a consumer.
+func limitedBy(d state.Desc) replication.StreamID {
+	if d.Consumer != nil {
+		return d.Consumer.Stream
+	}
+	return d.ID
 }

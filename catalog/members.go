@@ -8,7 +8,7 @@ import (
 )
 
 // MoveStream starts to change the members of a stream, and returns once the change is decided. The
-// replicas are then copied in the background (mover.go). If the stream has these members already,
+// replicas are then copied in the background (package control/mover). If the stream has these members already,
 // nothing changes, and Config.Old of the result is nil.
 func (c *Catalog) MoveStream(ctx context.Context, name string, to state.Placement) (state.Desc, error) {
 	return c.AlterStream(ctx, AlterRequest{Name: name, Place: &to})
@@ -68,17 +68,17 @@ func (c *Catalog) changeMembers(ctx context.Context, name state.Ref, of func(sta
 	if err != nil || ch == nil {
 		return d, name.Named(err)
 	}
-	out, err := c.propose(ctx, "alter", ch)
+	out, err := c.Propose(ctx, "alter", ch)
 	return out.Desc, name.Named(err)
 }
 
 // Moved returns d as it is while its members change as a statement asks for, or with its present members
 // if they are right already.
 func (c *Catalog) Moved(d state.Desc, to state.Placement) (state.Desc, error) {
-	return c.Snapshot().Moved(d, to, c.planner.view())
+	return c.Snapshot().Moved(d, to, c.Presence.View())
 }
 
 // Waiting lists the streams of s that do not move yet, but have a member on a node that is drained, dropped or absent
 // for long, or too few members. Each is returned as it will be while it moves. Config.Old is nil if there is
 // no other node for a replica.
-func (c *Catalog) Waiting(s *state.Snapshot) []state.Desc { return s.Waiting(c.planner.view()) }
+func (c *Catalog) Waiting(s *state.Snapshot) []state.Desc { return s.Waiting(c.Presence.View()) }

@@ -24,7 +24,7 @@ func (c *Catalog) Admit(ctx context.Context, n state.Node) error {
 	if _, ok := s.NodeByID(n.ID); ok { // the answer to its first request was lost
 		return nil
 	}
-	_, err = c.propose(ctx, "join", &state.NodeAnnounced{Node: n})
+	_, err = c.Propose(ctx, "join", &state.NodeAnnounced{Node: n})
 	return err
 }
 
@@ -69,7 +69,7 @@ func (c *Catalog) ChangeNode(ctx context.Context, name string, to state.NodeStat
 			to = state.NodeDroppedIfUnused
 		}
 	}
-	_, err = c.propose(ctx, "alter", &state.NodeChanged{ID: n.ID, State: to})
+	_, err = c.Propose(ctx, "alter", &state.NodeChanged{ID: n.ID, State: to})
 	return err == nil, err
 }
 
@@ -84,7 +84,7 @@ func (c *Catalog) droppable(ctx context.Context, s *state.Snapshot, n state.Node
 	if err := s.CheckUnused(n); err != nil {
 		return err
 	}
-	if names := c.Orphaned(ctx, s, n.ID); names != nil {
+	if names := c.Copies.Orphaned(ctx, s, n.ID); names != nil {
 		return &engine.Error{Op: "drop", Kind: engine.KindNodeInUse, Name: n.Name, Hint: HintOrphaned,
 			Detail: fmt.Sprintf("Its void copies may have entries that a recovery has lost, such as those of %q.", names[0])}
 	}
@@ -109,6 +109,6 @@ func (c *Catalog) SizeSystem(ctx context.Context, replicas int) error {
 	if active := s.ActiveNodes(); replicas > active {
 		return state.Invalid(fmt.Sprintf("%d replicas need as many nodes, and %d can take them.", replicas, active), s.NodesHint())
 	}
-	_, err = c.propose(ctx, "alter", &state.SystemSized{Replicas: replicas})
+	_, err = c.Propose(ctx, "alter", &state.SystemSized{Replicas: replicas})
 	return err
 }

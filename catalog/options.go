@@ -39,3 +39,11 @@ func (c *Catalog) checkShared(ctx context.Context, req state.CreateRequest) erro
 	}
 	return c.requires(ctx, state.Version6, "The option writers = 'any'")
 }
+
+// canRetain returns an error if the cluster's nodes do not all know the limits of r.
+func (c *Catalog) canRetain(ctx context.Context, r state.Retention) error {
+	if r == (state.Retention{}) {
+		return nil
+	}
+	return c.requires(ctx, state.VersionMembership, "Retention")
+}

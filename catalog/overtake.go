@@ -20,14 +20,14 @@ import (
 // The node then catches up as after a start. So it makes no replica that only this saved catalog lists.
 func (u *updater) installSnapshot(ctx context.Context, first replication.EntryID) error {
 	c := u.catalog
-	f, err := c.fetch(ctx, first)
+	f, err := u.fetch(ctx, first)
 	if err != nil {
 		return err
 	}
 	c.cfg.Logger.Info("changes of the catalog that this node has missed were trimmed: it continues from the catalog of another node",
 		"from", u.fold.Now().Version(), "to", f.Now().Version())
 	if u.fold.Now().Version() > 0 && !f.Now().SameRecovery(u.fold.Now()) {
-		if err := c.keepUndone(u.fold); err != nil {
+		if err := c.Undone.keep(u.fold); err != nil {
 			return err
 		}
 	}
@@ -38,15 +38,15 @@ func (u *updater) installSnapshot(ctx context.Context, first replication.EntryID
 }
 
 // fetch returns the saved catalog of another node, of version least or later.
-func (c *Catalog) fetch(ctx context.Context, least replication.EntryID) (*state.Fold, error) {
+func (u *updater) fetch(ctx context.Context, least replication.EntryID) (*state.Fold, error) {
 	failed := errors.New("no other node has answered")
-	for _, n := range c.others() {
-		f, err := c.fetchFrom(ctx, n)
+	for _, n := range u.catalog.others() {
+		f, err := u.fetchFrom(ctx, n)
 		switch {
 		case err != nil:
 		case f.Now().Version() < least:
 			err = fmt.Errorf("it has version %d, and %d is needed", f.Now().Version(), least)
-		case f.Now().System().Recovered < c.cfg.Engine.Recovered(replication.SystemStream):
+		case f.Now().System().Recovered < u.catalog.cfg.Engine.Recovered(replication.SystemStream):
 			err = errors.New("it is from before a recovery, which may have undone its last changes")
 		default:
 			return f, nil
@@ -61,11 +61,11 @@ func (c *Catalog) fetch(ctx context.Context, least replication.EntryID) (*state.
 const partMax = 1 << 20
 
 // fetchFrom returns the saved catalog of a node, which sends it in parts.
-func (c *Catalog) fetchFrom(ctx context.Context, n replication.NodeID) (*state.Fold, error) {
+func (u *updater) fetchFrom(ctx context.Context, n replication.NodeID) (*state.Fold, error) {
 	var whole []byte
 	var sum uint64
 	for {
-		answer, err := c.fetchPart(ctx, n, len(whole))
+		answer, err := u.fetchPart(ctx, n, len(whole))
 		if err != nil {
 			return nil, err
 		}
@@ -88,7 +88,7 @@ func (c *Catalog) fetchFrom(ctx context.Context, n replication.NodeID) (*state.F
 		if xxhash.Sum64(whole) != sum {
 			return nil, state.ErrMalformed
 		}
-		f, err := state.LoadFold(whole, c.cfg.Founders)
+		f, err := state.LoadFold(whole, u.catalog.cfg.Founders)
 		if err != nil {
 			return nil, err
 		}
@@ -97,10 +97,10 @@ func (c *Catalog) fetchFrom(ctx context.Context, n replication.NodeID) (*state.F
 	}
 }
 
-func (c *Catalog) fetchPart(ctx context.Context, n replication.NodeID, from int) ([]byte, error) {
+func (u *updater) fetchPart(ctx context.Context, n replication.NodeID, from int) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	body, err := c.cfg.Peers.Call(ctx, n, methodFetch, binary.AppendUvarint(nil, uint64(from)))
+	body, err := u.catalog.cfg.Peers.Call(ctx, n, methodFetch, binary.AppendUvarint(nil, uint64(from)))
 	return body, engine.FromPeer(err)
 }
 

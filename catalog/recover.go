@@ -2,8 +2,12 @@ package catalog
 
 import (
 	"context"
+	"fmt"
+	"slices"
+	"time"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -19,9 +23,77 @@ func (c *Catalog) RecoverStream(ctx context.Context, d state.Desc, survivors []r
 	if err := c.upgradeWithoutLost(ctx, needs, "Recovery"); err != nil {
 		return state.Desc{}, d.Ref().Named(err)
 	}
-	out, err := c.propose(ctx, "alter", &state.StreamRecovered{ID: d.ID, Named: d.Name, From: d.Config.Number, Survivors: survivors})
+	out, err := c.Propose(ctx, "alter", &state.StreamRecovered{ID: d.ID, Named: d.Name, From: d.Config.Number, Survivors: survivors})
 	if err == nil {
 		out.Desc, err = c.AwaitRecovered(ctx, out.Desc)
 	}
 	return out.Desc, d.Ref().Named(err)
+}
+
+// recoveryTimeout is how long a statement waits for the end of a recovery.
+const recoveryTimeout = 3 * time.Second
+
+// AwaitRecovered returns d once it does not wait for the end of a recovery. Until then it is not known which
+// entries it has.
+func (c *Catalog) AwaitRecovered(ctx context.Context, d state.Desc) (state.Desc, error) {
+	d, err := c.awaitWhile(ctx, "read", d, state.Desc.IsRecovering)
+	if err == nil && d.IsRecovering() {
+		err = &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name,
+			Detail: c.RecoveringDetail(c.Snapshot(), d), Hint: state.HintRecovering}
+	}
+	return d, err
+}
+
+// awaitWhile returns the description of a stream once it is not busy, or as it is after recoveryTimeout.
+func (c *Catalog) awaitWhile(ctx context.Context, op string, d state.Desc, busy func(state.Desc) bool) (state.Desc, error) {
+	if !busy(d) {
+		return d, nil
+	}
+	late := time.After(recoveryTimeout)
+	for {
+		replaced := c.Watch()
+		now, ok := c.Snapshot().StreamByID(d.ID)
+		switch {
+		case !ok:
+			return d, d.Ref().Named(&engine.Error{Op: op, Kind: engine.KindNoStream, Stream: d.ID})
+		case !busy(now):
+			return now, nil
+		}
+		select {
+		case <-replaced:
+		case <-late:
+			return now, nil
+		case <-ctx.Done():
+			return now, c.ended(ctx, op)
+		}
+	}
+}
+
+// RecoveringDetail says what the recovery of d waits for.
+func (c *Catalog) RecoveringDetail(s *state.Snapshot, d state.Desc) string {
+	silent := slices.DeleteFunc(s.Awaited(d), func(n replication.NodeID) bool { return n == c.cfg.Self.ID || c.cfg.Alive(n) })
+	if len(silent) == 0 {
+		return "The recovery of the stream is comparing the remaining copies."
+	}
+	return fmt.Sprintf("The recovery of the stream waits for nodes that may have its newest entries: %s.", s.NodeNames(silent))
+}
+
+// awaitRemaining returns once all remaining nodes have followed a recovery of the catalog. Until then no stream may be
+// dropped, because it is not known which have entries. Nor may one be created: if the catalog is recovered again, from a node
+// that has missed this recovery, the same ids are given out again.
+func (c *Catalog) awaitRemaining(ctx context.Context) error {
+	for late := time.After(recoveryTimeout); ; {
+		replaced, s := c.Watch(), c.Snapshot()
+		d, waits := s.AwaitsRemaining()
+		if !waits {
+			return nil
+		}
+		select {
+		case <-replaced:
+		case <-late:
+			return &engine.Error{Op: "read", Kind: engine.KindNoQuorum, Stream: d.ID, Name: d.Name, Detail: c.RecoveringDetail(s, d), Hint: state.HintRecovering}
+		case <-ctx.Done():
+			return c.ended(ctx, "read")
+		}
+	}
 }

@@ -80,21 +80,21 @@ func (r *Restore) Finish(ctx context.Context) (state.Desc, error) {
 
 func (r *Restore) propose(ctx context.Context, step state.RestoreStep) (state.Outcome, error) {
 	c := r.catalog
-	stream, err := state.NewStream(c.Snapshot(), r.req, c.planner.view())
+	stream, err := state.NewStream(c.Snapshot(), r.req, c.Presence.View())
 	if err != nil {
 		return state.Outcome{}, err
 	}
 	// This node has the entries already, so it is a member if it can be.
 	d := state.Desc{Name: r.req.Name, Regions: r.req.Regions, Config: replication.Configuration{Members: []replication.NodeID{c.cfg.Self.ID}}}
 	to := state.Placement{Members: r.req.Members, Replicas: r.req.Replicas, Reset: r.req.Replicas == 0}
-	if stream.Members, err = c.Snapshot().Place(d, to, c.planner.view()); err != nil {
+	if stream.Members, err = c.Snapshot().Place(d, to, c.Presence.View()); err != nil {
 		return state.Outcome{}, err
 	}
 	// If the change to these members is taken back, only this node is left. The planner must then add others.
 	if len(stream.Members) > 1 {
 		stream.Replicas = max(stream.Replicas, len(stream.Members))
 	}
-	return c.propose(ctx, "restore", &state.StreamRestored{
+	return c.Propose(ctx, "restore", &state.StreamRestored{
 		Step: step, ID: r.ID, Node: c.cfg.Self.ID, Stream: *stream, Term: r.term, Access: r.access,
 		Inheritance: r.Inheritance})
 }
@@ -110,7 +110,7 @@ const abandonEvery = time.Second
 func (c *Catalog) abandonRestore(id replication.StreamID) {
 	c.running.Go(func() {
 		for c.closing.Err() == nil {
-			_, err := c.propose(c.closing, "restore", &state.StreamRestored{Step: state.RestoreAbandoned, ID: id})
+			_, err := c.Propose(c.closing, "restore", &state.StreamRestored{Step: state.RestoreAbandoned, ID: id})
 			if err == nil || engine.KindOf(err) == engine.KindNoStream {
 				return
 			}

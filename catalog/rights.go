@@ -65,6 +65,6 @@ func (c *Catalog) changeRights(ctx context.Context, by rights.OID, edit func(*ri
 	if size := len(state.EncodeChange(s.ClusterVersion(), 0, entry)); size > changeMax {
 		return false, state.Invalid(fmt.Sprintf("The change has %d bytes.", size), "Change the rights of fewer roles or streams at a time.")
 	}
-	_, err = c.propose(ctx, "change", entry)
+	_, err = c.Propose(ctx, "change", entry)
 	return true, err
 }

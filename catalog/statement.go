@@ -45,7 +45,7 @@ func (c *Catalog) CreateStream(ctx context.Context, req state.CreateRequest) (d 
 	}
 	var ch *state.StreamCreated
 	if err == nil {
-		ch, err = state.NewStream(c.Snapshot(), req, c.planner.view())
+		ch, err = state.NewStream(c.Snapshot(), req, c.Presence.View())
 	}
 	if err != nil {
 		return state.Desc{}, false, name.Named(err)
@@ -59,7 +59,7 @@ func (c *Catalog) CreateStream(ctx context.Context, req state.CreateRequest) (d 
 	}
 	if err == nil && !exists {
 		var out state.Outcome
-		out, err = c.propose(ctx, "create", ch)
+		out, err = c.Propose(ctx, "create", ch)
 		d, exists = out.Desc, engine.KindOf(err) == engine.KindExists
 		if !exists {
 			c.spreadColumns(ctx, d)
@@ -119,7 +119,7 @@ func (c *Catalog) DropExactly(ctx context.Context, s rights.Stream, cascade bool
 	if err := c.awaitRemaining(ctx); err != nil {
 		return err
 	}
-	out, err := c.propose(ctx, "drop", &state.StreamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
+	out, err := c.Propose(ctx, "drop", &state.StreamDropped{ID: s.ID, Named: s.Name, Cascade: cascade})
 	if engine.KindOf(err) == engine.KindNoStream {
 		return nil
 	}
@@ -200,7 +200,7 @@ func (c *Catalog) change(ctx context.Context, op string, name state.Ref, guard G
 			}
 		}
 		var out state.Outcome
-		out, err = c.propose(ctx, op, ch)
+		out, err = c.Propose(ctx, op, ch)
 		if engine.KindOf(err) != engine.KindNoStream {
 			if err == nil {
 				err = c.settle(ctx, out.Desc)
@@ -284,7 +284,7 @@ func (c *Catalog) settle(ctx context.Context, d state.Desc) error {
 func (c *Catalog) hasHeard(ctx context.Context, n replication.NodeID, version replication.EntryID) bool {
 	ctx, cancel := context.WithTimeout(ctx, directTimeout)
 	defer cancel()
-	err := c.hasReached(ctx, n, version)
+	err := c.AwaitVersionOn(ctx, n, version)
 	return err == nil || engine.KindOf(err) == engine.KindUnsupported // a node of the first release
 }
 

@@ -34,26 +34,29 @@ const keepBytes = 32 << 20
 // holesEvery is how often a member looks for changes that no replica has any more.
 const holesEvery = 5 * time.Second
 
-// trim trims the system stream after each save of the catalog, and while it has a hole, until ctx ends.
-func (c *Catalog) trim(ctx context.Context) {
+// systemTrimmer trims the system stream.
+type systemTrimmer struct{ catalog *Catalog }
+
+// run trims the system stream after each save of the catalog, and while it has a hole, until ctx ends.
+func (t *systemTrimmer) run(ctx context.Context) {
 	tick := time.NewTicker(holesEvery)
 	defer tick.Stop()
 	for {
 		var least replication.EntryID
 		select {
-		case <-c.saves:
+		case <-t.catalog.saves:
 		case <-tick.C:
-			hole := c.hole(ctx)
+			hole := t.hole(ctx)
 			if hole == 0 {
 				continue
 			}
-			c.saver.flush()
+			t.catalog.saver.flush()
 			least = hole + 1
 		case <-ctx.Done():
 			return
 		}
-		if err := c.trimOnce(ctx, least); err != nil && ctx.Err() == nil {
-			c.cfg.Logger.Debug("old changes of the catalog are not trimmed yet", "reason", err) // the next save tries again
+		if err := t.trimOnce(ctx, least); err != nil && ctx.Err() == nil {
+			t.catalog.cfg.Logger.Debug("old changes of the catalog are not trimmed yet", "reason", err) // the next save tries again
 		}
 	}
 }
@@ -63,12 +66,12 @@ func (c *Catalog) trim(ctx context.Context) {
 // Disks may be lost one after the other before the gaps of the remaining members are filled. These nodes have usually
 // applied the entries, which they read from the lost ones. But no new node could read past the hole, and no operator can
 // trim the system stream. If a member with the entries returns after all, the trim has done no harm.
-func (c *Catalog) hole(ctx context.Context) replication.EntryID {
-	last := c.cfg.Engine.LastMissing(replication.SystemStream)
+func (t *systemTrimmer) hole(ctx context.Context) replication.EntryID {
+	last := t.catalog.cfg.Engine.LastMissing(replication.SystemStream)
 	if last == 0 {
 		return 0
 	}
-	for _, r := range c.cfg.Engine.Reports(ctx, replication.SystemStream, c.system) {
+	for _, r := range t.catalog.cfg.Engine.Reports(ctx, replication.SystemStream, t.catalog.system) {
 		if r.Status.Missing == 0 && r.Status.Commit >= last {
 			return 0
 		}
@@ -77,16 +80,16 @@ func (c *Catalog) hole(ctx context.Context) replication.EntryID {
 }
 
 // trimOnce trims the changes beyond the limits, and those below least, as far as a majority has saved them.
-func (c *Catalog) trimOnce(ctx context.Context, least replication.EntryID) error {
-	s := c.Snapshot()
-	if s.ClusterVersion() < state.VersionPlacement || !s.System().Has(c.cfg.Self.ID) {
+func (t *systemTrimmer) trimOnce(ctx context.Context, least replication.EntryID) error {
+	s := t.catalog.Snapshot()
+	if s.ClusterVersion() < state.VersionPlacement || !s.System().Has(t.catalog.cfg.Self.ID) {
 		return nil // an older node could not continue from a saved catalog
 	}
-	first, err := c.firstKept(s)
+	first, err := t.firstKept(s)
 	if first = max(first, least); first == 0 {
 		return err
 	}
-	saved := c.savedVersions(ctx, s.System().Nodes())
+	saved := t.savedVersions(ctx, s.System().Nodes())
 	first = min(first, replication.Reached(s.System(), func(n replication.NodeID) (replication.EntryID, bool) {
 		v, ok := saved[n]
 		return v, ok
@@ -94,16 +97,16 @@ func (c *Catalog) trimOnce(ctx context.Context, least replication.EntryID) error
 	if first == 0 {
 		return nil
 	}
-	_, err = c.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: replication.SystemStream, Config: s.System(), First: first})
+	_, err = t.catalog.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: replication.SystemStream, Config: s.System(), First: first})
 	return err
 }
 
 // firstKept returns the first change that is within both limits; 0 if all are. This node's estimate of the size is
 // enough: what a majority has saved is never needed again.
-func (c *Catalog) firstKept(s *state.Snapshot) (replication.EntryID, error) {
-	first := s.Version() - min(s.Version(), replication.EntryID(c.cfg.KeepChanges))
-	fits, err := c.cfg.Engine.FirstWithinHere(replication.SystemStream, s.Version(), uint64(c.cfg.KeepBytes))
-	if known, _ := c.cfg.Engine.Known(replication.SystemStream); err == nil && fits > max(known.First, 1) {
+func (t *systemTrimmer) firstKept(s *state.Snapshot) (replication.EntryID, error) {
+	first := s.Version() - min(s.Version(), replication.EntryID(t.catalog.cfg.KeepChanges))
+	fits, err := t.catalog.cfg.Engine.FirstWithinHere(replication.SystemStream, s.Version(), uint64(t.catalog.cfg.KeepBytes))
+	if known, _ := t.catalog.cfg.Engine.Known(replication.SystemStream); err == nil && fits > max(known.First, 1) {
 		first = max(first, min(fits, s.Version()))
 	}
 	return first, err
@@ -111,18 +114,18 @@ func (c *Catalog) firstKept(s *state.Snapshot) (replication.EntryID, error) {
 
 // savedVersions asks nodes which version of the catalog they have on disk. A node that does not answer
 // is left out.
-func (c *Catalog) savedVersions(ctx context.Context, nodes []replication.NodeID) map[replication.NodeID]replication.EntryID {
+func (t *systemTrimmer) savedVersions(ctx context.Context, nodes []replication.NodeID) map[replication.NodeID]replication.EntryID {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	var mu sync.Mutex
 	var asking sync.WaitGroup
-	saved := map[replication.NodeID]replication.EntryID{c.cfg.Self.ID: replication.EntryID(c.saved.Load())}
+	saved := map[replication.NodeID]replication.EntryID{t.catalog.cfg.Self.ID: replication.EntryID(t.catalog.saved.Load())}
 	for _, n := range nodes {
-		if n == c.cfg.Self.ID {
+		if n == t.catalog.cfg.Self.ID {
 			continue
 		}
 		asking.Go(func() {
-			body, err := c.cfg.Peers.Call(ctx, n, methodSaved, nil)
+			body, err := t.catalog.cfg.Peers.Call(ctx, n, methodSaved, nil)
 			if v, size := binary.Uvarint(body); err == nil && size > 0 {
 				mu.Lock()
 				defer mu.Unlock()

@@ -2,35 +2,46 @@ package catalog
 
 import (
 	"fmt"
+	"sync/atomic"
 
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// metaUndone is the record of Catalog.undone: a saved fold, or empty. The recovered catalog replaces the saved one before
-// search has run, and a crash in between must not lose the only description of a stream.
+// metaUndone is the record of Undone: a saved fold, or empty.
 const metaUndone = "undone"
 
-// keepUndone keeps a fold whose last changes a recovery has undone, until dropUndone.
-func (c *Catalog) keepUndone(f *state.Fold) error {
-	c.undone.Store(f.Snapshot())
-	return c.cfg.Meta.SetMeta(metaUndone, f.Encode())
+// Undone keeps this node's catalog from before a recovery that has undone its last changes. It may have the only
+// description of a stream, so it stays on disk until package control/recovery has searched this node's copies.
+type Undone struct {
+	meta     Meta
+	snapshot atomic.Pointer[state.Snapshot]
 }
 
-func (c *Catalog) loadUndone() error {
-	buf, _, err := c.cfg.Meta.Meta(metaUndone)
+func loadUndone(meta Meta, founders []state.Node) (*Undone, error) {
+	u := &Undone{meta: meta}
+	buf, _, err := meta.Meta(metaUndone)
 	if err != nil || len(buf) == 0 {
-		return err
+		return u, err
 	}
-	f, err := state.LoadFold(buf, c.cfg.Founders)
+	f, err := state.LoadFold(buf, founders)
 	if err != nil {
-		return fmt.Errorf("read the saved catalog from before the recovery: %w", err)
+		return nil, fmt.Errorf("read the saved catalog from before the recovery: %w", err)
 	}
-	c.undone.Store(f.Snapshot())
-	return nil
+	u.snapshot.Store(f.Snapshot())
+	return u, nil
 }
 
-func (c *Catalog) dropUndone() {
-	if c.undone.Swap(nil) != nil {
-		_ = c.cfg.Meta.SetMeta(metaUndone, nil) // if the record stays, the next start searches with it again
+func (u *Undone) keep(f *state.Fold) error {
+	u.snapshot.Store(f.Snapshot())
+	return u.meta.SetMeta(metaUndone, f.Encode())
+}
+
+// Snapshot returns the undone catalog; nil if there is none.
+func (u *Undone) Snapshot() *state.Snapshot { return u.snapshot.Load() }
+
+// Drop deletes the undone catalog.
+func (u *Undone) Drop() {
+	if u.snapshot.Swap(nil) != nil {
+		_ = u.meta.SetMeta(metaUndone, nil) // if the record stays, the next start searches with it again
 	}
 }

@@ -31,6 +31,9 @@ type way struct {
 	relayed bool
 }
 
+// IsWriter reports whether this node writes the system stream.
+func (c *Catalog) IsWriter() bool { return c.writer.held() != nil }
+
 // held returns this node's claim; nil if there is none, or if it has ended.
 func (w *writer) held() *engine.Claim {
 	w.mu.Lock()
@@ -81,15 +84,15 @@ func (w *writer) release() error {
 	return nil
 }
 
-// propose makes a change. It returns the outcome once this node's snapshot shows the
+// Propose makes a change. It returns the outcome once this node's snapshot shows the
 // change. It tries again until the outcome is known or ctx ends. If the request is
 // appended twice by that, it counts once.
-func (c *Catalog) propose(ctx context.Context, op string, ch state.Change) (state.Outcome, error) {
+func (c *Catalog) Propose(ctx context.Context, op string, ch state.Change) (state.Outcome, error) {
 	req := state.RequestID(c.cfg.Random())
 	return c.request(ctx, op, req, state.EncodeChange(c.Snapshot().ClusterVersion(), req, ch))
 }
 
-// request makes the change that body has. See propose.
+// request makes the change that body has. See Propose.
 func (c *Catalog) request(ctx context.Context, op string, req state.RequestID, body []byte) (state.Outcome, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()

@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/certs"
+	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/monitor/health"
@@ -31,10 +32,11 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// Config is what a server is made of. Catalog, Engine, Peers, Node and Version are
+// Config is what a server is made of. Catalog, Remote, Engine, Peers, Node and Version are
 // required.
 type Config struct {
 	Catalog *catalog.Catalog
+	Remote  *remote.Clusters
 	Engine  *engine.Engine
 	Keys    *keys.Index // nil: look-ups by key scan
 	// Sequencer appends to shared streams.
@@ -73,8 +75,8 @@ type Config struct {
 }
 
 func (c *Config) complete() error {
-	if c.Catalog == nil || c.Engine == nil || c.Peers == nil || c.Node == "" || c.Version == "" {
-		return errors.New("pgfront: Catalog, Engine, Peers, Node and Version are required")
+	if c.Catalog == nil || c.Remote == nil || c.Engine == nil || c.Peers == nil || c.Node == "" || c.Version == "" {
+		return errors.New("pgfront: Catalog, Remote, Engine, Peers, Node and Version are required")
 	}
 	if c.Database == "" {
 		c.Database = "walle"
@@ -149,7 +151,7 @@ func New(c Config) (*Server, error) {
 		listeners: make(map[net.Listener]struct{}),
 		sessions:  make(map[int32]*session), conns: make(map[net.Conn]struct{}), drained: make(chan struct{}),
 	}
-	s.cluster = &cluster.View{Catalog: c.Catalog, Engine: c.Engine, Node: c.Node, Database: c.Database, Alive: c.Alive}
+	s.cluster = &cluster.View{Catalog: c.Catalog, Remote: c.Remote, Engine: c.Engine, Node: c.Node, Database: c.Database, Alive: c.Alive}
 	s.cluster.Health = health.NewChecker(health.Config{
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),
@@ -165,7 +167,7 @@ func New(c Config) (*Server, error) {
 	})
 	s.activity = &activity.Cluster{Self: c.Node, Local: localSessions{s}, Peers: c.Peers}
 	s.lastPID = activity.AnyPID(c.Node)
-	s.relays = relay.New(relay.Config{Catalog: c.Catalog, Certificates: c.Certificates, AcceptInsecure: c.AcceptInsecure})
+	s.relays = relay.New(relay.Config{Remote: c.Remote, Certificates: c.Certificates, AcceptInsecure: c.AcceptInsecure})
 	s.cache = sql.NewCache(cacheLimits, s.kinds.grammar()...)
 	s.shares.byRole = make(map[rights.OID]*roleShare)
 	s.budget = newMessageBudget(c.QueryMemory/2, s.memory)

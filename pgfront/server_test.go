@@ -14,6 +14,8 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control"
+	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/keys"
@@ -82,12 +84,19 @@ func (s *served) open(node *enginetest.Node, founders []state.Node) {
 			t.Errorf("close the catalog of %s: %v", node.Peer.Name, err)
 		}
 	})
-	s.listen(c, node)
+	jobs, err := control.Start(control.Config{
+		Catalog: c, Engine: node.Engine, Meta: node.Store, Self: node.Peer.ID, Random: rand.Uint64, Alive: s.alive,
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(jobs.Close)
+	s.listen(c, jobs.Remote, node)
 }
 
-func (s *served) listen(c *catalog.Catalog, node *enginetest.Node) {
+func (s *served) listen(c *catalog.Catalog, clusters *remote.Clusters, node *enginetest.Node) {
 	t := s.t
-	config := pgfront.Config{Catalog: c, Engine: node.Engine, Peers: node.Net, Node: node.Peer.Name, Version: "test", MaxConnections: 20, ReleaseTimeout: time.Second}
+	config := pgfront.Config{Catalog: c, Remote: clusters, Engine: node.Engine, Peers: node.Net, Node: node.Peer.Name, Version: "test", MaxConnections: 20, ReleaseTimeout: time.Second}
 	if os.Getenv("WALLE_TEST_LOG") != "" {
 		config.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}

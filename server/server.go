@@ -14,6 +14,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/clock"
 	"github.com/walle-log/walle/engine/store"
@@ -54,6 +55,7 @@ type server struct {
 	clock        *clockKeeper
 	engine       *engine.Engine
 	catalog      *catalog.Catalog
+	jobs         *control.Jobs
 	keyFiles     *segment.Cache
 	keys         *keys.Index
 	sequencer    *sequencer.Service
@@ -121,6 +123,9 @@ func (s *server) close() error {
 		s.sequencer.Close()
 		s.keys.Close()
 		s.keyFiles.Close()
+	}
+	if s.jobs != nil {
+		s.jobs.Close()
 	}
 	if s.catalog != nil {
 		errs = append(errs, s.catalog.Close())
@@ -284,12 +289,19 @@ func (s *server) openCatalog(context.Context) error {
 			SQLAddr: s.cfg.sqlAddress(s.sqlAddr(), s.self.Addr), Version: s.cfg.Version, Region: s.cfg.Region, Zone: s.cfg.Zone,
 		},
 		Founders: catalogNodes(s.formation.founders), Random: rand.Uint64, OnFatal: s.leave, Logger: s.log, Others: s.peers.ids, Met: s.peers.meet,
-		Alive: s.reaches, Links: s.net.Changed, RepairAfter: s.cfg.Repair, Number: s.formation.number, Ask: s.askCluster,
+		Alive: s.reaches, RepairAfter: s.cfg.Repair, Number: s.formation.number,
 	})
 	if err != nil {
 		return err
 	}
 	s.catalog = c
+	s.jobs, err = control.Start(control.Config{
+		Catalog: c, Engine: s.engine, Meta: s.store, Self: s.self.ID, Random: rand.Uint64, Logger: s.log,
+		Alive: s.reaches, Links: s.net.Changed, Ask: s.askCluster,
+	})
+	if err != nil {
+		return err
+	}
 	s.keyFiles = segment.NewCache(segment.Disk(filepath.Join(s.cfg.Data, "keys")))
 	s.keys = keys.Open(keys.Config{Self: s.self.ID, Engine: s.engine, Storage: s.store, Dir: s.keyFiles, Logger: s.log}, c)
 	s.sequencer = sequencer.Open(sequencer.Config{

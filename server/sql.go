@@ -45,7 +45,7 @@ func (s *server) serveSQL(context.Context) error {
 		return err
 	}
 	front, err := pgfront.New(pgfront.Config{
-		Catalog: s.catalog, Engine: s.engine, Keys: s.keys, Sequencer: s.sequencer, Peers: s.net,
+		Catalog: s.catalog, Remote: s.jobs.Remote, Engine: s.engine, Keys: s.keys, Sequencer: s.sequencer, Peers: s.net,
 		Node: s.self.Name, Version: s.cfg.Version, Logger: s.log,
 		Certificates: s.certificates(), Audit: s.cfg.Audit, AcceptInsecure: s.cfg.AcceptInsecure,
 		MaxConnections: s.files.connections, Reserved: reservedConnections,

@@ -9,8 +9,8 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -43,7 +43,7 @@ func CreateCluster(ctx context.Context, s Session, stmt *CreateClusterStmt) erro
 	}
 	to, connect, err := readCluster(stmt, stmt.Cluster, stmt.Options)
 	if err == nil {
-		err = s.Cluster().Catalog.CreateCluster(ctx, to, connect)
+		err = s.Cluster().Remote.Create(ctx, to, connect)
 	}
 	if errors.Is(err, state.ErrClusterExists) && stmt.IfNotExists {
 		noticeSkipped(s, "cluster \"%s\" already exists, skipping", stmt.Cluster)
@@ -90,7 +90,7 @@ func AlterCluster(ctx context.Context, s Session, stmt *AlterClusterStmt) error 
 	}
 	to, connect, err := readCluster(stmt, stmt.Cluster, stmt.Action.(sql.SetOptions).Options)
 	if err == nil {
-		err = s.Cluster().Catalog.ReaddressCluster(ctx, to, connect)
+		err = s.Cluster().Remote.Readdress(ctx, to, connect)
 	}
 	return clusterError(stmt.Cluster, unlessAbsent(s, stmt.Cluster, stmt.IfExists, err))
 }
@@ -102,9 +102,9 @@ func renameCluster(ctx context.Context, s Session, stmt *AlterClusterStmt, to st
 	}
 	var err error
 	if stmt.Cluster == s.Cluster().Database {
-		err = s.Cluster().Catalog.NameSelf(ctx, to)
+		err = s.Cluster().Remote.NameSelf(ctx, to)
 	} else {
-		err = s.Cluster().Catalog.RenameCluster(ctx, stmt.Cluster, to)
+		err = s.Cluster().Remote.Rename(ctx, stmt.Cluster, to)
 	}
 	if errors.Is(err, state.ErrClusterExists) {
 		return clusterError(to, err)
@@ -131,7 +131,7 @@ func DropCluster(ctx context.Context, s Session, stmt *DropClusterStmt) error {
 	if err := checkClusterName(s, stmt.Cluster); err != nil {
 		return err
 	}
-	err := s.Cluster().Catalog.DropCluster(ctx, stmt.Cluster)
+	err := s.Cluster().Remote.Drop(ctx, stmt.Cluster)
 	return clusterError(stmt.Cluster, unlessAbsent(s, stmt.Cluster, stmt.IfExists, err))
 }
 
@@ -189,7 +189,7 @@ func clusterError(name string, err error) error {
 		return pgerror.Newf(pgerrcode.InvalidCatalogName, "cluster \"%s\" does not exist", name)
 	case errors.Is(err, state.ErrClusterExists):
 		return pgerror.Newf(pgerrcode.DuplicateDatabase, "cluster \"%s\" already exists", name)
-	case errors.Is(err, catalog.ErrNoAnswer) && errors.As(err, &failed):
+	case errors.Is(err, remote.ErrNoAnswer) && errors.As(err, &failed):
 		return &pgerror.Error{
 			Code:    pgerrcode.SQLClientUnableToEstablishSQLConnection,
 			Message: fmt.Sprintf("no node of cluster \"%s\" answers", name),

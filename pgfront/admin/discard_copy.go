@@ -20,7 +20,7 @@ func discardCopy(ctx context.Context, s Session, stmt *AlterNodeStmt) error {
 		id, err = keptID(snapshot, stmt.Discard)
 	}
 	if err == nil {
-		err = s.Cluster().Catalog.DiscardCopy(ctx, snapshot, n, id)
+		err = s.Cluster().Catalog.Copies.Discard(ctx, snapshot, n, id)
 	}
 	return err
 }
@@ -35,7 +35,7 @@ func explainDiscard(
 	}
 	detail(top, "Safe", "no")
 	detail(top, "Reason", "A copy that is set aside may have entries that no member has.")
-	if copies := v.Catalog.SetAside(ctx, snapshot, []replication.StreamID{id})[n.ID][id]; len(copies) > 0 {
+	if copies := v.Catalog.Copies.SetAside(ctx, snapshot, []replication.StreamID{id})[n.ID][id]; len(copies) > 0 {
 		c := slices.MaxFunc(copies, engine.Copy.Compare)
 		child := &query.ExplainNode{Type: "Copy", Relation: stream}
 		detail(child, "First Entry", fmt.Sprint(c.First))

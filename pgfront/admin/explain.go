@@ -100,7 +100,7 @@ func ExplainDropNode(ctx context.Context, s Session, stmt *DropNodeStmt) (*query
 	if running {
 		detail(top, "Running", "yes")
 	}
-	stranded := s.Cluster().Catalog.Orphaned(ctx, snapshot, n.ID)
+	stranded := s.Cluster().Catalog.Copies.Orphaned(ctx, snapshot, n.ID)
 	switch awaiting := snapshot.Awaiting(n.ID); {
 	case lost != nil:
 		detail(top, "Safe", "no")

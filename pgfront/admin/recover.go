@@ -197,7 +197,7 @@ func usableCopies(
 			usable[n] = r.Status
 		}
 	}
-	kept := v.Catalog.SetAside(ctx, snapshot, []replication.StreamID{d.ID})
+	kept := v.Catalog.Copies.SetAside(ctx, snapshot, []replication.StreamID{d.ID})
 	for n, streams := range kept {
 		for _, c := range streams[d.ID] {
 			if c.Usable() {

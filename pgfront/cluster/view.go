@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/health"
 	"github.com/walle-log/walle/monitor/metrics"
@@ -21,6 +22,7 @@ import (
 // View is this node's access to the cluster. It never changes, and all sessions share it.
 type View struct {
 	Catalog  *catalog.Catalog
+	Remote   *remote.Clusters
 	Engine   *engine.Engine
 	Health   *health.Checker
 	History  *metrics.History

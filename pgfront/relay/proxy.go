@@ -16,25 +16,25 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/certs"
+	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/socket"
 )
 
 // Config is what a Proxy is made of.
 type Config struct {
-	Catalog Catalog
+	Remote Remote
 	// Certificates, unless nil, make TLS a must towards other clusters. With AcceptInsecure a node there may decline.
 	Certificates   *certs.Directory
 	AcceptInsecure bool
 }
 
-// Catalog knows the nodes of other clusters. *catalog.Catalog is one.
-type Catalog interface {
-	ReachCluster(ctx context.Context, name string) catalog.ClusterState
-	ClusterFailed(name string, node state.Node)
+// Remote knows the nodes of other clusters. *remote.Clusters is one.
+type Remote interface {
+	Reach(ctx context.Context, name string) remote.Status
+	NodeFailed(name string, node state.Node)
 }
 
 // Proxy has the relayed clients of one node. Any goroutine may call its methods.

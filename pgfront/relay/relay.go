@@ -56,7 +56,7 @@ const (
 func (r *relay) connect(startup *login.Startup) (*bufio.Reader, *pgerror.Error) {
 	ctx, cancel := context.WithTimeout(r.proxy.running, connectTimeout)
 	defer cancel()
-	state := r.proxy.cfg.Catalog.ReachCluster(ctx, r.cluster)
+	state := r.proxy.cfg.Remote.Reach(ctx, r.cluster)
 	why := state.Err
 	for _, i := range rand.Perm(len(state.Nodes)) {
 		node := state.Nodes[i]
@@ -65,7 +65,7 @@ func (r *relay) connect(startup *login.Startup) (*bufio.Reader, *pgerror.Error) 
 			return from, nil
 		}
 		why = err
-		r.proxy.cfg.Catalog.ClusterFailed(r.cluster, node)
+		r.proxy.cfg.Remote.NodeFailed(r.cluster, node)
 	}
 	if r.proxy.running.Err() != nil {
 		return nil, login.ErrStopping

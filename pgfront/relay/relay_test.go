@@ -9,11 +9,11 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/certs"
 	"github.com/walle-log/walle/certs/certstest"
+	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/login/logintest"
 	"github.com/walle-log/walle/pgfront/relay"
@@ -22,18 +22,18 @@ import (
 // farNumber is the number of the cluster "far".
 const farNumber = 2
 
-// farNodes is a relay.Catalog with the addresses of the nodes of "far".
+// farNodes is a relay.Remote with the addresses of the nodes of "far".
 type farNodes []string
 
-func (f farNodes) ReachCluster(context.Context, string) catalog.ClusterState {
-	state := catalog.ClusterState{Number: farNumber}
+func (f farNodes) Reach(context.Context, string) remote.Status {
+	state := remote.Status{Number: farNumber}
 	for _, addr := range f {
 		state.Nodes = append(state.Nodes, state.Node{SQLAddr: addr})
 	}
 	return state
 }
 
-func (farNodes) ClusterFailed(string, state.Node) {}
+func (farNodes) NodeFailed(string, state.Node) {}
 
 // serveNode starts a node of a cluster, and returns its address and the requests that it gets.
 func serveNode(t *testing.T, cluster uint64) (string, <-chan login.Request) {
@@ -71,7 +71,7 @@ func wantRefusal(t *testing.T, addr, says string) {
 // TestRelay: messages of any size and requests reach the session in the other cluster, also at a shutdown.
 func TestRelay(t *testing.T) {
 	node, requests := serveNode(t, farNumber)
-	proxy, addr := serveProxy(t, relay.Config{Catalog: farNodes{node}})
+	proxy, addr := serveProxy(t, relay.Config{Remote: farNodes{node}})
 	conn, err := connect(t, addr)
 	if err != nil {
 		t.Fatal(err)
@@ -102,11 +102,11 @@ func TestRelay(t *testing.T) {
 // TestWrongCluster: a node of a third cluster that has taken over an address gets no session, and the next is tried.
 func TestWrongCluster(t *testing.T) {
 	stranger, _ := serveNode(t, 3)
-	_, addr := serveProxy(t, relay.Config{Catalog: farNodes{stranger}})
+	_, addr := serveProxy(t, relay.Config{Remote: farNodes{stranger}})
 	wantRefusal(t, addr, "does not belong to the cluster")
 
 	node, _ := serveNode(t, farNumber)
-	_, addr = serveProxy(t, relay.Config{Catalog: farNodes{stranger, node, stranger}})
+	_, addr = serveProxy(t, relay.Config{Remote: farNodes{stranger, node, stranger}})
 	for range 5 {
 		if _, err := connect(t, addr); err != nil {
 			t.Error(err)
@@ -126,7 +126,7 @@ func TestRetiredCA(t *testing.T) {
 	config, files := logintest.Config(roles), near.Open("n1")
 	config.Certificates = far.Open("n1")
 	node := logintest.Serve(t, login.NewAuthenticator(config), logintest.Echo)
-	_, addr := serveProxy(t, relay.Config{Catalog: farNodes{node}, Certificates: files})
+	_, addr := serveProxy(t, relay.Config{Remote: farNodes{node}, Certificates: files})
 	conn, err := connect(t, addr)
 	if err != nil {
 		t.Fatal(err)

@@ -26,7 +26,7 @@ func (w *schema) listAside(ctx context.Context, l listing) (rows [][]query.Value
 		return nil, nil
 	}
 	frozen = make(map[replicaKey]bool)
-	for n, streams := range w.cluster.Catalog.SetAside(ctx, l.snapshot, ids) {
+	for n, streams := range w.cluster.Catalog.Copies.SetAside(ctx, l.snapshot, ids) {
 		for id, copies := range streams {
 			d := l.snapshot.DescribeAny(id)
 			for _, c := range copies {

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -22,9 +22,9 @@ func (w *schema) listClusters(context.Context) ([][]query.Value, error) {
 	var rows [][]query.Value
 	snapshot := w.cluster.Catalog.Snapshot()
 	for _, c := range snapshot.Clusters() {
-		state := w.cluster.Catalog.ClusterState(c.Name)
+		state := w.cluster.Remote.Status(c.Name)
 		if c.IsSelf() {
-			state = catalog.ClusterState{Nodes: snapshot.Nodes(), Asked: time.Now()}
+			state = remote.Status{Nodes: snapshot.Nodes(), Asked: time.Now()}
 		}
 		reachable, asked, detail := datum.Null, datum.Null, datum.Null
 		if !state.Asked.IsZero() {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/keys"
@@ -78,6 +79,7 @@ type process struct {
 	random    *rand.Rand
 	engine    *engine.Engine     // nil while it starts
 	catalog   *catalog.Catalog   // nil while it starts
+	jobs      *control.Jobs      // set with catalog
 	keys      *keys.Index        // set with catalog, if the run has keys
 	sequencer *sequencer.Service // set after catalog, if the run has shared streams
 }
@@ -130,18 +132,25 @@ func (p *process) open() error {
 		Lease: p.host.world.weights.lease, SaveEvery: p.host.world.weights.save, KeepChanges: p.host.world.weights.keep,
 		SavePause:   p.host.world.weights.savePause(),
 		KeepBytes:   p.host.world.weights.keepBytes,
-		RetainEvery: p.host.world.weights.retainEvery(), RepairAfter: p.host.world.weights.repair,
-		Others: p.others, Alive: p.reaches, Links: p.host.world.net.Changed,
+		RepairAfter: p.host.world.weights.repair,
+		Others:      p.others, Alive: p.reaches,
 	})
 	if err != nil {
 		return errors.Join(err, e.Close())
+	}
+	jobs, err := control.Start(control.Config{
+		Catalog: c, Engine: e, Meta: p.disk, Self: p.host.self.ID, Random: p.draw, Logger: logger,
+		Alive: p.reaches, Links: p.host.world.net.Changed, RetainEvery: p.host.world.weights.retainEvery(),
+	})
+	if err != nil {
+		return errors.Join(err, c.Close(), e.Close())
 	}
 	var index *keys.Index
 	if p.files != nil {
 		index = keys.Open(keys.Config{Self: p.host.self.ID, Engine: e, Storage: p.disk, Dir: p.files, Logger: logger, Batch: keyBatch}, c)
 	}
 	p.mu.Lock()
-	p.catalog, p.keys = c, index
+	p.catalog, p.jobs, p.keys = c, jobs, index
 	p.mu.Unlock()
 	if p.host.world.weights.shared {
 		p.openShared(logger)
@@ -208,6 +217,7 @@ func (p *process) close() {
 		p.keys.Close()
 	}
 	if c != nil {
+		p.jobs.Close()
 		c.Close()
 	}
 	if e != nil {

@@ -114,7 +114,7 @@ func (s *session) formerMembers(ctx context.Context, d state.Desc) (hosts []*hos
 		return nil
 	}
 	reports := s.engine.ReportsOf(ctx, d.ID, d.Config, others)
-	kept := s.catalog.SetAside(ctx, snapshot, []replication.StreamID{d.ID})
+	kept := s.catalog.Copies.SetAside(ctx, snapshot, []replication.StreamID{d.ID})
 	for _, n := range others {
 		if _, ok := reports[n]; ok || slices.ContainsFunc(kept[n][d.ID], engine.Copy.Usable) {
 			hosts = append(hosts, s.process.host.world.hostOf(n))

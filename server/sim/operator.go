@@ -123,13 +123,13 @@ func (o *operator) discard() {
 	w := o.world
 	o.try(func(ctx context.Context) error {
 		s := o.session.catalog.Snapshot()
-		kept := o.session.catalog.SetAside(ctx, s, nil)
+		kept := o.session.catalog.Copies.SetAside(ctx, s, nil)
 		for _, n := range s.Nodes() {
 			if ids := slices.Sorted(maps.Keys(kept[n.ID])); len(ids) > 0 {
 				id := ids[0]
 				w.tell("the operator discards the copy of stream %d on %s", id, n.Name)
 				w.ledger.name(w.hostOf(n.ID), id, w.now()+commandTimeout+deadTime)
-				if o.session.catalog.DiscardCopy(ctx, s, n, id) == nil {
+				if o.session.catalog.Copies.Discard(ctx, s, n, id) == nil {
 					w.ledger.name(w.hostOf(n.ID), id, w.now())
 					w.count("discarded copy")
 				}

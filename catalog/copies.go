@@ -1,0 +1,174 @@
+package catalog
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Copies asks nodes about the copies that they have set aside. The catalog does not list those: only their nodes know
+// them.
+type Copies struct{ catalog *Catalog }
+
+// Both calls send a copiesRequest as JSON.
+const (
+	methodCopies  = callPrefix + "copies"  // the answer is JSON, a list of engine.Copy
+	methodDiscard = callPrefix + "discard" // the answer is empty
+)
+
+type copiesRequest struct {
+	Version replication.EntryID    // the node answers once it has acted on all changes up to this one
+	Streams []replication.StreamID // nil: all
+	Sizes   bool
+	// Recovered is that of the system stream at Version. Before a recovery, the same version may have meant other changes.
+	Recovered replication.ConfigNumber
+}
+
+// newCopiesRequest asks about streams as they are in s.
+func newCopiesRequest(s *state.Snapshot, streams ...replication.StreamID) copiesRequest {
+	return copiesRequest{Version: s.Version(), Recovered: s.System().Recovered, Streams: streams}
+}
+
+// SetAside has the copies that are set aside or damaged, by node and stream. A node that has not answered is left out.
+type SetAside map[replication.NodeID]map[replication.StreamID][]engine.Copy
+
+// SetAside asks all connected nodes for the copies that they keep of some streams of s; with nil, of all streams, also
+// those that s does not know.
+func (c *Copies) SetAside(ctx context.Context, s *state.Snapshot, streams []replication.StreamID) SetAside {
+	ctx, cancel := context.WithTimeout(ctx, 2*directTimeout)
+	defer cancel()
+	nodes := slices.DeleteFunc(s.Remaining(), func(n replication.NodeID) bool { return n != c.catalog.cfg.Self.ID && !c.catalog.cfg.Alive(n) })
+	return c.ask(ctx, nodes, copiesRequest{Streams: streams, Sizes: true})
+}
+
+// At asks nodes for their copies of some streams. Each node answers once it has acted on all changes in s, so the copies of
+// a stream that is Recovering in s are frozen.
+func (c *Copies) At(ctx context.Context, s *state.Snapshot, nodes []replication.NodeID, streams []replication.StreamID) SetAside {
+	return c.ask(ctx, nodes, newCopiesRequest(s, streams...))
+}
+
+func (c *Copies) ask(ctx context.Context, nodes []replication.NodeID, req copiesRequest) SetAside {
+	var mu sync.Mutex
+	var asking sync.WaitGroup
+	kept := make(SetAside)
+	for _, n := range nodes {
+		asking.Go(func() {
+			var list []engine.Copy
+			if body, err := c.call(ctx, n, methodCopies, req); err != nil || json.Unmarshal(body, &list) != nil {
+				return // such as a node of an older release
+			}
+			streams := make(map[replication.StreamID][]engine.Copy)
+			for _, one := range list {
+				streams[one.Stream] = append(streams[one.Stream], one)
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			kept[n] = streams
+		})
+	}
+	asking.Wait()
+	return kept
+}
+
+// Orphaned names the streams of which a node keeps a copy with entries that no member may have: the copy is void, or the
+// catalog has lost its stream. Only a node that answers can tell.
+func (c *Copies) Orphaned(ctx context.Context, s *state.Snapshot, n replication.NodeID) (names []string) {
+	if !c.catalog.cfg.Alive(n) {
+		return nil
+	}
+	for id, copies := range c.ask(ctx, []replication.NodeID{n}, copiesRequest{})[n] {
+		void := slices.ContainsFunc(copies, func(k engine.Copy) bool { return k.Void })
+		if id != replication.SystemStream && (void || s.MayHaveLost(id)) {
+			names = append(names, s.DescribeAny(id).Label())
+		}
+	}
+	slices.Sort(names)
+	return names
+}
+
+// HintOrphaned says what to do about the copies that Orphaned finds.
+const HintOrphaned = "To read them, connect to the node, and SET read_consistency = 'set_aside'. " +
+	"To give them up, use ALTER NODE … DISCARD COPY OF."
+
+// Discard deletes the newest copy of a stream that is set aside on a node, because an operator says so.
+func (c *Copies) Discard(ctx context.Context, s *state.Snapshot, n state.Node, id replication.StreamID) error {
+	if err := c.catalog.requires(ctx, state.Version6, "DISCARD"); err != nil {
+		return err
+	}
+	_, err := c.call(ctx, n.ID, methodDiscard, newCopiesRequest(s, id))
+	if err != nil && engine.KindOf(err) != engine.KindInvalid && ctx.Err() == nil {
+		return &engine.Error{Op: "discard", Kind: engine.KindInvalid, Err: err,
+			Detail: fmt.Sprintf("Node %s does not answer.", n.Name), Hint: "Start the node, and repeat the statement."}
+	}
+	return err
+}
+
+func (c *Copies) call(ctx context.Context, n replication.NodeID, method string, req copiesRequest) ([]byte, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	defer cancel()
+	body, err := json.Marshal(req)
+	switch {
+	case err != nil:
+		return nil, err
+	case n == c.catalog.cfg.Self.ID:
+		return c.serve(ctx, method, body)
+	}
+	body, err = c.catalog.cfg.Peers.Call(ctx, n, method, body)
+	return body, engine.FromPeer(err)
+}
+
+// serve answers methodCopies and methodDiscard.
+func (c *Copies) serve(ctx context.Context, method string, body []byte) ([]byte, error) {
+	var req copiesRequest
+	if err := json.Unmarshal(body, &req); err != nil || method == methodDiscard && len(req.Streams) != 1 {
+		return nil, &engine.Error{Op: "call", Kind: engine.KindInvalid, Err: state.ErrMalformed}
+	}
+	s := c.catalog.Snapshot()
+	if req.Version > 0 {
+		err := c.catalog.awaitCaughtUp(ctx)
+		if err == nil {
+			s, err = c.catalog.waitVersion(ctx, req.Version)
+		}
+		if err == nil && s.System().Recovered < req.Recovered {
+			_, _ = c.catalog.Refresh(ctx) // it ends the node, unless its own catalog still has a majority
+			err = &engine.Error{Op: "call", Kind: engine.KindNoQuorum, Err: state.ErrDiverged}
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	if method == methodDiscard {
+		return nil, c.discardHere(s, req.Streams[0])
+	}
+	if req.Streams == nil {
+		req.Streams = c.catalog.cfg.Engine.Stored()
+	}
+	var list []engine.Copy
+	for _, id := range req.Streams {
+		list = append(list, c.catalog.cfg.Engine.Copies(id, req.Sizes)...)
+	}
+	return json.Marshal(list)
+}
+
+// discardHere deletes this node's newest copy of a stream, unless the stream may still need one.
+func (c *Copies) discardHere(s *state.Snapshot, id replication.StreamID) error {
+	self := c.catalog.cfg.Self
+	d, _ := s.Describe(id)
+	usable := slices.ContainsFunc(c.catalog.cfg.Engine.Copies(id, false), engine.Copy.Usable)
+	if d.IsRecovering() || usable && slices.Contains(d.Backfill.Former, self.ID) {
+		return state.Invalid(fmt.Sprintf("The members of the stream may still need the copy on node %s.", self.Name),
+			"The node deletes it by itself when they are complete. walle.changes shows the progress.")
+	}
+	discarded, err := c.catalog.cfg.Engine.Discard(id, d.Config)
+	if err == nil && !discarded {
+		return state.Invalid(fmt.Sprintf("Node %s has no copy of the stream that is set aside.", self.Name),
+			"walle.replicas shows the copies. To remove the replica of a member, use ALTER STREAM … SET (members = …).")
+	}
+	return err
+}

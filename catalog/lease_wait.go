@@ -1,0 +1,97 @@
+package catalog
+
+import (
+	"context"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+)
+
+// NoteLease makes claims wait for a lease after any later recovery of d, so that a writer can rely on all of it while
+// a member is down. It returns the LeaseBound to go by: the old one if the catalog cannot be changed now. While the
+// cluster is being upgraded, nothing can be noted, and writers rely on their leases as they did before.
+func (c *Catalog) NoteLease(ctx context.Context, d state.Desc, lease time.Duration) time.Duration {
+	if c.Snapshot().ClusterVersion() < state.Version6 {
+		return lease
+	}
+	out, err := c.Propose(ctx, "claim", &state.LeaseNoted{ID: d.ID, Lease: lease})
+	if err != nil {
+		return d.LeaseBound()
+	}
+	return out.Desc.LeaseBound()
+}
+
+// LeaseWaits knows when the lease waits of recovered streams end on this node.
+type LeaseWaits struct {
+	begun chan struct{} // capacity 1: signals a new wait
+
+	mu   sync.Mutex
+	ends map[state.RecoveryID]time.Time
+}
+
+// LeaseWait is how much longer claims of a stream have to wait after its recovery; 0 if they need not. The
+// first call for a recovery starts this node's count.
+func (c *Catalog) LeaseWait(d state.Desc) time.Duration {
+	if !d.LeaseWait {
+		return 0
+	}
+	e, key := &c.LeaseWaits, state.RecoveryID{Stream: d.ID, Recovered: d.Config.Recovered}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if _, ok := e.ends[key]; !ok {
+		e.ends[key] = time.Now().Add(d.LeaseBound())
+		select {
+		case e.begun <- struct{}{}:
+		default: // the signal is pending already
+		}
+	}
+	return max(0, time.Until(e.ends[key]))
+}
+
+// awaitLeases returns the stream's description once sessions may claim it.
+func (c *Catalog) awaitLeases(ctx context.Context, d state.Desc, mode engine.Mode) (state.Desc, error) {
+	for left := c.LeaseWait(d); left > 0; left = c.LeaseWait(d) {
+		if mode == engine.NoWait {
+			return d, &engine.Error{Op: "claim", Stream: d.ID, Kind: engine.KindHeld, Remaining: left,
+				Detail: LeaseWaitDetail(left), Hint: "Use CLAIM STREAM without NOWAIT. FORCE does not shorten the wait."}
+		}
+		select {
+		case <-time.After(min(left, time.Second)):
+		case <-ctx.Done():
+			return d, c.ended(ctx, "claim")
+		}
+		if now, ok := c.Snapshot().StreamByID(d.ID); ok {
+			d = now
+		}
+	}
+	return d, nil
+}
+
+// LeaseWaitDetail explains a lease wait to a client.
+func LeaseWaitDetail(left time.Duration) string {
+	return fmt.Sprintf("The stream was recovered, and a lease that its lost replicas granted may run for another %v.", left.Round(time.Millisecond))
+}
+
+// Begun returns a channel that receives a value when this node starts to time a wait. It has one receiver.
+func (e *LeaseWaits) Begun() <-chan struct{} { return e.begun }
+
+// Over returns the waits whose time has passed, and whether any waits are left at all. It forgets those that s shows to
+// have ended.
+func (e *LeaseWaits) Over(s *state.Snapshot) (over []state.RecoveryID, pending bool) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for key, end := range e.ends {
+		if time.Now().Before(end) {
+			continue
+		}
+		if d, ok := s.StreamByID(key.Stream); ok && d.LeaseWait && d.Config.Recovered == key.Recovered {
+			over = append(over, key)
+		} else {
+			delete(e.ends, key)
+		}
+	}
+	return over, len(e.ends) > 0
+}

@@ -1,0 +1,25 @@
+// Package control runs the jobs that a node does by itself. A statement only records a decision in the catalog, such as
+// "drain n3" or "keep one day". The jobs carry it out.
+//
+//	                ┌──────────── Propose ◀────────────┐
+//	                ▼                                  │
+//	statement ──▶ catalog ──▶ Snapshot ──▶ job ────────┤
+//	                                                   └──▶ engine: claim, trim, delete a copy
+//
+//	mover      changes the members of streams: drains nodes, replaces lost ones, and balances
+//	recovery   resumes streams that have lost a majority, once an operator has named the survivors
+//	retention  trims streams by age and size
+//	remote     finds the nodes of other clusters, to which clients are relayed
+//
+// Every node runs every job, and the jobs never call each other. They are connected by the phase of a stream
+// (state.Desc.Phase; package catalog/state has the picture): recovery takes a stream from Recovering to Backfilling, and
+// the mover handles all other phases. So a recovery ends like any change of members.
+//
+// Three rules hold for all jobs:
+//
+//   - The catalog has all progress. A job starts from the latest Snapshot, so any node may crash at any step.
+//   - A proposed change names the state that it follows, and has no effect if another node was faster.
+//   - A job that deletes entries does not trust an old Snapshot. It first asks the members, or reads the catalog afresh.
+//
+// To see what happens when a node is drained, read package mover. docs/concepts.md explains the terms.
+package control

@@ -1,0 +1,4 @@
+package mover
+
+// Copied reports whether m would let the old members of a configuration leave.
+var Copied = (*Mover).copied

@@ -1,0 +1,231 @@
+package mover
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Config configures a Mover or a Planner. All fields are required.
+type Config struct {
+	Catalog *catalog.Catalog
+	Engine  *engine.Engine
+	Self    replication.NodeID
+	Alive   func(replication.NodeID) bool // whether a node is this one or connected to it
+	Links   func() <-chan struct{}        // returns a channel that is closed when Alive may have changed
+	Random  func() uint64
+	Logger  *slog.Logger
+}
+
+// Mover carries out the changes of members on one node. It visits each stream whose configuration has changed, again
+// and again, until nothing is left to do on this node.
+type Mover struct {
+	cfg     Config
+	wake    chan struct{} // capacity 1: signals that a visit is due
+	running sync.WaitGroup
+
+	mu      sync.Mutex // guards what follows
+	moves   map[replication.StreamID]*move
+	writers map[replication.StreamID]*writer
+}
+
+// progress is what this node knows of a stream's change to one configuration.
+type progress struct {
+	number replication.ConfigNumber
+	since  time.Time           // when this node learned of the configuration
+	heard  time.Time           // when enough of the new members last answered
+	served bool                // a term has served in the configuration, and point is known
+	point  replication.EntryID // at or above all entries that were committed before that term
+}
+
+// reports has the answers of a stream's replicas. A node that has not answered is left out.
+type reports map[replication.NodeID]replication.Report
+
+const (
+	// turn is how long a node lets the previous one in the configuration propose the next step.
+	turn = time.Second
+	// revertAfter is how long new members may be silent before the move is reverted. Appends may wait that long.
+	revertAfter = 5 * time.Second
+	// termTimeout limits the claim that starts a term. It would wait for ever if the stream is dropped meanwhile, and
+	// hold up all other visits.
+	termTimeout = 15 * time.Second
+)
+
+// New returns a Mover that does nothing until Run.
+func New(cfg Config) *Mover {
+	return &Mover{
+		cfg: cfg, wake: make(chan struct{}, 1),
+		moves: make(map[replication.StreamID]*move), writers: make(map[replication.StreamID]*writer),
+	}
+}
+
+// visit does what can be done for a stream now, and reports whether nothing is left to do on this node.
+func (m *Mover) visit(ctx context.Context, p *progress, d state.Desc) (done bool) {
+	switch d.Phase() {
+	case state.PhaseMoving:
+		m.advanceMove(ctx, p, d, m.observe(ctx, p, d))
+		return false
+	case state.PhaseBackfilling:
+		r := m.observe(ctx, p, d)
+		if !m.ensureTerm(ctx, p, d, r) {
+			return false
+		}
+		closed := m.closeBackfill(ctx, p, d, r)
+		return m.releaseCopy(ctx, p, d) && closed
+	case state.PhaseStable, state.PhasePending: // the Planner starts the next move
+		return m.ensureTerm(ctx, p, d, m.observe(ctx, p, d)) && m.releaseCopy(ctx, p, d)
+	case state.PhaseRecovering: // package recovery ends this phase with a new configuration
+	}
+	return true
+}
+
+// observe begins a visit. It has the writer on this node moved to d's configuration, and asks the replicas.
+func (m *Mover) observe(ctx context.Context, p *progress, d state.Desc) reports {
+	if p.number != d.Config.Number {
+		*p = progress{number: d.Config.Number, since: time.Now(), heard: time.Now()}
+	}
+	m.moveWriter(ctx, d.ID)
+	return m.cfg.Engine.Reports(ctx, d.ID, m.connected(d.Config))
+}
+
+// advanceMove lets the old members leave once a term has served and the entries are copied. It reverts the move if too
+// few new members answer.
+func (m *Mover) advanceMove(ctx context.Context, p *progress, d state.Desc, r reports) {
+	if !newMembersLost(d.Config, r.answered) {
+		p.heard = time.Now()
+	}
+	ours := m.ourTurn(p, d.Config)
+	switch {
+	case ours && time.Since(p.heard) > revertAfter:
+		m.revert(ctx, d)
+	case !m.ensureTerm(ctx, p, d, r):
+	case !p.served:
+		m.findPoint(ctx, p, d) // the next visit compares the copies with it
+	case !ours:
+	case m.copied(d.Config, r, p.point) && m.catalogSaved(ctx, d):
+		// A single member cannot repair damage, so it verifies its entries while the old members are still there.
+		if len(d.Config.Members) > 1 || len(d.Config.Nodes()) == 1 || m.cfg.Engine.Vouched(ctx, d.ID, d.Config) {
+			m.endMove(ctx, d, d.Config.Members)
+		}
+	case r.needTerm(d.Config):
+		m.startTerm(ctx, d)
+	}
+}
+
+// ensureTerm reports whether a term has served in d's configuration. If not, and no writer will start one, it tries to.
+func (m *Mover) ensureTerm(ctx context.Context, p *progress, d state.Desc, r reports) bool {
+	if p.served || d.Config.Served(r) {
+		return true
+	}
+	// After a failed claim, the reports no longer show that a term began in this configuration. The members may have
+	// stopped visiting the stream by then, so a former member starts a term once each of them has had its turn.
+	lastTurn := d.Config.Old == nil && time.Since(p.since) >= time.Duration(len(d.Config.Members))*turn
+	if (m.ourTurn(p, d.Config) || lastTurn) && !r.leased() {
+		m.startTerm(ctx, d)
+	}
+	return false
+}
+
+// startTerm claims and releases a stream without a writer.
+func (m *Mover) startTerm(ctx context.Context, d state.Desc) {
+	ctx, cancel := context.WithTimeout(ctx, termTimeout)
+	defer cancel()
+	_ = m.cfg.Engine.Settle(ctx, d.ID, d.Config) // the next visit sees whether it has worked
+}
+
+// findPoint finds the last entry that a full copy must have, unless p has it already, and reports whether it is known.
+// The reports cannot tell, because a replica may not know yet that its last entries are committed.
+func (m *Mover) findPoint(ctx context.Context, p *progress, d state.Desc) bool {
+	if p.served {
+		return true
+	}
+	ctx, cancel := context.WithTimeout(ctx, revertAfter)
+	defer cancel()
+	point, err := m.cfg.Engine.ReadPoint(ctx, d.ID, d.Config)
+	p.served, p.point = err == nil, point
+	return p.served
+}
+
+// copied reports whether the new members have enough copies for the old ones to leave. Below Version6 an old member may
+// delete its copy at once, and there is no backfill. So all new members must be complete then.
+func (m *Mover) copied(config replication.Configuration, r reports, point replication.EntryID) bool {
+	next := replication.Configuration{Members: config.Members, Recovered: config.Recovered}
+	backfills := m.cfg.Catalog.Snapshot().ClusterVersion() >= state.Version6
+	return config.Copied(r, point) && (backfills || next.Complete(r, point))
+}
+
+// catalogSaved holds back a move of the system stream, whose old members may be the only nodes that have saved the
+// catalog (catalog/trim.go). A new member saves it before it shows the configuration.
+func (m *Mover) catalogSaved(ctx context.Context, d state.Desc) bool {
+	return d.ID != replication.SystemStream || m.majorityKnows(ctx, d.Config, turn)
+}
+
+// revert proposes to end a move with the old members.
+func (m *Mover) revert(ctx context.Context, d state.Desc) {
+	m.cfg.Logger.Warn("a change of members is reverted, because too few of the new members answer",
+		"stream", d.Name, "configuration", d.Config)
+	m.endMove(ctx, d, d.Config.Old)
+}
+
+// endMove proposes to make members the only members of d.
+func (m *Mover) endMove(ctx context.Context, d state.Desc, members []replication.NodeID) {
+	_, err := m.cfg.Catalog.Propose(ctx, "alter", &state.StreamMoved{ID: d.ID, From: d.Config.Number, Members: members})
+	if err != nil && ctx.Err() == nil {
+		m.cfg.Logger.Debug("the next step of a change of members is not decided", "stream", d.Name, "reason", err)
+	}
+}
+
+// connected returns the nodes of config that can answer now. Waiting for the others would hold up all visits.
+func (m *Mover) connected(config replication.Configuration) replication.Configuration {
+	nodes := slices.DeleteFunc(slices.Clone(config.Nodes()), func(n replication.NodeID) bool { return !m.cfg.Alive(n) })
+	if len(nodes) == 0 {
+		nodes = config.Nodes()
+	}
+	return replication.Configuration{Number: config.Number, Members: nodes, Recovered: config.Recovered}
+}
+
+// ourTurn reports whether this node should propose the next step. The connected nodes take turns, in the order of the
+// configuration.
+func (m *Mover) ourTurn(p *progress, config replication.Configuration) bool {
+	at := slices.Index(m.connected(config).Members, m.cfg.Self)
+	return at >= 0 && time.Since(p.since) >= time.Duration(at)*turn
+}
+
+// newMembersLost reports whether a majority of the old members is present, but no majority of the new ones.
+func newMembersLost(config replication.Configuration, present func(replication.NodeID) bool) bool {
+	old, now := replication.Configuration{Members: config.Old}, replication.Configuration{Members: config.Members}
+	return old.Majority(present) && !now.Majority(present)
+}
+
+func (r reports) answered(n replication.NodeID) bool {
+	_, ok := r[n]
+	return ok
+}
+
+// leased reports whether a replica has granted a lease that has not expired.
+func (r reports) leased() bool {
+	for _, report := range r {
+		if report.Status.Remaining > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// needTerm reports whether the stream has no writer, and a survivor of its recovery has promised no term since. The
+// other replicas treat that survivor as void, and do not let it catch up, until another term begins.
+func (r reports) needTerm(config replication.Configuration) bool {
+	for _, report := range r {
+		if report.Config < config.Recovered {
+			return !r.leased()
+		}
+	}
+	return false
+}

@@ -1,0 +1,325 @@
+package remote
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+)
+
+// Ask asks the node at an address for the number of its cluster, and for the nodes there that serve clients.
+type Ask func(ctx context.Context, addr string) (number uint64, nodes []state.Node, err error)
+
+// Config configures Clusters. All fields are required.
+type Config struct {
+	Catalog *catalog.Catalog
+	Meta    catalog.Meta
+	Ask     Ask
+	Logger  *slog.Logger
+}
+
+// Clusters is what one node knows of the other clusters. Any goroutine may call it.
+type Clusters struct {
+	cfg     Config
+	running context.Context // ends with Run
+	stop    context.CancelFunc
+	polling sync.WaitGroup
+
+	mu    sync.Mutex              // guards what follows
+	known map[string]*cluster     // by name
+	saved map[uint64][]state.Node // as on disk, by the number of the cluster
+}
+
+// New reads the nodes that were saved. The caller must call Run.
+func New(cfg Config) (*Clusters, error) {
+	cs := &Clusters{cfg: cfg, known: make(map[string]*cluster)}
+	text, ok, err := cfg.Meta.Meta(metaClusters)
+	if err == nil && ok {
+		err = json.Unmarshal(text, &cs.saved)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("read the nodes of other clusters: %w", err)
+	}
+	cs.running, cs.stop = context.WithCancel(context.Background())
+	return cs, nil
+}
+
+// Run polls the clusters of the catalog until ctx ends.
+func (cs *Clusters) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		changed := cs.cfg.Catalog.Watch()
+		cs.update()
+		select {
+		case <-changed:
+		case <-ctx.Done():
+		}
+	}
+	cs.mu.Lock() // an update that has not seen the end may still start a goroutine
+	cs.stop()
+	cs.mu.Unlock()
+	cs.polling.Wait()
+}
+
+// metaClusters is the record of the nodes of other clusters: JSON, by the number of the cluster. When this node starts,
+// none of them may be left at the addresses of the catalog.
+const metaClusters = "clusters"
+
+// save stores the nodes of a cluster, and forgets clusters that were dropped.
+func (cs *Clusters) save(number uint64, nodes []state.Node) {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if slices.Equal(cs.saved[number], nodes) {
+		return
+	}
+	s := cs.cfg.Catalog.Snapshot()
+	saved := map[uint64][]state.Node{number: nodes}
+	for _, c := range s.Clusters() {
+		if old := cs.saved[c.Number]; old != nil && c.Number != number {
+			saved[c.Number] = old
+		}
+	}
+	text, err := json.Marshal(saved)
+	if err == nil {
+		err = cs.cfg.Meta.SetMeta(metaClusters, text)
+	}
+	if err != nil {
+		cs.cfg.Logger.Warn("the nodes of another cluster could not be stored", "error", err)
+		return
+	}
+	cs.saved = saved
+}
+
+// cluster is what this node knows of another cluster. A goroutine keeps it up to date.
+type cluster struct {
+	stop context.CancelFunc // ends the goroutine
+	wake chan struct{}      // capacity 1: ask at once
+
+	mu     sync.Mutex // guards what follows
+	desc   state.Cluster
+	status Status
+	via    string        // the address that has answered last; "" if the last question failed
+	asked  chan struct{} // closed when the next question has an outcome
+}
+
+// Status is what this node knows of another cluster.
+type Status struct {
+	Number uint64       // of the cluster; 0 if no node has answered yet
+	Nodes  []state.Node // that serve clients, as one of them has told last; they stay when none answers
+	Asked  time.Time    // of the last question; zero if there was none
+	Err    error        // why no node has answered it
+}
+
+const (
+	// askEvery is how often another cluster is asked for its nodes, and askAgain how often while none answers.
+	askEvery = 10 * time.Second
+	askAgain = 2 * time.Second
+	// askTimeout is how long a node of another cluster may take to answer.
+	askTimeout = 2 * time.Second
+)
+
+// update starts and stops the goroutines that poll, so that they match the catalog.
+func (cs *Clusters) update() {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if cs.running.Err() != nil {
+		return
+	}
+	s := cs.cfg.Catalog.Snapshot()
+	for name, n := range cs.known {
+		if c, ok := s.Cluster(name); !ok || c.IsSelf() {
+			n.stop()
+			delete(cs.known, name)
+		}
+	}
+	for _, c := range s.Clusters() {
+		n := cs.known[c.Name]
+		switch {
+		case c.IsSelf():
+			continue
+		case n != nil:
+			n.change(c)
+			continue
+		}
+		ctx, stop := context.WithCancel(cs.running)
+		n = &cluster{desc: c, stop: stop, wake: make(chan struct{}, 1), asked: make(chan struct{})}
+		if nodes := cs.saved[c.Number]; nodes != nil {
+			n.status = Status{Number: c.Number, Nodes: nodes}
+		}
+		cs.known[c.Name] = n
+		cs.polling.Go(func() { cs.poll(ctx, n) })
+	}
+}
+
+// find returns a cluster of the catalog, also when that has it only just now; nil if there is none.
+func (cs *Clusters) find(name string) *cluster {
+	cs.mu.Lock()
+	n := cs.known[name]
+	cs.mu.Unlock()
+	if n != nil {
+		return n
+	}
+	cs.update()
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return cs.known[name]
+}
+
+// change sets the cluster's new addresses and number. What was known of another cluster is forgotten.
+func (n *cluster) change(to state.Cluster) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	another := n.status.Number != 0 && n.status.Number != to.Number
+	if another {
+		n.status, n.via = Status{}, ""
+	}
+	if another || !slices.Equal(n.desc.Addresses, to.Addresses) {
+		n.askSoon()
+	}
+	n.desc = to
+}
+
+func (n *cluster) askSoon() {
+	select {
+	case n.wake <- struct{}{}:
+	default:
+	}
+}
+
+// poll asks a cluster for its nodes from time to time, until ctx ends.
+func (cs *Clusters) poll(ctx context.Context, n *cluster) {
+	for {
+		pause := askEvery
+		if cs.askCluster(ctx, n) != nil {
+			pause = askAgain
+		}
+		select {
+		case <-time.After(pause):
+		case <-n.wake:
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// askCluster asks a cluster for its nodes. It returns an error if none answers.
+func (cs *Clusters) askCluster(ctx context.Context, n *cluster) error {
+	n.mu.Lock()
+	desc, via := n.desc, n.via
+	addresses := slices.Clone(desc.Addresses)
+	for _, node := range n.status.Nodes { // those of the statement may have been replaced
+		addresses = append(addresses, node.PeerAddr)
+	}
+	n.mu.Unlock()
+	var found answer
+	err := ErrNoAnswer
+	if via != "" {
+		found, err = cs.choose(desc.Number, cs.askAll(ctx, []string{via}))
+	}
+	if err != nil {
+		slices.Sort(addresses)
+		found, err = cs.choose(desc.Number, cs.askAll(ctx, slices.Compact(addresses)))
+	}
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	n.learn(desc, found, err)
+	if err == nil {
+		cs.save(found.number, found.nodes)
+	}
+	if err == nil && desc.Number == 0 {
+		to := desc
+		to.Number = found.number
+		// If that fails, the next answer brings it.
+		_, _ = cs.cfg.Catalog.Propose(ctx, "change", &state.ClusterChanged{Name: desc.Name, To: to, Found: true})
+	}
+	return err
+}
+
+// learn keeps the outcome of a question, unless the cluster has changed since.
+func (n *cluster) learn(asked state.Cluster, found answer, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	close(n.asked)
+	n.asked = make(chan struct{})
+	if n.desc.Number != asked.Number || !slices.Equal(n.desc.Addresses, asked.Addresses) {
+		n.askSoon()
+		return
+	}
+	n.status.Asked, n.status.Err, n.via = time.Now(), err, found.addr
+	if err == nil {
+		n.status.Number, n.status.Nodes = found.number, found.nodes
+	}
+}
+
+// Status returns what this node knows of another cluster. It does not wait.
+func (cs *Clusters) Status(name string) Status {
+	n := cs.find(name)
+	if n == nil {
+		return Status{}
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.status
+}
+
+// Reach returns the status of a cluster once it has nodes for clients. If none is known, it asks
+// for them, and waits for the outcome. It also waits until this node has caught up: while the node was down,
+// the name may have been given to another cluster.
+func (cs *Clusters) Reach(ctx context.Context, name string) Status {
+	if !cs.awaitCaughtUp(ctx) {
+		return Status{Err: &engine.Error{Op: "ask", Kind: engine.KindNoQuorum, Detail: "This node has started, and is still reading the catalog."}}
+	}
+	n := cs.find(name)
+	if n == nil {
+		return Status{Err: state.ErrNoCluster}
+	}
+	n.mu.Lock()
+	status, asked := n.status, n.asked
+	n.mu.Unlock()
+	if len(status.Nodes) > 0 {
+		return status
+	}
+	n.askSoon()
+	select {
+	case <-asked:
+	case <-ctx.Done():
+	}
+	return cs.Status(name)
+}
+
+// NodeFailed records that a node of a cluster has not served a client. Others are preferred until the next answer
+// lists it again. That node's cluster needs some seconds to notice that it hangs.
+func (cs *Clusters) NodeFailed(name string, node state.Node) {
+	n := cs.find(name)
+	if n == nil {
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if len(n.status.Nodes) <= 1 {
+		n.askSoon()
+		return
+	}
+	n.status.Nodes = slices.DeleteFunc(slices.Clone(n.status.Nodes), func(o state.Node) bool { return o == node })
+}
+
+// awaitCaughtUp reports whether the catalog has caught up before ctx ends.
+func (cs *Clusters) awaitCaughtUp(ctx context.Context) bool {
+	select {
+	case <-cs.cfg.Catalog.CaughtUp():
+	case <-ctx.Done():
+	}
+	select {
+	case <-cs.cfg.Catalog.CaughtUp():
+		return true
+	default:
+		return false
+	}
+}

@@ -1,0 +1,85 @@
+package retention
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// A consumer with Hold keeps the entries that it has not acknowledged from being trimmed for their age. Its position is
+// read from a majority of its log. If that fails, nothing is trimmed for its age.
+
+// holders has the consumers of a stream that have Hold, by their StartIDs.
+type holders map[uint64]state.Desc
+
+func holdersOf(s *state.Snapshot, stream replication.StreamID) holders {
+	found := make(holders)
+	for d := range s.ConsumersOf(stream) {
+		if d.Consumer.Hold {
+			found[d.Consumer.StartID] = d
+		}
+	}
+	return found
+}
+
+// among reports whether all of h are among others, and were not restarted since.
+func (h holders) among(others holders) bool {
+	for start := range h {
+		if _, ok := others[start]; !ok {
+			return false
+		}
+	}
+	return true
+}
+
+// firstHeld returns the first entry of d that one of its holders needs, or the first of its group, but at most limit.
+// It returns 0 if that is the first entry kept, or with an error. A consumer that is lost holds nothing, but see
+// state.Snapshot.NextNeeded.
+func (t *Trimmer) firstHeld(ctx context.Context, d state.Desc, h holders, limit replication.EntryID) (replication.EntryID, error) {
+	// This comes before the positions. Otherwise a consumer that advances meanwhile, and a trim up to there by another
+	// node, would make it look lost.
+	kept, _ := t.cfg.Engine.Known(d.ID)
+	needs, err := t.nextEntries(ctx, h, kept.First)
+	if err != nil {
+		return 0, err
+	}
+	first := slices.Min(append(slices.DeleteFunc(needs, func(id replication.EntryID) bool { return id < kept.First }), limit))
+	if first < limit {
+		first, err = t.cfg.Engine.FirstOfGroup(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, From: kept.First}, first)
+	}
+	if err != nil || first <= kept.First {
+		return 0, err
+	}
+	return first, nil
+}
+
+// nextEntries lists the entries that some consumers need, in no order. first is the first entry kept.
+func (t *Trimmer) nextEntries(ctx context.Context, h holders, first replication.EntryID) ([]replication.EntryID, error) {
+	next := make([]replication.EntryID, len(h))
+	reading, ctx := errgroup.WithContext(ctx)
+	reading.SetLimit(consumersAtOnce)
+	for i, start := range slices.Sorted(maps.Keys(h)) {
+		reading.Go(func() error {
+			ctx, cancel := context.WithTimeout(ctx, positionTimeout)
+			defer cancel()
+			p, err := t.cfg.Catalog.ProgressOf(ctx, h[start])
+			next[i] = t.cfg.Catalog.Snapshot().NextNeeded(p, first)
+			return err
+		})
+	}
+	return next, reading.Wait()
+}
+
+const (
+	// consumersAtOnce is how many consumers of a stream are asked at the same time.
+	consumersAtOnce = 16
+	// positionTimeout limits the read of one position.
+	positionTimeout = 5 * time.Second
+)

@@ -1,0 +1,95 @@
+package retention
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/timetable"
+	"github.com/walle-log/walle/replication"
+)
+
+// trimsAtOnce is how many streams a pass trims at the same time if it is late. A trim takes several round trips and a
+// sync, and on a busy node each of them waits behind the appends.
+const trimsAtOnce = 128
+
+// checkEvery makes a member trim a stream in one of so many passes, even if another member seems to do so.
+const checkEvery = 32
+
+// pass is a visit of all streams on this node that have a Retention.
+type pass struct {
+	number uint64
+	firsts map[replication.StreamID]replication.EntryID // where each stream began before the visit
+}
+
+// runPasses makes a pass at each interval until ctx ends. While the disk is low, passes follow each other sooner, and
+// take up to a tenth of the time.
+func (t *Trimmer) runPasses(ctx context.Context) {
+	var last pass
+	began := time.Now()
+	for earliest, next := began, began.Add(t.cfg.Every); ; {
+		select {
+		case now := <-time.After(t.pollPause()):
+			if now.Before(next) && (now.Before(earliest) || !t.diskLow()) {
+				continue
+			}
+		case <-ctx.Done():
+			return
+		}
+		began = time.Now()
+		last = t.nextPass(ctx, last)
+		earliest, next = began.Add(10*time.Since(began)), began.Add(t.cfg.Every)
+	}
+}
+
+// pollPause returns how long to wait before the clock and the disk are checked again.
+func (t *Trimmer) pollPause() time.Duration {
+	mean := t.cfg.Every / 64
+	return mean/2 + time.Duration(t.cfg.Random()%uint64(mean))
+}
+
+// diskLow reports whether the node will soon take no new entries.
+func (t *Trimmer) diskLow() bool {
+	space := t.cfg.Engine.SpaceHere()
+	return space.Free < 2*space.Reserve
+}
+
+// nextPass makes the pass after last. It takes the streams in the order of their ids, so that the files that
+// neighbors share on a disk become free as a whole.
+//
+// The other members would only repeat the work of the first live one. But its replica may be damaged, so they trim a
+// stream if nobody has since their last pass, and now and then in any case: the trims may be those of a client.
+func (t *Trimmer) nextPass(ctx context.Context, last pass) pass {
+	s, err := t.cfg.Catalog.Refresh(ctx)
+	if err != nil {
+		return last // a majority may answer the next time
+	}
+	var streams []replication.StreamID
+	for d := range s.Held(t.cfg.Self) {
+		if d.Retention != (state.Retention{}) {
+			streams = append(streams, d.ID)
+		}
+	}
+	this := pass{number: last.number + 1, firsts: make(map[replication.StreamID]replication.EntryID, len(streams))}
+	var mu sync.Mutex // guards this.firsts
+	timetable.Run(ctx, len(streams), t.cfg.Every*5/6, trimsAtOnce, func(i int) {
+		d, _ := s.StreamByID(streams[i])
+		known, _ := t.cfg.Engine.Known(d.ID)
+		mu.Lock()
+		this.firsts[d.ID] = known.First
+		mu.Unlock()
+		neglected, checked := known.First == last.firsts[d.ID], (this.number+uint64(i))%checkEvery == 0
+		if t.isFirstLive(d) || neglected || checked || t.diskLow() {
+			t.trimOrLog(ctx, d)
+		}
+	})
+	return this
+}
+
+// isFirstLive reports whether this node is the first live member of a stream.
+func (t *Trimmer) isFirstLive(d state.Desc) bool {
+	members := d.Config.Nodes()
+	return !slices.ContainsFunc(members[:slices.Index(members, t.cfg.Self)], t.cfg.Alive)
+}

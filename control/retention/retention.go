@@ -1,0 +1,93 @@
+package retention
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/timetable"
+	"github.com/walle-log/walle/replication"
+)
+
+// Config configures a Trimmer. All fields are required.
+type Config struct {
+	Catalog *catalog.Catalog
+	Engine  *engine.Engine
+	Self    replication.NodeID
+	Alive   func(replication.NodeID) bool // whether a node is this one or connected to it
+	Every   time.Duration                 // between two passes
+	Random  func() uint64
+	Logger  *slog.Logger
+}
+
+// Trimmer trims the streams on one node by their retention.
+type Trimmer struct{ cfg Config }
+
+// New returns a Trimmer that does nothing until Run.
+func New(cfg Config) *Trimmer { return &Trimmer{cfg} }
+
+// Run trims streams until ctx ends.
+func (t *Trimmer) Run(ctx context.Context) {
+	var running sync.WaitGroup
+	running.Go(func() { t.runPasses(ctx) })
+	running.Go(func() { t.trimLimited(ctx) })
+	running.Wait()
+}
+
+// trimLimited trims the streams that may keep less than before, without waiting for a pass, until ctx ends.
+func (t *Trimmer) trimLimited(ctx context.Context) {
+	for ctx.Err() == nil {
+		ids := t.cfg.Catalog.Limited.Take(ctx)
+		timetable.Run(ctx, len(ids), t.cfg.Every/16, trimsAtOnce, func(i int) {
+			if d, ok := t.cfg.Catalog.Snapshot().StreamByID(ids[i]); ok {
+				t.trimOrLog(ctx, d)
+			}
+		})
+	}
+}
+
+func (t *Trimmer) trimOrLog(ctx context.Context, d state.Desc) {
+	err := t.trimStream(ctx, d)
+	if err != nil && ctx.Err() == nil && engine.KindOf(err) != engine.KindTrimmed { // another member was faster
+		t.cfg.Logger.Info("old entries of a stream are not trimmed yet", "stream", d.Name, "reason", err)
+	}
+}
+
+// trimStream trims a stream by the Retention of d. The two limits are applied separately, since only the age waits
+// for consumers.
+func (t *Trimmer) trimStream(ctx context.Context, d state.Desc) error {
+	bySize := t.trimBy(ctx, d, state.Retention{Bytes: d.Retention.Bytes})
+	return errors.Join(bySize, t.trimBy(ctx, d, state.Retention{Age: d.Retention.Age}))
+}
+
+// trimBy trims a stream by one of the limits of d. A pass over all streams can take minutes, so d may be old. A trim
+// cannot be undone, so it checks the limits and the holders again after it has chosen the entries. It also checks that no
+// recovery has given their ids to other entries.
+func (t *Trimmer) trimBy(ctx context.Context, d state.Desc, limit state.Retention) error {
+	e := t.cfg.Engine
+	first, err := e.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Age: limit.Age, Bytes: limit.Bytes})
+	var asked holders
+	if first > 0 && limit.Age > 0 {
+		asked = holdersOf(t.cfg.Catalog.Snapshot(), d.ID)
+		first, err = t.firstHeld(ctx, d, asked, first)
+	}
+	if first == 0 {
+		return err
+	}
+	s, err := t.cfg.Catalog.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	now, ok := s.StreamByID(d.ID)
+	if !ok || now.Retention != d.Retention || now.IsRecovering() || now.Config.Recovered != d.Config.Recovered ||
+		limit.Age > 0 && !holdersOf(s, d.ID).among(asked) {
+		return nil // the next pass uses the new description
+	}
+	_, err = e.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: now.Config, First: first})
+	return err
+}

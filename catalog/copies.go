@@ -47,8 +47,8 @@ func (c *Copies) SetAside(ctx context.Context, s *state.Snapshot, streams []repl
 	return c.ask(ctx, nodes, copiesRequest{Streams: streams, Sizes: true})
 }
 
-// At asks nodes for their copies of some streams. Each node answers once it has acted on all changes in s, so the copies of
-// a stream that is Recovering in s are frozen.
+// At asks nodes for their copies of some streams. Each node answers once it has acted on all changes in s, so the
+// copies of a stream that is Recovering in s are frozen.
 func (c *Copies) At(ctx context.Context, s *state.Snapshot, nodes []replication.NodeID, streams []replication.StreamID) SetAside {
 	return c.ask(ctx, nodes, newCopiesRequest(s, streams...))
 }

@@ -21,7 +21,7 @@ type Consumer struct {
 	// Stream is the stream that is read. It is 0 until a slot is bound. Only a slot outlives its stream, unless a
 	// recovery of the catalog loses that.
 	Stream replication.StreamID
-	Hold   bool     // Retention.Age waits for it: see hold.go
+	Hold   bool     // Retention.Age waits for it: see control/retention
 	Plugin string   // the output plugin of a replication slot; "" for other consumers
 	Start  Position // where it was created, bound or restarted
 	// StartID rises with each Start. Acknowledgements that name an earlier one do not count.

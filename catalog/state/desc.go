@@ -16,7 +16,7 @@ type Desc struct {
 	MaxLease  time.Duration // the longest lease that a claim may have; 0: LeaseMax
 	CreatedAt time.Time
 	// FormerLease is the longest Lease that was replaced by a shorter one, or that of NoteLease. LeaseWait is true after a recovery,
-	// while claims have to wait. See embargo.go.
+	// while claims have to wait. See lease_wait.go.
 	FormerLease time.Duration
 	LeaseWait   bool
 	// Named is the version of the change that gave the stream its name; 0 if that was

@@ -10,7 +10,7 @@ import (
 )
 
 // Recovering is the first half of a recovery. The stream stands still: all nodes set their replicas aside, so that
-// these do not change while they are compared (gather.go). A StreamResumed ends it.
+// these do not change while they are compared (control/recovery). A StreamResumed ends it.
 type Recovering struct {
 	Since replication.EntryID  // the version of the catalog at which it began; 0: there is none
 	Nodes []replication.NodeID // whose copies count

@@ -47,7 +47,7 @@ func (r *Recoverer) Run(ctx context.Context) {
 	running.Wait()
 }
 
-// resumeStreams ends the phase Recovering of streams until ctx ends. After a recovery of the catalog, it first unsearched
+// resumeStreams ends the phase Recovering of streams until ctx ends. After a recovery of the catalog, it first searches
 // this node's disk.
 func (r *Recoverer) resumeStreams(ctx context.Context) {
 	select {

@@ -5,12 +5,11 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -22,17 +21,17 @@ type Config struct {
 	Meta   Meta
 	Peers  Peers
 	// Self is this node, as it is announced to the others. Its Newest is VersionNewest by default.
-	Self Node
+	Self state.Node
 	// Founders are the nodes that formed the cluster. All nodes have the same list, and it
 	// never changes, except for the addresses.
-	Founders []Node
+	Founders []state.Node
 	Random   func() uint64
 	// Others lists the nodes that Peers can reach. A new node's catalog has only the founders,
 	// which may all have left. nil means the nodes of the catalog.
 	Others func() []replication.NodeID
 	// Met is called with the nodes of the cluster as another node knows them, while this node
 	// cannot read the system stream: it may be on nodes that this one has never met. May be nil.
-	Met func([]Node)
+	Met func([]state.Node)
 	// OnFatal is called, at most once, when the catalog cannot follow the system stream
 	// any more. A *RefusedError says that the node does not belong to the cluster.
 	OnFatal func(error)
@@ -55,18 +54,10 @@ type Config struct {
 	KeepBytes int
 	// Alive reports whether a node is connected to this one; nil: all are.
 	Alive func(replication.NodeID) bool
-	// Links returns a channel that is closed when Alive may have changed; nil: never.
-	Links func() <-chan struct{}
 	// RepairAfter is how long a node may be absent before its replicas are replaced; 0: for ever.
 	RepairAfter time.Duration
-	// RetainEvery is how often streams are trimmed by their Retention; 0 is 3 minutes.
-	// While the disk has little space, it is up to 64 times as often.
-	RetainEvery time.Duration
 	// Number is that of this cluster, which no other has.
 	Number uint64
-	// Ask asks the node at an address, which may be of another cluster, for the number of its cluster
-	// and for the nodes there that serve clients. nil: other clusters cannot be reached.
-	Ask func(ctx context.Context, addr string) (number uint64, nodes []Node, err error)
 }
 
 // Meta keeps small records on the node's disk.
@@ -93,7 +84,7 @@ func (c *Config) complete() error {
 	fatal, once := c.OnFatal, new(sync.Once)
 	c.OnFatal = func(err error) { once.Do(func() { fatal(err) }) }
 	if c.Met == nil {
-		c.Met = func([]Node) {}
+		c.Met = func([]state.Node) {}
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -119,33 +110,28 @@ func (c *Config) complete() error {
 	if c.Alive == nil {
 		c.Alive = func(replication.NodeID) bool { return true }
 	}
-	if c.Links == nil {
-		c.Links = func() <-chan struct{} { return nil }
-	}
-	if c.Ask == nil {
-		c.Ask = func(context.Context, string) (uint64, []Node, error) {
-			return 0, nil, errors.New("this node does not ask other clusters")
-		}
-	}
-	if c.RetainEvery == 0 {
-		c.RetainEvery = 3 * time.Minute
-	}
-	c.Self.Newest = cmp.Or(c.Self.Newest, VersionNewest)
+	c.Self.Newest = cmp.Or(c.Self.Newest, state.VersionNewest)
 	return nil
 }
 
 // Catalog is one node's copy of the catalog, and the means to change it. Any goroutine may
 // call it.
 type Catalog struct {
+	// Changed has the streams whose members may have changed, for package control/mover.
+	Changed *Queue
+	// Limited has the streams that may keep fewer entries than before, for package control/retention.
+	Limited    *Queue
+	Presence   *Presence
+	Copies     *Copies
+	LeaseWaits LeaseWaits
+	Undone     *Undone
+
 	cfg     Config
 	system  replication.Configuration // configuration of the system stream
 	current atomic.Pointer[current]
 
 	writer  writer
 	waiting waiting
-	abroad  neighbours
-	mover   mover
-	planner *planner
 	saver   *saver
 
 	closing   context.Context // ends at Close
@@ -158,30 +144,14 @@ type Catalog struct {
 	saves     chan struct{}        // capacity 1: signals that the catalog was saved
 
 	heardSystem atomic.Pointer[systemAnswer] // the newest that findSystem has got, or that was committed here at the start
-	undone      atomic.Pointer[Snapshot]     // this node's catalog before a recovery undid changes in it, until search has used it
-
-	embargoes embargoes
-	limited   limited
 
 	rightsQueue rightsQueue
 }
 
 // current is a snapshot with a channel that is closed when a newer one replaces it.
 type current struct {
-	snapshot *Snapshot
+	snapshot *state.Snapshot
 	replaced chan struct{}
-}
-
-// SystemConfiguration returns the configuration of the system stream of a cluster with
-// these founders.
-func SystemConfiguration(founders []Node) replication.Configuration {
-	byName := slices.SortedFunc(slices.Values(founders), func(a, b Node) int { return strings.Compare(a.Name, b.Name) })
-	c := replication.Configuration{Number: 1}
-	for _, n := range byName[:min(len(byName), systemReplicasDefault)] {
-		c.Members = append(c.Members, n.ID)
-	}
-	slices.Sort(c.Members)
-	return c
 }
 
 // Open loads the catalog that this node saved last, and follows the system stream from
@@ -193,33 +163,30 @@ func Open(cfg Config) (*Catalog, error) {
 	c := &Catalog{
 		cfg: cfg, writer: writer{claiming: make(chan struct{}, 1)},
 		announced: make(chan struct{}), caughtUp: make(chan struct{}), saves: make(chan struct{}, 1),
-		limited:     limited{some: make(chan struct{}, 1), streams: make(map[replication.StreamID]bool)},
+		Changed: newQueue(), Limited: newQueue(),
 		rightsQueue: rightsQueue{running: make(chan struct{}, 1)},
-		embargoes:   embargoes{begun: make(chan struct{}, 1), ends: make(map[embargo]time.Time)},
+		LeaseWaits:  LeaseWaits{begun: make(chan struct{}, 1), ends: make(map[state.RecoveryID]time.Time)},
 	}
 	f, err := c.load()
 	if err != nil {
 		return nil, err
 	}
-	if err := c.loadUndone(); err != nil {
+	c.Undone, err = loadUndone(cfg.Meta, cfg.Founders)
+	if err != nil {
 		return nil, err
 	}
-	c.planner, c.saver = newPlanner(c), newSaver(c)
-	c.mover = mover{catalog: c, wake: make(chan struct{}, 1), moves: make(map[replication.StreamID]*move), steered: make(map[replication.StreamID]*steered)}
-	c.abroad.catalog, c.abroad.known = c, make(map[string]*neighbour)
-	if err := c.abroad.restore(); err != nil {
-		return nil, err
-	}
+	c.Presence = &Presence{cfg: &c.cfg, small: time.Now(), absent: make(map[replication.NodeID]time.Time)}
+	c.Copies, c.saver = &Copies{c}, newSaver(c)
 	c.closing, c.stop = context.WithCancel(context.Background())
 	lost, err := lossAt(cfg.Meta)
 	if err != nil {
 		return nil, err
 	}
-	c.system = f.now.system
+	c.system = f.Now().System()
 	if lost.System > c.system.Number {
 		c.system = lost.alone(cfg.Self.ID)
-	} else if f.now.recovery.voids(cfg.Self.ID) { // otherwise the node would read the changes that the recovery has undone
-		if err := c.cfg.Engine.Void(replication.SystemStream, f.now.system.Recovered); err != nil {
+	} else if f.Now().SystemDesc().Recovery.Voids(cfg.Self.ID) { // otherwise the node would read the changes that the recovery has undone
+		if err := c.cfg.Engine.Void(replication.SystemStream, f.Now().System().Recovered); err != nil {
 			return nil, err
 		}
 	}
@@ -228,7 +195,7 @@ func Open(cfg Config) (*Catalog, error) {
 			return nil, err
 		}
 	}
-	if err := c.cfg.Engine.SetSources(replication.SystemStream, f.now.Sources(f.now.systemDesc())); err != nil {
+	if err := c.cfg.Engine.SetSources(replication.SystemStream, f.Now().Sources(f.Now().SystemDesc())); err != nil {
 		return nil, err
 	}
 	if c.system.Has(c.cfg.Self.ID) {
@@ -239,20 +206,13 @@ func Open(cfg Config) (*Catalog, error) {
 	committed, recalled := c.recall(f)
 	c.rememberSystem(systemOf(committed))
 	c.current.Store(&current{snapshot: recalled, replaced: make(chan struct{})})
-	c.saved.Store(uint64(f.now.version))
+	c.saved.Store(uint64(f.Now().Version()))
 	c.running.Go(func() { (&updater{catalog: c, fold: f, lost: lost}).run(c.closing) })
 	c.running.Go(func() { c.saver.run(c.closing) })
 	c.running.Go(func() { c.keepFresh(c.closing) })
-	c.running.Go(func() { c.announce(c.closing) })
-	c.running.Go(func() { c.mover.run(c.closing) })
-	c.running.Go(func() { c.planner.run(c.closing) })
-	c.running.Go(func() { c.retain(c.closing) })
-	c.running.Go(func() { c.retainLimited(c.closing) })
-	c.running.Go(func() { c.gather(c.closing) })
-	c.running.Go(c.abroad.run)
+	c.running.Go(func() { (&announcer{c}).run(c.closing) })
 	c.cfg.Engine.OnUnknown(func(ctx context.Context) { _, _ = c.Refresh(ctx) }) // if it fails, the read reports its own error
-	c.running.Go(func() { c.liftEmbargoes(c.closing) })
-	c.running.Go(func() { c.trim(c.closing) })
+	c.running.Go(func() { (&systemTrimmer{c}).run(c.closing) })
 	return c, nil
 }
 
@@ -271,10 +231,10 @@ func (c *Catalog) Close() error {
 func (c *Catalog) CaughtUp() <-chan struct{} { return c.caughtUp }
 
 // Snapshot returns the catalog as this node knows it now.
-func (c *Catalog) Snapshot() *Snapshot { return c.current.Load().snapshot }
+func (c *Catalog) Snapshot() *state.Snapshot { return c.current.Load().snapshot }
 
 // show makes s the current snapshot.
-func (c *Catalog) show(s *Snapshot) {
+func (c *Catalog) show(s *state.Snapshot) {
 	old := c.current.Swap(&current{snapshot: s, replaced: make(chan struct{})})
 	close(old.replaced)
 }

@@ -2,30 +2,25 @@ package catalog
 
 import (
 	"context"
-	"fmt"
-	"iter"
-	"slices"
-	"strings"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
-	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/replication"
 )
 
 // MoveStream starts to change the members of a stream, and returns once the change is decided. The
-// replicas are then copied in the background (mover.go). If the stream has these members already,
+// replicas are then copied in the background (package control/mover). If the stream has these members already,
 // nothing changes, and Config.Old of the result is nil.
-func (c *Catalog) MoveStream(ctx context.Context, name string, to Placement) (Desc, error) {
+func (c *Catalog) MoveStream(ctx context.Context, name string, to state.Placement) (state.Desc, error) {
 	return c.AlterStream(ctx, AlterRequest{Name: name, Place: &to})
 }
 
 // alterPlace carries out an AlterRequest with a Place. ch has the other changes of the stream.
-func (c *Catalog) alterPlace(ctx context.Context, name Ref, ch *streamAltered, to Placement, guard Guard) (Desc, error) {
-	if err := c.requires(ctx, VersionPlacement, "A change of the members"); err != nil {
-		return Desc{}, name.Named(err)
+func (c *Catalog) alterPlace(ctx context.Context, name state.Ref, ch *state.StreamAltered, to state.Placement, guard Guard) (state.Desc, error) {
+	if err := c.requires(ctx, state.VersionPlacement, "A change of the members"); err != nil {
+		return state.Desc{}, name.Named(err)
 	}
-	others := *ch != (streamAltered{Named: ch.Named})
-	return c.changeMembers(ctx, name, func(d Desc) (change, error) {
+	others := *ch != (state.StreamAltered{Named: ch.Named})
+	return c.changeMembers(ctx, name, func(d state.Desc) (state.Change, error) {
 		if err := guard.check(d); err != nil {
 			return nil, err
 		}
@@ -33,7 +28,7 @@ func (c *Catalog) alterPlace(ctx context.Context, name Ref, ch *streamAltered, t
 		if err != nil {
 			return nil, err
 		}
-		place, changes := placeChange(d, next, to)
+		place, changes := state.PlaceChange(d, next, to)
 		if !changes && !others {
 			return nil, nil
 		}
@@ -42,165 +37,48 @@ func (c *Catalog) alterPlace(ctx context.Context, name Ref, ch *streamAltered, t
 	})
 }
 
-// placeChange returns the change from d to next, which a statement has asked for with to, and whether it changes anything.
-// Unless the statement gives the number of replicas, a stream that has too few still gets more when there are nodes.
-func placeChange(d, next Desc, to Placement) (p *placeAltered, changes bool) {
-	p = &placeAltered{From: d.Config.Number, Pinned: next.Pinned, Regions: next.Regions}
-	if next.Config.Number != d.Config.Number {
-		p.Members = next.Config.Members
-	}
-	switch {
-	case to.Reset:
-		p.Replicas = replicasDefault
-	case to.Members == nil && to.Replicas == 0:
-		p.Replicas = d.Recovery.Replicas
-	}
-	p.Replicas = max(p.Replicas, len(next.Config.Members))
-	resizes := p.Replicas != max(len(d.Config.Members), d.Recovery.Replicas)
-	return p, resizes || p.Members != nil || next.Pinned != d.Pinned || !slices.Equal(next.Regions, d.Regions)
-}
-
 // CancelMove takes back a change of a stream's members that has not ended, or that waits for another try.
-func (c *Catalog) CancelMove(ctx context.Context, name string, guard Guard) (Desc, error) {
-	return c.CancelMoveOf(ctx, Ref{Name: name}, guard)
+func (c *Catalog) CancelMove(ctx context.Context, name string, guard Guard) (state.Desc, error) {
+	return c.CancelMoveOf(ctx, state.Ref{Name: name}, guard)
 }
 
 // CancelMoveOf is CancelMove for a stream or a consumer.
-func (c *Catalog) CancelMoveOf(ctx context.Context, name Ref, guard Guard) (Desc, error) {
-	return c.changeMembers(ctx, name, func(d Desc) (change, error) {
+func (c *Catalog) CancelMoveOf(ctx context.Context, name state.Ref, guard Guard) (state.Desc, error) {
+	return c.changeMembers(ctx, name, func(d state.Desc) (state.Change, error) {
 		if err := guard.check(d); err != nil {
 			return nil, err
 		}
 		back, err := c.Snapshot().MovedBack(d)
-		return back.step(name.Name), err
+		return back.Step(name.Name), err
 	})
 }
 
 // changeMembers proposes what of returns for a stream; nil changes nothing.
-func (c *Catalog) changeMembers(ctx context.Context, name Ref, of func(Desc) (change, error)) (Desc, error) {
+func (c *Catalog) changeMembers(ctx context.Context, name state.Ref, of func(state.Desc) (state.Change, error)) (state.Desc, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	d, ok, err := c.FindFresh(ctx, name)
 	if err == nil && !ok {
-		err = name.errorOf("alter", engine.KindNoStream)
+		err = name.ErrorOf("alter", engine.KindNoStream)
 	}
 	if err != nil {
-		return Desc{}, name.Named(err)
+		return state.Desc{}, name.Named(err)
 	}
 	ch, err := of(d)
 	if err != nil || ch == nil {
 		return d, name.Named(err)
 	}
-	out, err := c.propose(ctx, "alter", ch)
-	return out.desc, name.Named(err)
+	out, err := c.Propose(ctx, "alter", ch)
+	return out.Desc, name.Named(err)
 }
 
 // Moved returns d as it is while its members change as a statement asks for, or with its present members
 // if they are right already.
-func (c *Catalog) Moved(d Desc, to Placement) (Desc, error) {
-	return c.Snapshot().moved(d, to, c.planner.view())
-}
-
-func (s *Snapshot) moved(d Desc, to Placement, v view) (Desc, error) {
-	if d.Config.Old != nil {
-		return d, &engine.Error{Op: "alter", Kind: engine.KindMoving, Name: d.Name, Consumer: d.Consumer != nil,
-			Detail: fmt.Sprintf("They change from %s to %s.", s.names(d.Config.Old), s.names(d.Config.Members))}
-	}
-	next := d
-	if to.Regions != nil {
-		next.Regions = *to.Regions
-	}
-	members, err := s.place(next, to, v)
-	if err != nil {
-		return d, err
-	}
-	next.Pinned = to.Members != nil
-	// A change to the same members replaces a Request, and ends a Handover that waits for more members.
-	waits := d.Recovery.Replicas > 0 && (d.Recovery.Survivors != nil || d.Handover.Open)
-	settles := d.Request.Reverted || waits && (to.Replicas > 0 || to.Members != nil)
-	if slices.Equal(members, d.Config.Members) && !settles {
-		return next, nil
-	}
-	return next.with(members, d.Config.Members), nil
-}
-
-// MovedBack returns d with the members that it had before the change under way.
-func (s *Snapshot) MovedBack(d Desc) (Desc, error) {
-	if d.Config.Old == nil && d.Request.Reverted {
-		return d.with(d.Config.Members, nil), nil
-	}
-	if d.Config.Old == nil {
-		return d, &engine.Error{Op: "alter", Kind: engine.KindNotMoving, Name: d.Name, Consumer: d.Consumer != nil,
-			Detail: fmt.Sprintf("They are %s.", s.names(d.Config.Members))}
-	}
-	return d.with(d.Config.Old, nil), nil
-}
-
-// with returns d with the next configuration.
-func (d Desc) with(members, old []replication.NodeID) Desc {
-	d.Config = replication.Configuration{Number: d.Config.Number + 1, Members: members, Old: old, Recovered: d.Config.Recovered}
-	return d
-}
-
-// step returns the change that leads to d's configuration. named is as in streamMoved.
-func (d Desc) step(named string) *streamMoved {
-	return &streamMoved{ID: d.ID, Named: named, From: d.Config.Number - 1, Members: d.Config.Members, Old: d.Config.Old, Pinned: d.Pinned}
-}
-
-// names lists nodes for a message.
-func (s *Snapshot) names(nodes []replication.NodeID) string {
-	var names []string
-	for _, id := range nodes {
-		n, _ := s.NodeByID(id) // the fold keeps the members of every stream
-		names = append(names, quote.Line(n.Name))
-	}
-	slices.Sort(names)
-	return strings.Join(names, ", ")
-}
-
-// waiting yields the streams with a member that has to leave its node, and that do not move yet.
-// Each is returned as it will be while it moves. Config.Old is nil if there is no other node for a
-// replica. The system stream comes first.
-func (s *Snapshot) waiting(v view) iter.Seq[Desc] {
-	return func(yield func(Desc) bool) {
-		t := s.topology(v)
-		if d := s.systemDesc(); d.Config.Old == nil && t.leaves(&d) {
-			d, _ = s.placeSystem(t)
-			if !yield(d) {
-				return
-			}
-		}
-		for _, d := range s.leaving(t, placed{}) {
-			next, ok := t.replaced(d)
-			if ok {
-				t.expect(d, next.Config.Members)
-			}
-			if !yield(next) {
-				return
-			}
-		}
-	}
+func (c *Catalog) Moved(d state.Desc, to state.Placement) (state.Desc, error) {
+	return c.Snapshot().Moved(d, to, c.Presence.View())
 }
 
 // Waiting lists the streams of s that do not move yet, but have a member on a node that is drained, dropped or absent
 // for long, or too few members. Each is returned as it will be while it moves. Config.Old is nil if there is
 // no other node for a replica.
-func (c *Catalog) Waiting(s *Snapshot) []Desc {
-	v := c.planner.view()
-	return slices.AppendSeq(slices.Collect(s.waiting(v)), s.lacking(v))
-}
-
-// Leaving lists the streams that have to leave a node if it is drained or dropped, like
-// Catalog.Waiting.
-func (s *Snapshot) Leaving(id replication.NodeID) []Desc {
-	without := *s
-	without.nodes = slices.Clone(s.nodes)
-	without.nodes[s.nodeIndex(id)].state = NodeDraining
-	var list []Desc
-	for d := range without.waiting(view{}) {
-		if d.Config.Has(id) {
-			list = append(list, d)
-		}
-	}
-	return list
-}
+func (c *Catalog) Waiting(s *state.Snapshot) []state.Desc { return s.Waiting(c.Presence.View()) }

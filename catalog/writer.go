@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
@@ -29,6 +30,9 @@ type way struct {
 	// cannot.
 	relayed bool
 }
+
+// IsWriter reports whether this node writes the system stream.
+func (c *Catalog) IsWriter() bool { return c.writer.held() != nil }
 
 // held returns this node's claim; nil if there is none, or if it has ended.
 func (w *writer) held() *engine.Claim {
@@ -80,16 +84,16 @@ func (w *writer) release() error {
 	return nil
 }
 
-// propose makes a change. It returns the outcome once this node's snapshot shows the
+// Propose makes a change. It returns the outcome once this node's snapshot shows the
 // change. It tries again until the outcome is known or ctx ends. If the request is
 // appended twice by that, it counts once.
-func (c *Catalog) propose(ctx context.Context, op string, ch change) (outcome, error) {
-	req := requestID(c.cfg.Random())
-	return c.request(ctx, op, req, encodeChange(c.Snapshot().ClusterVersion(), req, ch))
+func (c *Catalog) Propose(ctx context.Context, op string, ch state.Change) (state.Outcome, error) {
+	req := state.RequestID(c.cfg.Random())
+	return c.request(ctx, op, req, state.EncodeChange(c.Snapshot().ClusterVersion(), req, ch))
 }
 
-// request makes the change that body has. See propose.
-func (c *Catalog) request(ctx context.Context, op string, req requestID, body []byte) (outcome, error) {
+// request makes the change that body has. See Propose.
+func (c *Catalog) request(ctx context.Context, op string, req state.RequestID, body []byte) (state.Outcome, error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	waiter, undecided := c.waiting.add(ctx, req)
@@ -104,14 +108,14 @@ func (c *Catalog) request(ctx context.Context, op string, req requestID, body []
 		attempt.failed(err)
 		if engine.KindOf(err) == engine.KindDiskFull && !attempt.unknown {
 			c.waiting.remove(req)
-			return outcome{}, err
+			return state.Outcome{}, err
 		}
 		attempt.delay.Wait(undecided)
 	}
 	if c.waiting.remove(req) {
-		return waiter.out, waiter.out.err
+		return waiter.out, waiter.out.Err
 	}
-	return outcome{}, c.gaveUp(ctx, op, attempt)
+	return state.Outcome{}, c.gaveUp(ctx, op, attempt)
 }
 
 // awaitFolded waits until the fold has applied an entry that is committed, which ends

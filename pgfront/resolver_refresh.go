@@ -7,7 +7,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
@@ -15,7 +15,7 @@ import (
 
 // newerCatalog returns a fresh catalog if a statement was planned with an old one, and that may be why it failed, or it
 // needs fresh columns or names. Otherwise, or if this node finds no newer one, it returns nil.
-func (r *resolver) newerCatalog(failure error) *catalog.Snapshot {
+func (r *resolver) newerCatalog(failure error) *state.Snapshot {
 	suspect := pgerror.HasCode(failure, pgerrcode.UndefinedColumn, pgerrcode.SyntaxError) &&
 		!r.session.settings.ReadsLocal() && slices.ContainsFunc(r.used, func(d dependency) bool { return d.schema != nil })
 	patience := listPatience
@@ -34,7 +34,7 @@ func (r *resolver) newerCatalog(failure error) *catalog.Snapshot {
 }
 
 // tryRefresh returns a fresh catalog, or what this node knows if it gets none in time.
-func (r *resolver) tryRefresh(patience time.Duration) *catalog.Snapshot {
+func (r *resolver) tryRefresh(patience time.Duration) *state.Snapshot {
 	ctx, cancel := context.WithTimeout(r.session.life.running(), patience)
 	defer cancel()
 	if fresh, err := r.session.server.cfg.Catalog.Refresh(ctx); err == nil {
@@ -76,7 +76,7 @@ func (s *Server) caughtUp() bool {
 const lookupPatience = 5 * time.Second
 
 // freshCatalog is the catalog with all that happened before the call.
-func (s *Server) freshCatalog(ctx context.Context) (*catalog.Snapshot, error) {
+func (s *Server) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
 	bounded, cancel := context.WithTimeout(ctx, lookupPatience)
 	defer cancel()
 	fresh, err := s.cfg.Catalog.Refresh(bounded)

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
@@ -158,7 +158,7 @@ func (d *diagnosis) availability() {
 		}
 		d.add(Finding{Status: Down, Problem: NoMajority, Reason: reason, NextStep: recovery}.about(unavailable))
 	case d.copies.recovering.all > 0:
-		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: catalog.HintGathering,
+		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: state.HintRecovering,
 			Reason: "Appends fail for " + unavailable.String() + ", and a recovery has not finished."}.about(unavailable))
 	case unavailable.all > 0:
 		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: recovery,
@@ -177,7 +177,7 @@ func (d *diagnosis) placement() {
 		}.about(g))
 	}
 	var moving group
-	for _, desc := range slices.Concat(d.snapshot.Moving(), d.snapshot.Filling()) {
+	for _, desc := range slices.Concat(d.snapshot.Moving(), d.snapshot.Backfilling()) {
 		moving.add(&desc, 0, d.viewer)
 	}
 	if moving.all > 0 {

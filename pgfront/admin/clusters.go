@@ -9,7 +9,8 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -42,9 +43,9 @@ func CreateCluster(ctx context.Context, s Session, stmt *CreateClusterStmt) erro
 	}
 	to, connect, err := readCluster(stmt, stmt.Cluster, stmt.Options)
 	if err == nil {
-		err = s.Cluster().Catalog.CreateCluster(ctx, to, connect)
+		err = s.Cluster().Remote.Create(ctx, to, connect)
 	}
-	if errors.Is(err, catalog.ErrClusterExists) && stmt.IfNotExists {
+	if errors.Is(err, state.ErrClusterExists) && stmt.IfNotExists {
 		noticeSkipped(s, "cluster \"%s\" already exists, skipping", stmt.Cluster)
 		err = nil
 	}
@@ -89,7 +90,7 @@ func AlterCluster(ctx context.Context, s Session, stmt *AlterClusterStmt) error 
 	}
 	to, connect, err := readCluster(stmt, stmt.Cluster, stmt.Action.(sql.SetOptions).Options)
 	if err == nil {
-		err = s.Cluster().Catalog.ReaddressCluster(ctx, to, connect)
+		err = s.Cluster().Remote.Readdress(ctx, to, connect)
 	}
 	return clusterError(stmt.Cluster, unlessAbsent(s, stmt.Cluster, stmt.IfExists, err))
 }
@@ -101,11 +102,11 @@ func renameCluster(ctx context.Context, s Session, stmt *AlterClusterStmt, to st
 	}
 	var err error
 	if stmt.Cluster == s.Cluster().Database {
-		err = s.Cluster().Catalog.NameSelf(ctx, to)
+		err = s.Cluster().Remote.NameSelf(ctx, to)
 	} else {
-		err = s.Cluster().Catalog.RenameCluster(ctx, stmt.Cluster, to)
+		err = s.Cluster().Remote.Rename(ctx, stmt.Cluster, to)
 	}
-	if errors.Is(err, catalog.ErrClusterExists) {
+	if errors.Is(err, state.ErrClusterExists) {
 		return clusterError(to, err)
 	}
 	return clusterError(stmt.Cluster, unlessAbsent(s, stmt.Cluster, stmt.IfExists, err))
@@ -130,13 +131,13 @@ func DropCluster(ctx context.Context, s Session, stmt *DropClusterStmt) error {
 	if err := checkClusterName(s, stmt.Cluster); err != nil {
 		return err
 	}
-	err := s.Cluster().Catalog.DropCluster(ctx, stmt.Cluster)
+	err := s.Cluster().Remote.Drop(ctx, stmt.Cluster)
 	return clusterError(stmt.Cluster, unlessAbsent(s, stmt.Cluster, stmt.IfExists, err))
 }
 
 // unlessAbsent turns the error about a cluster that does not exist into a notice if the statement says IF EXISTS.
 func unlessAbsent(s Session, name string, ifExists bool, err error) error {
-	if !ifExists || !errors.Is(err, catalog.ErrNoCluster) {
+	if !ifExists || !errors.Is(err, state.ErrNoCluster) {
 		return err
 	}
 	noticeSkipped(s, "cluster \"%s\" does not exist, skipping", name)
@@ -161,7 +162,7 @@ func checkClusterName(s Session, name string) error {
 }
 
 // readCluster reads the options of CREATE and ALTER CLUSTER.
-func readCluster(stmt sql.Statement, name string, options []sql.Option) (to catalog.Cluster, connect bool, err error) {
+func readCluster(stmt sql.Statement, name string, options []sql.Option) (to state.Cluster, connect bool, err error) {
 	to.Name, connect = name, true
 	for _, opt := range options {
 		switch {
@@ -184,11 +185,11 @@ func readCluster(stmt sql.Statement, name string, options []sql.Option) (to cata
 func clusterError(name string, err error) error {
 	var failed *engine.Error
 	switch {
-	case errors.Is(err, catalog.ErrNoCluster):
+	case errors.Is(err, state.ErrNoCluster):
 		return pgerror.Newf(pgerrcode.InvalidCatalogName, "cluster \"%s\" does not exist", name)
-	case errors.Is(err, catalog.ErrClusterExists):
+	case errors.Is(err, state.ErrClusterExists):
 		return pgerror.Newf(pgerrcode.DuplicateDatabase, "cluster \"%s\" already exists", name)
-	case errors.Is(err, catalog.ErrNoAnswer) && errors.As(err, &failed):
+	case errors.Is(err, remote.ErrNoAnswer) && errors.As(err, &failed):
 		return &pgerror.Error{
 			Code:    pgerrcode.SQLClientUnableToEstablishSQLConnection,
 			Message: fmt.Sprintf("no node of cluster \"%s\" answers", name),

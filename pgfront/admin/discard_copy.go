@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
@@ -14,20 +14,20 @@ import (
 
 // discardCopy deletes the newest copy of a stream that is set aside on a node.
 func discardCopy(ctx context.Context, s Session, stmt *AlterNodeStmt) error {
-	snapshot, n, err := s.Cluster().Catalog.FindNode(ctx, stmt.Node, catalog.NodeActive)
+	snapshot, n, err := s.Cluster().Catalog.FindNode(ctx, stmt.Node, state.NodeActive)
 	var id replication.StreamID
 	if err == nil {
 		id, err = keptID(snapshot, stmt.Discard)
 	}
 	if err == nil {
-		err = s.Cluster().Catalog.DiscardCopy(ctx, snapshot, n, id)
+		err = s.Cluster().Catalog.Copies.Discard(ctx, snapshot, n, id)
 	}
 	return err
 }
 
 // explainDiscard adds to top the copy that would be deleted.
 func explainDiscard(
-	ctx context.Context, v *cluster.View, top *query.ExplainNode, snapshot *catalog.Snapshot, n catalog.Node, stream string,
+	ctx context.Context, v *cluster.View, top *query.ExplainNode, snapshot *state.Snapshot, n state.Node, stream string,
 ) error {
 	id, err := keptID(snapshot, stream)
 	if err != nil {
@@ -35,7 +35,7 @@ func explainDiscard(
 	}
 	detail(top, "Safe", "no")
 	detail(top, "Reason", "A copy that is set aside may have entries that no member has.")
-	if copies := v.Catalog.Kept(ctx, snapshot, []replication.StreamID{id})[n.ID][id]; len(copies) > 0 {
+	if copies := v.Catalog.Copies.SetAside(ctx, snapshot, []replication.StreamID{id})[n.ID][id]; len(copies) > 0 {
 		c := slices.MaxFunc(copies, engine.Copy.Compare)
 		child := &query.ExplainNode{Type: "Copy", Relation: stream}
 		detail(child, "First Entry", fmt.Sprint(c.First))
@@ -47,8 +47,8 @@ func explainDiscard(
 }
 
 // keptID finds a stream by the name that walle.replicas shows.
-func keptID(snapshot *catalog.Snapshot, name string) (replication.StreamID, error) {
-	id, ok := snapshot.KeptID(name)
+func keptID(snapshot *state.Snapshot, name string) (replication.StreamID, error) {
+	id, ok := snapshot.FindAny(name)
 	if !ok {
 		return 0, &engine.Error{Op: "alter", Kind: engine.KindNoStream, Name: name}
 	}

@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/scrub"
 	"github.com/walle-log/walle/engine/status"
@@ -20,7 +20,7 @@ import (
 func (w *schema) listAside(ctx context.Context, l listing) (rows [][]query.Value, frozen map[replicaKey]bool) {
 	var ids []replication.StreamID
 	for _, name := range l.names {
-		if id, ok := l.snapshot.KeptID(name.Str()); ok && !slices.Contains(ids, id) {
+		if id, ok := l.snapshot.FindAny(name.Str()); ok && !slices.Contains(ids, id) {
 			ids = append(ids, id)
 		}
 	}
@@ -28,12 +28,12 @@ func (w *schema) listAside(ctx context.Context, l listing) (rows [][]query.Value
 		return nil, nil
 	}
 	frozen = make(map[replicaKey]bool)
-	for n, streams := range w.cluster.Catalog.Kept(ctx, l.snapshot, ids) {
+	for n, streams := range w.cluster.Catalog.Copies.SetAside(ctx, l.snapshot, ids) {
 		for id, copies := range streams {
-			d := l.snapshot.Kept(id)
+			d := l.snapshot.DescribeAny(id)
 			for _, c := range copies {
 				replica := d.Config.Has(n) && !c.Void
-				if !w.session.Sees(&d) || replica && !d.Gathers() { // a damaged member has its row already
+				if !w.session.Sees(&d) || replica && !d.IsRecovering() { // a damaged member has its row already
 					continue
 				}
 				frozen[replicaKey{n, id}] = frozen[replicaKey{n, id}] || replica
@@ -49,12 +49,12 @@ func (w *schema) listAside(ctx context.Context, l listing) (rows [][]query.Value
 
 // asideRow describes a copy. It does not try to catch up, so missing and lag are null: checks for members that are
 // behind do not find it.
-func asideRow(d catalog.Desc, node string, c engine.Copy) []query.Value {
+func asideRow(d state.Desc, node string, c engine.Copy) []query.Value {
 	state := "former"
 	switch {
 	case c.Void || d.Config.Number == 0:
 		state = "void"
-	case d.Gathers():
+	case d.IsRecovering():
 		state = "recovering"
 	}
 	log := standing(status.Replica{Hosted: c.Damage == "", Status: c.Status(), Damage: c.Damage}, 0)

@@ -9,7 +9,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -41,17 +41,17 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 		return nil, err
 	}
 	system, searches := snapshot.Searching()
-	recovers := func(d catalog.Desc) bool { return d.Gathers() || searches && d.ID == system.ID }
+	recovers := func(d state.Desc) bool { return d.IsRecovering() || searches && d.ID == system.ID }
 	waiting := slices.DeleteFunc(w.cluster.Catalog.Waiting(snapshot), recovers)
 	waits := make(map[replication.StreamID]bool, len(waiting))
 	for _, d := range waiting {
 		waits[d.ID] = true
 	}
 	// A stream has one row: the next change includes what is left of the last one.
-	filling := slices.DeleteFunc(snapshot.Filling(), func(d catalog.Desc) bool { return waits[d.ID] })
+	filling := slices.DeleteFunc(snapshot.Backfilling(), func(d state.Desc) bool { return waits[d.ID] })
 	moving := slices.Concat(snapshot.Moving(), filling)
 	if searches {
-		moving = slices.Insert(slices.DeleteFunc(moving, func(d catalog.Desc) bool { return d.ID == system.ID }), 0, system)
+		moving = slices.Insert(slices.DeleteFunc(moving, func(d state.Desc) bool { return d.ID == system.ID }), 0, system)
 	}
 	changes := len(moving) + len(waiting)
 	moving = visible(w.session, moving)
@@ -59,12 +59,12 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	if len(all) < changes { // operators take an empty result to mean that the next node may go
 		w.session.Warn(errUnseenChanges)
 	}
-	if snapshot.ClusterVersion() < catalog.VersionCopies {
+	if snapshot.ClusterVersion() < state.Version6 {
 		w.session.Warn(errUnrecordedChanges)
 	}
 	rows := make([][]query.Value, len(all))
 	return rows, cluster.InParallel(ctx, len(all), func(i int) {
-		if d := all[i]; i < len(moving) && (d.Config.Old == nil || d.Gathers()) {
+		if d := all[i]; i < len(moving) && (d.Config.Old == nil || d.IsRecovering()) {
 			rows[i] = w.handoverRow(ctx, snapshot, d)
 		} else {
 			rows[i] = w.changeRow(ctx, snapshot, d, i >= len(moving))
@@ -72,7 +72,7 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	})
 }
 
-func (w *schema) changeRow(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc, waits bool) []query.Value {
+func (w *schema) changeRow(ctx context.Context, snapshot *state.Snapshot, d state.Desc, waits bool) []query.Value {
 	c := w.cluster.CopiesOf(ctx, d, cluster.AnyNode)
 	missing, silent := uint64(0), ""
 	for _, m := range d.Config.Members {
@@ -85,13 +85,13 @@ func (w *schema) changeRow(ctx context.Context, snapshot *catalog.Snapshot, d ca
 	}
 	old, members, state, detail := datum.TextArray(cluster.NodeNames(snapshot, d.Config.Old)), datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members)), "copying", silent
 	switch {
-	case waits && d.Config.Old == nil && d.Request.Reverted:
+	case waits && d.Config.Old == nil && d.PendingMove.Reverted:
 		old, members, state, missing = members, datum.Null, "waiting", 0
 		detail = "The change was reverted, and there are too few nodes to try it again. Add a node, or use ALTER STREAM … CANCEL."
 	case waits && d.Config.Old == nil:
 		old, members, state, missing = members, datum.Null, "waiting", 0
 		detail = "There is no other node for a replica. Add a node, or reduce the replicas."
-	case waits && d.Request.Reverted:
+	case waits && d.PendingMove.Reverted:
 		state, detail = "waiting", strings.TrimSpace("The change was reverted, and will be tried again. "+silent)
 	case waits:
 		state, detail = "waiting", "Other streams are moved first."
@@ -105,11 +105,11 @@ func (w *schema) changeRow(ctx context.Context, snapshot *catalog.Snapshot, d ca
 
 // handoverRow shows a stream that has its new members, which may not be complete yet, or that is being recovered. Its
 // old members are all nodes whose copies count.
-func (w *schema) handoverRow(ctx context.Context, snapshot *catalog.Snapshot, d catalog.Desc) []query.Value {
+func (w *schema) handoverRow(ctx context.Context, snapshot *state.Snapshot, d state.Desc) []query.Value {
 	sources := snapshot.Sources(d)
 	old := datum.TextArray(cluster.NodeNames(snapshot, slices.Concat(d.Config.Nodes(), sources.Former, sources.Lost)))
-	if d.Gathers() {
-		return []query.Value{datum.String(d.Label()), old, datum.Null, datum.String("recovering"), number(0), datum.String(w.cluster.Catalog.GatheringDetail(snapshot, d)),
+	if d.IsRecovering() {
+		return []query.Value{datum.String(d.Label()), old, datum.Null, datum.String("recovering"), number(0), datum.String(w.cluster.Catalog.RecoveringDetail(snapshot, d)),
 			number(snapshot.Factor(d)), datum.Null}
 	}
 	c := w.cluster.CopiesOf(ctx, d, cluster.AnyNode)
@@ -127,7 +127,7 @@ func (w *schema) handoverRow(ctx context.Context, snapshot *catalog.Snapshot, d 
 }
 
 // hasSources reports whether other copies may still fill the gaps of d's members, so that a trim would be premature.
-func (w *schema) hasSources(snapshot *catalog.Snapshot, d catalog.Desc) bool {
+func (w *schema) hasSources(snapshot *state.Snapshot, d state.Desc) bool {
 	sources := snapshot.Sources(d)
 	return len(sources.Former) > 0 || slices.ContainsFunc(sources.Lost, w.cluster.Alive)
 }

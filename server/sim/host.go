@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/internal/rpc"
@@ -25,13 +27,13 @@ import (
 type host struct {
 	world   *world
 	index   int
-	self    catalog.Node
+	self    state.Node
 	rate    float64       // speed of its clock
 	leaving atomic.Bool   // an operator has asked to drop it while it runs
 	room    atomic.Uint32 // a node.Room: that of its disk
 
 	mu     sync.Mutex    // guards the rest
-	state  state         // content of the disk, while no process runs
+	state  diskImage     // content of the disk, while no process runs
 	files  *keyFiles     // of its last process
 	up     *process      // nil while no process runs
 	lives  int           // number of its processes so far
@@ -49,9 +51,9 @@ func newHost(w *world, i int) *host {
 	name := fmt.Sprintf("n%d", i+1)
 	return &host{
 		world: w, index: i,
-		self:  catalog.Node{ID: nodeID(i), Name: name, PeerAddr: name + ":7433", SQLAddr: name + ":5432", Version: "sim", Zone: fmt.Sprint("z", i%2)},
+		self:  state.Node{ID: nodeID(i), Name: name, PeerAddr: name + ":7433", SQLAddr: name + ":5432", Version: "sim", Zone: fmt.Sprint("z", i%2)},
 		rate:  1 + w.weights.drift*(2*r.Float64()-1),
-		state: state{streams: &memstore.Store{}, records: map[string][]byte{}, dropped: map[replication.StreamID]replication.ConfigNumber{}},
+		state: diskImage{streams: &memstore.Store{}, records: map[string][]byte{}, dropped: map[replication.StreamID]replication.ConfigNumber{}},
 	}
 }
 
@@ -79,6 +81,7 @@ type process struct {
 	random    *rand.Rand
 	engine    *engine.Engine     // nil while it starts
 	catalog   *catalog.Catalog   // nil while it starts
+	jobs      *control.Jobs      // set with catalog
 	keys      *keys.Index        // set with catalog, if the run has keys
 	sequencer *sequencer.Service // set after catalog, if the run has shared streams
 }
@@ -132,11 +135,18 @@ func (p *process) open() error {
 		Lease: p.host.world.weights.lease, SaveEvery: p.host.world.weights.save, KeepChanges: p.host.world.weights.keep,
 		SavePause:   p.host.world.weights.savePause(),
 		KeepBytes:   p.host.world.weights.keepBytes,
-		RetainEvery: p.host.world.weights.retainEvery(), RepairAfter: p.host.world.weights.repair,
-		Others: p.others, Alive: p.reaches, Links: p.host.world.net.Changed,
+		RepairAfter: p.host.world.weights.repair,
+		Others:      p.others, Alive: p.reaches,
 	})
 	if err != nil {
 		return errors.Join(err, e.Close())
+	}
+	jobs, err := control.Start(control.Config{
+		Catalog: c, Engine: e, Meta: p.disk, Self: p.host.self.ID, Random: p.draw, Logger: logger,
+		Alive: p.reaches, Links: p.host.world.net.Changed, RetainEvery: p.host.world.weights.retainEvery(),
+	})
+	if err != nil {
+		return errors.Join(err, c.Close(), e.Close())
 	}
 	var index *keys.Index
 	if p.files != nil {
@@ -144,7 +154,7 @@ func (p *process) open() error {
 		p.calls.Handle(rpc.Keys, index.ServeCall)
 	}
 	p.mu.Lock()
-	p.catalog, p.keys = c, index
+	p.catalog, p.jobs, p.keys = c, jobs, index
 	p.mu.Unlock()
 	if p.host.world.weights.shared {
 		p.openShared(logger)
@@ -211,6 +221,7 @@ func (p *process) close() {
 		p.keys.Close()
 	}
 	if c != nil {
+		p.jobs.Close()
 		c.Close()
 	}
 	if e != nil {
@@ -278,7 +289,7 @@ func (h *host) down() *process {
 }
 
 // leaveDisk sets the content of the disk for the next process.
-func (h *host) leaveDisk(s state) {
+func (h *host) leaveDisk(s diskImage) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.state = s

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/replication"
@@ -83,11 +84,11 @@ func idsOf(hosts []*host) (ids []replication.NodeID) {
 
 // recover is ALTER STREAM … RECOVER FROM. As the statement, it demands that exactly the named members answer, and adds the
 // former members that have a copy.
-func (s *session) recover(ctx context.Context, d catalog.Desc, named []*host) error {
+func (s *session) recover(ctx context.Context, d state.Desc, named []*host) error {
 	w := s.process.host.world
 	reports := s.engine.Reports(ctx, d.ID, d.Config)
 	answers := func(n replication.NodeID) bool { _, ok := reports[n]; return ok }
-	if d.Gathers() || d.Config.Majority(answers) || !slices.Equal(w.hostsOf(d.Config, func(h *host) bool { return answers(h.self.ID) }), named) {
+	if d.IsRecovering() || d.Config.Majority(answers) || !slices.Equal(w.hostsOf(d.Config, func(h *host) bool { return answers(h.self.ID) }), named) {
 		return fmt.Errorf("%d replicas answer, and %v are named", len(reports), named)
 	}
 	survivors := slices.Concat(named, s.formerMembers(ctx, d))
@@ -106,14 +107,14 @@ func (s *session) recover(ctx context.Context, d catalog.Desc, named []*host) er
 var errNothingLeft = errors.New("no node has a copy of the stream")
 
 // formerMembers lists the other hosts that answer, and have a copy with which a stream can go on.
-func (s *session) formerMembers(ctx context.Context, d catalog.Desc) (hosts []*host) {
+func (s *session) formerMembers(ctx context.Context, d state.Desc) (hosts []*host) {
 	snapshot := s.catalog.Snapshot()
 	others := slices.DeleteFunc(snapshot.Remaining(), func(n replication.NodeID) bool { return d.Config.Has(n) || !s.process.reaches(n) })
 	if len(others) == 0 {
 		return nil
 	}
 	reports := s.engine.ReportsOf(ctx, d.ID, d.Config, others)
-	kept := s.catalog.Kept(ctx, snapshot, []replication.StreamID{d.ID})
+	kept := s.catalog.Copies.SetAside(ctx, snapshot, []replication.StreamID{d.ID})
 	for _, n := range others {
 		if _, ok := reports[n]; ok || slices.ContainsFunc(kept[n][d.ID], engine.Copy.Usable) {
 			hosts = append(hosts, s.process.host.world.hostOf(n))
@@ -134,7 +135,7 @@ func (h *host) recoverCatalog(lost []*host) error {
 	}
 	var named []replication.NodeID
 	for _, n := range s.Nodes() {
-		if s.StateOf(n.ID) != catalog.NodeDropped && (w.isLost(n.ID) || slices.Contains(lost, w.hostOf(n.ID))) {
+		if s.StateOf(n.ID) != state.NodeDropped && (w.isLost(n.ID) || slices.Contains(lost, w.hostOf(n.ID))) {
 			named = append(named, n.ID)
 		}
 	}
@@ -154,12 +155,12 @@ func (h *host) recoverCatalog(lost []*host) error {
 	if s.Version() < w.newest().Version() {
 		w.count("recovery of an old catalog")
 	}
-	var joined []catalog.Node
+	var joined []state.Node
 	for _, other := range w.living() {
-		if _, known := s.NodeByID(other.self.ID); !known && w.newest().StateOf(other.self.ID) != catalog.NodeDropped {
+		if _, known := s.NodeByID(other.self.ID); !known && w.newest().StateOf(other.self.ID) != state.NodeDropped {
 			joined = append(joined, other.self)
 		}
 	}
 	defer w.ledger.excuse(h, replication.SystemStream, w.now()) // the recovery undoes a DROP that may have failed
-	return s.Recover(disk, h.self.ID, named, joined, w.chance(forNonces).Uint64())
+	return catalog.Recover(s, disk, h.self.ID, named, joined, w.chance(forNonces).Uint64())
 }

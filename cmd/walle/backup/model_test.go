@@ -30,7 +30,7 @@ func TestModel(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			m := &model{t: t, random: rand.New(rand.NewPCG(seed, 0)), source: startNode(t), target: startNode(t),
-				dir: t.TempDir(), live: state{}, entries: map[int][]string{}, saved: map[[2]int]bool{}}
+				dir: t.TempDir(), live: streamSet{}, entries: map[int][]string{}, saved: map[[2]int]bool{}}
 			m.source.exec("CREATE ROLE anna", "CREATE ROLE ben")
 			for step := 1; step <= 120; step++ {
 				m.step()
@@ -51,15 +51,15 @@ type model struct {
 	source, target *node
 	dir            string
 
-	live    state
+	live    streamSet
 	moments []moment         // after each step
 	runs    []moment         // those whose records are in the place
 	entries map[int][]string // all that were ever appended, by stream id
 	saved   map[[2]int]bool  // the streams and entries that a run has written, even one that was killed
 }
 
-// state is the streams by their ids.
-type state map[int]modelStream
+// streamSet is the streams by their ids.
+type streamSet map[int]modelStream
 
 type modelStream struct {
 	name, owner string
@@ -69,7 +69,7 @@ type modelStream struct {
 
 type moment struct {
 	at      time.Time
-	streams state
+	streams streamSet
 }
 
 func (m *model) exec(format string, args ...any) {
@@ -203,8 +203,8 @@ func (m *model) wantNoGarbage() {
 }
 
 // expect returns what a restore to a moment has to give, and whether it has to report a stream as lost.
-func (m *model) expect(then moment) (want state, lost bool) {
-	var earlier, later state
+func (m *model) expect(then moment) (want streamSet, lost bool) {
+	var earlier, later streamSet
 	for _, r := range m.runs {
 		if !r.at.After(then.at) {
 			earlier = r.streams
@@ -213,7 +213,7 @@ func (m *model) expect(then moment) (want state, lost bool) {
 			break
 		}
 	}
-	want = state{}
+	want = streamSet{}
 	for id, s := range then.streams {
 		before, inEarlier := earlier[id]
 		after, inLater := later[id]

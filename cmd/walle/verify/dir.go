@@ -1,0 +1,228 @@
+package verify
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/server"
+)
+
+// stepBytes is how many bytes are checked between two updates of the progress.
+const stepBytes = 4 << 20
+
+// systemName is the name of the catalog's stream in this command.
+const systemName = "system"
+
+// dirVerifier verifies a data directory.
+type dirVerifier struct {
+	store   *store.Store
+	names   *state.Snapshot
+	report  *report
+	state   *progress
+	keeping bool // the progress can be saved
+}
+
+func verifyDir(ctx context.Context, o options, r *report) (err error) {
+	// Discard Pebble's messages: it would log the damage as well, in its own words.
+	s, err := store.Open(store.Config{Dir: o.dir, ReadOnly: true, Logger: slog.New(slog.DiscardHandler)})
+	var refused *store.DirectoryError
+	switch {
+	case errors.As(err, &refused) && refused.Kind == store.Locked:
+		return unverified("%w. Stop the node that runs on it, or verify the running cluster with --dsn", err)
+	case errors.Is(err, fs.ErrNotExist):
+		return unverified("%s is no data directory: %w", o.dir, err)
+	case err != nil:
+		return unverified("%w", err)
+	}
+	defer func() { err = errors.Join(err, s.Close()) }()
+
+	if o.resume == "" {
+		o.resume = filepath.Clean(o.dir) + ".verify"
+	}
+	v := &dirVerifier{store: s, report: r, keeping: true}
+	v.readNames()
+	resumed := false
+	if v.state, resumed, err = loadProgress(o, s); err != nil {
+		return err
+	}
+	streams, err := v.chosen(o.streams)
+	if err != nil {
+		return err
+	}
+	r.began, r.tally = time.Now(), v.state.Tally
+	if resumed {
+		r.bar.Line(fmt.Sprintf("continuing the run that began at %s; --restart starts from the beginning", v.state.Began.Format(time.DateTime)))
+		for _, f := range r.Findings {
+			r.tell(f)
+		}
+	}
+	return v.run(ctx, streams)
+}
+
+// readNames reads the names of streams from the catalog. If that finds damage, it is
+// reported when the system stream is checked.
+func (v *dirVerifier) readNames() {
+	founders, err := server.Founders(v.store)
+	if err != nil {
+		v.report.bar.Line("the founding members of the cluster are not known: " + err.Error())
+	}
+	if v.names, err = catalog.Inspect(v.store, v.store, founders); err != nil {
+		v.report.bar.Line("names of streams may be missing: " + err.Error())
+	}
+}
+
+func (v *dirVerifier) name(id replication.StreamID) string {
+	if d, ok := v.names.StreamByID(node.StreamOf(id)); ok {
+		return d.Label()
+	}
+	if id == replication.SystemStream {
+		return systemName
+	}
+	return ""
+}
+
+// chosen returns the requested streams, by name or id; all if none are requested.
+func (v *dirVerifier) chosen(asked []string) ([]replication.StreamID, error) {
+	here, err := v.store.VerifiedStreams()
+	if err != nil || len(asked) == 0 {
+		return here, err
+	}
+	var ids []replication.StreamID
+	for _, a := range asked {
+		i := slices.IndexFunc(here, func(id replication.StreamID) bool { return v.name(id) == a })
+		if n, err := strconv.ParseUint(a, 10, 64); i < 0 && err == nil {
+			i = slices.Index(here, replication.StreamID(n))
+		}
+		if i < 0 {
+			return nil, unverified("there is no stream %s in this data directory", a)
+		}
+		ids = append(ids, here[i])
+	}
+	slices.Sort(ids)
+	return slices.Compact(ids), nil
+}
+
+// run checks one stream after the other.
+func (v *dirVerifier) run(ctx context.Context, streams []replication.StreamID) error {
+	total := v.state.Tally.Entries
+	for _, id := range streams {
+		if id <= v.state.Through {
+			continue
+		}
+		left, err := v.left(id)
+		if err != nil {
+			return err
+		}
+		total += left
+	}
+	v.report.bar.Start(v.state.Tally.Entries, total)
+	for _, id := range streams {
+		if id <= v.state.Through {
+			continue
+		}
+		if err := v.stream(ctx, id); err != nil {
+			return err
+		}
+		v.report.Streams++
+		v.state.Through, v.state.In, v.state.At, v.state.Tally = id, 0, store.Checkpoint{}, v.report.tally
+		v.keep(false)
+	}
+	return v.state.remove()
+}
+
+// left returns how many entries of a stream are still to be checked.
+func (v *dirVerifier) left(id replication.StreamID) (uint64, error) {
+	check, err := v.store.Verify(id, v.at(id))
+	if err != nil {
+		return 0, err
+	}
+	return check.Left(), nil
+}
+
+// at returns the position from which to check a stream.
+func (v *dirVerifier) at(id replication.StreamID) store.Checkpoint {
+	if id == v.state.In {
+		return v.state.At
+	}
+	return store.Checkpoint{}
+}
+
+func (v *dirVerifier) stream(ctx context.Context, id replication.StreamID) error {
+	check, err := v.store.Verify(id, v.at(id))
+	if err != nil {
+		return err
+	}
+	name := v.name(id)
+	for done := false; !done; {
+		if ctx.Err() != nil {
+			v.keep(true)
+			return unverified("stopped at %.0f %%; the same command continues from there", v.report.bar.Part()*100)
+		}
+		var bytes int64
+		var found []store.Damage
+		before := check.Left()
+		bytes, found, done, err = check.Step(stepBytes)
+		if err != nil {
+			return fmt.Errorf("stream %q (%d), at entry %d: %w", name, id, check.Next(), err)
+		}
+		for _, d := range found {
+			v.report.damage(finding{
+				Stream: name, StreamID: uint64(id), First: uint64(d.First), Last: uint64(d.Last), What: d.What, Hint: v.hint(check, d),
+			})
+		}
+		n := before - min(before, check.Left())
+		v.report.Entries += n
+		v.report.Bytes += bytes
+		v.report.bar.Add(n, fmt.Sprintf("stream %q, entry %d", name, check.Next()))
+		// Directly after damage there is no valid checkpoint.
+		if at := check.Checkpoint(); at.Next != 0 {
+			v.state.In, v.state.At, v.state.Tally = id, at, v.report.tally
+			v.keep(false)
+		}
+	}
+	return nil
+}
+
+// keep saves the progress. A failure is only reported, once.
+func (v *dirVerifier) keep(now bool) {
+	if err := v.state.save(now); err != nil && v.keeping {
+		v.keeping = false
+		v.report.bar.Line("the progress cannot be saved, so an interrupted run starts from the beginning: " + err.Error())
+	}
+}
+
+// hint returns advice for an operator about d.
+func (v *dirVerifier) hint(check *store.Verifier, d store.Damage) string {
+	var others []string
+	for _, m := range check.Members() {
+		if m == v.store.Identity().NodeID {
+			continue
+		}
+		name := m.String()
+		if n, ok := v.names.NodeByID(m); ok {
+			name = n.Name
+		}
+		others = append(others, name)
+	}
+	slices.Sort(others)
+	switch {
+	case d.First == 0:
+		return "Keep the directory. The replica keeps out of everything, until the stream is dropped; the stream is safe while a majority of its other replicas is."
+	case len(others) == 0:
+		return "There is no other replica: these entries are lost, unless there is a backup. All others can be read."
+	}
+	return fmt.Sprintf("Start the node: it fetches these entries from %s.", strings.Join(others, ", "))
+}

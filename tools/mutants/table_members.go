@@ -12,7 +12,7 @@ func membersMutants() []mutant {
 		{name: "a promise shows that a term has served", file: "membership.go", rests: "I5",
 			old: "r.Status.Promised == term && r.Status.Last == term &&", new: "r.Status.Promised == term &&"},
 		{name: "old members leave before there are copies", file: "membership.go", rests: "I5",
-			old: "max(1, min(count(c.Old, mayHave), len(c.Members)))", new: "0"},
+			old: "max(1, min(count(c.Old, mayHave), len(c.Members)))", new: "0 * count(c.Old, mayHave)"},
 		{name: "a term is promised to a claim with other members", file: "membership.go", rests: "I1, I5",
 			old: "return env.Config != r.config.Number", new: "return false"},
 		{name: "a promise does not keep its configuration", file: "promise.go", rests: "I5", quick: true,

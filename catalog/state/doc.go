@@ -26,21 +26,21 @@
 //
 // Desc.Phase says what a stream is waiting for. Every arrow is one Change:
 //
-//	               a statement, or the planner:
-//	               drain, repair, balance
-//	   ┌────────┐ ───────────────────────────▶ ┌────────┐
-//	   │ Stable │                              │ Moving │ ◀─────────────────────┐
-//	   └────────┘                              └────────┘                       │
-//	       ▲                                       │ the new members take over, │ the planner
-//	       │                                       │ or the move is reverted    │ has found nodes
-//	       │                                       ▼                            │
-//	       │     all members are complete   ┌─────────────┐  … but are not  ┌─────────┐
-//	       └─────────────────────────────── │ Backfilling │ ──────────────▶ │ Pending │
-//	                                        └─────────────┘  those wanted   └─────────┘
-//	                                               ▲ the copies have been compared
-//	                  a majority is lost    ┌────────────┐
-//	   any phase ─────────────────────────▶ │ Recovering │
-//	                                        └────────────┘
+//	            a statement, or the planner:
+//	            drain, repair, balance
+//	┌────────┐ ───────────────────────────▶ ┌────────┐
+//	│ Stable │                              │ Moving │ ◀─────────────────────┐
+//	└────────┘                              └────────┘                       │
+//	    ▲                                       │ the new members take over, │ the planner
+//	    │                                       │ or the move is reverted    │ has found nodes
+//	    │                                       ▼                            │
+//	    │     all members are complete   ┌─────────────┐  … but are not  ┌─────────┐
+//	    └─────────────────────────────── │ Backfilling │ ──────────────▶ │ Pending │
+//	                                     └─────────────┘  those wanted   └─────────┘
+//	                                            ▲ the copies have been compared
+//	               a majority is lost    ┌────────────┐
+//	any phase ─────────────────────────▶ │ Recovering │
+//	                                     └────────────┘
 //
 // A move may also begin while a stream is Backfilling. A stream that is created with too few nodes begins as Pending.
 // Appends and reads go on in every phase but Recovering. Two flags of a Desc hold back claims in any phase: LeaseWait

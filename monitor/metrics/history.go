@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/rpc"
 )
 
 const (

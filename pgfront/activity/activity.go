@@ -15,8 +15,8 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -87,4 +87,8 @@ func TestReturningTermAcrossRise(t *testing.T) {
 	if got = acrossRise([]string{"FETCH ALL FROM p"}, false); !slices.Equal(got, []string{"40001"}) {
 		t.Fatalf("after a FETCH: %q", got)
 	}
+	got = acrossRise([]string{"INSERT INTO s VALUES ('k') RETURNING " + row, "SELECT " + row + " FROM s WHERE data = 'k'"}, false)
+	if len(got) == 0 || got[len(got)-1] != "40001" {
+		t.Fatalf("after a SELECT of the transaction's own row: %q", got)
+	}
 }

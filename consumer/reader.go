@@ -90,18 +90,6 @@ func (r *Reader) Moved() bool { return r.at.Skipped || r.at.Position == r.at.Log
 // Position is the last entry that is acknowledged, or whose acknowledgement has an unknown outcome.
 func (r *Reader) Position() replication.EntryID { return r.at.Entry }
 
-// Bind makes a slot a consumer of a stream, from the first entry kept. It does nothing if the slot reads that stream
-// already, and fails with KindInvalid if it reads another.
-func (r *Reader) Bind(ctx context.Context, stream state.Desc) error {
-	if r.at.Stream.ID == stream.ID {
-		return nil
-	}
-	if _, err := r.service.restart(ctx, r.at.Log, stream, First); err != nil {
-		return err
-	}
-	return r.Reload(ctx)
-}
-
 // Check returns an error if the reader must not go on from its Position, although it may still have the claim: the
 // consumer was restarted or dropped, or its stream recovered. It asks no other node.
 func (r *Reader) Check() error {

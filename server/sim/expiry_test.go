@@ -9,7 +9,7 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// A request that reaches the sequencer after Settle has returned must not be appended. One that arrives a little after
+// A request that reaches the sequencer after AwaitDecided has returned must not be appended. One that arrives a little after
 // its timeout may be, and then reads must find it.
 func TestSequencerDropsLateRequest(t *testing.T) {
 	for late, want := range map[time.Duration]int64{2500 * time.Millisecond: 4, 8 * time.Second: 3} {
@@ -36,7 +36,7 @@ func TestSequencerDropsLateRequest(t *testing.T) {
 	}
 }
 
-// Settle must outlast a sequencer that is cut off, and then that one's entries must never commit.
+// AwaitDecided must outlast a sequencer that is cut off, and then that one's entries must never commit.
 func TestSequencerIsSettledByAnother(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
 		s.must(s.append(1, s.next(0)))
@@ -46,7 +46,7 @@ func TestSequencerIsSettledByAnother(t *testing.T) {
 		err := s.nodes[1].process.shared().AwaitDecided(s.Context(), settle)
 		mend()
 		if r := <-stranded; err != nil || r.Err == nil {
-			s.Errorf("Settle ends with %v, and the append before it with %v", err, r.Err)
+			s.Errorf("AwaitDecided ends with %v, and the append before it with %v", err, r.Err)
 		}
 		if r := s.must(s.append(1, s.next(0))); r.First != 3 {
 			s.Errorf("the next append is entry %d, want 3", r.First)

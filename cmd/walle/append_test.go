@@ -85,7 +85,7 @@ func pass(to io.Writer, from io.Reader, withhold func([]byte) bool) []byte {
 // writer does meanwhile.
 func testLostCommit(s shell) {
 	s.want("CREATE ROLE", "", "sql", "-c", "CREATE ROLE producer")
-	const three, unique = "appended 3 entries to …", "(data bytea PRIMARY KEY) WITH (writers = 'any')"
+	const three, ambiguous = "appended 3 entries to …", "error: lines 1 to 3: the outcome is unknown…entries 1 to 3…"
 	for i, c := range []struct {
 		options, role string
 		delivered     bool
@@ -97,8 +97,8 @@ func testLostCommit(s shell) {
 		{"WITH (lease = '1h')", "producer", true, nil, three + "ids 1 to 3", "a\nb\nc"},
 		{"WITH (lease = '2s')", "walle", true, []string{"x"}, three + "ids 1 to 3", "a\nb\nc\nx"},
 		{"WITH (lease = '2s')", "walle", false, []string{"a", "b", "c"}, three + "ids 4 to 6", "a\nb\nc\na\nb\nc"},
-		{unique, "walle", true, []string{"x"}, three + "ids 1 to 3", "a\nb\nc\nx"},
-		{"WITH (writers = 'any')", "walle", false, []string{"a", "b", "c"}, "error: lines 1 to 3: the outcome is unknown…entries 1 to 3…", "a\nb\nc"},
+		{"WITH (writers = 'any')", "walle", true, []string{"x"}, ambiguous, "a\nb\nc\nx"},
+		{"WITH (writers = 'any')", "walle", false, []string{"a", "b", "c"}, ambiguous, "a\nb\nc"},
 		{"WITH (writers = 'any')", "walle", false, []string{"a", "b", "x"}, three + "ids 4 to 6", "a\nb\nx\na\nb\nc"},
 		{"WITH (writers = 'any')", "producer", true, nil, "error: lines 1 to 3: the outcome is unknown…SELECT…", "a\nb\nc"},
 	} {
@@ -120,13 +120,25 @@ func testLostCommit(s shell) {
 	}
 }
 
+// A unique key or a version shows that the entries with the values of a lost COMMIT are the command's own.
+func testLostCommitWithKey(s shell) {
+	for name, c := range map[string]struct{ definition, line string }{
+		"unique_key": {"(id int PRIMARY KEY) WITH (writers = 'any')", `{"id": 7}`},
+		"versions":   {"(id int) WITH (writers = 'any', key = 'id')", `{"id": 7, "version": 1}`},
+	} {
+		s.want("CREATE STREAM", "", "sql", "-c", "CREATE STREAM "+name+" "+c.definition)
+		proxy := &cutter{node: s.nodes[0].SQL, delivered: true, meanwhile: func() {}}
+		s.want("appended entry 1 to "+name, c.line, "append", name, "--format", "jsonl", "--dsn", proxy.listen(s.T))
+	}
+}
+
 // A column that the input does not name may be renamed while the command runs.
 func testRenamedColumn(s shell) {
 	s.want("CREATE STREAM", "", "sql", "-c", "CREATE STREAM renamed (a int, b int) WITH (writers = 'any')")
 	in, typed := io.Pipe()
 	appending := s.start(in, "append", "renamed")
 	fmt.Fprintln(typed, `{"a": 1}`)
-	s.start(nil, "tail", "-f", "renamed").next("…1…")
+	s.start(nil, "tail", "-f", "renamed").next(`{"a":1,"b":null}`)
 	s.want("ALTER STREAM", "", "sql", "-c", "ALTER STREAM renamed RENAME COLUMN b TO c")
 	fmt.Fprintln(typed, `{"a": 2}`)
 	typed.Close()

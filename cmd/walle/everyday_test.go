@@ -119,7 +119,7 @@ func TestEverydayCommands(t *testing.T) {
 		{"sql", testStatements}, {"writers", testWriters}, {"replaced", testReplacedStream},
 		{"shared", testSharedStream}, {"consumers", testConsumers},
 		{"altering", testAltering}, {"nodes", testNodes}, {"closed pipe", testClosedPipe}, {"lost commit", testLostCommit},
-		{"renamed column", testRenamedColumn},
+		{"lost commit with a key", testLostCommitWithKey}, {"renamed column", testRenamedColumn},
 		{"failover", testFailover}, // last, because it kills a node
 	} {
 		t.Run(c.name, func(t *testing.T) { c.test(shell{t, all}) })

@@ -4,7 +4,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -242,19 +241,19 @@ func (s *Snapshot) NodeIDs() (ids []replication.NodeID) {
 	return ids
 }
 
-// SumSizes sums up the sizes of the streams for their nodes.
-func (s *Snapshot) SumSizes(of map[replication.StreamID]float64, spaces []status.NodeSpace) *Sizes {
+// SumSizes sums up the sizes of the streams for their nodes. room has the free bytes beyond the reserve, of the nodes
+// that have answered.
+func (s *Snapshot) SumSizes(of map[replication.StreamID]float64, room map[replication.NodeID]uint64) *Sizes {
 	known := &Sizes{Of: of, held: make(map[replication.NodeID]float64), room: make(map[replication.NodeID]float64)}
-	sum, answers := 0.0, 0.0
-	for _, space := range spaces {
-		if space.Known {
-			known.room[space.Node] = float64(space.Free - min(space.Free, space.Reserve))
-			sum, answers = sum+known.room[space.Node], answers+1
-		}
+	nodes, sum := s.NodeIDs(), 0.0
+	for _, n := range nodes {
+		sum += float64(room[n])
 	}
-	for _, space := range spaces {
-		if !space.Known { // a node that is only slow must not look full
-			known.room[space.Node] = sum / max(answers, 1)
+	for _, n := range nodes {
+		if free, answered := room[n]; answered {
+			known.room[n] = float64(free)
+		} else { // a node that is only slow must not look full
+			known.room[n] = sum / float64(max(len(room), 1))
 		}
 	}
 	s.byID.Scan(func(id replication.StreamID, d *Desc) bool {

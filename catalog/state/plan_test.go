@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -284,9 +283,7 @@ func TestPlansEnd(t *testing.T) {
 // A node that does not answer in time must not look full, or its replicas would move away.
 func TestSizesOfSilentNode(t *testing.T) {
 	m := newModel(t, 2, 0)
-	space := status.NodeSpace{Node: 1, Known: true}
-	space.Free, space.Reserve = 100, 20
-	if got := m.fold.now.SumSizes(nil, []status.NodeSpace{space, {Node: 2}}); got.room[2] != 80 {
+	if got := m.fold.now.SumSizes(nil, map[replication.NodeID]uint64{1: 80}); got.room[2] != 80 {
 		t.Errorf("the room is %v", got.room)
 	}
 }

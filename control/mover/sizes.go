@@ -53,7 +53,13 @@ func (v *sizeSurvey) advance(ctx context.Context, cfg Config, s *state.Snapshot)
 		cfg.Logger.Debug("a node does not say how large its replicas are", "reason", err)
 	}
 	if v.from = more; more == 0 {
-		v.known = s.SumSizes(v.next, cfg.Engine.Status.Spaces(ctx, s.NodeIDs()))
+		room := make(map[replication.NodeID]uint64)
+		for _, space := range cfg.Engine.Status.Spaces(ctx, s.NodeIDs()) {
+			if space.Known {
+				room[space.Node] = space.Free - min(space.Free, space.Reserve)
+			}
+		}
+		v.known = s.SumSizes(v.next, room)
 	}
 	return v.known
 }

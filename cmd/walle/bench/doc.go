@@ -9,6 +9,7 @@
 //	probe     the latency of the disk and of loopback without a cluster
 //	pipe      operations in flight on one session, at a fixed rate if there is one
 //	recorder  latencies: an HdrHistogram of all operations, and one for each second
+//	slowest   the slowest operations, and when they were due
 //	runner    one load, from its preparation to its result
 //	report    results as text and JSON; plot: as a picture
 //

@@ -93,7 +93,7 @@ func scanAll(ctx context.Context, s *site, p params) (work, error) {
 		err := scan(ctx, read)
 		read.end(read.now())
 		m := read.result()
-		r.note("%s rows/s were read meanwhile", count(m.rate()))
+		r.note("%s rows/s were read meanwhile: %.0f MB/s", count(m.rate()), float64(m.Bytes)/1e6/m.Seconds)
 		return err
 	}, nil
 }

@@ -32,6 +32,7 @@ type params struct {
 	volume    size.Bytes
 	retention size.Bytes
 	beside    string
+	slowest   int
 	binary    bool
 	spread    bool
 }
@@ -48,6 +49,7 @@ func (p *params) flags(f *pflag.FlagSet) {
 	f.DurationVar(&p.warmUp, "warm-up", p.warmUp, "how long a load runs before it is measured")
 	f.DurationVar(&p.duration, "duration", p.duration, "how long a load is measured (default 3s, 30s for backfill, and 1m for memory)")
 	f.Int64Var(&p.count, "count", p.count, "measure the first `n` operations instead of a time")
+	f.IntVar(&p.slowest, "slowest", p.slowest, "list the `n` slowest operations that do not overlap, with their time of day")
 	f.Var(&p.size, "size", "`bytes` of an entry: 100, 1KiB, or evenly distributed, 100..4KiB")
 	f.IntVar(&p.inFlight, "in-flight", p.inFlight, "how many operations a session has in flight, for loads with many")
 	f.IntVar(&p.sessions, "sessions", p.sessions, "how many sessions, for loads with many")
@@ -75,7 +77,7 @@ func (p *params) validate() error {
 		{"warm-up", p.warmUp.Seconds(), 0}, {"duration", p.duration.Seconds(), 0}, {"pause", p.pause.Seconds(), 0}, {"count", float64(p.count), 0},
 		{"in-flight", float64(p.inFlight), 1}, {"sessions", float64(p.sessions), 1}, {"streams", float64(p.streams), 0},
 		{"group", float64(p.group), 1}, {"rate", p.rate, 0}, {"entries", float64(p.entries), 1}, {"rounds", float64(p.rounds), 1},
-		{"keys", float64(p.keys), 1},
+		{"keys", float64(p.keys), 1}, {"slowest", float64(p.slowest), 0},
 	} {
 		if least.value < least.least {
 			return fmt.Errorf("--%s %v: at least %v", least.flag, least.value, least.least)

@@ -32,6 +32,7 @@ type recorder struct {
 	second   tally // since the last tick, or since the beginning
 	ticked   time.Duration
 	previous []interval
+	slowest  slowest
 	noted    string  // an additional remark
 	offered  float64 // rate of an open loop, in operations a second; else 0
 }
@@ -128,6 +129,7 @@ func (r *recorder) record(end time.Duration, ops ...op) {
 		// An operation that ends after the measurement does not count for the throughput.
 		// Its latency counts, or the slowest operations would be missing.
 		r.total.took(end, o)
+		r.slowest.add(span{o.start, end})
 		if r.ended == 0 {
 			r.total.add(o)
 		}
@@ -141,6 +143,14 @@ func (r *recorder) late(end time.Duration, o op) {
 	defer r.mu.Unlock()
 	r.second.took(end, o)
 	r.total.took(end, o)
+	r.slowest.add(span{o.start, end})
+}
+
+// entries returns how many entries have been measured so far.
+func (r *recorder) entries() int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.total.entries
 }
 
 // over returns the end of the measurement, or the current time if it goes on.
@@ -181,7 +191,7 @@ func (r *recorder) begin(now time.Duration) {
 	defer r.mu.Unlock()
 	r.total.reset()
 	r.second.reset()
-	r.began, r.ticked, r.previous = now, now, nil
+	r.began, r.ticked, r.previous, r.slowest.spans = now, now, nil, nil
 }
 
 // end sets the end of the throughput measurement.
@@ -233,6 +243,7 @@ type measured struct {
 	Latency    *latency         `json:"latency_ms,omitempty"`
 	Curve      []point          `json:"latency_curve,omitempty"`
 	Series     []interval       `json:"series,omitempty"`
+	Slowest    []slowOp         `json:"slowest,omitempty"`
 	Note       string           `json:"note,omitempty"`
 }
 
@@ -265,6 +276,7 @@ func (r *recorder) result() measured {
 	m := measured{
 		Seconds: (r.ended - r.began).Seconds(), Operations: r.total.ops, Entries: r.total.entries, Bytes: r.total.bytes,
 		Errors: maps.Clone(r.total.errors), Series: r.previous, Note: r.noted, Offered: r.offered,
+		Slowest: r.slowest.list(r.base),
 	}
 	h := r.total.latency
 	if h.TotalCount() == 0 {

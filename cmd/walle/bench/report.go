@@ -146,6 +146,12 @@ func (r *report) remarks() {
 		if res.Written > 0 {
 			fmt.Fprintf(r.out, "%s: a node wrote %.2f bytes for each byte of entries\n", res.Load, res.Written)
 		}
+		if res.ByTenth != nil {
+			fmt.Fprintf(r.out, "%s: µs nodes in each tenth of the entries: %.1f\n", res.Load, res.ByTenth)
+		}
+		for _, o := range res.Slowest {
+			fmt.Fprintf(r.out, "%s: due at %s, took %s\n", res.Load, o.Due.Format("15:04:05.000"), duration(o.Latency))
+		}
 		if res.Note != "" {
 			fmt.Fprintf(r.out, "%s: %s\n", res.Load, res.Note)
 		}
@@ -165,7 +171,7 @@ func (r *report) remarks() {
 		if res.Load == "one" && res.Processor != nil && res.Processor.Switches != nil {
 			fmt.Fprintf(r.out, "one: context switches an append, by node: %.1f\n", res.Processor.Switches)
 		}
-		if strings.HasPrefix(res.Load, "memory") {
+		if strings.HasPrefix(res.Load, "memory") || s.Demo && strings.HasPrefix(res.Load, "sustained") {
 			fmt.Fprintf(r.out, "%s: resident at most%s\n", res.Load, mebibytes(res.Resident))
 		}
 	}

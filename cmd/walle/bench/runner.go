@@ -14,9 +14,11 @@ type result struct {
 	Processor *processor `json:"processor,omitempty"`
 	Resident  []int64    `json:"resident_most_bytes,omitempty"` // of each node
 	// Written is how many bytes a node wrote to its disk for each byte of entries, in a demo.
-	Written     float64 `json:"written_per_byte,omitempty"`
-	Interrupted bool    `json:"interrupted,omitempty"`
-	Error       string  `json:"error,omitempty"`
+	Written float64 `json:"written_per_byte,omitempty"`
+	// ByTenth is the nodes' processor time for an entry in each tenth of the entries, in a demo.
+	ByTenth     []float64 `json:"nodes_us_by_tenth,omitempty"`
+	Interrupted bool      `json:"interrupted,omitempty"`
+	Error       string    `json:"error,omitempty"`
 }
 
 // processor is the processor time for an entry, user and system, in microseconds.
@@ -52,11 +54,12 @@ func (r *runner) run(ctx context.Context, sp spec) (result, error) {
 		return result{}, err
 	}
 	m := &measurement{load: sp.text, rec: newRecorder(p.count), demo: r.site.demo, progress: r.progress}
+	m.rec.slowest.limit = p.slowest
 	res := result{Load: sp.text, Unit: sp.kind.unit, Size: p.size.String()}
 	err = m.run(ctx, w, p)
 	res.measured, res.Processor, res.Resident = m.rec.result(), m.processor(), m.resident
 	if sp.kind.volume && p.beside == "" { // in shorter loads, much of the data is still in memory at the end
-		res.Written = m.written(res.Bytes)
+		res.Written, res.ByTenth = m.written(res.Bytes), m.cost.byTenth()
 	}
 	if ctx.Err() != nil {
 		res.Interrupted = true // ignore errors that the interrupt has caused
@@ -84,6 +87,7 @@ type measurement struct {
 
 	before, after usage
 	resident      []int64 // the maximum for each node
+	cost          costCurve
 	ticked        time.Duration
 }
 
@@ -126,7 +130,7 @@ func (m *measurement) run(ctx context.Context, w work, p params) error {
 
 func (m *measurement) begin() {
 	m.before = usageOf(m.demo)
-	m.ticked = 0
+	m.ticked, m.cost = 0, costCurve{{0, m.before.nodes}}
 	m.rec.begin(m.rec.now())
 }
 
@@ -140,7 +144,9 @@ func (m *measurement) end() {
 }
 
 func (m *measurement) tick(warmUp bool) {
-	memory := usageOf(m.demo).memory
+	used := usageOf(m.demo)
+	m.cost = append(m.cost, costSample{float64(m.rec.entries()), used.nodes})
+	memory := used.memory
 	if m.resident == nil {
 		m.resident = make([]int64, len(memory))
 	}
@@ -169,7 +175,7 @@ func (m *measurement) written(stored int64) float64 {
 // processor returns nil if the processor time is not known, as when a node has died
 // meanwhile.
 func (m *measurement) processor() *processor {
-	entries := m.rec.result().Entries
+	entries := m.rec.entries()
 	if entries == 0 || m.after.bench == 0 || m.after.nodes < m.before.nodes {
 		return nil
 	}

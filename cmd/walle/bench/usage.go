@@ -1,6 +1,8 @@
 package bench
 
 import (
+	"slices"
+
 	"github.com/prometheus/procfs"
 )
 
@@ -58,4 +60,33 @@ func switchesOf(pid int) (n float64) {
 		}
 	}
 	return n
+}
+
+// costCurve is how the nodes' processor time has grown with the entries of a load. It is sampled every second.
+type costCurve []costSample
+
+type costSample struct{ entries, seconds float64 }
+
+// byTenth returns the microseconds for an entry in each tenth of the entries; nil if there are too few samples.
+func (c costCurve) byTenth() (costs []float64) {
+	const parts = 10
+	if len(c) <= parts || c[len(c)-1].entries == 0 || c[len(c)-1].seconds == 0 {
+		return nil
+	}
+	all := c[len(c)-1].entries
+	for i := range parts {
+		from, to := all*float64(i)/parts, all*float64(i+1)/parts
+		costs = append(costs, (c.at(to)-c.at(from))*1e6/(to-from))
+	}
+	return costs
+}
+
+// at interpolates the processor time after so many entries. The first sample has no entries.
+func (c costCurve) at(entries float64) float64 {
+	i := slices.IndexFunc(c, func(s costSample) bool { return s.entries >= entries })
+	if i == 0 {
+		return c[0].seconds
+	}
+	low, high := c[i-1], c[i]
+	return low.seconds + (high.seconds-low.seconds)*(entries-low.entries)/(high.entries-low.entries)
 }

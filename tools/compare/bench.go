@@ -16,8 +16,13 @@ type result struct {
 	Load             string
 	Seconds, Entries float64
 	Errors           map[string]int
-	Latency          struct{ P50, P99 float64 } `json:"latency_ms"`
-	Processor        struct {
+	Latency          struct {
+		P50, P99 float64
+		P999     float64 `json:"p99_9"`
+	} `json:"latency_ms"`
+	Written   float64   `json:"written_per_byte"`
+	Resident  []float64 `json:"resident_most_bytes"` // of each node
+	Processor struct {
 		Nodes    float64   `json:"nodes_us"`
 		Switches []float64 `json:"context_switches"` // of each node
 	}

@@ -51,8 +51,8 @@ func (o *options) run(ctx context.Context) error {
 	if o.old == "" || o.new == "" {
 		return errors.New("give both programs: -old and -new")
 	}
-	if o.pairs < minPairs {
-		return fmt.Errorf("-pairs %d: fewer than %d cannot tell a difference from chance", o.pairs, minPairs)
+	if o.pairs < 1 {
+		return fmt.Errorf("-pairs %d: give at least 1, or %d to tell a difference from chance", o.pairs, minPairs)
 	}
 	both := o.oneAfterOther
 	if o.turn > 0 {

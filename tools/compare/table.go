@@ -22,8 +22,11 @@ var figures = []figure{
 	{"rate/s", true, func(r result) float64 { return r.Entries / r.Seconds }},
 	{"p50 ms", false, func(r result) float64 { return r.Latency.P50 }},
 	{"p99 ms", false, func(r result) float64 { return r.Latency.P99 }},
+	{"p99.9 ms", false, func(r result) float64 { return r.Latency.P999 }},
 	{"µs nodes", false, func(r result) float64 { return r.Processor.Nodes }},
 	{"switches", false, func(r result) float64 { return sum(r.Processor.Switches) }},
+	{"written/byte", false, func(r result) float64 { return r.Written }},
+	{"resident MiB", false, func(r result) float64 { return slices.Max(append(r.Resident, 0)) / (1 << 20) }},
 }
 
 // writeTable writes a row of medians for each figure of each load that has it.
@@ -38,12 +41,16 @@ func writeTable(w io.Writer, pairs []pair) error {
 					olds, news, ratios = append(olds, before), append(news, now), append(ratios, now/before)
 				}
 			}
-			if len(ratios) < minPairs {
+			if len(ratios) == 0 {
 				continue
 			}
-			low, high := confidence(ratios)
-			fmt.Fprintf(t, "%s\t%s\t%.2f\t%.2f\t%.2f\t%.2f to %.2f\t%s\n",
-				first.Load, f.name, median(olds), median(news), median(ratios), low, high, f.verdict(low, high))
+			within, verdict := "too few pairs", "-"
+			if len(ratios) >= minPairs {
+				low, high := confidence(ratios)
+				within, verdict = fmt.Sprintf("%.2f to %.2f", low, high), f.verdict(low, high)
+			}
+			fmt.Fprintf(t, "%s\t%s\t%.2f\t%.2f\t%.2f\t%s\t%s\n",
+				first.Load, f.name, median(olds), median(news), median(ratios), within, verdict)
 		}
 	}
 	return t.Flush()

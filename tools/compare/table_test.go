@@ -39,3 +39,15 @@ one   p99 ms  10.00   10.50   1.05     0.80 to 1.30  -
 		t.Errorf("error %v; got\n%swant\n%s", err, &got, want)
 	}
 }
+
+// TestFewPairs says that a short comparison shows its ratios, and judges none.
+func TestFewPairs(t *testing.T) {
+	before, now := result{Load: "one", Resident: []float64{1 << 20, 4 << 20}}, result{Load: "one", Resident: []float64{2 << 20}}
+	const want = `load  figure        old   new   new/old  95 % within    new is
+one   resident MiB  4.00  2.00  0.50     too few pairs  -
+`
+	var got strings.Builder
+	if err := writeTable(&got, []pair{{[]result{before}, []result{now}}}); err != nil || got.String() != want {
+		t.Errorf("error %v; got\n%swant\n%s", err, &got, want)
+	}
+}

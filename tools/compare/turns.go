@@ -43,7 +43,8 @@ func (o *options) inTurns(ctx context.Context, runs [2]run) error {
 // withoutPauses corrects the result of a run that was stopped for half of its time.
 func (r *result) withoutPauses() {
 	r.Seconds /= 2
-	r.Latency.P99 = 0
+	r.Latency.P99, r.Latency.P999 = 0, 0
+	r.Written = 0 // the disk has counted both runs
 }
 
 // passTurn stops the processes of one session, and lets those of another continue.

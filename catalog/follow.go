@@ -234,7 +234,8 @@ func (u *updater) follow(ctx context.Context) error {
 	before := u.fold.Now().Version()
 	u.catalog.scan.Store(&scan{end: end, may: time.Now().Add(u.patience)})
 	err := u.read(ctx, engine.ReadRequest{Follow: true})
-	if u.patience = min(2*max(u.patience, followPatience), scanPatience); u.fold.Now().Version() > before {
+	u.patience = min(2*max(u.patience, followPatience), scanPatience)
+	if u.fold.Now().Version() > before {
 		u.patience = 0
 	}
 	return err

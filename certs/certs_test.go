@@ -122,7 +122,8 @@ func TestRefresh(t *testing.T) {
 	}
 	kept := func(what string) {
 		t.Helper()
-		if d.Refresh(now); d.Current() != first {
+		d.Refresh(now)
+		if d.Current() != first {
 			t.Errorf("%s replaced the certificate", what)
 		}
 	}

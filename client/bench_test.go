@@ -76,7 +76,8 @@ func (f *fixture) rawPipeline() func(data []byte, count int) {
 				window <- struct{}{}
 				wire.SendBind(bind)
 				wire.SendExecute(&pgproto3.Execute{})
-				if wire.SendSync(&pgproto3.Sync{}); len(window) == inFlight || i == count-1 {
+				wire.SendSync(&pgproto3.Sync{})
+				if len(window) == inFlight || i == count-1 {
 					_ = wire.Flush() // then Receive fails too
 				}
 			}
@@ -108,7 +109,8 @@ func BenchmarkReplay(b *testing.B) {
 		state := client.State{Apply: func(client.Position, []byte) (any, error) { applied++; return nil, nil }}
 		r, err := f.client().Replicate(f.ctx, f.stream, state, client.Options{ReadOnly: true})
 		f.ok(err)
-		if f.ok(r.Close()); applied != commands {
+		f.ok(r.Close())
+		if applied != commands {
 			b.Fatal(applied)
 		}
 	}

@@ -45,7 +45,8 @@ func (c *Client) Campaign(ctx context.Context, name string, opts Options) (*Clai
 	tried := 0
 	err := c.retry(ctx, cand.stream, func() (err error) {
 		won, columns, err = cand.campaign(ctx)
-		if tried++; opts.NoWait && tried >= len(c.hosts) && isTemporary(err) && ctx.Err() == nil {
+		tried++
+		if opts.NoWait && tried >= len(c.hosts) && isTemporary(err) && ctx.Err() == nil {
 			return fmt.Errorf("no node can grant the claim: %v", err)
 		}
 		return err

@@ -180,7 +180,8 @@ func TestExpiry(t *testing.T) {
 		_, err = anna.Append(f.ctx, []byte("late"))
 		f.fails(err, client.ErrNotLeader, "")
 		if _, err := pending.Wait(f.ctx); ben.Tail() > 0 {
-			if f.fails(err, client.ErrUnknown, ""); errors.Is(err, client.ErrNotLeader) {
+			f.fails(err, client.ErrUnknown, "")
+			if errors.Is(err, client.ErrNotLeader) {
 				t.Fatalf("the error has two outcomes: %v", err)
 			}
 			return
@@ -255,7 +256,8 @@ func TestNodeFaults(t *testing.T) {
 			at, err := p.Wait(f.ctx)
 			f.ok(err)
 			e, err := entries()
-			if f.ok(err); e.Position != at || at.Entry != int64(count) || string(e.Data) != strconv.Itoa(count) {
+			f.ok(err)
+			if e.Position != at || at.Entry != int64(count) || string(e.Data) != strconv.Itoa(count) {
 				t.Fatalf("append %d is at %v; the follower has %q at %v", count, at, e.Data, e.Position)
 			}
 		}

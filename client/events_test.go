@@ -118,7 +118,8 @@ func TestPublishWithoutAnswer(t *testing.T) {
 		return receipt, err
 	}
 	receipt, err := loseAnswer(3, item("a", "pen", 1), item("a", "ink", 2))
-	if f.ok(err); receipt.Entry != 3 || receipt.Version != 2 || receipt.Term == 0 {
+	f.ok(err)
+	if receipt.Entry != 3 || receipt.Version != 2 || receipt.Term == 0 {
 		t.Errorf("the receipt is %+v", receipt)
 	}
 	_, err = loseAnswer(6, item("a", "cap", 3), item("b", "pad", 0))
@@ -331,7 +332,8 @@ func TestEventsSurviveKill(t *testing.T) {
 			if e.Entry > handled.Load()+1 {
 				return fmt.Errorf("entry %d follows entry %d", e.Entry, handled.Load())
 			}
-			if handled.Store(max(handled.Load(), e.Entry)); e.Entry == publishers*each {
+			handled.Store(max(handled.Load(), e.Entry))
+			if e.Entry == publishers*each {
 				stop()
 			}
 			return kill()

@@ -97,7 +97,8 @@ func (r *reader) read(conn *conn) error {
 	if err != nil {
 		return err
 	}
-	if r.at.Stream = e.last.Stream; r.fromOldest {
+	r.at.Stream = e.last.Stream
+	if r.fromOldest {
 		r.at.Entry = e.first - 1
 	}
 	if r.at.Entry+1 < e.first {
@@ -154,7 +155,8 @@ func (r *reader) entry(e Entry) error {
 		// A recovery during the pause may have replaced the last entry. Starting again compares it.
 		return temporaryError{errors.New("the stream has a new term")}
 	}
-	if e.Stream = r.at.Stream; r.versioned {
+	e.Stream = r.at.Stream
+	if r.versioned {
 		e.Version = bigint(e.row.values[0])
 		e.row.columns, e.row.values = e.row.columns[1:], e.row.values[1:]
 	}

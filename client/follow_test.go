@@ -81,10 +81,12 @@ func TestChangesUnderFollower(t *testing.T) {
 			follower, network := f.faultyClient()
 			next := pull(f, follower.Follow(f.ctx, f.stream, client.Position{}))
 			_, err := next()
-			if f.ok(err); c.offline {
+			f.ok(err)
+			if c.offline {
 				network.cut(true)
 			}
-			if f.exec(c.statements...); c.offline {
+			f.exec(c.statements...)
+			if c.offline {
 				network.cut(false)
 			}
 			_, err = next()

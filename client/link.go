@@ -50,7 +50,8 @@ const sharedGroupCost = 128 << 10
 func nextGroup(appends []*Pending) int {
 	cost := int64(0)
 	for i, p := range appends {
-		if cost += p.cost; cost > sharedGroupCost || p.columns != nil {
+		cost += p.cost
+		if cost > sharedGroupCost || p.columns != nil {
 			return max(i, 1)
 		}
 	}
@@ -213,7 +214,8 @@ func (l *link) prepare(columns []pgconn.FieldDescription, returning bool) string
 	for i := range max(len(columns), 1) {
 		fmt.Fprintf(&sql, ", $%d", i+2)
 	}
-	if sql.WriteString(")"); returning {
+	sql.WriteString(")")
+	if returning {
 		sql.WriteString(" RETURNING term")
 	}
 	name := fmt.Sprint("insert", len(l.prepared))

@@ -143,7 +143,8 @@ func (f *fixture) read(after client.Position) (entries []string, err error) {
 func (f *fixture) wantLog(want ...string) {
 	f.Helper()
 	got, err := f.read(client.Position{})
-	if f.ok(err); !slices.Equal(got, want) {
+	f.ok(err)
+	if !slices.Equal(got, want) {
 		f.Fatalf("the stream has %d entries %.20q, want %d %.20q", len(got), got, len(want), want)
 	}
 }
@@ -162,7 +163,8 @@ func (f *fixture) until(what string, condition func() bool) {
 func (f *fixture) node() string {
 	f.Helper()
 	for l, err := range f.client().Observe(f.ctx, f.stream) {
-		if f.ok(err); l.Node != "" {
+		f.ok(err)
+		if l.Node != "" {
 			return l.Node
 		}
 	}

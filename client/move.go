@@ -57,7 +57,8 @@ func (c *Claim) reconcile(g *grant) error {
 			if len(c.inDoubt) == 0 || !c.isOwn(e, c.inDoubt[0], matched) {
 				return fmt.Errorf("another writer has appended entry %d", e.Entry)
 			}
-			if matched++; matched == c.inDoubt[0].entries() {
+			matched++
+			if matched == c.inDoubt[0].entries() {
 				c.commit(c.inDoubt[0], e.Term)
 				c.inDoubt, matched = c.inDoubt[1:], 0
 			}

@@ -136,7 +136,8 @@ func (p *pipeline) retire() {
 	for _, b := range p.unsent {
 		b.settle(outcome{err: errRetired})
 	}
-	if p.unsent, p.retired = nil, true; len(p.sent) == 0 {
+	p.unsent, p.retired = nil, true
+	if len(p.sent) == 0 {
 		p.conn.close()
 	}
 }
@@ -290,7 +291,8 @@ func (p *pipeline) answered(o outcome) {
 		p.sent[0].settle(o)
 		p.sent[0], p.sent = nil, p.sent[1:]
 	}
-	if p.conn.expect(len(p.sent) > 0); p.retired && len(p.sent) == 0 {
+	p.conn.expect(len(p.sent) > 0)
+	if p.retired && len(p.sent) == 0 {
 		p.conn.close()
 	}
 }

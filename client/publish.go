@@ -131,7 +131,8 @@ func (p *publication) try(ctx context.Context) error {
 	o := pipe.submit(ctx, b)
 	switch {
 	case o.unknown:
-		if p.inDoubt = true; pipe.layout.canRepeat(p.events) {
+		p.inDoubt = true
+		if pipe.layout.canRepeat(p.events) {
 			return temporaryError{o.err}
 		}
 		if temporary, ok := errors.AsType[temporaryError](o.err); ok {

@@ -77,7 +77,8 @@ func (r *Replica) open(ctx context.Context, create bool) error {
 		if err != nil {
 			return err
 		}
-		if r.machine.fingerprint = id.fingerprint(); r.machine.at.Stream == 0 {
+		r.machine.fingerprint = id.fingerprint()
+		if r.machine.at.Stream == 0 {
 			r.machine.at.Stream = id.fingerprint()
 		}
 		return nil
@@ -192,7 +193,8 @@ func (r *Replica) run() {
 
 func (r *Replica) observe() {
 	for l, err := range r.client.Observe(r.ctx, string(r.stream)) {
-		if r.observed.Store(&l); err != nil && r.ctx.Err() == nil && !hasCode(err, codeNoStream) {
+		r.observed.Store(&l)
+		if err != nil && r.ctx.Err() == nil && !hasCode(err, codeNoStream) {
 			r.client.log().Warn("walle: cannot tell who leads", "stream", string(r.stream), "error", err)
 		}
 	}

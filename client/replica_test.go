@@ -88,7 +88,8 @@ func (f *fixture) propose(r *client.Replica, commands ...string) {
 
 func (f *fixture) wantState(r *client.Replica, s *text, want string) {
 	f.Helper()
-	if f.ok(r.Sync(f.ctx)); s.String() != want {
+	f.ok(r.Sync(f.ctx))
+	if s.String() != want {
 		f.Fatalf("the state is %.80q of %d bytes, want %.80q of %d", s, len(s.String()), want, len(want))
 	}
 }
@@ -303,8 +304,11 @@ func TestStoredFormat(t *testing.T) {
 			_, err := walle.Replicate(f.ctx, f.stream, s.state(), client.Options{ReadOnly: true})
 			if c.err != nil {
 				f.fails(err, c.err, c.want)
-			} else if f.ok(err); s.String() != c.want {
-				t.Errorf("the state is %q, want %q", &s, c.want)
+			} else {
+				f.ok(err)
+				if s.String() != c.want {
+					t.Errorf("the state is %q, want %q", &s, c.want)
+				}
 			}
 		})
 	}

@@ -55,7 +55,8 @@ func (c *Client) retry(ctx context.Context, s stream, attempt func() error) erro
 			pause, warnAt = 0, time.Now().Add(warnAfter)
 		}
 		level := slog.LevelDebug
-		if last = err; time.Now().After(warnAt) {
+		last = err
+		if time.Now().After(warnAt) {
 			level, warnAt = slog.LevelWarn, time.Now().Add(warnEvery)
 		}
 		c.log().Log(ctx, level, "walle: retrying", "stream", string(s), "error", err)

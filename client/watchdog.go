@@ -85,7 +85,8 @@ func (c *conn) Write(p []byte) (written int, err error) {
 	const chunk = 256 << 10
 	for len(p) > chunk {
 		n, err := c.socket.Write(p[:chunk])
-		if written, p = written+n, p[n:]; err != nil {
+		written, p = written+n, p[n:]
+		if err != nil {
 			return written, err
 		}
 		c.uploaded.Store(int64(now()))

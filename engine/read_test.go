@@ -167,7 +167,8 @@ func TestTrimOvertakesReader(t *testing.T) {
 		waitFirst(f, 0, entries-99)
 		last := replication.EntryID(1)
 		for s.Next(f.ctx) {
-			if last++; s.Entry().ID != last {
+			last++
+			if s.Entry().ID != last {
 				t.Fatalf("entry %d after %d", s.Entry().ID, last-1)
 			}
 		}

@@ -29,7 +29,8 @@ func (e *Engine) CallMember(ctx context.Context, id replication.StreamID, config
 		limited, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
 		answer, err := e.cfg.Peers.Call(limited, member, method, body)
 		cancel()
-		if failed = FromPeer(err); err == nil || ctx.Err() != nil {
+		failed = FromPeer(err)
+		if err == nil || ctx.Err() != nil {
 			return answer, failed
 		}
 	}

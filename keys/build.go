@@ -106,7 +106,8 @@ func (s *stream) build(next span, first replication.EntryID) error {
 	if err := segment.Write(s.index.cfg.Dir, seg, hashes); err != nil {
 		return err
 	}
-	if s.add(seg); seg.Last.ID < next.high {
+	s.add(seg)
+	if seg.Last.ID < next.high {
 		s.wake()
 	}
 	return s.merge(first)

@@ -163,7 +163,8 @@ func (x *Index) keep(columns map[replication.StreamID]int) {
 func (x *Index) set(id replication.StreamID, s *stream) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	if x.streams[id] = s; s == nil {
+	x.streams[id] = s
+	if s == nil {
 		delete(x.streams, id)
 	}
 }

@@ -176,7 +176,8 @@ func TestLifeOfAnIndex(t *testing.T) {
 		if names := f.files(); len(names) != 1 {
 			t.Errorf("after a trim there are the files %v", names)
 		}
-		if f.index.keep(nil); len(f.files()) > 0 {
+		f.index.keep(nil)
+		if len(f.files()) > 0 {
 			t.Errorf("a dropped stream leaves %v", f.files())
 		}
 	})
@@ -191,7 +192,8 @@ func TestOtherHistory(t *testing.T) {
 			f, dir := newFixture(t, 1, t.TempDir()), t.TempDir()
 			f.append(100, 7)
 			f.must(os.CopyFS(dir, os.DirFS(lost)))
-			if f.open(dir, testBatch); !lookUpFirst {
+			f.open(dir, testBatch)
+			if !lookUpFirst {
 				f.append(testBatch, 7)
 				f.index.round()
 			}

@@ -147,7 +147,8 @@ func (q *search) in(dir segment.Dir, seg segment.Segment) error {
 
 // cut sorts the candidates, and keeps the first ones.
 func (q *search) cut() {
-	if slices.Sort(q.ids); q.order == descending {
+	slices.Sort(q.ids)
+	if q.order == descending {
 		slices.Reverse(q.ids)
 	}
 	if len(q.ids) >= q.most {

@@ -69,7 +69,8 @@ func (c *columnsIn) read(fields [][]byte) (err error) {
 		if err == nil {
 			c.values[i], err = c.inputs[i].Read(field)
 		}
-		if size += len(c.values[i].Str()); err == nil && size > maxGroupBytes { // char(n) grows
+		size += len(c.values[i].Str())
+		if err == nil && size > maxGroupBytes { // char(n) grows
 			err = datum.CheckLength(size)
 		}
 		if err == nil {

@@ -201,7 +201,8 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) (err e
 	}
 	e.Data = append(in.room(len(fields[5])), fields[5]...)
 	chain := e.Chain
-	if e.Seal(r.last.Chain); e.Chain != chain || e.ID != r.last.ID+1 {
+	e.Seal(r.last.Chain)
+	if e.Chain != chain || e.ID != r.last.ID+1 {
 		return &pgerror.Error{Code: pgerrcode.BadCopyFileFormat,
 			Message: fmt.Sprintf("entry %d is not what was appended after entry %d", e.ID, r.last.ID)}
 	}

@@ -37,7 +37,8 @@ func TestCreateWarnsOfFewMembers(t *testing.T) {
 	if w := warnings[0]; w.Message != `stream "s" has only 2 of its 3 replicas` || w.Detail == "" || w.Hint == "" {
 		t.Errorf("the warning is %+v", w)
 	}
-	if exec(t, conn, "CREATE STREAM whole WITH (replicas = 2)"); len(warnings) != 1 {
+	exec(t, conn, "CREATE STREAM whole WITH (replicas = 2)")
+	if len(warnings) != 1 {
 		t.Errorf("a stream with all its replicas causes %+v", warnings[1])
 	}
 }

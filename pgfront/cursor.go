@@ -192,7 +192,8 @@ func (c *cursor) seek(ctx context.Context, direction sql.FetchDirection, count i
 		err = c.skip(ctx, true, -count-1)
 		back, count = true, 1
 	default:
-		if back = direction == sql.FetchBackward; count < 0 {
+		back = direction == sql.FetchBackward
+		if count < 0 {
 			back, count = !back, -count
 		}
 		if count == 0 && c.onRow() { // that row once more

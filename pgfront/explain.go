@@ -219,7 +219,8 @@ func (e *explainPlan) insert(ctx context.Context, p *insertPlan, args []query.Va
 	took := time.Since(began)
 	if times != nil {
 		took -= times.waited
-		if n = 0; times.result.First != 0 { // a sequencer may skip rows
+		n = 0
+		if times.result.First != 0 { // a sequencer may skip rows
 			n = int64(times.result.Last-times.result.First) + 1
 		}
 	}

@@ -35,7 +35,8 @@ func (s *session) parseMessage(body []byte) error {
 	if err != nil {
 		return err
 	}
-	if s.tx.latest = stmt; s.failedRefuses(stmt) {
+	s.tx.latest = stmt
+	if s.failedRefuses(stmt) {
 		return errInFailed
 	}
 	if name != "" {
@@ -69,7 +70,8 @@ func (s *session) bindMessage(body []byte) error {
 	if err != nil {
 		return err
 	}
-	if s.tx.latest = p.stmt; s.failedRefuses(p.stmt) {
+	s.tx.latest = p.stmt
+	if s.failedRefuses(p.stmt) {
 		return errInFailed
 	}
 	if p.plan != nil {
@@ -256,7 +258,8 @@ func (s *session) flushMessage([]byte) error {
 // next time.
 func (s *session) execute(p *portal, most int64) error {
 	stmt := p.prepared.stmt
-	if s.tx.latest = stmt; s.failedRefuses(stmt) {
+	s.tx.latest = stmt
+	if s.failedRefuses(stmt) {
 		return errInFailed
 	}
 	ctx, end := s.begin(p.prepared.activityText())

@@ -87,7 +87,8 @@ var over = func() context.Context {
 }()
 
 func (f *follower) Next(ctx context.Context) (more bool) {
-	if f.err = nil; f.waiting == nil && f.Scanner.Next(over) {
+	f.err = nil
+	if f.waiting == nil && f.Scanner.Next(over) {
 		return true
 	}
 	if ready := relation.PollOf(ctx); ready != nil {
@@ -173,7 +174,8 @@ func (f *follower) Close() error {
 		<-f.waiting
 	}
 	f.session.server.cfg.Metrics.Tails.Add(-1)
-	if f.session.followers--; f.session.followers == 0 {
+	f.session.followers--
+	if f.session.followers == 0 {
 		f.session.out.box.SetWriteTimeout(0)
 	}
 	f.end()

@@ -37,7 +37,8 @@ func TestHeartbeat(t *testing.T) {
 				if m.Name != "walle.heartbeat" || m.Value != "2" && rows < 2 {
 					t.Fatalf("%s: told of %s = %s", statement, m.Name, m.Value)
 				}
-				if beats++; beats == 3 && rows == 1 {
+				beats++
+				if beats == 3 && rows == 1 {
 					exec(t, writer, "INSERT INTO s (data) VALUES ('3')")
 				}
 			case *pgproto3.ErrorResponse:

@@ -44,7 +44,8 @@ func (g *group) desc() *state.Desc {
 // told is a row with the id, term and time of the first entry. From then on the group must get them, or
 // fail.
 func (g *group) told() entryRow {
-	if g.promised = true; g.stamp.At.IsZero() {
+	g.promised = true
+	if g.stamp.At.IsZero() {
 		g.stamp = g.claim.Stamp()
 	}
 	return entryRow{id: g.first, term: g.stamp.Term, at: datum.Time(g.stamp.At)}

@@ -116,7 +116,8 @@ const renamePatience = 10 * time.Minute
 // checkName warns if the first attempt of a retry may have gone to another stream with this name.
 func (a *advisor) checkName() {
 	s, desc := a.plan.session, &a.plan.desc
-	if a.mayMiss = false; s.settings.Get("shared_stream_id") != "" {
+	a.mayMiss = false
+	if s.settings.Get("shared_stream_id") != "" {
 		return
 	}
 	for _, c := range slices.Backward(s.server.cfg.Catalog.Snapshot().NameChanges()) {

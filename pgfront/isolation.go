@@ -188,7 +188,8 @@ func (p *pin) errChanged(how string) error {
 // the level of isolation forbids the append, and leaves to a sequencer what only that can check.
 func (s *session) checkReads() error {
 	g, read := &s.tx.group, s.tx.pins
-	if s.tx.pins = nil; read == nil || g.empty() {
+	s.tx.pins = nil
+	if read == nil || g.empty() {
 		return nil
 	}
 	serializable := s.settings.Isolation() == settings.Serializable

@@ -34,7 +34,8 @@ func TestSessionsOutliveMove(t *testing.T) {
 		}
 		for got := int64(0); got == 0; {
 			tag, err := conn.Exec(ctx, "FETCH 1 FROM new")
-			if got = tag.RowsAffected(); err != nil {
+			got = tag.RowsAffected()
+			if err != nil {
 				t.Fatalf("the follower: %v", err)
 			}
 		}

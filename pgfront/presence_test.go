@@ -26,7 +26,8 @@ func TestPresence(t *testing.T) {
 		"closed while the node did not": {socket.Peer{Closed: true}, true, 10},
 	} {
 		p := presence{seen: at(10), looked: at(20)}
-		if p.note(at(60), c.peer, c.paused); !p.seen.Equal(at(c.seen)) {
+		p.note(at(60), c.peer, c.paused)
+		if !p.seen.Equal(at(c.seen)) {
 			t.Errorf("%s: seen at %d, want %d", name, p.seen.Unix(), c.seen)
 		}
 	}
@@ -42,7 +43,8 @@ func TestPresenceBehindFullSocket(t *testing.T) {
 		"closed at last":   {socket.Peer{Unread: minBacklog}, socket.Peer{Closed: true, Received: 1}},
 	} {
 		p := presence{seen: time.Unix(10, 0), looked: time.Unix(20, 0), peer: c.before}
-		if p.note(time.Unix(60, 0), c.now, false); p.seen.Unix() != 10 {
+		p.note(time.Unix(60, 0), c.now, false)
+		if p.seen.Unix() != 10 {
 			t.Errorf("%s: seen at %d, want 10", name, p.seen.Unix())
 		}
 	}

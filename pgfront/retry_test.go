@@ -87,7 +87,8 @@ func (p piped) ends(want string, n int) {
 		case *pgproto3.ErrorResponse:
 			outcome = m.Code
 		case *pgproto3.ReadyForQuery:
-			if done++; outcome != want && wrong == 0 {
+			done++
+			if outcome != want && wrong == 0 {
 				p.t.Errorf("statement %d of %d ended as %q, want %q", done, n, outcome, want)
 				wrong++
 			}

@@ -88,7 +88,8 @@ func (h *historyScan) see(e *replication.Entry) {
 		return
 	}
 	if version := int64(binary.BigEndian.Uint64(field)); version < h.oldest[string(key)] {
-		if h.oldest[string(key)] = version; !h.descending {
+		h.oldest[string(key)] = version
+		if !h.descending {
 			h.check(key)
 		}
 	}

@@ -94,7 +94,8 @@ func TestRetiredCA(t *testing.T) {
 	ca.Trust()
 	files.Refresh(time.Now())
 	_, err := stolen.PgConn().ReceiveMessage(t.Context())
-	if wantError(t, "a session of the old CA", err, "57P01"); !strings.Contains(fmt.Sprint(err), "no longer trusted") {
+	wantError(t, "a session of the old CA", err, "57P01")
+	if !strings.Contains(fmt.Sprint(err), "no longer trusted") {
 		t.Error(err)
 	}
 	exec(t, renewed, "SELECT 1")

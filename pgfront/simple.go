@@ -74,7 +74,8 @@ func countQuery(s *session, kept *memory.Charge, text string, statements []sql.S
 
 // simpleStatement runs one statement of a Query.
 func (s *session) simpleStatement(stmt sql.Statement) error {
-	if s.tx.latest = stmt; s.failedRefuses(stmt) {
+	s.tx.latest = stmt
+	if s.failedRefuses(stmt) {
 		return errInFailed
 	}
 	if stmt.Params() > 0 {

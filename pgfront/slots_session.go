@@ -46,7 +46,8 @@ func (s slotsSession) Identity() slots.Identity {
 }
 
 func (s slotsSession) Reserve(ctx context.Context, size int) error {
-	if s.reserved.release(); size <= wire.ShortMax {
+	s.reserved.release()
+	if size <= wire.ShortMax {
 		return nil
 	}
 	return s.reserved.hold(ctx, rowCost*int64(size))

@@ -46,7 +46,8 @@ func (r *streamRelation) newRows(scan engine.Scanner, spec relation.ScanSpec) *s
 	}
 	tested, others := make([]bool, len(rows.own)), make([]bool, len(rows.own))
 	for _, p := range spec.Prefilters {
-		if tested[p.Column] = true; p.Column < dataColumn {
+		tested[p.Column] = true
+		if p.Column < dataColumn {
 			rows.prefilters = append(rows.prefilters, p)
 		} else {
 			rows.tests = append(rows.tests, p)

@@ -64,7 +64,8 @@ func TestUnseenInCatalogs(t *testing.T) {
 		text := "SELECT * FROM " + rel
 		shown, err := anna.PgConn().Exec(t.Context(), text).ReadAll()
 		if err != nil {
-			if wantError(t, text, err, "42501"); strings.HasPrefix(rel, "walle.") {
+			wantError(t, text, err, "42501")
+			if strings.HasPrefix(rel, "walle.") {
 				t.Errorf("%s is for some roles only", rel)
 			}
 			continue

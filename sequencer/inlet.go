@@ -102,7 +102,8 @@ func (in *inlet) close() {
 func (q *sequencer) enter(next phase) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if q.phase = next; next == serving {
+	q.phase = next
+	if next == serving {
 		for _, in := range q.inletsLocked() {
 			in.replier.ready(q.desc.Config.Recovered)
 		}

@@ -23,7 +23,8 @@ func (d *sender) run() {
 		if desc, ok := s.cfg.Catalog.Snapshot().StreamByID(d.stream); ok {
 			node, timeout := r.next(desc)
 			p := d.serve(desc, node, timeout)
-			if r.note(p); p.answered {
+			r.note(p)
+			if p.answered {
 				delay.Reset()
 			}
 		} else {

@@ -155,7 +155,8 @@ func (d *sender) expireAtLocked(at time.Time) {
 	if !d.due.IsZero() && !at.Before(d.due) {
 		return
 	}
-	if d.due = at; d.timer == nil {
+	d.due = at
+	if d.timer == nil {
 		d.timer = time.AfterFunc(time.Until(at), d.expire)
 	} else {
 		d.timer.Reset(time.Until(at))

@@ -68,7 +68,8 @@ func TestMonitorsOnly(t *testing.T) {
 		if test.user != "" {
 			r.SetBasicAuth(test.user, test.password)
 		}
-		if page.ServeHTTP(w, r); w.Code != test.status || !strings.Contains(w.Body.String(), test.says) {
+		page.ServeHTTP(w, r)
+		if w.Code != test.status || !strings.Contains(w.Body.String(), test.says) {
 			t.Errorf("%+v: %d %s", test, w.Code, w.Body)
 		}
 	}

@@ -60,7 +60,8 @@ func (s *server) sample(ctx context.Context) {
 	for {
 		now := s.engine.TimeOfDay(time.Now())
 		next := now.Add(metrics.Interval / 10).Truncate(metrics.Interval).Add(metrics.Interval)
-		if backoff.Sleep(ctx, next.Sub(now)); ctx.Err() != nil {
+		backoff.Sleep(ctx, next.Sub(now))
+		if ctx.Err() != nil {
 			return
 		}
 		reading := s.meters.Reading()

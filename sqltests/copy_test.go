@@ -84,7 +84,8 @@ func TestCopyInput(t *testing.T) {
 			continue
 		}
 		t.Errorf("%s\n%q\nin pieces of %d: %s\nPostgreSQL: %s", s.sql, input, size, answered, expected)
-		if differ++; differ == 20 {
+		differ++
+		if differ == 20 {
 			t.FailNow()
 		}
 	}

@@ -79,7 +79,8 @@ func appendsAgain(ctx context.Context, t *testing.T, conn *pgx.Conn, stream stri
 			}
 			return
 		}
-		if wantCode(t, "append before there is room", err, "53100"); t.Failed() || ctx.Err() != nil {
+		wantCode(t, "append before there is room", err, "53100")
+		if t.Failed() || ctx.Err() != nil {
 			t.FailNow()
 		}
 	}
@@ -181,7 +182,8 @@ func TestLastWord(t *testing.T) {
 		soon, cancel := context.WithTimeout(ctx, time.Millisecond)
 		_, _, err := c.Ended(soon, 3)
 		cancel()
-		if ended = err == nil; ctx.Err() != nil {
+		ended = err == nil
+		if ctx.Err() != nil {
 			t.Fatal(err)
 		}
 	}

@@ -235,7 +235,8 @@ func testPositionFromElsewhere(t *testing.T, c *sqltests.Cluster, writer *pgx.Co
 
 func wantRefusal(t *testing.T, err error, message string) {
 	t.Helper()
-	if wantCode(t, message, err, "55000"); !strings.Contains(fmt.Sprint(err), message) {
+	wantCode(t, message, err, "55000")
+	if !strings.Contains(fmt.Sprint(err), message) {
 		t.Errorf("%v, want %q", err, message)
 	}
 }

@@ -20,7 +20,8 @@ func TestSettingsLikePostgreSQL(t *testing.T) {
 		if i < 0 {
 			continue
 		}
-		if compared++; ours != theirs[i] {
+		compared++
+		if ours != theirs[i] {
 			t.Errorf("WALLE      %s\nPostgreSQL %s", ours, theirs[i])
 		}
 	}

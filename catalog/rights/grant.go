@@ -44,7 +44,8 @@ func (g *granting) revokeFrom(grantor OID, lost Privileges) error {
 	if grantor == g.access.Owner {
 		return nil // it always has the grant option
 	}
-	if lost &^= g.grantable(grantor); lost == 0 {
+	lost &^= g.grantable(grantor)
+	if lost == 0 {
 		return nil
 	}
 	for i := 0; i < len(g.access.ACL); i++ {
@@ -106,7 +107,8 @@ func (a *Actor) grantor(kind Kind, on *Access, p Privileges) (as OID, options Pr
 				own |= item.Grantable
 			}
 		}
-		if own &= p; count(own) > count(options) {
+		own &= p
+		if count(own) > count(options) {
 			as, options = role, own
 		}
 	}

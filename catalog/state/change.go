@@ -208,7 +208,8 @@ func (c *StreamCreated) encode(e *encoder) {
 	e.schema(c.Schema)
 	e.shared(c.Shared)
 	e.option(SwitchTo(c.Metrics))
-	if e.consumer(c.Consumer); c.Consumer != nil {
+	e.consumer(c.Consumer)
+	if c.Consumer != nil {
 		e.named(c.Reads)
 	}
 }

@@ -197,7 +197,8 @@ func (e *encoder) consumer(c *Consumer) {
 	if e.as < Version6 {
 		return
 	}
-	if e.bool(c != nil); c != nil {
+	e.bool(c != nil)
+	if c != nil {
 		e.uvarint(uint64(c.Stream))
 		e.bool(c.Hold)
 		e.string(c.Plugin)

@@ -96,7 +96,8 @@ func (d Desc) retry(members []replication.NodeID) *StreamAltered {
 }
 
 func (e *encoder) pendingMove(r PendingMove) {
-	if e.members(r.Members); r.Members != nil {
+	e.members(r.Members)
+	if r.Members != nil {
 		e.bool(r.Reverted)
 		e.uvarint(uint64(r.before.replicas))
 		e.bool(r.before.pinned)

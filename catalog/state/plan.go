@@ -92,7 +92,8 @@ func (s *Snapshot) repair(t *topology, from *PlanCursor) (steps []Change) {
 func (s *Snapshot) improve(t *topology, from *PlanCursor) (steps []Change) {
 	left, enough, more := lookedAt, t.choices+choicesMax, false
 	s.byID.Ascend(from.all, func(id replication.StreamID, d *Desc) bool {
-		if from.all = id; left == 0 || t.choices > enough {
+		from.all = id
+		if left == 0 || t.choices > enough {
 			more = true
 			return false
 		}

@@ -62,7 +62,8 @@ func (c *StreamResumed) decode(d *decoder) {
 func (c *StreamFound) encode(e *encoder) {
 	e.uvarint(uint64(c.ID))
 	e.fixed64(uint64(c.Node))
-	if e.bool(c.Was != nil); c.Was != nil {
+	e.bool(c.Was != nil)
+	if c.Was != nil {
 		e.desc(c.Was)
 	}
 }

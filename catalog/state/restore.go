@@ -54,7 +54,8 @@ func (c *StreamRestored) encode(e *encoder) {
 	c.Stream.encode(e)
 	if e.as >= Version6 {
 		e.uvarint(uint64(c.Term))
-		if e.bool(c.Access != nil); c.Access != nil {
+		e.bool(c.Access != nil)
+		if c.Access != nil {
 			e.access(*c.Access)
 		}
 		e.formerColumns(c.Inheritance.FormerColumns)

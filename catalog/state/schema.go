@@ -212,7 +212,8 @@ func (e *encoder) columns(list []Column) {
 		e.bool(c.NotNull)
 		e.uvarint(uint64(c.Tag))
 		e.string(c.DefaultText)
-		if e.bool(c.Default != nil); c.Default != nil {
+		e.bool(c.Default != nil)
+		if c.Default != nil {
 			e.string(string(c.Default))
 		}
 	}

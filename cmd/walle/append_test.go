@@ -45,7 +45,8 @@ func (c *cutter) serve(client net.Conn) {
 	answered := make(chan struct{})
 	go func() {
 		defer close(answered)
-		if pass(client, node, func([]byte) bool { return cut.Load() }); !cut.Load() {
+		pass(client, node, func([]byte) bool { return cut.Load() })
+		if !cut.Load() {
 			client.Close()
 		}
 	}()
@@ -58,7 +59,8 @@ func (c *cutter) serve(client net.Conn) {
 	if commit == nil {
 		return
 	}
-	if cut.Store(true); c.delivered {
+	cut.Store(true)
+	if c.delivered {
 		_, _ = node.Write(commit)
 		<-answered
 	}

@@ -325,7 +325,8 @@ func testTailFailover(s shell) {
 			s.Fatal(err)
 		}
 		for n := first + 1; n < first+100; n += 2 {
-			if reader.next(fmt.Sprintf(`"n":%d}`, n)); n == 150 {
+			reader.next(fmt.Sprintf(`"n":%d}`, n))
+			if n == 150 {
 				s.nodes[0].Kill()
 			}
 		}

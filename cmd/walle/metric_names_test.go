@@ -29,7 +29,8 @@ func (w *watched) wantDocumented(page string) {
 	exported := slices.Clone(withCertificates)
 	for _, match := range metricType.FindAllStringSubmatch(page, -1) {
 		name := match[1]
-		if exported = append(exported, name); match[2] == "histogram" {
+		exported = append(exported, name)
+		if match[2] == "histogram" {
 			exported = append(exported, name+"_bucket", name+"_count", name+"_sum")
 		}
 		if !slices.Contains(metricName.FindAllString(string(reference), -1), name) {

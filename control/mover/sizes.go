@@ -52,7 +52,8 @@ func (v *sizeSurvey) advance(ctx context.Context, cfg Config, s *state.Snapshot)
 	if err := asking.Wait(); err != nil {
 		cfg.Logger.Debug("a node does not say how large its replicas are", "reason", err)
 	}
-	if v.from = more; more == 0 {
+	v.from = more
+	if more == 0 {
 		room := make(map[replication.NodeID]uint64)
 		for _, space := range cfg.Engine.Status.Spaces(ctx, s.NodeIDs()) {
 			if space.Known {

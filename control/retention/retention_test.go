@@ -64,7 +64,8 @@ func TestRetentionPassesToOtherMembers(t *testing.T) {
 		f.Append(node, d, "a", "b")
 		want.Commit += 2
 		awaitBounds(f, d, want)
-		if passes[node](check); trims {
+		passes[node](check)
+		if trims {
 			want.First = want.Commit
 		}
 		if b, _ := f.Nodes[node].Engine.Known(d.ID); b.First != want.First {

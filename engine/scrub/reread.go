@@ -78,7 +78,8 @@ func (w *walk) stepOnDisk(l limit) (r Run, ok bool, err error) {
 		if err = disk.Reread(w.stream, r.First, r.Last); err == nil {
 			return r, true, nil
 		}
-		if *w = before; !errors.As(err, new(*store.CorruptError)) {
+		*w = before
+		if !errors.As(err, new(*store.CorruptError)) {
 			break
 		}
 	}

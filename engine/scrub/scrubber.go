@@ -137,7 +137,8 @@ func (s *Scrubber) files() {
 	}
 	var read int64
 	err := errors.Join(s.verifier.checkStart(), disk.RereadSome(func(bytes int) bool {
-		if read += int64(bytes); read < scrubStep {
+		read += int64(bytes)
+		if read < scrubStep {
 			return true
 		}
 		going := s.pace(read)

@@ -88,7 +88,8 @@ func (w *WriterWatch) look(ctx context.Context, config replication.Configuration
 	if !decided && w.doubts >= watchDoubts {
 		decided = w.decide(config, in.cfg.Statuses(ctx, w.stream, config, true, in.cfg.Timeout/4))
 	}
-	if w.doubts++; decided {
+	w.doubts++
+	if decided {
 		w.doubts = 0
 	}
 	return decided || config.Majority(func(n replication.NodeID) bool { _, ok := answers[n]; return ok })

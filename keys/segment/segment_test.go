@@ -53,7 +53,8 @@ func TestSearch(t *testing.T) {
 					want = append(want, id)
 				}
 			}
-			if most = min(most, max(len(want), 1)); last {
+			most = min(most, max(len(want), 1))
+			if last {
 				want = want[max(len(want)-most, 0):]
 			}
 			if got := reader.Append(nil, h, from, to, most, last); !slices.Equal(got, want[:min(most, len(want))]) {

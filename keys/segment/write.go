@@ -91,7 +91,8 @@ func (w *writer) merge(ctx context.Context, inputs []input) error {
 		}
 		in := &inputs[least]
 		w.add(in.head)
-		if in.at++; in.at == in.reader.levels[0].records {
+		in.at++
+		if in.at == in.reader.levels[0].records {
 			*in, inputs = inputs[len(inputs)-1], inputs[:len(inputs)-1]
 			continue
 		}
@@ -134,7 +135,8 @@ func write(dir Dir, s Segment, fill func(*writer) error) error {
 
 func (w *writer) add(record uint64) {
 	w.block.set(w.filled, record)
-	if w.filled++; w.filled == blockRecords {
+	w.filled++
+	if w.filled == blockRecords {
 		w.flush()
 	}
 }

@@ -61,7 +61,8 @@ func (h *History) Of(ctx context.Context, nodes []state.Node) []NodeSamples {
 	var asking sync.WaitGroup
 	for i, n := range nodes {
 		answer := &list[i]
-		if answer.Node = n.Name; n.Name == h.Node {
+		answer.Node = n.Name
+		if n.Name == h.Node {
 			answer.Samples = h.own()
 			continue
 		}

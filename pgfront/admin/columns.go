@@ -35,7 +35,8 @@ func readColumns(ctx context.Context, s Session, defs []sql.ColumnDef) ([]state.
 		if err == nil && def.Default != nil {
 			err = readDefault(ctx, s, &columns[i], def.Default)
 		}
-		if defaults += len(columns[i].Default) + len(columns[i].DefaultText); err == nil && defaults > state.DefaultsMax {
+		defaults += len(columns[i].Default) + len(columns[i].DefaultText)
+		if err == nil && defaults > state.DefaultsMax {
 			err = errDefaultsTooLarge()
 		}
 		if err != nil {

@@ -118,7 +118,8 @@ func planRecovery(ctx context.Context, v *cluster.View, d state.Desc, nodes []st
 		name := cluster.NodeName(snapshot, n)
 		switch _, survives := r.survivors[n]; {
 		case survives:
-			if all = append(all, quote.Name(name)); !slices.Contains(named, n) {
+			all = append(all, quote.Name(name))
+			if !slices.Contains(named, n) {
 				unnamed = append(unnamed, name)
 			}
 		case slices.Contains(named, n):

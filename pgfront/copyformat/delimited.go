@@ -232,7 +232,8 @@ func (in *delimitedReader) addCSV(field []byte, quoted bool) {
 
 // add adds a field, or only counts it if it has no column: a line of commas must not take 24 bytes for each.
 func (in *delimitedReader) add(field []byte) {
-	if in.count++; in.count <= len(in.columns) {
+	in.count++
+	if in.count <= len(in.columns) {
 		in.fields = append(in.fields, field)
 	}
 }

@@ -58,7 +58,8 @@ func ErrPhysical() *pgerror.Error {
 // Parse reads a replication command. It returns nil and no error if the text is none, and so may be SQL.
 func Parse(text string) (Command, error) {
 	p := &parser{rest: text}
-	if p.advance(); p.next.kind != word {
+	p.advance()
+	if p.next.kind != word {
 		return nil, nil
 	}
 	var cmd Command
@@ -79,7 +80,8 @@ func Parse(text string) (Command, error) {
 	default:
 		return nil, nil
 	}
-	if p.maybe(";"); p.next.kind != end {
+	p.maybe(";")
+	if p.next.kind != end {
 		p.unexpected()
 	}
 	if p.err != nil {
@@ -100,7 +102,8 @@ func (p *parser) createSlot() CreateSlot {
 			p.slotOption(o)
 			continue
 		}
-		if c.UseSnapshot = o.Value == "use"; !slices.Contains([]string{"use", "export", "nothing"}, o.Value) {
+		c.UseSnapshot = o.Value == "use"
+		if !slices.Contains([]string{"use", "export", "nothing"}, o.Value) {
 			p.fail(errValue(o).WithHint("The values are export, use and nothing."))
 		}
 	}

@@ -58,7 +58,8 @@ func (c *Encoder) Transaction(t *Table, e *replication.Entry) error {
 	}
 	c.Emit(changeOf(e.ID), buf[described:inserted])
 	c.Emit(EndOf(e.ID), buf[inserted:])
-	if c.described = t; cap(buf) <= flushAt {
+	c.described = t
+	if cap(buf) <= flushAt {
 		c.buf = buf
 	}
 	return nil

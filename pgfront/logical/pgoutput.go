@@ -33,7 +33,8 @@ func newPgOutput(options []Option, codec *datum.Codec) (Plugin, error) {
 		var err error
 		switch {
 		case o.Name == "proto_version":
-			if versioned = true; !slices.Contains([]string{"1", "2", "3", "4"}, o.Value) {
+			versioned = true
+			if !slices.Contains([]string{"1", "2", "3", "4"}, o.Value) {
 				err = errValue(o).WithHint("The versions are 1 to 4.")
 			}
 		case o.Name == "publication_names":

@@ -134,11 +134,13 @@ func transactions(t *testing.T, after replication.EntryID, pageEnds ...replicati
 		case 'B':
 			tx = transaction{commit: lsnAt(m, 1)}
 		case 'I':
-			if tx.last = replication.EntryID(lsnAt(m, 13)); tx.first == 0 {
+			tx.last = replication.EntryID(lsnAt(m, 13))
+			if tx.first == 0 {
 				tx.first = tx.last
 			}
 		case 'C':
-			if tx.end = lsnAt(m, 10); lsnAt(m, 2) != tx.commit {
+			tx.end = lsnAt(m, 10)
+			if lsnAt(m, 2) != tx.commit {
 				t.Fatalf("a transaction begins with commit %v, and ends with %v", tx.commit, lsnAt(m, 2))
 			}
 			list = append(list, tx)
@@ -192,7 +194,8 @@ func TestKeepalive(t *testing.T) {
 			if m[0] == 'w' && m[25] == 'C' {
 				sent = lsnAt(m, 35)
 			} else if m[0] == 'k' {
-				if keepalives++; lsnAt(m, 1) != sent {
+				keepalives++
+				if lsnAt(m, 1) != sent {
 					t.Errorf("a keepalive names %v after %v was sent", lsnAt(m, 1), sent)
 				}
 			}

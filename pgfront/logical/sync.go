@@ -44,7 +44,8 @@ func (s Sync) Check(ctx context.Context) error {
 			older = append(older, slot)
 		}
 	}
-	if slices.Sort(older); len(older) == 0 {
+	slices.Sort(older)
+	if len(older) == 0 {
 		return nil
 	}
 	last, replies := s.Replies(ctx), make(map[string]int)

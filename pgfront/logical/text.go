@@ -109,7 +109,8 @@ func (p *testDecoding) appendLiteral(buf []byte, typ datum.OID, v datum.Value) [
 	}
 	buf = append(buf, '\'')
 	for _, c := range text {
-		if buf = append(buf, c); c == '\'' {
+		buf = append(buf, c)
+		if c == '\'' {
 			buf = append(buf, c)
 		}
 	}

@@ -34,7 +34,8 @@ func (r *roleCounts) enter(role *rights.Role) error {
 func (r *roleCounts) leave(role rights.OID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.clients[role]--; r.clients[role] == 0 {
+	r.clients[role]--
+	if r.clients[role] == 0 {
 		delete(r.clients, role)
 	}
 }

@@ -145,7 +145,8 @@ func TestOutboxCrowded(t *testing.T) {
 	received := 0
 	for buf := make([]byte, fewBytes/2); ; {
 		n, err := client.Read(buf)
-		if received += n; err != nil {
+		received += n
+		if err != nil {
 			break
 		}
 		if ahead := int(sent.Load()) - received*2/fewBytes; ahead > 8 {

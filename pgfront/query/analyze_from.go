@@ -186,7 +186,8 @@ func (a *analyzer) readCTE(c *cte, v *pg_query.RangeVar, s *scope, levels int) (
 		src.plan = &workTableNode{of: c.recursive}
 		return src, nil
 	}
-	if c.uses++; often && c.volatile {
+	c.uses++
+	if often && c.volatile {
 		c.uses++
 	}
 	// The item's own frame is the one around siblings, which is one level out of s.

@@ -161,7 +161,8 @@ func (m *modifier) eval(f *frame) (Value, error) {
 		return Value{}, err
 	}
 	if v, err = datum.Fit(v, m.t, m.typmod, m.explicit); err == nil && len(v.Str()) >= longText { // char(n) grows
-		if f.run.fitted += len(v.Str()); f.run.fitted > datum.MaxText {
+		f.run.fitted += len(v.Str())
+		if f.run.fitted > datum.MaxText {
 			err = f.run.Interrupted()
 		}
 	}

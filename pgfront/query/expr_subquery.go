@@ -102,7 +102,8 @@ func (x *scalarQuery) eval(f *frame) (Value, error) {
 		var out Value
 		n := 0
 		err := x.each(f, func(row []Value) (bool, error) {
-			if n++; n > 1 {
+			n++
+			if n > 1 {
 				return false, manyRows()
 			}
 			out = row[0].Clone()

@@ -153,7 +153,8 @@ func (n *joinNode) overTails(use, left, right tailUse) (tailUse, error) {
 	if left.endless != right.endless {
 		n.leftFollows, n.rightFollows = left.endless, right.endless
 	}
-	if n.tails = (tailUse{}); n.lateral && right.endless {
+	n.tails = (tailUse{})
+	if n.lateral && right.endless {
 		n.tails = right
 	}
 	use.blocks = use.blocks || left.follows && right.follows

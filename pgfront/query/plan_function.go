@@ -96,7 +96,8 @@ func (it *functionRows) Next(context.Context) bool {
 		}
 		at += it.node.widths[i]
 	}
-	if it.n++; it.node.ordinality {
+	it.n++
+	if it.node.ordinality {
 		it.row[at] = datum.Int(it.n)
 	}
 	return any

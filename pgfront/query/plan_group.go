@@ -82,7 +82,8 @@ func (it *sortedGroups) group(ctx context.Context) bool {
 	for first := true; it.more; it.more = it.in.Next(ctx) {
 		row := it.in.Row()
 		width := len(row) - len(n.keys)
-		if it.key = n.appendKey(it.key[:0], it.set, row[width:]); first {
+		it.key = n.appendKey(it.key[:0], it.set, row[width:])
+		if first {
 			n.fill(g, it.set, row[:width], row[width:])
 			it.last, it.key, first = it.key, it.last, false
 		} else if string(it.key) != string(it.last) {

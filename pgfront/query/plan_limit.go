@@ -121,7 +121,8 @@ func (it *limitRows) nextTie(ctx context.Context) bool {
 		return false
 	}
 	keys, err := it.keys()
-	if it.err = err; err != nil || compareKeys(it.ties, keys, it.last) != 0 {
+	it.err = err
+	if err != nil || compareKeys(it.ties, keys, it.last) != 0 {
 		it.last = nil
 		return false
 	}

@@ -77,7 +77,8 @@ func (n *setOpNode) count(r *run, outer *frame, b *memory.Budget) (map[string]in
 	var buf []byte
 	for err == nil && in.Next(r.Ctx) {
 		buf = n.key(buf[:0], in.Row())
-		if counts[string(buf)]++; counts[string(buf)] == 1 {
+		counts[string(buf)]++
+		if counts[string(buf)] == 1 {
 			err = b.AddBytes(int64(len(buf)) + 64)
 		}
 	}

@@ -152,7 +152,8 @@ func (it *windowRows) Next(ctx context.Context) bool {
 	if it.err != nil {
 		return false
 	}
-	if it.part.current++; it.part.current >= it.part.rows.count {
+	it.part.current++
+	if it.part.current >= it.part.rows.count {
 		if !it.begun {
 			it.begun, it.more = true, it.in.Next(ctx)
 		}

@@ -121,7 +121,8 @@ func evalRow(list []expr, f *frame, out []Value) error {
 		}
 		out[i] = v
 		if n := int64(len(v.Str())); n > 1<<16 {
-			if total += n; total > maxRow {
+			total += n
+			if total > maxRow {
 				return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "row is too large").WithDetail("A row may have %d bytes.", maxRow)
 			}
 		}

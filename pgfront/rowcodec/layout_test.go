@@ -24,7 +24,8 @@ func encode(t *testing.T, l *Layout, texts ...string) []byte {
 	t.Helper()
 	values := l.Defaults()
 	for i, text := range texts {
-		if values[i] = datum.String(text); text == "-" {
+		values[i] = datum.String(text)
+		if text == "-" {
 			values[i] = datum.Null
 		}
 	}

@@ -28,7 +28,8 @@ func (m *Manager) Current(ctx context.Context, now *state.Snapshot, sessions []a
 	var pending logical.LSN
 	reached := logical.Unreachable
 	for _, l := range lags {
-		if reached = min(reached, l.end); l.confirmed < l.end {
+		reached = min(reached, l.end)
+		if l.confirmed < l.end {
 			pending = max(pending, l.end)
 		}
 	}

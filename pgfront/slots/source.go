@@ -75,7 +75,8 @@ func (s *source) adopt(now *state.Snapshot) error {
 	if err != nil {
 		return err
 	}
-	if s.checked = now; s.table == nil || !d.Schema.Equal(s.schema) {
+	s.checked = now
+	if s.table == nil || !d.Schema.Equal(s.schema) {
 		s.schema, s.table = d.Schema, newTable(d, s.manager.Session.OID(d.ID))
 	}
 	return nil

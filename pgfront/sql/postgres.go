@@ -140,7 +140,8 @@ func (p piece) errPostgres(text string, err error) *pgerror.Error {
 // byteOf is the byte of a text at a position, the inverse of position.
 func byteOf(text string, position int) int {
 	for i := range text {
-		if position--; position == 0 {
+		position--
+		if position == 0 {
 			return i
 		}
 	}

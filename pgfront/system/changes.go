@@ -115,7 +115,8 @@ func (w *schema) handoverRow(ctx context.Context, snapshot *state.Snapshot, d st
 	c := w.cluster.CopiesOf(ctx, d, cluster.AnyNode)
 	missing, detail := uint64(0), ""
 	for _, m := range d.Config.Members {
-		if missing += c.Missing(m); !c.Answers(m) {
+		missing += c.Missing(m)
+		if !c.Answers(m) {
 			detail = cmp.Or(detail, fmt.Sprintf("The replica on node %s does not answer.", cluster.NodeName(snapshot, m)))
 		}
 	}

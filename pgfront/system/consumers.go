@@ -82,7 +82,8 @@ func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value,
 	return rows, cluster.InParallel(ctx, len(rows), func(i int) {
 		d := l.streams[i]
 		row := w.consumerRow(l.snapshot, d)
-		if rows[i] = row; readers {
+		rows[i] = row
+		if readers {
 			w.addReader(patient, l.snapshot, d, row)
 		}
 		if positions {

@@ -91,7 +91,8 @@ func (c *client) leave() {
 // act makes a random statement, according to the weights.
 func (c *client) act() {
 	next := c.next
-	if c.next = 0; next == 0 || c.random.IntN(4) == 0 {
+	c.next = 0
+	if next == 0 || c.random.IntN(4) == 0 {
 		next = c.world.weights.verbs.draw(c.random)
 	}
 	switch next {

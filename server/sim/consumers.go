@@ -366,7 +366,8 @@ func (o *operator) readAhead(d state.Desc) (acknowledge func()) {
 	return func() {
 		defer p.sessions.Done()
 		defer r.leave(held)
-		if write(4); err == nil {
+		write(4)
+		if err == nil {
 			_ = r.ack(held, last) // it is fenced if the recovery has succeeded
 		}
 	}

@@ -38,7 +38,8 @@ func (l *load) run(d time.Duration) {
 	for began := time.Now(); time.Since(began) < d; time.Sleep(time.Millisecond) {
 		sent := time.Now()
 		if _, err := l.session.insert(l.t.Context(), "s", [][]byte{[]byte("1")}, func(r engine.AppendResult) {
-			if l.worst = max(l.worst, time.Since(sent)); r.Err != nil {
+			l.worst = max(l.worst, time.Since(sent))
+			if r.Err != nil {
 				l.failed = append(l.failed, r.Err)
 			}
 		}); err != nil {

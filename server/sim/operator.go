@@ -381,7 +381,8 @@ func (o *operator) recoverCluster(survivor *host, others []*host) {
 func (o *operator) trimHoles(ctx context.Context) error {
 	for d := range o.session.catalog.Snapshot().Logs() {
 		if hole := o.world.hole(d); hole > 0 {
-			if o.name = d.Name; d.Consumer != nil {
+			o.name = d.Name
+			if d.Consumer != nil {
 				_ = o.session.catalog.DropConsumer(ctx, d.Name, nil)
 			} else if madeBy(d) == 0 { // clients do not know it
 				_, _ = o.session.trim(ctx, d.Name, hole+1)

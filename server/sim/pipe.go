@@ -52,7 +52,8 @@ func (e *pipeEnd) Send(message []byte) error {
 		return errBroken
 	}
 	late := e.process.host.world.net.resets(e.process.host)
-	if e.send(message, late); late > 0 {
+	e.send(message, late)
+	if late > 0 {
 		e.late.Store(int64(late))
 		e.Close()
 	}

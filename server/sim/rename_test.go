@@ -137,7 +137,8 @@ func TestRenameAfterAbandonedClaim(t *testing.T) {
 		}
 		<-claimed
 		began := time.Now()
-		if r.rename(); r.warned || time.Since(began) > 2*time.Second {
+		r.rename()
+		if r.warned || time.Since(began) > 2*time.Second {
 			r.t.Errorf("a RENAME takes %v, warned: %v", time.Since(began), r.warned)
 		}
 	})
@@ -238,7 +239,8 @@ func TestRenameDuringFailedClaim(t *testing.T) {
 			_, _ = r.sessions[0].engine.Claim(ctx, engine.ClaimRequest{Stream: d.ID, Config: d.Config, Mode: engine.Force, Lease: 10 * time.Second})
 		}()
 		time.Sleep(10 * near)
-		if r.rename(); !r.warned {
+		r.rename()
+		if !r.warned {
 			r.t.Error("the name is said to have changed for all")
 		}
 		<-ended

@@ -137,7 +137,8 @@ func (c *client) insertShared(d state.Desc) {
 			time.Sleep(about(c.random, c.world.weights.delay+c.world.weights.sync))
 		}
 	}
-	if told.Wait(); s.shared.Failed() {
+	told.Wait()
+	if s.shared.Failed() {
 		s.shared.Resume()
 		s.shared.resumes++
 		c.next = insert
@@ -290,7 +291,8 @@ func (s *sharedAppends) add(a *sharedAppend) {
 func (s *sharedAppends) end(a *sharedAppend, r sequencer.Result) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if a.result = r; s.told == nil {
+	a.result = r
+	if s.told == nil {
 		s.told, s.ends = make(map[streamKey]int64), make(map[replication.StreamID]replication.EntryID)
 	}
 	if end, ok := a.toldEnd(); ok {

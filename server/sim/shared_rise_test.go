@@ -27,7 +27,8 @@ func TestSequencerWaitsToRise(t *testing.T) {
 		for _, rival := range s.nodes[1:3] {
 			ctx, cancel := context.WithTimeout(s.Context(), 50*time.Millisecond)
 			_, err := rival.engine.Claim(ctx, engine.ClaimRequest{Stream: s.desc.ID, Config: s.desc.Config, Mode: engine.Force, Lease: time.Second, Writer: "rival"})
-			if cancel(); err == nil {
+			cancel()
+			if err == nil {
 				s.Fatal("a rival has got the stream")
 			}
 		}

@@ -90,7 +90,8 @@ func (s *sharing) load(disturb func()) (errs []error, pause time.Duration) {
 			for last, more := time.Now(), true; more; time.Sleep(20 * time.Millisecond) {
 				r := s.append(node, s.next(node))
 				mu.Lock()
-				if pause, more = max(pause, time.Since(last)), time.Now().Before(end); r.Err == nil {
+				pause, more = max(pause, time.Since(last)), time.Now().Before(end)
+				if r.Err == nil {
 					last = time.Now()
 				} else {
 					errs = append(errs, r.Err)
@@ -199,7 +200,8 @@ func TestSequencerRoundTrips(t *testing.T) {
 			s.Errorf("the lease of an idle stream is renewed by %v", holders)
 		}
 		takes("an append after a gap in the lease", 0, 3)
-		if time.Sleep(31 * time.Second); s.nodes[0].engine.HasClaim(s.desc.ID) {
+		time.Sleep(31 * time.Second)
+		if s.nodes[0].engine.HasClaim(s.desc.ID) {
 			s.Error("an idle stream keeps its sequencer")
 		}
 	})

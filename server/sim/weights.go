@@ -24,7 +24,8 @@ func (t table[T]) draw(r *rand.Rand) (chosen T) {
 	}
 	at := r.IntN(sum)
 	for _, w := range t {
-		if at -= w.weight; at < 0 {
+		at -= w.weight
+		if at < 0 {
 			return w.what
 		}
 	}

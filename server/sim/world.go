@@ -132,7 +132,8 @@ func (w *world) play() {
 
 // begin records the start of a statement.
 func (w *world) begin(s *statement) {
-	if w.history.begin(s, w.now()); s.number == w.weights.statements {
+	w.history.begin(s, w.now())
+	if s.number == w.weights.statements {
 		w.stop()
 	}
 }

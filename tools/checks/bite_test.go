@@ -18,7 +18,7 @@ func TestChecksBite(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return slices.Concat(found, impurities(f), foreignWords(f), houseRules(f), errorTexts(f))
+		return slices.Concat(found, impurities(f), foreignWords(f), houseRules(f), errorTexts(f), hiddenEffects(f))
 	}
 	for offence, want := range map[string]string{
 		`import "os"; var x = os.Args`:                      "imports os",
@@ -35,6 +35,8 @@ func TestChecksBite(t *testing.T) {
 		`import "time"; func f() { time.Sleep(1) }`:                       "time.Sleep",
 		`func FuzzF() {}`:                                                 "fuzztest.Varied",
 		`func init() {}`:                                                  "func init",
+		`func f(ok bool) { if f(ok); ok {} }`:                             "side effect",
+		`func f(a, b int) { if a = 1; b > 0 {} }`:                         "side effect",
 		"// TO" + "DO: later\nvar x int":                                  "show it by a test",
 		`import "errors"; var e = errors.New("The disk failed")`:          "lower case",
 		`import "fmt"; var e = fmt.Errorf("no.")`:                         "lower case",

@@ -23,7 +23,8 @@ func TestOneGate(t *testing.T) {
 		}
 		for call, gate := range gates {
 			if strings.Contains(text, call) {
-				if seen[call] = true; name != gate {
+				seen[call] = true
+				if name != gate {
 					t.Errorf("%s has %q: copies are deleted in engine/gate.go only", name, call)
 				}
 			}

@@ -70,7 +70,8 @@ func (p *pod) run(ctx context.Context) (err error) {
 	defer os.RemoveAll(filepath.Join(p.world.dir, p.name)) // its emptyDir volumes
 	for _, spec := range p.spec().InitContainers {
 		c, err := p.container(spec)
-		if c.name += "-init"; err == nil {
+		c.name += "-init"
+		if err == nil {
 			_, err = p.world.execute(context.WithoutCancel(ctx), c)
 		}
 		if err != nil {
@@ -199,7 +200,8 @@ func (p *pod) probe(ctx context.Context, spec core.Container, r *prober) {
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(r.TimeoutSeconds)*time.Second)
 	defer cancel()
 	err := get(ctx, p.world, p.url(spec, r.HTTPGet))
-	if r.failures++; err == nil {
+	r.failures++
+	if err == nil {
 		r.failures, r.passing, r.verdict = 0, true, nil
 	} else if r.failures >= r.FailureThreshold {
 		r.passing, r.verdict = false, err

@@ -45,7 +45,8 @@ func startCluster(ctx context.Context, program string, f fault) (c *cluster, err
 		err = c.mountSmallDisk()
 	}
 	for _, n := range nodes {
-		if n.Flags = append(launch.FoundFlags(nodes), f.flags...); err == nil {
+		n.Flags = append(launch.FoundFlags(nodes), f.flags...)
+		if err == nil {
 			err = n.Start()
 		}
 	}

@@ -44,7 +44,8 @@ func main() {
 			}
 		}
 	}
-	if stop(); err != nil {
+	stop()
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "drill:", err)
 		os.Exit(1)
 	}
@@ -53,7 +54,8 @@ func main() {
 func choose(names []string) (chosen []fault, err error) {
 	var known []string
 	for _, f := range faults {
-		if known = append(known, f.name); len(names) == 0 || slices.Contains(names, f.name) {
+		known = append(known, f.name)
+		if len(names) == 0 || slices.Contains(names, f.name) {
 			chosen = append(chosen, f)
 		}
 	}

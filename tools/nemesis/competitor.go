@@ -73,7 +73,8 @@ func (c *competitor) claim(ctx context.Context, conn *pgx.Conn, mode string) (hi
 	turn := history.Turn{Span: history.Span{Call: c.run.now()}, Who: c.who}
 	sql := fmt.Sprintf("CLAIM CONSUMER %s %s WITH (reader = '%s')", c.consumer.Name, mode, c.who)
 	err := conn.QueryRow(ctx, sql).Scan(nil, &turn.Term, nil, nil, nil, nil, &turn.Next, nil)
-	if turn.Return = c.run.now(); err != nil {
+	turn.Return = c.run.now()
+	if err != nil {
 		c.refused("claim consumer", err)
 	}
 	return turn, err
@@ -110,7 +111,8 @@ func (c *competitor) acknowledge(ctx context.Context, conn *pgx.Conn, id int64) 
 	defer stop()
 	ack := history.Ack{Span: history.Span{Call: c.run.now()}, To: id}
 	_, err := conn.Exec(ctx, fmt.Sprintf("ACK CONSUMER %s TO $1", c.consumer.Name), id)
-	if ack.Return, ack.Outcome = c.run.now(), outcomeOf(err); err != nil {
+	ack.Return, ack.Outcome = c.run.now(), outcomeOf(err)
+	if err != nil {
 		c.refused("ack", err)
 		return ack, err
 	}

@@ -113,7 +113,8 @@ func (d *disk) fill() (free func(), err error) {
 func (d *disk) free() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.fills--; d.fills == 0 {
+	d.fills--
+	if d.fills == 0 {
 		d.removeLocked(d.filler())
 		d.freed = time.Now()
 	}

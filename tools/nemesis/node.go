@@ -205,7 +205,8 @@ func (n *node) freeze() (thaw func()) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		n.holds--
-		if n.freezes--; n.freezes == 0 {
+		n.freezes--
+		if n.freezes == 0 {
 			n.signalLocked(syscall.SIGCONT)
 		}
 		n.announceLocked()

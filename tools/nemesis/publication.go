@@ -30,7 +30,8 @@ func (p *publisher) insert(g group, from, to int) (sql string, params [][]byte) 
 	var rows []string
 	for i := from; i < to; i++ {
 		values := param(`\x%x`, g.payloads[i])
-		if columns = "data"; g.key != "" {
+		columns = "data"
+		if g.key != "" {
 			columns, values = columns+", cart", values+", "+param("%s", g.key)
 		}
 		if g.version != 0 {
@@ -50,7 +51,8 @@ func (p *publisher) returning(g group) (sql string, params [][]byte) {
 	case g.repeated:
 		sql += " ON CONFLICT DO NOTHING"
 	}
-	if sql += " RETURNING entry_id, term"; g.key != "" {
+	sql += " RETURNING entry_id, term"
+	if g.key != "" {
 		sql += ", version"
 	}
 	return sql, params

@@ -50,7 +50,8 @@ const keyLife = 2 * time.Second
 func (p *publisher) live(ctx context.Context) {
 	for node := p.node; ctx.Err() == nil; {
 		err := p.work(ctx, node)
-		if node = p.node; err != nil {
+		node = p.node
+		if err != nil {
 			node = 1 + p.rand.IntN(len(p.run.cluster.nodes))
 			_ = pause(ctx, 50*time.Millisecond)
 		}
@@ -60,7 +61,8 @@ func (p *publisher) live(ctx context.Context) {
 // work is one session. Every second one waits long enough for a new sequencer.
 func (p *publisher) work(ctx context.Context, node int) (err error) {
 	wait := maps.Clone(settings)
-	if p.patience = patience; p.rand.IntN(2) == 0 {
+	p.patience = patience
+	if p.rand.IntN(2) == 0 {
 		wait["append_timeout"], p.patience = "4s", 3*patience
 	}
 	if p.conn, err = p.run.open(ctx, node, wait); err != nil {

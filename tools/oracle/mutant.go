@@ -101,7 +101,8 @@ func closing(list []string, i int) int {
 		case "(":
 			depth++
 		case ")":
-			if depth--; depth == 0 {
+			depth--
+			if depth == 0 {
 				return k
 			}
 		}

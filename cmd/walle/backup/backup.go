@@ -154,7 +154,8 @@ func (r *run) copyStreams(ctx context.Context, list []state.StreamDump,
 			return nil, fmt.Errorf("stream %q: %w", d.Name, err)
 		case errors.Is(err, errDropped):
 			r.warn(fmt.Sprintf("stream %q was dropped during the backup, which keeps what it had read of it", d.Name))
-			if c.settle(ctx, previous); c.Unread {
+			c.settle(ctx, previous)
+			if c.Unread {
 				continue
 			}
 		default:

@@ -139,7 +139,8 @@ func streamsAre(n int) string { return plural.Count(n, "stream is", "streams are
 
 // explain says what to do if the node of the session has gone.
 func (c *cluster) explain(err error) error {
-	if err = client.Explain(err); c.IsClosed() {
+	err = client.Explain(err)
+	if c.IsClosed() {
 		err = fmt.Errorf("%w\nThe session has ended. "+
 			"The same command continues, on another node if --dsn has several", err)
 	}

@@ -194,7 +194,8 @@ func (c *copier) copy(ctx context.Context, at *position, last replication.EntryI
 // add checks an entry against its checksum, and adds it to a file.
 func (c *copier) add(ctx context.Context, w *entriesWriter, e *replication.Entry) error {
 	chain := e.Chain
-	if e.Seal(w.last.Chain); e.Chain != chain || e.ID != w.last.ID+1 {
+	e.Seal(w.last.Chain)
+	if e.Chain != chain || e.ID != w.last.ID+1 {
 		return errChanged
 	}
 	if err := checkRange(e.ID, e.Term); err != nil {

@@ -124,7 +124,8 @@ func (r *entriesReader) next() (*replication.Entry, error) {
 	if _, err := io.ReadFull(r.zip, e.Data); err != nil {
 		return nil, cut(err)
 	}
-	if e.Seal(r.last.Chain); uint64(e.Chain) != binary.LittleEndian.Uint64(head[21:]) {
+	e.Seal(r.last.Chain)
+	if uint64(e.Chain) != binary.LittleEndian.Uint64(head[21:]) {
 		return nil, errors.New("it does not match its checksum")
 	}
 	r.last = positionOf(e)

@@ -177,7 +177,8 @@ func (m *model) noteRecords(r *run, began time.Time, succeeded bool) {
 	if removed > expired || succeeded && removed != expired {
 		m.t.Fatalf("%d records were removed, and %d had expired", removed, expired)
 	}
-	if m.runs = m.runs[removed:]; len(records) > 0 {
+	m.runs = m.runs[removed:]
+	if len(records) > 0 {
 		wantIntact(m.t, m.dir)
 	}
 	if succeeded && r.prune {
@@ -209,7 +210,8 @@ func (m *model) expect(then moment) (want streamSet, lost bool) {
 		if !r.at.After(then.at) {
 			earlier = r.streams
 		}
-		if later = r.streams; !r.at.Before(then.at) {
+		later = r.streams
+		if !r.at.Before(then.at) {
 			break
 		}
 	}
@@ -274,7 +276,8 @@ func (m *model) killedRestore(at time.Time) {
 	defer kill()
 	left := -1
 	h, err := openBackup(ctx, watched{place.Directory(m.dir), func(string, string) error {
-		if left--; left == 0 {
+		left--
+		if left == 0 {
 			kill()
 		}
 		return ctx.Err()

@@ -19,7 +19,8 @@ const paceEvery = 256 << 10
 // wait is called with the size of each entry.
 func (p *pace) wait(ctx context.Context, size int) {
 	before := p.bytes / paceEvery
-	if p.bytes += int64(size); p.limit == 0 || p.bytes/paceEvery == before {
+	p.bytes += int64(size)
+	if p.limit == 0 || p.bytes/paceEvery == before {
 		return
 	}
 	if p.began.IsZero() {

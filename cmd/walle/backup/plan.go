@@ -175,7 +175,8 @@ func (p *planner) choose(ctx context.Context, present []*job) (jobs []*job, err 
 			}
 		}
 		chosen := *j
-		if chosen.as = name; p.as != "" {
+		chosen.as = name
+		if p.as != "" {
 			chosen.as = p.as
 		}
 		jobs = append(jobs, &chosen)
@@ -240,7 +241,8 @@ func (p *planner) asOfEntry(ctx context.Context, j *job) (*job, error) {
 			}
 			if s.Base.ID < entry && entry <= s.Last.ID {
 				found := &job{stream: s, folder: j.folder}
-				if found.err = found.cut(ctx, p.until); found.Last.ID < entry {
+				found.err = found.cut(ctx, p.until)
+				if found.Last.ID < entry {
 					found.warning = fmt.Sprintf("entries from %d on were appended together, "+
 						"and are restored together or not at all", found.Last.ID+1)
 				}

@@ -69,10 +69,13 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 		}
 		if err == nil {
 			replicas[j.as] = j.Replicas
-		} else if err = fmt.Errorf("stream %q: %w", j.as, err); r.cluster.gone(ctx) {
-			return err
 		} else {
-			failed = append(failed, err)
+			err = fmt.Errorf("stream %q: %w", j.as, err)
+			if r.cluster.gone(ctx) {
+				return err
+			} else {
+				failed = append(failed, err)
+			}
 		}
 	}
 	if err := r.awaitReplicas(ctx, replicas); err != nil || failed == nil {

@@ -63,7 +63,8 @@ func (t *table) page(ctx context.Context, s search, view string) (entries []entr
 	for size := int64(firstWindow); !rest.empty() && time.Since(began) < searchTime; size *= 2 {
 		s.within = rest.window(size, s.oldestFirst)
 		found, err := t.read(ctx, s, d, entriesPerPage-len(entries))
-		if entries = append(entries, found...); err != nil {
+		entries = append(entries, found...)
+		if err != nil {
 			return nil, rest, err
 		}
 		if len(entries) == entriesPerPage {

@@ -110,7 +110,8 @@ func (t *table) send(ctx context.Context, d *download, s search, limit string) e
 		d.pending = d.format.header(entry, d.pending)
 	}
 	err := t.session.eachRow(ctx, t.query(strings.Join(names, ", "), s)+" LIMIT "+limit, func(values [][]byte) error {
-		if entry.Values = values; len(values) != len(t.columns) {
+		entry.Values = values
+		if len(values) != len(t.columns) {
 			return errNoCondition
 		}
 		if d.pending = d.format.entry(entry, d.pending); len(d.pending) < exportChunk {

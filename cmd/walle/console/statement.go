@@ -113,7 +113,8 @@ func (r *results) add(rows *pgconn.ResultReader, full func()) error {
 		answer.Rows = append(answer.Rows, r.format(answer.Columns, rows.Values()))
 	}
 	tag, err := rows.Close()
-	if answer.Tag = tag.String(); err == nil || answer.Rows != nil {
+	answer.Tag = tag.String()
+	if err == nil || answer.Rows != nil {
 		r.List = append(r.List, answer)
 	}
 	return err

@@ -75,14 +75,16 @@ func createStatement(stream string, columns []table.Choice, shared bool) string 
 		if c.Remark != "" {
 			b.WriteString("  -- " + quote.Line(c.Remark))
 		}
-		if b.WriteString("\n"); c.Key {
+		b.WriteString("\n")
+		if c.Key {
 			options = append(options, "key = "+datum.QuoteLiteral(c.Name))
 		}
 	}
 	if shared {
 		options = append(options, "writers = 'any'")
 	}
-	if b.WriteString(")"); options != nil {
+	b.WriteString(")")
+	if options != nil {
 		fmt.Fprintf(&b, " WITH (%s)", strings.Join(options, ", "))
 	}
 	return b.String()

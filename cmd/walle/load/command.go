@@ -192,7 +192,8 @@ func (l *loader) explain(err error, cmd *cobra.Command, file markFile) error {
 	if errors.As(err, new(conflictError)) {
 		return err
 	}
-	if err = client.Explain(err); cmd.Context().Err() != nil {
+	err = client.Explain(err)
+	if cmd.Context().Err() != nil {
 		err = errInterrupted
 	}
 	if !l.reconciled || !l.saved {

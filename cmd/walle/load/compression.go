@@ -131,7 +131,8 @@ func checkedFirst(open decompressor) decompressor {
 			return nil, err
 		}
 		_, err = io.Copy(io.Discard, text)
-		if text.Close(); err != nil {
+		text.Close()
+		if err != nil {
 			return nil, err
 		}
 		if text, err = reopen(); err != nil {

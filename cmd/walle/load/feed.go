@@ -72,7 +72,8 @@ func (f *feed) add(line []byte) bool {
 		f.text = make([]byte, 0, max(len(line), 32<<10))
 	}
 	f.next, f.text = append(f.next, append(f.text, line...)), f.text[len(line):len(line)]
-	if f.bytes += len(line); len(f.next) == 1 {
+	f.bytes += len(line)
+	if len(f.next) == 1 {
 		f.changed.Broadcast()
 	}
 	return !f.stopped
@@ -105,7 +106,8 @@ func (f *feed) peek(ctx context.Context, n int) ([][]byte, error) {
 func (f *feed) firstBatch() [][]byte {
 	bytes := 0
 	for i, line := range f.taken {
-		if bytes += len(line); i == f.maxLines || i > 0 && bytes > batchBytes {
+		bytes += len(line)
+		if i == f.maxLines || i > 0 && bytes > batchBytes {
 			return f.taken[:i]
 		}
 	}

@@ -124,7 +124,8 @@ func (r *reader) check(ctx context.Context, inputs []input, progress func()) (er
 func (r *reader) scan(ctx context.Context, in input, progress func(), parse parser) error {
 	lines := 0
 	err := r.readOne(in, parse, func([]byte) bool {
-		if lines++; lines%1024 == 1 {
+		lines++
+		if lines%1024 == 1 {
 			progress()
 			return ctx.Err() == nil
 		}

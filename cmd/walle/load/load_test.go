@@ -60,7 +60,8 @@ func (w *world) step(name string) (err error) {
 func (w *world) failAt(name string, n int, err error) {
 	w.fault = func(step string) error {
 		if step == name {
-			if n--; n == 0 {
+			n--
+			if n == 0 {
 				return err
 			}
 		}
@@ -122,7 +123,8 @@ func (w *world) compare(_ context.Context, first int64, lines [][]byte) (compari
 	result := allTrimmed
 	for i, line := range lines {
 		if id := first + int64(i); id > w.trimmed && result != different {
-			if result = equal; w.entries[id-1].data != string(line) {
+			result = equal
+			if w.entries[id-1].data != string(line) {
 				result = different
 			}
 		}
@@ -307,7 +309,8 @@ func TestRandomFaults(t *testing.T) {
 				}
 			}
 			if err == nil {
-				if completed++; len(lines) != len(input) {
+				completed++
+				if len(lines) != len(input) {
 					t.Fatalf("seed %d: success with %d lines", seed, len(lines))
 				}
 				break

@@ -268,7 +268,8 @@ func TestChosenTypes(t *testing.T) {
 	} {
 		text, want := "k;v\n", ""
 		for i, value := range strings.Fields(c.values) {
-			if text += "x;" + value + "\n"; c.rows != "" {
+			text += "x;" + value + "\n"
+			if c.rows != "" {
 				value = strings.ReplaceAll(strings.Fields(c.rows)[i], "_", " ")
 			}
 			want += fmt.Sprintf("x|%s\n", value)

@@ -81,7 +81,8 @@ func (g grid) line(cells []Cell) string {
 	parts := make([]string, len(cells))
 	for i, c := range cells {
 		text, padding := g.printer.paint(c.Style, c.Text), strings.Repeat(" ", max(g.widths[i]-displayWidth(c.Text), 0))
-		if parts[i] = text + padding; g.columns[i].Right {
+		parts[i] = text + padding
+		if g.columns[i].Right {
 			parts[i] = padding + text
 		}
 	}

@@ -98,7 +98,8 @@ func (t *Table) flushLocked() {
 		b.WriteString(view.row(row, !t.begun))
 		t.begun = true
 	}
-	if t.pending, t.bytes = nil, 0; t.err == nil && b.Len() > 0 {
+	t.pending, t.bytes = nil, 0
+	if t.err == nil && b.Len() > 0 {
 		_, t.err = io.WriteString(t.printer.Out, b.String())
 	}
 }

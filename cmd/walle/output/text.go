@@ -53,7 +53,8 @@ func runeWidth(r rune) int {
 // splitAt splits escaped text after as many characters as fit a number of columns, but after at least one.
 func splitAt(text string, columns int) (head, rest string) {
 	for i, r := range text {
-		if columns -= runeWidth(r); columns < 0 && i > 0 {
+		columns -= runeWidth(r)
+		if columns < 0 && i > 0 {
 			return text[:i], text[i:]
 		}
 	}
@@ -67,7 +68,8 @@ const maxValue = 1000
 func cut(text string) string {
 	characters := 0
 	for i := range text {
-		if characters++; characters > maxValue {
+		characters++
+		if characters > maxValue {
 			return text[:i] + "… (" + Bytes(int64(len(text))) + "; --full shows all)"
 		}
 	}

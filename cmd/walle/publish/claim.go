@@ -46,7 +46,8 @@ func (c *claim) take(ctx context.Context, conn *pgx.Conn) error {
 
 func (c *claim) send(ctx context.Context, conn *pgx.Conn, mode string) error {
 	options, args := "writer = 'walle append'", []any{}
-	if c.attempt++; c.token != "" {
+	c.attempt++
+	if c.token != "" {
 		options, args = options+", token = $1, attempt = $2", []any{c.token, c.attempt}
 	}
 	statement := fmt.Sprintf("CLAIM STREAM %s %s WITH (%s)", stream.SQL(c.stream), mode, options)

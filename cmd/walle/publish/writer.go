@@ -156,7 +156,8 @@ func (w *writer) try(ctx context.Context, rows []row) error {
 		if err != nil {
 			return err
 		}
-		if w.inDoubt = nil; found {
+		w.inDoubt = nil
+		if found {
 			w.done.add(g)
 			return nil
 		}

@@ -113,7 +113,8 @@ func (e *exchange) receive(ctx context.Context) error {
 		e.describe(msg)
 	case *pgproto3.DataRow:
 		e.record.Values = msg.Values
-		if e.rows++; e.table == nil {
+		e.rows++
+		if e.table == nil {
 			return e.printer.Object(e.record)
 		}
 		return e.table.Add(e.record.Cells()...)

@@ -47,7 +47,8 @@ func readableBytea(hex []byte) []byte {
 // appendCSVText puts an apostrophe before a formula. Unlike encoding/csv it quotes every text, which tells an empty
 // one from null.
 func appendCSVText(to, text []byte) []byte {
-	if to = append(to, '"'); IsFormula(string(text)) {
+	to = append(to, '"')
+	if IsFormula(string(text)) {
 		to = append(to, '\'')
 	}
 	to = append(to, bytes.ReplaceAll(text, []byte(`"`), []byte(`""`))...)

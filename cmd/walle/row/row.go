@@ -67,7 +67,8 @@ func (r Row) AppendObject(to []byte) []byte {
 func (r Row) AppendEntry(to []byte) []byte {
 	if only := r.Fields[systemColumns]; len(r.Fields) == systemColumns+1 && only.DataTypeOID == pgtype.ByteaOID {
 		data, _ := r.Declared().Line()
-		if only.DataTypeOID = pgtype.TextOID; !utf8.Valid(data) {
+		only.DataTypeOID = pgtype.TextOID
+		if !utf8.Valid(data) {
 			only.Name, data = only.Name+base64Suffix, base64.StdEncoding.AppendEncode(nil, data)
 		}
 		r.Fields = append(slices.Clip(r.Fields[:systemColumns]), only)
@@ -91,7 +92,8 @@ func (r Row) appendMembers(to []byte) (_ []byte, inexact Row) {
 		}
 		e := encoder{types: r.Types, out: append(appendString(to, f.Name), ':')}
 		e.value(f.DataTypeOID, r.Values[i])
-		if to = e.out; e.inexact {
+		to = e.out
+		if e.inexact {
 			inexact.Fields = append(inexact.Fields, pgconn.FieldDescription{Name: f.Name, DataTypeOID: pgtype.TextOID})
 			inexact.Values = append(inexact.Values, r.Values[i])
 		}

@@ -78,7 +78,8 @@ func askHost(ctx context.Context, cfg *pgx.ConnConfig) (a answer) {
 	rows, _ := conn.Query(ctx, `SELECT status, coalesce(problem, ''), coalesce(node, ''), streams, reason,
 		coalesce(next_step, '') FROM walle.health`, pgx.QueryExecModeExec) // rows has the error too
 	findings, err := pgx.CollectRows(rows, pgx.RowToStructByPos[finding])
-	if a.err = err; err == nil && len(findings) == 0 {
+	a.err = err
+	if err == nil && len(findings) == 0 {
 		a.err = errors.New("walle.health is empty")
 	} else if err == nil {
 		a.report = report{Status: findings[0].Status, Host: a.host, Findings: findings}

@@ -23,7 +23,8 @@ var (
 
 // Set parses the flag. A time without a zone is local.
 func (m *Moment) Set(text string) error {
-	if *m = (Moment{text: text}); interval.MatchString(text) {
+	*m = (Moment{text: text})
+	if interval.MatchString(text) {
 		return nil
 	}
 	text = strings.Replace(text, " ", "T", 1)

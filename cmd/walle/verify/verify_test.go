@@ -37,7 +37,8 @@ type soon struct {
 }
 
 func (s *soon) Err() error {
-	if s.looks--; s.looks < 0 {
+	s.looks--
+	if s.looks < 0 {
 		return context.Canceled
 	}
 	return nil

@@ -215,7 +215,8 @@ func (a *numericVariance) Add(c *Call, v []Value) error {
 		d = datum.NumericFromInt(x.Int())
 	}
 	square := datum.MulNumeric(d, d)
-	if a.n++; a.n == 1 {
+	a.n++
+	if a.n == 1 {
 		a.sum, a.squares = d, square
 		return nil
 	}

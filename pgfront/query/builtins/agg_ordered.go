@@ -94,7 +94,8 @@ func (a *percentile) Result(*Call) (Value, error) {
 			continue
 		}
 		low, high, share := a.neighbours(f.Float())
-		if list[i] = a.values[low]; low == high {
+		list[i] = a.values[low]
+		if low == high {
 			continue
 		}
 		var err error

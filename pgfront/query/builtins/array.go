@@ -341,7 +341,8 @@ func arrayFill(c *Call, v []Value) (Value, error) {
 		if d.Int() < 0 {
 			return Value{}, pgerror.Newf(pgerrcode.ProgramLimitExceeded, "array size exceeds the maximum allowed (%d)", maxArray)
 		}
-		if n *= d.Int(); n > datum.MaxText/48 {
+		n *= d.Int()
+		if n > datum.MaxText/48 {
 			return Value{}, pgerror.Newf(pgerrcode.ProgramLimitExceeded, "array size exceeds the maximum allowed (%d)", maxArray)
 		}
 		out.Dims = append(out.Dims, datum.Dim{Len: int32(d.Int()), Lower: int32(lower)})

@@ -366,7 +366,8 @@ func setPath(j *datum.JSON, path []Value, value *datum.JSON, create, insert, aft
 		for i := range out.Keys {
 			if out.Keys[i] == key {
 				var err error
-				if out.Elems[i] = value; !last {
+				out.Elems[i] = value
+				if !last {
 					out.Elems[i], err = setPath(have, path[1:], value, create, insert, after)
 				}
 				return out, err

@@ -168,7 +168,8 @@ func (m *regexMachine) from(pos, groups int) ([]int, error) {
 		if width == 0 || m.matched && groups == 0 {
 			break
 		}
-		if m.work += len(m.next.list) + 1; m.work > 1<<16 {
+		m.work += len(m.next.list) + 1
+		if m.work > 1<<16 {
 			m.work = 0
 			if err := m.statement.Interrupted(); err != nil {
 				return nil, err

@@ -58,7 +58,8 @@ func newRegexpCall(c *Call, name string, v []Value, flagsAt, groupAt int) (*rege
 	if r.p, err = compilePattern(c, v[1].Str(), flags); err != nil {
 		return nil, err
 	}
-	if r.n, r.group = int(n), int(group); group == 1 && r.p.NumSubexp() == 0 {
+	r.n, r.group = int(n), int(group)
+	if group == 1 && r.p.NumSubexp() == 0 {
 		r.group = 0 // without any, the match itself counts as the first
 	}
 	r.beyond = start-1 > int64(utf8.RuneCountInString(r.text))
@@ -78,7 +79,8 @@ func (r *regexpCall) find(c *Call) (from, to int, err error) {
 	}
 	n := 0
 	err = r.p.eachFrom(c, r.text, r.from, r.n, func(loc []int) error {
-		if n++; n == r.n && 2*r.group < len(loc) && loc[2*r.group] >= 0 {
+		n++
+		if n == r.n && 2*r.group < len(loc) && loc[2*r.group] >= 0 {
 			from, to = loc[2*r.group], loc[2*r.group+1]
 		}
 		return nil
@@ -148,7 +150,8 @@ func regexpReplaceFrom(c *Call, v []Value) (Value, error) {
 		most = int(n)
 	}
 	err = p.eachFrom(c, s, base, most, func(loc []int) error {
-		if i++; i < n {
+		i++
+		if i < n {
 			return nil
 		}
 		b.WriteString(s[last:loc[0]])

@@ -47,7 +47,8 @@ func (s *Statement) zoneOf(name string) (*time.Location, error) {
 // Tick is called in every loop that may run long; it looks at the context now and then, and
 // often enough that a few slow rows in between do not delay a cancel.
 func (s *Statement) Tick() error {
-	if s.Ticks++; s.Ticks&15 != 0 {
+	s.Ticks++
+	if s.Ticks&15 != 0 {
 		return nil
 	}
 	return s.Ctx.Err()

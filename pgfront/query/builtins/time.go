@@ -99,7 +99,8 @@ func datePlusTime(_ *Call, d, t Value) (Value, error) {
 	if err != nil || us == datum.Infinity || us == datum.NegInfinity {
 		return datum.Micros(us), err
 	}
-	if us += t.Micros(); !datum.ValidTimestamp(us) {
+	us += t.Micros()
+	if !datum.ValidTimestamp(us) {
 		return Value{}, pgerror.Newf(pgerrcode.DatetimeFieldOverflow, "timestamp out of range")
 	}
 	return datum.Micros(us), nil

@@ -65,7 +65,8 @@ func parseISOOffset(s string) (east time.Duration, ok bool) {
 	if len(s) > len("+01") {
 		minutes = twoDigits(s, 4)
 	}
-	if east = time.Duration(hours*60+minutes) * time.Minute; s[0] == '-' {
+	east = time.Duration(hours*60+minutes) * time.Minute
+	if s[0] == '-' {
 		east = -east
 	}
 	return east, uint(hours) <= 15 && uint(minutes) <= 59

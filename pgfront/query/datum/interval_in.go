@@ -138,7 +138,8 @@ func scanInterval(t string) ([]string, bool) {
 			sign = t[i : i+1]
 			for i++; i < len(t) && isSpace(t[i]); i++ {
 			}
-			if start = i; i == len(t) || !isDigit(t[i]) {
+			start = i
+			if i == len(t) || !isDigit(t[i]) {
 				return nil, false
 			}
 		case isDigit(c) || c == '.':

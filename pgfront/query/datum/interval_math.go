@@ -145,7 +145,8 @@ func addMonthsDays(us int64, iv Interval) (int64, bool) {
 		}
 	}
 	days, clock := floorDiv(us, MicrosPerDay)
-	if days += int64(iv.Days); days < minDate-1 || days > endTimestamp/MicrosPerDay { // the product might overflow
+	days += int64(iv.Days)
+	if days < minDate-1 || days > endTimestamp/MicrosPerDay { // the product might overflow
 		return 0, false
 	}
 	us = days*MicrosPerDay + clock

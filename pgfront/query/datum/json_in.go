@@ -51,7 +51,8 @@ func (p *jsonParser) document() (*JSON, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.space(); p.pos < len(p.text) {
+	p.space()
+	if p.pos < len(p.text) {
 		return nil, p.expected("end of input")
 	}
 	for _, d := range p.scientific {
@@ -111,7 +112,8 @@ func (p *jsonParser) value(depth int) (*JSON, error) {
 	if depth > maxJSONDepth {
 		return nil, pgerror.Newf(pgerrcode.StatementTooComplex, "stack depth limit exceeded").WithDetail("A JSON text may be nested %d deep.", maxJSONDepth)
 	}
-	if p.nodes++; p.nodes > maxJSONNodes {
+	p.nodes++
+	if p.nodes > maxJSONNodes {
 		return nil, pgerror.Newf(pgerrcode.ProgramLimitExceeded, "JSON text has too many values").WithDetail("It may have %d.", maxJSONNodes)
 	}
 	p.space()
@@ -188,7 +190,8 @@ func validNumber(s string) bool {
 		return false
 	}
 	if strings.HasPrefix(s, ".") {
-		if s = s[1:]; digits() == 0 {
+		s = s[1:]
+		if digits() == 0 {
 			return false
 		}
 	}
@@ -207,7 +210,8 @@ func validNumber(s string) bool {
 func (p *jsonParser) array(depth int) (*JSON, error) {
 	j := &JSON{Kind: JSONArray}
 	p.pos++
-	if p.space(); p.at(']') {
+	p.space()
+	if p.at(']') {
 		return j, nil
 	}
 	for {
@@ -239,11 +243,13 @@ func (p *jsonParser) object(depth int) (*JSON, error) {
 	p.pos++
 	var keys []string
 	var elems []*JSON
-	if p.space(); p.at('}') {
+	p.space()
+	if p.at('}') {
 		return &JSON{Kind: JSONObject}, nil
 	}
 	for {
-		if p.space(); p.pos >= len(p.text) || p.text[p.pos] != '"' {
+		p.space()
+		if p.pos >= len(p.text) || p.text[p.pos] != '"' {
 			if len(keys) == 0 {
 				return nil, p.expected("string or \"}\"")
 			}
@@ -253,7 +259,8 @@ func (p *jsonParser) object(depth int) (*JSON, error) {
 		if err != nil {
 			return nil, err
 		}
-		if p.space(); !p.at(':') {
+		p.space()
+		if !p.at(':') {
 			return nil, p.expected("\":\"")
 		}
 		e, err := p.value(depth + 1)

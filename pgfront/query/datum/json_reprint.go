@@ -144,7 +144,8 @@ func printedString(s, escapes string) int {
 		case c < ' ':
 			return 0
 		case c == '\\':
-			if i++; i == len(s) || strings.IndexByte(escapes, s[i]) < 0 {
+			i++
+			if i == len(s) || strings.IndexByte(escapes, s[i]) < 0 {
 				return 0
 			}
 		}

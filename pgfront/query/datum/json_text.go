@@ -146,7 +146,8 @@ func printedMember(text, key string) (member string, ok bool) {
 		if order > 0 {
 			break
 		}
-		if end = printedEnd(text, start); order == 0 {
+		end = printedEnd(text, start)
+		if order == 0 {
 			return text[start:end], true
 		}
 		at = end + len(", ")
@@ -167,7 +168,8 @@ func printedEnd(text string, at int) int {
 		case '{', '[':
 			depth++
 		case '}', ']':
-			if depth--; depth < 0 {
+			depth--
+			if depth < 0 {
 				return at
 			}
 		case ',':

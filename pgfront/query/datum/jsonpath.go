@@ -147,7 +147,8 @@ func (p *pathParser) both(kind PathKind, text string, parse func() (*PathNode, e
 }
 
 func (p *pathParser) or() (*PathNode, error) {
-	if p.depth++; p.depth > maxPathDepth {
+	p.depth++
+	if p.depth > maxPathDepth {
 		return nil, pgerror.Newf(pgerrcode.StatementTooComplex, "stack depth limit exceeded")
 	}
 	defer func() { p.depth-- }()
@@ -270,7 +271,8 @@ func (p *pathParser) product() (*PathNode, error) {
 func (p *pathParser) unary() (*PathNode, error) {
 	for _, op := range []string{"+", "-"} {
 		if p.mark(op) {
-			if p.depth++; p.depth > maxPathDepth {
+			p.depth++
+			if p.depth > maxPathDepth {
 				return nil, pgerror.Newf(pgerrcode.StatementTooComplex, "stack depth limit exceeded")
 			}
 			arg, err := p.unary()

@@ -42,7 +42,8 @@ type quoting struct{ excess int64 }
 func (q *quoting) text(c *Codec, t OID, v Value) string {
 	s := c.Text(t, v)
 	if v.kind == KindRecord || v.kind == KindArray {
-		if q.excess += int64(len(s)) - maxQuotedGrowth*v.Size(); q.excess > MaxText/4 {
+		q.excess += int64(len(s)) - maxQuotedGrowth*v.Size()
+		if q.excess > MaxText/4 {
 			panic(ErrTooLong())
 		}
 	}

@@ -27,7 +27,8 @@ func TestReserve(t *testing.T) {
 	if !keeps(other, 5*mib) || !keeps(super, 20*mib) {
 		t.Error("another role cannot use the reserve")
 	}
-	if heap = 100 * mib; keeps(other, mib) || keeps(super, mib) {
+	heap = 100 * mib
+	if keeps(other, mib) || keeps(super, mib) {
 		t.Error("the limit of the node does not hold")
 	}
 }

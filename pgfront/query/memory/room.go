@@ -52,7 +52,8 @@ func (t *Tally) Add(v datum.Value) error {
 		v = datum.String(text)
 	}
 	before := t.bytes
-	if t.bytes += v.SizeUpTo(most); before/budgetStep == t.bytes/budgetStep {
+	t.bytes += v.SizeUpTo(most)
+	if before/budgetStep == t.bytes/budgetStep {
 		return nil
 	}
 	return t.Room.Check(t.bytes)

@@ -34,7 +34,8 @@ func LoadConversion(encoding string) *Conversion {
 // add adds the characters from code on. The directions are those of dump.sh.
 func (c *Conversion) add(direction byte, code uint32, characters string) {
 	for size := 0; characters != ""; characters = characters[size:] {
-		if _, size = utf8.DecodeRuneInString(characters); direction == '&' {
+		_, size = utf8.DecodeRuneInString(characters)
+		if direction == '&' {
 			size, c.Accents = len(characters), true
 		}
 		if direction != '>' {

@@ -474,7 +474,8 @@ func (p *timeParser) clock() (int64, error) {
 			return 0, pgerror.Newf(pgerrcode.InvalidDatetimeFormat, "hour \"%d\" is invalid for the 12-hour clock", hour).
 				WithHint("Use the 24-hour clock, or give an hour between 1 and 12.")
 		}
-		if hour %= 12; f["pm"] != 0 {
+		hour %= 12
+		if f["pm"] != 0 {
 			hour += 12
 		}
 	}

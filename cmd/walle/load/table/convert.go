@@ -148,7 +148,8 @@ func (p *pass) open(source Source) (err error) {
 	case f.Format == Lines && len(p.columns) > 1:
 		return errors.New("--format lines needs a stream with a single column")
 	case f.Format == Lines:
-		if f.header = []string{only.Name}; only.verbatim {
+		f.header = []string{only.Name}
+		if only.verbatim {
 			f.readVerbatim(only.Type == datum.ByteaOID)
 		}
 	case f.Format == Delimited:
@@ -257,7 +258,8 @@ func (p *pass) convertCell(column *target, from cell) ([]byte, error) {
 		return nil, err
 	}
 	value := slices.Clip(buf[len(p.buf):])
-	if p.buf = buf; column.Key && len(value) > state.KeyMax {
+	p.buf = buf
+	if column.Key && len(value) > state.KeyMax {
 		return nil, fmt.Errorf("a key cannot have more than %d bytes", state.KeyMax)
 	}
 	return value, nil

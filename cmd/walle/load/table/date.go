@@ -17,7 +17,8 @@ type calendar [3]*datum.Codec
 func newCalendar(zone *time.Location) (c calendar) {
 	for order := range c {
 		style := datum.DefaultStyle()
-		if style.DateOrder = datum.DateOrder(order); zone != nil {
+		style.DateOrder = datum.DateOrder(order)
+		if zone != nil {
 			style.Location = zone
 		}
 		c[order] = datum.NewCodec(style, nil)

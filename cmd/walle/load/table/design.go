@@ -107,7 +107,8 @@ func (d *Designer) addRecord(r record) error {
 			}
 			s.key = c.name
 		}
-		if s.seenIn = r.line; !c.null && !isBlank(c.text) {
+		s.seenIn = r.line
+		if !c.null && !isBlank(c.text) {
 			d.addValue(s, c, r.line)
 		}
 	}

@@ -251,7 +251,8 @@ func (f *file) nameCells(r record) (record, error) {
 			}
 			return r, f.errUnnamed(r.line, i, c)
 		}
-		if c.name = f.header[i]; f.padded && !c.quoted {
+		c.name = f.header[i]
+		if f.padded && !c.quoted {
 			c.text = strings.TrimPrefix(c.text, " ")
 		}
 		if !c.quoted && c.text == `\N` && f.Null == nil {

@@ -92,7 +92,8 @@ func (f *file) takeNames(header record) error {
 			f.width = i + 1
 		}
 	}
-	if f.headerAt = header.line; f.width == 0 {
+	f.headerAt = header.line
+	if f.width == 0 {
 		return lineError(header.line, "the header is empty")
 	}
 	f.isKey = make(map[string]bool)
@@ -261,7 +262,8 @@ func (f *file) sample(skip int) (best []candidate, width int) {
 					widths[len(r.cells)]++
 				}
 			}
-			if after += max(lines, 1); err == nil && f.lines.last.end > sampleBytes {
+			after += max(lines, 1)
+			if err == nil && f.lines.last.end > sampleBytes {
 				large++
 			}
 		}

@@ -153,7 +153,8 @@ func (r *lineReader) readLine() error {
 // decode converts a line to UTF-8. A byte order mark shows that the rest of the file needs no conversion.
 func (r *lineReader) decode(data []byte, number int) ([]byte, error) {
 	if unmarked, marked := bytes.CutPrefix(data, []byte(byteOrderMark)); marked {
-		if r.encoding = nil; number == 1 {
+		r.encoding = nil
+		if number == 1 {
 			data = unmarked
 		}
 	}

@@ -41,7 +41,8 @@ func (f *file) checkJoined(r record, lines int) error {
 		if isBlank(l.text) {
 			continue
 		}
-		if filledLines++; strings.Count(l.text, string(f.Delimiter))+1 != len(r.cells) {
+		filledLines++
+		if strings.Count(l.text, string(f.Delimiter))+1 != len(r.cells) {
 			continue
 		}
 		complete++

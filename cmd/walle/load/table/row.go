@@ -52,7 +52,8 @@ func Values(row []byte, columns []Column) [][]byte {
 			continue
 		}
 		length := binary.BigEndian.Uint32(row)
-		if row = row[4:]; length != nullLength {
+		row = row[4:]
+		if length != nullLength {
 			values[i], row = row[:length], row[length:]
 		}
 	}

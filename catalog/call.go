@@ -42,12 +42,12 @@ const (
 // forward sends a change to the node that writes the system stream. If that node cannot be
 // reached, this node becomes the writer; and while the other one still renews its lease, other
 // nodes are asked to pass the change on. If the change is appended twice by that, it counts once.
-func (c *Catalog) forward(ctx context.Context, to way, body []byte) error {
+func (c *Catalog) forward(ctx context.Context, to route, body []byte) error {
 	err := c.sendChange(ctx, to, body)
 	if err == nil {
 		return nil
 	}
-	c.writer.setWay(way{})
+	c.writer.setRoute(route{})
 	if to.relayed || !unreached(err) {
 		return err
 	}
@@ -68,10 +68,10 @@ func (c *Catalog) relay(ctx context.Context, writer replication.NodeID, body []b
 	outcomes := make(chan error, len(through))
 	for _, n := range through {
 		go func() {
-			to := way{node: n, relayed: true}
+			to := route{node: n, relayed: true}
 			err := c.sendChange(ctx, to, body)
 			if err == nil {
-				c.writer.setWay(to)
+				c.writer.setRoute(to)
 			}
 			outcomes <- err
 		}()
@@ -94,7 +94,7 @@ func unreached(err error) bool {
 }
 
 // sendChange sends a change to one node.
-func (c *Catalog) sendChange(ctx context.Context, to way, body []byte) error {
+func (c *Catalog) sendChange(ctx context.Context, to route, body []byte) error {
 	method, timeout := methodAppend, directTimeout
 	if to.relayed {
 		method, timeout = methodRelay, relayTimeout
@@ -160,24 +160,24 @@ func (c *Catalog) serveRelay(ctx context.Context, body []byte) error {
 	if err := checkChange(body); err != nil {
 		return err
 	}
-	if c.writer.knownWay().relayed {
-		c.writer.setWay(way{}) // the writer may be reachable from here now
+	if c.writer.knownRoute().relayed {
+		c.writer.setRoute(route{}) // the writer may be reachable from here now
 	}
-	if c.writer.held() == nil && c.writer.knownWay().node == 0 {
+	if c.writer.held() == nil && c.writer.knownRoute().node == 0 {
 		if holders, _ := c.cfg.Engine.Status.Holders(ctx, replication.SystemStream, c.system, false); len(holders) > 0 && holders[0] != c.cfg.Self.ID {
-			c.writer.setWay(way{node: holders[0]})
+			c.writer.setRoute(route{node: holders[0]})
 		}
 	}
 	if claim := c.writer.held(); claim != nil {
 		return c.appendChange(ctx, claim, body)
 	}
-	to := c.writer.knownWay()
+	to := c.writer.knownRoute()
 	if to.node == 0 || to.relayed {
 		return &engine.Error{Op: "append", Stream: replication.SystemStream, Kind: engine.KindNotClaimed}
 	}
 	err := c.sendChange(ctx, to, body)
 	if err != nil {
-		c.writer.setWay(way{}) // the writer may have changed
+		c.writer.setRoute(route{}) // the writer may have changed
 	}
 	return err
 }

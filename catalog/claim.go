@@ -14,7 +14,7 @@ import (
 // meanwhile.
 //
 // Claim looks the name up again once a majority of the members knows the claim, not only before. A later change of
-// the name finds the claim there, and waits until this node knows of the change (settle). An
+// the name finds the claim there, and waits until this node knows of the change (awaitWriterInformed). An
 // earlier change is seen by the second look-up. So the session never appends under a name that belongs to another
 // stream. try passes elected on to the engine, so that the second look-up costs no time.
 func (c *Catalog) Claim(ctx context.Context, name string, mode engine.Mode, try Try) (*engine.Claim, state.Desc, error) {

@@ -56,8 +56,8 @@ func (c *Catalog) checkSchema(ctx context.Context, s *state.Schema) error {
 	return c.requires(ctx, state.Version6, "A stream with columns")
 }
 
-// spreadPatience is how long spreadColumns waits for a node.
-const spreadPatience = 500 * time.Millisecond
+// spreadTimeout is how long spreadColumns waits for a node.
+const spreadTimeout = 500 * time.Millisecond
 
 // spreadColumns waits until the connected nodes know of a change of d, if d has columns. A statement is planned with
 // the local catalog, so a client that continues on another node would otherwise find the old columns there. A node that
@@ -66,7 +66,7 @@ func (c *Catalog) spreadColumns(ctx context.Context, d state.Desc) {
 	if d.Schema == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, spreadPatience)
+	ctx, cancel := context.WithTimeout(ctx, spreadTimeout)
 	defer cancel()
 	version := c.Snapshot().Version()
 	var asking sync.WaitGroup

@@ -34,7 +34,7 @@ func (c *Catalog) StartConsumer(ctx context.Context, d state.Desc, stream replic
 	}
 	out, err := c.Propose(ctx, "alter", &state.ConsumerStarted{ID: d.ID, Stream: stream, Start: at})
 	if err == nil {
-		err = c.settle(ctx, out.Desc)
+		err = c.awaitWriterInformed(ctx, out.Desc)
 	}
 	return out.Desc, d.Ref().Named(err)
 }

@@ -56,7 +56,7 @@ func (c *Copies) At(ctx context.Context, s *state.Snapshot, nodes []replication.
 func (c *Copies) ask(ctx context.Context, nodes []replication.NodeID, req copiesRequest) SetAside {
 	var mu sync.Mutex
 	var asking sync.WaitGroup
-	kept := make(SetAside)
+	aside := make(SetAside)
 	for _, n := range nodes {
 		asking.Go(func() {
 			var list []engine.Copy
@@ -69,11 +69,11 @@ func (c *Copies) ask(ctx context.Context, nodes []replication.NodeID, req copies
 			}
 			mu.Lock()
 			defer mu.Unlock()
-			kept[n] = streams
+			aside[n] = streams
 		})
 	}
 	asking.Wait()
-	return kept
+	return aside
 }
 
 // Orphaned names the streams of which a node keeps a copy with entries that no member may have: the copy is void, or the

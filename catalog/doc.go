@@ -10,7 +10,7 @@
 //	follow.go      on every node: applies each entry, and publishes an immutable Snapshot
 //	host.go        creates and freezes this node's replicas as the fold says
 //	fresh.go       gets a Snapshot that is up to date
-//	saver.go       saves the fold, so that trim.go can trim the system stream; overtake.go fetches a saved fold
+//	saver.go       saves the fold, so that trim.go can trim the system stream; install.go fetches a saved fold
 //
 // Work that takes many steps, such as moving a replica, is done by the jobs of package control. They read snapshots,
 // call Propose, and use these parts of a Catalog:

@@ -67,21 +67,21 @@ func (c *Catalog) recall(f *state.Fold) (committed, all *state.Snapshot) {
 //  3. A claim that still means the old x gets a majority, and appends.
 //  4. The nodes apply the drop, and delete entries that were acknowledged.
 //
-// So it must not miss the tombstone of a dropped stream. If that was trimmed, see overtake.
+// So it must not miss the tombstone of a dropped stream. If that was trimmed, see installSnapshot.
 type updater struct {
-	catalog  *Catalog
-	fold     *state.Fold
-	hosting  bool                   // it has caught up, and hosts replicas
-	dropped  []replication.StreamID // while catching up: streams whose replicas must be deleted
-	lost     loss                   // the record on this node's disk
-	patience time.Duration          // with the next scan
+	catalog *Catalog
+	fold    *state.Fold
+	hosting bool                   // it has caught up, and hosts replicas
+	dropped []replication.StreamID // while catching up: streams whose replicas must be deleted
+	lost    loss                   // the record on this node's disk
+	timeout time.Duration          // of the next scan
 
 	unsavedBytes int // of the entries since the last call of save
 }
 
 // run follows the system stream until ctx ends.
 func (u *updater) run(ctx context.Context) {
-	for u.insist(ctx, u.step) {
+	for u.retry(ctx, u.step) {
 	}
 	if u.hosting && u.unsaved() > 0 {
 		u.save()
@@ -99,9 +99,9 @@ func (u *updater) step(ctx context.Context) error {
 // errFold is in the chain of errors for which a retry cannot help.
 var errFold = errors.New("the catalog cannot be kept")
 
-// insist repeats step until it succeeds. It returns false if ctx ends first, or if a retry
+// retry repeats step until it succeeds. It returns false if ctx ends first, or if a retry
 // cannot help.
-func (u *updater) insist(ctx context.Context, step func(context.Context) error) bool {
+func (u *updater) retry(ctx context.Context, step func(context.Context) error) bool {
 	delay := backoff.Delay{Min: 10 * time.Millisecond, Max: time.Second}
 	for {
 		before := u.fold.Now().Version()
@@ -118,7 +118,7 @@ func (u *updater) insist(ctx context.Context, step func(context.Context) error) 
 			u.catalog.cfg.OnFatal(fmt.Errorf("catalog: %w", err))
 			return false
 		case engine.KindOf(err) == engine.KindCancelled: // see followAnew
-			if u.patience == scanPatience { // a scan that asks former members is ended before it can fail
+			if u.timeout == scanTimeout { // a scan that asks former members is ended before it can fail
 				u.catalog.findSystem(ctx)
 			}
 			continue
@@ -232,17 +232,17 @@ func (u *updater) follow(ctx context.Context) error {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	before := u.fold.Now().Version()
-	u.catalog.scan.Store(&scan{end: end, may: time.Now().Add(u.patience)})
+	u.catalog.scan.Store(&scan{end: end, may: time.Now().Add(u.timeout)})
 	err := u.read(ctx, engine.ReadRequest{Follow: true})
-	u.patience = min(2*max(u.patience, followPatience), scanPatience)
+	u.timeout = min(2*max(u.timeout, followDelay), scanTimeout)
 	if u.fold.Now().Version() > before {
-		u.patience = 0
+		u.timeout = 0
 	}
 	return err
 }
 
-// scanPatience limits how long a scan may take to read an entry.
-const scanPatience = time.Second
+// scanTimeout limits how long a scan may take to read an entry.
+const scanTimeout = time.Second
 
 // read applies the entries after the fold's version, as far as req says.
 func (u *updater) read(ctx context.Context, req engine.ReadRequest) error {
@@ -253,7 +253,7 @@ func (u *updater) read(ctx context.Context, req engine.ReadRequest) error {
 	}
 	defer scan.Close()
 	for scan.Next(ctx) {
-		if err := u.take(scan.Entry()); err != nil {
+		if err := u.applyEntry(scan.Entry()); err != nil {
 			return fmt.Errorf("%w: %w", errFold, err)
 		}
 		u.saveIfDue()
@@ -261,10 +261,10 @@ func (u *updater) read(ctx context.Context, req engine.ReadRequest) error {
 	return scan.Err()
 }
 
-// take applies one entry, makes the new snapshot current, and hosts or deletes a replica
+// applyEntry applies one entry, makes the new snapshot current, and hosts or deletes a replica
 // if the entry asks for it. A stream is hosted before a snapshot lists it, and deleted
 // after a snapshot no longer does.
-func (u *updater) take(e *replication.Entry) error {
+func (u *updater) applyEntry(e *replication.Entry) error {
 	cluster := u.fold.Now().ClusterVersion()
 	req, ch, out, err := u.fold.Apply(e)
 	if err != nil {

@@ -75,12 +75,12 @@ func (c *Catalog) fresh(ctx context.Context) (*state.Snapshot, error) {
 	return c.waitVersion(ctx, point)
 }
 
-// followPatience is how long to wait for a committed change to reach this node by itself.
-const followPatience = 50 * time.Millisecond
+// followDelay is how long to wait for a committed change to reach this node by itself.
+const followDelay = 50 * time.Millisecond
 
 // waitVersion waits for a snapshot of version v or later; v must be committed.
 func (c *Catalog) waitVersion(ctx context.Context, v replication.EntryID) (*state.Snapshot, error) {
-	late := time.NewTicker(followPatience)
+	late := time.NewTicker(followDelay)
 	defer late.Stop()
 	for {
 		now := c.current.Load()

@@ -13,7 +13,7 @@ import (
 
 // A recovered node is the only member of the system stream, so no other can give it entries. Its saved catalog may
 // include entries that its replica lacks, because it has read them from other members. Its log then has to begin after the
-// saved catalog, from which the other nodes continue (overtake.go).
+// saved catalog, from which the other nodes continue (install.go).
 
 // prepareSystem makes a node's replica of the system stream fit to go on alone, in config.
 func prepareSystem(s *state.Snapshot, disk Disk, self replication.NodeID, config replication.Configuration) error {

@@ -125,7 +125,7 @@ func (c *Catalog) DropExactly(ctx context.Context, s rights.Stream, cascade bool
 		return nil
 	}
 	if err == nil {
-		err = c.settle(ctx, out.Desc)
+		err = c.awaitWriterInformed(ctx, out.Desc)
 	}
 	return state.Ref{Name: s.Name, Consumer: s.Consumer}.Named(err)
 }
@@ -204,7 +204,7 @@ func (c *Catalog) change(ctx context.Context, op string, name state.Ref, guard G
 		out, err = c.Propose(ctx, op, ch)
 		if engine.KindOf(err) != engine.KindNoStream {
 			if err == nil {
-				err = c.settle(ctx, out.Desc)
+				err = c.awaitWriterInformed(ctx, out.Desc)
 			}
 			return out.Desc, name.Named(err)
 		}
@@ -248,7 +248,7 @@ func (e *UnheardError) Error() string {
 	return fmt.Sprintf("stream %q was changed, but node %q, which may append to it, has not heard of that yet", e.Stream, e.Node)
 }
 
-// settle waits until the writer of a renamed or dropped stream respects the change: either
+// awaitWriterInformed waits until the writer of a renamed or dropped stream respects the change: either
 // no claim on the stream is held, or every node that may have the writer has applied the change. Otherwise:
 //
 //  1. A session on node B has claimed x. B does not hear from the system stream.
@@ -256,7 +256,7 @@ func (e *UnheardError) Error() string {
 //  3. The session inserts into x, and the insert is acknowledged. But the entry is in y.
 //
 // A later claim sees the change by itself: see Claim.
-func (c *Catalog) settle(ctx context.Context, d state.Desc) error {
+func (c *Catalog) awaitWriterInformed(ctx context.Context, d state.Desc) error {
 	c.spreadColumns(ctx, d)
 	version, began := c.Snapshot().Version(), time.Now()
 	unheard := &UnheardError{Stream: d.Name, Consumer: d.Consumer != nil}

@@ -12,7 +12,7 @@ import (
 )
 
 // The system stream is trimmed, so that it does not grow for ever. A node that needs entries which
-// are gone continues from the catalog that another node has saved (overtake.go). So it must be there,
+// are gone continues from the catalog that another node has saved (install.go). So it must be there,
 // whichever nodes crash or leave:
 //
 //   - Entries are trimmed only below what a majority of the members of the system stream have on disk.

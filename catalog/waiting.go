@@ -48,8 +48,8 @@ func (w *waiting) deliver(req state.RequestID, out state.Outcome) {
 	}
 }
 
-// ErrOvertaken is the cause of an unknown outcome on a node that fell behind by more than the system stream keeps.
-var ErrOvertaken = errors.New("this node has missed the outcome")
+// ErrOutcomeMissed is the cause of an unknown outcome on a node that fell behind by more than the system stream keeps.
+var ErrOutcomeMissed = errors.New("this node has missed the outcome")
 
 // abandon ends all waits: this node will not see the entries. They may have been applied.
 func (w *waiting) abandon() {
@@ -57,7 +57,7 @@ func (w *waiting) abandon() {
 	defer w.mu.Unlock()
 	for _, waiter := range w.on {
 		waiter.out.Err = &engine.Error{Op: "append", Stream: replication.SystemStream, Kind: engine.KindUnknown,
-			Err: ErrOvertaken, Hint: hintUnknown}
+			Err: ErrOutcomeMissed, Hint: hintUnknown}
 		waiter.done()
 	}
 	w.on = nil

@@ -19,12 +19,12 @@ type writer struct {
 
 	mu     sync.Mutex // guards what follows
 	claim  *engine.Claim
-	way    way // to the last known writer of the stream
+	route  route // to the last known writer of the stream
 	closed bool
 }
 
-// way is how to send a change to the node that writes the system stream.
-type way struct {
+// route is how to send a change to the node that writes the system stream.
+type route struct {
 	node replication.NodeID // the node to call; 0 if unknown
 	// relayed is true if that node is not the writer, but can reach it, while this node
 	// cannot.
@@ -44,16 +44,16 @@ func (w *writer) held() *engine.Claim {
 	return w.claim
 }
 
-func (w *writer) knownWay() way {
+func (w *writer) knownRoute() route {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.way
+	return w.route
 }
 
-func (w *writer) setWay(to way) {
+func (w *writer) setRoute(to route) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.way = to
+	w.route = to
 }
 
 // set stores a new claim. It returns false after release.
@@ -63,7 +63,7 @@ func (w *writer) set(c *engine.Claim) bool {
 	if w.closed {
 		return false
 	}
-	w.claim, w.way = c, way{}
+	w.claim, w.route = c, route{}
 	return true
 }
 
@@ -121,7 +121,7 @@ func (c *Catalog) request(ctx context.Context, op string, req state.RequestID, b
 // awaitFolded waits until the fold has applied an entry that is committed, which ends
 // undecided.
 func (c *Catalog) awaitFolded(undecided context.Context) {
-	late := time.NewTicker(followPatience)
+	late := time.NewTicker(followDelay)
 	defer late.Stop()
 	for {
 		select {
@@ -174,7 +174,7 @@ func (c *Catalog) submit(ctx context.Context, body []byte) error {
 	if claim := c.writer.held(); claim != nil {
 		return c.appendChange(ctx, claim, body)
 	}
-	if to := c.writer.knownWay(); to.node != 0 {
+	if to := c.writer.knownRoute(); to.node != 0 {
 		return c.forward(ctx, to, body)
 	}
 	return c.claimSystem(ctx)
@@ -193,7 +193,7 @@ func (c *Catalog) claimSystem(ctx context.Context) error {
 	case <-ctx.Done():
 		return c.ended(ctx, "claim")
 	}
-	if c.writer.held() != nil || c.writer.knownWay().node != 0 {
+	if c.writer.held() != nil || c.writer.knownRoute().node != 0 {
 		return errTryAgain
 	}
 	try, cancel := context.WithTimeout(ctx, claimTimeout)
@@ -217,7 +217,7 @@ func (c *Catalog) claimSystem(ctx context.Context) error {
 		}
 		// Some members may be unreachable, and too few of the others may know the holder's
 		// lease. The holder can still be called.
-		c.writer.setWay(way{node: c.seenHolder(ctx)})
+		c.writer.setRoute(route{node: c.seenHolder(ctx)})
 		return &engine.Error{Op: "claim", Stream: replication.SystemStream, Kind: engine.KindNoQuorum, Err: err}
 	}
 	return err
@@ -251,7 +251,7 @@ var errTryAgain = &engine.Error{Op: "append", Stream: replication.SystemStream, 
 func (c *Catalog) setHolderOf(held error) {
 	var e *engine.Error
 	if errors.As(held, &e) && e.Node != c.cfg.Self.ID {
-		c.writer.setWay(way{node: e.Node})
+		c.writer.setRoute(route{node: e.Node})
 	}
 }
 
@@ -285,6 +285,6 @@ func (c *Catalog) giveWay(ctx context.Context, claim *engine.Claim) {
 	}
 	if to := c.seenHolder(ctx); to != 0 {
 		claim.Drop()
-		c.writer.setWay(way{node: to})
+		c.writer.setRoute(route{node: to})
 	}
 }

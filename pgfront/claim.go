@@ -182,7 +182,7 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 		ctx, cancel = context.WithTimeoutCause(ctx, timeout, errLockTimeout)
 		defer cancel()
 	}
-	s.tellOfEmbargo(desc, claimModes[stmt.Mode])
+	s.noticeLeaseWait(desc, claimModes[stmt.Mode])
 	defer s.life.await()()
 	decided := s.server.cfg.Metrics.ClaimBegun(claimModes[stmt.Mode])
 	defer func() { decided(outcomeOfClaim(err)) }()

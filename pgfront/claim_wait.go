@@ -139,8 +139,8 @@ func (s *Server) holder(w status.Writer) string {
 		quote.Line(w.Name), cluster.NodeName(s.cfg.Catalog.Snapshot(), w.Node), w.Remaining.Round(time.Millisecond))
 }
 
-// tellOfEmbargo tells the client if its claim has to wait because the stream was recovered.
-func (s *session) tellOfEmbargo(desc state.Desc, mode engine.Mode) {
+// noticeLeaseWait tells the client if its claim has to wait because the stream was recovered.
+func (s *session) noticeLeaseWait(desc state.Desc, mode engine.Mode) {
 	left := s.server.cfg.Catalog.LeaseWait(desc)
 	if left > 0 && mode != engine.NoWait && s.settings.Wants("NOTICE") {
 		s.tellOfWait(desc, "the leases of its lost replicas", catalog.LeaseWaitDetail(left))

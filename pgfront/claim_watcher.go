@@ -81,7 +81,7 @@ func (w *claimWatcher) leaveIfDrained() {
 	}
 	select {
 	case <-c.Lost():
-	case <-time.After(drainPatience):
+	case <-time.After(drainTimeout):
 		w.life.stop()
 	}
 }

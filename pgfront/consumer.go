@@ -56,7 +56,7 @@ func (s *session) claimed(ctx context.Context, stmt sql.Statement, n sql.Name) (
 		d, err := s.stream(ctx, stmt, n, rights.Insert)
 		return d, cmp.Or(err, refuseShared(&d))
 	}
-	bounded, cancel := context.WithTimeout(ctx, lookupPatience)
+	bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	d, ok, err := s.server.cfg.Catalog.FindConsumer(bounded, n.Name)
 	if ok && !s.access.sees(&d) { // as in streamNamed

@@ -161,11 +161,11 @@ func (in *copyIn) receive(ctx context.Context) error {
 		}
 		switch kind {
 		case 'd':
-			if err := in.take(ctx, body, false); err != nil {
+			if err := in.readRows(ctx, body, false); err != nil {
 				return err
 			}
 		case 'c':
-			return in.take(ctx, nil, true)
+			return in.readRows(ctx, nil, true)
 		case 'f':
 			if body, err = s.encoding.decode(kind, body); err != nil {
 				return in.at(err)
@@ -180,8 +180,8 @@ func (in *copyIn) receive(ctx context.Context) error {
 	}
 }
 
-// take reads the rows of data, and of what was left of the data before.
-func (in *copyIn) take(ctx context.Context, data []byte, last bool) error {
+// readRows reads the rows of data, and of what was left of the data before.
+func (in *copyIn) readRows(ctx context.Context, data []byte, last bool) error {
 	if in.ended {
 		return nil
 	}

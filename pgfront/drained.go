@@ -13,8 +13,8 @@ import (
 // their appends are answered first, and their leases run out, since a client may go by valid_ms until it has read the
 // error. Other sessions go on, so that an operator can watch the drain or take it back.
 
-// drainPatience is how long the statement or the transaction of a writer may go on once its node is drained.
-const drainPatience = 10 * time.Second
+// drainTimeout is how long the statement or the transaction of a writer may go on once its node is drained.
+const drainTimeout = 10 * time.Second
 
 // isDrained reports whether this node is drained.
 func (s *Server) isDrained() bool {

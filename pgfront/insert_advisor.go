@@ -110,8 +110,8 @@ func (a *advisor) checkRow(row []query.Value, isDefault []bool) {
 	}
 }
 
-// renamePatience is for how long after a RENAME clients may still be repeating earlier appends.
-const renamePatience = 10 * time.Minute
+// renameWindow is for how long after a RENAME clients may still be repeating earlier appends.
+const renameWindow = 10 * time.Minute
 
 // checkName warns if the first attempt of a retry may have gone to another stream with this name.
 func (a *advisor) checkName() {
@@ -121,7 +121,7 @@ func (a *advisor) checkName() {
 		return
 	}
 	for _, c := range slices.Backward(s.server.cfg.Catalog.Snapshot().NameChanges()) {
-		if s.tx.statementTime.Sub(c.At) > renamePatience {
+		if s.tx.statementTime.Sub(c.At) > renameWindow {
 			return
 		}
 		if c.Column == 0 && c.From == desc.Name && c.To != "" && c.ID != desc.ID {

@@ -35,8 +35,8 @@ type heap interface {
 const (
 	// budgetMoment is how long the session that is next waits for others to give back.
 	budgetMoment = 200 * time.Millisecond
-	// budgetPatience is how long a session waits while none is let in.
-	budgetPatience = 30 * time.Second
+	// budgetTimeout is how long a session waits while none is let in.
+	budgetTimeout = 30 * time.Second
 )
 
 func newMessageBudget(limit int64, memory heap) *messageBudget {
@@ -48,8 +48,8 @@ func (b *messageBudget) forRole(memory heap) *messageBudget {
 	return &messageBudget{limit: b.limit, left: b.left, memory: memory, turn: make(chan struct{}, 1)}
 }
 
-// take takes size bytes if they are there. size is at most limit.
-func (b *messageBudget) take(size int64) bool { return b.left.TryAcquire(size) }
+// tryAcquire takes size bytes if they are there. size is at most limit.
+func (b *messageBudget) tryAcquire(size int64) bool { return b.left.TryAcquire(size) }
 
 // give gives back what was taken.
 func (b *messageBudget) give(size int64) { b.left.Release(size) }
@@ -77,7 +77,7 @@ func (b *messageBudget) await(ctx context.Context, size int64) (taken bool, err 
 		case err == nil, b.memory.Fits(size):
 			b.enter()
 			return err == nil, nil
-		case time.Since(b.lastEntry(began)) > budgetPatience:
+		case time.Since(b.lastEntry(began)) > budgetTimeout:
 			return false, errBudgetSpent
 		}
 	}

@@ -18,7 +18,7 @@ func crowd(t *testing.T, n int, heapLimit int64, keep time.Duration) (served, re
 	began := time.Now()
 	for range n {
 		go func() {
-			taken := r.take(100)
+			taken := r.tryAcquire(100)
 			if !taken {
 				var err error
 				if taken, err = r.await(t.Context(), 100); err != nil {
@@ -62,14 +62,14 @@ func TestRoomInTurn(t *testing.T) {
 }
 
 // One session that never gives back what it has does not keep out the others while the heap has
-// room. When it has none, all are refused after the same patience.
+// room. When it has none, all are refused after the same timeout.
 func TestRoomThatIsKept(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		if served, refused, took := crowd(t, 100, emptyHeap, 30*time.Minute); served != 100 || refused != 0 || took > 31*time.Minute {
 			t.Errorf("heap with room: %d served, %d refused in %v", served, refused, took)
 		}
 		r := newMessageBudget(100, memory.NewLimit(fullHeap))
-		r.take(1)
+		r.tryAcquire(1)
 		began := time.Now()
 		results := make(chan error, 10)
 		for range cap(results) {
@@ -83,7 +83,7 @@ func TestRoomThatIsKept(t *testing.T) {
 				t.Errorf("full heap: %v", err)
 			}
 		}
-		if took := time.Since(began); took > 2*budgetPatience {
+		if took := time.Since(began); took > 2*budgetTimeout {
 			t.Errorf("the last was refused after %v", took)
 		}
 	})
@@ -93,7 +93,7 @@ func TestRoomThatIsKept(t *testing.T) {
 func TestRoomCancelled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newMessageBudget(100, memory.NewLimit(fullHeap))
-		r.take(100)
+		r.tryAcquire(100)
 		for range 3 {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			if taken, err := r.await(ctx, 100); taken || err != context.DeadlineExceeded {
@@ -102,7 +102,7 @@ func TestRoomCancelled(t *testing.T) {
 			cancel()
 		}
 		r.give(100)
-		if !r.take(100) {
+		if !r.tryAcquire(100) {
 			t.Error("the budget is not whole")
 		}
 	})

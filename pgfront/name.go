@@ -60,7 +60,7 @@ func (s *session) streamNamed(ctx context.Context, stmt sql.Statement, n sql.Nam
 	if err != nil {
 		return state.Desc{}, err
 	}
-	bounded, cancel := context.WithTimeout(ctx, lookupPatience)
+	bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	var desc state.Desc
 	var ok bool

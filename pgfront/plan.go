@@ -62,7 +62,7 @@ func (s *session) refresh(p *prepared) error {
 			return err
 		}
 	} else if p.names.wantsFreshNames() {
-		p.names.tryRefresh(listPatience)
+		p.names.tryRefresh(listTimeout)
 	}
 	snapshot := s.server.cfg.Catalog.Snapshot()
 	p.names.reset(snapshot)

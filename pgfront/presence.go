@@ -21,8 +21,8 @@ import (
 // client's system goes on sending. Then the session sends a notice, which a closed socket answers with a reset.
 
 const (
-	// minPatience is the least that "a short while" means, however short append_timeout is.
-	minPatience = time.Second
+	// minSilence is the least that "a short while" means, however short append_timeout is.
+	minSilence = time.Second
 	// The buffers at both ends of a connection usually hold more than minBacklog, and less than maxBacklog.
 	minBacklog, maxBacklog = 32 << 10, 16 << 20
 )
@@ -38,8 +38,8 @@ type presence struct {
 // check returns an error unless the client was connected within the timeout of its appends.
 func (p *presence) check(ctx context.Context) error {
 	s := p.session
-	now, patience := time.Now(), max(s.settings.AppendTimeout(), minPatience)
-	if now.Sub(p.looked) < patience/4 && now.Sub(p.seen) < patience {
+	now, silence := time.Now(), max(s.settings.AppendTimeout(), minSilence)
+	if now.Sub(p.looked) < silence/4 && now.Sub(p.seen) < silence {
 		return nil
 	}
 	peer, known := s.conn.Peer()
@@ -48,10 +48,10 @@ func (p *presence) check(ctx context.Context) error {
 	}
 	woke := s.server.pauses.lastEnd()
 	p.note(now, peer, woke.After(p.seen) && woke.After(s.since))
-	if now.Sub(p.seen) < patience || !peer.Closed && now.Sub(s.since) < patience {
+	if now.Sub(p.seen) < silence || !peer.Closed && now.Sub(s.since) < silence {
 		return nil
 	}
-	if !peer.Closed && answersProbe(ctx, s, peer, patience) {
+	if !peer.Closed && answersProbe(ctx, s, peer, silence) {
 		p.seen = time.Now() // and so after the pause
 		return nil
 	}
@@ -84,9 +84,9 @@ func (p *presence) note(now time.Time, peer socket.Peer, paused bool) {
 var probe = &pgerror.Error{Code: pgerrcode.SuccessfulCompletion, Message: "checking that the client is still connected"}
 
 // answersProbe reports whether the client's socket is open. before is what the system has just said of it.
-func answersProbe(ctx context.Context, s *session, before socket.Peer, patience time.Duration) bool {
+func answersProbe(ctx context.Context, s *session, before socket.Peer, silence time.Duration) bool {
 	s.out.notify("DEBUG", probe)
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, silence)
 	defer cancel()
 	for delay := (backoff.Delay{Min: time.Millisecond, Max: 20 * time.Millisecond}); ctx.Err() == nil; {
 		backoff.Sleep(ctx, delay.Next())
@@ -108,7 +108,7 @@ type pauses struct {
 }
 
 // pauseTick is how often the process looks. It has paused if it misses several turns.
-const pauseTick = minPatience / 4
+const pauseTick = minSilence / 4
 
 // watch runs until stop is closed.
 func (p *pauses) watch(stop <-chan struct{}) {
@@ -127,7 +127,7 @@ func (p *pauses) lastEnd() time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	if !p.tick.IsZero() && now.Sub(p.tick) > minPatience {
+	if !p.tick.IsZero() && now.Sub(p.tick) > minSilence {
 		p.ended = now
 	}
 	p.tick = now

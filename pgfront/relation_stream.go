@@ -69,7 +69,7 @@ func (r *streamRelation) named(ctx context.Context, read func(*streamRelation) e
 		case now.ID != r.desc.ID && !now.Schema.Equal(r.desc.Schema):
 			return errColumnsChanged(r.desc.Name)
 		case now.ID != r.desc.ID || now.Named != r.desc.Named:
-		case engine.KindOf(err) != engine.KindNoStream || time.Since(began) > hostPatience:
+		case engine.KindOf(err) != engine.KindNoStream || time.Since(began) > hostTimeout:
 			return err
 		}
 		now.Schema = r.desc.Schema // the columns of the plan: more may have been added
@@ -96,9 +96,9 @@ func (r *streamRelation) ready(ctx context.Context, latest bool) error {
 	return err
 }
 
-// hostPatience is how long a new stream may take to be known to the member that it
+// hostTimeout is how long a new stream may take to be known to the member that it
 // is read from.
-const hostPatience = 2 * time.Second
+const hostTimeout = 2 * time.Second
 
 // ownDecided waits until it is known what became of the session's own appends: the
 // rows of its transaction are shown behind those that are committed, without a hole. Those of a

@@ -25,8 +25,8 @@ type subscriber struct {
 	broken  error // why the session cannot go on; only Receive sets it
 }
 
-// subscriberPatience is how long a subscriber waits to be let in by a node that may be cut off.
-const subscriberPatience = 2 * time.Second
+// subscriberTimeout is how long a subscriber waits to be let in by a node that may be cut off.
+const subscriberTimeout = 2 * time.Second
 
 // admitSubscriber refuses a subscriber that this node cannot serve. On 57P03, libpq tries the next of its hosts. After
 // any later error it would come back to this one.
@@ -34,7 +34,7 @@ func (s *Server) admitSubscriber() error {
 	if s.isDrained() {
 		return errDrained(s.cfg.Node)
 	}
-	if _, err := s.refreshWithin(context.Background(), subscriberPatience); err != nil {
+	if _, err := s.refreshWithin(context.Background(), subscriberTimeout); err != nil {
 		return errNoOverview
 	}
 	return nil

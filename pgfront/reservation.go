@@ -31,7 +31,7 @@ func (r *reservation) hold(ctx context.Context, size int64) error {
 	if err := r.charge.Count(r.account, size); err != nil {
 		return err
 	}
-	taken := r.budget.take(more)
+	taken := r.budget.tryAcquire(more)
 	if !taken {
 		defer r.life.setState(r.life.setState(waitsForMemory))
 		var err error

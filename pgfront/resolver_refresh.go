@@ -18,24 +18,24 @@ import (
 func (r *resolver) newerCatalog(failure error) *state.Snapshot {
 	suspect := pgerror.HasCode(failure, pgerrcode.UndefinedColumn, pgerrcode.SyntaxError) &&
 		!r.session.settings.ReadsLocal() && slices.ContainsFunc(r.used, func(d dependency) bool { return d.schema != nil })
-	patience := listPatience
+	timeout := listTimeout
 	switch {
 	case r.refreshed:
 		return nil
 	case r.needsFreshColumns():
-		patience = lookupPatience
+		timeout = lookupTimeout
 	case !suspect && !r.wantsFreshNames():
 		return nil
 	}
-	if fresh := r.tryRefresh(patience); fresh.Version() != r.snapshot.Version() {
+	if fresh := r.tryRefresh(timeout); fresh.Version() != r.snapshot.Version() {
 		return fresh
 	}
 	return nil
 }
 
 // tryRefresh returns a fresh catalog, or what this node knows if it gets none in time.
-func (r *resolver) tryRefresh(patience time.Duration) *state.Snapshot {
-	ctx, cancel := context.WithTimeout(r.session.life.running(), patience)
+func (r *resolver) tryRefresh(timeout time.Duration) *state.Snapshot {
+	ctx, cancel := context.WithTimeout(r.session.life.running(), timeout)
 	defer cancel()
 	if fresh, err := r.session.server.cfg.Catalog.Refresh(ctx); err == nil {
 		return fresh
@@ -70,22 +70,22 @@ func (s *Server) caughtUp() bool {
 	}
 }
 
-// lookupPatience is how long to ask the cluster about a stream that this node
+// lookupTimeout is how long to ask the cluster about a stream that this node
 // does not know: when all nodes have just started, none knows how far the
 // catalog goes before the lease of its last writer is over.
-const lookupPatience = 5 * time.Second
+const lookupTimeout = 5 * time.Second
 
 // freshCatalog is the catalog with all that happened before the call.
 func (s *Server) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
-	bounded, cancel := context.WithTimeout(ctx, lookupPatience)
+	bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	fresh, err := s.cfg.Catalog.Refresh(bounded)
 	return fresh, ended(bounded, err)
 }
 
-// listPatience is how long a list of streams waits for others that do not answer:
+// listTimeout is how long a list of streams waits for others that do not answer:
 // after that it shows what this node knows.
-const listPatience = time.Second
+const listTimeout = time.Second
 
 // refreshList prepares for a list of streams, which should have all that was changed on any node before the call. If
 // this node cannot find that out, the client is warned.
@@ -97,7 +97,7 @@ func (r *resolver) refreshList() {
 	s := r.session
 	if !s.settings.ReadsLocal() {
 		ctx := s.life.running()
-		fresh, err := s.server.refreshWithin(ctx, listPatience)
+		fresh, err := s.server.refreshWithin(ctx, listTimeout)
 		if err == nil {
 			r.snapshot = fresh
 			return

@@ -33,7 +33,7 @@ func settleStream(ctx context.Context, s *session, stmt *SettleStreamStmt) error
 			WithHint("CLAIM STREAM %s decides the outcome of all earlier appends.", quote.Name(desc.Name))
 	}
 	timeout := s.settings.Timeouts.Append
-	backoff.Sleep(ctx, timeout+2*minPatience) // until the session has handed it over, or has dropped it: see presence.go
+	backoff.Sleep(ctx, timeout+2*minSilence) // until the session has handed it over, or has dropped it: see presence.go
 	err = s.server.cfg.Sequencer.AwaitDecided(ctx, sequencer.Request{Stream: desc.ID, Name: desc.Name, Timeout: timeout})
 	return s.server.explainShared(&desc, nil, err)
 }

@@ -74,11 +74,11 @@ func TestStopping(t *testing.T) {
 }
 
 // stopping starts to shut a node down, and returns once it lets no client in.
-func (s *served) stopping(node int, patience time.Duration) (ended chan error) {
+func (s *served) stopping(node int, timeout time.Duration) (ended chan error) {
 	s.t.Helper()
 	ended = make(chan error, 1)
 	go func() {
-		ctx, cancel := context.WithTimeout(context.Background(), patience)
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		ended <- s.servers[node].Shutdown(ctx)
 	}()

@@ -32,11 +32,11 @@ func (s systemSession) overview(ctx context.Context, enough freshness) (*state.S
 	if usable && s.settings.ReadsLocal() {
 		return known, nil
 	}
-	patience := lookupPatience
+	timeout := lookupTimeout
 	if usable {
-		patience = listPatience
+		timeout = listTimeout
 	}
-	fresh, err := s.server.refreshWithin(ctx, patience)
+	fresh, err := s.server.refreshWithin(ctx, timeout)
 	switch {
 	case err == nil || ctx.Err() != nil:
 		return fresh, ended(ctx, err)
@@ -47,8 +47,8 @@ func (s systemSession) overview(ctx context.Context, enough freshness) (*state.S
 	return nil, errNoOverview
 }
 
-func (s *Server) refreshWithin(ctx context.Context, patience time.Duration) (*state.Snapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+func (s *Server) refreshWithin(ctx context.Context, timeout time.Duration) (*state.Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	return s.cfg.Catalog.Refresh(ctx)
 }

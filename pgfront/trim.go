@@ -98,7 +98,7 @@ func trimStream(
 			Hint: cmp.Or(failed.Hint, "A stream can be trimmed at most to the entry after its last one.")}
 	}
 	if err == nil {
-		admin.WarnOvertaken(ctx, adminSession{s}, desc, before.First, replication.EntryID(first))
+		admin.WarnLostConsumers(ctx, adminSession{s}, desc, before.First, replication.EntryID(first))
 	}
 	if err == nil && replication.EntryID(first) > max(before.First, 1) {
 		admin.WarnTrimmedKeys(adminSession{s}, desc)

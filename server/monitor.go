@@ -83,12 +83,12 @@ type diskReading[T any] struct {
 	done  chan struct{} // closed at the end of the reading that is under way; nil if there is none
 }
 
-const diskPatience = 500 * time.Millisecond
+const diskTimeout = 500 * time.Millisecond
 
 func (r *diskReading[T]) get() T {
 	select {
 	case <-r.begin():
-	case <-time.After(diskPatience):
+	case <-time.After(diskTimeout):
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -84,9 +84,9 @@ type firstPassword struct {
 }
 
 const (
-	// passwordPatience is how long the start of a node waits for a majority of the nodes that keep the catalog.
-	passwordPatience = 10 * time.Second
-	passwordRetry    = 5 * time.Second
+	// passwordTimeout is how long the start of a node waits for a majority of the nodes that keep the catalog.
+	passwordTimeout = 10 * time.Second
+	passwordRetry   = 5 * time.Second
 )
 
 // openPassword reads --password-file before anything is done, so that a wrong one does not leave an open cluster.
@@ -121,7 +121,7 @@ func (s *server) setPassword(ctx context.Context) error {
 	done := make(chan struct{})
 	p.running.Go(func() {
 		defer close(done)
-		p.insist(background)
+		p.retry(background)
 	})
 	if walle, _ := s.catalog.Snapshot().Rights().ByOID(rights.Bootstrap); walle.Verifier != "" {
 		return nil
@@ -129,14 +129,14 @@ func (s *server) setPassword(ctx context.Context) error {
 	select {
 	case <-done:
 	case <-ctx.Done():
-	case <-time.After(passwordPatience):
+	case <-time.After(passwordTimeout):
 		s.log.Warn("the password of the role walle is not set yet: a majority of the nodes that keep the catalog is needed")
 	}
 	return nil
 }
 
-// insist tries until the role has a password, or ctx ends.
-func (p *firstPassword) insist(ctx context.Context) {
+// retry tries until the role has a password, or ctx ends.
+func (p *firstPassword) retry(ctx context.Context) {
 	for {
 		err := p.set(ctx)
 		if err == nil {

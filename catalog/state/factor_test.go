@@ -115,7 +115,7 @@ func TestDefaultReplicasBesideDrainedNodes(t *testing.T) {
 	}
 	m.create(CreateRequest{Name: "s"})
 	m.join(6, "n6")
-	m.settle()
+	m.runPlans()
 	if d, _ := m.fold.now.Stream("s"); !slices.Equal(d.Config.Members, []replication.NodeID{1, 2, 6}) {
 		t.Errorf("with another node, the stream has %v", d.Config)
 	}
@@ -135,9 +135,9 @@ func TestResetKeepsReplicas(t *testing.T) {
 func TestDrainKeepsSystemReplicas(t *testing.T) {
 	m := newModel(t, 5, 0)
 	m.apply(&SystemSized{Replicas: 5})
-	m.settle()
+	m.runPlans()
 	m.apply(&NodeChanged{ID: 5, State: NodeDraining})
-	m.settle()
+	m.runPlans()
 	if system := m.fold.now.system; len(system.Members) != 5 {
 		t.Errorf("the catalog has %v", system)
 	}

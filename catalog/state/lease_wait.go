@@ -7,12 +7,12 @@ import (
 )
 
 // After a recovery, a writer may still rely on a lease that only the lost replicas granted. The
-// survivors cannot wait for a lease that they have never heard of. So the stream is under an
-// embargo: sessions cannot claim it for the time of Desc.LeaseBound. The claims of the nodes
+// survivors cannot wait for a lease that they have never heard of. So the stream has a
+// lease wait: sessions cannot claim it for the time of Desc.LeaseBound. The claims of the nodes
 // themselves, which move replicas and append nothing, do not wait.
 //
 // Each node counts from the moment when it hears of the recovery, so no clocks are compared.
-// The first node whose time is over lifts the embargo in the catalog. Otherwise a node would
+// The first node whose time is over ends the lease wait in the catalog. Otherwise a node would
 // wait again after each restart.
 
 // LeaseBound is the longest lease that the stream has ever had as its option, or by NoteLease. A writer relies on a
@@ -32,7 +32,7 @@ func (f *Fold) keepLeases(d *Desc) {
 	d.LeaseWait = d.LeaseWait || d.Config.Recovered > old.Config.Recovered
 }
 
-// LeaseNoted raises the LeaseBound of a stream. It has no effect during a recovery, whose embargo may have begun already.
+// LeaseNoted raises the LeaseBound of a stream. It has no effect during a recovery, whose lease wait may have begun.
 type LeaseNoted struct {
 	ID    replication.StreamID
 	Lease time.Duration
@@ -76,7 +76,7 @@ type RecoveryID struct {
 	Recovered replication.ConfigNumber
 }
 
-// LeaseWaitsEnded ends embargoes. It has no effect on a stream that has been recovered again.
+// LeaseWaitsEnded ends lease waits. It has no effect on a stream that has been recovered again.
 type LeaseWaitsEnded struct{ Over []RecoveryID }
 
 func (c *LeaseWaitsEnded) encode(e *encoder) {

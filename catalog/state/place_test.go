@@ -147,7 +147,7 @@ func TestRegionsStay(t *testing.T) {
 	m.fold = back
 	d, _ := m.fold.now.Stream("s")
 	m.apply(&NodeChanged{ID: d.Config.Members[0], State: NodeDraining})
-	m.settle()
+	m.runPlans()
 	if got := m.zones("s"); !strings.HasPrefix(got, "eu/") {
 		t.Errorf("a drained replica moved from eu to %s", got)
 	}

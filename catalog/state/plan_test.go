@@ -49,8 +49,8 @@ func (m *model) apply(c Change) {
 	}
 }
 
-// settle plans until nothing is left to do, and returns how many replicas were copied.
-func (m *model) settle() (copied int) {
+// runPlans plans until nothing is left to do, and returns how many replicas were copied.
+func (m *model) runPlans() (copied int) {
 	m.t.Helper()
 	for range 100_000 {
 		steps := m.fold.now.Plan(m.view(), &m.from)
@@ -90,7 +90,7 @@ func TestPlanEvacuates(t *testing.T) {
 			m := newModel(t, 6, 60)
 			held := m.fold.now.StreamsOn(1)
 			leave(m)
-			copied := m.settle()
+			copied := m.runPlans()
 			if n, ok := m.fold.now.NodeByID(1); ok && m.fold.now.StreamsOn(n.ID) > 0 || m.fold.now.system.Has(1) {
 				t.Errorf("the node still has replicas")
 			}
@@ -108,11 +108,11 @@ func TestPlanEvacuates(t *testing.T) {
 func TestPlanWaitsForNode(t *testing.T) {
 	m := newModel(t, 3, 10)
 	m.away[2] = true
-	if copied := m.settle(); copied != 0 {
+	if copied := m.runPlans(); copied != 0 {
 		t.Fatalf("%d replicas moved to no node", copied)
 	}
 	m.apply(&NodeAnnounced{Node: Node{ID: 4, Name: "n4", Newest: VersionNewest}})
-	if copied := m.settle(); copied != 11 || m.fold.now.system.Has(2) {
+	if copied := m.runPlans(); copied != 11 || m.fold.now.system.Has(2) {
 		t.Fatalf("%d of 11 replicas moved", copied)
 	}
 }
@@ -128,7 +128,7 @@ func TestPlanReplacesNewMember(t *testing.T) {
 	}
 	m.apply(&NodeChanged{ID: 4, State: NodeDropped})
 	m.apply(&NodeAnnounced{Node: Node{ID: 5, Name: "n5", Newest: VersionNewest}})
-	m.settle()
+	m.runPlans()
 	if _, there := m.fold.now.NodeByID(4); there || m.fold.now.StreamsOn(1) > 0 || m.fold.now.system.Has(1) {
 		t.Fatalf("the lost node is a member still: %+v", m.fold.now.nodes)
 	}
@@ -141,7 +141,7 @@ func TestPlanBalances(t *testing.T) {
 		m.apply(&StreamCreated{Name: fmt.Sprint("pinned", i), Members: []replication.NodeID{1, 2}, Pinned: true})
 	}
 	m.apply(&NodeAnnounced{Node: Node{ID: 4, Name: "n4", Newest: VersionNewest}})
-	m.settle()
+	m.runPlans()
 	if fewest, most := m.loads(); most-fewest > 1 {
 		t.Errorf("nodes have from %d to %d replicas", fewest, most)
 	}
@@ -160,21 +160,21 @@ func TestPlanKeepsSpread(t *testing.T) {
 		m.create(CreateRequest{Name: fmt.Sprint("s", i)})
 	}
 	m.away[1] = true
-	m.settle()
+	m.runPlans()
 	for d := range m.fold.now.Streams() {
 		if got := m.zonesOf(d.Config); got != "eu/a eu/b eu/c" {
 			t.Fatalf("after the loss of a node %s has replicas in %s", d.Name, got)
 		}
 	}
 	m.away[2] = true
-	m.settle()
+	m.runPlans()
 	for d := range m.fold.now.Streams() {
 		if slices.ContainsFunc(d.Config.Members, func(n replication.NodeID) bool { return m.away[n] }) || len(d.Config.Members) != 3 {
 			t.Fatalf("after the loss of a zone %s has members %v", d.Name, d.Config)
 		}
 	}
 	m.away = map[replication.NodeID]bool{}
-	m.settle()
+	m.runPlans()
 	for d := range m.fold.now.Streams() {
 		if got := m.zonesOf(d.Config); got != "eu/a eu/b eu/c" {
 			t.Fatalf("when the zone is back, %s has replicas in %s", d.Name, got)
@@ -188,7 +188,7 @@ func TestPlanUsesNewZone(t *testing.T) {
 	m.create(CreateRequest{Name: "named", Members: []string{"n0001", "n0002", "n0003"}})
 	m.create(CreateRequest{Name: "s"})
 	m.stand(4, "eu/c")
-	m.settle()
+	m.runPlans()
 	if got := m.zones("s"); got != "eu/a eu/b eu/c" {
 		t.Errorf("the replicas are in %s", got)
 	}
@@ -220,7 +220,7 @@ func TestPlanBalancesBytes(t *testing.T) {
 		m.sizes.held[ch.Members[0]] += size
 		m.sizes.room[ch.Members[0]] -= size
 	}
-	moved := m.settle()
+	moved := m.runPlans()
 	var least, most float64 = 1e30, 0
 	for _, held := range m.sizes.held {
 		least, most = min(least, held), max(most, held)
@@ -274,7 +274,7 @@ func TestPlansEnd(t *testing.T) {
 				m.sizes.held[n] += m.sizes.Of[d.ID]
 			}
 		}
-		if moved := m.settle(); moved > 240 {
+		if moved := m.runPlans(); moved > 240 {
 			t.Errorf("seed %d: %d moves of 60 streams", seed, moved)
 		}
 	}

@@ -29,7 +29,7 @@ type Snapshot struct {
 	moving      *btree.Map[replication.StreamID, *Desc] // the streams whose members change
 	fewer       *btree.Map[replication.StreamID, *Desc] // those that lack replicas or have a reverted PendingMove, and do not move
 	keyed       *btree.Map[replication.StreamID, *Desc] // those that have a key
-	backfilling *btree.Map[replication.StreamID, *Desc] // those whose Backfill is open, or that gather
+	backfilling *btree.Map[replication.StreamID, *Desc] // those whose Backfill is open, or that are Recovering
 	recovering  *btree.Map[replication.StreamID, *Desc] // those that wait for the end of a recovery
 	owned       *btree.Map[rights.OID, int]             // how many streams a role owns
 	backfill    Backfill                                // of the system stream

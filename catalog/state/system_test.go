@@ -21,7 +21,7 @@ func TestPlanTakesBack(t *testing.T) {
 	d, _ := m.fold.now.Stream("s0")
 	m.apply(d.with([]replication.NodeID{1, 2, 4}, d.Config.Members).Step(""))
 	m.apply(&NodeChanged{ID: 4, State: NodeDropped})
-	m.settle()
+	m.runPlans()
 	if d, _ = m.fold.now.Stream("s0"); d.Config.Old != nil || !slices.Equal(d.Config.Members, []replication.NodeID{1, 2, 3}) {
 		t.Errorf("the stream has %v", d.Config)
 	}
@@ -33,7 +33,7 @@ func TestPlanKeepsDrainedMember(t *testing.T) {
 	m.apply(&NodeChanged{ID: 2, State: NodeDraining})
 	m.apply(&NodeChanged{ID: 3, State: NodeDropped})
 	m.join(4, "n4")
-	m.settle()
+	m.runPlans()
 	if d, _ := m.fold.now.Stream("s0"); !slices.Equal(d.Config.Members, []replication.NodeID{1, 2, 4}) {
 		t.Errorf("the stream has %v", d.Config)
 	}
@@ -44,7 +44,7 @@ func TestPlanKeepsDrainedMember(t *testing.T) {
 func TestPlanShrinksSystemStream(t *testing.T) {
 	m := newModel(t, 5, 0)
 	m.apply(&NodeChanged{ID: 1, State: NodeDraining})
-	m.settle()
+	m.runPlans()
 	if system := m.fold.now.system; system.Has(1) || len(system.Members) != 3 {
 		t.Errorf("the system stream has %v", system)
 	}
@@ -60,10 +60,10 @@ func TestPlanGrowsSystemStream(t *testing.T) {
 			}
 		}
 		for i := range 5 {
-			m.settle()
+			m.runPlans()
 			m.join(replication.NodeID(10+i), fmt.Sprint("m", i))
 		}
-		m.settle()
+		m.runPlans()
 		if got := m.fold.now.system.Members; len(got) != 5 {
 			t.Errorf("founded by %d nodes, the system stream has the members %v", founders, got)
 		}
@@ -91,7 +91,7 @@ func TestPlanSizesSystemStream(t *testing.T) {
 		if m.fold, err = decodeFold(m.fold.Encode()); err != nil {
 			t.Fatal(err)
 		}
-		m.settle()
+		m.runPlans()
 		if got := m.fold.now.system.Members; len(got) != cmp.Or(replicas, 5) {
 			t.Errorf("with %d replicas set, the system stream has the members %v", replicas, got)
 		}

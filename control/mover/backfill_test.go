@@ -17,8 +17,8 @@ func TestFormerMemberKeepsCopy(t *testing.T) {
 	d = f.Move("s", "n2", "n3", "n4")
 	former := f.Nodes[0]
 	f.Await("a copy that is set aside", func() bool { return !former.Engine.Hosts(d.ID) && former.Engine.HasCopy(d.ID) })
-	if lent := f.Catalogs[0].Snapshot().StillNeeded(former.Peer.ID); len(lent) != 1 {
-		t.Errorf("the catalog says that the members need %d copies of n1", len(lent))
+	if needed := f.Catalogs[0].Snapshot().StillNeeded(former.Peer.ID); len(needed) != 1 {
+		t.Errorf("the catalog says that the members need %d copies of n1", len(needed))
 	}
 	if left := f.Catalogs[0].Snapshot().Without([]replication.NodeID{f.Nodes[2].Peer.ID}); len(left.Partial) != 1 {
 		t.Errorf("the loss of a member is said to lose nothing while the others copy: %+v", left)

@@ -52,7 +52,7 @@ func TestChangeDuringUpgrade(t *testing.T) {
 	if unmoved, _ := s.Stream("unmoved"); unmoved.Config.Number == 1 && unmoved.Backfill.Open {
 		t.Error("a stream whose members have never changed is not complete")
 	}
-	if !slices.ContainsFunc(s.StillNeeded(f.Nodes[0].Peer.ID), func(lent state.Desc) bool { return lent.ID == d.ID }) {
+	if !slices.ContainsFunc(s.StillNeeded(f.Nodes[0].Peer.ID), func(needed state.Desc) bool { return needed.ID == d.ID }) {
 		t.Error("the copy on n1 is not needed, although n2 is down")
 	}
 	f.Start(1)

@@ -111,7 +111,7 @@ func TestSurvivorStaysFrozen(t *testing.T) {
 	}()
 	const former, member = 0, 2
 	for _, i := range []int{former, member} {
-		f.Await("the gathering", func() bool { now, _ := f.Catalogs[i].Snapshot().Stream("s"); return now.IsRecovering() })
+		f.Await("the start of the recovery", func() bool { now, _ := f.Catalogs[i].Snapshot().Stream("s"); return now.IsRecovering() })
 	}
 	cancel()
 	<-ended

@@ -15,7 +15,7 @@ import (
 // The lost replicas may have granted a lease of which the survivor has never heard. No claim may succeed while
 // it can run: not one that was waiting already, not after the stream's lease was shortened, and not on a node that
 // has restarted. The new members get their copies meanwhile.
-func TestEmbargoAfterRecovery(t *testing.T) {
+func TestLeaseWaitAfterRecovery(t *testing.T) {
 	t.Parallel()
 	f := controltest.FoundedBy(t, 5, 5, 1)
 	claim := func(ctx context.Context, node int, name string, mode engine.Mode) error {
@@ -54,7 +54,7 @@ func TestEmbargoAfterRecovery(t *testing.T) {
 	if err := claim(f.Ctx, 3, "short", engine.Wait); err != nil {
 		t.Fatal(err)
 	}
-	f.Await("the end of the short embargo", func() bool { return !stream("short").LeaseWait })
+	f.Await("the end of the short lease wait", func() bool { return !stream("short").LeaseWait })
 	f.Await("new copies", func() bool { d := stream("long"); return d.Config.Old == nil && d.Recovery.TargetReplicas == 0 })
 	f.Close(4)
 	f.Open(4)

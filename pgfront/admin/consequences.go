@@ -19,21 +19,21 @@ import (
 
 const (
 	// A statement waits this long for the positions of consumers, and for the writer, that it may have to warn of.
-	positionsPatience = 2 * time.Second
-	writerPatience    = 500 * time.Millisecond
+	positionsTimeout = 2 * time.Second
+	writerTimeout    = 500 * time.Millisecond
 	// consumersNamed is how many consumers a warning names.
 	consumersNamed = 10
 )
 
-// WarnOvertaken warns of the consumers that a trim has made lost. It has removed the entries from first up to, but not
+// WarnLostConsumers warns of the consumers that a trim has made lost. It has removed the entries from first up to, but not
 // including, end.
-func WarnOvertaken(ctx context.Context, s Session, stream state.Desc, first, end replication.EntryID) {
+func WarnLostConsumers(ctx context.Context, s Session, stream state.Desc, first, end replication.EntryID) {
 	if first >= end {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, positionsPatience)
+	ctx, cancel := context.WithTimeout(ctx, positionsTimeout)
 	defer cancel()
-	lost, unknown := s.Cluster().Consumers().Overtaken(ctx, stream.ID, first, end)
+	lost, unknown := s.Cluster().Consumers().LostByTrim(ctx, stream.ID, first, end)
 	if lost != nil {
 		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" %s lost",
 			plural.Count(len(lost), "consumer", "consumers"), stream.Name, plural.Form(len(lost), "is", "are")).
@@ -67,7 +67,7 @@ func leaderWarning(ctx context.Context, s Session, ref state.Ref) *pgerror.Error
 	if !ok || d.Shared || s.Holds(d.ID) || s.MustOwn(d) != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, writerPatience)
+	ctx, cancel := context.WithTimeout(ctx, writerTimeout)
 	defer cancel()
 	w, ok := view.Engine.Status.CurrentWriter(ctx, d.ID, d.Config)
 	if !ok {

@@ -100,7 +100,7 @@ func ExplainDropNode(ctx context.Context, s Session, stmt *DropNodeStmt) (*query
 	if running {
 		detail(top, "Running", "yes")
 	}
-	stranded := s.Cluster().Catalog.Copies.Orphaned(ctx, snapshot, n.ID)
+	orphaned := s.Cluster().Catalog.Copies.Orphaned(ctx, snapshot, n.ID)
 	switch awaiting := snapshot.Awaiting(n.ID); {
 	case lost != nil:
 		detail(top, "Safe", "no")
@@ -114,9 +114,9 @@ func ExplainDropNode(ctx context.Context, s Session, stmt *DropNodeStmt) (*query
 	case held > 0 && !stmt.Force:
 		detail(top, "Safe", "no")
 		detail(top, "Reason", fmt.Sprintf("The node has replicas. Move them first: ALTER NODE %s DRAIN.", quote.Name(n.Name)))
-	case stranded != nil:
+	case orphaned != nil:
 		detail(top, "Safe", "no")
-		detail(top, "Reason", "Its void copies may have entries that a recovery has lost: "+someNames(stranded)+".")
+		detail(top, "Reason", "Its void copies may have entries that a recovery has lost: "+someNames(orphaned)+".")
 	default:
 		detail(top, "Safe", "yes")
 	}

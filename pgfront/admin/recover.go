@@ -73,7 +73,7 @@ func recoverStream(ctx context.Context, s Session, name state.Ref, nodes []strin
 	return nil
 }
 
-// claimsWait is how long claims may have to wait after the recovery of d: its embargo, or a longer lease that a
+// claimsWait is how long claims may have to wait after the recovery of d: its lease wait, or a longer lease that a
 // survivor has granted and that was not released.
 func (r recovery) claimsWait(d state.Desc) time.Duration {
 	wait := d.LeaseBound()
@@ -210,7 +210,7 @@ func usableCopies(
 }
 
 // copiesLeft asks all replicas of a stream. One that is taken for lost loses its entries. So it also asks nodes that
-// are not connected, since they may be back in a moment, and is patient with connected ones that do not answer.
+// are not connected, since they may be back in a moment, and waits for connected ones that do not answer.
 func copiesLeft(ctx context.Context, v *cluster.View, d state.Desc) cluster.Copies {
 	const tries = 5 // of a second each
 	nodes := d.Config.Nodes()

@@ -71,7 +71,7 @@ func (s *Sender) confirm(ctx context.Context) error {
 
 // confirmOnce does not end with ctx: a client that has confirmed entries and leaves expects not to see them again.
 func (s *Sender) confirmOnce(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmPatience)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmTimeout)
 	defer cancel()
 	return s.Source.Confirm(ctx, s.Status().Flushed.Entry())
 }

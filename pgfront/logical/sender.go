@@ -66,7 +66,7 @@ const (
 	flushAt           = 64 << 10
 	confirmInterval   = time.Second
 	keepaliveInterval = time.Second
-	confirmPatience   = 5 * time.Second
+	confirmTimeout    = 5 * time.Second
 )
 
 // Run sends the entries after one, on the caller's goroutine. It returns nil when the client sends CopyDone. Three

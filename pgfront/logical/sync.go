@@ -30,13 +30,13 @@ type Sync struct {
 
 const (
 	// syncReplies is how many replies show that an apply worker runs. The first may have been sent before it stopped.
-	syncReplies  = 2
-	syncPatience = (syncReplies + 2) * keepaliveInterval
-	syncPause    = keepaliveInterval / 2
+	syncReplies = 2
+	syncTimeout = (syncReplies + 2) * keepaliveInterval
+	syncPause   = keepaliveInterval / 2
 )
 
 // Check returns an error if the table may lack entries that its subscription has discarded (R4). If a slot began
-// before First, it takes up to syncPatience.
+// before First, it takes up to syncTimeout.
 func (s Sync) Check(ctx context.Context) error {
 	var older []string
 	for slot, began := range s.Slots {
@@ -50,7 +50,7 @@ func (s Sync) Check(ctx context.Context) error {
 	}
 	last, replies := s.Replies(ctx), make(map[string]int)
 	silent := func(slot string) bool { return replies[slot] < syncReplies }
-	for range syncPatience / syncPause {
+	for range syncTimeout / syncPause {
 		select {
 		case <-ctx.Done():
 			return context.Cause(ctx)

@@ -27,15 +27,15 @@ func TestSync(t *testing.T) {
 		within    time.Duration
 	}{
 		{"nothing is trimmed", 1, nil, "<nil>", 0},
-		{"the old one's table", 50, map[string]int{"old": waits}, "were trimmed", syncPatience},
-		{"beside a new one", 50, map[string]int{"old": waits, "new": answers}, "were trimmed", syncPatience},
-		{"a reply was under way", 50, map[string]int{"old": stops, "new": answers}, "were trimmed", syncPatience},
-		{"either one's", 50, map[string]int{"old": waits, "new": waits}, "were trimmed", syncPatience},
+		{"the old one's table", 50, map[string]int{"old": waits}, "were trimmed", syncTimeout},
+		{"beside a new one", 50, map[string]int{"old": waits, "new": answers}, "were trimmed", syncTimeout},
+		{"a reply was under way", 50, map[string]int{"old": stops, "new": answers}, "were trimmed", syncTimeout},
+		{"either one's", 50, map[string]int{"old": waits, "new": waits}, "were trimmed", syncTimeout},
 		{"the new one's", 50, map[string]int{"old": answers, "new": waits}, "<nil>", 2 * keepaliveInterval},
-		{"the new one's, beside a disabled one", 50, map[string]int{"new": waits}, "<nil>", syncPatience},
-		{"the new one's, too late", 51, map[string]int{"old": answers, "new": waits}, "were trimmed", syncPatience},
-		{"the old one has lost its connection", 50, map[string]int{"new": answers}, "not streaming", syncPatience},
-		{"a slot of another stream waits", 50, map[string]int{"other": waits}, "not streaming", syncPatience},
+		{"the new one's, beside a disabled one", 50, map[string]int{"new": waits}, "<nil>", syncTimeout},
+		{"the new one's, too late", 51, map[string]int{"old": answers, "new": waits}, "were trimmed", syncTimeout},
+		{"the old one has lost its connection", 50, map[string]int{"new": answers}, "not streaming", syncTimeout},
+		{"a slot of another stream waits", 50, map[string]int{"other": waits}, "not streaming", syncTimeout},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()

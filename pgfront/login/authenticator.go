@@ -81,8 +81,8 @@ func (a *Authenticator) Accept(conn *socket.Conn) *Pending {
 	return p
 }
 
-// settle notes that a login has ended, one way or the other.
-func (a *Authenticator) settle(p *Pending) {
+// endLogin notes that a login has ended, one way or the other.
+func (a *Authenticator) endLogin(p *Pending) {
 	a.backlog.leave()
 	a.mu.Lock()
 	defer a.mu.Unlock()

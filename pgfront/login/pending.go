@@ -32,7 +32,7 @@ type Pending struct {
 // Login reads who the client is, and checks it. After an error the client has been told the reason, as far as it
 // listens, and the connection is of no more use. That includes one that came only with a Request.
 func (p *Pending) Login() (*Client, error) {
-	defer p.auth.settle(p)
+	defer p.auth.endLogin(p)
 	client, err := p.login()
 	if err == nil {
 		return client, nil
@@ -77,7 +77,7 @@ func (p *Pending) admit(startup Startup) (*Client, error) {
 	}
 	c := &Client{Startup: startup, Conn: p.conn, Reader: p.reader, Proof: p.proof, Remote: remote, auth: a}
 	if remote { // the connection to the other cluster takes a file descriptor too
-		if !a.slots.take(a.mayUseReserved(startup.User)) {
+		if !a.slots.tryAcquire(a.mayUseReserved(startup.User)) {
 			return nil, a.slots.errFull()
 		}
 		return c, nil

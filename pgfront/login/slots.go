@@ -36,8 +36,8 @@ func newSlots(max, reserved int) *slots {
 	return &slots{max: max, reserved: reserved, overflow: make(chan struct{}, maxOverflow)}
 }
 
-// take takes a slot if one is free.
-func (s *slots) take(mayUseReserved bool) bool {
+// tryAcquire takes a slot if one is free.
+func (s *slots) tryAcquire(mayUseReserved bool) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.used >= s.max || s.used >= s.max-s.reserved && !mayUseReserved {
@@ -55,7 +55,7 @@ func (s *slots) release() {
 
 // takeOrOverflow takes a slot, or else waits for a place in the overflow.
 func (s *slots) takeOrOverflow() (hasSlot bool) {
-	if s.take(false) {
+	if s.tryAcquire(false) {
 		return true
 	}
 	s.overflow <- struct{}{}
@@ -80,7 +80,7 @@ func (p *Pending) ensureSlot(user string) error {
 		return nil
 	}
 	slots := p.auth.slots
-	if p.hasSlot = slots.take(p.auth.mayUseReserved(user)); !p.hasSlot {
+	if p.hasSlot = slots.tryAcquire(p.auth.mayUseReserved(user)); !p.hasSlot {
 		return slots.errFull()
 	}
 	slots.leaveOverflow()

@@ -188,7 +188,7 @@ func (a *analyzer) aggregateOrder(c *pg_query.FuncCall, s *scope, args []expr) (
 		if err != nil {
 			return nil, err
 		}
-		if e, err = a.settle(e); err != nil {
+		if e, err = a.unknownToText(e); err != nil {
 			return nil, err
 		}
 		if c.AggDistinct && !containsExpr(args, e) {

@@ -205,7 +205,7 @@ func (a *analyzer) nullTest(t *pg_query.NullTest, s *scope) (expr, error) {
 		return nil, err
 	}
 	if _, isParam := e.(*paramRef); isParam {
-		if e, err = a.settle(e); err != nil {
+		if e, err = a.unknownToText(e); err != nil {
 			return nil, err
 		}
 	}
@@ -261,7 +261,7 @@ func (a *analyzer) caseExpr(c *pg_query.CaseExpr, s *scope) (expr, error) {
 		if operand, err = a.expr(c.Arg, s); err != nil {
 			return nil, err
 		}
-		if operand, err = a.settle(operand); err != nil {
+		if operand, err = a.unknownToText(operand); err != nil {
 			return nil, err
 		}
 	}

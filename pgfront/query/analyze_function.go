@@ -191,7 +191,7 @@ func (a *analyzer) scalarItem(node *functionNode, n *pg_query.Node, s *scope) ([
 	if err != nil {
 		return nil, err
 	}
-	if e, err = a.settle(e); err != nil {
+	if e, err = a.unknownToText(e); err != nil {
 		return nil, err
 	}
 	if e.typ() == datum.RecordOID {

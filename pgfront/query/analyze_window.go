@@ -137,7 +137,7 @@ func (a *analyzer) windowDef(w *windowCall, def *pg_query.WindowDef, s *scope) e
 		if err != nil {
 			return err
 		}
-		if e, err = a.settle(e); err != nil {
+		if e, err = a.unknownToText(e); err != nil {
 			return err
 		}
 		if !datum.Comparable(e.typ()) {
@@ -151,7 +151,7 @@ func (a *analyzer) windowDef(w *windowCall, def *pg_query.WindowDef, s *scope) e
 		if err != nil {
 			return err
 		}
-		if e, err = a.settle(e); err != nil {
+		if e, err = a.unknownToText(e); err != nil {
 			return err
 		}
 		key, err := newSortKey(e, by)

@@ -144,7 +144,7 @@ func (a *analyzer) prepareReturning(list []*pg_query.Node, rel *relation.Desc) (
 	out := &Exprs{params: a.params, env: a.env}
 	var columns []outColumn
 	for _, t := range targets {
-		e, err := a.settle(t.e)
+		e, err := a.unknownToText(t.e)
 		if err != nil {
 			return nil, err
 		}

@@ -167,8 +167,8 @@ func (a *analyzer) coerceToBool(e expr, what string, at int32) (expr, error) {
 	return out, nil
 }
 
-// settle gives what is still of unknown type the type text.
-func (a *analyzer) settle(e expr) (expr, error) {
+// unknownToText gives what is still of unknown type the type text.
+func (a *analyzer) unknownToText(e expr) (expr, error) {
 	if e.typ() != datum.UnknownOID {
 		return e, nil
 	}

@@ -79,7 +79,7 @@ func (a *analyzer) arguments(f *overload.Function, args []expr, at int32) ([]exp
 	for i, e := range args {
 		var err error
 		if datum.IsPolymorphic(f.ArgTypes[i]) || f.ArgTypes[i] == datum.AnyOID {
-			out[i], err = a.settle(e)
+			out[i], err = a.unknownToText(e)
 		} else {
 			out[i], err = a.coerce(e, f.ArgTypes[i], -1, overload.ImplicitCast, at)
 		}

@@ -46,7 +46,7 @@ func (a *analyzer) applyOperator(op *overload.Operator, left, right expr, at int
 // operand converts an operand to what the operator takes.
 func (a *analyzer) operand(e expr, t OID, at int32) (expr, error) {
 	if datum.IsPolymorphic(t) || t == datum.AnyOID {
-		return a.settle(e)
+		return a.unknownToText(e)
 	}
 	return a.coerce(e, t, -1, overload.ImplicitCast, at)
 }

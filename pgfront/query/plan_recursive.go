@@ -52,7 +52,7 @@ func (n *recursiveNode) explain(x *explainer) *ExplainNode {
 func (n *recursiveNode) open(r *run, outer *frame) (Rows, error) {
 	it := &recursiveRows{node: n, run: r, outer: outer, seen: map[string]struct{}{}, kept: r.NewGrowingBudget("recursive query").At(n),
 		work: r.buffer("recursive query", [2]any{n, 0}, nil), made: r.buffer("recursive query", [2]any{n, 1}, nil)}
-	return it, it.take(n.start)
+	return it, it.readStep(n.start)
 }
 
 type recursiveRows struct {
@@ -68,8 +68,8 @@ type recursiveRows struct {
 	err   error
 }
 
-// take reads the rows of a step.
-func (it *recursiveRows) take(step planNode) error {
+// readStep reads the rows of a step.
+func (it *recursiveRows) readStep(step planNode) error {
 	in, err := step.open(it.run, it.outer)
 	if err != nil {
 		return err
@@ -122,7 +122,7 @@ func (it *recursiveRows) advance() error {
 		it.run.shared = map[any]any{}
 	}
 	it.run.shared[it.node.of] = it.work
-	return it.take(it.node.step)
+	return it.readStep(it.node.step)
 }
 
 func (it *recursiveRows) Row() []Value { return it.rows.row }

@@ -102,7 +102,7 @@ func (b *selectBuilder) target(i int, clause string, grouping bool, at int32) (e
 			}
 		}
 	}
-	settled, err := b.a.settle(e)
+	settled, err := b.a.unknownToText(e)
 	if err == nil {
 		b.targets[i].e = settled
 		if grouping { // what its subqueries refer to is read before the grouping
@@ -136,7 +136,7 @@ func (b *selectBuilder) settleTargets() error {
 		if _, isLiteral := b.targets[i].e.(*constant); isLiteral {
 			continue
 		}
-		e, err := b.a.settle(b.targets[i].e)
+		e, err := b.a.unknownToText(b.targets[i].e)
 		if err != nil {
 			return err
 		}
@@ -154,7 +154,7 @@ func (b *selectBuilder) orderBy() error {
 		if err != nil {
 			return err
 		}
-		if e, err = b.a.settle(e); err != nil {
+		if e, err = b.a.unknownToText(e); err != nil {
 			return err
 		}
 		key, err := newSortKey(e, by)
@@ -179,7 +179,7 @@ func (b *selectBuilder) distinctOn() error {
 		if err != nil {
 			return err
 		}
-		if e, err = b.a.settle(e); err != nil {
+		if e, err = b.a.unknownToText(e); err != nil {
 			return err
 		}
 		b.on = append(b.on, e)
@@ -272,7 +272,7 @@ func (b *selectBuilder) finish() (*query, error) {
 	q := &query{}
 	exprs := make([]expr, 0, len(b.targets)+len(b.order))
 	for _, t := range b.targets {
-		e, err := b.a.settle(t.e)
+		e, err := b.a.unknownToText(t.e)
 		if err != nil {
 			return nil, err
 		}

@@ -116,7 +116,7 @@ func (b *selectBuilder) groupKey(n *pg_query.Node) ([]int, error) {
 	if err != nil {
 		return nil, err
 	}
-	if e, err = b.a.settle(e); err != nil {
+	if e, err = b.a.unknownToText(e); err != nil {
 		return nil, err
 	}
 	if !datum.Comparable(e.typ()) {

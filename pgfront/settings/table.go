@@ -59,7 +59,7 @@ func NewTable(c Node) *Table {
 		t.add(d)
 	}
 	for _, m := range meanings {
-		t.byName[strings.ToLower(m.name)].take(m)
+		t.byName[strings.ToLower(m.name)].setMeaning(m)
 	}
 	for name, known := range things {
 		t.byName[name].check = oneOf(name, known.kind, known.names)
@@ -118,7 +118,7 @@ type meaning struct {
 	check func(string) (string, error)
 }
 
-func (d *definition) take(m meaning) {
+func (d *definition) setMeaning(m meaning) {
 	d.works, d.check, d.text, d.value = true, m.check, m.text, cmp.Or(m.value, d.value)
 }
 

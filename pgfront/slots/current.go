@@ -82,7 +82,7 @@ func (m *Manager) end(ctx context.Context, now *state.Snapshot, stream replicati
 	if stream == 0 || !exists {
 		return logical.Unreachable
 	}
-	ctx, cancel := context.WithTimeout(ctx, statusPatience)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	commit, err := m.Cluster.Engine.ReadPoint(ctx, d.ID, d.Config)
 	if err != nil {

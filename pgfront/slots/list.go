@@ -14,8 +14,8 @@ import (
 	"github.com/walle-log/walle/pgfront/query/pgcatalog"
 )
 
-// statusPatience is how long a list waits for the position of a slot.
-const statusPatience = time.Second
+// statusTimeout is how long a list waits for the position of a slot.
+const statusTimeout = time.Second
 
 // List returns the rows of pg_replication_slots, given the sessions of all nodes.
 func (m *Manager) List(ctx context.Context, now *state.Snapshot, sessions []activity.Session) ([]pgcatalog.Slot, error) {
@@ -57,7 +57,7 @@ func streamers(sessions []activity.Session) map[string]activity.Session {
 func pluginOf(slot state.Desc) string { return cmp.Or(slot.Consumer.Plugin, logical.PgOutput) }
 
 func (m *Manager) describe(ctx context.Context, d state.Desc) pgcatalog.Slot {
-	ctx, cancel := context.WithTimeout(ctx, statusPatience)
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
 	slot := pgcatalog.Slot{Name: d.Name, Plugin: pluginOf(d)}
 	if status, err := m.consumers().Status(ctx, d); err == nil {

@@ -78,8 +78,8 @@ const (
 	maxTemporary = 16
 	// lease is how long a slot stays active after its node has died. A subscriber tries again after five seconds.
 	lease = 3 * time.Second
-	// patience is how long a majority may take to answer.
-	patience = 5 * time.Second
+	// quorumTimeout is how long a majority may take to answer.
+	quorumTimeout = 5 * time.Second
 )
 
 func (m *Manager) consumers() consumer.Service {
@@ -100,9 +100,9 @@ func (m *Manager) fresh(ctx context.Context) (*state.Snapshot, *rights.Actor, er
 	return now, actor, err
 }
 
-// within calls what needs a majority of the replicas of d, and does not wait longer than patience.
+// within calls what needs a majority of the replicas of d, and does not wait longer than quorumTimeout.
 func within(ctx context.Context, d state.Desc, call func(context.Context) error) error {
-	bounded, cancel := context.WithTimeout(ctx, patience)
+	bounded, cancel := context.WithTimeout(ctx, quorumTimeout)
 	defer cancel()
 	err := call(bounded)
 	if err != nil && bounded.Err() != nil && ctx.Err() == nil {

@@ -110,9 +110,9 @@ func (c *Conn) Linger() {
 // transport is the TCP connection below TLS.
 type transport struct {
 	net.Conn
-	ahead    []byte       // was read before the handshake began
-	polling  bool         // a read does not wait
-	patience atomic.Int64 // how long a write may make no progress, in ns; 0 is no limit
+	ahead   []byte       // was read before the handshake began
+	polling bool         // a read does not wait
+	timeout atomic.Int64 // how long a write may make no progress, in ns; 0 is no limit
 }
 
 func (t *transport) Read(p []byte) (int, error) {
@@ -128,7 +128,7 @@ func (t *transport) Read(p []byte) (int, error) {
 }
 
 func (t *transport) Write(p []byte) (int, error) {
-	rest, err := WriteWithin(t.Conn, p, time.Duration(t.patience.Load()))
+	rest, err := WriteWithin(t.Conn, p, time.Duration(t.timeout.Load()))
 	if err != nil {
 		return len(p) - len(rest), err
 	}

@@ -12,21 +12,21 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
-// WriteWithin writes as long as the client reads something within patience; 0 is no limit. After a timeout it returns
+// WriteWithin writes as long as the client reads something within timeout; 0 is no limit. After a timeout it returns
 // a *pgerror.Error and the bytes that can still be written. With TLS there are none: it cannot resume a write.
-func WriteWithin(conn net.Conn, messages []byte, patience time.Duration) (rest []byte, err error) {
-	if patience == 0 {
+func WriteWithin(conn net.Conn, messages []byte, timeout time.Duration) (rest []byte, err error) {
+	if timeout == 0 {
 		_, err = conn.Write(messages)
 		return nil, err
 	}
 	if c, ok := conn.(*Conn); ok && c.tls != nil {
-		c.below.patience.Store(int64(patience))
-		defer c.below.patience.Store(0)
+		c.below.timeout.Store(int64(timeout))
+		defer c.below.timeout.Store(0)
 		_, err = c.tls.Write(messages)
 		return nil, err
 	}
 	for len(messages) > 0 && err == nil {
-		if err = conn.SetWriteDeadline(time.Now().Add(patience)); err != nil {
+		if err = conn.SetWriteDeadline(time.Now().Add(timeout)); err != nil {
 			break
 		}
 		var n int
@@ -37,16 +37,16 @@ func WriteWithin(conn net.Conn, messages []byte, patience time.Duration) (rest [
 		case n > 0:
 			err = nil
 		default:
-			return messages, errSlow(patience)
+			return messages, errSlow(timeout)
 		}
 	}
 	return nil, errors.Join(err, conn.SetWriteDeadline(time.Time{}))
 }
 
 // errSlow ends the session of a client that does not read what it follows.
-func errSlow(patience time.Duration) error {
+func errSlow(timeout time.Duration) error {
 	const message = "terminating connection because the client has not read the stream that it follows for %v"
-	return &pgerror.Error{Code: pgerrcode.ConfigurationLimitExceeded, Message: fmt.Sprintf(message, patience),
+	return &pgerror.Error{Code: pgerrcode.ConfigurationLimitExceeded, Message: fmt.Sprintf(message, timeout),
 		Detail: "The limit is follower_timeout, or wal_sender_timeout for a subscriber.",
 		Hint:   "Continue with TAIL STREAM … FROM the entry after the last one received."}
 }

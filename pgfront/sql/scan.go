@@ -65,15 +65,15 @@ func (s *scanner) next() token {
 	case c == '$':
 		return s.dollar(start)
 	case c == ':' && s.peek(1) == ':', c == ':' && s.peek(1) == '=', c == '.' && s.peek(1) == '.':
-		return s.take(tokenOperator, start, 2)
+		return s.endToken(tokenOperator, start, 2)
 	case isOperator(c):
 		return s.operator(start)
 	}
-	return s.take(tokenPunct, start, 1)
+	return s.endToken(tokenPunct, start, 1)
 }
 
-// take ends a token n bytes from here.
-func (s *scanner) take(kind tokenKind, start, n int) token {
+// endToken ends a token n bytes from here.
+func (s *scanner) endToken(kind tokenKind, start, n int) token {
 	s.at += n
 	return token{kind, int32(start), int32(s.at)}
 }
@@ -145,7 +145,7 @@ func (s *scanner) word(start int) token {
 		s.at++
 		return s.quoted(start, 0)
 	case quote == '\'' && c == 'n':
-		return s.take(tokenWord, start, 1) // NCHAR, and then the string
+		return s.endToken(tokenWord, start, 1) // NCHAR, and then the string
 	case c == 'u' && quote == '&' && (s.peek(2) == '\'' || s.peek(2) == '"'):
 		s.at += 2
 		return s.quoted(start, doubles)
@@ -259,7 +259,7 @@ func (s *scanner) dollar(start int) token {
 		for isDigit(s.peek(n)) {
 			n++
 		}
-		return s.take(tokenParam, start, n)
+		return s.endToken(tokenParam, start, n)
 	}
 	n := 1
 	if isIdentStart(s.peek(n)) {
@@ -268,7 +268,7 @@ func (s *scanner) dollar(start int) token {
 		}
 	}
 	if s.peek(n) != '$' {
-		return s.take(tokenPunct, start, 1)
+		return s.endToken(tokenPunct, start, 1)
 	}
 	tag := s.query[start : start+n+1]
 	s.at += len(tag)
@@ -276,7 +276,7 @@ func (s *scanner) dollar(start int) token {
 	if end < 0 {
 		return s.breakAt(start, "unterminated dollar-quoted string")
 	}
-	return s.take(tokenString, start, end+len(tag))
+	return s.endToken(tokenString, start, end+len(tag))
 }
 
 // operator takes the longest operator before a comment. One that ends in + or -
@@ -293,7 +293,7 @@ func (s *scanner) operator(start int) token {
 			n--
 		}
 	}
-	return s.take(tokenOperator, start, n)
+	return s.endToken(tokenOperator, start, n)
 }
 
 // readRun accounts for what PostgreSQL's scanner does at an operator or at the

@@ -65,7 +65,7 @@ func (w *schema) listChanges(ctx context.Context) ([][]query.Value, error) {
 	rows := make([][]query.Value, len(all))
 	return rows, cluster.InParallel(ctx, len(all), func(i int) {
 		if d := all[i]; i < len(moving) && (d.Config.Old == nil || d.IsRecovering()) {
-			rows[i] = w.handoverRow(ctx, snapshot, d)
+			rows[i] = w.backfillRow(ctx, snapshot, d)
 		} else {
 			rows[i] = w.changeRow(ctx, snapshot, d, i >= len(moving))
 		}
@@ -103,9 +103,9 @@ func (w *schema) changeRow(ctx context.Context, snapshot *state.Snapshot, d stat
 	return []query.Value{datum.String(d.Label()), old, members, datum.String(state), number(missing), datum.String(detail), number(snapshot.Factor(d)), number(c.Count(snapshot, d))}
 }
 
-// handoverRow shows a stream that has its new members, which may not be complete yet, or that is being recovered. Its
+// backfillRow shows a stream that has its new members, which may not be complete yet, or that is being recovered. Its
 // old members are all nodes whose copies count.
-func (w *schema) handoverRow(ctx context.Context, snapshot *state.Snapshot, d state.Desc) []query.Value {
+func (w *schema) backfillRow(ctx context.Context, snapshot *state.Snapshot, d state.Desc) []query.Value {
 	sources := snapshot.Sources(d)
 	old := datum.TextArray(cluster.NodeNames(snapshot, slices.Concat(d.Config.Nodes(), sources.Former, sources.Lost)))
 	if d.IsRecovering() {

@@ -73,10 +73,10 @@ func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value,
 	positions := l.needs(consumerEntry, consumerLag) || l.needs(consumerState, consumerState) ||
 		l.needs(consumerAckedAt, consumerAckedAt)
 	readers := l.needs(consumerReader, consumerState) || l.needs(consumerTerm, consumerNode)
-	patient, cancel := context.WithTimeout(ctx, boundsPatience+consumerPatience*time.Duration(len(l.streams)))
+	bounded, cancel := context.WithTimeout(ctx, boundsTimeout+timeoutPerConsumer*time.Duration(len(l.streams)))
 	defer cancel()
 	if l.needs(consumerLag, consumerLag) || l.needs(consumerState, consumerState) {
-		w.refreshStreams(patient, l)
+		w.refreshStreams(bounded, l)
 	}
 	rows := make([][]query.Value, len(l.streams))
 	return rows, cluster.InParallel(ctx, len(rows), func(i int) {
@@ -84,19 +84,19 @@ func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value,
 		row := w.consumerRow(l.snapshot, d)
 		rows[i] = row
 		if readers {
-			w.addReader(patient, l.snapshot, d, row)
+			w.addReader(bounded, l.snapshot, d, row)
 		}
 		if positions {
-			w.addPosition(patient, d, row)
+			w.addPosition(bounded, d, row)
 		}
-		if l.needs(consumerCopies, consumerCopies) && patient.Err() == nil {
-			row[consumerCopies] = number(w.cluster.CopiesOf(patient, d, cluster.AnyNode).Count(l.snapshot, d))
+		if l.needs(consumerCopies, consumerCopies) && bounded.Err() == nil {
+			row[consumerCopies] = number(w.cluster.CopiesOf(bounded, d, cluster.AnyNode).Count(l.snapshot, d))
 		}
 	})
 }
 
-// consumerPatience is how much longer walle.consumers may take for each row.
-const consumerPatience = 2 * time.Millisecond
+// timeoutPerConsumer is how much longer walle.consumers may take for each row.
+const timeoutPerConsumer = 2 * time.Millisecond
 
 // refreshStreams makes this node know all appends and trims of the streams that the listed consumers read.
 func (w *schema) refreshStreams(ctx context.Context, l listing) {
@@ -106,7 +106,7 @@ func (w *schema) refreshStreams(ctx context.Context, l listing) {
 	}
 	slices.Sort(ids)
 	ids = slices.Compact(ids)
-	ctx, cancel := context.WithTimeout(ctx, boundsPatience/2)
+	ctx, cancel := context.WithTimeout(ctx, boundsTimeout/2)
 	defer cancel()
 	_ = cluster.InParallel(ctx, len(ids), func(i int) { // otherwise the lag is what this node knows
 		if stream, ok := l.snapshot.StreamByID(ids[i]); ok {

@@ -136,9 +136,9 @@ func nodeState(snapshot *state.Snapshot, id replication.NodeID) string {
 	return snapshot.StateOf(id).String()
 }
 
-// boundsPatience is how long walle.streams waits for members that do not answer: after
+// boundsTimeout is how long walle.streams waits for members that do not answer: after
 // that it shows what this node knows.
-const boundsPatience = 5 * time.Second
+const boundsTimeout = 5 * time.Second
 
 func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, error) {
 	rows := make([][]query.Value, len(l.streams))
@@ -170,11 +170,11 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 	if !l.needs(first, tail) {
 		return rows, nil
 	}
-	patient, cancel := context.WithTimeout(ctx, boundsPatience)
+	bounded, cancel := context.WithTimeout(ctx, boundsTimeout)
 	defer cancel()
 	return rows, cluster.InParallel(ctx, len(l.streams), func(i int) {
 		d := l.streams[i]
-		b, err := w.cluster.Engine.Bounds(patient, d.ID, d.Config)
+		b, err := w.cluster.Engine.Bounds(bounded, d.ID, d.Config)
 		known := err == nil
 		if !known {
 			b, known = w.cluster.Engine.Known(d.ID)

@@ -101,7 +101,7 @@ func (c *client) use(h *host, name string) {
 		step()
 		// The catalog's log may keep a single change here, so even a healthy node can fall behind by more than that. It
 		// then cannot know the outcome of its change, but must know that of the next try.
-		if made := c.world.history.statements[before:]; len(made) == 1 && errors.Is(made[0].err, catalog.ErrOvertaken) {
+		if made := c.world.history.statements[before:]; len(made) == 1 && errors.Is(made[0].err, catalog.ErrOutcomeMissed) {
 			before++
 			step()
 		}

@@ -54,8 +54,8 @@ func (o *operator) try(command func(context.Context) error) bool {
 	return command(ctx) == nil
 }
 
-// insist repeats a command until it succeeds, or the run has failed.
-func (o *operator) insist(command func(context.Context) error) {
+// retry repeats a command until it succeeds, or the run has failed.
+func (o *operator) retry(command func(context.Context) error) {
 	for !o.try(command) && !o.world.failed() {
 		time.Sleep(retryAfter)
 	}
@@ -64,7 +64,7 @@ func (o *operator) insist(command func(context.Context) error) {
 // setState is ALTER NODE, or DROP NODE with FORCE.
 func (o *operator) setState(h *host, to state.NodeState) {
 	o.world.tell("the operator wants %s to be %v", h, to)
-	o.insist(func(ctx context.Context) error {
+	o.retry(func(ctx context.Context) error {
 		s, err := o.session.catalog.Refresh(ctx)
 		if err == nil && s.StateOf(h.self.ID) != to {
 			_, err = o.session.catalog.ChangeNode(ctx, h.self.Name, to, true)
@@ -93,7 +93,7 @@ func (o *operator) drain() {
 
 // remove drops a reserved node without FORCE and wipes its disk, unless the cluster refuses that.
 func (o *operator) remove(h *host) (dropped bool) {
-	o.insist(func(ctx context.Context) error {
+	o.retry(func(ctx context.Context) error {
 		s, err := o.session.catalog.Refresh(ctx)
 		if err != nil {
 			return err
@@ -153,7 +153,7 @@ func (o *operator) replace() {
 		w.lasts(o.random)
 		o.setState(h, state.NodeDropped)
 		w.count("lost disk")
-		o.insist(o.rescue)
+		o.retry(o.rescue)
 		o.addNode()
 	}
 }
@@ -163,7 +163,7 @@ func (o *operator) addNode() {
 	w := o.world
 	for _, h := range w.hosts[w.weights.hosts+w.weights.joining:] {
 		if h.spare() {
-			o.insist(func(ctx context.Context) error { return o.session.catalog.Admit(ctx, h.self) })
+			o.retry(func(ctx context.Context) error { return o.session.catalog.Admit(ctx, h.self) })
 			h.start()
 			h.leave()
 			w.count("replacement")
@@ -374,7 +374,7 @@ func (o *operator) recoverCluster(survivor *host, others []*host) {
 			o.setState(h, state.NodeActive)
 		}
 	}
-	o.insist(o.rescue)
+	o.retry(o.rescue)
 }
 
 // trimHoles trims the streams beyond the entries that no disk has any more.

@@ -87,8 +87,8 @@ func (s *scene) await(what string, happened func() bool) {
 	}
 }
 
-// patience returns a context for a call that may hang.
-func (s *scene) patience() context.Context {
+// withTimeout returns a context for a call that may hang.
+func (s *scene) withTimeout() context.Context {
 	ctx, cancel := context.WithTimeout(s.Context(), healing)
 	s.Cleanup(cancel)
 	return ctx

@@ -30,12 +30,12 @@ func newSession(p *process) *session {
 	return &session{process: p, engine: e, catalog: c, claims: make(map[replication.StreamID]*engine.Claim), named: make(map[*engine.Claim]uint64)}
 }
 
-// lookupPatience limits the look-up of a name.
-const lookupPatience = 5 * time.Second
+// lookupTimeout limits the look-up of a name.
+const lookupTimeout = 5 * time.Second
 
 // stream finds a stream by its name, with one of the catalog's methods for that.
 func (s *session) stream(ctx context.Context, name string, find func(context.Context, string) (state.Desc, bool, error)) (state.Desc, error) {
-	ctx, cancel := context.WithTimeout(ctx, lookupPatience)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	d, ok, err := find(ctx, name)
 	if err == nil && !ok {

@@ -75,7 +75,7 @@ func TestJoinPastHoleInCatalog(t *testing.T) {
 
 // A node that falls behind by more than the catalog's log keeps cannot know the outcome of its change. It must say so,
 // and know the outcome of the next try.
-func TestOvertakenChange(t *testing.T) {
+func TestMissedOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		with := calm(3, equal)
 		with.save, with.keep, with.unlimited = 1, 1, true
@@ -97,7 +97,7 @@ func TestOvertakenChange(t *testing.T) {
 		forgetWrites(w.hosts[:2])
 		mend()
 		<-used
-		if !slices.ContainsFunc(w.history.statements, func(s *statement) bool { return errors.Is(s.err, catalog.ErrOvertaken) }) {
+		if !slices.ContainsFunc(w.history.statements, func(s *statement) bool { return errors.Is(s.err, catalog.ErrOutcomeMissed) }) {
 			t.Errorf("no outcome was missed: %v", w.history.statements)
 		}
 		if w.failed() {

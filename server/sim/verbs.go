@@ -26,7 +26,7 @@ func (c *client) do(s *statement, f func(context.Context, *statement) (state.Des
 	var d state.Desc
 	var err error
 	ended := c.world.calls.start(s, func() {
-		ctx, cancel := c.patience(&ran, p.serving)
+		ctx, cancel := c.withTimeout(&ran, p.serving)
 		defer cancel()
 		d, err = f(ctx, &ran)
 		err = in.told(err)
@@ -56,9 +56,9 @@ func (c *client) hear(p *process, s *statement) {
 	time.Sleep(between(c.world.chance(forAnswers, uint64(s.number)), 0, c.world.weights.delay/10))
 }
 
-// patience gives some statements a timeout. A claim by a client that holds another claim
+// withTimeout gives some statements a timeout. A claim by a client that holds another claim
 // always has one, or two clients could wait for each other without end.
-func (c *client) patience(s *statement, ctx context.Context) (context.Context, context.CancelFunc) {
+func (c *client) withTimeout(s *statement, ctx context.Context) (context.Context, context.CancelFunc) {
 	if c.timeout > 0 {
 		return context.WithTimeout(ctx, c.timeout)
 	}

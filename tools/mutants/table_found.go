@@ -80,7 +80,7 @@ func simulatorMutants() []mutant {
 			old: "|| anew && p.committedBy > 0 {", new: "|| anew && false {"},
 		{name: "the catalog's log is replayed with two chains", file: "log.go", test: inSim("TestCatalogLogAcrossNewChain"),
 			old: "e.Chain = chain\n", new: "\n"},
-		{name: "a healthy node is never overtaken", file: "heal.go", test: inSim("TestOvertakenChange"),
+		{name: "a healthy node is never overtaken", file: "heal.go", test: inSim("TestMissedOutcome"),
 			old: "len(made) == 1 && errors.Is(", new: "false && errors.Is("},
 	}
 	for i := range list {

@@ -69,14 +69,13 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 		}
 		if err == nil {
 			replicas[j.as] = j.Replicas
-		} else {
-			err = fmt.Errorf("stream %q: %w", j.as, err)
-			if r.cluster.gone(ctx) {
-				return err
-			} else {
-				failed = append(failed, err)
-			}
+			continue
 		}
+		err = fmt.Errorf("stream %q: %w", j.as, err)
+		if r.cluster.gone(ctx) {
+			return err
+		}
+		failed = append(failed, err)
 	}
 	if err := r.awaitReplicas(ctx, replicas); err != nil || failed == nil {
 		return err

@@ -163,7 +163,7 @@ func (t *regexTranslator) translate() (string, error) {
 	return t.out.String(), nil
 }
 
-func (t *regexTranslator) take(n int) string {
+func (t *regexTranslator) consume(n int) string {
 	s := t.rest[:n]
 	t.rest = t.rest[n:]
 	return s
@@ -174,33 +174,33 @@ func (t *regexTranslator) step() error {
 	case c == '\\':
 		return t.escape()
 	case strings.HasPrefix(t.rest, "[[:<:]]"):
-		t.take(len("[[:<:]]"))
+		t.consume(len("[[:<:]]"))
 		t.mark(wordBegin)
 	case strings.HasPrefix(t.rest, "[[:>:]]"):
-		t.take(len("[[:>:]]"))
+		t.consume(len("[[:>:]]"))
 		t.mark(wordEnd)
 	case c == '[':
 		return t.bracket()
 	case c == '*' || c == '+' || c == '?':
-		t.quantifier(t.take(1))
+		t.quantifier(t.consume(1))
 	case c == '{' && len(t.rest) > 1 && t.rest[1] >= '0' && t.rest[1] <= '9':
 		bounds := repetition.FindString(t.rest)
 		if bounds == "" {
 			return pgerror.Newf(pgerrcode.InvalidRegularExpression, "invalid regular expression: invalid repetition count(s)")
 		}
-		t.quantifier(t.take(len(bounds)))
+		t.quantifier(t.consume(len(bounds)))
 	case t.expanded && strings.IndexByte(" \t\n\r", c) >= 0:
-		t.take(1)
+		t.consume(1)
 	case t.expanded && c == '#':
 		end := strings.IndexByte(t.rest, '\n')
 		if end < 0 {
 			end = len(t.rest) - 1
 		}
-		t.take(end + 1)
+		t.consume(end + 1)
 	case strings.HasPrefix(t.rest, "(?"):
 		return t.group()
 	default:
-		t.out.WriteString(t.take(1))
+		t.out.WriteString(t.consume(1))
 	}
 	return nil
 }
@@ -209,7 +209,7 @@ func (t *regexTranslator) step() error {
 func (t *regexTranslator) quantifier(q string) {
 	t.out.WriteString(q)
 	if strings.HasPrefix(t.rest, "?") {
-		t.out.WriteString(t.take(1))
+		t.out.WriteString(t.consume(1))
 		t.lazy = true
 		return
 	}
@@ -218,7 +218,7 @@ func (t *regexTranslator) quantifier(q string) {
 
 func (t *regexTranslator) group() error {
 	if strings.HasPrefix(t.rest, "(?:") {
-		t.out.WriteString(t.take(3))
+		t.out.WriteString(t.consume(3))
 		return nil
 	}
 	if strings.HasPrefix(t.rest, "(?=") || strings.HasPrefix(t.rest, "(?!") || strings.HasPrefix(t.rest, "(?<") {
@@ -238,7 +238,7 @@ func (t *regexTranslator) escape() error {
 	if len(t.rest) < 2 {
 		return pgerror.Newf(pgerrcode.InvalidRegularExpression, "invalid regular expression: invalid escape \\ sequence")
 	}
-	c := t.take(2)[1]
+	c := t.consume(2)[1]
 	switch c {
 	case 'd', 'w', 's':
 		t.out.WriteString("[" + classOf(c) + "]")
@@ -264,7 +264,7 @@ func (t *regexTranslator) escape() error {
 		if t.rest == "" {
 			return pgerror.Newf(pgerrcode.InvalidRegularExpression, "invalid regular expression: invalid escape \\ sequence")
 		}
-		fmt.Fprintf(&t.out, `\x{%x}`, t.take(1)[0]&0x1f)
+		fmt.Fprintf(&t.out, `\x{%x}`, t.consume(1)[0]&0x1f)
 	default:
 		if c >= '1' && c <= '9' {
 			return pgerror.Unsupported("back reference in a regular expression")
@@ -304,9 +304,9 @@ var namedClasses = map[string]string{
 
 // bracket translates a bracket expression.
 func (t *regexTranslator) bracket() error {
-	t.out.WriteString(t.take(1))
+	t.out.WriteString(t.consume(1))
 	if strings.HasPrefix(t.rest, "^") {
-		t.out.WriteString(t.take(1))
+		t.out.WriteString(t.consume(1))
 		if t.lines {
 			t.out.WriteString(`\n`)
 		}
@@ -316,14 +316,14 @@ func (t *regexTranslator) bracket() error {
 		case t.rest == "":
 			return pgerror.Newf(pgerrcode.InvalidRegularExpression, "invalid regular expression: brackets [] not balanced")
 		case t.rest[0] == ']' && !first:
-			t.out.WriteString(t.take(1))
+			t.out.WriteString(t.consume(1))
 			return nil
 		case strings.HasPrefix(t.rest, "[:"):
 			end := strings.Index(t.rest, ":]")
 			if end < 0 {
 				return pgerror.Newf(pgerrcode.InvalidRegularExpression, "invalid regular expression: brackets [] not balanced")
 			}
-			class, ok := namedClasses[t.take(end + 2)[2:end]]
+			class, ok := namedClasses[t.consume(end + 2)[2:end]]
 			if !ok {
 				return pgerror.Newf(pgerrcode.InvalidRegularExpression, "invalid regular expression: invalid character class")
 			}
@@ -335,9 +335,9 @@ func (t *regexTranslator) bracket() error {
 				return err
 			}
 		case t.rest[0] == '[' || t.rest[0] == ']' || t.rest[0] == '&' || t.rest[0] == '~':
-			t.out.WriteString(`\` + t.take(1))
+			t.out.WriteString(`\` + t.consume(1))
 		default:
-			t.out.WriteString(t.take(1))
+			t.out.WriteString(t.consume(1))
 		}
 	}
 }
@@ -346,7 +346,7 @@ func (t *regexTranslator) bracketEscape() error {
 	if len(t.rest) < 2 {
 		return pgerror.Newf(pgerrcode.InvalidRegularExpression, "invalid regular expression: invalid escape \\ sequence")
 	}
-	c := t.take(2)[1]
+	c := t.consume(2)[1]
 	switch c {
 	case 'd', 'w', 's':
 		t.out.WriteString(classOf(c))

@@ -61,7 +61,7 @@ func (c *Codec) readDatetime(typ, text string) (*datetimeReader, error) {
 		return nil, r.bad()
 	}
 	for i, f := range r.parts {
-		found, err := r.take(i, f)
+		found, err := r.readPart(i, f)
 		if err != nil {
 			return nil, err
 		}
@@ -79,7 +79,7 @@ func (r *datetimeReader) wrongOrder() error {
 	return datetimeField(r.text).WithHint("Perhaps you need a different \"datestyle\" setting.")
 }
 
-func (r *datetimeReader) take(i int, f datetimePart) (said, error) {
+func (r *datetimeReader) readPart(i int, f datetimePart) (said, error) {
 	switch f.kind {
 	case datePart:
 		return r.takeDate(i, f.text)

@@ -50,8 +50,8 @@ func (p *jsonReprinter) copy(n int) bool {
 	return n > 0
 }
 
-// take copies the next byte if it is c.
-func (p *jsonReprinter) take(c byte) bool {
+// copyIf copies the next byte if it is c.
+func (p *jsonReprinter) copyIf(c byte) bool {
 	if p.peek() != c {
 		return false
 	}
@@ -77,9 +77,9 @@ func (p *jsonReprinter) value(depth int) bool {
 	case depth == reprintDepth:
 		return false
 	case c == '{':
-		return p.copy(1) && (p.take('}') || p.object(depth+1))
+		return p.copy(1) && (p.copyIf('}') || p.object(depth+1))
 	case c == '[':
-		return p.copy(1) && (p.take(']') || p.array(depth+1))
+		return p.copy(1) && (p.copyIf(']') || p.array(depth+1))
 	}
 	for _, word := range [...]string{"true", "false", "null"} {
 		if strings.HasPrefix(p.rest, word) {
@@ -92,7 +92,7 @@ func (p *jsonReprinter) value(depth int) bool {
 func (p *jsonReprinter) array(depth int) bool {
 	for p.value(depth) {
 		if !p.separator(',') {
-			return p.take(']')
+			return p.copyIf(']')
 		}
 	}
 	return false
@@ -116,7 +116,7 @@ func (p *jsonReprinter) object(depth int) bool {
 		p.order(p.members[first:])
 	}
 	p.members = p.members[:first]
-	return p.take('}')
+	return p.copyIf('}')
 }
 
 // order sorts the members at the end of the output. Of those with the same key, the last one stays.

@@ -41,8 +41,8 @@ func (f *File) open() (err error) {
 	return nil
 }
 
-// take returns a block that nothing is in.
-func (f *File) take() (int64, error) {
+// allocate returns a block that nothing is in.
+func (f *File) allocate() (int64, error) {
 	if len(f.free) == 0 {
 		if err := f.grow(); err != nil {
 			return 0, err

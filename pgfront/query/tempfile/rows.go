@@ -26,7 +26,7 @@ func (l *RowFile) Add(row []datum.Value) error {
 	l.Count++
 	written := 0
 	for ; len(l.tail)-written >= BlockSize; written += BlockSize {
-		block, err := l.in.take()
+		block, err := l.in.allocate()
 		if err != nil {
 			return err
 		}

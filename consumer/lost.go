@@ -13,9 +13,9 @@ import (
 // askedAtOnce is how many consumers are asked for their positions at the same time.
 const askedAtOnce = 16
 
-// Overtaken returns the consumers of a stream that need one of the entries from first up to, but not including, end.
+// LostByTrim returns the consumers of a stream that need one of the entries from first up to, but not including, end.
 // unknown are those that may, because their positions could not be read before ctx ended.
-func (s Service) Overtaken(
+func (s Service) LostByTrim(
 	ctx context.Context, stream replication.StreamID, first, end replication.EntryID,
 ) (lost, unknown []state.Desc) {
 	snapshot := s.Catalog.Snapshot()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/catalogtest"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -23,26 +24,28 @@ func wantGone(f *catalogtest.Cluster, i int, id replication.StreamID) {
 
 // What a restore leaves when it fails, or when its node crashes, must disappear. Its name must be free.
 func TestRestoreLeavesNothing(t *testing.T) {
-	f := catalogtest.New(t, 3)
-	f.Agree()
-	r := f.BeginRestore(0, "s", 10)
-	r.Abandon()
-	wantGone(f, 0, r.ID)
-	_, err := r.Finish(f.Ctx)
-	catalogtest.WantKind(t, err, engine.KindNoStream)
+	enginetest.Run(t, func(t *testing.T) {
+		f := catalogtest.New(t, 3)
+		f.Agree()
+		r := f.BeginRestore(0, "s", 10)
+		r.Abandon()
+		wantGone(f, 0, r.ID)
+		_, err := r.Finish(f.Ctx)
+		catalogtest.WantKind(t, err, engine.KindNoStream)
 
-	r = f.BeginRestore(0, "s", 10)
-	f.Kill(0)
-	f.Start(0)
-	wantGone(f, 0, r.ID)
+		r = f.BeginRestore(0, "s", 10)
+		f.Kill(0)
+		f.Start(0)
+		wantGone(f, 0, r.ID)
 
-	r = f.BeginRestore(0, "s", 10)
-	f.Create(1, "s") // in the meantime
-	_, err = r.Finish(f.Ctx)
-	catalogtest.WantKind(t, err, engine.KindExists)
-	r.Abandon()
-	wantGone(f, 0, r.ID)
-	if s := f.Agree(); s.Len() != 1 {
-		t.Fatalf("there are %d streams", s.Len())
-	}
+		r = f.BeginRestore(0, "s", 10)
+		f.Create(1, "s") // in the meantime
+		_, err = r.Finish(f.Ctx)
+		catalogtest.WantKind(t, err, engine.KindExists)
+		r.Abandon()
+		wantGone(f, 0, r.ID)
+		if s := f.Agree(); s.Len() != 1 {
+			t.Fatalf("there are %d streams", s.Len())
+		}
+	})
 }

@@ -6,33 +6,35 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
+	"github.com/walle-log/walle/engine/enginetest"
 )
 
 // Appends must not wait for new members that are lost, also when a term has served with them already.
 func TestNewMembersDie(t *testing.T) {
-	t.Parallel()
-	f := controltest.New(t, 6)
-	d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	f.Agree()
-	old := d.Config.Members
-	f.Kill(5) // so that the copies are never complete
-	if d, err = f.Catalogs[0].MoveStream(f.Ctx, "s", state.Placement{Members: []string{"n4", "n5", "n6"}}); err != nil {
-		t.Fatal(err)
-	}
-	f.Await("a term with the new members", func() bool { return d.Config.Served(f.Nodes[0].Engine.Reports(f.Ctx, d.ID, d.Config)) })
-	f.Kill(4)
-	for d.Config.Old != nil || !slices.Equal(d.Config.Members, old) {
-		changed := f.Catalogs[0].Watch()
-		if d, _ = f.Catalogs[0].Snapshot().Stream("s"); d.Config.Old == nil {
-			continue
+	enginetest.Run(t, func(t *testing.T) {
+		f := controltest.New(t, 6)
+		d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}})
+		if err != nil {
+			t.Fatal(err)
 		}
-		select {
-		case <-changed:
-		case <-f.Ctx.Done():
-			t.Fatalf("the change is not taken back: %v", d.Config)
+		f.Agree()
+		old := d.Config.Members
+		f.Kill(5) // so that the copies are never complete
+		if d, err = f.Catalogs[0].MoveStream(f.Ctx, "s", state.Placement{Members: []string{"n4", "n5", "n6"}}); err != nil {
+			t.Fatal(err)
 		}
-	}
+		f.Await("a term with the new members", func() bool { return d.Config.Served(f.Nodes[0].Engine.Reports(f.Ctx, d.ID, d.Config)) })
+		f.Kill(4)
+		for d.Config.Old != nil || !slices.Equal(d.Config.Members, old) {
+			changed := f.Catalogs[0].Watch()
+			if d, _ = f.Catalogs[0].Snapshot().Stream("s"); d.Config.Old == nil {
+				continue
+			}
+			select {
+			case <-changed:
+			case <-f.Ctx.Done():
+				t.Fatalf("the change is not taken back: %v", d.Config)
+			}
+		}
+	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/catalogtest"
 	"github.com/walle-log/walle/control/controltest"
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -17,25 +18,26 @@ func TestShrinkRepairsDamage(t *testing.T) {
 	t.Parallel()
 	for name, members := range map[string][]string{"to one member": {"n1"}, "to two members": {"n1", "n2"}} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := controltest.New(t, 4)
-			d := f.Place([]string{"n1", "n2", "n3"}, "a", "b", "c")
-			want := stored(f, 0, d.ID)
-			damaged := want[1]
-			damaged.Data = slices.Clone(damaged.Data)
-			damaged.Data[0]++
-			write := replication.Write{Stream: d.ID, Entries: []replication.Entry{damaged}}
-			if _, err := f.Nodes[0].Store.Apply([]replication.Write{write}, false); err != nil {
-				t.Fatal(err)
-			}
+			enginetest.Run(t, func(t *testing.T) {
+				f := controltest.New(t, 4)
+				d := f.Place([]string{"n1", "n2", "n3"}, "a", "b", "c")
+				want := stored(f, 0, d.ID)
+				damaged := want[1]
+				damaged.Data = slices.Clone(damaged.Data)
+				damaged.Data[0]++
+				write := replication.Write{Stream: d.ID, Entries: []replication.Entry{damaged}}
+				if _, err := f.Nodes[0].Store.Apply([]replication.Write{write}, false); err != nil {
+					t.Fatal(err)
+				}
 
-			f.Move("s", members...)
-			f.AwaitComplete(0, "s", len(members))
-			if got := stored(f, 0, d.ID); len(got) != len(want) {
-				t.Errorf("n1 has %d entries, not %d", len(got), len(want))
-			}
-			former := f.Nodes[2].Engine
-			f.Await("the deletion of the copy", func() bool { return !former.Hosts(d.ID) && !former.HasCopy(d.ID) })
+				f.Move("s", members...)
+				f.AwaitComplete(0, "s", len(members))
+				if got := stored(f, 0, d.ID); len(got) != len(want) {
+					t.Errorf("n1 has %d entries, not %d", len(got), len(want))
+				}
+				former := f.Nodes[2].Engine
+				f.Await("the deletion of the copy", func() bool { return !former.Hosts(d.ID) && !former.HasCopy(d.ID) })
+			})
 		})
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/control"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/enginetest"
 )
 
 // world is what lies outside the cluster under test: which node of which cluster is at an address.
@@ -66,57 +67,61 @@ func start(t *testing.T, n int) (*catalogtest.Cluster, *world, []*remote.Cluster
 // A cluster must be found when all of its machines have been replaced, also by a node that was restarted since. Its
 // name must not lead to a cluster that has got its old addresses.
 func TestClusterMoves(t *testing.T) {
-	f, outside, clusters := start(t, 2)
-	f.Agree()
-	outside.move(map[string]uint64{"h1:1": 7, "h11:1": 7})
-	if err := clusters[0].Create(f.Ctx, state.Cluster{Name: "eu", Addresses: []string{"h1:1"}}, true); err != nil {
-		t.Fatal(err)
-	}
-	if c, ok := f.Catalogs[1].Snapshot().Cluster("eu"); !ok || c.Number != 7 {
-		t.Fatalf("the other node knows %+v", c)
-	}
-	if s := clusters[1].Reach(f.Ctx, "eu"); len(s.Nodes) != 2 || s.Number != 7 {
-		t.Fatalf("reached %+v", s)
-	}
-
-	outside.move(map[string]uint64{"h1:1": 8, "h11:1": 7})
-	f.Close(1)
-	f.Open(1)
-	for asked := false; !asked; {
-		s := clusters[1].Reach(f.Ctx, "eu")
-		if s.Number != 7 || s.Err != nil {
-			t.Fatalf("reached %+v, want a node of cluster 7", s)
+	enginetest.Run(t, func(t *testing.T) {
+		f, outside, clusters := start(t, 2)
+		f.Agree()
+		outside.move(map[string]uint64{"h1:1": 7, "h11:1": 7})
+		if err := clusters[0].Create(f.Ctx, state.Cluster{Name: "eu", Addresses: []string{"h1:1"}}, true); err != nil {
+			t.Fatal(err)
 		}
-		asked = !s.Asked.IsZero()
-		<-time.After(time.Millisecond)
-	}
-	err := clusters[0].Create(f.Ctx, state.Cluster{Name: "both", Addresses: []string{"h1:1", "h11:1"}}, true)
-	if e := catalogtest.WantKind(t, err, engine.KindInvalid); e.Detail != "h1:1 and h11:1 are nodes of two clusters." {
-		t.Fatalf("a name for two clusters: %s", e.Detail)
-	}
+		if c, ok := f.Catalogs[1].Snapshot().Cluster("eu"); !ok || c.Number != 7 {
+			t.Fatalf("the other node knows %+v", c)
+		}
+		if s := clusters[1].Reach(f.Ctx, "eu"); len(s.Nodes) != 2 || s.Number != 7 {
+			t.Fatalf("reached %+v", s)
+		}
+
+		outside.move(map[string]uint64{"h1:1": 8, "h11:1": 7})
+		f.Close(1)
+		f.Open(1)
+		for asked := false; !asked; {
+			s := clusters[1].Reach(f.Ctx, "eu")
+			if s.Number != 7 || s.Err != nil {
+				t.Fatalf("reached %+v, want a node of cluster 7", s)
+			}
+			asked = !s.Asked.IsZero()
+			<-time.After(time.Millisecond)
+		}
+		err := clusters[0].Create(f.Ctx, state.Cluster{Name: "both", Addresses: []string{"h1:1", "h11:1"}}, true)
+		if e := catalogtest.WantKind(t, err, engine.KindInvalid); e.Detail != "h1:1 and h11:1 are nodes of two clusters." {
+			t.Fatalf("a name for two clusters: %s", e.Detail)
+		}
+	})
 }
 
 // A cluster that is down gets its number from the node that reaches it first.
 func TestClusterDown(t *testing.T) {
-	f, outside, clusters := start(t, 1)
-	f.Agree()
-	eu := state.Cluster{Name: "eu", Addresses: []string{"h1:1"}}
-	if err := clusters[0].Create(f.Ctx, eu, true); !errors.Is(err, remote.ErrNoAnswer) {
-		t.Fatalf("a cluster that is down: %v", err)
-	}
-	if err := clusters[0].Create(f.Ctx, eu, false); err != nil {
-		t.Fatal(err)
-	}
-	if s := clusters[0].Reach(f.Ctx, "eu"); s.Err == nil {
-		t.Fatalf("reached %+v", s)
-	}
-	outside.move(map[string]uint64{"h1:1": 7})
-	for {
-		changed := f.Catalogs[0].Watch()
-		if c, _ := f.Catalogs[0].Snapshot().Cluster("eu"); c.Number == 7 {
-			return
+	enginetest.Run(t, func(t *testing.T) {
+		f, outside, clusters := start(t, 1)
+		f.Agree()
+		eu := state.Cluster{Name: "eu", Addresses: []string{"h1:1"}}
+		if err := clusters[0].Create(f.Ctx, eu, true); !errors.Is(err, remote.ErrNoAnswer) {
+			t.Fatalf("a cluster that is down: %v", err)
 		}
-		clusters[0].Reach(f.Ctx, "eu") // asks at once
-		<-changed
-	}
+		if err := clusters[0].Create(f.Ctx, eu, false); err != nil {
+			t.Fatal(err)
+		}
+		if s := clusters[0].Reach(f.Ctx, "eu"); s.Err == nil {
+			t.Fatalf("reached %+v", s)
+		}
+		outside.move(map[string]uint64{"h1:1": 7})
+		for {
+			changed := f.Catalogs[0].Watch()
+			if c, _ := f.Catalogs[0].Snapshot().Cluster("eu"); c.Number == 7 {
+				return
+			}
+			clusters[0].Reach(f.Ctx, "eu") // asks at once
+			<-changed
+		}
+	})
 }

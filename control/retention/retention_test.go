@@ -12,78 +12,83 @@ import (
 	"github.com/walle-log/walle/catalog/catalogtest"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
 )
 
 // A pass that began before a limit was removed must not apply it to the entries that were appended since.
 func TestRetentionRemovedDuringPass(t *testing.T) {
-	f := catalogtest.New(t, 1)
-	c := f.Catalogs[0]
-	f.Create(0, "s")
-	limit := func(bytes int64) state.Desc {
-		d, err := c.AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Retention: state.Retention{Bytes: bytes}})
-		if err != nil {
-			t.Fatal(err)
+	enginetest.Run(t, func(t *testing.T) {
+		f := catalogtest.New(t, 1)
+		c := f.Catalogs[0]
+		f.Create(0, "s")
+		limit := func(bytes int64) state.Desc {
+			d, err := c.AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Retention: state.Retention{Bytes: bytes}})
+			if err != nil {
+				t.Fatal(err)
+			}
+			return d
 		}
-		return d
-	}
-	firstAfterPass := func(d state.Desc) replication.EntryID {
-		if err := newTrimmer(f, 0).trimStream(f.Ctx, d); err != nil {
-			t.Fatal(err)
+		firstAfterPass := func(d state.Desc) replication.EntryID {
+			if err := newTrimmer(f, 0).trimStream(f.Ctx, d); err != nil {
+				t.Fatal(err)
+			}
+			b, err := f.Nodes[0].Engine.Bounds(f.Ctx, d.ID, d.Config)
+			if err != nil {
+				t.Fatal(err)
+			}
+			return b.First
 		}
-		b, err := f.Nodes[0].Engine.Bounds(f.Ctx, d.ID, d.Config)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return b.First
-	}
 
-	limited := limit(1)
-	f.Append(0, limit(state.NoLimit), "a", "b", "c")
-	if first := firstAfterPass(limited); first != 1 {
-		t.Errorf("without a limit, the first entry is %d, want 1", first)
-	}
-	if first := firstAfterPass(limit(1)); first != 3 {
-		t.Errorf("with the limit again, the first entry is %d, want 3", first)
-	}
+		limited := limit(1)
+		f.Append(0, limit(state.NoLimit), "a", "b", "c")
+		if first := firstAfterPass(limited); first != 1 {
+			t.Errorf("without a limit, the first entry is %d, want 1", first)
+		}
+		if first := firstAfterPass(limit(1)); first != 3 {
+			t.Errorf("with the limit again, the first entry is %d, want 3", first)
+		}
+	})
 }
 
 // A member leaves a stream to the first live one, but only as long as that one trims it.
 func TestRetentionPassesToOtherMembers(t *testing.T) {
-	f := catalogtest.New(t, 3)
-	d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Retention: state.Retention{Bytes: 1}})
-	if err != nil {
-		t.Fatal(err)
-	}
-	f.Agree()
-	first, second := slices.Index(f.IDs(), d.Config.Members[0]), slices.Index(f.IDs(), d.Config.Members[1])
-	passes := map[int]func(bool){first: passesOf(f, first), second: passesOf(f, second)}
-	want := engine.Bounds{First: 1}
-	step := func(node int, check, trims bool, why string) {
-		t.Helper()
-		f.Append(node, d, "a", "b")
-		want.Commit += 2
-		awaitBounds(f, d, want)
-		passes[node](check)
-		if trims {
-			want.First = want.Commit
+	enginetest.Run(t, func(t *testing.T) {
+		f := catalogtest.New(t, 3)
+		d, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{Name: "s", Retention: state.Retention{Bytes: 1}})
+		if err != nil {
+			t.Fatal(err)
 		}
-		if b, _ := f.Nodes[node].Engine.Known(d.ID); b.First != want.First {
-			t.Fatalf("%s: the first entry is %d, want %d", why, b.First, want.First)
+		f.Agree()
+		first, second := slices.Index(f.IDs(), d.Config.Members[0]), slices.Index(f.IDs(), d.Config.Members[1])
+		passes := map[int]func(bool){first: passesOf(f, first), second: passesOf(f, second)}
+		want := engine.Bounds{First: 1}
+		step := func(node int, check, trims bool, why string) {
+			t.Helper()
+			f.Append(node, d, "a", "b")
+			want.Commit += 2
+			awaitBounds(f, d, want)
+			passes[node](check)
+			if trims {
+				want.First = want.Commit
+			}
+			if b, _ := f.Nodes[node].Engine.Known(d.ID); b.First != want.First {
+				t.Fatalf("%s: the first entry is %d, want %d", why, b.First, want.First)
+			}
 		}
-	}
-	step(second, false, false, "it is left to the first member")
-	step(first, false, true, "the first member trims")
-	step(second, false, false, "the first member has trimmed since the last pass")
-	step(second, false, true, "it has not")
-	step(second, false, false, "after its own trim, a member gives the first one another turn")
-	step(first, false, true, "the first member is back")
-	step(second, true, true, "now and then another member checks that")
-	f.Kill(first)
-	for f.Nodes[second].Net.Connected(d.Config.Members[0]) {
-		<-time.After(time.Millisecond)
-	}
-	step(second, false, true, "the first member is down")
+		step(second, false, false, "it is left to the first member")
+		step(first, false, true, "the first member trims")
+		step(second, false, false, "the first member has trimmed since the last pass")
+		step(second, false, true, "it has not")
+		step(second, false, false, "after its own trim, a member gives the first one another turn")
+		step(first, false, true, "the first member is back")
+		step(second, true, true, "now and then another member checks that")
+		f.Kill(first)
+		for f.Nodes[second].Net.Connected(d.Config.Members[0]) {
+			<-time.After(time.Millisecond)
+		}
+		step(second, false, true, "the first member is down")
+	})
 }
 
 // awaitBounds waits until the replicas on all running nodes have these bounds.

@@ -209,7 +209,7 @@ func (r *streamRelation) buffered(span relation.Span, n int) (rows [][]query.Val
 	if len(payloads) == 0 {
 		return nil, nil
 	}
-	r.session.out.reply.expose() // the term in these rows cannot be revised together with that in RETURNING
+	r.session.out.reply.fixTerm() // the term in these rows cannot be revised together with that in RETURNING
 	entry, decoder := r.session.tx.group.told(), rowcodec.NewDecoder(r.desc.Schema, nil)
 	for _, data := range payloads {
 		if id := int64(entry.id); id >= span.From && id <= span.To {

@@ -31,7 +31,7 @@ type reply struct {
 	outbox.Ticket
 	out     *output
 	from    int      // an offset in the messages
-	results *results // nil unless an INSERT shows what the append assigns
+	results *results // nil unless a statement shows what the append assigns
 
 	// These are set at the Sync.
 	stream   replication.StreamID
@@ -50,11 +50,23 @@ func (r *reply) isRevisable() bool {
 	return r != nil && r.results != nil && r.results.known && !r.results.exposed
 }
 
-// expose notes that the client may have seen the results, so that they cannot be revised. r may be nil.
+// expose notes that the client may have seen the results, so that they cannot be revised.
 func (r *reply) expose() {
-	if r != nil && r.results != nil {
+	if r.results != nil {
 		r.results.exposed = true
 	}
+}
+
+// fixTerm notes that a query has shown the predicted term. No result can be revised then, not even that of a later
+// INSERT. r may be nil.
+func (r *reply) fixTerm() {
+	if r == nil {
+		return
+	}
+	if r.results == nil {
+		r.results = &results{known: true}
+	}
+	r.results.exposed = true
 }
 
 // Write is outbox.Reply's.

@@ -91,4 +91,9 @@ func TestReturningTermAcrossRise(t *testing.T) {
 	if len(got) == 0 || got[len(got)-1] != "40001" {
 		t.Fatalf("after a SELECT of the transaction's own row: %q", got)
 	}
+	got = acrossRise([]string{"INSERT INTO s VALUES ('l')", "SELECT " + row + " FROM s WHERE data = 'l'",
+		"INSERT INTO s VALUES ('m') RETURNING " + row}, false)
+	if !slices.Equal(got, []string{"40001"}) {
+		t.Fatalf("with that SELECT before the first RETURNING: %q", got)
+	}
 }

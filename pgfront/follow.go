@@ -48,8 +48,8 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 	r.session.server.cfg.Metrics.Tails.Add(1)
 	r.session.out.box.SetWriteTimeout(r.session.settings.Timeouts.Follower)
 	waiting := &follower{Scanner: scan, session: r.session, stream: r, end: r.session.life.await(), permit: r.permit()}
-	if pin != nil && req.From <= pin.Commit+1 { // a tail that begins later leaves entries unseen
-		return &pinnedTail{r.newRows(waiting, spec), pin}, nil
+	if pin != nil {
+		return &pinnedTail{Rows: r.newRows(waiting, spec), pin: pin, skips: req.From > pin.Commit+1}, nil
 	}
 	return r.newRows(waiting, spec), nil
 }

@@ -31,6 +31,7 @@ type pin struct {
 	recovered replication.ConfigNumber // after another recovery, the same ids may mean other entries
 	open      bool                     // a read would have found later entries too
 	seen      replication.EntryID      // if open, where that read has ended. It is below Commit after a CLAIM
+	paused    int                      // how many tails have paused at the end of the stream: see pinnedTail
 }
 
 // pinKey keeps local reads apart, since they also see entries that are not committed.

@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"errors"
 
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/settings"
@@ -28,17 +29,28 @@ func (r *streamRelation) pinTail(ctx context.Context, entries relation.Span) (*p
 	return p, p.noteRead(entries, p.Commit)
 }
 
-// pinnedTail is the rows of a tail that move a pin.
+// pinnedTail is the rows of a tail that move a pin. All tails of a stream share the pin, so one can continue where
+// another has stopped. But a tail that has paused has told the client that it has no more rows. No other tail may move
+// the pin from then on, because its condition may hide the entries that the paused one would have returned.
 type pinnedTail struct {
 	relation.Rows
-	pin *pin
+	pin    *pin
+	skips  bool // it begins beyond the pin, and leaves entries unseen
+	paused bool
 }
 
 func (t *pinnedTail) Next(ctx context.Context) bool {
 	if !t.Rows.Next(ctx) {
+		if !t.paused && errors.Is(t.Err(), relation.ErrPaused) {
+			t.paused = true
+			t.pin.paused++
+		}
 		return false
 	}
-	t.pin.Commit = max(t.pin.Commit, replication.EntryID(t.Row()[entryColumn].Int()))
-	t.pin.seen = t.pin.Commit
+	otherPaused := t.pin.paused > 1 || t.pin.paused == 1 && !t.paused
+	if !t.skips && !otherPaused {
+		t.pin.Commit = max(t.pin.Commit, replication.EntryID(t.Row()[entryColumn].Int()))
+		t.pin.seen = t.pin.Commit
+	}
 	return true
 }

@@ -134,13 +134,23 @@ func testLostCommitWithKey(s shell) {
 	}
 }
 
+// Another program's entry with the key of a lost COMMIT may differ only in a column that the line leaves out.
+func testLostCommitWithRival(s shell) {
+	s.want("CREATE STREAM", "", "sql", "-c", "CREATE STREAM rivals (id int PRIMARY KEY, n int DEFAULT 1) WITH (writers = 'any')")
+	proxy := &cutter{node: s.nodes[0].SQL, meanwhile: func() {
+		s.want("INSERT 0 1", "", "sql", "-c", "INSERT INTO rivals VALUES (7, 500)")
+	}}
+	dsn := fmt.Sprintf("postgres://walle@%s/walle?append_timeout=2s", proxy.listen(s.T)) // shortens SETTLE STREAM
+	s.want("error: …23505…", `{"id": 7}`, "append", "rivals", "--dsn", dsn)
+}
+
 // A column that the input does not name may be renamed while the command runs.
 func testRenamedColumn(s shell) {
-	s.want("CREATE STREAM", "", "sql", "-c", "CREATE STREAM renamed (a int, b int) WITH (writers = 'any')")
+	s.want("CREATE STREAM", "", "sql", "-c", "CREATE STREAM renamed (b int, a int) WITH (writers = 'any')")
 	in, typed := io.Pipe()
 	appending := s.start(in, "append", "renamed")
 	fmt.Fprintln(typed, `{"a": 1}`)
-	s.start(nil, "tail", "-f", "renamed").next(`{"a":1,"b":null}`)
+	s.start(nil, "tail", "-f", "renamed").next(`{"b":null,"a":1}`)
 	s.want("ALTER STREAM", "", "sql", "-c", "ALTER STREAM renamed RENAME COLUMN b TO c")
 	fmt.Fprintln(typed, `{"a": 2}`)
 	typed.Close()

@@ -119,7 +119,8 @@ func TestEverydayCommands(t *testing.T) {
 		{"sql", testStatements}, {"writers", testWriters}, {"replaced", testReplacedStream},
 		{"shared", testSharedStream}, {"consumers", testConsumers},
 		{"altering", testAltering}, {"nodes", testNodes}, {"closed pipe", testClosedPipe}, {"lost commit", testLostCommit},
-		{"lost commit with a key", testLostCommitWithKey}, {"renamed column", testRenamedColumn},
+		{"lost commit with a key", testLostCommitWithKey}, {"lost commit with a rival", testLostCommitWithRival},
+		{"renamed column", testRenamedColumn},
 		{"failover", testFailover}, // last, because it kills a node
 	} {
 		t.Run(c.name, func(t *testing.T) { c.test(shell{t, all}) })

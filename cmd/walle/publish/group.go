@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
+	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/stream"
 )
 
@@ -27,7 +28,7 @@ type group struct {
 	term int64
 
 	// A shared stream has only the values, and only if the role may read it.
-	columns    string // those that the rows name, as a list in SQL
+	columns    string // those that are compared, as a list in SQL
 	digests    []digest
 	after      int64 // an entry that was there before the group
 	identified bool  // the stream refuses a second entry with the values of a row
@@ -50,8 +51,25 @@ var inBinary = []int16{pgtype.BinaryFormatCode}
 
 func bigint(value []byte) int64 { return int64(binary.BigEndian.Uint64(value)) }
 
-// stage begins a transaction, and inserts rows.
+// stage begins a transaction, and inserts rows. In a shared stream it also asks for the columns that the rows leave out,
+// because another program's entry may differ only in those. So it tries again if a column has been renamed.
 func (w *writer) stage(ctx context.Context, rows []row) (group, error) {
+	g, err := w.stageOnce(ctx, rows)
+	if client.Code(err) != "42703" {
+		return g, err
+	}
+	if _, err := w.conn.Exec(ctx, "ROLLBACK"); err != nil {
+		return g, err
+	}
+	now, err := findTarget(ctx, w.conn, w.target.name)
+	if err != nil {
+		return g, err
+	}
+	w.target.current = now.declared
+	return w.stageOnce(ctx, rows)
+}
+
+func (w *writer) stageOnce(ctx context.Context, rows []row) (group, error) {
 	var batch pgconn.Batch
 	batch.ExecParams("BEGIN ISOLATION LEVEL READ COMMITTED", nil, nil, nil, nil)
 	if w.stream.shared { // without a claim, nothing else keeps the rows from the next stream of the name
@@ -59,7 +77,7 @@ func (w *writer) stage(ctx context.Context, rows []row) (group, error) {
 	}
 	columns := w.target.columnsOf(rows)
 	insert, values, formats := w.target.statement(columns, rows)
-	g := group{size: int64(len(rows)), columns: sqlList(w.knownBeforeCommit(columns, rows))}
+	g := group{size: int64(len(rows)), columns: sqlList(w.knownBeforeCommit(w.target.current, rows))}
 	switch {
 	case !w.stream.shared:
 		insert += " RETURNING entry_id, term"

@@ -20,6 +20,7 @@ type target struct {
 	name     string
 	declared []string          // the columns besides entry_id, term and appended_at, in their order
 	types    map[string]uint32 // of these
+	current  []string          // like declared, but read again after a column was renamed
 	input    reading
 }
 
@@ -34,16 +35,20 @@ func findTarget(ctx context.Context, conn *pgx.Conn, name string) (*target, erro
 		t.declared, t.types[column] = append(t.declared, column), oid
 		return nil
 	})
+	t.current = t.declared
 	return t, err
 }
 
 // columnsOf lists the columns that an INSERT of rows has to name.
 func (t *target) columnsOf(rows []row) []string {
-	named := map[string]bool{t.declared[0]: true} // the list cannot be empty
+	named := make(map[string]bool)
 	for _, r := range rows {
 		for column := range r {
 			named[column] = true
 		}
+	}
+	if len(named) == 0 { // the list cannot be empty
+		return t.current[:1]
 	}
 	return slices.Sorted(maps.Keys(named))
 }

@@ -209,7 +209,7 @@ func (c *StreamCreated) encode(e *encoder) {
 	e.shared(c.Shared)
 	e.option(SwitchTo(c.Metrics))
 	e.consumer(c.Consumer)
-	if c.Consumer != nil {
+	if c.Consumer != nil && e.as >= Version6 {
 		e.named(c.Reads)
 	}
 }

@@ -79,28 +79,6 @@ type StreamBackfilled struct {
 	From replication.ConfigNumber
 }
 
-func (c *StreamBackfilled) encode(e *encoder) {
-	e.uvarint(uint64(c.ID))
-	e.uvarint(uint64(c.From))
-}
-
-func (c *StreamBackfilled) decode(d *decoder) {
-	c.ID = replication.StreamID(d.uvarint())
-	c.From = replication.ConfigNumber(d.uvarint())
-}
-
-func (e *encoder) backfill(h Backfill) {
-	e.bool(h.Open)
-	e.bool(h.Guessed)
-	e.members(h.Former)
-	e.members(h.Lost)
-}
-
-func (d *decoder) backfill() Backfill {
-	open, guessed := d.byte() == 1, d.byte() == 1
-	return Backfill{Open: open, Guessed: guessed, Sources: engine.Sources{Former: d.members(), Lost: d.members()}}
-}
-
 func (f *Fold) closeBackfill(c *StreamBackfilled) Outcome {
 	d, ok := f.now.Describe(c.ID)
 	switch {

@@ -2,7 +2,6 @@ package state
 
 import (
 	"cmp"
-	"fmt"
 	"time"
 
 	"github.com/walle-log/walle/catalog/rights"
@@ -17,8 +16,7 @@ type RequestID uint64
 // kinds.
 type Change interface {
 	kind() byte
-	encode(*encoder)
-	decode(*decoder)
+	format(*coder)
 }
 
 // NodeAnnounced gives a node's addresses and versions. It adds the node if its identity is
@@ -150,140 +148,4 @@ func newChange(kind byte) Change {
 		return new(ConsumerStarted)
 	}
 	return nil
-}
-
-// An entry begins with the cluster version for which it was written:
-//
-//	0         1        2         10
-//	| version | kind   | request | fields in the order of the struct
-//
-// request is little endian. Numbers are uvarints; strings and lists begin with their
-// length. New fields go to the end, under a new cluster version.
-
-// EncodeChange returns the entry for c in the format of a cluster version.
-func EncodeChange(as ClusterVersion, req RequestID, c Change) []byte {
-	e := &encoder{as: as}
-	e.byte(byte(as))
-	e.byte(c.kind())
-	e.fixed64(uint64(req))
-	c.encode(e)
-	return e.buf
-}
-
-// DecodeChange is the inverse of EncodeChange. An unknown version or kind is an error: the
-// fold cannot go on without the entry.
-func DecodeChange(buf []byte) (RequestID, Change, error) {
-	d := &decoder{buf: buf}
-	d.as = ClusterVersion(d.byte())
-	if d.as < VersionFirst || d.as > VersionNewest {
-		return 0, nil, fmt.Errorf("catalog entry of cluster version %d, this program knows up to %d", d.as, VersionNewest)
-	}
-	kind := d.byte()
-	c := newChange(kind)
-	if c == nil {
-		return 0, nil, fmt.Errorf("catalog entry of unknown kind %d", kind)
-	}
-	req := RequestID(d.fixed64())
-	c.decode(d)
-	return req, c, d.finish()
-}
-
-func (c *NodeAnnounced) encode(e *encoder) { e.node(&c.Node) }
-func (c *NodeAnnounced) decode(d *decoder) { d.node(&c.Node) }
-
-func (c *StreamCreated) encode(e *encoder) {
-	e.string(c.Name)
-	e.members(c.Members)
-	e.uvarint(uint64(c.Lease))
-	e.retention(c.Retention)
-	e.pinned(c.Pinned)
-	e.regions(c.Regions)
-	if e.as >= VersionPlacement {
-		e.uvarint(uint64(c.Replicas))
-	}
-	if e.as >= VersionRoles {
-		e.oid(c.Owner)
-	}
-	e.maxLease(c.MaxLease)
-	e.schema(c.Schema)
-	e.shared(c.Shared)
-	e.option(SwitchTo(c.Metrics))
-	e.consumer(c.Consumer)
-	if c.Consumer != nil && e.as >= Version6 {
-		e.named(c.Reads)
-	}
-}
-
-func (c *StreamCreated) decode(d *decoder) {
-	c.Name = d.string()
-	c.Members = d.members()
-	c.Lease = time.Duration(d.uvarint())
-	c.Retention = d.retention()
-	c.Pinned = d.pinned()
-	c.Regions = d.regions()
-	if d.as >= VersionPlacement {
-		c.Replicas = int(d.uvarint())
-	}
-	if d.as >= VersionRoles {
-		c.Owner = d.oid()
-	}
-	c.MaxLease = d.maxLease()
-	c.Schema = d.schema()
-	c.Shared = d.shared()
-	c.Metrics = d.option() == On
-	if c.Consumer = d.consumer(); c.Consumer != nil {
-		c.Reads = d.named()
-	}
-}
-
-func (c *StreamDropped) encode(e *encoder) {
-	e.uvarint(uint64(c.ID))
-	e.named(c.Named)
-	if e.as >= Version6 {
-		e.bool(c.Cascade)
-	}
-}
-
-func (c *StreamDropped) decode(d *decoder) {
-	c.ID = replication.StreamID(d.uvarint())
-	c.Named = d.named()
-	c.Cascade = d.as >= Version6 && d.byte() == 1
-}
-
-func (c *StreamAltered) encode(e *encoder) {
-	e.uvarint(uint64(c.ID))
-	e.string(c.Name)
-	e.uvarint(uint64(c.Lease))
-	e.named(c.Named)
-	e.retention(c.Retention)
-	e.placeAltered(c.Place)
-	e.maxLease(c.MaxLease)
-	e.option(c.Metrics)
-	e.option(c.Hold)
-}
-
-func (c *StreamAltered) decode(d *decoder) {
-	c.ID = replication.StreamID(d.uvarint())
-	c.Name = d.string()
-	c.Lease = time.Duration(d.uvarint())
-	c.Named = d.named()
-	c.Retention = d.retention()
-	c.Place = d.placeAltered()
-	c.MaxLease = d.maxLease()
-	c.Metrics = d.option()
-	c.Hold = d.option()
-}
-
-// named encodes the name by which a statement found a stream.
-func (e *encoder) named(name string) {
-	if e.as >= VersionNames {
-		e.string(name)
-	}
-}
-
-func (d *decoder) named() string {
-	if d.as < VersionNames {
-		return ""
-	}
-	return d.string()
 }

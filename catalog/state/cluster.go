@@ -19,50 +19,6 @@ type ClusterChanged struct {
 
 func (*ClusterChanged) kind() byte { return 8 }
 
-func (c *ClusterChanged) encode(e *encoder) {
-	e.string(c.Name)
-	e.cluster(&c.To)
-	e.bool(c.Found)
-}
-
-func (c *ClusterChanged) decode(d *decoder) {
-	c.Name = d.string()
-	c.To = d.cluster()
-	c.Found = d.byte() == 1
-}
-
-func (e *encoder) cluster(c *Cluster) {
-	e.string(c.Name)
-	e.uvarint(uint64(len(c.Addresses)))
-	for _, a := range c.Addresses {
-		e.string(a)
-	}
-	e.fixed64(c.Number)
-}
-
-func (d *decoder) cluster() Cluster {
-	c := Cluster{Name: d.string()}
-	for range d.count(1) {
-		c.Addresses = append(c.Addresses, d.string())
-	}
-	c.Number = d.fixed64()
-	return c
-}
-
-func (e *encoder) clusters(list []Cluster) {
-	e.uvarint(uint64(len(list)))
-	for i := range list {
-		e.cluster(&list[i])
-	}
-}
-
-func (d *decoder) clusters() (list []Cluster) {
-	for range d.count(10) {
-		list = append(list, d.cluster())
-	}
-	return list
-}
-
 // The reasons why a change of another cluster has no effect. errors.Is finds them.
 var (
 	ErrNoCluster     = errors.New("there is no cluster of this name")

@@ -3,152 +3,130 @@ package state
 import (
 	"encoding/binary"
 	"errors"
+	"time"
 
-	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/internal/codec"
 )
-
-// encoder appends fields to buf, in the format of a cluster version.
-type encoder struct {
-	buf []byte
-	as  ClusterVersion
-}
-
-func (e *encoder) byte(b byte)      { e.buf = append(e.buf, b) }
-func (e *encoder) fixed64(v uint64) { e.buf = binary.LittleEndian.AppendUint64(e.buf, v) }
-func (e *encoder) uvarint(v uint64) { e.buf = binary.AppendUvarint(e.buf, v) }
-
-func (e *encoder) bool(v bool) {
-	if v {
-		e.byte(1)
-	} else {
-		e.byte(0)
-	}
-}
-
-func (e *encoder) string(s string) {
-	e.uvarint(uint64(len(s)))
-	e.buf = append(e.buf, s...)
-}
-
-func (e *encoder) members(ms []replication.NodeID) {
-	e.uvarint(uint64(len(ms)))
-	for _, m := range ms {
-		e.fixed64(uint64(m))
-	}
-}
-
-func (e *encoder) strings(list []string) {
-	e.uvarint(uint64(len(list)))
-	for _, s := range list {
-		e.string(s)
-	}
-}
-
-func (e *encoder) node(n *Node) {
-	e.fixed64(uint64(n.ID))
-	e.string(n.Name)
-	e.string(n.PeerAddr)
-	e.string(n.SQLAddr)
-	e.string(n.announcedVersion())
-	if e.as >= VersionPlacement {
-		e.string(n.Region)
-		e.string(n.Zone)
-	}
-}
 
 // ErrMalformed means that bytes are not in a format of the catalog.
 var ErrMalformed = errors.New("malformed catalog bytes")
 
-// decoder reads fields from the front of buf. After the first missing field, bad is true
-// and all further fields are zero.
-type decoder struct {
-	buf []byte
-	as  ClusterVersion // the version in whose format the fields were written
-	bad bool
+// coder either writes fields or reads them. A format is one function that passes each field's address to a coder, so
+// both directions always agree. Reading fills in a zero value. Writing must not store through those addresses, because
+// goroutines share what a Snapshot holds.
+type coder struct {
+	as      ClusterVersion // the version whose format the bytes have
+	reading bool
+	in      codec.Decoder
+	out     []byte
 }
 
-// take returns the next n bytes; nil if fewer are left.
-func (d *decoder) take(n uint64) []byte {
-	if d.bad || n > uint64(len(d.buf)) {
-		d.bad = true
-		return nil
-	}
-	b := d.buf[:n]
-	d.buf = d.buf[n:]
-	return b
+// encode returns the bytes of a format.
+func encode(as ClusterVersion, format func(*coder)) []byte {
+	c := &coder{as: as}
+	format(c)
+	return c.out
 }
 
-func (d *decoder) byte() byte {
-	if b := d.take(1); b != nil {
-		return b[0]
-	}
-	return 0
-}
-
-func (d *decoder) fixed64() uint64 {
-	if b := d.take(8); b != nil {
-		return binary.LittleEndian.Uint64(b)
-	}
-	return 0
-}
-
-func (d *decoder) uvarint() uint64 {
-	v, n := binary.Uvarint(d.buf)
-	if d.bad || n <= 0 {
-		d.bad = true
-		return 0
-	}
-	d.buf = d.buf[n:]
-	return v
-}
-
-func (d *decoder) string() string { return string(d.take(d.uvarint())) }
-
-// count returns the length of a list whose items have at least size bytes each. It never
-// returns more than the remaining bytes can hold.
-func (d *decoder) count(size int) int {
-	n := d.uvarint()
-	if n > uint64(len(d.buf)/size) {
-		d.bad = true
-		return 0
-	}
-	return int(n)
-}
-
-func (d *decoder) members() []replication.NodeID {
-	n := d.count(8)
-	if n == 0 {
-		return nil
-	}
-	ms := make([]replication.NodeID, n)
-	for i := range ms {
-		ms[i] = replication.NodeID(d.fixed64())
-	}
-	return ms
-}
-
-func (d *decoder) strings() (list []string) {
-	for range d.count(1) {
-		list = append(list, d.string())
-	}
-	return list
-}
-
-func (d *decoder) node(n *Node) {
-	n.ID = replication.NodeID(d.fixed64())
-	n.Name = d.string()
-	n.PeerAddr = d.string()
-	n.SQLAddr = d.string()
-	n.setAnnouncedVersion(d.string())
-	if d.as >= VersionPlacement {
-		n.Region, n.Zone = d.string(), d.string()
-	}
-}
-
-// finish returns an error if bytes are left, or if some were missing.
-func (d *decoder) finish() error {
-	if d.bad || len(d.buf) > 0 {
+// decode reads all of buf in a format.
+func decode(as ClusterVersion, buf []byte, format func(*coder)) error {
+	c := &coder{as: as, reading: true, in: codec.NewDecoder(buf)}
+	format(c)
+	if c.in.Finish() != nil {
 		return ErrMalformed
 	}
 	return nil
 }
+
+// store sets a field whose encoded form is another value. It does nothing while c writes.
+func store[T any](c *coder, field *T, v T) {
+	if c.reading {
+		*field = v
+	}
+}
+
+// require makes reading fail unless ok.
+func (c *coder) require(ok bool) {
+	if !ok {
+		c.in.Fail(ErrMalformed)
+	}
+}
+
+func uvarint[T ~int | ~int64 | ~uint8 | ~uint16 | ~uint32 | ~uint64](c *coder, v *T) {
+	if c.reading {
+		*v = T(c.in.Uvarint())
+	} else {
+		c.out = binary.AppendUvarint(c.out, uint64(*v))
+	}
+}
+
+// fixed64 is little endian.
+func fixed64[T ~int64 | ~uint64](c *coder, v *T) {
+	if c.reading {
+		*v = T(c.in.Fixed64())
+	} else {
+		c.out = binary.LittleEndian.AppendUint64(c.out, uint64(*v))
+	}
+}
+
+func fixed8[T ~uint8 | ~uint32](c *coder, v *T) {
+	if c.reading {
+		*v = T(c.in.Byte())
+	} else {
+		c.out = append(c.out, byte(*v))
+	}
+}
+
+// flag writes v as 1 or 0 and returns it, or else returns the flag that it reads.
+func (c *coder) flag(v bool) bool {
+	var b byte
+	if v {
+		b = 1
+	}
+	fixed8(c, &b)
+	return b == 1
+}
+
+func (c *coder) bool(v *bool) { store(c, v, c.flag(*v)) }
+
+// string is the length as a uvarint, and the bytes.
+func (c *coder) string(s *string) {
+	if c.reading {
+		*s = string(c.in.Bytes())
+	} else {
+		c.out = append(binary.AppendUvarint(c.out, uint64(len(*s))), *s...)
+	}
+}
+
+// time is a uvarint, in µs since 1970.
+func (c *coder) time(t *time.Time) {
+	micros := t.UnixMicro()
+	uvarint(c, &micros)
+	store(c, t, time.UnixMicro(micros).UTC())
+}
+
+// repeated is the length of a list as a uvarint, and its items. Each item takes at least size bytes, which bounds what
+// a damaged length can allocate. Reading an empty list leaves it as it is.
+func repeated[List ~[]T, T any](c *coder, list *List, size int, item func(*T)) {
+	if !c.reading {
+		c.out = binary.AppendUvarint(c.out, uint64(len(*list)))
+	} else if n := c.in.Count(size); n > 0 {
+		*list = make(List, n)
+	}
+	for i := range *list {
+		item(&(*list)[i])
+	}
+}
+
+// optional is a flag, and then the value unless it is nil.
+func optional[T any](c *coder, v **T, format func(*T)) {
+	if !c.flag(*v != nil) {
+		return
+	}
+	if c.reading {
+		*v = new(T)
+	}
+	format(*v)
+}
+
+func (c *coder) strings(list *[]string) { repeated(c, list, 1, c.string) }

@@ -31,21 +31,6 @@ type ColumnsAltered struct {
 	Rename ColumnRename
 }
 
-func (c *ColumnsAltered) encode(e *encoder) {
-	e.uvarint(uint64(c.ID))
-	e.string(c.Named)
-	e.columns(c.Add)
-	e.string(c.Rename.From)
-	e.string(c.Rename.To)
-}
-
-func (c *ColumnsAltered) decode(d *decoder) {
-	c.ID = replication.StreamID(d.uvarint())
-	c.Named = d.string()
-	c.Add = d.columns()
-	c.Rename = ColumnRename{From: d.string(), To: d.string()}
-}
-
 func (f *Fold) alterColumns(e *replication.Entry, c *ColumnsAltered) Outcome {
 	old, ok := f.meant(c.ID, c.Named)
 	if !ok {

@@ -14,13 +14,13 @@
 //
 //	desc.go, snapshot.go     a stream, and the whole catalog at one version                   start here
 //	change.go, fold.go       the kinds of changes, and their effects
-//	codec.go, saved.go       the encoding of entries, and of a saved fold; version.go has the cluster versions
+//	format*.go, saved.go     the bytes of entries and of a saved fold; codec.go reads and writes them
 //	move.go, members.go      changes of members; pending_move.go and backfill.go are their aftermath
 //	plan.go                  which replicas to move next; place.go, topology.go and load.go choose the nodes
 //	recover*.go              the loss of a majority; survivors.go decides how a stream resumes
 //
-// A new kind of change needs a type and a number in change.go, a case in fold.go, a place in the saved fold (saved.go),
-// and a cluster version from which it may be written (version.go).
+// A new kind of change needs a type and a number in change.go, a format in format_change.go, a case in fold.go,
+// a place in the saved fold (saved.go), and a cluster version from which it may be written (version.go).
 //
 // # The phases of a stream
 //

@@ -38,15 +38,6 @@ type LeaseNoted struct {
 	Lease time.Duration
 }
 
-func (c *LeaseNoted) encode(e *encoder) {
-	e.uvarint(uint64(c.ID))
-	e.uvarint(uint64(c.Lease))
-}
-
-func (c *LeaseNoted) decode(d *decoder) {
-	c.ID, c.Lease = replication.StreamID(d.uvarint()), time.Duration(d.uvarint())
-}
-
 func (f *Fold) noteLease(c *LeaseNoted) Outcome {
 	d, ok := f.now.StreamByID(c.ID)
 	if !ok || d.LeaseWait || d.IsRecovering() {
@@ -57,19 +48,6 @@ func (f *Fold) noteLease(c *LeaseNoted) Outcome {
 	return Outcome{Desc: d}
 }
 
-func (e *encoder) leases(d *Desc) {
-	if e.as >= Version6 {
-		e.uvarint(uint64(d.FormerLease))
-		e.bool(d.LeaseWait)
-	}
-}
-
-func (d *decoder) leases(s *Desc) {
-	if d.as >= Version6 {
-		s.FormerLease, s.LeaseWait = time.Duration(d.uvarint()), d.byte() == 1
-	}
-}
-
 // RecoveryID names one recovery of one stream.
 type RecoveryID struct {
 	Stream    replication.StreamID
@@ -78,20 +56,6 @@ type RecoveryID struct {
 
 // LeaseWaitsEnded ends lease waits. It has no effect on a stream that has been recovered again.
 type LeaseWaitsEnded struct{ Over []RecoveryID }
-
-func (c *LeaseWaitsEnded) encode(e *encoder) {
-	e.uvarint(uint64(len(c.Over)))
-	for _, over := range c.Over {
-		e.uvarint(uint64(over.Stream))
-		e.uvarint(uint64(over.Recovered))
-	}
-}
-
-func (c *LeaseWaitsEnded) decode(d *decoder) {
-	for range d.count(2) {
-		c.Over = append(c.Over, RecoveryID{replication.StreamID(d.uvarint()), replication.ConfigNumber(d.uvarint())})
-	}
-}
 
 func (f *Fold) endLeaseWaits(c *LeaseWaitsEnded) Outcome {
 	for _, over := range c.Over {

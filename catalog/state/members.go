@@ -43,66 +43,6 @@ func (s NodeState) String() string {
 	return [...]string{"active", "draining", "dropped", "removed"}[min(s, nodeRemoved)]
 }
 
-func (c *StreamMoved) encode(e *encoder) {
-	e.uvarint(uint64(c.ID))
-	e.string(c.Named)
-	e.uvarint(uint64(c.From))
-	e.members(c.Members)
-	e.members(c.Old)
-	e.bool(c.Pinned)
-}
-
-func (c *StreamMoved) decode(d *decoder) {
-	c.ID = replication.StreamID(d.uvarint())
-	c.Named = d.string()
-	c.From = replication.ConfigNumber(d.uvarint())
-	c.Members = d.members()
-	c.Old = d.members()
-	c.Pinned = d.byte() == 1
-}
-
-func (c *NodeChanged) encode(e *encoder) {
-	e.fixed64(uint64(c.ID))
-	e.byte(byte(c.State))
-}
-
-func (c *NodeChanged) decode(d *decoder) {
-	c.ID = replication.NodeID(d.fixed64())
-	c.State = NodeState(d.byte())
-}
-
-func (e *encoder) configuration(c replication.Configuration) {
-	e.uvarint(uint64(c.Number))
-	e.members(c.Members)
-	if e.as >= VersionMembership {
-		e.members(c.Old)
-	}
-	if e.as >= VersionPlacement {
-		e.uvarint(uint64(c.Recovered))
-	}
-}
-
-func (d *decoder) configuration() replication.Configuration {
-	c := replication.Configuration{Number: replication.ConfigNumber(d.uvarint()), Members: d.members()}
-	if d.as >= VersionMembership {
-		c.Old = d.members()
-	}
-	if d.as >= VersionPlacement {
-		c.Recovered = replication.ConfigNumber(d.uvarint())
-	}
-	return c
-}
-
-func (e *encoder) pinned(v bool) {
-	if e.as >= VersionMembership {
-		e.bool(v)
-	}
-}
-
-// pinned decodes Desc.Pinned. Before VersionMembership nothing says whether a statement had named the
-// members, so they stay.
-func (d *decoder) pinned() bool { return d.as < VersionMembership || d.byte() == 1 }
-
 // ErrMovedOn is the outcome of a step that another one has overtaken.
 var ErrMovedOn = &engine.Error{Op: "alter", Kind: engine.KindMoving, Detail: "Another change began at the same time.", Hint: "Look at walle.changes, and try again."}
 

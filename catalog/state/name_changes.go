@@ -48,24 +48,3 @@ func (f *Fold) noteChange(e *replication.Entry, d *Desc, c NameChange) {
 	list := append(f.now.nameChanges, c)
 	f.now.nameChanges = list[max(0, len(list)-nameChangesMax):]
 }
-
-func (e *encoder) nameChanges(list []NameChange) {
-	e.uvarint(uint64(len(list)))
-	for _, c := range list {
-		e.uvarint(uint64(c.At.UnixMicro()))
-		e.uvarint(uint64(c.ID))
-		e.uvarint(uint64(c.Created.UnixMicro()))
-		e.string(c.From)
-		e.string(c.To)
-		e.uvarint(uint64(c.Column))
-	}
-}
-
-func (d *decoder) nameChanges() (list []NameChange) {
-	micros := func() time.Time { return time.UnixMicro(int64(d.uvarint())).UTC() }
-	for range d.count(6) {
-		list = append(list, NameChange{micros(), replication.StreamID(d.uvarint()), micros(), d.string(), d.string(),
-			int(d.uvarint())})
-	}
-	return list
-}

@@ -82,14 +82,11 @@ func (n Node) As(v ClusterVersion) Node {
 
 // EncodeNode returns n in the format of a cluster version.
 func EncodeNode(as ClusterVersion, n Node) []byte {
-	e := &encoder{as: as}
-	e.node(&n)
-	return e.buf
+	return encode(as, func(c *coder) { c.node(&n) })
 }
 
 // DecodeNode is the inverse of EncodeNode.
 func DecodeNode(as ClusterVersion, buf []byte) (n Node, err error) {
-	d := &decoder{buf: buf, as: as}
-	d.node(&n)
-	return n, d.finish()
+	err = decode(as, buf, func(c *coder) { c.node(&n) })
+	return n, err
 }

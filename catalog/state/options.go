@@ -22,20 +22,6 @@ func (r Retention) with(change Retention) Retention {
 	return r
 }
 
-func (e *encoder) retention(r Retention) {
-	if e.as >= VersionMembership {
-		e.uvarint(uint64(r.Age))
-		e.uvarint(uint64(r.Bytes))
-	}
-}
-
-func (d *decoder) retention() (r Retention) {
-	if d.as >= VersionMembership {
-		r = Retention{Age: time.Duration(d.uvarint()), Bytes: int64(d.uvarint())}
-	}
-	return r
-}
-
 // ClaimLease is the lease of a claim that does not ask for one.
 func (d Desc) ClaimLease() time.Duration {
 	if d.AllowsLease(d.Lease) {
@@ -57,19 +43,6 @@ func (f *Fold) limitLeases(d *Desc, limit time.Duration) {
 	}
 }
 
-func (e *encoder) maxLease(limit time.Duration) {
-	if e.as >= Version6 {
-		e.uvarint(uint64(limit))
-	}
-}
-
-func (d *decoder) maxLease() time.Duration {
-	if d.as < Version6 {
-		return 0
-	}
-	return time.Duration(d.uvarint())
-}
-
 // Switch changes an option that is on or off. The zero value keeps it. The numbers are part of the format.
 type Switch uint8
 
@@ -87,24 +60,3 @@ func SwitchTo(on bool) Switch {
 }
 
 func (s Switch) apply(on bool) bool { return s == On || on && s != Off }
-
-func (e *encoder) option(s Switch) {
-	if e.as >= Version6 {
-		e.uvarint(uint64(s))
-	}
-}
-
-func (d *decoder) option() Switch {
-	if d.as < Version6 {
-		return 0
-	}
-	return Switch(d.uvarint())
-}
-
-func (e *encoder) shared(shared bool) {
-	if e.as >= Version6 {
-		e.bool(shared)
-	}
-}
-
-func (d *decoder) shared() bool { return d.as >= Version6 && d.byte() == 1 }

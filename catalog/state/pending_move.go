@@ -94,21 +94,3 @@ func (d Desc) retry(members []replication.NodeID) *StreamAltered {
 		Replicas: max(d.Recovery.TargetReplicas, len(members)),
 	}}
 }
-
-func (e *encoder) pendingMove(r PendingMove) {
-	e.members(r.Members)
-	if r.Members != nil {
-		e.bool(r.Reverted)
-		e.uvarint(uint64(r.before.replicas))
-		e.bool(r.before.pinned)
-		e.strings(r.before.regions)
-	}
-}
-
-func (d *decoder) pendingMove() (r PendingMove) {
-	if r.Members = d.members(); r.Members != nil {
-		r.Reverted = d.byte() == 1
-		r.before = placement{replicas: int(d.uvarint()), pinned: d.byte() == 1, regions: d.strings()}
-	}
-	return r
-}

@@ -68,26 +68,25 @@ const (
 	skippedFormat = 2
 )
 
-// Encode returns the data of the entry.
-func (a Ack) Encode() []byte {
-	e := &encoder{}
+func (a *Ack) format(c *coder) {
+	form := byte(ackFormat)
 	if a.Skipped {
-		e.byte(skippedFormat)
-	} else {
-		e.byte(ackFormat)
+		form = skippedFormat
 	}
-	e.uvarint(a.StartID)
-	e.position(a.Position)
-	return e.buf
+	fixed8(c, &form)
+	c.require(form == ackFormat || form == skippedFormat)
+	store(c, &a.Skipped, form == skippedFormat)
+	uvarint(c, &a.StartID)
+	c.position(&a.Position)
 }
 
+// Encode returns the data of the entry.
+func (a Ack) Encode() []byte { return encode(VersionNewest, a.format) }
+
 // DecodeAck is the inverse of Ack.Encode.
-func DecodeAck(data []byte) (Ack, error) {
-	d := &decoder{buf: data}
-	format := d.byte()
-	d.bad = format != ackFormat && format != skippedFormat
-	a := Ack{StartID: d.uvarint(), Position: d.position(), Skipped: format == skippedFormat}
-	return a, d.finish()
+func DecodeAck(data []byte) (a Ack, err error) {
+	err = decode(VersionNewest, data, a.format)
+	return a, err
 }
 
 // Progress is where a consumer stands.
@@ -119,34 +118,4 @@ func (s *Snapshot) Progress(log replication.StreamID, ack Ack, at time.Time) (p 
 		p.Stream, p.Position = stream, stream.rewound(p.Position)
 	}
 	return p, true
-}
-
-func (e *encoder) position(p Position) {
-	e.uvarint(uint64(p.Entry))
-	e.uvarint(uint64(p.Recovered))
-}
-
-func (d *decoder) position() Position {
-	return Position{Entry: replication.EntryID(d.uvarint()), Recovered: replication.ConfigNumber(d.uvarint())}
-}
-
-func (e *encoder) rewinds(list []Rewind) {
-	if e.as < Version6 {
-		return
-	}
-	e.uvarint(uint64(len(list)))
-	for _, r := range list {
-		e.uvarint(uint64(r.From))
-		e.uvarint(uint64(r.Kept))
-	}
-}
-
-func (d *decoder) rewinds() (list []Rewind) {
-	if d.as < Version6 {
-		return nil
-	}
-	for range d.count(2) {
-		list = append(list, Rewind{From: replication.ConfigNumber(d.uvarint()), Kept: replication.EntryID(d.uvarint())})
-	}
-	return list
 }

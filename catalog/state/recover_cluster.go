@@ -23,33 +23,6 @@ type ClusterRecovered struct {
 // the survivor does not know, and other nodes have data under them.
 const RecoveryGap = 1 << 20
 
-func (c *ClusterRecovered) encode(e *encoder) {
-	e.fixed64(uint64(c.Survivor))
-	e.uvarint(uint64(c.System))
-	e.members(c.Lost)
-	if e.as >= Version6 {
-		e.bool(c.ComparesCopies)
-		e.uvarint(uint64(len(c.Joined)))
-		for i := range c.Joined {
-			e.node(&c.Joined[i])
-		}
-	}
-}
-
-func (c *ClusterRecovered) decode(d *decoder) {
-	c.Survivor = replication.NodeID(d.fixed64())
-	c.System = replication.ConfigNumber(d.uvarint())
-	c.Lost = d.members()
-	if d.as >= Version6 {
-		c.ComparesCopies = d.byte() == 1
-		for range d.count(12) {
-			var n Node
-			d.node(&n)
-			c.Joined = append(c.Joined, n)
-		}
-	}
-}
-
 func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 	for _, n := range c.Joined {
 		if n.ID == c.Survivor && f.now.nodeIndex(n.ID) < 0 { // it has never saved a catalog, and knows only the founders

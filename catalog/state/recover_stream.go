@@ -29,34 +29,6 @@ type Recovery struct {
 	TargetReplicas int                  // how many the stream should have, while it has fewer; otherwise 0
 }
 
-func (c *StreamRecovered) encode(e *encoder) {
-	e.uvarint(uint64(c.ID))
-	e.named(c.Named)
-	e.uvarint(uint64(c.From))
-	e.members(c.Survivors)
-}
-
-func (c *StreamRecovered) decode(d *decoder) {
-	c.ID = replication.StreamID(d.uvarint())
-	c.Named = d.named()
-	c.From = replication.ConfigNumber(d.uvarint())
-	c.Survivors = d.members()
-}
-
-func (e *encoder) recovery(r Recovery) {
-	if e.as >= VersionPlacement {
-		e.members(r.Survivors)
-		e.uvarint(uint64(r.TargetReplicas))
-	}
-}
-
-func (d *decoder) recovery() (r Recovery) {
-	if d.as >= VersionPlacement {
-		r = Recovery{Survivors: d.members(), TargetReplicas: int(d.uvarint())}
-	}
-	return r
-}
-
 func (f *Fold) recoverStream(c *StreamRecovered) Outcome {
 	old, ok := f.meant(c.ID, c.Named)
 	switch {

@@ -43,49 +43,6 @@ type StreamFound struct {
 	Was  *Desc // from the catalog that the node had before the recovery; nil if that does not have the stream either
 }
 
-func (c *StreamResumed) encode(e *encoder) {
-	e.uvarint(uint64(c.ID))
-	e.uvarint(uint64(c.Since))
-	e.configuration(c.Config)
-	e.recovery(c.Recovery)
-	e.backfill(c.Backfill)
-	e.uvarint(uint64(c.Kept))
-}
-
-func (c *StreamResumed) decode(d *decoder) {
-	c.ID = replication.StreamID(d.uvarint())
-	c.Since = replication.EntryID(d.uvarint())
-	c.Config, c.Recovery, c.Backfill = d.configuration(), d.recovery(), d.backfill()
-	c.Kept = replication.EntryID(d.uvarint())
-}
-
-func (c *StreamFound) encode(e *encoder) {
-	e.uvarint(uint64(c.ID))
-	e.fixed64(uint64(c.Node))
-	e.bool(c.Was != nil)
-	if c.Was != nil {
-		e.desc(c.Was)
-	}
-}
-
-func (c *StreamFound) decode(d *decoder) {
-	c.ID = replication.StreamID(d.uvarint())
-	c.Node = replication.NodeID(d.fixed64())
-	if d.byte() == 1 {
-		c.Was = d.desc()
-	}
-}
-
-func (e *encoder) recovering(g Recovering) {
-	e.uvarint(uint64(g.Since))
-	e.members(g.Nodes)
-	e.uvarint(uint64(g.Recoveries))
-}
-
-func (d *decoder) recovering() Recovering {
-	return Recovering{Since: replication.EntryID(d.uvarint()), Nodes: d.members(), Recoveries: uint32(d.uvarint())}
-}
-
 // beginRecovery begins the recovery of a stream.
 func (f *Fold) beginRecovery(d Desc, nodes []replication.NodeID, stale bool) Outcome {
 	d.Recovering = Recovering{Since: f.now.version, Nodes: nodes, Recoveries: d.Recovering.Recoveries}

@@ -47,52 +47,6 @@ type restoring struct {
 	node replication.NodeID
 }
 
-func (c *StreamRestored) encode(e *encoder) {
-	e.byte(byte(c.Step))
-	e.uvarint(uint64(c.ID))
-	e.fixed64(uint64(c.Node))
-	c.Stream.encode(e)
-	if e.as >= Version6 {
-		e.uvarint(uint64(c.Term))
-		e.bool(c.Access != nil)
-		if c.Access != nil {
-			e.access(*c.Access)
-		}
-		e.formerColumns(c.Inheritance.FormerColumns)
-		e.nameList(c.Inheritance.Awaited)
-	}
-}
-
-func (c *StreamRestored) decode(d *decoder) {
-	c.Step = RestoreStep(d.byte())
-	c.ID = replication.StreamID(d.uvarint())
-	c.Node = replication.NodeID(d.fixed64())
-	c.Stream.decode(d)
-	if d.as >= Version6 {
-		c.Term = replication.Term(d.uvarint())
-		if d.byte() == 1 {
-			c.Access = new(d.access())
-		}
-		c.Inheritance = Inheritance{FormerColumns: d.formerColumns(), Awaited: d.nameList()}
-	}
-}
-
-// restoring encodes the streams that are being restored, for the saved fold.
-func (e *encoder) restoring(list []restoring) {
-	e.uvarint(uint64(len(list)))
-	for _, r := range list {
-		e.uvarint(uint64(r.id))
-		e.fixed64(uint64(r.node))
-	}
-}
-
-func (d *decoder) restoring() (list []restoring) {
-	for range d.count(9) {
-		list = append(list, restoring{replication.StreamID(d.uvarint()), replication.NodeID(d.fixed64())})
-	}
-	return list
-}
-
 func (f *Fold) restored(e *replication.Entry, c *StreamRestored) Outcome {
 	if c.Step == RestoreBegun {
 		return f.beginRestore(e, c)

@@ -20,20 +20,6 @@ type RightsChanged struct {
 	WithinQuotas bool
 }
 
-func (c *RightsChanged) encode(e *encoder) {
-	e.uvarint(uint64(c.From))
-	e.rightsChange(&c.Change)
-	if e.as >= Version6 {
-		e.bool(c.WithinQuotas)
-	}
-}
-
-func (c *RightsChanged) decode(d *decoder) {
-	c.From = replication.EntryID(d.uvarint())
-	c.Change = d.rightsChange()
-	c.WithinQuotas = d.as >= Version6 && d.byte() == 1
-}
-
 // ErrRightsMovedOn is the outcome of a change that another one has overtaken: the statement computes it anew.
 var ErrRightsMovedOn = errors.New("another statement has changed roles or rights at the same time")
 

@@ -2,64 +2,74 @@ package state
 
 import (
 	"fmt"
-	"time"
 
-	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/replication"
 )
 
-// A fold is saved in the format of its cluster version:
-//
-//	| cluster version | version | nodes | streams | requests seen | system stream, dropped nodes | its recovery, ids left out, chain | other clusters |
-//	| restores | rights | replicas of the system stream, its handover | name changes | nodes that have not searched |
-//	| last id that may be lost |
-//
-// Everything is encoded as in an entry (change.go).
+// savedLists are the parts of a saved fold that a Fold keeps in trees and sets.
+type savedLists struct {
+	nodes   []stateNode
+	streams []*Desc
+	seen    []RequestID
+}
+
+// fold is the format of a saved fold. It begins with the cluster version, like an entry.
+func (c *coder) fold(f *Fold, lists *savedLists) {
+	s := &f.now
+	fixed8(c, &s.cluster)
+	uvarint(c, &s.version)
+	repeated(c, &lists.nodes, 12, func(n *stateNode) {
+		c.node(&n.Node)
+		if c.as >= VersionMembership {
+			fixed8(c, &n.state)
+		}
+	})
+	repeated(c, &lists.streams, 6, func(d **Desc) {
+		if c.reading {
+			*d = new(Desc)
+		}
+		c.desc(*d)
+	})
+	repeated(c, &lists.seen, 8, func(r *RequestID) { fixed64(c, r) })
+	if c.as >= VersionMembership {
+		c.configuration(&s.system)
+		c.members(&s.dropped)
+	}
+	if c.as >= VersionPlacement {
+		c.recovery(&s.recovery)
+		uvarint(c, &s.unseen)
+		fixed64(c, &f.chain)
+		repeated(c, &s.clusters, 10, c.cluster)
+		repeated(c, &s.restoring, 9, func(r *restoring) {
+			uvarint(c, &r.id)
+			fixed64(c, &r.node)
+		})
+	}
+	if c.as >= VersionRoles {
+		c.rights(&s.rights)
+	}
+	if c.as >= Version6 {
+		uvarint(c, &s.widest)
+		c.backfill(&s.backfill)
+		repeated(c, &s.nameChanges, 6, c.nameChange)
+		c.members(&s.unsearched)
+		uvarint(c, &s.lastLost)
+	}
+}
+
+func (c *coder) nameChange(n *NameChange) {
+	c.time(&n.At)
+	uvarint(c, &n.ID)
+	c.time(&n.Created)
+	c.string(&n.From)
+	c.string(&n.To)
+	uvarint(c, &n.Column)
+}
 
 // Encode returns the saved form of f.
 func (f *Fold) Encode() []byte {
-	e := &encoder{as: f.now.cluster}
-	e.byte(byte(f.now.cluster))
-	e.uvarint(uint64(f.now.version))
-	e.uvarint(uint64(len(f.now.nodes)))
-	for i := range f.now.nodes {
-		e.node(&f.now.nodes[i].Node)
-		if e.as >= VersionMembership {
-			e.byte(byte(f.now.nodes[i].state))
-		}
-	}
-	e.uvarint(uint64(f.now.byID.Len()))
-	f.now.byID.Scan(func(_ replication.StreamID, d *Desc) bool {
-		e.desc(d)
-		return true
-	})
-	seen := f.seen.inOrder()
-	e.uvarint(uint64(len(seen)))
-	for _, r := range seen {
-		e.fixed64(uint64(r))
-	}
-	if e.as >= VersionMembership {
-		e.configuration(f.now.system)
-		e.members(f.now.dropped)
-	}
-	if e.as >= VersionPlacement {
-		e.recovery(f.now.recovery)
-		e.uvarint(uint64(f.now.unseen))
-		e.fixed64(uint64(f.chain))
-		e.clusters(f.now.clusters)
-		e.restoring(f.now.restoring)
-	}
-	if e.as >= VersionRoles {
-		e.rights(f.now.rights)
-	}
-	if e.as >= Version6 {
-		e.uvarint(uint64(f.now.widest))
-		e.backfill(f.now.backfill)
-		e.nameChanges(f.now.nameChanges)
-		e.members(f.now.unsearched)
-		e.uvarint(uint64(f.now.lastLost))
-	}
-	return e.buf
+	lists := savedLists{nodes: f.now.nodes, streams: f.now.byID.Values(), seen: f.seen.inOrder()}
+	return encode(f.now.cluster, func(c *coder) { c.fold(f, &lists) })
 }
 
 // LoadFold returns the fold that Encode has saved, in a cluster with these founders.
@@ -83,54 +93,33 @@ func (f *Fold) RenewNames() {
 	})
 }
 
-// decodeFold is the inverse of encode.
+// decodeFold is the inverse of Encode.
 func decodeFold(buf []byte) (*Fold, error) {
-	d := &decoder{buf: buf}
-	d.as = ClusterVersion(d.byte())
-	if d.as < VersionFirst || d.as > VersionNewest {
-		return nil, fmt.Errorf("saved catalog of cluster version %d, this program knows up to %d", d.as, VersionNewest)
+	if len(buf) == 0 {
+		return nil, ErrMalformed
+	}
+	as := ClusterVersion(buf[0])
+	if as < VersionFirst || as > VersionNewest {
+		return nil, fmt.Errorf("saved catalog of cluster version %d, this program knows up to %d", as, VersionNewest)
 	}
 	f := NewFold(nil)
-	f.now.cluster = d.as
-	f.now.version = replication.EntryID(d.uvarint())
-	for range d.count(12) {
-		var n Node
-		d.node(&n)
-		f.putNode(n)
-		if d.as >= VersionMembership {
-			f.now.nodes[f.now.nodeIndex(n.ID)].state = NodeState(d.byte())
-		}
+	var lists savedLists
+	if err := decode(as, buf, func(c *coder) { c.fold(f, &lists) }); err != nil {
+		return nil, err
 	}
-	for range d.count(6) {
-		if err := f.restore(d.desc()); err != nil {
+	for _, n := range lists.nodes {
+		f.putNode(n.Node)
+		f.now.nodes[f.now.nodeIndex(n.ID)].state = n.state
+	}
+	for _, d := range lists.streams {
+		if err := f.restore(d); err != nil {
 			return nil, err
 		}
 	}
-	for range d.count(8) {
-		f.seen.add(RequestID(d.fixed64()))
+	for _, r := range lists.seen {
+		f.seen.add(r)
 	}
-	if d.as >= VersionMembership {
-		f.now.system = d.configuration()
-		f.now.dropped = d.members()
-	}
-	if d.as >= VersionPlacement {
-		f.now.recovery = d.recovery()
-		f.now.unseen = replication.StreamID(d.uvarint())
-		f.chain = replication.Chain(d.fixed64())
-		f.now.clusters = d.clusters()
-		f.now.restoring = d.restoring()
-	}
-	if d.as >= VersionRoles {
-		f.now.rights = d.rights()
-	}
-	if d.as >= Version6 {
-		f.now.widest = int(d.uvarint())
-		f.now.backfill = d.backfill()
-		f.now.nameChanges = d.nameChanges()
-		f.now.unsearched = d.members()
-		f.now.lastLost = replication.StreamID(d.uvarint())
-	}
-	return f, d.finish()
+	return f, nil
 }
 
 // restore adds a saved stream. Its members must be known.
@@ -143,64 +132,4 @@ func (f *Fold) restore(s *Desc) error {
 	f.put(s)
 	f.load(s, 1)
 	return nil
-}
-
-func (e *encoder) desc(d *Desc) {
-	e.uvarint(uint64(d.ID))
-	e.string(d.Name)
-	e.configuration(d.Config)
-	e.uvarint(uint64(d.Lease))
-	e.uvarint(uint64(d.CreatedAt.UnixMicro()))
-	e.retention(d.Retention)
-	e.pinned(d.Pinned)
-	e.recovery(d.Recovery)
-	e.regions(d.Regions)
-	e.leases(d)
-	if e.as >= VersionRoles {
-		e.access(d.Access)
-	}
-	if e.as >= Version6 {
-		e.backfill(d.Backfill)
-		e.recovering(d.Recovering)
-		e.pendingMove(d.PendingMove)
-		e.bool(d.Restoring)
-	}
-	e.maxLease(d.MaxLease)
-	e.schema(d.Schema)
-	e.shared(d.Shared)
-	e.option(SwitchTo(d.Metrics))
-	e.consumer(d.Consumer)
-	e.rewinds(d.Rewinds)
-	e.formerColumns(d.FormerColumns)
-	e.nameList(d.Awaited)
-}
-
-func (d *decoder) desc() *Desc {
-	s := &Desc{
-		ID:        replication.StreamID(d.uvarint()),
-		Name:      d.string(),
-		Config:    d.configuration(),
-		Lease:     time.Duration(d.uvarint()),
-		CreatedAt: time.UnixMicro(int64(d.uvarint())).UTC(),
-		Retention: d.retention(),
-		Pinned:    d.pinned(),
-		Recovery:  d.recovery(),
-		Regions:   d.regions(),
-		Access:    rights.Access{Owner: rights.Bootstrap},
-	}
-	d.leases(s)
-	if d.as >= VersionRoles {
-		s.Access = d.access()
-	}
-	if d.as >= Version6 {
-		s.Backfill, s.Recovering, s.PendingMove = d.backfill(), d.recovering(), d.pendingMove()
-		s.Restoring = d.byte() == 1
-	}
-	s.MaxLease = d.maxLease()
-	s.Schema = d.schema()
-	s.Shared = d.shared()
-	s.Metrics = d.option() == On
-	s.Consumer, s.Rewinds, s.FormerColumns = d.consumer(), d.rewinds(), d.formerColumns()
-	s.Awaited = d.nameList()
-	return s
 }

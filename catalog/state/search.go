@@ -11,16 +11,6 @@ type NodeSearched struct {
 	Unseen replication.StreamID // identifies the recovery, as in Snapshot
 }
 
-func (c *NodeSearched) encode(e *encoder) {
-	e.fixed64(uint64(c.Node))
-	e.uvarint(uint64(c.Unseen))
-}
-
-func (c *NodeSearched) decode(d *decoder) {
-	c.Node = replication.NodeID(d.fixed64())
-	c.Unseen = replication.StreamID(d.uvarint())
-}
-
 func (f *Fold) searched(c *NodeSearched) Outcome {
 	if c.Unseen == f.now.unseen {
 		f.now.unsearched = Except(f.now.unsearched, []replication.NodeID{c.Node})

@@ -24,9 +24,6 @@ type SystemSized struct {
 	Replicas int // 0 lets the catalog choose
 }
 
-func (c *SystemSized) encode(e *encoder) { e.uvarint(uint64(c.Replicas)) }
-func (c *SystemSized) decode(d *decoder) { c.Replicas = int(d.uvarint()) }
-
 func (f *Fold) sizeSystem(c *SystemSized) Outcome {
 	f.now.widest = c.Replicas
 	return Outcome{}
@@ -82,28 +79,22 @@ type SystemInfo struct {
 	Nodes    []Node
 }
 
+func (info *SystemInfo) format(c *coder) {
+	c.configuration(&info.Config)
+	c.recovery(&info.Recovery)
+	repeated(c, &info.Nodes, 12, c.node)
+}
+
 // EncodeSystemInfo returns the SystemInfo of s, encoded.
 func (s *Snapshot) EncodeSystemInfo() []byte {
-	e := &encoder{as: VersionNewest}
-	e.configuration(s.system)
-	e.recovery(s.recovery)
-	e.uvarint(uint64(len(s.nodes)))
-	for i := range s.nodes {
-		e.node(&s.nodes[i].Node)
-	}
-	return e.buf
+	info := SystemInfo{Config: s.system, Recovery: s.recovery, Nodes: s.Nodes()}
+	return encode(VersionNewest, info.format)
 }
 
 // DecodeSystemInfo is the inverse of EncodeSystemInfo.
-func DecodeSystemInfo(buf []byte) (SystemInfo, error) {
-	d := &decoder{buf: buf, as: VersionNewest}
-	info := SystemInfo{Config: d.configuration(), Recovery: d.recovery()}
-	for n := d.uvarint(); n > 0 && !d.bad; n-- {
-		var node Node
-		d.node(&node)
-		info.Nodes = append(info.Nodes, node)
-	}
-	return info, d.finish()
+func DecodeSystemInfo(buf []byte) (info SystemInfo, err error) {
+	err = decode(VersionNewest, buf, info.format)
+	return info, err
 }
 
 // SystemConfiguration returns the configuration of the system stream of a cluster with

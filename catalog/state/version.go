@@ -88,9 +88,6 @@ func (s *Snapshot) NeverRan(id replication.NodeID) bool {
 // VersionRaised gives the cluster Version6, whatever its nodes have announced. It is written in that format.
 type VersionRaised struct{}
 
-func (*VersionRaised) encode(*encoder) {}
-func (*VersionRaised) decode(*decoder) {}
-
 func (f *Fold) raiseVersionPastLost() Outcome {
 	f.raiseTo(Version6)
 	return Outcome{}

@@ -21,7 +21,7 @@ var cores = map[string][]string{
 	"replication": nil,
 	"catalog/state": {
 		"unicode/utf8", "github.com/tidwall/btree", module + "/replication", module + "/catalog/rights",
-		module + "/internal/plural", module + "/internal/quote", enginePath,
+		module + "/internal/codec", module + "/internal/plural", module + "/internal/quote", enginePath,
 	},
 }
 

@@ -1,0 +1,201 @@
+package state
+
+import (
+	"slices"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/replication"
+)
+
+// These are the formats of the values that both an entry (format_change.go) and a saved fold (saved.go) contain.
+
+func (c *coder) node(n *Node) {
+	fixed64(c, &n.ID)
+	c.string(&n.Name)
+	c.string(&n.PeerAddr)
+	c.string(&n.SQLAddr)
+	version := n.announcedVersion()
+	c.string(&version)
+	if c.reading {
+		n.setAnnouncedVersion(version)
+	}
+	if c.as >= VersionPlacement {
+		c.string(&n.Region)
+		c.string(&n.Zone)
+	}
+}
+
+func (c *coder) members(list *[]replication.NodeID) {
+	repeated(c, list, 8, func(n *replication.NodeID) { fixed64(c, n) })
+}
+
+func (c *coder) cluster(other *Cluster) {
+	c.string(&other.Name)
+	c.strings(&other.Addresses)
+	fixed64(c, &other.Number)
+}
+
+func (c *coder) desc(d *Desc) {
+	uvarint(c, &d.ID)
+	c.string(&d.Name)
+	c.configuration(&d.Config)
+	uvarint(c, &d.Lease)
+	c.time(&d.CreatedAt)
+	c.retention(&d.Retention)
+	c.pinned(&d.Pinned)
+	c.recovery(&d.Recovery)
+	if c.as >= VersionPlacement {
+		c.strings(&d.Regions)
+	}
+	if c.as >= Version6 {
+		uvarint(c, &d.FormerLease)
+		c.bool(&d.LeaseWait)
+	}
+	if c.as >= VersionRoles {
+		c.access(&d.Access)
+	} else {
+		store(c, &d.Access.Owner, rights.Bootstrap)
+	}
+	if c.as < Version6 {
+		return
+	}
+	c.backfill(&d.Backfill)
+	uvarint(c, &d.Recovering.Since)
+	c.members(&d.Recovering.Nodes)
+	uvarint(c, &d.Recovering.Recoveries)
+	c.pendingMove(&d.PendingMove)
+	c.bool(&d.Restoring)
+	uvarint(c, &d.MaxLease)
+	c.schema(&d.Schema)
+	c.bool(&d.Shared)
+	c.onOff(&d.Metrics)
+	optional(c, &d.Consumer, c.consumer)
+	repeated(c, &d.Rewinds, 2, func(r *Rewind) {
+		uvarint(c, &r.From)
+		uvarint(c, &r.Kept)
+	})
+	c.formerColumns(&d.FormerColumns)
+	c.strings(&d.Awaited)
+}
+
+func (c *coder) configuration(config *replication.Configuration) {
+	uvarint(c, &config.Number)
+	c.members(&config.Members)
+	if c.as >= VersionMembership {
+		c.members(&config.Old)
+	}
+	if c.as >= VersionPlacement {
+		uvarint(c, &config.Recovered)
+	}
+}
+
+func (c *coder) retention(r *Retention) {
+	if c.as >= VersionMembership {
+		uvarint(c, &r.Age)
+		uvarint(c, &r.Bytes)
+	}
+}
+
+func (c *coder) onOff(on *bool) {
+	s := SwitchTo(*on)
+	uvarint(c, &s)
+	store(c, on, s == On)
+}
+
+// pinned is true for a stream from before VersionMembership: a statement may have named its members.
+func (c *coder) pinned(v *bool) {
+	if c.as >= VersionMembership {
+		c.bool(v)
+	} else {
+		store(c, v, true)
+	}
+}
+
+func (c *coder) recovery(r *Recovery) {
+	if c.as >= VersionPlacement {
+		c.members(&r.Survivors)
+		uvarint(c, &r.TargetReplicas)
+	}
+}
+
+func (c *coder) backfill(b *Backfill) {
+	c.bool(&b.Open)
+	c.bool(&b.Guessed)
+	c.members(&b.Former)
+	c.members(&b.Lost)
+}
+
+func (c *coder) pendingMove(m *PendingMove) {
+	c.members(&m.Members)
+	if m.Members != nil {
+		c.bool(&m.Reverted)
+		uvarint(c, &m.before.replicas)
+		c.bool(&m.before.pinned)
+		c.strings(&m.before.regions)
+	}
+}
+
+// schema begins with a byte: 0 for nil, or else 1 plus an index of uniquenesses. Only a cluster that has had Version7
+// has unique keys. That does not depend on c.as, which is lower for a while after the recovery of an old catalog.
+func (c *coder) schema(schema **Schema) {
+	var form byte
+	if *schema != nil {
+		form = byte(1 + slices.Index(uniquenesses, (*schema).Unique))
+	}
+	fixed8(c, &form)
+	known := int(form) <= len(uniquenesses)
+	c.require(known)
+	if form == 0 || !known {
+		return
+	}
+	if c.reading {
+		*schema = &Schema{Unique: uniquenesses[form-1]}
+	}
+	s := *schema
+	c.columns(&s.Columns)
+	uvarint(c, &s.Key)
+	uvarint(c, &s.Version)
+	c.require(min(s.Key, s.Version) >= 0 && max(s.Key, s.Version) <= len(s.Columns))
+}
+
+func (c *coder) columns(list *[]Column) {
+	repeated(c, list, 7, func(col *Column) {
+		c.string(&col.Name)
+		uvarint(c, &col.Type)
+		typmod := uint32(col.Typmod + 1)
+		uvarint(c, &typmod)
+		store(c, &col.Typmod, int32(typmod)-1)
+		c.bool(&col.NotNull)
+		uvarint(c, &col.Tag)
+		c.string(&col.DefaultText)
+		if c.flag(col.Default != nil) {
+			value := string(col.Default)
+			c.string(&value)
+			store(c, &col.Default, []byte(value))
+		}
+	})
+}
+
+func (c *coder) formerColumns(list *[]FormerColumn) {
+	repeated(c, list, 2, func(col *FormerColumn) {
+		c.string(&col.Name)
+		uvarint(c, &col.Index)
+	})
+}
+
+func (c *coder) consumer(of *Consumer) {
+	uvarint(c, &of.Stream)
+	c.bool(&of.Hold)
+	c.string(&of.Plugin)
+	c.position(&of.Start)
+	uvarint(c, &of.StartID)
+	c.time(&of.StartedAt)
+	c.bool(&of.Unconfirmed)
+	c.strings(&of.FormerNames)
+	c.time(&of.NamedAt)
+}
+
+func (c *coder) position(p *Position) {
+	uvarint(c, &p.Entry)
+	uvarint(c, &p.Recovered)
+}

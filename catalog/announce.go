@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/rpc"
 )
 
 // announcer keeps what the catalog says about this node up to date.
@@ -93,7 +94,7 @@ func (a *announcer) announceThrough(ctx context.Context, alone error) error {
 			continue
 		}
 		call, cancel := context.WithTimeout(ctx, callTimeout)
-		_, err := a.catalog.cfg.Peers.Call(call, n.ID, methodAnnounce, body)
+		_, err := a.catalog.cfg.Peers.Call(call, n.ID, rpc.Announce, body)
 		cancel()
 		if err == nil {
 			return nil

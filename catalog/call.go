@@ -4,31 +4,15 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
-
-// The calls between catalogs.
-const (
-	callPrefix     = "catalog/"
-	methodAppend   = callPrefix + "append"   // sends a change, encoded as in an entry, to the node that writes the system stream; the answer is empty
-	methodRelay    = callPrefix + "relay"    // sends a change to a node that may reach the writer of the system stream
-	methodAnnounce = callPrefix + "announce" // sends a node, encoded as in an entry; the answer is empty
-	methodSystem   = callPrefix + "system"   // asks for the configuration of the system stream, encoded as in an entry
-	methodReached  = callPrefix + "reached"  // sends a version, as a uvarint; the answer is empty, and comes once the node's snapshot shows that version
-	methodSaved    = callPrefix + "saved"    // asks for the version of the catalog that the node has on disk, as a uvarint
-	methodFetch    = callPrefix + "fetch"    // asks for a part of that catalog, see serveFetch
-)
-
-// changeMax limits the size of a change, in bytes. A GRANT on 100,000 streams has less than 1 MiB.
-const changeMax = 8 << 20
 
 const (
 	// callTimeout limits a call of another node.
@@ -95,9 +79,9 @@ func unreached(err error) bool {
 
 // sendChange sends a change to one node.
 func (c *Catalog) sendChange(ctx context.Context, to route, body []byte) error {
-	method, timeout := methodAppend, directTimeout
+	method, timeout := rpc.Append, directTimeout
 	if to.relayed {
-		method, timeout = methodRelay, relayTimeout
+		method, timeout = rpc.Relay, relayTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -116,29 +100,18 @@ func (c *Catalog) sendChange(ctx context.Context, to route, body []byte) error {
 	return &engine.Error{Op: "append", Stream: replication.SystemStream, Kind: engine.KindUnknown, Err: err}
 }
 
-// Serves reports whether ServeCall handles a method.
-func (c *Catalog) Serves(method string) bool { return strings.HasPrefix(method, callPrefix) }
-
-// ServeCall answers a call of another node's catalog.
-func (c *Catalog) ServeCall(ctx context.Context, method string, body []byte) ([]byte, error) {
-	switch method {
-	case methodSystem:
-		return c.serveSystem(), nil
-	case methodSaved:
-		return c.serveSaved(), nil
-	case methodFetch:
-		return c.serveFetch(body)
-	case methodCopies, methodDiscard:
-		answer, err := c.Copies.serve(ctx, method, body)
-		return answer, engine.ToPeer(err)
+// Register makes mux answer the calls of other nodes' catalogs.
+func (c *Catalog) Register(mux *rpc.Mux) {
+	mux.Handle(rpc.Append, rpc.NoAnswer(c.serveAppend))
+	mux.Handle(rpc.Relay, rpc.NoAnswer(c.serveRelay))
+	mux.Handle(rpc.Announce, rpc.NoAnswer(c.serveAnnounce))
+	mux.Handle(rpc.Reached, rpc.NoAnswer(c.serveReached))
+	mux.Handle(rpc.System, c.serveSystem)
+	mux.Handle(rpc.Saved, c.serveSaved)
+	mux.Handle(rpc.Fetch, c.serveFetch)
+	for _, method := range []string{rpc.Copies, rpc.Discard} {
+		mux.Handle(method, func(ctx context.Context, body []byte) ([]byte, error) { return c.Copies.serve(ctx, method, body) })
 	}
-	serve := map[string]func(context.Context, []byte) error{
-		methodAppend: c.serveAppend, methodRelay: c.serveRelay, methodAnnounce: c.serveAnnounce, methodReached: c.serveReached,
-	}[method]
-	if serve == nil || len(body) > changeMax {
-		return nil, engine.ToPeer(&engine.Error{Op: "call", Kind: engine.KindUnsupported, Err: fmt.Errorf("method %q with %d bytes", method, len(body))})
-	}
-	return nil, engine.ToPeer(serve(ctx, body))
 }
 
 // serveAppend appends a change if this node writes the system stream.
@@ -192,7 +165,7 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 	var asking sync.WaitGroup
 	for _, n := range c.others() {
 		asking.Go(func() {
-			body, err := c.cfg.Peers.Call(ctx, n, methodSystem, nil)
+			body, err := c.cfg.Peers.Call(ctx, n, rpc.System, nil)
 			info, malformed := state.DecodeSystemInfo(body)
 			if err != nil || malformed != nil || info.Config.Number <= 1 {
 				return
@@ -210,7 +183,7 @@ func (c *Catalog) findSystem(ctx context.Context) bool {
 	return c.cfg.Engine.Moved(replication.SystemStream) > before
 }
 
-// systemAnswer is a node's answer to methodSystem.
+// systemAnswer is a node's answer to rpc.System.
 type systemAnswer struct {
 	number replication.ConfigNumber
 	body   []byte
@@ -227,15 +200,15 @@ func (c *Catalog) rememberSystem(a *systemAnswer) {
 //
 // Until the node has caught up, its snapshot may have a change that is never committed. Nodes that went by it would
 // use a configuration whose number the catalog may give to other members.
-func (c *Catalog) serveSystem() []byte {
+func (c *Catalog) serveSystem(context.Context, []byte) ([]byte, error) {
 	select {
 	case <-c.caughtUp:
 		if s := c.Snapshot(); s.System().Number >= c.heardSystem.Load().number {
-			return systemOf(s).body
+			return systemOf(s).body, nil
 		}
 	default:
 	}
-	return c.heardSystem.Load().body
+	return c.heardSystem.Load().body, nil
 }
 
 func systemOf(s *state.Snapshot) *systemAnswer {
@@ -295,6 +268,6 @@ func (c *Catalog) serveReached(ctx context.Context, body []byte) error {
 func (c *Catalog) AwaitVersionOn(ctx context.Context, node replication.NodeID, version replication.EntryID) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	_, err := c.cfg.Peers.Call(ctx, node, methodReached, binary.AppendUvarint(nil, uint64(version)))
+	_, err := c.cfg.Peers.Call(ctx, node, rpc.Reached, binary.AppendUvarint(nil, uint64(version)))
 	return engine.FromPeer(err)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -16,12 +17,7 @@ import (
 // them.
 type Copies struct{ catalog *Catalog }
 
-// Both calls send a copiesRequest as JSON.
-const (
-	methodCopies  = callPrefix + "copies"  // the answer is JSON, a list of engine.Copy
-	methodDiscard = callPrefix + "discard" // the answer is empty
-)
-
+// copiesRequest is the request of rpc.Copies and rpc.Discard.
 type copiesRequest struct {
 	Version replication.EntryID    // the node answers once it has acted on all changes up to this one
 	Streams []replication.StreamID // nil: all
@@ -60,7 +56,7 @@ func (c *Copies) ask(ctx context.Context, nodes []replication.NodeID, req copies
 	for _, n := range nodes {
 		asking.Go(func() {
 			var list []engine.Copy
-			if body, err := c.call(ctx, n, methodCopies, req); err != nil || json.Unmarshal(body, &list) != nil {
+			if body, err := c.call(ctx, n, rpc.Copies, req); err != nil || json.Unmarshal(body, &list) != nil {
 				return // such as a node of an older release
 			}
 			streams := make(map[replication.StreamID][]engine.Copy)
@@ -101,7 +97,7 @@ func (c *Copies) Discard(ctx context.Context, s *state.Snapshot, n state.Node, i
 	if err := c.catalog.requires(ctx, state.Version6, "DISCARD"); err != nil {
 		return err
 	}
-	_, err := c.call(ctx, n.ID, methodDiscard, newCopiesRequest(s, id))
+	_, err := c.call(ctx, n.ID, rpc.Discard, newCopiesRequest(s, id))
 	if err != nil && engine.KindOf(err) != engine.KindInvalid && ctx.Err() == nil {
 		return &engine.Error{Op: "discard", Kind: engine.KindInvalid, Err: err,
 			Detail: fmt.Sprintf("Node %s does not answer.", n.Name), Hint: "Start the node, and repeat the statement."}
@@ -123,10 +119,10 @@ func (c *Copies) call(ctx context.Context, n replication.NodeID, method string, 
 	return body, engine.FromPeer(err)
 }
 
-// serve answers methodCopies and methodDiscard.
+// serve answers rpc.Copies and rpc.Discard.
 func (c *Copies) serve(ctx context.Context, method string, body []byte) ([]byte, error) {
 	var req copiesRequest
-	if err := json.Unmarshal(body, &req); err != nil || method == methodDiscard && len(req.Streams) != 1 {
+	if err := json.Unmarshal(body, &req); err != nil || method == rpc.Discard && len(req.Streams) != 1 {
 		return nil, &engine.Error{Op: "call", Kind: engine.KindInvalid, Err: state.ErrMalformed}
 	}
 	s := c.catalog.Snapshot()
@@ -143,7 +139,7 @@ func (c *Copies) serve(ctx context.Context, method string, body []byte) ([]byte,
 			return nil, err
 		}
 	}
-	if method == methodDiscard {
+	if method == rpc.Discard {
 		return nil, c.discardHere(s, req.Streams[0])
 	}
 	if req.Streams == nil {

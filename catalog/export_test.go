@@ -7,6 +7,7 @@ import (
 
 // ToldSystem returns the configuration of the system stream that this node tells others.
 func (c *Catalog) ToldSystem() replication.Configuration {
-	info, _ := state.DecodeSystemInfo(c.serveSystem())
+	body, _ := c.serveSystem(c.closing, nil)
+	info, _ := state.DecodeSystemInfo(body)
 	return info.Config
 }

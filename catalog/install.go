@@ -10,6 +10,8 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/codec"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -69,19 +71,16 @@ func (u *updater) fetchFrom(ctx context.Context, n replication.NodeID) (*state.F
 		if err != nil {
 			return nil, err
 		}
-		if len(answer) < 8 {
+		d := codec.NewDecoder(answer)
+		now, size := d.Fixed64(), d.Uvarint()
+		if !d.More() {
 			return nil, state.ErrMalformed
 		}
-		now := binary.LittleEndian.Uint64(answer)
 		if len(whole) > 0 && now != sum { // the node has saved a newer one
 			whole = nil
 			continue
 		}
-		size, width := binary.Uvarint(answer[8:])
-		if width <= 0 || len(answer) == 8+width {
-			return nil, state.ErrMalformed
-		}
-		sum, whole = now, append(whole, answer[8+width:]...)
+		sum, whole = now, append(whole, d.Rest()...)
 		if uint64(len(whole)) < size {
 			continue
 		}
@@ -100,21 +99,21 @@ func (u *updater) fetchFrom(ctx context.Context, n replication.NodeID) (*state.F
 func (u *updater) fetchPart(ctx context.Context, n replication.NodeID, from int) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	body, err := u.catalog.cfg.Peers.Call(ctx, n, methodFetch, binary.AppendUvarint(nil, uint64(from)))
+	body, err := u.catalog.cfg.Peers.Call(ctx, n, rpc.Fetch, binary.AppendUvarint(nil, uint64(from)))
 	return body, engine.FromPeer(err)
 }
 
 // serveFetch sends a part of the saved catalog:
 //
 //	request  | offset uvarint |      answer  | checksum of the whole 8 | its size uvarint | part … |
-func (c *Catalog) serveFetch(body []byte) ([]byte, error) {
+func (c *Catalog) serveFetch(_ context.Context, body []byte) ([]byte, error) {
 	from, width := binary.Uvarint(body)
 	whole, ok, err := c.cfg.Meta.Meta(metaFold)
 	switch {
 	case err != nil:
 		return nil, err
 	case width <= 0 || width < len(body) || !ok || from >= uint64(len(whole)):
-		return nil, engine.ToPeer(&engine.Error{Op: "fetch", Kind: engine.KindInvalid, Detail: "There is no such part of a saved catalog."})
+		return nil, &engine.Error{Op: "fetch", Kind: engine.KindInvalid, Detail: "There is no such part of a saved catalog."}
 	}
 	answer := binary.LittleEndian.AppendUint64(nil, xxhash.Sum64(whole))
 	answer = binary.AppendUvarint(answer, uint64(len(whole)))

@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -95,7 +96,7 @@ func (u *updater) tellLoss(ctx context.Context) error {
 func (c *Catalog) recoveredElsewhere(ctx context.Context, known replication.ConfigNumber) bool {
 	for _, n := range c.others() {
 		call, cancel := context.WithTimeout(ctx, directTimeout)
-		body, err := c.cfg.Peers.Call(call, n, methodSystem, nil)
+		body, err := c.cfg.Peers.Call(call, n, rpc.System, nil)
 		cancel()
 		info, malformed := state.DecodeSystemInfo(body)
 		if err == nil && malformed == nil && info.Config.Recovered > known && info.Recovery.Voids(c.cfg.Self.ID) {

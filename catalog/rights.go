@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/rpc"
 )
 
 // ChangeRights makes a change of roles and rights in the name of a role. edit computes it; it is called again if
@@ -62,7 +63,7 @@ func (c *Catalog) changeRights(ctx context.Context, by rights.OID, edit func(*ri
 		}
 	}
 	entry := &state.RightsChanged{From: s.Rights().Version, Change: ch, WithinQuotas: !e.By.Super()}
-	if size := len(state.EncodeChange(s.ClusterVersion(), 0, entry)); size > changeMax {
+	if size := len(state.EncodeChange(s.ClusterVersion(), 0, entry)); size > rpc.MaxChange {
 		return false, state.Invalid(fmt.Sprintf("The change has %d bytes.", size), "Change the rights of fewer roles or streams at a time.")
 	}
 	_, err = c.Propose(ctx, "change", entry)

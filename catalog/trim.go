@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -125,7 +126,7 @@ func (t *systemTrimmer) savedVersions(ctx context.Context, nodes []replication.N
 			continue
 		}
 		asking.Go(func() {
-			body, err := t.catalog.cfg.Peers.Call(ctx, n, methodSaved, nil)
+			body, err := t.catalog.cfg.Peers.Call(ctx, n, rpc.Saved, nil)
 			if v, size := binary.Uvarint(body); err == nil && size > 0 {
 				mu.Lock()
 				defer mu.Unlock()
@@ -137,4 +138,6 @@ func (t *systemTrimmer) savedVersions(ctx context.Context, nodes []replication.N
 	return saved
 }
 
-func (c *Catalog) serveSaved() []byte { return binary.AppendUvarint(nil, c.saved.Load()) }
+func (c *Catalog) serveSaved(context.Context, []byte) ([]byte, error) {
+	return binary.AppendUvarint(nil, c.saved.Load()), nil
+}

@@ -77,7 +77,7 @@ func (s *served) open(node *enginetest.Node, founders []state.Node) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	node.Handle(c.ServeCall)
+	c.Register(node.Calls)
 	t.Cleanup(func() {
 		if err := c.Close(); err != nil {
 			t.Errorf("close the catalog of %s: %v", node.Peer.Name, err)

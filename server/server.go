@@ -307,6 +307,7 @@ func (s *server) openCatalog(context.Context) error {
 		Self: s.self.ID, Engine: s.engine, Catalog: c, Keys: s.keys, Peers: s.net, Random: rand.Uint64, Logger: s.log,
 	})
 	s.running.Store(&running{engine: s.engine, catalog: c, sequencer: s.sequencer})
+	c.Register(&s.calls)
 	s.calls.Handle(rpc.Keys, s.keys.ServeCall)
 	s.peers.keep(c, s.leave)
 	return nil
@@ -348,9 +349,6 @@ func (s *server) servePipe(from replication.NodeID, p grpcnet.Pipe) {
 }
 
 func (s *server) serveCall(ctx context.Context, _ replication.NodeID, method string, body []byte) ([]byte, error) {
-	if r := s.running.Load(); r != nil && r.catalog != nil && r.catalog.Serves(method) {
-		return r.catalog.ServeCall(ctx, method, body)
-	}
 	return engine.Answer(ctx, &s.calls, method, body)
 }
 

@@ -112,7 +112,7 @@ func (c *Cluster) Open(i int) {
 		c.T.Fatal(err)
 	}
 	c.Catalogs[i] = cat
-	n.Handle(cat.ServeCall)
+	cat.Register(n.Calls)
 	if c.Jobs != nil {
 		c.stopJobs[i] = c.Jobs(i)
 	}

@@ -13,8 +13,6 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
-	"strings"
-	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -53,11 +51,7 @@ type Node struct {
 	cluster *Cluster
 	fs      *vfs.MemFS
 	hosted  map[replication.StreamID]replication.Configuration // the streams that Host gave to the node, also before its last start
-	calls   atomic.Pointer[Calls]
 }
-
-// Calls answers the calls that the engine does not handle.
-type Calls func(ctx context.Context, method string, body []byte) ([]byte, error)
 
 // number is the cluster number in every test.
 const number = 7
@@ -210,9 +204,6 @@ func (n *Node) serve() {
 		Deliver: n.Engine.Deliver,
 		Scan:    n.Engine.ServeScan,
 		Call: func(ctx context.Context, _ replication.NodeID, method string, body []byte) ([]byte, error) {
-			if other := n.calls.Load(); other != nil && !strings.HasPrefix(method, "engine/") && method != rpc.Sessions {
-				return (*other)(ctx, method, body)
-			}
 			return engine.Answer(ctx, calls, method, body)
 		},
 		Hello: func(context.Context, grpcnet.Hello) (grpcnet.Hello, error) { return grpcnet.Hello{}, nil },
@@ -235,9 +226,6 @@ func (n *Node) host() {
 
 // Disk returns the file system and the directory of a node's data.
 func (n *Node) Disk() (fs *vfs.MemFS, dir string) { return n.fs, "/" + n.Peer.Name }
-
-// Handle sets the handler for calls that the engine does not handle.
-func (n *Node) Handle(calls Calls) { n.calls.Store(&calls) }
 
 // Stop stops a node. Its data stay.
 func (n *Node) Stop() {

@@ -53,9 +53,9 @@ const (
 	// Fetch asks for a part of that catalog.
 	Fetch = "catalog/fetch" // see catalog.serveFetch
 	// Copies asks for the copies of streams that take no part in them.
-	Copies = "catalog/copies" // see catalog.serveCopies → JSON
+	Copies = "catalog/copies" // JSON → JSON
 	// Discard deletes such a copy.
-	Discard = "catalog/discard" // see catalog.serveCopies →
+	Discard = "catalog/discard" // JSON →
 
 	// Keys asks a member for the next part of a look-up by key.
 	Keys = "keys/read" // see keys/member.go

@@ -114,6 +114,11 @@ func CallJSON[Answer, Node any](
 	return answer, err
 }
 
+// NoAnswer returns the handler of a method whose answer is empty.
+func NoAnswer(serve func(context.Context, []byte) error) Handler {
+	return func(ctx context.Context, request []byte) ([]byte, error) { return nil, serve(ctx, request) }
+}
+
 // JSON returns the handler of a method whose request and answer are JSON.
 func JSON[Request, Answer any](answer func(context.Context, Request) Answer) Handler {
 	return func(ctx context.Context, body []byte) ([]byte, error) {

@@ -156,6 +156,7 @@ func (p *process) open() error {
 	p.mu.Lock()
 	p.catalog, p.jobs, p.keys = c, jobs, index
 	p.mu.Unlock()
+	c.Register(&p.calls)
 	if p.host.world.weights.shared {
 		p.openShared(logger)
 	}

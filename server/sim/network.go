@@ -287,18 +287,13 @@ func sent(err error) error {
 
 // Call implements the Peers of engine and catalog.
 func (p *process) Call(ctx context.Context, to replication.NodeID, method string, body []byte) ([]byte, error) {
-	out, err := ask(ctx, p, to, func(ctx context.Context, at *process) ([]byte, error) { return at.serveCall(ctx, method, body) })
+	out, err := ask(ctx, p, to, func(ctx context.Context, at *process) ([]byte, error) {
+		return engine.Answer(ctx, &at.calls, method, body)
+	})
 	if err != nil {
 		return nil, fmt.Errorf("call %q of %v: %w", method, to, err)
 	}
 	return out, nil
-}
-
-func (p *process) serveCall(ctx context.Context, method string, body []byte) ([]byte, error) {
-	if _, c := p.parts(); c != nil && c.Serves(method) {
-		return c.ServeCall(ctx, method, body)
-	}
-	return engine.Answer(ctx, &p.calls, method, body)
 }
 
 // Scan implements engine.Peers. All entries arrive at once.

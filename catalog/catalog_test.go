@@ -94,7 +94,7 @@ func TestAlter(t *testing.T) {
 		d := f.Create(0, "a")
 		f.Create(0, "b")
 		lease := 3 * time.Second
-		got, err := f.Catalogs[1].AlterStream(f.Ctx, catalog.AlterRequest{Name: "a", Rename: "c", Lease: &lease})
+		got, err := f.Catalogs[1].AlterStream(f.Ctx, catalog.AlterRequest{Name: "a", Rename: "c", Options: state.Options{Lease: lease}})
 		if err != nil || got.Name != "c" || got.Lease != lease || got.ID != d.ID {
 			t.Fatalf("%+v, %v", got, err)
 		}
@@ -103,7 +103,7 @@ func TestAlter(t *testing.T) {
 		_, err = f.Catalogs[2].AlterStream(f.Ctx, catalog.AlterRequest{Name: "a", Rename: "x"})
 		catalogtest.WantKind(t, err, engine.KindNoStream)
 		long := 2 * state.LeaseMax
-		_, err = f.Catalogs[2].AlterStream(f.Ctx, catalog.AlterRequest{Name: "c", Lease: &long})
+		_, err = f.Catalogs[2].AlterStream(f.Ctx, catalog.AlterRequest{Name: "c", Options: state.Options{Lease: long}})
 		catalogtest.WantKind(t, err, engine.KindInvalid)
 		f.Agree()
 	})
@@ -123,8 +123,8 @@ func TestCreateRefused(t *testing.T) {
 			{Name: "s", Members: []string{"n1", "n1"}},
 			{Name: "s", Members: []string{}},
 			{Name: "s", Members: []string{"n1"}, Replicas: 2},
-			{Name: "s", Lease: time.Millisecond},
-			{Name: "s", Lease: 2 * time.Hour},
+			{Name: "s", Options: state.Options{Lease: time.Millisecond}},
+			{Name: "s", Options: state.Options{Lease: 2 * time.Hour}},
 		} {
 			_, _, err := f.Catalogs[0].CreateStream(f.Ctx, req)
 			if e := catalogtest.WantKind(t, err, engine.KindInvalid); e.Detail == "" {

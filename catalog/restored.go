@@ -37,13 +37,7 @@ type Restore struct {
 func (c *Catalog) BeginRestore(ctx context.Context, req state.CreateRequest, access *rights.Access) (*Restore, error) {
 	err := c.requires(ctx, state.Version6, "Restoring a stream") // older nodes would let a Restoring stream be claimed
 	if err == nil {
-		err = c.checkMaxLease(ctx, req.MaxLease)
-	}
-	if err == nil {
-		err = c.checkSchema(ctx, req.Schema)
-	}
-	if err == nil {
-		err = c.checkShared(ctx, req)
+		err = c.checkCreate(ctx, req)
 	}
 	if err == nil {
 		err = c.awaitCaughtUp(ctx)

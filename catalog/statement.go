@@ -1,7 +1,6 @@
 package catalog
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,29 +24,10 @@ func (c *Catalog) CreateStream(ctx context.Context, req state.CreateRequest) (d 
 	if err := c.awaitCaughtUp(ctx); err != nil {
 		return state.Desc{}, false, name.Named(err)
 	}
-	err = c.canRetain(ctx, req.Retention)
-	if err == nil {
-		err = cmp.Or(c.checkMaxLease(ctx, req.MaxLease), c.checkMetrics(ctx, req.Metrics))
+	if err := c.checkCreate(ctx, req); err != nil {
+		return state.Desc{}, false, name.Named(err)
 	}
-	if err == nil {
-		err = c.checkSchema(ctx, req.Schema)
-	}
-	if err == nil {
-		err = c.checkShared(ctx, req)
-	}
-	if err == nil && name.Consumer {
-		err = c.requires(ctx, state.Version6, "A consumer")
-	}
-	if err == nil && name.Consumer {
-		err = state.CheckNames(req.Consumer.FormerNames, "former names of a consumer's stream", state.FormerNamesMax)
-	}
-	if err == nil && len(req.Regions) > 0 {
-		err = c.requires(ctx, state.VersionPlacement, "A region")
-	}
-	var ch *state.StreamCreated
-	if err == nil {
-		ch, err = state.NewStream(c.Snapshot(), req, c.Presence.View())
-	}
+	ch, err := state.NewStream(c.Snapshot(), req, c.Presence.View())
 	if err != nil {
 		return state.Desc{}, false, name.Named(err)
 	}
@@ -75,6 +55,21 @@ func (c *Catalog) CreateStream(ctx context.Context, req state.CreateRequest) (d 
 		return state.Desc{}, false, name.ErrorOf("create", engine.KindExists)
 	}
 	return d, false, nil
+}
+
+// checkCreate returns an error if the cluster cannot have the stream that req asks for.
+func (c *Catalog) checkCreate(ctx context.Context, req state.CreateRequest) error {
+	if err := c.checkSchema(ctx, req.Schema); err != nil {
+		return err
+	}
+	_, keyed := req.Schema.KeyIndex()
+	if _, versioned := req.Schema.VersionIndex(); versioned != (req.Shared && keyed) {
+		return state.Invalid("A stream has a version column exactly if it is shared and has a key.", "")
+	}
+	if err := c.requiresAll(ctx, req.Requirements()); err != nil || req.Consumer == nil {
+		return err
+	}
+	return state.CheckNames(req.Consumer.FormerNames, "former names of a consumer's stream", state.FormerNamesMax)
 }
 
 // Guard returns an error if a stream must not be changed. It is asked for the very stream that the change is
@@ -133,16 +128,12 @@ func (c *Catalog) DropExactly(ctx context.Context, s rights.Stream, cascade bool
 // AlterRequest asks for a change of a stream.
 type AlterRequest struct {
 	Name     string
-	Consumer bool           // Name is that of a consumer
-	Hold     state.Switch   // of a consumer
-	Rename   string         // the new name, "" keeps it
-	Lease    *time.Duration // nil keeps it
-	MaxLease time.Duration  // 0 keeps it, and NoLimit removes it
-	// Retention changes the stream's; 0 keeps a limit, and NoLimit removes it.
-	Retention state.Retention
-	Place     *state.Placement // nil keeps where the replicas are
-	Metrics   state.Switch
-	Guard     Guard // nil: any stream may be changed
+	Consumer bool         // Name is that of a consumer
+	Hold     state.Switch // of a consumer
+	Rename   string       // the new name, "" keeps it
+	state.Options
+	Place *state.Placement // nil keeps where the replicas are
+	Guard Guard            // nil: any stream may be changed
 }
 
 // AlterStream changes a stream, and returns its new description. It returns once the
@@ -150,24 +141,17 @@ type AlterRequest struct {
 // returns an *UnheardError. It does not wait until replicas have moved.
 func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (state.Desc, error) {
 	name := state.Ref{Name: req.Name, Consumer: req.Consumer}
-	ch := state.StreamAltered{Name: req.Rename, Named: req.Name, Retention: req.Retention, MaxLease: req.MaxLease}
-	ch.Metrics, ch.Hold = req.Metrics, req.Hold
+	ch := state.StreamAltered{Name: req.Rename, Named: req.Name, Options: req.Options, Hold: req.Hold}
 	if req.Rename != "" {
 		if err := state.CheckName(req.Rename); err != nil {
 			return state.Desc{}, err
 		}
 		req.Guard = req.Guard.and(func(d state.Desc) error { return c.Snapshot().MayRename(d) })
 	}
-	if req.Lease != nil {
-		if err := state.CheckLease(*req.Lease); err != nil {
-			return state.Desc{}, name.Named(err)
-		}
-		ch.Lease = *req.Lease
-	}
-	if err := c.canRetain(ctx, req.Retention); err != nil {
+	if err := req.Options.Check(); err != nil {
 		return state.Desc{}, name.Named(err)
 	}
-	if err := cmp.Or(c.checkMaxLease(ctx, req.MaxLease), c.checkMetrics(ctx, req.Metrics == state.On)); err != nil {
+	if err := c.requiresAll(ctx, req.Requirements()); err != nil {
 		return state.Desc{}, name.Named(err)
 	}
 	if req.Place != nil {

@@ -72,14 +72,14 @@ func TestLimitsWaitForUpgrade(t *testing.T) {
 		}
 		catalogtest.WantKind(t, set("max_streams=1"), engine.KindUnsupported)
 		catalogtest.WantKind(t, set("query_memory=1MB"), engine.KindUnsupported)
-		_, _, err := c.CreateStream(f.Ctx, state.CreateRequest{Name: "s", MaxLease: time.Second})
+		_, _, err := c.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Options: state.Options{MaxLease: time.Second}})
 		catalogtest.WantKind(t, err, engine.KindUnsupported)
 		columns := []state.Column{{Name: "a"}}
 		_, _, err = c.CreateStream(f.Ctx, state.CreateRequest{Name: "s", Schema: &state.Schema{Columns: columns}})
 		catalogtest.WantKind(t, err, engine.KindUnsupported)
 		_, err = c.AlterColumns(f.Ctx, catalog.ColumnsRequest{Name: "s", Add: columns})
 		catalogtest.WantKind(t, err, engine.KindUnsupported)
-		_, err = c.AlterStream(f.Ctx, catalog.AlterRequest{Name: f.Create(0, "s").Name, MaxLease: time.Second})
+		_, err = c.AlterStream(f.Ctx, catalog.AlterRequest{Name: f.Create(0, "s").Name, Options: state.Options{MaxLease: time.Second}})
 		catalogtest.WantKind(t, err, engine.KindUnsupported)
 		_, err = c.BeginRestore(f.Ctx, state.CreateRequest{Name: "r"}, nil) // its one replica would take appends
 		catalogtest.WantKind(t, err, engine.KindUnsupported)

@@ -34,6 +34,16 @@ func (c *Catalog) requires(ctx context.Context, v state.ClusterVersion, what str
 	}
 }
 
+// requiresAll returns the error of the first requirement that the cluster does not meet.
+func (c *Catalog) requiresAll(ctx context.Context, list []state.Requirement) (err error) {
+	for _, r := range list {
+		if r.Used && err == nil {
+			err = c.requires(ctx, r.Version, r.Feature)
+		}
+	}
+	return err
+}
+
 // CheckSessionCalls returns an error unless all nodes can answer calls about their sessions.
 func (c *Catalog) CheckSessionCalls(ctx context.Context) error {
 	return c.requires(ctx, state.Version6, "A list of the sessions of all nodes")

@@ -30,7 +30,7 @@ func (s *server) named() (list []named, omitted int) {
 			stream, _ = snapshot.StreamByID(d.Consumer.Stream)
 		}
 		switch {
-		case !d.Metrics && !stream.Metrics || !d.Config.Has(s.self.ID):
+		case d.Metrics != state.On && stream.Metrics != state.On || !d.Config.Has(s.self.ID):
 		case len(list) < maxNamed:
 			list = append(list, named{d, stream.Name})
 		default:
@@ -113,7 +113,7 @@ func (s *server) learnTails(ctx context.Context) {
 		snapshot, remote := s.catalog.Snapshot(), make(map[replication.StreamID]replication.Configuration)
 		for d := range snapshot.Consumers() {
 			stream, bound := snapshot.StreamByID(d.Consumer.Stream)
-			if bound && (d.Metrics || stream.Metrics) && d.Config.Has(s.self.ID) && !stream.Config.Has(s.self.ID) {
+			if bound && (d.Metrics == state.On || stream.Metrics == state.On) && d.Config.Has(s.self.ID) && !stream.Config.Has(s.self.ID) {
 				remote[stream.ID] = stream.Config
 			}
 		}

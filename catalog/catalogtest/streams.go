@@ -26,7 +26,7 @@ func (c *Cluster) Create(i int, name string) state.Desc {
 // Place creates stream s on some nodes, with entries that all of them have.
 func (c *Cluster) Place(members []string, texts ...string) state.Desc {
 	c.T.Helper()
-	d, _, err := c.Catalogs[0].CreateStream(c.Ctx, state.CreateRequest{Name: "s", Members: members, Lease: state.LeaseMin})
+	d, _, err := c.Catalogs[0].CreateStream(c.Ctx, state.CreateRequest{Name: "s", Members: members, Options: state.Options{Lease: state.LeaseMin}})
 	if err != nil {
 		c.T.Fatal(err)
 	}

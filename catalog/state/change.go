@@ -2,7 +2,6 @@ package state
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/replication"
@@ -25,20 +24,17 @@ type NodeAnnounced struct{ Node Node }
 
 // StreamCreated creates a stream. The stream's id is that of the entry, plus firstStream.
 type StreamCreated struct {
-	Name      string
-	Members   []replication.NodeID
-	Lease     time.Duration
-	Retention Retention
-	Pinned    bool          // as in Desc
-	Regions   []string      // as in Desc
-	Replicas  int           // how many it should have, if there are too few nodes for them now; otherwise 0
-	Owner     rights.OID    // 0 is rights.Bootstrap
-	MaxLease  time.Duration // as in Desc
-	Schema    *Schema       // as in Desc
-	Shared    bool          // as in Desc
-	Metrics   bool          // as in Desc
-	Consumer  *Consumer     // as in Desc, but the fold sets its StartID
-	Reads     string        // as in CreateRequest
+	Name    string
+	Members []replication.NodeID
+	Options
+	Pinned   bool       // as in Desc
+	Regions  []string   // as in Desc
+	Replicas int        // how many it should have, if there are too few nodes for them now; otherwise 0
+	Owner    rights.OID // 0 is rights.Bootstrap
+	Schema   *Schema    // as in Desc
+	Shared   bool       // as in Desc
+	Consumer *Consumer  // as in Desc, but the fold sets its StartID
+	Reads    string     // as in CreateRequest
 }
 
 func (c *StreamCreated) ref() Ref { return Ref{Name: c.Name, Consumer: c.Consumer != nil} }
@@ -57,16 +53,12 @@ type StreamDropped struct {
 // StreamAltered changes a stream's name or options. It has no effect if the stream no
 // longer has the name by which the statement found it.
 type StreamAltered struct {
-	ID    replication.StreamID
-	Name  string        // "" keeps it
-	Lease time.Duration // 0 keeps it
+	ID   replication.StreamID
+	Name string // "" keeps it
+	Options
 	Named string        // as in StreamDropped
-	// Retention changes the stream's; 0 keeps a limit, and NoLimit removes it.
-	Retention Retention
-	Place     *PlaceAltered // nil keeps where the replicas are
-	MaxLease  time.Duration // 0 keeps it, and NoLimit removes it
-	Metrics   Switch
-	Hold      Switch // of a consumer
+	Place *PlaceAltered // nil keeps where the replicas are
+	Hold  Switch        // of a consumer
 }
 
 // PlaceAltered changes where the replicas of a stream are. The whole change has no effect unless the

@@ -15,39 +15,41 @@ import (
 type CreateRequest struct {
 	Name        string
 	IfNotExists bool
-	Replicas    int           // 0: as many as Members has; without Members three, or as many as there are nodes
-	Members     []string      // names of nodes; nil lets the catalog choose
-	Lease       time.Duration // 0: LeaseDefault, or LeaseShared
-	MaxLease    time.Duration // 0 or NoLimit: LeaseMax
-	Retention   Retention
+	Replicas    int        // 0: as many as Members has; without Members three, or as many as there are nodes
+	Members     []string   // names of nodes; nil lets the catalog choose
+	Options                // a change of the defaults, whose lease is LeaseDefault or LeaseShared
 	Regions     []string   // where the replicas may be; none: everywhere
 	Owner       rights.OID // 0 is rights.Bootstrap
 	Schema      *Schema    // nil for a stream of bytes
-	Metrics     bool       // as in Desc
 	Shared      bool       // as in Desc; with a key, Schema must have a Version
 	Consumer    *Consumer  // nil unless it is the log of a consumer
 	Reads       string     // with Consumer: the name that its stream must still have; "" matches any
 }
 
+// Requirements lists the cluster versions that the stream may need, except for its columns.
+func (req CreateRequest) Requirements() []Requirement {
+	return append(req.Options.Requirements(),
+		Requirement{req.Shared, Version6, "The option writers = 'any'"},
+		Requirement{req.Consumer != nil, Version6, "A consumer"},
+		Requirement{len(req.Regions) > 0, VersionPlacement, "A region"})
+}
+
 // NewStream returns the change for req, or an error if req is not valid.
 func NewStream(s *Snapshot, req CreateRequest, v View) (*StreamCreated, error) {
-	if err := CheckName(req.Name); err != nil {
+	if err := cmp.Or(CheckName(req.Name), req.Options.Check()); err != nil {
 		return nil, err
 	}
-	lease := cmp.Or(req.Lease, LeaseDefault)
+	defaults := Options{Lease: LeaseDefault}
 	if req.Shared {
-		lease = cmp.Or(req.Lease, LeaseShared)
-	}
-	if err := CheckLease(lease); err != nil {
-		return nil, err
+		defaults.Lease = LeaseShared
 	}
 	members, err := s.Place(Desc{Name: req.Name, Regions: req.Regions}, Placement{Members: req.Members, Replicas: req.Replicas}, v)
 	if err != nil {
 		return nil, err
 	}
-	ch := &StreamCreated{Name: req.Name, Members: members, Lease: lease, MaxLease: req.MaxLease,
-		Retention: req.Retention, Pinned: req.Members != nil, Regions: req.Regions, Owner: req.Owner,
-		Schema: req.Schema, Shared: req.Shared, Metrics: req.Metrics, Consumer: req.Consumer, Reads: req.Reads}
+	ch := &StreamCreated{Name: req.Name, Members: members, Options: defaults.with(req.Options),
+		Pinned: req.Members != nil, Regions: req.Regions, Owner: req.Owner,
+		Schema: req.Schema, Shared: req.Shared, Consumer: req.Consumer, Reads: req.Reads}
 	if req.Members == nil && req.Replicas == 0 && len(members) < replicasDefault {
 		ch.Replicas = replicasDefault
 	}
@@ -67,8 +69,8 @@ func CheckName(name string) error {
 	return nil
 }
 
-// CheckLease returns an error if a lease is too short or too long.
-func CheckLease(lease time.Duration) error {
+// checkLease returns an error if a lease is too short or too long.
+func checkLease(lease time.Duration) error {
 	if lease < LeaseMin || lease > LeaseMax {
 		return Invalid(fmt.Sprintf("The lease is %v.", lease), fmt.Sprintf("A lease is from %v to %v.", LeaseMin, LeaseMax))
 	}

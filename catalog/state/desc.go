@@ -9,11 +9,10 @@ import (
 
 // Desc describes a stream. It is never changed in place.
 type Desc struct {
-	ID        replication.StreamID
-	Name      string
-	Config    replication.Configuration
-	Lease     time.Duration // the default lease of claims, but see ClaimLease
-	MaxLease  time.Duration // the longest lease that a claim may have; 0: LeaseMax
+	ID     replication.StreamID
+	Name   string
+	Config replication.Configuration
+	Options
 	CreatedAt time.Time
 	// FormerLease is the longest Lease that was replaced by a shorter one, or that of NoteLease. LeaseWait is true after a recovery,
 	// while claims have to wait. See lease_wait.go.
@@ -22,7 +21,6 @@ type Desc struct {
 	// Named is the version of the change that gave the stream its name; 0 if that was
 	// before this node's start.
 	Named       replication.EntryID
-	Retention   Retention
 	Pinned      bool     // a statement has named the members: they do not move for balance
 	Regions     []string // where the replicas may be; none: everywhere
 	PendingMove PendingMove
@@ -31,7 +29,6 @@ type Desc struct {
 	Backfill    Backfill
 	Recovering  Recovering
 	Access      rights.Access // who may do what with it
-	Metrics     bool          // nodes export metrics with its name
 	Schema      *Schema       // nil for a stream of bytes
 	Shared      bool          // every session may append, through package sequencer; none can claim it
 	Consumer    *Consumer     // nil unless it is the log of a consumer

@@ -83,7 +83,7 @@ func (s *Snapshot) dumpStream(d *Desc) StreamDump {
 	return StreamDump{
 		Name: d.Name, ID: d.ID, Created: d.CreatedAt, Replicas: replicas, LeaseMS: d.Lease.Milliseconds(),
 		RetentionMS: d.Retention.Age.Milliseconds(), RetentionBytes: d.Retention.Bytes, Regions: d.Regions,
-		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared, Metrics: d.Metrics,
-		FormerColumns: d.FormerColumns,
+		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared,
+		Metrics: d.Metrics == On, FormerColumns: d.FormerColumns,
 	}
 }

@@ -237,18 +237,15 @@ func (f *Fold) add(e *replication.Entry, c *StreamCreated, id replication.Stream
 		ID:        id,
 		Name:      c.Name,
 		Config:    config,
-		Lease:     c.Lease,
-		MaxLease:  max(c.MaxLease, 0),
+		Options:   Options{}.with(c.Options),
 		CreatedAt: time.UnixMicro(e.AppendedAt).UTC(),
 		Named:     e.ID,
-		Retention: Retention{}.with(c.Retention),
 		Pinned:    c.Pinned || f.now.cluster < VersionMembership,
 		Regions:   c.Regions,
 		Recovery:  Recovery{TargetReplicas: c.Replicas},
 		Access:    f.now.rights.NewStream(owner),
 		Schema:    c.Schema,
 		Shared:    c.Shared,
-		Metrics:   c.Metrics,
 	}
 	if c.Consumer != nil {
 		f.addConsumer(d, *c.Consumer)
@@ -297,10 +294,6 @@ func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
 	}
 	d := *old
-	d.Retention = old.Retention.with(c.Retention)
-	if c.Lease != 0 {
-		d.Lease = c.Lease
-	}
 	if c.Name != "" && c.Name != old.Name {
 		d.rename(e, c.Name)
 		if _, taken := f.now.Find(d.Ref()); taken {
@@ -320,8 +313,7 @@ func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 		f.noteName(e, old, d.Name)
 		f.reserveName(old)
 	}
-	f.limitLeases(&d, c.MaxLease)
-	d.Metrics = c.Metrics.apply(d.Metrics)
+	f.setOptions(&d, c.Options)
 	d.hold(c.Hold)
 	f.replace(old, &d)
 	return Outcome{Desc: d}

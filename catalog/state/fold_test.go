@@ -58,7 +58,7 @@ func names(s *Snapshot) []string {
 }
 
 func created(name string) *StreamCreated {
-	return &StreamCreated{Name: name, Members: []replication.NodeID{11, 12, 13}, Lease: LeaseDefault}
+	return &StreamCreated{Name: name, Members: []replication.NodeID{11, 12, 13}, Options: Options{Lease: LeaseDefault}}
 }
 
 // The effect of an entry must depend only on the entries before it. Otherwise two nodes
@@ -72,10 +72,10 @@ func TestFold(t *testing.T) {
 	l.wantKind(l.add(created("a")), engine.KindExists)
 	b := l.add(created("b")).Desc
 	l.wantKind(l.add(&StreamAltered{ID: b.ID, Name: "a"}), engine.KindExists)
-	if d := l.add(&StreamAltered{ID: b.ID, Name: "c", Lease: time.Second}).Desc; d.Name != "c" || d.Lease != time.Second || d.ID != b.ID {
+	if d := l.add(&StreamAltered{ID: b.ID, Name: "c", Options: Options{Lease: time.Second}}).Desc; d.Name != "c" || d.Lease != time.Second || d.ID != b.ID {
 		t.Fatalf("altered to %+v", d)
 	}
-	if d := l.add(&StreamAltered{ID: b.ID, Lease: time.Minute}).Desc; d.Name != "c" || d.Lease != time.Minute {
+	if d := l.add(&StreamAltered{ID: b.ID, Options: Options{Lease: time.Minute}}).Desc; d.Name != "c" || d.Lease != time.Minute {
 		t.Fatalf("altered to %+v", d)
 	}
 	l.add(&StreamDropped{ID: a.ID})
@@ -270,7 +270,7 @@ func TestRetention(t *testing.T) {
 		{Retention{Age: NoLimit}, Retention{Bytes: 5}},
 		{Retention{Age: time.Minute}, Retention{Age: time.Minute, Bytes: 5}},
 	} {
-		if d = l.add(&StreamAltered{ID: d.ID, Retention: step.change}).Desc; d.Retention != step.want {
+		if d = l.add(&StreamAltered{ID: d.ID, Options: Options{Retention: step.change}}).Desc; d.Retention != step.want {
 			t.Fatalf("%+v after %+v, want %+v", d.Retention, step.change, step.want)
 		}
 	}

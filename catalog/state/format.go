@@ -56,6 +56,7 @@ func (c *coder) desc(d *Desc) {
 	} else {
 		store(c, &d.Access.Owner, rights.Bootstrap)
 	}
+	store(c, &d.Options, Options{}.with(d.Options)) // the defaults of those that this version lacks
 	if c.as < Version6 {
 		return
 	}
@@ -68,7 +69,7 @@ func (c *coder) desc(d *Desc) {
 	uvarint(c, &d.MaxLease)
 	c.schema(&d.Schema)
 	c.bool(&d.Shared)
-	c.onOff(&d.Metrics)
+	c.laterOptions(&d.Options)
 	optional(c, &d.Consumer, c.consumer)
 	repeated(c, &d.Rewinds, 2, func(r *Rewind) {
 		uvarint(c, &r.From)
@@ -94,12 +95,6 @@ func (c *coder) retention(r *Retention) {
 		uvarint(c, &r.Age)
 		uvarint(c, &r.Bytes)
 	}
-}
-
-func (c *coder) onOff(on *bool) {
-	s := SwitchTo(*on)
-	uvarint(c, &s)
-	store(c, on, s == On)
 }
 
 // pinned is true for a stream from before VersionMembership: a statement may have named its members.

@@ -59,7 +59,7 @@ func (ch *StreamCreated) format(c *coder) {
 		uvarint(c, &ch.MaxLease)
 		c.schema(&ch.Schema)
 		c.bool(&ch.Shared)
-		c.onOff(&ch.Metrics)
+		c.laterOptions(&ch.Options)
 		optional(c, &ch.Consumer, c.consumer)
 		if ch.Consumer != nil {
 			c.string(&ch.Reads)
@@ -86,7 +86,7 @@ func (ch *StreamAltered) format(c *coder) {
 	}
 	if c.as >= Version6 {
 		uvarint(c, &ch.MaxLease)
-		uvarint(c, &ch.Metrics)
+		c.laterOptions(&ch.Options)
 		uvarint(c, &ch.Hold)
 	}
 }

@@ -139,7 +139,7 @@ const SystemName = "(catalog)"
 
 // SystemDesc describes the system stream like any other.
 func (s *Snapshot) SystemDesc() Desc {
-	return Desc{ID: replication.SystemStream, Name: SystemName, Config: s.system, Lease: LeaseDefault, Recovery: s.recovery, Backfill: s.backfill}
+	return Desc{ID: replication.SystemStream, Name: SystemName, Config: s.system, Options: Options{Lease: LeaseDefault}, Recovery: s.recovery, Backfill: s.backfill}
 }
 
 // Moving lists the streams whose members change, the system stream among them.

@@ -1,6 +1,61 @@
 package state
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
+
+// Options are the settings of a stream that a statement can change without moving a replica. The same type describes a
+// stream, and a change of it. In a change a zero field keeps the setting, and NoLimit removes a limit.
+//
+// A new option needs a line in each of with, Requirements and laterOptions, and a row in pgfront/admin's streamOptions.
+// Add it to StreamDump if a backup should keep it.
+type Options struct {
+	Lease     time.Duration // the default lease of claims, but see Desc.ClaimLease
+	MaxLease  time.Duration // the longest lease that a claim may have; 0: LeaseMax
+	Retention Retention
+	Metrics   Switch // nodes export metrics with the stream's name
+}
+
+// with returns a stream's options after a change.
+func (o Options) with(change Options) Options {
+	o.Lease = cmp.Or(change.Lease, o.Lease)
+	o.MaxLease = max(cmp.Or(change.MaxLease, o.MaxLease), 0)
+	o.Retention.Age = max(cmp.Or(change.Retention.Age, o.Retention.Age), 0)
+	o.Retention.Bytes = max(cmp.Or(change.Retention.Bytes, o.Retention.Bytes), 0)
+	o.Metrics = cmp.Or(change.Metrics, o.Metrics, Off)
+	return o
+}
+
+// Requirement says that a request needs a cluster version if it uses a feature.
+type Requirement struct {
+	Used    bool
+	Version ClusterVersion
+	Feature string // the subject of an error's sentence
+}
+
+// Requirements lists the cluster versions that a change may need.
+func (o Options) Requirements() []Requirement {
+	return []Requirement{
+		{o.Retention != Retention{}, VersionMembership, "Retention"},
+		{o.MaxLease != 0, Version6, "The option max_lease"},
+		{o.Metrics == On, Version6, "The option metrics"},
+	}
+}
+
+// laterOptions is the part of the format that has the options after MaxLease. The earlier ones lie between other fields.
+func (c *coder) laterOptions(o *Options) { uvarint(c, &o.Metrics) }
+
+// Check returns an error if a change has a value that is out of range.
+func (o Options) Check() (err error) {
+	if o.Lease != 0 {
+		err = checkLease(o.Lease)
+	}
+	if o.MaxLease != 0 && o.MaxLease != NoLimit {
+		err = cmp.Or(err, checkLease(o.MaxLease))
+	}
+	return err
+}
 
 // Retention limits which entries a stream keeps. A zero field is no limit.
 type Retention struct {
@@ -8,19 +63,8 @@ type Retention struct {
 	Bytes int64         // what the entries take on the disk of a replica
 }
 
-// NoLimit removes a limit in a change of a Retention.
+// NoLimit removes a limit in a change of Options.
 const NoLimit = -1
-
-// with returns r after a change: a zero field of it keeps r's.
-func (r Retention) with(change Retention) Retention {
-	if change.Age != 0 {
-		r.Age = max(change.Age, 0)
-	}
-	if change.Bytes != 0 {
-		r.Bytes = max(change.Bytes, 0)
-	}
-	return r
-}
 
 // ClaimLease is the lease of a claim that does not ask for one.
 func (d Desc) ClaimLease() time.Duration {
@@ -33,13 +77,12 @@ func (d Desc) ClaimLease() time.Duration {
 // AllowsLease reports whether a claim of the stream may have a lease.
 func (d Desc) AllowsLease(lease time.Duration) bool { return d.MaxLease == 0 || lease <= d.MaxLease }
 
-// limitLeases changes the MaxLease of a stream; 0 keeps it. It may take from a claim the right to its lease, so
+// setOptions changes the options of a stream. A new MaxLease may take from a claim the right to its lease, so
 // Snapshot.Rights changes as it does for a REVOKE.
-func (f *Fold) limitLeases(d *Desc, limit time.Duration) {
-	if limit != 0 {
-		d.MaxLease = max(limit, 0)
-		renewed := *f.now.rights
-		f.now.rights = &renewed
+func (f *Fold) setOptions(d *Desc, change Options) {
+	d.Options = d.Options.with(change)
+	if change.MaxLease != 0 {
+		f.now.rights = new(*f.now.rights)
 	}
 }
 

@@ -32,7 +32,7 @@ func newModel(t testing.TB, nodes, streams int) *model {
 	m := &model{t: t, fold: NewFold(founders), away: make(map[replication.NodeID]bool)}
 	m.fold.raiseVersion()
 	for i := range streams {
-		ch, err := NewStream(m.fold.Snapshot(), CreateRequest{Name: fmt.Sprint("s", i), Lease: time.Second}, View{})
+		ch, err := NewStream(m.fold.Snapshot(), CreateRequest{Name: fmt.Sprint("s", i), Options: Options{Lease: time.Second}}, View{})
 		if err != nil {
 			t.Fatal(err)
 		}

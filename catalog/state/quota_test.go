@@ -66,7 +66,7 @@ func TestLimitsAfterRecovery(t *testing.T) {
 	capped.MaxLease = time.Minute
 	a := l.add(capped).Desc
 	l.add(ofAnna("b"))
-	l.add(&StreamAltered{ID: a.ID, MaxLease: time.Second})
+	l.add(&StreamAltered{ID: a.ID, Options: Options{MaxLease: time.Second}})
 	l.changeRights(rights.Change{Roles: []rights.Role{{OID: rights.Bootstrap, Name: "walle", Settings: []string{"max_streams=0"}}}})
 	l.add(&ClusterRecovered{Survivor: 11, System: 5, Lost: []replication.NodeID{12, 13}, ComparesCopies: true})
 	l.saveAndLoad()

@@ -101,7 +101,7 @@ func (f *Fold) found(e *replication.Entry, c *StreamFound) Outcome {
 	switch old, _ := f.now.byID.Get(c.ID); {
 	case f.now.MayHaveLost(c.ID):
 		members := []replication.NodeID{c.Node}
-		created := &StreamCreated{Name: foundName(c.ID), Members: members, Lease: LeaseDefault, Owner: rights.Bootstrap}
+		created := &StreamCreated{Name: foundName(c.ID), Members: members, Options: Options{Lease: LeaseDefault}, Owner: rights.Bootstrap}
 		out := f.add(e, created, c.ID, replication.Configuration{Number: 1, Members: members})
 		if out.Err != nil {
 			return out

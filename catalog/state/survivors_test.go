@@ -119,7 +119,7 @@ func TestVoidSourceIsNeeded(t *testing.T) {
 	l := newLog(t)
 	l.add(&VersionRaised{})
 	l.add(&NodeAnnounced{Node: Node{ID: 14, Name: "n4"}})
-	d := l.add(&StreamCreated{Name: "s", Members: []replication.NodeID{11, 14}, Lease: LeaseDefault}).Desc
+	d := l.add(&StreamCreated{Name: "s", Members: []replication.NodeID{11, 14}, Options: Options{Lease: LeaseDefault}}).Desc
 	d = l.add(&StreamRecovered{ID: d.ID, From: 1, Survivors: []replication.NodeID{11}}).Desc
 	d = l.add(l.fold.now.Resume(d, Remains{11: {{Config: d.Config, Commit: 9, Tail: 9, Missing: 8}}})).Desc
 	l.add(&NodeChanged{ID: 14, State: NodeDraining})

@@ -28,7 +28,7 @@ func TestLeaseWaitAfterRecovery(t *testing.T) {
 		f.Await("the newest version", func() bool { return f.Catalogs[3].Snapshot().ClusterVersion() == state.VersionNewest })
 		short := state.LeaseMin
 		for name, lease := range map[string]time.Duration{"long": time.Hour, "short": short} {
-			d, _, err := f.Catalogs[3].CreateStream(f.Ctx, state.CreateRequest{Name: name, Members: []string{"n1", "n2", "n3"}, Lease: lease})
+			d, _, err := f.Catalogs[3].CreateStream(f.Ctx, state.CreateRequest{Name: name, Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: lease}})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -36,7 +36,7 @@ func TestLeaseWaitAfterRecovery(t *testing.T) {
 			f.Append(3, d, "a")
 			f.AwaitCopied(d.ID, d.Config, 1)
 		}
-		if _, err := f.Catalogs[3].AlterStream(f.Ctx, catalog.AlterRequest{Name: "long", Lease: &short}); err != nil {
+		if _, err := f.Catalogs[3].AlterStream(f.Ctx, catalog.AlterRequest{Name: "long", Options: state.Options{Lease: short}}); err != nil {
 			t.Fatal(err)
 		}
 		f.Kill(1)

@@ -124,7 +124,7 @@ func TestRecoverFailedCreate(t *testing.T) {
 		f := controltest.FoundedBy(t, 4, 3, 0)
 		d := f.PlaceOnJoined()
 		d.Name = "failed"
-		recoverAfterFailed(f, &state.StreamCreated{Name: d.Name, Members: d.Config.Members, Lease: state.LeaseDefault})
+		recoverAfterFailed(f, &state.StreamCreated{Name: d.Name, Members: d.Config.Members, Options: state.Options{Lease: state.LeaseDefault}})
 		if _, ok := f.Agree().Stream("failed"); ok {
 			t.Fatal("the recovery has created the stream")
 		}

@@ -9,7 +9,6 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
@@ -19,9 +18,6 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
 )
-
-// logOptions are the options of a stream that a consumer has too.
-var logOptions = []string{"lease", "max_lease", "replicas", "members", "regions", "metrics"}
 
 // CreateConsumer runs CREATE CONSUMER. from is the value of its FROM.
 func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, from replication.EntryID) error {
@@ -103,7 +99,7 @@ func readConsumerOption(req *consumer.CreateRequest, stmt sql.Statement, opt sql
 		if req.FormerNames, err = memberNames(opt.Value); err != nil {
 			err = sql.InvalidValue(stmt, opt, "List the names like '{orders,sales}'.")
 		}
-	case slices.Contains(logOptions, opt.Name):
+	case streamOptions[opt.Name].ofConsumer:
 		err = ReadCreateOption(&req.CreateRequest, stmt, opt)
 	default:
 		err = errConsumerOption(stmt, opt)
@@ -210,15 +206,15 @@ func ownConsumer(ctx context.Context, s Session, name state.Ref) (state.Desc, er
 
 // changeConsumer carries out ALTER CONSUMER with SET, RESET or RENAME.
 func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) error {
-	a, err := readConsumerAlteration(stmt)
+	a, err := readAlteration(state.Ref{Name: stmt.Consumer, Consumer: true}, stmt, stmt.Action)
 	if err != nil {
 		return err
 	}
 	_, sets := stmt.Action.(sql.SetOptions)
 	a.Guard = func(d state.Desc) error {
 		err := s.MustOwn(d)
-		if err == nil && sets && a.Lease != nil {
-			err = CheckLease(*a.Lease, cmp.Or(a.MaxLease, d.MaxLease))
+		if err == nil && sets && a.Lease != 0 {
+			err = CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease))
 		}
 		if err == nil && a.Hold == state.On {
 			stream, _ := s.Cluster().Catalog.Snapshot().StreamByID(d.Consumer.Stream)
@@ -238,37 +234,4 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 		noticeMove(s, d, *a.Place)
 	}
 	return warnUnheard(s, err)
-}
-
-func readConsumerAlteration(stmt *sql.AlterConsumer) (catalog.AlterRequest, error) {
-	a := catalog.AlterRequest{Name: stmt.Consumer, Consumer: true}
-	var options []sql.Option
-	read, resets := readSetOption, false
-	switch action := stmt.Action.(type) {
-	case sql.RenameStream:
-		a.Rename = action.To
-	case sql.SetOptions:
-		options = action.Options
-	case sql.ResetOptions:
-		options, read, resets = action.Options, resetOption, true
-	}
-	for _, opt := range options {
-		var err error
-		switch {
-		case opt.Name == "hold" && resets:
-			a.Hold = state.Off
-		case opt.Name == "hold":
-			var on bool
-			on, err = flagOption(stmt, opt)
-			a.Hold = state.SwitchTo(on)
-		case slices.Contains(logOptions, opt.Name):
-			err = read(&a, stmt, opt)
-		default:
-			err = errConsumerOption(stmt, opt)
-		}
-		if err != nil {
-			return a, err
-		}
-	}
-	return a, nil
 }

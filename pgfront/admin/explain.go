@@ -41,7 +41,7 @@ func ExplainAlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) (
 		next, err = snapshot.MovedBack(d)
 	} else {
 		var a catalog.AlterRequest
-		if a, err = readAlteration(d.Name, stmt); err == nil && a.Place != nil {
+		if a, err = readAlteration(d.Ref(), stmt, stmt.Action); err == nil && a.Place != nil {
 			next, err = s.Cluster().Catalog.Moved(d, *a.Place)
 		}
 	}

@@ -1,271 +1,125 @@
 package admin
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
-	"math"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/internal/size"
 	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/datum"
-	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-// ReadCreateOption reads an option of CREATE STREAM … WITH.
-func ReadCreateOption(req *state.CreateRequest, stmt sql.Statement, opt sql.Option) (err error) {
-	switch opt.Name {
-	case "replicas":
-		n, err := strconv.Atoi(opt.Value)
-		if err != nil || n < 1 {
-			return sql.InvalidValue(stmt, opt, "")
-		}
-		req.Replicas = n
-	case "members":
-		req.Members, err = memberNames(opt.Value)
-		if err != nil {
-			return sql.InvalidValue(stmt, opt, "")
-		}
-	case "regions":
-		req.Regions, err = regionNames(stmt, opt)
-	case "lease":
-		req.Lease, err = LeaseOption(stmt, opt)
-	case "max_lease":
-		req.MaxLease, err = maxLeaseOption(stmt, opt)
-	case "retention":
-		req.Retention.Age, err = ageOption(stmt, opt)
-	case "retention_bytes":
-		req.Retention.Bytes, err = bytesOption(stmt, opt)
-	case "metrics":
-		req.Metrics, err = flagOption(stmt, opt)
-	case "writers":
-		if req.Shared = opt.Value == "any"; !req.Shared && opt.Value != "one" {
-			return sql.InvalidValue(stmt, opt, "It is 'one', the session that has claimed the stream, or 'any'.")
-		}
-	default:
-		return sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of a stream", opt.Name))
-	}
-	return err
+// alteration is what the options of a statement ask for. CREATE alters the defaults.
+type alteration = catalog.AlterRequest
+
+// streamOption is an option of CREATE STREAM that ALTER STREAM can set and reset.
+type streamOption struct {
+	set        func(*alteration, sql.Statement, sql.Option) error
+	reset      func(*alteration)
+	ofConsumer bool // a consumer has it too
 }
 
-// readAlteration reads ALTER STREAM, except for CANCEL.
-func readAlteration(name string, stmt *sql.AlterStream) (catalog.AlterRequest, error) {
-	a := catalog.AlterRequest{Name: name}
-	var err error
-	switch action := stmt.Action.(type) {
-	case sql.RenameStream:
-		a.Rename = action.To
-	case sql.SetOptions:
-		for _, opt := range action.Options {
-			err = cmp.Or(err, readSetOption(&a, stmt, opt))
-		}
-	case sql.ResetOptions:
-		for _, opt := range action.Options {
-			err = cmp.Or(err, resetOption(&a, stmt, opt))
-		}
+// streamOptions has all options but key and writers, which cannot change.
+var streamOptions = map[string]streamOption{
+	"lease":     option(LeaseOption, state.LeaseDefault, ofAll, func(a *alteration, v time.Duration) { a.Lease = v }),
+	"max_lease": option(maxLeaseOption, state.NoLimit, ofAll, func(a *alteration, v time.Duration) { a.MaxLease = v }),
+	"metrics":   option(flagOption, false, ofAll, func(a *alteration, v bool) { a.Metrics = state.SwitchTo(v) }),
+
+	"retention":       option(ageOption, state.NoLimit, ofStreams, func(a *alteration, v time.Duration) { a.Retention.Age = v }),
+	"retention_bytes": option(bytesOption, state.NoLimit, ofStreams, func(a *alteration, v int64) { a.Retention.Bytes = v }),
+
+	"members": option(membersOption, nil, ofAll, func(a *alteration, v []string) { placement(a).Members = v }),
+	"regions": option(regionNames, nil, ofAll, func(a *alteration, v []string) { placement(a).Regions = &v }),
+	"replicas": option(replicasOption, 0, ofAll, func(a *alteration, v int) {
+		placement(a).Replicas, placement(a).Reset = v, v == 0
+	}),
+}
+
+const ofAll, ofStreams = true, false
+
+// option makes a row of streamOptions. SET stores what read returns, and RESET stores standard.
+func option[T any](
+	read func(sql.Statement, sql.Option) (T, error), standard T, ofConsumer bool, store func(*alteration, T),
+) streamOption {
+	set := func(a *alteration, stmt sql.Statement, opt sql.Option) error {
+		v, err := read(stmt, opt)
+		store(a, v)
+		return err
 	}
-	return a, err
+	return streamOption{set: set, reset: func(a *alteration) { store(a, standard) }, ofConsumer: ofConsumer}
 }
 
 // placement returns what the statement says about the members, to add to it.
-func placement(a *catalog.AlterRequest) *state.Placement {
+func placement(a *alteration) *state.Placement {
 	if a.Place == nil {
 		a.Place = &state.Placement{}
 	}
 	return a.Place
 }
 
-// readSetOption reads an option of ALTER STREAM … SET.
-func readSetOption(req *catalog.AlterRequest, stmt sql.Statement, opt sql.Option) (err error) {
-	switch opt.Name {
-	case "lease":
-		var lease time.Duration
-		lease, err = LeaseOption(stmt, opt)
-		req.Lease = &lease
-	case "max_lease":
-		req.MaxLease, err = maxLeaseOption(stmt, opt)
-	case "retention":
-		req.Retention.Age, err = ageOption(stmt, opt)
-	case "retention_bytes":
-		req.Retention.Bytes, err = bytesOption(stmt, opt)
-	case "metrics":
-		var on bool
-		on, err = flagOption(stmt, opt)
-		req.Metrics = state.SwitchTo(on)
-	case "members":
-		if placement(req).Members, err = memberNames(opt.Value); err != nil {
-			return sql.InvalidValue(stmt, opt, "Name the nodes like '{n1,n2,n3}'.")
+// ReadCreateOption reads an option of CREATE STREAM … WITH.
+func ReadCreateOption(req *state.CreateRequest, stmt sql.Statement, opt sql.Option) error {
+	if opt.Name == "writers" {
+		if req.Shared = opt.Value == "any"; !req.Shared && opt.Value != "one" {
+			return sql.InvalidValue(stmt, opt, "It is 'one', the session that has claimed the stream, or 'any'.")
 		}
-	case "replicas":
-		if placement(req).Replicas, err = strconv.Atoi(opt.Value); err != nil || req.Place.Replicas < 1 {
-			return sql.InvalidValue(stmt, opt, "It is a number of nodes, such as 3.")
-		}
-	case "regions":
-		var regions []string
-		regions, err = regionNames(stmt, opt)
-		placement(req).Regions = &regions
-	case "writers":
-		return errWritersFixed
-	default:
-		return sql.OptionError(stmt, opt, fmt.Sprintf("option \"%s\" of a stream cannot be set", opt.Name))
+		return nil
 	}
+	o, ok := streamOptions[opt.Name]
+	if !ok {
+		return sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of a stream", opt.Name))
+	}
+	place := state.Placement{Members: req.Members, Replicas: req.Replicas, Regions: &req.Regions}
+	a := alteration{Options: req.Options, Place: &place}
+	err := o.set(&a, stmt, opt)
+	req.Options, req.Members, req.Replicas, req.Regions = a.Options, place.Members, place.Replicas, *place.Regions
 	return err
 }
 
-// resetOption handles an option of ALTER STREAM … RESET.
-func resetOption(req *catalog.AlterRequest, stmt sql.Statement, opt sql.Option) error {
-	switch opt.Name {
-	case "lease":
-		lease := state.LeaseDefault
-		req.Lease = &lease
-	case "max_lease":
-		req.MaxLease = state.NoLimit
-	case "retention":
-		req.Retention.Age = state.NoLimit
-	case "retention_bytes":
-		req.Retention.Bytes = state.NoLimit
-	case "metrics":
-		req.Metrics = state.Off
-	case "members":
-		placement(req) // the catalog chooses them
-	case "replicas":
-		placement(req).Reset = true
-	case "regions":
-		placement(req).Regions = new([]string)
-	case "writers":
-		return errWritersFixed
-	default:
-		return sql.OptionError(stmt, opt, fmt.Sprintf("option \"%s\" of a stream cannot be reset", opt.Name))
-	}
-	return nil
-}
-
-// flagOption reads a boolean. The name alone means true, as for a table's options in PostgreSQL.
-func flagOption(stmt sql.Statement, opt sql.Option) (bool, error) {
-	on, ok := settings.ParseBool(cmp.Or(opt.Value, "true"))
-	if !ok {
-		return false, sql.InvalidValue(stmt, opt, "It is true or false.")
-	}
-	return on, nil
-}
-
-var errWritersFixed = pgerror.Newf(pgerrcode.FeatureNotSupported, "option \"writers\" of a stream cannot be changed").
-	WithHint("Create another stream with that option, and copy the entries into it.")
-
-// regionNames reads '{eu,us}'; '{}' is no region, which means all.
-func regionNames(stmt sql.Statement, opt sql.Option) ([]string, error) {
-	if strings.Trim(opt.Value, " {}") == "" {
-		return nil, nil
-	}
-	names, err := memberNames(opt.Value)
-	if err != nil {
-		return nil, sql.InvalidValue(stmt, opt, "Name the regions like '{eu,us}'.")
-	}
-	return names, nil
-}
-
-// noLimit is how a limit of a stream is written that does not exist, as in PostgreSQL and Kafka.
-const noLimit = "-1"
-
-// ageOption reads how long entries are kept: a duration as for a setting, in ms without a unit, or an
-// interval.
-func ageOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
-	if opt.Value == noLimit {
-		return state.NoLimit, nil
-	}
-	age, ok := settings.ParseDuration(opt.Value)
-	if !ok {
-		age, ok = parseInterval(opt.Value)
-	}
-	if !ok || age < time.Millisecond {
-		return 0, sql.InvalidValue(stmt, opt, "Give a time such as '7d', '12h' or '2 weeks', or -1 for no limit. Without a unit it is in milliseconds.")
-	}
-	if _, err := strconv.ParseFloat(opt.Value, 64); err == nil && age < unitBelow { // days or seconds were meant, and nearly all entries would go
-		return 0, sql.InvalidValue(stmt, opt, fmt.Sprintf("Without a unit it is in milliseconds. Write '%sms' if you mean that, or a time such as '7d'.", opt.Value))
-	}
-	return age, nil
-}
-
-// unitBelow is the age below which a number must have a unit.
-const unitBelow = time.Minute
-
-// parseInterval reads an interval, whose years have 365.25 days and whose other months 30, as in extract(epoch).
-func parseInterval(text string) (time.Duration, bool) {
-	iv, err := datum.NewCodec(datum.DefaultStyle(), nil).ParseInterval(text, datum.IntervalFields{})
-	days := 365.25*float64(iv.Months/12) + 30*float64(iv.Months%12) + float64(iv.Days)
-	ms := days*24*3600*1000 + float64(iv.Micros)/1000
-	return time.Duration(ms * float64(time.Millisecond)), err == nil && math.Abs(ms) < 1<<41
-}
-
-// bytesOption reads how much of a stream is kept: a size as for a setting, or with a unit such as GiB.
-func bytesOption(stmt sql.Statement, opt sql.Option) (int64, error) {
-	if opt.Value == noLimit {
-		return state.NoLimit, nil
-	}
-	n, ok := size.Parse(opt.Value)
-	if !ok {
-		return 0, sql.InvalidValue(stmt, opt, "Give a size such as '10GB' or '512MB', or -1 for no limit. Without a unit it is in bytes.")
-	}
-	return int64(n), nil
-}
-
-// LeaseOption reads a lease: PostgreSQL's durations and Go's, milliseconds
-// without a unit.
-func LeaseOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
-	lease, ok := settings.ParseDuration(opt.Value)
-	if !ok || lease < state.LeaseMin || lease > state.LeaseMax {
-		return 0, &pgerror.Error{
-			Code:     pgerrcode.InvalidParameterValue,
-			Message:  fmt.Sprintf("invalid value for option \"%s\": \"%s\"", opt.Name, opt.Value),
-			Hint:     fmt.Sprintf("A lease is from %v to %v, such as '10s'.", state.LeaseMin, state.LeaseMax),
-			Position: stmt.Position(opt.Location),
+// readAlteration reads the SET, RESET or RENAME of a stream or a consumer.
+func readAlteration(name state.Ref, stmt sql.Statement, action sql.AlterAction) (alteration, error) {
+	a := alteration{Name: name.Name, Consumer: name.Consumer}
+	switch action := action.(type) {
+	case sql.RenameStream:
+		a.Rename = action.To
+	case sql.SetOptions:
+		for _, opt := range action.Options {
+			o, err := findOption(name, stmt, opt, "set")
+			if err == nil {
+				err = o.set(&a, stmt, opt)
+			}
+			if err != nil {
+				return a, err
+			}
+		}
+	case sql.ResetOptions:
+		for _, opt := range action.Options {
+			o, err := findOption(name, stmt, opt, "reset")
+			if err != nil {
+				return a, err
+			}
+			o.reset(&a)
 		}
 	}
-	return lease, nil
+	return a, nil
 }
 
-func maxLeaseOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
-	if opt.Value == noLimit {
-		return state.NoLimit, nil
+// findOption returns an option that ALTER can change. verb is "set" or "reset".
+func findOption(of state.Ref, stmt sql.Statement, opt sql.Option, verb string) (streamOption, error) {
+	o, ok := streamOptions[opt.Name]
+	switch {
+	case of.Consumer && opt.Name == "hold":
+		return option(flagOption, false, true, func(a *alteration, v bool) { a.Hold = state.SwitchTo(v) }), nil
+	case of.Consumer && !o.ofConsumer:
+		return o, errConsumerOption(stmt, opt)
+	case opt.Name == "writers":
+		return o, pgerror.Newf(pgerrcode.FeatureNotSupported, "option \"writers\" of a stream cannot be changed").
+			WithHint("Create another stream with that option, and copy the entries into it.")
+	case !ok:
+		return o, sql.OptionError(stmt, opt, fmt.Sprintf("option \"%s\" of a stream cannot be %s", opt.Name, verb))
 	}
-	return LeaseOption(stmt, opt)
-}
-
-// CheckLease returns an error if a statement asks for a lease beyond a stream's max_lease, if that is above 0.
-func CheckLease(lease, maxLease time.Duration) error {
-	if maxLease <= 0 || lease <= maxLease {
-		return nil
-	}
-	return pgerror.Newf(pgerrcode.InvalidParameterValue, "lease of %v exceeds the stream's max_lease of %v", lease, maxLease).
-		WithHint("Use a shorter lease, or have the stream's owner raise max_lease.")
-}
-
-// memberNames reads '{n1,n2}', and n1,n2 too.
-func memberNames(text string) ([]string, error) {
-	if !strings.HasPrefix(text, "{") {
-		text = "{" + text + "}"
-	}
-	v, err := datum.NewCodec(datum.DefaultStyle(), nil).ParseText(datum.TextArrayOID, text)
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	for _, e := range v.Array().Elems {
-		if e.IsNull() || e.Str() == "" {
-			return nil, errors.New("a member without a name")
-		}
-		names = append(names, e.Str())
-	}
-	if names == nil {
-		return nil, errors.New("no members")
-	}
-	return names, nil
+	return o, nil
 }

@@ -175,14 +175,14 @@ func isNoStream(err error) bool {
 
 // changeStream carries out ALTER STREAM with SET, RESET or RENAME.
 func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterStream) error {
-	a, err := readAlteration(name, stmt)
+	a, err := readAlteration(state.Ref{Name: name}, stmt, stmt.Action)
 	if err != nil {
 		return err
 	}
 	set, sets := stmt.Action.(sql.SetOptions)
-	if !sets && a.Lease != nil {
+	if !sets && a.Lease != 0 {
 		if d, _, _ := s.Cluster().Catalog.Stream(ctx, name); d.Shared { // AlterStream reports a name that is not found
-			*a.Lease = state.LeaseShared
+			a.Lease = state.LeaseShared
 		}
 	}
 	var leader *pgerror.Error
@@ -190,9 +190,9 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	case a.Rename != "":
 		leader = leaderWarning(ctx, s, state.Ref{Name: name})
 		a.Guard = func(d state.Desc) error { return mayRename(s, d) }
-	case sets && a.Lease != nil:
+	case sets && a.Lease != 0:
 		a.Guard = func(d state.Desc) error {
-			return cmp.Or(s.MustOwn(d), CheckLease(*a.Lease, cmp.Or(a.MaxLease, d.MaxLease)))
+			return cmp.Or(s.MustOwn(d), CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease)))
 		}
 	default:
 		a.Guard = s.MustOwn

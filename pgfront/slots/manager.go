@@ -130,7 +130,7 @@ func (m *Manager) Create(ctx context.Context, c logical.CreateSlot) error {
 		return m.createTemporary(c)
 	}
 	req := consumer.CreateRequest{
-		CreateRequest: state.CreateRequest{Name: c.Slot, Owner: actor.Role.OID, Lease: lease},
+		CreateRequest: state.CreateRequest{Name: c.Slot, Owner: actor.Role.OID, Options: state.Options{Lease: lease}},
 		Hold:          true, Plugin: c.Plugin,
 	}
 	if stream, exists := now.StreamByID(checked); checked != 0 && exists && mayRead(actor, stream) == nil {

@@ -148,7 +148,7 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 			milliseconds(d.ClaimLease()),
 			datum.Null, datum.Null, datum.Time(d.CreatedAt), limit(d.Retention.Age.Milliseconds()), limit(d.Retention.Bytes), regionsOf(d),
 			number(l.snapshot.Factor(d)), datum.Null, limit(d.MaxLease.Milliseconds()), keyOf(d),
-			datum.Bool(d.Metrics), writersOf(d), datum.Null, recoveryPoints(d), keyConstraintOf(d),
+			datum.Bool(d.Metrics == state.On), writersOf(d), datum.Null, recoveryPoints(d), keyConstraintOf(d),
 		}
 	}
 	const first, tail, copies, sequencer = 5, 6, 12, 17

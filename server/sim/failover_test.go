@@ -69,7 +69,7 @@ func TestManyWaitForDeadWriter(t *testing.T) {
 			sessions, shut := apart(seed, 5, equal)
 			defer shut()
 			writer := sessions[0]
-			_, _, err := writer.catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Replicas: 3, Lease: lease})
+			_, _, err := writer.catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Replicas: 3, Options: state.Options{Lease: lease}})
 			if err == nil {
 				_, _, err = writer.claim(t.Context(), "s", engine.Wait)
 			}
@@ -103,7 +103,7 @@ func TestDeafWriterLosesStream(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := far(4)
 		defer shut()
-		_, _, err := sessions[3].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Lease: time.Second})
+		_, _, err := sessions[3].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: time.Second}})
 		if err == nil {
 			_, _, err = sessions[3].claim(t.Context(), "s", engine.Wait)
 		}
@@ -128,7 +128,7 @@ func TestDeafClaimGivesWay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := far(4)
 		defer shut()
-		_, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Lease: time.Second})
+		_, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: time.Second}})
 		if err == nil {
 			_, _, err = sessions[0].claim(t.Context(), "s", engine.Wait)
 		}
@@ -181,7 +181,7 @@ func TestHoldersNameWriter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := far(4)
 		defer shut()
-		d, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Lease: time.Minute})
+		d, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: time.Minute}})
 		if err == nil {
 			_, _, err = sessions[0].claim(t.Context(), "s", engine.Wait)
 		}

@@ -23,7 +23,7 @@ type load struct {
 
 func newLoad(t *testing.T, s *session) *load {
 	l := &load{t: t, session: s}
-	_, _, err := s.catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Lease: 10 * time.Second})
+	_, _, err := s.catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: 10 * time.Second}})
 	if err == nil {
 		_, _, err = s.claim(t.Context(), "s", engine.Wait)
 	}

@@ -27,7 +27,7 @@ func renamed(t *testing.T, lease time.Duration, trip func(from, to int) time.Dur
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := apart(0, 8, trip)
 		defer shut()
-		if _, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n6", "n7", "n8"}, Lease: lease}); err != nil {
+		if _, _, err := sessions[0].catalog.CreateStream(t.Context(), state.CreateRequest{Name: "s", Members: []string{"n6", "n7", "n8"}, Options: state.Options{Lease: lease}}); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Second)

@@ -25,7 +25,7 @@ func TestManyNewLimits(t *testing.T) {
 		var altering sync.WaitGroup
 		for _, name := range names {
 			altering.Go(func() {
-				if _, err := s.catalog.AlterStream(t.Context(), catalog.AlterRequest{Name: name, Retention: state.Retention{Age: maxAge}}); err != nil {
+				if _, err := s.catalog.AlterStream(t.Context(), catalog.AlterRequest{Name: name, Options: state.Options{Retention: state.Retention{Age: maxAge}}}); err != nil {
 					t.Error(err)
 				}
 			})
@@ -51,7 +51,7 @@ func fillStreams(t *testing.T, s *session, r state.Retention) []string {
 	names := make([]string, 60)
 	for i := range names {
 		names[i] = fmt.Sprint("s", i)
-		_, _, err := s.catalog.CreateStream(ctx, state.CreateRequest{Name: names[i], Retention: r})
+		_, _, err := s.catalog.CreateStream(ctx, state.CreateRequest{Name: names[i], Options: state.Options{Retention: r}})
 		if err == nil {
 			_, _, err = s.claim(ctx, names[i], engine.Wait)
 		}

@@ -134,7 +134,7 @@ func (s *scene) join(n int) {
 // create creates the stream "s".
 func (s *scene) create(lease time.Duration, members ...int) state.Desc {
 	s.Helper()
-	d, _, err := s.on(1).catalog.CreateStream(s.Context(), state.CreateRequest{Name: "s", Members: s.names(members...), Lease: lease})
+	d, _, err := s.on(1).catalog.CreateStream(s.Context(), state.CreateRequest{Name: "s", Members: s.names(members...), Options: state.Options{Lease: lease}})
 	s.must(err)
 	return d
 }

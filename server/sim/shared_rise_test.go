@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -14,7 +15,7 @@ import (
 // it tries to rise. It must end its pipes before the senders give them up, or the outcome of their requests is unknown.
 func TestSequencerWaitsToRise(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
-		_, err := s.nodes[0].catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Lease: new(200 * time.Millisecond)})
+		_, err := s.nodes[0].catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Options: state.Options{Lease: 200 * time.Millisecond}})
 		if err != nil {
 			s.Fatal(err)
 		}

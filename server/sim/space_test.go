@@ -84,7 +84,7 @@ func fillBehindHolder(t *testing.T) (_ *heldStream, shut func()) {
 		}
 		return <-answered
 	}
-	stream, _, err := s.catalog.CreateStream(ctx, state.CreateRequest{Name: "s", Members: members, Retention: state.Retention{Age: maxAge}})
+	stream, _, err := s.catalog.CreateStream(ctx, state.CreateRequest{Name: "s", Members: members, Options: state.Options{Retention: state.Retention{Age: maxAge}}})
 	if err != nil {
 		t.Fatal(err)
 	}

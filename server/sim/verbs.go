@@ -84,8 +84,8 @@ func (c *client) create() {
 	limit := c.retention()
 	c.do(&statement{verb: create, name: c.name, age: limit.Age}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		d, _, err := c.session.catalog.CreateStream(ctx, c.world.share(state.CreateRequest{
-			Name: s.name, Members: members, Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: limit,
-			Schema: c.world.schema(),
+			Name: s.name, Members: members, Schema: c.world.schema(),
+			Options: state.Options{Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: limit},
 		}, s.number))
 		return d, err
 	})

@@ -1,0 +1,155 @@
+package admin
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/size"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// flagOption reads a boolean. The name alone means true, as for a table's options in PostgreSQL.
+func flagOption(stmt sql.Statement, opt sql.Option) (bool, error) {
+	on, ok := settings.ParseBool(cmp.Or(opt.Value, "true"))
+	if !ok {
+		return false, sql.InvalidValue(stmt, opt, "It is true or false.")
+	}
+	return on, nil
+}
+
+func replicasOption(stmt sql.Statement, opt sql.Option) (int, error) {
+	n, err := strconv.Atoi(opt.Value)
+	if err != nil || n < 1 {
+		return 0, sql.InvalidValue(stmt, opt, "It is a number of nodes, such as 3.")
+	}
+	return n, nil
+}
+
+func membersOption(stmt sql.Statement, opt sql.Option) ([]string, error) {
+	names, err := memberNames(opt.Value)
+	if err != nil {
+		return nil, sql.InvalidValue(stmt, opt, "Name the nodes like '{n1,n2,n3}'.")
+	}
+	return names, nil
+}
+
+// regionNames reads '{eu,us}'; '{}' is no region, which means all.
+func regionNames(stmt sql.Statement, opt sql.Option) ([]string, error) {
+	if strings.Trim(opt.Value, " {}") == "" {
+		return nil, nil
+	}
+	names, err := memberNames(opt.Value)
+	if err != nil {
+		return nil, sql.InvalidValue(stmt, opt, "Name the regions like '{eu,us}'.")
+	}
+	return names, nil
+}
+
+// noLimit is how a limit of a stream is written that does not exist, as in PostgreSQL and Kafka.
+const noLimit = "-1"
+
+// ageOption reads how long entries are kept: a duration as for a setting, in ms without a unit, or an
+// interval.
+func ageOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
+	if opt.Value == noLimit {
+		return state.NoLimit, nil
+	}
+	age, ok := settings.ParseDuration(opt.Value)
+	if !ok {
+		age, ok = parseInterval(opt.Value)
+	}
+	if !ok || age < time.Millisecond {
+		return 0, sql.InvalidValue(stmt, opt, "Give a time such as '7d', '12h' or '2 weeks', or -1 for no limit. Without a unit it is in milliseconds.")
+	}
+	if _, err := strconv.ParseFloat(opt.Value, 64); err == nil && age < unitBelow { // days or seconds were meant, and nearly all entries would go
+		return 0, sql.InvalidValue(stmt, opt, fmt.Sprintf("Without a unit it is in milliseconds. Write '%sms' if you mean that, or a time such as '7d'.", opt.Value))
+	}
+	return age, nil
+}
+
+// unitBelow is the age below which a number must have a unit.
+const unitBelow = time.Minute
+
+// parseInterval reads an interval, whose years have 365.25 days and whose other months 30, as in extract(epoch).
+func parseInterval(text string) (time.Duration, bool) {
+	iv, err := datum.NewCodec(datum.DefaultStyle(), nil).ParseInterval(text, datum.IntervalFields{})
+	days := 365.25*float64(iv.Months/12) + 30*float64(iv.Months%12) + float64(iv.Days)
+	ms := days*24*3600*1000 + float64(iv.Micros)/1000
+	return time.Duration(ms * float64(time.Millisecond)), err == nil && math.Abs(ms) < 1<<41
+}
+
+// bytesOption reads how much of a stream is kept: a size as for a setting, or with a unit such as GiB.
+func bytesOption(stmt sql.Statement, opt sql.Option) (int64, error) {
+	if opt.Value == noLimit {
+		return state.NoLimit, nil
+	}
+	n, ok := size.Parse(opt.Value)
+	if !ok {
+		return 0, sql.InvalidValue(stmt, opt, "Give a size such as '10GB' or '512MB', or -1 for no limit. Without a unit it is in bytes.")
+	}
+	return int64(n), nil
+}
+
+// LeaseOption reads a lease: PostgreSQL's durations and Go's, milliseconds
+// without a unit.
+func LeaseOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
+	lease, ok := settings.ParseDuration(opt.Value)
+	if !ok || lease < state.LeaseMin || lease > state.LeaseMax {
+		return 0, &pgerror.Error{
+			Code:     pgerrcode.InvalidParameterValue,
+			Message:  fmt.Sprintf("invalid value for option \"%s\": \"%s\"", opt.Name, opt.Value),
+			Hint:     fmt.Sprintf("A lease is from %v to %v, such as '10s'.", state.LeaseMin, state.LeaseMax),
+			Position: stmt.Position(opt.Location),
+		}
+	}
+	return lease, nil
+}
+
+func maxLeaseOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
+	if opt.Value == noLimit {
+		return state.NoLimit, nil
+	}
+	return LeaseOption(stmt, opt)
+}
+
+// CheckLease returns an error if a statement asks for a lease beyond a stream's max_lease, if that is above 0.
+func CheckLease(lease, maxLease time.Duration) error {
+	if maxLease <= 0 || lease <= maxLease {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.InvalidParameterValue, "lease of %v exceeds the stream's max_lease of %v", lease, maxLease).
+		WithHint("Use a shorter lease, or have the stream's owner raise max_lease.")
+}
+
+// memberNames reads '{n1,n2}', and n1,n2 too.
+func memberNames(text string) ([]string, error) {
+	if !strings.HasPrefix(text, "{") {
+		text = "{" + text + "}"
+	}
+	v, err := datum.NewCodec(datum.DefaultStyle(), nil).ParseText(datum.TextArrayOID, text)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, e := range v.Array().Elems {
+		if e.IsNull() || e.Str() == "" {
+			return nil, errors.New("a member without a name")
+		}
+		names = append(names, e.Str())
+	}
+	if names == nil {
+		return nil, errors.New("no members")
+	}
+	return names, nil
+}

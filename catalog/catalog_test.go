@@ -68,12 +68,12 @@ func TestStreams(t *testing.T) {
 			t.Fatalf("%+v, %v, %v", d, created, err)
 		}
 
-		if dropped, err := f.Catalogs[1].DropStream(f.Ctx, "s0", false); err != nil || !dropped {
+		if dropped, err := f.Catalogs[1].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s0"}}); err != nil || !dropped {
 			t.Fatal(dropped, err)
 		}
-		_, err = f.Catalogs[0].DropStream(f.Ctx, "s0", false)
+		_, err = f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s0"}})
 		catalogtest.WantKind(t, err, engine.KindNoStream)
-		if dropped, err := f.Catalogs[2].DropStream(f.Ctx, "s0", true); err != nil || dropped {
+		if dropped, err := f.Catalogs[2].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s0"}, IfExists: true}); err != nil || dropped {
 			t.Fatal(dropped, err)
 		}
 		f.Agree()

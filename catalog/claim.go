@@ -9,7 +9,10 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// Claim claims the stream that has a name at the moment when the claim becomes ready. try
+// Try claims the stream d, and passes elected on to the engine.
+type Try func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error)
+
+// Claim claims the stream or consumer that has a name at the moment when the claim becomes ready. try
 // claims a given stream; it is called again if the name has moved to another stream
 // meanwhile.
 //
@@ -17,15 +20,7 @@ import (
 // the name finds the claim there, and waits until this node knows of the change (awaitWriterInformed). An
 // earlier change is seen by the second look-up. So the session never appends under a name that belongs to another
 // stream. try passes elected on to the engine, so that the second look-up costs no time.
-func (c *Catalog) Claim(ctx context.Context, name string, mode engine.Mode, try Try) (*engine.Claim, state.Desc, error) {
-	return c.ClaimRef(ctx, state.Ref{Name: name}, mode, try)
-}
-
-// Try claims the stream d, and passes elected on to the engine.
-type Try func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error)
-
-// ClaimRef is Claim for a stream or a consumer.
-func (c *Catalog) ClaimRef(ctx context.Context, name state.Ref, mode engine.Mode, try Try) (*engine.Claim, state.Desc, error) {
+func (c *Catalog) Claim(ctx context.Context, name state.Ref, mode engine.Mode, try Try) (*engine.Claim, state.Desc, error) {
 	find := c.Find
 	if mode == engine.Force { // fencing the writer of the wrong stream could not be undone
 		find = c.FindFresh

@@ -17,7 +17,7 @@ func (c *Catalog) FreshConsumer(ctx context.Context, name string) (state.Desc, b
 	return c.FindFresh(ctx, state.Ref{Name: name, Consumer: true})
 }
 
-// DropConsumer deletes a consumer, also one that is claimed. Its errors are those of DropStream.
+// DropConsumer deletes a consumer, also one that is claimed. Its errors are those of Drop.
 func (c *Catalog) DropConsumer(ctx context.Context, name string, guard Guard) error {
 	_, err := c.Drop(ctx, DropRequest{Ref: state.Ref{Name: name, Consumer: true}, Guard: guard})
 	return err

@@ -7,13 +7,6 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// MoveStream starts to change the members of a stream, and returns once the change is decided. The
-// replicas are then copied in the background (package control/mover). If the stream has these members already,
-// nothing changes, and Config.Old of the result is nil.
-func (c *Catalog) MoveStream(ctx context.Context, name string, to state.Placement) (state.Desc, error) {
-	return c.AlterStream(ctx, AlterRequest{Name: name, Place: &to})
-}
-
 // alterPlace carries out an AlterRequest with a Place. ch has the other changes of the stream.
 func (c *Catalog) alterPlace(ctx context.Context, name state.Ref, ch *state.StreamAltered, to state.Placement, guard Guard) (state.Desc, error) {
 	if err := c.requires(ctx, state.VersionPlacement, "A change of the members"); err != nil {
@@ -38,12 +31,7 @@ func (c *Catalog) alterPlace(ctx context.Context, name state.Ref, ch *state.Stre
 }
 
 // CancelMove takes back a change of a stream's members that has not ended, or that waits for another try.
-func (c *Catalog) CancelMove(ctx context.Context, name string, guard Guard) (state.Desc, error) {
-	return c.CancelMoveOf(ctx, state.Ref{Name: name}, guard)
-}
-
-// CancelMoveOf is CancelMove for a stream or a consumer.
-func (c *Catalog) CancelMoveOf(ctx context.Context, name state.Ref, guard Guard) (state.Desc, error) {
+func (c *Catalog) CancelMove(ctx context.Context, name state.Ref, guard Guard) (state.Desc, error) {
 	return c.changeMembers(ctx, name, func(d state.Desc) (state.Change, error) {
 		if err := guard.check(d); err != nil {
 			return nil, err

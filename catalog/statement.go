@@ -77,17 +77,6 @@ func (c *Catalog) checkCreate(ctx context.Context, req state.CreateRequest) erro
 // stream, the change takes as long as if that was true.
 type Guard func(state.Desc) error
 
-// DropStream deletes a stream. Its id is never used again. It returns once nothing can be
-// appended to the stream any more; if that takes too long, it returns an *UnheardError.
-func (c *Catalog) DropStream(ctx context.Context, name string, ifExists bool) (dropped bool, err error) {
-	return c.DropGuarded(ctx, name, ifExists, nil)
-}
-
-// DropGuarded is DropStream with a Guard.
-func (c *Catalog) DropGuarded(ctx context.Context, name string, ifExists bool, guard Guard) (dropped bool, err error) {
-	return c.Drop(ctx, DropRequest{Ref: state.Ref{Name: name}, IfExists: ifExists, Guard: guard})
-}
-
 // DropRequest asks to drop a stream or a consumer.
 type DropRequest struct {
 	state.Ref
@@ -96,7 +85,8 @@ type DropRequest struct {
 	Guard    Guard // nil: any stream may be dropped
 }
 
-// Drop is DropStream with all options.
+// Drop deletes a stream or a consumer. Its id is never used again. It returns once nothing can be appended to it any
+// more; if that takes too long, it returns an *UnheardError.
 func (c *Catalog) Drop(ctx context.Context, req DropRequest) (dropped bool, err error) {
 	_, err = c.change(ctx, "drop", req.Ref, req.Guard, func(d state.Desc) state.Change {
 		return &state.StreamDropped{ID: d.ID, Named: req.Name, Cascade: req.Cascade}
@@ -108,7 +98,7 @@ func (c *Catalog) Drop(ctx context.Context, req DropRequest) (dropped bool, err 
 	return err == nil || errors.As(err, &unheard), err
 }
 
-// DropExactly deletes a stream unless it is gone, or has another name by now. Its errors are those of DropStream.
+// DropExactly deletes a stream unless it is gone, or has another name by now. Its errors are those of Drop.
 func (c *Catalog) DropExactly(ctx context.Context, s rights.Stream, cascade bool) error {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
@@ -138,7 +128,8 @@ type AlterRequest struct {
 
 // AlterStream changes a stream, and returns its new description. It returns once the
 // session that has claimed the stream uses the new name; if that takes too long, it
-// returns an *UnheardError. It does not wait until replicas have moved.
+// returns an *UnheardError. It does not wait until replicas have moved: Config.Old of
+// the result is nil unless they are moving.
 func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (state.Desc, error) {
 	name := state.Ref{Name: req.Name, Consumer: req.Consumer}
 	ch := state.StreamAltered{Name: req.Rename, Named: req.Name, Options: req.Options, Hold: req.Hold}

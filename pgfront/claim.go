@@ -198,7 +198,7 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc state.Desc) (*result, error) {
 	var o claimOptions
 	mode := claimModes[stmt.Mode]
-	got, desc, err := s.server.cfg.Catalog.ClaimRef(ctx, desc.Ref(), mode, func(ctx context.Context, desc state.Desc, elected func()) (*engine.Claim, error) {
+	got, desc, err := s.server.cfg.Catalog.Claim(ctx, desc.Ref(), mode, func(ctx context.Context, desc state.Desc, elected func()) (*engine.Claim, error) {
 		var err error
 		if o, err = readClaimOptions(stmt, desc, s.access.role()); err != nil {
 			return nil, err

@@ -39,7 +39,7 @@ func (c *Cluster) Place(members []string, texts ...string) state.Desc {
 // Move changes the members of a stream, and waits until that is complete.
 func (c *Cluster) Move(name string, members ...string) state.Desc {
 	c.T.Helper()
-	d, err := c.Catalogs[0].MoveStream(c.Ctx, name, state.Placement{Members: members})
+	d, err := c.Catalogs[0].AlterStream(c.Ctx, catalog.AlterRequest{Name: name, Place: &state.Placement{Members: members}})
 	if err != nil {
 		c.T.Fatal(err)
 	}
@@ -117,7 +117,7 @@ func (c *Cluster) TrimSystem(i int) {
 		}
 		name := fmt.Sprintf("%d after %d", n, before)
 		c.Create(i, name)
-		if _, err := cat.DropStream(c.Ctx, name, false); err != nil {
+		if _, err := cat.Drop(c.Ctx, catalog.DropRequest{Ref: state.Ref{Name: name}}); err != nil {
 			c.T.Fatal(err)
 		}
 	}

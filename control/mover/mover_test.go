@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine/enginetest"
@@ -20,7 +21,7 @@ func TestNewMembersDie(t *testing.T) {
 		f.Agree()
 		old := d.Config.Members
 		f.Kill(5) // so that the copies are never complete
-		if d, err = f.Catalogs[0].MoveStream(f.Ctx, "s", state.Placement{Members: []string{"n4", "n5", "n6"}}); err != nil {
+		if d, err = f.Catalogs[0].AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n4", "n5", "n6"}}}); err != nil {
 			t.Fatal(err)
 		}
 		f.Await("a term with the new members", func() bool { return d.Config.Served(f.Nodes[0].Engine.Reports(f.Ctx, d.ID, d.Config)) })

@@ -66,7 +66,7 @@ func TestRestoreTakenBack(t *testing.T) {
 		if _, err := r.Finish(f.Ctx); err != nil {
 			t.Fatal(err)
 		}
-		d, err := f.Catalogs[0].CancelMove(f.Ctx, "s", nil)
+		d, err := f.Catalogs[0].CancelMove(f.Ctx, state.Ref{Name: "s"}, nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -74,7 +74,7 @@ func TestRestoreTakenBack(t *testing.T) {
 			t.Fatalf("the replication factor is %d with %v", factor, d.Config)
 		}
 		claim := func() error {
-			_, _, err := f.Catalogs[0].Claim(f.Ctx, "s", engine.NoWait,
+			_, _, err := f.Catalogs[0].Claim(f.Ctx, state.Ref{Name: "s"}, engine.NoWait,
 				func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
 					req := engine.ClaimRequest{Stream: d.ID, Config: d.Config, Lease: time.Minute, Elected: elected}
 					return f.Nodes[0].Engine.Claim(ctx, req)

@@ -3,6 +3,8 @@ package mover_test
 import (
 	"testing"
 
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine/enginetest"
 )
@@ -16,7 +18,7 @@ func TestReturnAfterTrim(t *testing.T) {
 		stays, dropped, moved := f.Create(0, "stays"), f.Create(0, "dropped"), f.Create(0, "moved")
 		f.Agree()
 		f.Kill(2)
-		if _, err := f.Catalogs[0].DropStream(f.Ctx, "dropped", false); err != nil {
+		if _, err := f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "dropped"}}); err != nil {
 			t.Fatal(err)
 		}
 		f.Move("moved", "n1", "n2")

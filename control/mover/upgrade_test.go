@@ -4,6 +4,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/control/mover"
@@ -30,7 +31,7 @@ func TestChangeDuringUpgrade(t *testing.T) {
 		f.Close(1)
 		f.Nodes[1].Stop()
 		f.Append(3, d, "a", "b")
-		if d, err = f.Catalogs[0].MoveStream(f.Ctx, "s", state.Placement{Members: []string{"n2", "n3", "n4"}}); err != nil {
+		if d, err = f.Catalogs[0].AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n2", "n3", "n4"}}}); err != nil {
 			t.Fatal(err)
 		}
 		reports := make(map[replication.NodeID]replication.Report)

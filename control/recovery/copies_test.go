@@ -159,7 +159,7 @@ func TestRecoverOldCatalog(t *testing.T) {
 		all := f.Agree()
 		f.AwaitCopied(replication.SystemStream, all.System(), all.Version())
 		f.Kill(0)
-		if _, err := f.Catalogs[1].MoveStream(f.Ctx, "s", state.Placement{Members: []string{"n2", "n3", "n4"}}); err != nil {
+		if _, err := f.Catalogs[1].AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n2", "n3", "n4"}}}); err != nil {
 			t.Fatal(err)
 		}
 		moved := f.AwaitComplete(3, "s", 3)
@@ -175,7 +175,7 @@ func TestRecoverOldCatalog(t *testing.T) {
 		}
 		f.RecoverOn(0, 1, 2)
 		f.Open(0)
-		_, _, err = f.Catalogs[0].Claim(f.Ctx, "s", engine.Wait, nil)
+		_, _, err = f.Catalogs[0].Claim(f.Ctx, state.Ref{Name: "s"}, engine.Wait, nil)
 		catalogtest.WantKind(t, err, engine.KindNoQuorum)
 		if _, err := f.Catalogs[0].ChangeNode(f.Ctx, "n4", state.NodeDropped, false); engine.KindOf(err) != engine.KindNodeInUse {
 			t.Fatalf("the node for which the recovery waits is dropped without force: %v", err)

@@ -20,7 +20,7 @@ func TestLeaseWaitAfterRecovery(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := controltest.FoundedBy(t, 5, 5, 1)
 		claim := func(ctx context.Context, node int, name string, mode engine.Mode) error {
-			_, _, err := f.Catalogs[node].Claim(ctx, name, mode, func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
+			_, _, err := f.Catalogs[node].Claim(ctx, state.Ref{Name: name}, mode, func(ctx context.Context, d state.Desc, elected func()) (*engine.Claim, error) {
 				return f.Nodes[node].Engine.Claim(ctx, engine.ClaimRequest{Stream: d.ID, Config: d.Config, Mode: mode, Lease: time.Second, Elected: elected})
 			})
 			return err

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/catalogtest"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
@@ -179,7 +180,7 @@ func TestRecoverWaitsBeforeCreateAndDrop(t *testing.T) {
 		var statements sync.WaitGroup
 		statements.Go(func() { _, _, errs[0] = c.CreateStream(f.Ctx, req) })
 		statements.Go(func() { _, errs[1] = c.BeginRestore(f.Ctx, req, nil) })
-		statements.Go(func() { _, errs[2] = c.DropStream(f.Ctx, "s", false) })
+		statements.Go(func() { _, errs[2] = c.Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}}) })
 		statements.Wait()
 		for _, err := range errs {
 			catalogtest.WantKind(t, err, engine.KindNoQuorum)

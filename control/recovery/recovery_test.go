@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
@@ -36,11 +37,11 @@ func TestRecoverStream(t *testing.T) {
 		}
 		f.Append(3, d, "new")
 		for {
-			_, err = f.Catalogs[3].MoveStream(f.Ctx, "s", state.Placement{Members: []string{"n1", "n2", "n3"}})
+			_, err = f.Catalogs[3].AlterStream(f.Ctx, catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: []string{"n1", "n2", "n3"}}})
 			if engine.KindOf(err) != engine.KindMoving {
 				break
 			}
-			_, _ = f.Catalogs[3].CancelMove(f.Ctx, "s", nil) // the planner was faster
+			_, _ = f.Catalogs[3].CancelMove(f.Ctx, state.Ref{Name: "s"}, nil) // the planner was faster
 			<-time.After(time.Millisecond)
 		}
 		if err != nil {

@@ -152,7 +152,7 @@ func AlterConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) (err
 	name := state.Ref{Name: stmt.Consumer, Consumer: true}
 	switch action := stmt.Action.(type) {
 	case sql.CancelMove:
-		_, err = s.Cluster().Catalog.CancelMoveOf(ctx, name, s.MustOwn)
+		_, err = s.Cluster().Catalog.CancelMove(ctx, name, s.MustOwn)
 	case sql.RecoverStream:
 		err = recoverStream(ctx, s, name, action.Nodes)
 	case sql.SetOwner:

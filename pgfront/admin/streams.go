@@ -145,7 +145,7 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 	}
 	switch action := stmt.Action.(type) {
 	case sql.CancelMove:
-		_, err = s.Cluster().Catalog.CancelMove(ctx, name, s.MustOwn)
+		_, err = s.Cluster().Catalog.CancelMove(ctx, state.Ref{Name: name}, s.MustOwn)
 	case sql.RecoverStream:
 		err = recoverStream(ctx, s, state.Ref{Name: name}, action.Nodes)
 	case sql.SetOwner:

@@ -40,7 +40,6 @@ type Owner interface {
 	SettingsChanged()
 	// ReportSetting tells the client the new value of a parameter.
 	ReportSetting(name, value string)
-	Notice(severity string, e *pgerror.Error)
 	// CheckRole and CheckAuthorization return an error if the session must not become a role.
 	CheckRole(name string) error
 	CheckAuthorization(name string) error

@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -50,7 +51,7 @@ func (l *load) run(d time.Duration) {
 
 // change changes the members, as n2 asks for it.
 func (l *load) change(by *session, members ...string) {
-	if _, err := by.catalog.MoveStream(l.t.Context(), "s", state.Placement{Members: members}); err != nil {
+	if _, err := by.catalog.AlterStream(l.t.Context(), catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: members}}); err != nil {
 		l.t.Fatal(err)
 	}
 }

@@ -269,7 +269,7 @@ func (o *operator) moveAway(name string) {
 				members = append(members, h.self.Name)
 			}
 		}
-		_, err := o.session.catalog.MoveStream(ctx, name, state.Placement{Members: members})
+		_, err := o.session.catalog.AlterStream(ctx, catalog.AlterRequest{Name: name, Place: &state.Placement{Members: members}})
 		return err
 	})
 }

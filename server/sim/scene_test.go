@@ -7,6 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -179,7 +180,7 @@ func (s *scene) release(writer *session) {
 // move begins to change the members of "s".
 func (s *scene) move(members ...int) {
 	s.Helper()
-	_, err := s.on(1).catalog.MoveStream(s.Context(), "s", state.Placement{Members: s.names(members...)})
+	_, err := s.on(1).catalog.AlterStream(s.Context(), catalog.AlterRequest{Name: "s", Place: &state.Placement{Members: s.names(members...)}})
 	s.must(err)
 }
 

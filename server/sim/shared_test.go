@@ -261,7 +261,7 @@ func TestSequencerVersions(t *testing.T) {
 		renamed := s.next(3)
 		renamed.Name = "t"
 		check("[3] from 10", renamed)
-		if _, err := s.nodes[1].catalog.DropStream(s.Context(), "t", false); err != nil {
+		if _, err := s.nodes[1].catalog.Drop(s.Context(), catalog.DropRequest{Ref: state.Ref{Name: "t"}}); err != nil {
 			s.Fatal(err)
 		}
 		check("no such stream", renamed)

@@ -300,8 +300,8 @@ func (c *client) move() {
 	to, back := state.Placement{Members: c.members()}, c.random.IntN(4) == 0
 	c.do(&statement{verb: move, name: c.name}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		if back {
-			return c.session.catalog.CancelMove(ctx, s.name, nil)
+			return c.session.catalog.CancelMove(ctx, state.Ref{Name: s.name}, nil)
 		}
-		return c.session.catalog.MoveStream(ctx, s.name, to)
+		return c.session.catalog.AlterStream(ctx, catalog.AlterRequest{Name: s.name, Place: &to})
 	})
 }

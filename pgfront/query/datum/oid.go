@@ -24,7 +24,6 @@ const (
 	RegprocOID                 OID = 24
 	TextOID                    OID = 25
 	OIDOID                     OID = 26
-	TidOID                     OID = 27
 	XidOID                     OID = 28
 	CidOID                     OID = 29
 	OIDVectorOID               OID = 30
@@ -55,10 +54,7 @@ const (
 	AnyOID                     OID = 2276
 	AnyArrayOID                OID = 2277
 	VoidOID                    OID = 2278
-	TriggerOID                 OID = 2279
-	InternalOID                OID = 2281
 	AnyElementOID              OID = 2283
-	RecordArrayOID             OID = 2287
 	AnyNonArrayOID             OID = 2776
 	UUIDOID                    OID = 2950
 	AnyEnumOID                 OID = 3500
@@ -79,21 +75,8 @@ const (
 	AnyCompatibleNonArrayOID   OID = 5079
 	AnyCompatibleRangeOID      OID = 5080
 
-	BoolArrayOID        OID = 1000
-	ByteaArrayOID       OID = 1001
-	CharArrayOID        OID = 1002
-	NameArrayOID        OID = 1003
-	Int2ArrayOID        OID = 1005
-	Int4ArrayOID        OID = 1007
-	TextArrayOID        OID = 1009
-	VarcharArrayOID     OID = 1015
-	Int8ArrayOID        OID = 1016
-	Float4ArrayOID      OID = 1021
-	Float8ArrayOID      OID = 1022
-	OIDArrayOID         OID = 1028
-	ACLItemArrayOID     OID = 1034
-	TimestampArrayOID   OID = 1115
-	TimestamptzArrayOID OID = 1185
-	NumericArrayOID     OID = 1231
-	CstringArrayOID     OID = 1263
+	Int4ArrayOID    OID = 1007
+	TextArrayOID    OID = 1009
+	Int8ArrayOID    OID = 1016
+	NumericArrayOID OID = 1231
 )

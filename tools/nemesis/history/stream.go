@@ -133,13 +133,6 @@ func (s *Stream) HashAt(id int64) uint64 {
 	return s.hashLocked(id)
 }
 
-// At is what was seen as entry id.
-func (s *Stream) At(id int64) Entry {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.atLocked(id)
-}
-
 func (s *Stream) atLocked(id int64) Entry {
 	if id < 1 || id > int64(len(s.entries)) {
 		return Entry{}

@@ -15,6 +15,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/internal/backoff"
 )
 
 const stream = "numbers"
@@ -71,9 +72,9 @@ func (a *appender) run(ctx context.Context, hosts string) error {
 	c := client.NewFromConfig(cfg)
 	c.Logger = slog.New(slog.DiscardHandler)
 	defer c.Close()
-	for number := 1; sleep(ctx, 100*time.Millisecond); {
+	for number := 1; backoff.Sleep(ctx, 100*time.Millisecond); {
 		claim, err := c.Campaign(ctx, stream, client.Options{Create: true})
-		for ; err == nil && sleep(ctx, 20*time.Millisecond); number++ {
+		for ; err == nil && backoff.Sleep(ctx, 20*time.Millisecond); number++ {
 			var at client.Position
 			if at, err = claim.Append(ctx, []byte(strconv.Itoa(number))); err == nil {
 				a.record(at.Entry, number)

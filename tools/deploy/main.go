@@ -22,6 +22,8 @@ import (
 	"os"
 	"os/signal"
 	"time"
+
+	"github.com/walle-log/walle/internal/backoff"
 )
 
 // repository is the root of the source, from this directory.
@@ -102,7 +104,7 @@ func await(ctx context.Context, try func() error) error {
 		if err == nil {
 			return nil
 		}
-		if !sleep(ctx, 500*time.Millisecond) {
+		if !backoff.Sleep(ctx, 500*time.Millisecond) {
 			return fmt.Errorf("%w: %w", context.Cause(ctx), err)
 		}
 	}

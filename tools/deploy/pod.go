@@ -21,6 +21,7 @@ import (
 
 	core "k8s.io/api/core/v1"
 
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/launch"
 )
 
@@ -81,7 +82,7 @@ func (p *pod) run(ctx context.Context) (err error) {
 	for err == nil && ctx.Err() == nil {
 		if err = p.runContainer(ctx, p.spec().Containers[0]); err == nil && ctx.Err() == nil {
 			p.exits.Add(1)
-			sleep(ctx, restartDelay)
+			backoff.Sleep(ctx, restartDelay)
 		}
 	}
 	return err
@@ -163,7 +164,7 @@ func (p *pod) setReady(ready bool) {
 func (p *pod) watch(ctx context.Context, spec core.Container, process *launch.Process) error {
 	startup, readiness, liveness := &prober{Probe: spec.StartupProbe}, &prober{Probe: spec.ReadinessProbe},
 		&prober{Probe: spec.LivenessProbe}
-	for sleep(ctx, 100*time.Millisecond) {
+	for backoff.Sleep(ctx, 100*time.Millisecond) {
 		select {
 		case <-process.Done():
 			return nil

@@ -11,7 +11,6 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/tools/nemesis/network"
@@ -149,14 +148,4 @@ func (w *world) execute(ctx context.Context, c container) (string, error) {
 		err = fmt.Errorf("%s: %w: %s", strings.Join(c.command, " "), err, out)
 	}
 	return strings.TrimSpace(string(out)), err
-}
-
-// sleep returns false if ctx ends first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/sqltests"
 )
 
@@ -86,7 +87,7 @@ func (c *campaign) disturb(ctx context.Context) error {
 		if err := c.subscribe(ctx, i); err != nil {
 			return err
 		}
-		sleep(ctx, rand.N(150*time.Millisecond)) // about as long as the hand-over takes
+		backoff.Sleep(ctx, rand.N(150*time.Millisecond)) // about as long as the hand-over takes
 		if err := c.fault(ctx); err != nil {
 			return err
 		}
@@ -153,7 +154,7 @@ func (c *campaign) fault(ctx context.Context) error {
 	if err := c.cluster.Act(ctx, node, "kill"); err != nil {
 		return err
 	}
-	sleep(ctx, c.pause)
+	backoff.Sleep(ctx, c.pause)
 	return c.cluster.Act(ctx, node, "start")
 }
 

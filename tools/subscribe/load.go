@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/internal/backoff"
 )
 
 // appendUntil appends entries at a rate until stop is closed, or entry most is reached. It makes up for each pause.
@@ -21,7 +23,7 @@ func appendUntil(ctx context.Context, dsn string, rate int, most int64, stop <-c
 		if err := conn.QueryRow(ctx, claim).Scan(nil, nil, nil, &tail, nil, nil); err != nil {
 			return err
 		}
-		for tail < most && sleep(ctx, 10*time.Millisecond) {
+		for tail < most && backoff.Sleep(ctx, 10*time.Millisecond) {
 			select {
 			case <-stop:
 				return nil

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/internal/backoff"
 )
 
 // patience is how long anything may take, on a slow machine too.
@@ -54,18 +56,8 @@ func await(ctx context.Context, dsn, sql string) error {
 func retry(ctx context.Context, try func() error) error {
 	for began := time.Now(); ; {
 		err := try()
-		if err == nil || time.Since(began) > patience || !sleep(ctx, 100*time.Millisecond+time.Since(began)/20) {
+		if err == nil || time.Since(began) > patience || !backoff.Sleep(ctx, 100*time.Millisecond+time.Since(began)/20) {
 			return err
 		}
-	}
-}
-
-// sleep reports whether ctx goes on.
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/jackc/pgx/v5"
 
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/sqltests/installed"
 )
@@ -204,7 +205,7 @@ func (u user) until(format string, args ...any) {
 		if ok && err == nil {
 			return
 		}
-		if !pause(ctx, 40*time.Millisecond) {
+		if !backoff.Sleep(ctx, 40*time.Millisecond) {
 			text, _ := chromedp.Run(u.tab, chromedp.Evaluate[string]("location + '\\n' + document.body.innerText"))
 			u.Fatalf("never true: %s (%v)\n%.3000s", expression, err, text)
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/internal/backoff"
 )
 
 // Demo is the nodes of walle demo, which the overview can stop and start. Its methods are safe for concurrent use.
@@ -132,13 +133,13 @@ func (w *sampleWriter) start(cluster *pgx.ConnConfig) {
 	w.done.Go(func() {
 		c := client.NewFromConfig(cluster)
 		defer c.Close()
-		for pause(ctx, sampleInterval) {
+		for backoff.Sleep(ctx, sampleInterval) {
 			claim, err := c.Campaign(ctx, sampleStream, client.Options{Name: "sample-shop", Lease: sampleLease})
 			if err == nil {
 				appendSamples(ctx, claim)
 				_ = claim.Resign(ctx) // or else its lease expires
 			}
-			pause(ctx, time.Second) // the demo may have no majority, or the stream was dropped
+			backoff.Sleep(ctx, time.Second) // the demo may have no majority, or the stream was dropped
 		}
 	})
 }
@@ -156,21 +157,11 @@ func (w *sampleWriter) stop() {
 // appendSamples returns when an append fails.
 func appendSamples(ctx context.Context, claim *client.Claim) {
 	customers, items := []string{"anna", "ben", "carla", "dev", "emil"}, []string{"apples", "bread", "coffee", "tea"}
-	for pause(ctx, rand.N(2*sampleInterval)) {
+	for backoff.Sleep(ctx, rand.N(2*sampleInterval)) {
 		amount := fmt.Sprintf("%d.%02d", 1+rand.N(40), rand.N(100))
 		customer, item := customers[rand.N(len(customers))], items[rand.N(len(items))]
 		if _, err := claim.AppendRow(ctx, customer, item, amount); err != nil {
 			return
 		}
-	}
-}
-
-// pause reports whether ctx has lasted for d.
-func pause(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

@@ -29,6 +29,7 @@ type census struct {
 	lacking  map[replication.NodeID]*group // by the member whose replica is behind, or unknown
 	damaged  map[replication.NodeID]*group
 	unplaced group // too few members are left
+	growing  group // it has lost no member, but should have more
 }
 
 // group is a set of streams, as far as a viewer may know of it.
@@ -155,7 +156,12 @@ func (s *survey) explain(c *census, d *state.Desc, viewer Viewer) {
 			groupOf(c.lacking, id).add(d, entries, viewer)
 		}
 	}
-	if members < s.snapshot.Factor(*d) {
+	recovered := d.Recovery.Survivors != nil && members < d.Recovery.TargetReplicas
+	switch {
+	case members >= s.snapshot.Factor(*d):
+	case members < len(d.Config.Nodes()) || recovered:
 		c.unplaced.add(d, 0, viewer)
+	default:
+		c.growing.add(d, 0, viewer)
 	}
 }

@@ -176,6 +176,13 @@ func (d *diagnosis) placement() {
 				"the progress.",
 		}.about(g))
 	}
+	if g := &d.copies.growing; g.all > 0 {
+		d.add(Finding{Status: Degraded, Problem: MissingCopies,
+			Reason: "More copies of " + g.String() + " are wanted than have been placed so far.",
+			NextStep: "They are added automatically, on nodes that are up and not drained. SELECT * FROM walle.changes " +
+				"shows the progress.",
+		}.about(g))
+	}
 	var moving group
 	for _, desc := range slices.Concat(d.snapshot.Moving(), d.snapshot.Backfilling()) {
 		moving.add(&desc, 0, d.viewer)

@@ -2,6 +2,7 @@ package health
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"strings"
 	"testing"
@@ -106,5 +107,32 @@ func TestReportEncoding(t *testing.T) {
 	starting, _ := Starting(t.Context(), nil)
 	if err := json.Unmarshal(starting, &got); err != nil || !got.Opening {
 		t.Errorf("a node that starts says %+v, %v", got, err)
+	}
+}
+
+// A missing copy must be blamed on a lost node only if there is one.
+func TestReasonOfTooFewMembers(t *testing.T) {
+	for _, test := range []struct {
+		change state.Change
+		says   string
+	}{
+		{&state.SystemSized{Replicas: 7}, "More copies of the catalog are wanted"},
+		{&state.NodeChanged{ID: 2, State: state.NodeDropped}, "its node was dropped or lost"},
+	} {
+		var nodes []state.Node
+		for id := range replication.NodeID(7) {
+			nodes = append(nodes, state.Node{ID: id + 1, Name: fmt.Sprint("n", id+1)})
+		}
+		f := state.NewFold(nodes)
+		entry := replication.Entry{ID: 1, Data: state.EncodeChange(state.VersionNewest, 1, test.change)}
+		if _, _, out, err := f.Apply(&entry); err != nil || out.Err != nil {
+			t.Fatal(err, out.Err)
+		}
+		d := diagnosis{survey: newSurvey(f.Snapshot())}
+		d.copies = d.census(Viewer{})
+		d.placement()
+		if len(d.findings) != 1 || !strings.Contains(d.findings[0].Reason, test.says) {
+			t.Errorf("after %T: %+v", test.change, d.findings)
+		}
 	}
 }

@@ -17,11 +17,10 @@ import (
 // settingsOwner is a session as package settings sees it.
 type settingsOwner struct{ *session }
 
-func (s settingsOwner) Notice(severity string, e *pgerror.Error) { s.out.notice(severity, e) }
-func (s settingsOwner) Actor() (*rights.Actor, error)            { return s.access.actor() }
-func (s settingsOwner) IsStandby() bool                          { return s.server.isDrained() }
-func (s settingsOwner) HasAppended() bool                        { return !s.tx.group.empty() }
-func (s settingsOwner) Keep(bytes int64) error                   { return s.settingsKept.Keep(s.account, bytes) }
+func (s settingsOwner) Actor() (*rights.Actor, error) { return s.access.actor() }
+func (s settingsOwner) IsStandby() bool               { return s.server.isDrained() }
+func (s settingsOwner) HasAppended() bool             { return !s.tx.group.empty() }
+func (s settingsOwner) Keep(bytes int64) error        { return s.settingsKept.Keep(s.account, bytes) }
 
 func (s settingsOwner) ReportSetting(name, value string) {
 	s.out.Send(&pgproto3.ParameterStatus{Name: name, Value: s.encoding.readable(value)})

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/catalog/rights"
-	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
 // reports is an Owner that keeps what the client is told.
@@ -14,7 +13,6 @@ type reports struct{ told []string }
 
 func (r *reports) SettingsChanged()                {}
 func (r *reports) IsStandby() bool                 { return false }
-func (r *reports) Notice(string, *pgerror.Error)   {}
 func (r *reports) CheckRole(string) error          { return nil }
 func (r *reports) CheckAuthorization(string) error { return nil }
 func (r *reports) Actor() (*rights.Actor, error)   { return nil, errors.New("no role") }

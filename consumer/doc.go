@@ -19,4 +19,6 @@
 //
 // How a position follows from the log and the catalog is in catalog/position.go, because retention needs that too.
 // docs/internals/consumers.md gives the reasons.
+//
+// docs/concepts.md explains the terms.
 package consumer

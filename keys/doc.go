@@ -23,4 +23,6 @@
 //	scanner.go  a look-up
 //	version.go  where a version of a key is
 //	member.go   a look-up on another node
+//
+// docs/concepts.md explains the terms.
 package keys

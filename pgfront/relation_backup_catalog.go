@@ -15,7 +15,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
-// backupCatalogDesc is walle.backup_catalog: one row with a catalog.Dump as JSON. It serves the command walle backup,
+// backupCatalogDesc is walle.backup_catalog: one row with a state.Dump as JSON. It serves the command walle backup,
 // and like walle.restore it is not listed among the relations of the schema.
 var backupCatalogDesc = &relation.Desc{
 	Schema: schemaWalle, Name: "backup_catalog", Kind: relation.KindView,

@@ -38,4 +38,6 @@
 //	expiry.go     deadlines, and AwaitDecided
 //	flight.go     answers in order
 //	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
+//
+// docs/concepts.md explains the terms.
 package sequencer

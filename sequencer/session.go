@@ -21,7 +21,7 @@ type Request struct {
 	Timeout    time.Duration // for the outcome, including any takeover; 0 is 10 s
 	DryRun     bool          // decide and answer, but append nothing
 	// Unchanged, if set, makes the append conditional: the stream must still end at that entry, counting the appends in
-	// flight. Otherwise the error is of KindChanged, unless a row's version is refused. It needs catalog.Version7.
+	// flight. Otherwise the error is of KindChanged, unless a row's version is refused. It needs state.Version7.
 	Unchanged *replication.EntryID
 
 	deadline time.Time // when Timeout is over, by this node's clock

@@ -16,8 +16,8 @@ import (
 //	opening   | stream | process | number |
 //	name      | 1 | name | catalog version |                 holds for the requests after it
 //	request   | 2 | timeout | dry run | rows | row … | on conflict |
-//	condition | 8 | unchanged | timeout | … |                a request, since catalog.Version7
-//	deadline  | 10 | time since the origin |                 of the requests after it, since catalog.Version7
+//	condition | 8 | unchanged | timeout | … |                a request, since state.Version7
+//	deadline  | 10 | time since the origin |                 of the requests after it, since state.Version7
 //
 //	ready     | 3 | recovered |
 //	applied   | 4 | seen | first | term | time | unchecked | versions | version … |

@@ -8,4 +8,6 @@
 //   - what a node tells its operator: http.go, ready.go, prestop.go, metrics.go and notify.go.
 //
 // Start with server.open in server.go, which lists the steps of a start.
+//
+// docs/concepts.md explains the terms.
 package server

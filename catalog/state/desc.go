@@ -24,7 +24,7 @@ type Desc struct {
 	Pinned      bool     // a statement has named the members: they do not move for balance
 	Regions     []string // where the replicas may be; none: everywhere
 	PendingMove PendingMove
-	Restoring   bool // it takes no appends yet: see restored.go
+	Restoring   bool // it takes no appends yet: see restore.go
 	Recovery    Recovery
 	Backfill    Backfill
 	Recovering  Recovering

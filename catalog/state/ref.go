@@ -68,7 +68,7 @@ func (s *Snapshot) DescribeAny(id replication.StreamID) Desc {
 
 const unknownName = "(stream %d)"
 
-// FindAny is the inverse of Kept.
+// FindAny is the inverse of DescribeAny.
 func (s *Snapshot) FindAny(name string) (id replication.StreamID, ok bool) {
 	if d, ok := s.Stream(name); ok {
 		return d.ID, true

@@ -177,7 +177,7 @@ func renameColumn(ctx context.Context, s Session, name string, action sql.Rename
 	return warnUnheard(s, explainColumns(name, err))
 }
 
-// explainColumns turns a *catalog.ColumnError into PostgreSQL's error. stream is "" if it does not exist yet.
+// explainColumns turns a *state.ColumnError into PostgreSQL's error. stream is "" if it does not exist yet.
 func explainColumns(stream string, err error) error {
 	refused, ok := errors.AsType[*state.ColumnError](err)
 	if !ok {

@@ -8,7 +8,7 @@
 //	                            | tag |               null, if the default is something else
 //	                            | tag | 1 | value |   any other value
 //
-// The tag is catalog.Column.Tag in four bytes. A field with another tag belongs to a column that the catalog has lost
+// The tag is state.Column.Tag in four bytes. A field with another tag belongs to a column that the catalog has lost
 // in a recovery, and counts as the default. Fields beyond the known columns are ignored.
 //
 // A stream without declared columns has one, data, whose value is the entry's data as it is.

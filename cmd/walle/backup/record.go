@@ -16,7 +16,7 @@ import (
 // formatVersion is the format that this program writes. Format 1 had a single record, which each run replaced.
 const formatVersion = 2
 
-// record is the cluster as one run saw it. Its catalog is that of one moment. See catalog.Dump on adding a field.
+// record is the cluster as one run saw it. Its catalog is that of one moment. See state.Dump on adding a field.
 type record struct {
 	Program string // version of the program that wrote it
 	state.ClusterDump

@@ -1,7 +1,9 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
+	"math"
 	"strconv"
 	"time"
 
@@ -78,25 +80,34 @@ func countedTag(tag string, n int64) string { return tag + " " + strconv.FormatI
 func (s *session) sendRows(ctx context.Context, p *portal, most int64) (n int64, ended bool, err error) {
 	fields := p.prepared.plan.columns()
 	ids := s.claims.returnedIDs(fields)
-	for most == 0 || n < most {
-		if !p.result.rows.Next(ctx) {
-			return n, true, p.result.rows.Err()
+	most = cmp.Or(most, math.MaxInt64)
+	for n < most {
+		rows := relation.BatchOf(ctx, p.result.rows, int(min(most-n, math.MaxInt)))
+		if len(rows) == 0 {
+			if !p.result.rows.Next(ctx) {
+				return n, true, p.result.rows.Err()
+			}
+			rows = [][]query.Value{p.result.rows.Row()}
 		}
-		row := p.result.rows.Row()
-		if err := s.reserved.holdRow(ctx, row); err != nil {
-			return n, false, err
+		for i, row := range rows {
+			if err := s.reserved.holdRow(ctx, row); err != nil {
+				return n, false, err
+			}
+			if err := s.out.sendRow(ctx, fields, p.formats, row); err != nil {
+				return n, false, err
+			}
+			for _, id := range ids {
+				id.sent(row)
+			}
+			n++
+			if i+1 < len(rows) && s.out.Len() < spillAt {
+				continue
+			}
+			if err := s.out.spill(&s.tx.group); err != nil {
+				return n, false, err
+			}
+			s.reserved.release()
 		}
-		if err := s.out.sendRow(ctx, fields, p.formats, row); err != nil {
-			return n, false, err
-		}
-		for _, id := range ids {
-			id.sent(row)
-		}
-		n++
-		if err := s.out.spill(&s.tx.group); err != nil {
-			return n, false, err
-		}
-		s.reserved.release()
 	}
 	return n, false, nil
 }

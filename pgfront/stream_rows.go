@@ -33,6 +33,7 @@ type streamRows struct {
 	at    int
 	row   []query.Value
 	own   []query.Value
+	batch streamBatch
 	err   error
 }
 
@@ -40,6 +41,8 @@ type streamRows struct {
 func (r *streamRelation) newRows(scan engine.Scanner, spec relation.ScanSpec) *streamRows {
 	rows := &streamRows{scan: scan, stream: r.desc.Name, permit: r.permit(), own: make([]query.Value, len(r.rel.Columns))}
 	rows.meters, rows.readers = r.session.server.cfg.Metrics, r.session.claims.beginScan(&r.desc, spec)
+	rows.batch.off = rows.readers != nil || spec.Follow
+	rows.batch.header = spec.Columns == nil || slices.Contains(spec.Columns[:dataColumn], true)
 	if r.desc.Schema == nil {
 		rows.bytes, rows.prefilters = needsData(spec), spec.Prefilters
 		return rows
@@ -164,18 +167,22 @@ func (r *streamRows) turn(ctx context.Context) bool {
 
 // show completes the row of e. It returns false if e is not a row of the stream's columns.
 func (r *streamRows) show(e *replication.Entry) bool {
-	own := r.own[:dataColumn+1]
-	own[entryColumn] = datum.Int(int64(e.ID))
-	own[termColumn] = datum.Int(int64(e.Term))
-	own[appendedColumn] = datum.Micros(micros(e))
+	setHeader(r.own, e)
 	if r.bytes {
-		own[dataColumn] = datum.Bytes(e.Data)
+		r.own[dataColumn] = datum.Bytes(e.Data)
 	} else if r.others != nil {
 		if err := r.others.Decode(e.Data, r.own[dataColumn:]); err != nil {
 			return r.fail(e, err)
 		}
 	}
 	return true
+}
+
+// setHeader sets the columns that every stream has.
+func setHeader(row []query.Value, e *replication.Entry) {
+	row[entryColumn] = datum.Int(int64(e.ID))
+	row[termColumn] = datum.Int(int64(e.Term))
+	row[appendedColumn] = datum.Micros(micros(e))
 }
 
 func (r *streamRows) fail(e *replication.Entry, cause error) bool {
@@ -195,6 +202,6 @@ func (r *streamRows) Row() []query.Value { return r.row }
 func (r *streamRows) Err() error         { return r.err }
 
 func (r *streamRows) Close() error {
-	r.ahead = nil
+	r.ahead, r.batch = nil, streamBatch{}
 	return r.scan.Close()
 }

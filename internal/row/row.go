@@ -80,6 +80,22 @@ func CutAt(row []byte, n int) (field, rest []byte, err error) {
 	return nil, nil, nil
 }
 
+// CutEach is CutAt for many rows. It stores the results in fields and rests; rests may be rows itself.
+func CutEach(rows [][]byte, n int, fields, rests [][]byte) (err error) {
+	for i, row := range rows {
+		start, end, left := 0, 0, n
+		for ; left >= 0 && end < len(row) && int8(row[end]) > 0; left-- { // not null, and its length is one byte
+			start, end = end+1, end+int(row[end])
+		}
+		if left < 0 && end <= len(row) {
+			fields[i], rests[i] = row[start:end:end], row[end:]
+		} else if fields[i], rests[i], err = CutAt(row, n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Field returns field n of a row, counted from 0; nil if it is null.
 func Field(row []byte, n int) (field []byte, err error) {
 	field, _, err = CutAt(row, n)

@@ -3,6 +3,7 @@ package row
 import (
 	"bytes"
 	"math/rand/v2"
+	"reflect"
 	"testing"
 
 	"github.com/walle-log/walle/tools/fuzztest"
@@ -62,6 +63,11 @@ func FuzzCut(plain *testing.F) {
 			field, after, err := Cut(rest)
 			if same, sameErr := Field(row, len(fields)); !bytes.Equal(same, field) || sameErr != err {
 				t.Fatalf("field %d of %q is %q, %v", len(fields), row, same, sameErr)
+			}
+			each, rests := make([][]byte, 1), make([][]byte, 1)
+			eachErr := CutEach([][]byte{row}, len(fields), each, rests)
+			if !reflect.DeepEqual(each[0], field) || !bytes.Equal(rests[0], after) || eachErr != err {
+				t.Fatalf("CutEach: field %d of %q is %q before %q, %v", len(fields), row, each, rests, eachErr)
 			}
 			if err != nil {
 				return

@@ -89,6 +89,19 @@ func (s *aggState) add(f *frame, b *memory.Budget) error {
 	return s.agg.Add(&s.info, s.args)
 }
 
+// addColumn is add for many rows, if s.column is set.
+func (s *aggState) addColumn(f *frame, b *memory.Budget, rows [][]Value) error {
+	s.info.Statement, s.info.Budget = &f.run.Statement, b
+	for _, row := range rows {
+		if arg := row[s.column.index:][:1:1]; !arg[0].IsNull() {
+			if err := s.agg.Add(&s.info, arg); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // fresh says whether the arguments have not been seen before. Without room to remember them, that is
 // found out later.
 func (s *aggState) fresh(f *frame, b *memory.Budget) (bool, error) {

@@ -4,11 +4,13 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"math"
 	"slices"
 
 	"github.com/walle-log/walle/pgfront/query/builtins"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
+	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
 )
 
@@ -139,19 +141,45 @@ func newGroupWork(n *aggNode, f *frame, sets [][]int) *groupWork {
 
 // collect reads the input into groups, in the order in which they appear.
 func (w *groupWork) collect(in Rows) error {
-	read := w.addAll
+	add := w.addAll
 	switch {
 	case w.node.countsRows():
-		read = w.count
+		add = w.count
 	case len(w.node.keys) == 0 && len(w.sets) == 1:
-		read = w.addToOne
+		add = w.addToOne
 	}
-	return cmp.Or(read(in), in.Err(), in.Close())
+	return cmp.Or(w.feed(in, add), in.Err(), in.Close())
 }
 
-func (w *groupWork) addAll(in Rows) error {
-	for in.Next(w.f.run.Ctx) {
-		w.f.row = in.Row()
+// feed passes all rows of in to add, in batches where it can.
+func (w *groupWork) feed(in Rows, add func([][]Value) error) error {
+	run, single, batched := w.f.run, make([][]Value, 1), !w.node.mayHaveEffects()
+	for in.Next(run.Ctx) {
+		if err := run.Tick(); err != nil {
+			return err
+		}
+		single[0] = in.Row()
+		for rows := single; len(rows) > 0; rows = relation.BatchOf(run.Ctx, in, math.MaxInt) {
+			if err := add(rows); err != nil {
+				return err
+			}
+			if !batched {
+				break
+			}
+		}
+	}
+	return nil
+}
+
+func (n *aggNode) mayHaveEffects() bool {
+	return slices.ContainsFunc(n.keys, mayHaveEffects) || slices.ContainsFunc(n.calls, func(c *aggCall) bool {
+		return slices.ContainsFunc(c.args, mayHaveEffects) || mayHaveEffects(c.filter) ||
+			slices.ContainsFunc(c.order, func(k sortKey) bool { return mayHaveEffects(k.e) })
+	})
+}
+
+func (w *groupWork) addAll(rows [][]Value) error {
+	for _, w.f.row = range rows {
 		if err := w.add(); err != nil {
 			return err
 		}
@@ -160,10 +188,12 @@ func (w *groupWork) addAll(in Rows) error {
 }
 
 // addToOne does what addAll does, if all rows are of one group.
-func (w *groupWork) addToOne(in Rows) error {
+func (w *groupWork) addToOne(rows [][]Value) error {
 	f, aggs := w.f, w.groups[0].aggs
-	for in.Next(f.run.Ctx) {
-		f.row = in.Row()
+	if len(aggs) == 1 && aggs[0].column != nil {
+		return aggs[0].addColumn(f, &w.budget, rows)
+	}
+	for _, f.row = range rows {
 		err := f.run.Tick()
 		for i := 0; i < len(aggs) && err == nil; i++ {
 			err = aggs[i].add(f, &w.budget)
@@ -184,15 +214,9 @@ func (n *aggNode) countsRows() bool {
 }
 
 // count does what addAll does, and looks at no row.
-func (w *groupWork) count(in Rows) error {
-	rows := int64(0)
-	for ; in.Next(w.f.run.Ctx); rows++ {
-		if err := w.f.run.Tick(); err != nil {
-			return err
-		}
-	}
+func (w *groupWork) count(rows [][]Value) error {
 	for _, a := range w.groups[0].aggs {
-		a.agg.(builtins.RowCounter).AddRows(rows)
+		a.agg.(builtins.RowCounter).AddRows(int64(len(rows)))
 	}
 	return nil
 }

@@ -1,6 +1,10 @@
 package query
 
-import "context"
+import (
+	"context"
+
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
 
 // projectNode computes a row of expressions.
 type projectNode struct {
@@ -27,7 +31,7 @@ func (n *projectNode) open(r *run, outer *frame) (Rows, error) {
 	if err != nil || n.isWhole() {
 		return in, err
 	}
-	return &projectRows{in: in, exprs: n.exprs, f: frame{outer: outer, run: r},
+	return &projectRows{in: in, exprs: n.exprs, f: frame{outer: outer, run: r}, batched: onlyColumns(n.exprs),
 		base: base{row: make([]Value, len(n.exprs))}}, nil
 }
 
@@ -50,9 +54,16 @@ type projectRows struct {
 	in    Rows
 	exprs []expr
 	f     frame
+
+	batched bool // see batch.go
+	buffer  relation.BatchBuffer
+	failed  error // in a batch
 }
 
 func (it *projectRows) Next(ctx context.Context) bool {
+	if it.failed != nil {
+		return it.fail(it.failed)
+	}
 	if !it.in.Next(ctx) {
 		return it.fail(it.in.Err())
 	}

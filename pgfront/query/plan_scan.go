@@ -282,6 +282,7 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 	}
 	it := &scanRows{rel: rel, spec: spec, spans: spans, filter: conjunction(n.filter), f: f}
 	it.many = len(spans) >= manySpans && !n.follow
+	it.batched = !it.many && !mayHaveEffects(it.filter)
 	return it, nil
 }
 

@@ -105,6 +105,9 @@ func (r *run) rowFile(s *tempfile.Spilled) *tempfile.RowFile {
 // maxRow bounds the values of one row together.
 const maxRow = datum.MaxText
 
+// smallValue is the size up to which a text does not count for maxRow.
+const smallValue = 1 << 16
+
 // evalRow evaluates a row into out. Every value is bounded (datum.MaxText), a row of 1664 of them
 // would not be.
 func evalRow(list []expr, f *frame, out []Value) error {
@@ -120,7 +123,7 @@ func evalRow(list []expr, f *frame, out []Value) error {
 			return err
 		}
 		out[i] = v
-		if n := int64(len(v.Str())); n > 1<<16 {
+		if n := int64(len(v.Str())); n > smallValue {
 			total += n
 			if total > maxRow {
 				return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "row is too large").WithDetail("A row may have %d bytes.", maxRow)

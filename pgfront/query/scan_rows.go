@@ -23,6 +23,8 @@ type scanRows struct {
 	in     Rows
 	err    error
 
+	batched bool // see batch.go
+
 	many   bool
 	joined []relation.Span // of the present scan, if it is for more than one
 	rows   int64           // that other scans have read

@@ -2,6 +2,7 @@ package rowcodec
 
 import (
 	"encoding/binary"
+	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/row"
@@ -10,9 +11,10 @@ import (
 
 // Decoder reads some columns of a stream's rows. One goroutine at a time uses it.
 type Decoder struct {
-	bytes  bool // the stream has no declared columns
-	used   []usedColumn
-	reader datum.StoredReader
+	bytes   bool // the stream has no declared columns
+	used    []usedColumn
+	reader  datum.StoredReader
+	scratch [][]byte // of DecodeAll
 }
 
 type usedColumn struct {
@@ -62,6 +64,29 @@ func (d *Decoder) Decode(data []byte, values []datum.Value) (err error) {
 		if field == nil {
 			values[u.index] = datum.Null
 		} else if values[u.index], err = d.reader.Read(u.typ, field); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// DecodeAll is Decode for many entries of a stream with declared columns, which begin at index first of each row. It
+// decodes one column at a time. After an error, the rows are incomplete.
+func (d *Decoder) DecodeAll(entries [][]byte, rows [][]datum.Value, first int) error {
+	n := len(entries)
+	d.scratch = slices.Grow(d.scratch[:0], 2*n)
+	fields, rests := d.scratch[:n], d.scratch[n:2*n]
+	for _, u := range d.used {
+		if err := row.CutEach(entries, u.skip, fields, rests); err != nil {
+			return err
+		}
+		entries = rests
+		if u.added != nil {
+			for i := range fields {
+				fields[i] = addedValue(u.added, fields[i])
+			}
+		}
+		if err := d.reader.ReadColumn(u.typ, fields, rows, first+u.index); err != nil {
 			return err
 		}
 	}

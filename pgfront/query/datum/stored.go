@@ -137,6 +137,30 @@ func (r *StoredReader) Read(t OID, data []byte) (Value, error) {
 	return Null, badBinary(TypeName(t))
 }
 
+// ReadColumn reads each field into a column of its row. A nil field is null. The commonest types need no call of Read.
+func (r *StoredReader) ReadColumn(t OID, fields [][]byte, rows [][]Value, column int) (err error) {
+	be := binary.BigEndian
+	for i, data := range fields {
+		switch v := &rows[i][column]; {
+		case data == nil:
+			*v = Null
+		case t == Int4OID && len(data) == 4:
+			*v = Int(int64(int32(be.Uint32(data))))
+		case t == Int8OID && len(data) == 8:
+			*v = Int(int64(be.Uint64(data)))
+		case t == TimestamptzOID && len(data) == 8:
+			*v = Micros(int64(be.Uint64(data)))
+		case t == TextOID:
+			*v = Bytes(data)
+		default:
+			if *v, err = r.Read(t, data); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 func (r *StoredReader) numeric(data []byte) (Value, error) {
 	if d := r.numerics.next(); parseSmallNumericBinary(d, data) {
 		return inBlock(KindNumeric, d), nil

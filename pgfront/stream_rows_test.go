@@ -1,0 +1,31 @@
+package pgfront
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/replication"
+)
+
+// A batch with a malformed entry must neither skip it nor lose the rows before it.
+func TestBatchLeavesMalformedEntryToNext(t *testing.T) {
+	schema := &state.Schema{Columns: []state.Column{{Type: uint32(datum.TextOID)}}}
+	rows := &streamRows{own: make([]query.Value, dataColumn+1), others: rowcodec.NewDecoder(schema, nil)}
+	for i, data := range []string{"\x02a", "\x02b", "\x02c", "\x09short", "\x02e"} {
+		rows.ahead = append(rows.ahead, replication.Entry{ID: replication.EntryID(i + 1), Data: []byte(data)})
+	}
+	ctx := t.Context()
+	if batch := rows.Batch(ctx, 2); len(batch) != 2 || batch[1][dataColumn].Str() != "b" {
+		t.Fatalf("the first batch is %v", batch)
+	}
+	if len(rows.Batch(ctx, 9)) > 0 || !rows.Next(ctx) || rows.own[dataColumn].Str() != "c" {
+		t.Fatal("Next does not return entry 3")
+	}
+	if len(rows.Batch(ctx, 9)) > 0 || rows.Next(ctx) || !strings.Contains(rows.Err().Error(), "entry 4") {
+		t.Errorf("the scan ends with %v", rows.Err())
+	}
+}

@@ -1,0 +1,140 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"os"
+	"os/exec"
+	"strconv"
+	"strings"
+	"syscall"
+)
+
+// nats is a JetStream cluster that syncs every write, which needs release 2.10 or later. All sessions publish to one
+// stream, on the server that leads it.
+type nats struct {
+	addrs map[string]string // by the server's name
+}
+
+const natsConfig = `server_name: %s
+listen: %q
+jetstream { store_dir: %q, sync_interval: always }
+cluster { name: rivals, listen: %q, routes: [%s] }
+`
+
+func (n *nats) start(ctx context.Context, s *site) (string, error) {
+	var routes []string
+	for i := range servers {
+		routes = append(routes, "nats://"+s.ports.Addr(servers+i))
+	}
+	n.addrs = map[string]string{}
+	for i := range servers {
+		name, file := fmt.Sprint("n", i), s.data(i)+".conf"
+		n.addrs[name] = s.ports.Addr(i)
+		config := fmt.Appendf(nil, natsConfig, name, n.addrs[name], s.data(i), s.ports.Addr(servers+i), strings.Join(routes, ", "))
+		if err := os.WriteFile(file, config, 0o600); err != nil {
+			return "", err
+		}
+		if err := s.serve(exec.Command("nats-server", "--config", file), syscall.SIGKILL); err != nil {
+			return "", err
+		}
+	}
+	err := await(ctx, s.processes[0], func(ctx context.Context) error {
+		_, err := n.create(ctx, "ready")
+		return err
+	})
+	if err != nil {
+		return "", err
+	}
+	return firstLine(exec.Command("nats-server", "--version"))
+}
+
+// create creates a stream with a replica on each server, and returns the address of its leader.
+func (n *nats) create(ctx context.Context, log string) (string, error) {
+	l, err := dialNATS(ctx, n.addrs["n0"])
+	if err != nil {
+		return "", err
+	}
+	config := fmt.Sprintf(`{"name": %q, "storage": "file", "num_replicas": %d}`, log, servers)
+	if _, err := fmt.Fprintf(l, "PUB $JS.API.STREAM.CREATE.%s %s %d\r\n%s\r\n", log, l.inbox, len(config), config); err != nil {
+		return "", err
+	}
+	reply, err := l.reply()
+	if err != nil {
+		return "", err
+	}
+	var info struct{ Cluster struct{ Leader string } }
+	if json.Unmarshal(reply, &info) != nil || n.addrs[info.Cluster.Leader] == "" {
+		return "", fmt.Errorf("stream %s has no leader: %s", log, reply)
+	}
+	return n.addrs[info.Cluster.Leader], nil
+}
+
+func (n *nats) open(ctx context.Context, log string, load appends) ([]*session, error) {
+	leader, err := n.create(ctx, log)
+	if err != nil {
+		return nil, err
+	}
+	return openEach(load.sessions, func(int) (*session, error) {
+		l, err := dialNATS(ctx, leader)
+		publish := fmt.Sprintf("PUB %s %s %d\r\n", log, l.inbox, appendBytes)
+		return &session{
+			link: l.link, inFlight: load.inFlight, entries: 1,
+			encode: func(dst []byte, data noise) []byte {
+				return append(data.appendTo(append(dst, publish...), appendBytes), "\r\n"...)
+			},
+			await: func() error {
+				_, err := l.reply()
+				return err
+			},
+		}, err
+	})
+}
+
+// natsLink is a connection that has subscribed to a subject for its replies.
+type natsLink struct {
+	link
+	inbox string
+}
+
+func dialNATS(ctx context.Context, addr string) (l natsLink, err error) {
+	if l.link, err = dial(ctx, addr); err != nil {
+		return l, err
+	}
+	l.inbox = "_INBOX." + rand.Text()
+	const options = `{"verbose": false, "pedantic": false, "headers": true, "no_responders": true}`
+	_, err = fmt.Fprintf(l, "CONNECT %s\r\nSUB %s 1\r\n", options, l.inbox)
+	return l, err
+}
+
+// reply returns JetStream's next reply, unless that is an error. It is valid until the next read.
+func (l natsLink) reply() ([]byte, error) {
+	for {
+		line, err := l.line()
+		if err != nil {
+			return nil, err
+		}
+		switch verb, _, _ := strings.Cut(line, " "); verb {
+		case "INFO":
+		case "PING":
+			if _, err := fmt.Fprint(l, "PONG\r\n"); err != nil {
+				return nil, err
+			}
+		case "MSG", "HMSG": // only a failure has headers
+			size, err := strconv.Atoi(line[strings.LastIndexByte(line, ' ')+1:])
+			if err != nil {
+				return nil, err
+			}
+			body, err := l.body(size)
+			if err == nil && (verb == "HMSG" || bytes.Contains(body, []byte(`"error"`))) {
+				err = fmt.Errorf("the server replied %q", body)
+			}
+			return body, err
+		default:
+			return nil, fmt.Errorf("the server sent %q", line)
+		}
+	}
+}

@@ -29,6 +29,16 @@ func byteaLike(not bool) Fn2 {
 	}
 }
 
+// isLiteral reports whether a pattern has neither wildcards nor escapes.
+func isLiteral(p string) bool {
+	for i := range len(p) {
+		if p[i] == '%' || p[i] == '_' || p[i] == '\\' {
+			return false
+		}
+	}
+	return true
+}
+
 // matchLike matches with % and _ and the escape \. It goes back to the last % only, so the
 // time is at most the product of the lengths.
 func matchLike(stmt *Statement, s, p string, bytes bool) (bool, error) {
@@ -39,6 +49,8 @@ func matchLike(stmt *Statement, s, p string, bytes bool) (bool, error) {
 			switch c := p[j]; {
 			case c == '%' && j+1 == len(p):
 				return true, nil
+			case c == '%' && isLiteral(p[j+1:]):
+				return strings.HasSuffix(s[i:], p[j+1:]), nil
 			case c == '%':
 				star, retry = j+1, i
 				j++
@@ -69,7 +81,7 @@ func matchLike(stmt *Statement, s, p string, bytes bool) (bool, error) {
 			}
 		}
 		retry += charLen(s[retry:], bytes)
-		if star < len(p) && strings.IndexByte("%_\\", p[star]) < 0 {
+		if star < len(p) && isLiteral(p[star:star+1]) {
 			next := strings.IndexByte(s[retry:], p[star]) // nothing before can match
 			if next < 0 {
 				return false, nil

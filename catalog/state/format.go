@@ -116,8 +116,8 @@ func (c *coder) recovery(r *Recovery) {
 func (c *coder) backfill(b *Backfill) {
 	c.bool(&b.Open)
 	c.bool(&b.Guessed)
-	c.members(&b.Former)
-	c.members(&b.Lost)
+	c.members(&b.Sources.Former)
+	c.members(&b.Sources.Lost)
 }
 
 func (c *coder) pendingMove(m *PendingMove) {

@@ -9,8 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5"
-
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/pgfront"
 )
 
@@ -80,9 +79,9 @@ func TestAudit(t *testing.T) {
 	exec(t, other, "CLAIM STREAM s FORCE")
 	_, err = conn.Exec(t.Context(), "INSERT INTO s VALUES ('y')")
 	wantError(t, "an append after the loss of the claim", err, "WA001")
-	_, err = pgx.Connect(t.Context(), s.passwordDSN(ca, "anna", "hunter3"))
+	_, err = s.dial(s.passwordDSN(ca, "anna", "hunter3"))
 	wantError(t, "a wrong password", err, "28P01")
-	anna, err := pgx.Connect(t.Context(), s.passwordDSN(ca, "anna", "hunter2"))
+	anna, err := s.dial(s.passwordDSN(ca, "anna", "hunter2"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -121,37 +120,39 @@ func TestAudit(t *testing.T) {
 // TestAuditObjects: every way to change an owner or to become a role has a line, which names the command and its
 // object however long the statement is.
 func TestAuditObjects(t *testing.T) {
-	log := newLines()
-	s := serve(t, 1, func(c *pgfront.Config) {
-		c.Audit, c.Logger = true, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelError}))
-	})
-	conn := s.connect(0)
-	exec(t, conn, "CREATE STREAM ledger", "CREATE STREAM other", "CREATE ROLE team", "PREPARE gone AS DROP STREAM other")
-	if _, err := conn.PgConn().Prepare(t.Context(), "nested", "EXECUTE gone", nil); err != nil {
-		t.Fatal(err)
-	}
-	comment := "/*" + strings.Repeat(" ", 5000) + "*/"
-	for _, c := range []struct{ text, want string }{
-		{"ALTER SCHEMA public OWNER TO team", `outcome=ok command="ALTER SCHEMA" object=public`},
-		{"ALTER DATABASE walle OWNER TO team", `outcome=ok command="ALTER DATABASE" object=walle`},
-		{"SELECT set_config('role', 'team', false)", `as=team outcome=ok command=SELECT object=team`},
-		{"SELECT set_config('ROLE', NULL, false)", `outcome=ok command=SELECT object=none`},
-		{"SELECT set_config('role', 'team', false), set_config('role', 'none', false)", `object="team, none"`},
-		{"SELECT set_config('role', 'nobody', false)", `outcome=22023 .* object=nobody`},
-		{"SET SESSION AUTHORIZATION team", `as=team outcome=ok command=SET object=team`},
-		{"RESET SESSION AUTHORIZATION", `outcome=ok command=RESET object=app`},
-		{"SELECT set_config('work_mem', '1MB', false)", ``},
-		{"GRANT SELECT ON other, ledger TO " + comment + " team", `TO team" outcome=ok command=GRANT object="ledger, other"`},
-		{"ALTER NODE n1 CANCEL", `command="ALTER NODE" object=n1`},
-		{"EXECUTE nested", `command="DROP STREAM" object=other`},
-		{"DROP " + comment + " STREAM ledger", `statement="DROP STREAM ledger" .* command="DROP STREAM" object=ledger`},
-	} {
-		before, _ := log.now()
-		run(conn, c.text)
-		after, _ := log.now()
-		line := strings.TrimSpace(strings.TrimPrefix(after, before))
-		if (line == "") != (c.want == "") || !regexp.MustCompile(c.want+"$").MatchString(line) {
-			t.Errorf("%.60s: the trail has %q, want %s", c.text, line, c.want)
+	enginetest.Run(t, func(t *testing.T) {
+		log := newLines()
+		s := serve(t, 1, func(c *pgfront.Config) {
+			c.Audit, c.Logger = true, slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelError}))
+		})
+		conn := s.connect(0)
+		exec(t, conn, "CREATE STREAM ledger", "CREATE STREAM other", "CREATE ROLE team", "PREPARE gone AS DROP STREAM other")
+		if _, err := conn.PgConn().Prepare(t.Context(), "nested", "EXECUTE gone", nil); err != nil {
+			t.Fatal(err)
 		}
-	}
+		comment := "/*" + strings.Repeat(" ", 5000) + "*/"
+		for _, c := range []struct{ text, want string }{
+			{"ALTER SCHEMA public OWNER TO team", `outcome=ok command="ALTER SCHEMA" object=public`},
+			{"ALTER DATABASE walle OWNER TO team", `outcome=ok command="ALTER DATABASE" object=walle`},
+			{"SELECT set_config('role', 'team', false)", `as=team outcome=ok command=SELECT object=team`},
+			{"SELECT set_config('ROLE', NULL, false)", `outcome=ok command=SELECT object=none`},
+			{"SELECT set_config('role', 'team', false), set_config('role', 'none', false)", `object="team, none"`},
+			{"SELECT set_config('role', 'nobody', false)", `outcome=22023 .* object=nobody`},
+			{"SET SESSION AUTHORIZATION team", `as=team outcome=ok command=SET object=team`},
+			{"RESET SESSION AUTHORIZATION", `outcome=ok command=RESET object=app`},
+			{"SELECT set_config('work_mem', '1MB', false)", ``},
+			{"GRANT SELECT ON other, ledger TO " + comment + " team", `TO team" outcome=ok command=GRANT object="ledger, other"`},
+			{"ALTER NODE n1 CANCEL", `command="ALTER NODE" object=n1`},
+			{"EXECUTE nested", `command="DROP STREAM" object=other`},
+			{"DROP " + comment + " STREAM ledger", `statement="DROP STREAM ledger" .* command="DROP STREAM" object=ledger`},
+		} {
+			before, _ := log.now()
+			run(conn, c.text)
+			after, _ := log.now()
+			line := strings.TrimSpace(strings.TrimPrefix(after, before))
+			if (line == "") != (c.want == "") || !regexp.MustCompile(c.want+"$").MatchString(line) {
+				t.Errorf("%.60s: the trail has %q, want %s", c.text, line, c.want)
+			}
+		}
+	})
 }

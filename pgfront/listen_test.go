@@ -10,6 +10,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -68,79 +69,83 @@ func (e *ear) silently(when string, do func()) {
 // its tail, and each time of a higher one; within a transaction block only
 // afterwards, and after UNLISTEN not at all.
 func TestListen(t *testing.T) {
-	s := serve(t, 3)
-	writer := s.connect(0)
-	exec(t, writer, "CREATE STREAM s WITH (replicas = 2, members = '{n1,n2}')", "CLAIM STREAM s", "INSERT INTO s (data) VALUES ('1')")
-	insert := func() (tail replication.EntryID) {
-		t.Helper()
-		if err := writer.QueryRow(t.Context(), "INSERT INTO s (data) VALUES ('2') RETURNING entry_id").Scan(&tail); err != nil {
-			t.Fatal(err)
-		}
-		return tail
-	}
-	for node := range 3 { // the last holds no replica
-		listener := s.ear(t, node)
-		reads := func(tail replication.EntryID) {
-			eventually(t, listener.Conn, fmt.Sprint(tail), "SELECT max(entry_id)::text FROM s")
-		}
-		eventually(t, listener.Conn, "true", "SELECT (count(*) > 0)::text FROM s")
-		exec(t, listener.Conn, "LISTEN s", "LISTEN s")
-		listener.until(insert())
-
-		exec(t, listener.Conn, "BEGIN")
-		var tail replication.EntryID
-		listener.silently("in a transaction block", func() {
-			for range 3 {
-				tail = insert()
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 3)
+		writer := s.connect(0)
+		exec(t, writer, "CREATE STREAM s WITH (replicas = 2, members = '{n1,n2}')", "CLAIM STREAM s", "INSERT INTO s (data) VALUES ('1')")
+		insert := func() (tail replication.EntryID) {
+			t.Helper()
+			if err := writer.QueryRow(t.Context(), "INSERT INTO s (data) VALUES ('2') RETURNING entry_id").Scan(&tail); err != nil {
+				t.Fatal(err)
 			}
-			reads(tail)
-		})
-		exec(t, listener.Conn, "COMMIT")
-		listener.until(tail)
+			return tail
+		}
+		for node := range 3 { // the last holds no replica
+			listener := s.ear(t, node)
+			reads := func(tail replication.EntryID) {
+				eventually(t, listener.Conn, fmt.Sprint(tail), "SELECT max(entry_id)::text FROM s")
+			}
+			eventually(t, listener.Conn, "true", "SELECT (count(*) > 0)::text FROM s")
+			exec(t, listener.Conn, "LISTEN s", "LISTEN s")
+			listener.until(insert())
 
-		exec(t, listener.Conn, "BEGIN", "UNLISTEN *", "ROLLBACK")
-		listener.until(insert())
-		exec(t, listener.Conn, "BEGIN", "UNLISTEN s", "COMMIT")
-		listener.silently("after UNLISTEN", func() {
-			reads(insert())
-			exec(t, listener.Conn, "SELECT 1")
-		})
-	}
-	_, err := writer.Exec(t.Context(), "LISTEN nobody")
-	wantError(t, "LISTEN to what is no stream", err, "42P01")
-	_, err = writer.Exec(t.Context(), "NOTIFY s")
-	wantError(t, "NOTIFY", err, "0A000")
+			exec(t, listener.Conn, "BEGIN")
+			var tail replication.EntryID
+			listener.silently("in a transaction block", func() {
+				for range 3 {
+					tail = insert()
+				}
+				reads(tail)
+			})
+			exec(t, listener.Conn, "COMMIT")
+			listener.until(tail)
+
+			exec(t, listener.Conn, "BEGIN", "UNLISTEN *", "ROLLBACK")
+			listener.until(insert())
+			exec(t, listener.Conn, "BEGIN", "UNLISTEN s", "COMMIT")
+			listener.silently("after UNLISTEN", func() {
+				reads(insert())
+				exec(t, listener.Conn, "SELECT 1")
+			})
+		}
+		_, err := writer.Exec(t.Context(), "LISTEN nobody")
+		wantError(t, "LISTEN to what is no stream", err, "42P01")
+		_, err = writer.Exec(t.Context(), "NOTIFY s")
+		wantError(t, "NOTIFY", err, "0A000")
+	})
 }
 
 // TestListenDropped: a session that listens to a stream is told when the stream is
 // dropped: nothing more will come.
 func TestListenDropped(t *testing.T) {
-	s := serve(t, 1)
-	notices := make(chan string, 1)
-	conn := s.connect(0, func(c *pgx.ConnConfig) {
-		c.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { notices <- n.Code }
-	})
-	exec(t, conn, "CREATE STREAM s", "LISTEN s")
-	exec(t, s.connect(0), "DROP STREAM s")
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	go func() {
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		notices := make(chan string, 1)
+		conn := s.connect(0, func(c *pgx.ConnConfig) {
+			c.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) { notices <- n.Code }
+		})
+		exec(t, conn, "CREATE STREAM s", "LISTEN s")
+		exec(t, s.connect(0), "DROP STREAM s")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		go func() {
+			select {
+			case code := <-notices:
+				notices <- code
+				cancel()
+			case <-ctx.Done():
+			}
+		}()
+		if n, err := conn.WaitForNotification(ctx); err == nil {
+			t.Fatalf("told %+v of a stream that was dropped", n)
+		}
 		select {
 		case code := <-notices:
-			notices <- code
-			cancel()
-		case <-ctx.Done():
+			if code != "42P01" {
+				t.Errorf("notice %s", code)
+			}
+		default:
+			t.Error("no notice of the drop")
 		}
-	}()
-	if n, err := conn.WaitForNotification(ctx); err == nil {
-		t.Fatalf("told %+v of a stream that was dropped", n)
-	}
-	select {
-	case code := <-notices:
-		if code != "42P01" {
-			t.Errorf("notice %s", code)
-		}
-	default:
-		t.Error("no notice of the drop")
-	}
+	})
 }

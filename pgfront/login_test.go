@@ -39,52 +39,55 @@ func (s *served) passwordDSN(ca *certstest.CA, role, secret string) string {
 // TestLoginWithoutCatalog: a node that cannot know the roles must send clients to another one, and let the first
 // superuser see what is wrong.
 func TestLoginWithoutCatalog(t *testing.T) {
-	t.Parallel()
-	ca := certstest.New(t)
-	ca.Add(certs.Node, "n1")
-	ca.Add(certs.User, "app")
-	ca.Add(certs.User, "walle")
-	nodes := enginetest.New(t, 3)
-	s := &served{t: t, nodes: nodes, options: []func(*pgfront.Config){func(c *pgfront.Config) { c.Certificates = ca.Open("n1") }}}
-	s.open(nodes.Nodes[0], foundersOf(nodes)) // the other two have no catalog
-	for _, dsn := range []string{s.secureDSN(ca, "app", "user.app"), s.passwordDSN(ca, "walle", "secret")} {
-		_, err := pgx.Connect(t.Context(), dsn)
-		wantError(t, "a client of a node without a catalog", err, "57P03")
-	}
-	conn, err := pgx.Connect(t.Context(), s.secureDSN(ca, "walle", "user.walle"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	conn.Close(t.Context())
+	enginetest.Run(t, func(t *testing.T) {
+		ca := certstest.New(t)
+		ca.Add(certs.Node, "n1")
+		ca.Add(certs.User, "app")
+		ca.Add(certs.User, "walle")
+		nodes := enginetest.New(t, 3)
+		s := &served{t: t, nodes: nodes, options: []func(*pgfront.Config){func(c *pgfront.Config) { c.Certificates = ca.Open("n1") }}}
+		s.open(nodes.Nodes[0], foundersOf(nodes)) // the other two have no catalog
+		for _, dsn := range []string{s.secureDSN(ca, "app", "user.app"), s.passwordDSN(ca, "walle", "secret")} {
+			_, err := s.dial(dsn)
+			wantError(t, "a client of a node without a catalog", err, "57P03")
+		}
+		conn, err := s.dial(s.secureDSN(ca, "walle", "user.walle"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		conn.Close(t.Context())
+	})
 }
 
 // TestConnectionLimit: a role has no more sessions than it may, and can connect again when one has ended.
 func TestConnectionLimit(t *testing.T) {
-	s, ca := serveTLS(t)
-	limit := 2
-	addRole(t, s.catalogs[0], "anna", "secret", rights.RoleOptions{Set: rights.Login, ConnectionLimit: &limit})
-	connect := func() (*pgx.Conn, error) { return pgx.Connect(t.Context(), s.passwordDSN(ca, "anna", "secret")) }
-	for range limit {
-		conn, err := connect()
+	enginetest.Run(t, func(t *testing.T) {
+		s, ca := serveTLS(t)
+		limit := 2
+		addRole(t, s.catalogs[0], "anna", "secret", rights.RoleOptions{Set: rights.Login, ConnectionLimit: &limit})
+		connect := func() (*pgx.Conn, error) { return s.dial(s.passwordDSN(ca, "anna", "secret")) }
+		for range limit {
+			conn, err := connect()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close(t.Context())
+		}
+		_, err := connect()
+		wantError(t, "one connection too many", err, "53300")
+		admin := s.connectSecurely(ca)
+		exec(t, admin, "ALTER ROLE anna CONNECTION LIMIT 3")
+		third, err := connect()
 		if err != nil {
 			t.Fatal(err)
 		}
-		defer conn.Close(t.Context())
-	}
-	_, err := connect()
-	wantError(t, "one connection too many", err, "53300")
-	admin := s.connectSecurely(ca)
-	exec(t, admin, "ALTER ROLE anna CONNECTION LIMIT 3")
-	third, err := connect()
-	if err != nil {
-		t.Fatal(err)
-	}
-	third.Close(t.Context())
-	eventually(t, admin, "2", "SELECT count(*)::text FROM pg_stat_activity WHERE usename = 'anna'")
-	if third, err = connect(); err != nil {
-		t.Fatal(err)
-	}
-	third.Close(t.Context())
+		third.Close(t.Context())
+		eventually(t, admin, "2", "SELECT count(*)::text FROM pg_stat_activity WHERE usename = 'anna'")
+		if third, err = connect(); err != nil {
+			t.Fatal(err)
+		}
+		third.Close(t.Context())
+	})
 }
 
 // BenchmarkLogin reports the processor time of a new connection with TLS and a password, for client and node together.
@@ -93,7 +96,7 @@ func BenchmarkLogin(b *testing.B) {
 	addRole(b, s.catalogs[0], "anna", "secret", rights.RoleOptions{Set: rights.Login})
 	began := processor(b)
 	for b.Loop() {
-		conn, err := pgx.Connect(b.Context(), s.passwordDSN(ca, "anna", "secret"))
+		conn, err := s.dial(s.passwordDSN(ca, "anna", "secret"))
 		if err != nil {
 			b.Fatal(err)
 		}

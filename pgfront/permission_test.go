@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/pgfront"
 )
 
@@ -150,10 +151,12 @@ func TestNeeds(t *testing.T) {
 
 // TestSuperuserTold: psql and drivers are told whether a session is a superuser's.
 func TestSuperuserTold(t *testing.T) {
-	p := servePeople(t, 1, "anna")
-	for role, want := range map[string]string{"walle": "on", "anna": "off"} {
-		if got := p.as(role, 0).PgConn().ParameterStatus("is_superuser"); got != want {
-			t.Errorf("is_superuser of %s is %s", role, got)
+	enginetest.Run(t, func(t *testing.T) {
+		p := servePeople(t, 1, "anna")
+		for role, want := range map[string]string{"walle": "on", "anna": "off"} {
+			if got := p.as(role, 0).PgConn().ParameterStatus("is_superuser"); got != want {
+				t.Errorf("is_superuser of %s is %s", role, got)
+			}
 		}
-	}
+	})
 }

@@ -113,89 +113,92 @@ func repeatOf(i int) string {
 // by INSERT or COPY. A hundred statements that are sent at once wait for them
 // together: one after the other would take longer than the session may.
 func TestRetryInDoubt(t *testing.T) {
-	t.Parallel()
-	var cut atomic.Bool
-	s := serveTuned(t, 3, func(node int, c *engine.Config) {
-		if node == 0 {
-			c.Transport = severed{c.Transport, &cut}
-		}
-	})
-	exec(t, s.connect(0), "CREATE STREAM s")
-	p := pipe(t, s.connect(0))
-	p.one("CLAIM STREAM 1", "CLAIM STREAM s WITH (lease = '1min')")
-	p.one("SET", "SET append_timeout = '1s'")
-	cut.Store(true)
-	const n = 100
-	p.run("08007", n, repeatOf)
-	p.run("08007", n, repeatOf)
-	p.wire.Frontend.Send(&pgproto3.Query{String: "COPY s (entry_id, data) FROM STDIN"})
-	p.wire.Frontend.Send(&pgproto3.CopyData{Data: []byte("7\tentry 7\n")})
-	p.wire.Frontend.Send(&pgproto3.CopyDone{})
-	p.ends("08007", 1)
+	enginetest.Run(t, func(t *testing.T) {
+		var cut atomic.Bool
+		s := serveTuned(t, 3, func(node int, c *engine.Config) {
+			if node == 0 {
+				c.Transport = severed{c.Transport, &cut}
+			}
+		})
+		exec(t, s.connect(0), "CREATE STREAM s")
+		p := pipe(t, s.connect(0))
+		p.one("CLAIM STREAM 1", "CLAIM STREAM s WITH (lease = '1min')")
+		p.one("SET", "SET append_timeout = '1s'")
+		cut.Store(true)
+		const n = 100
+		p.run("08007", n, repeatOf)
+		p.run("08007", n, repeatOf)
+		p.wire.Frontend.Send(&pgproto3.Query{String: "COPY s (entry_id, data) FROM STDIN"})
+		p.wire.Frontend.Send(&pgproto3.CopyData{Data: []byte("7\tentry 7\n")})
+		p.wire.Frontend.Send(&pgproto3.CopyDone{})
+		p.ends("08007", 1)
 
-	cut.Store(false)
-	p.one("SET", "SET append_timeout = '30s'")
-	p.run("INSERT 0 0", n, repeatOf)
-	p.wire.Frontend.Send(&pgproto3.Query{String: "COPY s (entry_id, data) FROM STDIN"})
-	p.wire.Frontend.Send(&pgproto3.CopyData{Data: []byte("7\tentry 7\n")})
-	p.wire.Frontend.Send(&pgproto3.CopyDone{})
-	p.ends("23505", 1)
-	p.one("INSERT 0 1", repeatOf(n))
+		cut.Store(false)
+		p.one("SET", "SET append_timeout = '30s'")
+		p.run("INSERT 0 0", n, repeatOf)
+		p.wire.Frontend.Send(&pgproto3.Query{String: "COPY s (entry_id, data) FROM STDIN"})
+		p.wire.Frontend.Send(&pgproto3.CopyData{Data: []byte("7\tentry 7\n")})
+		p.wire.Frontend.Send(&pgproto3.CopyDone{})
+		p.ends("23505", 1)
+		p.one("INSERT 0 1", repeatOf(n))
+	})
 }
 
 // It is the same once the lease is over, and the name of the stream has to be asked
 // for: what was never sent is 57P03, what is in doubt 08007.
 func TestRetryWithoutLease(t *testing.T) {
-	t.Parallel()
-	var cut atomic.Bool
-	s := serveTuned(t, 3, func(node int, c *engine.Config) {
-		if node == 0 {
-			c.Transport = severed{c.Transport, &cut}
-		}
-	})
-	exec(t, s.connect(0), "CREATE STREAM s")
-	p := pipe(t, s.connect(0))
-	p.one("CLAIM STREAM 1", "CLAIM STREAM s WITH (lease = '1s')")
-	p.one("SET", "SET append_timeout = '1s'")
-	cut.Store(true)
-	p.one("57P03", "RENEW STREAM s")
-	p.run("57P03", 100, repeatOf)
-	cut.Store(false)
-	p.one("RENEW STREAM 1", "RENEW STREAM s")
-	p.one("INSERT 0 1", repeatOf(0))
-	cut.Store(true)
-	p.one("08007", repeatOf(1))
-	p.one("57P03", "RENEW STREAM s")
-	p.run("08007", 100, repeatOf)
+	enginetest.Run(t, func(t *testing.T) {
+		var cut atomic.Bool
+		s := serveTuned(t, 3, func(node int, c *engine.Config) {
+			if node == 0 {
+				c.Transport = severed{c.Transport, &cut}
+			}
+		})
+		exec(t, s.connect(0), "CREATE STREAM s")
+		p := pipe(t, s.connect(0))
+		p.one("CLAIM STREAM 1", "CLAIM STREAM s WITH (lease = '1s')")
+		p.one("SET", "SET append_timeout = '1s'")
+		cut.Store(true)
+		p.one("57P03", "RENEW STREAM s")
+		p.run("57P03", 100, repeatOf)
+		cut.Store(false)
+		p.one("RENEW STREAM 1", "RENEW STREAM s")
+		p.one("INSERT 0 1", repeatOf(0))
+		cut.Store(true)
+		p.one("08007", repeatOf(1))
+		p.one("57P03", "RENEW STREAM s")
+		p.run("08007", 100, repeatOf)
 
-	// Nor is it known after another claim, to this session.
-	exec(t, s.connect(1), "CLAIM STREAM s WITH (lease = '1s')")
-	cut.Store(false)
-	p.run("08007", 2, func(int) string { return repeatOf(1) })
-	p.one("CLAIM STREAM 1", "CLAIM STREAM s FORCE")
-	p.one("INSERT 0 1", repeatOf(1))
+		// Nor is it known after another claim, to this session.
+		exec(t, s.connect(1), "CLAIM STREAM s WITH (lease = '1s')")
+		cut.Store(false)
+		p.run("08007", 2, func(int) string { return repeatOf(1) })
+		p.one("CLAIM STREAM 1", "CLAIM STREAM s FORCE")
+		p.one("INSERT 0 1", repeatOf(1))
+	})
 }
 
 // What RENEW shows as the tail is there for ever: an entry in doubt is not.
 func TestRenewInDoubt(t *testing.T) {
-	t.Parallel()
-	var cut atomic.Bool
-	s := serveTuned(t, 3, func(node int, c *engine.Config) {
-		if node == 0 { // its appends get lost, its heartbeats do not
-			c.Transport = withoutEntries{c.Transport, &cut}
+	enginetest.Run(t, func(t *testing.T) {
+		var cut atomic.Bool
+		s := serveTuned(t, 3, func(node int, c *engine.Config) {
+			if node == 0 { // its appends get lost, its heartbeats do not
+				c.Transport = withoutEntries{c.Transport, &cut}
+			}
+		})
+		conn := s.connect(0)
+		exec(t, conn, "CREATE STREAM s", "CLAIM STREAM s", "INSERT INTO s VALUES ('first')", "SET append_timeout = '100ms'")
+		cut.Store(true)
+		_, err := conn.Exec(t.Context(), "INSERT INTO s VALUES ('second')")
+		wantError(t, "INSERT", err, "08007")
+		exec(t, conn, "SET append_timeout = '30s'")
+		var tail int64
+		row := conn.QueryRow(t.Context(), "RENEW STREAM s")
+		if err := row.Scan(nil, nil, nil, &tail, nil, nil); err != nil || tail != 1 {
+			t.Errorf("the tail is %d, %v; want 1", tail, err)
 		}
 	})
-	conn := s.connect(0)
-	exec(t, conn, "CREATE STREAM s", "CLAIM STREAM s", "INSERT INTO s VALUES ('first')", "SET append_timeout = '100ms'")
-	cut.Store(true)
-	_, err := conn.Exec(t.Context(), "INSERT INTO s VALUES ('second')")
-	wantError(t, "INSERT", err, "08007")
-	exec(t, conn, "SET append_timeout = '30s'")
-	var tail int64
-	row := conn.QueryRow(t.Context(), "RENEW STREAM s")
-	if err := row.Scan(nil, nil, nil, &tail, nil, nil); err != nil || tail != 1 {
-		t.Errorf("the tail is %d, %v; want 1", tail, err)
-	}
 }
 
 // withoutEntries loses the messages that have entries, while it is cut.
@@ -217,25 +220,26 @@ func (w withoutEntries) Send(envelopes []replication.Envelope) {
 // Rows that repeat a long part of a stream are compared with it page by page, in
 // one statement and in many, also on a node that has no replica.
 func TestRetryReadsPages(t *testing.T) {
-	t.Parallel()
-	var scans atomic.Int64
-	s := serveTuned(t, 4, func(node int, c *engine.Config) {
-		if node == 3 {
-			c.Peers = countedPeers{c.Peers, &scans}
+	enginetest.Run(t, func(t *testing.T) {
+		var scans atomic.Int64
+		s := serveTuned(t, 4, func(node int, c *engine.Config) {
+			if node == 3 {
+				c.Peers = countedPeers{c.Peers, &scans}
+			}
+		})
+		exec(t, s.connect(3), "CREATE STREAM s WITH (members = '{n1,n2,n3}')")
+		const n = 5000
+		p := pipe(t, s.connect(3))
+		p.one("CLAIM STREAM 1", "CLAIM STREAM s")
+		p.one("INSERT 0 5000", "INSERT INTO s SELECT convert_to('entry ' || n, 'UTF8') FROM generate_series(1, 5000) n")
+		scans.Store(0)
+		p.one("INSERT 0 1", `INSERT INTO s (entry_id, data)
+		SELECT n, convert_to('entry ' || n, 'UTF8') FROM generate_series(1, 5001) n ON CONFLICT DO NOTHING`)
+		p.run("INSERT 0 0", n, repeatOf)
+		if got := scans.Load(); got > n/50 {
+			t.Errorf("%d scans of another node for two times %d rows", got, n)
 		}
 	})
-	exec(t, s.connect(3), "CREATE STREAM s WITH (members = '{n1,n2,n3}')")
-	const n = 5000
-	p := pipe(t, s.connect(3))
-	p.one("CLAIM STREAM 1", "CLAIM STREAM s")
-	p.one("INSERT 0 5000", "INSERT INTO s SELECT convert_to('entry ' || n, 'UTF8') FROM generate_series(1, 5000) n")
-	scans.Store(0)
-	p.one("INSERT 0 1", `INSERT INTO s (entry_id, data)
-		SELECT n, convert_to('entry ' || n, 'UTF8') FROM generate_series(1, 5001) n ON CONFLICT DO NOTHING`)
-	p.run("INSERT 0 0", n, repeatOf)
-	if got := scans.Load(); got > n/50 {
-		t.Errorf("%d scans of another node for two times %d rows", got, n)
-	}
 }
 
 // countedPeers counts the scans of other nodes.

@@ -6,94 +6,98 @@ import (
 	"testing"
 
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/engine/enginetest"
 )
 
 // The writer rises between an INSERT and its Sync. Rows that the client has not seen yet get the true term;
 // once it has seen them, the append must fail.
 func TestReturningTermAcrossRise(t *testing.T) {
-	s := serve(t, 2)
-	admin, conn := s.connect(0), s.connect(0)
-	exec(t, admin, "CREATE STREAM s WITH (members = '{n1}')")
-	exec(t, conn, "SET application_name = 'writer'", "CLAIM STREAM s")
-	front := conn.PgConn().Frontend()
-	send := func(messages ...pgproto3.FrontendMessage) {
-		for _, m := range messages {
-			front.Send(m)
-		}
-		if err := front.Flush(); err != nil {
-			t.Fatal(err)
-		}
-	}
-	members := []string{"{n1,n2}", "{n1}"}
-	// acrossRise runs inserts, lets the writer rise, and sends rest. It returns the rows and errors.
-	acrossRise := func(inserts []string, flush bool, rest ...pgproto3.FrontendMessage) (got []string) {
-		for _, text := range inserts {
-			send(&pgproto3.Parse{Query: text}, &pgproto3.Bind{}, &pgproto3.Execute{})
-		}
-		if flush {
-			send(&pgproto3.Flush{})
-		}
-		last := inserts[len(inserts)-1]
-		eventually(t, admin, "1", "SELECT count(*)::text FROM walle.sessions WHERE state <> 'active' AND statement = $$"+last+"$$")
-		exec(t, admin, fmt.Sprintf("ALTER STREAM s SET (members = '%s')", members[0]))
-		slices.Reverse(members)
-		eventually(t, admin, "0", "SELECT count(*)::text FROM walle.changes")
-		send(append(rest, &pgproto3.Sync{})...)
-		for {
-			switch m, err := front.Receive(); m := m.(type) {
-			case nil:
-				t.Fatal(err)
-			case *pgproto3.DataRow:
-				got = append(got, string(m.Values[0]))
-			case *pgproto3.ErrorResponse:
-				got = append(got, m.Code)
-			case *pgproto3.ReadyForQuery:
-				return got
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 2)
+		admin, conn := s.connect(0), s.connect(0)
+		exec(t, admin, "CREATE STREAM s WITH (members = '{n1}')")
+		exec(t, conn, "SET application_name = 'writer'", "CLAIM STREAM s")
+		front := conn.PgConn().Frontend()
+		send := func(messages ...pgproto3.FrontendMessage) {
+			for _, m := range messages {
+				front.Send(m)
 			}
-		}
-	}
-	const row = "entry_id || ':' || repeat('+', term::int)" // its length depends on the term
-	stored := func(from int) (rows []string) {
-		for id := from; id < from+3; id++ {
-			var text string
-			if err := admin.QueryRow(t.Context(), "SELECT "+row+" FROM s WHERE entry_id = $1", id).Scan(&text); err != nil {
+			if err := front.Flush(); err != nil {
 				t.Fatal(err)
 			}
-			rows = append(rows, text)
 		}
-		return rows
-	}
+		members := []string{"{n1,n2}", "{n1}"}
+		// acrossRise runs inserts, lets the writer rise, and sends rest. It returns the rows and errors.
+		acrossRise := func(inserts []string, flush bool, rest ...pgproto3.FrontendMessage) (got []string) {
+			for _, text := range inserts {
+				send(&pgproto3.Parse{Query: text}, &pgproto3.Bind{}, &pgproto3.Execute{})
+			}
+			if flush {
+				send(&pgproto3.Flush{})
+			}
+			last := inserts[len(inserts)-1]
+			eventually(t, admin, "1", "SELECT count(*)::text FROM walle.sessions WHERE state <> 'active' AND statement = $$"+last+"$$")
+			exec(t, admin, fmt.Sprintf("ALTER STREAM s SET (members = '%s')", members[0]))
+			slices.Reverse(members)
+			eventually(t, admin, "0", "SELECT count(*)::text FROM walle.changes")
+			send(append(rest, &pgproto3.Sync{})...)
+			for {
+				switch m, err := front.Receive(); m := m.(type) {
+				case nil:
+					t.Fatal(err)
+				case *pgproto3.DataRow:
+					got = append(got, string(m.Values[0]))
+				case *pgproto3.ErrorResponse:
+					got = append(got, m.Code)
+				case *pgproto3.ReadyForQuery:
+					return got
+				}
+			}
+		}
+		const row = "entry_id || ':' || repeat('+', term::int)" // its length depends on the term
+		stored := func(from int) (rows []string) {
+			for id := from; id < from+3; id++ {
+				var text string
+				if err := admin.QueryRow(t.Context(), "SELECT "+row+" FROM s WHERE entry_id = $1", id).Scan(&text); err != nil {
+					t.Fatal(err)
+				}
+				rows = append(rows, text)
+			}
+			return rows
+		}
 
-	got := acrossRise([]string{"INSERT INTO s VALUES ('a'), ('b') RETURNING " + row, "INSERT INTO s VALUES ('c') RETURNING " + row}, false)
-	if len(got) != 3 || !slices.Equal(got, stored(1)) {
-		t.Fatalf("at a Sync: %q", got)
-	}
-	got = acrossRise([]string{"INSERT INTO s VALUES ('d'), ('e'), ('f') RETURNING " + row}, false,
-		&pgproto3.Parse{Query: "COMMIT"}, &pgproto3.Bind{}, &pgproto3.Execute{})
-	if len(got) != 3 || !slices.Equal(got, stored(4)) {
-		t.Fatalf("before a statement that ends the group: %q", got)
-	}
-	if got = acrossRise([]string{"INSERT INTO s VALUES ('g') RETURNING " + row}, true); len(got) != 2 || got[1] != "40001" {
-		t.Fatalf("after a Flush: %q", got)
-	}
+		got := acrossRise([]string{"INSERT INTO s VALUES ('a'), ('b') RETURNING " + row, "INSERT INTO s VALUES ('c') RETURNING " + row}, false)
+		if len(got) != 3 || !slices.Equal(got, stored(1)) {
+			t.Fatalf("at a Sync: %q", got)
+		}
+		got = acrossRise([]string{"INSERT INTO s VALUES ('d'), ('e'), ('f') RETURNING " + row}, false,
+			&pgproto3.Parse{Query: "COMMIT"}, &pgproto3.Bind{}, &pgproto3.Execute{})
+		if len(got) != 3 || !slices.Equal(got, stored(4)) {
+			t.Fatalf("before a statement that ends the group: %q", got)
+		}
+		if got = acrossRise([]string{"INSERT INTO s VALUES ('g') RETURNING " + row}, true); len(got) != 2 || got[1] != "40001" {
+			t.Fatalf("after a Flush: %q", got)
+		}
 
-	send(&pgproto3.Parse{Query: "INSERT INTO s VALUES ('g'), ('h') RETURNING " + row},
-		&pgproto3.Bind{DestinationPortal: "p"}, &pgproto3.Execute{Portal: "p", MaxRows: 1})
-	got = acrossRise([]string{"INSERT INTO s VALUES ('i') RETURNING " + row}, false, &pgproto3.Execute{Portal: "p"})
-	if want := stored(7); !slices.Equal(got, []string{want[0], want[2], want[1]}) {
-		t.Fatalf("with a portal that is resumed after another INSERT: %q", got)
-	}
-	send(&pgproto3.Parse{Query: "INSERT INTO s VALUES ('j') RETURNING " + row}, &pgproto3.Bind{DestinationPortal: "p"})
-	if got = acrossRise([]string{"FETCH ALL FROM p"}, false); !slices.Equal(got, []string{"40001"}) {
-		t.Fatalf("after a FETCH: %q", got)
-	}
-	got = acrossRise([]string{"INSERT INTO s VALUES ('k') RETURNING " + row, "SELECT " + row + " FROM s WHERE data = 'k'"}, false)
-	if len(got) == 0 || got[len(got)-1] != "40001" {
-		t.Fatalf("after a SELECT of the transaction's own row: %q", got)
-	}
-	got = acrossRise([]string{"INSERT INTO s VALUES ('l')", "SELECT " + row + " FROM s WHERE data = 'l'",
-		"INSERT INTO s VALUES ('m') RETURNING " + row}, false)
-	if !slices.Equal(got, []string{"40001"}) {
-		t.Fatalf("with that SELECT before the first RETURNING: %q", got)
-	}
+		send(&pgproto3.Parse{Query: "INSERT INTO s VALUES ('g'), ('h') RETURNING " + row},
+			&pgproto3.Bind{DestinationPortal: "p"}, &pgproto3.Execute{Portal: "p", MaxRows: 1})
+		got = acrossRise([]string{"INSERT INTO s VALUES ('i') RETURNING " + row}, false, &pgproto3.Execute{Portal: "p"})
+		if want := stored(7); !slices.Equal(got, []string{want[0], want[2], want[1]}) {
+			t.Fatalf("with a portal that is resumed after another INSERT: %q", got)
+		}
+		send(&pgproto3.Parse{Query: "INSERT INTO s VALUES ('j') RETURNING " + row}, &pgproto3.Bind{DestinationPortal: "p"})
+		if got = acrossRise([]string{"FETCH ALL FROM p"}, false); !slices.Equal(got, []string{"40001"}) {
+			t.Fatalf("after a FETCH: %q", got)
+		}
+		got = acrossRise([]string{"INSERT INTO s VALUES ('k') RETURNING " + row, "SELECT " + row + " FROM s WHERE data = 'k'"}, false)
+		if len(got) == 0 || got[len(got)-1] != "40001" {
+			t.Fatalf("after a SELECT of the transaction's own row: %q", got)
+		}
+		got = acrossRise([]string{"INSERT INTO s VALUES ('l')", "SELECT " + row + " FROM s WHERE data = 'l'",
+			"INSERT INTO s VALUES ('m') RETURNING " + row}, false)
+		if !slices.Equal(got, []string{"40001"}) {
+			t.Fatalf("with that SELECT before the first RETURNING: %q", got)
+		}
+	})
 }

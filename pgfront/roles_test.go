@@ -77,7 +77,7 @@ func grantOf(privileges, stream, role string) rights.Grant {
 func (p *people) as(role string, node int) *pgx.Conn {
 	p.t.Helper()
 	dsn := strings.Replace(p.secureDSN(p.ca, role, "user."+role), p.addrs[0], p.addrs[node], 1)
-	conn, err := pgx.Connect(context.Background(), dsn)
+	conn, err := p.dial(dsn)
 	if err != nil {
 		p.t.Fatal(err)
 	}

@@ -25,7 +25,8 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// served is a cluster of nodes that answer clients on loopback.
+// served is a cluster of nodes that answer clients: in memory inside a testing/synctest bubble, otherwise on loopback.
+// A test that calls pgx's CopyFrom stays outside, because that waits on a mutex, which stops the clock of a bubble.
 type served struct {
 	t        testing.TB
 	nodes    *enginetest.Cluster
@@ -115,7 +116,7 @@ func (s *served) listen(c *catalog.Catalog, clusters *remote.Clusters, node *eng
 		t.Fatal(err)
 	}
 	front.Activity().Register(node.Calls)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := s.newListener()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -139,17 +140,33 @@ func (s *served) dsn(node int) string {
 	return fmt.Sprintf("postgres://app@%s/walle?sslmode=disable", s.addrs[node])
 }
 
-// connect opens a session, which ends with the test.
-func (s *served) connect(node int, options ...func(*pgx.ConnConfig)) *pgx.Conn {
-	s.t.Helper()
-	config, err := pgx.ParseConfig(s.dsn(node))
+// newListener listens at an address that the certificates of nodes name.
+func (s *served) newListener() (net.Listener, error) {
+	if network := s.nodes.Network; network != nil {
+		return network.Listen(fmt.Sprintf("127.0.0.1:%d", len(s.addrs)+1))
+	}
+	return net.Listen("tcp", "127.0.0.1:0")
+}
+
+// dial opens a session, which the caller closes.
+func (s *served) dial(dsn string, options ...func(*pgx.ConnConfig)) (*pgx.Conn, error) {
+	config, err := pgx.ParseConfig(dsn)
 	if err != nil {
-		s.t.Fatal(err)
+		return nil, err
+	}
+	if network := s.nodes.Network; network != nil {
+		config.DialFunc = func(ctx context.Context, _, addr string) (net.Conn, error) { return network.Dial(ctx, addr) }
 	}
 	for _, o := range options {
 		o(config)
 	}
-	conn, err := pgx.ConnectConfig(context.Background(), config)
+	return pgx.ConnectConfig(context.Background(), config)
+}
+
+// connect opens a session, which ends with the test.
+func (s *served) connect(node int, options ...func(*pgx.ConnConfig)) *pgx.Conn {
+	s.t.Helper()
+	conn, err := s.dial(s.dsn(node), options...)
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -3,8 +3,6 @@ package pgfront_test
 import (
 	"sync"
 	"testing"
-
-	"github.com/jackc/pgx/v5"
 )
 
 // TestSessionsListedEarly fails if a session can be listed before it is complete.
@@ -16,7 +14,7 @@ func TestSessionsListedEarly(t *testing.T) {
 	for range 8 {
 		connecting.Go(func() {
 			for range 100 {
-				other, err := pgx.Connect(t.Context(), s.dsn(0))
+				other, err := s.dial(s.dsn(0))
 				if err != nil {
 					t.Error(err)
 					return

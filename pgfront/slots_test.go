@@ -22,13 +22,13 @@ func TestSlots(t *testing.T) {
 	}()
 	silent := s.silent(17)
 	for range 100 { // more than the overflow holds
-		_, err := pgx.Connect(t.Context(), s.dsn(0))
+		_, err := s.dial(s.dsn(0))
 		wantError(t, "a client without a slot", err, "53300")
 	}
 	asOperator := func(c *pgx.ConnConfig) { c.User = "postgres" }
 	operator := s.connect(0, asOperator)
 	s.connect(0, asOperator)
-	_, err := pgx.Connect(t.Context(), "postgres://postgres@"+s.addrs[0]+"/walle?sslmode=disable")
+	_, err := s.dial("postgres://postgres@" + s.addrs[0] + "/walle?sslmode=disable")
 	wantError(t, "an operator without a slot", err, "53300")
 	eventually(t, operator, "1", "SELECT count(*)::text FROM walle.sessions WHERE statement LIKE '%pg_sleep%' AND pid <> pg_backend_pid()")
 	if err := busy.PgConn().CancelRequest(t.Context()); err != nil {
@@ -41,7 +41,7 @@ func TestSlots(t *testing.T) {
 	}
 	deadline := time.After(10 * time.Second)
 	for {
-		conn, err := pgx.Connect(t.Context(), s.dsn(0))
+		conn, err := s.dial(s.dsn(0))
 		if err == nil {
 			conn.Close(t.Context())
 			return

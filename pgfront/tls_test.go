@@ -38,7 +38,7 @@ func (s *served) secureDSN(ca *certstest.CA, role, file string) string {
 
 func (s *served) connectSecurely(ca *certstest.CA) *pgx.Conn {
 	s.t.Helper()
-	conn, err := pgx.Connect(context.Background(), s.secureDSN(ca, "app", "user.app"))
+	conn, err := s.dial(s.secureDSN(ca, "app", "user.app"))
 	if err != nil {
 		s.t.Fatal(err)
 	}

@@ -23,45 +23,49 @@ func (c *disputedClock) Doubt() time.Duration         { return time.Duration(c.a
 
 // TestTrimWithDisputedClock: now() of a node that may be years ahead must not choose the entries to delete.
 func TestTrimWithDisputedClock(t *testing.T) {
-	nodes, clock := enginetest.New(t, 1), new(disputedClock)
-	n := nodes.Nodes[0]
-	n.Tune = func(c *engine.Config) { clock.Clock, c.Clock = c.Clock, clock }
-	n.Stop()
-	n.Start()
-	conn := serveNodes(t, nodes).connect(0)
-	exec(t, conn, "CREATE STREAM s", "CLAIM STREAM s", "INSERT INTO s (data) VALUES ('a')")
-	const trim = "TRIM STREAM s BEFORE now() + interval '1 hour'"
-	clock.ahead.Store(int64(24 * time.Hour))
-	_, err := conn.Exec(t.Context(), trim)
-	wantError(t, "a trim by a clock that is in doubt", err, "57P03")
-	eventually(t, conn, "1", "SELECT count(*)::text FROM s")
+	enginetest.Run(t, func(t *testing.T) {
+		nodes, clock := enginetest.New(t, 1), new(disputedClock)
+		n := nodes.Nodes[0]
+		n.Tune = func(c *engine.Config) { clock.Clock, c.Clock = c.Clock, clock }
+		n.Stop()
+		n.Start()
+		conn := serveNodes(t, nodes).connect(0)
+		exec(t, conn, "CREATE STREAM s", "CLAIM STREAM s", "INSERT INTO s (data) VALUES ('a')")
+		const trim = "TRIM STREAM s BEFORE now() + interval '1 hour'"
+		clock.ahead.Store(int64(24 * time.Hour))
+		_, err := conn.Exec(t.Context(), trim)
+		wantError(t, "a trim by a clock that is in doubt", err, "57P03")
+		eventually(t, conn, "1", "SELECT count(*)::text FROM s")
 
-	clock.ahead.Store(int64(time.Second))
-	exec(t, conn, trim)
-	eventually(t, conn, "0", "SELECT count(*)::text FROM s")
+		clock.ahead.Store(int64(time.Second))
+		exec(t, conn, trim)
+		eventually(t, conn, "0", "SELECT count(*)::text FROM s")
+	})
 }
 
 // TestTrimOfReplacedStream: a bound that was read from one stream must not trim the next stream with that name.
 func TestTrimOfReplacedStream(t *testing.T) {
-	s := serve(t, 1)
-	admin, trimmer := s.connect(0), s.connect(0)
-	for _, name := range []string{"s", "next"} {
-		exec(t, admin, "CREATE STREAM "+name, "CLAIM STREAM "+name, "INSERT INTO "+name+" (data) VALUES ('a'), ('b')")
-	}
-	exec(t, admin, "CREATE STREAM gate", "CLAIM STREAM gate")
-	const trim = `TRIM STREAM s TO (SELECT max(entry_id) * length(set_config('application_name', 't', false)) FROM s)
+	enginetest.Run(t, func(t *testing.T) {
+		s := serve(t, 1)
+		admin, trimmer := s.connect(0), s.connect(0)
+		for _, name := range []string{"s", "next"} {
+			exec(t, admin, "CREATE STREAM "+name, "CLAIM STREAM "+name, "INSERT INTO "+name+" (data) VALUES ('a'), ('b')")
+		}
+		exec(t, admin, "CREATE STREAM gate", "CLAIM STREAM gate")
+		const trim = `TRIM STREAM s TO (SELECT max(entry_id) * length(set_config('application_name', 't', false)) FROM s)
 		* (SELECT entry_id FROM tail('gate', 1) LIMIT 1)`
-	trimmed := make(chan error, 1)
-	go func() {
-		_, err := trimmer.Exec(t.Context(), trim)
-		trimmed <- err
-	}()
-	eventually(t, admin, "1", "SELECT count(*)::text FROM walle.sessions WHERE application_name = 't'")
-	exec(t, admin, "ALTER STREAM s RENAME TO previous", "ALTER STREAM next RENAME TO s",
-		"INSERT INTO gate (data) VALUES ('open')")
-	wantError(t, "a trim of a stream that was replaced", <-trimmed, "40001")
-	eventually(t, admin, "2 2", "SELECT (SELECT count(*) FROM s) || ' ' || (SELECT count(*) FROM previous)")
+		trimmed := make(chan error, 1)
+		go func() {
+			_, err := trimmer.Exec(t.Context(), trim)
+			trimmed <- err
+		}()
+		eventually(t, admin, "1", "SELECT count(*)::text FROM walle.sessions WHERE application_name = 't'")
+		exec(t, admin, "ALTER STREAM s RENAME TO previous", "ALTER STREAM next RENAME TO s",
+			"INSERT INTO gate (data) VALUES ('open')")
+		wantError(t, "a trim of a stream that was replaced", <-trimmed, "40001")
+		eventually(t, admin, "2 2", "SELECT (SELECT count(*) FROM s) || ' ' || (SELECT count(*) FROM previous)")
 
-	exec(t, trimmer, trim)
-	eventually(t, admin, "1", "SELECT count(*)::text FROM s")
+		exec(t, trimmer, trim)
+		eventually(t, admin, "1", "SELECT count(*)::text FROM s")
+	})
 }

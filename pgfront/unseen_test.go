@@ -5,11 +5,14 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/walle-log/walle/engine/enginetest"
 )
 
 // TestUnseen: a role without a right on a stream gets the same answers as if there was none of its name. So no error
 // tells that it exists.
 func TestUnseen(t *testing.T) {
+	t.Parallel()
 	p := servePeople(t, 1, "anna")
 	boss, anna := p.as("walle", 0), p.as("anna", 0)
 	exec(t, boss, "CREATE STREAM zebra", "CLAIM STREAM zebra", "INSERT INTO zebra VALUES ('x')")
@@ -44,50 +47,52 @@ func TestUnseen(t *testing.T) {
 // TestUnseenInCatalogs: no relation of the system tells a name, a statement or an owner's stream to a role without
 // rights, and pg_monitor sees them all.
 func TestUnseenInCatalogs(t *testing.T) {
-	p := servePeople(t, 1, "anna", "monitor")
-	boss, anna, monitor := p.as("walle", 0), p.as("anna", 0), p.as("monitor", 0)
-	exec(t, boss, "GRANT pg_monitor TO monitor", "CREATE STREAM zebra", "CLAIM STREAM zebra", "INSERT INTO zebra VALUES ('x')")
-	rows, err := anna.Query(t.Context(), `SELECT n.nspname || '.' || c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
+	enginetest.Run(t, func(t *testing.T) {
+		p := servePeople(t, 1, "anna", "monitor")
+		boss, anna, monitor := p.as("walle", 0), p.as("anna", 0), p.as("monitor", 0)
+		exec(t, boss, "GRANT pg_monitor TO monitor", "CREATE STREAM zebra", "CLAIM STREAM zebra", "INSERT INTO zebra VALUES ('x')")
+		rows, err := anna.Query(t.Context(), `SELECT n.nspname || '.' || c.relname FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
 		WHERE c.relkind IN ('r', 'v') AND n.nspname <> 'public' ORDER BY 1`)
-	if err != nil {
-		t.Fatal(err)
-	}
-	var relations []string
-	for rows.Next() {
-		relations = append(relations, fmt.Sprint(must(rows.Values())[0]))
-	}
-	if len(relations) < 150 {
-		t.Fatalf("there are only %d relations: %v", len(relations), rows.Err())
-	}
-	seen := 0
-	for _, rel := range relations {
-		text := "SELECT * FROM " + rel
-		shown, err := anna.PgConn().Exec(t.Context(), text).ReadAll()
 		if err != nil {
-			wantError(t, text, err, "42501")
+			t.Fatal(err)
+		}
+		var relations []string
+		for rows.Next() {
+			relations = append(relations, fmt.Sprint(must(rows.Values())[0]))
+		}
+		if len(relations) < 150 {
+			t.Fatalf("there are only %d relations: %v", len(relations), rows.Err())
+		}
+		seen := 0
+		for _, rel := range relations {
+			text := "SELECT * FROM " + rel
+			shown, err := anna.PgConn().Exec(t.Context(), text).ReadAll()
+			if err != nil {
+				wantError(t, text, err, "42501")
+				if strings.HasPrefix(rel, "walle.") {
+					t.Errorf("%s is for some roles only", rel)
+				}
+				continue
+			}
+			for _, result := range shown {
+				for _, row := range result.Rows {
+					if line := fmt.Sprintf("%s", row); strings.Contains(line, "zebra") {
+						t.Errorf("%s shows %s", rel, line)
+					}
+				}
+			}
 			if strings.HasPrefix(rel, "walle.") {
-				t.Errorf("%s is for some roles only", rel)
-			}
-			continue
-		}
-		for _, result := range shown {
-			for _, row := range result.Rows {
-				if line := fmt.Sprintf("%s", row); strings.Contains(line, "zebra") {
-					t.Errorf("%s shows %s", rel, line)
+				for _, result := range must(monitor.PgConn().Exec(t.Context(), text).ReadAll()) {
+					if strings.Contains(fmt.Sprintf("%s", result.Rows), "zebra") {
+						seen++
+					}
 				}
 			}
 		}
-		if strings.HasPrefix(rel, "walle.") {
-			for _, result := range must(monitor.PgConn().Exec(t.Context(), text).ReadAll()) {
-				if strings.Contains(fmt.Sprintf("%s", result.Rows), "zebra") {
-					seen++
-				}
-			}
+		if seen != 5 { // streams, replicas, writers, sessions, cluster_sessions
+			t.Errorf("pg_monitor sees the stream in %d relations of schema walle", seen)
 		}
-	}
-	if seen != 5 { // streams, replicas, writers, sessions, cluster_sessions
-		t.Errorf("pg_monitor sees the stream in %d relations of schema walle", seen)
-	}
+	})
 }
 
 func must[T any](v T, err error) T {

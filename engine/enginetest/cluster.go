@@ -32,7 +32,7 @@ import (
 // Cluster is a set of nodes that are connected to each other.
 type Cluster struct {
 	t       testing.TB
-	network grpcnet.Network // nil outside a bubble
+	Network grpcnet.Network // nil outside a bubble
 	Nodes   []*Node
 }
 
@@ -88,7 +88,7 @@ func inBubble() bool { return time.Now().Year() < 2020 }
 func (c *Cluster) openNetwork(n int) (addr func(int) string) {
 	if inBubble() {
 		network := new(memnet.Network)
-		c.network = network
+		c.Network = network
 		c.t.Cleanup(network.Wait)
 		return func(i int) string { return fmt.Sprintf("n%d:1", i+1) }
 	}
@@ -166,7 +166,7 @@ func (n *Node) listen() {
 	if n.Peer.ID == 0 { // a restart keeps the id, which the goroutines of other nodes read
 		n.Peer.ID = s.Identity().NodeID
 	}
-	config := grpcnet.Config{Self: n.Peer, Cluster: number, Network: n.cluster.network, Logger: logger(n.Peer.Name)}
+	config := grpcnet.Config{Self: n.Peer, Cluster: number, Network: n.cluster.Network, Logger: logger(n.Peer.Name)}
 	n.Net, err = grpcnet.Listen(config, n.Peer.Addr)
 	if err != nil {
 		t.Fatal(err)

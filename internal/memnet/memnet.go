@@ -60,7 +60,7 @@ func (n *Network) Dial(ctx context.Context, addr string) (net.Conn, error) {
 	case l.conns <- server:
 		n.relay(clientRelay, serverRelay)
 		n.relay(serverRelay, clientRelay)
-		return client, nil
+		return dialed{client, l.addr}, nil
 	case <-l.open.Done():
 	case <-ctx.Done():
 		failure.Err = ctx.Err()
@@ -98,6 +98,14 @@ func (n *Network) relay(from, to net.Conn) {
 // Wait returns once both ends of every connection are closed. A test calls it last, because the clock of a bubble
 // stops when the test ends.
 func (n *Network) Wait() { n.relays.Wait() }
+
+// dialed is a client's end of a connection. A PostgreSQL client dials its remote address again to cancel a statement.
+type dialed struct {
+	net.Conn
+	remote address
+}
+
+func (d dialed) RemoteAddr() net.Addr { return d.remote }
 
 type listener struct {
 	addr  address

@@ -45,7 +45,7 @@ func (c *columnsIn) row(ctx context.Context, fields [][]byte) error {
 	if id := c.given.id; id >= 0 && c.values[id].IsNull() {
 		return rowcodec.NullError(c.plan.desc.Name, "entry_id")
 	}
-	payload, err := c.given.encode(c.values, nil)
+	payload, err := c.given.encode(c.codec, c.values, nil)
 	if id := c.given.id; id >= 0 && err == nil {
 		err = c.checkID(ctx, c.values[id].Int())
 	}

@@ -324,7 +324,7 @@ func (p *insertPlan) evalValues(ctx context.Context, args []query.Value) (values
 	for i, n := range p.direct {
 		values[i] = args[n]
 		if t := &targets[i%len(targets)]; t.Typmod >= 0 {
-			values[i], err = datum.Fit(args[n], t.Type, t.Typmod, false)
+			values[i], err = p.session.codec.Fit(args[n], t.Type, t.Typmod, false)
 			size += len(values[i].Str()) // char(n) grows
 			if err = cmp.Or(err, datum.CheckLength(size)); err != nil {
 				return nil, err
@@ -356,7 +356,7 @@ func (in *insertion) addQuery(ctx context.Context, args []query.Value) error {
 // add adds one row, unless its entry is there already and that is no error.
 func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool) error {
 	p := in.plan
-	data, err := p.given.encode(row, defaults)
+	data, err := p.given.encode(p.session.codec, row, defaults)
 	if err != nil {
 		return err
 	}

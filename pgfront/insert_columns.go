@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/pgfront/wire"
 )
 
 // givenColumns are the columns for which INSERT or COPY gives values, in the statement's order.
@@ -95,7 +96,7 @@ func (g *givenColumns) add(place int) *query.Target {
 func (g *givenColumns) keep(n int) { g.targets, g.places = g.targets[:n], g.places[:n] }
 
 // encode returns the data of an entry with the given values. isDefault marks those that were DEFAULT; it may be nil.
-func (g *givenColumns) encode(values []query.Value, isDefault []bool) ([]byte, error) {
+func (g *givenColumns) encode(codec *query.Codec, values []query.Value, isDefault []bool) ([]byte, error) {
 	copy(g.row, g.defaults)
 	defer clear(g.row) // a prepared statement must not keep the values
 	for i, place := range g.places {
@@ -116,7 +117,18 @@ func (g *givenColumns) encode(values []query.Value, isDefault []bool) ([]byte, e
 			return nil, errVersionNotFirst(g.desc.Name, version.Int())
 		}
 	}
-	return g.layout.Encode(g.row)
+	size := 0
+	for i := range g.row {
+		size += len(g.row[i].Str())
+	}
+	if size <= wire.ShortMax || g.desc.Schema == nil {
+		return g.layout.Encode(g.row)
+	}
+	entry, err := codec.Build(2*int64(size), func() (query.Value, error) { // the fields, and the entry made of them
+		data, err := g.layout.Encode(g.row)
+		return datum.Bytes(data), err
+	})
+	return entry.Bytes(), err
 }
 
 // stillMeant returns an error if the name of a given column belongs to another column by now. That takes two changes

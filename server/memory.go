@@ -7,8 +7,11 @@ import (
 	"github.com/walle-log/walle/internal/size"
 )
 
-// memoryLeast is the minimum of the memory limit, even with a low --query-memory.
-const memoryLeast = 1 << 30
+// With a low --query-memory, the memory limit gets an extra for the rest of the node, up to a total of memoryAmple.
+const (
+	memoryExtra = 256 << 20
+	memoryAmple = 1 << 30
+)
 
 // limitMemory makes the garbage collector work harder when the process comes near its
 // limit: the memory for queries, and half as much for large messages and rows. Otherwise
@@ -16,7 +19,8 @@ const memoryLeast = 1 << 30
 // applies instead.
 func limitMemory(queries int64) {
 	if debug.SetMemoryLimit(-1) == math.MaxInt64 {
-		debug.SetMemoryLimit(max(queries+queries/2, memoryLeast))
+		limit := queries + queries/2
+		debug.SetMemoryLimit(max(limit, min(limit+memoryExtra, memoryAmple)))
 	}
 }
 

@@ -137,7 +137,7 @@ func (c *setCall) rows(f *frame) (builtins.SetRows, error) {
 		return c.fn(&info, values)
 	}
 	var rows builtins.SetRows
-	_, err := f.run.detach(func() (_ Value, err error) {
+	_, err := f.run.detach(copySize(values...), func() (_ Value, err error) {
 		rows, err = c.fn(&info, values)
 		return Value{}, err
 	})

@@ -72,5 +72,5 @@ func (s *spread) eval(f *frame) (Value, error) {
 	if array.IsNull() || !large(array) || slices.ContainsFunc(info.Types, hasNames) {
 		return s.call.fn(&info, values)
 	}
-	return f.run.detach(func() (Value, error) { return s.call.fn(&info, values) })
+	return f.run.detach(copySize(array), func() (Value, error) { return s.call.fn(&info, values) })
 }

@@ -66,7 +66,7 @@ func (e Env) catalog() pgcatalog.Catalog {
 // NewCodec makes the codec for env's session as its settings are now.
 func NewCodec(env Env) *Codec {
 	codec := env.catalog().Codec()
-	codec.Room = env.room().Check
+	codec.Room = env.room()
 	return codec
 }
 

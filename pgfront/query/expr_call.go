@@ -118,7 +118,7 @@ func (c *call1) eval(f *frame) (Value, error) {
 }
 
 func (c *call1) large(r *run, arg Value) (Value, error) {
-	return c.detach(r, func(info *builtins.Call) (Value, error) { return c.fn(info, arg) })
+	return c.detach(r, copySize(arg), func(info *builtins.Call) (Value, error) { return c.fn(info, arg) })
 }
 
 func (c *call1) String() string { return c.name + "(" + c.arg.String() + ")" }
@@ -179,7 +179,7 @@ func (c *call2) eval(f *frame) (l Value, err error) {
 }
 
 func (c *call2) large(r *run, left, right Value) (Value, error) {
-	return c.detach(r, func(info *builtins.Call) (Value, error) { return c.fn(info, left, right) })
+	return c.detach(r, copySize(left, right), func(info *builtins.Call) (Value, error) { return c.fn(info, left, right) })
 }
 
 func (c *call2) String() string {
@@ -216,7 +216,7 @@ func (c *callN) eval(f *frame) (Value, error) {
 	}
 	if slices.ContainsFunc(c.scratch, c.slowWith) {
 		args := slices.Clone(c.scratch)
-		return c.detach(f.run, func(info *builtins.Call) (Value, error) { return c.fn(info, args) })
+		return c.detach(f.run, copySize(args...), func(info *builtins.Call) (Value, error) { return c.fn(info, args) })
 	}
 	c.info.Statement = &f.run.Statement
 	return c.fn(&c.info, c.scratch)

@@ -73,7 +73,7 @@ func (c *textCast) eval(f *frame) (Value, error) {
 }
 
 func (c *textCast) large(r *run, v Value) (Value, error) {
-	return r.detach(func() (Value, error) { return r.Codec.ParseText(c.t, r.Codec.Text(c.arg.typ(), v)) })
+	return r.detach(copySize(v), func() (Value, error) { return r.Codec.ParseText(c.t, r.Codec.Text(c.arg.typ(), v)) })
 }
 
 func (c *textCast) String() string      { return c.arg.String() + "::" + datum.TypeName(c.t) }
@@ -145,7 +145,7 @@ func (a *analyzer) applyTypmod(e expr, t OID, typmod int32, ctx overload.CastCon
 		return e
 	}
 	m := &modifier{arg: e, t: t, typmod: typmod, explicit: ctx == overload.ExplicitCast}
-	if c, ok := e.(*constant); ok {
+	if c, ok := e.(*constant); ok && datum.PaddedSize(c.value, t, typmod) < datum.SmallValue+c.value.Size() {
 		if v, err := datum.Fit(c.value, t, typmod, m.explicit); err == nil && !outgrows(v, m.inputs()) {
 			return &constant{value: v, t: t, typmod: typmod}
 		}
@@ -160,13 +160,7 @@ func (m *modifier) eval(f *frame) (Value, error) {
 	if err != nil {
 		return Value{}, err
 	}
-	if v, err = datum.Fit(v, m.t, m.typmod, m.explicit); err == nil && len(v.Str()) >= longText { // char(n) grows
-		f.run.fitted += len(v.Str())
-		if f.run.fitted > datum.MaxText {
-			err = f.run.Interrupted()
-		}
-	}
-	return v, err
+	return f.run.Codec.Fit(v, m.t, m.typmod, m.explicit)
 }
 
 func (m *modifier) String() string { return m.arg.String() + "::" + datum.FormatType(m.t, m.typmod) }

@@ -35,8 +35,21 @@ const (
 	longList   = 1 << 10  // elements, at any depth
 )
 
-// detach runs compute as Limit.RunDetached does. Constants are computed without a context.
-func (r *run) detach(compute func() (Value, error)) (Value, error) {
+// copySize estimates what a function allocates for its result: as much as its arguments have. A function whose result
+// can be far larger reserves that itself.
+func copySize(args ...Value) (bytes int64) {
+	for _, v := range args {
+		bytes += int64(len(v.Str()))
+		if v.Kind() == datum.KindArray { // the copy shares the contents of the elements
+			bytes += int64(len(v.Array().Elems)) * datum.Null.Size()
+		}
+	}
+	return bytes
+}
+
+// detach runs build as Limit.RunDetached does, with so many bytes reserved. Constants are computed without a context.
+func (r *run) detach(bytes int64, build func() (Value, error)) (Value, error) {
+	compute := func() (Value, error) { return r.Codec.Build(bytes, build) }
 	if r.Ctx == nil {
 		return bounded(compute())
 	}
@@ -53,14 +66,17 @@ func bounded(v Value, err error) (Value, error) {
 
 // detach calls fn, which has the call for itself: the next execution of the statement may come
 // while this one goes on.
-func (c *callExpr) detach(r *run, fn func(*builtins.Call) (Value, error)) (Value, error) {
+func (c *callExpr) detach(r *run, bytes int64, fn func(*builtins.Call) (Value, error)) (Value, error) {
 	if c.usesSession {
 		c.info.Statement = &r.Statement
 		return fn(&c.info)
 	}
 	own := c.info
 	own.Statement, c.info.Memo = &r.Statement, nil
-	v, err := r.detach(func() (Value, error) { return fn(&own) })
+	if t := datum.TypeInfo(own.Result); t != nil && t.Len > 0 { // as of length() or a comparison
+		bytes = 0
+	}
+	v, err := r.detach(bytes, func() (Value, error) { return fn(&own) })
 	if err != nil {
 		return v, err
 	}

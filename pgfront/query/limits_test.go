@@ -83,7 +83,7 @@ func TestGrowth(t *testing.T) {
 		return strings.Repeat(before, n) + inner + strings.Repeat(after, n)
 	}
 	for _, c := range []struct{ sql, code string }{
-		{"select " + list("'x'::char(10000000)", 100), "53200"},
+		{"select " + list("'x'::char(10000000)", 100), "54000"},
 		{"select concat(" + list("'x'::char(10000000)", 100) + ")", "53200"},
 		{"select array[" + list("'x'::char(15000)", 9000) + "]", "53200"},
 		{"select 0 in (" + list("1e-16000", 5000) + ")", "53200"},
@@ -94,9 +94,6 @@ func TestGrowth(t *testing.T) {
 		{"select array_fill('1e-16000'::text, array[5000])::numeric[]", "53200"},
 		{"select array_fill(repeat('x', 10000), array[1000000])", "53200"},
 		{"select array_replace(array_fill(''::text, array[2000]), '', repeat('x', 1000000))", "53200"},
-		{"select array_to_string(array_fill(1, array[2000]), repeat('x', 1000000))", "54000"},
-		{"select regexp_replace(repeat('x', 1000000), '.+', repeat('\\&', 2000))", "54000"},
-		{"select jsonb_pretty('" + nest("[", list("1", 10000), "]", 5000) + "')", "54000"},
 		{"select length(lpad('', 60000000, '𝄞'))", "54000"},
 		{"select " + nest("row(", "1", ")", 32) + "::text", "54000"},
 		{"select " + nest("(select x * x from (select ", "99999::numeric", ") t(x))", 30), "22003"},
@@ -106,8 +103,15 @@ func TestGrowth(t *testing.T) {
 		}
 	}
 	// Here the node has memory enough.
-	if _, err := evalText(t.Context(), "length(encode(repeat('x', 40000000)::bytea, 'hex'))"); codeOf(err) != "54000" {
-		t.Errorf("a text of 80 MB: %v", err)
+	for _, text := range []string{
+		"encode(repeat('x', 40000000)::bytea, 'hex')",
+		"array_to_string(array_fill(1, array[2000]), repeat('x', 1000000))",
+		"regexp_replace(repeat('x', 1000000), '.+', repeat('\\&', 2000))",
+		"jsonb_pretty('" + nest("[", list("1", 10000), "]", 5000) + "')",
+	} {
+		if _, err := evalText(t.Context(), "length("+text+")"); codeOf(err) != "54000" {
+			t.Errorf("%.80s: %v, want 54000", text, err)
+		}
 	}
 }
 

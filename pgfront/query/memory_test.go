@@ -2,9 +2,11 @@ package query
 
 import (
 	"math/rand/v2"
+	"runtime/debug"
 	"slices"
 	"testing"
 
+	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
@@ -75,5 +77,39 @@ func TestBeyondWorkMem(t *testing.T) {
 		if full := ask(env, sql); codeOf(full.err) != "53200" {
 			t.Errorf("%s\nwithout memory: %v, want 53200", sql, full.err)
 		}
+	}
+}
+
+// TestValuesAreReserved fails if a value is built in memory that other sessions have reserved, or if its own
+// reservation outlasts the statement.
+func TestValuesAreReserved(t *testing.T) {
+	for _, value := range []string{
+		"'x'::char(3000000)", "bpchar('x', 3000000, false)", "'{a,b,c}'::char(1000000)[]",
+		"repeat('x', 3000000)", "repeat(repeat('x', 2000), 2000)", "lpad('x', 3000000)", "format('%3000000s', 'x')",
+		"replace(repeat('x', 2000), 'x', repeat('y', 2000))", "regexp_replace(repeat('x', 2000), 'x', repeat('y', 2000), 'g')",
+		"array_fill(1, array[100000])", "array_to_string(array_fill(1, array[1000]), repeat('x', 3000))",
+		"repeat('x', 600000) || repeat('y', 600000)", "jsonb_pretty((repeat('[', 900) || repeat(']', 900))::jsonb)",
+		`(select a from json_to_record('{"a": "x"}') t (a char(3000000)))`,
+	} {
+		env, sql := memEnv(), "select "+value+" is null"
+		env.Memory = &memory.Limit{Bytes: 1 << 20, Heap: func() int64 { return 0 }, Collect: func() {}}
+		if a := ask(env, sql); a.err != nil {
+			t.Errorf("%s alone: %v", value, a.err)
+		}
+		if err := env.room().Reserve(datum.MaxText); err != nil {
+			t.Errorf("after %s: %v", value, err)
+		}
+		if a := ask(env, sql); codeOf(a.err) != "53200" {
+			t.Errorf("%s beside a reservation: %v, want 53200", value, a.err)
+		}
+	}
+}
+
+// TestDroppedValues fails if the values of earlier rows count against a statement.
+func TestDroppedValues(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(-1)) // only the Limit collects garbage
+	const sql = "select sum(octet_length(lpad(n::text, 2000000) || 'x')) from generate_series(1, 50) n"
+	if err := runUntil(t.Context(), sql); err != nil {
+		t.Error(err)
 	}
 }

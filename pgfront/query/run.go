@@ -27,7 +27,6 @@ type run struct {
 	temp               *tempfile.File    // what work_mem does not hold; nil before there is any
 	snapshot           relation.Snapshot // nil: relations are read as they are
 	follows            bool              // the statement reads a tail
-	fitted             int               // bytes of the long texts that modifiers have returned
 }
 
 func newRun(ctx context.Context, env Env, args []Value) *run {

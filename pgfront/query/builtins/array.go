@@ -242,26 +242,26 @@ func arrayToText(c *Call, v []Value) (Value, error) {
 		return Value{}, nil
 	}
 	a := v[0].Array()
-	var b strings.Builder
+	b := datum.TextBuilder{Codec: c.Codec}
 	first := true
 	for _, e := range a.Elems {
 		if e.IsNull() && (len(v) < 3 || v[2].IsNull()) {
 			continue
 		}
 		if !first {
-			b.WriteString(v[1].Str())
+			b.Add(v[1].Str())
 		}
 		first = false
 		if e.IsNull() {
-			b.WriteString(v[2].Str())
+			b.Add(v[2].Str())
 		} else {
-			b.WriteString(c.Codec.Text(a.Elem, e))
+			b.Add(c.Codec.Text(a.Elem, e))
 		}
-		if err := datum.CheckLength(b.Len()); err != nil {
+		if err := b.Err(); err != nil {
 			return Value{}, err
 		}
 	}
-	return datum.String(b.String()), nil
+	return b.Value()
 }
 
 // textParts splits as string_to_array does: a null separator splits into characters.
@@ -355,8 +355,10 @@ func arrayFill(c *Call, v []Value) (Value, error) {
 	if err := c.Room().Check(n * v[0].Size()); err != nil {
 		return Value{}, err
 	}
-	out.Elems = slices.Repeat(v[:1], int(n))
-	return filled, err
+	return c.Codec.Build(n*datum.Null.Size(), func() (Value, error) {
+		out.Elems = slices.Repeat(v[:1], int(n))
+		return filled, err
+	})
 }
 
 func arrayDims(_ *Call, v Value) (Value, error) {

@@ -16,21 +16,21 @@ func formatText(c *Call, v []Value) (Value, error) {
 	if v[0].IsNull() {
 		return Value{}, nil
 	}
-	f := formatter{call: c, args: v, next: 1}
+	f := formatter{call: c, args: v, next: 1, out: datum.TextBuilder{Codec: c.Codec}}
 	rest := v[0].Str()
 	for {
 		at := strings.IndexByte(rest, '%')
 		if at < 0 {
-			f.out.WriteString(rest)
-			return datum.String(f.out.String()), nil
+			f.out.Add(rest)
+			return f.out.Value()
 		}
-		f.out.WriteString(rest[:at])
+		f.out.Add(rest[:at])
 		var err error
 		if rest, err = f.specifier(rest[at+1:]); err != nil {
 			return Value{}, err
 		}
-		if f.out.Len() > datum.MaxText {
-			return Value{}, datum.ErrTooLong()
+		if err := f.out.Err(); err != nil {
+			return Value{}, err
 		}
 	}
 }
@@ -39,7 +39,7 @@ type formatter struct {
 	call *Call
 	args []Value
 	next int
-	out  strings.Builder
+	out  datum.TextBuilder
 }
 
 func unterminatedFormat() error {
@@ -67,7 +67,7 @@ func (f *formatter) specifier(s string) (rest string, err error) {
 		return "", unterminatedFormat()
 	}
 	if s[0] == '%' {
-		f.out.WriteByte('%')
+		f.out.Add("%")
 		return s[1:], nil
 	}
 	position, width, left := -1, 0, false
@@ -170,12 +170,14 @@ func (f *formatter) write(kind byte, i, width int, left bool) error {
 	if width > datum.MaxText {
 		return datum.ErrTooLong()
 	}
-	fill := strings.Repeat(" ", max(width-utf8.RuneCountInString(s), 0))
+	fill := width - utf8.RuneCountInString(s)
+	f.out.Grow(len(s) + max(fill, 0))
 	if left {
-		s += fill
+		f.out.Add(s)
+		f.out.Repeat(" ", fill)
 	} else {
-		s = fill + s
+		f.out.Repeat(" ", fill)
+		f.out.Add(s)
 	}
-	f.out.WriteString(s)
 	return nil
 }

@@ -451,7 +451,7 @@ func jsonFunctions() map[string]any {
 		"jsonb_numeric": numberCast("numeric", same), "jsonb_int2": numberCast("smallint", numericToInt(width2)),
 		"jsonb_int4": numberCast("integer", numericToInt(width4)), "jsonb_int8": numberCast("bigint", numericToInt(width8)),
 		"jsonb_float4": numberCast("real", numericToFloat(true)), "jsonb_float8": numberCast("double precision", numericToFloat(false)),
-		"jsonb_pretty": Fn1(func(_ *Call, v Value) (Value, error) { return datum.PrettyJSON(v.JSON()) }),
+		"jsonb_pretty": Fn1(func(c *Call, v Value) (Value, error) { return c.Codec.PrettyJSON(v.JSON()) }),
 		"jsonb_set":    FnN(jsonSet), "jsonb_insert": FnN(jsonInsert),
 		"jsonb_strip_nulls": Fn1(func(_ *Call, v Value) (Value, error) { return datum.JSONValue(stripNulls(v.JSON())), nil }),
 	}

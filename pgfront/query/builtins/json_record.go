@@ -112,7 +112,7 @@ func (r *recordReader) value(t OID, typmod int32, j *datum.JSON) (Value, error) 
 	if err != nil || typmod < 0 {
 		return v, err
 	}
-	return datum.Fit(v, t, typmod, false)
+	return r.codec.Fit(v, t, typmod, false)
 }
 
 // RecordFunc makes one of the functions whose columns the query defines. Those with a record as first argument

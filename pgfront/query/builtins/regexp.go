@@ -95,38 +95,40 @@ func regexpReplace(c *Call, v []Value) (Value, error) {
 		return Value{}, err
 	}
 	s, with := v[0].Str(), v[2].Str()
-	var b strings.Builder
+	b := datum.TextBuilder{Codec: c.Codec}
 	last := 0
 	err = p.each(c, s, p.most(), func(loc []int) error {
-		b.WriteString(s[last:loc[0]])
+		b.Add(s[last:loc[0]])
 		expandReplacement(&b, with, s, loc)
 		last = loc[1]
-		return datum.CheckLength(b.Len())
+		return b.Err()
 	})
-	b.WriteString(s[last:])
-	return datum.String(b.String()), err
+	if err != nil {
+		return Value{}, err
+	}
+	b.Add(s[last:])
+	return b.Value()
 }
 
 // expandReplacement writes the replacement: \1 … \9 are groups, \& the whole match. It stops once b is too long.
-func expandReplacement(b *strings.Builder, with, s string, loc []int) {
-	for i := 0; i < len(with) && b.Len() <= datum.MaxText; i++ {
+func expandReplacement(b *datum.TextBuilder, with, s string, loc []int) {
+	for i := 0; i < len(with) && b.Err() == nil; i++ {
 		if with[i] != '\\' || i+1 == len(with) {
-			b.WriteByte(with[i])
+			b.Add(with[i : i+1])
 			continue
 		}
 		i++
 		switch c := with[i]; {
 		case c >= '1' && c <= '9':
 			if n := int(c - '0'); 2*n < len(loc) && loc[2*n] >= 0 {
-				b.WriteString(s[loc[2*n]:loc[2*n+1]])
+				b.Add(s[loc[2*n]:loc[2*n+1]])
 			}
 		case c == '&':
-			b.WriteString(s[loc[0]:loc[1]])
+			b.Add(s[loc[0]:loc[1]])
 		case c == '\\':
-			b.WriteByte('\\')
+			b.Add(`\`)
 		default:
-			b.WriteByte('\\')
-			b.WriteByte(c)
+			b.Add(with[i-1 : i+1])
 		}
 	}
 }

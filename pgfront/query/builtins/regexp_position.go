@@ -144,7 +144,7 @@ func regexpReplaceFrom(c *Call, v []Value) (Value, error) {
 		return v[0], nil
 	}
 	base := datum.ByteOffset(s, int(min(start-1, int64(len(s)))))
-	var b strings.Builder
+	b := datum.TextBuilder{Codec: c.Codec}
 	last, i, most := 0, int64(0), -1
 	if n > 0 {
 		most = int(n)
@@ -154,13 +154,16 @@ func regexpReplaceFrom(c *Call, v []Value) (Value, error) {
 		if i < n {
 			return nil
 		}
-		b.WriteString(s[last:loc[0]])
+		b.Add(s[last:loc[0]])
 		expandReplacement(&b, with, s, loc)
 		last = loc[1]
-		return datum.CheckLength(b.Len())
+		return b.Err()
 	})
-	b.WriteString(s[last:])
-	return datum.String(b.String()), err
+	if err != nil {
+		return Value{}, err
+	}
+	b.Add(s[last:])
+	return b.Value()
 }
 
 func regexpPositionFunctions() map[string]any {

@@ -91,7 +91,7 @@ func textPos(_ *Call, s, sub Value) (Value, error) {
 }
 
 // pad fills s up to n characters with fill, or cuts it.
-func pad(s string, n int64, fill string, left bool) (Value, error) {
+func pad(c *Call, s string, n int64, fill string, left bool) (Value, error) {
 	n = max(n, 0)
 	if n > datum.MaxText {
 		return Value{}, datum.ErrTooLong()
@@ -104,41 +104,39 @@ func pad(s string, n int64, fill string, left bool) (Value, error) {
 		return datum.String(s), nil
 	}
 	runes := int64(utf8.RuneCountInString(fill))
-	missing := n - have
-	if missing/runes*int64(len(fill)) > datum.MaxText {
-		return Value{}, datum.ErrTooLong()
+	whole, part := int((n-have)/runes), fill[:datum.ByteOffset(fill, int((n-have)%runes))]
+	b := datum.TextBuilder{Codec: c.Codec}
+	b.Grow(len(s) + whole*len(fill) + len(part))
+	if !left {
+		b.Add(s)
 	}
-	filling := strings.Repeat(fill, int(missing/runes)) + fill[:datum.ByteOffset(fill, int(missing%runes))]
+	b.Repeat(fill, whole)
+	b.Add(part)
 	if left {
-		return datum.String(filling + s), nil
+		b.Add(s)
 	}
-	return datum.String(s + filling), nil
+	return b.Value()
 }
 
 func padding(left bool) Fn3 {
-	return func(_ *Call, s, n, fill Value) (Value, error) { return pad(s.Str(), n.Int(), fill.Str(), left) }
+	return func(c *Call, s, n, fill Value) (Value, error) { return pad(c, s.Str(), n.Int(), fill.Str(), left) }
 }
 
 func padSpaces(left bool) Fn2 {
-	return func(_ *Call, s, n Value) (Value, error) { return pad(s.Str(), n.Int(), " ", left) }
+	return func(c *Call, s, n Value) (Value, error) { return pad(c, s.Str(), n.Int(), " ", left) }
 }
 
-func repeatText(_ *Call, s, n Value) (Value, error) {
-	count := max(n.Int(), 0)
-	if count > 0 && int64(len(s.Str())) > datum.MaxText/count {
-		return Value{}, datum.ErrTooLong()
-	}
-	return datum.String(strings.Repeat(s.Str(), int(count))), nil
+func repeatText(c *Call, s, n Value) (Value, error) {
+	count := max(n.Int(), 0) // an int4
+	return c.Codec.BuildText(count*octetLength(s), func() string { return strings.Repeat(s.Str(), int(count)) })
 }
 
-func replaceText(_ *Call, s, from, to Value) (Value, error) {
+func replaceText(c *Call, s, from, to Value) (Value, error) {
 	if from.Str() == "" {
 		return s, nil
 	}
-	if int64(strings.Count(s.Str(), from.Str()))*int64(len(to.Str())) > datum.MaxText {
-		return Value{}, datum.ErrTooLong()
-	}
-	return datum.String(strings.ReplaceAll(s.Str(), from.Str(), to.Str())), nil
+	length := octetLength(s) + int64(strings.Count(s.Str(), from.Str()))*(octetLength(to)-octetLength(from))
+	return c.Codec.BuildText(length, func() string { return strings.ReplaceAll(s.Str(), from.Str(), to.Str()) })
 }
 
 func reverseText(s string) string {
@@ -251,22 +249,22 @@ func concatWS(c *Call, v []Value) (Value, error) {
 }
 
 func joined(c *Call, sep string, v []Value, skip int) (Value, error) {
-	var b strings.Builder
+	b := datum.TextBuilder{Codec: c.Codec}
 	first := true
 	for i := skip; i < len(v); i++ {
 		if v[i].IsNull() {
 			continue
 		}
 		if !first {
-			b.WriteString(sep)
+			b.Add(sep)
 		}
 		first = false
-		b.WriteString(c.Codec.Text(c.Types[i], v[i]))
-		if b.Len() > datum.MaxText {
-			return Value{}, datum.ErrTooLong()
+		b.Add(c.Codec.Text(c.Types[i], v[i]))
+		if b.Err() != nil {
+			break
 		}
 	}
-	return datum.String(b.String()), nil
+	return b.Value()
 }
 
 // quoteLiteralText is quote_literal: with E” if there are backslashes.
@@ -315,9 +313,9 @@ func charText(c *Call, v Value) (Value, error) {
 	return datum.String(strings.Trim(c.Codec.Text(datum.CharOID, v), "\x00")), nil
 }
 
-func toBpchar(_ *Call, v []Value) (Value, error) {
+func toBpchar(c *Call, v []Value) (Value, error) {
 	if n := v[1].Int(); n >= 4 {
-		return datum.FitString(datum.BPCharOID, v[0], int(n)-4, v[2].Bool())
+		return c.Codec.Fit(v[0], datum.BPCharOID, int32(n), v[2].Bool())
 	}
 	return v[0], nil
 }

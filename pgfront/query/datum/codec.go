@@ -17,13 +17,13 @@ const (
 type Codec struct {
 	Now    Clock     // for 'now', 'today' …
 	Client *Encoding // of texts in Parse and Append; nil: UTF-8
-	// Room is asked while a large value is parsed. It returns an error if the value must not have so many bytes.
-	Room   func(bytes int64) error
+	Room   Room      // nil: values need no reservation
 	style  Style
 	names  Names
 	second secondText
 	// reprinter is made for the first jsonb that is parsed.
-	reprinter *jsonReprinter
+	reprinter  *jsonReprinter
+	unreserved int64 // bytes that Build has allowed since its last reservation
 }
 
 // NewCodec makes a codec. names may be nil; OIDs of objects then print as numbers.

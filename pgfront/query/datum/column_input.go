@@ -32,7 +32,7 @@ func (in *ColumnInput) Read(data []byte) (v Value, err error) {
 	case ok && in.typmod < 0:
 		return v, nil
 	case ok:
-		return Fit(v, in.typ, in.typmod, false)
+		return in.codec.Fit(v, in.typ, in.typmod, false)
 	case in.typmod < 0:
 		return in.codec.Parse(in.typ, in.format, data)
 	}

@@ -26,7 +26,7 @@ func ParseJSON(s string) (*JSON, error) {
 }
 
 // parseJSON is ParseJSON with a Codec.Room.
-func parseJSON(s string, room func(bytes int64) error) (*JSON, error) {
+func parseJSON(s string, room Room) (*JSON, error) {
 	return (&jsonParser{text: s, size: newMeter(len(s), room)}).document()
 }
 

@@ -57,37 +57,37 @@ func AppendJSONString(buf []byte, s string) []byte {
 }
 
 // PrettyJSON prints a jsonb as jsonb_pretty does.
-func PrettyJSON(j *JSON) (Value, error) {
-	text := appendPretty(nil, j, 0)
-	return Bytes(text), CheckLength(len(text))
+func (c *Codec) PrettyJSON(j *JSON) (Value, error) {
+	b := TextBuilder{Codec: c}
+	addPretty(&b, j, 0)
+	return b.Value()
 }
 
-// appendPretty stops once the text is too long.
-func appendPretty(buf []byte, j *JSON, depth int) []byte {
-	open, end := byte('['), byte(']')
+func addPretty(b *TextBuilder, j *JSON, depth int) {
+	open, end := "[", "]"
 	switch j.Kind {
 	case JSONObject:
-		open, end = '{', '}'
+		open, end = "{", "}"
 	case JSONArray:
 	default:
-		return AppendJSON(buf, j)
+		b.Add(Bytes(AppendJSON(nil, j)).Str())
+		return
 	}
 	line := func(depth int) {
-		buf = append(append(buf, '\n'), strings.Repeat("    ", depth)...)
+		b.Add("\n")
+		b.Repeat("    ", depth)
 	}
-	buf = append(buf, open)
-	for i, e := range j.Elems {
+	b.Add(open)
+	for i := 0; i < len(j.Elems) && b.Err() == nil; i++ {
 		if i > 0 {
-			buf = append(buf, ',')
+			b.Add(",")
 		}
 		line(depth + 1)
 		if j.Kind == JSONObject {
-			buf = append(AppendJSONString(buf, j.Keys[i]), ": "...)
+			b.Add(string(AppendJSONString(nil, j.Keys[i])) + ": ")
 		}
-		if buf = appendPretty(buf, e, depth+1); len(buf) > MaxText {
-			return buf
-		}
+		addPretty(b, j.Elems[i], depth+1)
 	}
 	line(depth)
-	return append(buf, end)
+	b.Add(end)
 }

@@ -9,13 +9,13 @@ const meterStep = 1 << 20
 // meter counts the memory of a value while a parser builds it, and stops the parser at the first limit.
 type meter struct {
 	most    int64
-	room    func(bytes int64) error // as Codec.Room
+	room    Room // may be nil
 	bytes   int64
 	checked int64 // bytes, when room was last asked
 }
 
 // newMeter returns the meter for an input of a length.
-func newMeter(length int, room func(bytes int64) error) meter {
+func newMeter(length int, room Room) meter {
 	return meter{most: MaxText + maxGrowth*int64(length), room: room}
 }
 
@@ -28,7 +28,7 @@ func (m *meter) add(bytes int64) error {
 		return nil
 	}
 	m.checked = m.bytes
-	return m.room(m.bytes)
+	return m.room.Check(m.bytes)
 }
 
 // maxQuotedGrowth is how many times larger than its Size the text of a value can be unless rows are nested.

@@ -42,9 +42,15 @@ func TestParsersAskForRoom(t *testing.T) {
 		{Int4ArrayOID, BinaryFormat, string(nulls) + strings.Repeat("\xff", 4*n)},
 	} {
 		codec, asked := NewCodec(DefaultStyle(), nil), int64(0)
-		codec.Room = func(bytes int64) error { asked = bytes; return full }
+		codec.Room = fakeRoom(func(bytes int64) error { asked = bytes; return full })
 		if _, err := codec.Parse(c.typ, c.format, []byte(c.data)); err != full || asked > 2*meterStep {
 			t.Errorf("%s: %v, after %d bytes", TypeName(c.typ), err, asked)
 		}
 	}
 }
+
+type fakeRoom func(bytes int64) error
+
+func (r fakeRoom) Check(bytes int64) error   { return r(bytes) }
+func (r fakeRoom) Reserve(bytes int64) error { return r(bytes) }
+func (fakeRoom) Release(int64)               {}

@@ -36,6 +36,22 @@ func Fit(v Value, t OID, typmod int32, explicit bool) (Value, error) {
 	return v, nil
 }
 
+// Fit is the function Fit, with a reservation for the padding.
+func (c *Codec) Fit(v Value, t OID, typmod int32, explicit bool) (Value, error) {
+	return c.Build(PaddedSize(v, t, typmod), func() (Value, error) { return Fit(v, t, typmod, explicit) })
+}
+
+// PaddedSize is about how many bytes Fit allocates for a char(n), or an array of them. It is 0 for other types.
+func PaddedSize(v Value, t OID, typmod int32) int64 {
+	switch {
+	case v.kind == KindString && t == BPCharOID:
+		return int64(typmod)
+	case v.kind == KindArray && v.Array().Elem == BPCharOID:
+		return int64(typmod) * int64(len(v.Array().Elems))
+	}
+	return 0
+}
+
 func fitElements(a *Array, typmod int32, explicit bool) (_ Value, err error) {
 	out := &Array{Elem: a.Elem, Dims: a.Dims, Elems: make([]Value, len(a.Elems))}
 	size := 0
@@ -64,7 +80,7 @@ func (c *Codec) ParseModified(t OID, typmod int32, format int16, data []byte) (v
 	if err != nil {
 		return Null, err
 	}
-	return Fit(v, t, typmod, false)
+	return c.Fit(v, t, typmod, false)
 }
 
 // FitString cuts or pads to n characters. What is cut must be spaces unless the cast is
@@ -80,10 +96,11 @@ func FitString(t OID, v Value, n int, explicit bool) (Value, error) {
 		return String(s[:cut]), nil
 	}
 	if t == BPCharOID && have < n {
-		if err := CheckLength(n); err != nil {
-			return Value{}, err
-		}
-		s += strings.Repeat(" ", n-have)
+		var b TextBuilder // Codec.Fit has the reservation
+		b.Grow(len(s) + n - have)
+		b.Add(s)
+		b.Repeat(" ", n-have)
+		return b.Value()
 	}
 	return String(s), nil
 }

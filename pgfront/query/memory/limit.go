@@ -22,8 +22,10 @@ type Limit struct {
 	Collect  func()        // gets rid of the garbage
 	detached chan struct{} // has one for each computation that was left behind: see RunDetached
 	counted  atomic.Int64  // by all Roles together
+	reserved atomic.Int64  // for values that are being built
+	built    atomic.Int64  // bytes of values since the last collection
 
-	mu    sync.Mutex // guards freed
+	mu    sync.Mutex // guards freed, and increases of reserved
 	freed time.Time
 }
 
@@ -40,11 +42,11 @@ func heapBytes() int64 {
 
 // Fits tells whether so many bytes more would stay below the bound. A nil Limit has none.
 func (l *Limit) Fits(bytes int64) bool {
-	if l == nil || l.Heap()+bytes < l.Bytes {
+	if l == nil || l.taken()+bytes < l.Bytes {
 		return true
 	}
 	l.collectGarbage()
-	return l.Heap()+bytes < l.Bytes
+	return l.taken()+bytes < l.Bytes
 }
 
 // Check fails if there is too much on the heap to keep more.
@@ -63,7 +65,13 @@ func (l *Limit) refused() {
 }
 
 func (l *Limit) refusal() error {
-	l.refused()
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.refusalLocked()
+}
+
+func (l *Limit) refusalLocked() error {
+	l.freed = time.Time{} // as in refused
 	return pgerror.Newf(pgerrcode.OutOfMemory, "out of memory").
 		WithDetail("All statements of this node together need more than %d bytes.", l.Bytes).
 		WithHint("Narrow the range that is read, or ask again when others have ended.")
@@ -72,13 +80,18 @@ func (l *Limit) refusal() error {
 // freeEvery is how often garbage is collected at most because the bound is reached.
 const freeEvery = time.Second
 
-// collectGarbage frees the garbage, unless that was done just before and no statement was refused
-// since. Other callers wait meanwhile.
+// collectGarbage frees the garbage, unless that was done just before, and since then no statement was refused and few
+// values were built. Other callers wait meanwhile.
 func (l *Limit) collectGarbage() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if time.Since(l.freed) >= freeEvery {
-		l.Collect()
-		l.freed = time.Now()
+	if time.Since(l.freed) >= freeEvery || l.built.Load() > l.Bytes/16 {
+		l.collectLocked()
 	}
+}
+
+func (l *Limit) collectLocked() {
+	l.built.Store(0)
+	l.Collect()
+	l.freed = time.Now()
 }

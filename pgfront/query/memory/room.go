@@ -7,18 +7,28 @@ import (
 )
 
 // Room decides whether a session may have values that it does not keep for long: the constants of a statement, the
-// parameters of a Bind, a row, or the result of a function. They are refused only if they are larger than a text may be,
-// so a usual statement does not fail because others have filled the heap. The zero value allows all.
+// parameters of a Bind, a row, or the result of a function. Small ones are never refused, so a usual statement does not
+// fail because others have filled the heap. The zero value allows all.
 type Room struct {
 	Node    *Limit
 	Account *Account // nil: no role's limits apply
 }
 
-// Check returns an error if values must not have so many bytes. The node needs room for a copy of them, because that is
-// what becomes of a value: a text, an entry or a row of a sort.
+// Reserve sets memory aside for a value that is about to be built. It counts at most the size of the longest text,
+// which a node that is within its bound always has room for.
+func (r Room) Reserve(bytes int64) error { return r.Node.reserve(min(bytes, datum.MaxText)) }
+
+// Release ends a reservation.
+func (r Room) Release(bytes int64) { r.Node.release(min(bytes, datum.MaxText)) }
+
+// Check returns an error if values that are on the heap must not have so many bytes. If they are larger than a text may
+// be, the node needs room for a copy, because that is what becomes of a value: a text, an entry or a row of a sort.
 func (r Room) Check(bytes int64) error {
-	if bytes <= datum.MaxText {
+	switch {
+	case bytes <= allowance:
 		return nil
+	case bytes <= datum.MaxText:
+		return r.Node.reserve(0)
 	}
 	if r.Account != nil {
 		var charge Charge

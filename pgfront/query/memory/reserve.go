@@ -1,0 +1,39 @@
+package memory
+
+import "github.com/walle-log/walle/pgfront/query/datum"
+
+// A look at the heap is not enough before a large allocation: sixty sessions would all see the same free memory. So a
+// value is reserved while it is built. From then on the heap counts it, for as long as something refers to it. To keep
+// the reservation until the statement ends would fail a scan that builds and drops one value for each row.
+
+// headroom is how far the values of all sessions together may take the heap beyond the bound. So a statement can still
+// build a value when sorts and caches have filled the heap.
+func (l *Limit) headroom() int64 { return datum.MaxText + l.Bytes/8 }
+
+// reserve sets bytes aside until release. It never fails because of garbage.
+func (l *Limit) reserve(bytes int64) error {
+	if l == nil {
+		return nil
+	}
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	fits := func() bool { return l.reserved.Load()+l.Heap()+bytes < l.Bytes+l.headroom() }
+	if !fits() {
+		l.collectLocked()
+		if !fits() {
+			return l.refusalLocked()
+		}
+	}
+	l.reserved.Add(bytes)
+	return nil
+}
+
+func (l *Limit) release(bytes int64) {
+	if l != nil {
+		l.built.Add(bytes)
+		l.reserved.Add(-bytes)
+	}
+}
+
+// taken is the heap, and the reservations that the headroom does not cover.
+func (l *Limit) taken() int64 { return max(0, l.reserved.Load()-l.headroom()) + l.Heap() }

@@ -29,9 +29,7 @@ type streamRelation struct {
 }
 
 func newStreamRelation(s *session, desc state.Desc) *streamRelation {
-	rel := streamDesc(desc)
-	rel.LateIDs = desc.Shared && s.tx.block
-	return &streamRelation{session: s, desc: desc, rel: rel}
+	return &streamRelation{session: s, desc: desc, rel: streamDesc(desc)}
 }
 
 func (r *streamRelation) Desc() *relation.Desc { return r.rel }

@@ -194,7 +194,7 @@ func streamOID(id replication.StreamID) query.OID {
 
 func streamDesc(desc state.Desc) *relation.Desc {
 	d := relation.StreamDesc(desc.Name, streamOID(desc.ID), rowcodec.Columns(desc.Schema)...)
-	d.Access = desc.Access
+	d.Access, d.Shared = desc.Access, desc.Shared
 	key, keyed := desc.Schema.KeyIndex()
 	if keyed {
 		d.Key = &relation.Key{Column: dataColumn + key, Unique: desc.Schema.IsUnique(),

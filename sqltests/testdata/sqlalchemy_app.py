@@ -105,6 +105,7 @@ with Session(engine) as session:
 keys = [(k["name"], k["column_names"]) for k in inspect(engine).get_unique_constraints("alchemy_events")]
 assert keys == [("alchemy_events_version_key", ["cart", "version"])], keys
 base = automap_base()
+Table("alchemy_events", base.metadata, Column("entry_id", BigInteger, primary_key=True), autoload_with=autocommit)
 base.prepare(autoload_with=autocommit)
 with Session(autocommit) as session:
     event = base.classes.alchemy_events(cart="c7")
@@ -118,10 +119,12 @@ with Session(engine) as session:
     session.commit()
     assert order.entry_id == 2 and order.term > 0 and order.appended_at is not None
 
-# A shared stream that was reflected in a transaction takes inserts in transactions, where it cannot return ids.
-events = Table("alchemy_events", MetaData(), autoload_with=engine)
-with warnings.catch_warnings(), engine.begin() as conn:
-    warnings.filterwarnings("ignore", "Column 'alchemy_events.entry_id' is marked as a member of the primary key")
-    conn.execute(events.insert().values(cart="c9"))
+# However a shared stream was reflected, it takes inserts in transactions, where it cannot return ids.
+for reflecting in engine, autocommit:
+    events = Table("alchemy_events", MetaData(), autoload_with=reflecting)
+    with warnings.catch_warnings(), engine.begin() as conn:
+        warnings.filterwarnings("ignore", "Column 'alchemy_events.entry_id' is marked as a member of the primary key")
+        conn.execute(events.insert().values(cart="c9"))
+    assert not any(column.server_default for column in events.c)  # an ORM may ask for these too
 with Session(engine) as session:
-    assert session.query(Event).filter_by(cart="c9").count() == 1
+    assert session.query(Event).filter_by(cart="c9").count() == 2

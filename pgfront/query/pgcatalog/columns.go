@@ -36,22 +36,24 @@ func listAttributes(cat Catalog) []record {
 	return list
 }
 
-// isIdentity reports whether column i is shown as a generated id. Tools add RETURNING for such a column to every INSERT,
-// so entry_id is none where that would fail.
-func isIdentity(d *relation.Desc, i int) bool { return i == d.EntryID && !d.LateIDs }
+// isIdentity reports whether column i is shown as a generated id. See defaultOf for shared streams.
+func isIdentity(d *relation.Desc, i int) bool { return i == d.EntryID && !d.Shared }
 
 // defaultOf returns the default of column i as SQL; "" if it has none. The columns that an append fills in have one, so
 // that a generated model leaves them out. Some tools recognize a generated id only by nextval().
+//
+// In a shared stream they have none: tools ask for generated columns with RETURNING, which would make every INSERT in a
+// transaction block fail. The stream accepts nulls for them instead.
 //
 // IMPORT FOREIGN SCHEMA can copy these defaults into PostgreSQL, so they name nothing that only WALLE has.
 func defaultOf(d *relation.Desc, i int) string {
 	switch {
 	case d.EntryID < 0 || i > d.AppendedAt:
 		return d.Columns[i].Default
-	case isIdentity(d, i):
-		return "nextval(NULL::regclass)"
-	case i == d.EntryID:
+	case d.Shared:
 		return ""
+	case i == d.EntryID:
+		return "nextval(NULL::regclass)"
 	case i == d.AppendedAt:
 		return "clock_timestamp()"
 	}

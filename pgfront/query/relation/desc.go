@@ -45,8 +45,7 @@ type Desc struct {
 	Access     rights.Access // of a stream
 	Options    []string      // as pg_class.reloptions lists them
 	Key        *Key          // of a stream; nil if it has none
-	// LateIDs says that an INSERT cannot return its entry_id now: the stream is shared, and the session in a transaction block.
-	LateIDs bool
+	Shared     bool          // a stream that takes appends from every session
 	// ByName says that the first column is a text, and that every scan returns the rows in its order.
 	ByName bool
 }

@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-// Compiling a mutant takes longer than catching it. So each hunter's program is built once, with all mutants in it, and
+// Compiling a mutant takes longer than catching it. So each hunter's program is built once, with its mutants in it, and
 // an environment variable turns one of them on. A function with a mutant begins with a changed copy of itself:
 //
 //	func (r *Replica) cut(keep EntryID) error {
@@ -100,32 +100,43 @@ func writeOverlay(dir string, files map[string][]byte) (string, error) {
 	return overlay, os.WriteFile(overlay, text, 0o644)
 }
 
-// build builds the programs that hunt the mutants in dir, and returns them by package.
-func build(root, dir string, chosen []mutant) (map[string]string, error) {
-	files, err := mutate(root, chosen)
-	if err != nil {
-		return nil, err
-	}
-	overlay, err := writeOverlay(dir, files)
-	if err != nil {
-		return nil, err
-	}
-	programs := make(map[string]string)
+// build builds the programs that hunt the mutants in dir, and returns them by package. Each has only its own mutants,
+// because a changed package makes Go compile all that depend on it.
+func build(root, dir string, chosen []mutant) (programs map[string]string, err error) {
+	byProgram := make(map[string][]mutant)
 	for _, m := range chosen {
-		pkg, isTest := m.program()
-		if programs[pkg] != "" {
-			continue
-		}
-		programs[pkg] = filepath.Join(dir, strings.ReplaceAll(pkg, "/", "-"))
-		args := []string{"build"}
-		if isTest {
-			args = []string{"test", "-c", "-vet=off"}
-		}
-		cmd := exec.Command("go", append(args, "-ldflags=-s -w", "-overlay", overlay, "-o", programs[pkg], "./"+pkg)...)
-		cmd.Dir = root
-		if out, err := cmd.CombinedOutput(); err != nil {
-			return nil, fmt.Errorf("%v: %w\n%s", cmd, err, out)
+		pkg, _ := m.program()
+		byProgram[pkg] = append(byProgram[pkg], m)
+	}
+	programs = make(map[string]string)
+	for pkg, list := range byProgram {
+		if programs[pkg], err = buildProgram(root, dir, list); err != nil {
+			return nil, err
 		}
 	}
 	return programs, nil
+}
+
+// buildProgram builds the one program that hunts all mutants of a list, and returns its path.
+func buildProgram(root, dir string, list []mutant) (string, error) {
+	files, err := mutate(root, list)
+	if err != nil {
+		return "", err
+	}
+	overlay, err := writeOverlay(dir, files)
+	if err != nil {
+		return "", err
+	}
+	pkg, isTest := list[0].program()
+	path := filepath.Join(dir, strings.ReplaceAll(pkg, "/", "-"))
+	args := []string{"build"}
+	if isTest {
+		args = []string{"test", "-c", "-vet=off"}
+	}
+	cmd := exec.Command("go", append(args, "-ldflags=-s -w", "-overlay", overlay, "-o", path, "./"+pkg)...)
+	cmd.Dir = root
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("%v: %w\n%s", cmd, err, out)
+	}
+	return path, nil
 }

@@ -58,36 +58,25 @@ type options struct {
 	seeds    int               // a mutant survives if it passes this many
 	cores    int               // number of mutants hunted at the same time
 	patience time.Duration     // for one mutant
-	glance   time.Duration     // if not 0, the time after which a slow mutant is left undecided
 	programs map[string]string // of the hunters, by package
 }
 
 // verdict is the result for one mutant.
 type verdict struct {
-	mutant    mutant
-	killed    bool
-	undecided bool          // its time was too short to tell
-	by        string        // the checker or test that caught it
-	seed      int           // the seed that caught it; 0 for scripts
-	took      time.Duration // duration of the hunt
-	err       error         // why the hunt was not possible
+	mutant mutant
+	killed bool
+	by     string        // the checker or test that caught it
+	seed   int           // the seed that caught it; 0 for scripts
+	took   time.Duration // duration of the hunt
+	err    error         // why the hunt was not possible
 }
 
 // hunt runs the mutant's hunter. A seed that also fails with the unchanged code does not count.
 func (m *mutant) hunt(o options) verdict {
 	v := verdict{mutant: *m}
-	_, scripted := m.maybeTest()
-	glances := o.glance > 0 && !m.quick && !scripted
-	if glances {
-		o.patience = o.glance
-	}
 	began := time.Now()
 	for first := 1; first <= o.seeds; first = v.seed + 1 {
 		out, err := o.run(m, m.name, first, o.seeds)
-		if errors.Is(err, errTooLong) && glances {
-			v.undecided = true
-			break
-		}
 		v.read(out)
 		v.err = cmp.Or(err, v.err)
 		if v.err != nil || !v.killed || v.seed == 0 || o.passes(m, v.seed) {
@@ -105,8 +94,6 @@ func (o *options) passes(m *mutant, seed int) bool {
 	return err == nil && len(out) == 0
 }
 
-var errTooLong = errors.New("took too long")
-
 // run runs the hunter of m with the mutant of that name turned on, and returns its output; nil if it found nothing.
 func (o *options) run(m *mutant, active string, first, last int) ([]byte, error) {
 	pkg, _ := m.program()
@@ -114,6 +101,9 @@ func (o *options) run(m *mutant, active string, first, last int) ([]byte, error)
 	run := exec.Command(binary, "-first", strconv.Itoa(first), "-last", strconv.Itoa(last))
 	if t, ok := m.maybeTest(); ok {
 		run = exec.Command(binary, "-test.failfast", "-test.run="+t.run)
+		if active != "" { // it ends at the first failure, and Go's scheduler may hide a break from one run
+			run.Args = append(run.Args, "-test.count=5")
+		}
 		run.Dir = filepath.Join(o.root, t.dir) // where its testdata is
 	} else if h := m.hunter; h == nodes || h == shared || h == readers {
 		run = exec.Command(binary, "-test.run=TestSeeds", fmt.Sprint("-shared=", h == shared),
@@ -129,7 +119,7 @@ func (o *options) run(m *mutant, active string, first, last int) ([]byte, error)
 	err := run.Wait()
 	switch {
 	case !watchdog.Stop():
-		return nil, fmt.Errorf("%w: %v", errTooLong, o.patience)
+		return nil, fmt.Errorf("took more than %v", o.patience)
 	case err == nil:
 		return nil, nil
 	}
@@ -168,8 +158,6 @@ func (v verdict) String() string {
 	switch {
 	case v.err != nil:
 		return fmt.Sprintf("could not be hunted: %v", v.err)
-	case v.undecided:
-		return fmt.Sprintf("undecided after %v", v.took.Round(time.Second))
 	case v.killed && v.seed > 0:
 		return fmt.Sprintf("caught by %q at seed %d, %v", v.by, v.seed, v.took.Round(time.Second/10))
 	case v.killed:

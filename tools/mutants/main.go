@@ -3,7 +3,7 @@
 //
 //	go run ./tools/mutants               all of them; prints a table of what caught each
 //	go run ./tools/mutants -quick        those that the first few seeds catch
-//	go run ./tools/mutants -tenth 3      every tenth one, as in CI
+//	go run ./tools/mutants -tenth 3      a tenth of those that are always caught soon, as in CI
 //	go run ./tools/mutants -run lease    those whose name matches
 package main
 
@@ -30,17 +30,13 @@ func main() {
 // when the mutant was marked as quick.
 const quickSeeds = 1000
 
-// glance is how long -tenth hunts a mutant that is neither quick nor has a script. It may need thousands of seeds, and
-// other ones after each change of a simulator, so only the full hunt can say that it survives.
-const glance = 10 * time.Second
-
 func run(args []string) error {
 	flags := flag.NewFlagSet("mutants", flag.ContinueOnError)
 	var o options
 	match := flags.String("run", "", "only mutants whose name matches this `expression`")
 	slow := flags.Bool("slow", false, "only those that a quick hunt leaves out")
 	quick := flags.Bool("quick", false, "only those that the first few seeds catch")
-	tenth := flags.Int("tenth", -1, "only those whose number ends in this `digit`; slow ones may stay undecided")
+	tenth := flags.Int("tenth", -1, "only this `part`, from 0 to 9, of those that are always caught soon")
 	by := flags.String("by", "", "another `hunter` for all of the protocol: seeds, scripts or worlds")
 	flags.StringVar(&o.root, "root", ".", "`directory` of the module")
 	flags.IntVar(&o.seeds, "seeds", 20000, "how many seeds each mutant may survive")
@@ -60,14 +56,12 @@ func run(args []string) error {
 	if *quick {
 		o.seeds = quickSeeds
 	}
+	list := mutants()
 	if *tenth >= 0 {
-		o.glance = glance
+		list = tenthOf(list, *tenth)
 	}
 	var chosen []mutant
-	for i, m := range mutants() {
-		if *tenth >= 0 && i%10 != *tenth {
-			continue
-		}
+	for _, m := range list {
 		ofProtocol := m.test == test{} && (m.hunter == seeds || m.hunter == scripts || m.hunter == worlds)
 		if !name.MatchString(m.name) || *quick && !m.quick || *slow && m.quick || *by != "" && !ofProtocol {
 			continue
@@ -138,10 +132,7 @@ func report(verdicts []verdict) error {
 		if v.seed > 0 {
 			seed = fmt.Sprint(v.seed)
 		}
-		switch {
-		case v.undecided:
-			by = "undecided"
-		case !v.killed:
+		if !v.killed {
 			by, alive = "nothing", alive+1
 		}
 		fmt.Printf("| %s | %s | %s | %s | %s |\n", v.mutant.name, v.mutant.file, v.mutant.rests, by, seed)

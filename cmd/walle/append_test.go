@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -155,6 +156,26 @@ func testRenamedColumn(s shell) {
 	fmt.Fprintln(typed, `{"a": 2}`)
 	typed.Close()
 	appending.next("appended 2 entries to renamed, ids 1 to 2")
+}
+
+// A command that another claim has fenced says so in its error, and not in a notice as well.
+func testFencedAppend(s shell) {
+	s.want("CREATE STREAM", "", "sql", "-c", "CREATE STREAM taken_over WITH (lease = '2s')")
+	in, typed := io.Pipe()
+	var said strings.Builder
+	root, ended := rootCommand(), make(chan error, 1)
+	root.SetArgs([]string{"append", "taken_over", "--dsn", "walle@" + s.nodes[0].SQL})
+	root.SetIn(in)
+	root.SetErr(&said)
+	go func() { ended <- root.ExecuteContext(s.Context()) }()
+	fmt.Fprintln(typed, "one")
+	s.start(nil, "tail", "-f", "taken_over").next("one")
+	s.want("…", "", "sql", "-c", "CLAIM STREAM taken_over FORCE")
+	fmt.Fprintln(typed, "two")
+	typed.Close()
+	if err := <-ended; err == nil || !strings.Contains(err.Error(), "term") || said.Len() > 0 {
+		s.Errorf("the error is %v, after %q", err, &said)
+	}
 }
 
 // startAppending has a command append a line to a new stream. finish has it append a second one.

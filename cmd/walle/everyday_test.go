@@ -120,7 +120,7 @@ func TestEverydayCommands(t *testing.T) {
 		{"shared", testSharedStream}, {"consumers", testConsumers},
 		{"altering", testAltering}, {"nodes", testNodes}, {"closed pipe", testClosedPipe}, {"lost commit", testLostCommit},
 		{"lost commit with a key", testLostCommitWithKey}, {"lost commit with a rival", testLostCommitWithRival},
-		{"renamed column", testRenamedColumn},
+		{"renamed column", testRenamedColumn}, {"fenced append", testFencedAppend},
 		{"failover", testFailover}, // last, because it kills a node
 	} {
 		t.Run(c.name, func(t *testing.T) { c.test(shell{t, all}) })

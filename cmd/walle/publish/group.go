@@ -28,10 +28,10 @@ type group struct {
 	term int64
 
 	// A shared stream has only the values, and only if the role may read it.
-	columns    string // those that are compared, as a list in SQL
-	digests    []digest
-	after      int64 // an entry that was there before the group
-	identified bool  // the stream refuses a second entry with the values of a row
+	columns    string     // those that are compared, as a list in SQL
+	rows       [][][]byte // as the stream returns them, in binary format
+	after      int64      // an entry that was there before the group
+	identified bool       // the stream refuses a second entry with the values of a row
 }
 
 // digest stands for the values of a row, as the stream stores them.
@@ -83,7 +83,11 @@ func (w *writer) stageOnce(ctx context.Context, rows []row) (group, error) {
 		insert += " RETURNING entry_id, term"
 	case w.stream.canRead:
 		batch.ExecParams("SELECT coalesce(max(entry_id), 0) FROM "+stream.SQL(w.target.name), nil, nil, nil, inBinary)
-		insert += " RETURNING " + g.columns
+		if w.target.holdsBytes() && len(w.target.current) == 1 && len(columns) == 1 && len(values) == len(rows) {
+			g.rows = slices.Collect(slices.Chunk(values, 1)) // they are stored as they are sent
+		} else {
+			insert += " RETURNING " + g.columns
+		}
 	}
 	batch.ExecParams(insert, values, nil, formats, inBinary)
 	results, err := w.conn.PgConn().ExecBatch(ctx, &batch).ReadAll()
@@ -97,9 +101,7 @@ func (w *writer) stageOnce(ctx context.Context, rows []row) (group, error) {
 	case w.stream.canRead:
 		g.after = max(w.done.Last, bigint(results[len(results)-2].Rows[0][0]))
 		g.identified = w.stream.key != "" && allGive(rows, w.stream.key) && (w.stream.unique || allGive(rows, "version"))
-		for _, values := range returned {
-			g.digests = append(g.digests, digestOf(values))
-		}
+		g.rows = append(g.rows, returned...)
 	}
 	return g, nil
 }
@@ -148,7 +150,7 @@ func (w *writer) find(ctx context.Context, g group) (_ group, found bool, err er
 		return g, false, nil
 	case !w.stream.shared && w.claim.term == g.term+1: // no other writer has come between
 		return g, true, nil
-	case !w.stream.canRead, w.stream.shared && g.digests == nil:
+	case !w.stream.canRead, w.stream.shared && g.rows == nil:
 		return g, false, errCannotRead
 	}
 	if _, err := w.conn.Exec(ctx, "SET read_consistency = 'linearizable'"); err != nil {
@@ -187,10 +189,13 @@ func (w *writer) search(ctx context.Context, g group) (last int64, err error) {
 	query := fmt.Sprintf("SELECT entry_id, %s FROM %s WHERE entry_id > %d ORDER BY entry_id",
 		g.columns, stream.SQL(w.target.name), g.after)
 	rows := w.conn.PgConn().ExecParams(ctx, query, nil, nil, nil, inBinary)
-	var window []digest
+	var want, window []digest
+	for _, values := range g.rows {
+		want = append(want, digestOf(values))
+	}
 	for last == 0 && rows.NextRow() {
-		window = append(window[max(len(window)+1-len(g.digests), 0):], digestOf(rows.Values()[1:]))
-		if slices.Equal(window, g.digests) {
+		window = append(window[max(len(window)+1-len(want), 0):], digestOf(rows.Values()[1:]))
+		if slices.Equal(window, want) {
 			last = bigint(rows.Values()[0])
 		}
 	}

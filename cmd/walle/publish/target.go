@@ -55,19 +55,26 @@ func (t *target) columnsOf(rows []row) []string {
 
 // statement returns an INSERT with a parameter for each value.
 func (t *target) statement(columns []string, rows []row) (statement string, values [][]byte, formats []int16) {
-	var tuples []string
+	text := fmt.Appendf(nil, "INSERT INTO %s (%s) VALUES ", stream.SQL(t.name), sqlList(columns))
+	formatOf := make([]int16, len(columns))
+	for i, column := range columns {
+		formatOf[i] = t.format(column)
+	}
+	values = make([][]byte, 0, len(rows)*len(columns))
 	for _, r := range rows {
-		items := slices.Repeat([]string{"DEFAULT"}, len(columns))
+		text = append(text, '(')
 		for i, column := range columns {
 			if value, ok := r[column]; ok {
-				values, formats = append(values, value), append(formats, t.format(column))
-				items[i] = "$" + strconv.Itoa(len(values))
+				values, formats = append(values, value), append(formats, formatOf[i])
+				text = strconv.AppendInt(append(text, '$'), int64(len(values)), 10)
+			} else {
+				text = append(text, "DEFAULT"...)
 			}
+			text = append(text, ',')
 		}
-		tuples = append(tuples, "("+strings.Join(items, ", ")+")")
+		text = append(text[:len(text)-1], "),"...)
 	}
-	return fmt.Sprintf("INSERT INTO %s (%s) VALUES %s",
-		stream.SQL(t.name), sqlList(columns), strings.Join(tuples, ", ")), values, formats
+	return string(text[:len(text)-1]), values, formats
 }
 
 func sqlList(columns []string) string {

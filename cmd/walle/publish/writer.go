@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/stream"
@@ -49,6 +50,11 @@ type identity struct {
 // newWriter connects, and finds the stream. It does not claim it yet.
 func newWriter(ctx context.Context, cfg *pgx.ConnConfig, name string, warn func(string)) (*writer, error) {
 	w := &writer{cfg: client.ForWriter(cfg), warn: warn, done: receipt{Stream: name}}
+	w.cfg.OnNotice = func(conn *pgconn.PgConn, n *pgconn.Notice) {
+		if n.Code != "WA001" { // the next append fails with the same message
+			cfg.OnNotice(conn, n)
+		}
+	}
 	var err error
 	if w.conn, err = client.Connect(ctx, w.cfg); err != nil {
 		return nil, err

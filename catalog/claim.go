@@ -27,6 +27,9 @@ func (c *Catalog) Claim(ctx context.Context, name state.Ref, mode engine.Mode, t
 	}
 	d, ok, err := find(ctx, name)
 	for ok && err == nil {
+		if d.HasWorkers() {
+			return nil, d, name.Named(state.Invalid("A consumer with readers = 'any' cannot be claimed.", "Use RECEIVE."))
+		}
 		if d.Shared {
 			return nil, d, name.Named(state.Invalid("A shared stream cannot be claimed.", "Append to it without a claim."))
 		}

@@ -118,9 +118,10 @@ func (c *Catalog) DropExactly(ctx context.Context, s rights.Stream, cascade bool
 // AlterRequest asks for a change of a stream.
 type AlterRequest struct {
 	Name     string
-	Consumer bool         // Name is that of a consumer
-	Hold     state.Switch // of a consumer
-	Rename   string       // the new name, "" keeps it
+	Consumer bool          // Name is that of a consumer
+	Hold     state.Switch  // of a consumer
+	Retries  state.Retries // of a consumer with workers
+	Rename   string        // the new name, "" keeps it
 	state.Options
 	Place *state.Placement // nil keeps where the replicas are
 	Guard Guard            // nil: any stream may be changed
@@ -132,7 +133,7 @@ type AlterRequest struct {
 // the result is nil unless they are moving.
 func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (state.Desc, error) {
 	name := state.Ref{Name: req.Name, Consumer: req.Consumer}
-	ch := state.StreamAltered{Name: req.Rename, Named: req.Name, Options: req.Options, Hold: req.Hold}
+	ch := state.StreamAltered{Name: req.Rename, Named: req.Name, Options: req.Options, Hold: req.Hold, Retries: req.Retries}
 	if req.Rename != "" {
 		if err := state.CheckName(req.Rename); err != nil {
 			return state.Desc{}, err

@@ -64,6 +64,14 @@ func (c *Catalog) CheckDeadlines(ctx context.Context) error {
 	return c.requires(ctx, state.Version7, "SETTLE STREAM")
 }
 
+// CheckWorkers returns an error unless all nodes know receipts, and consumers with workers.
+func (c *Catalog) CheckWorkers(ctx context.Context) error {
+	if c.Snapshot().ClusterVersion() >= state.Version7 { // each statement of a worker asks
+		return nil
+	}
+	return c.requires(ctx, state.Version7, "RECEIVE, with its receipts and readers = 'any',")
+}
+
 // requiresOfRunning is like requires, but leaves out the nodes that are not connected.
 func (c *Catalog) requiresOfRunning(ctx context.Context, v state.ClusterVersion, what string) error {
 	ctx, cancel := c.bounded(ctx)

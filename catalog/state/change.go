@@ -56,9 +56,10 @@ type StreamAltered struct {
 	ID   replication.StreamID
 	Name string // "" keeps it
 	Options
-	Named string        // as in StreamDropped
-	Place *PlaceAltered // nil keeps where the replicas are
-	Hold  Switch        // of a consumer
+	Named   string        // as in StreamDropped
+	Place   *PlaceAltered // nil keeps where the replicas are
+	Hold    Switch        // of a consumer
+	Retries Retries       // of a consumer with Workers
 }
 
 // PlaceAltered changes where the replicas of a stream are. The whole change has no effect unless the

@@ -33,6 +33,7 @@ type Consumer struct {
 	Unconfirmed bool
 	// FormerNames are the names that its stream has lost. No other stream can get them: see former_names.go.
 	FormerNames []string
+	Workers     *Workers // nil if it has one reader
 }
 
 // child is a consumer of a stream.

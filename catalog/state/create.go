@@ -40,7 +40,7 @@ func NewStream(s *Snapshot, req CreateRequest, v View) (*StreamCreated, error) {
 		return nil, err
 	}
 	defaults := Options{Lease: LeaseDefault}
-	if req.Shared {
+	if req.Shared || req.Consumer != nil && req.Consumer.Workers != nil {
 		defaults.Lease = LeaseShared
 	}
 	members, err := s.Place(Desc{Name: req.Name, Regions: req.Regions}, Placement{Members: req.Members, Replicas: req.Replicas}, v)

@@ -315,6 +315,7 @@ func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 	}
 	f.setOptions(&d, c.Options)
 	d.hold(c.Hold)
+	d.changeRetries(c.Retries)
 	f.replace(old, &d)
 	return Outcome{Desc: d}
 }

@@ -180,7 +180,7 @@ func (c *coder) formerColumns(list *[]FormerColumn) {
 
 func (c *coder) consumer(of *Consumer) {
 	uvarint(c, &of.Stream)
-	c.bool(&of.Hold)
+	c.consumerOptions(of)
 	c.string(&of.Plugin)
 	c.position(&of.Start)
 	uvarint(c, &of.StartID)

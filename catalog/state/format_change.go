@@ -89,6 +89,9 @@ func (ch *StreamAltered) format(c *coder) {
 		c.laterOptions(&ch.Options)
 		uvarint(c, &ch.Hold)
 	}
+	if c.as >= Version7 {
+		c.retries(&ch.Retries)
+	}
 }
 
 func (c *coder) placeAltered(p *PlaceAltered) {

@@ -53,6 +53,9 @@ func (d Desc) rewound(p Position) Position {
 	return now
 }
 
+// Surviving returns the last entry up to p that has survived all recoveries of the stream since p was read.
+func (d Desc) Surviving(p Position) replication.EntryID { return d.rewound(p).Entry }
+
 // Ack is an entry of a consumer's log. Only the last one counts.
 //
 //	| format | start id | entry | recovered |      the numbers are uvarints
@@ -61,11 +64,13 @@ type Ack struct {
 	Position
 	// Skipped says that a slot was advanced here, and its subscriber has not confirmed these entries. It needs Version7.
 	Skipped bool
+	Backlog // zero unless the entry is a Dispatch
 }
 
 const (
-	ackFormat     = 1
-	skippedFormat = 2
+	ackFormat      = 1
+	skippedFormat  = 2
+	dispatchFormat = 3
 )
 
 func (a *Ack) format(c *coder) {
@@ -83,8 +88,12 @@ func (a *Ack) format(c *coder) {
 // Encode returns the data of the entry.
 func (a Ack) Encode() []byte { return encode(VersionNewest, a.format) }
 
-// DecodeAck is the inverse of Ack.Encode.
+// DecodeAck is the inverse of Ack.Encode. It also reads the Ack of a Dispatch.
 func DecodeAck(data []byte) (a Ack, err error) {
+	if len(data) > 0 && data[0] == dispatchFormat {
+		r, err := DecodeDispatch(data)
+		return r.Ack, err
+	}
 	err = decode(VersionNewest, data, a.format)
 	return a, err
 }
@@ -115,6 +124,9 @@ func (s *Snapshot) Progress(log replication.StreamID, ack Ack, at time.Time) (p 
 		p.Ack, p.AckedAt = ack, at
 	}
 	if stream, exists := s.StreamByID(c.Stream); exists {
+		if p.Oldest != 0 {
+			p.Oldest = stream.Surviving(Position{Entry: p.Oldest - 1, Recovered: p.Recovered}) + 1
+		}
 		p.Stream, p.Position = stream, stream.rewound(p.Position)
 	}
 	return p, true

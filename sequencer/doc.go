@@ -38,6 +38,7 @@
 //	expiry.go     deadlines, and AwaitDecided
 //	flight.go     answers in order
 //	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
+//	dispatcher.go the same pipes and claim for the log of a consumer with workers, which another package decides
 //
 // docs/concepts.md explains the terms.
 package sequencer

@@ -88,6 +88,7 @@ func (f *flight) advanceLocked() {
 		case d.appends:
 			return
 		case f.refused:
+		case d.inlet == nil: // the record of a Round
 		case d.refusal != nil:
 			d.inlet.replier.end(d.refusal)
 		case f.doubtful:

@@ -36,9 +36,13 @@ func (q *sequencer) begin() (err error) {
 			return err
 		}
 	}
+	writer := Writer
+	if q.desc.HasWorkers() {
+		writer = DispatcherName
+	}
 	q.claim, err = cfg.Engine.Claim(ctx, engine.ClaimRequest{
 		Stream: q.stream, Config: q.desc.Config, Mode: engine.NoWait, Lease: q.desc.ClaimLease(),
-		Writer: Writer, Quiet: true, Shared: true,
+		Writer: writer, Quiet: true, Shared: true,
 	})
 	if err != nil {
 		return withoutMajority(err)
@@ -63,7 +67,7 @@ func (q *sequencer) eligible(s *state.Snapshot) (state.Desc, error) {
 	cfg := &q.service.cfg
 	d, ok := s.StreamByID(q.stream)
 	switch {
-	case !ok || !d.Shared:
+	case !ok || !d.Sequenced():
 		return d, refusal(engine.KindNoStream, "It has been dropped.")
 	case d.IsRecovering():
 		return d, refusal(engine.KindNoQuorum, "The stream is being recovered.")

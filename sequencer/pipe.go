@@ -30,6 +30,8 @@ type replier interface {
 	ready(recovered replication.ConfigNumber)
 	// answer answers the oldest request without an answer.
 	answer(a *answer)
+	// ring passes on Round.Ring.
+	ring()
 	// end says that the requests without an answer were not taken, and never will be (S4).
 	end(why *engine.Error)
 	// abort ends the pipe without saying what became of them.
@@ -84,6 +86,13 @@ func (p *pipe) answer(a *answer) {
 	d.sendLocked(p.heard)
 }
 
+func (p *pipe) ring() {
+	d := p.sender
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.ring()
+}
+
 func (p *pipe) end(why *engine.Error) { p.finish(why, true) }
 
 func (p *pipe) abort() {
@@ -109,6 +118,7 @@ func (p *pipe) finish(why *engine.Error, untaken bool) {
 		return
 	}
 	d.pipe = nil
+	d.ring()
 	var again []*request
 	for d.sent.len() > 0 {
 		if r := d.sent.pop(); untaken && r.done != nil {

@@ -29,6 +29,7 @@ type sender struct {
 	timer   *time.Timer   // calls expire
 	due     time.Time     // when it does; zero if it is not set
 	why     *engine.Error // why there is no pipe; may be nil
+	ring    func()        // the latest Request.Ring
 	asleep  bool          // the goroutine waits for wake
 	started bool          // the goroutine runs
 	retired bool          // it has ended, and the service has forgotten the sender
@@ -59,6 +60,9 @@ func (d *sender) add(ctx context.Context, r *request) error {
 	r.deadline = now.Add(r.Timeout)
 	d.expireAtLocked(r.deadline)
 	d.bytes += r.bytes
+	if r.Ring != nil {
+		d.ring = r.Ring
+	}
 	d.waiting = append(d.waiting, r)
 	d.sendLocked(now)
 	return nil

@@ -30,7 +30,7 @@ type sequencer struct {
 	versions *versions           // nil if the stream has no key
 
 	// These tell keep that the lease is needed.
-	deciding atomic.Bool   // the goroutine has a batch
+	deciding atomic.Bool   // the goroutine has a batch, or its Dispatcher has timers
 	worked   atomic.Bool   // it has had one since keep looked last
 	stirred  chan struct{} // signals that worked was set
 
@@ -72,20 +72,17 @@ func (q *sequencer) run() {
 }
 
 // serve decides batch after batch, and returns why it cannot go on.
-func (q *sequencer) serve() error {
+func (q *sequencer) serve() (err error) {
+	if q.desc.HasWorkers() {
+		return q.dispatch()
+	}
 	q.continueLog()
 	var batch []job
 	for {
-		select {
-		case <-q.wake:
-		case <-q.ctx.Done():
-			return context.Cause(q.ctx)
+		if batch, err = q.nextBatch(batch); err != nil {
+			return err
 		}
-		clear(batch)
-		q.mu.Lock()
-		batch, q.queue = q.queue, batch[:0]
-		q.mu.Unlock()
-		err := q.flight.err()
+		err = q.flight.err()
 		if err == nil && len(batch) > 0 {
 			err = q.decideAll(batch)
 		}
@@ -93,6 +90,20 @@ func (q *sequencer) serve() error {
 			return err
 		}
 	}
+}
+
+// nextBatch waits for a signal, and returns the jobs that have arrived. It reuses the memory of the previous batch.
+func (q *sequencer) nextBatch(previous []job) (batch []job, err error) {
+	select {
+	case <-q.wake:
+	case <-q.ctx.Done():
+		return nil, context.Cause(q.ctx)
+	}
+	clear(previous)
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	batch, q.queue = q.queue, previous[:0]
+	return batch, nil
 }
 
 // continueLog makes the claim's log the state of the sequencer. All of it must be committed.
@@ -114,12 +125,16 @@ func (q *sequencer) resume(why *engine.Error) bool {
 	return true
 }
 
-func (q *sequencer) decideAll(batch []job) error {
+func (q *sequencer) beginDeciding() {
 	q.deciding.Store(true)
-	defer q.deciding.Store(false)
 	if !q.worked.Swap(true) {
 		signal(q.stirred)
 	}
+}
+
+func (q *sequencer) decideAll(batch []job) error {
+	q.beginDeciding()
+	defer q.deciding.Store(false)
 	if q.versions != nil {
 		if err := q.versions.load(q.ctx, batch); err != nil {
 			return err
@@ -127,19 +142,32 @@ func (q *sequencer) decideAll(batch []job) error {
 	}
 	name, err := q.name(batch)
 	for i := 0; i < len(batch) && err == nil; i++ {
-		switch j := &batch[i]; {
-		case j.inlet.ended.Load():
-		case j.expired(): // S8
-			j.inlet.ended.Store(true)
-			err = q.flight.add(decision{inlet: j.inlet, refusal: tooLate()})
-		case j.Name != name: // S5. The whole pipe ends, so that the session's next request is not taken either
-			j.inlet.ended.Store(true)
-			err = q.flight.add(decision{inlet: j.inlet, refusal: refusal(engine.KindNoStream, "It has been renamed.")})
-		default:
+		j := &batch[i]
+		if j.inlet.ended.Load() {
+			continue
+		}
+		if why := j.refuse(name); why != nil {
+			err = q.flight.add(decision{inlet: j.inlet, refusal: why})
+		} else {
 			err = q.decide(j, i)
 		}
 	}
 	return err
+}
+
+// refuse returns why j must not be taken for the stream that has this name now, or nil. A refusal ends the whole pipe,
+// so that the session's next request is not taken either.
+func (j *job) refuse(name string) (why *engine.Error) {
+	switch {
+	case j.expired(): // S8
+		why = tooLate()
+	case j.Name != name: // S5
+		why = refusal(engine.KindNoStream, "It has been renamed.")
+	default:
+		return nil
+	}
+	j.inlet.ended.Store(true)
+	return why
 }
 
 // decide decides job i of the batch, and starts its append.

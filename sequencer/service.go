@@ -22,8 +22,10 @@ type Config struct {
 	Catalog *catalog.Catalog
 	Keys    *keys.Index
 	Peers   Peers
-	Random  func() uint64
-	Logger  *slog.Logger
+	// Dispatch starts the Dispatcher of a consumer with workers. ctx ends with its sequencer.
+	Dispatch func(ctx context.Context, seat Seat) (Dispatcher, error)
+	Random   func() uint64
+	Logger   *slog.Logger
 
 	PipeBytes  int           // limit of this node's unanswered requests for one stream; 0 is 8 MiB
 	CacheBytes int           // limit of the versions that this node's sequencers remember together; 0 is 32 MiB
@@ -95,10 +97,10 @@ func (s *Service) sender(id replication.StreamID) (*sender, error) {
 	switch desc, ok := s.cfg.Catalog.Snapshot().StreamByID(id); {
 	case !ok:
 		return nil, refusal(engine.KindNoStream, "It has been dropped.")
-	case !desc.Shared:
+	case !desc.Sequenced():
 		return nil, refusal(engine.KindInvalid, "The stream is not shared.")
 	}
-	s.senders[id] = &sender{service: s, stream: id, wake: make(chan struct{}, 1)}
+	s.senders[id] = &sender{service: s, stream: id, wake: make(chan struct{}, 1), ring: func() {}}
 	return s.senders[id], nil
 }
 

@@ -23,6 +23,9 @@ type Request struct {
 	// Unchanged, if set, makes the append conditional: the stream must still end at that entry, counting the appends in
 	// flight. Otherwise the error is of KindChanged, unless a row's version is refused. It needs state.Version7.
 	Unchanged *replication.EntryID
+	// Ring is for a call to a Dispatcher. It is called when that has news, or its pipe has ended, until a later request
+	// of this node brings another Ring. It must not block.
+	Ring func()
 
 	deadline time.Time // when Timeout is over, by this node's clock
 }
@@ -63,6 +66,7 @@ type Result struct {
 	engine.AppendResult
 	Versions  []int64 // of each row, 0 if it was skipped; nil if the stream has no key
 	Unchecked bool    // SkipSame has skipped a row whose entry is trimmed, without comparing them
+	Reply     []byte  // of a Dispatcher; nothing else is set then
 }
 
 // Session is a series of appends that keep their order in each stream. One goroutine at a time uses it.

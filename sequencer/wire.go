@@ -23,6 +23,8 @@ import (
 //	applied   | 4 | seen | first | term | time | unchecked | versions | version … |
 //	conflict  | 5 | seen | kind | row | key | given | current | 1 if it differs, 2 if partial |
 //	changed   | 9 | seen |                                   answers a condition
+//	reply     | 11 | bytes |                                 of a Dispatcher
+//	ring      | 12 |                                         likewise; it answers no request
 //	failed    | 6 | error |
 //	end       | 7 | error |
 //	error     | kind | node | remaining | entry | detail | hint | cause |
@@ -37,6 +39,8 @@ const (
 	recordCondition
 	recordChanged
 	recordDeadline
+	recordReply
+	recordRing
 )
 
 // encoder writes the messages of one direction.
@@ -103,6 +107,11 @@ func (e *encoder) ready(recovered replication.ConfigNumber) {
 }
 
 func (e *encoder) answer(a *answer) {
+	if a.Reply != nil {
+		e.numbers(recordReply)
+		e.bytes(a.Reply)
+		return
+	}
 	if a.Err == nil {
 		e.numbers(recordApplied, uint64(a.seen), uint64(a.First), uint64(a.Term), uint64(a.AppendedAt.UnixMicro()),
 			bit(a.Unchecked), uint64(len(a.Versions)))
@@ -215,6 +224,8 @@ func (d *decoder) replies(message []byte, r replier) bool {
 			if d.isReady = d.Err() == nil; d.isReady {
 				r.ready(recovered)
 			}
+		case kind == recordRing:
+			r.ring()
 		case d.readAnswer(kind):
 			r.answer(&d.answer)
 		default:
@@ -250,6 +261,8 @@ func (d *decoder) readAnswer(kind uint64) (ok bool) {
 	case recordChanged:
 		a.seen = replication.EntryID(d.Uvarint())
 		a.Err = changed(a.seen)
+	case recordReply:
+		a.Reply = d.Bytes()
 	case recordFailed:
 		a.Err = d.error()
 	default:

@@ -17,6 +17,7 @@ type recorder []any
 func (r *recorder) ready(n replication.ConfigNumber) { *r = append(*r, n) }
 func (r *recorder) answer(a *answer)                 { *r = append(*r, *a) }
 func (r *recorder) end(why *engine.Error)            { *r = append(*r, why) }
+func (r *recorder) ring()                            {}
 func (r *recorder) abort()                           {}
 
 func sampleJobs() (jobs []job, message []byte) {
@@ -53,6 +54,7 @@ func sampleReplies() (told recorder, message []byte) {
 
 type writing struct{ *encoder }
 
+func (writing) ring()  {}
 func (writing) abort() {}
 
 // Each field of a request must reach the sequencer.

@@ -1,0 +1,125 @@
+package sequencer
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+)
+
+// DispatcherName is the name under which a sequencer claims the log of a consumer.
+const DispatcherName = "dispatcher"
+
+// Dispatcher decides the requests for the log of a consumer with workers. Each has one row, the call, which only the
+// Dispatcher understands. The sequencer provides the claim, the pipes and the append, and calls it from one goroutine.
+type Dispatcher interface {
+	// Decide decides a batch, which is empty after Seat.Wake. An error ends the sequencer, and no call is taken.
+	Decide(ctx context.Context, calls [][]byte) (Round, error)
+	// Committed says that the last Round is committed and answered. The next one begins only afterwards.
+	Committed(ctx context.Context)
+	Close()
+}
+
+// Round is what a Dispatcher has decided about a batch.
+type Round struct {
+	Replies [][]byte // one for each call, none of them empty
+	Record  []byte   // is appended before the replies leave; nil if nothing has changed
+	Ring    bool     // Request.Ring is to be called on every node that has a pipe
+	Timing  bool     // timers run, so the claim is needed even without requests
+}
+
+// Seat is what a Dispatcher gets from its sequencer.
+type Seat struct {
+	*Config
+	Log   state.Desc
+	Claim *engine.Claim // only the sequencer appends to it
+	Wake  func()        // asks for a round; any goroutine may call it
+}
+
+// dispatch is serve for the log of a consumer. All requests that arrive during one append share the next.
+func (q *sequencer) dispatch() error {
+	cfg := &q.service.cfg
+	q.deciding.Store(true) // the lease is needed while the log is read
+	d, err := cfg.Dispatch(q.ctx, Seat{Config: cfg, Log: q.desc, Claim: q.claim, Wake: func() { signal(q.wake) }})
+	q.deciding.Store(false)
+	if err != nil {
+		return err
+	}
+	defer d.Close()
+	var batch []job
+	for {
+		if batch, err = q.nextBatch(batch); err != nil {
+			return err
+		}
+		if err := q.dispatchAll(d, batch); err != nil {
+			return err
+		}
+		if err := q.flight.await(q.ctx); err != nil {
+			return err
+		}
+		if err := q.flight.err(); err != nil {
+			return err
+		}
+		d.Committed(q.ctx)
+	}
+}
+
+// dispatchAll decides a batch, and starts its append.
+func (q *sequencer) dispatchAll(d Dispatcher, batch []job) error {
+	q.beginDeciding()
+	name, err := q.name(batch)
+	if err != nil {
+		return err
+	}
+	var calls [][]byte
+	var taken, refused []decision
+	for i := range batch {
+		j := &batch[i]
+		if j.inlet.ended.Load() {
+			continue
+		}
+		if why := j.refuse(name); why != nil {
+			refused = append(refused, decision{inlet: j.inlet, refusal: why})
+		} else {
+			calls, taken = append(calls, j.Rows[0]), append(taken, decision{inlet: j.inlet})
+		}
+	}
+	round, err := d.Decide(q.ctx, calls)
+	if err != nil {
+		return err
+	}
+	q.deciding.Store(round.Timing)
+	if round.Ring {
+		q.ring()
+	}
+	for i := range taken {
+		taken[i].Reply = round.Replies[i]
+	}
+	q.appendRound(round.Record, append(taken, refused...))
+	return nil
+}
+
+// appendRound starts the append of a record, if there is one, on which all decisions rest. They enter the flight first:
+// after a failure it would refuse them, and their calls would count as not taken although the outcome may be unknown.
+func (q *sequencer) appendRound(record []byte, decisions []decision) {
+	_ = q.flight.add(decision{appends: record != nil}) // the flight is empty, and has had no failure
+	for _, d := range decisions {
+		_ = q.flight.add(d)
+	}
+	if record == nil {
+		return
+	}
+	req := engine.AppendRequest{Payloads: [][]byte{record}, Timeout: timeoutDefault}
+	if err := q.claim.Append(q.ctx, req, q.flight.callback()); err != nil {
+		q.flight.appended(engine.AppendResult{Err: err})
+	}
+}
+
+func (q *sequencer) ring() {
+	q.mu.Lock()
+	inlets := q.inletsLocked()
+	q.mu.Unlock()
+	for _, in := range inlets {
+		in.replier.ring()
+	}
+}

@@ -62,7 +62,7 @@ func (d *Delivery) Check() error {
 	if d.through()+1 >= b.First {
 		return nil
 	}
-	return errLost(r.at.Log, d.through(), b.First)
+	return LostError(r.at.Log, d.through(), b.First)
 }
 
 // MayAck returns an error if an acknowledgement of n would pass over entries that were trimmed before they were delivered.

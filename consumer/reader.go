@@ -57,10 +57,10 @@ func (r *Reader) Reload(ctx context.Context) error {
 		return err
 	}
 	if p.Stream.ID != p.Log.Consumer.Stream {
-		return errNoStream(p.Log)
+		return NoStreamError(p.Log)
 	}
 	if p.Log.Consumer.Unconfirmed {
-		return errUnconfirmed(p)
+		return UnconfirmedError(p)
 	}
 	if p.Stream.ID != 0 {
 		b, err := r.service.bounds(ctx, p.Stream)
@@ -68,7 +68,7 @@ func (r *Reader) Reload(ctx context.Context) error {
 			return err
 		}
 		if p.Entry+1 < b.First {
-			return errLost(p.Log, p.Entry, b.First)
+			return LostError(p.Log, p.Entry, b.First)
 		}
 	}
 	r.at = p
@@ -114,7 +114,7 @@ func (r *Reader) stream() (state.Desc, error) {
 	case log.Consumer.StartID != r.at.Log.Consumer.StartID:
 		return stream, fenced("The consumer was restarted.")
 	case !exists:
-		return stream, errNoStream(log)
+		return stream, NoStreamError(log)
 	case stream.Config.Recovered != r.at.Recovered:
 		return stream, fenced("The stream was recovered, and its last ids may belong to other entries now.")
 	}
@@ -173,7 +173,7 @@ func (r *Reader) mayAck(ctx context.Context, n replication.EntryID) error {
 			Detail: fmt.Sprintf("Cannot acknowledge entry %d: the last committed entry is %d.", n, b.Commit),
 			Hint:   "The position is unchanged. Acknowledge the entry_id of the last entry that was processed."}
 	case n+1 < b.First:
-		return errLost(r.at.Log, n, b.First)
+		return LostError(r.at.Log, n, b.First)
 	}
 	return nil
 }
@@ -212,12 +212,13 @@ func (r *Reader) trim(ctx context.Context, last replication.EntryID) {
 	_, _ = r.service.Engine.Trim(ctx, req) // the next one makes up for it
 }
 
-// errLost is the error about a consumer that needs the entry after position, while its stream begins with first.
-func errLost(d state.Desc, position, first replication.EntryID) error {
+// LostError is the error about a consumer that needs the entry after position, while its stream begins with first.
+func LostError(d state.Desc, position, first replication.EntryID) error {
 	return d.Ref().Named(&engine.Error{Op: "read", Kind: engine.KindTrimmed, Entry: position + 1, First: first})
 }
 
-func errUnconfirmed(p state.Progress) error {
+// UnconfirmedError is the error about a consumer that has to be restarted.
+func UnconfirmedError(p state.Progress) error {
 	return p.Log.Ref().Named(&engine.Error{Op: "claim", Kind: engine.KindInvalid, Err: ErrUnconfirmed, Entry: p.Entry + 1,
 		Detail: fmt.Sprintf("The position of consumer %q is unconfirmed after a recovery or a restore.", p.Log.Name),
 		Hint: fmt.Sprintf("A RESTART may have been lost. If the reader has processed stream %q up to entry %d, "+

@@ -50,13 +50,19 @@ type CreateRequest struct {
 	Hold, Unconfirmed bool
 	Plugin            string
 	FormerNames       []string
+	Workers           *state.Workers
 }
 
 // Create creates a consumer. With IfNotExists it returns one that has the name already, and created is false.
 func (s Service) Create(ctx context.Context, req CreateRequest) (d state.Desc, created bool, err error) {
+	if req.Workers != nil {
+		if err := s.Catalog.CheckWorkers(ctx); err != nil {
+			return d, false, err
+		}
+	}
 	log := req.CreateRequest
 	log.Consumer = &state.Consumer{Stream: req.Stream.ID, Hold: req.Hold, Plugin: req.Plugin,
-		Unconfirmed: req.Unconfirmed, FormerNames: req.FormerNames}
+		Unconfirmed: req.Unconfirmed, FormerNames: req.FormerNames, Workers: req.Workers}
 	log.Reads = req.Stream.Name
 	if req.Stream.ID == 0 {
 		return s.Catalog.CreateStream(ctx, log)
@@ -90,7 +96,7 @@ func (s Service) Restart(ctx context.Context, d state.Desc, from replication.Ent
 	}
 	stream, ok := snapshot.StreamByID(d.Consumer.Stream)
 	if !ok {
-		return d, errNoStream(d)
+		return d, NoStreamError(d)
 	}
 	return s.restart(ctx, d, stream, from)
 }
@@ -139,7 +145,8 @@ type Status struct {
 	AckedAt time.Time           // zero if nothing was acknowledged since the consumer was created or restarted
 	Lost    bool                // the next entry is trimmed, or the stream was dropped
 	// Recovered says that the stream was recovered since the consumer was created or restarted. A slot is lost then.
-	Recovered bool
+	Recovered     bool
+	state.Backlog // of a consumer with workers
 }
 
 // Status returns where a consumer stands, with every acknowledgement that was answered before the call. Its Lag is as
@@ -159,7 +166,7 @@ func (s Service) Status(ctx context.Context, d state.Desc) (Status, error) {
 		return Status{}, err
 	}
 	return Status{
-		Stream: p.Stream, Entry: p.Entry, Lag: lag(p, b), AckedAt: p.AckedAt,
+		Stream: p.Stream, Entry: p.Entry, Lag: lag(p, b), AckedAt: p.AckedAt, Backlog: backlog(p),
 		Lost:      p.Entry+1 < b.First || p.Stream.ID != p.Log.Consumer.Stream,
 		Recovered: p.Stream.Config.Recovered != p.Log.Consumer.Start.Recovered,
 	}, nil
@@ -184,8 +191,8 @@ func (s Service) bounds(ctx context.Context, stream state.Desc) (b engine.Bounds
 	return b, stream.Ref().Named(err)
 }
 
-// errNoStream is the error about a slot that has no stream, yet or any more.
-func errNoStream(d state.Desc) error {
+// NoStreamError is the error about a slot that has no stream, yet or any more.
+func NoStreamError(d state.Desc) error {
 	err := &engine.Error{Op: "check", Kind: engine.KindInvalid, Detail: "The consumer is not bound to a stream yet."}
 	if d.Consumer.Stream != 0 {
 		err.Err, err.Detail, err.Hint = ErrOrphaned, "The stream of the consumer was dropped or lost.", "Drop the consumer."

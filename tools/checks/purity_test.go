@@ -19,6 +19,9 @@ import (
 // beside pureImports.
 var cores = map[string][]string{
 	"replication": nil,
+	"consumer/queue": {
+		"unicode/utf8", "github.com/tidwall/btree", module + "/replication", module + "/catalog/state", module + "/internal/codec",
+	},
 	"catalog/state": {
 		"unicode/utf8", "github.com/tidwall/btree", module + "/replication", module + "/catalog/rights",
 		module + "/internal/codec", module + "/internal/plural", module + "/internal/quote", enginePath,

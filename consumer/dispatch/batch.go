@@ -1,0 +1,102 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Batch is an engine.Scanner of the entries that a worker has received. It holds one page of them at a time, so a batch
+// may be larger than a session's memory. The zero value is empty.
+type Batch struct {
+	service   *Service
+	target    Target
+	stream    state.Desc
+	recovered replication.ConfigNumber // of the stream in which the entries were chosen
+	rest      []queue.Delivery         // ascending
+	receipt   Receipt                  // of the current entry
+	attempt   int
+
+	scan    engine.Scanner      // nil before the first entry
+	scanned replication.EntryID // where scan ends
+	err     error
+}
+
+// runGap is how many entries a scan passes over rather than begin another.
+const runGap = 16
+
+// Receipt returns the receipt of the current entry.
+func (b *Batch) Receipt() Receipt { return b.receipt }
+
+// Attempt returns which attempt the current entry is; 0 if the consumer has one reader, and counts none.
+func (b *Batch) Attempt() int { return b.attempt }
+
+func (b *Batch) Entry() *replication.Entry   { return b.scan.Entry() }
+func (b *Batch) Ahead() []replication.Entry  { return nil }
+func (b *Batch) Commit() replication.EntryID { return b.scanned }
+func (b *Batch) Err() error                  { return b.err }
+
+func (b *Batch) Next(ctx context.Context) bool {
+	if b.err != nil || len(b.rest) == 0 {
+		return false
+	}
+	next := b.rest[0]
+	err := b.seek(ctx, next.ID)
+	if err == nil || engine.KindOf(err) == engine.KindCorrupt { // an entry that nobody can read is parked in the end
+		b.rest, b.receipt.Entry, b.attempt = b.rest[1:], next.ID, next.Attempt
+	}
+	if e, ok := errors.AsType[*engine.Error](err); ok && e.Kind == engine.KindTrimmed {
+		b.err = consumer.LostError(b.target.Log, next.ID-1, e.First)
+	} else if err != nil {
+		b.err = b.stream.Ref().Named(err)
+	}
+	return err == nil
+}
+
+// seek moves to the entry of the next delivery.
+func (b *Batch) seek(ctx context.Context, id replication.EntryID) error {
+	if id > b.scanned {
+		b.beginRun()
+	}
+	for b.scan.Next(ctx) && b.scan.Entry().ID < id {
+	}
+	now, exists := b.service.Catalog.Snapshot().StreamByID(b.stream.ID)
+	if exists && (now.Config.Recovered != b.recovered || b.stream.Config.Recovered != b.recovered) {
+		return &engine.Error{Op: "read", Stream: b.stream.ID, Kind: engine.KindNoQuorum,
+			Detail: "The stream was recovered while its entries were received.", Hint: "Try again."}
+	}
+	return b.scan.Err()
+}
+
+// beginRun opens a scan of the next deliveries that are close together.
+func (b *Batch) beginRun() {
+	b.closeScan()
+	n := 1
+	for n < len(b.rest) && b.rest[n].ID-b.rest[n-1].ID <= runGap {
+		n++
+	}
+	b.scanned = b.rest[n-1].ID
+	req := engine.ReadRequest{Stream: b.stream.ID, Config: b.stream.Config, From: b.rest[0].ID, To: b.scanned}
+	b.scan = b.service.Engine.ReadWithin(req, engine.Bounds{Commit: b.scanned})
+}
+
+func (b *Batch) closeScan() {
+	if b.scan != nil {
+		_ = b.scan.Close() // its entries have been read, or are not wanted
+	}
+}
+
+// Close gives back the entries that Next has not come to.
+func (b *Batch) Close() error {
+	b.closeScan()
+	if len(b.rest) > 0 && b.target.Log.HasWorkers() {
+		b.service.giveBack(b.target, b.receipt.token, b.receipt.Entry)
+	}
+	b.rest = nil
+	return nil
+}

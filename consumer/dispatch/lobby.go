@@ -1,0 +1,74 @@
+package dispatch
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// lobby is where the workers of one node wait for the entries of one consumer. Each ring sends one of them to the
+// dispatcher, the one that has waited longest. If it leaves entries behind, it rings for two more.
+//
+// One worker also asks four times in each lease. That keeps the dispatcher's claim, and finds out if its node hangs.
+type lobby struct {
+	rings   chan struct{} // keeps those that come while all workers are asking
+	polls   *time.Ticker
+	workers int // the mutex of lobbies guards it
+}
+
+func (l *lobby) ring() {
+	select {
+	case l.rings <- struct{}{}:
+	default:
+	}
+}
+
+// wait reports whether the worker should ask again. It returns false at until, or when ctx ends.
+func (l *lobby) wait(ctx context.Context, until time.Time) bool {
+	over := time.NewTimer(time.Until(until))
+	defer over.Stop()
+	select {
+	case <-l.rings:
+		return true
+	case <-l.polls.C:
+		return true
+	case <-over.C:
+	case <-ctx.Done():
+	}
+	return false
+}
+
+// lobbies has a lobby for each consumer with a Receive under way on this node.
+type lobbies struct {
+	mu    sync.Mutex
+	byLog map[replication.StreamID]*lobby
+}
+
+func (ls *lobbies) enter(log state.Desc) *lobby {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if ls.byLog == nil {
+		ls.byLog = make(map[replication.StreamID]*lobby)
+	}
+	l := ls.byLog[log.ID]
+	if l == nil {
+		l = &lobby{rings: make(chan struct{}, 2), polls: time.NewTicker(min(log.ClaimLease()/4, time.Second))}
+		ls.byLog[log.ID] = l
+	}
+	l.workers++
+	return l
+}
+
+func (ls *lobbies) leave(log replication.StreamID) {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	l := ls.byLog[log]
+	l.workers--
+	if l.workers == 0 {
+		l.polls.Stop()
+		delete(ls.byLog, log)
+	}
+}

@@ -1,0 +1,79 @@
+package dispatch
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Read is Receive for the one reader of a consumer. It returns the entries after the position, so a reader whose work has
+// failed cannot pass over them. It calls renew while it waits, and before it returns.
+func (s *Service) Read(ctx context.Context, r *consumer.Reader, want Demand, renew func() error) (*Batch, error) {
+	for t := (Target{Log: r.Log()}); ; {
+		stream, commit, err := s.streamOf(ctx, t)
+		if err != nil {
+			return nil, err
+		}
+		if err := renew(); err != nil {
+			return nil, err
+		}
+		if commit > r.Position() || !time.Now().Before(want.Until) {
+			b := &Batch{service: s, target: t, stream: stream, recovered: r.Stream().Config.Recovered,
+				receipt: Receipt{history: historyOf(r.Log(), r.Stream())}}
+			for id := r.Position() + 1; id <= commit && len(b.rest) < want.Limit; id++ {
+				b.rest = append(b.rest, queue.Delivery{ID: id})
+			}
+			return b, nil
+		}
+		waiting, cancel := context.WithTimeout(ctx, min(time.Until(want.Until), r.Lease()/4, time.Second))
+		_, err = s.Engine.WaitCommit(waiting, stream.ID, stream.Config, r.Position())
+		if err != nil {
+			<-waiting.Done() // the next turn reports what is wrong
+		}
+		cancel()
+		if ctx.Err() != nil {
+			return nil, cancelled(ctx)
+		}
+	}
+}
+
+// Judge returns the verdict on each receipt of the one reader of a consumer.
+func Judge(r *consumer.Reader, receipts []Receipt) []queue.Verdict {
+	verdicts, now := make([]queue.Verdict, len(receipts)), historyOf(r.Log(), r.Stream())
+	for i, receipt := range receipts {
+		if receipt.history != now {
+			verdicts[i] = queue.Restarted
+		} else if receipt.Entry <= r.Position() {
+			verdicts[i] = queue.Done
+		}
+	}
+	return verdicts
+}
+
+// PositionAfter returns the position to which some receipts take the one reader of a consumer. It fails if they leave
+// an entry out.
+func PositionAfter(r *consumer.Reader, receipts []Receipt) (replication.EntryID, error) {
+	var ids []replication.EntryID
+	for i, verdict := range Judge(r, receipts) {
+		if verdict == queue.Counts {
+			ids = append(ids, receipts[i].Entry)
+		}
+	}
+	slices.Sort(ids)
+	position := r.Position()
+	for _, id := range ids {
+		if id > position+1 {
+			return 0, &engine.Error{Op: "check", Kind: engine.KindInvalid, Err: consumer.ErrOutOfRange, Entry: r.Position() + 1,
+				Detail: fmt.Sprintf("Cannot acknowledge entry %d before entry %d.", id, position+1),
+				Hint:   "The position is unchanged. A consumer with one reader acknowledges its entries in order."}
+		}
+		position = id
+	}
+	return position, nil
+}

@@ -1,0 +1,212 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// Service is a node's access to the dispatchers. A node has one, and any goroutine may call it. It checks no rights.
+type Service struct {
+	Catalog   *catalog.Catalog
+	Engine    *engine.Engine
+	Sequencer *sequencer.Service
+
+	lobbies lobbies
+}
+
+// Target is the consumer that a call is for.
+type Target struct {
+	Log     state.Desc
+	Timeout time.Duration // for each answer of the dispatcher, including any takeover
+}
+
+// Demand is what a worker asks for.
+type Demand struct {
+	Worker queue.Worker
+	Limit  int
+	Until  time.Time // how long to wait for the first entry
+}
+
+// ErrClogged is the error of Receive while parked entries leave no room for new ones.
+var ErrClogged = errors.New("too many entries are parked")
+
+// Receive returns a worker's next entries, which are none if the time has passed. Close the Batch.
+func (s *Service) Receive(ctx context.Context, t Target, want Demand) (*Batch, error) {
+	lobby := s.lobbies.enter(t.Log)
+	defer s.lobbies.leave(t.Log.ID)
+	for {
+		b, outlook, err := s.receiveOnce(ctx, t, want, lobby)
+		if err != nil || outlook == ready { // an error may concern all who wait
+			lobby.ring()
+			lobby.ring()
+		}
+		switch {
+		case err != nil || len(b.rest) > 0:
+			return b, err
+		case time.Now().Before(want.Until) && lobby.wait(ctx, want.Until):
+		case ctx.Err() != nil:
+			return nil, cancelled(ctx)
+		case outlook != searching: // no rows must mean that there are none
+			return b, nil
+		}
+	}
+}
+
+func (s *Service) receiveOnce(ctx context.Context, t Target, want Demand, l *lobby) (*Batch, outlook, error) {
+	stream, commit, err := s.streamOf(ctx, t)
+	if err != nil {
+		return nil, 0, err
+	}
+	c := call{Settlement: Settlement{Verb: receive}, worker: want.Worker, limit: want.Limit,
+		at: state.Position{Entry: commit, Recovered: stream.Config.Recovered}}
+	r, err := s.insist(ctx, t, c, l.ring)
+	if engine.KindOf(err) == engine.KindUnknown {
+		s.giveBack(t, want.Worker.Token, 0)
+	}
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return nil, 0, cancelled(ctx)
+	case err != nil:
+		return nil, 0, err
+	case len(r.deliveries) == 0:
+		return &Batch{}, r.outlook, r.refusal(t.Log, stream)
+	}
+	return &Batch{service: s, target: t, stream: stream, recovered: r.recovered, rest: r.deliveries,
+		receipt: Receipt{token: want.Worker.Token, history: r.history}}, r.outlook, nil
+}
+
+// streamOf returns the stream of a consumer, and the commit up to which a SELECT on this node would read it.
+func (s *Service) streamOf(ctx context.Context, t Target) (state.Desc, replication.EntryID, error) {
+	snapshot := s.Catalog.Snapshot()
+	stream, exists := snapshot.StreamByID(t.Log.Consumer.Stream)
+	if _, ok := snapshot.StreamByID(t.Log.ID); !ok {
+		return stream, 0, t.Log.Ref().ErrorOf("read", engine.KindNoStream)
+	}
+	if !exists {
+		return stream, 0, consumer.NoStreamError(t.Log)
+	}
+	stream, err := s.Catalog.AwaitRecovered(ctx, stream)
+	if err != nil {
+		return stream, 0, stream.Ref().Named(err)
+	}
+	b, err := s.Engine.Bounds(ctx, stream.ID, stream.Config)
+	return stream, b.Commit, stream.Ref().Named(err)
+}
+
+// refusal returns why a reply has no entries, or nil if there merely are none.
+func (r *reply) refusal(log, stream state.Desc) error {
+	switch f := r.failure; {
+	case r.outlook == clogged:
+		return ErrClogged
+	case r.outlook == unconfirmed:
+		p := state.Progress{Log: log, Stream: stream}
+		p.Entry = f.entry - 1
+		return consumer.UnconfirmedError(p)
+	case r.outlook != unreadable:
+		return nil
+	case f.kind == engine.KindTrimmed:
+		return consumer.LostError(log, f.entry-1, f.first)
+	default:
+		return &engine.Error{Op: "read", Stream: stream.ID, Name: stream.Name, Kind: f.kind, Entry: f.entry,
+			Err: errors.New("the consumer's dispatcher cannot read the stream")}
+	}
+}
+
+// giveBack returns the entries of a batch after an id, and does not wait. If it fails, they time out.
+func (s *Service) giveBack(t Target, token uint64, after replication.EntryID) {
+	c := call{Settlement: Settlement{Verb: giveBack}, worker: queue.Worker{Token: token}, at: state.Position{Entry: after}}
+	_ = s.Sequencer.NewSession().Append(context.Background(), t.request(c, nil), func(sequencer.Result) {})
+}
+
+// Settlement is what a worker says about its deliveries.
+type Settlement struct {
+	Verb     Verb // Ack, Retry or Renew
+	Receipts []Receipt
+	Delay    time.Duration // of a Retry; it may be queue.GrowingDelay
+	Error    string        // of a Retry
+}
+
+// Settle returns the verdict on each receipt, once their effects are durable. After KindUnknown it can be repeated.
+func (s *Service) Settle(ctx context.Context, t Target, what Settlement) ([]queue.Verdict, error) {
+	r, err := s.insist(ctx, t, call{Settlement: what}, nil)
+	return r.verdicts, err
+}
+
+// ResolveParked applies Unpark or Skip to some entries, or UnparkAll or SkipAll, and returns those that were parked. It is
+// not repeated after an unknown outcome: other entries may be parked by then.
+func (s *Service) ResolveParked(ctx context.Context, t Target, v Verb, ids []replication.EntryID) ([]replication.EntryID, error) {
+	r, err := s.ask(ctx, t, call{Settlement: Settlement{Verb: v}, entries: ids}, nil)
+	return r.entries, err
+}
+
+// insist repeats a call while its outcome is unknown, and there is time.
+func (s *Service) insist(ctx context.Context, t Target, c call, ring func()) (reply, error) {
+	var doubt error
+	for deadline := time.Now().Add(t.Timeout); ; {
+		r, err := s.ask(ctx, t, c, ring)
+		switch kind := engine.KindOf(err); {
+		case kind == engine.KindUnknown:
+			doubt = err
+		case err == nil || doubt == nil || kind == engine.KindNoStream:
+			return r, err
+		default: // a refusal of the repetition says nothing about the first call
+			return r, doubt
+		}
+		t.Timeout = time.Until(deadline)
+		if t.Timeout <= 0 || ctx.Err() != nil {
+			return r, doubt
+		}
+		if c.Verb == receive {
+			c.Verb = repeat
+		}
+	}
+}
+
+func (t Target) request(c call, ring func()) sequencer.Request {
+	return sequencer.Request{Stream: t.Log.ID, Name: t.Log.Name, Rows: [][]byte{c.encode()}, Timeout: t.Timeout, Ring: ring}
+}
+
+// ask sends a call once.
+func (s *Service) ask(ctx context.Context, t Target, c call, ring func()) (r reply, err error) {
+	done := make(chan sequencer.Result, 1)
+	err = s.Sequencer.NewSession().Append(ctx, t.request(c, ring), func(result sequencer.Result) { done <- result })
+	if err != nil {
+		return r, t.explain(err)
+	}
+	select {
+	case result := <-done:
+		if result.Err != nil {
+			return r, t.explain(result.Err)
+		}
+		err = r.decode(result.Reply)
+		return r, err
+	case <-ctx.Done():
+		return r, t.explain(&engine.Error{Op: "append", Kind: engine.KindUnknown, Err: context.Cause(ctx)})
+	}
+}
+
+// explain turns an error of a sequencer into one about the consumer.
+func (t Target) explain(err error) error {
+	e, ok := errors.AsType[*engine.Error](err)
+	if !ok {
+		return err
+	}
+	told := *e
+	told.Stream, told.Name, told.Consumer, told.Hint = t.Log.ID, t.Log.Name, true, ""
+	told.Detail = strings.NewReplacer("stream", "consumer", "sequencer", "dispatcher").Replace(e.Detail)
+	return &told
+}
+
+func cancelled(ctx context.Context) error {
+	return &engine.Error{Op: "read", Kind: engine.KindCancelled, Err: context.Cause(ctx)}
+}

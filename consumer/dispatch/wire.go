@@ -1,0 +1,153 @@
+package dispatch
+
+import (
+	"errors"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/codec"
+	"github.com/walle-log/walle/replication"
+)
+
+// Verb is what a call asks for. Nodes exchange the numbers.
+type Verb uint8
+
+const (
+	receive  Verb = iota + 1
+	repeat        // a receive whose outcome was unknown
+	giveBack      // the part of a batch that no client has seen
+	Ack
+	Retry
+	Renew
+	Unpark
+	UnparkAll
+	Skip
+	SkipAll
+)
+
+// call is a request to a dispatcher. Numbers are uvarints, and texts and lists follow their length.
+//
+//	receive, repeat    | verb | token | node | limit | entry | recovered | name |
+//	giveBack           likewise
+//	Ack, Retry, Renew  | verb | delay + 1 | error | receipts | (entry | token | history) … |
+//	the others         | verb | entries | entry … |
+type call struct {
+	Settlement
+	worker queue.Worker
+	limit  int
+	// at is the commit of the stream that the worker's node knows. For giveBack it is the last entry that stays out.
+	at      state.Position
+	entries []replication.EntryID
+}
+
+func (c *call) receives() bool { return c.Verb == receive || c.Verb == repeat }
+
+func (c *call) encode() []byte {
+	b := append(make([]byte, 0, 64+20*len(c.Receipts)), byte(c.Verb))
+	switch c.Verb {
+	case receive, repeat, giveBack:
+		b = codec.AppendUvarints(b, c.worker.Token, uint64(c.worker.Node), uint64(c.limit),
+			uint64(c.at.Entry), uint64(c.at.Recovered))
+		return codec.AppendString(b, c.worker.Name)
+	case Ack, Retry, Renew:
+		b = codec.AppendString(codec.AppendUvarints(b, uint64(c.Delay+1)), queue.Clip(c.Error, queue.ErrorMax))
+		b = codec.AppendUvarints(b, uint64(len(c.Receipts)))
+		for _, r := range c.Receipts {
+			b = codec.AppendUvarints(b, uint64(r.Entry), r.token, uint64(r.history))
+		}
+		return b
+	}
+	return appendList(b, c.entries)
+}
+
+func (c *call) decode(b []byte) error {
+	d := codec.NewDecoder(b)
+	c.Verb = Verb(d.Byte())
+	switch c.Verb {
+	case receive, repeat, giveBack:
+		c.worker.Token, c.worker.Node, c.limit = d.Uvarint(), replication.NodeID(d.Uvarint()), int(d.Uvarint())
+		c.at = state.Position{Entry: replication.EntryID(d.Uvarint()), Recovered: replication.ConfigNumber(d.Uvarint())}
+		c.worker.Name = string(d.Bytes())
+	case Ack, Retry, Renew:
+		c.Delay, c.Error = time.Duration(d.Uvarint())-1, string(d.Bytes())
+		c.Receipts = make([]Receipt, d.Count(3))
+		for i := range c.Receipts {
+			c.Receipts[i] = Receipt{replication.EntryID(d.Uvarint()), d.Uvarint(), history(d.Uvarint())}
+		}
+	case Unpark, UnparkAll, Skip, SkipAll:
+		c.entries = readList[replication.EntryID](&d)
+	default:
+		d.Fail(errors.New("unknown verb"))
+	}
+	return d.Finish()
+}
+
+// outlook tells a worker's node what another receive would get. Nodes exchange the numbers.
+type outlook uint8
+
+const (
+	drained     outlook = iota // nothing, until the dispatcher rings
+	ready                      // entries
+	searching                  // perhaps entries: the dispatcher has more of the stream to read
+	clogged                    // nothing: parked entries fill the queue
+	unconfirmed                // see state.Consumer; reply.failure has the next Entry
+	unreadable                 // reply.failure
+)
+
+// reply answers a call.
+//
+//	| outlook | history | recovered | kind | entry | first | deliveries | (entry | attempt) … | verdicts … | entries … |
+type reply struct {
+	outlook    outlook
+	history    history
+	recovered  replication.ConfigNumber // of the stream
+	failure    failure
+	deliveries []queue.Delivery
+	verdicts   []queue.Verdict       // for each receipt
+	entries    []replication.EntryID // that were parked
+}
+
+// failure has the fields of an engine.Error about a read of the stream.
+type failure struct {
+	kind         engine.Kind
+	entry, first replication.EntryID
+}
+
+func (r *reply) encode() []byte {
+	b := codec.AppendUvarints(make([]byte, 0, 32+6*len(r.deliveries)), uint64(r.outlook), uint64(r.history),
+		uint64(r.recovered), uint64(r.failure.kind), uint64(r.failure.entry), uint64(r.failure.first), uint64(len(r.deliveries)))
+	for _, d := range r.deliveries {
+		b = codec.AppendUvarints(b, uint64(d.ID), uint64(d.Attempt))
+	}
+	return appendList(appendList(b, r.verdicts), r.entries)
+}
+
+func (r *reply) decode(b []byte) error {
+	d := codec.NewDecoder(b)
+	r.outlook, r.history, r.recovered = outlook(d.Uvarint()), history(d.Uvarint()), replication.ConfigNumber(d.Uvarint())
+	r.failure = failure{engine.Kind(d.Uvarint()), replication.EntryID(d.Uvarint()), replication.EntryID(d.Uvarint())}
+	r.deliveries = make([]queue.Delivery, d.Count(2))
+	for i := range r.deliveries {
+		r.deliveries[i] = queue.Delivery{ID: replication.EntryID(d.Uvarint()), Attempt: int(d.Uvarint())}
+	}
+	r.verdicts, r.entries = readList[queue.Verdict](&d), readList[replication.EntryID](&d)
+	return d.Finish()
+}
+
+func appendList[N ~uint8 | ~uint64](b []byte, list []N) []byte {
+	b = codec.AppendUvarints(b, uint64(len(list)))
+	for _, n := range list {
+		b = codec.AppendUvarints(b, uint64(n))
+	}
+	return b
+}
+
+func readList[N ~uint8 | ~uint64](d *codec.Decoder) []N {
+	list := make([]N, d.Count(1))
+	for i := range list {
+		list[i] = N(d.Uvarint())
+	}
+	return list
+}

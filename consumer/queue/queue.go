@@ -1,0 +1,197 @@
+package queue
+
+import (
+	"iter"
+	"time"
+
+	"github.com/tidwall/btree"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// Phase is what an Item waits for. The numbers are part of the format.
+type Phase uint8
+
+const (
+	done     Phase = iota // it has left the queue
+	Ready                 // a worker
+	InFlight              // its acknowledgement
+	Delayed               // the end of its delay
+	Parked                // a person
+	Seeking               // it is done, and stands in for the next entry of its key until that is found
+	phases
+)
+
+func (p Phase) String() string {
+	return [...]string{"done", "ready", "in_flight", "delayed", "parked", "seeking"}[p]
+}
+
+// Worker is the receiver of a delivery.
+type Worker struct {
+	Token uint64 // a random number for each RECEIVE. With an entry's id it names one delivery
+	Name  string
+	Node  replication.NodeID
+}
+
+// Item is an unfinished entry that the cursor has passed.
+type Item struct {
+	ID       replication.EntryID
+	Phase    Phase
+	Attempts int
+	Worker   Worker        // of the last attempt
+	Error    string        // of the last attempt that failed
+	Since    int64         // the wall clock in µs when the Phase began or was renewed; only for people
+	Wait     time.Duration // its timeout or its delay
+
+	due      time.Duration // when Wait ends, by Time.Clock
+	timedOut bool          // the last failure was a timeout
+	dirty    bool          // it is in Queue.dirty
+	lane
+}
+
+// Time is the time of a decision.
+type Time struct {
+	Clock time.Duration // monotonic; after a fold it goes on from Queue.Now
+	Wall  int64         // µs since 1970
+}
+
+// Limits bound the memory of a Queue (W6).
+type Limits struct {
+	Items     int // the cursor stops when there are so many
+	Bytes     int // or when their keys and errors take so much
+	Followers int // how many entries behind Items are remembered
+	PerKey    int // and how many of them for one key
+}
+
+// DefaultLimits returns limits with which a snapshot fits into one entry of 16 MiB.
+func DefaultLimits() Limits {
+	return Limits{Items: 1 << 16, Bytes: 4 << 20, Followers: 1 << 18, PerKey: 1 << 10}
+}
+
+// Queue is the state of one consumer. Its owner sets the exported fields before each round of decisions.
+type Queue struct {
+	Retries state.Retries
+	Now     Time
+
+	ordered bool
+	limits  Limits
+	cursor  replication.EntryID
+	items   map[replication.EntryID]*Item
+
+	// These follow from the items.
+	byKey     map[string]*Item // empty unless ordered
+	byPhase   [phases]btree.Map[replication.EntryID, *Item]
+	timers    *btree.BTreeG[*Item] // those that are InFlight or Delayed, by due
+	bytes     int
+	followers int
+
+	dirty    []*Item // changed since the last record
+	decided  bool    // by more than the cursor's advance
+	starting []*Item // InFlight, and their timeouts have not begun
+}
+
+// New returns a queue in which all entries up to position are done.
+func New(options state.Workers, position replication.EntryID, limits Limits) *Queue {
+	sooner := func(a, b *Item) bool { return a.due < b.due || a.due == b.due && a.ID < b.ID }
+	return &Queue{
+		Retries: options.Retries, ordered: options.Ordered, limits: limits, cursor: position,
+		items: make(map[replication.EntryID]*Item), byKey: make(map[string]*Item),
+		timers: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true}),
+	}
+}
+
+// Count returns how many Items are in a phase.
+func (q *Queue) Count(p Phase) int { return q.byPhase[p].Len() }
+
+// Items yields the Items of some phases, those of each by id. The queue must not change meanwhile.
+func (q *Queue) Items(of ...Phase) iter.Seq[*Item] {
+	return func(yield func(*Item) bool) {
+		for i, more := 0, true; i < len(of) && more; i++ {
+			q.byPhase[of[i]].Scan(func(_ replication.EntryID, it *Item) bool {
+				more = yield(it)
+				return more
+			})
+		}
+	}
+}
+
+func (q *Queue) all() iter.Seq[*Item] { return q.Items(Ready, InFlight, Delayed, Parked, Seeking) }
+
+// Position returns the last entry up to which all are done.
+func (q *Queue) Position() replication.EntryID { return q.first(Ready, InFlight, Delayed, Parked) - 1 }
+
+// Needed returns the first entry that has yet to be read for a worker. If that is trimmed, the consumer is lost.
+func (q *Queue) Needed() replication.EntryID { return q.first(Ready, Delayed, Parked) }
+
+// Backlog sums the queue up.
+func (q *Queue) Backlog() state.Backlog {
+	return state.Backlog{InFlight: q.Count(InFlight), Delayed: q.Count(Delayed), Parked: q.Count(Parked),
+		Oldest: q.first(Ready, InFlight, Delayed)}
+}
+
+// first returns the first entry that is in one of some phases, or may become Ready by a read of the stream.
+func (q *Queue) first(of ...Phase) replication.EntryID {
+	first := q.cursor + 1
+	if id, _, ok := q.byPhase[Seeking].Min(); ok {
+		first = id + 1
+	}
+	for _, p := range of {
+		if id, _, ok := q.byPhase[p].Min(); ok {
+			first = min(first, id)
+		}
+	}
+	return first
+}
+
+func (q *Queue) add(it *Item) {
+	q.items[it.ID] = it
+	if q.ordered {
+		q.byKey[it.key] = it
+	}
+	q.bytes += len(it.key) + len(it.Error)
+	q.index(it)
+}
+
+func (q *Queue) remove(it *Item) {
+	delete(q.items, it.ID)
+	delete(q.byKey, it.key)
+	q.bytes -= len(it.key) + len(it.Error)
+	q.unindex(it)
+	it.Phase = done
+}
+
+func (it *Item) timed() bool { return it.Phase == InFlight || it.Phase == Delayed }
+
+func (q *Queue) index(it *Item) {
+	q.byPhase[it.Phase].Set(it.ID, it)
+	if it.timed() {
+		q.timers.Set(it)
+	}
+}
+
+func (q *Queue) unindex(it *Item) {
+	q.byPhase[it.Phase].Delete(it.ID)
+	if it.timed() {
+		q.timers.Delete(it)
+	}
+}
+
+// move begins a phase, which ends after wait if it is timed.
+func (q *Queue) move(it *Item, to Phase, wait time.Duration) {
+	q.unindex(it)
+	it.Phase, it.Since, it.Wait, it.due = to, q.Now.Wall, wait, q.Now.Clock+wait
+	q.index(it)
+	if to == InFlight {
+		q.starting = append(q.starting, it)
+	}
+	q.touch(it)
+	q.decided = true
+}
+
+// touch puts an Item into the next record.
+func (q *Queue) touch(it *Item) {
+	if !it.dirty {
+		it.dirty, q.dirty = true, append(q.dirty, it)
+	}
+}

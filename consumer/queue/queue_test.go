@@ -1,0 +1,116 @@
+package queue
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// ordered returns a queue that has admitted an entry for each letter of keys.
+func ordered(keys string) *Queue {
+	q := New(state.Workers{Ordered: true, Retries: state.DefaultRetries()}, 0, DefaultLimits())
+	for _, key := range []byte(keys) {
+		q.Admit([]byte{key})
+	}
+	return q
+}
+
+func wantBatch(t *testing.T, got []Delivery, want string) {
+	t.Helper()
+	if fmt.Sprint(got) != want {
+		t.Fatalf("entries and attempts are %v, want %s", got, want)
+	}
+}
+
+func (q *Queue) elapse(d time.Duration) {
+	q.Now.Clock += d
+	q.Expire()
+}
+
+// Delays must double, and an entry that kills its workers must be parked without the rest of its batch.
+func TestPoison(t *testing.T) {
+	q := ordered("aba")
+	for attempt := 1; attempt < 5; attempt++ {
+		wantBatch(t, q.Receive(Worker{}, 9), fmt.Sprintf("[{1 %d} {2 %[1]d}]", attempt))
+		q.elapse(30 * time.Second)
+		q.elapse(time.Second<<(attempt-1) - 1)
+		wantBatch(t, q.Receive(Worker{}, 9), "[]")
+		q.elapse(1)
+	}
+	wantBatch(t, q.Receive(Worker{}, 9), "[{1 5}]")
+	wantBatch(t, q.Receive(Worker{}, 9), "[{2 5}]")
+	q.Ack(q.items[2])
+	q.elapse(time.Hour)
+	if q.Position() != 0 || q.Backlog() != (state.Backlog{Parked: 1, Oldest: 4}) {
+		t.Fatalf("the position is %d, with %+v", q.Position(), q.Backlog())
+	}
+	q.Skip(q.ParkedIDs())
+	wantBatch(t, q.Receive(Worker{}, 9), "[{3 1}]")
+}
+
+// A fold must give the same state, in which a timeout begins again, and a lost answer can be repeated.
+func TestFold(t *testing.T) {
+	q, next := ordered("abca"), ordered("")
+	for i, step := range []func(){
+		func() { q.Receive(Worker{Token: 7, Name: "anna", Node: 2}, 9) },
+		func() { q.Ack(q.items[1]); q.Retry(q.items[2], time.Hour, "no") },
+		func() { q.Admit([]byte("c")); q.elapse(29 * time.Second) },
+	} {
+		step()
+		if err := next.Fold(q.Record(i == 0)); err != nil || !bytes.Equal(next.Record(true), q.Record(true)) {
+			t.Fatalf("the states differ after step %d: %v", i, err)
+		}
+	}
+	next.Resume(next.Cursor())
+	next.elapse(30*time.Second - 1)
+	wantBatch(t, next.Repeat(7), "[{3 1}]")
+	if _, verdict := next.Find(3, 8); verdict != Expired {
+		t.Errorf("the receipt of another delivery: %v", verdict)
+	}
+	next.Resume(3) // a recovery has lost the entries after it
+	wantBatch(t, next.Receive(Worker{}, 9), "[]")
+}
+
+// The entries behind a stuck key must neither take memory nor stop other keys, and must all come in order afterwards.
+func TestStuckKey(t *testing.T) {
+	const stuck = 20_000
+	q := ordered(strings.Repeat("a", stuck) + "b")
+	if size := len(q.Record(true)); q.followers > q.limits.PerKey || size > 32 {
+		t.Errorf("%d entries are remembered, and a snapshot has %d bytes", q.followers, size)
+	}
+	wantBatch(t, q.Receive(Worker{}, 9), "[{1 1} {20001 1}]")
+	for id := replication.EntryID(1); id < stuck; id++ {
+		q.Ack(q.items[id])
+		if s, ok := q.NextSearch(); ok {
+			var ids []replication.EntryID
+			for found := s.From; found <= stuck && len(ids) < s.Limit; found++ {
+				ids = append(ids, found)
+			}
+			q.Found(s, ids)
+		}
+		if got := q.Receive(Worker{}, 9); !slices.Equal(got, []Delivery{{id + 1, 1}}) || q.Position() != id {
+			t.Fatalf("after entry %d come %v, at position %d", id, got, q.Position())
+		}
+	}
+}
+
+// The largest snapshot must fit into an entry.
+func TestSnapshotFits(t *testing.T) {
+	q, long := ordered(""), strings.Repeat("é", ErrorMax)
+	q.Now = Time{Clock: 1 << 60, Wall: 1 << 55}
+	for i := 0; !q.Full(); i++ {
+		q.Admit(fmt.Appendf(nil, "%d", i))
+	}
+	for _, d := range q.Receive(Worker{Token: 1 << 63, Name: long, Node: ^replication.NodeID(0)}, 1<<20) {
+		q.Retry(q.items[d.ID], 1<<51, long)
+	}
+	if size := len(q.Record(true)); size > 15<<20 {
+		t.Errorf("it has %d bytes", size)
+	}
+}

@@ -34,6 +34,7 @@ const (
 	forShared
 	forConsumers
 	forDamage
+	forWorkers
 )
 
 // between returns a time from low to high.

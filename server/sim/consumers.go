@@ -272,6 +272,10 @@ func (w *world) healConsumers() {
 	r := &reader{client: client{world: w, random: w.chance(forConsumers), patient: true}, eager: true}
 	r.connect(w.living()[0].running())
 	for _, d := range all {
+		if d.HasWorkers() {
+			w.healWorkers(d)
+			continue
+		}
 		r.name = d.Name
 		err := r.read(engine.Wait, ackTrimEvery)
 		if _, recovered := w.history.catalogRecovered(); recovered && errors.Is(err, consumer.ErrOrphaned) {

@@ -25,6 +25,7 @@
 //	shared.go    in an eighth of the seeds, and in all with -shared: appends to shared streams
 //	pipe.go      the pipes of their sequencers
 //	consumers.go in some seeds, and in all with -consumers: readers that claim, acknowledge and restart consumers
+//	workers.go   in some seeds, and in all with -workers: workers that share a consumer
 //	fault.go     what happens to nodes and links
 //	space.go     in the seeds with consumers: disks that fill
 //	damage.go    in a sixth of the seeds: disks lose entries, in streams with a retention
@@ -46,6 +47,7 @@
 //	sequence.go  in shared streams: versions, the order of each session, answers without an append
 //	recovery.go  which entries a recovery may lose: those that none of its survivors had
 //	positions.go consumers skip nothing, keep their positions, fence old readers, and hold entries
+//	jobs.go      workers finish every entry, once, and those of a key one at a time and in order
 //	terms.go     the terms of claims are unique, and grow
 //	grants.go    every acknowledged grant is there, and no refused one
 //	leases.go    no two clients rely on claims of one stream at the same time

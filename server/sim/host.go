@@ -13,6 +13,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/control"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store/memstore"
@@ -84,6 +85,7 @@ type process struct {
 	jobs      *control.Jobs      // set with catalog
 	keys      *keys.Index        // set with catalog, if the run has keys
 	sequencer *sequencer.Service // set after catalog, if the run has shared streams
+	dispatch  *dispatch.Service  // set with sequencer
 }
 
 func (p *process) String() string { return fmt.Sprintf("%s/%d", p.host, p.life) }

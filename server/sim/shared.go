@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
@@ -50,10 +51,14 @@ func (p *process) openShared(logger *slog.Logger) {
 	cfg := p.host.world.weights.limits
 	cfg.Engine, cfg.Catalog = p.parts()
 	cfg.Self, cfg.Keys, cfg.Peers, cfg.Random, cfg.Logger = p.host.self.ID, p.keys, p, p.draw, logger
+	cfg.Dispatch = dispatch.Start
+	if w := p.host.world; w.weights.worked {
+		cfg.Dispatch = tightDispatch(w.chance(forWorkers)).Start
+	}
 	s := sequencer.Open(cfg)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.sequencer = s
+	p.sequencer, p.dispatch = s, &dispatch.Service{Catalog: cfg.Catalog, Engine: cfg.Engine, Sequencer: s}
 }
 
 // shared returns nil if the process has no sequencer, or none yet.

@@ -22,6 +22,7 @@ var (
 	holesFlag = flag.Bool("damaged", false, "only the seeds whose disks lose entries")
 	keysFlag  = flag.Bool("keyed", false, "only the seeds whose streams have keys")
 	aimedFlag = flag.Bool("consumers", false, "worlds that are aimed at consumers")
+	crewFlag  = flag.Bool("workers", false, "worlds that are aimed at consumers with workers")
 	smallFlag = flag.Bool("shared", false, "small worlds, in which most streams are shared")
 	sameFlag  = flag.Bool("same", false, "with -times: count the seeds that are the same run each time")
 )
@@ -50,7 +51,7 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	t.Logf("runs with each fault: %v", struck)
-	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !t.Failed() {
+	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !*crewFlag && !t.Failed() {
 		for _, fault := range allFaults() {
 			if struck[fault] == 0 {
 				t.Errorf("no run has had the fault %q", fault)
@@ -66,7 +67,7 @@ func TestSeeds(t *testing.T) {
 func allFaults() []string {
 	all := []string{
 		"drain", "removal of a drained node", "repair", "lost disk", "replacement", "discarded copy", "trim for size", "rise in vain",
-		"full disks",
+		"full disks", "delivery",
 		"lost entries", "trim by time",
 		"recovery from 1", "recovery from 2", "recovery from 3", "recovery of the catalog", "recovery of an old catalog",
 	}
@@ -92,14 +93,15 @@ func runSeed(t *testing.T, seed uint64, struck map[string]int) (same bool) {
 	var story []string
 	same = true
 	for i := range *timesFlag {
-		o := Options{Seed: seed, Small: *smallFlag, Consumers: *aimedFlag, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
+		o := Options{Seed: seed, Small: *smallFlag, Consumers: *aimedFlag, Workers: *crewFlag,
+			Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
 		r := Run(o, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
 		for fault := range r.Struck {
 			struck[fault]++
 		}
 		if r.Failure != nil {
-			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -seeds %d -times 50",
-				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, seed)
+			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -workers=%t -seeds %d -times 50",
+				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, *crewFlag, seed)
 			return false
 		}
 		if *logsFlag {

@@ -94,6 +94,7 @@ type weights struct {
 	operated   bool             // the run has an operator
 	keyed      bool             // streams have columns and a key
 	consumed   bool             // the run has consumers
+	worked     bool             // it has a consumer with workers
 	shared     bool             // some streams are shared
 	damaged    bool             // disks lose entries, and nodes scrub them
 	limits     sequencer.Config // of sequencers
@@ -182,6 +183,9 @@ func (w *world) drawWeights() {
 	}
 	if w.options.Consumers || hasConsumers(w.options) {
 		w.weights.consume(w.options.Consumers)
+	}
+	if w.options.Workers || hasWorkers(w.options) {
+		w.weights.employ(w.options)
 	}
 	if w.weights.mayDamage(w.chance(forDamage)) {
 		w.weights.damage()

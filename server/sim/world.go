@@ -21,6 +21,7 @@ type Options struct {
 	Small bool // a small world, in which most streams are shared
 	// Consumers aims the run at consumers. Otherwise only some runs have any.
 	Consumers bool
+	Workers   bool // likewise for consumers with readers = 'any'
 }
 
 // Result is the result of a run.
@@ -44,6 +45,7 @@ type world struct {
 	keyClient *keyClient // nil unless the run has keys
 	appends   sharedAppends
 	positions positions
+	jobs      jobs
 	operating atomic.Bool // the operator is busy
 
 	mu      sync.Mutex      // guards the rest
@@ -117,6 +119,7 @@ func (w *world) play() {
 		w.calls.start("the client of keys", w.keyClient.run)
 	}
 	w.startReaders()
+	w.startWorkers()
 	for _, h := range w.hosts[w.weights.hosts:][:w.weights.joining] {
 		w.calls.start(fmt.Sprintf("%s joins", h), h.join)
 	}

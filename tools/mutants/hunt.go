@@ -25,10 +25,11 @@ const (
 	senders               // the tests of package pgfront/logical
 	scenes                // the scripted tests of sequencers in the simulator of whole nodes
 	readers               // seeds of the simulator of whole nodes, aimed at consumers
+	workers               // likewise, aimed at workers
 )
 
 func (h hunter) String() string {
-	return [...]string{"seeds", "scripts", "stores", "nodes", "worlds", "shared", "senders", "scenes", "readers"}[h]
+	return [...]string{"seeds", "scripts", "stores", "nodes", "worlds", "shared", "senders", "scenes", "readers", "workers"}[h]
 }
 
 // test selects scripted tests. Unlike a seed, a script tells the same story after the simulator has changed.
@@ -105,9 +106,10 @@ func (o *options) run(m *mutant, active string, first, last int) ([]byte, error)
 			run.Args = append(run.Args, "-test.count=5")
 		}
 		run.Dir = filepath.Join(o.root, t.dir) // where its testdata is
-	} else if h := m.hunter; h == nodes || h == shared || h == readers {
+	} else if h := m.hunter; h == nodes || h == shared || h == readers || h == workers {
 		run = exec.Command(binary, "-test.run=TestSeeds", fmt.Sprint("-shared=", h == shared),
-			fmt.Sprint("-consumers=", h == readers), "-seeds", fmt.Sprintf("%d..%d", first, last))
+			fmt.Sprint("-consumers=", h == readers), fmt.Sprint("-workers=", h == workers),
+			"-seeds", fmt.Sprintf("%d..%d", first, last))
 	}
 	run.Env = append(run.Environ(), mutantVariable+"="+active)
 	var out bytes.Buffer

@@ -29,7 +29,7 @@ func (m *mutant) program() (pkg string, isTest bool) {
 		return t.dir, true
 	}
 	switch m.hunter {
-	case nodes, shared, readers:
+	case nodes, shared, readers, workers:
 		return "server/sim", true
 	}
 	return "tools/mutants/" + m.hunter.String(), false

@@ -8,6 +8,6 @@ func mutants() []mutant {
 	return slices.Concat(foundMutants(), simulatorMutants(),
 		promiseMutants(), attemptMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
-		sequencerMutants(), logicalMutants(), consumerMutants(), damageMutants(), historyMutants(),
+		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
 		spaceMutants())
 }

@@ -1,0 +1,176 @@
+package sim
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/dispatch"
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/replication"
+)
+
+// The checkers of workers.
+const (
+	allDone       = "every entry is done or parked"
+	oneWorker     = "no key is with two workers"
+	noneOvertakes = "no entry overtakes one of its key"
+	doneStaysDone = "no acknowledged entry comes again"
+	receiptsCount = "a receipt counts for its timeout"
+)
+
+// job is a delivery, as its worker sees it.
+type job struct {
+	log     state.Desc
+	entry   replication.Entry
+	attempt int
+	receipt dispatch.Receipt
+
+	asked, got time.Duration // the beginning and the end of its RECEIVE
+	until      time.Duration // the worker may rely on it so long: its timeout, or until it began an ACK or a RETRY
+	given      bool          // it has begun one of those
+	acks       int           // that may have counted
+	acked      time.Duration // when one was known to; 0 if none is
+}
+
+func (j *job) String() string {
+	return fmt.Sprintf("%s (attempt %d)", j.receipt.Text(j.log.ID), j.attempt)
+}
+
+func (j *job) timeout() time.Duration { return j.log.Consumer.Workers.Timeout }
+
+// excludes reports whether an entry must not be with another worker at the same time as j.
+func (j *job) excludes(e replication.Entry) bool {
+	return e.ID == j.entry.ID ||
+		j.log.Consumer.Workers.Ordered && slices.Equal(parsePayload(e.Data).key(), parsePayload(j.entry.Data).key())
+}
+
+// history is the part of the receipt that changes with each restart or recovery. Those void all deliveries.
+func (j *job) history() string {
+	text := j.receipt.Text(j.log.ID)
+	return text[len(text)-16 : len(text)-8]
+}
+
+// jobs knows what workers have done and were told, and checks that at once.
+type jobs struct {
+	mu  sync.Mutex // guards the rest, and the jobs
+	all []*job
+	// A CREATE or a RESTART leaves out the entries that are trimmed.
+	starting  int                                          // how many are under way
+	startedAt map[replication.StreamID]replication.EntryID // the last entry after the latest one
+}
+
+// beginStart records the beginning of a CREATE or a RESTART, and returns what records its end.
+func (js *jobs) beginStart(w *world, stream replication.StreamID) (end func()) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	js.starting++
+	if js.startedAt == nil {
+		js.startedAt = make(map[replication.StreamID]replication.EntryID)
+	}
+	return func() {
+		js.mu.Lock()
+		defer js.mu.Unlock()
+		js.starting--
+		js.startedAt[stream] = w.ledger.last(stream)
+	}
+}
+
+// mayBeDoneLocked reports whether an entry may have been acknowledged or left out. Without a Chain, e is any with its id.
+func (js *jobs) mayBeDoneLocked(w *world, log state.Desc, e replication.Entry) bool {
+	stream, anyChain := log.Consumer.Stream, e.Chain == replication.Entry{}.Chain
+	return slices.ContainsFunc(js.all, func(j *job) bool {
+		return j.log.ID == log.ID && j.acks > 0 && j.entry.ID == e.ID && (anyChain || j.entry.Chain == e.Chain)
+	}) || (js.starting > 0 || e.ID <= js.startedAt[stream]) && w.ledger.wasTrimmed(stream, e.ID)
+}
+
+func (js *jobs) received(w *world, j *job) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	w.count("delivery")
+	w.ledger.told(j.log.Consumer.Stream, j.entry.ID, j.entry.Term)
+	j.got, j.until = w.now(), j.asked+j.timeout()
+	if j.attempt > j.log.Consumer.Workers.MaxAttempts {
+		w.fail(allDone, "%v should be parked", j)
+	}
+	for _, e := range w.ledger.line(j.entry.Chain) {
+		if e.ID < j.entry.ID && j.excludes(e) && !js.mayBeDoneLocked(w, j.log, e) {
+			w.fail(noneOvertakes, "%v is delivered before entry %d is acknowledged", j, e.ID)
+		}
+	}
+	js.compareLocked(w, j)
+	js.all = append(js.all, j)
+}
+
+// compareLocked checks j against the other deliveries of its entry or its key.
+func (js *jobs) compareLocked(w *world, j *job) {
+	for _, other := range js.all {
+		if other == j || other.log.ID != j.log.ID || !j.excludes(other.entry) || other.history() != j.history() {
+			continue
+		}
+		if max(j.got, other.got) < min(j.until, other.until) {
+			w.fail(oneWorker, "%v is out from %v to %v, and %v from %v to %v", j, j.got, j.until, other, other.got, other.until)
+		}
+		if other.entry.ID == j.entry.ID && other.acked > 0 && (j.asked > other.acked || j.acked > 0) {
+			w.fail(doneStaysDone, "%v was acknowledged at %v, and there is also %v", other, other.acked, j)
+		}
+	}
+}
+
+// beginSettle records the beginning of an ACK, a RETRY or a RENEW, and returns what checks its answer.
+func (js *jobs) beginSettle(w *world, verb dispatch.Verb, batch []*job) (answered func([]queue.Verdict)) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	began, valid := w.now(), make([]time.Duration, len(batch))
+	for i, j := range batch {
+		valid[i] = j.until
+		if verb != dispatch.Renew {
+			j.until, j.given = min(j.until, began), true
+		}
+		if verb == dispatch.Ack {
+			j.acks++
+		}
+	}
+	return func(verdicts []queue.Verdict) {
+		js.mu.Lock()
+		defer js.mu.Unlock()
+		for i, j := range batch {
+			switch v := verdicts[i]; {
+			case v == queue.Expired && verb != dispatch.Retry && w.now() < valid[i]: // a RETRY may have been repeated
+				w.fail(receiptsCount, "%v has expired before %v", j, valid[i])
+			case v == queue.Done && !js.mayBeDoneLocked(w, j.log, j.entry):
+				w.fail(allDone, "%v is said to be done", j)
+			case v == queue.Expired && verb == dispatch.Ack:
+				j.acks--
+			case v == queue.Counts && verb == dispatch.Ack:
+				j.acked = w.now()
+			case v == queue.Counts && verb == dispatch.Renew && !j.given:
+				j.until = began + j.timeout()
+			}
+			js.compareLocked(w, j)
+		}
+	}
+}
+
+// passed checks that all entries up to a position are done.
+func (js *jobs) passed(w *world, p state.Progress) {
+	entries := make([]replication.Entry, p.Entry)
+	for i := range entries {
+		entries[i].ID = replication.EntryID(i + 1)
+	}
+	js.finished(w, p.Log, entries)
+}
+
+// finished checks that some entries are done.
+func (js *jobs) finished(w *world, log state.Desc, entries []replication.Entry) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	for _, e := range entries {
+		if !js.mayBeDoneLocked(w, log, e) {
+			w.fail(allDone, "consumer %d has passed entry %d, which no worker has acknowledged", log.ID, e.ID)
+			return
+		}
+	}
+}

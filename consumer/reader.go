@@ -214,7 +214,12 @@ func (r *Reader) trim(ctx context.Context, last replication.EntryID) {
 
 // LostError is the error about a consumer that needs the entry after position, while its stream begins with first.
 func LostError(d state.Desc, position, first replication.EntryID) error {
-	return d.Ref().Named(&engine.Error{Op: "read", Kind: engine.KindTrimmed, Entry: position + 1, First: first})
+	err := &engine.Error{Op: "read", Kind: engine.KindTrimmed, Entry: position + 1, First: first}
+	if d.HasWorkers() {
+		err.Hint = fmt.Sprintf("If those entries are parked, give them up with SKIP CONSUMER %[1]s PARKED. "+
+			"Otherwise use ALTER CONSUMER %[1]s RESTART, which delivers all kept entries again.", quote.Name(d.Name))
+	}
+	return d.Ref().Named(err)
 }
 
 // UnconfirmedError is the error about a consumer that has to be restarted.

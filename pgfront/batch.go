@@ -27,8 +27,11 @@ func (b *batch) noteAppend() { b.appends, b.complete = b.appends+1, true }
 func (s *session) admitToBatch(stmt sql.Statement) error {
 	b, refused := &s.batch, false
 	switch stmt := stmt.(type) {
-	case *sql.AckConsumer:
-		if s.claims.consumes && s.out.box.Failed() { // see pipeline.go
+	case *sql.AckConsumer, *sql.Receipts:
+		if !sql.Acknowledges(stmt) {
+			return nil
+		}
+		if s.out.box.Failed() { // see pipeline.go
 			return errAckBehind
 		}
 		appends := b.appends

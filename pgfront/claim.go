@@ -289,28 +289,37 @@ func renewStream(ctx context.Context, s *session, stmt *sql.RenewStream) (*resul
 		return nil, err
 	}
 	c, err := s.claims.find(ctx, desc)
-	if err == nil {
-		err = c.check()
+	if err != nil {
+		return nil, err
 	}
+	if err := renewClaim(ctx, s, c); err != nil {
+		return nil, err
+	}
+	c.meters.Renewed(time.Since(s.tx.statementAt))
+	return s.claimResult(ctx, stmt, c, desc), nil
+}
+
+// renewClaim renews a lease, if its holder may go on.
+func renewClaim(ctx context.Context, s *session, c *claim) error {
+	err := c.check()
 	if err == nil && c.reader != nil {
 		err = c.note(c.reader.Check())
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	ctx, cancel := s.server.bounded(ctx, s.settings.Timeouts.Append, "renew", desc)
+	ctx, cancel := s.server.bounded(ctx, s.settings.Timeouts.Append, "renew", *c.desc())
 	defer cancel()
 	if err := c.Renew(ctx); err != nil {
-		return nil, ended(ctx, c.note(err))
+		return ended(ctx, c.note(err))
 	}
 	if c.delivery != nil {
 		if err := c.delivery.Check(); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	c.mustReclaim.Store(false)
-	c.meters.Renewed(time.Since(s.tx.statementAt))
-	return s.claimResult(ctx, stmt, c, desc), nil
+	return nil
 }
 
 func releaseStream(ctx context.Context, s *session, stmt *sql.ReleaseStream) error {

@@ -23,7 +23,7 @@ type claims struct {
 	goClient bool                                    // see isGoClient
 	byStream map[replication.StreamID]*claim
 	last     atomic.Pointer[claim] // of the last entry that was appended
-	consumes bool                  // the session has claimed a consumer at some time
+	consumes bool                  // the session has claimed or read a consumer at some time
 	lastScan *readerScan           // the last one that has begun since then
 }
 

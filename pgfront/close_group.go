@@ -50,7 +50,7 @@ func (s *session) noteClosed(err error) error {
 		return err
 	}
 	note, appended := contextSomeAppended, "some"
-	if _, isAck := s.tx.latest.(*sql.AckConsumer); s.batch.complete && (isAck || s.batch.acked) {
+	if s.batch.complete && (sql.Acknowledges(s.tx.latest) || s.batch.acked) {
 		note, appended = contextAppended, "all"
 	}
 	told := *s.server.explain(err)

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/jackc/pgerrcode"
-	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
@@ -56,17 +55,23 @@ func (s *session) claimed(ctx context.Context, stmt sql.Statement, n sql.Name) (
 		d, err := s.stream(ctx, stmt, n, rights.Insert)
 		return d, cmp.Or(err, refuseShared(&d))
 	}
+	d, err := findConsumer(ctx, s, n.Name)
+	return d, cmp.Or(err, refuseWorkers(&d))
+}
+
+// findConsumer finds a consumer, if the session may read it.
+func findConsumer(ctx context.Context, s *session, name string) (state.Desc, error) {
 	bounded, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
-	d, ok, err := s.server.cfg.Catalog.FindConsumer(bounded, n.Name)
+	d, ok, err := s.server.cfg.Catalog.FindConsumer(bounded, name)
 	if ok && !s.access.sees(&d) { // as in streamNamed
-		d, ok, err = s.server.cfg.Catalog.FreshConsumer(bounded, n.Name)
+		d, ok, err = s.server.cfg.Catalog.FreshConsumer(bounded, name)
 	}
 	switch {
 	case err != nil:
-		return d, errUnsure(n.Name, ended(bounded, err))
+		return d, errUnsure(name, ended(bounded, err))
 	case !s.access.mayFind(&d, ok):
-		return state.Desc{}, errNoConsumer(n.Name)
+		return state.Desc{}, errNoConsumer(name)
 	}
 	return d, s.access.mayClaim(&d)
 }
@@ -93,23 +98,28 @@ func planAck(s *session, stmt *sql.AckConsumer, types []query.OID, r *resolver) 
 			return err
 		}
 		c, err := s.claims.find(ctx, d)
-		if err == nil {
-			err = c.check()
-		}
-		if err == nil {
-			err = s.checkDelivered(ctx, c, n)
-		}
 		if err != nil {
 			return err
 		}
-		c.reader.Timeout = s.settings.AppendTimeout()
-		s.claims.warnOfOtherStream(c, n)
-		if err := c.reader.Ack(ctx, n); err != nil {
-			return ended(ctx, c.note(err))
-		}
-		c.mustReclaim.Store(false)
-		return nil
+		return acknowledge(ctx, s, c, n)
 	})
+}
+
+// acknowledge moves the position of a consumer that the session has claimed.
+func acknowledge(ctx context.Context, s *session, c *claim, n replication.EntryID) error {
+	if err := c.check(); err != nil {
+		return err
+	}
+	if err := s.checkDelivered(ctx, c, n); err != nil {
+		return err
+	}
+	c.reader.Timeout = s.settings.AppendTimeout()
+	s.claims.warnOfOtherStream(c, n)
+	if err := c.reader.Ack(ctx, n); err != nil {
+		return ended(ctx, c.note(err))
+	}
+	c.mustReclaim.Store(false)
+	return nil
 }
 
 func planCreateConsumer(s *session, stmt *sql.CreateConsumer, types []query.OID, r *resolver) (statementPlan, error) {
@@ -158,22 +168,11 @@ func (s *session) planStart(stmt sql.Statement, from sql.Start, types []query.OI
 func (s *session) planWithEntry(
 	stmt sql.Statement, entry *sql.Value, types []query.OID, r *resolver, least int64, run withEntry,
 ) (statementPlan, error) {
-	planner := query.NewPlanner(s.env(r, types))
-	expr, err := planner.Exprs([]*pg_query.Node{entry.Node}, []query.Target{{Name: "entry_id", Type: datum.Int8OID, Typmod: -1}})
-	if err != nil {
-		return nil, err
-	}
-	plan := &funcPlan{}
-	plan.types, err = planner.Params()
-	plan.do = func(ctx context.Context, args []query.Value) (*result, error) {
-		v, err := expr.Eval(ctx, args, nil)
-		if err != nil {
-			return nil, err
-		}
+	clauses := []clause{{"entry_id", datum.Int8OID, entry}}
+	return planClauses(s.env(r, types), clauses, nil, func(ctx context.Context, v []query.Value) (*result, error) {
 		if v[0].IsNull() || v[0].Int() < least {
 			return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "%s needs an entry_id of at least %d", stmt.Tag(), least)
 		}
 		return &result{tag: stmt.Tag()}, run(ctx, replication.EntryID(v[0].Int()))
-	}
-	return plan, err
+	})
 }

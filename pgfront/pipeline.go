@@ -40,7 +40,7 @@ const noRequest = "Hdcf"
 func (p *pipeline) noteReady() {
 	p.next = mayWait
 	switch {
-	case p.shared.sequencer == nil && !p.claims.consumes:
+	case p.shared.sequencer == nil && !p.claims.consumes && !p.out.box.Failed():
 	case p.reader.BufferedOtherThan(noRequest):
 		p.next = isFarAhead
 	case p.reader.Buffered() || p.conn.HasInput():
@@ -62,7 +62,7 @@ func (p *pipeline) noteMessage(kind byte) {
 	if series := p.shared.sequencer; series != nil && series.Failed() && p.hasWaited() {
 		series.Resume()
 	}
-	if p.claims.consumes && p.hasWaited() {
+	if p.out.box.Failed() && p.hasWaited() {
 		p.out.box.SetFailed(false)
 	}
 	p.next = inRequest

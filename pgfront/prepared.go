@@ -21,9 +21,10 @@ import (
 // dependency is a stream that a plan was made for. The plan is void once its
 // name means another stream, or its columns change.
 type dependency struct {
-	name   string
-	id     replication.StreamID
-	schema *state.Schema
+	name     string
+	id       replication.StreamID
+	schema   *state.Schema
+	consumer string // through which the statement has found the stream; "" if by its name
 }
 
 // prepared is a statement with its plan, if it has one.

@@ -55,6 +55,11 @@ func (r *resolver) needsFreshColumns() bool {
 // outdates reports whether one of some names now means another stream, or other columns.
 func (r *resolver) outdates(deps []dependency) bool {
 	return slices.ContainsFunc(deps, func(d dependency) bool {
+		if d.consumer != "" {
+			if c, ok := r.now().Consumer(d.consumer); !ok || c.Consumer.Stream != d.id {
+				return true
+			}
+		}
 		now, ok := r.find(d.name)
 		return !ok || now.ID != d.id || !now.Schema.Equal(d.schema)
 	})

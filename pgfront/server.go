@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/certs"
+	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys"
@@ -152,6 +153,7 @@ func New(c Config) (*Server, error) {
 		sessions:  make(map[int32]*session), conns: make(map[net.Conn]struct{}), drained: make(chan struct{}),
 	}
 	s.cluster = &cluster.View{Catalog: c.Catalog, Remote: c.Remote, Engine: c.Engine, Node: c.Node, Database: c.Database, Alive: c.Alive}
+	s.cluster.Dispatch = &dispatch.Service{Catalog: c.Catalog, Engine: c.Engine, Sequencer: c.Sequencer}
 	s.cluster.Health = health.NewChecker(health.Config{
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),

@@ -14,6 +14,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/control"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
@@ -106,7 +107,8 @@ func (s *served) listen(c *catalog.Catalog, clusters *remote.Clusters, node *eng
 	t.Cleanup(index.Close)
 	config.Keys = index
 	config.Sequencer = sequencer.Open(sequencer.Config{ // without pipes between the nodes
-		Self: node.Peer.ID, Engine: node.Engine, Catalog: c, Keys: index, Random: rand.Uint64, Logger: log})
+		Self: node.Peer.ID, Engine: node.Engine, Catalog: c, Keys: index, Dispatch: dispatch.Start,
+		Random: rand.Uint64, Logger: log})
 	t.Cleanup(config.Sequencer.Close)
 	for _, o := range s.options {
 		o(&config)

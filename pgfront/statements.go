@@ -35,6 +35,9 @@ func newStatementTable() statementTable {
 
 		// Consumers. CLAIM, RENEW and RELEASE have the rows of a stream's.
 		planned(planAck, perObject, writes|notInBlock),
+		planned(planReceive, perObject, writes|notInBlock),
+		planned(planReceipts, perObject, writes|notInBlock),
+		planned(planParked, perObject, ddl),
 		planned(planCreateConsumer, perObject, ddl),
 		planned(planRestart, perObject, ddl).when(isRestart),
 		command(admin.AlterConsumer, superuser, ddl).when(admin.IsConsumerRecovery),

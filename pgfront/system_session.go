@@ -60,6 +60,7 @@ type systemSession struct{ *session }
 
 func (s systemSession) Actor() (*rights.Actor, error) { return s.access.actor() }
 func (s systemSession) Sees(d *state.Desc) bool       { return s.access.sees(d) }
+func (s systemSession) MayConsume(d *state.Desc) bool { return s.access.mayClaim(d) == nil }
 func (s systemSession) Settings() []settings.Shown    { return s.settings.All() }
 func (s systemSession) RelayedTo(cluster string) int  { return s.server.relays.Count(cluster) }
 

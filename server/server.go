@@ -14,6 +14,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/control"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store"
@@ -305,6 +306,7 @@ func (s *server) openCatalog(context.Context) error {
 	s.keys = keys.Open(keys.Config{Self: s.self.ID, Engine: s.engine, Storage: s.store, Dir: s.keyFiles, Logger: s.log}, c)
 	s.sequencer = sequencer.Open(sequencer.Config{
 		Self: s.self.ID, Engine: s.engine, Catalog: c, Keys: s.keys, Peers: s.net, Random: rand.Uint64, Logger: s.log,
+		Dispatch: dispatch.Start,
 	})
 	s.running.Store(&running{engine: s.engine, catalog: c, sequencer: s.sequencer})
 	c.Register(&s.calls)

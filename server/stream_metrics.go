@@ -43,7 +43,11 @@ func (s *server) named() (list []named, omitted int) {
 // streamMetrics reports what this node's replicas know of the named streams and consumers.
 func (s *server) streamMetrics() metrics.Collector {
 	stored := &diskReading[map[replication.StreamID]uint64]{read: s.sizesAndLags}
+	backlogs := &diskReading[[]backlog]{read: s.readBacklogs}
 	return func(out metrics.Scrape) {
+		for _, b := range backlogs.get() {
+			b.collect(out)
+		}
 		list, omitted := s.named()
 		out.Gauge("walle_stream_metrics_omitted", "Streams and consumers whose metrics are beyond this node's limit.",
 			float64(omitted))

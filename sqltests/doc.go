@@ -46,6 +46,7 @@
 //	await NAME                         session NAME's async record has ended, and is checked
 //	cancel NAME                        cancel session NAME's async record, which ends thereby
 //	let VAR                            the SQL that follows yields one value; ${VAR} is it from here on
+//	let VAR last                       likewise for the last column of one row
 //	loop VAR FROM TO … end             repeat with ${VAR} from FROM to TO-1
 //	nodes N                            the script needs N nodes of its own, and is skipped elsewhere
 //	node N kill|start|stop|pause|resume|join [FLAG …]

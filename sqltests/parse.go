@@ -140,6 +140,9 @@ func (p *parser) step(word, rest string) (Step, error) {
 		re, err := pattern(rest)
 		return Notice{re}, err
 	case "let":
+		if len(fields) == 2 && fields[1] == "last" {
+			return Let{Var: fields[0], SQL: p.sql(), Last: true}, nil
+		}
 		if len(fields) != 1 {
 			return nil, fmt.Errorf("let needs the name of a variable")
 		}

@@ -271,10 +271,11 @@ func (r *runner) let(ctx context.Context, rec Record, l Let) error {
 	if out.res.Failed {
 		return fmt.Errorf("let %s: %s", l.Var, out.res.Error)
 	}
-	if len(out.res.Rows) != 1 || out.res.Columns != 1 || out.res.Rows[0][0] == nil {
+	last := out.res.Columns - 1
+	if len(out.res.Rows) != 1 || last < 0 || last > 0 && !l.Last || out.res.Rows[0][last] == nil {
 		return fmt.Errorf("let %s: the query of line %d does not yield one value", l.Var, rec.Line)
 	}
-	r.vars[l.Var] = *out.res.Rows[0][0]
+	r.vars[l.Var] = *out.res.Rows[0][last]
 	return nil
 }
 

@@ -90,7 +90,10 @@ type (
 	// Cancel sends a cancel request for a session.
 	Cancel struct{ Session string }
 	// Let binds the one value of a query to a variable.
-	Let struct{ Var, SQL string }
+	Let struct {
+		Var, SQL string
+		Last     bool // the row may have other columns before the value
+	}
 	// Loop repeats Body with Var from From to To-1.
 	Loop struct {
 		Var      string

@@ -42,6 +42,11 @@ func TestStatusOfChores(t *testing.T) {
 	w.exec("RESET ROLE", "ALTER CONSUMER billing RESTART")
 	w.wantStatus(nil, exitOK, "WELL")
 
+	w.exec("CREATE CONSUMER crew ON orders WITH (readers = 'any', timeout = '1ms', max_attempts = 1, metrics)", "RECEIVE FROM crew")
+	w.wantStatus(nil, exitOK, `parked by consumer "crew"`)
+	w.wantMetrics(`walle_consumer_parked_entries{consumer="crew",stream="orders"} 1`)
+	w.exec("DROP CONSUMER crew")
+
 	w.exec("CREATE CONSUMER doubtful ON orders WITH (unconfirmed)")
 	w.wantStatus(nil, degraded, `a confirmed position of consumer "doubtful". `)
 	w.exec("DROP CONSUMER doubtful", "DROP CONSUMER prompt")

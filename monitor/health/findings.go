@@ -52,6 +52,7 @@ const (
 	ConsumerLost        Problem = "consumer_lost"
 	ConsumerUnconfirmed Problem = "consumer_unconfirmed"
 	ConsumerHolds       Problem = "consumer_holds"
+	ConsumerParked      Problem = "consumer_parked"
 	RestoreUnfinished   Problem = "restore_unfinished"
 	MoveStuck           Problem = "move_stuck"
 	VoidCopies          Problem = "void_copies"

@@ -10,7 +10,7 @@ import (
 
 // IsOfConsumers reports whether a problem concerns only the readers of streams, and no node or copy.
 func (p Problem) IsOfConsumers() bool {
-	return p == ConsumerLost || p == ConsumerUnconfirmed || p == ConsumerHolds
+	return p == ConsumerLost || p == ConsumerUnconfirmed || p == ConsumerHolds || p == ConsumerParked
 }
 
 // chores reports what the nodes have found to wait for a person.
@@ -30,6 +30,10 @@ func (d *diagnosis) chores() {
 		d.add(Finding{Status: Degraded, Problem: ConsumerHolds,
 			Reason:   "A disk is filling up, and retention waits for " + g.consumers() + ".",
 			NextStep: "Start the reader or the subscriber. To give its entries up, run ALTER CONSUMER … SET (hold = false)."})
+	}
+	if g := d.choresOf(ConsumerParked, d.nodes...); g.all > 0 {
+		d.add(Finding{Problem: ConsumerParked, Reason: "Entries have failed in all attempts, and are parked by " + g.consumers() + ".",
+			NextStep: "walle.deliveries has their errors. Run RETRY CONSUMER … PARKED ALL, or give them up with SKIP CONSUMER."})
 	}
 	if g := d.choresOf(RestoreUnfinished, d.nodes...); g.all > 0 {
 		d.add(Finding{Problem: RestoreUnfinished, Reason: "A restore has yet to create the consumers of " + g.String() + ".",

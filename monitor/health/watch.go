@@ -16,7 +16,9 @@ import (
 type chores map[Problem][]replication.StreamID
 
 // choreProblems are the problems that chores can have.
-var choreProblems = []Problem{ConsumerLost, ConsumerUnconfirmed, ConsumerHolds, RestoreUnfinished, MoveStuck, VoidCopies}
+var choreProblems = []Problem{
+	ConsumerLost, ConsumerUnconfirmed, ConsumerHolds, ConsumerParked, RestoreUnfinished, MoveStuck, VoidCopies,
+}
 
 func (c chores) add(p Problem, id replication.StreamID) { c[p] = append(c[p], id) }
 

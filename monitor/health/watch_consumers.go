@@ -50,6 +50,7 @@ const (
 )
 
 func (w *consumerWatch) look(ctx context.Context, snapshot *state.Snapshot, self replication.NodeID, found chores) {
+	w.findParked(ctx, snapshot, found)
 	suspects := w.suspects(snapshot, self, found)
 	slices.SortStableFunc(suspects, func(a, b suspect) int { return a.askedAt.Compare(b.askedAt) })
 	ctx, cancel := context.WithTimeout(ctx, positionsTimeout)
@@ -63,6 +64,18 @@ func (w *consumerWatch) look(ctx context.Context, snapshot *state.Snapshot, self
 	for _, s := range suspects {
 		if s.problem == ConsumerLost || s.problem == ConsumerHolds && s.mayHold {
 			found.add(s.problem, s.log.ID)
+		}
+	}
+}
+
+// findParked looks at the consumers with workers whose logs have a replica on this node.
+func (w *consumerWatch) findParked(ctx context.Context, snapshot *state.Snapshot, found chores) {
+	for d := range snapshot.Consumers() {
+		if !d.HasWorkers() {
+			continue
+		}
+		if p, ok := w.cfg.Catalog.KnownProgress(ctx, d); ok && p.Parked > 0 {
+			found.add(ConsumerParked, d.ID)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func listConsumers(list []state.Desc) string {
 func leaderWarning(ctx context.Context, s Session, ref state.Ref) *pgerror.Error {
 	view := s.Cluster()
 	d, ok := view.Catalog.Snapshot().Find(ref)
-	if !ok || d.Shared || s.Holds(d.ID) || s.MustOwn(d) != nil {
+	if !ok || d.Sequenced() || s.Holds(d.ID) || s.MustOwn(d) != nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, writerTimeout)

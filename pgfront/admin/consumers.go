@@ -27,6 +27,7 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	}
 	req := consumer.CreateRequest{Stream: stream, From: from}
 	req.Name, req.IfNotExists, req.Owner = stmt.Consumer, stmt.IfNotExists, s.Role()
+	req.Workers, err = readWorkers(stmt, stream)
 	for _, opt := range stmt.Options {
 		err = cmp.Or(err, readConsumerOption(&req, stmt, opt))
 	}
@@ -47,6 +48,8 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	case d.Consumer.Stream != stream.ID: // the caller would read one stream, and acknowledge for the other
 		return pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, but not on stream \"%s\"",
 			req.Name, stream.Name).WithHint("Consumers of all streams share one namespace. Choose another name.")
+	case req.Workers != nil && !d.HasWorkers():
+		return pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, but has one reader", req.Name)
 	default:
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, skipping", req.Name))
 	}
@@ -91,6 +94,7 @@ func readConsumerOption(req *consumer.CreateRequest, stmt sql.Statement, opt sql
 	switch {
 	case opt.Name == "hold":
 		req.Hold, err = flagOption(stmt, opt)
+	case isWorkerOption(opt): // see readWorkers
 	case opt.Name == "restored":
 		req.Restored, err = flagOption(stmt, opt)
 	case opt.Name == "unconfirmed":
@@ -211,8 +215,16 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 		return err
 	}
 	_, sets := stmt.Action.(sql.SetOptions)
+	if a.Lease != 0 && !sets {
+		if d, _, _ := s.Cluster().Catalog.FindConsumer(ctx, a.Name); d.HasWorkers() { // AlterStream reports a failure
+			a.Lease = state.LeaseShared
+		}
+	}
 	a.Guard = func(d state.Desc) error {
 		err := s.MustOwn(d)
+		if err == nil && a.Retries != (state.Retries{}) && !d.HasWorkers() {
+			return errNoWorkers
+		}
 		if err == nil && sets && a.Lease != 0 {
 			err = CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease))
 		}

@@ -81,12 +81,18 @@ func ageOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
 // unitBelow is the age below which a number must have a unit.
 const unitBelow = time.Minute
 
-// parseInterval reads an interval, whose years have 365.25 days and whose other months 30, as in extract(epoch).
 func parseInterval(text string) (time.Duration, bool) {
 	iv, err := datum.NewCodec(datum.DefaultStyle(), nil).ParseInterval(text, datum.IntervalFields{})
+	d, ok := Duration(iv)
+	return d, ok && err == nil
+}
+
+// Duration converts an interval, whose years have 365.25 days and whose other months 30, as in extract(epoch). ok is
+// false if it is too long.
+func Duration(iv datum.Interval) (d time.Duration, ok bool) {
 	days := 365.25*float64(iv.Months/12) + 30*float64(iv.Months%12) + float64(iv.Days)
 	ms := days*24*3600*1000 + float64(iv.Micros)/1000
-	return time.Duration(ms * float64(time.Millisecond)), err == nil && math.Abs(ms) < 1<<41
+	return time.Duration(ms * float64(time.Millisecond)), math.Abs(ms) < 1<<41
 }
 
 // bytesOption reads how much of a stream is kept: a size as for a setting, or with a unit such as GiB.

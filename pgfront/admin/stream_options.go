@@ -113,6 +113,8 @@ func findOption(of state.Ref, stmt sql.Statement, opt sql.Option, verb string) (
 	switch {
 	case of.Consumer && opt.Name == "hold":
 		return option(flagOption, false, true, func(a *alteration, v bool) { a.Hold = state.SwitchTo(v) }), nil
+	case of.Consumer && isWorkerOption(opt):
+		return findRetryOption(opt)
 	case of.Consumer && !o.ofConsumer:
 		return o, errConsumerOption(stmt, opt)
 	case opt.Name == "writers":

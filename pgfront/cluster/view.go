@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/health"
@@ -24,6 +25,7 @@ type View struct {
 	Catalog  *catalog.Catalog
 	Remote   *remote.Clusters
 	Engine   *engine.Engine
+	Dispatch *dispatch.Service
 	Health   *health.Checker
 	History  *metrics.History
 	Node     string // this node's name

@@ -19,6 +19,7 @@ type OwnStatement interface {
 type Syntax struct {
 	tag   string
 	words []string // in lower case
+	mark  string   // see afterName
 	new   func() OwnStatement
 }
 
@@ -42,12 +43,24 @@ func (p piece) syntax() (found *Syntax) {
 	for _, grammar := range [...][]Syntax{streamVerbs, consumerVerbs, p.grammar} {
 		for i := range grammar {
 			s := &grammar[i]
-			if s.words[0] == verb && p.beginsWith(s.words) && (found == nil || len(s.words) > len(found.words)) {
+			if s.words[0] == verb && p.matches(s) && (found == nil || len(s.words) > len(found.words)) {
 				found = s
 			}
 		}
 	}
 	return found
+}
+
+// afterName limits a syntax to the statements that have a word after their keywords and one name. It has to precede
+// the syntax of the others.
+func (s Syntax) afterName(word string) Syntax {
+	s.mark = word
+	return s
+}
+
+func (p piece) matches(s *Syntax) bool {
+	at := len(s.words) + 1
+	return p.beginsWith(s.words) && (s.mark == "" || at < len(p.tokens) && p.isWord(p.tokens[at], s.mark))
 }
 
 // beginsWith reports whether the first tokens are these words.
@@ -60,7 +73,7 @@ func (p piece) beginsWith(words []string) bool {
 func (p piece) hasOwnVerb() bool {
 	verb := p.tokens[0]
 	return p.isWord(verb, "claim") || p.isWord(verb, "renew") || p.isWord(verb, "trim") || p.isWord(verb, "tail") ||
-		p.isWord(verb, "ack")
+		p.isWord(verb, "ack") || p.isWord(verb, "retry") || p.isWord(verb, "skip")
 }
 
 // parseOwn reads a statement of WALLE's own grammar.

@@ -2,6 +2,7 @@ package sql
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
@@ -295,7 +296,8 @@ func (p *Parser) Value() Value { return p.valueOf(p.Expression()) }
 
 // Expression is an expression of SQL, up to the end of the statement, or up to
 // a WHERE, a comma or WITH (…) outside of brackets, none of which can be in one.
-func (p *Parser) Expression() *pg_query.Node {
+// The words in ends count like WHERE.
+func (p *Parser) Expression(ends ...string) *pg_query.Node {
 	first := p.next
 	for depth := 0; p.next < len(p.tokens); p.next++ {
 		t := p.tokens[p.next]
@@ -306,7 +308,8 @@ func (p *Parser) Expression() *pg_query.Node {
 			depth--
 		}
 		options := p.isWord(t, "with") && p.at(p.next+1, '(')
-		if depth < 0 || depth == 0 && (p.is(t, ',') || p.isWord(t, "where") || options) {
+		isEnd := slices.ContainsFunc(ends, func(word string) bool { return p.isWord(t, word) })
+		if depth < 0 || depth == 0 && (p.is(t, ',') || p.isWord(t, "where") || options || isEnd) {
 			break
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -20,7 +21,10 @@ var consumersDesc = relation.SystemDesc("consumers", firstOID+30,
 	text("reader_node"), text("plugin"), bigint("stream_id"), bigint("lease_ms"), column("members", datum.TextArrayOID),
 	column("created_at", datum.TimestamptzOID), bigint("copies"), bigint("max_lease_ms"),
 	bigint("start_entry_id"), column("started_at", datum.TimestamptzOID), column("former_names", datum.TextArrayOID),
-	bigint("consumer_id"), column("named_at", datum.TimestamptzOID))
+	bigint("consumer_id"), column("named_at", datum.TimestamptzOID),
+	text("readers"), column("ordered", datum.BoolOID), bigint("timeout_ms"), bigint("max_attempts"),
+	bigint("retry_delay_ms"), bigint("max_retry_delay_ms"),
+	bigint("in_flight"), bigint("delayed"), bigint("parked"), column("oldest_waiting_at", datum.TimestamptzOID))
 
 // Columns of walle.consumers. For all but the first two, other nodes are asked.
 const (
@@ -28,6 +32,8 @@ const (
 	consumerEntry, consumerLag, consumerReader, consumerState = 2, 3, 4, 5
 	consumerAckedAt, consumerTerm, consumerNode               = 8, 9, 10
 	consumerCopies                                            = 16
+	consumerInFlight, consumerDelayed, consumerParked         = 29, 30, 31
+	consumerOldest                                            = 32
 )
 
 // consumerTable is walle.consumers. A query for some names, or for some streams, asks about no other consumers.
@@ -71,17 +77,17 @@ func consumersFor(snapshot *state.Snapshot, keys []relation.IndexKey) (list []st
 // listConsumers lists consumers. One whose replicas do not answer in time is shown as unavailable.
 func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value, error) {
 	positions := l.needs(consumerEntry, consumerLag) || l.needs(consumerState, consumerState) ||
-		l.needs(consumerAckedAt, consumerAckedAt)
+		l.needs(consumerAckedAt, consumerAckedAt) || l.needs(consumerInFlight, consumerOldest)
 	readers := l.needs(consumerReader, consumerState) || l.needs(consumerTerm, consumerNode)
 	bounded, cancel := context.WithTimeout(ctx, boundsTimeout+timeoutPerConsumer*time.Duration(len(l.streams)))
 	defer cancel()
-	if l.needs(consumerLag, consumerLag) || l.needs(consumerState, consumerState) {
+	if l.needs(consumerLag, consumerLag) || l.needs(consumerState, consumerState) || l.needs(consumerOldest, consumerOldest) {
 		w.refreshStreams(bounded, l)
 	}
 	rows := make([][]query.Value, len(l.streams))
 	return rows, cluster.InParallel(ctx, len(rows), func(i int) {
 		d := l.streams[i]
-		row := w.consumerRow(l.snapshot, d)
+		row := append(w.consumerRow(l.snapshot, d), workerColumns(d.Consumer.Workers)...)
 		rows[i] = row
 		if readers {
 			w.addReader(bounded, l.snapshot, d, row)
@@ -135,6 +141,28 @@ func (w *schema) consumerRow(snapshot *state.Snapshot, d state.Desc) []query.Val
 	}
 }
 
+// workerColumns are the columns from readers on, as far as the catalog has them.
+func workerColumns(o *state.Workers) []query.Value {
+	row := slices.Repeat([]query.Value{datum.Null}, 10)
+	row[0] = datum.String("one")
+	if o != nil {
+		copy(row, []query.Value{datum.String("any"), datum.Bool(o.Ordered), milliseconds(o.Timeout), number(o.MaxAttempts),
+			milliseconds(o.Delay), milliseconds(o.MaxDelay)})
+	}
+	return row
+}
+
+func (w *schema) addBacklog(ctx context.Context, status consumer.Status, row []query.Value) {
+	row[consumerInFlight], row[consumerDelayed] = number(status.InFlight), number(status.Delayed)
+	row[consumerParked] = number(status.Parked)
+	if row[consumerStream].IsNull() { // the session does not see the stream
+		return
+	}
+	if since, err := w.cluster.Consumers().WaitingSince(ctx, status.Stream, status.Backlog); err == nil && !since.IsZero() {
+		row[consumerOldest] = datum.Time(since)
+	}
+}
+
 func (w *schema) addReader(ctx context.Context, snapshot *state.Snapshot, d state.Desc, row []query.Value) {
 	if reader, ok := w.cluster.Engine.Status.CurrentWriter(ctx, d.ID, d.Config); ok {
 		row[consumerReader], row[consumerState] = datum.String(reader.Name), datum.String("active")
@@ -155,6 +183,9 @@ func (w *schema) addPosition(ctx context.Context, d state.Desc, row []query.Valu
 	row[consumerEntry] = number(status.Entry)
 	if !row[consumerStream].IsNull() { // the session sees the stream
 		row[consumerLag] = number(status.Lag)
+	}
+	if d.HasWorkers() {
+		w.addBacklog(ctx, status, row)
 	}
 	if !status.AckedAt.IsZero() {
 		row[consumerAckedAt] = datum.Time(status.AckedAt)

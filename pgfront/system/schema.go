@@ -25,6 +25,8 @@ type Session interface {
 	Actor() (*rights.Actor, error)
 	// Sees reports whether the session may know of a stream.
 	Sees(*state.Desc) bool
+	// MayConsume reports whether the session may receive the entries of a consumer.
+	MayConsume(*state.Desc) bool
 	// FreshCatalog returns the catalog with all changes up to now, or an error.
 	FreshCatalog(context.Context) (*state.Snapshot, error)
 	// KnownCatalog falls back to what this node knows, and warns the client of that.
@@ -70,6 +72,7 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		relation.TableFunc(healthDesc, w.listHealth),
 		relation.TableFunc(metricsDesc, w.listMetrics),
 		consumerTable{w},
+		deliveryTable{w},
 	}
 }
 

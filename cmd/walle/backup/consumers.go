@@ -27,6 +27,7 @@ type consumer struct {
 	LeaseMS     int64
 	MaxLeaseMS  int64    `json:",omitempty"`
 	FormerNames []string `json:",omitempty"` // of its stream
+	Workers     workers  `json:",omitzero"`
 
 	Start   replication.EntryID // the last entry before its CREATE or its last RESTART
 	Started time.Time           // of that statement
@@ -72,7 +73,10 @@ func (c *cluster) consumers(ctx context.Context) (consumers, error) {
 	if hasCode(err, undefinedTable) { // an older node
 		return nil, nil
 	}
-	return all, err
+	if err != nil {
+		return nil, err
+	}
+	return all, c.addWorkers(ctx, all)
 }
 
 // withNew returns c and the consumers that were created up to a later time, at their starts. These are unconfirmed: a
@@ -333,6 +337,9 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 func (r *restore) consumerOptions(o consumer) (string, error) {
 	options := fmt.Sprintf("restored, hold = %v, unconfirmed = %v, lease = '%dms'",
 		o.Hold, o.Unconfirmed || o.Unread, o.LeaseMS)
+	if o.Workers != (workers{}) {
+		options += ", " + o.Workers.options()
+	}
 	if o.MaxLeaseMS > 0 {
 		options += fmt.Sprintf(", max_lease = '%dms'", o.MaxLeaseMS)
 	}

@@ -33,7 +33,8 @@ func TestConsumers(t *testing.T) {
 	between := now()
 	n.fill("s", 5)
 	n.exec("DROP CONSUMER ahead")
-	n.exec(`ACK CONSUMER "it's" TO 14`, "CREATE CONSUMER late ON s")
+	n.exec(`ACK CONSUMER "it's" TO 14`,
+		"CREATE CONSUMER late ON s WITH (readers = 'any', timeout = '7s', max_attempts = 3, retry_delay = '2s')", "RECEIVE FROM late")
 	n.backup(dir)
 
 	const positions = "SELECT name, entry_id, state FROM walle.consumers"
@@ -58,6 +59,8 @@ func TestConsumers(t *testing.T) {
 	n.restore(dir)
 	n.want("SELECT entry_id, owner, lease_ms, max_lease_ms FROM walle.consumers WHERE hold", "14 anna 2000 3000")
 	n.want("SELECT retention_ms FROM walle.streams", "7200000")
+	n.want("SELECT name, timeout_ms, max_attempts, retry_delay_ms, in_flight FROM walle.consumers WHERE readers = 'any'",
+		"late 7000 3 2000 0")
 
 	n.exec("ALTER STREAM s RESET (retention)", "DROP CONSUMER late")
 	if out := n.restore(dir); !strings.Contains(out, "SET (retention = '3600000ms')") {

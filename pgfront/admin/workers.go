@@ -1,0 +1,99 @@
+package admin
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/settings"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// WaitMax is the longest timeout, delay or wait of a worker.
+const WaitMax = 30 * 24 * time.Hour
+
+// attemptsMax is the highest max_attempts.
+const attemptsMax = 1_000_000_000
+
+// retryOptions are the options of a consumer with workers that ALTER can change.
+var retryOptions = map[string]streamOption{
+	"timeout": option(waitOption, state.DefaultRetries().Timeout, ofAll,
+		func(a *alteration, v time.Duration) { a.Retries.Timeout = v }),
+	"max_attempts": option(attemptsOption, state.DefaultRetries().MaxAttempts, ofAll,
+		func(a *alteration, v int) { a.Retries.MaxAttempts = v }),
+	"retry_delay": option(waitOption, state.DefaultRetries().Delay, ofAll,
+		func(a *alteration, v time.Duration) { a.Retries.Delay = v }),
+	"max_retry_delay": option(waitOption, state.DefaultRetries().MaxDelay, ofAll,
+		func(a *alteration, v time.Duration) { a.Retries.MaxDelay = v }),
+}
+
+// isWorkerOption reports whether an option makes, or needs, a consumer with workers.
+func isWorkerOption(opt sql.Option) bool {
+	_, retries := retryOptions[opt.Name]
+	return retries || opt.Name == "readers" || opt.Name == "ordered"
+}
+
+// readWorkers reads those options of CREATE CONSUMER. It returns nil for a consumer with one reader.
+func readWorkers(stmt *sql.CreateConsumer, stream state.Desc) (w *state.Workers, err error) {
+	_, keyed := stream.Schema.KeyIndex()
+	if slices.ContainsFunc(stmt.Options, func(o sql.Option) bool { return o.Name == "readers" && o.Value == "any" }) {
+		w = &state.Workers{Ordered: keyed, Retries: state.DefaultRetries()}
+	}
+	for _, opt := range stmt.Options {
+		switch {
+		case opt.Name == "readers" && w == nil && opt.Value != "one":
+			err = sql.InvalidValue(stmt, opt, "It is 'one', the session that has claimed the consumer, or 'any'.")
+		case opt.Name == "readers" || !isWorkerOption(opt):
+		case w == nil:
+			err = sql.OptionError(stmt, opt, fmt.Sprintf("option \"%s\" needs readers = 'any'", opt.Name))
+		case opt.Name == "ordered":
+			if w.Ordered, err = flagOption(stmt, opt); w.Ordered && !keyed {
+				err = sql.OptionError(stmt, opt, "option \"ordered\" needs a stream with a key")
+			}
+		default:
+			var a alteration
+			err = retryOptions[opt.Name].set(&a, stmt, opt)
+			w.Retries = w.With(a.Retries)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return w, nil
+}
+
+func attemptsOption(stmt sql.Statement, opt sql.Option) (int, error) {
+	n, err := strconv.Atoi(opt.Value)
+	if err != nil || n < 1 || n > attemptsMax {
+		return 0, sql.InvalidValue(stmt, opt, fmt.Sprintf("It is a number from 1 to %d.", attemptsMax))
+	}
+	return n, nil
+}
+
+// waitOption reads a timeout or a delay. It needs a unit: 30 would be milliseconds in a setting, and seconds in WAIT.
+func waitOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
+	d, ok := settings.ParseDuration(opt.Value)
+	if !ok {
+		d, ok = parseInterval(opt.Value)
+	}
+	if _, err := strconv.ParseFloat(opt.Value, 64); err == nil || !ok || d < time.Millisecond || d > WaitMax {
+		return 0, sql.InvalidValue(stmt, opt, "Give a time with its unit, from '1ms' to '30d'.")
+	}
+	return d, nil
+}
+
+func findRetryOption(opt sql.Option) (streamOption, error) {
+	o, ok := retryOptions[opt.Name]
+	if ok {
+		return o, nil
+	}
+	return o, pgerror.Newf(pgerrcode.FeatureNotSupported, "option \"%s\" of a consumer cannot be changed", opt.Name).
+		WithHint("Create another consumer with that option, FROM the entry after this one's entry_id.")
+}
+
+var errNoWorkers = pgerror.Newf(pgerrcode.InvalidParameterValue, "only a consumer with readers = 'any' has timeouts and retries")

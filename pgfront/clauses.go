@@ -1,0 +1,64 @@
+package pgfront
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+	pg_query "github.com/pganalyze/pg_query_go/v5"
+
+	"github.com/walle-log/walle/pgfront/admin"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// clause is an expression in one of WALLE's own statements.
+type clause struct {
+	name  string
+	typ   query.OID
+	value *sql.Value // nil if it was left out, which is the same as NULL
+}
+
+// planClauses plans a statement that runs with the values of its clauses, and returns rows with these fields.
+func planClauses(
+	env query.Env, clauses []clause, fields []query.Field, run func(context.Context, []query.Value) (*result, error),
+) (statementPlan, error) {
+	nodes, targets := make([]*pg_query.Node, len(clauses)), make([]query.Target, len(clauses))
+	for i, c := range clauses {
+		nodes[i] = &pg_query.Node{Node: &pg_query.Node_AConst{AConst: &pg_query.A_Const{Isnull: true}}}
+		if c.value != nil {
+			nodes[i] = c.value.Node
+		}
+		if nodes[i] == nil {
+			return nil, pgerror.Newf(pgerrcode.SyntaxError, "DEFAULT is not allowed in this context")
+		}
+		targets[i] = query.Target{Name: c.name, Type: c.typ, Typmod: -1}
+	}
+	planner := query.NewPlanner(env)
+	exprs, err := planner.Exprs(nodes, targets)
+	if err != nil {
+		return nil, err
+	}
+	plan := &funcPlan{fields: fields, do: func(ctx context.Context, args []query.Value) (*result, error) {
+		values, err := exprs.Eval(ctx, args, nil)
+		if err != nil {
+			return nil, err
+		}
+		return run(ctx, values)
+	}}
+	plan.types, err = planner.Params()
+	return plan, err
+}
+
+// durationOf returns the interval of a clause, or otherwise if it is NULL.
+func durationOf(name string, v query.Value, otherwise time.Duration) (time.Duration, error) {
+	if v.IsNull() {
+		return otherwise, nil
+	}
+	d, ok := admin.Duration(v.Interval())
+	if !ok || d < 0 || d > admin.WaitMax {
+		return 0, pgerror.Newf(pgerrcode.InvalidParameterValue, "%s must be from 0 to 30 days", name)
+	}
+	return d, nil
+}

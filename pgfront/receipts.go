@@ -1,0 +1,177 @@
+package pgfront
+
+import (
+	"context"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/dispatch"
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
+)
+
+var (
+	receiptVerbs = map[string]dispatch.Verb{
+		"ACK CONSUMER": dispatch.Ack, "RETRY CONSUMER": dispatch.Retry, "RENEW CONSUMER": dispatch.Renew,
+	}
+	// lateFields describe a receipt that has not counted.
+	lateFields = []query.Field{field("receipt", datum.TextOID), field("entry_id", datum.Int8OID), field("reason", datum.TextOID)}
+)
+
+// planReceipts plans ACK, RETRY and RENEW CONSUMER … RECEIPTS.
+func planReceipts(s *session, stmt *sql.Receipts, types []query.OID, r *resolver) (statementPlan, error) {
+	clauses := []clause{{"RECEIPTS", datum.TextArrayOID, stmt.Receipts},
+		{"AFTER", datum.IntervalOID, stmt.After}, {"ERROR", datum.TextOID, stmt.Error}}
+	return planClauses(s.env(r, types), clauses, lateFields, func(ctx context.Context, v []query.Value) (*result, error) {
+		t, err := findTarget(ctx, s, stmt.Consumer)
+		if err != nil {
+			return nil, err
+		}
+		what := dispatch.Settlement{Verb: receiptVerbs[stmt.Tag()]}
+		if what.Receipts, err = parseReceipts(t.Log, v[0]); err != nil {
+			return nil, err
+		}
+		if what.Delay, err = durationOf("AFTER", v[1], queue.GrowingDelay); err != nil {
+			return nil, err
+		}
+		if !v[2].IsNull() {
+			what.Error = v[2].Str()
+		}
+		verdicts, err := settleReceipts(ctx, s, t, what)
+		if err != nil {
+			return nil, ended(ctx, err)
+		}
+		return &result{rows: lateReceipts(s, t.Log, what.Receipts, verdicts), tag: stmt.Tag()}, nil
+	})
+}
+
+// elementsOf returns the elements of the array in a clause.
+func elementsOf(name string, array query.Value) ([]query.Value, error) {
+	if array.IsNull() || len(array.Array().Elems) > batchMax {
+		return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "%s needs an array of at most %d elements", name, batchMax)
+	}
+	for _, e := range array.Array().Elems {
+		if e.IsNull() {
+			return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "%s must not contain nulls", name)
+		}
+	}
+	return array.Array().Elems, nil
+}
+
+func parseReceipts(log state.Desc, array query.Value) ([]dispatch.Receipt, error) {
+	texts, err := elementsOf("RECEIPTS", array)
+	receipts := make([]dispatch.Receipt, len(texts))
+	for i, text := range texts {
+		var ok bool
+		if receipts[i], ok = dispatch.ParseReceipt(log.ID, text.Str()); !ok {
+			return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "\"%s\" is not a receipt of consumer \"%s\"",
+				queue.Clip(text.Str(), 64), log.Name).
+				WithDetail("It has been changed, or is from another consumer, perhaps an earlier one of this name.").
+				WithHint("No receipt of this statement has counted. Pass the column receipt of RECEIVE as it is.")
+		}
+	}
+	return receipts, err
+}
+
+func settleReceipts(ctx context.Context, s *session, t dispatch.Target, what dispatch.Settlement) ([]queue.Verdict, error) {
+	if t.Log.HasWorkers() {
+		return s.server.cluster.Dispatch.Settle(ctx, t, what)
+	}
+	if what.Verb == dispatch.Retry {
+		return nil, errOneReader(t.Log)
+	}
+	c, err := s.claims.find(ctx, t.Log)
+	if err != nil {
+		return nil, err
+	}
+	verdicts := dispatch.Judge(c.reader, what.Receipts)
+	if what.Verb == dispatch.Renew || len(what.Receipts) == 0 {
+		return verdicts, renewClaim(ctx, s, c)
+	}
+	position, err := dispatch.PositionAfter(c.reader, what.Receipts)
+	if err != nil {
+		return nil, err
+	}
+	return verdicts, acknowledge(ctx, s, c, position)
+}
+
+// lateReceipts lists the receipts that have not counted. It also warns, since many programs do not look at the rows.
+func lateReceipts(s *session, log state.Desc, receipts []dispatch.Receipt, verdicts []queue.Verdict) *rowList {
+	late, unfinished := &rowList{}, 0
+	for i, verdict := range verdicts {
+		if verdict == queue.Counts {
+			continue
+		}
+		r := receipts[i]
+		late.rows = append(late.rows, []query.Value{datum.String(r.Text(log.ID)), number(r.Entry), datum.String(verdict.String())})
+		if verdict != queue.Done {
+			unfinished++
+		}
+	}
+	if unfinished > 0 {
+		s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%d of %d receipts came too late for consumer \"%s\"",
+			unfinished, len(receipts), log.Name).
+			WithHint("The result lists them. For more time, receive fewer entries, use RENEW, or raise the consumer's timeout."))
+	}
+	return late
+}
+
+// planParked plans RETRY and SKIP CONSUMER … PARKED.
+func planParked(s *session, stmt *sql.Parked, types []query.OID, r *resolver) (statementPlan, error) {
+	clauses := []clause{{"PARKED", datum.ArrayType(datum.Int8OID), stmt.Entries}}
+	fields := []query.Field{field("entry_id", datum.Int8OID)}
+	return planClauses(s.env(r, types), clauses, fields, func(ctx context.Context, v []query.Value) (*result, error) {
+		t, err := findTarget(ctx, s, stmt.Consumer)
+		if err != nil {
+			return nil, err
+		}
+		if !t.Log.HasWorkers() {
+			return nil, errOneReader(t.Log)
+		}
+		verb, ids, err := readParked(stmt, v[0])
+		if err != nil {
+			return nil, err
+		}
+		ids, err = s.server.cluster.Dispatch.ResolveParked(ctx, t, verb, ids)
+		rows := make([][]query.Value, len(ids))
+		for i, id := range ids {
+			rows[i] = []query.Value{number(id)}
+		}
+		return rowResult(stmt.Tag(), rows...), ended(ctx, err)
+	})
+}
+
+func readParked(stmt *sql.Parked, array query.Value) (_ dispatch.Verb, ids []replication.EntryID, err error) {
+	some, all := dispatch.Unpark, dispatch.UnparkAll
+	if stmt.Tag() == "SKIP CONSUMER" {
+		some, all = dispatch.Skip, dispatch.SkipAll
+	}
+	if stmt.Entries == nil {
+		return all, nil, nil
+	}
+	elements, err := elementsOf("PARKED", array)
+	for _, e := range elements {
+		ids = append(ids, replication.EntryID(e.Int()))
+	}
+	return some, ids, err
+}
+
+func errOneReader(log state.Desc) error {
+	return pgerror.Newf(pgerrcode.WrongObjectType, "consumer \"%s\" has one reader, and neither retries nor parks entries", log.Name).
+		WithHint("RECEIVE returns an entry until it is acknowledged. For retries, create a consumer with readers = 'any'.")
+}
+
+// refuseWorkers returns the error for a statement that needs the claim of a consumer, if that has workers.
+func refuseWorkers(log *state.Desc) error {
+	if !log.HasWorkers() {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.WrongObjectType, "consumer \"%s\" is shared by its readers, and has no claim", log.Name).
+		WithDetail("It was created with readers = 'any'.").
+		WithHint("Use RECEIVE, and ACK CONSUMER … RECEIPTS.")
+}

@@ -1,0 +1,163 @@
+package pgfront
+
+import (
+	"context"
+	"errors"
+	"math/rand/v2"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/consumer/dispatch"
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
+)
+
+// batchMax is the most entries that one statement receives or names.
+const batchMax = 10_000
+
+// findTarget finds the consumer of RECEIVE, or of a statement about its deliveries, if the session may read it.
+func findTarget(ctx context.Context, s *session, name string) (dispatch.Target, error) {
+	if err := s.server.cfg.Catalog.CheckWorkers(ctx); err != nil {
+		return dispatch.Target{}, ended(ctx, err)
+	}
+	s.claims.consumes = true
+	log, err := findConsumer(ctx, s, name)
+	return dispatch.Target{Log: log, Timeout: s.settings.AppendTimeout()}, err
+}
+
+// receiver runs a RECEIVE.
+type receiver struct {
+	session  *session
+	consumer string
+	stream   *streamRelation // as it was planned
+}
+
+func planReceive(s *session, stmt *sql.Receive, types []query.OID, r *resolver) (statementPlan, error) {
+	t, err := findTarget(s.life.running(), s, stmt.Consumer)
+	if err != nil {
+		return nil, err
+	}
+	stream, ok := s.server.cfg.Catalog.Snapshot().StreamByID(t.Log.Consumer.Stream)
+	if !ok {
+		return nil, consumer.NoStreamError(t.Log)
+	}
+	r.used = append(r.used, dependency{name: stream.Name, id: stream.ID, schema: stream.Schema, consumer: stmt.Consumer})
+	rc := &receiver{session: s, consumer: stmt.Consumer, stream: newStreamRelation(s, stream)}
+	clauses := []clause{{"LIMIT", datum.Int8OID, stmt.Limit}, {"WAIT", datum.IntervalOID, stmt.Wait}}
+	return planClauses(s.env(r, types), clauses, rc.fields(), rc.run)
+}
+
+func (rc *receiver) fields() (fields []query.Field) {
+	for i, c := range rc.stream.rel.Columns {
+		f := field(c.Name, c.Type)
+		f.Typmod, f.TableOID, f.Column = c.Typmod(), rc.stream.rel.OID, int16(i+1)
+		fields = append(fields, f)
+	}
+	return append(fields, field("attempt", datum.Int4OID), field("receipt", datum.TextOID))
+}
+
+func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, error) {
+	s, limit := rc.session, int64(1)
+	if !values[0].IsNull() {
+		limit = values[0].Int()
+	}
+	if limit < 1 || limit > batchMax {
+		return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "LIMIT of RECEIVE must be from 1 to %d", batchMax)
+	}
+	wait, err := durationOf("WAIT", values[1], 0)
+	if err != nil {
+		return nil, err
+	}
+	t, err := findTarget(ctx, s, rc.consumer)
+	if err != nil {
+		return nil, err
+	}
+	if t.Log.Consumer.Stream != rc.stream.desc.ID { // it was replaced since the statement was bound
+		return nil, errResultChanged
+	}
+	if wait > 0 {
+		defer s.life.await()()
+	}
+	batch, err := rc.whilePermitted(ctx, t, dispatch.Demand{Limit: int(limit), Until: time.Now().Add(wait)})
+	if errors.Is(err, dispatch.ErrClogged) {
+		return nil, errClogged(rc.consumer)
+	}
+	if err != nil {
+		return nil, ended(ctx, err)
+	}
+	rows := &receivedRows{Rows: rc.stream.newRows(batch, relation.ScanSpec{}), batch: batch, consumer: t.Log.ID}
+	return &result{rows: rows, tag: "RECEIVE", counted: true}, nil
+}
+
+// whilePermitted waits for a batch, as long as the role may read the consumer.
+func (rc *receiver) whilePermitted(ctx context.Context, t dispatch.Target, want dispatch.Demand) (*dispatch.Batch, error) {
+	permit := rc.session.permit(&t.Log, rights.Select)
+	defer permit.close()
+	for {
+		held, err := permit.hold(ctx)
+		if err != nil {
+			return nil, err
+		}
+		batch, err := rc.receive(held, t, want)
+		if err == nil || held.Err() == nil || ctx.Err() != nil {
+			return batch, err
+		}
+	}
+}
+
+func (rc *receiver) receive(ctx context.Context, t dispatch.Target, want dispatch.Demand) (*dispatch.Batch, error) {
+	s := rc.session
+	if t.Log.HasWorkers() {
+		want.Worker = rc.worker(s.server.cfg.Catalog.Snapshot())
+		return s.server.cluster.Dispatch.Receive(ctx, t, want)
+	}
+	c, err := s.claims.find(ctx, t.Log)
+	if err != nil {
+		return nil, err
+	}
+	return s.server.cluster.Dispatch.Read(ctx, c.reader, want, func() error { return renewClaim(ctx, s, c) })
+}
+
+// worker describes the session as the receiver of one batch.
+func (rc *receiver) worker(snapshot *state.Snapshot) queue.Worker {
+	s := rc.session
+	self, _ := snapshot.Node(s.server.cfg.Node)
+	w := queue.Worker{Token: rand.Uint64(), Name: s.life.seen().application, Node: self.ID}
+	if role, ok := snapshot.Rights().ByOID(s.access.role()); ok && w.Name == "" {
+		w.Name = role.Name
+	}
+	return w
+}
+
+func errClogged(name string) error {
+	return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "consumer \"%s\" has too many parked entries", name).
+		WithDetail("It delivers no new entries until some of them are done.").
+		WithHint("See walle.deliveries, and use RETRY CONSUMER %[1]s PARKED or SKIP CONSUMER %[1]s PARKED.", quote.Name(name))
+}
+
+// receivedRows adds the attempt and the receipt to the rows of a batch.
+type receivedRows struct {
+	relation.Rows
+	batch    *dispatch.Batch
+	consumer replication.StreamID
+	row      []query.Value
+}
+
+func (r *receivedRows) Row() []query.Value {
+	attempt := datum.Null
+	if n := r.batch.Attempt(); n > 0 {
+		attempt = number(n)
+	}
+	r.row = append(append(r.row[:0], r.Rows.Row()...), attempt, datum.String(r.batch.Receipt().Text(r.consumer)))
+	return r.row
+}

@@ -1,0 +1,95 @@
+package system
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+var deliveriesDesc = relation.SystemDesc("deliveries", firstOID+31,
+	text("consumer"), bigint("entry_id"), text("state"), bigint("attempts"), text("worker"), text("worker_node"),
+	column("since", datum.TimestamptzOID), column("due_at", datum.TimestamptzOID), text("error"))
+
+// deliveryTable is walle.deliveries: the entries that workers have received, and not finished.
+type deliveryTable struct{ *schema }
+
+func (deliveryTable) Desc() *relation.Desc { return deliveriesDesc }
+
+// HasIndex is relation.Indexed's.
+func (deliveryTable) HasIndex(column int) bool { return column == consumerName }
+
+func (t deliveryTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
+	snapshot, err := t.session.KnownCatalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	consumers := slices.DeleteFunc(visible(t.session, consumersFor(snapshot, spec.Keys)),
+		func(d state.Desc) bool { return !d.HasWorkers() })
+	return &deliveryRows{schema: t.schema, snapshot: snapshot, consumers: consumers}, nil
+}
+
+// deliveryRows holds the deliveries of one consumer at a time.
+type deliveryRows struct {
+	*schema
+	snapshot  *state.Snapshot
+	consumers []state.Desc // that are yet to be read
+	name      string       // of the current one
+	errors    bool         // the session may see its errors, which often quote entries
+	items     []*queue.Item
+	row       []query.Value
+	err       error
+}
+
+func (r *deliveryRows) Next(ctx context.Context) bool {
+	for len(r.items) == 0 {
+		if len(r.consumers) == 0 || r.err != nil {
+			return false
+		}
+		r.err = r.load(ctx, r.consumers[0])
+		r.consumers = r.consumers[1:]
+	}
+	it := r.items[0]
+	since, due, failure := time.UnixMicro(it.Since), datum.Null, datum.Null
+	if it.Wait > 0 {
+		due = datum.Time(since.Add(it.Wait))
+	}
+	if r.errors {
+		failure = textOrNull(it.Error)
+	}
+	r.items, r.row = r.items[1:], []query.Value{
+		datum.String(r.name), number(it.ID), datum.String(it.Phase.String()), number(it.Attempts),
+		datum.String(it.Worker.Name), datum.String(cluster.NodeName(r.snapshot, it.Worker.Node)), datum.Time(since), due, failure,
+	}
+	return true
+}
+
+func (r *deliveryRows) load(ctx context.Context, d state.Desc) error {
+	q, err := r.cluster.Dispatch.Inspect(ctx, d)
+	if engine.KindOf(err) == engine.KindNoStream { // it was dropped meanwhile
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	r.name, r.errors = d.Name, r.session.MayConsume(&d)
+	for it := range q.Items(queue.Ready, queue.InFlight, queue.Delayed, queue.Parked) {
+		if it.Attempts > 0 {
+			r.items = append(r.items, it)
+		}
+	}
+	slices.SortFunc(r.items, func(a, b *queue.Item) int { return cmp.Compare(a.ID, b.ID) })
+	return nil
+}
+
+func (r *deliveryRows) Row() []query.Value { return r.row }
+func (r *deliveryRows) Err() error         { return r.err }
+func (r *deliveryRows) Close() error       { return nil }

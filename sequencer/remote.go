@@ -105,7 +105,7 @@ func (r *responder) ready(recovered replication.ConfigNumber) {
 }
 
 func (r *responder) answer(a *answer) { r.add(func(e *encoder) { e.answer(a) }) }
-func (r *responder) ring()            { r.add(func(e *encoder) { e.numbers(recordRing) }) }
+func (r *responder) ring()            { r.add((*encoder).ring) }
 func (r *responder) abort()           { r.conn.Close() }
 
 func (r *responder) end(why *engine.Error) {

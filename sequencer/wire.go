@@ -106,6 +106,8 @@ func (e *encoder) ready(recovered replication.ConfigNumber) {
 	e.numbers(recordReady, uint64(recovered))
 }
 
+func (e *encoder) ring() { e.numbers(recordRing) }
+
 func (e *encoder) answer(a *answer) {
 	if a.Reply != nil {
 		e.numbers(recordReply)

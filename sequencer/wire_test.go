@@ -17,7 +17,7 @@ type recorder []any
 func (r *recorder) ready(n replication.ConfigNumber) { *r = append(*r, n) }
 func (r *recorder) answer(a *answer)                 { *r = append(*r, *a) }
 func (r *recorder) end(why *engine.Error)            { *r = append(*r, why) }
-func (r *recorder) ring()                            {}
+func (r *recorder) ring()                            { *r = append(*r, "ring") }
 func (r *recorder) abort()                           {}
 
 func sampleJobs() (jobs []job, message []byte) {
@@ -41,7 +41,9 @@ func sampleReplies() (told recorder, message []byte) {
 	var e encoder
 	for _, r := range []replier{&told, writing{&e}} {
 		r.ready(3)
-		r.answer(&answer{Result{applied, []int64{8, 0, 9}, true}, 5})
+		r.answer(&answer{Result{applied, []int64{8, 0, 9}, true, nil}, 5})
+		r.answer(&answer{Result: Result{Reply: []byte{1}}})
+		r.ring()
 		r.answer(&answer{seen: 5})
 		r.answer(&answer{failed(&engine.Error{Op: "append", Kind: engine.KindEntryExists, Err: conflict}), 5})
 		r.answer(&answer{failed(&engine.Error{Op: "append", Err: &VersionError{Key: []byte("k"), Partial: true}}), 5})
@@ -54,7 +56,6 @@ func sampleReplies() (told recorder, message []byte) {
 
 type writing struct{ *encoder }
 
-func (writing) ring()  {}
 func (writing) abort() {}
 
 // Each field of a request must reach the sequencer.

@@ -49,6 +49,17 @@ func TestFormats(t *testing.T) {
 			return written, EncodeChange(as, req, read)
 		})
 	}
+	check("Workers", func(as ClusterVersion, seed string) ([]byte, []byte) {
+		format := func(of *Consumer, r *Dispatch) func(*coder) {
+			return func(c *coder) { c.consumer(of); r.format(c) }
+		}
+		written := encode(as, format(filled(&Consumer{Workers: filled(new(Workers), seed)}, seed), filled(new(Dispatch), seed)))
+		read := format(new(Consumer), new(Dispatch))
+		if err := decode(as, written, read); err != nil {
+			t.Fatal(err)
+		}
+		return written, encode(as, read)
+	})
 	check("Fold", func(as ClusterVersion, seed string) ([]byte, []byte) {
 		written := sampleFold(as, seed).Encode()
 		read, err := decodeFold(written)
@@ -87,6 +98,7 @@ func filled[T any](pointer T, seed string) T {
 		*p = SwitchTo(random%2 == 0)
 	case *string:
 		*p = seed
+	case **Workers: // no release has them, so they have a line of their own
 	case *Schema:
 		filled(&p.Columns, seed)
 		p.Key, p.Version, p.Unique = len(p.Columns), len(p.Columns)/2, uniquenesses[random%3]

@@ -6,6 +6,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/tools/fuzztest"
 )
 
 // A receipt must be refused by another consumer, and with any character changed.
@@ -28,7 +29,8 @@ func TestReceipt(t *testing.T) {
 }
 
 // No bytes may make a decoder panic, and what it accepts must survive being encoded again.
-func FuzzDecode(f *testing.F) {
+func FuzzDecode(tf *testing.F) {
+	f := fuzztest.Varied(tf)
 	f.Add((&call{Settlement: Settlement{Verb: Retry, Receipts: []Receipt{{1, 2, 3}}, Delay: -1, Error: "no"}}).encode())
 	f.Add((&call{Settlement: Settlement{Verb: repeat}, worker: queue.Worker{Token: 1, Name: "anna"}, limit: 9}).encode())
 	f.Add((&reply{deliveries: []queue.Delivery{{ID: 1, Attempt: 2}}, verdicts: []queue.Verdict{queue.Done}}).encode())

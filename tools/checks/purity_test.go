@@ -104,7 +104,7 @@ func TestCoreOrder(t *testing.T) {
 type withoutEngine struct{ types.Importer }
 
 func (w withoutEngine) Import(path string) (*types.Package, error) {
-	if path == enginePath {
+	if path == enginePath || path == module+"/catalog/state" { // that imports engine
 		return nil, errors.New("left out")
 	}
 	return w.Importer.Import(path)

@@ -93,3 +93,14 @@ func repliesTo(t *testing.T, conn *pgx.Conn, sql string, format int16, most uint
 		replies = append(replies, string(encoded))
 	}
 }
+
+// Whole numbers that share a slot in the cache of groups, and null, must be grouped as their numerics are.
+func TestGroupsByWholeNumber(t *testing.T) {
+	conn := serve(t, 1).connect(0)
+	const sql = "SELECT nullif(n / 2 % 41 * 8 - 160, 8)::?, sum(n) FROM generate_series(1, 1000) n GROUP BY 1 ORDER BY 1"
+	got := repliesTo(t, conn, strings.ReplaceAll(sql, "?", "int"), 0, 0)
+	want := repliesTo(t, conn, strings.ReplaceAll(sql, "?", "numeric"), 0, 0)
+	if !slices.Equal(got, want) || !strings.Contains(got[len(got)-1], "SELECT 41") {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

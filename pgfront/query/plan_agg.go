@@ -253,6 +253,7 @@ type groupWork struct {
 	index  []map[string]*group // by key, for each set
 	groups []*group
 	last   []lastGroup // of each set
+	recent [32]numberedGroup
 	keys   []Value
 	buf    []byte
 	later  []*hashedFiles // of each set: rows with their keys behind them
@@ -277,9 +278,8 @@ func (w *groupWork) add() error {
 	for i, set := range w.sets {
 		g := w.last[i].group
 		if g == nil || len(set) > 0 {
-			w.buf = w.node.appendKey(w.buf[:0], set, w.keys)
 			var err error
-			if g, err = w.find(i); err != nil {
+			if g, err = w.groupOf(i); err != nil {
 				return err
 			}
 		}
@@ -318,8 +318,29 @@ func (n *aggNode) appendKey(buf []byte, set []int, keys []Value) []byte {
 	return buf
 }
 
-// find returns the group of a set whose key is in buf; nil if its rows come later.
+// numberedGroup is a group whose only key is a whole number.
+type numberedGroup struct {
+	key   int64
+	group *group
+}
+
+// groupOf is find with a cache for a key that is one whole number, which saves encoding and hashing it.
+func (w *groupWork) groupOf(set int) (g *group, err error) {
+	if len(w.sets) != 1 || len(w.keys) != 1 || w.keys[0].Kind() != datum.KindInt {
+		return w.find(set)
+	}
+	key := w.keys[0].Int()
+	slot := &w.recent[uint64(key)%uint64(len(w.recent))]
+	if slot.group == nil || slot.key != key {
+		slot.key = key
+		slot.group, err = w.find(set)
+	}
+	return slot.group, err
+}
+
+// find returns the group of a set for the row's keys; nil if its rows come later.
 func (w *groupWork) find(set int) (*group, error) {
+	w.buf = w.node.appendKey(w.buf[:0], w.sets[set], w.keys)
 	last := &w.last[set]
 	if last.group != nil && bytes.Equal(last.key, w.buf) {
 		return last.group, nil

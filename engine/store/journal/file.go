@@ -1,0 +1,108 @@
+package journal
+
+import (
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+)
+
+// Dir is the directory that holds a journal's files, beside any others.
+type Dir struct {
+	FS   vfs.FS
+	Path string
+}
+
+// Suffix ends the names of the files.
+const Suffix = ".journal"
+
+const files = 2
+
+func (d Dir) pathOf(generation uint64) string {
+	return d.FS.PathJoin(d.Path, fmt.Sprint(generation%files, Suffix))
+}
+
+// Create makes an empty journal whose first record will have the given number. Both files exist from then on, so a
+// missing one has been lost.
+func (d Dir) Create(record uint64) (Start, error) {
+	var id [8]byte
+	rand.Read(id[:]) // never fails
+	return Start{Journal: binary.LittleEndian.Uint64(id[:]), Record: record}, d.Sync()
+}
+
+// Sync makes the files durable as they are. A process that was killed may have written a frame without syncing it.
+func (d Dir) Sync() error {
+	for generation := range uint64(files) {
+		f, err := d.openForWrite(generation)
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(f.Sync(), f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Size returns how many bytes the files take.
+func (d Dir) Size() (bytes uint64) {
+	for generation := range uint64(files) {
+		if info, err := d.FS.Stat(d.pathOf(generation)); err == nil {
+			bytes += uint64(info.Size())
+		}
+	}
+	return bytes
+}
+
+// file is the file of the generation that is being written.
+type file struct {
+	vfs.File
+	end  int64 // of the last frame
+	size int64
+}
+
+// openForWrite opens the file of a generation, and creates it durably if it is missing.
+func (d Dir) openForWrite(generation uint64) (*file, error) {
+	f, err := d.FS.OpenReadWrite(d.pathOf(generation), vfs.WriteCategoryUnspecified)
+	if err != nil {
+		return nil, err
+	}
+	info, err := f.Stat()
+	if err == nil && info.Size() == 0 {
+		err = d.syncNames()
+	}
+	if err != nil {
+		return nil, errors.Join(err, f.Close())
+	}
+	return &file{File: f, size: info.Size()}, nil
+}
+
+func (d Dir) syncNames() error {
+	dir, err := d.FS.OpenDir(d.Path)
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.Sync(), dir.Close())
+}
+
+// maxGrowth is the most zeros that are written at a time. More would make that sync slow.
+const maxGrowth = 256 << 10
+
+// append writes a frame and syncs it.
+//
+// The sync of a file that has grown waits for the file system's own journal, and so for all other syncs there. So a
+// file grows in steps, by zeros behind the frame, until it has the size of a generation.
+func (f *file) append(frame []byte) error {
+	end := f.end + int64(len(frame))
+	if end > f.size {
+		frame = append(frame, make([]byte, min(maxGrowth, padded(int(end/4))))...)
+		f.size = f.end + int64(len(frame))
+	}
+	if _, err := f.WriteAt(frame, f.end); err != nil {
+		return err
+	}
+	f.end = end
+	return f.SyncData()
+}

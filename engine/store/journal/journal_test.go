@@ -1,0 +1,207 @@
+package journal
+
+import (
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
+)
+
+// scene is a journal on a disk in memory, and the part of its user.
+type scene struct {
+	*testing.T
+	mem    *vfs.MemFS
+	dir    Dir
+	w      *Writer
+	saved  Start
+	sealed uint64
+	before func(errorfs.Op) error // of each operation of the disk
+}
+
+func newScene(t *testing.T) *scene {
+	s := &scene{T: t, mem: vfs.NewCrashableMem(), before: func(errorfs.Op) error { return nil }}
+	s.dir = Dir{FS: errorfs.Wrap(s.mem, errorfs.InjectorFunc(func(op errorfs.Op) error { return s.before(op) })), Path: "/"}
+	s.begin(s.dir.Create(100))
+	return s
+}
+
+func (s *scene) must(err error) {
+	s.Helper()
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+func (s *scene) begin(at Start, err error) {
+	s.must(err)
+	s.saved = at
+	s.w, err = s.dir.NewWriter(at)
+	s.must(err)
+}
+
+func (s *scene) append(records ...string) {
+	for _, record := range records {
+		s.w.Append(func(b []byte) []byte { return append(b, record...) })
+	}
+}
+
+// frame writes records as one frame.
+func (s *scene) frame(records ...string) {
+	s.append(records...)
+	s.must(s.w.Sync(s.w.End()))
+}
+
+func (s *scene) rotate() Start {
+	next, err := s.w.Rotate()
+	s.must(err)
+	return next
+}
+
+// edit changes the file of a generation durably.
+func (s *scene) edit(generation uint64, change func([]byte) []byte) {
+	f, err := s.mem.Open(s.dir.pathOf(generation))
+	s.must(err)
+	content, err := io.ReadAll(f)
+	s.must(errors.Join(err, f.Close()))
+	f, err = s.mem.Create(s.dir.pathOf(generation), vfs.WriteCategoryUnspecified)
+	s.must(err)
+	_, err = f.Write(change(content))
+	s.must(errors.Join(err, f.Sync(), f.Close(), s.dir.syncNames()))
+}
+
+func (s *scene) flip(generation uint64, at int) {
+	s.edit(generation, func(b []byte) []byte { b[at] ^= 1; return b })
+}
+
+// expect compares the records that a power failure would leave; "damaged" if the journal would be refused.
+func (s *scene) expect(want string) {
+	s.Helper()
+	dir, got := Dir{FS: s.mem.CrashClone(vfs.CrashCloneCfg{}), Path: "/"}, []string{"damaged"}
+	next, err := dir.Check(s.saved, s.sealed)
+	if err == nil {
+		got = nil
+		s.must(dir.Replay(s.saved, next.Record, func(record []byte) error {
+			got = append(got, string(record))
+			return nil
+		}))
+	}
+	if strings.Join(got, " ") != want {
+		s.Fatalf("found %.20q (%v), want %q", got, err, want)
+	}
+}
+
+func TestReplayBeginsAtSavedStart(t *testing.T) {
+	s := newScene(t)
+	s.expect("")
+	s.frame("a", "b")
+	s.append("c")
+	s.expect("a b")
+	next := s.rotate()
+	s.frame("d")
+	s.expect("a b c d")
+	s.saved = next
+	s.expect("d")
+	s.append("e")
+	s.must(s.w.Close())
+	s.expect("d e")
+}
+
+// J1: a power failure may destroy every page that is being written.
+func TestSyncedPagesAreNotWrittenAgain(t *testing.T) {
+	s := newScene(t)
+	s.frame("a")
+	var offset int64
+	s.before = func(op errorfs.Op) error {
+		offset = max(offset, op.Offset)
+		return nil
+	}
+	s.frame("b")
+	s.edit(0, func(b []byte) []byte { clear(b[offset&^4095:]); return b })
+	s.expect("a")
+}
+
+// J2, for each byte of a frame, within a file and across both.
+func TestOnlyLastFrameMayBeTorn(t *testing.T) {
+	s := newScene(t)
+	s.frame("a")
+	s.frame("b")
+	s.rotate()
+	s.frame("c")
+	s.frame("d")
+	for frame, want := range []string{"damaged", "damaged", "damaged", "a b c"} {
+		for at := range headerSize + lengthSize + 1 {
+			s.flip(uint64(frame/2), frame%2*pageSize+at)
+			s.expect(want)
+			s.flip(uint64(frame/2), frame%2*pageSize+at)
+		}
+	}
+}
+
+func TestSealedFrameMustBeThere(t *testing.T) {
+	s := newScene(t)
+	s.frame("a")
+	s.frame("b")
+	s.sealed = s.w.Synced()
+	s.expect("a b")
+	s.edit(0, func(b []byte) []byte { return b[:pageSize] })
+	s.expect("damaged")
+}
+
+func TestMissingFileIsDamage(t *testing.T) {
+	for generation := range uint64(files) {
+		s := newScene(t)
+		s.must(errors.Join(s.mem.Remove(s.dir.pathOf(generation)), s.dir.syncNames()))
+		s.expect("damaged")
+	}
+}
+
+// J3: the rest of a reused file, with a record in which a user has imitated the next frame.
+func TestOldContentIsNotReplayed(t *testing.T) {
+	s := newScene(t)
+	forged := finishFrame(append(make([]byte, headerSize), 1, 0, 0, 0, 'x'), Start{Generation: 2, Record: 103})
+	s.frame(string(slices.Concat(make([]byte, pageSize-headerSize-lengthSize), forged)))
+	s.frame("old")
+	s.rotate()
+	s.saved = s.rotate()
+	s.expect("")
+	s.frame("new")
+	s.expect("new")
+}
+
+// J4: if the saved Start is lost, an older one must not pass for an empty journal.
+func TestOutdatedStartIsDamage(t *testing.T) {
+	s := newScene(t)
+	s.frame("a")
+	s.rotate()
+	s.rotate()
+	s.frame("b")
+	s.expect("damaged")
+}
+
+// J5: a frame that one start has found torn must stay so, even if the disk returns it whole later.
+func TestTornFrameStaysTorn(t *testing.T) {
+	s := newScene(t)
+	s.rotate()
+	s.frame("torn")
+	s.flip(1, headerSize)
+	s.begin(s.dir.Check(s.saved, 0))
+	s.flip(1, headerSize)
+	s.expect("")
+}
+
+// J6
+func TestFailedSyncIsFinal(t *testing.T) {
+	s := newScene(t)
+	s.before = func(errorfs.Op) error { return errorfs.ErrInjected }
+	for _, record := range []string{"a", "b"} {
+		s.append(record)
+		if err := s.w.Sync(s.w.End()); !errors.Is(err, errorfs.ErrInjected) {
+			t.Fatalf("record %s: %v", record, err)
+		}
+		s.before = func(errorfs.Op) error { return nil }
+	}
+}

@@ -1,0 +1,123 @@
+package journal
+
+import (
+	"encoding/binary"
+	"errors"
+	"sync"
+	"sync/atomic"
+)
+
+// Writer adds records to a journal. It has no goroutine: the caller that waits for a record writes and syncs it, and
+// the records that arrive meanwhile share the next sync.
+type Writer struct {
+	dir     Dir
+	synced  atomic.Uint64 // see Synced
+	written atomic.Int64  // see Written
+
+	syncing sync.Mutex // held while the disk works; guards below
+	file    *file
+	at      Start  // of the next frame
+	spare   []byte // the memory of the last frame
+	err     error  // J6
+
+	mu    sync.Mutex // guards below
+	frame []byte     // room for a header, and the records that are not written yet
+	next  uint64     // the number of the next record
+}
+
+// maxSpare is the size up to which the memory of a frame is used again.
+const maxSpare = 16 << 20
+
+// NewWriter begins the generation that Create or Check has returned. The caller must have saved that Start (J4).
+func (d Dir) NewWriter(at Start) (*Writer, error) {
+	f, err := d.openForWrite(at.Generation)
+	if err != nil {
+		return nil, err
+	}
+	w := &Writer{dir: d, file: f, at: at, frame: make([]byte, headerSize), next: at.Record}
+	w.synced.Store(at.Record)
+	return w, nil
+}
+
+// Append adds the record that encode appends to its argument. It returns the size of the record.
+func (w *Writer) Append(encode func([]byte) []byte) (size int) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	start := len(w.frame)
+	w.frame = encode(append(w.frame, make([]byte, lengthSize)...))
+	size = len(w.frame) - start - lengthSize
+	binary.LittleEndian.PutUint32(w.frame[start:], uint32(size))
+	w.next++
+	return size
+}
+
+// End returns the number of the next record.
+func (w *Writer) End() uint64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.next
+}
+
+// Synced returns the number of the first record that is not durable.
+func (w *Writer) Synced() uint64 { return w.synced.Load() }
+
+// Written returns how many bytes the current generation has in its file.
+func (w *Writer) Written() int64 { return w.written.Load() }
+
+// Sync returns when the records below end are durable.
+func (w *Writer) Sync(end uint64) error {
+	if end <= w.Synced() {
+		return nil
+	}
+	w.syncing.Lock()
+	defer w.syncing.Unlock()
+	return w.syncLocked(end)
+}
+
+func (w *Writer) syncLocked(end uint64) error {
+	if w.err != nil || end <= w.Synced() {
+		return w.err
+	}
+	w.mu.Lock()
+	frame, next := w.frame, w.next
+	w.frame, w.spare = append(w.spare[:0], make([]byte, headerSize)...), nil
+	w.mu.Unlock()
+
+	frame = finishFrame(frame, w.at)
+	w.err = w.file.append(frame)
+	if w.err != nil {
+		return w.err
+	}
+	if cap(frame) <= maxSpare {
+		w.spare = frame
+	}
+	w.at.Record = next
+	w.written.Store(w.file.end)
+	w.synced.Store(next)
+	return nil
+}
+
+// Rotate ends the current generation after the records that were appended so far, and begins the next. The caller
+// must have saved the Start of the current one (J4).
+func (w *Writer) Rotate() (Start, error) {
+	w.syncing.Lock()
+	defer w.syncing.Unlock()
+	if err := w.syncLocked(w.End()); err != nil {
+		return Start{}, err
+	}
+	next, err := w.dir.openForWrite(w.at.Generation + 1)
+	if err != nil {
+		return Start{}, err
+	}
+	w.err, w.file = w.file.Close(), next
+	w.at.Generation++
+	w.written.Store(0)
+	return w.at, w.err
+}
+
+// Close syncs all records. Sync may still be called for them afterwards.
+func (w *Writer) Close() error {
+	w.syncing.Lock()
+	defer w.syncing.Unlock()
+	return errors.Join(w.syncLocked(w.End()), w.file.Close())
+}

@@ -39,7 +39,7 @@ func TestMoveOfVoidCopyIsCutShort(t *testing.T) {
 			t.Errorf("a read of the copy returns %d of 100 entries: %v", got, err)
 		}
 
-		v, err := n.Store.Verify(moved, store.Checkpoint{})
+		v, err := n.Store.Verify(moved, store.Bookmark{})
 		if err != nil {
 			t.Fatal(err)
 		}

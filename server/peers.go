@@ -145,6 +145,9 @@ func (b *addressBook) keep(c *catalog.Catalog, leave func(error)) {
 				b.store.SeparateValues()
 			}
 			b.edit(func(d directory) { d.follow(c.Snapshot(), announced) })
+			if version >= state.Version7 {
+				_ = b.store.BeginJournal() // the store reports its failure, which stops the node
+			}
 			select {
 			case <-replaced:
 			case <-changed:

@@ -194,7 +194,7 @@ func (s *server) openStore(context.Context) error {
 	}
 	s.files = files
 	st, err := store.Open(store.Config{
-		Dir: s.cfg.Data, MinFree: int64(s.cfg.MinFree), OpenFiles: files.store, SealAfter: sealAfter, ValuesInTables: true,
+		Dir: s.cfg.Data, MinFree: int64(s.cfg.MinFree), OpenFiles: files.store, SealAfter: sealAfter, ValuesInTables: true, WithoutJournal: true,
 		Logger: s.log, OnFatal: s.die,
 	})
 	if err != nil {

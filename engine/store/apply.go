@@ -2,8 +2,6 @@ package store
 
 import (
 	"fmt"
-	"sync"
-	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
 
@@ -14,127 +12,115 @@ import (
 // Apply applies writes as one atomic batch: after a crash either all of them are there or
 // none. See node.Storage.
 func (s *Store) Apply(writes []replication.Write, sync bool) (node.Pending, error) {
+	return s.submit(&change{kind: applyWrites, writes: writes}, sync)
+}
+
+// submit makes a change visible, and with sync returns what waits until it is durable.
+func (s *Store) submit(c *change, sync bool) (node.Pending, error) {
 	if err := s.enter(); err != nil {
 		return nil, err
 	}
 	defer s.users.leave()
+	if s.config.ReadOnly {
+		return nil, pebble.ErrReadOnly
+	}
+	if j := s.journaled.Load(); j != nil {
+		j.checkpoints.awaitRoom()
+	}
 	s.writing.Lock()
 	defer s.writing.Unlock()
-	s.batches.Add(1)
-	s.findDamageAtCuts(writes)
-	if s.damaged.due.Load() {
-		s.replaceDamaged()
+	if c.kind != setRecord {
+		s.batches.Add(1)
 	}
-	if err := s.checkStays(); err != nil {
-		return nil, err
-	}
-	s.awaitCompactions()
-	dying := make(map[int]count) // by write
-	for i := range writes {
-		if w := &writes[i]; w.Below > 1 {
-			dying[i] = s.countDying(w.Stream, w.Below-1)
+	if c.kind == applyWrites {
+		s.replaceIfDue()
+		if err := s.checkStays(); err != nil {
+			return nil, err
 		}
+		s.awaitCompactions()
+		s.pace.batchApplied(batchSize(c.writes))
 	}
-	b, err := s.fill(writes)
+	if !c.isEmpty() {
+		defer s.sealer.writes.Add(1)
+	}
+	if j := s.journaled.Load(); j != nil {
+		return j.submit(c, sync)
+	}
+	return s.applyToPebble(c, sync)
+}
+
+// applyToPebble applies a change as one batch. sync is for Pebble's own log.
+func (s *Store) applyToPebble(c *change, sync bool) (node.Pending, error) {
+	if replayed, ok := s.reader.(*pebble.Batch); ok {
+		_, err := s.fill(replayed, c)
+		return done{}, err
+	}
+	if c.kind == applyWrites {
+		s.findDamageAtCuts(c.writes)
+		s.replaceIfDue()
+	}
+	trims := s.trimsOf(c)
+	b, err := s.fill(s.newBatch(c.writes), c)
 	if err != nil {
 		return nil, s.failure.fail(err)
 	}
-	s.pace.batchApplied(b.Len())
-	p, err := s.applyBatch(b, sync)
+	var p node.Pending = done{}
+	if sync {
+		p, err = s.commitToLog(b, len(c.writes) > 0)
+	} else {
+		err = s.commit(b)
+	}
 	if err != nil {
 		return nil, err
 	}
-	s.sizes.applied(writes)
-	for i, counted := range dying {
-		s.trims.trimmed(writes[i].Stream, writes[i].Below, counted)
+	s.sizes.applied(c)
+	for _, t := range trims {
+		s.trims.trimmed(t.stream, t.first, t.dying)
 	}
 	return p, nil
 }
 
-func (s *Store) applyBatch(b *pebble.Batch, sync bool) (node.Pending, error) {
-	if sync {
-		// An empty batch would not be synced, nor the unsynced batches before it.
-		if b.Empty() {
-			if err := b.LogData(nil, nil); err != nil {
-				return nil, s.failure.fail(err)
-			}
+// trim is the deletion of a stream's entries below first.
+type trim struct {
+	stream replication.StreamID
+	first  replication.EntryID
+	dying  count
+}
+
+// trimsOf measures what a change is about to trim or drop.
+func (s *Store) trimsOf(c *change) (trims []trim) {
+	if c.kind == dropStream {
+		return []trim{{c.stream, lastEntryID, s.countDying(c.stream, lastEntryID)}}
+	}
+	for i := range c.writes {
+		if w := &c.writes[i]; w.Below > 1 {
+			trims = append(trims, trim{w.Stream, w.Below, s.countDying(w.Stream, w.Below-1)})
 		}
-		return s.commitSync(b, &s.mark)
 	}
-	if err := s.commit(b, pebble.NoSync); err != nil {
-		return nil, err
-	}
-	return done{}, b.Close()
+	return trims
 }
 
-// commitSync applies b and starts its sync. The caller has to wait for the returned
-// Pending, which raises mark unless that is nil.
-func (s *Store) commitSync(b *pebble.Batch, mark *atomic.Uint64) (node.Pending, error) {
-	if err := s.commit(b, pebble.Sync); err != nil {
-		return nil, err
+// commit makes b visible to readers, and closes it. After an error b is left to the garbage collector, because Pebble
+// may still use it.
+func (s *Store) commit(b *pebble.Batch) error {
+	if err := s.db.Apply(b, pebble.NoSync); err != nil {
+		return s.failure.fail(fmt.Errorf("apply: %w", err))
 	}
-	return &pending{batch: b, failure: s.failure, mark: mark}, nil
-}
-
-// commitAndWait applies b and returns once it is durable.
-func (s *Store) commitAndWait(b *pebble.Batch) error {
-	p, err := s.commitSync(b, nil)
-	if err != nil {
+	if err := s.failure.first(); err != nil {
 		return err
 	}
-	return p.Wait()
+	return b.Close()
 }
 
-// commit applies b and makes it visible to readers. With pebble.Sync the caller still has
-// to wait for the sync. After an error b is not closed but left to the garbage collector,
-// because Pebble may still use it.
-func (s *Store) commit(b *pebble.Batch, opts *pebble.WriteOptions) (err error) {
-	if s.config.ReadOnly {
-		return pebble.ErrReadOnly
-	}
-	if b.Count() > 0 {
-		defer s.sealer.writes.Add(1)
-	}
-	if opts.Sync {
-		err = s.db.ApplyNoSyncWait(b, opts)
-	} else {
-		err = s.db.Apply(b, opts)
-	}
-	if err != nil {
-		return s.failure.fail(fmt.Errorf("apply: %w", err))
+// flush returns when the content of Pebble's memtables is durable in tables and blob files.
+func (s *Store) flush() error {
+	if err := s.db.Flush(); err != nil {
+		return s.failure.fail(fmt.Errorf("flush: %w", err))
 	}
 	return s.failure.first()
 }
 
-// done is the Pending of a batch that was applied without sync.
+// done is the Pending of a change that was applied without sync.
 type done struct{}
 
 func (done) Wait() error { return nil }
-
-// pending is a batch whose sync is under way.
-type pending struct {
-	failure *failure
-	mark    *atomic.Uint64
-
-	once  sync.Once // guards batch and err
-	batch *pebble.Batch
-	err   error
-}
-
-func (p *pending) Wait() error {
-	p.once.Do(func() {
-		if err := p.batch.SyncWait(); err != nil {
-			p.failure.fail(fmt.Errorf("sync: %w", err))
-		}
-		// A failed sync was recorded before SyncWait returned: see failstopFS.
-		if p.err = p.failure.first(); p.err != nil {
-			return
-		}
-		if p.mark != nil {
-			raiseMark(p.mark, p.batch)
-		}
-		p.err = p.batch.Close()
-		p.batch = nil
-	})
-	return p.err
-}

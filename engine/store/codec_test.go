@@ -137,15 +137,43 @@ func FuzzDecodeState(tf *testing.F) {
 	})
 }
 
+// A record of the journal must decode to the change that was encoded, and no bytes may crash its decoder.
+func FuzzDecodeChange(tf *testing.F) {
+	f := fuzztest.Varied(tf)
+	entries, _ := examplePack()
+	for _, c := range []change{
+		{kind: dropStream, stream: 300},
+		{kind: setRecord, name: "name", value: []byte("value")},
+		{kind: applyWrites, writes: []replication.Write{
+			{Stream: 1, Truncate: true, State: &replication.State{First: 3}, Below: 3},
+			{Stream: 2, Entries: entries, Commit: 6},
+		}},
+	} {
+		if got, err := decodeChange(c.appendTo(nil)); err != nil || !reflect.DeepEqual(got, c) {
+			tf.Fatalf("%+v decodes to %+v, %v", c, got, err)
+		}
+		f.Add(c.appendTo(nil))
+	}
+	f.Fuzz(func(t *testing.T, record []byte) {
+		c, err := decodeChange(record)
+		if err != nil {
+			return
+		}
+		if again, err := decodeChange(c.appendTo(nil)); err != nil || !bytes.Equal(again.appendTo(nil), c.appendTo(nil)) {
+			t.Fatalf("%+v decodes to %+v, %v", c, again, err)
+		}
+	})
+}
+
 // examplePack returns entries 5..7, and their value.
-func examplePack() (entries []*replication.Entry, value []byte) {
+func examplePack() (entries []replication.Entry, value []byte) {
 	var prev replication.Position
 	size := 0
 	for id := replication.EntryID(5); id <= 7; id++ {
 		e := &replication.Entry{ID: id, Term: 3, AppendedAt: 9, GroupEnd: id == 7, Data: []byte("some data")[:id]}
 		e.Seal(prev.Chain)
 		prev = e.Position()
-		entries = append(entries, e)
+		entries = append(entries, *e)
 		size += entryValueSize(e)
 	}
 	value = make([]byte, packSize(3, size))
@@ -164,7 +192,7 @@ func TestPartOfPack(t *testing.T) {
 		for to := from + 1; to <= 3; to++ {
 			size := 0
 			for _, e := range entries[from:to] {
-				size += entryValueSize(e)
+				size += entryValueSize(&e)
 			}
 			want := make([]byte, packSize(to-from, size))
 			encodePack(want, entries[from:to])
@@ -189,14 +217,14 @@ func FuzzDecodePack(tf *testing.F) {
 		if err != nil {
 			return
 		}
-		var entries []*replication.Entry
+		var entries []replication.Entry
 		for id := p.first(); id <= p.last; id++ {
 			value, _, err := p.values(id, id)
 			e := new(replication.Entry)
 			if err != nil || decodeEntry(e, id, value) != nil {
 				return
 			}
-			entries = append(entries, e)
+			entries = append(entries, *e)
 		}
 		again := make([]byte, len(value))
 		encodePack(again, entries)

@@ -59,7 +59,8 @@ func TestWritesWaitForCompactions(t *testing.T) {
 			if waited := s.Stalled() > 0; waited != (id == maxSublevels) {
 				t.Fatalf("after %d flushes, writes have waited for %v", id, s.Stalled())
 			}
-			if err := s.db.Flush(); err != nil {
+			s.closePacks(t)
+			if err := s.flush(); err != nil {
 				t.Fatal(err)
 			}
 		}

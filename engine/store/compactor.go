@@ -38,6 +38,12 @@ func (s *Store) compactLater(span pebble.KeyRange) {
 	}
 }
 
+func (s *Store) stopCompactions() {
+	s.scheduler.Unregister() // Pebble (v2.1.7) panics if it may start a compaction that was cancelled
+	s.compactor.stop()
+	s.compactor.runs.Wait()
+}
+
 // compactSpans runs until no span is left. A span that fails is tried again after the others.
 func (s *Store) compactSpans(span pebble.KeyRange) {
 	c, retry := &s.compactor, backoff.Delay{Min: time.Second, Max: time.Minute}
@@ -128,7 +134,7 @@ func (s *Store) compactParts() error {
 		if err := s.get(key, func(value []byte) error { return b.Set(key, value, nil) }); err != nil {
 			return err
 		}
-		if err := s.commitAndWait(b); err != nil {
+		if err := s.commit(b); err != nil {
 			return err
 		}
 		s.compactLater(t.bounds())

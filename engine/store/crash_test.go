@@ -108,7 +108,9 @@ func TestCrashWhileOpening(t *testing.T) {
 }
 
 // Data that are reported as durable must survive, even if nothing else does.
-func TestDurable(t *testing.T) {
+func TestDurable(t *testing.T) { onBothLogs(t, testDurable) }
+
+func testDurable(t *testing.T, _ string) {
 	mem := vfs.NewCrashableMem()
 	s := open(t, mem)
 	log := storetest.Log{Term: 1}
@@ -202,7 +204,9 @@ func (w *writer) wait(t *testing.T, n int) {
 
 // After a crash at any moment the store holds exactly the content of the first batches,
 // and at least of those that the writer has waited for.
-func TestCrash(t *testing.T) {
+func TestCrash(t *testing.T) { onBothLogs(t, testCrash) }
+
+func testCrash(t *testing.T, _ string) {
 	for seed := range longtest.Or[uint64](10, 40) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		mem := vfs.NewCrashableMem()

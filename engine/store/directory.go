@@ -7,6 +7,7 @@ import (
 	iofs "io/fs"
 	"os"
 	"slices"
+	"sync"
 	"syscall"
 
 	"github.com/cockroachdb/errors/oserror"
@@ -25,9 +26,11 @@ const (
 
 // directory is a locked data directory.
 type directory struct {
-	fs    vfs.FS
-	path  string
-	lock  io.Closer
+	fs   vfs.FS
+	path string
+	lock io.Closer
+
+	mu    sync.Mutex // guards stamp once the store is open
 	stamp stamp
 }
 
@@ -108,10 +111,8 @@ func (d *directory) restrictAccess() error {
 
 func (d *directory) readOrMakeStamp(readOnly bool) error {
 	err := d.readStamp()
-	if err == nil && !readOnly && d.stamp.format < newestFormat {
-		newer := d.stamp
-		newer.format = newestFormat
-		return d.writeStamp(newer)
+	if err == nil && !readOnly && d.stamp.format < packFormat {
+		return d.updateStamp(func(s *stamp) { s.format = packFormat })
 	}
 	if !oserror.IsNotExist(err) || readOnly {
 		return err
@@ -119,7 +120,7 @@ func (d *directory) readOrMakeStamp(readOnly bool) error {
 	if err := d.checkEmpty(); err != nil {
 		return err
 	}
-	return d.writeStamp(stamp{format: newestFormat, identity: Identity{NodeID: newNodeID()}})
+	return d.writeStamp(stamp{format: packFormat, identity: Identity{NodeID: newNodeID()}})
 }
 
 // checkEmpty returns an error if the directory holds anything but what a crash before the
@@ -159,6 +160,21 @@ func (d *directory) readStamp() error {
 	return nil
 }
 
+func (d *directory) identity() Identity {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.stamp.identity
+}
+
+// updateStamp changes the stamp durably.
+func (d *directory) updateStamp(update func(*stamp)) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	s := d.stamp
+	update(&s)
+	return d.writeStamp(s)
+}
+
 // writeStamp replaces the stamp atomically: after a crash it is either the old or the new
 // one.
 func (d *directory) writeStamp(s stamp) error {
@@ -195,6 +211,9 @@ func (d *directory) refuse(kind Refusal, err error) error {
 // counts as damaged, unless the operating system reports an error other than a missing
 // file.
 func (d *directory) refuseDatabase(err error) error {
+	if errors.As(err, new(*DirectoryError)) {
+		return err
+	}
 	if errors.As(err, new(syscall.Errno)) && !oserror.IsNotExist(err) {
 		return d.refuse(Unusable, err)
 	}

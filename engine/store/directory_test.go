@@ -184,8 +184,8 @@ func TestDirectoryRefused(t *testing.T) {
 	t.Run("newer format", func(t *testing.T) {
 		fs := vfs.NewMem()
 		mustClose(t, mustOpen(t, fs))
-		writeFile(t, fs, "data/WALLE", "WALLE data directory, format 3\nanything\n")
-		if kind, text := refusal(t, fs); kind != Newer || !strings.Contains(text, "format 3") {
+		writeFile(t, fs, "data/WALLE", "WALLE data directory, format 4\nanything\n")
+		if kind, text := refusal(t, fs); kind != Newer || !strings.Contains(text, "format 4") {
 			t.Fatal(text)
 		}
 	})
@@ -214,7 +214,7 @@ func TestDirectoryRefused(t *testing.T) {
 	t.Run("lost log", func(t *testing.T) {
 		fs := vfs.NewMem()
 		mustClose(t, mustOpen(t, fs))
-		removeFiles(t, fs, ".log")
+		removeFiles(t, fs, "1.journal")
 		if kind, text := refusal(t, fs); kind != Damaged {
 			t.Fatal(text)
 		}

@@ -7,7 +7,7 @@
 //	LOCK      held while a process has the directory open
 //	WALLE     the stamp: format version, node id, name, cluster; text, checksummed
 //	BALLAST   only takes up space: deleted when the disk is full, so that the node can start
-//	db/       Pebble's files, and SYNCED, which says how far its manifest and log were synced
+//	db/       Pebble's files; the journal's two; and SYNCED, which says how far the manifest and the journal were synced
 //	damaged/  damaged files of Pebble that were replaced, and files with entries that could not be trusted then
 //
 // The server keeps other directories beside these, which hold nothing that it cannot make again: tmp/ and keys/.
@@ -27,8 +27,8 @@
 //	| 4      | stream         | entry          |             pack
 //
 // The entries of a stream have neighbouring keys: a scan reads them in order, and
-// a trim or a truncated tail is one range deletion. Entries that are written
-// together share a key, up to 32 KiB of them. They form a pack, whose key is that
+// a trim or a truncated tail is one range deletion. Consecutive
+// entries share a key, up to 32 KiB of them. They form a pack, whose key is that
 // of its last entry. So the first key at or above an entry's own is that of its
 // pack. If a trim or a truncation ends in the middle of a pack, the remaining
 // entries are written again as a new pack: see filling.erase.
@@ -74,18 +74,29 @@
 //
 // # Durability
 //
-// One Apply is one Pebble batch, which is one record of Pebble's log, with its own
-// checksum. After a crash a batch is there completely or not at all, and only if
-// all earlier batches are there. Apply returns when the batch is in memory and
-// visible to readers. Its Pending waits for the sync of the log; all batches that
-// arrive during one sync share the next. A batch that was applied without sync
-// becomes durable with the next synced one.
+//	Apply ─┬─► journal ─► Wait writes and syncs it                                 journaled.go, package journal
+//	       ├─► an append: the open pack of its stream ─full─┐                      open_packs.go
+//	       └─► any other write ─────────────────────────────┴─► Pebble's memtable  fill.go
+//
+//	checkpoint: begin a generation of the journal, close all packs, flush          checkpoint.go
+//	start:      replay the journal from the last checkpoint, and make a new one    replay.go
+//
+// Apply returns when its change is visible to readers. Pebble runs without its own log.
+//
+//	S1  One Apply is one record of the journal. After a crash it is there completely or not at all, and only if all
+//	    earlier ones are there. One that was applied without sync becomes durable with the next synced one.
+//	S2  The journal is written ahead. Pebble may flush at any time, and so make a part of a change durable. So the
+//	    journal is synced before each write of Pebble's manifest.
+//	S3  A change only sets and deletes, whatever was there before. So a replay gives the same result on any of the
+//	    states that Pebble has had since the checkpoint, and on what an interrupted replay has left.
+//	S4  A checkpoint counts only once Pebble has flushed every change before it.
+//
+// A directory of release 0.3 uses Pebble's log until BeginJournal: see logfile.go.
 //
 // # When the disk fails
 //
-// An error of a write or sync is final. Pebble's log writer keeps its first error,
-// fails all waiting and later writes, and never syncs again. That is correct. But
-// other parts of Pebble try again, wait without end, or end the process by a panic
+// An error of a write or sync is final. But
+// parts of Pebble try again, wait without end, or end the process by a panic
 // that cannot be recovered. So the store catches a failed change of any file below
 // Pebble, and does not change the disk after it: see failstopFS. Every call and
 // every Pending then returns the first error, Config.OnFatal is called, and Close
@@ -109,7 +120,6 @@
 //
 // # The cost of a write
 //
-// Each byte is written twice, to Pebble's log and to a blob file. Compactions rewrite only keys, of about
-// 12 bytes a pack. The log goes through the kernel's page cache: direct I/O would shorten a sync by
-// only 8%.
+// Each byte is written twice, to the journal and to a blob file. Compactions rewrite only keys, of about
+// 12 bytes a pack.
 package store

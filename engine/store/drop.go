@@ -10,30 +10,20 @@ import (
 
 // Drop deletes all data of a stream. It does not wait for the disk: see node.Storage.
 func (s *Store) Drop(stream replication.StreamID) error {
-	if err := s.enter(); err != nil {
+	_, err := s.submit(&change{kind: dropStream, stream: stream}, false)
+	return err
+}
+
+func (f *filling) drop(stream replication.StreamID) error {
+	if err := f.index(); err != nil {
 		return err
 	}
-	defer s.users.leave()
-	s.writing.Lock()
-	defer s.writing.Unlock()
-	s.batches.Add(1)
-	dying := s.countDying(stream, lastEntryID)
-	b := s.db.NewIndexedBatch()
-	err := errors.Join(
-		b.Delete(appendStreamKey(nil, stateSpace, stream), nil),
-		b.Delete(appendStreamKey(nil, commitSpace, stream), nil),
-		s.deleteEntries(b, stream, 0, lastEntryID))
-	if err != nil {
-		return err
-	}
-	if err := s.commit(b, pebble.NoSync); err != nil {
-		return err
-	}
-	delete(s.extents, stream)
-	delete(s.values, stream)
-	s.sizes.dropped(stream)
-	s.trims.trimmed(stream, lastEntryID, dying)
-	return b.Close()
+	delete(f.store.extents, stream)
+	delete(f.store.values, stream)
+	return errors.Join(
+		f.batch.Delete(appendStreamKey(nil, stateSpace, stream), nil),
+		f.batch.Delete(appendStreamKey(nil, commitSpace, stream), nil),
+		f.store.deleteEntries(f.batch, stream, 0, lastEntryID))
 }
 
 // fewPacks is up to how many packs are deleted one by one. A range deletion would be less

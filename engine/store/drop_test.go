@@ -21,7 +21,7 @@ func TestLoadOvertaken(t *testing.T) {
 	if _, err := s.Apply([]replication.Write{w}, false); err != nil {
 		t.Fatal(err)
 	}
-	if err := s.db.Flush(); err != nil {
+	if err := s.Checkpoint(); err != nil {
 		t.Fatal(err)
 	}
 	s.trims.found(1, 100) // the last step of a Load that has read the state of the old replica

@@ -25,21 +25,20 @@ func keys(t *testing.T, s *Store, stream replication.StreamID) (ids []replicatio
 	return ids
 }
 
-// Entries of one batch must share keys, also if they come in several writes. That makes
+// Entries must share keys, also if each comes in a batch of its own. That makes
 // small entries cheap.
 func TestPacks(t *testing.T) {
 	s := threeStreams(t)
-	var writes []replication.Write
 	prev := position(t, s, 5, 4)
 	for id := replication.EntryID(5); id < 505; id++ {
 		e := replication.Entry{ID: id, Term: 1, AppendedAt: 10, GroupEnd: true, Data: make([]byte, 100)}
 		e.Seal(prev.Chain)
 		prev = e.Position()
-		writes = append(writes, replication.Write{Stream: 5, Entries: []replication.Entry{e}, Commit: id})
+		if _, err := s.Apply([]replication.Write{{Stream: 5, Entries: []replication.Entry{e}, Commit: id}}, false); err != nil {
+			t.Fatal(err)
+		}
 	}
-	if _, err := s.Apply(writes, false); err != nil {
-		t.Fatal(err)
-	}
+	s.closePacks(t)
 	ids := keys(t, s, 5)
 	if len(ids) > 5 || ids[0] != 4 || ids[len(ids)-1] != 504 {
 		t.Fatalf("the keys are %v", ids)
@@ -130,6 +129,7 @@ func TestCutAtLostEntry(t *testing.T) {
 						t.Fatal(err)
 					}
 					w.Entries = nil
+					s.closePacks(t)
 				}
 			}
 			err := s.db.Delete(appendEntryKey(nil, 6, 8), nil)
@@ -159,6 +159,7 @@ func TestExtents(t *testing.T) {
 		if _, err := s.Apply([]replication.Write{w}, false); err != nil {
 			t.Fatal(err)
 		}
+		s.closePacks(t)
 		known := s.extents[7]
 		delete(s.extents, 7)
 		if _, err := s.Apply([]replication.Write{{Stream: 7, Below: 1}}, false); err != nil {

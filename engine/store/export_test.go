@@ -2,8 +2,11 @@ package store
 
 import "context"
 
-// Flush writes the memtables to tables.
-func (s *Store) Flush() error { return s.db.Flush() }
+// Flush writes everything to tables.
+func (s *Store) Flush() error { return s.Checkpoint() }
+
+// FlushMemtables is a flush that Pebble begins by itself, without a checkpoint.
+func (s *Store) FlushMemtables() error { return s.flush() }
 
 // Compact compacts all tables of entries.
 func (s *Store) Compact() error {

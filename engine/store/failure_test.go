@@ -55,7 +55,7 @@ func openFailing(t *testing.T) *failing {
 	f.disk = newFaultyDisk(f.mem)
 	var err error
 	f.Store, err = store.Open(store.Config{
-		Dir: "data", FS: f.disk, MemTableBytes: 64 << 10,
+		Dir: "data", FS: f.disk, WithoutJournal: isWithLog(t), MemTableBytes: 64 << 10,
 		OnFatal: func(err error) { f.fatal <- err },
 	})
 	if err != nil {
@@ -69,13 +69,13 @@ func (f *failing) apply(sync bool) (node.Pending, error) {
 	return f.Apply([]replication.Write{{Stream: 1, State: &replication.State{First: 1}, Entries: f.log.Sized(1, 1000)}}, sync)
 }
 
-func isWAL(op errorfs.Op) bool { return strings.HasSuffix(op.Path, ".log") }
-
 // A failed sync must be final: the kernel may have dropped the pages, and a second sync
 // would report lost data as durable. No caller may wait for ever.
-func TestFailedSync(t *testing.T) {
+func TestFailedSync(t *testing.T) { onBothLogs(t, testFailedSync) }
+
+func testFailedSync(t *testing.T, file string) {
 	for name, kinds := range map[string][]errorfs.OpKind{
-		"write": {errorfs.OpFileWrite},
+		"write": {errorfs.OpFileWrite, errorfs.OpFileWriteAt},
 		"sync":  {errorfs.OpFileSync, errorfs.OpFileSyncData},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -88,7 +88,7 @@ func TestFailedSync(t *testing.T) {
 				t.Fatal(err)
 			}
 			f.disk.fail(func(op errorfs.Op) bool {
-				return isWAL(op) && (op.Kind == kinds[0] || op.Kind == kinds[len(kinds)-1])
+				return strings.HasSuffix(op.Path, file) && (op.Kind == kinds[0] || op.Kind == kinds[len(kinds)-1])
 			})
 			var waits []node.Pending
 			for range 20 {
@@ -97,6 +97,9 @@ func TestFailedSync(t *testing.T) {
 				} else if !errors.Is(err, errorfs.ErrInjected) {
 					t.Fatal(err)
 				}
+			}
+			if len(waits) > 0 && waits[0].Wait() == nil {
+				t.Fatal("a failed sync is reported as done")
 			}
 			if err := <-f.fatal; !errors.Is(err, errorfs.ErrInjected) {
 				t.Fatal(err)
@@ -198,8 +201,8 @@ func TestFailedFlush(t *testing.T) {
 	f.checkReopened(t, applied)
 }
 
-// Any change of the disk may fail, from the first one of a new directory to the creation
-// of the tenth log file. Then nothing may panic or hang, nothing may be reported as
+// Any change of the disk may fail, from the first one of a new directory to its tenth
+// checkpoint. Then nothing may panic or hang, nothing may be reported as
 // durable that is not, and every batch must be complete or absent after a restart.
 func TestEveryFailure(t *testing.T) {
 	type failed struct {
@@ -243,8 +246,8 @@ func TestEveryFailure(t *testing.T) {
 			t.Errorf("not every change of %s failed: %v", file, seen)
 		}
 	}
-	if !seen[failed{".log", errorfs.OpRename}] {
-		t.Errorf("no log file was used again: %v", seen)
+	if !seen[failed{".journal", errorfs.OpFileWriteAt}] {
+		t.Errorf("no write of the journal failed: %v", seen)
 	}
 }
 

@@ -13,25 +13,25 @@ import (
 type filling struct {
 	store *Store
 	batch *pebble.Batch
-
-	// pack holds consecutive entries of one stream that were added last and are not in the
-	// batch yet.
-	pack   []*replication.Entry
-	stream replication.StreamID
-	bytes  int // of their values
 }
 
-// fill returns a batch with writes.
-func (s *Store) fill(writes []replication.Write) (*pebble.Batch, error) {
-	f := filling{store: s, batch: s.newBatch(writes), pack: s.pack}
-	for i := range writes {
-		if err := f.add(&writes[i]); err != nil {
-			return nil, fmt.Errorf("stream %d, write %d: %w", writes[i].Stream, writes[i].Seq, err)
+// fill adds a change to b. It returns b, or a batch that has replaced it.
+func (s *Store) fill(b *pebble.Batch, c *change) (*pebble.Batch, error) {
+	f := filling{store: s, batch: b}
+	switch c.kind {
+	case setRecord:
+		return b, b.Set(appendMetaKey(nil, c.name), c.value, nil)
+	case dropStream:
+		err := f.drop(c.stream)
+		return f.batch, err
+	}
+	for i := range c.writes {
+		w := &c.writes[i]
+		if err := f.add(w); err != nil {
+			return nil, fmt.Errorf("stream %d, write %d: %w", w.Stream, w.Seq, err)
 		}
 	}
-	err := f.endPack()
-	s.pack = f.pack
-	return f.batch, err
+	return f.batch, nil
 }
 
 // add adds w to the batch. Pebble applies the operations of a batch in order, so an entry
@@ -72,7 +72,7 @@ func (f *filling) add(w *replication.Write) error {
 	return nil
 }
 
-// addEntries adds consecutive entries. They replace stored entries with the same ids.
+// addEntries adds ascending entries. They replace stored entries with the same ids.
 func (f *filling) addEntries(stream replication.StreamID, entries []replication.Entry) error {
 	low, high := entries[0].ID, entries[len(entries)-1].ID
 	if err := f.erase(stream, low, high); err != nil {
@@ -80,28 +80,27 @@ func (f *filling) addEntries(stream replication.StreamID, entries []replication.
 	}
 	f.store.extents.include(stream, low, high)
 	f.store.trims.written(stream, low)
-	all := 0
-	for i := range entries {
-		e := &entries[i]
-		size := entryValueSize(e)
-		all += size
-		if n := len(f.pack); n > 0 && (f.stream != stream || f.pack[n-1].ID+1 != e.ID || f.bytes+size > packBytes) {
-			if err := f.endPack(); err != nil {
-				return err
-			}
+	for len(entries) > 0 {
+		n, bytes := 1, entryValueSize(&entries[0])
+		for ; n < len(entries) && isConsecutive(entries[:n+1]) && bytes+entryValueSize(&entries[n]) <= packBytes; n++ {
+			bytes += entryValueSize(&entries[n])
 		}
-		f.stream = stream
-		f.pack = append(f.pack, e)
-		f.bytes += size
+		op := f.batch.SetDeferred(entryKeySize, packSize(n, bytes))
+		appendEntryKey(op.Key[:0], stream, entries[n-1].ID)
+		encodePack(op.Value, entries[:n])
+		if err := op.Finish(); err != nil {
+			return err
+		}
+		f.store.hot.written(stream, bytes)
+		entries = entries[n:]
 	}
-	f.store.hot.written(stream, all)
 	return nil
 }
 
 // index turns the batch into an indexed one, whose content can be read.
 func (f *filling) index() error {
-	if err := f.endPack(); err != nil || f.batch.Indexed() {
-		return err
+	if f.batch.Indexed() {
+		return nil
 	}
 	indexed := f.store.db.NewIndexedBatch()
 	if err := indexed.Apply(f.batch, nil); err != nil {
@@ -110,20 +109,6 @@ func (f *filling) index() error {
 	plain := f.batch
 	f.batch = indexed
 	return plain.Close()
-}
-
-// endPack writes the entries of pack to the batch, under one key.
-func (f *filling) endPack() error {
-	n := len(f.pack)
-	if n == 0 {
-		return nil
-	}
-	op := f.batch.SetDeferred(entryKeySize, packSize(n, f.bytes))
-	appendEntryKey(op.Key[:0], f.stream, f.pack[n-1].ID)
-	encodePack(op.Value, f.pack)
-	clear(f.pack)
-	f.pack, f.bytes = f.pack[:0], 0
-	return op.Finish()
 }
 
 // reusedBatchBytes is the size up to which Pebble uses the memory of a batch again.

@@ -39,7 +39,7 @@ func TestTablesOfHotStreams(t *testing.T) {
 				}
 			}
 		}
-		if err := s.db.Flush(); err != nil {
+		if err := s.Checkpoint(); err != nil {
 			t.Fatal(err)
 		}
 		levels, err := s.db.SSTables()

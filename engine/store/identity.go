@@ -51,11 +51,14 @@ type stamp struct {
 	created bool
 }
 
-// newestFormat is the format that this release writes. In format 1 each entry had a key of
-// its own. Such values can still be read, so Open only updates the stamp. That keeps an
-// older release from opening the directory, where it would take the new values for damaged
-// ones.
-const newestFormat = 2
+// The formats of a directory. Each keeps the releases before it from opening the directory.
+const (
+	// In format 1 each entry had a key of its own. Such values can still be read, so Open only updates the stamp.
+	packFormat = 2
+	// journalFormat has a journal in the place of Pebble's log: see BeginJournal.
+	journalFormat = 3
+	newestFormat  = journalFormat
+)
 
 const stampTitle = "WALLE data directory, format "
 

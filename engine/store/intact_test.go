@@ -9,12 +9,12 @@ import (
 
 // A pack that was intact once must not hide a later change of any of its bits, or of its key.
 func TestIntactPackIsCheckedAfterChange(t *testing.T) {
-	var entries []*replication.Entry
+	var entries []replication.Entry
 	size := 0
 	for id := range replication.EntryID(4) {
 		e := &replication.Entry{ID: id + 1, Term: 1, Data: []byte("data")}
 		e.Seal(0)
-		entries, size = append(entries, e), size+entryValueSize(e)
+		entries, size = append(entries, *e), size+entryValueSize(e)
 	}
 	value := make([]byte, packSize(len(entries), size))
 	encodePack(value, entries)

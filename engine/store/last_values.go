@@ -45,6 +45,9 @@ func (s *Store) remember(stream replication.StreamID, l *replication.Loaded) {
 		v.commit = encodeCommit(stream, l.Commit)
 	}
 	s.values[stream] = v
+	if _, known := s.extents[stream]; known { // during a replay, there may be entries below the first
+		return
+	}
 	e := extent{low: lastEntryID}
 	if l.Tail != nil {
 		e = extent{low: min(l.State.First, l.Tail.ID), high: l.Tail.ID}

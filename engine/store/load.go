@@ -41,7 +41,7 @@ func (s *Store) Streams() (ids []replication.StreamID, err error) {
 // list calls found with each stream that has keys in a space, in ascending order. It skips
 // malformed keys, and reports them as damage at the end.
 func (s *Store) list(space byte, found func(replication.StreamID)) error {
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: []byte{space}, UpperBound: []byte{space + 1}})
+	it, err := s.reader.NewIter(&pebble.IterOptions{LowerBound: []byte{space}, UpperBound: []byte{space + 1}})
 	if err != nil {
 		return s.listError(err)
 	}
@@ -149,6 +149,9 @@ func (s *Store) load(stream replication.StreamID) (l replication.Loaded, ok bool
 // getOf calls decode with a stream's value in a space, if there is one. An error of decode
 // is reported as damage.
 func (s *Store) getOf(stream replication.StreamID, space byte, decode func(value []byte) error) error {
+	if commit := s.open.commitOf(stream); space == commitSpace && commit != 0 {
+		return decode(encodeCommit(stream, commit))
+	}
 	var damage error
 	err := s.get(appendStreamKey(nil, space, stream), func(value []byte) error {
 		damage = decode(value)
@@ -180,7 +183,7 @@ func (s *Store) readError(stream replication.StreamID, id replication.EntryID, e
 // Without a known end of the log the replica could not take part at all, while a damaged
 // entry can be fetched from other members.
 func (s *Store) tail(stream replication.StreamID, st *replication.State, commit replication.EntryID) (tail *replication.Entry, err error) {
-	c, err := s.newCursor(s.db, stream, 0, lastEntryID)
+	c, err := s.readCursor(stream, 0, lastEntryID)
 	if err != nil {
 		return nil, err
 	}

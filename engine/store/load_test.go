@@ -40,9 +40,17 @@ func threeStreams(t *testing.T) *Store {
 	return s
 }
 
+func (s *Store) closePacks(t *testing.T) {
+	t.Helper()
+	if err := s.journaled.Load().checkpoints.closePacks(); err != nil {
+		t.Fatal(err)
+	}
+}
+
 // change changes the value at a key.
 func (s *Store) change(t *testing.T, key []byte, change func(value []byte)) {
 	t.Helper()
+	s.closePacks(t)
 	var value []byte
 	err := s.get(key, func(v []byte) error {
 		value = slices.Clone(v)

@@ -178,12 +178,12 @@ func checkManifest(r io.Reader, synced int64) error {
 
 // checkDatabase looks for damage that Pebble would mistake for the end of its newest log
 // or of its manifest. Pebble itself checks that older logs end properly.
-func checkDatabase(fs vfs.FS, path string) error {
+func checkDatabase(fs vfs.FS, path string, hasLog bool) error {
 	desc, err := pebble.Peek(path, fs)
 	if err != nil || !desc.Exists {
 		return nil // Pebble reports the error when it opens the database
 	}
-	synced, sealed, err := readSyncedEnds(fs, path)
+	synced, err := readSyncedEnd(fs, path, manifestSlot)
 	if err != nil {
 		return err
 	}
@@ -192,6 +192,10 @@ func checkDatabase(fs vfs.FS, path string) error {
 		return fmt.Errorf("its marker names %s, but MANIFEST-%06d has replaced that", desc.ManifestFilename, synced.number)
 	}
 	err = checkFile(fs, desc.ManifestFilename, func(r io.Reader) error { return checkManifest(r, synced.of(manifest)) })
+	if err != nil || !hasLog {
+		return err
+	}
+	sealed, err := readSyncedEnd(fs, path, logSlot)
 	if err != nil {
 		return err
 	}

@@ -58,11 +58,13 @@ func overwrite(t *testing.T, fs vfs.FS, path string, content []byte) {
 // what it acknowledged and promised after that point. This must hold from the first start
 // on, wherever the damage is, and for writes of any size. Only damage in the last few
 // writes cannot be told from a crash.
-func TestDamagedLog(t *testing.T) {
+func TestDamagedLog(t *testing.T) { onBothLogs(t, testDamagedLog) }
+
+func testDamagedLog(t *testing.T, file string) {
 	const fewLast = 4
 	for _, test := range []struct{ writes, bytes int }{{40, 100}, {300, 1000}, {60, 50_000}} {
 		fs := vfs.NewCrashableMem()
-		s, err := store.Open(store.Config{Dir: "data", FS: fs})
+		s, err := store.Open(store.Config{Dir: "data", FS: fs, WithoutJournal: isWithLog(t)})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -83,7 +85,7 @@ func TestDamagedLog(t *testing.T) {
 		closeStore(t, s)
 		closeStore(t, open(t, left.CrashClone(vfs.CrashCloneCfg{}))) // a crash must not be reported as damage
 
-		path, content := newestFile(t, left, ".log")
+		path, content := newestFile(t, left, file)
 		end := bytes.Index(content, marks[len(marks)-1]) // the rest belongs to an older log
 		damaged, missed := 0, 0
 		for _, mark := range marks[:len(marks)-fewLast] {

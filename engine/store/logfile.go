@@ -2,96 +2,110 @@ package store
 
 import (
 	"errors"
+	"fmt"
 	"sync"
+	"sync/atomic"
 
+	"github.com/cockroachdb/errors/oserror"
+	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/walle-log/walle/replication/node"
 )
 
-// logFS makes Pebble's logs grow in large steps, by writing zeros ahead of the data. The
-// sync of a file that has grown waits for the file system's own journal, and so for all
-// other syncs there. The sync of a file of which only the content has changed waits only
-// for the device. Pebble reuses its logs, so after a while they stop growing, but a new
-// node writes some hundred megabytes before that.
+// Until BeginJournal, changes become durable in Pebble's own log, so that release 0.3 can still open the directory.
+// Only this file and checkLog deal with that log.
+
+// commitToLog makes b visible to readers, and starts its sync. The caller has to wait for the result.
+func (s *Store) commitToLog(b *pebble.Batch, raisesMark bool) (node.Pending, error) {
+	var err error
+	if b.Empty() { // it would not be synced, nor the unsynced batches before it
+		err = b.LogData(nil, nil)
+	}
+	if err == nil {
+		err = s.db.ApplyNoSyncWait(b, pebble.Sync)
+	}
+	if err != nil {
+		return nil, s.failure.fail(fmt.Errorf("apply: %w", err))
+	}
+	return pendingBatch(sync.OnceValue(func() error {
+		if err := b.SyncWait(); err != nil {
+			s.failure.fail(fmt.Errorf("sync: %w", err))
+		}
+		if err := s.failure.first(); err != nil { // see failstopFS
+			return err
+		}
+		// An empty batch uses no number, and Pebble forgets that of a very large one. The next batch covers both.
+		if raisesMark && b.Count() > 0 && b.SeqNum() > 0 {
+			raiseMark(&s.mark, uint64(b.SeqNum())+uint64(b.Count()))
+		}
+		return b.Close()
+	})), s.failure.first()
+}
+
+type pendingBatch func() error
+
+func (wait pendingBatch) Wait() error { return wait() }
+
+// sealLog syncs the log, and records how far it is synced.
+func (s *Store) sealLog() error {
+	p, err := s.commitToLog(s.db.NewBatch(), false)
+	if err != nil {
+		return err
+	}
+	if err := p.Wait(); err != nil {
+		return err
+	}
+	return s.synced.write(logSlot, *s.logs.synced.Load())
+}
+
+// logFS notes how far Pebble's newest log is synced. Pebble can turn its log off only when it opens, so logFS also
+// discards the logs of the run in which the journal begins.
 type logFS struct {
 	vfs.FS
-	ahead  []byte // the zeros that are written at a time
-	synced *lastSync
+	synced  atomic.Pointer[syncedEnd]
+	discard atomic.Bool // for the logs that are created from now on
 }
 
-// lastSync is how far the newest log is synced.
-type lastSync struct {
-	mu  sync.Mutex // guards end
-	end syncedEnd
-}
+// logCategory is how Pebble marks its logs.
+const logCategory vfs.DiskWriteCategory = "pebble-wal"
 
-func (l *lastSync) set(end syncedEnd) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.end = end
-}
-
-func (l *lastSync) get() syncedEnd {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.end
-}
-
-const (
-	// logCategory is how Pebble marks its logs.
-	logCategory vfs.DiskWriteCategory = "pebble-wal"
-	// logAhead is the most zeros that are written at a time. More would make the next sync
-	// slow, and reduce throughput.
-	logAhead = 256 << 10
-)
-
-// newLogFS is for logs that each hold one memtable of the given size.
-func newLogFS(fs vfs.FS, memTableBytes uint64) logFS {
-	return logFS{FS: fs, ahead: make([]byte, min(logAhead, memTableBytes/4)), synced: new(lastSync)}
-}
-
-func (fs logFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	file, err := fs.FS.Create(name, c)
-	if err != nil || c != logCategory {
-		return file, err
+func (fs *logFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	if c != logCategory {
+		return fs.FS.Create(name, c)
 	}
-	return fs.logFile(file, name, 0), nil
+	return fs.newLog(name, func() (vfs.File, error) { return fs.FS.Create(name, c) })
 }
 
-func (fs logFS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	file, err := fs.FS.ReuseForWrite(old, name, c)
+func (fs *logFS) ReuseForWrite(old, name string, c vfs.DiskWriteCategory) (vfs.File, error) {
+	return fs.newLog(name, func() (vfs.File, error) { return fs.FS.ReuseForWrite(old, name, c) })
+}
+
+func (fs *logFS) newLog(name string, create func() (vfs.File, error)) (vfs.File, error) {
+	if fs.discard.Load() {
+		file, err := vfs.NewMem().Create("log", logCategory)
+		return discardedLog{file}, err
+	}
+	file, err := create()
 	if err != nil {
 		return nil, err
 	}
-	info, err := file.Stat()
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	return fs.logFile(file, name, info.Size()), nil
-}
-
-func (fs logFS) logFile(file vfs.File, name string, size int64) *logFile {
 	number, _ := logNumber(fs.PathBase(name))
-	return &logFile{File: file, ahead: fs.ahead, synced: fs.synced, number: number, size: size}
+	return &logFile{File: file, fs: fs, end: syncedEnd{number: uint64(number)}}, nil
 }
 
-func (fs logFS) Unwrap() vfs.FS { return fs.FS }
+func (fs *logFS) Unwrap() vfs.FS { return fs.FS }
 
-// logFile is a log file, which is written once from beginning to end.
+// logFile is a log, which is written once from beginning to end.
 type logFile struct {
 	vfs.File
-	ahead     []byte
-	synced    *lastSync
-	number    uint32
-	end, size int64 // end of the written data, and size of the file
+	fs  *logFS
+	end syncedEnd // once the written data are synced
 }
 
 func (f *logFile) Write(p []byte) (int, error) {
-	if end := f.end + int64(len(p)); end > f.size {
-		n, _ := f.WriteAt(f.ahead, end) // if this fails, syncs are only slower
-		f.size = end + int64(n)
-	}
 	n, err := f.File.Write(p)
-	f.end += int64(n)
+	f.end.size += int64(n)
 	return n, err
 }
 
@@ -99,7 +113,26 @@ func (f *logFile) Write(p []byte) (int, error) {
 func (f *logFile) SyncData() error {
 	err := f.File.SyncData()
 	if err == nil {
-		f.synced.set(syncedEnd{number: uint64(f.number), size: f.end})
+		end := f.end
+		f.fs.synced.Store(&end)
+	}
+	return err
+}
+
+type discardedLog struct{ vfs.File }
+
+func (discardedLog) Write(p []byte) (int, error) { return len(p), nil }
+
+// removeLogs removes the flushed logs that Pebble keeps for reuse.
+func removeLogs(fs vfs.FS, dir string) error {
+	names, err := fs.List(dir)
+	for _, name := range names {
+		if _, ok := logNumber(name); !ok {
+			continue
+		}
+		if failed := fs.Remove(fs.PathJoin(dir, name)); !oserror.IsNotExist(failed) {
+			err = errors.Join(err, failed)
+		}
 	}
 	return err
 }

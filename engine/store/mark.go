@@ -8,8 +8,9 @@ import (
 	"github.com/walle-log/walle/replication/incarnation"
 )
 
-// The mark of a data directory is Pebble's sequence number. Every write raises it, and a restart
-// continues it, so it costs no write of its own.
+// The mark of a data directory is the number of the journal's next record. Every write raises it, and a restart
+// continues it, so it costs no write of its own. Before the journal begins it is Pebble's sequence number, from
+// which the records go on counting.
 
 // Mark returns the mark after the newest batch of Apply that is durable, 0 before the first. It has risen
 // when Wait returns. SetMeta does not raise it, or nodes that store each other's marks would never be idle.
@@ -27,13 +28,8 @@ func nextSeqNum(db *pebble.DB) incarnation.Mark {
 	return incarnation.Mark(db.Metrics().Snapshots.EarliestSeqNum)
 }
 
-// raiseMark raises mark to the end of b, which is durable.
-func raiseMark(mark *atomic.Uint64, b *pebble.Batch) {
-	// An empty batch uses no number, and Pebble forgets that of a very large one. The next batch covers both.
-	if b.Count() == 0 || b.SeqNum() == 0 {
-		return
-	}
-	end := uint64(b.SeqNum()) + uint64(b.Count())
+// raiseMark raises mark to the end of a change that is durable.
+func raiseMark(mark *atomic.Uint64, end uint64) {
 	for old := mark.Load(); old < end && !mark.CompareAndSwap(old, end); {
 		old = mark.Load()
 	}

@@ -48,7 +48,8 @@ func (s *scenario) batch() []replication.Write {
 }
 
 func (l *storyline) next(rng *rand.Rand, w *replication.Write) {
-	switch action := rng.IntN(10); {
+	action, isNew := rng.IntN(10), len(l.all) == 0
+	switch {
 	case action < 6:
 		w.Entries = l.extend(1+rng.IntN(8), rng)
 	case action < 7 && len(l.all) > 0: // a new term, whose writer has a shorter log
@@ -74,11 +75,11 @@ func (l *storyline) next(rng *rand.Rand, w *replication.Write) {
 			w.Entries = l.all[i : i+2]
 		}
 	}
-	if rng.IntN(3) == 0 {
-		l.state.Promised++
+	if plain := action < 5 || action == 9; isNew || !plain {
+		l.state.Promised += replication.Term(rng.IntN(2))
+		state := l.state
+		w.State = &state
 	}
-	state := l.state
-	w.State = &state
 	if rng.IntN(2) == 0 {
 		w.Commit = l.log.Prev.ID
 	}

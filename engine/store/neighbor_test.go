@@ -39,7 +39,7 @@ func TestLargeEntriesOfNextStream(t *testing.T) {
 			}
 		}
 	}
-	if err := s.db.Flush(); err != nil {
+	if err := s.Checkpoint(); err != nil {
 		t.Fatal(err)
 	}
 	for _, stream := range []replication.StreamID{1, 3} {

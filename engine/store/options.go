@@ -27,6 +27,8 @@ type Config struct {
 	// ValuesInTables keeps entries out of blob files until SeparateValues is called, unless some are there already.
 	// Release 0.2 can read blob files, but would misjudge the sizes of streams, and trim them too far.
 	ValuesInTables bool
+	// WithoutJournal uses Pebble's own log until BeginJournal is called, unless the directory has a journal already.
+	WithoutJournal bool
 
 	// MinFree is how many bytes of the disk are kept free: with less, Space reports that
 	// there is no room for new entries. 0 is 1 GiB, or less on a small disk, if the file
@@ -39,7 +41,7 @@ type Config struct {
 	// From then on nothing is written, and every call returns this error. OnFatal must
 	// return at once and must not call the store.
 	OnFatal func(error)
-	// SealAfter is how long writes pause before the log is sealed (seal.go); 0 is never.
+	// SealAfter is how soon after a write the journal is sealed (seal.go); 0 is never.
 	SealAfter time.Duration
 }
 
@@ -111,11 +113,6 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 		},
 		MaxOpenFiles: cmp.Or(c.OpenFiles, 4096),
 
-		// Pebble reuses old log files (WAL recycling). That saves syncing a file's new
-		// size with each sync of its data.
-		//
-		// For every sync a caller is waiting, so there is no reason to delay it.
-		WALMinSyncInterval: nil,
 		// Write unsynced log data to the disk in the background, half a MiB at a time.
 		// Then the sync after a large group has little left to do.
 		WALBytesPerSync: 512 << 10,
@@ -229,8 +226,7 @@ func (l logger) events() *pebble.EventListener {
 				l.separation.compactionFailed(i.Err)
 			}
 		},
-		WALCreated:           func(pebble.WALCreateInfo) { l.pace.memtableFull() }, // each memtable has its own log
-		FlushBegin:           func(i pebble.FlushInfo) { l.pace.flushBegins(i.Input) },
+		FlushBegin:           func(pebble.FlushInfo) { l.pace.flushBegins() },
 		FlushEnd:             func(pebble.FlushInfo) { l.stalls.flushed.Store(true) },
 		BlobFileRewriteBegin: l.separation.rewriteBegins,
 		BlobFileRewriteEnd: func(i pebble.BlobFileRewriteInfo) {

@@ -8,13 +8,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// pace spreads flushes and compactions over time, since appends need the processors and the disk. The replicas of a
-// stream get the same entries, so they do this work at the same moment, and at full speed it would delay a majority.
+// pace spreads flushes and compactions over time, since appends need the processors and the disk.
 type pace struct {
-	hurryAt int64 // bytes in the newest memtable from which on a flush does not pause
+	hurryAt int64 // value of filled from which on a flush does not pause
 
-	filled  atomic.Int64 // bytes applied to the newest memtable
-	full    atomic.Int64 // memtables that are being flushed, or wait for it
+	filled  atomic.Int64 // bytes applied since the last flush began
 	applied atomic.Int64 // when the last batch was applied, in Unix nanoseconds
 	outputs atomic.Int64 // files that compactions are writing
 
@@ -43,20 +41,17 @@ func (p *pace) batchApplied(bytes int) {
 	p.applied.Store(time.Now().UnixNano())
 }
 
-func (p *pace) memtableFull() {
-	p.full.Add(1)
+func (p *pace) flushBegins() {
 	p.filled.Store(0)
 	p.rangeDeletions.Store(0)
 }
 
-func (p *pace) flushBegins(memtables int) { p.full.Store(int64(memtables)) }
-
 func (p *pace) idle() bool { return time.Since(time.Unix(0, p.applied.Load())) > idleAfter }
 
 // flushPause gets shorter as the next memtable fills. So a flush takes most of the time that it has, at any rate of
-// appends, and still ends before that memtable is full.
+// appends, and still ends before the next checkpoint is due.
 func (p *pace) flushPause() int {
-	if p.idle() || p.full.Load() > 1 {
+	if p.idle() {
 		return noPause
 	}
 	return int(firstFlushPause * max(0, p.hurryAt-p.filled.Load()) / p.hurryAt)

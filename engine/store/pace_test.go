@@ -62,8 +62,7 @@ func TestFlushPausesOnlyWhileItIsAheadOfAppends(t *testing.T) {
 			}
 		}
 		p.batchApplied(150)
-		p.memtableFull()
-		p.flushBegins(1)
+		p.flushBegins()
 		expect("at the beginning", firstFlushPause)
 		<-time.After(2 * idleAfter)
 		expect("without appends", noPause)
@@ -71,11 +70,7 @@ func TestFlushPausesOnlyWhileItIsAheadOfAppends(t *testing.T) {
 		expect("on the way to the limit", firstFlushPause/4)
 		p.batchApplied(50)
 		expect("beyond the limit", noPause)
-		p.memtableFull()
-		expect("while a second memtable waits", noPause)
-		p.flushBegins(1)
+		p.flushBegins()
 		expect("in the next flush", firstFlushPause)
-		p.flushBegins(2)
-		expect("in a flush of two", noPause)
 	})
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // pack is the content of one key: consecutive entries. For entries of a hundred bytes,
-// Pebble's work for each key is many times the work for the entry itself. So entries that
-// are written together share a key, up to packBytes. It is the key of the last of them. So
+// Pebble's work for each key is many times the work for the entry itself. So consecutive
+// entries share a key, up to packBytes. It is the key of the last of them. So
 // the first key at or above an entry's own is that of its pack, if the entry is stored at
 // all.
 //
@@ -34,6 +34,12 @@ const (
 
 var errPack = errors.New("the value of a pack is malformed")
 
+// isConsecutive reports whether ascending entries have no hole.
+func isConsecutive(entries []replication.Entry) bool {
+	n := len(entries)
+	return n == 0 || entries[n-1].ID-entries[0].ID == replication.EntryID(n-1)
+}
+
 // packSize returns the size of a pack with count entries, whose values have so many bytes
 // together.
 func packSize(count, bytes int) int {
@@ -45,16 +51,16 @@ func packSize(count, bytes int) int {
 
 // encodePack writes the value of consecutive entries into dst, which must have packSize
 // bytes. A single entry is written without a pack's header.
-func encodePack(dst []byte, entries []*replication.Entry) {
+func encodePack(dst []byte, entries []replication.Entry) {
 	if len(entries) == 1 {
-		encodeEntry(dst, entries[0])
+		encodeEntry(dst, &entries[0])
 		return
 	}
 	dst[0] = packVersion
 	binary.LittleEndian.PutUint32(dst[1:], uint32(len(entries)))
 	ends, body, end := dst[packHeaderSize:], dst[packHeaderSize+4*len(entries):], 0
-	for i, e := range entries {
-		start := end
+	for i := range entries {
+		e, start := &entries[i], end
 		end += entryValueSize(e)
 		encodeEntry(body[start:end], e)
 		binary.LittleEndian.PutUint32(ends[4*i:], uint32(end))

@@ -66,7 +66,7 @@ func (s *Store) readRun(r replication.Read) (out run, err error) {
 	if r.To < from {
 		return out, fmt.Errorf("stream %d: read of %d..%d", r.Stream, r.From, r.To)
 	}
-	c, err := s.newCursor(s.db, r.Stream, from-1, r.To)
+	c, err := s.readCursor(r.Stream, from-1, r.To)
 	if err != nil {
 		return out, err
 	}

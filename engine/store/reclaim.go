@@ -41,8 +41,7 @@ func (s *Store) reclaim(bytes uint64) {
 		return
 	}
 	// The deletions must be in tables. Otherwise each cut would wait for a flush, and all writes with the cut.
-	if err := s.db.Flush(); err != nil {
-		s.failure.fail(fmt.Errorf("flush: %w", err))
+	if s.flush() != nil {
 		return
 	}
 	s.cutDead()
@@ -143,7 +142,9 @@ func (s *Store) compactDead(dead []deadEntries, tables []table, urgent bool) uin
 // reclaimEarlierReplica removes the tables that a dropped replica has left, before a new replica of the stream writes
 // its first entry. Afterwards old and new entries have the same keys, and only a compaction can tell them apart.
 func (s *Store) reclaimEarlierReplica(stream replication.StreamID) {
-	s.warnKept(s.cut(stream, lastEntryID))
+	if !s.config.ReadOnly {
+		s.warnKept(s.cut(stream, lastEntryID))
+	}
 }
 
 func (s *Store) warnKept(err error) {
@@ -159,7 +160,7 @@ func entriesUpTo(stream replication.StreamID, last replication.EntryID) pebble.K
 // packsUpTo returns an iterator over the keys of entriesUpTo.
 func (s *Store) packsUpTo(stream replication.StreamID, last replication.EntryID) (*pebble.Iterator, error) {
 	span := entriesUpTo(stream, last)
-	return s.db.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End, PointKeyFilters: onlyStream(stream)})
+	return s.reader.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End, PointKeyFilters: onlyStream(stream)})
 }
 
 // cut deletes, unread, the tables that hold only entries of a stream up to dead. It only frees space: it returns an

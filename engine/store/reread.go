@@ -65,7 +65,7 @@ func (s *Store) RereadStart() error {
 		}
 		return err
 	}
-	if s.db.Metrics().MemTable.Count > 1 { // only the newest log can be checked, so the older ones have to go
+	if s.journaled.Load() == nil && s.db.Metrics().MemTable.Count > 1 { // only the newest log can be checked, so the older ones have to go
 		if err := s.db.Flush(); err != nil {
 			return err
 		}
@@ -78,20 +78,23 @@ func (s *Store) RereadStart() error {
 		if desc, err := pebble.Peek(path, s.config.FS); err != nil || !desc.Exists {
 			return cmp.Or(err, errors.New("the marker of its manifest is missing"))
 		}
-		return checkDatabase(s.sectors, path)
+		if j := s.journaled.Load(); j != nil {
+			return errors.Join(checkDatabase(s.sectors, path, false), j.checkpoints.reread())
+		}
+		return checkDatabase(s.sectors, path, true)
 	}
 	damage := check()
 	if damage != nil { // a write during the check can look like damage
 		damage = check()
 	}
 	if damage != nil {
-		if err := s.db.Flush(); err != nil {
+		if err := cmp.Or(s.Checkpoint(), s.Checkpoint()); err != nil { // one for each file of the journal
 			return err
 		}
 		if err := check(); err != nil {
 			return s.dir.refuseDatabase(err)
 		}
-		s.config.Logger.Warn("replaced a damaged log")
+		s.config.Logger.Warn("replaced a damaged log", "error", firstLine(damage))
 	}
 	span := pebble.KeyRange{Start: []byte{metaSpace}, End: []byte{entrySpace}}
 	l, err := s.layoutOf(span)

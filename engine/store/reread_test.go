@@ -37,7 +37,9 @@ func rereadBypassesCache(t *testing.T, fs vfs.FS) {
 }
 
 // A running node has the content of its log in memory, so it must survive damage there, once it has looked.
-func TestRereadStartReplacesLog(t *testing.T) {
+func TestRereadStartReplacesLog(t *testing.T) { onBothLogs(t, testRereadStartReplacesLog) }
+
+func testRereadStartReplacesLog(t *testing.T, file string) {
 	fs := vfs.NewCrashableMem()
 	s := open(t, fs)
 	defer closeStore(t, s)
@@ -46,7 +48,7 @@ func TestRereadStartReplacesLog(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	path, content := newestFile(t, fs, ".log")
+	path, content := newestFile(t, fs, file)
 	content[bytes.Index(content, []byte("record 0"))] ^= 1
 	overwrite(t, fs, path, content)
 	if err := s.RereadStart(); err != nil {
@@ -99,7 +101,7 @@ func TestRereadStartFindsLostFiles(t *testing.T) {
 
 // A new store has several small memtables, each with a log, before it flushes any.
 func TestRereadStartLeavesOneLog(t *testing.T) {
-	s, err := store.Open(store.Config{Dir: "data", FS: vfs.NewMem()})
+	s, err := store.Open(store.Config{Dir: "data", FS: vfs.NewMem(), WithoutJournal: true})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -142,6 +142,14 @@ func (s *Store) replaceDamaged() {
 	}
 }
 
+// replaceIfDue replaces the tables that are due, before a write.
+func (s *Store) replaceIfDue() {
+	if s.damaged.due.Load() {
+		s.rememberAll() // if the journal is being replayed
+		s.replaceDamaged()
+	}
+}
+
 // replacedSince replaces the tables that are due, for a read that has failed. It reports whether the read is worth
 // another try: gone is damagedFiles.gone from before it began.
 func (s *Store) replacedSince(gone uint64) bool {

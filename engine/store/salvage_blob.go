@@ -43,7 +43,7 @@ func (s *Store) replaceBlob(damaged *damagedFile) (replaced bool, err error) {
 		return false, errors.Join(err, b.Close())
 	}
 	if replaced = !b.Empty(); replaced {
-		err = s.commitAndWait(b)
+		err = errors.Join(s.commit(b), s.flush())
 	} else {
 		err = b.Close()
 	}

@@ -21,12 +21,22 @@ type cursor struct {
 	noData bool
 	intact bool // the entries of pack need no check: see intactPacks
 	it     *pebble.Iterator
+	open   pack              // the entries above those of it: see openPacks
 	pack   pack              // the pack that contains entry
 	entry  replication.Entry // the current entry; Data are valid until the next move
 	err    error
 }
 
-// newCursor returns a cursor over entries in r, which is s.db or an indexed batch.
+// readCursor returns a cursor over everything that has been applied.
+func (s *Store) readCursor(stream replication.StreamID, from, to replication.EntryID) (c *cursor, err error) {
+	open := s.open.snapshot(stream, to, func() { c, err = s.newCursor(s.reader, stream, from, to) })
+	if err == nil {
+		c.open = open
+	}
+	return c, err
+}
+
+// newCursor returns a cursor over only the entries in r, which is s.db or an indexed batch.
 func (s *Store) newCursor(r pebble.Reader, stream replication.StreamID, from, to replication.EntryID) (*cursor, error) {
 	it, err := r.NewIter(&pebble.IterOptions{
 		LowerBound:      appendEntryKey(nil, stream, from),
@@ -54,7 +64,7 @@ func (c *cursor) next() bool {
 	if c.pack.has(id) {
 		return c.at(id)
 	}
-	return c.enter(c.it.Next(), id) && c.at(max(id, c.pack.first())) // packs may overlap after a table was replaced
+	return c.arrive(id, !c.reachesOpen(id) && c.enter(c.it.Next(), id))
 }
 
 // seek moves to the first entry at or above id.
@@ -65,7 +75,23 @@ func (c *cursor) seek(id replication.EntryID) bool {
 	if c.pack.has(id) {
 		return c.at(id)
 	}
-	return c.enter(c.it.SeekGE(appendEntryKey(nil, c.stream, id)), id) && c.at(max(id, c.pack.first()))
+	return c.arrive(id, !c.reachesOpen(id) && c.enter(c.it.SeekGE(appendEntryKey(nil, c.stream, id)), id))
+}
+
+// reachesOpen tells whether entry id is in the open pack or above it.
+func (c *cursor) reachesOpen(id replication.EntryID) bool {
+	return c.open.count > 0 && id >= c.open.first()
+}
+
+// arrive moves to the first entry at or above id: in the pack that was entered, or otherwise in the open pack.
+func (c *cursor) arrive(id replication.EntryID, entered bool) bool {
+	if !entered {
+		if c.err != nil || c.open.count == 0 || id > c.open.last {
+			return false
+		}
+		c.pack = c.open
+	}
+	return c.at(max(id, c.pack.first())) // packs may overlap after a table was replaced
 }
 
 // last moves to the last entry of the range.
@@ -73,12 +99,21 @@ func (c *cursor) last() bool {
 	if c.err != nil || c.from > c.to {
 		return false
 	}
-	if c.enter(c.it.SeekGE(appendEntryKey(nil, c.stream, c.to)), c.to) && c.pack.first() <= c.to {
-		return c.at(c.to)
+	if c.reachesOpen(c.to) {
+		c.pack = c.open
+		return c.at(min(c.to, c.open.last))
 	}
-	// No pack contains c.to, so the pack before is the last one. Prev also moves to it
+	return c.lastInPebble(c.to)
+}
+
+// lastInPebble moves to the last entry at or below id, which lies below the open pack.
+func (c *cursor) lastInPebble(id replication.EntryID) bool {
+	if c.enter(c.it.SeekGE(appendEntryKey(nil, c.stream, id)), id) && c.pack.first() <= id {
+		return c.at(id)
+	}
+	// No pack contains id, so the pack before is the last one. Prev also moves to it
 	// from beyond the end.
-	return c.err == nil && c.enter(c.it.Prev(), c.to) && c.at(c.pack.last)
+	return c.err == nil && c.enter(c.it.Prev(), id) && c.at(c.pack.last)
 }
 
 // prev moves to the entry below this one.
@@ -89,6 +124,9 @@ func (c *cursor) prev() bool {
 	}
 	if c.pack.has(id) {
 		return c.at(id)
+	}
+	if c.reachesOpen(c.entry.ID) {
+		return c.lastInPebble(id)
 	}
 	return c.enter(c.it.Prev(), id) && c.seekDown(id)
 }
@@ -169,7 +207,7 @@ func (s *Store) Scan(r node.ScanRequest) node.Scanner {
 		return &scanner{err: err}
 	}
 	gone := s.damaged.gone.Load()
-	c, err := s.newCursor(s.db, r.Stream, r.From, r.To)
+	c, err := s.readCursor(r.Stream, r.From, r.To)
 	if err != nil {
 		s.users.leave()
 		return &scanner{err: err}
@@ -203,7 +241,7 @@ func (s *scanner) passDamage() bool {
 		return false
 	}
 	s.gone = s.store.damaged.gone.Load()
-	c, err := s.store.newCursor(s.store.db, old.stream, old.from, old.to)
+	c, err := s.store.readCursor(old.stream, old.from, old.to)
 	if err != nil {
 		return false
 	}

@@ -65,7 +65,7 @@ func TestDamagePausesCompactions(t *testing.T) {
 	for id := range replication.EntryID(2) { // two tables that overlap
 		entries := []replication.Entry{{ID: 1 + id}}
 		_, err := s.Apply([]replication.Write{{Stream: 1, Entries: entries}, {Stream: 2, Entries: entries}}, false)
-		if err := errors.Join(err, s.db.Flush()); err != nil {
+		if err := errors.Join(err, s.Checkpoint()); err != nil {
 			t.Fatal(err)
 		}
 	}

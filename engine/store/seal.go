@@ -6,14 +6,13 @@ import (
 	"time"
 )
 
-// In the log itself, damage is recognized only if several later syncs follow it (checkLog). On an idle node, the last
-// acknowledged write could wait for those indefinitely. So when writes pause, and when the store closes, it seals the
-// log: it records in another file how far the log is synced (synced.go). Appends pay nothing for that.
+// Damage in the last frame of the journal looks like a torn write, and a file that was cut off looks like a shorter one.
+// So from time to time, and when it closes, the store seals the journal: it records in another file how far the journal
+// is synced (synced.go). No append waits for that.
 
-// sealer is the state of the goroutine that seals the log.
+// sealer is the state of the goroutine that seals the journal, or Pebble's log.
 type sealer struct {
-	log        *lastSync
-	writes     atomic.Uint64 // batches with content that are in the log
+	writes     atomic.Uint64 // changes since the start
 	stop, done chan struct{} // nil if the goroutine does not run
 }
 
@@ -34,7 +33,7 @@ func (s *Store) keepSealing() {
 	defer close(s.sealer.done)
 	tick := time.NewTicker(s.config.SealAfter)
 	defer tick.Stop()
-	var sealed, seen uint64
+	var sealed uint64
 	for last := false; !last; {
 		select {
 		case <-tick.C:
@@ -42,21 +41,23 @@ func (s *Store) keepSealing() {
 			last = true
 		}
 		writes := s.sealer.writes.Load()
-		if writes > sealed && (writes == seen || last) {
+		if writes > sealed {
 			s.seal()
 			sealed = writes
 		}
-		seen = writes
 	}
 }
 
 // seal gives up after an error, which is the store's failure by then.
 func (s *Store) seal() {
-	b := s.db.NewBatch() // an empty record, whose sync covers all writes before it
-	if s.failure.first() != nil || b.LogData(nil, nil) != nil || s.commitAndWait(b) != nil {
+	seal := s.sealLog
+	if j := s.journaled.Load(); j != nil {
+		seal = j.seal
+	}
+	if s.failure.first() != nil {
 		return
 	}
-	if err := s.synced.write(logSlot, s.sealer.log.get()); err != nil {
+	if err := seal(); err != nil {
 		s.failure.fail(fmt.Errorf("seal the log: %w", err))
 	}
 }

@@ -52,7 +52,7 @@ const maxAboveCommit = 1 << 20
 func (s *Store) lastFromBelow(stream replication.StreamID, commit replication.EntryID) (*cursor, error) {
 	var c *cursor
 	found, err := search(max(commit, 1)-1, commit+maxAboveCommit, 1, func(id replication.EntryID) (seen probeResult, err error) {
-		if c, err = s.newCursor(s.db, stream, 0, lastEntryID); err != nil {
+		if c, err = s.readCursor(stream, 0, lastEntryID); err != nil {
 			return damaged, err
 		}
 		if c.seek(id) {

@@ -36,7 +36,8 @@ func (s *Store) DiskUsage(stream replication.StreamID) (uint64, error) {
 		return 0, err
 	}
 	more, err := s.tableBytes(rest.Start, rest.End)
-	return size + more, err
+	open := s.open.snapshot(stream, lastEntryID, func() {})
+	return size + more + compressedSize(open.body), err
 }
 
 // SeekSize returns the first entry of from..to from which on these entries take at most so many bytes when they are
@@ -47,6 +48,14 @@ func (s *Store) SeekSize(stream replication.StreamID, from, to replication.Entry
 		return 0, err
 	}
 	defer s.users.leave()
+	if j := s.journaled.Load(); j != nil {
+		s.writing.Lock()
+		err := j.closePack(stream)
+		s.writing.Unlock()
+		if err != nil {
+			return 0, err
+		}
+	}
 	var beyond replication.EntryID
 	err := s.withStretches(stream, math.MaxInt, func(m *sizer, all []stretch, _ bool) (err error) {
 		beyond, err = m.fitUpTo(all, to, bytes)

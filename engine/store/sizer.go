@@ -90,7 +90,7 @@ func (m *sizer) fitParts(st *stretch, left, limit uint64) (beyond replication.En
 	return m.fit(parts, left, limit)
 }
 
-// fitPacks returns the last entry of the highest pack of a stretch that does not fit into left. It adds up the packs
+// fitPacks returns the highest entry of a stretch that does not fit into left. It adds up the packs
 // again, since some may have been lost with a damaged table: their bytes must not be charged to those above them.
 func (m *sizer) fitPacks(st *stretch, left uint64) (beyond replication.EntryID, err error) {
 	var plain uint64 // from the current pack on
@@ -101,14 +101,26 @@ func (m *sizer) fitPacks(st *stretch, left uint64) (beyond replication.EntryID, 
 	if err != nil {
 		return 0, err
 	}
+	fits := func(plain uint64) bool { return scale(plain, st.compressed, st.plain) <= left }
 	err = m.walk(st.first, st.last, func(last replication.EntryID, v pebble.LazyValue) bool {
-		if scale(plain, st.compressed, st.plain) <= left {
+		if fits(plain) {
 			return false
 		}
 		beyond, plain = last, plain-min(plain, uint64(v.Len()))
-		return true
+		return !fits(plain)
 	})
-	return beyond, err
+	if err != nil || beyond == 0 {
+		return 0, err
+	}
+	value, err := m.store.valueOf(m.it)
+	if err != nil {
+		return 0, err
+	}
+	p, _ := decodePack(beyond, value) // a malformed pack has no entries to keep
+	for i := p.count - 1; i > 0 && fits(plain+uint64(packSize(p.count-i, len(p.body)-p.end(i-1)))); i-- {
+		beyond--
+	}
+	return beyond, nil
 }
 
 // samplesOfStretch is how many blocks of a stretch are compressed to estimate its size.
@@ -151,6 +163,16 @@ type compression struct {
 }
 
 var compressions = sync.Pool{New: func() any { return new(compression) }}
+
+// compressedSize returns the size of a value that has a block of its own.
+func compressedSize(value []byte) uint64 {
+	c := compressions.Get().(*compression)
+	defer compressions.Put(c)
+	c.reset()
+	c.add(value, uint64(len(value)))
+	c.endBlock()
+	return c.compressed
+}
 
 func (c *compression) reset() { *c = compression{block: c.block[:0], output: c.output} }
 

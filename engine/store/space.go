@@ -34,7 +34,7 @@ func (s *Store) Space() node.Space {
 }
 
 // CheckSpace checks how much space the disk has, and frees the space of trimmed entries.
-// When space runs low, it flushes the memtables while they still fit. Then there is little
+// When space runs low, it makes a checkpoint while that still fits. Then there is little
 // left to write when a database on a full disk has to be opened again.
 func (s *Store) CheckSpace() node.Space {
 	s.space.mu.Lock()
@@ -82,7 +82,9 @@ func (s *Store) CheckSpace() node.Space {
 		s.reclaim(0)
 		return now
 	}
-	s.flushLater()
+	if s.Checkpoint() != nil {
+		return now
+	}
 	s.trims.lookAgain()
 	s.reclaim(0)
 	if s.separation.on.Load() { // otherwise that would rewrite the entries
@@ -93,6 +95,7 @@ func (s *Store) CheckSpace() node.Space {
 
 // flushLater begins a flush. After it Pebble also looks for files to compact or rewrite, which it does not do while idle.
 func (s *Store) flushLater() {
+	s.pace.rangeDeletions.Store(0)
 	if _, err := s.db.AsyncFlush(); err != nil {
 		s.failure.fail(fmt.Errorf("flush: %w", err))
 	}

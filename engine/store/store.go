@@ -2,7 +2,6 @@ package store
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -11,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -23,6 +23,10 @@ type Store struct {
 	config    Config
 	dir       *directory
 	db        *pebble.DB
+	reader    pebble.Reader             // db, or for Config.ReadOnly a batch on top of it with the changes of the journal
+	journaled atomic.Pointer[journaled] // nil until BeginJournal
+	open      openPacks
+	logs      logFS
 	watch     io.Closer // watches for slow operations of the disk
 	failure   *failure
 	room      compactionRoom
@@ -47,12 +51,11 @@ type Store struct {
 
 	separation separation
 
-	writing sync.Mutex    // held by Apply and Drop; guards below
+	writing sync.Mutex    // held while a change is applied; guards below
 	batches atomic.Uint64 // calls of Apply and Drop since the start
 	extents extents
 	values  map[replication.StreamID]*lastValues
 	hot     *hotStreams
-	pack    []*replication.Entry // empty; kept for its memory
 }
 
 // Open opens a data directory. A missing or empty directory becomes that of a new node. If
@@ -72,9 +75,10 @@ func Open(config Config) (*Store, error) {
 	if config.MemTableBytes == 0 {
 		s.config.MemTableBytes = memTableBytes(s.space.reserve)
 	}
+	s.open.of = make(map[replication.StreamID]*openPack)
 	s.sizes.of = make(map[replication.StreamID]*streamSize)
 	s.compactor.ctx, s.compactor.stop = context.WithCancel(context.Background())
-	s.pace.hurryAt = int64(s.config.MemTableBytes) * 9 / 10
+	s.pace.hurryAt = int64(s.config.MemTableBytes) / 2
 	s.hot = newHotStreams(s.config.MemTableBytes)
 	if !config.ReadOnly {
 		if err := dir.restrictAccess(); err != nil {
@@ -87,6 +91,12 @@ func Open(config Config) (*Store, error) {
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.synced.close(), dir.close())
+	}
+	if !config.WithoutJournal && !config.ReadOnly {
+		if err := s.BeginJournal(); err != nil {
+			s.Close() // its error is the same
+			return nil, err
+		}
 	}
 	if config.SealAfter > 0 && !config.ReadOnly {
 		s.startSealing()
@@ -101,50 +111,83 @@ func Open(config Config) (*Store, error) {
 // Open completes it. If Open made a database whenever it is missing, a node that lost its
 // database would come back with its old identity and without its promises.
 func (s *Store) openDatabase() (err error) {
-	created := s.dir.stamp.created
+	created, hasJournal := s.dir.stamp.created, s.dir.stamp.format >= journalFormat
 	if s.config.ReadOnly && !created {
 		return s.dir.refuse(Damaged, errors.New("its creation was not finished"))
 	}
 	path := s.dir.file(databaseName)
 	s.sectors = newSectorFS(s.config.FS, s.dir.file(stampName), s.config.Logger)
 	if created {
-		if err := checkDatabase(s.sectors, path); err != nil {
+		if err := checkDatabase(s.sectors, path, !hasJournal); err != nil {
 			return s.dir.refuseDatabase(err)
 		}
 	}
+	s.configurePebble(path, created, hasJournal)
+	if hasJournal {
+		err = s.openWithJournal(path)
+	} else {
+		err = s.openPebble(path)
+	}
+	if err == nil {
+		return nil
+	}
+	if s.db != nil {
+		s.stopCompactions()
+		s.db.Close() // the errors of these are only consequences
+	}
+	s.watch.Close()
+	if first := s.failure.first(); first != nil { // after a failure Pebble expects files that were never written
+		return fmt.Errorf("open database %s: %w", path, first)
+	}
+	if _, missing := s.config.FS.Stat(path); errors.Is(err, pebble.ErrDBDoesNotExist) || created && oserror.IsNotExist(missing) {
+		err = fmt.Errorf("%s is missing", databaseName)
+	}
+	return s.dir.refuseDatabase(err)
+}
+
+// configurePebble sets the options of the database, and the layers between it and the disk.
+func (s *Store) configurePebble(path string, created, hasJournal bool) {
 	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler, stalls: &s.stalls,
 		pace: &s.pace, separation: &s.separation, room: &s.room}
 	s.separation.on.Store(!s.config.ValuesInTables || hasBlobFiles(s.config.FS, path))
-	logs := newLogFS(s.sectors, s.config.MemTableBytes)
-	s.sealer.log = logs.synced
+	s.logs.FS = s.sectors
+	s.logs.discard.Store(hasJournal)
 	s.synced.fs, s.synced.path = s.config.FS, s.config.FS.PathJoin(path, syncedName)
-	var fs vfs.FS = &manifestFS{FS: markerFS{tableFS{logs}}, synced: &s.synced}
+	var fs vfs.FS = &manifestFS{FS: markerFS{tableFS{&s.logs}}, synced: &s.synced, syncJournal: s.syncJournal}
 	fs = pacedFS{newFailstopFS(fs, s.failure, &s.room), &s.pace}
 	fs, s.watch = vfs.WithDiskHealthChecks(fs, slowDisk, nil, log.slow)
 	s.disk, s.options = fs, pebbleOptions(s.config, blobFS{fs, s}, created, s.hot, log)
+	s.options.DisableWAL = hasJournal
+}
+
+func (s *Store) openPebble(path string) (err error) {
 	s.db, err = pebble.Open(path, s.options)
 	if err != nil {
-		s.watch.Close() // this only ends a goroutine
+		return err
 	}
-	if errors.Is(err, pebble.ErrDBDoesNotExist) {
-		return s.dir.refuse(Damaged, fmt.Errorf("%s is missing", databaseName))
+	s.reader, s.found = s.db, nextSeqNum(s.db)
+	if err := s.checkFileSizes(); err != nil {
+		return err
 	}
-	if first := s.failure.first(); err != nil && first != nil {
-		return fmt.Errorf("open database %s: %w", path, first)
-	}
+	return s.checkOwner()
+}
+
+func (s *Store) openWithJournal(path string) error {
+	j := newJournaled(s)
+	next, err := j.check()
 	if err != nil {
-		return s.dir.refuseDatabase(err)
+		return err
 	}
-	s.found = nextSeqNum(s.db)
-	if err = s.checkFileSizes(); err != nil {
-		err = s.dir.refuseDatabase(err)
-	} else {
-		err = s.checkOwner()
+	if err := s.openPebble(path); err != nil {
+		return err
 	}
-	if err != nil {
-		s.db.Close() // the errors of these are only consequences
-		s.watch.Close()
-		return cmp.Or(s.failure.first(), err) // after a failure Pebble expects files that were never written
+	return j.recover(next)
+}
+
+// syncJournal makes all changes durable that are in the journal, if there is one.
+func (s *Store) syncJournal() error {
+	if j := s.journaled.Load(); j != nil {
+		return j.syncAll()
 	}
 	return nil
 }
@@ -174,24 +217,26 @@ func (s *Store) checkOwner() error {
 	}
 	// Pebble writes its first log in an old format: see checkLog. Flush makes it start the
 	// next one.
-	if err := s.db.Flush(); err != nil {
+	if err := s.flush(); err != nil {
 		return err
 	}
 	stamp.created = true
-	return s.dir.writeStamp(stamp)
+	if err := s.dir.writeStamp(stamp); err != nil {
+		return s.dir.refuse(Unusable, err)
+	}
+	return nil
 }
 
 // Identity returns the identity of the node that owns the data.
-func (s *Store) Identity() Identity { return s.dir.stamp.identity }
+func (s *Store) Identity() Identity { return s.dir.identity() }
 
 // Form binds the directory to a named node of a cluster. It may be repeated with the same
-// values only, and must not run at the same time as Identity.
+// values only.
 func (s *Store) Form(name string, cluster uint64) error {
 	if name == "" || cluster == 0 {
 		return fmt.Errorf("form node %q of cluster %d: both are needed", name, cluster)
 	}
-	stamp := s.dir.stamp
-	if id := stamp.identity; id.Formed() {
+	if id := s.Identity(); id.Formed() {
 		if id.Name == name && id.Cluster == cluster {
 			return nil
 		}
@@ -201,8 +246,8 @@ func (s *Store) Form(name string, cluster uint64) error {
 		return err
 	}
 	defer s.users.leave()
-	stamp.identity.Name, stamp.identity.Cluster = name, cluster
-	if err := s.dir.writeStamp(stamp); err != nil {
+	err := s.dir.updateStamp(func(st *stamp) { st.identity.Name, st.identity.Cluster = name, cluster })
+	if err != nil {
 		return s.failure.fail(fmt.Errorf("stamp data directory %s: %w", s.dir.path, err))
 	}
 	return nil
@@ -222,10 +267,6 @@ func (s *Store) Damaged(err error) error { return s.dir.refuse(Damaged, err) }
 
 // SetMeta stores a small record of the node, and returns once it is durable.
 func (s *Store) SetMeta(name string, value []byte) error {
-	if err := s.enter(); err != nil {
-		return err
-	}
-	defer s.users.leave()
 	return s.setMeta("user/"+name, value)
 }
 
@@ -241,16 +282,16 @@ func (s *Store) getMeta(name string) (value []byte, ok bool, err error) {
 }
 
 func (s *Store) setMeta(name string, value []byte) error {
-	b := s.db.NewBatch()
-	if err := b.Set(appendMetaKey(nil, name), value, nil); err != nil {
+	p, err := s.submit(&change{kind: setRecord, name: name, value: value}, true)
+	if err != nil {
 		return err
 	}
-	return s.commitAndWait(b)
+	return p.Wait()
 }
 
 // get calls use with the value at key, if the key exists.
 func (s *Store) get(key []byte, use func(value []byte) error) error {
-	value, closer, err := s.db.Get(key)
+	value, closer, err := s.reader.Get(key)
 	if errors.Is(err, pebble.ErrNotFound) {
 		return nil
 	}
@@ -283,6 +324,9 @@ func (s *Store) Size() uint64 {
 	}
 	defer s.users.leave()
 	m := s.db.Metrics()
+	if j := s.journaled.Load(); j != nil {
+		m.WAL.PhysicalSize, m.WAL.ObsoletePhysicalSize = j.dir.Size(), 0
+	}
 	return m.DiskSpaceUsage() - m.BlobFiles.Local.LiveSize + m.BlobFiles.LiveSize // Pebble's Local leaves out those from before the start
 }
 
@@ -292,11 +336,13 @@ func (s *Store) Close() error {
 	if err := s.users.close(); err != nil {
 		return err
 	}
-	s.scheduler.Unregister() // Pebble (v2.1.7) panics if it may start a compaction that was cancelled
-	s.compactor.stop()
-	s.compactor.runs.Wait()
+	s.stopCompactions()
 	s.stopSealing()
-	err := errors.Join(s.db.Close(), s.watch.Close(), s.synced.close())
+	var err error
+	if j := s.journaled.Load(); j != nil {
+		err = j.close()
+	}
+	err = errors.Join(err, s.db.Close(), s.watch.Close(), s.synced.close())
 	if first := s.failure.first(); first != nil {
 		err = first // Pebble's own error is only a consequence
 	}

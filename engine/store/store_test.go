@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
@@ -13,7 +14,9 @@ import (
 
 var _ node.Storage = (*store.Store)(nil)
 
-func TestConformance(t *testing.T) {
+func TestConformance(t *testing.T) { onBothLogs(t, testConformance) }
+
+func testConformance(t *testing.T, _ string) {
 	storetest.Run(t, func(t *testing.T) func() storetest.Storage {
 		fs := vfs.NewMem()
 		return func() storetest.Storage { return open(t, fs) }
@@ -49,20 +52,29 @@ func TestDiskUsage(t *testing.T) {
 	if space := s.CheckSpace(); space.Free == 0 || space.Free > space.Total || space.Reserve == 0 || space != s.Space() {
 		t.Errorf("the disk has %+v", space)
 	}
-	if s.Metrics().WAL.BytesIn < 300_000 {
-		t.Errorf("the log took %d bytes", s.Metrics().WAL.BytesIn)
+	if size := s.Size(); size < 10_000+32<<10 {
+		t.Errorf("the entries and the journal take %d bytes", size)
 	}
 }
 
 // open opens a store with small memtables, so that tests see flushes too.
 func open(t *testing.T, fs vfs.FS) *store.Store {
 	t.Helper()
-	s, err := store.Open(store.Config{Dir: "data", FS: fs, MemTableBytes: 64 << 10, ValuesInTables: isInTables(fs)})
+	s, err := store.Open(store.Config{Dir: "data", FS: fs, MemTableBytes: 64 << 10, ValuesInTables: isInTables(fs), WithoutJournal: isWithLog(t)})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return s
 }
+
+// onBothLogs runs a test with the journal, and with Pebble's log as before an upgrade. It passes the end of the name of
+// the file that a new store writes.
+func onBothLogs(t *testing.T, test func(t *testing.T, file string)) {
+	t.Run("journal", func(t *testing.T) { test(t, "0.journal") })
+	t.Run("pebble-log", func(t *testing.T) { test(t, ".log") })
+}
+
+func isWithLog(t *testing.T) bool { return strings.Contains(t.Name(), "/pebble-log") }
 
 // inTables is a disk on which open keeps values in tables, as release 0.2 does.
 type inTables struct{ vfs.FS }

@@ -56,12 +56,15 @@ type streamSize struct {
 	cut       bool      // the first pack may be smaller than was measured, although its key is the same
 }
 
-// applied records what writes have changed. It must be called after they have become visible.
-func (s *sizes) applied(writes []replication.Write) {
+// applied records what c has changed. It must be called after c has become visible.
+func (s *sizes) applied(c *change) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for i := range writes {
-		w := &writes[i]
+	if c.kind == dropStream {
+		delete(s.of, c.stream)
+	}
+	for i := range c.writes {
+		w := &c.writes[i]
 		known := s.of[w.Stream]
 		if known == nil {
 			continue
@@ -74,12 +77,6 @@ func (s *sizes) applied(writes []replication.Write) {
 			known.changed = min(known.changed, w.Above+1)
 		}
 	}
-}
-
-func (s *sizes) dropped(stream replication.StreamID) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	delete(s.of, stream)
 }
 
 // lock returns the stretches of a stream, locked, without those that have changed.

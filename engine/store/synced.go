@@ -13,7 +13,7 @@ import (
 )
 
 // Nothing in a file can prove that its own end was synced: the damage may take the proof with it. So a small file
-// beside Pebble's says how far the manifest and the log were synced. It has a slot for each:
+// beside Pebble's says how far the manifest, the log and the journal were synced. It has a slot for each:
 //
 //	0        8      16         20
 //	| number | size | checksum |
@@ -32,6 +32,7 @@ type slot int64
 const (
 	manifestSlot slot = 0
 	logSlot      slot = slotBytes
+	journalSlot  slot = 2 * slotBytes // its number is that of the journal, and its size counts records
 )
 
 // syncedEnd says that the first size bytes of the manifest or log with this number are durable, as is its name.
@@ -62,10 +63,10 @@ func decodeSyncedEnd(b []byte) syncedEnd {
 	return syncedEnd{number: binary.LittleEndian.Uint64(b), size: int64(binary.LittleEndian.Uint64(b[8:]))}
 }
 
-// readSyncedEnds reads the slots of the database in dir.
-func readSyncedEnds(fs vfs.FS, dir string) (manifest, log syncedEnd, err error) {
-	var b [2 * slotBytes]byte
-	err = checkFile(fs, fs.PathJoin(dir, syncedName), func(r io.Reader) error {
+// readSyncedEnd reads a slot of the database in dir.
+func readSyncedEnd(fs vfs.FS, dir string, at slot) (syncedEnd, error) {
+	var b [journalSlot + slotBytes]byte
+	err := checkFile(fs, fs.PathJoin(dir, syncedName), func(r io.Reader) error {
 		content, err := io.ReadAll(io.LimitReader(r, int64(len(b))))
 		copy(b[:], content)
 		return err
@@ -73,7 +74,7 @@ func readSyncedEnds(fs vfs.FS, dir string) (manifest, log syncedEnd, err error) 
 	if oserror.IsNotExist(err) {
 		err = nil
 	}
-	return decodeSyncedEnd(b[manifestSlot:]), decodeSyncedEnd(b[logSlot:]), err
+	return decodeSyncedEnd(b[at:]), err
 }
 
 // syncedFile writes the slots.
@@ -117,6 +118,8 @@ type manifestFS struct {
 	vfs.FS // makes a marker durable when it creates it: see markerFS
 	synced *syncedFile
 	newest *manifestFile
+
+	syncJournal func() error // called before each write of the manifest, which may commit a flush (S2)
 }
 
 // manifestCategory is how Pebble marks its manifests.
@@ -128,7 +131,7 @@ func (fs *manifestFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, er
 	case err != nil:
 		return nil, err
 	case c == manifestCategory:
-		fs.newest = &manifestFile{File: file, synced: fs.synced, end: syncedEnd{number: fileNumber(name)}}
+		fs.newest = &manifestFile{File: file, fs: fs, end: syncedEnd{number: fileNumber(name)}}
 		return fs.newest, nil
 	case strings.HasPrefix(fs.PathBase(name), "marker.manifest."): // Pebble has synced the manifest that it names
 		fs.newest.current = true
@@ -144,12 +147,15 @@ func (fs *manifestFS) Unwrap() vfs.FS { return fs.FS }
 // manifestFile is a manifest that is being written.
 type manifestFile struct {
 	vfs.File
-	synced  *syncedFile
+	fs      *manifestFS
 	end     syncedEnd // once the written data are synced
 	current bool      // the marker names it; until then a crash leaves the previous manifest in force
 }
 
 func (f *manifestFile) Write(p []byte) (int, error) {
+	if err := f.fs.syncJournal(); err != nil {
+		return 0, err
+	}
 	n, err := f.File.Write(p)
 	f.end.size += int64(n)
 	return n, err
@@ -159,5 +165,5 @@ func (f *manifestFile) Sync() error {
 	if err := f.File.Sync(); err != nil || !f.current {
 		return err
 	}
-	return f.synced.write(manifestSlot, f.end)
+	return f.fs.synced.write(manifestSlot, f.end)
 }

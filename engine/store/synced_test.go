@@ -53,7 +53,7 @@ func wantRefused(t *testing.T, what string, fs vfs.FS) {
 // openSealing opens a store that seals its log only when it is closed, and writes a record.
 func openSealing(t *testing.T, fs vfs.FS, value []byte) *store.Store {
 	t.Helper()
-	s, err := store.Open(store.Config{Dir: "data", FS: fs, MemTableBytes: 256 << 10, SealAfter: time.Hour})
+	s, err := store.Open(store.Config{Dir: "data", FS: fs, MemTableBytes: 256 << 10, SealAfter: time.Hour, WithoutJournal: isWithLog(t)})
 	if err == nil {
 		err = s.SetMeta("last", value)
 	}
@@ -107,11 +107,13 @@ func TestMarkerOfPreviousManifest(t *testing.T) {
 }
 
 // The damage may take with it everything that follows the last write in the log.
-func TestLostEndOfSealedLog(t *testing.T) {
+func TestLostEndOfSealedLog(t *testing.T) { onBothLogs(t, testLostEndOfSealedLog) }
+
+func testLostEndOfSealedLog(t *testing.T, file string) {
 	const mark = "the last write"
 	fs := vfs.NewCrashableMem()
 	closeStore(t, openSealing(t, fs, append(make([]byte, 5000), mark...)))
-	path, content := newestFile(t, fs, ".log")
+	path, content := newestFile(t, fs, file)
 	for how, damage := range endings {
 		disk := fs.CrashClone(vfs.CrashCloneCfg{})
 		overwrite(t, disk, path, damage(slices.Clone(content), bytes.Index(content, []byte(mark))+len(mark)))
@@ -124,7 +126,9 @@ func TestLostEndOfSealedLog(t *testing.T) {
 }
 
 // A seal may end anywhere in a block of the log, also in the rest that stays empty.
-func TestSealAtEndOfBlock(t *testing.T) {
+func TestSealAtEndOfBlock(t *testing.T) { onBothLogs(t, testSealAtEndOfBlock) }
+
+func testSealAtEndOfBlock(t *testing.T, _ string) {
 	fs := vfs.NewMem()
 	for size := 32<<10 - 110; size < 32<<10-35; size += 3 {
 		closeStore(t, openSealing(t, fs, make([]byte, size)))
@@ -132,7 +136,9 @@ func TestSealAtEndOfBlock(t *testing.T) {
 }
 
 // No crash during a flush, a seal or a stop may look like damage.
-func TestCrashWhileSealing(t *testing.T) {
+func TestCrashWhileSealing(t *testing.T) { onBothLogs(t, testCrashWhileSealing) }
+
+func testCrashWhileSealing(t *testing.T, _ string) {
 	if testing.Short() {
 		t.Skip("opens hundreds of stores")
 	}

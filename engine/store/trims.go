@@ -61,6 +61,13 @@ func (t *trims) found(stream replication.StreamID, first replication.EntryID) {
 	}
 }
 
+// replayed records that all writes so far came before the first Load.
+func (t *trims) replayed() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.wrote = false
+}
+
 func (t *trims) trimmedLocked(stream replication.StreamID, first replication.EntryID, counted count) {
 	if first <= 1 {
 		return

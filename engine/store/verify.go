@@ -18,8 +18,8 @@ type Damage struct {
 	What        string
 }
 
-// Checkpoint is the position of a Verifier, from which another can continue later.
-type Checkpoint struct {
+// Bookmark is the position of a Verifier, from which another can continue later.
+type Bookmark struct {
 	Next  replication.EntryID // the next entry to check
 	Chain replication.Chain   // of the entry before
 }
@@ -63,7 +63,7 @@ func (s *Store) VerifiedStreams() ([]replication.StreamID, error) {
 
 // Verify starts a check of a stream. It continues at from, unless that is zero or does not
 // match the stored entries.
-func (s *Store) Verify(stream replication.StreamID, from Checkpoint) (*Verifier, error) {
+func (s *Store) Verify(stream replication.StreamID, from Bookmark) (*Verifier, error) {
 	if err := s.enter(); err != nil {
 		return nil, err
 	}
@@ -155,7 +155,7 @@ func inconsistencies(st *replication.State, commit replication.EntryID) (wrong [
 
 // findTail finds the last entry, and also the first one if the state cannot be read.
 func (v *Verifier) findTail() error {
-	c, err := v.store.newCursor(v.store.db, v.stream, 0, lastEntryID)
+	c, err := v.store.readCursor(v.stream, 0, lastEntryID)
 	if err != nil {
 		return err
 	}
@@ -183,13 +183,13 @@ func (v *Verifier) Left() uint64 {
 	return n
 }
 
-// Checkpoint returns the position from which another Verifier can continue; zero if there
+// Bookmark returns the position from which another Verifier can continue; zero if there
 // is none.
-func (v *Verifier) Checkpoint() Checkpoint {
+func (v *Verifier) Bookmark() Bookmark {
 	if !v.known || !v.whole {
-		return Checkpoint{}
+		return Bookmark{}
 	}
-	return Checkpoint{Next: v.next, Chain: v.prev.Chain}
+	return Bookmark{Next: v.next, Chain: v.prev.Chain}
 }
 
 // Step checks about so many bytes of entries. It returns how many bytes it has read and
@@ -215,7 +215,7 @@ func (v *Verifier) step(bytes int64) (read int64, done bool, err error) {
 			to = min(to, g.Lo-1)
 		}
 	}
-	c, err := v.store.newCursor(v.store.db, v.stream, v.next, to)
+	c, err := v.store.readCursor(v.stream, v.next, to)
 	if err != nil {
 		return 0, false, err
 	}
@@ -313,7 +313,7 @@ func (v *Verifier) passDamage(to replication.EntryID, damage *CorruptError) (don
 // lowest returns the lowest entry, not below next, from which all stored entries up to
 // high can be read; ok is false if there is none.
 func (v *Verifier) lowest(high replication.EntryID) (low replication.EntryID, ok bool) {
-	c, err := v.store.newCursor(v.store.db, v.stream, v.next, high)
+	c, err := v.store.readCursor(v.stream, v.next, high)
 	if err != nil {
 		return 0, false
 	}
@@ -326,7 +326,7 @@ func (v *Verifier) lowest(high replication.EntryID) (low replication.EntryID, ok
 
 // entry returns an entry, if it can be read.
 func (v *Verifier) entry(id replication.EntryID) (e replication.Entry, ok bool) {
-	c, err := v.store.newCursor(v.store.db, v.stream, id, id)
+	c, err := v.store.readCursor(v.stream, id, id)
 	if err != nil {
 		return e, false
 	}

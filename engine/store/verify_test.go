@@ -18,7 +18,7 @@ import (
 // a time.
 func verify(t *testing.T, s *store.Store, stream replication.StreamID, bytes int64) string {
 	t.Helper()
-	v, err := s.Verify(stream, store.Checkpoint{})
+	v, err := s.Verify(stream, store.Bookmark{})
 	if err != nil {
 		t.Fatal(err)
 	}

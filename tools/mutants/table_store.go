@@ -4,10 +4,6 @@ package main
 func storeMutants() []mutant {
 	list := []mutant{
 		// What a batch is.
-		{name: "the state is not in the batch of the entries", file: "fill.go", rests: "one Apply is one batch",
-			old: "return f.batch.Set(appendStreamKey(nil, stateSpace, w.Stream), last.state, nil)", new: "return f.store.db.Set(appendStreamKey(nil, stateSpace, w.Stream), last.state, pebble.NoSync)"},
-		{name: "the commit is written before the entries", file: "fill.go", rests: "one Apply is one batch", quick: true,
-			old: "if err := f.batch.Set(appendStreamKey(nil, commitSpace, w.Stream), last.commit, nil); err != nil {", new: "if err := f.store.db.Set(appendStreamKey(nil, commitSpace, w.Stream), last.commit, pebble.NoSync); err != nil {"},
 		{name: "a cut drops one entry too many", file: "erase.go", rests: "Write.Above", quick: true,
 			old: "f.erase(w.Stream, w.Above+1, lastEntryID)", new: "f.erase(w.Stream, w.Above, lastEntryID)"},
 		{name: "a cut leaves one entry", file: "erase.go", rests: "Write.Above",
@@ -30,16 +26,8 @@ func storeMutants() []mutant {
 			old: "e.low = high + 1\n", new: "e.low = high + 2\n"},
 		{name: "the end of a stream is known one entry too low", file: "erase.go", rests: "Write.Above",
 			old: "max(e.high, high)}", new: "max(e.high, high-1)}"},
-		{name: "entries of two streams share a pack", file: "fill.go", rests: "streams share nothing",
-			old: "f.stream != stream || ", new: ""},
 
 		// What durable is.
-		{name: "a batch is written without a sync", file: "apply.go", rests: "Pending.Wait", quick: true,
-			old: "if sync {\n\t\t// An empty", new: "if false {\n\t\t// An empty"},
-		{name: "an empty batch does not sync those before it", file: "apply.go", rests: "Pending.Wait",
-			old: "if b.Empty() {", new: "if false {"},
-		{name: "a sync that failed is reported as done", file: "apply.go", rests: "Pending.Wait", quick: true,
-			old: "if p.err = p.failure.first(); p.err != nil {", new: "if false {"},
 		{name: "a sync may fail and another be tried", file: "failstop.go", rests: "the first failure is the last",
 			old: "if err := do(); err != nil {", new: "if err := do(); err != nil && what != \"sync\" {"},
 		{name: "a write that failed is taken as done", file: "failstop.go", rests: "the first failure is the last",

@@ -72,7 +72,7 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if err := server.CheckOwner(r.dir); err != nil {
 		return err
 	}
-	r.store, err = store.Open(store.Config{Dir: r.dir, ReadOnly: !r.sure, ValuesInTables: true, Logger: slog.New(slog.DiscardHandler)})
+	r.store, err = store.Open(store.Config{Dir: r.dir, ReadOnly: !r.sure, ValuesInTables: true, WithoutJournal: true, Logger: slog.New(slog.DiscardHandler)})
 	if refused, ok := errors.AsType[*store.DirectoryError](err); ok && refused.Kind == store.Locked { // R1
 		return fmt.Errorf("%w. Stop the node that runs on it", err)
 	}

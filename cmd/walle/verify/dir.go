@@ -137,7 +137,7 @@ func (v *dirVerifier) run(ctx context.Context, streams []replication.StreamID) e
 			return err
 		}
 		v.report.Streams++
-		v.state.Through, v.state.In, v.state.At, v.state.Tally = id, 0, store.Checkpoint{}, v.report.tally
+		v.state.Through, v.state.In, v.state.At, v.state.Tally = id, 0, store.Bookmark{}, v.report.tally
 		v.keep(false)
 	}
 	return v.state.remove()
@@ -153,11 +153,11 @@ func (v *dirVerifier) left(id replication.StreamID) (uint64, error) {
 }
 
 // at returns the position from which to check a stream.
-func (v *dirVerifier) at(id replication.StreamID) store.Checkpoint {
+func (v *dirVerifier) at(id replication.StreamID) store.Bookmark {
 	if id == v.state.In {
 		return v.state.At
 	}
-	return store.Checkpoint{}
+	return store.Bookmark{}
 }
 
 func (v *dirVerifier) stream(ctx context.Context, id replication.StreamID) error {
@@ -188,7 +188,7 @@ func (v *dirVerifier) stream(ctx context.Context, id replication.StreamID) error
 		v.report.Bytes += bytes
 		v.report.bar.Add(n, fmt.Sprintf("stream %q, entry %d", name, check.Next()))
 		// Directly after damage there is no valid checkpoint.
-		if at := check.Checkpoint(); at.Next != 0 {
+		if at := check.Bookmark(); at.Next != 0 {
 			v.state.In, v.state.At, v.state.Tally = id, at, v.report.tally
 			v.keep(false)
 		}

@@ -48,16 +48,33 @@ func (s *Storage) end() error {
 		s.synced = s.applied
 	} else {
 		s.stats.Crashes.Add(1)
-		if s.rand.IntN(4) > 0 { // during a sync: everything is in the log file, but not on the disk
-			s.disk.fail(func(op errorfs.Op) bool { return isLog(op) && isSync(op) })
-			if err := s.apply(nil, true); err == nil {
-				return errors.New("a sync that failed is reported as done")
-			}
+		if err := s.interrupt(); err != nil {
+			return err
 		}
 		s.disk.die()
 		s.store.Close() // this only ends its goroutines: the disk does not change any more
 	}
 	s.disk = newDisk(s.remains())
+	return nil
+}
+
+// interrupt chooses what the store is doing when it crashes. Its disk does not change after a failure.
+func (s *Storage) interrupt() error {
+	switch s.rand.IntN(4) {
+	case 0:
+	case 1:
+		s.disk.fail(nth(1 + s.rand.IntN(30)))
+		if s.store.BeginJournal() != nil || s.store.Checkpoint() != nil {
+			s.stats.CutCheckpoints.Add(1)
+		} else {
+			s.synced = s.applied
+		}
+	default: // during a sync: everything is in the file, but not on the disk
+		s.disk.fail(func(op errorfs.Op) bool { return isLog(op) && isSync(op) })
+		if s.store.SetMeta("last", nil) == nil {
+			return errors.New("a sync that failed is reported as done")
+		}
+	}
 	return nil
 }
 

@@ -7,6 +7,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
+	"github.com/walle-log/walle/engine/store/journal"
 	"github.com/walle-log/walle/engine/store/storetest"
 )
 
@@ -15,14 +16,11 @@ type disk struct {
 	mem *vfs.MemFS
 	vfs.FS
 
-	mu      sync.Mutex // guards the fields below, since Pebble's goroutines use the disk too
-	changed sync.Cond  // signalled when flushed or fatal changes
-	fails   fault      // selects the operation that fails next; nil if none
-	struck  bool       // fails has selected an operation, which failed
-	dead    bool       // all changes fail
-	rotated bool       // a new log file was started
-	flushed bool       // its predecessor's content has been flushed to tables
-	fatal   error      // the error that the store reported
+	mu     sync.Mutex // guards the fields below, since Pebble's goroutines use the disk too
+	fails  fault      // selects the operation that fails next; nil if none
+	struck bool       // fails has selected an operation, which failed
+	dead   bool       // all changes fail
+	fatal  error      // the error that the store reported
 }
 
 // fault reports whether an operation is to fail.
@@ -30,7 +28,6 @@ type fault func(errorfs.Op) bool
 
 func newDisk(mem *vfs.MemFS) *disk {
 	d := &disk{mem: mem}
-	d.changed.L = &d.mu
 	d.FS = storetest.Inject(mem, d.inject)
 	return d
 }
@@ -46,13 +43,6 @@ func (d *disk) inject(op errorfs.Op) error {
 		d.fails, d.struck = nil, true // it fails once, and then works again
 		return errorfs.ErrInjected
 	}
-	switch {
-	case isLog(op) && (op.Kind == errorfs.OpCreate || op.Kind == errorfs.OpRename):
-		d.rotated, d.flushed = true, false
-	case isManifest(op) && isSync(op):
-		d.flushed = true
-		d.changed.Broadcast()
-	}
 	return nil
 }
 
@@ -61,13 +51,6 @@ func (d *disk) fail(f fault) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fails, d.struck = f, false
-}
-
-// begin ignores the log files that were started while the store was opened.
-func (d *disk) begin() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.rotated = false
 }
 
 // die makes all changes fail from now on.
@@ -82,22 +65,6 @@ func (d *disk) onFatal(err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fatal = err
-	d.changed.Broadcast()
-}
-
-// settle waits, if a new log file was started, until the content of the old one is in
-// tables or the store has failed.
-func (d *disk) settle() (rotated bool) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if rotated = d.rotated; !rotated {
-		return false
-	}
-	for !d.flushed && d.fatal == nil {
-		d.changed.Wait()
-	}
-	d.rotated = false
-	return true
 }
 
 // failure returns the error that the store reported; nil while it works.
@@ -114,7 +81,10 @@ func (d *disk) hit() bool {
 	return d.struck
 }
 
-func isLog(op errorfs.Op) bool      { return strings.HasSuffix(op.Path, ".log") }
+func isLog(op errorfs.Op) bool {
+	return strings.HasSuffix(op.Path, journal.Suffix) || strings.HasSuffix(op.Path, ".log")
+}
+
 func isTable(op errorfs.Op) bool    { return storetest.IsDataFile(op.Path) }
 func isManifest(op errorfs.Op) bool { return strings.Contains(op.Path, "MANIFEST-") }
 

@@ -12,7 +12,8 @@
 //
 // # What a crash leaves
 //
-// The process ends, sometimes during a sync. Any part of the unsynced bytes may be on the
+// The process ends, often during a sync or at some step of a checkpoint.
+// Any part of the unsynced bytes may be on the
 // disk, down to single sectors: all, none, a prefix that ends anywhere, scattered sectors,
 // or a prefix followed by garbage. Some processes end with a clean Close instead. Then the
 // store is opened with the remaining files. That may fail, too, and is then repeated.
@@ -27,7 +28,7 @@
 //
 // # Randomness
 //
-// Batches, faults and what survives follow from the seed. Pebble's own goroutines do not:
-// after each new log file the store waits for the flush, but compactions run at any time.
-// So a seed nearly always gives the same run, but not always.
+// Batches, faults and what survives follow from the seed. The store's goroutines do not:
+// checkpoints, flushes and compactions run at any time.
+// So a seed usually gives the same run, but not always.
 package storesim

@@ -6,7 +6,7 @@ import (
 
 // faults are the operations that Break can make fail while the store is open.
 var faults = [...]fault{
-	func(op errorfs.Op) bool { return isLog(op) && op.Kind == errorfs.OpFileWrite },
+	func(op errorfs.Op) bool { return isLog(op) && isChange(op) },
 	func(op errorfs.Op) bool { return isLog(op) && isSync(op) },
 	func(op errorfs.Op) bool {
 		return isLog(op) && (op.Kind == errorfs.OpCreate || op.Kind == errorfs.OpRename)

@@ -9,7 +9,8 @@ import (
 
 // Stats counts events in the storages of many worlds, which may run at the same time.
 type Stats struct {
-	Opens, Batches, Syncs, Flushes  atomic.Uint64
+	Opens, Batches, Syncs           atomic.Uint64
+	CutCheckpoints                  atomic.Uint64 // crashes at a chosen step of a checkpoint, or of the journal's beginning
 	Crashes, Stops                  atomic.Uint64 // ends of the process without and with a clean Close
 	Lost, Kept                      atomic.Uint64 // unsynced batches that a crash lost, or kept
 	Torn, Garbled                   atomic.Uint64 // files whose unsynced end was torn, or garbled

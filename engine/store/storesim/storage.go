@@ -54,15 +54,14 @@ func (s *Stats) Open(node replication.NodeID, seed uint64) (sim.Storage, error) 
 func (s *Storage) open() (err error) {
 	s.store, err = store.Open(store.Config{
 		Dir: directory, FS: s.disk, OnFatal: s.disk.onFatal,
-		// From very small memtables to some that hold everything most worlds write. With larger ones, Pebble would
-		// begin with 256 KiB, and not flush the first when it is full: settle would wait for ever.
+		WithoutJournal: s.rand.IntN(4) == 0, // as during an upgrade, if the directory has no journal yet
+		// From very small memtables to some that hold everything most worlds write.
 		MemTableBytes: 16 << 10 << (2 * s.rand.IntN(3)),
 		CacheBytes:    64 << 10,
 	})
 	if err != nil {
 		return err
 	}
-	s.disk.begin()
 	s.stats.Opens.Add(1)
 	return nil
 }
@@ -80,8 +79,8 @@ func (s *Storage) Apply(writes []replication.Write) error {
 
 	sync := !writes[len(writes)-1].Lazy && s.rand.IntN(3) == 0
 	err := s.apply(batch, sync)
-	if s.disk.settle() {
-		s.stats.Flushes.Add(1)
+	if err == nil && s.rand.IntN(200) == 0 {
+		err = s.store.BeginJournal()
 	}
 	return errors.Join(err, s.disk.failure())
 }

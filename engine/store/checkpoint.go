@@ -1,0 +1,204 @@
+package store
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/walle-log/walle/engine/store/journal"
+	"github.com/walle-log/walle/replication"
+)
+
+// checkpointer hands the content of the journal over to Pebble, while appends go on:
+//
+//  1. The journal begins a new generation.
+//  2. All open packs are closed. Pebble's memtables now have every change of the earlier generations.
+//  3. The start of the new generation is written to the memtable. Pebble flushes in order, so that record cannot
+//     become durable before those changes.
+//  4. Pebble flushes. The next checkpoint may then reuse the file of the earlier generation.
+type checkpointer struct {
+	journaled *journaled
+	fullAt    atomic.Int64  // the size of the current generation at which the next checkpoint is due
+	requests  chan struct{} // holds one; more are dropped
+	quit      chan struct{}
+	runs      sync.WaitGroup
+
+	running sync.Mutex // held during a checkpoint; guards saved
+	saved   journal.Start
+}
+
+const (
+	// startRecord names the node's record with the journal.Start of the last checkpoint: its fields in order.
+	startRecord = "journal"
+	// checkpointEvery limits how long a change is only in the journal, where damage costs the whole node.
+	checkpointEvery = 10 * time.Minute
+	// packsAtOnce is how many packs a checkpoint closes before it lets Apply go on.
+	packsAtOnce = 16
+)
+
+// Checkpoint returns when everything that was applied is in Pebble's tables and blob files.
+func (s *Store) Checkpoint() error {
+	if err := s.enter(); err != nil {
+		return err
+	}
+	defer s.users.leave()
+	if j := s.journaled.Load(); j != nil {
+		return j.checkpoints.run()
+	}
+	return s.flush()
+}
+
+func (c *checkpointer) start() {
+	c.requests, c.quit = make(chan struct{}, 1), make(chan struct{})
+	c.setLimit(c.saved.Generation)
+	c.runs.Go(func() {
+		for {
+			var due bool
+			select {
+			case <-c.quit:
+				return
+			case <-c.requests:
+				due = c.isFull() // the request may be older than the last checkpoint
+			case <-time.After(checkpointEvery):
+				due = c.journaled.writer.Written() > 0
+			}
+			if due {
+				_ = c.journaled.store.Checkpoint() // the store has failed or is closed
+			}
+		}
+	})
+}
+
+func (c *checkpointer) stop() {
+	close(c.quit)
+	c.runs.Wait()
+}
+
+// setLimit chooses the size of a generation, from a half to seven eighths of a memtable. The replicas of a stream get
+// the same entries. With equal limits they would all flush at the same moment, and delay a majority.
+func (c *checkpointer) setLimit(generation uint64) {
+	s := c.journaled.store
+	random, eighth := xxhash.Sum64(fmt.Append(nil, s.Identity().Name, generation)), s.config.MemTableBytes/8
+	c.fullAt.Store(int64(4*eighth + random%(3*eighth)))
+}
+
+func (c *checkpointer) isFull() bool {
+	limit := c.fullAt.Load()
+	if c.journaled.store.separation.diskLow() { // the files must not grow much, and each small sync takes a page
+		limit /= 8
+	}
+	return c.journaled.writer.Written() >= limit
+}
+
+// requestIfFull has a checkpoint made in the background if one is due.
+func (c *checkpointer) requestIfFull() {
+	if !c.isFull() {
+		return
+	}
+	select {
+	case c.requests <- struct{}{}:
+	default:
+	}
+}
+
+// awaitRoom holds a write back while the journal is far ahead of the running checkpoint.
+func (c *checkpointer) awaitRoom() {
+	s := c.journaled.store
+	if c.journaled.writer.Written() < 2*int64(s.config.MemTableBytes) {
+		return
+	}
+	s.stalls.begin()
+	c.running.Lock()
+	s.stalls.end()
+	c.running.Unlock()
+}
+
+// run makes a checkpoint. An error is the failure of the store, since another rotation would break J4.
+func (c *checkpointer) run() error {
+	c.running.Lock()
+	defer c.running.Unlock()
+	next, err := c.journaled.writer.Rotate()
+	if err == nil {
+		c.setLimit(next.Generation)
+		err = c.closePacks()
+	}
+	if err == nil {
+		err = c.save(next)
+	}
+	if err != nil {
+		return c.journaled.store.failure.fail(fmt.Errorf("checkpoint: %w", err))
+	}
+	return nil
+}
+
+// closePacks closes the packs that are open now.
+func (c *checkpointer) closePacks() error {
+	s := c.journaled.store
+	s.writing.Lock() // a change that is in the journal may be about to open a pack
+	streams := s.open.streams()
+	s.writing.Unlock()
+	for some := range slices.Chunk(streams, packsAtOnce) {
+		s.writing.Lock()
+		err := c.closeAndRelease(some)
+		s.writing.Unlock()
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *checkpointer) closeAndRelease(streams []replication.StreamID) error {
+	for _, stream := range streams {
+		if err := c.journaled.closePack(stream); err != nil {
+			return err
+		}
+		c.journaled.store.open.release(stream)
+	}
+	return nil
+}
+
+// save makes the memtables durable, with the start of the next replay.
+func (c *checkpointer) save(start journal.Start) error {
+	s := c.journaled.store
+	value, err := binary.Append(nil, binary.LittleEndian, start)
+	if err != nil {
+		return err
+	}
+	if err := s.db.Set(appendMetaKey(nil, startRecord), value, pebble.NoSync); err != nil {
+		return err
+	}
+	c.saved = start
+	return s.flush()
+}
+
+// readStart reads what save has written. It changes no file, so that a directory can be refused as it was found.
+func readStart(path string, options *pebble.Options) (start journal.Start, err error) {
+	options = options.Clone()
+	options.ReadOnly = true
+	db, err := pebble.Open(path, options)
+	if err != nil {
+		return start, err
+	}
+	defer db.Close() // it was only read
+	value, closer, err := db.Get(appendMetaKey(nil, startRecord))
+	if err != nil {
+		return start, fmt.Errorf("the node's record %q: %w", startRecord, err)
+	}
+	_, err = binary.Decode(value, binary.LittleEndian, &start)
+	return start, errors.Join(err, closer.Close())
+}
+
+// reread reads the records that a start would replay.
+func (c *checkpointer) reread() error {
+	c.running.Lock()
+	defer c.running.Unlock()
+	return c.journaled.dir.Replay(c.saved, c.journaled.writer.Synced(), func([]byte) error { return nil })
+}

@@ -1,0 +1,141 @@
+package store
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/walle-log/walle/engine/store/journal"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// journaled is the path of changes once the store has a journal. The package comment has its rules.
+type journaled struct {
+	store       *Store
+	dir         journal.Dir
+	id          uint64          // see journal.Start
+	writer      *journal.Writer // nil during the replay
+	checkpoints checkpointer
+	unawaited   int // bytes of changes since the last one with a sync; guarded by Store.writing
+}
+
+// maxUnawaited is how many bytes of changes may wait in memory if no caller asks for a sync.
+const maxUnawaited = 1 << 20
+
+// submit adds c to the journal, and makes it visible. Store.writing must be held.
+func (j *journaled) submit(c *change, sync bool) (node.Pending, error) {
+	if !c.isEmpty() {
+		j.unawaited += j.writer.Append(c.appendTo)
+	}
+	if err := j.apply(c); err != nil {
+		return nil, err
+	}
+	switch {
+	case sync:
+		j.unawaited = 0
+		return &pendingRecord{journaled: j, end: j.writer.End(), raisesMark: len(c.writes) > 0}, nil
+	case j.unawaited > min(maxUnawaited, int(j.store.config.MemTableBytes)/4):
+		j.unawaited = 0
+		return done{}, j.syncAll()
+	}
+	return done{}, nil
+}
+
+// apply puts a change into open packs or into Pebble's memtable.
+func (j *journaled) apply(c *change) error {
+	for i := range c.writes {
+		if err := j.applyWrite(&c.writes[i]); err != nil {
+			return err
+		}
+	}
+	switch c.kind {
+	case applyWrites:
+		return nil
+	case dropStream:
+		if err := j.closePack(c.stream); err != nil {
+			return err
+		}
+	}
+	_, err := j.store.applyToPebble(c, false)
+	return err
+}
+
+func (j *journaled) applyWrite(w *replication.Write) error {
+	if j.collect(w) {
+		return nil
+	}
+	if err := j.closePack(w.Stream); err != nil || j.collect(w) {
+		return err
+	}
+	return j.writeToPebble(*w)
+}
+
+// collect adds w to the open pack of its stream, if it can.
+func (j *journaled) collect(w *replication.Write) bool {
+	return isAppend(w) && j.store.open.add(w, j.lastStored)
+}
+
+// lastStored returns the entry above which a stream's open pack has to begin.
+func (j *journaled) lastStored(stream replication.StreamID) replication.EntryID {
+	if j.writer == nil { // Pebble may have the entries already, but nothing reads before all packs are closed
+		return 0
+	}
+	if e, known := j.store.extents[stream]; known {
+		return e.high
+	}
+	return lastEntryID
+}
+
+func (j *journaled) closePack(stream replication.StreamID) error {
+	return j.store.open.close(stream, j.writeToPebble)
+}
+
+func (j *journaled) writeToPebble(w replication.Write) error {
+	_, err := j.store.applyToPebble(&change{kind: applyWrites, writes: []replication.Write{w}}, false)
+	return err
+}
+
+// sync returns when the records below end are durable.
+func (j *journaled) sync(end uint64) error {
+	began := time.Now()
+	if err := j.writer.Sync(end); err != nil {
+		return j.store.failure.fail(fmt.Errorf("sync the journal: %w", err))
+	}
+	if took := time.Since(began); took > slowDisk { // Pebble does not watch such files
+		j.store.config.Logger.Warn("disk is slow", "file", j.dir.Path, "operation", "sync of the journal", "for", took)
+	}
+	j.checkpoints.requestIfFull()
+	return j.store.failure.first() // see failstopFS
+}
+
+func (j *journaled) syncAll() error { return j.sync(j.writer.End()) }
+
+// seal records how far the journal is synced.
+func (j *journaled) seal() error {
+	end := j.writer.End()
+	if err := j.sync(end); err != nil {
+		return err
+	}
+	return j.store.synced.write(journalSlot, syncedEnd{number: j.id, size: int64(end)})
+}
+
+// close syncs the journal. The store must have no users.
+func (j *journaled) close() error {
+	j.checkpoints.stop()
+	return j.writer.Close()
+}
+
+// pendingRecord is a change in the journal that may not be synced yet.
+type pendingRecord struct {
+	journaled  *journaled
+	end        uint64
+	raisesMark bool
+}
+
+func (p *pendingRecord) Wait() error {
+	err := p.journaled.sync(p.end)
+	if err == nil && p.raisesMark {
+		raiseMark(&p.journaled.store.mark, p.end)
+	}
+	return err
+}

@@ -1,0 +1,146 @@
+package store
+
+import (
+	"encoding/binary"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// openPacks holds the newest entries and the commit of each stream, which are in the journal but not in Pebble yet.
+// Pebble's work is for each key, and with many streams a batch has only one entry of each. So appends are collected
+// here until they fill a pack.
+//
+// An open pack lies above all entries that Pebble has of its stream. Any write other than an append closes it first.
+// So Pebble always has a stream as it was at some earlier time, and the code that deletes, reclaims and salvages needs
+// to know nothing of open packs.
+//
+// Only the holder of Store.writing changes open packs, so it reads them without mu.
+type openPacks struct {
+	mu sync.Mutex // guards of, and its packs
+	of map[replication.StreamID]*openPack
+
+	entries []replication.Entry // empty; kept for its memory
+}
+
+type openPack struct {
+	pack
+	commit replication.EntryID // 0 if Pebble has the newest
+	shared bool                // a reader may still use the memory of pack
+	added  int                 // bytes since the last checkpoint
+}
+
+// isAppend reports whether w has only consecutive entries and a commit.
+func isAppend(w *replication.Write) bool {
+	return w.State == nil && !w.Truncate && w.Below == 0 && isConsecutive(w.Entries)
+}
+
+func valueBytes(entries []replication.Entry) (bytes int) {
+	for i := range entries {
+		bytes += entryValueSize(&entries[i])
+	}
+	return bytes
+}
+
+// add adds an append to the pack of its stream. It reports false if the entries do not continue that pack, or do not
+// fit. A new pack must begin above the entry that stored returns.
+func (o *openPacks) add(w *replication.Write, stored func(replication.StreamID) replication.EntryID) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	p, bytes := o.of[w.Stream], valueBytes(w.Entries)
+	if p == nil {
+		p = new(openPack)
+		o.of[w.Stream] = p
+	}
+	switch size := len(p.body) + bytes; {
+	case bytes == 0:
+	case size > packBytes, p.count > 0 && w.Entries[0].ID != p.last+1, p.count == 0 && w.Entries[0].ID <= stored(w.Stream):
+		return false
+	case size > cap(p.body):
+		p.body = append(make([]byte, 0, min(max(size, 2*p.added), packBytes)), p.body...)
+	}
+	for i := range w.Entries {
+		p.body = appendEntry(p.body, &w.Entries[i])
+		p.ends = binary.LittleEndian.AppendUint32(p.ends, uint32(len(p.body)))
+		p.last = w.Entries[i].ID
+	}
+	p.count += len(w.Entries)
+	p.added += bytes
+	if w.Commit != 0 {
+		p.commit = w.Commit
+	}
+	return true
+}
+
+// close passes the content of a stream's pack to write, and then empties it. In between, readers see the same entries
+// in both places.
+func (o *openPacks) close(stream replication.StreamID, write func(replication.Write) error) error {
+	p := o.of[stream]
+	if p == nil || p.count == 0 && p.commit == 0 {
+		return nil
+	}
+	o.entries = slices.Grow(o.entries, p.count)
+	entries := o.entries[:p.count]
+	defer clear(entries)
+	for i := range entries {
+		if err := decodeEntry(&entries[i], p.first()+replication.EntryID(i), p.body[p.end(i-1):p.end(i)]); err != nil {
+			return err
+		}
+	}
+	if err := write(replication.Write{Stream: stream, Entries: entries, Commit: p.commit}); err != nil {
+		return err
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if p.shared {
+		p.pack = pack{}
+	}
+	*p = openPack{pack: pack{ends: p.ends[:0], body: p.body[:0]}, added: p.added}
+	return nil
+}
+
+// release frees the memory of a pack that a checkpoint has closed, unless its stream is busy enough to fill packs.
+func (o *openPacks) release(stream replication.StreamID) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if p := o.of[stream]; p.added >= packBytes {
+		p.added = 0
+		return
+	}
+	delete(o.of, stream)
+}
+
+// streams lists the streams that may have an open pack, in ascending order.
+func (o *openPacks) streams() []replication.StreamID {
+	o.mu.Lock()
+	streams := slices.Collect(maps.Keys(o.of))
+	o.mu.Unlock()
+	slices.Sort(streams)
+	return streams
+}
+
+// commitOf returns the commit of a stream, or 0 if Pebble has the newest.
+func (o *openPacks) commitOf(stream replication.StreamID) replication.EntryID {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if p := o.of[stream]; p != nil {
+		return p.commit
+	}
+	return 0
+}
+
+// snapshot returns the open pack of a stream if it has entries up to last, and otherwise an empty pack. It calls view
+// at the same moment, to open an iterator of Pebble.
+func (o *openPacks) snapshot(stream replication.StreamID, last replication.EntryID, view func()) pack {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	view()
+	p := o.of[stream]
+	if p == nil || p.count == 0 || p.first() > last {
+		return pack{}
+	}
+	p.shared = true
+	return p.pack
+}

@@ -1,0 +1,125 @@
+package store
+
+import (
+	"fmt"
+
+	"github.com/walle-log/walle/engine/store/journal"
+	"github.com/walle-log/walle/replication/incarnation"
+)
+
+func newJournaled(s *Store) *journaled {
+	j := &journaled{store: s, dir: journal.Dir{FS: s.disk, Path: s.dir.file(databaseName)}}
+	j.checkpoints.journaled = j
+	return j
+}
+
+// BeginJournal ends Config.WithoutJournal. From then on release 0.3 refuses the directory. An error is the failure of
+// the store, unless that is closed.
+func (s *Store) BeginJournal() error {
+	if err := s.enter(); err != nil {
+		return err
+	}
+	defer s.users.leave()
+	if s.journaled.Load() != nil {
+		return nil
+	}
+	if err := s.flush(); err != nil { // so that writes wait only for a short one
+		return err
+	}
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	if s.journaled.Load() != nil {
+		return nil
+	}
+	if err := newJournaled(s).create(); err != nil {
+		return s.failure.fail(fmt.Errorf("begin the journal: %w", err))
+	}
+	return nil
+}
+
+// create replaces Pebble's log by an empty journal. The stamp decides which of them counts after a crash. When it
+// changes, everything is in tables.
+func (j *journaled) create() error {
+	s := j.store
+	start, err := j.dir.Create(uint64(nextSeqNum(s.db))) // see Mark
+	if err != nil {
+		return err
+	}
+	if err := j.checkpoints.save(start); err != nil {
+		return err
+	}
+	if err := s.dir.updateStamp(func(st *stamp) { st.format = journalFormat }); err != nil {
+		return err
+	}
+	s.logs.discard.Store(true)
+	if err := s.flush(); err != nil { // Pebble closes its last real log
+		return err
+	}
+	if err := removeLogs(s.disk, j.dir.Path); err != nil {
+		s.config.Logger.Warn("old logs stay on the disk until the next start", "error", err)
+	}
+	return j.startWriting(start)
+}
+
+// check finds the changes since the last checkpoint, before the database is opened. It returns the start of the
+// generation after them, or an error if the journal is damaged.
+func (j *journaled) check() (next journal.Start, err error) {
+	saved, err := readStart(j.dir.Path, j.store.options)
+	if err != nil {
+		return next, err
+	}
+	sealed, err := readSyncedEnd(j.dir.FS, j.dir.Path, journalSlot)
+	if err != nil {
+		return next, err
+	}
+	j.checkpoints.saved = saved
+	return j.dir.Check(saved, uint64(sealed.of(saved.Journal)))
+}
+
+// recover applies the changes that check has found (S3), and makes a new checkpoint. A store that is read-only keeps
+// them in a batch that it never commits.
+func (j *journaled) recover(next journal.Start) error {
+	s := j.store
+	s.found = incarnation.Mark(next.Record)
+	if s.config.ReadOnly {
+		s.reader = s.db.NewIndexedBatch()
+		return j.replay(next.Record)
+	}
+	if err := j.dir.Sync(); err != nil { // S2
+		return err
+	}
+	if err := j.replay(next.Record); err != nil {
+		return err
+	}
+	if err := j.checkpoints.save(next); err != nil {
+		return err
+	}
+	return j.startWriting(next)
+}
+
+// replay runs before the store has users, so it does not hold Store.writing.
+func (j *journaled) replay(end uint64) error {
+	err := j.dir.Replay(j.checkpoints.saved, end, func(record []byte) error {
+		c, err := decodeChange(record)
+		if err != nil {
+			return fmt.Errorf("a record of the journal: %w", err)
+		}
+		return j.apply(&c)
+	})
+	if err != nil {
+		return err
+	}
+	defer j.store.trims.replayed()
+	return j.checkpoints.closeAndRelease(j.store.open.streams())
+}
+
+func (j *journaled) startWriting(start journal.Start) (err error) {
+	j.id = start.Journal
+	j.writer, err = j.dir.NewWriter(start)
+	if err != nil {
+		return err
+	}
+	j.checkpoints.start()
+	j.store.journaled.Store(j)
+	return nil
+}

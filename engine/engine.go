@@ -25,6 +25,7 @@ type Config struct {
 	Random    func() uint64
 	OnFatal   func(error)         // see node.Config
 	OnSync    func(time.Duration) // see node.Config
+	Load      func() float64      // see node.Config
 	Logger    *slog.Logger
 
 	AppendTimeout   time.Duration // for an append without its own timeout; 0 is 10 s
@@ -122,7 +123,7 @@ func Open(c Config) (*Engine, error) {
 	n, err := node.Open(node.Config{
 		Self: c.Self, Storage: c.Storage, Transport: c.Transport, Clock: c.Clock,
 		Random: c.Random, OnFatal: c.OnFatal, OnSync: c.OnSync, Logger: c.Logger, RepairRate: c.RepairRate,
-		Limits: node.Limits{WindowBytes: c.WindowBytes}, KeptTerms: c.KeptTerms,
+		Limits: node.Limits{WindowBytes: c.WindowBytes}, KeptTerms: c.KeptTerms, Load: c.Load,
 	})
 	if err != nil {
 		return nil, err

@@ -200,7 +200,7 @@ func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
 	case firstPageBytes: // a short read has no second page, and needs no clock
 		s.throttle.Since = s.engine.cfg.Clock.Now()
 	case maxPageBytes:
-		s.throttle.Wait(ctx, s.engine.cfg.Clock, s.engine.node.WritePressure())
+		s.throttle.Wait(ctx, s.engine.cfg.Clock, s.engine.node.WritePressure(), s.engine.node.Headroom(maxPageBytes))
 	}
 	for {
 		if ctx.Err() != nil || s.engine.closing.Err() != nil {

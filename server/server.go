@@ -18,6 +18,7 @@ import (
 	"github.com/walle-log/walle/control"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/internal/cpuload"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/internal/size"
 	"github.com/walle-log/walle/keys"
@@ -269,7 +270,7 @@ func (s *server) openEngine(context.Context) (err error) {
 		Self: s.self.ID, Storage: s.store, Transport: s.net, Peers: s.net, Links: s.net.Changed, Clock: s.clock,
 		Random: rand.Uint64, OnFatal: s.die, OnSync: s.meters.Synced, Logger: s.log,
 		Starting: true, ScrubBytes: int64(s.cfg.Scrub * (1 << 20)), RepairRate: int(s.cfg.Copy * (1 << 20)),
-		KeptTerms: s.peers.keptTerms,
+		KeptTerms: s.peers.keptTerms, Load: new(cpuload.Meter).Share,
 	})
 	return err
 }

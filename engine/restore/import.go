@@ -211,7 +211,7 @@ func (i *Import) append(ctx context.Context, entries []replication.Entry) error 
 		return i.fail(ErrDiskFull)
 	}
 	i.log.tail, i.log.tailAt = last.Position(), last.AppendedAt
-	i.log.throttle.Wait(ctx, i.cfg.Clock, i.cfg.Node.WritePressure())
+	i.log.throttle.Wait(ctx, i.cfg.Clock, i.cfg.Node.WritePressure(), 0)
 	return nil
 }
 

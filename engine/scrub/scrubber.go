@@ -218,9 +218,10 @@ func (s *Scrubber) note(id replication.StreamID, change func(*Result)) {
 	change(k)
 }
 
-// pace pauses for as long as reading so many bytes should take at the configured rate.
+// pace pauses for as long as reading so many bytes should take at the configured rate, and longer on a busy node.
 func (s *Scrubber) pace(bytes int64) bool {
-	return s.pause(time.Duration(float64(bytes) / float64(s.cfg.ScrubBytes) * float64(time.Second)))
+	atRate := time.Duration(float64(bytes) / float64(s.cfg.ScrubBytes) * float64(time.Second))
+	return s.pause(atRate + s.cfg.Node.Headroom(int(bytes)))
 }
 
 // pause waits for d, and checks reported damage meanwhile. It returns false if the engine

@@ -32,6 +32,8 @@ type Config struct {
 	OnFatal func(error)
 	// OnSync is called after each sync, with the time that its batch took to become durable. It must not block.
 	OnSync func(time.Duration)
+	// Load returns the share of the machine's processor time that is in use; nil is an idle machine. It must not block.
+	Load   func() float64
 	Logger *slog.Logger
 }
 
@@ -82,6 +84,9 @@ func (c *Config) complete() error {
 	}
 	if c.OnFatal == nil {
 		c.OnFatal = func(error) {}
+	}
+	if c.Load == nil {
+		c.Load = func() float64 { return 0 }
 	}
 	if c.OnSync == nil {
 		c.OnSync = func(time.Duration) {}

@@ -31,6 +31,7 @@ type disk struct {
 	failed   chan struct{} // closed when a sync has failed: nothing may be applied any more
 	written  written
 	pressure pressure
+	headroom headroom
 	health   health
 }
 
@@ -68,6 +69,7 @@ func newDisk(c *Config, fail func(error)) *disk {
 		failed:     make(chan struct{}),
 		written:    written{limit: int64(c.Limits.BatchBytes), some: make(chan struct{}, 1), full: make(chan struct{}, 1)},
 	}
+	d.headroom.load = c.Load
 	for range c.Limits.Batches {
 		d.free <- &batch{synced: make([][]synced, c.Shards)}
 	}
@@ -151,6 +153,7 @@ func (a *applier) do(jobs []diskJob) error {
 		}
 		a.disk.queued.Add(-int64(bytes))
 		a.disk.written.add(bytes)
+		a.disk.headroom.wrote(a.disk.clock.Now(), n, bytes)
 		jobs = jobs[n:]
 	}
 	return nil

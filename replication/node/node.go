@@ -39,7 +39,7 @@ func Open(c Config) (*Node, error) {
 	limitDisk(&c)
 	n := &Node{config: c, stopping: make(chan struct{}), window: window{limit: int64(c.Limits.WindowBytes)}}
 	n.disk = newDisk(&n.config, n.fail)
-	n.readers = readers{storage: c.Storage, clock: c.Clock, pressure: &n.disk.pressure, jobs: newQueue[readJob](), background: newQueue[readJob](),
+	n.readers = readers{storage: c.Storage, clock: c.Clock, pressure: &n.disk.pressure, headroom: &n.disk.headroom, jobs: newQueue[readJob](), background: newQueue[readJob](),
 		rate: c.RepairRate, stopping: n.stopping, fail: n.fail}
 	for i := range c.Shards {
 		n.shards = append(n.shards, newShard(n, i))
@@ -56,6 +56,11 @@ func Open(c Config) (*Node, error) {
 // WritePressure is how long background work should pause now, because writes wait for the
 // processors or the disk of this node. It is 0 while they do not.
 func (n *Node) WritePressure() time.Duration { return n.disk.pressure.pause(n.config.Clock.Now()) }
+
+// Headroom returns how long background work should pause after so many bytes, to leave processor time for appends.
+func (n *Node) Headroom(bytes int) time.Duration {
+	return n.disk.headroom.pause(n.config.Clock.Now(), bytes)
+}
 
 // start starts every goroutine of the node.
 func (n *Node) start() {

@@ -22,6 +22,7 @@ type readers struct {
 	storage    Storage
 	clock      Clock
 	pressure   *pressure
+	headroom   *headroom
 	jobs       *queue[readJob]
 	background *queue[readJob] // reads that may be delayed
 	rate       int             // limits the bytes a second of those; 0 is no limit
@@ -88,19 +89,16 @@ func (r *readers) runBackground() {
 		}
 		j.owner.shard.inbox.putRead(readAnswer{owner: j.owner, done: done})
 		if !late {
-			r.wait(max(r.pressure.pause(r.clock.Now()), r.timeFor(done.Entries)))
+			now, bytes := r.clock.Now(), sizeOf(done.Entries)
+			r.wait(max(r.pressure.pause(now), r.headroom.pause(now, bytes), r.timeFor(bytes)))
 		}
 	}
 }
 
-// timeFor returns how long the entries of a background read take at its rate.
-func (r *readers) timeFor(entries []replication.Entry) time.Duration {
+// timeFor returns how long the bytes of a background read take at its rate.
+func (r *readers) timeFor(bytes int) time.Duration {
 	if r.rate == 0 {
 		return 0
-	}
-	bytes := 0
-	for i := range entries {
-		bytes += entries[i].Size()
 	}
 	return time.Duration(bytes) * time.Second / time.Duration(r.rate)
 }

@@ -105,7 +105,7 @@ func TestBackfillStandsBack(t *testing.T) {
 				load.observe(began, began+1)
 				stopping := make(chan struct{})
 				defer close(stopping)
-				r := readers{storage: stored{}, clock: clock, pressure: load, jobs: newQueue[readJob](), background: newQueue[readJob](), stopping: stopping}
+				r := readers{storage: stored{}, clock: clock, pressure: load, headroom: new(headroom), jobs: newQueue[readJob](), background: newQueue[readJob](), stopping: stopping}
 				defer r.close()
 				r.rate = test.rate
 				go r.runBackground()

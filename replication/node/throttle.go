@@ -8,7 +8,7 @@ import (
 )
 
 // maxPauseRatio limits the pause between two pages of a long scan to this multiple of the time
-// spent on the last page. So a scan keeps at least a fifth of its speed on a busy node.
+// spent on the last page. So slow syncs leave a scan at least a fifth of its speed.
 const maxPauseRatio = 4
 
 // Throttle slows long scans down in favour of appends: an append has a client waiting for
@@ -18,10 +18,11 @@ type Throttle struct {
 }
 
 // Wait pauses before the next page of a long scan. pressure is how long Node.WritePressure
-// asks background work to pause; Wait limits it, and ends early when ctx does.
-func (c *Throttle) Wait(ctx context.Context, clock Clock, pressure time.Duration) {
+// asks background work to pause; Wait limits it. The page and its pause take at least Node.Headroom. Wait ends early
+// when ctx does.
+func (c *Throttle) Wait(ctx context.Context, clock Clock, pressure, headroom time.Duration) {
 	worked := time.Duration(clock.Now() - c.Since)
-	if pause := min(pressure, maxPauseRatio*worked); pause > 0 {
+	if pause := max(min(pressure, maxPauseRatio*worked), headroom-worked); pause > 0 {
 		over := time.NewTimer(pause)
 		defer over.Stop()
 		select {

@@ -28,7 +28,7 @@ func TestThrottle(t *testing.T) {
 				ctx, cancel := context.WithTimeout(t.Context(), test.timeout)
 				defer cancel()
 				began := time.Now()
-				c.Wait(ctx, clock, test.pressure)
+				c.Wait(ctx, clock, test.pressure, 0)
 				if rested := time.Since(began); rested != test.want || c.Since != clock.Now() {
 					t.Fatalf("rested for %v, want %v; works since %v", rested, test.want, c.Since)
 				}

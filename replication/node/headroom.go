@@ -1,0 +1,59 @@
+package node
+
+import (
+	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// headroom slows background reads down while many appends arrive and the processors are nearly full. pressure reacts
+// only once syncs are slow, and by then appends have queued.
+type headroom struct {
+	load func() float64 // see Config.Load
+
+	// The current window, owned by the goroutine that applies writes.
+	since         replication.Time
+	writes, bytes int
+
+	rate  atomic.Int64 // bytes a second that the last window allows each reader
+	until atomic.Int64 // when that ends
+}
+
+const (
+	headroomWindow = 100 * time.Millisecond
+	// fullLoad is the share of processor time from which on background reads yield.
+	fullLoad = 0.6
+	// With manyWrites a second, a reader gets leastReadRate bytes a second. With a tenth of them it gets ten times as much.
+	manyWrites    = 5000
+	leastReadRate = 32 << 20
+	// catchUp is how many times faster than the appends a reader may always be, so that it reaches the end of the log.
+	catchUp = 3
+)
+
+// wrote counts a batch.
+func (h *headroom) wrote(now replication.Time, writes, bytes int) {
+	h.writes, h.bytes = h.writes+writes, h.bytes+bytes
+	window := now.Sub(h.since)
+	if window < headroomWindow {
+		return
+	}
+	seconds := min(window, time.Second).Seconds()
+	fewer := max(1, manyWrites*seconds/float64(h.writes))
+	h.rate.Store(int64(max(leastReadRate*fewer, catchUp*float64(h.bytes)/seconds)))
+	h.until.Store(int64(now.Add(3 * headroomWindow)))
+	h.since, h.writes, h.bytes = now, 0, 0
+}
+
+// pause is how long a background reader should pause after so many bytes.
+func (h *headroom) pause(now replication.Time, bytes int) time.Duration {
+	rate := h.rate.Load()
+	if rate == 0 || int64(now) > h.until.Load() {
+		return 0
+	}
+	pause := time.Duration(bytes) * time.Second / time.Duration(rate)
+	if pause < time.Millisecond || h.load() < fullLoad { // a timer would take longer than that
+		return 0
+	}
+	return min(pause, maxPause)
+}

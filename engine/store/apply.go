@@ -27,6 +27,9 @@ func (s *Store) submit(c *change, sync bool) (node.Pending, error) {
 	if j := s.journaled.Load(); j != nil {
 		j.checkpoints.awaitRoom()
 	}
+	if c.kind == applyWrites {
+		s.awaitCompactions()
+	}
 	s.writing.Lock()
 	defer s.writing.Unlock()
 	if c.kind != setRecord {
@@ -37,7 +40,6 @@ func (s *Store) submit(c *change, sync bool) (node.Pending, error) {
 		if err := s.checkStays(); err != nil {
 			return nil, err
 		}
-		s.awaitCompactions()
 		s.pace.batchApplied(batchSize(c.writes))
 	}
 	if !c.isEmpty() {

@@ -1,6 +1,7 @@
 package store_test
 
 import (
+	"bytes"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -114,6 +115,20 @@ func TestReplaySyncsJournalFirst(t *testing.T) {
 	if _, ok, err := s.Meta("unsynced"); !ok {
 		t.Errorf("a flush has begun with a change that is not durable in the journal: %v", err)
 	}
+}
+
+// S2: if a damaged last frame passed for a torn one, the replay would put an older value over one that Pebble has.
+func TestFlushSealsJournal(t *testing.T) {
+	mem := vfs.NewCrashableMem()
+	s := open(t, mem)
+	defer closeStore(t, s)
+	check(t, s.SetMeta("a", []byte("older")))
+	check(t, s.SetMeta("a", []byte("newer")))
+	check(t, s.FlushMemtables())
+	left := mem.CrashClone(vfs.CrashCloneCfg{})
+	path, content := newestFile(t, left, "0.journal")
+	overwrite(t, left, path, bytes.ReplaceAll(content, []byte("newer"), []byte("never")))
+	wantRefused(t, "the last frame", left)
 }
 
 // Other nodes would refuse a node whose mark fell when its journal began. Pebble's logs must not keep their space.

@@ -86,7 +86,7 @@
 //	S1  One Apply is one record of the journal. After a crash it is there completely or not at all, and only if all
 //	    earlier ones are there. One that was applied without sync becomes durable with the next synced one.
 //	S2  The journal is written ahead. Pebble may flush at any time, and so make a part of a change durable. So the
-//	    journal is synced before each write of Pebble's manifest.
+//	    journal is synced and sealed before each write of Pebble's manifest, and no replay ends before what Pebble has.
 //	S3  A change only sets and deletes, whatever was there before. So a replay gives the same result on any of the
 //	    states that Pebble has had since the checkpoint, and on what an interrupted replay has left.
 //	S4  A checkpoint counts only once Pebble has flushed every change before it.

@@ -124,7 +124,8 @@ func TestCutAtLostEntry(t *testing.T) {
 				e := replication.Entry{ID: id, Term: 1}
 				e.Seal(prev.Chain)
 				prev = e.Position()
-				if w.Entries = append(w.Entries, e); id%4 == 0 {
+				w.Entries = append(w.Entries, e)
+				if id%4 == 0 {
 					if _, err := s.Apply([]replication.Write{w}, false); err != nil {
 						t.Fatal(err)
 					}

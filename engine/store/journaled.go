@@ -2,6 +2,7 @@ package store
 
 import (
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/walle-log/walle/engine/store/journal"
@@ -17,6 +18,9 @@ type journaled struct {
 	writer      *journal.Writer // nil during the replay
 	checkpoints checkpointer
 	unawaited   int // bytes of changes since the last one with a sync; guarded by Store.writing
+
+	sealing sync.Mutex // guards sealed
+	sealed  uint64
 }
 
 // maxUnawaited is how many bytes of changes may wait in memory if no caller asks for a sync.
@@ -36,7 +40,7 @@ func (j *journaled) submit(c *change, sync bool) (node.Pending, error) {
 		return &pendingRecord{journaled: j, end: j.writer.End(), raisesMark: len(c.writes) > 0}, nil
 	case j.unawaited > min(maxUnawaited, int(j.store.config.MemTableBytes)/4):
 		j.unawaited = 0
-		return done{}, j.syncAll()
+		return done{}, j.sync(j.writer.End())
 	}
 	return done{}, nil
 }
@@ -108,15 +112,26 @@ func (j *journaled) sync(end uint64) error {
 	return j.store.failure.first() // see failstopFS
 }
 
-func (j *journaled) syncAll() error { return j.sync(j.writer.End()) }
-
-// seal records how far the journal is synced.
+// seal syncs the journal, and records how far it is synced.
 func (j *journaled) seal() error {
 	end := j.writer.End()
 	if err := j.sync(end); err != nil {
 		return err
 	}
-	return j.store.synced.write(journalSlot, syncedEnd{number: j.id, size: int64(end)})
+	return j.sealAt(end)
+}
+
+func (j *journaled) sealAt(synced uint64) error {
+	j.sealing.Lock()
+	defer j.sealing.Unlock()
+	if err := j.store.failure.first(); err != nil || synced <= j.sealed {
+		return err
+	}
+	if err := j.store.synced.write(journalSlot, syncedEnd{number: j.id, size: int64(synced)}); err != nil {
+		return j.store.failure.fail(fmt.Errorf("seal the journal: %w", err))
+	}
+	j.sealed = synced
+	return nil
 }
 
 // close syncs the journal. The store must have no users.

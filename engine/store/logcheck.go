@@ -115,7 +115,8 @@ func checkLog(r io.Reader, log uint32, sealed int64) error {
 			if values == 3 {
 				return errDamagedAt(broken)
 			}
-			if at += size; logBlock-at < logHeader {
+			at += size
+			if logBlock-at < logHeader {
 				at = logBlock
 			}
 			if broken < 0 {
@@ -164,7 +165,8 @@ func checkManifest(r io.Reader, synced int64) error {
 			if begins := kind <= manifestType+1; begins && broken >= 0 {
 				return errDamagedAt(broken)
 			}
-			if at += size; broken < 0 {
+			at += size
+			if broken < 0 {
 				whole = base + int64(at)
 			}
 		}

@@ -11,7 +11,8 @@ import (
 // pauseAfter returns how long a write pauses after so much work, at the end of which a batch arrives if busy is set.
 func pauseAfter(t *testing.T, p *pace, file vfs.File, work time.Duration, busy bool) time.Duration {
 	t.Helper()
-	if <-time.After(work); busy {
+	<-time.After(work)
+	if busy {
 		p.batchApplied(0)
 	}
 	before := time.Now()

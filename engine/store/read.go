@@ -79,7 +79,8 @@ func (s *Store) readRun(r replication.Read) (out run, err error) {
 	)
 	ok := c.last()
 	for ; ok && next >= from && c.entry.ID == next; ok = c.prev() {
-		if size += c.entry.Size(); size > r.MaxBytes && len(out.entries) > 0 {
+		size += c.entry.Size()
+		if size > r.MaxBytes && len(out.entries) > 0 {
 			break
 		}
 		e := c.entry

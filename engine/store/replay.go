@@ -45,6 +45,7 @@ func (j *journaled) create() error {
 	if err != nil {
 		return err
 	}
+	j.id = start.Journal
 	if err := j.checkpoints.save(start); err != nil {
 		return err
 	}
@@ -72,7 +73,7 @@ func (j *journaled) check() (next journal.Start, err error) {
 	if err != nil {
 		return next, err
 	}
-	j.checkpoints.saved = saved
+	j.id, j.checkpoints.saved = saved.Journal, saved
 	return j.dir.Check(saved, uint64(sealed.of(saved.Journal)))
 }
 
@@ -86,6 +87,9 @@ func (j *journaled) recover(next journal.Start) error {
 		return j.replay(next.Record)
 	}
 	if err := j.dir.Sync(); err != nil { // S2
+		return err
+	}
+	if err := j.sealAt(next.Record); err != nil {
 		return err
 	}
 	if err := j.replay(next.Record); err != nil {
@@ -114,7 +118,6 @@ func (j *journaled) replay(end uint64) error {
 }
 
 func (j *journaled) startWriting(start journal.Start) (err error) {
-	j.id = start.Journal
 	j.writer, err = j.dir.NewWriter(start)
 	if err != nil {
 		return err

@@ -126,7 +126,8 @@ func (s *Store) RereadSome(pace func(bytes int) bool) error {
 	rand.Shuffle(len(l.tables), func(i, j int) { l.tables[i], l.tables[j] = l.tables[j], l.tables[i] })
 	left := 2 * s.options.CacheSize
 	more := func(r *tableReader) bool {
-		if left -= int64(r.value.Len()) + keyEffort; !pace(r.value.Len()) {
+		left -= int64(r.value.Len()) + keyEffort
+		if !pace(r.value.Len()) {
 			left = 0
 		}
 		return left > 0
@@ -175,7 +176,8 @@ func (s *Store) rereadTable(l *layout, t *table, span pebble.KeyRange, more func
 	if r.damaged() {
 		s.damaged.report(file)
 	}
-	if s.replacedSince(0); r.damaged() && s.inUse(&file) || !r.damaged() && (s.config.ReadOnly || s.damaged.stays.Load() != nil) {
+	s.replacedSince(0)
+	if r.damaged() && s.inUse(&file) || !r.damaged() && (s.config.ReadOnly || s.damaged.stays.Load() != nil) {
 		return true, errBadBlock(t.path)
 	}
 	return true, nil

@@ -142,7 +142,8 @@ func (c *cursor) seekDown(id replication.EntryID) bool {
 // enter decodes the pack at the iterator's key, if valid. sought is the entry that the
 // iterator was moved for, for errors.
 func (c *cursor) enter(valid bool, sought replication.EntryID) bool {
-	if c.pack = (pack{}); !valid {
+	c.pack = (pack{})
+	if !valid {
 		if err := c.it.Error(); err != nil {
 			c.err = c.store.readError(c.stream, sought, err)
 		}

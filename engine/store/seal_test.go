@@ -41,7 +41,8 @@ func testDamagedEndOfSealedLog(t *testing.T, file string) {
 	}
 
 	s, fs := write(time.Hour)
-	if closeStore(t, s); !refused(fs) {
+	closeStore(t, s)
+	if !refused(fs) {
 		t.Fatal("after Close, the damage is not seen")
 	}
 	closeStore(t, open(t, fs))

@@ -126,7 +126,8 @@ func (f *sectorFile) ReadAt(p []byte, offset int64) (int, error) {
 
 func (f *sectorFile) Read(p []byte) (int, error) {
 	n, err := f.ReadAt(p, f.next)
-	if f.next += int64(n); n > 0 && err == io.EOF {
+	f.next += int64(n)
+	if n > 0 && err == io.EOF {
 		err = nil
 	}
 	return n, err

@@ -32,7 +32,8 @@ func writePartitions(t *testing.T, s *store.Store, streams, each int) *partition
 		writes := make([]replication.Write, streams)
 		for id := range writes {
 			e, before := noise[i*streams+id], replication.Chain(0)
-			if e.ID = replication.EntryID(i + 1); i > 0 {
+			e.ID = replication.EntryID(i + 1)
+			if i > 0 {
 				before = p.entries[id][i-1].Chain
 			} else {
 				writes[id].State = inTerms(1)
@@ -132,7 +133,8 @@ func TestSharedFilesAreFreed(t *testing.T) {
 			fs := vfs.NewMem()
 			s := openPartitions(t, fs)
 			p := writePartitions(t, s, streams, each)
-			if closeStore(t, s); damaged > 0 {
+			closeStore(t, s)
+			if damaged > 0 {
 				if err := storetest.Damage(fs, "data", p.entries[damaged-1][30].Data[:32]); err != nil {
 					t.Fatal(err)
 				}

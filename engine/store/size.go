@@ -22,7 +22,8 @@ func (s *Store) DiskUsage(stream replication.StreamID) (uint64, error) {
 	var size uint64
 	rest := entriesUpTo(stream, lastEntryID)
 	err := s.withStretches(stream, usageEffort, func(m *sizer, all []stretch, complete bool) (err error) {
-		if size, err = m.total(all); complete {
+		size, err = m.total(all)
+		if complete {
 			rest.Start = rest.End
 		} else if len(all) > 0 {
 			rest.Start = appendEntryKeyAfter(nil, stream, all[len(all)-1].last)

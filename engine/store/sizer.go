@@ -28,7 +28,8 @@ func (m *sizer) total(all []stretch) (uint64, error) {
 				return 0, err
 			}
 		}
-		if plain += all[i].plain; all[i].compressed > 0 {
+		plain += all[i].plain
+		if all[i].compressed > 0 {
 			sampled, compressed = sampled+all[i].plain, compressed+all[i].compressed
 		}
 	}
@@ -140,7 +141,8 @@ func (m *sizer) sample(st *stretch) (err error) {
 	var offset uint64
 	walkErr := m.walk(st.first, st.last, func(_ replication.EntryID, v pebble.LazyValue) bool {
 		before := sampledBelow(offset)
-		if offset += uint64(v.Len()); sampledBelow(offset) > before {
+		offset += uint64(v.Len())
+		if sampledBelow(offset) > before {
 			var value []byte
 			value, err = m.store.valueOf(m.it)
 			ratio.add(value, sampledBelow(offset)-before)

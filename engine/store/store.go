@@ -153,7 +153,7 @@ func (s *Store) configurePebble(path string, created, hasJournal bool) {
 	s.logs.FS = s.sectors
 	s.logs.discard.Store(hasJournal)
 	s.synced.fs, s.synced.path = s.config.FS, s.config.FS.PathJoin(path, syncedName)
-	var fs vfs.FS = &manifestFS{FS: markerFS{tableFS{&s.logs}}, synced: &s.synced, syncJournal: s.syncJournal}
+	var fs vfs.FS = &manifestFS{FS: markerFS{tableFS{&s.logs}}, synced: &s.synced, sealJournal: s.sealJournal}
 	fs = pacedFS{newFailstopFS(fs, s.failure, &s.room), &s.pace}
 	fs, s.watch = vfs.WithDiskHealthChecks(fs, slowDisk, nil, log.slow)
 	s.disk, s.options = fs, pebbleOptions(s.config, blobFS{fs, s}, created, s.hot, log)
@@ -184,10 +184,10 @@ func (s *Store) openWithJournal(path string) error {
 	return j.recover(next)
 }
 
-// syncJournal makes all changes durable that are in the journal, if there is one.
-func (s *Store) syncJournal() error {
+// sealJournal syncs and seals the journal, if there is one.
+func (s *Store) sealJournal() error {
 	if j := s.journaled.Load(); j != nil {
-		return j.syncAll()
+		return j.seal()
 	}
 	return nil
 }

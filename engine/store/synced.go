@@ -119,7 +119,7 @@ type manifestFS struct {
 	synced *syncedFile
 	newest *manifestFile
 
-	syncJournal func() error // called before each write of the manifest, which may commit a flush (S2)
+	sealJournal func() error // called before each write of the manifest, which may commit a flush (S2)
 }
 
 // manifestCategory is how Pebble marks its manifests.
@@ -153,7 +153,7 @@ type manifestFile struct {
 }
 
 func (f *manifestFile) Write(p []byte) (int, error) {
-	if err := f.fs.syncJournal(); err != nil {
+	if err := f.fs.sealJournal(); err != nil {
 		return 0, err
 	}
 	n, err := f.File.Write(p)

@@ -148,7 +148,8 @@ func (s *Store) Read(q replication.Read) replication.ReadDone {
 	end++
 	start, size, next := end, 0, q.To
 	for start > 0 && next >= max(q.From, 1) && r.entries[start-1].ID == next {
-		if size += r.entries[start-1].Size(); size > q.MaxBytes && start < end {
+		size += r.entries[start-1].Size()
+		if size > q.MaxBytes && start < end {
 			break
 		}
 		start--

@@ -72,7 +72,8 @@ func (q *Quota) drop(name string) {
 		return
 	}
 	delete(q.files, name)
-	if f.names--; f.names == 0 {
+	f.names--
+	if f.names == 0 {
 		q.used -= f.bytes
 	}
 }

@@ -77,7 +77,7 @@ func TestDamagedState(t *testing.T) {
 	if _, err := decodeState(6, value); err == nil {
 		t.Fatal("stream 6 took the state of stream 5")
 	}
-	if _, err := decodeCommit(6, encodeCommit(5, 1)); err == nil {
+	if _, err := decodeCommit(6, encodeCommit(5, commitValue{commit: 1})); err == nil {
 		t.Fatal("stream 6 took the commit of stream 5")
 	}
 }

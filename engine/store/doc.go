@@ -62,7 +62,7 @@
 //
 // and a commit:
 //
-//	version 1 | entry 8 | checksum 8
+//	version 1 | entry 8 | end 8, optional | checksum 8
 //
 // The checksum of both is the xxhash64 of all bytes before it, with the stream's id
 // as the seed.

@@ -76,6 +76,7 @@ func (f *filling) extentOf(stream replication.StreamID) (extent, error) {
 // erase deletes the entries low..high of a stream, as far as they are stored. Other
 // entries of the packs at both ends are kept.
 func (f *filling) erase(stream replication.StreamID, low, high replication.EntryID) error {
+	isTrim := low == 0
 	e, err := f.extentOf(stream)
 	if low, high = max(low, e.low), min(high, e.high); err != nil || low > high {
 		return err
@@ -93,7 +94,10 @@ func (f *filling) erase(stream replication.StreamID, low, high replication.Entry
 	}
 	for _, r := range rest {
 		key := appendEntryKey(nil, stream, r.last)
-		if err := errors.Join(f.batch.Delete(key, nil), f.batch.Set(key, r.value, nil)); err != nil { // see tableDeletions
+		if !isTrim { // after a trim, the older pack is as good as the new one: see tableDeletions
+			err = f.batch.Delete(key, nil)
+		}
+		if err := errors.Join(err, f.batch.Set(key, r.value, nil)); err != nil {
 			return err
 		}
 	}

@@ -52,18 +52,12 @@ func (f *filling) add(w *replication.Write) error {
 			return err
 		}
 	}
-	if w.Commit == 0 && w.State == nil {
-		return nil
-	}
 	last, err := f.store.valuesOf(w.Stream)
 	if err != nil {
 		return err
 	}
-	if w.Commit != 0 {
-		last.commit = encodeCommit(w.Stream, w.Commit)
-		if err := f.batch.Set(appendStreamKey(nil, commitSpace, w.Stream), last.commit, nil); err != nil {
-			return err
-		}
+	if err := f.setCommit(w, last); err != nil {
+		return err
 	}
 	if w.State != nil {
 		last.state = encodeState(w.Stream, w.State)

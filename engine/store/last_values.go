@@ -40,11 +40,9 @@ func (s *Store) remember(stream replication.StreamID, l *replication.Loaded) {
 	if s.batches.Load() > 0 {
 		return
 	}
-	v := &lastValues{state: encodeState(stream, &l.State)}
-	if l.Commit > 0 {
-		v.commit = encodeCommit(stream, l.Commit)
+	if _, err := s.valuesOf(stream); err != nil {
+		return // the first write looks again
 	}
-	s.values[stream] = v
 	if _, known := s.extents[stream]; known { // during a replay, there may be entries below the first
 		return
 	}

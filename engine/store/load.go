@@ -123,10 +123,7 @@ func (s *Store) load(stream replication.StreamID) (l replication.Loaded, ok bool
 	}
 	err = s.getOf(stream, stateSpace, state)
 	if err == nil {
-		err = s.getOf(stream, commitSpace, func(value []byte) (err error) {
-			l.Commit, err = decodeCommit(stream, value)
-			return err
-		})
+		l.Commit, err = s.commitOf(stream)
 	}
 	if err == nil {
 		l.Tail, err = s.tail(stream, &l.State, l.Commit)
@@ -149,9 +146,6 @@ func (s *Store) load(stream replication.StreamID) (l replication.Loaded, ok bool
 // getOf calls decode with a stream's value in a space, if there is one. An error of decode
 // is reported as damage.
 func (s *Store) getOf(stream replication.StreamID, space byte, decode func(value []byte) error) error {
-	if commit := s.open.commitOf(stream); space == commitSpace && commit != 0 {
-		return decode(encodeCommit(stream, commit))
-	}
 	var damage error
 	err := s.get(appendStreamKey(nil, space, stream), func(value []byte) error {
 		damage = decode(value)

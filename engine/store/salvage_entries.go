@@ -298,6 +298,8 @@ func (s *Store) newCopiedLog(stream replication.StreamID) (*copiedLog, error) {
 	l.forgotten, l.neverCut = st.History.Forgotten(st.First), st.Config.NeverShared()
 	if e, known := s.extents[stream]; known {
 		l.extent.high, l.exact = e.high, true
+	} else if v, err := s.storedCommit(stream); err == nil && v.end != unknownEnd {
+		l.extent.high, l.exact = v.end, true
 	}
 	return l, nil
 }

@@ -173,6 +173,45 @@ func TestEntriesWithForgottenTerms(t *testing.T) {
 	})
 }
 
+// Deletions at both ends of a log must not put the entries between them in doubt.
+func TestForgottenTermsBetweenTrimAndTruncation(t *testing.T) {
+	fs := vfs.NewMem()
+	log, w := withForgottenTerms(replication.Configuration{Number: 3, Members: []replication.NodeID{1}})
+	w.Stream = 1
+	fork := *log
+	writeTable(t, fs, w, replication.Write{Stream: 1, Entries: log.Next(1)})
+	st, replacing := *w.State, fork.Marked(1, 100)
+	st.First, st.Base = 35, w.Entries[33].Position()
+	writeTable(t, fs, replication.Write{Stream: 1, State: &st, Below: 35, Truncate: true, Above: 100, Entries: replacing})
+	damageEntry(t, fs, replacing[0])
+	s := open(t, fs)
+	defer closeStore(t, s)
+	if read := s.Read(replication.Read{Stream: 1, From: 35, To: 100, MaxBytes: 1 << 20}); storetest.Ranges(read.Entries) != "35-100" || s.DamageFound() == 0 {
+		t.Errorf("after damage in %d files there are %s: %v", s.DamageFound(), storetest.Ranges(read.Entries), read.Err)
+	}
+}
+
+// A table that cannot be opened must cost only the streams that have ended in it, not all within its bounds.
+func TestStreamWithinTableWithoutFooter(t *testing.T) {
+	fs := vfs.NewMem()
+	write := func(id replication.StreamID) replication.Write {
+		return replication.Write{Stream: id, State: inTerms(1), Entries: (&storetest.Log{Term: 1}).Next(5)}
+	}
+	writeTable(t, fs, write(2))
+	writeTable(t, fs, write(1), write(3))
+	path, content := newestFile(t, fs, ".sst")
+	content[len(content)-1] ^= 1
+	overwrite(t, fs, path, content)
+	s := open(t, fs)
+	defer closeStore(t, s)
+	for id, want := range map[replication.StreamID]error{1: node.ErrDamaged, 2: nil, 3: node.ErrDamaged} {
+		if _, _, err := s.Load(id); !errors.Is(err, want) {
+			t.Errorf("stream %d loads with %v, want %v", id, err, want)
+		}
+	}
+	wantEntries(t, s, 2, "1-5")
+}
+
 // An entry that a writer has replaced must not come back with the loss of the block that replaced it, even if the
 // history no longer has its term. Those in other packs stay.
 func TestReplacedEntriesWithForgottenTerms(t *testing.T) {

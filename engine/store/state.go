@@ -12,9 +12,8 @@ import (
 )
 
 const (
-	stateVersion  = 1
-	commitVersion = 1
-	sealSize      = 8
+	stateVersion = 1
+	sealSize     = 8
 )
 
 var (
@@ -133,24 +132,6 @@ func decodeLater(f *fields, st *replication.State) {
 	if f.err == nil && (!there || len(f.rest) > 0) {
 		f.err = errTrailing
 	}
-}
-
-// encodeCommit returns the value of a stream's commit.
-func encodeCommit(stream replication.StreamID, id replication.EntryID) []byte {
-	b := append(make([]byte, 0, 1+8+sealSize), commitVersion)
-	return appendSeal(appendWord(b, id), stream)
-}
-
-// decodeCommit is the inverse of encodeCommit.
-func decodeCommit(stream replication.StreamID, value []byte) (replication.EntryID, error) {
-	body, err := checkSeal(stream, value, commitVersion)
-	if err != nil {
-		return 0, err
-	}
-	if len(body) != 8 {
-		return 0, fmt.Errorf("commit of %d bytes", len(body))
-	}
-	return replication.EntryID(binary.LittleEndian.Uint64(body)), nil
 }
 
 // appendSeal appends a checksum of the value's bytes and of its stream, so that a value

@@ -30,7 +30,7 @@ type tableReader struct {
 	blockEnds [][]byte // above the last key of each block; read at the first damage
 	deletions []rangeDeletion
 	ends      map[replication.StreamID]replication.EntryID // see tableEnds
-	deleted   extents                                      // see tableDeletions
+	deleted   map[packKey]bool                             // see tableDeletions
 
 	key   sstable.InternalKey // the current one; UserKey is nil at the end
 	value pebble.LazyValue    // see blobReader
@@ -233,8 +233,7 @@ func (r *tableReader) mayHaveReplaced(key sstable.InternalKey) bool {
 // mayHaveDeleted narrows mayHaveReplaced to what can change an entry: a deletion, with or without a new value.
 func (r *tableReader) mayHaveDeleted(key sstable.InternalKey) bool {
 	stream, id := splitEntryKey(key.UserKey)
-	e := r.deleted[stream]
-	return r.mayHaveReplaced(key) && (r.lostDeletions || r.deleted == nil || e.low <= id && id <= e.high)
+	return r.mayHaveReplaced(key) && (r.lostDeletions || r.deleted == nil || r.deleted[packKey{stream, id}])
 }
 
 // lastLost returns an entry up to which the table may have lost some of low..high; 0 if it has lost none of them.

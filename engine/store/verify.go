@@ -93,10 +93,8 @@ func (v *Verifier) loadState() error {
 		v.state, err = decodeState(v.stream, value)
 		return err
 	})
-	commit := v.store.getOf(v.stream, commitSpace, func(value []byte) (err error) {
-		v.commit, err = decodeCommit(v.stream, value)
-		return err
-	})
+	var commit error
+	v.commit, commit = v.store.commitOf(v.stream)
 	for what, err := range map[string]error{"state": state, "commit": commit} {
 		var c *CorruptError
 		switch {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"github.com/walle-log/walle/internal/codec"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -37,9 +38,9 @@ func decodeCommit(stream replication.StreamID, value []byte) (commitValue, error
 	if len(body) != 8 && len(body) != 2*8 {
 		return v, fmt.Errorf("commit of %d bytes", len(body))
 	}
-	f := fields{rest: body}
+	f := codec.NewDecoder(body)
 	v.commit = word[replication.EntryID](&f)
-	if len(f.rest) > 0 {
+	if f.More() {
 		v.end = word[replication.EntryID](&f)
 	}
 	return v, nil

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/walle-log/walle/internal/codec"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -82,55 +83,55 @@ func decodeState(stream replication.StreamID, value []byte) (st replication.Stat
 	if err != nil {
 		return st, err
 	}
-	f := fields{rest: body}
+	f := codec.NewDecoder(body)
 	st.Config.Number = word[replication.ConfigNumber](&f)
 	st.Config.Members = list(&f, 8, word[replication.NodeID])
 	st.Promised = word[replication.Term](&f)
 	st.Claim.Node = word[replication.NodeID](&f)
 	st.Claim.Nonce = word[uint64](&f)
-	st.Holder = replication.Holder(f.take(f.count(1)))
+	st.Holder = replication.Holder(f.Next(decodeCount(&f, 1)))
 	st.Lease = word[time.Duration](&f)
 	st.Wait = word[time.Duration](&f)
-	st.Released = f.flag()
-	st.History = list(&f, 16, func(f *fields) replication.Segment {
+	st.Released = decodeFlag(&f)
+	st.History = list(&f, 16, func(f *codec.Decoder) replication.Segment {
 		return replication.Segment{Term: word[replication.Term](f), Start: word[replication.EntryID](f)}
 	})
 	st.First = word[replication.EntryID](&f)
 	st.Base.ID = word[replication.EntryID](&f)
 	st.Base.Chain = word[replication.Chain](&f)
 	st.BaseAt = word[int64](&f)
-	st.Gaps = list(&f, 40, func(f *fields) replication.Gap {
+	st.Gaps = list(&f, 40, func(f *codec.Decoder) replication.Gap {
 		return replication.Gap{
 			Lo: word[replication.EntryID](f), Hi: word[replication.EntryID](f),
 			LoChain: word[replication.Chain](f), HiChain: word[replication.Chain](f),
 			HiAt: word[int64](f),
 		}
 	})
-	if f.err == nil && len(f.rest) > 0 {
+	if f.More() {
 		decodeLater(&f, &st)
 	}
-	if f.err != nil {
-		return replication.State{}, f.err
+	if f.Err() != nil {
+		return replication.State{}, f.Err()
 	}
 	return st, nil
 }
 
 // decodeLater decodes the fields that the first releases do not know. Each is there only if
 // it, or one after it, has a value.
-func decodeLater(f *fields, st *replication.State) {
+func decodeLater(f *codec.Decoder, st *replication.State) {
 	c := &st.Config
 	c.Old = list(f, 8, word[replication.NodeID])
 	there := c.Old != nil
-	if len(f.rest) > 0 {
+	if f.More() {
 		c.Recovered = word[replication.ConfigNumber](f)
 		there = c.Recovered > 0
 	}
-	if len(f.rest) > 0 {
-		st.Frozen = f.flag()
+	if f.More() {
+		st.Frozen = decodeFlag(f)
 		there = st.Frozen
 	}
-	if f.err == nil && (!there || len(f.rest) > 0) {
-		f.err = errTrailing
+	if f.Err() == nil && (!there || f.More()) {
+		f.Fail(errTrailing)
 	}
 }
 
@@ -171,64 +172,37 @@ func appendWord[T ~uint64 | ~int64](b []byte, v T) []byte {
 
 func appendCount(b []byte, n int) []byte { return binary.LittleEndian.AppendUint32(b, uint32(n)) }
 
-// fields decodes a value, field by field. After its first error it returns zeros, so that
-// a decoder has to check for an error only once, at its end.
-type fields struct {
-	rest []byte
-	err  error
-}
-
-// take returns the next n bytes.
-func (f *fields) take(n int) []byte {
-	if f.err != nil || n > len(f.rest) {
-		f.err, f.rest = errShort, nil
-		return nil
-	}
-	b := f.rest[:n]
-	f.rest = f.rest[n:]
-	return b
-}
-
-// count returns the next count, of elements that have at least size bytes each. A count
+// decodeCount reads the count of elements that have at least size bytes each. A count
 // that the rest of the value cannot hold is an error, before any memory is allocated for
 // it.
-func (f *fields) count(size int) int {
-	b := f.take(4)
+func decodeCount(f *codec.Decoder, size int) int {
+	b := f.Next(4)
 	if b == nil {
 		return 0
 	}
 	n := binary.LittleEndian.Uint32(b)
-	if uint64(n)*uint64(size) > uint64(len(f.rest)) {
-		f.err, f.rest = errShort, nil
+	if uint64(n)*uint64(size) > uint64(len(f.Rest())) {
+		f.Fail(errShort)
 		return 0
 	}
 	return int(n)
 }
 
-// flag returns the next byte, which is 0 or 1.
-func (f *fields) flag() bool {
-	b := f.take(1)
-	if b == nil {
-		return false
+// decodeFlag reads a byte that is 0 or 1.
+func decodeFlag(f *codec.Decoder) bool {
+	b := f.Byte()
+	if b > 1 {
+		f.Fail(fmt.Errorf("flag is %d", b))
 	}
-	if b[0] > 1 {
-		f.err, f.rest = fmt.Errorf("flag is %d", b[0]), nil
-	}
-	return b[0] == 1
+	return b == 1
 }
 
 // word returns the next eight bytes.
-func word[T ~uint64 | ~int64](f *fields) T {
-	b := f.take(8)
-	if b == nil {
-		return 0
-	}
-	return T(binary.LittleEndian.Uint64(b))
-}
+func word[T ~uint64 | ~int64](f *codec.Decoder) T { return T(f.Fixed64()) }
 
 // list returns the next list of elements that have size bytes each; nil if it is empty.
-func list[T any](f *fields, size int, element func(*fields) T) []T {
-	n := f.count(size)
+func list[T any](f *codec.Decoder, size int, element func(*codec.Decoder) T) []T {
+	n := decodeCount(f, size)
 	if n == 0 {
 		return nil
 	}

@@ -45,13 +45,13 @@ const (
 
 // Checkpoint returns when everything that was applied is in Pebble's tables and blob files.
 func (s *Store) Checkpoint() error {
+	if j := s.journaled.Load(); j != nil {
+		return j.checkpoints.runIf(func() bool { return true })
+	}
 	if err := s.enter(); err != nil {
 		return err
 	}
 	defer s.users.leave()
-	if j := s.journaled.Load(); j != nil {
-		return j.checkpoints.run()
-	}
 	return s.flush()
 }
 
@@ -60,17 +60,16 @@ func (c *checkpointer) start() {
 	c.setLimit(c.saved.Generation)
 	c.runs.Go(func() {
 		for {
-			var due bool
+			due := c.isFull
 			select {
 			case <-c.quit:
 				return
 			case <-c.requests:
-				due = c.isFull() // the request may be older than the last checkpoint
 			case <-time.After(checkpointEvery):
-				due = c.journaled.writer.Written() > 0
+				due = func() bool { return c.journaled.writer.Written() > 0 }
 			}
-			if due {
-				_ = c.journaled.store.Checkpoint() // the store has failed or is closed
+			if c.runIf(due) != nil { // the store has failed or is closed
+				return
 			}
 		}
 	})
@@ -120,10 +119,19 @@ func (c *checkpointer) awaitRoom() {
 	c.running.Unlock()
 }
 
-// run makes a checkpoint. An error is the failure of the store, since another rotation would break J4.
-func (c *checkpointer) run() error {
+// runIf makes a checkpoint if one is still due after the previous has ended. An error is the failure of the store,
+// since another rotation would break J4.
+func (c *checkpointer) runIf(due func() bool) error {
 	c.running.Lock()
 	defer c.running.Unlock()
+	s := c.journaled.store
+	if err := s.enter(); err != nil {
+		return err
+	}
+	defer s.users.leave()
+	if !due() {
+		return nil
+	}
 	next, err := c.journaled.writer.Rotate()
 	if err == nil {
 		c.setLimit(next.Generation)
@@ -133,7 +141,7 @@ func (c *checkpointer) run() error {
 		err = c.save(next)
 	}
 	if err != nil {
-		return c.journaled.store.failure.fail(fmt.Errorf("checkpoint: %w", err))
+		return s.failure.fail(fmt.Errorf("checkpoint: %w", err))
 	}
 	return nil
 }

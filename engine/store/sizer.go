@@ -36,8 +36,7 @@ func (m *sizer) total(all []stretch) (uint64, error) {
 	return scale(plain, compressed, sampled), nil
 }
 
-// fitUpTo returns the highest entry that does not fit into limit, or 0. It counts from entry to down, and leaves out
-// a pack that ends above it.
+// fitUpTo returns the highest entry that does not fit into limit, or 0. It counts from entry to down.
 func (m *sizer) fitUpTo(all []stretch, to replication.EntryID, limit uint64) (beyond replication.EntryID, err error) {
 	var plain uint64
 	for _, st := range all {
@@ -46,7 +45,10 @@ func (m *sizer) fitUpTo(all []stretch, to replication.EntryID, limit uint64) (be
 	if plain <= limit { // no sample is needed
 		return 0, nil
 	}
-	left := limit
+	to, left, err := m.fitEntries(to, limit) // its pack may have later entries
+	if left == 0 || err != nil {
+		return to, err
+	}
 	if i := slices.IndexFunc(all, func(st stretch) bool { return st.last > to }); i >= 0 {
 		part := stretch{first: all[i].first, last: to, plain: all[i].plain}
 		if beyond, left, err = m.fitParts(&part, left, limit); beyond > 0 || err != nil {
@@ -108,20 +110,37 @@ func (m *sizer) fitPacks(st *stretch, left uint64) (beyond replication.EntryID, 
 			return false
 		}
 		beyond, plain = last, plain-min(plain, uint64(v.Len()))
-		return !fits(plain)
+		return true
 	})
 	if err != nil || beyond == 0 {
 		return 0, err
 	}
+	within, _, err := m.fitEntries(beyond, left-scale(plain, st.compressed, st.plain))
+	return within, err
+}
+
+// fitEntries counts the entries of a pack from entry to down. It returns the highest one that does not fit into left,
+// or the one below the pack, and what is still left if all of them fit.
+func (m *sizer) fitEntries(to replication.EntryID, left uint64) (beyond replication.EntryID, stillLeft uint64, err error) {
+	if !m.it.SeekGE(appendEntryKey(nil, m.stream, to)) {
+		return to, left, m.it.Error()
+	}
 	value, err := m.store.valueOf(m.it)
 	if err != nil {
-		return 0, err
+		return 0, 0, err
 	}
-	p, _ := decodePack(beyond, value) // a malformed pack has no entries to keep
-	for i := p.count - 1; i > 0 && fits(plain+uint64(packSize(p.count-i, len(p.body)-p.end(i-1)))); i-- {
-		beyond--
+	_, last := splitEntryKey(m.it.Key())
+	p, _ := decodePack(last, value) // a malformed pack has no entries
+	compressed := compressedSize(value)
+	for ; p.has(to); to-- {
+		entry, _, _ := p.values(to, to)
+		size := scale(compressed, uint64(len(entry)), uint64(len(p.body)))
+		if size > left {
+			return to, 0, nil
+		}
+		left -= size
 	}
-	return beyond, nil
+	return to, left, nil
 }
 
 // samplesOfStretch is how many blocks of a stretch are compressed to estimate its size.

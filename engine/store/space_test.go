@@ -203,17 +203,21 @@ func TestManyTrimsMakeRoom(t *testing.T) {
 // When other programs have filled the disk to the last byte, the node must still be able
 // to start and to trim.
 func TestStartOnFullDisk(t *testing.T) {
-	s := openSmall(t, 2*quotaTotal/16) // twice the ballast: the memtables have to be flushed before
-	s.fill()
+	s := openSmall(t, quotaTotal/8)
+	for range 3 { // more than the ballast, so it has to be flushed when space runs low
+		s.append()
+	}
+	reserve := s.CheckSpace().Reserve
+	s.disk.Take(s.disk.Free() - int64(reserve) + 1)
+	s.CheckSpace()
 	if !s.ballast() {
 		t.Fatal("there is no ballast")
 	}
 	tail := s.log.Next(1)[0]
 	s.apply(replication.Write{Stream: 1, Entries: []replication.Entry{tail}})
-	s.settle()
+	closeStore(t, s.Store)
 	others := s.disk.Free()
 	s.disk.Take(others)
-	closeStore(t, s.Store)
 	if err := s.open(); err != nil {
 		t.Fatal(err)
 	}
@@ -225,7 +229,7 @@ func TestStartOnFullDisk(t *testing.T) {
 		t.Fatalf("the end of the log is %v, %v", l.Tail, err)
 	}
 	s.trim(tail.ID)
-	s.disk.Take(-others)
+	s.disk.Take(-others - int64(reserve))
 	s.recovers()
 	for !s.ballast() { // it is written again once there is space beside the reserve
 		s.CheckSpace()

@@ -18,14 +18,14 @@ import (
 
 // checkpointer hands the content of the journal over to Pebble, while appends go on:
 //
-//  1. The journal begins a new generation.
-//  2. All open packs are closed. Pebble's memtables now have every change of the earlier generations.
-//  3. The start of the new generation is written to the memtable. Pebble flushes in order, so that record cannot
+//  1. The journal begins a new segment.
+//  2. All open packs are closed. Pebble's memtables now have every change of the earlier segments.
+//  3. The start of the new segment is written to the memtable. Pebble flushes in order, so that record cannot
 //     become durable before those changes.
-//  4. Pebble flushes. The next checkpoint may then reuse the file of the earlier generation.
+//  4. Pebble flushes. The next checkpoint may then reuse the file of the earlier segment.
 type checkpointer struct {
 	journaled *journaled
-	fullAt    atomic.Int64  // the size of the current generation at which the next checkpoint is due
+	fullAt    atomic.Int64  // the size of the current segment at which the next checkpoint is due
 	requests  chan struct{} // holds one; more are dropped
 	quit      chan struct{}
 	runs      sync.WaitGroup
@@ -57,7 +57,7 @@ func (s *Store) Checkpoint() error {
 
 func (c *checkpointer) start() {
 	c.requests, c.quit = make(chan struct{}, 1), make(chan struct{})
-	c.setLimit(c.saved.Generation)
+	c.setLimit(c.saved.Segment)
 	c.runs.Go(func() {
 		for {
 			due := c.isFull
@@ -80,11 +80,11 @@ func (c *checkpointer) stop() {
 	c.runs.Wait()
 }
 
-// setLimit chooses the size of a generation, from a half to seven eighths of a memtable. The replicas of a stream get
+// setLimit chooses the size of a segment, from a half to seven eighths of a memtable. The replicas of a stream get
 // the same entries. With equal limits they would all flush at the same moment, and delay a majority.
-func (c *checkpointer) setLimit(generation uint64) {
+func (c *checkpointer) setLimit(segment uint64) {
 	s := c.journaled.store
-	random, eighth := xxhash.Sum64(fmt.Append(nil, s.Identity().Name, generation)), s.config.MemTableBytes/8
+	random, eighth := xxhash.Sum64(fmt.Append(nil, s.Identity().Name, segment)), s.config.MemTableBytes/8
 	c.fullAt.Store(int64(4*eighth + random%(3*eighth)))
 }
 
@@ -134,7 +134,7 @@ func (c *checkpointer) runIf(due func() bool) error {
 	}
 	next, err := c.journaled.writer.Rotate()
 	if err == nil {
-		c.setLimit(next.Generation)
+		c.setLimit(next.Segment)
 		err = c.closePacks()
 	}
 	if err == nil {

@@ -78,7 +78,7 @@
 //	       ├─► an append: the open pack of its stream ─full─┐                      open_packs.go
 //	       └─► any other write ─────────────────────────────┴─► Pebble's memtable  fill.go
 //
-//	checkpoint: begin a generation of the journal, close all packs, flush          checkpoint.go
+//	checkpoint: begin a segment of the journal, close all packs, flush             checkpoint.go
 //	start:      replay the journal from the last checkpoint, and make a new one    replay.go
 //
 // Apply returns when its change is visible to readers. Pebble runs without its own log.

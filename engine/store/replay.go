@@ -63,7 +63,7 @@ func (j *journaled) create() error {
 }
 
 // check finds the changes since the last checkpoint, before the database is opened. It returns the start of the
-// generation after them, or an error if the journal is damaged.
+// segment after them, or an error if the journal is damaged.
 func (j *journaled) check() (next journal.Start, err error) {
 	saved, err := readStart(j.dir.Path, j.store.options)
 	if err != nil {

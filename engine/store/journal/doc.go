@@ -1,11 +1,11 @@
 // Package journal is the store's redo log: a sequence of numbered records in two files that are used in turn. It does
 // not know what the records mean.
 //
-//	generation 7, file 1   | frame | frame | frame | rest of generation 5 …
-//	generation 8, file 0   | frame | frame | torn  | rest of generation 6 …
+//	segment 7, file 1   | frame | frame | frame | rest of segment 5 …
+//	segment 8, file 0   | frame | frame | torn  | rest of segment 6 …
 //
 // Append adds a record in memory. Sync writes all such records as one frame, and syncs it. Rotate begins the next
-// generation in the other file, and returns its Start. The caller then saves the effect of all earlier records
+// segment in the other file, and returns its Start. The caller then saves the effect of all earlier records
 // elsewhere, together with that Start: a checkpoint. After a crash it passes the saved Start to Check and Replay.
 //
 // # Rules
@@ -13,11 +13,11 @@
 //	J1  A frame begins on a new page, so synced bytes are never written again while they are needed.
 //	J2  A frame is written only after the one before it is synced. So a crash can tear only the last frame, and any
 //	    frame behind a broken one proves that the broken one is damaged.
-//	J3  A frame counts only in its own generation and journal. The rest of a reused file never passes for records,
+//	J3  A frame counts only in its own segment and journal. The rest of a reused file never passes for records,
 //	    nor does a frame that a user has stored as data.
 //	J4  A file is reused only after a checkpoint has made its records unnecessary: the caller saves each Start
 //	    before it calls Rotate again.
-//	J5  After a restart, records go into a generation that was never written, so a torn frame cannot be completed.
+//	J5  After a restart, records go into a segment that was never written, so a torn frame cannot be completed.
 //	J6  The first error of a write or sync is final.
 //
 // Nothing in the files proves that their last frame was synced. The caller can store Synced elsewhere from time to

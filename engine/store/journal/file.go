@@ -20,8 +20,8 @@ const Suffix = ".journal"
 
 const files = 2
 
-func (d Dir) pathOf(generation uint64) string {
-	return d.FS.PathJoin(d.Path, fmt.Sprint(generation%files, Suffix))
+func (d Dir) pathOf(segment uint64) string {
+	return d.FS.PathJoin(d.Path, fmt.Sprint(segment%files, Suffix))
 }
 
 // Create makes an empty journal whose first record will have the given number. Both files exist from then on, so a
@@ -34,8 +34,8 @@ func (d Dir) Create(record uint64) (Start, error) {
 
 // Sync makes the files durable as they are. A process that was killed may have written a frame without syncing it.
 func (d Dir) Sync() error {
-	for generation := range uint64(files) {
-		f, err := d.openForWrite(generation)
+	for segment := range uint64(files) {
+		f, err := d.openForWrite(segment)
 		if err != nil {
 			return err
 		}
@@ -48,24 +48,24 @@ func (d Dir) Sync() error {
 
 // Size returns how many bytes the files take.
 func (d Dir) Size() (bytes uint64) {
-	for generation := range uint64(files) {
-		if info, err := d.FS.Stat(d.pathOf(generation)); err == nil {
+	for segment := range uint64(files) {
+		if info, err := d.FS.Stat(d.pathOf(segment)); err == nil {
 			bytes += uint64(info.Size())
 		}
 	}
 	return bytes
 }
 
-// file is the file of the generation that is being written.
+// file is the file of the segment that is being written.
 type file struct {
 	vfs.File
 	end  int64 // of the last frame
 	size int64
 }
 
-// openForWrite opens the file of a generation, and creates it durably if it is missing.
-func (d Dir) openForWrite(generation uint64) (*file, error) {
-	f, err := d.FS.OpenReadWrite(d.pathOf(generation), vfs.WriteCategoryUnspecified)
+// openForWrite opens the file of a segment, and creates it durably if it is missing.
+func (d Dir) openForWrite(segment uint64) (*file, error) {
+	f, err := d.FS.OpenReadWrite(d.pathOf(segment), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +93,7 @@ const maxGrowth = 256 << 10
 // append writes a frame and syncs it.
 //
 // The sync of a file that has grown waits for the file system's own journal, and so for all other syncs there. So a
-// file grows in steps, by zeros behind the frame, until it has the size of a generation.
+// file grows in steps, by zeros behind the frame, until it has the size of a segment.
 func (f *file) append(frame []byte) error {
 	end := f.end + int64(len(frame))
 	if end > f.size {

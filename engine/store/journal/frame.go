@@ -8,7 +8,7 @@ import (
 // A frame holds the records of one sync, and is filled up to whole pages with zeros. Numbers are little endian.
 //
 //	0          4      8         16           24             32
-//	| checksum | size | journal | generation | first record | size 4 | record | size 4 | record …
+//	| checksum | size | journal | segment    | first record | size 4 | record | size 4 | record …
 //
 // size includes the header. The checksum is the CRC-32C of the bytes from 4 up to size.
 const (
@@ -19,18 +19,18 @@ const (
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// Start is the beginning of a generation, or of a frame in it.
+// Start is the beginning of a segment, or of a frame in it.
 type Start struct {
-	Journal    uint64 // random, and never shown to users: see J3
-	Generation uint64
-	Record     uint64 // the number of the first record
+	Journal uint64 // random, and never shown to users: see J3
+	Segment uint64
+	Record  uint64 // the number of the first record
 }
 
 // finishFrame fills in the header of a frame that has its records, and pads it.
 func finishFrame(frame []byte, at Start) []byte {
 	binary.LittleEndian.PutUint32(frame[4:], uint32(len(frame)))
 	binary.LittleEndian.PutUint64(frame[8:], at.Journal)
-	binary.LittleEndian.PutUint64(frame[16:], at.Generation)
+	binary.LittleEndian.PutUint64(frame[16:], at.Segment)
 	binary.LittleEndian.PutUint64(frame[24:], at.Record)
 	binary.LittleEndian.PutUint32(frame, crc32.Checksum(frame[4:], castagnoli))
 	return append(frame, make([]byte, padded(len(frame))-len(frame))...)
@@ -41,9 +41,9 @@ func padded(size int) int { return (size + pageSize - 1) / pageSize * pageSize }
 // decodeHeader returns what a header claims. Only isIntact can confirm it.
 func decodeHeader(header []byte) (at Start, size int) {
 	return Start{
-		Journal:    binary.LittleEndian.Uint64(header[8:]),
-		Generation: binary.LittleEndian.Uint64(header[16:]),
-		Record:     binary.LittleEndian.Uint64(header[24:]),
+		Journal: binary.LittleEndian.Uint64(header[8:]),
+		Segment: binary.LittleEndian.Uint64(header[16:]),
+		Record:  binary.LittleEndian.Uint64(header[24:]),
 	}, int(binary.LittleEndian.Uint32(header[4:]))
 }
 

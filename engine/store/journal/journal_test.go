@@ -61,20 +61,20 @@ func (s *scene) rotate() Start {
 	return next
 }
 
-// edit changes the file of a generation durably.
-func (s *scene) edit(generation uint64, change func([]byte) []byte) {
-	f, err := s.mem.Open(s.dir.pathOf(generation))
+// edit changes the file of a segment durably.
+func (s *scene) edit(segment uint64, change func([]byte) []byte) {
+	f, err := s.mem.Open(s.dir.pathOf(segment))
 	s.must(err)
 	content, err := io.ReadAll(f)
 	s.must(errors.Join(err, f.Close()))
-	f, err = s.mem.Create(s.dir.pathOf(generation), vfs.WriteCategoryUnspecified)
+	f, err = s.mem.Create(s.dir.pathOf(segment), vfs.WriteCategoryUnspecified)
 	s.must(err)
 	_, err = f.Write(change(content))
 	s.must(errors.Join(err, f.Sync(), f.Close(), s.dir.syncNames()))
 }
 
-func (s *scene) flip(generation uint64, at int) {
-	s.edit(generation, func(b []byte) []byte { b[at] ^= 1; return b })
+func (s *scene) flip(segment uint64, at int) {
+	s.edit(segment, func(b []byte) []byte { b[at] ^= 1; return b })
 }
 
 // expect compares the records that a power failure would leave; "damaged" if the journal would be refused.
@@ -152,9 +152,9 @@ func TestSealedFrameMustBeThere(t *testing.T) {
 }
 
 func TestMissingFileIsDamage(t *testing.T) {
-	for generation := range uint64(files) {
+	for segment := range uint64(files) {
 		s := newScene(t)
-		s.must(errors.Join(s.mem.Remove(s.dir.pathOf(generation)), s.dir.syncNames()))
+		s.must(errors.Join(s.mem.Remove(s.dir.pathOf(segment)), s.dir.syncNames()))
 		s.expect("damaged")
 	}
 }
@@ -162,7 +162,7 @@ func TestMissingFileIsDamage(t *testing.T) {
 // J3: the rest of a reused file, with a record in which a user has imitated the next frame.
 func TestOldContentIsNotReplayed(t *testing.T) {
 	s := newScene(t)
-	forged := finishFrame(append(make([]byte, headerSize), 1, 0, 0, 0, 'x'), Start{Generation: 2, Record: 103})
+	forged := finishFrame(append(make([]byte, headerSize), 1, 0, 0, 0, 'x'), Start{Segment: 2, Record: 103})
 	s.frame(string(slices.Concat(make([]byte, pageSize-headerSize-lengthSize), forged)))
 	s.frame("old")
 	s.rotate()

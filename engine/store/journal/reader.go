@@ -30,7 +30,7 @@ func (d Dir) Check(saved Start, synced uint64) (Start, error) {
 	if later || r.at.Record < synced {
 		return Start{}, r.errDamaged()
 	}
-	return Start{Journal: saved.Journal, Generation: saved.Generation + files, Record: r.at.Record}, nil // J5
+	return Start{Journal: saved.Journal, Segment: saved.Segment + files, Record: r.at.Record}, nil // J5
 }
 
 // Replay calls apply with each record from the saved Start up to end, which Check or Synced has returned. A record is
@@ -53,20 +53,20 @@ func (d Dir) Replay(saved Start, end uint64, apply func(record []byte) error) er
 	return nil
 }
 
-// reader reads the frames of a saved generation, and of the next one if a checkpoint was under way.
+// reader reads the frames of a saved segment, and of the next one if a checkpoint was under way.
 type reader struct {
 	dir    Dir
 	saved  Start
 	files  []file
 	at     Start // of the next frame
-	offset int64 // of that frame, unless it begins the next generation
+	offset int64 // of that frame, unless it begins the next segment
 	frame  []byte
 }
 
 func (d Dir) newReader(saved Start) (*reader, error) {
 	r := &reader{dir: d, saved: saved, at: saved, frame: make([]byte, pageSize)}
-	for generation := range uint64(files) {
-		f, err := d.openForRead(generation)
+	for segment := range uint64(files) {
+		f, err := d.openForRead(segment)
 		if err != nil {
 			r.close()
 			return nil, err
@@ -76,8 +76,8 @@ func (d Dir) newReader(saved Start) (*reader, error) {
 	return r, nil
 }
 
-func (d Dir) openForRead(generation uint64) (file, error) {
-	f, err := d.FS.Open(d.pathOf(generation), vfs.SequentialReadsOption)
+func (d Dir) openForRead(segment uint64) (file, error) {
+	f, err := d.FS.Open(d.pathOf(segment), vfs.SequentialReadsOption)
 	if err != nil {
 		return file{}, err
 	}
@@ -99,7 +99,7 @@ func (r *reader) readFrame(apply func(record []byte) error) (found bool, err err
 	found, err = r.moveTo(r.at, r.offset)
 	if !found && err == nil {
 		next := r.at
-		next.Generation++
+		next.Segment++
 		found, err = r.moveTo(next, 0)
 	}
 	if !found {
@@ -119,9 +119,9 @@ func (r *reader) readFrame(apply func(record []byte) error) (found bool, err err
 	return true, nil
 }
 
-// moveTo moves to an offset in the file of a generation, if the wanted frame is there.
+// moveTo moves to an offset in the file of a segment, if the wanted frame is there.
 func (r *reader) moveTo(want Start, offset int64) (found bool, err error) {
-	found, err = r.load(&r.files[want.Generation%files], offset, func(at Start) bool { return at == want })
+	found, err = r.load(&r.files[want.Segment%files], offset, func(at Start) bool { return at == want })
 	if found {
 		r.at, r.offset = want, offset
 	}
@@ -131,7 +131,7 @@ func (r *reader) moveTo(want Start, offset int64) (found bool, err error) {
 // findLaterFrame reports whether any page begins a frame with records that were not read (J2).
 func (r *reader) findLaterFrame() (bool, error) {
 	later := func(at Start) bool {
-		return at.Journal == r.at.Journal && at.Generation >= r.saved.Generation && at.Record >= r.at.Record
+		return at.Journal == r.at.Journal && at.Segment >= r.saved.Segment && at.Record >= r.at.Record
 	}
 	for i := range r.files {
 		for offset := int64(0); offset < r.files[i].size; offset += pageSize {
@@ -164,5 +164,5 @@ func (r *reader) load(f *file, offset int64, wanted func(Start) bool) (bool, err
 }
 
 func (r *reader) errDamaged() error {
-	return fmt.Errorf("the journal is damaged at byte %d of %s, before data that were synced", r.offset, r.dir.pathOf(r.at.Generation))
+	return fmt.Errorf("the journal is damaged at byte %d of %s, before data that were synced", r.offset, r.dir.pathOf(r.at.Segment))
 }

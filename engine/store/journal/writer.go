@@ -28,9 +28,9 @@ type Writer struct {
 // maxSpare is the size up to which the memory of a frame is used again.
 const maxSpare = 16 << 20
 
-// NewWriter begins the generation that Create or Check has returned. The caller must have saved that Start (J4).
+// NewWriter begins the segment that Create or Check has returned. The caller must have saved that Start (J4).
 func (d Dir) NewWriter(at Start) (*Writer, error) {
-	f, err := d.openForWrite(at.Generation)
+	f, err := d.openForWrite(at.Segment)
 	if err != nil {
 		return nil, err
 	}
@@ -61,7 +61,7 @@ func (w *Writer) End() uint64 {
 // Synced returns the number of the first record that is not durable.
 func (w *Writer) Synced() uint64 { return w.synced.Load() }
 
-// Written returns how many bytes the current generation has in its file.
+// Written returns how many bytes the current segment has in its file.
 func (w *Writer) Written() int64 { return w.written.Load() }
 
 // Sync returns when the records below end are durable.
@@ -97,7 +97,7 @@ func (w *Writer) syncLocked(end uint64) error {
 	return nil
 }
 
-// Rotate ends the current generation after the records that were appended so far, and begins the next. The caller
+// Rotate ends the current segment after the records that were appended so far, and begins the next. The caller
 // must have saved the Start of the current one (J4).
 func (w *Writer) Rotate() (Start, error) {
 	w.syncing.Lock()
@@ -105,12 +105,12 @@ func (w *Writer) Rotate() (Start, error) {
 	if err := w.syncLocked(w.End()); err != nil {
 		return Start{}, err
 	}
-	next, err := w.dir.openForWrite(w.at.Generation + 1)
+	next, err := w.dir.openForWrite(w.at.Segment + 1)
 	if err != nil {
 		return Start{}, err
 	}
 	w.err, w.file = w.file.Close(), next
-	w.at.Generation++
+	w.at.Segment++
 	w.written.Store(0)
 	return w.at, w.err
 }

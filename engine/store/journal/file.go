@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"unsafe"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -76,6 +77,7 @@ func (d Dir) openForWrite(segment uint64) (*file, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
+	bypassCache(f)
 	return &file{File: f, size: info.Size()}, nil
 }
 
@@ -100,9 +102,19 @@ func (f *file) append(frame []byte) error {
 		frame = append(frame, make([]byte, min(maxGrowth, padded(int(end/4))))...)
 		f.size = f.end + int64(len(frame))
 	}
-	if _, err := f.WriteAt(frame, f.end); err != nil {
+	if _, err := f.WriteAt(aligned(frame), f.end); err != nil {
 		return err
 	}
 	f.end = end
 	return f.SyncData()
+}
+
+// aligned returns b, or a copy of it, at an address that is a multiple of pageSize, as direct I/O requires.
+func aligned(b []byte) []byte {
+	toNextPage := func(b []byte) int { return int(-uintptr(unsafe.Pointer(&b[0])) % pageSize) }
+	if toNextPage(b) == 0 {
+		return b
+	}
+	room := make([]byte, len(b)+pageSize)
+	return append(room[toNextPage(room):][:0], b...)
 }

@@ -193,6 +193,19 @@ func TestTornFrameStaysTorn(t *testing.T) {
 	s.expect("")
 }
 
+// Direct I/O refuses a write whose address, offset or length is not aligned.
+func TestFramesOfAnySizeOnRealDisk(t *testing.T) {
+	s := &scene{T: t, dir: Dir{FS: vfs.Default, Path: t.TempDir()}}
+	s.begin(s.dir.Create(0))
+	for size := 1; size < 1<<20; size *= 3 {
+		s.frame(strings.Repeat("x", size))
+	}
+	s.must(s.w.Close())
+	if next, err := s.dir.Check(s.saved, 0); err != nil || next.Record != 13 {
+		t.Errorf("%d records of 13: %v", next.Record, err)
+	}
+}
+
 // J6
 func TestFailedSyncIsFinal(t *testing.T) {
 	s := newScene(t)

@@ -83,7 +83,7 @@ func (w *Writer) syncLocked(end uint64) error {
 	w.frame, w.spare = append(w.spare[:0], make([]byte, headerSize)...), nil
 	w.mu.Unlock()
 
-	frame = finishFrame(frame, w.at)
+	frame = aligned(finishFrame(frame, w.at)) // so that spare needs no copy
 	w.err = w.file.append(frame)
 	if w.err != nil {
 		return w.err

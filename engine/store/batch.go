@@ -1,6 +1,10 @@
 package store
 
-import "github.com/walle-log/walle/replication"
+import (
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
 
 // Batch is entries that were copied out of a scan.
 type Batch struct {
@@ -62,12 +66,30 @@ func (c *cursor) addWholePack(b *Batch, step replication.EntryID) {
 	c.pack.body = b.data[start:]
 	hash := c.pack.hash()
 	c.intact = c.store.intact.has(hash)
+	if step == 1 {
+		c.addRest(b)
+	}
 	for c.addNext(b, step) {
 	}
 	if c.err == nil {
 		c.store.intact.add(hash)
 	}
 	c.pack.body, c.intact = stored, false
+}
+
+// addRest appends the entries of the pack after its first. It leaves a damaged one to addNext.
+func (c *cursor) addRest(b *Batch) {
+	p, n := &c.pack, len(b.Entries)
+	entries := slices.Grow(b.Entries, p.count-1)[:n+p.count-1]
+	id, start := c.entry.ID, p.end(0)
+	for i := 1; i < p.count; i++ {
+		e, end := &entries[n], p.end(i)
+		if start > end || end > len(p.body) || decodeEntry(e, id+1, p.body[start:end]) != nil || !c.intact && e.Check() != nil {
+			break
+		}
+		id, start, n = id+1, end, n+1
+	}
+	b.Entries, c.entry.ID = entries[:n], id
 }
 
 // addNext appends the pack's next entry within the range, if there is one. Its data point into the pack.

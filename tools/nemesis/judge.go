@@ -42,6 +42,7 @@ func (r *run) judge(ctx context.Context) error {
 		s.Check(tail)
 		r.say("%s: %d entries read from every node, and checked in %v", s.Name, tail, (r.now() - began).Round(time.Millisecond))
 	}
+	r.judgeQueues(ctx)
 	r.judgeAging(ctx)
 	r.judgeNames(ctx)
 	for _, n := range r.cluster.members() {

@@ -71,6 +71,7 @@ func command(ctx context.Context, args []string, out io.Writer) error {
 	flags.Uint64Var(&cfg.seed, "seed", uint64(time.Now().UnixNano()), "of the schedule")
 	flags.IntVar(&cfg.streams, "streams", 4, "how many streams")
 	flags.BoolVar(&cfg.shared, "shared", true, "also two shared streams with consumers, which need cluster version 6")
+	flags.BoolVar(&cfg.workers, "workers", true, "with -shared, also consumers with workers, which need cluster version 7")
 	flags.BoolVar(&cfg.retention, "retention", true, "also streams with a retention; with -shared, a consumer holds one of them")
 	flags.DurationVar(&cfg.pace, "pace", 10*time.Millisecond, "mean pause of a program between two appends")
 	flags.DurationVar(&cfg.report, "report", 5*time.Second, "time between two lines")

@@ -29,6 +29,7 @@ type config struct {
 	seed       uint64
 	streams    int
 	shared     bool          // there are also shared streams, with consumers
+	workers    bool          // the shared streams also have consumers with workers
 	retention  bool          // there are also streams with a retention
 	pace       time.Duration // mean pause of a program between two actions
 	report     time.Duration // time between two lines of output
@@ -41,6 +42,7 @@ type run struct {
 	cluster   *cluster
 	streams   []*stream
 	consumers []*consumer
+	queues    []*queue
 	aging     []*aging
 	held      *aging       // one of these, or nil
 	sessions  atomic.Int64 // numbers those of the publishers
@@ -84,6 +86,9 @@ func (r *run) violations() []string {
 	}
 	for _, c := range r.consumers {
 		list = append(list, c.Violations()...)
+	}
+	for _, q := range r.queues {
+		list = append(list, q.Violations()...)
 	}
 	for _, a := range r.aging {
 		list = append(list, a.Violations()...)
@@ -215,6 +220,7 @@ func (r *run) startClients(ctx context.Context, living *sync.WaitGroup) {
 		}
 	}
 	r.startShared(ctx, living)
+	r.startWorkers(ctx, living)
 	r.startAging(ctx, living)
 	living.Go(func() { r.useNames(ctx) })
 	for _, n := range r.cluster.nodes {
@@ -315,6 +321,9 @@ func (r *run) writeHistory() error {
 	}
 	for _, c := range r.consumers {
 		err = errors.Join(err, c.Write(w))
+	}
+	for _, q := range r.queues {
+		err = errors.Join(err, q.Write(w))
 	}
 	return errors.Join(err, w.Flush(), f.Close())
 }

@@ -62,7 +62,7 @@ func shortRun(t *testing.T, faults string) *run {
 // TestRun fails if a short run finds a violation, or tests nothing.
 func TestRun(t *testing.T) {
 	r := shortRun(t, "kill,pause")
-	r.cfg.shared, r.cfg.retention, r.cfg.cluster.holds = true, true, true
+	r.cfg.shared, r.cfg.workers, r.cfg.retention, r.cfg.cluster.holds = true, true, true, true
 	if err := r.execute(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -70,7 +70,7 @@ func TestRun(t *testing.T) {
 		t.Error(v)
 	}
 	if s := r.stats; s.applied == 0 || s.reads == 0 || s.leased == 0 || s.named == 0 || s.published == 0 ||
-		s.consumed == 0 || s.expired == 0 || s.faults["kill"]+s.faults["pause"] == 0 {
+		s.consumed == 0 || s.worked == 0 || s.expired == 0 || s.faults["kill"]+s.faults["pause"] == 0 {
 		t.Errorf("nothing was tested: %s", s.line())
 	}
 }

@@ -33,6 +33,9 @@ func (r *run) createShared(ctx context.Context) error {
 			}
 		}
 	}
+	if r.cfg.workers {
+		return r.createQueues(ctx)
+	}
 	return nil
 }
 

@@ -24,6 +24,7 @@ type stats struct {
 	published int            // entries of shared streams, which count as applied too
 	conflicts int            // appends that were refused for their version
 	consumed  int            // entries that consumers have acknowledged
+	worked    int            // entries that workers have acknowledged
 	expired   int            // entries that retention has trimmed
 	named     int            // statements of clerks
 	refused   map[string]int // operation and SQLSTATE
@@ -72,9 +73,9 @@ func (s *stats) line() string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return fmt.Sprintf("%d acknowledged, %d unknown, %d settled; refused: %s; %d claims, %d reads, "+
-		"%d under a lease, %d by clerks; %d published, %d conflicts, %d consumed, %d expired; exits: %s",
+		"%d under a lease, %d by clerks; %d published, %d conflicts, %d consumed, %d by workers, %d expired; exits: %s",
 		s.applied, s.unknown, s.settled, counts(s.refused), s.claims, s.reads, s.leased, s.named,
-		s.published, s.conflicts, s.consumed, s.expired, counts(s.exits))
+		s.published, s.conflicts, s.consumed, s.worked, s.expired, counts(s.exits))
 }
 
 // table returns the summary of the faults.

@@ -14,7 +14,7 @@
 //
 // A shared stream has the same record. Check then also demands that each session's appends keep
 // their order, and that the versions of each key are linearizable (shared.go). [Consumer] is the
-// record of the readers that compete for one consumer.
+// record of the readers that compete for one consumer, and [Queue] that of workers that share one.
 //
 // [Names] is the record of clients that create, rename, drop and use streams under a few names.
 // [Names.Check] checks it by name: entries acknowledged under a name must be found under it, or

@@ -3,6 +3,8 @@ package history
 import (
 	"encoding/json"
 	"io"
+	"maps"
+	"slices"
 )
 
 // Write writes the record with one JSON object per line.
@@ -63,6 +65,19 @@ func (c *Consumer) Write(w io.Writer) error {
 	out := json.NewEncoder(w)
 	for _, t := range c.turns {
 		if err := out.Encode(map[string]any{"consumer": c.Name, "turn": t}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Write writes the record like [Stream.Write].
+func (q *Queue) Write(w io.Writer) error {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	out := json.NewEncoder(w)
+	for _, id := range slices.Sorted(maps.Keys(q.deliveries)) {
+		if err := out.Encode(map[string]any{"consumer": q.Name, "deliveries": q.deliveries[id]}); err != nil {
 			return err
 		}
 	}

@@ -133,7 +133,7 @@ func leaks(from types.Importer, files []goFile) (found []string, err error) {
 	info := &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Uses: map[*ast.Ident]types.Object{}}
 	config := types.Config{Importer: from, Error: func(e error) {
 		// Backfill embeds a type of package engine.
-		if text := e.Error(); !strings.Contains(text, "import "+enginePath+" ") && !strings.Contains(text, "type Backfill has no") {
+		if text := e.Error(); !strings.Contains(text, "(left out)") && !strings.Contains(text, "Backfill has no") {
 			err = errors.Join(err, e)
 		}
 	}}

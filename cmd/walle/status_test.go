@@ -41,7 +41,7 @@ func TestStatusAndMetrics(t *testing.T) {
 func (w *watched) countsWork() {
 	w.exec("CREATE STREAM orders WITH (metrics = true)", "CREATE STREAM secret", "CREATE ROLE clerk",
 		"GRANT SELECT ON orders TO clerk", "CLAIM STREAM orders", "INSERT INTO orders VALUES ('abc'), ('de')",
-		"RENEW STREAM orders", "SELECT data FROM orders", "CREATE CONSUMER billing ON orders")
+		"RENEW STREAM orders", "SELECT data FROM orders", "CREATE CONSUMER billing ON orders WITH (readers = 'any')")
 	if _, err := w.conn.Exec(w.t.Context(), "INSERT INTO secret VALUES ('x')"); err == nil {
 		w.t.Fatal("appended without a claim")
 	}

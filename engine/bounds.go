@@ -78,6 +78,7 @@ func raise(at *atomic.Uint64, id replication.EntryID) {
 // bounds returns what this node, or a member, knows, once that is fresh enough to answer a
 // read.
 func (e *Engine) bounds(ctx context.Context, id replication.StreamID, config replication.Configuration) (Bounds, error) {
+	e.beginRead(ctx, id)
 	failed := e.refresh(ctx, id, config)
 	b, hosted := e.Known(id)
 	if !hosted {
@@ -95,8 +96,20 @@ func (e *Engine) bounds(ctx context.Context, id replication.StreamID, config rep
 	return b, nil
 }
 
+// beginRead waits for a commit that the writer has delayed because the replica here had no readers.
+func (e *Engine) beginRead(ctx context.Context, id replication.StreamID) {
+	p, hosted := e.node.Progress(id)
+	if !hosted {
+		return
+	}
+	if entry, wait := p.BeginRead(); wait > 0 {
+		_, _ = e.localBounds(ctx, id, entry-1, wait) // the read itself meets the same error
+	}
+}
+
 // Known returns what this node knows of a stream's bounds, without asking other nodes. It
-// is for lists of many streams. hosted is false if this node holds no replica.
+// is for lists of many streams, and may be replication.UnreadDelay behind Bounds.
+// hosted is false if this node holds no replica.
 func (e *Engine) Known(id replication.StreamID) (b Bounds, hosted bool) {
 	e.mu.Lock()
 	b = e.cache[id].bounds

@@ -92,6 +92,7 @@ func (e *Engine) ServeScan(ctx context.Context, req node.ScanRequest, send func(
 		return ToPeer(e.absent("read", req.Stream))
 	}
 	read := ReadRequest{Stream: req.Stream, From: req.From, To: req.To, Descending: req.Descending, NoData: req.NoData}
+	e.beginRead(ctx, req.Stream)
 	commit := p.Commit()
 	if req.Descending && req.To > commit {
 		return ToPeer(&Error{Op: "read", Stream: req.Stream, Kind: KindNoQuorum, Entry: req.To,
@@ -129,6 +130,7 @@ func (e *Engine) Register(mux *rpc.Mux) {
 func (e *Engine) serveBounds(ctx context.Context, request []byte) ([]byte, error) {
 	w := rpc.Decode[uint64](request)
 	wait := min(maxBoundsWait, time.Duration(w[2])*time.Millisecond)
+	e.beginRead(ctx, replication.StreamID(w[0]))
 	b, err := e.localBounds(ctx, replication.StreamID(w[0]), replication.EntryID(w[1]), wait)
 	return rpc.Encode(b.First, b.Commit), err
 }

@@ -167,7 +167,7 @@ func (w *Writer) prepare(now Time, out *Output) {
 	w.round.rest = nil
 	for i := range w.peers {
 		p := &w.peers[i]
-		*p = peer{node: p.node, unread: p.unread}
+		*p = peer{node: p.node, unreadable: p.unreadable}
 		w.sendPrepare(p, out)
 	}
 }
@@ -210,7 +210,7 @@ func (w *Writer) promised(now Time, p *peer, m Promise, out *Output) {
 // does not count, because the contents of that log are unknown.
 func (w *Writer) count(now Time, out *Output) {
 	switch {
-	case !w.majority(func(p *peer) bool { return p.promise != nil && !p.unread }):
+	case !w.majority(func(p *peer) bool { return p.promise != nil && !p.unreadable }):
 	case w.phase == Claiming:
 		w.choose(now, out)
 	case w.overtaken():
@@ -238,7 +238,7 @@ func (w *Writer) prepareAgain(now Time, out *Output) {
 	}
 	w.round.giveUp = now.Add(recoverPatience)
 	for i := range w.peers {
-		w.peers[i].unread = false
+		w.peers[i].unreadable = false
 	}
 	w.count(now, out)
 	if w.round.step == stepPreparing {
@@ -271,7 +271,7 @@ func (w *Writer) startOver(now Time) {
 func (w *Writer) markUnread() {
 	for i := range w.peers {
 		if p := &w.peers[i]; p.promise != nil && p.promise.Tail == w.round.chosen.Tail {
-			p.unread = true
+			p.unreadable = true
 		}
 	}
 }
@@ -411,7 +411,7 @@ func (w *Writer) completeRound(now Time) {
 	}
 	w.refusal = Refused{}
 	for i := range w.peers {
-		w.peers[i].unread = false
+		w.peers[i].unreadable = false
 	}
 	if slices.ContainsFunc(w.peers, func(p peer) bool { return p.refused != 0 }) {
 		w.riseLater(now)

@@ -207,6 +207,18 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 		for _, n := range s.which(t, d) {
 			s.stepNode(n, Space{Low: d.Cmd == "fill"})
 		}
+	case "readers-leave", "readers-arrive":
+		for _, n := range s.which(t, d) {
+			s.stepNode(n, Readers{Present: d.Cmd == "readers-arrive"})
+		}
+	case "ask-trim": // ask-trim n3 to=2: n2 asks for a trim, without the writer
+		var to int
+		d.ScanArgs(t, "to", &to)
+		for _, n := range s.which(t, d) {
+			s.net = append(s.net, Envelope{
+				Stream: 7, Config: s.config.Number, From: 2, To: n.id, Claim: ClaimID{Node: 2, Nonce: 99}, Msg: Trim{First: EntryID(to)},
+			})
+		}
 	case "keep-terms": // keep-terms n=1: all replicas may shorten their histories
 		var keep int
 		d.ScanArgs(t, "n", &keep)

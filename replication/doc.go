@@ -28,6 +28,7 @@
 //	history      which term each entry of a log was written in; old terms are forgotten once no member needs them
 //	tail         the end of a log; flush: its end as far as it is durable
 //	commit       the highest entry known to be durable at a majority in the current term
+//	notice       an Append that only tells the commit, and gets no answer
 //	gap          a range of committed entries that a replica does not hold yet
 //	trim         dropping a committed prefix; first is the lowest entry kept
 //	base         the entry before first

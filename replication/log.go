@@ -133,6 +133,7 @@ func (r *Replica) endAt(keep EntryID, o outline) mark {
 // cut drops the entries above keep and makes the log end at end. Writes under way may still
 // become durable; the entries above keep in them do not count.
 func (r *Replica) cut(keep EntryID, end mark) {
+	r.trim.early = 0
 	r.tail, r.tailAt = end.Position, end.at
 	r.flush = min(r.flush, keep)
 	for i := range r.pending {
@@ -154,6 +155,7 @@ func (r *Replica) append(now Time, env Envelope, m Append, out *Output) {
 	}
 	r.grantLease(now)
 	r.trim.wanted = max(r.trim.wanted, m.First)
+	r.trim.confirm(m.Commit)
 	gapped := m.Jump && m.Prev.ID > r.tail.ID
 	if gapped {
 		must(m.Prev.ID <= m.Commit, "I5", "stream %d: %v jumps beyond commit", r.stream, m)
@@ -166,7 +168,9 @@ func (r *Replica) append(now Time, env Envelope, m Append, out *Output) {
 	entries := r.newEntries(m)
 	if len(entries) == 0 && !gapped {
 		r.raiseCommit(now, min(m.Commit, r.tail.ID))
-		r.acknowledge(env, out)
+		if !m.Notice {
+			r.acknowledge(env, out)
+		}
 		return
 	}
 	if len(entries) > 0 {
@@ -223,13 +227,25 @@ func (r *Replica) acknowledge(env Envelope, out *Output) {
 	if !r.obeys(t, env.Claim) {
 		return // the write became durable, but its writer has been fenced
 	}
-	r.answer(env, Appended{
-		Term: t, Flush: r.flush, Tail: r.tail.ID, Commit: r.commit, SentAt: sentAt, Full: r.low,
-	}, out)
+	r.answer(env, r.appended(t, sentAt), out)
 }
 
 func (r *Replica) acknowledgeHole(env Envelope, m Append, out *Output) {
-	r.answer(env, Appended{Term: m.Term, Flush: r.flush, Tail: r.tail.ID, Commit: r.commit, SentAt: m.SentAt, Hole: true, Full: r.low}, out)
+	a := r.appended(m.Term, m.SentAt)
+	a.Hole = true
+	r.answer(env, a, out)
+}
+
+// tellWriter sends the writer that this replica obeys an Appended that answers nothing, and so extends no lease.
+func (r *Replica) tellWriter(out *Output) {
+	if r.begun() && !r.state.Released && r.beginDurable() {
+		r.answer(Envelope{From: r.state.Claim.Node, Claim: r.state.Claim}, r.appended(r.state.Promised, 0), out)
+	}
+}
+
+// appended describes the log to the writer of term t.
+func (r *Replica) appended(t Term, sentAt Time) Appended {
+	return Appended{Term: t, Flush: r.flush, Tail: r.tail.ID, Commit: r.commit, SentAt: sentAt, Full: r.low, Unread: r.unread}
 }
 
 // beginDurable reports whether the Begin or Summary that gave this log its history is durable.

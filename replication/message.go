@@ -121,6 +121,8 @@ type Append struct {
 	// Jump says that the writer holds nothing below Prev any more, and that Prev is committed.
 	// A replica that ends before Prev continues from there and leaves a gap.
 	Jump bool
+	// Notice says that the message only tells the commit, and needs no answer. A transport may clear it.
+	Notice bool
 }
 
 // Appended answers Begin and Append: the log is the same as the writer's up to Flush, and
@@ -135,6 +137,8 @@ type Appended struct {
 	// Tail+1.
 	Hole bool
 	Full bool // the disk is nearly full: the writer must send nothing new
+	// Unread says that the replica has no readers, so a commit can wait for the next Append. A transport may clear it.
+	Unread bool
 }
 
 // Fetch asks for the entries From..To. If they do not all fit into MaxBytes, the answer has the
@@ -218,11 +222,7 @@ func (m Status) String() string {
 		m.Promised, m.Claim, m.Remaining, m.Last, m.Tail, m.Flush, m.Commit, m.First, m.Gaps, m.Missing)
 }
 func (m Prepare) String() string {
-	force := ""
-	if m.Force {
-		force = ", force"
-	}
-	return fmt.Sprintf("Prepare{term %d, lease %v%s}", m.Term, m.Lease, force)
+	return fmt.Sprintf("Prepare{term %d, lease %v%s}", m.Term, m.Lease, flagText(m.Force, "force"))
 }
 func (m Promise) String() string {
 	return fmt.Sprintf("Promise{term %d, history %v, tail %v, commit %d, base %v}", m.Term, m.History, m.Tail, m.Commit, m.Base)
@@ -234,22 +234,12 @@ func (m Begin) String() string {
 	return fmt.Sprintf("Begin{term %d, history %v, base %v, mark %v, commit %d}", m.Term, m.History, m.Base, m.Mark, m.Commit)
 }
 func (m Append) String() string {
-	jump := ""
-	if m.Jump {
-		jump = ", jump"
-	}
-	return fmt.Sprintf("Append{term %d, prev %v, entries %v, commit %d, first %d%s}", m.Term, m.Prev, m.Entries, m.Commit, m.First, jump)
+	return fmt.Sprintf("Append{term %d, prev %v, entries %v, commit %d, first %d%s}", m.Term, m.Prev, m.Entries, m.Commit, m.First,
+		flagText(m.Jump, "jump")+flagText(m.Notice, "notice"))
 }
 func (m Appended) String() string {
-	hole := ""
-	if m.Hole {
-		hole = ", hole"
-	}
-	full := ""
-	if m.Full {
-		full = ", full"
-	}
-	return fmt.Sprintf("Appended{term %d, flush %d, tail %d, commit %d%s%s}", m.Term, m.Flush, m.Tail, m.Commit, hole, full)
+	return fmt.Sprintf("Appended{term %d, flush %d, tail %d, commit %d%s}", m.Term, m.Flush, m.Tail, m.Commit,
+		flagText(m.Hole, "hole")+flagText(m.Full, "full")+flagText(m.Unread, "unread"))
 }
 func (m Fetch) String() string {
 	return fmt.Sprintf("Fetch{term %d, %d..%d}", m.Term, m.From, m.To)
@@ -265,6 +255,13 @@ func (m Release) String() string  { return fmt.Sprintf("Release{term %d}", m.Ter
 func (m Released) String() string { return fmt.Sprintf("Released{term %d}", m.Term) }
 func (m Trim) String() string     { return fmt.Sprintf("Trim{first %d}", m.First) }
 func (m Trimmed) String() string  { return fmt.Sprintf("Trimmed{first %d}", m.First) }
+
+func flagText(set bool, name string) string {
+	if !set {
+		return ""
+	}
+	return ", " + name
+}
 
 func (r Reason) String() string {
 	switch r {

@@ -9,11 +9,6 @@ const (
 	// each time, up to resendMax.
 	resendAfter = 100 * time.Millisecond
 	resendMax   = time.Second
-	// commitDelayMin and commitDelayMax limit how long a commit waits for an append to carry
-	// it, before the writer sends it alone. It does not wait at all if the last append did not
-	// come in time.
-	commitDelayMin = time.Millisecond
-	commitDelayMax = 50 * time.Millisecond
 	// releasePatience is how long a release waits for what is in flight and for the replicas'
 	// answers. After that the lease expires by itself.
 	releasePatience = 2 * time.Second
@@ -26,7 +21,7 @@ type peer struct {
 	node       NodeID
 	status     *Status  // probing: its answer
 	promise    *Promise // its promise of the term
-	unread     bool     // its log could not be read in the last round
+	unreadable bool     // its log could not be read in the last round
 	refused    Reason   // why it takes no part in the term; 0 if it may take part
 	refusedBy  ClaimID  // the claim that it promised instead
 	refusedFor Term     // the term that it promised to that claim
@@ -38,6 +33,7 @@ type peer struct {
 	sent      reach   // a point that was sent or jumped to; it is to become durable next
 	next      EntryID // the next entry to send
 	commit    EntryID // the last commit sent to it
+	unread    bool    // it has no readers
 	rewound   Time    // when next last went back
 	rewinding bool    // after a loss: send one Append, then wait until the logs connect again
 	resent    bool    // that Append was sent
@@ -77,28 +73,6 @@ func (w *Writer) peerDue(p *peer) Time {
 		d = min(d, w.commitDue(p))
 	}
 	return d
-}
-
-// commitDue is when p must hear of the commit. The replica on the writer's own node hears of it
-// at once, because a session that reads its own writes probably reads there. So does every replica of
-// the system stream: the node that has made a change waits for it, wherever the writer is.
-func (w *Writer) commitDue(p *peer) Time {
-	if p.node == w.cfg.Self || !w.piggyback || w.cfg.Stream == SystemStream {
-		return 0
-	}
-	return w.committedAt.Add(w.commitDelay)
-}
-
-// commitDelay is how long a commit waits for the next append, given how long the last append
-// took. On busy nodes the appends are slow, and so the wait is longer: with a short fixed
-// delay, each append on many busy streams would need a second message to every replica, and an
-// answer to it, and the nodes would have twice the work. On idle nodes the wait is short, so
-// that readers on other nodes see the entry soon.
-func commitDelay(took time.Duration) time.Duration {
-	if took <= commitDelayMin {
-		return commitDelayMin
-	}
-	return min(2*took, commitDelayMax)
 }
 
 // serve sends p what it needs next.
@@ -233,16 +207,15 @@ func (w *Writer) batch(next EntryID) []Entry {
 // heartbeat sends p an Append without entries if one is due: to renew the lease, to ask about
 // something unanswered, or to tell an idle replica the commit.
 func (w *Writer) heartbeat(now Time, p *peer, out *Output) {
-	unanswered := p.flush+1 < p.next && now >= p.retryAt
-	untold := p.commit < w.commit && (now >= w.commitDue(p) || w.releasable(p))
-	switch {
+	switch unanswered := p.flush+1 < p.next && now >= p.retryAt; {
 	case unanswered:
 		p.scheduleRetry(now)
-	case untold:
-	case now < p.heartbeatAt:
-		return
+		w.sendAppend(now, p, w.appendTo(now, p), out)
+	case now >= p.heartbeatAt:
+		w.sendAppend(now, p, w.appendTo(now, p), out)
+	case p.commit < w.commit && (now >= w.commitDue(p) || w.releasable(p)):
+		w.sendNotice(now, p, out)
 	}
-	w.sendAppend(now, p, w.appendTo(now, p), out)
 }
 
 // appendTo makes an Append for p, without entries yet. It continues p's log, or makes p jump.
@@ -300,6 +273,7 @@ func (w *Writer) appended(now Time, p *peer, m Appended, out *Output) {
 		p.scheduleRetry(now)
 	}
 	p.full = m.Full
+	p.unread = m.Unread
 	w.updateNext(now, p, m)
 	if p.next <= w.window.tail() {
 		w.dirty = true

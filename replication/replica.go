@@ -47,6 +47,7 @@ type Replica struct {
 	saveAt      Time      // when to write the commit if no other write carries it
 	heardAt     Time      // when the writer was last heard; earlier after a start, to ask the others soon
 	low         bool      // the disk is nearly full
+	unread      bool      // see Readers
 	marks       marks
 	lastRef     uint64
 	fetches     []fetchServed
@@ -174,6 +175,8 @@ func (r *Replica) Step(now Time, in Input, out *Output) {
 		r.damaged(in.First, in.Last, out)
 	case Space:
 		r.space(in, out)
+	case Readers:
+		r.readers(in, out)
 	case Configure:
 		r.configure(in.Config)
 	case Sources:

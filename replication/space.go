@@ -24,10 +24,7 @@ func (r *Replica) space(in Space, out *Output) {
 		return
 	}
 	r.low = in.Low
-	if r.begun() && !r.state.Released && r.beginDurable() {
-		w := Envelope{From: r.state.Claim.Node, Claim: r.state.Claim}
-		r.answer(w, Appended{Term: r.state.Promised, Flush: r.flush, Tail: r.tail.ID, Commit: r.commit, Full: r.low}, out)
-	}
+	r.tellWriter(out)
 }
 
 // withheld reports whether the writer sends p nothing new because p's disk is nearly full. It

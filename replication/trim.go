@@ -4,6 +4,7 @@ package replication
 // committed; the replica then follows it step by step.
 type trimming struct {
 	wanted  EntryID    // entries below it are to be dropped; 0 at first
+	early   EntryID    // a request that may have overtaken a delayed commit; 0 if there is none
 	seq     uint64     // number of the last trim's write
 	waiting []Envelope // Trims to answer when that write is durable
 	retryAt Time       // earliest time to try again, after a failed read
@@ -15,6 +16,9 @@ func (r *Replica) trimTo(env Envelope, m Trim, out *Output) {
 	// The part of a request beyond today's commit is forgotten: later it would drop entries
 	// that did not exist when the request was made.
 	r.trim.wanted = max(r.trim.wanted, min(m.First, r.heardCommit+1))
+	if r.unread { // only the next Append tells today's commit
+		r.trim.early = max(r.trim.early, min(m.First, r.tail.ID+1))
+	}
 	if r.trimTarget() <= r.state.First {
 		r.answerTrim(env, out)
 		return
@@ -27,6 +31,11 @@ func (r *Replica) trimTo(env Envelope, m Trim, out *Output) {
 		r.trimAt(k, out)
 		r.answerTrim(env, out)
 	}
+}
+
+// confirm accepts an early request as far as the writer's commit allows, and forgets the rest.
+func (t *trimming) confirm(commit EntryID) {
+	t.wanted, t.early = max(t.wanted, min(t.early, commit+1)), 0
 }
 
 // maxTrims limits how many Trims wait for one write. The senders of further ones ask again.

@@ -103,6 +103,7 @@ type coder struct {
 	writing bool
 	b       []byte // writing: the bytes so far
 	copying bool   // writing: copy all payloads
+	noHints bool   // writing: see hint.go
 	refs    []ref  // writing: payloads that are sent from their own memory
 }
 

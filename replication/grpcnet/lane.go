@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/metadata"
 
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
@@ -352,7 +353,7 @@ func (l *lane) open(ctx context.Context, conn *grpc.ClientConn) (stream, error) 
 	if err != nil {
 		return nil, fmt.Errorf("%w: %v", errNotAdmitted, err)
 	}
-	return l.net.marked(s, met), nil
+	return l.net.marked(adapted(s, md), met), nil
 }
 
 // serve runs a stream that the peer opened.
@@ -361,6 +362,8 @@ func (l *lane) serve(s grpc.ServerStream, met *sighting) error {
 	defer cancel(nil)
 	stop := context.AfterFunc(l.peer.ctx, func() { cancel(context.Cause(l.peer.ctx)) })
 	defer stop()
-	_, err := l.run(ctx, l.net.marked(s, met), func() error { return s.SendHeader(l.net.handshakeFor(l.peer.ID).header()) })
+	md, _ := metadata.FromIncomingContext(ctx)
+	ready := func() error { return s.SendHeader(l.net.handshakeFor(l.peer.ID).header()) }
+	_, err := l.run(ctx, l.net.marked(adapted(s, md), met), ready)
 	return err
 }

@@ -58,6 +58,7 @@ type envelopes struct {
 	list     []replication.Envelope
 	from, to replication.NodeID // when reading: the ends of the lane
 	mark     uint64             // of the sender, 0 if none; older releases are never sent one
+	noHints  bool               // when writing: see hint.go
 }
 
 func (f *envelopes) code(c *coder) {
@@ -69,6 +70,7 @@ func (f *envelopes) code(c *coder) {
 		uvarint(c, &f.mark)
 	}
 	if c.writing {
+		c.noHints = f.noHints
 		for i := range f.list {
 			writeEnvelope(c, &f.list[i])
 		}
@@ -327,7 +329,7 @@ func appendEntries(c *coder, m *replication.Append) {
 	uvarint(c, &m.First)
 	varint(c, &m.SentAt)
 	reserved(c, 1)
-	flag(c, &m.Jump)
+	flagAndHint(c, &m.Jump, &m.Notice)
 	entries(c, cursor{id: m.Prev.ID, at: m.PrevAt, term: m.Term}, &m.Entries)
 }
 
@@ -339,7 +341,7 @@ func appended(c *coder, m *replication.Appended) {
 	varint(c, &m.SentAt)
 	reserved(c, 2)
 	flag(c, &m.Hole)
-	flag(c, &m.Full)
+	flagAndHint(c, &m.Full, &m.Unread)
 }
 
 func fetch(c *coder, m *replication.Fetch) {

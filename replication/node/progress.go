@@ -22,6 +22,8 @@ type Progress struct {
 	changed chan struct{} // nil while no reader waits
 	after   func()        // see AfterChange
 
+	audience audience
+
 	stateChanges uint64
 	stateChanged chan struct{} // nil while no reader waits
 }
@@ -52,10 +54,11 @@ func (p *Progress) Gaps() []replication.Gap {
 func (p *Progress) Gone() bool { return p.gone.Load() }
 
 // Changed is closed at the next change. To miss no change, take the channel first, then look,
-// then wait.
+// then wait. The caller counts as a reader: see BeginRead.
 func (p *Progress) Changed() <-chan struct{} {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.noteReaderLocked()
 	if p.changed == nil {
 		p.changed = make(chan struct{})
 		p.waited.Store(true)

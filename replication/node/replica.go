@@ -17,6 +17,8 @@ type replica struct {
 	gaps  []replication.Gap
 	later []gapsAt
 
+	audienceAt replication.Time // when the period of its audience ends
+
 	disk diskMark // used by the disk goroutine
 
 	// A copy that is set aside has no machine. Each of its reads and writes belongs to a stand-in: a replica
@@ -34,6 +36,7 @@ type gapsAt struct {
 func newReplica(s *shard, stream replication.StreamID, m *replication.Replica, gaps []replication.Gap) *replica {
 	r := &replica{shard: s, stream: stream, machine: m, progress: &Progress{}, gaps: gaps}
 	r.slot.replica = r
+	r.progress.audience = audience{replica: r, seen: true}
 	r.publish()
 	return r
 }

@@ -139,6 +139,7 @@ func (s *shard) receiveReplica(e *replication.Envelope) {
 	case s.node.disk.full() && entryBytes(e.Msg) > 0:
 		// Drop it: the sender has to slow down, as with a full inbox.
 	default:
+		s.checkAudience(r, e)
 		s.deliver(&r.slot, e)
 	}
 }

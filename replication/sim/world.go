@@ -135,6 +135,9 @@ func (w *world) happen(e *event) {
 	}
 	switch e.kind {
 	case eventClient:
+		if w.chance(w.weights.readers) {
+			w.stirReaders()
+		}
 		w.clients[e.ref].act()
 	case eventAbandon:
 		if s := w.sessions[e.ref]; s.alive() && s.phase == replication.Claiming && !s.host.paused {

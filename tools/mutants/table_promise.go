@@ -10,7 +10,7 @@ func promiseMutants() []mutant {
 		{name: "another claim of the same term is obeyed", file: "promise.go", rests: "I1", quick: true,
 			old: "return t == r.state.Promised && c == r.state.Claim", new: "return t == r.state.Promised"},
 		{name: "a claim is content with one promise", file: "claim.go", rests: "I1", quick: true,
-			old: "case !w.majority(func(p *peer) bool { return p.promise != nil && !p.unread }):", new: "case !slices.ContainsFunc(w.peers, func(p peer) bool { return p.promise != nil && !p.unread }):"},
+			old: "case !w.majority(func(p *peer) bool { return p.promise != nil && !p.unreadable }):", new: "case !slices.ContainsFunc(w.peers, func(p peer) bool { return p.promise != nil && !p.unreadable }):"},
 		{name: "a replica that promised still takes the old writer's appends", file: "log.go", rests: "I1",
 			old: "if !r.obeys(m.Term, env.Claim) {\n\t\tif m.Term <= r.state.Promised {\n\t\t\tr.refuse(now, env, RefusedTerm, out)\n\t\t}\n\t\treturn\n\t}\n\tif !r.begun() {\n\t\treturn", new: "if !r.begun() {\n\t\treturn"},
 		{name: "a replica that promised still takes the old writer's Begin", file: "log.go", rests: "I1",

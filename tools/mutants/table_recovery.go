@@ -42,7 +42,7 @@ func recoveryMutants() []mutant {
 		{name: "a claim goes on from a commit whose chain it does not know", file: "recovery.go", rests: "I6", hunter: scripts,
 			old: "if w.window.base.ID > w.commit || !known {", new: "if w.window.base.ID > w.commit || !known && false {"},
 		{name: "a log that could not be read counts for the choice", file: "claim.go", rests: "I5",
-			old: "return p.promise != nil && !p.unread }", new: "return p.promise != nil }"},
+			old: "return p.promise != nil && !p.unreadable }", new: "return p.promise != nil }"},
 		{name: "of a tail only one holder is asked", file: "recovery.go", rests: "progress", hunter: scripts,
 			old: "if w.round.denials++; w.round.denials < len(w.peers) {", new: "if false {"},
 		{name: "a claim gives up a tail that still comes", file: "recovery.go", rests: "progress", hunter: scripts,

@@ -1,0 +1,66 @@
+package replication
+
+import "time"
+
+// A replica hears of a commit from the next Append. If none comes in time, the writer sends a notice: an Append
+// without entries, which gets no answer. How long it waits depends on whether the replica has readers. No safety
+// depends on a notice, and the next heartbeat replaces one that is lost.
+
+const (
+	// commitDelayMin and commitDelayMax limit how long a commit waits for an append to carry it to a replica with
+	// readers. It does not wait at all if the last append did not come in time.
+	commitDelayMin = time.Millisecond
+	commitDelayMax = 50 * time.Millisecond
+	// UnreadDelay limits how long a commit waits if the replica has no readers. It is well below measureAfter, when the
+	// replica would ask the others.
+	UnreadDelay = 100 * time.Millisecond
+	// unreadStep makes the delayed notices of many streams travel together: they leave at multiples of it.
+	unreadStep = Time(20 * time.Millisecond)
+)
+
+// Readers tells a Replica whether anything reads its log. A new Replica assumes so.
+type Readers struct{ Present bool }
+
+func (Readers) input() {}
+
+// readers handles a change of Readers. The writer may be holding back a commit, so it hears of a new reader at once.
+func (r *Replica) readers(in Readers, out *Output) {
+	arrived := r.unread && in.Present
+	r.unread = !in.Present
+	if arrived {
+		r.tellWriter(out)
+	}
+}
+
+// commitDue is when p must hear of the commit. The replica on the writer's own node hears of it
+// at once, because a session that reads its own writes probably reads there. So does every replica of
+// the system stream: the node that has made a change waits for it, wherever the writer is.
+func (w *Writer) commitDue(p *peer) Time {
+	switch {
+	case p.node == w.cfg.Self || w.cfg.Stream == SystemStream:
+		return 0
+	case p.unread:
+		return w.committedAt.Add(UnreadDelay) / unreadStep * unreadStep
+	case w.piggyback:
+		return w.committedAt.Add(w.commitDelay)
+	}
+	return 0
+}
+
+// commitDelay is how long a commit waits for the next append, given how long the last append
+// took. On busy nodes the appends are slow, and so the wait is longer: with a short fixed
+// delay, each append on many busy streams would need a second message to every replica. On idle
+// nodes the wait is short, so that readers on other nodes see the entry soon.
+func commitDelay(took time.Duration) time.Duration {
+	if took <= commitDelayMin {
+		return commitDelayMin
+	}
+	return min(2*took, commitDelayMax)
+}
+
+// sendNotice tells p the commit. Without an answer it cannot extend the writer's lease, so the next heartbeat stays due.
+func (w *Writer) sendNotice(now Time, p *peer, out *Output) {
+	m := w.appendTo(now, p)
+	m.Notice, p.commit = !m.Jump, m.Commit
+	w.send(p, m, out)
+}

@@ -164,6 +164,9 @@ func (c *Claim) Period() (period uint64, valid bool) {
 // gives the reason.
 func (c *Claim) Lost() <-chan struct{} { return c.writer.Lost() }
 
+// AfterLost runs f in a goroutine of its own once Lost is closed.
+func (c *Claim) AfterLost(f func()) { c.writer.AfterLost(f) }
+
 // Err is the reason why the claim ended; nil while it is held. It is KindFenced with Term
 // and Holder, KindNotClaimed after Release and Drop, KindNoStream after the stream was
 // dropped, or KindShuttingDown.

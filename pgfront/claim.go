@@ -233,8 +233,7 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 		s.out.box.SetFailed(false) // nobody has looked at it so far
 	}
 	watcher := &claimWatcher{claim: c, permit: permit, server: s.server, out: &s.out, life: &s.life, audit: &s.audit}
-	s.watchers.Go(watcher.reportLoss)
-	s.watchers.Go(watcher.leaveIfDrained)
+	s.server.watchers.add(watcher, &s.watchers)
 	answer := s.claimResult(ctx, stmt, c, desc)
 	if reader == nil {
 		s.tx.pins.advance(desc.ID, c.Commit())

@@ -1,36 +1,118 @@
 package pgfront
 
 import (
-	"context"
 	"errors"
+	"maps"
+	"slices"
+	"sync"
 	"time"
 
 	"github.com/walle-log/walle/engine"
 )
 
+// claimWatchers holds the watchers of all claims on a node. None has a goroutine while its claim is held: the
+// goroutine that watches the catalog visits them.
+type claimWatchers struct {
+	mu  sync.Mutex // guards all
+	all map[*claimWatcher]struct{}
+}
+
+// add watches a claim until it ends. running counts it until the client has been told.
+func (ws *claimWatchers) add(w *claimWatcher, running *sync.WaitGroup) {
+	ws.mu.Lock()
+	if ws.all == nil {
+		ws.all = make(map[*claimWatcher]struct{})
+	}
+	ws.all[w] = struct{}{}
+	ws.mu.Unlock()
+	w.check(w.server.isDrained()) // an earlier change has not found it in all
+	running.Add(1)
+	w.claim.AfterLost(func() {
+		defer running.Done()
+		ws.remove(w)
+		w.reportLoss()
+	})
+}
+
+func (ws *claimWatchers) remove(w *claimWatcher) {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	delete(ws.all, w)
+}
+
+// check puts a change of rights, or a drain of the node, in force for all claims.
+func (ws *claimWatchers) check(drained bool) {
+	ws.mu.Lock()
+	all := slices.Collect(maps.Keys(ws.all))
+	ws.mu.Unlock()
+	for _, w := range all {
+		w.check(drained)
+	}
+}
+
 // claimWatcher reacts to what happens to a claim between the session's statements: its loss, a change of rights, and a
-// drain of the node. reportLoss and leaveIfDrained each run in a goroutine of their own, until the claim ends.
+// drain of the node.
 type claimWatcher struct {
-	claim  *claim
-	permit permit // a copy of the claim's, which reportLoss owns
+	claim *claim
 
 	server *Server
 	out    *output // only for notify
 	life   *lifecycle
 	audit  *auditTrail
+
+	mu       sync.Mutex  // guards what follows
+	permit   permit      // a copy of the claim's
+	revoked  bool        // check has ended the claim, and told the client
+	eviction *time.Timer // stops the session; nil unless the node was drained
 }
 
-// reportLoss waits until the claim ends, and ends it if the role may not append any more. It tells the client unless
-// the client has ended it.
-func (w *claimWatcher) reportLoss() {
-	c := w.claim
-	err := w.whilePermitted()
-	c.meters.ClaimEnded(endOfClaim(c, err))
-	if err != nil {
+// check ends the claim if its role may not append any more, and the session if its node is drained. It does not block.
+func (w *claimWatcher) check(drained bool) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.claim.Err() != nil || w.revoked {
+		return
+	}
+	if err := w.checkPermitLocked(); err != nil {
+		w.claim.Drop() // the lease runs out: the client may go by valid_ms until it has heard of the error
+		w.revoked = true
+		w.claim.meters.ClaimEnded(endOfClaim(w.claim, err))
 		w.notify(err)
 		return
 	}
-	err = c.Err()
+	if drained && w.eviction == nil {
+		w.life.leave()
+		w.eviction = time.AfterFunc(drainTimeout, w.life.stop)
+	}
+}
+
+// checkPermitLocked returns an error if the claim has to end. A claim whose lease exceeds a new max_lease is not renewed
+// any more, but it is kept, so that the client can release that long lease.
+func (w *claimWatcher) checkPermitLocked() error {
+	err := w.permit.check()
+	capped, ok := errors.AsType[*leaseCapped](err)
+	if !ok {
+		return err
+	}
+	w.claim.capped.Store(capped)
+	w.claim.Quieten()
+	w.notify(err)
+	w.permit.lease = 0
+	return nil
+}
+
+// reportLoss runs when the claim has ended. It tells the client unless the client has ended it.
+func (w *claimWatcher) reportLoss() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.eviction != nil {
+		w.eviction.Stop()
+	}
+	if w.revoked {
+		return
+	}
+	c, err := w.claim, w.claim.Err()
+	c.meters.ClaimEnded(endOfClaim(c, nil))
 	w.audit.loss(c, err)
 	switch engine.KindOf(err) {
 	case engine.KindNotClaimed, engine.KindShuttingDown:
@@ -41,49 +123,6 @@ func (w *claimWatcher) reportLoss() {
 		}
 	}
 	w.notify(c.desc().Ref().Named(err))
-}
-
-// whilePermitted returns nil when the claim has ended, or the error for which it has ended it. The lease runs out: the
-// client may go by valid_ms until it has heard of the error. A claim whose lease exceeds a new max_lease is not renewed
-// any more either, but it is kept, so that the client can release that long lease.
-func (w *claimWatcher) whilePermitted() error {
-	c, permit := w.claim, &w.permit
-	defer permit.close()
-	for {
-		held, err := permit.hold(context.Background())
-		if capped, ok := errors.AsType[*leaseCapped](err); ok {
-			c.capped.Store(capped)
-			c.Quieten()
-			w.notify(err)
-			permit.lease = 0
-			continue
-		}
-		if err != nil {
-			c.Drop()
-			return err
-		}
-		select {
-		case <-c.Lost():
-			return nil
-		case <-held.Done():
-		}
-	}
-}
-
-// leaveIfDrained ends the session if its node is drained before the claim has ended.
-func (w *claimWatcher) leaveIfDrained() {
-	c := w.claim
-	select {
-	case <-c.Lost():
-		return
-	case <-w.server.untilDrained().Done():
-		w.life.leave()
-	}
-	select {
-	case <-c.Lost():
-	case <-time.After(drainTimeout):
-		w.life.stop()
-	}
 }
 
 func (w *claimWatcher) notify(err error) { w.out.notify("NOTICE", w.server.explain(err)) }

@@ -1,9 +1,7 @@
 package pgfront
 
 import (
-	"context"
 	"fmt"
-	"sync"
 	"time"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -21,27 +19,6 @@ func (s *Server) isDrained() bool {
 	snapshot := s.cfg.Catalog.Snapshot()
 	self, ok := snapshot.Node(s.cfg.Node)
 	return ok && snapshot.Drained(self.ID)
-}
-
-// drainSignal tells the sessions with claims when their node is drained.
-type drainSignal struct {
-	mu     sync.Mutex // guards what follows
-	ctx    context.Context
-	cancel context.CancelFunc
-}
-
-// untilDrained returns a context that ends when this node is drained. It must be called after each change of the catalog.
-func (s *Server) untilDrained() context.Context {
-	d := &s.drain
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.ctx == nil || d.ctx.Err() != nil { // the drain may have been taken back
-		d.ctx, d.cancel = context.WithCancel(context.Background())
-	}
-	if s.isDrained() {
-		d.cancel()
-	}
-	return d.ctx
 }
 
 // shutdownError is what the client is told when its session ends because the node stops or is drained.

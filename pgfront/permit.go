@@ -140,14 +140,18 @@ func (r *rightsNow) set(now *rights.State) bool {
 func (s *Server) watchCatalog(stop <-chan struct{}) {
 	for {
 		replaced := s.cfg.Catalog.Watch()
-		s.untilDrained()
-		if now := s.cfg.Catalog.Snapshot().Rights(); s.rightsNow.set(now) {
+		now := s.cfg.Catalog.Snapshot().Rights()
+		changed, drained := s.rightsNow.set(now), s.isDrained()
+		if changed {
 			s.shares.forgetDropped(now)
 			for _, session := range s.sessionsNow() {
 				if _, exists := now.ByOID(session.access.signedIn); !exists {
 					session.life.expel(errRoleGone)
 				}
 			}
+		}
+		if changed || drained {
+			s.watchers.check(drained)
 		}
 		select {
 		case <-replaced:

@@ -124,7 +124,7 @@ type Server struct {
 	relays    *relay.Proxy
 	activity  *activity.Cluster
 	rightsNow rightsNow
-	drain     drainSignal
+	watchers  claimWatchers
 	pauses    pauses
 
 	running sync.WaitGroup // connections

@@ -53,7 +53,7 @@ type session struct {
 	batch      batch
 	pipeline   pipeline
 	channels   channels
-	watchers   sync.WaitGroup // the goroutines that watch claims and channels
+	watchers   sync.WaitGroup // counts the claims whose end is still to be reported
 	statements statements
 	portals    portals
 	followers  int  // open scans that follow a stream

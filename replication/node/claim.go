@@ -98,12 +98,12 @@ func (n *Node) Claim(ctx context.Context, req ClaimRequest) (*Writer, error) {
 		stream:  req.Stream,
 		id:      replication.ClaimID{Node: n.config.Self, Nonce: n.config.Random()},
 		ready:   make(chan struct{}),
-		lost:    make(chan struct{}),
 		elected: req.Elected,
 		lease:   req.Lease,
 		shared:  req.Shared,
 	}
 	w.slot.writer = w
+	w.held, w.lose = context.WithCancel(context.Background())
 	if req.Begun != nil {
 		req.Begun(w.id)
 	}

@@ -158,7 +158,7 @@ func (s *shard) end(w *Writer, err error, cause replication.Cause) {
 	status.ValidUntil = 0
 	w.setStatus(status, err)
 	w.becomeReady()
-	close(w.lost)
+	w.lose()
 }
 
 func (w *Writer) becomeReady() {

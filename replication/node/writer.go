@@ -29,9 +29,10 @@ type Writer struct {
 
 	flight inFlight // guarded by the node's window
 
-	ready chan struct{} // closed when the claim serves or has failed
-	known bool          // set before ready is closed: see Known
-	lost  chan struct{} // closed when the claim has ended
+	ready chan struct{}   // closed when the claim serves or has failed
+	known bool            // set before ready is closed: see Known
+	held  context.Context // ends with the claim
+	lose  context.CancelFunc
 
 	mu      sync.Mutex // guards the next three
 	status  WriterStatus
@@ -124,7 +125,10 @@ func (w *Writer) Changed() <-chan struct{} {
 
 // Lost is closed when the claim has ended: it was fenced, released or dropped, or the node has
 // closed or failed. Err says why.
-func (w *Writer) Lost() <-chan struct{} { return w.lost }
+func (w *Writer) Lost() <-chan struct{} { return w.held.Done() }
+
+// AfterLost runs f in a goroutine of its own once Lost is closed.
+func (w *Writer) AfterLost(f func()) { context.AfterFunc(w.held, f) }
 
 // Err is nil until Lost is closed. Then it is a *ClaimError with CauseFenced and the claim that
 // fenced this one, or an error that wraps ErrClosed.
@@ -153,7 +157,7 @@ func (w *Writer) Append(payloads [][]byte, opts AppendOptions, done func(replica
 // AwaitRoom waits after ErrFull. It returns when there may be room for an append, when the
 // writer has ended, or when ctx has ended.
 func (w *Writer) AwaitRoom(ctx context.Context) error {
-	w.window().await(ctx, &w.flight, w.lost)
+	w.window().await(ctx, &w.flight, w.Lost())
 	return ctx.Err()
 }
 
@@ -189,7 +193,7 @@ func (w *Writer) Quieten() {
 func (w *Writer) Release(ctx context.Context) error {
 	w.shard.inbox.putCommand(command{writer: w, kind: commandRelease})
 	select {
-	case <-w.lost:
+	case <-w.Lost():
 	case <-ctx.Done():
 		w.Drop()
 		return context.Cause(ctx)

@@ -275,7 +275,8 @@ func (s *stage) claim(t *testing.T, d *datadriven.TestData) {
 	d.MaybeScanArgs(t, "node", &node)
 	d.MaybeScanArgs(t, "mode", &mode)
 	d.MaybeScanArgs(t, "lease", &lease)
-	var keep, window, batch, peer int
+	var keep, window, batch, peer, turn int
+	d.MaybeScanArgs(t, "turn", &turn)
 	d.MaybeScanArgs(t, "peer", &peer)
 	d.MaybeScanArgs(t, "batch", &batch)
 	d.MaybeScanArgs(t, "keep", &keep)
@@ -286,6 +287,7 @@ func (s *stage) claim(t *testing.T, d *datadriven.TestData) {
 		Mode:   map[string]ClaimMode{"wait": ClaimWait, "nowait": ClaimNoWait, "force": ClaimForce}[mode],
 		Limits: Limits{Keep: keep, Window: window, Batch: batch, Peer: peer},
 		Quiet:  d.HasArg("no-heartbeats"),
+		Turn:   uint8(turn),
 	})
 	s.names[w] = name
 	s.writers = append(s.writers, w)

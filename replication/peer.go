@@ -14,6 +14,8 @@ const (
 	releasePatience = 2 * time.Second
 	// heartbeatMin is the shortest time between heartbeats; it matters for very short leases.
 	heartbeatMin = 20 * time.Millisecond
+	// heartbeatTurns is at how many points of their period a node sends heartbeats.
+	heartbeatTurns = 16
 )
 
 // peer is what a writer knows of one member during the current term.
@@ -235,15 +237,28 @@ func (w *Writer) sendAppend(now Time, p *peer, m Append, out *Output) {
 	if !w.cfg.Quiet || w.phase == Claiming { // even a Quiet claim keeps its lease until it serves
 		p.heartbeatAt = w.heartbeatAfter(now)
 	}
+	if len(m.Entries) > 0 {
+		w.postponeHeartbeat(p)
+	}
 	w.send(p, m, out)
 }
 
-// heartbeatAfter is the time of the next heartbeat. All writers of a node with leases of one
-// length send at the same times. So thousands of idle leases wake the nodes once, and their
-// messages travel together.
+// beat is the longest time between two renewals of the lease.
+func (w *Writer) beat() Time { return Time(max(w.cfg.Lease/4, heartbeatMin)) }
+
+// heartbeatAfter is the time of the next heartbeat: see WriterConfig.Turn.
 func (w *Writer) heartbeatAfter(now Time) Time {
-	beat := Time(max(w.cfg.Lease/4, heartbeatMin))
-	return now + beat - now%beat
+	beat := w.beat()
+	offset := beat / heartbeatTurns * Time(w.cfg.Turn%heartbeatTurns)
+	return now + beat - (now+offset)%beat
+}
+
+// postponeHeartbeat spares a busy writer its heartbeats: the next is due a beat after the last message that p has
+// answered. To have sent entries is not enough, since their answer waits for p's disk, unlike that to a heartbeat.
+func (w *Writer) postponeHeartbeat(p *peer) {
+	if p.heartbeatAt != 0 { // 0 is a request, as of Renew
+		p.heartbeatAt = max(p.heartbeatAt, p.leaseFrom+w.beat())
+	}
 }
 
 // appended handles a replica's report of how much of the log it holds.
@@ -271,6 +286,7 @@ func (w *Writer) appended(now Time, p *peer, m Appended, out *Output) {
 		}
 		p.tries = 0
 		p.scheduleRetry(now)
+		w.postponeHeartbeat(p)
 	}
 	p.full = m.Full
 	p.unread = m.Unread

@@ -41,7 +41,10 @@ type WriterConfig struct {
 	Mode   ClaimMode
 	Lease  time.Duration
 	// A Quiet writer sends no heartbeats of its own: only appends and Renew keep its lease.
-	Quiet  bool
+	Quiet bool
+	// Turn chooses one of a few points in the period of heartbeats. Writers with the same point send together, so that
+	// thousands of idle leases neither wake the nodes one by one, nor delay appends all at once.
+	Turn   uint8
 	Limits Limits
 }
 

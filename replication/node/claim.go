@@ -142,6 +142,7 @@ func (s *shard) startWriter(w *Writer, req ClaimRequest) {
 		Mode:   req.Mode,
 		Lease:  req.Lease,
 		Quiet:  req.Quiet,
+		Turn:   uint8(req.Stream),
 		Limits: s.node.config.Writers,
 	})
 	s.writers[w.id] = w

@@ -34,6 +34,10 @@ func progressMutants() []mutant {
 			old: "|| w.serving() && w.opened()\n", new: "\n"},
 		{name: "an unanswered Begin is not sent again", file: "peer.go", rests: "progress", hunter: scripts,
 			old: "case !p.following:\n\t\treturn p.retryAt", new: "case !p.following:\n\t\treturn Never"},
+		{name: "a busy writer sends heartbeats", file: "peer.go", rests: "seven messages", hunter: scripts,
+			old: "if p.heartbeatAt != 0 {", new: "if false {"},
+		{name: "all writers send their heartbeats at once", file: "peer.go", rests: "progress", hunter: scripts,
+			old: "w.cfg.Turn%heartbeatTurns", new: "0"},
 		{name: "an idle replica is not told the commit", file: "peer.go", rests: "progress", hunter: scripts,
 			old: "if p.commit < w.commit {\n\t\td = min(d, w.commitDue(p))\n\t}\n", new: ""},
 	}

@@ -36,6 +36,7 @@ const (
 // execute carries out a command. Only the owner calls it.
 func (s *shard) execute(c *command) {
 	w := c.writer
+	w.commanded = true
 	if c.kind == commandAppend {
 		s.propose(w, c)
 		return
@@ -45,15 +46,15 @@ func (s *shard) execute(c *command) {
 	}
 	switch c.kind {
 	case commandTrim:
-		s.step(&w.slot, replication.TrimTo{First: c.first})
+		s.stepMachine(&w.slot, replication.TrimTo{First: c.first})
 	case commandConfigure:
-		s.step(&w.slot, replication.Configure{Config: c.config})
+		s.stepMachine(&w.slot, replication.Configure{Config: c.config})
 	case commandRenew:
-		s.step(&w.slot, replication.Renew{})
+		s.stepMachine(&w.slot, replication.Renew{})
 	case commandQuieten:
-		s.step(&w.slot, replication.Quieten{})
+		s.stepMachine(&w.slot, replication.Quieten{})
 	case commandRelease:
-		s.step(&w.slot, replication.Close{Release: true})
+		s.stepMachine(&w.slot, replication.Close{Release: true})
 	case commandDrop:
 		s.drop(w)
 	}
@@ -77,7 +78,7 @@ func (s *shard) propose(w *Writer, c *command) {
 		deadline = s.now.Add(c.opts.Timeout)
 	}
 	next := w.machine.Next()
-	s.step(&w.slot, replication.Propose{
+	s.stepMachine(&w.slot, replication.Propose{
 		Ref:      ref,
 		Payloads: c.payloads,
 		First:    c.opts.First,
@@ -110,7 +111,7 @@ func (s *shard) notifyLater(w *Writer) {
 
 // drop stops w without a release.
 func (s *shard) drop(w *Writer) {
-	s.step(&w.slot, replication.Close{})
+	s.stepMachine(&w.slot, replication.Close{})
 	s.end(w, errDropped, replication.CauseClosed)
 }
 
@@ -119,6 +120,7 @@ func (s *shard) settleWriter(w *Writer) {
 	if w.over {
 		return
 	}
+	s.countKept(w, w.machine.KeptBytes())
 	if w.settled() {
 		w.releaseUnknown()
 	}
@@ -162,9 +164,8 @@ func (s *shard) end(w *Writer, err error, cause replication.Cause) {
 }
 
 func (w *Writer) becomeReady() {
-	select {
-	case <-w.ready:
-	default:
+	if !w.isReady {
+		w.isReady = true
 		w.known = w.machine.Term() == w.electedTerm && w.shard.now < w.electedAt.Add(min(ElectionTime, w.lease)/4*3)
 		close(w.ready)
 	}

@@ -8,11 +8,6 @@ import "github.com/walle-log/walle/replication"
 // stream with little keeps it. A shard below its share does nothing: the excess belongs to
 // other shards, and only their owners can drop it.
 func (s *shard) limitKept() {
-	for _, m := range s.touched {
-		if w := m.writer; w != nil && !w.over {
-			s.countKept(w, w.machine.KeptBytes())
-		}
-	}
 	limit := s.node.config.Limits.KeepBytes
 	part := limit / len(s.node.shards)
 	if s.kept <= part || s.node.kept.Load() <= int64(limit) {
@@ -25,7 +20,7 @@ func (s *shard) limitKept() {
 	for _, w := range s.writers {
 		if w.kept > maxKept {
 			s.step(&w.slot, replication.Evict{Keep: maxKept})
-			s.countKept(w, w.machine.KeptBytes())
+			s.followUp()
 		}
 	}
 }

@@ -2,8 +2,8 @@ package node
 
 import "github.com/walle-log/walle/replication"
 
-// maxPasses limits how often a round passes messages between machines of this node, so that
-// they do not hold up the other machines. The next round continues.
+// maxPasses limits how often a follow-up passes messages between machines of this node, so that
+// they do not hold up the other machines. The next one continues.
 const maxPasses = 64
 
 // maxDue limits how many machines take part in a round because of their deadline. When
@@ -13,14 +13,17 @@ const maxDue = 1024
 // round collects what a shard's owner has to do while it steps machines. One round goes like
 // this:
 //
-//	1 take everything that has arrived, and step the machines with it
-//	2 until nothing is left: pass messages between machines of this node, then
-//	  send a Tick to the machines that are due. Machines send only on this Tick, so
-//	  many proposals make one Append, and many Synced make one answer
-//	3 if too much is kept for replicas that are behind, let writers drop some of it
-//	4 give writes to the disk, reads to the readers, sends to the transport
-//	5 publish progress, set deadlines, and answer callers
-//	6 decide whether new appends wait for those of this round (pacing.go)
+//	1 take everything that has arrived
+//	2 step a machine with each message or report of the disk, and follow it up
+//	3 step the writers with all commands, and then follow up each writer. A writer sends
+//	  only on the Tick of a follow-up, so many proposals make one Append
+//	4 follow up the machines whose deadline has come
+//	5 if too much is kept for replicas that are behind, let writers drop some of it
+//	6 give writes to the disk, reads to the readers, sends to the transport; answer callers
+//	7 decide whether new appends wait for those of this round (pacing.go)
+//
+// A follow-up does all that a step causes on this node, while the stream's machines are in the processor's caches.
+// With hundreds of streams in a round, a pass over all of them for each kind of work would load them again each time.
 type round struct {
 	now  replication.Time
 	wall int64
@@ -34,7 +37,7 @@ type round struct {
 	sends    []replication.Envelope // to other nodes
 	writes   []diskJob
 	reads    []readJob
-	touched  []*slot   // machines that take part in this round
+	touched  []*slot   // machines that the next follow-up settles
 	unticked []*slot   // machines stepped since the last check whether they are due
 	answered []*Writer // writers whose callers get answers at the end of the round
 }
@@ -52,16 +55,22 @@ func (s *shard) runRound() {
 			break
 		}
 		s.touch(due)
+		s.followUp()
 	}
+	s.limitKept()
+	s.dispatch()
+	s.notifyWaiters()
+	s.pace()
+}
+
+// followUp passes messages between machines of this node, and sends a Tick to stepped machines that are due, until
+// nothing is left. Then it publishes their state, and sets their deadlines.
+func (s *shard) followUp() {
 	for pass := 0; pass < maxPasses && s.unfinished(); pass++ {
 		s.passLocal()
 		s.tickDue()
 	}
-	s.limitKept()
-	s.dispatch()
 	s.settleAll()
-	s.notifyWaiters()
-	s.pace()
 }
 
 // readClock sets the time of the round. It must come after the take. A replica grants a lease
@@ -85,10 +94,12 @@ func (s *shard) stepArrivals() {
 		s.startedCalls++
 		f()
 	}
+	s.followUp()
 	for _, d := range s.in.synced {
 		if !d.owner.gone {
 			d.owner.synced(d.seq)
 			s.step(&d.owner.slot, replication.Synced{Seq: d.seq})
+			s.followUp()
 		} else if d.owner.durable != nil {
 			close(d.owner.durable)
 		}
@@ -99,13 +110,22 @@ func (s *shard) stepArrivals() {
 		} else if a.owner.fetch != nil {
 			s.send(replication.AnswerFromCopy(*a.owner.fetch, a.done))
 		}
+		s.followUp()
 	}
 	for i := range s.in.messages {
 		s.receive(&s.in.messages[i])
+		s.followUp()
 	}
 	for i := range s.in.commands {
 		s.startedCommands++
 		s.execute(&s.in.commands[i])
+	}
+	for i := range s.in.commands {
+		if w := s.in.commands[i].writer; w.commanded {
+			w.commanded = false
+			s.touch(&w.slot)
+			s.followUp()
+		}
 	}
 }
 
@@ -176,22 +196,15 @@ func termOf(m replication.Message) replication.Term {
 	return 0
 }
 
-// deliver steps a machine with a message. Often nothing is due after it, as with most
-// heartbeats and their answers. Then the machine is settled at once, while it is in the
-// processor's caches.
+// deliver steps a machine with a message.
 func (s *shard) deliver(m *slot, e *replication.Envelope) {
 	if _, begins := e.Msg.(replication.Begin); begins && s.node.config.KeptTerms != nil {
 		s.stepMachine(m, replication.KeepTerms{N: s.node.config.KeptTerms()})
 	}
-	s.stepMachine(m, replication.Received{Envelope: *e})
-	if m.touched || m.due() <= s.now {
-		s.touch(m)
-	} else {
-		s.settle(m)
-	}
+	s.step(m, replication.Received{Envelope: *e})
 }
 
-// step steps a machine, which then takes part in the round.
+// step steps a machine, which then needs a follow-up.
 func (s *shard) step(m *slot, in replication.Input) {
 	s.touch(m)
 	s.stepMachine(m, in)
@@ -235,7 +248,7 @@ func (s *shard) send(e replication.Envelope) {
 	s.sends = append(s.sends, e)
 }
 
-// touch adds a machine to the round.
+// touch adds a machine to the next follow-up.
 func (s *shard) touch(m *slot) {
 	if !m.touched {
 		m.touched = true
@@ -291,7 +304,7 @@ func (s *shard) dispatch() {
 	}
 }
 
-// settleAll settles the machines that took part in the round.
+// settleAll settles the machines that were touched.
 func (s *shard) settleAll() {
 	for _, m := range s.touched {
 		m.touched = false

@@ -2,14 +2,14 @@ package node
 
 import "github.com/walle-log/walle/replication"
 
-// slot is the place of a machine in its shard: its deadline, and whether it takes part in the
-// round. A zero slot has no deadline.
+// slot is the place of a machine in its shard: its deadline, and whether it needs a
+// follow-up. A zero slot has no deadline.
 type slot struct {
 	replica *replica // exactly one of the two is set
 	writer  *Writer
 
 	index    int  // place in the heap of deadlines, from 1; 0: not in it
-	touched  bool // takes part in this round
+	touched  bool // the next follow-up settles it
 	unticked bool // stepped since the last check whether it is due
 }
 

@@ -240,7 +240,18 @@ func (w *Writer) sendAppend(now Time, p *peer, m Append, out *Output) {
 	if len(m.Entries) > 0 {
 		w.postponeHeartbeat(p)
 	}
-	w.send(p, m, out)
+	w.send(p, boxed(m, out), out)
+}
+
+// boxed returns m as a Message. That allocates, unless the previous replica was sent the same: see Writer.shared.
+func boxed(m Append, out *Output) Message {
+	if n := len(out.Sends); n > 0 && len(m.Entries) > 0 {
+		last, _ := out.Sends[n-1].Msg.(Append)
+		if len(last.Entries) > 0 && &last.Entries[0] == &m.Entries[0] && last.Jump == m.Jump {
+			return out.Sends[n-1].Msg
+		}
+	}
+	return m
 }
 
 // beat is the longest time between two renewals of the lease.

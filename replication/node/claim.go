@@ -133,7 +133,7 @@ func (s *shard) startWriter(w *Writer, req ClaimRequest) {
 	if req.Newest != nil {
 		req.Config = req.Newest()
 	}
-	w.machine = replication.NewWriter(replication.WriterConfig{
+	w.machine = *replication.NewWriter(replication.WriterConfig{
 		Self:   s.node.config.Self,
 		Stream: req.Stream,
 		Config: req.Config,

@@ -36,7 +36,6 @@ const (
 // execute carries out a command. Only the owner calls it.
 func (s *shard) execute(c *command) {
 	w := c.writer
-	w.commanded = true
 	if c.kind == commandAppend {
 		s.propose(w, c)
 		return
@@ -152,6 +151,9 @@ func (s *shard) end(w *Writer, err error, cause replication.Cause) {
 	w.waiting.answerRest(replication.Reply{Outcome: replication.Unknown, Why: cause})
 	s.notifyLater(w)
 	delete(s.writers, w.id)
+	if s.serving[w.stream] == w {
+		delete(s.serving, w.stream)
+	}
 
 	s.countKept(w, 0)
 	w.releaseUnknown()
@@ -166,6 +168,9 @@ func (s *shard) end(w *Writer, err error, cause replication.Cause) {
 func (w *Writer) becomeReady() {
 	if !w.isReady {
 		w.isReady = true
+		if !w.over {
+			w.shard.serving[w.stream] = w
+		}
 		w.known = w.machine.Term() == w.electedTerm && w.shard.now < w.electedAt.Add(min(ElectionTime, w.lease)/4*3)
 		close(w.ready)
 	}

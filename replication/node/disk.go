@@ -207,7 +207,7 @@ func (a *applier) mark(owner *replica, seq uint64) {
 	list := &a.batch.synced[owner.shard.index]
 	if owner.disk.batch != a.batches {
 		owner.disk = diskMark{batch: a.batches, index: len(*list)}
-		*list = append(*list, synced{owner: owner})
+		*list = append(*list, synced{owner: owner, stream: owner.stream})
 	}
 	(*list)[owner.disk.index].seq = seq
 }

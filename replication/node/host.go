@@ -51,10 +51,10 @@ func (n *Node) Host(stream replication.StreamID, config replication.Configuratio
 func (n *Node) stopReplica(stream replication.StreamID, is func(*replication.Replica) bool) (stopped *replication.Replica, err error) {
 	s := n.shardOf(stream)
 	if !s.call(func() {
-		if r := s.replicas[stream]; r != nil && is(r.machine) {
+		if r := s.replicas[stream]; r != nil && is(&r.machine) {
 			delete(s.replicas, stream)
 			s.forget(r)
-			stopped = r.machine
+			stopped = &r.machine
 		}
 	}) {
 		return nil, n.stopCause()

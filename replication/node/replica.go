@@ -7,8 +7,9 @@ import "github.com/walle-log/walle/replication"
 type replica struct {
 	shard    *shard
 	stream   replication.StreamID
-	machine  *replication.Replica
-	progress *Progress
+	disk     diskMark // used by the disk goroutine
+	machine  replication.Replica
+	progress Progress
 	slot     slot
 	gone     bool // unhosted: later reports of the disk must not go to a new replica of the same stream
 
@@ -18,8 +19,6 @@ type replica struct {
 	later []gapsAt
 
 	audienceAt replication.Time // when the period of its audience ends
-
-	disk diskMark // used by the disk goroutine
 
 	// A copy that is set aside has no machine. Each of its reads and writes belongs to a stand-in: a replica
 	// that is gone, and has one of these.
@@ -34,7 +33,7 @@ type gapsAt struct {
 }
 
 func newReplica(s *shard, stream replication.StreamID, m *replication.Replica, gaps []replication.Gap) *replica {
-	r := &replica{shard: s, stream: stream, machine: m, progress: &Progress{}, gaps: gaps}
+	r := &replica{shard: s, stream: stream, machine: *m, gaps: gaps}
 	r.slot.replica = r
 	r.progress.audience = audience{replica: r, seen: true}
 	r.publish()

@@ -15,7 +15,7 @@ const maxDue = 1024
 //
 //	1 take everything that has arrived
 //	2 step a machine with each message or report of the disk, and follow it up
-//	3 step the writers with all commands, and then follow up each writer. A writer sends
+//	3 step each writer with all its commands, and then follow it up. A writer sends
 //	  only on the Tick of a follow-up, so many proposals make one Append
 //	4 follow up the machines whose deadline has come
 //	5 if too much is kept for replicas that are behind, let writers drop some of it
@@ -95,7 +95,8 @@ func (s *shard) stepArrivals() {
 		f()
 	}
 	s.followUp()
-	for _, d := range s.in.synced {
+	for i, d := range s.in.synced {
+		prefetchFor(s, s.in.synced, i, func(d *synced) replication.StreamID { return d.stream })
 		if !d.owner.gone {
 			d.owner.synced(d.seq)
 			s.step(&d.owner.slot, replication.Synced{Seq: d.seq})
@@ -113,16 +114,24 @@ func (s *shard) stepArrivals() {
 		s.followUp()
 	}
 	for i := range s.in.messages {
+		prefetchFor(s, s.in.messages, i, func(e *replication.Envelope) replication.StreamID { return e.Stream })
 		s.receive(&s.in.messages[i])
 		s.followUp()
 	}
-	for i := range s.in.commands {
-		s.startedCommands++
-		s.execute(&s.in.commands[i])
+	s.executeCommands()
+}
+
+// executeCommands follows up each writer after the last of its commands.
+func (s *shard) executeCommands() {
+	commands := s.in.commands
+	for i := range commands {
+		commands[i].writer.lastCommand = i
 	}
-	for i := range s.in.commands {
-		if w := s.in.commands[i].writer; w.commanded {
-			w.commanded = false
+	for i := range commands {
+		prefetchFor(s, commands, i, func(c *command) replication.StreamID { return c.writer.stream })
+		s.startedCommands++
+		s.execute(&commands[i])
+		if w := commands[i].writer; w.lastCommand == i {
 			s.touch(&w.slot)
 			s.followUp()
 		}

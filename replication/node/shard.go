@@ -25,7 +25,8 @@ type shard struct {
 	replicas  map[replication.StreamID]*replica
 	room      Room
 	writers   map[replication.ClaimID]*Writer
-	kept      int // committed entries that writers keep for replicas that are behind, in bytes
+	serving   map[replication.StreamID]*Writer // the last of writers that became ready; only for prefetchFor
+	kept      int                              // committed entries that writers keep for replicas that are behind, in bytes
 	asks      map[replication.ClaimID]*ask
 	deadlines deadlines
 	timer     *time.Timer
@@ -45,6 +46,7 @@ func newShard(n *Node, index int) *shard {
 		stopped:  make(chan struct{}),
 		replicas: make(map[replication.StreamID]*replica),
 		writers:  make(map[replication.ClaimID]*Writer),
+		serving:  make(map[replication.StreamID]*Writer),
 		asks:     make(map[replication.ClaimID]*ask),
 		timer:    timer,
 		armed:    replication.Never,
@@ -130,7 +132,7 @@ func (s *shard) call(f func()) bool {
 func (s *shard) add(stream replication.StreamID, m *replication.Replica, gaps []replication.Gap) {
 	r := newReplica(s, stream, m, gaps)
 	s.replicas[stream] = r
-	s.progress.Store(stream, r.progress)
+	s.progress.Store(stream, &r.progress)
 	s.touch(&r.slot)
 }
 

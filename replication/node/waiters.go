@@ -11,6 +11,9 @@ type waiters struct {
 	next uint64   // Ref of the next waiter
 }
 
+// firstWaiters is the first length of a ring. Most writers never need more.
+const firstWaiters = 2
+
 type waiter struct {
 	done     func(replication.Reply)
 	size     int64
@@ -68,7 +71,7 @@ func (q *waiters) at(ref uint64) *waiter { return &q.ring[ref&uint64(len(q.ring)
 
 func (q *waiters) grow() {
 	old := *q
-	q.ring = make([]waiter, max(16, 2*len(old.ring)))
+	q.ring = make([]waiter, max(firstWaiters, 2*len(old.ring)))
 	for ref := old.head; ref < old.next; ref++ {
 		*q.at(ref) = *old.at(ref)
 	}

@@ -40,20 +40,20 @@ type Writer struct {
 	changed chan struct{} // nil while no caller waits
 
 	// Only the owner uses the following fields.
-	machine   *replication.Writer
-	slot      slot
-	waiting   waiters
-	isReady   bool // ready is closed
-	commanded bool // it has had a command since its last follow-up
-	over      bool
-	cause     replication.Cause // once over: why appends are refused
-	answered  bool              // in the round's list of writers with answers
-	trace     *Trace            // of the append that is traced now; mostly nil
-	kept      int               // bytes counted in Node.kept
-	sessions  int               // counted in pacing.sessions
-	shared    bool              // see ClaimRequest
-	lease     time.Duration
-	unknown   int64 // the part of flight that was answered as unknown and is still in memory
+	machine     replication.Writer
+	slot        slot
+	waiting     waiters
+	isReady     bool // ready is closed
+	lastCommand int  // the index of its last command in this round
+	over        bool
+	cause       replication.Cause // once over: why appends are refused
+	answered    bool              // in the round's list of writers with answers
+	trace       *Trace            // of the append that is traced now; mostly nil
+	kept        int               // bytes counted in Node.kept
+	sessions    int               // counted in pacing.sessions
+	shared      bool              // see ClaimRequest
+	lease       time.Duration
+	unknown     int64 // the part of flight that was answered as unknown and is still in memory
 
 	elected     func()           // see ClaimRequest; may be nil
 	electedTerm replication.Term // for which elected was called last

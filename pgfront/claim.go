@@ -33,6 +33,7 @@ type claim struct {
 	permit permit                      // to append; the session's goroutine owns it
 	named  uint64                      // the period of the lease in which the stream had its name, see stillNamed; the session's goroutine owns it
 
+	removed     bool        // from the session's claims; the session's goroutine owns it
 	counted     bool        // its program counts the lease: it has a token, or renews by itself
 	mustReclaim atomic.Bool // an error has told the client to claim again, and nothing has succeeded since
 
@@ -333,7 +334,7 @@ func releaseStream(ctx context.Context, s *session, stmt *sql.ReleaseStream) err
 	if err != nil {
 		return err
 	}
-	delete(s.claims.byStream, desc.ID)
+	s.claims.remove(desc.ID)
 	if err := c.Release(ctx); err != nil {
 		c.Drop()
 		return ended(ctx, err)

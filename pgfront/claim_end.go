@@ -36,7 +36,7 @@ func (c *claim) isSpent() bool { return c.mustReclaim.Load() || c.capped.Load() 
 // claim, it tells the client, with the hint.
 func (cs *claims) leave(ctx context.Context, stream replication.StreamID, hint string) error {
 	c := cs.byStream[stream]
-	delete(cs.byStream, stream)
+	cs.remove(stream)
 	switch {
 	case c == nil || c.Err() != nil:
 		return nil
@@ -91,7 +91,7 @@ func (cs *claims) makeWay(ctx context.Context, desc state.Desc, next replication
 	case !next.Succeeds(c.Attempt()):
 		return &engine.Error{Op: "claim", Stream: desc.ID, Kind: engine.KindStale, Attempt: c.Attempt().Number}
 	}
-	delete(cs.byStream, desc.ID)
+	cs.remove(desc.ID)
 	c.Drop()
 	return await(ctx, c.Lost()) // as in detach
 }

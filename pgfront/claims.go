@@ -41,11 +41,19 @@ func (cs *claims) find(ctx context.Context, desc state.Desc) (*claim, error) {
 		}
 		return c, cs.stillNamed(ctx, c)
 	}
-	delete(cs.byStream, desc.ID)
+	cs.remove(desc.ID)
 	if c.told.Load() || engine.KindOf(err) == engine.KindNotClaimed {
 		return nil, notClaimed(desc)
 	}
 	return nil, c.desc().Ref().Named(err)
+}
+
+// remove takes the claim of a stream from the session, if it has one.
+func (cs *claims) remove(stream replication.StreamID) {
+	if c := cs.byStream[stream]; c != nil {
+		c.removed = true
+		delete(cs.byStream, stream)
+	}
 }
 
 // stillNamed returns an error if c's stream has lost its name and this node may not know. A node that

@@ -66,10 +66,11 @@ func (s *session) bindMessage(body []byte) error {
 	if m.Broken() {
 		return errFormat
 	}
-	p, err := s.statements.find(string(from))
+	p, err := s.statements.findBytes(from)
 	if err != nil {
 		return err
 	}
+	p.prefetchInsert()
 	s.tx.latest = p.stmt
 	if s.failedRefuses(p.stmt) {
 		return errInFailed
@@ -94,7 +95,8 @@ func (s *session) bindMessage(body []byte) error {
 		return errPortalExists(name)
 	}
 	s.portals.close("")
-	portal := &portal{name: name, prepared: p, args: args, formats: results}
+	portal := s.newPortal(name, p)
+	portal.args, portal.formats = args, results
 	if name != "" {
 		portal.made = time.Now()
 	}

@@ -28,6 +28,8 @@ type insertPlan struct {
 	desc    state.Desc
 	types   []query.OID
 	given   *givenColumns
+	kept    keptClaim
+	bare    bool // see isBare
 
 	direct    []int           // if every value is a parameter of its column's type: the indices of these parameters
 	verbatim  bool            // and these are $1, $2 … in order, for columns without a type modifier
@@ -88,6 +90,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 		return nil, err
 	}
 	p.findDirect()
+	p.bare = p.isBare()
 	p.advisor = newAdvisor(p)
 	p.reads = len(r.used) > known
 	return p, nil
@@ -231,7 +234,7 @@ func (p *insertPlan) mayRun() error {
 	if err == nil && p.query != nil {
 		err = p.query.MayRun()
 	}
-	if err == nil && p.values != nil {
+	if err == nil && p.values != nil && p.direct == nil {
 		err = p.values.MayRun()
 	}
 	return err
@@ -243,10 +246,13 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	if err := p.mayRun(); err != nil {
 		return nil, err
 	}
-	err := p.openGroup(ctx)
-	if err == nil {
-		err = p.given.stillMeant(s)
+	if err := p.openGroup(ctx); err != nil {
+		return nil, err
 	}
+	if p.bare && !args[0].IsNull() {
+		return p.addBare(args[0])
+	}
+	err := p.given.stillMeant(s)
 	if err != nil {
 		return nil, err
 	}
@@ -278,10 +284,14 @@ func (p *insertPlan) openGroup(ctx context.Context) error {
 	if p.desc.Shared {
 		return p.openShared()
 	}
+	if c := p.kept.current(); c != nil {
+		return p.session.tx.group.open(c)
+	}
 	c, err := p.session.claims.forAppend(ctx, p.desc, p.given.id >= 0)
 	if err != nil {
 		return err
 	}
+	p.kept = keptClaim{c, c.desc()}
 	return p.session.tx.group.open(c)
 }
 

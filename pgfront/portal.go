@@ -28,11 +28,21 @@ type portal struct {
 	cursor   *cursor // of DECLARE, or once it was named by FETCH
 	hold     bool    // WITH HOLD …
 	held     bool    // … and it has outlived its transaction
+	reused   bool    // it is session.insertPortal
 	depth    int     // of savepoints when it was declared
 	made     time.Time
 	declared sql.Statement // the DECLARE, if it was one
 	role     rights.OID    // that runs it
 	kept     memory.Charge
+}
+
+// newPortal returns a portal for Bind, which has closed the unnamed one.
+func (s *session) newPortal(name string, p *prepared) *portal {
+	if name != "" || !isPipelined(p.plan) || p.columns() != nil {
+		return &portal{name: name, prepared: p}
+	}
+	s.insertPortal = portal{prepared: p, reused: true}
+	return &s.insertPortal
 }
 
 // scanBytes is about what a query keeps while it waits for its client to fetch more: a page of entries.
@@ -51,6 +61,9 @@ func (p *portal) close() {
 	p.kept.Release()
 	if p.result != nil && p.result.rows != nil {
 		_ = p.result.rows.Close() // an error of the rows was returned by Err before
+	}
+	if p.reused {
+		*p = portal{}
 	}
 }
 

@@ -89,6 +89,14 @@ func (ss statements) find(name string) (*prepared, error) {
 	return nil, &pgerror.Error{Code: pgerrcode.InvalidSQLStatementName, Message: fmt.Sprintf("prepared statement \"%s\" does not exist", name)}
 }
 
+// findBytes is find without a copy of the name.
+func (ss statements) findBytes(name []byte) (*prepared, error) {
+	if p := ss[string(name)]; p != nil {
+		return p, nil
+	}
+	return ss.find(string(name))
+}
+
 // remove forgets a statement, if there is one of that name.
 func (ss statements) remove(name string) {
 	if p := ss[name]; p != nil {

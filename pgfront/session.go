@@ -56,10 +56,12 @@ type session struct {
 	watchers   sync.WaitGroup // counts the claims whose end is still to be reported
 	statements statements
 	portals    portals
-	followers  int  // open scans that follow a stream
-	followed   bool // the running statement has begun such a scan
-	slots      slots.Manager
-	subscriber *subscriber // nil unless the client has connected for logical replication
+	// insertPortal is the memory of the unnamed portal if that is an INSERT which reads and returns no rows.
+	insertPortal portal
+	followers    int  // open scans that follow a stream
+	followed     bool // the running statement has begun such a scan
+	slots        slots.Manager
+	subscriber   *subscriber // nil unless the client has connected for logical replication
 
 	tx      transaction
 	retries retries

@@ -35,3 +35,10 @@ func prefetchFor[T any](s *shard, list []T, i int, streamOf func(*T) replication
 		}
 	}
 }
+
+// Prefetch starts to load the memory that Append, Status and Err use.
+func (w *Writer) Prefetch() {
+	prefetch.Value(&w.flight)
+	prefetch.Value(&w.status)
+	prefetch.Value(&w.err)
+}

@@ -125,6 +125,9 @@ func (c *Claim) Prefetch() {
 	c.writer.Prefetch()
 }
 
+// Stream is the stream that is claimed.
+func (c *Claim) Stream() replication.StreamID { return c.stream }
+
 // Attempt is that of the ClaimRequest.
 func (c *Claim) Attempt() replication.Attempt { return c.attempt }
 
@@ -286,7 +289,10 @@ func (c *Claim) tryStart(
 	if !req.Stamp.At.IsZero() {
 		at = req.Stamp.At.UnixMicro()
 	}
-	opts := node.AppendOptions{First: first, Term: req.Stamp.Term, At: at, Timeout: cmp.Or(req.Timeout, c.engine.cfg.AppendTimeout), Taken: req.Taken}
+	opts := node.AppendOptions{
+		First: first, Term: req.Stamp.Term, At: at, Timeout: cmp.Or(req.Timeout, c.engine.cfg.AppendTimeout),
+		Steady: req.Steady, Taken: req.Taken,
+	}
 	if req.Trace != nil {
 		opts.Trace = req.Trace.inner
 	}

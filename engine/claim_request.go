@@ -61,6 +61,8 @@ type AppendRequest struct {
 	Stamp Stamp
 	// Timeout limits the wait for the outcome; 0 is the engine's default.
 	Timeout time.Duration
+	// Steady is node.AppendOptions.Steady.
+	Steady bool
 	// Trace, if not nil, records the timing of the append. NewTrace makes one.
 	Trace *Trace
 	// Taken, if not nil, is called when the writer has accepted the group with its Stamp, before the

@@ -34,7 +34,7 @@ func (s *session) commitImplicit() {
 		return
 	}
 	c, r := g.claim, s.out.openReply()
-	r.stream = c.desc().ID
+	r.stream = c.Stream()
 	done := func(outcome engine.AppendResult) { s.out.box.Resolve(r, s.claims.answered(c, outcome)) }
 	start := func(call func(context.Context) error) {
 		ctx := s.life.resume() // an append that waits for capacity can be cancelled
@@ -48,10 +48,18 @@ func (s *session) commitImplicit() {
 		s.queueReply()
 		return
 	}
-	req := g.request(s.settings.AppendTimeout())
+	req := s.appendRequest()
 	if s.queueReply() {
 		start(func(ctx context.Context) error { return c.Append(ctx, req, done) })
 	}
+}
+
+// appendRequest takes the transaction's group, which is for a claimed stream.
+func (s *session) appendRequest() engine.AppendRequest {
+	stream := s.tx.group.claim.Stream()
+	req := s.tx.group.request(s.settings.AppendTimeout())
+	req.Steady = s.cadence.steady(stream, s.tx.statementAt, s.reader.Buffered() || s.out.box.InFlight() > 0)
+	return req
 }
 
 // commitNow is commitImplicit for a reply that only the session can write. It waits for the outcome.
@@ -159,7 +167,7 @@ func (s *session) appendSharedNow(ctx context.Context) (engine.AppendResult, err
 // appends of a pipeline still share their syncs.
 func (s *session) startGroup(ctx context.Context, trace *engine.Trace, done func(engine.AppendResult)) error {
 	c := s.tx.group.claim
-	req := s.tx.group.request(s.settings.AppendTimeout())
+	req := s.appendRequest()
 	req.Trace = trace
 	if !s.out.reply.isRevisable() {
 		return c.Append(ctx, req, done)

@@ -52,6 +52,7 @@ type session struct {
 	shared     sharedStreams
 	batch      batch
 	pipeline   pipeline
+	cadence    cadence
 	channels   channels
 	watchers   sync.WaitGroup // counts the claims whose end is still to be reported
 	statements statements

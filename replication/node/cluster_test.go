@@ -20,6 +20,7 @@ type cluster struct {
 	net    *network
 	clock  *clock
 	nonce  atomic.Uint64
+	shards int // of each node that is opened
 
 	mu    sync.Mutex // guards fatal
 	fatal []error
@@ -90,6 +91,7 @@ func newCluster(t testing.TB, n int) *cluster {
 	t.Helper()
 	c := &cluster{
 		t:      t,
+		shards: 2,
 		config: replication.Configuration{Number: 1},
 		nodes:  make(map[replication.NodeID]*node.Node),
 		stores: make(map[replication.NodeID]*memory),
@@ -117,7 +119,7 @@ func (c *cluster) open(id replication.NodeID, limits node.Limits) *node.Node {
 		Transport: wire{net: c.net, self: id},
 		Clock:     c.clock,
 		Random:    func() uint64 { return c.nonce.Add(1) << 32 },
-		Shards:    2,
+		Shards:    c.shards,
 		Limits:    limits,
 		OnFatal: func(err error) {
 			c.mu.Lock()

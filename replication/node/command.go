@@ -63,6 +63,7 @@ func (s *shard) execute(c *command) {
 // in which the machine replies.
 func (s *shard) propose(w *Writer, c *command) {
 	ref := w.waiting.add(c.done, c.size)
+	w.paced.lastSteady = c.opts.Steady
 	s.pacing.count(w)
 	if w.over {
 		s.answer(w, replication.Reply{Ref: ref, Outcome: replication.NotApplied, Why: w.cause})

@@ -27,7 +27,7 @@ type inbox struct {
 	closed   bool
 
 	// While holding, commands neither wake the owner nor are taken, unless they are pressing. See pacing.
-	holding      bool
+	holding      holding
 	pressing     bool  // they are large, or one is not an append
 	commandBytes int64 // their size
 }
@@ -69,6 +69,10 @@ func (b *inbox) putMessage(e *replication.Envelope) {
 	}
 	b.arrived.messages = append(b.arrived.messages, *e)
 	b.arrived.bytes += size
+	if _, answers := e.Msg.(replication.Appended); answers && b.holding == holdAnswers {
+		b.mu.Unlock()
+		return
+	}
 	b.unlockAndSignal()
 }
 
@@ -86,10 +90,23 @@ func (b *inbox) putCommand(c command) bool {
 	return true
 }
 
-// holdAppends begins or ends a time in which appends stay in the inbox.
-func (b *inbox) holdAppends(holding bool) {
+// holding says what does not wake the owner.
+type holding uint8
+
+const (
+	holdNothing holding = iota
+	holdAppends         // they stay in the inbox
+	holdAnswers         // also Appended, which the next round takes: no append waits for the slowest replica's answer
+)
+
+// hold changes what does not wake the owner. Unless that is nothing, the owner must set its timer.
+func (b *inbox) hold(h holding) {
 	b.mu.Lock()
-	b.holding = holding
+	b.holding = h
+	if h != holdAnswers && len(b.arrived.messages) > 0 {
+		b.unlockAndSignal()
+		return
+	}
 	b.unlockAndOfferCommands()
 }
 
@@ -102,7 +119,7 @@ func (b *inbox) unlockAndOfferCommands() {
 	b.unlockAndSignal()
 }
 
-func (b *inbox) holdsLocked() bool { return b.holding && !b.pressing && !b.closed }
+func (b *inbox) holdsLocked() bool { return b.holding != holdNothing && !b.pressing && !b.closed }
 
 // putCall adds a function for the owner to run; false after close.
 func (b *inbox) putCall(f func()) bool {

@@ -6,45 +6,82 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// pacing makes the appends of many sessions share frames, wake-ups and syncs. While the shard's latest append is on its
-// way to this node's disk, new ones stay in the inbox, and start together afterwards.
+// pacing makes the appends of many sessions or streams share frames, wake-ups and syncs. New appends stay in the inbox
+// for a moment, and then start together: as one frame on each link, and one batch on each replica's disk. There are
+// two rules. Neither delays an append that finds the node idle.
 //
-// That adds little latency. The other replicas are syncing the latest append too, so a new one would wait there
-// instead. The wait also ends when a majority has the latest append, because this node's disk may be the slow one.
-// Waiting only for the majority would save more, but adds a round trip.
+// While many sessions wait, new appends wait until the latest is on this node's disk. That adds little latency. The other
+// replicas are syncing the latest append too, so a new one would wait there instead. The wait also ends when a
+// majority has the latest append, because this node's disk may be the slow one.
+//
+// While most appends are Steady, their starts are spaced: new ones wait until a majority has the latest, and for at
+// least minSpacing. Otherwise all spare time would go into smaller batches, and none would be left for a burst. Sessions
+// that send their next append when they get an answer would only be slowed down by that.
 type pacing struct {
 	sessions int // that wait for appends; see count
+	steady   int // those of them whose last append was Steady
 
 	writer *Writer             // of the latest append; nil once nothing waits for it
 	last   replication.EntryID // its last entry
-	until  replication.Time    // when the wait ends in any case
+	began  replication.Time    // when it started
+	spaced bool                // the second rule applies to it
+	until  replication.Time    // when the owner has to look again, while writer is not nil
 }
 
 const (
 	// busySessions is how many sessions must wait for appends before new ones are held back.
 	busySessions = 12
-	// maxPacing limits the wait, for when neither the disk nor a majority answers.
-	maxPacing = 5 * time.Millisecond
-	// maxPacedBytes ends the wait too: that much fills a frame.
-	maxPacedBytes = 256 << 10
+	// steadyStreams is how many streams must have Steady appends in flight before starts are spaced.
+	steadyStreams = 4
+	// minSpacing is the shortest time between spaced starts.
+	minSpacing = 2 * time.Millisecond
+	// maxPacing and maxSpacing limit the waits of the two rules, for when neither the disk nor a majority answers.
+	maxPacing  = 5 * time.Millisecond
+	maxSpacing = 10 * time.Millisecond
+	// maxPacedBytes ends the wait too: that much needs no more sharing.
+	maxPacedBytes = 512 << 10
 )
 
 func (p *pacing) busy() bool { return p.sessions >= busySessions }
 
+// paced is a writer's part of the counts in pacing.
+type paced struct {
+	sessions, steady int
+	lastSteady       bool // AppendOptions.Steady of its last append
+}
+
 // count updates how many sessions wait for w. The pipeline of one session counts once: its appends arrive together
 // anyway, and holding them back would only slow it down.
 func (p *pacing) count(w *Writer) {
-	n := w.waiting.len()
+	sessions, steady := w.waiting.len(), 0
 	if !w.shared {
-		n = min(n, 1)
+		sessions = min(sessions, 1)
 	}
-	p.sessions += n - w.sessions
-	w.sessions = n
+	if w.paced.lastSteady {
+		steady = sessions
+	}
+	p.sessions += sessions - w.paced.sessions
+	p.steady += steady - w.paced.steady
+	w.paced.sessions, w.paced.steady = sessions, steady
 }
 
 // follow makes new appends wait for the one that w has just taken.
 func (p *pacing) follow(w *Writer, now replication.Time) {
-	p.writer, p.last, p.until = w, w.machine.Next()-1, now.Add(maxPacing)
+	p.writer, p.last, p.began = w, w.machine.Next()-1, now
+	p.spaced = p.steady >= steadyStreams && 2*p.steady >= p.sessions
+}
+
+// end is when the wait ends, unless something arrives before. r is the writer's replica on this node, or nil.
+func (p *pacing) end(r *replica) replication.Time {
+	switch committed := p.writer.machine.Commit() >= p.last; {
+	case p.spaced && committed:
+		return p.began.Add(minSpacing)
+	case p.spaced:
+		return p.began.Add(maxSpacing)
+	case !p.busy() || committed || r == nil || r.machine.Flush() >= p.last:
+		return 0
+	}
+	return p.began.Add(maxPacing)
 }
 
 // due is when the owner has to end the wait.
@@ -55,14 +92,19 @@ func (p *pacing) due() replication.Time {
 	return p.until
 }
 
-// pace tells the inbox whether new appends wait. It comes at the end of each round.
+// pace tells the inbox what has to wait. It comes at the end of each round.
 func (s *shard) pace() {
 	p := &s.pacing
-	if w := p.writer; w != nil {
-		r := s.replicas[w.stream]
-		if !p.busy() || s.now >= p.until || r == nil || max(r.machine.Flush(), w.machine.Commit()) >= p.last {
-			p.writer = nil
-		}
+	if p.writer != nil {
+		p.until = p.end(s.replicas[p.writer.stream])
 	}
-	s.inbox.holdAppends(p.writer != nil)
+	switch {
+	case p.writer == nil || s.now >= p.until:
+		p.writer = nil
+		s.inbox.hold(holdNothing)
+	case p.sessions == 0:
+		s.inbox.hold(holdAnswers)
+	default:
+		s.inbox.hold(holdAppends)
+	}
 }

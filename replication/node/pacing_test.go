@@ -66,6 +66,62 @@ func TestPacing(t *testing.T) {
 	}
 }
 
+// Steady appends to many streams must share their rounds. A few, or those of sessions that wait for each answer, must
+// start at once.
+func TestSpacing(t *testing.T) {
+	for _, tc := range []struct {
+		name          string
+		steady, other int
+		then          time.Duration
+		syncs, waits  bool
+	}{
+		{"a lone stream", 1, 0, 0, true, false},
+		{"mostly other appends", 4, 6, 0, true, false},
+		{"committed a moment ago", 8, 0, time.Millisecond, true, true},
+		{"committed long enough ago", 8, 0, 2 * time.Millisecond, true, false},
+		{"not committed", 8, 0, 9 * time.Millisecond, false, true},
+		{"not committed for long", 8, 0, 10 * time.Millisecond, false, false},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				c := newCluster(t, 3)
+				writers := c.claimInOneShard(tc.steady + tc.other)
+				release2, release3 := sync.OnceFunc(c.stores[2].holdSyncs()), sync.OnceFunc(c.stores[3].holdSyncs())
+				defer release2()
+				defer release3()
+				for i, w := range writers {
+					_ = w.Append([][]byte{{1}}, node.AppendOptions{Steady: i < tc.steady}, func(replication.Reply) {})
+				}
+				w := writers[0]
+				w.Renew() // so that all of them start
+				synctest.Wait()
+				if tc.syncs {
+					release2()
+				}
+				appendBytes(w, 1)
+				<-time.After(tc.then)
+				synctest.Wait()
+				if next := w.Status().Next; next < 2 || (next == 2) != tc.waits {
+					t.Errorf("the next entry is %d; the second append should wait: %v", next, tc.waits)
+				}
+			})
+		})
+	}
+}
+
+// claimInOneShard claims n new streams on node 1, which it opens again with a single shard.
+func (c *cluster) claimInOneShard(n int) (writers []*node.Writer) {
+	c.kill(1)
+	c.shards = 1
+	c.open(1, node.Limits{})
+	for i := range replication.StreamID(n) {
+		c.host(7 + i)
+		writers = append(writers, c.claim(1, 7+i, node.ClaimWait))
+	}
+	synctest.Wait()
+	return writers
+}
+
 // appendBytes starts an append. An error shows in the writer's status.
 func appendBytes(w *node.Writer, n int) {
 	_ = w.Append([][]byte{make([]byte, n)}, node.AppendOptions{}, func(replication.Reply) {})

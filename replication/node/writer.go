@@ -50,8 +50,8 @@ type Writer struct {
 	answered    bool              // in the round's list of writers with answers
 	trace       *Trace            // of the append that is traced now; mostly nil
 	kept        int               // bytes counted in Node.kept
-	sessions    int               // counted in pacing.sessions
-	shared      bool              // see ClaimRequest
+	paced       paced
+	shared      bool // see ClaimRequest
 	lease       time.Duration
 	unknown     int64 // the part of flight that was answered as unknown and is still in memory
 
@@ -87,6 +87,9 @@ type AppendOptions struct {
 	At int64
 	// Timeout is how long an append may take before it is answered Unknown; 0 means no limit.
 	Timeout time.Duration
+	// Steady says that the caller's rate does not depend on how soon it is answered. While many streams have such
+	// appends, each may wait for some milliseconds, to share frames and syncs with others.
+	Steady bool
 	// Trace, if set, records the times of the append. It needs First. A writer traces one
 	// append at a time, the last one that asks for it.
 	Trace *Trace

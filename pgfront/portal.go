@@ -38,7 +38,7 @@ type portal struct {
 
 // newPortal returns a portal for Bind, which has closed the unnamed one.
 func (s *session) newPortal(name string, p *prepared) *portal {
-	if name != "" || !isPipelined(p.plan) || p.columns() != nil {
+	if insert, ok := p.plan.(*insertPlan); !ok || name != "" || insert.direct == nil || insert.returning != nil {
 		return &portal{name: name, prepared: p}
 	}
 	s.insertPortal = portal{prepared: p, reused: true}

@@ -57,7 +57,7 @@ type session struct {
 	watchers   sync.WaitGroup // counts the claims whose end is still to be reported
 	statements statements
 	portals    portals
-	// insertPortal is the memory of the unnamed portal if that is an INSERT which reads and returns no rows.
+	// insertPortal is the memory of the unnamed portal if that is an INSERT of parameters, without RETURNING.
 	insertPortal portal
 	followers    int  // open scans that follow a stream
 	followed     bool // the running statement has begun such a scan

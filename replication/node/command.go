@@ -164,6 +164,7 @@ func (s *shard) end(w *Writer, err error, cause replication.Cause) {
 	w.setStatus(status, err)
 	w.becomeReady()
 	w.lose()
+	w.machine = replication.Writer{} // frees its entries, however long the handle is kept
 }
 
 func (w *Writer) becomeReady() {

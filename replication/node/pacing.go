@@ -73,7 +73,7 @@ func (p *pacing) follow(w *Writer, now replication.Time) {
 
 // end is when the wait ends, unless something arrives before. r is the writer's replica on this node, or nil.
 func (p *pacing) end(r *replica) replication.Time {
-	switch committed := p.writer.machine.Commit() >= p.last; {
+	switch committed := p.writer.over || p.writer.machine.Commit() >= p.last; {
 	case p.spaced && committed:
 		return p.began.Add(minSpacing)
 	case p.spaced:

@@ -102,8 +102,12 @@ func (e *Engine) beginRead(ctx context.Context, id replication.StreamID) {
 	if !hosted {
 		return
 	}
-	if entry, wait := p.BeginRead(); wait > 0 {
-		_, _ = e.localBounds(ctx, id, entry-1, wait) // the read itself meets the same error
+	entry, wait := p.BeginRead()
+	if wait <= 0 {
+		return
+	}
+	if b, err := e.localBounds(ctx, id, entry-1, wait); err == nil && b.Commit < entry {
+		e.markStale(id, b.Commit) // the writer may have been fenced
 	}
 }
 

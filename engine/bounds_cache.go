@@ -141,6 +141,16 @@ func (e *Engine) markFresh(id replication.StreamID, links <-chan struct{}, d tim
 	e.cache[id] = c
 }
 
+// markStale makes reads ask a majority, unless the commit of the replica here moves beyond local.
+func (e *Engine) markStale(id replication.StreamID, local replication.EntryID) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if c, ok := e.cache[id]; ok {
+		c.until, c.local = 0, local
+		e.cache[id] = c
+	}
+}
+
 // ReadPoint returns an entry id that is at or above everything acknowledged anywhere when
 // the call began, and that this node knows to be committed. So a Read that starts
 // afterwards is linearizable.

@@ -63,3 +63,23 @@ func TestWaitingReaderGetsCommits(t *testing.T) {
 		}
 	})
 }
+
+// A read must see the last entries of a writer that was fenced while it delayed their commit.
+func TestReadAfterDelayedCommitIsLost(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		c := f.claim(0, engine.Wait, time.Second)
+		f.readsAll(0, 1) // so that its knowledge counts as fresh while the commit moves
+		f.appendUnread(c, 1)
+		forced := make(chan error)
+		go func() {
+			_, err := f.tryClaim(2, engine.Force, long)
+			forced <- err
+		}()
+		<-time.After(moment)
+		f.readsAll(int(c.Commit()), 1)
+		if err := <-forced; err != nil {
+			t.Error(err)
+		}
+	})
+}

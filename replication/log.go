@@ -154,8 +154,8 @@ func (r *Replica) append(now Time, env Envelope, m Append, out *Output) {
 		return // Begin was lost or is on its way; the writer sends it again
 	}
 	r.grantLease(now)
-	r.trim.wanted = max(r.trim.wanted, m.First)
 	r.trim.confirm(m.Commit)
+	r.trim.wanted = max(r.trim.wanted, m.First)
 	gapped := m.Jump && m.Prev.ID > r.tail.ID
 	if gapped {
 		must(m.Prev.ID <= m.Commit, "I5", "stream %d: %v jumps beyond commit", r.stream, m)

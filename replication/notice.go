@@ -64,3 +64,12 @@ func (w *Writer) sendNotice(now Time, p *peer, out *Output) {
 	m.Notice, p.commit = !m.Jump, m.Commit
 	w.send(p, m, out)
 }
+
+// sendDelayedNotices tells the commit to the replicas without readers, since the writer is about to end.
+func (w *Writer) sendDelayedNotices(now Time, out *Output) {
+	for i := range w.peers {
+		if p := &w.peers[i]; p.unread && p.following && p.commit < w.commit && w.opened() {
+			w.sendNotice(now, p, out)
+		}
+	}
+}

@@ -344,6 +344,7 @@ func (w *Writer) beginClose(now Time, in Close, out *Output) {
 	switch {
 	case w.final():
 	case !in.Release || w.phase == Claiming:
+		w.sendDelayedNotices(now, out)
 		w.close(CauseClosed, out)
 	case w.phase == Serving:
 		w.phase = Releasing

@@ -62,7 +62,7 @@ func gapMutants() []mutant {
 		{name: "a full disk is not spoken of", file: "log.go", rests: "full disks", quick: true,
 			old: "SentAt: sentAt, Full: r.low,", new: "SentAt: sentAt,"},
 		{name: "a full disk is not spoken of when something is missing", file: "log.go", rests: "full disks", quick: true,
-			old: "Hole: true, Full: r.low}", new: "Hole: true}"},
+			old: "a.Hole = true", new: "a.Hole, a.Full = true, false"},
 		{name: "a full replica is sent new entries", file: "space.go", rests: "full disks", quick: true,
 			old: "return p.full &&", new: "return false &&"},
 		{name: "a group that was taken before full disks were heard of stays where it is", file: "space.go", rests: "progress", hunter: scripts,
@@ -78,7 +78,7 @@ func gapMutants() []mutant {
 		{name: "a full replica fetches what it misses", file: "gap.go", rests: "full disks", quick: true,
 			old: "if !r.low || g.HiChain == 0 {", new: "if true {"},
 		{name: "that there is room again is not told", file: "space.go", rests: "progress", hunter: scripts,
-			old: "if r.begun() && !r.state.Released && r.beginDurable() {", new: "if false {"},
+			old: "r.tellWriter(out)", new: "if r.low {\nr.tellWriter(out)\n}"},
 		{name: "that there is room is never asked for", file: "space.go", rests: "progress", hunter: scripts,
 			old: "p.full && now >= p.askFullAt", new: "false"},
 	}

@@ -169,7 +169,7 @@ func (s *shard) end(w *Writer, err error, cause replication.Cause) {
 
 func (w *Writer) becomeReady() {
 	if !w.isReady {
-		w.isReady = true
+		w.isReady, w.elected = true, nil // the function keeps its caller's memory
 		if !w.over {
 			w.shard.serving[w.stream] = w
 		}

@@ -144,7 +144,11 @@ func (s *shard) receive(e *replication.Envelope) {
 		s.receiveReplica(e)
 		return
 	}
-	if w := s.writers[e.Claim]; w != nil && w.stream == e.Stream {
+	w := s.serving[e.Stream] // prefetchFor has just looked there
+	if w == nil || w.id != e.Claim {
+		w = s.writers[e.Claim]
+	}
+	if w != nil && w.stream == e.Stream {
 		if w.trace != nil && !w.trace.observe(s.now, e) {
 			w.trace = nil
 		}

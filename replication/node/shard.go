@@ -25,7 +25,7 @@ type shard struct {
 	replicas  map[replication.StreamID]*replica
 	room      Room
 	writers   map[replication.ClaimID]*Writer
-	serving   map[replication.StreamID]*Writer // the last of writers that became ready; only for prefetchFor
+	serving   map[replication.StreamID]*Writer // the last of writers that became ready
 	kept      int                              // committed entries that writers keep for replicas that are behind, in bytes
 	asks      map[replication.ClaimID]*ask
 	deadlines deadlines

@@ -9,6 +9,9 @@ const (
 	// measureAfter is how long an entry may stay uncommitted here, while the writer is silent,
 	// before the replica asks the others.
 	measureAfter = 250 * time.Millisecond
+	// measureUnreadAfter takes its place while the replica has no readers. The questions of hundreds of streams would
+	// add to the load that has delayed their writers.
+	measureUnreadAfter = 2 * time.Second
 	// measureMax limits the pause between two such questions.
 	measureMax = 5 * time.Second
 	// pollAfter is how long the writer may be silent before a replica that knows of no missing
@@ -43,6 +46,8 @@ type measured struct {
 // measureDue is when to ask next.
 func (r *Replica) measureDue() Time {
 	switch {
+	case r.flush > r.commit && r.unread:
+		return max(r.measure.at, r.heardAt.Add(measureUnreadAfter))
 	case r.flush > r.commit:
 		return max(r.measure.at, r.heardAt.Add(measureAfter))
 	case len(r.config.Nodes()) > 1:

@@ -141,6 +141,9 @@ func (s *server) close() error {
 		s.incarnations.close()
 	}
 	if s.store != nil {
+		if s.store.Space().Room == node.RoomEnough { // so that the next start does not depend on the journal's content
+			_ = s.store.Checkpoint() // Close returns the same error
+		}
 		errs = append(errs, s.store.Close())
 	}
 	if s.certs != nil {

@@ -35,8 +35,9 @@ type checkpointer struct {
 }
 
 const (
-	// startRecord names the node's record with the journal.Start of the last checkpoint: its fields in order.
-	startRecord = "journal"
+	// startRecord names the node's record with the journal.Start of the last checkpoint: its fields in order. It
+	// sorts last, so that the table of each checkpoint does not span the other records.
+	startRecord = "wal"
 	// checkpointEvery limits how long a change is only in the journal, where damage costs the whole node.
 	checkpointEvery = 10 * time.Minute
 	// packsAtOnce is how many packs a checkpoint closes before it lets Apply go on.
@@ -168,7 +169,7 @@ func (c *checkpointer) closeAndRelease(streams []replication.StreamID) error {
 		if err := c.journaled.closePack(stream); err != nil {
 			return err
 		}
-		c.journaled.store.open.release(stream)
+		c.journaled.packs.release(stream)
 	}
 	return nil
 }

@@ -38,8 +38,8 @@ const maxRangeDeletions = 512
 // in low..high.
 func (s *Store) deleteEntries(b *pebble.Batch, stream replication.StreamID, low, high replication.EntryID) error {
 	first, after := appendEntryKey(nil, stream, low), appendEntryKeyAfter(nil, stream, high)
-	keys, ok := fewKeys(b, first, after)
-	if !ok {
+	keys, err := fewKeys(b, stream, low, high)
+	if err != nil || len(keys) > fewPacks {
 		s.pace.rangeDeletions.Add(1)
 		return b.DeleteRange(first, after, nil)
 	}
@@ -51,15 +51,18 @@ func (s *Store) deleteEntries(b *pebble.Batch, stream replication.StreamID, low,
 	return nil
 }
 
-// fewKeys lists the keys from first up to, but not including, after. ok is false if there
-// are more than fewPacks, or if they cannot be read.
-func fewKeys(b *pebble.Batch, first, after []byte) (keys [][]byte, ok bool) {
-	it, err := b.NewIter(&pebble.IterOptions{LowerBound: first, UpperBound: after})
+// fewKeys lists the keys low..high of a stream, but no more than fewPacks and one. Like a cursor, it reads only that
+// stream's blocks, so it meets no damage that findDamageAtCuts has missed.
+func fewKeys(b *pebble.Batch, stream replication.StreamID, low, high replication.EntryID) (keys [][]byte, err error) {
+	it, err := b.NewIter(&pebble.IterOptions{
+		LowerBound: appendEntryKey(nil, stream, low), UpperBound: keyAfter(appendEntryKey(nil, stream, high)),
+		PointKeyFilters: onlyStream(stream),
+	})
 	if err != nil {
-		return nil, false
+		return nil, err
 	}
 	for more := it.First(); more && len(keys) <= fewPacks; more = it.Next() {
 		keys = append(keys, append([]byte(nil), it.Key()...))
 	}
-	return keys, it.Close() == nil && len(keys) <= fewPacks
+	return keys, it.Close()
 }

@@ -115,8 +115,9 @@ func (f *filling) truncate(w *replication.Write) error {
 	if err := f.erase(w.Stream, w.Above+1, lastEntryID); err != nil {
 		return err
 	}
-	if f.has(w.Stream, w.Above) || endsWithout(w.State, w.Above) {
-		return nil
+	keys, err := fewKeys(f.batch, w.Stream, w.Above, w.Above)
+	if len(keys) > 0 || ignoreDamage(err) != nil || endsWithout(w.State, w.Above) {
+		return ignoreDamage(err)
 	}
 	f.store.extents.include(w.Stream, w.Above, w.Above)
 	return f.batch.Set(appendEntryKey(nil, w.Stream, w.Above), nil, nil)
@@ -129,12 +130,6 @@ func endsWithout(st *replication.State, id replication.EntryID) bool {
 		return id == 0
 	}
 	return id <= st.Base.ID || slices.ContainsFunc(st.Gaps, func(g replication.Gap) bool { return g.Lo <= id && id <= g.Hi })
-}
-
-// has tells whether there is a pack whose last entry is id. It is false if its key cannot be read.
-func (f *filling) has(stream replication.StreamID, id replication.EntryID) bool {
-	keys, ok := fewKeys(f.batch, appendEntryKey(nil, stream, id), appendEntryKeyAfter(nil, stream, id))
-	return ok && len(keys) > 0
 }
 
 // leftovers returns the entries outside low..high of the packs at both ends, as far as they can be

@@ -16,6 +16,7 @@ type journaled struct {
 	dir         journal.Dir
 	id          uint64          // see journal.Start
 	writer      *journal.Writer // nil during the replay
+	packs       *openPacks      // Store.open, but during the replay others that no reader sees
 	checkpoints checkpointer
 	unawaited   int // bytes of changes since the last one with a sync; guarded by Store.writing
 
@@ -76,12 +77,12 @@ func (j *journaled) applyWrite(w *replication.Write) error {
 
 // collect adds w to the open pack of its stream, if it can.
 func (j *journaled) collect(w *replication.Write) bool {
-	return isAppend(w) && j.store.open.add(w, j.lastStored)
+	return isAppend(w) && j.packs.add(w, j.lastStored)
 }
 
 // lastStored returns the entry above which a stream's open pack has to begin.
 func (j *journaled) lastStored(stream replication.StreamID) replication.EntryID {
-	if j.writer == nil { // Pebble may have the entries already, but nothing reads before all packs are closed
+	if j.store.replaying { // Pebble may have the entries already, and closing the pack replaces them
 		return 0
 	}
 	if e, known := j.store.extents[stream]; known {
@@ -91,7 +92,7 @@ func (j *journaled) lastStored(stream replication.StreamID) replication.EntryID 
 }
 
 func (j *journaled) closePack(stream replication.StreamID) error {
-	return j.store.open.close(stream, j.writeToPebble)
+	return j.packs.close(stream, j.writeToPebble)
 }
 
 func (j *journaled) writeToPebble(w replication.Write) error {

@@ -25,6 +25,8 @@ type openPacks struct {
 	entries []replication.Entry // empty; kept for its memory
 }
 
+func newOpenPacks() *openPacks { return &openPacks{of: make(map[replication.StreamID]*openPack)} }
+
 type openPack struct {
 	pack
 	commit replication.EntryID // 0 if Pebble has the newest

@@ -4,11 +4,12 @@ import (
 	"fmt"
 
 	"github.com/walle-log/walle/engine/store/journal"
+	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/incarnation"
 )
 
 func newJournaled(s *Store) *journaled {
-	j := &journaled{store: s, dir: journal.Dir{FS: s.disk, Path: s.dir.file(databaseName)}}
+	j := &journaled{store: s, packs: newOpenPacks(), dir: journal.Dir{FS: s.disk, Path: s.dir.file(databaseName)}}
 	j.checkpoints.journaled = j
 	return j
 }
@@ -49,10 +50,18 @@ func (j *journaled) create() error {
 	if err := j.checkpoints.save(start); err != nil {
 		return err
 	}
+	if err := j.sealAt(start.Record); err != nil {
+		return err
+	}
 	if err := s.dir.updateStamp(func(st *stamp) { st.format = journalFormat }); err != nil {
 		return err
 	}
 	s.logs.discard.Store(true)
+	for stream := range s.extents { // see commitValue.end
+		if err := j.writeToPebble(replication.Write{Stream: stream}); err != nil {
+			return err
+		}
+	}
 	if err := s.flush(); err != nil { // Pebble closes its last real log
 		return err
 	}
@@ -72,6 +81,10 @@ func (j *journaled) check() (next journal.Start, err error) {
 	sealed, err := readSyncedEnd(j.dir.FS, j.dir.Path, journalSlot)
 	if err != nil {
 		return next, err
+	}
+	if sealed.number != saved.Journal {
+		j.store.config.Logger.Warn("the journal may be incomplete, since its seal is missing: if it was cut, streams end " +
+			"at different moments, dropped ones may be back, and terms and entry ids may be issued again")
 	}
 	j.id, j.checkpoints.saved = saved.Journal, saved
 	return j.dir.Check(saved, uint64(sealed.of(saved.Journal)))
@@ -103,6 +116,8 @@ func (j *journaled) recover(next journal.Start) error {
 
 // replay runs before the store has users, so it does not hold Store.writing.
 func (j *journaled) replay(end uint64) error {
+	j.store.replaying = true
+	defer func() { j.store.replaying = false }()
 	err := j.dir.Replay(j.checkpoints.saved, end, func(record []byte) error {
 		c, err := decodeChange(record)
 		if err != nil {
@@ -114,10 +129,11 @@ func (j *journaled) replay(end uint64) error {
 		return err
 	}
 	defer j.store.trims.replayed()
-	return j.checkpoints.closeAndRelease(j.store.open.streams())
+	return j.checkpoints.closeAndRelease(j.packs.streams())
 }
 
 func (j *journaled) startWriting(start journal.Start) (err error) {
+	j.packs = j.store.open
 	j.writer, err = j.dir.NewWriter(start)
 	if err != nil {
 		return err

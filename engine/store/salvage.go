@@ -145,7 +145,9 @@ func (s *Store) replaceDamaged() {
 // replaceIfDue replaces the tables that are due, before a write.
 func (s *Store) replaceIfDue() {
 	if s.damaged.due.Load() {
-		s.rememberAll() // if the journal is being replayed
+		if s.replaying {
+			s.rememberAll()
+		}
 		s.replaceDamaged()
 	}
 }
@@ -176,14 +178,17 @@ func (s *Store) findDamageAtCuts(writes []replication.Write) {
 	}
 }
 
-// touch reads the pack of an entry, if there may be one. Pebble reports any damage to damagedFiles.
+// touch reads the packs of an entry and of the one before it, if the entry may be stored.
+// Pebble reports any damage to damagedFiles.
 func (s *Store) touch(stream replication.StreamID, id replication.EntryID) {
 	if e, known := s.extents[stream]; known && id > e.high {
 		return
 	}
-	if c, err := s.newCursor(s.db, stream, id, lastEntryID); err == nil {
-		c.enter(c.it.First(), id)
-		c.it.Close() // the write will meet the same error
+	for _, id := range []replication.EntryID{id - 1, id} {
+		if c, err := s.newCursor(s.db, stream, id, lastEntryID); err == nil {
+			c.enter(c.it.First(), id)
+			c.it.Close() // the write will meet the same error
+		}
 	}
 }
 

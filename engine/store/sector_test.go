@@ -102,7 +102,8 @@ func TestBadSector(t *testing.T) {
 			t.Parallel()
 			mem, fs, p := partitionsOnDisk(t, 1, 300)
 			victim := p.entries[0][30]
-			switch path, at, size := blobWith(t, mem, victim); where {
+			path, at, size := blobWith(t, mem, victim)
+			switch where {
 			case "an entry":
 				fs.spoil(path, at)
 			case "the footer of a blob file":
@@ -116,7 +117,7 @@ func TestBadSector(t *testing.T) {
 			if !errors.Is(done.Err, node.ErrDamaged) || done.Bad != victim.ID || s.DamageFound() == 0 {
 				t.Fatalf("entry %d is bad, and %d places: %v", done.Bad, s.DamageFound(), done.Err)
 			}
-			if lost := p.unreadable(t, s, 1); lost > 150 || where == "an entry" && lost > 32<<10/partitionEntry+1 {
+			if lost := p.unreadable(t, s, 1); lost > size/partitionEntry || where == "an entry" && lost > 32<<10/partitionEntry+1 {
 				t.Errorf("%d entries are lost", lost)
 			}
 			writeSoon(t, s, replication.Write{Stream: 1, Entries: p.entries[0]})

@@ -25,7 +25,7 @@ type Store struct {
 	db        *pebble.DB
 	reader    pebble.Reader             // db, or for Config.ReadOnly a batch on top of it with the changes of the journal
 	journaled atomic.Pointer[journaled] // nil until BeginJournal
-	open      openPacks
+	open      *openPacks
 	logs      logFS
 	watch     io.Closer // watches for slow operations of the disk
 	failure   *failure
@@ -45,6 +45,7 @@ type Store struct {
 	space     space
 	sealer    sealer
 	synced    syncedFile
+	replaying bool             // Open is replaying the journal
 	loadAll   sync.Once        // see Load
 	found     incarnation.Mark // see FoundMark
 	mark      atomic.Uint64    // see Mark
@@ -75,7 +76,7 @@ func Open(config Config) (*Store, error) {
 	if config.MemTableBytes == 0 {
 		s.config.MemTableBytes = memTableBytes(s.space.reserve)
 	}
-	s.open.of = make(map[replication.StreamID]*openPack)
+	s.open = newOpenPacks()
 	s.sizes.of = make(map[replication.StreamID]*streamSize)
 	s.compactor.ctx, s.compactor.stop = context.WithCancel(context.Background())
 	s.pace.hurryAt = int64(s.config.MemTableBytes) / 2

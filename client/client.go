@@ -59,7 +59,7 @@ func NewFromConfig(config *pgx.ConnConfig) *Client {
 	return c
 }
 
-// Close resigns all claims, and ends all replicas, followers, observers and calls of Publish and Consume.
+// Close resigns all claims, and ends all replicas, followers, observers and calls of Publish, Consume and Work.
 func (c *Client) Close() {
 	c.mu.Lock()
 	c.stop(fmt.Errorf("the client is %w", ErrClosed))

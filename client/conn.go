@@ -78,13 +78,16 @@ func (c *conn) flush() error {
 var binaryFormat = []int16{pgproto3.BinaryFormat}
 
 // send buffers a statement, with parameters as text and results in binary.
-func (c *conn) send(sql string, args ...any) {
+func (c *conn) send(sql string, args ...any) { c.sendAs(binaryFormat, sql, args...) }
+
+// sendAs is send with the format of the results; nil is text.
+func (c *conn) sendAs(format []int16, sql string, args ...any) {
 	params := make([][]byte, len(args))
 	for i, arg := range args {
 		params[i] = fmt.Append([]byte{}, arg)
 	}
 	c.wire.SendParse(&pgproto3.Parse{Query: sql})
-	c.wire.SendBind(&pgproto3.Bind{Parameters: params, ResultFormatCodes: binaryFormat})
+	c.wire.SendBind(&pgproto3.Bind{Parameters: params, ResultFormatCodes: format})
 	c.wire.SendDescribe(&pgproto3.Describe{ObjectType: 'P'})
 	c.wire.SendExecute(&pgproto3.Execute{})
 	c.wire.SendSync(&pgproto3.Sync{})
@@ -97,24 +100,33 @@ type result struct {
 }
 
 // query runs a statement that returns at most one row.
-func (c *conn) query(sql string, args ...any) (r result, err error) {
+func (c *conn) query(sql string, args ...any) (result, error) {
 	c.send(sql, args...)
+	columns, rows, err := c.rows()
+	if len(rows) == 0 {
+		return result{columns: columns}, err
+	}
+	return result{columns, rows[0]}, err
+}
+
+// rows runs the buffered statement, and returns its whole result.
+func (c *conn) rows() (columns []pgconn.FieldDescription, rows [][][]byte, err error) {
 	if err := c.flush(); err != nil {
-		return r, err
+		return nil, nil, err
 	}
 	for {
 		msg, failure := c.receive()
 		if isTemporary(failure) {
-			return r, failure
+			return nil, nil, failure
 		}
 		err = cmp.Or(err, failure)
 		switch msg := msg.(type) {
 		case *pgproto3.RowDescription:
-			r.columns = describe(msg)
+			columns = describe(msg)
 		case *pgproto3.DataRow:
-			r.row = cloneRow(msg.Values)
+			rows = append(rows, cloneRow(msg.Values))
 		case *pgproto3.ReadyForQuery:
-			return r, err
+			return columns, rows, err
 		}
 	}
 }
@@ -122,7 +134,9 @@ func (c *conn) query(sql string, args ...any) (r result, err error) {
 func describe(msg *pgproto3.RowDescription) []pgconn.FieldDescription {
 	columns := make([]pgconn.FieldDescription, len(msg.Fields))
 	for i, f := range msg.Fields {
-		columns[i] = pgconn.FieldDescription{Name: string(f.Name), DataTypeOID: f.DataTypeOID, Format: f.Format}
+		columns[i] = pgconn.FieldDescription{
+			Name: string(f.Name), TableOID: f.TableOID, DataTypeOID: f.DataTypeOID, Format: f.Format,
+		}
 	}
 	return columns
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// ConsumeOptions are those of Consume. The zero value is valid.
+// ConsumeOptions are those of Consume and ConsumeBatches. The zero value is valid.
 type ConsumeOptions struct {
 	// Name is the reader that walle.consumers shows while this program has the consumer.
 	Name string
@@ -35,23 +35,27 @@ type ConsumeOptions struct {
 func (c *Client) Consume(
 	ctx context.Context, consumer string, opts ConsumeOptions, handle func(context.Context, Entry) error,
 ) error {
+	return c.ConsumeBatches(ctx, consumer, 1, opts, func(ctx context.Context, batch []Entry) error {
+		return handle(ctx, batch[0])
+	})
+}
+
+// ConsumeBatches is like Consume, but handle gets all entries that have arrived, up to limit, which is at most 10,000. It
+// never waits for a batch to fill. A batch is acknowledged as a whole. handle may keep the entries, but not the slice.
+func (c *Client) ConsumeBatches(
+	ctx context.Context, consumer string, limit int, opts ConsumeOptions, handle func(context.Context, []Entry) error,
+) error {
+	if limit < 1 || limit > maxBatch {
+		return fmt.Errorf("the limit of a batch must be from 1 to %d, not %d", maxBatch, limit)
+	}
 	cand := &candidate{
 		client: c, stream: stream(consumer), consumes: true, token: rand.Text(),
 		opts: Options{Name: opts.Name, Lease: opts.Lease},
 	}
-	if cand.stream.check() != nil {
-		return fmt.Errorf("%q is not a valid name for a consumer", consumer)
-	}
 	ctx, cancel := either(ctx, c.ctx)
 	defer cancel()
-	if parent := stream(opts.CreateOn); parent != "" {
-		err := c.ask(ctx, parent, func(conn *conn) error {
-			_, err := conn.query(fmt.Sprintf("CREATE CONSUMER IF NOT EXISTS %s ON %s", cand.stream.sql(), parent.sql()))
-			return err
-		})
-		if err != nil {
-			return err
-		}
+	if err := c.prepareConsumer(ctx, cand.stream, opts.CreateOn, ""); err != nil {
+		return err
 	}
 	var failure error // of handle. It passes by retry, which could take it for a temporary one
 	err := c.retry(ctx, cand.stream, func() error {
@@ -59,8 +63,8 @@ func (c *Client) Consume(
 		if err != nil {
 			return err
 		}
-		return t.serve(ctx, func(ctx context.Context, e Entry) error {
-			err := handle(ctx, e)
+		return t.serve(ctx, limit, func(ctx context.Context, batch []Entry) error {
+			err := handle(ctx, batch)
 			if err != nil && ctx.Err() == nil {
 				failure, err = err, errBreak
 			}
@@ -71,6 +75,20 @@ func (c *Client) Consume(
 		return failure
 	}
 	return err
+}
+
+// prepareConsumer checks a consumer's name. If createOn names a stream, it creates the consumer unless that exists.
+func (c *Client) prepareConsumer(ctx context.Context, consumer stream, createOn, with string) error {
+	if consumer.check() != nil {
+		return fmt.Errorf("%q is not a valid name for a consumer", string(consumer))
+	}
+	if createOn == "" {
+		return nil
+	}
+	return c.ask(ctx, stream(createOn), func(conn *conn) error {
+		_, err := conn.query("CREATE CONSUMER IF NOT EXISTS " + consumer.sql() + " ON " + stream(createOn).sql() + with)
+		return err
+	})
 }
 
 // turn is one claim of a consumer, on one connection. Unlike a Claim it does not move: a RESTART or a recovery may have
@@ -124,7 +142,7 @@ func (c *candidate) awaitTurn(ctx context.Context) (*turn, error) {
 }
 
 // serve calls handle on this goroutine, while another keeps the claim. The error is temporary if a new turn should follow.
-func (t *turn) serve(ctx context.Context, handle func(context.Context, Entry) error) error {
+func (t *turn) serve(ctx context.Context, limit int, handle func(context.Context, []Entry) error) error {
 	ctx, lose := context.WithCancelCause(ctx)
 	defer lose(nil)
 	delivered := make(chan struct{})
@@ -135,7 +153,7 @@ func (t *turn) serve(ctx context.Context, handle func(context.Context, Entry) er
 		keeper.Wait()
 		t.conn.terminate() // only now may a standby begin. A failed connection is closed already, and releases nothing
 	}()
-	err := t.deliver(ctx, handle)
+	err := t.deliver(ctx, limit, handle)
 	switch {
 	case err == errBreak:
 		return err
@@ -147,18 +165,19 @@ func (t *turn) serve(ctx context.Context, handle func(context.Context, Entry) er
 	return interruptedIf(t.handled.Load() > t.start.Entry, err)
 }
 
-func (t *turn) deliver(ctx context.Context, handle func(context.Context, Entry) error) error {
-	for e, err := range t.candidate.client.entries(ctx, t.stream, t.start, forever) {
+func (t *turn) deliver(ctx context.Context, limit int, handle func(context.Context, []Entry) error) error {
+	for batch, err := range t.candidate.client.batches(ctx, t.stream, t.start, limit) {
 		if err != nil {
 			return err
 		}
 		if now() >= time.Duration(t.deadline.Load()) { // timers stand still while the machine is suspended
 			break
 		}
-		if err := handle(ctx, e); err != nil {
+		last := batch[len(batch)-1].Entry // handle may reorder the batch
+		if err := handle(ctx, batch); err != nil {
 			return err
 		}
-		t.handled.Store(e.Entry)
+		t.handled.Store(last)
 		select {
 		case t.progress <- struct{}{}:
 		default:

@@ -314,11 +314,13 @@ func TestConsumeCutOff(t *testing.T) {
 	f.fails(err, again, "")
 }
 
-// TestEventsSurviveKill fails if the loss of the node of the publishers and the reader loses, repeats or skips an event.
+// TestEventsSurviveKill fails if the loss of the node of the publishers and readers loses, repeats or skips an event.
 // Each publisher also competes with another for the versions of its cart.
 func TestEventsSurviveKill(t *testing.T) {
 	const publishers, each = 8, 20
 	f := newShared(t)
+	f.exec("CREATE CONSUMER packers ON %s WITH (readers = 'any', timeout = '1s', retry_delay = '1ms', max_attempts = 100)")
+	defer f.exec("DROP CONSUMER packers")
 	c := f.client()
 	var handled atomic.Int64
 	var working sync.WaitGroup
@@ -326,6 +328,7 @@ func TestEventsSurviveKill(t *testing.T) {
 	defer stop()
 	kill := sync.OnceValue(func() error { return cluster.Kill(cluster.Nodes()[0]) })
 	t.Cleanup(func() { f.ok(cluster.Restart(cluster.Nodes()[0])) })
+	working.Go(func() { f.workInOrder(c, "packers", publishers*each) })
 	working.Go(func() {
 		opts := client.ConsumeOptions{Lease: long, CreateOn: f.stream}
 		err := c.Consume(consuming, f.stream, opts, func(_ context.Context, e client.Entry) error {

@@ -20,6 +20,7 @@ type Entry struct {
 	Time    time.Time // when it was appended
 	Data    []byte    // yours to keep; nil if the stream has columns, which Scan reads
 	Version int64     // counts the entries of its key in a shared stream; otherwise 0
+	Attempt int       // counts its deliveries in Work, from 1; otherwise 0
 
 	row *row
 }

@@ -37,17 +37,23 @@ func columnList(columns []pgconn.FieldDescription) string {
 // Scan copies the entry's declared columns into dest, in their order, as pgx does for a row. A nil skips a column.
 // There may be more columns than destinations, so a reader keeps working when one is added.
 func (e Entry) Scan(dest ...any) error {
-	r := e.row
-	if r == nil {
-		data := pgconn.FieldDescription{Name: "data", DataTypeOID: pgtype.ByteaOID, Format: pgtype.BinaryFormatCode}
-		r = &row{[]pgconn.FieldDescription{data}, [][]byte{e.Data}}
-	}
-	if len(dest) > len(r.columns) {
-		return fmt.Errorf("%d destinations for the columns %s", len(dest), columnList(r.columns))
+	columns, values := e.Raw()
+	if len(dest) > len(columns) {
+		return fmt.Errorf("%d destinations for the columns %s", len(dest), columnList(columns))
 	}
 	types := typeMaps.Get().(*pgtype.Map)
 	defer typeMaps.Put(types)
-	return pgx.ScanRow(types, r.columns[:len(dest)], r.values[:len(dest)], dest...)
+	return pgx.ScanRow(types, columns[:len(dest)], values[:len(dest)], dest...)
+}
+
+// Raw returns the entry's declared columns, and their values in the format that each column names. A nil value is null.
+// Do not change either slice.
+func (e Entry) Raw() (columns []pgconn.FieldDescription, values [][]byte) {
+	if e.row != nil {
+		return e.row.columns, e.row.values
+	}
+	data := pgconn.FieldDescription{Name: "data", DataTypeOID: pgtype.ByteaOID, Format: pgtype.BinaryFormatCode}
+	return []pgconn.FieldDescription{data}, [][]byte{e.Data}
 }
 
 // AppendRow is Append for a stream with columns. It takes the values of the declared columns in their order, in any form

@@ -1,0 +1,173 @@
+package client_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/client"
+)
+
+// newQueue is newShared with n entries of different keys, and a consumer for workers.
+func newQueue(t *testing.T, n int, options string) *fixture {
+	f := newShared(t)
+	f.exec("CREATE CONSUMER %s ON %s WITH (readers = 'any', retry_delay = '1ms', " + options + ")")
+	var events []client.Event
+	for i := range n {
+		events = append(events, item(fmt.Sprint(i), "pen", 0))
+	}
+	f.publish(f.client(), events...)
+	return f
+}
+
+// work starts Work. The function that it returns ends it.
+func (f *fixture) work(c *client.Client, opts client.WorkOptions, handle func(context.Context, client.Entry) error) func() {
+	ctx, cancel := context.WithCancel(f.ctx)
+	ended := make(chan error, 1)
+	go func() { ended <- c.Work(ctx, f.stream, opts, handle) }()
+	return func() {
+		cancel()
+		f.fails(<-ended, context.Canceled, "")
+	}
+}
+
+func (f *fixture) deliveryField(column string) string {
+	return f.consumerField("(SELECT max(" + column + ") FROM walle.deliveries WHERE consumer = $1)")
+}
+
+// workInOrder works until it has seen so many entries, and demands that no cart's versions have a gap.
+func (f *fixture) workInOrder(c *client.Client, consumer string, entries int) {
+	ctx, stop := context.WithCancelCause(f.ctx)
+	defer stop(nil)
+	var mu sync.Mutex
+	versions := map[string]int64{}
+	err := c.Work(ctx, consumer, client.WorkOptions{Handlers: 4}, func(_ context.Context, e client.Entry) error {
+		mu.Lock()
+		defer mu.Unlock()
+		var cart string
+		switch err := e.Scan(&cart); {
+		case err != nil || e.Version > versions[cart]+1:
+			stop(fmt.Errorf("version %d follows %d; error %v", e.Version, versions[cart], err))
+		case e.Version > versions[cart]:
+			versions[cart]++
+			entries--
+		}
+		if entries == 0 {
+			stop(nil)
+		}
+		return nil
+	})
+	if !errors.Is(err, context.Canceled) {
+		f.Error(err)
+	}
+}
+
+// TestWork fails if Work takes more entries than it has handlers, loses results with its connections, or parks an entry
+// without its error.
+func TestWork(t *testing.T) {
+	t.Parallel()
+	f := newQueue(t, 5, "timeout = '10min', max_attempts = 2")
+	c, network := f.faultyClient()
+	var calls atomic.Int32
+	proceed := make(chan struct{})
+	stop := f.work(c, client.WorkOptions{Handlers: 3, Name: "o'hara"}, func(_ context.Context, e client.Entry) error {
+		calls.Add(1)
+		<-proceed
+		if e.Entry == 5 {
+			return errors.New("bad \x00\xff")
+		}
+		return nil
+	})
+	f.until("three handlers run", func() bool { return calls.Load() >= 3 })
+	if n := f.consumerField("in_flight"); n != "3" {
+		t.Errorf("%s entries are in flight", n)
+	}
+	network.cut(false)
+	close(proceed)
+	f.until("an entry is parked", func() bool { return f.consumerField("parked") == "1" })
+	stop()
+	got := fmt.Sprintln(calls.Load(), f.consumerField("entry_id"), f.deliveryField("worker"), f.deliveryField("error"))
+	if got != "6 4 o'hara bad ??\n" {
+		t.Errorf("calls, position, worker and error: %s", got)
+	}
+}
+
+// TestWorkRenews fails if a slow handler's entry is not renewed, or if the handler goes on when that is impossible.
+func TestWorkRenews(t *testing.T) {
+	t.Parallel()
+	f := newQueue(t, 1, "timeout = '1500ms', max_attempts = 100")
+	c, network := f.faultyClient()
+	var lost atomic.Bool
+	stop := f.work(c, client.WorkOptions{Grace: time.Millisecond}, func(ctx context.Context, _ client.Entry) error {
+		<-ctx.Done()
+		lost.Store(true)
+		return nil
+	})
+	f.until("the entry is out", func() bool { return f.deliveryField("due_at") != "" })
+	first := f.deliveryField("due_at")
+	f.until("it is renewed", func() bool { return f.deliveryField("due_at") > first && f.deliveryField("state") == "in_flight" })
+	network.cut(true)
+	f.until("the handler is stopped", lost.Load)
+	network.cut(false)
+	stop()
+}
+
+// TestWorkEnds fails if a handler outlasts its grace, if its entry then waits for the timeout, or if Work keeps trying
+// a consumer that it cannot use.
+func TestWorkEnds(t *testing.T) {
+	t.Parallel()
+	f := newQueue(t, 2, "timeout = '10min'")
+	c := f.client()
+	stop := f.work(c, client.WorkOptions{Grace: time.Millisecond}, func(ctx context.Context, _ client.Entry) error {
+		<-ctx.Done()
+		return ctx.Err()
+	})
+	f.until("an entry is out", func() bool { return f.consumerField("in_flight") == "1" })
+	stop()
+	if n := f.consumerField("in_flight"); n != "0" {
+		t.Errorf("%s entries are in flight", n)
+	}
+	work := func(handlers int) error {
+		return c.Work(f.ctx, f.stream, client.WorkOptions{Handlers: handlers}, func(context.Context, client.Entry) error {
+			return errors.New("too late")
+		})
+	}
+	f.fails(work(-1), nil, "Handlers")
+	f.exec("TRIM STREAM %s TO 2")
+	f.fails(work(1), client.ErrTrimmed, "")
+	f.exec("DROP CONSUMER %s")
+	f.fails(work(1), nil, "42704")
+	f.exec("CREATE CONSUMER %s ON %s")
+	f.fails(work(1), nil, "has one reader")
+}
+
+// TestConsumeBatches fails if a batch is too large or out of order, or if a part of a failed one is acknowledged.
+func TestConsumeBatches(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.append(f.campaign(f.client()), "1", "2", "3", "4", "5", "6", "7", "8")
+	var handled int64
+	failure, opts := errors.New("the handler has failed"), client.ConsumeOptions{Lease: long, CreateOn: f.stream}
+	err := f.client().ConsumeBatches(f.ctx, f.stream, 3, opts, func(_ context.Context, batch []client.Entry) error {
+		f.until("the last batch is acknowledged", func() bool { return f.consumerField("entry_id") == fmt.Sprint(handled) })
+		for i, e := range batch {
+			if i >= 3 || e.Entry != handled+int64(i)+1 {
+				return fmt.Errorf("entry %d has index %d in the batch after entry %d", e.Entry, i, handled)
+			}
+			if e.Entry == 8 {
+				return failure
+			}
+		}
+		handled += int64(len(batch))
+		clear(batch)
+		return nil
+	})
+	f.fails(err, failure, "")
+	if got := f.consumerField("entry_id"); got != fmt.Sprint(handled) {
+		t.Errorf("the position is %s, want %d", got, handled)
+	}
+}

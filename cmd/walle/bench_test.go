@@ -32,7 +32,8 @@ func TestBenchDemo(t *testing.T) {
 		"--count", "20", "--size", "10..300", "--sessions", "3", "--streams", "5", "--group", "7", "--entries", "500", "--rate", "500",
 		"--lease", "200ms", "--rounds", "1", "--backlog", "100KiB",
 		"one", "window", "sessions:spread", "group", "transaction", "copy:count=1", "copy:count=1,binary", "open", "scan:count=2", "point",
-		"shared", "versions:keys=6", "near", "far",
+		"shared", "versions:keys=6", "near", "far", "--workers", "3", "--batch", "1",
+		"workers", "ordered:stuck=9,entries=12", "pickup", "waiting:pause=1ms",
 		"tail", "claim", "force", "kill", "readers", "stopped", "backfill", "memory",
 		"sustained:retention=1MB", "sustained:beside=backup")
 	p.wantExit(exitOK, "probe: fsync", "sessions:spread ", "one: p50 is", "rows/s were read meanwhile", "of what it had missed",
@@ -40,6 +41,7 @@ func TestBenchDemo(t *testing.T) {
 	want := map[string]int{
 		"one": 20, "window": 20, "sessions:spread": 20, "group": 140, "transaction": 140, "open": 20, "scan:count=2": 1000, "point": 20,
 		"tail": 20, "claim": 20, "force": 1, "kill": 1, "readers": 20, "stopped": 20, "backfill": 20, "memory": 20,
+		"workers": 20, "ordered:stuck=9,entries=12": 12, "pickup": 20, "waiting:pause=1ms": 20,
 		"shared": 20, "versions:keys=6": 20, "near": 20, "far": 20, "sustained:retention=1MB": 20, "sustained:beside=backup": 20,
 	}
 	results := benchResults(t, file)
@@ -47,11 +49,12 @@ func TestBenchDemo(t *testing.T) {
 		if n, ok := want[res.Load]; ok && res.Entries != n || len(res.Errors) > 0 || res.Entries == 0 {
 			t.Errorf("load %s: %d entries, want %d; errors %v", res.Load, res.Entries, n, res.Errors)
 		}
-		if unmeasured := strings.HasPrefix(res.Load, "copy") || strings.HasPrefix(res.Load, "scan"); unmeasured != (res.Latency == nil) {
+		name, _, _ := strings.Cut(res.Load, ":")
+		if unmeasured := name == "copy" || name == "scan" || name == "waiting"; unmeasured != (res.Latency == nil) {
 			t.Errorf("load %s: latency %v", res.Load, res.Latency)
 		}
 	}
-	if len(results) != 24 {
+	if len(results) != 28 {
 		t.Errorf("%d results", len(results))
 	}
 	if text, err := os.ReadFile(picture); err != nil || !strings.HasPrefix(string(text), "<?xml") {

@@ -26,12 +26,14 @@ var (
 // loadsNamed returns all loads if there are no names.
 func loadsNamed(names []string) (list []load, err error) {
 	if len(names) == 0 {
-		return []load{one, sessions, window, bulk{}}, nil
+		return []load{one, sessions, window, bulk{}, leasedJobs, lockedJobs}, nil
 	}
 	for _, name := range names {
-		l := map[string]load{"one": one, "sessions": sessions, "window": window, "copy": bulk{}}[name]
+		l := map[string]load{
+			"one": one, "sessions": sessions, "window": window, "copy": bulk{}, "jobs": leasedJobs, "locks": lockedJobs,
+		}[name]
 		if l == nil {
-			return nil, fmt.Errorf("there is no load %q: there are one, sessions, window and copy, which also scans", name)
+			return nil, fmt.Errorf("there is no load %q: there are one, sessions, window, jobs, locks and copy, which also scans", name)
 		}
 		list = append(list, l)
 	}

@@ -10,6 +10,7 @@
 // their client libraries.
 //
 //	load      the loads; session: the loop that keeps appends in flight
+//	jobs      the load of workers, and how each system serves it
 //	site      the directory, ports and processes of one system
 //	walle, postgresql, nats, valkey
 //	          how each is started and appended to; sql: the client of the first two
@@ -37,7 +38,7 @@ type options struct {
 	rounds     int
 	duration   time.Duration
 	settle     time.Duration
-	rows       int
+	rows, jobs int
 	loads      []string
 
 	out, progress io.Writer
@@ -53,8 +54,9 @@ func main() {
 	flag.DurationVar(&o.duration, "duration", 3*time.Second, "how long a turn of appends lasts")
 	flag.DurationVar(&o.settle, "settle", 3*time.Second, "the longest wait for an idle machine before a turn")
 	flag.IntVar(&o.rows, "rows", 500_000, "how many rows a turn of copy writes and scans")
+	flag.IntVar(&o.jobs, "jobs", 100_000, "the backlog of a turn of jobs or locks, which ends early if that is done")
 	flag.Usage = func() {
-		fmt.Fprintln(os.Stderr, "usage: rivals [flags] [one] [sessions] [window] [copy]")
+		fmt.Fprintln(os.Stderr, "usage: rivals [flags] [one] [sessions] [window] [copy] [jobs] [locks]")
 		flag.PrintDefaults()
 	}
 	flag.Parse()
@@ -87,7 +89,7 @@ type entrant struct {
 func (o *options) entrants() ([]entrant, error) {
 	list := []entrant{{system: &walle{program: o.walle}, name: "WALLE"}}
 	if o.old != "" {
-		list = append(list, entrant{system: &walle{program: o.old}, name: "old"})
+		list = append(list, entrant{system: &walle{program: o.old, old: true}, name: "old"})
 	}
 	rivals := []entrant{{new(postgresql), "PostgreSQL", true}, {new(valkey), "Valkey", true}, {new(nats), "NATS", true}}
 	for name := range strings.SplitSeq(o.against, ",") {
@@ -102,8 +104,8 @@ func (o *options) entrants() ([]entrant, error) {
 }
 
 func (o *options) run(ctx context.Context) (err error) {
-	if o.rounds < 1 || o.rows < 1 || o.duration <= 0 {
-		return errors.New("-rounds, -rows and -duration must be positive")
+	if o.rounds < 1 || o.rows < 1 || o.jobs < batchSize || o.duration <= 0 {
+		return errors.New("-rounds, -rows and -duration must be positive, and -jobs at least a batch")
 	}
 	loads, err := loadsNamed(o.loads)
 	if err != nil {

@@ -16,7 +16,8 @@ import (
 // nats is a JetStream cluster that syncs every write, which needs release 2.10 or later. All sessions publish to one
 // stream, on the server that leads it.
 type nats struct {
-	addrs map[string]string // by the server's name
+	addrs      map[string]string // by the server's name
+	dispatcher string            // the address of the last consumer's leader
 }
 
 const natsConfig = `server_name: %s
@@ -54,21 +55,25 @@ func (n *nats) start(ctx context.Context, s *site) (string, error) {
 
 // create creates a stream with a replica on each server, and returns the address of its leader.
 func (n *nats) create(ctx context.Context, log string) (string, error) {
+	return n.define(ctx, "STREAM.CREATE."+log, fmt.Sprintf(`{"name": %q, "storage": "file", "num_replicas": %d}`, log, servers))
+}
+
+// define creates a stream or a consumer, and returns the address of its leader.
+func (n *nats) define(ctx context.Context, request, config string) (string, error) {
 	l, err := dialNATS(ctx, n.addrs["n0"])
 	if err != nil {
 		return "", err
 	}
-	config := fmt.Sprintf(`{"name": %q, "storage": "file", "num_replicas": %d}`, log, servers)
-	if _, err := fmt.Fprintf(l, "PUB $JS.API.STREAM.CREATE.%s %s %d\r\n%s\r\n", log, l.inbox, len(config), config); err != nil {
+	if _, err := l.Write(l.appendRequest(nil, "$JS.API."+request, []byte(config))); err != nil {
 		return "", err
 	}
-	reply, err := l.reply()
+	_, reply, err := l.reply()
 	if err != nil {
 		return "", err
 	}
 	var info struct{ Cluster struct{ Leader string } }
 	if json.Unmarshal(reply, &info) != nil || n.addrs[info.Cluster.Leader] == "" {
-		return "", fmt.Errorf("stream %s has no leader: %s", log, reply)
+		return "", fmt.Errorf("%s names no leader: %s", request, reply)
 	}
 	return n.addrs[info.Cluster.Leader], nil
 }
@@ -87,7 +92,7 @@ func (n *nats) open(ctx context.Context, log string, load appends) ([]*session, 
 				return append(data.appendTo(append(dst, publish...), appendBytes), "\r\n"...)
 			},
 			await: func() error {
-				_, err := l.reply()
+				_, _, err := l.reply()
 				return err
 			},
 		}, err
@@ -110,31 +115,35 @@ func dialNATS(ctx context.Context, addr string) (l natsLink, err error) {
 	return l, err
 }
 
-// reply returns JetStream's next reply, unless that is an error. It is valid until the next read.
-func (l natsLink) reply() ([]byte, error) {
+func (l natsLink) appendRequest(dst []byte, subject string, body []byte) []byte {
+	return fmt.Appendf(dst, "PUB %s %s %d\r\n%s\r\n", subject, l.inbox, len(body), body)
+}
+
+// reply returns the first line and the body of JetStream's next reply, unless that is an error. The body is valid until the next read.
+func (l natsLink) reply() (string, []byte, error) {
 	for {
 		line, err := l.line()
 		if err != nil {
-			return nil, err
+			return "", nil, err
 		}
 		switch verb, _, _ := strings.Cut(line, " "); verb {
 		case "INFO":
 		case "PING":
 			if _, err := fmt.Fprint(l, "PONG\r\n"); err != nil {
-				return nil, err
+				return "", nil, err
 			}
 		case "MSG", "HMSG": // only a failure has headers
 			size, err := strconv.Atoi(line[strings.LastIndexByte(line, ' ')+1:])
 			if err != nil {
-				return nil, err
+				return "", nil, err
 			}
 			body, err := l.body(size)
 			if err == nil && (verb == "HMSG" || bytes.Contains(body, []byte(`"error"`))) {
 				err = fmt.Errorf("the server replied %q", body)
 			}
-			return body, err
+			return line, body, err
 		default:
-			return nil, fmt.Errorf("the server sent %q", line)
+			return "", nil, fmt.Errorf("the server sent %q", line)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func (s *sink) Write(data []byte) (int, error) {
 func TestReplies(t *testing.T) {
 	fromSQL := func(l link) error { return sqlLink{link: l}.awaitRows(0) }
 	fromNATS := func(l link) error {
-		_, err := natsLink{link: l}.reply()
+		_, _, err := natsLink{link: l}.reply()
 		return err
 	}
 	for _, c := range []struct {

@@ -11,6 +11,7 @@ import (
 type walle struct {
 	sqlClient
 	program string
+	old     bool // it may lack workers
 }
 
 func (w *walle) start(ctx context.Context, s *site) (string, error) {

@@ -23,6 +23,9 @@ type params struct {
 	streams   int
 	keys      int
 	group     int
+	workers   int
+	batch     int
+	stuck     int
 	rate      float64 // 0 leaves it to the load
 	pause     time.Duration
 	entries   int
@@ -40,7 +43,7 @@ type params struct {
 func defaults() params {
 	return params{
 		warmUp: time.Second, size: sizes{1 << 10, 1 << 10}, inFlight: 1000, sessions: 64, group: 100, entries: 200_000,
-		keys: 10_000, lease: time.Second, rounds: 3, backlog: 1 << 30, volume: 2 << 30,
+		keys: 10_000, lease: time.Second, rounds: 3, backlog: 1 << 30, volume: 2 << 30, workers: 32, batch: 10,
 	}
 }
 
@@ -53,7 +56,10 @@ func (p *params) flags(f *pflag.FlagSet) {
 	f.Var(&p.size, "size", "`bytes` of an entry: 100, 1KiB, or evenly distributed, 100..4KiB")
 	f.IntVar(&p.inFlight, "in-flight", p.inFlight, "how many operations a session has in flight, for loads with many")
 	f.IntVar(&p.sessions, "sessions", p.sessions, "how many sessions, for loads with many")
-	f.IntVar(&p.keys, "keys", p.keys, "how many keys the load named versions appends to")
+	f.IntVar(&p.keys, "keys", p.keys, "how many keys the loads named versions and ordered have")
+	f.IntVar(&p.workers, "workers", p.workers, "how many workers, for loads with a consumer")
+	f.IntVar(&p.batch, "batch", p.batch, "how many entries a worker receives at once")
+	f.IntVar(&p.stuck, "stuck", p.stuck, "begin the load named ordered with `n` more entries of a key whose worker hangs")
 	f.IntVar(&p.streams, "streams", p.streams, "how many streams sustained has (default 500), or sessions; there, those without a session are idle")
 	f.IntVar(&p.group, "group", p.group, "entries of a group, for loads with groups")
 	f.Float64Var(&p.rate, "rate", p.rate, "operations a second of an open loop (default: 80 % of the result of window in this run; 500 for tail; none for sustained)")
@@ -78,6 +84,7 @@ func (p *params) validate() error {
 		{"in-flight", float64(p.inFlight), 1}, {"sessions", float64(p.sessions), 1}, {"streams", float64(p.streams), 0},
 		{"group", float64(p.group), 1}, {"rate", p.rate, 0}, {"entries", float64(p.entries), 1}, {"rounds", float64(p.rounds), 1},
 		{"keys", float64(p.keys), 1}, {"slowest", float64(p.slowest), 0},
+		{"workers", float64(p.workers), 1}, {"batch", float64(p.batch), 1}, {"stuck", float64(p.stuck), 0},
 	} {
 		if least.value < least.least {
 			return fmt.Errorf("--%s %v: at least %v", least.flag, least.value, least.least)

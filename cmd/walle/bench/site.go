@@ -17,16 +17,17 @@ import (
 // site is the cluster under load. It closes the sessions that it opened, and drops the
 // streams that it created.
 type site struct {
-	cfg    *pgx.ConnConfig
-	demo   *demo    // nil if the cluster is not a demo
-	nodes  []string // their addresses for clients; the first is the one that answered
-	stream string   // the stream of --stream; "" if there is none
-	run    string   // random, to distinguish the streams of this run from those of others
-	peak   map[sizes]float64
-	filled map[string]string // streams for reading, by their content
-	made   []string          // streams to drop at the end
-	open   []*pgx.Conn
-	pipes  []net.Conn // connections taken from sessions
+	cfg     *pgx.ConnConfig
+	demo    *demo    // nil if the cluster is not a demo
+	nodes   []string // their addresses for clients; the first is the one that answered
+	stream  string   // the stream of --stream; "" if there is none
+	run     string   // random, to distinguish the streams of this run from those of others
+	peak    map[sizes]float64
+	filled  map[string]string // streams for reading, by their content
+	made    []string          // streams to drop at the end
+	cascade string            // " CASCADE" if they may have consumers; old releases lack the word
+	open    []*pgx.Conn
+	pipes   []net.Conn // connections taken from sessions
 }
 
 // openSite connects to the first node that answers, and asks it for the others.
@@ -139,7 +140,7 @@ func (s *site) cleanUp(keep bool) error {
 	for node := range s.nodes {
 		conn, err := s.connect(ctx, node)
 		for len(s.made) > 0 && err == nil {
-			if _, err = conn.Exec(ctx, "DROP STREAM IF EXISTS "+s.made[0]); err == nil {
+			if _, err = conn.Exec(ctx, "DROP STREAM IF EXISTS "+s.made[0]+s.cascade); err == nil {
 				s.made = s.made[1:]
 			}
 		}

@@ -1,0 +1,78 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// jobs is a backlog of small entries, which workers take in batches and acknowledge.
+type jobs struct {
+	metric
+	// locks makes PostgreSQL keep a transaction open for each batch. That saves one of two commits, but it does not count
+	// the attempts of a worker that crashes.
+	locks bool
+}
+
+var (
+	leasedJobs = jobs{metric{title: "jobs of 32 workers, in batches of 10"}, false}
+	lockedJobs = jobs{metric{title: "jobs, with open transactions in PostgreSQL"}, true}
+)
+
+const (
+	workers   = 32
+	batchSize = 10
+)
+
+// A broker is a system that can run jobs.
+type broker interface {
+	// enqueue creates a queue with so many entries, or returns errors.ErrUnsupported.
+	enqueue(ctx context.Context, log string, entries int) error
+	// worker opens a connection, which is closed when ctx ends.
+	worker(ctx context.Context, log string, load jobs) (worker, error)
+}
+
+// A worker takes a batch, and returns its size once the acknowledgements are confirmed.
+type worker func() (int, error)
+
+func (j jobs) run(ctx context.Context, o *options, s system, log string) (_ []figure, err error) {
+	b, ok := s.(broker)
+	if !ok {
+		return nil, nil
+	}
+	switch err := b.enqueue(ctx, log, o.jobs); {
+	case errors.Is(err, errors.ErrUnsupported):
+		return nil, nil
+	case err != nil:
+		return nil, err
+	}
+	crew := make([]worker, workers)
+	for i := range crew {
+		if crew[i], err = b.worker(ctx, log, j); err != nil {
+			return nil, err
+		}
+	}
+	awaitIdle(ctx, o.settle)
+	var group errgroup.Group
+	var asked, done atomic.Int64
+	began := time.Now()
+	for _, work := range crew {
+		group.Go(func() error {
+			// No worker asks for more than is left, so none waits at the end.
+			for time.Since(began) < o.duration && asked.Add(batchSize) <= int64(o.jobs) {
+				n, err := work()
+				if err != nil {
+					return fmt.Errorf("after %d jobs: %w", done.Load(), err)
+				}
+				done.Add(int64(n))
+			}
+			return nil
+		})
+	}
+	err = group.Wait()
+	return []figure{{j.metric, float64(done.Load()) / time.Since(began).Seconds()}}, err
+}

@@ -148,6 +148,9 @@ func consoleKeepsSecrets(v visitor) {
 			v.t.Errorf("%s tells a secret: %s", panel, body)
 		}
 	}
+	for _, panel := range []string{"consumer", "lag", "deliveries", "parked"} {
+		v.want("There is no consumer", "GET /panel/"+panel, "consumer", "secret_reader")
+	}
 	v.want("There is no stream", "GET /panel/summary", "stream", "secret")
 	for _, path := range []string{"/panel/entries", "/panel/entry", "/panel/terms", "/panel/columns", "/export"} {
 		v.want("does not exist", "GET "+path, "stream", "secret", "id", "1", "format", "csv")

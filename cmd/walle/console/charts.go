@@ -16,7 +16,7 @@ const maxDiskLines = 6
 // chart is what the script draws.
 type chart struct {
 	Title   string  `json:"-"`
-	Unit    string  `json:"unit"` // "/s", "B/s" or "ms"
+	Unit    string  `json:"unit"` // "/s", "B/s", "ms", or "" for a count
 	Times   []int64 `json:"times"`
 	Lines   []line  `json:"lines"`
 	Partial []bool  `json:"partial"` // for each time, whether the sample of a node is missing

@@ -51,6 +51,7 @@ type Console struct {
 	guard     *guard
 	sample    sampleWriter
 	history   history
+	lags      lagHistory
 	templates *template.Template
 	server    *http.Server
 	cancel    context.CancelFunc // ends all requests
@@ -121,7 +122,7 @@ func (c *Console) routes() http.Handler {
 	for path, p := range pages() {
 		private.HandleFunc("GET "+path, c.servePage(p))
 	}
-	for name, load := range panels(&c.history) {
+	for name, load := range panels(&c.history, &c.lags) {
 		private.HandleFunc("GET /panel/"+name, c.servePanel(name, panelTimeout, load))
 	}
 	private.HandleFunc("POST /panel/result", c.servePanel("result", statementTimeout, runStatement))

@@ -4,19 +4,28 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/jackc/pgx/v5"
 )
 
 const consumersPerPage = 30
 
 // consumer is a row of walle.consumers: a consumer, or a replication slot if it has a plugin.
 type consumer struct {
-	Name, Stream, State, Reader, ReaderNode, Plugin string
-	Entry, Lag                                      *int64
-	Hold                                            bool
-	AckedAt                                         *time.Time
+	Name, Stream, State, Reader, Readers, Plugin string
+	ReaderNode                                   string `json:"reader_node"`
+	Entry                                        *int64 `json:"entry_id"`
+	Lag, Parked                                  *int64
+	Hold                                         bool
+	AckedAt                                      *time.Time `json:"acked_at"`
 }
 
+func (c consumer) HasWorkers() bool { return c.Readers == "any" }
+
 func (c consumer) Condition() condition {
+	if orZero(c.Parked) > 0 && (c.State == "active" || c.State == "idle") {
+		return condition{degraded, number(*c.Parked) + " parked"}
+	}
 	switch c.State {
 	case "active":
 		return condition{well, "Active"}
@@ -48,10 +57,7 @@ func loadConsumers(ctx context.Context, s *session, q params) (any, error) {
 		names := fmt.Sprintf("SELECT name FROM walle.consumers WHERE %s ORDER BY name LIMIT %d", where, limit+1)
 		where, order = "name = ANY (ARRAY("+names+"))", "name"
 	}
-	list, err := selectAll[consumer](ctx, s, fmt.Sprintf(
-		`SELECT name, coalesce(stream, ''), state, coalesce(left(reader, 200), ''), coalesce(reader_node, ''),
-       coalesce(plugin, ''), entry_id, lag, hold, acked_at
-FROM walle.consumers WHERE %s ORDER BY %s LIMIT %d`, where, order, limit+1))
+	list, err := selectConsumers[consumer](ctx, s, fmt.Sprintf("WHERE %s ORDER BY %s LIMIT %d", where, order, limit+1))
 	view := consumersView{Consumers: list, MaxLag: 1}
 	if len(list) > limit {
 		view.Consumers, view.Next = list[:limit], list[limit-1].Name
@@ -60,4 +66,10 @@ FROM walle.consumers WHERE %s ORDER BY %s LIMIT %d`, where, order, limit+1))
 		view.MaxLag = max(view.MaxLag, orZero(c.Lag))
 	}
 	return some(view, err)
+}
+
+// selectConsumers reads rows of walle.consumers as JSON, because release 0.3 lacks the columns of workers.
+func selectConsumers[T any](ctx context.Context, s *session, clauses string) ([]T, error) {
+	rows, _ := s.conn.Query(ctx, s.note("SELECT to_json(c) FROM walle.consumers c "+clauses)) // CollectRows returns the error
+	return pgx.CollectRows(rows, pgx.RowTo[T])
 }

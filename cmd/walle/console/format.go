@@ -21,6 +21,7 @@ func templateFuncs() template.FuncMap {
 		"bytes":  orUnknown(size.Text[int64]),
 		"millis": orUnknown(func(ms int64) string { return duration(time.Duration(ms) * time.Millisecond) }),
 		"ago":    orUnknown(func(t time.Time) string { return duration(max(0, time.Since(t)).Truncate(time.Second)) }),
+		"until":  orUnknown(func(t time.Time) string { return duration(max(0, time.Until(t)).Truncate(time.Second)) }),
 		"time":   orUnknown(func(t time.Time) string { return t.UTC().Format(time.DateTime) }),
 		"count":  func(n int64, one, many string) string { return number(n) + " " + plural.Form(n, one, many) },
 		"join":   strings.Join,

@@ -5,12 +5,13 @@ import (
 	"html/template"
 	"net/http"
 	"net/url"
+	"strings"
 )
 
 // page is a screen of the console. Its template is "page-" and its name.
 type page struct {
 	Name    string
-	Title   string // "" for the stream's name
+	Title   string // "" for the name of the section's stream or consumer
 	Section string // the item of the navigation that it belongs to
 }
 
@@ -23,6 +24,7 @@ func pages() map[string]page {
 		"/details":   {"details", "", "streams"},
 		"/entry":     {"entry", "", "streams"},
 		"/consumers": {"consumers", "Consumers", "consumers"},
+		"/consumer":  {"consumer", "", "consumers"},
 		"/leaders":   {"leaders", "Leaders and sessions", "leaders"},
 		"/sql":       {"sql", "SQL", "sql"},
 	}
@@ -40,10 +42,10 @@ func (c *Console) servePage(p page) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		view := pageView{page: p, Query: params{r.URL.Query()}, Demo: c.cfg.Demo != nil, Version: c.cfg.Version}
 		if p.Title == "" {
-			view.Title = view.Query.Get("stream")
+			view.Title = view.Query.Get(strings.TrimSuffix(p.Section, "s"))
 		}
 		if view.Title == "" {
-			http.Redirect(w, r, "/streams", http.StatusSeeOther)
+			http.Redirect(w, r, "/"+p.Section, http.StatusSeeOther)
 			return
 		}
 		c.render(w, http.StatusOK, "page-"+p.Name, view)

@@ -19,12 +19,13 @@ const panelTimeout = 6 * time.Second
 type loader func(context.Context, *session, params) (any, error)
 
 // panels returns the panels that only read, by name. The template of each is "panel-" and its name.
-func panels(h *history) map[string]loader {
+func panels(h *history, lags *lagHistory) map[string]loader {
 	return map[string]loader{
 		"health": loadHealth, "verdict": loadVerdict, "charts": h.loadCharts, "moves": loadMoves,
 		"streams": loadStreams, "summary": loadSummary, "replicas": loadReplicas, "terms": loadTerms,
 		"columns": loadColumns, "entries": loadEntries, "entry": loadEntry, "fields": loadEntry,
 		"consumers": loadConsumers, "writers": loadWriters, "sessions": loadSessions,
+		"consumer": loadConsumer, "lag": lags.loadCharts, "deliveries": loadDeliveries, "parked": loadParked,
 	}
 }
 

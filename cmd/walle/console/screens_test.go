@@ -23,6 +23,7 @@ func TestBrowser(t *testing.T) {
 	w.run(t, "events", testEvents)
 	w.run(t, "details", testDetails)
 	w.run(t, "consumers", testConsumers)
+	w.run(t, "workers", testWorkers)
 	w.run(t, "leaders", testLeaders)
 	w.run(t, "SQL", testSQLPage)
 	w.run(t, "overview", testOverview)
@@ -366,4 +367,26 @@ func testNoMajority(u user) {
 	u.shoot("overview-unreachable")
 	u.press("#demo [name=start][value=n2]")
 	u.see("#health", "The cluster is down", "walle on n2")
+}
+
+// A consumer's page shows its lag, who has which entry, and why entries are parked. What workers say stays text.
+func testWorkers(u user) {
+	u.sql("CREATE CONSUMER packer ON orders WITH (readers = 'any', timeout = '10min', max_attempts = 1)",
+		"SET application_name = '<b>packer-1'")
+	var receipt string
+	must(u.T, u.writer.QueryRow(u.Context(), "RECEIVE FROM packer LIMIT 3 WAIT '1min'").
+		Scan(nil, nil, nil, nil, nil, nil, nil, &receipt))
+	u.sql("RETRY CONSUMER packer RECEIPTS '{"+receipt+"}' ERROR '502 from the warehouse:\n<b>Bad Gateway</b>'",
+		"RESET application_name")
+	u.open("/consumers")
+	u.see("[data-key=packer]", "1 parked", "any worker")
+	u.press("[data-key=packer] a")
+	u.see("#summary", "3,000", "Each key is in order")
+	u.see("#parked", "<b>Bad Gateway</b>")
+	u.see("#deliveries", "In flight", "<b>packer-1")
+	u.until(`$$("#charts canvas").length == 2 && !$("td b")`)
+	u.look("consumer")
+	u.sql("DROP CONSUMER packer")
+	u.open("/consumer", "consumer", "billing")
+	u.see("#summary", "billing-1", "1,200")
 }

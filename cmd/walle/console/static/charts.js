@@ -1,4 +1,4 @@
-// Draws the charts of the overview with uPlot.
+// Draws the charts with uPlot.
 
 /**
  * @typedef {{label: string, color: string, values: (number | null)[]}} Line
@@ -6,6 +6,12 @@
  */
 
 const height = 132;
+
+/** The distances between grid lines, for units that uPlot's decimal fractions do not suit. */
+const steps = new Map([
+  ["B/s", Array.from({ length: 44 }, (_, i) => 2 ** i)],
+  ["", Array.from({ length: 15 }, (_, i) => [1, 2, 5].map((n) => n * 10 ** i)).flat()],
+]);
 
 /**
  * The plot in each element, and what its options were made from.
@@ -72,7 +78,7 @@ function options(chart, width) {
         ...axis,
         size: 68, // the same in all charts, so that their times line up
         space: 28,
-        incrs: chart.unit === "B/s" ? Array.from({ length: 44 }, (_, i) => 2 ** i) : undefined,
+        incrs: steps.get(chart.unit),
         grid: { stroke: color("--border"), width: 1 },
         values: (_, values) => values.map((value) => format(value, chart.unit)),
       },
@@ -150,7 +156,7 @@ function format(value, unit) {
   const [step, names] =
     unit === "B/s" ? [1024, [" B/s", " KiB/s", " MiB/s", " GiB/s"]]
     : unit === "ms" ? [1000, [" ms", " s"]]
-    : [1000, ["/s", "k/s", "M/s"]];
+    : [1000, [unit, `k${unit}`, `M${unit}`]];
   let i = 0;
   for (; value >= step && i < names.length - 1; i++) value /= step;
   return Number(value.toPrecision(3)) + names[i];

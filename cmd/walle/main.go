@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"slices"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -28,6 +29,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/cmd/walle/tail"
 	"github.com/walle-log/walle/cmd/walle/verify"
+	"github.com/walle-log/walle/cmd/walle/work"
 	"github.com/walle-log/walle/cmd/walle/writers"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/server"
@@ -50,7 +52,8 @@ const (
 const heapFloor = 64 << 20
 
 func main() {
-	if len(os.Args) < 2 || os.Args[1] != "lead" && os.Args[1] != lead.GuardName { // their command inherits the user's own mask
+	runners := []string{"lead", "work", lead.GuardName} // their command inherits the user's own mask
+	if len(os.Args) < 2 || !slices.Contains(runners, os.Args[1]) {
 		syscall.Umask(0o027 | syscall.Umask(0o077)) // other users must not read entries, nor copies of their files
 	}
 	floor := make([]byte, heapFloor) // never written to, so it uses no memory
@@ -122,6 +125,7 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 		tail.Command(),
 		load.Command(),
 		withSubcommands(consumers.Command()),
+		work.Command(),
 	)
 	addGroup(root, "Elect a leader:", lead.Command(), writers.Command())
 	addGroup(root, "Watch a cluster:",

@@ -1,4 +1,3 @@
-// Package consumers is the command walle consumer, which shows how far the consumers of streams have come.
 package consumers
 
 import (
@@ -13,17 +12,8 @@ import (
 	"github.com/walle-log/walle/cmd/walle/stream"
 )
 
-// Command returns the command walle consumer.
-func Command() *cobra.Command {
-	cmd := &cobra.Command{
-		Use:     "consumer",
-		Aliases: []string{"consumers"},
-		Short:   "List consumers, with their positions and lag",
-	}
-	var cluster client.Flags
-	cluster.Register(cmd.PersistentFlags())
-	output.Register(cmd.PersistentFlags())
-	cmd.AddCommand(&cobra.Command{
+func listCommand(cluster *client.Flags) *cobra.Command {
+	return &cobra.Command{
 		Use:     "list [STREAM]",
 		Aliases: []string{"ls"},
 		Short:   "List the consumers of a stream, or of all streams",
@@ -41,8 +31,7 @@ last entry that it has acknowledged, and its lag the number of entries after it.
 				return output.List[stream.Consumer](output.New(cmd), objects, "There are no consumers.")
 			})
 		},
-	})
-	return cmd
+	}
 }
 
 // find returns all rows of walle.consumers, or those of one stream.

@@ -141,7 +141,7 @@ func (o *options) run(stream string, argv []string, stderr io.Writer) error {
 		return err
 	}
 	if _, err := exec.LookPath(argv[0]); err != nil { // now, and not when this machine has to take over
-		return cannotStart(err)
+		return CannotStart(err)
 	}
 	signals := catchForwarded()
 	defer signal.Stop(signals)
@@ -212,7 +212,8 @@ func (o *options) campaign(
 	return nil, received{s}
 }
 
-func cannotStart(err error) *Exit {
+// CannotStart gives the failure to start a program the exit code that a shell would.
+func CannotStart(err error) *Exit {
 	code := exitCannotRun
 	if errors.Is(err, exec.ErrNotFound) || errors.Is(err, os.ErrNotExist) {
 		code = exitNotFound

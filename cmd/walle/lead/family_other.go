@@ -4,7 +4,8 @@ package lead
 
 import "syscall"
 
-func dieWithParent(*syscall.SysProcAttr) {}
+// DieWithParent has an effect only on Linux.
+func DieWithParent(*syscall.SysProcAttr) {}
 
 func adoptOrphans() {}
 

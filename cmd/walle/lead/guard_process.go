@@ -40,7 +40,7 @@ func runGuard(socket *os.File) {
 	expired := time.After(first.After)
 	pid, err := startCommand(first)
 	if err != nil {
-		exit := cannotStart(err)
+		exit := CannotStart(err)
 		_ = reports.Encode(report{Code: exit.Code, Failure: exit.Error()})
 		return
 	}
@@ -63,7 +63,7 @@ func startCommand(o order) (pid int, err error) {
 	cmd.Env = append(os.Environ(), o.Env...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Foreground: o.Foreground}
-	dieWithParent(cmd.SysProcAttr)
+	DieWithParent(cmd.SysProcAttr)
 	if err := cmd.Start(); err != nil {
 		return 0, err
 	}

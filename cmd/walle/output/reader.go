@@ -3,6 +3,7 @@ package output
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"sync"
 	"time"
@@ -20,15 +21,11 @@ const readerCheckEvery = 200 * time.Millisecond
 // WhileRead calls work, and cancels it with ErrNoReader if the output loses its reader. SIGPIPE is not enough for a
 // command that waits for something to print, because only a write raises it.
 func (p Printer) WhileRead(ctx context.Context, work func(context.Context) error) error {
-	file, ok := p.Out.(*os.File)
-	if !ok {
-		return work(ctx)
-	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	var watcher sync.WaitGroup
 	watcher.Go(func() {
 		for backoff.Sleep(ctx, readerCheckEvery) {
-			if isBroken(file) {
+			if IsBroken(p.Out) {
 				cancel(ErrNoReader)
 			}
 		}
@@ -42,7 +39,12 @@ func (p Printer) WhileRead(ctx context.Context, work func(context.Context) error
 	return err
 }
 
-func isBroken(file *os.File) bool {
+// IsBroken reports whether an output has lost its reader.
+func IsBroken(out io.Writer) bool {
+	file, ok := out.(*os.File)
+	if !ok {
+		return false
+	}
 	polled := []unix.PollFd{{Fd: int32(file.Fd()), Events: unix.POLLOUT}}
 	_, err := unix.Poll(polled, 0)
 	return err == nil && polled[0].Revents&(unix.POLLERR|unix.POLLHUP) != 0

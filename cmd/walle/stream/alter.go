@@ -15,7 +15,7 @@ import (
 
 // alteration is what walle stream alter changes. It either sets or resets, so that one statement does all or nothing.
 type alteration struct {
-	set   options
+	set   Options
 	reset []string
 }
 
@@ -31,7 +31,7 @@ terminal it then needs --yes.`,
   walle stream alter orders --with metrics=true
   walle stream alter orders --reset retention,retention-bytes`,
 		Args: func(cmd *cobra.Command, args []string) (err error) {
-			switch a.set, err = givenOptions(cmd.Flags()); {
+			switch a.set, err = GivenOptions(cmd.Flags(), optionFlags...); {
 			case err != nil:
 				return err
 			case len(a.set) == 0 && len(a.reset) == 0:
@@ -46,7 +46,7 @@ terminal it then needs --yes.`,
 	}
 	registerOptions(cmd.Flags())
 	cmd.Flags().StringSliceVar(&a.reset, "reset", nil, "give these `options` their defaults")
-	registerYes(cmd)
+	output.RegisterYes(cmd)
 	return cmd
 }
 
@@ -62,7 +62,7 @@ func (a *alteration) run(cmd *cobra.Command, conn *pgx.Conn, name string) error 
 
 func (a *alteration) sql() string {
 	if len(a.set) > 0 {
-		return "SET " + a.set.sql()
+		return "SET " + a.set.SQL()
 	}
 	var names []string
 	for _, name := range a.reset {

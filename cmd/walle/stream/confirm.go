@@ -1,16 +1,12 @@
 package stream
 
 import (
-	"bufio"
-	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/cmd/walle/output"
-	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/plural"
 )
 
@@ -33,10 +29,6 @@ func findExtent(cmd *cobra.Command, conn *pgx.Conn, name string) (extent, error)
 
 func countEntries(n int64) string { return output.Count(n) + " " + plural.Form(n, "entry", "entries") }
 
-func registerYes(cmd *cobra.Command) {
-	cmd.Flags().BoolP("yes", "y", false, "do not ask for confirmation")
-}
-
 // confirm returns nil if the user agrees to a deed, by --yes or on the terminal. effects continues the deed with
 // what it does to other programs.
 func (e extent) confirm(cmd *cobra.Command, conn *pgx.Conn, deed string, effects func() (string, error)) error {
@@ -47,23 +39,8 @@ func (e extent) confirm(cmd *cobra.Command, conn *pgx.Conn, deed string, effects
 	if err != nil {
 		return err
 	}
-	deed += more
-	if !terminal.IsInput(cmd.InOrStdin()) {
-		return fmt.Errorf("this would %s; add --yes to confirm", deed)
-	}
-	fmt.Fprintf(cmd.ErrOrStderr(), "This will %s. It cannot be undone. Continue? [y/N] ", output.Escape(deed))
-	answers := make(chan string, 1)
-	go func() { // Ctrl-C does not end a read, so the goroutine may stay until the program exits
-		answer, _ := bufio.NewReader(cmd.InOrStdin()).ReadString('\n')
-		answers <- strings.ToLower(strings.TrimSpace(answer))
-	}()
-	var answer string
-	select {
-	case answer = <-answers:
-	case <-cmd.Context().Done():
-	}
-	if answer != "y" && answer != "yes" {
-		return errors.New("cancelled: nothing was changed")
+	if err := output.Confirm(cmd, deed+more); err != nil {
+		return err
 	}
 	now, err := findExtent(cmd, conn, e.name)
 	if err == nil && now.id != e.id {

@@ -10,7 +10,7 @@ import (
 type Consumer struct {
 	Name, Stream, State, Reader string
 	Position                    *int64 `json:"entry_id"`
-	Lag                         *int64
+	Lag, Parked                 *int64
 	AckedAt                     *time.Time `json:"acked_at"`
 }
 
@@ -26,11 +26,20 @@ var consumerStyles = map[string]output.Style{
 	"active": output.Green, "lost": output.Red, "unavailable": output.Red, "unconfirmed": output.Red,
 }
 
+// StateCell returns the consumer's state, and how many entries it has parked.
+func (c Consumer) StateCell() output.Cell {
+	style := consumerStyles[c.State]
+	if c.Parked != nil && *c.Parked > 0 && style != output.Red {
+		return output.Yellow.Cell(c.State + ", " + output.Count(*c.Parked) + " parked")
+	}
+	return style.Cell(c.State)
+}
+
 // Cells returns the consumer's row.
 func (c Consumer) Cells() []output.Cell {
 	return []output.Cell{
 		output.Cyan.Cell(c.Name), output.Text(c.Stream), output.Optional(c.Position, output.ID),
-		output.Optional(c.Lag, output.Count), consumerStyles[c.State].Cell(c.State),
+		output.Optional(c.Lag, output.Count), c.StateCell(),
 		output.Optional(c.AckedAt, output.Time), output.Text(c.Reader),
 	}
 }

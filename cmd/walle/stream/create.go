@@ -58,19 +58,19 @@ func (c *creation) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 }
 
 func (c *creation) statement(cmd *cobra.Command, name string) (string, error) {
-	list, err := givenOptions(cmd.Flags())
+	list, err := GivenOptions(cmd.Flags(), optionFlags...)
 	if err != nil {
 		return "", err
 	}
 	if c.shared {
-		list = append(list, option{"writers", "any"})
+		list = list.With("writers", "any")
 	}
 	statement := "CREATE STREAM " + SQL(name)
 	if cmd.Flag("columns").Changed {
 		statement += " (" + c.columns + "\n)" // the list may end with a comment
 	}
 	if len(list) > 0 {
-		statement += " WITH " + list.sql()
+		statement += " WITH " + list.SQL()
 	}
 	return statement, nil
 }

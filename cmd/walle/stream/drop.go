@@ -29,7 +29,7 @@ func dropCommand(cluster *client.Flags) *cobra.Command {
 	}
 	cmd.Flags().BoolVar(&d.ifExists, "if-exists", false, "succeed if there is no such stream")
 	cmd.Flags().BoolVar(&d.cascade, "cascade", false, "also drop the stream's consumers")
-	registerYes(cmd)
+	output.RegisterYes(cmd)
 	return cmd
 }
 

@@ -41,6 +41,11 @@ const completionTimeout = 2 * time.Second
 
 // Complete completes the first argument of a command with the names of streams, from the cluster that its flags name.
 func Complete(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	return CompleteFrom("walle.streams", cmd, args, prefix)
+}
+
+// CompleteFrom is Complete with the names in a system relation.
+func CompleteFrom(relation string, cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
 	if len(args) > 0 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
@@ -49,7 +54,7 @@ func Complete(cmd *cobra.Command, args []string, prefix string) ([]string, cobra
 	cluster := client.Flags{DSN: cmd.Flag("dsn").Value.String(), Certs: cmd.Flag("certs").Value.String()}
 	var names []string
 	_ = cluster.Session(ctx, nil, func(conn *pgx.Conn) (err error) { // a shell has no place for an error
-		const query = "SELECT name FROM walle.streams WHERE starts_with(name, $1) ORDER BY name LIMIT 1000"
+		query := "SELECT name FROM " + relation + " WHERE starts_with(name, $1) ORDER BY name LIMIT 1000"
 		rows, _ := conn.Query(ctx, query, prefix)
 		names, err = pgx.CollectRows(rows, pgx.RowTo[string])
 		return err

@@ -8,10 +8,17 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// option is an option of a stream. The node checks its name and its value.
+// option is an option of a stream or a consumer. The node checks its name and its value.
 type option struct{ name, value string }
 
-type options []option
+// Options is the list of a WITH or a SET.
+type Options []option
+
+// With returns the list with one more option.
+func (list Options) With(name, value string) Options { return append(list, option{name, value}) }
+
+// optionFlags are the flags that are named after options of a stream.
+var optionFlags = []string{"key", "replicas", "retention", "retention-bytes", "lease"}
 
 // registerOptions adds flags for the options that both CREATE STREAM and ALTER STREAM can set.
 func registerOptions(f *pflag.FlagSet) {
@@ -22,9 +29,9 @@ func registerOptions(f *pflag.FlagSet) {
 	f.StringArray("with", nil, "any other option of the stream, as `name=value`; can be repeated")
 }
 
-// givenOptions returns the options on the command line.
-func givenOptions(flags *pflag.FlagSet) (list options, err error) {
-	for _, name := range []string{"key", "replicas", "retention", "retention-bytes", "lease"} {
+// GivenOptions returns the options on the command line: those of the named flags, and of --with.
+func GivenOptions(flags *pflag.FlagSet, names ...string) (list Options, err error) {
+	for _, name := range names {
 		if flags.Changed(name) {
 			list = append(list, option{optionName(name), flags.Lookup(name).Value.String()})
 		}
@@ -42,8 +49,8 @@ func givenOptions(flags *pflag.FlagSet) (list options, err error) {
 // optionName accepts the spelling of a flag for that of an option.
 func optionName(name string) string { return strings.ReplaceAll(name, "-", "_") }
 
-// sql returns the list in parentheses.
-func (list options) sql() string {
+// SQL returns the list in parentheses.
+func (list Options) SQL() string {
 	var assignments []string
 	for _, o := range list {
 		assignments = append(assignments, pgx.Identifier{o.name}.Sanitize()+" = "+Literal(o.value))

@@ -72,38 +72,23 @@ func (d details) print(p output.Printer) error {
 		entries.Text += fmt.Sprintf(", ids %d to %d", *d.First, *d.Tail)
 	}
 	return cmp.Or(
-		output.Rows(p, []property{
-			{"Stream", output.Cyan.Cell(d.Name)},
-			{"Created", output.Plain.Cell(output.Time(d.CreatedAt))},
-			{"Entries", entries},
-			{"Size", output.Optional(d.Bytes, output.Bytes)},
-			{"Writer", d.writer()},
-			{"Lease", output.Plain.Cell(output.Milliseconds(d.LeaseMS))},
-			{"Retention", d.retention()},
-			{"Key", output.Text(d.Key)},
-			{"Regions", output.Text(strings.Join(d.Regions, ", "))},
-			{"Copies", d.copies()},
+		output.Rows(p, []output.Property{
+			output.Labeled("Stream", output.Cyan.Cell(d.Name)),
+			output.Labeled("Created", output.Plain.Cell(output.Time(d.CreatedAt))),
+			output.Labeled("Entries", entries),
+			output.Labeled("Size", output.Optional(d.Bytes, output.Bytes)),
+			output.Labeled("Writer", d.writer()),
+			output.Labeled("Lease", output.Plain.Cell(output.Milliseconds(d.LeaseMS))),
+			output.Labeled("Retention", d.retention()),
+			output.Labeled("Key", output.Text(d.Key)),
+			output.Labeled("Regions", output.Text(strings.Join(d.Regions, ", "))),
+			output.Labeled("Copies", d.copies()),
 		}),
-		section(p, d.Declared),
-		section(p, d.Replicas),
-		section(p, d.Consumers),
+		output.Section(p, d.Declared),
+		output.Section(p, d.Replicas),
+		output.Section(p, d.Consumers),
 	)
 }
-
-func section[R output.Row](p output.Printer, rows []R) error {
-	if len(rows) == 0 {
-		return nil
-	}
-	return cmp.Or(p.Line(output.Plain, ""), output.Rows(p, rows))
-}
-
-type property struct {
-	label string
-	value output.Cell
-}
-
-func (property) Columns() []output.Column { return make([]output.Column, 2) }
-func (p property) Cells() []output.Cell   { return []output.Cell{output.Bold.Cell(p.label), p.value} }
 
 type column struct {
 	Name, Type, Default string

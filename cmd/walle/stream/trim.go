@@ -42,7 +42,7 @@ asks first; without a terminal it needs --yes.`,
 	f.Var(&t.before, "before", `delete the entries appended before this time: 7d, or "2026-03-01 14:30"`)
 	cmd.MarkFlagsOneRequired("to", "keep", "before")
 	cmd.MarkFlagsMutuallyExclusive("to", "keep", "before")
-	registerYes(cmd)
+	output.RegisterYes(cmd)
 	return cmd
 }
 

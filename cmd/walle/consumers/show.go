@@ -1,0 +1,128 @@
+package consumers
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/spf13/cobra"
+
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/stream"
+)
+
+func showCommand(cluster *client.Flags) *cobra.Command {
+	return &cobra.Command{
+		Use:               "show CONSUMER",
+		Aliases:           []string{"info"},
+		Short:             "Show a consumer's options, position, deliveries and parked entries",
+		Example:           `  walle consumer show mailer --json | jq '.deliveries[] | select(.state == "parked")'`,
+		Args:              oneName,
+		ValidArgsFunction: Complete,
+		RunE:              action(show).on(cluster),
+	}
+}
+
+const showQuery = `
+	SELECT *, (SELECT coalesce(json_agg(d ORDER BY state <> 'parked', entry_id), '[]')
+		FROM walle.deliveries AS d WHERE consumer = $1) AS deliveries
+	FROM walle.consumers WHERE name = $1`
+
+// deliveriesOnTerminal keeps the summary on the screen.
+const deliveriesOnTerminal = 20
+
+// details is all that is shown of a consumer.
+type details struct {
+	stream.Consumer
+	Readers         string
+	Hold, Ordered   bool
+	LeaseMS         int64  `json:"lease_ms"`
+	TimeoutMS       int64  `json:"timeout_ms"`
+	MaxAttempts     int64  `json:"max_attempts"`
+	RetryDelayMS    int64  `json:"retry_delay_ms"`
+	MaxRetryDelayMS int64  `json:"max_retry_delay_ms"`
+	InFlight        *int64 `json:"in_flight"`
+	Delayed         *int64
+	OldestWaitingAt *time.Time `json:"oldest_waiting_at"`
+	Deliveries      []delivery
+}
+
+func show(cmd *cobra.Command, conn *pgx.Conn, name string) error {
+	objects, err := client.Objects(cmd.Context(), conn, showQuery, name)
+	if client.Code(err) == "42P01" { // release 0.3 has no deliveries
+		objects, err = client.Objects(cmd.Context(), conn, "SELECT * FROM walle.consumers WHERE name = $1", name)
+	}
+	if len(objects) == 0 {
+		return cmp.Or(err, missing(name))
+	}
+	p := output.New(cmd)
+	if p.JSON {
+		return p.Object(objects[0])
+	}
+	var d details
+	if err := json.Unmarshal(objects[0], &d); err != nil {
+		return err
+	}
+	if err := output.Rows(p, d.properties()); err != nil {
+		return err
+	}
+	if more := len(d.Deliveries) - deliveriesOnTerminal; p.Terminal && more > 0 {
+		return cmp.Or(output.Section(p, d.Deliveries[:deliveriesOnTerminal]),
+			p.Line(output.Faint, "and "+output.Count(int64(more))+" more, which --json or a pipe gets"))
+	}
+	return output.Section(p, d.Deliveries)
+}
+
+func (d details) properties() []output.Property {
+	yesNo := map[bool]string{true: "yes", false: "no"}
+	list := []output.Property{
+		output.Labeled("Consumer", output.Cyan.Cell(d.Name)),
+		output.Labeled("Stream", output.Text(d.Stream)),
+		output.Labeled("State", d.StateCell()),
+		output.Labeled("Position", output.Optional(d.Position, output.ID)),
+		output.Labeled("Lag", output.Optional(d.Lag, output.Count)),
+		output.Labeled("Acknowledged", output.Optional(d.AckedAt, output.Time)),
+		output.Labeled("Hold", output.Text(yesNo[d.Hold])),
+	}
+	if d.Readers != "any" {
+		return append(list,
+			output.Labeled("Reader", output.Text(d.Reader)),
+			output.Labeled("Lease", output.Text(output.Milliseconds(d.LeaseMS))))
+	}
+	return append(list,
+		output.Labeled("Order by key", output.Text(yesNo[d.Ordered])),
+		output.Labeled("Timeout", output.Text(output.Milliseconds(d.TimeoutMS))),
+		output.Labeled("Attempts", output.Text(fmt.Sprintf("%d, with delays from %s to %s",
+			d.MaxAttempts, output.Milliseconds(d.RetryDelayMS), output.Milliseconds(d.MaxRetryDelayMS)))),
+		output.Labeled("Oldest waiting", output.Optional(d.OldestWaitingAt, output.Time)),
+		output.Labeled("In flight", output.Optional(d.InFlight, output.Count)),
+		output.Labeled("Delayed", output.Optional(d.Delayed, output.Count)),
+		output.Labeled("Parked", output.Optional(d.Parked, output.Count)))
+}
+
+// delivery is a row of walle.deliveries.
+type delivery struct {
+	Entry                int64 `json:"entry_id"`
+	State, Worker, Error string
+	Attempts             int64
+	Since                *time.Time
+}
+
+func (delivery) Columns() []output.Column {
+	return []output.Column{
+		output.Right("ENTRY"), output.Left("STATE"), output.Right("ATTEMPTS"), output.Left("SINCE"), output.Left("WORKER"),
+		output.Left("ERROR"),
+	}
+}
+
+var deliveryStyles = map[string]output.Style{"in_flight": output.Green, "delayed": output.Yellow, "parked": output.Red}
+
+func (d delivery) Cells() []output.Cell {
+	return []output.Cell{
+		output.Cyan.Cell(output.ID(d.Entry)), deliveryStyles[d.State].Cell(d.State), output.Text(output.Count(d.Attempts)),
+		output.Optional(d.Since, output.Time), output.Text(d.Worker), output.Text(d.Error),
+	}
+}

@@ -235,6 +235,7 @@ groups:
         expr: |
           min by (job, stream, consumer) (walle_consumer_lag_entries) > 1000
             unless max by (job, stream, consumer) (deriv(walle_consumer_lag_entries[10m])) < 0
+            unless max by (job, stream, consumer) (walle_consumer_parked_entries) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -243,8 +244,27 @@ groups:
             walle.consumers shows whether it has a reader. Start the reader, or find out why it is slow, before the
             stream's retention trims its entries or its hold fills the disks.
 
+      - alert: WalleConsumerWaiting
+        expr: min by (job, stream, consumer) (walle_consumer_oldest_waiting_seconds) > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: An entry has waited more than 15 minutes for the workers of consumer {{ $labels.consumer }}.
+          description: >-
+            walle consumer show tells which worker has it. Start more workers, or stop one that hangs.
+
   - name: walle-attention
     rules:
+      - alert: WalleConsumerParked
+        expr: max by (job) (walle_needs_attention{problem="consumer_parked"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Entries of a consumer have failed in all their attempts.
+          description: >-
+            walle status names the consumer, and walle consumer show lists the errors. Fix the cause and run
+            walle consumer retry, or give the entries up with walle consumer skip.
+
       - alert: WalleConsumerLost
         expr: max by (job) (walle_needs_attention{problem="consumer_lost"}) > 0
         for: 2m

@@ -289,6 +289,36 @@ tests:
         exp_samples:
           - {labels: '{alertname="WalleConsumerBehind", consumer="c", stream="s"}', value: 1}
 
+  - name: the workers of one consumer stop, and another has lag only because of a parked entry
+    interval: 1m
+    input_series:
+      - series: 'walle_consumer_oldest_waiting_seconds{job="walle", instance="a", consumer="c", stream="s"}'
+        values: 0+60x25 0x5
+      - series: 'walle_consumer_oldest_waiting_seconds{job="walle", instance="a", consumer="d", stream="s"}'
+        values: 2x30
+      - series: 'walle_consumer_lag_entries{job="walle", instance="a", consumer="d", stream="s"}'
+        values: 2000+100x25 0x5
+      - series: 'walle_consumer_parked_entries{job="walle", instance="a", consumer="d", stream="s"}'
+        values: 1x25 0x5
+      - series: 'walle_needs_attention{job="walle", instance="a", problem="consumer_parked"}'
+        values: 1x25 0x5
+    promql_expr_test:
+      - eval_time: 4m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 19m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleConsumerParked"}', value: 1}
+      - eval_time: 22m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleConsumerParked"}', value: 1}
+          - {labels: '{alertname="WalleConsumerWaiting", consumer="c", stream="s"}', value: 1}
+      - eval_time: 28m
+        expr: *firing
+        exp_samples: []
+
   - name: sessions near the limit
     interval: 15s
     input_series:

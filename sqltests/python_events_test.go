@@ -20,7 +20,7 @@ import (
 func TestPythonEvents(t *testing.T) {
 	t.Parallel() // it mostly waits for leases
 	const stock, buyers, each = 24, 4, 8
-	s := &shop{T: t, python: python(t, "psycopg")}
+	s := &shop{scenario: scenario{T: t}, python: python(t, "psycopg")}
 	database := postgres(t, installed.Supported())
 	c := cluster(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
@@ -90,21 +90,26 @@ func TestPythonEvents(t *testing.T) {
 
 // shop runs the programs of examples/events.
 type shop struct {
-	*testing.T
-	ctx     context.Context
+	scenario
 	python  string
 	nodes   []string
 	workers []string // URLs
 }
 
-func (s *shop) must(err error) {
+// scenario is a test whose waits end with a context.
+type scenario struct {
+	*testing.T
+	ctx context.Context
+}
+
+func (s scenario) must(err error) {
 	s.Helper()
 	if err != nil {
 		s.Fatal(err)
 	}
 }
 
-func (s *shop) until(what string, condition func() bool) {
+func (s scenario) until(what string, condition func() bool) {
 	s.Helper()
 	for tick := time.Tick(20 * time.Millisecond); !condition(); <-tick {
 		if s.ctx.Err() != nil {

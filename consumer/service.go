@@ -166,7 +166,7 @@ func (s Service) Status(ctx context.Context, d state.Desc) (Status, error) {
 		return Status{}, err
 	}
 	return Status{
-		Stream: p.Stream, Entry: p.Entry, Lag: lag(p, b), AckedAt: p.AckedAt, Backlog: backlog(p),
+		Stream: p.Stream, Entry: p.Entry, Lag: lag(p, b), AckedAt: p.LastAck(), Backlog: backlog(p),
 		Lost:      p.Entry+1 < b.First || p.Stream.ID != p.Log.Consumer.Stream,
 		Recovered: p.Stream.Config.Recovered != p.Log.Consumer.Start.Recovered,
 	}, nil

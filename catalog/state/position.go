@@ -104,7 +104,19 @@ type Progress struct {
 	Stream Desc // zero if the consumer is not bound yet, or has outlived its stream
 	// Ack is the last acknowledgement, or else the Start, as a position in Stream.
 	Ack
-	AckedAt time.Time // zero if nothing was acknowledged since the Start
+	AckedAt time.Time // of the log's last entry; zero if there is none since the Start
+}
+
+// LastAck returns when an entry was last acknowledged; zero if none was since the Start. The log of workers also records
+// deliveries and failures, which do not count.
+func (p Progress) LastAck() time.Time {
+	switch {
+	case !p.Log.HasWorkers():
+		return p.AckedAt
+	case p.FinishedAt == 0:
+		return time.Time{}
+	}
+	return time.UnixMicro(int64(p.FinishedAt))
 }
 
 // StartOf returns the last entry before the Start of a consumer, in its stream as that is now.

@@ -62,12 +62,15 @@ type Backlog struct {
 	InFlight, Delayed, Parked int
 	// Oldest is the first entry that is not done, parked, or behind a parked one. It may not exist yet.
 	Oldest replication.EntryID
+	// FinishedAt is when an entry was last acknowledged or given up, in µs since 1970; 0 if none was.
+	FinishedAt uint64
 }
 
 // Dispatch is an entry of the log of a consumer with Workers. It begins like an Ack, so that the last entry of the log
 // tells where the consumer stands.
 //
-//	| format | start id | entry | recovered | in flight | delayed | parked | oldest | snapshot | log recovered | changes … |
+//	| format | start id | entry | recovered | in flight | delayed | parked | oldest | finished at |
+//	| snapshot | log recovered | changes … |
 type Dispatch struct {
 	Ack
 	Snapshot     replication.EntryID      // the entry of the log with which a fold begins
@@ -85,6 +88,7 @@ func (r *Dispatch) format(c *coder) {
 	uvarint(c, &r.Delayed)
 	uvarint(c, &r.Parked)
 	uvarint(c, &r.Oldest)
+	uvarint(c, &r.FinishedAt)
 	uvarint(c, &r.Snapshot)
 	uvarint(c, &r.LogRecovered)
 	if c.reading {

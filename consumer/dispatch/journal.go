@@ -31,6 +31,10 @@ func newJournal(seat sequencer.Seat, p state.Progress, snapshotAfter int) journa
 func (j *journal) record(q *queue.Queue) []byte {
 	now := j.last
 	now.Entry, now.Backlog = q.Position(), q.Backlog()
+	now.FinishedAt = j.last.FinishedAt
+	if q.Finished() {
+		now.FinishedAt = max(now.FinishedAt, uint64(time.Now().UnixMicro()))
+	}
 	if !q.Decided() && now == j.last {
 		return nil
 	}

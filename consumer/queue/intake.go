@@ -44,6 +44,7 @@ func (q *Queue) open(id replication.EntryID, l lane) {
 
 // finish replaces an Item that is done with the next entry of its key (W2).
 func (q *Queue) finish(it *Item) {
+	q.finished = true
 	if len(it.next) == 0 && it.partial {
 		q.move(it, Seeking, 0)
 		return

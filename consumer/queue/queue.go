@@ -88,6 +88,7 @@ type Queue struct {
 
 	dirty    []*Item // changed since the last record
 	decided  bool    // by more than the cursor's advance
+	finished bool    // an entry was acknowledged or given up since the last record
 	starting []*Item // InFlight, and their timeouts have not begun
 }
 

@@ -24,6 +24,9 @@ const (
 // Decided reports whether there are changes that have to be committed before anybody hears of them (W3).
 func (q *Queue) Decided() bool { return q.decided }
 
+// Finished reports whether an entry was acknowledged or given up since the last record.
+func (q *Queue) Finished() bool { return q.finished }
+
 // Record returns the changes since the last record, or a snapshot.
 func (q *Queue) Record(snapshot bool) []byte {
 	b := codec.AppendUvarints(make([]byte, 0, 32+48*len(q.dirty)), uint64(q.cursor), uint64(q.Now.Clock))
@@ -38,7 +41,7 @@ func (q *Queue) Record(snapshot bool) []byte {
 		it.dirty = false
 	}
 	clear(q.dirty)
-	q.dirty, q.decided = q.dirty[:0], false
+	q.dirty, q.decided, q.finished = q.dirty[:0], false, false
 	return b
 }
 

@@ -21,11 +21,12 @@ func TestSequencerDropsLateRequest(t *testing.T) {
 			if r := s.append(3, req); engine.KindOf(r.Err) != engine.KindUnknown {
 				s.Fatalf("the append in a broken pipe: %v", r.Err)
 			}
+			// On the sequencer's node: another one would take the idle stream over, and that alone ends the pipe.
 			settle := sequencer.Request{Stream: s.desc.ID, Name: "s", Timeout: req.Timeout}
-			if err := s.nodes[1].process.shared().AwaitDecided(s.Context(), settle); err != nil {
+			if err := s.nodes[0].process.shared().AwaitDecided(s.Context(), settle); err != nil {
 				s.Fatal(err)
 			}
-			settled, err := s.nodes[1].engine.Bounds(s.Context(), s.desc.ID, s.desc.Config)
+			settled, err := s.nodes[0].engine.Bounds(s.Context(), s.desc.ID, s.desc.Config)
 			time.Sleep(2 * late) // the news of the break is slower still
 			synctest.Wait()
 			if r := s.must(s.append(1, s.next(0))); err != nil || r.First != settled.Commit+1 || r.Versions[0] != want {

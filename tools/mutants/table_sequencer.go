@@ -36,7 +36,7 @@ func sequencerMutants() []mutant {
 			old: "	return q.refresh(ctx)\n", new: "	return nil\n"},
 		{name: "a session goes on behind a failure", file: "session.go", rests: "S7",
 			old: "return r.failures != r.session.failures.Load()", new: "return false"},
-		{name: "a late request is taken", file: "sequencer.go", rests: "S8", hunter: scenes,
+		{name: "a late request is taken", file: "sequencer.go", rests: "S8", test: inSim("TestSequencerDropsLateRequest"),
 			old: "case j.expired():", new: "case false:"},
 		{name: "a refused group keeps its versions", file: "versions.go", rests: "versions have no holes",
 			old: "if wrong != nil || j.DryRun {", new: "if j.DryRun {"},

@@ -45,7 +45,7 @@ func foundMutants() []mutant {
 			old:  "c.rememberSystem(systemOf(committed))", new: "_ = committed\n\tc.rememberSystem(systemOf(recalled))"},
 		{name: "a node tells of the catalog's members before it has caught up", dir: "catalog", file: "call.go", rests: "I1",
 			test: test{"catalog", "TestUncommittedMoveOfCatalogIsNotTold"},
-			old:  "\tdefault:\n\t}\n\treturn c.heardSystem", new: "\tdefault:\n\t\treturn systemOf(c.Snapshot()).body\n\t}\n\treturn c.heardSystem"},
+			old:  "\tdefault:\n\t}\n\treturn c.heardSystem", new: "\tdefault:\n\t\treturn systemOf(c.Snapshot()).body, nil\n\t}\n\treturn c.heardSystem"},
 		{name: "a member that has missed the catalog's move reads before it hosts", dir: "catalog", file: "call.go", rests: progress,
 			test: inSim("TestMemberMissesWholeMoveOfCatalog"), old: "if !config.Has(self) ||", new: "if config.Old == nil || !config.Has(self) ||"},
 		{name: "the catalog's log is not trimmed beyond a hole", dir: "catalog", file: "trim.go", rests: progress,

@@ -89,7 +89,7 @@ func (q *Queue) Find(id replication.EntryID, token uint64) (*Item, Verdict) {
 	switch it := q.items[id]; {
 	case id > q.cursor:
 		return nil, Expired
-	case it == nil || it.Phase == Seeking:
+	case it == nil:
 		return nil, Done
 	case it.Phase != InFlight || it.Worker.Token != token:
 		return nil, Expired

@@ -11,7 +11,7 @@
 //
 //	          ┌──── Delayed ◄───┐ Retry, or the timeout
 //	          ▼                 │
-//	Admit ► Ready ─ Receive ► InFlight ─ Ack ► done: the key's next entry is Ready, after Seeking if it is not known
+//	Admit ► Ready ─ Receive ► InFlight ─ Ack ► done: the key's next entry is Ready, perhaps after Seeking
 //	          ▲                 │               ▲
 //	          └──── Parked ◄────┘ the last      │ Skip
 //	        Unpark    └────────── attempt ──────┘

@@ -2,14 +2,16 @@ package queue
 
 import "github.com/walle-log/walle/replication"
 
-// lane is what an Item knows of the later entries of its key, up to the cursor. Records only say whether there are any.
+// lane is what an Item knows of the later entries of its key, up to the cursor. Unless it is Seeking, it knows the
+// first of them, and so do the records: after a trim, no search could tell whether that one was among the trimmed.
 type lane struct {
 	key     string
 	next    []replication.EntryID // the first of them
 	partial bool                  // there may be more than those
 }
 
-func (l *lane) hasFollowers() bool { return len(l.next) > 0 || l.partial }
+// hasSeveral reports whether there may be entries that a record does not name.
+func (l *lane) hasSeveral() bool { return len(l.next) > 1 || l.partial }
 
 // Cursor returns the last entry that was admitted.
 func (q *Queue) Cursor() replication.EntryID { return q.cursor }
@@ -25,10 +27,10 @@ func (q *Queue) Admit(key []byte) {
 		q.open(q.cursor, lane{key: string(key)})
 		return
 	}
-	if !head.hasFollowers() {
+	if !head.hasSeveral() {
 		q.touch(head)
 	}
-	if head.partial || len(head.next) >= q.limits.PerKey || q.followers >= q.limits.Followers {
+	if head.partial || len(head.next) >= q.limits.PerKey || len(head.next) > 0 && q.followers >= q.limits.Followers {
 		head.partial = true
 		return
 	}
@@ -38,6 +40,9 @@ func (q *Queue) Admit(key []byte) {
 
 func (q *Queue) open(id replication.EntryID, l lane) {
 	it := &Item{ID: id, Phase: Ready, lane: l}
+	if l.partial && len(l.next) == 0 {
+		it.Phase = Seeking
+	}
 	q.add(it)
 	q.touch(it)
 }
@@ -45,10 +50,6 @@ func (q *Queue) open(id replication.EntryID, l lane) {
 // finish replaces an Item that is done with the next entry of its key (W2).
 func (q *Queue) finish(it *Item) {
 	q.finished = true
-	if len(it.next) == 0 && it.partial {
-		q.move(it, Seeking, 0)
-		return
-	}
 	q.remove(it)
 	q.touch(it)
 	q.decided = true
@@ -75,7 +76,7 @@ func (q *Queue) NextSearch() (s Search, ok bool) {
 		return s, false
 	}
 	room := min(searchLimit, q.limits.PerKey, q.limits.Followers-q.followers)
-	return Search{Key: it.key, From: id + 1, To: q.cursor, Limit: 1 + room}, true
+	return Search{Key: it.key, From: id + 1, To: q.cursor, Limit: max(1, room)}, true
 }
 
 // Found takes the result of a Search.
@@ -83,5 +84,5 @@ func (q *Queue) Found(s Search, ids []replication.EntryID) {
 	it := q.byKey[s.Key]
 	it.next, it.partial = ids, len(ids) == s.Limit
 	q.followers += len(ids)
-	q.finish(it)
+	q.move(it, Ready, 0)
 }

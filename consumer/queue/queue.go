@@ -19,7 +19,7 @@ const (
 	InFlight              // its acknowledgement
 	Delayed               // the end of its delay
 	Parked                // a person
-	Seeking               // it is done, and stands in for the next entry of its key until that is found
+	Seeking               // a Search for the entries behind it
 	phases
 )
 
@@ -60,7 +60,7 @@ type Time struct {
 type Limits struct {
 	Items     int // the cursor stops when there are so many
 	Bytes     int // or when their keys and errors take so much
-	Followers int // how many entries behind Items are remembered
+	Followers int // how many entries behind Items are remembered; the first behind each always is
 	PerKey    int // and how many of them for one key
 }
 
@@ -135,7 +135,7 @@ func (q *Queue) Backlog() state.Backlog {
 func (q *Queue) first(of ...Phase) replication.EntryID {
 	first := q.cursor + 1
 	if id, _, ok := q.byPhase[Seeking].Min(); ok {
-		first = id + 1
+		first = id
 	}
 	for _, p := range of {
 		if id, _, ok := q.byPhase[p].Min(); ok {

@@ -114,3 +114,24 @@ func TestSnapshotFits(t *testing.T) {
 		t.Errorf("it has %d bytes", size)
 	}
 }
+
+// After a takeover, the end of an entry must not make the queue need finished ones, which may be trimmed.
+func TestNeedsNoFinishedEntry(t *testing.T) {
+	before, q := ordered("abaca"), ordered("")
+	before.Receive(Worker{}, 9)
+	before.Ack(before.items[2])
+	before.Ack(before.items[4])
+	if err := q.Fold(before.Record(true)); err != nil {
+		t.Fatal(err)
+	}
+	q.Resume(q.Cursor())
+	q.Ack(q.items[1])
+	s, _ := q.NextSearch()
+	if q.Needed() != 3 || s.From != 4 {
+		t.Fatalf("it needs entry %d, and searches from %d", q.Needed(), s.From)
+	}
+	q.Found(s, []replication.EntryID{5})
+	wantBatch(t, q.Receive(Worker{}, 9), "[{3 1}]")
+	q.Ack(q.items[3])
+	wantBatch(t, q.Receive(Worker{}, 9), "[{5 1}]")
+}

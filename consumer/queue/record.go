@@ -14,10 +14,12 @@ import (
 //
 //	record   | cursor | clock | item … |
 //	item     | cursor - id | phase |                                    if it is done
-//	         | cursor - id | phase | flags | key | attempts |           if it has had no attempt
+//	         | cursor - id | phase | flags | key | next | attempts |    if it has had no attempt
 //	         | … | token | node | since | wait | due | worker | error |
+//
+// next is the distance to the next entry of its key, or 0.
 const (
-	flagFollowers = 1 << iota
+	flagSeveral = 1 << iota
 	flagTimedOut
 )
 
@@ -51,13 +53,17 @@ func (it *Item) appendTo(b []byte) []byte {
 		return b
 	}
 	var flags byte
-	if it.hasFollowers() {
-		flags |= flagFollowers
+	if it.hasSeveral() {
+		flags |= flagSeveral
 	}
 	if it.timedOut {
 		flags |= flagTimedOut
 	}
-	b = codec.AppendUvarints(codec.AppendString(append(b, flags), it.key), uint64(it.Attempts))
+	var next replication.EntryID
+	if len(it.next) > 0 {
+		next = it.next[0] - it.ID
+	}
+	b = codec.AppendUvarints(codec.AppendString(append(b, flags), it.key), uint64(next), uint64(it.Attempts))
 	if it.Attempts == 0 {
 		return b
 	}
@@ -71,8 +77,12 @@ func (it *Item) decode(d *codec.Decoder) {
 		return
 	}
 	flags := d.Byte()
-	it.partial, it.timedOut = flags&flagFollowers != 0, flags&flagTimedOut != 0
-	it.key, it.Attempts = string(d.Bytes()), int(d.Uvarint())
+	it.partial, it.timedOut = flags&flagSeveral != 0, flags&flagTimedOut != 0
+	it.key = string(d.Bytes())
+	if next := replication.EntryID(d.Uvarint()); next > 0 {
+		it.next = []replication.EntryID{it.ID + next}
+	}
+	it.Attempts = int(d.Uvarint())
 	if it.Attempts == 0 {
 		return
 	}
@@ -107,8 +117,13 @@ func (q *Queue) Fold(record []byte) error {
 func (q *Queue) Resume(surviving replication.EntryID) {
 	q.cursor = min(q.cursor, surviving)
 	for _, it := range slices.Collect(q.all()) {
-		if it.ID > q.cursor {
+		switch {
+		case it.ID > q.cursor:
 			q.remove(it)
+		case len(it.next) > 0 && it.next[0] > q.cursor:
+			it.lane = lane{key: it.key}
+		default:
+			q.followers += len(it.next)
 		}
 	}
 	q.starting = slices.Collect(q.Items(InFlight))

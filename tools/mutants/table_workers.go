@@ -8,7 +8,7 @@ func workerMutants() []mutant {
 		{name: "workers get a key's later entry after one that was not remembered", dir: queue, file: "intake.go", rests: "W1",
 			old: "if head.partial || len(head.next)", new: "if len(head.next)"},
 		{name: "workers lose the entries behind a key at a takeover", dir: queue, file: "record.go", rests: "W1",
-			old: "if it.hasFollowers() {", new: "if it.partial {"},
+			test: inQueue, old: "if it.hasSeveral() {", new: "if it.partial {"},
 		{name: "workers' position passes a parked entry", dir: queue, file: "queue.go", rests: "W1",
 			old: "q.first(Ready, InFlight, Delayed, Parked) - 1", new: "q.first(Ready, InFlight, Delayed) - 1"},
 		{name: "workers skip the ids that a recovery issues again", dir: queue, file: "record.go", rests: "W1",

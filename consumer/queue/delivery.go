@@ -17,7 +17,7 @@ type Delivery struct {
 // Limits of texts, in bytes.
 const (
 	ErrorMax   = 1024
-	errorShort = 48 // once Limits.Bytes is reached
+	errorShort = 48 // once half of Limits.Bytes is used, so that errors alone never stop the cursor
 	nameMax    = 63
 )
 
@@ -109,9 +109,10 @@ const GrowingDelay time.Duration = -1
 
 // Retry ends the attempt of an Item that Find has returned as a failure.
 func (q *Queue) Retry(it *Item, delay time.Duration, why string) {
-	q.bytes -= len(it.Error)
-	it.Error, it.timedOut = Clip(why, min(ErrorMax, max(errorShort, q.limits.Bytes-q.bytes))), false
-	q.bytes += len(it.Error)
+	q.bytes -= it.size()
+	room := max(0, q.limits.Bytes/2-q.bytes-len(it.key))
+	it.Error, it.timedOut = Clip(why, min(ErrorMax, errorShort+room)), false
+	q.bytes += it.size()
 	switch {
 	case it.Attempts >= q.Retries.MaxAttempts:
 		q.move(it, Parked, 0)

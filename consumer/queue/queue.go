@@ -150,17 +150,20 @@ func (q *Queue) add(it *Item) {
 	if q.ordered {
 		q.byKey[it.key] = it
 	}
-	q.bytes += len(it.key) + len(it.Error)
+	q.bytes += it.size()
 	q.index(it)
 }
 
 func (q *Queue) remove(it *Item) {
 	delete(q.items, it.ID)
 	delete(q.byKey, it.key)
-	q.bytes -= len(it.key) + len(it.Error)
+	q.bytes -= it.size()
 	q.unindex(it)
 	it.Phase = done
 }
+
+// size is what counts towards Limits.Bytes. Every Item has room for a short error.
+func (it *Item) size() int { return len(it.key) + max(0, len(it.Error)-errorShort) }
 
 func (it *Item) timed() bool { return it.Phase == InFlight || it.Phase == Delayed }
 

@@ -135,3 +135,15 @@ func TestNeedsNoFinishedEntry(t *testing.T) {
 	q.Ack(q.items[3])
 	wantBatch(t, q.Receive(Worker{}, 9), "[{5 1}]")
 }
+
+// Long errors of delayed entries must not stop the others.
+func TestLongErrors(t *testing.T) {
+	q, long := ordered(""), strings.Repeat("x", ErrorMax)
+	for i := 0; !q.Full(); i++ {
+		q.Admit(fmt.Appendf(nil, "%d", i))
+		q.Retry(q.items[q.Receive(Worker{}, 1)[0].ID], time.Hour, long)
+	}
+	if n := q.Count(Delayed); n != q.limits.Items || q.items[1].Error != long {
+		t.Errorf("it is full with %d entries, and the first error has %d bytes", n, len(q.items[1].Error))
+	}
+}

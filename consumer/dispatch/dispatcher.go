@@ -109,7 +109,7 @@ func (d *dispatcher) Committed(ctx context.Context) {
 	d.tick()
 	d.queue.StartTimeouts()
 	if due, ok := d.queue.NextDue(); ok {
-		d.timer.Reset(due - d.queue.Now.Clock)
+		d.timer.Reset(min(due-d.queue.Now.Clock, clockInterval))
 	}
 	d.source.wakeForMore(ctx)
 	d.journal.trim(ctx, d.log)

@@ -20,12 +20,16 @@ type journal struct {
 	snapshot      replication.EntryID // the latest one; 0 before the first
 	untilSnapshot int                 // bytes of records
 	trimDue       bool
+	clock         time.Duration // of the queue, at this dispatcher's last record
 }
 
 func newJournal(seat sequencer.Seat, p state.Progress, snapshotAfter int) journal {
 	p.Oldest = max(p.Oldest, p.Entry+1)
 	return journal{seat: seat, snapshotAfter: snapshotAfter, last: p.Ack}
 }
+
+// clockInterval is how often the clock is recorded while entries are delayed. The next dispatcher goes on from there.
+const clockInterval = time.Minute
 
 // record returns the next entry of the log, or nil if none is needed.
 func (j *journal) record(q *queue.Queue) []byte {
@@ -35,10 +39,11 @@ func (j *journal) record(q *queue.Queue) []byte {
 	if q.Finished() {
 		now.FinishedAt = max(now.FinishedAt, uint64(time.Now().UnixMicro()))
 	}
-	if !q.Decided() && now == j.last {
+	clockDue := now.Delayed > 0 && q.Now.Clock-j.clock >= clockInterval
+	if !q.Decided() && now == j.last && !clockDue {
 		return nil
 	}
-	j.last = now
+	j.last, j.clock = now, q.Now.Clock
 	changes := q.Record(j.untilSnapshot <= 0)
 	if j.untilSnapshot <= 0 {
 		j.snapshot, j.untilSnapshot, j.trimDue = j.seat.Claim.Next(), max(j.snapshotAfter, len(changes)), true

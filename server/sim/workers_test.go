@@ -175,3 +175,16 @@ func TestDispatcherKeepsTime(t *testing.T) {
 		}
 	})
 }
+
+// A takeover must neither shorten a long delay nor start it again.
+func TestDispatcherPassesTimeOn(t *testing.T) {
+	withCrew(t, 2*time.Millisecond, func(c *crew) {
+		c.fill(1, 1)
+		c.settle(0, dispatch.Settlement{Verb: dispatch.Retry, Receipts: c.receive(0, 0), Delay: 70 * time.Second})
+		c.elapse(65 * time.Second)
+		defer lose(c.nodes[0].process.host)()
+		if early, due := c.receive(1, 4*time.Second), c.receive(1, 10*time.Second); early != nil || due == nil {
+			c.Errorf("before the end of the delay: %v; after it: %v", early, due)
+		}
+	})
+}

@@ -38,6 +38,18 @@ func TestQueryMemory(t *testing.T) {
 		anna.Close(t.Context())
 	}
 
+	// A cursor over deliveries keeps all those of a consumer.
+	exec(t, boss, "CREATE STREAM jobs WITH (writers = 'any')", "GRANT SELECT ON jobs TO anna",
+		"INSERT INTO jobs (data) SELECT 'x' FROM generate_series(1, 30000)", "CREATE CONSUMER crew ON jobs WITH (readers = 'any', timeout = '1h')")
+	for _, want := range []string{"", "", "53200 out of memory"} {
+		exec(t, boss, "RECEIVE FROM crew LIMIT 8000")
+		anna := p.as("anna", 0)
+		if got := run(anna, "BEGIN; DECLARE c CURSOR FOR SELECT * FROM walle.deliveries; MOVE c"); got != want {
+			t.Errorf("walle.deliveries: got %q, want %q", got, want)
+		}
+		exec(t, anna, "ROLLBACK")
+	}
+
 	// The quota is for all sessions together, whatever role they set, and one that ends frees its part.
 	exec(t, boss, "GRANT ben TO anna")
 	first, second := p.as("anna", 0), p.as("anna", 0)

@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/settings"
 )
 
@@ -61,6 +62,7 @@ type systemSession struct{ *session }
 func (s systemSession) Actor() (*rights.Actor, error) { return s.access.actor() }
 func (s systemSession) Sees(d *state.Desc) bool       { return s.access.sees(d) }
 func (s systemSession) MayConsume(d *state.Desc) bool { return s.access.mayClaim(d) == nil }
+func (s systemSession) Account() *memory.Account      { return s.account }
 func (s systemSession) Settings() []settings.Shown    { return s.settings.All() }
 func (s systemSession) RelayedTo(cluster string) int  { return s.server.relays.Count(cluster) }
 

@@ -50,6 +50,12 @@ type Item struct {
 	lane
 }
 
+// Footprint estimates the bytes that an Item takes in memory.
+func (it *Item) Footprint() int64 {
+	const fields = 176
+	return int64(fields + len(it.key) + len(it.Error) + len(it.Worker.Name))
+}
+
 // Time is the time of a decision.
 type Time struct {
 	Clock time.Duration // monotonic; after a fold it goes on from Queue.Now

@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/relation"
 )
 
@@ -45,6 +46,7 @@ type deliveryRows struct {
 	name      string       // of the current one
 	errors    bool         // the session may see its errors, which often quote entries
 	items     []*queue.Item
+	kept      memory.Charge // for items
 	row       []query.Value
 	err       error
 }
@@ -81,15 +83,25 @@ func (r *deliveryRows) load(ctx context.Context, d state.Desc) error {
 		return err
 	}
 	r.name, r.errors = d.Name, r.session.MayConsume(&d)
+	var items []*queue.Item
+	var bytes int64
 	for it := range q.Items(queue.Ready, queue.InFlight, queue.Delayed, queue.Parked) {
 		if it.Attempts > 0 {
-			r.items = append(r.items, it)
+			items, bytes = append(items, it), bytes+it.Footprint()
 		}
 	}
+	if err := r.kept.Keep(r.session.Account(), bytes); err != nil {
+		return err
+	}
+	r.items = items
 	slices.SortFunc(r.items, func(a, b *queue.Item) int { return cmp.Compare(a.ID, b.ID) })
 	return nil
 }
 
 func (r *deliveryRows) Row() []query.Value { return r.row }
 func (r *deliveryRows) Err() error         { return r.err }
-func (r *deliveryRows) Close() error       { return nil }
+
+func (r *deliveryRows) Close() error {
+	r.kept.Release()
+	return nil
+}

@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/replication"
@@ -40,6 +41,8 @@ type Session interface {
 	Warn(*pgerror.Error)
 	// WarnSilent warns the client that a node does not answer, and says what follows from that.
 	WarnSilent(node, consequence string)
+	// Account counts the memory that the session keeps.
+	Account() *memory.Account
 	// MemoryOf returns how many bytes the sessions of a role keep on this node.
 	MemoryOf(rights.OID) int64
 	// RelayedTo counts the sessions that this node has relayed to another cluster.

@@ -42,6 +42,9 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	case err != nil:
 	case created:
 		WarnFewMembers(s, d)
+		if !slices.ContainsFunc(stmt.Options, func(o sql.Option) bool { return o.Name == "hold" }) {
+			warnUnheld(s, d, stream.Retention)
+		}
 		if stmt.IfNotExists && from == consumer.End {
 			warnSkipped(s, d, stream)
 		}

@@ -203,6 +203,9 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 		noticeUnits(s, set.Options, a.Retention)
 		expired.notice(s, name)
 		warnRetainedKeys(s, d, a.Retention)
+		for c := range s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID) {
+			warnUnheld(s, c, a.Retention)
+		}
 	}
 	if err == nil && a.Place != nil {
 		noticeMove(s, d, *a.Place)

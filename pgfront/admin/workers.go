@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -65,6 +66,16 @@ func readWorkers(stmt *sql.CreateConsumer, stream state.Desc) (w *state.Workers,
 		}
 	}
 	return w, nil
+}
+
+// warnUnheld warns if retention may trim the parked entries of a consumer, which happens even if its workers keep up.
+func warnUnheld(s Session, d state.Desc, r state.Retention) {
+	if r.Age <= 0 || !d.HasWorkers() || d.Consumer.Hold {
+		return
+	}
+	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "retention does not wait for the parked entries of consumer \"%s\"", d.Name).
+		WithDetail("Once one is trimmed, RECEIVE fails for all workers.").
+		WithHint("The stream's owner can use ALTER CONSUMER %s SET (hold = true).", quote.Name(d.Name)))
 }
 
 func attemptsOption(stmt sql.Statement, opt sql.Option) (int, error) {

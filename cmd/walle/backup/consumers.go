@@ -329,6 +329,8 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 	}
 	if next <= j.Base.ID {
 		warn("is lost: it needs entry %d, and the backup begins with %d", next, j.Base.ID+1)
+	} else if o.Workers != (workers{}) && next <= j.Last.ID {
+		warn("delivers all entries from %d to %d, even those that its workers had acknowledged or parked", next, j.Last.ID)
 	}
 	return nil
 }

@@ -42,6 +42,7 @@ func (e *Engine) sourcesOf(id replication.StreamID) Sources {
 // what new members have yet to fetch.
 func (e *Engine) readFrom(id replication.StreamID, config replication.Configuration) []replication.NodeID {
 	nodes := e.otherMembers(e.newest(id, config))
+	e.responders.latestFirst(nodes)
 	for _, n := range e.sourcesOf(id).Former {
 		if n != e.cfg.Self && !slices.Contains(nodes, n) {
 			nodes = append(nodes, n)

@@ -200,6 +200,7 @@ func (e *Engine) statuses(ctx context.Context, id replication.StreamID, config r
 	for n, a := range e.ask(ctx, id, config, replication.Probe{}, all) {
 		if s, ok := a.Msg.(replication.Status); ok && !isVoid(config, a) {
 			out[n] = s
+			e.responders.heard(n)
 			e.remember(id, config, Bounds{First: s.First, Commit: s.Commit})
 		}
 	}

@@ -90,6 +90,7 @@ type Engine struct {
 	Verifier *scrub.Verifier
 
 	refreshConfigs atomic.Pointer[func(context.Context)] // see OnUnknown
+	responders     responders
 
 	cfg     Config
 	opened  time.Time

@@ -15,14 +15,14 @@ import (
 )
 
 // otherMembers lists the members of c except this node, starting with a random one. That
-// spreads the reads, and a caller that tries again after a timeout does not ask the same
-// silent member first.
+// spreads the reads. Members that keep reads waiting come last.
 func (e *Engine) otherMembers(c replication.Configuration) []replication.NodeID {
 	others := slices.DeleteFunc(slices.Clone(c.Nodes()), func(m replication.NodeID) bool { return m == e.cfg.Self })
 	if n := len(others); n > 1 {
 		turn := int(e.cfg.Random() % uint64(n))
 		others = slices.Concat(others[turn:], others[:turn])
 	}
+	e.responders.lateLast(others)
 	return others
 }
 
@@ -142,11 +142,13 @@ func (e *Engine) askBounds(ctx context.Context, member replication.NodeID, id re
 	}
 	ctx, cancel := context.WithTimeout(ctx, wait+e.cfg.QuestionTimeout)
 	defer cancel()
+	defer e.responders.expect(member, wait).Stop()
 	request := rpc.Encode(uint64(id), uint64(after), uint64(wait.Milliseconds()))
 	answer, err := rpc.CallWords(ctx, e.cfg.Peers, member, rpc.Bounds, request, 2)
 	if err != nil {
 		return Bounds{}, FromPeer(err)
 	}
+	e.responders.toldBounds(member)
 	return Bounds{First: replication.EntryID(answer[0]), Commit: replication.EntryID(answer[1])}, nil
 }
 

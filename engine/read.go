@@ -424,6 +424,7 @@ func informative(k Kind) int {
 // fromMember returns the entry at the cursor from members[0]. If a scan ends early, it
 // opens a new one to learn the reason.
 func (s *scanner) fromMember(ctx context.Context) (*replication.Entry, error) {
+	defer s.engine.responders.expect(s.members[0], 0).Stop()
 	run := s.remoteRun()
 	for fresh := false; ; {
 		if s.remote == nil {

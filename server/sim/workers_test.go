@@ -188,3 +188,20 @@ func TestDispatcherPassesTimeOn(t *testing.T) {
 		}
 	})
 }
+
+// A worker on a node without replicas must wait at most once for a member that has fallen silent.
+func TestDispatcherWithSilentMember(t *testing.T) {
+	withCrew(t, 2*time.Millisecond, func(c *crew) {
+		const entries = 30
+		c.fill(entries, keyCount)
+		c.elapse(100 * time.Millisecond)
+		defer cutOff(c.nodes[2].process.host)()
+		began := time.Now()
+		for range entries {
+			c.settle(3, dispatch.Settlement{Verb: dispatch.Ack, Receipts: c.receive(3, 0)})
+		}
+		if took := time.Since(began); took > 2*time.Second {
+			c.Errorf("%d entries take %v", entries, took)
+		}
+	})
+}

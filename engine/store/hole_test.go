@@ -21,7 +21,7 @@ func TestSeekSizeAboveHole(t *testing.T) {
 	s := open(t, fs)
 	defer closeStore(t, s)
 	for range 15 {
-		writeSoon(t, s, replication.Write{Stream: 1, Entries: log.Noise(1, size)})
+		writeSoon(t, s, replication.Write{Stream: 1, State: inTerms(1), Entries: log.Noise(1, size)}) // a pack each
 	}
 	want, err := s.SeekSize(1, 1, 25, limit)
 	if err != nil || want < 16 {

@@ -213,7 +213,8 @@ func (w *world) damage(h *host) {
 		return
 	}
 	id := d.low + replication.EntryID(w.rand.IntN(len(d.entries)-1))
-	if h.broken || !w.mayLose(h, id) {
+	deleted := h.storage != nil && h.disk.visible.entry(id) == nil // by a write that is not synced yet
+	if h.broken || deleted || !w.mayLose(h, id) {
 		return
 	}
 	if w.trace.on {

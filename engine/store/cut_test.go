@@ -39,8 +39,8 @@ func TestReclaimBesideDamage(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
+			check(t, s.Checkpoint())
 			closeStore(t, s)
-			closeStore(t, open(t, fs)) // what was in memory goes to a table
 			if err := storetest.Damage(fs, "data", kept[test.damaged-1].Data[:storetest.MarkBytes]); err != nil {
 				t.Fatal(err)
 			}

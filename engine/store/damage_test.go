@@ -31,8 +31,8 @@ func flushedOn(t *testing.T, fs vfs.FS) vfs.FS {
 	if _, err := s.Apply([]replication.Write{{Stream: 2, Entries: (&storetest.Log{Term: 1}).Next(5)}}, true); err != nil {
 		t.Fatal(err)
 	}
+	check(t, s.Checkpoint())
 	closeStore(t, s)
-	closeStore(t, open(t, fs)) // flushes memtables to a table
 	return fs
 }
 

@@ -111,8 +111,8 @@ func TestDamagedEnd(t *testing.T) {
 	}
 	last := log.Marked(1, 1000)
 	write(last, 1)
+	check(t, s.Checkpoint())
 	closeStore(t, s)
-	closeStore(t, open(t, fs)) // what was in memory goes to a table
 	if err := storetest.Damage(fs, "data", last[0].Data[:storetest.MarkBytes]); err != nil {
 		t.Fatal(err)
 	}
@@ -158,8 +158,8 @@ func TestDamageNearTheEnd(t *testing.T) {
 	if _, err := s.Apply([]replication.Write{{Stream: 2, Entries: (&storetest.Log{Term: 1}).Marked(1, 400)}}, false); err != nil {
 		t.Fatal(err)
 	}
+	check(t, s.Checkpoint())
 	closeStore(t, s)
-	closeStore(t, open(t, fs)) // what was in memory goes to a table
 	if err := storetest.Damage(fs, "data", all[19].Data[:storetest.MarkBytes]); err != nil {
 		t.Fatal(err)
 	}
@@ -191,8 +191,8 @@ func TestLastBehindDamage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+	check(t, s.Checkpoint())
 	closeStore(t, s)
-	closeStore(t, open(t, fs)) // what was in memory goes to a table
 	if err := storetest.Damage(fs, "data", all[40].Data[:storetest.MarkBytes]); err != nil {
 		t.Fatal(err)
 	}

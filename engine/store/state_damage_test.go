@@ -49,8 +49,8 @@ func TestWritesGoOnBesideDamagedState(t *testing.T) {
 	for id := replication.StreamID(1); id <= streams; id++ {
 		writeSoon(t, s, replication.Write{Stream: id, State: &replication.State{First: 1, Holder: replication.Holder(holder(id))}})
 	}
+	check(t, s.Checkpoint())
 	closeStore(t, s)
-	closeStore(t, open(t, fs)) // what was in memory goes to a table
 	if err := storetest.Damage(fs, "data", []byte(holder(500)[:32])); err != nil {
 		t.Fatal(err)
 	}
@@ -101,8 +101,8 @@ func TestWritesGoOnBesideDamagedEnds(t *testing.T) {
 		logs[id].Term = 1
 		writeSoon(t, s, replication.Write{Stream: id, State: &replication.State{First: 1}, Entries: logs[id].Marked(1, 100)})
 	}
+	check(t, s.Checkpoint())
 	closeStore(t, s)
-	closeStore(t, open(t, fs)) // what was in memory goes to a table
 	victim := (&storetest.Log{Term: 1}).Marked(1, 100)[0].Data[:storetest.MarkBytes]
 	if err := storetest.Damage(fs, "data", victim); err != nil {
 		t.Fatal(err)
@@ -133,8 +133,8 @@ func TestDamagedTableThatStays(t *testing.T) {
 		logs[id].Term = 1
 		writeSoon(t, s, replication.Write{Stream: replication.StreamID(id), State: &replication.State{First: 1}, Entries: logs[id].Marked(1, 100)})
 	}
+	check(t, s.Checkpoint())
 	closeStore(t, s)
-	closeStore(t, open(t, fs)) // what was in memory goes to a table
 	victim := (&storetest.Log{Term: 1}).Marked(1, 100)[0].Data[:storetest.MarkBytes]
 	if err := storetest.Damage(fs, "data", victim); err != nil {
 		t.Fatal(err)
@@ -195,8 +195,8 @@ func crashWhileReplaced(t *testing.T, victim string) {
 		logs[id].Term = 1
 		writeSoon(t, s, replication.Write{Stream: id, State: &replication.State{First: 1, Holder: replication.Holder(holderOf(id))}, Entries: logs[id].Marked(2, 100), Commit: 2})
 	}
+	check(t, s.Checkpoint())
 	closeStore(t, s)
-	closeStore(t, open(t, fs)) // what was in memory goes to a table
 	if err := storetest.Damage(fs, "data", []byte(victim)); err != nil {
 		t.Fatal(err)
 	}

@@ -47,6 +47,9 @@ var needs = map[string][]need{
 	"CreateConsumer":   {{"SELECT", "CREATE CONSUMER c ON s FROM 99"}}, // slt/consumer_rights.slt has the others
 	"AlterConsumer":    {{superuser, "ALTER CONSUMER c RECOVER FROM n1"}},
 	"AckConsumer":      {{elsewhere, ""}},
+	"Receive":          {{elsewhere, ""}},
+	"Receipts":         {{elsewhere, ""}},
+	"Parked":           {{elsewhere, ""}},
 	"DropConsumer":     {{elsewhere, ""}},
 	"DropStream":       {{owner, "DROP STREAM s"}},
 	"CreateStream":     {{schema, "CREATE STREAM made"}},

@@ -34,9 +34,10 @@ func TestEveryStatementHasRow(t *testing.T) {
 
 // TestRules fails if a row would let a change escape the audit trail, or survive a ROLLBACK.
 func TestRules(t *testing.T) {
+	ofReaders := []reflect.Type{reflect.TypeFor[*sql.AckConsumer](), reflect.TypeFor[*sql.Receive](), reflect.TypeFor[*sql.Receipts]()}
 	for typ, kinds := range newStatementTable() {
 		appends := typ == reflect.TypeFor[*sql.Insert]() || typ == reflect.TypeFor[*sql.Copy]() ||
-			typ == reflect.TypeFor[*sql.AckConsumer]() && kinds[0].has(notInBlock)
+			slices.Contains(ofReaders, typ) && kinds[0].has(notInBlock)
 		for _, k := range kinds {
 			if k.has(writes) && !appends && !(k.has(audited) && k.has(notInBlock)) {
 				t.Errorf("%v writes, and is no append: its rules are ddl", typ)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/status"
-	"github.com/walle-log/walle/internal/prefetch"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -118,12 +117,6 @@ func (c *Claim) Term() replication.Term { return c.writer.Status().Term }
 // Known reports whether status.Inspector.Holders, called with elected, has named this claim to every node that began to ask after the last call
 // of ClaimRequest.Elected.
 func (c *Claim) Known() bool { return c.writer.Known() }
-
-// Prefetch starts to load the memory that Append uses.
-func (c *Claim) Prefetch() {
-	prefetch.Value(c)
-	c.writer.Prefetch()
-}
 
 // Stream is the stream that is claimed.
 func (c *Claim) Stream() replication.StreamID { return c.stream }

@@ -70,7 +70,6 @@ func (s *session) bindMessage(body []byte) error {
 	if err != nil {
 		return err
 	}
-	p.prefetchInsert()
 	s.tx.latest = p.stmt
 	if s.failedRefuses(p.stmt) {
 		return errInFailed

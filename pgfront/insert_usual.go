@@ -2,9 +2,7 @@ package pgfront
 
 import (
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/internal/prefetch"
 	"github.com/walle-log/walle/pgfront/query"
-	"github.com/walle-log/walle/pgfront/sql"
 )
 
 // The usual append is a prepared INSERT that runs again and again under one claim. With a statement for each of hundreds
@@ -44,21 +42,4 @@ func (p *insertPlan) addBare(data query.Value) (*result, error) {
 		s.out.openReply()
 	}
 	return insertedOne, nil
-}
-
-// prefetchInsert starts to load what an INSERT needs after its Bind.
-func (p *prepared) prefetchInsert() {
-	plan, ok := p.plan.(*insertPlan)
-	if !ok {
-		return
-	}
-	stmt, _ := p.stmt.(*sql.Insert)
-	prefetch.Value(plan)
-	prefetch.Value(stmt)
-	prefetch.Value(p.names)
-	prefetch.End(plan.types, len(plan.types))
-	if c := plan.kept.claim; c != nil {
-		prefetch.Value(c)
-		c.Prefetch()
-	}
 }

@@ -95,8 +95,7 @@ func (s *shard) stepArrivals() {
 		f()
 	}
 	s.followUp()
-	for i, d := range s.in.synced {
-		prefetchFor(s, s.in.synced, i, func(d *synced) replication.StreamID { return d.stream })
+	for _, d := range s.in.synced {
 		if !d.owner.gone {
 			d.owner.synced(d.seq)
 			s.step(&d.owner.slot, replication.Synced{Seq: d.seq})
@@ -114,7 +113,6 @@ func (s *shard) stepArrivals() {
 		s.followUp()
 	}
 	for i := range s.in.messages {
-		prefetchFor(s, s.in.messages, i, func(e *replication.Envelope) replication.StreamID { return e.Stream })
 		s.receive(&s.in.messages[i])
 		s.followUp()
 	}
@@ -128,7 +126,6 @@ func (s *shard) executeCommands() {
 		commands[i].writer.lastCommand = i
 	}
 	for i := range commands {
-		prefetchFor(s, commands, i, func(c *command) replication.StreamID { return c.writer.stream })
 		s.startedCommands++
 		s.execute(&commands[i])
 		if w := commands[i].writer; w.lastCommand == i {
@@ -144,7 +141,7 @@ func (s *shard) receive(e *replication.Envelope) {
 		s.receiveReplica(e)
 		return
 	}
-	w := s.serving[e.Stream] // prefetchFor has just looked there
+	w := s.serving[e.Stream]
 	if w == nil || w.id != e.Claim {
 		w = s.writers[e.Claim]
 	}

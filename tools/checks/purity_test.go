@@ -18,7 +18,7 @@ import (
 // cores are the packages that must be pure functions of their inputs, each with the packages that it may import
 // beside pureImports.
 var cores = map[string][]string{
-	"replication": {module + "/internal/prefetch"},
+	"replication": nil,
 	"consumer/queue": {
 		"unicode/utf8", "github.com/tidwall/btree", module + "/replication", module + "/catalog/state", module + "/internal/codec",
 	},

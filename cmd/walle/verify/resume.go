@@ -24,7 +24,7 @@ type progress struct {
 	Through replication.StreamID `json:"through"` // this stream and all lower ones are done
 	// In is the stream that is being checked, At the position in it.
 	In    replication.StreamID `json:"in"`
-	At    store.Bookmark     `json:"at"`
+	At    store.Bookmark       `json:"at"`
 	Tally tally                `json:"tally"`
 
 	path  string

@@ -31,7 +31,8 @@ func (s *session) admitToBatch(stmt sql.Statement) error {
 		if !sql.Acknowledges(stmt) {
 			return nil
 		}
-		_, pooled := stmt.(*sql.Receipts)                        // its RECEIVE may have been in another session
+		// The RECEIVE of receipts may have been in another session.
+		_, pooled := stmt.(*sql.Receipts)
 		if (pooled || s.claims.consumes) && s.out.box.Failed() { // see pipeline.go
 			return errAckBehind
 		}

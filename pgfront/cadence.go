@@ -11,6 +11,10 @@ const steadyPause = 25 * time.Millisecond
 
 // cadence finds out which appends of a session are Steady: see node.AppendOptions.
 type cadence struct {
+	// moreInput says that the current message was not the last one received. While a statement runs, the reader
+	// belongs to the watch and cannot be asked.
+	moreInput bool
+
 	stream replication.StreamID // of the last append
 	at     time.Time            // when its statement arrived
 }

@@ -219,6 +219,7 @@ func (s *session) loop() error {
 		}
 		kind, body, err := s.awaitMessage()
 		s.pipeline.noteMessage(kind)
+		s.cadence.moreInput = s.reader.Buffered()
 		switch {
 		case err != nil:
 			if err := s.unread(kind, err); err != nil {

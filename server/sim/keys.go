@@ -151,7 +151,12 @@ func checkLookup(req keys.Request, found, lasting []replication.Entry) error {
 func (l *ledger) wasTrimmed(stream replication.StreamID, id replication.EntryID) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.ContainsFunc(l.deletions, func(d deletion) bool { return d.trim && d.stream == stream && d.ID >= id })
+	for _, r := range l.records { // not every trim is among the deletions
+		if r.trimmed && r.stream == stream && r.ID >= id {
+			return true
+		}
+	}
+	return false
 }
 
 // heal demands that look-ups work on all nodes, that every replica is indexed, and that no other files remain.

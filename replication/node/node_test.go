@@ -193,6 +193,7 @@ func TestAsk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newStream(t, 3)
 		c.claim(2, stream, node.ClaimWait)
+		synctest.Wait() // the claim has needed only a majority
 		got := c.nodes[1].Ask(t.Context(), stream, c.config, replication.Probe{}, true)
 		if len(got) != 3 {
 			t.Fatalf("%d answers: %v", len(got), got)

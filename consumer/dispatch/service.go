@@ -69,7 +69,7 @@ func (s *Service) receiveOnce(ctx context.Context, t Target, want Demand, l *lob
 	}
 	c := call{Settlement: Settlement{Verb: receive}, worker: want.Worker, limit: want.Limit,
 		at: state.Position{Entry: commit, Recovered: stream.Config.Recovered}}
-	r, err := s.insist(ctx, t, c, l.ring)
+	r, err := s.askUntilKnown(ctx, t, c, l.ring)
 	if engine.KindOf(err) == engine.KindUnknown {
 		s.giveBack(t, want.Worker.Token, 0)
 	}
@@ -138,7 +138,7 @@ type Settlement struct {
 
 // Settle returns the verdict on each receipt, once their effects are durable. After KindUnknown it can be repeated.
 func (s *Service) Settle(ctx context.Context, t Target, what Settlement) ([]queue.Verdict, error) {
-	r, err := s.insist(ctx, t, call{Settlement: what}, nil)
+	r, err := s.askUntilKnown(ctx, t, call{Settlement: what}, nil)
 	return r.verdicts, err
 }
 
@@ -149,8 +149,8 @@ func (s *Service) ResolveParked(ctx context.Context, t Target, v Verb, ids []rep
 	return r.entries, err
 }
 
-// insist repeats a call while its outcome is unknown, and there is time.
-func (s *Service) insist(ctx context.Context, t Target, c call, ring func()) (reply, error) {
+// askUntilKnown repeats a call while its outcome is unknown, and there is time.
+func (s *Service) askUntilKnown(ctx context.Context, t Target, c call, ring func()) (reply, error) {
 	var doubt error
 	for deadline := time.Now().Add(t.Timeout); ; {
 		r, err := s.ask(ctx, t, c, ring)

@@ -205,3 +205,19 @@ func TestDispatcherWithSilentMember(t *testing.T) {
 		}
 	})
 }
+
+// A delivery that is committed, but whose answer is lost with the dispatcher, must still reach its worker.
+func TestDispatcherRepeatsLostAnswer(t *testing.T) {
+	withCrew(t, roundTrip, func(c *crew) {
+		c.receive(1, 0) // opens the pipe
+		c.fill(1, 1)
+		c.elapse(3 * roundTrip)
+		got := make(chan []dispatch.Receipt)
+		go func() { got <- c.receive(1, 0) }()
+		c.elapse(roundTrip * 5 / 4) // the other members have the record, and their answers are on the way
+		defer lose(c.nodes[0].process.host)()
+		if receipts := <-got; len(receipts) != 1 {
+			c.Errorf("the worker has got %v", receipts)
+		}
+	})
+}

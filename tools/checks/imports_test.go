@@ -7,7 +7,7 @@ import (
 )
 
 // layers may import only those before them.
-var layers = []string{"internal", "certs", "replication", "engine", "catalog", "keys", "sequencer", "consumer", "control", "monitor", "pgfront", "server", "cmd"}
+var layers = []string{"internal", "certs", "replication", "engine", "catalog", "archive", "keys", "sequencer", "consumer", "control", "monitor", "pgfront", "server", "cmd"}
 
 // forTests are the packages beside the layers that the product's tests may import.
 var forTests = []string{"sqltests", "sqltests/installed", "tools/fuzztest", "tools/longtest"}
@@ -16,7 +16,7 @@ var forTests = []string{"sqltests", "sqltests/installed", "tools/fuzztest", "too
 var homes = map[string][]string{
 	"google.golang.org/grpc":                  {"replication/grpcnet", "cmd"},
 	"google.golang.org/protobuf":              {"replication/grpcnet", "pgfront"}, // pg_query's trees are messages
-	"github.com/cockroachdb/pebble":           {"engine", "server", "cmd", "examples/kv"},
+	"github.com/cockroachdb/pebble":           {"engine", "archive/place", "server", "cmd", "examples/kv"},
 	"github.com/pganalyze/pg_query_go":        {"pgfront"},
 	"github.com/jackc/pgerrcode":              {"pgfront"},
 	"github.com/jackc/pgproto3":               {"pgfront"},
@@ -26,8 +26,8 @@ var homes = map[string][]string{
 	"github.com/anishathalye/porcupine":       {"tools"},
 	"github.com/prometheus/client_golang":     {"server", "monitor"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"cmd", "tools"},
-	"github.com/klauspost/compress":           {"cmd/walle/load", "cmd/walle/backup"},
-	"github.com/aws":                          {"cmd/walle/backup/place"},
+	"github.com/klauspost/compress":           {"archive/object", "cmd/walle/load", "cmd/walle/backup"},
+	"github.com/aws":                          {"archive/place"},
 	"github.com/jackc/pglogrepl":              {}, // tests only
 	"github.com/johannesboyne/gofakes3":       {}, // tests only
 	"gonum.org/v1/plot":                       {"cmd/walle/bench"},

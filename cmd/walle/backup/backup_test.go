@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/walle-log/walle/cmd/walle/backup/place"
+	"github.com/walle-log/walle/archive/place"
 )
 
 func filesOf(t *testing.T, dir, pattern string) []string {

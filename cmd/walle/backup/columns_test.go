@@ -6,8 +6,8 @@ import (
 	"io"
 	"testing"
 
+	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/cmd/walle/backup/place"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/replication"

@@ -9,7 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/walle-log/walle/cmd/walle/backup/place"
+	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/replication"
 )
 

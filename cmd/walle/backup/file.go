@@ -10,7 +10,7 @@ import (
 	"regexp"
 	"strconv"
 
-	"github.com/walle-log/walle/cmd/walle/backup/place"
+	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/walle-log/walle/cmd/walle/backup/place"
+	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/replication"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/walle-log/walle/cmd/walle/backup/place"
+	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/replication"
 )
 

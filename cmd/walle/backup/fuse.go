@@ -5,7 +5,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/walle-log/walle/cmd/walle/backup/place"
+	"github.com/walle-log/walle/archive/place"
 )
 
 // fuse is a place that gives up after some failures in a row. A file that cannot be read or written fails only its

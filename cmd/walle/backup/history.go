@@ -12,7 +12,7 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"github.com/walle-log/walle/cmd/walle/backup/place"
+	"github.com/walle-log/walle/archive/place"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/walle-log/walle/cmd/walle/backup/place"
+	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 )
 

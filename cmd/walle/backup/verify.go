@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/cmd/walle/backup/place"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/replication"

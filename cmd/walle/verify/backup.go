@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/cmd/walle/backup"
-	"github.com/walle-log/walle/cmd/walle/backup/place"
 )
 
 // verifyBackup checks that all records of a backup can be restored.

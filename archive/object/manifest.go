@@ -1,0 +1,83 @@
+package object
+
+import (
+	"cmp"
+	"slices"
+	"sort"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Manifest lists the objects of a stream in order. They do not overlap, but some may be missing. It is never changed in
+// place.
+type Manifest []Name
+
+// Span is the entries First..Last.
+type Span struct{ First, Last replication.EntryID }
+
+// Link picks the objects with some entries from a listing. head is the Sum of the last one.
+//
+// A listing may have other objects with the same ids: from uploads that were never committed, perhaps of entries that
+// a recovery has lost since. So Link follows Prev back from head. If an object is missing, it goes on with the next
+// lower one for which trusted returns true.
+func Link(listed []Name, want Span, head uint64, trusted func(Name) bool) (m Manifest) {
+	bySum := make(map[uint64]Name, len(listed))
+	for _, n := range listed {
+		bySum[n.Sum] = n
+	}
+	spare := slices.SortedFunc(slices.Values(listed), func(a, b Name) int {
+		return cmp.Or(cmp.Compare(b.Last, a.Last), cmp.Compare(a.First, b.First), cmp.Compare(a.Sum, b.Sum))
+	})
+	for want.First <= want.Last {
+		n, ok := bySum[head]
+		ok = ok && n.Last == want.Last
+		for ; !ok && len(spare) > 0; spare = spare[1:] {
+			n = spare[0]
+			ok = n.Last <= want.Last && (n.Sum == head || trusted(n))
+		}
+		if !ok || n.Last < want.First {
+			break
+		}
+		m, head, want.Last = append(m, n), n.Prev, n.First-1
+	}
+	slices.Reverse(m)
+	return m
+}
+
+// Find returns the index of the first object that ends at or after an entry, and whether it has the entry.
+func (m Manifest) Find(id replication.EntryID) (i int, ok bool) {
+	i = sort.Search(len(m), func(i int) bool { return m[i].Last >= id })
+	return i, i < len(m) && m[i].First <= id
+}
+
+// Within returns the objects that have entries of s.
+func (m Manifest) Within(s Span) Manifest {
+	if s.First > s.Last {
+		return nil
+	}
+	from, _ := m.Find(s.First)
+	to := sort.Search(len(m), func(i int) bool { return m[i].First > s.Last })
+	return m[from:to:to]
+}
+
+// Holes lists the entries of s that no object has.
+func (m Manifest) Holes(s Span) (holes []Span) {
+	for _, n := range m.Within(s) {
+		if n.First > s.First {
+			holes = append(holes, Span{s.First, n.First - 1})
+		}
+		s.First = n.Last + 1
+	}
+	if s.First <= s.Last {
+		holes = append(holes, s)
+	}
+	return holes
+}
+
+// Bytes returns the size of all objects.
+func (m Manifest) Bytes() (sum int64) {
+	for i := range m {
+		sum += m[i].Size
+	}
+	return sum
+}

@@ -1,0 +1,114 @@
+package object
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/klauspost/compress/zstd"
+
+	"github.com/walle-log/walle/replication"
+)
+
+const (
+	// FrameBytes is the usual limit of a frame, by Entry.Size. A larger entry has a frame to itself.
+	FrameBytes = 512 << 10
+	// compressFrom is the size from which a frame is worth compressing.
+	compressFrom = 1 << 10
+)
+
+// Writer makes one object in memory.
+type Writer struct {
+	index      Index
+	frameBytes int
+	data       []byte        // the finished frames
+	compressor *zstd.Encoder // nil until it is needed
+	from       int64         // when the first entry was appended
+	last       Mark
+	size       int // of all entries
+	frame      openFrame
+}
+
+type openFrame struct {
+	data []byte
+	size int // of its entries
+	term replication.Term
+	time int64
+}
+
+// NewWriter begins an object with frames of about frameBytes.
+func NewWriter(h Header, frameBytes int) *Writer {
+	h.Magic = magic
+	return &Writer{index: Index{Header: h}, frameBytes: frameBytes, last: h.Before}
+}
+
+// Size is the sum of the entries' sizes.
+func (w *Writer) Size() int { return w.size }
+
+// Add adds the next entry.
+func (w *Writer) Add(e *replication.Entry) error {
+	if e.ID != w.last.ID+1 || e.Chain != w.last.Chain.Next(e.Sum) {
+		return fmt.Errorf("entry %v does not follow %v", e.Position(), w.last.Position)
+	}
+	if w.size == 0 {
+		w.from = e.AppendedAt
+	} else if w.frame.size+e.Size() > w.frameBytes {
+		w.endFrame()
+	}
+	w.frame.add(e)
+	w.last, w.size = Mark{e.Position(), e.AppendedAt}, w.size+e.Size()
+	return nil
+}
+
+func (f *openFrame) add(e *replication.Entry) {
+	head := uint64(len(e.Data)) << 1
+	if e.GroupEnd {
+		head++
+	}
+	f.data = binary.AppendUvarint(f.data, head)
+	f.data = binary.AppendVarint(f.data, int64(e.Term-f.term))
+	f.data = binary.AppendVarint(f.data, e.AppendedAt-f.time)
+	f.data = append(f.data, e.Data...)
+	f.size, f.term, f.time = f.size+e.Size(), e.Term, e.AppendedAt
+}
+
+func (w *Writer) endFrame() {
+	raw, offset := w.frame.data, len(w.data)
+	if cap(w.data)-offset < 2*len(raw) { // append would grow it by a quarter, and copy each byte five times
+		w.data = slices.Grow(w.data, 3*offset+2*len(raw))
+	}
+	w.compress(raw)
+	stored := w.data[offset:]
+	w.index.Frames = append(w.index.Frames, Frame{
+		Range: Range{int64(offset), int64(len(stored))}, Raw: int64(len(raw)), Sum: xxhash.Sum64(stored), Last: w.last,
+	})
+	w.frame = openFrame{data: raw[:0]}
+}
+
+// compress appends a frame to the object, compressed if that makes it shorter.
+func (w *Writer) compress(raw []byte) {
+	if len(raw) >= compressFrom {
+		if w.compressor == nil { // with these options it cannot fail
+			w.compressor, _ = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
+				zstd.WithEncoderCRC(false), zstd.WithWindowSize(FrameBytes))
+		}
+		if longer := w.compressor.EncodeAll(raw, w.data); len(longer)-len(w.data) < len(raw) {
+			w.data = longer
+			return
+		}
+	}
+	w.data = append(w.data, raw...)
+}
+
+// Finish returns the object, which must have an entry.
+func (w *Writer) Finish() (Name, []byte) {
+	w.endFrame()
+	x := &w.index
+	data := x.appendTo(w.data)
+	return Name{
+		First: x.Before.ID + 1, Last: w.last.ID, Chain: w.last.Chain, From: w.from, Until: w.last.AppendedAt,
+		Recovered: replication.ConfigNumber(x.Recovered), Size: int64(len(data)), Frames: int64(len(x.Frames)),
+		Prev: x.Prev, Sum: xxhash.Sum64(data[len(w.data):]),
+	}, data
+}

@@ -2,6 +2,7 @@ package place
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/md5"
 	"encoding/base64"
@@ -13,6 +14,7 @@ import (
 	"regexp"
 	"strings"
 	"sync/atomic"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
@@ -20,10 +22,11 @@ import (
 
 // bucket is a place in a store with the protocol of S3. It needs no rights outside its prefix.
 type bucket struct {
-	client *s3.Client
-	name   string
-	prefix string // of all keys, "" or with a slash at its end
-	notify func(string)
+	client   *s3.Client
+	name     string
+	prefix   string // of all keys, "" or with a slash at its end
+	notify   func(string)
+	patience time.Duration
 
 	answered atomic.Bool           // the store has answered a request, if only with an error
 	lease    atomic.Pointer[lease] // nil unless the place is locked
@@ -40,7 +43,7 @@ func openBucket(ctx context.Context, address string, e endpoint, notify func(str
 	if notify == nil {
 		notify = func(string) {}
 	}
-	b := &bucket{name: name, prefix: asFolder(path.Clean("/" + prefix)), notify: notify}
+	b := &bucket{name: name, prefix: asFolder(path.Clean("/" + prefix)), notify: notify, patience: cmp.Or(e.patience, patience)}
 	if err := b.findCredentials(ctx, e); err != nil {
 		return nil, err
 	}
@@ -155,7 +158,11 @@ func (b *bucket) Get(ctx context.Context, name string) ([]byte, error) {
 }
 
 func (b *bucket) get(ctx context.Context, name string, d *download) error {
-	err := b.retry(ctx, name, func() error { return b.fetch(ctx, name, d) })
+	return b.orMissing(ctx, name, b.retry(ctx, name, func() error { return b.fetch(ctx, name, d) }))
+}
+
+// orMissing returns the error of a download, or fs.ErrNotExist if that is its true cause.
+func (b *bucket) orMissing(ctx context.Context, name string, err error) error {
 	if answerOf(err).status == http.StatusForbidden {
 		// To keys that may not list the whole bucket, a store may say this instead of "no such key".
 		if key, failed := b.firstKey(ctx, b.prefix+name); failed == nil && key != b.prefix+name {
@@ -204,8 +211,11 @@ func (b *bucket) fetch(ctx context.Context, name string, d *download) error {
 	return err
 }
 
-func (b *bucket) List(ctx context.Context, folder string) (files []File, err error) {
-	in := s3.ListObjectsV2Input{Prefix: aws.String(b.prefix + folder)}
+func (b *bucket) List(ctx context.Context, folder string) ([]File, error) {
+	return b.list(ctx, folder, s3.ListObjectsV2Input{Prefix: aws.String(b.prefix + folder)})
+}
+
+func (b *bucket) list(ctx context.Context, folder string, in s3.ListObjectsV2Input) (files []File, err error) {
 	for {
 		page, err := b.page(ctx, folder, in)
 		if err != nil {

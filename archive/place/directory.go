@@ -71,9 +71,14 @@ func (d Directory) Get(_ context.Context, name string) ([]byte, error) {
 }
 
 // List follows links, as Put and Get do.
-func (d Directory) List(ctx context.Context, folder string) (files []File, err error) {
+func (d Directory) List(ctx context.Context, folder string) ([]File, error) {
+	return d.list(ctx, folder, "")
+}
+
+// list leaves out the names up to after.
+func (d Directory) list(ctx context.Context, folder, after string) (files []File, err error) {
 	err = fs.WalkDir(os.DirFS(string(d)), path.Clean(folder), func(name string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() && path.Ext(name) != atomicfile.TempSuffix {
+		if err == nil && !entry.IsDir() && name > after && path.Ext(name) != atomicfile.TempSuffix {
 			var info fs.FileInfo
 			if info, err = os.Stat(d.path(name)); err == nil && info.IsDir() {
 				linked, err := d.List(ctx, name+"/")

@@ -23,8 +23,9 @@ import (
 
 // endpoint is an S3 store, and how to talk to it.
 type endpoint struct {
-	config aws.Config // the region, the credentials and the HTTP client
-	url    *url.URL   // nil for Amazon's public hosts, of which the region selects one
+	patience time.Duration // as in Options
+	config   aws.Config    // the region, the credentials and the HTTP client
+	url      *url.URL      // nil for Amazon's public hosts, of which the region selects one
 }
 
 // defaultRegion is what stores without regions expect.
@@ -128,7 +129,8 @@ func (e endpoint) client(bucket string) *s3.Client {
 			o.EndpointOptions.UseDualStackEndpoint = aws.DualStackEndpointStateDisabled
 		}
 		if c, ok := o.HTTPClient.(*awshttp.BuildableClient); ok {
-			o.HTTPClient = c.WithReadTimeout(0) // it suits the sources of credentials, but would end long uploads
+			c = c.WithTransportOptions(func(t *http.Transport) { t.MaxIdleConnsPerHost = t.MaxIdleConns }) // scans read ahead
+			o.HTTPClient = c.WithReadTimeout(0)                                                            // it suits the sources of credentials, but would end long uploads
 		}
 		o.HTTPClient = stallGuard{o.HTTPClient}
 		o.Retryer, o.RetryMaxAttempts = aws.NopRetryer{}, 0

@@ -1,10 +1,12 @@
-// Package place keeps the files of a backup, in a directory or in an S3 bucket. It knows nothing of their content.
+// Package place keeps the files of a backup or an archive, in a directory or in an S3 bucket. It knows nothing of their
+// content.
 //
 // A place deals with passing failures itself: it repeats requests and resumes downloads. An error that it returns
 // is final.
 //
 //	directory.go    a place in the file system
 //	bucket.go       a place in S3
+//	range.go        parts of files and of listings, in both
 //	endpoint.go     which store that is, its region, and the credentials
 //	retry.go        which failures are worth another attempt, and for how long
 //	stall.go        notices a request that makes no progress
@@ -17,9 +19,10 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 )
 
-// Place is where a backup is kept. Names have slashes. Any goroutine may use it.
+// Place is where a backup or an archive is kept. Names have slashes. Any goroutine may use it.
 type Place interface {
 	// Put writes a file atomically and durably: a reader, also after a crash, finds all of it or nothing.
 	Put(ctx context.Context, name string, data []byte) error
@@ -27,6 +30,10 @@ type Place interface {
 	Get(ctx context.Context, name string) ([]byte, error)
 	// List returns all files below a folder, which is "" or ends with a slash, sorted by name.
 	List(ctx context.Context, folder string) ([]File, error)
+	// GetRange is Get for a part of a file. It returns fewer bytes only if the file ends before.
+	GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error)
+	// ListAfter returns the sizes of the files below a folder, by their names within it, if these sort above after.
+	ListAfter(ctx context.Context, folder, after string) (map[string]int64, error)
 	// Remove succeeds also if there is no such file. It must not overlap with a Put into the same folder.
 	Remove(ctx context.Context, name string) error
 	// Lock returns ErrLocked if another backup to this place is running. The lock of a bucket can be lost, and
@@ -61,9 +68,10 @@ the profile in ~/.aws, or the role of the container or instance.`
 
 // Options say how to open a place.
 type Options struct {
-	Endpoint string       // the URL of an S3 store; if empty, it is taken from the environment
-	Create   bool         // create a directory that does not exist
-	Notify   func(string) // tells the user why an operation takes long, within that operation; may be nil
+	Endpoint string        // the URL of an S3 store; if empty, it is taken from the environment
+	Create   bool          // create a directory that does not exist
+	Patience time.Duration // how long an operation may fail without making progress; 0 is five minutes
+	Notify   func(string)  // tells the user why an operation takes long, within that operation; may be nil
 }
 
 // Open opens the directory or the S3 bucket that an argument names.
@@ -73,6 +81,7 @@ func Open(ctx context.Context, name string, o Options) (Place, error) {
 		if err != nil {
 			return nil, err
 		}
+		e.patience = o.Patience
 		return openBucket(ctx, address, e, o.Notify)
 	}
 	if scheme, _, ok := strings.Cut(name, "://"); ok {

@@ -1,0 +1,83 @@
+package place
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"strings"
+
+	"github.com/aws/aws-sdk-go-v2/aws"
+	"github.com/aws/aws-sdk-go-v2/service/s3"
+)
+
+func (d Directory) GetRange(_ context.Context, name string, offset, length int64) ([]byte, error) {
+	f, err := os.Open(d.path(name))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	data := make([]byte, length)
+	n, err := f.ReadAt(data, offset)
+	if err != nil && err != io.EOF {
+		return nil, err
+	}
+	return data[:n], nil
+}
+
+func (b *bucket) GetRange(ctx context.Context, name string, offset, length int64) (data []byte, err error) {
+	err = b.retry(ctx, name, func() (err error) {
+		data, err = b.fetchRange(ctx, name, offset, length)
+		return err
+	})
+	return data, b.orMissing(ctx, name, err)
+}
+
+// fetchRange makes one attempt.
+func (b *bucket) fetchRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+	out, err := b.client.GetObject(ctx, &s3.GetObjectInput{
+		Bucket: &b.name, Key: aws.String(b.prefix + name), Range: aws.String(fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)),
+	})
+	if answerOf(err).status == http.StatusRequestedRangeNotSatisfiable {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer out.Body.Close()
+	if out.ContentLength != nil {
+		length = min(length, *out.ContentLength)
+	}
+	if offset > 0 && length > 0 && !strings.HasPrefix(aws.ToString(out.ContentRange), fmt.Sprintf("bytes %d-", offset)) {
+		return nil, b.failed(name, errors.New("the store does not return the requested range"))
+	}
+	data := make([]byte, length)
+	_, err = io.ReadFull(out.Body, data)
+	return data, err
+}
+
+func (d Directory) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
+	files, err := d.list(ctx, folder, folder+after)
+	return sizesAfter(files, folder, after), err
+}
+
+func (b *bucket) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
+	in := s3.ListObjectsV2Input{Prefix: aws.String(b.prefix + folder)}
+	if after != "" {
+		in.StartAfter = aws.String(*in.Prefix + after)
+	}
+	files, err := b.list(ctx, folder, in)
+	return sizesAfter(files, folder, after), err
+}
+
+func sizesAfter(files []File, folder, after string) map[string]int64 {
+	sizes := make(map[string]int64, len(files))
+	for _, f := range files {
+		if name := strings.TrimPrefix(f.Name, folder); name > after {
+			sizes[name] = f.Size
+		}
+	}
+	return sizes
+}

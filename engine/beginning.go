@@ -16,17 +16,46 @@ const beginningTimeout = 2 * time.Second
 // that was trimmed, without Data, and as its Term the greatest one that a claim has had so far. The entry
 // is 0 if nothing was trimmed.
 func (e *Engine) Beginning(ctx context.Context, id replication.StreamID, config replication.Configuration) (replication.Entry, error) {
-	bounds, err := e.Bounds(ctx, id, config)
-	if err != nil {
-		return replication.Entry{}, err
-	}
-	var base replication.Entry
-	for _, r := range e.ask(ctx, id, e.newest(id, config), replication.Probe{}, false) {
-		if s, ok := r.Msg.(replication.Status); ok {
-			base.Term = max(base.Term, s.Promised)
+	for {
+		bounds, err := e.Bounds(ctx, id, config)
+		if err != nil {
+			return replication.Entry{}, err
 		}
+		base, err := e.Tiers.Before(ctx, id, config, bounds.First)
+		if KindOf(err) == KindTrimmed {
+			continue
+		}
+		for _, r := range e.ask(ctx, id, e.newest(id, config), replication.Probe{}, false) {
+			if s, ok := r.Msg.(replication.Status); ok {
+				base.Term = max(base.Term, s.Promised)
+			}
+		}
+		return base, err
 	}
-	for began := time.Now(); base.ID+1 < bounds.First; {
+}
+
+// Before returns the position and the time of the entry before first, which is archived or the first on the members.
+// It fails with KindTrimmed if first has been trimmed.
+func (t *Tiers) Before(ctx context.Context, id replication.StreamID, config replication.Configuration, first replication.EntryID) (replication.Entry, error) {
+	base, err := t.localBase(ctx, id, config, first)
+	if err != nil || base.ID < max(first, 1) {
+		return base, err
+	}
+	t.engine.remember(id, t.engine.newest(id, config), Bounds{First: base.ID + 1})
+	archived, err := t.resolve(ctx, id, base.ID+1)
+	if err != nil {
+		return base, err
+	}
+	if first < archived.First {
+		return base, trimmed("read", id, archived.First)
+	}
+	return t.of(id).Before(ctx, id, first)
+}
+
+// localBase returns the last entry that a member has trimmed or evicted, once one begins at or above first.
+func (t *Tiers) localBase(ctx context.Context, id replication.StreamID, config replication.Configuration, first replication.EntryID) (base replication.Entry, err error) {
+	e := t.engine
+	for began := time.Now(); base.ID+1 < first; {
 		for _, r := range e.ask(ctx, id, e.newest(id, config), replication.Summarize{}, false) {
 			if s, ok := r.Msg.(replication.Summary); ok && s.Base.ID > base.ID {
 				base.ID, base.Chain, base.AppendedAt = s.Base.ID, s.Base.Chain, s.BaseAt
@@ -35,8 +64,8 @@ func (e *Engine) Beginning(ctx context.Context, id replication.StreamID, config 
 		switch {
 		case ctx.Err() != nil || e.closing.Err() != nil:
 			return base, e.ended(ctx, "read", id)
-		case base.ID+1 < bounds.First && time.Since(began) > beginningTimeout:
-			return base, &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: fmt.Errorf("no member tells what is before entry %d", bounds.First)}
+		case base.ID+1 < first && time.Since(began) > beginningTimeout:
+			return base, &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: fmt.Errorf("no member tells what is before entry %d", first)}
 		}
 	}
 	return base, nil

@@ -80,7 +80,7 @@ func raise(at *atomic.Uint64, id replication.EntryID) {
 func (e *Engine) bounds(ctx context.Context, id replication.StreamID, config replication.Configuration) (Bounds, error) {
 	e.beginRead(ctx, id)
 	failed := e.refresh(ctx, id, config)
-	b, hosted := e.Known(id)
+	b, hosted := e.Tiers.Local(id)
 	if !hosted {
 		there, err := e.memberBounds(ctx, id, config, 0, 0)
 		if err != nil {
@@ -93,7 +93,8 @@ func (e *Engine) bounds(ctx context.Context, id replication.StreamID, config rep
 	if failed != nil {
 		return Bounds{}, failed
 	}
-	return b, nil
+	archived, err := e.Tiers.resolve(ctx, id, b.First)
+	return Bounds{First: archived.First, Commit: max(b.Commit, archived.Last.ID)}, err
 }
 
 // beginRead waits for a commit that the writer has delayed because the replica here had no readers.
@@ -115,13 +116,8 @@ func (e *Engine) beginRead(ctx context.Context, id replication.StreamID) {
 // is for lists of many streams, and may be replication.UnreadDelay behind Bounds.
 // hosted is false if this node holds no replica.
 func (e *Engine) Known(id replication.StreamID) (b Bounds, hosted bool) {
-	e.mu.Lock()
-	b = e.cache[id].bounds
-	e.mu.Unlock()
-	p, hosted := e.node.Progress(id)
-	if hosted {
-		b = Bounds{First: max(b.First, p.First()), Commit: max(b.Commit, p.Commit())}
-	}
+	b, hosted = e.Tiers.Local(id)
+	b.First = e.Tiers.First(id, b.First)
 	return b, hosted
 }
 
@@ -154,7 +150,7 @@ func (e *Engine) waitCommit(ctx context.Context, id replication.StreamID, config
 		if err := e.refresh(ctx, id, config); err != nil && KindOf(err) != KindNoQuorum { // without a quorum it keeps waiting
 			return 0, err
 		}
-		if b, _ := e.Known(id); b.Commit > after {
+		if b, _ := e.Tiers.Local(id); b.Commit > after {
 			return b.Commit, nil
 		}
 	}
@@ -163,7 +159,7 @@ func (e *Engine) waitCommit(ctx context.Context, id replication.StreamID, config
 // waitReplica waits until the commit of one replica is above after, or until wait has passed. That is the
 // replica on this node, unless there is none or its disk is stalled.
 func (e *Engine) waitReplica(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, wait time.Duration) (Bounds, error) {
-	if b, ok := e.Known(id); ok && b.Commit > after {
+	if b, ok := e.Tiers.Local(id); ok && b.Commit > after {
 		return b, nil
 	}
 	b, err := e.localBounds(ctx, id, after, wait)

@@ -173,7 +173,9 @@ func (e *Engine) ReadPoint(ctx context.Context, id replication.StreamID, config 
 			heard, point = e.cfg.Clock.Now(), min(point, maxAcknowledged(answers, config))
 		}
 		if e.awaitPoint(ctx, id, config, point, delay.Next()) {
-			return point, nil
+			local, _ := e.Tiers.Local(id)
+			_, err := e.Tiers.resolve(ctx, id, local.First) // so that Known shows the trims of that majority
+			return point, err
 		}
 		switch {
 		case ctx.Err() != nil || e.closing.Err() != nil:
@@ -238,7 +240,7 @@ func maxAcknowledged(answers map[replication.NodeID]replication.Status, config r
 // awaitPoint waits until this node knows that point is committed. It returns false if that
 // takes longer than within.
 func (e *Engine) awaitPoint(ctx context.Context, id replication.StreamID, config replication.Configuration, point replication.EntryID, within time.Duration) bool {
-	b, hosted := e.Known(id)
+	b, hosted := e.Tiers.Local(id)
 	if b.Commit >= point {
 		return true
 	}

@@ -88,6 +88,7 @@ type Engine struct {
 	Status   *status.Inspector
 	Scrubber *scrub.Scrubber
 	Verifier *scrub.Verifier
+	Tiers    Tiers
 
 	refreshConfigs atomic.Pointer[func(context.Context)] // see OnUnknown
 	responders     responders
@@ -136,7 +137,7 @@ func Open(c Config) (*Engine, error) {
 		sources: make(map[replication.StreamID]Sources), changing: make(map[replication.StreamID]chan struct{}),
 		vacating: make(map[replication.StreamID]*replication.Configuration),
 	}
-	e.opened = time.Now()
+	e.opened, e.Tiers.engine = time.Now(), e
 	e.started.Store(!c.Starting)
 	e.closing, e.stop = context.WithCancel(context.Background())
 	e.Status = status.New(status.Config{

@@ -12,7 +12,29 @@ import (
 
 // This file is the gate: a node deletes a copy of a stream only here, for one of the reasons of node.Reason.
 // tools/checks fails if another file does. The fourth reason is a trim, which replicas follow only as far as
-// they know the entries to be committed (replication/trim.go).
+// they know the entries to be committed (replication/trim.go). The fifth is that the archive has the entries.
+
+// Evict deletes the entries below req.First from the members, and leaves them in the stream. They must be archived.
+func (t *Tiers) Evict(ctx context.Context, req TrimRequest) error {
+	if a := t.known(req.Stream, 1); req.First > max(a.First, a.Last.ID+1) {
+		return &Error{Op: "evict", Stream: req.Stream, Err: fmt.Errorf("entry %d is not archived", req.First-1)}
+	}
+	_, err := t.engine.trimReplicas(ctx, req)
+	return err
+}
+
+// RaiseTo makes a survivor of a recovery continue after floor, the last archived entry, if it ends before that.
+func (t *Tiers) RaiseTo(id replication.StreamID, config replication.Configuration, floor Mark) error {
+	e := t.engine
+	if c, ok := e.node.InPlace(id); ok && c.Void {
+		return nil // and it may be on the move, which takes long
+	}
+	defer e.lock(id)()
+	if err := e.node.RaiseTo(id, config, floor); err != nil {
+		return e.failure("host", id, err)
+	}
+	return nil
+}
 
 // Delete removes what this node has of a stream whose DROP the catalog has committed: its claim, its replica
 // and all copies.

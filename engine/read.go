@@ -101,6 +101,9 @@ type scanner struct {
 	// detour is the end of a run of entries that is read from a member because some turned
 	// out to be missing or damaged here; 0 if there is none.
 	detour replication.EntryID
+	// evicted is the entry below which the scan reads from the archive, and archivedPages how often it has done so.
+	evicted       replication.EntryID
+	archivedPages int
 	// here is true if other members must not be asked: the scan serves one of them, or the
 	// request is Local.
 	here  bool
@@ -191,11 +194,8 @@ func (s *scanner) cursor() replication.EntryID {
 	return s.low
 }
 
-// next returns the entry at the cursor.
-func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
-	if e := s.page.pop(s.cursor()); e != nil {
-		return e, nil
-	}
+// nextReplicated fills the page from a replica, and returns the entry at the cursor.
+func (s *scanner) nextReplicated(ctx context.Context) (*replication.Entry, error) {
 	switch s.page.bytes {
 	case firstPageBytes: // a short read has no second page, and needs no clock
 		s.throttle.Since = s.engine.cfg.Clock.Now()
@@ -383,6 +383,9 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 		}
 		if f := s.engine.failure("read", s.req.Stream, FromPeer(err)); worst == nil || informative(f.Kind) > informative(worst.Kind) {
 			worst = f
+		}
+		if worst.Kind == KindTrimmed { // no other member can say more, and one may be down
+			break
 		}
 		s.members = append(s.members[1:], s.members[0])
 	}

@@ -94,7 +94,7 @@ func (e *Engine) serveWithin(_ context.Context, request []byte) ([]byte, error) 
 }
 
 // FirstWithinHere returns the first entry from which on this node's replica takes at most so many
-// bytes; 0 if it cannot tell. A replica with gaps can tell only if that entry lies above them.
+// bytes; 0 if all of it does, or if it cannot tell. A replica with gaps can tell only if that entry lies above them.
 // Entries above commit do not count, because the next writer may drop them.
 func (e *Engine) FirstWithinHere(
 	id replication.StreamID, commit replication.EntryID, bytes uint64,
@@ -109,7 +109,7 @@ func (e *Engine) FirstWithinHere(
 		from = gaps[len(gaps)-1].Hi + 1
 	}
 	first, err := storage.SeekSize(id, from, max(from, to), bytes)
-	if err != nil || len(gaps) > 0 && first == from {
+	if err != nil || first == from { // the entries before it may be archived, and are not known to be too many
 		return 0, err
 	}
 	return first, nil
@@ -123,8 +123,10 @@ func (e *Engine) firstYoung(ctx context.Context, all ReadRequest, age time.Durat
 	}
 	// Most streams have nothing to trim, and need not ask for the time. If the first entry cannot be read, a later one
 	// may still show that it is old.
-	oldest, err := e.appendedAt(ctx, all, all.From)
-	if err == nil && oldest >= e.cfg.Clock.Wall()-(age+age/retainSlack).Microseconds() {
+	oldest := all
+	oldest.To = all.From
+	young, err := e.FirstSince(ctx, oldest, e.cfg.Clock.Wall()-(age+age/retainSlack).Microseconds())
+	if err == nil && young == all.From {
 		return all.From, nil
 	}
 	if err != nil && KindOf(err) != KindCorrupt {

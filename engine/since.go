@@ -14,6 +14,10 @@ import (
 // other, from an intact replica, and is older than wall. Entries that no replica can return are an error if the result
 // depends on their times. Rejected: a search inside the store, which cannot ask another member.
 func (e *Engine) FirstSince(ctx context.Context, req ReadRequest, wall int64) (replication.EntryID, error) {
+	req, err := e.Tiers.narrow(ctx, req, wall)
+	if err != nil {
+		return 0, err
+	}
 	search := newTimeSearch(req.From, req.To, wall)
 	var damage error
 	for id, ok := search.maybeGuess(); ok; id, ok = search.maybeGuess() {

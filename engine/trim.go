@@ -31,6 +31,24 @@ func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID
 	if req.First <= b.First && !e.keepsBelow(req.Stream, req.First) {
 		return b.First, nil
 	}
+	archive := e.Tiers.of(req.Stream)
+	if archive == nil {
+		return e.trimReplicas(ctx, req)
+	}
+	var local replication.EntryID
+	err = archive.Trim(ctx, req, func() (err error) {
+		local, err = e.trimReplicas(ctx, req)
+		return err
+	})
+	if err != nil {
+		return 0, err
+	}
+	archived, err := archive.Resolve(ctx, req.Stream, local)
+	return archived.First, err
+}
+
+// trimReplicas deletes the entries below req.First from the members, and returns the lowest that a majority keeps.
+func (e *Engine) trimReplicas(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
 	e.tellWriter(req)
 	tick := time.NewTicker(5 * time.Millisecond)
 	defer tick.Stop()

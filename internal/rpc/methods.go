@@ -59,6 +59,10 @@ const (
 
 	// Keys asks a member for the next part of a look-up by key.
 	Keys = "keys/read" // see keys/member.go
+	// ArchiveProbe asks a node to read and write at a location of the archive.
+	ArchiveProbe = "archive/probe" // JSON → JSON
+	// ArchiveVerify asks a node to read an object back, and to compare it with its replica.
+	ArchiveVerify = "archive/verify" // JSON → JSON
 	// Health asks a node about its own state.
 	Health = "health" // JSON → JSON
 	// Metrics asks for a node's recent samples.
@@ -86,6 +90,7 @@ var requests = map[string]sizes{
 	Append: changeSize, Relay: changeSize, Announce: changeSize, Reached: changeSize,
 	System: anySize, Saved: anySize, Fetch: anySize, Copies: anySize, Discard: anySize,
 
+	ArchiveProbe: anySize, ArchiveVerify: anySize,
 	Keys: anySize, Health: anySize, Metrics: anySize, Sessions: anySize,
 }
 

@@ -1,0 +1,127 @@
+package engine
+
+import (
+	"context"
+	"sync/atomic"
+
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// Tiers joins the two parts of a stream that is archived. The protocol knows only the local part: to a replica, an
+// eviction is a trim. All methods of Engine are about the whole stream, except for Local reads and the state of replicas.
+//
+//	trimmed | First ................ Archived.Last                      in the archive
+//	                        local ......................... Commit      on the members
+type Tiers struct {
+	engine  *Engine
+	archive atomic.Pointer[Archive] // nil until Use
+}
+
+// Archive has the entries that were evicted from the members. Package archive implements it. Its errors are of type
+// *Error.
+type Archive interface {
+	// Resolve returns where a stream begins whose replicas begin with entry local.
+	Resolve(ctx context.Context, id replication.StreamID, local replication.EntryID) (Archived, error)
+	// Known is like Resolve, but never waits. It may miss the latest trims.
+	Known(id replication.StreamID, local replication.EntryID) Archived
+	// Read returns at least one entry from the beginning of run, always in ascending order, and with their data. The
+	// caller must not change them. pages is how often the scan has called Read before.
+	Read(ctx context.Context, run node.ScanRequest, pages int) ([]replication.Entry, error)
+	// FirstSince returns the first archived entry at or above from that was not appended before wall.
+	FirstSince(ctx context.Context, id replication.StreamID, from replication.EntryID, wall int64) (replication.EntryID, error)
+	// Before returns the position and the time of the entry before an archived one.
+	Before(ctx context.Context, id replication.StreamID, entry replication.EntryID) (replication.Entry, error)
+	// Trim carries out a trim of committed entries. It calls replicas to trim the local part.
+	Trim(ctx context.Context, req TrimRequest, replicas func() error) error
+}
+
+// Archived says where a stream begins, and that the entries First..Last are archived; none if First is above Last.
+type Archived struct {
+	First replication.EntryID
+	Last  Mark
+}
+
+func (a Archived) has(id replication.EntryID) bool { return a.First <= id && id <= a.Last.ID }
+
+// Mark is a committed entry without its content.
+type Mark = node.Mark
+
+// Use sets the archive. Call it before any stream but the catalog's is read.
+func (t *Tiers) Use(a Archive) { t.archive.Store(&a) }
+
+// of returns the archive that may have entries of a stream, or nil.
+func (t *Tiers) of(id replication.StreamID) Archive {
+	if a := t.archive.Load(); a != nil && id != replication.SystemStream {
+		return *a
+	}
+	return nil
+}
+
+func (t *Tiers) resolve(ctx context.Context, id replication.StreamID, local replication.EntryID) (Archived, error) {
+	if a := t.of(id); a != nil {
+		return a.Resolve(ctx, id, local)
+	}
+	return Archived{First: local}, nil
+}
+
+func (t *Tiers) known(id replication.StreamID, local replication.EntryID) Archived {
+	if a := t.of(id); a != nil {
+		return a.Known(id, local)
+	}
+	return Archived{First: local}
+}
+
+// First returns the first entry of a stream whose replicas begin with entry local. Like Engine.Known, it asks no other
+// node.
+func (t *Tiers) First(id replication.StreamID, local replication.EntryID) replication.EntryID {
+	return t.known(id, local).First
+}
+
+// Local is like Engine.Known, for the part of a stream that is on its members.
+func (t *Tiers) Local(id replication.StreamID) (b Bounds, hosted bool) {
+	e := t.engine
+	e.mu.Lock()
+	b = e.cache[id].bounds
+	e.mu.Unlock()
+	p, hosted := e.node.Progress(id)
+	if hosted {
+		b = Bounds{First: max(b.First, p.First()), Commit: max(b.Commit, p.Commit())}
+	}
+	return b, hosted
+}
+
+// Exceeds reports whether the entries From..To take more than so many bytes, here and on a majority of the members.
+func (t *Tiers) Exceeds(ctx context.Context, run ReadRequest, bytes int64) bool {
+	e := t.engine
+	if first, _ := e.FirstWithinHere(run.Stream, run.To, uint64(bytes)); first <= run.From {
+		return false
+	}
+	request := rpc.Encode(uint64(run.Stream), uint64(run.To), uint64(bytes))
+	return agreed[replication.EntryID](ctx, e, e.newest(run.Stream, run.Config), rpc.Within, e.serveWithin, request) > run.From
+}
+
+// narrow leaves the archived entries out of a search by time: the entries before the result's From are older than wall,
+// and those after its To are not. It asks the archive only if the answer lies among the evicted entries.
+func (t *Tiers) narrow(ctx context.Context, req ReadRequest, wall int64) (ReadRequest, error) {
+	local, _ := t.Local(req.Stream)
+	archived := t.known(req.Stream, local.First)
+	if req.Local || req.From >= local.First || !archived.has(req.From) {
+		return req, nil
+	}
+	if archived.Last.AppendedAt < wall {
+		req.From = min(archived.Last.ID, req.To) + 1
+		return req, nil
+	}
+	if archived.has(local.First) {
+		if at, err := t.engine.appendedAt(ctx, req, local.First); err == nil && at < wall {
+			req.From = min(local.First, req.To) + 1
+			return req, nil
+		}
+	}
+	first, err := t.of(req.Stream).FirstSince(ctx, req.Stream, req.From, wall)
+	req.From = min(first, req.To+1)
+	req.To = req.From - 1
+	return req, err
+}

@@ -1,0 +1,45 @@
+package node
+
+import "github.com/walle-log/walle/replication"
+
+// Mark is a committed entry without its content.
+type Mark struct {
+	replication.Position
+	Term       replication.Term
+	AppendedAt int64
+}
+
+// RaiseTo prepares a survivor of a recovery for Host. If its frozen copy lacks the committed entry floor, or there is
+// no copy, the log is replaced by an empty one that continues after floor. The entries up to there must be safe
+// elsewhere. Those above contradict floor, so they were never committed.
+func (n *Node) RaiseTo(stream replication.StreamID, config replication.Configuration, floor Mark) error {
+	if _, running := n.Progress(stream); running || n.Quarantined(stream) != nil {
+		return nil
+	}
+	c, stored := n.InPlace(stream)
+	state := c.Log.State
+	switch {
+	case !stored && config.Number <= config.Recovered+1: // in a later configuration it is a new member like any other
+		before := replication.Configuration{Number: config.Recovered - 1, Members: []replication.NodeID{n.config.Self}}
+		state = replication.State{Config: before, Released: true, Frozen: true}
+	case c.Void || !state.Frozen || c.reaches(floor):
+		return nil
+	}
+	if state.Promised < floor.Term {
+		state.Promised, state.Claim = floor.Term, replication.ClaimID{}
+	}
+	state.First, state.Base, state.BaseAt = floor.ID+1, floor.Position, floor.AppendedAt
+	state.History, state.Gaps = replication.History{{Term: floor.Term, Start: floor.ID}}, nil
+	n.config.Logger.Warn("a survivor ends before the archive does, and continues after it",
+		"stream", stream, "last_entry", c.Log.End().ID, "last_archived_entry", floor.ID)
+	return n.write(replication.Write{
+		Stream: stream, State: &state, Below: floor.ID + 1, Truncate: true, Above: floor.ID, Commit: floor.ID,
+	})
+}
+
+// reaches reports whether the log of c has come as far as a committed entry.
+func (c Copy) reaches(m Mark) bool {
+	state := c.Log.State
+	committed := max(c.Log.Commit, state.Base.ID, state.History.Forgotten(state.First))
+	return committed >= m.ID || c.Log.End().ID >= m.ID && state.History.TermAt(m.ID) == m.Term
+}

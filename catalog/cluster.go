@@ -13,7 +13,7 @@ func (c *Catalog) Number() uint64 { return c.cfg.Number }
 // ChangeCluster makes a change, and waits until the other nodes that can be reached know it: a client
 // may connect to any of them next.
 func (c *Catalog) ChangeCluster(ctx context.Context, ch *state.ClusterChanged) error {
-	if err := c.requires(ctx, state.VersionPlacement, "Naming other clusters"); err != nil {
+	if err := c.Requires(ctx, state.VersionPlacement, "Naming other clusters"); err != nil {
 		return err
 	}
 	if _, err := c.Propose(ctx, "change", ch); err != nil {

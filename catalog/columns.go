@@ -21,7 +21,7 @@ type ColumnsRequest struct {
 // AlterColumns changes the columns of a stream, all or none, and returns its new description. Like AlterStream it
 // waits until the stream's writer knows. If the columns do not allow the change, the error has a *ColumnError.
 func (c *Catalog) AlterColumns(ctx context.Context, req ColumnsRequest) (state.Desc, error) {
-	if err := c.requires(ctx, state.Version6, "A change of columns"); err != nil {
+	if err := c.Requires(ctx, state.Version6, "A change of columns"); err != nil {
 		return state.Desc{}, engine.Named(err, req.Name)
 	}
 	ch := state.ColumnsAltered{Named: req.Name, Add: slices.Clone(req.Add), Rename: req.Rename}
@@ -51,9 +51,9 @@ func (c *Catalog) checkSchema(ctx context.Context, s *state.Schema) error {
 		return err
 	}
 	if s.IsUnique() {
-		return c.requires(ctx, state.Version7, "A unique key")
+		return c.Requires(ctx, state.Version7, "A unique key")
 	}
-	return c.requires(ctx, state.Version6, "A stream with columns")
+	return c.Requires(ctx, state.Version6, "A stream with columns")
 }
 
 // spreadTimeout is how long spreadColumns waits for a node.

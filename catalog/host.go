@@ -2,6 +2,7 @@ package catalog
 
 import (
 	"errors"
+	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
 )
@@ -27,6 +28,11 @@ func (c *Catalog) host(s *state.Snapshot, d state.Desc) error {
 	}
 	if d.Consumer != nil { // retention may wait for its next acknowledgement
 		e.UseReserve(d.ID)
+	}
+	if a := d.Archived; a != nil && a.Floor.ID > 0 && slices.Contains(d.Recovery.Survivors, self) {
+		if err := e.Tiers.RaiseTo(d.ID, d.Config, a.Floor); err != nil {
+			return err
+		}
 	}
 	return e.Host(d.ID, d.Config)
 }

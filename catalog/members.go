@@ -9,7 +9,7 @@ import (
 
 // alterPlace carries out an AlterRequest with a Place. ch has the other changes of the stream.
 func (c *Catalog) alterPlace(ctx context.Context, name state.Ref, ch *state.StreamAltered, to state.Placement, guard Guard) (state.Desc, error) {
-	if err := c.requires(ctx, state.VersionPlacement, "A change of the members"); err != nil {
+	if err := c.Requires(ctx, state.VersionPlacement, "A change of the members"); err != nil {
 		return state.Desc{}, name.Named(err)
 	}
 	others := *ch != (state.StreamAltered{Named: ch.Named})

@@ -11,7 +11,7 @@ import (
 
 // Admit adds a new node to the cluster. The node announces the rest about itself when it runs.
 func (c *Catalog) Admit(ctx context.Context, n state.Node) error {
-	if err := c.requires(ctx, state.VersionMembership, "A new node"); err != nil {
+	if err := c.Requires(ctx, state.VersionMembership, "A new node"); err != nil {
 		return err
 	}
 	s, err := c.Refresh(ctx)
@@ -33,7 +33,7 @@ const changeOfNodes = "A change of the nodes"
 
 // FindNode finds a node that can get a state, in a fresh snapshot.
 func (c *Catalog) FindNode(ctx context.Context, name string, to state.NodeState) (*state.Snapshot, state.Node, error) {
-	requires := c.requires
+	requires := c.Requires
 	if to == state.NodeDropped {
 		requires = c.requiresOfRunning
 	}
@@ -99,7 +99,7 @@ func (c *Catalog) Here() iter.Seq[state.Desc] {
 // SizeSystem sets how many nodes keep the catalog, from 1 to SystemReplicasMax; 0 lets the catalog choose. It
 // does not wait until the replicas have moved.
 func (c *Catalog) SizeSystem(ctx context.Context, replicas int) error {
-	if err := c.requires(ctx, state.Version6, "A number of the catalog's replicas"); err != nil {
+	if err := c.Requires(ctx, state.Version6, "A number of the catalog's replicas"); err != nil {
 		return err
 	}
 	s, err := c.Refresh(ctx)

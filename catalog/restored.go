@@ -35,7 +35,7 @@ type Restore struct {
 // BeginRestore makes the id of a stream whose entries are going to be written on this node. If access is not
 // nil, the stream gets it together with its name.
 func (c *Catalog) BeginRestore(ctx context.Context, req state.CreateRequest, access *rights.Access) (*Restore, error) {
-	err := c.requires(ctx, state.Version6, "Restoring a stream") // older nodes would let a Restoring stream be claimed
+	err := c.Requires(ctx, state.Version6, "Restoring a stream") // older nodes would let a Restoring stream be claimed
 	if err == nil {
 		err = c.checkCreate(ctx, req)
 	}

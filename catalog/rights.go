@@ -17,7 +17,7 @@ import (
 func (c *Catalog) ChangeRights(ctx context.Context, by rights.OID, edit func(*rights.Edit) error) (unheard []string, err error) {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
-	if err := c.requires(ctx, state.VersionRoles, "A change of roles or rights"); err != nil {
+	if err := c.Requires(ctx, state.VersionRoles, "A change of roles or rights"); err != nil {
 		return nil, err
 	}
 	leave, ok := c.rightsQueue.enter(ctx, by)
@@ -58,7 +58,7 @@ func (c *Catalog) changeRights(ctx context.Context, by rights.OID, edit func(*ri
 		return false, nil
 	}
 	if slices.ContainsFunc(ch.Roles, func(r rights.Role) bool { return r.HasQuota() }) {
-		if err := c.requires(ctx, state.Version6, "A quota of a role"); err != nil {
+		if err := c.Requires(ctx, state.Version6, "A quota of a role"); err != nil {
 			return false, err
 		}
 	}

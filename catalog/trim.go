@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -126,16 +127,37 @@ func (t *systemTrimmer) savedVersions(ctx context.Context, nodes []replication.N
 			continue
 		}
 		asking.Go(func() {
-			body, err := t.catalog.cfg.Peers.Call(ctx, n, rpc.Saved, nil)
-			if v, size := binary.Uvarint(body); err == nil && size > 0 {
+			if v, err := savedOn(ctx, t.catalog, n); err == nil {
 				mu.Lock()
 				defer mu.Unlock()
-				saved[n] = replication.EntryID(v)
+				saved[n] = v
 			}
 		})
 	}
 	asking.Wait()
 	return saved
+}
+
+// savedOn returns the version of the catalog that a node has on disk.
+func savedOn(ctx context.Context, c *Catalog, n replication.NodeID) (replication.EntryID, error) {
+	if n == c.cfg.Self.ID {
+		return replication.EntryID(c.saved.Load()), nil
+	}
+	body, err := c.cfg.Peers.Call(ctx, n, rpc.Saved, nil)
+	version, _ := binary.Uvarint(body)
+	return replication.EntryID(version), err
+}
+
+// AwaitSavedOn waits until a node has a version of the catalog on disk.
+func (c *Catalog) AwaitSavedOn(ctx context.Context, n replication.NodeID, version replication.EntryID) error {
+	for {
+		if saved, err := savedOn(ctx, c, n); err != nil || saved >= version {
+			return err
+		}
+		if !backoff.Sleep(ctx, followDelay) {
+			return ctx.Err()
+		}
+	}
 }
 
 func (c *Catalog) serveSaved(context.Context, []byte) ([]byte, error) {

@@ -10,9 +10,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// requires returns an error if a node does not support version v, which what needs. In a
+// Requires returns an error if a node does not support version v, which what needs. In a
 // new cluster it waits until all nodes have announced themselves.
-func (c *Catalog) requires(ctx context.Context, v state.ClusterVersion, what string) error {
+func (c *Catalog) Requires(ctx context.Context, v state.ClusterVersion, what string) error {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()
 	for {
@@ -38,7 +38,7 @@ func (c *Catalog) requires(ctx context.Context, v state.ClusterVersion, what str
 func (c *Catalog) requiresAll(ctx context.Context, list []state.Requirement) (err error) {
 	for _, r := range list {
 		if r.Used && err == nil {
-			err = c.requires(ctx, r.Version, r.Feature)
+			err = c.Requires(ctx, r.Version, r.Feature)
 		}
 	}
 	return err
@@ -46,22 +46,22 @@ func (c *Catalog) requiresAll(ctx context.Context, list []state.Requirement) (er
 
 // CheckSessionCalls returns an error unless all nodes can answer calls about their sessions.
 func (c *Catalog) CheckSessionCalls(ctx context.Context) error {
-	return c.requires(ctx, state.Version6, "A list of the sessions of all nodes")
+	return c.Requires(ctx, state.Version6, "A list of the sessions of all nodes")
 }
 
 // CheckAttempts returns an error unless all nodes understand claims with a token.
 func (c *Catalog) CheckAttempts(ctx context.Context) error {
-	return c.requires(ctx, state.Version6, "A claim with a token")
+	return c.Requires(ctx, state.Version6, "A claim with a token")
 }
 
 // CheckConditions returns an error unless all nodes can decide a conditional append to a shared stream.
 func (c *Catalog) CheckConditions(ctx context.Context) error {
-	return c.requires(ctx, state.Version7, "An append that depends on a read of a shared stream")
+	return c.Requires(ctx, state.Version7, "An append that depends on a read of a shared stream")
 }
 
 // CheckDeadlines returns an error unless the appends of all nodes to shared streams expire.
 func (c *Catalog) CheckDeadlines(ctx context.Context) error {
-	return c.requires(ctx, state.Version7, "SETTLE STREAM")
+	return c.Requires(ctx, state.Version7, "SETTLE STREAM")
 }
 
 // CheckWorkers returns an error unless all nodes know receipts, and consumers with workers.
@@ -69,10 +69,10 @@ func (c *Catalog) CheckWorkers(ctx context.Context) error {
 	if c.Snapshot().ClusterVersion() >= state.Version7 { // each statement of a worker asks
 		return nil
 	}
-	return c.requires(ctx, state.Version7, "RECEIVE, with its receipts and readers = 'any',")
+	return c.Requires(ctx, state.Version7, "RECEIVE, with its receipts and readers = 'any',")
 }
 
-// requiresOfRunning is like requires, but leaves out the nodes that are not connected.
+// requiresOfRunning is like Requires, but leaves out the nodes that are not connected.
 func (c *Catalog) requiresOfRunning(ctx context.Context, v state.ClusterVersion, what string) error {
 	ctx, cancel := c.bounded(ctx)
 	defer cancel()

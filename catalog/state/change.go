@@ -94,6 +94,9 @@ func (*LeaseNoted) kind() byte       { return 18 }
 func (*ColumnsAltered) kind() byte   { return 19 }
 func (*NodeSearched) kind() byte     { return 20 }
 func (*ConsumerStarted) kind() byte  { return 21 }
+func (*ArchiveChanged) kind() byte   { return 22 }
+func (*StreamArchived) kind() byte   { return 23 }
+func (*GarbageDeleted) kind() byte   { return 24 }
 
 func newChange(kind byte) Change {
 	switch kind {
@@ -139,6 +142,12 @@ func newChange(kind byte) Change {
 		return new(NodeSearched)
 	case 21:
 		return new(ConsumerStarted)
+	case 22:
+		return new(ArchiveChanged)
+	case 23:
+		return new(StreamArchived)
+	case 24:
+		return new(GarbageDeleted)
 	}
 	return nil
 }

@@ -45,6 +45,7 @@ func (f *Fold) alterColumns(e *replication.Entry, c *ColumnsAltered) Outcome {
 		return Outcome{Desc: *old, Err: err}
 	}
 	f.noteColumns(e, old, schema)
+	f.revise(&d)
 	f.put(&d)
 	return Outcome{Desc: d}
 }

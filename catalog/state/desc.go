@@ -32,6 +32,7 @@ type Desc struct {
 	Schema      *Schema       // nil for a stream of bytes
 	Shared      bool          // every session may append, through package sequencer; none can claim it
 	Consumer    *Consumer     // nil unless it is the log of a consumer
+	Archived    *Archived     // nil unless it is archived, or has ever been
 	Rewinds     []Rewind      // of its recoveries, the oldest first
 
 	FormerColumns []FormerColumn // nil unless it is Shared

@@ -45,6 +45,9 @@ type StreamDump struct {
 	Shared         bool               `json:",omitempty"`
 	Metrics        bool               `json:",omitempty"`
 	FormerColumns  []FormerColumn     `json:",omitempty"`
+
+	LocalRetentionMS int64 `json:",omitempty"`
+	LocalBytes       int64 `json:",omitempty"`
 }
 
 // Dump returns all that a backup needs of s, including the password verifiers. began is a time before s was read.
@@ -67,14 +70,15 @@ func (s *Snapshot) Dump(began time.Time) *Dump {
 	}
 	s.byID.Scan(func(_ replication.StreamID, desc *Desc) bool {
 		if desc.Consumer == nil {
-			d.Streams = append(d.Streams, s.dumpStream(desc))
+			d.Streams = append(d.Streams, s.DumpStream(desc))
 		}
 		return true
 	})
 	return d
 }
 
-func (s *Snapshot) dumpStream(d *Desc) StreamDump {
+// DumpStream returns what a backup keeps of a stream.
+func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 	access := s.rights.DumpAccess(d.Access)
 	replicas := max(len(d.Config.Members), d.Recovery.TargetReplicas)
 	if d.Recovery.Survivors == nil && d.Recovery.TargetReplicas == replicasDefault {
@@ -85,5 +89,6 @@ func (s *Snapshot) dumpStream(d *Desc) StreamDump {
 		RetentionMS: d.Retention.Age.Milliseconds(), RetentionBytes: d.Retention.Bytes, Regions: d.Regions,
 		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared,
 		Metrics: d.Metrics == On, FormerColumns: d.FormerColumns,
+		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes,
 	}
 }

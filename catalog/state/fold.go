@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -51,6 +52,8 @@ func NewFold(founders []Node) *Fold {
 		keyed:       btree.NewMap[replication.StreamID, *Desc](0),
 		backfilling: btree.NewMap[replication.StreamID, *Desc](0),
 		recovering:  btree.NewMap[replication.StreamID, *Desc](0),
+		archived:    btree.NewMap[replication.StreamID, *Desc](0),
+		garbage:     btree.NewMap[replication.StreamID, Garbage](0),
 		owned:       btree.NewMap[rights.OID, int](0),
 		system:      SystemConfiguration(founders),
 		streams:     btree.NewMap[replication.NodeID, int](0),
@@ -84,6 +87,8 @@ func (f *Fold) Snapshot() *Snapshot {
 	s.keyed = f.now.keyed.Copy()
 	s.backfilling = f.now.backfilling.Copy()
 	s.recovering = f.now.recovering.Copy()
+	s.archived = f.now.archived.Copy()
+	s.garbage = f.now.garbage.Copy()
 	s.owned = f.now.owned.Copy()
 	s.placed = f.now.placed.Copy()
 	s.streams = f.now.streams.Copy()
@@ -172,6 +177,12 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.searched(c)
 	case *ConsumerStarted:
 		return f.startConsumer(e, c)
+	case *ArchiveChanged:
+		return f.changeArchive(c)
+	case *StreamArchived:
+		return f.archiveStream(e, c)
+	case *GarbageDeleted:
+		return f.deleteGarbage(c)
 	}
 	panic(fmt.Sprintf("catalog: change %T without a fold", c))
 }
@@ -202,7 +213,7 @@ func (f *Fold) create(e *replication.Entry, c *StreamCreated) Outcome {
 	if refused := f.now.checkNew("create", c); refused.Err != nil {
 		return refused
 	}
-	if err := f.now.checkStart(c.Consumer); err != nil {
+	if err := cmp.Or(f.now.checkStart(c.Consumer), f.now.checkArchived(c.Options, c.Consumer)); err != nil {
 		return Outcome{Err: err}
 	}
 	if c.Reads != "" { // a name that was lost before the consumer existed is not reserved
@@ -250,6 +261,7 @@ func (f *Fold) add(e *replication.Entry, c *StreamCreated, id replication.Stream
 	if c.Consumer != nil {
 		f.addConsumer(d, *c.Consumer)
 	}
+	f.revise(d)
 	f.put(d)
 	f.load(d, 1)
 	return Outcome{Desc: *d}
@@ -265,6 +277,9 @@ func (f *Fold) drop(e *replication.Entry, c *StreamDropped) Outcome {
 		return Outcome{Err: errConsumed(d, consumers)}
 	}
 	f.noteName(e, d, "")
+	if d.Archived != nil {
+		f.noteGarbage(e, d.ID, everything)
+	}
 	f.remove(d)
 	return Outcome{Desc: *d, Consumers: f.dropConsumers(consumers)}
 }
@@ -282,6 +297,7 @@ func (f *Fold) remove(d *Desc) {
 	f.now.moving.Delete(d.ID)
 	f.now.fewer.Delete(d.ID)
 	f.now.keyed.Delete(d.ID)
+	f.now.archived.Delete(d.ID)
 	f.now.backfilling.Delete(d.ID)
 	f.now.recovering.Delete(d.ID)
 	f.countOwned(d.Access.Owner, -1)
@@ -292,6 +308,9 @@ func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 	old, ok := f.meant(c.ID, c.Named)
 	if !ok {
 		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+	}
+	if err := f.now.checkArchived(c.Options, old.Consumer); err != nil {
+		return Outcome{Desc: *old, Err: err}
 	}
 	d := *old
 	if c.Name != "" && c.Name != old.Name {
@@ -316,6 +335,7 @@ func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 	f.setOptions(&d, c.Options)
 	d.hold(c.Hold)
 	d.changeRetries(c.Retries)
+	f.revise(&d)
 	f.replace(old, &d)
 	return Outcome{Desc: d}
 }
@@ -359,6 +379,7 @@ func (f *Fold) put(d *Desc) {
 	list(f.now.fewer, d, d.Config.Old == nil && (d.Recovery.TargetReplicas > 0 || d.PendingMove.Reverted))
 	_, keyed := d.Schema.KeyIndex()
 	list(f.now.keyed, d, keyed)
+	list(f.now.archived, d, d.Archived != nil)
 	list(f.now.backfilling, d, d.Backfill.Open || d.IsRecovering())
 	list(f.now.recovering, d, d.IsRecovering())
 }

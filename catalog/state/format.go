@@ -77,6 +77,9 @@ func (c *coder) desc(d *Desc) {
 	})
 	c.formerColumns(&d.FormerColumns)
 	c.strings(&d.Awaited)
+	if c.as >= Version7 {
+		optional(c, &d.Archived, c.archived)
+	}
 }
 
 func (c *coder) configuration(config *replication.Configuration) {

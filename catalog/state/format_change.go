@@ -188,6 +188,9 @@ func (ch *StreamResumed) format(c *coder) {
 	c.recovery(&ch.Recovery)
 	c.backfill(&ch.Backfill)
 	uvarint(c, &ch.Kept)
+	if c.as >= Version7 {
+		optional(c, &ch.Archived, c.archived)
+	}
 }
 
 func (ch *StreamFound) format(c *coder) {

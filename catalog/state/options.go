@@ -14,15 +14,16 @@ type Options struct {
 	Lease     time.Duration // the default lease of claims, but see Desc.ClaimLease
 	MaxLease  time.Duration // the longest lease that a claim may have; 0: LeaseMax
 	Retention Retention
-	Metrics   Switch // nodes export metrics with the stream's name
+	Local     Retention // what the members keep; older entries are only in the archive. Zero: nothing more is archived
+	Metrics   Switch    // nodes export metrics with the stream's name
 }
 
 // with returns a stream's options after a change.
 func (o Options) with(change Options) Options {
 	o.Lease = cmp.Or(change.Lease, o.Lease)
 	o.MaxLease = max(cmp.Or(change.MaxLease, o.MaxLease), 0)
-	o.Retention.Age = max(cmp.Or(change.Retention.Age, o.Retention.Age), 0)
-	o.Retention.Bytes = max(cmp.Or(change.Retention.Bytes, o.Retention.Bytes), 0)
+	o.Retention = o.Retention.with(change.Retention)
+	o.Local = o.Local.with(change.Local)
 	o.Metrics = cmp.Or(change.Metrics, o.Metrics, Off)
 	return o
 }
@@ -40,11 +41,17 @@ func (o Options) Requirements() []Requirement {
 		{o.Retention != Retention{}, VersionMembership, "Retention"},
 		{o.MaxLease != 0, Version6, "The option max_lease"},
 		{o.Metrics == On, Version6, "The option metrics"},
+		{o.Local != Retention{}, Version7, "Archiving"},
 	}
 }
 
 // laterOptions is the part of the format that has the options after MaxLease. The earlier ones lie between other fields.
-func (c *coder) laterOptions(o *Options) { uvarint(c, &o.Metrics) }
+func (c *coder) laterOptions(o *Options) {
+	uvarint(c, &o.Metrics)
+	if c.as >= Version7 {
+		c.retention(&o.Local)
+	}
+}
 
 // Check returns an error if a change has a value that is out of range.
 func (o Options) Check() (err error) {
@@ -61,6 +68,10 @@ func (o Options) Check() (err error) {
 type Retention struct {
 	Age   time.Duration // since an entry was appended
 	Bytes int64         // what the entries take on the disk of a replica
+}
+
+func (r Retention) with(change Retention) Retention {
+	return Retention{Age: max(cmp.Or(change.Age, r.Age), 0), Bytes: max(cmp.Or(change.Bytes, r.Bytes), 0)}
 }
 
 // NoLimit removes a limit in a change of Options.

@@ -33,6 +33,7 @@ type StreamResumed struct {
 	Recovery Recovery
 	Backfill Backfill
 	Kept     replication.EntryID // as in Rewind
+	Archived *Archived           // as in Desc, with what a recovered catalog has missed
 }
 
 // StreamFound brings back a stream that was created after the last change in a recovered catalog. A node has its
@@ -83,6 +84,7 @@ func (f *Fold) resume(c *StreamResumed) Outcome {
 	if d.Config.Recovered != old.Config.Recovered {
 		d.Rewinds = append(slices.Clip(d.Rewinds), Rewind{From: old.Config.Recovered, Kept: c.Kept})
 	}
+	f.resumeArchive(&d, c)
 	d.PendingMove = PendingMove{} // the nodes that it names may be lost; Recovery keeps their number
 	d.Pinned = d.Pinned && slices.Equal(d.Config.Members, old.Config.Members)
 	f.load(old, -1)

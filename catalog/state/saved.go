@@ -11,6 +11,7 @@ type savedLists struct {
 	nodes   []stateNode
 	streams []*Desc
 	seen    []RequestID
+	garbage []Garbage
 }
 
 // fold is the format of a saved fold. It begins with the cluster version, like an entry.
@@ -55,6 +56,10 @@ func (c *coder) fold(f *Fold, lists *savedLists) {
 		c.members(&s.unsearched)
 		uvarint(c, &s.lastLost)
 	}
+	if c.as >= Version7 {
+		c.archive(&s.archive)
+		repeated(c, &lists.garbage, 5, c.garbage)
+	}
 }
 
 func (c *coder) nameChange(n *NameChange) {
@@ -68,7 +73,7 @@ func (c *coder) nameChange(n *NameChange) {
 
 // Encode returns the saved form of f.
 func (f *Fold) Encode() []byte {
-	lists := savedLists{nodes: f.now.nodes, streams: f.now.byID.Values(), seen: f.seen.inOrder()}
+	lists := savedLists{nodes: f.now.nodes, streams: f.now.byID.Values(), seen: f.seen.inOrder(), garbage: f.now.Garbage()}
 	return encode(f.now.cluster, func(c *coder) { c.fold(f, &lists) })
 }
 
@@ -115,6 +120,9 @@ func decodeFold(buf []byte) (*Fold, error) {
 		if err := f.restore(d); err != nil {
 			return nil, err
 		}
+	}
+	for _, g := range lists.garbage {
+		f.now.garbage.Set(g.Stream, g)
 	}
 	for _, r := range lists.seen {
 		f.seen.add(r)

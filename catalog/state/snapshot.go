@@ -45,6 +45,10 @@ type Snapshot struct {
 
 	unsearched []replication.NodeID // those that a recovery of the catalog waits for: see search.go
 
+	archive  Archive
+	archived *btree.Map[replication.StreamID, *Desc] // the streams with an Archived
+	garbage  *btree.Map[replication.StreamID, Garbage]
+
 	restoring []restoring
 	rights    *rights.State // roles, and all access but that to streams
 }

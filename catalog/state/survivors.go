@@ -19,7 +19,7 @@ func (found Remains) nodes() []replication.NodeID { return slices.Sorted(maps.Ke
 func (s *Snapshot) Resume(d Desc, found Remains) *StreamResumed {
 	newest := found.newest(d)
 	holders := found.usable(newest, d.Config.Recovered)
-	next := &StreamResumed{ID: d.ID, Since: d.Recovering.Since, Config: d.Config, Recovery: d.Recovery}
+	next := &StreamResumed{ID: d.ID, Since: d.Recovering.Since, Config: d.Config, Recovery: d.Recovery, Archived: d.Archived}
 	// A stream that was restored before Version6 may have terms far above the numbers of its configurations.
 	aboveTerms := firstNumber(found.promised())
 	number := max(newest.Number+1, aboveTerms)
@@ -32,6 +32,9 @@ func (s *Snapshot) Resume(d Desc, found Remains) *StreamResumed {
 	switch {
 	case members == nil: // it was never claimed, or all that had entries are lost
 		members = Except(newest.Nodes(), slices.Concat(Except(newest.Nodes(), s.Awaited(d)), found.occupied()))
+		if free := Except(s.Awaited(d), found.occupied()); members == nil && free != nil && !d.Extent().Empty() {
+			members = free[:1] // the archive is the only survivor
+		}
 		survivors = members
 	case d.Recovering.Stale() && newest.Old == nil && Except(newest.Members, survivors) == nil:
 		members = newest.Members // none is lost, so any majority of them has all that was committed
@@ -47,6 +50,7 @@ func (s *Snapshot) Resume(d Desc, found Remains) *StreamResumed {
 	} else { // otherwise it is not known from where on that recovery has issued ids again
 		next.Kept = holders.committed()
 	}
+	next.Kept = max(next.Kept, d.Extent().Last.ID)
 	next.Recovery = Recovery{Survivors: survivors, TargetReplicas: replicas}.after(next.Config, false)
 	others := slices.Concat(d.Config.Nodes(), d.Backfill.Former, d.Backfill.Lost, found.nodes())
 	next.Backfill = Backfill{Open: true, Sources: engine.Sources{

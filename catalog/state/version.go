@@ -30,7 +30,7 @@ const (
 	// Version6 adds the copies that former members keep, the incarnations and clocks of nodes,
 	// max_lease, the quotas of roles, the columns of streams, shared streams, and consumers.
 	Version6 ClusterVersion = 6
-	// Version7 adds unique keys, conditions on appends to shared streams, and skips of replication slots.
+	// Version7 adds unique keys, conditions on appends to shared streams, skips of replication slots, and the archive.
 	Version7 ClusterVersion = 7
 	// VersionNewest is the newest version that this program supports.
 	VersionNewest = Version7

@@ -1,0 +1,191 @@
+package state
+
+import (
+	"cmp"
+	"iter"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Archived says which entries of a stream are in the archive. Package archive has the rules, A1 to A7. It is never
+// changed in place.
+type Archived struct {
+	Extent
+	Location LocationID // where the objects are: see Snapshot.LocationOf
+	// Revision rises whenever the stream's record in the archive has to be written again. Recorded is the revision of
+	// the last record that was written, RecordedAt its location, and Bytes the size of the objects then.
+	Revision, Recorded uint64
+	RecordedAt         LocationID
+	Bytes              int64
+	// While the archive moves, the objects up to entry Copied are at CopiedTo as well.
+	Copied   replication.EntryID
+	CopiedTo LocationID
+	// Floor is Last at the stream's last recovery. The stream has gone on after it (A6).
+	Floor engine.Mark
+}
+
+// Extent is the archived entries First..Last; none if First is above Last.
+type Extent struct {
+	First replication.EntryID // the entries below it are trimmed
+	Last  engine.Mark
+	Head  uint64 // the checksum of the object that ends with Last
+}
+
+// Empty reports whether no archived entry is kept.
+func (x Extent) Empty() bool { return x.First > x.Last.ID }
+
+// Extent returns the archived entries of d.
+func (d Desc) Extent() Extent {
+	if d.Archived == nil {
+		return Extent{First: 1}
+	}
+	return d.Archived.Extent
+}
+
+// Archives reports whether new entries of d are archived.
+func (d Desc) Archives() bool { return d.Local != Retention{} }
+
+// Archived yields the streams that are archived, or have ever been, in the order of their ids.
+func (s *Snapshot) Archived() iter.Seq[Desc] {
+	return func(yield func(Desc) bool) {
+		s.archived.Scan(func(_ replication.StreamID, d *Desc) bool { return yield(*d) })
+	}
+}
+
+// StreamArchived changes a stream's Archived. It has no effect if the stream was recovered after Recovered, since the
+// ids may belong to other entries then, or if it does not follow the present state.
+type StreamArchived struct {
+	ID        replication.StreamID
+	Recovered replication.ConfigNumber
+	Step      ArchiveStep
+	Location  LocationID
+	Extent
+	Prev     uint64
+	Revision uint64
+	Bytes    int64
+}
+
+// ArchiveStep says what has happened, and which fields of a StreamArchived count. The numbers are part of the format.
+type ArchiveStep uint8
+
+const (
+	ArchiveExtended ArchiveStep = iota + 1 // verified objects at Location have Extent, and follow the object Prev
+	ArchiveTrimmed                         // the entries below First are trimmed
+	ArchiveRecorded                        // the record of Revision is at Location, and its objects have Bytes
+	ArchiveCopied                          // verified objects at Location have the entries First..Last.ID as well
+)
+
+func (f *Fold) archiveStream(e *replication.Entry, c *StreamArchived) Outcome {
+	old, ok := f.now.archived.Get(c.ID)
+	if !ok {
+		return Outcome{Err: &engine.Error{Op: "archive", Kind: engine.KindNoStream, Stream: c.ID}}
+	}
+	if old.IsRecovering() || old.Config.Recovered != c.Recovered || !f.now.admits(*old, c) {
+		return Outcome{Desc: *old, Err: ErrMovedOn}
+	}
+	d, a := *old, *old.Archived
+	switch c.Step {
+	case ArchiveExtended:
+		if a.Empty() { // so nothing that is kept was evicted, and the entries before c.First were trimmed
+			a.First = max(a.First, c.First)
+		}
+		a.Last, a.Head, a.Location, a.Revision = c.Last, c.Head, c.Location, f.revision()
+	case ArchiveTrimmed:
+		a.First, a.Revision = max(a.First, c.First), f.revision()
+		f.noteGarbage(e, d.ID, a.First)
+	case ArchiveRecorded:
+		a.Recorded, a.RecordedAt, a.Bytes = c.Revision, c.Location, c.Bytes
+	case ArchiveCopied:
+		a.Copied, a.CopiedTo = c.Last.ID, c.Location
+		if a.Copied >= a.Last.ID {
+			a.Location, a.Revision = c.Location, f.revision()
+		}
+	}
+	d.Archived = &a
+	f.put(&d)
+	return Outcome{Desc: d}
+}
+
+// admits reports whether c follows the present state of a stream.
+func (s *Snapshot) admits(d Desc, c *StreamArchived) bool {
+	a := d.Archived
+	switch c.Step {
+	case ArchiveExtended:
+		at, ok := s.LocationOf(d)
+		return ok && at.ID == c.Location && c.Prev == a.Head && c.First > a.Last.ID
+	case ArchiveRecorded:
+		return c.Revision >= a.Recorded
+	case ArchiveCopied:
+		return c.Location == s.archive.Current && c.First <= a.NextToCopy(c.Location)
+	}
+	return c.Step == ArchiveTrimmed
+}
+
+// NextToCopy returns the first entry that is not known to be at the location to which the archive moves.
+func (a *Archived) NextToCopy(to LocationID) replication.EntryID {
+	if a.CopiedTo != to {
+		return a.First
+	}
+	return max(a.First, a.Copied+1)
+}
+
+// revision returns a number that rises with each change, also across a recovery of the catalog.
+func (f *Fold) revision() uint64 { return uint64(f.now.unseen) + uint64(f.now.version) }
+
+// revise has a stream's record written again, if it is archived or has ever been.
+func (f *Fold) revise(d *Desc) {
+	if d.Archived != nil || d.Archives() {
+		d.Archived = new(*cmp.Or(d.Archived, &Archived{Extent: d.Extent()}))
+		d.Archived.Revision = f.revision()
+	}
+}
+
+// resumeArchive makes the archive one more survivor of a recovery (A6). A trim may have gone beyond the entries that
+// are left. Those ids are issued again, so it must not count for them.
+func (f *Fold) resumeArchive(d *Desc, c *StreamResumed) {
+	d.Archived = cmp.Or(c.Archived, d.Archived)
+	if d.Archived == nil {
+		return
+	}
+	f.revise(d)
+	a := d.Archived
+	a.Floor, a.First = a.Last, min(a.First, max(a.Last.ID, c.Kept)+1)
+	f.limitGarbage(d.ID, a.First)
+}
+
+func (ch *StreamArchived) format(c *coder) {
+	uvarint(c, &ch.ID)
+	uvarint(c, &ch.Recovered)
+	fixed8(c, &ch.Step)
+	uvarint(c, &ch.Location)
+	c.extent(&ch.Extent)
+	fixed64(c, &ch.Prev)
+	uvarint(c, &ch.Revision)
+	uvarint(c, &ch.Bytes)
+}
+
+func (c *coder) archived(a *Archived) {
+	c.extent(&a.Extent)
+	uvarint(c, &a.Location)
+	uvarint(c, &a.Revision)
+	uvarint(c, &a.Recorded)
+	uvarint(c, &a.RecordedAt)
+	uvarint(c, &a.Bytes)
+	uvarint(c, &a.Copied)
+	uvarint(c, &a.CopiedTo)
+	c.mark(&a.Floor)
+}
+
+func (c *coder) extent(x *Extent) {
+	uvarint(c, &x.First)
+	c.mark(&x.Last)
+	fixed64(c, &x.Head)
+}
+
+func (c *coder) mark(m *engine.Mark) {
+	uvarint(c, &m.ID)
+	fixed64(c, &m.Chain)
+	uvarint(c, &m.Term)
+	uvarint(c, &m.AppendedAt)
+}

@@ -1,0 +1,196 @@
+package state
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Archive is where a cluster keeps the older entries of its streams. Its lists are never changed in place.
+type Archive struct {
+	// Locations has the current location, those from which objects are still being moved, and one that is being
+	// introduced, in the order of their ids.
+	Locations []Location
+	Current   LocationID // 0 if there is none
+	// Newest is the last id that was issued. While it is 0 on any node, no entry has been evicted anywhere (A4).
+	Newest LocationID
+	// DeleteAfter is how long objects stay after a trim or a drop; 0 is DeleteAfterDefault.
+	DeleteAfter time.Duration
+	// Signatures are the last random numbers that this cluster has left in the archive. Rival is the address of any
+	// other one that was found there: a copy of this cluster uses the archive too (A7).
+	Signatures []uint64
+	Rival      string
+}
+
+// LocationID numbers the locations of a cluster's archive, from 1.
+type LocationID uint32
+
+// Location is a directory, or a prefix in a bucket.
+type Location struct {
+	ID       LocationID
+	URL      string
+	Endpoint string // of an S3 store; "" takes it from each node's environment
+}
+
+const (
+	DeleteAfterDefault = 24 * time.Hour
+	// LocationsMax limits how often an archive can be moved again before a move has ended.
+	LocationsMax = 16
+	// signaturesKept is how many signatures a cluster recognizes as its own.
+	signaturesKept = 32
+)
+
+// Grace returns how long objects stay after a trim or a drop.
+func (a *Archive) Grace() time.Duration { return cmp.Or(a.DeleteAfter, DeleteAfterDefault) }
+
+// Location finds a location by its id.
+func (a *Archive) Location(id LocationID) (Location, bool) {
+	if i := slices.IndexFunc(a.Locations, func(l Location) bool { return l.ID == id }); i >= 0 {
+		return a.Locations[i], true
+	}
+	return Location{}, false
+}
+
+// Archive returns the cluster's archive. The caller must not change it.
+func (s *Snapshot) Archive() *Archive { return &s.archive }
+
+// LocationOf returns where the objects of a stream are: at the current location, unless they have yet to move there.
+func (s *Snapshot) LocationOf(d Desc) (Location, bool) {
+	if d.Archived != nil {
+		if l, ok := s.archive.Location(d.Archived.Location); ok {
+			return l, true
+		}
+	}
+	return s.archive.Location(s.archive.Current)
+}
+
+// Unmoved counts the streams that still depend on a location other than the current one.
+func (s *Snapshot) Unmoved() (streams int) {
+	for d := range s.Archived() {
+		if d.Archived.Last.ID > 0 && d.Archived.RecordedAt != s.archive.Current {
+			streams++
+		}
+	}
+	return streams
+}
+
+// ArchiveChanged changes the cluster's Archive.
+type ArchiveChanged struct {
+	Action      ArchiveAction
+	Location    Location
+	DeleteAfter time.Duration
+	Signature   uint64
+	Rival       string
+}
+
+// ArchiveAction says what to do, and which fields of an ArchiveChanged count. The numbers are part of the format.
+type ArchiveAction uint8
+
+const (
+	IntroduceLocation ArchiveAction = iota + 1 // add Location, which has the next id
+	UseLocation                                // make Location the current one
+	ForceLocation                              // the same, and give up all others without moving their objects
+	RetireLocations                            // forget the earlier locations, once all streams have left them
+	RemoveArchive                              // forget all locations, if no stream needs one
+	SetDeleteAfter
+	AddSignature
+	SetRival // at Location
+)
+
+func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
+	if err := f.now.checkArchiveChange(c); err != nil {
+		return Outcome{Err: err}
+	}
+	a := &f.now.archive
+	switch c.Action {
+	case IntroduceLocation:
+		a.Locations, a.Newest = append(slices.Clip(a.Locations), c.Location), c.Location.ID
+	case UseLocation:
+		a.Current = c.Location.ID
+	case ForceLocation:
+		a.Current, a.Locations = c.Location.ID, []Location{c.Location}
+	case RetireLocations:
+		a.Locations = slices.DeleteFunc(slices.Clone(a.Locations), func(l Location) bool { return l.ID < a.Current })
+	case RemoveArchive:
+		a.Current, a.Locations, a.Rival = 0, nil, ""
+		f.now.garbage.Clear()
+	case SetDeleteAfter:
+		a.DeleteAfter = c.DeleteAfter
+	case AddSignature:
+		a.Signatures = append([]uint64{c.Signature}, a.Signatures[:min(len(a.Signatures), signaturesKept-1)]...)
+	case SetRival:
+		a.Rival = c.Rival
+	}
+	return Outcome{}
+}
+
+func (s *Snapshot) checkArchiveChange(c *ArchiveChanged) error {
+	a, follows := &s.archive, true
+	switch c.Action {
+	case IntroduceLocation:
+		follows = c.Location.ID == a.Newest+1
+	case UseLocation, ForceLocation:
+		follows = slices.Contains(a.Locations, c.Location) && c.Location.ID >= a.Current
+	case RetireLocations:
+		follows = s.Unmoved() == 0 && s.recovering.Len() == 0
+	case SetRival:
+		follows = c.Location.ID == a.Current
+	case RemoveArchive:
+		return s.checkArchiveUnused()
+	}
+	if !follows {
+		return ErrMovedOn
+	}
+	return nil
+}
+
+func (s *Snapshot) checkArchiveUnused() error {
+	if d, ok := s.AwaitsRemaining(); ok {
+		return Invalid(fmt.Sprintf("The recovery of %q may need the archive.", d.Name), HintRecovering)
+	}
+	for d := range s.Archived() {
+		if d.Archives() || !d.Archived.Empty() {
+			return Invalid(fmt.Sprintf("Stream %q uses the archive.", d.Name),
+				"Reset local_retention and local_bytes of each stream, and trim its archived entries. Or set another archive to move them.")
+		}
+	}
+	return nil
+}
+
+// checkArchived returns an error if a change of options would archive a log that cannot be.
+func (s *Snapshot) checkArchived(change Options, consumer *Consumer) error {
+	switch {
+	case change.Local.Age <= 0 && change.Local.Bytes <= 0:
+		return nil
+	case consumer != nil:
+		return Invalid("A consumer cannot be archived.", "Set the option on its stream.")
+	case s.archive.Current == 0:
+		return Invalid("The options local_retention and local_bytes need an archive.",
+			"Set one with ALTER CLUSTER SET (archive = 's3://bucket/prefix').")
+	}
+	return nil
+}
+
+func (ch *ArchiveChanged) format(c *coder) {
+	fixed8(c, &ch.Action)
+	c.location(&ch.Location)
+	uvarint(c, &ch.DeleteAfter)
+	fixed64(c, &ch.Signature)
+	c.string(&ch.Rival)
+}
+
+func (c *coder) archive(a *Archive) {
+	repeated(c, &a.Locations, 3, c.location)
+	uvarint(c, &a.Current)
+	uvarint(c, &a.Newest)
+	uvarint(c, &a.DeleteAfter)
+	repeated(c, &a.Signatures, 8, func(s *uint64) { fixed64(c, s) })
+	c.string(&a.Rival)
+}
+
+func (c *coder) location(l *Location) {
+	uvarint(c, &l.ID)
+	c.string(&l.URL)
+	c.string(&l.Endpoint)
+}

@@ -7,8 +7,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/archiver"
 	"github.com/walle-log/walle/control/mover"
 	"github.com/walle-log/walle/control/recovery"
 	"github.com/walle-log/walle/control/remote"
@@ -31,6 +33,9 @@ type Config struct {
 	Links func() <-chan struct{}
 	// RetainEvery is the interval of retention; 0 is 3 minutes.
 	RetainEvery time.Duration
+	// Archive may be nil if the cluster never gets one.
+	Archive      *archive.Service
+	ArchiveScale archiver.Scale
 	// Ask asks a node of another cluster; nil: other clusters cannot be reached.
 	Ask remote.Ask
 }
@@ -81,17 +86,21 @@ func Start(cfg Config) (*Jobs, error) {
 		Alive: cfg.Alive, Links: cfg.Links, Random: cfg.Random, Logger: cfg.Logger,
 	}
 	recoverer := recovery.New(recovery.Config{
-		Catalog: cfg.Catalog, Engine: cfg.Engine, Self: cfg.Self, Alive: cfg.Alive, Logger: cfg.Logger,
+		Catalog: cfg.Catalog, Engine: cfg.Engine, Archive: cfg.Archive, Self: cfg.Self, Alive: cfg.Alive, Logger: cfg.Logger,
 	})
 	trimmer := retention.New(retention.Config{
-		Catalog: cfg.Catalog, Engine: cfg.Engine, Self: cfg.Self,
+		Catalog: cfg.Catalog, Engine: cfg.Engine, Archive: cfg.Archive, Self: cfg.Self,
 		Alive: cfg.Alive, Every: cfg.RetainEvery, Random: cfg.Random, Logger: cfg.Logger,
+	})
+	archiving := archiver.New(archiver.Config{
+		Catalog: cfg.Catalog, Engine: cfg.Engine, Archive: cfg.Archive, Self: cfg.Self,
+		Alive: cfg.Alive, Random: cfg.Random, Logger: cfg.Logger, Scale: cfg.ArchiveScale,
 	})
 
 	ctx, stop := context.WithCancel(context.Background())
 	j := &Jobs{Remote: clusters, stop: stop}
 	for _, run := range []func(context.Context){
-		mover.NewPlanner(moves).Run, mover.New(moves).Run, recoverer.Run, trimmer.Run, clusters.Run,
+		mover.NewPlanner(moves).Run, mover.New(moves).Run, recoverer.Run, trimmer.Run, archiving.Run, clusters.Run,
 	} {
 		j.running.Go(func() { run(ctx) })
 	}

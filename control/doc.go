@@ -9,6 +9,7 @@
 //	mover      changes the members of streams: drains nodes, replaces lost ones, and balances
 //	recovery   resumes streams that have lost a majority, once an operator has named the survivors
 //	retention  trims streams by age and size
+//	archiver   moves older entries to the archive, and deletes its objects after trims and drops
 //	remote     finds the nodes of other clusters, to which clients are relayed
 //
 // Every node runs every job, and the jobs never call each other. They are connected by the phase of a stream

@@ -12,6 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/dispatch"
@@ -55,6 +56,7 @@ type server struct {
 	clock        *clockKeeper
 	engine       *engine.Engine
 	catalog      *catalog.Catalog
+	archive      *archive.Service
 	jobs         *control.Jobs
 	keyFiles     *segment.Cache
 	keys         *keys.Index
@@ -126,6 +128,7 @@ func (s *server) close() error {
 		s.jobs.Close()
 	}
 	if s.catalog != nil {
+		s.archive.Close()
 		errs = append(errs, s.catalog.Close())
 	}
 	if s.engine != nil {
@@ -299,9 +302,10 @@ func (s *server) openCatalog(context.Context) error {
 		return err
 	}
 	s.catalog = c
+	s.openArchive()
 	s.jobs, err = control.Start(control.Config{
 		Catalog: c, Engine: s.engine, Meta: s.store, Self: s.self.ID, Random: rand.Uint64, Logger: s.log,
-		Alive: s.reaches, Links: s.net.Changed, Ask: s.askCluster,
+		Alive: s.reaches, Links: s.net.Changed, Ask: s.askCluster, Archive: s.archive,
 	})
 	if err != nil {
 		return err

@@ -16,17 +16,19 @@ func New(t testing.TB, n int) *catalogtest.Cluster { return FoundedBy(t, n, n, 0
 func FoundedBy(t testing.TB, n, founders, saves int) *catalogtest.Cluster {
 	c := catalogtest.Unopened(t, n)
 	c.Saves = saves
-	c.Jobs = func(i int) (stop func()) {
-		n := c.Nodes[i]
-		jobs, err := control.Start(control.Config{
-			Catalog: c.Catalogs[i], Engine: n.Engine, Meta: n.Store, Self: n.Peer.ID,
-			Random: rand.Uint64, Alive: c.Alive(i), Links: n.Net.Changed,
-		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return jobs.Close
-	}
+	c.Jobs = func(i int) (stop func()) { return start(c, i, control.Config{}) }
 	c.Found(founders)
 	return c
+}
+
+// start starts the jobs of node i. It sets the required fields of cfg.
+func start(c *catalogtest.Cluster, i int, cfg control.Config) (stop func()) {
+	n := c.Nodes[i]
+	cfg.Catalog, cfg.Engine, cfg.Meta, cfg.Self = c.Catalogs[i], n.Engine, n.Store, n.Peer.ID
+	cfg.Random, cfg.Alive, cfg.Links = rand.Uint64, c.Alive(i), n.Net.Changed
+	jobs, err := control.Start(cfg)
+	if err != nil {
+		c.T.Fatal(err)
+	}
+	return jobs.Close
 }

@@ -9,6 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
@@ -19,6 +20,7 @@ import (
 type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
+	Archive *archive.Service
 	Self    replication.NodeID
 	Alive   func(replication.NodeID) bool // whether a node is this one or connected to it
 	Logger  *slog.Logger
@@ -83,6 +85,7 @@ func (r *Recoverer) compareCopies(ctx context.Context, s *state.Snapshot) {
 	ready := slices.DeleteFunc(s.Recovering(), func(d state.Desc) bool {
 		return slices.ContainsFunc(s.Awaited(d), func(n replication.NodeID) bool { return n != r.cfg.Self && !r.cfg.Alive(n) })
 	})
+	surveyed := sync.OnceValues(func() (survey, error) { return r.surveyArchive(ctx, s) })
 	for streams := range slices.Chunk(ready, askedAtOnce) {
 		var ids []replication.StreamID
 		var nodes []replication.NodeID
@@ -94,7 +97,12 @@ func (r *Recoverer) compareCopies(ctx context.Context, s *state.Snapshot) {
 		proposing.SetLimit(proposedAtOnce)
 		for _, d := range streams {
 			if found, ok := remainsOf(answers, d.ID, s.Awaited(d)); ok && !slices.ContainsFunc(s.Awaited(d), unsearched) {
-				proposing.Go(func() error { r.resume(ctx, s.Resume(d, found)); return nil })
+				proposing.Go(func() error {
+					if d, ok := r.withArchive(ctx, d, surveyed); ok {
+						r.resume(ctx, s.Resume(d, found))
+					}
+					return nil
+				})
 			}
 		}
 		_ = proposing.Wait() // it returns no errors

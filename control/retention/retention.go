@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
@@ -18,6 +19,7 @@ import (
 type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
+	Archive *archive.Service
 	Self    replication.NodeID
 	Alive   func(replication.NodeID) bool // whether a node is this one or connected to it
 	Every   time.Duration                 // between two passes
@@ -71,6 +73,9 @@ func (t *Trimmer) trimStream(ctx context.Context, d state.Desc) error {
 func (t *Trimmer) trimBy(ctx context.Context, d state.Desc, limit state.Retention) error {
 	e := t.cfg.Engine
 	first, err := e.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Age: limit.Age, Bytes: limit.Bytes})
+	if err == nil && limit.Bytes > 0 && first == 0 && !d.Extent().Empty() {
+		first, err = t.firstArchivedWithin(ctx, d, limit.Bytes)
+	}
 	var asked holders
 	if first > 0 && limit.Age > 0 {
 		asked = holdersOf(t.cfg.Catalog.Snapshot(), d.ID)

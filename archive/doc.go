@@ -1,0 +1,36 @@
+// Package archive keeps the older entries of streams in an object store, and reads them for the engine. The job that
+// puts them there is control/archiver.
+//
+//	trimmed | First ............................. Last                       objects; the catalog has both ends
+//	                               local ........................ Commit     the members
+//
+// Entries below local are evicted. To a replica that is a trim, so the protocol, repair and changes of members know
+// nothing of the archive.
+//
+// # Rules
+//
+//	A1  An object never changes, and its name has its checksum and that of the previous object. So any member may write
+//	    it, twice does no harm, and the catalog's Head picks a stream's objects from a listing.
+//	A2  Last rises only after another node has read the object back, and found its own chain in it. Entries are evicted
+//	    only up to Last, after the stream's record includes them, and after their object was read back just before.
+//	A3  An object is deleted only below a trim or after a drop that the catalog has committed, and a day later. Never
+//	    because the catalog does not know it.
+//	A4  Only the catalog says where an archived stream begins. That its replicas begin later counts as a trim only if a
+//	    catalog that was read afterwards has no archived entry of it.
+//	A5  Every read checks the chain. A missing or damaged object is an error that names it.
+//	A6  A recovery continues after Last. If the catalog was recovered too, the records tell Last.
+//	A7  While a copy of the cluster uses the same archive, nothing is evicted or deleted.
+//
+// # Files
+//
+//	store.go      the layout of an archive, and what it needs of an object store
+//	folder.go     one stream's objects; record.go describes the stream for a recovery or a restore
+//	service.go    a node's access to the archive
+//	bounds.go     where a stream begins, and trims (A4)
+//	read.go       entries by id and by time, through cache.go; manifest.go finds their objects
+//	verify.go     reading back on another node (A2)
+//	setup.go      ALTER CLUSTER SET (archive = …)
+//	findings.go   what is wrong, for health
+//	object/       the format
+//	place/        directories and S3 buckets, also for backups
+package archive

@@ -1,0 +1,126 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/replication"
+)
+
+// Folder is the objects and records of one stream.
+type Folder struct {
+	Root
+	Stream replication.StreamID
+}
+
+// DamageError says that archived entries are missing from the store, or damaged there.
+type DamageError struct {
+	object.Span
+	Address string // of the object, or of its folder if it is not listed
+	Problem string
+}
+
+func (e *DamageError) Error() string {
+	return fmt.Sprintf("the object with entries %d to %d is unusable: %s (%s)", e.First, e.Last, e.Problem, e.Address)
+}
+
+const problemMissing = "it is missing"
+
+// Missing returns the error for entries that no object has.
+func (f Folder) Missing(hole object.Span) *DamageError {
+	return &DamageError{hole, f.Address(f.entries()), problemMissing}
+}
+
+func (f Folder) damaged(n object.Name, problem string) *DamageError {
+	return &DamageError{object.Span{First: n.First, Last: n.Last}, f.Address(f.path(n)), problem}
+}
+
+func (f Folder) entries() string           { return fmt.Sprintf("%s/entries/%d/", f.Cluster, f.Stream) }
+func (f Folder) path(n object.Name) string { return f.entries() + n.String() }
+
+// Listing is what a store shows of a folder.
+type Listing struct {
+	Names []object.Name // in order
+	// Suspect has those whose size is not the one in their name.
+	Suspect []object.Name
+}
+
+// List lists the objects that begin at or after an entry. It ignores other files.
+func (f Folder) List(ctx context.Context, from replication.EntryID) (l Listing, err error) {
+	sizes, err := f.Store.ListAfter(ctx, f.entries(), object.Prefix(from))
+	for text := range sizes {
+		if n, ok := object.ParseName(text); ok {
+			l.Names = append(l.Names, n)
+		}
+	}
+	slices.SortFunc(l.Names, func(a, b object.Name) int { return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(a.Sum, b.Sum)) })
+	for _, n := range l.Names {
+		if sizes[n.String()] != n.Size {
+			l.Suspect = append(l.Suspect, n)
+		}
+	}
+	return l, err
+}
+
+// Put writes an object.
+func (f Folder) Put(ctx context.Context, n object.Name, data []byte) error {
+	return f.Store.Put(ctx, f.path(n), data)
+}
+
+// Remove deletes an object. Only control/archiver's sweep calls it (A3).
+func (f Folder) Remove(ctx context.Context, n object.Name) error {
+	return f.Store.Remove(ctx, f.path(n))
+}
+
+// Get reads a whole object, and checks all of it.
+func (f Folder) Get(ctx context.Context, n object.Name) ([]byte, error) {
+	data, err := f.getRange(ctx, n, object.Range{Length: n.Size})
+	if err != nil {
+		return nil, err
+	}
+	if _, err := object.Decode(n, data, func([]replication.Entry) error { return nil }); err != nil {
+		return nil, f.damaged(n, err.Error())
+	}
+	return data, nil
+}
+
+func (f Folder) getRange(ctx context.Context, n object.Name, r object.Range) ([]byte, error) {
+	data, err := f.Store.GetRange(ctx, f.path(n), r.Offset, r.Length)
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, f.damaged(n, problemMissing)
+	}
+	return data, err
+}
+
+// Index reads the index of an object.
+func (f Folder) Index(ctx context.Context, n object.Name) (*object.Index, error) {
+	data, err := f.getRange(ctx, n, n.Index())
+	if err != nil {
+		return nil, err
+	}
+	x, err := object.ReadIndex(n, data)
+	if err != nil {
+		return nil, f.damaged(n, err.Error())
+	}
+	if x.Stream != f.Stream {
+		return nil, f.damaged(n, "it belongs to another stream")
+	}
+	return x, nil
+}
+
+func (f Folder) frame(ctx context.Context, n object.Name, x *object.Index, frame int) ([]replication.Entry, error) {
+	data, err := f.getRange(ctx, n, x.Frames[frame].Range)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := x.Entries(frame, data, nil)
+	if err != nil {
+		return nil, f.damaged(n, err.Error())
+	}
+	return entries, nil
+}

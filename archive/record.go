@@ -1,0 +1,161 @@
+package archive
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// Record describes an archived stream, for the day when the catalog is lost. It is stored as JSON, and readers refuse
+// fields that they do not know. Each revision has a name of its own, so a delayed write cannot replace a later one.
+type Record struct {
+	Revision uint64
+	Stream   state.StreamDump
+	state.Extent
+	Recovered replication.ConfigNumber // of the stream's configuration
+	Rewinds   []state.Rewind           `json:",omitempty"`
+}
+
+// RecordOf returns the record of a stream that has an Archived.
+func RecordOf(s *state.Snapshot, d state.Desc) Record {
+	return Record{d.Archived.Revision, s.DumpStream(&d), d.Extent(), d.Config.Recovered, d.Rewinds}
+}
+
+// Manifest picks the objects of the record's entries from a listing.
+func (r Record) Manifest(listed []object.Name) object.Manifest {
+	d := state.Desc{Config: replication.Configuration{Recovered: r.Recovered}, Rewinds: r.Rewinds}
+	return object.Link(listed, SpanOf(r.Extent), r.Head, func(n object.Name) bool { return survives(d, n) })
+}
+
+const droppedName = "dropped"
+
+func (f Folder) records() string { return fmt.Sprintf("%s/records/%d/", f.Cluster, f.Stream) }
+
+func revisionPrefix(revision uint64) string { return fmt.Sprintf("%020d-", revision) }
+func sumSuffix(data []byte) string          { return fmt.Sprintf("%016x.json", xxhash.Sum64(data)) }
+
+// ErrNotListed means that the store does not list an object yet that was just written.
+var ErrNotListed = errors.New("the store does not list a new object yet")
+
+// PutRecord writes a record, and returns the list of the stream's records once a recovery would find it.
+func (f Folder) PutRecord(ctx context.Context, r Record) (Records, error) {
+	data, err := json.Marshal(r)
+	if err != nil {
+		return Records{}, err
+	}
+	name := revisionPrefix(r.Revision) + sumSuffix(data)
+	if err := f.Store.Put(ctx, f.records()+name, data); err != nil {
+		return Records{}, err
+	}
+	if _, err := f.getRecord(ctx, name); err != nil {
+		return Records{}, err
+	}
+	listed, err := f.Records(ctx)
+	if err == nil && !slices.Contains(listed.names, name) {
+		err = ErrNotListed
+	}
+	return listed, err
+}
+
+func (f Folder) getRecord(ctx context.Context, name string) (r Record, err error) {
+	data, err := f.Store.Get(ctx, f.records()+name)
+	if err != nil {
+		return r, err
+	}
+	if !strings.HasSuffix(name, sumSuffix(data)) {
+		return r, fmt.Errorf("%s does not match its checksum", f.Address(f.records()+name))
+	}
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.DisallowUnknownFields()
+	if err := decoder.Decode(&r); err != nil {
+		return r, fmt.Errorf("%s is from a newer release: %w", f.Address(f.records()+name), err)
+	}
+	return r, nil
+}
+
+// MarkDropped tells a restore that the stream was dropped.
+func (f Folder) MarkDropped(ctx context.Context) error {
+	return f.Store.Put(ctx, f.records()+droppedName, []byte("This stream was dropped.\n"))
+}
+
+// Records is the list of one stream's records.
+type Records struct {
+	Folder  Folder
+	Dropped bool
+	names   []string // the oldest first
+}
+
+func (l *Records) add(name string) {
+	revision, _, _ := strings.Cut(name, "-")
+	if _, err := strconv.ParseUint(revision, 10, 64); err == nil && strings.HasSuffix(name, ".json") {
+		l.names = append(l.names, name)
+	}
+	l.Dropped = l.Dropped || name == droppedName
+}
+
+// Records lists the records of the stream.
+func (f Folder) Records(ctx context.Context) (Records, error) {
+	sizes, err := f.Store.ListAfter(ctx, f.records(), "")
+	l := Records{Folder: f}
+	for _, name := range slices.Sorted(maps.Keys(sizes)) {
+		l.add(name)
+	}
+	return l, err
+}
+
+// AllRecords lists the records of all streams.
+func (r Root) AllRecords(ctx context.Context) (map[replication.StreamID]Records, error) {
+	sizes, err := r.Store.ListAfter(ctx, r.Cluster+"/records/", "")
+	all := make(map[replication.StreamID]Records)
+	for _, path := range slices.Sorted(maps.Keys(sizes)) {
+		folder, name, _ := strings.Cut(path, "/")
+		if id, err := strconv.ParseUint(folder, 10, 64); err == nil {
+			l := all[replication.StreamID(id)]
+			l.Folder = r.Folder(replication.StreamID(id))
+			l.add(name)
+			all[l.Folder.Stream] = l
+		}
+	}
+	return all, err
+}
+
+// Newest reads the last record; ok is false if there is none.
+func (l Records) Newest(ctx context.Context) (r Record, ok bool, err error) {
+	if len(l.names) == 0 {
+		return r, false, nil
+	}
+	r, err = l.Folder.getRecord(ctx, l.names[len(l.names)-1])
+	return r, err == nil, err
+}
+
+// RemoveBefore deletes the records before a revision.
+func (l Records) RemoveBefore(ctx context.Context, revision uint64) error {
+	n, _ := slices.BinarySearch(l.names, revisionPrefix(revision))
+	return l.remove(ctx, l.names[:n])
+}
+
+// RemoveAll deletes all records, and then the mark of the drop.
+func (l Records) RemoveAll(ctx context.Context) error {
+	return l.remove(ctx, append(slices.Clip(l.names), droppedName))
+}
+
+func (l Records) remove(ctx context.Context, names []string) error {
+	for _, name := range names {
+		if err := l.Folder.Store.Remove(ctx, l.Folder.records()+name); err != nil {
+			return err
+		}
+	}
+	return nil
+}

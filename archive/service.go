@@ -1,0 +1,101 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"sync"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
+
+// Config configures a Service. All fields but CacheBytes are required.
+type Config struct {
+	Catalog *catalog.Catalog
+	Engine  *engine.Engine
+	Self    replication.NodeID
+	Peers   rpc.Peers[replication.NodeID]
+	Alive   func(replication.NodeID) bool // whether a node is this one or connected to it
+	Open    func(context.Context, state.Location) (Store, error)
+	Random  func() uint64
+	Logger  *slog.Logger
+	// CacheBytes limits the memory for entries, indexes and listings; 0 is CacheBytesDefault.
+	CacheBytes int64
+}
+
+// CacheBytesDefault leaves room for several scans that read ahead.
+const CacheBytesDefault = 128 << 20
+
+// Service is one node's access to the archive. Any goroutine may call it.
+type Service struct {
+	Findings Findings
+	Traffic  Traffic // of all requests since the start
+
+	cfg    Config
+	cache  *cache
+	trims  trimPoints
+	stores sync.Map // of state.Location to Store
+}
+
+// Open makes the engine read archived entries.
+func Open(cfg Config) *Service {
+	s := &Service{cfg: cfg, cache: newCache(cmp.Or(cfg.CacheBytes, CacheBytesDefault))}
+	s.Findings.logger = cfg.Logger
+	cfg.Engine.Tiers.Use(s)
+	return s
+}
+
+// Register makes mux answer the calls of other nodes.
+func (s *Service) Register(mux *rpc.Mux) {
+	mux.Handle(rpc.ArchiveProbe, rpc.JSON(s.serveProbe))
+	mux.Handle(rpc.ArchiveVerify, rpc.JSON(s.serveVerify))
+}
+
+// Close ends all reads from the store.
+func (s *Service) Close() { s.cache.close() }
+
+// CachedBytes returns how much memory the cache takes.
+func (s *Service) CachedBytes() int64 { return s.cache.size() }
+
+// Root returns the archive at a location.
+func (s *Service) Root(ctx context.Context, at state.Location) (Root, error) {
+	store, ok := s.stores.Load(at)
+	if !ok {
+		opened, err := s.cfg.Open(ctx, at)
+		if err != nil {
+			return Root{}, err
+		}
+		store, _ = s.stores.LoadOrStore(at, counted{opened, &s.Traffic})
+	}
+	return Root{store.(Store), fmt.Sprintf("%016x", s.cfg.Catalog.Number())}, nil
+}
+
+// Reconnect makes the next request to a location load its credentials again. An operator may have replaced them.
+func (s *Service) Reconnect(at state.Location) { s.stores.Delete(at) }
+
+// Stream is an archived stream, as one snapshot of the catalog has it.
+type Stream struct {
+	state.Desc
+	Folder   Folder
+	Location state.Location
+	Disputed bool // a copy of the cluster uses the archive too
+}
+
+// Stream opens the folder of d, a stream of snapshot.
+func (s *Service) Stream(ctx context.Context, snapshot *state.Snapshot, d state.Desc) (*Stream, error) {
+	at, ok := snapshot.LocationOf(d)
+	if !ok {
+		return nil, errors.New("the cluster has no archive")
+	}
+	root, err := s.Root(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	return &Stream{d, root.Folder(d.ID), at, snapshot.Archive().Rival != ""}, nil
+}

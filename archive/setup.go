@@ -1,0 +1,188 @@
+package archive
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
+
+// probeTimeout limits the test of a location.
+const probeTimeout = 30 * time.Second
+
+// Set makes a location the cluster's archive, if every node can write and read there. If there was another one, the
+// objects move in the background. With force they do not: those that the new location lacks are given up.
+//
+// The location is used only once every node has it in the catalog on its disk. So a node that knows of no archive can be
+// sure that nothing was evicted (A4), and any recovered catalog knows where the records are (A6).
+func (s *Service) Set(ctx context.Context, to state.Location, force bool) error {
+	c := s.cfg.Catalog
+	snapshot, err := s.freshCatalog(ctx)
+	if err != nil {
+		return err
+	}
+	a := snapshot.Archive()
+	to.ID = a.Newest
+	if newest, _ := a.Location(a.Newest); newest != to {
+		to.ID++
+	}
+	if to.ID > a.Newest && len(a.Locations) >= state.LocationsMax && !force {
+		return state.Invalid("Too many moves of the archive are unfinished.", "Wait until the objects have moved.")
+	}
+	if err := s.probe(ctx, snapshot, to); err != nil {
+		return err
+	}
+	if to.ID > a.Newest {
+		if _, err := c.Propose(ctx, "alter", &state.ArchiveChanged{Action: state.IntroduceLocation, Location: to}); err != nil {
+			return err
+		}
+	}
+	introduced := c.Snapshot()
+	saved := func(ctx context.Context, n replication.NodeID) error {
+		return c.AwaitSavedOn(ctx, n, introduced.Version())
+	}
+	if err := s.onAllNodes(ctx, introduced, saved); err != nil {
+		return err
+	}
+	use := &state.ArchiveChanged{Action: state.UseLocation, Location: to}
+	if force {
+		use.Action = state.ForceLocation
+	}
+	_, err = c.Propose(ctx, "alter", use)
+	return err
+}
+
+// Reset leaves the cluster without an archive, unless a stream needs it. It deletes no object.
+func (s *Service) Reset(ctx context.Context) error {
+	return s.change(ctx, &state.ArchiveChanged{Action: state.RemoveArchive})
+}
+
+// SetDeleteAfter sets how long objects stay after a trim or a drop; 0 is the default.
+func (s *Service) SetDeleteAfter(ctx context.Context, d time.Duration) error {
+	return s.change(ctx, &state.ArchiveChanged{Action: state.SetDeleteAfter, DeleteAfter: d})
+}
+
+func (s *Service) change(ctx context.Context, ch *state.ArchiveChanged) error {
+	if _, err := s.freshCatalog(ctx); err != nil {
+		return err
+	}
+	_, err := s.cfg.Catalog.Propose(ctx, "alter", ch)
+	return err
+}
+
+func (s *Service) freshCatalog(ctx context.Context) (*state.Snapshot, error) {
+	if err := s.cfg.Catalog.Requires(ctx, state.Version7, "An archive"); err != nil {
+		return nil, err
+	}
+	return s.cfg.Catalog.Refresh(ctx)
+}
+
+// probeRequest is the request of rpc.ArchiveProbe.
+type probeRequest struct {
+	Location state.Location
+	Folder   string
+}
+
+// The file that the first node writes for all others to read.
+const probeName, probeText = "shared", "This file tests the archive, and can be deleted.\n"
+
+// probe tests a location from every node.
+func (s *Service) probe(ctx context.Context, snapshot *state.Snapshot, at state.Location) error {
+	limited, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	s.Reconnect(at)
+	root, err := s.Root(limited, at)
+	if err != nil {
+		return s.unusable(ctx, s.cfg.Self, err)
+	}
+	if err := root.create(limited); err != nil {
+		return s.unusable(ctx, s.cfg.Self, err)
+	}
+	req := probeRequest{at, fmt.Sprintf("%s/probes/%016x/", root.Cluster, s.cfg.Random())}
+	if err := root.Store.Put(limited, req.Folder+probeName, []byte(probeText)); err != nil {
+		return s.unusable(ctx, s.cfg.Self, err)
+	}
+	defer func() { _ = root.Store.Remove(limited, req.Folder+probeName) }() // it only takes space
+	return s.onAllNodes(ctx, snapshot, func(ctx context.Context, n replication.NodeID) error {
+		return ask(ctx, s, n, rpc.ArchiveProbe, s.serveProbe, req)
+	})
+}
+
+func (s *Service) serveProbe(ctx context.Context, req probeRequest) verdict {
+	s.Reconnect(req.Location)
+	root, err := s.Root(ctx, req.Location)
+	if err != nil {
+		return verdictOf(err)
+	}
+	return verdictOf(tryRequests(ctx, root.Store, req.Folder, fmt.Sprintf("%016x", uint64(s.cfg.Self))))
+}
+
+// tryRequests makes each kind of request that the archive needs.
+func tryRequests(ctx context.Context, store Store, folder, own string) error {
+	text, err := store.Get(ctx, folder+probeName)
+	if err != nil {
+		return fmt.Errorf("it cannot read what another node has written: %w", err)
+	}
+	if err := store.Put(ctx, folder+own, text); err != nil {
+		return err
+	}
+	if part, err := store.GetRange(ctx, folder+own, 5, 4); err != nil || !bytes.Equal(part, []byte(probeText[5:9])) {
+		return cmp.Or(err, errors.New("the store does not return the bytes that were written"))
+	}
+	for {
+		sizes, err := store.ListAfter(ctx, folder, "")
+		if _, listed := sizes[own]; listed || err != nil {
+			return cmp.Or(err, store.Remove(ctx, folder+own))
+		}
+		if !backoff.Sleep(ctx, 200*time.Millisecond) {
+			return ErrNotListed
+		}
+	}
+}
+
+// onAllNodes calls do for all nodes at once, and returns the error of the first that fails.
+func (s *Service) onAllNodes(ctx context.Context, snapshot *state.Snapshot, do func(context.Context, replication.NodeID) error) error {
+	limited, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	nodes := snapshot.Remaining()
+	errs := make([]error, len(nodes))
+	var asking sync.WaitGroup
+	for i, n := range nodes {
+		asking.Go(func() {
+			if !s.cfg.Alive(n) {
+				errs[i] = s.unusable(ctx, n, errors.New("it is not connected"))
+			} else if err := do(limited, n); err != nil {
+				errs[i] = s.unusable(ctx, n, err)
+			}
+		})
+	}
+	asking.Wait()
+	return cmp.Or(errs...)
+}
+
+// SetupError says that a node cannot use a location.
+type SetupError struct {
+	Node string
+	Err  error
+}
+
+func (e *SetupError) Error() string {
+	return fmt.Sprintf("node %s cannot use the archive: %v", e.Node, e.Err)
+}
+
+func (s *Service) unusable(ctx context.Context, id replication.NodeID, err error) error {
+	if ctx.Err() != nil {
+		return &engine.Error{Op: "alter", Kind: engine.KindCancelled, Err: ctx.Err()}
+	}
+	node, _ := s.cfg.Catalog.Snapshot().NodeByID(id)
+	return &SetupError{node.Name, err}
+}

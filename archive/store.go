@@ -1,0 +1,95 @@
+package archive
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"strings"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Store is an object store. Any goroutine may use it. A request may take effect although it has failed, also later.
+// A listing may show a new object late, but once it has, later ones do too.
+type Store interface {
+	// Put writes an object atomically and durably.
+	Put(ctx context.Context, name string, data []byte) error
+	// Get and GetRange return an error that is fs.ErrNotExist if there is no such object. GetRange returns fewer bytes
+	// only if the object ends before.
+	Get(ctx context.Context, name string) ([]byte, error)
+	GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error)
+	// ListAfter returns the sizes of the objects below a folder, by their names within it, if these sort above after.
+	ListAfter(ctx context.Context, folder, after string) (map[string]int64, error)
+	// Remove succeeds also if there is no such object.
+	Remove(ctx context.Context, name string) error
+	fmt.Stringer
+}
+
+// Root is one cluster's archive in a store:
+//
+//	archive.json                           the format, and the cluster
+//	CLUSTER/entries/STREAM/OBJECT          see package object
+//	CLUSTER/records/STREAM/REVISION-SUM    see Record; a file "dropped" beside it says that the stream was dropped
+//	CLUSTER/signatures/NUMBER              see A7
+//	CLUSTER/probes/…                       only during ALTER CLUSTER
+type Root struct {
+	Store   Store
+	Cluster string
+}
+
+const (
+	markerName = "archive.json"
+	format     = 1
+)
+
+type marker struct {
+	Format  int
+	Cluster string
+}
+
+// OpenRoot returns the archive in a store. The error is fs.ErrNotExist if there is none.
+func OpenRoot(ctx context.Context, store Store) (Root, error) {
+	data, err := store.Get(ctx, markerName)
+	if err != nil {
+		return Root{}, err
+	}
+	var m marker
+	if json.Unmarshal(data, &m) != nil || m.Format != format || m.Cluster == "" || strings.ContainsAny(m.Cluster, "./") {
+		return Root{}, fmt.Errorf("%s is damaged, or is from a newer release", Root{Store: store}.Address(markerName))
+	}
+	return Root{store, m.Cluster}, nil
+}
+
+// Check returns an error unless the store has this archive. A directory that is not mounted would look like an empty one.
+func (r Root) Check(ctx context.Context) error {
+	found, err := OpenRoot(ctx, r.Store)
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		return fmt.Errorf("the archive is not mounted, or its files were removed: %w", err)
+	case err == nil && found.Cluster != r.Cluster:
+		return fmt.Errorf("%s is the archive of another cluster, %s", r.Store, found.Cluster)
+	}
+	return err
+}
+
+// create makes the archive, unless it exists.
+func (r Root) create(ctx context.Context) error {
+	if err := r.Check(ctx); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	data, _ := json.Marshal(marker{format, r.Cluster}) // it has only plain fields
+	return r.Store.Put(ctx, markerName, data)
+}
+
+// Address returns how an operator finds an object.
+func (r Root) Address(name string) string {
+	return strings.TrimSuffix(r.Store.String(), "/") + "/" + name
+}
+
+// Signatures is the folder of the cluster's signatures.
+func (r Root) Signatures() string { return r.Cluster + "/signatures/" }
+
+// Folder returns the part of the archive that belongs to a stream.
+func (r Root) Folder(id replication.StreamID) Folder { return Folder{r, id} }

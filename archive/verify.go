@@ -1,0 +1,129 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/rpc"
+	"github.com/walle-log/walle/replication"
+)
+
+// verifyTimeout limits how long a node may take to read an object back.
+const verifyTimeout = time.Minute
+
+// verifyRequest is the request of rpc.ArchiveVerify.
+type verifyRequest struct {
+	Location state.LocationID
+	Stream   replication.StreamID
+	Object   string
+}
+
+// verdict is the answer of both calls. An empty answer must not pass for a success.
+type verdict struct {
+	OK      bool
+	Problem string
+}
+
+func verdictOf(err error) verdict {
+	if err != nil {
+		return verdict{Problem: err.Error()}
+	}
+	return verdict{OK: true}
+}
+
+func (v verdict) err() error {
+	if v.OK {
+		return nil
+	}
+	return errors.New(v.Problem)
+}
+
+// Verify has another node read an object back (A2). That also shows that the nodes see the same store.
+func (s *Service) Verify(ctx context.Context, st *Stream, n object.Name) error {
+	snapshot := s.cfg.Catalog.Snapshot()
+	failed := errors.New("no other node is connected that could read the object back")
+	for _, id := range s.verifiers(snapshot, st.Config) {
+		err := ask(ctx, s, id, rpc.ArchiveVerify, s.serveVerify, verifyRequest{st.Location.ID, st.ID, n.String()})
+		if err == nil {
+			return nil
+		}
+		node, _ := snapshot.NodeByID(id)
+		failed = fmt.Errorf("node %s cannot read back what this node has written: %w", node.Name, err)
+	}
+	return failed
+}
+
+// verifiers lists the connected nodes that may verify an object: the other members, or if there are none, the other
+// nodes, or else this one.
+func (s *Service) verifiers(snapshot *state.Snapshot, config replication.Configuration) []replication.NodeID {
+	self := []replication.NodeID{s.cfg.Self}
+	for _, nodes := range [][]replication.NodeID{config.Nodes(), snapshot.Remaining()} {
+		if others := state.Except(nodes, self); len(others) > 0 {
+			turn := s.cfg.Random() % uint64(len(others))
+			others = slices.Concat(others[turn:], others[:turn])
+			return slices.DeleteFunc(others, func(n replication.NodeID) bool { return !s.cfg.Alive(n) })
+		}
+	}
+	return self
+}
+
+// ask calls a method on a node, or here if that is this one.
+func ask[Request any](
+	ctx context.Context, s *Service, node replication.NodeID, method string, here func(context.Context, Request) verdict, req Request,
+) error {
+	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
+	defer cancel()
+	if node == s.cfg.Self {
+		return here(ctx, req).err()
+	}
+	v, err := rpc.CallJSON[verdict](ctx, s.cfg.Peers, node, method, req)
+	return cmp.Or(err, v.err())
+}
+
+func (s *Service) serveVerify(ctx context.Context, req verifyRequest) verdict {
+	return verdictOf(s.verifyHere(ctx, req))
+}
+
+func (s *Service) verifyHere(ctx context.Context, req verifyRequest) error {
+	snapshot, err := s.cfg.Catalog.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	n, valid := object.ParseName(req.Object)
+	at, located := snapshot.Archive().Location(req.Location)
+	d, exists := snapshot.StreamByID(req.Stream)
+	if !valid || !located || !exists {
+		return errors.New("the stream or the location does not exist any more")
+	}
+	root, err := s.Root(ctx, at)
+	if err != nil {
+		return err
+	}
+	if _, err := root.Folder(d.ID).Get(ctx, n); err != nil {
+		return err
+	}
+	if n.Last <= d.Extent().Last.ID { // a copy of an archived object: its name was compared when it was new
+		return nil
+	}
+	return s.compareChain(ctx, d, n)
+}
+
+// compareChain returns an error unless an object ends with a committed entry of d. That covers all entries before it.
+func (s *Service) compareChain(ctx context.Context, d state.Desc, n object.Name) error {
+	scan, err := s.cfg.Engine.Read(ctx, engine.ReadRequest{Stream: d.ID, Config: d.Config, From: n.Last, To: n.Last, Follow: true})
+	if err != nil {
+		return err
+	}
+	defer scan.Close()
+	if !scan.Next(ctx) || scan.Entry().Chain != n.Chain {
+		return cmp.Or(scan.Err(), fmt.Errorf("entry %d of the object is not that of the stream", n.Last))
+	}
+	return nil
+}

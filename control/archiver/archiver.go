@@ -1,0 +1,248 @@
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+	"golang.org/x/sync/semaphore"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
+)
+
+// Config configures an Archiver. All fields but Scale are required.
+type Config struct {
+	Catalog *catalog.Catalog
+	Engine  *engine.Engine
+	Archive *archive.Service
+	Self    replication.NodeID
+	Alive   func(replication.NodeID) bool // whether a node is this one or connected to it
+	Random  func() uint64
+	Logger  *slog.Logger
+	Scale
+}
+
+// Scale sets sizes and times. A zero field has its default.
+type Scale struct {
+	Tick        time.Duration // the unit of all intervals; 1 s
+	ObjectBytes int           // the entries of a full object, by Entry.Size; 16 MiB
+	FrameBytes  int           // object.FrameBytes
+}
+
+// Intervals, in ticks.
+const (
+	idleTicks    = 8    // at most between two visits
+	standbyTicks = 60   // without a change of a stream, before its other members visit it too
+	checkTicks   = 15   // between two requests that show whether the store can be reached
+	signTicks    = 600  // at most between two signatures
+	scrubTicks   = 3600 // between two scrubs of a stream
+)
+
+const (
+	visitsAtOnce = 16
+	// objectsAtOnce limits the objects that a node's visits hold in memory.
+	objectsAtOnce = 4
+	// visitTimeout limits a visit, and each other piece of work.
+	visitTimeout = 5 * time.Minute
+)
+
+// Archiver does one node's part of the archiving.
+type Archiver struct {
+	cfg     Config
+	objects *semaphore.Weighted
+}
+
+// New returns an Archiver that does nothing until Run.
+func New(cfg Config) *Archiver {
+	cfg.Tick = cmp.Or(cfg.Tick, time.Second)
+	cfg.ObjectBytes = cmp.Or(cfg.ObjectBytes, 16<<20)
+	cfg.FrameBytes = cmp.Or(cfg.FrameBytes, object.FrameBytes)
+	return &Archiver{cfg, semaphore.NewWeighted(objectsAtOnce)}
+}
+
+// Run works until ctx ends.
+func (a *Archiver) Run(ctx context.Context) {
+	if !a.awaitArchive(ctx) {
+		return
+	}
+	var running sync.WaitGroup
+	running.Go(func() { a.visitStreams(ctx) })
+	running.Go(func() { a.every(ctx, 1, a.cfg.Archive.ResolveAll) })
+	running.Go(func() { a.every(ctx, checkTicks, a.checkStore) })
+	running.Go(func() { a.every(ctx, 1, (&sweeper{Archiver: a, marked: make(map[replication.StreamID]bool)}).turn) })
+	running.Wait()
+}
+
+// awaitArchive returns true once the cluster has had an archive, or false if ctx ends first.
+func (a *Archiver) awaitArchive(ctx context.Context) bool {
+	for changed := a.cfg.Catalog.CaughtUp(); ; {
+		select {
+		case <-changed:
+		case <-ctx.Done():
+			return false
+		}
+		changed = a.cfg.Catalog.Watch()
+		if a.cfg.Catalog.Snapshot().Archive().Newest > 0 {
+			return true
+		}
+	}
+}
+
+func (a *Archiver) every(ctx context.Context, ticks time.Duration, work func(context.Context)) {
+	for ctx.Err() == nil {
+		limited, cancel := context.WithTimeout(ctx, visitTimeout)
+		work(limited)
+		cancel()
+		backoff.Sleep(ctx, ticks*a.cfg.Tick)
+	}
+}
+
+// checkStore finds out whether this node can reach the archive, and whether the damage that it has seen is still there.
+func (a *Archiver) checkStore(ctx context.Context) {
+	service, settings := a.cfg.Archive, a.cfg.Catalog.Snapshot().Archive()
+	var failed error
+	for _, at := range settings.Locations {
+		if _, err := a.checkedRoot(ctx, at); err != nil && at.ID <= settings.Current {
+			service.Reconnect(at)
+			failed = err
+		}
+	}
+	if errors.Is(ctx.Err(), context.Canceled) {
+		return
+	}
+	service.Findings.Set(0, archive.Unreachable, failed)
+	for _, f := range service.Findings.List() {
+		if damage, ok := errors.AsType[*archive.DamageError](f.Err); ok && f.Trouble == archive.Damaged {
+			a.recheck(ctx, f.Stream, damage.Span)
+		}
+	}
+}
+
+func (a *Archiver) checkedRoot(ctx context.Context, at state.Location) (archive.Root, error) {
+	root, err := a.cfg.Archive.Root(ctx, at)
+	if err != nil {
+		return root, err
+	}
+	return root, root.Check(ctx)
+}
+
+// schedule says when this node visits a stream. While busy is true the visit owns the other fields, and otherwise
+// visitStreams does.
+type schedule struct {
+	busy    atomic.Bool
+	next    time.Time
+	pause   backoff.Delay
+	scrub   time.Time
+	helping bool // the last visit found work
+
+	seen    progress
+	changed time.Time // when seen last did, or when this node last looked as a standby
+}
+
+// progress changes whenever a member has done something for a stream.
+type progress struct {
+	archived *state.Archived
+	local    replication.EntryID
+	limits   state.Retention
+}
+
+func (a *Archiver) visitStreams(ctx context.Context) {
+	var visits errgroup.Group
+	visits.SetLimit(visitsAtOnce)
+	defer func() { _ = visits.Wait() }() // they return no errors
+	schedules := make(map[replication.StreamID]*schedule)
+	for backoff.Sleep(ctx, a.cfg.Tick) {
+		s := a.cfg.Catalog.Snapshot()
+		maps.DeleteFunc(schedules, func(id replication.StreamID, plan *schedule) bool {
+			if d, _ := s.StreamByID(id); d.Config.Has(a.cfg.Self) || plan.busy.Load() {
+				return false
+			}
+			a.cfg.Archive.Findings.Set(id, archive.Behind, nil)
+			return true
+		})
+		for d := range s.Archived() {
+			if !d.Config.Has(a.cfg.Self) {
+				continue
+			}
+			if schedules[d.ID] == nil {
+				schedules[d.ID] = a.newSchedule()
+			}
+			if plan := schedules[d.ID]; !plan.busy.Load() && a.isDue(d, plan) {
+				plan.busy.Store(true)
+				visits.Go(func() error { a.attend(ctx, d.ID, plan); return nil })
+			}
+		}
+	}
+}
+
+func (a *Archiver) newSchedule() *schedule {
+	return &schedule{
+		pause: backoff.Delay{Min: a.cfg.Tick / 2, Max: idleTicks * a.cfg.Tick},
+		scrub: time.Now().Add(time.Duration(a.cfg.Random()%scrubTicks) * a.cfg.Tick),
+	}
+}
+
+// isDue reports whether this node should visit a stream now. The first member may be connected, and still unable to do
+// the work. So the others look too if nothing has happened for a while, and go on as long as they find work.
+func (a *Archiver) isDue(d state.Desc, plan *schedule) bool {
+	now := time.Now()
+	local, _ := a.cfg.Engine.Tiers.Local(d.ID)
+	if p := (progress{d.Archived, local.First, d.Local}); p != plan.seen {
+		plan.seen, plan.changed, plan.next = p, now, now
+		plan.pause.Reset()
+	}
+	if a.isFirst(d.Config.Members, uint64(d.ID)) || plan.helping {
+		return !now.Before(plan.next)
+	}
+	if plan.changed.Equal(now) { // another member is at work
+		a.cfg.Archive.Findings.Set(d.ID, archive.Behind, nil)
+	}
+	return now.Sub(plan.changed) >= standbyTicks*a.cfg.Tick
+}
+
+// isFirst reports whether this node is the first connected one of some nodes, counted from the one whose turn it is.
+func (a *Archiver) isFirst(nodes []replication.NodeID, turn uint64) bool {
+	turn %= uint64(len(nodes))
+	nodes = slices.Concat(nodes[turn:], nodes[:turn])
+	first := slices.IndexFunc(nodes, a.cfg.Alive)
+	return first >= 0 && nodes[first] == a.cfg.Self
+}
+
+var errBacklog = errors.New("entries are due faster than they can be archived")
+
+// attend visits a stream until nothing is left to do, or until other streams should have a turn.
+func (a *Archiver) attend(ctx context.Context, id replication.StreamID, plan *schedule) {
+	defer plan.busy.Store(false)
+	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
+	defer cancel()
+	v := &visit{Archiver: a, id: id}
+	err := v.run(ctx)
+	plan.helping = v.worked && err == nil
+	for end := time.Now().Add(idleTicks * a.cfg.Tick); v.worked && err == nil && time.Now().Before(end); {
+		err = v.run(ctx)
+	}
+	switch kind := engine.KindOf(err); {
+	case kind == engine.KindMoving || kind == engine.KindTrimmed: // another member or a trim was faster
+		err, plan.helping = nil, false
+	case err == nil && v.full:
+		err = errBacklog
+	}
+	a.cfg.Archive.Findings.Set(id, archive.Behind, err)
+	if v.stream != nil && time.Now().After(plan.scrub) && a.isFirst(v.stream.Config.Members, uint64(id)) && v.scrub(ctx) == nil {
+		plan.scrub = time.Now().Add(scrubTicks * a.cfg.Tick)
+	}
+	plan.changed, plan.next = time.Now(), time.Now().Add(plan.pause.Next())
+}

@@ -1,0 +1,17 @@
+// Package archiver moves the older entries of streams to the archive, and deletes objects that are not needed any
+// more. Package archive has the rules, A1 to A7.
+//
+// One member of each stream visits it every few seconds (archiver.go). Each step of a visit ends with an entry in the
+// catalog, or can be repeated, so a crash costs nothing, and two members may work at the same time:
+//
+//	upload.go ─────────────▶ move.go ──────────▶ visit.go ─────────▶ evict.go
+//	write objects; another   copy objects to a   write the stream's  read an object once more, and
+//	member reads them back;  new location, if    record              delete its entries from the
+//	Last rises               there is one                            members
+//
+// An object is written once it would be full, or once its first entry is beyond a local limit. It then takes all
+// committed entries, so a quiet stream makes one object for each period of local_retention.
+//
+//	scrub.go   looks for missing and damaged objects, and writes them again while the members have their entries
+//	sweep.go   one node signs the archive (A7), and deletes the objects of trims and drops (A3)
+package archiver

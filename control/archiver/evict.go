@@ -1,0 +1,92 @@
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// evict deletes archived entries from the members, whole objects at a time (A2). The limits need no majority and no
+// agreed clock, because the entries stay in the stream.
+func (v *visit) evict(ctx context.Context) error {
+	st, both := v.stream, v.alsoLocal()
+	if both.First > both.Last || !v.isRecorded() || !st.Archives() && both.First > st.Archived.Floor.ID {
+		return nil
+	}
+	m, err := v.cfg.Archive.Manifest(ctx, st, both)
+	if err != nil {
+		return err
+	}
+	due, err := v.dueObjects(m.Within(both))
+	switch holes := m.Holes(both); {
+	case holes != nil:
+		return v.repair(ctx, m, st.Folder.Missing(holes[0]))
+	case err != nil || len(due) == 0:
+		return err
+	case st.Disputed:
+		return errDisputed(v.snapshot)
+	}
+	first, err := v.readBack(ctx, due)
+	if first > 0 {
+		err = cmp.Or(v.cfg.Engine.Tiers.Evict(ctx, engine.TrimRequest{Stream: st.ID, Config: st.Config, First: first}), err)
+		v.worked = true
+	} else if damage, ok := errors.AsType[*archive.DamageError](err); ok {
+		return v.repair(ctx, m, damage)
+	}
+	return err
+}
+
+// alsoLocal returns the archived entries that are not evicted.
+func (v *visit) alsoLocal() object.Span {
+	x := v.stream.Extent()
+	return object.Span{First: max(x.First, v.local.First), Last: x.Last.ID}
+}
+
+// dueObjects returns the first objects of m whose entries should leave the members. That includes those from before a
+// recovery, since the survivors may have gaps there that no replica can fill.
+func (v *visit) dueObjects(m object.Manifest) (due object.Manifest, err error) {
+	limit := v.stream.Local
+	var within replication.EntryID
+	if limit.Bytes > 0 {
+		within, err = v.cfg.Engine.FirstWithinHere(v.id, v.local.Commit, uint64(limit.Bytes))
+	}
+	for _, n := range m[:min(len(m), 2*objectsPerStep)] {
+		old := limit.Age > 0 && time.Since(time.UnixMicro(n.Until)) > limit.Age
+		if !old && n.First >= within && n.Last > v.stream.Archived.Floor.ID {
+			break
+		}
+		due = append(due, n)
+	}
+	return due, err
+}
+
+// readBack checks objects in order, and returns the entry after those that are intact; 0 if the first is not. They may
+// have been written long ago, and removed or altered since.
+func (v *visit) readBack(ctx context.Context, objects object.Manifest) (next replication.EntryID, err error) {
+	for _, n := range objects {
+		if !slices.Contains(v.verified, n) {
+			if err := v.check(ctx, n); err != nil {
+				return next, err
+			}
+		}
+		next = n.Last + 1
+	}
+	return next, nil
+}
+
+// check reads a whole object.
+func (v *visit) check(ctx context.Context, n object.Name) error {
+	if err := v.objects.Acquire(ctx, 1); err != nil {
+		return err
+	}
+	defer v.objects.Release(1)
+	_, err := v.stream.Folder.Get(ctx, n)
+	return err
+}

@@ -1,0 +1,101 @@
+package archiver
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/replication"
+)
+
+// scrub looks for missing objects and for those of the wrong size, reads one at random, and writes the record again if
+// it is gone. It returns an error if it has to be repeated.
+func (v *visit) scrub(ctx context.Context) error {
+	st := v.stream
+	if st.Extent().Empty() {
+		return nil
+	}
+	if err := st.Folder.Check(ctx); err != nil {
+		return err
+	}
+	all := archive.SpanOf(st.Extent())
+	sample := all.First + replication.EntryID(v.cfg.Random()%uint64(all.Last-all.First+1))
+	err := v.findDamage(ctx, sample)
+	if err != nil && !errors.As(err, new(*archive.DamageError)) {
+		return err
+	}
+	v.noteDamage(err)
+	records, err := st.Folder.Records(ctx)
+	if err != nil {
+		return err
+	}
+	if r, ok, _ := records.Newest(ctx); !ok || r.Revision < st.Archived.Recorded {
+		_, err = st.Folder.PutRecord(ctx, archive.RecordOf(v.snapshot, st.Desc))
+	}
+	return err
+}
+
+// findDamage compares the store's listing with the catalog, and reads the object that has an entry.
+func (v *visit) findDamage(ctx context.Context, sample replication.EntryID) error {
+	st := v.stream
+	m, listing, err := v.cfg.Archive.Relist(ctx, st)
+	if err != nil {
+		return err
+	}
+	needed := archive.SpanOf(st.Extent())
+	if holes := m.Holes(object.Span{First: needed.First, Last: max(needed.Last+1, v.local.First) - 1}); holes != nil {
+		return st.Folder.Missing(holes[0])
+	}
+	suspects := slices.DeleteFunc(listing.Suspect, func(n object.Name) bool {
+		i, ok := m.Find(n.Last)
+		return !ok || m[i] != n
+	})
+	suspects = suspects[:min(len(suspects), 1)] // some stores list no sizes
+	for _, n := range append(suspects, m.Within(object.Span{First: sample, Last: sample})...) {
+		if err := v.check(ctx, n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// recheck ends the finding about some entries once they are intact, trimmed or dropped.
+func (a *Archiver) recheck(ctx context.Context, id replication.StreamID, damaged object.Span) {
+	v := &visit{Archiver: a, id: id}
+	err := v.look(ctx)
+	if v.stream != nil && !v.stream.Extent().Empty() {
+		err = v.findDamage(ctx, damaged.Last)
+	}
+	v.noteDamage(err)
+	if err == nil {
+		a.cfg.Archive.Findings.Set(id, archive.Damaged, nil)
+	}
+}
+
+// repair writes damaged or missing objects again, from the members. The same entries usually give the same name, which
+// replaces a damaged object. If not, the new one counts once an operator has removed the damaged one (object.Link).
+func (v *visit) repair(ctx context.Context, m object.Manifest, damage *archive.DamageError) error {
+	st := v.stream
+	if st.Disputed {
+		return damage
+	}
+	var prev uint64
+	if i, listed := m.Find(damage.First); listed {
+		prev = m[i].Prev
+	} else if i > 0 {
+		prev = m[i-1].Sum
+	}
+	entries := object.Span{First: max(damage.First, v.alsoLocal().First), Last: damage.Last}
+	names, _, err := v.write(ctx, entries, entries.Last, prev)
+	if err == nil {
+		m, _, err = v.cfg.Archive.Relist(ctx, st)
+	}
+	if err != nil || !slices.Contains(m, names[0]) {
+		return errors.Join(damage, err)
+	}
+	v.cfg.Logger.Warn("entries were archived again", "stream", st.Name, "reason", damage)
+	v.worked = true
+	return nil
+}

@@ -1,0 +1,182 @@
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// sweeper does the work that concerns the whole archive, on the first connected member of the catalog.
+type sweeper struct {
+	*Archiver
+	signedAt state.LocationID
+	signed   time.Time
+	pause    time.Time                     // nothing is tried before, after a failure
+	marked   map[replication.StreamID]bool // the dropped streams that the archive shows as such
+}
+
+// removalsAtOnce is how many objects are deleted at the same time.
+const removalsAtOnce = 8
+
+func (w *sweeper) turn(ctx context.Context) {
+	s := w.cfg.Catalog.Snapshot()
+	at, ok := s.Archive().Location(s.Archive().Current)
+	var err error
+	if ok && w.isFirst(s.System().Members, 0) {
+		if time.Now().Before(w.pause) {
+			return
+		}
+		if err = w.sweep(ctx, s, at); err != nil {
+			w.pause = time.Now().Add(idleTicks * w.cfg.Tick)
+		}
+	}
+	if ctx.Err() == nil {
+		w.cfg.Archive.Findings.Set(0, archive.Unswept, err)
+	}
+}
+
+func (w *sweeper) sweep(ctx context.Context, s *state.Snapshot, at state.Location) error {
+	settings := s.Archive()
+	every := max(w.cfg.Tick, min(signTicks*w.cfg.Tick, settings.Grace()/4))
+	if settings.Rival != "" {
+		every = min(every, checkTicks*w.cfg.Tick)
+	}
+	if w.signedAt != at.ID || time.Since(w.signed) > every {
+		if err := w.sign(ctx, at); err != nil {
+			return err
+		}
+		w.signedAt, w.signed = at.ID, time.Now()
+	}
+	if settings.Locations[0].ID < at.ID && s.Unmoved() == 0 && len(s.Recovering()) == 0 {
+		if err := w.change(ctx, state.ArchiveChanged{Action: state.RetireLocations}); err != nil {
+			return err
+		}
+		w.cfg.Logger.Info("the archive has moved, and its former location can be deleted", "archive", at.URL)
+	}
+	if w.cfg.Catalog.Snapshot().Archive().Rival != "" {
+		return nil
+	}
+	root, err := w.cfg.Archive.Root(ctx, at)
+	if err != nil {
+		return err
+	}
+	for _, g := range s.Garbage() {
+		err = cmp.Or(err, w.collect(ctx, root.Folder(g.Stream), g, settings.Grace()))
+	}
+	return err
+}
+
+func (w *sweeper) change(ctx context.Context, ch state.ArchiveChanged) error {
+	_, err := w.cfg.Catalog.Propose(ctx, "archive", &ch)
+	return err
+}
+
+// sign leaves a new random number in the catalog and then in the archive, and looks for numbers that the catalog does
+// not have (A7). A cluster that was started from copies of the disks has the same identity and the same objects as the
+// original, and would delete them after its own trims. Each of the two finds the other's numbers.
+func (w *sweeper) sign(ctx context.Context, at state.Location) error {
+	root, err := w.checkedRoot(ctx, at)
+	if err != nil {
+		return err
+	}
+	listed, err := root.Store.ListAfter(ctx, root.Signatures(), "")
+	if err != nil {
+		return err
+	}
+	s, err := w.cfg.Catalog.Refresh(ctx) // after the listing, so it has every own number in that
+	if err != nil {
+		return err
+	}
+	own, rival := s.Archive().Signatures, ""
+	for _, name := range slices.Sorted(maps.Keys(listed)) {
+		number, err := strconv.ParseUint(name, 16, 64)
+		switch i := slices.Index(own, number); {
+		case err == nil && i < 0:
+			rival = root.Address(root.Signatures() + name)
+		case i > 0: // before a new number is added, so that the catalog cannot forget one that is still there
+			if err := root.Store.Remove(ctx, root.Signatures()+name); err != nil {
+				return err
+			}
+		}
+	}
+	if rival != s.Archive().Rival {
+		if err := w.change(ctx, state.ArchiveChanged{Action: state.SetRival, Location: at, Rival: rival}); err != nil {
+			return err
+		}
+	}
+	number := w.cfg.Random()
+	if err := w.change(ctx, state.ArchiveChanged{Action: state.AddSignature, Signature: number}); err != nil {
+		return err
+	}
+	return root.Store.Put(ctx, fmt.Sprintf("%s%016x", root.Signatures(), number), []byte(time.Now().UTC().Format(time.RFC3339)+"\n"))
+}
+
+// collect marks a stream as dropped, and deletes its objects once they are due.
+func (w *sweeper) collect(ctx context.Context, f archive.Folder, g state.Garbage, grace time.Duration) error {
+	if g.Latest.IsDrop() && !w.marked[g.Stream] {
+		if err := f.MarkDropped(ctx); err != nil {
+			return err
+		}
+		w.marked[g.Stream] = true
+	}
+	if time.Since(time.UnixMicro(g.Next.At)) < grace {
+		return nil
+	}
+	return w.delete(ctx, f, g.Next)
+}
+
+// delete is the only place that deletes archived entries (A3). It reads the catalog after the listing: a recovery may
+// have undone the trim, and issued its ids again.
+func (w *sweeper) delete(ctx context.Context, f archive.Folder, cut state.Cut) error {
+	if err := f.Check(ctx); err != nil {
+		return err
+	}
+	listed, err := f.List(ctx, 0)
+	if err != nil {
+		return err
+	}
+	s, err := w.cfg.Catalog.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	d, _ := s.StreamByID(f.Stream)
+	if g, _ := s.GarbageOf(f.Stream); g.Next != cut || d.IsRecovering() || s.Archive().Rival != "" {
+		return nil
+	}
+	removing, live := errgroup.WithContext(ctx)
+	removing.SetLimit(removalsAtOnce)
+	for _, n := range listed.Names {
+		if n.Last < cut.Below {
+			removing.Go(func() error { return f.Remove(live, n) })
+		}
+	}
+	if err := removing.Wait(); err != nil {
+		return err
+	}
+	if cut.IsDrop() {
+		if err := w.deleteRecords(ctx, f); err != nil {
+			return err
+		}
+	}
+	_, err = w.cfg.Catalog.Propose(ctx, "archive", &state.GarbageDeleted{Stream: f.Stream, Cut: cut})
+	return err
+}
+
+func (w *sweeper) deleteRecords(ctx context.Context, f archive.Folder) error {
+	records, err := f.Records(ctx)
+	if err != nil {
+		return err
+	}
+	delete(w.marked, f.Stream)
+	return records.RemoveAll(ctx)
+}

@@ -1,0 +1,179 @@
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// objectsPerStep limits the objects of one entry in the catalog.
+const objectsPerStep = 8
+
+// upload archives the next entries, if they are due.
+func (v *visit) upload(ctx context.Context) error {
+	st := v.stream
+	if !st.Archives() {
+		return nil
+	}
+	if due, err := v.lastDue(ctx); err != nil || due == 0 {
+		return err
+	}
+	// This replica may have missed a trim from before the stream was archived. The catalog does not have that one.
+	if _, err := v.cfg.Engine.ReadPoint(ctx, st.ID, st.Config); err != nil {
+		return err
+	}
+	v.local, _ = v.cfg.Engine.Tiers.Local(st.ID)
+	due, err := v.lastDue(ctx)
+	if err != nil || due == 0 {
+		return err
+	}
+	x := st.Extent()
+	names, last, err := v.write(ctx, v.unarchived(), due, x.Head)
+	if err != nil || len(names) == 0 {
+		return err
+	}
+	v.full = len(names) == objectsPerStep
+	return v.commit(ctx, state.StreamArchived{
+		Step: state.ArchiveExtended, Location: st.Location.ID, Prev: x.Head,
+		Extent: state.Extent{First: names[0].First, Last: last, Head: names[len(names)-1].Sum},
+	})
+}
+
+// unarchived returns the committed entries that only the members have.
+func (v *visit) unarchived() object.Span {
+	x := v.stream.Extent()
+	return object.Span{First: max(x.Last.ID+1, x.First, v.local.First), Last: v.local.Commit}
+}
+
+// lastDue returns the last entry with which an object should begin now; 0 if there is none.
+func (v *visit) lastDue(ctx context.Context) (replication.EntryID, error) {
+	e, st, rest := v.cfg.Engine, v.stream, v.unarchived()
+	if rest.First > rest.Last {
+		return 0, nil
+	}
+	bytes := int64(v.cfg.ObjectBytes)
+	within, err := e.FirstWithinHere(st.ID, rest.Last, uint64(min(bytes, cmp.Or(st.Local.Bytes, bytes))))
+	if err != nil || within > rest.First {
+		return within - 1, err
+	}
+	if st.Local.Age == 0 {
+		return 0, nil
+	}
+	oldest := engine.ReadRequest{Stream: st.ID, Config: st.Config, From: rest.First, To: rest.First}
+	young, err := e.FirstSince(ctx, oldest, time.Now().Add(-st.Local.Age).UnixMicro())
+	if err != nil || young == rest.First {
+		return 0, err
+	}
+	return rest.Last, nil
+}
+
+// write puts the first entries of a span into verified objects, which follow the object prev. No object begins after
+// entry due. It returns their last entry too.
+func (v *visit) write(ctx context.Context, entries object.Span, due replication.EntryID, prev uint64) (names []object.Name, last engine.Mark, err error) {
+	st := v.stream
+	if err := st.Folder.Check(ctx); err != nil {
+		return nil, last, err
+	}
+	if last, err = v.before(ctx, entries.First); err != nil {
+		return nil, last, err
+	}
+	scan, err := v.cfg.Engine.Read(ctx, engine.ReadRequest{Stream: st.ID, Config: st.Config, From: entries.First, To: entries.Last})
+	if err != nil {
+		return nil, last, err
+	}
+	defer scan.Close()
+	storing, live := errgroup.WithContext(ctx)
+	for last.ID < due && len(names) < objectsPerStep {
+		if err := v.objects.Acquire(live, 1); err != nil {
+			return nil, last, cmp.Or(storing.Wait(), err)
+		}
+		w := object.NewWriter(object.Header{
+			Stream: st.ID, Recovered: uint64(st.Config.Recovered), Prev: prev,
+			Before: object.Mark{Position: last.Position, AppendedAt: last.AppendedAt},
+		}, v.cfg.FrameBytes)
+		if last, err = v.fill(live, w, scan); err != nil {
+			v.objects.Release(1)
+			return nil, last, cmp.Or(storing.Wait(), err)
+		}
+		name, data := w.Finish()
+		names, prev = append(names, name), name.Sum
+		storing.Go(func() error {
+			defer v.objects.Release(1)
+			return v.store(live, st, name, data)
+		})
+	}
+	if err := storing.Wait(); err != nil {
+		return nil, last, err
+	}
+	v.verified = append(v.verified, names...)
+	return names, last, v.awaitListed(ctx, st, names)
+}
+
+// before returns the entry before one that the members have.
+func (v *visit) before(ctx context.Context, id replication.EntryID) (engine.Mark, error) {
+	st := v.stream
+	if last := st.Extent().Last; last.ID+1 == id {
+		return last, nil
+	}
+	if id > max(v.local.First, st.Extent().First) {
+		one := engine.ReadRequest{Stream: st.ID, Config: st.Config, From: id - 1, To: id - 1}
+		scan := v.cfg.Engine.ReadWithin(one, v.local)
+		defer scan.Close()
+		if !scan.Next(ctx) {
+			return engine.Mark{}, cmp.Or[error](scan.Err(), state.ErrMovedOn)
+		}
+		return markOf(scan.Entry()), nil
+	}
+	e, err := v.cfg.Engine.Tiers.Before(ctx, st.ID, st.Config, id)
+	return markOf(&e), err
+}
+
+func markOf(e *replication.Entry) engine.Mark {
+	return engine.Mark{Position: e.Position(), Term: e.Term, AppendedAt: e.AppendedAt}
+}
+
+// fill adds whole groups to an object until it is full or the scan ends, and returns the last entry.
+func (v *visit) fill(ctx context.Context, w *object.Writer, scan engine.Scanner) (last engine.Mark, err error) {
+	whole := false
+	for (!whole || w.Size() < v.cfg.ObjectBytes) && scan.Next(ctx) {
+		if err := w.Add(scan.Entry()); err != nil {
+			return last, err
+		}
+		last, whole = markOf(scan.Entry()), scan.Entry().GroupEnd
+	}
+	if scan.Err() == nil && !whole { // a commit is the end of a group, unless a recovery has intervened
+		return last, state.ErrMovedOn
+	}
+	return last, scan.Err()
+}
+
+// store writes an object, and has another node read it back (A2).
+func (v *visit) store(ctx context.Context, st *archive.Stream, name object.Name, data []byte) error {
+	if err := st.Folder.Put(ctx, name, data); err != nil {
+		return err
+	}
+	return v.cfg.Archive.Verify(ctx, st, name)
+}
+
+// awaitListed returns once readers can find some new objects.
+func (v *visit) awaitListed(ctx context.Context, st *archive.Stream, names []object.Name) error {
+	if len(names) == 0 {
+		return nil
+	}
+	return v.untilListed(ctx, func() error {
+		listed, err := st.Folder.List(ctx, names[0].First)
+		if err == nil && slices.ContainsFunc(names, func(n object.Name) bool { return !slices.Contains(listed.Names, n) }) {
+			return archive.ErrNotListed
+		}
+		return err
+	})
+}

@@ -1,0 +1,128 @@
+package archiver
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
+)
+
+// visit is some seconds of one member's work on a stream.
+type visit struct {
+	*Archiver
+	id replication.StreamID
+
+	// These are set by look.
+	snapshot *state.Snapshot
+	stream   *archive.Stream // nil if nothing can be done for it
+	local    engine.Bounds
+
+	verified []object.Name // the objects that were read back during this run
+	worked   bool          // this run has changed something
+	full     bool          // it has uploaded as much as a run may
+}
+
+// run takes each step once. A step that fails does not keep the others from making progress.
+func (v *visit) run(ctx context.Context) (failed error) {
+	v.verified, v.worked, v.full = nil, false, false
+	for _, step := range []func(context.Context) error{v.upload, v.move, v.record, v.evict} {
+		if err := v.look(ctx); v.stream == nil {
+			return cmp.Or(failed, err)
+		}
+		err := step(ctx)
+		v.noteDamage(err)
+		failed = cmp.Or(failed, err)
+	}
+	return failed
+}
+
+// look takes the stream's present state.
+func (v *visit) look(ctx context.Context) (err error) {
+	v.snapshot, v.stream = v.cfg.Catalog.Snapshot(), nil
+	v.local, _ = v.cfg.Engine.Tiers.Local(v.id)
+	d, _ := v.snapshot.StreamByID(v.id)
+	if d.Archived == nil || d.IsRecovering() {
+		return nil
+	}
+	if d.Config.Has(v.cfg.Self) && v.local.First < d.Archived.First { // a trim has not reached the members
+		if err := v.cfg.Engine.Tiers.Evict(ctx, engine.TrimRequest{Stream: d.ID, Config: d.Config, First: d.Archived.First}); err != nil {
+			return err
+		}
+	}
+	if _, ok := v.snapshot.LocationOf(d); ok {
+		v.stream, err = v.cfg.Archive.Stream(ctx, v.snapshot, d)
+	}
+	return err
+}
+
+func (v *visit) noteDamage(err error) {
+	if damage, ok := errors.AsType[*archive.DamageError](err); ok {
+		v.cfg.Archive.Findings.Set(v.id, archive.Damaged, damage)
+	}
+}
+
+// commit enters a step into the catalog.
+func (v *visit) commit(ctx context.Context, step state.StreamArchived) error {
+	step.ID, step.Recovered = v.id, v.stream.Config.Recovered
+	_, err := v.cfg.Catalog.Propose(ctx, "archive", &step)
+	v.worked = v.worked || err == nil
+	return err
+}
+
+// isRecorded reports whether the archive has the stream's present record.
+func (v *visit) isRecorded() bool {
+	a := v.stream.Archived
+	return a.Recorded == a.Revision && a.RecordedAt == v.stream.Location.ID
+}
+
+// record writes the stream's record if that has changed.
+func (v *visit) record(ctx context.Context) error {
+	st := v.stream
+	if st.Archived.Last.ID == 0 || v.isRecorded() {
+		return nil
+	}
+	if err := st.Folder.Check(ctx); err != nil {
+		return err
+	}
+	var records archive.Records
+	err := v.untilListed(ctx, func() (err error) {
+		records, err = st.Folder.PutRecord(ctx, archive.RecordOf(v.snapshot, st.Desc))
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	m, err := v.cfg.Archive.Manifest(ctx, st, archive.SpanOf(st.Extent()))
+	if err != nil {
+		return err
+	}
+	revision := st.Archived.Revision
+	err = v.commit(ctx, state.StreamArchived{Step: state.ArchiveRecorded, Revision: revision, Location: st.Location.ID, Bytes: m.Bytes()})
+	if err != nil || st.Disputed {
+		return err
+	}
+	return records.RemoveBefore(ctx, revision)
+}
+
+// untilListed repeats try for a while, as long as the store lists a new object late.
+func (v *visit) untilListed(ctx context.Context, try func() error) error {
+	delay := backoff.Delay{Min: v.cfg.Tick / 8, Max: idleTicks * v.cfg.Tick}
+	for end := time.Now().Add(standbyTicks * v.cfg.Tick); ; {
+		if err := try(); !errors.Is(err, archive.ErrNotListed) || time.Now().After(end) || !backoff.Sleep(ctx, delay.Next()) {
+			return err
+		}
+	}
+}
+
+// errDisputed is the reason why nothing is evicted or deleted (A7).
+func errDisputed(s *state.Snapshot) error {
+	return fmt.Errorf("a copy of this cluster uses the same archive, and has written %s", s.Archive().Rival)
+}

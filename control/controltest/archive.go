@@ -1,0 +1,58 @@
+package controltest
+
+import (
+	"context"
+	"log/slog"
+	"math/rand/v2"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/archivetest"
+	"github.com/walle-log/walle/catalog/catalogtest"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control"
+	"github.com/walle-log/walle/control/archiver"
+)
+
+// Archived is a cluster whose archive is in memory, at the location "first".
+type Archived struct {
+	*catalogtest.Cluster
+	Archives []*archive.Service
+
+	stores sync.Map // of a location's URL to *archivetest.Store
+}
+
+// ArchiveScale gives objects of about ten short entries, in three frames.
+var ArchiveScale = archiver.Scale{Tick: 20 * time.Millisecond, ObjectBytes: 500, FrameBytes: 220}
+
+// NewArchived starts a cluster of n nodes, and sets its archive.
+func NewArchived(t testing.TB, n int) *Archived {
+	c := &Archived{Cluster: catalogtest.Unopened(t, n), Archives: make([]*archive.Service, n)}
+	c.SavePause = 10 * time.Millisecond
+	c.Jobs = func(i int) (stop func()) {
+		n := c.Nodes[i]
+		service := archive.Open(archive.Config{
+			Catalog: c.Catalogs[i], Engine: n.Engine, Self: n.Peer.ID, Peers: n.Net, Alive: c.Alive(i),
+			Open:   func(_ context.Context, at state.Location) (archive.Store, error) { return c.Store(at.URL), nil },
+			Random: rand.Uint64, Logger: slog.New(slog.DiscardHandler),
+		})
+		service.Register(n.Calls)
+		c.Archives[i] = service
+		stopJobs := start(c.Cluster, i, control.Config{Archive: service, ArchiveScale: ArchiveScale, RetainEvery: time.Second})
+		return func() {
+			stopJobs()
+			service.Close()
+		}
+	}
+	c.Found(n)
+	c.Await("an archive", func() bool { return c.Archives[0].Set(c.Ctx, state.Location{URL: "first"}, false) == nil })
+	return c
+}
+
+// Store returns the store of a location.
+func (c *Archived) Store(url string) *archivetest.Store {
+	store, _ := c.stores.LoadOrStore(url, &archivetest.Store{Name: url})
+	return store.(*archivetest.Store)
+}

@@ -24,8 +24,11 @@ func (s *Store) submit(c *change, sync bool) (node.Pending, error) {
 	if s.config.ReadOnly {
 		return nil, pebble.ErrReadOnly
 	}
+	size := batchSize(c.writes)
 	if j := s.journaled.Load(); j != nil {
-		j.checkpoints.awaitRoom()
+		if err := j.checkpoints.awaitRoom(size); err != nil {
+			return nil, err
+		}
 	}
 	if c.kind == applyWrites {
 		s.awaitCompactions()
@@ -40,7 +43,7 @@ func (s *Store) submit(c *change, sync bool) (node.Pending, error) {
 		if err := s.checkStays(); err != nil {
 			return nil, err
 		}
-		s.pace.batchApplied(batchSize(c.writes))
+		s.pace.batchApplied(size)
 	}
 	if !c.isEmpty() {
 		defer s.sealer.writes.Add(1)

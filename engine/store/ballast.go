@@ -14,15 +14,18 @@ import (
 // other programs write to the disk, too.
 const ballastName = "BALLAST"
 
-const maxBallast = 64 << 20
+// maxWorkingSpace limits the part of the ballast that is for the small writes and compactions after a start.
+const maxWorkingSpace = 64 << 20
 
-func ballastSize(reserve uint64) uint64 { return min(maxBallast, reserve/4) }
+// ballastSize is enough to flush the largest backlog (S5), and then to trim.
+func ballastSize(c *Config, reserve uint64) uint64 {
+	return uint64(c.maxBacklog()) + min(maxWorkingSpace, reserve/4)
+}
 
-// dropBallastAtStart frees space for opening the database, which writes the content of its
-// log into tables.
+// dropBallastAtStart frees space for the replay of the journal.
 func (s *Store) dropBallastAtStart() error {
 	usage, err := s.config.FS.GetDiskUsage(s.config.Dir)
-	if err != nil || usage.AvailBytes >= ballastSize(s.space.reserve) {
+	if err != nil || usage.AvailBytes >= s.space.ballastBytes {
 		return nil
 	}
 	return s.dropBallast(usage.AvailBytes)
@@ -47,13 +50,13 @@ func (s *Store) dropBallast(free uint64) error {
 // that fails, as on a file system that cannot allocate blocks in advance, it is not tried
 // again until the next start.
 func (s *Store) refillBallast(now node.Space) {
-	size := ballastSize(now.Reserve)
+	size := s.space.ballastBytes
 	if s.space.ballast || now.Free < now.Reserve+now.Reserve/8+size {
 		return
 	}
 	s.space.ballast = true
 	name := s.dir.file(ballastName)
-	if info, err := s.config.FS.Stat(name); err == nil && info.Size() > 0 {
+	if info, err := s.config.FS.Stat(name); err == nil && uint64(info.Size()) == size {
 		return
 	}
 	if err := writeBallast(s.config.FS, name, size); err != nil {

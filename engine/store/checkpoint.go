@@ -58,6 +58,7 @@ func (s *Store) Checkpoint() error {
 
 func (c *checkpointer) start() {
 	c.requests, c.quit = make(chan struct{}, 1), make(chan struct{})
+	c.journaled.store.backlog.Store(0)
 	c.setLimit(c.saved.Segment)
 	c.runs.Go(func() {
 		for {
@@ -94,7 +95,12 @@ func (c *checkpointer) isFull() bool {
 	if c.journaled.store.separation.diskLow() { // the files must not grow much, and each small sync takes a page
 		limit /= 8
 	}
-	return c.journaled.writer.Written() >= limit
+	return c.unsaved() >= limit
+}
+
+// unsaved returns the backlog, or the size of the current segment if its padding makes that larger.
+func (c *checkpointer) unsaved() int64 {
+	return max(c.journaled.store.backlog.Load(), c.journaled.writer.Written())
 }
 
 // requestIfFull has a checkpoint made in the background if one is due.
@@ -108,16 +114,16 @@ func (c *checkpointer) requestIfFull() {
 	}
 }
 
-// awaitRoom holds a write back while the journal is far ahead of the running checkpoint.
-func (c *checkpointer) awaitRoom() {
+// awaitRoom holds a change of the given size back until it fits into the backlog (S5), or would be alone there.
+func (c *checkpointer) awaitRoom(size int) error {
 	s := c.journaled.store
-	if c.journaled.writer.Written() < 2*int64(s.config.MemTableBytes) {
-		return
+	exceeds := func() bool { return c.unsaved() > max(0, s.config.maxBacklog()-int64(size)) }
+	if !exceeds() {
+		return nil
 	}
-	s.stalls.begin()
-	c.running.Lock()
-	s.stalls.end()
-	c.running.Unlock()
+	s.stalls.begin("the journal is full")
+	defer s.stalls.end()
+	return c.runIf(exceeds)
 }
 
 // runIf makes a checkpoint if one is still due after the previous has ended. An error is the failure of the store,
@@ -133,6 +139,7 @@ func (c *checkpointer) runIf(due func() bool) error {
 	if !due() {
 		return nil
 	}
+	backlog := s.backlog.Load()
 	next, err := c.journaled.writer.Rotate()
 	if err == nil {
 		c.setLimit(next.Segment)
@@ -144,6 +151,7 @@ func (c *checkpointer) runIf(due func() bool) error {
 	if err != nil {
 		return s.failure.fail(fmt.Errorf("checkpoint: %w", err))
 	}
+	s.backlog.Add(-backlog)
 	return nil
 }
 

@@ -90,6 +90,8 @@
 //	S3  A change only sets and deletes, whatever was there before. So a replay gives the same result on any of the
 //	    states that Pebble has had since the checkpoint, and on what an interrupted replay has left.
 //	S4  A checkpoint counts only once Pebble has flushed every change before it.
+//	S5  What a replay would write, the backlog, fits into the space of the ballast. A change that would take it beyond
+//	    two memtables waits for a checkpoint, so only a single change can exceed that.
 //
 // A directory of release 0.3 uses Pebble's log until BeginJournal: see logfile.go.
 //

@@ -93,6 +93,7 @@ func (f *filling) erase(stream replication.StreamID, low, high replication.Entry
 		return err
 	}
 	for _, r := range rest {
+		f.store.backlog.Add(int64(len(r.value)))
 		key := appendEntryKey(nil, stream, r.last)
 		if !isTrim { // after a trim, the older pack is as good as the new one: see tableDeletions
 			err = f.batch.Delete(key, nil)

@@ -19,3 +19,10 @@ func (s *Store) EndRest() {
 		s.separation.restUntil.Store(1)
 	}
 }
+
+// StopBackgroundCheckpoints leaves only the checkpoints that a caller waits for.
+func (s *Store) StopBackgroundCheckpoints() {
+	c := &s.journaled.Load().checkpoints
+	c.stop()
+	c.quit = make(chan struct{})
+}

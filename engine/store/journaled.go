@@ -30,7 +30,9 @@ const maxUnawaited = 1 << 20
 // submit adds c to the journal, and makes it visible. Store.writing must be held.
 func (j *journaled) submit(c *change, sync bool) (node.Pending, error) {
 	if !c.isEmpty() {
-		j.unawaited += j.writer.Append(c.appendTo)
+		size := j.writer.Append(c.appendTo)
+		j.unawaited += size
+		j.store.backlog.Add(int64(size))
 	}
 	if err := j.apply(c); err != nil {
 		return nil, err

@@ -72,6 +72,9 @@ func (c Config) withDefaults() (Config, error) {
 	return c, nil
 }
 
+// maxBacklog limits Store.backlog. That is room for the segment of a running checkpoint, and more than that for the next.
+func (c Config) maxBacklog() int64 { return 2 * int64(c.MemTableBytes) }
+
 // pebbleOptions returns options for a log: entries are written once, in order within a
 // stream, read in order, and deleted from the low end.
 func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logger) *pebble.Options {
@@ -242,12 +245,11 @@ func (l logger) events() *pebble.EventListener {
 			}
 		},
 		LowDiskSpace: func(i pebble.LowDiskSpaceInfo) {
-			l.log.Warn("the disk has little free space", "free_bytes", i.AvailBytes, "total_bytes", i.TotalBytes)
+			if i.AvailBytes >= l.room.reserve { // otherwise CheckSpace reports it
+				l.log.Warn("the disk has little free space", "free_bytes", i.AvailBytes, "total_bytes", i.TotalBytes)
+			}
 		},
-		WriteStallBegin: func(i pebble.WriteStallBeginInfo) {
-			l.log.Warn("writes wait for compaction", "reason", i.Reason)
-			l.stalls.begin()
-		},
-		WriteStallEnd: l.stalls.end,
+		WriteStallBegin: func(i pebble.WriteStallBeginInfo) { l.stalls.begin(i.Reason) },
+		WriteStallEnd:   l.stalls.end,
 	}
 }

@@ -16,7 +16,9 @@ import (
 
 // space is the free space of the disk when it was last checked.
 type space struct {
-	reserve uint64     // bytes to keep free; 0 turns the checks off
+	reserve      uint64 // bytes to keep free; 0 turns the checks off
+	ballastBytes uint64
+
 	mu      sync.Mutex // held during a check; guards the fields below
 	ballast bool       // the ballast file exists, or cannot be made
 	unknown bool       // the last check failed
@@ -73,7 +75,8 @@ func (s *Store) CheckSpace() node.Space {
 		s.reclaim(max(1, min(muchTrimmed, now.Reserve/4)))
 		return now
 	}
-	if now.Room == node.RoomNone || s.room.grown(now.Free+ballastSize(now.Reserve)) {
+	checkpointFits := now.Free >= uint64(s.backlog.Load())+lastReserve(now.Reserve)
+	if now.Room == node.RoomNone || !checkpointFits || s.room.grown(now.Free+s.space.ballastBytes) {
 		if err := s.dropBallast(now.Free); err != nil {
 			s.config.Logger.Error("the disk is full", "error", err)
 		}

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -8,18 +9,27 @@ import (
 
 // stalls adds up the time in which writes are held back, because flushes or compactions are behind.
 type stalls struct {
+	log     *slog.Logger
 	flushed atomic.Bool // level 0 may have become too deep
 
-	mu    sync.Mutex // guards what follows
-	ended time.Duration
-	since time.Time // of the stall that is under way; zero if there is none
+	mu     sync.Mutex // guards what follows
+	ended  time.Duration
+	since  time.Time // of the stall that is under way; zero if there is none
+	warned time.Time
 }
 
-func (s *stalls) begin() {
+// stallWarningEvery limits the warnings: the small memtables of a small disk cause many short stalls.
+const stallWarningEvery = time.Minute
+
+func (s *stalls) begin(reason string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.since.IsZero() {
 		s.since = time.Now()
+	}
+	if time.Since(s.warned) >= stallWarningEvery {
+		s.warned = time.Now()
+		s.log.Warn("writes wait for compaction", "reason", reason, "total_wait", s.ended)
 	}
 }
 
@@ -49,8 +59,7 @@ func (s *Store) awaitCompactions() {
 	if !s.stalls.flushed.Swap(false) || !behind() {
 		return
 	}
-	s.config.Logger.Warn("writes wait for compaction", "reason", "level 0 is too deep")
-	s.stalls.begin()
+	s.stalls.begin("level 0 is too deep")
 	defer s.stalls.end()
 	for behind() {
 		time.Sleep(stallPoll)

@@ -26,6 +26,7 @@ type Store struct {
 	reader    pebble.Reader             // db, or for Config.ReadOnly a batch on top of it with the changes of the journal
 	journaled atomic.Pointer[journaled] // nil until BeginJournal
 	open      *openPacks
+	backlog   atomic.Int64 // bytes that a replay would write: its records, and the rest of the packs that they cut
 	logs      logFS
 	watch     io.Closer // watches for slow operations of the disk
 	failure   *failure
@@ -76,6 +77,8 @@ func Open(config Config) (*Store, error) {
 	if config.MemTableBytes == 0 {
 		s.config.MemTableBytes = memTableBytes(s.space.reserve)
 	}
+	s.space.ballastBytes = ballastSize(&s.config, s.space.reserve)
+	s.stalls.log = config.Logger
 	s.open = newOpenPacks()
 	s.sizes.of = make(map[replication.StreamID]*streamSize)
 	s.compactor.ctx, s.compactor.stop = context.WithCancel(context.Background())
@@ -179,6 +182,8 @@ func (s *Store) openWithJournal(path string) error {
 	if err != nil {
 		return err
 	}
+	s.scheduler.hold(true) // a compaction could take the space that the replay needs
+	defer s.scheduler.hold(false)
 	if err := s.openPebble(path); err != nil {
 		return err
 	}

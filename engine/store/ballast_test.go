@@ -1,0 +1,52 @@
+package store_test
+
+import (
+	"testing"
+
+	"github.com/walle-log/walle/engine/store/storetest"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// A start on a full disk must find room for its replay, however far the checkpoints had fallen behind.
+func TestReplayFitsBallast(t *testing.T) {
+	const streams = 250
+	s := openSmall(t, 0)
+	s.CheckSpace() // makes the ballast
+	s.StopBackgroundCheckpoints()
+	for id := replication.StreamID(1); id <= streams; id++ {
+		s.apply(replication.Write{Stream: id, State: &replication.State{First: 1}, Entries: firstPack()})
+	}
+	closeStore(t, s.Store) // without a checkpoint
+	s.disk.Take(s.disk.Free())
+	if err := s.open(); err != nil {
+		t.Fatal(err)
+	}
+	defer closeStore(t, s.Store)
+	if l, ok, err := s.Load(streams); err != nil || !ok || l.Tail.ID != 30 {
+		t.Errorf("the end of the last log is %v, %v", l.Tail, err)
+	}
+}
+
+func firstPack() []replication.Entry { return (&storetest.Log{Term: 1}).Noise(30, 1000) }
+
+// When other programs fill the disk while many entries are only in the journal, the next checkpoint must find room.
+func TestCheckpointFitsBallast(t *testing.T) {
+	for name, free := range map[string]int64{"nothing is left": 0, "a part of the reserve is left": 3 << 20} {
+		t.Run(name, func(t *testing.T) {
+			s := openSmall(t, quotaTotal/8)
+			defer closeStore(t, s.Store)
+			s.CheckSpace() // makes the ballast
+			s.StopBackgroundCheckpoints()
+			for id := replication.StreamID(1); id <= 200; id++ {
+				s.apply(replication.Write{Stream: id, Truncate: true}) // so that the entries go to an open pack
+				s.apply(replication.Write{Stream: id, Entries: firstPack()})
+			}
+			s.disk.Take(s.disk.Free() - free)
+			if space := s.CheckSpace(); space.Room == node.RoomEnough {
+				t.Errorf("%+v", space)
+			}
+			s.trim(2)
+		})
+	}
+}

@@ -74,3 +74,6 @@ func meminfo(name string) (kib int64, ok bool) {
 	}
 	return 0, false
 }
+
+// DefaultQueryMemory is the default of Config.QueryMemory.
+func DefaultQueryMemory() int64 { return machineMemory() / 2 }

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/certs"
@@ -33,12 +34,13 @@ import (
 	"github.com/walle-log/walle/sequencer"
 )
 
-// Config is what a server is made of. Catalog, Remote, Engine, Peers, Node and Version are
+// Config is what a server is made of. Catalog, Remote, Engine, Archive, Peers, Node and Version are
 // required.
 type Config struct {
 	Catalog *catalog.Catalog
 	Remote  *remote.Clusters
 	Engine  *engine.Engine
+	Archive *archive.Service
 	Keys    *keys.Index // nil: look-ups by key scan
 	// Sequencer appends to shared streams.
 	Sequencer *sequencer.Service
@@ -76,7 +78,7 @@ type Config struct {
 }
 
 func (c *Config) complete() error {
-	if c.Catalog == nil || c.Remote == nil || c.Engine == nil || c.Peers == nil || c.Node == "" || c.Version == "" {
+	if c.Catalog == nil || c.Remote == nil || c.Engine == nil || c.Archive == nil || c.Peers == nil || c.Node == "" || c.Version == "" {
 		return errors.New("pgfront: Catalog, Remote, Engine, Peers, Node and Version are required")
 	}
 	if c.Database == "" {
@@ -89,7 +91,7 @@ func (c *Config) complete() error {
 		c.StartupTimeout = time.Minute
 	}
 	if c.QueryMemory == 0 {
-		c.QueryMemory = machineMemory() / 2
+		c.QueryMemory = DefaultQueryMemory()
 	}
 	if c.ReleaseTimeout == 0 {
 		c.ReleaseTimeout = 5 * time.Second
@@ -152,7 +154,10 @@ func New(c Config) (*Server, error) {
 		listeners: make(map[net.Listener]struct{}),
 		sessions:  make(map[int32]*session), conns: make(map[net.Conn]struct{}), drained: make(chan struct{}),
 	}
-	s.cluster = &cluster.View{Catalog: c.Catalog, Remote: c.Remote, Engine: c.Engine, Node: c.Node, Database: c.Database, Alive: c.Alive}
+	s.cluster = &cluster.View{
+		Catalog: c.Catalog, Remote: c.Remote, Engine: c.Engine, Archive: c.Archive,
+		Node: c.Node, Database: c.Database, Alive: c.Alive,
+	}
 	s.cluster.Dispatch = &dispatch.Service{Catalog: c.Catalog, Engine: c.Engine, Sequencer: c.Sequencer}
 	s.cluster.Health = health.NewChecker(health.Config{
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,

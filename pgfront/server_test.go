@@ -12,6 +12,7 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/dispatch"
@@ -102,6 +103,8 @@ func (s *served) listen(c *catalog.Catalog, clusters *remote.Clusters, node *eng
 		config.Logger = slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelDebug}))
 	}
 	log := slog.New(slog.DiscardHandler)
+	config.Archive = archive.Open(archive.Config{Catalog: c, Engine: node.Engine, Logger: log}) // without a store
+	t.Cleanup(config.Archive.Close)
 	index := keys.Open(keys.Config{Self: node.Peer.ID, Engine: node.Engine, Storage: node.Store,
 		Dir: segment.Disk(t.TempDir()), Logger: log}, c)
 	t.Cleanup(index.Close)

@@ -2,7 +2,10 @@ package server
 
 import (
 	"context"
+	"fmt"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"time"
 
 	"github.com/walle-log/walle/archive"
@@ -16,11 +19,47 @@ const storePatience = 5 * time.Second
 func (s *server) openArchive() {
 	s.archive = archive.Open(archive.Config{
 		Catalog: s.catalog, Engine: s.engine, Self: s.self.ID, Peers: s.net, Alive: s.reaches,
-		Open: openObjectStore, Random: rand.Uint64, Logger: s.log,
+		Open: s.openObjectStore, Random: rand.Uint64, Logger: s.log, CacheBytes: s.cfg.archiveCache(),
 	})
 	s.archive.Register(&s.calls)
 }
 
-func openObjectStore(ctx context.Context, at state.Location) (archive.Store, error) {
+func (s *server) openObjectStore(ctx context.Context, at state.Location) (archive.Store, error) {
+	if filepath.IsAbs(at.URL) && isWithin(at.URL, s.cfg.Data) {
+		return nil, fmt.Errorf("%s is inside the node's data directory, and would be lost with it", at.URL)
+	}
 	return place.Open(ctx, at.URL, place.Options{Endpoint: at.Endpoint, Patience: storePatience})
+}
+
+// isWithin reports whether an absolute path, which need not exist, leads into a directory.
+func isWithin(path, dir string) bool {
+	outer, err := os.Stat(dir)
+	if err != nil {
+		return false
+	}
+	for ; path != filepath.Dir(path); path = filepath.Dir(path) {
+		if resolved, err := filepath.EvalSymlinks(path); err == nil {
+			path = resolved
+		}
+		if info, err := os.Stat(path); err == nil && os.SameFile(info, outer) {
+			return true
+		}
+	}
+	return false
+}
+
+// setArchive makes d.Archive the archive of the demo's cluster, creating the directory if needed.
+func (d *Demo) setArchive(ctx context.Context, s *server) error {
+	dir, err := filepath.Abs(d.Archive)
+	if err != nil {
+		return err
+	}
+	if err := os.MkdirAll(dir, 0o750); err != nil {
+		return err
+	}
+	if err := s.archive.Set(ctx, state.Location{URL: dir}, false); err != nil {
+		return err
+	}
+	fmt.Fprintf(d.Out, "  streams WITH (local_retention = '10s') keep their older entries in %s\n", dir)
+	return nil
 }

@@ -41,6 +41,7 @@ type Config struct {
 	Copy           float64       // MiB that replicas on other nodes fetch here in a second; 0 is no limit
 	MinFree        size.Bytes    // how much of the disk to keep free; 0 depends on the size of the disk
 	Queries        size.Bytes    // heap size above which queries keep no more data; 0 depends on the machine's memory
+	ArchiveCache   size.Bytes    // the part of Queries for archived entries; 0 depends on Queries
 	Clients        int           // connections at most; 0 leaves it to Files
 	Files          int           // that the node may open; 0: all that the process may
 	NotifySocket   string        // systemd's socket for messages from a service of Type=notify; "" for none
@@ -57,7 +58,7 @@ const (
 	DefaultDrainTime  = 10 * time.Second
 	// DefaultRepairAfter is longer than a restart or an upgrade of a machine.
 	DefaultRepairAfter = 10 * time.Minute
-	// sizeLeast is the minimum of --min-free and --query-memory. A lower value is a
+	// sizeLeast is the minimum of the flags that are sizes. A lower value is a
 	// forgotten unit, and no node works with it.
 	sizeLeast = 1 << 20
 )
@@ -84,7 +85,7 @@ func (c *Config) Validate() error {
 	for _, s := range []struct {
 		flag  string
 		value size.Bytes
-	}{{"--min-free", c.MinFree}, {"--query-memory", c.Queries}} {
+	}{{"--min-free", c.MinFree}, {"--query-memory", c.Queries}, {"--archive-cache", c.ArchiveCache}} {
 		if s.value != 0 && s.value < sizeLeast {
 			return fmt.Errorf("%s is %d bytes, and has to be at least 1MiB: is its unit missing?", s.flag, s.value)
 		}
@@ -106,7 +107,8 @@ func (c *Config) Validate() error {
 	if len(c.Cluster) > 0 && c.Node == "" {
 		return errors.New("--cluster needs --node, to say which node this is")
 	}
-	return cmp.Or(c.checkPlace(), checkAdvertise("--advertise", c.Advertise), checkAdvertise("--advertise-sql", c.AdvertiseSQL))
+	return cmp.Or(c.checkPlace(), c.checkArchiveCache(),
+		checkAdvertise("--advertise", c.Advertise), checkAdvertise("--advertise-sql", c.AdvertiseSQL))
 }
 
 // checkPlace returns an error unless --region and --zone can be written in statements.

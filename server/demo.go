@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"github.com/walle-log/walle/engine/store"
@@ -17,6 +18,7 @@ import (
 // Demo is a cluster on loopback in one process.
 type Demo struct {
 	Data    string // has a data directory for each node
+	Archive string // the directory of the archive; "" leaves the archive as it is
 	Nodes   int
 	SQLPort int // of the first node
 	Version string
@@ -43,6 +45,9 @@ func (d *Demo) Run(ctx context.Context) error {
 	}
 	if last := d.SQLPort + (d.Nodes-1)*DemoPortStep + 1; d.SQLPort < 1 || last > 65535 {
 		return fmt.Errorf("--sql-port %d: the ports up to %d are needed", d.SQLPort, last)
+	}
+	if strings.Contains(d.Archive, "://") {
+		return errors.New("--archive takes a directory. For a bucket, use ALTER CLUSTER SET (archive = …)")
 	}
 	start := time.Now()
 	fmt.Fprintf(d.Out, "walle %s: %s, data in %s\n", d.Version, plural.Count(d.Nodes, "node", "nodes"), d.Data)
@@ -203,6 +208,11 @@ func (d *Demo) open(ctx context.Context, servers []*server) error {
 			return err
 		}
 		fmt.Fprintf(d.Out, "  %s serves SQL on %s\n", s.self.Name, s.sqlAddr())
+	}
+	if d.Archive != "" {
+		if err := d.setArchive(ctx, servers[0]); err != nil {
+			return fmt.Errorf("--archive %s: %w", d.Archive, err)
+		}
 	}
 	return nil
 }

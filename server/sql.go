@@ -47,7 +47,7 @@ func (s *server) serveSQL(context.Context) error {
 	}
 	front, err := pgfront.New(pgfront.Config{
 		Catalog: s.catalog, Remote: s.jobs.Remote, Engine: s.engine, Keys: s.keys, Sequencer: s.sequencer, Peers: s.net,
-		Node: s.self.Name, Version: s.cfg.Version, Logger: s.log,
+		Archive: s.archive, Node: s.self.Name, Version: s.cfg.Version, Logger: s.log,
 		Certificates: s.certificates(), Audit: s.cfg.Audit, AcceptInsecure: s.cfg.AcceptInsecure,
 		MaxConnections: s.files.connections, Reserved: reservedConnections,
 		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: int64(s.cfg.Queries), Alive: s.reaches, Temp: temp,

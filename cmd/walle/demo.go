@@ -31,6 +31,7 @@ data is kept, and the next run continues with it.`,
 	}
 	f := cmd.Flags()
 	f.StringVar(&d.Data, "data", "./walle-data", "`directory` with a data directory for each node")
+	f.StringVar(&d.Archive, "archive", "", "`directory` for the older entries of streams with local_retention or local_bytes")
 	f.IntVar(&d.Nodes, "nodes", 3, "number of nodes; existing data keeps its number")
 	f.IntVar(&d.SQLPort, "sql-port", 7432, "`port` of the first node for clients; each further node adds 10")
 	f.StringVar(&level, "log-level", "warn", "debug, info, warn or error")

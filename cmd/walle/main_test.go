@@ -275,6 +275,7 @@ func TestRefusedCommandLines(t *testing.T) {
 		{"start --log-level loud", "--log-level"},
 		{"start --min-free 10", "--min-free is 10 bytes"},
 		{"start --min-free 0", "--min-free"},
+		{"start --query-memory 1GiB --archive-cache 600MiB", "more than half of --query-memory"},
 		{"start --query-memory 2", "--query-memory is 2 bytes"},
 		{"start --scrub-rate NaN", "--scrub-rate"},
 		{"start --repair-rate -1", "--repair-rate"},

@@ -5,11 +5,7 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/jackc/pgerrcode"
-
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/internal/quote"
-	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
@@ -21,16 +17,10 @@ func sizeCatalog(ctx context.Context, s Session, stmt *AlterClusterStmt) error {
 	if err != nil {
 		return err
 	}
-	cfg := s.Cluster()
-	if named, ok := cfg.Catalog.Snapshot().Cluster(stmt.Cluster); stmt.Cluster != cfg.Database && !(ok && named.IsSelf()) {
-		return &pgerror.Error{
-			Code:    pgerrcode.InvalidParameterValue,
-			Message: fmt.Sprintf("\"%s\" is not the name of this cluster", stmt.Cluster),
-			Detail:  "Each cluster sets catalog_replicas for itself.",
-			Hint:    fmt.Sprintf("Connect to that cluster, and use ALTER CLUSTER %s.", quote.Name(cfg.Database)),
-		}
+	if err := checkThisCluster(s, stmt, "catalog_replicas"); err != nil {
+		return err
 	}
-	if err := cfg.Catalog.SizeSystem(ctx, replicas); err != nil {
+	if err := s.Cluster().Catalog.SizeSystem(ctx, replicas); err != nil {
 		return err
 	}
 	if replicas > 0 {
@@ -41,11 +31,7 @@ func sizeCatalog(ctx context.Context, s Session, stmt *AlterClusterStmt) error {
 
 // readCatalogReplicas returns the number that a statement sets; 0 for RESET.
 func readCatalogReplicas(stmt *AlterClusterStmt) (replicas int, err error) {
-	set, sets := stmt.Action.(sql.SetOptions)
-	options := set.Options
-	if !sets {
-		options = stmt.Action.(sql.ResetOptions).Options
-	}
+	options, sets := stmt.options()
 	for _, opt := range options {
 		if !isCatalogReplicas(opt) {
 			return 0, sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of this cluster", opt.Name))

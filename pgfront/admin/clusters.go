@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/remote"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -52,17 +53,21 @@ func CreateCluster(ctx context.Context, s Session, stmt *CreateClusterStmt) erro
 	return clusterError(stmt.Cluster, err)
 }
 
-// AlterClusterStmt is ALTER CLUSTER [IF EXISTS] c followed by SetOptions, ResetOptions or RenameStream.
+// AlterClusterStmt is ALTER CLUSTER [IF EXISTS] c followed by SetOptions, ResetOptions or RenameStream. SET and
+// RESET without a name are about this cluster.
 type AlterClusterStmt struct {
 	sql.Source
 	Cluster  string
 	IfExists bool
 	Action   sql.AlterAction
+	Force    bool // give up the previous locations of the archive
 }
 
 func (stmt *AlterClusterStmt) Parse(p *sql.Parser) {
-	stmt.IfExists = p.Maybe("if", "exists")
-	stmt.Cluster = p.Identifier()
+	if !p.AtList("set") && !p.AtList("reset") {
+		stmt.IfExists = p.Maybe("if", "exists")
+		stmt.Cluster = p.Identifier()
+	}
 	switch {
 	case p.Maybe("rename", "to"):
 		stmt.Action = sql.RenameStream{To: p.Identifier()}
@@ -70,8 +75,18 @@ func (stmt *AlterClusterStmt) Parse(p *sql.Parser) {
 		stmt.Action = sql.ResetOptions{Options: p.OptionNames()}
 	default:
 		p.Expect("set")
-		stmt.Action = sql.SetOptions{Options: p.Options()}
+		options := p.Options()
+		stmt.Action = sql.SetOptions{Options: options}
+		stmt.Force = slices.ContainsFunc(options, isLocation) && p.Maybe("force")
 	}
+}
+
+// options returns those of SET or RESET.
+func (stmt *AlterClusterStmt) options() (options []sql.Option, sets bool) {
+	if set, ok := stmt.Action.(sql.SetOptions); ok {
+		return set.Options, true
+	}
+	return stmt.Action.(sql.ResetOptions).Options, false
 }
 
 func (stmt *AlterClusterStmt) Object() string { return stmt.Cluster }
@@ -82,17 +97,32 @@ func AlterCluster(ctx context.Context, s Session, stmt *AlterClusterStmt) error 
 	if ok {
 		return renameCluster(ctx, s, stmt, rename.To)
 	}
-	if set, ok := stmt.Action.(sql.SetOptions); !ok || slices.ContainsFunc(set.Options, isCatalogReplicas) {
+	options, sets := stmt.options()
+	if slices.ContainsFunc(options, isArchiveOption) {
+		return alterArchive(ctx, s, stmt)
+	}
+	if !sets || stmt.Cluster == "" || slices.ContainsFunc(options, isCatalogReplicas) {
 		return sizeCatalog(ctx, s, stmt)
 	}
 	if err := checkClusterName(s, stmt.Cluster); err != nil {
 		return err
 	}
-	to, connect, err := readCluster(stmt, stmt.Cluster, stmt.Action.(sql.SetOptions).Options)
+	to, connect, err := readCluster(stmt, stmt.Cluster, options)
 	if err == nil {
 		err = s.Cluster().Remote.Readdress(ctx, to, connect)
 	}
 	return clusterError(stmt.Cluster, unlessAbsent(s, stmt.Cluster, stmt.IfExists, err))
+}
+
+// checkThisCluster returns an error if a statement names another cluster, and changes what each one sets for itself.
+func checkThisCluster(s Session, stmt *AlterClusterStmt, what string) error {
+	v := s.Cluster()
+	if named, ok := v.Catalog.Snapshot().Cluster(stmt.Cluster); stmt.Cluster == "" || stmt.Cluster == v.Database || ok && named.IsSelf() {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.InvalidParameterValue, "\"%s\" is not the name of this cluster", stmt.Cluster).
+		WithDetail("Each cluster sets %s for itself.", what).
+		WithHint("Connect to that cluster, and use ALTER CLUSTER %s.", quote.Name(v.Database))
 }
 
 // renameCluster changes the name of another cluster, or gives one to this cluster. That keeps its old names, too.

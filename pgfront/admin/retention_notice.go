@@ -24,15 +24,17 @@ var (
 )
 
 // noticeUnits says how the limits of a statement were read, if they are easily meant otherwise.
-func noticeUnits(s Session, options []sql.Option, r state.Retention) {
+func noticeUnits(s Session, options []sql.Option, o state.Options) {
+	ages := map[string]time.Duration{"retention": o.Retention.Age, "local_retention": o.Local.Age}
+	sizes := map[string]int64{"retention_bytes": o.Retention.Bytes, "local_bytes": o.Local.Bytes}
 	for _, opt := range options {
-		switch {
-		case opt.Name == "retention" && unclearAge.MatchString(opt.Value):
-			s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "retention '%s' means %s", opt.Value, ageText(r.Age)).
+		switch age, bytes := ages[opt.Name], sizes[opt.Name]; {
+		case age > 0 && unclearAge.MatchString(opt.Value):
+			s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "%s '%s' means %s", opt.Name, opt.Value, ageText(age)).
 				WithHint("A number without a unit is in milliseconds, and m is minutes. Write the unit out, as in '7 days' or '6 months'."))
-		case opt.Name == "retention_bytes" && unclearSize.MatchString(opt.Value):
-			s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "retention_bytes '%s' means %s",
-				opt.Value, plural.Count(r.Bytes, "byte", "bytes")).WithHint("Give the size a unit, as in '10GB'."))
+		case bytes > 0 && unclearSize.MatchString(opt.Value):
+			s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "%s '%s' means %s", opt.Name,
+				opt.Value, plural.Count(bytes, "byte", "bytes")).WithHint("Give the size a unit, as in '10GB'."))
 		}
 	}
 }

@@ -30,6 +30,8 @@ var streamOptions = map[string]streamOption{
 
 	"retention":       option(ageOption, state.NoLimit, ofStreams, func(a *alteration, v time.Duration) { a.Retention.Age = v }),
 	"retention_bytes": option(bytesOption, state.NoLimit, ofStreams, func(a *alteration, v int64) { a.Retention.Bytes = v }),
+	"local_retention": option(ageOption, state.NoLimit, ofStreams, func(a *alteration, v time.Duration) { a.Local.Age = v }),
+	"local_bytes":     option(bytesOption, state.NoLimit, ofStreams, func(a *alteration, v int64) { a.Local.Bytes = v }),
 
 	"members": option(membersOption, nil, ofAll, func(a *alteration, v []string) { placement(a).Members = v }),
 	"regions": option(regionNames, nil, ofAll, func(a *alteration, v []string) { placement(a).Regions = &v }),

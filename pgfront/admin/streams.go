@@ -41,7 +41,8 @@ func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error 
 		return nil
 	}
 	WarnFewMembers(s, d)
-	noticeUnits(s, stmt.Options, req.Retention)
+	noticeUnits(s, stmt.Options, req.Options)
+	noticeLocalLimits(s, d, req.Options)
 	warnRetainedKeys(s, d, req.Retention)
 	if req.Replicas > 0 || req.Members != nil || req.Regions != nil {
 		noticeEven(s, "stream", len(d.Config.Members))
@@ -200,7 +201,8 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	expired := findExpiry(ctx, s, name, a.Retention)
 	d, err := s.Cluster().Catalog.AlterStream(ctx, a)
 	if err == nil {
-		noticeUnits(s, set.Options, a.Retention)
+		noticeUnits(s, set.Options, a.Options)
+		noticeLocalLimits(s, d, a.Options)
 		expired.notice(s, name)
 		warnRetainedKeys(s, d, a.Retention)
 		for c := range s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID) {

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"sync"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
@@ -25,6 +26,7 @@ type View struct {
 	Catalog  *catalog.Catalog
 	Remote   *remote.Clusters
 	Engine   *engine.Engine
+	Archive  *archive.Service
 	Dispatch *dispatch.Service
 	Health   *health.Checker
 	History  *metrics.History

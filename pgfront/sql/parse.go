@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"cmp"
 	"errors"
 	"strconv"
 
@@ -147,7 +148,7 @@ func (p piece) source() (Source, *pgerror.Error) {
 	if p.hasPassword() {
 		src.shown = p.withoutPassword()
 	} else {
-		src.shown = p.withoutToken()
+		src.shown = cmp.Or(p.withoutToken(), p.withoutCredentials())
 	}
 	return src, nil
 }

@@ -98,3 +98,22 @@ func (p piece) isPlain(i int) bool {
 	t, isCast := p.tokens[i], func(t token) bool { return strings.Trim(p.text(t), ":") == "" }
 	return t.kind == tokenParam || p.is(t, ')') || isCast(t) || isCast(p.tokens[i-1])
 }
+
+// MayHaveCredentials reports whether an address, other than a path, has a user or parameters.
+func MayHaveCredentials(address string) bool {
+	return !strings.HasPrefix(address, "/") && strings.ContainsAny(address, "@?")
+}
+
+// withoutCredentials is the text of an ALTER CLUSTER as others may see it; "" if it has nothing to hide. A URL with
+// credentials is refused, but the audit trail has refused statements too.
+func (p piece) withoutCredentials() string {
+	if !p.beginsWith([]string{"alter", "cluster"}) {
+		return ""
+	}
+	for i, t := range p.tokens[1:] {
+		if p.text(p.tokens[i]) == "=" && MayHaveCredentials(strings.TrimPrefix(p.text(t), "'")) {
+			return p.query[p.tokens[0].start:t.start] + "'" + hidden + "' …"
+		}
+	}
+	return ""
+}

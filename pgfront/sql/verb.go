@@ -48,6 +48,11 @@ func (p *Parser) Maybe(words ...string) bool {
 	return true
 }
 
+// AtList reports whether a keyword and an opening bracket come next. It takes neither.
+func (p *Parser) AtList(word string) bool {
+	return p.next+1 < len(p.tokens) && p.isWord(p.peek(), word) && p.is(p.tokens[p.next+1], '(')
+}
+
 // Expect demands a keyword.
 func (p *Parser) Expect(word string) {
 	if !p.Maybe(word) {

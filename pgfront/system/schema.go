@@ -76,6 +76,7 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		relation.TableFunc(metricsDesc, w.listMetrics),
 		consumerTable{w},
 		deliveryTable{w},
+		relation.TableFunc(archiveDesc, w.listArchive),
 	}
 }
 
@@ -90,7 +91,9 @@ var (
 		bigint("first_entry_id"), bigint("tail_entry_id"), column("created_at", datum.TimestamptzOID),
 		bigint("retention_ms"), bigint("retention_bytes"), column("regions", datum.TextArrayOID), bigint("replication_factor"), bigint("copies"),
 		bigint("max_lease_ms"), text("key"), column("metrics", datum.BoolOID), text("writers"), text("sequencer"),
-		column("recovery_points", datum.Int8ArrayOID), text("key_constraint"))
+		column("recovery_points", datum.Int8ArrayOID), text("key_constraint"),
+		bigint("local_retention_ms"), bigint("local_bytes"), bigint("first_local_entry_id"), bigint("last_archived_entry_id"),
+		bigint("archived_bytes"))
 	writersDesc = relation.SystemDesc("writers", firstOID+4,
 		text("stream"), bigint("term"), text("writer"), text("node"), bigint("lease_ms"), bigint("remaining_ms"),
 		column("since", datum.TimestamptzOID))
@@ -149,15 +152,17 @@ const boundsTimeout = 5 * time.Second
 func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, error) {
 	rows := make([][]query.Value, len(l.streams))
 	for i, d := range l.streams {
+		lastArchived, archivedBytes := archivedOf(d)
 		rows[i] = []query.Value{
 			datum.String(d.Name), number(d.ID), number(len(d.Config.Members)), datum.TextArray(cluster.NodeNames(l.snapshot, d.Config.Members)),
 			milliseconds(d.ClaimLease()),
 			datum.Null, datum.Null, datum.Time(d.CreatedAt), limit(d.Retention.Age.Milliseconds()), limit(d.Retention.Bytes), regionsOf(d),
 			number(l.snapshot.Factor(d)), datum.Null, limit(d.MaxLease.Milliseconds()), keyOf(d),
 			datum.Bool(d.Metrics == state.On), writersOf(d), datum.Null, recoveryPoints(d), keyConstraintOf(d),
+			limit(d.Local.Age.Milliseconds()), limit(d.Local.Bytes), datum.Null, lastArchived, archivedBytes,
 		}
 	}
-	const first, tail, copies, sequencer = 5, 6, 12, 17
+	const first, tail, copies, sequencer, firstLocal = 5, 6, 12, 17, 22
 	if l.needs(sequencer, sequencer) {
 		if err := cluster.InParallel(ctx, len(l.streams), func(i int) {
 			rows[i][sequencer] = w.sequencerOf(ctx, l.snapshot, l.streams[i])
@@ -173,7 +178,7 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 			return nil, err
 		}
 	}
-	if !l.needs(first, tail) {
+	if !l.needs(first, tail) && !l.needs(firstLocal, firstLocal) {
 		return rows, nil
 	}
 	bounded, cancel := context.WithTimeout(ctx, boundsTimeout)
@@ -186,7 +191,8 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 			b, known = w.cluster.Engine.Known(d.ID)
 		}
 		if known {
-			rows[i][first], rows[i][tail] = number(b.First), number(b.Commit)
+			local, _ := w.cluster.Engine.Tiers.Local(d.ID)
+			rows[i][first], rows[i][tail], rows[i][firstLocal] = number(b.First), number(b.Commit), number(max(b.First, local.First))
 		}
 	})
 }

@@ -1,0 +1,168 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/url"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+func isArchiveOption(opt sql.Option) bool {
+	return slices.Contains([]string{"archive", "archive_endpoint", "archive_delete_after"}, opt.Name)
+}
+
+// archiveChange is what ALTER CLUSTER asks of the archive. A nil field stays as it is, and a zero value is a RESET.
+type archiveChange struct {
+	location    *state.Location
+	deleteAfter *time.Duration
+}
+
+// alterArchive runs ALTER CLUSTER with the options of the archive.
+func alterArchive(ctx context.Context, s Session, stmt *AlterClusterStmt) error {
+	change, err := readArchiveChange(stmt)
+	if err != nil {
+		return err
+	}
+	if err := checkThisCluster(s, stmt, "its archive"); err != nil {
+		return err
+	}
+	if change.location != nil {
+		if err := relocateArchive(ctx, s, *change.location, stmt.Force); err != nil {
+			return err
+		}
+	}
+	if change.deleteAfter == nil {
+		return nil
+	}
+	return s.Cluster().Archive.SetDeleteAfter(ctx, *change.deleteAfter)
+}
+
+func relocateArchive(ctx context.Context, s Session, to state.Location, force bool) error {
+	before, err := s.Cluster().Catalog.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	if to.URL == "" {
+		err = s.Cluster().Archive.Reset(ctx)
+	} else {
+		err = s.Cluster().Archive.Set(ctx, to, force)
+	}
+	if err != nil {
+		return explainSetup(to, err)
+	}
+	noticeRelocation(s, before.Archive(), to, force)
+	return nil
+}
+
+func explainSetup(to state.Location, err error) error {
+	failed, ok := errors.AsType[*archive.SetupError](err)
+	if !ok {
+		return err
+	}
+	needs := "the same directory mounted at this path, and the right to write there"
+	if isBucket(to.URL) {
+		needs = "credentials in its environment to get, put, list and delete objects. " +
+			"Set archive_endpoint for a store other than Amazon S3"
+	}
+	return pgerror.Newf(pgerrcode.IOError, "node \"%s\" cannot use the archive \"%s\"", failed.Node, to.URL).
+		WithDetail("Cause: %s.", strings.TrimSuffix(failed.Err.Error(), ".")).
+		WithHint("The archive was not changed. Every node must be running, and needs %s.", needs)
+}
+
+func readArchiveChange(stmt *AlterClusterStmt) (change archiveChange, err error) {
+	options, sets := stmt.options()
+	var to state.Location
+	for _, opt := range options {
+		switch {
+		case !isArchiveOption(opt):
+			err = sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of the archive", opt.Name))
+		case opt.Name == "archive_delete_after":
+			change.deleteAfter = new(time.Duration)
+			if sets {
+				*change.deleteAfter, err = deleteAfterOption(stmt, opt)
+			}
+		case opt.Name == "archive":
+			change.location = &to
+			if sets {
+				to.URL, err = locationOption(stmt, opt)
+			}
+		case !slices.ContainsFunc(options, isLocation):
+			err = sql.OptionError(stmt, opt, "option \"archive_endpoint\" can be changed only together with \"archive\"")
+		case sets:
+			to.Endpoint, err = endpointOption(stmt, opt)
+		}
+		if err != nil {
+			return change, err
+		}
+	}
+	if to.Endpoint != "" && !isBucket(to.URL) {
+		return change, pgerror.Newf(pgerrcode.InvalidParameterValue, "option \"archive_endpoint\" does not apply to a directory")
+	}
+	return change, nil
+}
+
+func isLocation(opt sql.Option) bool { return opt.Name == "archive" }
+
+func isBucket(location string) bool { return strings.HasPrefix(location, "s3://") }
+
+// locationOption returns a location in its shortest form, so that another spelling does not start a move.
+func locationOption(stmt sql.Statement, opt sql.Option) (string, error) {
+	if err := checkAddress(stmt, opt); err != nil {
+		return "", err
+	}
+	if filepath.IsAbs(opt.Value) {
+		return filepath.Clean(opt.Value), nil
+	}
+	bucket, prefix, _ := strings.Cut(strings.TrimPrefix(opt.Value, "s3://"), "/")
+	if !isBucket(opt.Value) || bucket == "" {
+		return "", sql.InvalidValue(stmt, opt, "Give 's3://bucket/prefix', or the absolute path of a directory that all nodes share.")
+	}
+	return "s3://" + bucket + strings.TrimSuffix(path.Clean("/"+prefix), "/"), nil
+}
+
+func endpointOption(stmt sql.Statement, opt sql.Option) (string, error) {
+	if err := checkAddress(stmt, opt); err != nil {
+		return "", err
+	}
+	if u, err := url.Parse(opt.Value); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
+		return "", sql.InvalidValue(stmt, opt, "Give the URL of the store, such as 'https://s3.example.com'.")
+	}
+	return strings.TrimRight(opt.Value, "/"), nil
+}
+
+// addressBytesMax leaves room for the names of objects: a key in S3 has at most 1024 bytes.
+const addressBytesMax = 512
+
+// checkAddress refuses what must not get into the catalog. Its errors do not repeat the value.
+func checkAddress(stmt sql.Statement, opt sql.Option) error {
+	switch {
+	case sql.MayHaveCredentials(opt.Value):
+		return sql.OptionError(stmt, opt, fmt.Sprintf("option \"%s\" must not contain credentials or parameters", opt.Name)).
+			WithHint("Give each node its credentials in the environment, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.")
+	case len(opt.Value) > addressBytesMax || strings.ContainsFunc(opt.Value, unicode.IsControl):
+		return sql.OptionError(stmt, opt, fmt.Sprintf("invalid value for option \"%s\"", opt.Name)).
+			WithHint("It has at most %d bytes, and no control characters.", addressBytesMax)
+	}
+	return nil
+}
+
+func deleteAfterOption(stmt sql.Statement, opt sql.Option) (time.Duration, error) {
+	age, err := ageOption(stmt, opt)
+	if err != nil || age <= 0 || unclearSize.MatchString(opt.Value) {
+		return 0, sql.InvalidValue(stmt, opt, "Give a time above zero with its unit, such as '1d' or '12h'.")
+	}
+	return age, nil
+}

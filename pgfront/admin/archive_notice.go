@@ -1,0 +1,55 @@
+package admin
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/pgerror"
+)
+
+// noticeRelocation says what becomes of the objects at the archive's previous locations.
+func noticeRelocation(s Session, before *state.Archive, to state.Location, force bool) {
+	var left []string
+	for _, l := range before.Locations {
+		if l.ID <= before.Current && (l.URL != to.URL || l.Endpoint != to.Endpoint) {
+			left = append(left, `"`+l.URL+`"`)
+		}
+	}
+	switch previous := strings.Join(slices.Compact(left), ", "); {
+	case left == nil:
+	case to.URL == "":
+		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "the cluster no longer uses the archive %s", previous).
+			WithHint("Any objects of trimmed entries and dropped streams stay there until you delete them."))
+	case force:
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the objects at %s are given up, and will not be moved", previous).
+			WithDetail("Entries that have left the nodes can be read only if \"%s\" has their objects.", to.URL).
+			WithHint("Nothing was deleted. Copy any missing objects under the same names, or use TRIM STREAM beyond them."))
+	default:
+		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "the archive moves to \"%s\" in the background", to.URL).
+			WithDetail("All entries stay readable meanwhile.").
+			WithHint("Keep the objects at %s as long as walle.archive lists that location.", previous))
+	}
+}
+
+// noticeLocalLimits says what a change of options means for the archiving of d, which has the new ones.
+func noticeLocalLimits(s Session, d state.Desc, change state.Options) {
+	if d.Archived != nil && !d.Archives() && change.Local != (state.Retention{}) {
+		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "new entries of stream \"%s\" are no longer archived", d.Name).
+			WithDetail("Archived entries stay in the archive, and can be read until they are trimmed."))
+	}
+	if max(change.Local.Age, change.Retention.Age) > 0 && 0 < d.Retention.Age && d.Retention.Age <= d.Local.Age {
+		warnDeletedFirst(s, d, "retention", "local_retention")
+	}
+	if max(change.Local.Bytes, change.Retention.Bytes) > 0 && 0 < d.Retention.Bytes && d.Retention.Bytes <= d.Local.Bytes {
+		warnDeletedFirst(s, d, "retention_bytes", "local_bytes")
+	}
+}
+
+func warnDeletedFirst(s Session, d state.Desc, whole, local string) {
+	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" is not above its %s", whole, d.Name, local).
+		WithDetail("Entries beyond %s are deleted from the archive too.", whole).
+		WithHint("Raise or reset %s to keep older entries in the archive.", whole))
+}

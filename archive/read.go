@@ -159,7 +159,7 @@ func reading[T any](ctx context.Context, s *Service, stream replication.StreamID
 	if err == nil || errors.As(err, new(*engine.Error)) {
 		return result, err
 	}
-	failed := &engine.Error{Op: "read", Stream: stream, Entry: id, Err: err, Kind: engine.KindIO,
+	failed := &engine.Error{Op: "read", Stream: stream, Entry: id, Err: storeError{err}, Kind: engine.KindIO,
 		Detail: fmt.Sprintf("The entry is in the archive, which cannot be read: %v.", err),
 		Hint:   "Try again, or on another node. walle.health shows the state of the archive."}
 	if damage, ok := errors.AsType[*DamageError](err); ok {
@@ -168,6 +168,8 @@ func reading[T any](ctx context.Context, s *Service, stream replication.StreamID
 		failed.Hint = fmt.Sprintf("Put the object back, or read from entry_id %d on.", damage.Last+1)
 	} else if ctx.Err() != nil {
 		failed = &engine.Error{Op: "read", Stream: stream, Kind: engine.KindCancelled, Err: ctx.Err()}
+	} else if isImpatient(ctx) {
+		s.Findings.Set(0, Unreachable, err)
 	}
 	return result, failed
 }
@@ -184,6 +186,9 @@ func readingIn[T any](
 		return result, &engine.Error{Op: "read", Stream: stream, Kind: engine.KindTrimmed, First: x.First}
 	case d.Recovering.Stale():
 		return result, &engine.Error{Op: "read", Stream: stream, Kind: engine.KindNoQuorum, Detail: "The stream is being recovered."}
+	}
+	if err := s.knownOutage(ctx); err != nil {
+		return result, err
 	}
 	st, err := s.Stream(ctx, snapshot, d)
 	if err != nil {

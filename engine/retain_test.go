@@ -81,7 +81,7 @@ func TestUncommittedBytesDoNotCount(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 1)
 		f.appendMegabyte()
-		if first, err := f.Nodes[0].Engine.FirstWithinHere(stream, 500, 580_000); first != 1 || err != nil {
+		if first, err := f.Nodes[0].Engine.FirstWithinHere(stream, 500, 580_000); first != 0 || err != nil {
 			t.Errorf("the committed half is within the limit, and the first entry is %d: %v", first, err)
 		}
 	})

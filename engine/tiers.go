@@ -79,6 +79,12 @@ func (t *Tiers) First(id replication.StreamID, local replication.EntryID) replic
 	return t.known(id, local).First
 }
 
+// Archived is like First, and also returns the last archived entry. If there is none and First is below local, this node
+// has yet to learn whether the entries between them were trimmed or evicted.
+func (t *Tiers) Archived(id replication.StreamID, local replication.EntryID) Archived {
+	return t.known(id, local)
+}
+
 // Local is like Engine.Known, for the part of a stream that is on its members.
 func (t *Tiers) Local(id replication.StreamID) (b Bounds, hosted bool) {
 	e := t.engine

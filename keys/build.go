@@ -33,6 +33,9 @@ var errNoRoom = errors.New("the disk is nearly full")
 
 // visit makes the segments follow the replica. An idle stream is not visited: each change of the replica wakes it.
 func (s *stream) visit() {
+	if s.fetching.Load() {
+		return
+	}
 	p, hosted := s.index.cfg.Engine.Progress(s.id)
 	if hosted {
 		p.AfterChange(s.wake)
@@ -41,7 +44,13 @@ func (s *stream) visit() {
 		s.wakeIn(fewDelay)
 		return
 	}
-	first, tail := p.First(), p.Tail()
+	local, tail := p.First(), p.Tail()
+	archived := s.index.cfg.Engine.Tiers.Archived(s.id, local)
+	first := archived.First
+	if first < local && archived.Last.ID == 0 { // it is not known yet whether those were trimmed or evicted
+		s.wakeIn(fewDelay)
+		return
+	}
 	s.retain(func(seg segment.Segment) bool { return first <= seg.Last.ID && seg.Last.ID <= tail })
 	if list := s.list(); len(list) > 0 && list[0].First() > first { // segments are only ever added at the end
 		s.discard(list[0])
@@ -52,8 +61,12 @@ func (s *stream) visit() {
 			next.high = min(next.high, gap.Lo-1)
 		}
 	}
-	if s.isDue(next.len()) {
-		s.note(s.build(next, first))
+	switch {
+	case next.empty() || time.Now().Before(s.retry):
+	case next.low < local:
+		s.fetch(span{next.low, local - 1}, first)
+	case next.low <= archived.Last.ID || s.isDue(next.len()): // a look-up should not have to scan the archive for a few entries
+		s.note(s.build(next, first, s.index.cfg.Storage.Scan))
 	}
 }
 
@@ -61,7 +74,7 @@ func (s *stream) visit() {
 func (s *stream) isDue(entries int) bool {
 	batch, now := s.index.cfg.Batch, time.Now()
 	switch {
-	case entries <= batch/fewest || now.Before(s.retry):
+	case entries <= batch/fewest:
 		return false
 	case entries < batch && s.due.IsZero():
 		s.due = s.wakeIn(fewDelay)
@@ -85,8 +98,8 @@ func (s *stream) note(err error) {
 	s.failing, s.retry = true, s.wakeIn(retryPause)
 }
 
-// build indexes some of the next entries. first is the lowest that the replica keeps.
-func (s *stream) build(next span, first replication.EntryID) error {
+// build indexes some of the next entries. first is the lowest that the stream keeps.
+func (s *stream) build(next span, first replication.EntryID, scan func(node.ScanRequest) node.Scanner) error {
 	if s.index.cfg.Storage.Space().Room != node.RoomEnough {
 		return errNoRoom
 	}
@@ -95,7 +108,8 @@ func (s *stream) build(next span, first replication.EntryID) error {
 	if lastOf(list).ID == seg.After.ID {
 		seg.After = lastOf(list)
 	}
-	hashes, err := s.read(&seg, min(next.high, seg.After.ID+replication.EntryID(visitBatches*s.index.cfg.Batch)))
+	to := min(next.high, seg.After.ID+replication.EntryID(visitBatches*s.index.cfg.Batch))
+	hashes, err := s.read(&seg, to, scan(node.ScanRequest{Stream: s.id, From: seg.First(), To: to}))
 	if errors.Is(err, errOtherHistory) && len(hashes) == 0 && len(list) > 0 {
 		s.discard(list[len(list)-1])
 		return nil
@@ -116,8 +130,7 @@ func (s *stream) build(next span, first replication.EntryID) error {
 var errOtherHistory = errors.New("the entries do not continue those before")
 
 // read hashes the keys of the entries after seg.After, at most up to an entry, and sets seg.Last.
-func (s *stream) read(seg *segment.Segment, to replication.EntryID) (hashes []segment.Hash, err error) {
-	scan := s.index.cfg.Storage.Scan(node.ScanRequest{Stream: s.id, From: seg.First(), To: to})
+func (s *stream) read(seg *segment.Segment, to replication.EntryID, scan node.Scanner) (hashes []segment.Hash, err error) {
 	defer func() { err = errors.Join(err, scan.Close()) }()
 	hashes, seg.Last = make([]segment.Hash, 0, to-seg.After.ID), seg.After
 	for bytes := 0; bytes < visitBytes && scan.Next(); {
@@ -149,8 +162,7 @@ func (s *stream) merge(first replication.EntryID) error {
 	if parts == nil {
 		return nil
 	}
-	space := s.index.cfg.Storage.Space()
-	if space.Reserve > 0 && space.Free < space.Reserve+segment.Merged(parts).Bytes() {
+	if !s.index.hasRoomFor(segment.Merged(parts)) {
 		return errNoRoom
 	}
 	if err := segment.Merge(s.index.closing, s.index.cfg.Dir, parts); err != nil {

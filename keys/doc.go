@@ -19,6 +19,7 @@
 //	index.go    Index, and which streams it keeps
 //	stream.go   the segments of one stream
 //	build.go    how they follow the replica, and are merged
+//	evicted.go  segments of entries that are only in the archive; copy.go takes them from another member
 //	search.go   candidates
 //	scanner.go  a look-up
 //	version.go  where a version of a key is

@@ -40,6 +40,8 @@ const (
 // Index is the index of all streams on one node. Any goroutine may call it.
 type Index struct {
 	cfg     Config
+	catalog *catalog.Catalog
+	fetches chan struct{} // one element for each fetch at work
 	closing context.Context
 	stop    context.CancelFunc
 	running sync.WaitGroup
@@ -54,6 +56,7 @@ type Index struct {
 // Close it before the engine.
 func Open(cfg Config, c *catalog.Catalog) *Index {
 	x := newIndex(cfg)
+	x.catalog = c
 	x.running.Go(func() { x.run(c) })
 	return x
 }
@@ -62,6 +65,7 @@ func newIndex(cfg Config) *Index {
 	cfg.Batch = cmp.Or(cfg.Batch, 1024)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	x := &Index{cfg: cfg, signal: make(chan struct{}, 1), woken: make(map[replication.StreamID]bool)}
+	x.fetches = make(chan struct{}, fetchesAtOnce)
 	x.closing, x.stop = context.WithCancel(context.Background())
 	x.load()
 	return x
@@ -106,7 +110,7 @@ func (x *Index) remove(name string) {
 	}
 }
 
-// run is the only goroutine that writes files.
+// run makes the rounds.
 func (x *Index) run(c *catalog.Catalog) {
 	select {
 	case <-c.CaughtUp(): // an old catalog lacks streams, whose files would be removed
@@ -119,6 +123,7 @@ func (x *Index) run(c *catalog.Catalog) {
 		case <-survey:
 			changed = c.Watch()
 			x.keep(x.wanted(c.Snapshot()))
+			x.wakeArchived(c.Snapshot())
 		case <-changed:
 			changed, survey = nil, time.After(surveyPause)
 		case <-x.signal:
@@ -142,6 +147,16 @@ func (x *Index) wanted(s *state.Snapshot) map[replication.StreamID]int {
 		}
 	}
 	return columns
+}
+
+// wakeArchived has the archived streams visited. Their trims and uploads change only the catalog, not the replica.
+func (x *Index) wakeArchived(s *state.Snapshot) {
+	for id, indexed := range x.streams { // only this goroutine changes the map
+		if d, _ := s.StreamByID(id); d.Archived != indexed.archived {
+			indexed.archived = d.Archived
+			x.wake(id)
+		}
+	}
 }
 
 // keep begins to index the streams in columns, and removes the files of all others.

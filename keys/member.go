@@ -80,8 +80,15 @@ func (s *scanner) receive(answer []byte) error {
 	return nil
 }
 
-// ServeCall answers rpc.Keys.
-func (x *Index) ServeCall(ctx context.Context, body []byte) ([]byte, error) {
+// Register makes mux answer the calls of other nodes.
+func (x *Index) Register(mux *rpc.Mux) {
+	mux.Handle(rpc.Keys, x.serveLookUp)
+	mux.Handle(rpc.KeySegment, x.serveSegment)
+	mux.Handle(rpc.KeyFile, x.serveFile)
+}
+
+// serveLookUp answers rpc.Keys.
+func (x *Index) serveLookUp(ctx context.Context, body []byte) ([]byte, error) {
 	d := codec.NewDecoder(body)
 	var q question
 	d.BigEndian(&q)

@@ -189,7 +189,7 @@ func (s *scanner) plan(ctx context.Context) error {
 		indexed := s.rest.within(covered)
 		switch {
 		case covered.has(s.order.start(s.rest)):
-			if err := s.search(own, list, indexed); err == nil || err == errStale {
+			if err := s.search(ctx, own, list, indexed); err == nil || err == errStale {
 				return nil
 			}
 		case !indexed.empty():
@@ -207,13 +207,13 @@ func (s *scanner) plan(ctx context.Context) error {
 }
 
 // search takes the candidates of the next part from the index.
-func (s *scanner) search(own *stream, list []segment.Segment, indexed span) error {
+func (s *scanner) search(ctx context.Context, own *stream, list []segment.Segment, indexed span) error {
 	q := search{hashes: s.hashes, order: s.order, part: indexed}
 	q.most = max(searchBatches*s.index.cfg.Batch, 4*len(s.hashes))
 	if s.req.Few > 0 {
 		q.most = min(q.most, s.req.Few)
 	}
-	if err := own.find(list, &q); err != nil {
+	if err := own.find(ctx, list, &q); err != nil {
 		return err
 	}
 	s.candidates, s.planned, s.req.Few = q.ids, s.order.end(q.part), 0

@@ -1,6 +1,7 @@
 package keys
 
 import (
+	"context"
 	"errors"
 	"slices"
 
@@ -92,8 +93,8 @@ func (s *stream) committed(commit replication.EntryID) ([]segment.Segment, span)
 var errStale = errors.New("the segments have changed")
 
 // find runs a search within the committed segments in list.
-func (s *stream) find(list []segment.Segment, q *search) error {
-	if err := s.verify(list[len(list)-1]); err != nil {
+func (s *stream) find(ctx context.Context, list []segment.Segment, q *search) error {
+	if err := s.verify(ctx, list[len(list)-1]); err != nil {
 		return err
 	}
 	for i := range list {
@@ -109,14 +110,19 @@ func (s *stream) find(list []segment.Segment, q *search) error {
 	return nil
 }
 
-// verify checks that a segment, and with it all before, was made from the entries that the replica has now.
-func (s *stream) verify(seg segment.Segment) error {
-	scan := s.index.cfg.Storage.Scan(node.ScanRequest{Stream: s.id, From: seg.Last.ID, To: seg.Last.ID, NoData: true})
-	defer scan.Close()
-	if !scan.Next() {
-		return errors.Join(errors.New("the last entry of the index cannot be read"), scan.Err())
+// verify checks that a segment, and with it all before, was made from the entries that the stream has now.
+func (s *stream) verify(ctx context.Context, seg segment.Segment) error {
+	cfg := &s.index.cfg
+	at, err := firstPosition(cfg.Storage.Scan(node.ScanRequest{Stream: s.id, From: seg.Last.ID, To: seg.Last.ID, NoData: true}))
+	if err != nil {
+		if archived := cfg.Engine.Tiers.Archived(s.id, 1); seg.Last.ID <= archived.Last.ID {
+			at, err = s.evictedPosition(ctx, seg.Last, archived)
+		}
 	}
-	if scan.Entry().Position() != seg.Last {
+	if err != nil {
+		return err
+	}
+	if at != seg.Last {
 		s.discard(seg)
 		return errStale
 	}

@@ -4,8 +4,10 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/replication"
 )
@@ -16,10 +18,13 @@ type stream struct {
 	id     replication.StreamID
 	column int
 
-	// Index.run owns these.
-	due     time.Time // when the few new entries are indexed; zero if none wait
-	retry   time.Time // nothing is written before, since the last attempt has failed
-	failing bool      // and that has been logged
+	archived *state.Archived // as Index.run has last seen it
+
+	// While fetching is true, the goroutine of fetch owns the next three fields. Otherwise Index.run does.
+	fetching atomic.Bool
+	due      time.Time // when the few new entries are indexed; zero if none wait
+	retry    time.Time // nothing is written before, since the last attempt has failed
+	failing  bool      // and that has been logged
 
 	mu sync.Mutex // guards segments, and is held while their files are removed
 	// segments follow each other without a hole, and are of one history: each After is the Last before it.

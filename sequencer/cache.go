@@ -44,6 +44,12 @@ func (c *cache) get(key []byte) (l *latest, known bool) {
 	return l, known
 }
 
+// remove takes back a new record that the caller could not fill in, and returns it.
+func (c *cache) remove(key []byte) *latest {
+	defer delete(c.recent, string(key))
+	return c.recent[string(key)]
+}
+
 // turn begins a new generation if the recent one has used up its half of limit. That waits while the older one has
 // entries in flight, which no look-up would find.
 func (c *cache) turn(limit int, commit, tail replication.EntryID) {

@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"slices"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
@@ -18,10 +19,11 @@ type versions struct {
 	cache                cache
 
 	// These are about the current batch.
-	first  replication.EntryID // the entries below are trimmed
-	rows   []parsed            // of all its jobs
-	starts []int               // where the rows of each job begin
-	undo   []change            // of the current job
+	first   replication.EntryID       // the entries below are trimmed
+	rows    []parsed                  // of all its jobs
+	starts  []int                     // where the rows of each job begin
+	unknown map[*latest]*engine.Error // the keys that could not be looked up in the archive
+	undo    []change                  // of the current job
 
 	// Small requests share blocks of memory.
 	freeBytes    []byte
@@ -85,11 +87,35 @@ func (v *versions) load(ctx context.Context, batch []job) error {
 			v.rows = append(v.rows, p)
 		}
 	}
-	return v.walk(ctx, missing, v.cache.horizon, func(e *replication.Entry, p parsed) (done bool) {
-		l, _ := v.cache.get(p.key)
-		*l = latest{p.given, e.ID}
-		return true
-	})
+	v.unknown = nil
+	if len(missing) == 0 {
+		return nil
+	}
+	ctx = archive.Impatient(ctx)
+	if err := v.walk(ctx, slices.Clone(missing), v.cache.horizon, v.noteLatest); archive.Failure(err) == nil {
+		return err
+	}
+	return v.loadEach(ctx, missing)
+}
+
+func (v *versions) noteLatest(e *replication.Entry, p parsed) (done bool) {
+	l, _ := v.cache.get(p.key)
+	*l = latest{p.given, e.ID}
+	return true
+}
+
+// loadEach looks keys up one by one, so that a failure of the archive affects only those whose latest entry is there.
+func (v *versions) loadEach(ctx context.Context, keys [][]byte) error {
+	v.unknown = make(map[*latest]*engine.Error)
+	for _, key := range keys {
+		err := v.walk(ctx, [][]byte{key}, v.cache.horizon, v.noteLatest)
+		if failed := archive.Failure(err); failed != nil {
+			v.unknown[v.cache.remove(key)] = failed
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // current returns the version of a key. A key is known while one of its entries is kept.
@@ -108,12 +134,25 @@ func (v *versions) decide(ctx context.Context, j *job, i int, result *Result) ([
 		result.Err = refusal(engine.KindInvalid, "A row has no key, or no valid version.")
 		return nil, nil
 	}
+	for _, p := range rows {
+		if failed := v.unknown[p.latest]; failed != nil {
+			result.Err = failed
+			return nil, nil
+		}
+	}
 	v.undo = v.undo[:0]
 	result.Versions = allocate(&v.freeVersions, len(rows), 256)
 	accepted, repeated, wrong := v.assign(j, rows, result.Versions)
 	if wrong == nil && len(repeated) > 0 {
 		var err error
-		if wrong, result.Unchecked, err = v.compare(ctx, j, repeated, accepted); err != nil {
+		wrong, result.Unchecked, err = v.compare(archive.Impatient(ctx), j, repeated, accepted)
+		if failed := archive.Failure(err); failed != nil {
+			v.undoJob()
+			*result = Result{}
+			result.Err = failed
+			return nil, nil
+		}
+		if err != nil {
 			return nil, err
 		}
 		// A unique key identifies its row. After a trim, rows of a true retry may look new.
@@ -122,9 +161,7 @@ func (v *versions) decide(ctx context.Context, j *job, i int, result *Result) ([
 		}
 	}
 	if wrong != nil || j.DryRun {
-		for _, c := range slices.Backward(v.undo) {
-			*c.of = c.before
-		}
+		v.undoJob()
 	}
 	if wrong != nil {
 		p := rows[wrong.row]
@@ -136,6 +173,12 @@ func (v *versions) decide(ctx context.Context, j *job, i int, result *Result) ([
 		return nil, nil
 	}
 	return accepted, nil
+}
+
+func (v *versions) undoJob() {
+	for _, c := range slices.Backward(v.undo) {
+		*c.of = c.before
+	}
 }
 
 // conflict is the reason why a request appends nothing.

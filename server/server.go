@@ -318,7 +318,7 @@ func (s *server) openCatalog(context.Context) error {
 	})
 	s.running.Store(&running{engine: s.engine, catalog: c, sequencer: s.sequencer})
 	c.Register(&s.calls)
-	s.calls.Handle(rpc.Keys, s.keys.ServeCall)
+	s.keys.Register(&s.calls)
 	s.peers.keep(c, s.leave)
 	return nil
 }

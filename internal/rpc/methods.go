@@ -59,6 +59,10 @@ const (
 
 	// Keys asks a member for the next part of a look-up by key.
 	Keys = "keys/read" // see keys/member.go
+	// KeySegment asks for the segment of the index of keys that has an entry, and that begins after another unless that is 0.
+	KeySegment = "keys/segment" // stream, entry, after → the name of its file
+	// KeyFile asks for a piece of such a file.
+	KeyFile = "keys/file" // offset, and the name → bytes
 	// ArchiveProbe asks a node to read and write at a location of the archive.
 	ArchiveProbe = "archive/probe" // JSON → JSON
 	// ArchiveVerify asks a node to read an object back, and to compare it with its replica.
@@ -90,6 +94,7 @@ var requests = map[string]sizes{
 	Append: changeSize, Relay: changeSize, Announce: changeSize, Reached: changeSize,
 	System: anySize, Saved: anySize, Fetch: anySize, Copies: anySize, Discard: anySize,
 
+	KeySegment: words(3, 3), KeyFile: {min: wordSize, max: 1 << 10, unit: 1},
 	ArchiveProbe: anySize, ArchiveVerify: anySize,
 	Keys: anySize, Health: anySize, Metrics: anySize, Sessions: anySize,
 }

@@ -9,7 +9,7 @@ import (
 	"path/filepath"
 )
 
-// Dir holds the files. Any goroutine may call it, but only one at a time calls Write.
+// Dir holds the files. Any goroutine may call it, but only one at a time writes a file of the same name.
 type Dir interface {
 	List() ([]string, error)
 	// Open opens a file, which stays readable if it is removed.
@@ -54,7 +54,7 @@ func (d Disk) Write(name string, durable bool, fill func(io.Writer) error) error
 	if err := os.Mkdir(string(d), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return err
 	}
-	f, err := os.Create(d.path("new"))
+	f, err := os.Create(d.path(name + ".new"))
 	if err != nil {
 		return err
 	}

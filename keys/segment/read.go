@@ -88,6 +88,20 @@ func (r *Reader) Append(ids []replication.EntryID, h Hash, from, to replication.
 	return ids
 }
 
+// ReadPiece returns a part of a segment's file, after it has checked its blocks. offset and size are multiples of 4 KiB.
+// The result is shorter at the end of the file.
+func ReadPiece(dir Dir, s Segment, offset, size uint64) (piece []byte, err error) {
+	r, err := Open(dir, s)
+	if err != nil {
+		return nil, err
+	}
+	blocks := uint64(r.levels[len(r.levels)-1].start + 1)
+	for n := offset / blockBytes; n < blocks && uint64(len(piece)) < size; n++ {
+		piece = append(piece, r.load(0, int(n))[:]...) // the first level begins with the file
+	}
+	return piece, r.Close()
+}
+
 // search returns the index of the first record that satisfies reached, as sort.Search does.
 func (r *Reader) search(reached func(record uint64) bool) (index int) {
 	for l := len(r.levels) - 1; l >= 0; l-- {

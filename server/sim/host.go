@@ -153,7 +153,7 @@ func (p *process) open() error {
 	var index *keys.Index
 	if p.files != nil {
 		index = keys.Open(keys.Config{Self: p.host.self.ID, Engine: e, Storage: p.disk, Dir: p.files, Logger: logger, Batch: keyBatch}, c)
-		p.calls.Handle(rpc.Keys, index.ServeCall)
+		index.Register(&p.calls)
 	}
 	p.mu.Lock()
 	p.catalog, p.jobs, p.keys = c, jobs, index

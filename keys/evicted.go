@@ -1,0 +1,76 @@
+package keys
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// The index keeps covering entries that were evicted to the archive. A member that lacks that part, a new one above all,
+// copies it from another member (copy.go), or else reads the archive. Either may take long, so it happens beside the
+// rounds.
+
+const (
+	// fetchesAtOnce is for how many streams a node does that at a time.
+	fetchesAtOnce = 2
+	// fetchTimeout limits the work for one segment.
+	fetchTimeout = 5 * time.Minute
+)
+
+// fetch begins to index some evicted entries. first is the lowest entry that the stream keeps.
+func (s *stream) fetch(next span, first replication.EntryID) {
+	x := s.index
+	s.fetching.Store(true)
+	x.running.Go(func() {
+		defer s.wake()
+		defer s.fetching.Store(false)
+		x.fetches <- struct{}{}
+		defer func() { <-x.fetches }()
+		ctx, cancel := context.WithTimeout(x.closing, fetchTimeout)
+		defer cancel()
+		if !s.copySegment(ctx, next.low) {
+			s.note(s.build(next, first, func(run node.ScanRequest) node.Scanner { return s.scanEvicted(ctx, run) }))
+		}
+		if x.stream(s.id) != s { // it has left this node meanwhile
+			s.retain(func(segment.Segment) bool { return false })
+		}
+	})
+}
+
+func (s *stream) scanEvicted(ctx context.Context, run node.ScanRequest) node.Scanner {
+	req := engine.ReadRequest{Stream: s.id, From: run.From, To: run.To}
+	return boundScanner{s.index.cfg.Engine.ReadWithin(req, engine.Bounds{Commit: run.To}), ctx}
+}
+
+// boundScanner makes a node.Scanner of an engine.Scanner.
+type boundScanner struct {
+	engine.Scanner
+	ctx context.Context
+}
+
+func (b boundScanner) Next() bool { return b.Scanner.Next(b.ctx) }
+
+// evictedPosition returns the position that the stream has at the evicted end of a segment. It seldom needs the store:
+// only a recovery gives an id to another entry, and an index that is up to date ends where the archive does.
+func (s *stream) evictedPosition(ctx context.Context, end replication.Position, archived engine.Archived) (replication.Position, error) {
+	switch {
+	case end.ID == archived.Last.ID:
+		return archived.Last.Position, nil
+	case s.index.cfg.Engine.Recovered(s.id) == 0:
+		return end, nil
+	}
+	return firstPosition(s.scanEvicted(ctx, node.ScanRequest{From: end.ID, To: end.ID}))
+}
+
+func firstPosition(scan node.Scanner) (replication.Position, error) {
+	at, ok, err := node.FirstPosition(scan)
+	if !ok {
+		return at, errors.Join(errors.New("the last entry of the index cannot be read"), err)
+	}
+	return at, nil
+}

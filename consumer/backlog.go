@@ -24,6 +24,8 @@ func (s Service) KnownBacklog(ctx context.Context, d state.Desc) (b state.Backlo
 // WaitingSince returns when the Oldest entry of a backlog was appended, or the first one after it that is kept. It
 // returns the zero time if this node knows no such entry.
 func (s Service) WaitingSince(ctx context.Context, stream state.Desc, b state.Backlog) (time.Time, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second) // the entry may be in an archive that is away
+	defer cancel()
 	known, _ := s.Engine.Known(stream.ID)
 	id := max(b.Oldest, known.First)
 	req := engine.ReadRequest{Stream: stream.ID, Config: stream.Config, From: id, To: id, NoData: true}

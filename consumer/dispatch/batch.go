@@ -46,8 +46,12 @@ func (b *Batch) Next(ctx context.Context) bool {
 		return false
 	}
 	next := b.rest[0]
-	err := b.seek(ctx, next.ID)
-	if err == nil || engine.KindOf(err) == engine.KindCorrupt { // an entry that nobody can read is parked in the end
+	seek, archived := (*Batch).seek, isArchived(&b.stream, next.ID)
+	if archived && b.target.Log.HasWorkers() {
+		seek = (*Batch).seekArchived
+	}
+	err := seek(b, ctx, next.ID)
+	if err == nil || engine.KindOf(err) == engine.KindCorrupt && !archived { // an entry that nobody can read is parked in the end
 		b.rest, b.receipt.Entry, b.attempt = b.rest[1:], next.ID, next.Attempt
 	}
 	if e, ok := errors.AsType[*engine.Error](err); ok && e.Kind == engine.KindTrimmed {

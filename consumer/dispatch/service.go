@@ -79,7 +79,7 @@ func (s *Service) receiveOnce(ctx context.Context, t Target, want Demand, l *lob
 	case err != nil:
 		return nil, 0, err
 	case len(r.deliveries) == 0:
-		return &Batch{}, r.outlook, r.refusal(t.Log, stream)
+		return &Batch{}, r.outlook, s.explainRefusal(ctx, r, t.Log, stream)
 	}
 	return &Batch{service: s, target: t, stream: stream, recovered: r.recovered, rest: r.deliveries,
 		receipt: Receipt{token: want.Worker.Token, history: r.history}}, r.outlook, nil

@@ -112,6 +112,15 @@ func (s *source) scan(ctx context.Context, wanted int) error {
 			break
 		}
 	}
+	return s.readError(scan, q.Cursor()+1)
+}
+
+// readError returns the error of a scan that was about to read entry next. The archive may take longer than readTimeout
+// to fail.
+func (s *source) readError(scan engine.Scanner, next replication.EntryID) error {
+	if engine.KindOf(scan.Err()) == engine.KindCancelled && isArchived(&s.stream, next) {
+		return errArchiveSlow(s.stream.ID, next)
+	}
 	return scan.Err()
 }
 
@@ -140,7 +149,7 @@ func (s *source) search(ctx context.Context, search queue.Search) (ids []replica
 	for len(ids) < search.Limit && scan.Next(ctx) {
 		ids = append(ids, scan.Entry().ID)
 	}
-	return ids, scan.Err()
+	return ids, s.readError(scan, search.From)
 }
 
 // wakeForMore asks for another round as soon as fill has work. After a failure that is left to the next call.

@@ -1,0 +1,47 @@
+package dispatch
+
+import (
+	"cmp"
+	"context"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// A fault of the archive affects many entries, and can be repaired. It must not use up their attempts, or look like a
+// lost majority.
+
+func isArchived(stream *state.Desc, id replication.EntryID) bool {
+	return stream.Archived != nil && stream.Archived.First <= id && id <= stream.Archived.Last.ID
+}
+
+func errArchiveSlow(stream replication.StreamID, id replication.EntryID) error {
+	return &engine.Error{Op: "read", Stream: stream, Kind: engine.KindIO, Entry: id,
+		Detail: "The entry is in the archive, which has not returned it in time.",
+		Hint:   "Try again. walle.health shows the state of the archive."}
+}
+
+// seekArchived is seek for a worker. It gives up early enough for Close to give the entries back before they time out.
+func (b *Batch) seekArchived(ctx context.Context, id replication.EntryID) error {
+	limited, cancel := context.WithTimeout(ctx, b.target.Log.Consumer.Workers.Timeout/2)
+	defer cancel()
+	err := b.seek(limited, id)
+	if engine.KindOf(err) == engine.KindCancelled && ctx.Err() == nil {
+		return errArchiveSlow(b.stream.ID, id)
+	}
+	return err
+}
+
+// explainRefusal is reply.refusal, with the archive's own error if this node cannot read the entry either. A reply does
+// not carry the cause.
+func (s *Service) explainRefusal(ctx context.Context, r reply, log, stream state.Desc) error {
+	refusal, id := r.refusal(log, stream), r.failure.entry
+	if kind := engine.KindOf(refusal); kind != engine.KindIO && kind != engine.KindCorrupt || !isArchived(&stream, id) {
+		return refusal
+	}
+	scan := s.Engine.ReadWithin(engine.ReadRequest{Stream: stream.ID, Config: stream.Config, From: id, To: id}, engine.Bounds{Commit: id})
+	defer scan.Close()
+	scan.Next(ctx)
+	return cmp.Or(scan.Err(), errArchiveSlow(stream.ID, id))
+}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -147,7 +148,8 @@ func (e *explainPlan) run(ctx context.Context, args []query.Value) (*result, err
 			return nil, err
 		}
 	}
-	began := time.Now()
+	began, traffic := time.Now(), new(archive.Traffic)
+	ctx = archive.WithTraffic(ctx, traffic)
 	out := explanation{options: e.options}
 	var err error
 	switch inner := e.inner.(type) {
@@ -159,7 +161,7 @@ func (e *explainPlan) run(ctx context.Context, args []query.Value) (*result, err
 	if err != nil {
 		return nil, err
 	}
-	out.took = time.Since(began)
+	out.took, out.archive = time.Since(began), archiveUseOf(traffic)
 	if out.append != nil {
 		out.took -= out.append.waited
 	}

@@ -17,6 +17,7 @@ type explanation struct {
 	options explainOptions
 	tree    *query.ExplainNode
 	append  *appendTimes
+	archive archiveUse
 	took    time.Duration
 }
 
@@ -36,6 +37,9 @@ func (e *explanation) lines() []string {
 	}
 	var out []string
 	e.node(&out, e.tree, "", "")
+	if e.archive != (archiveUse{}) {
+		out = append(out, e.archive.line())
+	}
 	if e.append != nil {
 		out = append(out, e.append.lines()...)
 	}
@@ -178,6 +182,9 @@ func (c jsonCost) MarshalJSON() ([]byte, error) { return fmt.Appendf(nil, "%.2f"
 
 func (e *explanation) json() string {
 	top := object{{"Plan", e.object(e.tree)}}
+	if e.archive != (archiveUse{}) {
+		top = append(top, member{"Archive", e.archive.object()})
+	}
 	if e.append != nil {
 		top = append(top, member{"Append", e.append.object()})
 	}

@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"slices"
+	"strconv"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -209,5 +210,18 @@ func streamDesc(desc state.Desc) *relation.Desc {
 			d.Options = append(d.Options, "key="+desc.Schema.Columns[key].Name)
 		}
 	}
+	d.Options = appendLimits(d.Options, desc.Retention, "retention", "retention_bytes")
+	d.Options = appendLimits(d.Options, desc.Local, "local_retention", "local_bytes")
 	return d
+}
+
+// appendLimits appends the limits that are set, under the names of their options, in a form that ALTER STREAM accepts.
+func appendLimits(options []string, r state.Retention, age, bytes string) []string {
+	if r.Age > 0 {
+		options = append(options, age+"="+r.Age.String())
+	}
+	if r.Bytes > 0 {
+		options = append(options, bytes+"="+strconv.FormatInt(r.Bytes, 10))
+	}
+	return options
 }

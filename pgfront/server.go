@@ -162,7 +162,7 @@ func New(c Config) (*Server, error) {
 	s.cluster.Health = health.NewChecker(health.Config{
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),
-		FoundsAlone: c.FoundsAlone,
+		FoundsAlone: c.FoundsAlone, Archive: &c.Archive.Findings,
 	})
 	s.cluster.History = &metrics.History{Node: c.Node, Peers: c.Peers}
 	s.kinds = newStatementTable()

@@ -3,6 +3,7 @@ package pgfront
 import (
 	"context"
 	"errors"
+	"fmt"
 
 	"github.com/jackc/pgerrcode"
 
@@ -55,6 +56,7 @@ type streamView struct {
 	commit replication.EntryID // of that read
 	first  replication.EntryID // of that read; 0 if a trim needs no warning
 	pin    *pin                // if the transaction decides the end
+	warned bool                // by checkEvicted
 }
 
 // now returns a view for a single read.
@@ -117,6 +119,33 @@ func (v *streamView) warnOfTrim(entries relation.Span) {
 	}
 }
 
+// checkEvicted keeps a local read from taking evicted entries for trimmed ones. Without a lower bound it only warns,
+// since such a read is how an operator rescues whatever a node has.
+func (v *streamView) checkEvicted(ctx context.Context, r *streamRelation, entries relation.Span) error {
+	if !r.session.settings.ReadsLocal() {
+		return nil
+	}
+	local, err := r.bounds(ctx)
+	if err != nil {
+		return err
+	}
+	first := r.session.server.cfg.Engine.Tiers.First(r.desc.ID, local.First)
+	evicted := entries.Intersect(relation.Span{From: int64(first), To: int64(local.First) - 1})
+	const hint = "RESET read_consistency to read from the archive too, or read from entry_id %d on."
+	switch {
+	case evicted.Empty():
+	case entries.From > 0:
+		return &engine.Error{Op: "read", Stream: r.desc.ID, Kind: engine.KindNotHere, Entry: replication.EntryID(evicted.From),
+			Hint: fmt.Sprintf(hint, local.First)}
+	case !v.warned:
+		v.warned = true
+		r.session.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+			"entries %d to %d of stream \"%s\" are left out, because they are not on this node", evicted.From, evicted.To, r.desc.Name).
+			WithHint(hint, local.First))
+	}
+	return nil
+}
+
 // firstKnown is the lowest entry kept, as far as this node knows.
 func (r *streamRelation) firstKnown() replication.EntryID {
 	b, _ := r.session.server.cfg.Engine.Known(r.desc.ID)
@@ -153,6 +182,11 @@ func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (rows rel
 		if rows != nil {
 			rows.Close() // of a stream that the name does not mean
 		}
+		if !spec.Follow || spec.Entries.From > 0 {
+			if err := v.checkEvicted(ctx, r, spec.Entries); err != nil {
+				return 0, err
+			}
+		}
 		if spec.Follow {
 			rows, err = r.follow(ctx, spec)
 		} else {
@@ -169,6 +203,9 @@ func (v *streamView) Scan(ctx context.Context, spec relation.ScanSpec) (rows rel
 // CountRange is relation.RangeStats'.
 func (v *streamView) CountRange(ctx context.Context, entries relation.Span) (c relation.RangeCount, err error) {
 	err = v.visit(ctx, entries, func(r *streamRelation, within extent) (replication.EntryID, error) {
+		if err := v.checkEvicted(ctx, r, entries); err != nil {
+			return 0, err
+		}
 		b, err := r.bounds(ctx)
 		if err != nil {
 			return 0, err

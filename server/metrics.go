@@ -61,7 +61,7 @@ func (s *server) metrics() *prometheus.Registry {
 	}
 	s.scrubMetrics(r)
 	r.MustRegister(metrics.Collector(s.collectNode), metrics.Collector(s.collectPeers), s.streamMetrics())
-	r.MustRegister(s.clock.metrics())
+	r.MustRegister(s.clock.metrics(), metrics.Collector(s.collectArchive))
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	return r
 }
@@ -112,6 +112,10 @@ func (s *server) collectNode(out metrics.Scrape) {
 		out.Gauge("walle_needs_attention", "Streams and consumers of this node that wait for a person.", float64(count),
 			"problem", string(problem))
 	}
+	for problem, count := range g.Archive {
+		out.Gauge("walle_archive_problems", "Above 0 while this node finds a problem of the archive.", float64(count),
+			"problem", string(problem))
+	}
 	out.Gauge("walle_replica_missing_entries", "Entries in the gaps of this node's replicas.", float64(g.MissingEntries))
 	for state, count := range map[string]int{
 		"complete": g.Complete, "incomplete": g.Incomplete, "damaged": g.Damaged, "absent": g.Absent, "set_aside": g.Aside,
@@ -138,4 +142,22 @@ func (s *server) collectPeers(out metrics.Scrape) {
 			out.Gauge("walle_peer_rtt_seconds", "Round trip of the last ping to the peer.", p.RTT.Seconds(), "peer", p.Name)
 		}
 	}
+}
+
+func (s *server) collectArchive(out metrics.Scrape) {
+	t := &s.archive.Traffic
+	for method, count := range map[string]int64{
+		"get": t.Gets.Load(), "put": t.Puts.Load(), "list": t.Lists.Load(), "delete": t.Removes.Load(),
+	} {
+		out.Counter("walle_archive_requests_total", "Requests to the archive, without retries.", float64(count), "method", method)
+	}
+	out.Counter("walle_archive_failures_total", "Requests to the archive that have failed.", float64(t.Failures.Load()))
+	out.Counter("walle_archive_read_bytes_total", "Bytes received from the archive.", float64(t.BytesRead.Load()))
+	out.Counter("walle_archive_written_bytes_total", "Bytes sent to the archive.", float64(t.BytesWritten.Load()))
+	out.Gauge("walle_archive_cache_bytes", "Memory that the cache of the archive takes.", float64(s.archive.CachedBytes()))
+	var bytes int64
+	for d := range s.catalog.Snapshot().Archived() {
+		bytes += d.Archived.Bytes
+	}
+	out.Gauge("walle_archive_bytes", "Size of the archived entries of all streams.", float64(bytes))
 }

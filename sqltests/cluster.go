@@ -21,6 +21,7 @@ import (
 type Cluster struct {
 	group    launch.Cluster
 	nodes    []*clusterNode
+	env      []string // added to the variables of each node
 	founders []*launch.Node
 	certs    string // directory of the certificates, "" for nodes without TLS
 	password string // of clients, with TLS; "" if they have a certificate
@@ -38,9 +39,9 @@ const (
 	endTimeout   = 30 * time.Second
 )
 
-// StartCluster starts n nodes of the binary bin with their data under dir.
-func StartCluster(ctx context.Context, bin, dir string, n int) (*Cluster, error) {
-	return startCluster(ctx, &Cluster{group: launch.Cluster{Program: bin, Dir: dir}}, n)
+// StartCluster starts n nodes of the binary bin with their data under dir, and with more variables.
+func StartCluster(ctx context.Context, bin, dir string, n int, env ...string) (*Cluster, error) {
+	return startCluster(ctx, &Cluster{env: env, group: launch.Cluster{Program: bin, Dir: dir}}, n)
 }
 
 // StartSecureCluster starts n nodes with certificates in the directory certs. They are made if there is no CA yet.
@@ -88,6 +89,7 @@ func startCluster(ctx context.Context, c *Cluster, n int) (*Cluster, error) {
 func (c *Cluster) addNodes(n int) error {
 	added, err := c.group.Add(n)
 	for _, node := range added {
+		node.Env = append(node.Env, c.env...)
 		c.nodes = append(c.nodes, &clusterNode{Node: node})
 	}
 	return err

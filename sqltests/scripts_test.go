@@ -145,9 +145,9 @@ func postgres(t testing.TB, valid installed.Versions, settings ...string) *sqlte
 }
 
 // cluster starts n nodes that live as long as the test.
-func cluster(t testing.TB, n int) *sqltests.Cluster {
+func cluster(t testing.TB, n int, env ...string) *sqltests.Cluster {
 	t.Helper()
-	c, err := sqltests.StartCluster(t.Context(), walleBinary(t), t.TempDir(), n)
+	c, err := sqltests.StartCluster(t.Context(), walleBinary(t), t.TempDir(), n, env...)
 	if err != nil {
 		t.Fatal(err)
 	}

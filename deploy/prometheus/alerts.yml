@@ -322,3 +322,53 @@ groups:
           description: >-
             walle.replicas lists them. Rescue the entries that you need, and discard the copies
             (docs/operations/copies.md).
+
+      - alert: WalleArchiveUnreachable
+        expr: max by (job) (walle_archive_problems{problem="archive_unreachable"}) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: A node cannot reach the archive, so reads of archived entries fail.
+          description: >-
+            walle status gives the cause. Check the store, and the node's credentials or mount
+            (docs/operations/archive-faults.md).
+
+      - alert: WalleArchiveDamaged
+        expr: max by (job) (walle_archive_problems{problem="archive_damaged"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: An object of the archive is missing or damaged.
+          description: >-
+            walle status names it. Remove any lifecycle rule that expires objects, and put the object back
+            (docs/operations/archive-faults.md).
+
+      - alert: WalleArchiveDisputed
+        expr: max by (job) (walle_archive_problems{problem="archive_disputed"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A copy of the cluster uses the same archive, so no entry leaves the nodes.
+          description: >-
+            Stop the copy or give it its own archive, and then delete its signature
+            (docs/operations/archive-faults.md).
+
+      - alert: WalleArchiveBehind
+        expr: max by (job) (walle_archive_problems{problem="archive_behind"}) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Archiving is behind, so streams outgrow their local limits.
+          description: >-
+            walle status gives the streams and the cause. Remove it before the disks fill up
+            (docs/operations/archive-faults.md).
+
+      - alert: WalleArchiveUnswept
+        expr: max by (job) (walle_archive_problems{problem="archive_unswept"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Objects of trimmed entries and dropped streams cannot be deleted.
+          description: >-
+            walle status gives the cause. Check that the nodes may write and delete objects
+            (docs/operations/archive-faults.md).

@@ -452,3 +452,44 @@ tests:
       - eval_time: 67m
         expr: *firing
         exp_samples: []
+
+  - name: problems of the archive fire by their urgency, and end
+    interval: 1m
+    input_series:
+      - series: 'walle_archive_problems{job="walle", instance="a", problem="archive_unreachable"}'
+        values: 1x65 0x5
+      - series: 'walle_archive_problems{job="walle", instance="a", problem="archive_damaged"}'
+        values: 1x65 0x5
+      - series: 'walle_archive_problems{job="walle", instance="a", problem="archive_disputed"}'
+        values: 1x65 0x5
+      - series: 'walle_archive_problems{job="walle", instance="a", problem="archive_behind"}'
+        values: 1x65 0x5
+      - series: 'walle_archive_problems{job="walle", instance="a", problem="archive_unswept"}'
+        values: 1x65 0x5
+    promql_expr_test:
+      - eval_time: 1m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 3m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleArchiveDamaged"}', value: 1}
+          - {labels: '{alertname="WalleArchiveDisputed"}', value: 1}
+      - eval_time: 11m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleArchiveUnreachable"}', value: 1}
+          - {labels: '{alertname="WalleArchiveDamaged"}', value: 1}
+          - {labels: '{alertname="WalleArchiveDisputed"}', value: 1}
+          - {labels: '{alertname="WalleArchiveBehind"}', value: 1}
+      - eval_time: 61m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleArchiveUnreachable"}', value: 1}
+          - {labels: '{alertname="WalleArchiveDamaged"}', value: 1}
+          - {labels: '{alertname="WalleArchiveDisputed"}', value: 1}
+          - {labels: '{alertname="WalleArchiveBehind"}', value: 1}
+          - {labels: '{alertname="WalleArchiveUnswept"}', value: 1}
+      - eval_time: 67m
+        expr: *firing
+        exp_samples: []

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/certs"
@@ -25,6 +26,7 @@ import (
 type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
+	Archive *archive.Findings
 	Peers   catalog.Peers
 	Node    string                        // this node's name
 	Alive   func(replication.NodeID) bool // whether a node is this one, or connected to it
@@ -109,6 +111,8 @@ type Gauges struct {
 
 	// Chores counts, for each problem that waits for a person, the streams or consumers that this node has found.
 	Chores map[Problem]int
+	// Archive does the same for the problems of the archive. One that concerns no stream in particular counts as 1.
+	Archive map[Problem]int
 }
 
 // Gauges asks no other node. It knows this node's replicas, its connections, and what Poll has learned last. The
@@ -135,6 +139,7 @@ func (c *Checker) Gauges() (g Gauges) {
 	if self != nil {
 		c.countReplicas(&g, s.snapshot, self)
 	}
+	g.Archive = reportArchive(c.cfg.Archive.List(), s.at).counts(s.snapshot.Archive())
 	g.Chores = make(map[Problem]int)
 	for _, p := range choreProblems {
 		g.Chores[p] = len(c.lastChores()[p])

@@ -56,6 +56,13 @@ const (
 	RestoreUnfinished   Problem = "restore_unfinished"
 	MoveStuck           Problem = "move_stuck"
 	VoidCopies          Problem = "void_copies"
+
+	ArchiveUnreachable Problem = "archive_unreachable"
+	ArchiveDamaged     Problem = "archive_damaged"
+	ArchiveDisputed    Problem = "archive_disputed"
+	ArchiveBehind      Problem = "archive_behind"
+	ArchiveUnswept     Problem = "archive_unswept"
+	ArchiveMoving      Problem = "archive_moving"
 )
 
 // Finding is a row of walle.health.
@@ -94,6 +101,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	}
 	d.placement()
 	d.chores()
+	d.archive(s.latest.Archive())
 	d.versions()
 	slices.SortStableFunc(d.findings, func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) })
 	if len(d.findings) == 0 || d.findings[0].Status == Well {

@@ -43,7 +43,8 @@ type report struct {
 	FoundsAlone             bool // see Config
 
 	Replicas holdings
-	Chores   chores `json:",omitempty"`
+	Chores   chores        `json:",omitempty"`
+	Archive  archiveReport `json:",omitempty"`
 }
 
 // Starting answers rpc.Health on a node that has no Checker yet.
@@ -76,7 +77,7 @@ func (c *Checker) describe() report {
 	r := report{
 		Started: c.started, Syncs: e.Status.SyncTimes(), Space: e.Status.SpaceHere(), damageReport: damageOf(e.Scrubber.Totals()),
 		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit, FoundsAlone: c.cfg.FoundsAlone,
-		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second),
+		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second), Archive: reportArchive(c.cfg.Archive.List(), now),
 	}
 	select {
 	case <-c.cfg.Catalog.CaughtUp():

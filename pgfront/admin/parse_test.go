@@ -31,6 +31,7 @@ func TestParse(t *testing.T) {
 			Cluster: "Süd 1", IfNotExists: true, Options: address(44)},
 		"ALTER CLUSTER IF EXISTS eu SET (address = 'h:7433')": &AlterClusterStmt{
 			Cluster: "eu", IfExists: true, Action: sql.SetOptions{Options: address(32)}},
+		"ALTER CLUSTER set RENAME TO reset": &AlterClusterStmt{Cluster: "set", Action: sql.RenameStream{To: "reset"}},
 		"ALTER CLUSTER eu RESET (address)": &AlterClusterStmt{
 			Cluster: "eu", Action: sql.ResetOptions{Options: []sql.Option{{Name: "address", Location: 24}}}},
 	} {
@@ -49,6 +50,21 @@ func TestParse(t *testing.T) {
 		_, err := sql.ParseOne(text, grammar...)
 		if e, ok := err.(*pgerror.Error); !ok || e.Code != "42601" || e.Position != position {
 			t.Errorf("%s: %#v, want a syntax error at %d", text, err, position)
+		}
+	}
+}
+
+// Credentials in a URL are refused, and must reach neither the error nor the audit trail.
+func TestArchiveCredentialsAreHidden(t *testing.T) {
+	for _, options := range []string{
+		"archive = 's3://key:secret@bucket'", "archive = 's3://bucket', archive_endpoint = $$http://store?token=secret$$",
+	} {
+		stmt, err := sql.ParseOne("ALTER CLUSTER SET ("+options+") FORCE", sql.NewSyntax[AlterClusterStmt]("ALTER CLUSTER"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if _, err := readArchiveChange(stmt.(*AlterClusterStmt)); err == nil || strings.Contains(stmt.Text()+err.Error(), "secret") {
+			t.Errorf("%s: %v", stmt.Text(), err)
 		}
 	}
 }

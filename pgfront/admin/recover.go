@@ -145,7 +145,7 @@ func planRecovery(ctx context.Context, v *cluster.View, d state.Desc, nodes []st
 		return r, &pgerror.Error{
 			Code:    pgerrcode.ObjectNotInPrerequisiteState,
 			Message: fmt.Sprintf("%s \"%s\" is being recovered already", cluster.Noun(d), d.Name),
-			Detail:  v.Catalog.RecoveringDetail(snapshot, d),
+			Detail:  v.RecoveringDetail(snapshot, d),
 			Hint:    state.HintRecovering,
 		}
 	}
@@ -233,6 +233,9 @@ func explainRecovery(ctx context.Context, v *cluster.View, d state.Desc, nodes [
 	top := &query.ExplainNode{Type: "Alter Stream", Relation: d.Name}
 	detail(top, "Safe", "no")
 	detail(top, "Reason", fmt.Sprintf("Entries that only %s have are lost.", strings.Join(r.lost, ", ")))
+	if x := d.Extent(); !x.Empty() {
+		detail(top, "Kept in the Archive", fmt.Sprintf("%d..%d", x.First, x.Last.ID))
+	}
 	detail(top, "Claims Wait", r.claimsWait(d).String())
 	detail(top, "Longer Void Copies On", strings.Join(r.void, ", "))
 	byName := func(a, b replication.NodeID) int {

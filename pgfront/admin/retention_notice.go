@@ -78,6 +78,9 @@ func findExpiry(ctx context.Context, s Session, name string, r state.Retention) 
 	if err != nil || s.MustOwn(d) != nil { // the change reports it
 		return x
 	}
+	if r.Bytes > 0 && !d.Extent().Empty() { // only the store has the size of each object
+		return expiry{uncounted: true}
+	}
 	b, err := e.Bounds(ctx, d.ID, d.Config)
 	if err != nil || b.First > b.Commit {
 		return expiry{uncounted: err != nil}

@@ -12,7 +12,7 @@ import (
 // Copies is what the replicas of a stream have said about their entries.
 type Copies struct {
 	Reports map[replication.NodeID]replication.Report
-	first   replication.EntryID // the lowest entry kept
+	first   replication.EntryID // the lowest entry that the replicas keep
 	commit  replication.EntryID // the last one that a replica knows to be committed
 }
 
@@ -58,7 +58,7 @@ func (c Copies) Missing(n replication.NodeID) uint64 {
 	return r.Missing + uint64(c.commit-max(r.Flush, max(c.first, 1)-1))
 }
 
-// Entries returns how many entries the stream has.
+// Entries returns how many entries a complete replica has. Evicted ones do not count.
 func (c Copies) Entries() uint64 { return uint64(c.commit + 1 - min(max(c.first, 1), c.commit+1)) }
 
 // SizesOf returns how many bytes a complete copy of each stream takes on a disk; 0 if that is not known.

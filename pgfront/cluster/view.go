@@ -41,6 +41,16 @@ func (v *View) Consumers() consumer.Service {
 	return consumer.Service{Catalog: v.Catalog, Engine: v.Engine}
 }
 
+// RecoveringDetail says what the recovery of a stream waits for.
+func (v *View) RecoveringDetail(snapshot *state.Snapshot, d state.Desc) string {
+	detail := v.Catalog.RecoveringDetail(snapshot, d)
+	unreachable := func(f archive.Finding) bool { return f.Trouble == archive.Unreachable }
+	if d.Recovering.Stale() && d.Consumer == nil && slices.ContainsFunc(v.Archive.Findings.List(), unreachable) {
+		detail += " It waits for the archive, which cannot be read: see walle.health."
+	}
+	return detail
+}
+
 // NodeName returns the name of a node, or its id if the catalog does not have it.
 func NodeName(snapshot *state.Snapshot, id replication.NodeID) string {
 	if n, ok := snapshot.NodeByID(id); ok {

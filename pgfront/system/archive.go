@@ -58,10 +58,10 @@ func locationState(a *state.Archive, l state.Location) string {
 	return "current"
 }
 
-// archivedOf returns the last archived entry of a stream and the size of its objects; nulls if none is archived.
-func archivedOf(d state.Desc) (last, bytes query.Value) {
+// archivedOf returns the range of a stream's archived entries and the size of their objects; nulls if there are none.
+func archivedOf(d state.Desc) (first, last, bytes query.Value) {
 	if d.Extent().Empty() {
-		return datum.Null, datum.Null
+		return datum.Null, datum.Null, datum.Null
 	}
-	return number(d.Archived.Last.ID), number(d.Archived.Bytes)
+	return number(d.Archived.First), number(d.Archived.Last.ID), number(d.Archived.Bytes)
 }

@@ -109,7 +109,7 @@ func (w *schema) backfillRow(ctx context.Context, snapshot *state.Snapshot, d st
 	sources := snapshot.Sources(d)
 	old := datum.TextArray(cluster.NodeNames(snapshot, slices.Concat(d.Config.Nodes(), sources.Former, sources.Lost)))
 	if d.IsRecovering() {
-		return []query.Value{datum.String(d.Label()), old, datum.Null, datum.String("recovering"), number(0), datum.String(w.cluster.Catalog.RecoveringDetail(snapshot, d)),
+		return []query.Value{datum.String(d.Label()), old, datum.Null, datum.String("recovering"), number(0), datum.String(w.cluster.RecoveringDetail(snapshot, d)),
 			number(snapshot.Factor(d)), datum.Null}
 	}
 	c := w.cluster.CopiesOf(ctx, d, cluster.AnyNode)

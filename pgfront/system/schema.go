@@ -93,7 +93,7 @@ var (
 		bigint("max_lease_ms"), text("key"), column("metrics", datum.BoolOID), text("writers"), text("sequencer"),
 		column("recovery_points", datum.Int8ArrayOID), text("key_constraint"),
 		bigint("local_retention_ms"), bigint("local_bytes"), bigint("first_local_entry_id"), bigint("last_archived_entry_id"),
-		bigint("archived_bytes"))
+		bigint("archived_bytes"), bigint("first_archived_entry_id"))
 	writersDesc = relation.SystemDesc("writers", firstOID+4,
 		text("stream"), bigint("term"), text("writer"), text("node"), bigint("lease_ms"), bigint("remaining_ms"),
 		column("since", datum.TimestamptzOID))
@@ -152,14 +152,14 @@ const boundsTimeout = 5 * time.Second
 func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, error) {
 	rows := make([][]query.Value, len(l.streams))
 	for i, d := range l.streams {
-		lastArchived, archivedBytes := archivedOf(d)
+		firstArchived, lastArchived, archivedBytes := archivedOf(d)
 		rows[i] = []query.Value{
 			datum.String(d.Name), number(d.ID), number(len(d.Config.Members)), datum.TextArray(cluster.NodeNames(l.snapshot, d.Config.Members)),
 			milliseconds(d.ClaimLease()),
 			datum.Null, datum.Null, datum.Time(d.CreatedAt), limit(d.Retention.Age.Milliseconds()), limit(d.Retention.Bytes), regionsOf(d),
 			number(l.snapshot.Factor(d)), datum.Null, limit(d.MaxLease.Milliseconds()), keyOf(d),
 			datum.Bool(d.Metrics == state.On), writersOf(d), datum.Null, recoveryPoints(d), keyConstraintOf(d),
-			limit(d.Local.Age.Milliseconds()), limit(d.Local.Bytes), datum.Null, lastArchived, archivedBytes,
+			limit(d.Local.Age.Milliseconds()), limit(d.Local.Bytes), datum.Null, lastArchived, archivedBytes, firstArchived,
 		}
 	}
 	const first, tail, copies, sequencer, firstLocal = 5, 6, 12, 17, 22

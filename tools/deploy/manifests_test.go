@@ -38,6 +38,7 @@ func mustRender(t *testing.T, values ...string) *manifests {
 func TestChart(t *testing.T) {
 	m := mustRender(t, "tls.secretName=certs,tls.passwordSecretName=secret,storage.className=fast",
 		"imagePullSecrets[0].name=pull,extraArgs[0]=--repair-after=1h,podAnnotations.a=b,nodeSelector.disk=ssd",
+		"archive.secretName=keys,archive.claimName=shared,serviceAccountName=walle",
 		"tolerations[0].operator=Exists,priorityClassName=high,service.type=LoadBalancer,service.annotations.a=b",
 		"affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution[0].topologyKey=rack")
 	if out, err := output("helm", "lint", "--strict", chart, "--set", "insecure=true"); err != nil {

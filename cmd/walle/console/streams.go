@@ -1,12 +1,16 @@
 package console
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/internal/plural"
 )
@@ -30,14 +34,26 @@ type stream struct {
 	Shared                      bool // any session can append; its writer is a node's sequencer
 	CreatedAt                   time.Time
 
+	LocalMS, LocalBytes                        *int64
+	FirstArchived, LastArchived, ArchivedBytes *int64
+
 	Replicas []replica `db:"-"`
 	Writer   *writer   `db:"-"`
 }
 
-// These columns are in the catalog, so the node asks no other.
-const selectStreams = `SELECT name, members, replication_factor, lease_ms, retention_ms, retention_bytes, key,
-       writers = 'any', created_at
-FROM walle.streams WHERE `
+// selectStreams reads only columns that are in the catalog, so the node asks no other.
+func selectStreams(ctx context.Context, s *session, where string) ([]stream, error) {
+	const query = `SELECT name, members, replication_factor, lease_ms, retention_ms, retention_bytes, key,
+       writers = 'any', created_at,
+       %s
+FROM walle.streams WHERE %s`
+	const archive = "local_retention_ms, local_bytes, first_archived_entry_id, last_archived_entry_id, archived_bytes"
+	streams, err := selectAll[stream](ctx, s, fmt.Sprintf(query, archive, where))
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42703" { // release 0.3 has no archive
+		return selectAll[stream](ctx, s, fmt.Sprintf(query, "NULL::int, NULL::int, NULL::int, NULL::int, NULL::int", where))
+	}
+	return streams, err
+}
 
 // replica is a row of walle.replicas.
 type replica struct {
@@ -110,16 +126,16 @@ func (s stream) greatest(column func(replica) *int64) (greatest *int64) {
 	return greatest
 }
 
-// First and Last are from the replicas, because walle.streams waits for a majority to tell them.
-func (s stream) First() *int64 { return s.greatest(func(r replica) *int64 { return r.First }) }
-func (s stream) Last() *int64  { return s.greatest(func(r replica) *int64 { return r.Commit }) }
-func (s stream) Bytes() *int64 { return s.greatest(func(r replica) *int64 { return r.Bytes }) }
+// FirstLocal and Last are from the replicas, because walle.streams waits for a majority to tell them.
+func (s stream) FirstLocal() *int64 { return s.greatest(func(r replica) *int64 { return r.First }) }
+func (s stream) Last() *int64       { return s.greatest(func(r replica) *int64 { return r.Commit }) }
+func (s stream) Bytes() *int64      { return s.greatest(func(r replica) *int64 { return r.Bytes }) }
 
 func (s stream) Entries() *int64 {
 	if s.Last() == nil {
 		return nil
 	}
-	return new(max(0, *s.Last()-max(1, orZero(s.First()))+1))
+	return new(max(0, *s.Last()-max(1, orZero(cmp.Or(s.FirstArchived, s.FirstLocal())))+1))
 }
 
 // pageOfStreams reads at most limit streams whose names begin with prefix and come after a name. more says whether
@@ -132,7 +148,7 @@ func pageOfStreams(ctx context.Context, s *session, q params, after string, limi
 	if after >= prefix {
 		from = "name > " + literal(after)
 	}
-	streams, err = selectAll[stream](ctx, s, fmt.Sprintf("%s%s ORDER BY name LIMIT %d", selectStreams, from, limit+1))
+	streams, err = selectStreams(ctx, s, fmt.Sprintf("%s ORDER BY name LIMIT %d", from, limit+1))
 	streams = slices.DeleteFunc(streams, func(s stream) bool { return !strings.HasPrefix(s.Name, prefix) })
 	return streams[:min(len(streams), limit)], len(streams) > limit, err
 }
@@ -208,7 +224,7 @@ func errNoStream(name string) error {
 }
 
 func loadSummary(ctx context.Context, s *session, q params) (any, error) {
-	streams, err := selectAll[stream](ctx, s, selectStreams+"name = "+literal(q.Get("stream")))
+	streams, err := selectStreams(ctx, s, "name = "+literal(q.Get("stream")))
 	if err != nil {
 		return nil, err
 	}

@@ -49,7 +49,8 @@ Exit codes:
   4  down      some streams cannot take appends, or no host answers
   1  the command line is wrong, or the login was refused
 
-With --wait, problems of consumers are printed, but leave the exit code at 0.`,
+With --wait, problems of consumers and of the archive are printed, but leave
+the exit code at 0.`,
 		Example: `  walle status --dsn 10.0.0.1,10.0.0.2,10.0.0.3
   systemctl restart walle && walle status --wait --timeout 10m`,
 		Args: cobra.NoArgs,
@@ -85,7 +86,7 @@ func (o *options) run(ctx context.Context, out output.Printer, stderr io.Writer)
 		return err
 	case r.Status == down:
 		return ExitDown
-	case o.wait && r.unsettled() == nil && r.onlyConsumers(): // they are no reason to stop a rolling restart
+	case o.wait && r.unsettled() == nil && r.nodesWell(): // the other problems are no reason to stop a rolling restart
 	case r.Status != well, o.wait && r.unsettled() != nil:
 		return ExitDegraded
 	}

@@ -48,9 +48,11 @@ func (r report) unsettled() *finding {
 	return nil
 }
 
-// onlyConsumers reports whether all would be well but for problems of consumers.
-func (r report) onlyConsumers() bool {
-	return !slices.ContainsFunc(r.Findings, func(f finding) bool { return f.Status != well && !f.Problem.IsOfConsumers() })
+// nodesWell reports whether all would be well but for problems of consumers or of the archive.
+func (r report) nodesWell() bool {
+	return !slices.ContainsFunc(r.Findings, func(f finding) bool {
+		return f.Status != well && !f.Problem.IsOfConsumers() && !f.Problem.IsOfArchive()
+	})
 }
 
 // These limits keep the report on a screen of 80 by 24 characters.

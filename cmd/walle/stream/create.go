@@ -26,6 +26,7 @@ func createCommand(cluster *client.Flags) *cobra.Command {
 		Example: `  walle stream create log --retention 7d
   walle stream create orders --columns 'customer text NOT NULL, amount numeric' --key customer
   walle stream create events --shared
+  walle stream create audit --local-retention 1d
   walle stream create local --with 'regions={eu}'`,
 		Args:              OneName,
 		ValidArgsFunction: cobra.NoFileCompletions,

@@ -92,13 +92,15 @@ func (s summary) copies() output.Cell {
 	return output.Red.Cell(text)
 }
 
-func (s summary) retention() output.Cell {
+func (s summary) retention() output.Cell { return limitsCell(s.RetentionMS, s.RetentionBytes) }
+
+func limitsCell(ms, bytes *int64) output.Cell {
 	var limits []string
-	if s.RetentionMS != nil {
-		limits = append(limits, output.Milliseconds(*s.RetentionMS))
+	if ms != nil {
+		limits = append(limits, output.Milliseconds(*ms))
 	}
-	if s.RetentionBytes != nil {
-		limits = append(limits, output.Bytes(*s.RetentionBytes))
+	if bytes != nil {
+		limits = append(limits, output.Bytes(*bytes))
 	}
 	return output.Text(strings.Join(limits, ", "))
 }

@@ -18,13 +18,15 @@ type Options []option
 func (list Options) With(name, value string) Options { return append(list, option{name, value}) }
 
 // optionFlags are the flags that are named after options of a stream.
-var optionFlags = []string{"key", "replicas", "retention", "retention-bytes", "lease"}
+var optionFlags = []string{"key", "replicas", "retention", "retention-bytes", "local-retention", "local-bytes", "lease"}
 
 // registerOptions adds flags for the options that both CREATE STREAM and ALTER STREAM can set.
 func registerOptions(f *pflag.FlagSet) {
 	f.String("replicas", "", "the `number` of nodes that hold a copy (default: 3)")
 	f.String("retention", "", "trim entries that are older than this `duration`, such as 7d")
 	f.String("retention-bytes", "", "trim the oldest entries beyond this `size`, such as 10GB")
+	f.String("local-retention", "", "move entries that are older than this `duration` to the cluster's archive")
+	f.String("local-bytes", "", "move the oldest entries beyond this `size` to the cluster's archive")
 	f.String("lease", "", "how long a silent writer keeps its claim, a `duration` (default: 10s)")
 	f.StringArray("with", nil, "any other option of the stream, as `name=value`; can be repeated")
 }

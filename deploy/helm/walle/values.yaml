@@ -24,6 +24,16 @@ storage: # Kubernetes cannot change these in an existing StatefulSet
   size: 20Gi
   className: "" # the default class
 
+# What the nodes need before ALTER CLUSTER SET (archive = …).
+archive:
+  # A Secret whose keys become variables, such as AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION.
+  secretName: ""
+  # A ReadWriteMany PersistentVolumeClaim that user 900 may write. All pods mount it at /mnt/archive.
+  claimName: ""
+
+# An existing ServiceAccount, for a cloud that gives credentials to its pods.
+serviceAccountName: ""
+
 # The value is whenUnsatisfiable of a topology spread constraint. DoNotSchedule leaves a pod pending rather than
 # share a machine, or use fewer than three zones; for zones, it needs the label topology.kubernetes.io/zone.
 spread:

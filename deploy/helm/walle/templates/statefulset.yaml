@@ -7,7 +7,8 @@
 {{- fail "a password, and a Service of a type other than ClusterIP, need tls.secretName" }}
 {{- end }}
 {{- include "walle.reserveName" . }}
-{{- /* After helm upgrade --reuse-values, the value may be missing. */}}
+{{- /* After helm upgrade --reuse-values, these values may be missing. */}}
+{{- $archive := .Values.archive | default dict }}
 {{- $majorityWait := ternary .Values.majorityWaitSeconds 3600 (hasKey .Values "majorityWaitSeconds") | int }}
 {{- $scheme := ternary "HTTP" "HTTPS" .Values.insecure -}}
 apiVersion: apps/v1
@@ -29,6 +30,9 @@ spec:
       labels: {{- include "walle.selector" . | nindent 8 }}
       annotations: {{- toYaml .Values.podAnnotations | nindent 8 }}
     spec:
+      {{- with .Values.serviceAccountName }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false # a node reads its flags from variables that begin with WALLE_
       terminationGracePeriodSeconds: {{ add $majorityWait .Values.terminationGracePeriodSeconds }}
@@ -103,6 +107,10 @@ spec:
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/region']"}}
             - name: WALLE_ZONE
               valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+          {{- with $archive.secretName }}
+          envFrom:
+            - secretRef: {name: {{ quote . }}}
+          {{- end }}
           ports:
             - {name: sql, containerPort: 7432}
             - {name: peer, containerPort: 7433}
@@ -139,12 +147,21 @@ spec:
             {{- if $password }}
             - {name: password, mountPath: /etc/walle/password, readOnly: true}
             {{- end }}
-      {{- if $tls }}
+            {{- if $archive.claimName }}
+            - {name: archive, mountPath: /mnt/archive}
+            {{- end }}
+      {{- if or $tls $archive.claimName }}
       volumes:
+        {{- with $archive.claimName }}
+        - name: archive
+          persistentVolumeClaim: {claimName: {{ quote . }}}
+        {{- end }}
+        {{- if $tls }}
         - name: certs
           emptyDir: {}
         - name: tls
           secret: {secretName: {{ quote $tls }}, defaultMode: 288} # 0440
+        {{- end }}
         {{- if $password }}
         - name: password
           secret: {secretName: {{ quote $password }}, defaultMode: 288}

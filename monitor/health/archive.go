@@ -1,0 +1,120 @@
+package health
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/replication"
+)
+
+// archivePatience is how long archiving or deleting may fail before that is a problem. A node's restart must not be one.
+const archivePatience = 5 * time.Minute
+
+// archiveProblems has the problem for each kind of a node's findings.
+var archiveProblems = map[archive.Trouble]Problem{
+	archive.Unreachable: ArchiveUnreachable, archive.Behind: ArchiveBehind,
+	archive.Damaged: ArchiveDamaged, archive.Unswept: ArchiveUnswept,
+}
+
+// IsOfArchive reports whether a problem concerns only the archive, and no node or copy.
+func (p Problem) IsOfArchive() bool { return strings.HasPrefix(string(p), "archive_") }
+
+// archiveReport is what one node has found to be wrong with the archive.
+type archiveReport map[Problem]archiveFault
+
+type archiveFault struct {
+	Streams []replication.StreamID // a single 0 if it concerns no stream in particular
+	Cause   string                 // for the last of them
+}
+
+func reportArchive(findings []archive.Finding, now time.Time) archiveReport {
+	r := archiveReport{}
+	for _, f := range findings {
+		p := archiveProblems[f.Trouble]
+		if p == ArchiveUnreachable || p == ArchiveDamaged || now.Sub(f.Since) >= archivePatience {
+			r[p] = archiveFault{append(r[p].Streams, f.Stream), f.Err.Error()}
+		}
+	}
+	return r
+}
+
+// counts returns Gauges.Archive.
+func (r archiveReport) counts(a *state.Archive) map[Problem]int {
+	counts := map[Problem]int{ArchiveDisputed: 0}
+	if a.Rival != "" {
+		counts[ArchiveDisputed] = 1
+	}
+	for _, p := range archiveProblems {
+		counts[p] = len(r[p].Streams)
+	}
+	return counts
+}
+
+const seeArchiveFaults = ": see docs/operations/archive-faults.md."
+
+// archive reports each problem of the archive once, however many nodes have found it.
+func (d *diagnosis) archive(a *state.Archive) {
+	if nodes, _, cause := d.archiveFaults(ArchiveUnreachable); nodes != nil {
+		reason := "The archive cannot be reached from " + list(nodes) + ", so reads of archived entries fail there."
+		if _, waits := d.latest.AwaitsRemaining(); waits {
+			reason += " The recovery waits for it."
+		}
+		d.add(Finding{Status: Degraded, Problem: ArchiveUnreachable, Reason: reason + cause,
+			NextStep: "Check the store, and the nodes' credentials or mounts. New entries stay on the nodes meanwhile."})
+	}
+	if _, g, cause := d.archiveFaults(ArchiveDamaged); g.all > 0 {
+		d.add(Finding{Status: Degraded, Problem: ArchiveDamaged,
+			Reason:   "Archived entries of " + g.String() + " are missing or damaged." + cause,
+			NextStep: "Remove any lifecycle rule that expires objects, and put the objects back" + seeArchiveFaults})
+	}
+	if a.Rival != "" {
+		d.add(Finding{Status: Degraded, Problem: ArchiveDisputed,
+			Reason: "A copy of this cluster uses the same archive, so no entry leaves the nodes and no object is deleted." +
+				d.cause("it has written "+a.Rival),
+			NextStep: "Stop the copy or give it its own archive, and then delete its signature" + seeArchiveFaults})
+	}
+	if _, g, cause := d.archiveFaults(ArchiveBehind); g.all > 0 {
+		d.add(Finding{Status: Degraded, Problem: ArchiveBehind,
+			Reason:   fmt.Sprintf("Archiving of %v has been behind for over %.0f minutes.%s", g, archivePatience.Minutes(), cause),
+			NextStep: "Remove the cause before the disks fill up" + seeArchiveFaults})
+	}
+	if nodes, _, cause := d.archiveFaults(ArchiveUnswept); nodes != nil {
+		d.add(Finding{Problem: ArchiveUnswept, Reason: "Objects that are no longer needed cannot be deleted from the archive." + cause,
+			NextStep: "Check that the nodes may write and delete objects there."})
+	}
+	if len(a.Locations) > 0 && a.Locations[0].ID < a.Current {
+		d.add(Finding{Problem: ArchiveMoving, Reason: "The archive is moving to another location.",
+			NextStep: "Keep the previous location as long as SELECT * FROM walle.archive lists it."})
+	}
+}
+
+// archiveFaults returns the nodes that report a problem, the streams that have it and still exist, and one of the causes.
+func (d *diagnosis) archiveFaults(p Problem) (nodes []string, streams *group, cause string) {
+	var ids []replication.StreamID
+	for _, n := range d.nodes {
+		if f, ok := n.report.Archive[p]; ok {
+			nodes, ids, cause = append(nodes, n.String()), append(ids, f.Streams...), d.cause(f.Cause)
+		}
+	}
+	slices.Sort(ids)
+	streams = new(group)
+	for _, id := range slices.Compact(ids) {
+		if desc, ok := d.latest.StreamByID(id); ok {
+			streams.add(&desc, 0, d.viewer)
+		}
+	}
+	return nodes, streams, cause
+}
+
+// cause returns a sentence to append to a reason. It may have addresses and names, which not every viewer may see.
+func (d *diagnosis) cause(text string) string {
+	if !d.viewer.Monitors {
+		return ""
+	}
+	return " Cause: " + strings.TrimSuffix(quote.Line(text), ".") + "."
+}

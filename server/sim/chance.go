@@ -35,6 +35,8 @@ const (
 	forConsumers
 	forDamage
 	forWorkers
+	forArchive
+	forRequests
 )
 
 // between returns a time from low to high.

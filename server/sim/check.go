@@ -29,6 +29,8 @@ func (w *world) check() {
 	stages := log.stages(recovered)
 	revived := w.revived(stages)
 	trusts := slices.DeleteFunc(slices.Clone(h.trusts), func(t *trust) bool { return revived[t.statement.stream] })
+	w.judge("evicted entries are kept", w.checkEvicted())
+	w.judge("objects go in their time", w.checkRemovals(log))
 	w.markRepeated()
 	w.checkSequences(revived)
 	w.judge("names are one story", w.checkAllNames(log))
@@ -66,7 +68,7 @@ func (w *world) checkAllEntries(stages map[replication.StreamID][]stage, forfeit
 	sized := make(map[int]replication.EntryID)
 	w.ledger.mu.Lock()
 	for _, d := range w.ledger.deletions { // checkCopies has judged them
-		if list := stages[d.stream]; d.trim && len(list) > 0 && list[0].Retention.Bytes > 0 {
+		if list := stages[d.stream]; d.trim && d.trimmed && len(list) > 0 && list[0].Retention.Bytes > 0 {
 			sized[madeBy(list[0].Desc)] = max(sized[madeBy(list[0].Desc)], d.ID+1)
 		}
 	}

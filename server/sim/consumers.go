@@ -267,7 +267,7 @@ func (r *reader) ack(held *consumer.Reader, n replication.EntryID) error {
 func (w *world) healConsumers() {
 	all := slices.Collect(w.newest().Consumers())
 	if !w.weights.unlimited && slices.ContainsFunc(all, func(d state.Desc) bool { return d.Consumer.Hold }) {
-		time.Sleep(maxAge + retainEvery)
+		time.Sleep(w.longestAge() + retainEvery)
 	}
 	r := &reader{client: client{world: w, random: w.chance(forConsumers), patient: true}, eager: true}
 	r.connect(w.living()[0].running())
@@ -291,6 +291,17 @@ func (w *world) healConsumers() {
 			w.fail("logs of consumers stay small", "consumer %d keeps the entries %d..%d", d.ID, b.First, b.Commit)
 		}
 	}
+}
+
+// longestAge returns a time after which all entries are older than their streams' retention.
+func (w *world) longestAge() (age time.Duration) {
+	if w.archivist == nil { // only runs with an archive are long enough for the saving to matter
+		return maxAge
+	}
+	for d := range w.newest().Streams() {
+		age = max(age, d.Retention.Age)
+	}
+	return age
 }
 
 // hideHolder takes the only replica of a consumer with Hold down, until the entries that it needs are old.

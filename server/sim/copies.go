@@ -10,7 +10,7 @@ import (
 
 // checkCopies judges every change of a disk that has deleted or hidden a committed entry. The program must never lower
 // the number of disks that hold it below the stream's replication factor. The disks of nodes that are down count, and so
-// do copies that are set aside. The exceptions are a committed DROP, and trims: see checkTrims.
+// do copies that are set aside. The exceptions are a committed DROP, trims and evictions: see checkTrims.
 //
 // The ledger takes the evidence at the change itself. The verdict has to wait, because a node may know that a change of
 // the catalog is committed before any disk does.

@@ -26,6 +26,8 @@
 //	pipe.go      the pipes of their sequencers
 //	consumers.go in some seeds, and in all with -consumers: readers that claim, acknowledge and restart consumers
 //	workers.go   in some seeds, and in all with -workers: workers that share a consumer
+//	archive.go   in some seeds, and in all with -archive: a client that sets and moves the archive, and reads from it
+//	bucket.go    archive.Store in memory; bucket_faults.go has what happens to it
 //	fault.go     what happens to nodes and links
 //	space.go     in the seeds with consumers: disks that fill
 //	damage.go    in a sixth of the seeds: disks lose entries, in streams with a retention
@@ -40,7 +42,8 @@
 // The checkers (check.go) look at the disks, and at the answers that clients got:
 //
 //	copies.go    no deletion leaves a committed entry on fewer disks than the stream has replicas
-//	trims.go     no entry is trimmed before its time
+//	trims.go     no entry is trimmed before its time, or evicted before another node has read its object back
+//	objects.go   evicted entries stay readable and keep their ids; objects go after their trim and the delay
 //	progress.go  after the faults, changes end, all members have all entries, and needless copies go
 //	names.go     which stream had a name, against the order of changes in the catalog's log
 //	entries.go   every acknowledged entry is there, once, complete and in order

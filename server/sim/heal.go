@@ -24,6 +24,7 @@ const healing = time.Minute
 func (w *world) heal() {
 	w.tell("nothing disturbs any more")
 	w.net.mend()
+	w.withStore((*objectStore).mend)
 	if left := w.within(healing, w.mending(w.calls.left)); len(left) > 0 {
 		w.fail("every call ends", "after %v there are still\n%s", healing, strings.Join(left, "\n"))
 		return
@@ -39,6 +40,9 @@ func (w *world) heal() {
 		w.fail("copies settle", "after %v\n%s", healing, strings.Join(left, "\n"))
 		return
 	}
+	if left := w.within(healing, w.storeMissed); len(left) > 0 {
+		w.fail("the archive settles", "after %v\n%s", healing, strings.Join(left, "\n"))
+	}
 	hosts := w.living()
 	last := &client{world: w, random: w.chance(forHealing), patient: true}
 	// A node may have an uncommitted change in its log after a crash. The next change of
@@ -53,6 +57,9 @@ func (w *world) heal() {
 		w.fail("old entries go", "%s", strings.Join(old, "\n"))
 	}
 	w.setRoom(node.RoomEnough)
+	if w.archivist != nil {
+		w.archivist.heal()
+	}
 	if w.keyClient != nil {
 		w.keyClient.heal()
 	}
@@ -62,6 +69,9 @@ func (w *world) heal() {
 func (w *world) mending(find func() []string) func() []string {
 	o := newOperator(w, w.chance(forHealing, 1))
 	return func() []string {
+		if w.archivist != nil {
+			o.try(o.repeatLost)
+		}
 		found := find()
 		if len(found) > 0 && (len(w.history.recoveriesSoFar()) > 0 || slices.ContainsFunc(idsOf(w.hosts), w.isLost)) {
 			time.Sleep(retryAfter)
@@ -108,6 +118,9 @@ func (c *client) use(h *host, name string) {
 		for _, s := range c.world.history.statements[before:] {
 			if engine.KindOf(s.err) == engine.KindNameReserved { // its stream was renamed, and has consumers
 				return
+			}
+			if s.verb == read && engine.KindOf(s.err) == engine.KindTrimmed && c.world.archivist != nil && !c.world.weights.unlimited {
+				continue // retention has overtaken a read of the archive
 			}
 			if s.outcome != done && s.outcome != exists && !sequencer.IsConflict(s.err) && // a unique key may be taken
 				!(shared && (s.verb == claim || s.verb == release)) {

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/dispatch"
@@ -83,6 +84,7 @@ type process struct {
 	engine    *engine.Engine     // nil while it starts
 	catalog   *catalog.Catalog   // nil while it starts
 	jobs      *control.Jobs      // set with catalog
+	archive   *archive.Service   // set before catalog, if the run has an archive
 	keys      *keys.Index        // set with catalog, if the run has keys
 	sequencer *sequencer.Service // set after catalog, if the run has shared streams
 	dispatch  *dispatch.Service  // set with sequencer
@@ -143,9 +145,11 @@ func (p *process) open() error {
 	if err != nil {
 		return errors.Join(err, e.Close())
 	}
+	scale := p.openArchive(e, c, logger)
 	jobs, err := control.Start(control.Config{
 		Catalog: c, Engine: e, Meta: p.disk, Self: p.host.self.ID, Random: p.draw, Logger: logger,
 		Alive: p.reaches, Links: p.host.world.net.Changed, RetainEvery: p.host.world.weights.retainEvery(),
+		Archive: p.archive, ArchiveScale: scale,
 	})
 	if err != nil {
 		return errors.Join(err, c.Close(), e.Close())
@@ -225,6 +229,9 @@ func (p *process) close() {
 	}
 	if c != nil {
 		p.jobs.Close()
+		if p.archive != nil {
+			p.archive.Close()
+		}
 		c.Close()
 	}
 	if e != nil {

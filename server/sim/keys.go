@@ -185,7 +185,7 @@ func (w *world) unindexed() (found []string) {
 		files := p.files.streams()
 		for d := range c.Snapshot().Keyed() {
 			replica, hosted := e.Progress(d.ID)
-			if !hosted || replica.First() > replica.Commit() {
+			if !hosted || e.Tiers.First(d.ID, replica.First()) > replica.Commit() {
 				continue
 			}
 			delete(files, d.ID)

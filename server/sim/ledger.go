@@ -22,6 +22,7 @@ type ledger struct {
 	disks     map[*host]*content
 	named     map[namedCopy]time.Duration // until when an operator's statement may delete a copy
 	deletions []deletion
+	store     objectStore
 }
 
 // record is an entry that some disk has written.
@@ -32,17 +33,20 @@ type record struct {
 	written time.Duration
 	// committedBy is at or above the term that has committed it; 0 while no disk or client has said that one did.
 	committedBy replication.Term
-	trimmed     bool          // some replica begins after it
+	trimmed     bool          // the catalog begins after it, or some replica does and it is not archived
+	evicted     time.Duration // when a replica first began after it while it was archived; 0: never
+	objects     []*blob       // those with it that another node has read back
 	trimAsked   time.Duration // when a client first asked to trim it; 0: never
 	damagedOn   []*host       // the disks that have lost it by damage, whether or not it is repaired
 }
 
 // lineage is all that was written of a stream. Several entries may have one id, so they form a tree.
 type lineage struct {
-	at       map[replication.EntryID][]*record
-	began    time.Duration       // when a disk first wrote something of it
-	last     replication.EntryID // the highest id
-	promised replication.Term    // the highest on any disk
+	at        map[replication.EntryID][]*record
+	began     time.Duration       // when a disk first wrote something of it
+	last      replication.EntryID // the highest id
+	promised  replication.Term    // the highest on any disk
+	dropAsked bool                // the catalog's log has had a DROP of it; only in runs with an archive
 }
 
 // content is what a host's disk holds.
@@ -61,12 +65,13 @@ type namedCopy struct {
 // deletion is a change of a disk that has deleted or hidden a committed entry.
 type deletion struct {
 	*record
-	host    *host
-	at      time.Duration
-	config  replication.ConfigNumber // of the replica
-	trim    bool                     // the replica now begins after the entry
-	last    replication.EntryID      // of the stream at that time
-	holders []*host                  // the other disks with the entry, lost ones among them
+	host     *host
+	at       time.Duration
+	config   replication.ConfigNumber // of the replica
+	trim     bool                     // the replica now begins after the entry
+	archived bool                     // a verified object has the entry
+	last     replication.EntryID      // of the stream at that time
+	holders  []*host                  // the other disks with the entry, lost ones among them
 }
 
 func (l *ledger) lineageLocked(id replication.StreamID) *lineage {
@@ -145,13 +150,14 @@ func (l *ledger) wroteLocked(h *host, before, after *memstore.Store, w *replicat
 	now, _, _ := after.Load(w.Stream)
 	s.began = cmp.Or(s.began, h.world.now())
 	s.promised = max(s.promised, now.State.Promised)
-	for r := l.records[now.State.Base.Chain]; r != nil && !r.trimmed; r = l.parentLocked(r) {
-		r.trimmed = true
-	}
+	l.passLocked(l.records[now.State.Base.Chain], h.world.now())
 	for _, e := range w.Entries {
 		if l.records[e.Chain] == nil {
 			r := &record{Entry: e, stream: w.Stream, config: now.State.Config.Number, written: h.world.now()}
 			l.records[e.Chain], s.at[e.ID], s.last = r, append(s.at[e.ID], r), max(s.last, e.ID)
+			if w.Stream == replication.SystemStream && h.world.weights.archive != nil {
+				l.noteChangeLocked(h, e)
+			}
 		}
 	}
 	if was, _, _ := before.Load(w.Stream); w.Commit > was.Commit {
@@ -229,16 +235,18 @@ func (l *ledger) compareLocked(h *host, before, after *memstore.Store, id replic
 	}
 	was, _, _ := before.Load(id)
 	now, exists, _ := after.Load(id)
+	durable, _, _ := l.disks[h].durable.Load(id)
 	for _, c := range had {
 		r := l.records[c]
 		trim := exists && r.ID < now.State.First
 		// A replica obeys the newest writer that it knows. That one may drop a tail which a later one commits elsewhere.
 		outdated := exists && !trim && r.ID > was.Commit && now.State.Promised < r.committedBy
 		// The catalog trims its log as it likes. A copy that has missed a trim may go as if it had not.
-		needless := r.trimmed && (!trim || r.stream == replication.SystemStream)
+		needless := (r.trimmed || r.evicted > 0) && (!trim || r.stream == replication.SystemStream)
 		named := !exists && h.world.now() <= l.named[namedCopy{h, r.stream}]
-		// A report of damage may reach the replica after the repair. It then fetches the entry once more.
-		refetched := exists && !trim && slices.Contains(r.damagedOn, h)
+		// A report of damage may reach the replica after the repair, and a read may overtake the write that fills a gap.
+		// The replica then fetches the entry once more.
+		refetched := exists && !trim && (slices.Contains(r.damagedOn, h) || inGap(durable.State.Gaps, r.ID) && inGap(now.State.Gaps, r.ID))
 		if r.committedBy == 0 || outdated || needless || named || refetched || slices.Contains(has, c) || holds(after, r) {
 			continue
 		}
@@ -249,7 +257,7 @@ func (l *ledger) compareLocked(h *host, before, after *memstore.Store, id replic
 			config = 0
 		}
 		l.deletions = append(l.deletions, deletion{
-			record: r, host: h, at: h.world.now(), config: config, trim: trim,
+			record: r, host: h, at: h.world.now(), config: config, trim: trim, archived: r.archivedAt(""),
 			last: l.streams[r.stream].last, holders: r.withDamaged(l.holdersLocked(r), h),
 		})
 	}
@@ -286,11 +294,15 @@ func readable(disk *memstore.Store, id replication.StreamID, from, to replicatio
 	defer scan.Close()
 	for scan.Next() {
 		e := scan.Entry()
-		if !slices.ContainsFunc(l.State.Gaps, func(g replication.Gap) bool { return g.Lo <= e.ID && e.ID <= g.Hi }) {
+		if !inGap(l.State.Gaps, e.ID) {
 			chains = append(chains, e.Chain)
 		}
 	}
 	return chains
+}
+
+func inGap(gaps []replication.Gap, id replication.EntryID) bool {
+	return slices.ContainsFunc(gaps, func(g replication.Gap) bool { return g.Lo <= id && id <= g.Hi })
 }
 
 // heldBy returns all entries that some of the hosts hold durably, in those copies for which counts returns true.

@@ -6,9 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/engine/store/memstore"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -23,6 +21,7 @@ type change struct {
 	record
 	parent   *change       // nil for the first
 	at       time.Duration // when it was appended
+	fold     *state.Fold
 	snapshot *state.Snapshot
 	beaten   bool // another entry with its id is committed, and it is not
 }
@@ -48,19 +47,16 @@ func (w *world) catalogLog() (*catalogLog, error) {
 }
 
 // replay sets the snapshot of c.
-func (c *change) replay(founders []state.Node) (err error) {
-	w := replication.Write{Stream: replication.SystemStream, State: &replication.State{First: 1}, Commit: c.ID}
-	var chain replication.Chain
-	for _, c := range c.line() {
-		e := c.Entry
-		chain = chain.Next(e.Sum) // a recovery may have begun a new one: see parentLocked
-		e.Chain = chain
-		w.Entries = append(w.Entries, e)
+func (c *change) replay(founders []state.Node) error {
+	if c.parent == nil {
+		c.fold = state.NewFold(founders)
+	} else {
+		c.fold = c.parent.fold.Clone()
 	}
-	var disk unsaved
-	if _, err = disk.Apply([]replication.Write{w}, true); err == nil {
-		c.snapshot, err = catalog.Inspect(&disk, &disk, founders)
-	}
+	e := c.Entry
+	e.Chain = c.fold.Position().Chain.Next(e.Sum) // a recovery may have begun a new one: see parentLocked
+	_, _, _, err := c.fold.Apply(&e)
+	c.snapshot = c.fold.Now()
 	return err
 }
 
@@ -136,10 +132,3 @@ func described(s *state.Snapshot) map[replication.StreamID]state.Desc {
 	}
 	return all
 }
-
-// unsaved is a disk without a saved catalog.
-type unsaved struct{ memstore.Store }
-
-// Meta and SetMeta implement catalog.Meta.
-func (*unsaved) Meta(string) ([]byte, bool, error) { return nil, false, nil }
-func (*unsaved) SetMeta(string, []byte) error      { return nil }

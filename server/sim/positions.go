@@ -210,7 +210,7 @@ func (w *world) checkHolds(log *catalogLog) error {
 		}
 		for _, d := range w.ledger.deletions {
 			acked := func(a *ack) bool { return a.Entry >= d.ID && a.began <= d.at && a.outcome != refused }
-			if d.trim && d.stream == c.Stream && d.ID > c.Start.Entry && d.at < until && !slices.ContainsFunc(s.acks, acked) {
+			if d.trim && !d.archived && d.stream == c.Stream && d.ID > c.Start.Entry && d.at < until && !slices.ContainsFunc(s.acks, acked) {
 				return fmt.Errorf("at %v, %s trims entry %d of stream %d, which consumer %d holds", d.at, d.host, d.ID, d.stream, s.log.ID)
 			}
 		}

@@ -107,7 +107,7 @@ func (w *world) checkHeld(stages map[replication.StreamID][]stage, forfeited map
 	w.ledger.mu.Lock()
 	defer w.ledger.mu.Unlock()
 	for _, r := range w.ledger.records {
-		if r.stream == replication.SystemStream || r.committedBy == 0 || r.trimmed || forfeited[parsePayload(r.Data)] ||
+		if r.stream == replication.SystemStream || r.committedBy == 0 || r.trimmed || r.evicted > 0 || forfeited[parsePayload(r.Data)] ||
 			slices.ContainsFunc(stages[r.stream], func(s stage) bool { return s.dropped }) {
 			continue
 		}
@@ -133,7 +133,7 @@ func (w *world) hole(d state.Desc) (hole replication.EntryID) {
 		}
 		for _, g := range loaded.State.Gaps {
 			for r := l.records[g.HiChain]; r != nil && r.ID >= g.Lo; r = l.parentLocked(r) {
-				if !held[r.Chain] {
+				if !held[r.Chain] && (d.Archived == nil || r.ID > d.Archived.Floor.ID) {
 					hole = max(hole, r.ID)
 				}
 			}

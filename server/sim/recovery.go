@@ -24,6 +24,7 @@ func (w *world) recovers(stream replication.StreamID, survivors []*host) {
 		d := known[key]
 		return key == node.StreamOf(key) && (of.Number >= d.Config.Recovered || slices.Contains(d.Recovery.Survivors, h.self.ID))
 	})}
+	w.ledger.addArchived(r.kept, known[stream].Extent().Last.Chain)
 	w.history.mu.Lock()
 	defer w.history.mu.Unlock()
 	w.history.recoveries = append(w.history.recoveries, r)

@@ -222,6 +222,7 @@ func (s *session) trim(ctx context.Context, name string, first replication.Entry
 		return d, err
 	}
 	w := s.process.host.world
+	w.ledger.askTrim(d.ID, first, w.now())
 	defer w.ledger.askTrim(d.ID, first, w.now())
 	if w.weights.damaged {
 		if first, err = s.byTime(ctx, d, first); err != nil {

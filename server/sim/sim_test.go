@@ -23,6 +23,7 @@ var (
 	keysFlag  = flag.Bool("keyed", false, "only the seeds whose streams have keys")
 	aimedFlag = flag.Bool("consumers", false, "worlds that are aimed at consumers")
 	crewFlag  = flag.Bool("workers", false, "worlds that are aimed at consumers with workers")
+	tiersFlag = flag.Bool("archive", false, "all worlds have an archive")
 	smallFlag = flag.Bool("shared", false, "small worlds, in which most streams are shared")
 	sameFlag  = flag.Bool("same", false, "with -times: count the seeds that are the same run each time")
 )
@@ -51,7 +52,7 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	t.Logf("runs with each fault: %v", struck)
-	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !*crewFlag && !t.Failed() {
+	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !*crewFlag && !*tiersFlag && !t.Failed() {
 		for _, fault := range allFaults() {
 			if struck[fault] == 0 {
 				t.Errorf("no run has had the fault %q", fault)
@@ -87,21 +88,21 @@ func weightsOf(seed uint64) weights {
 // runSeed runs a seed the requested number of times or until it fails, and reports whether
 // all runs were the same.
 func runSeed(t *testing.T, seed uint64, struck map[string]int) (same bool) {
-	if seed%16 == 0 {
+	if seed%16 == 0 || *tiersFlag {
 		runtime.GC() // so that it does not happen during a run
 	}
 	var story []string
 	same = true
 	for i := range *timesFlag {
-		o := Options{Seed: seed, Small: *smallFlag, Consumers: *aimedFlag, Workers: *crewFlag,
+		o := Options{Seed: seed, Small: *smallFlag, Consumers: *aimedFlag, Workers: *crewFlag, Archive: *tiersFlag,
 			Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
 		r := Run(o, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
 		for fault := range r.Struck {
 			struck[fault]++
 		}
 		if r.Failure != nil {
-			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -workers=%t -seeds %d -times 50",
-				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, *crewFlag, seed)
+			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -workers=%t -archive=%t -seeds %d -times 50",
+				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, *crewFlag, *tiersFlag, seed)
 			return false
 		}
 		if *logsFlag {

@@ -8,7 +8,7 @@ import (
 )
 
 // checkTrims demands that no disk has trimmed an entry before its time: a client has asked for the trim, or the entry is
-// beyond the stream's retention.
+// beyond the stream's retention. An eviction needs an object that another node has read back.
 func (w *world) checkTrims(log *catalogLog) error {
 	_, recovered := w.history.catalogRecovered()
 	stages := log.stages(recovered)
@@ -16,12 +16,12 @@ func (w *world) checkTrims(log *catalogLog) error {
 	defer w.ledger.mu.Unlock()
 	for _, d := range w.ledger.deletions {
 		past := stagesUntil(stages[d.stream], d.at)
-		if !d.trim || len(past) == 0 || isDropped(past) || w.mayTrim(d, past) {
+		if !d.trim || d.archived || len(past) == 0 || isDropped(past) || w.mayTrim(d, past) {
 			continue
 		}
 		now := past[len(past)-1]
 		return fmt.Errorf("at %v, %s trims entry %d of stream %d (%q), which is %v old and one of %d. "+
-			"No client has asked for that, and its retention is %+v",
+			"No client has asked for that, no verified object has it, and its retention is %+v",
 			d.at, d.host, d.ID, d.stream, now.Name, w.ageOf(d), d.last, now.Retention)
 	}
 	return nil
@@ -36,6 +36,9 @@ func (w *world) ageOf(d deletion) time.Duration {
 func (w *world) mayTrim(d deletion, past []stage) bool {
 	limit := past[0].Retention
 	size := entryBytes
+	if w.weights.archive != nil { // an object of one entry is larger than that
+		size *= 2
+	}
 	for _, s := range past {
 		if len(s.Config.Members) == 1 { // there is no other disk to compare with
 			size = max(size, w.hostOf(s.Config.Members[0]).entryBytes())

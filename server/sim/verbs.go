@@ -81,11 +81,11 @@ func madeBy(d state.Desc) int { return int(d.Lease % leaseStep / time.Microsecon
 
 func (c *client) create() {
 	members, lease := c.members(), time.Duration(1+c.random.IntN(20))*leaseStep
-	limit := c.retention()
+	limit, local := c.retention(), c.localLimits()
 	c.do(&statement{verb: create, name: c.name, age: limit.Age}, func(ctx context.Context, s *statement) (state.Desc, error) {
 		d, _, err := c.session.catalog.CreateStream(ctx, c.world.share(state.CreateRequest{
 			Name: s.name, Members: members, Schema: c.world.schema(),
-			Options: state.Options{Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: limit},
+			Options: state.Options{Lease: lease + time.Duration(s.number)*time.Microsecond, Retention: limit, Local: local},
 		}, s.number))
 		return d, err
 	})

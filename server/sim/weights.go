@@ -97,6 +97,7 @@ type weights struct {
 	worked     bool             // it has a consumer with workers
 	shared     bool             // some streams are shared
 	damaged    bool             // disks lose entries, and nodes scrub them
+	archive    *archiveWeights  // nil unless the run has an archive
 	limits     sequencer.Config // of sequencers
 	spares     int              // hosts that replace lost ones
 	clients    int
@@ -125,9 +126,9 @@ type weights struct {
 }
 
 // savePause is the catalog's pause between saves in the background. In half of the worlds it is so long that nodes
-// restart with outdated catalogs, as those with a large one do.
+// restart with outdated catalogs, as those with a large one do. Setting an archive waits for a save.
 func (w weights) savePause() time.Duration {
-	if w.save%2 == 0 {
+	if w.save%2 == 0 && w.archive == nil {
 		return time.Hour
 	}
 	return time.Duration(w.save) * 20 * time.Millisecond
@@ -186,6 +187,9 @@ func (w *world) drawWeights() {
 	}
 	if w.options.Workers || hasWorkers(w.options) {
 		w.weights.employ(w.options)
+	}
+	if w.options.Archive || hasArchive(w.options) {
+		w.weights.addArchive(w.chance(forArchive), w.options)
 	}
 	if w.weights.mayDamage(w.chance(forDamage)) {
 		w.weights.damage()

@@ -22,6 +22,7 @@ type Options struct {
 	// Consumers aims the run at consumers. Otherwise only some runs have any.
 	Consumers bool
 	Workers   bool // likewise for consumers with readers = 'any'
+	Archive   bool // likewise for the archive
 }
 
 // Result is the result of a run.
@@ -43,6 +44,7 @@ type world struct {
 	calls     calls
 	history   history
 	keyClient *keyClient // nil unless the run has keys
+	archivist *archivist // nil unless it has an archive
 	appends   sharedAppends
 	positions positions
 	jobs      jobs
@@ -110,6 +112,7 @@ func (w *world) awaitVersion() {
 
 // play runs clients and faults at the same time.
 func (w *world) play() {
+	w.startArchivist()
 	for i := range w.weights.clients {
 		c := &client{world: w, number: i + 1, random: w.chance(forClients, uint64(i))}
 		w.calls.start(fmt.Sprintf("client %d", c.number), c.run)

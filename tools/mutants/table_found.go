@@ -79,7 +79,7 @@ func simulatorMutants() []mutant {
 		{name: "a new chain of the catalog has no parent", file: "ledger.go", test: inSim("TestCatalogLogAcrossNewChain"),
 			old: "|| anew && p.committedBy > 0 {", new: "|| anew && false {"},
 		{name: "the catalog's log is replayed with two chains", file: "log.go", test: inSim("TestCatalogLogAcrossNewChain"),
-			old: "e.Chain = chain\n", new: "\n"},
+			old: "e.Chain = c.fold.Position().Chain.Next(e.Sum)", new: ""},
 		{name: "a healthy node is never overtaken", file: "heal.go", test: inSim("TestMissedOutcome"),
 			old: "len(made) == 1 && errors.Is(", new: "false && errors.Is("},
 	}

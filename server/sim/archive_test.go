@@ -1,0 +1,21 @@
+package sim
+
+import (
+	"testing"
+	"testing/synctest"
+)
+
+// The default range of seeds has no archive, so a few of them run with one as well.
+func TestArchiveSeeds(t *testing.T) {
+	evicted := false
+	for seed := uint64(1); seed <= 8; seed++ {
+		r := Run(Options{Seed: seed, Archive: true, Workers: true}, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
+		if r.Failure != nil {
+			t.Errorf("seed %d with -archive -workers: %v\nThe story is in %s", seed, r.Failure, keep(t, r))
+		}
+		evicted = evicted || r.Struck["eviction"]
+	}
+	if !evicted {
+		t.Error("no run has evicted an entry")
+	}
+}

@@ -1,0 +1,202 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"math"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
+)
+
+// objectStore has the objects at all locations of the archive. The ledger's mutex guards it.
+type objectStore struct {
+	shared   bucket
+	private  map[*host]bucket // what hosts see instead while the store is not mounted there
+	outages  map[*host]int    // the number of faults that keep a host from the store
+	flaws    storeFlaws
+	requests uint64
+	removals []removal
+}
+
+// storeFlaws are what a store does wrong throughout a run.
+type storeFlaws struct {
+	delay    time.Duration // the mean for a request, and for its answer
+	listing  time.Duration // the maximum until a new object is listed
+	failures float64       // the chance that a request fails. It may take effect all the same, also later
+	garbles  float64       // the chance that a new object or record gets wrong bytes
+}
+
+// bucket has objects by their addresses.
+type bucket map[string]*blob
+
+// blob is an object in a store.
+type blob struct {
+	address  string
+	sent     []byte // what a node wanted to store
+	data     []byte // what the store has; nil if it is lost or removed
+	listed   time.Duration
+	writers  []*host
+	alone    bool // its writer knew of no other node
+	verified bool // another node has read all of it, and it was not removed since
+	damaged  bool // by a fault, after it was stored
+}
+
+func (b *blob) intact() bool { return slices.Equal(b.data, b.sent) }
+
+// maybeEntries returns which entries an object has, unless it is another kind of file.
+func (b *blob) maybeEntries() (replication.StreamID, object.Name, bool) {
+	stream, _ := strconv.ParseUint(path.Base(path.Dir(b.address)), 10, 64)
+	name, ok := object.ParseName(path.Base(b.address))
+	return replication.StreamID(stream), name, ok
+}
+
+// removal is the deletion of an object by a node.
+type removal struct {
+	*blob
+	at time.Duration
+}
+
+// storeClient implements archive.Store for one process and one location.
+type storeClient struct {
+	process *process
+	url     string
+}
+
+var errStore = errors.New("the store does not answer")
+
+// lateRequest is the longest time after which a failed request takes effect.
+const lateRequest = 2 * time.Second
+
+func (c storeClient) String() string { return c.url }
+
+// request sends a request to the store, and waits for its answer. apply runs with the ledger's mutex held.
+func request[T any](ctx context.Context, c storeClient, apply func(bucket, *rand.Rand) (T, error)) (none T, _ error) {
+	h := c.process.host
+	l, s := &h.world.ledger, &h.world.ledger.store
+	h.sleepPaused()
+	if err := cmp.Or(ctx.Err(), c.process.over.Err()); err != nil {
+		return none, err
+	}
+	l.mu.Lock()
+	s.requests++
+	r, flaws, away, objects := h.world.chance(forRequests, s.requests), s.flaws, s.outages[h] > 0, s.shared
+	if own := s.private[h]; own != nil {
+		objects = own
+	}
+	l.mu.Unlock()
+
+	there, back, fails := about(r, flaws.delay), 1+about(r, flaws.delay), r.Float64() < flaws.failures
+	arrival := there
+	if fails && r.IntN(2) == 0 {
+		arrival = between(r, 0, lateRequest)
+	}
+	answers := make(chan answer[T], 1)
+	if away {
+		back = scaled(r, 10*time.Millisecond, time.Second)
+	} else if !fails || r.IntN(3) > 0 {
+		time.AfterFunc(arrival, func() {
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			value, err := apply(objects, r)
+			answers <- answer[T]{value, err}
+		})
+	}
+	if !backoff.Sleep(ctx, there+back) || away || fails {
+		return none, cmp.Or(ctx.Err(), errStore)
+	}
+	h.sleepPaused()
+	a := <-answers
+	return a.value, a.err
+}
+
+func (c storeClient) Put(ctx context.Context, name string, data []byte) error {
+	h, address, alone := c.process.host, path.Join(c.url, name), c.isAlone()
+	w, sent := h.world, slices.Clone(data)
+	_, err := request(ctx, c, func(objects bucket, r *rand.Rand) (any, error) {
+		b, flaws := cmp.Or(objects[address], &blob{address: address}), w.ledger.store.flaws
+		if b.data == nil {
+			b.listed = w.now() + between(r, 0, flaws.listing)
+		}
+		b.sent, b.data, b.writers, b.alone = sent, sent, append(b.writers, h), b.alone || alone
+		if objects[address] == nil && strings.Contains(name, "-") && r.Float64() < flaws.garbles {
+			b.data = garbled(r, sent)
+		}
+		objects[address] = b
+		w.tell("%s stores %s, intact: %t", h, address, b.intact())
+		return nil, nil
+	})
+	return err
+}
+
+func (c storeClient) isAlone() bool {
+	_, known := c.process.parts()
+	return known != nil && len(known.Snapshot().Remaining()) == 1
+}
+
+// garbled returns data with a wrong bit, or without its end.
+func garbled(r *rand.Rand, data []byte) []byte {
+	data, at := slices.Clone(data), r.IntN(len(data))
+	if r.IntN(3) == 0 {
+		return data[:at]
+	}
+	data[at] ^= 1 << r.IntN(8)
+	return data
+}
+
+func (c storeClient) Get(ctx context.Context, name string) ([]byte, error) {
+	return c.GetRange(ctx, name, 0, math.MaxInt64)
+}
+
+func (c storeClient) GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
+	h, alone := c.process.host, c.isAlone()
+	return request(ctx, c, func(objects bucket, _ *rand.Rand) ([]byte, error) {
+		b := objects[path.Join(c.url, name)]
+		if b == nil || b.data == nil {
+			return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
+		}
+		size := int64(len(b.data))
+		part := slices.Clone(b.data[min(offset, size):min(offset+length, size)])
+		other := slices.ContainsFunc(b.writers, func(writer *host) bool { return writer != h })
+		if slices.Equal(part, b.sent) && (other || alone || b.alone) {
+			h.world.ledger.verifyLocked(b)
+		}
+		return part, nil
+	})
+}
+
+func (c storeClient) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
+	return request(ctx, c, func(objects bucket, _ *rand.Rand) (map[string]int64, error) {
+		sizes, prefix, now := make(map[string]int64), c.url+"/"+folder, c.process.host.world.now()
+		for address, b := range objects {
+			if name, ok := strings.CutPrefix(address, prefix); ok && name > after && b.data != nil && b.listed <= now {
+				sizes[name] = int64(len(b.data))
+			}
+		}
+		return sizes, nil
+	})
+}
+
+func (c storeClient) Remove(ctx context.Context, name string) error {
+	w := c.process.host.world
+	_, err := request(ctx, c, func(objects bucket, _ *rand.Rand) (any, error) {
+		if b := objects[path.Join(c.url, name)]; b != nil {
+			w.tell("%s removes %s", c.process, b.address)
+			delete(objects, b.address)
+			b.data, b.verified = nil, false
+			w.ledger.store.removals = append(w.ledger.store.removals, removal{b, w.now()})
+		}
+		return nil, nil
+	})
+	return err
+}

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -188,6 +189,9 @@ func (q *sequencer) decide(j *job, i int) error {
 		rows = nil
 	}
 	d.appends, d.seen = len(rows) > 0, q.next-1+replication.EntryID(len(rows))
+	if d.Err != nil && archive.Failure(d.Err) != nil {
+		return q.fail(d)
+	}
 	if err := q.flight.add(d); err != nil || !d.appends {
 		return err
 	}
@@ -199,4 +203,14 @@ func (q *sequencer) decide(j *job, i int) error {
 	}
 	q.next = d.seen + 1
 	return nil
+}
+
+// fail answers a request with a failure, and ends its pipe, so that the session's next request is not taken (S7).
+func (q *sequencer) fail(d decision) error {
+	d.inlet.ended.Store(true)
+	if err := q.flight.add(d); err != nil {
+		return err
+	}
+	why := refusal(engine.KindNoQuorum, "Another append has failed because the archive cannot be read.")
+	return q.flight.add(decision{inlet: d.inlet, refusal: why})
 }

@@ -16,7 +16,7 @@ import (
 )
 
 // An eviction restarts no version. While the store is away, a member gets the index from another one, and only the keys
-// whose latest entry is evicted take no appends.
+// whose latest entry is evicted take no appends. Such a failure stops the appends that its session has sent behind it.
 func TestVersionsOfEvictedKeys(t *testing.T) {
 	dirs := []string{t.TempDir(), t.TempDir()}
 	run(t, 3, func(t *testing.T, f *fixture) {
@@ -37,17 +37,19 @@ func TestVersionsOfEvictedKeys(t *testing.T) {
 		}
 		index, service := open(0)
 		defer index.Close()
-		appendTo := func(key string) sequencer.Result {
+		start := func(session *sequencer.Session, key string) <-chan sequencer.Result {
 			b, done := row.NewBuilder(nil), make(chan sequencer.Result, 1)
 			b.Add([]byte(key))
 			b.Add(make([]byte, 8))
 			req := sequencer.Request{Stream: d.ID, Name: d.Name, Rows: [][]byte{b.Bytes()}}
-			f.must(service.NewSession().Append(f.Ctx, req, func(r sequencer.Result) { done <- r }))
-			return <-done
+			if err := session.Append(f.Ctx, req, func(r sequencer.Result) { done <- r }); err != nil {
+				done <- sequencer.Result{AppendResult: engine.AppendResult{Err: err}}
+			}
+			return done
 		}
 		wantVersion := func(key string, version int64) {
 			t.Helper()
-			if r := appendTo(key); r.Err != nil || !slices.Equal(r.Versions, []int64{version}) {
+			if r := <-start(service.NewSession(), key); r.Err != nil || !slices.Equal(r.Versions, []int64{version}) {
 				t.Errorf("key %s gets version %v, %v; want %d", key, r.Versions, r.Err, version)
 			}
 		}
@@ -61,7 +63,10 @@ func TestVersionsOfEvictedKeys(t *testing.T) {
 		defer copied.Close()
 		defer service.Close()
 		f.Await("a copy of the index", func() bool { return copied.Indexed(d.ID) == 2 })
-		catalogtest.WantKind(t, appendTo("old").Err, engine.KindIO)
+		pipeline := service.NewSession()
+		failed, behind := start(pipeline, "old"), start(pipeline, "new")
+		catalogtest.WantKind(t, (<-failed).Err, engine.KindIO)
+		catalogtest.WantKind(t, (<-behind).Err, engine.KindBusy)
 		wantVersion("new", 1)
 
 		f.store.Away.Store(false)

@@ -90,6 +90,11 @@ func (f Folder) MarkDropped(ctx context.Context) error {
 	return f.Store.Put(ctx, f.records()+droppedName, []byte("This stream was dropped.\n"))
 }
 
+// UnmarkDropped undoes MarkDropped, for a stream that a recovery of the catalog has brought back.
+func (f Folder) UnmarkDropped(ctx context.Context) error {
+	return f.Store.Remove(ctx, f.records()+droppedName)
+}
+
 // Records is the list of one stream's records.
 type Records struct {
 	Folder  Folder

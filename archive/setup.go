@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"sync"
 	"time"
 
@@ -95,7 +96,8 @@ type probeRequest struct {
 // The file that the first node writes for all others to read.
 const probeName, probeText = "shared", "This file tests the archive, and can be deleted.\n"
 
-// probe tests a location from every node.
+// probe tests a location from every node, and only then makes it an archive. Otherwise a node that lacks the mount would
+// be left with an empty archive of its own, which passes Root.Check.
 func (s *Service) probe(ctx context.Context, snapshot *state.Snapshot, at state.Location) error {
 	limited, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -104,7 +106,7 @@ func (s *Service) probe(ctx context.Context, snapshot *state.Snapshot, at state.
 	if err != nil {
 		return s.unusable(ctx, s.cfg.Self, err)
 	}
-	if err := root.create(limited); err != nil {
+	if err := root.Check(limited); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return s.unusable(ctx, s.cfg.Self, err)
 	}
 	req := probeRequest{at, fmt.Sprintf("%s/probes/%016x/", root.Cluster, s.cfg.Random())}
@@ -112,9 +114,16 @@ func (s *Service) probe(ctx context.Context, snapshot *state.Snapshot, at state.
 		return s.unusable(ctx, s.cfg.Self, err)
 	}
 	defer func() { _ = root.Store.Remove(limited, req.Folder+probeName) }() // it only takes space
-	return s.onAllNodes(ctx, snapshot, func(ctx context.Context, n replication.NodeID) error {
+	err = s.onAllNodes(ctx, snapshot, func(ctx context.Context, n replication.NodeID) error {
 		return ask(ctx, s, n, rpc.ArchiveProbe, s.serveProbe, req)
 	})
+	if err != nil {
+		return err
+	}
+	if err := root.create(limited); err != nil {
+		return s.unusable(ctx, s.cfg.Self, err)
+	}
+	return nil
 }
 
 func (s *Service) serveProbe(ctx context.Context, req probeRequest) verdict {

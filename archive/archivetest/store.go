@@ -18,6 +18,8 @@ type Store struct {
 	Name string
 	Away atomic.Bool // all requests fail
 
+	beforePut atomic.Pointer[func(name string, data []byte)]
+
 	mu      sync.Mutex // guards objects
 	objects map[string][]byte
 }
@@ -39,9 +41,16 @@ func (s *Store) do(request func() error) error {
 	return request()
 }
 
+// BeforePut has f called at the start of each Put. It may change the data.
+func (s *Store) BeforePut(f func(name string, data []byte)) { s.beforePut.Store(&f) }
+
 func (s *Store) Put(_ context.Context, name string, data []byte) error {
+	data = slices.Clone(data)
+	if f := s.beforePut.Load(); f != nil {
+		(*f)(name, data)
+	}
 	return s.do(func() error {
-		s.objects[name] = slices.Clone(data)
+		s.objects[name] = data
 		return nil
 	})
 }

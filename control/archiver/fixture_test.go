@@ -58,7 +58,9 @@ func (f *fixture) set(o state.Options) {
 	f.must(err)
 }
 
-func (f *fixture) keepLocal(age time.Duration) { f.set(state.Options{Local: state.Retention{Age: age}}) }
+func (f *fixture) keepLocal(age time.Duration) {
+	f.set(state.Options{Local: state.Retention{Age: age}})
+}
 
 // append appends n entries, five at a time, a millisecond apart.
 func (f *fixture) append(n int) {

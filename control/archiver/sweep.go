@@ -168,6 +168,9 @@ func (w *sweeper) delete(ctx context.Context, f archive.Folder, cut state.Cut) e
 			return err
 		}
 	}
+	if err := f.Check(ctx); err != nil { // it may have been unmounted meanwhile
+		return err
+	}
 	_, err = w.cfg.Catalog.Propose(ctx, "archive", &state.GarbageDeleted{Stream: f.Stream, Cut: cut})
 	return err
 }

@@ -169,7 +169,7 @@ func (v *visit) awaitListed(ctx context.Context, st *archive.Stream, names []obj
 	if len(names) == 0 {
 		return nil
 	}
-	return v.untilListed(ctx, func() error {
+	return v.untilListed(ctx, st, func() error {
 		listed, err := st.Folder.List(ctx, names[0].First)
 		if err == nil && slices.ContainsFunc(names, func(n object.Name) bool { return !slices.Contains(listed.Names, n) }) {
 			return archive.ErrNotListed

@@ -93,12 +93,17 @@ func (v *visit) record(ctx context.Context) error {
 		return err
 	}
 	var records archive.Records
-	err := v.untilListed(ctx, func() (err error) {
+	err := v.untilListed(ctx, st, func() (err error) {
 		records, err = st.Folder.PutRecord(ctx, archive.RecordOf(v.snapshot, st.Desc))
 		return err
 	})
 	if err != nil {
 		return err
+	}
+	if records.Dropped {
+		if err := v.unmarkDropped(ctx); err != nil {
+			return err
+		}
 	}
 	m, err := v.cfg.Archive.Manifest(ctx, st, archive.SpanOf(st.Extent()))
 	if err != nil {
@@ -112,11 +117,25 @@ func (v *visit) record(ctx context.Context) error {
 	return records.RemoveBefore(ctx, revision)
 }
 
-// untilListed repeats try for a while, as long as the store lists a new object late.
-func (v *visit) untilListed(ctx context.Context, try func() error) error {
+// unmarkDropped removes the mark of a DROP that a recovery of the catalog has undone. A restore would skip the stream.
+func (v *visit) unmarkDropped(ctx context.Context) error {
+	s, err := v.cfg.Catalog.Refresh(ctx)
+	if err != nil || !s.Has(v.id) {
+		return err
+	}
+	return v.stream.Folder.UnmarkDropped(ctx)
+}
+
+// untilListed repeats try for a while, as long as the store lists a new object late. Then it checks the archive
+// again: a directory that was unmounted meanwhile takes files too, and lists them.
+func (v *visit) untilListed(ctx context.Context, st *archive.Stream, try func() error) error {
 	delay := backoff.Delay{Min: v.cfg.Tick / 8, Max: idleTicks * v.cfg.Tick}
 	for end := time.Now().Add(standbyTicks * v.cfg.Tick); ; {
-		if err := try(); !errors.Is(err, archive.ErrNotListed) || time.Now().After(end) || !backoff.Sleep(ctx, delay.Next()) {
+		err := try()
+		if err == nil {
+			return st.Folder.Check(ctx)
+		}
+		if !errors.Is(err, archive.ErrNotListed) || time.Now().After(end) || !backoff.Sleep(ctx, delay.Next()) {
 			return err
 		}
 	}

@@ -49,6 +49,9 @@ func (r *Recoverer) surveyArchive(ctx context.Context, s *state.Snapshot) (found
 		if err != nil {
 			return nil, err
 		}
+		if err := root.Check(ctx); err != nil { // it may have been unmounted meanwhile, and then lists nothing
+			return nil, err
+		}
 		found = append(found, surveyed{at.ID, records})
 	}
 	return found, nil

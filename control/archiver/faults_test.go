@@ -1,0 +1,116 @@
+package archiver_test
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// A node without the mount must not be left with an archive of its own, which a recovery would take for the real one.
+func TestRefusedLocationIsNoArchive(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.Kill(2)
+		err := f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, false)
+		if left := f.Store("second").Names("archive.json"); err == nil || len(left) > 0 {
+			t.Errorf("the result is %v, and the store has %v", err, left)
+		}
+	})
+}
+
+// Nothing is evicted unless an object and its record have reached the archive intact.
+func TestBadWrites(t *testing.T) {
+	for _, c := range []struct {
+		name, folder string
+		archived     replication.EntryID
+		unmount      bool
+	}{
+		{"wrong object", "/entries/", 0, false},
+		{"wrong record", "/records/", 10, false},
+		{"record below the mount point", "/records/", 10, true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			run(t, 3, func(t *testing.T, f *fixture) {
+				f.store.BeforePut(func(name string, data []byte) {
+					switch {
+					case !strings.Contains(name, c.folder):
+					case c.unmount:
+						_ = f.store.Remove(f.Ctx, "archive.json") // the store is not away
+					default:
+						data[0]++
+					}
+				})
+				f.append(10)
+				f.keepLocal(time.Millisecond)
+				f.Await("a finding", func() bool { return f.finds(archive.Behind) || !f.localIs(f.desc(), 1) })
+				f.settle()
+				if d := f.desc(); !f.localIs(d, 1) || d.Extent().Last.ID > c.archived {
+					t.Errorf("entries are evicted, or too many are archived: %+v", d.Extent())
+				}
+			})
+		})
+	}
+}
+
+// A restore must not skip a stream whose DROP was undone by a recovery of the catalog.
+func TestRevivedStreamIsNotDropped(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.settle()
+		f.Kill(0)
+		_, err := f.Catalogs[1].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+		f.must(err)
+		f.Await("the mark", func() bool { return len(f.store.Names("dropped")) == 1 })
+		f.recoverOnFirst()
+		f.Await("no mark", func() bool { return len(f.store.Names("dropped")) == 0 })
+		f.wantFrom(1)
+	})
+}
+
+// recoverOnFirst loses the second and the third node, and recovers the catalog on the first, which is down.
+func (f *fixture) recoverOnFirst() {
+	f.Kill(1)
+	f.Kill(2)
+	f.RecoverOn(0, 1, 2)
+	f.Open(0)
+	f.at = 0
+	f.Await("the stream", func() bool { return !f.desc().IsRecovering() })
+}
+
+// A node that cannot read the catalog afresh must not take a later beginning of its replica for a trim.
+func TestEvictionIsNotTakenForTrim(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		d := f.desc()
+		f.Kill(0)
+		f.Kill(1)
+		ctx, cancel := context.WithTimeout(f.Ctx, 100*time.Millisecond)
+		defer cancel()
+		if a, err := f.Archives[2].Resolve(ctx, d.ID, 11); err == nil {
+			t.Errorf("the stream is said to begin with entry %d", a.First)
+		}
+	})
+}
+
+// An intact object with other entries than the stream's must not pass for a copy of them.
+func TestObjectOfAnotherHistory(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.append(5)
+		d, service := f.desc(), f.Archives[f.at]
+		st, err := service.Stream(f.Ctx, f.Catalogs[f.at].Snapshot(), d)
+		f.must(err)
+		w, e := object.NewWriter(object.Header{Stream: d.ID}, object.FrameBytes), replication.Entry{ID: 1, Term: 1, GroupEnd: true}
+		e.Seal(0)
+		f.must(w.Add(&e))
+		name, data := w.Finish()
+		f.must(st.Folder.Put(f.Ctx, name, data))
+		if err := service.Verify(f.Ctx, st, name); err == nil || !strings.Contains(err.Error(), "not that of the stream") {
+			t.Errorf("the verdict is %v", err)
+		}
+	})
+}

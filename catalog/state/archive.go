@@ -152,6 +152,9 @@ func (f *Fold) resumeArchive(d *Desc, c *StreamResumed) {
 	a := d.Archived
 	a.Floor, a.First = a.Last, min(a.First, max(a.Last.ID, c.Kept)+1)
 	f.limitGarbage(d.ID, a.First)
+	if _, ok := f.now.archive.Location(a.Location); ok { // a recovered catalog may have missed that it was put to use
+		f.now.archive.Current = max(f.now.archive.Current, a.Location)
+	}
 }
 
 func (ch *StreamArchived) format(c *coder) {

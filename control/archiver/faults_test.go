@@ -2,6 +2,7 @@ package archiver_test
 
 import (
 	"context"
+	"errors"
 	"strings"
 	"testing"
 	"time"
@@ -111,6 +112,49 @@ func TestObjectOfAnotherHistory(t *testing.T) {
 		f.must(st.Folder.Put(f.Ctx, name, data))
 		if err := service.Verify(f.Ctx, st, name); err == nil || !strings.Contains(err.Error(), "not that of the stream") {
 			t.Errorf("the verdict is %v", err)
+		}
+	})
+}
+
+// A recovered catalog that has missed a move must not take the objects back to a location that is about to be deleted.
+func TestRecoveredCatalogFindsMove(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		second := state.Location{ID: 2, URL: "second"}
+		change := func(action state.ArchiveAction) {
+			_, err := f.Catalogs[1].Propose(f.Ctx, "alter", &state.ArchiveChanged{Action: action, Location: second})
+			f.must(err)
+		}
+		marker, err := f.store.Get(f.Ctx, "archive.json")
+		f.must(errors.Join(err, f.Store(second.URL).Put(f.Ctx, "archive.json", marker)))
+		change(state.IntroduceLocation)
+		f.must(f.Catalogs[1].AwaitSavedOn(f.Ctx, f.Nodes[0].Peer.ID, f.Catalogs[1].Snapshot().Version()))
+		f.Kill(0)
+		change(state.UseLocation)
+		f.Await("one location", func() bool { return len(f.Catalogs[1].Snapshot().Archive().Locations) == 1 })
+		f.recoverOnFirst()
+		if current := f.Catalogs[0].Snapshot().Archive().Current; current != second.ID {
+			t.Errorf("the archive is at location %d", current)
+		}
+	})
+}
+
+// An operator who raises archive_delete_after must stop a sweep that has begun with the former value.
+func TestDelayRaisedDuringSweep(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.must(f.Archives[0].SetDeleteAfter(f.Ctx, time.Microsecond))
+		f.store.BeforePut(func(name string, _ []byte) {
+			if strings.HasSuffix(name, "dropped") {
+				_ = f.Archives[0].SetDeleteAfter(f.Ctx, time.Hour) // a failure shows below
+			}
+		})
+		_, err := f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+		f.must(err)
+		f.Await("the sweep", func() bool { return f.Catalogs[0].Snapshot().Archive().Grace() == time.Hour })
+		f.settle()
+		if len(f.objects()) == 0 {
+			t.Error("the objects are deleted")
 		}
 	})
 }

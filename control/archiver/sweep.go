@@ -129,10 +129,15 @@ func (w *sweeper) collect(ctx context.Context, f archive.Folder, g state.Garbage
 		}
 		w.marked[g.Stream] = true
 	}
-	if time.Since(time.UnixMicro(g.Next.At)) < grace {
+	if !isOver(g.Next, grace) {
 		return nil
 	}
 	return w.delete(ctx, f, g.Next)
+}
+
+// isOver reports whether the objects of a trim or a drop have stayed long enough.
+func isOver(cut state.Cut, grace time.Duration) bool {
+	return time.Since(time.UnixMicro(cut.At)) >= grace
 }
 
 // delete is the only place that deletes archived entries (A3). It reads the catalog after the listing: a recovery may
@@ -150,7 +155,7 @@ func (w *sweeper) delete(ctx context.Context, f archive.Folder, cut state.Cut) e
 		return err
 	}
 	d, _ := s.StreamByID(f.Stream)
-	if g, _ := s.GarbageOf(f.Stream); g.Next != cut || d.IsRecovering() || s.Archive().Rival != "" {
+	if g, _ := s.GarbageOf(f.Stream); g.Next != cut || !isOver(cut, s.Archive().Grace()) || d.IsRecovering() || s.Archive().Rival != "" {
 		return nil
 	}
 	removing, live := errgroup.WithContext(ctx)

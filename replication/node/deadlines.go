@@ -8,6 +8,9 @@ import (
 
 // deadlines holds the machines of a shard that have a deadline, as a heap with the earliest
 // first. A machine whose deadline is Never is not in it and costs nothing.
+//
+// Each append postpones deadlines that are still far. Such a machine keeps its place until it reaches the top, so only
+// the time at the top is exact, and the others may be too early.
 type deadlines struct{ heap []deadline }
 
 // deadline holds the time next to the slot, so that comparing thousands of deadlines does not
@@ -19,6 +22,7 @@ type deadline struct {
 
 // set changes the deadline of s to at.
 func (d *deadlines) set(s *slot, at replication.Time) {
+	s.deadline = at
 	queued := s.queued()
 	switch {
 	case at == replication.Never && queued:
@@ -26,7 +30,7 @@ func (d *deadlines) set(s *slot, at replication.Time) {
 	case at == replication.Never:
 	case !queued:
 		heap.Push(d, deadline{at, s})
-	case at != d.heap[s.index-1].at:
+	case at < d.heap[s.index-1].at:
 		d.heap[s.index-1].at = at
 		heap.Fix(d, s.index-1)
 	}
@@ -34,10 +38,15 @@ func (d *deadlines) set(s *slot, at replication.Time) {
 
 // first is the earliest deadline, or Never.
 func (d *deadlines) first() replication.Time {
-	if len(d.heap) == 0 {
-		return replication.Never
+	for len(d.heap) > 0 {
+		top := &d.heap[0]
+		if top.at == top.slot.deadline {
+			return top.at
+		}
+		top.at = top.slot.deadline
+		heap.Fix(d, 0)
 	}
-	return d.heap[0].at
+	return replication.Never
 }
 
 // pop removes and returns the machine with the earliest deadline, if that is not after now.

@@ -8,9 +8,10 @@ type slot struct {
 	replica *replica // exactly one of the two is set
 	writer  *Writer
 
-	index    int  // place in the heap of deadlines, from 1; 0: not in it
-	touched  bool // the next follow-up settles it
-	unticked bool // stepped since the last check whether it is due
+	deadline replication.Time // while it is in the heap
+	index    int              // place in the heap of deadlines, from 1; 0: not in it
+	touched  bool             // the next follow-up settles it
+	unticked bool             // stepped since the last check whether it is due
 }
 
 func (s *slot) queued() bool { return s.index > 0 }

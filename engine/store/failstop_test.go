@@ -94,7 +94,7 @@ func TestFailureNamesTheChange(t *testing.T) {
 				return nil
 			}))
 			failed := new(failure)
-			file, err := newFailstopFS(tableFS{disk}, failed, nil).Create("1.sst", flushOutput)
+			file, err := newFailstopFS(&tableFS{FS: disk, cache: new(cachePolicy)}, failed, nil).Create("1.sst", flushOutput)
 			if err != nil {
 				t.Fatal(err)
 			}

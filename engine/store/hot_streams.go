@@ -15,6 +15,7 @@ type hotStreams struct {
 	counted int
 	bytes   map[replication.StreamID]int
 	streams atomic.Pointer[[]replication.StreamID] // ascending
+	exist   atomic.Bool                            // a stream is hot, or will be at the end of this window
 }
 
 // hotBytes is how many bytes of one window make a stream hot.
@@ -30,6 +31,9 @@ func newHotStreams(window uint64) *hotStreams {
 func (b *hotStreams) written(stream replication.StreamID, bytes int) {
 	b.bytes[stream] += bytes
 	b.counted += bytes
+	if b.bytes[stream] >= hotBytes {
+		b.exist.Store(true)
+	}
 	if b.counted < b.window {
 		return
 	}
@@ -41,6 +45,7 @@ func (b *hotStreams) written(stream replication.StreamID, bytes int) {
 	}
 	slices.Sort(streams)
 	b.streams.Store(&streams)
+	b.exist.Store(len(streams) > 0)
 	clear(b.bytes)
 	b.counted = 0
 }

@@ -189,6 +189,7 @@ type logger struct {
 	scheduler *scheduler
 	stalls    *stalls
 	pace      *pace
+	pageCache *cachePolicy
 	room      *compactionRoom
 
 	separation *separation
@@ -229,7 +230,10 @@ func (l logger) events() *pebble.EventListener {
 				l.separation.compactionFailed(i.Err)
 			}
 		},
-		FlushBegin:           func(pebble.FlushInfo) { l.pace.flushBegins() },
+		FlushBegin: func(pebble.FlushInfo) {
+			l.pageCache.flushBegins(l.pace.filled.Load())
+			l.pace.flushBegins()
+		},
 		FlushEnd:             func(pebble.FlushInfo) { l.stalls.flushed.Store(true) },
 		BlobFileRewriteBegin: l.separation.rewriteBegins,
 		BlobFileRewriteEnd: func(i pebble.BlobFileRewriteInfo) {

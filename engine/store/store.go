@@ -34,6 +34,7 @@ type Store struct {
 	scheduler scheduler
 	stalls    stalls
 	pace      pace
+	pageCache cachePolicy
 	users     users
 	trims     trims
 	sizes     sizes
@@ -84,6 +85,7 @@ func Open(config Config) (*Store, error) {
 	s.compactor.ctx, s.compactor.stop = context.WithCancel(context.Background())
 	s.pace.hurryAt = int64(s.config.MemTableBytes) / 2
 	s.hot = newHotStreams(s.config.MemTableBytes)
+	s.pageCache.hot, s.pageCache.large = s.hot, int64(s.config.MemTableBytes)/4
 	if !config.ReadOnly {
 		if err := dir.restrictAccess(); err != nil {
 			config.Logger.Warn("other users can read the data directory", "dir", config.Dir, "error", err)
@@ -152,12 +154,12 @@ func (s *Store) openDatabase() (err error) {
 // configurePebble sets the options of the database, and the layers between it and the disk.
 func (s *Store) configurePebble(path string, created, hasJournal bool) {
 	log := logger{log: s.config.Logger, failure: s.failure, damaged: &s.damaged, scheduler: &s.scheduler, stalls: &s.stalls,
-		pace: &s.pace, separation: &s.separation, room: &s.room}
+		pace: &s.pace, separation: &s.separation, room: &s.room, pageCache: &s.pageCache}
 	s.separation.on.Store(!s.config.ValuesInTables || hasBlobFiles(s.config.FS, path))
 	s.logs.FS = s.sectors
 	s.logs.discard.Store(hasJournal)
 	s.synced.fs, s.synced.path = s.config.FS, s.config.FS.PathJoin(path, syncedName)
-	var fs vfs.FS = &manifestFS{FS: markerFS{tableFS{&s.logs}}, synced: &s.synced, sealJournal: s.sealJournal}
+	var fs vfs.FS = &manifestFS{FS: markerFS{&tableFS{FS: &s.logs, cache: &s.pageCache}}, synced: &s.synced, sealJournal: s.sealJournal}
 	fs = pacedFS{newFailstopFS(fs, s.failure, &s.room), &s.pace}
 	fs, s.watch = vfs.WithDiskHealthChecks(fs, slowDisk, nil, log.slow)
 	s.disk, s.options = fs, pebbleOptions(s.config, blobFS{fs, s}, created, s.hot, log)

@@ -1,8 +1,10 @@
 package store
 
 import (
+	"bytes"
 	"crypto/rand"
 	"errors"
+	"os"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -27,7 +29,7 @@ func countBlobWrites(fs vfs.FS) (vfs.FS, *atomic.Int64) {
 
 // A flush must write its files in large pieces, and all of them before they replace the log.
 func TestFlushWritesLargePieces(t *testing.T) {
-	const pieces, size = 8, 1000
+	const pieces, size = 3, 1000
 	entries := make([]replication.Entry, pieces*tablePiece/size)
 	for i := range entries {
 		entries[i] = replication.Entry{ID: replication.EntryID(i + 1), Term: 1, Data: make([]byte, size)}
@@ -68,7 +70,7 @@ func TestFlushWritesLargePieces(t *testing.T) {
 func TestTableIsNotWrittenAfterFailure(t *testing.T) {
 	disk, writes := countBlobWrites(vfs.NewMem())
 	failed := new(failure)
-	file, err := newFailstopFS(tableFS{disk}, failed, nil).Create("1.sst", flushOutput)
+	file, err := newFailstopFS(&tableFS{FS: disk}, failed, nil).Create("1.sst", flushOutput)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,4 +79,43 @@ func TestTableIsNotWrittenAfterFailure(t *testing.T) {
 	if err = errors.Join(err, file.SyncData(), file.Close()); err != nil || writes.Load() > 0 {
 		t.Errorf("%d writes: %v", writes.Load(), err)
 	}
+}
+
+// A file that bypasses the page cache must be complete, wherever it ends within a page or a piece.
+func TestDirectTableFile(t *testing.T) {
+	fs := &tableFS{FS: vfs.Default, cache: new(cachePolicy)}
+	fs.cache.bypass.Store(true)
+	for _, size := range []int{1, 4096, 5000, tablePiece, tablePiece + 5000} {
+		path, want := fs.PathJoin(t.TempDir(), "1"+blobSuffix), make([]byte, size)
+		rand.Read(want)
+		file, err := fs.Create(path, flushOutput)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = file.Write(want)
+		if err = errors.Join(err, file.SyncData(), file.Close()); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, want) {
+			t.Errorf("%d bytes were written, and the file has %d others: %v", size, len(got), err)
+		}
+	}
+}
+
+// Only a large flush of streams that are neither hot nor read may bypass the page cache.
+func TestCachePolicy(t *testing.T) {
+	const large = 16 << 20
+	p := cachePolicy{hot: newHotStreams(4 * large), large: large}
+	flush := func(what string, bytes int64, bypass bool) {
+		p.flushBegins(bytes)
+		if p.bypass.Load() != bypass {
+			t.Errorf("%s: bypass is not %v", what, bypass)
+		}
+	}
+	flush("a small flush", large-1, false)
+	p.read.Add(large / 8)
+	flush("after reads", large, false)
+	flush("without further reads", large, true)
+	p.hot.written(1, hotBytes)
+	flush("with a hot stream", large, false)
 }

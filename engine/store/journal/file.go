@@ -5,9 +5,10 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"unsafe"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/walle-log/walle/engine/store/directio"
 )
 
 // Dir is the directory that holds a journal's files, beside any others.
@@ -77,7 +78,7 @@ func (d Dir) openForWrite(segment uint64) (*file, error) {
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
-	bypassCache(f)
+	directio.Enable(f) // halves the processor time of a small sync
 	return &file{File: f, size: info.Size()}, nil
 }
 
@@ -95,26 +96,16 @@ const maxGrowth = 256 << 10
 // append writes a frame and syncs it.
 //
 // The sync of a file that has grown waits for the file system's own journal, and so for all other syncs there. So a
-// file grows in steps, by zeros behind the frame, until it has the size of a segment.
+// file grows in steps, by zeros behind the frame, until it has the size of a segment. A large frame is such a step itself.
 func (f *file) append(frame []byte) error {
 	end := f.end + int64(len(frame))
-	if end > f.size {
+	if end > f.size && len(frame) < maxGrowth/2 {
 		frame = append(frame, make([]byte, min(maxGrowth, padded(int(end/4))))...)
-		f.size = f.end + int64(len(frame))
 	}
-	if _, err := f.WriteAt(aligned(frame), f.end); err != nil {
+	f.size = max(f.size, f.end+int64(len(frame)))
+	if _, err := f.WriteAt(directio.Aligned(frame), f.end); err != nil {
 		return err
 	}
 	f.end = end
 	return f.SyncData()
-}
-
-// aligned returns b, or a copy of it, at an address that is a multiple of pageSize, as direct I/O requires.
-func aligned(b []byte) []byte {
-	toNextPage := func(b []byte) int { return int(-uintptr(unsafe.Pointer(&b[0])) % pageSize) }
-	if toNextPage(b) == 0 {
-		return b
-	}
-	room := make([]byte, len(b)+pageSize)
-	return append(room[toNextPage(room):][:0], b...)
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"sync/atomic"
+
+	"github.com/walle-log/walle/engine/store/directio"
 )
 
 // Writer adds records to a journal. It has no goroutine: the caller that waits for a record writes and syncs it, and
@@ -83,7 +85,7 @@ func (w *Writer) syncLocked(end uint64) error {
 	w.frame, w.spare = append(w.spare[:0], make([]byte, headerSize)...), nil
 	w.mu.Unlock()
 
-	frame = aligned(finishFrame(frame, w.at)) // so that spare needs no copy
+	frame = directio.Aligned(finishFrame(frame, w.at)) // so that spare needs no copy
 	w.err = w.file.append(frame)
 	if w.err != nil {
 		return w.err

@@ -104,6 +104,7 @@ type scanner struct {
 	// evicted is the entry below which the scan reads from the archive, and archivedPages how often it has done so.
 	evicted       replication.EntryID
 	archivedPages int
+	pending       *pendingRead // nil unless a read from the archive was interrupted
 	// here is true if other members must not be asked: the scan serves one of them, or the
 	// request is Local.
 	here  bool
@@ -116,6 +117,7 @@ func (s *scanner) Err() error                { return s.err }
 
 func (s *scanner) Close() error {
 	s.low, s.high, s.page = 1, 0, page{}
+	s.closePending()
 	return s.closeRemote()
 }
 

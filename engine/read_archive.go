@@ -59,7 +59,7 @@ func (s *scanner) nextArchived(ctx context.Context) (*replication.Entry, error) 
 		s.throttle.Wait(ctx, e.cfg.Clock, 0, e.node.Headroom(maxPageBytes))
 	}
 	run := node.ScanRequest{Stream: s.req.Stream, From: s.low, To: min(s.high, s.evicted-1), Descending: s.req.Descending}
-	entries, err := e.Tiers.of(run.Stream).Read(ctx, run, s.archivedPages)
+	entries, err := s.readArchive(ctx, run)
 	if ctx.Err() != nil || e.closing.Err() != nil {
 		return nil, e.ended(ctx, "read", run.Stream)
 	}

@@ -1,0 +1,51 @@
+package engine
+
+import (
+	"context"
+
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// pendingRead is a follower's read from the archive, which goes on while Next is interrupted. A follower interrupts Next
+// for each heartbeat. If the read began anew each time, a slower store would never return its entries, or its error.
+type pendingRead struct {
+	cancel  context.CancelFunc
+	done    chan struct{} // closed once entries or err is set
+	entries []replication.Entry
+	err     error
+}
+
+// readArchive returns the first entries of run. After ctx has ended, the next call must be for the same run.
+func (s *scanner) readArchive(ctx context.Context, run node.ScanRequest) ([]replication.Entry, error) {
+	archive, pages := s.engine.Tiers.of(run.Stream), s.archivedPages
+	if !s.req.Follow {
+		return archive.Read(ctx, run, pages)
+	}
+	if s.pending == nil {
+		detached, cancel := context.WithCancel(context.WithoutCancel(ctx))
+		p := &pendingRead{cancel: cancel, done: make(chan struct{})}
+		s.pending = p
+		go func() {
+			defer close(p.done)
+			p.entries, p.err = archive.Read(detached, run, pages)
+		}()
+	}
+	select {
+	case <-s.pending.done:
+	case <-ctx.Done():
+	}
+	if ctx.Err() != nil { // the next call takes the result
+		return nil, ctx.Err()
+	}
+	defer s.closePending()
+	return s.pending.entries, s.pending.err
+}
+
+func (s *scanner) closePending() {
+	if s.pending != nil {
+		s.pending.cancel()
+		<-s.pending.done
+		s.pending = nil
+	}
+}

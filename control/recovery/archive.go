@@ -21,9 +21,11 @@ type surveyed struct {
 	records map[replication.StreamID]archive.Records
 }
 
+func needsSurvey(d state.Desc) bool { return d.Recovering.Stale() && d.Consumer == nil }
+
 // withArchive returns d with all its archived entries; ok is false if the recovery has to wait for the store.
 func (r *Recoverer) withArchive(ctx context.Context, d state.Desc, surveyed func() (survey, error)) (_ state.Desc, ok bool) {
-	if !d.Recovering.Stale() || d.Consumer != nil {
+	if !needsSurvey(d) {
 		return d, true
 	}
 	found, err := surveyed()

@@ -97,6 +97,9 @@ func (r *Recoverer) compareCopies(ctx context.Context, s *state.Snapshot) {
 		proposing.SetLimit(proposedAtOnce)
 		for _, d := range streams {
 			if found, ok := remainsOf(answers, d.ID, s.Awaited(d)); ok && !slices.ContainsFunc(s.Awaited(d), unsearched) {
+				if needsSurvey(d) {
+					_, _ = surveyed() // here, so that no proposal waits for the store on a mutex
+				}
 				proposing.Go(func() error {
 					if d, ok := r.withArchive(ctx, d, surveyed); ok {
 						r.resume(ctx, s.Resume(d, found))

@@ -289,6 +289,50 @@ func ExampleClient_Tail() {
 	// Output: new
 }
 
+func ExampleClient_Get() {
+	c := connect()
+	defer c.Close()
+	lead(c, "chapters", "one", "two", "three")
+	entry, err := c.Get(ctx, "chapters", client.Position{Entry: 2})
+	check(err)
+	fmt.Printf("%s\n", entry.Data)
+	for _, missing := range []client.Position{{Entry: 4}, {Entry: 2, Term: entry.Term + 1}} {
+		_, err = c.Get(ctx, "chapters", missing)
+		fmt.Println(errors.Is(err, client.ErrDiverged))
+	}
+	// Output:
+	// two
+	// true
+	// true
+}
+
+func ExampleClient_Oldest() {
+	c := connect()
+	defer c.Close()
+	check(lead(c, "issues", "May", "June", "July").Trim(ctx, 3))
+	fmt.Println(c.Oldest(ctx, "issues"))
+	// Output: 3 <nil>
+}
+
+func ExampleClient_Create() {
+	c := connect()
+	defer c.Close()
+	fmt.Println(c.Create(ctx, "minutes", client.StreamOptions{}))
+	fmt.Println(c.Create(ctx, "minutes", client.StreamOptions{})) // it exists
+	// Output:
+	// <nil>
+	// <nil>
+}
+
+func ExampleStreamOptions() {
+	c := connect()
+	defer c.Close()
+	check(c.Create(ctx, "pulses", client.StreamOptions{Shared: true, Retention: time.Hour}))
+	receipt, err := c.Publish(ctx, "pulses", client.Event{Data: []byte("alive")})
+	fmt.Println(receipt.Entry, err)
+	// Output: 1 <nil>
+}
+
 func ExampleEntry() {
 	c := connect()
 	defer c.Close()

@@ -39,6 +39,30 @@ func (c *Client) Read(ctx context.Context, name string, after Position) iter.Seq
 	return c.entries(ctx, stream(name), after, present)
 }
 
+// Get returns the entry at a position. It fails with ErrTrimmed if that is no longer kept, and with ErrDiverged if the
+// stream has no such entry: it ends earlier, or does not match the position's Stream or Term.
+func (c *Client) Get(ctx context.Context, name string, at Position) (found Entry, err error) {
+	if at.Entry < 1 {
+		return Entry{}, fmt.Errorf("there is no entry %d: the first one is 1", at.Entry)
+	}
+	s := stream(name)
+	err = c.ask(ctx, s, func(conn *conn) error {
+		found = Entry{}
+		r := &reader{client: c, ctx: ctx, stream: s, at: Position{Stream: at.Stream, Entry: at.Entry - 1}, until: at.Entry}
+		r.yield = func(e Entry, _ error) bool { found = e; return true }
+		return r.read(conn)
+	})
+	switch {
+	case hasCode(err, codeNoStream) && at.Stream != 0:
+		return Entry{}, s.diverged("it was dropped or renamed: %w", err)
+	case err != nil:
+		return Entry{}, err
+	case at.Term != 0 && found.Term != at.Term:
+		return Entry{}, s.diverged("entry %d has term %d, and the position has term %d", at.Entry, found.Term, at.Term)
+	}
+	return found, nil
+}
+
 // Where a reader ends, besides at an entry.
 const (
 	present = -1
@@ -133,6 +157,8 @@ func (r *reader) check(e extent) error {
 		return r.stream.replaced()
 	case r.at.Entry > e.last.Entry:
 		return r.stream.diverged("it ends at entry %d, before the position %d", e.last.Entry, r.at.Entry)
+	case r.until != forever && r.until > e.last.Entry:
+		return r.stream.diverged("it ends at entry %d, before entry %d", e.last.Entry, r.until)
 	}
 	return nil
 }

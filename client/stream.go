@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -33,6 +34,41 @@ func (c *Client) Tail(ctx context.Context, name string) (Position, error) {
 	return e.last, err
 }
 
+// Oldest returns the id of the oldest entry that a stream keeps. If it keeps none, that is the id of its next entry.
+func (c *Client) Oldest(ctx context.Context, name string) (int64, error) {
+	var e extent
+	err := c.ask(ctx, stream(name), func(conn *conn) (err error) {
+		e, err = stream(name).extent(conn)
+		return err
+	})
+	return e.first, err
+}
+
+// StreamOptions are those of Create. The zero value is valid.
+type StreamOptions struct {
+	// Shared makes it a stream for Publish.
+	Shared bool
+	// Retention is how long entries are kept. Zero is no limit.
+	Retention time.Duration
+}
+
+// Create creates a stream of bytes. If the name exists, it changes nothing, and needs no privilege to create.
+func (c *Client) Create(ctx context.Context, name string, opts StreamOptions) error {
+	var options []string
+	if opts.Shared {
+		options = append(options, "writers = 'any'")
+	}
+	if opts.Retention != 0 {
+		options = append(options, fmt.Sprintf("retention = '%dms'", opts.Retention.Milliseconds()))
+	}
+	return c.ask(ctx, stream(name), func(conn *conn) error {
+		if r, err := conn.query("SELECT 1 FROM walle.streams WHERE name = $1", name); err != nil || r.row != nil {
+			return err
+		}
+		return stream(name).create(conn, options...)
+	})
+}
+
 // stream is a stream's name, exactly as in walle.streams.
 type stream string
 
@@ -51,8 +87,12 @@ func (s stream) diverged(format string, args ...any) error {
 
 func (s stream) replaced() error { return s.diverged("it was recreated or restored") }
 
-func (s stream) create(conn *conn) error {
-	_, err := conn.query("CREATE STREAM IF NOT EXISTS " + s.sql())
+func (s stream) create(conn *conn, options ...string) error {
+	sql := "CREATE STREAM IF NOT EXISTS " + s.sql()
+	if len(options) > 0 {
+		sql += " WITH (" + strings.Join(options, ", ") + ")"
+	}
+	_, err := conn.query(sql)
 	return err
 }
 

@@ -23,6 +23,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/lead"
 	"github.com/walle-log/walle/cmd/walle/load"
 	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/postgres"
 	"github.com/walle-log/walle/cmd/walle/publish"
 	"github.com/walle-log/walle/cmd/walle/recovery"
 	"github.com/walle-log/walle/cmd/walle/status"
@@ -127,7 +128,7 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 		withSubcommands(consumers.Command()),
 		work.Command(),
 	)
-	addGroup(root, "Elect a leader:", lead.Command(), writers.Command())
+	addGroup(root, "Elect a leader:", lead.Command(), writers.Command(), postgres.Command())
 	addGroup(root, "Watch a cluster:",
 		status.Command(),
 		console.Command(version()),

@@ -30,7 +30,8 @@ func blameCommand(root *cobra.Command, args []string, err error) error {
 	}
 	group, rest, _ := root.Find(args) // it has just succeeded
 	group.FParseErrWhitelist.UnknownFlags = true
-	if !group.HasSubCommands() || group.ParseFlags(rest) != nil {
+	takesArgument := group.ValidateArgs([]string{"name"}) == nil
+	if !group.HasSubCommands() || takesArgument || group.ParseFlags(rest) != nil {
 		return err
 	}
 	return cmp.Or(knownCommand(group, group.Flags().Args()), err)

@@ -10,7 +10,7 @@ import (
 var layers = []string{"internal", "certs", "replication", "engine", "catalog", "archive", "keys", "sequencer", "consumer", "control", "monitor", "pgfront", "server", "cmd"}
 
 // forTests are the packages beside the layers that the product's tests may import.
-var forTests = []string{"sqltests", "sqltests/installed", "tools/fuzztest", "tools/longtest"}
+var forTests = []string{"sqltests", "sqltests/installed", "tools/fuzztest", "tools/longtest", "tools/pgrig"}
 
 // homes are the only packages that may know a library.
 var homes = map[string][]string{
@@ -26,7 +26,7 @@ var homes = map[string][]string{
 	"github.com/anishathalye/porcupine":       {"tools"},
 	"github.com/prometheus/client_golang":     {"server", "monitor"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"cmd", "tools"},
-	"github.com/klauspost/compress":           {"archive/object", "cmd/walle/load", "cmd/walle/backup"},
+	"github.com/klauspost/compress":           {"archive/object", "cmd/walle/load", "cmd/walle/backup", "cmd/walle/postgres/ledger"},
 	"github.com/aws":                          {"archive/place"},
 	"github.com/jackc/pglogrepl":              {}, // tests only
 	"github.com/johannesboyne/gofakes3":       {}, // tests only

@@ -1,0 +1,129 @@
+// Package postgres is the command walle postgres, which runs PostgreSQL with its WAL in a stream. This package has the
+// flags and the output. Start reading at package supervisor, and at docs/internals/postgres.md.
+package postgres
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"strconv"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	walle "github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/postgres/instance"
+	"github.com/walle-log/walle/cmd/walle/postgres/supervisor"
+)
+
+const maxStreamName = 63 - len("_backups")
+
+// Command returns the command walle postgres.
+func Command() *cobra.Command {
+	var cluster client.Flags
+	var local instanceFlags
+	var checks string
+	cfg := supervisor.Config{BackupEvery: day, Keep: 2 * day}
+	cmd := &cobra.Command{
+		Use:   "postgres [flags] STREAM",
+		Short: "Run PostgreSQL that fails over without losing a commit",
+		Long: `Run a PostgreSQL server whose WAL is kept in a stream. Run the same command on
+each machine. The first server creates the database, or adopts the one in
+--data. The others clone it, and become read-only standbys.
+
+A commit is acknowledged when a majority of the stream's replicas have its WAL.
+If the primary fails, a standby takes over with every acknowledged commit. Base
+backups go into the stream STREAM_backups, and reports into STREAM_servers.`,
+		Example: `  walle postgres --data pg1 --port 5441 --password-file password shop
+  walle postgres list shop
+  walle postgres switch shop`,
+		Args: cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			cfg.Stream = args[0]
+			if err := complete(&cfg, local.Port); err != nil {
+				return err
+			}
+			in, err := local.open(cmd)
+			if err != nil {
+				return err
+			}
+			defer in.Close()
+			c, err := newClient(cmd, cluster)
+			if err != nil {
+				return err
+			}
+			defer c.Close()
+			cfg.Log = c.Logger
+			if checks != "" {
+				if cfg.Checks, err = net.Listen("tcp", checks); err != nil {
+					return fmt.Errorf("--http: %w", err)
+				}
+			}
+			return supervisor.Run(cmd.Context(), c, in, cfg)
+		},
+	}
+	f := cmd.Flags()
+	local.register(cmd)
+	f.IntVar(&local.Port, "port", local.Port, "the `port` of PostgreSQL")
+	f.StringVar(&local.passwordFile, "password-file", "", "a `file` with the superuser's password")
+	f.StringVar(&local.RewindOptions, "rewind-options", "", "libpq `options` for connecting to the primary, such as sslmode=verify-full")
+	f.StringVar(&cfg.Name, "name", "", "this server's unique `name` (default: HOSTNAME:PORT)")
+	f.StringVar(&cfg.Host, "advertise", "", "the `host` at which other servers reach this one (default: from listen_addresses)")
+	f.StringVar(&checks, "http", "", "the `address` for health checks, such as :8008")
+	f.DurationVar(&cfg.Lease, "lease", 5*time.Second, "how long the standbys wait for a silent primary")
+	f.Var((*period)(&cfg.BackupEvery), "backup-every", "the time between base backups")
+	f.Var((*period)(&cfg.Keep), "keep", "how far back a restore can go; older backups and WAL are trimmed")
+	f.BoolVar(&cfg.EmptyUnlogged, "empty-unlogged", false, "adopt a database although its unlogged tables will be emptied")
+	cluster.Register(f)
+	cmd.AddCommand(listCommand(), switchCommand(), restoreCommand(), guardCommand())
+	return cmd
+}
+
+// complete checks the flags, and fills in the name.
+func complete(cfg *supervisor.Config, port int) error {
+	switch {
+	case len(cfg.Stream) > maxStreamName:
+		return fmt.Errorf("the stream's name must have at most %d bytes", maxStreamName)
+	case port < 2 || port > 65535:
+		return errors.New("--port must be between 2 and 65535")
+	case cfg.Lease < 500*time.Millisecond || cfg.Lease > time.Hour:
+		return errors.New("--lease must be between 500ms and 1h")
+	case cfg.BackupEvery < time.Second:
+		return errors.New("--backup-every must be at least 1s")
+	case cfg.Name != "":
+		return nil
+	}
+	host, err := os.Hostname()
+	cfg.Name = fmt.Sprint(host, ":", port)
+	return err
+}
+
+func newClient(cmd *cobra.Command, cluster client.Flags) (*walle.Client, error) {
+	config, err := cluster.Config(nil)
+	if err != nil {
+		return nil, err
+	}
+	c := walle.NewFromConfig(config)
+	c.Logger = slog.New(slog.NewTextHandler(cmd.ErrOrStderr(), nil))
+	return c, nil
+}
+
+const guardName = "internal-guard"
+
+func guardCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:    guardName + " PID",
+		Hidden: true,
+		Args:   cobra.ExactArgs(1),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			pid, err := strconv.Atoi(args[0])
+			if err != nil || pid < 2 {
+				return fmt.Errorf("%q is not the process of a server", args[0])
+			}
+			return instance.Guard(pid, cmd.InOrStdin(), cmd.ErrOrStderr())
+		},
+	}
+}

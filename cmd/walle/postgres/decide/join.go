@@ -1,0 +1,85 @@
+package decide
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/walle-log/walle/cmd/walle/postgres/wal"
+)
+
+// Directory describes a data directory in which no server runs.
+type Directory struct {
+	Database
+	Empty   bool
+	Member  bool // it has followed this stream before
+	Invalid bool // a rewind or a clone of it was not completed
+	Copied  bool // it is a base backup or was rewound, and has not been started since
+
+	History wal.History  // of its newest WAL
+	End     wal.Position // of its last intact record; zero if none was found
+	Matches bool         // the WAL just before Common is in both the directory and the stream, and is the same
+}
+
+// Step is what has to happen next to a directory.
+type Step string
+
+// The steps. Only Follow starts a server that admits clients (P3).
+const (
+	Found  Step = "found"  // begin the stream with this directory, or with a new one
+	Follow Step = "follow" // run it as a standby
+	Offer  Step = "offer"  // append the WAL that only this directory has, unless another server is promoted first
+	Rewind Step = "rewind" // undo that WAL
+	Clone  Step = "clone"  // move it aside, and unpack a base backup
+)
+
+// Common returns the position up to which a directory should have the same WAL as the stream, or zero if there is none.
+func Common(s State, d Directory) wal.Position {
+	t := d.History.Last().Timeline
+	if !slices.Equal(d.History, s.History.Through(t)) {
+		return 0
+	}
+	return min(d.End, s.EndOf(t))
+}
+
+// Join returns the next step for a directory, given the major version of the installed programs (P6, P9).
+// An error needs an operator.
+func Join(s State, d Directory, major int) (Step, error) {
+	switch {
+	case !s.Empty() && s.Major != major:
+		return "", fmt.Errorf("the database needs PostgreSQL %d, but the programs have version %d: set --bin", s.Major, major)
+	case s.Empty() && !d.Empty && (d.Invalid || d.Copied || d.End == 0):
+		return "", errors.New("it is not a complete database: start it with PostgreSQL, and shut it down cleanly")
+	case s.Empty():
+		return Found, nil
+	case d.Empty || d.Invalid:
+		return Clone, nil
+	case d.Database != s.Database:
+		return "", fmt.Errorf("it belongs to another database: its system identifier is %d, and the stream's is %d",
+			d.SystemID, s.SystemID)
+	}
+	step := reconcile(s, d)
+	if !d.Member && (d.Copied || step == Rewind || step == Clone) {
+		return "", errors.New("its WAL does not match the stream's: move it away to get a new clone, or use another stream")
+	}
+	return step, nil
+}
+
+func reconcile(s State, d Directory) Step {
+	t := d.History.Last().Timeline
+	switch {
+	case d.Copied:
+		return Follow
+	case d.End == 0:
+		return Clone
+	case s.EndOf(t) == 0 && t <= s.Reserved: // it died while it was being promoted
+		return Rewind
+	case !d.Matches: // pg_rewind compares only the histories, and would miss this
+		return Clone
+	case d.End <= s.EndOf(t):
+		return Follow
+	case t == s.Timeline():
+		return Offer
+	}
+	return Rewind
+}

@@ -1,0 +1,105 @@
+package instance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"strings"
+
+	"github.com/walle-log/walle/cmd/walle/postgres/decide"
+	"github.com/walle-log/walle/cmd/walle/postgres/wal"
+)
+
+// Inspect describes the data directory, apart from Matches. It fails while a process of a server still uses it.
+func (in *Instance) Inspect(ctx context.Context) (decide.Directory, error) {
+	m, err := in.Membership()
+	d := decide.Directory{Empty: in.Empty(), Member: m.Seen.Entry != 0, Invalid: m.Invalid}
+	if err != nil || d.Empty || d.Invalid {
+		return d, err
+	}
+	checkpoint, err := in.readControl(ctx, &d.Database)
+	if err != nil {
+		return d, in.Refuse(err)
+	}
+	level, err := in.setting(ctx, "wal_level")
+	if err != nil {
+		return d, in.Refuse(err)
+	}
+	if level == "minimal" {
+		return d, in.Refuse(errors.New("wal_level = minimal keeps changes out of the WAL: set it to replica"))
+	}
+	// For this setting PostgreSQL locks the directory, which also finds the backends of a killed postmaster. They could
+	// still add to the WAL.
+	if _, err := in.setting(ctx, "data_checksums"); err != nil {
+		if !d.Member {
+			err = in.Refuse(err)
+		}
+		return d, err
+	}
+	if d.Copied = exists(in.path("backup_label")); !d.Copied {
+		d.History, d.End, err = in.WAL(d.SegmentSize).end(checkpoint)
+	}
+	return d, err
+}
+
+// readControl fills in db, and returns the position of the last checkpoint.
+func (in *Instance) readControl(ctx context.Context, db *decide.Database) (wal.Position, error) {
+	version, err := os.ReadFile(in.path("PG_VERSION"))
+	if err != nil {
+		return 0, fmt.Errorf("it is neither empty nor a data directory: %w", err)
+	}
+	db.Major = in.Programs.Major
+	if major := strings.TrimSpace(string(version)); major != fmt.Sprint(db.Major) {
+		return 0, fmt.Errorf("it needs PostgreSQL %s, but the programs have version %d: set --bin", major, db.Major)
+	}
+	control, err := in.control(ctx)
+	if err != nil {
+		return 0, err
+	}
+	var checkpoint string
+	var pageSize int
+	err = errors.Join(
+		control.scan("Database system identifier:", &db.SystemID),
+		control.scan("Bytes per WAL segment:", &db.SegmentSize),
+		control.scan("WAL block size:", &pageSize),
+		control.scan("Latest checkpoint location:", &checkpoint))
+	if err != nil {
+		return 0, err
+	}
+	if pageSize != wal.PageSize || db.SegmentSize == 0 {
+		return 0, fmt.Errorf("WAL with pages of %d bytes in segments of %d is not supported", pageSize, db.SegmentSize)
+	}
+	return wal.ParsePosition(checkpoint)
+}
+
+// control is the output of pg_controldata.
+type control string
+
+func (in *Instance) control(ctx context.Context) (control, error) {
+	cmd := in.Programs.command(ctx, "pg_controldata", in.Data)
+	cmd.Env = append(cmd.Env, "LC_ALL=C")
+	text, err := output(cmd)
+	return control(text), err
+}
+
+func (c control) scan(label string, value any) error {
+	_, rest, _ := strings.Cut(string(c), label)
+	if _, err := fmt.Sscan(rest, value); err != nil {
+		return fmt.Errorf("pg_controldata does not print %q", label)
+	}
+	return nil
+}
+
+// CheckAdoption refuses a database that would lose something. emptyUnlogged accepts that for unlogged tables.
+func (in *Instance) CheckAdoption(emptyUnlogged bool) error {
+	if found, _ := fs.Glob(os.DirFS(in.Data), "pg_tblspc/*"); len(found) > 0 {
+		return in.Refuse(errors.New("it has tablespaces, which are not supported"))
+	}
+	if found, _ := fs.Glob(os.DirFS(in.Data), "base/*/*_init"); len(found) > 0 && !emptyUnlogged {
+		return in.Refuse(errors.New("it has unlogged tables, which every start would empty: " +
+			"change them with ALTER TABLE … SET LOGGED, or pass --empty-unlogged"))
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package instance
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+)
+
+// limitLabels are the settings that a standby needs at least as high as the WAL records them, with their names in
+// pg_controldata. Every server starts as a standby, perhaps with the configuration from an old base backup.
+var limitLabels = map[string]string{
+	"max_connections":           "max_connections",
+	"max_worker_processes":      "max_worker_processes",
+	"max_wal_senders":           "max_wal_senders",
+	"max_prepared_transactions": "max_prepared_xacts",
+	"max_locks_per_transaction": "max_locks_per_xact",
+}
+
+// limits has a value for each of these settings.
+type limits map[string]int
+
+// above returns, as name=value, those limits that exceed the others.
+func (l limits) above(others limits) (settings []string) {
+	for _, name := range slices.Sorted(maps.Keys(l)) {
+		if l[name] > others[name] {
+			settings = append(settings, fmt.Sprint(name, "=", l[name]))
+		}
+	}
+	return settings
+}
+
+func (in *Instance) recordedLimits(ctx context.Context) (limits, error) {
+	control, err := in.control(ctx)
+	if err != nil {
+		return nil, err
+	}
+	l := limits{}
+	for name, label := range limitLabels {
+		var value int
+		err = errors.Join(err, control.scan(label+" setting:", &value))
+		l[name] = value
+	}
+	return l, err
+}
+
+// neededLimits returns the limits with which a standby can start, and those among them that exceed the configuration.
+func (in *Instance) neededLimits(ctx context.Context) (needed limits, raised []string, err error) {
+	if needed, err = in.recordedLimits(ctx); err != nil {
+		return nil, nil, err
+	}
+	configured := limits{}
+	for name := range limitLabels {
+		text, err := in.setting(ctx, name)
+		if err != nil {
+			return nil, nil, err
+		}
+		if configured[name], err = strconv.Atoi(text); err != nil {
+			return nil, nil, err
+		}
+		needed[name] = max(needed[name], configured[name])
+	}
+	return needed, needed.above(configured), nil
+}
+
+// Outgrown returns the limits that a primary has raised beyond this server's. Its replay cannot go on until it restarts.
+func (s *Server) Outgrown(ctx context.Context) []string {
+	recorded, _ := s.in.recordedLimits(ctx) // the next start reports the error
+	return recorded.above(s.limits)
+}
+
+// LimitsLowered reports whether the configuration has lower limits than the WAL.
+func (in *Instance) LimitsLowered(ctx context.Context) bool {
+	_, raised, _ := in.neededLimits(ctx) // the next start reports the error
+	return len(raised) > 0
+}
+
+// RunAlone starts and stops PostgreSQL as a primary without clients. That completes a crash recovery, and records the
+// configured limits. It adds to the WAL, and recycles none.
+func (in *Instance) RunAlone(ctx context.Context) error {
+	if err := remove(in.path(standbySignal)); err != nil {
+		return err
+	}
+	settings := in.arguments("wal_keep_size=1000TB", "wal_log_hints=on", "full_page_writes=on", "fsync=on")
+	err := run(in.Programs.command(ctx, "postgres", slices.Concat([]string{"--single"}, settings, []string{"template1"})...), nil)
+	return errors.Join(err, in.KeepStandby())
+}

@@ -1,0 +1,112 @@
+package ledger
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/cmd/walle/postgres/decide"
+	"github.com/walle-log/walle/cmd/walle/postgres/wal"
+)
+
+// MaxAppend is the most WAL that callers should pass at once.
+const MaxAppend = 4 << 20
+
+// Writer appends to a ledger under its claim. A call returns when its entries are committed, and a failed append ends
+// the claim, so the WAL has no holes. It is safe for concurrent use.
+type Writer struct {
+	Claim  *client.Claim
+	ledger *Ledger
+
+	mu      sync.Mutex // guards what follows, and is held during an append
+	state   decide.State
+	stateID int64
+}
+
+// Campaign waits for the claim. ctx limits only the wait.
+func (l *Ledger) Campaign(ctx context.Context, server string, lease time.Duration) (*Writer, error) {
+	claim, err := l.client.Campaign(ctx, l.name, client.Options{Name: server, Lease: lease})
+	if err != nil {
+		return nil, err
+	}
+	s, last, err := l.load(ctx)
+	if err == nil && last.stored.Entry != claim.Tail() {
+		err = fmt.Errorf("the claim of stream %q was lost at once", l.name)
+	}
+	if err != nil {
+		resign(claim)
+		return nil, err
+	}
+	return &Writer{Claim: claim, ledger: l, state: s, stateID: last.state}, nil
+}
+
+// Resign releases the claim.
+func (w *Writer) Resign() { resign(w.Claim) }
+
+func resign(claim *client.Claim) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	_ = claim.Resign(ctx) // otherwise the lease expires
+}
+
+// State returns the committed state.
+func (w *Writer) State() decide.State {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.state
+}
+
+// Append appends WAL, which must begin where the stream's ends.
+func (w *Writer) Append(start wal.Position, data []byte) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if start != w.state.End {
+		return fmt.Errorf("the WAL at %s does not continue the stream, which ends at %s", start, w.state.End)
+	}
+	return w.commitLocked(w.state, false, data)
+}
+
+// Begin appends the state of a new timeline together with its first WAL, which begins at s.End (P5).
+func (w *Writer) Begin(s decide.State, data []byte) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.commitLocked(s, true, data)
+}
+
+// Update changes the state, apart from its History and End.
+func (w *Writer) Update(change func(decide.State) decide.State) error {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.commitLocked(change(w.state), true, nil)
+}
+
+func (w *Writer) commitLocked(s decide.State, changed bool, data []byte) error {
+	var group [][]byte
+	stateID := w.stateID
+	add := func(kind byte, body []byte) {
+		group = append(group, entry{kind: kind, state: stateID, timeline: s.Timeline(), end: s.End, body: body}.encode())
+	}
+	if changed {
+		body, err := json.Marshal(s)
+		if err != nil {
+			return err
+		}
+		stateID = w.Claim.Tail() + 1
+		add(kindState, body)
+	}
+	for body := range slices.Chunk(data, maxBody) {
+		s.End += wal.Position(len(body))
+		add(kindWAL, body)
+	}
+	at, err := w.Claim.Send(w.Claim.Context(), group...).Wait(w.Claim.Context())
+	if err != nil {
+		return err
+	}
+	w.ledger.see(at)
+	w.state, w.stateID = s, stateID
+	return nil
+}

@@ -1,0 +1,212 @@
+//go:build linux
+
+package postgres_test
+
+import (
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+
+	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/tools/longtest"
+	"github.com/walle-log/walle/tools/pgrig"
+)
+
+const (
+	create = "CREATE TABLE t AS SELECT 1 AS n"
+	values = "SELECT string_agg(n::text, ',' ORDER BY n) FROM t"
+)
+
+// A standby must take over with the commits that were made while it was down, whatever ALTER SYSTEM says. The former
+// primary must be rewound with its own configuration, and a switch must bring it back.
+func TestFailover(t *testing.T) {
+	d := newDatabase(t)
+	a := d.machine("a").start().is("/primary")
+	b := d.machine("b").start().is("/replica")
+	b.stop()
+	a.sql(create, "ALTER SYSTEM SET work_mem = '7MB'", "ALTER SYSTEM SET synchronous_standby_names = ''",
+		"ALTER SYSTEM SET synchronous_commit = off", "SELECT pg_reload_conf()",
+		"CREATE ROLE hasty; ALTER ROLE hasty SET synchronous_commit = local")
+	a.shows("SHOW work_mem", "7MB")
+	a.crashAhead(2)
+
+	b.start().is("/primary").sql("INSERT INTO t VALUES (3)")
+	a.start().shows(values, "1,3")
+	a.hasAside(0)
+	a.shows("SHOW work_mem", "7MB")
+	a.awaitLog("postgresql.auto.conf is ignored")
+	a.awaitLog("synchronous_commit=local for role hasty")
+
+	a.listed(roster.Standby)
+	b.listed(roster.Primary)
+	_, err := d.walle("switch", "--to", a.name)
+	d.must(err)
+	a.sql("INSERT INTO t VALUES (4)")
+	b.shows(values, "1,3,4")
+	d.must(expect(!strings.Contains(b.log(), "next=rewind"), "a switch has needed a rewind"))
+}
+
+// What a restarted primary shows must survive the loss of its disk, and a restore must stop at its time. A directory
+// that does not fit the stream must be refused.
+func TestOneServer(t *testing.T) {
+	d := newDatabase(t)
+	a := d.machine("a").start().is("/primary")
+	then := a.sql(create, "SELECT clock_timestamp()")
+	a.crashAhead(2)
+	a.start().shows(values, "1,2")
+	a.crash()
+	b := d.machine("b").start().is("/primary")
+	b.shows(values, "1,2")
+
+	past := d.machine("past")
+	out, _ := d.walle("restore", "--data", past.data, "--until", "2001-01-01T00:00:00Z")
+	d.must(expect(strings.Contains(out, "the earliest time"), out))
+	_, err := d.walle("restore", "--data", past.data, "--superuser", "postgres", "--until", then)
+	d.must(err)
+	past.start().refuses("does not match the stream's")
+	past.stream += "past"
+	past.start().is("/primary").shows(values, "1")
+
+	d.admin("DROP STREAM $s", "CREATE STREAM $s")
+	b.refuses("may have commits that the stream has lost")
+	a.start().refuses("may have commits that the stream has lost")
+}
+
+// Streams and directories that hold something else must be refused.
+func TestBadInput(t *testing.T) {
+	d := newDatabase(t)
+	a := d.machine("a")
+	for _, stream := range []string{"$s", "$s_backups", "$s_servers"} {
+		d.admin("CREATE STREAM "+stream+" WITH (writers = 'any')", "INSERT INTO "+stream+" (data) VALUES ('{}')")
+		a.start().refuses("was not written by")
+		d.admin("DROP STREAM " + stream)
+	}
+	a.start("-c", "Synchronous-Commit=off").refuses("has to set synchronous_commit itself")
+	_, err := rig.Run(d.ctx, "/bin/mkdir", "-p", filepath.Join(a.data, "photos"))
+	d.must(err)
+	a.start().refuses("neither empty nor a data directory")
+	d.must(rig.WriteFile(filepath.Join(a.data, "PG_VERSION"), []byte("12\n")))
+	a.start().refuses("it needs PostgreSQL 12")
+}
+
+// A directory that cannot be rewound, or whose WAL has been trimmed, must be moved aside and cloned.
+func TestClonedAgain(t *testing.T) {
+	longtest.Only(t)
+	d := newDatabase(t)
+	a := d.machine("a").start().is("/primary")
+	a.sql(create)
+	a.crashAhead(2)
+	b := d.machine("b").start().is("/primary")
+	a.start("--rewind-options", "user=unknown").shows(values, "1")
+	a.hasAside(1)
+
+	a.stop()
+	b.sql("SELECT pg_switch_wal()", "INSERT INTO t VALUES (3)")
+	b.stop()
+	b.start("--backup-every=3s", "--keep=0").awaitLog("took a base backup")
+	b.stop()
+	a.start().is("/primary").shows(values, "1,3")
+	a.hasAside(2)
+
+	// The primary repairs a stream that someone else has trimmed.
+	a.sql("INSERT INTO t VALUES (4)")
+	d.must(os.Truncate(a.data+".log", 0))
+	d.admin("TRIM STREAM $s TO (SELECT max(entry_id) FROM $s)")
+	a.awaitLog("took a base backup")
+	b.start().shows(values, "1,3,4")
+}
+
+// A primary must end if its supervisor is frozen, and be replaced if it is frozen itself. A standby that is promoted by
+// hand must return to the stream.
+func TestFrozen(t *testing.T) {
+	longtest.Only(t)
+	d := newDatabase(t)
+	a := d.machine("a").start("--lease=4s").is("/primary")
+	b := d.machine("b").start("--lease=4s").is("/replica")
+	a.sql(create)
+	d.must(a.Signal(syscall.SIGSTOP))
+	b.is("/primary")
+	a.await(func(ctx context.Context) error {
+		_, err := query(ctx, pgrig.URL(a.addr), values)
+		return expect(err != nil, "the former primary still answers")
+	})
+	d.must(a.Signal(syscall.SIGCONT))
+	a.is("/replica")
+
+	pgrig.FamilyOf(b.PID()).Server()[:1].Signal(syscall.SIGSTOP)
+	a.is("/primary")
+	b.is("/replica").sql("SELECT pg_promote(false)")
+	b.awaitLog("promoted by hand")
+	a.sql("INSERT INTO t VALUES (2)")
+	b.shows(values, "1,2")
+}
+
+// A server that dies right after its promotion must not share a timeline with its successor, and must rejoin.
+func TestDeathInPromotion(t *testing.T) {
+	longtest.Only(t)
+	d := newDatabase(t)
+	a := d.machine("a").start().is("/primary")
+	a.sql(create)
+	b := d.machine("b").start("-c", "recovery_end_command=echo promoted >&2; sleep 100").is("/replica")
+	c := d.machine("c").start().is("/replica")
+	c.stop()
+	a.stop()
+	b.awaitLog("promoted\n")
+	b.crash()
+	a.start().is("/primary").sql("INSERT INTO t VALUES (2)")
+	a.shows("SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)", "00000004")
+	b.start().shows(values, "1,2")
+	c.start().shows(values, "1,2")
+	b.hasAside(0)
+}
+
+// A change of max_connections must keep no server from starting, and must take effect in both directions.
+func TestLimits(t *testing.T) {
+	longtest.Only(t)
+	d := newDatabase(t)
+	a := d.machine("a").start().is("/primary")
+	restartWith := func(limit string) {
+		a.sql("ALTER SYSTEM SET max_connections = " + limit)
+		a.stop()
+		a.start().is("/primary").shows("SHOW max_connections", limit)
+	}
+	restartWith("120")
+	restartWith("30")
+	a.sql(create)
+	d.machine("b").start().shows(values, "1")
+	_, err := d.walle("restore", "--data", d.machine("c").data, "--superuser", "postgres")
+	d.must(err)
+}
+
+// An existing database must be adopted only when it is stopped and loses nothing, and never into another's stream.
+func TestAdoption(t *testing.T) {
+	longtest.Only(t)
+	d := newDatabase(t)
+	a, other := d.machine("a"), d.machine("other")
+	run := func(program string, args ...string) {
+		_, err := rig.Run(d.ctx, program, args...)
+		d.must(err)
+	}
+	run("initdb", "--no-sync", "-U", "postgres", "--wal-segsize=1", a.data)
+	run("initdb", "--no-sync", "-U", "postgres", other.data)
+	host, port, _ := strings.Cut(a.addr, ":")
+	run("pg_ctl", "start", "-D", a.data, "-l", a.data+".own", "-o", "-k '' -h "+host+" -p "+port)
+	func() {
+		defer run("pg_ctl", "stop", "-D", a.data)
+		a.sql(create, "CREATE UNLOGGED TABLE cache ()")
+		a.start().refuses("postmaster.pid")
+	}()
+	a.start().refuses("unlogged tables")
+	a.start("-c", "wal_level=minimal").refuses("wal_level")
+	a.start("--empty-unlogged", "--superuser=unknown").refuses("check --superuser")
+	a.start().is("/primary")
+	other.start().refuses("belongs to another database")
+	d.machine("b").start().shows(values, "1")
+
+	name := a.sql("SHOW synchronous_standby_names")
+	_, _ = rig.Run(d.ctx, "pg_receivewal", "--no-loop", "-D", other.data, "-d", pgrig.URL(a.addr)+"&application_name="+name)
+	a.awaitLog("has used the name of the synchronous standby")
+}

@@ -1,0 +1,36 @@
+package supervisor
+
+import (
+	"log/slog"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/walle-log/walle/cmd/walle/postgres/decide"
+	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+)
+
+// A load balancer must not be sent to a primary without a lease, or to a standby that lags or is cut off.
+func TestChecks(t *testing.T) {
+	s := newStatus("a", slog.New(slog.DiscardHandler))
+	answers := func(codes map[string]int) {
+		t.Helper()
+		for path, want := range codes {
+			w := httptest.NewRecorder()
+			s.ServeHTTP(w, httptest.NewRequest("OPTIONS", path, nil))
+			if w.Code != want {
+				t.Errorf("%s: got %d, want %d", path, w.Code, want)
+			}
+		}
+	}
+	answers(map[string]int{"/primary": 503, "/replica": 503, "/health": 503, "/liveness": 200, "/other": 404})
+	s.setRole(roster.Standby)
+	answers(map[string]int{"/replica": 503})
+	s.setStream(decide.State{End: 3 << 20})
+	s.setPosition(1 << 20)
+	answers(map[string]int{"/primary": 503, "/replica": 200, "/replica?lag=1MB": 503, "/replica?lag=4MB": 200, "/replica?lag=x": 400})
+	valid := true
+	s.setPrimary(decide.State{}, func() bool { return valid })
+	answers(map[string]int{"/primary": 200, "/replica": 503, "/read-only": 200})
+	valid = false
+	answers(map[string]int{"/primary": 503, "/read-only": 503})
+}

@@ -1,0 +1,145 @@
+package supervisor
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/cmd/walle/postgres/decide"
+	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
+	"github.com/walle-log/walle/cmd/walle/postgres/wal"
+)
+
+const pollStream = 200 * time.Millisecond
+
+// step inspects the directory, and does what it needs next.
+func (s *supervisor) step(ctx context.Context) error {
+	dir, err := s.in.Inspect(ctx)
+	if err != nil {
+		return err
+	}
+	state, err := s.ledger.State(ctx)
+	if err != nil {
+		return err
+	}
+	if dir.Matches, err = s.matches(ctx, state, dir); err != nil {
+		return err
+	}
+	step, err := decide.Join(state, dir, s.in.Programs.Major)
+	if err != nil {
+		return s.in.Refuse(err)
+	}
+	s.Log.Info("compared the directory with the stream", "next", step,
+		"timeline", dir.History.Last().Timeline, "end", dir.End, "stream_timeline", state.Timeline(), "stream_end", state.End)
+	switch step {
+	case decide.Found:
+		return s.withClaim(ctx, state, func(w *ledger.Writer) error { return s.found(ctx, w) })
+	case decide.Offer:
+		return s.withClaim(ctx, state, func(w *ledger.Writer) error { return s.offer(w, dir) })
+	case decide.Rewind:
+		return s.rewind(ctx)
+	case decide.Clone:
+		return s.clone(ctx)
+	}
+	return s.serve(ctx, state)
+}
+
+// matches compares the last WAL that the directory and the stream should have in common.
+func (s *supervisor) matches(ctx context.Context, state decide.State, dir decide.Directory) (bool, error) {
+	end := decide.Common(state, dir)
+	if end == 0 || dir.Database != state.Database {
+		return false, nil
+	}
+	from := max(end-wal.PageSize, state.SegmentSize.Start(end-1))
+	local, err := s.in.WAL(dir.SegmentSize).Read(dir.History, from, end)
+	if errors.Is(err, io.EOF) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	stored, err := s.ledger.Read(ctx, state.Timeline(), from, len(local))
+	if errors.Is(err, ledger.ErrBehind) {
+		s.Log.Warn("the directory cannot catch up", "error", err)
+		return false, nil
+	}
+	return bytes.Equal(local, stored), err
+}
+
+// withClaim calls work under the claim, unless the stream's WAL changes first. It then releases the claim, because a
+// standby that is already running can take over sooner than this server.
+func (s *supervisor) withClaim(ctx context.Context, state decide.State, work func(*ledger.Writer) error) error {
+	changed := func(now decide.State) bool { return now.Timeline() != state.Timeline() || now.End != state.End }
+	waiting, cancel := context.WithCancel(ctx)
+	var watching sync.WaitGroup
+	defer watching.Wait()
+	defer cancel()
+	watching.Go(func() {
+		defer cancel()
+		for sleep(waiting, pollStream) {
+			if now, err := s.ledger.State(waiting); err != nil || changed(now) {
+				return // the next step meets the error again
+			}
+		}
+	})
+	w, err := s.ledger.Campaign(waiting, s.Name, s.Lease)
+	if errors.Is(err, context.Canceled) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	defer w.Resign()
+	if changed(w.State()) {
+		return nil
+	}
+	return work(w)
+}
+
+// found begins the stream with the directory's last segment.
+func (s *supervisor) found(ctx context.Context, w *ledger.Writer) error {
+	if s.in.Empty() {
+		if err := s.in.Create(ctx); err != nil {
+			return err
+		}
+		if !w.Claim.Valid() { // another server may have created its own
+			return errors.New("the claim has ended while the database was created")
+		}
+		if _, err := s.in.Install(ctx); err != nil {
+			return err
+		}
+	}
+	if err := s.in.CheckAdoption(s.EmptyUnlogged); err != nil {
+		return err
+	}
+	dir, err := s.in.Inspect(ctx)
+	if err != nil {
+		return err
+	}
+	state := decide.State{Database: dir.Database, History: dir.History, End: dir.SegmentSize.Start(dir.End - 1)}
+	first, err := s.in.WAL(dir.SegmentSize).Read(dir.History, state.End, min(dir.End, state.End+ledger.MaxAppend))
+	if err != nil {
+		return err
+	}
+	if err := w.Begin(state, first); err != nil {
+		return err
+	}
+	return s.offer(w, dir)
+}
+
+// offer appends the WAL that only the directory has (P6).
+func (s *supervisor) offer(w *ledger.Writer, dir decide.Directory) error {
+	for from := w.State().End; from < dir.End; from = w.State().End {
+		data, err := s.in.WAL(dir.SegmentSize).Read(dir.History, from, min(dir.End, from+ledger.MaxAppend))
+		if err != nil {
+			return err
+		}
+		if err := w.Append(from, data); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,75 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/walle-log/walle/cmd/walle/postgres/decide"
+	"github.com/walle-log/walle/cmd/walle/postgres/instance"
+	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
+)
+
+// Restore fills an empty instance with the database as it was at a time, or as it is if that is zero. The result is
+// an ordinary data directory that was shut down cleanly. It only reads the ledger.
+func Restore(ctx context.Context, in *instance.Instance, l *ledger.Ledger, until time.Time) error {
+	if !in.Empty() {
+		return in.Refuse(errors.New("it is not empty"))
+	}
+	if _, err := in.Membership(); err != nil { // forgets that of an earlier directory
+		return err
+	}
+	past, backups, err := l.Until(ctx, until)
+	if err != nil {
+		return err
+	}
+	state, err := past.State(ctx)
+	if err != nil {
+		return err
+	}
+	if _, err := decide.Join(state, decide.Directory{Empty: true}, in.Programs.Major); err != nil {
+		return err
+	}
+	if err := unpack(ctx, in, past, backups); err != nil {
+		return err
+	}
+	if err := replay(ctx, in.Draft(), past, state); err != nil {
+		return err
+	}
+	_, err = in.Install(ctx)
+	return err
+}
+
+// replay brings the draft to the end of the past, and promotes it.
+func replay(ctx context.Context, draft *instance.Instance, past *ledger.Ledger, state decide.State) error {
+	cleanUp, err := draft.Isolate()
+	defer cleanUp()
+	if err != nil {
+		return err
+	}
+	for {
+		r, err := startRun(ctx, draft, past, state)
+		if err != nil {
+			return err
+		}
+		if err := r.close(finish(ctx, r, state)); err == nil || len(r.Outgrown(ctx)) == 0 {
+			return err
+		}
+	}
+}
+
+func finish(ctx context.Context, r *run, state decide.State) error {
+	alive, cancel := either(ctx, r.ctx)
+	defer cancel()
+	if err := r.awaitOpen(alive); err != nil {
+		return err
+	}
+	replayed, err := r.catchUp(alive, state)
+	if err != nil {
+		return err
+	}
+	if _, err := r.promote(alive, state.Reserve(), replayed); err != nil {
+		return err
+	}
+	return r.Shutdown(ctx)
+}

@@ -1,0 +1,71 @@
+package supervisor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+)
+
+const (
+	auditEvery = 5 * time.Second
+	minSilence = 5 * time.Second  // after which a server counts as hung, if the lease is shorter
+	maxIO      = 30 * time.Second // for a write to the disk, or for WAL to leave the primary
+)
+
+// watch keeps track of the stream and the server. It fails if the stream loses entries (P9), or the machine hangs.
+func (s *supervisor) watch(r *run) error {
+	for sleep(r.ctx, roster.Every) {
+		state, err := s.ledger.State(r.ctx)
+		if needsOperator(err) || r.ctx.Err() != nil {
+			return err
+		}
+		if err == nil {
+			s.status.setStream(state)
+		}
+		hung := time.AfterFunc(maxIO, func() { r.fail(errors.New("the disk does not respond")) })
+		s.status.warnOf(aboutStream, errors.Join(err, s.remember(false)))
+		hung.Stop()
+		if err := s.probe(r); err != nil { // after the stream was read, so that the lag is not overstated
+			return err
+		}
+	}
+	return nil
+}
+
+// watchSettings warns of settings that weaken the guarantees, and fails if the server needs a restart.
+func (s *supervisor) watchSettings(r *run) error {
+	return poll(r.ctx, auditEvery, func() (bool, error) {
+		ctx, cancel := context.WithTimeout(r.ctx, minSilence)
+		defer cancel()
+		if warnings, err := r.Audit(ctx); err == nil {
+			s.status.warn(aboutSettings, warnings...)
+		}
+		if raised := r.Outgrown(ctx); len(raised) > 0 {
+			return false, fmt.Errorf("restarting PostgreSQL, since the primary has %v", raised)
+		}
+		return false, nil
+	})
+}
+
+// probe fails if the server hangs, or was promoted by someone else. An error from the server shows that it is alive.
+func (s *supervisor) probe(r *run) error {
+	for range 2 { // the first time, it may be this process that was paused
+		ctx, cancel := context.WithTimeout(r.ctx, max(s.Lease, minSilence)/2)
+		position, standby, err := r.Position(ctx)
+		hung := r.Frozen(ctx) && ctx.Err() != nil
+		cancel()
+		if err == nil && !standby && !r.promoted.Load() {
+			return errors.New("PostgreSQL was promoted by hand: use walle postgres switch")
+		}
+		if err == nil {
+			s.status.setPosition(position)
+		}
+		if !hung {
+			return nil
+		}
+	}
+	return errors.New("PostgreSQL does not respond")
+}

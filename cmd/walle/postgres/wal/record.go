@@ -1,0 +1,115 @@
+package wal
+
+import (
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"io"
+)
+
+// The WAL is a sequence of pages. Records are aligned to 8 bytes, and continue after the next page's header.
+//
+//	page:    magic 2 | flags 2 | timeline 4 | position 8 | remaining length 4 | 4 | 16 more in a segment's first page
+//	record:  length 4 | transaction 4 | previous record 8 | info 1 | resource manager 1 | 2 | CRC-32C 4 | data
+const (
+	PageSize = 8192
+
+	shortPageHeader = 24
+	longPageHeader  = 40
+	recordHeader    = 24
+	infoSwitch      = 0x40 // of resource manager 0: the rest of the segment is unused
+)
+
+// SkipHeader returns p, or the end of the page's header if a page begins at p.
+func (s SegmentSize) SkipHeader(p Position) Position {
+	switch {
+	case p == s.Start(p):
+		return p + longPageHeader
+	case p%PageSize == 0:
+		return p + shortPageHeader
+	}
+	return p
+}
+
+// RecordEnd returns the aligned end of a record that begins at p.
+func (s SegmentSize) RecordEnd(p Position, length uint32) Position {
+	for left := Position(length); left > 0; {
+		p = s.SkipHeader(p)
+		n := min(left, PageSize-p%PageSize)
+		p, left = p+n, left-n
+	}
+	return (p + 7) &^ 7
+}
+
+// Scan follows the records from the one at start, and returns the end of the last intact one, or zero if there is none.
+// That is how far PostgreSQL would replay. The offsets of source are positions, and io.EOF means that WAL is missing.
+func Scan(source io.ReaderAt, size SegmentSize, start Position) (end Position, err error) {
+	s := &scanner{source: source, size: size, at: start, table: crc32.MakeTable(crc32.Castagnoli)}
+	for {
+		next, err := s.record()
+		if errors.Is(err, io.EOF) {
+			return end, nil
+		}
+		if err != nil {
+			return 0, err
+		}
+		end = next
+	}
+}
+
+type scanner struct {
+	source   io.ReaderAt
+	size     SegmentSize
+	table    *crc32.Table
+	at       Position
+	previous Position // where the last record begins
+	loaded   Position // where page begins
+	page     [PageSize]byte
+}
+
+// record passes one record, and returns its end. It fails with io.EOF unless the record is intact.
+func (s *scanner) record() (Position, error) {
+	start := s.size.SkipHeader(s.at)
+	header := make([]byte, 0, recordHeader)
+	if err := s.read(recordHeader, func(b []byte) { header = append(header, b...) }); err != nil {
+		return 0, err
+	}
+	length, previous := binary.NativeEndian.Uint32(header), Position(binary.NativeEndian.Uint64(header[8:]))
+	if length < recordHeader || s.previous != 0 && previous != s.previous {
+		return 0, io.EOF
+	}
+	var sum uint32
+	if err := s.read(Position(length-recordHeader), func(b []byte) { sum = crc32.Update(sum, s.table, b) }); err != nil {
+		return 0, err
+	}
+	if crc32.Update(sum, s.table, header[:20]) != binary.NativeEndian.Uint32(header[20:]) {
+		return 0, io.EOF
+	}
+	end := s.size.RecordEnd(start, length)
+	s.previous, s.at = start, end
+	if header[17] == 0 && header[16]&0xF0 == infoSwitch {
+		s.at = s.size.RoundUp(end)
+	}
+	return end, nil
+}
+
+// read passes the next bytes to visit, without the headers of pages.
+func (s *scanner) read(left Position, visit func([]byte)) error {
+	for left > 0 {
+		s.at = s.size.SkipHeader(s.at)
+		offset := s.at % PageSize
+		if page := s.at - offset; page != s.loaded {
+			if _, err := s.source.ReadAt(s.page[:], int64(page)); err != nil {
+				return err
+			}
+			if Position(binary.NativeEndian.Uint64(s.page[8:])) != page { // left over in a recycled file
+				return io.EOF
+			}
+			s.loaded = page
+		}
+		n := min(left, PageSize-offset)
+		visit(s.page[offset : offset+n])
+		s.at, left = s.at+n, left-n
+	}
+	return nil
+}

@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// An example is a service that the clients use as a set of registers.
+// An example is a service that the clients use as a set of registers. Only postgres has clients of its own.
 type example struct {
 	dir   string
 	flags []string // small snapshots, so that the log is trimmed often
@@ -27,11 +27,14 @@ type example struct {
 	mutant mutant
 }
 
+func (e example) isPostgres() bool { return e.dir == postgres.dir }
+
 type request struct{ method, path, body string }
 
 const intact = `[["ok"]]`
 
 var examples = map[string]example{
+	"postgres": postgres,
 	"kv": {
 		dir:   "examples/kv",
 		flags: []string{"-snapshot-bytes", "4000"},
@@ -118,6 +121,9 @@ func buildPrograms(cfg config, dir string) (walle, program string, err error) {
 		if err := build(filepath.Join(root, "cmd/walle"), walle); err != nil {
 			return "", "", err
 		}
+	}
+	if cfg.example.isPostgres() && !cfg.mutant {
+		return walle, walle, nil
 	}
 	var flags []string
 	if cfg.mutant {

@@ -70,11 +70,14 @@ func (w *world) crash(servers ...*server) (string, func()) {
 	return fmt.Sprint("kill -9 ", servers), func() { w.start(servers...) }
 }
 
-// wipe replaces an instance by a new one, which has to start from a snapshot.
-func (w *world) wipe(s *server) (string, func()) {
-	what, end := w.crash(s)
-	w.must(os.RemoveAll(s.data))
-	return what + " and delete its data", end
+// wipe replaces instances by new ones, which have to start from a snapshot.
+func (w *world) wipe(servers ...*server) (string, func()) {
+	what, end := w.crash(servers...)
+	for _, s := range servers {
+		// Its children may still be writing.
+		w.must(eventually(context.Background(), func(context.Context) error { return os.RemoveAll(s.data) }))
+	}
+	return what + " and delete the data", end
 }
 
 func (w *world) freeze(s *server) (string, func()) {

@@ -4,9 +4,12 @@
 //
 //	go run ./tools/survive -example kv -duration 20m
 //	go run ./tools/survive -example sqlite -duration 20m
+//	go run ./tools/survive -example postgres -duration 20m
 //
-// With -mutant it builds the example with a fault: kv ignores its lease, and sqlite reads without catching up. Then it
-// fails unless it finds a stale read.
+// The last one runs walle postgres under pgbench, with the first PostgreSQL in PATH or else Debian's. It needs Linux.
+//
+// With -mutant it builds the example with a fault: kv ignores its lease, sqlite reads without catching up, and postgres
+// confirms WAL too early. Then it fails unless it finds a stale read or a lost commit.
 //
 // Partitions need Linux and root. With -loopback there are none.
 package main
@@ -29,6 +32,7 @@ type config struct {
 	walle    string // the program; empty means that it is built
 	duration time.Duration
 	lease    time.Duration
+	rate     int
 	seed     uint64
 	mutant   bool
 	loopback bool
@@ -36,12 +40,13 @@ type config struct {
 
 func main() {
 	var cfg config
-	name := flag.String("example", "kv", "kv or sqlite")
+	name := flag.String("example", "kv", "kv, sqlite or postgres")
 	flag.StringVar(&cfg.walle, "walle", "", "the `program` of the nodes (default: built from this source tree)")
 	flag.DurationVar(&cfg.duration, "duration", time.Minute, "how long the faults go on")
 	flag.DurationVar(&cfg.lease, "lease", time.Second, "the example's lease; raise it on a busy machine")
+	flag.IntVar(&cfg.rate, "rate", 100, "the transactions a second of pgbench")
 	flag.Uint64Var(&cfg.seed, "seed", 0, "determines the faults, but not their timing (default: random)")
-	flag.BoolVar(&cfg.mutant, "mutant", false, "break the example's reads, and expect to find stale ones")
+	flag.BoolVar(&cfg.mutant, "mutant", false, "break the example, and expect to find stale reads or lost commits")
 	flag.BoolVar(&cfg.loopback, "loopback", false, "run without partitions, and so without root")
 	flag.Parse()
 	log.SetFlags(log.Ltime | log.Lmicroseconds)
@@ -72,12 +77,21 @@ func run(ctx context.Context, cfg config) error {
 	switch {
 	case cfg.mutant && errors.Is(err, errStale):
 		log.Print("the mutant is caught: ", errStale)
+	case cfg.mutant && errors.Is(err, errLost):
+		log.Print("the mutant is caught: ", err)
 	case cfg.mutant && err == nil:
 		return errors.New("the mutant went unnoticed")
 	case err != nil:
 		return fmt.Errorf("%w\nseed %d, logs and data in %s", err, cfg.seed, dir)
 	}
-	return os.RemoveAll(dir)
+	return eventually(ctx, func(context.Context) error { return os.RemoveAll(dir) }) // PostgreSQL may still be ending
+}
+
+// A workload is the clients of the instances.
+type workload interface {
+	setUp(context.Context) error
+	work(context.Context)                        // until the context ends
+	judge(ctx context.Context, dir string) error // after the faults
 }
 
 // campaign runs the clients under faults, audits each instance, and checks the history.
@@ -89,7 +103,10 @@ func campaign(ctx context.Context, cfg config, dir string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, w.close()) }()
-	c := newClients(cfg.example, w)
+	c, faults := workload(newClients(cfg.example, w)), instanceFaults
+	if cfg.example.isPostgres() {
+		c, faults = &postgresClients{w: w, rate: cfg.rate, durable: map[int64]bool{}}, postgresFaults
+	}
 	if err := c.setUp(ctx); err != nil {
 		return err
 	}
@@ -98,12 +115,16 @@ func campaign(ctx context.Context, cfg config, dir string) (err error) {
 	defer cancel()
 	var running sync.WaitGroup
 	running.Go(func() { c.work(faulty) })
-	running.Go(func() { w.strike(faulty, instanceFaults, cfg.seed) })
+	running.Go(func() { w.strike(faulty, faults, cfg.seed) })
 	running.Go(func() { w.strike(faulty, nodeFaults, cfg.seed+1) })
 	running.Wait()
 
 	log.Print("the faults have ended")
-	err = c.audit(ctx)
+	return c.judge(ctx, dir)
+}
+
+func (c *clients) judge(ctx context.Context, dir string) error {
+	err := c.audit(ctx)
 	log.Print(c.history.summary())
 	return errors.Join(err, c.history.check(dir))
 }

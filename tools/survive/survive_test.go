@@ -43,3 +43,18 @@ func TestMutants(t *testing.T) {
 		}
 	}
 }
+
+// TestContents fails if the check of a PostgreSQL server misses a lost commit, half a transaction or an idle run.
+func TestContents(t *testing.T) {
+	for name, has := range map[string]contents{
+		"right":      {marks: []int64{1, 2, 3}, balances: []int64{5, 5}, transfers: 1},
+		"lost":       {marks: []int64{1, 2}, balances: []int64{5, 5}, transfers: 1},
+		"unbalanced": {marks: []int64{1, 3}, balances: []int64{5, 6}, transfers: 1},
+		"idle":       {marks: []int64{1, 3}, balances: []int64{0, 0}},
+	} {
+		err := has.check(map[int64]bool{1: true, 3: true})
+		if (err == nil) != (name == "right") || errors.Is(err, errLost) != (name == "lost") {
+			t.Errorf("%s: got %v", name, err)
+		}
+	}
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/internal/port"
 	"github.com/walle-log/walle/tools/nemesis/network"
+	"github.com/walle-log/walle/tools/pgrig"
 )
 
 const count = 3 // of nodes, and of instances
@@ -22,6 +23,8 @@ const count = 3 // of nodes, and of instances
 // A world is the nodes, the example's instances, and the network between them.
 type world struct {
 	nodes, instances []*server
+	url              string                 // of the nodes
+	rig              *pgrig.Rig             // nil unless the instances are PostgreSQL
 	network          *network.Network       // nil on loopback
 	ports            *port.Block            // on loopback
 	leader           atomic.Pointer[server] // the instance that acknowledged the latest write
@@ -48,6 +51,11 @@ func openWorld(cfg config, dir string, fail func(error)) (*world, error) {
 		return nil, err
 	}
 	w := &world{lease: cfg.lease, fail: fail}
+	if cfg.example.isPostgres() {
+		if w.rig, err = pgrig.Open(dir, program); err != nil {
+			return nil, err
+		}
+	}
 	if cfg.loopback {
 		w.ports, err = port.Hold(2 * 2 * count)
 	} else if w.network, err = network.Open(2*count, nil); err != nil {
@@ -68,9 +76,13 @@ func openWorld(cfg config, dir string, fail func(error)) (*world, error) {
 		n.command = []string{walle, "start", "--node", n.name, "--data", n.data, "--insecure", "--sql", n.addr,
 			"--peer", w.addr(n.host, 1), "--http", "127.0.0.1:0", "--cluster", strings.Join(founders, ",")}
 	}
-	url := "postgres://walle@" + strings.Join(hosts, ",") + "/walle?sslmode=disable"
+	w.url = "postgres://walle@" + strings.Join(hosts, ",") + "/walle?sslmode=disable"
 	for _, s := range w.instances {
-		s.command = []string{program, "-url", url, "-listen", s.addr, "-dir", s.data, "-lease", w.lease.String()}
+		s.command = []string{program, "-url", w.url, "-listen", s.addr, "-dir", s.data, "-lease", w.lease.String()}
+		if w.rig != nil {
+			args := w.rig.Supervisor(w.url, postgresStream, s.name, s.addr, "--lease", w.lease.String())
+			s.command = append([]string{w.rig.Walle}, args...)
+		}
 		s.command = append(s.command, cfg.example.flags...)
 	}
 	w.start(slices.Concat(w.nodes, w.instances)...)
@@ -97,20 +109,26 @@ func (w *world) dial(ctx context.Context, kind, addr string) (net.Conn, error) {
 	return w.network.Dial(ctx, kind, addr)
 }
 
+// within calls start on a host. The clients are on host 0.
+func (w *world) within(host int, start func() error) error {
+	if w.network == nil {
+		return start()
+	}
+	return w.network.Within(host, start)
+}
+
 // start starts servers. The campaign fails if one of them ends by itself.
 func (w *world) start(servers ...*server) {
 	for _, s := range servers {
+		cmd := exec.Command(s.command[0], s.command[1:]...)
+		if w.rig != nil && slices.Contains(w.instances, s) {
+			cmd = w.rig.Command(context.Background(), s.command[0], s.command[1:]...)
+		}
 		var p *launch.Process
-		start := func() (err error) {
-			p, err = launch.Start(exec.Command(s.command[0], s.command[1:]...), s.log)
+		err := w.within(s.host, func() (err error) {
+			p, err = launch.Start(cmd, s.log)
 			return err
-		}
-		var err error
-		if w.network == nil {
-			err = start()
-		} else {
-			err = w.network.Within(s.host, start)
-		}
+		})
 		if err != nil {
 			w.fail(err)
 			continue

@@ -40,7 +40,7 @@ backups go into the stream STREAM_backups, and reports into STREAM_servers.`,
 		Example: `  walle postgres --data pg1 --port 5441 --password-file password shop
   walle postgres list shop
   walle postgres switch shop`,
-		Args: cobra.ExactArgs(1),
+		Args: oneStream,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			cfg.Stream = args[0]
 			if err := complete(&cfg, local.Port); err != nil {
@@ -80,6 +80,16 @@ backups go into the stream STREAM_backups, and reports into STREAM_servers.`,
 	cluster.Register(f)
 	cmd.AddCommand(listCommand(), switchCommand(), restoreCommand(), guardCommand())
 	return cmd
+}
+
+func oneStream(cmd *cobra.Command, args []string) error {
+	switch {
+	case len(args) == 2 && cmd.HasSubCommands():
+		return fmt.Errorf("unknown command %q for %q: it has list, switch and restore", args[0], cmd.CommandPath())
+	case len(args) != 1:
+		return fmt.Errorf("name one stream, as in: %s shop", cmd.CommandPath())
+	}
+	return nil
 }
 
 // complete checks the flags, and fills in the name.

@@ -18,7 +18,7 @@ func listCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "list [flags] STREAM",
 		Short: "Show each server's role, timeline and lag",
-		Args:  cobra.ExactArgs(1),
+		Args:  oneStream,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := newClient(cmd, cluster)
 			if err != nil {

@@ -23,7 +23,7 @@ func restoreCommand() *cobra.Command {
 database is not affected. Start the copy with pg_ctl, or with walle postgres and
 a new stream.`,
 		Example: `  walle postgres restore --data before --until '2026-03-01 14:30:00+01' shop`,
-		Args:    cobra.ExactArgs(1),
+		Args:    oneStream,
 		RunE: func(cmd *cobra.Command, args []string) (err error) {
 			var t time.Time
 			if cmd.Flags().Changed("until") {

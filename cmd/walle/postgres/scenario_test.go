@@ -92,6 +92,23 @@ func TestBadInput(t *testing.T) {
 	a.start().refuses("it needs PostgreSQL 12")
 }
 
+// The loss of any one node must not depose the primary.
+func TestNodeLoss(t *testing.T) {
+	longtest.Only(t)
+	d := onlyDatabase(t)
+	a := d.machine("a").start("--lease=5s").is("/primary")
+	started := a.sql(create, "SELECT pg_postmaster_start_time()")
+	for _, lose := range []func(string) error{cluster.Kill, cluster.Freeze} {
+		for _, node := range cluster.Nodes() {
+			d.must(lose(node))
+			a.sql("INSERT INTO t VALUES (2)")
+			d.must(cluster.Kill(node))
+			d.must(cluster.Restart(node))
+		}
+	}
+	a.shows("SELECT pg_postmaster_start_time()", started)
+}
+
 // A directory that cannot be rewound, or whose WAL has been trimmed, must be moved aside and cloned.
 func TestClonedAgain(t *testing.T) {
 	longtest.Only(t)

@@ -70,9 +70,14 @@ type database struct {
 }
 
 func newDatabase(t *testing.T) database {
+	t.Parallel()
+	return onlyDatabase(t)
+}
+
+// onlyDatabase is for a test that disturbs the cluster.
+func onlyDatabase(t *testing.T) database {
 	_, err := installed.Server(installed.Supported())
 	installed.Need(t, err)
-	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	t.Cleanup(cancel)
 	d := database{t, ctx, fmt.Sprint("db", time.Now().UnixNano())}

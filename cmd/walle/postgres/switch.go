@@ -22,7 +22,7 @@ func switchCommand() *cobra.Command {
 		Short: "Make a standby the primary",
 		Long: `Shut the primary down cleanly, and promote a standby. The former primary becomes
 a standby. The command returns when the new primary accepts commits.`,
-		Args: cobra.ExactArgs(1),
+		Args: oneStream,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := newClient(cmd, cluster)
 			if err != nil {

@@ -114,7 +114,10 @@ func (r *Receiver) Next(ctx context.Context) ([]byte, error) {
 
 // Confirm lets the server acknowledge the commits up to a position.
 func (r *Receiver) Confirm(p wal.Position) error {
-	return write(r.conn.Conn(), &pgproto3.CopyData{Data: append(message('r', p, p, p), 0)})
+	if err := write(r.conn.Conn(), &pgproto3.CopyData{Data: append(message('r', p, p, p), 0)}); err != nil {
+		return fmt.Errorf("confirm WAL to PostgreSQL: %w", err)
+	}
+	return nil
 }
 
 // Close ends the connection. Next must have returned.

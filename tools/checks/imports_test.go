@@ -27,7 +27,7 @@ var homes = map[string][]string{
 	"github.com/prometheus/client_golang":     {"server", "monitor"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"cmd", "tools"},
 	"github.com/klauspost/compress":           {"archive/object", "cmd/walle/load", "cmd/walle/backup", "cmd/walle/postgres/ledger"},
-	"github.com/aws":                          {"archive/place"},
+	"github.com/aws":                          {"archive/place", "internal/seaweedfs"},
 	"github.com/jackc/pglogrepl":              {}, // tests only
 	"github.com/johannesboyne/gofakes3":       {}, // tests only
 	"gonum.org/v1/plot":                       {"cmd/walle/bench"},

@@ -30,6 +30,8 @@
 //	read.go       entries by id and by time, through cache.go; manifest.go finds their objects
 //	verify.go     reading back on another node (A2)
 //	setup.go      ALTER CLUSTER SET (archive = …)
+//	import.go     a restore into the archive; inventory.go reads an archive without its cluster
+//	audit.go      reads all objects of a stream, for walle verify
 //	findings.go   what is wrong, for health
 //	object/       the format
 //	place/        directories and S3 buckets, also for backups

@@ -26,12 +26,16 @@ type Record struct {
 	state.Extent
 	Recovered replication.ConfigNumber // of the stream's configuration
 	Rewinds   []state.Rewind           `json:",omitempty"`
+	Config    replication.ConfigNumber `json:",omitempty"` // the number of its configuration: see Term
 }
 
 // RecordOf returns the record of a stream that has an Archived.
 func RecordOf(s *state.Snapshot, d state.Desc) Record {
-	return Record{d.Archived.Revision, s.DumpStream(&d), d.Extent(), d.Config.Recovered, d.Rewinds}
+	return Record{d.Archived.Revision, s.DumpStream(&d), d.Extent(), d.Config.Recovered, d.Rewinds, d.Config.Number}
 }
+
+// Term returns a term that includes the leaps of the stream's recoveries and restores, even if no entry shows them.
+func (r Record) Term() replication.Term { return max(r.Last.Term, replication.Term(r.Config)<<32) }
 
 // Manifest picks the objects of the record's entries from a listing.
 func (r Record) Manifest(listed []object.Name) object.Manifest {
@@ -69,13 +73,15 @@ func (f Folder) PutRecord(ctx context.Context, r Record) (Records, error) {
 	return listed, err
 }
 
+var errRecordDamaged = errors.New("does not match its checksum")
+
 func (f Folder) getRecord(ctx context.Context, name string) (r Record, err error) {
 	data, err := f.Store.Get(ctx, f.records()+name)
 	if err != nil {
 		return r, err
 	}
 	if !strings.HasSuffix(name, sumSuffix(data)) {
-		return r, fmt.Errorf("%s does not match its checksum", f.Address(f.records()+name))
+		return r, fmt.Errorf("%s %w", f.Address(f.records()+name), errRecordDamaged)
 	}
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.DisallowUnknownFields()

@@ -98,16 +98,19 @@ func (s *Service) verifyHere(ctx context.Context, req verifyRequest) error {
 	}
 	n, valid := object.ParseName(req.Object)
 	at, located := snapshot.Archive().Location(req.Location)
-	d, exists := snapshot.StreamByID(req.Stream)
-	if !valid || !located || !exists {
+	d, named := snapshot.StreamByID(req.Stream)
+	if !valid || !located || !snapshot.Has(req.Stream) {
 		return errors.New("the stream or the location does not exist any more")
 	}
 	root, err := s.Root(ctx, at)
 	if err != nil {
 		return err
 	}
-	if _, err := root.Folder(d.ID).Get(ctx, n); err != nil {
+	if _, err := root.Folder(req.Stream).Get(ctx, n); err != nil {
 		return err
+	}
+	if !named { // an Import: there is no replica to compare with, and the chain in the name is that of the source
+		return nil
 	}
 	if n.Last <= d.Extent().Last.ID { // a copy of an archived object: its name was compared when it was new
 		return nil

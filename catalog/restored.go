@@ -25,6 +25,9 @@ func (c *Catalog) awaitRestored(ctx context.Context, d state.Desc) (state.Desc, 
 type Restore struct {
 	ID          replication.StreamID
 	Inheritance state.Inheritance // may be set until Finish, and must pass its Check
+	// Location and Extent may be set until Finish, to entries that are safe in the archive. The log begins after them.
+	Location state.LocationID
+	Extent   state.Extent
 
 	catalog *Catalog
 	req     state.CreateRequest
@@ -73,24 +76,41 @@ func (r *Restore) Finish(ctx context.Context) (state.Desc, error) {
 }
 
 func (r *Restore) propose(ctx context.Context, step state.RestoreStep) (state.Outcome, error) {
+	ch, err := r.change(step)
+	if err != nil {
+		return state.Outcome{}, err
+	}
+	return r.catalog.Propose(ctx, "restore", ch)
+}
+
+// Preview describes the stream for its first record in the archive, which is written before Finish.
+func (r *Restore) Preview(now time.Time) (state.Desc, error) {
+	ch, err := r.change(state.RestoreDone)
+	if err != nil {
+		return state.Desc{}, err
+	}
+	return ch.Preview(r.catalog.Snapshot(), now), nil
+}
+
+func (r *Restore) change(step state.RestoreStep) (*state.StreamRestored, error) {
 	c := r.catalog
 	stream, err := state.NewStream(c.Snapshot(), r.req, c.Presence.View())
 	if err != nil {
-		return state.Outcome{}, err
+		return nil, err
 	}
 	// This node has the entries already, so it is a member if it can be.
 	d := state.Desc{Name: r.req.Name, Regions: r.req.Regions, Config: replication.Configuration{Members: []replication.NodeID{c.cfg.Self.ID}}}
 	to := state.Placement{Members: r.req.Members, Replicas: r.req.Replicas, Reset: r.req.Replicas == 0}
 	if stream.Members, err = c.Snapshot().Place(d, to, c.Presence.View()); err != nil {
-		return state.Outcome{}, err
+		return nil, err
 	}
 	// If the change to these members is taken back, only this node is left. The planner must then add others.
 	if len(stream.Members) > 1 {
 		stream.Replicas = max(stream.Replicas, len(stream.Members))
 	}
-	return c.Propose(ctx, "restore", &state.StreamRestored{
+	return &state.StreamRestored{
 		Step: step, ID: r.ID, Node: c.cfg.Self.ID, Stream: *stream, Term: r.term, Access: r.access,
-		Inheritance: r.Inheritance})
+		Inheritance: r.Inheritance, Location: r.Location, Extent: r.Extent}, nil
 }
 
 // Abandon deletes what has been written, in the background. After Finish it has no effect.

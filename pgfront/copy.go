@@ -32,8 +32,9 @@ type copyPlan struct {
 
 	source *selectPlan // TO
 
-	restore *state.CreateRequest // the stream that COPY walle.restore makes; otherwise nil
-	access  *rights.AccessDump   // its owner and grants; nil: those of a new stream
+	restore  *state.CreateRequest // the stream that COPY walle.restore makes; otherwise nil
+	access   *rights.AccessDump   // its owner and grants; nil: those of a new stream
+	archived bool                 // its entries go to the archive
 
 	inheritance state.Inheritance // of that stream
 

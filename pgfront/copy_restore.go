@@ -4,10 +4,12 @@ import (
 	"context"
 	"encoding/binary"
 	"fmt"
+	"strconv"
 	"time"
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
@@ -25,7 +27,8 @@ import (
 // COPY walle.restore FROM STDIN (FORMAT binary, stream 's', option 'value', …) makes a stream with the
 // entries of another one, as walle.backup() returns them. Either the whole stream is there when the
 // statement ends, or nothing. The options are those of CREATE STREAM, and three in JSON: access, a rights.AccessDump,
-// columns, a catalog.Schema, and inheritance, a catalog.Inheritance.
+// columns, a catalog.Schema, and inheritance, a catalog.Inheritance. With archived true, the entries go to the cluster's
+// archive instead of the replicas.
 
 const hintRestore = "The command walle restore uses this statement."
 
@@ -52,6 +55,10 @@ func planRestore(s *session, stmt *sql.Copy, _ []query.OID, _ *resolver) (statem
 			err = sql.InvalidValue(stmt, opt, "Only binary is supported.")
 		case opt.Name == "stream":
 			p.restore.Name = opt.Value
+		case opt.Name == "archived":
+			if p.archived, err = strconv.ParseBool(opt.Value); err != nil {
+				err = sql.InvalidValue(stmt, opt, "The value is true or false.")
+			}
 		case opt.Name == "columns":
 			if parseStrictly([]byte(opt.Value), &p.restore.Schema) != nil {
 				err = sql.InvalidValue(stmt, opt, hintRestore)
@@ -104,6 +111,9 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 	}
 	restore.Inheritance = p.inheritance
 	to := restoreIn{engine: s.server.cfg.Engine, restore: restore, rows: rows, limit: state.RestoreMaxUnprivileged}
+	if p.archived {
+		to.archive = s.server.cfg.Archive
+	}
 	if s.access.mustBeSuper(p.stmt) == nil {
 		to.limit = state.RestoreMax
 	}
@@ -121,10 +131,10 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 	if err == nil {
 		restored, err = restore.Finish(ctx)
 	}
+	to.close()
 	if err != nil {
-		to.close()
 		restore.Abandon()
-		return ended(ctx, engine.Named(err, p.restore.Name))
+		return ended(ctx, wholeStreamError(err, p.restore.Name))
 	}
 	admin.WarnFewMembers(adminSession{s}, restored)
 	s.out.sendTag(countedTag("COPY", to.entries))
@@ -174,10 +184,13 @@ type restoreIn struct {
 	term    replication.Term // the stream's claims begin above it
 	last    replication.Position
 	entries int64
+
+	archive *archive.Service // nil if the entries go to the log
+	objects *archive.Import  // nil before the first row, and without archive
 }
 
 // row takes a row of walle.backup().
-func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) (err error) {
+func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) error {
 	for i, size := range [...]int{8, 8, 8, 1, 8} {
 		if len(fields) != len(in.columns) || len(fields[i]) != size {
 			return pgerror.Newf(pgerrcode.BadCopyFileFormat, "the row is none of walle.backup()")
@@ -194,10 +207,7 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) (err e
 			Detail:  fmt.Sprintf("Ids and terms are at most %d. The first row has the greatest term.", r.limit)}
 	}
 	if r.log == nil {
-		r.term = r.restore.RaiseTerm(e.Term, r.engine.TimeOfDay(time.Now()))
-		r.last = e.Position()
-		r.log, err = r.engine.Import(r.restore.ID, e)
-		return err
+		return r.begin(ctx, e)
 	}
 	e.Data = append(in.room(len(fields[5])), fields[5]...)
 	chain := e.Chain
@@ -211,20 +221,43 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) (err e
 	}
 	r.last = e.Position()
 	r.entries++
-	return r.log.Add(ctx, e)
+	if r.objects == nil {
+		return r.log.Add(ctx, e)
+	}
+	if err := r.log.Skip(e); err != nil {
+		return err
+	}
+	return r.objects.Add(&e)
 }
 
-// finish returns once all entries are durable here.
+// begin takes the first row.
+func (r *restoreIn) begin(ctx context.Context, base replication.Entry) (err error) {
+	r.term = r.restore.RaiseTerm(base.Term, r.engine.TimeOfDay(time.Now()))
+	r.last = base.Position()
+	if r.log, err = r.engine.Import(r.restore.ID, base); err != nil || r.archive == nil {
+		return err
+	}
+	r.objects, err = r.archive.Import(ctx, r.restore, base, archive.ImportObjectBytes)
+	return err
+}
+
+// finish returns once all entries are durable, here or in the archive.
 func (r *restoreIn) finish(ctx context.Context) error {
 	if r.log == nil {
 		return pgerror.Newf(pgerrcode.BadCopyFileFormat, "there are no rows")
 	}
-	return r.log.Finish(ctx, r.term)
+	if err := r.log.Finish(ctx, r.term); err != nil || r.objects == nil {
+		return err
+	}
+	return r.objects.Finish(ctx)
 }
 
 // close ends the writing. It may be called at any time.
 func (r *restoreIn) close() {
 	if r.log != nil {
 		r.log.Close()
+	}
+	if r.objects != nil {
+		r.objects.Close()
 	}
 }

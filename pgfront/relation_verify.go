@@ -57,7 +57,7 @@ func (r *verifyRelation) Scan(ctx context.Context, spec relation.ScanSpec) (rela
 	if err != nil {
 		return nil, err
 	}
-	rows := &verifyRows{verification: v}
+	rows := &verifyRows{next: v.Next}
 	if !spec.Descending {
 		return rows, nil
 	}
@@ -70,16 +70,16 @@ func (r *verifyRelation) Scan(ctx context.Context, spec relation.ScanSpec) (rela
 }
 
 type verifyRows struct {
-	verification *scrub.Check
-	row          []query.Value
-	err          error
+	next func(context.Context) (scrub.Run, bool, error)
+	row  []query.Value
+	err  error
 }
 
 func (v *verifyRows) Next(ctx context.Context) bool {
 	if v.err != nil {
 		return false
 	}
-	run, ok, err := v.verification.Next(ctx)
+	run, ok, err := v.next(ctx)
 	if err != nil || !ok {
 		v.err = err
 		return false

@@ -48,6 +48,7 @@ type StreamDump struct {
 
 	LocalRetentionMS int64 `json:",omitempty"`
 	LocalBytes       int64 `json:",omitempty"`
+	Archived         bool  `json:",omitempty"` // some of its entries are in the archive
 }
 
 // Dump returns all that a backup needs of s, including the password verifiers. began is a time before s was read.
@@ -89,6 +90,6 @@ func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 		RetentionMS: d.Retention.Age.Milliseconds(), RetentionBytes: d.Retention.Bytes, Regions: d.Regions,
 		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared,
 		Metrics: d.Metrics == On, FormerColumns: d.FormerColumns,
-		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes,
+		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes, Archived: !d.Extent().Empty(),
 	}
 }

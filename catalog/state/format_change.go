@@ -149,6 +149,10 @@ func (ch *StreamRestored) format(c *coder) {
 		c.formerColumns(&ch.Inheritance.FormerColumns)
 		c.strings(&ch.Inheritance.Awaited)
 	}
+	if c.as >= Version7 {
+		uvarint(c, &ch.Location)
+		c.extent(&ch.Extent)
+	}
 }
 
 func (ch *ClusterRecovered) format(c *coder) {

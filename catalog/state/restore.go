@@ -1,7 +1,9 @@
 package state
 
 import (
+	"cmp"
 	"slices"
+	"time"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/engine"
@@ -20,6 +22,9 @@ import (
 // If anything fails before step 3, RestoreAbandoned makes the node delete what it has. Of RestoreDone and
 // RestoreAbandoned only the first counts. So a node that has crashed, and does not know whether its
 // RestoreDone is on its way, can abandon the stream when it starts.
+//
+// In step 2 the node may write the entries to the archive instead (archive.Import), and begin its log after them. The
+// stream then gets its name and its archived entries at once, so no reader takes them for trimmed.
 
 // StreamRestored is one of these steps.
 type StreamRestored struct {
@@ -30,6 +35,8 @@ type StreamRestored struct {
 	Term        replication.Term     // RestoreDone: its claims begin above this
 	Access      *rights.Access       // RestoreDone: its owner and grants; nil means those of a new stream
 	Inheritance Inheritance          // RestoreDone
+	Location    LocationID           // RestoreDone: where the entries are archived; 0 if they are not
+	Extent      Extent               // RestoreDone: those entries
 }
 
 // RestoreStep says which step a StreamRestored is. The numbers are part of the format.
@@ -61,6 +68,8 @@ func (f *Fold) restored(e *replication.Entry, c *StreamRestored) Outcome {
 		if out = f.finishRestore(e, c, r); out.Err != nil {
 			return out
 		}
+	} else {
+		f.noteGarbage(e, r.id, everything)
 	}
 	f.now.restoring = slices.Delete(slices.Clone(f.now.restoring), i, i+1)
 	return out
@@ -69,6 +78,9 @@ func (f *Fold) restored(e *replication.Entry, c *StreamRestored) Outcome {
 func (f *Fold) finishRestore(e *replication.Entry, c *StreamRestored, r restoring) Outcome {
 	if refused := f.now.checkNew("restore", &c.Stream); refused.Err != nil {
 		return refused
+	}
+	if err := f.now.checkRestoredArchive(c); err != nil {
+		return Outcome{Err: err}
 	}
 	if c.Access != nil && !f.now.rights.Knows(*c.Access) {
 		return Outcome{Err: &engine.Error{Op: "restore", Kind: engine.KindInvalid, Name: c.Stream.Name,
@@ -90,8 +102,46 @@ func (f *Fold) finishRestore(e *replication.Entry, c *StreamRestored, r restorin
 		out.Desc.PendingMove = PendingMove{Members: config.Members, before: out.Desc.placement()}
 		out.Desc.Restoring = len(config.Members) > 1
 	}
+	if c.Location != 0 {
+		out.Desc.Archived = &Archived{Extent: c.Extent, Location: c.Location, Revision: f.revision()}
+	}
 	f.put(new(out.Desc))
 	return out
+}
+
+// checkRestoredArchive returns an error unless the cluster has the archive that a restored stream needs.
+func (s *Snapshot) checkRestoredArchive(c *StreamRestored) error {
+	if c.Location == 0 {
+		return s.checkArchived(c.Stream.Options, nil)
+	}
+	if _, ok := s.archive.Location(c.Location); !ok {
+		return Invalid("The cluster's archive was moved or removed during the restore.", "Repeat the restore.")
+	}
+	_, err := s.RestoreLocation()
+	return err
+}
+
+// RestoreLocation returns where a restore may archive entries. That amounts to an eviction, so rule A7 applies.
+func (s *Snapshot) RestoreLocation() (Location, error) {
+	at, ok := s.archive.Location(s.archive.Current)
+	switch {
+	case !ok:
+		return at, Invalid("The cluster has no archive.", "Set one with ALTER CLUSTER SET (archive = 's3://bucket/prefix').")
+	case s.archive.Rival != "":
+		return at, Invalid("A copy of this cluster uses the same archive.", "walle.health says what to do.")
+	}
+	return at, nil
+}
+
+// Preview returns the stream that a RestoreDone is going to make, as far as DumpStream and its terms are concerned.
+func (c *StreamRestored) Preview(s *Snapshot, now time.Time) Desc {
+	n := &c.Stream
+	return Desc{
+		ID: c.ID, Name: n.Name, Config: replication.Configuration{Number: firstNumber(c.Term), Members: n.Members},
+		Options: n.Options, CreatedAt: now.UTC(), Regions: n.Regions, Recovery: Recovery{TargetReplicas: n.Replicas},
+		Access: *cmp.Or(c.Access, new(s.rights.NewStream(n.owner()))), Schema: n.Schema, Shared: n.Shared,
+		FormerColumns: c.Inheritance.FormerColumns,
+	}
 }
 
 // mayStayAlone reports whether a Restoring stream has one member against its will, or may go back to that. A recovery
@@ -107,6 +157,9 @@ const RestoringDetail = "The stream is being restored, and its other replicas ha
 func (f *Fold) beginRestore(e *replication.Entry, c *StreamRestored) Outcome {
 	if refused := f.now.checkNew("restore", &c.Stream); refused.Err != nil {
 		return refused
+	}
+	if err := f.now.checkRestoredArchive(c); err != nil {
+		return Outcome{Err: err}
 	}
 	if f.now.StateOf(c.Node) != NodeActive {
 		return Outcome{Err: &engine.Error{Op: "restore", Kind: engine.KindInvalid, Name: c.Stream.Name,

@@ -39,6 +39,7 @@ func (f *Fold) changeRights(e *replication.Entry, c *RightsChanged) Outcome {
 			if old, ok := f.now.byID.Get(id); ok {
 				d := *old
 				d.Access = c.Streams[i].Access
+				f.revise(&d) // or a restore from the archive would bring back a revoked grant
 				f.put(&d)
 			}
 		}

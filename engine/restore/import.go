@@ -86,7 +86,7 @@ const importBatch = 1 << 20
 func Begin(cfg Config, id replication.StreamID, config replication.Configuration, base replication.Entry) *Import {
 	base.Term, base.GroupEnd = 0, true
 	i := &Import{cfg: cfg, stream: id, config: config, claim: cfg.Node.NewClaimID(), last: base}
-	i.log = importedLog{base: base.Position(), tail: base.Position(), baseAt: base.AppendedAt, tailAt: base.AppendedAt}
+	i.log.beginAfter(&base)
 	i.log.throttle.Since = cfg.Clock.Now()
 	return i
 }
@@ -101,18 +101,37 @@ func (i *Import) Add(ctx context.Context, entry replication.Entry) error {
 	}
 	i.batch = append(i.batch, entry)
 	i.bytes += entry.Size()
+	i.advance(entry)
+	if !entry.GroupEnd || i.bytes < importBatch {
+		return nil
+	}
+	return i.write(ctx)
+}
+
+// Skip checks the next entry like Add, and lets the log begin after it: the caller keeps it elsewhere. It must not be
+// called after Add.
+func (i *Import) Skip(entry replication.Entry) error {
+	if err := i.check(&entry); err != nil {
+		return err
+	}
+	i.advance(entry)
+	i.log.beginAfter(&entry)
+	return nil
+}
+
+func (l *importedLog) beginAfter(e *replication.Entry) {
+	l.base, l.tail, l.baseAt, l.tailAt = e.Position(), e.Position(), e.AppendedAt, e.AppendedAt
+}
+
+// advance makes an entry the last one.
+func (i *Import) advance(entry replication.Entry) {
 	i.last = entry
 	i.last.Data = nil
 	i.group.entries++
 	i.group.bytes += len(entry.Data)
-	if !entry.GroupEnd {
-		return nil
+	if entry.GroupEnd {
+		i.group.entries, i.group.bytes = 0, 0
 	}
-	i.group.entries, i.group.bytes = 0, 0
-	if i.bytes < importBatch {
-		return nil
-	}
-	return i.write(ctx)
 }
 
 // check returns an error unless entry can follow the last one.

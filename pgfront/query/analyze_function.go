@@ -238,23 +238,33 @@ func scanSource(scan *scanNode, as *pg_query.Alias) (*source, error) {
 }
 
 func isVerify(c *pg_query.FuncCall) bool {
-	return slices.Equal(syntax.Names(c.Funcname), []string{"walle", "verify"})
+	return slices.Equal(syntax.Names(c.Funcname), []string{"walle", "verify"}) || isVerifyArchive(c)
+}
+
+func isVerifyArchive(c *pg_query.FuncCall) bool {
+	return slices.Equal(syntax.Names(c.Funcname), []string{"walle", "verify_archive"})
 }
 
 // defaultBorder is where runs of walle.verify() end if it is not said.
 const defaultBorder = 4096
 
 // verify analyzes walle.verify('stream' [, border]): what this node finds out
-// about its own copy of a stream.
+// about its own copy of a stream. walle.verify_archive('stream') is about its archived entries.
 func (a *analyzer) verify(c *pg_query.FuncCall, r *pg_query.RangeFunction) (*source, error) {
-	border := int64(defaultBorder)
-	rel, err := a.streamAndNumbers(c, []string{"border"}, &border)
+	border, numbers := int64(defaultBorder), []string{"border"}
+	if isVerifyArchive(c) {
+		numbers = nil
+	}
+	rel, err := a.streamAndNumbers(c, numbers, &border)
 	if err != nil {
 		return nil, err
 	}
 	v, ok := rel.(relation.Verifier)
 	if !ok {
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "\"%s\" is not a stream", rel.Desc().Name).At(c.Location)
+	}
+	if isVerifyArchive(c) {
+		return scanSource(newScan(v.VerifiedArchive()), r.Alias)
 	}
 	return scanSource(newScan(v.Verified(border)), r.Alias)
 }
@@ -282,9 +292,13 @@ func (a *analyzer) backup(c *pg_query.FuncCall, r *pg_query.RangeFunction) (*sou
 func (a *analyzer) streamAndNumbers(c *pg_query.FuncCall, names []string, to ...*int64) (relation.Relation, error) {
 	function := strings.Join(syntax.Names(c.Funcname), ".")
 	if len(c.Args) < 1 || len(c.Args) > 1+len(names) {
+		usage := function + "('stream')"
+		if len(names) > 0 {
+			usage += " or " + function + "('stream', " + strings.Join(names, ", ") + ")"
+		}
 		return nil, pgerror.Newf(pgerrcode.UndefinedFunction,
 			"function %s with %d arguments does not exist", function, len(c.Args)).
-			WithHint("Write %s('stream') or %[1]s('stream', %s).", function, strings.Join(names, ", ")).At(c.Location)
+			WithHint("Write %s.", usage).At(c.Location)
 	}
 	rel, err := a.namedStream(c)
 	if err != nil {

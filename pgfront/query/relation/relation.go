@@ -55,6 +55,8 @@ type Verifier interface {
 	// Verified is a relation of what is found, in runs that end at multiples of
 	// border at the latest.
 	Verified(border int64) Relation
+	// VerifiedArchive is the same for the archived entries, with a run for each object: walle.verify_archive().
+	VerifiedArchive() Relation
 }
 
 // Archive is implemented by a relation that can be copied with all that is stored of

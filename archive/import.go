@@ -1,0 +1,164 @@
+package archive
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/replication"
+)
+
+const (
+	// ImportObjectBytes is the usual size of an Import's objects, by Entry.Size.
+	ImportObjectBytes = 16 << 20
+	// importsAtOnce is how many objects are being stored while an Import fills the next.
+	importsAtOnce = 2
+	// importPatience is how long an Import repeats a request. A restore that fails has to start over.
+	importPatience = 2 * time.Minute
+)
+
+// Import writes the entries of a stream that is being restored to the archive, so that they need no space on a node.
+// The stream is born evicted, so all that A2 asks for comes before it gets its name: another node has read each object
+// back, the store lists them, and a record includes them. An abandoned restore counts as a drop (A3).
+//
+// One goroutine uses it, and must call Close.
+type Import struct {
+	service     *Service
+	restore     *catalog.Restore
+	stream      *Stream
+	objectBytes int
+	extent      state.Extent
+	open        *object.Writer // nil between two objects
+
+	storing *errgroup.Group
+	live    context.Context // ends when an object cannot be stored
+	cancel  context.CancelFunc
+}
+
+// Import begins to archive an unfinished restore whose entries follow base.
+func (s *Service) Import(ctx context.Context, r *catalog.Restore, base replication.Entry, objectBytes int) (*Import, error) {
+	at, err := s.cfg.Catalog.Snapshot().RestoreLocation()
+	if err != nil {
+		return nil, err
+	}
+	root, err := s.Root(ctx, at)
+	if err == nil {
+		err = root.Check(ctx)
+	}
+	if err != nil {
+		return nil, importError(err)
+	}
+	i := &Import{
+		service: s, restore: r, stream: &Stream{Desc: state.Desc{ID: r.ID}, Folder: root.Folder(r.ID), Location: at},
+		objectBytes: objectBytes, extent: state.Extent{First: base.ID + 1, Last: markOf(&base)},
+	}
+	ctx, i.cancel = context.WithCancel(ctx)
+	i.storing, i.live = errgroup.WithContext(ctx)
+	i.storing.SetLimit(importsAtOnce)
+	return i, nil
+}
+
+// Add adds the next entry. It waits while the store is busy with earlier ones.
+func (i *Import) Add(e *replication.Entry) error {
+	x := &i.extent
+	if i.open == nil {
+		if i.live.Err() != nil {
+			return importError(context.Cause(i.live))
+		}
+		before := object.Mark{Position: x.Last.Position, AppendedAt: x.Last.AppendedAt}
+		i.open = object.NewWriter(object.Header{Stream: i.stream.ID, Prev: x.Head, Before: before}, object.FrameBytes)
+	}
+	if err := i.open.Add(e); err != nil {
+		return err
+	}
+	x.Last = markOf(e)
+	if e.GroupEnd && i.open.Size() >= i.objectBytes {
+		i.store()
+	}
+	return nil
+}
+
+func markOf(e *replication.Entry) engine.Mark {
+	return engine.Mark{Position: e.Position(), Term: e.Term, AppendedAt: e.AppendedAt}
+}
+
+// store writes the open object in the background.
+func (i *Import) store() {
+	name, data := i.open.Finish()
+	i.open, i.extent.Head = nil, name.Sum
+	i.storing.Go(func() error {
+		return persist(i.live, func() error {
+			if err := i.stream.Folder.Put(i.live, name, data); err != nil {
+				return err
+			}
+			return i.service.Verify(i.live, i.stream, name)
+		})
+	})
+}
+
+// Finish gives the entries to the restore once they are safe in the archive. The last one must end a group.
+func (i *Import) Finish(ctx context.Context) error {
+	if i.open != nil {
+		i.store()
+	}
+	if err := i.storing.Wait(); err != nil || i.extent.Empty() {
+		return importError(err)
+	}
+	d, err := i.restore.Preview(time.Now())
+	if err != nil {
+		return err
+	}
+	d.Archived = &state.Archived{Extent: i.extent, Revision: 1} // below any revision of the catalog
+	record := RecordOf(i.service.cfg.Catalog.Snapshot(), d)
+	if err := persist(ctx, func() error { return i.record(ctx, record) }); err != nil {
+		return importError(err)
+	}
+	i.restore.Location, i.restore.Extent = i.stream.Location.ID, i.extent
+	return nil
+}
+
+// record writes the stream's first record, if the store lists all its objects.
+func (i *Import) record(ctx context.Context, r Record) error {
+	folder := i.stream.Folder
+	listed, err := folder.List(ctx, 0)
+	if err != nil {
+		return err
+	}
+	if holes := r.Manifest(listed.Names).Holes(SpanOf(r.Extent)); holes != nil {
+		return folder.Missing(holes[0])
+	}
+	_, err = folder.PutRecord(ctx, r)
+	return err
+}
+
+// Close ends all requests. The objects stay.
+func (i *Import) Close() {
+	i.cancel()
+	_ = i.storing.Wait() // it matters only to Finish
+}
+
+// persist repeats try until it succeeds, for at most importPatience.
+func persist(ctx context.Context, try func() error) error {
+	delay := backoff.Delay{Min: 100 * time.Millisecond, Max: 5 * time.Second}
+	for end := time.Now().Add(importPatience); ; {
+		if err := try(); err == nil || time.Now().After(end) || !backoff.Sleep(ctx, delay.Next()) {
+			return err
+		}
+	}
+}
+
+func importError(err error) error {
+	if err == nil {
+		return nil
+	}
+	return &engine.Error{Op: "restore", Kind: engine.KindIO, Err: storeError{err},
+		Detail: fmt.Sprintf("The entries cannot be written to the cluster's archive: %v.", err),
+		Hint:   "walle.health shows the state of the archive. Repeat the restore once it works."}
+}

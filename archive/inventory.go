@@ -1,0 +1,136 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/replication"
+)
+
+// Holding is what an archive has of one stream, as far as that can be told without a catalog.
+type Holding struct {
+	Folder  Folder
+	Dropped bool
+	Record  Record        // the newest; zero with Damage
+	Damage  error         // why there is no usable record
+	Listed  []object.Name // ordered by their first entries
+}
+
+// Inventory lists the streams of an archive in the order of their ids. It only reads. The cluster may be running.
+func (r Root) Inventory(ctx context.Context) ([]Holding, error) {
+	ids, err := r.streams(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var all []Holding
+	for _, id := range ids {
+		h := Holding{Folder: r.Folder(id)}
+		if err := h.readRecord(ctx); err != nil {
+			return nil, err
+		}
+		listing, err := h.Folder.List(ctx, 0) // after the record, so it has all objects of that
+		if err != nil {
+			return nil, err
+		}
+		h.Listed = listing.Names
+		if !h.Dropped || !errors.Is(h.Damage, errNoRecord) { // else it was dropped before it was ever archived
+			all = append(all, h)
+		}
+	}
+	return all, nil
+}
+
+// streams lists the streams that have records or objects.
+func (r Root) streams(ctx context.Context) ([]replication.StreamID, error) {
+	ids := make(map[replication.StreamID]bool)
+	for _, kind := range []string{"/records/", "/entries/"} {
+		sizes, err := r.Store.ListAfter(ctx, r.Cluster+kind, "")
+		if err != nil {
+			return nil, err
+		}
+		for path := range sizes {
+			folder, _, _ := strings.Cut(path, "/")
+			if id, err := strconv.ParseUint(folder, 10, 64); err == nil {
+				ids[replication.StreamID(id)] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(ids)), nil
+}
+
+var errNoRecord = errors.New("the stream's record is missing")
+
+// recordAttempts allows for a running cluster, which may replace a record between its listing and its reading.
+const recordAttempts = 5
+
+func (h *Holding) readRecord(ctx context.Context) error {
+	for range recordAttempts {
+		records, err := h.Folder.Records(ctx)
+		if err != nil {
+			return err
+		}
+		h.Dropped = records.Dropped
+		switch record, ok, err := records.Newest(ctx); {
+		case ok:
+			h.Record = record
+			return nil
+		case errors.Is(err, errRecordDamaged):
+			h.Damage = err
+			return nil
+		case err != nil && !errors.Is(err, fs.ErrNotExist):
+			return err
+		}
+	}
+	h.Damage = fmt.Errorf("%w from %s", errNoRecord, h.Folder.Address(h.Folder.records()))
+	return nil
+}
+
+// Manifest returns the stream's objects, including those of trimmed entries that are not deleted yet. It goes on beyond
+// the record as far as objects follow it: they have committed entries, whose record is lost or was never written.
+func (h Holding) Manifest() object.Manifest {
+	r := h.Record
+	head := object.Name{Last: r.Last.ID, Recovered: r.Recovered, Sum: r.Head}
+	reached := map[uint64]object.Name{head.Sum: head}
+	for _, n := range h.Listed {
+		prev, ok := reached[n.Prev]
+		if !ok || n.Recovered < prev.Recovered || n.First > max(prev.Last+1, r.First) {
+			continue
+		}
+		reached[n.Sum] = n
+		if cmp.Or(cmp.Compare(n.Recovered, head.Recovered), cmp.Compare(n.Last, head.Last)) > 0 {
+			head = n
+		}
+	}
+	r.First, r.Last.ID, r.Head = 1, head.Last, head.Sum
+	return r.Manifest(h.Listed)
+}
+
+// Scan reads an object and passes its entries to use, a frame at a time, until that returns false. They are valid
+// during that call. before is the entry that the object must follow; zero if that is not known.
+func (f Folder) Scan(ctx context.Context, n object.Name, before replication.Position, use func([]replication.Entry) bool) error {
+	data, err := f.getRange(ctx, n, object.Range{Length: n.Size})
+	if err != nil {
+		return err
+	}
+	_, err = object.Decode(n, data, func(entries []replication.Entry) error {
+		if e := &entries[0]; before.ID > 0 && e.ID == before.ID+1 && e.Chain != before.Chain.Next(e.Sum) {
+			return errors.New("it does not follow the previous object")
+		}
+		if !use(entries) {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	if err != nil && err != fs.SkipAll {
+		return f.damaged(n, err.Error())
+	}
+	return nil
+}

@@ -78,7 +78,7 @@ func testLaterColumn(t *testing.T, n *node, dir, until string) {
 }
 
 func rewriteRecords(t *testing.T, dir string, change func(*record)) {
-	h, err := openBackup(t.Context(), place.Directory(dir))
+	h, err := openHistory(t.Context(), place.Directory(dir))
 	for i := 0; err == nil && i < len(h.records); i++ {
 		var r *record
 		if r, err = h.read(t.Context(), i); err == nil {

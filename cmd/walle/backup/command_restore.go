@@ -26,6 +26,9 @@ type restoreFlags struct {
 	list        bool
 	noRetention bool
 	noRoles     bool
+	fromArchive bool
+	toArchive   bool
+	tiers       tiers
 }
 
 // RestoreCommand returns the command walle restore.
@@ -33,7 +36,7 @@ func RestoreCommand() *cobra.Command {
 	var o restoreFlags
 	cmd := &cobra.Command{
 		Use:   "restore [flags] PLACE",
-		Short: "Restore streams and roles from a backup, as of any time that it covers",
+		Short: "Restore streams and roles from a backup, or streams from an archive",
 		Long: `Create the roles and streams of a backup in a running cluster, with their options, owners
 and grants. Entries keep their ids, terms and times. Streams and roles that exist stay as
 they are.
@@ -42,6 +45,10 @@ Without --until, each stream gets all entries that the backup has, so the stream
 different times. With it, they have the names and entries that they had at that time, including
 those that were trimmed, dropped or renamed since. --list shows what can be restored.
 
+PLACE may also be a cluster's archive. That has the archived entries of its streams, but no
+newer ones, and no roles or consumers. If the cluster of --dsn has an archive of its own, the
+entries of archived streams go there, and need no space on the nodes.
+
 A stream appears under its name when all its entries are there. If the command is
 interrupted or killed, run it again: it continues with the streams that are missing.
 ` + place.Help,
@@ -49,7 +56,8 @@ interrupted or killed, run it again: it continues with the streams that are miss
   walle restore /mnt/backup/walle --list
   walle restore /mnt/backup/walle --until '2026-01-01 12:00+00'
   walle restore /mnt/backup/walle --stream orders --as orders2 --until 1234
-  walle restore /mnt/backup/walle --stream orders --as history --from 1`,
+  walle restore /mnt/backup/walle --stream orders --as history --from 1
+  walle restore s3://bucket/archive`,
 		Args: onePlace,
 		RunE: func(cmd *cobra.Command, args []string) error { return o.restore(cmd, args[0]) },
 	}
@@ -66,6 +74,9 @@ interrupted or killed, run it again: it continues with the streams that are miss
 	f.BoolVar(&o.noRetention, "no-retention", false,
 		"leave out the retention of the streams, which may trim old entries at once")
 	f.BoolVar(&o.noRoles, "no-roles", false, "leave out roles, owners and grants")
+	f.BoolVar(&o.fromArchive, "from-archive", false, "read the archive in PLACE, even if there is a backup too")
+	f.BoolVar(&o.toArchive, "to-archive", false,
+		"write the entries to the cluster's archive instead of its nodes (default: if the stream was archived)")
 	return cmd
 }
 
@@ -74,19 +85,28 @@ func (o *restoreFlags) restore(cmd *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
+	if cmd.Flags().Changed("to-archive") {
+		o.tiers.toArchive = &o.toArchive
+	}
 	ctx, bar := cmd.Context(), terminal.NewBar(cmd.ErrOrStderr())
 	p, err := place.Open(ctx, name, place.Options{Endpoint: o.endpoint, Notify: bar.Line})
 	if err != nil {
 		return err
 	}
-	h, err := openBackup(ctx, p)
+	warn := func(text string) { bar.Line("WARNING: " + text) }
+	var from source
+	if o.fromArchive {
+		from, err = openInventory(ctx, p)
+	} else {
+		from, err = openSource(ctx, p, warn)
+	}
 	if err != nil {
 		return err
 	}
 	if o.list && o.until == "" && o.from == 0 {
-		return listHistory(ctx, output.New(cmd), h, o.streams)
+		return from.list(ctx, output.New(cmd), o.streams)
 	}
-	plan, err := makePlan(ctx, h, chosen, func(text string) { bar.Line("WARNING: " + text) })
+	plan, err := from.plan(ctx, chosen, warn)
 	switch {
 	case err != nil:
 		return err
@@ -104,7 +124,7 @@ func (o *restoreFlags) carryOut(ctx context.Context, p *plan, bar *terminal.Bar,
 	}
 	defer c.close(ctx)
 	r := &restore{cluster: c, bar: bar, pace: pace{limit: int64(o.rate)}, from: o.from != 0, cut: o.until != "",
-		noRetention: o.noRetention, noRoles: o.noRoles}
+		noRetention: o.noRetention, noRoles: o.noRoles, tiers: o.tiers}
 	err = r.run(ctx, p)
 	bar.Clear()
 	if ctx.Err() != nil {
@@ -127,7 +147,10 @@ func (r *restore) printSummary(out output.Printer, p *plan) error {
 	if r.there > 0 {
 		text += fmt.Sprintf("; %d had been restored before", r.there)
 	}
-	if r.cut {
+	if p.archive {
+		r.bar.Line("WARNING: an archive lacks the entries and streams that were not archived, and has no roles or consumers")
+	}
+	if r.cut || p.archive {
 		return out.Result(result, text)
 	}
 	result["consistent_until"] = timeText(p.asOf)

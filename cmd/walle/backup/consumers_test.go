@@ -325,7 +325,7 @@ func TestRecoveryBetweenRuns(t *testing.T) {
 	n.backup(dir)
 
 	// One node cannot lose a majority, so the test puts the recovery into the last two records.
-	h, err := openBackup(t.Context(), place.Directory(dir))
+	h, err := openHistory(t.Context(), place.Directory(dir))
 	must(t, err)
 	for _, i := range []int{1, 2} {
 		r, err := h.read(t.Context(), i)

@@ -22,6 +22,8 @@ type file struct {
 	linked       bool  // before.Chain is known for certain
 	suspect      bool  // it does not have the size that its name says, and has not been read yet
 	damage       error // what reading it has found
+
+	object *objectFile // nil unless the source is an archive
 }
 
 // newFile describes a file that is about to be written.
@@ -57,6 +59,9 @@ func parseFile(listed place.File) (streamKey, *file, bool) {
 
 // entries reads the file. An error that is the file's fault is errDamaged, and is kept in f.damage.
 func (f *file) entries(ctx context.Context, p place.Place) iter.Seq2[*replication.Entry, error] {
+	if f.object != nil {
+		return f.objectEntries(ctx)
+	}
 	return func(yield func(*replication.Entry, error) bool) {
 		data, err := p.Get(ctx, f.name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {

@@ -57,7 +57,7 @@ func TestFormat1Continues(t *testing.T) {
 
 // downgrade turns a backup into what format 1 would have written.
 func downgrade(t *testing.T, dir string) {
-	h, err := openBackup(t.Context(), place.Directory(dir))
+	h, err := openHistory(t.Context(), place.Directory(dir))
 	must(t, err)
 	r, err := h.newest(t.Context(), nil)
 	must(t, err)

@@ -83,15 +83,6 @@ func openHistory(ctx context.Context, p place.Place) (*history, error) {
 	return h, nil
 }
 
-// openBackup is openHistory for a place that must have a record.
-func openBackup(ctx context.Context, p place.Place) (*history, error) {
-	h, err := openHistory(ctx, p)
-	if err == nil && len(h.records) == 0 {
-		err = fmt.Errorf("%s: there is no complete backup. If walle backup was interrupted, run it again", p)
-	}
-	return h, err
-}
-
 func (h *history) insert(n recordName) {
 	if i, found := slices.BinarySearchFunc(h.records, n, recordName.compare); !found {
 		h.records = slices.Insert(h.records, i, n)

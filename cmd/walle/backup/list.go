@@ -13,8 +13,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// listHistory prints the records of a backup, and every stream that is in one of them, or those with some names.
-func listHistory(ctx context.Context, out output.Printer, h *history, names []string) error {
+// list prints the records of a backup, and every stream that is in one of them, or those with some names.
+func (h *history) list(ctx context.Context, out output.Printer, names []string) error {
 	var backups []listedBackup
 	var lives []*life
 	byKey := make(map[streamKey]*life)

@@ -275,7 +275,7 @@ func (m *model) killedRestore(at time.Time) {
 	ctx, kill := context.WithCancel(m.t.Context())
 	defer kill()
 	left := -1
-	h, err := openBackup(ctx, watched{place.Directory(m.dir), func(string, string) error {
+	h, err := openHistory(ctx, watched{place.Directory(m.dir), func(string, string) error {
 		left--
 		if left == 0 {
 			kill()
@@ -285,7 +285,7 @@ func (m *model) killedRestore(at time.Time) {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	p, err := makePlan(ctx, h, selection{until: target{at: at}}, func(string) {})
+	p, err := h.plan(ctx, selection{until: target{at: at}}, func(string) {})
 	if err != nil {
 		m.t.Fatal(err)
 	}

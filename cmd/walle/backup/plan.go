@@ -39,6 +39,8 @@ type plan struct {
 	jobs   []*job
 	rights *rights.Dump // nil if no roles are to be restored
 	later  *indexed     // the record after the target's time, or at it; nil without such a time
+
+	archive bool // the source is an archive, so only jobs is set
 }
 
 // job is a stream to restore, with the entries after Base up to Last.
@@ -92,7 +94,8 @@ func (p *planner) load(ctx context.Context, i int) (*indexed, error) {
 	return p.loaded[i], nil
 }
 
-func makePlan(ctx context.Context, h *history, s selection, warn func(string)) (all *plan, err error) {
+// plan implements source.
+func (h *history) plan(ctx context.Context, s selection, warn func(string)) (all *plan, err error) {
 	p := &planner{history: h, selection: s, warn: warn, loaded: make(map[int]*indexed)}
 	if p.folders, err = listFolders(ctx, h.place); err != nil {
 		return nil, err
@@ -243,8 +246,7 @@ func (p *planner) asOfEntry(ctx context.Context, j *job) (*job, error) {
 				found := &job{stream: s, folder: j.folder}
 				found.err = found.cut(ctx, p.until)
 				if found.Last.ID < entry {
-					found.warning = fmt.Sprintf("entries from %d on were appended together, "+
-						"and are restored together or not at all", found.Last.ID+1)
+					found.warning = groupWarning(found.Last.ID + 1)
 				}
 				return found, nil
 			}
@@ -258,6 +260,10 @@ func (p *planner) asOfEntry(ctx context.Context, j *job) (*job, error) {
 		return nil, fmt.Errorf("--until %d: stream %q was trimmed, and begins with entry %d", entry, j.Name, first)
 	}
 	return nil, fmt.Errorf("--until %d: this entry of stream %q was trimmed before a backup had it", entry, j.Name)
+}
+
+func groupWarning(first replication.EntryID) string {
+	return fmt.Sprintf("entries from %d on were appended together, and are restored together or not at all", first)
 }
 
 var errTrimmed = errors.New("the entries that it had then were trimmed before a backup had them")

@@ -59,7 +59,14 @@ func (p *planner) begin(ctx context.Context, j *job, from replication.EntryID) e
 		j.Trimmed, j.orderly = max(j.Trimmed, j.Base.ID), position{}
 	}
 	j.Base, j.leftOut = base, span{}
-	if err = j.trimRepeatedVersions(ctx); err == nil && j.Base != base {
+	return j.refuseRepeatedVersions(ctx)
+}
+
+// refuseRepeatedVersions returns an error if the job cannot begin where --from says.
+func (j *job) refuseRepeatedVersions(ctx context.Context) error {
+	base, from := j.Base, j.Base.ID+1
+	err := j.trimRepeatedVersions(ctx)
+	if err == nil && j.Base != base {
 		err = fmt.Errorf("--from %d: a key has begun again at version 1 after a trim. "+
 			"Restore the entries up to %d apart, with --until %[2]d, and the others with --from %d", from, j.Base.ID, j.Base.ID+1)
 	}

@@ -26,6 +26,7 @@ type restore struct {
 	from, cut   bool // --from and --until were given
 	noRetention bool
 	noRoles     bool // nor owners and grants
+	tiers       tiers
 
 	taken           map[string]streamKey // the streams that the cluster had when the run began
 	restored, there int                  // streams that this run has made, and that it has found
@@ -33,6 +34,9 @@ type restore struct {
 
 // run carries out a plan. An error about single streams is a *streamsError.
 func (r *restore) run(ctx context.Context, p *plan) error {
+	if err := r.tiers.ask(ctx, r.cluster); err != nil {
+		return err
+	}
 	if err := r.restoreRoles(ctx, p); err != nil {
 		return err
 	}
@@ -71,7 +75,7 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 			replicas[j.as] = j.Replicas
 			continue
 		}
-		err = fmt.Errorf("stream %q: %w", j.as, err)
+		err = fmt.Errorf("stream %q: %w", j.as, withSalvage(err))
 		if r.cluster.gone(ctx) {
 			return err
 		}
@@ -166,6 +170,9 @@ func (r *restore) compare(ctx context.Context, j *job, existing streamKey) error
 }
 
 func (r *restore) restoreStream(ctx context.Context, j *job) error {
+	if warning := r.tiers.warning(j); warning != "" {
+		r.bar.Line("WARNING: " + warning)
+	}
 	err := r.sendStream(ctx, j)
 	if errors.Is(err, errLaterColumn) {
 		r.bar.Line(fmt.Sprintf("WARNING: stream %q: %v, so it gets the columns of the next backup", j.as, err))
@@ -275,7 +282,7 @@ func (r *restore) options(j *job) ([]string, error) {
 		}
 		options = append(options, "access "+literal(string(access)))
 	}
-	return options, nil
+	return append(options, r.tiers.options(j)...), nil
 }
 
 // inheritance returns that option of COPY walle.restore, if the stream needs it.

@@ -27,15 +27,21 @@ type Verified struct {
 	Streams int
 	Entries uint64
 	Damage  []Damage
+	Archive bool // the place has an archive instead of a backup
 }
 
-// Verify reads a whole backup, and checks that each of its records can be restored. If streams is not nil, it checks
-// only the streams with these names or ids. It changes nothing.
+// Verify reads a whole backup or archive, and checks that each of its records can be restored. If streams is not nil,
+// it checks only the streams with these names or ids. It changes nothing.
 func Verify(ctx context.Context, p place.Place, streams []string, bar *terminal.Bar) (Verified, error) {
-	h, err := openBackup(ctx, p)
+	from, err := openSource(ctx, p, func(text string) { bar.Line("WARNING: " + text) })
 	if err != nil {
 		return Verified{}, err
 	}
+	return from.verify(ctx, streams, bar)
+}
+
+// verify implements source.
+func (h *history) verify(ctx context.Context, streams []string, bar *terminal.Bar) (Verified, error) {
 	v := &verifier{history: h, bar: bar, streams: make(map[streamKey]*versions)}
 	if err := v.readRecords(ctx); err != nil {
 		return v.Verified, err
@@ -46,9 +52,9 @@ func Verify(ctx context.Context, p place.Place, streams []string, bar *terminal.
 	if err := v.readFiles(ctx); err != nil || v.Damage == nil {
 		return v.Verified, err
 	}
-	now, err := openHistory(ctx, p)
+	now, err := openHistory(ctx, h.place)
 	if err == nil && (len(now.records) == 0 || now.records[0].compare(h.records[0]) != 0) {
-		return Verified{}, fmt.Errorf("%s was pruned meanwhile. Run the command again", p)
+		return Verified{}, fmt.Errorf("%s was pruned meanwhile. Run the command again", h.place)
 	}
 	return v.Verified, err
 }

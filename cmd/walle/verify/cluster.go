@@ -42,6 +42,12 @@ type clusterStream struct {
 	id          uint64
 	members     []string
 	first, tail int64
+	local       int64 // the first entry on the members; those before it are in the archive
+}
+
+// literal returns the name as an argument of walle.verify().
+func (s clusterStream) literal() string {
+	return "'" + strings.ReplaceAll(pgx.Identifier{s.name}.Sanitize(), "'", "''") + "'"
 }
 
 func verifyCluster(ctx context.Context, o options, r *report) error {
@@ -77,6 +83,9 @@ func verifyCluster(ctx context.Context, o options, r *report) error {
 			return err
 		}
 		r.Streams++
+	}
+	if err := v.archives(ctx, cfg, streams); err != nil {
+		r.unread("the archive: %v", err)
 	}
 	for _, node := range slices.Sorted(maps.Keys(v.nodes)) {
 		if v.nodes[node] != nil {
@@ -114,6 +123,10 @@ func (v *clusterVerifier) open(ctx context.Context, cfg *pgx.ConnConfig) ([]clus
 			v.report.unread("node %s cannot be reached: %v", n.Name, err)
 		}
 	}
+	local, err := localFirsts(ctx, conn, 0)
+	if err != nil {
+		return nil, fmt.Errorf("list the streams: %w", err)
+	}
 	rows, _ = conn.Query(ctx, "SELECT name, stream_id, members, first_entry_id, tail_entry_id FROM walle.streams ORDER BY name")
 	return pgx.CollectRows(rows, func(row pgx.CollectableRow) (s clusterStream, err error) {
 		var first, tail *int64
@@ -123,7 +136,7 @@ func (v *clusterVerifier) open(ctx context.Context, cfg *pgx.ConnConfig) ([]clus
 			return s, nil
 		}
 		if err == nil {
-			s.first, s.tail = *first, *tail
+			s.first, s.local, s.tail = *first, max(*first, local[s.id]), *tail
 		}
 		return s, err
 	})
@@ -155,8 +168,8 @@ func chosenOf(streams []clusterStream, asked []string) ([]clusterStream, error) 
 
 // stream verifies the replicas of one stream, piece by piece.
 func (v *clusterVerifier) stream(ctx context.Context, s clusterStream) error {
-	agreed := s.first - 1 // up to here everything that could be compared is equal
-	for from := s.first; from <= s.tail; from += pieceEntries {
+	agreed := s.local - 1 // up to here everything that could be compared is equal
+	for from := s.local; from <= s.tail; from += pieceEntries {
 		to := min(s.tail, from+pieceEntries-1)
 		copies := v.ask(ctx, s, from, to, runBorder)
 		if ctx.Err() != nil {
@@ -188,6 +201,9 @@ type verifiedRun struct {
 	Chain, Detail *string
 }
 
+// statusLeft is the Status of entries that were evicted or trimmed since the run began. No node reports it.
+const statusLeft = "left"
+
 // ask makes all reachable members verify the entries from..to.
 func (v *clusterVerifier) ask(ctx context.Context, s clusterStream, from, to, border int64) map[string]copied {
 	var mu sync.Mutex
@@ -212,8 +228,7 @@ func (v *clusterVerifier) ask(ctx context.Context, s clusterStream, from, to, bo
 // askNode asks one node. It asks again while the node does not know that all entries are
 // committed.
 func askNode(ctx context.Context, conn *pgx.Conn, s clusterStream, from, to, border int64) (runs []verifiedRun, err error) {
-	name := strings.ReplaceAll(pgx.Identifier{s.name}.Sanitize(), "'", "''")
-	text := fmt.Sprintf("SELECT * FROM (SELECT first_entry_id, entry_id, status, chain, detail FROM walle.verify('%s', %d) WHERE entry_id >= $1 AND entry_id <= $2) v", name, border)
+	text := fmt.Sprintf("SELECT * FROM (SELECT first_entry_id, entry_id, status, chain, detail FROM walle.verify(%s, %d) WHERE entry_id >= $1 AND entry_id <= $2) v", s.literal(), border)
 	end := time.Now().Add(commitTimeout)
 	pause := time.NewTicker(100 * time.Millisecond)
 	defer pause.Stop()
@@ -223,6 +238,12 @@ func askNode(ctx context.Context, conn *pgx.Conn, s clusterStream, from, to, bor
 		runs = append(runs, more...)
 		if n := len(more); n > 0 {
 			from = more[n-1].Last + 1
+		}
+		if err == nil && from <= to {
+			var local map[uint64]int64
+			if local, err = localFirsts(ctx, conn, s.id); local[s.id] > to {
+				return append(runs, verifiedRun{First: from, Last: to, Status: statusLeft}), err
+			}
 		}
 		if err != nil || from > to || time.Now().After(end) {
 			return runs, err
@@ -254,13 +275,13 @@ func (v *clusterVerifier) judge(s clusterStream, node string, to int64, c copied
 		v.judgeRun(s, node, r)
 	}
 	if c.err == nil && last < to {
-		v.report.unread("stream %q: node %s does not know that entries %d to %d are committed", s.name, node, max(last+1, s.first), to)
+		v.report.unread("stream %q: node %s does not know that entries %d to %d are committed", s.name, node, max(last+1, s.local), to)
 	}
 }
 
 func (v *clusterVerifier) judgeRun(s clusterStream, node string, r verifiedRun) {
 	switch r.Status {
-	case "ok":
+	case "ok", statusLeft:
 	case "gap":
 		v.report.unread("stream %q: node %s lacks entries %d to %d, and is fetching them", s.name, node, r.First, r.Last)
 	default:

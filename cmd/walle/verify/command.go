@@ -4,7 +4,8 @@
 //	command.go  the flags, the report and the exit codes; start here
 //	dir.go      checks the data directory of a stopped node; resume.go saves the progress
 //	cluster.go  has each member verify its replicas, and compares their chains; node.go covers the rest of a node
-//	backup.go   checks a backup
+//	archive.go  has a member read each stream's archived entries
+//	backup.go   checks a backup, or an archive without its cluster
 //
 // docs/concepts.md explains the terms.
 package verify
@@ -65,10 +66,11 @@ file next to the directory until the check is complete.
 
 With --dsn, the command checks every replica of every stream of a running
 cluster, and compares the chains of the replicas. Each node reads its own
-replicas, up to the last entry that is committed when the command begins.
+replicas, up to the last entry that is committed when the command begins. One
+member of each archived stream reads all its objects.
 
 With --backup, the command reads every file of a backup, and checks that each of
-its runs can be restored. It needs no cluster.
+its runs can be restored. It needs no cluster. PLACE may also be an archive.
 
 The exit code is 0 if there is no damage, 1 if there is, and 2 if something could
 not be verified or the command line is wrong.`,
@@ -106,7 +108,7 @@ not be verified or the command line is wrong.`,
 	f := cmd.Flags()
 	o.cluster.Register(f)
 	o.cluster.RegisterAlias(f, "cluster")
-	f.StringVar(&o.backup, "backup", "", "check the backup in this `place`: a directory, or s3://BUCKET/PREFIX")
+	f.StringVar(&o.backup, "backup", "", "check the backup or archive in this `place`: a directory, or s3://BUCKET/PREFIX")
 	f.StringVar(&o.endpoint, "endpoint", "", "`URL` of the store, for a place that begins with s3://")
 	f.StringArrayVar(&o.streams, "stream", nil, "check only this stream, by `name` or id; may be repeated")
 	f.StringVar(&o.resume, "resume", "", "`file` for the progress of a run over a directory (default: DIR.verify)")
@@ -120,6 +122,7 @@ type finding struct {
 	Stream   string `json:"stream"`
 	StreamID uint64 `json:"stream_id"`
 	Node     string `json:"node,omitempty"`
+	Archive  bool   `json:"archive,omitempty"`
 	First    uint64 `json:"entry_id"` // 0 is the stream's state
 	Last     uint64 `json:"last_entry_id"`
 	What     string `json:"what"`
@@ -136,6 +139,9 @@ func (f finding) String() string {
 	}
 	if f.Node != "" {
 		where += " on node " + quote.Line(f.Node)
+	}
+	if f.Archive {
+		where += " in the archive"
 	}
 	switch {
 	case f.First == 0:

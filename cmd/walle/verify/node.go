@@ -14,8 +14,9 @@ import (
 
 // The SQLSTATEs that the command tells apart.
 const (
-	undefinedTable = "42P01"
-	dataCorrupted  = "XX001"
+	undefinedTable  = "42P01"
+	undefinedColumn = "42703"
+	dataCorrupted   = "XX001"
 )
 
 // clusterNode is a row of walle.nodes.

@@ -1,0 +1,171 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"iter"
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/archive/place"
+	"github.com/walle-log/walle/replication"
+)
+
+// inventory is a cluster's archive as a source: its streams, in the order of their ids. Unlike a backup it has no
+// history, only the newest record of each stream.
+type inventory []*archived
+
+// archived is a stream in an archive.
+type archived struct {
+	archive.Holding
+	objects object.Manifest
+	last    position // the last entry, which may be beyond that of the record
+}
+
+func openInventory(ctx context.Context, p place.Place) (all inventory, err error) {
+	root, err := archive.OpenRoot(ctx, p)
+	if err != nil {
+		return nil, err
+	}
+	holdings, err := root.Inventory(ctx)
+	for _, h := range holdings {
+		a := &archived{Holding: h, objects: h.Manifest()}
+		a.last = a.recorded()
+		if n := len(a.objects); n > 0 && a.objects[n-1].Last > a.last.ID {
+			a.last = endOf(a.objects[n-1])
+		}
+		all = append(all, a)
+	}
+	return all, err
+}
+
+func endOf(n object.Name) position { return position{n.Last, n.Chain, n.Until} }
+
+// recorded returns the last entry that the record includes.
+func (a *archived) recorded() position {
+	last := a.Record.Last
+	return position{last.ID, last.Chain, last.AppendedAt}
+}
+
+// kept returns the entries that were not trimmed.
+func (a *archived) kept() object.Span {
+	return object.Span{First: min(max(a.Record.First, 1), a.last.ID+1), Last: a.last.ID}
+}
+
+func (a *archived) id() string { return fmt.Sprintf("%d", a.Folder.Stream) }
+
+func (a *archived) name() string {
+	if a.Damage != nil {
+		return "stream_" + a.id()
+	}
+	return a.Record.Stream.Name
+}
+
+// is reports whether a value of --stream is the stream's name or id.
+func (a *archived) is(wanted string) bool { return wanted == a.name() || wanted == a.id() }
+
+func (all inventory) where(keep func(*archived) bool) inventory {
+	return slices.DeleteFunc(slices.Clone(all), func(a *archived) bool { return !keep(a) })
+}
+
+// chosen returns the streams with some names or ids; all if wanted is nil.
+func (all inventory) chosen(wanted []string) (inventory, error) {
+	for _, w := range wanted {
+		if !slices.ContainsFunc(all, func(a *archived) bool { return a.is(w) }) {
+			return nil, errors.Join(fmt.Errorf("the archive has no stream %q. walle restore --list shows its streams", w), all.damage())
+		}
+	}
+	return all.where(func(a *archived) bool { return wanted == nil || slices.ContainsFunc(wanted, a.is) }), nil
+}
+
+// damage names the records that cannot be read. Any name may belong to one of those streams.
+func (all inventory) damage() (err error) {
+	for _, a := range all {
+		if a.Damage != nil {
+			err = errors.Join(err, fmt.Errorf("the name of stream %s is not known: %w", a.id(), a.Damage))
+		}
+	}
+	return err
+}
+
+// find returns the stream that a value of --stream means. A name means a dropped stream only if no other can have it.
+func (all inventory) find(wanted string) (*archived, error) {
+	found, err := all.chosen([]string{wanted})
+	if err != nil {
+		return nil, err
+	}
+	if present := found.where(func(a *archived) bool { return !a.Dropped }); len(present) == 1 {
+		return present[0], nil
+	}
+	if len(found) == 1 && (wanted == found[0].id() || all.damage() == nil) {
+		return found[0], nil
+	}
+	var ids []string
+	for _, a := range found {
+		ids = append(ids, a.id())
+	}
+	return nil, errors.Join(fmt.Errorf("the name %q may mean several streams. Give --stream an id instead: %s",
+		wanted, strings.Join(ids, " or ")), all.damage())
+}
+
+// folder presents some objects as the files of a backup.
+func (a *archived) folder(objects object.Manifest) *folder {
+	d := new(folder)
+	for i, n := range objects {
+		f := &file{name: n.String(), before: position{ID: n.First - 1}, last: endOf(n), object: &objectFile{a.Folder, n}}
+		if i > 0 && objects[i-1].Last == f.before.ID {
+			f.before, f.linked = endOf(objects[i-1]), true
+		}
+		d.files = append(d.files, f)
+	}
+	return d
+}
+
+// objectFile is the object that a file stands for.
+type objectFile struct {
+	folder archive.Folder
+	name   object.Name
+}
+
+// objectEntries is file.entries for an object. An entry is valid until the next one.
+func (f *file) objectEntries(ctx context.Context) iter.Seq2[*replication.Entry, error] {
+	return func(yield func(*replication.Entry, error) bool) {
+		var before replication.Position
+		if f.linked {
+			before = replication.Position{ID: f.before.ID, Chain: f.before.Chain}
+		}
+		err := f.object.folder.Scan(ctx, f.object.name, before, func(entries []replication.Entry) bool {
+			for i := range entries {
+				if !yield(&entries[i], nil) {
+					return false
+				}
+			}
+			return true
+		})
+		if errors.As(err, new(*archive.DamageError)) {
+			f.damage = err
+		}
+		if err != nil {
+			yield(nil, err)
+		}
+	}
+}
+
+// before returns the entry before one that object n has.
+func (a *archived) before(ctx context.Context, n object.Name, id replication.EntryID) (at position, err error) {
+	if id == n.First {
+		x, err := a.Folder.Index(ctx, n)
+		if err != nil {
+			return at, err
+		}
+		return position{x.Before.ID, x.Before.Chain, x.Before.AppendedAt}, nil
+	}
+	err = a.Folder.Scan(ctx, n, replication.Position{}, func(entries []replication.Entry) bool {
+		at = positionOf(&entries[min(int(id-1-entries[0].ID), len(entries)-1)])
+		return at.ID < id-1
+	})
+	return at, err
+}

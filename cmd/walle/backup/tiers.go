@@ -1,0 +1,69 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+)
+
+// A stream that was archived may be far larger than a node's disk. So the cluster writes all its restored entries to its
+// own archive, and only new ones to the replicas. Without an archive, all entries go to the replicas.
+
+// tiers decides where the entries of restored streams go.
+type tiers struct {
+	toArchive  *bool // --to-archive; nil if it was not given
+	hasArchive bool  // the cluster has one
+}
+
+// ask finds out whether the cluster has an archive.
+func (t *tiers) ask(ctx context.Context, c *cluster) error {
+	err := c.QueryRow(ctx, "SELECT count(*) > 0 FROM walle.archive WHERE state = 'current'").Scan(&t.hasArchive)
+	if err != nil && !hasCode(err, undefinedTable) { // an earlier release has none
+		return err
+	}
+	if t.toArchive != nil && *t.toArchive && !t.hasArchive {
+		return errors.New("--to-archive: the cluster has no archive. Set one with ALTER CLUSTER SET (archive = …)")
+	}
+	return nil
+}
+
+func (j *job) wasArchived() bool { return j.Archived || j.localLimits(" ") != nil }
+
+// localLimits is like limits, for local_retention and local_bytes.
+func (j *job) localLimits(sign string) (options []string) {
+	if j.LocalRetentionMS > 0 {
+		options = append(options, fmt.Sprintf("local_retention%s'%dms'", sign, j.LocalRetentionMS))
+	}
+	if j.LocalBytes > 0 {
+		options = append(options, fmt.Sprintf("local_bytes%s'%dB'", sign, j.LocalBytes))
+	}
+	return options
+}
+
+// options returns those of COPY walle.restore.
+func (t *tiers) options(j *job) []string {
+	if !t.hasArchive {
+		return nil
+	}
+	archived := j.wasArchived()
+	if t.toArchive != nil {
+		archived = *t.toArchive
+	}
+	if archived {
+		return append(j.localLimits(" "), "archived true")
+	}
+	return j.localLimits(" ")
+}
+
+// warning says what a stream loses in a cluster without an archive; "" if nothing.
+func (t *tiers) warning(j *job) string {
+	if t.hasArchive || !j.wasArchived() {
+		return ""
+	}
+	text := fmt.Sprintf("stream %q was archived, but this cluster has no archive, so all its entries must fit on the nodes", j.as)
+	if limits := j.localLimits(" = "); limits != nil {
+		text += fmt.Sprintf(". Once there is an archive, run ALTER STREAM %s SET (%s)", qualified(j.as), strings.Join(limits, ", "))
+	}
+	return text
+}

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"syscall"
 
@@ -139,8 +140,12 @@ func (in *Instance) SetMembership(m Membership) error {
 // Refusal is an error that trying again cannot cure.
 type Refusal struct{ error }
 
-// Refuse says why the data directory cannot be used.
+// Refuse says why the data directory cannot be used. A program that was killed has not judged the directory, so that
+// error is returned unchanged.
 func (in *Instance) Refuse(why error) error {
+	if exit, ok := errors.AsType[*exec.ExitError](why); ok && !exit.Exited() {
+		return why
+	}
 	return Refusal{fmt.Errorf("cannot use %s: %w", in.Data, why)}
 }
 

@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"syscall"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -72,13 +73,17 @@ func (d Directory) Get(_ context.Context, name string) ([]byte, error) {
 
 // List follows links, as Put and Get do.
 func (d Directory) List(ctx context.Context, folder string) ([]File, error) {
-	return d.list(ctx, folder, "")
+	return d.list(ctx, folder, "", func(string) {})
 }
 
-// list leaves out the names up to after.
-func (d Directory) list(ctx context.Context, folder, after string) (files []File, err error) {
+// list leaves out the names up to after, and passes those of temporary files to temporary.
+func (d Directory) list(ctx context.Context, folder, after string, temporary func(name string)) (files []File, err error) {
 	err = fs.WalkDir(os.DirFS(string(d)), path.Clean(folder), func(name string, entry fs.DirEntry, err error) error {
-		if err == nil && !entry.IsDir() && name > after && path.Ext(name) != atomicfile.TempSuffix {
+		switch {
+		case err != nil || entry.IsDir():
+		case path.Ext(name) == atomicfile.TempSuffix:
+			temporary(name)
+		case name > after:
 			var info fs.FileInfo
 			if info, err = os.Stat(d.path(name)); err == nil && info.IsDir() {
 				linked, err := d.List(ctx, name+"/")
@@ -115,6 +120,18 @@ func (d Directory) Remove(_ context.Context, name string) error {
 
 // unfinished matches the names that atomicfile gives, and spares other files: the directory may hold a user's own.
 var unfinished = regexp.MustCompile(`^\..+\.\d+` + regexp.QuoteMeta(atomicfile.TempSuffix) + `$`)
+
+// abandonedAfter is far longer than a write takes.
+const abandonedAfter = time.Hour
+
+// removeAbandoned removes a temporary file if a killed Put has left it. If the clocks disagree and that Put is still
+// running, it fails at its rename, so nothing is lost that was reported as written.
+func (d Directory) removeAbandoned(name string) {
+	info, err := os.Lstat(d.path(name))
+	if err == nil && unfinished.MatchString(info.Name()) && time.Since(info.ModTime()) > abandonedAfter {
+		_ = os.Remove(d.path(name)) // it only takes space
+	}
+}
 
 // Lock also removes the unfinished files of runs that were killed.
 func (d Directory) Lock(context.Context) (func(), error) {

@@ -104,6 +104,8 @@ func TestPlaces(t *testing.T) {
 		p := open(t, name, server.URL)
 		conforms(t, p)
 		removes(t, p)
+		readsRanges(t, p)
+		listsAfter(t, p)
 	}
 }
 

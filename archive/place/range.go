@@ -47,8 +47,11 @@ func (b *bucket) fetchRange(ctx context.Context, name string, offset, length int
 		return nil, err
 	}
 	defer out.Body.Close()
+	var first, last int64
 	if out.ContentLength != nil {
 		length = min(length, *out.ContentLength)
+	} else if _, err := fmt.Sscanf(aws.ToString(out.ContentRange), "bytes %d-%d", &first, &last); err == nil {
+		length = min(length, max(0, last+1-first))
 	}
 	if offset > 0 && length > 0 && !strings.HasPrefix(aws.ToString(out.ContentRange), fmt.Sprintf("bytes %d-", offset)) {
 		return nil, b.failed(name, errors.New("the store does not return the requested range"))
@@ -58,8 +61,9 @@ func (b *bucket) fetchRange(ctx context.Context, name string, offset, length int
 	return data, err
 }
 
+// ListAfter also removes the unfinished files of nodes that were killed: an archive has many writers, and no Lock.
 func (d Directory) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	files, err := d.list(ctx, folder, folder+after)
+	files, err := d.list(ctx, folder, folder+after, d.removeAbandoned)
 	return sizesAfter(files, folder, after), err
 }
 

@@ -6,6 +6,7 @@
 // PROGRAM is built from this source tree: the cluster has to reach its newest version.
 // All clients have to get on after each step, no process may end by itself, and in
 // the end everything that was acknowledged has to be there, once and in order.
+// An archive is refused until the last node is upgraded. Then the entries move there, and are checked again.
 package main
 
 import (
@@ -15,6 +16,8 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
+	"slices"
 	"syscall"
 
 	"github.com/jackc/pgx/v5"
@@ -69,6 +72,10 @@ func upgrade(ctx context.Context, c *launch.Cluster, before, after string) error
 		return err
 	}
 	defer l.stop()
+	archive := filepath.Join(c.Dir, "archive")
+	if err := os.Mkdir(archive, 0o700); err != nil {
+		return err
+	}
 	for i, step := range []struct {
 		node    int
 		program string
@@ -93,8 +100,18 @@ func upgrade(ctx context.Context, c *launch.Cluster, before, after string) error
 		if err := replace(ctx, nodes[step.node], step.program); err != nil {
 			return err
 		}
+		if step.program == after && slices.ContainsFunc(nodes, func(n *launch.Node) bool { return n.Program != after }) {
+			if err := refusesArchive(ctx, nodes[step.node], archive); err != nil {
+				return err
+			}
+		}
 		fmt.Println(step.says)
 	}
+	return l.finish(ctx, archive)
+}
+
+// finish stops the load on an upgraded cluster, and checks the entries before and after they move to an archive.
+func (l *load) finish(ctx context.Context, archive string) error {
 	if err := await(ctx, "the cluster's version rises", l.risen); err != nil {
 		return err
 	}
@@ -106,6 +123,13 @@ func upgrade(ctx context.Context, c *launch.Cluster, before, after string) error
 		return err
 	}
 	fmt.Println("nothing is lost: entries of each writer, and streams that were made:", l.done())
+	if err := l.evict(ctx, archive); err != nil {
+		return err
+	}
+	if err := l.check(ctx); err != nil {
+		return fmt.Errorf("with the archive: %w", err)
+	}
+	fmt.Println("the entries were archived, evicted and read back")
 	return nil
 }
 

@@ -1,0 +1,61 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/internal/launch"
+)
+
+func setArchive(dir string) string {
+	return "ALTER CLUSTER SET (archive = '" + strings.ReplaceAll(dir, "'", "''") + "')"
+}
+
+// refusesArchive checks that an upgraded node refuses an archive while others are not upgraded, and says why.
+func refusesArchive(ctx context.Context, n *launch.Node, dir string) error {
+	conn, err := pgx.Connect(ctx, dsn(n))
+	if err != nil {
+		return err
+	}
+	defer conn.Close(ctx)
+	_, err = conn.Exec(ctx, setArchive(dir))
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); !ok || refusal.Code != "0A000" || !strings.HasPrefix(refusal.Hint, "Upgrade ") {
+		return fmt.Errorf("%s does not refuse an archive with the nodes to upgrade: %v", n.Name, err)
+	}
+	return nil
+}
+
+// evict moves all entries of the writers to an archive, and returns once no replica has them. The load must be stopped.
+func (l *load) evict(ctx context.Context, dir string) error {
+	return l.session(ctx, func(conn *pgx.Conn) error {
+		statements := []string{setArchive(dir)}
+		for i := range writers {
+			statements = append(statements, "ALTER STREAM "+writerStream(i)+" SET (local_retention = '1ms')")
+		}
+		for _, sql := range statements {
+			if _, err := conn.Exec(ctx, sql); err != nil {
+				return fmt.Errorf("%s: %w", sql, err)
+			}
+		}
+		return await(ctx, "the entries are evicted", func(ctx context.Context) error { return l.evicted(ctx, conn) })
+	})
+}
+
+func (l *load) evicted(ctx context.Context, conn *pgx.Conn) error {
+	for i, acked := range l.acked {
+		var first int
+		const query = "SELECT min(coalesce(first, 0)) FROM walle.replicas WHERE stream = $1"
+		if err := conn.QueryRow(ctx, query, writerStream(i)).Scan(&first); err != nil {
+			return err
+		}
+		if first < len(acked) {
+			return fmt.Errorf("a replica of %s begins with entry %d of %d", writerStream(i), first, len(acked))
+		}
+	}
+	return nil
+}

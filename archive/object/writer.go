@@ -3,7 +3,6 @@ package object
 import (
 	"encoding/binary"
 	"fmt"
-	"slices"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/klauspost/compress/zstd"
@@ -16,6 +15,10 @@ const (
 	FrameBytes = 512 << 10
 	// compressFrom is the size from which a frame is worth compressing.
 	compressFrom = 1 << 10
+	// skipFrames is how many frames are stored as they are after one that compression did not shorten.
+	skipFrames = 7
+	// usualBytes is enough for a full object of the archiver.
+	usualBytes = 18 << 20
 )
 
 // Writer makes one object in memory.
@@ -24,6 +27,7 @@ type Writer struct {
 	frameBytes int
 	data       []byte        // the finished frames
 	compressor *zstd.Encoder // nil until it is needed
+	skip       int           // frames that are left of skipFrames
 	from       int64         // when the first entry was appended
 	last       Mark
 	size       int // of all entries
@@ -75,8 +79,8 @@ func (f *openFrame) add(e *replication.Entry) {
 
 func (w *Writer) endFrame() {
 	raw, offset := w.frame.data, len(w.data)
-	if cap(w.data)-offset < 2*len(raw) { // append would grow it by a quarter, and copy each byte five times
-		w.data = slices.Grow(w.data, 3*offset+2*len(raw))
+	if need := offset + 2*len(raw); offset >= FrameBytes && need > cap(w.data) { // append would copy each byte five times
+		w.data = append(make([]byte, 0, max(usualBytes, 2*need)), w.data...)
 	}
 	w.compress(raw)
 	stored := w.data[offset:]
@@ -88,7 +92,9 @@ func (w *Writer) endFrame() {
 
 // compress appends a frame to the object, compressed if that makes it shorter.
 func (w *Writer) compress(raw []byte) {
-	if len(raw) >= compressFrom {
+	if w.skip > 0 {
+		w.skip--
+	} else if len(raw) >= compressFrom {
 		if w.compressor == nil { // with these options it cannot fail
 			w.compressor, _ = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(1),
 				zstd.WithEncoderCRC(false), zstd.WithWindowSize(FrameBytes))
@@ -97,6 +103,7 @@ func (w *Writer) compress(raw []byte) {
 			w.data = longer
 			return
 		}
+		w.skip = skipFrames
 	}
 	w.data = append(w.data, raw...)
 }

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
 )
 
@@ -113,14 +114,15 @@ func (b *bucket) Put(ctx context.Context, name string, data []byte) error {
 // condition is what a write demands of the file that it replaces. The zero value demands nothing.
 type condition struct{ ifMatch, ifNoneMatch *string }
 
-// put makes one attempt. Content-MD5 is the checksum that all stores know, and Object Lock requires one.
+// put makes one attempt. Content-MD5 is the checksum that all stores know, and Object Lock requires one. That
+// header is signed, so the body needs no second hash, which the SDK would compute without TLS.
 func (b *bucket) put(ctx context.Context, name string, data []byte, c condition) error {
 	sum := md5.Sum(data)
 	_, err := b.client.PutObject(ctx, &s3.PutObjectInput{
 		Bucket: &b.name, Key: aws.String(b.prefix + name), Body: bytes.NewReader(data),
 		IfMatch: c.ifMatch, IfNoneMatch: c.ifNoneMatch,
 		ContentMD5: aws.String(base64.StdEncoding.EncodeToString(sum[:])),
-	})
+	}, s3.WithAPIOptions(v4.SwapComputePayloadSHA256ForUnsignedPayloadMiddleware))
 	return err
 }
 

@@ -52,10 +52,14 @@ func TestSeaweedFS(t *testing.T) {
 			setenv(t, env)
 			conforms(t, open(t, name, url))
 			removes(t, open(t, name, url))
-			readsRanges(t, open(t, name, url))
-			listsAfter(t, open(t, name, url))
 		})
 	}
+	t.Run("parts", func(t *testing.T) {
+		setenv(t, "AWS_ACCESS_KEY_ID=limited")
+		p := open(t, "s3://bkt/own/ä +%&=", url)
+		readsRanges(t, p)
+		listsAfter(t, p)
+	})
 	t.Run("refusals", func(t *testing.T) {
 		for _, c := range []struct{ name, env, says string }{
 			{"s3://missing", "", "no such bucket"},

@@ -2,49 +2,129 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"net"
+	"path/filepath"
+	"time"
 
 	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/internal/seaweedfs"
+	"github.com/walle-log/walle/tools/nemesis/network"
 )
 
-// The archive is a stream that is filled before the first fault, and never again. So its copies
-// have to move without a writer, and from the start of the run that takes some seconds.
-const (
-	archiveGroups = 32
-	archiveGroup  = 16       // entries
-	archiveEntry  = 16 << 10 // bytes
-)
-
-// fillArchive appends all entries of the archive, and releases it.
-func (r *run) fillArchive(ctx context.Context, s *stream) error {
-	p := r.newProgram(s, "archivist", false, 99)
-	defer p.belief.close()
-	return r.retry(ctx, func(ctx context.Context) error {
-		return r.with(ctx, r.cluster.nodes[0], func(conn *pgx.Conn) error { return p.archive(ctx, conn) })
-	})
+// An objectStore holds the cluster's archive. The nodes reach it through a proxy on the clients' host, so the faults of
+// the clients' links hit it too.
+type objectStore struct {
+	server *seaweedfs.Server
+	proxy  *seaweedfs.Proxy
 }
 
-// archive appends what the archive still lacks.
-func (p *program) archive(ctx context.Context, conn *pgx.Conn) error {
-	defer p.belief.giveUp() // the end of the session releases the stream
-	if err := p.claim(ctx, conn, calmAtMost); err != nil {
-		return err
+func (c *cluster) openObjectStore(ctx context.Context) (*objectStore, error) {
+	l, err := c.listenBesideClients()
+	if err != nil {
+		return nil, err
 	}
-	if err := p.catchUp(ctx, conn); err != nil {
-		return err
+	server, err := seaweedfs.Open(ctx, filepath.Join(c.cfg.dir, "store"))
+	if err != nil {
+		return nil, errors.Join(err, l.Close())
 	}
-	if err := p.settle(ctx, conn); err != nil {
-		return err
+	return &objectStore{server, server.Proxy(l)}, nil
+}
+
+func (c *cluster) listenBesideClients() (l net.Listener, err error) {
+	if c.network == nil {
+		return net.Listen("tcp", "127.0.0.1:0")
 	}
-	for p.cursor.tail < archiveGroups*archiveGroup {
-		group := make([][]byte, archiveGroup)
-		for i := range group {
-			p.named++
-			group[i] = sizedPayload(fmt.Sprintf("%s/%d", p.who, p.named), archiveEntry, p.rand)
+	err = c.network.Within(0, func() (err error) {
+		l, err = net.Listen("tcp", network.HostIP(0)+":0")
+		return err
+	})
+	return l, err
+}
+
+func (o *objectStore) Close() error { return errors.Join(o.proxy.Close(), o.server.Close()) }
+
+func (o *objectStore) impose(f seaweedfs.Fault, what string) (strike, error) {
+	o.proxy.Impose(f)
+	return strike{what: what, heal: surely(func() { o.proxy.Impose(seaweedfs.Fault{}) })}, nil
+}
+
+func storeAway(s *scene) (strike, error) {
+	return s.cluster.store.impose(seaweedfs.Fault{Away: true}, "the store breaks every connection")
+}
+
+func storeSlow(s *scene) (strike, error) {
+	delay := s.upTo(4 * time.Second).Round(time.Millisecond)
+	return s.cluster.store.impose(seaweedfs.Fault{Delay: delay}, fmt.Sprintf("each request takes %v longer", delay))
+}
+
+func storeLossy(s *scene) (strike, error) {
+	return s.cluster.store.impose(seaweedfs.Fault{Loss: 0.5}, "half of the store's answers are lost")
+}
+
+func storeKill(s *scene) (strike, error) {
+	server := s.cluster.store.server
+	server.Kill()
+	return strike{what: "the store is killed", heal: func() error { return server.Start(s.operator.ctx) }}, nil
+}
+
+// useArchive sets the archive, and gives the streams local limits. Beyond local_bytes even the newest entries are
+// evicted, which consumers and workers have yet to read. The dormant stream stays local, so that its copies take time.
+func (r *run) useArchive(ctx context.Context) error {
+	statements := []string{fmt.Sprintf(
+		"ALTER CLUSTER SET (archive = 's3://%s/nemesis', archive_endpoint = '%s', archive_delete_after = '2s')",
+		seaweedfs.Bucket, r.cluster.store.proxy.URL)}
+	for i, s := range r.streams {
+		limit := "local_retention = '2s'"
+		if s.Shared || i%3 == 0 {
+			limit = "local_bytes = '16kB'"
 		}
-		if err := p.try(ctx, conn, doubt{group, p.cursor.tail + 1}, p.statement); err != nil {
-			return err
+		if !s.idle {
+			statements = append(statements, fmt.Sprintf("ALTER STREAM %s SET (%s)", s.Name, limit))
+		}
+	}
+	for _, a := range r.aging {
+		statements = append(statements, fmt.Sprintf("ALTER STREAM %s SET (local_retention = '500ms')", a.Name))
+	}
+	for _, sql := range statements {
+		if err := r.newOperator(ctx).on(r.cluster.nodes[0], statement(sql)); err != nil {
+			return fmt.Errorf("%s: %w", sql, err)
 		}
 	}
 	return nil
+}
+
+// judgeArchive fails unless the clients have met the archive, and archiving has survived the faults. It must precede the
+// judge's own reads.
+func (r *run) judgeArchive(ctx context.Context) {
+	const (
+		behind = `SELECT format('%s has entries %s to %s on its nodes', name, first_local_entry_id, tail_entry_id)
+			FROM walle.streams WHERE local_retention_ms > 0 AND first_local_entry_id < tail_entry_id`
+		count = "SELECT coalesce(sum(first_local_entry_id - first_entry_id), 0)::bigint FROM walle.streams"
+	)
+	var evicted int64
+	operator, traffic := r.newOperator(ctx), r.cluster.store.proxy.TakeTraffic()
+	operator.patience = judgePatience
+	err := errors.Join(
+		operator.anywhere("count the evicted entries", func(ctx context.Context, conn *pgx.Conn) error {
+			return conn.QueryRow(ctx, count).Scan(&evicted)
+		}),
+		operator.anywhere("old entries are evicted", noRows(behind)))
+	r.say("archive: %d entries were only there; %d objects written, %d deleted, %d requests of readers",
+		evicted, traffic.Puts, traffic.Deletes, traffic.Seeks)
+	if err != nil {
+		r.fail("%v", err)
+	} else if evicted == 0 || traffic.Seeks == 0 {
+		r.fail("the archive was not tested: nothing was evicted, or nothing was read from it")
+	}
+}
+
+// lastArchived returns the last entry of a stream that its members may lack, or 0.
+func (r *run) lastArchived(ctx context.Context, conn *pgx.Conn, s *stream) (id int64, err error) {
+	if r.cfg.cluster.archive {
+		err = conn.QueryRow(ctx, "SELECT coalesce(last_archived_entry_id, 0) FROM walle.streams WHERE name = $1", s.Name).Scan(&id)
+	}
+	return id, err
 }

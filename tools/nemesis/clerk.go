@@ -72,7 +72,11 @@ func (c *clerk) session(ctx context.Context) *pgx.Conn {
 }
 
 func (c *clerk) create(ctx context.Context, name string) {
-	c.execute(ctx, history.Call{Act: history.Create, Name: name}, fmt.Sprintf("CREATE STREAM %s WITH (lease = '%dms')", name, lease.Milliseconds()))
+	options := fmt.Sprintf("lease = '%dms'", lease.Milliseconds())
+	if c.run.cfg.cluster.archive { // so that renames, trims and drops meet uploads
+		options += ", local_bytes = 1"
+	}
+	c.execute(ctx, history.Call{Act: history.Create, Name: name}, fmt.Sprintf("CREATE STREAM %s WITH (%s)", name, options))
 }
 
 func (c *clerk) drop(ctx context.Context, name string) {

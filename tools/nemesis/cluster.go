@@ -28,6 +28,7 @@ type cluster struct {
 	nodes      []*node
 	network    *network.Network // nil on loopback
 	ports      *port.Block      // on loopback
+	store      *objectStore     // nil without an archive
 }
 
 // clusterConfig says what to start.
@@ -40,6 +41,7 @@ type clusterConfig struct {
 	vacant   int      // machines that stay down until the operator lets them join
 	disk     int64    // size of a disk in bytes; 0 takes plain directories
 	holds    bool     // the run has a consumer with hold
+	archive  bool     // the cluster has an object store
 	loopback bool
 	distance network.Distance // between nodes, if not 0; not on loopback
 	logLevel string
@@ -61,6 +63,11 @@ func startCluster(ctx context.Context, cfg clusterConfig, say func(format string
 	if c.network == nil {
 		if c.ports, err = port.Hold(portsOfHost * (len(dirs) + 1)); err != nil {
 			return nil, err
+		}
+	}
+	if cfg.archive {
+		if c.store, err = c.openObjectStore(ctx); err != nil {
+			return nil, errors.Join(err, c.Close())
 		}
 	}
 	disks, err := newDisks(dirs, cfg.disk, say)
@@ -217,6 +224,9 @@ func (c *cluster) Close() error {
 	}
 	for _, n := range c.nodes {
 		errs = append(errs, n.disk.Close())
+	}
+	if c.store != nil {
+		errs = append(errs, c.store.Close())
 	}
 	if c.network != nil {
 		errs = append(errs, c.network.Close())

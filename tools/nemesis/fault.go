@@ -29,11 +29,13 @@ const (
 	links
 	disks
 	operations // an operator does one thing at a time, so no two disks are lost or damaged at once
+	objects    // the archive's store
 )
 
 // What a fault may need of a cluster.
 func nothing(*cluster) bool       { return true }
 func ownNetwork(c *cluster) bool  { return c.network != nil }
+func ownStore(c *cluster) bool    { return c.store != nil }
 func spareNode(c *cluster) bool   { return c.cfg.spares > 0 }
 func limitedDisk(c *cluster) bool { return c.nodes[0].disk.medium >= memoryDisk }
 func heldStream(c *cluster) bool  { return c.cfg.holds && limitedDisk(c) }
@@ -127,6 +129,10 @@ func faults() []fault {
 		{"rollback", operations, nothing, takeSnapshot, rollBack},
 		{"move", operations, ownNetwork, meet, moveOne},
 		{"move-several", operations, ownNetwork, meet, moveSeveral},
+		{"store-away", objects, ownStore, nil, storeAway},
+		{"store-slow", objects, ownStore, nil, storeSlow},
+		{"store-lossy", objects, ownStore, nil, storeLossy},
+		{"store-kill", objects, ownStore, nil, storeKill},
 	}
 }
 

@@ -21,6 +21,9 @@ func (r *run) judge(ctx context.Context) error {
 			r.fail("%v", err)
 		}
 	}
+	if r.cfg.cluster.archive && !r.failed() {
+		r.judgeArchive(ctx)
+	}
 	r.judgeConsumers(ctx)
 	for _, s := range r.streams {
 		tail, err := r.settle(ctx, s)
@@ -103,6 +106,10 @@ func (r *run) with(ctx context.Context, n *node, f func(*pgx.Conn) error) error 
 func (r *run) readBack(ctx context.Context, s *stream, n *node, consistency string, tail int64) error {
 	c := cursor{stream: s, who: "last reader at " + n.name}
 	return r.with(ctx, n, func(conn *pgx.Conn) error {
+		archived, err := r.lastArchived(ctx, conn, s)
+		if err != nil {
+			return err
+		}
 		if _, err := conn.Exec(ctx, "SET read_consistency = '"+consistency+"'"); err != nil {
 			return err
 		}
@@ -110,7 +117,12 @@ func (r *run) readBack(ctx context.Context, s *stream, n *node, consistency stri
 		if err := conn.QueryRow(ctx, "SELECT coalesce(min(entry_id), 0) FROM "+s.Name).Scan(&first); err != nil {
 			return err
 		}
-		if allowed := s.trimmed.Load(); first > max(1, allowed) {
+		switch allowed, evicts := s.trimmed.Load(), consistency == "local" && archived > 0; {
+		case evicts && first == 0 && archived == tail:
+			return nil
+		case evicts && first > max(archived+1, allowed):
+			return fmt.Errorf("it begins with entry %d, and the archive ends with %d", first, archived)
+		case !evicts && first > max(1, allowed):
 			s.Complain("%s begins with entry %d, although no client asked for a trim beyond %d", n.name, first, allowed)
 			return errHopeless
 		}
@@ -169,11 +181,15 @@ func (r *run) verify(ctx context.Context, s *stream, members []string, tail int6
 		if err := r.readBack(ctx, s, n, "local", tail); err != nil {
 			return fmt.Errorf("the copy on %s: %w", n.name, err)
 		}
-		var last, bad int64
-		if err := r.with(ctx, n, func(conn *pgx.Conn) error { return conn.QueryRow(ctx, query).Scan(&last, &bad) }); err != nil {
+		var archived, last, bad int64
+		err := r.with(ctx, n, func(conn *pgx.Conn) (err error) {
+			archived, err = r.lastArchived(ctx, conn, s)
+			return errors.Join(err, conn.QueryRow(ctx, query).Scan(&last, &bad))
+		})
+		if err != nil {
 			return err
 		}
-		if last != tail || bad > 0 {
+		if max(archived, last) != tail || bad > 0 {
 			return fmt.Errorf("the log ends at %d; the copy on %s ends at %d, and %d runs of it are missing or damaged", tail, n.name, last, bad)
 		}
 	}

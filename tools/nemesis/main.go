@@ -6,6 +6,7 @@
 //	go run ./tools/nemesis -nodes 5 -duration 30m
 //	go run ./tools/nemesis -faults kill,pause -seed 7
 //	go run ./tools/nemesis -faults wipe,kill -storms
+//	go run ./tools/nemesis -archive                 with an archive in SeaweedFS, and faults of that store
 //	go run ./tools/nemesis -replace                 replaces all machines, again and again
 //	go run ./tools/nemesis recovery                 measures how long recovery takes
 //
@@ -73,6 +74,7 @@ func command(ctx context.Context, args []string, out io.Writer) error {
 	flags.BoolVar(&cfg.shared, "shared", true, "also two shared streams with consumers, which need cluster version 6")
 	flags.BoolVar(&cfg.workers, "workers", true, "with -shared, also consumers with workers, which need cluster version 7")
 	flags.BoolVar(&cfg.retention, "retention", true, "also streams with a retention; with -shared, a consumer holds one of them")
+	flags.BoolVar(&cfg.cluster.archive, "archive", false, "archive the streams in SeaweedFS, which needs the program weed")
 	flags.DurationVar(&cfg.pace, "pace", 10*time.Millisecond, "mean pause of a program between two appends")
 	flags.DurationVar(&cfg.report, "report", 5*time.Second, "time between two lines")
 	if err := flags.Parse(args); err != nil {
@@ -80,6 +82,9 @@ func command(ctx context.Context, args []string, out io.Writer) error {
 	}
 	cfg.cluster.disk, cfg.cluster.holds = *disk<<20, cfg.retention && cfg.shared
 	cfg.cluster.flags = []string{"--repair-after", repairAfter.String(), "--repair-rate", *repairRate}
+	if cfg.cluster.archive { // with a small cache, readers keep asking the store
+		cfg.cluster.flags = append(cfg.cluster.flags, "--archive-cache", "4MiB")
+	}
 	var err error
 	if cfg.kinds, err = chooseFaults(*names); err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/internal/launch"
+	"github.com/walle-log/walle/internal/seaweedfs"
 )
 
 // A node is one walle process and its supervisor, which starts it again after it has ended.
@@ -94,8 +95,10 @@ func (n *node) start() (*launch.Process, error) {
 		return nil, nil
 	}
 	fmt.Fprintf(out, "nemesis: %s: walle %s\n", time.Now().Format(time.StampMilli), strings.Join(n.args, " "))
+	cmd := exec.Command(n.walle, n.args...)
+	cmd.Env = append(os.Environ(), seaweedfs.Env()...)
 	err = n.onHost(func() (err error) {
-		n.process, err = launch.Start(exec.Command(n.walle, n.args...), n.log)
+		n.process, err = launch.Start(cmd, n.log)
 		return err
 	})
 	return n.process, err

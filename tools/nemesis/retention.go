@@ -127,13 +127,17 @@ func (c *attendant) feed(ctx context.Context, conn *pgx.Conn) error {
 	return nil
 }
 
-// watch records where the replicas begin. It sets the same retention again each time, so that the nodes apply it at once
+// watch records where the stream begins. It sets the same retention again each time, so that the nodes apply it at once
 // and not after minutes.
 func (c *attendant) watch(ctx context.Context, conn *pgx.Conn) error {
 	a := c.stream
+	begins := "SELECT coalesce(max(first), 0) FROM walle.replicas WHERE stream = $1"
+	if c.run.cfg.cluster.archive { // the replicas begin after the evicted entries
+		begins = "SELECT coalesce(max(first_entry_id), 0) FROM walle.streams WHERE name = $1"
+	}
 	for range 10 {
 		var first int64
-		if err := c.ask(ctx, conn, []any{&first}, "SELECT coalesce(max(first), 0) FROM walle.replicas WHERE stream = $1", a.Name); err != nil {
+		if err := c.ask(ctx, conn, []any{&first}, begins, a.Name); err != nil {
 			return err
 		}
 		expired := a.Begins(first, c.run.now())
@@ -204,6 +208,8 @@ func (a *aging) read(ctx context.Context, conn *pgx.Conn, next, most int64) (int
 
 // awaitAging waits until each aging stream has taken a new entry, and has lost the earlier ones if they can expire.
 func (r *run) awaitAging(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, calmAtMost)
+	defer cancel()
 	before := make([]int64, len(r.aging))
 	for i, a := range r.aging {
 		_, before[i] = a.Bounds()

@@ -112,6 +112,11 @@ func (r *run) execute(ctx context.Context) (err error) {
 	if err := r.createStreams(ctx); err != nil {
 		return err
 	}
+	if r.cfg.cluster.archive {
+		if err := r.useArchive(ctx); err != nil {
+			return err
+		}
+	}
 	clients, stop := context.WithCancel(ctx)
 	defer stop()
 	var living sync.WaitGroup
@@ -119,6 +124,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 	r.strike(ctx)
 	if ctx.Err() == nil && r.whole() {
 		r.heal(ctx)
+		r.awaitAging(ctx)
 	}
 	stop()
 	living.Wait()
@@ -155,7 +161,7 @@ func (r *run) leaveOut() {
 
 // createStreams makes the streams, the last one for the relay. Every second one is
 // trimmed, and in a cluster of five every second pair has only three replicas. An operator
-// also gets the archive to move.
+// also gets the dormant stream to move.
 func (r *run) createStreams(ctx context.Context) error {
 	for i := range r.cfg.streams + 1 {
 		s := &stream{Stream: &history.Stream{Name: fmt.Sprintf("s%d", i+1)}, replicas: r.cfg.cluster.nodes, trims: i%2 == 1, stats: r.stats}
@@ -182,11 +188,11 @@ func (r *run) createStreams(ctx context.Context) error {
 	if !slices.ContainsFunc(r.cfg.kinds, func(f fault) bool { return f.lane == operations }) {
 		return nil
 	}
-	archive := &stream{Stream: &history.Stream{Name: "archive"}, replicas: 3, idle: true, stats: r.stats}
-	if err := r.create(ctx, archive); err != nil {
+	dormant := &stream{Stream: &history.Stream{Name: "dormant"}, replicas: 3, idle: true, stats: r.stats}
+	if err := r.create(ctx, dormant); err != nil {
 		return err
 	}
-	return r.fillArchive(ctx, archive)
+	return r.fillDormant(ctx, dormant)
 }
 
 func (r *run) create(ctx context.Context, s *stream) error {
@@ -245,7 +251,8 @@ func (r *run) strike(ctx context.Context) {
 				last = r.now()
 				r.say("%s; %d violations", r.stats.line(), len(r.violations()))
 			}
-			if r.failed() {
+			if found := r.violations(); len(found) > 0 {
+				r.say("the faults stop: %.300s", found[0])
 				cancel() // while the state that explains it is still there
 			}
 		}
@@ -301,7 +308,6 @@ func (r *run) heal(ctx context.Context) {
 		}
 	}
 	r.awaitConsumers(ctx)
-	r.awaitAging(ctx)
 }
 
 // historyFile is the file for the record, if there are violations.

@@ -107,7 +107,7 @@ func TestRollBack(t *testing.T) {
 // TestDamage fails if the fault finds no table or blob file to damage, or if the node does not get over that.
 func TestDamage(t *testing.T) {
 	r, ctx := shortRun(t, "damage"), t.Context()
-	r.cfg.cluster.flags = []string{"--min-free", "16MiB"} // small memtables, so that the archive reaches the files
+	r.cfg.cluster.flags = []string{"--min-free", "16MiB"} // small memtables, so that the dormant stream reaches the files
 	var err error
 	if r.cluster, err = startCluster(ctx, r.cfg.cluster, r.say); err != nil {
 		t.Fatal(err)

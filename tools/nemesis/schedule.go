@@ -113,7 +113,7 @@ func (s *schedule) calm(ctx context.Context) {
 // prepared. The operator completes its last procedure after the others have stopped.
 func (s *schedule) storm(ctx context.Context) {
 	var lanes []func(context.Context)
-	for _, l := range []lane{processes, links, disks, operations} {
+	for _, l := range []lane{processes, links, disks, operations, objects} {
 		if kinds := slices.DeleteFunc(slices.Clone(s.kinds), func(f fault) bool { return f.lane != l }); len(kinds) > 0 {
 			lanes = append(lanes, s.prepareLane(ctx, kinds))
 		}

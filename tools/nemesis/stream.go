@@ -15,7 +15,7 @@ type stream struct {
 	trims    bool         // it is trimmed now and then
 	relayed  bool         // see program.relay
 	keyed    bool         // it is shared, and has a key
-	idle     bool         // see fillArchive
+	idle     bool         // see fillDormant
 	released atomic.Int64 // when it was released; 0 if it is claimed, or its lease has to expire
 	writer   atomic.Int64 // the node of the last successful claim, or of the sequencer; 0 before
 	trimmed  atomic.Int64 // the highest trim that was requested

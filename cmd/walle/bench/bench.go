@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/internal/size"
 )
 
 // Without --dsn the loads run on walle demo, never on the cluster that PGHOST happens to name.
@@ -29,6 +30,7 @@ type options struct {
 	program string // of the demo's nodes; "" is this one
 	share   int    // processors that each node of the demo uses
 	link    link
+	disk    size.Bytes
 	stream  string
 	keep    bool
 	json    string
@@ -67,6 +69,7 @@ takes about a minute. Ctrl-C prints the results so far.
 	o.cluster.Register(f)
 	f.BoolVar(&o.demo, "demo", false, "start a cluster of three processes, and remove it afterwards")
 	f.StringVar(&o.dir, "dir", os.TempDir(), "`directory` for the demo's data, on the disk to measure")
+	f.Var(&o.disk, "disk", "give each node of the demo a disk of this `size` in memory; needs root")
 	f.StringVar(&o.program, "program", "", "start the nodes of the demo from this `file`, to measure another release with the same client")
 	f.IntVar(&o.share, "processors", 0, "how many processors each node of the demo uses at a time; 0 is all")
 	f.DurationVar(&o.link.delay, "delay", 0, "delay what the nodes of the demo send each other, as between regions: 25ms each way")
@@ -100,9 +103,9 @@ func listing() string {
 		case k.needsDemo:
 			about += " (with --demo)"
 		}
-		fmt.Fprintf(&b, "  %-12s %s\n", k.name, about)
+		fmt.Fprintf(&b, "  %-15s %s\n", k.name, about)
 	}
-	fmt.Fprintln(&b, "\nLOAD:flag=value sets a flag for this load only.")
+	fmt.Fprintln(&b, "\nLOAD:flag=value sets a flag for this load only. The archive loads start SeaweedFS, and need its program weed.")
 	return b.String()
 }
 
@@ -116,6 +119,9 @@ func (o *options) specs(args []string) ([]spec, error) {
 	}
 	if o.program != "" && !o.demo {
 		return nil, errors.New("--program is for the nodes of a --demo")
+	}
+	if o.disk != 0 && !o.demo {
+		return nil, errors.New("--disk is for the nodes of a --demo")
 	}
 	if o.link != (link{}) && (!o.demo || o.link.delay < 0 || o.link.jitter < 0) {
 		return nil, errors.New("--delay and --jitter are for the nodes of a --demo, and not negative")

@@ -6,11 +6,15 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/internal/launch"
+	"github.com/walle-log/walle/internal/seaweedfs"
 )
 
 // demo is a cluster of processes, in a temporary directory.
@@ -19,6 +23,12 @@ type demo struct {
 	share int // processors that each node uses; 0 is all
 	link  link
 	far   []*proxy // to each node, if the link has a delay
+
+	disk     int64 // bytes of each node's own file system; 0 if it has none
+	unmounts []func() error
+
+	store   *seaweedfs.Server // nil until a load needs an archive
+	toStore *seaweedfs.Proxy
 }
 
 const (
@@ -37,7 +47,7 @@ func (o *options) openDemo(ctx context.Context) (*demo, error) {
 	if err != nil {
 		return nil, fmt.Errorf("--dir: %w", err)
 	}
-	d := &demo{Cluster: launch.Cluster{Program: cmp.Or(o.program, self), Dir: dir}, share: o.share, link: o.link}
+	d := &demo{Cluster: launch.Cluster{Program: cmp.Or(o.program, self), Dir: dir}, share: o.share, link: o.link, disk: int64(o.disk)}
 	if err := d.open(ctx); err != nil {
 		return nil, errors.Join(err, d.close())
 	}
@@ -47,6 +57,9 @@ func (o *options) openDemo(ctx context.Context) (*demo, error) {
 func (d *demo) open(ctx context.Context) error {
 	if _, err := d.Add(demoNodes); err != nil {
 		return err
+	}
+	if err := d.mountDisks(); err != nil {
+		return fmt.Errorf("--disk needs root on Linux: %w", err)
 	}
 	var members []string
 	for _, n := range d.Nodes {
@@ -62,8 +75,9 @@ func (d *demo) open(ctx context.Context) error {
 	}
 	for _, n := range d.Nodes {
 		n.Flags = []string{"--cluster", strings.Join(members, ","), "--log-level", "warn"}
+		n.Env = seaweedfs.Env()
 		if d.share > 0 {
-			n.Env = []string{fmt.Sprintf("GOMAXPROCS=%d", d.share)}
+			n.Env = append(n.Env, fmt.Sprintf("GOMAXPROCS=%d", d.share))
 		}
 		if err := n.Start(); err != nil {
 			return err
@@ -75,6 +89,32 @@ func (d *demo) open(ctx context.Context) error {
 		}
 	}
 	return nil
+}
+
+func (d *demo) mountDisks() error {
+	if d.disk == 0 {
+		return nil
+	}
+	for _, n := range d.Nodes {
+		unmount, err := mountDisk(n.Data, d.disk)
+		if err != nil {
+			return err
+		}
+		d.unmounts, n.Data = append(d.unmounts, unmount), filepath.Join(n.Data, "data")
+	}
+	return nil
+}
+
+// wipe kills a node, drops it from the cluster, and deletes its data. At its next start it joins as a new node.
+func (d *demo) wipe(ctx context.Context, conn *pgx.Conn, n *launch.Node) error {
+	n.Kill()
+	ctx, cancel := context.WithTimeout(ctx, demoPatience)
+	defer cancel()
+	err := d.Nodes[0].Await(ctx, func(ctx context.Context) error {
+		_, err := conn.Exec(ctx, "DROP NODE "+n.Name+" FORCE")
+		return err
+	})
+	return errors.Join(err, os.RemoveAll(n.Data))
 }
 
 // await returns once the node answers and knows all nodes.
@@ -106,7 +146,14 @@ func dsnOf(n *launch.Node) string { return "postgres://bench@" + n.SQL + "/walle
 
 // close kills the nodes and deletes their data.
 func (d *demo) close() error {
-	err := errors.Join(d.Close(), os.RemoveAll(d.Dir))
+	err := d.Close()
+	if d.store != nil {
+		err = errors.Join(err, d.toStore.Close(), d.store.Close())
+	}
+	for _, unmount := range d.unmounts {
+		err = errors.Join(err, unmount())
+	}
+	err = errors.Join(err, os.RemoveAll(d.Dir))
 	for _, p := range d.far {
 		err = errors.Join(err, p.close())
 	}

@@ -6,6 +6,7 @@
 //	load      the loads by name; their code is in load_*.go, a file for each group
 //	site      the cluster under load: sessions, and streams that are dropped at the end
 //	demo      a temporary cluster, one process for each node; usage: its processor time and memory
+//	archive   the demo's object store, and streams for the archive loads
 //	probe     the latency of the disk and of loopback without a cluster
 //	pipe      operations in flight on one session, at a fixed rate if there is one
 //	recorder  latencies: an HdrHistogram of all operations, and one for each second

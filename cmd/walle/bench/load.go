@@ -90,7 +90,17 @@ func kinds() []kind {
 			about: "appends to --streams streams in turn, up to a --volume; shows whether the rate falls, and how often each byte is written"},
 		{name: "memory", unit: "appends", load: flood{}, duration: time.Minute, onRequest: true, needsDemo: true,
 			about: "a writer that is faster than the disk; shows the resident memory of the nodes"},
+		archiveKind("grow", "entries", archiveGrow, "appends a --volume, which may exceed the --disk, and reads it back; shows the nodes' memory"),
+		archiveKind("scan", "rows", archiveScan, "SELECT of an archived --volume and of a local one, in turns"),
+		archiveKind("point", "reads", archivePoint, "SELECT of one archived entry by its id; shows the requests to the store"),
+		archiveKind("cost", "appends", archiveCost, "like window, with and without archiving in turns; compares the nodes' processor time"),
+		archiveKind("replace", "nodes", archiveReplace, "the time to replace a node, with an archived --volume and without"),
+		archiveKind("quiet", "appends", archiveQuiet, "rare appends to 1,000 or --streams archived streams; shows how many objects they make"),
 	}
+}
+
+func archiveKind(name, unit string, l archiveLoad, about string) kind {
+	return kind{name: "archive-" + name, unit: unit, load: l, about: about, rounds: true, onRequest: true, needsDemo: true}
 }
 
 func kindOf(name string) (kind, error) {

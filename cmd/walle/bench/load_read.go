@@ -65,14 +65,7 @@ func (scan) prepare(ctx context.Context, s *site, p params) (work, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := conn.Prepare(ctx, "scan", "SELECT entry_id, data FROM "+stream+" ORDER BY entry_id"); err != nil {
-		return nil, err
-	}
-	raw, err := s.hijack(ctx, conn)
-	if err != nil {
-		return nil, err
-	}
-	query, err := encode(nil, &pgproto3.Bind{PreparedStatement: "scan", ResultFormatCodes: []int16{1}}, &pgproto3.Execute{}, &pgproto3.Sync{})
+	raw, query, err := s.prepareScan(ctx, conn, stream)
 	if err != nil {
 		return nil, err
 	}
@@ -86,6 +79,19 @@ func (scan) prepare(ctx context.Context, s *site, p params) (work, error) {
 		}
 		return nil
 	}, nil
+}
+
+// prepareScan takes over a session, and returns the arguments with which readAll reads a whole stream.
+func (s *site) prepareScan(ctx context.Context, conn *pgx.Conn, stream string) (net.Conn, []byte, error) {
+	if _, err := conn.Prepare(ctx, "scan", "SELECT entry_id, data FROM "+stream+" ORDER BY entry_id"); err != nil {
+		return nil, nil, err
+	}
+	raw, err := s.hijack(ctx, conn)
+	if err != nil {
+		return nil, nil, err
+	}
+	query, err := encode(nil, &pgproto3.Bind{PreparedStatement: "scan", ResultFormatCodes: []int16{1}}, &pgproto3.Execute{}, &pgproto3.Sync{})
+	return raw, query, err
 }
 
 // rowHead is how many bytes of a row's body come before data: the number of columns, the

@@ -38,6 +38,9 @@ type params struct {
 	slowest   int
 	binary    bool
 	spread    bool
+
+	storeDelay time.Duration
+	text       bool
 }
 
 func defaults() params {
@@ -66,11 +69,13 @@ func (p *params) flags(f *pflag.FlagSet) {
 	f.DurationVar(&p.pause, "pause", p.pause, "how long one and point wait before each operation")
 	f.IntVar(&p.entries, "entries", p.entries, "how many entries the reading loads create and read")
 	f.DurationVar(&p.lease, "lease", p.lease, "lease of the writers in force and kill")
-	f.Int64Var(&p.rounds, "rounds", p.rounds, "how often force and kill take over the stream")
+	f.Int64Var(&p.rounds, "rounds", p.rounds, "how often force and kill take over the stream, and the archive loads measure")
 	f.Var(&p.backlog, "backlog", "how much data a node has missed in the load backfill")
-	f.Var(&p.volume, "volume", "how much data sustained appends, unless --duration or --count is given")
+	f.Var(&p.volume, "volume", "how much data the archive loads append, and sustained unless --duration or --count is given")
 	f.Var(&p.retention, "retention", "retention_bytes of each stream of sustained")
 	f.StringVar(&p.beside, "beside", p.beside, "what runs during sustained: a scan, or with --demo a backup or a repair of a --backlog")
+	f.DurationVar(&p.storeDelay, "store-delay", p.storeDelay, "add this time to each request to the archive")
+	f.BoolVar(&p.text, "text", p.text, "the archive loads append text that can be compressed, instead of random bytes")
 	f.BoolVar(&p.binary, "binary", p.binary, "COPY in binary format instead of text")
 	f.BoolVar(&p.spread, "spread", p.spread, "distribute sessions over the nodes instead of using only the first")
 }
@@ -83,7 +88,7 @@ func (p *params) validate() error {
 		{"warm-up", p.warmUp.Seconds(), 0}, {"duration", p.duration.Seconds(), 0}, {"pause", p.pause.Seconds(), 0}, {"count", float64(p.count), 0},
 		{"in-flight", float64(p.inFlight), 1}, {"sessions", float64(p.sessions), 1}, {"streams", float64(p.streams), 0},
 		{"group", float64(p.group), 1}, {"rate", p.rate, 0}, {"entries", float64(p.entries), 1}, {"rounds", float64(p.rounds), 1},
-		{"keys", float64(p.keys), 1}, {"slowest", float64(p.slowest), 0},
+		{"keys", float64(p.keys), 1}, {"slowest", float64(p.slowest), 0}, {"store-delay", p.storeDelay.Seconds(), 0},
 		{"workers", float64(p.workers), 1}, {"batch", float64(p.batch), 1}, {"stuck", float64(p.stuck), 0},
 	} {
 		if least.value < least.least {

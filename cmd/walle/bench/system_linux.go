@@ -33,3 +33,11 @@ func writtenToDisk(dir string) uint64 {
 	sectors, _ := strconv.ParseUint(fields[sectorsWritten], 10, 64)
 	return sectors * sectorBytes
 }
+
+// mountDisk puts a file system of so many bytes of memory at dir. It needs root.
+func mountDisk(dir string, bytes int64) (unmount func() error, err error) {
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return nil, err
+	}
+	return func() error { return unix.Unmount(dir, 0) }, unix.Mount("tmpfs", dir, "tmpfs", 0, fmt.Sprintf("size=%d,mode=700", bytes))
+}

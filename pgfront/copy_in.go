@@ -105,11 +105,13 @@ type copyIn struct {
 	block   []byte                                           // for payloads to come
 	use     func(ctx context.Context, fields [][]byte) error // takes a row: in.row, if rows are appended
 
-	running sync.WaitGroup // groups in flight
-	mu      sync.Mutex     // guards what follows
-	durable int64          // rows
-	unknown int64          // rows that may be in the stream, or not
-	failed  error          // of the first group that failed
+	groups      int            // how many were started
+	running     sync.WaitGroup // groups in flight
+	mu          sync.Mutex     // guards what follows
+	durable     int64          // rows
+	unknown     int64          // rows that may be in the stream, or not
+	failed      error          // of the group that is first in the input, among those that failed
+	failedGroup int            // its number
 }
 
 // openGroup makes the group one for the stream of the COPY.
@@ -332,17 +334,19 @@ func (in *copyIn) append(ctx context.Context) error {
 	if slices.Contains(in.plan.given.places, in.plan.given.version) {
 		in.running.Wait() // the sequencer would go on after a group whose version it has refused
 	}
-	if err := in.failure(); err != nil {
-		return err
+	if in.failure() != nil {
+		return in.outcome()
 	}
-	g, rows := in.own, len(in.own.payloads)
+	in.groups++
+	g, number, rows := in.own, in.groups, len(in.own.payloads)
 	in.own = group{claim: g.claim, shared: g.shared, first: g.next(), payloads: make([][]byte, 0, rows)}
 	in.running.Add(1)
-	err := in.startGroup(ctx, &g, func(err error) { in.answered(int64(rows), err) })
+	err := in.startGroup(ctx, &g, func(err error) { in.answered(number, int64(rows), err) })
 	if err != nil {
-		in.running.Done()
+		in.answered(number, 0, err)
+		return in.outcome()
 	}
-	return err
+	return nil
 }
 
 // startGroup starts to append g. Unless it returns an error, it calls done once.
@@ -357,7 +361,7 @@ func (in *copyIn) startGroup(ctx context.Context, g *group, done func(error)) er
 }
 
 // answered notes the outcome of a group. Any goroutine may call it.
-func (in *copyIn) answered(rows int64, err error) {
+func (in *copyIn) answered(number int, rows int64, err error) {
 	defer in.running.Done()
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -367,9 +371,16 @@ func (in *copyIn) answered(rows int64, err error) {
 	case engine.KindOf(err) == engine.KindUnknown:
 		in.unknown += rows
 	}
-	if in.failed == nil {
-		in.failed = err
+	if err != nil && (in.failed == nil || number < in.failedGroup) {
+		in.failed, in.failedGroup = err, number
 	}
+}
+
+// outcome waits for the groups in flight, and returns the cause of a failure. The groups behind a refused one would leave
+// a hole, and may say so before that one has its answer.
+func (in *copyIn) outcome() error {
+	in.running.Wait()
+	return in.failure()
 }
 
 func (in *copyIn) failure() error {

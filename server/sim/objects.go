@@ -88,12 +88,13 @@ func (l *ledger) addArchived(kept map[replication.Chain]bool, last replication.C
 func (w *world) lostTrim(d state.Desc) replication.EntryID {
 	l, x, living := &w.ledger, d.Extent(), w.living()
 	at, _ := w.newest().LocationOf(d)
+	_, recovered := w.history.catalogRecovered()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	first, _ := l.extentLocked(d, living)
 	for id := max(first, x.Last.ID+1) - 1; id >= x.First && !x.Empty(); id-- {
 		lost := func(r *record) bool {
-			return r.trimmed && r.committedBy > 0 && (id > x.Last.ID || !r.archivedAt(at.URL+"/"))
+			return r.trimmed && r.committedBy > 0 && (recovered || id > x.Last.ID || !r.archivedAt(at.URL+"/"))
 		}
 		if slices.ContainsFunc(l.lineageLocked(d.ID).at[id], lost) {
 			return id + 1

@@ -1,6 +1,10 @@
 package node
 
-import "github.com/walle-log/walle/replication"
+import (
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
 
 // Mark is a committed entry without its content.
 type Mark struct {
@@ -18,8 +22,9 @@ func (n *Node) RaiseTo(stream replication.StreamID, config replication.Configura
 	}
 	c, stored := n.InPlace(stream)
 	state := c.Log.State
+	joins := config.Old != nil && !slices.Contains(config.Old, n.config.Self)
 	switch {
-	case !stored && config.Number <= config.Recovered+1: // in a later configuration it is a new member like any other
+	case !stored && !joins && config.Number <= config.Recovered+1: // otherwise it is a new member like any other
 		before := replication.Configuration{Number: config.Recovered - 1, Members: []replication.NodeID{n.config.Self}}
 		state = replication.State{Config: before, Released: true, Frozen: true}
 	case c.Void || !state.Frozen || c.reaches(floor):

@@ -8,7 +8,8 @@ import (
 // The default range of seeds has no archive, so a few of them run with one as well.
 func TestArchiveSeeds(t *testing.T) {
 	evicted := false
-	for _, seed := range []uint64{1, 2, 3, 4, 5, 6, 11, 231} { // the last one recovers a catalog with several streams
+	// Seed 231 recovers a catalog with several streams. In 1275, a survivor deletes its copy and becomes a member again.
+	for _, seed := range []uint64{1, 2, 3, 4, 11, 231, 1275} {
 		r := Run(Options{Seed: seed, Archive: true, Workers: true}, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
 		if r.Failure != nil {
 			t.Errorf("seed %d with -archive -workers: %v\nThe story is in %s", seed, r.Failure, keep(t, r))

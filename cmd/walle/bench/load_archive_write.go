@@ -197,7 +197,7 @@ func archiveQuiet(ctx context.Context, a *archiveSite) (_ work, err error) {
 			}
 		}
 		objects := a.demo.toStore.TakeTraffic().Puts
-		r.note("the entries of %d streams and %d periods of %v made %d objects: %.2f for each stream and period",
+		r.note("the entries of %d streams and %d periods of %v took %d uploads: %.2f for each stream and period",
 			len(streams), a.p.rounds, period, objects, float64(objects)/float64(a.p.rounds)/float64(len(streams)))
 		return nil
 	}, nil

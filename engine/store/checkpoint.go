@@ -117,6 +117,7 @@ func (c *checkpointer) requestIfFull() {
 // awaitRoom holds a change of the given size back until it fits into the backlog (S5), or would be alone there.
 func (c *checkpointer) awaitRoom(size int) error {
 	s := c.journaled.store
+	s.pace.urgent.Store(c.unsaved() > s.config.maxBacklog()*2/3)
 	exceeds := func() bool { return c.unsaved() > max(0, s.config.maxBacklog()-int64(size)) }
 	if !exceeds() {
 		return nil

@@ -15,6 +15,7 @@ type pace struct {
 	filled  atomic.Int64 // bytes applied since the last flush began
 	applied atomic.Int64 // when the last batch was applied, in Unix nanoseconds
 	outputs atomic.Int64 // files that compactions are writing
+	urgent  atomic.Bool  // writes will soon have to wait for the checkpoint, which may need several flushes
 
 	rangeDeletions atomic.Int64 // in the newest memtable: see maxRangeDeletions
 }
@@ -51,7 +52,7 @@ func (p *pace) idle() bool { return time.Since(time.Unix(0, p.applied.Load())) >
 // flushPause gets shorter as the next memtable fills. So a flush takes most of the time that it has, at any rate of
 // appends, and still ends before the next checkpoint is due.
 func (p *pace) flushPause() int {
-	if p.idle() {
+	if p.idle() || p.urgent.Load() {
 		return noPause
 	}
 	return int(firstFlushPause * max(0, p.hurryAt-p.filled.Load()) / p.hurryAt)

@@ -73,5 +73,7 @@ func TestFlushPausesOnlyWhileItIsAheadOfAppends(t *testing.T) {
 		expect("beyond the limit", noPause)
 		p.flushBegins()
 		expect("in the next flush", firstFlushPause)
+		p.urgent.Store(true)
+		expect("with a long backlog", noPause)
 	})
 }

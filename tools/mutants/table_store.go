@@ -33,7 +33,7 @@ func storeMutants() []mutant {
 		{name: "a write that failed is taken as done", file: "failstop.go", rests: "the first failure is the last",
 			old: "f.fs.change(\"write\", f.name, func() error {\n\t\t_, err := f.File.Write(p)\n\t\treturn err", new: "f.fs.change(\"write\", f.name, func() error {\n\t\tf.File.Write(p)\n\t\treturn nil"},
 		{name: "a table is synced without its buffer", file: "tablefile.go", rests: "a table replaces the log",
-			old: "SyncData() error {\n\tif err := f.buffer.Flush();", new: "SyncData() error {\n\tif err := error(nil);"},
+			old: "SyncData() error {\n\tif err := f.drain();", new: "SyncData() error {\n\tif err := error(nil);"},
 
 		// What is read.
 		{name: "the checksum of an entry is not compared", file: "scan.go", rests: "damage is a gap",

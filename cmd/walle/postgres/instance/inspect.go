@@ -23,12 +23,8 @@ func (in *Instance) Inspect(ctx context.Context) (decide.Directory, error) {
 	if err != nil {
 		return d, in.Refuse(err)
 	}
-	level, err := in.setting(ctx, "wal_level")
-	if err != nil {
+	if err := in.checkWALLevel(ctx); err != nil {
 		return d, in.Refuse(err)
-	}
-	if level == "minimal" {
-		return d, in.Refuse(errors.New("wal_level = minimal keeps changes out of the WAL: set it to replica"))
 	}
 	// For this setting PostgreSQL locks the directory, which also finds the backends of a killed postmaster. They could
 	// still add to the WAL.
@@ -42,6 +38,16 @@ func (in *Instance) Inspect(ctx context.Context) (decide.Directory, error) {
 		d.History, d.End, err = in.WAL(d.SegmentSize).end(checkpoint)
 	}
 	return d, err
+}
+
+// checkWALLevel keeps wal_level = minimal out of the stream. No standby can replay past its record, so no server could
+// ever start again.
+func (in *Instance) checkWALLevel(ctx context.Context) error {
+	level, err := in.setting(ctx, "wal_level")
+	if level == "minimal" {
+		return errors.New("wal_level = minimal keeps changes out of the WAL: set it to replica")
+	}
+	return err
 }
 
 // readControl fills in db, and returns the position of the last checkpoint.
@@ -58,15 +64,20 @@ func (in *Instance) readControl(ctx context.Context, db *decide.Database) (wal.P
 	if err != nil {
 		return 0, err
 	}
-	var checkpoint string
+	var checkpoint, level string
 	var pageSize int
 	err = errors.Join(
 		control.scan("Database system identifier:", &db.SystemID),
 		control.scan("Bytes per WAL segment:", &db.SegmentSize),
 		control.scan("WAL block size:", &pageSize),
+		control.scan("wal_level setting:", &level),
 		control.scan("Latest checkpoint location:", &checkpoint))
 	if err != nil {
 		return 0, err
+	}
+	if level == "minimal" {
+		return 0, errors.New("it last ran with wal_level = minimal: set that to replica, start and stop PostgreSQL, " +
+			"and adopt the directory into a new stream")
 	}
 	if pageSize != wal.PageSize || db.SegmentSize == 0 {
 		return 0, fmt.Errorf("WAL with pages of %d bytes in segments of %d is not supported", pageSize, db.SegmentSize)

@@ -80,6 +80,9 @@ func (in *Instance) LimitsLowered(ctx context.Context) bool {
 // RunAlone starts and stops PostgreSQL as a primary without clients. That completes a crash recovery, and records the
 // configured limits. It adds to the WAL, and recycles none.
 func (in *Instance) RunAlone(ctx context.Context) error {
+	if err := in.checkWALLevel(ctx); err != nil {
+		return err
+	}
 	if err := remove(in.path(standbySignal)); err != nil {
 		return err
 	}

@@ -175,10 +175,9 @@ func (s *Server) Unblock(ctx context.Context) error {
 	return err
 }
 
-// Promote begins the promotion.
+// Promote begins the promotion. It needs no session.
 func (s *Server) Promote(ctx context.Context) error {
-	_, err := s.query(ctx, "SELECT pg_promote(false)")
-	return err
+	return run(s.in.Programs.command(ctx, "pg_ctl", "promote", "--no-wait", "--pgdata", s.in.Data), nil)
 }
 
 // Checkpoint makes a checkpoint, so that a shutdown has little left to write.

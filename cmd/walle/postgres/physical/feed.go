@@ -3,6 +3,7 @@ package physical
 import (
 	"bufio"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -22,8 +23,9 @@ const flushAfter = 20 * time.Millisecond
 var errGone = errors.New("the standby has disconnected")
 
 // Feed acts as the primary of the standby that connects to listener. It authenticates no one. It returns when ctx ends,
-// or when the ledger cannot supply what the standby asks for.
-func Feed(ctx context.Context, listener net.Listener, l *ledger.Ledger, major int) error {
+// or when the ledger cannot supply what the standby asks for. replayed gets the standby's progress, which that reports
+// at least whenever it runs out of WAL.
+func Feed(ctx context.Context, listener net.Listener, l *ledger.Ledger, major int, replayed func(wal.Position)) error {
 	var sessions sync.WaitGroup
 	defer sessions.Wait()
 	ctx, fail := context.WithCancelCause(ctx)
@@ -41,7 +43,10 @@ func Feed(ctx context.Context, listener net.Listener, l *ledger.Ledger, major in
 		sessions.Go(func() {
 			defer conn.Close()
 			defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
-			s := &session{ledger: l, conn: conn, in: pgproto3.NewBackend(conn, nil), out: bufio.NewWriterSize(conn, 256<<10)}
+			s := &session{
+				ledger: l, replayed: replayed,
+				conn: conn, in: pgproto3.NewBackend(conn, nil), out: bufio.NewWriterSize(conn, 256<<10),
+			}
 			if err := s.serve(ctx, major); !errors.Is(err, errGone) {
 				fail(fmt.Errorf("feed the standby: %w", err))
 			}
@@ -50,9 +55,10 @@ func Feed(ctx context.Context, listener net.Listener, l *ledger.Ledger, major in
 }
 
 type session struct {
-	ledger *ledger.Ledger
-	conn   net.Conn
-	in     *pgproto3.Backend
+	ledger   *ledger.Ledger
+	replayed func(wal.Position)
+	conn     net.Conn
+	in       *pgproto3.Backend
 
 	mu  sync.Mutex // guards out
 	out *bufio.Writer
@@ -128,7 +134,7 @@ func (s *session) stream(ctx context.Context, t wal.Timeline, from wal.Position)
 	return nil
 }
 
-// readReplies answers the standby's pings until it ends the copy.
+// readReplies passes on the standby's progress and answers its pings, until it ends the copy.
 func (s *session) readReplies(from wal.Position) {
 	for {
 		msg, _ := s.in.Receive()
@@ -136,8 +142,13 @@ func (s *session) readReplies(from wal.Position) {
 		if !ok {
 			return
 		}
+		b := reply.Data
+		if len(b) != statusSize || b[0] != 'r' {
+			continue
+		}
+		s.replayed(wal.Position(binary.BigEndian.Uint64(b[statusApplied:])))
 		// If out is in use, the standby is about to hear something. Waiting could block both sides in their writes.
-		if b := reply.Data; len(b) == statusSize && b[0] == 'r' && b[statusSize-1] != 0 && s.mu.TryLock() {
+		if b[statusSize-1] != 0 && s.mu.TryLock() {
 			s.sendLocked(&pgproto3.CopyData{Data: append(message('k', from), 0)})
 			s.mu.Unlock()
 		}

@@ -23,8 +23,9 @@ import (
 //	'k' | end of the sender's WAL 8 | time 8 | reply wanted 1
 //	'r' | written 8 | flushed 8 | applied 8 | time 8 | reply wanted 1
 const (
-	walHeader  = 25
-	statusSize = 34
+	walHeader     = 25
+	statusApplied = 17
+	statusSize    = 34
 )
 
 // message returns a message up to and including its time, which counts from the year 2000.

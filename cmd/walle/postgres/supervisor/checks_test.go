@@ -28,6 +28,8 @@ func TestChecks(t *testing.T) {
 	s.setStream(decide.State{End: 3 << 20})
 	s.setPosition(1 << 20)
 	answers(map[string]int{"/primary": 503, "/replica": 200, "/replica?lag=1MB": 503, "/replica?lag=4MB": 200, "/replica?lag=x": 400})
+	s.setClosed(true)
+	answers(map[string]int{"/replica": 503})
 	valid := true
 	s.setPrimary(decide.State{}, func() bool { return valid })
 	answers(map[string]int{"/primary": 200, "/replica": 503, "/read-only": 200})

@@ -77,21 +77,32 @@ func (p *primary) takeOver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	conn, err := p.run.Replicate(ctx)
-	if err != nil {
-		return err
-	}
-	if p.receiver, err = physical.NewReceiver(ctx, conn, p.run.StandbyName); err != nil {
+	if err := p.openReceiver(ctx); err != nil && !isClosed(err) {
 		return err
 	}
 	// A signal does not interrupt this: half a promotion would cost a rewind.
 	if err := p.branch(p.run.ctx, replayed); err != nil {
-		p.receiver.Close()
+		if p.receiver != nil {
+			p.receiver.Close()
+		}
 		return err
 	}
 	p.run.spawn(p.ship)
 	p.run.spawn(p.watchShipping)
 	return p.in.KeepStandby()
+}
+
+// openReceiver connects as the synchronous standby, unless it already has (P7).
+func (p *primary) openReceiver(ctx context.Context) error {
+	if p.receiver != nil {
+		return nil
+	}
+	conn, err := p.run.Replicate(ctx)
+	if err != nil {
+		return err
+	}
+	p.receiver, err = physical.NewReceiver(ctx, conn, p.run.StandbyName)
+	return err
 }
 
 // branch reserves a timeline, promotes the server, and appends the timeline's first WAL (P5).
@@ -107,6 +118,9 @@ func (p *primary) branch(ctx context.Context, replayed wal.Position) error {
 	}
 	state, err := p.run.promote(ctx, p.writer.State(), replayed)
 	if err != nil {
+		return err
+	}
+	if err := p.openReceiver(ctx); err != nil { // the standby may have been closed
 		return err
 	}
 	if err := p.receiver.Start(state.History.Last()); err != nil {

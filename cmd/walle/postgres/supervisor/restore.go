@@ -61,7 +61,7 @@ func replay(ctx context.Context, draft *instance.Instance, past *ledger.Ledger, 
 func finish(ctx context.Context, r *run, state decide.State) error {
 	alive, cancel := either(ctx, r.ctx)
 	defer cancel()
-	if err := r.awaitOpen(alive); err != nil {
+	if err := r.awaitStart(alive, state); err != nil {
 		return err
 	}
 	replayed, err := r.catchUp(alive, state)

@@ -9,6 +9,8 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/jackc/pgx/v5/pgconn"
+
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
 	"github.com/walle-log/walle/cmd/walle/postgres/instance"
 	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
@@ -32,7 +34,8 @@ type run struct {
 	ctx      context.Context
 	fail     context.CancelCauseFunc
 	tasks    sync.WaitGroup
-	promoted atomic.Bool // the promotion has been requested
+	promoted atomic.Bool   // the promotion has been requested
+	reported atomic.Uint64 // how far the standby has replayed, as it has told the feed
 }
 
 // startRun starts a standby. The run outlasts ctx, so that it can be shut down cleanly.
@@ -57,7 +60,9 @@ func startRun(ctx context.Context, in *instance.Instance, l *ledger.Ledger, stat
 		}
 		return errEnded
 	})
-	r.spawn(func() error { return physical.Feed(r.ctx, listener, l, state.Major) })
+	r.spawn(func() error {
+		return physical.Feed(r.ctx, listener, l, state.Major, func(p wal.Position) { r.reported.Store(uint64(p)) })
+	})
 	return r, nil
 }
 
@@ -87,15 +92,59 @@ func (r *run) shutDown() error {
 	return r.Shutdown(ctx)
 }
 
-// awaitOpen waits until the server accepts connections.
-func (r *run) awaitOpen(ctx context.Context) error {
+// isClosed reports whether a server admits no sessions. A standby that starts inside a transaction with more than 64
+// subtransactions admits none until that has ended. If its primary has died, only a promotion ends it.
+func isClosed(err error) bool {
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && refusal.Code == "57P03"
+}
+
+// progress is Position for a standby that may be closed.
+func (r *run) progress(ctx context.Context) (p wal.Position, standby bool, err error) {
+	if p, standby, err = r.Position(ctx); isClosed(err) {
+		return wal.Position(r.reported.Load()), true, nil
+	}
+	return p, standby, err
+}
+
+// awaitStart waits until the server answers, or is still closed after the WAL that the stream had at its start. Errors
+// count only from then on, because that WAL may set the superuser's password.
+func (r *run) awaitStart(ctx context.Context, start decide.State) error {
 	for pause := 5 * pollServer; sleep(ctx, pause); pause = min(pause*5/4, time.Second) {
+		replayed := wal.Position(r.reported.Load())
 		_, _, err := r.Position(ctx)
-		if err == nil || isLoginRefused(err) {
-			return r.explainLogin(err)
+		if err != nil && !r.reached(ctx, replayed, start.End) {
+			continue
 		}
+		if isClosed(err) {
+			return nil
+		}
+		return r.explainLogin(err)
 	}
 	return context.Cause(ctx)
+}
+
+// reached reports whether a replay is known to have passed end, or the stream's last whole record.
+func (r *run) reached(ctx context.Context, replayed, end wal.Position) bool {
+	if replayed >= end {
+		return true
+	}
+	state, err := r.ledger.State(ctx)
+	if err != nil {
+		return false
+	}
+	done, _ := r.caughtUp(ctx, state, replayed) // the feed reports what is wrong with the stream
+	return done
+}
+
+func (r *run) caughtUp(ctx context.Context, state decide.State, replayed wal.Position) (bool, error) {
+	return decide.CaughtUp(state, replayed, func(p wal.Position) (uint32, error) {
+		b, err := r.ledger.Read(ctx, state.Timeline(), p, 4)
+		if err != nil {
+			return 0, err
+		}
+		return binary.NativeEndian.Uint32(b), nil
+	})
 }
 
 func (r *run) explainLogin(err error) error {
@@ -108,17 +157,10 @@ func (r *run) explainLogin(err error) error {
 // catchUp waits until the server has replayed every whole record of a stream that no longer grows, and returns the end
 // of the last one (P4). It does not rely on PostgreSQL, which takes a damaged record for the end of the WAL.
 func (r *run) catchUp(ctx context.Context, state decide.State) (replayed wal.Position, err error) {
-	lengthAt := func(p wal.Position) (uint32, error) {
-		b, err := r.ledger.Read(ctx, state.Timeline(), p, 4)
-		if err != nil {
-			return 0, err
-		}
-		return binary.NativeEndian.Uint32(b), nil
-	}
 	var checked wal.Position
-	var moved time.Time
+	moved := time.Now()
 	err = poll(ctx, pollServer, func() (bool, error) {
-		now, _, err := r.Position(ctx)
+		now, _, err := r.progress(ctx)
 		switch {
 		case err != nil:
 			return false, err
@@ -127,11 +169,14 @@ func (r *run) catchUp(ctx context.Context, state decide.State) (replayed wal.Pos
 			return false, nil
 		case now != checked:
 			checked = now
-			return decide.CaughtUp(state, now, lengthAt)
+			return r.caughtUp(ctx, state, now)
 		case time.Since(moved) > maxStall:
 			return false, fmt.Errorf("the replay is stuck at %s, and the stream ends at %s", now, state.End)
 		}
-		return false, r.Unblock(ctx)
+		if err := r.Unblock(ctx); !isClosed(err) {
+			return false, err
+		}
+		return false, nil
 	})
 	return replayed, err
 }
@@ -149,7 +194,7 @@ func (r *run) promote(ctx context.Context, state decide.State, replayed wal.Posi
 	ctx, cancel := context.WithTimeoutCause(ctx, maxStall, errors.New("the promotion is stuck"))
 	defer cancel()
 	err := poll(ctx, pollServer, func() (bool, error) {
-		_, standby, err := r.Position(ctx)
+		_, standby, err := r.progress(ctx)
 		return !standby, err
 	})
 	if err != nil {

@@ -48,14 +48,15 @@ func (s *supervisor) serve(ctx context.Context, state decide.State) (err error) 
 
 // standBy returns when this server has the claim, and should be promoted.
 func (s *supervisor) standBy(ctx context.Context, r *run, state decide.State) (*ledger.Writer, error) {
-	if err := r.awaitOpen(ctx); err != nil {
+	if err := r.awaitStart(ctx, state); err != nil {
 		return nil, err
 	}
 	conn, err := r.Replicate(ctx) // a failover is the wrong time to find out that this fails
-	if err != nil {
+	if err == nil {
+		_ = conn.Close(ctx)
+	} else if !isClosed(err) {
 		return nil, r.explainLogin(err)
 	}
-	_ = conn.Close(ctx)
 	s.status.setStream(state)
 	if err := s.probe(r); err != nil {
 		return nil, err
@@ -70,7 +71,7 @@ func (s *supervisor) standBy(ctx context.Context, r *run, state decide.State) (*
 		if err != nil {
 			return nil, err
 		}
-		replayed, _, _ := r.Position(ctx) // a server that does not answer counts as far behind
+		replayed, _, _ := r.progress(ctx) // a server that does not answer counts as far behind
 		if !decide.Yield(w.State(), decide.Standby{Name: s.Name, Replayed: replayed}, s.status.standbys(), yielded) {
 			return w, nil
 		}

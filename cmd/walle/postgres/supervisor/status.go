@@ -35,6 +35,7 @@ type status struct {
 	self     roster.Server
 	stream   decide.State
 	heard    time.Time   // when stream was read
+	closed   bool        // the server admits no sessions
 	leads    func() bool // set with the role Primary
 	warnings [topics][]string
 	others   roster.Reports
@@ -54,6 +55,8 @@ func (s *status) locked(f func()) {
 }
 
 func (s *status) setAddress(address string) { s.locked(func() { s.self.Address = address }) }
+
+func (s *status) setClosed(closed bool) { s.locked(func() { s.closed = closed }) }
 
 func (s *status) setStream(state decide.State) {
 	s.locked(func() { s.stream, s.heard = state, time.Now() })
@@ -116,6 +119,9 @@ func (s *status) report() roster.Server {
 	self.Warnings = slices.Concat(s.warnings[:]...)
 	if self.Role == roster.Primary && !s.leads() || self.Role == roster.Standby && time.Since(s.heard) > roster.Stale {
 		self.Role = roster.Unreachable
+	}
+	if self.Role == roster.Standby && s.closed {
+		self.Role = roster.Starting
 	}
 	return self
 }

@@ -60,6 +60,7 @@ func (s *supervisor) probe(r *run) error {
 		if err == nil && !standby && !r.promoted.Load() {
 			return errors.New("PostgreSQL was promoted by hand: use walle postgres switch")
 		}
+		s.status.setClosed(isClosed(err))
 		if err == nil {
 			s.status.setPosition(position)
 		}

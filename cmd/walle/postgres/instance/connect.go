@@ -54,6 +54,7 @@ func (in *Instance) connect(ctx context.Context, connString string, params map[s
 	cfg.RuntimeParams = map[string]string{
 		"application_name": "walle postgres", "search_path": "pg_catalog", "synchronous_commit": "on",
 		"statement_timeout": "0", "idle_session_timeout": "0", "wal_sender_timeout": "0",
+		"default_transaction_isolation": "read committed", // a standby refuses serializable
 	}
 	maps.Copy(cfg.RuntimeParams, params)
 	return pgconn.ConnectConfig(ctx, cfg)

@@ -28,7 +28,8 @@ func required(standbyName, feed string) []string {
 		"wal_receiver_create_temp_slot=off",
 		"restore_command=",
 		"recovery_target_timeline=latest",
-		"recovery_target_action=shutdown",
+		// An earlier point-in-time recovery may have left its target in the files.
+		"recovery_target=", "recovery_target_lsn=", "recovery_target_name=", "recovery_target_time=", "recovery_target_xid=",
 		"recovery_min_apply_delay=0",
 		"wal_retrieve_retry_interval=500ms", // a standby pauses this long between timelines
 	}

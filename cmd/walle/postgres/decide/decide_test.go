@@ -13,7 +13,9 @@ const segment = 1 << 20
 // Timeline 1 has ended at 1000. The promotions to 2 and 4 have failed.
 var (
 	first  = wal.History{{Timeline: 1}}
-	stream = State{Database: Database{7, 15, segment}, History: branch(first, 3, 1000), End: 2000, Reserved: 4}
+	stream = State{
+		Database: Database{7, 15, segment}, History: branch(first, 3, 1000), End: 2000, Reserved: 4, Backups: []Backup{{}},
+	}
 )
 
 func branch(h wal.History, t wal.Timeline, at wal.Position) wal.History {
@@ -57,10 +59,14 @@ func TestJoin(t *testing.T) {
 		major int
 		want  Step
 	}{
-		"create":           {State{}, Directory{Empty: true}, 18, Found},
-		"adopt":            {State{}, Directory{History: first, End: 80}, 18, Found},
-		"adopt a backup":   {State{}, Directory{Copied: true}, 18, refused},
-		"other programs":   {stream, Directory{Empty: true}, 18, refused},
+		"create":         {State{}, Directory{Empty: true}, 18, Found},
+		"adopt":          {State{}, Directory{History: first, End: 80}, 18, Found},
+		"adopt a backup": {State{}, Directory{Copied: true}, 18, refused},
+		"other programs": {stream, Directory{Empty: true}, 18, refused},
+		"the first promotion": {
+			State{Database: stream.Database, History: first, End: 80, Reserved: 2},
+			Directory{Database: stream.Database, Member: true, History: branch(first, 2, 80), End: 160}, 15, Found,
+		},
 		"another database": {stream, Directory{Database: Database{8, 15, segment}, Member: true}, 15, refused},
 	} {
 		if got, err := Join(c.state, c.dir, c.major); got != c.want {

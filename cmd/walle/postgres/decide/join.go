@@ -59,6 +59,10 @@ func Join(s State, d Directory, major int) (Step, error) {
 			d.SystemID, s.SystemID)
 	}
 	step := reconcile(s, d)
+	if d.Member && step == Rewind && len(s.Backups) == 0 && d.History.Last().Timeline == s.Reserved {
+		// It died in the first promotion. There is nothing to rewind from or to clone, and no acknowledged commit (P1).
+		return Found, nil
+	}
 	if !d.Member && (d.Copied || step == Rewind || step == Clone) {
 		return "", errors.New("its WAL does not match the stream's: move it away to get a new clone, or use another stream")
 	}

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -198,10 +197,4 @@ func (s *Server) Replicate(ctx context.Context) (*pgconn.PgConn, error) {
 		s.receiver.Store(conn.PID())
 	}
 	return conn, err
-}
-
-// Backup writes a base backup without WAL, as a tar file.
-func (s *Server) Backup(ctx context.Context, out io.Writer) error {
-	return run(s.in.clientCommand(ctx, "pg_basebackup", "--dbname", s.in.local(s.in.Port), "--no-password",
-		"--pgdata=-", "--format=tar", "--wal-method=none", "--checkpoint=fast", "--no-manifest"), out)
 }

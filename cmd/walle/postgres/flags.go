@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -63,17 +64,30 @@ func (f *instanceFlags) readCredentials() error {
 		}
 		f.Superuser = me.Username
 	}
-	if f.passwordFile == "" {
-		return nil
+	first, err := readPassword(f.passwordFile)
+	f.Password = func() string {
+		if info, err := os.Stat(f.passwordFile); err != nil || !info.Mode().IsRegular() {
+			return first // a pipe can be read only once
+		}
+		current, _ := readPassword(f.passwordFile) // it may be half written
+		return cmp.Or(current, first)
 	}
-	text, err := os.ReadFile(f.passwordFile)
+	return err
+}
+
+func readPassword(file string) (string, error) {
+	if file == "" {
+		return "", nil
+	}
+	text, err := os.ReadFile(file)
 	if err != nil {
-		return fmt.Errorf("--password-file: %w", err)
+		return "", fmt.Errorf("--password-file: %w", err)
 	}
-	if f.Password = strings.TrimRight(string(text), "\r\n"); f.Password == "" || strings.Contains(f.Password, "\n") {
-		return fmt.Errorf("--password-file: %s must have exactly one line", f.passwordFile)
+	password := strings.TrimRight(string(text), "\r\n")
+	if password == "" || strings.Contains(password, "\n") {
+		return "", fmt.Errorf("--password-file: %s must have exactly one line", file)
 	}
-	return nil
+	return password, nil
 }
 
 const day = 24 * time.Hour

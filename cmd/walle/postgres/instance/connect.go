@@ -30,8 +30,8 @@ func (in *Instance) remote(address string) string {
 // clientCommand returns a program that connects as the superuser.
 func (in *Instance) clientCommand(ctx context.Context, name string, args ...string) *exec.Cmd {
 	cmd := in.Programs.command(ctx, name, args...)
-	if in.Password != "" {
-		cmd.Env = append(cmd.Env, "PGPASSWORD="+in.Password)
+	if password := in.Password(); password != "" {
+		cmd.Env = append(cmd.Env, "PGPASSWORD="+password)
 	}
 	return cmd
 }
@@ -48,8 +48,8 @@ func (in *Instance) connect(ctx context.Context, connString string, params map[s
 	if err != nil {
 		return nil, err
 	}
-	if in.Password != "" {
-		cfg.Password = in.Password
+	if password := in.Password(); password != "" {
+		cfg.Password = password
 	}
 	cfg.RuntimeParams = map[string]string{
 		"application_name": "walle postgres", "search_path": "pg_catalog", "synchronous_commit": "on",

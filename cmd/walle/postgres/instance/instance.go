@@ -23,10 +23,10 @@ type Config struct {
 	Port          int
 	Settings      []string // name=value
 	Superuser     string
-	Password      string
-	RewindOptions string    // libpq's keywords, for connections to other servers
-	Guard         []string  // a command that calls Guard with its next argument
-	Output        io.Writer // gets the server's log
+	Password      func() string // returns the current one, or "" if there is none
+	RewindOptions string        // libpq's keywords, for connections to other servers
+	Guard         []string      // a command that calls Guard with its next argument
+	Output        io.Writer     // gets the server's log
 }
 
 // Instance is a data directory, and beside it a private directory with what no backup or rewind may copy or delete:

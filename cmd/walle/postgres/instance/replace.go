@@ -29,12 +29,12 @@ func (in *Instance) Create(ctx context.Context) error {
 	}
 	args := []string{"--pgdata", draft.Data, "--username", in.Superuser, "--encoding=UTF8", "--data-checksums", "--no-sync",
 		"--auth-host=scram-sha-256"}
-	if in.Password == "" {
+	if password := in.Password(); password == "" {
 		args = append(args, "--auth-local=peer")
 	} else {
 		file := filepath.Join(in.private, "password")
 		defer os.Remove(file)
-		if err := os.WriteFile(file, []byte(in.Password), 0o600); err != nil {
+		if err := os.WriteFile(file, []byte(password), 0o600); err != nil {
 			return err
 		}
 		args = append(args, "--auth-local=scram-sha-256", "--pwfile", file)

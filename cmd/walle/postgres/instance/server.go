@@ -106,6 +106,13 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	}
 }
 
+// HurryShutdown turns a smart shutdown into a fast one. It would admit no clients, and wait forever for our own session.
+func (s *Server) HurryShutdown() {
+	if status, _ := os.ReadFile(s.in.path("postmaster.pid")); strings.HasSuffix(string(status), "\nstopping\n") {
+		_ = s.process.Signal(syscall.SIGINT)
+	}
+}
+
 // Abort begins an immediate shutdown, in which no waiting commit is acknowledged or becomes visible.
 func (s *Server) Abort() { abort(s.process) }
 

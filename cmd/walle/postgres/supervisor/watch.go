@@ -27,6 +27,7 @@ func (s *supervisor) watch(r *run) error {
 		}
 		hung := time.AfterFunc(maxIO, func() { r.fail(errors.New("the disk does not respond")) })
 		s.status.warnOf(aboutStream, errors.Join(err, s.remember(false)))
+		r.HurryShutdown()
 		hung.Stop()
 		if err := s.probe(r); err != nil { // after the stream was read, so that the lag is not overstated
 			return err

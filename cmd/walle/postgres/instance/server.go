@@ -75,6 +75,9 @@ func (in *Instance) Start(ctx context.Context) (*Server, error) {
 		"unix_socket_directories="+sockets, fmt.Sprint("port=", in.Port))
 	cmd := in.Programs.command(context.WithoutCancel(ctx), "postgres", in.arguments(append(settings, s.raised...)...)...)
 	cmd.Stdout, cmd.Stderr = in.Output, in.Output
+	if err := in.allowTablespaces(false); err != nil {
+		return nil, err
+	}
 	if err := cmd.Start(); err != nil {
 		return nil, err
 	}
@@ -90,6 +93,20 @@ func (in *Instance) Start(ctx context.Context) (*Server, error) {
 		return nil, err
 	}
 	return s, nil
+}
+
+// allowTablespaces decides whether CREATE TABLESPACE can make its link. Its record has an absolute path, so the replay
+// would fail on another machine, and would overwrite the primary's tables on the same one.
+func (in *Instance) allowTablespaces(allow bool) error {
+	links := in.path("pg_tblspc")
+	info, err := os.Stat(links)
+	if err != nil {
+		return err
+	}
+	if allow {
+		return os.Chmod(links, info.Mode()|0o200)
+	}
+	return os.Chmod(links, info.Mode()&^0o200)
 }
 
 // Done is closed when the server has ended.
@@ -127,6 +144,7 @@ func (s *Server) Close() {
 	defer time.AfterFunc(10*time.Second, func() { _ = s.process.Kill() }).Stop()
 	<-s.done
 	s.guard.close()
+	_ = s.in.allowTablespaces(true) // only matters for a return to plain PostgreSQL
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.conn != nil {

@@ -3,6 +3,7 @@
 package postgres_test
 
 import (
+	"context"
 	"os"
 	"syscall"
 	"testing"
@@ -117,4 +118,17 @@ func TestSmartShutdown(t *testing.T) {
 	pgrig.FamilyOf(a.PID()).Server()[:1].Signal(syscall.SIGTERM)
 	a.awaitLog("received smart shutdown request")
 	a.shows(values, "1")
+}
+
+// pg_ctl restart starts a standby that nothing feeds or promotes. The supervisor must replace it.
+func TestRestartByHand(t *testing.T) {
+	longtest.Only(t)
+	d := newDatabase(t)
+	a := d.machine("a").start().is("/primary")
+	a.sql(create)
+	a.stop()
+	t.Cleanup(func() { _, _ = rig.Run(context.Background(), "pg_ctl", "stop", "-m", "immediate", "-D", a.data) })
+	_, err := rig.Run(d.ctx, "pg_ctl", "restart", "-D", a.data, "-l", a.data+".own")
+	d.must(err)
+	a.start().is("/primary").shows(values, "1")
 }

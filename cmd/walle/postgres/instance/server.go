@@ -58,6 +58,17 @@ func (in *Instance) Isolate() (func(), error) {
 	return func() { _ = os.Remove(rules) }, err
 }
 
+// StopStray stops a server that someone else has started with our command line, as pg_ctl restart does. That one is a
+// standby without a feed, and keeps the directory locked.
+func (in *Instance) StopStray(ctx context.Context) error {
+	conn, err := new(net.Dialer).DialContext(ctx, "unix", in.socket(in.Port))
+	if err != nil {
+		return nil // there is none
+	}
+	_ = conn.Close()
+	return run(in.Programs.command(ctx, "pg_ctl", "stop", "--mode=immediate", "--pgdata", in.Data), nil)
+}
+
 // Start starts the server as a standby of the feed, and does not wait for it.
 func (in *Instance) Start(ctx context.Context) (*Server, error) {
 	sockets, err := in.socketDirectories(ctx)

@@ -17,6 +17,9 @@ const pollStream = 200 * time.Millisecond
 
 // step inspects the directory, and does what it needs next.
 func (s *supervisor) step(ctx context.Context) error {
+	if err := s.in.StopStray(ctx); err != nil {
+		return err
+	}
 	dir, err := s.in.Inspect(ctx)
 	if err != nil {
 		return err

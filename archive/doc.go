@@ -19,7 +19,7 @@
 //	    catalog that was read afterwards has no archived entry of it.
 //	A5  Every read checks the chain. A missing or damaged object is an error that names it.
 //	A6  A recovery continues after Last. If the catalog was recovered too, the records tell Last.
-//	A7  While a copy of the cluster uses the same archive, nothing is evicted or deleted.
+//	A7  While a copy of the cluster uses the same archive, nothing is archived, evicted or deleted.
 //
 // # Files
 //
@@ -29,7 +29,7 @@
 //	bounds.go     where a stream begins, and trims (A4)
 //	read.go       entries by id and by time, through cache.go; manifest.go finds their objects
 //	verify.go     reading back on another node (A2)
-//	setup.go      ALTER CLUSTER SET (archive = …)
+//	setup.go      ALTER CLUSTER SET (archive = …); move.go tells a restore of a move
 //	import.go     a restore into the archive; inventory.go reads an archive without its cluster
 //	audit.go      reads all objects of a stream, for walle verify
 //	findings.go   what is wrong, for health

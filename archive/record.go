@@ -151,6 +151,14 @@ func (l Records) Newest(ctx context.Context) (r Record, ok bool, err error) {
 	return r, err == nil, err
 }
 
+// After returns the address of a record with a later revision; "" if there is none.
+func (l Records) After(revision uint64) string {
+	if n := len(l.names); n > 0 && l.names[n-1] >= revisionPrefix(revision+1) {
+		return l.Folder.Address(l.Folder.records() + l.names[n-1])
+	}
+	return ""
+}
+
 // RemoveBefore deletes the records before a revision.
 func (l Records) RemoveBefore(ctx context.Context, revision uint64) error {
 	n, _ := slices.BinarySearch(l.names, revisionPrefix(revision))

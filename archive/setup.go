@@ -39,6 +39,9 @@ func (s *Service) Set(ctx context.Context, to state.Location, force bool) error 
 	if to.ID > a.Newest && len(a.Locations) >= state.LocationsMax && !force {
 		return state.Invalid("Too many moves of the archive are unfinished.", "Wait until the objects have moved.")
 	}
+	if err := checkNotInside(to, a.Locations); err != nil && !force {
+		return err
+	}
 	if err := s.probe(ctx, snapshot, to); err != nil {
 		return err
 	}
@@ -53,6 +56,11 @@ func (s *Service) Set(ctx context.Context, to state.Location, force bool) error 
 	}
 	if err := s.onAllNodes(ctx, introduced, saved); err != nil {
 		return err
+	}
+	if from, ok := a.Location(a.Current); ok && from != to && !force {
+		if err := s.noteMove(ctx, from, to); err != nil {
+			return s.unusable(ctx, s.cfg.Self, err)
+		}
 	}
 	use := &state.ArchiveChanged{Action: state.UseLocation, Location: to}
 	if force {

@@ -61,6 +61,9 @@ func (s *Snapshot) LocationOf(d Desc) (Location, bool) {
 		if l, ok := s.archive.Location(d.Archived.Location); ok {
 			return l, true
 		}
+		if d.Archived.Location != 0 && s.archive.Current != 0 { // ForceLocation has put the oldest one in its place
+			return s.archive.Locations[0], true
+		}
 	}
 	return s.archive.Location(s.archive.Current)
 }

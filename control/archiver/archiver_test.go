@@ -249,6 +249,7 @@ func TestSurvivorEndsBeforeArchive(t *testing.T) {
 				f.Kill(1)
 				f.Kill(2)
 				f.Start(0)
+				<-time.After(5 * time.Second) // until the others have connected to it again
 				_, err := f.Catalogs[f.at].RecoverStream(f.Ctx, f.desc(), []replication.NodeID{f.Nodes[survivor].Peer.ID})
 				f.must(err)
 				f.append(10)
@@ -283,6 +284,45 @@ func TestRecoveredCatalogFindsArchive(t *testing.T) {
 		f.store.Away.Store(false)
 		f.Await("the stream", func() bool { return !f.desc().IsRecovering() })
 		f.append(5)
+		f.wantFrom(1)
+	})
+}
+
+// Entries that were archived before a dispute stay on the members too, and no record is written.
+func TestDisputeHoldsEviction(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.append(100)
+		f.keepLocal(5 * time.Second)
+		f.Await("full objects", func() bool { return f.desc().Extent().Last.ID >= 30 })
+		f.settle()
+		f.must(f.store.Put(f.Ctx, path.Dir(f.store.Names("/signatures/")[0])+"/00000000000000ff", nil))
+		f.must(f.Archives[0].SetDeleteAfter(f.Ctx, time.Second))
+		<-time.After(7 * time.Second)
+		if !f.localIs(f.desc(), 1) {
+			t.Error("entries were evicted")
+		}
+		before := strings.Join(f.store.Names("/records/"), " ")
+		f.trim(5)
+		f.settle()
+		if after := strings.Join(f.store.Names("/records/"), " "); after != before {
+			t.Errorf("the records are %s, and were %s", after, before)
+		}
+	})
+}
+
+// A quiet stream's objects must move on from a location that was forced.
+func TestMoveAfterForce(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(30)
+		f.must(f.Archives[1].Set(f.Ctx, state.Location{URL: "first", Endpoint: "another address"}, true))
+		f.settle()
+		catalogtest.WantKind(t, f.Archives[1].Set(f.Ctx, state.Location{URL: "first/in", Endpoint: "another address"}, false), engine.KindInvalid)
+		f.must(f.Archives[1].Set(f.Ctx, state.Location{URL: "second"}, false))
+		f.Await("one location", func() bool { return len(f.Catalogs[1].Snapshot().Archive().Locations) == 1 })
+		if len(f.store.Names("other-location")) != 1 || len(f.Store("second").Names("other-location")) != 0 {
+			t.Error("only the former location should tell a restore of the move")
+		}
+		f.store.Away.Store(true)
 		f.wantFrom(1)
 	})
 }

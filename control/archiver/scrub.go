@@ -28,8 +28,13 @@ func (v *visit) scrub(ctx context.Context) error {
 	}
 	v.noteDamage(err)
 	records, err := st.Folder.Records(ctx)
-	if err != nil {
+	if err != nil || st.Disputed {
 		return err
+	}
+	if records.Dropped { // by a copy of the cluster
+		if err := v.unmarkDropped(ctx); err != nil {
+			return err
+		}
 	}
 	if r, ok, _ := records.Newest(ctx); !ok || r.Revision < st.Archived.Recorded {
 		_, err = st.Folder.PutRecord(ctx, archive.RecordOf(v.snapshot, st.Desc))

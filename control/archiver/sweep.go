@@ -58,10 +58,9 @@ func (w *sweeper) sweep(ctx context.Context, s *state.Snapshot, at state.Locatio
 		w.signedAt, w.signed = at.ID, time.Now()
 	}
 	if settings.Locations[0].ID < at.ID && s.Unmoved() == 0 && len(s.Recovering()) == 0 {
-		if err := w.change(ctx, state.ArchiveChanged{Action: state.RetireLocations}); err != nil {
+		if err := w.endMove(ctx, settings.Locations[0], at); err != nil {
 			return err
 		}
-		w.cfg.Logger.Info("the archive has moved, and its former location can be deleted", "archive", at.URL)
 	}
 	if w.cfg.Catalog.Snapshot().Archive().Rival != "" {
 		return nil
@@ -74,6 +73,21 @@ func (w *sweeper) sweep(ctx context.Context, s *state.Snapshot, at state.Locatio
 		err = cmp.Or(err, w.collect(ctx, root.Folder(g.Stream), g, settings.Grace()))
 	}
 	return err
+}
+
+func (w *sweeper) endMove(ctx context.Context, from, to state.Location) error {
+	root, err := w.checkedRoot(ctx, to)
+	if err != nil {
+		return err
+	}
+	if err := root.EndMove(ctx); err != nil {
+		return err
+	}
+	if err := w.change(ctx, state.ArchiveChanged{Action: state.RetireLocations}); err != nil {
+		return err
+	}
+	w.cfg.Logger.Info("the archive has moved", "from", from.URL, "to", to.URL)
+	return nil
 }
 
 func (w *sweeper) change(ctx context.Context, ch state.ArchiveChanged) error {

@@ -89,6 +89,9 @@ func (v *visit) record(ctx context.Context) error {
 	if st.Archived.Last.ID == 0 || v.isRecorded() {
 		return nil
 	}
+	if st.Disputed { // a recovery of the other cluster would take this record for its own
+		return errDisputed(v.snapshot)
+	}
 	if err := st.Folder.Check(ctx); err != nil {
 		return err
 	}
@@ -100,6 +103,9 @@ func (v *visit) record(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err := v.checkNewest(ctx, records); err != nil {
+		return err
+	}
 	if records.Dropped {
 		if err := v.unmarkDropped(ctx); err != nil {
 			return err
@@ -109,12 +115,32 @@ func (v *visit) record(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if holes := m.Holes(archive.SpanOf(st.Extent())); holes != nil {
+		v.noteDamage(st.Folder.Missing(holes[0]))
+	}
 	revision := st.Archived.Revision
 	err = v.commit(ctx, state.StreamArchived{Step: state.ArchiveRecorded, Revision: revision, Location: st.Location.ID, Bytes: m.Bytes()})
-	if err != nil || st.Disputed {
+	if err != nil {
 		return err
 	}
 	return records.RemoveBefore(ctx, revision)
+}
+
+// checkNewest returns an error if a record that this catalog has not made outranks its own. A recovery or a restore would
+// follow that one, so no entry may be evicted.
+func (v *visit) checkNewest(ctx context.Context, records archive.Records) error {
+	if records.After(v.stream.Archived.Revision) == "" {
+		return nil
+	}
+	s, err := v.cfg.Catalog.Refresh(ctx)
+	if err != nil {
+		return err
+	}
+	if d, _ := s.StreamByID(v.id); d.Archived != nil && records.After(d.Archived.Revision) != "" {
+		return fmt.Errorf("%s is from a copy of this cluster, or from before a rollback: move the archive to a new location",
+			records.After(d.Archived.Revision))
+	}
+	return nil
 }
 
 // unmarkDropped removes the mark of a DROP that a recovery of the catalog has undone. A restore would skip the stream.

@@ -18,6 +18,7 @@ type survey []surveyed
 
 type surveyed struct {
 	at      state.LocationID
+	root    archive.Root
 	records map[replication.StreamID]archive.Records
 }
 
@@ -54,7 +55,12 @@ func (r *Recoverer) surveyArchive(ctx context.Context, s *state.Snapshot) (found
 		if err := root.Check(ctx); err != nil { // it may have been unmounted meanwhile, and then lists nothing
 			return nil, err
 		}
-		found = append(found, surveyed{at.ID, records})
+		found = append(found, surveyed{at.ID, root, records})
+		for id, listed := range records {
+			if s.MayHaveLost(id) && !listed.Dropped {
+				r.cfg.Logger.Warn("the archive has a stream that the recovered catalog lacks: use walle restore", "stream", id, "archive", at.URL)
+			}
+		}
 	}
 	return found, nil
 }
@@ -72,6 +78,9 @@ func (found survey) complete(ctx context.Context, d state.Desc) (state.Desc, err
 			newest, a.Location = record, location.at
 		}
 	}
+	if newest.Revision == 0 && a.Recorded > 0 {
+		return d, found.checkNothingFollows(ctx, d)
+	}
 	// A record from before a recovery that the catalog knows may have ids that were issued again.
 	if newest.Revision == 0 || newest.Recovered < d.Config.Recovered || newest.Recovered == d.Config.Recovered && newest.Last.ID < a.Last.ID {
 		return d, nil
@@ -81,4 +90,21 @@ func (found survey) complete(ctx context.Context, d state.Desc) (state.Desc, err
 	}
 	a.Extent, a.CopiedTo, d.Archived = newest.Extent, 0, &a
 	return d, nil
+}
+
+// checkNothingFollows returns an error if a stream whose record is gone has objects that the catalog does not know.
+func (found survey) checkNothingFollows(ctx context.Context, d state.Desc) error {
+	for _, location := range found {
+		later, err := location.root.Folder(d.ID).List(ctx, d.Archived.Last.ID+1)
+		if err != nil {
+			return err
+		}
+		for _, n := range later.Names {
+			if n.Recovered >= d.Config.Recovered {
+				return fmt.Errorf("the record of stream %q is missing from %s, which has entries after %d: put the record back, "+
+					"or remove those objects to give them up", d.Name, location.root.Store, d.Archived.Last.ID)
+			}
+		}
+	}
+	return nil
 }

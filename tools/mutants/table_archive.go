@@ -34,7 +34,7 @@ func archiveMutants() []mutant {
 		{name: "archive moves back after a recovery", dir: "catalog/state", file: "archive.go", rests: "A6",
 			test: scene("TestRecoveredCatalogFindsMove"), old: "a.Location); ok {", new: "0); ok {"},
 		{name: "archive evicts beside a copy of the cluster", dir: archiver, file: "evict.go", rests: "A7",
-			test: scene("TestCopyOfTheCluster"), old: "case st.Disputed:", new: "case false:"},
+			test: scene("TestDisputeHoldsEviction"), old: "case st.Disputed:", new: "case false:"},
 		{name: "archive's failure leaves a gap in a pipeline", dir: "sequencer", file: "sequencer.go", rests: "S7",
 			test: scene("TestVersionsOfEvictedKeys"), old: "return q.fail(d)", new: "return q.flight.add(d)"},
 	}

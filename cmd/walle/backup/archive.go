@@ -25,10 +25,17 @@ type archived struct {
 	last    position // the last entry, which may be beyond that of the record
 }
 
-func openInventory(ctx context.Context, p place.Place) (all inventory, err error) {
+func openInventory(ctx context.Context, p place.Place, warn func(string)) (all inventory, err error) {
 	root, err := archive.OpenRoot(ctx, p)
 	if err != nil {
 		return nil, err
+	}
+	other, err := root.OtherLocation(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if other != "" {
+		warn(fmt.Sprintf("%s is one side of a move of the archive, and may lack streams and entries that %q has", p, other))
 	}
 	holdings, err := root.Inventory(ctx)
 	for _, h := range holdings {

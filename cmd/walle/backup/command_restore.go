@@ -96,7 +96,7 @@ func (o *restoreFlags) restore(cmd *cobra.Command, name string) error {
 	warn := func(text string) { bar.Line("WARNING: " + text) }
 	var from source
 	if o.fromArchive {
-		from, err = openInventory(ctx, p)
+		from, err = openInventory(ctx, p, warn)
 	} else {
 		from, err = openSource(ctx, p, warn)
 	}

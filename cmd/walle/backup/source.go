@@ -37,5 +37,5 @@ func openSource(ctx context.Context, p place.Place, warn func(string)) (source, 
 		return nil, fmt.Errorf("%s: there is no complete backup, and no archive.json. "+
 			"If walle backup was interrupted, run it again", p)
 	}
-	return openInventory(ctx, p)
+	return openInventory(ctx, p, warn)
 }

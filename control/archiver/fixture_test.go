@@ -32,6 +32,7 @@ func run(t *testing.T, nodes int, test func(*testing.T, *fixture)) {
 			Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: state.LeaseMin},
 		})
 		f.must(err)
+		f.awaitLocal(1)
 		test(t, f)
 	})
 }

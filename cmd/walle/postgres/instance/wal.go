@@ -132,3 +132,23 @@ func (w WAL) SetHistory(h wal.History, last wal.Timeline) error {
 	}
 	return nil
 }
+
+// EraseAbandoned fills each ancestor's last segment with zeros from where h leaves it. pg_rewind keeps that file, and
+// copies its successor only if the source still has that. PostgreSQL falls back to the ancestor's file, and would replay
+// the records that were just undone.
+func (w WAL) EraseAbandoned(h wal.History) error {
+	for i := 1; i < len(h); i++ {
+		fork := h[i].Begin
+		f, err := os.OpenFile(filepath.Join(w.dir, w.size.File(h[i-1].Timeline, fork)), os.O_WRONLY, 0)
+		if errors.Is(err, fs.ErrNotExist) {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if err := errors.Join(f.Truncate(int64(fork-w.size.Start(fork))), f.Truncate(int64(w.size)), f.Sync(), f.Close()); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -133,6 +133,9 @@ func (s *supervisor) rewindTo(ctx context.Context, primary *pgconn.PgConn, state
 	if err := s.in.Rewind(ctx, state.Primary); err != nil {
 		return err
 	}
+	if err := s.in.WAL(state.SegmentSize).EraseAbandoned(state.History); err != nil {
+		return err
+	}
 	results, err := primary.Exec(ctx, "SELECT pg_logical_emit_message(true, 'walle', '')").ReadAll()
 	if err != nil {
 		return err

@@ -21,6 +21,8 @@
 //	A6  A recovery continues after Last. If the catalog was recovered too, the records tell Last.
 //	A7  A cluster writes and deletes at a location only after it has made sure, since its nodes last started, that no copy
 //	    or other history of it uses that location. Once it finds one, it evicts nothing either.
+//	A8  The original may be down, so its silence proves nothing. A cluster writes only if a node is at the site that it
+//	    has registered at the location, and deletes objects only if no copy could be there. Otherwise an operator decides.
 //
 // # Files
 //
@@ -31,6 +33,7 @@
 //	read.go       entries by id and by time, through cache.go; manifest.go finds their objects
 //	verify.go     reading back on another node (A2)
 //	owner.go      whether this node may change a location (A7); signature.go is how clusters notice each other
+//	site.go       how a node knows that it is no copy (A8); adopt.go is ADOPT ARCHIVE
 //	setup.go      ALTER CLUSTER SET (archive = …); move.go tells a restore of a move
 //	import.go     a restore into the archive; inventory.go reads an archive without its cluster
 //	audit.go      reads all objects of a stream, for walle verify

@@ -15,15 +15,21 @@ import (
 type Trouble uint8
 
 const (
-	Unreachable Trouble = iota + 1 // this node cannot use the store; it concerns no stream in particular
-	Behind                         // entries of a stream are due to be archived, evicted or moved
-	Damaged                        // the error is a *DamageError
-	Unswept                        // objects cannot be deleted; it concerns no stream in particular
-	Unsigned                       // the same for signatures, which have to be listed, written and deleted
+	Unreachable  Trouble = iota + 1 // this node cannot use the store; it concerns no stream in particular
+	Behind                          // entries of a stream are due to be archived, evicted or moved
+	Damaged                         // the error is a *DamageError
+	Unswept                         // objects cannot be deleted; it concerns no stream in particular
+	Unsigned                        // the same for signatures, which have to be listed, written and deleted
+	Unregistered                    // the same for this node's registration
+	ReadOnly                        // the current location is Foreign
+	AddOnly                         // it is Unconfirmed
 )
 
 func (t Trouble) String() string {
-	return [...]string{Unreachable: "unreachable", Behind: "behind", Damaged: "damaged", Unswept: "unswept", Unsigned: "unsigned"}[t]
+	return [...]string{
+		Unreachable: "unreachable", Behind: "behind", Damaged: "damaged", Unswept: "unswept", Unsigned: "unsigned",
+		Unregistered: "unregistered", ReadOnly: "foreign", AddOnly: "unconfirmed",
+	}[t]
 }
 
 // Finding is something that this node has found to be wrong with the archive.

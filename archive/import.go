@@ -50,12 +50,16 @@ func (s *Service) Import(ctx context.Context, r *catalog.Restore, base replicati
 	if err != nil {
 		return nil, err
 	}
+	if s.Ownership.Inquire(ctx, at) == Foreign {
+		return nil, state.Invalid("This cluster may be a copy, so it only reads its archive.",
+			"walle.health says what to do. Until then, restore with --to-archive=false.")
+	}
 	root, err := s.Root(ctx, at)
 	if err == nil {
 		err = root.Check(ctx)
 	}
 	if err == nil {
-		err = persist(ctx, func() error { return s.Ownership.Check(s.cfg.Catalog.Snapshot().Archive(), at.ID) })
+		err = persist(ctx, func() error { return s.Ownership.CheckWrite(s.cfg.Catalog.Snapshot().Archive(), at) })
 	}
 	if err != nil {
 		return nil, importError(err)
@@ -139,7 +143,7 @@ func (i *Import) record(ctx context.Context, r Record) error {
 	if holes := r.Manifest(listed.Names).Holes(SpanOf(r.Extent)); holes != nil {
 		return folder.Missing(holes[0])
 	}
-	_, err = folder.PutRecord(ctx, r)
+	_, err = folder.PutRecord(ctx, r, i.service.Ownership.Standing(i.stream.Location))
 	return err
 }
 

@@ -17,11 +17,12 @@ import (
 
 // Holding is what an archive has of one stream, as far as that can be told without a catalog.
 type Holding struct {
-	Folder  Folder
-	Dropped bool
-	Record  Record        // the newest; zero with Damage
-	Damage  error         // why there is no usable record
-	Listed  []object.Name // ordered by their first entries
+	Folder      Folder
+	Dropped     bool
+	Unconfirmed bool          // see Records
+	Record      Record        // the newest; zero with Damage
+	Damage      error         // why there is no usable record
+	Listed      []object.Name // ordered by their first entries
 }
 
 // Inventory lists the streams of an archive in the order of their ids. It only reads. The cluster may be running.
@@ -77,7 +78,7 @@ func (h *Holding) readRecord(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		h.Dropped = records.Dropped
+		h.Dropped, h.Unconfirmed = records.Dropped, records.Unconfirmed
 		switch record, ok, err := records.Newest(ctx); {
 		case ok:
 			h.Record = record

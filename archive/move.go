@@ -41,7 +41,8 @@ func (s *Service) noteMove(ctx context.Context, from, to state.Location) error {
 	if err := note(to, from); err != nil {
 		return err
 	}
-	if !s.cfg.Catalog.Snapshot().Archive().Disputed(from.ID) { // otherwise the rival may stay there
+	disputed := s.cfg.Catalog.Snapshot().Archive().Disputed(from.ID)
+	if !disputed && s.Ownership.Inquire(ctx, from) > Foreign { // otherwise another cluster may stay there
 		_ = note(from, to)
 	}
 	return nil

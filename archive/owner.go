@@ -4,76 +4,149 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/internal/rpc"
-	"github.com/walle-log/walle/replication"
 )
 
-// Ownership is what this process knows of the locations that its cluster may change (A7).
+// Standing says how sure a cluster is that it is the one to which a location belongs, and not a copy of it (A8).
+type Standing uint8
+
+const (
+	Unknown     Standing = iota // the node has not read its registration yet
+	Foreign                     // no node is at its registered site: the cluster only reads
+	Unconfirmed                 // it may be the original after a reboot, or a clone: it adds objects, and deletes none
+	Owned
+)
+
+// String returns the name that walle.archive shows.
+func (s Standing) String() string {
+	return [...]string{Unknown: "unknown", Foreign: "foreign", Unconfirmed: "unconfirmed", Owned: "owned"}[s]
+}
+
+// Ownership is what this process knows of the locations that its cluster may change. That takes two things:
 //
-// A cluster that is started from copies of the disks has all that the original has stored. So ownership is never stored:
-// a process begins without it, and has it from a process that has created the location, from one that has found no
-// rival there (control/archiver/sign.go), or from a node that has it already. A dispute ends it everywhere.
+//   - A Standing (A8). It comes from creating or adopting the location, or from the node's registration there.
+//   - Being alone (A7). That comes from creating the location, or from finding no rival there
+//     (control/archiver/sign.go). A dispute ends it everywhere.
+//
+// A copy of the disks must have neither, so they are held only in memory. Nodes learn both from each other
+// (owner_peers.go).
 type Ownership struct {
 	service *Service
-	tenures sync.Map // of tenure to true
+
+	mu        sync.Mutex                  // guards the rest
+	standings map[state.Location]Standing // they only rise
+	alone     map[tenure]bool
 }
 
 // tenure is the use of a location between two disputes. It is the request of rpc.ArchiveOwned.
 type tenure struct {
-	Location state.LocationID
+	Location state.Location
 	Disputes uint64
 }
 
-// Confirm records that the cluster, whose settings are a, is alone at a location.
-func (o *Ownership) Confirm(a *state.Archive, at state.LocationID) {
-	o.tenures.Store(tenure{at, a.Disputes}, true)
+// title is what a node knows of a tenure. It is the answer of rpc.ArchiveOwned.
+type title struct {
+	Standing Standing
+	Alone    bool
 }
 
-var errUnconfirmed = errors.New("the cluster has yet to make sure that no copy of it uses the archive")
+var fullTitle = title{Owned, true}
 
-// Check returns an error unless this node may write and delete at a location.
-func (o *Ownership) Check(a *state.Archive, at state.LocationID) error {
-	if a.Disputed(at) {
-		return DisputeError(a)
-	}
-	if _, ok := o.tenures.Load(tenure{at, a.Disputes}); !ok {
-		return errUnconfirmed
+func newOwnership(s *Service) *Ownership {
+	return &Ownership{service: s, standings: make(map[state.Location]Standing), alone: make(map[tenure]bool)}
+}
+
+func (o *Ownership) title(t tenure) title {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return title{o.standings[t.Location], o.alone[t]}
+}
+
+// add adds to what this node knows.
+func (o *Ownership) add(t tenure, learned title) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.standings[t.Location] = max(o.standings[t.Location], learned.Standing)
+	o.alone[t] = o.alone[t] || learned.Alone
+}
+
+// Standing returns that of the cluster at a location, as far as this node knows.
+func (o *Ownership) Standing(at state.Location) Standing {
+	return o.title(tenure{Location: at}).Standing
+}
+
+// SetAlone records that the cluster, whose settings are a, has no rival at a location.
+func (o *Ownership) SetAlone(a *state.Archive, at state.Location) {
+	o.add(tenure{at, a.Disputes}, title{Alone: true})
+}
+
+var (
+	// ErrForeign and ErrUnconfirmed explain these standings.
+	ErrForeign     = errors.New("no node has the data directory and the address that are registered in the archive")
+	ErrUnconfirmed = errors.New("all nodes were down at once, and each was rebooted or moved")
+
+	errUndecided = errors.New("the cluster has yet to make sure that no copy of it uses the archive")
+)
+
+// CheckEvict returns an error if the objects at a location may be another cluster's to delete.
+func (o *Ownership) CheckEvict(a *state.Archive, at state.Location) error {
+	switch standing := o.Standing(at); {
+	case standing == Foreign:
+		return ErrForeign
+	case a.Disputed(at.ID):
+		return fmt.Errorf("a copy or an abandoned history of this cluster has written %s", a.Rival)
+	case standing == Unknown:
+		return errUndecided
 	}
 	return nil
 }
 
-// DisputeError is the reason why nothing is archived, evicted or deleted at a disputed location.
-func DisputeError(a *state.Archive) error {
-	return fmt.Errorf("a copy or an abandoned history of this cluster has written %s", a.Rival)
-}
-
-// peersAsked is how many nodes one call of Learn asks.
-const peersAsked = 3
-
-// Learn asks some other nodes about the locations that this one is not sure of.
-func (o *Ownership) Learn(ctx context.Context) {
-	s := o.service
-	snapshot := s.cfg.Catalog.Snapshot()
-	a := snapshot.Archive()
-	for _, at := range a.Locations {
-		if at.ID > a.Current || o.Check(a, at.ID) != errUnconfirmed {
-			continue
-		}
-		peers := s.connected(state.Except(snapshot.Remaining(), []replication.NodeID{s.cfg.Self}))
-		knows := func(n replication.NodeID) bool {
-			return ask(ctx, s, n, rpc.ArchiveOwned, o.serveOwned, tenure{at.ID, a.Disputes}) == nil
-		}
-		if slices.ContainsFunc(peers[:min(len(peers), peersAsked)], knows) {
-			o.Confirm(a, at.ID)
-		}
+// CheckWrite returns an error unless this node may add objects and replace records at a location.
+func (o *Ownership) CheckWrite(a *state.Archive, at state.Location) error {
+	if err := o.CheckEvict(a, at); err != nil {
+		return err
 	}
+	if !o.title(tenure{at, a.Disputes}).Alone {
+		return errUndecided
+	}
+	return nil
 }
 
-func (o *Ownership) serveOwned(_ context.Context, t tenure) verdict {
-	_, ok := o.tenures.Load(t)
-	return verdict{OK: ok}
+// MayDelete reports whether this node may delete objects at a location.
+func (o *Ownership) MayDelete(a *state.Archive, at state.Location) bool {
+	return o.Standing(at) == Owned && o.CheckWrite(a, at) == nil
+}
+
+// Register compares this node's site with its registration at a location, which gives it a standing. If the node may
+// write there, it also brings the registration up to date for its next start.
+func (o *Ownership) Register(ctx context.Context, at state.Location) error {
+	cfg := &o.service.cfg
+	root, err := o.service.Root(ctx, at)
+	if err != nil {
+		return err
+	}
+	if err := root.Check(ctx); err != nil {
+		return err
+	}
+	found, err := root.registration(ctx, cfg.Self)
+	if err != nil {
+		return err
+	}
+	o.add(tenure{Location: at}, title{Standing: found.grants(cfg.Site)})
+	own := registration{cfg.Site, o.Standing(at) == Owned}
+	if found == own || o.CheckWrite(cfg.Catalog.Snapshot().Archive(), at) != nil {
+		return nil
+	}
+	return root.register(ctx, cfg.Self, own)
+}
+
+// Inquire is Standing for a statement, which may come before the node's jobs have found that out.
+func (o *Ownership) Inquire(ctx context.Context, at state.Location) Standing {
+	if o.Standing(at) < Owned {
+		_ = o.Register(ctx, at) // another node may know
+		o.Learn(ctx)
+	}
+	return o.Standing(at)
 }

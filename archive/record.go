@@ -55,7 +55,8 @@ func (r Record) Manifest(listed []object.Name) object.Manifest {
 	return object.Link(listed, SpanOf(r.Extent), r.Head, func(n object.Name) bool { return survives(d, n) })
 }
 
-const droppedName = "dropped"
+// The marks beside a stream's records.
+const droppedName, unconfirmedName = "dropped", "unconfirmed"
 
 func (f Folder) records() string { return fmt.Sprintf("%s/records/%d/", f.Cluster, f.Stream) }
 
@@ -66,7 +67,13 @@ func sumSuffix(data []byte) string          { return fmt.Sprintf("%016x.json", x
 var ErrNotListed = errors.New("the store does not list a new object yet")
 
 // PutRecord writes a record, and returns the list of the stream's records once a recovery would find it.
-func (f Folder) PutRecord(ctx context.Context, r Record) (Records, error) {
+func (f Folder) PutRecord(ctx context.Context, r Record, writer Standing) (Records, error) {
+	if writer != Owned {
+		const text = "The newest record may be from a copy of the cluster.\n"
+		if err := f.Store.Put(ctx, f.records()+unconfirmedName, []byte(text)); err != nil {
+			return Records{}, err
+		}
+	}
 	data, err := json.Marshal(r)
 	if err != nil {
 		return Records{}, err
@@ -79,7 +86,7 @@ func (f Folder) PutRecord(ctx context.Context, r Record) (Records, error) {
 		return Records{}, err
 	}
 	listed, err := f.Records(ctx)
-	if err == nil && !slices.Contains(listed.names, name) {
+	if err == nil && (!slices.Contains(listed.names, name) || writer != Owned && !listed.Unconfirmed) {
 		err = ErrNotListed
 	}
 	return listed, err
@@ -117,7 +124,9 @@ func (f Folder) UnmarkDropped(ctx context.Context) error {
 type Records struct {
 	Folder  Folder
 	Dropped bool
-	names   []string // the oldest first
+	// Unconfirmed says that a cluster which may be a copy has written the newest (A8).
+	Unconfirmed bool
+	names       []string // the oldest first
 }
 
 func (l *Records) add(name string) {
@@ -126,6 +135,7 @@ func (l *Records) add(name string) {
 		l.names = append(l.names, name)
 	}
 	l.Dropped = l.Dropped || name == droppedName
+	l.Unconfirmed = l.Unconfirmed || name == unconfirmedName
 }
 
 // Records lists the records of the stream.
@@ -176,15 +186,27 @@ func (l Records) After(revision uint64) string {
 	return ""
 }
 
-// RemoveBefore deletes the records before a revision.
+// Confirm says that the newest record is the owner's.
+func (l *Records) Confirm(ctx context.Context) error {
+	if !l.Unconfirmed {
+		return nil
+	}
+	l.Unconfirmed = false
+	return l.remove(ctx, []string{unconfirmedName})
+}
+
+// RemoveBefore deletes the records before a revision. While they are unconfirmed it spares the oldest, which is the owner's.
 func (l Records) RemoveBefore(ctx context.Context, revision uint64) error {
 	n, _ := slices.BinarySearch(l.names, revisionPrefix(revision))
+	if l.Unconfirmed && n > 0 {
+		return l.remove(ctx, l.names[1:n])
+	}
 	return l.remove(ctx, l.names[:n])
 }
 
-// RemoveAll deletes all records, and then the mark of the drop.
+// RemoveAll deletes all records, and then their marks.
 func (l Records) RemoveAll(ctx context.Context) error {
-	return l.remove(ctx, append(slices.Clip(l.names), droppedName))
+	return l.remove(ctx, append(slices.Clip(l.names), unconfirmedName, droppedName))
 }
 
 func (l Records) remove(ctx context.Context, names []string) error {

@@ -3,7 +3,6 @@ package archive
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -20,6 +19,7 @@ type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
 	Self    replication.NodeID
+	Site    Site
 	Peers   rpc.Peers[replication.NodeID]
 	Alive   func(replication.NodeID) bool // whether a node is this one or connected to it
 	Open    func(context.Context, state.Location) (Store, error)
@@ -35,7 +35,7 @@ const CacheBytesDefault = 128 << 20
 // Service is one node's access to the archive. Any goroutine may call it.
 type Service struct {
 	Findings  Findings
-	Ownership Ownership
+	Ownership *Ownership
 	Traffic   Traffic // of all requests since the start
 
 	cfg    Config
@@ -47,7 +47,7 @@ type Service struct {
 // Open makes the engine read archived entries.
 func Open(cfg Config) *Service {
 	s := &Service{cfg: cfg, cache: newCache(cmp.Or(cfg.CacheBytes, CacheBytesDefault))}
-	s.Findings.logger, s.Ownership.service = cfg.Logger, s
+	s.Findings.logger, s.Ownership = cfg.Logger, newOwnership(s)
 	cfg.Engine.Tiers.Use(s)
 	return s
 }
@@ -57,6 +57,7 @@ func (s *Service) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.ArchiveProbe, rpc.JSON(s.serveProbe))
 	mux.Handle(rpc.ArchiveVerify, rpc.JSON(s.serveVerify))
 	mux.Handle(rpc.ArchiveOwned, rpc.JSON(s.Ownership.serveOwned))
+	mux.Handle(rpc.ArchiveAcquired, rpc.JSON(s.Ownership.serveAcquired))
 }
 
 // Close ends all reads from the store.
@@ -94,7 +95,7 @@ type Stream struct {
 func (s *Service) Stream(ctx context.Context, snapshot *state.Snapshot, d state.Desc) (*Stream, error) {
 	at, ok := snapshot.LocationOf(d)
 	if !ok {
-		return nil, errors.New("the cluster has no archive")
+		return nil, ErrNoArchive
 	}
 	root, err := s.Root(ctx, at)
 	if err != nil {

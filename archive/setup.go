@@ -53,7 +53,7 @@ func (s *Service) Set(ctx context.Context, to state.Location, force bool) error 
 	}
 	introduced := c.Snapshot()
 	if created {
-		s.Ownership.Confirm(introduced.Archive(), to.ID)
+		s.Ownership.acquire(ctx, tenure{to, introduced.Archive().Disputes}, fullTitle)
 	}
 	saved := func(ctx context.Context, n replication.NodeID) error {
 		return c.AwaitSavedOn(ctx, n, introduced.Version())
@@ -133,7 +133,7 @@ func (s *Service) probe(ctx context.Context, snapshot *state.Snapshot, at state.
 	if err != nil {
 		return false, err
 	}
-	created, err = root.create(limited)
+	created, err = root.create(limited, s.cfg.Self, s.cfg.Site)
 	if err != nil {
 		return false, s.unusable(ctx, s.cfg.Self, err)
 	}

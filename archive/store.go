@@ -32,8 +32,9 @@ type Store interface {
 //
 //	archive.json                           the format, and the cluster
 //	CLUSTER/entries/STREAM/OBJECT          see package object
-//	CLUSTER/records/STREAM/REVISION-SUM    see Record; a file "dropped" beside it says that the stream was dropped
+//	CLUSTER/records/STREAM/REVISION-SUM    see Record, and Records for the files "dropped" and "unconfirmed"
 //	CLUSTER/signatures/NUMBER              see Signature
+//	CLUSTER/sites/NODE                     see Site
 //	CLUSTER/probes/…                       only during ALTER CLUSTER
 type Root struct {
 	Store   Store
@@ -85,8 +86,8 @@ func (r Root) whileMounted(ctx context.Context, read func() error) error {
 	return cmp.Or(r.Check(ctx), err)
 }
 
-// create makes the archive, unless it exists. isNew is false if a cluster has signed it, although the marker is gone.
-func (r Root) create(ctx context.Context) (isNew bool, err error) {
+// create makes the archive, unless it exists. isNew is false if a cluster has used it, although the marker is gone.
+func (r Root) create(ctx context.Context, by replication.NodeID, at Site) (isNew bool, err error) {
 	if err := r.Check(ctx); !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
@@ -94,8 +95,17 @@ func (r Root) create(ctx context.Context) (isNew bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	nodes, err := r.registered(ctx)
+	if err != nil {
+		return false, err
+	}
+	if isNew = signatures == nil && nodes == nil; isNew { // before the marker, so that no archive is without an owner
+		if err := r.register(ctx, by, registration{at, true}); err != nil {
+			return false, err
+		}
+	}
 	data, _ := json.Marshal(marker{format, r.Cluster}) // it has only plain fields
-	return signatures == nil, r.Store.Put(ctx, markerName, data)
+	return isNew, r.Store.Put(ctx, markerName, data)
 }
 
 // Address returns how an operator finds an object.

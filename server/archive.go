@@ -11,6 +11,8 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/internal/fileid"
 )
 
 // storeRetryTimeout is how long a request to the archive is repeated. A query may be waiting for it.
@@ -18,10 +20,28 @@ const storeRetryTimeout = 5 * time.Second
 
 func (s *server) openArchive() {
 	s.archive = archive.Open(archive.Config{
-		Catalog: s.catalog, Engine: s.engine, Self: s.self.ID, Peers: s.net, Alive: s.reaches,
+		Catalog: s.catalog, Engine: s.engine, Self: s.self.ID, Site: s.site(), Peers: s.net, Alive: s.reaches,
 		Open: s.openObjectStore, Random: rand.Uint64, Logger: s.log, CacheBytes: s.cfg.archiveCache(),
 	})
 	s.archive.Register(&s.calls)
+}
+
+// site identifies the data directory by its lock file, which the store never replaces. The directory itself would stay
+// the same if its files were swapped for copies.
+func (s *server) site() (site archive.Site) {
+	dir, err := filepath.Abs(s.cfg.Data)
+	if err != nil {
+		dir = s.cfg.Data
+	}
+	id, err := fileid.Of(filepath.Join(dir, store.LockName))
+	if err != nil {
+		s.log.Warn("this node cannot tell its data directory from a copy", "reason", err)
+	}
+	site.Home = fmt.Sprintf("%s at %s, %q, %s", s.self.Name, s.self.Addr, dir, id.Inode)
+	if id.Volume != "" {
+		site.Mount = id.Volume + ", " + id.Inode
+	}
+	return site
 }
 
 func (s *server) openObjectStore(ctx context.Context, at state.Location) (archive.Store, error) {

@@ -53,6 +53,16 @@ func (a *Archive) Grace() time.Duration { return cmp.Or(a.DeleteAfter, DeleteAft
 // Disputed reports whether another history of the cluster is known to use a location.
 func (a *Archive) Disputed(at LocationID) bool { return a.Rival != "" && at <= a.Contested }
 
+// InUse lists the current location, and then those from which objects are still being moved.
+func (a *Archive) InUse() (list []Location) {
+	for _, l := range slices.Backward(a.Locations) {
+		if l.ID <= a.Current {
+			list = append(list, l)
+		}
+	}
+	return list
+}
+
 // Location finds a location by its id.
 func (a *Archive) Location(id LocationID) (Location, bool) {
 	if i := slices.IndexFunc(a.Locations, func(l Location) bool { return l.ID == id }); i >= 0 {

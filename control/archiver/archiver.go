@@ -48,6 +48,7 @@ const (
 	standbyTicks = 60             // without a change of a stream, before its other members visit it too
 	checkTicks   = 15             // between two requests that show whether the store can be reached
 	answerTicks  = 3 * checkTicks // for which a signature has to go unanswered
+	doubtTicks   = 5              // before a node reports its standing: the others may know better
 	signTicks    = 600            // at most between two signatures
 	scrubTicks   = 3600           // between two scrubs of a stream
 )
@@ -83,6 +84,7 @@ func (a *Archiver) Run(ctx context.Context) {
 	running.Go(func() { a.visitStreams(ctx) })
 	running.Go(func() { a.every(ctx, 1, a.cfg.Archive.ResolveAll) })
 	running.Go(func() { a.every(ctx, 1, a.cfg.Archive.Ownership.Learn) })
+	running.Go(func() { a.every(ctx, 1, (&registrar{Archiver: a}).turn) })
 	running.Go(func() { a.every(ctx, 1, (&signer{Archiver: a}).turn) })
 	running.Go(func() { a.every(ctx, checkTicks, a.checkStore) })
 	running.Go(func() { a.every(ctx, 1, (&sweeper{Archiver: a, marked: make(map[replication.StreamID]bool)}).turn) })
@@ -122,8 +124,8 @@ func (a *Archiver) change(ctx context.Context, ch state.ArchiveChanged) error {
 func (a *Archiver) checkStore(ctx context.Context) {
 	service, settings := a.cfg.Archive, a.cfg.Catalog.Snapshot().Archive()
 	var failed error
-	for _, at := range settings.Locations {
-		if _, err := a.checkedRoot(ctx, at); err != nil && at.ID <= settings.Current {
+	for _, at := range settings.InUse() {
+		if _, err := a.checkedRoot(ctx, at); err != nil {
 			service.Reconnect(at)
 			failed = err
 		}

@@ -31,8 +31,9 @@ func (v *visit) evict(ctx context.Context) error {
 		return v.repair(ctx, m, st.Folder.Missing(holes[0]))
 	case err != nil || len(due) == 0:
 		return err
-	case v.snapshot.Archive().Disputed(st.Location.ID):
-		return archive.DisputeError(v.snapshot.Archive())
+	}
+	if err := v.cfg.Archive.Ownership.CheckEvict(v.snapshot.Archive(), st.Location); err != nil {
+		return err
 	}
 	if err := v.compareChain(ctx, due[len(due)-1]); err != nil {
 		return err

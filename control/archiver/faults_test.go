@@ -145,8 +145,10 @@ func TestRecoveredCatalogFindsMove(t *testing.T) {
 			_, err := f.Catalogs[1].Propose(f.Ctx, "alter", &state.ArchiveChanged{Action: action, Location: second})
 			f.must(err)
 		}
-		marker, err := f.store.Get(f.Ctx, "archive.json")
-		f.must(errors.Join(err, f.Store(second.URL).Put(f.Ctx, "archive.json", marker)))
+		for _, name := range append(f.store.Names("/sites/"), "archive.json") { // what Set writes
+			data, err := f.store.Get(f.Ctx, name)
+			f.must(errors.Join(err, f.Store(second.URL).Put(f.Ctx, name, data)))
+		}
 		change(state.IntroduceLocation)
 		f.must(f.Catalogs[1].AwaitSavedOn(f.Ctx, f.Nodes[0].Peer.ID, f.Catalogs[1].Snapshot().Version()))
 		f.Kill(0)

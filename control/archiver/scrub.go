@@ -37,7 +37,7 @@ func (v *visit) scrub(ctx context.Context) error {
 		}
 	}
 	if r, ok, _ := records.Newest(ctx); !ok || r.Revision < st.Archived.Recorded {
-		_, err = st.Folder.PutRecord(ctx, archive.RecordOf(v.snapshot, st.Desc))
+		_, err = st.Folder.PutRecord(ctx, archive.RecordOf(v.snapshot, st.Desc), v.standing())
 	}
 	return err
 }

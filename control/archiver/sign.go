@@ -15,19 +15,20 @@ import (
 // them may be unable to reach the store.
 //
 // A cluster B that is started from snapshots of A's disks has A's identity and objects. It would delete them after its
-// own trims, and its records would mislead a recovery of A. So:
+// own trims, and its records would mislead a recovery of A. If B can tell from its sites that it is a copy (A8), it only
+// looks. If it cannot, or an operator has told it to adopt the archive:
 //
 //  1. B commits a random number, and writes it to the archive as a signature. It changes nothing else there.
 //  2. A lists the signatures every checkTicks, and finds a number that its catalog does not have. It stops, and signs.
-//  3. B finds that signature. Only if it has found none after answerTicks does it own the location.
+//  3. B finds that signature. Only if it has found none after answerTicks is it alone at the location.
 //
 // If A is not running, or B is A after a rollback, B finds the signatures and records that A has written since the
-// snapshot. If there are none, B goes on in A's place, and it is A that finds a rival at its next start.
+// snapshot. If there are none, B does what its standing allows, and it is A that finds a rival at its next start.
 type signer struct {
 	*Archiver
-	next    time.Time // of the next look, unless there is a new location
-	visited state.LocationID
-	places  map[state.LocationID]*signed
+	next   time.Time // of the next look, unless the access changes
+	seen   access
+	places map[state.LocationID]*signed
 }
 
 // signed is what a signer has seen and done at a location.
@@ -40,14 +41,14 @@ type signed struct {
 func (g *signer) turn(ctx context.Context) {
 	s := g.cfg.Catalog.Snapshot()
 	var err error
-	switch current := s.Archive().Current; {
-	case current == 0 || !s.System().Has(g.cfg.Self):
+	switch now := g.access(s.Archive()); {
+	case now.standing == archive.Unknown || !s.System().Has(g.cfg.Self):
 		*g = signer{Archiver: g.Archiver}
-	case current == g.visited && time.Now().Before(g.next):
+	case now == g.seen && time.Now().Before(g.next):
 		return
 	default:
 		err = g.look(ctx, s.Archive())
-		g.visited, g.next = current, time.Now().Add(checkTicks*g.cfg.Tick)
+		g.seen, g.next = now, time.Now().Add(checkTicks*g.cfg.Tick)
 	}
 	if ctx.Err() == nil {
 		g.cfg.Archive.Findings.Set(0, archive.Unsigned, err)
@@ -59,10 +60,7 @@ func (g *signer) turn(ctx context.Context) {
 func (g *signer) look(ctx context.Context, settings *state.Archive) (failed error) {
 	rival := state.ArchiveChanged{Action: state.SetRival}
 	var reached []state.Location
-	for _, at := range slices.Backward(settings.Locations) {
-		if at.ID > settings.Current {
-			continue
-		}
+	for _, at := range settings.InUse() {
 		found, err := g.inspect(ctx, at)
 		if err != nil && at.ID == settings.Current {
 			return err
@@ -70,7 +68,7 @@ func (g *signer) look(ctx context.Context, settings *state.Archive) (failed erro
 		if found != "" && rival.Rival == "" {
 			rival.Location, rival.Rival = at, found
 		}
-		if err == nil {
+		if err == nil && g.maySign(at) {
 			reached = append(reached, at)
 		}
 		failed = cmp.Or(failed, err)
@@ -84,6 +82,11 @@ func (g *signer) look(ctx context.Context, settings *state.Archive) (failed erro
 		return cmp.Or(g.sign(ctx, reached), failed)
 	}
 	return failed
+}
+
+// maySign reports whether the cluster may write and remove signatures. A copy that did would stop the original's archiving.
+func (g *signer) maySign(at state.Location) bool {
+	return g.cfg.Archive.Ownership.Standing(at) > archive.Foreign
 }
 
 // isUnsigned reports whether a location needs a new signature. Regular ones make a rollback show.
@@ -103,9 +106,9 @@ func (g *signer) place(id state.LocationID) *signed {
 }
 
 // inspect returns the address of a rival's file at a location. If there is none, and a rival has had time to answer,
-// the cluster owns the location.
+// the cluster is alone there.
 func (g *signer) inspect(ctx context.Context, at state.Location) (rival string, err error) {
-	place, ownership, began := g.place(at.ID), &g.cfg.Archive.Ownership, time.Now()
+	place, ownership, began := g.place(at.ID), g.cfg.Archive.Ownership, time.Now()
 	root, err := g.checkedRoot(ctx, at)
 	if err != nil {
 		return "", err
@@ -115,8 +118,13 @@ func (g *signer) inspect(ctx context.Context, at state.Location) (rival string, 
 		return "", err
 	}
 	before := s.Archive()
-	rival, err = g.foreignSignature(ctx, root, at.ID > before.Signed)
-	if err == nil && ownership.Check(before, at.ID) != nil {
+	rival, obsolete, err := g.foreignSignature(ctx, root, at.ID > before.Signed)
+	if g.maySign(at) {
+		for _, signature := range obsolete { // before a new number is added, and the catalog forgets an old one
+			err = cmp.Or(err, root.RemoveSignature(ctx, signature))
+		}
+	}
+	if err == nil && ownership.CheckWrite(before, at) != nil {
 		var record string
 		record, err = g.foreignRecord(ctx, root)
 		rival = cmp.Or(record, rival) // deleting a signature must not seem to settle it
@@ -128,35 +136,35 @@ func (g *signer) inspect(ctx context.Context, at state.Location) (rival string, 
 	case rival != "":
 		place.alone = time.Time{}
 	case !place.alone.IsZero() && began.Sub(place.alone) >= answerTicks*g.cfg.Tick:
-		ownership.Confirm(before, at.ID)
+		ownership.SetAlone(before, at)
 	}
 	place.rival = rival != ""
 	return rival, nil
 }
 
-// foreignSignature returns the address of a signature that the catalog does not have, and removes its earlier ones.
+// foreignSignature returns the address of a signature that the catalog does not have, and its own earlier ones.
 //
-// A location that is new to the catalog may have own signatures that it has forgotten, or lost in a recovery. So it
-// removes those that it finds there: a rival that is running answers all the same.
-func (g *signer) foreignSignature(ctx context.Context, root archive.Root, isNew bool) (address string, err error) {
+// A location that is new to the catalog may have own signatures that it has forgotten, or lost in a recovery. So all
+// that are there count as obsolete: a rival that is running answers all the same.
+func (g *signer) foreignSignature(ctx context.Context, root archive.Root, isNew bool) (address string, obsolete []archive.Signature, err error) {
 	listed, err := root.Signatures(ctx)
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	s, err := g.cfg.Catalog.Refresh(ctx) // after the listing, so it has every own number in that
 	if err != nil {
-		return "", err
+		return "", nil, err
 	}
 	own := s.Archive().Signatures
 	for _, signature := range listed {
 		switch i := slices.Index(own, signature.Number); {
-		case i > 0 || i < 0 && isNew && !signature.Disputed: // before a new number is added, and the catalog forgets an old one
-			err = cmp.Or(err, root.RemoveSignature(ctx, signature))
+		case i > 0 || i < 0 && isNew && !signature.Disputed:
+			obsolete = append(obsolete, signature)
 		case i < 0:
 			address = root.SignatureAddress(signature)
 		}
 	}
-	return address, err
+	return address, obsolete, nil
 }
 
 // sign commits a new number, and writes it to some locations, the latest first.

@@ -156,7 +156,8 @@ func TestRestartOfOneNodeDoesNotPause(t *testing.T) {
 			f.Kill(i)
 			f.Start(i)
 			<-time.After(3 * time.Second) // until the others have connected to it again
-			if err := f.Archives[i].Ownership.Check(f.Catalogs[i].Snapshot().Archive(), 1); err != nil {
+			settings := f.Catalogs[i].Snapshot().Archive()
+			if err := f.Archives[i].Ownership.CheckWrite(settings, settings.InUse()[0]); err != nil {
 				t.Fatalf("n%d: %v", i+1, err)
 			}
 		}

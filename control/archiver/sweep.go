@@ -3,6 +3,7 @@ package archiver
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -15,8 +16,9 @@ import (
 // sweeper ends moves and deletes objects, on the first connected member of the catalog.
 type sweeper struct {
 	*Archiver
-	pause  time.Time                     // nothing is tried before, after a failure
-	marked map[replication.StreamID]bool // the dropped streams that the archive shows as such
+	pause  time.Time                               // nothing is tried before, after a failure
+	marked map[replication.StreamID]bool           // the dropped streams that the archive shows as such
+	nodes  map[state.Location][]replication.NodeID // those of the cluster, when all others were last unregistered
 }
 
 // removalsAtOnce is how many objects are deleted at the same time.
@@ -26,7 +28,7 @@ func (w *sweeper) turn(ctx context.Context) {
 	s := w.cfg.Catalog.Snapshot()
 	at, ok := s.Archive().Location(s.Archive().Current)
 	var err error
-	if ok && w.isFirst(s.System().Members, 0) && w.cfg.Archive.Ownership.Check(s.Archive(), at.ID) == nil {
+	if ok && w.isFirst(s.System().Members, 0) && w.cfg.Archive.Ownership.CheckWrite(s.Archive(), at) == nil {
 		if time.Now().Before(w.pause) {
 			return
 		}
@@ -51,9 +53,31 @@ func (w *sweeper) sweep(ctx context.Context, s *state.Snapshot, at state.Locatio
 		return err
 	}
 	for _, g := range s.Garbage() {
-		err = cmp.Or(err, w.collect(ctx, root.Folder(g.Stream), g, settings.Grace()))
+		f := root.Folder(g.Stream)
+		failed := w.markDropped(ctx, f, g)
+		if failed == nil && w.mayDelete(settings, at, g.Next) {
+			failed = w.delete(ctx, at, f, g.Next)
+		}
+		err = cmp.Or(err, failed)
 	}
-	return err
+	return cmp.Or(err, w.unregisterDropped(ctx, s, at))
+}
+
+// unregisterDropped keeps a cluster that is recovered from a dropped node's disk from owning the archive (A8).
+func (w *sweeper) unregisterDropped(ctx context.Context, s *state.Snapshot, at state.Location) error {
+	nodes := s.Remaining()
+	if slices.Equal(nodes, w.nodes[at]) {
+		return nil
+	}
+	root, err := w.checkedRoot(ctx, at)
+	if err != nil {
+		return err
+	}
+	if err := root.UnregisterExcept(ctx, nodes...); err != nil {
+		return err
+	}
+	w.nodes = map[state.Location][]replication.NodeID{at: nodes}
+	return nil
 }
 
 func (w *sweeper) endMove(ctx context.Context, from, to state.Location) error {
@@ -71,28 +95,25 @@ func (w *sweeper) endMove(ctx context.Context, from, to state.Location) error {
 	return nil
 }
 
-// collect marks a stream as dropped, and deletes its objects once they are due.
-func (w *sweeper) collect(ctx context.Context, f archive.Folder, g state.Garbage, grace time.Duration) error {
+// markDropped tells a restore that a stream was dropped, if it was.
+func (w *sweeper) markDropped(ctx context.Context, f archive.Folder, g state.Garbage) error {
 	if g.Latest.IsDrop() && !w.marked[g.Stream] {
 		if err := f.MarkDropped(ctx); err != nil {
 			return err
 		}
 		w.marked[g.Stream] = true
 	}
-	if !isOver(g.Next, grace) {
-		return nil
-	}
-	return w.delete(ctx, f, g.Next)
+	return nil
 }
 
-// isOver reports whether the objects of a trim or a drop have stayed long enough.
-func isOver(cut state.Cut, grace time.Duration) bool {
-	return time.Since(time.UnixMicro(cut.At)) >= grace
+// mayDelete reports whether the objects of a trim or a drop have stayed long enough, and are this cluster's to delete.
+func (w *sweeper) mayDelete(settings *state.Archive, at state.Location, cut state.Cut) bool {
+	return time.Since(time.UnixMicro(cut.At)) >= settings.Grace() && w.cfg.Archive.Ownership.MayDelete(settings, at)
 }
 
 // delete is the only place that deletes archived entries (A3). It reads the catalog after the listing: a recovery may
 // have undone the trim, and issued its ids again.
-func (w *sweeper) delete(ctx context.Context, f archive.Folder, cut state.Cut) error {
+func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folder, cut state.Cut) error {
 	if err := f.Check(ctx); err != nil {
 		return err
 	}
@@ -105,7 +126,7 @@ func (w *sweeper) delete(ctx context.Context, f archive.Folder, cut state.Cut) e
 		return err
 	}
 	d, _ := s.StreamByID(f.Stream)
-	if g, _ := s.GarbageOf(f.Stream); g.Next != cut || !isOver(cut, s.Archive().Grace()) || d.IsRecovering() || s.Archive().Disputed(s.Archive().Current) {
+	if g, _ := s.GarbageOf(f.Stream); g.Next != cut || !w.mayDelete(s.Archive(), at, cut) || d.IsRecovering() {
 		return nil
 	}
 	removing, live := errgroup.WithContext(ctx)

@@ -97,7 +97,7 @@ func (v *visit) record(ctx context.Context) error {
 	}
 	var records archive.Records
 	err := v.untilListed(ctx, st, func() (err error) {
-		records, err = st.Folder.PutRecord(ctx, archive.RecordOf(v.snapshot, st.Desc))
+		records, err = st.Folder.PutRecord(ctx, archive.RecordOf(v.snapshot, st.Desc), v.standing())
 		return err
 	})
 	if err != nil {
@@ -122,6 +122,11 @@ func (v *visit) record(ctx context.Context) error {
 	err = v.commit(ctx, state.StreamArchived{Step: state.ArchiveRecorded, Revision: revision, Location: st.Location.ID, Bytes: m.Bytes()})
 	if err != nil {
 		return err
+	}
+	if v.standing() == archive.Owned {
+		if err := records.Confirm(ctx); err != nil {
+			return err
+		}
 	}
 	return records.RemoveBefore(ctx, revision)
 }
@@ -167,7 +172,11 @@ func (v *visit) untilListed(ctx context.Context, st *archive.Stream, try func() 
 	}
 }
 
-// mayWrite returns an error unless the cluster owns the location of st (A7).
+// mayWrite returns an error unless the cluster may write at the location of st (A7, A8).
 func (v *visit) mayWrite(st *archive.Stream) error {
-	return v.cfg.Archive.Ownership.Check(v.snapshot.Archive(), st.Location.ID)
+	return v.cfg.Archive.Ownership.CheckWrite(v.snapshot.Archive(), st.Location)
+}
+
+func (v *visit) standing() archive.Standing {
+	return v.cfg.Archive.Ownership.Standing(v.stream.Location)
 }

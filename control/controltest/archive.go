@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -22,7 +23,8 @@ import (
 type Archived struct {
 	*catalogtest.Cluster
 	Archives  []*archive.Service
-	Unmounted []atomic.Bool // by node: it does not find the archive
+	Unmounted []atomic.Bool  // by node: it does not find the archive
+	Sites     []archive.Site // by node: that of its next start
 
 	stores sync.Map // of a location's URL to *archivetest.Store
 }
@@ -30,14 +32,18 @@ type Archived struct {
 // ArchiveScale gives objects of about ten short entries, in three frames.
 var ArchiveScale = archiver.Scale{Tick: 20 * time.Millisecond, ObjectBytes: 500, FrameBytes: 220}
 
+// FirstSite is where all nodes begin.
+var FirstSite = archive.Site{Home: "directory", Mount: "disk"}
+
 // NewArchived starts a cluster of n nodes, and sets its archive.
 func NewArchived(t testing.TB, n int) *Archived {
 	c := &Archived{Cluster: catalogtest.Unopened(t, n), Archives: make([]*archive.Service, n), Unmounted: make([]atomic.Bool, n)}
+	c.Sites = slices.Repeat([]archive.Site{FirstSite}, n)
 	c.SavePause = 10 * time.Millisecond
 	c.Jobs = func(i int) (stop func()) {
 		n := c.Nodes[i]
 		service := archive.Open(archive.Config{
-			Catalog: c.Catalogs[i], Engine: n.Engine, Self: n.Peer.ID, Peers: n.Net, Alive: c.Alive(i),
+			Catalog: c.Catalogs[i], Engine: n.Engine, Self: n.Peer.ID, Site: c.Sites[i], Peers: n.Net, Alive: c.Alive(i),
 			Open: func(_ context.Context, at state.Location) (archive.Store, error) {
 				return mount{c.Store(at.URL), &c.Unmounted[i]}, nil
 			},

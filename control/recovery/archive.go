@@ -107,6 +107,9 @@ func (found survey) missedBy(ctx context.Context, d state.Desc) (*state.Recorded
 	case from.dispute != "":
 		return nil, fmt.Errorf("two histories of this cluster have used it, and %s may be of the other one: "+
 			"remove the records and signatures of that history, until %s is gone", from.records[d.ID].After(0), from.dispute)
+	case from.records[d.ID].Unconfirmed:
+		return nil, fmt.Errorf("%s was written after a reboot or a move of all nodes. If those were clones, remove it; "+
+			"if no clone of this cluster has run, remove the file \"unconfirmed\" beside it", from.records[d.ID].After(0))
 	}
 	if newest.Recovered == d.Config.Recovered {
 		newest.First = max(newest.First, a.First)

@@ -353,6 +353,25 @@ groups:
             Stop the copy and delete its signature, or move the archive
             (docs/operations/archive-faults.md).
 
+      - alert: WalleArchiveForeign
+        expr: max by (job) (walle_archive_problems{problem="archive_foreign"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: The cluster may be a copy, so it only reads the archive, and no entry leaves the nodes.
+          description: >-
+            If it replaces the original for good, run ADOPT ARCHIVE. Otherwise move its archive
+            (docs/operations/archive-owner.md).
+
+      - alert: WalleArchiveUnconfirmed
+        expr: max by (job) (walle_archive_problems{problem="archive_unconfirmed"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: All nodes were rebooted or moved at once, so no object is deleted from the archive.
+          description: >-
+            If the cluster is the original and not a clone, run ADOPT ARCHIVE (docs/operations/archive-owner.md).
+
       - alert: WalleArchiveBehind
         expr: max by (job) (walle_archive_problems{problem="archive_behind"}) > 0
         for: 10m

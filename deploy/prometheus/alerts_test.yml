@@ -462,9 +462,13 @@ tests:
         values: 1x65 0x5
       - series: 'walle_archive_problems{job="walle", instance="a", problem="archive_disputed"}'
         values: 1x65 0x5
+      - series: 'walle_archive_problems{job="walle", instance="a", problem="archive_foreign"}'
+        values: 1x65 0x5
       - series: 'walle_archive_problems{job="walle", instance="a", problem="archive_behind"}'
         values: 1x65 0x5
       - series: 'walle_archive_problems{job="walle", instance="a", problem="archive_unswept"}'
+        values: 1x65 0x5
+      - series: 'walle_archive_problems{job="walle", instance="a", problem="archive_unconfirmed"}'
         values: 1x65 0x5
     promql_expr_test:
       - eval_time: 1m
@@ -475,12 +479,14 @@ tests:
         exp_samples:
           - {labels: '{alertname="WalleArchiveDamaged"}', value: 1}
           - {labels: '{alertname="WalleArchiveDisputed"}', value: 1}
+          - {labels: '{alertname="WalleArchiveForeign"}', value: 1}
       - eval_time: 11m
         expr: *firing
         exp_samples:
           - {labels: '{alertname="WalleArchiveUnreachable"}', value: 1}
           - {labels: '{alertname="WalleArchiveDamaged"}', value: 1}
           - {labels: '{alertname="WalleArchiveDisputed"}', value: 1}
+          - {labels: '{alertname="WalleArchiveForeign"}', value: 1}
           - {labels: '{alertname="WalleArchiveBehind"}', value: 1}
       - eval_time: 61m
         expr: *firing
@@ -488,8 +494,10 @@ tests:
           - {labels: '{alertname="WalleArchiveUnreachable"}', value: 1}
           - {labels: '{alertname="WalleArchiveDamaged"}', value: 1}
           - {labels: '{alertname="WalleArchiveDisputed"}', value: 1}
+          - {labels: '{alertname="WalleArchiveForeign"}', value: 1}
           - {labels: '{alertname="WalleArchiveBehind"}', value: 1}
           - {labels: '{alertname="WalleArchiveUnswept"}', value: 1}
+          - {labels: '{alertname="WalleArchiveUnconfirmed"}', value: 1}
       - eval_time: 67m
         expr: *firing
         exp_samples: []

@@ -16,7 +16,7 @@ import (
 
 // The files of a data directory.
 const (
-	lockName     = "LOCK"      // held while a process has the directory open
+	LockName     = "LOCK"      // held while a process has the directory open
 	stampName    = "WALLE"     // the stamp: says what the directory is, and which node owns it
 	newStampName = "WALLE.new" // the next stamp while it is written
 	databaseName = "db"        // Pebble's files
@@ -67,7 +67,7 @@ func openDirectory(fs vfs.FS, path string, readOnly bool) (_ *directory, err err
 	} else if err := makeDir(fs, path); err != nil {
 		return nil, d.refuse(Unusable, err)
 	}
-	if d.lock, err = fs.Lock(d.file(lockName)); err != nil {
+	if d.lock, err = fs.Lock(d.file(LockName)); err != nil {
 		if errors.As(err, new(*iofs.PathError)) { // the lock file cannot be opened, so no other process holds the lock
 			return nil, d.refuse(Unusable, err)
 		}
@@ -132,7 +132,7 @@ func (d *directory) checkEmpty() error {
 	}
 	slices.Sort(names)
 	for _, name := range names {
-		if name != lockName && name != newStampName && name != "lost+found" {
+		if name != LockName && name != newStampName && name != "lost+found" {
 			return d.refuse(Foreign, fmt.Errorf("it has no file %s, but one named %s", stampName, name))
 		}
 	}

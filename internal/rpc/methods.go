@@ -67,8 +67,10 @@ const (
 	ArchiveProbe = "archive/probe" // JSON → JSON
 	// ArchiveVerify asks a node to read an object back, and to compare it with its replica.
 	ArchiveVerify = "archive/verify" // JSON → JSON
-	// ArchiveOwned asks a node whether it knows that no copy of the cluster uses a location.
+	// ArchiveOwned asks a node what it knows of the cluster's right to a location.
 	ArchiveOwned = "archive/owned" // JSON → JSON
+	// ArchiveAcquired tells a node that the cluster has created or adopted a location.
+	ArchiveAcquired = "archive/acquired" // JSON → JSON
 	// Health asks a node about its own state.
 	Health = "health" // JSON → JSON
 	// Metrics asks for a node's recent samples.
@@ -97,7 +99,7 @@ var requests = map[string]sizes{
 	System: anySize, Saved: anySize, Fetch: anySize, Copies: anySize, Discard: anySize,
 
 	KeySegment: words(3, 3), KeyFile: {min: wordSize, max: 1 << 10, unit: 1},
-	ArchiveProbe: anySize, ArchiveVerify: anySize, ArchiveOwned: anySize,
+	ArchiveProbe: anySize, ArchiveVerify: anySize, ArchiveOwned: anySize, ArchiveAcquired: anySize,
 	Keys: anySize, Health: anySize, Metrics: anySize, Sessions: anySize,
 }
 

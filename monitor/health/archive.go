@@ -19,6 +19,7 @@ const archiveTolerance = 5 * time.Minute
 var archiveProblems = map[archive.Trouble]Problem{
 	archive.Unreachable: ArchiveUnreachable, archive.Behind: ArchiveBehind,
 	archive.Damaged: ArchiveDamaged, archive.Unswept: ArchiveUnswept, archive.Unsigned: ArchiveUnswept,
+	archive.Unregistered: ArchiveUnswept, archive.ReadOnly: ArchiveForeign, archive.AddOnly: ArchiveUnconfirmed,
 }
 
 // IsOfArchive reports whether a problem concerns only the archive, and no node or copy.
@@ -36,7 +37,7 @@ func reportArchive(findings []archive.Finding, now time.Time) archiveReport {
 	r := archiveReport{}
 	for _, f := range findings {
 		p := archiveProblems[f.Trouble]
-		if p == ArchiveUnreachable || p == ArchiveDamaged || now.Sub(f.Since) >= archiveTolerance {
+		if p != ArchiveBehind && p != ArchiveUnswept || now.Sub(f.Since) >= archiveTolerance {
 			r[p] = archiveFault{append(r[p].Streams, f.Stream), f.Err.Error()}
 		}
 	}
@@ -46,7 +47,7 @@ func reportArchive(findings []archive.Finding, now time.Time) archiveReport {
 // counts returns Gauges.Archive.
 func (r archiveReport) counts(a *state.Archive) map[Problem]int {
 	counts := map[Problem]int{ArchiveDisputed: 0}
-	if a.Rival != "" {
+	if _, foreign := r[ArchiveForeign]; a.Rival != "" && !foreign { // as in archiveOwner
 		counts[ArchiveDisputed] = 1
 	}
 	for _, p := range archiveProblems {
@@ -55,7 +56,10 @@ func (r archiveReport) counts(a *state.Archive) map[Problem]int {
 	return counts
 }
 
-const seeArchiveFaults = ": see docs/operations/archive-faults.md."
+const (
+	seeArchiveFaults = ": see docs/operations/archive-faults.md."
+	seeArchiveOwner  = ": see docs/operations/archive-owner.md."
+)
 
 // archive reports each problem of the archive once, however many nodes have found it.
 func (d *diagnosis) archive(a *state.Archive) {
@@ -72,13 +76,7 @@ func (d *diagnosis) archive(a *state.Archive) {
 			Reason:   "Archived entries of " + g.String() + " are missing or damaged." + cause,
 			NextStep: "Remove any lifecycle rule that expires objects, and put the objects back" + seeArchiveFaults})
 	}
-	if a.Rival != "" {
-		d.add(Finding{Status: Degraded, Problem: ArchiveDisputed,
-			Reason: "A copy or an abandoned history of this cluster has used the archive, so no entry leaves the nodes " +
-				"and no object is deleted." +
-				d.cause("it has written "+a.Rival),
-			NextStep: "Stop the copy and delete its signature, or move the archive" + seeArchiveFaults})
-	}
+	d.archiveOwner(a)
 	if _, g, cause := d.archiveFaults(ArchiveBehind); g.all > 0 {
 		d.add(Finding{Status: Degraded, Problem: ArchiveBehind,
 			Reason:   fmt.Sprintf("Archiving of %v has been behind for over %.0f minutes.%s", g, archiveTolerance.Minutes(), cause),
@@ -91,6 +89,26 @@ func (d *diagnosis) archive(a *state.Archive) {
 	if len(a.Locations) > 0 && a.Locations[0].ID < a.Current {
 		d.add(Finding{Problem: ArchiveMoving, Reason: "The archive is moving to another location.",
 			NextStep: "Keep the previous location as long as SELECT * FROM walle.archive lists it."})
+	}
+}
+
+// archiveOwner reports the gravest reason why the cluster is not the archive's only owner. A copy's rival is its original,
+// so it must not get the advice for a dispute.
+func (d *diagnosis) archiveOwner(a *state.Archive) {
+	if nodes, _, cause := d.archiveFaults(ArchiveForeign); nodes != nil {
+		d.add(Finding{Status: Degraded, Problem: ArchiveForeign,
+			Reason:   "This cluster may be a copy, so it only reads the archive, and no entry leaves the nodes." + cause,
+			NextStep: "If it replaces the original for good, run ADOPT ARCHIVE. Otherwise move its archive" + seeArchiveOwner})
+	} else if a.Rival != "" {
+		d.add(Finding{Status: Degraded, Problem: ArchiveDisputed,
+			Reason: "A copy or an abandoned history of this cluster has used the archive, so no entry leaves the nodes " +
+				"and no object is deleted." +
+				d.cause("it has written "+a.Rival),
+			NextStep: "Stop the copy and delete its signature, or move the archive" + seeArchiveFaults})
+	} else if nodes, _, cause := d.archiveFaults(ArchiveUnconfirmed); nodes != nil {
+		d.add(Finding{Problem: ArchiveUnconfirmed,
+			Reason:   "This cluster cannot rule out that it is a clone, so it archives entries but deletes no object." + cause,
+			NextStep: "If it is the original, run ADOPT ARCHIVE" + seeArchiveOwner})
 	}
 }
 

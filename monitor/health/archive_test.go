@@ -18,9 +18,11 @@ func TestArchiveCounts(t *testing.T) {
 		{Stream: 7, Trouble: archive.Behind, Err: err, Since: now.Add(-time.Minute)},
 		{Stream: 8, Trouble: archive.Behind, Err: err, Since: now.Add(-time.Hour)},
 		{Stream: 8, Trouble: archive.Damaged, Err: err, Since: now},
+		{Trouble: archive.AddOnly, Err: err, Since: now},
 		{Trouble: archive.Unswept, Err: err, Since: now},
 	}, now).counts(&state.Archive{Rival: "there"})
-	want := map[Problem]int{ArchiveUnreachable: 0, ArchiveBehind: 1, ArchiveDamaged: 1, ArchiveUnswept: 0, ArchiveDisputed: 1}
+	want := map[Problem]int{ArchiveUnreachable: 0, ArchiveBehind: 1, ArchiveDamaged: 1, ArchiveUnswept: 0, ArchiveDisputed: 1,
+		ArchiveForeign: 0, ArchiveUnconfirmed: 1}
 	if !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

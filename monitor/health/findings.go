@@ -60,6 +60,8 @@ const (
 	ArchiveUnreachable Problem = "archive_unreachable"
 	ArchiveDamaged     Problem = "archive_damaged"
 	ArchiveDisputed    Problem = "archive_disputed"
+	ArchiveForeign     Problem = "archive_foreign"
+	ArchiveUnconfirmed Problem = "archive_unconfirmed"
 	ArchiveBehind      Problem = "archive_behind"
 	ArchiveUnswept     Problem = "archive_unswept"
 	ArchiveMoving      Problem = "archive_moving"

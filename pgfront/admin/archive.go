@@ -64,6 +64,7 @@ func relocateArchive(ctx context.Context, s Session, to state.Location, force bo
 		return explainSetup(to, err)
 	}
 	noticeRelocation(s, before.Archive(), to, force)
+	warnIfForeign(ctx, s)
 	return nil
 }
 

@@ -1,11 +1,13 @@
 package admin
 
 import (
+	"context"
 	"slices"
 	"strings"
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
@@ -31,6 +33,16 @@ func noticeRelocation(s Session, before *state.Archive, to state.Location, force
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "the archive moves to \"%s\" in the background", to.URL).
 			WithDetail("All entries stay readable meanwhile.").
 			WithHint("Keep the objects at %s as long as walle.archive lists that location.", previous))
+	}
+}
+
+// warnIfForeign says that nothing will be written to the current location.
+func warnIfForeign(ctx context.Context, s Session) {
+	a := s.Cluster().Catalog.Snapshot().Archive()
+	if at, ok := a.Location(a.Current); ok && s.Cluster().Archive.Ownership.Inquire(ctx, at) == archive.Foreign {
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the cluster only reads the archive \"%s\"", at.URL).
+			WithDetail("It may belong to the original of this cluster, or to a copy: %v.", archive.ErrForeign).
+			WithHint("If no other cluster needs it, run ADOPT ARCHIVE. Otherwise set an empty location."))
 	}
 }
 

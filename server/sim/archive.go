@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -59,6 +60,7 @@ func (w *weights) addArchive(r *rand.Rand, o Options) {
 		{5, fault{"outage of the store", cutStore}},
 		{4, fault{"unmounted store", unmountStore}},
 		{5, fault{"damaged object", damageObject}},
+		{2, fault{"clone", snapshotAll}},
 	}))
 	if w.operated {
 		w.faults = append(w.faults, some(r, table[fault]{
@@ -75,7 +77,8 @@ func (p *process) openArchive(e *engine.Engine, c *catalog.Catalog, logger *slog
 		return scale
 	}
 	p.archive = archive.Open(archive.Config{
-		Catalog: c, Engine: e, Self: p.host.self.ID, Peers: p, Alive: p.reaches, Random: p.draw, Logger: logger,
+		Catalog: c, Engine: e, Self: p.host.self.ID, Site: p.host.nextSite(), Peers: p, Alive: p.reaches,
+		Random: p.draw, Logger: logger,
 		Open:       func(_ context.Context, at state.Location) (archive.Store, error) { return storeClient{p, at.URL}, nil },
 		CacheBytes: weights.cacheBytes,
 	})
@@ -120,7 +123,8 @@ func (a *archivist) act(ctx context.Context) error {
 	switch n := a.random.IntN(20); {
 	case s.Archive().Current == 0 || exists && n == 0:
 		return a.setLocation(ctx)
-	case !exists:
+	case !exists || n == 19:
+		a.adopt(ctx)
 		return nil
 	case n < 3 || n < 12 && !d.Archives():
 		limits := localLimits(a.random)
@@ -174,14 +178,20 @@ func (c *client) localLimits() state.Retention {
 	return localLimits(c.random)
 }
 
-// repeatLost does what the manual asks of an operator. It repeats the trims that the catalog does not have. After a
-// recovery of the catalog, it also repeats lost drops, and removes the signatures that the catalog has missed.
+// repeatLost does what the manual asks of an operator. It adopts the archive, and repeats the trims that the catalog does
+// not have. After a recovery of the catalog, it also repeats lost drops, removes the signatures that the catalog has
+// missed, and confirms the records.
 func (o *operator) repeatLost(ctx context.Context) error {
 	w, s := o.world, o.session.catalog.Snapshot()
 	_, recovered := w.history.catalogRecovered()
 	if recovered {
-		w.withStore(func(store *objectStore) { delete(store.shared, s.Archive().Rival) })
+		w.withStore(func(store *objectStore) {
+			maps.DeleteFunc(store.shared, func(address string, _ *blob) bool {
+				return address == s.Archive().Rival || strings.HasSuffix(address, "/unconfirmed")
+			})
+		})
 	}
+	o.adopt(ctx)
 	for d := range s.Archived() {
 		o.name = d.Name
 		first, revived := w.lostTrim(d), recovered && w.ledger.dropAsked(d.ID)

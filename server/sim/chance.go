@@ -37,6 +37,7 @@ const (
 	forWorkers
 	forArchive
 	forRequests
+	forSites
 )
 
 // between returns a time from low to high.

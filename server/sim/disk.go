@@ -24,7 +24,7 @@ type disk struct {
 	dropped  map[replication.StreamID]replication.ConfigNumber // streams whose replicas were deleted, and their configurations
 	states   []diskImage                                       // since the last sync, which made the first one durable
 	changes  int                                               // number of changes up to the last of states
-	detached bool                                              // its process has ended: further changes have no effect
+	detached bool                                              // its process has ended, or is a clone: the ledger ignores its changes
 	ready    time.Time                                         // when the last sync ends
 }
 
@@ -38,7 +38,8 @@ type diskImage struct {
 // newDisk returns a disk with the content of s.
 func newDisk(h *host, s diskImage) *disk {
 	h.world.ledger.mount(h, s.streams)
-	return &disk{Store: s.streams.Clone(), host: h, records: s.records, dropped: s.dropped, states: []diskImage{s}}
+	return &disk{Store: s.streams.Clone(), host: h, records: s.records, dropped: s.dropped, states: []diskImage{s},
+		detached: h.world.isClone}
 }
 
 // crash returns what the next process finds if this one crashes.
@@ -47,6 +48,13 @@ func (d *disk) crash(r *rand.Rand) diskImage {
 	defer d.mu.Unlock()
 	d.detached = true
 	return d.states[r.IntN(len(d.states))]
+}
+
+// synced returns what a snapshot of the disk has.
+func (d *disk) synced() diskImage {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.states[0]
 }
 
 // last returns what the next process finds if this one closes cleanly.

@@ -37,6 +37,7 @@ type host struct {
 	mu     sync.Mutex    // guards the rest
 	state  diskImage     // content of the disk, while no process runs
 	files  *keyFiles     // of its last process
+	site   archive.Site  // of its last process
 	up     *process      // nil while no process runs
 	lives  int           // number of its processes so far
 	paused time.Time     // end of the last pause

@@ -45,6 +45,8 @@ type world struct {
 	history   history
 	keyClient *keyClient // nil unless the run has keys
 	archivist *archivist // nil unless it has an archive
+	clone     *clone     // nil unless snapshots were taken. The ledger's mutex guards it while faults strike
+	isClone   bool
 	appends   sharedAppends
 	positions positions
 	jobs      jobs
@@ -94,6 +96,7 @@ func (w *world) run() {
 	for _, p := range w.processes() {
 		p.host.shut()
 	}
+	w.tryClone()
 }
 
 // awaitVersion waits until the cluster has the newest version. Before that, the entries of

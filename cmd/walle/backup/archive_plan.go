@@ -142,6 +142,10 @@ func (a *archived) checkVersions(ctx context.Context, j *job, from replication.E
 // doubts says how the job may differ from what was asked for.
 func (a *archived) doubts(j *job, until target) string {
 	var list []string
+	if a.Unconfirmed {
+		list = append(list, "it was last archived after a reboot or a move of all nodes, without ADOPT ARCHIVE. "+
+			"If those were clones, it has their appends and trims, which --until and --from undo")
+	}
 	if j.Last.ID > a.Record.Last.ID {
 		list = append(list, fmt.Sprintf("its record is older than the entries after %d, and lacks any later change "+
 			"of its name, columns or options", a.Record.Last.ID))

@@ -118,7 +118,7 @@ func (h handmade) add(id replication.StreamID, name string, recorded object.Span
 			record.Extent = state.Extent{First: recorded.First, Last: last, Head: n.Sum}
 		}
 	}
-	_, err := folder.PutRecord(h.t.Context(), record)
+	_, err := folder.PutRecord(h.t.Context(), record, archive.Owned)
 	h.must(err)
 	return folder
 }
@@ -170,7 +170,8 @@ func TestArchiveInDoubt(t *testing.T) {
 	root := h.add(1, "s", allThirty).Root
 	h.must(root.Sign(t.Context(), archive.Signature{Number: 1, Disputed: true}))
 	h.must(root.Store.Put(t.Context(), "c/other-location", []byte("/mnt/new")))
-	wantSays(t, n.restore(h.dir), "two histories of the cluster", `may lack streams and entries that "/mnt/new" has`)
+	h.must(root.Store.Put(t.Context(), "c/records/1/unconfirmed", nil))
+	wantSays(t, n.restore(h.dir), "two histories of the cluster", "If those were clones", `may lack streams and entries that "/mnt/new" has`)
 }
 
 // Damage to any file of an archive must be named, by a restore and by a check, and must not make a shorter stream.

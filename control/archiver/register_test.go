@@ -1,0 +1,219 @@
+package archiver_test
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/controltest"
+)
+
+var (
+	original  = controltest.FirstSite
+	rebooted  = archive.Site{Home: original.Home, Mount: "another boot"} // or an exact clone
+	elsewhere = archive.Site{Home: "another directory", Mount: "another disk"}
+)
+
+// startNextAt sets the site of all nodes for their next start.
+func (f *fixture) startNextAt(site archive.Site) {
+	for i := range f.Sites {
+		f.Sites[i] = site
+	}
+}
+
+func (f *fixture) restartAt(site archive.Site) { f.restart(func() { f.startNextAt(site) }) }
+
+// wantStanding checks what all running nodes conclude, once they have had time.
+func (f *fixture) wantStanding(want archive.Standing) {
+	f.T.Helper()
+	f.outlast()
+	for i, c := range f.Catalogs {
+		if c == nil {
+			continue
+		}
+		if got := f.Archives[i].Ownership.Standing(c.Snapshot().Archive().InUse()[0]); got != want {
+			f.T.Fatalf("the archive is %v for n%d, want %v", got, i+1, want)
+		}
+	}
+}
+
+func (f *fixture) adopt() error { return f.Archives[f.at].Ownership.Adopt(f.Ctx) }
+
+func (f *fixture) deleteAtOnce() { f.must(f.Archives[f.at].SetDeleteAfter(f.Ctx, time.Microsecond)) }
+
+// While the original is down, a copy must leave the archive as it is, whatever it is told. The original then goes on.
+func TestCopyOnlyReads(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(30)
+		f.settle()
+		before := f.store.Names("")
+		f.startNextAt(elsewhere)
+		backToOriginal := f.snapshot()
+		f.deleteAtOnce()
+		f.trim(15)
+		f.append(10)
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, true))
+		f.wantStanding(archive.Foreign)
+		f.wantFrom(15)
+		if !f.finds(archive.ReadOnly) {
+			t.Error("there is no finding")
+		}
+		for _, url := range []string{"second", "first"} { // owning another location gives it no right to this one
+			f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, url == "first"))
+			f.awaitLocal(41)
+		}
+		_, err := f.Catalogs[f.at].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+		f.must(err)
+		f.wantStanding(archive.Foreign)
+		if after := f.store.Names(""); !slices.Equal(after, before) {
+			t.Fatalf("the archive has\n%q, and had\n%q", after, before)
+		}
+		f.startNextAt(original)
+		backToOriginal()
+		f.wantStanding(archive.Owned)
+		f.evict(10)
+		f.wantFrom(1)
+	})
+}
+
+// The original may delete any object, so a copy must keep the entries that it still has.
+func TestCopyEvictsNothing(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.append(100)
+		f.keepLocal(5 * time.Second)
+		f.Await("full objects", func() bool { return f.desc().Extent().Last.ID >= 30 })
+		f.settle()
+		f.restartAt(elsewhere)
+		<-time.After(7 * time.Second)
+		if !f.localIs(f.desc(), 1) {
+			t.Error("entries were evicted")
+		}
+	})
+}
+
+// After a power failure the disks must not fill up. An exact clone looks the same, so deleting has to wait for an
+// operator, also after further restarts.
+func TestRebootHoldsDeletion(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(30)
+		f.deleteAtOnce()
+		oldest := f.objects()[0]
+		for range 2 {
+			f.restartAt(rebooted)
+			f.evict(10)
+			f.trim(25)
+			f.wantStanding(archive.Unconfirmed)
+			if f.objects()[0] != oldest || !f.finds(archive.AddOnly) {
+				t.Fatal("an object was deleted, or there is no finding")
+			}
+		}
+		f.must(f.adopt())
+		f.restart(func() {})
+		f.wantStanding(archive.Owned)
+		if f.objects()[0] == oldest || f.finds(archive.AddOnly) || len(f.store.Names("unconfirmed")) > 0 {
+			t.Errorf("after the adoption, the archive has %q", f.contents())
+		}
+	})
+}
+
+// Moving one node at a time must need no operator, and must leave the former directories without any right.
+func TestRollingMove(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.startNextAt(elsewhere)
+		for i := range f.Nodes {
+			f.Kill(i)
+			f.Start(i)
+			<-time.After(3 * time.Second) // until the others have connected to it again
+		}
+		f.restart(func() { f.Sites[0], f.Sites[1] = rebooted, rebooted }) // one node at its site is enough
+		f.wantStanding(archive.Owned)
+		f.restart(func() { f.Sites[0], f.Sites[1], f.Sites[2] = elsewhere, elsewhere, original })
+		f.wantStanding(archive.Foreign)
+	})
+}
+
+// An adoption must take the archive away from all nodes of the original, even if the copy stops at once.
+func TestAdoptionEndsOriginal(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(30)
+		f.settle()
+		f.startNextAt(elsewhere)
+		backToOriginal := f.snapshot()
+		f.must(f.adopt())
+		f.startNextAt(original)
+		backToOriginal()
+		f.wantStanding(archive.Foreign)
+	})
+}
+
+// A copy must not adopt an archive in which the original has gone on.
+func TestOldCopyCannotAdopt(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		startCopy := f.snapshot()
+		f.evict(10)
+		f.startNextAt(elsewhere)
+		startCopy()
+		f.wantStanding(archive.Foreign)
+		if err := f.adopt(); !errors.Is(err, archive.ErrDisputed) {
+			t.Errorf("the adoption returns %v", err)
+		}
+	})
+}
+
+// The disks that a recovery has given up must lose their right to the archive.
+func TestDroppedNodesAreUnregistered(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		for i := range f.Nodes {
+			f.Kill(i)
+		}
+		f.RecoverOn(0, 1, 2)
+		f.Open(0)
+		f.at = 0
+		f.desc() // waits for the catalog
+		f.wantStanding(archive.Owned)
+		if sites := f.store.Names("/sites/"); len(sites) != 1 {
+			t.Errorf("the sites are %q", sites)
+		}
+	})
+}
+
+// A recovery of the original must not take a clone's trim for one that it has missed, not even after an adoption.
+func TestRecoveryDoubtsClone(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(30)
+		f.settle()
+		own := f.store.Names(".json")
+		f.startNextAt(rebooted)
+		backToOriginal := f.snapshot()
+		f.trim(25)
+		f.outlast()
+		f.store.Away.Store(true) // so that it notices nothing
+		f.startNextAt(original)
+		backToOriginal()
+		for i := range f.Nodes {
+			f.Kill(i)
+		}
+		f.store.Away.Store(false)
+		f.recoverAndWait()
+		f.must(f.adopt())
+		<-time.After(3 * time.Second)
+		for _, name := range f.store.Names("/records/") {
+			if strings.HasSuffix(name, ".json") && !slices.Contains(own, name) {
+				f.must(f.store.Remove(f.Ctx, name))
+			}
+		}
+		if left := f.store.Names(".json"); !slices.Equal(left, own) {
+			t.Errorf("of %q, the clone has left %q", own, left)
+		}
+		f.Await("the stream", func() bool { return !f.desc().IsRecovering() })
+		f.wantFrom(1)
+	})
+}

@@ -1,0 +1,39 @@
+package admin
+
+import (
+	"context"
+	"errors"
+	"strings"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// AdoptArchiveStmt is ADOPT ARCHIVE.
+type AdoptArchiveStmt struct{ sql.Source }
+
+func (*AdoptArchiveStmt) Parse(*sql.Parser) {}
+func (*AdoptArchiveStmt) Object() string    { return "" }
+
+// AdoptArchive runs ADOPT ARCHIVE.
+func AdoptArchive(ctx context.Context, s Session, _ *AdoptArchiveStmt) error {
+	err := s.Cluster().Archive.Ownership.Adopt(ctx)
+	switch failed, unusable := errors.AsType[*archive.SetupError](err); {
+	case errors.Is(err, archive.ErrNoArchive):
+		return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "%v", err).
+			WithHint("Set one with ALTER CLUSTER SET (archive = 's3://bucket/prefix').")
+	case errors.Is(err, archive.ErrDisputed):
+		return pgerror.Newf(pgerrcode.ObjectInUse, "%v", err).
+			WithDetail("It has written %s.", s.Cluster().Catalog.Snapshot().Archive().Rival).
+			WithHint("Move this cluster's archive with ALTER CLUSTER SET (archive = …). " +
+				"If that file is a signature, and its cluster is gone for good, you can delete the file instead.")
+	case unusable:
+		return pgerror.Newf(pgerrcode.IOError, "node \"%s\" cannot adopt the archive", failed.Node).
+			WithDetail("Cause: %s.", strings.TrimSuffix(failed.Err.Error(), ".")).
+			WithHint("Repeat the statement once the node can read, write and delete there.")
+	}
+	return err
+}

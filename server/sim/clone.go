@@ -1,0 +1,155 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"path"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/engine"
+)
+
+// nextSite returns where a host's next process runs. Often the machine has rebooted, and sometimes the node has moved.
+func (h *host) nextSite() archive.Site {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	r := h.world.chance(forSites, uint64(h.index), uint64(h.lives))
+	if h.site.Mount == "" || r.IntN(2) == 0 {
+		h.site.Mount = fmt.Sprint("boot ", h.lives)
+	}
+	if h.site.Home == "" || r.IntN(8) == 0 {
+		h.site.Home = fmt.Sprint("directory ", h.lives)
+	}
+	return h.site
+}
+
+// adopt runs ADOPT ARCHIVE if a finding asks for it.
+func (o *operator) adopt(ctx context.Context) {
+	p := o.session.process
+	asks := func(f archive.Finding) bool { return f.Trouble == archive.ReadOnly || f.Trouble == archive.AddOnly }
+	if slices.ContainsFunc(p.archive.Findings.List(), asks) {
+		o.world.count("adoption")
+		o.world.tell("%s adopts the archive: %v", p, p.archive.Ownership.Adopt(ctx))
+	}
+}
+
+// clone is a second cluster, made from snapshots of all disks. It runs after the original, on the store as that was at
+// the time of the snapshots. So it finds what it would if the original had been down ever since.
+type clone struct {
+	*world
+	random *rand.Rand
+	exact  bool   // its nodes have the original's homes
+	before bucket // the store at the time of the snapshots
+}
+
+// snapshotAll makes the run's clone, in the midst of whatever else is happening. A later one replaces it.
+func snapshotAll(w *world, r *rand.Rand) {
+	c := &clone{world: &world{options: w.options, weights: w.weights, began: w.began, isClone: true}, random: r, exact: r.IntN(2) == 0}
+	c.weights.keyed, c.weights.shared = false, false
+	living := w.living()
+	for _, h := range w.hosts {
+		c.hosts = append(c.hosts, c.copyOf(h, slices.Contains(living, h)))
+	}
+	w.withStore(func(s *objectStore) {
+		c.before = s.shared.copy()
+		w.clone = c
+	})
+	w.tell("snapshots of all disks are taken, for an exact clone: %t", c.exact)
+}
+
+func (c *clone) copyOf(original *host, living bool) *host {
+	h := newHost(c.world, original.index)
+	original.mu.Lock()
+	p := original.up
+	h.state, h.lives, h.lost = original.state, original.lives, !living || original.lives == 0
+	if c.exact {
+		h.site.Home = original.site.Home
+	}
+	original.mu.Unlock()
+	if p != nil {
+		h.state = p.disk.synced()
+	}
+	return h
+}
+
+func (b bucket) copy() bucket {
+	copied := make(bucket)
+	for address, object := range b {
+		copied[address] = new(*object)
+	}
+	return copied
+}
+
+// run lets the clone trim and drop its streams, restart, and do so again.
+func (c *clone) run() {
+	c.net = newNetwork(c.world, len(c.hosts))
+	c.ledger.store = objectStore{shared: c.before.copy(), flaws: storeFlaws{delay: time.Millisecond}}
+	for range 2 {
+		for _, h := range c.hosts {
+			if !h.lost {
+				h.start()
+			}
+		}
+		newOperator(c.world, c.random).try(c.discard)
+		time.Sleep(80 * c.weights.archive.scale.Tick) // longer than it waits for the original's answer
+		for _, p := range c.processes() {
+			p.host.shut()
+		}
+	}
+}
+
+// discard trims or drops each archived stream. A clone whose snapshots lack a majority cannot.
+func (c *clone) discard(ctx context.Context) error {
+	s := newSession(c.processes()[0])
+	if err := s.process.archive.SetDeleteAfter(ctx, time.Microsecond); err != nil {
+		return err
+	}
+	for d := range s.catalog.Snapshot().Archived() {
+		if c.random.IntN(2) == 0 {
+			_, _ = s.catalog.Drop(ctx, catalog.DropRequest{Ref: d.Ref(), Cascade: true})
+		} else {
+			_, _ = s.engine.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: d.Config, First: d.Extent().Last.ID + 1})
+		}
+	}
+	return nil
+}
+
+// check demands that the clone has deleted no entries, and that its records are marked. Unless it is exact, it must
+// have changed nothing at all.
+func (c *clone) check() error {
+	c.ledger.mu.Lock()
+	defer c.ledger.mu.Unlock()
+	store := &c.ledger.store
+	for _, r := range store.removals {
+		if _, _, entries := r.maybeEntries(); entries || !c.exact {
+			return fmt.Errorf("it has deleted %s", r.address)
+		}
+	}
+	for _, address := range slices.Sorted(maps.Keys(store.shared)) {
+		if old := c.before[address]; old != nil && slices.Equal(old.data, store.shared[address].data) {
+			continue
+		}
+		unmarked := strings.HasSuffix(address, ".json") && store.shared[path.Dir(address)+"/unconfirmed"] == nil
+		if unmarked || !c.exact {
+			return fmt.Errorf("it has written %s", address)
+		}
+	}
+	return nil
+}
+
+// tryClone runs and checks the clone, if the run has one. The other checkers do not know its past, so they do not count.
+func (w *world) tryClone() {
+	if w.clone == nil || w.failed() {
+		return
+	}
+	w.clone.run()
+	if err := w.clone.check(); err != nil {
+		w.fail("a clone does no harm", "%v\n%s", err, strings.Join(w.clone.history.story(), "\n"))
+	}
+}

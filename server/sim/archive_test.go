@@ -9,7 +9,8 @@ import (
 func TestArchiveSeeds(t *testing.T) {
 	evicted := false
 	// Seed 231 recovers a catalog with several streams. In 1275, a survivor deletes its copy and becomes a member again.
-	for _, seed := range []uint64{1, 2, 3, 4, 11, 231, 1275} {
+	// In 24, an exact clone drops or trims archived entries.
+	for _, seed := range []uint64{1, 2, 3, 4, 11, 24, 231, 1275} {
 		r := Run(Options{Seed: seed, Archive: true, Workers: true}, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
 		if r.Failure != nil {
 			t.Errorf("seed %d with -archive -workers: %v\nThe story is in %s", seed, r.Failure, keep(t, r))

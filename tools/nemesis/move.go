@@ -50,7 +50,10 @@ func (s *scene) move(numbers []int) (strike, error) {
 	}
 	return strike{what: what, hits: numbers, heal: func() error {
 		s.startInTurn(ups)
-		return s.operator.awaitMet()
+		if err := s.operator.awaitMet(); err != nil || !c.cfg.archive || len(numbers) < len(c.members()) {
+			return err
+		}
+		return s.operator.execute("ADOPT ARCHIVE") // or no object would be deleted for the rest of the run
 	}}, err
 }
 

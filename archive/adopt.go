@@ -1,22 +1,19 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// The errors of Adopt, besides a *SetupError.
-var (
-	ErrNoArchive = errors.New("the cluster has no archive")
-	ErrDisputed  = errors.New("another history of this cluster has used the archive")
-)
+// ErrNoArchive means that no location is set.
+var ErrNoArchive = errors.New("the cluster has no archive")
 
 // Adopt makes the current location Owned, on an operator's word that no other cluster needs it (A8). A cluster that had
 // it before finds it Foreign at its next start. One that is running still disputes it (A7).
+// It may fail with ErrNoArchive, a *DisputeError or a *SetupError.
 func (o *Ownership) Adopt(ctx context.Context) error {
 	s := o.service
 	snapshot, err := s.freshCatalog(ctx)
@@ -25,11 +22,15 @@ func (o *Ownership) Adopt(ctx context.Context) error {
 	}
 	a := snapshot.Archive()
 	at, ok := a.Location(a.Current)
-	switch {
-	case !ok:
+	if !ok {
 		return ErrNoArchive
-	case a.Disputed(at.ID):
-		return ErrDisputed
+	}
+	rival, _, err := o.FindRival(ctx, a, at) // the catalog may not know of one yet
+	if err != nil {
+		return s.unusable(ctx, s.cfg.Self, err)
+	}
+	if rival != "" {
+		return &DisputeError{rival}
 	}
 	if err := o.takeOver(ctx, at); err != nil {
 		return s.unusable(ctx, s.cfg.Self, err)
@@ -45,32 +46,9 @@ func (o *Ownership) takeOver(ctx context.Context, at state.Location) error {
 	if err != nil {
 		return err
 	}
-	return root.whileMounted(ctx, func() error {
-		if err := root.UnregisterExcept(ctx, cfg.Self); err != nil {
-			return err
-		}
-		if err := root.confirmRecords(ctx, cfg.Catalog.Snapshot()); err != nil {
-			return err
-		}
-		return root.register(ctx, cfg.Self, registration{cfg.Site, true})
-	})
-}
-
-// confirmationsAtOnce is how many streams confirmRecords works on at the same time.
-const confirmationsAtOnce = 16
-
-// confirmRecords confirms the records that the catalog knows to be its own. A clone may have written the others.
-func (r Root) confirmRecords(ctx context.Context, s *state.Snapshot) error {
-	all, err := r.AllRecords(ctx)
-	if err != nil {
+	if err := root.UnregisterExcept(ctx, cfg.Self); err != nil {
 		return err
 	}
-	confirming, live := errgroup.WithContext(ctx)
-	confirming.SetLimit(confirmationsAtOnce)
-	for d := range s.Archived() {
-		if records := all[d.ID]; !d.IsRecovering() && records.After(d.Archived.Revision) == "" {
-			confirming.Go(func() error { return records.Confirm(live) })
-		}
-	}
-	return confirming.Wait()
+	err = root.register(ctx, cfg.Self, registration{cfg.Site, true})
+	return cmp.Or(err, root.Check(ctx)) // it may have been unmounted meanwhile
 }

@@ -32,7 +32,8 @@
 //	bounds.go     where a stream begins, and trims (A4)
 //	read.go       entries by id and by time, through cache.go; manifest.go finds their objects
 //	verify.go     reading back on another node (A2)
-//	owner.go      whether this node may change a location (A7); signature.go is how clusters notice each other
+//	owner.go      whether this node may change a location (A7, A8)
+//	rival.go      how clusters notice each other, by their records and by signature.go
 //	site.go       how a node knows that it is no copy (A8); adopt.go is ADOPT ARCHIVE
 //	setup.go      ALTER CLUSTER SET (archive = …); move.go tells a restore of a move
 //	import.go     a restore into the archive; inventory.go reads an archive without its cluster

@@ -23,12 +23,13 @@ const (
 	Unregistered                    // the same for this node's registration
 	ReadOnly                        // the current location is Foreign
 	AddOnly                         // it is Unconfirmed
+	Undecided                       // the recovery of a stream waits for an operator to judge its records
 )
 
 func (t Trouble) String() string {
 	return [...]string{
 		Unreachable: "unreachable", Behind: "behind", Damaged: "damaged", Unswept: "unswept", Unsigned: "unsigned",
-		Unregistered: "unregistered", ReadOnly: "foreign", AddOnly: "unconfirmed",
+		Unregistered: "unregistered", ReadOnly: "foreign", AddOnly: "unconfirmed", Undecided: "undecided",
 	}[t]
 }
 

@@ -50,7 +50,7 @@ func (s *Service) Import(ctx context.Context, r *catalog.Restore, base replicati
 	if err != nil {
 		return nil, err
 	}
-	if s.Ownership.Inquire(ctx, at) == Foreign {
+	if s.Ownership.Establish(ctx, at) == Foreign {
 		return nil, state.Invalid("This cluster may be a copy, so it only reads its archive.",
 			"walle.health says what to do. Until then, restore with --to-archive=false.")
 	}

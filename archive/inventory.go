@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -19,7 +20,8 @@ import (
 type Holding struct {
 	Folder      Folder
 	Dropped     bool
-	Unconfirmed bool          // see Records
+	Unconfirmed bool          // a cluster that may be a clone has written Record
+	Confirmed   state.Extent  // in that case, of the owner's last record; zero if there is none
 	Record      Record        // the newest; zero with Damage
 	Damage      error         // why there is no usable record
 	Listed      []object.Name // ordered by their first entries
@@ -78,10 +80,14 @@ func (h *Holding) readRecord(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		h.Dropped, h.Unconfirmed = records.Dropped, records.Unconfirmed
+		h.Dropped, h.Unconfirmed = records.Dropped, records.Unconfirmed() != ""
 		switch record, ok, err := records.Newest(ctx); {
 		case ok:
 			h.Record = record
+			if h.Unconfirmed {
+				confirmed, _, _ := records.confirmed().Newest(ctx) // it only serves for advice
+				h.Confirmed = confirmed.Extent
+			}
 			return nil
 		case errors.Is(err, errRecordDamaged):
 			h.Damage = err
@@ -96,13 +102,14 @@ func (h *Holding) readRecord(ctx context.Context) error {
 
 // Manifest returns the stream's objects, including those of trimmed entries that are not deleted yet. It goes on beyond
 // the record as far as objects follow it: they have committed entries, whose record is lost or was never written.
+// At a contested location they may be those of another history.
 func (h Holding) Manifest() object.Manifest {
 	r := h.Record
 	head := object.Name{Last: r.Last.ID, Recovered: r.Recovered, Sum: r.Head}
 	reached := map[uint64]object.Name{head.Sum: head}
 	for _, n := range h.Listed {
 		prev, ok := reached[n.Prev]
-		if !ok || n.Recovered < prev.Recovered || n.First > max(prev.Last+1, r.First) {
+		if !ok || r.Contested || n.Recovered < prev.Recovered || n.First > max(prev.Last+1, r.First) {
 			continue
 		}
 		reached[n.Sum] = n

@@ -42,7 +42,7 @@ func (s *Service) noteMove(ctx context.Context, from, to state.Location) error {
 		return err
 	}
 	disputed := s.cfg.Catalog.Snapshot().Archive().Disputed(from.ID)
-	if !disputed && s.Ownership.Inquire(ctx, from) > Foreign { // otherwise another cluster may stay there
+	if !disputed && s.Ownership.Establish(ctx, from) == Owned { // otherwise another cluster may stay there
 		_ = note(from, to)
 	}
 	return nil

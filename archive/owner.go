@@ -3,7 +3,6 @@ package archive
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -96,7 +95,7 @@ func (o *Ownership) CheckEvict(a *state.Archive, at state.Location) error {
 	case standing == Foreign:
 		return ErrForeign
 	case a.Disputed(at.ID):
-		return fmt.Errorf("a copy or an abandoned history of this cluster has written %s", a.Rival)
+		return &DisputeError{a.Rival}
 	case standing == Unknown:
 		return errUndecided
 	}
@@ -142,8 +141,8 @@ func (o *Ownership) Register(ctx context.Context, at state.Location) error {
 	return root.register(ctx, cfg.Self, own)
 }
 
-// Inquire is Standing for a statement, which may come before the node's jobs have found that out.
-func (o *Ownership) Inquire(ctx context.Context, at state.Location) Standing {
+// Establish is Standing for a statement. That may come before the node's jobs, so it does their work first.
+func (o *Ownership) Establish(ctx context.Context, at state.Location) Standing {
 	if o.Standing(at) < Owned {
 		_ = o.Register(ctx, at) // another node may know
 		o.Learn(ctx)

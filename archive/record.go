@@ -28,11 +28,14 @@ type Record struct {
 	Recovered replication.ConfigNumber // of the stream's configuration
 	Rewinds   []state.Rewind           `json:",omitempty"`
 	Config    replication.ConfigNumber `json:",omitempty"` // the number of its configuration: see Term
+	Contested bool                     `json:",omitempty"` // as in Stream
 }
 
 // RecordOf returns the record of a stream that has an Archived.
 func RecordOf(s *state.Snapshot, d state.Desc) Record {
-	return Record{d.Archived.Revision, s.DumpStream(&d), d.Extent(), d.Config.Recovered, d.Rewinds, d.Config.Number}
+	at, _ := s.LocationOf(d)
+	contested := at.ID <= s.Archive().Contested
+	return Record{d.Archived.Revision, s.DumpStream(&d), d.Extent(), d.Config.Recovered, d.Rewinds, d.Config.Number, contested}
 }
 
 // Term returns a term that includes the leaps of the stream's recoveries and restores, even if no entry shows them.
@@ -52,11 +55,11 @@ func (r Record) Recorded(at state.LocationID) *state.Recorded {
 // Manifest picks the objects of the record's entries from a listing.
 func (r Record) Manifest(listed []object.Name) object.Manifest {
 	d := state.Desc{Config: replication.Configuration{Recovered: r.Recovered}, Rewinds: r.Rewinds}
-	return object.Link(listed, SpanOf(r.Extent), r.Head, func(n object.Name) bool { return survives(d, n) })
+	return object.Link(listed, SpanOf(r.Extent), r.Head, func(n object.Name) bool { return !r.Contested && survives(d, n) })
 }
 
 // The marks beside a stream's records.
-const droppedName, unconfirmedName = "dropped", "unconfirmed"
+const droppedName, unconfirmedSuffix = "dropped", ".unconfirmed"
 
 func (f Folder) records() string { return fmt.Sprintf("%s/records/%d/", f.Cluster, f.Stream) }
 
@@ -68,17 +71,16 @@ var ErrNotListed = errors.New("the store does not list a new object yet")
 
 // PutRecord writes a record, and returns the list of the stream's records once a recovery would find it.
 func (f Folder) PutRecord(ctx context.Context, r Record, writer Standing) (Records, error) {
-	if writer != Owned {
-		const text = "The newest record may be from a copy of the cluster.\n"
-		if err := f.Store.Put(ctx, f.records()+unconfirmedName, []byte(text)); err != nil {
-			return Records{}, err
-		}
-	}
 	data, err := json.Marshal(r)
 	if err != nil {
 		return Records{}, err
 	}
 	name := revisionPrefix(r.Revision) + sumSuffix(data)
+	if writer != Owned {
+		if err := f.Store.Put(ctx, f.records()+name+unconfirmedSuffix, timestamp()); err != nil {
+			return Records{}, err
+		}
+	}
 	if err := f.Store.Put(ctx, f.records()+name, data); err != nil {
 		return Records{}, err
 	}
@@ -86,7 +88,7 @@ func (f Folder) PutRecord(ctx context.Context, r Record, writer Standing) (Recor
 		return Records{}, err
 	}
 	listed, err := f.Records(ctx)
-	if err == nil && (!slices.Contains(listed.names, name) || writer != Owned && !listed.Unconfirmed) {
+	if err == nil && (!slices.Contains(listed.names, name) || writer != Owned && !listed.isMarked(name)) {
 		err = ErrNotListed
 	}
 	return listed, err
@@ -124,9 +126,8 @@ func (f Folder) UnmarkDropped(ctx context.Context) error {
 type Records struct {
 	Folder  Folder
 	Dropped bool
-	// Unconfirmed says that a cluster which may be a copy has written the newest (A8).
-	Unconfirmed bool
-	names       []string // the oldest first
+	names   []string // the oldest first
+	marks   []string // of the unconfirmed ones, in the same order
 }
 
 func (l *Records) add(name string) {
@@ -135,7 +136,9 @@ func (l *Records) add(name string) {
 		l.names = append(l.names, name)
 	}
 	l.Dropped = l.Dropped || name == droppedName
-	l.Unconfirmed = l.Unconfirmed || name == unconfirmedName
+	if strings.HasSuffix(name, unconfirmedSuffix) {
+		l.marks = append(l.marks, name)
+	}
 }
 
 // Records lists the records of the stream.
@@ -186,27 +189,42 @@ func (l Records) After(revision uint64) string {
 	return ""
 }
 
-// Confirm says that the newest record is the owner's.
-func (l *Records) Confirm(ctx context.Context) error {
-	if !l.Unconfirmed {
-		return nil
+// Unconfirmed returns the address of the mark which says that a clone may have written the newest record (A8); "" if
+// there is none.
+func (l Records) Unconfirmed() string {
+	if n := len(l.names); n > 0 && l.isMarked(l.names[n-1]) {
+		return l.Folder.Address(l.Folder.records() + l.names[n-1] + unconfirmedSuffix)
 	}
-	l.Unconfirmed = false
-	return l.remove(ctx, []string{unconfirmedName})
+	return ""
 }
 
-// RemoveBefore deletes the records before a revision. While they are unconfirmed it spares the oldest, which is the owner's.
-func (l Records) RemoveBefore(ctx context.Context, revision uint64) error {
-	n, _ := slices.BinarySearch(l.names, revisionPrefix(revision))
-	if l.Unconfirmed && n > 0 {
-		return l.remove(ctx, l.names[1:n])
-	}
-	return l.remove(ctx, l.names[:n])
+func (l Records) isMarked(name string) bool { return slices.Contains(l.marks, name+unconfirmedSuffix) }
+
+// confirmed returns the list without the unconfirmed records.
+func (l Records) confirmed() Records {
+	l.names = slices.DeleteFunc(slices.Clone(l.names), l.isMarked)
+	return l
 }
 
-// RemoveAll deletes all records, and then their marks.
+// Confirm says that the records up to a revision are the owner's.
+func (l Records) Confirm(ctx context.Context, revision uint64) error {
+	return l.remove(ctx, between(l.marks, 0, revision+1))
+}
+
+// Remove deletes the records from one revision up to, but without, another, and then their marks.
+func (l Records) Remove(ctx context.Context, from, before uint64) error {
+	return l.remove(ctx, slices.Concat(between(l.names, from, before), between(l.marks, from, before)))
+}
+
+func between(names []string, from, before uint64) []string {
+	low, _ := slices.BinarySearch(names, revisionPrefix(from))
+	high, _ := slices.BinarySearch(names, revisionPrefix(before))
+	return names[min(low, high):high]
+}
+
+// RemoveAll deletes all records, and then all marks.
 func (l Records) RemoveAll(ctx context.Context) error {
-	return l.remove(ctx, append(slices.Clip(l.names), unconfirmedName, droppedName))
+	return l.remove(ctx, slices.Concat(l.names, l.marks, []string{droppedName}))
 }
 
 func (l Records) remove(ctx context.Context, names []string) error {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"sync"
 	"time"
 
@@ -133,11 +134,26 @@ func (s *Service) probe(ctx context.Context, snapshot *state.Snapshot, at state.
 	if err != nil {
 		return false, err
 	}
-	created, err = root.create(limited, s.cfg.Self, s.cfg.Site)
+	created, err = s.create(limited, root, snapshot.Archive(), at)
 	if err != nil {
 		return false, s.unusable(ctx, s.cfg.Self, err)
 	}
 	return created, nil
+}
+
+// create makes the archive unless it exists, and reports whether it is new. A location that the cluster uses already
+// never is. If that looks empty, the original's archive may yet be mounted over it.
+func (s *Service) create(ctx context.Context, root Root, a *state.Archive, at state.Location) (isNew bool, err error) {
+	if !slices.ContainsFunc(a.InUse(), func(l state.Location) bool { return l.URL == at.URL && l.Endpoint == at.Endpoint }) {
+		isNew, err = root.isUnused(ctx)
+	}
+	if err == nil && isNew { // before the marker, so that no archive is without an owner
+		err = root.register(ctx, s.cfg.Self, registration{s.cfg.Site, true})
+	}
+	if err != nil {
+		return false, err
+	}
+	return isNew, root.mark(ctx)
 }
 
 func (s *Service) serveProbe(ctx context.Context, req probeRequest) verdict {

@@ -31,10 +31,13 @@ func (r Root) signaturePath(s Signature) string {
 // SignatureAddress returns how an operator finds a signature.
 func (r Root) SignatureAddress(s Signature) string { return r.Address(r.signaturePath(s)) }
 
-// Sign writes a signature. The time in it is for operators.
+// Sign writes a signature.
 func (r Root) Sign(ctx context.Context, s Signature) error {
-	return r.Store.Put(ctx, r.signaturePath(s), []byte(time.Now().UTC().Format(time.RFC3339)+"\n"))
+	return r.Store.Put(ctx, r.signaturePath(s), timestamp())
 }
+
+// timestamp is the content of a file whose name tells all. It is for operators.
+func timestamp() []byte { return []byte(time.Now().UTC().Format(time.RFC3339) + "\n") }
 
 // RemoveSignature deletes a signature.
 func (r Root) RemoveSignature(ctx context.Context, s Signature) error {

@@ -86,3 +86,15 @@ func (r Root) UnregisterExcept(ctx context.Context, keep ...replication.NodeID) 
 	}
 	return nil
 }
+
+// Unconfirmed reports whether the cluster that has used the archive last may have been a clone. Such a cluster leaves no
+// note of its drops, or of a move to another location.
+func (r Root) Unconfirmed(ctx context.Context) (bool, error) {
+	nodes, err := r.registered(ctx)
+	for _, n := range nodes {
+		if found, err := r.registration(ctx, n); err != nil || !found.Confirmed {
+			return err == nil, err
+		}
+	}
+	return false, err
+}

@@ -32,7 +32,7 @@ type Store interface {
 //
 //	archive.json                           the format, and the cluster
 //	CLUSTER/entries/STREAM/OBJECT          see package object
-//	CLUSTER/records/STREAM/REVISION-SUM    see Record, and Records for the files "dropped" and "unconfirmed"
+//	CLUSTER/records/STREAM/REVISION-SUM    see Record, and Records for the marks beside it
 //	CLUSTER/signatures/NUMBER              see Signature
 //	CLUSTER/sites/NODE                     see Site
 //	CLUSTER/probes/…                       only during ALTER CLUSTER
@@ -86,8 +86,8 @@ func (r Root) whileMounted(ctx context.Context, read func() error) error {
 	return cmp.Or(r.Check(ctx), err)
 }
 
-// create makes the archive, unless it exists. isNew is false if a cluster has used it, although the marker is gone.
-func (r Root) create(ctx context.Context, by replication.NodeID, at Site) (isNew bool, err error) {
+// isUnused reports whether the store has neither this archive nor a trace of a cluster that has used it.
+func (r Root) isUnused(ctx context.Context) (bool, error) {
 	if err := r.Check(ctx); !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
@@ -96,16 +96,16 @@ func (r Root) create(ctx context.Context, by replication.NodeID, at Site) (isNew
 		return false, err
 	}
 	nodes, err := r.registered(ctx)
-	if err != nil {
-		return false, err
-	}
-	if isNew = signatures == nil && nodes == nil; isNew { // before the marker, so that no archive is without an owner
-		if err := r.register(ctx, by, registration{at, true}); err != nil {
-			return false, err
-		}
+	return signatures == nil && nodes == nil, err
+}
+
+// mark writes the marker, unless it exists.
+func (r Root) mark(ctx context.Context) error {
+	if err := r.Check(ctx); !errors.Is(err, fs.ErrNotExist) {
+		return err
 	}
 	data, _ := json.Marshal(marker{format, r.Cluster}) // it has only plain fields
-	return isNew, r.Store.Put(ctx, markerName, data)
+	return r.Store.Put(ctx, markerName, data)
 }
 
 // Address returns how an operator finds an object.

@@ -23,7 +23,7 @@ type Archive struct {
 	Rival      string
 	// Signed is the last location for which a signature was made; 0 after a recovery, which may have lost some.
 	Signed LocationID
-	// Contested is the last location that has had a rival, now or before. It may have objects of the other history, and
+	// Contested is the last location that has or may have had a rival. It may have objects of the other history, and
 	// so may the earlier ones. Disputes counts how often one has begun.
 	Contested LocationID
 	Disputes  uint64
@@ -118,6 +118,7 @@ const (
 	SetDeleteAfter
 	AddSignature // for Location and the earlier ones
 	SetRival     // at Location, or nowhere
+	Contest      // Location may have objects of a clone
 )
 
 func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
@@ -150,6 +151,8 @@ func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
 			a.Contested, a.Disputes = max(a.Contested, c.Location.ID), a.Disputes+1
 		}
 		a.Rival = c.Rival
+	case Contest:
+		a.Contested = max(a.Contested, c.Location.ID)
 	}
 	return Outcome{}
 }

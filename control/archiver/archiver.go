@@ -138,6 +138,9 @@ func (a *Archiver) checkStore(ctx context.Context) {
 		if damage, ok := errors.AsType[*archive.DamageError](f.Err); ok && f.Trouble == archive.Damaged {
 			a.recheck(ctx, f.Stream, damage.Span)
 		}
+		if d, _ := a.cfg.Catalog.Snapshot().StreamByID(f.Stream); f.Trouble == archive.Undecided && !d.IsRecovering() {
+			service.Findings.Set(f.Stream, f.Trouble, nil)
+		}
 	}
 }
 
@@ -157,6 +160,8 @@ type schedule struct {
 	pause   backoff.Delay
 	scrub   time.Time
 	helping bool // the last visit found work
+	// firstRecord is the revision of the first unconfirmed record that this process has written.
+	firstRecord uint64
 
 	seen    progress
 	changed time.Time // when seen last did, or when this node last looked as a standby
@@ -238,7 +243,7 @@ func (a *Archiver) attend(ctx context.Context, id replication.StreamID, plan *sc
 	defer plan.busy.Store(false)
 	ctx, cancel := context.WithTimeout(ctx, visitTimeout)
 	defer cancel()
-	v := &visit{Archiver: a, id: id}
+	v := &visit{Archiver: a, id: id, plan: plan}
 	err := v.run(ctx)
 	plan.helping = v.worked && err == nil
 	for end := time.Now().Add(idleTicks * a.cfg.Tick); v.worked && err == nil && time.Now().Before(end); {

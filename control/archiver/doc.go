@@ -14,6 +14,6 @@
 //
 //	scrub.go     looks for missing and damaged objects, and writes them again while the members have their entries
 //	register.go  each node compares its site with the one that the archive has (A8)
-//	sign.go      the catalog's members make sure that no copy of the cluster uses the archive (A7), with rival_records.go
+//	sign.go      the catalog's members make sure that no copy of the cluster uses the archive (A7)
 //	sweep.go     one node deletes the objects of trims and drops (A3)
 package archiver

@@ -227,7 +227,9 @@ func (f *fixture) recoverAndWait() {
 	f.Open(0)
 	f.at = 0
 	f.desc() // waits for the catalog
-	f.Await("a finding", func() bool { return f.finds(archive.Unreachable) || !f.desc().IsRecovering() })
+	f.Await("a finding", func() bool {
+		return f.finds(archive.Unreachable) || f.finds(archive.Undecided) || !f.desc().IsRecovering()
+	})
 	<-time.After(3 * time.Second)
 	if !f.desc().IsRecovering() {
 		f.T.Fatal("the stream has resumed")

@@ -3,14 +3,15 @@ package archiver_test
 import (
 	"errors"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
+	"github.com/walle-log/walle/replication"
 )
 
 var (
@@ -159,9 +160,10 @@ func TestOldCopyCannotAdopt(t *testing.T) {
 		startCopy := f.snapshot()
 		f.evict(10)
 		f.startNextAt(elsewhere)
+		f.store.Away.Store(true) // so that it has not noticed that yet
 		startCopy()
-		f.wantStanding(archive.Foreign)
-		if err := f.adopt(); !errors.Is(err, archive.ErrDisputed) {
+		f.store.Away.Store(false)
+		if err := f.adopt(); !errors.As(err, new(*archive.DisputeError)) {
 			t.Errorf("the adoption returns %v", err)
 		}
 	})
@@ -185,18 +187,71 @@ func TestDroppedNodesAreUnregistered(t *testing.T) {
 	})
 }
 
-// A recovery of the original must not take a clone's trim for one that it has missed, not even after an adoption.
+// A copy whose share is not mounted yet finds an empty directory. Setting that again must give it no right to the share.
+func TestCopyBelowMountPoint(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.settle()
+		var mount []func()
+		f.restart(func() {
+			f.startNextAt(elsewhere)
+			for _, name := range f.store.Names("") {
+				mount = append(mount, f.damage(name, damages["deleted"]))
+			}
+		})
+		f.Await("the statement", func() bool { return f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, false) == nil })
+		for _, putBack := range mount {
+			putBack()
+		}
+		f.wantStanding(archive.Foreign)
+	})
+}
+
+// A clone's drop or move must not make a restore leave out the original's stream, or look elsewhere for it.
+func TestCloneLeavesNoNotes(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.restartAt(rebooted)
+		_, err := f.Catalogs[f.at].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
+		f.must(err)
+		f.outlast()
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, false))
+		if notes := append(f.store.Names("dropped"), f.store.Names("other-location")...); len(notes) > 0 {
+			t.Errorf("the archive has %q", notes)
+		}
+	})
+}
+
+// restorable returns the entries of the stream that a restore would find no object for, and the last one that it would.
+func (f *fixture) restorable() (holes []object.Span, last replication.EntryID) {
+	root, err := archive.OpenRoot(f.Ctx, f.store)
+	f.must(err)
+	holdings, err := root.Inventory(f.Ctx)
+	f.must(err)
+	m := holdings[0].Manifest()
+	last = m[len(m)-1].Last
+	return m.Holes(object.Span{First: 1, Last: last}), last
+}
+
+// A recovery of the original must not take a clone's trims and entries for ones that it has missed, not even after an
+// adoption. Nor may a later read or restore use the objects that the clone has left.
 func TestRecoveryDoubtsClone(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
-		f.evict(30)
+		f.evict(20)
+		f.restartAt(rebooted) // so the original's last record is unconfirmed too
+		f.evict(10)
 		f.settle()
 		own := f.store.Names(".json")
-		f.startNextAt(rebooted)
 		backToOriginal := f.snapshot()
+		f.evict(5)
 		f.trim(25)
 		f.outlast()
+		for _, name := range own {
+			if !slices.Contains(f.store.Names(""), name) {
+				t.Errorf("the clone has deleted %s", name)
+			}
+		}
 		f.store.Away.Store(true) // so that it notices nothing
-		f.startNextAt(original)
 		backToOriginal()
 		for i := range f.Nodes {
 			f.Kill(i)
@@ -206,14 +261,20 @@ func TestRecoveryDoubtsClone(t *testing.T) {
 		f.must(f.adopt())
 		<-time.After(3 * time.Second)
 		for _, name := range f.store.Names("/records/") {
-			if strings.HasSuffix(name, ".json") && !slices.Contains(own, name) {
+			if !slices.Contains(own, name) {
 				f.must(f.store.Remove(f.Ctx, name))
 			}
 		}
-		if left := f.store.Names(".json"); !slices.Equal(left, own) {
-			t.Errorf("of %q, the clone has left %q", own, left)
-		}
 		f.Await("the stream", func() bool { return !f.desc().IsRecovering() })
 		f.wantFrom(1)
+		f.outlast()
+		if _, last := f.restorable(); last != 30 || f.finds(archive.Undecided) {
+			t.Errorf("a restore ends with entry %d, or the finding stays", last)
+		}
+		f.evict(20)
+		f.damage(f.store.Names("31-40-")[0], damages["deleted"])
+		if holes, _ := f.restorable(); holes[0].First > 31 {
+			t.Errorf("a restore misses only %v", holes)
+		}
 	})
 }

@@ -3,7 +3,6 @@ package archiver
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -109,7 +108,7 @@ func (g *signer) place(id state.LocationID) *signed {
 // the cluster is alone there.
 func (g *signer) inspect(ctx context.Context, at state.Location) (rival string, err error) {
 	place, ownership, began := g.place(at.ID), g.cfg.Archive.Ownership, time.Now()
-	root, err := g.checkedRoot(ctx, at)
+	root, err := g.cfg.Archive.Root(ctx, at)
 	if err != nil {
 		return "", err
 	}
@@ -118,18 +117,13 @@ func (g *signer) inspect(ctx context.Context, at state.Location) (rival string, 
 		return "", err
 	}
 	before := s.Archive()
-	rival, obsolete, err := g.foreignSignature(ctx, root, at.ID > before.Signed)
-	if g.maySign(at) {
+	rival, obsolete, err := ownership.FindRival(ctx, before, at)
+	if err == nil && g.maySign(at) {
 		for _, signature := range obsolete { // before a new number is added, and the catalog forgets an old one
 			err = cmp.Or(err, root.RemoveSignature(ctx, signature))
 		}
 	}
-	if err == nil && ownership.CheckWrite(before, at) != nil {
-		var record string
-		record, err = g.foreignRecord(ctx, root)
-		rival = cmp.Or(record, rival) // deleting a signature must not seem to settle it
-	}
-	if err := errors.Join(err, root.Check(ctx)); err != nil { // a directory that is not mounted lists nothing
+	if err != nil {
 		return "", err
 	}
 	switch {
@@ -140,31 +134,6 @@ func (g *signer) inspect(ctx context.Context, at state.Location) (rival string, 
 	}
 	place.rival = rival != ""
 	return rival, nil
-}
-
-// foreignSignature returns the address of a signature that the catalog does not have, and its own earlier ones.
-//
-// A location that is new to the catalog may have own signatures that it has forgotten, or lost in a recovery. So all
-// that are there count as obsolete: a rival that is running answers all the same.
-func (g *signer) foreignSignature(ctx context.Context, root archive.Root, isNew bool) (address string, obsolete []archive.Signature, err error) {
-	listed, err := root.Signatures(ctx)
-	if err != nil {
-		return "", nil, err
-	}
-	s, err := g.cfg.Catalog.Refresh(ctx) // after the listing, so it has every own number in that
-	if err != nil {
-		return "", nil, err
-	}
-	own := s.Archive().Signatures
-	for _, signature := range listed {
-		switch i := slices.Index(own, signature.Number); {
-		case i > 0 || i < 0 && isNew && !signature.Disputed:
-			obsolete = append(obsolete, signature)
-		case i < 0:
-			address = root.SignatureAddress(signature)
-		}
-	}
-	return address, obsolete, nil
 }
 
 // sign commits a new number, and writes it to some locations, the latest first.

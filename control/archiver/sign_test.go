@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -71,15 +72,21 @@ func (f *fixture) outlast() { <-time.After(100 * controltest.ArchiveScale.Tick) 
 func TestCopyWaitsForOriginal(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(30)
-		f.must(f.Archives[0].SetDeleteAfter(f.Ctx, time.Microsecond))
+		f.deleteAtOnce()
 		f.settle()
-		before, signature := f.contents(), f.store.Names("/signatures/")
-		f.restart(func() {})
+		before := f.contents()
+		f.store.Away.Store(true) // so that there is work to do right after the start
 		f.trim(25)
+		answer := sync.OnceFunc(func() { time.AfterFunc(28*controltest.ArchiveScale.Tick, func() { f.signAsRival(1) }) })
+		f.restart(func() {
+			f.store.Away.Store(false)
+			f.store.BeforePut(func(name string, _ []byte) {
+				if strings.Contains(name, "/signatures/") {
+					answer()
+				}
+			})
+		})
 		f.append(10)
-		f.Await("its signature", func() bool { return !slices.Equal(f.store.Names("/signatures/"), signature) })
-		<-time.After(28 * controltest.ArchiveScale.Tick)
-		f.signAsRival(1)
 		_, err := f.Catalogs[f.at].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 		f.must(err)
 		f.outlast()

@@ -16,9 +16,10 @@ import (
 // sweeper ends moves and deletes objects, on the first connected member of the catalog.
 type sweeper struct {
 	*Archiver
-	pause  time.Time                               // nothing is tried before, after a failure
-	marked map[replication.StreamID]bool           // the dropped streams that the archive shows as such
-	nodes  map[state.Location][]replication.NodeID // those of the cluster, when all others were last unregistered
+	pause     time.Time                               // nothing is tried before, after a failure
+	marked    map[replication.StreamID]bool           // the dropped streams that the archive shows as such
+	nodes     map[state.Location][]replication.NodeID // those of the cluster, when all others were last unregistered
+	confirmed state.Location                          // where confirmRecords is done
 }
 
 // removalsAtOnce is how many objects are deleted at the same time.
@@ -52,15 +53,36 @@ func (w *sweeper) sweep(ctx context.Context, s *state.Snapshot, at state.Locatio
 	if err != nil {
 		return err
 	}
-	for _, g := range s.Garbage() {
-		f := root.Folder(g.Stream)
-		failed := w.markDropped(ctx, f, g)
-		if failed == nil && w.mayDelete(settings, at, g.Next) {
-			failed = w.delete(ctx, at, f, g.Next)
-		}
-		err = cmp.Or(err, failed)
+	err = w.unregisterDropped(ctx, s, at)
+	if !w.cfg.Archive.Ownership.MayDelete(settings, at) {
+		return err
 	}
-	return cmp.Or(err, w.unregisterDropped(ctx, s, at))
+	for _, g := range s.Garbage() {
+		err = cmp.Or(err, w.collect(ctx, at, root.Folder(g.Stream), g, settings.Grace()))
+	}
+	return cmp.Or(err, w.confirmRecords(ctx, s, at))
+}
+
+// confirmRecords removes the marks from the records that the cluster has written before it owned a location (A8).
+func (w *sweeper) confirmRecords(ctx context.Context, s *state.Snapshot, at state.Location) error {
+	if w.confirmed == at {
+		return nil
+	}
+	root, err := w.checkedRoot(ctx, at)
+	if err != nil {
+		return err
+	}
+	all, err := root.AllRecords(ctx)
+	if err != nil {
+		return err
+	}
+	for d := range s.Archived() {
+		if err := all[d.ID].Confirm(ctx, d.Archived.Recorded); err != nil {
+			return err
+		}
+	}
+	w.confirmed = at
+	return nil
 }
 
 // unregisterDropped keeps a cluster that is recovered from a dropped node's disk from owning the archive (A8).
@@ -95,20 +117,23 @@ func (w *sweeper) endMove(ctx context.Context, from, to state.Location) error {
 	return nil
 }
 
-// markDropped tells a restore that a stream was dropped, if it was.
-func (w *sweeper) markDropped(ctx context.Context, f archive.Folder, g state.Garbage) error {
+// collect marks a stream as dropped, and deletes its objects once they are due.
+func (w *sweeper) collect(ctx context.Context, at state.Location, f archive.Folder, g state.Garbage, grace time.Duration) error {
 	if g.Latest.IsDrop() && !w.marked[g.Stream] {
 		if err := f.MarkDropped(ctx); err != nil {
 			return err
 		}
 		w.marked[g.Stream] = true
 	}
-	return nil
+	if !isOver(g.Next, grace) {
+		return nil
+	}
+	return w.delete(ctx, at, f, g.Next)
 }
 
-// mayDelete reports whether the objects of a trim or a drop have stayed long enough, and are this cluster's to delete.
-func (w *sweeper) mayDelete(settings *state.Archive, at state.Location, cut state.Cut) bool {
-	return time.Since(time.UnixMicro(cut.At)) >= settings.Grace() && w.cfg.Archive.Ownership.MayDelete(settings, at)
+// isOver reports whether the objects of a trim or a drop have stayed long enough.
+func isOver(cut state.Cut, grace time.Duration) bool {
+	return time.Since(time.UnixMicro(cut.At)) >= grace
 }
 
 // delete is the only place that deletes archived entries (A3). It reads the catalog after the listing: a recovery may
@@ -126,7 +151,8 @@ func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folde
 		return err
 	}
 	d, _ := s.StreamByID(f.Stream)
-	if g, _ := s.GarbageOf(f.Stream); g.Next != cut || !w.mayDelete(s.Archive(), at, cut) || d.IsRecovering() {
+	g, _ := s.GarbageOf(f.Stream)
+	if g.Next != cut || !isOver(cut, s.Archive().Grace()) || d.IsRecovering() || !w.cfg.Archive.Ownership.MayDelete(s.Archive(), at) {
 		return nil
 	}
 	removing, live := errgroup.WithContext(ctx)

@@ -18,7 +18,8 @@ import (
 // visit is some seconds of one member's work on a stream.
 type visit struct {
 	*Archiver
-	id replication.StreamID
+	id   replication.StreamID
+	plan *schedule // nil if it only looks
 
 	// These are set by look.
 	snapshot *state.Snapshot
@@ -124,11 +125,10 @@ func (v *visit) record(ctx context.Context) error {
 		return err
 	}
 	if v.standing() == archive.Owned {
-		if err := records.Confirm(ctx); err != nil {
-			return err
-		}
+		return records.Remove(ctx, 0, revision)
 	}
-	return records.RemoveBefore(ctx, revision)
+	v.plan.firstRecord = cmp.Or(v.plan.firstRecord, revision)
+	return records.Remove(ctx, v.plan.firstRecord, revision) // the earlier ones may be the original's
 }
 
 // checkNewest returns an error if a record that this catalog has not made outranks its own. A recovery or a restore would

@@ -3,6 +3,7 @@ package recovery
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -36,8 +37,29 @@ func (r *Recoverer) recorded(ctx context.Context, d state.Desc, surveyed func() 
 	if err == nil {
 		missed, err = found.missedBy(ctx, d)
 	}
-	r.noteWait(ctx, err)
+	if open, ok := errors.AsType[*doubt](err); ok {
+		r.askOperator(ctx, d.ID, open)
+	} else {
+		r.noteWait(ctx, err)
+	}
 	return missed, err == nil
+}
+
+// doubt is a question about a stream's records that only an operator can answer.
+type doubt struct {
+	error
+	contested state.LocationID // where objects may be those of another history; 0 if nowhere
+}
+
+// askOperator reports a doubt. The other history's objects will outlast its records, so the catalog learns of them first.
+func (r *Recoverer) askOperator(ctx context.Context, id replication.StreamID, open *doubt) {
+	if open.contested > r.cfg.Catalog.Snapshot().Archive().Contested {
+		contest := &state.ArchiveChanged{Action: state.Contest, Location: state.Location{ID: open.contested}}
+		if _, err := r.cfg.Catalog.Propose(ctx, "archive", contest); err != nil {
+			return // the next turn tries again
+		}
+	}
+	r.cfg.Archive.Findings.Set(id, archive.Undecided, open)
 }
 
 func (r *Recoverer) noteWait(ctx context.Context, err error) {
@@ -105,11 +127,13 @@ func (found survey) missedBy(ctx context.Context, d state.Desc) (*state.Recorded
 	case newest.Recovered == d.Config.Recovered && (newest.Last.ID < a.Last.ID || newest.Last == a.Last && newest.Revision <= a.Revision):
 		return nil, nil
 	case from.dispute != "":
-		return nil, fmt.Errorf("two histories of this cluster have used it, and %s may be of the other one: "+
-			"remove the records and signatures of that history, until %s is gone", from.records[d.ID].After(0), from.dispute)
-	case from.records[d.ID].Unconfirmed:
-		return nil, fmt.Errorf("%s was written after a reboot or a move of all nodes. If those were clones, remove it; "+
-			"if no clone of this cluster has run, remove the file \"unconfirmed\" beside it", from.records[d.ID].After(0))
+		return nil, &doubt{contested: from.at, error: fmt.Errorf("two histories of this cluster have used the archive, "+
+			"and %s may be of the other one: remove the records and signatures of that history, until %s is gone",
+			from.records[d.ID].After(0), from.dispute)}
+	case from.records[d.ID].Unconfirmed() != "":
+		return nil, &doubt{contested: from.at, error: fmt.Errorf("a clone may have written the record of the entries %d to %d, "+
+			"at the time given in %s. If this cluster was running then, remove that file. If a clone was, remove the record, "+
+			"which has the same name without \".unconfirmed\"", newest.First, newest.Last.ID, from.records[d.ID].Unconfirmed())}
 	}
 	if newest.Recovered == d.Config.Recovered {
 		newest.First = max(newest.First, a.First)
@@ -126,8 +150,8 @@ func (found survey) checkNothingFollows(ctx context.Context, d state.Desc) error
 		}
 		for _, n := range later.Names {
 			if n.Recovered >= d.Config.Recovered {
-				return fmt.Errorf("the record of stream %q is missing from %s, which has entries after %d: put the record back, "+
-					"or remove those objects to give them up", d.Name, location.root.Store, d.Archived.Last.ID)
+				return &doubt{error: fmt.Errorf("the record of stream %q is missing from %s, which has entries after %d: put the record back, "+
+					"or remove those objects to give them up", d.Name, location.root.Store, d.Archived.Last.ID)}
 			}
 		}
 	}

@@ -20,6 +20,7 @@ var archiveProblems = map[archive.Trouble]Problem{
 	archive.Unreachable: ArchiveUnreachable, archive.Behind: ArchiveBehind,
 	archive.Damaged: ArchiveDamaged, archive.Unswept: ArchiveUnswept, archive.Unsigned: ArchiveUnswept,
 	archive.Unregistered: ArchiveUnswept, archive.ReadOnly: ArchiveForeign, archive.AddOnly: ArchiveUnconfirmed,
+	archive.Undecided: ArchiveUndecided,
 }
 
 // IsOfArchive reports whether a problem concerns only the archive, and no node or copy.
@@ -75,6 +76,11 @@ func (d *diagnosis) archive(a *state.Archive) {
 		d.add(Finding{Status: Degraded, Problem: ArchiveDamaged,
 			Reason:   "Archived entries of " + g.String() + " are missing or damaged." + cause,
 			NextStep: "Remove any lifecycle rule that expires objects, and put the objects back" + seeArchiveFaults})
+	}
+	if _, g, cause := d.archiveFaults(ArchiveUndecided); g.all > 0 {
+		d.add(Finding{Status: Degraded, Problem: ArchiveUndecided,
+			Reason:   "The recovery of " + g.String() + " waits, because a record in the archive is missing or in doubt." + cause,
+			NextStep: "Decide which records are this cluster's" + seeArchiveFaults})
 	}
 	d.archiveOwner(a)
 	if _, g, cause := d.archiveFaults(ArchiveBehind); g.all > 0 {

@@ -22,7 +22,7 @@ func TestArchiveCounts(t *testing.T) {
 		{Trouble: archive.Unswept, Err: err, Since: now},
 	}, now).counts(&state.Archive{Rival: "there"})
 	want := map[Problem]int{ArchiveUnreachable: 0, ArchiveBehind: 1, ArchiveDamaged: 1, ArchiveUnswept: 0, ArchiveDisputed: 1,
-		ArchiveForeign: 0, ArchiveUnconfirmed: 1}
+		ArchiveForeign: 0, ArchiveUndecided: 0, ArchiveUnconfirmed: 1}
 	if !maps.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

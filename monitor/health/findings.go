@@ -62,6 +62,7 @@ const (
 	ArchiveDisputed    Problem = "archive_disputed"
 	ArchiveForeign     Problem = "archive_foreign"
 	ArchiveUnconfirmed Problem = "archive_unconfirmed"
+	ArchiveUndecided   Problem = "archive_undecided"
 	ArchiveBehind      Problem = "archive_behind"
 	ArchiveUnswept     Problem = "archive_unswept"
 	ArchiveMoving      Problem = "archive_moving"

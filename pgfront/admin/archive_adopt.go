@@ -21,13 +21,15 @@ func (*AdoptArchiveStmt) Object() string    { return "" }
 // AdoptArchive runs ADOPT ARCHIVE.
 func AdoptArchive(ctx context.Context, s Session, _ *AdoptArchiveStmt) error {
 	err := s.Cluster().Archive.Ownership.Adopt(ctx)
-	switch failed, unusable := errors.AsType[*archive.SetupError](err); {
+	failed, unusable := errors.AsType[*archive.SetupError](err)
+	dispute, disputed := errors.AsType[*archive.DisputeError](err)
+	switch {
 	case errors.Is(err, archive.ErrNoArchive):
 		return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "%v", err).
 			WithHint("Set one with ALTER CLUSTER SET (archive = 's3://bucket/prefix').")
-	case errors.Is(err, archive.ErrDisputed):
-		return pgerror.Newf(pgerrcode.ObjectInUse, "%v", err).
-			WithDetail("It has written %s.", s.Cluster().Catalog.Snapshot().Archive().Rival).
+	case disputed:
+		return pgerror.Newf(pgerrcode.ObjectInUse, "another history of this cluster has used the archive").
+			WithDetail("It has written %s.", dispute.Rival).
 			WithHint("Move this cluster's archive with ALTER CLUSTER SET (archive = …). " +
 				"If that file is a signature, and its cluster is gone for good, you can delete the file instead.")
 	case unusable:

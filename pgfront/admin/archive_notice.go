@@ -15,9 +15,11 @@ import (
 // noticeRelocation says what becomes of the objects at the archive's previous locations.
 func noticeRelocation(s Session, before *state.Archive, to state.Location, force bool) {
 	var left []string
+	owned := true
 	for _, l := range before.Locations {
 		if l.ID <= before.Current && (l.URL != to.URL || l.Endpoint != to.Endpoint) {
 			left = append(left, `"`+l.URL+`"`)
+			owned = owned && s.Cluster().Archive.Ownership.Standing(l) == archive.Owned && !before.Disputed(l.ID)
 		}
 	}
 	switch previous := strings.Join(slices.Compact(left), ", "); {
@@ -34,12 +36,16 @@ func noticeRelocation(s Session, before *state.Archive, to state.Location, force
 			WithDetail("All entries stay readable meanwhile.").
 			WithHint("Keep the objects at %s as long as walle.archive lists that location.", previous))
 	}
+	if !owned {
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the previous archive may belong to another cluster").
+			WithHint("If this cluster is a copy, do not delete the objects there: the original needs them."))
+	}
 }
 
 // warnIfForeign says that nothing will be written to the current location.
 func warnIfForeign(ctx context.Context, s Session) {
 	a := s.Cluster().Catalog.Snapshot().Archive()
-	if at, ok := a.Location(a.Current); ok && s.Cluster().Archive.Ownership.Inquire(ctx, at) == archive.Foreign {
+	if at, ok := a.Location(a.Current); ok && s.Cluster().Archive.Ownership.Establish(ctx, at) == archive.Foreign {
 		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the cluster only reads the archive \"%s\"", at.URL).
 			WithDetail("It may belong to the original of this cluster, or to a copy: %v.", archive.ErrForeign).
 			WithHint("If no other cluster needs it, run ADOPT ARCHIVE. Otherwise set an empty location."))

@@ -187,7 +187,7 @@ func (o *operator) repeatLost(ctx context.Context) error {
 	if recovered {
 		w.withStore(func(store *objectStore) {
 			maps.DeleteFunc(store.shared, func(address string, _ *blob) bool {
-				return address == s.Archive().Rival || strings.HasSuffix(address, "/unconfirmed")
+				return address == s.Archive().Rival || strings.HasSuffix(address, ".unconfirmed")
 			})
 		})
 	}

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
-	"path"
 	"slices"
 	"strings"
 	"time"
@@ -135,8 +134,8 @@ func (c *clone) check() error {
 		if old := c.before[address]; old != nil && slices.Equal(old.data, store.shared[address].data) {
 			continue
 		}
-		unmarked := strings.HasSuffix(address, ".json") && store.shared[path.Dir(address)+"/unconfirmed"] == nil
-		if unmarked || !c.exact {
+		unmarked := strings.HasSuffix(address, ".json") && store.shared[address+".unconfirmed"] == nil
+		if unmarked || strings.HasSuffix(address, "/dropped") || !c.exact {
 			return fmt.Errorf("it has written %s", address)
 		}
 	}

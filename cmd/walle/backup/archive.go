@@ -44,6 +44,14 @@ func openInventory(ctx context.Context, p place.Place, warn func(string)) (all i
 	if dispute != "" {
 		warn(fmt.Sprintf("two histories of the cluster have used %s, as %s says, so each stream may be of either", p, dispute))
 	}
+	unconfirmed, err := root.Unconfirmed(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if unconfirmed {
+		warn(fmt.Sprintf("%s was not adopted after a reboot or a move of all nodes, so it does not show whether "+
+			"streams were dropped since, or the archive was moved", p))
+	}
 	holdings, err := root.Inventory(ctx)
 	for _, h := range holdings {
 		a := &archived{Holding: h, objects: h.Manifest()}

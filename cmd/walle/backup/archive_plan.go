@@ -144,7 +144,10 @@ func (a *archived) doubts(j *job, until target) string {
 	var list []string
 	if a.Unconfirmed {
 		list = append(list, "it was last archived after a reboot or a move of all nodes, without ADOPT ARCHIVE. "+
-			"If those were clones, it has their appends and trims, which --until and --from undo")
+			"If those were clones, it has their appends and trims")
+	}
+	if x := a.Confirmed; x.Last.ID > 0 && !x.Empty() {
+		list = append(list, fmt.Sprintf("--from %d --until %d restores what was archived before", x.First, x.Last.ID))
 	}
 	if j.Last.ID > a.Record.Last.ID {
 		list = append(list, fmt.Sprintf("its record is older than the entries after %d, and lacks any later change "+

@@ -170,8 +170,15 @@ func TestArchiveInDoubt(t *testing.T) {
 	root := h.add(1, "s", allThirty).Root
 	h.must(root.Sign(t.Context(), archive.Signature{Number: 1, Disputed: true}))
 	h.must(root.Store.Put(t.Context(), "c/other-location", []byte("/mnt/new")))
-	h.must(root.Store.Put(t.Context(), "c/records/1/unconfirmed", nil))
-	wantSays(t, n.restore(h.dir), "two histories of the cluster", "If those were clones", `may lack streams and entries that "/mnt/new" has`)
+	h.must(root.Store.Put(t.Context(), "c/sites/1", []byte(`{"Confirmed":false}`)))
+	holdings, err := root.Inventory(t.Context())
+	h.must(err)
+	trimmed := holdings[0].Record
+	trimmed.Revision, trimmed.First = trimmed.Revision+1, 11
+	_, err = root.Folder(1).PutRecord(t.Context(), trimmed, archive.Unconfirmed)
+	h.must(err)
+	wantSays(t, n.restore(h.dir), "two histories of the cluster", "was not adopted", "If those were clones", "--from 1 --until 30",
+		`may lack streams and entries that "/mnt/new" has`)
 }
 
 // Damage to any file of an archive must be named, by a restore and by a check, and must not make a shorter stream.

@@ -1,0 +1,114 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io/fs"
+	"maps"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
+)
+
+// DisputeError names a file of another history of the cluster.
+type DisputeError struct{ Rival string }
+
+func (e *DisputeError) Error() string {
+	return "a copy or an abandoned history of this cluster has written " + e.Rival
+}
+
+// FindRival returns the address of a file that another history of the cluster has written at a location; "" if there is
+// none (A7). It also returns the signatures that the cluster should remove. It only reads.
+func (o *Ownership) FindRival(ctx context.Context, a *state.Archive, at state.Location) (rival string, obsolete []Signature, err error) {
+	root, err := o.service.Root(ctx, at)
+	if err != nil {
+		return "", nil, err
+	}
+	err = root.whileMounted(ctx, func() (err error) { // a directory that is not mounted lists nothing
+		rival, obsolete, err = o.foreignSignature(ctx, root, at.ID > a.Signed)
+		if err != nil || o.CheckWrite(a, at) == nil {
+			return err
+		}
+		record, err := o.foreignRecord(ctx, root)
+		rival = cmp.Or(record, rival) // deleting a signature must not seem to settle it
+		return err
+	})
+	return rival, obsolete, err
+}
+
+// foreignSignature returns the address of a signature that the catalog does not have, and its own earlier ones.
+//
+// A location that is new to the catalog may have own signatures that it has forgotten, or lost in a recovery. So all
+// that are there count as obsolete: a rival that is running answers all the same.
+func (o *Ownership) foreignSignature(ctx context.Context, root Root, isNew bool) (address string, obsolete []Signature, err error) {
+	listed, err := root.Signatures(ctx)
+	if err != nil {
+		return "", nil, err
+	}
+	s, err := o.service.cfg.Catalog.Refresh(ctx) // after the listing, so it has every own number in that
+	if err != nil {
+		return "", nil, err
+	}
+	own := s.Archive().Signatures
+	for _, signature := range listed {
+		switch i := slices.Index(own, signature.Number); {
+		case i > 0 || i < 0 && isNew && !signature.Disputed:
+			obsolete = append(obsolete, signature)
+		case i < 0:
+			address = root.SignatureAddress(signature)
+		}
+	}
+	return address, obsolete, nil
+}
+
+// foreignRecord returns the address of a record that another history of the cluster has written; "" if there is none.
+func (o *Ownership) foreignRecord(ctx context.Context, root Root) (address string, err error) {
+	all, err := root.AllRecords(ctx)
+	if err != nil {
+		return "", err
+	}
+	s, err := o.service.cfg.Catalog.Refresh(ctx) // after the listing, so it has all that its own records in that have
+	if err != nil {
+		return "", err
+	}
+	for _, id := range slices.Sorted(maps.Keys(all)) {
+		foreign, err := isForeign(ctx, s, all[id])
+		if foreign || err != nil {
+			return all[id].After(0), err
+		}
+	}
+	return "", nil
+}
+
+// isForeign reports whether the newest record of a stream says what the catalog has never said. Revisions alone cannot
+// tell: each change of the stream raises its own.
+//
+// A recovered catalog may have missed its own records, and the recovery reads them. But one that knew of foreign records
+// has written none since, and must not let the recovery take those.
+func isForeign(ctx context.Context, s *state.Snapshot, records Records) (bool, error) {
+	id := records.Folder.Stream
+	d, exists := s.StreamByID(id)
+	_, dropped := s.GarbageOf(id)
+	mayBeMissed := records.After(uint64(s.SkippedIDs())) == "" || d.Recovering.Stale() || len(s.Unsearched()) > 0
+	switch newest := records.After(ImportRevision); {
+	case newest == "" || !exists && dropped:
+		return false, nil
+	case newest == s.Archive().Rival:
+		return true, nil
+	case mayBeMissed && !records.Folder.IsRecord(s.Archive().Rival):
+		return false, nil
+	case !exists:
+		return records.After(s.Revision()) != "", nil
+	case d.Archived == nil || records.After(d.Archived.Revision) != "":
+		return true, nil
+	case records.After(d.Archived.Recorded) == "":
+		return false, nil
+	}
+	r, _, err := records.Newest(ctx)
+	if errors.Is(err, fs.ErrNotExist) { // a later one has replaced it
+		return false, nil
+	}
+	own := d.Archived
+	return err == nil && (r.Last.ID > own.Last.ID || r.Recovered == d.Config.Recovered && r.First > own.First), err
+}

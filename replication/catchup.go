@@ -80,7 +80,11 @@ func (r *Replica) catchUp(now Time, env Envelope, m Summary, out *Output) {
 		if c.ID < m.Base.ID {
 			return // the other replica's base is not durable yet, and m.History ends below it (testdata/history/summary_below_base)
 		}
-		w = r.adoptLog(outline{history: m.History, end: c.ID, base: mark{m.Base, m.BaseAt}, common: c, commit: c.ID})
+		var ok bool
+		w, ok = r.adoptLog(outline{history: m.History, end: c.ID, base: mark{m.Base, m.BaseAt}, common: c, commit: c.ID})
+		if !ok {
+			return
+		}
 		if r.tail.ID < c.ID {
 			r.jump(c)
 		}

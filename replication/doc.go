@@ -30,6 +30,7 @@
 //	commit       the highest entry known to be durable at a majority in the current term
 //	notice       an Append that only tells the commit, and gets no answer
 //	gap          a range of committed entries that a replica does not hold yet
+//	in doubt     of entries above a log's commit: the others have forgotten the terms that would show if they are committed
 //	trim         dropping a committed prefix; first is the lowest entry kept
 //	base         the entry before first
 //	quorum       a majority of the members; while they change, one of the old members as well

@@ -8,7 +8,8 @@ import "slices"
 // old terms below that entry (testdata/history/forget). Each entry still has its own term.
 //
 // A log that is older than the history belongs to a new member, or to one that has returned. It keeps what it knows to
-// be committed, and fetches the rest (testdata/history/returning).
+// be committed, and fetches the rest (testdata/history/returning). Its other entries are in doubt: they may be
+// acknowledged, and by now the last copy. So its node sets them aside, and they fill gaps where the chain proves them.
 //
 // After damage, storage needs the history to tell entries from those that a writer has replaced. It can do without if there
 // were none, or if another member has the entries. So a sole member that once had others forgets nothing more

@@ -36,6 +36,7 @@ type backfill struct {
 	ref     uint64 // number of the read of that entry; 0 if none is under way
 
 	sources []NodeID // see Sources
+	ownCopy bool     // this replica has set entries in doubt aside, so its own node is a source too
 }
 
 // above is the entry right above a gap.

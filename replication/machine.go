@@ -98,6 +98,7 @@ type Write struct {
 	State    *State  // the new state; nil if it does not change
 	Truncate bool    // drop every entry after Above; State is set, too, since it says whether the log can end there
 	Above    EntryID // with Truncate: the last entry to keep
+	InDoubt  EntryID // with Truncate: the owner must keep the dropped entries up to this one in a copy; 0: none
 	Below    EntryID // drop every entry below; 0 drops none
 	Entries  []Entry
 	Commit   EntryID // the commit to store; 0 leaves it as it is

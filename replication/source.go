@@ -28,7 +28,11 @@ func (r *Replica) resumeBackfill() {
 
 // donors lists the nodes to ask for the entries of a gap, the members first.
 func (r *Replica) donors() []NodeID {
-	return slices.Concat(r.config.Nodes(), r.backfill.sources)
+	donors := slices.Concat(r.config.Nodes(), r.backfill.sources)
+	if r.backfill.ownCopy && !slices.Contains(r.backfill.sources, r.self) {
+		donors = append(donors, r.self)
+	}
+	return donors
 }
 
 // ReadFromCopy returns what to read for m from a copy that is set aside, and that holds entry m.To. The storage

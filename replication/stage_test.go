@@ -254,6 +254,9 @@ func showWrite(w Write) string {
 	if w.Truncate {
 		parts = append(parts, fmt.Sprintf("truncate above %d", w.Above))
 	}
+	if w.InDoubt > 0 {
+		parts = append(parts, fmt.Sprintf("set aside up to %d", w.InDoubt))
+	}
 	if w.Below > 0 {
 		parts = append(parts, fmt.Sprintf("drop below %d", w.Below))
 	}

@@ -18,7 +18,7 @@ type Copy struct {
 	Log    replication.Loaded
 	Damage error // why it cannot be loaded; Log is zero then
 	// Void says that the stream has gone on without it, after the loss of a majority. Its entries and
-	// promises may contradict those of the members, so it never becomes a replica again.
+	// promises may contradict those of the members, so it never becomes a replica again. A tail is void too: see IsTail.
 	Void bool
 }
 
@@ -60,12 +60,16 @@ func (n *Node) InPlace(stream replication.StreamID) (Copy, bool) {
 
 // addCopy adds c to the copies of its stream, or replaces the one with its key.
 func (n *Node) addCopy(c Copy) {
+	n.asideMu.Lock()
+	defer n.asideMu.Unlock()
 	others := slices.DeleteFunc(slices.Clone(n.Aside(c.Stream())), func(o Copy) bool { return o.Key == c.Key })
 	n.shardOf(c.Stream()).aside.Store(c.Stream(), append(others, c))
 }
 
 // removeCopy forgets the copy with a key, and reports whether there was one.
 func (n *Node) removeCopy(key replication.StreamID) bool {
+	n.asideMu.Lock()
+	defer n.asideMu.Unlock()
 	stream := StreamOf(key)
 	all := n.Aside(stream)
 	others := slices.DeleteFunc(slices.Clone(all), func(c Copy) bool { return c.Key == key })

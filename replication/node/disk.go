@@ -160,9 +160,10 @@ func (a *applier) do(jobs []diskJob) error {
 }
 
 // batchOf returns how many of jobs, from the first on, make a batch of at least limit bytes of
-// entries, and their size. A batch ends before a drop.
+// entries, and their size. A batch ends before a drop, and before a write with entries in doubt: earlier
+// writes may contain them.
 func batchOf(jobs []diskJob, limit int) (n, bytes int) {
-	for n < len(jobs) && jobs[n].drop == nil && bytes < limit {
+	for n < len(jobs) && jobs[n].drop == nil && bytes < limit && (n == 0 || jobs[n].write.InDoubt == 0) {
 		bytes += sizeOf(jobs[n].write.Entries)
 		n++
 	}
@@ -186,7 +187,7 @@ func (a *applier) apply(jobs []diskJob) error {
 		sync = sync || !w.Lazy
 	}
 	a.disk.health.applying.begin(b.began)
-	pending, err := a.disk.storage.Apply(a.writes, sync)
+	pending, err := a.store(&jobs[0], sync)
 	a.disk.health.applying.end()
 	if err != nil {
 		return fmt.Errorf("apply a batch of %d writes: %w", len(jobs), err)
@@ -200,6 +201,29 @@ func (a *applier) apply(jobs []diskJob) error {
 	b.pending, a.batch = pending, nil
 	a.disk.applied <- b
 	return nil
+}
+
+// store gives the writes of a batch to the storage, with a copy of any entries in doubt that its first job cuts off.
+func (a *applier) store(first *diskJob, sync bool) (Pending, error) {
+	cut := &first.write
+	if cut.InDoubt == 0 {
+		return a.disk.storage.Apply(a.writes, sync)
+	}
+	n := first.owner.shard.node
+	tail, writes, err := n.copyTail(cut)
+	if err != nil {
+		return nil, fmt.Errorf("set aside the last entries of stream %d: %w", cut.Stream, err)
+	}
+	for i := range writes {
+		a.disk.written.add(sizeOf(writes[i].Entries))
+	}
+	pending, err := a.disk.storage.Apply(append(writes, a.writes...), sync)
+	if err == nil && len(writes) > 0 {
+		n.addCopy(tail)
+		n.config.Logger.Info("entries that are too old to compare are set aside until the members are complete",
+			"stream", cut.Stream, "first_entry", cut.Above+1, "last_entry", cut.InDoubt)
+	}
+	return pending, err
 }
 
 // mark records in the batch that owner's writes go up to seq.

@@ -57,7 +57,7 @@ func (n *Node) placeFor(c Copy) (replication.StreamID, error) {
 	taken := make(map[replication.StreamID]bool)
 	for _, o := range n.Aside(c.Key) {
 		a, b := o.Log.State, c.Log.State
-		if o.Key != c.Key && o.Damage == nil && a.Config.Number == b.Config.Number && a.Promised == b.Promised {
+		if o.Key != c.Key && o.Damage == nil && !o.IsTail() && a.Config.Number == b.Config.Number && a.Promised == b.Promised {
 			return o.Key, nil
 		}
 		taken[o.Key] = true

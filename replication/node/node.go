@@ -19,7 +19,8 @@ type Node struct {
 	window  window
 	kept    atomic.Int64 // committed entries that writers keep for replicas that are behind, in bytes
 
-	reserveUsers sync.Map // has the ids of streams as keys: see UseReserve
+	asideMu      sync.Mutex // held to change a list in shard.aside: the disk adds copies at any time
+	reserveUsers sync.Map   // has the ids of streams as keys: see UseReserve
 
 	stopping chan struct{} // closed when the node stops, by Close or by a failure
 	stopOnce sync.Once

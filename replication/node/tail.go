@@ -1,0 +1,98 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// A write may cut entries in doubt off a replica (replication.Write.InDoubt). They become a void copy in the same batch,
+// so after a crash they are in exactly one of the two places.
+//
+// Other streams wait for that about as long as for the append of a large group: the entries above a replica's commit
+// are those that one writer had in flight.
+
+// IsTail reports whether c holds entries in doubt that were cut off a replica. Its configuration has the number that the
+// replica's had then, and no members.
+func (c Copy) IsTail() bool {
+	return c.Key != c.Stream() && c.Damage == nil && len(c.Log.State.Config.Members) == 0
+}
+
+// copyTail returns the copy that keeps the entries in doubt of cut, and the writes that make it; none if no entry is
+// left to keep. The disk calls it when all writes before cut are applied.
+func (n *Node) copyTail(cut *replication.Write) (Copy, []replication.Write, error) {
+	runs, err := n.readTail(cut)
+	if err != nil || len(runs) == 0 {
+		return Copy{}, nil, err
+	}
+	key, err := n.freeKey(cut.Stream)
+	if err != nil {
+		return Copy{}, nil, err
+	}
+	log := logOf(runs)
+	log.State.Config.Number, log.State.Promised = cut.State.Config.Number, cut.State.Promised
+	var writes []replication.Write
+	for _, run := range runs {
+		writes = append(writes, replication.Write{Stream: key, State: &log.State, Entries: run.Entries, Commit: log.Commit})
+	}
+	return Copy{Key: key, Log: log, Void: true}, writes, nil
+}
+
+// readTail returns the intact entries in doubt of cut, as ascending runs.
+func (n *Node) readTail(cut *replication.Write) (runs []replication.ReadDone, err error) {
+	for to := cut.InDoubt; to > cut.Above; to-- {
+		run, err := n.readers.read(replication.Read{Stream: cut.Stream, From: cut.Above + 1, To: to, MaxBytes: math.MaxInt})
+		if err != nil {
+			return nil, err
+		}
+		if run.Err != nil {
+			continue
+		}
+		low := run.Entries[0].ID
+		// A group that continues above the entries in doubt was never committed (I7). A scrub would report half of it.
+		for to == cut.InDoubt && len(run.Entries) > 0 && !run.Entries[len(run.Entries)-1].GroupEnd {
+			run.Entries = run.Entries[:len(run.Entries)-1]
+		}
+		if len(run.Entries) > 0 {
+			runs = append(runs, run)
+		}
+		to = low
+	}
+	slices.Reverse(runs)
+	return runs, nil
+}
+
+// logOf describes a log that has only some runs of entries. It begins with a gap if the position before them is unknown.
+func logOf(runs []replication.ReadDone) replication.Loaded {
+	base := runs[0].Prev
+	state := replication.State{First: base.ID + 1, Base: base, BaseAt: runs[0].PrevAt, Released: true}
+	last := replication.Entry{ID: base.ID}
+	for _, run := range runs {
+		for _, e := range run.Entries {
+			if e.ID > last.ID+1 {
+				state.Gaps = append(state.Gaps, replication.Gap{Lo: last.ID + 1, Hi: e.ID - 1})
+			}
+			if e.Term != last.Term {
+				state.History = state.History.Extend(e.Term, last.ID+1)
+			}
+			last = e
+		}
+	}
+	last.Data = nil
+	return replication.Loaded{State: state, Commit: base.ID, Tail: &last}
+}
+
+// freeKey returns a key for another copy of a stream. It asks the storage, because a copy that is being deleted is not
+// listed any more.
+func (n *Node) freeKey(stream replication.StreamID) (replication.StreamID, error) {
+	for place := replication.StreamID(1); place <= placesMax; place++ {
+		key := stream | place<<placeShift
+		if _, taken, err := n.config.Storage.Load(key); !taken && !errors.Is(err, ErrDamaged) {
+			return key, err
+		}
+	}
+	return 0, fmt.Errorf("there are %d other copies", placesMax)
+}

@@ -82,7 +82,11 @@ func (e *Engine) Delete(id replication.StreamID) error {
 	}
 	e.afterMove(id, nil)
 	defer e.lock(id)()
-	if err := e.erase(id, append(slices.Clip(e.inactiveCopies(id)), node.Copy{Key: id}), node.ReasonDropped); err != nil {
+	// The replica goes first, because its last writes may set entries aside.
+	if err := e.erase(id, []node.Copy{{Key: id}}, node.ReasonDropped); err != nil {
+		return err
+	}
+	if err := e.erase(id, e.inactiveCopies(id), node.ReasonDropped); err != nil {
 		return err
 	}
 	e.mu.Lock()
@@ -164,6 +168,12 @@ func (e *Engine) membersHold(ctx context.Context, c node.Copy, s Successors) (bo
 	}
 	if c.Log.Tail == nil {
 		return true, nil
+	}
+	// The ids of a tail were committed when it was cut off. Without a recovery since, the members or the archive have
+	// those entries, and any that differ from them were never committed.
+	if c.IsTail() && c.Log.State.Config.Number >= s.Config.Recovered && c.Log.Tail.ID <= s.Point {
+		err := e.Tiers.readBack(ctx, c.Stream(), c.Log.State.First, c.Log.Tail.ID, replication.Position{})
+		return err == nil, err
 	}
 	// Beyond its commit, a copy has entries that are committed up to Point, or never will be. But those of a void copy may
 	// have been acknowledged, and lost with a majority.

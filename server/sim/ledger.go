@@ -250,14 +250,8 @@ func (l *ledger) compareLocked(h *host, before, after *memstore.Store, id replic
 		if r.committedBy == 0 || outdated || needless || named || refetched || slices.Contains(has, c) || holds(after, r) {
 			continue
 		}
-		config := was.State.Config.Number
-		// A node that returns to a stream cannot compare a tail whose terms were forgotten while it was no member, and
-		// fetches it again (testdata/history/returning). That tail is judged as the copy of a former member.
-		if exists && r.ID > was.Commit && r.ID < now.State.History.Forgotten(now.State.First) {
-			config = 0
-		}
 		l.deletions = append(l.deletions, deletion{
-			record: r, host: h, at: h.world.now(), config: config, trim: trim, archived: r.archivedAt(""),
+			record: r, host: h, at: h.world.now(), config: was.State.Config.Number, trim: trim, archived: r.archivedAt(""),
 			last: l.streams[r.stream].last, holders: r.withDamaged(l.holdersLocked(r), h),
 		})
 	}

@@ -69,6 +69,10 @@ func relocateArchive(ctx context.Context, s Session, to state.Location, force bo
 }
 
 func explainSetup(to state.Location, err error) error {
+	if errors.Is(err, state.ErrMovedOn) {
+		return pgerror.Newf(pgerrcode.ObjectInUse, "another session has changed the archive at the same time").
+			WithHint("Look at walle.archive, and try again.")
+	}
 	failed, ok := errors.AsType[*archive.SetupError](err)
 	if !ok {
 		return err

@@ -105,7 +105,7 @@ func (h *Holding) readRecord(ctx context.Context) error {
 // At a contested location they may be those of another history.
 func (h Holding) Manifest() object.Manifest {
 	r := h.Record
-	head := object.Name{Last: r.Last.ID, Recovered: r.Recovered, Sum: r.Head}
+	head := object.Name{Last: r.Last.ID, Chain: r.Last.Chain, Recovered: r.Recovered, Sum: r.Head}
 	reached := map[uint64]object.Name{head.Sum: head}
 	for _, n := range h.Listed {
 		prev, ok := reached[n.Prev]
@@ -117,7 +117,7 @@ func (h Holding) Manifest() object.Manifest {
 			head = n
 		}
 	}
-	r.First, r.Last.ID, r.Head = 1, head.Last, head.Sum
+	r.First, r.Last.ID, r.Last.Chain, r.Head = 1, head.Last, head.Chain, head.Sum
 	return r.Manifest(h.Listed)
 }
 

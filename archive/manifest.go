@@ -17,11 +17,11 @@ func survives(d state.Desc, n object.Name) bool {
 	return d.Surviving(state.Position{Entry: n.Last, Recovered: n.Recovered}) == n.Last
 }
 
-// Link picks the stream's objects from a listing. At a contested location no object stands in for a missing one: it
-// may be of the other history, and below a hole no chain could tell.
+// Link picks the stream's objects from a listing. At a contested location it takes none below a hole: they
+// may be of the other history, and no chain could tell.
 func (st *Stream) Link(listed []object.Name) object.Manifest {
 	x := st.Extent()
-	return object.Link(listed, SpanOf(x), x.Head, func(n object.Name) bool { return !st.Contested && survives(st.Desc, n) })
+	return object.Link(listed, SpanOf(x), x.Head, x.Last.Chain, func(n object.Name) bool { return !st.Contested && survives(st.Desc, n) })
 }
 
 type manifestKey struct {
@@ -36,7 +36,7 @@ func (st *Stream) manifestKey() manifestKey {
 }
 
 // nameBytes is the size of an object.Name in memory.
-const nameBytes = 80
+const nameBytes = 88
 
 // Manifest returns the objects of a stream. It asks the store only if this node does not know those of the wanted
 // entries. If some are still missing from the result, the store does not have them.

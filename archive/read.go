@@ -111,33 +111,8 @@ func (r reader) find(ctx context.Context, id replication.EntryID) (m object.Mani
 		holes := m.Holes(SpanOf(r.stream.Extent()))
 		return nil, n, nil, r.stream.Folder.Missing(holes[sort.Search(len(holes), func(i int) bool { return holes[i].Last >= id })])
 	}
-	if err := r.checkSubstitutes(ctx, m[i:]); err != nil {
-		return nil, n, nil, err
-	}
 	x, err = await[*object.Index](ctx, r.startIndex(ctx, m[i]))
 	return m, m[i], x, err
-}
-
-// checkSubstitutes compares the chains where an object of m stands in for a missing one (object.Link). After a rollback of
-// the cluster's disks, it may be from the abandoned history.
-func (r reader) checkSubstitutes(ctx context.Context, m object.Manifest) error {
-	last := r.stream.Extent().Last
-	for i := range m {
-		n, want := &m[i], m[i].Chain
-		if n.Last == last.ID {
-			want = last.Chain
-		} else if i+1 < len(m) && m[i+1].First == n.Last+1 && m[i+1].Prev != n.Sum {
-			next, err := await[*object.Index](ctx, r.startIndex(ctx, m[i+1]))
-			if err != nil {
-				return err
-			}
-			want = next.Before.Chain
-		}
-		if n.Chain != want {
-			return r.stream.Folder.damaged(*n, "it is from another history of the stream, and the right one is missing")
-		}
-	}
-	return nil
 }
 
 // partKey identifies a frame of an object, or its index.

@@ -55,7 +55,7 @@ func (r Record) Recorded(at state.LocationID) *state.Recorded {
 // Manifest picks the objects of the record's entries from a listing.
 func (r Record) Manifest(listed []object.Name) object.Manifest {
 	d := state.Desc{Config: replication.Configuration{Recovered: r.Recovered}, Rewinds: r.Rewinds}
-	return object.Link(listed, SpanOf(r.Extent), r.Head, func(n object.Name) bool { return !r.Contested && survives(d, n) })
+	return object.Link(listed, SpanOf(r.Extent), r.Head, r.Last.Chain, func(n object.Name) bool { return !r.Contested && survives(d, n) })
 }
 
 // The marks beside a stream's records.

@@ -81,7 +81,8 @@ func (x *Index) describes(n Name) bool {
 		offset += f.Length
 	}
 	last := Mark{replication.Position{ID: n.Last, Chain: n.Chain}, n.Until}
-	return offset == n.Index().Offset && x.Before.ID+1 == n.First && x.before(len(x.Frames)) == last && x.Prev == n.Prev
+	return offset == n.Index().Offset && x.Before.ID+1 == n.First && x.Before.Chain == n.Base &&
+		x.before(len(x.Frames)) == last && x.Prev == n.Prev
 }
 
 func (x *Index) appendTo(b []byte) []byte {

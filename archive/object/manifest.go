@@ -15,12 +15,12 @@ type Manifest []Name
 // Span is the entries First..Last.
 type Span struct{ First, Last replication.EntryID }
 
-// Link picks the objects with some entries from a listing. head is the Sum of the last one.
+// Link picks the objects with some entries from a listing. head and chain are the Sum and the Chain of the last one.
 //
 // A listing may have other objects with the same ids: from uploads that were never committed, perhaps of entries that
-// a recovery has lost since. So Link follows Prev back from head. If an object is missing, it goes on with the next
-// lower one for which trusted returns true.
-func Link(listed []Name, want Span, head uint64, trusted func(Name) bool) (m Manifest) {
+// a recovery has lost since. So Link follows Prev back from head. Any object that ends with the same chain stands in for
+// a missing one. If there is none, Link goes on with the next lower one for which trusted returns true.
+func Link(listed []Name, want Span, head uint64, chain replication.Chain, trusted func(Name) bool) (m Manifest) {
 	bySum := make(map[uint64]Name, len(listed))
 	for _, n := range listed {
 		bySum[n.Sum] = n
@@ -33,12 +33,12 @@ func Link(listed []Name, want Span, head uint64, trusted func(Name) bool) (m Man
 		ok = ok && n.Last == want.Last
 		for ; !ok && len(spare) > 0; spare = spare[1:] {
 			n = spare[0]
-			ok = n.Last <= want.Last && (n.Sum == head || trusted(n))
+			ok = n.Last == want.Last && n.Chain == chain || n.Last < want.Last && (n.Sum == head || trusted(n))
 		}
 		if !ok || n.Last < want.First {
 			break
 		}
-		m, head, want.Last = append(m, n), n.Prev, n.First-1
+		m, head, chain, want.Last = append(m, n), n.Prev, n.Base, n.First-1
 	}
 	slices.Reverse(m)
 	return m

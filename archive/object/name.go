@@ -13,6 +13,7 @@ import (
 type Name struct {
 	First, Last replication.EntryID
 	Chain       replication.Chain        // of entry Last
+	Base        replication.Chain        // of the entry before First
 	From, Until int64                    // when First and Last were appended, in µs since 1970
 	Recovered   replication.ConfigNumber // of the stream, when the entries were read
 	Size        int64                    // of the object, in bytes
@@ -23,8 +24,8 @@ type Name struct {
 
 // String returns the name as a store has it. Names sort by First.
 func (n Name) String() string {
-	return fmt.Sprintf("%s-%d-%x-%x-%x-%x-%x-%x-%x-%x", Prefix(n.First), uint64(n.Last), uint64(n.Chain),
-		uint64(n.From), uint64(n.Until), uint64(n.Recovered), n.Size, n.Frames, n.Prev, n.Sum)
+	return fmt.Sprintf("%s-%d-%x-%x-%x-%x-%x-%x-%x-%x-%x", Prefix(n.First), uint64(n.Last), uint64(n.Chain),
+		uint64(n.From), uint64(n.Until), uint64(n.Recovered), n.Size, n.Frames, n.Prev, n.Sum, uint64(n.Base))
 }
 
 // Prefix returns a string that sorts before the names of all objects that begin at or after an entry, and after all others.
@@ -32,7 +33,7 @@ func Prefix(first replication.EntryID) string { return fmt.Sprintf("%019d", uint
 
 // ParseName is the inverse of Name.String; ok is false for any other text.
 func ParseName(text string) (n Name, ok bool) {
-	var v [10]uint64
+	var v [11]uint64
 	for i, field := range strings.SplitN(text, "-", len(v)) {
 		base := 16
 		if i < 2 {
@@ -43,7 +44,7 @@ func ParseName(text string) (n Name, ok bool) {
 	n = Name{
 		First: replication.EntryID(v[0]), Last: replication.EntryID(v[1]), Chain: replication.Chain(v[2]),
 		From: int64(v[3]), Until: int64(v[4]), Recovered: replication.ConfigNumber(v[5]),
-		Size: int64(v[6]), Frames: int64(v[7]), Prev: v[8], Sum: v[9],
+		Size: int64(v[6]), Frames: int64(v[7]), Prev: v[8], Sum: v[9], Base: replication.Chain(v[10]),
 	}
 	return n, n.valid() && n.String() == text
 }

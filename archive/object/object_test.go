@@ -48,7 +48,7 @@ func TestRoundTrip(t *testing.T) {
 
 // The name covers all bytes, so it changes with the format. Stored objects must stay readable.
 func TestFormat(t *testing.T) {
-	const want = "0000000000000000007-9-2d5655bdeb3b6754-3e8-3ea-0-be-2-5-83aa63a1f0e95029"
+	const want = "0000000000000000007-9-2d5655bdeb3b6754-3e8-3ea-0-be-2-5-83aa63a1f0e95029-4d"
 	if n, _, _ := sample(t, 100, []byte("a"), []byte("b"), []byte("c")); n.String() != want {
 		t.Errorf("the name is %v", n)
 	}
@@ -90,7 +90,9 @@ func TestLink(t *testing.T) {
 		c      = Name{First: 21, Last: 30, Prev: 2, Sum: 3}
 		later  = Name{First: 31, Last: 40, Prev: 3, Sum: 4}
 		orphan = Name{First: 11, Last: 30, Prev: 1, Sum: 5}
-		lost   = Name{First: 11, Last: 20, Prev: 1, Sum: 6, Recovered: 9}
+		lost   = Name{First: 11, Last: 20, Prev: 1, Sum: 6, Chain: 9}
+		again  = Name{First: 11, Last: 20, Sum: 7}
+		short  = Name{First: 11, Last: 15, Prev: 1, Sum: 8}
 	)
 	for name, test := range map[string]struct {
 		first        replication.EntryID
@@ -103,10 +105,12 @@ func TestLink(t *testing.T) {
 		"the last is missing":  {1, Manifest{a, b, later}, Manifest{a, b}, []Span{{21, 30}}},
 		"another history":      {1, Manifest{a, lost, c}, Manifest{a, c}, []Span{{11, 20}}},
 		"written again":        {1, Manifest{a, orphan}, Manifest{a, orphan}, nil},
+		"proved by its chain":  {1, Manifest{a, lost, again, c}, Manifest{a, again, c}, nil},
+		"not trusted":          {1, Manifest{a, short, c}, Manifest{a, c}, []Span{{11, 20}}},
 		"nothing":              {1, nil, nil, []Span{{1, 30}}},
 	} {
 		all := Span{test.first, 30}
-		m := Link(test.listed, all, c.Sum, func(n Name) bool { return n != lost })
+		m := Link(test.listed, all, c.Sum, c.Chain, func(n Name) bool { return n != again && n != short })
 		if !slices.Equal(m, test.want) || !slices.Equal(m.Holes(all), test.holes) {
 			t.Errorf("%s: %v, without %v", name, m, m.Holes(all))
 		}

@@ -114,7 +114,7 @@ func (w *Writer) Finish() (Name, []byte) {
 	x := &w.index
 	data := x.appendTo(w.data)
 	return Name{
-		First: x.Before.ID + 1, Last: w.last.ID, Chain: w.last.Chain, From: w.from, Until: w.last.AppendedAt,
+		First: x.Before.ID + 1, Last: w.last.ID, Chain: w.last.Chain, Base: x.Before.Chain, From: w.from, Until: w.last.AppendedAt,
 		Recovered: replication.ConfigNumber(x.Recovered), Size: int64(len(data)), Frames: int64(len(x.Frames)),
 		Prev: x.Prev, Sum: xxhash.Sum64(data[len(w.data):]),
 	}, data

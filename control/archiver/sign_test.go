@@ -314,3 +314,23 @@ func TestDisputeHoldsEviction(t *testing.T) {
 		}
 	})
 }
+
+// An object that is written again may get another name. It must count even where the location has been disputed.
+func TestRepairAfterDispute(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.keepLocal(time.Hour)
+		f.append(100)
+		f.Await("full objects", func() bool { return f.desc().Extent().Last.ID >= 40 })
+		rival := f.signAsRival(1)
+		f.Await("a dispute", func() bool { return f.rival() != "" })
+		f.must(f.store.Remove(f.Ctx, rival))
+		f.restart(func() { f.damage(f.objects()[1], damages["deleted"]) })
+		f.keepLocal(time.Millisecond)
+		f.awaitLocal(111)
+		f.wantFrom(1)
+		if holes, _ := f.restorable(); holes != nil {
+			t.Errorf("a restore misses %v", holes)
+		}
+	})
+}

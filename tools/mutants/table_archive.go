@@ -7,6 +7,8 @@ func archiveMutants() []mutant {
 	return []mutant{
 		{name: "archive takes any object with the right ids", dir: object, file: "manifest.go", rests: "A1",
 			test: test{object, ""}, old: "ok = ok && n.Last == want.Last", new: "ok = false"},
+		{name: "archive takes a substitute with another chain", dir: object, file: "manifest.go", rests: "A5",
+			test: test{object, ""}, old: " && n.Chain == chain", new: ""},
 		{name: "archive does not read a new object back", dir: archiver, file: "upload.go", rests: "A2",
 			test: scene("TestBadWrites"), old: "return v.cfg.Archive.Verify(ctx, st, name)", new: "return nil"},
 		{name: "archive does not compare an object with the stream", dir: archive, file: "verify.go", rests: "A2",

@@ -146,7 +146,8 @@ func (a *archived) doubts(j *job, until target) string {
 		list = append(list, "it was last archived after a reboot or a move of all nodes, without ADOPT ARCHIVE. "+
 			"If those were clones, it has their appends and trims")
 	}
-	if x := a.Confirmed; x.Last.ID > 0 && !x.Empty() {
+	ends := func(n object.Name) bool { return n.Last == a.Confirmed.Last.ID && n.Chain == a.Confirmed.Last.Chain }
+	if x := a.Confirmed; !x.Empty() && slices.ContainsFunc(a.objects, ends) { // otherwise the histories part before
 		list = append(list, fmt.Sprintf("--from %d --until %d restores what was archived before", x.First, x.Last.ID))
 	}
 	if j.Last.ID > a.Record.Last.ID {

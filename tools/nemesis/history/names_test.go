@@ -67,6 +67,12 @@ func TestNames(t *testing.T) {
 		{"an append after the next claim", []Call{
 			{Act: Claim, Name: "jobs", Claim: 3, ID: 1, Answer: Done}, {Act: Append, Name: "jobs", Claim: 2, ID: 2, Data: []string{"w"}, Answer: Done},
 		}, false},
+		{"an append to a dropped stream whose name has passed on", []Call{
+			{Act: Drop, Name: "jobs", Answer: Done}, {Act: Rename, Name: "old", To: "jobs", Answer: Done}, {Act: Append, Name: "jobs", Claim: 2, Answer: NoStream},
+		}, true},
+		{"a fenced writer is told that its stream is gone", []Call{
+			{Act: Claim, Name: "jobs", Claim: 3, ID: 1, Answer: Done}, {Act: Append, Name: "jobs", Claim: 2, Answer: NoStream},
+		}, false},
 		{"a claim of the wrong stream", []Call{{Act: Claim, Name: "jobs", Claim: 3, ID: 2, Answer: Done}}, false},
 		{"a trim", []Call{{Act: Trim, Name: "old", ID: 2, Answer: Done}, read("old", 2, "y"), read("old", 1, "x", "y")}, true},
 		{"a trim of the wrong stream", []Call{{Act: Trim, Name: "jobs", ID: 2, Answer: Done}, read("old", 2, "y")}, false},

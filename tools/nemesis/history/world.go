@@ -14,6 +14,7 @@ type world map[string]content
 // content is what the stream with a certain name holds.
 type content struct {
 	claim   int   // the last claim
+	claims  []int // all of them, sorted
 	trimmed int64 // entries before this one may have been dropped
 	entries []string
 }
@@ -32,6 +33,8 @@ func (c Call) parts() []part {
 	sees := func(f func(world) bool) []part { return []part{{call: c, sees: f}} }
 	does := func(f func(world) (world, bool)) []part { return []part{{call: c, does: f}} }
 	switch {
+	case c.Answer == NoStream && c.Act == Append: // the name may have passed on since the claimed stream was dropped
+		return sees(func(w world) bool { return !w.has(c.Name) || w.dropped(c.Claim) })
 	case c.Answer == NoStream:
 		return sees(func(w world) bool { return !w.has(c.Name) })
 	case c.Answer == Exists && c.Act == Rename:
@@ -67,6 +70,16 @@ func (w world) has(name string) bool {
 	return there
 }
 
+// dropped reports whether the stream of a claim is gone.
+func (w world) dropped(claim int) bool {
+	for _, s := range w {
+		if slices.Contains(s.claims, claim) {
+			return false
+		}
+	}
+	return true
+}
+
 func (c Call) create(w world) (world, bool) {
 	return w.with(c.Name, content{}), !w.has(c.Name)
 }
@@ -83,7 +96,8 @@ func (c Call) rename(w world) (world, bool) {
 // will be.
 func (c Call) claim(w world) (world, bool) {
 	s := w[c.Name]
-	s.claim = c.Claim
+	s.claim, s.claims = c.Claim, append(slices.Clip(s.claims), c.Claim)
+	slices.Sort(s.claims)
 	return w.with(c.Name, s), w.has(c.Name) && c.ID == int64(len(s.entries))
 }
 

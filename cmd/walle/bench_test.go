@@ -31,11 +31,12 @@ func TestBenchDemo(t *testing.T) {
 	p := launch(t, "bench", "--demo", "--dir", data, "--json", file, "--plot", picture,
 		"--count", "20", "--size", "10..300", "--sessions", "3", "--streams", "5", "--group", "7", "--entries", "500", "--rate", "500",
 		"--lease", "200ms", "--rounds", "1", "--backlog", "100KiB",
-		"one", "window", "sessions:spread", "group", "transaction", "copy:count=1", "copy:count=1,binary", "open", "scan:count=2", "point",
+		"one", "window", "group", "transaction", "copy:count=1", "copy:count=1,binary", "open", "scan:count=2", "point",
 		"shared", "versions:keys=6", "near", "far", "--workers", "3", "--batch", "1",
 		"workers", "ordered:stuck=9,entries=12", "pickup", "waiting:pause=1ms",
-		"tail", "claim", "force", "kill", "readers", "stopped", "backfill", "memory",
-		"sustained:retention=1MB", "sustained:beside=backup")
+		"tail", "claim", "force", "kill", "readers", "stopped",
+		"backfill", "sessions:spread", // which needs the node that backfill has just started
+		"memory", "sustained:retention=1MB", "sustained:beside=backup")
 	p.wantExit(exitOK, "probe: fsync", "sessions:spread ", "one: p50 is", "rows/s were read meanwhile", "of what it had missed",
 		"backups were completed")
 	want := map[string]int{

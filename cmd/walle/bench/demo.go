@@ -83,12 +83,7 @@ func (d *demo) open(ctx context.Context) error {
 			return err
 		}
 	}
-	for _, n := range d.Nodes {
-		if err := d.await(ctx, n); err != nil {
-			return err
-		}
-	}
-	return nil
+	return d.awaitAll(ctx)
 }
 
 func (d *demo) mountDisks() error {
@@ -115,6 +110,15 @@ func (d *demo) wipe(ctx context.Context, conn *pgx.Conn, n *launch.Node) error {
 		return err
 	})
 	return errors.Join(err, os.RemoveAll(n.Data))
+}
+
+func (d *demo) awaitAll(ctx context.Context) error {
+	for _, n := range d.Nodes {
+		if err := d.await(ctx, n); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // await returns once the node answers and knows all nodes.

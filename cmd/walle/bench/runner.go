@@ -48,6 +48,11 @@ func (r *runner) run(ctx context.Context, sp spec) (result, error) {
 	case p.duration == 0:
 		p.duration = defaultDuration
 	}
+	if d := r.site.demo; d != nil { // the previous load may have ended while a node was starting
+		if err := d.awaitAll(ctx); err != nil {
+			return result{}, err
+		}
+	}
 	defer r.site.settle()
 	w, err := sp.kind.load.prepare(ctx, r.site, p)
 	if err != nil {

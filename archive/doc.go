@@ -23,6 +23,7 @@
 //	    or other history of it uses that location. Once it finds one, it evicts nothing either.
 //	A8  The original may be down, so its silence proves nothing. A cluster writes only if a node is at the site that it
 //	    has registered at the location, and deletes objects only if no copy could be there. Otherwise an operator decides.
+//	A9  A cluster that may be a copy begins a branch of its history. Its recovery takes only records of that branch.
 //
 // # Files
 //

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"slices"
 	"strconv"
@@ -29,13 +30,17 @@ type Record struct {
 	Rewinds   []state.Rewind           `json:",omitempty"`
 	Config    replication.ConfigNumber `json:",omitempty"` // the number of its configuration: see Term
 	Contested bool                     `json:",omitempty"` // as in Stream
+	Branches  []uint64                 `json:",omitempty"` // see state.Branches
 }
 
 // RecordOf returns the record of a stream that has an Archived.
 func RecordOf(s *state.Snapshot, d state.Desc) Record {
 	at, _ := s.LocationOf(d)
-	contested := at.ID <= s.Archive().Contested
-	return Record{d.Archived.Revision, s.DumpStream(&d), d.Extent(), d.Config.Recovered, d.Rewinds, d.Config.Number, contested}
+	return Record{
+		Revision: d.Archived.Revision, Stream: s.DumpStream(&d), Extent: d.Extent(),
+		Recovered: d.Config.Recovered, Rewinds: d.Rewinds, Config: d.Config.Number,
+		Contested: at.ID <= s.Archive().Contested, Branches: s.Archive().Branches.Numbers,
+	}
 }
 
 // Term returns a term that includes the leaps of the stream's recoveries and restores, even if no entry shows them.
@@ -45,7 +50,7 @@ func (r Record) Term() replication.Term { return max(r.Last.Term, replication.Te
 func (r Record) Recorded(at state.LocationID) *state.Recorded {
 	s := &r.Stream
 	return &state.Recorded{
-		Extent: r.Extent, Location: at, Revision: r.Revision, Term: r.Term(),
+		Extent: r.Extent, Location: at, Contested: r.Contested, Revision: r.Revision, Term: r.Term(),
 		Recovered: r.Recovered, Rewinds: r.Rewinds, Replicas: s.Replicas,
 		Local:  state.Retention{Age: time.Duration(s.LocalRetentionMS) * time.Millisecond, Bytes: s.LocalBytes},
 		Schema: s.Schema, Shared: s.Shared, FormerColumns: s.FormerColumns,
@@ -76,8 +81,9 @@ func (f Folder) PutRecord(ctx context.Context, r Record, writer Standing) (Recor
 		return Records{}, err
 	}
 	name := revisionPrefix(r.Revision) + sumSuffix(data)
+	var marked bool
 	if writer != Owned {
-		if err := f.Store.Put(ctx, f.records()+name+unconfirmedSuffix, timestamp()); err != nil {
+		if marked, err = f.markUnconfirmed(ctx, name); err != nil {
 			return Records{}, err
 		}
 	}
@@ -88,10 +94,26 @@ func (f Folder) PutRecord(ctx context.Context, r Record, writer Standing) (Recor
 		return Records{}, err
 	}
 	listed, err := f.Records(ctx)
-	if err == nil && (!slices.Contains(listed.names, name) || writer != Owned && !listed.isMarked(name)) {
+	if err == nil && (!slices.Contains(listed.names, name) || marked && !listed.isMarked(name)) {
 		err = ErrNotListed
 	}
 	return listed, err
+}
+
+// markUnconfirmed marks a record before it is written, and reports whether it has a mark. One that exists stays as it
+// is: it may have been due when a clone's snapshot was taken, and the original has written it since.
+func (f Folder) markUnconfirmed(ctx context.Context, name string) (marked bool, err error) {
+	record, mark := f.records()+name, f.records()+name+unconfirmedSuffix
+	if _, err = f.Store.Get(ctx, record); errors.Is(err, fs.ErrNotExist) {
+		return true, f.Store.Put(ctx, mark, timestamp())
+	}
+	if err != nil {
+		return false, err
+	}
+	if _, err = f.Store.Get(ctx, mark); errors.Is(err, fs.ErrNotExist) {
+		return false, nil
+	}
+	return true, err
 }
 
 var errRecordDamaged = errors.New("does not match its checksum")

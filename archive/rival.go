@@ -30,7 +30,7 @@ func (o *Ownership) FindRival(ctx context.Context, a *state.Archive, at state.Lo
 		if err != nil || o.CheckWrite(a, at) == nil {
 			return err
 		}
-		record, err := o.foreignRecord(ctx, root)
+		record, err := o.foreignRecord(ctx, root, o.Standing(at))
 		rival = cmp.Or(record, rival) // deleting a signature must not seem to settle it
 		return err
 	})
@@ -63,7 +63,7 @@ func (o *Ownership) foreignSignature(ctx context.Context, root Root, isNew bool)
 }
 
 // foreignRecord returns the address of a record that another history of the cluster has written; "" if there is none.
-func (o *Ownership) foreignRecord(ctx context.Context, root Root) (address string, err error) {
+func (o *Ownership) foreignRecord(ctx context.Context, root Root, standing Standing) (address string, err error) {
 	all, err := root.AllRecords(ctx)
 	if err != nil {
 		return "", err
@@ -73,7 +73,7 @@ func (o *Ownership) foreignRecord(ctx context.Context, root Root) (address strin
 		return "", err
 	}
 	for _, id := range slices.Sorted(maps.Keys(all)) {
-		foreign, err := isForeign(ctx, s, all[id])
+		foreign, err := isForeign(ctx, s, all[id], standing)
 		if foreign || err != nil {
 			return all[id].After(0), err
 		}
@@ -84,13 +84,13 @@ func (o *Ownership) foreignRecord(ctx context.Context, root Root) (address strin
 // isForeign reports whether the newest record of a stream says what the catalog has never said. Revisions alone cannot
 // tell: each change of the stream raises its own.
 //
-// A recovered catalog may have missed its own records, and the recovery reads them. But one that knew of foreign records
-// has written none since, and must not let the recovery take those.
-func isForeign(ctx context.Context, s *state.Snapshot, records Records) (bool, error) {
+// A recovered catalog may have missed its own records, until the recovery has read them. But one that knew of foreign
+// records has written none since, and must not let the recovery take those.
+func isForeign(ctx context.Context, s *state.Snapshot, records Records, standing Standing) (bool, error) {
 	id := records.Folder.Stream
 	d, exists := s.StreamByID(id)
 	_, dropped := s.GarbageOf(id)
-	mayBeMissed := records.After(uint64(s.SkippedIDs())) == "" || d.Recovering.Stale() || len(s.Unsearched()) > 0
+	mayBeMissed := d.Recovering.Stale() || len(s.Unsearched()) > 0
 	switch newest := records.After(ImportRevision); {
 	case newest == "" || !exists && dropped:
 		return false, nil
@@ -98,8 +98,8 @@ func isForeign(ctx context.Context, s *state.Snapshot, records Records) (bool, e
 		return true, nil
 	case mayBeMissed && !records.Folder.IsRecord(s.Archive().Rival):
 		return false, nil
-	case !exists:
-		return records.After(s.Revision()) != "", nil
+	case !exists: // the original of a recovered copy may have archived it after the recovery's search
+		return records.After(s.Revision()) != "" || standing < Owned && s.MayHaveLost(id) && !records.Dropped, nil
 	case d.Archived == nil || records.After(d.Archived.Revision) != "":
 		return true, nil
 	case records.After(d.Archived.Recorded) == "":

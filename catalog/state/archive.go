@@ -8,7 +8,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Archived says which entries of a stream are in the archive. Package archive has the rules, A1 to A8. It is never
+// Archived says which entries of a stream are in the archive. Package archive has the rules, A1 to A9. It is never
 // changed in place.
 type Archived struct {
 	Extent

@@ -27,6 +27,7 @@ type Archive struct {
 	// so may the earlier ones. Disputes counts how often one has begun.
 	Contested LocationID
 	Disputes  uint64
+	Branches  Branches
 }
 
 // LocationID numbers the locations of a cluster's archive, from 1.
@@ -102,7 +103,7 @@ type ArchiveChanged struct {
 	Action      ArchiveAction
 	Location    Location
 	DeleteAfter time.Duration
-	Signature   uint64
+	Signature   uint64 // or the number of a branch
 	Rival       string
 }
 
@@ -119,6 +120,7 @@ const (
 	AddSignature // for Location and the earlier ones
 	SetRival     // at Location, or nowhere
 	Contest      // Location may have objects of a clone
+	AddBranch
 )
 
 func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
@@ -151,10 +153,34 @@ func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
 			a.Contested, a.Disputes = max(a.Contested, c.Location.ID), a.Disputes+1
 		}
 		a.Rival = c.Rival
+		if c.Rival == "" {
+			f.reviseContested()
+		}
 	case Contest:
-		a.Contested = max(a.Contested, c.Location.ID)
+		f.contest(c.Location.ID)
+	case AddBranch:
+		a.Branches = a.Branches.with(c.Signature)
 	}
 	return Outcome{}
+}
+
+// contest notes that a location may have objects of another history.
+func (f *Fold) contest(at LocationID) {
+	if at > f.now.archive.Contested {
+		f.now.archive.Contested = at
+		f.reviseContested()
+	}
+}
+
+// reviseContested has the records at contested locations written again, so that they warn a restore. A stream in a
+// recovery still needs its revision to judge its record, and is revised when it resumes.
+func (f *Fold) reviseContested() {
+	for _, d := range slices.Collect(f.now.Archived()) {
+		if at, _ := f.now.LocationOf(d); at.ID <= f.now.archive.Contested && !d.IsRecovering() {
+			f.revise(&d)
+			f.put(&d)
+		}
+	}
 }
 
 func (s *Snapshot) checkArchiveChange(c *ArchiveChanged) error {
@@ -168,6 +194,9 @@ func (s *Snapshot) checkArchiveChange(c *ArchiveChanged) error {
 		follows = s.Unmoved() == 0 && s.recovering.Len() == 0
 	case SetRival:
 		follows = c.Rival == "" || slices.Contains(a.Locations, c.Location)
+	case AddBranch: // the records that a recovery has yet to read lack the number
+		_, recovering := s.AwaitsRemaining()
+		follows = !recovering
 	case RemoveArchive:
 		return s.checkArchiveUnused()
 	}
@@ -222,6 +251,7 @@ func (c *coder) archive(a *Archive) {
 	uvarint(c, &a.Signed)
 	uvarint(c, &a.Contested)
 	uvarint(c, &a.Disputes)
+	c.branches(&a.Branches)
 }
 
 func (c *coder) location(l *Location) {

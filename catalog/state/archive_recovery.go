@@ -11,6 +11,7 @@ import (
 type Recorded struct {
 	Extent
 	Location      LocationID
+	Contested     bool // that location may have objects of another history
 	Revision      uint64
 	Term          replication.Term         // the stream's next terms must be greater
 	Recovered     replication.ConfigNumber // as in the stream's configuration
@@ -92,6 +93,9 @@ func (f *Fold) resumeArchive(d *Desc, c *StreamResumed) {
 	a.Floor, a.First = a.Last, min(a.First, max(a.Last.ID, c.Kept)+1)
 	a.Join = c.Join
 	f.limitGarbage(d.ID, a.First)
+	if c.Recorded != nil && c.Recorded.Contested {
+		f.contest(c.Recorded.Location)
+	}
 	if _, ok := f.now.archive.Location(a.Location); ok { // a recovered catalog may have missed that it was put to use
 		f.now.archive.Current = max(f.now.archive.Current, a.Location)
 	}
@@ -100,6 +104,7 @@ func (f *Fold) resumeArchive(d *Desc, c *StreamResumed) {
 func (c *coder) recorded(r *Recorded) {
 	c.extent(&r.Extent)
 	uvarint(c, &r.Location)
+	c.bool(&r.Contested)
 	uvarint(c, &r.Revision)
 	uvarint(c, &r.Term)
 	uvarint(c, &r.Recovered)

@@ -85,6 +85,7 @@ func (a *Archiver) Run(ctx context.Context) {
 	running.Go(func() { a.every(ctx, 1, a.cfg.Archive.ResolveAll) })
 	running.Go(func() { a.every(ctx, 1, a.cfg.Archive.Ownership.Learn) })
 	running.Go(func() { a.every(ctx, 1, (&registrar{Archiver: a}).turn) })
+	running.Go(func() { a.every(ctx, 1, (&brancher{Archiver: a}).turn) })
 	running.Go(func() { a.every(ctx, 1, (&signer{Archiver: a}).turn) })
 	running.Go(func() { a.every(ctx, checkTicks, a.checkStore) })
 	running.Go(func() { a.every(ctx, 1, (&sweeper{Archiver: a, marked: make(map[replication.StreamID]bool)}).turn) })

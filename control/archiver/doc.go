@@ -1,5 +1,5 @@
 // Package archiver moves the older entries of streams to the archive, and deletes objects that are not needed any
-// more. Package archive has the rules, A1 to A8.
+// more. Package archive has the rules, A1 to A9.
 //
 // One member of each stream visits it every few seconds (archiver.go). Each step of a visit ends with an entry in the
 // catalog, or can be repeated, so a crash costs nothing, and two members may work at the same time:
@@ -15,5 +15,6 @@
 //	scrub.go     looks for missing and damaged objects, and writes them again while the members have their entries
 //	register.go  each node compares its site with the one that the archive has (A8)
 //	sign.go      the catalog's members make sure that no copy of the cluster uses the archive (A7)
+//	branch.go    they also tell the history of a copy from the original's (A9)
 //	sweep.go     one node deletes the objects of trims and drops (A3)
 package archiver

@@ -180,3 +180,16 @@ func (f *fixture) damage(name string, how func([]byte) []byte) (undo func()) {
 	}
 	return func() { f.must(f.store.Put(f.Ctx, name, data)) }
 }
+
+// hide deletes the files whose names contain part.
+func (f *fixture) hide(part string) (undo func()) {
+	var all []func()
+	for _, name := range f.store.Names(part) {
+		all = append(all, f.damage(name, damages["deleted"]))
+	}
+	return func() {
+		for _, putBack := range all {
+			putBack()
+		}
+	}
+}

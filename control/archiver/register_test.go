@@ -173,9 +173,7 @@ func TestOldCopyCannotAdopt(t *testing.T) {
 func TestDroppedNodesAreUnregistered(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(10)
-		for i := range f.Nodes {
-			f.Kill(i)
-		}
+		f.killAll()
 		f.RecoverOn(0, 1, 2)
 		f.Open(0)
 		f.at = 0
@@ -192,17 +190,13 @@ func TestCopyBelowMountPoint(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.settle()
-		var mount []func()
+		var mount func()
 		f.restart(func() {
 			f.startNextAt(elsewhere)
-			for _, name := range f.store.Names("") {
-				mount = append(mount, f.damage(name, damages["deleted"]))
-			}
+			mount = f.hide("")
 		})
 		f.Await("the statement", func() bool { return f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, false) == nil })
-		for _, putBack := range mount {
-			putBack()
-		}
+		mount()
 		f.wantStanding(archive.Foreign)
 	})
 }
@@ -242,7 +236,7 @@ func TestRecoveryDoubtsClone(t *testing.T) {
 		f.evict(10)
 		f.settle()
 		own := f.store.Names(".json")
-		backToOriginal := f.snapshot()
+		backToOriginal := f.saveDisks()
 		f.evict(5)
 		f.trim(25)
 		f.outlast()
@@ -251,12 +245,8 @@ func TestRecoveryDoubtsClone(t *testing.T) {
 				t.Errorf("the clone has deleted %s", name)
 			}
 		}
-		f.store.Away.Store(true) // so that it notices nothing
+		f.killAll()
 		backToOriginal()
-		for i := range f.Nodes {
-			f.Kill(i)
-		}
-		f.store.Away.Store(false)
 		f.recoverAndWait()
 		f.must(f.adopt())
 		<-time.After(3 * time.Second)
@@ -275,6 +265,30 @@ func TestRecoveryDoubtsClone(t *testing.T) {
 		f.damage(f.store.Names("31-40-")[0], damages["deleted"])
 		if holes, _ := f.restorable(); holes[0].First > 31 {
 			t.Errorf("a restore misses only %v", holes)
+		}
+	})
+}
+
+// A record that is due when the snapshot is taken gets the same name from the original and from its clone.
+func TestCloneKeepsSharedRecord(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.settle()
+		f.store.Away.Store(true)
+		f.trim(5)
+		startClone := f.snapshot()
+		f.store.Away.Store(false)
+		f.outlast()
+		own := f.store.Names("/records/")
+		f.startNextAt(rebooted)
+		f.killAll()
+		f.hide("/signatures/") // as if the original had not signed since the snapshot
+		startClone()
+		f.outlast()
+		f.evict(10)
+		f.evict(10)
+		if left := f.store.Names(own[0]); !slices.Equal(left, own) {
+			t.Errorf("the original's record was %q, and is %q", own, left)
 		}
 	})
 }

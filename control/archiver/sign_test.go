@@ -18,11 +18,15 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// restart stops all nodes, calls meanwhile, and starts them again.
-func (f *fixture) restart(meanwhile func()) {
+func (f *fixture) killAll() {
 	for i := range f.Nodes {
 		f.Kill(i)
 	}
+}
+
+// restart stops all nodes, calls meanwhile, and starts them again.
+func (f *fixture) restart(meanwhile func()) {
+	f.killAll()
 	meanwhile()
 	for i := range f.Nodes {
 		f.Start(i)
@@ -32,6 +36,12 @@ func (f *fixture) restart(meanwhile func()) {
 
 // snapshot copies all disks, and returns a function that rolls the cluster back to them.
 func (f *fixture) snapshot() (rollBack func()) {
+	putBack := f.saveDisks()
+	return func() { f.restart(putBack) }
+}
+
+// saveDisks copies all disks, and returns a function that puts them back while the nodes are down.
+func (f *fixture) saveDisks() (putBack func()) {
 	texts := slices.Clone(f.texts)
 	eachDisk := func(do func(fs vfs.FS, dir string) error) func() {
 		return func() {
@@ -46,10 +56,10 @@ func (f *fixture) snapshot() (rollBack func()) {
 	}))
 	return func() {
 		f.texts = texts
-		f.restart(eachDisk(func(fs vfs.FS, dir string) error {
+		eachDisk(func(fs vfs.FS, dir string) error {
 			f.must(fs.RemoveAll(dir))
 			return fs.Rename("/snapshot", dir)
-		}))
+		})()
 	}
 }
 
@@ -136,16 +146,16 @@ func TestNoEvictionForAnotherHistory(t *testing.T) {
 		rollBack := f.snapshot()
 		f.evict(10)
 		f.settle()
-		f.store.Away.Store(true) // so that it notices nothing
+		f.killAll()
+		putBack := f.hide("/records/") // so that it notices nothing
+		f.hide("/signatures/")
 		rollBack()
 		f.texts = []string{"own"}
 		f.Append(f.at, f.desc(), "own")
 		f.append(20)
 		f.settle()
-		for i := range f.Nodes {
-			f.Kill(i)
-		}
-		f.store.Away.Store(false)
+		f.killAll()
+		putBack()
 		f.RecoverOn(0, 1, 2)
 		f.Open(0)
 		f.at = 0
@@ -237,9 +247,7 @@ func TestRecoveryWaitsDuringDispute(t *testing.T) {
 		f.append(10)
 		f.Await("a dispute", func() bool { return len(f.store.Names("-disputed")) > 0 })
 		f.settle()
-		for i := range f.Nodes {
-			f.Kill(i)
-		}
+		f.killAll()
 		for _, name := range f.store.Names("/signatures/") {
 			if name == signature || !strings.HasSuffix(name, "-disputed") { // so that only the record tells
 				f.must(f.store.Remove(f.Ctx, name))
@@ -331,6 +339,45 @@ func TestRepairAfterDispute(t *testing.T) {
 		f.wantFrom(1)
 		if holes, _ := f.restorable(); holes != nil {
 			t.Errorf("a restore misses %v", holes)
+		}
+	})
+}
+
+// After a dispute, the record of a quiet stream must not lead a restore to the objects of the other history.
+func TestRestoreAfterDispute(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.settle()
+		putBack := f.damage(f.store.Names("/records/")[0], slices.Clone)
+		rollBack := f.snapshot()
+		f.evict(10)
+		f.settle()
+		rollBack()
+		f.Await("a dispute", func() bool { return f.rival() != "" })
+		f.hide("/records/")
+		f.hide("/signatures/")
+		putBack()
+		f.Await("the end of the dispute", func() bool { return f.rival() == "" })
+		f.outlast()
+		if _, last := f.restorable(); last != 10 {
+			t.Errorf("a restore ends with entry %d", last)
+		}
+	})
+}
+
+// A recovered catalog that has missed a dispute learns of it from the records.
+func TestRecoveredCatalogFindsDispute(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.settle()
+		f.Kill(0)
+		rival := f.signAsRival(1)
+		f.Await("a dispute", func() bool { return f.rival() != "" })
+		f.must(f.store.Remove(f.Ctx, rival))
+		f.evict(10)
+		f.recoverOnFirst()
+		if f.Catalogs[0].Snapshot().Archive().Contested == 0 {
+			t.Error("the location is not contested")
 		}
 	})
 }

@@ -128,7 +128,7 @@ func (v *visit) record(ctx context.Context) error {
 		return records.Remove(ctx, 0, revision)
 	}
 	v.plan.firstRecord = cmp.Or(v.plan.firstRecord, revision)
-	return records.Remove(ctx, v.plan.firstRecord, revision) // the earlier ones may be the original's
+	return records.Remove(ctx, v.plan.firstRecord+1, revision) // the others may be the original's too
 }
 
 // checkNewest returns an error if a record that this catalog has not made outranks its own. A recovery or a restore would

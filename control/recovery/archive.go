@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/walle-log/walle/archive"
@@ -24,6 +23,17 @@ type surveyed struct {
 	root    archive.Root
 	records map[replication.StreamID]archive.Records
 	dispute string // see Root.Dispute
+	own     state.Branches
+}
+
+// newest reads the last record of a stream. It is zero if there is none, or if it is from before the catalog's branch or
+// from another branch (A9).
+func (l surveyed) newest(ctx context.Context, id replication.StreamID) (_ archive.Record, exists bool, err error) {
+	record, exists, err := l.records[id].Newest(ctx)
+	if !l.own.MayLeadTo(record.Branches) {
+		record = archive.Record{}
+	}
+	return record, exists, err
 }
 
 func needsSurvey(d state.Desc) bool { return d.Recovering.Stale() && d.Consumer == nil }
@@ -88,21 +98,27 @@ func (r *Recoverer) surveyArchive(ctx context.Context, s *state.Snapshot) (found
 		if err := root.Check(ctx); err != nil { // it may have been unmounted meanwhile, and then lists nothing
 			return nil, err
 		}
-		found = append(found, surveyed{at.ID, root, records, dispute})
+		found = append(found, surveyed{at.ID, root, records, dispute, s.Archive().Branches})
 	}
 	return found, nil
 }
 
 // lostBy lists the streams with a record that a recovered catalog lacks, unless they were dropped.
-func (found survey) lostBy(s *state.Snapshot) (ids []replication.StreamID) {
+func (found survey) lostBy(ctx context.Context, s *state.Snapshot) (ids []replication.StreamID) {
 	for _, location := range found {
-		ids = slices.AppendSeq(ids, maps.Keys(location.records))
+		for id := range location.records {
+			_, dropped := s.GarbageOf(id)
+			if !s.MayHaveLost(id) || dropped || slices.ContainsFunc(found, func(l surveyed) bool { return l.records[id].Dropped }) {
+				continue
+			}
+			// If the record cannot be read, the stream waits for it like any other.
+			if record, exists, _ := location.newest(ctx, id); !exists || record.Revision > 0 {
+				ids = append(ids, id)
+			}
+		}
 	}
 	slices.Sort(ids)
-	return slices.DeleteFunc(slices.Compact(ids), func(id replication.StreamID) bool {
-		_, dropped := s.GarbageOf(id)
-		return !s.MayHaveLost(id) || dropped || slices.ContainsFunc(found, func(l surveyed) bool { return l.records[id].Dropped })
-	})
+	return slices.Compact(ids)
 }
 
 // missedBy returns what the newest record of d adds to the catalog, or nil.
@@ -110,17 +126,19 @@ func (found survey) missedBy(ctx context.Context, d state.Desc) (*state.Recorded
 	a := cmp.Or(d.Archived, &state.Archived{Extent: d.Extent()})
 	var newest archive.Record
 	var from surveyed
+	missing := a.Recorded > 0
 	for _, location := range found {
-		record, ok, err := location.records[d.ID].Newest(ctx)
+		record, exists, err := location.newest(ctx, d.ID)
 		if err != nil {
 			return nil, err
 		}
-		if ok && record.Revision >= newest.Revision {
+		missing = missing && !exists
+		if exists && record.Revision >= newest.Revision {
 			newest, from = record, location
 		}
 	}
 	switch {
-	case newest.Revision == 0 && a.Recorded > 0:
+	case missing:
 		return nil, found.checkNothingFollows(ctx, d)
 	case newest.Revision == 0 || newest.Recovered < d.Config.Recovered: // the ids of such a record may have been issued again
 		return nil, nil

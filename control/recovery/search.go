@@ -43,7 +43,7 @@ func (r *Recoverer) search(ctx context.Context, s *state.Snapshot) (done bool) {
 func (r *Recoverer) searchArchive(ctx context.Context, s *state.Snapshot) (done bool) {
 	found, err := r.surveyArchive(ctx, s)
 	r.noteWait(ctx, err)
-	for _, id := range found.lostBy(s) {
+	for _, id := range found.lostBy(ctx, s) {
 		if !r.addAgain(ctx, id, nil) {
 			return false
 		}

@@ -1,0 +1,114 @@
+package archiver_test
+
+import (
+	"errors"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/catalog/state"
+)
+
+// archiveAnother creates a second stream, and waits for its record.
+func (f *fixture) archiveAnother() state.Desc {
+	f.T.Helper()
+	d, _, err := f.Catalogs[f.at].CreateStream(f.Ctx, state.CreateRequest{
+		Name: "other", Options: state.Options{Lease: state.LeaseMin, Local: state.Retention{Age: time.Millisecond}},
+	})
+	f.must(err)
+	f.Append(f.at, d, "x")
+	f.outlast()
+	return d
+}
+
+func (f *fixture) awaitBranch() {
+	f.T.Helper()
+	f.Await("a branch", func() bool { return f.Catalogs[0].Snapshot().Archive().Branches.Committed != 0 })
+	f.settle()
+}
+
+func (f *fixture) awaitRecovery() {
+	f.T.Helper()
+	f.Await("the recovery", func() bool { _, waits := f.Catalogs[0].Snapshot().AwaitsRemaining(); return !waits })
+}
+
+// A copy with entries of its own must not take the original's entries, trims and streams for ones that it has missed,
+// whether or not it has seen them before its recovery.
+func TestRecoveryOfCopyKeepsItsEntries(t *testing.T) {
+	for name, noticed := range map[string]bool{"noticed": true, "unnoticed": false} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, func(t *testing.T, f *fixture) {
+				f.evict(10)
+				startCopy := f.snapshot()
+				f.evict(10)
+				f.trim(15)
+				other := f.archiveAnother()
+				f.startNextAt(elsewhere)
+				f.store.Away.Store(!noticed)
+				startCopy()
+				f.texts = append(f.texts, "own")
+				f.Append(f.at, f.desc(), "own")
+				f.append(15)
+				f.awaitBranch()
+				f.Kill(0)
+				f.store.Away.Store(false)
+				f.recoverOnFirst()
+				f.awaitRecovery()
+				f.wantFrom(1)
+				if err := f.adopt(); !errors.As(err, new(*archive.DisputeError)) || f.Catalogs[0].Snapshot().Has(other.ID) {
+					t.Errorf("the adoption returns %v, or the copy has the original's new stream", err)
+				}
+			})
+		})
+	}
+}
+
+// A survivor that has missed an adoption must take the records that its cluster has written since.
+func TestRecoveryOfCopyFindsOwnRecords(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.restartAt(elsewhere)
+		f.awaitBranch()
+		f.Kill(0)
+		f.must(f.adopt())
+		f.evict(10)
+		f.recoverOnFirst()
+		f.wantFrom(1)
+	})
+}
+
+// A recovery on other machines includes what the original has archived so far. If the original goes on, an adoption
+// must not discard that.
+func TestRehearsalCannotAdopt(t *testing.T) {
+	for name, more := range map[string]func(*fixture){
+		"nothing":  func(*fixture) {},
+		"entries":  func(f *fixture) { f.evict(10) },
+		"a stream": func(f *fixture) { f.archiveAnother() },
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, func(t *testing.T, f *fixture) {
+				f.evict(10)
+				startCopy := f.saveDisks()
+				f.evict(10)
+				f.settle()
+				seen, texts := f.damage(f.store.Names("/records/")[0], slices.Clone), f.texts
+				more(f)
+				f.settle()
+				f.killAll()
+				goOn := f.hide("/records/")
+				seen()
+				f.startNextAt(elsewhere)
+				startCopy()
+				f.texts = texts
+				f.recoverOnFirst()
+				f.awaitRecovery()
+				f.wantFrom(1)
+				goOn()
+				if err := f.adopt(); errors.As(err, new(*archive.DisputeError)) != (name != "nothing") {
+					t.Errorf("the adoption returns %v", err)
+				}
+			})
+		})
+	}
+}

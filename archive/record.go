@@ -39,7 +39,7 @@ func RecordOf(s *state.Snapshot, d state.Desc) Record {
 	return Record{
 		Revision: d.Archived.Revision, Stream: s.DumpStream(&d), Extent: d.Extent(),
 		Recovered: d.Config.Recovered, Rewinds: d.Rewinds, Config: d.Config.Number,
-		Contested: at.ID <= s.Archive().Contested, Branches: s.Archive().Branches.Numbers,
+		Contested: at.ID <= s.Archive().Contested, Branches: s.Archive().Branches.Numbers(),
 	}
 }
 

@@ -83,32 +83,44 @@ func (o *Ownership) foreignRecord(ctx context.Context, root Root, standing Stand
 
 // isForeign reports whether the newest record of a stream says what the catalog has never said. Revisions alone cannot
 // tell: each change of the stream raises its own.
-//
-// A recovered catalog may have missed its own records, until the recovery has read them. But one that knew of foreign
-// records has written none since, and must not let the recovery take those.
 func isForeign(ctx context.Context, s *state.Snapshot, records Records, standing Standing) (bool, error) {
 	id := records.Folder.Stream
 	d, exists := s.StreamByID(id)
 	_, dropped := s.GarbageOf(id)
-	mayBeMissed := d.Recovering.Stale() || len(s.Unsearched()) > 0
 	switch newest := records.After(ImportRevision); {
 	case newest == "" || !exists && dropped:
 		return false, nil
 	case newest == s.Archive().Rival:
 		return true, nil
-	case mayBeMissed && !records.Folder.IsRecord(s.Archive().Rival):
-		return false, nil
-	case !exists: // the original of a recovered copy may have archived it after the recovery's search
-		return records.After(s.Revision()) != "" || standing < Owned && s.MayHaveLost(id) && !records.Dropped, nil
-	case d.Archived == nil || records.After(d.Archived.Revision) != "":
-		return true, nil
-	case records.After(d.Archived.Recorded) == "":
+	case d.Archived != nil && records.After(d.Archived.Recorded) == "":
 		return false, nil
 	}
 	r, _, err := records.Newest(ctx)
-	if errors.Is(err, fs.ErrNotExist) { // a later one has replaced it
+	switch {
+	case errors.Is(err, fs.ErrNotExist): // a later one has replaced it
 		return false, nil
+	case errors.Is(err, errRecordDamaged) && !exists: // nothing would ever replace it
+		return records.After(s.Revision()) != "", nil
+	case err != nil:
+		return false, err
 	}
-	own := d.Archived
-	return err == nil && (r.Last.ID > own.Last.ID || r.Recovered == d.Config.Recovered && r.First > own.First), err
+	switch own := d.Archived; {
+	case mayBeMissed(s, d, records.Folder.Root) && s.Archive().Branches.MayLeadTo(r.Branches):
+		return false, nil
+	case !exists:
+		// A recovered copy has searched the archive for streams, and recorded them again. Its original may add more.
+		afterSearch := standing < Owned && s.Skipped(id) && r.Revision <= uint64(s.SkippedIDs()) && !records.Dropped
+		return afterSearch || r.Revision > s.Revision() || !s.Archive().Branches.Before(r.Revision).MayLeadTo(r.Branches), nil
+	case own == nil:
+		return true, nil
+	default:
+		return r.Revision > own.Revision || r.Last.ID > own.Last.ID || r.Recovered == d.Config.Recovered && r.First > own.First, nil
+	}
+}
+
+// mayBeMissed reports whether a recovery has yet to read the records of d, which is zero if the catalog lacks it. But a
+// catalog that knew of foreign records has written none since, and must not let the recovery take those.
+func mayBeMissed(s *state.Snapshot, d state.Desc, root Root) bool {
+	_, searching := s.Searching()
+	return (searching || d.Recovering.Stale()) && !root.IsRecord(s.Archive().Rival)
 }

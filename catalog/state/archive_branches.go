@@ -5,34 +5,59 @@ import "slices"
 // Branches tell the records of a copy of a cluster from those of its original (A9). A cluster that may be a copy commits a
 // random number after its start, and all its later records list that number.
 type Branches struct {
-	Numbers []uint64 // the oldest first
+	List []Branch // the oldest first
 	// Committed is the last number that was added twice. A recovery may commit an entry that only its survivor had, and
 	// that the other nodes went on without. The second entry shows that the first is no such entry.
 	Committed uint64
 }
 
-// branchesKept limits Branches.Numbers.
+// Branch is a random number, and the Revision of the catalog that added it.
+type Branch struct{ Number, Since uint64 }
+
+// branchesKept limits Branches.List.
 const branchesKept = 64
 
-func (b Branches) with(number uint64) Branches {
-	if slices.Contains(b.Numbers, number) {
-		return Branches{b.Numbers, number}
+func (b Branches) with(next Branch) Branches {
+	if slices.Contains(b.Numbers(), next.Number) {
+		return Branches{b.List, next.Number}
 	}
-	kept := b.Numbers[max(0, len(b.Numbers)+1-branchesKept):]
-	return Branches{append(slices.Clip(kept), number), b.Committed}
+	kept := b.List[max(0, len(b.List)+1-branchesKept):]
+	return Branches{append(slices.Clip(kept), next), b.Committed}
+}
+
+// Numbers returns what a record lists.
+func (b Branches) Numbers() (numbers []uint64) {
+	for _, branch := range b.List {
+		numbers = append(numbers, branch.Number)
+	}
+	return numbers
+}
+
+// Before returns the branches that the catalog had before a revision.
+func (b Branches) Before(revision uint64) Branches {
+	for i, branch := range slices.Backward(b.List) {
+		if branch.Since < revision {
+			return Branches{b.List[:i+1], branch.Number}
+		}
+	}
+	return Branches{}
 }
 
 // MayLeadTo reports whether a catalog with these branches can have the given Numbers later.
 func (b Branches) MayLeadTo(later []uint64) bool {
-	at := slices.Index(b.Numbers, b.Committed)
+	own := b.Numbers()
+	at := slices.Index(own, b.Committed)
 	if at < 0 || slices.Contains(later, b.Committed) {
 		return true
 	}
 	// A full list may have dropped the number, but then it has dropped the earlier ones too.
-	return len(later) == branchesKept && !slices.ContainsFunc(b.Numbers[:at], func(n uint64) bool { return slices.Contains(later, n) })
+	return len(later) == branchesKept && !slices.ContainsFunc(own[:at], func(n uint64) bool { return slices.Contains(later, n) })
 }
 
 func (c *coder) branches(b *Branches) {
-	repeated(c, &b.Numbers, 8, func(n *uint64) { fixed64(c, n) })
+	repeated(c, &b.List, 9, func(branch *Branch) {
+		fixed64(c, &branch.Number)
+		uvarint(c, &branch.Since)
+	})
 	fixed64(c, &b.Committed)
 }

@@ -5,7 +5,7 @@ import "testing"
 func TestBranches(t *testing.T) {
 	commit := func(b Branches, from, count uint64) Branches {
 		for n := range count {
-			b = b.with(from + n).with(from + n)
+			b = b.with(Branch{from + n, from + n}).with(Branch{from + n, from + n})
 		}
 		return b
 	}
@@ -22,9 +22,11 @@ func TestBranches(t *testing.T) {
 			{"the copy after more starts than are kept", copied, commit(copied, 2000, branchesKept), true},
 			{"the original", copied, original, false},
 			{"the original after more starts", copied, commit(original, 2000, 3), false},
-			{"the others, without an entry that only the survivor had", original.with(1000), commit(original, 2000, 1), true},
+			{"an earlier state of the copy", commit(copied, 2000, 3).Before(2000), copied, true},
+			{"the original, at a revision between two branches", commit(copied, 2000, 3).Before(2000), original, false},
+			{"the others, without an entry that only the survivor had", original.with(Branch{1000, 1000}), commit(original, 2000, 1), true},
 		} {
-			if got := test.now.MayLeadTo(test.later.Numbers); got != test.want || len(test.later.Numbers) > branchesKept {
+			if got := test.now.MayLeadTo(test.later.Numbers()); got != test.want || len(test.later.List) > branchesKept {
 				t.Errorf("%s, with %d shared numbers: %v, %v", test.what, shared, got, test.later)
 			}
 		}

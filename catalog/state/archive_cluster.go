@@ -159,7 +159,7 @@ func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
 	case Contest:
 		f.contest(c.Location.ID)
 	case AddBranch:
-		a.Branches = a.Branches.with(c.Signature)
+		a.Branches = a.Branches.with(Branch{c.Signature, f.now.Revision()})
 	}
 	return Outcome{}
 }

@@ -8,18 +8,22 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 )
 
-// brancher begins a branch (A9), once in the life of a process, unless the cluster is known to own its archive. A copy
-// that cannot reach the store needs one too. Every member of the catalog has a brancher: a needless branch does no harm.
+// brancher begins a branch (A9), once in the life of a process, unless the node learns within a tick that the cluster owns
+// its archive. It does not wait for the store: a copy takes appends meanwhile, and a needless branch does no harm. Every
+// member of the catalog has a brancher.
 type brancher struct {
 	*Archiver
-	done bool
+	unsure bool // in the previous turn
+	done   bool
 }
 
 func (b *brancher) turn(ctx context.Context) {
-	s := b.cfg.Catalog.Snapshot()
+	s, wasUnsure := b.cfg.Catalog.Snapshot(), b.unsure
+	b.unsure = slices.ContainsFunc(s.Archive().InUse(), func(at state.Location) bool {
+		return b.cfg.Archive.Ownership.Standing(at) < archive.Owned
+	})
 	_, recovering := s.AwaitsRemaining()
-	mayBeCopy := func(at state.Location) bool { return b.cfg.Archive.Ownership.Establish(ctx, at) < archive.Owned }
-	if b.done || recovering || !s.System().Has(b.cfg.Self) || !slices.ContainsFunc(s.Archive().InUse(), mayBeCopy) {
+	if b.done || !wasUnsure || !b.unsure || recovering || !s.System().Has(b.cfg.Self) {
 		return
 	}
 	branch := state.ArchiveChanged{Action: state.AddBranch, Signature: b.cfg.Random()}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 )
 
@@ -33,6 +34,13 @@ func (f *fixture) awaitRecovery() {
 	f.Await("the recovery", func() bool { _, waits := f.Catalogs[0].Snapshot().AwaitsRemaining(); return !waits })
 }
 
+func (f *fixture) wantDispute() {
+	f.T.Helper()
+	if err := f.adopt(); !errors.As(err, new(*archive.DisputeError)) {
+		f.T.Errorf("the adoption returns %v", err)
+	}
+}
+
 // A copy with entries of its own must not take the original's entries, trims and streams for ones that it has missed,
 // whether or not it has seen them before its recovery.
 func TestRecoveryOfCopyKeepsItsEntries(t *testing.T) {
@@ -56,8 +64,9 @@ func TestRecoveryOfCopyKeepsItsEntries(t *testing.T) {
 				f.recoverOnFirst()
 				f.awaitRecovery()
 				f.wantFrom(1)
-				if err := f.adopt(); !errors.As(err, new(*archive.DisputeError)) || f.Catalogs[0].Snapshot().Has(other.ID) {
-					t.Errorf("the adoption returns %v, or the copy has the original's new stream", err)
+				f.wantDispute()
+				if f.Catalogs[0].Snapshot().Has(other.ID) {
+					t.Error("the copy has the original's new stream")
 				}
 			})
 		})
@@ -111,4 +120,81 @@ func TestRehearsalCannotAdopt(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A copy must notice a stream that the original has added, although its own revision has overtaken that record's.
+func TestCopyFindsLaterStream(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.settle()
+		startCopy := f.snapshot()
+		f.archiveAnother()
+		f.startNextAt(elsewhere)
+		f.store.Away.Store(true)
+		startCopy()
+		f.awaitBranch()
+		f.store.Away.Store(false)
+		f.wantDispute()
+	})
+}
+
+// The check for the original's records must hold while a copy's recovery waits for a node, and after that node is dropped.
+func TestCopyCannotAdoptDuringRecovery(t *testing.T) {
+	for name, branched := range map[string]bool{"waiting": true, "node dropped": false} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, func(t *testing.T, f *fixture) {
+				f.evict(10)
+				f.settle()
+				startCopy := f.saveDisks()
+				f.evict(10)
+				f.settle()
+				f.killAll()
+				goOn := f.hide("/records/")
+				f.hide("11-20-")
+				f.hide("/signatures/")
+				f.startNextAt(elsewhere)
+				startCopy()
+				if branched {
+					f.restart(func() {})
+					f.awaitBranch()
+					f.killAll()
+				}
+				f.RecoverOn(0, 1)
+				f.Open(0)
+				f.at = 0
+				f.desc() // waits for the catalog
+				if !branched {
+					_, err := f.Catalogs[0].ChangeNode(f.Ctx, "n3", state.NodeDropped, true)
+					f.must(err)
+					f.awaitRecovery()
+				}
+				goOn()
+				f.wantDispute()
+			})
+		})
+	}
+}
+
+// A stream that was dropped after a recovery leaves a record at a former location. That is no sign of a copy.
+func TestOwnRecordAfterRecovery(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		other := f.archiveAnother()
+		f.Kill(0)
+		f.recoverOnFirst()
+		f.deleteAtOnce()
+		moveTo := func(url string) {
+			f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, false))
+			f.Await("one location", func() bool { return len(f.Catalogs[0].Snapshot().Archive().Locations) == 1 })
+		}
+		moveTo("second")
+		_, err := f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: other.Ref()})
+		f.must(err)
+		f.outlast()
+		moveTo("first")
+		f.Kill(0)
+		f.startNextAt(rebooted)
+		f.Start(0)
+		f.evict(10)
+		f.must(f.adopt())
+	})
 }

@@ -1,7 +1,6 @@
 package archiver_test
 
 import (
-	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -163,9 +162,7 @@ func TestOldCopyCannotAdopt(t *testing.T) {
 		f.store.Away.Store(true) // so that it has not noticed that yet
 		startCopy()
 		f.store.Away.Store(false)
-		if err := f.adopt(); !errors.As(err, new(*archive.DisputeError)) {
-			t.Errorf("the adoption returns %v", err)
-		}
+		f.wantDispute()
 	})
 }
 

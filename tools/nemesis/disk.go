@@ -98,7 +98,8 @@ func (d *disk) fill() (free func(), err error) {
 		return nil, err
 	}
 	defer f.Close()
-	for piece := int64(64 << 20); piece > 0; {
+	const block = 1 << 10 // in smaller pieces it would take minutes to fill what the node frees meanwhile
+	for piece := int64(64 << 20); piece >= block; {
 		switch err := allocate(f, piece); {
 		case errors.Is(err, syscall.ENOSPC):
 			piece /= 2

@@ -48,6 +48,7 @@ func (s *session) keepStatement(p *prepared) error {
 			return err
 		}
 	}
+	p.names.reset(nil) // each run takes the catalog anew, and an old snapshot would stay in memory until then
 	s.statements[p.name] = p
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 // no replica, to a member. They include every append that was acknowledged to a claim on
 // this node: a program that appends, and connects to the same node again, finds its
 // entries. Bounds waits for the replica here, which may be the last to have them, unless its
-// disk is stalled.
+// disk is stalled or full.
 func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config replication.Configuration) (Bounds, error) {
 	if last := e.acknowledged(id); last > 0 {
 		forgotten := func() bool { return e.acknowledged(id) < last } // a recovery may have lost the entry
@@ -157,10 +157,15 @@ func (e *Engine) waitCommit(ctx context.Context, id replication.StreamID, config
 }
 
 // waitReplica waits until the commit of one replica is above after, or until wait has passed. That is the
-// replica on this node, unless there is none or its disk is stalled.
+// replica on this node, unless there is none or its disk is stalled or full.
 func (e *Engine) waitReplica(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, wait time.Duration) (Bounds, error) {
 	if b, ok := e.Tiers.Local(id); ok && b.Commit > after {
 		return b, nil
+	}
+	if p, hosted := e.node.Progress(id); hosted && p.Full() {
+		if b, err := e.memberBounds(ctx, id, config, after, freshFor); err == nil {
+			return b, nil
+		}
 	}
 	b, err := e.localBounds(ctx, id, after, wait)
 	switch _, hosted := e.node.Progress(id); {
@@ -174,7 +179,7 @@ func (e *Engine) waitReplica(ctx context.Context, id replication.StreamID, confi
 }
 
 // localBounds waits until the commit of this node's replica is above after, or until wait
-// has passed, and returns its bounds. If the disk is stalled, it returns early, so that the caller can
+// has passed, and returns its bounds. If the disk is stalled or full, it returns early, so that the caller can
 // ask another member.
 func (e *Engine) localBounds(ctx context.Context, id replication.StreamID, after replication.EntryID, wait time.Duration) (Bounds, error) {
 	over := time.NewTimer(wait)
@@ -196,13 +201,13 @@ func (e *Engine) localBounds(ctx context.Context, id replication.StreamID, after
 			return Bounds{}, noStream("read", id)
 		}
 		var late <-chan time.Time
-		if p.Tail() > p.Flush() || e.node.Stalled() {
+		if p.Tail() > p.Flush() || p.Full() || e.node.Stalled() {
 			late = time.After(time.Until(checkDisk))
 		}
 		select {
 		case <-changed:
 		case <-late:
-			if e.node.Stalled() {
+			if p.Full() || e.node.Stalled() {
 				return b, nil
 			}
 			checkDisk = time.Now().Add(node.StallTime)

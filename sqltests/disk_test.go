@@ -127,6 +127,35 @@ func TestDiskFull(t *testing.T) {
 	}
 }
 
+// TestWritersDiskFull fails where the full disk of the writer's own node keeps it from reading or trimming.
+func TestWritersDiskFull(t *testing.T) {
+	c, disks := smallDisks(t)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	conn := connect(t, c.DSN(1))
+	mustExec(t, conn, "CREATE STREAM s")
+	mustExec(t, conn, "CLAIM STREAM s")
+	var excess int
+	if err := conn.QueryRow(ctx, "SELECT free_bytes - min_free_bytes / 2 FROM walle.nodes WHERE name = 'n1'").Scan(&excess); err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(filepath.Join(disks[0], "neighbor"), make([]byte, excess), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for count(ctx, t, conn, "walle.nodes WHERE disk_full") == 0 {
+	}
+	for n := 1; n <= 3; n++ {
+		mustExec(t, conn, "INSERT INTO s (data) VALUES ('x')")
+		if got := count(ctx, t, conn, "s WHERE data = 'x'"); got != n {
+			t.Fatalf("%d of %d entries", got, n)
+		}
+	}
+	mustExec(t, conn, "TRIM STREAM s TO 3")
+	if got := count(ctx, t, conn, "s WHERE data = 'x'"); got != 1 {
+		t.Errorf("%d entries after the trim", got)
+	}
+}
+
 // TestStartOnFullDisks fails where nodes do not start on disks that others have filled to the last byte, or do not
 // serve there all that makes room.
 func TestStartOnFullDisks(t *testing.T) {

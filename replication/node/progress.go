@@ -15,7 +15,7 @@ import (
 type Progress struct {
 	first, commit, flush, tail atomic.Uint64
 	gaps                       atomic.Pointer[[]replication.Gap]
-	gone                       atomic.Bool
+	gone, full                 atomic.Bool
 
 	waited  atomic.Bool   // changed has been handed out since the last change
 	mu      sync.Mutex    // guards what follows
@@ -52,6 +52,15 @@ func (p *Progress) Gaps() []replication.Gap {
 
 // Gone reports whether the replica has left this node: it was unhosted, or the node has closed.
 func (p *Progress) Gone() bool { return p.gone.Load() }
+
+// Full reports whether the replica gets no new entries, because its disk is nearly full.
+func (p *Progress) Full() bool { return p.full.Load() }
+
+func (p *Progress) setFull(full bool) {
+	if p.full.Swap(full) != full {
+		p.wakeWaiters()
+	}
+}
 
 // Changed is closed at the next change. To miss no change, take the channel first, then look,
 // then wait. The caller counts as a reader: see BeginRead.

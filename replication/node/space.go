@@ -149,5 +149,7 @@ func (n *Node) notifySpace(room Room) {
 
 // notifyReplica tells one replica how much room there is. Only the owner calls it.
 func (s *shard) notifyReplica(r *replica) {
-	s.step(&r.slot, replication.Space{Low: s.node.lowFor(r.stream, s.room)})
+	low := s.node.lowFor(r.stream, s.room)
+	r.progress.setFull(low)
+	s.step(&r.slot, replication.Space{Low: low})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
 
@@ -61,6 +62,40 @@ func TestAcksStopAtLastReserve(t *testing.T) {
 			t.Errorf("the ACK ends with %v", err)
 		}
 	})
+}
+
+// A full replica gets no new entries. Reads and tails must not wait for it, whether it is on their node or they ask it.
+func TestReadBesideFullDisk(t *testing.T) {
+	for name, at := range map[string]struct{ writer, reader int }{
+		"on the writer's node": {1, 1},
+		"on a follower":        {2, 1},
+		"without a replica":    {4, 4},
+	} {
+		t.Run(name, func(t *testing.T) {
+			with := calm(4, equal)
+			with.consumed = true // so that disks can fill
+			stageScene(t, with, func(s *scene) {
+				d, writer, reader := s.create(time.Hour, 1, 2, 3), s.claim(at.writer), s.on(at.reader).engine
+				for last := range replication.EntryID(10) {
+					followed := make(chan error, 1)
+					go func() {
+						_, err := reader.WaitCommit(s.withTimeout(), d.ID, d.Config, last)
+						followed <- err
+					}()
+					s.elapse(10 * time.Second) // so that the tail seldom asks a majority
+					s.host(1).room.Store(uint32(node.RoomLow))
+					s.elapse(noticeRoom)
+					s.append(writer)
+					began := time.Now()
+					s.must(<-followed)
+					b, err := reader.Bounds(s.withTimeout(), d.ID, d.Config)
+					if took := time.Since(began); err != nil || b.Commit != last+1 || took > 2*time.Second {
+						s.Fatalf("after %v, the stream ends with %d instead of %d: %v", took, b.Commit, last+1, err)
+					}
+				}
+			})
+		})
+	}
 }
 
 // heldStream is a stream with one old entry, which a consumer holds.

@@ -8,6 +8,8 @@ func spaceMutants() []mutant {
 			test: test{"server/sim", "^TestHoldEndsOnFullDisks$"}, old: "e.UseReserve(d.ID)", new: ""},
 		{name: "acknowledgements use all of the reserve", dir: "replication/node", file: "space.go", rests: "the last reserve",
 			test: test{"server/sim", "^TestAcksStopAtLastReserve$"}, old: "if room != RoomLow {", new: "if room == RoomEnough {"},
+		{name: "a read waits for the full disk of its node", dir: "replication/node", file: "space.go", rests: "progress",
+			test: test{"server/sim", "^TestReadBesideFullDisk$"}, old: "r.progress.setFull(low)", new: ""},
 		{name: "compactions stop at half of the reserve", dir: "engine/store", file: "compaction_room.go", rests: frees,
 			test: test{"engine/store", "^TestDropFreesSpaceDeepInReserve$"}, old: "max(written, r.reserve/64)", new: "r.reserve"},
 		{name: "a compaction that does not fit is repeated", dir: "engine/store", file: "compaction_room.go", rests: "an idle node rests",

@@ -42,7 +42,7 @@ func (f *fixture) snapshot() (rollBack func()) {
 
 // saveDisks copies all disks, and returns a function that puts them back while the nodes are down.
 func (f *fixture) saveDisks() (putBack func()) {
-	texts := slices.Clone(f.texts)
+	texts, saved := slices.Clone(f.texts), fmt.Sprint("/snapshot-", time.Now().UnixNano())
 	eachDisk := func(do func(fs vfs.FS, dir string) error) func() {
 		return func() {
 			for _, n := range f.Nodes {
@@ -51,14 +51,14 @@ func (f *fixture) saveDisks() (putBack func()) {
 		}
 	}
 	f.restart(eachDisk(func(fs vfs.FS, dir string) error {
-		_, err := vfs.Clone(fs, fs, dir, "/snapshot")
+		_, err := vfs.Clone(fs, fs, dir, saved)
 		return err
 	}))
 	return func() {
 		f.texts = texts
 		eachDisk(func(fs vfs.FS, dir string) error {
 			f.must(fs.RemoveAll(dir))
-			return fs.Rename("/snapshot", dir)
+			return fs.Rename(saved, dir)
 		})()
 	}
 }

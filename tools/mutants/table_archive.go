@@ -82,7 +82,7 @@ func archiveMutants() []mutant {
 		{name: "archive loses the original's records to a clone", dir: archiver, file: "visit.go", rests: "A8",
 			test: scene("TestRecoveryDoubtsClone"), old: "ctx, v.plan.firstRecord+1, ", new: "ctx, 0, "},
 		{name: "archive takes a clone's objects after a recovery", dir: "control/recovery", file: "archive.go", rests: "A8",
-			test: scene("TestRecoveryDoubtsClone"), old: "if open.contested >", new: "if false && open.contested >"},
+			test: scene("TestNoSubstituteFromClone"), old: "if open.contested >", new: "if false && open.contested >"},
 		{name: "archive loses a shared record to a clone", dir: archiver, file: "visit.go", rests: "A8",
 			test: scene("TestCloneKeepsSharedRecord"), old: "v.plan.firstRecord+1", new: "v.plan.firstRecord"},
 		{name: "archive's records do not tell of a dispute", dir: "catalog/state", file: "archive_cluster.go", rests: "A7",

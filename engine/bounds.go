@@ -163,7 +163,7 @@ func (e *Engine) waitReplica(ctx context.Context, id replication.StreamID, confi
 		return b, nil
 	}
 	if p, hosted := e.node.Progress(id); hosted && p.Full() {
-		if b, err := e.memberBounds(ctx, id, config, after, freshFor); err == nil {
+		if b, err := e.memberBounds(ctx, id, config, after, freshFor); err == nil && b.Commit > after {
 			return b, nil
 		}
 	}

@@ -98,6 +98,19 @@ func TestReadBesideFullDisk(t *testing.T) {
 	}
 }
 
+// A tail on a full disk that has no other member to ask must wait, not spin. Otherwise the simulated time never passes.
+func TestTailOfOnlyReplicaOnFullDisk(t *testing.T) {
+	with := calm(4, equal)
+	with.consumed = true
+	stageScene(t, with, func(s *scene) {
+		d := s.create(time.Hour, 1)
+		s.world.setRoom(node.RoomLow)
+		if _, err := s.on(1).engine.WaitCommit(s.withTimeout(), d.ID, d.Config, 0); engine.KindOf(err) != engine.KindCancelled {
+			s.Errorf("the wait ends with %v", err)
+		}
+	})
+}
+
 // heldStream is a stream with one old entry, which a consumer holds.
 type heldStream struct {
 	t      *testing.T

@@ -114,10 +114,12 @@ func TestBackfillStandsBack(t *testing.T) {
 				for range 30 {
 					jobs = append(jobs, readJob{owner: owner, read: replication.Read{Until: began.Add(time.Second)}})
 				}
+				write := func() { load.observe(clock.Now().Add(-test.age-test.took), clock.Now().Add(-test.age)) }
+				write() // before the first read
 				r.put(jobs)
 				read, forgotten, last := 0, 0, replication.Time(0)
 				for read+forgotten < len(jobs) {
-					load.observe(clock.Now().Add(-test.age-test.took), clock.Now().Add(-test.age))
+					write()
 					time.Sleep(time.Millisecond)
 					for _, a := range owner.shard.inbox.take(arrivals{}).reads {
 						if len(a.done.Entries) == 0 {

@@ -259,7 +259,7 @@ func (c *Cluster) Act(ctx context.Context, node int, action string, flags ...str
 	case "stop":
 		return n.End(ctx, syscall.SIGTERM)
 	case "pause":
-		return n.Signal(syscall.SIGSTOP)
+		return n.Freeze()
 	case "resume":
 		return n.Signal(syscall.SIGCONT)
 	}

@@ -179,7 +179,7 @@ func (c *Cluster) Restart(node string) error {
 
 // Freeze pauses a node, which then neither answers nor breaks its connections.
 func (c *Cluster) Freeze(node string) error {
-	return c.with(node, func(n *launch.Node) error { return n.Signal(syscall.SIGSTOP) })
+	return c.with(node, func(n *launch.Node) error { return n.Freeze() })
 }
 
 // Thaw lets a frozen node continue.

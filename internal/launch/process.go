@@ -68,6 +68,16 @@ func (p *Process) Signal(sig syscall.Signal) error {
 	return nil
 }
 
+// Freeze stops the process until it gets SIGCONT. On Linux it returns when the process has stopped: on a busy machine,
+// its threads go on serving requests for some milliseconds after the signal.
+func (p *Process) Freeze() error {
+	if err := p.Signal(syscall.SIGSTOP); err != nil {
+		return err
+	}
+	awaitStopped(p.PID())
+	return nil
+}
+
 // Kill ends the process like a crash, and returns when it is gone.
 func (p *Process) Kill() {
 	p.told.Store(true)

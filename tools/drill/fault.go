@@ -55,7 +55,7 @@ func killTwo(ctx context.Context, c *cluster) error {
 	return kill(ctx, c)
 }
 
-func freeze(_ context.Context, c *cluster) error { return c.victim.Signal(syscall.SIGSTOP) }
+func freeze(_ context.Context, c *cluster) error { return c.victim.Freeze() }
 
 func slowDisk(_ context.Context, c *cluster) error {
 	return c.delaySyncs(c.victim, 300*time.Millisecond)

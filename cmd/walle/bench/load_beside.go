@@ -105,7 +105,7 @@ func (s *site) away() *launch.Node { return s.demo.Nodes[len(s.demo.Nodes)-1] }
 func stopNode(_ context.Context, s *site, _ params) (work, error) {
 	n := s.away()
 	return func(ctx context.Context, _ *recorder) error {
-		if err := n.Signal(syscall.SIGSTOP); err != nil {
+		if err := n.Freeze(); err != nil {
 			return fmt.Errorf("stop node %s: %w", n.Name, err)
 		}
 		<-ctx.Done()

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/chromedp/chromedp"
@@ -334,7 +333,7 @@ func testLiveTail(u user) {
 
 // When the only node that the user has named hangs, the live tail goes on through another, and the overview names it.
 func testHungNode(u user) {
-	must(u.T, u.nodes.with("n1", func(n *launch.Node) error { return n.Signal(syscall.SIGSTOP) }))
+	must(u.T, u.nodes.with("n1", func(n *launch.Node) error { return n.Freeze() }))
 	u.sql(insertOrders(4001, 4003))
 	u.seeNewest(4003)
 	u.keys("1")

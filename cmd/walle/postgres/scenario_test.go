@@ -152,7 +152,7 @@ func TestFrozen(t *testing.T) {
 	a := d.machine("a").start("--lease=4s").is("/primary")
 	b := d.machine("b").start("--lease=4s").is("/replica")
 	a.sql(create)
-	d.must(a.Signal(syscall.SIGSTOP))
+	d.must(a.Freeze())
 	b.is("/primary")
 	a.await(func(ctx context.Context) error {
 		_, err := query(ctx, pgrig.URL(a.addr), values)

@@ -5,3 +5,5 @@ package launch
 import "os/exec"
 
 func leash(*exec.Cmd) {}
+
+func awaitStopped(int) {}

@@ -33,10 +33,10 @@ func (t *Tiers) HostSurvivor(id replication.StreamID, config replication.Configu
 	return t.engine.hostSoon(id, hosting{config, join})
 }
 
-// secure makes the entries up to last of a survivor's frozen copy safe elsewhere. They may be the last intact ones, so
+// secure makes the entries that a survivor's frozen copy gives up safe elsewhere. They may be the last intact ones, so
 // the copy is kept unless the archive has these very entries now.
-func (t *Tiers) secure(id replication.StreamID, last replication.EntryID) error {
-	e := t.engine
+func (t *Tiers) secure(id replication.StreamID, join Join) error {
+	e, last := t.engine, join.GivenUp
 	c, ok := e.node.Below(id, last)
 	if !ok {
 		return nil
@@ -45,10 +45,7 @@ func (t *Tiers) secure(id replication.StreamID, last replication.EntryID) error 
 		return errors.New("the node is still starting")
 	}
 	e.cfg.Logger.Info("a survivor reads its archived entries back before it gives them up", "stream", id)
-	own, _, doubt := e.lastPosition(c, min(last, c.Log.Commit))
-	if doubt == nil {
-		doubt = t.readBack(e.closing, id, c.Log.State.First, min(last, c.Log.Tail.ID), own)
-	}
+	doubt := t.findInArchive(c, join)
 	if doubt == nil || e.closing.Err() != nil {
 		return e.closing.Err()
 	}
@@ -58,6 +55,26 @@ func (t *Tiers) secure(id replication.StreamID, last replication.EntryID) error 
 	}
 	e.cfg.Logger.Warn("a copy may have entries that the archive lacks, and stays until an operator discards it", "stream", id, "reason", doubt)
 	return e.node.KeepDuplicate(c)
+}
+
+// findInArchive returns an error unless the entries that c gives up are archived, or were trimmed by this cluster.
+func (t *Tiers) findInArchive(c node.Copy, join Join) error {
+	last := min(join.GivenUp, c.Log.Tail.ID)
+	compared := min(last, c.Log.Commit) // above the commit, an entry that differs was never acknowledged
+	if join.Unsure {
+		compared = last
+	}
+	own, _, err := t.engine.lastPosition(c, compared)
+	if err != nil {
+		return err
+	}
+	if err := t.readBack(t.engine.closing, c.Stream(), c.Log.State.First, last, own); err != nil {
+		return err
+	}
+	if join.Unsure && !t.known(c.Stream(), 1).has(own.ID) {
+		return fmt.Errorf("entry %d is trimmed, perhaps by another copy of this cluster", last)
+	}
+	return nil
 }
 
 // lastPosition returns the position of the last entry up to last that a copy has; ok is false if there is none.
@@ -115,6 +132,7 @@ type Successors struct {
 	Config   replication.Configuration // a term has served in it
 	Point    replication.EntryID       // at or above all that was committed before that
 	Replicas int                       // how many members the stream should have, if it has fewer
+	Archived bool                      // the stream has used the archive
 }
 
 // DeleteCopied deletes those copies of a stream of which every member holds every entry. It asks the members after the copies
@@ -191,6 +209,9 @@ func (e *Engine) membersHold(ctx context.Context, c node.Copy, s Successors) (bo
 		return false, nil
 	}
 	theirs, err := e.positionOn(ctx, s.Config.Members[0], c.Stream(), own.ID)
+	if err == nil && c.Void && s.Archived { // it may have been kept for its first entries: see Tiers.secure
+		_, err = e.positionOn(ctx, s.Config.Members[0], c.Stream(), c.Log.State.First)
+	}
 	if KindOf(err) == KindTrimmed {
 		if c.Void { // its entries may be others than those that were trimmed
 			return false, nil

@@ -55,8 +55,11 @@ type Mark = node.Mark
 type Join struct {
 	// After is the last archived entry if their log ends before it. They then begin a new one there.
 	After Mark
-	// GivenUp is the last entry that a survivor loses at once: to After, or since another one begins later.
+	// GivenUp is the last entry that a survivor loses at once: to After, to a trim that it has missed, or since another
+	// one begins later.
 	GivenUp replication.EntryID
+	// Unsure says that the archive may be that of another copy of the cluster, with other entries under the same ids.
+	Unsure bool
 	// Alone says that the archive is the only survivor, so any copy that a member has is void.
 	Alone bool
 }

@@ -49,7 +49,7 @@ func (e *Engine) tryVacate(id replication.StreamID) (over bool) {
 		join = want.join
 	}
 	e.mu.Unlock()
-	err := e.Tiers.secure(id, join.GivenUp)
+	err := e.Tiers.secure(id, join)
 	defer e.lock(id)()
 	if err == nil {
 		err = e.node.MoveVoid(id)

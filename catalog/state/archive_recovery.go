@@ -12,6 +12,7 @@ type Recorded struct {
 	Extent
 	Location      LocationID
 	Contested     bool // that location may have objects of another history
+	Unsure        bool // the cluster does not own that location, so it may be a copy that has yet to begin a branch (A9)
 	Revision      uint64
 	Term          replication.Term         // the stream's next terms must be greater
 	Recovered     replication.ConfigNumber // as in the stream's configuration
@@ -105,6 +106,7 @@ func (c *coder) recorded(r *Recorded) {
 	c.extent(&r.Extent)
 	uvarint(c, &r.Location)
 	c.bool(&r.Contested)
+	c.bool(&r.Unsure)
 	uvarint(c, &r.Revision)
 	uvarint(c, &r.Term)
 	uvarint(c, &r.Recovered)
@@ -119,5 +121,6 @@ func (c *coder) recorded(r *Recorded) {
 func (c *coder) join(j *engine.Join) {
 	c.mark(&j.After)
 	uvarint(c, &j.GivenUp)
+	c.bool(&j.Unsure)
 	c.bool(&j.Alone)
 }

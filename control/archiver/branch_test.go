@@ -9,6 +9,8 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
 )
 
 // archiveAnother creates a second stream, and waits for its record.
@@ -71,6 +73,74 @@ func TestRecoveryOfCopyKeepsItsEntries(t *testing.T) {
 			})
 		})
 	}
+}
+
+// A copy that had no time to begin a branch takes the original's records, with their trims. Its own entries must remain
+// in a void copy. Both have the same entries up to 15, and the original archives its own up to 30.
+func TestCopyWithoutBranchKeepsItsEntries(t *testing.T) {
+	for name, c := range map[string]struct {
+		last int // of the copy
+		trim replication.EntryID
+	}{
+		"one entry":                   {16, 11},
+		"one entry, trimmed":          {16, 28},
+		"fewer entries":               {21, 11},
+		"fewer entries, half trimmed": {21, 19},
+		"fewer entries, trimmed":      {21, 28},
+		"more entries":                {41, 28},
+		"a trim beyond the archive":   {41, 36},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, func(t *testing.T, f *fixture) {
+				f.evict(10)
+				f.keepLocal(state.NoLimit)
+				f.append(5)
+				startOriginal := f.saveDisks()
+				f.texts = append(f.texts, "own")
+				f.Append(f.at, f.desc(), "own")
+				f.append(c.last - 16)
+				<-time.After(time.Millisecond) // the survivor gets the last entry, but does not save that it is committed
+				startCopy := f.saveDisks()
+				f.restart(func() { startOriginal(); f.hide("/signatures/") })
+				f.evict(15)
+				f.keepLocal(state.NoLimit)
+				f.append(5)
+				f.trim(c.trim)
+				f.settle()
+				f.killAll()
+				f.hide("/signatures/")
+				f.startNextAt(elsewhere)
+				startCopy()
+				f.recoverOnFirst()
+				f.awaitRecovery()
+				f.Append(f.at, f.desc(), "later")
+				f.outlast()
+				f.want(engine.ReadRequest{Local: true, Aside: true, From: 11}, 11, c.last)
+			})
+		})
+	}
+}
+
+// Snapshots that have never run need no void copy if the archive still has their last entry.
+func TestRecoveryOfSnapshotsKeepsNoCopy(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.append(15)
+		f.settle()
+		startCopy := f.saveDisks()
+		f.evict(15)
+		f.trim(5)
+		f.settle()
+		texts := f.texts
+		f.killAll()
+		f.startNextAt(elsewhere)
+		startCopy()
+		f.texts = texts
+		f.recoverOnFirst()
+		f.wantFrom(5)
+		if f.engine().HasCopy(f.desc().ID) {
+			t.Error("the survivor keeps a copy")
+		}
+	})
 }
 
 // A survivor that has missed an adoption must take the records that its cluster has written since.

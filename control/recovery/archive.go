@@ -24,6 +24,7 @@ type surveyed struct {
 	records map[replication.StreamID]archive.Records
 	dispute string // see Root.Dispute
 	own     state.Branches
+	owned   bool
 }
 
 // newest reads the last record of a stream. It is zero if there is none, or if it is from before the catalog's branch or
@@ -98,7 +99,8 @@ func (r *Recoverer) surveyArchive(ctx context.Context, s *state.Snapshot) (found
 		if err := root.Check(ctx); err != nil { // it may have been unmounted meanwhile, and then lists nothing
 			return nil, err
 		}
-		found = append(found, surveyed{at.ID, root, records, dispute, s.Archive().Branches})
+		owned := r.cfg.Archive.Ownership.Establish(ctx, at) == archive.Owned
+		found = append(found, surveyed{at.ID, root, records, dispute, s.Archive().Branches, owned})
 	}
 	return found, nil
 }
@@ -156,7 +158,9 @@ func (found survey) missedBy(ctx context.Context, d state.Desc) (*state.Recorded
 	if newest.Recovered == d.Config.Recovered {
 		newest.First = max(newest.First, a.First)
 	}
-	return newest.Recorded(from.at), nil
+	missed := newest.Recorded(from.at)
+	missed.Unsure = !from.owned
+	return missed, nil
 }
 
 // checkNothingFollows returns an error if a stream whose record is gone has objects that the catalog does not know.

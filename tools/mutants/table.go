@@ -9,5 +9,5 @@ func mutants() []mutant {
 		promiseMutants(), attemptMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
-		spaceMutants(), journalMutants(), archiveMutants())
+		spaceMutants(), journalMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants())
 }

@@ -51,6 +51,18 @@ func archiveMutants() []mutant {
 			test: scene("TestFormerMemberKeepsWhatArchiveLacks"), old: "err = e.Tiers.readBack(ctx, c.Stream(), c.Log.State.First, own.ID, own)", new: "err = nil"},
 		{name: "archive's missing record loses the later objects", dir: "control/recovery", file: "archive.go", rests: "A6",
 			test: scene("TestRecoveryWaitsForMissingRecord"), old: "return nil, found.checkNothingFollows(ctx, d)", new: "return nil, nil"},
+		{name: "archive's damage costs a void copy with later entries", dir: "engine", file: "gate.go", rests: "A6",
+			test: scene("TestSecondSurvivorKeepsWhatArchiveLacks"), old: " && s.Archived {", new: " && false {"},
+		{name: "archive's failure leaves a gap in a pipeline", dir: "sequencer", file: "sequencer.go", rests: "S7",
+			test: scene("TestVersionsOfEvictedKeys"), old: "return q.fail(d)", new: "return q.flight.add(d)"},
+	}
+}
+
+// archiveOwnerMutants let copies of a cluster mistake each other's files for their own.
+func archiveOwnerMutants() []mutant {
+	const archive, object, archiver = "archive", "archive/object", "control/archiver"
+	scene := func(name string) test { return test{archiver, "^" + name + "$"} }
+	return []mutant{
 		{name: "archive evicts beside a copy of the cluster", dir: archive, file: "owner.go", rests: "A7",
 			test: scene("TestDisputeHoldsEviction"), old: "case a.Disputed(at.ID):", new: "case false:"},
 		{name: "archive is used before the original can answer", dir: archiver, file: "sign.go", rests: "A7",
@@ -95,7 +107,11 @@ func archiveMutants() []mutant {
 			test: scene("TestRecoveryOfCopyKeepsItsEntries"), old: "if !l.own.MayLeadTo(record.Branches) {", new: "if false {"},
 		{name: "archive's records name no branch", dir: archive, file: "record.go", rests: "A9",
 			test: scene("TestRecoveryOfCopyFindsOwnRecords"), old: "Branches: s.Archive().Branches.Numbers()", new: "Branches: nil"},
-		{name: "archive's failure leaves a gap in a pipeline", dir: "sequencer", file: "sequencer.go", rests: "S7",
-			test: scene("TestVersionsOfEvictedKeys"), old: "return q.fail(d)", new: "return q.flight.add(d)"},
+		{name: "archive's trim costs a copy its own entries", dir: "catalog/state", file: "survivors.go", rests: "A9",
+			test: scene("TestCopyWithoutBranchKeepsItsEntries"), old: "max(next.Join.GivenUp, max(recorded.First, 1)-1)", new: "next.Join.GivenUp"},
+		{name: "archive replaces a copy's last entry", dir: "engine", file: "gate.go", rests: "A9",
+			test: scene("TestCopyWithoutBranchKeepsItsEntries"), old: "compared = last", new: "_ = last"},
+		{name: "archive vouches for a copy's trimmed entries", dir: "engine", file: "gate.go", rests: "A9",
+			test: scene("TestCopyWithoutBranchKeepsItsEntries"), old: "if join.Unsure && ", new: "if false && "},
 	}
 }

@@ -1,8 +1,8 @@
 package main
 
-// journalMutants break the rules of the store's journal (J1 to J6) and of its checkpoints (S1 to S4).
+// journalMutants break the rules of the store's journal (J1 to J6).
 func journalMutants() []mutant {
-	const store, journal = "engine/store", "engine/store/journal"
+	const journal = "engine/store/journal"
 	return []mutant{
 		{name: "a frame begins in the page of the one before", dir: journal, file: "frame.go",
 			rests: "J1", test: test{journal, "TestSyncedPagesAreNotWrittenAgain"},
@@ -34,6 +34,13 @@ func journalMutants() []mutant {
 		{name: "the journal goes on after a failed sync", dir: journal, file: "writer.go",
 			rests: "J6", test: test{journal, "TestFailedSyncIsFinal"},
 			old: "if w.err != nil || end", new: "if end"},
+	}
+}
+
+// checkpointMutants break the rules by which the store hands the journal over to Pebble (S1 to S4).
+func checkpointMutants() []mutant {
+	const store = "engine/store"
+	return []mutant{
 		{name: "a change is reported as durable without a sync", dir: store, file: "journaled.go",
 			rests: "S1", test: test{store, "TestDurable"},
 			old: "p.journaled.sync(p.end)", new: "p.journaled.sync(0)"},

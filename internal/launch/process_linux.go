@@ -3,8 +3,6 @@ package launch
 import (
 	"os/exec"
 	"syscall"
-
-	"golang.org/x/sys/unix"
 )
 
 // leash makes a child end with this process, and keeps the terminal's Ctrl-C from it.
@@ -19,6 +17,8 @@ func leash(cmd *exec.Cmd) {
 
 // awaitStopped waits until all threads of a child have stopped, or it has ended. It leaves the child to cmd.Wait.
 func awaitStopped(pid int) {
-	for unix.Waitid(unix.P_PID, pid, new(unix.Siginfo), unix.WSTOPPED|unix.WEXITED|unix.WNOWAIT, nil) == unix.EINTR {
+	const byPID, states = 1, syscall.WSTOPPED | syscall.WEXITED | syscall.WNOWAIT
+	for errno := syscall.EINTR; errno == syscall.EINTR; {
+		_, _, errno = syscall.Syscall6(syscall.SYS_WAITID, byPID, uintptr(pid), 0, states, 0, 0)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/internal/fileid"
 )
 
@@ -33,7 +33,7 @@ func (s *server) site() (site archive.Site) {
 	if err != nil {
 		dir = s.cfg.Data
 	}
-	id, err := fileid.Of(filepath.Join(dir, store.LockName))
+	id, err := fileid.Of(filepath.Join(dir, datadir.LockName))
 	if err != nil {
 		s.log.Warn("this node cannot tell its data directory from a copy", "reason", err)
 	}

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/certs"
-	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 )
 
 // certKeeper has the certificates of a running node, and looks for renewed ones.
@@ -23,7 +23,7 @@ func (s *server) openCerts(context.Context) error {
 	if s.cfg.Certs == "" {
 		return nil
 	}
-	id, _ := store.InspectDir(nil, s.cfg.Data) // its errors are reported when the directory is opened
+	id, _ := datadir.Inspect(nil, s.cfg.Data) // its errors are reported when the directory is opened
 	d, err := certs.Open(s.cfg.Certs, cmp.Or(s.cfg.Node, id.Name, "n1"), time.Now(), s.log)
 	if err != nil {
 		return err

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/internal/plural"
 )
 
@@ -114,7 +115,7 @@ func (d *Demo) checkNodes() error {
 	var formed []string
 	for i := range demoNodesMost {
 		dir := d.dir(i)
-		if id, err := store.InspectDir(nil, dir); err == nil && id.Formed() { // its errors are reported when the node opens it
+		if id, err := datadir.Inspect(nil, dir); err == nil && id.Formed() { // its errors are reported when the node opens it
 			formed = append(formed, dir)
 		}
 	}

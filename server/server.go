@@ -19,6 +19,7 @@ import (
 	"github.com/walle-log/walle/control"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/internal/cpuload"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/internal/size"
@@ -168,7 +169,7 @@ func (s *server) drainTime() time.Duration {
 // disk was lost, or the directory is the wrong one. The node would become a second
 // cluster, with its own writers, for clients that look for the first one.
 func (s *server) checkAlone() error {
-	id, err := store.InspectDir(nil, s.cfg.Data)
+	id, err := datadir.Inspect(nil, s.cfg.Data)
 	if addrIn(s.cfg.Cluster, s.cfg.Node) != "" || id.Formed() || err != nil {
 		return nil // errors of the directory are reported when it is opened
 	}
@@ -232,7 +233,7 @@ func (s *server) checkDemo() error {
 		return nil
 	}
 	for _, f := range founders {
-		id, err := store.InspectDir(nil, filepath.Join(filepath.Dir(s.cfg.Data), f.Name))
+		id, err := datadir.Inspect(nil, filepath.Join(filepath.Dir(s.cfg.Data), f.Name))
 		if err != nil || id.Cluster != s.formation.number {
 			return nil
 		}

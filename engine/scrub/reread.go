@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -60,8 +61,8 @@ func (v *Verifier) checkStart() error {
 }
 
 func isDamagedDirectory(err error) bool {
-	dir, ok := errors.AsType[*store.DirectoryError](err)
-	return ok && dir.Kind == store.Damaged
+	dir, ok := errors.AsType[*datadir.Error](err)
+	return ok && dir.Kind == datadir.Damaged
 }
 
 // rereadTries is how many damaged tables one step may find.

@@ -76,7 +76,7 @@ func (f *filling) setCommit(w *replication.Write, last *lastValues) error {
 		}
 	}
 	v := commitValue{commit: cmp.Or(w.Commit, old.commit), end: unknownEnd}
-	if e, known := f.store.extents[w.Stream]; known && f.store.logs.discard.Load() { // the journal has begun
+	if e, known := f.store.extents[w.Stream]; known && f.store.logs.Discard.Load() { // the journal has begun
 		v.end = e.high
 	} else if len(w.Entries) == 0 && !w.Truncate {
 		v.end = old.end

@@ -2,12 +2,15 @@ package store
 
 import (
 	"errors"
+	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/walle-log/walle/engine/store/datadir"
 )
 
 func mustOpen(t *testing.T, fs vfs.FS) *Store {
@@ -26,19 +29,33 @@ func mustClose(t *testing.T, s *Store) {
 	}
 }
 
-// refusal returns the kind and the text of the DirectoryError for directory data.
-func refusal(t *testing.T, fs vfs.FS) (Refusal, string) {
+// refusal returns the kind and the text of the datadir.Error for directory data.
+func refusal(t *testing.T, fs vfs.FS) (datadir.Refusal, string) {
 	t.Helper()
 	s, err := Open(Config{Dir: "data", FS: fs})
 	if err == nil {
 		s.Close()
 		t.Fatal("opened")
 	}
-	var refused *DirectoryError
+	var refused *datadir.Error
 	if !errors.As(err, &refused) {
-		t.Fatalf("error is no DirectoryError: %v", err)
+		t.Fatalf("error is no datadir.Error: %v", err)
 	}
 	return refused.Kind, err.Error()
+}
+
+func readFile(t *testing.T, fs vfs.FS, name string) string {
+	t.Helper()
+	f, err := fs.Open(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	text, err := io.ReadAll(f)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
 }
 
 func writeFile(t *testing.T, fs vfs.FS, name, text string) {
@@ -75,7 +92,7 @@ func removeFiles(t *testing.T, fs vfs.FS, part string) {
 // a node without its name could be started under another.
 func TestIdentityLasts(t *testing.T) {
 	fs := vfs.NewMem()
-	if seen, err := InspectDir(fs, "data"); err != nil || seen != (Identity{}) {
+	if seen, err := datadir.Inspect(fs, "data"); err != nil || seen != (datadir.Identity{}) {
 		t.Fatalf("a directory that is not there is of %v, %v", seen, err)
 	}
 	s := mustOpen(t, fs)
@@ -103,7 +120,7 @@ func TestIdentityLasts(t *testing.T) {
 	if s.Identity() != id {
 		t.Fatalf("identity is %v, was %v", s.Identity(), id)
 	}
-	if seen, err := InspectDir(fs, "data"); err != nil || seen != id {
+	if seen, err := datadir.Inspect(fs, "data"); err != nil || seen != id {
 		t.Fatalf("inspected %v, %v", seen, err)
 	}
 	if v, ok, err := s.Meta("founders"); string(v) != "n1 n2" || !ok || err != nil {
@@ -123,7 +140,7 @@ func TestNewParentsLast(t *testing.T) {
 	}
 	mustClose(t, s)
 	left := fs.CrashClone(vfs.CrashCloneCfg{})
-	if id, err := InspectDir(left, "a/b/data"); err != nil || id != s.Identity() {
+	if id, err := datadir.Inspect(left, "a/b/data"); err != nil || id != s.Identity() {
 		t.Fatalf("after a crash the directory is of %v, %v", id, err)
 	}
 }
@@ -153,8 +170,8 @@ func TestUnusableDirectory(t *testing.T) {
 	}
 	for _, readOnly := range []bool{false, true} {
 		_, err := Open(Config{Dir: file, ReadOnly: readOnly})
-		refused, ok := errors.AsType[*DirectoryError](err)
-		if !ok || refused.Kind != Unusable || !strings.Contains(err.Error(), "cannot be used: open ") {
+		refused, ok := errors.AsType[*datadir.Error](err)
+		if !ok || refused.Kind != datadir.Unusable || !strings.Contains(err.Error(), "cannot be used: open ") {
 			t.Fatal(err)
 		}
 	}
@@ -166,7 +183,7 @@ func TestDirectoryRefused(t *testing.T) {
 		fs := vfs.NewMem()
 		s := mustOpen(t, fs)
 		defer mustClose(t, s)
-		if kind, text := refusal(t, fs); kind != Locked || !strings.Contains(text, "data directory data is in use") {
+		if kind, text := refusal(t, fs); kind != datadir.Locked || !strings.Contains(text, "data directory data is in use") {
 			t.Fatal(text)
 		}
 	})
@@ -174,10 +191,10 @@ func TestDirectoryRefused(t *testing.T) {
 		fs := vfs.NewMem()
 		fs.MkdirAll("data", 0o700)
 		writeFile(t, fs, "data/thesis.txt", "all of it")
-		if kind, text := refusal(t, fs); kind != Foreign || !strings.Contains(text, "thesis.txt") {
+		if kind, text := refusal(t, fs); kind != datadir.Foreign || !strings.Contains(text, "thesis.txt") {
 			t.Fatal(text)
 		}
-		if _, err := InspectDir(fs, "data"); err == nil {
+		if _, err := datadir.Inspect(fs, "data"); err == nil {
 			t.Fatal("inspected as if it were new")
 		}
 	})
@@ -185,20 +202,19 @@ func TestDirectoryRefused(t *testing.T) {
 		fs := vfs.NewMem()
 		mustClose(t, mustOpen(t, fs))
 		writeFile(t, fs, "data/WALLE", "WALLE data directory, format 4\nanything\n")
-		if kind, text := refusal(t, fs); kind != Newer || !strings.Contains(text, "format 4") {
+		if kind, text := refusal(t, fs); kind != datadir.Newer || !strings.Contains(text, "format 4") {
 			t.Fatal(text)
 		}
 	})
 	t.Run("damaged stamp", func(t *testing.T) {
 		fs := vfs.NewMem()
-		s := mustOpen(t, fs)
-		text := s.dir.stamp.String()
-		mustClose(t, s)
+		mustClose(t, mustOpen(t, fs))
+		text := readFile(t, fs, "data/WALLE")
 		for i := range text {
 			b := []byte(text)
 			b[i] ^= 1
 			writeFile(t, fs, "data/WALLE", string(b))
-			if kind, text := refusal(t, fs); kind != Damaged && kind != Newer {
+			if kind, text := refusal(t, fs); kind != datadir.Damaged && kind != datadir.Newer {
 				t.Fatalf("bit of byte %d: %s", i, text)
 			}
 		}
@@ -207,7 +223,7 @@ func TestDirectoryRefused(t *testing.T) {
 		fs := vfs.NewMem()
 		mustClose(t, mustOpen(t, fs))
 		fs.RemoveAll("data/db")
-		if kind, text := refusal(t, fs); kind != Damaged || !strings.Contains(text, "db is missing") {
+		if kind, text := refusal(t, fs); kind != datadir.Damaged || !strings.Contains(text, "db is missing") {
 			t.Fatal(text)
 		}
 	})
@@ -215,7 +231,7 @@ func TestDirectoryRefused(t *testing.T) {
 		fs := vfs.NewMem()
 		mustClose(t, mustOpen(t, fs))
 		removeFiles(t, fs, "1.journal")
-		if kind, text := refusal(t, fs); kind != Damaged {
+		if kind, text := refusal(t, fs); kind != datadir.Damaged {
 			t.Fatal(text)
 		}
 	})
@@ -225,7 +241,7 @@ func TestDirectoryRefused(t *testing.T) {
 			mustClose(t, mustOpen(t, fs))
 		}
 		removeFiles(t, fs, ".sst")
-		if kind, text := refusal(t, fs); kind != Damaged || strings.Contains(text, "\n") {
+		if kind, text := refusal(t, fs); kind != datadir.Damaged || strings.Contains(text, "\n") {
 			t.Fatal(text)
 		}
 	})
@@ -233,7 +249,7 @@ func TestDirectoryRefused(t *testing.T) {
 		fs := vfs.NewMem()
 		mustClose(t, mustOpen(t, fs))
 		removeFiles(t, fs, "MANIFEST-")
-		if kind, text := refusal(t, fs); kind != Damaged {
+		if kind, text := refusal(t, fs); kind != datadir.Damaged {
 			t.Fatal(text)
 		}
 	})
@@ -246,7 +262,7 @@ func TestDirectoryRefused(t *testing.T) {
 		if err := fs.Rename("other/db", "data/db"); err != nil {
 			t.Fatal(err)
 		}
-		if kind, text := refusal(t, fs); kind != Foreign || !strings.Contains(text, "db belongs to node") {
+		if kind, text := refusal(t, fs); kind != datadir.Foreign || !strings.Contains(text, "db belongs to node") {
 			t.Fatal(text)
 		}
 	})

@@ -12,7 +12,7 @@
 //
 // The server keeps other directories beside these, which hold nothing that it cannot make again: tmp/ and keys/.
 //
-// Open makes a new directory if there is none. It returns a DirectoryError if the
+// Open makes a new directory if there is none: see package datadir. It returns a datadir.Error if the
 // directory is locked, foreign, of a newer format, or has lost its database.
 //
 // # Keys
@@ -118,7 +118,7 @@
 // The read returns a CorruptError with the stream and the entry, and all else goes
 // on. The damaged file is replaced: see damagedFiles. An empty value in the place of a state,
 // a commit or a pack stands for one that was lost: see lostValue. A bad sector is
-// damage too: see sectorFS. Loading all replicas reads a damaged block once: see mismatches.
+// damage too: see sector.FS. Loading all replicas reads a damaged block once: see sector.Mismatches.
 //
 // # The cost of a write
 //

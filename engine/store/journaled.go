@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/store/journal"
+	"github.com/walle-log/walle/engine/store/synced"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -124,16 +125,16 @@ func (j *journaled) seal() error {
 	return j.sealAt(end)
 }
 
-func (j *journaled) sealAt(synced uint64) error {
+func (j *journaled) sealAt(end uint64) error {
 	j.sealing.Lock()
 	defer j.sealing.Unlock()
-	if err := j.store.failure.first(); err != nil || synced <= j.sealed {
+	if err := j.store.failure.first(); err != nil || end <= j.sealed {
 		return err
 	}
-	if err := j.store.synced.write(journalSlot, syncedEnd{number: j.id, size: int64(synced)}); err != nil {
+	if err := j.store.synced.Write(synced.JournalSlot, synced.End{Number: j.id, Size: int64(end)}); err != nil {
 		return j.store.failure.fail(fmt.Errorf("seal the journal: %w", err))
 	}
-	j.sealed = synced
+	j.sealed = end
 	return nil
 }
 

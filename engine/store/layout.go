@@ -7,6 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/sstable/blob"
+
+	"github.com/walle-log/walle/engine/store/datadir"
 )
 
 // layout lists files of the database as they were at one moment. Pebble deletes none of them until close.
@@ -88,11 +90,11 @@ func sameType[T ~uint64](_ T, id blobID) T { return T(id) }
 func (l *layout) close() { l.pin.Close() } // errors of its reads are of no interest
 
 func (s *Store) tablePath(number fmt.Stringer) string {
-	return s.disk.PathJoin(s.dir.file(databaseName), number.String()+".sst")
+	return s.disk.PathJoin(s.dir.File(datadir.DatabaseName), number.String()+".sst")
 }
 
 func (s *Store) blobPath(number fmt.Stringer) string {
-	return s.disk.PathJoin(s.dir.file(databaseName), number.String()+blobSuffix)
+	return s.disk.PathJoin(s.dir.File(datadir.DatabaseName), number.String()+blobSuffix)
 }
 
 // bounds returns the span of the table's keys.

@@ -109,7 +109,7 @@ func (s *Store) rememberAll() {
 	if s.batches.Load() > 0 {
 		return
 	}
-	defer s.sectors.mismatches.remember()()
+	defer s.sectors.Mismatches.Remember()()
 	ids, _ := s.Streams() // the node gets the same errors when it loads them
 	for _, id := range ids {
 		_, _, _ = s.load(id)

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 )
@@ -102,7 +103,7 @@ func testDamagedLog(t *testing.T, file string) {
 			if err == nil {
 				closeStore(t, s)
 			}
-			if refused, ok := errors.AsType[*store.DirectoryError](err); !ok || refused.Kind != store.Damaged {
+			if refused, ok := errors.AsType[*datadir.Error](err); !ok || refused.Kind != datadir.Damaged {
 				missed++
 			}
 		}
@@ -136,7 +137,7 @@ func TestDamagedManifest(t *testing.T) {
 		if err == nil {
 			closeStore(t, s)
 		}
-		if refused, ok := errors.AsType[*store.DirectoryError](err); !ok || refused.Kind != store.Damaged {
+		if refused, ok := errors.AsType[*datadir.Error](err); !ok || refused.Kind != datadir.Damaged {
 			missed++
 		}
 	}

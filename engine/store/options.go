@@ -11,6 +11,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/walle-log/walle/engine/store/sector"
 )
 
 // Config configures a store.
@@ -62,7 +64,7 @@ func (c Config) withDefaults() (Config, error) {
 	if c.CacheBytes < 0 || c.MemTableBytes > math.MaxUint32/2 {
 		return c, fmt.Errorf("cache of %d bytes, memtable of %d bytes", c.CacheBytes, c.MemTableBytes)
 	}
-	c.FS = orDisk(c.FS)
+	c.FS = cmp.Or(c.FS, vfs.Default)
 	if c.CacheBytes == 0 {
 		c.CacheBytes = defaultCacheBytes
 	}
@@ -199,7 +201,7 @@ type logger struct {
 	room      *compactionRoom
 
 	separation *separation
-	mismatches *mismatches
+	mismatches *sector.Mismatches
 }
 
 func (l logger) Infof(format string, args ...any) {
@@ -250,7 +252,7 @@ func (l logger) events() *pebble.EventListener {
 		// A read of the damaged range returns a CorruptError, which its caller handles.
 		DataCorruption: func(i pebble.DataCorruptionInfo) {
 			if l.failure.first() == nil { // after a failure the file may never have been written
-				l.mismatches.note(i.Path, i.Details)
+				l.mismatches.Note(i.Path, i.Details)
 				if l.damaged.report(damagedFile{path: i.Path, low: i.Bounds.Start, high: keyAfter(i.Bounds.End.Key)}) {
 					l.log.Error("stored data is damaged", "file", i.Path, "error", i.Details.Error())
 				}

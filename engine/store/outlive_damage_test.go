@@ -15,6 +15,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -77,7 +78,7 @@ func (o *outlive) run() {
 		o.damage()
 		var err error
 		if o.store, err = store.Open(store.Config{Dir: "data", FS: o.fs, MemTableBytes: 64 << 10, ValuesInTables: isInTables(o.fs)}); err != nil {
-			if refused, ok := errors.AsType[*store.DirectoryError](err); ok && refused.Kind == store.Damaged {
+			if refused, ok := errors.AsType[*datadir.Error](err); ok && refused.Kind == datadir.Damaged {
 				return
 			}
 			o.Fatal(err)

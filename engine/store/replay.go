@@ -3,13 +3,15 @@ package store
 import (
 	"fmt"
 
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/engine/store/journal"
+	"github.com/walle-log/walle/engine/store/synced"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/incarnation"
 )
 
 func newJournaled(s *Store) *journaled {
-	j := &journaled{store: s, packs: newOpenPacks(), dir: journal.Dir{FS: s.disk, Path: s.dir.file(databaseName)}}
+	j := &journaled{store: s, packs: newOpenPacks(), dir: journal.Dir{FS: s.disk, Path: s.dir.File(datadir.DatabaseName)}}
 	j.checkpoints.journaled = j
 	return j
 }
@@ -53,10 +55,10 @@ func (j *journaled) create() error {
 	if err := j.sealAt(start.Record); err != nil {
 		return err
 	}
-	if err := s.dir.updateStamp(func(st *stamp) { st.format = journalFormat }); err != nil {
+	if err := s.dir.SetJournal(); err != nil {
 		return err
 	}
-	s.logs.discard.Store(true)
+	s.logs.Discard.Store(true)
 	for stream := range s.extents { // see commitValue.end
 		if err := j.writeToPebble(replication.Write{Stream: stream}); err != nil {
 			return err
@@ -65,7 +67,7 @@ func (j *journaled) create() error {
 	if err := s.flush(); err != nil { // Pebble closes its last real log
 		return err
 	}
-	if err := removeLogs(s.disk, j.dir.Path); err != nil {
+	if err := synced.RemoveLogs(s.disk, j.dir.Path); err != nil {
 		s.config.Logger.Warn("old logs stay on the disk until the next start", "error", err)
 	}
 	return j.startWriting(start)
@@ -78,16 +80,16 @@ func (j *journaled) check() (next journal.Start, err error) {
 	if err != nil {
 		return next, err
 	}
-	sealed, err := readSyncedEnd(j.dir.FS, j.dir.Path, journalSlot)
+	sealed, err := synced.ReadEnd(j.dir.FS, j.dir.Path, synced.JournalSlot)
 	if err != nil {
 		return next, err
 	}
-	if sealed.number != saved.Journal {
+	if sealed.Number != saved.Journal {
 		j.store.config.Logger.Warn("the journal may be incomplete, since its seal is missing: if it was cut, streams end " +
 			"at different moments, dropped ones may be back, and terms and entry ids may be issued again")
 	}
 	j.id, j.checkpoints.saved = saved.Journal, saved
-	return j.dir.Check(saved, uint64(sealed.of(saved.Journal)))
+	return j.dir.Check(saved, uint64(sealed.Of(saved.Journal)))
 }
 
 // recover applies the changes that check has found (S3), and makes a new checkpoint. A store that is read-only keeps

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -28,7 +29,7 @@ func TestReplayOverDamage(t *testing.T) {
 			flipRandomBit(t, fs, random)
 			for range 2 {
 				s, err := store.Open(store.Config{Dir: "data", FS: fs})
-				if _, refused := errors.AsType[*store.DirectoryError](err); refused {
+				if _, refused := errors.AsType[*datadir.Error](err); refused {
 					t.Skip(err)
 				}
 				check(t, err)

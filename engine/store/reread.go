@@ -9,6 +9,8 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
+	"github.com/walle-log/walle/engine/store/datadir"
+	"github.com/walle-log/walle/engine/store/synced"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -49,19 +51,19 @@ func (s *Store) Reread(stream replication.StreamID, from, to replication.EntryID
 }
 
 // DamageFound returns how many damaged files and bad sectors have been found since the start.
-func (s *Store) DamageFound() uint64 { return s.damaged.found.Load() + s.sectors.found() }
+func (s *Store) DamageFound() uint64 { return s.damaged.found.Load() + s.sectors.Found() }
 
 // RereadStart reads what the next start needs: the stamp, the log, the manifest, the sizes of all files, the node's
 // records and the states of its replicas. It writes a damaged log or state again from memory, and returns a
-// DirectoryError for other damage.
+// datadir.Error for other damage.
 func (s *Store) RereadStart() error {
 	if err := s.enter(); err != nil {
 		return err
 	}
 	defer s.users.leave()
-	if _, err := InspectDir(s.config.FS, s.config.Dir); err != nil {
-		if refused, ok := errors.AsType[*DirectoryError](err); ok && refused.Kind != Unusable {
-			refused.Kind = Damaged // without its stamp the directory would look foreign
+	if _, err := datadir.Inspect(s.config.FS, s.config.Dir); err != nil {
+		if refused, ok := errors.AsType[*datadir.Error](err); ok && refused.Kind != datadir.Unusable {
+			refused.Kind = datadir.Damaged // without its stamp the directory would look foreign
 		}
 		return err
 	}
@@ -71,17 +73,17 @@ func (s *Store) RereadStart() error {
 		}
 	}
 	if err := s.checkFileSizes(); err != nil {
-		return s.dir.refuseDatabase(err)
+		return s.dir.RefuseDatabase(err)
 	}
 	check := func() error {
-		path := s.dir.file(databaseName)
+		path := s.dir.File(datadir.DatabaseName)
 		if desc, err := pebble.Peek(path, s.config.FS); err != nil || !desc.Exists {
 			return cmp.Or(err, errors.New("the marker of its manifest is missing"))
 		}
 		if j := s.journaled.Load(); j != nil {
-			return errors.Join(checkDatabase(s.sectors, path, false), j.checkpoints.reread())
+			return errors.Join(synced.CheckDatabase(s.sectors, path, false), j.checkpoints.reread())
 		}
-		return checkDatabase(s.sectors, path, true)
+		return synced.CheckDatabase(s.sectors, path, true)
 	}
 	damage := check()
 	if damage != nil { // a write during the check can look like damage
@@ -92,7 +94,7 @@ func (s *Store) RereadStart() error {
 			return err
 		}
 		if err := check(); err != nil {
-			return s.dir.refuseDatabase(err)
+			return s.dir.RefuseDatabase(err)
 		}
 		s.config.Logger.Warn("replaced a damaged log", "error", firstLine(damage))
 	}
@@ -104,7 +106,7 @@ func (s *Store) RereadStart() error {
 	defer l.close()
 	for _, t := range l.tables {
 		if _, err := s.rereadTable(l, &t, span, func(*tableReader) bool { return true }); err != nil {
-			return s.dir.refuseDatabase(err)
+			return s.dir.RefuseDatabase(err)
 		}
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -72,7 +73,7 @@ func TestRereadStartFindsDamage(t *testing.T) {
 		path, content := newestFile(t, fs, file)
 		content[0] ^= 1
 		overwrite(t, fs, path, content)
-		if refused, ok := errors.AsType[*store.DirectoryError](s.RereadStart()); !ok || refused.Kind != store.Damaged {
+		if refused, ok := errors.AsType[*datadir.Error](s.RereadStart()); !ok || refused.Kind != datadir.Damaged {
 			t.Errorf("damage in %s: %v", path, refused)
 		}
 		closeStore(t, s)
@@ -92,7 +93,7 @@ func TestRereadStartFindsLostFiles(t *testing.T) {
 				}
 			}
 		}
-		if refused, ok := errors.AsType[*store.DirectoryError](s.RereadStart()); !ok || refused.Kind != store.Damaged {
+		if refused, ok := errors.AsType[*datadir.Error](s.RereadStart()); !ok || refused.Kind != datadir.Damaged {
 			t.Errorf("without %s: %v", file, refused)
 		}
 		s.Close() // Pebble may miss the file too

@@ -9,12 +9,12 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/objstorage/objstorageprovider"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -137,7 +137,7 @@ func (s *Store) replaceDamaged() {
 			s.config.Logger.Error("cannot replace a damaged "+kind, "file", t.path, "error", err.Error())
 		} else if replaced {
 			s.scheduler.resume()
-			s.config.Logger.Warn("replaced a damaged "+kind, "file", t.path, "kept_in", s.dir.file(damagedName))
+			s.config.Logger.Warn("replaced a damaged "+kind, "file", t.path, "kept_in", s.dir.File(datadir.DamagedName))
 		}
 	}
 }
@@ -215,7 +215,7 @@ func (s *Store) replaceKeysOf(t *damagedFile) error {
 	if t.low[0] == metaSpace {
 		return errors.New("it holds records of the node, which must not be lost")
 	}
-	if err := s.keepFiles(t.path); err != nil {
+	if err := s.dir.Keep(t.path); err != nil {
 		return err
 	}
 	span := pebble.KeyRange{Start: t.low, End: t.high}
@@ -248,7 +248,7 @@ func (s *Store) replaceSpan(span pebble.KeyRange, write func(*sstable.Writer) (k
 	if err != nil {
 		return err
 	}
-	path := s.dir.file(salvageName)
+	path := s.dir.File(datadir.SalvageName)
 	file, err := s.disk.Create(path, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
@@ -273,21 +273,6 @@ func (s *Store) checkRoomFor(size uint64) error {
 		return fmt.Errorf("that needs %d free bytes, and the disk has %d", need, usage.AvailBytes)
 	}
 	return nil
-}
-
-// keepFiles links files into another directory, where Pebble does not delete them. People may be able
-// to recover more of them than this program can. The links are durable before the files are replaced.
-func (s *Store) keepFiles(paths ...string) error {
-	fs, dir := s.config.FS, s.dir.file(damagedName)
-	if err := fs.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	for _, path := range paths {
-		if err := fs.Link(path, fs.PathJoin(dir, fs.PathBase(path))); err != nil && !oserror.IsExist(err) {
-			return err
-		}
-	}
-	return errors.Join(syncDir(fs, dir), syncDir(fs, s.config.Dir))
 }
 
 // inUse reports whether a table is still part of the database. A read that began before it was replaced may report it again.

@@ -26,7 +26,7 @@ func (s *Store) replaceBlob(damaged *damagedFile) (replaced bool, err error) {
 	if !ok || file.path != damaged.path {
 		return false, nil
 	}
-	if err := s.keepFiles(file.path); err != nil {
+	if err := s.dir.Keep(file.path); err != nil {
 		return false, err
 	}
 	if err := s.checkRoomFor(2 * file.size); err != nil {

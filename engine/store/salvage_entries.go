@@ -201,7 +201,7 @@ func (c *entryCopier) keep(r *tableReader) error {
 		file, _ := c.layout.blobs(id) // see checkFileSizes
 		paths = append(paths, file.path)
 	}
-	return c.store.keepFiles(paths...)
+	return c.store.dir.Keep(paths...)
 }
 
 // copy copies the current pack of a table, or the part of it that can be trusted.

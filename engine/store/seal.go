@@ -8,7 +8,7 @@ import (
 
 // Damage in the last frame of the journal looks like a torn write, and a file that was cut off looks like a shorter one.
 // So from time to time, and when it closes, the store seals the journal: it records in another file how far the journal
-// is synced (synced.go). No append waits for that.
+// is synced (package synced). No append waits for that.
 
 // sealer is the state of the goroutine that seals the journal, or Pebble's log.
 type sealer struct {

@@ -9,6 +9,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 )
 
 // Damage in the very last write must not be taken for a torn one, if the store was idle afterwards or was closed.
@@ -36,8 +37,8 @@ func testDamagedEndOfSealedLog(t *testing.T, file string) {
 		if err == nil {
 			closeStore(t, s)
 		}
-		e, ok := errors.AsType[*store.DirectoryError](err)
-		return ok && e.Kind == store.Damaged
+		e, ok := errors.AsType[*datadir.Error](err)
+		return ok && e.Kind == datadir.Damaged
 	}
 
 	s, fs := write(time.Hour)

@@ -11,7 +11,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -233,7 +233,7 @@ func testBadSectorInStartFiles(t *testing.T, file string) {
 	}
 	manifest, _ := newestFile(t, fs, "MANIFEST-")
 	fs.spoil(manifest, 0)
-	if refused, ok := errors.AsType[*store.DirectoryError](s.RereadStart()); !ok || refused.Kind != store.Damaged {
+	if refused, ok := errors.AsType[*datadir.Error](s.RereadStart()); !ok || refused.Kind != datadir.Damaged {
 		t.Errorf("in the manifest: %v", refused)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -281,7 +282,7 @@ func TestMissingBlobFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := store.Open(store.Config{Dir: "data", FS: fs})
-	if refused, ok := errors.AsType[*store.DirectoryError](err); !ok || refused.Kind != store.Damaged || !strings.Contains(err.Error(), name) {
+	if refused, ok := errors.AsType[*datadir.Error](err); !ok || refused.Kind != datadir.Damaged || !strings.Contains(err.Error(), name) {
 		t.Errorf("opened with %v", err)
 	}
 }

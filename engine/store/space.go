@@ -11,17 +11,17 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/replication/node"
 )
 
 // space is the free space of the disk when it was last checked.
 type space struct {
-	reserve      uint64 // bytes to keep free; 0 turns the checks off
-	ballastBytes uint64
+	reserve uint64 // bytes to keep free; 0 turns the checks off
 
 	mu      sync.Mutex // held during a check; guards the fields below
-	ballast bool       // the ballast file exists, or cannot be made
-	unknown bool       // the last check failed
+	ballast datadir.Ballast
+	unknown bool // the last check failed
 	seen    atomic.Pointer[node.Space]
 
 	restUntil time.Time // reclaim waits until then, unless the disk is nearly full
@@ -71,13 +71,15 @@ func (s *Store) CheckSpace() node.Space {
 		s.flushLater()
 	}
 	if now.Room == node.RoomEnough {
-		s.refillBallast(now)
+		if now.Free >= now.Reserve+now.Reserve/8+s.space.ballast.Bytes {
+			s.space.ballast.Fill()
+		}
 		s.reclaim(max(1, min(muchTrimmed, now.Reserve/4)))
 		return now
 	}
 	checkpointFits := now.Free >= uint64(s.backlog.Load())+lastReserve(now.Reserve)
-	if now.Room == node.RoomNone || !checkpointFits || s.room.grown(now.Free+s.space.ballastBytes) {
-		if err := s.dropBallast(now.Free); err != nil {
+	if now.Room == node.RoomNone || !checkpointFits || s.room.grown(now.Free+s.space.ballast.Bytes) {
+		if err := s.space.ballast.Drop(now.Free); err != nil {
 			s.config.Logger.Error("the disk is full", "error", err)
 		}
 	}
@@ -175,6 +177,14 @@ func reserveOf(c Config) uint64 {
 // unless the disk is tiny.
 func defaultReserve(total uint64) uint64 {
 	return min(maxReserve, max(total/8, min(reserveOfGroup, total/4)))
+}
+
+// maxWorkingSpace limits the part of the ballast that is for the small writes and compactions after a start.
+const maxWorkingSpace = 64 << 20
+
+// ballastSize is enough to flush the largest backlog (S5), and then to trim.
+func ballastSize(c *Config, reserve uint64) uint64 {
+	return uint64(c.maxBacklog()) + min(maxWorkingSpace, reserve/4)
 }
 
 // memTableBytes returns the size of memtables that fits a reserve.

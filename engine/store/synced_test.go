@@ -11,6 +11,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 )
 
 // endings are the ways in which the end of a file is damaged. Its data end at end.
@@ -41,7 +42,7 @@ func wantRefused(t *testing.T, what string, fs vfs.FS) {
 		if err == nil {
 			closeStore(t, s)
 		}
-		if e, ok := errors.AsType[*store.DirectoryError](err); !ok || e.Kind != store.Damaged {
+		if e, ok := errors.AsType[*datadir.Error](err); !ok || e.Kind != datadir.Damaged {
 			t.Errorf("%s, read-only %v: the damage is not seen: %v", what, readOnly, err)
 		}
 	}

@@ -19,9 +19,9 @@ func damageMutants() []mutant {
 			test: test{"engine", "^TestIntactBetweenDamaged$"}, old: "r.Last = w.beforeIntact(r.First, r.Last)", new: ""},
 		{name: "a failed read within a run is damage", dir: "engine/store", file: "read.go", rests: "copies are kept",
 			test: test{"engine/store", "^TestReadErrorIsNoDamage$"}, old: "if c.err != nil && !errors", new: "if false && !errors"},
-		{name: "a bad sector is a failed read", dir: "engine/store", file: "sector.go", rests: "damage is a gap",
+		{name: "a bad sector is a failed read", dir: "engine/store/sector", file: "sector.go", rests: "damage is a gap",
 			test: test{"engine/store", "^TestBadSector$"}, old: "errors.Is(err, syscall.EIO) || ", new: ""},
-		{name: "a disk that answers no read has bad sectors", dir: "engine/store", file: "sector.go", rests: "copies are kept",
+		{name: "a disk that answers no read has bad sectors", dir: "engine/store/sector", file: "sector.go", rests: "copies are kept",
 			test: test{"engine/store", "^TestFailedReadIsNoDamage$"}, old: "return err == nil\n", new: "return true\n"},
 	}
 }

@@ -55,7 +55,7 @@ func foundMutants() []mutant {
 		{name: "sequencer: a sender does not wait for one that is replaced", dir: "sequencer", file: "route.go", rests: "S4",
 			test: inSim("TestSenderNoticesRivalFirst"), old: "else if !answers ||", new: "else if true || !answers ||"},
 		{name: "store: a start reads a damaged block for each stream", dir: "engine/store", file: "load.go", rests: progress,
-			test: test{"engine/store", "^TestDamagedEndsAreReadOnce$"}, old: "defer s.sectors.mismatches.remember()()", new: ""},
+			test: test{"engine/store", "^TestDamagedEndsAreReadOnce$"}, old: "defer s.sectors.Mismatches.Remember()()", new: ""},
 	}
 }
 

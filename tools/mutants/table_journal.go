@@ -80,7 +80,7 @@ func checkpointMutants() []mutant {
 		{name: "the backlog has no limit", dir: store, file: "checkpoint.go",
 			rests: "S5", test: test{store, "TestReplayFitsBallast"},
 			old: "return c.runIf(exceeds)", new: "return nil"},
-		{name: "the ballast has no room for the backlog", dir: store, file: "ballast.go",
+		{name: "the ballast has no room for the backlog", dir: store, file: "space.go",
 			rests: "S5", test: test{store, "TestCheckpointFitsBallast"},
 			old: "uint64(c.maxBacklog()) + ", new: ""},
 		{name: "a write overtakes the open pack", dir: store, file: "journaled.go",

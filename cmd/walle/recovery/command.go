@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/server"
@@ -66,14 +67,14 @@ command first says what remains, and changes nothing without --yes.`,
 }
 
 func (r *recovery) run(ctx context.Context) (err error) {
-	if _, err := store.InspectDir(nil, r.dir); err != nil {
+	if _, err := datadir.Inspect(nil, r.dir); err != nil {
 		return err
 	}
 	if err := server.CheckOwner(r.dir); err != nil {
 		return err
 	}
 	r.store, err = store.Open(store.Config{Dir: r.dir, ReadOnly: !r.sure, ValuesInTables: true, WithoutJournal: true, Logger: slog.New(slog.DiscardHandler)})
-	if refused, ok := errors.AsType[*store.DirectoryError](err); ok && refused.Kind == store.Locked { // R1
+	if refused, ok := errors.AsType[*datadir.Error](err); ok && refused.Kind == datadir.Locked { // R1
 		return fmt.Errorf("%w. Stop the node that runs on it", err)
 	}
 	if err != nil {

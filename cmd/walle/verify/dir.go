@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 	"github.com/walle-log/walle/server"
@@ -38,9 +39,9 @@ type dirVerifier struct {
 func verifyDir(ctx context.Context, o options, r *report) (err error) {
 	// Discard Pebble's messages: it would log the damage as well, in its own words.
 	s, err := store.Open(store.Config{Dir: o.dir, ReadOnly: true, Logger: slog.New(slog.DiscardHandler)})
-	var refused *store.DirectoryError
+	var refused *datadir.Error
 	switch {
-	case errors.As(err, &refused) && refused.Kind == store.Locked:
+	case errors.As(err, &refused) && refused.Kind == datadir.Locked:
 		return unverified("%w. Stop the node that runs on it, or verify the running cluster with --dsn", err)
 	case errors.Is(err, fs.ErrNotExist):
 		return unverified("%s is no data directory: %w", o.dir, err)

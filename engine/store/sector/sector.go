@@ -1,4 +1,5 @@
-package store
+// Package sector tells a bad sector from a disk that fails.
+package sector
 
 import (
 	"errors"
@@ -13,16 +14,16 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// sectorFS reports a bad sector as Pebble reports a wrong checksum, so that both are repaired in the same way.
+// FS reports a bad sector as Pebble reports a wrong checksum, so that both are repaired in the same way.
 //
 // An I/O error is a bad sector if it repeats at one place while the disk answers other reads. Otherwise it stays an
 // I/O error: a disk that is cut off for a moment has lost nothing, and its files must not be replaced.
-type sectorFS struct {
+type FS struct {
 	vfs.FS
-	probe string // a small file, which is read to see whether the disk answers
+	probe string // is read to see whether the disk answers
 	log   *slog.Logger
 
-	mismatches mismatches
+	Mismatches Mismatches
 
 	mu  sync.Mutex // guards bad
 	bad map[place]bool
@@ -34,20 +35,21 @@ type place struct {
 	offset int64
 }
 
-// sectorPauses are the pauses before the tries that follow an I/O error.
-var sectorPauses = [...]time.Duration{time.Millisecond, 10 * time.Millisecond, 100 * time.Millisecond}
+// pauses are the pauses before the tries that follow an I/O error.
+var pauses = [...]time.Duration{time.Millisecond, 10 * time.Millisecond, 100 * time.Millisecond}
 
-func newSectorFS(fs vfs.FS, probe string, log *slog.Logger) *sectorFS {
-	return &sectorFS{FS: fs, probe: probe, log: log, bad: make(map[place]bool)}
+// New returns an FS on top of fs. probe is the path of a small file.
+func New(fs vfs.FS, probe string, log *slog.Logger) *FS {
+	return &FS{FS: fs, probe: probe, log: log, bad: make(map[place]bool)}
 }
 
 // isIOError reports whether err is how a device or a file system says that it cannot return what was written.
 func isIOError(err error) bool { return errors.Is(err, syscall.EIO) || errors.Is(err, syscall.EBADMSG) }
 
 // judge handles the I/O error of a read, which again repeats. It returns nil if that has succeeded.
-func (fs *sectorFS) judge(at place, err error, again func() error) error {
+func (fs *FS) judge(at place, err error, again func() error) error {
 	if !fs.isBad(at) { // a disk may take seconds for each try
-		for _, pause := range sectorPauses {
+		for _, pause := range pauses {
 			time.Sleep(pause)
 			if !fs.diskAnswers() {
 				return err
@@ -66,7 +68,7 @@ func (fs *sectorFS) judge(at place, err error, again func() error) error {
 }
 
 // diskAnswers reads the probe from the device.
-func (fs *sectorFS) diskAnswers() bool {
+func (fs *FS) diskAnswers() bool {
 	file, err := fs.FS.Open(fs.probe)
 	if err != nil {
 		return false
@@ -77,27 +79,27 @@ func (fs *sectorFS) diskAnswers() bool {
 	return err == nil
 }
 
-func (fs *sectorFS) isBad(at place) bool {
+func (fs *FS) isBad(at place) bool {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	return fs.bad[at]
 }
 
-func (fs *sectorFS) add(at place, cause error) {
+func (fs *FS) add(at place, cause error) {
 	fs.log.Error("the disk has a bad sector", "file", at.path, "after_byte", at.offset, "error", cause.Error())
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	fs.bad[at] = true
 }
 
-// found returns how many places have turned out to be bad.
-func (fs *sectorFS) found() uint64 {
+// Found returns how many places have turned out to be bad.
+func (fs *FS) Found() uint64 {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
 	return uint64(len(fs.bad))
 }
 
-func (fs *sectorFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
+func (fs *FS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	file, err := fs.FS.Open(name, o...)
 	if err != nil {
 		return nil, err
@@ -105,18 +107,18 @@ func (fs *sectorFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	return &sectorFile{File: file, fs: fs, path: name}, nil
 }
 
-func (fs *sectorFS) Unwrap() vfs.FS { return fs.FS }
+func (fs *FS) Unwrap() vfs.FS { return fs.FS }
 
-// sectorFile is a file of a sectorFS that was opened for reading.
+// sectorFile is a file of a FS that was opened for reading.
 type sectorFile struct {
 	vfs.File
-	fs   *sectorFS
+	fs   *FS
 	path string
 	next int64 // where Read continues
 }
 
 func (f *sectorFile) ReadAt(p []byte, offset int64) (int, error) {
-	if err := f.fs.mismatches.known(place{f.path, offset}); err != nil {
+	if err := f.fs.Mismatches.known(place{f.path, offset}); err != nil {
 		return 0, err
 	}
 	n, err := f.File.ReadAt(p, offset)

@@ -1,6 +1,6 @@
 //go:build !linux
 
-package store
+package sector
 
 import "github.com/cockroachdb/pebble/v2/vfs"
 

@@ -1,4 +1,4 @@
-package store
+package sector
 
 import (
 	"github.com/cockroachdb/pebble/v2/vfs"

@@ -1,4 +1,4 @@
-package store
+package synced
 
 import (
 	"bytes"
@@ -178,26 +178,26 @@ func checkManifest(r io.Reader, synced int64) error {
 	return err
 }
 
-// checkDatabase looks for damage that Pebble would mistake for the end of its newest log
+// CheckDatabase looks for damage that Pebble would mistake for the end of its newest log
 // or of its manifest. Pebble itself checks that older logs end properly.
-func checkDatabase(fs vfs.FS, path string, hasLog bool) error {
+func CheckDatabase(fs vfs.FS, path string, hasLog bool) error {
 	desc, err := pebble.Peek(path, fs)
 	if err != nil || !desc.Exists {
 		return nil // Pebble reports the error when it opens the database
 	}
-	synced, err := readSyncedEnd(fs, path, manifestSlot)
+	synced, err := ReadEnd(fs, path, manifestSlot)
 	if err != nil {
 		return err
 	}
 	manifest := fileNumber(desc.ManifestFilename)
-	if manifest < synced.number {
-		return fmt.Errorf("its marker names %s, but MANIFEST-%06d has replaced that", desc.ManifestFilename, synced.number)
+	if manifest < synced.Number {
+		return fmt.Errorf("its marker names %s, but MANIFEST-%06d has replaced that", desc.ManifestFilename, synced.Number)
 	}
-	err = checkFile(fs, desc.ManifestFilename, func(r io.Reader) error { return checkManifest(r, synced.of(manifest)) })
+	err = checkFile(fs, desc.ManifestFilename, func(r io.Reader) error { return checkManifest(r, synced.Of(manifest)) })
 	if err != nil || !hasLog {
 		return err
 	}
-	sealed, err := readSyncedEnd(fs, path, logSlot)
+	sealed, err := ReadEnd(fs, path, logSlot)
 	if err != nil {
 		return err
 	}
@@ -207,12 +207,12 @@ func checkDatabase(fs vfs.FS, path string, hasLog bool) error {
 	switch {
 	case err != nil:
 		return err
-	case opened && (log == "" || uint64(number) < sealed.number):
+	case opened && (log == "" || uint64(number) < sealed.Number):
 		return errors.New("its log is missing")
 	case log == "":
 		return nil
 	}
-	return checkFile(fs, log, func(r io.Reader) error { return checkLog(r, number, sealed.of(uint64(number))) })
+	return checkFile(fs, log, func(r io.Reader) error { return checkLog(r, number, sealed.Of(uint64(number))) })
 }
 
 func checkFile(fs vfs.FS, path string, check func(io.Reader) error) error {

@@ -1,4 +1,4 @@
-package store
+package datadir
 
 import (
 	"bytes"
@@ -46,16 +46,14 @@ func newNodeID() replication.NodeID {
 type stamp struct {
 	format   int // version of the whole directory: of the stamp, keys and values
 	identity Identity
-	// created is true once the database has been made. If it is missing later, it was
-	// lost.
-	created bool
+	created  bool // see Dir.Created
 }
 
 // The formats of a directory. Each keeps the releases before it from opening the directory.
 const (
 	// In format 1 each entry had a key of its own. Such values can still be read, so Open only updates the stamp.
 	packFormat = 2
-	// journalFormat has a journal in the place of Pebble's log: see BeginJournal.
+	// journalFormat has a journal in the place of Pebble's log.
 	journalFormat = 3
 	newestFormat  = journalFormat
 )
@@ -97,7 +95,7 @@ func parseStamp(text []byte) (s stamp, err error) {
 	}
 	s.identity.NodeID = replication.NodeID(node)
 	if s.String() != string(text) {
-		return stamp{}, errSeal
+		return stamp{}, errors.New("value does not match its checksum")
 	}
 	return s, nil
 }

@@ -1,10 +1,12 @@
-package store
+package synced
 
 import (
 	"errors"
 	"strings"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+
+	"github.com/walle-log/walle/engine/store/datadir"
 )
 
 // markerFS puts the changes of Pebble's markers in order. A marker is an empty file whose name says which manifest
@@ -19,14 +21,14 @@ func (fs markerFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error
 		return fs.FS.Create(name, c)
 	}
 	dir := fs.PathDir(name)
-	if err := syncDir(fs.FS, dir); err != nil {
+	if err := datadir.Sync(fs.FS, dir); err != nil {
 		return nil, err
 	}
 	file, err := fs.FS.Create(name, c)
 	if err != nil {
 		return nil, err
 	}
-	if err := syncDir(fs.FS, dir); err != nil {
+	if err := datadir.Sync(fs.FS, dir); err != nil {
 		return nil, errors.Join(err, file.Close())
 	}
 	return file, nil

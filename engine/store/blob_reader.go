@@ -13,7 +13,7 @@ import (
 
 // blobReader reads values from the blob files of a layout, by itself and not through the database or its cache.
 type blobReader struct {
-	store   *Store
+	files   *files
 	layout  *layout
 	fetcher blob.ValueFetcher
 	lost    map[blobBlock]bool // each is read only once: see blockEnds for what that costs
@@ -24,9 +24,9 @@ type blobBlock struct {
 	block blob.BlockID
 }
 
-func (s *Store) newBlobReader(l *layout) *blobReader {
-	r := &blobReader{store: s, layout: l, lost: make(map[blobBlock]bool)}
-	r.fetcher.Init(l.mapping, newBlobOpener(s, pebble.BlobFileInfo{}.DiskFileNum), block.NoReadEnv)
+func (f *files) newBlobReader(l *layout) *blobReader {
+	r := &blobReader{files: f, layout: l, lost: make(map[blobBlock]bool)}
+	r.fetcher.Init(l.mapping, newBlobOpener(f, pebble.BlobFileInfo{}.DiskFileNum), block.NoReadEnv)
 	return r
 }
 
@@ -45,27 +45,27 @@ func (r *blobReader) read(v pebble.LazyValue) (value []byte, lost bool, err erro
 	}
 	r.lost[at] = true
 	file, _ := r.layout.blobs(at.file) // the fetcher has found it
-	r.store.reportBlob(at.file, file.path, err)
+	r.files.reportBlob(at.file, file.path, err)
 	return lostValue, true, nil
 }
 
 func (r *blobReader) close() { r.fetcher.Close() } // the files were only read
 
 // blobOpener is a blob.ReaderProvider. N is the type of file numbers, which Pebble does not export.
-type blobOpener[N fmt.Stringer] struct{ store *Store }
+type blobOpener[N fmt.Stringer] struct{ files *files }
 
-func newBlobOpener[N fmt.Stringer](s *Store, _ N) blobOpener[N] { return blobOpener[N]{s} }
+func newBlobOpener[N fmt.Stringer](f *files, _ N) blobOpener[N] { return blobOpener[N]{f} }
 
 func (o blobOpener[N]) GetValueReader(_ context.Context, number N) (blob.ValueReader, func(), error) {
-	file, err := o.store.openBlob(o.store.blobPath(number))
+	file, err := o.files.openBlob(o.files.blobPath(number))
 	if err != nil {
 		return nil, nil, err
 	}
 	return file, func() { file.Close() }, nil
 }
 
-func (s *Store) openBlob(path string) (*blob.FileReader, error) {
-	content, err := s.openReadable(path)
+func (f *files) openBlob(path string) (*blob.FileReader, error) {
+	content, err := f.openReadable(path)
 	if err != nil {
 		return nil, err
 	}
@@ -77,8 +77,8 @@ func (s *Store) openBlob(path string) (*blob.FileReader, error) {
 }
 
 // readWholeBlob returns an error unless every block of a blob file can be read.
-func (s *Store) readWholeBlob(path string) error {
-	file, err := s.openBlob(path)
+func (f *files) readWholeBlob(path string) error {
+	file, err := f.openBlob(path)
 	if err != nil {
 		return err
 	}

@@ -12,7 +12,8 @@ import (
 // rewrites one.
 type blobFS struct {
 	vfs.FS
-	store *Store
+	files      *files
+	separation *separation
 }
 
 // blobRewriteOutput is how Pebble marks the file that the rewrite of a blob file writes.
@@ -23,10 +24,10 @@ func (fs blobFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) 
 	if c != blobRewriteOutput {
 		return fs.FS.Create(name, c)
 	}
-	input := fs.store.separation.rewriting.Load()
-	path := fs.store.blobPath(input.DiskFileNum)
-	if err := fs.store.readWholeBlob(path); err != nil {
-		fs.store.reportBlob(blobID(input.BlobFileID), path, err)
+	input := fs.separation.rewriting.Load()
+	path := fs.files.blobPath(input.DiskFileNum)
+	if err := fs.files.readWholeBlob(path); err != nil {
+		fs.files.reportBlob(blobID(input.BlobFileID), path, err)
 		return nil, err
 	}
 	return fs.FS.Create(name, compactionOutput)
@@ -35,7 +36,7 @@ func (fs blobFS) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) 
 // Open checks the footer of a blob file.
 func (fs blobFS) Open(name string, o ...vfs.OpenOption) (vfs.File, error) {
 	if strings.HasSuffix(name, blobSuffix) {
-		file, err := fs.store.openBlob(name)
+		file, err := fs.files.openBlob(name)
 		if err != nil {
 			return nil, &blobOpenError{err}
 		}
@@ -60,17 +61,17 @@ func revealed(err error) error {
 }
 
 // valueOf returns the value at an iterator's key. Pebble reports damage in tables by itself, but not in blob files.
-func (s *Store) valueOf(it *pebble.Iterator) ([]byte, error) {
+func (f *files) valueOf(it *pebble.Iterator) ([]byte, error) {
 	stored := it.LazyValue()
 	value, err := it.ValueAndErr()
 	if stored.Fetcher == nil || err == nil {
 		return value, err
 	}
 	id := blobID(stored.Fetcher.BlobFileID)
-	if l, failed := s.layoutOf(noKeys); failed == nil {
+	if l, failed := f.layoutOf(noKeys); failed == nil {
 		defer l.close()
 		if file, ok := l.blobs(id); ok {
-			s.reportBlob(id, file.path, revealed(err))
+			f.reportBlob(id, file.path, revealed(err))
 		}
 	}
 	return nil, revealed(err)

@@ -14,18 +14,25 @@ import (
 // compactor compacts spans of keys in the background, one after the other. That drops the keys that were deleted or
 // overwritten, and so frees their values.
 type compactor struct {
-	ctx  context.Context // ends when the store is closed
-	stop context.CancelFunc
-	runs sync.WaitGroup
+	db      *pebble.DB
+	failure *failure
+	room    *compactionRoom
+	ctx     context.Context // ends when the store is closed
+	cancel  context.CancelFunc
+	runs    sync.WaitGroup
 
 	mu    sync.Mutex
 	spans []pebble.KeyRange // the first one is being compacted
-	later []pebble.KeyRange // these wait for retryCompactions
+	later []pebble.KeyRange // these have found no room, and wait for retry
 }
 
-// compactLater adds a span for the compactor. The caller must be a user of the store.
-func (s *Store) compactLater(span pebble.KeyRange) {
-	c := &s.compactor
+func newCompactor(db *pebble.DB, failure *failure, room *compactionRoom) *compactor {
+	ctx, cancel := context.WithCancel(context.Background())
+	return &compactor{db: db, failure: failure, room: room, ctx: ctx, cancel: cancel}
+}
+
+// add has a span compacted later. The caller must be a user of the store.
+func (c *compactor) add(span pebble.KeyRange) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, waiting := range slices.Concat(c.spans[min(1, len(c.spans)):], c.later) {
@@ -34,29 +41,29 @@ func (s *Store) compactLater(span pebble.KeyRange) {
 		}
 	}
 	if c.spans = append(c.spans, span); len(c.spans) == 1 {
-		c.runs.Go(func() { s.compactSpans(span) })
+		c.runs.Go(func() { c.run(span) })
 	}
 }
 
-func (s *Store) stopCompactions() {
-	s.scheduler.Unregister() // Pebble (v2.1.7) panics if it may start a compaction that was cancelled
-	s.compactor.stop()
-	s.compactor.runs.Wait()
+func (c *compactor) stop() {
+	c.room.scheduler.Unregister() // Pebble (v2.1.7) panics if it may start a compaction that was cancelled
+	c.cancel()
+	c.runs.Wait()
 }
 
-// compactSpans runs until no span is left. A span that fails is tried again after the others.
-func (s *Store) compactSpans(span pebble.KeyRange) {
-	c, retry := &s.compactor, backoff.Delay{Min: time.Second, Max: time.Minute}
-	for more := true; more && s.failure.first() == nil; {
-		err := s.db.Compact(c.ctx, span.Start, span.End, false)
+// run compacts until no span is left. A span that fails is tried again after the others.
+func (c *compactor) run(span pebble.KeyRange) {
+	delay := backoff.Delay{Min: time.Second, Max: time.Minute}
+	for more := true; more && c.failure.first() == nil; {
+		err := c.db.Compact(c.ctx, span.Start, span.End, false)
 		switch {
 		case err == nil:
-			retry.Reset()
-		case isFull(err) && s.space.reserve > 0:
+			delay.Reset()
+		case isFull(err) && c.room.reserve > 0:
 			c.putOff()
-			s.room.yield()
+			c.room.yield()
 			return
-		case !retry.Wait(c.ctx): // Pebble has reported the error
+		case !delay.Wait(c.ctx): // Pebble has reported the error
 			return
 		}
 		span, more = c.next(err != nil)
@@ -71,16 +78,15 @@ func (c *compactor) putOff() {
 	c.later, c.spans = slices.Concat(c.later, c.spans[1:], c.spans[:1]), nil
 }
 
-// retryCompactions lets the compactions that had no room try again.
-func (s *Store) retryCompactions() {
-	s.room.release()
-	c := &s.compactor
+// retry lets the compactions that had no room try again.
+func (c *compactor) retry() {
+	c.room.release()
 	c.mu.Lock()
 	spans := c.later
 	c.later = nil
 	c.mu.Unlock()
 	for _, span := range spans {
-		s.compactLater(span)
+		c.add(span)
 	}
 }
 
@@ -94,50 +100,4 @@ func (c *compactor) next(again bool) (span pebble.KeyRange, ok bool) {
 		return span, false
 	}
 	return c.spans[0], true
-}
-
-// compactDeletions has all tables compacted that may have deletions: those above the last level. That also frees what
-// trims does not know of, such as streams that were dropped before the start.
-func (s *Store) compactDeletions() error {
-	l, err := s.layoutOf(allEntries)
-	if err != nil {
-		return err
-	}
-	defer l.close()
-	for _, t := range l.tables {
-		if t.level < len(s.options.Levels)-1 {
-			s.compactLater(t.bounds())
-		}
-	}
-	return nil
-}
-
-// compactParts has the tables compacted that are only a part of their file. Such a table keeps the values of the whole
-// file. Pebble would never free them, or rewrite their blob files again and again, before all others. Compact passes
-// over a table with nothing above it, so its first key is written again as it is.
-func (s *Store) compactParts() error {
-	s.writing.Lock()
-	defer s.writing.Unlock()
-	l, err := s.layoutOf(allEntries)
-	if err != nil {
-		return err
-	}
-	defer l.close()
-	for _, t := range l.tables {
-		if !t.virtual || len(t.blobs) == 0 {
-			continue
-		}
-		b, key := s.db.NewBatch(), t.Smallest.UserKey
-		if err := b.Delete(key, nil); err != nil {
-			return err
-		}
-		if err := s.get(key, func(value []byte) error { return b.Set(key, value, nil) }); err != nil {
-			return err
-		}
-		if err := s.commit(b); err != nil {
-			return err
-		}
-		s.compactLater(t.bounds())
-	}
-	return nil
 }

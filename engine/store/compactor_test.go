@@ -40,10 +40,10 @@ func (c *compactor) awaitIdle() {
 func TestCompactParts(t *testing.T) {
 	s := sharedTable(t)
 	defer mustClose(t, s)
-	if err := errors.Join(s.Compact(), s.excise(entriesUpTo(2, lastEntryID))); err != nil || s.Metrics().NumVirtual() != 2 {
+	if err := errors.Join(s.Compact(), s.files.excise(entriesUpTo(2, lastEntryID))); err != nil || s.Metrics().NumVirtual() != 2 {
 		t.Fatalf("%d parts: %v", s.Metrics().NumVirtual(), err)
 	}
-	if err := s.compactParts(); err != nil {
+	if err := s.reclaimer.compactParts(); err != nil {
 		t.Fatal(err)
 	}
 	s.compactor.awaitIdle()
@@ -62,7 +62,7 @@ func TestCloseWhileCompactorWaits(t *testing.T) {
 	s := sharedTable(t)
 	scan := s.Scan(node.ScanRequest{Stream: 1, To: 1})
 	s.scheduler.failed()
-	s.compactLater(allEntries)
+	s.compactor.add(allEntries)
 	closed := make(chan error)
 	go func() { closed <- s.Close() }()
 	for s.enter() == nil {

@@ -109,14 +109,14 @@
 // The store keeps Config.MinFree bytes of the disk free. CheckSpace, which the node
 // calls often, reports when less is left, and then the node accepts no new entries.
 // Writes under way, and the small writes that must go on, use that reserve. The
-// space of trimmed entries is freed (reclaim), by compactions that may use the reserve too (compactionRoom). If a write finds no space even so, the
+// space of trimmed entries is freed (reclaimer), by compactions that may use the reserve too (compactionRoom). If a write finds no space even so, the
 // disk has failed, unless it is the output of a compaction.
 //
 // # When data are damaged
 //
 // If data can be read, but differ from what was written, the disk has not failed.
 // The read returns a CorruptError with the stream and the entry, and all else goes
-// on. The damaged file is replaced: see damagedFiles. An empty value in the place of a state,
+// on. The damaged file is replaced: see salvager. An empty value in the place of a state,
 // a commit or a pack stands for one that was lost: see lostValue. A bad sector is
 // damage too: see sector.FS. Loading all replicas reads a damaged block once: see sector.Mismatches.
 //

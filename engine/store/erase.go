@@ -67,7 +67,7 @@ func (f *filling) extentOf(stream replication.StreamID) (extent, error) {
 		return extent{}, err
 	}
 	if e.low > e.high {
-		f.store.reclaimEarlierReplica(stream)
+		f.store.reclaimer.cutEarlierReplica(stream)
 	}
 	f.store.extents[stream] = e
 	return e, nil

@@ -14,17 +14,17 @@ import (
 // Pebble (v2.1.7) keeps what a table has beside the span, from the first key there to the last. But if that key cannot be read,
 // it takes the rest of the table for empty: one damaged block, and all entries behind it are lost, those of other streams among
 // them. So excise reads these keys before, and returns an error if it cannot.
-func (s *Store) excise(span pebble.KeyRange, tables ...string) error {
-	if err := s.checkBeside(span); err != nil {
+func (f *files) excise(span pebble.KeyRange, tables ...string) error {
+	if err := f.checkBeside(span); err != nil {
 		return err
 	}
-	_, err := s.db.IngestAndExcise(context.Background(), tables, nil, nil, span)
+	_, err := f.db.IngestAndExcise(context.Background(), tables, nil, nil, span)
 	return err
 }
 
 // checkBeside reads the keys next to a span in each table that also has others.
-func (s *Store) checkBeside(span pebble.KeyRange) error {
-	l, err := s.layoutOf(span)
+func (f *files) checkBeside(span pebble.KeyRange) error {
+	l, err := f.layoutOf(span)
 	if err != nil {
 		return err
 	}
@@ -33,14 +33,14 @@ func (s *Store) checkBeside(span pebble.KeyRange) error {
 	l.pin.SeekGE(span.End) // only so that Pebble reports damage: see damagedFiles
 	for _, t := range l.tables {
 		if !covers(span, t.bounds()) {
-			err = errors.Join(err, s.readBeside(span, &t))
+			err = errors.Join(err, f.readBeside(span, &t))
 		}
 	}
 	return err
 }
 
-func (s *Store) readBeside(span pebble.KeyRange, t *table) error {
-	file, err := s.openTable(t.path)
+func (f *files) readBeside(span pebble.KeyRange, t *table) error {
+	file, err := f.openTable(t.path)
 	if err != nil {
 		return err
 	}

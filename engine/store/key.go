@@ -101,3 +101,7 @@ func covers(outer, inner pebble.KeyRange) bool {
 func contains(r pebble.KeyRange, key []byte) bool {
 	return bytes.Compare(r.Start, key) <= 0 && bytes.Compare(key, r.End) < 0
 }
+
+func entriesUpTo(stream replication.StreamID, last replication.EntryID) pebble.KeyRange {
+	return pebble.KeyRange{Start: appendEntryKey(nil, stream, 0), End: appendEntryKeyAfter(nil, stream, last)}
+}

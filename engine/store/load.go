@@ -97,7 +97,7 @@ func (s *Store) Load(stream replication.StreamID) (l replication.Loaded, ok bool
 		return l, ok, err
 	}
 	s.loadAll.Do(s.rememberAll)
-	if s.replacedSince(gone) { // the damage may have been only beside this stream
+	if s.salvager.replacedSince(gone) { // the damage may have been only beside this stream
 		return s.load(stream)
 	}
 	return l, ok, err

@@ -28,34 +28,41 @@ const (
 	maxRest    = time.Minute
 )
 
+// reclaimer frees the space of the entries that were trimmed or dropped. Store.trims tells it which these are.
+type reclaimer struct {
+	store     *Store
+	restUntil time.Time // reclaim waits until then, unless the disk is nearly full; space.mu guards it
+}
+
 // reclaim frees the space of dead entries once so many bytes have died since the last time; with 0, once any have.
 //
 // It cuts out the tables that hold nothing else, which needs no free space and frees their blob files too. The other
 // dead keys share tables with live ones, and have to be compacted.
-func (s *Store) reclaim(bytes uint64) {
+func (r *reclaimer) reclaim(bytes uint64) {
+	s := r.store
 	for _, d := range s.trims.unmeasured() {
-		s.measure(d)
+		r.measure(d)
 	}
 	urgent := bytes == 0
-	if !urgent && time.Now().Before(s.space.restUntil) || !s.trims.takeGrowth(bytes) {
+	if !urgent && time.Now().Before(r.restUntil) || !s.trims.takeGrowth(bytes) {
 		return
 	}
 	// The deletions must be in tables. Otherwise each cut would wait for a flush, and all writes with the cut.
 	if s.flush() != nil {
 		return
 	}
-	s.cutDead()
-	written := s.compactDead(s.trims.list(), s.entryTables(), urgent)
-	s.warnKept(s.compactParts())
-	s.retryCompactions() // they have less to write now
-	s.space.restUntil = time.Now().Add(min(maxRest, time.Duration(scale(uint64(restPerMiB), written, 1<<20))))
+	r.cutDead()
+	written := r.compactDead(s.trims.list(), r.entryTables(), urgent)
+	r.warnKept(r.compactParts())
+	s.compactor.retry() // they have less to write now
+	r.restUntil = time.Now().Add(min(maxRest, time.Duration(scale(uint64(restPerMiB), written, 1<<20))))
 }
 
 // entryTables lists the tables of entries. They may be gone by the time it returns.
-func (s *Store) entryTables() []table {
-	l, err := s.layoutOf(allEntries)
+func (r *reclaimer) entryTables() []table {
+	l, err := r.store.files.layoutOf(allEntries)
 	if err != nil {
-		s.warnKept(err)
+		r.warnKept(err)
 		return nil
 	}
 	defer l.close()
@@ -63,57 +70,38 @@ func (s *Store) entryTables() []table {
 }
 
 // cutDead cuts out the dead tables of the streams that have tables of their own.
-func (s *Store) cutDead() {
+func (r *reclaimer) cutDead() {
 	alone := make(map[replication.StreamID]bool)
-	for _, t := range s.entryTables() {
+	for _, t := range r.entryTables() {
 		low, _ := streamOfPrefix(t.Smallest.UserKey)
 		if high, _ := streamOfPrefix(t.Largest.UserKey); low == high {
 			alone[low] = true
 		}
 	}
-	for _, d := range s.trims.list() {
+	for _, d := range r.store.trims.list() {
 		if !alone[d.stream] {
 			continue
 		}
-		if upTo, ok := s.trims.begin(d.stream); ok {
-			s.warnKept(s.cut(d.stream, upTo))
-			s.trims.end()
-			s.measure(d)
+		if upTo, ok := r.store.trims.begin(d.stream); ok {
+			r.warnKept(r.cut(d.stream, upTo))
+			r.store.trims.end()
+			r.measure(d)
 		}
 	}
 }
 
-// countEffort is about how many bytes countDying reads: enough for more than a block of keys.
-const countEffort = 256 << 10
-
-// countDying adds up the lengths of a stream's packs up to last, or of the first ones if there are many. It must be
-// called before they are deleted. Afterwards only measure can tell, which misses those within one block of keys.
-func (s *Store) countDying(stream replication.StreamID, last replication.EntryID) (c count) {
-	it, err := s.packsUpTo(stream, last)
-	if err != nil {
-		return c
-	}
-	effort := countEffort
-	for valid := it.First(); valid && effort > 0; valid = it.Next() {
-		v := it.LazyValue()
-		c.bytes, effort = c.bytes+uint64(v.Len()), effort-keyEffort-len(v.ValueOrHandle)
-	}
-	c.complete = it.Close() == nil && effort > 0
-	return c
-}
-
 // measure estimates the space of dead entries, to within a block of keys.
-func (s *Store) measure(d deadEntries) {
+func (r *reclaimer) measure(d deadEntries) {
 	span := entriesUpTo(d.stream, d.upTo)
-	used, err := s.tableBytes(span.Start, span.End)
-	s.trims.measure(d.stream, d.upTo, used)
-	s.warnKept(err)
+	used, err := r.store.files.tableBytes(span.Start, span.End)
+	r.store.trims.measure(d.stream, d.upTo, used)
+	r.warnKept(err)
 }
 
 // compactDead has the dead keys of neighboring streams compacted together, where that frees enough or space is urgent.
 // The streams must be in order. Compactions for new entries drop the remaining keys in passing. It returns the size of
 // the tables that will be compacted.
-func (s *Store) compactDead(dead []deadEntries, tables []table, urgent bool) uint64 {
+func (r *reclaimer) compactDead(dead []deadEntries, tables []table, urgent bool) uint64 {
 	if len(dead) == 0 {
 		return 0
 	}
@@ -131,37 +119,27 @@ func (s *Store) compactDead(dead []deadEntries, tables []table, urgent bool) uin
 	}
 	switch worth := urgent || freed >= compactionGain*written; {
 	case worth && (written <= maxCompacted || len(dead) == 1):
-		s.compactLater(span)
-		s.trims.forget(dead)
+		r.store.compactor.add(span)
+		r.store.trims.forget(dead)
 		return written
 	case len(dead) > 1:
-		return s.compactDead(dead[:len(dead)/2], inSpan, urgent) + s.compactDead(dead[len(dead)/2:], inSpan, urgent)
+		return r.compactDead(dead[:len(dead)/2], inSpan, urgent) + r.compactDead(dead[len(dead)/2:], inSpan, urgent)
 	}
 	return 0
 }
 
-// reclaimEarlierReplica removes the tables that a dropped replica has left, before a new replica of the stream writes
+// cutEarlierReplica removes the tables that a dropped replica has left, before a new replica of the stream writes
 // its first entry. Afterwards old and new entries have the same keys, and only a compaction can tell them apart.
-func (s *Store) reclaimEarlierReplica(stream replication.StreamID) {
-	if !s.config.ReadOnly {
-		s.warnKept(s.cut(stream, lastEntryID))
+func (r *reclaimer) cutEarlierReplica(stream replication.StreamID) {
+	if !r.store.config.ReadOnly {
+		r.warnKept(r.cut(stream, lastEntryID))
 	}
 }
 
-func (s *Store) warnKept(err error) {
+func (r *reclaimer) warnKept(err error) {
 	if err != nil {
-		s.config.Logger.Warn("trimmed entries stay on the disk for now", "error", cmp.Or(s.failure.first(), err))
+		r.store.config.Logger.Warn("trimmed entries stay on the disk for now", "error", cmp.Or(r.store.failure.first(), err))
 	}
-}
-
-func entriesUpTo(stream replication.StreamID, last replication.EntryID) pebble.KeyRange {
-	return pebble.KeyRange{Start: appendEntryKey(nil, stream, 0), End: appendEntryKeyAfter(nil, stream, last)}
-}
-
-// packsUpTo returns an iterator over the keys of entriesUpTo.
-func (s *Store) packsUpTo(stream replication.StreamID, last replication.EntryID) (*pebble.Iterator, error) {
-	span := entriesUpTo(stream, last)
-	return s.reader.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End, PointKeyFilters: onlyStream(stream)})
 }
 
 // cut deletes, unread, the tables that hold only entries of a stream up to dead. It only frees space: it returns an
@@ -170,12 +148,12 @@ func (s *Store) packsUpTo(stream replication.StreamID, last replication.EntryID)
 // No crash can leave a state without the trim and without the entries. The range deletion
 // and the state that was written with it are in the same memtable, or in tables already,
 // and Pebble flushes a memtable that overlaps the range before it cuts.
-func (s *Store) cut(stream replication.StreamID, dead replication.EntryID) error {
-	runs, err := s.tablesWithin(entriesUpTo(stream, dead))
+func (r *reclaimer) cut(stream replication.StreamID, dead replication.EntryID) error {
+	runs, err := r.tablesWithin(entriesUpTo(stream, dead))
 	if err != nil || len(runs) == 0 {
 		return err
 	}
-	it, err := s.packsUpTo(stream, dead)
+	it, err := r.store.packsUpTo(stream, dead)
 	if err != nil {
 		return err
 	}
@@ -187,11 +165,11 @@ func (s *Store) cut(stream replication.StreamID, dead replication.EntryID) error
 		return err
 	}
 	for _, run := range runs {
-		if err := s.excise(run); err != nil {
+		if err := r.store.files.excise(run); err != nil {
 			return err
 		}
 	}
-	s.trims.uncount(stream)
+	r.store.trims.uncount(stream)
 	return nil
 }
 
@@ -199,8 +177,8 @@ func (s *Store) cut(stream replication.StreamID, dead replication.EntryID) error
 //
 // A wider cut would take dead keys out of a table that stays, together with their deletion. That table would keep all
 // its blob files, and no compaction would have a reason to come to it.
-func (s *Store) tablesWithin(span pebble.KeyRange) (runs []pebble.KeyRange, err error) {
-	l, err := s.layoutOf(span)
+func (r *reclaimer) tablesWithin(span pebble.KeyRange) (runs []pebble.KeyRange, err error) {
+	l, err := r.store.files.layoutOf(span)
 	if err != nil {
 		return nil, err
 	}
@@ -216,4 +194,51 @@ func (s *Store) tablesWithin(span pebble.KeyRange) (runs []pebble.KeyRange, err 
 		run.Start, run.End = minKey(run.Start, b.Start), maxKey(run.End, b.End)
 	}
 	return runs, nil
+}
+
+// compactDeletions has all tables compacted that may have deletions: those above the last level. That also frees what
+// trims does not know of, such as streams that were dropped before the start.
+func (r *reclaimer) compactDeletions() error {
+	l, err := r.store.files.layoutOf(allEntries)
+	if err != nil {
+		return err
+	}
+	defer l.close()
+	for _, t := range l.tables {
+		if t.level < len(r.store.files.options.Levels)-1 {
+			r.store.compactor.add(t.bounds())
+		}
+	}
+	return nil
+}
+
+// compactParts has the tables compacted that are only a part of their file. Such a table keeps the values of the whole
+// file. Pebble would never free them, or rewrite their blob files again and again, before all others. Compact passes
+// over a table with nothing above it, so its first key is written again as it is.
+func (r *reclaimer) compactParts() error {
+	s := r.store
+	s.writing.Lock()
+	defer s.writing.Unlock()
+	l, err := s.files.layoutOf(allEntries)
+	if err != nil {
+		return err
+	}
+	defer l.close()
+	for _, t := range l.tables {
+		if !t.virtual || len(t.blobs) == 0 {
+			continue
+		}
+		b, key := s.db.NewBatch(), t.Smallest.UserKey
+		if err := b.Delete(key, nil); err != nil {
+			return err
+		}
+		if err := s.get(key, func(value []byte) error { return b.Set(key, value, nil) }); err != nil {
+			return err
+		}
+		if err := s.commit(b); err != nil {
+			return err
+		}
+		s.compactor.add(t.bounds())
+	}
+	return nil
 }

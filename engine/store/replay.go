@@ -11,7 +11,7 @@ import (
 )
 
 func newJournaled(s *Store) *journaled {
-	j := &journaled{store: s, packs: newOpenPacks(), dir: journal.Dir{FS: s.disk, Path: s.dir.File(datadir.DatabaseName)}}
+	j := &journaled{store: s, packs: newOpenPacks(), dir: journal.Dir{FS: s.files.disk, Path: s.dir.File(datadir.DatabaseName)}}
 	j.checkpoints.journaled = j
 	return j
 }
@@ -67,7 +67,7 @@ func (j *journaled) create() error {
 	if err := s.flush(); err != nil { // Pebble closes its last real log
 		return err
 	}
-	if err := synced.RemoveLogs(s.disk, j.dir.Path); err != nil {
+	if err := synced.RemoveLogs(s.files.disk, j.dir.Path); err != nil {
 		s.config.Logger.Warn("old logs stay on the disk until the next start", "error", err)
 	}
 	return j.startWriting(start)
@@ -76,7 +76,7 @@ func (j *journaled) create() error {
 // check finds the changes since the last checkpoint, before the database is opened. It returns the start of the
 // segment after them, or an error if the journal is damaged.
 func (j *journaled) check() (next journal.Start, err error) {
-	saved, err := readStart(j.dir.Path, j.store.options)
+	saved, err := readStart(j.dir.Path, j.store.files.options)
 	if err != nil {
 		return next, err
 	}

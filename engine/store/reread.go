@@ -27,7 +27,7 @@ func (s *Store) Reread(stream replication.StreamID, from, to replication.EntryID
 	// The key of the pack with entry to may be above that entry.
 	span := pebble.KeyRange{Start: appendEntryKey(nil, stream, from), End: appendEntryKeyAfter(nil, stream, lastEntryID)}
 	last := appendEntryKey(nil, stream, to)
-	l, err := s.layoutOf(span)
+	l, err := s.files.layoutOf(span)
 	if err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (s *Store) RereadStart() error {
 			return err
 		}
 	}
-	if err := s.checkFileSizes(); err != nil {
+	if err := s.files.checkFileSizes(); err != nil {
 		return s.dir.RefuseDatabase(err)
 	}
 	check := func() error {
@@ -99,7 +99,7 @@ func (s *Store) RereadStart() error {
 		s.config.Logger.Warn("replaced a damaged log", "error", firstLine(damage))
 	}
 	span := pebble.KeyRange{Start: []byte{metaSpace}, End: []byte{entrySpace}}
-	l, err := s.layoutOf(span)
+	l, err := s.files.layoutOf(span)
 	if err != nil {
 		return err
 	}
@@ -120,13 +120,13 @@ func (s *Store) RereadSome(pace func(bytes int) bool) error {
 		return err
 	}
 	defer s.users.leave()
-	l, err := s.layoutOf(allEntries)
+	l, err := s.files.layoutOf(allEntries)
 	if err != nil {
 		return err
 	}
 	l.close() // reading takes long, and files that are deleted meanwhile must not keep their space
 	rand.Shuffle(len(l.tables), func(i, j int) { l.tables[i], l.tables[j] = l.tables[j], l.tables[i] })
-	left := 2 * s.options.CacheSize
+	left := 2 * s.files.options.CacheSize
 	more := func(r *tableReader) bool {
 		left -= int64(r.value.Len()) + keyEffort
 		if !pace(r.value.Len()) {
@@ -142,7 +142,7 @@ func (s *Store) RereadSome(pace func(bytes int) bool) error {
 
 // rereadSpan reads the tables that begin where a span does.
 func (s *Store) rereadSpan(span pebble.KeyRange, more func(*tableReader) bool) error {
-	l, err := s.layoutOf(span)
+	l, err := s.files.layoutOf(span)
 	if err != nil {
 		return err
 	}
@@ -163,10 +163,10 @@ func errBadBlock(path string) error {
 // rereadTable reads a table's keys in span and their values, until more returns false for one. Damage is an error only
 // if the file cannot be replaced.
 func (s *Store) rereadTable(l *layout, t *table, span pebble.KeyRange, more func(*tableReader) bool) (damaged bool, err error) {
-	r, blobs := newTableReader(t, span), s.newBlobReader(l)
+	r, blobs := newTableReader(t, span), s.files.newBlobReader(l)
 	defer r.close()
 	defer blobs.close()
-	for err = r.open(s); err == nil && !r.damaged() && r.key.UserKey != nil; err = r.next() {
+	for err = r.open(&s.files); err == nil && !r.damaged() && r.key.UserKey != nil; err = r.next() {
 		if _, _, err = blobs.read(r.value); err != nil || !more(r) {
 			break
 		}
@@ -178,8 +178,8 @@ func (s *Store) rereadTable(l *layout, t *table, span pebble.KeyRange, more func
 	if r.damaged() {
 		s.damaged.report(file)
 	}
-	s.replacedSince(0)
-	if r.damaged() && s.inUse(&file) || !r.damaged() && (s.config.ReadOnly || s.damaged.stays.Load() != nil) {
+	s.salvager.replacedSince(0)
+	if r.damaged() && s.files.inUse(&file) || !r.damaged() && (s.config.ReadOnly || s.damaged.stays.Load() != nil) {
 		return true, errBadBlock(t.path)
 	}
 	return true, nil

@@ -7,17 +7,11 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 )
 
-// reportBlob makes a blob file due for replacement if err says that it is damaged.
-func (s *Store) reportBlob(id blobID, path string, err error) {
-	if pebble.IsCorruptionError(err) && s.failure.first() == nil && s.damaged.report(damagedFile{path: path, blob: id}) {
-		s.config.Logger.Error("stored data is damaged", "file", path, "error", firstLine(err))
-	}
-}
-
 // replaceBlob writes the packs of a damaged blob file again, with a lostValue for each that cannot be read. All keys
 // are still there, so no log gets shorter. Pebble deletes the file once compactions have dropped the old keys.
-func (s *Store) replaceBlob(damaged *damagedFile) (replaced bool, err error) {
-	l, err := s.layoutOf(allEntries)
+func (v *salvager) replaceBlob(damaged *damagedFile) (replaced bool, err error) {
+	s := v.store
+	l, err := s.files.layoutOf(allEntries)
 	if err != nil {
 		return false, err
 	}
@@ -29,7 +23,7 @@ func (s *Store) replaceBlob(damaged *damagedFile) (replaced bool, err error) {
 	if err := s.dir.Keep(file.path); err != nil {
 		return false, err
 	}
-	if err := s.checkRoomFor(2 * file.size); err != nil {
+	if err := v.checkRoomFor(2 * file.size); err != nil {
 		return false, err
 	}
 	span := pebble.KeyRange{Start: allEntries.End, End: allEntries.Start}
@@ -39,7 +33,7 @@ func (s *Store) replaceBlob(damaged *damagedFile) (replaced bool, err error) {
 		}
 	}
 	b := s.db.NewBatch()
-	if err := s.copyPacks(b, l, span, damaged.blob); err != nil {
+	if err := v.copyPacks(b, l, span, damaged.blob); err != nil {
 		return false, errors.Join(err, b.Close())
 	}
 	if replaced = !b.Empty(); replaced {
@@ -47,17 +41,17 @@ func (s *Store) replaceBlob(damaged *damagedFile) (replaced bool, err error) {
 	} else {
 		err = b.Close()
 	}
-	s.compactLater(span)
+	s.compactor.add(span)
 	return replaced, err
 }
 
 // copyPacks adds to b the packs in a span whose current value is in a blob file.
-func (s *Store) copyPacks(b *pebble.Batch, l *layout, span pebble.KeyRange, file blobID) error {
-	it, err := s.db.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End})
+func (v *salvager) copyPacks(b *pebble.Batch, l *layout, span pebble.KeyRange, file blobID) error {
+	it, err := v.store.db.NewIter(&pebble.IterOptions{LowerBound: span.Start, UpperBound: span.End})
 	if err != nil {
 		return err
 	}
-	blobs := s.newBlobReader(l)
+	blobs := v.store.files.newBlobReader(l)
 	defer blobs.close()
 	for valid := it.First(); valid && err == nil; valid = it.Next() {
 		if v := it.LazyValue(); v.Fetcher != nil && blobID(v.Fetcher.BlobFileID) == file {

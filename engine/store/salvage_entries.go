@@ -63,17 +63,17 @@ type widerDamage struct{ span pebble.KeyRange }
 func (*widerDamage) Error() string { return "another table is damaged" }
 
 // copyEntries writes the entries in a span that can be read, and what takes the place of lost ends. All entries must be in tables.
-func (s *Store) copyEntries(span pebble.KeyRange, to *sstable.Writer) (keys int, err error) {
-	c := entryCopier{store: s, span: span, to: to, kept: make(map[string]bool)}
-	if c.streams, err = s.streamsIn(span); err != nil {
+func (v *salvager) copyEntries(span pebble.KeyRange, to *sstable.Writer) (keys int, err error) {
+	c := entryCopier{store: v.store, span: span, to: to, kept: make(map[string]bool)}
+	if c.streams, err = v.streamsIn(span); err != nil {
 		return 0, err
 	}
-	c.layout, err = s.layoutOf(span)
+	c.layout, err = v.store.files.layoutOf(span)
 	if err != nil {
 		return 0, err
 	}
 	defer c.layout.close()
-	c.blobs = s.newBlobReader(c.layout)
+	c.blobs = v.store.files.newBlobReader(c.layout)
 	defer c.blobs.close()
 	for i := range c.layout.tables {
 		c.waiting = append(c.waiting, newTableReader(&c.layout.tables[i], span))
@@ -87,10 +87,10 @@ func (s *Store) copyEntries(span pebble.KeyRange, to *sstable.Writer) (keys int,
 }
 
 // streamsIn lists the streams that have a state and may have entries in a span.
-func (s *Store) streamsIn(span pebble.KeyRange) (ids []replication.StreamID, err error) {
+func (v *salvager) streamsIn(span pebble.KeyRange) (ids []replication.StreamID, err error) {
 	first, _ := splitEntryKey(span.Start)
 	last, _ := splitEntryKey(span.End)
-	it, err := s.db.NewIter(&pebble.IterOptions{
+	it, err := v.store.db.NewIter(&pebble.IterOptions{
 		LowerBound: appendStreamKey(nil, stateSpace, first), UpperBound: keyAfter(appendStreamKey(nil, stateSpace, last))})
 	if err != nil {
 		return nil, err
@@ -140,7 +140,7 @@ func (c *entryCopier) lowest() (*tableReader, error) {
 		r := c.waiting[0]
 		c.closeBelow(r.span.Start)
 		c.waiting, c.open = c.waiting[1:], append(c.open, r)
-		if err := c.moved(r, r.open(c.store)); err != nil {
+		if err := c.moved(r, r.open(&c.store.files)); err != nil {
 			return nil, err
 		}
 	}
@@ -280,12 +280,12 @@ func (c *entryCopier) enterLog(stream replication.StreamID) (err error) {
 		return nil
 	}
 	if err = c.endLogsBefore(&stream); err == nil {
-		c.log, err = c.store.newCopiedLog(stream)
+		c.log, err = newCopiedLog(c.store, stream)
 	}
 	return err
 }
 
-func (s *Store) newCopiedLog(stream replication.StreamID) (*copiedLog, error) {
+func newCopiedLog(s *Store, stream replication.StreamID) (*copiedLog, error) {
 	var st replication.State
 	err := s.getOf(stream, stateSpace, func(value []byte) (err error) {
 		st, err = decodeState(stream, value)
@@ -309,7 +309,7 @@ func (c *entryCopier) endLogsBefore(next *replication.StreamID) error {
 	for ; len(c.streams) > 0 && (next == nil || c.streams[0] < *next); c.streams = c.streams[1:] {
 		if c.log == nil || c.log.stream != c.streams[0] {
 			var err error
-			if c.log, err = c.store.newCopiedLog(c.streams[0]); err != nil {
+			if c.log, err = newCopiedLog(c.store, c.streams[0]); err != nil {
 				return err
 			}
 		}

@@ -74,7 +74,7 @@ func TestDamagePausesCompactions(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	file, err := fs.OpenReadWrite(s.tablePath(levels[0][1].BackingSSTNum), vfs.WriteCategoryUnspecified)
+	file, err := fs.OpenReadWrite(s.files.tablePath(levels[0][1].BackingSSTNum), vfs.WriteCategoryUnspecified)
 	if err != nil {
 		t.Fatal(err)
 	}

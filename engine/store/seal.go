@@ -10,39 +10,39 @@ import (
 // So from time to time, and when it closes, the store seals the journal: it records in another file how far the journal
 // is synced (package synced). No append waits for that.
 
-// sealer is the state of the goroutine that seals the journal, or Pebble's log.
+// sealer seals the journal, or Pebble's log, in the background.
 type sealer struct {
 	writes     atomic.Uint64 // changes since the start
-	stop, done chan struct{} // nil if the goroutine does not run
+	quit, done chan struct{} // nil if the goroutine does not run
 }
 
-func (s *Store) startSealing() {
-	s.sealer.stop, s.sealer.done = make(chan struct{}), make(chan struct{})
-	go s.keepSealing()
+// start calls seal after each period with writes.
+func (s *sealer) start(period time.Duration, seal func()) {
+	s.quit, s.done = make(chan struct{}), make(chan struct{})
+	go s.run(period, seal)
 }
 
-// stopSealing seals the log for the last time. The store must have no other users.
-func (s *Store) stopSealing() {
-	if s.sealer.stop != nil {
-		close(s.sealer.stop)
-		<-s.sealer.done
+// stop seals for the last time. The store must have no other users.
+func (s *sealer) stop() {
+	if s.quit != nil {
+		close(s.quit)
+		<-s.done
 	}
 }
 
-func (s *Store) keepSealing() {
-	defer close(s.sealer.done)
-	tick := time.NewTicker(s.config.SealAfter)
+func (s *sealer) run(period time.Duration, seal func()) {
+	defer close(s.done)
+	tick := time.NewTicker(period)
 	defer tick.Stop()
 	var sealed uint64
 	for last := false; !last; {
 		select {
 		case <-tick.C:
-		case <-s.sealer.stop:
+		case <-s.quit:
 			last = true
 		}
-		writes := s.sealer.writes.Load()
-		if writes > sealed {
-			s.seal()
+		if writes := s.writes.Load(); writes > sealed {
+			seal()
 			sealed = writes
 		}
 	}

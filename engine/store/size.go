@@ -36,7 +36,7 @@ func (s *Store) DiskUsage(stream replication.StreamID) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	more, err := s.tableBytes(rest.Start, rest.End)
+	more, err := s.files.tableBytes(rest.Start, rest.End)
 	open := s.open.snapshot(stream, lastEntryID, func() {})
 	return size + more + compressedSize(open.body), err
 }
@@ -66,21 +66,6 @@ func (s *Store) SeekSize(stream replication.StreamID, from, to replication.Entry
 		return 0, err
 	}
 	return min(max(beyond+1, from), to), nil
-}
-
-// tableBytes is Pebble's estimate of the space of the keys low..high in tables and blob files. It is good for whole
-// tables. Of the others, Pebble counts the blocks of keys, and gives each an equal share of the table's values.
-// tableBytes leaves out the block at high, which may hold only keys of other streams.
-func (s *Store) tableBytes(low, high []byte) (uint64, error) {
-	if string(low) >= string(high) {
-		return 0, nil
-	}
-	with, err := s.db.EstimateDiskUsage(low, high)
-	if err != nil {
-		return 0, err
-	}
-	shared, err := s.db.EstimateDiskUsage(high, high)
-	return with - min(with, shared), err
 }
 
 // withStretches calls use with the stretches of a stream. They are not complete if measuring them would have read

@@ -125,7 +125,7 @@ func (m *sizer) fitEntries(to replication.EntryID, left uint64) (beyond replicat
 	if !m.it.SeekGE(appendEntryKey(nil, m.stream, to)) {
 		return to, left, m.it.Error()
 	}
-	value, err := m.store.valueOf(m.it)
+	value, err := m.store.files.valueOf(m.it)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -163,7 +163,7 @@ func (m *sizer) sample(st *stretch) (err error) {
 		offset += uint64(v.Len())
 		if sampledBelow(offset) > before {
 			var value []byte
-			value, err = m.store.valueOf(m.it)
+			value, err = m.store.files.valueOf(m.it)
 			ratio.add(value, sampledBelow(offset)-before)
 		}
 		return err == nil

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -23,8 +22,6 @@ type space struct {
 	ballast datadir.Ballast
 	unknown bool // the last check failed
 	seen    atomic.Pointer[node.Space]
-
-	restUntil time.Time // reclaim waits until then, unless the disk is nearly full
 }
 
 // Space returns the result of the last CheckSpace.
@@ -61,10 +58,10 @@ func (s *Store) CheckSpace() node.Space {
 	}
 	s.separation.spaceChecked(now)
 	if s.room.grown(now.Free) {
-		s.retryCompactions()
+		s.compactor.retry()
 	}
 	if s.separation.endRest() {
-		s.warnKept(s.compactParts())
+		s.reclaimer.warnKept(s.reclaimer.compactParts())
 		s.flushLater()
 	}
 	if s.pace.rangeDeletions.Load() > maxRangeDeletions {
@@ -74,7 +71,7 @@ func (s *Store) CheckSpace() node.Space {
 		if now.Free >= now.Reserve+now.Reserve/8+s.space.ballast.Bytes {
 			s.space.ballast.Fill()
 		}
-		s.reclaim(max(1, min(muchTrimmed, now.Reserve/4)))
+		s.reclaimer.reclaim(max(1, min(muchTrimmed, now.Reserve/4)))
 		return now
 	}
 	checkpointFits := now.Free >= uint64(s.backlog.Load())+lastReserve(now.Reserve)
@@ -84,16 +81,16 @@ func (s *Store) CheckSpace() node.Space {
 		}
 	}
 	if before.Room != node.RoomEnough {
-		s.reclaim(0)
+		s.reclaimer.reclaim(0)
 		return now
 	}
 	if s.Checkpoint() != nil {
 		return now
 	}
 	s.trims.lookAgain()
-	s.reclaim(0)
+	s.reclaimer.reclaim(0)
 	if s.separation.on.Load() { // otherwise that would rewrite the entries
-		s.warnKept(s.compactDeletions())
+		s.reclaimer.warnKept(s.reclaimer.compactDeletions())
 	}
 	return now
 }

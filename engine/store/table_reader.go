@@ -9,12 +9,10 @@ import (
 	"sort"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/objstorage"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/sstable/block"
 	"github.com/cockroachdb/pebble/v2/sstable/block/blockkind"
 	"github.com/cockroachdb/pebble/v2/sstable/colblk"
-	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/replication"
 )
@@ -52,24 +50,12 @@ func newTableReader(t *table, span pebble.KeyRange) *tableReader {
 	return &tableReader{table: t, span: span, from: bytes.Clone(span.Start)}
 }
 
-func (s *Store) openReadable(path string) (objstorage.Readable, error) {
-	file, err := s.disk.Open(path, vfs.RandomReadsOption)
+func (f *files) openTable(path string) (*sstable.Reader, error) {
+	content, err := f.openReadable(path)
 	if err != nil {
 		return nil, err
 	}
-	content, err := sstable.NewSimpleReadable(file)
-	if err != nil {
-		return nil, errors.Join(err, file.Close())
-	}
-	return content, nil
-}
-
-func (s *Store) openTable(path string) (*sstable.Reader, error) {
-	content, err := s.openReadable(path)
-	if err != nil {
-		return nil, err
-	}
-	table, err := sstable.NewReader(context.Background(), content, s.options.MakeReaderOptions())
+	table, err := sstable.NewReader(context.Background(), content, f.options.MakeReaderOptions())
 	if err != nil {
 		return nil, errors.Join(err, content.Close())
 	}
@@ -77,8 +63,8 @@ func (s *Store) openTable(path string) (*sstable.Reader, error) {
 }
 
 // open moves to the first key that can be read.
-func (r *tableReader) open(s *Store) (err error) {
-	if r.file, err = s.openTable(r.path); err != nil {
+func (r *tableReader) open(f *files) (err error) {
+	if r.file, err = f.openTable(r.path); err != nil {
 		r.lost, r.lostDeletions = []pebble.KeyRange{r.span}, true
 		return ignoreDamage(err)
 	}

@@ -197,3 +197,22 @@ func (t *trims) end() {
 	t.cut = 0
 	close(t.cutting)
 }
+
+// countEffort is about how many bytes countDying reads: enough for more than a block of keys.
+const countEffort = 256 << 10
+
+// countDying adds up the lengths of a stream's packs up to last, or of the first ones if there are many. It must be
+// called before they are deleted. Afterwards only measure can tell, which misses those within one block of keys.
+func (s *Store) countDying(stream replication.StreamID, last replication.EntryID) (c count) {
+	it, err := s.packsUpTo(stream, last)
+	if err != nil {
+		return c
+	}
+	effort := countEffort
+	for valid := it.First(); valid && effort > 0; valid = it.Next() {
+		v := it.LazyValue()
+		c.bytes, effort = c.bytes+uint64(v.Len()), effort-keyEffort-len(v.ValueOrHandle)
+	}
+	c.complete = it.Close() == nil && effort > 0
+	return c
+}

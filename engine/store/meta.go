@@ -1,0 +1,80 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+
+	"github.com/cockroachdb/pebble/v2"
+
+	"github.com/walle-log/walle/engine/store/datadir"
+)
+
+// ownerRecord is the name of the meta record that binds the database to its directory.
+const ownerRecord = "node"
+
+// checkOwner returns an error if the database belongs to another node than the stamp.
+func (s *Store) checkOwner() error {
+	want := binary.LittleEndian.AppendUint64(nil, uint64(s.Identity().NodeID))
+	got, ok, err := s.getMeta(ownerRecord)
+	if err != nil {
+		return err
+	}
+	if !ok && s.dir.Created() {
+		return s.dir.Refuse(datadir.Damaged, fmt.Errorf("%s does not name its node: its beginning is lost", datadir.DatabaseName))
+	}
+	if ok && !bytes.Equal(got, want) {
+		return s.dir.Refuse(datadir.Foreign, fmt.Errorf("%s belongs to node %x, the directory to node %x", datadir.DatabaseName, got, want))
+	}
+	if s.dir.Created() {
+		return nil
+	}
+	if err := s.setMeta(ownerRecord, want); err != nil {
+		return err
+	}
+	// Pebble writes its first log in an old format: see package synced. Flush makes it start the
+	// next one.
+	if err := s.flush(); err != nil {
+		return err
+	}
+	if err := s.dir.SetCreated(); err != nil {
+		return s.dir.Refuse(datadir.Unusable, err)
+	}
+	return nil
+}
+
+// Meta returns a record that SetMeta stored.
+func (s *Store) Meta(name string) (value []byte, ok bool, err error) {
+	if err := s.enter(); err != nil {
+		return nil, false, err
+	}
+	defer s.users.leave()
+	return s.getMeta("user/" + name)
+}
+
+// Damaged returns the error for a directory in whose records the caller has found damage.
+func (s *Store) Damaged(err error) error { return s.dir.Refuse(datadir.Damaged, err) }
+
+// SetMeta stores a small record of the node, and returns once it is durable.
+func (s *Store) SetMeta(name string, value []byte) error {
+	return s.setMeta("user/"+name, value)
+}
+
+func (s *Store) getMeta(name string) (value []byte, ok bool, err error) {
+	err = s.get(appendMetaKey(nil, name), func(v []byte) error {
+		value, ok = append([]byte(nil), v...), true
+		return nil
+	})
+	if pebble.IsCorruptionError(err) {
+		err = s.dir.Refuse(datadir.Damaged, fmt.Errorf("the node's record %q: %s", name, firstLine(err)))
+	}
+	return value, ok, err
+}
+
+func (s *Store) setMeta(name string, value []byte) error {
+	p, err := s.submit(&change{kind: setRecord, name: name, value: value}, true)
+	if err != nil {
+		return err
+	}
+	return p.Wait()
+}

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -52,7 +53,8 @@ func TestWhatOthersAskForIsBounded(t *testing.T) {
 	}
 	var out Output
 	r.Step(0, Synced{4}, &out)
-	if n := len(out.Sends); n == 0 || n > maxTrims {
+	toWriter := func(e Envelope) bool { return e.Claim.Nonce == 1 }
+	if n := len(slices.DeleteFunc(out.Sends, toWriter)); n == 0 || n > maxTrims {
 		t.Errorf("%d of %d askers wait for a trim", n, askers)
 	}
 }

@@ -196,7 +196,7 @@ type Released struct{ Term Term }
 // Trim asks to drop the entries below First, as far as they are known to be committed.
 type Trim struct{ First EntryID }
 
-// Trimmed answers Trim: entries below First are gone, durably.
+// Trimmed answers Trim: entries below First are gone, durably. The writer gets a copy.
 type Trimmed struct{ First EntryID }
 
 func (Probe) IsRequest() bool     { return true }

@@ -46,6 +46,9 @@ func (r *Replica) answerTrim(env Envelope, out *Output) {
 	switch {
 	case env.Claim.IsZero(): // the replica's own request
 	case r.synced >= r.trim.seq:
+		if r.begun() && !r.state.Released { // the writer passes it on to the replicas that have missed it
+			r.answer(Envelope{From: r.state.Claim.Node, Claim: r.state.Claim}, Trimmed{First: r.state.First}, out)
+		}
 		r.answer(env, Trimmed{First: r.state.First}, out)
 	case len(r.trim.waiting) < maxTrims:
 		r.trim.waiting = append(r.trim.waiting, env)
@@ -102,3 +105,6 @@ func (r *Replica) setFirst(k mark) {
 	r.state.First, r.state.Base, r.state.BaseAt = k.ID+1, k.Position, k.at
 	r.state.History = r.state.History.Trimmed(k.ID) // the history covers the base as well
 }
+
+// trimTo has the writer's next Appends ask for a trim, as far as the entries are committed.
+func (w *Writer) trimTo(first EntryID) { w.first = max(w.first, min(first, w.commit+1)) }

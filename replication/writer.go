@@ -146,6 +146,9 @@ func (w *Writer) TailAt() int64 { return w.lastAt }
 // Commit is the highest entry known to be durable at a majority.
 func (w *Writer) Commit() EntryID { return w.commit }
 
+// First is the lowest entry that the stream keeps, as far as the writer has heard of trims.
+func (w *Writer) First() EntryID { return w.first }
+
 // ValidUntil is the end of the read lease: until then no other claim can be served, as long as
 // the clock rates of the nodes differ by less than a quarter. It is 0 as soon as the writer
 // begins to give its lease back (I8).
@@ -193,7 +196,7 @@ func (w *Writer) Step(now Time, in Input, out *Output) {
 	case Tick:
 		w.tick(now, out)
 	case TrimTo:
-		w.first = max(w.first, min(in.First, w.commit+1))
+		w.trimTo(in.First)
 		w.heartbeatNow()
 	case Renew:
 		w.heartbeatNow()
@@ -290,6 +293,10 @@ func (w *Writer) receive(now Time, env Envelope, out *Output) {
 		w.appended(now, p, m, out)
 	case Released:
 		w.released(p, m, out)
+	case Trimmed:
+		if env.Config >= w.cfg.Config.Recovered { // otherwise these ids may have been issued again
+			w.trimTo(m.First)
+		}
 	}
 }
 

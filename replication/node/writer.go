@@ -67,6 +67,7 @@ type WriterStatus struct {
 	Next       replication.EntryID // id of the next entry, after everything that the machine has taken
 	NextTerm   replication.Term    // term of that entry
 	TailAt     int64               // AppendedAt of the entry before Next
+	First      replication.EntryID // the entries below it are trimmed
 	Commit     replication.EntryID
 	Period     uint64           // of the lease: how often it has ended and begun again
 	ValidUntil replication.Time // end of the lease, on this node's Clock: no other claim can complete before
@@ -231,6 +232,7 @@ func (w *Writer) publish() {
 		Next:       w.machine.Next(),
 		NextTerm:   w.machine.NextTerm(),
 		TailAt:     w.machine.TailAt(),
+		First:      w.machine.First(),
 		Commit:     w.machine.Commit(),
 		Period:     w.machine.Period(),
 		ValidUntil: w.machine.ValidUntil(),

@@ -163,7 +163,9 @@ func (e *Engine) waitReplica(ctx context.Context, id replication.StreamID, confi
 		return b, nil
 	}
 	if p, hosted := e.node.Progress(id); hosted && p.Full() {
-		if b, err := e.memberBounds(ctx, id, config, after, freshFor); err == nil && b.Commit > after {
+		asked := time.Now() // without other members, the answer comes at once
+		b, err := e.memberBounds(ctx, id, config, after, min(wait, maxBoundsWait))
+		if err == nil && (b.Commit > after || time.Since(asked) >= min(wait, node.StallTime)) {
 			return b, nil
 		}
 	}
@@ -222,11 +224,12 @@ func (e *Engine) localBounds(ctx context.Context, id replication.StreamID, after
 }
 
 // memberBounds asks the other members for their bounds, one after the other, until one
-// answers. If the stream moves meanwhile, it asks the new members.
+// answers. A member whose disk is full counts only if no other does. If the stream moves meanwhile, it asks the new members.
 func (e *Engine) memberBounds(ctx context.Context, id replication.StreamID, config replication.Configuration, after replication.EntryID, wait time.Duration) (Bounds, error) {
 	config = e.newest(id, config)
 	failed := e.absent("read", id)
 	unknown := false
+	var full *Bounds
 	for _, m := range e.otherMembers(config) {
 		b, err := e.askBounds(ctx, m, id, after, wait)
 		if err == nil {
@@ -243,9 +246,19 @@ func (e *Engine) memberBounds(ctx context.Context, id replication.StreamID, conf
 			unknown = true
 		case KindCorrupt:
 			failed = f
+		case KindDiskFull:
+			if b, current := e.remember(id, config, Bounds{First: f.First, Commit: f.Tail}); current {
+				full = &b
+			}
 		default:
 			failed = &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: err}
 		}
+	}
+	if full != nil {
+		if full.Commit <= after {
+			backoff.Sleep(ctx, min(wait, node.StallTime))
+		}
+		return *full, nil
 	}
 	if p, hosted := e.node.Progress(id); hosted && !p.Gone() && failed.Kind == KindNoStream {
 		return e.localBounds(ctx, id, after, 0) // it has moved to this node

@@ -29,6 +29,8 @@ import (
 // while. It need not ask while a claim of this node has a valid lease: no other claim can have
 // been served since, and Bounds waits for everything acknowledged to this one. That does not hold
 // for an attempt, whose successor does not wait for the lease.
+//
+// A replica on a full disk gets no new entries, and cannot follow trims of those. There every read asks.
 type boundsCache struct {
 	bounds Bounds // the highest values that this node has heard of
 	// complete is true if, at some moment since the node's start, bounds included everything
@@ -39,6 +41,8 @@ type boundsCache struct {
 	until replication.Time
 	links <-chan struct{}     // closed once a link has changed
 	local replication.EntryID // the commit of the replica here
+	// unanswered is true if no majority has answered the last question.
+	unanswered bool
 }
 
 const (
@@ -88,9 +92,9 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 	}
 	switch {
 	case err == nil:
-		e.markFresh(id, links, freshFor)
+		e.markFresh(id, links, true)
 	case complete && KindOf(err) == KindNoQuorum:
-		e.markFresh(id, links, retryAfter)
+		e.markFresh(id, links, false)
 	case limited.Err() != nil && ctx.Err() == nil:
 		return &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: err,
 			Detail: "It is not known yet whether the last entries were acknowledged. That is decided when the lease of their writer expires."}
@@ -118,26 +122,31 @@ func (e *Engine) freshness(id replication.StreamID, config replication.Configura
 		e.cache[id] = c
 		return true, true
 	}
+	behind := hosted && p.Full() && !c.unanswered
 	claim := e.claims[id]
 	exclusive := claim != nil && claim.attempt.IsZero() && claim.Valid() > 0
 	if exclusive && e.acked[id] != nil { // not after Forget: Bounds waits for nothing then
-		return true, true
+		return true, !behind
 	}
 	now := e.cfg.Clock.Now()
 	if hosted && p.Commit() > c.local {
 		c.until, c.local = max(c.until, now.Add(freshFor)), p.Commit()
 		e.cache[id] = c
 	}
-	return c.complete, c.complete && !changed && now < c.until
+	return c.complete, c.complete && !changed && !behind && now < c.until
 }
 
-// markFresh records that this node knows what is committed, and how long that stays fresh.
+// markFresh records that this node knows what is committed, or as much of it as it can without a majority.
 // links was taken before the members were asked, so that a later change of links counts.
-func (e *Engine) markFresh(id replication.StreamID, links <-chan struct{}, d time.Duration) {
+func (e *Engine) markFresh(id replication.StreamID, links <-chan struct{}, answered bool) {
+	d := freshFor
+	if !answered {
+		d = retryAfter
+	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	c := e.cache[id]
-	c.complete, c.links, c.until = true, links, e.cfg.Clock.Now().Add(d)
+	c.complete, c.unanswered, c.links, c.until = true, !answered, links, e.cfg.Clock.Now().Add(d)
 	e.cache[id] = c
 }
 
@@ -240,18 +249,12 @@ func maxAcknowledged(answers map[replication.NodeID]replication.Status, config r
 // awaitPoint waits until this node knows that point is committed. It returns false if that
 // takes longer than within.
 func (e *Engine) awaitPoint(ctx context.Context, id replication.StreamID, config replication.Configuration, point replication.EntryID, within time.Duration) bool {
-	b, hosted := e.Tiers.Local(id)
-	if b.Commit >= point {
+	if b, _ := e.Tiers.Local(id); b.Commit >= point {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	var err error
-	if hosted {
-		b, err = e.localBounds(ctx, id, point-1, within)
-	} else {
-		b, err = e.memberBounds(ctx, id, config, point-1, within)
-	}
+	b, err := e.waitReplica(ctx, id, config, point-1, within)
 	if err != nil {
 		<-ctx.Done()
 	}

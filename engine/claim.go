@@ -31,7 +31,7 @@ func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 		acked: e.acknowledgedBy(req.Stream), attempt: req.Attempt, since: e.cfg.Clock.Wall(),
 	}
 	raise(c.acked, c.tail)
-	e.markFresh(req.Stream, links, freshFor)
+	e.markFresh(req.Stream, links, true)
 	e.mu.Lock()
 	if old := e.claims[req.Stream]; old != nil {
 		e.superseded[req.Stream] = slices.DeleteFunc(append(e.superseded[req.Stream], old), (*Claim).over)
@@ -145,6 +145,14 @@ func (c *Claim) Stamp() Stamp {
 // now is the AppendedAt of a new entry. It never decreases along the stream, even if the
 // clock is set back. Only Stamp and tryStart call it, with mu held.
 func (c *Claim) now() int64 { return max(c.at, c.engine.cfg.Clock.Wall()) }
+
+// First is that of Engine.Known, with the trims that only the claim has heard of: a full replica cannot follow them.
+// config is the one in which the stream was claimed.
+func (c *Claim) First(config replication.Configuration) replication.EntryID {
+	c.engine.remember(c.stream, config, Bounds{First: c.writer.Status().First})
+	known, _ := c.engine.Known(c.stream)
+	return known.First
+}
 
 // Commit is the highest entry known to be committed.
 func (c *Claim) Commit() replication.EntryID { return c.writer.Status().Commit }

@@ -94,7 +94,7 @@ type Error struct {
 	Attempt   uint64              // KindStale, KindFenced: the writer's attempt, if it is one of the same program
 	Remaining time.Duration       // KindHeld: of the lease
 	Entry     replication.EntryID // the entry, for KindCorrupt, KindEntryExists, KindHole, KindNotHere
-	Tail      replication.EntryID // KindEntryExists, KindHole, KindChanged: the last entry
+	Tail      replication.EntryID // KindEntryExists, KindHole, KindChanged: the last entry. See also serveBounds
 	First     replication.EntryID // KindTrimmed: the lowest kept
 	Detail    string              // more about the cause, as a sentence
 	Hint      string              // what to do next, as a sentence

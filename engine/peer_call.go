@@ -126,12 +126,15 @@ func (e *Engine) Register(mux *rpc.Mux) {
 	e.Verifier.Register(mux)
 }
 
-// serveBounds answers rpc.Bounds.
+// serveBounds answers rpc.Bounds. A full replica may be behind by any amount, so it puts its bounds into an error.
 func (e *Engine) serveBounds(ctx context.Context, request []byte) ([]byte, error) {
 	w := rpc.Decode[uint64](request)
-	wait := min(maxBoundsWait, time.Duration(w[2])*time.Millisecond)
-	e.beginRead(ctx, replication.StreamID(w[0]))
-	b, err := e.localBounds(ctx, replication.StreamID(w[0]), replication.EntryID(w[1]), wait)
+	id, wait := replication.StreamID(w[0]), min(maxBoundsWait, time.Duration(w[2])*time.Millisecond)
+	if p, hosted := e.node.Progress(id); hosted && p.Full() {
+		return nil, &Error{Op: "read", Stream: id, Kind: KindDiskFull, Tail: p.Commit(), First: p.First()}
+	}
+	e.beginRead(ctx, id)
+	b, err := e.localBounds(ctx, id, replication.EntryID(w[1]), wait)
 	return rpc.Encode(b.First, b.Commit), err
 }
 

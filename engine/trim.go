@@ -2,15 +2,16 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
 
-// trimTimeout is how long Trim tries again for replicas that have yet to learn that the
-// entries to trim are committed.
-const trimTimeout = 2 * time.Second
+// Trim tries again for replicas that have yet to learn that the entries to trim are committed.
+const trimPause, trimTimeout = 5 * time.Millisecond, 2 * time.Second
 
 // Trim deletes the entries below req.First, as far as they are committed. It returns the
 // lowest entry kept, once the trim is durable on a majority. Later reads on this node do not
@@ -50,23 +51,21 @@ func (e *Engine) Trim(ctx context.Context, req TrimRequest) (replication.EntryID
 // trimReplicas deletes the entries below req.First from the members, and returns the lowest that a majority keeps.
 func (e *Engine) trimReplicas(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
 	e.tellWriter(req)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	end := time.NewTimer(trimTimeout)
-	defer end.Stop()
-	for {
-		first, err := e.trimOnce(ctx, req)
-		if err != nil || first >= req.First {
-			return first, err
-		}
-		select {
-		case <-tick.C:
-		case <-end.C:
-			return first, nil
-		case <-ctx.Done():
-			return 0, e.ended(ctx, "trim", req.Stream)
-		}
+	first, err := e.trimOnce(ctx, req, false, e.cfg.QuestionTimeout)
+	if err == nil && first == 0 {
+		return 0, &Error{Op: "trim", Stream: req.Stream, Kind: KindUnknown, Err: errors.New("no majority of the members answers"),
+			Hint: "Repeat the statement. A trim can safely be repeated."}
 	}
+	// The first to answer may lack the entries for long, as on a full disk. So the next tries wait for the others too, but
+	// only briefly at first: one may be down.
+	within := backoff.Delay{Min: trimPause, Max: trimTimeout / 2}
+	for end := time.Now().Add(trimTimeout); err == nil && first < req.First && time.Now().Before(end); {
+		backoff.Sleep(ctx, trimPause)
+		var now replication.EntryID
+		now, err = e.trimOnce(ctx, req, true, within.Next())
+		first = max(first, now)
+	}
+	return first, err
 }
 
 // keepsBelow reports whether the replica on this node still has entries below first. It may have missed a trim.
@@ -86,15 +85,17 @@ func (e *Engine) tellWriter(req TrimRequest) {
 	}
 }
 
-// trimOnce tries once, and returns the lowest entry that a majority keeps.
-func (e *Engine) trimOnce(ctx context.Context, req TrimRequest) (replication.EntryID, error) {
+// trimOnce tries once, and returns the lowest entry that a majority keeps; 0 if no majority answers in time.
+func (e *Engine) trimOnce(ctx context.Context, req TrimRequest, all bool, within time.Duration) (replication.EntryID, error) {
 	config := e.newest(req.Stream, req.Config)
 	if config.Recovered > req.Config.Recovered {
 		return 0, &Error{Op: "trim", Stream: req.Stream, Kind: KindInvalid,
 			Detail: "The stream was recovered while the statement ran, so its ids may belong to other entries now.",
 			Hint:   "Repeat the statement to trim the recovered stream."}
 	}
-	answers := e.ask(ctx, req.Stream, config, replication.Trim{First: req.First}, false)
+	limited, cancel := context.WithTimeout(ctx, within)
+	defer cancel()
+	answers := e.ask(limited, req.Stream, config, replication.Trim{First: req.First}, all)
 	if ctx.Err() != nil || e.closing.Err() != nil {
 		return 0, e.ended(ctx, "trim", req.Stream)
 	}
@@ -102,11 +103,6 @@ func (e *Engine) trimOnce(ctx context.Context, req TrimRequest) (replication.Ent
 		t, ok := answers[n].Msg.(replication.Trimmed)
 		return t.First, ok
 	})
-	if first == 0 {
-		return 0, &Error{Op: "trim", Stream: req.Stream, Kind: KindUnknown,
-			Err:  fmt.Errorf("%d of %d members answer", len(answers), len(config.Nodes())),
-			Hint: "Repeat the statement. A trim can safely be repeated."}
-	}
 	e.remember(req.Stream, config, Bounds{First: first}) // the replica here may be the last to follow
 	return first, nil
 }

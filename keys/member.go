@@ -130,6 +130,9 @@ func (x *Index) awaitCommit(ctx context.Context, id replication.StreamID, entry 
 		if p.Commit() >= entry {
 			return nil
 		}
+		if p.Full() {
+			break
+		}
 		select {
 		case <-changed:
 		case <-ctx.Done():

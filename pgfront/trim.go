@@ -91,11 +91,16 @@ func trimStream(
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "a stream is trimmed to an entry_id of at least 1"}
 	}
 	before, _ := s.server.cfg.Engine.Known(desc.ID)
-	_, err = s.server.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: desc.ID, Config: desc.Config, First: replication.EntryID(first)})
+	kept, err := s.server.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: desc.ID, Config: desc.Config, First: replication.EntryID(first)})
 	var failed *engine.Error
 	if errors.As(err, &failed) && failed.Kind == engine.KindInvalid {
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: fmt.Sprintf("cannot trim stream \"%s\" to entry %d", desc.Name, first), Detail: failed.Detail,
 			Hint: cmp.Or(failed.Hint, "A stream can be trimmed at most to the entry after its last one.")}
+	}
+	if err == nil && int64(kept) < first {
+		adminSession{s}.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "stream \"%s\" is trimmed only to entry %d so far", desc.Name, kept).
+			WithDetail("A majority of its replicas cannot go further yet, because they lack entries.").
+			WithHint("Repeat the statement when walle.replicas shows no missing entries and no lag."))
 	}
 	if err == nil {
 		admin.WarnLostConsumers(ctx, adminSession{s}, desc, before.First, replication.EntryID(first))

@@ -69,8 +69,7 @@ func (v *versions) parse(data []byte) (p parsed, ok bool) {
 func (v *versions) load(ctx context.Context, batch []job) error {
 	q := v.sequencer
 	v.cache.turn(q.service.cacheShare(), q.claim.Commit(), q.next-1)
-	bounds, _ := q.service.cfg.Engine.Known(q.stream)
-	v.first = max(v.first, bounds.First, 1)
+	v.first = max(v.first, q.claim.First(q.desc.Config), 1)
 	clear(v.rows)
 	v.rows, v.starts = v.rows[:0], v.starts[:0]
 	var missing [][]byte

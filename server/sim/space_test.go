@@ -64,38 +64,104 @@ func TestAcksStopAtLastReserve(t *testing.T) {
 	})
 }
 
-// A full replica gets no new entries. Reads and tails must not wait for it, whether it is on their node or they ask it.
-func TestReadBesideFullDisk(t *testing.T) {
+// besideFullDisk runs a test with each place of the writer and the reader. The stream is on n1 to n3, and n1 is full.
+func besideFullDisk(t *testing.T, test func(s *scene, d state.Desc, writer *session, reader *engine.Engine)) {
 	for name, at := range map[string]struct{ writer, reader int }{
 		"on the writer's node": {1, 1},
 		"on a follower":        {2, 1},
-		"without a replica":    {4, 4},
+		"without a replica":    {2, 4},
 	} {
 		t.Run(name, func(t *testing.T) {
-			with := calm(4, equal)
+			with := calm(4, func(_, _ int) time.Duration { return time.Millisecond })
 			with.consumed = true // so that disks can fill
 			stageScene(t, with, func(s *scene) {
-				d, writer, reader := s.create(time.Hour, 1, 2, 3), s.claim(at.writer), s.on(at.reader).engine
-				for last := range replication.EntryID(10) {
-					followed := make(chan error, 1)
-					go func() {
-						_, err := reader.WaitCommit(s.withTimeout(), d.ID, d.Config, last)
-						followed <- err
-					}()
-					s.elapse(10 * time.Second) // so that the tail seldom asks a majority
-					s.host(1).room.Store(uint32(node.RoomLow))
-					s.elapse(noticeRoom)
-					s.append(writer)
-					began := time.Now()
-					s.must(<-followed)
-					b, err := reader.Bounds(s.withTimeout(), d.ID, d.Config)
-					if took := time.Since(began); err != nil || b.Commit != last+1 || took > 2*time.Second {
-						s.Fatalf("after %v, the stream ends with %d instead of %d: %v", took, b.Commit, last+1, err)
-					}
-				}
+				d, writer := s.create(time.Hour, 1, 2, 3), s.claim(at.writer)
+				s.append(writer)
+				s.host(1).room.Store(uint32(node.RoomLow))
+				s.elapse(noticeRoom)
+				test(s, d, writer, s.on(at.reader).engine)
 			})
 		})
 	}
+}
+
+// promptly fails if do takes more than a few round trips.
+func (s *scene) promptly(what string, do func()) {
+	s.Helper()
+	began := time.Now()
+	if do(); time.Since(began) > 50*time.Millisecond {
+		s.Fatalf("%s takes %v", what, time.Since(began))
+	}
+}
+
+// A full replica gets no new entries. Reads must neither wait for it nor believe it, whether it is on their node or they ask it.
+func TestReadBesideFullDisk(t *testing.T) {
+	besideFullDisk(t, func(s *scene, d state.Desc, writer *session, reader *engine.Engine) {
+		for last := replication.EntryID(2); last < 40; last++ {
+			s.append(writer)
+			if last%2 == 0 {
+				s.promptly("a linearizable read", func() { _, err := reader.ReadPoint(s.withTimeout(), d.ID, d.Config); s.must(err) })
+			}
+			s.elapse(10 * time.Millisecond)
+			s.promptly("a read", func() {
+				if b, err := reader.Bounds(s.withTimeout(), d.ID, d.Config); err != nil || b.Commit != last {
+					s.Fatalf("the stream ends with %d instead of %d: %v", b.Commit, last, err)
+				}
+			})
+		}
+	})
+}
+
+// The same holds for a tail, however long it has waited.
+func TestTailBesideFullDisk(t *testing.T) {
+	besideFullDisk(t, func(s *scene, d state.Desc, writer *session, reader *engine.Engine) {
+		for last := replication.EntryID(1); last < 30; last++ {
+			followed := make(chan error, 1)
+			go func() {
+				_, err := reader.WaitCommit(s.withTimeout(), d.ID, d.Config, last)
+				followed <- err
+			}()
+			s.elapse(time.Duration(last) * 130 * time.Millisecond)
+			s.append(writer)
+			s.promptly("a tail", func() { s.must(<-followed) })
+		}
+	})
+}
+
+// A full replica cannot follow a trim of entries that it lacks. That must not hold the trim up, nor hide it from reads.
+func TestTrimBesideFullDisk(t *testing.T) {
+	besideFullDisk(t, func(s *scene, d state.Desc, writer *session, reader *engine.Engine) {
+		for i, trimmer := range []*engine.Engine{reader, s.on(3).engine} {
+			s.append(writer)
+			s.append(writer)
+			first := replication.EntryID(2*i + 3)
+			s.promptly("a trim", func() {
+				if kept, err := trimmer.Trim(s.withTimeout(), engine.TrimRequest{Stream: d.ID, Config: d.Config, First: first}); kept != first {
+					s.Fatalf("a trim to %d keeps the entries from %d on: %v", first, kept, err)
+				}
+			})
+			if b, err := reader.Bounds(s.withTimeout(), d.ID, d.Config); err != nil || b.First != first {
+				s.Fatalf("the stream begins with %d instead of %d: %v", b.First, first, err)
+			}
+		}
+	})
+}
+
+// A sequencer on a full disk must forget a key whose entries another node has trimmed.
+func TestSequencerOnFullDisk(t *testing.T) {
+	withShared(t, roundTrip/2, func(s *sharing) {
+		s.nodes[0].process.host.room.Store(uint32(node.RoomLow))
+		s.elapse(noticeRoom)
+		s.must(s.append(0, s.next(1)))
+		s.must(s.append(0, s.next(2)))
+		if _, err := s.nodes[1].engine.Trim(s.Context(), engine.TrimRequest{Stream: s.desc.ID, Config: s.desc.Config, First: 3}); err != nil {
+			s.Fatal(err)
+		}
+		s.elapse(roundTrip)
+		if r := s.append(0, s.next(1)); r.Err != nil || r.Versions[0] != 1 {
+			s.Errorf("the key gets the versions %v: %v", r.Versions, r.Err)
+		}
+	})
 }
 
 // A tail on a full disk that has no other member to ask must wait, not spin. Otherwise the simulated time never passes.

@@ -283,7 +283,7 @@ func (v *clusterVerifier) judgeRun(s clusterStream, node string, r verifiedRun) 
 	switch r.Status {
 	case "ok", statusLeft:
 	case "gap":
-		v.report.unread("stream %q: node %s lacks entries %d to %d, and is fetching them", s.name, node, r.First, r.Last)
+		v.report.unread("stream %q: node %s lacks entries %d to %d, and fetches them unless its disk is full", s.name, node, r.First, r.Last)
 	default:
 		f := finding{Stream: s.name, StreamID: s.id, Node: node, First: uint64(r.First), Last: uint64(r.Last),
 			What: *cmp.Or(r.Detail, &r.Status),

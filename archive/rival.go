@@ -114,7 +114,11 @@ func isForeign(ctx context.Context, s *state.Snapshot, records Records, standing
 	case own == nil:
 		return true, nil
 	default:
-		return r.Revision > own.Revision || r.Last.ID > own.Last.ID || r.Recovered == d.Config.Recovered && r.First > own.First, nil
+		first := r.First
+		if r.Recovered != d.Config.Recovered { // a recovery undoes the trim of lost entries, but no archived one is lost
+			first = min(first, r.Last.ID+1)
+		}
+		return r.Revision > own.Revision || r.Last.ID > own.Last.ID || first > own.First, nil
 	}
 }
 

@@ -62,6 +62,11 @@ func (s *Service) Set(ctx context.Context, to state.Location, force bool) error 
 	if err := s.onAllNodes(ctx, introduced, saved); err != nil {
 		return err
 	}
+	if !created && a.Contested > 0 && a.Rival == "" { // it may be a contested location under another address, or once more
+		if _, err := c.Propose(ctx, "alter", &state.ArchiveChanged{Action: state.Contest, Location: to}); err != nil {
+			return err
+		}
+	}
 	if from, ok := a.Location(a.Current); ok && from != to && !force {
 		if err := s.noteMove(ctx, from, to); err != nil {
 			return s.unusable(ctx, s.cfg.Self, err)

@@ -54,7 +54,7 @@ func (t *Tiers) secure(id replication.StreamID, join Join) error {
 		return nil
 	}
 	e.cfg.Logger.Warn("a copy may have entries that the archive lacks, and stays until an operator discards it", "stream", id, "reason", doubt)
-	return e.node.KeepDuplicate(c)
+	return e.node.Keep(c)
 }
 
 // findInArchive returns an error unless the entries that c gives up are archived, or were trimmed by this cluster.
@@ -132,7 +132,6 @@ type Successors struct {
 	Config   replication.Configuration // a term has served in it
 	Point    replication.EntryID       // at or above all that was committed before that
 	Replicas int                       // how many members the stream should have, if it has fewer
-	Archived bool                      // the stream has used the archive
 }
 
 // DeleteCopied deletes those copies of a stream of which every member holds every entry. It asks the members after the copies
@@ -184,6 +183,9 @@ func (e *Engine) membersHold(ctx context.Context, c node.Copy, s Successors) (bo
 	if c.Damage != nil { // what it has is not known, and only a recovery loses entries
 		return s.Config.Recovered == 0, nil
 	}
+	if c.IsKept() { // for its first entries, which neither the members nor the archive may have
+		return false, nil
+	}
 	if c.Log.Tail == nil {
 		return true, nil
 	}
@@ -209,9 +211,6 @@ func (e *Engine) membersHold(ctx context.Context, c node.Copy, s Successors) (bo
 		return false, nil
 	}
 	theirs, err := e.positionOn(ctx, s.Config.Members[0], c.Stream(), own.ID)
-	if err == nil && c.Void && s.Archived { // it may have been kept for its first entries: see Tiers.secure
-		_, err = e.positionOn(ctx, s.Config.Members[0], c.Stream(), c.Log.State.First)
-	}
 	if KindOf(err) == KindTrimmed {
 		if c.Void { // its entries may be others than those that were trimmed
 			return false, nil

@@ -58,7 +58,7 @@ type Join struct {
 	// GivenUp is the last entry that a survivor loses at once: to After, to a trim that it has missed, or since another
 	// one begins later.
 	GivenUp replication.EntryID
-	// Unsure says that the archive may be that of another copy of the cluster, with other entries under the same ids.
+	// Unsure says that only a record tells of those entries. Another copy of the cluster may have written it.
 	Unsure bool
 	// Alone says that the archive is the only survivor, so any copy that a member has is void.
 	Alone bool
@@ -119,6 +119,12 @@ func (t *Tiers) Local(id replication.StreamID) (b Bounds, hosted bool) {
 		b = Bounds{First: max(b.First, p.First()), Commit: max(b.Commit, p.Commit())}
 	}
 	return b, hosted
+}
+
+// ChainOn returns the chain of an entry that a survivor's frozen copy knows to be committed.
+func (t *Tiers) ChainOn(ctx context.Context, n replication.NodeID, id replication.StreamID, entry replication.EntryID) (replication.Chain, error) {
+	at, err := t.engine.positionOn(ctx, n, id, entry)
+	return at.Chain, err
 }
 
 // Exceeds reports whether the entries From..To take more than so many bytes, here and on a majority of the members.

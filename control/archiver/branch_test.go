@@ -2,6 +2,7 @@ package archiver_test
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"testing"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -75,47 +77,71 @@ func TestRecoveryOfCopyKeepsItsEntries(t *testing.T) {
 	}
 }
 
-// A copy that had no time to begin a branch takes the original's records, with their trims. Its own entries must remain
-// in a void copy. Both have the same entries up to 15, and the original archives its own up to 30.
+// divergeWithoutBranch leaves the nodes down, with the disks of a copy that had no time to begin a branch. It has the
+// original's entries up to 15, and its own from appendOwn. The original has archived up to 30, and trimmed.
+func (f *fixture) divergeWithoutBranch(appendOwn func(), trim replication.EntryID) {
+	f.evict(10)
+	f.keepLocal(state.NoLimit)
+	f.append(5)
+	startOriginal := f.saveDisks()
+	appendOwn()
+	startCopy := f.saveDisks()
+	f.restart(func() { startOriginal(); f.hide("/signatures/") })
+	f.evict(15)
+	f.keepLocal(state.NoLimit)
+	f.append(5)
+	f.trim(trim)
+	f.settle()
+	f.killAll()
+	f.hide("/signatures/")
+	f.startNextAt(elsewhere)
+	startCopy()
+}
+
+// If such a copy does not know the record's last entry to be committed, it takes the record. Its own entries must
+// remain in a void copy, also once the stream has all its members again, and whether or not the cluster owns the archive.
 func TestCopyWithoutBranchKeepsItsEntries(t *testing.T) {
 	for name, c := range map[string]struct {
 		last int // of the copy
 		trim replication.EntryID
+		site archive.Site
 	}{
-		"one entry":                   {16, 11},
-		"one entry, trimmed":          {16, 28},
-		"fewer entries":               {21, 11},
-		"fewer entries, half trimmed": {21, 19},
-		"fewer entries, trimmed":      {21, 28},
-		"more entries":                {41, 28},
-		"a trim beyond the archive":   {41, 36},
+		"one entry":          {16, 11, elsewhere},
+		"one entry, trimmed": {16, 28, elsewhere},
+		"some entries":       {21, 11, elsewhere},
+		"half trimmed":       {21, 19, elsewhere},
+		"trimmed":            {21, 28, elsewhere},
+		"trimmed, and owned": {21, 28, controltest.FirstSite},
+		"more entries":       {36, 28, elsewhere},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 3, func(t *testing.T, f *fixture) {
-				f.evict(10)
-				f.keepLocal(state.NoLimit)
-				f.append(5)
-				startOriginal := f.saveDisks()
-				f.texts = append(f.texts, "own")
-				f.Append(f.at, f.desc(), "own")
-				f.append(c.last - 16)
-				<-time.After(time.Millisecond) // the survivor gets the last entry, but does not save that it is committed
-				startCopy := f.saveDisks()
-				f.restart(func() { startOriginal(); f.hide("/signatures/") })
-				f.evict(15)
-				f.keepLocal(state.NoLimit)
-				f.append(5)
-				f.trim(c.trim)
-				f.settle()
-				f.killAll()
-				f.hide("/signatures/")
-				f.startNextAt(elsewhere)
-				startCopy()
+				f.divergeWithoutBranch(func() { f.appendLast(c.last - 15) }, c.trim)
+				f.startNextAt(c.site)
 				f.recoverOnFirst()
 				f.awaitRecovery()
 				f.Append(f.at, f.desc(), "later")
 				f.outlast()
 				f.want(engine.ReadRequest{Local: true, Aside: true, From: 11}, 11, c.last)
+			})
+		})
+	}
+}
+
+// If it has the record's last entry, it can tell that the record is not its own.
+func TestCopyWithoutBranchIgnoresRecord(t *testing.T) {
+	for _, trim := range []replication.EntryID{11, 28, 36} {
+		t.Run(fmt.Sprint("trim to ", trim), func(t *testing.T) {
+			run(t, 3, func(t *testing.T, f *fixture) {
+				f.divergeWithoutBranch(func() {
+					f.texts = append(f.texts, "own")
+					f.Append(f.at, f.desc(), "own")
+					f.append(25)
+				}, trim)
+				f.recoverOnFirst()
+				f.awaitRecovery()
+				f.wantFrom(1)
+				f.wantDispute()
 			})
 		})
 	}
@@ -164,6 +190,7 @@ func TestRehearsalCannotAdopt(t *testing.T) {
 		"nothing":  func(*fixture) {},
 		"entries":  func(f *fixture) { f.evict(10) },
 		"a stream": func(f *fixture) { f.archiveAnother() },
+		"a trim":   func(f *fixture) { f.trim(15) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 3, func(t *testing.T, f *fixture) {
@@ -252,15 +279,11 @@ func TestOwnRecordAfterRecovery(t *testing.T) {
 		f.Kill(0)
 		f.recoverOnFirst()
 		f.deleteAtOnce()
-		moveTo := func(url string) {
-			f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, false))
-			f.Await("one location", func() bool { return len(f.Catalogs[0].Snapshot().Archive().Locations) == 1 })
-		}
-		moveTo("second")
+		f.moveTo("second")
 		_, err := f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: other.Ref()})
 		f.must(err)
 		f.outlast()
-		moveTo("first")
+		f.moveTo("first")
 		f.Kill(0)
 		f.startNextAt(rebooted)
 		f.Start(0)

@@ -75,6 +75,19 @@ func (f *fixture) append(n int) {
 	}
 }
 
+// appendLast appends a group of n entries just before all nodes are killed. They get it, but do not save that it is committed.
+func (f *fixture) appendLast(n int) {
+	f.T.Helper()
+	f.texts = append(f.texts, slices.Repeat([]string{"own"}, n)...)
+	d, done := f.desc(), make(chan error, 1)
+	claim, err := f.engine().Claim(f.Ctx, engine.ClaimRequest{Stream: d.ID, Config: d.Config, Lease: state.LeaseMin})
+	f.must(err)
+	group := engine.AppendRequest{Payloads: slices.Repeat([][]byte{[]byte("own")}, n)}
+	f.must(claim.Append(f.Ctx, group, func(r engine.AppendResult) { done <- r.Err }))
+	f.must(<-done)
+	<-time.After(time.Millisecond)
+}
+
 // evict appends n entries, and waits until the members have none. Each object gets ten.
 func (f *fixture) evict(n int) {
 	f.T.Helper()

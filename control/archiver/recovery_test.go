@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -281,39 +282,31 @@ func TestRecoveredCatalogFindsRecovery(t *testing.T) {
 // A survivor that has missed an eviction follows the other one's, and may have the last copy of those entries. That the
 // members have its later entries does not make that copy needless.
 func TestSecondSurvivorKeepsWhatArchiveLacks(t *testing.T) {
-	for _, later := range []int{0, 5} {
-		t.Run(fmt.Sprint(later, " later entries"), func(t *testing.T) {
-			run(t, 7, func(t *testing.T, f *fixture) {
-				f.at = 1
-				f.Move("s", "n1", "n2", "n5", "n6", "n7")
-				f.append(10)
-				f.keepLocal(time.Hour)
-				<-time.After(10 * time.Second)
-				f.append(later)
-				f.AwaitCopied(f.desc().ID, f.desc().Config, replication.EntryID(10+later))
-				f.settle()
-				f.Kill(0)
-				f.keepLocal(10 * time.Second)
-				f.awaitLocal(11)
-				f.keepLocal(time.Hour)
-				f.Kill(4)
-				f.Kill(5)
-				f.Kill(6)
-				f.Kill(1)
-				f.damage(f.objects()[0], damages["deleted"])
-				f.at = 2
-				f.Start(0)
-				<-time.After(5 * time.Second)
-				f.must(f.Nodes[0].Engine.Freeze(f.desc().ID)) // as after walle recover, before it can hear of the eviction
-				f.Start(1)
-				f.recoverFrom(0, 1)
-				f.append(5)
-				f.Start(4)
-				f.AwaitComplete(f.at, "s", 5)
-				<-time.After(5 * time.Second)
-				f.at = 0
-				f.want(engine.ReadRequest{Local: true, Aside: true, From: 1, To: 10}, 1, 10)
-			})
-		})
-	}
+	run(t, 7, func(t *testing.T, f *fixture) {
+		f.at = 1
+		f.Move("s", "n1", "n2", "n5", "n6", "n7")
+		f.append(95)
+		f.AwaitCopied(f.desc().ID, f.desc().Config, 95)
+		f.settle()
+		f.Kill(0)
+		f.set(state.Options{Local: state.Retention{Bytes: int64(controltest.ArchiveScale.ObjectBytes)}})
+		f.Await("an eviction", func() bool { local, _ := f.engine().Tiers.Local(f.desc().ID); return local.First > 10 })
+		f.settle()
+		f.Kill(4)
+		f.Kill(5)
+		f.Kill(6)
+		f.Kill(1)
+		f.damage(f.objects()[0], damages["deleted"])
+		f.at = 2
+		f.Start(0)
+		<-time.After(5 * time.Second)
+		f.must(f.Nodes[0].Engine.Freeze(f.desc().ID)) // as after walle recover, before it can hear of the eviction
+		f.Start(1)
+		f.recoverFrom(0, 1)
+		f.Start(4)
+		f.AwaitComplete(f.at, "s", 5)
+		<-time.After(5 * time.Second)
+		f.at = 0
+		f.want(engine.ReadRequest{Local: true, Aside: true, From: 1, To: 10}, 1, 10)
+	})
 }

@@ -150,10 +150,8 @@ func TestNoEvictionForAnotherHistory(t *testing.T) {
 		putBack := f.hide("/records/") // so that it notices nothing
 		f.hide("/signatures/")
 		rollBack()
-		f.texts = []string{"own"}
-		f.Append(f.at, f.desc(), "own")
-		f.append(20)
-		f.settle()
+		f.append(5) // so that entry 10 has the same term in both histories
+		f.appendLast(15)
 		f.killAll()
 		putBack()
 		f.RecoverOn(0, 1, 2)
@@ -162,6 +160,7 @@ func TestNoEvictionForAnotherHistory(t *testing.T) {
 		f.Await("the stream", func() bool { return !f.desc().IsRecovering() })
 		f.Await("a finding", func() bool { return f.finds(archive.Damaged) || !f.localIs(f.desc(), 1) })
 		f.wantFrom(1)
+		f.want(engine.ReadRequest{Local: true, Aside: true}, 1, 20)
 	})
 }
 
@@ -263,22 +262,35 @@ func TestRecoveryWaitsDuringDispute(t *testing.T) {
 
 // An object of an abandoned history must not stand in for a missing one, even where no later object contradicts it.
 func TestNoSubstituteAfterDispute(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
-		f.evict(10)
-		rollBack := f.snapshot()
-		f.evict(5)
-		f.settle()
-		rollBack()
-		f.Await("a dispute", func() bool { return f.rival() != "" })
-		for _, name := range slices.Concat(f.store.Names("/records/"), f.store.Names("/signatures/")) {
-			f.must(f.store.Remove(f.Ctx, name))
-		}
-		f.evict(20)
-		f.damage(f.store.Names("11-20-")[0], damages["deleted"])
-		f.restart(func() {}) // to empty the caches
-		_, err := f.read(engine.ReadRequest{From: 11, To: 15})
-		catalogtest.WantKind(t, err, engine.KindCorrupt)
-	})
+	for name, moves := range map[string][]string{"in place": nil, "moved away and back": {"second", "first"}} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, func(t *testing.T, f *fixture) {
+				f.evict(10)
+				rollBack := f.snapshot()
+				f.evict(5)
+				f.settle()
+				rollBack()
+				f.Await("a dispute", func() bool { return f.rival() != "" })
+				for _, name := range slices.Concat(f.store.Names("/records/"), f.store.Names("/signatures/")) {
+					f.must(f.store.Remove(f.Ctx, name))
+				}
+				f.evict(20)
+				for _, url := range moves {
+					f.moveTo(url)
+				}
+				f.damage(f.store.Names("11-20-")[0], damages["deleted"])
+				f.restart(func() {}) // to empty the caches
+				_, err := f.read(engine.ReadRequest{From: 11, To: 15})
+				catalogtest.WantKind(t, err, engine.KindCorrupt)
+			})
+		})
+	}
+}
+
+func (f *fixture) moveTo(url string) {
+	f.T.Helper()
+	f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, false))
+	f.Await("one location", func() bool { return len(f.Catalogs[0].Snapshot().Archive().Locations) == 1 })
 }
 
 // A copy of the cluster may need any object, and may delete any. So nothing is evicted or deleted while it signs.

@@ -43,7 +43,7 @@ func (m *Mover) releaseCopy(ctx context.Context, p *progress, d state.Desc) (don
 	if !m.findPoint(ctx, p, d) {
 		return false
 	}
-	members := engine.Successors{Config: d.Config, Point: p.point, Replicas: d.Recovery.TargetReplicas, Archived: d.Archived != nil}
+	members := engine.Successors{Config: d.Config, Point: p.point, Replicas: d.Recovery.TargetReplicas}
 	done, err := e.DeleteCopied(ctx, d.ID, members)
 	if err != nil && ctx.Err() == nil {
 		m.cfg.Logger.Debug("a copy that is set aside is not deleted yet", "stream", d.Name, "reason", err)

@@ -5,10 +5,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -24,7 +26,6 @@ type surveyed struct {
 	records map[replication.StreamID]archive.Records
 	dispute string // see Root.Dispute
 	own     state.Branches
-	owned   bool
 }
 
 // newest reads the last record of a stream. It is zero if there is none, or if it is from before the catalog's branch or
@@ -40,7 +41,9 @@ func (l surveyed) newest(ctx context.Context, id replication.StreamID) (_ archiv
 func needsSurvey(d state.Desc) bool { return d.Recovering.Stale() && d.Consumer == nil }
 
 // recorded returns what the archive adds to d, or nil; ok is false if the recovery has to wait for the store.
-func (r *Recoverer) recorded(ctx context.Context, d state.Desc, surveyed func() (survey, error)) (missed *state.Recorded, ok bool) {
+func (r *Recoverer) recorded(
+	ctx context.Context, d state.Desc, copies state.Remains, surveyed func() (survey, error),
+) (missed *state.Recorded, ok bool) {
 	if !needsSurvey(d) {
 		return nil, true
 	}
@@ -53,7 +56,34 @@ func (r *Recoverer) recorded(ctx context.Context, d state.Desc, surveyed func() 
 	} else {
 		r.noteWait(ctx, err)
 	}
-	return missed, err == nil
+	if missed == nil {
+		return nil, err == nil
+	}
+	chain, known := r.ownChain(ctx, d, copies, missed)
+	if missed.Matched = known && chain == missed.Last.Chain; known && !missed.Matched {
+		r.cfg.Logger.Warn("a recovery ignores a record that another copy of the cluster has written", "stream", d.Name, "entry", missed.Last.ID)
+		return nil, r.contest(ctx, missed.Location) == nil
+	}
+	return missed, true
+}
+
+// ownChain returns the chain that the catalog or a survivor has for the last entry of a record, if any can tell.
+func (r *Recoverer) ownChain(ctx context.Context, d state.Desc, copies state.Remains, record *state.Recorded) (_ replication.Chain, known bool) {
+	last := record.Last.ID
+	if own := d.Extent().Last; own.ID == last && d.Config.Recovered == record.Recovered {
+		return own.Chain, true
+	}
+	for _, n := range slices.Sorted(maps.Keys(copies)) {
+		has := func(c engine.Copy) bool { // with another recovery behind it, a copy may rightly have another entry
+			return c.Usable() && c.Config.Recovered == record.Recovered && c.First <= last && last <= c.Commit
+		}
+		if slices.ContainsFunc(copies[n], has) {
+			if chain, err := r.cfg.Engine.Tiers.ChainOn(ctx, n, d.ID, last); err == nil {
+				return chain, true
+			}
+		}
+	}
+	return 0, false
 }
 
 // doubt is a question about a stream's records that only an operator can answer.
@@ -64,13 +94,17 @@ type doubt struct {
 
 // askOperator reports a doubt. The other history's objects will outlast its records, so the catalog learns of them first.
 func (r *Recoverer) askOperator(ctx context.Context, id replication.StreamID, open *doubt) {
-	if open.contested > r.cfg.Catalog.Snapshot().Archive().Contested {
-		contest := &state.ArchiveChanged{Action: state.Contest, Location: state.Location{ID: open.contested}}
-		if _, err := r.cfg.Catalog.Propose(ctx, "archive", contest); err != nil {
-			return // the next turn tries again
-		}
+	if r.contest(ctx, open.contested) == nil { // otherwise the next turn tries again
+		r.cfg.Archive.Findings.Set(id, archive.Undecided, open)
 	}
-	r.cfg.Archive.Findings.Set(id, archive.Undecided, open)
+}
+
+// contest records that a location may have objects of another history.
+func (r *Recoverer) contest(ctx context.Context, at state.LocationID) (err error) {
+	if at > r.cfg.Catalog.Snapshot().Archive().Contested {
+		_, err = r.cfg.Catalog.Propose(ctx, "archive", &state.ArchiveChanged{Action: state.Contest, Location: state.Location{ID: at}})
+	}
+	return err
 }
 
 func (r *Recoverer) noteWait(ctx context.Context, err error) {
@@ -99,8 +133,7 @@ func (r *Recoverer) surveyArchive(ctx context.Context, s *state.Snapshot) (found
 		if err := root.Check(ctx); err != nil { // it may have been unmounted meanwhile, and then lists nothing
 			return nil, err
 		}
-		owned := r.cfg.Archive.Ownership.Establish(ctx, at) == archive.Owned
-		found = append(found, surveyed{at.ID, root, records, dispute, s.Archive().Branches, owned})
+		found = append(found, surveyed{at.ID, root, records, dispute, s.Archive().Branches})
 	}
 	return found, nil
 }
@@ -158,9 +191,7 @@ func (found survey) missedBy(ctx context.Context, d state.Desc) (*state.Recorded
 	if newest.Recovered == d.Config.Recovered {
 		newest.First = max(newest.First, a.First)
 	}
-	missed := newest.Recorded(from.at)
-	missed.Unsure = !from.owned
-	return missed, nil
+	return newest.Recorded(from.at), nil
 }
 
 // checkNothingFollows returns an error if a stream whose record is gone has objects that the catalog does not know.

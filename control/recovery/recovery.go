@@ -101,7 +101,7 @@ func (r *Recoverer) compareCopies(ctx context.Context, s *state.Snapshot) {
 					_, _ = surveyed() // here, so that no proposal waits for the store on a mutex
 				}
 				proposing.Go(func() error {
-					if recorded, ok := r.recorded(ctx, d, surveyed); ok {
+					if recorded, ok := r.recorded(ctx, d, found, surveyed); ok {
 						r.resume(ctx, s.Resume(d, found, recorded))
 					}
 					return nil

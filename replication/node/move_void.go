@@ -16,12 +16,16 @@ import (
 const (
 	placeShift = 56
 	placesMax  = 127
+	keptPlace  = 64 // see IsKept
 	// moveBatch is how many bytes of a copy are written at a time.
 	moveBatch = 1 << 20
 )
 
 // StreamOf returns the stream whose replica or copy the storage keeps under a key.
 func StreamOf(key replication.StreamID) replication.StreamID { return key & (1<<placeShift - 1) }
+
+// IsKept reports whether Keep has made c. Only an operator may delete such a copy.
+func (c Copy) IsKept() bool { return c.Key>>placeShift >= keptPlace }
 
 var errNoRoom = errors.New("the disk is nearly full")
 
@@ -32,16 +36,19 @@ func (n *Node) MoveVoid(stream replication.StreamID) error {
 	if !ok || !c.Void {
 		return nil
 	}
-	if err := n.KeepDuplicate(c); err != nil {
+	if err := n.duplicateFrom(1, c); err != nil {
 		return err
 	}
 	n.removeCopy(stream)
 	return n.drop(stream)
 }
 
-// KeepDuplicate writes c, which is in the place of a replica, under another key, where it is a void copy.
-func (n *Node) KeepDuplicate(c Copy) error {
-	key, err := n.placeFor(c)
+// Keep writes c, which is in the place of a replica, under another key, where it is a void copy that IsKept.
+func (n *Node) Keep(c Copy) error { return n.duplicateFrom(keptPlace, c) }
+
+// duplicateFrom makes a void duplicate of c at the first free place from lowest on.
+func (n *Node) duplicateFrom(lowest replication.StreamID, c Copy) error {
+	key, err := n.placeFor(lowest, c)
 	if err = cmp.Or(c.Damage, err); err == nil {
 		err = n.duplicate(c, key)
 	}
@@ -53,16 +60,16 @@ func (n *Node) KeepDuplicate(c Copy) error {
 }
 
 // placeFor returns a key for c: a free one, or that of an earlier attempt to move c.
-func (n *Node) placeFor(c Copy) (replication.StreamID, error) {
+func (n *Node) placeFor(lowest replication.StreamID, c Copy) (replication.StreamID, error) {
 	taken := make(map[replication.StreamID]bool)
 	for _, o := range n.Aside(c.Key) {
 		a, b := o.Log.State, c.Log.State
-		if o.Key != c.Key && o.Damage == nil && !o.IsTail() && a.Config.Number == b.Config.Number && a.Promised == b.Promised {
+		if o.Key>>placeShift >= lowest && o.Damage == nil && !o.IsTail() && a.Config.Number == b.Config.Number && a.Promised == b.Promised {
 			return o.Key, nil
 		}
 		taken[o.Key] = true
 	}
-	for place := replication.StreamID(1); place <= placesMax; place++ {
+	for place := lowest; place <= placesMax; place++ {
 		if key := c.Key | place<<placeShift; !taken[key] {
 			return key, nil
 		}

@@ -89,7 +89,8 @@ func besideFullDisk(t *testing.T, test func(s *scene, d state.Desc, writer *sess
 func (s *scene) promptly(what string, do func()) {
 	s.Helper()
 	began := time.Now()
-	if do(); time.Since(began) > 50*time.Millisecond {
+	do()
+	if time.Since(began) > 50*time.Millisecond {
 		s.Fatalf("%s takes %v", what, time.Since(began))
 	}
 }

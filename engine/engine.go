@@ -47,6 +47,8 @@ type Config struct {
 	ScrubEvery time.Duration // minimum time between the starts of two rounds of the scrub; 0 is ten minutes
 
 	KeptTerms func() int // see node.Config
+	// Mixed reports whether a node of release 0.3 may be among the peers. Nil if none can.
+	Mixed func() bool
 }
 
 // Peers sends other nodes the requests that are not part of the replication protocol.

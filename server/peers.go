@@ -115,9 +115,12 @@ func (b *addressBook) peers() directory {
 	return d
 }
 
+// mixed is engine.Config's.
+func (b *addressBook) mixed() bool { return state.ClusterVersion(b.version.Load()) < state.Version7 }
+
 // keptTerms is node.Config's. With 128, a history has 4 KiB at most while all members run.
 func (b *addressBook) keptTerms() int {
-	if state.ClusterVersion(b.version.Load()) < state.Version7 {
+	if b.mixed() {
 		return 0
 	}
 	return 128

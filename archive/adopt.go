@@ -11,9 +11,12 @@ import (
 // ErrNoArchive means that no location is set.
 var ErrNoArchive = errors.New("the cluster has no archive")
 
+// ErrRecovering means that a recovery has yet to read the records. It trusts those of an archive that is Owned (A9).
+var ErrRecovering = errors.New("the recovery of the cluster has not ended")
+
 // Adopt makes the current location Owned, on an operator's word that no other cluster needs it (A8). A cluster that had
 // it before finds it Foreign at its next start. One that is running still disputes it (A7).
-// It may fail with ErrNoArchive, a *DisputeError or a *SetupError.
+// It may fail with ErrNoArchive, ErrRecovering, a *DisputeError or a *SetupError.
 func (o *Ownership) Adopt(ctx context.Context) error {
 	s := o.service
 	snapshot, err := s.freshCatalog(ctx)
@@ -31,6 +34,9 @@ func (o *Ownership) Adopt(ctx context.Context) error {
 	}
 	if rival != "" {
 		return &DisputeError{rival}
+	}
+	if _, waits := snapshot.AwaitsRemaining(); waits {
+		return ErrRecovering
 	}
 	if err := o.takeOver(ctx, at); err != nil {
 		return s.unusable(ctx, s.cfg.Self, err)

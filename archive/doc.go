@@ -24,7 +24,7 @@
 //	A8  The original may be down, so its silence proves nothing. A cluster writes only if a node is at the site that it
 //	    has registered at the location, and deletes objects only if no copy could be there. Otherwise an operator decides.
 //	A9  A cluster that may be a copy begins a branch of its history. Its recovery takes only records of that branch.
-//	    There may be no branch yet, so it also compares chains, and keeps the entries of which it cannot be sure.
+//	    There may be no branch yet, so it also compares chains, and keeps a survivor's entries that the record would delete.
 //
 // # Files
 //

@@ -62,7 +62,7 @@ func (s *Service) Set(ctx context.Context, to state.Location, force bool) error 
 	if err := s.onAllNodes(ctx, introduced, saved); err != nil {
 		return err
 	}
-	if !created && a.Contested > 0 && a.Rival == "" { // it may be a contested location under another address, or once more
+	if !created && to.ID != a.Current && a.Contested > 0 && a.Rival == "" { // it may be one that was contested under another id
 		if _, err := c.Propose(ctx, "alter", &state.ArchiveChanged{Action: state.Contest, Location: to}); err != nil {
 			return err
 		}

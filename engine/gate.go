@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/walle-log/walle/engine/status"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -54,12 +55,18 @@ func (t *Tiers) secure(id replication.StreamID, join Join) error {
 		return nil
 	}
 	e.cfg.Logger.Warn("a copy may have entries that the archive lacks, and stays until an operator discards it", "stream", id, "reason", doubt)
+	if storage, ok := e.cfg.Storage.(status.Sized); ok { // a part of a duplicate would only fill the disk
+		size, _ := storage.DiskUsage(id) // not known is 0
+		if space := e.cfg.Storage.Space(); space.Reserve > 0 && space.Free < space.Reserve+size {
+			return fmt.Errorf("keeping its %d bytes needs more disk space", size)
+		}
+	}
 	return e.node.Keep(c)
 }
 
 // findInArchive returns an error unless the entries that c gives up are archived, or were trimmed by this cluster.
 func (t *Tiers) findInArchive(c node.Copy, join Join) error {
-	last := min(join.GivenUp, c.Log.Tail.ID)
+	first, last := c.Log.State.First, min(join.GivenUp, c.Log.Tail.ID)
 	compared := min(last, c.Log.Commit) // above the commit, an entry that differs was never acknowledged
 	if join.Unsure {
 		compared = last
@@ -68,11 +75,11 @@ func (t *Tiers) findInArchive(c node.Copy, join Join) error {
 	if err != nil {
 		return err
 	}
-	if err := t.readBack(t.engine.closing, c.Stream(), c.Log.State.First, last, own); err != nil {
+	if err := t.readBack(t.engine.closing, c.Stream(), first, last, own); err != nil {
 		return err
 	}
-	if join.Unsure && !t.known(c.Stream(), 1).has(own.ID) {
-		return fmt.Errorf("entry %d is trimmed, perhaps by another copy of this cluster", last)
+	if join.Unsure && first < t.First(c.Stream(), 1) { // readBack has refreshed the catalog
+		return fmt.Errorf("entry %d is trimmed, perhaps by another copy of this cluster", first)
 	}
 	return nil
 }

@@ -58,7 +58,7 @@ type Join struct {
 	// GivenUp is the last entry that a survivor loses at once: to After, to a trim that it has missed, or since another
 	// one begins later.
 	GivenUp replication.EntryID
-	// Unsure says that only a record tells of those entries. Another copy of the cluster may have written it.
+	// Unsure says that another copy of the cluster may have archived or trimmed those entries.
 	Unsure bool
 	// Alone says that the archive is the only survivor, so any copy that a member has is void.
 	Alone bool

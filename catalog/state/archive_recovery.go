@@ -11,8 +11,8 @@ import (
 type Recorded struct {
 	Extent
 	Location      LocationID
-	Contested     bool // that location may have objects of another history
-	Matched       bool // the catalog or a survivor has Last, so the entries up to there are this cluster's (A9)
+	Contested     bool                // that location may have objects of another history
+	Unproven      replication.EntryID // the entries up to it may have been trimmed or archived by another copy of the cluster (A9)
 	Revision      uint64
 	Term          replication.Term         // the stream's next terms must be greater
 	Recovered     replication.ConfigNumber // as in the stream's configuration
@@ -22,15 +22,6 @@ type Recorded struct {
 	Schema        *Schema
 	Shared        bool
 	FormerColumns []FormerColumn
-}
-
-// unproven returns the last entry that r archives or trims, unless all of them are known to be this cluster's. Then, or if
-// r is nil, it returns 0.
-func (r *Recorded) unproven() replication.EntryID {
-	if r == nil || r.Matched && r.First <= r.Last.ID+1 {
-		return 0
-	}
-	return max(r.First, r.Last.ID+1) - 1
 }
 
 // completedBy returns d as its record completes it; r may be nil.
@@ -115,7 +106,7 @@ func (c *coder) recorded(r *Recorded) {
 	c.extent(&r.Extent)
 	uvarint(c, &r.Location)
 	c.bool(&r.Contested)
-	c.bool(&r.Matched)
+	uvarint(c, &r.Unproven)
 	uvarint(c, &r.Revision)
 	uvarint(c, &r.Term)
 	uvarint(c, &r.Recovered)

@@ -99,25 +99,22 @@ func (f *fixture) divergeWithoutBranch(appendOwn func(), trim replication.EntryI
 }
 
 // If such a copy does not know the record's last entry to be committed, it takes the record. Its own entries must
-// remain in a void copy, also once the stream has all its members again, and whether or not the cluster owns the archive.
+// remain in a void copy, also once the stream has all its members again.
 func TestCopyWithoutBranchKeepsItsEntries(t *testing.T) {
 	for name, c := range map[string]struct {
 		last int // of the copy
 		trim replication.EntryID
-		site archive.Site
 	}{
-		"one entry":          {16, 11, elsewhere},
-		"one entry, trimmed": {16, 28, elsewhere},
-		"some entries":       {21, 11, elsewhere},
-		"half trimmed":       {21, 19, elsewhere},
-		"trimmed":            {21, 28, elsewhere},
-		"trimmed, and owned": {21, 28, controltest.FirstSite},
-		"more entries":       {36, 28, elsewhere},
+		"one entry":          {16, 11},
+		"one entry, trimmed": {16, 28},
+		"some entries":       {21, 11},
+		"half trimmed":       {21, 19},
+		"trimmed":            {21, 28},
+		"more entries":       {36, 28},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 3, func(t *testing.T, f *fixture) {
 				f.divergeWithoutBranch(func() { f.appendLast(c.last - 15) }, c.trim)
-				f.startNextAt(c.site)
 				f.recoverOnFirst()
 				f.awaitRecovery()
 				f.Append(f.at, f.desc(), "later")
@@ -147,24 +144,54 @@ func TestCopyWithoutBranchIgnoresRecord(t *testing.T) {
 	}
 }
 
-// Snapshots that have never run need no void copy if the archive still has their last entry.
-func TestRecoveryOfSnapshotsKeepsNoCopy(t *testing.T) {
+// Snapshots that have never run need a void copy only for a trim of their local entries, which may not have been meant for
+// them. The owner of the archive needs none at all: it may lack the space.
+func TestVoidCopyAfterMissedTrim(t *testing.T) {
+	for name, c := range map[string]struct {
+		site  archive.Site
+		trim  int
+		keeps bool
+	}{
+		"of evicted entries":          {elsewhere, 5, false},
+		"of local entries":            {elsewhere, 15, true},
+		"of local entries, and owned": {controltest.FirstSite, 15, false},
+		"of all entries, and owned":   {controltest.FirstSite, 28, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, 3, func(t *testing.T, f *fixture) {
+				f.evict(10)
+				f.keepLocal(state.NoLimit)
+				f.append(10)
+				f.settle()
+				startCopy := f.saveDisks()
+				f.evict(10)
+				f.trim(replication.EntryID(c.trim))
+				f.settle()
+				texts := f.texts
+				f.killAll()
+				f.startNextAt(c.site)
+				startCopy()
+				f.texts = texts
+				f.recoverOnFirst()
+				f.wantFrom(c.trim)
+				if keeps := f.engine().HasCopy(f.desc().ID); keeps != c.keeps {
+					t.Errorf("the survivor keeps a copy: %v", keeps)
+				}
+			})
+		})
+	}
+}
+
+// An adoption must not make a recovery trust the records that it has yet to read.
+func TestNoAdoptionBeforeRecordsAreRead(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
-		f.append(15)
-		f.settle()
-		startCopy := f.saveDisks()
-		f.evict(15)
-		f.trim(5)
-		f.settle()
-		texts := f.texts
-		f.killAll()
-		f.startNextAt(elsewhere)
-		startCopy()
-		f.texts = texts
-		f.recoverOnFirst()
-		f.wantFrom(5)
-		if f.engine().HasCopy(f.desc().ID) {
-			t.Error("the survivor keeps a copy")
+		f.divergeWithoutBranch(func() { f.appendLast(5) }, 28)
+		f.RecoverOn(0, 1)
+		f.Open(0)
+		f.at = 0
+		f.desc() // waits for the catalog
+		if err := f.adopt(); !errors.Is(err, archive.ErrRecovering) {
+			t.Errorf("the adoption returns %v", err)
 		}
 	})
 }

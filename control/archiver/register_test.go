@@ -225,8 +225,7 @@ func (f *fixture) restorable() (holes []object.Span, last replication.EntryID) {
 	return m.Holes(object.Span{First: 1, Last: last}), last
 }
 
-// A recovery of the original must not take a clone's trims and entries for ones that it has missed, not even after an
-// adoption.
+// A recovery of the original must not take a clone's trims and entries for ones that it has missed.
 func TestRecoveryDoubtsClone(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(20)
@@ -246,8 +245,6 @@ func TestRecoveryDoubtsClone(t *testing.T) {
 		f.killAll()
 		backToOriginal()
 		f.recoverAndWait()
-		f.must(f.adopt())
-		<-time.After(3 * time.Second)
 		for _, name := range f.store.Names("/records/") {
 			if !slices.Contains(own, name) {
 				f.must(f.store.Remove(f.Ctx, name))
@@ -255,6 +252,8 @@ func TestRecoveryDoubtsClone(t *testing.T) {
 		}
 		f.Await("the stream", func() bool { return !f.desc().IsRecovering() })
 		f.wantFrom(1)
+		f.awaitRecovery()
+		f.must(f.adopt())
 		f.outlast()
 		if _, last := f.restorable(); last != 30 || f.finds(archive.Undecided) {
 			t.Errorf("a restore ends with entry %d, or the finding stays", last)

@@ -154,6 +154,7 @@ func TestNoEvictionForAnotherHistory(t *testing.T) {
 		f.appendLast(15)
 		f.killAll()
 		putBack()
+		f.startNextAt(rebooted)
 		f.RecoverOn(0, 1, 2)
 		f.Open(0)
 		f.at = 0

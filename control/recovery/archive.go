@@ -59,10 +59,18 @@ func (r *Recoverer) recorded(
 	if missed == nil {
 		return nil, err == nil
 	}
-	chain, known := r.ownChain(ctx, d, copies, missed)
-	if missed.Matched = known && chain == missed.Last.Chain; known && !missed.Matched {
+	chain, compared := r.ownChain(ctx, d, copies, missed)
+	if compared && chain != missed.Last.Chain {
 		r.cfg.Logger.Warn("a recovery ignores a record that another copy of the cluster has written", "stream", d.Name, "entry", missed.Last.ID)
 		return nil, r.contest(ctx, missed.Location) == nil
+	}
+	if at, _ := r.cfg.Catalog.Snapshot().Archive().Location(missed.Location); r.cfg.Archive.Ownership.Establish(ctx, at) < archive.Owned {
+		r.cfg.Logger.Warn("a recovery takes a record from an archive that this cluster does not own",
+			"stream", d.Name, "first_entry", missed.First, "last_archived_entry", missed.Last.ID)
+		missed.Unproven = max(missed.First, 1) - 1 // a chain does not tell whose trim it is
+		if !compared {
+			missed.Unproven = max(missed.Unproven, missed.Last.ID)
+		}
 	}
 	return missed, true
 }

@@ -27,6 +27,9 @@ func AdoptArchive(ctx context.Context, s Session, _ *AdoptArchiveStmt) error {
 	case errors.Is(err, archive.ErrNoArchive):
 		return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "%v", err).
 			WithHint("Set one with ALTER CLUSTER SET (archive = 's3://bucket/prefix').")
+	case errors.Is(err, archive.ErrRecovering):
+		return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "%v", err).
+			WithHint("walle status shows what it waits for. Repeat the statement afterwards.")
 	case disputed:
 		return pgerror.Newf(pgerrcode.ObjectInUse, "another history of this cluster has used the archive").
 			WithDetail("It has written %s.", dispute.Rival).

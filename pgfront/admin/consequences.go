@@ -18,9 +18,8 @@ import (
 // This file has the warnings about what a statement does to other programs.
 
 const (
-	// A statement waits this long for the positions of consumers, and for the writer, that it may have to warn of.
-	positionsTimeout = 2 * time.Second
-	writerTimeout    = 500 * time.Millisecond
+	// A statement waits this long for the positions of consumers, or for the stream, that it may have to warn of.
+	warningTimeout = 2 * time.Second
 	// consumersNamed is how many consumers a warning names.
 	consumersNamed = 10
 )
@@ -31,7 +30,7 @@ func WarnLostConsumers(ctx context.Context, s Session, stream state.Desc, first,
 	if first >= end {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, positionsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
 	defer cancel()
 	lost, unknown := s.Cluster().Consumers().LostByTrim(ctx, stream.ID, first, end)
 	if lost != nil {
@@ -63,12 +62,15 @@ func listConsumers(list []state.Desc) string {
 // other session holds it. It must be called before the change: a dropped stream has no replicas to ask.
 func leaderWarning(ctx context.Context, s Session, ref state.Ref) *pgerror.Error {
 	view := s.Cluster()
-	d, ok := view.Catalog.Snapshot().Find(ref)
+	limited, cancel := context.WithTimeout(ctx, warningTimeout)
+	defer cancel()
+	d, ok, err := view.Catalog.FindFresh(limited, ref)
+	if err != nil { // the change waits longer for the catalog
+		d, ok = view.Catalog.Snapshot().Find(ref)
+	}
 	if !ok || d.Sequenced() || s.Holds(d.ID) || s.MustOwn(d) != nil {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, writerTimeout)
-	defer cancel()
 	w, ok := view.Engine.Status.CurrentWriter(ctx, d.ID, d.Config)
 	if !ok {
 		return nil

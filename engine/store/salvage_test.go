@@ -66,6 +66,11 @@ func TestDamagedTableIsReplaced(t *testing.T) {
 	if err != nil || !includes(after, before) {
 		t.Fatalf("%v can be read after the table is replaced, %v before: %v", storetest.Ranges(after), storetest.Ranges(before), err)
 	}
+	// If the damaged block was the first of its table, it has also hidden intact entries below it.
+	bad = slices.DeleteFunc(bad, func(id replication.EntryID) bool { return includes(after, []replication.Entry{{ID: id}}) })
+	if len(bad) == 0 {
+		t.Fatal("no entry is lost")
+	}
 	if d := s.Read(replication.Read{Stream: 1, From: 1, To: bad[0], MaxBytes: 1 << 20}); d.Bad != bad[0] {
 		t.Errorf("the read of a lost entry names %d, want %d: %v", d.Bad, bad[0], d.Err)
 	}

@@ -114,6 +114,7 @@ func (r *run) judgeArchive(ctx context.Context) {
 		operator.anywhere("count the evicted entries", func(ctx context.Context, conn *pgx.Conn) error {
 			return conn.QueryRow(ctx, count).Scan(&evicted)
 		}),
+		operator.anywhere("adopt the archive", r.adoptIfForeign),
 		operator.anywhere("old entries are evicted", noRows(behind)))
 	r.say("archive: %d entries were only there; %d objects written, %d deleted, %d requests of readers",
 		evicted, traffic.Puts, traffic.Deletes, traffic.Seeks)
@@ -122,6 +123,17 @@ func (r *run) judgeArchive(ctx context.Context) {
 	} else if evicted == 0 || traffic.Seeks == 0 {
 		r.fail("the archive was not tested: nothing was evicted, or nothing was read from it")
 	}
+}
+
+// adoptIfForeign does what walle status asks for. A cluster registers its nodes in the archive only after 45 s without a
+// restart of all of them, and the faults may replace the registered ones sooner.
+func (r *run) adoptIfForeign(ctx context.Context, conn *pgx.Conn) error {
+	foreign, err := texts(ctx, conn, "SELECT location FROM walle.archive WHERE ownership = 'foreign'")
+	if err != nil || len(foreign) == 0 {
+		return err
+	}
+	r.say("the archive is foreign, and is adopted")
+	return statement("ADOPT ARCHIVE")(ctx, conn)
 }
 
 // lastArchived returns the last entry of a stream that its members may lack, or 0.

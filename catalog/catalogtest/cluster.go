@@ -6,6 +6,7 @@ package catalogtest
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -167,18 +169,23 @@ func (c *Cluster) RecoverOn(i int, lost ...int) {
 		ids = append(ids, c.Nodes[n].Peer.ID)
 	}
 	n := c.Nodes[i]
-	n.Start()
+	fs, dir := n.Disk()
+	disk, err := store.Open(store.Config{Dir: dir, FS: fs}) // as for walle recover, no replica may run on it
+	if err != nil {
+		c.T.Fatal(err)
+	}
 	var founders []state.Node
 	for _, n := range c.Nodes[:c.Founders] {
 		founders = append(founders, state.Node{ID: n.Peer.ID, Name: n.Peer.Name})
 	}
-	s, err := catalog.Inspect(n.Store, n.Store, founders)
+	s, err := catalog.Inspect(disk, disk, founders)
 	if err == nil {
-		err = catalog.Recover(s, n.Store, n.Peer.ID, ids, nil, rand.Uint64())
+		err = catalog.Recover(s, disk, n.Peer.ID, ids, nil, rand.Uint64())
 	}
-	if err != nil {
+	if err := errors.Join(err, disk.Close()); err != nil {
 		c.T.Fatal(err)
 	}
+	n.Start()
 }
 
 // CrashDuring stops all nodes when a change has reached only the log of n1.

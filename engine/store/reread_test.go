@@ -23,6 +23,7 @@ func TestRereadBypassesCache(t *testing.T) { inBothLayouts(t, rereadBypassesCach
 func rereadBypassesCache(t *testing.T, fs vfs.FS) {
 	s := open(t, flushedOn(t, fs))
 	defer closeStore(t, s)
+	check(t, s.Compact()) // so that no compaction takes the entries out of the damaged file
 	entries, err := storetest.Collect(s.Scan(node.ScanRequest{Stream: 1, From: 1, To: storetest.AllEntries}))
 	if err != nil {
 		t.Fatal(err)

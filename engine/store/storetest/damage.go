@@ -8,11 +8,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/cockroachdb/errors/oserror"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// Damage flips a bit of victim in each table or blob file that contains it. The data directory must not
-// be open. victim must be unique, and must be stored uncompressed.
+// Damage flips a bit of victim in each table or blob file that contains it. No compaction may be
+// under way. victim must be unique, and must be stored uncompressed.
 func Damage(fs vfs.FS, dir string, victim []byte) error {
 	return findVictim(fs, dir, victim, func(path, _ string, at int) error { return flipBit(fs, path, at) })
 }
@@ -43,7 +44,7 @@ func findVictim(fs vfs.FS, dir string, victim []byte, hit func(path, table strin
 		if at := bytes.Index(content, victim); at >= 0 {
 			missing, err = nil, hit(path, table, at)
 		}
-		if err != nil {
+		if err != nil && !oserror.IsNotExist(err) { // an open store deletes obsolete files in the background
 			return err
 		}
 		if strings.HasSuffix(name, ".sst") {

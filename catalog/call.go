@@ -35,7 +35,7 @@ func (c *Catalog) forward(ctx context.Context, to route, body []byte) error {
 	if to.relayed || !unreached(err) {
 		return err
 	}
-	_ = c.claimSystem(ctx) // it fails if the other node is still the writer
+	_ = c.claimSystem(ctx, engine.NoWait) // it fails if the other node is still the writer
 	if c.writer.held() != nil {
 		return err
 	}

@@ -85,6 +85,9 @@ func (u *updater) tellLoss(ctx context.Context) error {
 	body := state.EncodeChange(state.Version6, u.lost.Request,
 		&state.ClusterRecovered{Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost, ComparesCopies: true, Joined: u.lost.Joined})
 	for attempt := newAttempt(); ; attempt.delay.Wait(ctx) {
+		// The last writer may still run, and renew its lease here, although it can commit nothing.
+		u.catalog.writer.setRoute(route{})
+		_ = u.catalog.claimSystem(ctx, engine.Force) // submit finds out whether it has worked
 		if err := u.catalog.submit(ctx, body); err == nil || ctx.Err() != nil {
 			return ctx.Err()
 		}

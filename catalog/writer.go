@@ -177,16 +177,16 @@ func (c *Catalog) submit(ctx context.Context, body []byte) error {
 	if to := c.writer.knownRoute(); to.node != 0 {
 		return c.forward(ctx, to, body)
 	}
-	return c.claimSystem(ctx)
+	return c.claimSystem(ctx, engine.NoWait)
 }
 
-// claimTimeout limits a claim of the system stream. Such a claim never waits for another
+// claimTimeout limits a claim of the system stream. Only that of a recovery waits for another
 // lease.
 const claimTimeout = 2 * time.Second
 
 // claimSystem makes this node the writer of the system stream, or finds out which node is.
 // Either way the caller has to try again, so it always returns an error.
-func (c *Catalog) claimSystem(ctx context.Context) error {
+func (c *Catalog) claimSystem(ctx context.Context, mode engine.Mode) error {
 	select {
 	case c.writer.claiming <- struct{}{}:
 		defer func() { <-c.writer.claiming }()
@@ -199,7 +199,7 @@ func (c *Catalog) claimSystem(ctx context.Context) error {
 	try, cancel := context.WithTimeout(ctx, claimTimeout)
 	defer cancel()
 	claim, err := c.cfg.Engine.Claim(try, engine.ClaimRequest{
-		Stream: replication.SystemStream, Config: c.system, Mode: engine.NoWait, Lease: c.cfg.Lease,
+		Stream: replication.SystemStream, Config: c.system, Mode: mode, Lease: c.cfg.Lease,
 		Writer: "catalog on " + c.cfg.Self.Name,
 	})
 	switch {

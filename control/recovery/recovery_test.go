@@ -183,3 +183,30 @@ func TestRecoverTwoNodes(t *testing.T) {
 		})
 	})
 }
+
+// The writer of the catalog may have kept running. It can commit nothing, so its lease must not hold up the recovery.
+func TestRecoverClusterBesideWriter(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := controltest.New(t, 5)
+		d := f.Create(0, "s")
+		all := f.Agree()
+		f.AwaitCopied(replication.SystemStream, all.System(), all.Version())
+		log, _, err := f.Nodes[0].Store.Load(replication.SystemStream)
+		if err != nil {
+			t.Fatal(err)
+		}
+		writer := slices.Index(f.IDs(), log.State.Claim.Node)
+		var others []int
+		for i := range f.Nodes {
+			if i != writer {
+				others = append(others, i)
+				f.Kill(i)
+			}
+		}
+		f.RecoverOn(others[0], others[1:]...)
+		f.Open(others[0])
+		for _, i := range []int{others[0], writer} {
+			f.Await("the recovered catalog", func() bool { s := f.Catalogs[i].Snapshot(); return s.Has(d.ID) && len(s.Remaining()) == 2 })
+		}
+	})
+}

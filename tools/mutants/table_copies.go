@@ -9,6 +9,8 @@ func copyMutants() []mutant {
 			old: " || len(s.Config.Members) < s.Replicas {", new: " {"},
 		{name: "a recovered catalog trusts the members that it knows", dir: "catalog/state", file: "recover_cluster.go", rests: "a recovery keeps all that remains", hunter: nodes,
 			old: "\t\tif c.ComparesCopies {\n\t\t\td := ", new: "\t\tif len(remaining) == 0 {\n\t\t\td := "},
+		{name: "a recovered catalog waits for a writer without a majority", dir: "catalog", file: "recover_cluster.go", rests: "a recovery keeps all that remains",
+			test: test{"control/recovery", "^TestRecoverClusterBesideWriter$"}, old: "engine.Force", new: "engine.NoWait"},
 		{name: "a recovery goes on with one survivor's log alone", dir: "catalog/state", file: "survivors.go", rests: "a recovery keeps all that remains", hunter: nodes,
 			old: "\t}}\n\treturn next\n", new: "\t}}\n\tif next.Backfill.Sources = (engine.Sources{}); len(members) < 3 {\n\t\tnext.Config.Members = next.Config.Members[:1]\n\t}\n\treturn next\n"},
 		{name: "a void copy is deleted although it has more entries than the members", dir: "engine", file: "gate.go", rests: "copies are kept", hunter: nodes,

@@ -92,6 +92,7 @@ type Engine struct {
 	Verifier *scrub.Verifier
 	Tiers    Tiers
 	Limits   Limits
+	Blocked  status.Blocked
 
 	refreshConfigs atomic.Pointer[func(context.Context)] // see OnUnknown
 	responders     responders

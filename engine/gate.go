@@ -34,6 +34,8 @@ func (t *Tiers) HostSurvivor(id replication.StreamID, config replication.Configu
 	return t.engine.hostSoon(id, hosting{config, join})
 }
 
+var errStarting = errors.New("the node is still starting")
+
 // secure makes the entries that a survivor's frozen copy gives up safe elsewhere. They may be the last intact ones, so
 // the copy is kept unless the archive has these very entries now.
 func (t *Tiers) secure(id replication.StreamID, join Join) error {
@@ -43,7 +45,7 @@ func (t *Tiers) secure(id replication.StreamID, join Join) error {
 		return nil
 	}
 	if t.of(id) == nil {
-		return errors.New("the node is still starting")
+		return errStarting
 	}
 	e.cfg.Logger.Info("a survivor reads its archived entries back before it gives them up", "stream", id)
 	doubt := t.findInArchive(c, join)

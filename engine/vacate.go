@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"time"
 
 	"github.com/walle-log/walle/replication"
@@ -60,12 +61,16 @@ func (e *Engine) tryVacate(id replication.StreamID) (over bool) {
 		delete(e.vacating, id)
 	}
 	e.mu.Unlock()
+	if over || errors.Is(err, errStarting) {
+		e.Blocked.Set(id, nil)
+	} else {
+		e.Blocked.Set(id, err)
+	}
 	if over && want != nil {
 		err = e.host(id, *want)
 	}
 	if err != nil && e.closing.Err() == nil {
-		e.cfg.Logger.Warn("this node cannot make its replica of a stream: free disk space, or discard the copy that is set aside",
-			"stream", id, "reason", err)
+		e.cfg.Logger.Warn("this node cannot make its replica of a stream", "stream", id, "reason", err)
 	}
 	return over
 }

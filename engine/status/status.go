@@ -5,6 +5,7 @@
 //	writer.go         the writer of a stream, as those answers show it; writer_watch.go follows it over time
 //	holders.go        the nodes on which a writer may be
 //	holding.go        how much of its stream a replica holds; lag.go compares that with the other members
+//	blocked.go        the replicas that wait for an earlier copy to be kept
 //	disk.go           whether a disk syncs; space.go and sizes.go say how full it is, and with what
 //
 // A node that is down or hangs is a normal result: every question has a timeout, and returns the answers that it has.

@@ -60,7 +60,22 @@ func (r archiveReport) counts(a *state.Archive) map[Problem]int {
 const (
 	seeArchiveFaults = ": see docs/operations/archive-faults.md."
 	seeArchiveOwner  = ": see docs/operations/archive-owner.md."
+
+	toReachArchive  = "Check the store, and the nodes' credentials or mounts. New entries stay on the nodes meanwhile."
+	toDecideRecords = "Decide which records are this cluster's" + seeArchiveFaults
 )
+
+// toFinishRecovery is the next step while streams wait for a recovery.
+func (d *diagnosis) toFinishRecovery() string {
+	_, readsRecords := d.latest.AwaitsRemaining()
+	if nodes, _, _ := d.archiveFaults(ArchiveUnreachable); nodes != nil && readsRecords {
+		return toReachArchive
+	}
+	if nodes, _, _ := d.archiveFaults(ArchiveUndecided); nodes != nil && readsRecords {
+		return toDecideRecords
+	}
+	return state.HintRecovering
+}
 
 // archive reports each problem of the archive once, however many nodes have found it.
 func (d *diagnosis) archive(a *state.Archive) {
@@ -69,18 +84,19 @@ func (d *diagnosis) archive(a *state.Archive) {
 		if _, waits := d.latest.AwaitsRemaining(); waits {
 			reason += " The recovery waits for it."
 		}
-		d.add(Finding{Status: Degraded, Problem: ArchiveUnreachable, Reason: reason + cause,
-			NextStep: "Check the store, and the nodes' credentials or mounts. New entries stay on the nodes meanwhile."})
+		d.add(Finding{Status: Degraded, Problem: ArchiveUnreachable, Reason: reason + cause, NextStep: toReachArchive})
 	}
 	if _, g, cause := d.archiveFaults(ArchiveDamaged); g.all > 0 {
 		d.add(Finding{Status: Degraded, Problem: ArchiveDamaged,
 			Reason:   "Archived entries of " + g.String() + " are missing or damaged." + cause,
 			NextStep: "Remove any lifecycle rule that expires objects, and put the objects back" + seeArchiveFaults})
 	}
-	if _, g, cause := d.archiveFaults(ArchiveUndecided); g.all > 0 {
-		d.add(Finding{Status: Degraded, Problem: ArchiveUndecided,
-			Reason:   "The recovery of " + g.String() + " waits, because a record in the archive is missing or in doubt." + cause,
-			NextStep: "Decide which records are this cluster's" + seeArchiveFaults})
+	if nodes, g, cause := d.archiveFaults(ArchiveUndecided); g.all > 0 {
+		d.add(Finding{Status: Degraded, Problem: ArchiveUndecided, NextStep: toDecideRecords,
+			Reason: "The recovery of " + g.String() + " waits, because a record in the archive is missing or in doubt." + cause})
+	} else if _, waits := d.latest.AwaitsRemaining(); nodes != nil && waits {
+		d.add(Finding{Status: Degraded, Problem: ArchiveUndecided, NextStep: toDecideRecords,
+			Reason: "The recovery waits, because the catalog has missed a move of the archive." + cause})
 	}
 	d.archiveOwner(a)
 	if _, g, cause := d.archiveFaults(ArchiveBehind); g.all > 0 {

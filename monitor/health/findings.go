@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication"
@@ -138,7 +137,7 @@ func toRegainMajority(nodes []*nodeState) string {
 		"see docs/operations/recovery.md."
 	const full = "Free space on the full disks, and nothing is lost: see docs/operations/disk-full.md."
 	anyFull := slices.ContainsFunc(nodes, func(n *nodeState) bool {
-		return n.report.Space.Room == node.RoomLow || n.report.Space.Room == node.RoomNone
+		return n.report.Space.Room == node.RoomLow || n.report.Space.Room == node.RoomNone || len(n.report.Blocked) > 0
 	})
 	anyFailed := slices.ContainsFunc(nodes, func(n *nodeState) bool { return n.absence != "" || n.report.disk() == DiskHung })
 	switch {
@@ -170,7 +169,7 @@ func (d *diagnosis) availability() {
 		}
 		d.add(Finding{Status: Down, Problem: NoMajority, Reason: reason, NextStep: recovery}.about(unavailable))
 	case d.copies.recovering.all > 0:
-		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: state.HintRecovering,
+		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: d.toFinishRecovery(),
 			Reason: "Appends fail for " + unavailable.String() + ", and a recovery has not finished."}.about(unavailable))
 	case unavailable.all > 0:
 		d.add(Finding{Status: Down, Problem: StreamsUnavailable, NextStep: recovery,

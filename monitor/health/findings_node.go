@@ -2,6 +2,7 @@ package health
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -101,6 +102,13 @@ func (d *diagnosis) nodeCopies(n *nodeState) {
 		d.add(f.about(g))
 	}
 	switch g := d.copies.lacking[n.ID]; {
+	case g != nil && len(n.report.Blocked) > 0:
+		first := slices.Min(slices.Collect(maps.Keys(n.report.Blocked)))
+		f.Problem = MissingCopies
+		f.Reason = fmt.Sprintf("Node %v is missing a copy of %v. It has to save an earlier one as a void copy first.%s",
+			n, g, d.cause(n.report.Blocked[first]))
+		f.NextStep = fmt.Sprintf("Give %v the disk space for that copy: see docs/operations/copies.md.", n)
+		d.add(f.about(g))
 	case n.fault() != "":
 	case g != nil:
 		f.Problem, f.Reason = MissingCopies, fmt.Sprintf("Node %v is missing a complete copy of %v", n, g)

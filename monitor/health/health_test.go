@@ -136,3 +136,17 @@ func TestReasonOfTooFewMembers(t *testing.T) {
 		}
 	}
 }
+
+// A survivor that lacks the space for a void copy must lead an operator to free space, and not to another recovery.
+func TestBlockedReplica(t *testing.T) {
+	f := state.NewFold([]state.Node{{ID: 1, Name: "n1"}})
+	s := newSurvey(f.Snapshot())
+	s.nodes[0].replicas = holdings{}
+	s.nodes[0].report.Blocked = map[replication.StreamID]string{replication.SystemStream: "keeping its 5 bytes needs more disk space"}
+	viewer := Viewer{Monitors: true}
+	found := diagnose(s, s.census(viewer), viewer)
+	if len(found) != 2 || !strings.Contains(found[0].NextStep, "Free space") || strings.Contains(found[0].NextStep, "recovery.md") ||
+		found[1].Problem != MissingCopies || !strings.Contains(found[1].Reason, "5 bytes") {
+		t.Errorf("%+v", found)
+	}
+}

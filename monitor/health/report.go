@@ -43,8 +43,9 @@ type report struct {
 	FoundsAlone             bool // see Config
 
 	Replicas holdings
-	Chores   chores        `json:",omitempty"`
-	Archive  archiveReport `json:",omitempty"`
+	Blocked  map[replication.StreamID]string `json:",omitempty"` // see status.Blocked
+	Chores   chores                          `json:",omitempty"`
+	Archive  archiveReport                   `json:",omitempty"`
 }
 
 // Starting answers rpc.Health on a node that has no Checker yet.
@@ -78,6 +79,7 @@ func (c *Checker) describe() report {
 		Started: c.started, Syncs: e.Status.SyncTimes(), Space: e.Status.SpaceHere(), damageReport: damageOf(e.Scrubber.Totals()),
 		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit, FoundsAlone: c.cfg.FoundsAlone,
 		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second), Archive: reportArchive(c.cfg.Archive.List(), now),
+		Blocked: e.Blocked.List(),
 	}
 	select {
 	case <-c.cfg.Catalog.CaughtUp():

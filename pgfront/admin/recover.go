@@ -50,13 +50,15 @@ func recoverStream(ctx context.Context, s Session, name state.Ref, nodes []strin
 	if _, err := s.Cluster().Catalog.RecoverStream(ctx, d, slices.Sorted(maps.Keys(r.survivors))); err != nil {
 		return err
 	}
-	s.Notice("WARNING", &pgerror.Error{
-		Code:    pgerrcode.Warning,
-		Message: fmt.Sprintf("%s \"%s\" goes on without its replicas on %s", cluster.Noun(d), d.Name, strings.Join(r.lost, ", ")),
-		Detail: "Entries that only they had are lost. Keep these nodes off until the node of the last writer is " +
-			"stopped or shows the new members: together they could still acknowledge appends.",
-		Hint: hintChanges,
-	})
+	if r.lost != nil {
+		s.Notice("WARNING", &pgerror.Error{
+			Code:    pgerrcode.Warning,
+			Message: fmt.Sprintf("%s \"%s\" goes on without its replicas on %s", cluster.Noun(d), d.Name, strings.Join(r.lost, ", ")),
+			Detail: "Entries that only they had are lost. Keep these nodes off until the node of the last writer is " +
+				"stopped or shows the new members: together they could still acknowledge appends.",
+			Hint: hintChanges,
+		})
+	}
 	if r.void != nil {
 		s.Notice("WARNING", &pgerror.Error{
 			Code:    pgerrcode.Warning,
@@ -232,7 +234,11 @@ func explainRecovery(ctx context.Context, v *cluster.View, d state.Desc, nodes [
 	snapshot := v.Catalog.Snapshot()
 	top := &query.ExplainNode{Type: "Alter Stream", Relation: d.Name}
 	detail(top, "Safe", "no")
-	detail(top, "Reason", fmt.Sprintf("Entries that only %s have are lost.", strings.Join(r.lost, ", ")))
+	if r.lost == nil {
+		detail(top, "Reason", "No replica is lost, so a recovery may not help. walle status shows what the stream waits for.")
+	} else {
+		detail(top, "Reason", fmt.Sprintf("Entries that only %s have are lost.", strings.Join(r.lost, ", ")))
+	}
 	if x := d.Extent(); !x.Empty() {
 		detail(top, "Kept in the Archive", fmt.Sprintf("%d..%d", x.First, x.Last.ID))
 	}

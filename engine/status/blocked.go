@@ -1,0 +1,36 @@
+package status
+
+import (
+	"maps"
+	"sync"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Blocked has the streams of which this node cannot make its replica, because an earlier copy has to be kept first. The
+// zero value has none. Any goroutine may use it.
+type Blocked struct {
+	mu     sync.Mutex // guards causes
+	causes map[replication.StreamID]string
+}
+
+// Set records why a replica is blocked, or that it no longer is if err is nil.
+func (b *Blocked) Set(id replication.StreamID, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if err == nil {
+		delete(b.causes, id)
+		return
+	}
+	if b.causes == nil {
+		b.causes = make(map[replication.StreamID]string)
+	}
+	b.causes[id] = err.Error()
+}
+
+// List returns the cause for each blocked replica.
+func (b *Blocked) List() map[replication.StreamID]string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return maps.Clone(b.causes)
+}

@@ -15,7 +15,7 @@ var ErrNoArchive = errors.New("the cluster has no archive")
 var ErrRecovering = errors.New("the recovery of the cluster has not ended")
 
 // Adopt makes the current location Owned, on an operator's word that no other cluster needs it (A8). A cluster that had
-// it before finds it Foreign at its next start. One that is running still disputes it (A7).
+// it before finds it Foreign at its next start or recovery. One that runs with a majority disputes it (A7).
 // It may fail with ErrNoArchive, ErrRecovering, a *DisputeError or a *SetupError.
 func (o *Ownership) Adopt(ctx context.Context) error {
 	s := o.service
@@ -41,7 +41,7 @@ func (o *Ownership) Adopt(ctx context.Context) error {
 	if err := o.takeOver(ctx, at); err != nil {
 		return s.unusable(ctx, s.cfg.Self, err)
 	}
-	o.acquire(ctx, tenure{Location: at}, title{Standing: Owned})
+	o.acquire(ctx, o.tenure(at, 0), title{Standing: Owned})
 	return nil
 }
 

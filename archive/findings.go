@@ -23,7 +23,7 @@ const (
 	Unregistered                    // the same for this node's registration
 	ReadOnly                        // the current location is Foreign
 	AddOnly                         // it is Unconfirmed
-	Undecided                       // the recovery of a stream waits for an operator to judge its records
+	Undecided                       // a recovery waits for an operator to judge the records of a stream, or where they are
 )
 
 func (t Trouble) String() string {

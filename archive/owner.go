@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
 )
 
 // Standing says how sure a cluster is that it is the one to which a location belongs, and not a copy of it (A8).
@@ -30,19 +31,27 @@ func (s Standing) String() string {
 //     (control/archiver/sign.go). A dispute ends it everywhere.
 //
 // A copy of the disks must have neither, so they are held only in memory. Nodes learn both from each other
-// (owner_peers.go).
+// (owner_peers.go). Both end with a recovery of the catalog: without a majority, the nodes could not dispute an adoption.
 type Ownership struct {
 	service *Service
 
-	mu        sync.Mutex                  // guards the rest
-	standings map[state.Location]Standing // they only rise
+	mu        sync.Mutex          // guards the rest
+	standings map[tenure]Standing // by tenure.anyDispute; they only rise
 	alone     map[tenure]bool
 }
 
-// tenure is the use of a location between two disputes. It is the request of rpc.ArchiveOwned.
+// tenure is the use of a location between two disputes or recoveries. It is the request of rpc.ArchiveOwned.
 type tenure struct {
-	Location state.Location
-	Disputes uint64
+	Location  state.Location
+	Recovered replication.ConfigNumber // as in the configuration of the catalog
+	Disputes  uint64
+}
+
+func (t tenure) anyDispute() tenure { return tenure{Location: t.Location, Recovered: t.Recovered} }
+
+// tenure returns the one that follows some disputes, and the last recovery that this node knows of.
+func (o *Ownership) tenure(at state.Location, disputes uint64) tenure {
+	return tenure{at, o.service.cfg.Catalog.Snapshot().System().Recovered, disputes}
 }
 
 // title is what a node knows of a tenure. It is the answer of rpc.ArchiveOwned.
@@ -54,31 +63,31 @@ type title struct {
 var fullTitle = title{Owned, true}
 
 func newOwnership(s *Service) *Ownership {
-	return &Ownership{service: s, standings: make(map[state.Location]Standing), alone: make(map[tenure]bool)}
+	return &Ownership{service: s, standings: make(map[tenure]Standing), alone: make(map[tenure]bool)}
 }
 
 func (o *Ownership) title(t tenure) title {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return title{o.standings[t.Location], o.alone[t]}
+	return title{o.standings[t.anyDispute()], o.alone[t]}
 }
 
 // add adds to what this node knows.
 func (o *Ownership) add(t tenure, learned title) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.standings[t.Location] = max(o.standings[t.Location], learned.Standing)
+	o.standings[t.anyDispute()] = max(o.standings[t.anyDispute()], learned.Standing)
 	o.alone[t] = o.alone[t] || learned.Alone
 }
 
 // Standing returns that of the cluster at a location, as far as this node knows.
 func (o *Ownership) Standing(at state.Location) Standing {
-	return o.title(tenure{Location: at}).Standing
+	return o.title(o.tenure(at, 0)).Standing
 }
 
 // SetAlone records that the cluster, whose settings are a, has no rival at a location.
 func (o *Ownership) SetAlone(a *state.Archive, at state.Location) {
-	o.add(tenure{at, a.Disputes}, title{Alone: true})
+	o.add(o.tenure(at, a.Disputes), title{Alone: true})
 }
 
 var (
@@ -107,7 +116,7 @@ func (o *Ownership) CheckWrite(a *state.Archive, at state.Location) error {
 	if err := o.CheckEvict(a, at); err != nil {
 		return err
 	}
-	if !o.title(tenure{at, a.Disputes}).Alone {
+	if !o.title(o.tenure(at, a.Disputes)).Alone {
 		return errUndecided
 	}
 	return nil
@@ -133,10 +142,16 @@ func (o *Ownership) Register(ctx context.Context, at state.Location) error {
 	if err != nil {
 		return err
 	}
-	o.add(tenure{Location: at}, title{Standing: found.grants(cfg.Site)})
+	o.add(o.tenure(at, 0), title{Standing: found.grants(cfg.Site)})
 	own := registration{cfg.Site, o.Standing(at) == Owned}
-	if found == own || o.CheckWrite(cfg.Catalog.Snapshot().Archive(), at) != nil {
+	mayWrite := func() bool { return o.CheckWrite(cfg.Catalog.Snapshot().Archive(), at) == nil }
+	if found == own || !mayWrite() {
 		return nil
+	}
+	// An adoption may have removed the registration, and only a majority can dispute that. The search waits for one, which
+	// may be that of a recovery.
+	if rival, _, err := o.FindRival(ctx, cfg.Catalog.Snapshot().Archive(), at); err != nil || rival != "" || !mayWrite() {
+		return err
 	}
 	return root.register(ctx, cfg.Self, own)
 }

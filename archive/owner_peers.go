@@ -24,7 +24,7 @@ func (o *Ownership) Learn(ctx context.Context) {
 	cfg := &o.service.cfg
 	a := cfg.Catalog.Snapshot().Archive()
 	for _, at := range a.InUse() {
-		t := tenure{at, a.Disputes}
+		t := o.tenure(at, a.Disputes)
 		if o.title(t) == fullTitle {
 			continue
 		}

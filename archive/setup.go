@@ -54,7 +54,7 @@ func (s *Service) Set(ctx context.Context, to state.Location, force bool) error 
 	}
 	introduced := c.Snapshot()
 	if created {
-		s.Ownership.acquire(ctx, tenure{to, introduced.Archive().Disputes}, fullTitle)
+		s.Ownership.acquire(ctx, s.Ownership.tenure(to, introduced.Archive().Disputes), fullTitle)
 	}
 	saved := func(ctx context.Context, n replication.NodeID) error {
 		return c.AwaitSavedOn(ctx, n, introduced.Version())

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"maps"
 	"slices"
 
 	"github.com/walle-log/walle/engine"
@@ -81,6 +82,23 @@ func (l logs) join(members []replication.NodeID, last engine.Mark) (j engine.Joi
 		j.GivenUp = max(j.GivenUp, max(l[n].First, 1)-1)
 	}
 	return j
+}
+
+// unproven returns the last entry that the survivors may lose to another copy of the cluster, or 0 (A9). An earlier recovery
+// may have taken that copy's record. It counts as long as a survivor has yet to give those entries up. r may be nil.
+func (l logs) unproven(d Desc, r *Recorded) (last replication.EntryID) {
+	if r != nil {
+		last = r.Unproven
+	}
+	if d.Archived == nil || !d.Archived.Join.Unsure {
+		return last
+	}
+	for _, n := range slices.Sorted(maps.Keys(l)) {
+		if l[n].First <= d.Archived.Join.GivenUp {
+			return max(last, d.Archived.Join.GivenUp)
+		}
+	}
+	return last
 }
 
 // resumeArchive makes the archive one more survivor of a recovery (A6). A trim may have gone beyond the entries that

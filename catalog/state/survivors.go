@@ -63,8 +63,8 @@ func (s *Snapshot) Resume(d Desc, found Remains, recorded *Recorded) *StreamResu
 		next.Kept = holders.committed()
 	}
 	next.Kept, next.Join = max(next.Kept, d.Extent().Last.ID), holders.join(members, d.Extent().Last)
-	if recorded != nil && recorded.Unproven > 0 {
-		next.Join.GivenUp, next.Join.Unsure = max(next.Join.GivenUp, recorded.Unproven), true
+	if last := holders.unproven(d, recorded); last > 0 {
+		next.Join.GivenUp, next.Join.Unsure = max(next.Join.GivenUp, last), true
 	}
 	next.Recovery = Recovery{Survivors: survivors, TargetReplicas: replicas}.after(next.Config, false)
 	others := slices.Concat(d.Config.Nodes(), d.Backfill.Former, d.Backfill.Lost, found.nodes())

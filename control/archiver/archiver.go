@@ -139,10 +139,20 @@ func (a *Archiver) checkStore(ctx context.Context) {
 		if damage, ok := errors.AsType[*archive.DamageError](f.Err); ok && f.Trouble == archive.Damaged {
 			a.recheck(ctx, f.Stream, damage.Span)
 		}
-		if d, _ := a.cfg.Catalog.Snapshot().StreamByID(f.Stream); f.Trouble == archive.Undecided && !d.IsRecovering() {
+		if f.Trouble == archive.Undecided && !isRecovering(a.cfg.Catalog.Snapshot(), f.Stream) {
 			service.Findings.Set(f.Stream, f.Trouble, nil)
 		}
 	}
+}
+
+// isRecovering reports whether a stream is being recovered; if id is 0, whether a recovery has yet to read the records.
+func isRecovering(s *state.Snapshot, id replication.StreamID) bool {
+	if id == 0 {
+		_, waits := s.AwaitsRemaining()
+		return waits
+	}
+	d, _ := s.StreamByID(id)
+	return d.IsRecovering()
 }
 
 func (a *Archiver) checkedRoot(ctx context.Context, at state.Location) (archive.Root, error) {

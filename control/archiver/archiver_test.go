@@ -224,7 +224,7 @@ func TestMoveAfterForce(t *testing.T) {
 		catalogtest.WantKind(t, f.Archives[1].Set(f.Ctx, state.Location{URL: "first/in", Endpoint: "another address"}, false), engine.KindInvalid)
 		f.must(f.Archives[1].Set(f.Ctx, state.Location{URL: "second"}, false))
 		f.Await("one location", func() bool { return len(f.Catalogs[1].Snapshot().Archive().Locations) == 1 })
-		if len(f.store.Names("other-location")) != 1 || len(f.Store("second").Names("other-location")) != 0 {
+		if len(f.store.Names("/moved-")) != 1 || len(f.Store("second").Names("/moved-")) != 0 {
 			t.Error("only the former location should tell a restore of the move")
 		}
 		f.store.Away.Store(true)

@@ -208,7 +208,7 @@ func TestCloneLeavesNoNotes(t *testing.T) {
 		f.must(err)
 		f.outlast()
 		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, false))
-		if notes := append(f.store.Names("dropped"), f.store.Names("other-location")...); len(notes) > 0 {
+		if notes := append(f.store.Names("dropped"), f.store.Names("/moved-")...); len(notes) > 0 {
 			t.Errorf("the archive has %q", notes)
 		}
 	})

@@ -207,7 +207,7 @@ func TestRollback(t *testing.T) {
 		f.must(f.Archives[1].Set(f.Ctx, state.Location{URL: "second"}, false))
 		f.awaitLocal(21)
 		f.Await("the end of the dispute", func() bool { return f.rival() == "" })
-		if len(f.store.Names("-disputed")) == 0 || len(f.Store("second").Names("-disputed")) > 0 || len(f.store.Names("other-location")) > 0 {
+		if len(f.store.Names("-disputed")) == 0 || len(f.Store("second").Names("-disputed")) > 0 || len(f.store.Names("/moved-")) > 0 {
 			t.Error("only the former location should warn a restore, and not of a move")
 		}
 		f.store.Away.Store(true)

@@ -44,7 +44,7 @@ func (w *sweeper) turn(ctx context.Context) {
 
 func (w *sweeper) sweep(ctx context.Context, s *state.Snapshot, at state.Location) error {
 	settings := s.Archive()
-	if settings.Locations[0].ID < at.ID && s.Unmoved() == 0 && len(s.Recovering()) == 0 {
+	if settings.Locations[0].ID < at.ID && s.Unmoved() == 0 && len(s.Recovering()) == 0 && !isRecovering(s, 0) {
 		if err := w.endMove(ctx, settings.Locations[0], at); err != nil {
 			return err
 		}

@@ -48,14 +48,12 @@ func (r *Recoverer) recorded(
 		return nil, true
 	}
 	found, err := surveyed()
-	if err == nil {
-		missed, err = found.missedBy(ctx, d)
+	if err != nil {
+		r.noteWait(ctx, 0, err)
+		return nil, false
 	}
-	if open, ok := errors.AsType[*doubt](err); ok {
-		r.askOperator(ctx, d.ID, open)
-	} else {
-		r.noteWait(ctx, err)
-	}
+	missed, err = found.missedBy(ctx, d)
+	r.noteWait(ctx, d.ID, err)
 	if missed == nil {
 		return nil, err == nil
 	}
@@ -94,7 +92,7 @@ func (r *Recoverer) ownChain(ctx context.Context, d state.Desc, copies state.Rem
 	return 0, false
 }
 
-// doubt is a question about a stream's records that only an operator can answer.
+// doubt is a question about the records that only an operator can answer.
 type doubt struct {
 	error
 	contested state.LocationID // where objects may be those of another history; 0 if nowhere
@@ -115,8 +113,11 @@ func (r *Recoverer) contest(ctx context.Context, at state.LocationID) (err error
 	return err
 }
 
-func (r *Recoverer) noteWait(ctx context.Context, err error) {
-	if err != nil && ctx.Err() == nil {
+// noteWait reports why the recovery of a stream has to wait, or that of all streams if id is 0.
+func (r *Recoverer) noteWait(ctx context.Context, id replication.StreamID, err error) {
+	if open, ok := errors.AsType[*doubt](err); ok {
+		r.askOperator(ctx, id, open)
+	} else if err != nil && ctx.Err() == nil {
 		r.cfg.Archive.Findings.Set(0, archive.Unreachable, fmt.Errorf("the recovery waits for the archive: %w", err))
 	}
 }
@@ -138,12 +139,25 @@ func (r *Recoverer) surveyArchive(ctx context.Context, s *state.Snapshot) (found
 		if err != nil {
 			return nil, err
 		}
+		if err := checkNoLaterLocation(ctx, root, s.Archive()); err != nil {
+			return nil, err
+		}
 		if err := root.Check(ctx); err != nil { // it may have been unmounted meanwhile, and then lists nothing
 			return nil, err
 		}
 		found = append(found, surveyed{at.ID, root, records, dispute, s.Archive().Branches})
 	}
 	return found, nil
+}
+
+// checkNoLaterLocation returns a doubt if the cluster has moved on to a location that its catalog lacks.
+func checkNoLaterLocation(ctx context.Context, root archive.Root, a *state.Archive) error {
+	note, err := root.MovedTo(ctx)
+	if err != nil || note.Address == "" || slices.ContainsFunc(a.Locations, note.Names) || !a.Branches.MayLeadTo(note.Branches) {
+		return err
+	}
+	return &doubt{error: fmt.Errorf("%s says that the archive has moved to %q, which may have later entries: "+
+		"set that location with ALTER CLUSTER, or remove the file to give them up", note.Address, note.URL)}
 }
 
 // lostBy lists the streams with a record that a recovered catalog lacks, unless they were dropped.

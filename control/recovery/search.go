@@ -42,7 +42,7 @@ func (r *Recoverer) search(ctx context.Context, s *state.Snapshot) (done bool) {
 // searchArchive adds the lost streams that have a record, and reports whether that is done.
 func (r *Recoverer) searchArchive(ctx context.Context, s *state.Snapshot) (done bool) {
 	found, err := r.surveyArchive(ctx, s)
-	r.noteWait(ctx, err)
+	r.noteWait(ctx, 0, err)
 	for _, id := range found.lostBy(ctx, s) {
 		if !r.addAgain(ctx, id, nil) {
 			return false

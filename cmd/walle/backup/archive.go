@@ -34,8 +34,8 @@ func openInventory(ctx context.Context, p place.Place, warn func(string)) (all i
 	if err != nil {
 		return nil, err
 	}
-	if other != "" {
-		warn(fmt.Sprintf("%s is one side of a move of the archive, and may lack streams and entries that %q has", p, other))
+	if other.Address != "" {
+		warn(fmt.Sprintf("%s is one side of a move of the archive, and may lack streams and entries that %q has", p, other.URL))
 	}
 	dispute, err := root.Dispute(ctx)
 	if err != nil {

@@ -169,7 +169,7 @@ func TestArchiveInDoubt(t *testing.T) {
 	h, n := newHandmade(t), startNode(t)
 	root := h.add(1, "s", allThirty).Root
 	h.must(root.Sign(t.Context(), archive.Signature{Number: 1, Disputed: true}))
-	h.must(root.Store.Put(t.Context(), "c/other-location", []byte("/mnt/new")))
+	h.must(root.Store.Put(t.Context(), "c/moved-to", []byte(`{"URL": "/mnt/new"}`)))
 	h.must(root.Store.Put(t.Context(), "c/sites/1", []byte(`{"Confirmed":false}`)))
 	holdings, err := root.Inventory(t.Context())
 	h.must(err)

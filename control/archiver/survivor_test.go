@@ -1,0 +1,115 @@
+package archiver_test
+
+import (
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// Nodes without a majority cannot dispute an adoption, so they must not undo it. Their recovery would trust the adopter's
+// records. That also holds if one of them keeps running through the recovery.
+func TestMinorityAcceptsAdoption(t *testing.T) {
+	run(t, 5, func(t *testing.T, f *fixture) {
+		f.at = 0
+		f.evict(10)
+		f.settle()
+		for _, lost := range []int{2, 3, 4} {
+			f.Kill(lost)
+		}
+		f.hide("/sites/") // as an adoption does
+		f.outlast()
+		if sites := f.store.Names("/sites/"); len(sites) > 0 {
+			t.Errorf("the minority has written %q", sites)
+		}
+		f.Kill(0)
+		f.RecoverOn(0, 2, 3, 4)
+		f.Open(0)
+		f.desc() // waits for the catalog
+		f.awaitRecovery()
+		f.wantStanding(archive.Foreign)
+	})
+}
+
+// crowdedStore has room for appends, but not for a void copy.
+type crowdedStore struct {
+	*store.Store
+	freed *atomic.Bool
+}
+
+func (s crowdedStore) Space() node.Space {
+	if s.freed.Load() {
+		return s.Store.Space()
+	}
+	return node.Space{Free: 1, Reserve: 2}
+}
+
+// A survivor that waits for the space for a void copy must say so, and a second recovery must not cancel that copy.
+func TestVoidCopyWaitsForSpace(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.divergeWithoutBranch(func() { f.appendLast(6) }, 28)
+		var freed atomic.Bool
+		f.Nodes[0].Wrap = func(s node.Storage) node.Storage { return crowdedStore{s.(*store.Store), &freed} }
+		f.recoverOnFirst()
+		f.Await("a blocked replica", func() bool { return f.engine().Blocked.List()[f.desc().ID] != "" })
+		f.recoverFrom(0)
+		<-time.After(15 * time.Second)
+		freed.Store(true)
+		f.Await("the replica", func() bool { return len(f.engine().Blocked.List()) == 0 })
+		f.Append(f.at, f.desc(), "later")
+		f.want(engine.ReadRequest{Local: true, Aside: true, From: 11}, 11, 21)
+	})
+}
+
+// A catalog that has missed moves of the archive must wait for the later locations, or it would issue their ids again.
+func TestRecoveryWaitsForLaterLocation(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.settle()
+		startCopy := f.saveDisks()
+		later := []string{"second", "third"}
+		for _, url := range later {
+			f.moveTo(url)
+			f.evict(10)
+		}
+		f.settle()
+		texts := f.texts
+		f.killAll()
+		f.startNextAt(elsewhere)
+		startCopy()
+		f.texts = texts
+		f.RecoverOn(0, 1, 2)
+		f.Open(0)
+		f.at = 0
+		for _, url := range later {
+			f.outlast()
+			if !f.desc().IsRecovering() || !f.finds(archive.Undecided) {
+				t.Fatalf("the recovery does not wait for %q", url)
+			}
+			f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, false))
+		}
+		f.awaitRecovery()
+		f.wantFrom(1)
+		f.Await("the end of the finding", func() bool { return !f.finds(archive.Undecided) })
+	})
+}
+
+// A copy with a history of its own needs nothing from where its original has moved.
+func TestRecoveryOfCopyIgnoresMove(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		startCopy := f.snapshot()
+		f.moveTo("second")
+		f.startNextAt(elsewhere)
+		startCopy()
+		f.awaitBranch()
+		f.Kill(0)
+		f.recoverOnFirst()
+		f.wantFrom(1)
+	})
+}

@@ -359,6 +359,13 @@ func (w *world) readTime(h *host) time.Duration {
 	return t
 }
 
+// replaces reports whether a write that is not synced yet has entry id.
+func (d *disk) replaces(id replication.EntryID) bool {
+	return slices.ContainsFunc(d.pending, func(w replication.Write) bool {
+		return slices.ContainsFunc(w.Entries, func(e replication.Entry) bool { return e.ID == id })
+	})
+}
+
 // isDamaged reports whether entry id is damaged.
 func (d *disk) isDamaged(id replication.EntryID) bool { return slices.Contains(d.damaged, id) }
 

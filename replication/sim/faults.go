@@ -213,8 +213,9 @@ func (w *world) damage(h *host) {
 		return
 	}
 	id := d.low + replication.EntryID(w.rand.IntN(len(d.entries)-1))
-	deleted := h.storage != nil && h.disk.visible.entry(id) == nil // by a write that is not synced yet
-	if h.broken || deleted || !w.mayLose(h, id) {
+	// A storage can damage only what it shows, and not a durable entry that an unsynced write deletes or replaces.
+	hidden := h.storage != nil && (h.disk.visible.entry(id) == nil || h.disk.replaces(id))
+	if h.broken || hidden || !w.mayLose(h, id) {
 		return
 	}
 	if w.trace.on {

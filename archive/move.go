@@ -25,6 +25,13 @@ type MoveNote struct {
 // Names reports whether the note is about a location.
 func (n MoveNote) Names(at state.Location) bool { return n.URL == at.URL && n.Endpoint == at.Endpoint }
 
+func (n MoveNote) String() string {
+	if n.Endpoint != "" {
+		return fmt.Sprintf("%q at %s", n.URL, n.Endpoint)
+	}
+	return fmt.Sprintf("%q", n.URL)
+}
+
 const movedTo, movedFrom = "/moved-to", "/moved-from"
 
 // MovedTo returns the note that the cluster has left when it moved away from this location.
@@ -73,9 +80,21 @@ func (s *Service) noteMove(ctx context.Context, from, to state.Location) error {
 		return err
 	}
 	if !a.Disputed(from.ID) && s.Ownership.Establish(ctx, from) == Owned { // otherwise another cluster may stay there
-		_ = note(from, movedTo, to)
+		_ = note(from, movedTo, to) // see IsNoted
 	}
 	return nil
+}
+
+// IsNoted reports whether a former location is known to name the one to which the archive has moved.
+func (s *Service) IsNoted(ctx context.Context, from, to state.Location) bool {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	root, err := s.Root(ctx, from)
+	if err != nil {
+		return false
+	}
+	note, err := root.MovedTo(ctx)
+	return err == nil && note.Names(to)
 }
 
 // checkNotInside refuses a location inside another one: after the move, deleting the former would delete both.

@@ -43,6 +43,12 @@ func (s *Service) Set(ctx context.Context, to state.Location, force bool) error 
 	if err := checkNotInside(to, a.Locations); err != nil && !force {
 		return err
 	}
+	_, recovering := snapshot.AwaitsRemaining()
+	if recovering && a.Current != 0 && !force {
+		if err := s.checkNotBlank(ctx, to); err != nil {
+			return err
+		}
+	}
 	created, err := s.probe(ctx, snapshot, to)
 	if err != nil {
 		return err
@@ -67,7 +73,7 @@ func (s *Service) Set(ctx context.Context, to state.Location, force bool) error 
 			return err
 		}
 	}
-	if from, ok := a.Location(a.Current); ok && from != to && !force {
+	if from, ok := a.Location(a.Current); ok && from != to && !force && !recovering { // a recovery has yet to read the notes
 		if err := s.noteMove(ctx, from, to); err != nil {
 			return s.unusable(ctx, s.cfg.Self, err)
 		}
@@ -78,6 +84,26 @@ func (s *Service) Set(ctx context.Context, to state.Location, force bool) error 
 	}
 	_, err = c.Propose(ctx, "alter", use)
 	return err
+}
+
+// checkNotBlank keeps a recovery from taking an empty mount point for the location that it waits for (A6).
+func (s *Service) checkNotBlank(ctx context.Context, at state.Location) error {
+	limited, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	s.Reconnect(at)
+	root, err := s.Root(limited, at)
+	if err != nil {
+		return s.unusable(ctx, s.cfg.Self, err)
+	}
+	blank, err := root.IsBlank(limited)
+	switch {
+	case err != nil:
+		return s.unusable(ctx, s.cfg.Self, err)
+	case blank:
+		return state.Invalid(fmt.Sprintf("A recovery has yet to read the archive, and %s has nothing of this cluster.", at.URL),
+			"Check the address and the mount. If the archive has moved on, set its last location. To give its entries up, set another, empty location with FORCE.")
+	}
+	return nil
 }
 
 // Reset leaves the cluster without an archive, unless a stream needs it. It deletes no object.

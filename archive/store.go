@@ -91,12 +91,21 @@ func (r Root) isUnused(ctx context.Context) (bool, error) {
 	if err := r.Check(ctx); !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
-	signatures, err := r.Signatures(ctx)
-	if err != nil {
+	return r.IsBlank(ctx)
+}
+
+// IsBlank reports whether the location has no trace of the cluster, whether or not it has the marker.
+func (r Root) IsBlank(ctx context.Context) (bool, error) {
+	nodes, err := r.registered(ctx)
+	if err != nil || nodes != nil {
 		return false, err
 	}
-	nodes, err := r.registered(ctx)
-	return signatures == nil && nodes == nil, err
+	signatures, err := r.Signatures(ctx)
+	if err != nil || signatures != nil {
+		return false, err
+	}
+	records, err := r.AllRecords(ctx)
+	return len(records) == 0, err
 }
 
 // mark writes the marker, unless it exists.

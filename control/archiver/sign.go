@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
 )
 
 // signer finds out whether the cluster is alone in its archive (A7). Every member of the catalog has one, since any of
@@ -34,7 +35,9 @@ type signer struct {
 type signed struct {
 	rival bool      // its last look has found one
 	last  time.Time // its last signature
-	alone time.Time // its first signature after the last rival; zero if there is none
+	alone time.Time // its first signature after the last rival or recovery; zero if there is none
+
+	recovered replication.ConfigNumber // as in the configuration of the catalog, at its last look
 }
 
 func (g *signer) turn(ctx context.Context) {
@@ -126,13 +129,14 @@ func (g *signer) inspect(ctx context.Context, at state.Location) (rival string, 
 	if err != nil {
 		return "", err
 	}
+	recovered := g.cfg.Catalog.Snapshot().System().Recovered
 	switch {
-	case rival != "":
+	case rival != "" || recovered != place.recovered:
 		place.alone = time.Time{}
 	case !place.alone.IsZero() && began.Sub(place.alone) >= answerTicks*g.cfg.Tick:
 		ownership.SetAlone(before, at)
 	}
-	place.rival = rival != ""
+	place.rival, place.recovered = rival != "", recovered
 	return rival, nil
 }
 

@@ -1,12 +1,14 @@
 package archiver_test
 
 import (
+	"fmt"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication/node"
@@ -91,7 +93,13 @@ func TestRecoveryWaitsForLaterLocation(t *testing.T) {
 			if !f.desc().IsRecovering() || !f.finds(archive.Undecided) {
 				t.Fatalf("the recovery does not wait for %q", url)
 			}
+			if err := f.Archives[0].Set(f.Ctx, state.Location{URL: "not mounted"}, false); engine.KindOf(err) != engine.KindInvalid {
+				t.Fatalf("setting an empty location returns %v", err)
+			}
 			f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: url}, false))
+			if notes := f.Store(url).Names("moved-from"); len(notes) > 0 {
+				t.Errorf("the recovery has written %q", notes)
+			}
 		}
 		f.awaitRecovery()
 		f.wantFrom(1)
@@ -112,4 +120,83 @@ func TestRecoveryOfCopyIgnoresMove(t *testing.T) {
 		f.recoverOnFirst()
 		f.wantFrom(1)
 	})
+}
+
+// The files at a former location may be deleted, with its note. That must not pass for an archive without entries.
+func TestRecoveryWaitsAtBlankLocation(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.settle()
+		startCopy := f.saveDisks()
+		f.moveTo("second")
+		f.evict(10)
+		f.settle()
+		f.hide(fmt.Sprintf("%016x/", f.Catalogs[0].Number()))
+		texts := f.texts
+		f.killAll()
+		startCopy()
+		f.texts = texts
+		f.RecoverOn(0, 1, 2)
+		f.Open(0)
+		f.at = 0
+		f.desc() // waits for the catalog
+		f.outlast()
+		if !f.desc().IsRecovering() || !f.finds(archive.Undecided) {
+			t.Fatal("the recovery does not wait")
+		}
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, true))
+		f.awaitRecovery()
+		f.wantFrom(1)
+	})
+}
+
+// A cluster that returns to a location by FORCE must remove the note there, or each recovery would wait.
+func TestForceEndsMove(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.moveTo("second")
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, true))
+		f.Await("the end of the note", func() bool { return len(f.store.Names("/moved-")) == 0 })
+	})
+}
+
+// A node that runs through a recovery must give a rival time to answer, like one that has started.
+func TestRecoveryWaitsForRival(t *testing.T) {
+	run(t, 5, func(t *testing.T, f *fixture) {
+		f.at = 0
+		f.evict(10)
+		f.restart(func() {})
+		f.outlast()
+		for _, i := range []int{0, 2, 3, 4} {
+			f.Kill(i)
+		}
+		f.outlast()
+		f.RecoverOn(0, 2, 3, 4)
+		f.Open(0)
+		f.Await("the recovered catalog", func() bool { return f.Catalogs[0].Snapshot().System().Recovered > 0 })
+		began := time.Now()
+		f.Await("the right to write", func() bool {
+			a := f.Catalogs[0].Snapshot().Archive()
+			return f.Archives[0].Ownership.CheckWrite(a, a.InUse()[0]) == nil
+		})
+		if waited := time.Since(began); waited < 40*controltest.ArchiveScale.Tick {
+			t.Errorf("the cluster writes after %v", waited)
+		}
+	})
+}
+
+// The statement that moves an archive has to know whether the former location leads to the new one.
+func TestMoveIsNoted(t *testing.T) {
+	for site, want := range map[archive.Site]bool{original: true, rebooted: false} {
+		t.Run(site.Mount, func(t *testing.T) {
+			run(t, 3, func(t *testing.T, f *fixture) {
+				f.evict(10)
+				f.restartAt(site)
+				f.moveTo("second")
+				if noted := f.Archives[0].IsNoted(f.Ctx, state.Location{ID: 1, URL: "first"}, state.Location{URL: "second"}); noted != want {
+					t.Errorf("at %v, the move is noted: %v", site, noted)
+				}
+			})
+		})
+	}
 }

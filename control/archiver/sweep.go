@@ -19,7 +19,7 @@ type sweeper struct {
 	pause     time.Time                               // nothing is tried before, after a failure
 	marked    map[replication.StreamID]bool           // the dropped streams that the archive shows as such
 	nodes     map[state.Location][]replication.NodeID // those of the cluster, when all others were last unregistered
-	confirmed state.Location                          // where confirmRecords is done
+	confirmed state.Location                          // where confirm is done
 }
 
 // removalsAtOnce is how many objects are deleted at the same time.
@@ -60,12 +60,13 @@ func (w *sweeper) sweep(ctx context.Context, s *state.Snapshot, at state.Locatio
 	for _, g := range s.Garbage() {
 		err = cmp.Or(err, w.collect(ctx, at, root.Folder(g.Stream), g, settings.Grace()))
 	}
-	return cmp.Or(err, w.confirmRecords(ctx, s, at))
+	return cmp.Or(err, w.confirm(ctx, s, at))
 }
 
-// confirmRecords removes the marks from the records that the cluster has written before it owned a location (A8).
-func (w *sweeper) confirmRecords(ctx context.Context, s *state.Snapshot, at state.Location) error {
-	if w.confirmed == at {
+// confirm removes the marks from the records that the cluster has written before it owned a location (A8), and the notes of
+// moves that FORCE has ended.
+func (w *sweeper) confirm(ctx context.Context, s *state.Snapshot, at state.Location) error {
+	if w.confirmed == at || isRecovering(s, 0) {
 		return nil
 	}
 	root, err := w.checkedRoot(ctx, at)
@@ -78,6 +79,11 @@ func (w *sweeper) confirmRecords(ctx context.Context, s *state.Snapshot, at stat
 	}
 	for d := range s.Archived() {
 		if err := all[d.ID].Confirm(ctx, d.Archived.Recorded); err != nil {
+			return err
+		}
+	}
+	if len(w.cfg.Catalog.Snapshot().Archive().Locations) == 1 {
+		if err := root.EndMove(ctx); err != nil {
 			return err
 		}
 	}

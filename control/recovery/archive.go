@@ -150,14 +150,20 @@ func (r *Recoverer) surveyArchive(ctx context.Context, s *state.Snapshot) (found
 	return found, nil
 }
 
-// checkNoLaterLocation returns a doubt if the cluster has moved on to a location that its catalog lacks.
+// checkNoLaterLocation returns a doubt if the cluster may have moved on to a location that its catalog lacks.
 func checkNoLaterLocation(ctx context.Context, root archive.Root, a *state.Archive) error {
+	if blank, err := root.IsBlank(ctx); err != nil {
+		return err
+	} else if blank {
+		return &doubt{error: fmt.Errorf("%s has nothing of this cluster: set the location to which the archive has moved, "+
+			"or an empty one to give its entries up, with ALTER CLUSTER and FORCE", root.Store)}
+	}
 	note, err := root.MovedTo(ctx)
 	if err != nil || note.Address == "" || slices.ContainsFunc(a.Locations, note.Names) || !a.Branches.MayLeadTo(note.Branches) {
 		return err
 	}
-	return &doubt{error: fmt.Errorf("%s says that the archive has moved to %q, which may have later entries: "+
-		"set that location with ALTER CLUSTER, or remove the file to give them up", note.Address, note.URL)}
+	return &doubt{error: fmt.Errorf("%s says that the archive has moved to %v, which may have later entries: "+
+		"set that location with ALTER CLUSTER, or remove the file to give them up", note.Address, note)}
 }
 
 // lostBy lists the streams with a record that a recovered catalog lacks, unless they were dropped.

@@ -64,6 +64,9 @@ func relocateArchive(ctx context.Context, s Session, to state.Location, force bo
 		return explainSetup(to, err)
 	}
 	noticeRelocation(s, before.Archive(), to, force)
+	if to.URL != "" && !force {
+		warnIfUnnoted(ctx, s, before, to)
+	}
 	warnIfForeign(ctx, s)
 	return nil
 }

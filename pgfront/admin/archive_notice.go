@@ -42,6 +42,20 @@ func noticeRelocation(s Session, before *state.Archive, to state.Location, force
 	}
 }
 
+// warnIfUnnoted says that the previous location does not lead to the new one. That of a copy still is the original's.
+func warnIfUnnoted(ctx context.Context, s Session, before *state.Snapshot, to state.Location) {
+	service := s.Cluster().Archive
+	from, ok := before.Archive().Location(before.Archive().Current)
+	_, recovering := before.AwaitsRemaining()
+	if !ok || recovering || from.URL == to.URL && from.Endpoint == to.Endpoint ||
+		service.Ownership.Standing(from) == archive.Foreign || service.IsNoted(ctx, from, to) {
+		return
+	}
+	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "\"%s\" has no note of the move", from.URL).
+		WithDetail("The cluster does not own that location, or cannot write there. A restore from it, or a recovery from earlier snapshots, would miss all later entries.").
+		WithHint("When the move has ended, take new snapshots, or delete that location if no other cluster uses it."))
+}
+
 // warnIfForeign says that nothing will be written to the current location.
 func warnIfForeign(ctx context.Context, s Session) {
 	a := s.Cluster().Catalog.Snapshot().Archive()

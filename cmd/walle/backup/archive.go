@@ -35,7 +35,7 @@ func openInventory(ctx context.Context, p place.Place, warn func(string)) (all i
 		return nil, err
 	}
 	if other.Address != "" {
-		warn(fmt.Sprintf("%s is one side of a move of the archive, and may lack streams and entries that %q has", p, other.URL))
+		warn(fmt.Sprintf("%s is one side of a move of the archive, and may lack streams and entries that %v has", p, other))
 	}
 	dispute, err := root.Dispute(ctx)
 	if err != nil {

@@ -46,10 +46,7 @@ type round struct {
 	probes  int  // how often the members were probed
 	seen    Term // the greatest term seen
 	chosen  Promise
-	source  int     // recovering: the peer that is asked
-	denials int     // recovering: how many peers in a row could not give the entries
-	rest    []Entry // recovering: the end of the chosen log, as far as it is read
-	heldAt  Time    // recovering: when the replicas last heard of this claim
+	tail    tailRead // recovering: how far the end of the chosen log is read
 }
 
 // continueRound does the next step of the round when its time has come.
@@ -66,14 +63,7 @@ func (w *Writer) continueRound(now Time, out *Output) {
 	case stepPreparing:
 		w.prepareAgain(now, out)
 	case stepRecovering:
-		if now >= w.round.giveUp {
-			w.markUnread()
-			w.backOff(now)
-			return
-		}
-		w.round.source++
-		w.round.denials = 0
-		w.fetchRest(now, out)
+		w.awaitRest(now, out)
 	case stepBeginning: // serve keeps sending Begin
 		w.round.at = now.Add(recoverTimeout)
 		w.startOver(now)
@@ -128,7 +118,7 @@ func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 		}
 	}
 	switch {
-	case m.Promised == w.round.seen && m.Promised > 0 && (w.expired == m.Promised || w.cfg.Mode == ClaimForce),
+	case m.Promised == w.round.seen && m.Promised > 0 && (w.expired == m.Promised || w.forcesAtOnce()),
 		w.majority(func(p *peer) bool { return p.status != nil && !w.heldBy(p.status) }):
 		w.prepare(now, out)
 	case !w.majority(func(p *peer) bool { return !w.heldBy(p.status) }):
@@ -139,8 +129,21 @@ func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 // heldBy reports whether a replica with status s lets this claim wait for another.
 func (w *Writer) heldBy(s *Status) bool {
 	return s != nil && s.Remaining > 0 && s.Promised > w.expired && s.Claim != w.cfg.Claim &&
-		w.cfg.Mode != ClaimForce && !w.outranks(s) && !w.cfg.Holder.Succeeds(s.Holder)
+		!w.passes(s) && !w.cfg.Holder.Succeeds(s.Holder)
 }
+
+// passes reports whether this claim may take a replica with status s from another claim.
+//
+// A claim with force that was itself interrupted on a slow link lets the other one finish, and then fences it.
+// Otherwise the two would interrupt each other for ever, if the tail takes longer than their pauses.
+func (w *Writer) passes(s *Status) bool {
+	if w.cfg.Mode == ClaimForce {
+		return w.forcesAtOnce() || s.Last == s.Promised
+	}
+	return w.outranks(s)
+}
+
+func (w *Writer) forcesAtOnce() bool { return w.cfg.Mode == ClaimForce && !w.round.tail.slow }
 
 // outranks reports whether a replica has promised to a claim that must let this one pass. If claims have blocked each
 // other, the lowest goes first, at once: otherwise they would wait, and then meet again.
@@ -165,7 +168,7 @@ func (w *Writer) prepare(now Time, out *Output) {
 	w.term = max(w.term, w.round.seen, w.cfg.Config.leastTerm()) + 1
 	w.round.step, w.round.at, w.round.asked = stepPreparing, now.Add(claimRetry), now
 	w.round.giveUp = now.Add(recoverTimeout)
-	w.round.rest = nil
+	w.round.tail.slow = false
 	for i := range w.peers {
 		p := &w.peers[i]
 		*p = peer{node: p.node, unreadable: p.unreadable}

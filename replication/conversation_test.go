@@ -143,6 +143,9 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 			}
 			return false
 		})
+	case "underway": // underway w1 n2: the transport tells w1 that entries move on its link to n2
+		from, _ := nodeName(d.CmdArgs[1].Key)
+		s.stepWriter(s.writer(t, d, 0), Received{Envelope{From: from, Msg: Underway{}}})
 	case "give-back":
 		s.net, s.held = append(s.net, s.held...), nil
 	case "part", "join": // part n1 n2: these two can't reach each other

@@ -29,6 +29,7 @@
 //	tail         the end of a log; flush: its end as far as it is durable
 //	commit       the highest entry known to be durable at a majority in the current term
 //	notice       an Append that only tells the commit, and gets no answer
+//	renewal      an Append that only renews the lease, and may overtake entries on a slow link
 //	gap          a range of committed entries that a replica does not hold yet
 //	in doubt     of entries above a log's commit: the others have forgotten the terms that would show if they are committed
 //	trim         dropping a committed prefix; first is the lowest entry kept

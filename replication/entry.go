@@ -92,6 +92,17 @@ func CheckRun(prev Position, entries []Entry) error {
 	return nil
 }
 
+// EntriesOf returns the entries that m carries.
+func EntriesOf(m Message) []Entry {
+	switch m := m.(type) {
+	case Append:
+		return m.Entries
+	case Fetched:
+		return m.Entries
+	}
+	return nil
+}
+
 // checkPiece is CheckRun for entries whose predecessor may be unknown: prev is then the zero
 // Position.
 func checkPiece(prev Position, entries []Entry) error {

@@ -30,6 +30,8 @@ func (r *Replica) fetch(now Time, env Envelope, m Fetch, out *Output) {
 	switch {
 	case m.From > m.To || m.From == 0 || len(r.fetches) >= maxFetches:
 		return
+	case slices.ContainsFunc(r.fetches, func(f fetchServed) bool { return f.env == env }):
+		return // the disk is slow, and one answer is enough
 	case m.To < r.state.First:
 		answer = HaveNot
 	case m.To > limit && m.Term != 0:

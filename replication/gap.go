@@ -10,7 +10,7 @@ const (
 	backfillBytes = 1 << 20
 	// backfillAhead is how many chunks may wait for the disk while the next one is asked for.
 	backfillAhead = 2
-	// backfillTimeout is how long one member may take to answer.
+	// backfillTimeout is how long one member may take to answer, or to report that its answer is Underway.
 	backfillTimeout = time.Second
 	// backfillPause is the pause after every member has failed to help.
 	backfillPause = 200 * time.Millisecond
@@ -26,6 +26,7 @@ const (
 // gap is still a gap.
 type backfill struct {
 	asked   *Fetch // the request under way
+	overdue Fetch  // the last request that was not answered in time; a late answer still counts
 	from    NodeID // the member that was asked
 	writing int    // chunks on their way to the disk
 	next    int    // index of the member to ask next
@@ -111,7 +112,7 @@ func (r *Replica) continueBackfill(now Time, out *Output) {
 		return
 	}
 	if b.asked != nil { // no answer in time
-		b.asked = nil
+		b.asked, b.overdue = nil, *b.asked
 		r.backfillFailed(now)
 		return
 	}
@@ -182,8 +183,10 @@ func (r *Replica) backfillFailed(now Time) {
 // fetched handles a chunk of a gap.
 func (r *Replica) fetched(now Time, env Envelope, m Fetched, out *Output) {
 	b := &r.backfill
-	if b.asked == nil || env.From != b.from || m.From != b.asked.From || m.To != b.asked.To {
-		return // late, or a duplicate
+	expected := b.asked != nil && env.From == b.from && m.From == b.asked.From && m.To == b.asked.To
+	late := m.Answer == Have && m.From == b.overdue.From && m.To == b.overdue.To && b.ref == 0 && !r.low
+	if !expected && !late {
+		return // a duplicate
 	}
 	b.asked, b.at = nil, now
 	if env.Config == 0 || r.isVoid(env) {
@@ -201,7 +204,7 @@ func (r *Replica) fetched(now Time, env Envelope, m Fetched, out *Output) {
 		}
 		r.backfillFailed(now)
 	case m.Answer == Have && r.closes(r.state.Gaps[i], m):
-		b.failed = 0
+		b.failed, b.overdue = 0, Fetch{}
 		b.writing++
 		r.closeGap(i, m, out)
 	default:

@@ -43,7 +43,7 @@ type Propose struct {
 	First    EntryID  // the id that the first entry must get, else nothing is applied; 0 accepts any id
 	Term     Term     // the term that the entries must get, likewise; 0 accepts any term
 	Wall     int64    // wall clock, microseconds since 1970; becomes AppendedAt, unless TailAt is later
-	Deadline Time     // when to answer Unknown; Never to wait for ever
+	Deadline Time     // when to answer Unknown, unless entries are Underway; Never to wait for ever
 }
 
 // TrimTo asks a Writer to pass a trim on to its replicas. It gets no answer.

@@ -37,11 +37,15 @@ type peer struct {
 	commit    EntryID // the last commit sent to it
 	unread    bool    // it has no readers
 	rewound   Time    // when next last went back
+	rewinds   int     // how often it has done so since flush rose
 	rewinding bool    // after a loss: send one Append, then wait until the logs connect again
 	resent    bool    // that Append was sent
 	full      bool    // its disk is nearly full
 	askFullAt Time    // earliest time to ask whether it still is
 
+	sentAt      Time // when the newest Append that asks for an answer was sent
+	renewed     Time // sentAt as of the last renewal: see Writer.underway
+	movedAt     Time // when entries last moved towards it on a slow link
 	leaseFrom   Time // when the newest message that it answered was sent
 	heardAt     Time // when it answered a question of a deaf writer, or of a claim that got no promise
 	silent      bool // it has not answered a deaf writer for the length of a lease
@@ -232,7 +236,7 @@ func (w *Writer) appendTo(now Time, p *peer) Append {
 }
 
 func (w *Writer) sendAppend(now Time, p *peer, m Append, out *Output) {
-	p.commit = m.Commit
+	p.commit, p.sentAt = m.Commit, now
 	p.heartbeatAt = Never
 	if !w.cfg.Quiet || w.phase == Claiming { // even a Quiet claim keeps its lease until it serves
 		p.heartbeatAt = w.heartbeatAfter(now)
@@ -295,9 +299,12 @@ func (w *Writer) appended(now Time, p *peer, m Appended, out *Output) {
 		case m.Flush >= p.sent.id:
 			p.flushEnd = p.sent.end
 		}
-		p.tries = 0
+		p.tries, p.rewinds = 0, 0
 		p.scheduleRetry(now)
 		w.postponeHeartbeat(p)
+		if w.phase == Claiming { // the commit does not rise before all of the tail is put back
+			w.moved(now, p)
+		}
 	}
 	p.full = m.Full
 	p.unread = m.Unread
@@ -322,6 +329,7 @@ func (w *Writer) updateNext(now Time, p *peer, m Appended) {
 		// that. Entries that p received before and has not made durable still count toward
 		// its limit.
 		p.next, p.rewound, p.rewinding, p.resent = m.Tail+1, now, true, false
+		p.rewinds++
 		if p.next <= w.window.base.ID {
 			p.heartbeatAt = 0 // send the jump even when p's limit is reached
 		}

@@ -12,7 +12,7 @@ import "time"
 //     committed, Unknown at its deadline, and what is true when the writer ends
 //  5. forget drops the entries when every replica has them
 
-// quorumTimeout is how long the commit may stand still before new groups are refused.
+// quorumTimeout is how long the entries in flight may stand still before new groups are refused.
 const quorumTimeout = 3 * time.Second
 
 type proposal struct {
@@ -20,6 +20,7 @@ type proposal struct {
 	first, last EntryID
 	at          int64 // AppendedAt of its entries
 	term        Term
+	began       Time
 	deadline    Time
 	answered    bool // Unknown was answered at its deadline
 }
@@ -44,7 +45,7 @@ func (w *Writer) propose(now Time, in Propose, out *Output) {
 	for i, data := range in.Payloads {
 		w.window.push(Entry{Term: t, AppendedAt: w.lastAt, GroupEnd: i == len(in.Payloads)-1, Data: data})
 	}
-	w.queue.push(proposal{ref: in.Ref, first: first, last: w.window.tail(), at: w.lastAt, term: t, deadline: in.Deadline})
+	w.queue.push(proposal{ref: in.Ref, first: first, last: w.window.tail(), at: w.lastAt, term: t, began: now, deadline: in.Deadline})
 	w.dirty = true
 }
 
@@ -54,7 +55,7 @@ func (w *Writer) refuses(now Time, in Propose) Cause {
 	for _, d := range in.Payloads {
 		size += len(d)
 	}
-	stuck := len(w.queue.waiting) > 0 && now > w.committedAt.Add(quorumTimeout)
+	stuck := len(w.queue.waiting) > 0 && now > w.Advanced().Add(quorumTimeout)
 	switch {
 	case w.phase == Fenced:
 		return CauseFenced
@@ -145,16 +146,20 @@ func (q *queue) commit(commit EntryID, out *Output) {
 }
 
 // expire answers Unknown to the proposals whose deadline has passed. Their entries stay
-// in the log and may still be committed.
-func (q *queue) expire(now Time, why Cause, out *Output) {
+// in the log and may still be committed. Their time begins again at movedAt, when entries last
+// moved on a slow link.
+func (q *queue) expire(now, movedAt Time, out *Output) {
 	q.due = Never
 	for i := range q.waiting {
 		p := &q.waiting[i]
+		if p.deadline != Never && movedAt > p.began {
+			p.began, p.deadline = movedAt, p.deadline+(movedAt-p.began)
+		}
 		switch {
 		case p.answered:
 		case now >= p.deadline:
 			p.answered = true
-			out.Replies = append(out.Replies, Reply{Ref: p.ref, Outcome: Unknown, Why: why})
+			out.Replies = append(out.Replies, Reply{Ref: p.ref, Outcome: Unknown, Why: CauseTimeout})
 		default:
 			q.due = min(q.due, p.deadline)
 		}

@@ -205,7 +205,9 @@ func (r *Replica) Deadline() Time {
 
 func (r *Replica) receive(now Time, env Envelope, out *Output) {
 	_, fetched := env.Msg.(Fetched)
+	_, underway := env.Msg.(Underway)
 	switch {
+	case underway: // also from a copy that is set aside
 	case r.isVoid(env) && !fetched:
 		return
 	case r.state.Frozen && changesLog(env.Msg):
@@ -231,6 +233,8 @@ func (r *Replica) receive(now Time, env Envelope, out *Output) {
 		r.trimTo(env, m, out)
 	case Fetched:
 		r.fetched(now, env, m, out)
+	case Underway:
+		r.backfill.underway(now, env.From)
 	case Refused:
 		r.fetchRefused(now, env.From)
 	case Status:

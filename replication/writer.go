@@ -100,6 +100,7 @@ type Writer struct {
 	first   EntryID // entries below are trimmed
 
 	committedAt Time          // when commit last rose, or when the first proposal in flight was made
+	movedAt     Time          // when entries last moved without a commit: see underway.go
 	commitDelay time.Duration // how long a commit waits for the next append to carry it
 	piggyback   bool          // the last append came in time to carry the commit before it
 	lastAt      int64         // AppendedAt of the tail
@@ -257,7 +258,7 @@ func (w *Writer) tick(now Time, out *Output) {
 	}
 	w.dirty = false
 	if now >= w.queue.due {
-		w.queue.expire(now, CauseTimeout, out)
+		w.queue.expire(now, w.movedAt, out)
 	}
 	if now >= w.closeBy {
 		w.close(CauseClosed, out)
@@ -289,6 +290,8 @@ func (w *Writer) receive(now Time, env Envelope, out *Output) {
 		w.refused(now, p, m, out)
 	case Fetched:
 		w.recovered(now, p, m, out)
+	case Underway:
+		w.underway(now, p, out)
 	case Appended:
 		w.appended(now, p, m, out)
 	case Released:

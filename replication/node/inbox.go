@@ -213,15 +213,7 @@ func (a *arrivals) reset() {
 }
 
 // entryBytes is the size of the entries in a message; 0 if it has none.
-func entryBytes(m replication.Message) int {
-	switch m := m.(type) {
-	case replication.Append:
-		return sizeOf(m.Entries)
-	case replication.Fetched:
-		return sizeOf(m.Entries)
-	}
-	return 0
-}
+func entryBytes(m replication.Message) int { return sizeOf(replication.EntriesOf(m)) }
 
 func sizeOf(entries []replication.Entry) int {
 	n := 0

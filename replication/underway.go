@@ -1,0 +1,87 @@
+package replication
+
+import "time"
+
+// Entries can take any time on a link: a group of 16 MB needs 13 s at 10 Mbit/s. No machine can tell that from a
+// loss, but the transport can. While entries wait for a link that moves, it sends Underway to the machine that waits
+// for them, and the timeouts of that machine count from the last such notice:
+//
+//	a claim that reads the tail    does not ask again, and keeps other claims away
+//	a replica that fills a gap     does not ask another member
+//	a writer                       takes new groups, waits for those in flight, and renews its lease past them
+//
+// A notice only postpones timeouts, so no invariant depends on it.
+
+// Underway says that the Appends to Envelope.From, or the Fetched from there, wait for a link that carries bytes.
+// Only a transport makes it.
+type Underway struct{}
+
+func (Underway) IsRequest() bool { return false }
+func (Underway) String() string  { return "Underway" }
+
+const (
+	// underwayFor is how long a Fetch is not repeated after a notice.
+	underwayFor = 1500 * time.Millisecond
+	// futileRewinds is how often a writer goes back to the same entries before sending them no longer counts as
+	// progress. A replica whose disk hangs drops them each time.
+	futileRewinds = 3
+)
+
+// IsRenewal reports whether m only renews the lease and tells the commit. It follows the beginning of the log, so it
+// fits every log of its term, and may overtake other Appends.
+func (m Append) IsRenewal() bool { return m.Prev.ID == 0 && len(m.Entries) == 0 }
+
+// Advanced is when the writer's entries last moved: the commit rose, a part of the tail was read, or they travelled
+// towards a majority. The first of the appends in flight also sets it.
+func (w *Writer) Advanced() Time { return max(w.committedAt, w.movedAt) }
+
+// underway handles the notice that entries to or from p are on their way.
+func (w *Writer) underway(now Time, p *peer, out *Output) {
+	w.round.tail.slow = w.Elected()
+	if w.round.step == stepRecovering {
+		w.tailMoved(now)
+		w.round.tail.askAt = now.Add(underwayFor)
+		return
+	}
+	if !w.opened() || !p.following || p.refused != 0 {
+		return
+	}
+	// Heartbeats wait behind the entries. The renewal stands in for the newest Append, so it keeps no lease that the
+	// writer would have let expire (testdata/lease/behind_entries).
+	if p.sentAt > max(p.renewed, p.leaseFrom) {
+		p.renewed = p.sentAt
+		w.send(p, Append{Term: w.term, Commit: w.commit, First: w.first, SentAt: p.sentAt}, out)
+	}
+	if p.rewinds < futileRewinds {
+		p.tries = min(p.tries, silentTries-2)
+		w.moved(now, p)
+	}
+}
+
+// moved records that entries have moved towards p. That is progress if it holds for a majority, counting the replicas
+// that have their part already.
+func (w *Writer) moved(now Time, p *peer) {
+	p.movedAt = now
+	needed := max(w.commit+1, w.start-1)
+	at := Reached(w.cfg.Config, func(n NodeID) (Time, bool) {
+		p := w.peer(n)
+		if p.flush >= needed {
+			return now, p.following
+		}
+		return p.movedAt, p.following
+	})
+	w.movedAt = max(w.movedAt, at)
+	if w.round.step == stepBeginning {
+		w.round.at = max(w.round.at, at.Add(recoverTimeout))
+	}
+	if w.phase == Releasing && len(w.queue.waiting) > 0 {
+		w.closeBy = max(w.closeBy, at.Add(releaseTimeout))
+	}
+}
+
+// underway handles the notice that a chunk of a gap is on its way.
+func (b *backfill) underway(now Time, from NodeID) {
+	if b.asked != nil && from == b.from {
+		b.at = now.Add(underwayFor)
+	}
+}

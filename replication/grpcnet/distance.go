@@ -9,6 +9,23 @@ import (
 // farAway is from which round trip on a connection counts as one between regions.
 const farAway = 10 * time.Millisecond
 
+// farthest is the longest round trip that is put down to distance, and not to queues.
+const farthest = 400 * time.Millisecond
+
+// measure takes the round trip of a ping, and returns that of the idle link. A longer one may mean a new route, or a
+// queue. So it counts only slowly, and not while this node fills the link itself.
+func (p *peer) measure(roundTrip time.Duration) time.Duration {
+	sample, distance := min(roundTrip, farthest), time.Duration(p.distance.Load())
+	switch {
+	case distance == 0 || sample < distance:
+		distance = sample
+	case p.live.queue.idle() && p.bulk.queue.idle():
+		distance += (sample - distance) / 16
+	}
+	p.distance.Store(int64(distance))
+	return distance
+}
+
 // tcp is the real Network. It tunes the connections between regions.
 type tcp struct{}
 

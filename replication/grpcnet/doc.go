@@ -19,7 +19,9 @@
 //
 // While its last frame is on the way, the writer collects queued messages for the next
 // one, up to the size of a frame. So messages share frames under load, and without load
-// none waits. A full queue drops new messages. While a lane is down, its queue drops
+// none waits. Package outflow chooses them, and keeps a slow link from delaying small messages:
+// large ones travel in pieces (piece.go), and pings confirm what has arrived.
+// A full queue drops new messages. While a lane is down, its queue drops
 // everything: the protocol decides what a returning node needs, and an old backlog would
 // not help.
 //

@@ -19,6 +19,9 @@ const wireVersion = 1
 // maxFrame is the largest frame that is sent or received, in bytes.
 const maxFrame = 64 << 20
 
+// maxMessage is the largest message. It leaves room for the smaller ones that share its frame.
+const maxMessage = maxFrame - 2<<20
+
 // copyBelow is the size above which a payload is sent from its own memory, and not copied into
 // the frame.
 const copyBelow = 8 << 10

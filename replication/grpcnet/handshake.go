@@ -96,7 +96,8 @@ func (n *Net) handshakeFor(to replication.NodeID) *handshake {
 }
 
 func (b *handshake) header() metadata.MD {
-	return metadata.Pairs(handshakeKey, string(encode(b)), supplementKey, string(encode(&b.supplement)), hintsKey, "1")
+	return metadata.Pairs(handshakeKey, string(encode(b)), supplementKey, string(encode(&b.supplement)),
+		hintsKey, "1", piecesKey, "1")
 }
 
 func readHandshake(md metadata.MD) (*handshake, error) {

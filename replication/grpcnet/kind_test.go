@@ -14,6 +14,7 @@ func TestKindNumbers(t *testing.T) {
 		replication.Begin{}, replication.Append{}, replication.Appended{}, replication.Fetch{}, replication.Fetched{},
 		replication.Release{}, replication.Released{}, replication.Trim{}, replication.Trimmed{},
 		replication.Summarize{}, replication.Summary{}, groupHeartbeat{}, groupHeartbeatReply{}, ping{}, pong{},
+		piece{}, replication.Underway{},
 	} {
 		if want := kind(i + 1); kindOf(m) != want {
 			t.Errorf("%T has the number %d, want %d", m, kindOf(m), want)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/outflow"
 )
 
 // stream has the methods that grpc.ClientStream and grpc.ServerStream share.
@@ -65,8 +66,8 @@ var (
 
 // run carries messages over s until it fails, ctx ends, or the peer opens another stream. It
 // calls ready when the lane accepts messages. After run has returned, the caller must end s;
-// the link is gone a little later.
-func (l *lane) run(ctx context.Context, s stream, ready func() error) (*link, error) {
+// the link is gone a little later. md has the headers of the other end.
+func (l *lane) run(ctx context.Context, s stream, md metadata.MD, ready func() error) (*link, error) {
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	k := &link{lane: l, stream: s, stop: stop, gone: make(chan struct{})}
@@ -79,7 +80,7 @@ func (l *lane) run(ctx context.Context, s stream, ready func() error) (*link, er
 	if err := k.replace(ctx, before); err != nil {
 		return k, err
 	}
-	l.queue.start()
+	l.queue.start(!readsPieces(md))
 	if err := ready(); err != nil {
 		l.queue.stop()
 		return k, err
@@ -145,18 +146,15 @@ func (k *link) watch(ctx context.Context) error {
 // collects the next frame, or overflows.
 func (k *link) write() {
 	defer k.done()
-	var list []replication.Envelope
-	for {
-		var open bool
-		list, open = k.lane.queue.take(list[:0], k.lane.net.cfg.FrameBytes)
-		if !open {
-			return
-		}
-		if err := k.stream.SendMsg(&envelopes{list: list}); err != nil {
+	var frame outflow.Frame
+	rests := make(cutter)
+	for k.lane.queue.take(&frame) {
+		rests.cut(frame.Messages)
+		if err := k.stream.SendMsg(&envelopes{list: frame.Messages}); err != nil {
 			k.stop(streamError(err))
 			return
 		}
-		clear(list)
+		clear(frame.Messages)
 	}
 }
 
@@ -166,13 +164,19 @@ func (k *link) read() {
 	defer k.done()
 	l := k.lane
 	frame := envelopes{from: l.peer.ID, to: l.net.cfg.Self.ID}
+	begun := make(joiner)
 	for {
 		if err := k.stream.RecvMsg(&frame); err != nil {
 			k.stop(streamError(err))
 			return
 		}
 		k.heard.Store(int64(replication.Never))
-		if messages := k.answer(frame.list); len(messages) > 0 {
+		messages, err := k.answer(frame.list, begun)
+		if err != nil {
+			k.stop(err)
+			return
+		}
+		if len(messages) > 0 {
 			l.received.Add(uint64(len(messages)))
 			l.net.handlers.Deliver(messages)
 		}
@@ -180,24 +184,33 @@ func (k *link) read() {
 	}
 }
 
-// answer handles the messages of this package in list, and returns the others.
-func (k *link) answer(list []replication.Envelope) []replication.Envelope {
+// answer handles the messages of this package in list, and returns those for the node.
+func (k *link) answer(list []replication.Envelope, begun joiner) ([]replication.Envelope, error) {
 	l := k.lane
 	kept := list[:0]
+	var notices []replication.Envelope
 	for _, e := range list {
 		switch m := e.Msg.(type) {
 		case ping:
 			l.queue.put(&replication.Envelope{Msg: pong(m)})
 		case pong:
 			k.answered.Store(int64(m.SentAt))
-			l.rtt.Store(int64(l.net.now().Sub(m.SentAt)))
+			roundTrip := l.net.now().Sub(m.SentAt)
+			l.rtt.Store(int64(roundTrip))
+			notices = append(notices, l.queue.confirm(m.SentAt, l.peer.measure(roundTrip))...)
+		case piece:
+			whole, err := begun.join(&e, m)
+			if err != nil {
+				return nil, err
+			}
+			kept = append(kept, whole...)
 		case groupHeartbeat:
 			l.queue.put(&replication.Envelope{Stream: e.Stream, Config: e.Config, Msg: groupHeartbeatReply(m)})
 		default:
 			kept = append(kept, e)
 		}
 	}
-	return kept
+	return append(kept, notices...), nil
 }
 
 func (k *link) done() {
@@ -323,37 +336,37 @@ func (l *lane) connect(ctx context.Context) (carried bool, err error) {
 	timer := time.AfterFunc(n.cfg.OpenTimeout, func() {
 		cancel(fmt.Errorf("%w for %v while connecting", errSilent, n.cfg.OpenTimeout))
 	})
-	s, err := l.open(ctx, conn)
+	s, md, err := l.open(ctx, conn)
 	if !timer.Stop() && ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
 	if err != nil {
 		return false, err
 	}
-	k, err := l.run(ctx, s, func() error { return nil })
+	k, err := l.run(ctx, s, md, func() error { return nil })
 	cancel(nil)
 	<-k.gone
 	return true, err
 }
 
-// open opens a stream on conn and waits until the peer has accepted it.
-func (l *lane) open(ctx context.Context, conn *grpc.ClientConn) (stream, error) {
+// open opens a stream on conn and waits until the peer has accepted it. It also returns the headers of the peer.
+func (l *lane) open(ctx context.Context, conn *grpc.ClientConn) (stream, metadata.MD, error) {
 	s, err := conn.NewStream(ctx, &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, l.method)
 	if err != nil {
-		return nil, streamError(err)
+		return nil, nil, streamError(err)
 	}
 	md, err := s.Header()
 	if err == nil && md == nil { // the stream ended without headers; its status says why
 		err = s.RecvMsg(new(envelopes))
 	}
 	if err != nil {
-		return nil, streamError(err)
+		return nil, nil, streamError(err)
 	}
 	met, err := l.net.checkAnswer(s.Context(), l.peer, md)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %v", errNotAdmitted, err)
+		return nil, nil, fmt.Errorf("%w: %v", errNotAdmitted, err)
 	}
-	return l.net.marked(adapted(s, md), met), nil
+	return l.net.marked(adapted(s, md), met), md, nil
 }
 
 // serve runs a stream that the peer opened.
@@ -364,6 +377,6 @@ func (l *lane) serve(s grpc.ServerStream, met *sighting) error {
 	defer stop()
 	md, _ := metadata.FromIncomingContext(ctx)
 	ready := func() error { return s.SendHeader(l.net.handshakeFor(l.peer.ID).header()) }
-	_, err := l.run(ctx, l.net.marked(adapted(s, md), met), ready)
+	_, err := l.run(ctx, l.net.marked(adapted(s, md), met), md, ready)
 	return err
 }

@@ -59,7 +59,7 @@ func TestBulkDoesNotDelayLive(t *testing.T) {
 	a := listen(t, Config{Self: Peer{ID: 1, Name: "a"}, BulkBytes: 1 << 20}, "127.0.0.1:0", Handlers{})
 	b := newHost(t, 2, Handlers{Deliver: func(list []replication.Envelope) {
 		for _, e := range list {
-			if _, ok := e.Msg.(replication.Fetched); ok {
+			if e.Stream != 0 {
 				<-hold
 				continue
 			}
@@ -73,6 +73,7 @@ func TestBulkDoesNotDelayLive(t *testing.T) {
 		if sent == 4000 {
 			t.Fatal("1 GiB of back-fill and nothing dropped")
 		}
+		chunk.Stream++
 		a.Send([]replication.Envelope{chunk})
 	}
 	want := replication.Prepare{Term: 9}
@@ -157,7 +158,7 @@ func TestSuccession(t *testing.T) {
 	lane := n.newPeer(Peer{ID: 2, Name: "b"}).bulk
 	var runs sync.WaitGroup
 	run := func(s *fakeStream) {
-		runs.Go(func() { lane.run(t.Context(), s, func() error { close(s.ready); return nil }) })
+		runs.Go(func() { lane.run(t.Context(), s, nil, func() error { close(s.ready); return nil }) })
 		<-s.ready
 	}
 	last := newFakeStream()

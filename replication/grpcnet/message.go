@@ -32,6 +32,8 @@ const (
 	kindGroupHeartbeatReply
 	kindPing
 	kindPong
+	kindPiece
+	kindUnderway
 
 	kindMark kind = 0x7f // not a message: see envelopes
 	hasClaim kind = 0x80
@@ -160,6 +162,10 @@ func kindOf(m replication.Message) kind {
 		return kindSummarize
 	case replication.Summary:
 		return kindSummary
+	case replication.Underway:
+		return kindUnderway
+	case piece:
+		return kindPiece
 	case groupHeartbeat:
 		return kindGroupHeartbeat
 	case groupHeartbeatReply:
@@ -215,6 +221,10 @@ func body(c *coder, k kind, m *replication.Message) {
 		as(c, m, func(*coder, *replication.Summarize) {})
 	case kindSummary:
 		as(c, m, summary)
+	case kindUnderway:
+		as(c, m, func(*coder, *replication.Underway) {})
+	case kindPiece:
+		as(c, m, codePiece)
 	case kindGroupHeartbeat:
 		as(c, m, func(c *coder, m *groupHeartbeat) { word(c, &m.Writers); varint(c, &m.SentAt) })
 	case kindGroupHeartbeatReply:
@@ -379,6 +389,8 @@ func sizeOf(e *replication.Envelope) int {
 		n += entriesSize(m.Entries)
 	case replication.Fetched:
 		n += entriesSize(m.Entries)
+	case piece:
+		n += m.bytes()
 	case replication.Begin:
 		n += 20 * len(m.History)
 	case replication.Promise:

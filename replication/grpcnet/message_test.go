@@ -17,6 +17,7 @@ var samples = []replication.Message{
 	replication.Probe{}, replication.Status{}, replication.Summarize{}, replication.Summary{}, replication.Prepare{}, replication.Promise{}, replication.Refused{},
 	replication.Begin{}, replication.Append{}, replication.Appended{}, replication.Fetch{}, replication.Fetched{},
 	replication.Release{}, replication.Released{}, replication.Trim{}, replication.Trimmed{}, groupHeartbeat{}, groupHeartbeatReply{}, ping{}, pong{},
+	replication.Underway{},
 }
 
 // randomEnvelope returns an envelope with random values in all fields of m's type.

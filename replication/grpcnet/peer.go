@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/outflow"
 	"google.golang.org/grpc"
 )
 
@@ -46,7 +47,8 @@ type peer struct {
 	network    Network
 	live, bulk *lane
 	version    atomic.Pointer[string]
-	absent     atomic.Bool // see PeerStatus
+	absent     atomic.Bool  // see PeerStatus
+	distance   atomic.Int64 // the round trip of the idle link, in nanoseconds; 0 before the first ping
 
 	ctx  context.Context // ends when the peer is removed or the Net is closed
 	stop context.CancelCauseFunc
@@ -60,8 +62,8 @@ type peer struct {
 func (n *Net) newPeer(info Peer) *peer {
 	p := &peer{ID: info.ID, Name: info.Name, network: n.cfg.Network, address: address{addr: info.Addr}}
 	p.ctx, p.stop = context.WithCancelCause(n.ctx)
-	p.live = &lane{net: n, peer: p, since: time.Now(), err: errNotYet, name: "live", method: methodLive, probed: true, queue: newQueue(n.cfg.ControlBytes, n.cfg.LogBytes)}
-	p.bulk = &lane{net: n, peer: p, since: time.Now(), err: errNotYet, name: "bulk", method: methodBulk, queue: newQueue(0, n.cfg.BulkBytes)}
+	p.live = &lane{net: n, peer: p, since: time.Now(), err: errNotYet, name: "live", method: methodLive, probed: true, queue: n.newQueue(n.cfg.LogBytes)}
+	p.bulk = &lane{net: n, peer: p, since: time.Now(), err: errNotYet, name: "bulk", method: methodBulk, queue: n.newQueue(n.cfg.BulkBytes)}
 	return p
 }
 
@@ -98,7 +100,7 @@ func (p *peer) closeCallsLocked() {
 
 // send queues e for the peer.
 func (p *peer) send(e *replication.Envelope) {
-	if classOf(e) == classBulk {
+	if outflow.IsBackfill(e) {
 		p.bulk.queue.put(e)
 		return
 	}
@@ -137,9 +139,8 @@ func (p *peer) status() PeerStatus {
 }
 
 func (l *lane) status() LaneStatus {
-	queued, dropped := l.queue.stats()
-	sent := l.queue.sentBytes()
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return LaneStatus{Connected: l.up, Queued: queued, Dropped: dropped, Received: l.received.Load(), Sent: sent}
+	s := l.queue.status()
+	s.Connected, _ = l.state()
+	s.Received = l.received.Load()
+	return s
 }

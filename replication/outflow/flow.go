@@ -1,0 +1,109 @@
+package outflow
+
+import (
+	"fmt"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Key identifies a flow. The claim is zero for back-fill.
+type Key struct {
+	Stream replication.StreamID
+	Claim  replication.ClaimID
+}
+
+// KeyOf returns the flow of a message or of a Piece.
+func KeyOf(e *replication.Envelope) Key { return Key{e.Stream, e.Claim} }
+
+// Piece stands for the bytes From to To of a message of Size bytes. A flow has one such message under way at a time,
+// and the receiver delivers it with its last piece. The zero Piece says that the rest will not come.
+type Piece struct {
+	Of             replication.Message
+	From, To, Size int
+}
+
+// IsRequest implements replication.Message.
+func (Piece) IsRequest() bool  { return false }
+func (p Piece) String() string { return fmt.Sprintf("Piece{%d..%d of %d}", p.From, p.To, p.Size) }
+
+// flow holds the messages of one claim of a stream that wait for their turn.
+type flow struct {
+	list
+	newest replication.Envelope // the last message with entries that was added
+	cut    int                  // how many bytes of the first message have left in pieces
+	// holed says that an Append was dropped, so the replica would refuse the later ones.
+	holed bool
+}
+
+// take adds up to turn bytes to frame. A first message that is larger is cut, or else sent whole.
+func (f *flow) take(frame *Frame, turn int, cuts bool) {
+	if first := f.first(); cuts && (f.cut > 0 || first.size > turn) {
+		piece := Piece{Of: first.envelope.Msg, From: f.cut, To: min(f.cut+turn, first.size), Size: first.size}
+		frame.add(item{with(first.envelope, piece), piece.To - piece.From})
+		f.cut = piece.To
+		if f.cut == piece.Size {
+			f.cut = 0
+			f.pop()
+		}
+		return
+	}
+	end := frame.Bytes + turn
+	frame.add(f.pop())
+	for f.len() > 0 && frame.Bytes+f.first().size <= end {
+		frame.add(f.pop())
+	}
+}
+
+// repeats reports whether m is a second answer to a Fetch whose first answer still waits.
+func (f *flow) repeats(m replication.Message) bool {
+	waiting, _ := f.newest.Msg.(replication.Fetched)
+	again, ok := m.(replication.Fetched)
+	return ok && len(waiting.Entries) > 0 && again.From == waiting.From && again.To == waiting.To
+}
+
+// outdatedBy reports whether m, a message of the same stream, shows that the replica would refuse the Appends of f:
+// it has promised a greater term, or the writer has gone back to entries that were lost before them.
+func (f *flow) outdatedBy(m replication.Message) bool {
+	waiting, ok := f.newest.Msg.(replication.Append)
+	if !ok {
+		return false
+	}
+	switch m := m.(type) {
+	case replication.Begin:
+		return m.Term > waiting.Term
+	case replication.Append:
+		return len(m.Entries) > 0 && m.Entries[0].ID < waiting.Entries[0].ID
+	}
+	return false
+}
+
+// with returns an envelope like e for another message.
+func with(e replication.Envelope, m replication.Message) replication.Envelope {
+	e.Msg = m
+	return e
+}
+
+func hasEntries(m replication.Message) bool { return len(replication.EntriesOf(m)) > 0 }
+
+// IsBackfill reports whether e belongs to the back-fill of a gap, which has a connection and a Queue of its own.
+func IsBackfill(e *replication.Envelope) bool {
+	switch m := e.Msg.(type) {
+	case replication.Fetch:
+		return m.Term == 0
+	case replication.Fetched:
+		return e.Claim.IsZero()
+	}
+	return false
+}
+
+// isOrdered reports whether m must stay behind the entries of its flow. A heartbeat that overtook them would be
+// answered as if they were lost.
+func isOrdered(m replication.Message) bool {
+	switch m := m.(type) {
+	case replication.Append:
+		return !m.IsRenewal()
+	case replication.Begin, replication.Fetched:
+		return true
+	}
+	return false
+}

@@ -1,0 +1,79 @@
+package outflow
+
+import (
+	"math"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+const (
+	// idleWindow is the window of a short link that has been idle. It takes 0.1 s at 10 Mbit/s.
+	idleWindow = 128 << 10
+	// idleRate, in bytes a second, adds to that for each round trip, since a long link needs longer to open its window.
+	idleRate = 1 << 20
+	// queueDelay is how long bytes may wait in the link's buffers, beyond two round trips.
+	queueDelay = 50 * time.Millisecond
+	// turnsPerWindow is into how many turns the window is divided.
+	turnsPerWindow = 4
+	// maxTurn limits a turn on a fast link. The usual batch of a writer fits in whole.
+	maxTurn = 2 << 20
+)
+
+// window limits the bytes that are sent and not yet confirmed. Each confirmed byte adds to it, and fades away within
+// the delay that is allowed. So the window grows with each round trip until the link's buffers delay the
+// confirmations by that much, and it closes again when the link becomes slower or idle.
+type window struct {
+	roundTrip time.Duration // of the idle link
+
+	sent      int64      // bytes, in all
+	confirmed int64      // the part that has arrived
+	asked     question   // the last one
+	questions []question // not yet answered, oldest first
+
+	credit   float64 // recently confirmed bytes, as of creditAt
+	creditAt replication.Time
+}
+
+// question is a frame that asked for a confirmation.
+type question struct {
+	at   replication.Time
+	sent int64
+}
+
+func (w *window) creditLeft(now replication.Time) float64 {
+	if w.credit == 0 {
+		return 0
+	}
+	return w.credit * math.Exp(-float64(now-w.creditAt)/float64(queueDelay+2*w.roundTrip))
+}
+
+// turn returns how many bytes a flow may send in one turn; 0 while the window is full.
+func (w *window) turn(now replication.Time) int {
+	size := int64(idleWindow + idleRate*w.roundTrip.Seconds() + w.creditLeft(now))
+	if w.sent-w.confirmed >= size {
+		return 0
+	}
+	return int(min(size/turnsPerWindow, maxTurn))
+}
+
+// send counts a frame, and returns its Frame.Ask. The bytes for which none is requested
+// never fill the window of an idle link.
+func (w *window) send(now replication.Time, bytes, turn int) (ask replication.Time) {
+	w.sent += int64(bytes)
+	if bytes == 0 || w.sent-w.asked.sent < int64(min(turn, idleWindow-idleWindow/turnsPerWindow)) {
+		return 0
+	}
+	w.asked = question{max(now, w.asked.at+1), w.sent} // a coarse clock gives several frames one time
+	w.questions = append(w.questions, w.asked)
+	return w.asked.at
+}
+
+// confirm handles the news that the frames up to time sentAt have arrived.
+func (w *window) confirm(now, sentAt replication.Time) {
+	before := w.confirmed
+	for len(w.questions) > 0 && w.questions[0].at <= sentAt {
+		w.confirmed, w.questions = w.questions[0].sent, w.questions[1:]
+	}
+	w.credit, w.creditAt = w.creditLeft(now)+float64(w.confirmed-before), now
+}

@@ -12,6 +12,8 @@ const (
 	// need besides their data.
 	groupOverhead = 256
 	entryOverhead = 128
+	// ownShare is the fraction of the window that a writer can use whatever the others hold: 32 KiB of 16 MiB.
+	ownShare = 512
 )
 
 // window limits the bytes that all writers of a node have in flight: appends on their way from
@@ -22,7 +24,8 @@ const (
 // fill half of the window, n busy writers get about 1/(n+1) each, and a writer whose stream has
 // lost its majority never takes all that the others need. Only the beginning of a group depends
 // on this: the group may be larger than what is free. So the limit is exceeded by one group at
-// most.
+// most, and by the small share that every writer may always have in flight. Without that share, one large group on a
+// slow link would stop all other streams until it is committed.
 type window struct {
 	limit int64
 
@@ -34,6 +37,7 @@ type window struct {
 // inFlight is a writer's part of the window.
 type inFlight struct {
 	held int64
+	next int64         // the size of the last group that asked for room
 	room chan struct{} // closed when there is room; nil while no caller waits
 	at   int           // index in waiting, while room is not nil
 }
@@ -51,6 +55,7 @@ func sizeOfGroup(payloads [][]byte) int64 {
 func (w *window) acquire(f *inFlight, size int64) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	f.next = size
 	if !w.fitsLocked(f) {
 		return false
 	}
@@ -71,11 +76,18 @@ func (w *window) release(f *inFlight, size int64) {
 	if f.room != nil {
 		heap.Fix(&w.waiting, f.at)
 	}
-	for len(w.waiting) > 0 && w.fitsLocked(w.waiting[0]) {
-		f := heap.Pop(&w.waiting).(*inFlight)
-		close(f.room)
-		f.room = nil
+	if f.room != nil && w.fitsLocked(f) {
+		w.wakeLocked(f)
 	}
+	for len(w.waiting) > 0 && w.fitsLocked(w.waiting[0]) {
+		w.wakeLocked(w.waiting[0])
+	}
+}
+
+func (w *window) wakeLocked(f *inFlight) {
+	heap.Remove(&w.waiting, f.at)
+	close(f.room)
+	f.room = nil
 }
 
 // await waits until there is room for f. Another caller may take that room first. It returns
@@ -100,7 +112,9 @@ func (w *window) await(ctx context.Context, f *inFlight, over <-chan struct{}) {
 }
 
 // fitsLocked reports whether f may begin a group.
-func (w *window) fitsLocked(f *inFlight) bool { return f.held < w.limit-w.held }
+func (w *window) fitsLocked(f *inFlight) bool {
+	return f.held < w.limit-w.held || (f.next > 0 && f.held+f.next <= w.limit/ownShare)
+}
 
 func (w *window) inUse() int64 {
 	w.mu.Lock()

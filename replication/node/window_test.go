@@ -75,18 +75,18 @@ func TestWindowIsShared(t *testing.T) {
 }
 
 // A group larger than the free space is taken when nothing else is in flight; otherwise it
-// could never be appended.
+// could never be appended. Other streams keep their small share beside it.
 func TestWindowLargeGroup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, writers, release := newWindow(t, 2)
 		r := newReplies()
 		first := fill(t, writers[0], 2*windowBytes, node.AppendOptions{}, r)
-		second := fill(t, writers[1], 0, node.AppendOptions{}, r)
-		if first != 1 || second != 0 {
+		second := fill(t, writers[1], 1000, node.AppendOptions{}, r)
+		if first != 1 || second != 1 {
 			t.Fatalf("%d large groups were taken, and then %d small ones", first, second)
 		}
 		release()
-		r.wait(1)
+		r.wait(2)
 		c.inFlight(0)
 	})
 }

@@ -27,11 +27,12 @@ const (
 	messageReleased
 	messageTrimmed
 	messageSummary
+	messageUnderway
 	messages
 )
 
 var messageNames = [messages]string{"Probe", "Prepare", "Begin", "Append", "Fetch", "Release", "Trim", "Summarize",
-	"Status", "Promise", "Refused", "Appended", "Fetched", "Released", "Trimmed", "Summary"}
+	"Status", "Promise", "Refused", "Appended", "Fetched", "Released", "Trimmed", "Summary", "Underway"}
 
 func kindOf(m replication.Message) message {
 	switch m.(type) {
@@ -67,6 +68,8 @@ func kindOf(m replication.Message) message {
 		return messageTrimmed
 	case replication.Summary:
 		return messageSummary
+	case replication.Underway:
+		return messageUnderway
 	}
 	panic(fmt.Sprintf("unknown message %T", m))
 }

@@ -19,6 +19,7 @@
 //	messages.go  nothing is answered before it is durable; answers are true
 //	lease.go     no writer trusts its lease while a later writer serves
 //	client.go    every proposal gets exactly one reply, within its deadline
+//	traffic.go   where bytes take time (bandwidth.go), few are sent beyond those needed
 //	heal.go      progress, and equal logs in the end
 //
 // The package uses no goroutine, no map order and no real clock, so the same seed always gives

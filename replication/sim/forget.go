@@ -32,7 +32,7 @@ type forgetter struct {
 }
 
 const (
-	// plainSeeds is the last of the seeds that have a forgetter only on request. The hunts for mutants rely on them.
+	// plainSeeds is the last of the seeds that have a forgetter or bandwidth only on request. The hunts for mutants rely on them.
 	plainSeeds = 20000
 	// sleepSteps is the longest absence of a sleeper.
 	sleepSteps = 1500

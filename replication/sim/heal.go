@@ -156,8 +156,16 @@ func (g *healing) look() {
 		g.converge()
 	}
 	if g.stage != stageDone {
-		w.schedule(healLook, event{kind: eventHeal, host: -1})
+		w.schedule(g.pause(), event{kind: eventHeal, host: -1})
 	}
+}
+
+// pause is the time between two looks. Each may cost steps, and healing takes minutes where bytes take time.
+func (g *healing) pause() time.Duration {
+	if g.world.bandwidth != nil {
+		return 40 * healLook
+	}
+	return healLook
 }
 
 func (g *healing) done() bool { return g.stage == stageDone }
@@ -186,9 +194,9 @@ func (g *healing) measureClaim() {
 	w.coverage.LongestClaim = max(w.coverage.LongestClaim, int64(w.now-g.since))
 }
 
-// late reports whether the stage takes longer than allowed.
+// late reports whether the stage takes longer than allowed, beyond the time that needed bytes have taken.
 func (g *healing) late(within time.Duration) bool {
-	return g.world.now-g.since > instant(within)
+	return g.world.now-max(g.since, g.world.bandwidth.progressAt()) > instant(within)
 }
 
 // alone waits until the replicas have repaired themselves as far as they can without a writer.

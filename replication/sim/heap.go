@@ -21,6 +21,7 @@ const (
 	eventRepair                   // outage ref ends
 	eventSpace                    // host checks the free space on its disk
 	eventMove                     // the members may change
+	eventFrame                    // a frame has crossed a link with bandwidth
 	eventHeal                     // the healing phase checks its progress
 )
 
@@ -33,6 +34,7 @@ type event struct {
 	life     int32
 	ref      uint64
 	envelope *parcel
+	arrived  func() // of eventFrame
 }
 
 // parcel is a message in flight. Its copies share it.

@@ -333,8 +333,9 @@ func (h *host) perform(out *replication.Output) {
 		}
 	}
 	for _, r := range out.Reads {
+		takes := w.readTime(h) + w.bandwidth.readTime(h, &r)
 		h.reads = append(h.reads, r)
-		w.schedule(w.readTime(h), event{kind: eventRead, host: int32(h.index), life: h.life, ref: r.Ref})
+		w.schedule(takes, event{kind: eventRead, host: int32(h.index), life: h.life, ref: r.Ref})
 	}
 	if len(h.reads) > readsMax {
 		w.fail(CheckMemory, "%v has asked for %d reads at one time", h.id, len(h.reads))
@@ -374,7 +375,8 @@ func (h *host) startSync() {
 	}
 	d.syncing = len(d.pending)
 	d.sync++
-	h.world.schedule(h.world.syncTime(h), event{kind: eventSynced, host: int32(h.index), life: h.life, ref: d.sync})
+	takes := h.world.syncTime(h) + h.world.bandwidth.writeTime(d.pending)
+	h.world.schedule(takes, event{kind: eventSynced, host: int32(h.index), life: h.life, ref: d.sync})
 }
 
 // finishSync makes the synced writes durable and tells the replica.

@@ -41,6 +41,10 @@ func (w *world) send(from *host, envelope replication.Envelope) {
 		w.schedule(between(w.rand, 0, 50*time.Microsecond), arrival)
 		return
 	}
+	if w.bandwidth != nil {
+		w.bandwidth.send(from, to, envelope)
+		return
+	}
 	if w.chance(w.weights.garble) {
 		p.garble(w)
 	}

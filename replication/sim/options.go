@@ -20,6 +20,7 @@ type Options struct {
 	Last    int       // how many of the last events Result.Trace keeps; 0 for none
 	Crash   CrashPoint
 	Forget  bool // aim at forgotten terms, whatever the seed chooses
+	Slow    bool // give links a bandwidth and disks a rate, likewise
 
 	// Storage makes the storage on which a member keeps its replica; its random choices must
 	// come from the seed. If it is nil, only the model is used.
@@ -154,6 +155,7 @@ const (
 	CheckSpace     Checker = "full disks are spared" // nearly full disks take only what is on its way
 	CheckMemory    Checker = "memory is bounded"     //
 	CheckMutation  Checker = "messages are values"   // a message changed after it was sent
+	CheckTraffic   Checker = "bytes are needed"      // entries cross a link many times
 	CheckSpin      Checker = "machines rest"         // a machine asks for endless steps at one time
 	CheckProgress  Checker = "progress"              // after healing: claim, append, commit
 	CheckConverge  Checker = "replicas converge"     // after healing: equal logs, no gaps

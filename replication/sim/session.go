@@ -240,7 +240,7 @@ func (s *session) settle(ticked bool) {
 	w := s.world
 	if ticked {
 		for _, p := range s.open {
-			if q := &w.ledger.proposals[p]; q.deadline != 0 && q.deadline < w.now {
+			if q := &w.ledger.proposals[p]; q.deadline != 0 && w.bandwidth.postponed(q.deadline) < w.now {
 				w.fail(CheckReply, "proposal %d has no answer at its deadline, %v", p, time.Duration(q.deadline))
 			}
 		}

@@ -88,8 +88,8 @@ func TestRunsAreReproducible(t *testing.T) {
 // of fault. The range does not test that path, whatever the checkers say.
 func TestCoverage(t *testing.T) {
 	var all Coverage
-	for seed := uint64(0); seed < 150; seed++ {
-		r := Run(Options{Seed: seed})
+	for seed := uint64(0); seed < 160; seed++ {
+		r := Run(Options{Seed: seed, Slow: seed >= 150})
 		all.Add(&r.Coverage)
 	}
 	for _, name := range all.Missing() {

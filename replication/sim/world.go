@@ -24,6 +24,7 @@ type world struct {
 	config    replication.Configuration // the newest
 	mover     *mover                    // nil if the members never change
 	forgetter *forgetter                // nil in most runs
+	bandwidth *bandwidth                // nil if bytes take no time
 	hosts     []*host
 	links     []link // index: from*len(hosts)+to
 	clients   []*client
@@ -71,6 +72,7 @@ func newWorld(o Options) *world {
 		w.forgetter.enter(w)
 		n = max(n, 3)
 	}
+	w.bandwidth = newBandwidth(w)
 	if w.mover != nil {
 		n = min(maxHosts, n+1+w.mover.rand.IntN(2))
 		w.weights.on = (w.weights.on | FaultMove) &^ (FaultDamage | FaultRot)
@@ -161,6 +163,8 @@ func (w *world) happen(e *event) {
 		if w.healing == nil {
 			w.mover.act()
 		}
+	case eventFrame:
+		e.arrived()
 	case eventHeal:
 		w.healing.look()
 	}

@@ -6,6 +6,7 @@
 //	go run ./tools/simulate -seeds 42 -v       one seed, every event
 //	go run ./tools/simulate -disk pebble       with the real store below each node
 //	go run ./tools/simulate -forget            every run is aimed at forgotten terms
+//	go run ./tools/simulate -slow              every run has slow links and disks
 //	go run ./tools/simulate -seeds 1..50 -steps 300 -crash-each
 //	                                           each seed again for every write, with a crash there
 package main
@@ -40,6 +41,7 @@ func run(args []string) error {
 	nodes := flags.Int("nodes", 0, "members: 1, 3 or 5; 0 lets the seed choose")
 	steps := flags.Int("steps", 0, "machine steps of the fault phase (default 3000)")
 	without := flags.String("without", "", "kinds of faults to switch off, or all: "+sim.NoFaults.String())
+	slow := flags.Bool("slow", false, "give the links of every run a bandwidth, and its disks a rate")
 	forget := flags.Bool("forget", false, "aim every run at forgotten terms")
 	disk := flags.String("disk", "model", "what a node keeps its replica on: model, or pebble for the real store on files in memory that crash and fail")
 	cores := flags.Int("cores", runtime.NumCPU(), "how many seeds run at one time")
@@ -54,7 +56,7 @@ func run(args []string) error {
 	if err := flags.Parse(args); err != nil {
 		return err
 	}
-	options := sim.Options{Nodes: *nodes, Steps: *steps, Forget: *forget}
+	options := sim.Options{Nodes: *nodes, Steps: *steps, Forget: *forget, Slow: *slow}
 	var stats storesim.Stats
 	switch *disk {
 	case "model":
@@ -148,6 +150,9 @@ func explain(options sim.Options, seed uint64, last int, shrink bool) error {
 	}
 	if options.Crash.Write != 0 {
 		replay += " -crash " + options.Crash.String()
+	}
+	if options.Slow {
+		replay += " -slow"
 	}
 	if options.Forget {
 		replay += " -forget"

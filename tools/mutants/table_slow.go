@@ -1,0 +1,27 @@
+package main
+
+// slowMutants bring back timeouts that a slow link or disk never meets, and bytes that are sent for nothing.
+func slowMutants() []mutant {
+	const progress, traffic, outflow = "progress", "bytes are needed", "replication/outflow"
+	scene := func(run string) test { return test{"replication/sim", run} }
+	return []mutant{
+		{name: "a claim gives up a tail that is on its way", file: "underway.go", rests: progress,
+			test: scene("TestSlowTakeover"), old: "\t\tw.tailMoved(now)\n", new: ""},
+		{name: "a claim lets others in while it waits for the tail", file: "recovery.go", rests: progress,
+			test: scene("TestSlowTakeover"), old: "if silent {\n\t\tw.holdOthersOff", new: "if false {\n\t\tw.holdOthersOff"},
+		{name: "claims with force interrupt each other for ever", file: "underway.go", rests: progress,
+			test: scene("TestSlowClaimsWithForce"), old: "slow = w.Elected()", new: "slow = false"},
+		{name: "the lease waits behind a large group", file: "underway.go", rests: progress,
+			test: scene("TestSlowAppend"), old: "p.sentAt > max(p.renewed, p.leaseFrom)", new: "false"},
+		{name: "an append times out while it is on its way", file: "proposal.go", rests: progress,
+			test: scene("TestSlowAppend"), old: "movedAt > p.began", new: "false"},
+		{name: "a slow link counts as the loss of a majority", file: "proposal.go", rests: progress,
+			test: scene("TestSlowAppend"), old: "w.Advanced().Add", new: "w.committedAt.Add"},
+		{name: "a replica asks another member for a chunk that is on its way", file: "underway.go", rests: traffic,
+			test: scene("TestSlowBackfill"), old: "b.at = now.Add(underwayFor)", new: ""},
+		{name: "a heartbeat overtakes the entries before it", dir: outflow, file: "flow.go", rests: traffic,
+			test: test{outflow, "TestOvertaking"}, old: "return !m.IsRenewal()", new: "return len(m.Entries) > 0"},
+		{name: "a link's buffers take all that waits", dir: outflow, file: "window.go", rests: progress,
+			test: test{outflow, "TestWindow"}, old: "w.sent-w.confirmed >= size", new: "false"},
+	}
+}

@@ -57,18 +57,18 @@ func (s slowScene) await(what string, within time.Duration, done func() bool) {
 
 // lead returns a writer on a host.
 func (s slowScene) lead(host int) *session {
-	leader := s.open(s.hosts[host], replication.ClaimWait, sceneLease, time.Hour)
-	s.await("a leader", time.Second, leader.serving)
-	return leader
+	writer := s.open(s.hosts[host], replication.ClaimWait, sceneLease, time.Hour)
+	s.await("a writer", time.Second, writer.serving)
+	return writer
 }
 
 // appendLarge proposes a group of 16 MB, with a timeout of a second.
-func (s slowScene) appendLarge(leader *session, entries int) {
+func (s slowScene) appendLarge(writer *session, entries int) {
 	group := make([][]byte, entries)
 	for i := range group {
 		group[i] = payload(len(s.ledger.proposals), i, entries, filler[:16_000/entries-64])
 	}
-	leader.propose(group, s.weights.proposalDeadline)
+	writer.propose(group, s.weights.proposalDeadline)
 }
 
 // largeTime is how long such a group takes on a link.
@@ -84,15 +84,15 @@ func (s slowScene) checkCarried(most int) {
 // TestSlowAppend fails if a writer loses its lease, refuses a group, or gives one up while a large group is on its way.
 func TestSlowAppend(t *testing.T) {
 	s := newSlowScene(t)
-	leader := s.lead(0)
-	s.appendLarge(leader, 1)
+	writer := s.lead(0)
+	s.appendLarge(writer, 1)
 	s.await("half of it is sent", largeTime, func() bool { return s.now > instant(largeTime/2) })
-	if w := leader.writer; w.Period() != 0 || w.ValidUntil() < leader.host.now() {
+	if w := writer.writer; w.Period() != 0 || w.ValidUntil() < writer.host.now() {
 		t.Error("the lease has lapsed")
 	}
-	leader.propose([][]byte{payload(1, 0, 1, nil)}, time.Second)
-	leader.close(true)
-	s.await("the release", largeTime, func() bool { return !leader.alive() })
+	writer.propose([][]byte{payload(1, 0, 1, nil)}, time.Second)
+	writer.close(true)
+	s.await("the release", largeTime, func() bool { return !writer.alive() })
 	for _, q := range s.ledger.proposals {
 		if q.reply.Outcome != replication.Applied {
 			t.Errorf("a group is %v: %v", q.reply.Outcome, q.reply.Why)
@@ -101,13 +101,13 @@ func TestSlowAppend(t *testing.T) {
 	s.checkCarried(2 * 17e6)
 }
 
-// newTakeover returns a scene whose leader has died with the first host. Only the second host has its last group.
+// newTakeover returns a scene whose writer has died with the first host. Only the second host has its last group.
 func newTakeover(t *testing.T, entries int) slowScene {
 	s := newSlowScene(t)
-	leader := s.lead(0)
+	writer := s.lead(0)
 	s.link(0, 2).cut++
-	s.appendLarge(leader, entries)
-	s.await("the commit", 2*largeTime, func() bool { return len(leader.open) == 0 })
+	s.appendLarge(writer, entries)
+	s.await("the commit", 2*largeTime, func() bool { return len(writer.open) == 0 })
 	s.hosts[0].crash()
 	return s
 }
@@ -131,7 +131,7 @@ func TestSlowTakeover(t *testing.T) {
 				for _, host := range hosts {
 					s.open(s.hosts[host], replication.ClaimWait, sceneLease, time.Hour)
 				}
-				s.await("a new leader", sceneLease+2*largeTime, func() bool { return s.coverage.Paths[pathServing] == 2 })
+				s.await("a new writer", sceneLease+2*largeTime, func() bool { return s.coverage.Paths[pathServing] == 2 })
 				s.checkCarried(2 * 17e6)
 			})
 		}
@@ -144,10 +144,10 @@ func TestSlowBackfill(t *testing.T) {
 	for diskRate, copies := range map[float64]int{100e6: 1, 5e6: 2} {
 		s := newSlowScene(t)
 		s.hosts[2].crash()
-		leader := s.lead(0)
-		s.appendLarge(leader, 1)
-		s.await("the commit", 2*largeTime, func() bool { return len(leader.open) == 0 })
-		leader.step(replication.Evict{})
+		writer := s.lead(0)
+		s.appendLarge(writer, 1)
+		s.await("the commit", 2*largeTime, func() bool { return len(writer.open) == 0 })
+		writer.step(replication.Evict{})
 		s.bandwidth.diskRate = diskRate
 		s.hosts[2].start()
 		s.await("the repair", 2*largeTime, func() bool { return s.hosts[2].disk.durable.entry(1) != nil })

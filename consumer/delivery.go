@@ -24,8 +24,8 @@ type Delivery struct {
 // NewDelivery returns the Delivery of a reader that has got nothing yet.
 func NewDelivery(r *Reader) *Delivery { return &Delivery{reader: r} }
 
-// through returns the entry up to which all are acknowledged or delivered.
-func (d *Delivery) through() replication.EntryID {
+// Through returns the entry up to which all are acknowledged or delivered.
+func (d *Delivery) Through() replication.EntryID {
 	if d.startID != d.reader.at.StartID {
 		return d.reader.Position()
 	}
@@ -50,7 +50,7 @@ func (d *Delivery) Scan(from replication.EntryID) Scan {
 // Passed notes that the scan has come to an entry.
 func (s Scan) Passed(id replication.EntryID) {
 	d := s.delivery
-	if through := d.through(); s.from <= through+1 && s.startID == d.reader.at.StartID {
+	if through := d.Through(); s.from <= through+1 && s.startID == d.reader.at.StartID {
 		d.got, d.startID = max(through, id), s.startID
 	}
 }
@@ -59,10 +59,10 @@ func (s Scan) Passed(id replication.EntryID) {
 func (d *Delivery) Check() error {
 	r := d.reader
 	b, _ := r.service.Engine.Known(r.at.Stream.ID)
-	if d.through()+1 >= b.First {
+	if d.Through()+1 >= b.First {
 		return nil
 	}
-	return LostError(r.at.Log, d.through(), b.First)
+	return LostError(r.at.Log, d.Through(), b.First)
 }
 
 // MayAck returns an error if an acknowledgement of n would pass over entries that were trimmed before they were delivered.
@@ -70,7 +70,7 @@ func (d *Delivery) Check() error {
 func (d *Delivery) MayAck(ctx context.Context, n replication.EntryID) error {
 	r := d.reader
 	stream, err := r.stream()
-	if err != nil || n <= d.through() {
+	if err != nil || n <= d.Through() {
 		return err
 	}
 	// The reader has its entries from elsewhere, perhaps from a node that knows of a later trim. Without a majority of

@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -33,13 +34,14 @@ type claim struct {
 	permit permit                      // to append; the session's goroutine owns it
 	named  uint64                      // the period of the lease in which the stream had its name, see stillNamed; the session's goroutine owns it
 
+	warned      hazard.Once // the session's goroutine owns it
 	removed     bool        // from the session's claims; the session's goroutine owns it
 	counted     bool        // its program counts the lease: it has a token, or renews by itself
 	mustReclaim atomic.Bool // an error has told the client to claim again, and nothing has succeeded since
 
 	// These are for a consumer. The session's goroutine owns them.
 	delivery    *consumer.Delivery // nil if the client checks by itself that it skips no entry
-	rightStream bool               // the session has read the consumer's stream, or was warned that it reads another
+	rightStream bool               // the session has read the consumer's stream
 }
 
 // check returns an error once the role may not append any more, or not with this lease.
@@ -291,6 +293,11 @@ func renewStream(ctx context.Context, s *session, stmt *sql.RenewStream) (*resul
 	c, err := s.claims.find(ctx, desc)
 	if err != nil {
 		return nil, err
+	}
+	if !c.counted && c.reader == nil {
+		if err := c.warned.Check(s.hazards, hazard.UnguardedLease, errUnguardedLease); err != nil {
+			return nil, err
+		}
 	}
 	if err := renewClaim(ctx, s, c); err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/replication"
@@ -82,6 +83,11 @@ func (cs *claims) makeWay(ctx context.Context, desc state.Desc, next replication
 	case c == nil:
 		return nil
 	case !next.SharesSecret(c.Attempt()):
+		if c.Err() == nil && c.Valid() > 0 && !c.isSpent() {
+			if err := cs.hazards.Check(hazard.ReplacedClaim, errReplaced(desc)); err != nil {
+				return err
+			}
+		}
 		c.counted = c.counted && !c.isSpent()
 		return cs.leave(ctx, desc.ID, " If another client has claimed it, a pool shares this session: use session mode.")
 	case next.Role != c.Attempt().Role:
@@ -95,6 +101,19 @@ func (cs *claims) makeWay(ctx context.Context, desc state.Desc, next replication
 	c.Drop()
 	return await(ctx, c.Lost()) // as in detach
 }
+
+func errReplaced(desc state.Desc) *pgerror.Error {
+	noun := cluster.Noun(desc)
+	return pgerror.Newf(pgerrcode.Warning, "this session already holds %s \"%s\"", noun, desc.Name).
+		WithDetail("A new claim replaces that one. If a pool shares the session, two clients then use the same claim.").
+		WithHint("Claim on a connection of your own. For a new term, use RELEASE %s %s first.",
+			strings.ToUpper(noun), quote.Name(desc.Name))
+}
+
+// errUnguardedLease is for the RENEW of a claim that the node renews anyway: only its valid_ms is of any use.
+var errUnguardedLease = pgerror.Newf(pgerrcode.Warning, "this claim can end before its valid_ms").
+	WithDetail("It is released at once if a pool closes or resets the session, and another program may then lead.").
+	WithHint("To rely on valid_ms, claim WITH (renew = 'client'). Otherwise the claim needs no RENEW.")
 
 // await waits until done is closed.
 func await(ctx context.Context, done <-chan struct{}) error {

@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/monitor/metrics"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/replication"
@@ -20,7 +21,8 @@ type claims struct {
 	meters   *metrics.Meters
 	waits    *quorumWaits
 	notice   func(severity string, e *pgerror.Error) // the session's
-	goClient bool                                    // see isGoClient
+	hazards  hazard.Guard
+	goClient bool // see isGoClient
 	byStream map[replication.StreamID]*claim
 	last     atomic.Pointer[claim] // of the last entry that was appended
 	consumes bool                  // the session has claimed or read a consumer at some time

@@ -114,7 +114,9 @@ func acknowledge(ctx context.Context, s *session, c *claim, n replication.EntryI
 		return err
 	}
 	c.reader.Timeout = s.settings.AppendTimeout()
-	s.claims.warnOfOtherStream(c, n)
+	if err := s.claims.checkRead(ctx, c, n); err != nil {
+		return err
+	}
 	if err := c.reader.Ack(ctx, n); err != nil {
 		return ended(ctx, c.note(err))
 	}

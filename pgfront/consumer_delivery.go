@@ -8,6 +8,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -83,18 +84,25 @@ func (s *session) checkDelivered(ctx context.Context, c *claim, n replication.En
 	return ended(ctx, c.note(c.delivery.MayAck(ctx, n)))
 }
 
-// warnOfOtherStream warns once if the n of an ACK seems to come from another stream. That is no error, because the
-// client may have read the right one in another session.
-func (cs *claims) warnOfOtherStream(c *claim, n replication.EntryID) {
-	scan := cs.lastScan
-	if c.rightStream || scan == nil || scan.last != n || n <= c.reader.Position() {
-		return
+// checkRead finds the hazard of an ACK that covers entries which the session has not read. The client may have read them
+// in another session, so a claim gets only one warning.
+func (cs *claims) checkRead(ctx context.Context, c *claim, n replication.EntryID) error {
+	if c.delivery == nil || n <= c.delivery.Through() || !c.warned.Due(cs.hazards, hazard.UnreadAck) {
+		return nil
 	}
-	c.rightStream = true
-	cs.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "consumer \"%s\" is not a consumer of stream \"%s\"",
-		c.desc().Name, scan.stream).
-		WithDetail("This session has read that stream up to entry %d, and nothing of the consumer's stream \"%s\".",
-			n, c.reader.Stream().Name).
-		WithHint("Read the stream that CLAIM CONSUMER returns. To get skipped entries, use ALTER CONSUMER %s RESTART FROM %d.",
-			quote.Name(c.desc().Name), c.reader.Position()+1))
+	if err := c.reader.MayAck(ctx, n); err != nil { // such an error says more
+		return ended(ctx, c.note(err))
+	}
+	name, stream, unread := c.desc().Name, c.reader.Stream().Name, c.delivery.Through()+1
+	warning := pgerror.Newf(pgerrcode.Warning, "ACK of consumer \"%s\" covers entries that this session has not read", name).
+		WithDetail("Entry %d of stream \"%s\" is the first of them.", unread, stream).
+		WithHint("Acknowledge only what RECEIVE has returned. To skip entries, use ALTER CONSUMER %s RESTART FROM %d.",
+			quote.Name(name), n+1)
+	if scan := cs.lastScan; !c.rightStream && scan != nil && scan.last == n {
+		warning = pgerror.Newf(pgerrcode.Warning, "consumer \"%s\" is not a consumer of stream \"%s\"", name, scan.stream).
+			WithDetail("This session has read that stream up to entry %d, and nothing of the consumer's stream \"%s\".", n, stream).
+			WithHint("Read the stream that CLAIM CONSUMER returns. To get skipped entries, use ALTER CONSUMER %s RESTART FROM %d.",
+				quote.Name(name), unread)
+	}
+	return c.warned.Check(cs.hazards, hazard.UnreadAck, warning)
 }

@@ -2,8 +2,10 @@ package pgfront
 
 import (
 	"context"
+	"slices"
 
 	"github.com/walle-log/walle/pgfront/copyformat"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/memory"
@@ -18,12 +20,19 @@ type columnsIn struct {
 	values []query.Value
 	room   memory.Room
 	isText bool // the format is lines, and a line is the text form of a value
+
+	expected int // the field with the expected version; -1 if there is none
+	warned   hazard.Once
 }
 
 func newColumnsIn(in *copyIn) *columnsIn {
 	given, format := in.plan.given, int16(in.plan.options.Format.Code())
 	c := &columnsIn{copyIn: in, given: given, values: make([]query.Value, len(given.targets))}
 	c.room = memory.Room{Node: in.session.server.memory, Account: in.session.account}
+	c.expected = -1
+	if !given.desc.Schema.IsUnique() {
+		c.expected = slices.Index(given.places, given.version)
+	}
 	codec := *in.codec
 	if in.plan.options.Format == copyformat.Lines && given.targets[0].Type != datum.ByteaOID {
 		c.isText, format, codec.Client = true, datum.TextFormat, nil
@@ -48,6 +57,9 @@ func (c *columnsIn) row(ctx context.Context, fields [][]byte) error {
 	payload, err := c.given.encode(c.codec, c.values, nil)
 	if id := c.given.id; id >= 0 && err == nil {
 		err = c.checkID(ctx, c.values[id].Int())
+	}
+	if c.expected >= 0 && err == nil {
+		err = checkVersion(c.session, &c.warned, &c.plan.desc, c.values[c.expected])
 	}
 	if err != nil {
 		return err

@@ -51,7 +51,7 @@ func (p *copyPlan) copyFrom(ctx context.Context) error {
 	in.place.Relation = p.desc.Name
 	in.reader = copyformat.NewReader(p.options, in.columns, &in.place)
 	if !s.tx.block {
-		in.group = &in.own
+		in.group, in.atomic = &in.own, s.hazards.Strict() && !p.identifiesRows()
 	}
 	if err := in.openGroup(ctx); err != nil {
 		return err
@@ -98,6 +98,7 @@ type copyIn struct {
 	own     group
 	start   int    // rows that group had before
 	follows bool   // earlier statements of the transaction have rows
+	atomic  bool   // all rows go into one group, although there is no transaction block
 	rest    []byte // what has arrived of a row
 	ended   bool   // the rows have: what follows is passed over
 	place   copyformat.Place
@@ -290,9 +291,9 @@ func (in *copyIn) checkID(ctx context.Context, id int64) error {
 // add adds an entry to the group, and starts to append the group when it is large.
 func (in *copyIn) add(ctx context.Context, payload []byte) error {
 	if err := in.session.addRow(in.group, payload); err != nil {
-		return err
+		return in.explainFull(err)
 	}
-	if in.group == &in.own && (in.own.bytes >= copyGroupBytes || len(in.own.payloads) >= copyGroupRows) {
+	if in.group == &in.own && !in.atomic && (in.own.bytes >= copyGroupBytes || len(in.own.payloads) >= copyGroupRows) {
 		return in.append(ctx)
 	}
 	return nil
@@ -409,6 +410,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 		err = in.failure()
 	}
 	if err != nil {
+		in.warnPartial()
 		told := *s.server.explain(ended(ctx, err))
 		if told.Constraint != "" && told.Column == state.VersionColumn { // the current version stays at the end
 			told.Detail = in.became() + " " + told.Detail

@@ -11,9 +11,11 @@ import (
 	"github.com/jackc/pgproto3/v2"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/replication"
 )
 
 // follow scans beyond the tail. Without a first entry it begins with what is
@@ -28,9 +30,9 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 		}
 		req.From = b.Commit + 1
 		if spec.Resumes && b.Commit >= b.First {
-			r.session.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" begins with entry %d", r.desc.Name, req.From).
-				WithDetail("Its condition filters new entries, and does not make it return earlier ones.").
-				WithHint("Give the first entry, as in tail('stream', 1) or TAIL STREAM s FROM 1."))
+			if err := r.session.hazards.Check(hazard.LateTail, errLateTail(r.desc.Name, req.From)); err != nil {
+				return nil, err
+			}
 		}
 	case spec.Entries.From < 1:
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "a stream is followed from an entry_id of at least 1"}
@@ -52,6 +54,12 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 		return &pinnedTail{Rows: r.newRows(waiting, spec), pin: pin, skips: req.From > pin.Commit+1}, nil
 	}
 	return r.newRows(waiting, spec), nil
+}
+
+func errLateTail(stream string, first replication.EntryID) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.Warning, "the tail of stream \"%s\" begins with entry %d", stream, first).
+		WithDetail("Its condition filters new entries, and does not make it return earlier ones.").
+		WithHint("Give the first entry, as in tail('stream', 1) or TAIL STREAM s FROM 1.")
 }
 
 // follower is a scan that goes on beyond the tail. Before it waits, what was

@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -266,12 +267,12 @@ func (p *insertPlan) run(ctx context.Context, args []query.Value) (*result, erro
 	} else {
 		err = in.addValues(ctx, args)
 	}
+	if err == nil && in.trimmedTo > 0 {
+		err = s.hazards.Check(hazard.UncomparedRetry, errNotCompared(p.desc.Name, in.trimmedTo))
+	}
 	if err != nil {
 		g.cut(in.start)
 		return nil, err
-	}
-	if in.trimmedTo > 0 {
-		s.out.notice("WARNING", errNotCompared(p.desc.Name, in.trimmedTo))
 	}
 	if p.desc.Shared {
 		return in.sharedResult(ctx, args)
@@ -369,7 +370,9 @@ func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool
 	if err != nil {
 		return err
 	}
-	p.advisor.checkRow(row, defaults)
+	if err := p.advisor.checkRow(row, defaults); err != nil {
+		return err
+	}
 	if id := p.given.id; id >= 0 && (defaults == nil || !defaults[id]) {
 		if row[id].IsNull() {
 			return rowcodec.NullError(p.desc.Name, "entry_id")

@@ -9,21 +9,24 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/sequencer"
 )
 
-// advisor warns of an INSERT that asks to be guarded against duplicates or lost updates, and is not. Such a statement
-// cannot be refused, because it is right for a program that does not count on the guard. A prepared statement gets each
-// warning once.
+// advisor finds the hazards of an INSERT that asks to be guarded against duplicates or lost updates, and is not. A
+// prepared statement gets each warning once.
 type advisor struct {
 	plan    *insertPlan
 	version int  // the index of the version among the values of a row; -1 if the statement has none
 	byKey   bool // ON CONFLICT skips a row for its key alone
 
-	// Each of these is true while its warning is still to be given.
-	mayNeverSkip, mayLackVersion, mayChange, mayForget, mayMiss bool
+	// The hazards that the form of the statement allows.
+	mayNeverSkip, mayChange, mayMiss bool
+	expectsVersion                   bool
+
+	once hazard.Once
 }
 
 func newAdvisor(p *insertPlan) advisor {
@@ -31,8 +34,7 @@ func newAdvisor(p *insertPlan) advisor {
 	unique, skips := p.desc.Schema.IsUnique(), p.onConflict != sequencer.Fail
 	a.byKey = p.onConflict == sequencer.SkipKnown || skips && unique
 	a.mayNeverSkip = p.stmt.OnConflictDoNothing && !a.byKey
-	a.mayLackVersion = a.version >= 0 && !unique && slices.ContainsFunc(a.expressions(a.version), isComputed)
-	a.mayForget = a.version >= 0 && !unique
+	a.expectsVersion = a.version >= 0 && !unique
 	a.mayMiss = skips
 	if p.stmt.OnConflictDoNothing && (skips || p.given.id >= 0) {
 		for i, place := range p.given.places {
@@ -67,13 +69,6 @@ func withoutCasts(n *pg_query.Node) *pg_query.Node {
 	return n
 }
 
-// isComputed reports whether a null from an expression may be an accident. One in a literal or a parameter is how ORMs
-// and postgres_fdw ask for the next version.
-func isComputed(n *pg_query.Node) bool {
-	n = withoutCasts(n)
-	return n.GetAConst() == nil && n.GetParamRef() == nil
-}
-
 // changingFunctions give another value in each attempt of a statement.
 var changingFunctions = []string{
 	"now", "transaction_timestamp", "statement_timestamp", "clock_timestamp", "random", "gen_random_uuid",
@@ -90,50 +85,63 @@ func differsEachTime(n *pg_query.Node) bool {
 }
 
 // checkRow looks at a row that is about to be added. isDefault is as for givenColumns.encode.
-func (a *advisor) checkRow(row []query.Value, isDefault []bool) {
-	p := a.plan
-	has := func(i int) bool { return i >= 0 && (isDefault == nil || !isDefault[i]) && !row[i].IsNull() }
-	if a.mayNeverSkip && !has(p.given.id) && !(has(a.version) && p.onConflict == sequencer.SkipSame) {
-		a.warn(&a.mayNeverSkip, errNeverSkips(&p.desc))
+func (a *advisor) checkRow(row []query.Value, isDefault []bool) error {
+	p, guard := a.plan, a.plan.session.hazards
+	given := func(i int) bool { return i >= 0 && (isDefault == nil || !isDefault[i]) }
+	has := func(i int) bool { return given(i) && !row[i].IsNull() }
+	identified := has(p.given.id) || (has(a.version) && p.onConflict == sequencer.SkipSame)
+	if a.expectsVersion && given(a.version) {
+		if err := checkVersion(p.session, &a.once, &p.desc, row[a.version]); err != nil {
+			return err
+		}
 	}
-	if a.mayLackVersion && !has(a.version) && (isDefault == nil || !isDefault[a.version]) {
-		a.warn(&a.mayLackVersion, errNullVersion)
+	if a.mayNeverSkip && !identified && a.once.Due(guard, hazard.NeverSkips) {
+		if err := a.once.Check(guard, hazard.NeverSkips, errNeverSkips(&p.desc)); err != nil {
+			return err
+		}
 	}
 	if a.mayChange {
-		a.warn(&a.mayChange, errValueChanges)
+		if err := a.once.Check(guard, hazard.ChangingValue, errValueChanges); err != nil {
+			return err
+		}
 	}
-	if a.mayForget && has(a.version) && p.session.server.losesEntries(p.desc.ID) {
-		a.warn(&a.mayForget, errVersionsForgotten(p.desc.Name))
+	return a.checkName()
+}
+
+// checkVersion finds the hazards of the version that a row of INSERT or COPY expects. A null counts wherever it comes
+// from: some drivers send their parameters as literals.
+func checkVersion(s *session, once *hazard.Once, stream *state.Desc, version query.Value) error {
+	switch {
+	case version.IsNull():
+		return once.Check(s.hazards, hazard.NullVersion, errNullVersion)
+	case once.Due(s.hazards, hazard.TrimmedVersions) && s.server.losesEntries(stream.ID):
+		return once.Check(s.hazards, hazard.TrimmedVersions, errVersionsForgotten(stream.Name))
 	}
-	if a.mayMiss {
-		a.checkName()
-	}
+	return nil
 }
 
 // renameWindow is for how long after a RENAME clients may still be repeating earlier appends.
 const renameWindow = 10 * time.Minute
 
-// checkName warns if the first attempt of a retry may have gone to another stream with this name.
-func (a *advisor) checkName() {
+// checkName finds out whether the first attempt of a retry may have gone to another stream with this name.
+func (a *advisor) checkName() error {
 	s, desc := a.plan.session, &a.plan.desc
-	a.mayMiss = false
-	if s.settings.Get("shared_stream_id") != "" {
-		return
+	if !a.mayMiss || !a.once.Due(s.hazards, hazard.RenamedStream) {
+		return nil
 	}
 	for _, c := range slices.Backward(s.server.cfg.Catalog.Snapshot().NameChanges()) {
 		if s.tx.statementTime.Sub(c.At) > renameWindow {
-			return
+			break
 		}
 		if c.Column == 0 && c.From == desc.Name && c.To != "" && c.ID != desc.ID {
-			s.out.notice("WARNING", errNamePassed(desc.Name))
-			return
+			if s.settings.Get("shared_stream_id") != "" {
+				return nil
+			}
+			return a.once.Check(s.hazards, hazard.RenamedStream, errNamePassed(desc.Name))
 		}
 	}
-}
-
-func (a *advisor) warn(pending *bool, warning *pgerror.Error) {
-	*pending = false
-	a.plan.session.out.notice("WARNING", warning)
+	a.mayMiss = false // after another rename, the statement is planned again
+	return nil
 }
 
 func errNeverSkips(desc *state.Desc) *pgerror.Error {

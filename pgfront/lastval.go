@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -30,21 +31,20 @@ func reportLastEntry(s *session, last replication.EntryID) {
 
 // LastEntry is the last entry_id that the session was given, in the stream with that OID,
 // or in any if it is 0. Those of an open transaction are promised thereby.
-func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool) {
+func (q *querySession) LastEntry(stream query.OID) (id int64, ok bool, err error) {
 	s := q.session
 	if g := &s.tx.group; !g.empty() && (stream == 0 || stream == streamOID(g.desc().ID)) {
 		g.promised = true
-		return int64(g.next()) - 1, g.shared == nil // the rows of a shared stream have no ids yet
+		return int64(g.next()) - 1, g.shared == nil, nil // the rows of a shared stream have no ids yet
 	}
 	if id, ok = s.claims.lastEntry(stream); ok {
-		return id, true
+		return id, true, nil
 	}
 	id, ok = s.shared.lastEntry(stream)
-	if ok && id != s.batch.lastval && !s.shared.warned {
-		s.shared.warned = true
-		s.out.notice("WARNING", errEarlierEntry)
+	if ok && id != s.batch.lastval {
+		err = s.shared.warned.Check(s.hazards, hazard.EarlierLastval, errEarlierEntry)
 	}
-	return id, ok
+	return id, ok, err
 }
 
 var errEarlierEntry = pgerror.Newf(pgerrcode.Warning, "this entry_id is from an earlier request of the session").
@@ -61,7 +61,7 @@ func discardSequences(_ context.Context, s *session, _ *sql.Discard) error {
 		c.last.Store(0)
 	}
 	s.shared.latest.Store(0)
-	s.shared.warned = false
+	s.shared.warned = hazard.Once{}
 	for _, last := range s.shared.last {
 		last.Store(0)
 	}

@@ -92,7 +92,7 @@ func (o *output) notify(severity string, e *pgerror.Error) {
 func sendNotice(out *wire.Buffer, severity string, e *pgerror.Error) {
 	out.Send(&pgproto3.NoticeResponse{
 		Severity: severity, SeverityUnlocalized: severity, Code: e.Code,
-		Message: e.Message, Detail: e.Detail, Hint: e.Hint, DataTypeName: e.Facts,
+		Message: e.Message, Detail: e.Detail, Hint: e.Hint, ConstraintName: e.Constraint, DataTypeName: e.Facts,
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgproto3/v2"
 
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/wire"
@@ -185,8 +186,12 @@ func (all *results) write(ctx context.Context, out *wire.Buffer, messages []byte
 	for i := range all.spans {
 		at := &all.spans[i]
 		out.Raw(messages[copied:at.from])
-		if i == 0 && all.outcome.Unchecked && all.warns {
-			sendNotice(out, "WARNING", all.encoding.readableError(errVersionsNotCompared(at.result.plan.desc.Name)))
+		if i == 0 && all.outcome.Unchecked {
+			p := at.result.plan
+			warning := p.session.hazards.Accept(hazard.UncomparedRetry, errVersionsNotCompared(p.desc.Name))
+			if all.warns {
+				sendNotice(out, "WARNING", all.encoding.readableError(warning))
+			}
 		}
 		copied, at.from = at.to, out.Len()
 		if err := at.write(ctx, out, all.encoder); err != nil {

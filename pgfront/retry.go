@@ -94,10 +94,12 @@ func trimmedTo(err error) (first replication.EntryID, ok bool) {
 	return failed.First, true
 }
 
+const hintNotCompared = "Keep entries for longer than clients retry."
+
 // errNotCompared is the warning about rows that may differ from the entries that were appended with their
 // entry_id.
 func errNotCompared(stream string, first replication.EntryID) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.Warning,
 		"rows for trimmed entries of stream \"%s\" were passed over without comparing their data", stream).
-		WithDetail("The lowest entry kept is %d.", first).WithFact("compared", false)
+		WithDetail("The lowest entry kept is %d.", first).WithHint(hintNotCompared).WithFact("compared", false)
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/query/memory"
 	"github.com/walle-log/walle/pgfront/query/tempfile"
@@ -128,6 +129,7 @@ type Server struct {
 	rightsNow rightsNow
 	watchers  claimWatchers
 	pauses    pauses
+	hazards   *hazard.Recorder
 
 	running sync.WaitGroup // connections
 	drained chan struct{}  // closed once the server stops and has no session
@@ -164,6 +166,7 @@ func New(c Config) (*Server, error) {
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),
 		FoundsAlone: c.FoundsAlone, Archive: &c.Archive.Findings,
 	})
+	s.hazards = hazard.NewRecorder(c.Metrics, &s.cluster.Health.Hazards)
 	s.cluster.History = &metrics.History{Node: c.Node, Peers: c.Peers}
 	s.kinds = newStatementTable()
 	s.logins = login.NewAuthenticator(login.Config{

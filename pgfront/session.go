@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgerrcode"
 	"github.com/jackc/pgproto3/v2"
 
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/outbox"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -38,6 +39,7 @@ type session struct {
 	since          time.Time
 	access         access
 	audit          auditTrail
+	hazards        hazard.Guard
 
 	account      *memory.Account // what the session keeps in memory
 	settingsKept memory.Charge
@@ -127,6 +129,7 @@ func (s *Server) makeSession(c *login.Client) *session {
 	}
 	session.out = output{server: s, settings: &session.settings, encoding: &session.encoding}
 	session.watch.session, session.ending = session, session.end
+	session.hazards = hazard.Guard{Recorder: s.hazards, Session: hazardSession{session}}
 	session.shared.session = session
 	session.pipeline = pipeline{reader: c.Reader, conn: c.Conn, out: &session.out, shared: &session.shared, claims: &session.claims}
 	session.reserved = reservation{life: &session.life}
@@ -156,7 +159,7 @@ func (s *session) open() {
 	s.waits = quorumWaits{settings: &s.settings, box: s.out.box}
 	s.claims = claims{
 		catalog: s.server.cfg.Catalog, meters: s.server.cfg.Metrics, waits: &s.waits, notice: s.out.notice,
-		byStream: make(map[replication.StreamID]*claim),
+		hazards: s.hazards, byStream: make(map[replication.StreamID]*claim),
 	}
 }
 

@@ -1,6 +1,7 @@
 package pgfront
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"math"
@@ -8,6 +9,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -38,6 +40,7 @@ type historyScan struct {
 	descending bool
 	keys       [][]byte
 	oldest     map[string]int64 // the lowest version of each of them so far; math.MaxInt64 before the first
+	refusal    error            // of a strict session; it ends the scan
 }
 
 // watchHistories wraps a scan that reads the versions of some keys from the beginning of the stream.
@@ -61,9 +64,9 @@ func (r *streamRelation) watchHistories(scan engine.Scanner, spec relation.ScanS
 }
 
 func (h *historyScan) Next(ctx context.Context) bool {
-	if h.Scanner.Next(ctx) {
+	if h.refusal == nil && h.Scanner.Next(ctx) {
 		h.see(h.Entry())
-		return true
+		return h.refusal == nil
 	}
 	if h.descending && h.Err() == nil { // a reader that stops earlier wants only the latest entries
 		for _, key := range h.keys {
@@ -77,9 +80,14 @@ func (h *historyScan) Ahead() []replication.Entry {
 	entries := h.Scanner.Ahead()
 	for i := range entries {
 		h.see(&entries[i])
+		if h.refusal != nil {
+			return entries[:i]
+		}
 	}
 	return entries
 }
+
+func (h *historyScan) Err() error { return cmp.Or(h.refusal, h.Scanner.Err()) }
 
 func (h *historyScan) see(e *replication.Entry) {
 	schema := h.stream.desc.Schema
@@ -103,9 +111,10 @@ func (h *historyScan) check(key []byte) {
 	}
 	r.warnedAt = r.session.tx.statementAt
 	text := keyText(datum.OID(r.desc.Schema.Columns[r.desc.Schema.Key-1].Type), key)
-	r.session.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+	h.refusal = r.session.hazards.Check(hazard.TrimmedHistory, pgerror.Newf(pgerrcode.Warning,
 		"the first entries of a key of stream \"%s\" have been trimmed", r.desc.Name).
 		WithDetail("Key %s begins at version %d.", text, first).
-		WithHint("State that is computed from its entries lacks the earlier ones.").
+		WithHint("State that is computed from its entries lacks the earlier ones. "+
+			"To read only what is kept, give entry_id a lower bound.").
 		WithFact("first_version", first))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/replication"
@@ -89,8 +90,10 @@ func (v *streamView) visit(ctx context.Context, entries relation.Span, read stre
 		}
 	}
 	if v.found != nil {
-		defer v.warnOfTrim(entries)
-		return v.readAgain(ctx, read)
+		if err := v.readAgain(ctx, read); err != nil {
+			return err
+		}
+		return v.checkTrim(entries)
 	}
 	var found *streamRelation
 	err = v.named(ctx, func(r *streamRelation) (err error) {
@@ -104,19 +107,20 @@ func (v *streamView) visit(ctx context.Context, entries relation.Span, read stre
 	return err
 }
 
-// warnOfTrim warns once if a trim has taken some of entries since the statement's first read. Without a pin that is no
+// checkTrim warns once if a trim has taken some of entries since the statement's first read. Without a pin that is no
 // error, because a long query over a stream with retention would never succeed.
-func (v *streamView) warnOfTrim(entries relation.Span) {
+func (v *streamView) checkTrim(entries relation.Span) error {
 	if v.first == 0 || v.growing {
-		return
+		return nil
 	}
 	if now := v.found.firstKnown(); now > v.first && entries.From < int64(now) {
 		v.first = 0
-		v.session.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+		return v.session.hazards.Check(hazard.TrimmedWhileRead, pgerror.Newf(pgerrcode.Warning,
 			"stream \"%s\" was trimmed while the statement was reading it", v.desc.Name).
 			WithDetail("Parts of the result may include entries below %d, which other parts lack.", now).
-			WithHint("At REPEATABLE READ, this is an error.").WithFact("first_entry_id", uint64(now)))
+			WithHint("Repeat the statement. At REPEATABLE READ, this is an error.").WithFact("first_entry_id", uint64(now)))
 	}
+	return nil
 }
 
 // checkEvicted keeps a local read from taking evicted entries for trimmed ones. Without a lower bound it only warns,
@@ -139,7 +143,7 @@ func (v *streamView) checkEvicted(ctx context.Context, r *streamRelation, entrie
 			Hint: fmt.Sprintf(hint, local.First)}
 	case !v.warned:
 		v.warned = true
-		r.session.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+		return r.session.hazards.Check(hazard.ArchivedEntries, pgerror.Newf(pgerrcode.Warning,
 			"entries %d to %d of stream \"%s\" are left out, because they are not on this node", evicted.From, evicted.To, r.desc.Name).
 			WithHint(hint, local.First))
 	}

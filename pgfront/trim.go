@@ -90,6 +90,9 @@ func trimStream(
 	if first < 1 {
 		return nil, &pgerror.Error{Code: pgerrcode.InvalidParameterValue, Message: "a stream is trimmed to an entry_id of at least 1"}
 	}
+	if err := admin.CheckTrim(ctx, adminSession{s}, desc, replication.EntryID(first)); err != nil {
+		return nil, ended(ctx, err)
+	}
 	before, _ := s.server.cfg.Engine.Known(desc.ID)
 	kept, err := s.server.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: desc.ID, Config: desc.Config, First: replication.EntryID(first)})
 	var failed *engine.Error

@@ -20,6 +20,8 @@ type Request struct {
 	OnConflict []OnConflict  // for each row; nil is Fail for all. A stream without a key ignores it
 	Timeout    time.Duration // for the outcome, including any takeover; 0 is 10 s
 	DryRun     bool          // decide and answer, but append nothing
+	// MustCompare makes the request a dry run if its result is Unchecked. It needs state.Version8.
+	MustCompare bool
 	// Unchanged, if set, makes the append conditional: the stream must still end at that entry, counting the appends in
 	// flight. Otherwise the error is of KindChanged, unless a row's version is refused. It needs state.Version7.
 	Unchanged *replication.EntryID

@@ -154,6 +154,7 @@ func (v *versions) decide(ctx context.Context, j *job, i int, result *Result) ([
 		if err != nil {
 			return nil, err
 		}
+		j.DryRun = j.DryRun || (j.MustCompare && result.Unchecked)
 		// A unique key identifies its row. After a trim, rows of a true retry may look new.
 		if wrong == nil && len(accepted) > 0 && !v.unique && !result.Unchecked {
 			wrong = v.partialRetry(rows, repeated)

@@ -15,7 +15,7 @@ import (
 //
 //	opening   | stream | process | number |
 //	name      | 1 | name | catalog version |                 holds for the requests after it
-//	request   | 2 | timeout | dry run | rows | row … | on conflict |
+//	request   | 2 | timeout | flags | rows | row … | on conflict |   flags: 1 is DryRun, 2 is MustCompare
 //	condition | 8 | unchanged | timeout | … |                a request, since state.Version7
 //	deadline  | 10 | time since the origin |                 of the requests after it, since state.Version7
 //
@@ -92,7 +92,7 @@ func (e *encoder) request(r *Request, version replication.EntryID) {
 	} else {
 		e.numbers(recordRequest)
 	}
-	e.numbers(uint64(r.Timeout), bit(r.DryRun), uint64(len(r.Rows)))
+	e.numbers(uint64(r.Timeout), bit(r.DryRun)+2*bit(r.MustCompare), uint64(len(r.Rows)))
 	for _, data := range r.Rows {
 		e.bytes(data)
 	}
@@ -196,7 +196,9 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 }
 
 func (d *decoder) request(stream replication.StreamID) Request {
-	r := Request{Stream: stream, Name: d.name, Timeout: time.Duration(d.Uvarint()), DryRun: d.Uvarint() == 1}
+	r := Request{Stream: stream, Name: d.name, Timeout: time.Duration(d.Uvarint())}
+	flags := d.Uvarint()
+	r.DryRun, r.MustCompare = flags&1 != 0, flags&2 != 0
 	r.deadline = d.deadline
 	r.Rows = allocate(&d.freeRows, d.Count(1), 64)
 	for i := range r.Rows {

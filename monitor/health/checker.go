@@ -39,6 +39,8 @@ type Config struct {
 
 // Checker examines the cluster from one node. Any goroutine may call it. It has no goroutines between calls.
 type Checker struct {
+	Hazards Hazards // sessions note theirs here
+
 	cfg     Config
 	started time.Time
 
@@ -53,7 +55,7 @@ func NewChecker(cfg Config) *Checker { return &Checker{cfg: cfg, started: time.N
 // Viewer says what the findings may reveal. The verdict is the same for all viewers.
 type Viewer struct {
 	Sees     func(*state.Desc) bool // whether a stream may be named and counted
-	Monitors bool                   // whether sizes and numbers of sessions may be given
+	Monitors bool                   // whether sizes, numbers of sessions and their roles may be given
 }
 
 // Check asks all nodes, and returns at least one finding, the worst first.

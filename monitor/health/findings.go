@@ -105,6 +105,7 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 	d.chores()
 	d.archive(s.latest.Archive())
 	d.versions()
+	d.hazards()
 	slices.SortStableFunc(d.findings, func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) })
 	if len(d.findings) == 0 || d.findings[0].Status == Well {
 		return append([]Finding{d.allWell()}, d.findings...)

@@ -42,6 +42,8 @@ type report struct {
 	CertificateLeft         *time.Duration
 	FoundsAlone             bool // see Config
 
+	Hazards []Hazard `json:",omitempty"`
+
 	Replicas holdings
 	Blocked  map[replication.StreamID]string `json:",omitempty"` // see status.Blocked
 	Chores   chores                          `json:",omitempty"`
@@ -91,6 +93,7 @@ func (c *Checker) describe() report {
 			r.Unconnected = append(r.Unconnected, n.ID)
 		}
 	}
+	r.Hazards = c.Hazards.recent(now)
 	if c.cfg.Certificates != nil {
 		r.CertificateLeft = new(c.cfg.Certificates.Current().Expires.Sub(now))
 	}

@@ -31,6 +31,7 @@ type Meters struct {
 	appendTime, syncTime, renewTime prometheus.Histogram
 	statementTime                   [len(statementKinds)]prometheus.Observer
 	claims, ends, errors, refusals  *prometheus.CounterVec
+	hazards                         *prometheus.CounterVec
 }
 
 // buckets of all histograms double from 125 µs to 16 s, which is above the default append_timeout.
@@ -81,6 +82,8 @@ func (m *Meters) registerCounters() {
 	for _, class := range errorClasses {
 		m.errors.WithLabelValues(class)
 	}
+	m.hazards = counter("walle_hazards_total", "Warnings and refusals of statements that can skip or double rows.",
+		"hazard", "outcome")
 	m.refusals = counter("walle_sessions_refused_total", "Logins that this node has refused.", "reason")
 	for _, reason := range refusals {
 		m.refusals.WithLabelValues(string(reason))
@@ -150,6 +153,17 @@ func (m *Meters) ClaimEnded(reason ClaimEnd) {
 func (m *Meters) Failed(sqlstate string) {
 	m.fails.Add(1)
 	m.errors.WithLabelValues(sqlstate[:min(2, len(sqlstate))]).Inc()
+}
+
+// ExpectHazard starts the series of a kind of hazard at zero.
+func (m *Meters) ExpectHazard(name string) {
+	m.hazards.WithLabelValues(name, string(HazardWarned))
+	m.hazards.WithLabelValues(name, string(HazardRefused))
+}
+
+// Hazard records a statement that can skip or double rows.
+func (m *Meters) Hazard(name string, outcome HazardOutcome) {
+	m.hazards.WithLabelValues(name, string(outcome)).Inc()
 }
 
 // Refused records a login that has failed.

@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/replication"
 )
@@ -34,13 +35,13 @@ func WarnLostConsumers(ctx context.Context, s Session, stream state.Desc, first,
 	defer cancel()
 	lost, unknown := s.Cluster().Consumers().LostByTrim(ctx, stream.ID, first, end)
 	if lost != nil {
-		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" %s lost",
+		s.Hazards().Warn(hazard.LostConsumer, pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" %s lost",
 			plural.Count(len(lost), "consumer", "consumers"), stream.Name, plural.Form(len(lost), "is", "are")).
 			WithDetail("The trim has removed entries that were not acknowledged by %s.", listConsumers(lost)).
 			WithHint("To go on without these entries, use ALTER CONSUMER … RESTART.").WithFact("lost_consumers", len(lost)))
 	}
 	if unknown != nil {
-		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" may be lost",
+		s.Hazards().Warn(hazard.LostConsumer, pgerror.Newf(pgerrcode.Warning, "%s of stream \"%s\" may be lost",
 			plural.Count(len(unknown), "consumer", "consumers"), stream.Name).
 			WithDetail("No position could be read in time for %s.", listConsumers(unknown)).
 			WithHint("walle.consumers shows which are lost."))
@@ -59,8 +60,9 @@ func listConsumers(list []state.Desc) string {
 }
 
 // leaderWarning returns the warning for a statement that takes the name of a stream or a consumer away, or nil if no
-// other session holds it. It must be called before the change: a dropped stream has no replicas to ask.
-func leaderWarning(ctx context.Context, s Session, ref state.Ref) *pgerror.Error {
+// other session holds it. It must be called before the change: a dropped stream has no replicas to ask. A strict
+// session gets a refusal instead.
+func leaderWarning(ctx context.Context, s Session, ref state.Ref) (warning *pgerror.Error, refusal error) {
 	view := s.Cluster()
 	limited, cancel := context.WithTimeout(ctx, warningTimeout)
 	defer cancel()
@@ -69,21 +71,27 @@ func leaderWarning(ctx context.Context, s Session, ref state.Ref) *pgerror.Error
 		d, ok = view.Catalog.Snapshot().Find(ref)
 	}
 	if !ok || d.Sequenced() || s.Holds(d.ID) || s.MustOwn(d) != nil {
-		return nil
+		return nil, nil
 	}
 	w, ok := view.Engine.Status.CurrentWriter(ctx, d.ID, d.Config)
 	if !ok {
-		return nil
+		return nil, nil
 	}
 	who, node := quote.Line(w.Name), cluster.NodeName(view.Catalog.Snapshot(), w.Node)
+	if s.Hazards().Strict() {
+		return nil, s.Hazards().Refuse(hazard.ClaimedName,
+			pgerror.Newf(pgerrcode.Warning, "%s \"%s\" is claimed by another session", cluster.Noun(d), ref.Name).
+				WithDetail("\"%s\" on node %s could go on for %v, beside the leader of the next one with this name.", who, node, w.Lease).
+				WithHint("Stop that program first, or take over with CLAIM … FORCE.").WithFact("lease_ms", w.Lease.Milliseconds()))
+	}
 	if ref.Consumer {
 		return pgerror.Newf(pgerrcode.Warning, "consumer \"%s\" had a reader, which may still process entries", ref.Name).
 			WithDetail("Reader \"%s\" on node %s has a lease of %v.", who, node, w.Lease).
 			WithHint("Wait for that long before another consumer gets this name, or both may have a reader.").
-			WithFact("lease_ms", w.Lease.Milliseconds())
+			WithFact("lease_ms", w.Lease.Milliseconds()), nil
 	}
 	return pgerror.Newf(pgerrcode.Warning, "stream \"%s\" had a writer, which may still act as its leader", ref.Name).
 		WithDetail("Writer \"%s\" on node %s has a lease of %v.", who, node, w.Lease).
 		WithHint("Wait for that long before another stream gets this name, or both may have a leader. "+
-			"The new stream's terms begin at 1.").WithFact("lease_ms", w.Lease.Milliseconds())
+			"The new stream's terms begin at 1.").WithFact("lease_ms", w.Lease.Milliseconds()), nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
@@ -37,12 +38,15 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	if err = cmp.Or(err, mayCreateConsumer(s, req)); err != nil {
 		return err
 	}
+	if err := checkNewConsumer(ctx, s, stmt, req); err != nil {
+		return err
+	}
 	d, created, err := s.Cluster().Consumers().Create(ctx, req)
 	switch {
 	case err != nil:
 	case created:
 		WarnFewMembers(s, d)
-		if !slices.ContainsFunc(stmt.Options, func(o sql.Option) bool { return o.Name == "hold" }) {
+		if !choosesHold(stmt) {
 			warnUnheld(s, d, stream.Retention)
 		}
 		if stmt.IfNotExists && from == consumer.End {
@@ -59,6 +63,10 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	return err
 }
 
+func choosesHold(stmt *sql.CreateConsumer) bool {
+	return slices.ContainsFunc(stmt.Options, func(o sql.Option) bool { return o.Name == "hold" })
+}
+
 // warnSkipped tells which entries a new consumer skips. With IF NOT EXISTS it may replace one that has gone.
 func warnSkipped(s Session, d, stream state.Desc) {
 	known, _ := s.Cluster().Engine.Known(stream.ID)
@@ -70,7 +78,7 @@ func warnSkipped(s Session, d, stream state.Desc) {
 	if s.Cluster().Catalog.Snapshot().MayHaveLostConsumers(stream) {
 		detail = "A restore or a recovery may have lost an earlier consumer of this name."
 	}
-	s.Notice("WARNING", &pgerror.Error{
+	s.Hazards().Warn(hazard.SkippedBacklog, &pgerror.Error{
 		Code:    pgerrcode.Warning,
 		Message: fmt.Sprintf("new consumer \"%s\" skips entries %d to %d of stream \"%s\"", d.Name, first, last, stream.Name),
 		Detail:  detail,
@@ -130,11 +138,14 @@ func mayHold(s Session, stream state.Desc) error {
 // DropConsumer runs DROP CONSUMER.
 func DropConsumer(ctx context.Context, s Session, stmt *sql.DropConsumer) error {
 	ref := state.Ref{Name: stmt.Consumer, Consumer: true}
+	reader, err := leaderWarning(ctx, s, ref)
+	if err != nil {
+		return err
+	}
 	s.WillDrop(ref)
-	reader := leaderWarning(ctx, s, ref)
-	err := warnUnheard(s, s.Cluster().Catalog.DropConsumer(ctx, stmt.Consumer, s.MustOwn))
+	err = warnUnheard(s, s.Cluster().Catalog.DropConsumer(ctx, stmt.Consumer, s.MustOwn))
 	if err == nil && reader != nil {
-		s.Notice("WARNING", reader)
+		s.Hazards().Warn(hazard.ClaimedName, reader)
 	}
 	return skipMissing(s, stmt.Consumer, stmt.IfExists, err)
 }
@@ -239,11 +250,13 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 	}
 	var reader *pgerror.Error
 	if a.Rename != "" {
-		reader = leaderWarning(ctx, s, state.Ref{Name: a.Name, Consumer: true})
+		if reader, err = leaderWarning(ctx, s, state.Ref{Name: a.Name, Consumer: true}); err != nil {
+			return err
+		}
 	}
 	d, err := s.Cluster().Catalog.AlterStream(ctx, a)
 	if err == nil && reader != nil {
-		s.Notice("WARNING", reader)
+		s.Hazards().Warn(hazard.ClaimedName, reader)
 	}
 	if err == nil && a.Place != nil {
 		noticeMove(s, d, *a.Place)

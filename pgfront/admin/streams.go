@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -30,6 +31,9 @@ func CreateStream(ctx context.Context, s Session, stmt *sql.CreateStream) error 
 	}
 	req := state.CreateRequest{Name: name, IfNotExists: stmt.IfNotExists, Owner: owner}
 	if err := readCreation(ctx, s, &req, stmt); err != nil {
+		return err
+	}
+	if err := checkNewStream(ctx, s, req); err != nil {
 		return err
 	}
 	d, created, err := s.Cluster().Catalog.CreateStream(ctx, req)
@@ -97,14 +101,17 @@ func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
 		return err
 	}
 	req := catalog.DropRequest{Ref: state.Ref{Name: name}, IfExists: stmt.IfExists, Cascade: stmt.Cascade, Guard: s.MustOwn}
+	leader, err := leaderWarning(ctx, s, req.Ref)
+	if err != nil {
+		return err
+	}
 	s.WillDrop(req.Ref)
-	leader := leaderWarning(ctx, s, req.Ref)
 	dropped, err := s.Cluster().Catalog.Drop(ctx, req)
 	if err = warnUnheard(s, err); err != nil {
 		return err
 	}
 	if dropped && leader != nil {
-		s.Notice("WARNING", leader)
+		s.Hazards().Warn(hazard.ClaimedName, leader)
 	}
 	if !dropped {
 		s.Notice("NOTICE", &pgerror.Error{
@@ -189,7 +196,9 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 	var leader *pgerror.Error
 	switch {
 	case a.Rename != "":
-		leader = leaderWarning(ctx, s, state.Ref{Name: name})
+		if leader, err = leaderWarning(ctx, s, state.Ref{Name: name}); err != nil {
+			return err
+		}
 		a.Guard = func(d state.Desc) error { return mayRename(s, d) }
 	case sets && a.Lease != 0:
 		a.Guard = func(d state.Desc) error {
@@ -197,6 +206,9 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 		}
 	default:
 		a.Guard = s.MustOwn
+	}
+	if err := checkRetention(ctx, s, name, a.Retention); err != nil {
+		return err
 	}
 	expired := findExpiry(ctx, s, name, a.Retention)
 	d, err := s.Cluster().Catalog.AlterStream(ctx, a)
@@ -213,7 +225,7 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 		noticeMove(s, d, *a.Place)
 	}
 	if err = warnUnheard(s, err); err == nil && leader != nil {
-		s.Notice("WARNING", leader)
+		s.Hazards().Warn(hazard.ClaimedName, leader)
 	}
 	return err
 }

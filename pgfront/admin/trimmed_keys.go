@@ -4,6 +4,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
@@ -20,16 +21,24 @@ func warnRetainedKeys(s Session, d state.Desc, set state.Retention) {
 
 // WarnTrimmedKeys warns that a shared stream with a key forgets the versions of the entries that it loses.
 func WarnTrimmedKeys(s Session, d state.Desc) {
+	if warning := errTrimmedKeys(d); warning != nil {
+		s.Hazards().Warn(hazard.ForgottenKeys, warning)
+	}
+}
+
+// errTrimmedKeys returns nil unless the stream has versions.
+func errTrimmedKeys(d state.Desc) *pgerror.Error {
 	switch _, versioned := d.Schema.VersionIndex(); {
 	case d.Schema.IsUnique():
-		s.Notice("WARNING", errKeysForgotten(pgerrcode.Warning, d.Name))
+		return errKeysForgotten(pgerrcode.Warning, d.Name)
 	case versioned:
-		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+		return pgerror.Newf(pgerrcode.Warning,
 			"trimming stream \"%s\" cuts the histories of its keys", d.Name).
-			WithDetail("A key loses its first entries. One that has lost all starts again at version 1, "+
+			WithDetail("A key loses its first entries. One that has lost all starts again at version 1, " +
 				"and ON CONFLICT no longer skips it.").
-			WithHint("If programs compute state from a key's entries, keep them all: set no retention, and do not trim."))
+			WithHint("If programs compute state from a key's entries, keep them all: set no retention, and do not trim.")
 	}
+	return nil
 }
 
 func errKeysForgotten(code, stream string) *pgerror.Error {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
@@ -70,12 +71,19 @@ func readWorkers(stmt *sql.CreateConsumer, stream state.Desc) (w *state.Workers,
 
 // warnUnheld warns if retention may trim the parked entries of a consumer, which happens even if its workers keep up.
 func warnUnheld(s Session, d state.Desc, r state.Retention) {
-	if r.Age <= 0 || !d.HasWorkers() || d.Consumer.Hold {
-		return
+	if losesParked(d, r) {
+		s.Hazards().Warn(hazard.UnheldParked, errUnheld(d.Name))
 	}
-	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "retention does not wait for the parked entries of consumer \"%s\"", d.Name).
+}
+
+func losesParked(d state.Desc, r state.Retention) bool {
+	return r.Age > 0 && d.HasWorkers() && !d.Consumer.Hold
+}
+
+func errUnheld(name string) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.Warning, "retention does not wait for the parked entries of consumer \"%s\"", name).
 		WithDetail("Once one is trimmed, RECEIVE fails for all workers.").
-		WithHint("The stream's owner can use ALTER CONSUMER %s SET (hold = true).", quote.Name(d.Name)))
+		WithHint("The stream's owner can use ALTER CONSUMER %s SET (hold = true).", quote.Name(name))
 }
 
 func attemptsOption(stmt sql.Statement, opt sql.Option) (int, error) {

@@ -16,6 +16,9 @@ const Fenced = "WA001"
 // StaleAttempt is the SQLSTATE of a claim whose token has been used with the same attempt, or a greater one.
 const StaleAttempt = "WA002"
 
+// Hazard is the SQLSTATE of a statement that the setting strict refuses: see package hazard.
+const Hazard = "WA003"
+
 // Error is an error as PostgreSQL reports it to a client.
 type Error struct {
 	Code     string // SQLSTATE

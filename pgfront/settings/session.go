@@ -22,6 +22,7 @@ import (
 // the values from before, and the session goes by the new ones at once. The session's goroutine owns it.
 type Session struct {
 	Timeouts Timeouts // to read only
+	Strict   bool     // to read only
 
 	table *Table
 	owner Owner
@@ -88,6 +89,7 @@ func (s *Session) Apply() {
 	s.Timeouts = Timeouts{Statement: of("statement_timeout"), Lock: of("lock_timeout"), Append: of("append_timeout"),
 		Fetch: of("fetch_timeout"), Follower: of("follower_timeout"), Heartbeat: of("heartbeat_interval"),
 		Idle: of("idle_session_timeout"), IdleInBlock: of("idle_in_transaction_session_timeout")}
+	s.Strict = s.Get("strict") == "on"
 	s.workMem = min(s.Number("work_mem")<<10, maxWorkMem)
 	s.defaults.readOnly = s.Get("default_transaction_read_only") == "on"
 	s.defaults.isolation = Isolation(s.Get("default_transaction_isolation"))

@@ -188,6 +188,9 @@ func ownSettings(c Node) []*definition {
 		{name: "shared_stream_id", context: contextUser, kind: settingString, check: checkStreamID,
 			category: "Client Connection Defaults / Statement Behavior",
 			text:     "The only shared stream to which the session may append; empty allows all."},
+		{name: "strict", value: "off", context: contextUser, kind: settingBool,
+			category: "Client Connection Defaults / Statement Behavior",
+			text:     "Whether a statement that can skip or double rows fails, instead of getting a warning."},
 		{name: "walle.node", value: c.Name, context: contextInternal, kind: settingString, category: "Preset Options", text: "The node that answers."},
 	}
 }

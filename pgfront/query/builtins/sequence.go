@@ -43,8 +43,8 @@ func currentValue(c *Call, v Value) (Value, error) {
 
 func lastEntry(c *Call, stream OID, what string) (Value, error) {
 	if s, ok := c.Catalog.Session.(pgcatalog.SessionObjects); ok {
-		if id, ok := s.LastEntry(stream); ok {
-			return datum.Int(id), nil
+		if id, ok, err := s.LastEntry(stream); ok || err != nil {
+			return datum.Int(id), err
 		}
 	}
 	return Value{}, pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "%s is not yet defined in this session", what)

@@ -54,7 +54,7 @@ type SessionObjects interface {
 	Channels() []string
 	// LastEntry is the last entry_id that the session was given, in the stream with that
 	// OID, or in any if it is 0.
-	LastEntry(stream OID) (id int64, ok bool)
+	LastEntry(stream OID) (id int64, ok bool, err error)
 	// CancelBackend cancels what a session of any node executes. It is false if
 	// there is no such session.
 	CancelBackend(pid int32) (bool, error)

@@ -1,0 +1,106 @@
+package admin
+
+import (
+	"context"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer"
+	"github.com/walle-log/walle/pgfront/hazard"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
+)
+
+// The statements of this package warn afterwards, of what they have done. They cannot be rolled back, so for a strict
+// session the functions here look for the same hazards beforehand. For other sessions they do nothing.
+
+// CheckTrim refuses a trim of the entries below end.
+func CheckTrim(ctx context.Context, s Session, stream state.Desc, end replication.EntryID) error {
+	if !s.Hazards().Strict() {
+		return nil
+	}
+	first, last, err := keptEntries(ctx, s, stream)
+	if err != nil || end <= first || end > last+1 { // then nothing is trimmed
+		return err
+	}
+	if reason := errTrimmedKeys(stream); reason != nil {
+		return s.Hazards().Refuse(hazard.ForgottenKeys, reason)
+	}
+	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
+	defer cancel()
+	lost, unknown := s.Cluster().Consumers().LostByTrim(ctx, stream.ID, first, end)
+	if len(lost)+len(unknown) == 0 {
+		return nil
+	}
+	return s.Hazards().Refuse(hazard.LostConsumer,
+		pgerror.Newf(pgerrcode.Warning, "the trim would remove entries that consumers of stream \"%s\" need", stream.Name).
+			WithDetail("They are not known to be acknowledged by %s.", listConsumers(append(lost, unknown...))).
+			WithHint("Trim at most to the least entry_id + 1 in walle.consumers, or restart or drop these consumers."))
+}
+
+// keptEntries asks a majority for the bounds of a stream.
+func keptEntries(ctx context.Context, s Session, stream state.Desc) (first, last replication.EntryID, err error) {
+	last, err = s.Cluster().Engine.ReadPoint(ctx, stream.ID, stream.Config)
+	known, _ := s.Cluster().Engine.Known(stream.ID)
+	return max(known.First, 1), last, stream.Ref().Named(err)
+}
+
+func checkNewStream(ctx context.Context, s Session, req state.CreateRequest) error {
+	if !s.Hazards().Strict() || !cutsHistories(req.Schema, req.Retention) {
+		return nil
+	}
+	if _, exists, err := s.Cluster().Catalog.FindFresh(ctx, state.Ref{Name: req.Name}); exists || err != nil {
+		return err
+	}
+	return s.Hazards().Refuse(hazard.ForgottenKeys, errTrimmedKeys(state.Desc{Name: req.Name, Schema: req.Schema}))
+}
+
+// checkRetention refuses new limits for a stream.
+func checkRetention(ctx context.Context, s Session, name string, r state.Retention) error {
+	if !s.Hazards().Strict() || r == (state.Retention{}) {
+		return nil
+	}
+	d, exists, err := s.Cluster().Catalog.FindFresh(ctx, state.Ref{Name: name})
+	if err != nil || !exists || s.MustOwn(d) != nil { // the change reports the last two
+		return err
+	}
+	if cutsHistories(d.Schema, r) {
+		return s.Hazards().Refuse(hazard.ForgottenKeys, errTrimmedKeys(d))
+	}
+	for c := range s.Cluster().Catalog.Snapshot().ConsumersOf(d.ID) {
+		if losesParked(c, r) {
+			return s.Hazards().Refuse(hazard.UnheldParked, errUnheld(c.Name))
+		}
+	}
+	return nil
+}
+
+func cutsHistories(schema *state.Schema, r state.Retention) bool {
+	_, versioned := schema.VersionIndex()
+	return versioned && !schema.IsUnique() && (r.Age > 0 || r.Bytes > 0)
+}
+
+func checkNewConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, req consumer.CreateRequest) error {
+	if !s.Hazards().Strict() {
+		return nil
+	}
+	if _, exists, err := s.Cluster().Catalog.FreshConsumer(ctx, req.Name); exists || err != nil {
+		return err
+	}
+	if req.Workers != nil && req.Stream.Retention.Age > 0 && !choosesHold(stmt) {
+		return s.Hazards().Refuse(hazard.UnheldParked, errUnheld(req.Name).WithHint("Add the option hold = true."))
+	}
+	if !req.IfNotExists || req.From != consumer.End {
+		return nil
+	}
+	first, last, err := keptEntries(ctx, s, req.Stream)
+	if err != nil || first > last {
+		return err
+	}
+	return s.Hazards().Refuse(hazard.SkippedBacklog, pgerror.Newf(pgerrcode.Warning,
+		"new consumer \"%s\" would skip entries %d to %d of stream \"%s\"", req.Name, first, last, req.Stream.Name).
+		WithDetail("It may be replacing a consumer that was dropped or lost.").
+		WithHint("Create it once, without IF NOT EXISTS."))
+}

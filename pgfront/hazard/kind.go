@@ -1,0 +1,67 @@
+// Package hazard has the class of warnings that mean "this can skip or double rows".
+//
+// Such a statement cannot be refused by default: a release has accepted it, and it is right for a program that does not
+// rely on the guarantee that it lacks. But drivers hide warnings. So every hazard also reaches the operator, through a
+// metric and walle.health, and in a session with the setting strict it is an error.
+//
+// To add a hazard, give it a line below and a row in docs/sql/hazards.md, and call Guard.Check before the statement has
+// any effect.
+package hazard
+
+// Kind is one way to skip or double rows.
+type Kind int
+
+const (
+	NeverSkips Kind = iota
+	ChangingValue
+	RenamedStream
+	UncomparedRetry
+	NullVersion
+	TrimmedVersions
+	PartialCopy
+
+	TrimmedHistory
+	TrimmedWhileRead
+	ArchivedEntries
+	LateTail
+	EarlierLastval
+
+	ReplacedClaim
+	UnguardedLease
+	UnreadAck
+	SkippedBacklog
+
+	LostConsumer
+	UnheldParked
+	ForgottenKeys
+	ClaimedName
+)
+
+// table has the name of each kind, which programs and dashboards depend on, and what walle.health says of it.
+var table = [...]struct{ name, risk string }{
+	NeverSkips:      {"never_skips", "ON CONFLICT has nothing to recognize a retry by"},
+	ChangingValue:   {"changing_value", "a row is identified by a value that differs in each attempt"},
+	RenamedStream:   {"renamed_stream", "a retry may reach another stream than its first attempt"},
+	UncomparedRetry: {"uncompared_retry", "a row is taken for the retry of a trimmed entry"},
+	NullVersion:     {"null_version", "an expected version is null, so it is not checked"},
+	TrimmedVersions: {"trimmed_versions", "expected versions are used in a stream that is trimmed"},
+	PartialCopy:     {"partial_copy", "a failed COPY leaves rows that the next attempt would double"},
+
+	TrimmedHistory:   {"trimmed_history", "a key's history is read without its first entries"},
+	TrimmedWhileRead: {"trimmed_while_read", "parts of a result lack entries that were trimmed meanwhile"},
+	ArchivedEntries:  {"archived_entries", "a local read leaves out archived entries"},
+	LateTail:         {"late_tail", "a tail filters for entries that are before its beginning"},
+	EarlierLastval:   {"earlier_lastval", "lastval() may return the entry of another client of a pool"},
+
+	ReplacedClaim:  {"replaced_claim", "a CLAIM ends another one of its session"},
+	UnguardedLease: {"unguarded_lease", "a program renews a lease that a pool may release"},
+	UnreadAck:      {"unread_ack", "an ACK covers entries that its session has not read"},
+	SkippedBacklog: {"skipped_backlog", "a missing consumer is created at the end of its stream"},
+
+	LostConsumer:  {"lost_consumer", "a trim removes entries that a consumer needs"},
+	UnheldParked:  {"unheld_parked", "retention may remove parked entries"},
+	ForgottenKeys: {"forgotten_keys", "a trim or a retention makes a shared stream forget keys"},
+	ClaimedName:   {"claimed_name", "a name becomes free while its leader may still act"},
+}
+
+func (k Kind) String() string { return table[k].name }

@@ -42,6 +42,32 @@ func (c *Catalog) AlterColumns(ctx context.Context, req ColumnsRequest) (state.D
 	})
 }
 
+const redefining = "Dropping or altering a column"
+
+// RedefineColumns is AlterColumns for any change that extends the columns of a stream. edit makes the change in a copy of
+// them. It is called again if another change comes first.
+func (c *Catalog) RedefineColumns(ctx context.Context, name string, guard Guard, edit func(*state.Schema) error) (state.Desc, error) {
+	ctx, cancel := c.bounded(ctx)
+	defer cancel()
+	if err := c.Requires(ctx, state.Version8, redefining); err != nil {
+		return state.Desc{}, engine.Named(err, name)
+	}
+	if _, err := c.Refresh(ctx); err != nil { // edit must not refuse a change because of old columns
+		return state.Desc{}, engine.Named(err, name)
+	}
+	var ch *state.ColumnsRedefined
+	guard = guard.and(func(d state.Desc) (err error) {
+		ch, err = state.Redefined(d, edit)
+		return err
+	})
+	for {
+		d, err := c.change(ctx, "alter", state.Ref{Name: name}, guard, func(state.Desc) state.Change { return ch })
+		if engine.KindOf(err) != engine.KindMoving {
+			return d, err
+		}
+	}
+}
+
 // checkSchema returns an error if a new stream cannot have s.
 func (c *Catalog) checkSchema(ctx context.Context, s *state.Schema) error {
 	if s == nil {
@@ -49,6 +75,9 @@ func (c *Catalog) checkSchema(ctx context.Context, s *state.Schema) error {
 	}
 	if err := s.Check(); err != nil {
 		return err
+	}
+	if s.IsRedefined() {
+		return c.Requires(ctx, state.Version8, redefining)
 	}
 	if s.IsUnique() {
 		return c.Requires(ctx, state.Version7, "A unique key")
@@ -61,7 +90,7 @@ const spreadTimeout = 500 * time.Millisecond
 
 // spreadColumns waits until the connected nodes know of a change of d, if d has columns. A statement is planned with
 // the local catalog, so a client that continues on another node would otherwise find the old columns there. A node that
-// does not answer is left behind: rows are read correctly with old columns too.
+// does not answer is left behind: old columns read a row correctly, or fail.
 func (c *Catalog) spreadColumns(ctx context.Context, d state.Desc) {
 	if d.Schema == nil {
 		return

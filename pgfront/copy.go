@@ -194,7 +194,7 @@ func (p *copyPlan) tableColumns() (columns []sql.Column) {
 		return nil
 	case p.desc.Schema != nil && !lines && len(columns) == 0:
 		for i, c := range p.desc.Schema.Columns {
-			if i+1 != p.desc.Schema.Version {
+			if i+1 != p.desc.Schema.Version && !c.Dropped {
 				columns = append(columns, sql.Column{Name: c.Name, Location: -1})
 			}
 		}

@@ -101,6 +101,7 @@ func planInsert(s *session, stmt *sql.Insert, types []query.OID, r *resolver) (s
 func (p *insertPlan) planQuery(planner *query.Planner, tree *pg_query.SelectStmt) (err error) {
 	if p.query, err = planner.SelectInto(tree, p.given.targets); err == nil {
 		p.given.keep(len(p.query.Columns()))
+		p.given.omitDefaults(tree.GetValuesLists())
 	}
 	return err
 }
@@ -312,13 +313,18 @@ func (in *insertion) addValues(ctx context.Context, args []query.Value) error {
 	values, err := p.evalValues(ctx, args)
 	width := len(p.given.targets)
 	for n := 0; n < len(p.stmt.Rows) && err == nil; n++ {
-		var defaults []bool
-		if p.defaults != nil {
-			defaults = p.defaults[n*width:][:width]
-		}
-		err = in.add(ctx, values[n*width:][:width], defaults)
+		err = in.add(ctx, values[n*width:][:width], p.defaultsOf(n))
 	}
 	return err
+}
+
+// defaultsOf marks the values of the statement's row n that are DEFAULT. It is nil if no row has one.
+func (p *insertPlan) defaultsOf(n int) []bool {
+	if p.defaults == nil {
+		return nil
+	}
+	width := len(p.given.targets)
+	return p.defaults[n*width:][:width]
 }
 
 // evalValues returns all values of VALUES, row by row.
@@ -377,7 +383,7 @@ func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool
 		if row[id].IsNull() {
 			return rowcodec.NullError(p.desc.Name, "entry_id")
 		}
-		taken, err := in.place(ctx, row[id].Int(), data)
+		taken, err := in.place(ctx, row[id].Int(), data, defaults)
 		if taken || err != nil {
 			return err
 		}
@@ -388,7 +394,7 @@ func (in *insertion) add(ctx context.Context, row []query.Value, defaults []bool
 
 // place checks that the next row gets the id that it asks for. With ON CONFLICT DO
 // NOTHING a row that the stream has already is passed over.
-func (in *insertion) place(ctx context.Context, id int64, data []byte) (taken bool, err error) {
+func (in *insertion) place(ctx context.Context, id int64, data []byte, defaults []bool) (taken bool, err error) {
 	g, p := in.group, in.plan
 	if id == int64(g.next()) {
 		return false, nil
@@ -402,7 +408,7 @@ func (in *insertion) place(ctx context.Context, id int64, data []byte) (taken bo
 		}
 	}
 	if p.stmt.OnConflictDoNothing && id >= 1 && id < int64(g.next()) {
-		return true, in.repeats(ctx, replication.EntryID(id), data)
+		return true, in.repeats(ctx, replication.EntryID(id), data, p.given.fields(defaults))
 	}
 	return false, p.session.wrongID(ctx, g, id)
 }

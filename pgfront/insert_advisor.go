@@ -38,7 +38,7 @@ func newAdvisor(p *insertPlan) advisor {
 	a.mayMiss = skips
 	if p.stmt.OnConflictDoNothing && (skips || p.given.id >= 0) {
 		for i, place := range p.given.places {
-			compared := !a.byKey || place == p.desc.Schema.Key-1
+			compared := !a.byKey || place == p.desc.Schema.Visible(p.desc.Schema.Key-1)
 			a.mayChange = a.mayChange || compared && slices.ContainsFunc(a.expressions(i), differsEachTime)
 		}
 	}

@@ -4,8 +4,10 @@ import (
 	"slices"
 
 	"github.com/jackc/pgerrcode"
+	pg_query "github.com/pganalyze/pg_query_go/v5"
 
 	"github.com/walle-log/walle/catalog/state"
+	rowformat "github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -25,6 +27,7 @@ type givenColumns struct {
 
 	defaults []query.Value // for each column of the layout
 	row      []query.Value // scratch space of the same size
+	named    rowformat.Set // the fields of the targets, once fields has computed them
 }
 
 // notDeclared is the place of entry_id, term and appended_at.
@@ -131,6 +134,37 @@ func (g *givenColumns) encode(codec *query.Codec, values []query.Value, isDefaul
 	return entry.Bytes(), err
 }
 
+// fields returns those for which a row has values of its own. isDefault is as in encode.
+func (g *givenColumns) fields(isDefault []bool) rowformat.Set {
+	if g.desc.Schema == nil || isDefault == nil && g.named != "" {
+		return g.named
+	}
+	given := make([]bool, len(g.defaults))
+	for i, place := range g.places {
+		if place >= 0 {
+			given[place] = isDefault == nil || !isDefault[i]
+		}
+	}
+	fields := g.layout.Fields(given)
+	if isDefault == nil {
+		g.named = fields
+	}
+	return fields
+}
+
+// omitDefaults is for VALUES that run as a query, as after WITH. A column that is DEFAULT in all rows counts as omitted.
+func (g *givenColumns) omitDefaults(rows []*pg_query.Node) {
+	isDefault := make([]bool, len(g.targets))
+	for i := range isDefault {
+		hasValue := func(row *pg_query.Node) bool {
+			items := row.GetList().GetItems()
+			return i >= len(items) || items[i].GetSetToDefault() == nil
+		}
+		isDefault[i] = len(rows) > 0 && !slices.ContainsFunc(rows, hasValue)
+	}
+	g.named = g.fields(isDefault)
+}
+
 // stillMeant returns an error if the name of a given column belongs to another column by now. That takes two changes
 // of the stream since the statement was planned, or a node that had not heard of them.
 func (g *givenColumns) stillMeant(s *session) error {
@@ -141,8 +175,8 @@ func (g *givenColumns) stillMeant(s *session) error {
 	if !ok || now.Schema == g.desc.Schema {
 		return nil
 	}
-	for i, target := range g.targets {
-		if place := now.Schema.Index(target.Name); place >= 0 && place != g.places[i] {
+	for _, target := range g.targets {
+		if place := now.Schema.Index(target.Name); place >= 0 && place != g.desc.Schema.Index(target.Name) {
 			return errColumnsChanged(g.desc.Name)
 		}
 	}

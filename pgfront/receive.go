@@ -60,7 +60,7 @@ func planReceive(s *session, stmt *sql.Receive, types []query.OID, r *resolver) 
 func (rc *receiver) fields() (fields []query.Field) {
 	for i, c := range rc.stream.rel.Columns {
 		f := field(c.Name, c.Type)
-		f.Typmod, f.TableOID, f.Column = c.Typmod(), rc.stream.rel.OID, int16(i+1)
+		f.Typmod, f.TableOID, f.Column = c.Typmod(), rc.stream.rel.OID, int16(rc.stream.rel.Number(i))
 		fields = append(fields, f)
 	}
 	return append(fields, field("attempt", datum.Int4OID), field("receipt", datum.TextOID))
@@ -160,4 +160,12 @@ func (r *receivedRows) Row() []query.Value {
 	}
 	r.row = append(append(r.row[:0], r.Rows.Row()...), attempt, datum.String(r.batch.Receipt().Text(r.consumer)))
 	return r.row
+}
+
+// Close gives the batch back if the statement's columns were too old for one of its entries. That costs no attempt.
+func (r *receivedRows) Close() error {
+	if pgerror.HasCode(r.Err(), pgerrcode.SerializationFailure) {
+		r.batch.GiveBack()
+	}
+	return r.Rows.Close()
 }

@@ -5,11 +5,13 @@ import (
 	"context"
 	"math"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/rowcodec"
 )
 
 // maxKeys is the most keys that are looked up at once. For more, a scan is seldom slower.
@@ -17,8 +19,8 @@ const maxKeys = 10_000
 
 // HasIndex is relation.Indexed's. The index knows only committed entries of replicas, so local reads scan.
 func (r *streamRelation) HasIndex(column int) bool {
-	key, ok := r.desc.Schema.KeyIndex()
-	return ok && column == dataColumn+key && r.session.server.cfg.Keys != nil && !r.session.settings.ReadsLocal()
+	key := r.rel.Key
+	return key != nil && column == key.Column && r.session.server.cfg.Keys != nil && !r.session.settings.ReadsLocal()
 }
 
 // read opens the entries of req. If the reader wants only some keys, it leaves out the others.
@@ -27,8 +29,8 @@ func (r *streamRelation) read(ctx context.Context, req engine.ReadRequest,
 	cfg := &r.session.server.cfg
 	for _, key := range wanted {
 		if r.HasIndex(key.Column) && len(key.Values) <= maxKeys {
-			stored := storedKeys(&r.rel.Columns[key.Column], key.Values)
-			return cfg.Keys.Read(ctx, keys.Request{ReadRequest: req, Column: key.Column - dataColumn, Keys: stored})
+			stored := storedKeys(r.desc.Schema, key.Values)
+			return cfg.Keys.Read(ctx, keys.Request{ReadRequest: req, Column: r.desc.Schema.Key - 1, Keys: stored})
 		}
 	}
 	return cfg.Engine.Read(ctx, req)
@@ -39,8 +41,7 @@ func (r *streamRelation) seekVersions(ctx context.Context, req *engine.ReadReque
 	if spec.Versions == nil || len(spec.Keys) == 0 || !r.HasIndex(spec.Keys[0].Column) {
 		return nil
 	}
-	key := r.rel.Key
-	stored := storedKeys(&r.rel.Columns[key.Column], spec.Keys[0].Values)
+	stored := storedKeys(r.desc.Schema, spec.Keys[0].Values)
 	b, err := r.bounds(ctx)
 	// A read that asks for trimmed entries fails, whatever their versions are.
 	if err != nil || len(stored) != 1 || req.From != 0 && req.From < b.First || p != nil && p.First < b.First {
@@ -48,7 +49,7 @@ func (r *streamRelation) seekVersions(ctx context.Context, req *engine.ReadReque
 	}
 	b.First, b.Commit = max(b.First, req.From), min(b.Commit, cmp.Or(req.To, b.Commit))
 	h := keys.History{Stream: req.Stream, Config: req.Config, Key: stored[0],
-		KeyColumn: key.Column - dataColumn, VersionColumn: key.Version - dataColumn}
+		KeyColumn: r.desc.Schema.Key - 1, VersionColumn: r.desc.Schema.Version - 1}
 	index := r.session.server.cfg.Keys
 	if spec.Versions.To != math.MaxInt64 {
 		at, err := index.Seek(ctx, h, spec.Versions.To, b)
@@ -71,17 +72,18 @@ func (r *streamRelation) seekVersions(ctx context.Context, req *engine.ReadReque
 	return nil
 }
 
-// storedKeys returns the bytes of each value as a row would store them in column c. A value that c cannot have is left
+// storedKeys returns the bytes of each value as a row would store them as its key. A value that no key can have is left
 // out, or becomes one that is not equal to it, whose rows the query's filter drops.
-func storedKeys(c *relation.Column, values []query.Value) (stored [][]byte) {
+func storedKeys(schema *state.Schema, values []query.Value) (stored [][]byte) {
+	c := &schema.Columns[schema.Key-1]
 	for _, v := range values {
 		var key []byte
 		var err error
-		if c.Type == datum.NumericOID { // 1.5 is stored as 1.50
-			v, err = datum.Fit(v, c.Type, c.Typmod(), false)
+		if datum.OID(c.Type) == datum.NumericOID { // 1.5 is stored as 1.50
+			v, err = datum.Fit(v, datum.NumericOID, c.Typmod, false)
 		}
 		if err == nil && !v.IsNull() {
-			if key, err = datum.AppendStored(nil, c.Type, v); err == nil {
+			if key, err = rowcodec.AppendValue(nil, c, v); err == nil {
 				stored = append(stored, key)
 			}
 		}

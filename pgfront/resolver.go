@@ -196,9 +196,14 @@ func streamOID(id replication.StreamID) query.OID {
 func streamDesc(desc state.Desc) *relation.Desc {
 	d := relation.StreamDesc(desc.Name, streamOID(desc.ID), rowcodec.Columns(desc.Schema)...)
 	d.Access, d.Shared = desc.Access, desc.Shared
+	for i := 0; desc.Schema != nil && i < len(desc.Schema.Columns); i++ {
+		if desc.Schema.Columns[i].Dropped {
+			d.Dropped = append(d.Dropped, dataColumn+i+1)
+		}
+	}
 	key, keyed := desc.Schema.KeyIndex()
 	if keyed {
-		d.Key = &relation.Key{Column: dataColumn + key, Unique: desc.Schema.IsUnique(),
+		d.Key = &relation.Key{Column: dataColumn + desc.Schema.Visible(key), Unique: desc.Schema.IsUnique(),
 			Primary: desc.Schema.Unique == state.PrimaryKey}
 	}
 	if version, ok := desc.Schema.VersionIndex(); ok && keyed {

@@ -1,13 +1,13 @@
 package pgfront
 
 import (
-	"bytes"
 	"context"
 	"errors"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/engine"
+	rowformat "github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/replication"
 )
@@ -30,42 +30,42 @@ func (r *retries) close() {
 	}
 }
 
-// same reports whether entry id, which is committed, has this data. Entries that
+// read returns the data of entry id, which is committed. Entries that
 // are asked for in their order are read in pages, wherever the replicas are.
-func (r *retries) same(ctx context.Context, e *engine.Engine, c *claim, id replication.EntryID, data []byte) (bool, error) {
+func (r *retries) read(ctx context.Context, e *engine.Engine, c *claim, id replication.EntryID) ([]byte, error) {
 	if r.scan == nil || r.stream != c.desc().ID || r.next != id {
 		r.close()
 		// A scan that follows has small pages, and no end to run into.
 		scan, err := e.Read(ctx, engine.ReadRequest{Stream: c.desc().ID, Config: c.desc().Config, From: id, Follow: true, Few: 1})
 		if err != nil {
-			return false, err
+			return nil, err
 		}
 		r.scan, r.stream, r.next = scan, c.desc().ID, id
 	}
 	if !r.scan.Next(ctx) {
 		err := r.scan.Err()
 		r.close()
-		return false, err
+		return nil, err
 	}
 	r.next++
-	return bytes.Equal(r.scan.Entry().Data, data), nil
+	return r.scan.Entry().Data, nil
 }
 
 // repeats checks that a row with the entry_id of an entry that exists has its
 // data too: then the client has sent it before, and it is passed over. Else the
 // entry is another writer's, and what the client sent before is lost.
-func (in *insertion) repeats(ctx context.Context, id replication.EntryID, data []byte) error {
+func (in *insertion) repeats(ctx context.Context, id replication.EntryID, data []byte, given rowformat.Set) error {
 	g, s := in.group, in.plan.session
-	same := false
+	var stored []byte
 	switch {
 	case id >= g.first:
-		same = bytes.Equal(g.payloads[id-g.first], data)
+		stored = g.payloads[id-g.first]
 	case id < in.trimmedTo:
 		return nil
 	default:
 		err := s.waits.committed(ctx, g.claim, id)
 		if err == nil {
-			same, err = s.retries.same(ctx, s.server.cfg.Engine, g.claim, id, data)
+			stored, err = s.retries.read(ctx, s.server.cfg.Engine, g.claim, id)
 		}
 		if first, ok := trimmedTo(err); ok {
 			in.trimmedTo = first
@@ -75,7 +75,7 @@ func (in *insertion) repeats(ctx context.Context, id replication.EntryID, data [
 			return err
 		}
 	}
-	if same {
+	if now, _ := s.server.cfg.Catalog.Snapshot().StreamByID(in.plan.desc.ID); now.Schema.Repeats(stored, data, given) {
 		return nil
 	}
 	desc := g.claim.desc()

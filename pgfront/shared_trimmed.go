@@ -11,7 +11,6 @@ import (
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
-	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/replication"
 )
@@ -51,9 +50,9 @@ func (r *streamRelation) watchHistories(scan engine.Scanner, spec relation.ScanS
 		return scan
 	}
 	for _, wanted := range spec.Keys {
-		if wanted.Column == dataColumn+r.desc.Schema.Key-1 {
+		if wanted.Column == r.rel.Key.Column {
 			h := &historyScan{Scanner: scan, stream: r, descending: spec.Descending, oldest: make(map[string]int64)}
-			h.keys = storedKeys(&r.rel.Columns[wanted.Column], wanted.Values)
+			h.keys = storedKeys(r.desc.Schema, wanted.Values)
 			for _, key := range h.keys {
 				h.oldest[string(key)] = math.MaxInt64
 			}
@@ -110,7 +109,7 @@ func (h *historyScan) check(key []byte) {
 		return
 	}
 	r.warnedAt = r.session.tx.statementAt
-	text := keyText(datum.OID(r.desc.Schema.Columns[r.desc.Schema.Key-1].Type), key)
+	text := keyText(&r.desc.Schema.Columns[r.desc.Schema.Key-1], key)
 	h.refusal = r.session.hazards.Check(hazard.TrimmedHistory, pgerror.Newf(pgerrcode.Warning,
 		"the first entries of a key of stream \"%s\" have been trimmed", r.desc.Name).
 		WithDetail("Key %s begins at version %d.", text, first).

@@ -18,7 +18,7 @@ type streamRows struct {
 	scan          engine.Scanner
 	meters        *metrics.Meters
 	before, after [][]query.Value
-	stream        string
+	stream        *streamRelation
 	bytes         bool                 // the query uses the column data of a stream of bytes
 	prefilters    []relation.Prefilter // on the entry itself
 	permit        permit               // to read the stream; it is checked for each page
@@ -39,7 +39,7 @@ type streamRows struct {
 
 // newRows returns the rows for the entries of a scan, with the columns that spec asks for.
 func (r *streamRelation) newRows(scan engine.Scanner, spec relation.ScanSpec) *streamRows {
-	rows := &streamRows{scan: scan, stream: r.desc.Name, permit: r.permit(), own: make([]query.Value, len(r.rel.Columns))}
+	rows := &streamRows{scan: scan, stream: r, permit: r.permit(), own: make([]query.Value, len(r.rel.Columns))}
 	rows.meters, rows.readers = r.session.server.cfg.Metrics, r.session.claims.beginScan(&r.desc, spec)
 	rows.batch.off = rows.readers != nil || spec.Follow
 	rows.batch.header = spec.Columns == nil || slices.Contains(spec.Columns[:dataColumn], true)
@@ -186,8 +186,24 @@ func setHeader(row []query.Value, e *replication.Entry) {
 }
 
 func (r *streamRows) fail(e *replication.Entry, cause error) bool {
-	r.err = errNotARow(r.stream, e.ID, cause)
+	r.err = r.stream.explainUnreadable(e, cause)
 	return false
+}
+
+// explainUnreadable returns the error for an entry that cannot be decoded. A column may have been widened since the
+// statement was planned, even before this node hears of it, and the client still expects the former type.
+func (r *streamRelation) explainUnreadable(e *replication.Entry, cause error) error {
+	if !rowcodec.Exceeds(r.desc.Schema, e.Data) {
+		return errNotARow(r.desc.Name, e.ID, cause)
+	}
+	fresh, err := r.session.server.freshCatalog(r.session.life.running())
+	if err != nil {
+		return err
+	}
+	if now, _ := fresh.StreamByID(r.desc.ID); !now.Schema.Equal(r.desc.Schema) {
+		return errColumnsChanged(r.desc.Name)
+	}
+	return errNotARow(r.desc.Name, e.ID, cause).WithHint("If a recovery has lost changes of the columns, repeat their ALTER STREAM.")
 }
 
 func (r *streamRows) nextOf(rows *[][]query.Value) bool {

@@ -1,10 +1,10 @@
 package sequencer
 
 import (
-	"bytes"
 	"context"
 	"slices"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
@@ -51,10 +51,11 @@ func (v *versions) walk(
 
 // comparison finds out whether rows are the same as the entries with their keys and versions.
 type comparison struct {
-	job   *job
-	rows  map[keyVersion][]int // those that are still to be compared
-	ahead map[string][]int64   // the versions of each key that no walk has passed yet, ascending
-	wrong *conflict
+	job    *job
+	schema *state.Schema
+	rows   map[keyVersion][]int // those that are still to be compared
+	ahead  map[string][]int64   // the versions of each key that no walk has passed yet, ascending
+	wrong  *conflict
 }
 
 type keyVersion struct {
@@ -66,7 +67,7 @@ type keyVersion struct {
 func (c *comparison) with(data []byte, p parsed) {
 	at := keyVersion{string(p.key), p.given}
 	for _, i := range c.rows[at] {
-		if !bytes.Equal(data, c.job.Rows[i]) && (c.wrong == nil || i < c.wrong.row) {
+		if !c.schema.Repeats(data, c.job.Rows[i], c.job.given(i)) && (c.wrong == nil || i < c.wrong.row) {
 			c.wrong = &conflict{row: i, kind: engine.KindEntryExists, differs: true}
 		}
 	}
@@ -100,11 +101,36 @@ func (v *versions) compareFar(ctx context.Context, c *comparison, key []byte, fr
 
 // compare compares the repeated rows of a job with the rows that the job appends, and with the log. unchecked says that
 // an entry was trimmed.
+//
+// A row differs only if it does so by columns that are as new as those of every sender. While an ALTER is under way,
+// a sender may already use a default that this node has not heard of.
 func (v *versions) compare(
 	ctx context.Context, j *job, repeated []int, accepted [][]byte,
 ) (wrong *conflict, unchecked bool, err error) {
 	q := v.sequencer
-	c := comparison{job: j, rows: make(map[keyVersion][]int), ahead: make(map[string][]int64)}
+	known := q.service.cfg.Catalog.Snapshot()
+	wrong, unchecked, err = v.compareBy(ctx, known, j, repeated, accepted)
+	if wrong == nil || err != nil || known.Version() >= q.sendersVersion {
+		return wrong, unchecked, err
+	}
+	bounded, cancel := context.WithTimeout(ctx, quorumTimeout)
+	defer cancel()
+	if err := q.refresh(bounded); err != nil {
+		return nil, false, err
+	}
+	q.sendersVersion = 0 // a recovered catalog may stay below it
+	return v.compareBy(ctx, q.service.cfg.Catalog.Snapshot(), j, repeated, accepted)
+}
+
+func (v *versions) compareBy(
+	ctx context.Context, known *state.Snapshot, j *job, repeated []int, accepted [][]byte,
+) (wrong *conflict, unchecked bool, err error) {
+	q := v.sequencer
+	stream, exists := known.StreamByID(q.stream)
+	if !exists {
+		return nil, false, refusal(engine.KindNoStream, "")
+	}
+	c := comparison{job: j, schema: stream.Schema, rows: make(map[keyVersion][]int), ahead: make(map[string][]int64)}
 	var list [][]byte
 	var from replication.EntryID
 	for _, i := range repeated {

@@ -85,6 +85,9 @@ func (f *forwarder) put(r *Request, version replication.EntryID) {
 		if f.catalog.Snapshot().ClusterVersion() >= state.Version7 {
 			e.numbers(recordDeadline, uint64(sinceOrigin(&f.origin, r.deadline)))
 		}
+		if r.Given != nil && f.catalog.Snapshot().ClusterVersion() >= state.Version8 {
+			e.given(r.Given)
+		}
 		e.request(r, version)
 	})
 }

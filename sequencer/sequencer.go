@@ -30,6 +30,8 @@ type sequencer struct {
 	period   uint64              // of the lease, in which it has last read the catalog afresh
 	versions *versions           // nil if the stream has no key
 
+	sendersVersion replication.EntryID // the newest catalog that a request has come with; see versions.compare
+
 	// These tell keep that the lease is needed.
 	deciding atomic.Bool   // the goroutine has a batch, or its Dispatcher has timers
 	worked   atomic.Bool   // it has had one since keep looked last
@@ -177,6 +179,7 @@ func (q *sequencer) decide(j *job, i int) error {
 	outdated := j.Unchanged != nil && *j.Unchanged != q.next-1
 	j.DryRun = j.DryRun || outdated // its versions are still checked, since that error says more
 	if q.versions != nil {
+		q.sendersVersion = max(q.sendersVersion, j.version)
 		var err error
 		if rows, err = q.versions.decide(q.ctx, j, i, &d.Result); err != nil {
 			return err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -18,6 +19,7 @@ type Request struct {
 	// one, or the version that it must get. The caller must not change them afterwards.
 	Rows       [][]byte
 	OnConflict []OnConflict  // for each row; nil is Fail for all. A stream without a key ignores it
+	Given      []row.Set     // for each row with SkipSame, the fields that are no defaults: see state.Schema.Repeats. May be nil
 	Timeout    time.Duration // for the outcome, including any takeover; 0 is 10 s
 	DryRun     bool          // decide and answer, but append nothing
 	// MustCompare makes the request a dry run if its result is Unchecked. It needs state.Version8.
@@ -50,6 +52,13 @@ func (r *Request) onConflict(row int) OnConflict {
 		return Fail
 	}
 	return r.OnConflict[row]
+}
+
+func (r *Request) given(i int) row.Set {
+	if i >= len(r.Given) {
+		return ""
+	}
+	return r.Given[i]
 }
 
 // size is about how much memory r takes.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/codec"
+	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -18,6 +19,7 @@ import (
 //	request   | 2 | timeout | flags | rows | row … | on conflict |   flags: 1 is DryRun, 2 is MustCompare
 //	condition | 8 | unchanged | timeout | … |                a request, since state.Version7
 //	deadline  | 10 | time since the origin |                 of the requests after it, since state.Version7
+//	given     | 20 | sets | set … |                          of the next request, since state.Version8
 //
 //	ready     | 3 | recovered |
 //	applied   | 4 | seen | first | term | time | unchecked | versions | version … |
@@ -43,10 +45,13 @@ const (
 	recordRing
 )
 
+const recordGiven = 20
+
 // encoder writes the messages of one direction.
 type encoder struct {
-	buf  []byte
-	name string // of the last request
+	buf     []byte
+	name    string              // of the last request
+	version replication.EntryID // of the catalog at that time
 }
 
 // flush returns the message so far. The next one goes into the rest of its memory.
@@ -81,8 +86,8 @@ func bit(b bool) uint64 {
 func (e *encoder) opening(o opening) { e.numbers(uint64(o.stream), o.process, o.number) }
 
 func (e *encoder) request(r *Request, version replication.EntryID) {
-	if r.Name != e.name {
-		e.name = r.Name
+	if r.Name != e.name || version != e.version {
+		e.name, e.version = r.Name, version
 		e.numbers(recordName)
 		e.bytes([]byte(r.Name))
 		e.numbers(uint64(version))
@@ -99,6 +104,13 @@ func (e *encoder) request(r *Request, version replication.EntryID) {
 	e.numbers(uint64(len(r.OnConflict)))
 	for _, mode := range r.OnConflict {
 		e.numbers(uint64(mode))
+	}
+}
+
+func (e *encoder) given(sets []row.Set) {
+	e.numbers(recordGiven, uint64(len(sets)))
+	for _, set := range sets {
+		e.bytes([]byte(set))
 	}
 }
 
@@ -160,6 +172,7 @@ type decoder struct {
 	name             string
 	version          replication.EntryID
 	origin, deadline time.Time // see expiry.go
+	given            []row.Set // of the next request
 	isReady          bool
 	answer           answer // the current one
 
@@ -182,6 +195,11 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 			d.name, d.version = string(d.Bytes()), replication.EntryID(d.Uvarint())
 		case recordDeadline:
 			d.deadline = afterOrigin(d.origin, time.Duration(d.Uvarint()))
+		case recordGiven:
+			d.given = make([]row.Set, d.Count(1))
+			for i := range d.given {
+				d.given[i] = row.Set(d.Bytes())
+			}
 		case recordRequest:
 			jobs = append(jobs, job{Request: d.request(in.stream), inlet: in, version: d.version})
 		case recordCondition:
@@ -200,6 +218,7 @@ func (d *decoder) request(stream replication.StreamID) Request {
 	flags := d.Uvarint()
 	r.DryRun, r.MustCompare = flags&1 != 0, flags&2 != 0
 	r.deadline = d.deadline
+	r.Given, d.given = d.given, nil
 	r.Rows = allocate(&d.freeRows, d.Count(1), 64)
 	for i := range r.Rows {
 		r.Rows[i] = d.Bytes()

@@ -113,6 +113,12 @@ func (s subscriptions) guide() {
 	mustExec(s, s.pg, "ALTER TABLE orders ADD COLUMN note text")
 	s.same("orders", "orders.*")
 
+	mustExec(s, s.pg, "ALTER TABLE orders ALTER amount TYPE numeric(20,4)")
+	mustExec(s, s.walle, "ALTER STREAM orders DROP note, ALTER amount TYPE numeric(20,4)",
+		"INSERT INTO orders (customer, amount) VALUES ('wide', 123456789012.3456)")
+	mustExec(s, s.pg, "ALTER TABLE orders DROP note")
+	s.same("orders", "orders.*")
+
 	mustExec(s, s.walle, "ALTER STREAM orders RENAME TO sales", "INSERT INTO sales (customer) VALUES ('renamed')")
 	s.logs(`publication "orders" does not exist`)
 	mustExec(s, s.pg, "ALTER TABLE orders RENAME TO sales", "ALTER SUBSCRIPTION orders SET PUBLICATION sales")

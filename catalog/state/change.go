@@ -97,6 +97,7 @@ func (*ConsumerStarted) kind() byte  { return 21 }
 func (*ArchiveChanged) kind() byte   { return 22 }
 func (*StreamArchived) kind() byte   { return 23 }
 func (*GarbageDeleted) kind() byte   { return 24 }
+func (*ColumnsRedefined) kind() byte { return 25 }
 
 func newChange(kind byte) Change {
 	switch kind {
@@ -148,6 +149,8 @@ func newChange(kind byte) Change {
 		return new(StreamArchived)
 	case 24:
 		return new(GarbageDeleted)
+	case 25:
+		return new(ColumnsRedefined)
 	}
 	return nil
 }

@@ -40,6 +40,14 @@ func (f *Fold) alterColumns(e *replication.Entry, c *ColumnsAltered) Outcome {
 	if err != nil {
 		return Outcome{Desc: *old, Err: err}
 	}
+	return f.setColumns(e, old, schema)
+}
+
+// setColumns gives a stream a schema that extends its own.
+func (f *Fold) setColumns(e *replication.Entry, old *Desc, schema *Schema) Outcome {
+	if err := schema.Check(); err != nil {
+		return Outcome{Desc: *old, Err: err}
+	}
 	d, err := old.withColumns(schema)
 	if err != nil {
 		return Outcome{Desc: *old, Err: err}
@@ -58,7 +66,7 @@ func (c *ColumnsAltered) applyTo(old *Schema) (*Schema, error) {
 	s.Columns = slices.Concat(old.Columns, c.Add)
 	if from, to := c.Rename.From, c.Rename.To; from != "" {
 		switch i := s.Index(from); {
-		case slices.Contains(reservedColumns, from), i >= 0 && i+1 == s.Version:
+		case s.IsSystem(from):
 			return nil, columnError(ColumnReserved, from)
 		case i < 0:
 			return nil, columnError(ColumnMissing, from)
@@ -68,5 +76,5 @@ func (c *ColumnsAltered) applyTo(old *Schema) (*Schema, error) {
 			s.Columns[i].Name = to
 		}
 	}
-	return s, s.Check()
+	return s, nil
 }

@@ -44,6 +44,34 @@ func TestFoldColumns(t *testing.T) {
 	}
 }
 
+// A redefinition must not undo another, must get the time of its entry, and must survive in a saved fold.
+func TestFoldRedefinitions(t *testing.T) {
+	l := newLog(t)
+	l.add(&VersionRaised{})
+	create := created("s")
+	create.Schema = &Schema{Columns: []Column{{Name: "a", Default: []byte{}}, {Name: "b"}}}
+	first := l.add(create).Desc
+	drop := func(i int) Outcome {
+		ch, err := Redefined(first, func(s *Schema) error { s.Columns[i].Drop(); return nil })
+		if err != nil {
+			t.Fatal(err)
+		}
+		return l.add(ch)
+	}
+	dropped := drop(0).Desc.Schema
+	l.wantKind(drop(1), engine.KindMoving)
+	saved, err := decodeFold(l.fold.Encode())
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d, _ := saved.now.Stream("s"); !reflect.DeepEqual(d.Schema, dropped) || dropped.Columns[0].First().Until.IsZero() {
+		t.Errorf("the saved columns are %+v", d.Schema)
+	}
+	if !dropped.Extends(first.Schema) || first.Schema.Extends(dropped) || dropped.Equal(first.Schema) {
+		t.Errorf("%+v does not follow %+v", dropped, first.Schema)
+	}
+}
+
 // Columns that differ must have different tags, or one would read the other's values after a recovery.
 func TestTags(t *testing.T) {
 	seen := map[uint32]bool{0: true}

@@ -147,6 +147,8 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.drop(e, c)
 	case *StreamAltered:
 		return f.alter(e, c)
+	case *ColumnsRedefined:
+		return f.redefineColumns(e, c)
 	case *ColumnsAltered:
 		return f.alterColumns(e, c)
 	case *StreamMoved:

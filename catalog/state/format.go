@@ -139,12 +139,21 @@ func (c *coder) pendingMove(m *PendingMove) {
 
 // schema begins with a byte: 0 for nil, or else 1 plus an index of uniquenesses. Only a cluster that has had Version7
 // has unique keys. That does not depend on c.as, which is lower for a while after the recovery of an old catalog.
+// Likewise, the bit withHistory is set only for a schema that needs Version8.
 func (c *coder) schema(schema **Schema) {
+	const withHistory = 0x80
 	var form byte
 	if *schema != nil {
 		form = byte(1 + slices.Index(uniquenesses, (*schema).Unique))
 	}
+	if (*schema).IsRedefined() {
+		form |= withHistory
+	}
 	fixed8(c, &form)
+	redefined := form > withHistory
+	if redefined {
+		form -= withHistory
+	}
 	known := int(form) <= len(uniquenesses)
 	c.require(known)
 	if form == 0 || !known {
@@ -158,24 +167,36 @@ func (c *coder) schema(schema **Schema) {
 	uvarint(c, &s.Key)
 	uvarint(c, &s.Version)
 	c.require(min(s.Key, s.Version) >= 0 && max(s.Key, s.Version) <= len(s.Columns))
+	for i := 0; redefined && i < len(s.Columns); i++ {
+		c.history(&s.Columns[i])
+	}
+	c.require(redefined == s.IsRedefined())
 }
 
 func (c *coder) columns(list *[]Column) {
 	repeated(c, list, 7, func(col *Column) {
 		c.string(&col.Name)
 		uvarint(c, &col.Type)
-		typmod := uint32(col.Typmod + 1)
-		uvarint(c, &typmod)
-		store(c, &col.Typmod, int32(typmod)-1)
+		c.typmod(&col.Typmod)
 		c.bool(&col.NotNull)
 		uvarint(c, &col.Tag)
 		c.string(&col.DefaultText)
-		if c.flag(col.Default != nil) {
-			value := string(col.Default)
-			c.string(&value)
-			store(c, &col.Default, []byte(value))
-		}
+		c.nullable(&col.Default)
 	})
+}
+
+func (c *coder) typmod(typmod *int32) {
+	n := uint32(*typmod + 1)
+	uvarint(c, &n)
+	store(c, typmod, int32(n)-1)
+}
+
+func (c *coder) nullable(field *[]byte) {
+	if c.flag(*field != nil) {
+		value := string(*field)
+		c.string(&value)
+		store(c, field, []byte(value))
+	}
 }
 
 func (c *coder) formerColumns(list *[]FormerColumn) {

@@ -99,6 +99,12 @@ func filled[T any](pointer T, seed string) T {
 	case *string:
 		*p = seed
 	case **Workers: // no release has them, so they have a line of their own
+	case *[]Definition: // only the samples of ColumnsRedefined have them
+	case *ColumnsRedefined:
+		fillByKind(v, seed, random)
+		for i := 0; p.To != nil && i < len(p.To.Columns); i++ {
+			p.To.Columns[i].Former = []Definition{*filled(new(Definition), seed)}
+		}
 	case *Schema:
 		filled(&p.Columns, seed)
 		p.Key, p.Version, p.Unique = len(p.Columns), len(p.Columns)/2, uniquenesses[random%3]

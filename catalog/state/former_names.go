@@ -62,6 +62,7 @@ type FormerColumn struct {
 }
 
 // withColumns returns d with a Schema that extends its own, or an error if that gives a FormerColumn to another column.
+// The name of a dropped column is reserved in the same way.
 func (d Desc) withColumns(to *Schema) (Desc, error) {
 	for _, former := range d.FormerColumns {
 		if i := to.Index(former.Name); i >= 0 && i != former.Index {
@@ -69,6 +70,9 @@ func (d Desc) withColumns(to *Schema) (Desc, error) {
 		}
 	}
 	for i, c := range d.Schema.Columns {
+		if d.Shared && to.Columns[i].Dropped && to.Index(c.Name) >= 0 {
+			return d, columnError(ColumnFormer, c.Name)
+		}
 		former := FormerColumn{c.Name, i}
 		if d.Shared && c.Name != to.Columns[i].Name && !slices.Contains(d.FormerColumns, former) {
 			d.FormerColumns = append(slices.Clip(d.FormerColumns), former)

@@ -1,7 +1,6 @@
 package state
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"unicode/utf8"
@@ -10,7 +9,7 @@ import (
 )
 
 // Schema is the columns that were declared for a stream. A stream of bytes has none: its *Schema is nil, which all
-// methods accept. A Schema is never changed in place. Columns keep their place, type and default for ever.
+// methods accept. A Schema is never changed in place. Columns keep their place for ever, even after they are dropped.
 //
 // Backups store it as JSON, so the names of its fields are part of the backup format.
 type Schema struct {
@@ -45,13 +44,17 @@ type Column struct {
 	DefaultText string `json:",omitempty"` // the default as SQL
 	// Tag is 0 unless the column was added later. Then rows carry it beside the value: see TagOf.
 	Tag uint32 `json:",omitempty"`
+
+	Former  []Definition `json:",omitempty"` // the oldest first
+	Dropped bool         `json:",omitempty"` // it has only its field in the rows, and its Name does not count
 }
 
 // Limits of a Schema.
 const (
-	ColumnsMax  = 1600    // as in PostgreSQL
-	KeyMax      = 2704    // bytes of a key's value, as in PostgreSQL's indexes
-	DefaultsMax = 1 << 20 // bytes of all defaults together, as values and as text
+	ColumnsMax       = 1600    // as in PostgreSQL
+	KeyMax           = 2704    // bytes of a key's value, as in PostgreSQL's indexes
+	DefaultsMax      = 1 << 20 // bytes of all defaults together, former ones too, as values and as text
+	RedefinitionsMax = 10_000  // of all columns together. Dropping one does not count
 )
 
 // VersionColumn is the name of the column at Schema.Version.
@@ -84,28 +87,38 @@ func (s *Schema) Index(name string) int {
 	if s == nil {
 		return -1
 	}
-	return slices.IndexFunc(s.Columns, func(c Column) bool { return c.Name == name })
+	return slices.IndexFunc(s.Columns, func(c Column) bool { return c.Name == name && !c.Dropped })
+}
+
+// Visible returns how many of the first n columns are not dropped. That is where SQL shows the column with index n.
+func (s *Schema) Visible(n int) (count int) {
+	for i := range n {
+		if !s.Columns[i].Dropped {
+			count++
+		}
+	}
+	return count
+}
+
+// IsSystem reports whether a name is that of a column which no statement has declared.
+func (s *Schema) IsSystem(name string) bool {
+	version, ok := s.VersionIndex()
+	return slices.Contains(reservedColumns, name) || ok && s.Columns[version].Name == name
 }
 
 // Equal reports whether two schemas have the same columns and key.
 func (s *Schema) Equal(o *Schema) bool {
-	sameName := func(a, b Column) bool { return a.Name == b.Name }
-	return s == o || s.Extends(o) && slices.EqualFunc(s.Columns, o.Columns, sameName)
+	unchanged := func(a, b Column) bool { return a.Name == b.Name && len(a.Former) == len(b.Former) }
+	return s == o || s.Extends(o) && slices.EqualFunc(s.Columns, o.Columns, unchanged)
 }
 
-// Extends reports whether s may have come from old by adding and renaming columns. Then each of them reads the rows of
-// the other correctly.
+// Extends reports whether s may have come from old by ALTER STREAM. Then s reads the rows of old correctly.
 func (s *Schema) Extends(old *Schema) bool {
 	if s == nil || old == nil {
 		return s == old
 	}
 	return s.Key == old.Key && s.Version == old.Version && s.Unique == old.Unique && len(s.Columns) >= len(old.Columns) &&
-		slices.EqualFunc(s.Columns[:len(old.Columns)], old.Columns, storedAlike)
-}
-
-func storedAlike(a, b Column) bool {
-	return a.Type == b.Type && a.Typmod == b.Typmod && a.NotNull == b.NotNull && a.Tag == b.Tag &&
-		bytes.Equal(a.Default, b.Default) && (a.Default == nil) == (b.Default == nil)
+		slices.EqualFunc(s.Columns[:len(old.Columns)], old.Columns, Column.continues)
 }
 
 // ColumnError is the cause of an error about the columns of a stream.
@@ -118,13 +131,14 @@ type ColumnError struct {
 type ColumnProblem string
 
 const (
-	ColumnExists     ColumnProblem = "already exists"
-	ColumnMissing    ColumnProblem = "does not exist"
-	ColumnReserved   ColumnProblem = "has the name of a system column"
-	ColumnFormer     ColumnProblem = "has a former name of another column"
-	ColumnsTooMany   ColumnProblem = "The stream would have too many columns."
-	DefaultsTooLarge ColumnProblem = "The defaults of the columns are too large."
-	ColumnsNone      ColumnProblem = "The stream has no declared columns."
+	ColumnExists      ColumnProblem = "already exists"
+	ColumnMissing     ColumnProblem = "does not exist"
+	ColumnReserved    ColumnProblem = "has the name of a system column"
+	ColumnFormer      ColumnProblem = "has a former name of another column"
+	ColumnsTooMany    ColumnProblem = "The stream would have too many columns."
+	DefaultsTooLarge  ColumnProblem = "The defaults of the columns are too large."
+	ColumnsAllDropped ColumnProblem = "The stream would have no columns."
+	ColumnsNone       ColumnProblem = "The stream has no declared columns."
 )
 
 func (e *ColumnError) Error() string {
@@ -155,22 +169,46 @@ func (s *Schema) Check() error {
 		return Invalid("The version is not a column of its own that the stream was created with.", "")
 	case !slices.Contains(uniquenesses, s.Unique), s.IsUnique() && s.Version == 0:
 		return Invalid("Only the key of a shared stream can be UNIQUE or a PRIMARY KEY.", "")
+	case s.Key > 0 && s.Columns[s.Key-1].Dropped, s.Visible(s.Version) < s.Version:
+		return Invalid("The key, the version or a column before the version is dropped.", "")
+	case s.Visible(len(s.Columns)) == 0:
+		return columnError(ColumnsAllDropped, "")
 	}
-	seen, defaults := make(map[string]bool), 0
+	return s.checkColumns()
+}
+
+func (s *Schema) checkColumns() error {
+	seen, redefinitions := make(map[string]bool), 0
 	for _, c := range s.Columns {
 		switch {
 		case c.Name == "" || len(c.Name) > NameMax || !utf8.ValidString(c.Name) || slices.Contains([]byte(c.Name), 0):
 			return Invalid(fmt.Sprintf("The name %q is not valid for a column.", c.Name), "")
 		case slices.Contains(reservedColumns, c.Name):
 			return columnError(ColumnReserved, c.Name)
+		case c.Dropped && (len(c.Former) == 0 || c.NotNull):
+			return Invalid(fmt.Sprintf("The dropped column %q is NOT NULL, or has no former definition.", c.Name), "")
+		case c.Dropped:
+			redefinitions--
 		case seen[c.Name]:
 			return columnError(ColumnExists, c.Name)
+		default:
+			seen[c.Name] = true
 		}
-		seen[c.Name] = true
-		defaults += len(c.Default) + len(c.DefaultText)
+		redefinitions += len(c.Former)
 	}
-	if defaults > DefaultsMax {
+	if s.DefaultsSize() > DefaultsMax {
 		return columnError(DefaultsTooLarge, "")
 	}
-	return nil
+	return ListError{"changes of a stream's columns", RedefinitionsMax, "Copy the entries into a new stream."}.check(redefinitions)
+}
+
+// DefaultsSize returns the size that DefaultsMax limits.
+func (s *Schema) DefaultsSize() (size int) {
+	for _, c := range s.Columns {
+		size += len(c.Default) + len(c.DefaultText)
+		for _, d := range c.Former {
+			size += len(d.Default) + len(d.DefaultText)
+		}
+	}
+	return size
 }

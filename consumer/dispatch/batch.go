@@ -104,3 +104,11 @@ func (b *Batch) Close() error {
 	b.rest = nil
 	return nil
 }
+
+// GiveBack gives back all entries, for a statement that has failed.
+func (b *Batch) GiveBack() {
+	if b.target.Log.HasWorkers() {
+		b.service.giveBack(b.target, b.receipt.token, 0)
+	}
+	b.rest = nil
+}

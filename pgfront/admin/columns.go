@@ -64,7 +64,7 @@ func readDefault(ctx context.Context, s Session, c *state.Column, node *pg_query
 		codec = s.Codec()
 	}
 	c.DefaultText = defaultText(t, codec.Text(t, values[0]), node.GetAConst())
-	c.Default, err = datum.AppendStored([]byte{}, t, values[0])
+	c.Default, err = rowcodec.AppendValue([]byte{}, c, values[0])
 	return err
 }
 
@@ -108,18 +108,24 @@ func addVersion(schema *state.Schema) error {
 	return nil
 }
 
+// readAddedColumns is readColumns for a stream that may have entries.
+func readAddedColumns(ctx context.Context, s Session, defs []sql.ColumnDef) ([]state.Column, error) {
+	columns, err := readColumns(ctx, s, defs)
+	for _, c := range columns {
+		if c.NotNull && c.Default == nil {
+			return nil, pgerror.Unsupported("ADD COLUMN … NOT NULL without a DEFAULT").
+				WithDetail("The entries of the stream would have no value for column \"%s\".", c.Name)
+		}
+	}
+	return columns, err
+}
+
 // addColumns carries out ALTER STREAM … ADD COLUMN.
 func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDef) error {
 	req := catalog.ColumnsRequest{Name: name, Guard: s.MustOwn}
 	var err error
-	if req.Add, err = readColumns(ctx, s, defs); err != nil {
+	if req.Add, err = readAddedColumns(ctx, s, defs); err != nil {
 		return err
-	}
-	for _, c := range req.Add {
-		if c.NotNull && c.Default == nil {
-			return pgerror.Unsupported("ADD COLUMN … NOT NULL without a DEFAULT").
-				WithDetail("The entries of the stream would have no value for column \"%s\".", c.Name)
-		}
 	}
 	for defs = slices.Clone(defs); len(defs) > 0; {
 		err := alterColumns(ctx, s, req)
@@ -127,31 +133,47 @@ func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDe
 		if i < 0 {
 			return warnUnheard(s, explainColumns(name, err))
 		}
-		s.Notice("NOTICE", pgerror.Newf(pgerrcode.DuplicateColumn,
-			"column \"%s\" of relation \"%s\" already exists, skipping", defs[i].Name, name))
+		s.Notice("NOTICE", noticeColumnExists(name, defs[i].Name))
 		defs, req.Add = slices.Delete(defs, i, i+1), slices.Delete(req.Add, i, i+1)
 	}
 	return nil
 }
 
-// alterColumns makes a change, and warns if it gives a column a name that another has had. A shared stream refuses that.
+// alterColumns adds or renames columns.
 func alterColumns(ctx context.Context, s Session, req catalog.ColumnsRequest) error {
 	d, err := s.Cluster().Catalog.AlterColumns(ctx, req)
 	if err != nil {
 		return err
 	}
-	reuses := func(c state.NameChange) bool {
-		given := c.From == req.Rename.To || slices.ContainsFunc(req.Add, func(a state.Column) bool { return a.Name == c.From })
-		return c.ID == d.ID && c.Column > 0 && c.From != "" && given && d.Schema.Index(c.From) != c.Column-1
+	given := []string{req.Rename.To}
+	for _, c := range req.Add {
+		given = append(given, c.Name)
 	}
-	changes := s.Cluster().Catalog.Snapshot().NameChanges()
-	if i := slices.IndexFunc(changes, reuses); i >= 0 {
-		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning,
-			"the name \"%s\" has passed to another column of stream \"%s\"", changes[i].From, d.Name).
-			WithDetail("A writer that repeats an earlier row with its entry_id gets 23505, although the row is in the stream.").
-			WithHint("Check that the writer has no append with an unknown outcome."))
-	}
+	warnPassedName(s, d, given)
 	return nil
+}
+
+// warnPassedName warns if a statement has given a column a name that another has had. A shared stream refuses that.
+func warnPassedName(s Session, d state.Desc, given []string) {
+	changes := s.Cluster().Catalog.Snapshot().NameChanges()
+	for _, name := range given {
+		position := d.Schema.Index(name) + 1
+		renamed := func(c state.NameChange) bool {
+			return c.ID == d.ID && c.From == name && c.Column > 0 && c.Column != position
+		}
+		dropped := func(c state.Column) bool { return c.Dropped && c.Name == name }
+		if position > 0 && (slices.ContainsFunc(changes, renamed) || slices.ContainsFunc(d.Schema.Columns, dropped)) {
+			s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+				"the name \"%s\" has passed to another column of stream \"%s\"", name, d.Name).
+				WithDetail("A writer that repeats an earlier row with its entry_id gets 23505, although the row is in the stream.").
+				WithHint("Check that the writer has no append with an unknown outcome."))
+			return
+		}
+	}
+}
+
+func noticeColumnExists(stream, column string) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.DuplicateColumn, "column \"%s\" of relation \"%s\" already exists, skipping", column, stream)
 }
 
 // skippedColumn returns the index of the column with IF NOT EXISTS that err says exists, or -1.
@@ -201,6 +223,9 @@ func explainColumns(stream string, err error) error {
 			WithHint("Choose another name.")
 	case state.ColumnsTooMany:
 		return pgerror.Newf(pgerrcode.TooManyColumns, "tables can have at most %d columns", state.ColumnsMax)
+	case state.ColumnsAllDropped:
+		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot drop the last column of stream \"%s\"", stream).
+			WithHint("Add another column first.")
 	case state.DefaultsTooLarge:
 		return errDefaultsTooLarge()
 	}

@@ -24,6 +24,8 @@ func ExplainAlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) (
 		return nil, pgerror.Unsupported("EXPLAIN of ALTER STREAM … RENAME")
 	case sql.AddColumns:
 		return nil, pgerror.Unsupported("EXPLAIN of ALTER STREAM … ADD COLUMN")
+	case sql.AlterColumns:
+		return nil, pgerror.Unsupported("EXPLAIN of a change of columns")
 	}
 	d, err := s.FindStream(ctx, stmt, stmt.Stream, 0)
 	if err == nil {

@@ -160,6 +160,8 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 		err = setOwner(ctx, s, name, action.To)
 	case sql.AddColumns:
 		err = addColumns(ctx, s, name, action.Columns)
+	case sql.AlterColumns:
+		err = redefineColumns(ctx, s, name, action.Actions)
 	case sql.RenameColumn:
 		err = renameColumn(ctx, s, name, action)
 	default:

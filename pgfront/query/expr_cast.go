@@ -139,9 +139,10 @@ type modifier struct {
 	explicit bool
 }
 
-// applyTypmod adds the node that fits e to typmod, if one is needed.
+// applyTypmod adds the node that fits e to typmod, if one is needed. A value that is to be stored always needs it: its
+// column may have been widened since the statement was planned.
 func (a *analyzer) applyTypmod(e expr, t OID, typmod int32, ctx overload.CastContext) expr {
-	if typmod < 0 || typmodOf(e) == typmod && e.typ() == t {
+	if typmod < 0 || typmodOf(e) == typmod && e.typ() == t && ctx != overload.AssignmentCast {
 		return e
 	}
 	m := &modifier{arg: e, t: t, typmod: typmod, explicit: ctx == overload.ExplicitCast}

@@ -13,11 +13,10 @@ func Check(schema *state.Schema) error {
 	if schema == nil {
 		return nil
 	}
-	var reader datum.StoredReader
 	for i, c := range schema.Columns {
 		err := CheckType(c.Name, datum.OID(c.Type))
 		if err == nil && c.Default != nil {
-			_, err = reader.Read(datum.OID(c.Type), c.Default)
+			_, err = ReadValue(&c, c.Default)
 		}
 		if err == nil && i+1 == schema.Key {
 			err = checkKey(c)
@@ -34,7 +33,7 @@ func Check(schema *state.Schema) error {
 
 // checkVersion matters for a restore, whose columns come from outside.
 func checkVersion(c state.Column) error {
-	if c.Name != state.VersionColumn || datum.OID(c.Type) != datum.Int8OID || !c.NotNull || c.Default != nil {
+	if c.Name != state.VersionColumn || datum.OID(c.Type) != datum.Int8OID || !c.NotNull || c.Default != nil || len(c.Former) > 0 {
 		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" cannot hold the versions of keys", c.Name)
 	}
 	return nil

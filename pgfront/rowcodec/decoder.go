@@ -1,7 +1,6 @@
 package rowcodec
 
 import (
-	"encoding/binary"
 	"slices"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -15,29 +14,34 @@ type Decoder struct {
 	used    []usedColumn
 	reader  datum.StoredReader
 	scratch [][]byte // of DecodeAll
+	widened []byte   // scratch space for one column. Integers and numerics do not point into it
 }
 
 type usedColumn struct {
-	index int
-	skip  int // the fields between the previous used column and this one
-	typ   datum.OID
-	added *state.Column // nil unless it has a tag
+	index    int
+	skip     int // the fields between the previous used column and this one
+	typ      datum.OID
+	added    *state.Column // nil unless it has a tag
+	narrowed *state.Column // nil unless isNarrowed
 }
 
-// NewDecoder returns a decoder of the columns that are true in used; nil means all.
+// NewDecoder returns a decoder of the columns that are true in used, which is like Columns; nil means all.
 func NewDecoder(schema *state.Schema, used []bool) *Decoder {
 	if schema == nil {
 		return &Decoder{bytes: true}
 	}
 	d, next := &Decoder{}, 0
-	for i := range schema.Columns {
-		if used != nil && !used[i] {
+	for index, i := range visible(schema) {
+		if used != nil && !used[index] {
 			continue
 		}
 		c := &schema.Columns[i]
-		u := usedColumn{index: i, skip: i - next, typ: datum.OID(c.Type)}
+		u := usedColumn{index: index, skip: i - next, typ: datum.OID(c.Type)}
 		if c.Tag != 0 {
 			u.added = c
+		}
+		if isNarrowed(c) {
+			u.narrowed = c
 		}
 		d.used, next = append(d.used, u), i+1
 	}
@@ -59,7 +63,11 @@ func (d *Decoder) Decode(data []byte, values []datum.Value) (err error) {
 			return err
 		}
 		if u.added != nil {
-			field = addedValue(u.added, field)
+			field = u.added.Value(field)
+		}
+		if u.narrowed != nil && field != nil {
+			d.widened = appendWidened(d.widened[:0], u.narrowed, field)
+			field = d.widened
 		}
 		if field == nil {
 			values[u.index] = datum.Null
@@ -83,8 +91,11 @@ func (d *Decoder) DecodeAll(entries [][]byte, rows [][]datum.Value, first int) e
 		entries = rests
 		if u.added != nil {
 			for i := range fields {
-				fields[i] = addedValue(u.added, fields[i])
+				fields[i] = u.added.Value(fields[i])
 			}
+		}
+		if u.narrowed != nil {
+			d.widenAll(u.narrowed, fields)
 		}
 		if err := d.reader.ReadColumn(u.typ, fields, rows, first+u.index); err != nil {
 			return err
@@ -93,22 +104,33 @@ func (d *Decoder) DecodeAll(entries [][]byte, rows [][]datum.Value, first int) e
 	return nil
 }
 
-// Exceeds reports whether the data of an entry has fields beyond the columns of a schema.
+func (d *Decoder) widenAll(c *state.Column, fields [][]byte) {
+	buf := d.widened[:0]
+	for i, field := range fields {
+		if start := len(buf); len(field) > 0 {
+			buf = appendWidened(buf, c, field)
+			fields[i] = buf[start:]
+		}
+	}
+	d.widened = buf
+}
+
+// Exceeds reports whether the data of an entry shows that it was written with later columns than those of a schema: it
+// has more fields, a larger integer, or a null that the schema forbids.
 func Exceeds(schema *state.Schema, data []byte) bool {
 	if schema == nil {
 		return false
 	}
-	_, rest, _ := row.CutAt(data, len(schema.Columns)-1)
-	return len(rest) > 0
-}
-
-// addedValue returns the bytes of the value that a field has for an added column, nil for null.
-func addedValue(c *state.Column, field []byte) []byte {
-	switch {
-	case len(field) < tagSize || binary.BigEndian.Uint32(field) != c.Tag:
-		return c.Default
-	case len(field) == tagSize:
-		return nil
+	for i := range schema.Columns {
+		field, rest, err := row.Cut(data)
+		if err != nil {
+			return false
+		}
+		c := &schema.Columns[i]
+		if value, size := c.Value(field), integerSize(c); value == nil && c.NotNull || size > 0 && len(value) > size {
+			return true
+		}
+		data = rest
 	}
-	return field[tagSize+1:]
+	return len(data) > 0
 }

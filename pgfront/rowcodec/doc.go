@@ -4,12 +4,14 @@
 // the columns: defaults, NOT NULL, the length of the key, and the fields of columns that were added later:
 //
 //	a column of CREATE STREAM   null, or | value |
-//	a column of ADD COLUMN      null                  the column's default, which so is what older rows show
-//	                            | tag |               null, if the default is something else
+//	a column of ADD COLUMN      null                  the column's first default, which older rows show too
+//	                            | tag |               null, if that default is something else
 //	                            | tag | 1 | value |   any other value
 //
 // The tag is state.Column.Tag in four bytes. A field with another tag belongs to a column that the catalog has lost
 // in a recovery, and counts as the default. Fields beyond the known columns are ignored.
+//
+// A dropped column keeps its field, but has no place among the values. widen.go has the values of widened columns.
 //
 // A stream without declared columns has one, data, whose value is the entry's data as it is.
 //

@@ -3,6 +3,7 @@ package rowcodec
 import (
 	"bytes"
 	"encoding/binary"
+	"iter"
 	"slices"
 
 	"github.com/jackc/pgerrcode"
@@ -34,13 +35,31 @@ func New(stream string, schema *state.Schema) *Layout {
 	return &Layout{stream: stream, schema: schema, columns: Columns(schema)}
 }
 
-// Columns describes the declared columns of a stream, or its column data. The caller must not change the list.
+// visible yields the columns that are not dropped: the index of each in Columns, and that of its field.
+func visible(schema *state.Schema) iter.Seq2[int, int] {
+	return func(yield func(int, int) bool) {
+		index := 0
+		for field := range schema.Columns {
+			if schema.Columns[field].Dropped {
+				continue
+			}
+			if !yield(index, field) {
+				return
+			}
+			index++
+		}
+	}
+}
+
+// Columns describes the declared columns of a stream that are not dropped, or its column data. The caller must not
+// change the list.
 func Columns(schema *state.Schema) []relation.Column {
 	if schema == nil {
 		return relation.DataColumns
 	}
-	list := make([]relation.Column, len(schema.Columns))
-	for i, c := range schema.Columns {
+	list := make([]relation.Column, schema.Visible(len(schema.Columns)))
+	for i, field := range visible(schema) {
+		c := &schema.Columns[field]
 		list[i] = relation.Column{Name: c.Name, Type: datum.OID(c.Type), Modifier: c.Typmod + 1, NotNull: c.NotNull,
 			Default: c.DefaultText}
 	}
@@ -61,30 +80,26 @@ func (l *Layout) Defaults() []datum.Value {
 	if l.schema == nil {
 		return values
 	}
-	var reader datum.StoredReader
-	for i, c := range l.schema.Columns {
-		if c.Default != nil {
-			values[i], _ = reader.Read(datum.OID(c.Type), c.Default) // Check has read it before
+	for i, field := range visible(l.schema) {
+		if c := &l.schema.Columns[field]; c.Default != nil {
+			values[i], _ = ReadValue(c, c.Default) // Check has read it before
 		}
 	}
 	return values
 }
 
-// Parse reads the value of column i as a client sends it.
-func (l *Layout) Parse(codec *datum.Codec, i int, format int16, field []byte) (datum.Value, error) {
-	c := &l.columns[i]
-	if c.Typmod() < 0 {
-		return codec.Parse(c.Type, format, field)
+// Fields returns the fields of those Columns that are true in used.
+func (l *Layout) Fields(used []bool) row.Set {
+	var fields []int
+	for i, field := range visible(l.schema) {
+		if used[i] {
+			fields = append(fields, field)
+		}
 	}
-	return codec.ParseModified(c.Type, c.Typmod(), format, field)
+	return row.SetOf(fields...)
 }
 
-// AppendField appends the bytes of a value of column i, which is not null. They are the field of a key.
-func (l *Layout) AppendField(buf []byte, i int, v datum.Value) ([]byte, error) {
-	return datum.AppendStored(buf, l.columns[i].Type, v)
-}
-
-// Encode returns the data of an entry. It takes a value for each column, which has the column's type and modifier. The
+// Encode returns the data of an entry. It takes a value for each of Columns, which has the column's type and modifier. The
 // result may be kept; for a stream of bytes it is the value's own memory.
 func (l *Layout) Encode(values []datum.Value) ([]byte, error) {
 	if l.schema == nil {
@@ -95,7 +110,11 @@ func (l *Layout) Encode(values []datum.Value) ([]byte, error) {
 	}
 	l.reserve()
 	b := row.NewBuilder(l.free)
-	for i, v := range values {
+	for i := range l.schema.Columns {
+		v := datum.Null
+		if !l.schema.Columns[i].Dropped {
+			v, values = values[0], values[1:]
+		}
 		field, err := l.encodeField(i, v)
 		if err != nil {
 			return nil, err
@@ -120,10 +139,7 @@ func (l *Layout) reserve() {
 	}
 }
 
-// tagSize is the size of the tag of an added column. The byte after it says that a value follows.
-const tagSize = 4
-
-// encodeField returns the field for a value of column i, nil for null. It is valid until the next call.
+// encodeField returns field i for a value, nil for null. It is valid until the next call.
 func (l *Layout) encodeField(i int, v datum.Value) (field []byte, err error) {
 	c := &l.schema.Columns[i]
 	field = l.field
@@ -134,12 +150,12 @@ func (l *Layout) encodeField(i int, v datum.Value) (field []byte, err error) {
 	case !v.IsNull():
 	case c.NotNull:
 		return nil, NullError(l.stream, c.Name)
-	case c.Tag != 0 && c.Default != nil:
-		return field[:tagSize], nil
+	case c.Tag != 0 && c.Missing() != nil:
+		return field[:state.TagSize], nil
 	default:
 		return nil, nil
 	}
-	if field, err = datum.AppendStored(field, datum.OID(c.Type), v); err != nil {
+	if field, err = AppendValue(field, c, v); err != nil {
 		return nil, err
 	}
 	if cap(field) <= maxBlock {
@@ -148,7 +164,7 @@ func (l *Layout) encodeField(i int, v datum.Value) (field []byte, err error) {
 	switch {
 	case i+1 == l.schema.Key && len(field) > state.KeyMax:
 		return nil, l.keyError(c.Name, len(field))
-	case c.Tag != 0 && c.Default != nil && bytes.Equal(field[tagSize+1:], c.Default):
+	case c.Tag != 0 && c.Missing() != nil && bytes.Equal(field[state.TagSize+1:], c.Missing()):
 		return nil, nil
 	}
 	return field, nil

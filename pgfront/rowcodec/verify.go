@@ -16,7 +16,7 @@ import (
 // Verifier checks rows that come from outside, as in a restore. A Decoder trusts its input, so each value must be
 // exactly what Encode would have written. One goroutine at a time uses a Verifier.
 type Verifier struct {
-	layout *Layout
+	schema *state.Schema
 	codec  *datum.Codec
 	buf    []byte
 }
@@ -27,9 +27,9 @@ func NewVerifier(schema *state.Schema) (*Verifier, error) {
 	if err := Check(schema); err != nil {
 		return nil, errors.New(message(err))
 	}
-	v := &Verifier{layout: New("", schema), codec: datum.NewCodec(datum.DefaultStyle(), nil)}
+	v := &Verifier{schema: schema, codec: datum.NewCodec(datum.DefaultStyle(), nil)}
 	for i := 0; schema != nil && i < len(schema.Columns); i++ {
-		if err := v.verifyColumn(i); err != nil {
+		if err := v.verifyColumn(&schema.Columns[i]); err != nil {
 			return nil, fmt.Errorf("column %q: %w", schema.Columns[i].Name, err)
 		}
 	}
@@ -39,20 +39,36 @@ func NewVerifier(schema *state.Schema) (*Verifier, error) {
 // literal matches a constant as pg_get_expr prints it, and its type. Tools run that text.
 var literal = regexp.MustCompile(`^(?:true|false|[-+.0-9eE]+|'(?:[^']|'')*'::(.+))$`)
 
-func (v *Verifier) verifyColumn(i int) error {
-	c := &v.layout.schema.Columns[i]
-	switch {
-	case !validTypmod(datum.OID(c.Type), c.Typmod):
-		return fmt.Errorf("%d is no modifier of type %s", c.Typmod, datum.TypeName(datum.OID(c.Type)))
-	case c.Default == nil && c.NotNull && c.Tag != 0:
+// verifyColumn replays the changes of a column.
+func (v *Verifier) verifyColumn(c *state.Column) error {
+	history := c.History()
+	if c.Tag != 0 && history[0].NotNull && history[0].Default == nil {
 		return errors.New("it was added as NOT NULL without a default")
-	case c.Default == nil && c.DefaultText == "":
+	}
+	var then *state.Column
+	for n, d := range history {
+		switch t := datum.OID(d.Type); {
+		case !datum.Storable(t) || !validTypmod(t, d.Typmod):
+			return fmt.Errorf("%d is no modifier of type %s", d.Typmod, datum.TypeName(t))
+		case then != nil && (!Widens(then, t, d.Typmod) || d.NotNull && !then.NotNull):
+			return errors.New("it accepts fewer values than before")
+		}
+		then = &state.Column{Type: d.Type, Typmod: d.Typmod, NotNull: d.NotNull, Former: history[:n]}
+		if err := v.verifyDefault(then, d); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (v *Verifier) verifyDefault(c *state.Column, d state.Definition) error {
+	if d.Default == nil && d.DefaultText == "" {
 		return nil
 	}
-	if parts := literal.FindStringSubmatch(c.DefaultText); parts != nil && c.Default != nil {
-		switch parts[1] {
-		case "", "integer", "bigint", "numeric", datum.FormatType(datum.OID(c.Type), -1):
-			return v.verifyValue(i, c.Default)
+	if parts := literal.FindStringSubmatch(d.DefaultText); parts != nil && d.Default != nil {
+		switch parts[1] { // the text keeps its type when the column is widened
+		case "", "smallint", "integer", "bigint", "numeric", "text", "character varying", datum.FormatType(datum.OID(c.Type), -1):
+			return v.verifyValue(c, d.Default)
 		}
 	}
 	return errors.New("its default is not a constant")
@@ -71,7 +87,7 @@ func validTypmod(t datum.OID, typmod int32) bool {
 		precision, scale := datum.NumericTypmod(typmod)
 		return 1 <= precision && precision <= 1000 && -1000 <= scale && scale <= 1000
 	case t == datum.TimestampOID, t == datum.TimestamptzOID, t == datum.TimeOID:
-		return typmod <= 6
+		return typmod <= timeDigitsMax
 	}
 	return t == datum.IntervalOID
 }
@@ -79,7 +95,7 @@ func validTypmod(t datum.OID, typmod int32) bool {
 // Verify returns an error unless data is a row of the stream. Fields that a Decoder ignores are accepted: a stream has
 // them if its catalog has lost a column in a recovery.
 func (v *Verifier) Verify(data []byte) (err error) {
-	schema := v.layout.schema
+	schema := v.schema
 	if schema == nil {
 		return nil
 	}
@@ -101,7 +117,7 @@ func (v *Verifier) Verify(data []byte) (err error) {
 var errNull = errors.New("it is null")
 
 func (v *Verifier) verifyField(i int, field []byte) error {
-	schema := v.layout.schema
+	schema := v.schema
 	switch c := &schema.Columns[i]; {
 	case c.Tag == 0 && field == nil && c.NotNull:
 		return errNull
@@ -114,32 +130,39 @@ func (v *Verifier) verifyField(i int, field []byte) error {
 	case i+1 == schema.Version && len(field) == 8 && binary.BigEndian.Uint64(field) > 1 && schema.IsUnique():
 		return errors.New("the key is unique, so it must be 1")
 	case c.Tag == 0:
-		return v.verifyValue(i, field)
-	case len(field) < tagSize || len(field) > tagSize && field[tagSize] != 1:
+		return v.verifyValue(c, field)
+	case len(field) < state.TagSize || len(field) > state.TagSize && field[state.TagSize] != 1:
 		return errors.New("it has no tag")
 	case binary.BigEndian.Uint32(field) != c.Tag:
 		return nil
-	case len(field) > tagSize:
-		return v.verifyValue(i, field[tagSize+1:])
+	case len(field) > state.TagSize:
+		return v.verifyValue(c, field[state.TagSize+1:])
 	case c.NotNull:
 		return errNull
 	}
 	return nil
 }
 
-func (v *Verifier) verifyValue(i int, stored []byte) error {
-	value, err := v.layout.Parse(v.codec, i, datum.BinaryFormat, stored)
+func (v *Verifier) verifyValue(c *state.Column, stored []byte) error {
+	value, err := v.parse(c, binaryForm(c, stored))
 	if err == nil {
-		v.buf, err = v.layout.AppendField(v.buf[:0], i, value)
+		v.buf, err = AppendValue(v.buf[:0], c, value)
 	}
 	switch {
-	case err != nil && datum.StoredOutOfRange(v.layout.columns[i].Type, stored):
+	case err != nil && datum.StoredOutOfRange(datum.OID(c.Type), stored):
 	case err != nil:
 		return errors.New(message(err))
 	case !bytes.Equal(v.buf, stored):
 		return errors.New("its value is not in the stored form")
 	}
 	return nil
+}
+
+func (v *Verifier) parse(c *state.Column, value []byte) (datum.Value, error) {
+	if c.Typmod < 0 {
+		return v.codec.Parse(datum.OID(c.Type), datum.BinaryFormat, value)
+	}
+	return v.codec.ParseModified(datum.OID(c.Type), c.Typmod, datum.BinaryFormat, value)
 }
 
 // message returns the text of an error without a SQLSTATE.

@@ -52,8 +52,8 @@ func (s *source) Next(ctx context.Context) (*logical.Table, []replication.Entry,
 		return nil, nil, err
 	}
 	err := s.adopt(s.manager.Cluster.Catalog.Snapshot())
-	// This node may get an entry before the ADD COLUMN that came first. The subscriber would lack that value for ever.
-	if err == nil && slices.ContainsFunc(s.page, s.hasUnknownColumn) {
+	// This node may get an entry before the ALTER that came first. The subscriber would lack an added value for ever.
+	if err == nil && slices.ContainsFunc(s.page, s.hasLaterColumns) {
 		var now *state.Snapshot
 		if now, _, err = s.manager.fresh(ctx); err == nil {
 			err = s.adopt(now)
@@ -62,7 +62,7 @@ func (s *source) Next(ctx context.Context) (*logical.Table, []replication.Entry,
 	return s.table, s.page, err
 }
 
-func (s *source) hasUnknownColumn(e replication.Entry) bool {
+func (s *source) hasLaterColumns(e replication.Entry) bool {
 	return rowcodec.Exceeds(s.schema, e.Data)
 }
 

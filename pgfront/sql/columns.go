@@ -42,27 +42,6 @@ func (p *Parser) columnDefs() (defs []ColumnDef, unique []UniqueKey) {
 	return defs, unique
 }
 
-// addedColumns is ADD [COLUMN] [IF NOT EXISTS] name type …, ADD …, as in ALTER TABLE.
-func (p *Parser) addedColumns() (defs []ColumnDef) {
-	at := p.peek().start - p.base
-	for _, node := range p.asTableStatement("ALTER TABLE t ", len(p.tokens)).GetAlterTableStmt().GetCmds() {
-		switch cmd := node.GetAlterTableCmd(); cmd.GetSubtype() {
-		case pg_query.AlterTableType_AT_AddColumn:
-			def, unique := p.columnDef(cmd.GetDef().GetColumnDef())
-			if unique != nil {
-				p.refuse(addedUnique, hintAddedUnique, unique[0].Location)
-			}
-			def.IfNotExists = cmd.GetMissingOk()
-			defs = append(defs, def)
-		case pg_query.AlterTableType_AT_AddConstraint:
-			p.refuseConstraint(cmd.GetDef().GetConstraint())
-		default:
-			p.refuse("ADD COLUMN together with another action", "", at)
-		}
-	}
-	return defs
-}
-
 // asTableStatement has PostgreSQL's parser read the tokens before end as the rest of a statement about a table.
 // They keep their places, as in parseExpression.
 func (p *Parser) asTableStatement(beginning string, end int) *pg_query.Node {
@@ -99,10 +78,7 @@ func (p *Parser) columnDef(n *pg_query.ColumnDef) (def ColumnDef, unique []Uniqu
 				p.failAt(c.GetLocation(), pgerror.Newf(pgerrcode.SyntaxError,
 					"multiple default values specified for column \"%s\"", def.Name))
 			}
-			if def.Default = c.GetRawExpr(); !isConstant(def.Default) {
-				p.refuse("a DEFAULT that is not a constant",
-					"Give the value in each INSERT. The column appended_at has the time of every entry.", c.GetLocation())
-			}
+			def.Default = p.constantDefault(c.GetRawExpr(), c.GetLocation())
 		default:
 			p.refuseConstraint(c)
 		}
@@ -132,6 +108,14 @@ func (p *Parser) refuseColumnOptions(n *pg_query.ColumnDef) {
 	case n.GetFdwoptions() != nil:
 		p.refuse("OPTIONS of a column", "", n.GetLocation())
 	}
+}
+
+func (p *Parser) constantDefault(n *pg_query.Node, location int32) *pg_query.Node {
+	if !isConstant(n) {
+		p.refuse("a DEFAULT that is not a constant",
+			"Give the value in each INSERT. The column appended_at has the time of every entry.", location)
+	}
+	return n
 }
 
 // isConstant reports whether an expression has only literals, operators and arrays. A cast of anything but a literal

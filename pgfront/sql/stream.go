@@ -1,7 +1,5 @@
 package sql
 
-import "strings"
-
 // streamVerbs are part of every grammar.
 var streamVerbs = []Syntax{
 	NewSyntax[CreateStream]("CREATE STREAM"),
@@ -54,6 +52,8 @@ type (
 	SetOwner struct{ To Role }
 	// AddColumns is ADD [COLUMN] name type, ADD ….
 	AddColumns struct{ Columns []ColumnDef }
+	// AlterColumns is a list of actions on columns, not all of which are ADD.
+	AlterColumns struct{ Actions []ColumnAction }
 	// RenameColumn is RENAME [COLUMN] a TO b.
 	RenameColumn struct{ From, To string }
 )
@@ -65,6 +65,7 @@ func (CancelMove) alterAction()    {}
 func (RecoverStream) alterAction() {}
 func (SetOwner) alterAction()      {}
 func (AddColumns) alterAction()    {}
+func (AlterColumns) alterAction()  {}
 func (RenameColumn) alterAction()  {}
 
 func (s *AlterStream) Parse(p *Parser) {
@@ -73,15 +74,12 @@ func (s *AlterStream) Parse(p *Parser) {
 	s.Action = p.alterAction()
 	switch next := p.peek(); {
 	case s.Action != nil:
-	case p.isWord(next, "add"):
-		s.Action = AddColumns{Columns: p.addedColumns()}
+	case p.isWord(next, "add"), p.isWord(next, "drop"), p.isWord(next, "alter"):
+		s.Action = p.columnActions()
 	case p.Maybe("rename", "column"), p.Maybe("rename"):
 		from := p.Identifier()
 		p.Expect("to")
 		s.Action = RenameColumn{From: from, To: p.Identifier()}
-	case p.Maybe("drop"), p.Maybe("alter"):
-		p.refuse(strings.ToUpper(p.text(next))+" COLUMN",
-			"Entries never change. Rename the column, and add another in its place.", next.start-p.base)
 	default:
 		p.Unexpected()
 	}

@@ -16,7 +16,7 @@ import (
 // wantColumns compares the names of a stream's declared columns.
 func (n *node) wantColumns(stream, want string) {
 	n.t.Helper()
-	n.want("SELECT attname FROM pg_attribute WHERE attrelid = '"+stream+"'::regclass AND attnum > 3 ORDER BY attnum",
+	n.want("SELECT attname FROM pg_attribute WHERE attrelid = '"+stream+"'::regclass AND attnum > 3 AND NOT attisdropped ORDER BY attnum",
 		want)
 }
 
@@ -68,6 +68,37 @@ func TestColumns(t *testing.T) {
 	}
 	testMalformedRows(t, n)
 	testLaterColumn(t, n, dir, times[2])
+}
+
+// TestRedefinedColumns fails if a restore does not bring back the types, defaults and dropped columns of its time.
+func TestRedefinedColumns(t *testing.T) {
+	t.Parallel()
+	n, dir := startNode(t), t.TempDir()
+	n.exec("CREATE STREAM s (fax text NOT NULL, k int, price numeric(6,2) DEFAULT 1) WITH (writers = 'any', key = 'k')",
+		"INSERT INTO s VALUES ('fax', 1)")
+	n.backup(dir)
+	before := now()
+	n.exec("ALTER STREAM s DROP fax, ALTER k TYPE bigint, ALTER price TYPE numeric(9,3), ALTER price SET DEFAULT 2.125",
+		"INSERT INTO s VALUES (5000000000)")
+	after := now()
+	n.backup(dir)
+	wantIntact(t, dir)
+	n.restore(dir, "--stream", "s", "--as", "earlier", "--until", before)
+	n.want("SELECT fax, pg_typeof(k), price FROM earlier", "fax integer 1.00")
+	n.restore(dir, "--stream", "s", "--as", "latest")
+	n.wantColumns("latest", "version, k, price")
+	n.exec("INSERT INTO latest (version, k) VALUES (1, 1) ON CONFLICT DO NOTHING", "INSERT INTO latest VALUES (1)")
+	n.want("SELECT version, k, price FROM latest WHERE k IN (1, 5000000000)", "1 1 1.000, 1 5000000000 2.125, 2 1 2.125")
+
+	rewriteRecords(t, dir, func(r *record) { // as if the catalog's clock had been ahead
+		for _, c := range r.Streams[0].Schema.Columns {
+			for i := range c.Former {
+				c.Former[i].Until = c.Former[i].Until.AddDate(0, 0, 1)
+			}
+		}
+	})
+	wantSays(t, n.restore(dir, "--stream", "s", "--as", "unsure", "--until", after), "the columns of the next backup")
+	n.want("SELECT k FROM unsure", "1, 5000000000")
 }
 
 // If the time of ADD COLUMN is wrong, a restore must not hide the values of that column.

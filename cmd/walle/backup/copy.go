@@ -133,7 +133,7 @@ func (c *copier) begin(b beginning) (err error) {
 	if b.stream != c.ID {
 		return errRenamed
 	}
-	if !c.Schema.Extends(b.schema) { // a column was added since the run began, and the entries may have it
+	if !c.Schema.Extends(b.schema) { // the columns have changed since the run began, and entries may need the new ones
 		c.Schema = b.schema
 	}
 	if c.rows, err = rowcodec.NewVerifier(c.Schema); err != nil {

@@ -34,7 +34,8 @@ func columnsAt(t time.Time, earlier, later *state.Schema, changes []state.NameCh
 			}
 			break
 		}
-		if then.Index(names[i]) >= 0 {
+		c.Rewind(t)
+		if !c.Dropped && then.Index(names[i]) >= 0 {
 			return later
 		}
 		c.Name = names[i]
@@ -59,7 +60,7 @@ func (j *job) setColumns(t time.Time, later *stream, changes []state.NameChange)
 	switch {
 	case j.Schema == nil:
 	case later == nil: // it was dropped: only its renames are known
-		j.Schema = columnsAt(t, j.Schema, j.Schema, changes)
+		j.Schema, j.laterSchema = columnsAt(t, j.Schema, j.Schema, changes), j.Schema
 	case later.Schema.Extends(j.Schema):
 		j.Schema, j.laterSchema = columnsAt(t, j.Schema, later.Schema, changes), later.Schema
 		j.FormerColumns = later.FormerColumns

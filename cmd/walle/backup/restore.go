@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -199,7 +200,7 @@ func (r *restore) restoreStream(ctx context.Context, j *job) error {
 }
 
 // errLaterColumn happens if the clocks of the writer and the catalog differ, or the catalog has forgotten a change.
-var errLaterColumn = errors.New("an entry has a column that seems to have been added later")
+var errLaterColumn = errors.New("an entry has a column that seems to have been added or altered later")
 
 // hides reports whether a row has a value that only the columns of a later record would show.
 func (j *job) hides(data []byte) bool {
@@ -222,6 +223,14 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 		return err
 	}
 	options = append(options, inherited...)
+	var rewound *state.Schema // nil unless it may be narrower than the columns with which the entries were written
+	if j.laterSchema.IsRedefined() && !j.Schema.Equal(j.laterSchema) {
+		rewound = j.Schema
+	}
+	rows, err := rowcodec.NewVerifier(rewound)
+	if err != nil {
+		return err
+	}
 	j.expiry = j.newExpiry()
 	return r.copyFrom(ctx, "COPY walle.restore FROM STDIN ("+strings.Join(options, ", ")+")", func(w *rowWriter) error {
 		base := &replication.Entry{ID: j.Base.ID, Term: j.above, AppendedAt: j.Base.At,
@@ -233,7 +242,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 			if e.ID%barEntries == 0 {
 				r.bar.Add(barEntries, fmt.Sprintf("stream %q, entry %d", j.as, e.ID))
 			}
-			if j.hides(e.Data) {
+			if j.hides(e.Data) || rows.Verify(e.Data) != nil {
 				return errLaterColumn
 			}
 			j.expiry.add(e)

@@ -35,7 +35,7 @@ func relationOf(stream string) string { return "public." + identifier(stream) }
 
 func listColumns(ctx context.Context, s *session, stream string) ([]column, error) {
 	columns, err := selectAll[column](ctx, s, `SELECT attname, atttypid, format_type(atttypid, atttypmod)
-FROM pg_attribute WHERE attrelid = `+literal(relationOf(stream))+"::regclass AND attnum > 0 ORDER BY attnum")
+FROM pg_attribute WHERE attrelid = `+literal(relationOf(stream))+"::regclass AND attnum > 0 AND NOT attisdropped ORDER BY attnum")
 	if err == nil && len(columns) <= entryColumns {
 		err = errNoStream(stream)
 	}

@@ -27,7 +27,7 @@ type target struct {
 func findTarget(ctx context.Context, conn *pgx.Conn, name string) (*target, error) {
 	t := &target{name: name, types: make(map[string]uint32)}
 	rows, _ := conn.Query(ctx, `SELECT attname::text, atttypid FROM pg_attribute
-		WHERE attrelid = $1::text::regclass AND attnum > 3 ORDER BY attnum`, stream.SQL(name))
+		WHERE attrelid = $1::text::regclass AND attnum > 3 AND NOT attisdropped ORDER BY attnum`, stream.SQL(name))
 	var column string
 	var oid uint32
 	_, err := pgx.ForEachRow(rows, []any{&column, &oid}, func() error {

@@ -1,6 +1,7 @@
 package pgcatalog
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,13 +12,14 @@ import (
 func listAttributes(cat Catalog) []record {
 	var list []record
 	for _, d := range cat.classes() {
+		first := len(list)
 		for i, c := range d.Columns {
 			t := datum.TypeInfo(c.Type)
 			if t == nil {
 				continue
 			}
 			rec := record{
-				"attrelid": oidValue(d.OID), "attname": text(c.Name), "attnum": datum.Int(int64(i + 1)),
+				"attrelid": oidValue(d.OID), "attname": text(c.Name), "attnum": datum.Int(int64(d.Number(i))),
 				"atttypid": oidValue(c.Type), "atttypmod": datum.Int(int64(c.Typmod())), "attlen": datum.Int(int64(t.Len)),
 				"attbyval": datum.Bool(t.ByVal), "attstorage": char(t.Storage), "attalign": char(t.Align),
 				"attnotnull": datum.Bool(c.NotNull), "atthasdef": datum.Bool(defaultOf(d, i) != ""),
@@ -32,8 +34,20 @@ func listAttributes(cat Catalog) []record {
 			}
 			list = append(list, rec)
 		}
+		for _, number := range d.Dropped {
+			list = slices.Insert(list, first+number-1, droppedAttribute(d, number))
+		}
 	}
 	return list
+}
+
+func droppedAttribute(d *relation.Desc, number int) record {
+	return record{
+		"attrelid": oidValue(d.OID), "attname": text("........pg.dropped." + strconv.Itoa(number) + "........"),
+		"attnum": datum.Int(int64(number)), "attisdropped": datum.Bool(true), "attislocal": datum.Bool(true),
+		"atttypmod": datum.Int(-1), "attlen": datum.Int(-1), "attcacheoff": datum.Int(-1),
+		"attstorage": char('x'), "attalign": char('i'),
+	}
 }
 
 // isIdentity reports whether column i is shown as a generated id. See defaultOf for shared streams.
@@ -66,8 +80,8 @@ func listDefaults(cat Catalog) []record {
 	for _, d := range cat.relations() {
 		for i := range d.Columns {
 			if value := defaultOf(d, i); value != "" {
-				list = append(list, record{"oid": oidValue(d.OID<<11 | OID(i+1)), "adrelid": oidValue(d.OID),
-					"adnum": datum.Int(int64(i + 1)), "adbin": text(value)})
+				list = append(list, record{"oid": oidValue(d.OID<<11 | OID(d.Number(i))), "adrelid": oidValue(d.OID),
+					"adnum": datum.Int(int64(d.Number(i))), "adbin": text(value)})
 			}
 		}
 	}
@@ -87,9 +101,9 @@ func listInfoColumns(cat Catalog) []record {
 func infoColumn(cat Catalog, d *relation.Desc, i int, c relation.Column) record {
 	rec := record{
 		"table_catalog": cat.databaseName(), "table_schema": text(d.Schema), "table_name": text(d.Name),
-		"column_name": text(c.Name), "ordinal_position": datum.Int(int64(i + 1)), "is_nullable": yesNo(!c.NotNull),
+		"column_name": text(c.Name), "ordinal_position": datum.Int(int64(d.Number(i))), "is_nullable": yesNo(!c.NotNull),
 		"data_type": text(datum.TypeName(c.Type)), "udt_catalog": cat.databaseName(), "udt_schema": text("pg_catalog"),
-		"dtd_identifier": text(strconv.Itoa(i + 1)), "is_self_referencing": yesNo(false), "is_identity": yesNo(false),
+		"dtd_identifier": text(strconv.Itoa(d.Number(i))), "is_self_referencing": yesNo(false), "is_identity": yesNo(false),
 		"identity_cycle": yesNo(false), "is_generated": text("NEVER"), "is_updatable": yesNo(d.Schema == "public"),
 	}
 	if t := datum.TypeInfo(c.Type); t != nil {

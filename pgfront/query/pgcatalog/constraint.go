@@ -210,7 +210,7 @@ func operatorClass(t OID) OID {
 // numbers returns the attnum of each column.
 func (k Index) numbers() (list []Value) {
 	for _, i := range k.Columns {
-		list = append(list, datum.Int(int64(i+1)))
+		list = append(list, datum.Int(int64(k.Stream.Number(i))))
 	}
 	return list
 }

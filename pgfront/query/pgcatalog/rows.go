@@ -49,7 +49,7 @@ func listClasses(cat Catalog) []record {
 		list = append(list, record{
 			"oid": oidValue(d.OID), "relname": text(d.Name), "relnamespace": oidValue(SchemaOID(d.Schema)),
 			"relowner": oidValue(OID(access.Owner)), "relacl": cat.ACL(access.ACL), "relam": oidValue(methods[d.Kind]), "relkind": char(byte(d.Kind)),
-			"relnatts": datum.Int(int64(len(d.Columns))), "relhasindex": datum.Bool(d.EntryID >= 0),
+			"relnatts": datum.Int(int64(len(d.Columns) + len(d.Dropped))), "relhasindex": datum.Bool(d.EntryID >= 0),
 			"relpersistence": char('p'), "relreplident": char(identity), "relispopulated": datum.Bool(true),
 			"reltuples": datum.Float(-1), "reloptions": options,
 		})

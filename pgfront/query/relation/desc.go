@@ -38,6 +38,7 @@ type Desc struct {
 	OID     datum.OID
 	Kind    Kind
 	Columns []Column
+	Dropped []int // the numbers of the columns that were dropped, ascending
 	// EntryID and AppendedAt are the indices of the columns on which the relation is ordered
 	// and can be bounded, -1 if it has none. appended_at does not decrease along entry_id.
 	EntryID    int
@@ -48,6 +49,17 @@ type Desc struct {
 	Shared     bool          // a stream that takes appends from every session
 	// ByName says that the first column is a text, and that every scan returns the rows in its order.
 	ByName bool
+}
+
+// Number returns the attnum of the column with an index. A column keeps it when others are dropped.
+func (d *Desc) Number(index int) int {
+	number := index + 1
+	for _, dropped := range d.Dropped {
+		if dropped <= number {
+			number++
+		}
+	}
+	return number
 }
 
 // Key is the indexed column of a stream.

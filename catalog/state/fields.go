@@ -1,0 +1,73 @@
+package state
+
+import (
+	"bytes"
+	"encoding/binary"
+	"slices"
+
+	"github.com/walle-log/walle/internal/row"
+)
+
+// TagSize is the size of the Tag in the field of an added column. The byte after it says that a value follows.
+const TagSize = 4
+
+// Value returns the bytes of the value in a field of c, or nil for null. docs/internals/rows.md has the format.
+func (c *Column) Value(field []byte) []byte {
+	switch {
+	case c.Tag == 0:
+		return field
+	case len(field) < TagSize || binary.BigEndian.Uint32(field) != c.Tag:
+		return c.Missing()
+	case len(field) == TagSize:
+		return nil
+	}
+	return field[TagSize+1:]
+}
+
+// Missing returns the value of an added column in a row that lacks it: the default with which it was added.
+func (c *Column) Missing() []byte {
+	if len(c.Former) > 0 {
+		return c.Former[0].Default
+	}
+	return c.Default
+}
+
+// Repeats reports whether the INSERT that has made retry may have made stored too, with any columns that the stream has
+// had. Dropped columns do not count, and one for which the statement gave no value may have any of its defaults. The
+// zero Set stands for all columns, as older nodes send none.
+func (s *Schema) Repeats(stored, retry []byte, given row.Set) bool {
+	if same := bytes.Equal(stored, retry); same || !s.IsRedefined() {
+		return same
+	}
+	for i := range s.Columns {
+		var first, again []byte
+		var err error
+		if first, stored, err = row.Cut(stored); err != nil {
+			return false
+		}
+		if again, retry, err = row.Cut(retry); err != nil {
+			return false
+		}
+		switch c := &s.Columns[i]; {
+		case c.Dropped, c.sameValue(c.Value(first), c.Value(again)):
+		case given == "", given.Has(i), !c.hasHadDefault(c.Value(first)):
+			return false
+		}
+	}
+	return bytes.Equal(stored, retry)
+}
+
+func (c *Column) hasHadDefault(value []byte) bool {
+	has := func(d Definition) bool { return sameField(d.Default, value) }
+	return has(c.Current()) || slices.ContainsFunc(c.Former, has)
+}
+
+// sameValue compares bytes, with one exception. A numeric(10,2) stores 1.5 as 1.50, but not once it has lost its
+// modifier. The two differ only in the scale in their header.
+func (c *Column) sameValue(a, b []byte) bool {
+	const numericOID, scaleAt, digitsAt = 1700, 6, 8
+	if c.Type == numericOID && c.Typmod < 0 && c.First().Typmod >= 0 && min(len(a), len(b)) >= digitsAt {
+		return bytes.Equal(a[:scaleAt], b[:scaleAt]) && bytes.Equal(a[digitsAt:], b[digitsAt:])
+	}
+	return sameField(a, b)
+}

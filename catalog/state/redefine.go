@@ -1,0 +1,166 @@
+package state
+
+import (
+	"bytes"
+	"hash/fnv"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Definition is the part of a Column that ALTER COLUMN and DROP COLUMN change. No change rewrites a row, so a column
+// keeps its former definitions: the first one says what stored bytes mean, a retry may have been sent under any of
+// them, and a restore goes back to the one of its time.
+type Definition struct {
+	Type        uint32
+	Typmod      int32
+	NotNull     bool `json:",omitempty"`
+	Default     []byte
+	DefaultText string    `json:",omitempty"`
+	Until       time.Time // when it was replaced; zero for the current one
+}
+
+// alike reports whether two definitions make the same rows.
+func (d Definition) alike(o Definition) bool {
+	return d.Type == o.Type && d.Typmod == o.Typmod && d.NotNull == o.NotNull && sameField(d.Default, o.Default)
+}
+
+func sameField(a, b []byte) bool { return (a == nil) == (b == nil) && bytes.Equal(a, b) }
+
+// Current returns the definition that c has now.
+func (c *Column) Current() Definition {
+	return Definition{Type: c.Type, Typmod: c.Typmod, NotNull: c.NotNull, Default: c.Default, DefaultText: c.DefaultText}
+}
+
+// First returns the definition with which c was declared.
+func (c *Column) First() Definition {
+	if len(c.Former) > 0 {
+		return c.Former[0]
+	}
+	return c.Current()
+}
+
+// History returns all definitions that c has had, from the first to the current one.
+func (c *Column) History() []Definition { return append(slices.Clip(c.Former), c.Current()) }
+
+func (c *Column) set(d Definition) {
+	c.Type, c.Typmod, c.NotNull, c.Default, c.DefaultText = d.Type, d.Typmod, d.NotNull, d.Default, d.DefaultText
+}
+
+// Redefine gives c a definition, unless it has that already. The caller has checked that all rows fit it.
+func (c *Column) Redefine(d Definition) {
+	if !d.alike(c.Current()) {
+		c.Former = c.History()
+		c.set(d)
+	}
+}
+
+// Drop hides c. It keeps its field, which is null in later rows.
+func (c *Column) Drop() {
+	c.Former, c.Dropped = c.History(), true
+	c.set(Definition{Type: c.Type, Typmod: c.Typmod})
+}
+
+// Rewind undoes the changes of c's definition that were made after t.
+func (c *Column) Rewind(t time.Time) {
+	if i := slices.IndexFunc(c.Former, func(d Definition) bool { return d.Until.After(t) }); i >= 0 {
+		c.set(c.Former[i])
+		c.Former, c.Dropped = c.Former[:i], false
+	}
+}
+
+// continues reports whether c is the column old, after any number of changes.
+func (c Column) continues(old Column) bool {
+	n := len(old.Former)
+	switch {
+	case c.Tag != old.Tag, len(c.Former) < n, !slices.EqualFunc(c.Former[:n], old.Former, Definition.alike):
+		return false
+	case len(c.Former) == n:
+		return c.Dropped == old.Dropped && c.Current().alike(old.Current())
+	}
+	return !old.Dropped && c.Former[n].alike(old.Current())
+}
+
+// IsRedefined reports whether a column has been altered or dropped. Such a schema needs Version8.
+func (s *Schema) IsRedefined() bool {
+	return s != nil && slices.ContainsFunc(s.Columns, func(c Column) bool { return len(c.Former) > 0 })
+}
+
+// clone returns a copy of s whose columns may be changed.
+func (s *Schema) clone() *Schema {
+	clone := *s
+	clone.Columns = slices.Clone(s.Columns)
+	return &clone
+}
+
+// checksum identifies the content of s.
+func (s *Schema) checksum() uint64 {
+	h := fnv.New64a()
+	h.Write(encode(Version8, func(c *coder) { c.schema(&s) }))
+	return h.Sum64()
+}
+
+// ColumnsRedefined replaces the columns of a stream, from Version8 on. The fold knows no types, so the statement has
+// judged the change, and the entry has no effect unless the stream still has the columns that the statement saw.
+type ColumnsRedefined struct {
+	ID    replication.StreamID
+	Named string // as in StreamDropped
+	From  uint64 // the checksum of those columns
+	To    *Schema
+}
+
+// Redefined returns the entry for the changes that edit makes in a copy of a stream's columns.
+func Redefined(d Desc, edit func(*Schema) error) (*ColumnsRedefined, error) {
+	if d.Schema == nil {
+		return nil, columnError(ColumnsNone, "")
+	}
+	to := d.Schema.clone()
+	if err := edit(to); err != nil {
+		return nil, err
+	}
+	return &ColumnsRedefined{ID: d.ID, Named: d.Name, From: d.Schema.checksum(), To: to}, to.Check()
+}
+
+func (f *Fold) redefineColumns(e *replication.Entry, c *ColumnsRedefined) Outcome {
+	old, ok := f.meant(c.ID, c.Named)
+	switch {
+	case !ok:
+		return Outcome{Err: &engine.Error{Op: "alter", Kind: engine.KindNoStream, Stream: c.ID}}
+	case old.Schema.checksum() != c.From:
+		return Outcome{Desc: *old, Err: ErrMovedOn}
+	case c.To == nil || !c.To.Extends(old.Schema):
+		return Outcome{Desc: *old, Err: Invalid("The new columns cannot read the stream's rows.", "")}
+	}
+	to := c.To.clone()
+	for i := range to.Columns {
+		former := slices.Clone(to.Columns[i].Former)
+		for n := range former {
+			if former[n].Until.IsZero() {
+				former[n].Until = time.UnixMicro(e.AppendedAt).UTC()
+			}
+		}
+		to.Columns[i].Former = former
+	}
+	return f.setColumns(e, old, to)
+}
+
+func (ch *ColumnsRedefined) format(c *coder) {
+	uvarint(c, &ch.ID)
+	c.string(&ch.Named)
+	fixed64(c, &ch.From)
+	c.schema(&ch.To)
+}
+
+func (c *coder) history(col *Column) {
+	c.bool(&col.Dropped)
+	repeated(c, &col.Former, 6, func(d *Definition) {
+		uvarint(c, &d.Type)
+		c.typmod(&d.Typmod)
+		c.bool(&d.NotNull)
+		c.string(&d.DefaultText)
+		c.nullable(&d.Default)
+		c.time(&d.Until)
+	})
+}

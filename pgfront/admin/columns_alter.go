@@ -1,0 +1,180 @@
+package admin
+
+import (
+	"context"
+	"slices"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/pgfront/sql"
+)
+
+// redefineColumns carries out an ALTER STREAM that drops or alters columns, and may add some too.
+func redefineColumns(ctx context.Context, s Session, name string, actions []sql.ColumnAction) error {
+	actions = slices.Clone(actions)
+	slices.SortStableFunc(actions, func(a, b sql.ColumnAction) int { return a.Pass() - b.Pass() })
+	var e columnsEdit
+	_, err := s.Cluster().Catalog.RedefineColumns(ctx, name, s.MustOwn, func(schema *state.Schema) error {
+		e = columnsEdit{session: s, stream: name, schema: schema}
+		for _, a := range actions {
+			if err := e.apply(ctx, a); err != nil {
+				return err
+			}
+		}
+		return rowcodec.Check(schema)
+	})
+	if err := warnUnheard(s, explainColumns(name, err)); err != nil {
+		return err
+	}
+	for _, notice := range e.notices {
+		s.Notice("NOTICE", notice)
+	}
+	for _, warning := range e.warnings {
+		s.Notice("WARNING", warning)
+	}
+	if d, ok := s.Cluster().Catalog.Snapshot().Stream(name); ok {
+		warnPassedName(s, d, e.added)
+	}
+	return nil
+}
+
+// columnsEdit applies the actions of one statement to a copy of a stream's columns.
+type columnsEdit struct {
+	session Session
+	stream  string
+	schema  *state.Schema
+
+	// These are for the client, once the change is made.
+	notices, warnings []*pgerror.Error
+	added             []string
+}
+
+const hintOtherColumn = "Add another column, and drop this one."
+
+func (e *columnsEdit) apply(ctx context.Context, a sql.ColumnAction) error {
+	i := e.schema.Index(a.Name)
+	switch {
+	case a.Verb == sql.AddColumn:
+		return e.add(ctx, a.ColumnDef)
+	case e.schema.IsSystem(a.Name) && a.Verb == sql.DropColumn:
+		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot drop system column \"%s\"", a.Name)
+	case e.schema.IsSystem(a.Name):
+		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot alter system column \"%s\"", a.Name)
+	case i < 0 && a.IfExists:
+		e.notices = append(e.notices, pgerror.Newf(pgerrcode.SuccessfulCompletion,
+			"column \"%s\" of relation \"%s\" does not exist, skipping", a.Name, e.stream))
+		return nil
+	case i < 0:
+		return pgerror.Newf(pgerrcode.UndefinedColumn, "column \"%s\" of relation \"%s\" does not exist", a.Name, e.stream)
+	}
+	switch a.Verb {
+	case sql.DropColumn:
+		return e.drop(i)
+	case sql.SetNotNull, sql.DropNotNull:
+		return e.setNotNull(i, a.Verb == sql.SetNotNull)
+	case sql.SetType:
+		return e.setType(ctx, &e.schema.Columns[i], a)
+	}
+	return e.setDefault(ctx, &e.schema.Columns[i], a)
+}
+
+func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
+	if def.IfNotExists && e.schema.Index(def.Name) >= 0 {
+		e.notices = append(e.notices, noticeColumnExists(e.stream, def.Name))
+		return nil
+	}
+	added, err := readAddedColumns(ctx, e.session, []sql.ColumnDef{def})
+	if err != nil {
+		return err
+	}
+	added[0].Tag = state.TagOf(added[0])
+	e.schema.Columns, e.added = append(e.schema.Columns, added[0]), append(e.added, def.Name)
+	return e.checkDefaults()
+}
+
+func (e *columnsEdit) drop(i int) error {
+	c := &e.schema.Columns[i]
+	if i+1 == e.schema.Key {
+		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot drop column \"%s\", the key of stream \"%s\"", c.Name, e.stream).
+			WithDetail("The index, versions and consumers of a stream depend on its key.").
+			WithHint("Create another stream, and fill it with INSERT … SELECT.")
+	}
+	c.Drop()
+	e.notices = append(e.notices, pgerror.Newf(pgerrcode.SuccessfulCompletion,
+		"column \"%s\" of stream \"%s\" is hidden, not erased", c.Name, e.stream).
+		WithDetail("Its values stay in the existing entries until they are trimmed, and in backups. walle.backup() still returns them."))
+	return nil
+}
+
+func (e *columnsEdit) setNotNull(i int, notNull bool) error {
+	c := &e.schema.Columns[i]
+	switch {
+	case notNull && !c.NotNull:
+		return pgerror.Unsupported("SET NOT NULL").
+			WithDetail("Entries of the stream may have a null in column \"%s\".", c.Name).WithHint(hintOtherColumn)
+	case !notNull && i+1 == e.schema.Key:
+		return pgerror.Newf(pgerrcode.InvalidTableDefinition, "column \"%s\" is the key of stream \"%s\"", c.Name, e.stream).
+			WithDetail("Every entry needs a key.")
+	}
+	d := c.Current()
+	d.NotNull = notNull
+	c.Redefine(d)
+	return nil
+}
+
+func (e *columnsEdit) setDefault(ctx context.Context, c *state.Column, a sql.ColumnAction) error {
+	next := *c
+	next.Default, next.DefaultText = nil, ""
+	if a.Default != nil {
+		if err := readDefault(ctx, e.session, &next, a.Default); err != nil {
+			return err
+		}
+	}
+	c.Redefine(next.Current())
+	return e.checkDefaults()
+}
+
+// checkDefaults ends a statement with many large defaults before it has evaluated them all.
+func (e *columnsEdit) checkDefaults() error {
+	if e.schema.DefaultsSize() > state.DefaultsMax {
+		return errDefaultsTooLarge()
+	}
+	return nil
+}
+
+func (e *columnsEdit) setType(ctx context.Context, c *state.Column, a sql.ColumnAction) error {
+	read, err := readColumns(ctx, e.session, []sql.ColumnDef{a.ColumnDef})
+	if err != nil {
+		return err
+	}
+	to, typmod, before := datum.OID(read[0].Type), read[0].Typmod, c.Current()
+	if a.Using != nil {
+		cast, castTypmod, err := e.session.Planner().Type(a.Using)
+		if err != nil {
+			return err
+		}
+		if cast != to || castTypmod >= 0 && castTypmod != typmod {
+			return pgerror.Unsupported("USING with a cast to another type").WithHint("Leave out USING.")
+		}
+	}
+	if !rowcodec.Widens(c, to, typmod) {
+		return pgerror.Newf(pgerrcode.FeatureNotSupported, "cannot change the type of column \"%s\" from %s to %s",
+			c.Name, datum.FormatType(datum.OID(c.Type), c.Typmod), datum.FormatType(to, typmod)).
+			WithDetail("Entries are never rewritten. A type can only become a larger integer, a longer varchar or text, " +
+				"or a numeric(p, s) or time with more digits.").WithHint(hintOtherColumn)
+	}
+	if err := rowcodec.Widen(c, to, typmod); err != nil {
+		return err
+	}
+	if rowcodec.RoundsLess(c, before) {
+		e.warnings = append(e.warnings, pgerror.Newf(pgerrcode.Warning,
+			"column \"%s\" of stream \"%s\" now keeps digits that it used to round", c.Name, e.stream).
+			WithDetail("If an earlier row had such digits, its retry differs from its entry.").
+			WithHint("Check that no writer has such an append with an unknown outcome."))
+	}
+	return nil
+}

@@ -1,0 +1,93 @@
+package sql
+
+import pg_query "github.com/pganalyze/pg_query_go/v5"
+
+// ColumnVerb says what a ColumnAction does.
+type ColumnVerb uint8
+
+// The verbs are in the order in which PostgreSQL carries out the actions of one statement. It does not tell the first
+// three apart.
+const (
+	DropColumn ColumnVerb = iota
+	DropNotNull
+	DropDefault
+	SetType
+	AddColumn
+	SetNotNull
+	SetDefault
+)
+
+// ColumnAction is one action of AlterColumns. Its ColumnDef has the column's name, and what the verb needs.
+type ColumnAction struct {
+	Verb ColumnVerb
+	ColumnDef
+	IfExists bool               // of DropColumn
+	Using    *pg_query.TypeName // of SetType: the type in USING name::type, or nil
+}
+
+// Pass returns when an action is carried out: the lowest first.
+func (a ColumnAction) Pass() int { return int(max(a.Verb, DropDefault)) }
+
+// columnActions is a list of ADD, DROP and ALTER [COLUMN] …, as in ALTER TABLE.
+func (p *Parser) columnActions() AlterAction {
+	at := p.peek().start - p.base
+	var all AlterColumns
+	var added AddColumns
+	for _, node := range p.asTableStatement("ALTER TABLE t ", len(p.tokens)).GetAlterTableStmt().GetCmds() {
+		a := p.columnAction(node.GetAlterTableCmd(), at)
+		all.Actions = append(all.Actions, a)
+		if a.Verb == AddColumn {
+			added.Columns = append(added.Columns, a.ColumnDef)
+		}
+	}
+	if len(added.Columns) == len(all.Actions) {
+		return added
+	}
+	return all
+}
+
+func (p *Parser) columnAction(cmd *pg_query.AlterTableCmd, at int32) (a ColumnAction) {
+	a.Name = cmd.GetName()
+	switch def := cmd.GetDef().GetColumnDef(); cmd.GetSubtype() {
+	case pg_query.AlterTableType_AT_AddColumn:
+		var unique []UniqueKey
+		if a.ColumnDef, unique = p.columnDef(def); unique != nil {
+			p.refuse(addedUnique, hintAddedUnique, unique[0].Location)
+		}
+		a.Verb, a.IfNotExists = AddColumn, cmd.GetMissingOk()
+	case pg_query.AlterTableType_AT_DropColumn:
+		a.Verb, a.IfExists = DropColumn, cmd.GetMissingOk()
+	case pg_query.AlterTableType_AT_DropNotNull:
+		a.Verb = DropNotNull
+	case pg_query.AlterTableType_AT_SetNotNull:
+		a.Verb = SetNotNull
+	case pg_query.AlterTableType_AT_ColumnDefault:
+		a.Verb = DropDefault
+		if cmd.GetDef() != nil {
+			a.Verb, a.Default = SetDefault, p.constantDefault(cmd.GetDef(), at)
+		}
+	case pg_query.AlterTableType_AT_AlterColumnType:
+		p.refuseColumnOptions(def)
+		a.Verb, a.Type, a.Collated = SetType, def.GetTypeName(), def.GetCollClause() != nil
+		a.Using = p.usingCast(def.GetRawDefault(), a.Name, at)
+	case pg_query.AlterTableType_AT_AddConstraint:
+		p.refuseConstraint(cmd.GetDef().GetConstraint())
+	default:
+		p.refuse("this list of actions", "One statement can add and drop columns, and alter their types, defaults and NOT NULL.", at)
+	}
+	return a
+}
+
+// usingCast accepts the USING that tools for migrations write: the column itself, or a cast of it. It returns the type
+// of the cast, or nil.
+func (p *Parser) usingCast(using *pg_query.Node, column string, at int32) *pg_query.TypeName {
+	cast := using.GetTypeCast()
+	if cast != nil {
+		using = cast.GetArg()
+	}
+	names := using.GetColumnRef().GetFields()
+	if using != nil && (len(names) != 1 || names[0].GetString_().GetSval() != column) {
+		p.refuse("USING with an expression", "Entries never change. Add another column, and drop this one.", at)
+	}
+	return cast.GetTypeName()
+}

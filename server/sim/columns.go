@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"bytes"
 	"context"
 	"encoding/binary"
 	"fmt"
@@ -27,7 +28,7 @@ func (w *world) schema() *state.Schema {
 	return &state.Schema{Key: 1 + keyColumn, Columns: []state.Column{{Name: "key", NotNull: true}, {Name: "payload"}}}
 }
 
-// rowsOf returns the entries of payloads in a stream with a schema. The value of an added column is its tag.
+// rowsOf returns the entries of payloads in a stream with a schema.
 func rowsOf(schema *state.Schema, payloads [][]byte) (rows [][]byte) {
 	if schema == nil {
 		return payloads
@@ -37,7 +38,7 @@ func rowsOf(schema *state.Schema, payloads [][]byte) (rows [][]byte) {
 		b.Add(parsePayload(data).key())
 		b.Add(data)
 		for _, column := range schema.Columns[firstAdded:] {
-			b.Add(tagOf(column))
+			b.Add(defaultField(column))
 		}
 		rows = append(rows, b.Bytes())
 	}
@@ -45,6 +46,53 @@ func rowsOf(schema *state.Schema, payloads [][]byte) (rows [][]byte) {
 }
 
 func tagOf(c state.Column) []byte { return binary.BigEndian.AppendUint32(nil, c.Tag) }
+
+// givenFields are those for which clients give values. Added columns get their defaults.
+var givenFields = row.SetOf(keyColumn, payloadColumn, versionColumn)
+
+// defaultField returns the field of an added column with its default. Even a null has the tag, for checkColumns.
+func defaultField(c state.Column) []byte {
+	switch {
+	case c.Dropped:
+		return nil
+	case c.Default == nil:
+		return tagOf(c)
+	}
+	return slices.Concat(tagOf(c), []byte{1}, c.Default)
+}
+
+// rowsAgain returns the rows of a as a retry makes them, on a node whose columns may be newer or older.
+func (a *sharedAppend) rowsAgain(known *state.Schema) (rows [][]byte) {
+	schema := &state.Schema{Columns: slices.Clone(a.desc.Schema.Columns)}
+	if known != nil {
+		copy(schema.Columns, known.Columns)
+	}
+	for _, data := range a.request.Rows {
+		rows = append(rows, sharedRow(schema, parsePayload(data), versionOf(data)))
+	}
+	return rows
+}
+
+// redefine drops the last added column, or changes its type and default. If there is none, it adds one first.
+func (c *keyClient) redefine(ctx context.Context, s *session, d state.Desc) {
+	c.added++
+	name, drops := fmt.Sprint("c", c.added), c.random.IntN(4) == 0
+	altered, err := s.catalog.RedefineColumns(ctx, d.Name, nil, func(schema *state.Schema) error {
+		if last := schema.Columns[len(schema.Columns)-1]; last.Tag == 0 || last.Dropped {
+			schema.Columns = append(schema.Columns, state.Column{Name: name, Tag: state.TagOf(state.Column{Name: name})})
+		}
+		if last := &schema.Columns[len(schema.Columns)-1]; drops {
+			last.Drop()
+		} else {
+			last.Redefine(state.Definition{Typmod: last.Typmod + 1, Default: []byte(name)})
+		}
+		return nil
+	})
+	c.world.tell("%s redefines the last column of %s (default %s, drop %t): %v", s.process, d.Name, name, drops, err)
+	if err == nil && s.process.over.Err() == nil {
+		c.altered = append(c.altered, altered)
+	}
+}
 
 // alter adds a column, or renames the last one. The nodes must agree on the result in the end.
 func (c *keyClient) alter(ctx context.Context, s *session, d state.Desc) {
@@ -93,7 +141,7 @@ func (w *world) checkColumns(d state.Desc, entries []replication.Entry) {
 	for _, e := range entries {
 		for i := firstAdded; i < len(d.Schema.Columns); i++ {
 			value, err := row.Field(e.Data, i)
-			if err != nil || value != nil && i+1 != d.Schema.Version && !slices.Equal(value, tagOf(d.Schema.Columns[i])) {
+			if err != nil || value != nil && i+1 != d.Schema.Version && !bytes.HasPrefix(value, tagOf(d.Schema.Columns[i])) {
 				w.fail("columns are as told", "entry %v of stream %d has %x for %v (%v)", e, d.ID, value, d.Schema.Columns[i], err)
 			}
 		}

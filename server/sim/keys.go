@@ -56,6 +56,8 @@ func (c *keyClient) act(p *process) {
 		c.alter(ctx, s, d)
 	case 1:
 		p.files.damage(c.random)
+	case 2:
+		c.redefine(ctx, s, d)
 	default:
 		if _, err := s.catalog.AwaitRecovered(ctx, d); err == nil {
 			_ = c.compare(ctx, s, d) // reads may fail during faults

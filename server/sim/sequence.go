@@ -275,8 +275,9 @@ func (a *sharedAppend) consistent() error {
 // dropped or recovered, no disk may ever learn of the commit.
 func (c *sequenceCheck) written(a *sharedAppend, o observation) bool {
 	_, exists := c.world.latest.StreamByID(a.desc.ID)
+	forgetsDefaults := slices.ContainsFunc(c.world.history.recoveries, func(r recovery) bool { return r.stream == replication.SystemStream })
 	return slices.ContainsFunc(c.world.ledger.withVersionLocked(o), func(e *record) bool {
-		agrees := o.data == nil || (parsePayload(e.Data) == parsePayload(o.data)) != o.differs
+		agrees := o.data == nil || (parsePayload(e.Data) == parsePayload(o.data)) != o.differs || o.differs && forgetsDefaults
 		return agrees && e.written <= a.ended.at && (e.committedBy != 0 || !exists || c.recovered(a))
 	})
 }

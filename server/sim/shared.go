@@ -208,6 +208,7 @@ func (c *client) nextAppend(d state.Desc) *sharedAppend {
 		a.request.OnConflict = []sequencer.OnConflict{sequencer.SkipKnown}
 	case kind == insertOrSkip, kind == insertAgain && w.appends.repeat(a, r):
 		a.request.OnConflict = slices.Repeat([]sequencer.OnConflict{sequencer.SkipSame}, len(a.request.Rows))
+		a.request.Given = slices.Repeat([]row.Set{givenFields}, len(a.request.Rows))
 	}
 	w.appends.add(a)
 	return a
@@ -223,7 +224,7 @@ func sharedRow(schema *state.Schema, p payload, version int64) []byte {
 	b.Add(p.bytes())
 	b.Add(binary.BigEndian.AppendUint64(nil, uint64(version)))
 	for _, column := range schema.Columns[versionColumn+1:] {
-		b.Add(tagOf(column))
+		b.Add(defaultField(column))
 	}
 	return b.Bytes()
 }
@@ -326,7 +327,7 @@ func (s *sharedAppends) repeat(a *sharedAppend, r *rand.Rand) (found bool) {
 	defer s.mu.Unlock()
 	for _, first := range slices.Backward(s.list) {
 		if first.desc.ID == a.desc.ID && first.repeats == nil && versionOf(first.request.Rows[0]) > 0 && r.IntN(3) > 0 {
-			a.repeats, a.request.Rows = first, first.request.Rows
+			a.repeats, a.request.Rows = first, first.rowsAgain(a.desc.Schema)
 			return true
 		}
 	}

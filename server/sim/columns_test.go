@@ -1,0 +1,78 @@
+package sim
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/sequencer"
+)
+
+func (s *sharing) addColumn() {
+	_, err := s.nodes[0].catalog.AlterColumns(s.Context(), catalog.ColumnsRequest{Name: "s", Add: []state.Column{{Name: "added"}}})
+	if err != nil {
+		s.Fatal(err)
+	}
+}
+
+// redefine changes the column of addColumn.
+func (s *sharing) redefine(node int, change func(*state.Column)) state.Desc {
+	d, err := s.nodes[node].catalog.RedefineColumns(s.Context(), "s", nil, func(schema *state.Schema) error {
+		change(&schema.Columns[schema.Index("added")])
+		return nil
+	})
+	if err != nil {
+		s.Error(err)
+	}
+	return d
+}
+
+func defaultTo(value string) func(*state.Column) {
+	return func(c *state.Column) { c.Redefine(state.Definition{Default: []byte(value)}) }
+}
+
+// A running sequencer must recognize a retry with another default, on every node, but not a row with another value.
+func TestSequencerKnowsFormerDefaults(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		send := func(node int, given row.Set) sequencer.Result {
+			req := s.rows(sequencer.SkipSame, s.row(1, 1, 0))
+			req.Given = []row.Set{given}
+			return s.append(node, req)
+		}
+		all := row.SetOf(keyColumn, payloadColumn, versionColumn, versionColumn+1)
+		s.addColumn()
+		s.desc = s.redefine(1, defaultTo("old"))
+		s.must(send(3, givenFields))
+		s.desc = s.redefine(1, defaultTo("new"))
+		for node := range s.nodes {
+			if r := s.must(send(node, givenFields)); r.First != 0 {
+				s.Errorf("a retry on n%d is appended", node+1)
+			}
+			if r := send(node, all); !sequencer.IsConflict(r.Err) {
+				s.Errorf("another value on n%d gets %v", node+1, r.Err)
+			}
+		}
+		s.desc = s.redefine(2, (*state.Column).Drop)
+		s.must(send(3, all))
+	})
+}
+
+// Of changes that several nodes make at the same time, none may fail or undo another.
+func TestConcurrentRedefinitions(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		s.addColumn()
+		var changes sync.WaitGroup
+		for node := range s.nodes {
+			changes.Go(func() { s.redefine(node, defaultTo(fmt.Sprint(node))) })
+		}
+		changes.Wait()
+		d, _ := s.nodes[0].catalog.Snapshot().Stream("s")
+		if c := d.Schema.Columns[versionColumn+1]; len(c.Former) != len(s.nodes) {
+			s.Errorf("the column is %+v", c)
+		}
+	})
+}

@@ -24,6 +24,8 @@ type Client struct {
 	preferred atomic.Int32     // index of the host to try first
 	lookups   atomic.Uint32    // rotates the addresses of a host that has several
 
+	written, scanned positions
+
 	ctx  context.Context // ends with Close
 	stop context.CancelCauseFunc
 

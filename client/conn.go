@@ -135,7 +135,8 @@ func describe(msg *pgproto3.RowDescription) []pgconn.FieldDescription {
 	columns := make([]pgconn.FieldDescription, len(msg.Fields))
 	for i, f := range msg.Fields {
 		columns[i] = pgconn.FieldDescription{
-			Name: string(f.Name), TableOID: f.TableOID, DataTypeOID: f.DataTypeOID, Format: f.Format,
+			Name: string(f.Name), TableOID: f.TableOID, TableAttributeNumber: f.TableAttributeNumber,
+			DataTypeOID: f.DataTypeOID, Format: f.Format,
 		}
 	}
 	return columns

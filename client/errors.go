@@ -42,6 +42,7 @@ const (
 	codeNoColumn   = "42703"
 	codeDenied     = "42501"
 	codeExists     = "23505"
+	codeOutOfRange = "22003"
 )
 
 // serverError shows the DETAIL and the HINT, which the message of a PgError leaves out.

@@ -255,7 +255,7 @@ func (c *conn) scan(sql string, heartbeat func() error, visit func(Entry) error)
 			if columns == nil {
 				e.Data = slices.Clone(v[systemColumns])
 			} else {
-				e.row = &row{columns, cloneRow(v[systemColumns:])}
+				e.row = &row{columns, cloneRow(v[systemColumns:]), &c.client.scanned}
 			}
 			err = visit(e)
 		case *pgproto3.RowDescription:

@@ -10,8 +10,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// layout is the declared columns of a shared stream. They keep their places, and a name never passes to another column,
-// so equal events are equal rows in all layouts of a stream.
+// layout is the declared columns of a shared stream. A name never passes to another column, so equal events are equal
+// rows in all layouts of a stream, unless one of their columns is dropped: see positions.
 type layout struct {
 	stream   stream
 	identity identity // that had the name when the layout was read

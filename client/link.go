@@ -197,14 +197,19 @@ func (l *link) execute(statement string, formats []int16) {
 // insert is a kind of INSERT statement.
 type insert struct {
 	columns   string
+	types     string // a prepared statement keeps those of its parameters when a column is widened
 	returning bool
 }
 
 // prepare returns the name of the statement that inserts into these columns, or into data if there are none.
 func (l *link) prepare(columns []pgconn.FieldDescription, returning bool) string {
-	kind, oids := insert{"data", returning}, []uint32{pgtype.Int8OID, pgtype.ByteaOID}
+	kind, oids := insert{columns: "data", returning: returning}, []uint32{pgtype.Int8OID, pgtype.ByteaOID}
 	if columns != nil {
-		kind.columns, oids = columnList(columns), nil
+		var types []byte
+		for _, c := range columns {
+			types = binary.BigEndian.AppendUint32(types, c.DataTypeOID)
+		}
+		kind.columns, kind.types, oids = columnList(columns), string(types), nil
 	}
 	if name, ok := l.prepared[kind]; ok {
 		return name

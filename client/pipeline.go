@@ -278,9 +278,10 @@ func (p *pipeline) refused(e serverError) outcome {
 	return outcome{err: e}
 }
 
-// isAboutStatement reports whether the cluster has refused a statement, and not the values.
+// isAboutStatement reports whether the cluster has refused a statement, and not the values. A number may be out of
+// range only for the statement, which keeps the types of its parameters when a column is widened.
 func isAboutStatement(err error) bool {
-	return strings.HasPrefix(sqlState(err), "42") || hasCode(err, "0A000")
+	return strings.HasPrefix(sqlState(err), "42") || hasCode(err, "0A000", codeOutOfRange)
 }
 
 // answered settles the oldest batch.

@@ -122,13 +122,13 @@ func (p *publication) try(ctx context.Context) error {
 	}
 	p.target = pipe.layout
 	b, err := pipe.layout.encode(p.events, p.inDoubt)
-	if errors.Is(err, errMismatch) {
+	if errors.Is(err, errMismatch) || isUnencodable(err) {
 		pipe.retire()
 	}
 	if err != nil {
 		return p.maybeOutdated(err)
 	}
-	o := pipe.submit(ctx, b)
+	o := p.submit(ctx, pipe, b)
 	switch {
 	case o.unknown:
 		p.inDoubt = true
@@ -152,9 +152,25 @@ func (p *publication) try(ctx context.Context) error {
 	return nil
 }
 
+// submit sends a batch, unless its values have stood for other columns.
+func (p *publication) submit(ctx context.Context, pipe *pipeline, b *batch) outcome {
+	for _, row := range b.rows {
+		if err := p.client.written.check(pipe.layout.columns[:row.values]); err != nil {
+			return outcome{err: err}
+		}
+	}
+	o := pipe.submit(ctx, b)
+	if o.err == nil || o.unknown {
+		for _, row := range b.rows {
+			p.client.written.note(pipe.layout.columns[:row.values])
+		}
+	}
+	return o
+}
+
 // maybeOutdated makes an error temporary, once, if a change of the stream's columns may have caused it.
 func (p *publication) maybeOutdated(err error) error {
-	if p.refreshed || !errors.Is(err, errMismatch) && !isAboutStatement(err) {
+	if p.refreshed || !errors.Is(err, errMismatch) && !isUnencodable(err) && !isAboutStatement(err) {
 		return err
 	}
 	p.refreshed = true

@@ -129,7 +129,7 @@ func (r *receiver) decode(columns []pgconn.FieldDescription, values [][]byte) (d
 		system = append(system, &e.Version)
 	}
 	from, to := len(system), len(columns)-2
-	e.row = &row{columns[from:to:to], values[from:to:to]}
+	e.row = &row{columns[from:to:to], values[from:to:to], &r.conn.client.scanned}
 	declared := make([]any, to-from)
 	if holdsBytes(columns[systemColumns:to]) {
 		declared[0] = &e.Data

@@ -16,6 +16,7 @@ import (
 type row struct {
 	columns []pgconn.FieldDescription
 	values  [][]byte
+	scanned *positions // of its Client
 }
 
 // typeMaps exist because a pgtype.Map is not safe for concurrent use.
@@ -35,11 +36,18 @@ func columnList(columns []pgconn.FieldDescription) string {
 }
 
 // Scan copies the entry's declared columns into dest, in their order, as pgx does for a row. A nil skips a column.
-// There may be more columns than destinations, so a reader keeps working when one is added.
+// There may be more columns than destinations, so a reader keeps working when one is added. Scan fails if one of
+// the columns that this Client has scanned into as many destinations has been dropped, and others have moved up.
 func (e Entry) Scan(dest ...any) error {
 	columns, values := e.Raw()
 	if len(dest) > len(columns) {
 		return fmt.Errorf("%d destinations for the columns %s", len(dest), columnList(columns))
+	}
+	if e.row != nil {
+		e.row.scanned.note(columns[:len(dest)])
+		if err := e.row.scanned.check(columns[:len(dest)]); err != nil {
+			return err
+		}
 	}
 	types := typeMaps.Get().(*pgtype.Map)
 	defer typeMaps.Put(types)
@@ -60,7 +68,8 @@ func (e Entry) Raw() (columns []pgconn.FieldDescription, values [][]byte) {
 // that pgx accepts as a parameter. Columns without a value get their defaults.
 func (c *Claim) AppendRow(ctx context.Context, values ...any) (Position, error) {
 	at, err := c.appendRow(ctx, values)
-	if errors.Is(err, errTooManyValues) || hasCode(err, codeNoColumn) { // a column may have been added or renamed
+	if errors.Is(err, errTooManyValues) || isUnencodable(err) || hasCode(err, codeNoColumn, codeOutOfRange) {
+		// A column may have been added, widened, renamed or dropped.
 		err = c.candidate.client.ask(ctx, c.stream, func(conn *conn) error {
 			columns, err := c.stream.columns(conn)
 			if err == nil {
@@ -86,7 +95,11 @@ func (c *Claim) appendRow(ctx context.Context, values []any) (Position, error) {
 		return Position{}, fmt.Errorf("%w: stream %q has %s", errTooManyValues, string(c.stream), columnList(columns))
 	}
 	p := &Pending{columns: columns[:len(values)], cost: entryOverhead, done: make(chan struct{})}
-	var err error
+	written := &c.candidate.client.written
+	err := written.check(p.columns)
+	if err != nil {
+		return Position{}, err
+	}
 	if p.values, err = encodeRow(columns, values); err != nil {
 		return Position{}, err
 	}
@@ -96,7 +109,21 @@ func (c *Claim) appendRow(ctx context.Context, values []any) (Position, error) {
 	if err := c.enqueue(ctx, p); err != nil {
 		return Position{}, err
 	}
-	return p.Wait(ctx)
+	at, err := p.Wait(ctx)
+	if err == nil {
+		written.note(p.columns)
+	}
+	return at, err
+}
+
+// unencodable is the error for a value that does not fit the type which its column had when the client last asked.
+type unencodable struct{ error }
+
+func (e unencodable) Unwrap() error { return e.error }
+
+func isUnencodable(err error) bool {
+	_, ok := errors.AsType[unencodable](err)
+	return ok
 }
 
 // encodeRow returns the values of the first columns as text.
@@ -106,7 +133,7 @@ func encodeRow(columns []pgconn.FieldDescription, values []any) (texts [][]byte,
 	texts = make([][]byte, len(values))
 	for i, v := range values {
 		if texts[i], err = types.Encode(columns[i].DataTypeOID, pgtype.TextFormatCode, v, []byte{}); err != nil {
-			return nil, fmt.Errorf("column %q: %w", columns[i].Name, err)
+			return nil, unencodable{fmt.Errorf("column %q: %w", columns[i].Name, err)}
 		}
 	}
 	return texts, nil

@@ -133,6 +133,13 @@ func testLostCommitWithKey(s shell) {
 		proxy := &cutter{node: s.nodes[0].SQL, delivered: true, meanwhile: func() {}}
 		s.want("appended entry 1 to "+name, c.line, "append", name, "--format", "jsonl", "--dsn", proxy.listen(s.T))
 	}
+
+	s.want("CREATE STREAM", "", "sql", "-c", "CREATE STREAM widened (n int) WITH (writers = 'any')")
+	proxy := &cutter{node: s.nodes[0].SQL, delivered: true, meanwhile: func() {
+		s.want("ALTER STREAM", "", "sql", "-c", "ALTER STREAM widened ALTER n TYPE bigint")
+	}}
+	dsn := fmt.Sprintf("postgres://walle@%s/walle?append_timeout=2s", proxy.listen(s.T))
+	s.want("error: …has changed meanwhile…", "7", "append", "widened", "--dsn", dsn)
 }
 
 // Another program's entry with the key of a lost COMMIT may differ only in a column that the line leaves out.

@@ -15,15 +15,15 @@ import (
 
 // readColumns returns the declared columns of a stream; none if it does not exist.
 func readColumns(ctx context.Context, conn *pgx.Conn, stream string) ([]table.Column, error) {
-	rows, _ := conn.Query(ctx, `SELECT attname, atttypid, atttypmod, attnotnull,
+	rows, _ := conn.Query(ctx, `SELECT attnum, attname, atttypid, atttypmod, attnotnull,
 			(SELECT pg_get_expr(adbin, adrelid) FROM pg_attrdef WHERE adrelid = attrelid AND adnum = attnum)
-		FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 3 ORDER BY attnum`,
+		FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 3 AND NOT attisdropped ORDER BY attnum`,
 		pgx.Identifier{"public", stream}.Sanitize())
 	var columns []table.Column
 	var defaults []string
 	var c table.Column
 	var expression *string
-	_, err := pgx.ForEachRow(rows, []any{&c.Name, &c.Type, &c.Typmod, &c.NotNull, &expression}, func() error {
+	_, err := pgx.ForEachRow(rows, []any{&c.Number, &c.Name, &c.Type, &c.Typmod, &c.NotNull, &expression}, func() error {
 		columns, defaults = append(columns, c), append(defaults, "NULL")
 		if expression != nil {
 			defaults[len(defaults)-1] = fmt.Sprintf("(%s)::%s", *expression, datum.FormatType(c.Type, c.Typmod))
@@ -49,6 +49,14 @@ func readColumns(ctx context.Context, conn *pgx.Conn, stream string) ([]table.Co
 		columns = slices.DeleteFunc(columns, func(c table.Column) bool { return c.Name == "version" })
 	}
 	return columns, nil
+}
+
+// newNumber returns the attnum that the declared column with an index gets in a new stream.
+func newNumber(index int, versioned bool) int16 {
+	if versioned {
+		index++
+	}
+	return int16(4 + index)
 }
 
 // readStreamID returns the id of the stream that has a name, or 0.

@@ -20,6 +20,8 @@ type form interface {
 	// queueFirst adds the INSERT of a line, which returns entry_id and term in binary format.
 	queueFirst(b *pgconn.Batch, id int64, line []byte)
 	copyStatement() string
+	// confirm returns an error if the lines that were just sent may have gone into other columns.
+	confirm(ctx context.Context, conn *pgx.Conn) error
 	// appendRow appends a line as a row of COPY's binary format.
 	appendRow(buf, line []byte) []byte
 	// repeat sends lines as an exact retry of the entries from first on.
@@ -56,6 +58,8 @@ func (f byteForm) repeat(ctx context.Context, conn *pgx.Conn, first int64, lines
 	return err
 }
 
+func (byteForm) confirm(context.Context, *pgx.Conn) error { return nil }
+
 func (byteForm) columnList() string { return "data" }
 
 func (byteForm) stored(_ context.Context, _ *pgx.Conn, lines [][]byte, use func([][]byte)) error {
@@ -78,9 +82,12 @@ func newRowForm(ctx context.Context, conn *pgx.Conn, stream string, made []table
 	if err != nil {
 		return nil, err
 	}
-	sameType := func(a, b table.Column) bool { return a.Type == b.Type && a.Typmod == b.Typmod }
-	if len(columns) < len(made) || !slices.EqualFunc(columns[:len(made)], made, sameType) {
+	same := func(a, b table.Column) bool { return a.Number == b.Number && a.Type == b.Type && a.Typmod == b.Typmod }
+	if len(columns) < len(made) || !slices.EqualFunc(columns[:len(made)], made, same) {
 		return nil, conflict("stream %s has other columns than when the command began", stream)
+	}
+	for i := range made { // the rows leave out values that equal these, whatever the defaults are by now
+		columns[i].Default = made[i].Default
 	}
 	return rowForm{pgx.Identifier{stream}.Sanitize(), columns}, nil
 }
@@ -91,6 +98,18 @@ func (f rowForm) queueFirst(b *pgconn.Batch, _ int64, row []byte) {
 }
 
 func (f rowForm) copyStatement() string { return "COPY " + f.stream + " FROM STDIN (FORMAT binary)" }
+
+// confirm looks for dropped columns. If as many were added, the node has found nothing wrong with the rows.
+func (f rowForm) confirm(ctx context.Context, conn *pgx.Conn) error {
+	rows, _ := conn.Query(ctx, "SELECT attnum FROM pg_attribute WHERE attrelid = to_regclass($1) AND attisdropped", "public."+f.stream)
+	dropped, err := pgx.CollectRows(rows, pgx.RowTo[int16])
+	for _, c := range f.columns {
+		if slices.Contains(dropped, c.Number) {
+			return lostError{fmt.Errorf("column %q has been dropped", c.Name)}
+		}
+	}
+	return err
+}
 
 func (f rowForm) appendRow(buf, row []byte) []byte { return table.AppendCopyRow(buf, row, f.columns) }
 

@@ -54,6 +54,7 @@ func (p *preparation) prepare(ctx context.Context) ([]table.Column, error) {
 			return nil, err
 		}
 		for _, c := range chosen {
+			c.Number = newNumber(len(columns), p.table.shared && p.table.key != "")
 			columns = append(columns, c.Column)
 		}
 	}

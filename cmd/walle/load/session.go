@@ -182,13 +182,18 @@ func (s *sqlSession) stage(ctx context.Context, first int64, lines [][]byte) (re
 	if id := int64(binary.BigEndian.Uint64(returned[0])); id != first {
 		return 0, lostError{fmt.Errorf("the stream continues with entry %d, not with %d", id, first)}
 	}
-	if len(lines) > 1 {
-		s.copying.Go(func() error {
-			_, err := s.conn.PgConn().CopyFrom(ctx, &copyInput{form: s.form, lines: lines[1:]}, s.form.copyStatement())
-			return err
-		})
-	}
+	s.copying.Go(func() error { return s.copy(ctx, lines[1:]) })
 	return replication.Term(binary.BigEndian.Uint64(returned[1])), nil
+}
+
+// copy sends the rest of a batch, which may be empty.
+func (s *sqlSession) copy(ctx context.Context, lines [][]byte) error {
+	if len(lines) > 0 {
+		if _, err := s.conn.PgConn().CopyFrom(ctx, &copyInput{form: s.form, lines: lines}, s.form.copyStatement()); err != nil {
+			return err
+		}
+	}
+	return s.form.confirm(ctx, s.conn)
 }
 
 func (s *sqlSession) commit(ctx context.Context) error {

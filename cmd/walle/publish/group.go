@@ -32,6 +32,8 @@ type group struct {
 	rows       [][][]byte // as the stream returns them, in binary format
 	after      int64      // an entry that was there before the group
 	identified bool       // the stream refuses a second entry with the values of a row
+
+	fields []pgconn.FieldDescription // of rows; nil for a stream of bytes
 }
 
 // digest stands for the values of a row, as the stream stores them.
@@ -101,7 +103,7 @@ func (w *writer) stageOnce(ctx context.Context, rows []row) (group, error) {
 	case w.stream.canRead:
 		g.after = max(w.done.Last, bigint(results[len(results)-2].Rows[0][0]))
 		g.identified = w.stream.key != "" && allGive(rows, w.stream.key) && (w.stream.unique || allGive(rows, "version"))
-		g.rows = append(g.rows, returned...)
+		g.rows, g.fields = append(g.rows, returned...), results[len(results)-1].FieldDescriptions
 	}
 	return g, nil
 }
@@ -141,6 +143,21 @@ func isRefusal(err error) bool {
 		!strings.HasPrefix(told.Code, "08") && !strings.HasPrefix(told.Code, "XX")
 }
 
+// checkTypes returns an error if a column has been widened since a group was staged. A search may then have missed the
+// group, because queries return its values in another form.
+func (w *writer) checkTypes(ctx context.Context, g group) error {
+	now, err := w.conn.PgConn().Prepare(ctx, "", "SELECT "+g.columns+" FROM "+stream.SQL(w.target.name), nil)
+	if err != nil {
+		return err
+	}
+	for i, then := range g.fields {
+		if f := now.Fields[i]; f.DataTypeOID != then.DataTypeOID || f.TypeModifier != then.TypeModifier {
+			return fmt.Errorf("the type of column %q has changed meanwhile", f.Name)
+		}
+	}
+	return nil
+}
+
 var errCannotRead = errors.New("the role needs the privilege SELECT to find out")
 
 // find looks for the group of an earlier session, and returns it with its ids. If it is not found, it never will be.
@@ -159,6 +176,9 @@ func (w *writer) find(ctx context.Context, g group) (_ group, found bool, err er
 	if w.stream.shared {
 		g.last, err = w.findShared(ctx, g)
 		found = g.last > 0
+		if err == nil && !found {
+			err = w.checkTypes(ctx, g)
+		}
 	} else {
 		query := "SELECT term = $2 FROM " + stream.SQL(w.target.name) + " WHERE entry_id = $1"
 		err = w.conn.QueryRow(ctx, query, g.last, g.term).Scan(&found)

@@ -53,6 +53,7 @@ type Column struct {
 	NotNull bool
 	Key     bool
 	Default []byte // in binary form; nil: null
+	Number  int16  // its attnum, which no other column of the stream ever gets
 }
 
 // ErrUnfinished means that all lines but the last were read.

@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -122,7 +124,7 @@ func readAddedColumns(ctx context.Context, s Session, defs []sql.ColumnDef) ([]s
 
 // addColumns carries out ALTER STREAM … ADD COLUMN.
 func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDef) error {
-	req := catalog.ColumnsRequest{Name: name, Guard: s.MustOwn}
+	req := catalog.ColumnsRequest{Name: name}
 	var err error
 	if req.Add, err = readAddedColumns(ctx, s, defs); err != nil {
 		return err
@@ -139,37 +141,53 @@ func addColumns(ctx context.Context, s Session, name string, defs []sql.ColumnDe
 	return nil
 }
 
-// alterColumns adds or renames columns.
+// alterColumns adds or renames columns, if the session owns the stream.
 func alterColumns(ctx context.Context, s Session, req catalog.ColumnsRequest) error {
-	d, err := s.Cluster().Catalog.AlterColumns(ctx, req)
-	if err != nil {
-		return err
+	var risk *pgerror.Error
+	req.Guard = func(d state.Desc) error {
+		if err := s.MustOwn(d); err != nil {
+			return err
+		}
+		risk = errPassedName(s, d, req.Rename)
+		for _, c := range req.Add {
+			risk = cmp.Or(risk, errPassedName(s, d, state.ColumnRename{To: c.Name}))
+		}
+		return refuseChangedRetry(s, risk)
 	}
-	given := []string{req.Rename.To}
-	for _, c := range req.Add {
-		given = append(given, c.Name)
+	_, err := s.Cluster().Catalog.AlterColumns(ctx, req)
+	if err == nil && risk != nil {
+		s.Hazards().Warn(hazard.ChangedRetry, risk)
 	}
-	warnPassedName(s, d, given)
-	return nil
+	return err
 }
 
-// warnPassedName warns if a statement has given a column a name that another has had. A shared stream refuses that.
-func warnPassedName(s Session, d state.Desc, given []string) {
-	changes := s.Cluster().Catalog.Snapshot().NameChanges()
-	for _, name := range given {
-		position := d.Schema.Index(name) + 1
-		renamed := func(c state.NameChange) bool {
-			return c.ID == d.ID && c.From == name && c.Column > 0 && c.Column != position
-		}
-		dropped := func(c state.Column) bool { return c.Dropped && c.Name == name }
-		if position > 0 && (slices.ContainsFunc(changes, renamed) || slices.ContainsFunc(d.Schema.Columns, dropped)) {
-			s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning,
-				"the name \"%s\" has passed to another column of stream \"%s\"", name, d.Name).
-				WithDetail("A writer that repeats an earlier row with its entry_id gets 23505, although the row is in the stream.").
-				WithHint("Check that the writer has no append with an unknown outcome."))
-			return
-		}
+// refuseChangedRetry returns an error if there is a risk, and the session is strict.
+func refuseChangedRetry(s Session, risk *pgerror.Error) error {
+	if risk == nil || !s.Hazards().Strict() {
+		return nil
 	}
+	return s.Hazards().Refuse(hazard.ChangedRetry, risk)
+}
+
+const hintChangedRetry = "Check that no writer has an append with an unknown outcome."
+
+// errPassedName returns a warning if a column is about to get a name that another has had, and otherwise nil. For a new
+// column, name.From is "". A shared stream refuses such a name.
+func errPassedName(s Session, d state.Desc, name state.ColumnRename) *pgerror.Error {
+	if name.To == "" || d.Shared || d.Schema == nil || d.Schema.Index(name.To) >= 0 {
+		return nil
+	}
+	own := d.Schema.Index(name.From) + 1
+	renamed := func(c state.NameChange) bool {
+		return c.ID == d.ID && c.From == name.To && c.Column > 0 && c.Column != own
+	}
+	dropped := func(c state.Column) bool { return c.Dropped && c.Name == name.To }
+	if !slices.ContainsFunc(s.Cluster().Catalog.Snapshot().NameChanges(), renamed) && !slices.ContainsFunc(d.Schema.Columns, dropped) {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.Warning, "the name \"%s\" has passed to another column of stream \"%s\"", name.To, d.Name).
+		WithDetail("A writer that repeats an earlier row with its entry_id gets 23505, although the row is in the stream.").
+		WithHint(hintChangedRetry)
 }
 
 func noticeColumnExists(stream, column string) *pgerror.Error {
@@ -190,7 +208,7 @@ func skippedColumn(defs []sql.ColumnDef, err error) int {
 
 // renameColumn carries out ALTER STREAM … RENAME COLUMN.
 func renameColumn(ctx context.Context, s Session, name string, action sql.RenameColumn) error {
-	req := catalog.ColumnsRequest{Name: name, Guard: s.MustOwn, Rename: state.ColumnRename(action)}
+	req := catalog.ColumnsRequest{Name: name, Rename: state.ColumnRename(action)}
 	err := alterColumns(ctx, s, req)
 	if refused, ok := errors.AsType[*state.ColumnError](err); ok && refused.Problem == state.ColumnReserved &&
 		refused.Column == action.From {

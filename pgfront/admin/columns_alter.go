@@ -1,12 +1,15 @@
 package admin
 
 import (
+	"bytes"
+	"cmp"
 	"context"
 	"slices"
 
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/pgfront/rowcodec"
@@ -25,7 +28,10 @@ func redefineColumns(ctx context.Context, s Session, name string, actions []sql.
 				return err
 			}
 		}
-		return rowcodec.Check(schema)
+		if err := rowcodec.Check(schema); err != nil {
+			return err
+		}
+		return refuseChangedRetry(s, e.risk)
 	})
 	if err := warnUnheard(s, explainColumns(name, err)); err != nil {
 		return err
@@ -33,11 +39,8 @@ func redefineColumns(ctx context.Context, s Session, name string, actions []sql.
 	for _, notice := range e.notices {
 		s.Notice("NOTICE", notice)
 	}
-	for _, warning := range e.warnings {
-		s.Notice("WARNING", warning)
-	}
-	if d, ok := s.Cluster().Catalog.Snapshot().Stream(name); ok {
-		warnPassedName(s, d, e.added)
+	if e.risk != nil {
+		s.Hazards().Warn(hazard.ChangedRetry, e.risk)
 	}
 	return nil
 }
@@ -49,8 +52,8 @@ type columnsEdit struct {
 	schema  *state.Schema
 
 	// These are for the client, once the change is made.
-	notices, warnings []*pgerror.Error
-	added             []string
+	notices []*pgerror.Error
+	risk    *pgerror.Error // why a retry may differ from its entry, or nil
 }
 
 const hintOtherColumn = "Add another column, and drop this one."
@@ -79,7 +82,7 @@ func (e *columnsEdit) apply(ctx context.Context, a sql.ColumnAction) error {
 	case sql.SetType:
 		return e.setType(ctx, &e.schema.Columns[i], a)
 	}
-	return e.setDefault(ctx, &e.schema.Columns[i], a)
+	return e.setDefault(ctx, i, a)
 }
 
 func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
@@ -92,7 +95,10 @@ func (e *columnsEdit) add(ctx context.Context, def sql.ColumnDef) error {
 		return err
 	}
 	added[0].Tag = state.TagOf(added[0])
-	e.schema.Columns, e.added = append(e.schema.Columns, added[0]), append(e.added, def.Name)
+	d, _ := e.session.Cluster().Catalog.Snapshot().Stream(e.stream)
+	d.Schema = e.schema
+	e.risk = cmp.Or(e.risk, errPassedName(e.session, d, state.ColumnRename{To: def.Name}))
+	e.schema.Columns = append(e.schema.Columns, added[0])
 	return e.checkDefaults()
 }
 
@@ -106,7 +112,8 @@ func (e *columnsEdit) drop(i int) error {
 	c.Drop()
 	e.notices = append(e.notices, pgerror.Newf(pgerrcode.SuccessfulCompletion,
 		"column \"%s\" of stream \"%s\" is hidden, not erased", c.Name, e.stream).
-		WithDetail("Its values stay in the existing entries until they are trimmed, and in backups. walle.backup() still returns them."))
+		WithDetail("Its values stay in the existing entries until they are trimmed, and in backups. walle.backup() still returns them.").
+		WithHint("Later columns move up: check the programs that write or read values by position."))
 	return nil
 }
 
@@ -126,13 +133,18 @@ func (e *columnsEdit) setNotNull(i int, notNull bool) error {
 	return nil
 }
 
-func (e *columnsEdit) setDefault(ctx context.Context, c *state.Column, a sql.ColumnAction) error {
+func (e *columnsEdit) setDefault(ctx context.Context, i int, a sql.ColumnAction) error {
+	c := &e.schema.Columns[i]
 	next := *c
 	next.Default, next.DefaultText = nil, ""
 	if a.Default != nil {
 		if err := readDefault(ctx, e.session, &next, a.Default); err != nil {
 			return err
 		}
+	}
+	if i+1 == e.schema.Key && c.Default != nil && !bytes.Equal(c.Default, next.Default) {
+		e.risk = pgerror.Newf(pgerrcode.Warning, "the key of stream \"%s\" loses its default", e.stream).
+			WithDetail("A retry that omits the key does not find its entry.").WithHint(hintChangedRetry)
 	}
 	c.Redefine(next.Current())
 	return e.checkDefaults()
@@ -171,10 +183,10 @@ func (e *columnsEdit) setType(ctx context.Context, c *state.Column, a sql.Column
 		return err
 	}
 	if rowcodec.RoundsLess(c, before) {
-		e.warnings = append(e.warnings, pgerror.Newf(pgerrcode.Warning,
-			"column \"%s\" of stream \"%s\" now keeps digits that it used to round", c.Name, e.stream).
+		e.risk = pgerror.Newf(pgerrcode.Warning,
+			"column \"%s\" of stream \"%s\" rounds less with the new type", c.Name, e.stream).
 			WithDetail("If an earlier row had such digits, its retry differs from its entry.").
-			WithHint("Check that no writer has such an append with an unknown outcome."))
+			WithHint(hintChangedRetry)
 	}
 	return nil
 }

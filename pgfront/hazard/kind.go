@@ -34,6 +34,7 @@ const (
 	LostConsumer
 	UnheldParked
 	ForgottenKeys
+	ChangedRetry
 	ClaimedName
 )
 
@@ -61,6 +62,7 @@ var table = [...]struct{ name, risk string }{
 	LostConsumer:  {"lost_consumer", "a trim removes entries that a consumer needs"},
 	UnheldParked:  {"unheld_parked", "retention may remove parked entries"},
 	ForgottenKeys: {"forgotten_keys", "a trim or a retention makes a shared stream forget keys"},
+	ChangedRetry:  {"changed_retry", "a change of columns makes a retry differ from its entry"},
 	ClaimedName:   {"claimed_name", "a name becomes free while its leader may still act"},
 }
 

@@ -1,6 +1,6 @@
 // Command notices prints the licences of all that is linked into walle besides its own
-// source: of Go, of each module, of C files that have one of their own, and of the
-// library that the console embeds. A release has to carry them.
+// source: of Go, of each module, of C files that have one of their own, of the
+// library that the console embeds, and of PostgreSQL's catalogs. A release has to carry them.
 //
 //	go run ./tools/notices >THIRD_PARTY_NOTICES
 //
@@ -36,7 +36,10 @@ func run(out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	for _, m := range append(modules, module{Path: "uPlot", Version: "1.6.32", Dir: "cmd/walle/console/static/uplot"}) {
+	modules = append(modules,
+		module{Path: "uPlot", Version: "1.6.32", Dir: "cmd/walle/console/static/uplot"},
+		module{Path: "PostgreSQL", Version: "15", Dir: "pgfront/query/pgdata"})
+	for _, m := range modules {
 		texts, err := m.licences()
 		if err != nil {
 			return err

@@ -4,4 +4,6 @@
 //
 // Table has the tables of pg_catalog themselves, for queries over them; Load has what the
 // analyzer looks up, indexed.
+//
+// The data files come from PostgreSQL, and are under its licence: see LICENSE in this directory.
 package pgdata

@@ -1,28 +1,23 @@
 package main
 
 import (
-	"cmp"
 	"runtime/debug"
+	"strings"
 )
 
-// version returns the version of the module, or of the commit from which the program was
-// built.
+// release is the version of this source. Between two releases it ends in -dev.
+const release = "v0.5.0-dev"
+
+// version returns the version that Go has derived from a tag. Without one, it returns release, and the commit if that
+// is known.
 func version() string {
 	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "unknown"
+	if !ok || !strings.HasPrefix(info.Main.Version, "v") {
+		return release
 	}
-	if v := info.Main.Version; v != "" && v != "(devel)" {
-		return v
+	if untagged, ok := strings.CutPrefix(info.Main.Version, "v0.0.0-"); ok {
+		_, commit, _ := strings.Cut(untagged, "-")
+		return release + "+" + strings.ReplaceAll(commit, "+", ".")
 	}
-	var revision, modified string
-	for _, s := range info.Settings {
-		switch {
-		case s.Key == "vcs.revision":
-			revision = s.Value[:min(12, len(s.Value))]
-		case s.Key == "vcs.modified" && s.Value == "true":
-			modified = "+"
-		}
-	}
-	return cmp.Or(revision, "devel") + modified
+	return info.Main.Version
 }

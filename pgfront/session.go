@@ -361,7 +361,7 @@ func (s *session) message(kind byte, body []byte) (err error) {
 	defer func() {
 		if bug := recover(); bug != nil {
 			s.server.cfg.Logger.Error("session ended by a bug", "pid", s.pid, "panic", bug, "stack", string(debug.Stack()))
-			err = &pgerror.Error{Code: pgerrcode.InternalError, Message: fmt.Sprintf("internal error: %v", bug), Hint: "This is a bug of WALLE; the node's log has more."}
+			err = &pgerror.Error{Code: pgerrcode.InternalError, Message: fmt.Sprintf("internal error: %v", bug), Hint: "This is a bug in WALLE; see the node's log."}
 		}
 	}()
 	return s.answer(kind, body)

@@ -29,7 +29,7 @@ type Config struct {
 	Cluster        []Member
 	Join           []string      // addresses of nodes whose cluster a new node joins
 	AcceptRollback string        // the token of a refusal that the operator overrides
-	Region         string        // where the node stands; "" if that is not said
+	Region         string        // the node's location; "" if not given
 	Zone           string        // the part of the region that may fail as a whole
 	Certs          string        // directory of the certificates; "" for no TLS
 	AcceptInsecure bool          // with Certs, also accepts clients and nodes without TLS

@@ -70,7 +70,7 @@ Each flag can also be set by an environment variable: WALLE_DRAIN_TIME sets
 	f.StringVar(&cluster, "cluster", "", "the first `members` of the cluster, name=host:port,…; other new nodes join them")
 	f.StringVar(&join, "join", "", "a new node joins the cluster of the nodes at these `addresses`, host:port,…")
 	f.StringVar(&cfg.AcceptRollback, "accept-rollback", "", "start a data directory that was refused as a copy or an earlier state, and risk acknowledged entries; the refusal has the `token`")
-	f.StringVar(&cfg.Region, "region", "", "the `name` of the region where the node stands: replicas are spread over regions")
+	f.StringVar(&cfg.Region, "region", "", "the `name` of the node's region: replicas are spread over regions")
 	f.StringVar(&cfg.Zone, "zone", "", "the `name` of the node's zone, a part of the region that may fail as a whole")
 	f.StringVar(&cfg.Certs, "certs", "", "`directory` with the certificates of walle cert: clients and other nodes need TLS and a certificate (default: no TLS)")
 	f.BoolVar(&cfg.AcceptInsecure, "accept-insecure", false, "with --certs, also accept clients and nodes without TLS, while a cluster changes to it")

@@ -123,7 +123,7 @@ func answers(ctx context.Context, v *cluster.View, node replication.NodeID) bool
 func errRuns(node string) error {
 	return &pgerror.Error{
 		Code:    pgerrcode.ObjectInUse,
-		Message: fmt.Sprintf("node \"%s\" runs", node),
+		Message: fmt.Sprintf("node \"%s\" is still running", node),
 		Detail:  "FORCE is for nodes that are lost for good.",
 		Hint:    fmt.Sprintf("ALTER NODE %s DRAIN moves its replicas to other nodes. To give it up all the same, stop it first.", quote.Name(node)),
 	}

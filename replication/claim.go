@@ -8,8 +8,8 @@ import (
 const (
 	// claimRetry is how often a claim repeats unanswered questions.
 	claimRetry = 100 * time.Millisecond
-	// heldRetry is how often a waiting claim checks whether the stream is free.
-	heldRetry = 100 * time.Millisecond
+	// heldJitter spreads the probes of claims that wait for the end of the same lease.
+	heldJitter = 5 * time.Millisecond
 	// recoverTimeout is how long a round waits for the next piece of the log's end.
 	recoverTimeout = 2 * time.Second
 	// riseDelay is how long a serving writer leaves a minority to another claim before it takes
@@ -77,7 +77,7 @@ const noWaitRounds = 10
 // probe asks all members for their status. It does not disturb a live writer.
 func (w *Writer) probe(now Time, out *Output) {
 	w.round.probes++
-	if w.cfg.Mode == ClaimNoWait && w.round.probes > noWaitRounds {
+	if w.cfg.Mode == ClaimNoWait && w.round.probes > noWaitRounds+w.turn.yields {
 		if !w.majority(func(p *peer) bool { return p.status != nil }) {
 			w.refusal = Refused{} // a lease that only a minority knows of is not the reason
 		}
@@ -89,12 +89,12 @@ func (w *Writer) probe(now Time, out *Output) {
 	for i := range w.peers {
 		p := &w.peers[i]
 		p.status = nil
-		w.send(p, Probe{}, out)
+		w.send(p, w.nextProbe(now), out)
 	}
 }
 
-// probed counts the answers. The round goes on when a majority is free to promise. It ends when so many are
-// held that no majority is left.
+// probed counts the answers. The round goes on when a majority is free to promise. The claim waits or fails when
+// so many are held, or have called another claim, that no majority is left.
 //
 // One answer is enough if it says that every lease has ended, or for a claim with force. Mostly it comes
 // from the replica on this node, which saves a round trip. If that replica is behind, the others refuse
@@ -117,18 +117,27 @@ func (w *Writer) probed(now Time, p *peer, m Status, out *Output) {
 			w.refusal = Refused{Reason: RefusedLease, Promised: s.Promised, Claim: s.Claim, Holder: s.Holder, Remaining: s.Remaining}
 		}
 	}
+	open := func(p *peer) bool { return !w.heldBy(p.status) && !w.yields(p.status) }
 	switch {
-	case m.Promised == w.round.seen && m.Promised > 0 && (w.expired == m.Promised || w.forcesAtOnce()),
-		w.majority(func(p *peer) bool { return p.status != nil && !w.heldBy(p.status) }):
+	case m.Promised == w.round.seen && m.Promised > 0 && (w.expired == m.Promised || w.forcesAtOnce()) && open(p),
+		w.majority(func(p *peer) bool { return p.status != nil && open(p) }):
 		w.prepare(now, out)
-	case !w.majority(func(p *peer) bool { return !w.heldBy(p.status) }):
-		w.heldBack(now, min(shortest, heldRetry), out)
+	case w.majority(open): // the missing answers decide
+	case w.cfg.Mode == ClaimWait:
+		w.waitInLine(now, shortest)
+	case w.majority(func(p *peer) bool { return !w.heldBy(p.status) }):
+		w.yieldBriefly(now)
+	default:
+		w.heldBack(now, min(shortest, claimRetry), out)
 	}
 }
 
+// reserved reports whether a lease or a hold-off runs at a replica with status s, and is not known to be given back.
+func (w *Writer) reserved(s *Status) bool { return s.Remaining > 0 && s.Promised > w.expired }
+
 // heldBy reports whether a replica with status s lets this claim wait for another.
 func (w *Writer) heldBy(s *Status) bool {
-	return s != nil && s.Remaining > 0 && s.Promised > w.expired && s.Claim != w.cfg.Claim &&
+	return s != nil && w.reserved(s) && s.Claim != w.cfg.Claim &&
 		!w.passes(s) && !w.cfg.Holder.Succeeds(s.Holder)
 }
 
@@ -146,10 +155,12 @@ func (w *Writer) passes(s *Status) bool {
 func (w *Writer) forcesAtOnce() bool { return w.cfg.Mode == ClaimForce && !w.round.tail.slow }
 
 // outranks reports whether a replica has promised to a claim that must let this one pass. If claims have blocked each
-// other, the lowest goes first, at once: otherwise they would wait, and then meet again.
+// other, the lowest goes first, at once: otherwise they would wait, and then meet again. A claim with a majority is not
+// blocked, however long it takes to read the tail.
 func (w *Writer) outranks(s *Status) bool {
 	blocked, begun := w.round.attempt > 0, s.Last == s.Promised
-	return blocked && !begun && w.cfg.Claim.before(s.Claim) && !w.fencedBy(s.Claim)
+	return blocked && !begun && w.cfg.Claim.before(s.Claim) && !w.fencedBy(s.Claim) &&
+		!w.majority(func(p *peer) bool { return p.status != nil && p.status.Claim == s.Claim })
 }
 
 // heldBack ends a round because another claim holds the stream.
@@ -159,7 +170,7 @@ func (w *Writer) heldBack(now Time, wait time.Duration, out *Output) {
 		return
 	}
 	w.round.step = stepBackOff
-	w.round.at = now.Add(wait + w.jitter(5*time.Millisecond))
+	w.round.at = now.Add(wait + w.jitter(heldJitter))
 }
 
 // prepare asks for promises of a new term, greater than any term seen.
@@ -216,6 +227,7 @@ func (w *Writer) count(now Time, out *Output) {
 	switch {
 	case !w.majority(func(p *peer) bool { return p.promise != nil && !p.unreadable }):
 	case w.phase == Claiming:
+		w.turn = turn{} // if the claim fails from here on, it has had its turn
 		w.choose(now, out)
 	case w.overtaken():
 		w.fence(out)
@@ -315,6 +327,13 @@ func (w *Writer) refused(now Time, p *peer, m Refused, out *Output) {
 	if w.phase == Claiming && (w.round.step == stepProbing || w.round.step == stepBackOff) {
 		return // the refusal belongs to an earlier round
 	}
+	if w.phase == Releasing && len(w.queue.waiting) == 0 {
+		// Nothing is left to fence: a replica that follows another claim is what the release asks for.
+		if m.Reason == RefusedTerm {
+			w.released(p, Released{Term: m.Term}, out)
+		}
+		return
+	}
 	w.refusal, p.refusedBy = m, m.Claim
 	p.refusedFor = m.Promised
 	if w.serving() && w.fencedBy(m.Claim) {
@@ -340,7 +359,7 @@ func (w *Writer) refused(now Time, p *peer, m Refused, out *Output) {
 		w.riseLater(now)
 	case m.Reason == RefusedLease:
 		w.round.attempt++
-		w.heldBack(now, min(m.Remaining, heldRetry), out)
+		w.heldBack(now, min(m.Remaining, claimRetry), out)
 	default:
 		w.backOff(now)
 	}

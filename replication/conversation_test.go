@@ -195,6 +195,8 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 	case "kill": // the writer's node is gone without a message
 		w := s.writer(t, d, 0)
 		s.writers = slices.DeleteFunc(s.writers, func(x *Writer) bool { return x == w })
+	case "hang-answers": // no message reaches the node of a writer, which has no replica
+		s.hung[s.writer(t, d, 0).ID().Node] = true
 	case "restart":
 		for _, n := range s.which(t, d) {
 			n.replica = RestoreReplica(n.id, 7, n.durable.load(), s.now)
@@ -296,12 +298,21 @@ func (s *stage) claim(t *testing.T, d *datadriven.TestData) {
 	d.MaybeScanArgs(t, "batch", &batch)
 	d.MaybeScanArgs(t, "keep", &keep)
 	d.MaybeScanArgs(t, "window", &window)
+	var continues string
+	var ticket Ticket
+	d.MaybeScanArgs(t, "continues", &continues)
+	for w, name := range s.names {
+		if name == continues {
+			ticket = w.Ticket()
+		}
+	}
 	w := NewWriter(WriterConfig{
 		Self: NodeID(node), Stream: 7, Config: s.config, Holder: holder(t, d, name), Lease: duration(t, lease),
 		Claim:  ClaimID{Node: NodeID(node), Nonce: uint64(len(s.names) + 1)},
 		Mode:   map[string]ClaimMode{"wait": ClaimWait, "nowait": ClaimNoWait, "force": ClaimForce}[mode],
 		Limits: Limits{Keep: keep, Window: window, Batch: batch, Peer: peer},
 		Quiet:  d.HasArg("no-heartbeats"),
+		Ticket: ticket,
 		Turn:   uint8(turn),
 	})
 	s.names[w] = name

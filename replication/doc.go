@@ -24,6 +24,7 @@
 //	promise      a replica's durable promise to refuse every smaller term
 //	lease        time for which a replica lets no other claim finish
 //	hold-off     short time for which a replica keeps other claims away from a claim under way
+//	line         the claims that wait for a stream, also called standbys, in the order of their tickets
 //	attempt      one of the numbered claims of a program; a later one succeeds an earlier one, without waiting for its lease
 //	history      which term each entry of a log was written in; old terms are forgotten once no member needs them
 //	tail         the end of a log; flush: its end as far as it is durable

@@ -26,10 +26,15 @@ type Message interface {
 	fmt.Stringer
 }
 
-// Probe asks a replica for its status and changes nothing.
-type Probe struct{}
+// Probe asks a replica for its status. Its fields are for waiting claims (line.go), and a transport may clear them.
+// Without them it changes nothing.
+type Probe struct {
+	Ticket  Ticket // takes or keeps a place in the line
+	Name    string // of the claimant
+	Leaving bool   // the claim has ended, and needs no answer
+}
 
-// Status answers Probe.
+// Status answers Probe. It also tells a waiting claim that its turn has come.
 type Status struct {
 	Promised  Term
 	Claim     ClaimID       // the claim that Promised was promised to
@@ -43,6 +48,7 @@ type Status struct {
 	First     EntryID
 	Missing   uint64 // number of entries in its gaps, and of fetched ones that are not durable yet
 	Gaps      int
+	Line      LineStatus // a transport may clear it
 }
 
 // Prepare asks a replica to promise that it will refuse every term below Term.
@@ -216,10 +222,19 @@ func (Fetched) IsRequest() bool   { return false }
 func (Released) IsRequest() bool  { return false }
 func (Trimmed) IsRequest() bool   { return false }
 
-func (Probe) String() string { return "Probe" }
+func (m Probe) String() string {
+	switch {
+	case m.Leaving:
+		return "Probe{leaving}"
+	case !m.Ticket.IsZero():
+		return fmt.Sprintf("Probe{ticket %v}", m.Ticket)
+	}
+	return "Probe"
+}
 func (m Status) String() string {
-	return fmt.Sprintf("Status{promised %d to %v, lease %v left, last %d, tail %d, flush %d, commit %d, first %d, gaps %d missing %d}",
-		m.Promised, m.Claim, m.Remaining, m.Last, m.Tail, m.Flush, m.Commit, m.First, m.Gaps, m.Missing)
+	return fmt.Sprintf("Status{promised %d to %v, lease %v left, last %d, tail %d, flush %d, commit %d, first %d, gaps %d missing %d%s}",
+		m.Promised, m.Claim, m.Remaining, m.Last, m.Tail, m.Flush, m.Commit, m.First, m.Gaps, m.Missing,
+		flagText(!m.Line.Next.IsZero(), "next ticket "+m.Line.Next.String()))
 }
 func (m Prepare) String() string {
 	return fmt.Sprintf("Prepare{term %d, lease %v%s}", m.Term, m.Lease, flagText(m.Force, "force"))

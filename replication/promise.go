@@ -35,6 +35,7 @@ func (r *Replica) obeys(t Term, c ClaimID) bool {
 }
 
 func (r *Replica) prepare(now Time, env Envelope, m Prepare, out *Output) {
+	r.line.remove(func(p place) bool { return p.claim == env.Claim }) // it takes its turn
 	switch {
 	case r.obeys(m.Term, env.Claim):
 		if !r.begun() { // a repeated Prepare: the answer was lost, or is still waiting
@@ -127,7 +128,9 @@ func (r *Replica) release(env Envelope, m Release, out *Output) {
 		r.leaseEnd = 0
 		r.write(Write{State: r.stateCopy(), Lazy: true}, Envelope{}, out)
 	}
-	if r.obeys(m.Term, env.Claim) {
+	// The next claim may have brought the news before the writer did (testdata/lease/release_overtaken).
+	overtaken := m.Term < r.state.Promised && env.Claim != r.state.Claim
+	if r.obeys(m.Term, env.Claim) || overtaken {
 		r.answer(env, Released(m), out)
 	}
 }

@@ -55,6 +55,7 @@ type Replica struct {
 	backfill    backfill
 	measure     measure
 	forgetting  forgetting
+	line        line
 }
 
 // pending is a write on its way to the disk.
@@ -190,13 +191,14 @@ func (r *Replica) Step(now Time, in Input, out *Output) {
 	r.saveCommit(now, out)
 	r.continueTrim(now, out)
 	r.answerPrepare(now, out)
+	r.callNext(now, out)
 	r.continueBackfill(now, out)
 	r.continueMeasure(now, out)
 }
 
 // Deadline is when the replica next wants a Tick.
 func (r *Replica) Deadline() Time {
-	d := min(r.saveAt, r.backfillDue(), r.measureDue())
+	d := min(r.saveAt, r.backfillDue(), r.measureDue(), r.line.deadline())
 	if r.openPrepare != nil && r.synced >= r.promisedSeq {
 		d = min(d, r.answerAt)
 	}
@@ -218,7 +220,7 @@ func (r *Replica) receive(now Time, env Envelope, out *Output) {
 	}
 	switch m := env.Msg.(type) {
 	case Probe:
-		r.answer(env, r.status(now), out)
+		r.probe(now, env, m, out)
 	case Prepare:
 		r.prepare(now, env, m, out)
 	case Begin:
@@ -350,6 +352,7 @@ func (r *Replica) status(now Time) Status {
 		Remaining: r.remaining(now), Lease: r.state.Lease,
 		Last: r.durableTerm(), Tail: r.tail.ID, Flush: r.flush,
 		Commit: r.commit, First: r.state.First, Gaps: len(r.state.Gaps),
+		Line: r.line.status(now),
 	}
 	if r.state.Released {
 		s.Lease = 0

@@ -8,7 +8,7 @@ import (
 type ClaimMode uint8
 
 const (
-	ClaimWait   ClaimMode = iota // let it live, and wait until its lease expires
+	ClaimWait   ClaimMode = iota // let it live, and wait in line until its lease ends
 	ClaimNoWait                  // fail at once
 	ClaimForce                   // fence it at once, then wait until its lease expires
 )
@@ -40,6 +40,7 @@ type WriterConfig struct {
 	Holder Holder  // describes the claimant
 	Mode   ClaimMode
 	Lease  time.Duration
+	Ticket Ticket // of an earlier claim whose wait this one continues; may be zero
 	// A Quiet writer sends no heartbeats of its own: only appends and Renew keep its lease.
 	Quiet bool
 	// Turn chooses one of a few points in the period of heartbeats. Writers with the same point send together, so that
@@ -86,6 +87,7 @@ type Writer struct {
 	cfg   WriterConfig
 	phase Phase
 	round round
+	turn  turn
 	peers []peer        // one for each node of the configuration, in its order
 	newer Configuration // the configuration of the next term, if it is another
 
@@ -120,6 +122,7 @@ type Writer struct {
 func NewWriter(cfg WriterConfig) *Writer {
 	cfg.Limits = cfg.Limits.withDefaults()
 	w := &Writer{cfg: cfg, dirty: true, first: 1, queue: queue{due: Never}, closeBy: Never, commitDelay: commitDelayMin}
+	w.turn.ticket = cfg.Ticket
 	for _, n := range cfg.Config.Nodes() {
 		w.peers = append(w.peers, peer{node: n})
 	}
@@ -355,6 +358,7 @@ func (w *Writer) beginClose(now Time, in Close, out *Output) {
 	case w.final():
 	case !in.Release || w.phase == Claiming:
 		w.sendDelayedNotices(now, out)
+		w.leaveLine(in.Release, out)
 		w.close(CauseClosed, out)
 	case w.phase == Serving:
 		w.phase = Releasing

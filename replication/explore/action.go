@@ -75,6 +75,9 @@ func (x *explorer) claimActions(w world, i int, into []action) []action {
 			into = append(into, action{kind: actTrim, target: i})
 		}
 	}
+	if c.phase == replication.Claiming && plan.Quit {
+		into = append(into, action{kind: actRelease, target: i})
+	}
 	if !c.over && x.fires(w, c.now, c.deadline) {
 		into = append(into, action{kind: actClaimTimer, target: i})
 	}

@@ -13,10 +13,12 @@ import (
 // the reads, which are all done. This needs the names of the fields. If a Replica has other
 // counters than these, nothing is renumbered.
 
-// counters are all fields of a Replica that are plain numbers: of writes, of reads, and the
-// nonce of a claim. When all reads are done, only the number of the last one is still stored.
+// counters are all fields of a Replica that are plain numbers: of writes, of reads, of tickets, and the
+// nonces of claims. When all reads are done, only the number of the last one is still stored.
 var counters = []string{
-	"backfill.ref", "fetches.ref", "lastRef", "lastSeq", "marks.ref", "pending.seq", "promisedSeq", "state.Claim.Nonce", "synced", "trim.seq",
+	"backfill.ref", "fetches.ref", "lastRef", "lastSeq",
+	"line.called.Nonce", "line.last", "line.places.claim.Nonce", "line.places.ticket.Nonce", "line.places.ticket.Number",
+	"marks.ref", "pending.seq", "promisedSeq", "state.Claim.Nonce", "synced", "trim.seq",
 }
 
 // countersKnown reports whether these are all.

@@ -41,6 +41,7 @@ type Claim struct {
 	Mode    replication.ClaimMode
 	Groups  []int // number of entries in each append, in order
 	Release bool  // it may release its lease
+	Quit    bool  // it may be released before it serves
 	Trim    bool  // it may trim all committed entries, once
 	// Attempt, if not 0, is the number of the claim among those of one program.
 	Attempt uint64

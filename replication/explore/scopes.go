@@ -33,6 +33,8 @@ func Small() []Scope {
 			with(Paused).after(ServedClaim{Served: pair}),
 		shared("successor", 2, Bounds{Ticks: 1, Timers: Free, Crashes: 1}, attempt(1, force()), attempt(2, wait), force()).
 			with(Paused).replicas(1).after(ServedClaim{Served: []int{1}}),
+		shared("turn", 2, Bounds{Ticks: 1}, releases(force()), wait).
+			replicas(1).after(ServedClaim{Served: []int{1}}),
 	}
 }
 
@@ -48,6 +50,10 @@ func Default() []Scope {
 		own("rise", Bounds{Timers: 1}, force(), force()).after(ServedClaim{Served: pair}),
 		own("catch up", Bounds{Timers: 1}, force(1), force()).with(Dead).after(ServedClaim{pair, [][]int{pair}}),
 		own("catch up apart", Bounds{Timers: 1}, force(1), force(1), force()).with(Dead).after(ServedClaim{[]int{1, 3}, [][]int{{3}}}, ServedClaim{pair, [][]int{pair}}),
+		shared("turn at expiry", 1, Bounds{Ticks: 1, Timers: 1, Crashes: 1}, force(), quits(wait)).
+			with(Paused).replicas(1).after(ServedClaim{Served: []int{1}}),
+		shared("turn given up", 2, Bounds{Ticks: 1}, releases(force()), quits(wait)).
+			replicas(1).after(ServedClaim{Served: []int{1}}),
 	}
 }
 
@@ -62,6 +68,8 @@ func Deep() []Scope {
 		shared("lease chain", 2, Bounds{Ticks: 1, Timers: Free, Crashes: 1}, force(), force(), force()).with(Paused).after(ServedClaim{Served: pair}),
 		shared("successor and rival", 2, Bounds{Ticks: 1}, attempt(1, force()), attempt(2, releases(wait)), force()).
 			with(Paused).after(ServedClaim{Served: pair}),
+		own("two turns", Bounds{}, force(), wait, quits(wait)).replicas(1),
+		own("turn of three", Bounds{}, quits(wait), wait).with(Dead),
 		own("three claims", Bounds{}, force(2), force(1), force(1)).with(Dead),
 		own("duel with entries", Bounds{Lags: Free}, force(1), force(1)),
 		own("replace all", Bounds{Crashes: 1}, force(1, 1)).moves([]int{1}, []int{2}).after(ServedClaim{[]int{1}, [][]int{{1}}}),
@@ -97,6 +105,11 @@ func attempt(n uint64, c Claim) Claim {
 
 func releases(c Claim) Claim {
 	c.Release = true
+	return c
+}
+
+func quits(c Claim) Claim {
+	c.Quit = true
 	return c
 }
 
@@ -185,6 +198,9 @@ func (c Claim) String() string {
 	}
 	if c.Release {
 		s += " and release"
+	}
+	if c.Quit {
+		s += " and quit"
 	}
 	if c.Trim {
 		s += " and trim"

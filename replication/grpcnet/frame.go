@@ -107,6 +107,7 @@ type coder struct {
 	b       []byte // writing: the bytes so far
 	copying bool   // writing: copy all payloads
 	noHints bool   // writing: see hint.go
+	noLines bool   // likewise
 	refs    []ref  // writing: payloads that are sent from their own memory
 }
 

@@ -97,7 +97,7 @@ func (n *Net) handshakeFor(to replication.NodeID) *handshake {
 
 func (b *handshake) header() metadata.MD {
 	return metadata.Pairs(handshakeKey, string(encode(b)), supplementKey, string(encode(&b.supplement)),
-		hintsKey, "1", piecesKey, "1")
+		hintsKey, "1", piecesKey, "1", linesKey, "1")
 }
 
 func readHandshake(md metadata.MD) (*handshake, error) {

@@ -39,3 +39,26 @@ func TestHintsOnlyIfAnnounced(t *testing.T) {
 		}
 	}
 }
+
+// A node of release 0.4 would close a lane on which it hears of a line.
+func TestLinesOnlyIfAnnounced(t *testing.T) {
+	ticket := replication.Ticket{Number: 3, Nonce: 4}
+	with := []replication.Envelope{
+		{Msg: replication.Probe{Ticket: ticket, Name: "anna"}},
+		{Msg: replication.Status{Promised: 2, Line: replication.LineStatus{Next: ticket, Last: 5, Length: 2}}},
+	}
+	without := []replication.Envelope{{Msg: replication.Probe{}}, {Msg: replication.Status{Promised: 2}}}
+	for announced, list := range map[bool][]replication.Envelope{true: with, false: without} {
+		md := new(handshake).header()
+		if !announced {
+			md.Delete(linesKey)
+		}
+		var s recordingStream
+		if err := adapted(&s, md).SendMsg(&envelopes{list: with}); err != nil {
+			t.Fatal(err)
+		}
+		if want := encode(&envelopes{list: list}); !bytes.Equal(s.frame, want) {
+			t.Errorf("announced %v: sent %x, want %x", announced, s.frame, want)
+		}
+	}
+}

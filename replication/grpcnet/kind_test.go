@@ -15,6 +15,7 @@ func TestKindNumbers(t *testing.T) {
 		replication.Release{}, replication.Released{}, replication.Trim{}, replication.Trimmed{},
 		replication.Summarize{}, replication.Summary{}, groupHeartbeat{}, groupHeartbeatReply{}, ping{}, pong{},
 		piece{}, replication.Underway{},
+		replication.Probe{Leaving: true}, replication.Status{Line: replication.LineStatus{Last: 1}},
 	} {
 		if want := kind(i + 1); kindOf(m) != want {
 			t.Errorf("%T has the number %d, want %d", m, kindOf(m), want)

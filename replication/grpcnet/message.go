@@ -34,6 +34,8 @@ const (
 	kindPong
 	kindPiece
 	kindUnderway
+	kindProbeInLine // see hint.go
+	kindStatusWithLine
 
 	kindMark kind = 0x7f // not a message: see envelopes
 	hasClaim kind = 0x80
@@ -61,6 +63,7 @@ type envelopes struct {
 	from, to replication.NodeID // when reading: the ends of the lane
 	mark     uint64             // of the sender, 0 if none; older releases are never sent one
 	noHints  bool               // when writing: see hint.go
+	noLines  bool               // likewise
 }
 
 func (f *envelopes) code(c *coder) {
@@ -72,7 +75,7 @@ func (f *envelopes) code(c *coder) {
 		uvarint(c, &f.mark)
 	}
 	if c.writing {
-		c.noHints = f.noHints
+		c.noHints, c.noLines = f.noHints, f.noLines
 		for i := range f.list {
 			writeEnvelope(c, &f.list[i])
 		}
@@ -105,6 +108,9 @@ func (f *envelopes) size() int {
 
 func writeEnvelope(c *coder, e *replication.Envelope) {
 	k := kindOf(e.Msg)
+	if c.noLines {
+		k = k.withoutLine()
+	}
 	if !e.Claim.IsZero() {
 		k |= hasClaim
 	}
@@ -129,10 +135,16 @@ func head(c *coder, k *kind, e *replication.Envelope) {
 
 // kindOf panics for an unknown message, because no node can send one.
 func kindOf(m replication.Message) kind {
-	switch m.(type) {
+	switch m := m.(type) {
 	case replication.Probe:
+		if m != (replication.Probe{}) {
+			return kindProbeInLine
+		}
 		return kindProbe
 	case replication.Status:
+		if m.Line != (replication.LineStatus{}) {
+			return kindStatusWithLine
+		}
 		return kindStatus
 	case replication.Prepare:
 		return kindPrepare
@@ -182,7 +194,13 @@ func kindOf(m replication.Message) kind {
 func body(c *coder, k kind, m *replication.Message) {
 	switch k {
 	case kindProbe:
-		as(c, m, func(*coder, *replication.Probe) {})
+		if !c.writing {
+			*m = replication.Probe{}
+		}
+	case kindProbeInLine:
+		as(c, m, probeInLine)
+	case kindStatusWithLine:
+		as(c, m, statusWithLine)
 	case kindStatus:
 		as(c, m, replicaStatus)
 	case kindPrepare:
@@ -287,6 +305,24 @@ func replicaStatus(c *coder, m *replication.Status) {
 	varint(c, &m.Gaps)
 }
 
+func ticket(c *coder, t *replication.Ticket) {
+	uvarint(c, &t.Number)
+	word(c, &t.Nonce)
+}
+
+func probeInLine(c *coder, m *replication.Probe) {
+	ticket(c, &m.Ticket)
+	text(c, &m.Name)
+	flag(c, &m.Leaving)
+}
+
+func statusWithLine(c *coder, m *replication.Status) {
+	replicaStatus(c, m)
+	ticket(c, &m.Line.Next)
+	uvarint(c, &m.Line.Last)
+	varint(c, &m.Line.Length)
+}
+
 func prepare(c *coder, m *replication.Prepare) {
 	uvarint(c, &m.Term)
 	text(c, &m.Holder)
@@ -379,6 +415,7 @@ const maxEnvelopes = maxFrame / (headSize + fixedSize)
 const (
 	headSize  = 40  // the bytes that an envelope takes at most, without its message
 	fixedSize = 128 // the bytes that a message takes at most, without entries, history and text
+	lineSize  = 38  // the bytes that Status.Line adds at most
 )
 
 // sizeOf is an upper bound of an envelope's bytes on the wire. Queues count messages by it.
@@ -402,7 +439,9 @@ func sizeOf(e *replication.Envelope) int {
 	case replication.Refused:
 		n += len(m.Holder)
 	case replication.Status:
-		n += len(m.Holder)
+		n += len(m.Holder) + lineSize
+	case replication.Probe:
+		n += len(m.Name)
 	}
 	return n
 }

@@ -15,6 +15,7 @@ type ClaimRequest struct {
 	Mode   ClaimMode
 	Lease  time.Duration
 	Holder replication.Holder // describes the claimant
+	Place  *Place             // may be nil
 	// A Quiet claim sends no heartbeats: only appends and Renew keep the lease.
 	Quiet bool
 	// Shared says that the appends come from many sessions.
@@ -99,6 +100,7 @@ func (n *Node) Claim(ctx context.Context, req ClaimRequest) (*Writer, error) {
 		id:      replication.ClaimID{Node: n.config.Self, Nonce: n.config.Random()},
 		ready:   make(chan struct{}),
 		elected: req.Elected,
+		place:   req.Place,
 		lease:   req.Lease,
 		shared:  req.Shared,
 	}
@@ -141,6 +143,7 @@ func (s *shard) startWriter(w *Writer, req ClaimRequest) {
 		Holder: req.Holder,
 		Mode:   req.Mode,
 		Lease:  req.Lease,
+		Ticket: req.Place.ticket(),
 		Quiet:  req.Quiet,
 		Turn:   uint8(req.Stream),
 		Limits: s.node.config.Writers,

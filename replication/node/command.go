@@ -127,6 +127,7 @@ func (s *shard) settleWriter(w *Writer) {
 	switch w.machine.Phase() {
 	case replication.Claiming:
 		w.publish()
+		w.place.keep(w.machine.Ticket())
 		w.tellElected()
 	case replication.Serving, replication.Releasing:
 		w.publish()

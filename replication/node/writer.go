@@ -55,6 +55,7 @@ type Writer struct {
 	lease       time.Duration
 	unknown     int64 // the part of flight that was answered as unknown and is still in memory
 
+	place       *Place           // see ClaimRequest; may be nil
 	elected     func()           // see ClaimRequest; may be nil
 	electedTerm replication.Term // for which elected was called last
 	electedAt   replication.Time // when that was

@@ -42,7 +42,7 @@ func (c *client) act() {
 	case s.serving():
 		c.use(s)
 	case s.claimBy < w.now || w.chance(0.01): // it has waited long enough
-		c.leave(false)
+		c.leave(c.program == nil) // as node.Claim does
 	}
 }
 

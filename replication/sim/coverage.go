@@ -147,6 +147,9 @@ const (
 	pathVoidMember
 	pathSucceeded
 	pathStale
+	pathInLine
+	pathLeftLine
+	pathTurnOffered
 	paths
 )
 
@@ -168,6 +171,7 @@ var pathNames = [paths]string{
 	"a term served with old and new members", "old members left", "a change of the members was taken back", "a stream went on without a majority",
 	"a lost host came back with its replica", "a lost host came back as a member, with its old replica",
 	"an attempt served while the lease of an earlier one ran", "an attempt was stale",
+	"a claim waited in line", "a claim left the line", "a free stream was kept for a waiting claim",
 }
 
 // faultKinds is the number of kinds of faults.

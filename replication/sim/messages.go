@@ -147,6 +147,17 @@ func (h *host) checkAppend(env *replication.Envelope, m *replication.Append) {
 // countDelivered counts the kinds of answers.
 func (w *world) countDelivered(m replication.Message) {
 	switch m := m.(type) {
+	case replication.Probe:
+		if !m.Ticket.IsZero() {
+			w.covered(pathInLine)
+		}
+		if m.Leaving {
+			w.covered(pathLeftLine)
+		}
+	case replication.Status:
+		if m.Remaining == 0 && !m.Line.Next.IsZero() {
+			w.covered(pathTurnOffered)
+		}
 	case replication.Refused:
 		switch m.Reason {
 		case replication.RefusedTerm:

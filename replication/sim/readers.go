@@ -18,6 +18,11 @@ func withoutHints(m replication.Message) replication.Message {
 	case replication.Appended:
 		m.Unread = false
 		return m
+	case replication.Probe:
+		return replication.Probe{}
+	case replication.Status:
+		m.Line = replication.LineStatus{}
+		return m
 	}
 	return m
 }

@@ -6,7 +6,7 @@ import "slices"
 // could have.
 func mutants() []mutant {
 	return slices.Concat(foundMutants(), simulatorMutants(), healerMutants(),
-		promiseMutants(), attemptMutants(), recoveryMutants(), appendMutants(), commitMutants(),
+		promiseMutants(), attemptMutants(), turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
 		spaceMutants(), journalMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants())

@@ -1,0 +1,179 @@
+package replication
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// Waiting claims take turns by numbered tickets, as in Lamport's bakery algorithm:
+//
+//  1. a claim finds the stream held. It takes a ticket above the last one that the replicas have seen
+//  2. it shows that ticket in each of its Probes, and so keeps its place in the line of each replica
+//  3. when the stream becomes free, each replica calls the first claim of its line, by sending it a Status
+//  4. other claims see in their Status that a lower ticket is waiting, and yield
+//
+// This file has the replica's side, and turn.go the claim's. A line only advises claims when to ask for promises. It is
+// not stored, no replica refuses anything because of it, and no invariant depends on it.
+//
+// Ordering claims by how long they have waited would need no tickets. But each replica would favour the claims that are
+// close to it, and three replicas could call three claims.
+
+const (
+	// absentAfter is the silence after which a waiting claim is passed over, and so the longest delay that dead claims
+	// cause. A live one probes once in claimRetry, however long the answers take.
+	absentAfter = claimRetry * 7 / 4
+	// TicketGrace is how long a program may pause between two claims, and still count as waiting.
+	TicketGrace = time.Second
+	// lineMax limits a line. Claims with higher tickets enter it as it advances.
+	lineMax = 1024
+)
+
+// Ticket is a claim's place among the waiting claims. The zero value is no ticket.
+type Ticket struct {
+	Number uint64 // from 1
+	Nonce  uint64 // of the claim that took it; orders claims that arrived together
+}
+
+// IsZero reports whether t is no ticket.
+func (t Ticket) IsZero() bool { return t.Number == 0 }
+
+func (t Ticket) compare(u Ticket) int {
+	return cmp.Or(cmp.Compare(t.Number, u.Number), cmp.Compare(t.Nonce, u.Nonce))
+}
+
+// before reports whether t has its turn before u. A claim without a ticket comes last.
+func (t Ticket) before(u Ticket) bool { return !t.IsZero() && (u.IsZero() || t.compare(u) < 0) }
+
+func (t Ticket) String() string { return fmt.Sprintf("%d/%d", t.Number, t.Nonce) }
+
+// LineStatus is what a Status says about the replica's line.
+type LineStatus struct {
+	Next   Ticket // the lowest ticket of a claim that is present; zero if there is none
+	Last   uint64 // the highest number of a ticket that the replica has seen
+	Length int    // includes absent claims
+}
+
+// Standby describes a waiting claim.
+type Standby struct {
+	Name string
+	Node NodeID
+}
+
+// line holds the claims that wait for a replica's stream.
+type line struct {
+	places []place // in the order of their tickets
+	last   uint64  // see LineStatus
+	called ClaimID // the claim that was last told that the stream is free; zero while the stream is held
+	due    Time    // when callNext has to look again
+}
+
+type place struct {
+	ticket   Ticket
+	claim    ClaimID
+	name     string
+	absentAt Time // from then on the claim is passed over. TicketGrace later, the place is forgotten
+}
+
+func (p place) forgotten(now Time) bool { return now >= p.absentAt.Add(TicketGrace) }
+
+// enter adds a place, or replaces the one with the same ticket.
+func (l *line) enter(p place) {
+	l.last = max(l.last, p.ticket.Number)
+	i, found := slices.BinarySearchFunc(l.places, p.ticket, func(q place, t Ticket) int { return q.ticket.compare(t) })
+	if found {
+		l.places[i] = p
+		return
+	}
+	l.places = slices.Insert(l.places, i, p)
+	l.places = l.places[:min(len(l.places), lineMax)]
+}
+
+// remove drops the places for which gone returns true.
+func (l *line) remove(gone func(place) bool) {
+	l.places = slices.DeleteFunc(l.places, gone)
+	if len(l.places) == 0 {
+		*l = line{last: l.last}
+	}
+}
+
+// next returns the first place whose claim is present, or the zero place.
+func (l *line) next(now Time) place {
+	for _, p := range l.places {
+		if now < p.absentAt {
+			return p
+		}
+	}
+	return place{}
+}
+
+func (l *line) status(now Time) LineStatus {
+	return LineStatus{Next: l.next(now).ticket, Last: l.last, Length: len(l.places)}
+}
+
+func (l *line) deadline() Time {
+	if len(l.places) == 0 {
+		return Never
+	}
+	return l.due
+}
+
+// Standbys lists the waiting claims in the order of their turns.
+func (r *Replica) Standbys(now Time) (list []Standby) {
+	for _, p := range r.line.places {
+		if !p.forgotten(now) {
+			list = append(list, Standby{Name: p.name, Node: p.claim.Node})
+		}
+	}
+	return list
+}
+
+func (r *Replica) probe(now Time, env Envelope, m Probe, out *Output) {
+	if m.Leaving {
+		r.passOver(now, env.Claim)
+		return
+	}
+	if !m.Ticket.IsZero() {
+		r.line.enter(place{ticket: m.Ticket, claim: env.Claim, name: m.Name, absentAt: now.Add(absentAfter)})
+	}
+	r.answer(env, r.status(now), out)
+}
+
+// passOver keeps a claim that has ended from delaying others. Its place stays for now, because its program may be about
+// to claim again, and would be missing among the Standbys in between.
+func (r *Replica) passOver(now Time, c ClaimID) {
+	for i := range r.line.places {
+		if p := &r.line.places[i]; p.claim == c {
+			p.absentAt = now
+		}
+	}
+	if c == r.state.Claim {
+		r.holdOff = 0
+	}
+}
+
+// callNext tells the next claim once that the stream is free. If that message is lost, the claim's next Probe finds out.
+func (r *Replica) callNext(now Time, out *Output) {
+	l := &r.line
+	if len(l.places) == 0 {
+		return
+	}
+	if now >= l.due {
+		l.due = now.Add(TicketGrace)
+		l.remove(func(p place) bool { return p.forgotten(now) })
+	}
+	if left := r.remaining(now); left > 0 {
+		l.called, l.due = ClaimID{}, min(l.due, now.Add(left))
+		return
+	}
+	next := l.next(now)
+	if next.ticket.IsZero() {
+		return
+	}
+	l.due = min(l.due, next.absentAt)
+	if l.called != next.claim {
+		l.called = next.claim
+		r.answer(Envelope{From: next.claim.Node, Claim: next.claim}, r.status(now), out)
+	}
+}

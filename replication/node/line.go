@@ -1,0 +1,38 @@
+package node
+
+import (
+	"sync/atomic"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Place carries the ticket of a waiting claim over to the next claim of the same program and stream, which then continues
+// the wait. The zero value has no ticket yet, and a nil Place keeps none.
+type Place struct {
+	kept atomic.Pointer[replication.Ticket]
+}
+
+func (p *Place) ticket() replication.Ticket {
+	if p == nil || p.kept.Load() == nil {
+		return replication.Ticket{}
+	}
+	return *p.kept.Load()
+}
+
+func (p *Place) keep(t replication.Ticket) {
+	if p != nil && t != p.ticket() {
+		p.kept.Store(new(t))
+	}
+}
+
+// Standbys lists the claims that wait at this node's replica of a stream, in the order of their turns.
+func (n *Node) Standbys(stream replication.StreamID) []replication.Standby {
+	var list []replication.Standby
+	s := n.shardOf(stream)
+	s.call(func() {
+		if r := s.replicas[stream]; r != nil {
+			list = r.machine.Standbys(s.now)
+		}
+	})
+	return list
+}

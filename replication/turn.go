@@ -1,0 +1,92 @@
+package replication
+
+import "time"
+
+// This file has the claim's side of taking turns: see line.go.
+
+const (
+	// ticketShown is how long a claim shows its ticket after the members have last told it to wait. A claim that can
+	// send but not receive would otherwise stay first for ever, and never take its turn (testdata/turns/deaf).
+	ticketShown = 500 * time.Millisecond
+	// A ClaimNoWait claim yields at most yieldsMax times. The pause doubles from yieldPause, and all pauses together
+	// outlast absentAfter.
+	yieldsMax  = 6
+	yieldPause = 3 * time.Millisecond
+)
+
+// turn is what a claim knows of its place among the waiting claims.
+type turn struct {
+	ticket    Ticket
+	showUntil Time // see ticketShown
+	yields    int  // ClaimNoWait: how often it has yielded
+}
+
+// Ticket is the ticket of a waiting claim; zero if it has none.
+func (w *Writer) Ticket() Ticket { return w.turn.ticket }
+
+// nextProbe returns the Probe that the claim sends now.
+func (w *Writer) nextProbe(now Time) Message {
+	if w.turn.ticket.IsZero() || now >= w.turn.showUntil {
+		return Probe{}
+	}
+	return Probe{Ticket: w.turn.ticket, Name: w.cfg.Holder.String()}
+}
+
+// yields reports whether a replica with status s is free, but it is another claim's turn. A claim that may pass a running
+// lease or hold-off does not yield, since the waiting claims cannot use the stream anyway.
+func (w *Writer) yields(s *Status) bool {
+	return s != nil && !w.reserved(s) && s.Line.Next.before(w.turn.ticket) &&
+		w.cfg.Mode != ClaimForce && w.turn.yields < yieldsMax
+}
+
+// waitInLine makes a ClaimWait claim wait. It stays at stepProbing, so that a replica can call it at any moment. The
+// shortest lease that holds it back ends after remaining, which is 0 if the claim only yields.
+func (w *Writer) waitInLine(now Time, remaining time.Duration) {
+	if w.turn.ticket.IsZero() {
+		w.turn.ticket = Ticket{Number: w.lastTicket() + 1, Nonce: w.cfg.Claim.Nonce}
+	}
+	if w.majority(func(p *peer) bool { return p.status != nil && p.status.Follows() }) {
+		w.round.attempt = 0 // an earlier conflict is decided, and gives no right to outrank the next claim
+	}
+	switch {
+	case now >= w.turn.showUntil:
+		w.round.at = now // to enter the lines
+	case remaining > 0: // replicas of release 0.4 call no claim
+		w.round.at = min(w.round.at, now.Add(remaining+w.jitter(heldJitter)))
+	}
+	w.turn.showUntil = now.Add(ticketShown)
+}
+
+func (w *Writer) lastTicket() (number uint64) {
+	for i := range w.peers {
+		if s := w.peers[i].status; s != nil {
+			number = max(number, s.Line.Last)
+		}
+	}
+	return number
+}
+
+// yieldBriefly lets a ClaimNoWait claim find out whether the called claim takes the stream. Going ahead would starve the
+// line if programs try ClaimNoWait before they wait. Failing at once would be wrong if the called claim is dead.
+func (w *Writer) yieldBriefly(now Time) {
+	w.round.step, w.round.at = stepBackOff, now.Add(yieldPause<<w.turn.yields)
+	w.turn.yields++
+}
+
+// leaveLine tells the replicas that a ClaimWait claim ends before it has served. The first claim of a line is also the
+// closest to its timeout, so it may well end in the middle of its turn.
+//
+// With release, it gives back the lease that its Begin has asked for. A majority has promised by then, so all earlier
+// leases have ended, except those of its program's earlier attempts (I8).
+func (w *Writer) leaveLine(release bool, out *Output) {
+	unknown := w.turn.ticket.IsZero() && w.term == 0 // to the replicas
+	if w.phase != Claiming || w.cfg.Mode != ClaimWait || unknown {
+		return
+	}
+	for i := range w.peers {
+		w.send(&w.peers[i], Probe{Leaving: true}, out)
+		if release && w.opened() && w.cfg.Holder.Attempt().IsZero() {
+			w.send(&w.peers[i], Release{Term: w.term}, out)
+		}
+	}
+}

@@ -1,0 +1,25 @@
+package main
+
+// turnMutants break the order of waiting claims, and the hand-over between them.
+func turnMutants() []mutant {
+	return []mutant{
+		{name: "a claim goes out of turn", file: "turn.go", rests: "fairness", hunter: scripts,
+			old: "s.Line.Next.before(w.turn.ticket)", new: "false"},
+		{name: "a replica calls no claim for its turn", file: "line.go", rests: "progress", hunter: scripts,
+			old: "if l.called != next.claim {", new: "if false {"},
+		{name: "a dead claim keeps its turn", file: "line.go", rests: "progress", hunter: scripts,
+			old: "absentAt: now.Add(absentAfter)", new: "absentAt: now.Add(time.Hour)"},
+		{name: "a deaf claim keeps its turn", file: "turn.go", rests: "progress", hunter: scripts,
+			old: " || now >= w.turn.showUntil {", new: " {"},
+		{name: "a claim that ends in its turn holds others off", file: "line.go", rests: "progress", hunter: scripts,
+			old: "if c == r.state.Claim {", new: "if false {"},
+		{name: "an attempt that ends in its turn releases its predecessor's lease", file: "turn.go", rests: "I8",
+			hunter: scripts, old: " && w.cfg.Holder.Attempt().IsZero() {", new: " {"},
+		{name: "a claim that ends in its turn releases without a majority", file: "turn.go", rests: "I8",
+			hunter: scripts, old: "release && w.opened()", new: "release"},
+		{name: "the next turn fences a release", file: "claim.go", rests: "I9", hunter: scripts,
+			old: "if w.phase == Releasing && len(w.queue.waiting) == 0 {", new: "if false {"},
+		{name: "a claim that waits for its turn outranks a majority", file: "claim.go", rests: "progress", hunter: scripts,
+			old: "p.status != nil && p.status.Claim == s.Claim", new: "false"},
+	}
+}

@@ -31,8 +31,9 @@ type Options struct {
 	SnapshotBytes int64
 }
 
-// Campaign waits until this program is the stream's writer, which makes it the leader. ctx limits only the wait: the
-// claim lasts until it is lost or you resign. The role needs the privileges INSERT and SELECT.
+// Campaign waits until this program is the stream's writer, which makes it the leader. Waiting programs lead in the order
+// of their arrival. ctx limits only the wait: the claim lasts until it is lost or you resign. The role needs the privileges
+// INSERT and SELECT.
 func (c *Client) Campaign(ctx context.Context, name string, opts Options) (*Claim, error) {
 	cand := &candidate{client: c, stream: stream(name), opts: opts, token: rand.Text()}
 	if err := cand.stream.check(); err != nil {
@@ -139,7 +140,7 @@ func (c *candidate) campaign(ctx context.Context) (g *grant, columns []pgconn.Fi
 }
 
 // wait alternates between two modes. A waiting CLAIM ends at lock_timeout whether or not the node can reach a majority,
-// and only NOWAIT tells the difference.
+// and only NOWAIT tells the difference. The session keeps its place among the waiting claims meanwhile.
 func (c *candidate) wait(conn *conn) (*grant, error) {
 	for waited := false; ; waited = true {
 		g, err := c.claim(conn, "NOWAIT")

@@ -11,12 +11,15 @@ import (
 type Mode uint8
 
 const (
-	Wait   Mode = iota // wait until the current writer's lease ends
+	Wait   Mode = iota // wait in line until the current writer's lease ends
 	NoWait             // fail with KindHeld if a lease is still valid
 	Force              // fence the writer now; the claim still waits for its lease to end
 )
 
 func (m Mode) String() string { return [...]string{"wait", "nowait", "force"}[m] }
+
+// Place is a place among the waiting claims of one stream.
+type Place = node.Place
 
 // ClaimRequest asks to become the writer of a stream.
 type ClaimRequest struct {
@@ -27,6 +30,8 @@ type ClaimRequest struct {
 	Writer string // the claimant's name, shown to people and to refused claimants
 	// Attempt, if not zero, lets the claim succeed an earlier attempt of its program without waiting for that lease.
 	Attempt replication.Attempt
+	// Place, if set, lets the claim continue the wait of an earlier one that had the same Place.
+	Place *Place
 	// Quiet turns off the automatic renewal of the lease. Only appends and Renew renew it,
 	// so a holder that hangs loses the claim.
 	Quiet bool

@@ -260,11 +260,15 @@ func (s *session) claimOnce(ctx context.Context, desc state.Desc, mode engine.Mo
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	wait := newClaimWait(s, desc, o.lease, mode == engine.Force, stop)
+	place := s.claims.waited.take(desc.ID)
 	got, err := s.server.cfg.Engine.Claim(ctx, engine.ClaimRequest{
-		Stream: desc.ID, Config: desc.Config, Mode: mode,
+		Stream: desc.ID, Config: desc.Config, Mode: mode, Place: place,
 		Lease: o.lease, Writer: o.writer, Attempt: o.attempt, Quiet: o.quiet, Begun: wait.begun, Elected: elected,
 	})
 	reason := wait.end()
+	if err != nil {
+		s.claims.waited.keep(desc.ID, place)
+	}
 	if engine.KindOf(err) == engine.KindNoStream {
 		return nil, err // the name is looked up again
 	}

@@ -216,7 +216,7 @@ func testWriters(s shell) {
 	appending := s.start(in, "append", "jobs")
 	watch.next(`"writer":"walle append"`)
 	s.start(nil, "leader", "--watch", "--json").next(`"stream":"jobs"`)
-	s.want("STREAM LEADER TERM NODE LEASE SINCE\njobs walle append …", "", "leader", "jobs")
+	s.want("STREAM LEADER TERM NODE LEASE SINCE STANDBYS\njobs walle append …", "", "leader", "jobs")
 	s.want("error: …55P03…walle append…", "", "append", "jobs", "rival", "--wait", "0")
 	fmt.Fprintln(typed, "first")
 	s.start(nil, "tail", "-f", "jobs").next("first")

@@ -3,6 +3,7 @@
 //
 //	replicas.go       what each member of a stream says about its replica; start here
 //	writer.go         the writer of a stream, as those answers show it; writer_watch.go follows it over time
+//	standbys.go       the claims that wait behind it
 //	holders.go        the nodes on which a writer may be
 //	holding.go        how much of its stream a replica holds; lag.go compares that with the other members
 //	blocked.go        the replicas that wait for an earlier copy to be kept
@@ -79,5 +80,6 @@ func (in *Inspector) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.Damage, in.serveDamage)
 	mux.Handle(rpc.ClaimTerm, in.serveClaim(rpc.ClaimTerm))
 	mux.Handle(rpc.ClaimSince, in.serveClaim(rpc.ClaimSince))
+	mux.Handle(rpc.Standbys, rpc.JSON(in.standbysHere))
 	mux.Handle(rpc.StateVersion, in.serveVersion)
 }

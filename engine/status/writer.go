@@ -18,6 +18,8 @@ type Writer struct {
 	Claim     replication.ClaimID
 	Lease     time.Duration
 	Remaining time.Duration // of the lease
+
+	lineAt replication.NodeID // the replica to ask for Standbys; 0 if no claim waits
 }
 
 // WriterOf finds the writer of a stream in the answers of Replicas. A claim that is still waiting, or
@@ -33,7 +35,9 @@ func (in *Inspector) WriterOf(ctx context.Context, id replication.StreamID, conf
 			term = in.termOf(ctx, id, s.Claim)
 		}
 		if term != 0 {
-			return writerOf(s, term), true
+			w := writerOf(s, term)
+			w.lineAt = longestLine(replicas)
+			return w, true
 		}
 	}
 	return Writer{}, false

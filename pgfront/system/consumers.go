@@ -24,7 +24,8 @@ var consumersDesc = relation.SystemDesc("consumers", firstOID+30,
 	bigint("consumer_id"), column("named_at", datum.TimestamptzOID),
 	text("readers"), column("ordered", datum.BoolOID), bigint("timeout_ms"), bigint("max_attempts"),
 	bigint("retry_delay_ms"), bigint("max_retry_delay_ms"),
-	bigint("in_flight"), bigint("delayed"), bigint("parked"), column("oldest_waiting_at", datum.TimestamptzOID))
+	bigint("in_flight"), bigint("delayed"), bigint("parked"), column("oldest_waiting_at", datum.TimestamptzOID),
+	column("standbys", datum.TextArrayOID), column("standby_nodes", datum.TextArrayOID))
 
 // Columns of walle.consumers. For all but the first two, other nodes are asked.
 const (
@@ -34,6 +35,7 @@ const (
 	consumerCopies                                            = 16
 	consumerInFlight, consumerDelayed, consumerParked         = 29, 30, 31
 	consumerOldest                                            = 32
+	consumerStandbys, consumerStandbyNodes                    = 33, 34
 )
 
 // consumerTable is walle.consumers. A query for some names, or for some streams, asks about no other consumers.
@@ -78,7 +80,8 @@ func consumersFor(snapshot *state.Snapshot, keys []relation.IndexKey) (list []st
 func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value, error) {
 	positions := l.needs(consumerEntry, consumerLag) || l.needs(consumerState, consumerState) ||
 		l.needs(consumerAckedAt, consumerAckedAt) || l.needs(consumerInFlight, consumerOldest)
-	readers := l.needs(consumerReader, consumerState) || l.needs(consumerTerm, consumerNode)
+	readers := l.needs(consumerReader, consumerState) || l.needs(consumerTerm, consumerNode) ||
+		l.needs(consumerStandbys, consumerStandbyNodes)
 	bounded, cancel := context.WithTimeout(ctx, boundsTimeout+timeoutPerConsumer*time.Duration(len(l.streams)))
 	defer cancel()
 	if l.needs(consumerLag, consumerLag) || l.needs(consumerState, consumerState) || l.needs(consumerOldest, consumerOldest) {
@@ -90,7 +93,7 @@ func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value,
 		row := append(w.consumerRow(l.snapshot, d), workerColumns(d.Consumer.Workers)...)
 		rows[i] = row
 		if readers {
-			w.addReader(bounded, l.snapshot, d, row)
+			w.addReader(bounded, l, d, row)
 		}
 		if positions {
 			w.addPosition(bounded, d, row)
@@ -143,7 +146,7 @@ func (w *schema) consumerRow(snapshot *state.Snapshot, d state.Desc) []query.Val
 
 // workerColumns are the columns from readers on, as far as the catalog has them.
 func workerColumns(o *state.Workers) []query.Value {
-	row := slices.Repeat([]query.Value{datum.Null}, 10)
+	row := slices.Repeat([]query.Value{datum.Null}, 12)
 	row[0] = datum.String("one")
 	if o != nil {
 		copy(row, []query.Value{datum.String("any"), datum.Bool(o.Ordered), milliseconds(o.Timeout), number(o.MaxAttempts),
@@ -163,10 +166,13 @@ func (w *schema) addBacklog(ctx context.Context, status consumer.Status, row []q
 	}
 }
 
-func (w *schema) addReader(ctx context.Context, snapshot *state.Snapshot, d state.Desc, row []query.Value) {
+func (w *schema) addReader(ctx context.Context, l listing, d state.Desc, row []query.Value) {
 	if reader, ok := w.cluster.Engine.Status.CurrentWriter(ctx, d.ID, d.Config); ok {
 		row[consumerReader], row[consumerState] = datum.String(reader.Name), datum.String("active")
-		row[consumerTerm], row[consumerNode] = number(reader.Term), datum.String(cluster.NodeName(snapshot, reader.Node))
+		row[consumerTerm], row[consumerNode] = number(reader.Term), datum.String(cluster.NodeName(l.snapshot, reader.Node))
+		if l.needs(consumerStandbys, consumerStandbyNodes) {
+			row[consumerStandbys], row[consumerStandbyNodes] = w.standbysOf(ctx, l.snapshot, d, reader)
+		}
 	}
 }
 

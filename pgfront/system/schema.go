@@ -96,7 +96,7 @@ var (
 		bigint("archived_bytes"), bigint("first_archived_entry_id"))
 	writersDesc = relation.SystemDesc("writers", firstOID+4,
 		text("stream"), bigint("term"), text("writer"), text("node"), bigint("lease_ms"), bigint("remaining_ms"),
-		column("since", datum.TimestamptzOID))
+		column("since", datum.TimestamptzOID), column("standbys", datum.TextArrayOID), column("standby_nodes", datum.TextArrayOID))
 	settingsDesc = relation.SystemDesc("settings", firstOID+6,
 		text("name"), text("value"), text("source"), text("description"), column("has_effect", datum.BoolOID))
 )
@@ -279,7 +279,7 @@ func (w *schema) listWriters(ctx context.Context, l listing) ([][]query.Value, e
 	if err != nil {
 		return nil, err
 	}
-	const since = 6
+	const since, standbys, standbyNodes = 6, 7, 8
 	rows := make([][]query.Value, len(list))
 	err = cluster.InParallel(ctx, len(list), func(i int) {
 		d := list[i].desc
@@ -290,7 +290,10 @@ func (w *schema) listWriters(ctx context.Context, l listing) ([][]query.Value, e
 		rows[i] = []query.Value{
 			datum.String(d.Name), number(writer.Term), datum.String(writer.Name),
 			datum.String(cluster.NodeName(l.snapshot, writer.Node)),
-			milliseconds(writer.Lease), milliseconds(writer.Remaining), datum.Null,
+			milliseconds(writer.Lease), milliseconds(writer.Remaining), datum.Null, datum.Null, datum.Null,
+		}
+		if l.needs(standbys, standbyNodes) {
+			rows[i][standbys], rows[i][standbyNodes] = w.standbysOf(ctx, l.snapshot, d, writer)
 		}
 		if l.needs(since, since) && w.cluster.Alive(writer.Node) {
 			if at, ok := w.cluster.Engine.Status.WriterSince(ctx, d.ID, writer); ok {

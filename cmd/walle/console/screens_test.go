@@ -194,7 +194,7 @@ func testConsumers(u user) {
 
 func testLeaders(u user) {
 	u.keys("4")
-	u.see("#writers", "audit_log auditor n3", "orders shop-2 n3")
+	u.see("#writers", "audit_log auditor n3", "orders shop-2 n3", "none")
 	u.see("#sessions", "walle shop")
 	u.look("leaders")
 }

@@ -2,7 +2,10 @@ package console
 
 import (
 	"context"
+	"errors"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 )
 
 // Only its members know whether a stream has a writer. A page of writers ends when it has found enough of them, or has
@@ -18,11 +21,21 @@ type writer struct {
 	Stream, Name, Node         string
 	Term, LeaseMS, RemainingMS int64
 	Since                      *time.Time
+	Standbys                   int64  // how many; -1 if unknown
+	NextName, NextNode         string // of the first standby
 }
 
 func listWriters(ctx context.Context, s *session, streams []string) ([]writer, error) {
-	return selectAll[writer](ctx, s, `SELECT stream, left(writer, 200), node, term, lease_ms, remaining_ms, since
+	list := func(standbys string) ([]writer, error) {
+		return selectAll[writer](ctx, s, `SELECT stream, left(writer, 200), node, term, lease_ms, remaining_ms, since,
+       `+standbys+`
 FROM walle.writers WHERE stream = ANY (`+literals(streams)+") ORDER BY stream")
+	}
+	writers, err := list("coalesce(cardinality(standbys), -1), coalesce(left(standbys[1], 200), ''), coalesce(standby_nodes[1], '')")
+	if e, ok := errors.AsType[*pgconn.PgError](err); ok && e.Code == "42703" { // release 0.4 lacks the columns
+		return list("-1, '', ''")
+	}
+	return writers, err
 }
 
 type writersView struct {

@@ -24,9 +24,9 @@ func Command() *cobra.Command {
 		Use:     "leader [flags] [STREAM]",
 		Aliases: []string{"leaders"},
 		Short:   "Show who leads a stream, or all streams",
-		Long: `Show the leader of a stream, which is the writer that holds its claim. Without a
-stream, show all leaders. The answer is a hint for finding a leader: only its
-claim tells a program that it leads.`,
+		Long: `Show the leader of a stream, which is the writer that holds its claim, and the
+standbys in the order of their turns. Without a stream, show all leaders. The
+answer is a hint: only its claim tells a program that it leads.`,
 		Example: `  walle leader
   walle leader jobs --watch
   walle leader jobs --json | jq -r .writer`,
@@ -74,8 +74,9 @@ func find(ctx context.Context, conn *pgx.Conn, name []string) ([]json.RawMessage
 type writer struct {
 	Stream string
 	holder
-	LeaseMS *int64 `json:"lease_ms"`
-	Since   *time.Time
+	LeaseMS  *int64 `json:"lease_ms"`
+	Since    *time.Time
+	Standbys []string // nil if unknown
 }
 
 // holder is who has a claim. It is zero if no one has.
@@ -95,11 +96,25 @@ func (h holder) cells() []output.Cell {
 func (writer) Columns() []output.Column {
 	return []output.Column{
 		output.Left("STREAM"), output.Left("LEADER"), output.Right("TERM"), output.Left("NODE"),
-		output.Right("LEASE"), output.Left("SINCE"),
+		output.Right("LEASE"), output.Left("SINCE"), output.Left("STANDBYS"),
 	}
 }
 
 func (w writer) Cells() []output.Cell {
 	cells := append([]output.Cell{output.Cyan.Cell(w.Stream)}, w.cells()...)
-	return append(cells, output.Optional(w.LeaseMS, output.Milliseconds), output.Optional(w.Since, output.Time))
+	return append(cells, output.Optional(w.LeaseMS, output.Milliseconds), output.Optional(w.Since, output.Time), w.standbys())
+}
+
+func (w writer) standbys() output.Cell {
+	switch {
+	case w.Standbys == nil:
+		return output.Unknown
+	case len(w.Standbys) == 0:
+		return output.Yellow.Cell("(none)")
+	}
+	var names []string
+	for _, name := range w.Standbys {
+		names = append(names, cmp.Or(name, "(unnamed)"))
+	}
+	return output.Plain.Cell(output.ShortList(names))
 }

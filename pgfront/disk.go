@@ -9,7 +9,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// fullDisks says which members of a stream have too little room, in sentences.
+// fullDisks says which members of a stream have too little room, in sentences. If none is full, a group
+// was too large for what is left, and it describes all.
 func (s *Server) fullDisks(stream replication.StreamID) string {
 	snapshot := s.cfg.Catalog.Snapshot()
 	var members []replication.NodeID
@@ -20,12 +21,18 @@ func (s *Server) fullDisks(stream replication.StreamID) string {
 			members = append(members, n.ID)
 		}
 	}
-	var full []string
+	var full, all []string
 	for _, n := range s.cfg.Engine.Status.Spaces(context.Background(), members) {
+		text := fmt.Sprintf("Node %s has %s of disk space free, and keeps %s in reserve.",
+			cluster.NodeName(snapshot, n.Node), mebibytes(n.Free), mebibytes(n.Reserve))
 		if n.Full() {
-			full = append(full, fmt.Sprintf("Node %s has %s of disk space free, and keeps %s in reserve.",
-				cluster.NodeName(snapshot, n.Node), mebibytes(n.Free), mebibytes(n.Reserve)))
+			full = append(full, text)
+		} else if n.Total > 0 {
+			all = append(all, text)
 		}
+	}
+	if len(full) == 0 {
+		full = append(all, "An append needs room for twice its size.")
 	}
 	return strings.Join(full, " ")
 }

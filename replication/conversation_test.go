@@ -220,9 +220,9 @@ func (s *stage) command(t *testing.T, d *datadriven.TestData) {
 			n.bad = map[EntryID]bool{}
 		}
 		n.bad[EntryID(id)] = true
-	case "fill", "make-room": // fill: the disk of a node is nearly full
+	case "fill", "fill-up", "make-room": // fill: the disk of a node is nearly full; fill-up: no entry fits
 		for _, n := range s.which(t, d) {
-			s.stepNode(n, Space{Low: d.Cmd == "fill"})
+			s.stepNode(n, Space{Low: d.Cmd != "make-room", Blocked: d.Cmd == "fill-up"})
 		}
 	case "readers-leave", "readers-arrive":
 		for _, n := range s.which(t, d) {

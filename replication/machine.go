@@ -44,6 +44,7 @@ type Propose struct {
 	Term     Term     // the term that the entries must get, likewise; 0 accepts any term
 	Wall     int64    // wall clock, microseconds since 1970; becomes AppendedAt, unless TailAt is later
 	Deadline Time     // when to answer Unknown, unless entries are Underway; Never to wait for ever
+	TooLarge bool     // the disk of the writer's own node has no room for the group
 }
 
 // TrimTo asks a Writer to pass a trim on to its replicas. It gets no answer.

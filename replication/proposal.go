@@ -71,6 +71,8 @@ func (w *Writer) refuses(now Time, in Propose) Cause {
 		return CauseFull
 	case w.noSpace(), stuck && w.full() > 0:
 		return CauseNoSpace
+	case in.TooLarge && w.needsOwnDisk():
+		return CauseNoSpace
 	case stuck, !w.cfg.Quiet && now > w.validUntil:
 		return CauseNoQuorum
 	}

@@ -47,6 +47,7 @@ type Replica struct {
 	saveAt      Time      // when to write the commit if no other write carries it
 	heardAt     Time      // when the writer was last heard; earlier after a start, to ask the others soon
 	low         bool      // the disk is nearly full
+	blocked     bool      // see Space
 	unread      bool      // see Readers
 	marks       marks
 	lastRef     uint64
@@ -213,6 +214,8 @@ func (r *Replica) receive(now Time, env Envelope, out *Output) {
 	case r.isVoid(env) && !fetched:
 		return
 	case r.state.Frozen && changesLog(env.Msg):
+		return
+	case r.blocked && fetched:
 		return
 	case r.miscounts(env):
 		r.refuse(now, env, RefusedConfig, out)

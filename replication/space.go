@@ -7,9 +7,15 @@ import "time"
 // sets Full in its answers. Writers then send it nothing new. While fewer than a majority
 // have room, they refuse new groups, which are surely not applied (I9). A trim frees space,
 // and then everything continues.
+//
+// If even the entries on their way do not fit, the replica is blocked, and ignores them. It does not report the hole
+// before it has room, or the writer would send them again and again. It still grants the lease.
 
 // Space tells a Replica whether its disk is nearly full.
-type Space struct{ Low bool }
+type Space struct {
+	Low     bool
+	Blocked bool // no entries may be written
+}
 
 func (Space) input() {}
 
@@ -20,6 +26,7 @@ const askFullAfter = 100 * time.Millisecond
 
 // space handles a change of the disk's state, and tells the writer that this replica obeys.
 func (r *Replica) space(in Space, out *Output) {
+	r.blocked = in.Blocked
 	if r.low == in.Low {
 		return
 	}
@@ -43,6 +50,11 @@ const silentTries = 5
 // and have room.
 func (w *Writer) noSpace() bool {
 	return w.full() > 0 && !w.majority(func(p *peer) bool { return !p.full && p.tries < silentTries })
+}
+
+// needsOwnDisk reports whether the replicas on other nodes that have room are no majority.
+func (w *Writer) needsOwnDisk() bool {
+	return !w.majority(func(p *peer) bool { return !p.full && p.node != w.cfg.Self })
 }
 
 // full counts the replicas whose disks are nearly full.

@@ -313,9 +313,9 @@ func (k *walk) restart(n *stageNode) {
 func (k *walk) fillSome() {
 	for _, id := range k.ids() {
 		if n := k.nodes[id]; k.fills && n.replica != nil && k.oneIn(4) {
-			low := k.oneIn(2)
-			k.printf("%v: nearly full: %v", id, low)
-			k.stepNode(n, Space{Low: low})
+			space := Space{Low: k.oneIn(2), Blocked: k.oneIn(4)}
+			k.printf("%v: disk %+v", id, space)
+			k.stepNode(n, space)
 		}
 	}
 }

@@ -50,3 +50,31 @@ func TestCheckpointFitsBallast(t *testing.T) {
 		})
 	}
 }
+
+// Space must account for all that a write takes later, and must not pass a deleted ballast off as free.
+func TestSpaceCountsFlushAndBallast(t *testing.T) {
+	s := openSmall(t, 0)
+	defer closeStore(t, s.Store)
+	if space := s.CheckSpace(); space.Lent != space.Reserve*3/8 || space.Journal != 0 {
+		t.Errorf("before there is a ballast: %+v", space)
+	}
+	s.StopBackgroundCheckpoints()
+	const large, slack = 3 << 20, 512 << 10
+	for range 4 {
+		before := s.CheckSpace()
+		s.apply(replication.Write{Stream: 1, Entries: s.log.Noise(1, large)})
+		if space := s.CheckSpace(); space.Owed < large || space.Lent != 0 {
+			t.Errorf("before the checkpoint: %+v", space)
+		}
+		if err := s.Checkpoint(); err != nil {
+			t.Fatal(err)
+		}
+		taken, counted := int64(before.Free)-s.disk.Free(), int64(2*large-min(large, before.Journal))
+		if taken > counted+slack {
+			t.Errorf("a write took %d bytes after %+v", taken, before)
+		}
+	}
+	if space := s.CheckSpace(); space.Journal < large || space.Owed != 0 {
+		t.Errorf("at the end: %+v", space)
+	}
+}

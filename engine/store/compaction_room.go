@@ -3,6 +3,7 @@ package store
 import (
 	"log/slog"
 	"sync"
+	"sync/atomic"
 )
 
 // compactionRoom decides how much of the disk a compaction may fill, and when one that did not fit is tried again.
@@ -17,6 +18,7 @@ type compactionRoom struct {
 	reserve   uint64 // 0: nothing watches the disk, so nothing is held
 	log       *slog.Logger
 	scheduler *scheduler
+	owed      atomic.Uint64 // node.Space.Owed of the last check, which is not for compactions
 
 	mu      sync.Mutex // guards below; taken with Pebble's mutex held
 	written uint64     // by compactions since the last one ended
@@ -34,7 +36,7 @@ func (r *compactionRoom) take(n, free uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.written += n
-	return free >= n+r.spare(r.written)
+	return free >= n+r.spare(r.written)+r.owed.Load()
 }
 
 // ended records the result of a compaction.
@@ -75,7 +77,7 @@ func (r *compactionRoom) yield() {
 func (r *compactionRoom) grown(free uint64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return 0 < r.need && r.need <= free
+	return 0 < r.need && r.need+r.owed.Load() <= free
 }
 
 // release lets all compactions try again.

@@ -43,20 +43,19 @@ func (s *Store) CheckSpace() node.Space {
 		return before
 	}
 	defer s.users.leave()
-	usage, err := s.config.FS.GetDiskUsage(s.config.Dir)
+	now, err := s.measureSpace(before.Room)
 	if err != nil && !s.space.unknown {
 		s.config.Logger.Warn("cannot tell how much of the disk is free", "error", err)
 	}
 	if s.space.unknown = err != nil; s.space.unknown {
 		return before
 	}
-	now := node.Space{Free: usage.AvailBytes, Total: usage.TotalBytes, Reserve: s.space.reserve}
-	now.Room = roomOf(now.Free, now.Reserve, before.Room)
 	s.space.seen.Store(&now)
 	if now.Room != before.Room {
 		s.logRoom(now, before.Room)
 	}
 	s.separation.spaceChecked(now)
+	s.room.owed.Store(now.Owed)
 	if s.room.grown(now.Free) {
 		s.compactor.retry()
 	}
@@ -93,6 +92,30 @@ func (s *Store) CheckSpace() node.Space {
 		s.reclaimer.warnKept(s.reclaimer.compactDeletions())
 	}
 	return now
+}
+
+// measureSpace asks the disk last, so that a flush that ends meanwhile counts twice rather than not at all.
+func (s *Store) measureSpace(before node.Room) (node.Space, error) {
+	now := node.Space{Reserve: s.space.reserve, Lent: s.space.ballast.Missing()}
+	maxBacklog := uint64(s.config.maxBacklog())
+	if j := s.journaled.Load(); j == nil {
+		now.Owed = s.db.Metrics().WAL.Size
+	} else {
+		now.Owed = uint64(s.backlog.Load())
+		// A file beyond maxBacklog grows only for a larger change (S5). A change that exceeds the ballast still
+		// counts twice, since a replay may flush it again.
+		if size := j.dir.SmallerFile(); size >= maxBacklog {
+			now.Journal = min(size, s.space.ballast.Bytes)
+		}
+	}
+	usage, err := s.config.FS.GetDiskUsage(s.config.Dir)
+	now.Free, now.Total = usage.AvailBytes, usage.TotalBytes
+	free := now.Free
+	if now.Owed > maxBacklog { // more than the reserve is meant to absorb
+		free -= min(free, now.Owed)
+	}
+	now.Room = max(roomOf(now.Free, now.Reserve, before), min(roomOf(free, now.Reserve, before), node.RoomLow))
+	return now, err
 }
 
 // flushLater begins a flush. After it Pebble also looks for files to compact or rewrite, which it does not do while idle.

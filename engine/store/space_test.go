@@ -253,7 +253,7 @@ func TestBallastWhileRunning(t *testing.T) {
 	s.append()
 }
 
-// simple is a disk that cannot allocate space in advance, and sometimes cannot report how
+// simple is a disk that has no room for a ballast, and sometimes cannot report how
 // much is free.
 type simple struct {
 	vfs.FS
@@ -268,13 +268,11 @@ func (d *simple) GetDiskUsage(string) (vfs.DiskUsage, error) {
 }
 
 func (d *simple) Create(name string, c vfs.DiskWriteCategory) (vfs.File, error) {
-	file, err := d.FS.Create(name, c)
-	return simpleFile{file}, err
+	if strings.HasSuffix(name, "BALLAST") {
+		return nil, syscall.EDQUOT
+	}
+	return d.FS.Create(name, c)
 }
-
-type simpleFile struct{ vfs.File }
-
-func (simpleFile) Preallocate(int64, int64) error { return syscall.EOPNOTSUPP }
 
 // If the disk lacks a feature, the store must log it once, not at every check.
 func TestLacksAreSaidOnce(t *testing.T) {

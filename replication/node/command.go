@@ -85,6 +85,7 @@ func (s *shard) propose(w *Writer, c *command) {
 		Term:     c.opts.Term,
 		Wall:     cmp.Or(c.opts.At, s.wall),
 		Deadline: deadline,
+		TooLarge: s.node.tooLarge(w.stream, c.size),
 	})
 	if w.machine.Next() == next {
 		return // refused

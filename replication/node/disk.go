@@ -30,6 +30,7 @@ type disk struct {
 	applied  chan *batch   // batches to wait for; has room for all
 	failed   chan struct{} // closed when a sync has failed: nothing may be applied any more
 	written  written
+	budget   spaceBudget
 	pressure pressure
 	headroom headroom
 	health   health
@@ -39,6 +40,7 @@ type disk struct {
 type diskJob struct {
 	owner *replica
 	write replication.Write
+	cost  int64      // of write in the budget; put sets it
 	drop  chan error // if not nil: drop the replica and send the result
 }
 
@@ -51,11 +53,12 @@ type diskMark struct {
 // batch is a list of writes that become durable together.
 type batch struct {
 	pending Pending
+	cost    int64            // of its writes in the budget
 	began   replication.Time // when the storage began to apply it
 	synced  [][]synced       // a list for each shard, with one item for each replica
 }
 
-func newDisk(c *Config, fail func(error)) *disk {
+func newDisk(c *Config, space Space, fail func(error)) *disk {
 	d := &disk{
 		storage:    c.Storage,
 		fail:       fail,
@@ -69,6 +72,7 @@ func newDisk(c *Config, fail func(error)) *disk {
 		failed:     make(chan struct{}),
 		written:    written{limit: int64(c.Limits.BatchBytes), some: make(chan struct{}, 1), full: make(chan struct{}, 1)},
 	}
+	d.budget.checked.Store(&spaceCheck{Space: space})
 	d.headroom.load = c.Load
 	for range c.Limits.Batches {
 		d.free <- &batch{synced: make([][]synced, c.Shards)}
@@ -78,10 +82,13 @@ func newDisk(c *Config, fail func(error)) *disk {
 
 // put queues jobs in order.
 func (d *disk) put(jobs []diskJob) {
-	bytes := 0
+	space, bytes, cost := d.budget.space(), 0, int64(0)
 	for i := range jobs {
-		bytes += sizeOf(jobs[i].write.Entries)
+		size := sizeOf(jobs[i].write.Entries)
+		jobs[i].cost = space.cost(size)
+		bytes, cost = bytes+size, cost+jobs[i].cost
 	}
+	d.budget.taken.Add(cost)
 	d.queued.Add(int64(bytes))
 	d.jobs.put(jobs)
 }
@@ -161,10 +168,14 @@ func (a *applier) do(jobs []diskJob) error {
 
 // batchOf returns how many of jobs, from the first on, make a batch of at least limit bytes of
 // entries, and their size. A batch ends before a drop, and before a write with entries in doubt: earlier
-// writes may contain them.
+// writes may contain them. A write above the limit is a batch by itself, as Space.Journal assumes.
 func batchOf(jobs []diskJob, limit int) (n, bytes int) {
 	for n < len(jobs) && jobs[n].drop == nil && bytes < limit && (n == 0 || jobs[n].write.InDoubt == 0) {
-		bytes += sizeOf(jobs[n].write.Entries)
+		size := sizeOf(jobs[n].write.Entries)
+		if bytes > 0 && size > limit {
+			break
+		}
+		bytes += size
 		n++
 	}
 	return n, bytes
@@ -184,6 +195,7 @@ func (a *applier) apply(jobs []diskJob) error {
 		w := &jobs[i].write
 		a.writes = append(a.writes, *w)
 		a.mark(jobs[i].owner, w.Seq)
+		b.cost += jobs[i].cost
 		sync = sync || !w.Lazy
 	}
 	a.disk.health.applying.begin(b.began)
@@ -245,6 +257,8 @@ func (d *disk) wait() {
 			d.fail(fmt.Errorf("sync a batch: %w", err))
 			return
 		}
+		d.budget.spent.Add(b.cost)
+		b.cost = 0
 		now := d.clock.Now()
 		d.pressure.observe(b.began, now)
 		d.health.synced(b.began, now)

@@ -63,7 +63,7 @@ func newTestDisk(t *testing.T) (*disk, *journal, *shard) {
 	j := &journal{sync: make(chan error)}
 	c := Config{Storage: j, Clock: bubbleClock{}, Shards: 1, Limits: Limits{Batches: 2, BatchBytes: 150, DiskBytes: 200, Messages: 1}}
 	c.OnSync = func(time.Duration) {}
-	d := newDisk(&c, func(error) {})
+	d := newDisk(&c, Space{}, func(error) {})
 	s := &shard{inbox: newInbox(c.Limits)}
 	d.shards = []*shard{s}
 	var running sync.WaitGroup

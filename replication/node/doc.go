@@ -53,6 +53,7 @@
 //	inbox: messages             Limits.Messages, .MessageBytes a shard the message is lost
 //	inbox: the rest             work that is under way elsewhere       always fits
 //	disk: writes                Limits.DiskBytes a node                messages with entries are lost on arrival
+//	disk: space                 spaceBudget                            the replica ignores entries until there is room
 //	disk: batches               Limits.Batches a node                  the next batch grows
 //	reads                       reads that machines wait for           always fits
 //	transport                   its own                                the message is lost

@@ -18,7 +18,8 @@ type memory struct {
 	hold     chan struct{} // if not nil: Wait returns when it is closed
 	forget   bool          // keep no entries, so that a benchmark does not fill the memory
 	space    node.Space
-	looks    int // calls of CheckSpace
+	fills    bool // entries take twice their size from space.Free
+	looks    int  // calls of CheckSpace
 }
 
 func (m *memory) CheckSpace() node.Space {
@@ -38,7 +39,7 @@ func (m *memory) Space() node.Space {
 func (m *memory) setSpace(room node.Room) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.space = node.Space{Reserve: 64 << 20, Room: room}
+	m.space = node.Space{Free: 1 << 30, Reserve: 64 << 20, Room: room}
 }
 
 // stored is the durable state of a replica.
@@ -117,6 +118,9 @@ func (m *memory) applyLocked(w *replication.Write) {
 	if w.Below > 0 {
 		at, _ := s.find(w.Below)
 		s.entries = s.entries[at:]
+	}
+	for i := 0; m.fills && i < len(w.Entries); i++ {
+		m.space.Free -= min(m.space.Free, 2*uint64(w.Entries[i].Size()))
 	}
 	if len(w.Entries) > 0 && !m.forget {
 		at, _ := s.find(w.Entries[0].ID)

@@ -92,7 +92,13 @@ func (n *Node) duplicate(c Copy, key replication.StreamID) error {
 			w.Commit = c.Log.Commit
 			return n.write(w)
 		}
-		if err := n.write(w); err != nil {
+		cost, ok := n.disk.budget.take(demand{bytes: sizeOf(w.Entries), vital: n.usesReserve(c.Key)})
+		if !ok {
+			return errNoRoom
+		}
+		err = n.write(w)
+		n.disk.budget.giveBack(cost)
+		if err != nil {
 			return err
 		}
 	}

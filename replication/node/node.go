@@ -37,9 +37,10 @@ func Open(c Config) (*Node, error) {
 	if err := c.complete(); err != nil {
 		return nil, err
 	}
-	limitDisk(&c)
+	space := c.Storage.CheckSpace()
+	c.Limits.fitReserve(space.Reserve)
 	n := &Node{config: c, stopping: make(chan struct{}), window: window{limit: int64(c.Limits.WindowBytes)}}
-	n.disk = newDisk(&n.config, n.fail)
+	n.disk = newDisk(&n.config, space, n.fail)
 	n.readers = readers{storage: c.Storage, clock: c.Clock, pressure: &n.disk.pressure, headroom: &n.disk.headroom, jobs: newQueue[readJob](), background: newQueue[readJob](),
 		rate: c.RepairRate, stopping: n.stopping, fail: n.fail}
 	for i := range c.Shards {
@@ -49,7 +50,9 @@ func Open(c Config) (*Node, error) {
 	if err := n.restore(); err != nil {
 		return nil, err
 	}
-	n.notifySpace(c.Storage.Space().Room)
+	for _, s := range n.shards {
+		s.inbox.putCall(s.updateRoom)
+	}
 	n.start()
 	return n, nil
 }

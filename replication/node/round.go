@@ -36,6 +36,7 @@ type round struct {
 	local    []replication.Envelope // to machines of this node
 	sends    []replication.Envelope // to other nodes
 	writes   []diskJob
+	admitted int64 // taken from the disk's budget for writes
 	reads    []readJob
 	touched  []*slot   // machines that the next follow-up settles
 	unticked []*slot   // machines stepped since the last check whether they are due
@@ -93,6 +94,9 @@ func (s *shard) stepArrivals() {
 	for _, f := range s.in.calls {
 		s.startedCalls++
 		f()
+	}
+	if len(s.in.synced) > 0 {
+		s.updateRoom() // a check that finds the disk nearly full takes long, and each acknowledgement invites more
 	}
 	s.followUp()
 	for _, d := range s.in.synced {
@@ -170,6 +174,7 @@ func (s *shard) receiveReplica(e *replication.Envelope) {
 		// Drop it: the sender has to slow down, as with a full inbox.
 	default:
 		s.checkAudience(r, e)
+		s.admit(r, e.Msg)
 		s.deliver(&r.slot, e)
 	}
 }
@@ -301,6 +306,10 @@ func (s *shard) dispatch() {
 		s.node.disk.put(s.writes)
 		clear(s.writes)
 		s.writes = s.writes[:0]
+	}
+	if s.admitted > 0 {
+		s.node.disk.budget.giveBack(s.admitted)
+		s.admitted = 0
 	}
 	if len(s.reads) > 0 {
 		s.node.readers.put(s.reads)

@@ -3,6 +3,7 @@ package node
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/replication"
@@ -21,9 +22,12 @@ type shard struct {
 	quarantine sync.Map // StreamID -> error: why the replica is in quarantine; for readers
 	aside      sync.Map // StreamID -> []Copy, never changed in place; for readers
 
+	hasBlocked atomic.Bool // blocked may have replicas
+
 	// Only the owner uses the fields from here on.
 	replicas  map[replication.StreamID]*replica
 	room      Room
+	blocked   map[*replica]struct{} // see admit
 	writers   map[replication.ClaimID]*Writer
 	serving   map[replication.StreamID]*Writer // the last of writers that became ready
 	kept      int                              // committed entries that writers keep for replicas that are behind, in bytes
@@ -45,6 +49,7 @@ func newShard(n *Node, index int) *shard {
 		inbox:    newInbox(n.config.Limits),
 		stopped:  make(chan struct{}),
 		replicas: make(map[replication.StreamID]*replica),
+		blocked:  make(map[*replica]struct{}),
 		writers:  make(map[replication.ClaimID]*Writer),
 		serving:  make(map[replication.StreamID]*Writer),
 		asks:     make(map[replication.ClaimID]*ask),

@@ -12,6 +12,11 @@ type Space struct {
 	Free, Total uint64
 	Reserve     uint64 // kept free of entries; 0: the free space is not watched
 	Room        Room
+
+	// Other nodes are not told the rest.
+	Owed    uint64 // the part of Free that the flush of applied writes will take
+	Lent    uint64 // the part of Free that belongs to the storage's ballast, while that is missing
+	Journal uint64 // so much of any write fits into space that the storage's journal has already
 }
 
 // Room is what Space means for replicas.
@@ -20,8 +25,8 @@ type Room uint8
 const (
 	// RoomEnough: replicas take everything.
 	RoomEnough Room = iota
-	// RoomLow: less than the reserve is free. Replicas take entries that are on their way, and
-	// small writes, but ask for no new entries.
+	// RoomLow: less than the reserve is free. Replicas take entries that are on their way, if they
+	// fit (spaceBudget), and small writes, but ask for no new entries.
 	RoomLow
 	// RoomNone: most of the reserve is used. Now the streams that may use it count the disk
 	// as full too: see Node.UseReserve.
@@ -51,19 +56,24 @@ func (n *Node) lowFor(stream replication.StreamID, room Room) bool {
 	if room != RoomLow {
 		return room == RoomNone
 	}
-	_, may := n.reserveUsers.Load(stream)
-	return !may && stream != replication.SystemStream
+	return !n.usesReserve(stream)
 }
 
-// limitDisk limits the data that waits for the disk to a part of the reserve, so that all of it
-// still fits when the disk turns out to be nearly full. The data is written twice: to the
-// storage's log, and to its tables. So half of the reserve is for data that waits, a quarter
-// for the tables of four batches that are in the log, and an eighth for writes between two
-// checks.
-func limitDisk(c *Config) {
-	if reserve := c.Storage.CheckSpace().Reserve; reserve > 0 {
-		c.Limits.DiskBytes = min(c.Limits.DiskBytes, int(reserve/4))
-		c.Limits.BatchBytes = min(c.Limits.BatchBytes, int(reserve/16))
+func (n *Node) usesReserve(stream replication.StreamID) bool {
+	_, uses := n.reserveUsers.Load(stream)
+	return uses || stream == replication.SystemStream
+}
+
+// leastWindow is the smallest Limits.WindowBytes that a small reserve leads to.
+const leastWindow = 8 << 20
+
+// fitReserve limits the entries under way to a part of the reserve. So they usually still fit when the disk turns out
+// to be nearly full, and their appends get a definite answer.
+func (l *Limits) fitReserve(reserve uint64) {
+	if reserve > 0 {
+		l.WindowBytes = min(l.WindowBytes, max(leastWindow, int(reserve/8)))
+		l.DiskBytes = min(l.DiskBytes, int(reserve/4))
+		l.BatchBytes = min(l.BatchBytes, int(reserve/16))
 	}
 }
 
@@ -128,28 +138,33 @@ func (n *Node) watchSpace() {
 	for n.disk.written.awaitCheck(space.Room, n.stopping) {
 		n.disk.written.bytes.Store(0)
 		before := space.Room
-		space = n.config.Storage.CheckSpace()
-		if space.Room != before {
-			n.notifySpace(space.Room)
+		space = n.disk.budget.check(n.config.Storage)
+		for _, s := range n.shards {
+			if space.Room != before {
+				s.inbox.putCall(s.updateRoom)
+			}
+			if s.hasBlocked.Load() {
+				s.inbox.putCall(s.reviewBlocked)
+			}
 		}
 	}
 }
 
-// notifySpace tells every replica how much room there is.
-func (n *Node) notifySpace(room Room) {
-	for _, s := range n.shards {
-		s.inbox.putCall(func() {
-			s.room = room
-			for _, r := range s.replicas {
-				s.notifyReplica(r)
-			}
-		})
+// updateRoom tells every replica if the room has changed. Only the owner calls it.
+func (s *shard) updateRoom() {
+	room := s.node.config.Storage.Space().Room
+	if room == s.room {
+		return
+	}
+	s.room = room
+	for _, r := range s.replicas {
+		s.notifyReplica(r)
 	}
 }
 
 // notifyReplica tells one replica how much room there is. Only the owner calls it.
 func (s *shard) notifyReplica(r *replica) {
-	low := s.node.lowFor(r.stream, s.room)
+	low := s.node.lowFor(r.stream, s.room) || !s.node.disk.budget.space().holds(r.blockedBy)
 	r.progress.setFull(low)
-	s.step(&r.slot, replication.Space{Low: low})
+	s.step(&r.slot, replication.Space{Low: low, Blocked: r.blockedBy.bytes > 0})
 }

@@ -3,7 +3,14 @@ package main
 // spaceMutants keep a full disk full, or a node busy or waiting on it.
 func spaceMutants() []mutant {
 	const frees = "whatever frees space works on a full disk"
+	const counted = "entries are counted against the disk"
 	return []mutant{
+		{name: "a replica takes entries that do not fit", dir: "replication/node", file: "round.go", rests: counted,
+			test: test{"replication/node", "^TestGroupsWaitForRoom$"}, old: "s.admit(r, e.Msg)", new: ""},
+		{name: "entries get the space of the ballast", dir: "replication/node", file: "space_budget.go", rests: counted,
+			test: test{"replication/node", "^TestGroupAgainstOwnDisk$"}, old: "s.Lent+", new: ""},
+		{name: "a blocked replica asks for entries again", file: "log.go", rests: "an idle node rests",
+			test: test{"replication", "TestConversations/space/blocked"}, old: "m.Prev, m.Entries = r.tail, nil", new: "m.Entries = nil"},
 		{name: "acknowledgements do not use the reserve", dir: "catalog", file: "host.go", rests: frees,
 			test: test{"server/sim", "^TestHoldEndsOnFullDisks$"}, old: "e.UseReserve(d.ID)", new: ""},
 		{name: "acknowledgements use all of the reserve", dir: "replication/node", file: "space.go", rests: "the last reserve",
@@ -23,7 +30,7 @@ func spaceMutants() []mutant {
 		{name: "compactions stop at half of the reserve", dir: "engine/store", file: "compaction_room.go", rests: frees,
 			test: test{"engine/store", "^TestDropFreesSpaceDeepInReserve$"}, old: "max(written, r.reserve/64)", new: "r.reserve"},
 		{name: "a compaction that does not fit is repeated", dir: "engine/store", file: "compaction_room.go", rests: "an idle node rests",
-			test: test{"engine/store", "^TestIdleStoreComesToRest$"}, old: "0 < r.need && r.need <= free", new: "0 < r.need"},
+			test: test{"engine/store", "^TestIdleStoreComesToRest$"}, old: "0 < r.need && r.need+r.owed.Load() <= free", new: "0 < r.need"},
 		{name: "compactions do not notice that there is room", dir: "engine/store", file: "space.go", rests: frees,
 			test: test{"engine/store", "^TestCompactionsResumeWithRoom$"}, old: "s.room.grown(now.Free)", new: "false"},
 	}

@@ -1,9 +1,13 @@
 package datadir
 
 import (
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
+	"os"
+	"syscall"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
@@ -45,15 +49,23 @@ func (b *Ballast) Drop(free uint64) error {
 	return nil
 }
 
-// Fill writes the file if it is missing. If that fails, as on a file system that cannot allocate blocks in advance, it is
-// not tried again until the next start.
+// Missing returns how many of its bytes the ballast does not hold on the disk.
+func (b *Ballast) Missing() uint64 {
+	info, err := b.Dir.fs.Stat(b.Dir.File(ballastName))
+	if err != nil {
+		return b.Bytes
+	}
+	return b.Bytes - min(b.Bytes, allocated(info))
+}
+
+// Fill writes the file if it is missing or hollow. If that fails, it is not tried again until the next start.
 func (b *Ballast) Fill() {
 	if b.filled {
 		return
 	}
 	b.filled = true
 	fs, name := b.Dir.fs, b.Dir.File(ballastName)
-	if info, err := fs.Stat(name); err == nil && uint64(info.Size()) == b.Bytes {
+	if info, err := fs.Stat(name); err == nil && uint64(info.Size()) == b.Bytes && !isHollow(info) {
 		return
 	}
 	if err := writeBallast(fs, name, b.Bytes); err != nil {
@@ -61,19 +73,38 @@ func (b *Ballast) Fill() {
 	}
 }
 
-// writeBallast makes a file whose blocks are allocated. Writing its last byte sets its
-// size.
+// writeBallast makes a file whose blocks are allocated. Some file systems cannot preallocate, and ZFS reports success
+// but reserves nothing. There the file is filled with random bytes, since zeros would be compressed away.
 func writeBallast(fs vfs.FS, name string, size uint64) error {
 	file, err := fs.Create(name, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err
 	}
-	err = file.Preallocate(0, int64(size))
-	if err == nil {
-		_, err = file.WriteAt([]byte{0}, int64(size)-1)
+	if !preallocate(file, int64(size)) {
+		_, err = io.CopyN(file, rand.Reader, int64(size))
 	}
-	if err == nil {
-		err = file.Sync()
+	return errors.Join(err, file.Sync(), file.Close())
+}
+
+// preallocate reports whether it has given the file its size and its blocks.
+func preallocate(file vfs.File, size int64) bool {
+	if file.Preallocate(0, size) != nil {
+		return false
 	}
-	return errors.Join(err, file.Close())
+	if _, err := file.WriteAt([]byte{0}, size-1); err != nil { // sets the size
+		return false
+	}
+	info, err := file.Stat()
+	return err == nil && !isHollow(info)
+}
+
+// isHollow reports whether a file has clearly fewer blocks than its size needs. RAID-Z counts a few percent too few.
+func isHollow(info os.FileInfo) bool { return allocated(info) < uint64(info.Size())/8*7 }
+
+// allocated returns how many bytes of the disk a file holds, or its size if the file system does not say.
+func allocated(info os.FileInfo) uint64 {
+	if stat, ok := info.Sys().(*syscall.Stat_t); ok {
+		return uint64(stat.Blocks) * 512
+	}
+	return uint64(info.Size())
 }

@@ -51,11 +51,20 @@ func (d Dir) Sync() error {
 // Size returns how many bytes the files take.
 func (d Dir) Size() (bytes uint64) {
 	for segment := range uint64(files) {
-		if info, err := d.FS.Stat(d.pathOf(segment)); err == nil {
-			bytes += uint64(info.Size())
-		}
+		bytes += d.sizeOf(segment)
 	}
 	return bytes
+}
+
+// SmallerFile returns how many bytes a segment can have without making its file grow.
+func (d Dir) SmallerFile() uint64 { return min(d.sizeOf(0), d.sizeOf(1)) }
+
+func (d Dir) sizeOf(segment uint64) uint64 {
+	info, err := d.FS.Stat(d.pathOf(segment))
+	if err != nil {
+		return 0
+	}
+	return uint64(info.Size())
 }
 
 // file is the file of the segment that is being written.

@@ -1,0 +1,71 @@
+package node
+
+import "sync/atomic"
+
+// spaceBudget counts entries against the free space of the disk before they are written. A check of the disk alone
+// comes too late: every node of the cluster may have a large group on its way here when it finds the disk nearly full.
+//
+//	take ──► queued, applied ──► synced: spend ──► the next check sees the bytes, on the disk or in Space.Owed
+//
+// Bytes count from take until a check has seen them, so for a moment they may count twice, but never not at all.
+// Any goroutine may call it.
+type spaceBudget struct {
+	taken, spent atomic.Int64 // bytes since the start
+	checked      atomic.Pointer[spaceCheck]
+}
+
+// spaceCheck is the result of a check of the disk.
+type spaceCheck struct {
+	Space
+	spent int64 // before the check began
+}
+
+// demand is a write that needs space.
+type demand struct {
+	bytes int // of its entries
+	// vital entries are needed to free space or to complete a claim, so they may use all that is left.
+	vital bool
+}
+
+// cost returns how much of the disk a write with so many bytes of entries takes: their flush, and the journal's growth.
+func (s Space) cost(bytes int) int64 { return int64(bytes) + max(0, int64(bytes)-int64(s.Journal)) }
+
+// usable returns how many bytes such writes as d may take. Ordinary entries leave the space of the ballast, and
+// half as much again as RoomNone needs, so they never keep the catalog from changing.
+func (s Space) usable(d demand) int64 {
+	free := int64(s.Free) - int64(s.Owed)
+	if d.vital {
+		return free
+	}
+	return free - int64(s.Lent+s.Reserve*3/16)
+}
+
+// holds reports whether d fits if nothing else is written.
+func (s Space) holds(d demand) bool {
+	return s.Reserve == 0 || d.bytes == 0 || s.cost(d.bytes) <= s.usable(d)
+}
+
+// check measures the disk. One goroutine at a time may call it.
+func (b *spaceBudget) check(storage Storage) Space {
+	spent := b.spent.Load()
+	space := storage.CheckSpace()
+	b.checked.Store(&spaceCheck{space, spent})
+	return space
+}
+
+// space returns the result of the last check.
+func (b *spaceBudget) space() Space { return b.checked.Load().Space }
+
+// take counts d if it fits beside all that was taken before. The caller gives the cost back once it has queued the
+// write, which the disk then counts itself.
+func (b *spaceBudget) take(d demand) (cost int64, ok bool) {
+	c := b.checked.Load()
+	cost = c.cost(d.bytes)
+	if unseen := b.taken.Add(cost) - c.spent; c.Reserve > 0 && unseen > c.usable(d) {
+		b.giveBack(cost)
+		return 0, false
+	}
+	return cost, true
+}
+
+func (b *spaceBudget) giveBack(cost int64) { b.taken.Add(-cost) }

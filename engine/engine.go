@@ -30,7 +30,7 @@ type Config struct {
 
 	AppendTimeout   time.Duration // for an append without its own timeout; 0 is 10 s
 	QuestionTimeout time.Duration // how long to wait for a member's answer; 0 is 1 s
-	WindowBytes     int           // limit of what all claims together have in flight; 0: see node.Limits
+	Queues          node.Limits   // of entries in memory
 	GroupBytes      int           // limit of one group; 0 is 16 MiB
 	GroupEntries    int           // limit of one group; 0 is 65536
 
@@ -129,7 +129,7 @@ func Open(c Config) (*Engine, error) {
 	n, err := node.Open(node.Config{
 		Self: c.Self, Storage: c.Storage, Transport: c.Transport, Clock: c.Clock,
 		Random: c.Random, OnFatal: c.OnFatal, OnSync: c.OnSync, Logger: c.Logger, RepairRate: c.RepairRate,
-		Limits: node.Limits{WindowBytes: c.WindowBytes}, KeptTerms: c.KeptTerms, Load: c.Load,
+		Limits: c.Queues, KeptTerms: c.KeptTerms, Load: c.Load,
 	})
 	if err != nil {
 		return nil, err

@@ -16,7 +16,7 @@ import (
 func TestAppendWaitsForRoom(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 3)
-		f.Nodes[0].Tune = func(c *engine.Config) { c.WindowBytes = 64 << 10 }
+		f.Nodes[0].Tune = func(c *engine.Config) { c.Queues.WindowBytes = 64 << 10 }
 		f.Nodes[0].Stop()
 		f.Nodes[0].Start()
 		c := f.claim(0, engine.Wait, 10*time.Second)

@@ -70,7 +70,9 @@ type Config struct {
 	MaxConnections int             // 0: 2000
 	Reserved       int             // of these, for the user postgres
 	StartupTimeout time.Duration   // for a client to send its user name; 0: 1 min
-	QueryMemory    int64           // bytes of heap beyond which statements fail that keep rows; 0: half of the machine's memory
+	QueryMemory    int64           // bytes of heap beyond which statements fail that keep rows; 0 is 2 GiB
+	MessageMemory  int64           // bytes for large messages and rows in transit; 0 is half of QueryMemory
+	CacheBytes     int             // limit of the cache of parsed texts; 0 is 64 MiB
 	Temp           *tempfile.Space // for what statements have no memory for; nil: they fail with 53200
 	ReleaseTimeout time.Duration   // for giving back the streams of a session that ends; 0: 5 s
 	Logger         *slog.Logger
@@ -92,7 +94,13 @@ func (c *Config) complete() error {
 		c.StartupTimeout = time.Minute
 	}
 	if c.QueryMemory == 0 {
-		c.QueryMemory = DefaultQueryMemory()
+		c.QueryMemory = 2 << 30
+	}
+	if c.MessageMemory == 0 {
+		c.MessageMemory = c.QueryMemory / 2
+	}
+	if c.CacheBytes == 0 {
+		c.CacheBytes = 64 << 20
 	}
 	if c.ReleaseTimeout == 0 {
 		c.ReleaseTimeout = 5 * time.Second
@@ -109,8 +117,8 @@ func (c *Config) complete() error {
 	return nil
 }
 
-// Limits of the cache of parsed texts, which all sessions share.
-var cacheLimits = sql.CacheLimits{Entries: 4096, Bytes: 64 << 20}
+// cachedTexts limits the cache of parsed texts, which all sessions share.
+const cachedTexts = 4096
 
 // Server answers clients. Serve may be called for several listeners.
 type Server struct {
@@ -178,16 +186,13 @@ func New(c Config) (*Server, error) {
 	s.activity = &activity.Cluster{Self: c.Node, Local: localSessions{s}, Peers: c.Peers}
 	s.lastPID = activity.AnyPID(c.Node)
 	s.relays = relay.New(relay.Config{Remote: c.Remote, Certificates: c.Certificates, AcceptInsecure: c.AcceptInsecure})
-	s.cache = sql.NewCache(cacheLimits, s.kinds.grammar()...)
+	s.cache = sql.NewCache(sql.CacheLimits{Entries: cachedTexts, Bytes: c.CacheBytes}, s.kinds.grammar()...)
 	s.shares.byRole = make(map[rights.OID]*roleShare)
-	s.budget = newMessageBudget(c.QueryMemory/2, s.memory)
+	s.budget = newMessageBudget(c.MessageMemory, s.memory)
 	s.settings = settings.NewTable(settings.Node{Name: c.Node, Version: c.Version, DataDirectory: c.DataDirectory,
 		Address: c.Address, TLS: c.Certificates != nil, MaxConnections: c.MaxConnections, Reserved: c.Reserved})
 	return s, nil
 }
-
-// QueryMemory is how many bytes of heap there may be before statements fail that keep rows.
-func (s *Server) QueryMemory() int64 { return s.cfg.QueryMemory }
 
 // Logins returns what authenticates the clients of this node.
 func (s *Server) Logins() *login.Authenticator { return s.logins }

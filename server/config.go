@@ -44,6 +44,7 @@ type Config struct {
 	ArchiveCache   size.Bytes    // the part of Queries for archived entries; 0 depends on Queries
 	Clients        int           // connections at most; 0 leaves it to Files
 	Files          int           // that the node may open; 0: all that the process may
+	Nodes          int           // that share the memory of the process; 0 is 1
 	NotifySocket   string        // systemd's socket for messages from a service of Type=notify; "" for none
 	Repair         time.Duration // how long a node may be absent before its replicas are replaced; 0: for ever
 	Drain          time.Duration // how long running statements and transactions may take to end when the node stops

@@ -60,9 +60,9 @@ func (d *Demo) Run(ctx context.Context) error {
 		return err
 	}
 	nodes := newDemoNodes(d, servers)
+	defer limitMemory(servers[0].memory, d.Log)()
 	err = d.open(ctx, servers)
 	if err == nil {
-		limitMemory(servers[0].sql.front.QueryMemory())
 		err = d.serve(ctx, nodes, start)
 	}
 	fmt.Fprintln(d.Out, "stopping")
@@ -155,7 +155,7 @@ func (d *Demo) servers() ([]*server, error) {
 		cfg := Config{
 			Version: d.Version, Node: m.Name, Data: d.dir(i), Cluster: cluster,
 			SQL: fmt.Sprintf("127.0.0.1:%d", d.SQLPort+i*DemoPortStep), Peer: m.Addr,
-			Files: openFiles() / d.Nodes, Scrub: DefaultScrubRate, MinFree: demoMinFree, Drain: demoDrain,
+			Files: openFiles() / d.Nodes, Nodes: d.Nodes, Scrub: DefaultScrubRate, MinFree: demoMinFree, Drain: demoDrain,
 		}
 		if d.Nodes == 1 { // see awaitDispute
 			cfg.Node, cfg.Cluster = "", nil

@@ -3,50 +3,55 @@ package server
 import (
 	"cmp"
 	"fmt"
-	"math"
-	"runtime/debug"
+	"log/slog"
+	"sync"
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/internal/size"
-	"github.com/walle-log/walle/pgfront"
+	"github.com/walle-log/walle/server/budget"
 )
 
-// With a low --query-memory, the memory limit gets an extra for the rest of the node, up to a total of memoryAmple.
-const (
-	memoryExtra = 256 << 20
-	memoryAmple = 1 << 30
-)
+// goLimit is GOMEMLIMIT. It is read before limitMemory replaces it.
+var goLimit = sync.OnceValue(budget.GoLimit)
 
-// limitMemory makes the garbage collector work harder when the process comes near its
-// limit: the memory for queries, and half as much for large messages and rows. Otherwise
-// there could be as much garbage in addition. If the operator has set GOMEMLIMIT, that
-// applies instead.
-func limitMemory(queries int64) {
-	if debug.SetMemoryLimit(-1) == math.MaxInt64 {
-		limit := queries + queries/2
-		debug.SetMemoryLimit(max(limit, min(limit+memoryExtra, memoryAmple)))
-	}
+// memory returns the node's shares of the memory limit.
+func (c *Config) memory() budget.Shares {
+	return budget.Divide(budget.Config{
+		Limit: budget.MachineLimit(), GoLimit: goLimit(), Queries: int64(c.Queries), Nodes: c.Nodes,
+	})
 }
 
-func (c *Config) queryMemory() int64 { return cmp.Or(int64(c.Queries), pgfront.DefaultQueryMemory()) }
+// limitMemory applies the limits that hold for the whole process, and warns if they are too tight. A node still starts
+// then, because it needs much less under a light load.
+func limitMemory(m budget.Shares, log *slog.Logger) (stop func()) {
+	switch {
+	case m.Limit < budget.Least:
+		log.Warn("too little memory: the node may be killed under load; raise the limit of its container or service",
+			"memory", size.Text(m.Limit), "needed", size.Text(budget.Least))
+	case m.Overdrawn():
+		log.Warn("the heap may outgrow the memory limit; lower or remove --query-memory and GOMEMLIMIT",
+			"memory", size.Text(m.Limit), "heap", size.Text(m.Heap), "query_memory", size.Text(m.Queries))
+	}
+	return m.Enforce()
+}
 
-// archiveCache returns the size of the archive's cache. That is on the heap, and so counts against queryMemory.
+// archiveCache returns the size of the archive's cache. That is on the heap, and so counts against --query-memory.
 func (c *Config) archiveCache() int64 {
-	return cmp.Or(int64(c.ArchiveCache), min(archive.CacheBytesDefault, c.queryMemory()/4))
+	return cmp.Or(int64(c.ArchiveCache), min(archive.CacheBytesDefault, c.memory().Queries/4))
 }
 
 func (c *Config) checkArchiveCache() error {
-	if c.archiveCache() > c.queryMemory()/2 {
+	if cache, queries := c.archiveCache(), c.memory().Queries; cache > queries/2 {
 		return fmt.Errorf("--archive-cache %s is more than half of --query-memory, %s, and would leave too little for queries",
-			size.Text(c.archiveCache()), size.Text(c.queryMemory()))
+			size.Text(cache), size.Text(queries))
 	}
 	return nil
 }
 
 // logLimits logs the node's limits at its start.
 func (s *server) logLimits() {
-	memory, space := s.sql.front.QueryMemory(), s.store.Space()
+	memory, space := s.memory.Queries, s.store.Space()
 	s.log.Info("limits", "max_connections", s.files.connections, "open_files", s.files.limit, "query_memory", size.Text(memory),
-		"memory_for_large_messages", size.Text(memory/2), "min_free", size.Text(space.Reserve),
-		"archive_cache", size.Text(s.cfg.archiveCache()))
+		"memory_for_large_messages", size.Text(s.memory.Messages), "min_free", size.Text(space.Reserve),
+		"archive_cache", size.Text(s.cfg.archiveCache()), "memory", size.Text(s.memory.Limit))
 }

@@ -9,10 +9,10 @@ import (
 // Run runs a node until ctx ends, the cluster refuses it, or its storage fails. cfg must be valid.
 func Run(ctx context.Context, cfg Config, log *slog.Logger) error {
 	n := newServer(cfg, log)
+	defer limitMemory(n.memory, log)()
 	if err := n.open(ctx); err != nil {
 		return n.closeAfter(ctx, err)
 	}
-	limitMemory(n.sql.front.QueryMemory())
 	n.logLimits()
 	log.Info("node serves", "node", n.self.Name, "sql", n.sqlAddr(), "peer", n.net.Addr(), "version", cfg.Version)
 	n.notifyReady(ctx)

@@ -17,6 +17,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/control"
+	"github.com/walle-log/walle/control/archiver"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/datadir"
@@ -31,6 +32,7 @@ import (
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/replication/node"
 	"github.com/walle-log/walle/sequencer"
+	"github.com/walle-log/walle/server/budget"
 )
 
 // server is one node. Its parts are opened in the order of the fields, and closed in
@@ -39,6 +41,7 @@ type server struct {
 	cfg    Config
 	log    *slog.Logger
 	files  fileShare
+	memory budget.Shares
 	meters *metrics.Meters
 	// alive ends when the node cannot continue. Its cause is a *FatalError, a
 	// *catalog.RefusedError, a *disownedError or a *disputedError.
@@ -79,7 +82,7 @@ type running struct {
 }
 
 func newServer(cfg Config, log *slog.Logger) *server {
-	s := &server{cfg: cfg, log: log, meters: metrics.New()}
+	s := &server{cfg: cfg, log: log, memory: cfg.memory(), meters: metrics.New()}
 	s.alive, s.kill = context.WithCancelCause(context.Background())
 	return s
 }
@@ -203,7 +206,7 @@ func (s *server) openStore(context.Context) error {
 	s.files = files
 	st, err := store.Open(store.Config{
 		Dir: s.cfg.Data, MinFree: int64(s.cfg.MinFree), OpenFiles: files.store, SealAfter: sealAfter, ValuesInTables: true, WithoutJournal: true,
-		Logger: s.log, OnFatal: s.die,
+		CacheBytes: int64(s.memory.BlockCache), MaxMemTableBytes: uint64(s.memory.MemTable), Logger: s.log, OnFatal: s.die,
 	})
 	if err != nil {
 		return err
@@ -252,6 +255,7 @@ func (s *server) listen(context.Context) (err error) {
 		Self: s.self, Version: s.cfg.Version, Logger: s.log,
 		Certificates: s.certificates(), AcceptInsecure: s.cfg.AcceptInsecure,
 		Lineage: s.incarnations.past.Lineage, Mark: s.store.Mark, Seen: s.incarnations.seen, OnRefused: s.disown,
+		LogBytes: s.memory.PeerLog, BulkBytes: s.memory.PeerBulk,
 	}, s.cfg.Peer)
 	if err != nil {
 		return fmt.Errorf("listen for other nodes at --peer %s: %w", s.cfg.Peer, err)
@@ -278,6 +282,9 @@ func (s *server) openEngine(context.Context) (err error) {
 		Random: rand.Uint64, OnFatal: s.die, OnSync: s.meters.Synced, Logger: s.log,
 		Starting: true, ScrubBytes: int64(s.cfg.Scrub * (1 << 20)), RepairRate: int(s.cfg.Copy * (1 << 20)),
 		KeptTerms: s.peers.keptTerms, Mixed: s.peers.mixed, Load: new(cpuload.Meter).Share,
+		Queues: node.Limits{
+			WindowBytes: s.memory.InFlight, KeepBytes: s.memory.Kept, MessageBytes: s.memory.Inbox, DiskBytes: s.memory.DiskQueue,
+		},
 	})
 	return err
 }
@@ -307,6 +314,7 @@ func (s *server) openCatalog(context.Context) error {
 	s.jobs, err = control.Start(control.Config{
 		Catalog: c, Engine: s.engine, Meta: s.store, Self: s.self.ID, Random: rand.Uint64, Logger: s.log,
 		Alive: s.reaches, Links: s.net.Changed, Ask: s.askCluster, Archive: s.archive,
+		ArchiveScale: archiver.Scale{MemoryBytes: s.memory.Archiving},
 	})
 	if err != nil {
 		return err
@@ -315,7 +323,7 @@ func (s *server) openCatalog(context.Context) error {
 	s.keys = keys.Open(keys.Config{Self: s.self.ID, Engine: s.engine, Storage: s.store, Dir: s.keyFiles, Logger: s.log}, c)
 	s.sequencer = sequencer.Open(sequencer.Config{
 		Self: s.self.ID, Engine: s.engine, Catalog: c, Keys: s.keys, Peers: s.net, Random: rand.Uint64, Logger: s.log,
-		Dispatch: dispatch.Start,
+		Dispatch: dispatch.Start, CacheBytes: s.memory.Versions,
 	})
 	s.running.Store(&running{engine: s.engine, catalog: c, sequencer: s.sequencer})
 	c.Register(&s.calls)

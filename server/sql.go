@@ -50,8 +50,8 @@ func (s *server) serveSQL(context.Context) error {
 		Archive: s.archive, Node: s.self.Name, Version: s.cfg.Version, Logger: s.log,
 		Certificates: s.certificates(), Audit: s.cfg.Audit, AcceptInsecure: s.cfg.AcceptInsecure,
 		MaxConnections: s.files.connections, Reserved: reservedConnections,
-		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: int64(s.cfg.Queries), Alive: s.reaches, Temp: temp,
-		Metrics: s.meters, FoundsAlone: s.wouldFoundAlone(),
+		DataDirectory: data, Address: s.sqlAddr(), QueryMemory: s.memory.Queries, Alive: s.reaches, Temp: temp,
+		Metrics: s.meters, FoundsAlone: s.wouldFoundAlone(), CacheBytes: s.memory.Statements, MessageMemory: s.memory.Messages,
 	})
 	if err != nil {
 		return err

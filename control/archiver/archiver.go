@@ -40,6 +40,7 @@ type Scale struct {
 	Tick        time.Duration // the unit of all intervals; 1 s
 	ObjectBytes int           // the entries of a full object, by Entry.Size; 16 MiB
 	FrameBytes  int           // object.FrameBytes
+	MemoryBytes int           // for the objects that all visits hold, of which one always fits; four objects
 }
 
 // Intervals, in ticks.
@@ -55,8 +56,6 @@ const (
 
 const (
 	visitsAtOnce = 16
-	// objectsAtOnce limits the objects that a node's visits hold in memory.
-	objectsAtOnce = 4
 	// visitTimeout limits a visit, and each other piece of work.
 	visitTimeout = 5 * time.Minute
 )
@@ -72,7 +71,8 @@ func New(cfg Config) *Archiver {
 	cfg.Tick = cmp.Or(cfg.Tick, time.Second)
 	cfg.ObjectBytes = cmp.Or(cfg.ObjectBytes, 16<<20)
 	cfg.FrameBytes = cmp.Or(cfg.FrameBytes, object.FrameBytes)
-	return &Archiver{cfg, semaphore.NewWeighted(objectsAtOnce)}
+	cfg.MemoryBytes = cmp.Or(cfg.MemoryBytes, 4*cfg.ObjectBytes)
+	return &Archiver{cfg, semaphore.NewWeighted(int64(max(1, cfg.MemoryBytes/cfg.ObjectBytes)))}
 }
 
 // Run works until ctx ends.

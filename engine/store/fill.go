@@ -96,7 +96,11 @@ func (f *filling) index() error {
 	if f.batch.Indexed() {
 		return nil
 	}
-	indexed := f.store.db.NewIndexedBatch()
+	size := cap(f.batch.Repr())
+	if size <= reusedBatchBytes { // it may be far more than this batch needs
+		size = 0
+	}
+	indexed := f.store.db.NewIndexedBatchWithSize(size)
 	if err := indexed.Apply(f.batch, nil); err != nil {
 		return err
 	}
@@ -113,8 +117,10 @@ func (s *Store) newBatch(writes []replication.Write) *pebble.Batch {
 	size := batchSize(writes)
 	if size < reusedBatchBytes {
 		size = 1 << bits.Len(uint(size))
+	} else {
+		size += size / 256 // for the keys of its packs: a batch that is too small doubles
 	}
-	return s.db.NewBatchWithSize(size, pebble.WithMaxRetainedSizeBytes(reusedBatchBytes))
+	return s.db.NewBatchWithSize(size, pebble.WithInitialSizeBytes(size), pebble.WithMaxRetainedSizeBytes(reusedBatchBytes))
 }
 
 // batchSize estimates the size of a batch with writes, in bytes.

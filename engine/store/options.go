@@ -23,6 +23,9 @@ type Config struct {
 
 	CacheBytes    int64  // size of the cache for blocks, which also uses what the memtables leave free; 0 is 64 MiB
 	MemTableBytes uint64 // size of a memtable, which collects writes before they go into a table; 0 is 64 MiB, or less on a small disk
+	// MaxMemTableBytes lowers MemTableBytes to save memory; 0 does not. The ballast keeps its size, since a start may
+	// have to replay the journal of a process that had more memory.
+	MaxMemTableBytes uint64
 
 	OpenFiles int // maximum number of open tables and blob files; 0 is 4096
 

@@ -140,6 +140,9 @@ func (j *journaled) startWriting(start journal.Start) (err error) {
 	if err != nil {
 		return err
 	}
+	if limit := j.store.config.MaxMemTableBytes; limit > 0 {
+		j.writer.MaxSpare = int(limit / 4)
+	}
 	j.checkpoints.start()
 	j.store.journaled.Store(j)
 	return nil

@@ -12,6 +12,9 @@ import (
 // Writer adds records to a journal. It has no goroutine: the caller that waits for a record writes and syncs it, and
 // the records that arrive meanwhile share the next sync.
 type Writer struct {
+	// MaxSpare is the size up to which the memory of a frame is used again. It may be changed before the first Append.
+	MaxSpare int
+
 	dir     Dir
 	synced  atomic.Uint64 // see Synced
 	written atomic.Int64  // see Written
@@ -27,16 +30,13 @@ type Writer struct {
 	next  uint64     // the number of the next record
 }
 
-// maxSpare is the size up to which the memory of a frame is used again.
-const maxSpare = 16 << 20
-
 // NewWriter begins the segment that Create or Check has returned. The caller must have saved that Start (J4).
 func (d Dir) NewWriter(at Start) (*Writer, error) {
 	f, err := d.openForWrite(at.Segment)
 	if err != nil {
 		return nil, err
 	}
-	w := &Writer{dir: d, file: f, at: at, frame: make([]byte, headerSize), next: at.Record}
+	w := &Writer{MaxSpare: 16 << 20, dir: d, file: f, at: at, frame: make([]byte, headerSize), next: at.Record}
 	w.synced.Store(at.Record)
 	return w, nil
 }
@@ -90,7 +90,7 @@ func (w *Writer) syncLocked(end uint64) error {
 	if w.err != nil {
 		return w.err
 	}
-	if cap(frame) <= maxSpare {
+	if cap(frame) <= w.MaxSpare {
 		w.spare = frame
 	}
 	w.at.Record = next

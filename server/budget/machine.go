@@ -1,8 +1,9 @@
-package pgfront
+package budget
 
 import (
 	"bufio"
 	"fmt"
+	"math"
 	"os"
 	"path"
 	"runtime/debug"
@@ -14,14 +15,13 @@ import (
 // unknownMemory is taken where the system does not say how much there is.
 const unknownMemory = 4 << 30
 
-// machineMemory is how many bytes of memory this process may use: the machine's, or as many as
-// its container or GOMEMLIMIT gives it.
-func machineMemory() int64 {
+// MachineLimit is how many bytes of memory this process may use: the machine's, or as many as
+// its container or service gives it.
+func MachineLimit() int64 {
 	most := int64(unknownMemory)
 	if kib, ok := meminfo("MemTotal"); ok {
 		most = kib << 10
 	}
-	most = min(most, debug.SetMemoryLimit(-1)) // which only reads it
 	groups, _ := os.ReadFile("/proc/self/cgroup")
 	for _, file := range groupFiles(string(groups)) {
 		text, err := os.ReadFile("/sys/fs/cgroup" + file)
@@ -75,5 +75,10 @@ func meminfo(name string) (kib int64, ok bool) {
 	return 0, false
 }
 
-// DefaultQueryMemory is the default of Config.QueryMemory.
-func DefaultQueryMemory() int64 { return machineMemory() / 2 }
+// GoLimit returns the limit of Go's runtime, or 0 if it has none.
+func GoLimit() int64 {
+	if limit := debug.SetMemoryLimit(-1); limit != math.MaxInt64 { // which only reads it
+		return limit
+	}
+	return 0
+}

@@ -1,4 +1,4 @@
-package pgfront
+package budget
 
 import (
 	"slices"

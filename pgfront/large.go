@@ -82,8 +82,8 @@ func (s *session) receiveLong(ctx context.Context, kind byte, size int) ([]byte,
 		return nil, &refusal{err}
 	}
 	return s.reader.Long(func(bytes int) error {
-		if s.reserved.taken < s.reserved.size && !s.reserved.budget.memory.Fits(int64(bytes)) {
-			return &refusal{errBudgetSpent}
+		if err := s.reserved.confirm(ctx, int64(bytes)); err != nil {
+			return &refusal{err}
 		}
 		return nil
 	})

@@ -41,16 +41,31 @@ func (r *reservation) hold(ctx context.Context, size int64) error {
 		}
 	}
 	r.size = size
+	r.account.Admitted.Store(size)
 	if taken {
 		r.taken += more
 	}
 	return nil
 }
 
+// confirm is called before more bytes of a large message are read. If the session was let in only because the heap had
+// room, and that is gone, it waits for its turn again.
+func (r *reservation) confirm(ctx context.Context, bytes int64) error {
+	if r.taken == r.size || r.budget.memory.Fits(bytes) {
+		return nil
+	}
+	size := r.size
+	r.release()
+	return r.hold(ctx, size)
+}
+
 // release gives all of the reservation back.
 func (r *reservation) release() {
 	if r.taken > 0 {
 		r.budget.give(r.taken)
+	}
+	if r.size > 0 {
+		r.account.Admitted.Store(0)
 	}
 	r.charge.Release()
 	r.size, r.taken = 0, 0

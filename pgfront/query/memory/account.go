@@ -1,6 +1,9 @@
 package memory
 
-import "sync"
+import (
+	"sync"
+	"sync/atomic"
+)
 
 // allowance is what a session may keep in any case, so that it can run small statements and free the rest.
 const allowance = 512 << 10
@@ -9,6 +12,9 @@ const allowance = 512 << 10
 // may call it.
 type Account struct {
 	role *Role
+	// Admitted is how many bytes the session has been granted for its current large message. Values within that are
+	// not refused because entries on their way to the disk have filled the heap since.
+	Admitted atomic.Int64
 
 	mu     sync.Mutex // guards what follows, and the Charges and Ledgers of the account
 	used   int64

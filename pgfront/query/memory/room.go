@@ -27,6 +27,8 @@ func (r Room) Check(bytes int64) error {
 	switch {
 	case bytes <= allowance:
 		return nil
+	case r.Account != nil && bytes <= min(datum.MaxText, r.Account.Admitted.Load()):
+		return nil
 	case bytes <= datum.MaxText:
 		return r.Node.reserve(0)
 	}

@@ -215,6 +215,9 @@ func streamDesc(desc state.Desc) *relation.Desc {
 			d.Options = append(d.Options, "key="+desc.Schema.Columns[key].Name)
 		}
 	}
+	if desc.RowRetries == state.On {
+		d.Options = append(d.Options, "retries=row")
+	}
 	d.Options = appendLimits(d.Options, desc.Retention, "retention", "retention_bytes")
 	d.Options = appendLimits(d.Options, desc.Local, "local_retention", "local_bytes")
 	return d

@@ -3,6 +3,7 @@ package pgfront
 import (
 	"encoding/binary"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
@@ -41,10 +42,10 @@ func firstRepeat(desc *state.Desc, req sequencer.Request, versions []int64) *rep
 //  1. A retry inserts its first row, which does not exist yet.
 //  2. The original group is appended.
 //  3. The retry's second row is skipped. Its first one now exists too, so it gets 40001, and may be repeated.
-func (r *repeatedRow) refuseNew(desc *state.Desc) error {
-	if r == nil || r.stream != desc.ID {
+func (r *repeatedRow) refuseNew(desc *state.Desc, now *catalog.Catalog) error {
+	if r == nil || r.stream != desc.ID || now.Snapshot().RetriesByRow(desc.ID) {
 		return nil
 	}
 	return errDuplicate(desc).WithDetail("%s %s.", describeKey(desc, []byte(r.key), r.version), problemPartial).
-		WithHint(hintPartial)
+		WithHint("%s", hintPartial(desc.Name))
 }

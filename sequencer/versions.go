@@ -190,8 +190,12 @@ type conflict struct {
 }
 
 // partialRetry returns a conflict if a job with new rows repeats one of an earlier job. Groups are atomic, so the job
-// is no retry, and the row only looks like its own: two transfers from one account may have equal debits.
+// is no retry, and the row only looks like its own: two transfers from one account may have equal debits. A batch that
+// has grown since its first attempt looks the same, so the owner of the stream can allow both.
 func (v *versions) partialRetry(rows []parsed, repeated []int) *conflict {
+	if q := v.sequencer; q.service.cfg.Catalog.Snapshot().RetriesByRow(q.stream) {
+		return nil
+	}
 	before := make(map[*latest]int64) // the versions of the keys that the job has changed
 	for _, c := range slices.Backward(v.undo) {
 		before[c.of] = v.current(&c.before)

@@ -44,6 +44,7 @@ type StreamDump struct {
 	Schema         *Schema            `json:",omitempty"`
 	Shared         bool               `json:",omitempty"`
 	Metrics        bool               `json:",omitempty"`
+	RowRetries     bool               `json:",omitempty"`
 	FormerColumns  []FormerColumn     `json:",omitempty"`
 
 	LocalRetentionMS int64 `json:",omitempty"`
@@ -89,7 +90,7 @@ func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 		Name: d.Name, ID: d.ID, Created: d.CreatedAt, Replicas: replicas, LeaseMS: d.Lease.Milliseconds(),
 		RetentionMS: d.Retention.Age.Milliseconds(), RetentionBytes: d.Retention.Bytes, Regions: d.Regions,
 		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared,
-		Metrics: d.Metrics == On, FormerColumns: d.FormerColumns,
+		Metrics: d.Metrics == On, RowRetries: d.RowRetries == On, FormerColumns: d.FormerColumns,
 		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes, Archived: !d.Extent().Empty(),
 	}
 }

@@ -3,6 +3,8 @@ package state
 import (
 	"cmp"
 	"time"
+
+	"github.com/walle-log/walle/replication"
 )
 
 // Options are the settings of a stream that a statement can change without moving a replica. The same type describes a
@@ -16,6 +18,8 @@ type Options struct {
 	Retention Retention
 	Local     Retention // what the members keep; older entries are only in the archive. Zero: nothing more is archived
 	Metrics   Switch    // nodes export metrics with the stream's name
+	// RowRetries is retries = 'row': a group may repeat some versions and append others.
+	RowRetries Switch
 }
 
 // with returns a stream's options after a change.
@@ -25,6 +29,7 @@ func (o Options) with(change Options) Options {
 	o.Retention = o.Retention.with(change.Retention)
 	o.Local = o.Local.with(change.Local)
 	o.Metrics = cmp.Or(change.Metrics, o.Metrics, Off)
+	o.RowRetries = cmp.Or(change.RowRetries, o.RowRetries, Off)
 	return o
 }
 
@@ -42,6 +47,7 @@ func (o Options) Requirements() []Requirement {
 		{o.MaxLease != 0, Version6, "The option max_lease"},
 		{o.Metrics == On, Version6, "The option metrics"},
 		{o.Local != Retention{}, Version7, "Archiving"},
+		{o.RowRetries == On, Version8, "The option retries"},
 	}
 }
 
@@ -50,6 +56,9 @@ func (c *coder) laterOptions(o *Options) {
 	uvarint(c, &o.Metrics)
 	if c.as >= Version7 {
 		c.retention(&o.Local)
+	}
+	if c.as >= Version8 {
+		uvarint(c, &o.RowRetries)
 	}
 }
 
@@ -83,6 +92,18 @@ func (d Desc) ClaimLease() time.Duration {
 		return d.Lease
 	}
 	return d.MaxLease
+}
+
+// RetriesByRow reports whether a stream exists and has the option RowRetries.
+func (s *Snapshot) RetriesByRow(id replication.StreamID) bool {
+	d, _ := s.StreamByID(id)
+	return d.RowRetries == On
+}
+
+// HasHistories reports whether a key can have several versions. s may be nil.
+func (s *Schema) HasHistories() bool {
+	_, versioned := s.VersionIndex()
+	return versioned && !s.IsUnique()
 }
 
 // AllowsLease reports whether a claim of the stream may have a lease.

@@ -27,6 +27,7 @@ var streamOptions = map[string]streamOption{
 	"lease":     option(LeaseOption, state.LeaseDefault, ofAll, func(a *alteration, v time.Duration) { a.Lease = v }),
 	"max_lease": option(maxLeaseOption, state.NoLimit, ofAll, func(a *alteration, v time.Duration) { a.MaxLease = v }),
 	"metrics":   option(flagOption, false, ofAll, func(a *alteration, v bool) { a.Metrics = state.SwitchTo(v) }),
+	"retries":   option(retriesOption, state.Off, ofStreams, func(a *alteration, v state.Switch) { a.RowRetries = v }),
 
 	"retention":       option(ageOption, state.NoLimit, ofStreams, func(a *alteration, v time.Duration) { a.Retention.Age = v }),
 	"retention_bytes": option(bytesOption, state.NoLimit, ofStreams, func(a *alteration, v int64) { a.Retention.Bytes = v }),
@@ -52,6 +53,22 @@ func option[T any](
 		return err
 	}
 	return streamOption{set: set, reset: func(a *alteration) { store(a, standard) }, ofConsumer: ofConsumer}
+}
+
+func retriesOption(stmt sql.Statement, opt sql.Option) (state.Switch, error) {
+	if opt.Value != "group" && opt.Value != "row" {
+		return 0, sql.InvalidValue(stmt, opt, "It is 'group', which is a retry as a whole or not at all, or 'row'.")
+	}
+	return state.SwitchTo(opt.Value == "row"), nil
+}
+
+// checkRetries returns an error if a statement gives the option retries to a stream on which it has no effect.
+func checkRetries(given state.Switch, schema *state.Schema) error {
+	if given == 0 || schema.HasHistories() {
+		return nil
+	}
+	return pgerror.Newf(pgerrcode.InvalidParameterValue, "option \"retries\" needs a shared stream whose key is not unique").
+		WithDetail("Rows with an entry_id or a unique key are always skipped one by one.").WithHint("Leave the option out.")
 }
 
 // placement returns what the statement says about the members, to add to it.

@@ -91,7 +91,8 @@ func readCreation(ctx context.Context, s Session, req *state.CreateRequest, stmt
 	if _, keyed := req.Schema.KeyIndex(); keyed && req.Shared {
 		err = cmp.Or(err, addVersion(req.Schema))
 	}
-	return cmp.Or(err, rowcodec.Check(req.Schema), CheckLease(req.Lease, req.MaxLease))
+	return cmp.Or(err, rowcodec.Check(req.Schema), CheckLease(req.Lease, req.MaxLease),
+		checkRetries(req.RowRetries, req.Schema))
 }
 
 // DropStream runs DROP STREAM.
@@ -202,9 +203,9 @@ func changeStream(ctx context.Context, s Session, name string, stmt *sql.AlterSt
 			return err
 		}
 		a.Guard = func(d state.Desc) error { return mayRename(s, d) }
-	case sets && a.Lease != 0:
+	case sets:
 		a.Guard = func(d state.Desc) error {
-			return cmp.Or(s.MustOwn(d), CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease)))
+			return cmp.Or(s.MustOwn(d), CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease)), checkRetries(a.RowRetries, d.Schema))
 		}
 	default:
 		a.Guard = s.MustOwn

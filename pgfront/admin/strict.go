@@ -78,8 +78,7 @@ func checkRetention(ctx context.Context, s Session, name string, r state.Retenti
 }
 
 func cutsHistories(schema *state.Schema, r state.Retention) bool {
-	_, versioned := schema.VersionIndex()
-	return versioned && !schema.IsUnique() && (r.Age > 0 || r.Bytes > 0)
+	return schema.HasHistories() && (r.Age > 0 || r.Bytes > 0)
 }
 
 func checkNewConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, req consumer.CreateRequest) error {

@@ -93,7 +93,7 @@ var (
 		bigint("max_lease_ms"), text("key"), column("metrics", datum.BoolOID), text("writers"), text("sequencer"),
 		column("recovery_points", datum.Int8ArrayOID), text("key_constraint"),
 		bigint("local_retention_ms"), bigint("local_bytes"), bigint("first_local_entry_id"), bigint("last_archived_entry_id"),
-		bigint("archived_bytes"), bigint("first_archived_entry_id"))
+		bigint("archived_bytes"), bigint("first_archived_entry_id"), text("retries"))
 	writersDesc = relation.SystemDesc("writers", firstOID+4,
 		text("stream"), bigint("term"), text("writer"), text("node"), bigint("lease_ms"), bigint("remaining_ms"),
 		column("since", datum.TimestamptzOID), column("standbys", datum.TextArrayOID), column("standby_nodes", datum.TextArrayOID))
@@ -145,6 +145,16 @@ func nodeState(snapshot *state.Snapshot, id replication.NodeID) string {
 	return snapshot.StateOf(id).String()
 }
 
+func retriesOf(d state.Desc) query.Value {
+	switch {
+	case !d.Schema.HasHistories():
+		return datum.Null
+	case d.RowRetries == state.On:
+		return datum.String("row")
+	}
+	return datum.String("group")
+}
+
 // boundsTimeout is how long walle.streams waits for members that do not answer: after
 // that it shows what this node knows.
 const boundsTimeout = 5 * time.Second
@@ -160,6 +170,7 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 			number(l.snapshot.Factor(d)), datum.Null, limit(d.MaxLease.Milliseconds()), keyOf(d),
 			datum.Bool(d.Metrics == state.On), writersOf(d), datum.Null, recoveryPoints(d), keyConstraintOf(d),
 			limit(d.Local.Age.Milliseconds()), limit(d.Local.Bytes), datum.Null, lastArchived, archivedBytes, firstArchived,
+			retriesOf(d),
 		}
 	}
 	const first, tail, copies, sequencer, firstLocal = 5, 6, 12, 17, 22

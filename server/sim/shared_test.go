@@ -208,6 +208,41 @@ func TestSequencerRoundTrips(t *testing.T) {
 	})
 }
 
+// A sequencer on another node must follow the option retries as soon as its change has returned.
+func TestSequencerRowRetries(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		first := s.row(1, 1, 7)
+		s.must(s.append(3, s.rows(sequencer.SkipSame, first)))
+		for _, option := range []state.Switch{state.On, state.Off} {
+			change := catalog.AlterRequest{Name: "s", Options: state.Options{RowRetries: option}}
+			if _, err := s.nodes[3].catalog.AlterStream(s.Context(), change); err != nil {
+				s.Fatal(err)
+			}
+			r := s.append(3, s.rows(sequencer.SkipSame, first, s.row(2, 0, 8)))
+			if (option == state.On) != (r.First != 0) || (option == state.Off) != sequencer.IsConflict(r.Err) {
+				s.Errorf("with option %d, a batch that has grown gets versions %v, error %v", option, r.Versions, r.Err)
+			}
+		}
+	})
+}
+
+// With MustCompare, nothing may be appended beside a row that is skipped without a comparison.
+func TestSequencerMustCompare(t *testing.T) {
+	withShared(t, 2*time.Millisecond, func(s *sharing) {
+		s.must(s.append(3, s.rows(sequencer.Fail, s.row(1, 1, 7), s.row(1, 2, 7))))
+		if _, err := s.nodes[0].trim(s.Context(), "s", 3); err != nil {
+			s.Fatal(err)
+		}
+		for _, must := range []bool{true, false} {
+			req := s.rows(sequencer.SkipSame, s.row(1, 1, 8), s.row(1, 3, 8))
+			req.MustCompare = must
+			if r := s.append(3, req); !r.Unchecked || (r.First == 0) != must {
+				s.Errorf("MustCompare is %t, and the result is %+v", must, r)
+			}
+		}
+	})
+}
+
 // Each row of the table of versions must hold, on another node than the sequencer's, and with a cache that is too small.
 func TestSequencerVersions(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {

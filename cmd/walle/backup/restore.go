@@ -261,6 +261,9 @@ func (r *restore) options(j *job) ([]string, error) {
 	if j.Metrics {
 		options = append(options, "metrics true")
 	}
+	if j.RowRetries {
+		options = append(options, "retries 'row'")
+	}
 	if j.Shared {
 		options = append(options, "writers 'any'")
 	}

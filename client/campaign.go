@@ -158,6 +158,9 @@ func (c *candidate) wait(conn *conn) (*grant, error) {
 
 // claim makes one attempt.
 func (c *candidate) claim(conn *conn, mode string) (*grant, error) {
+	if err := conn.declare(); err != nil {
+		return nil, err
+	}
 	c.attempt++
 	options, args := "renew = 'client', token = $1, attempt = $2, writer = $3", []any{c.token, c.attempt, c.opts.Name}
 	if c.opts.Lease != 0 {

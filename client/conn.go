@@ -24,6 +24,8 @@ type conn struct {
 	closed    atomic.Bool
 	handshake time.Duration                           // how long the login took
 	redial    func(context.Context) (net.Conn, error) // opens another connection to the same node
+	pid       uint32                                  // as the login has reported it
+	declared  bool
 	watchdog
 }
 
@@ -32,6 +34,19 @@ func (c *conn) close() {
 	c.closed.Store(true)
 	_ = c.socket.SetDeadline(time.Now()) // TLS would wait to send its last record
 	_ = c.socket.Close()
+}
+
+// declare tells the node, before the first claim, what it may trust this package to do. It takes a statement, because
+// pools refuse unknown settings at the login. A pool also closes sessions without being asked, so a Terminate only means
+// "release" without one. PgBouncer gives itself away by reporting a pid of its own.
+func (c *conn) declare() error {
+	if c.declared {
+		return nil
+	}
+	_, err := c.query("SELECT set_config('walle_client.checks_gaps', 'on', false), "+
+		"set_config('walle_client.closes_to_release', (pg_backend_pid() = $1::bigint)::text, false)", c.pid)
+	c.declared = err == nil
+	return err
 }
 
 // terminate ends the session cleanly, which releases its claim.

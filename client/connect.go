@@ -21,8 +21,8 @@ const (
 	stagger        = 100 * time.Millisecond // head start of a host over the next one
 )
 
-// sessionSettings override the defaults of the role and of the connection string. Nodes recognize this package by them
-// (isGoClient in pgfront), so they cannot change.
+// sessionSettings override the defaults of the role and of the connection string. Nodes of release 0.4 ignore
+// conn.declare and recognize this package by these values, so they cannot change.
 var sessionSettings = map[string]string{
 	"client_encoding":      "UTF8",
 	"read_consistency":     "linearizable",
@@ -134,6 +134,7 @@ func (c *Client) connectTo(ctx context.Context, host int32) (*conn, error) {
 		return nil, errors.Join(err, pg.Close(ctx))
 	}
 	conn.socket, conn.handshake = raw.Conn, time.Since(began)
+	conn.pid = raw.PID
 	conn.redial = func(ctx context.Context) (net.Conn, error) {
 		return base.DialFunc(ctx, dialed.network, dialed.address)
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/settings"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
 )
@@ -34,10 +35,11 @@ type claim struct {
 	permit permit                      // to append; the session's goroutine owns it
 	named  uint64                      // the period of the lease in which the stream had its name, see stillNamed; the session's goroutine owns it
 
-	warned      hazard.Once // the session's goroutine owns it
-	removed     bool        // from the session's claims; the session's goroutine owns it
-	counted     bool        // its program counts the lease: it has a token, or renews by itself
-	mustReclaim atomic.Bool // an error has told the client to claim again, and nothing has succeeded since
+	warned          hazard.Once // the session's goroutine owns it
+	removed         bool        // from the session's claims; the session's goroutine owns it
+	counted         bool        // its program counts the lease: it has a token, or renews by itself
+	releasedAtClose bool        // even if it is counted
+	mustReclaim     atomic.Bool // an error has told the client to claim again, and nothing has succeeded since
 
 	// These are for a consumer. The session's goroutine owns them.
 	delivery    *consumer.Delivery // nil if the client checks by itself that it skips no entry
@@ -225,7 +227,8 @@ func claimNamed(ctx context.Context, s *session, stmt *sql.ClaimStream, desc sta
 	}
 	c := &claim{Claim: got, reader: reader, writer: o.writer, meters: s.server.cfg.Metrics, permit: permit}
 	c.counted = o.quiet || !o.attempt.IsZero()
-	if reader != nil && !s.claims.goClient {
+	c.releasedAtClose = s.settings.Get(settings.ClosesToRelease) == "on"
+	if reader != nil && s.settings.Get(settings.ChecksGaps) != "on" {
 		c.delivery = consumer.NewDelivery(reader)
 	}
 	c.meters.Writers.Add(1)

@@ -15,7 +15,6 @@ import (
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/hazard"
-	"github.com/walle-log/walle/pgfront/login"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/replication"
 )
@@ -136,7 +135,7 @@ func (cs *claims) close(terminated bool, timeout time.Duration) {
 			switch {
 			case !terminated:
 				c.Drop()
-			case c.counted && !cs.goClient:
+			case c.counted && !c.releasedAtClose:
 				_ = cs.detach(ctx, c) // it is dropped in any case
 			case c.Release(ctx) != nil:
 				c.Drop()
@@ -144,15 +143,6 @@ func (cs *claims) close(terminated bool, timeout time.Duration) {
 		})
 	}
 	ending.Wait()
-}
-
-// isGoClient recognizes package client, of any release, by the settings with which it connects. A node can take its word
-// where it cannot take a driver's: it sends Terminate only to resign, and it checks that it skips no entry.
-func isGoClient(given []login.Setting) bool {
-	return slices.Contains(given, login.Setting{Name: "heartbeat_interval", Value: "250ms"}) &&
-		slices.Contains(given, login.Setting{Name: "lock_timeout", Value: "2s"}) &&
-		slices.Contains(given, login.Setting{Name: "idle_session_timeout", Value: "0"}) &&
-		slices.Contains(given, login.Setting{Name: "read_consistency", Value: "linearizable"})
 }
 
 // shutdownError is errShutdown, with how long the leases on the session's streams still run.

@@ -22,7 +22,6 @@ type claims struct {
 	waits    *quorumWaits
 	notice   func(severity string, e *pgerror.Error) // the session's
 	hazards  hazard.Guard
-	goClient bool // see isGoClient
 	byStream map[replication.StreamID]*claim
 	waited   keptPlace
 	last     atomic.Pointer[claim] // of the last entry that was appended

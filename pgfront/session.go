@@ -95,7 +95,7 @@ func (s *Server) newSession(c *login.Client) (*session, error) {
 	session.settings.SetSuperuser(session.access.provedSuperuser())
 	session.openAccount()
 	session.takeRoleDefaults()
-	for _, given := range c.Settings {
+	for _, given := range withImpliedSettings(c.Settings) {
 		if err := session.settings.Request(given.Name, given.Value); err != nil {
 			return nil, err
 		}
@@ -103,7 +103,6 @@ func (s *Server) newSession(c *login.Client) (*session, error) {
 	session.settings.Apply()
 	session.life.renewScope()
 	session.open()
-	session.claims.goClient = isGoClient(c.Settings)
 	if err := s.register(session); err != nil { // from here on other sessions find it
 		session.out.box.Close(err)
 		return nil, err

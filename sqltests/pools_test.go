@@ -1,12 +1,15 @@
 package sqltests_test
 
 import (
+	"context"
 	"fmt"
 	"os"
+	"sync"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
 )
@@ -21,12 +24,14 @@ func testPgBouncer(t *testing.T, c *sqltests.Cluster) {
 [databases]
 walle = host=%s port=%s user=app pool_size=1
 reads = host=%s port=%s user=app pool_size=1 dbname=walle pool_mode=transaction
+many = host=%[1]s port=%[2]s user=careful dbname=walle
 [pgbouncer]
 pool_mode = session
 auth_type = any
 listen_addr = 127.0.0.1
-listen_port = %d
+listen_port = %[5]d
 unix_socket_dir =
+ignore_startup_parameters = read_consistency,statement_timeout,idle_session_timeout,lock_timeout,heartbeat_interval
 `, host1, port1, host2, port2, listen))
 	if os.Geteuid() == 0 {
 		serve(t, "pgbouncer", "-u", "nobody", config) // it refuses to be root
@@ -35,6 +40,7 @@ unix_socket_dir =
 	}
 	claimThroughPool(t, fmt.Sprintf("postgres://app@%s/walle?sslmode=disable", addr), "pgbouncer")
 	leaseOutlastsClient(t, fmt.Sprintf("postgres://app@%s/walle?sslmode=disable", addr), "pgbouncer_leader")
+	goClientThroughPool(t, fmt.Sprintf("postgres://app@%s/many?sslmode=disable", addr), c.DSN(1))
 
 	reads := fmt.Sprintf("postgres://app@%s/reads?sslmode=disable&default_query_exec_mode=exec", addr)
 	one, two := connect(t, reads), connect(t, reads)
@@ -74,6 +80,26 @@ func leaseOutlastsClient(t *testing.T, dsn, stream string) {
 	wantCode(t, "a rival's claim", err, "55P03")
 	mustExec(t, next, claim+" WITH (token = 'anna', attempt = 2)", "RELEASE STREAM "+stream, claim)
 	next.Close(t.Context())
+}
+
+// goClientThroughPool fails unless the node trusts the ACKs of package client, although a pool drops the settings of its
+// login. The client reads on another connection, so a strict role would be refused.
+func goClientThroughPool(t *testing.T, pooled, direct string) {
+	admin := connect(t, direct)
+	mustExec(t, admin, "CREATE STREAM declared WITH (writers = 'any')", "INSERT INTO declared VALUES ('x')",
+		"CREATE ROLE careful LOGIN SUPERUSER", "ALTER ROLE careful SET strict = on")
+	c, err := client.New(pooled)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var consuming sync.WaitGroup
+	defer consuming.Wait()
+	defer c.Close()
+	consuming.Go(func() {
+		ignore := func(context.Context, client.Entry) error { return nil }
+		t.Log(c.Consume(t.Context(), "declared", client.ConsumeOptions{CreateOn: "declared"}, ignore))
+	})
+	waitFor(t, admin, "1", "SELECT count(*)::text FROM walle.consumers WHERE name = 'declared' AND entry_id = 1")
 }
 
 // testPgpool goes through Pgpool-II, which has to be in its raw mode: there is no primary here that it could look for.

@@ -170,10 +170,21 @@ var things = map[string]struct {
 // locales are those with English words.
 var locales = []string{"", "C", "POSIX", "C.UTF-8", "C.utf8", "en_US", "en_US.UTF-8", "en_US.utf8"}
 
+// With these settings a client says what a node may trust it to do. They count for its later claims. Earlier releases
+// accept them as custom settings, which names that begin with "walle." are not.
+const (
+	ChecksGaps      = "walle_client.checks_gaps"
+	ClosesToRelease = "walle_client.closes_to_release"
+)
+
 // ownSettings are those that PostgreSQL does not have.
 func ownSettings(c Node) []*definition {
 	timeout := func(name, value, text string) *definition {
 		return &definition{name: name, value: value, context: contextUser, kind: settingInteger, unit: "ms", max: maxTimeout,
+			category: "Client Connection Defaults / Statement Behavior", text: text}
+	}
+	flag := func(name, value, text string) *definition {
+		return &definition{name: name, value: value, context: contextUser, kind: settingBool,
 			category: "Client Connection Defaults / Statement Behavior", text: text}
 	}
 	appending := timeout("append_timeout", "10s", "How long an append waits for its outcome.")
@@ -188,9 +199,9 @@ func ownSettings(c Node) []*definition {
 		{name: "shared_stream_id", context: contextUser, kind: settingString, check: checkStreamID,
 			category: "Client Connection Defaults / Statement Behavior",
 			text:     "The only shared stream to which the session may append; empty allows all."},
-		{name: "strict", value: "off", context: contextUser, kind: settingBool,
-			category: "Client Connection Defaults / Statement Behavior",
-			text:     "Whether a statement that can skip or double rows fails, instead of getting a warning."},
+		flag("strict", "off", "Whether a statement that can skip or double rows fails, instead of getting a warning."),
+		flag(ChecksGaps, "off", "Whether the client checks by itself that its ACKs skip no entry."),
+		flag(ClosesToRelease, "off", "Whether the client closes its session cleanly only when it no longer relies on its claims."),
 		{name: "walle.node", value: c.Name, context: contextInternal, kind: settingString, category: "Preset Options", text: "The node that answers."},
 	}
 }

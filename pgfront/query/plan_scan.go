@@ -195,10 +195,11 @@ func (n *scanNode) within(f *frame, bounds []bound) (spans []relation.Span, appe
 		if err != nil {
 			return nil, appended, err
 		}
-		if v.IsNull() {
+		if !v.IsNull() {
+			span = span.Intersect(relation.Span{From: max(v.Int(), 0), To: math.MaxInt64})
+		} else if accepts, _ := f.run.env.Session.Setting("tail_accepts_null"); accepts != "on" {
 			return nil, appended, errNullStart
 		}
-		span = span.Intersect(relation.Span{From: max(v.Int(), 0), To: math.MaxInt64})
 	}
 	if listed {
 		return spansOf(points, span), appended, nil

@@ -33,6 +33,7 @@ type Session struct {
 	modes    modes   // see current
 	stage    stage
 	workMem  int64 // in bytes
+	isolates bool  // enforce_isolation
 }
 
 // Owner is the session, as far as its settings need it.
@@ -90,6 +91,7 @@ func (s *Session) Apply() {
 		Fetch: of("fetch_timeout"), Follower: of("follower_timeout"), Heartbeat: of("heartbeat_interval"),
 		Idle: of("idle_session_timeout"), IdleInBlock: of("idle_in_transaction_session_timeout")}
 	s.Strict = s.Get("strict") == "on"
+	s.isolates = s.Get("enforce_isolation") == "on"
 	s.workMem = min(s.Number("work_mem")<<10, maxWorkMem)
 	s.defaults.readOnly = s.Get("default_transaction_read_only") == "on"
 	s.defaults.isolation = Isolation(s.Get("default_transaction_isolation"))
@@ -128,7 +130,7 @@ func (s *Session) Wants(severity string) bool {
 func (s *Session) show(d *definition) string {
 	switch d.name {
 	case "transaction_isolation":
-		return string(s.Isolation())
+		return string(s.current().isolation)
 	case "transaction_read_only":
 		return OnOff(s.ReadOnly() || s.owner.IsStandby())
 	case "in_hot_standby":

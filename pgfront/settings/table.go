@@ -200,6 +200,8 @@ func ownSettings(c Node) []*definition {
 			category: "Client Connection Defaults / Statement Behavior",
 			text:     "The only shared stream to which the session may append; empty allows all."},
 		flag("strict", "off", "Whether a statement that can skip or double rows fails, instead of getting a warning."),
+		flag("enforce_isolation", "on", "Whether isolation levels are kept; otherwise all are READ COMMITTED, as in release 0.3."),
+		flag("tail_accepts_null", "off", "Whether a tail from null begins with the next entry, as in release 0.3."),
 		flag(ChecksGaps, "off", "Whether the client checks by itself that its ACKs skip no entry."),
 		flag(ClosesToRelease, "off", "Whether the client closes its session cleanly only when it no longer relies on its claims."),
 		{name: "walle.node", value: c.Name, context: contextInternal, kind: settingString, category: "Preset Options", text: "The node that answers."},

@@ -43,8 +43,13 @@ func (s *Session) current() modes {
 // ReadOnly reports whether the transaction must not append.
 func (s *Session) ReadOnly() bool { return s.current().readOnly }
 
-// Isolation returns the level of the transaction.
-func (s *Session) Isolation() Isolation { return s.current().isolation }
+// Isolation returns the level at which the transaction runs.
+func (s *Session) Isolation() Isolation {
+	if !s.isolates {
+		return "read committed"
+	}
+	return s.current().isolation
+}
 
 // BeginQuery fixes the modes of the transaction. Otherwise a query could lift the limits under which it runs.
 func (s *Session) BeginQuery() { s.modes, s.stage = s.current(), fixed }
@@ -80,7 +85,7 @@ func (s *Session) SetModes(m sql.TransactionModes) error {
 		next.readOnly = *m.ReadOnly
 	}
 	switch {
-	case next.isolation != now.isolation && s.stage == fixed:
+	case next.isolation != now.isolation && s.stage == fixed && s.isolates:
 		return errTooLate("SET TRANSACTION ISOLATION LEVEL must be called before any query")
 	case !next.readOnly && now.readOnly && s.stage == fixed:
 		return errTooLate("transaction read-write mode must be set before any query")

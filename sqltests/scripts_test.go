@@ -32,10 +32,10 @@ var (
 // TestScripts fails where what a user sees is not what the scripts say, in WALLE or in PostgreSQL.
 func TestScripts(t *testing.T) {
 	t.Parallel()
-	names, err := filepath.Glob(*files)
+	names, err := filepath.Glob(filepath.Join(*released, *files))
 	if err == nil && *files == allFiles {
 		var more []string
-		more, err = filepath.Glob(queries)
+		more, err = filepath.Glob(filepath.Join(*released, queries))
 		names = append(names, more...)
 	}
 	if err != nil {
@@ -92,6 +92,9 @@ func runScripts(t *testing.T, target sqltests.Target, names []string, rewritten 
 					t.Fatal(err)
 				}
 				return
+			}
+			if *released != "" {
+				problems = unlistedDifferences(t, name, problems)
 			}
 			for _, p := range problems {
 				t.Errorf("%s", p)

@@ -140,6 +140,10 @@ func (c *conn) rows() (columns []pgconn.FieldDescription, rows [][][]byte, err e
 			columns = describe(msg)
 		case *pgproto3.DataRow:
 			rows = append(rows, cloneRow(msg.Values))
+		case *pgproto3.NoticeResponse:
+			if msg.ConstraintName != "" {
+				c.client.log().Warn("walle: "+msg.Message, "hazard", msg.ConstraintName, "detail", msg.Detail, "hint", msg.Hint)
+			}
 		case *pgproto3.ReadyForQuery:
 			return columns, rows, err
 		}

@@ -15,7 +15,7 @@ import psycopg
 
 DEMO = [f"postgres://walle@127.0.0.1:{port}/walle" for port in (7432, 7442, 7452)]
 TIMEOUT = 5  # seconds for an answer. A healthy node gives up earlier, with an error.
-OPTIONS = "-c read_consistency=linearizable -c append_timeout=3s -c lock_timeout=3s"
+OPTIONS = "-c strict=on -c read_consistency=linearizable -c append_timeout=3s -c lock_timeout=3s"
 
 STREAM = """CREATE STREAM IF NOT EXISTS stock (product text, request text NOT NULL, change bigint NOT NULL)
             WITH (writers = 'any', key = 'product')"""

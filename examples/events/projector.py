@@ -59,6 +59,7 @@ def project(walle: Connection, postgres: str, name: str) -> NoReturn:
     with contextlib.suppress(ReservedName):  # the consumer exists, and its stream has another name now
         query(walle, STREAM)
         query(walle, "CREATE CONSUMER IF NOT EXISTS products ON stock WITH (hold = true)")
+    query(walle, "SET walle_client.checks_gaps = on")  # apply_batch does, and its position may be ahead
     [claim] = query(walle, "CLAIM CONSUMER products WITH (reader = %s, renew = 'client', lease = '2s')", name)
     acknowledged = claim[6] - 1  # from next_entry_id
     log.info("%s projects after entry %d", name, acknowledged)

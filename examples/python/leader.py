@@ -96,6 +96,7 @@ def campaign(urls: list[str], name: str) -> None:
     for attempt, url in enumerate(itertools.cycle(urls), start=1):
         try:
             with psycopg.connect(url, autocommit=True, connect_timeout=TIMEOUT) as conn:
+                query(conn, "SET strict = on")
                 query(conn, f"SET lock_timeout = '{TIMEOUT / 2}s'")  # a healthy node ends the wait of CLAIM in time
                 try:
                     lead(conn, name, token, attempt)

@@ -72,10 +72,19 @@ func (f Flags) config(defaults parameters, notice func(string)) (*pgx.ConnConfig
 	cfg.Password = password.Prepare(cfg.Password) // pgx normalizes less than PostgreSQL and libpq do
 	if notice != nil {
 		cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
-			notice(strings.TrimSpace(n.Message + "\n" + n.Detail))
+			notice(noticeText(n))
 		}
 	}
 	return cfg, nil
+}
+
+// noticeText leaves the hint out, unless the notice is a hazard. Only those have a constraint name.
+func noticeText(n *pgconn.Notice) string {
+	text := strings.TrimSpace(n.Message + "\n" + n.Detail)
+	if n.ConstraintName == "" {
+		return text
+	}
+	return fmt.Sprintf("%s\nThis is the hazard %s. %s", text, n.ConstraintName, n.Hint)
 }
 
 // parse returns the parameters of --dsn, and those that --certs adds to them.

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/activity"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -25,6 +26,7 @@ type slotsSession struct{ *session }
 
 func (s slotsSession) Codec() *query.Codec                      { return s.codec }
 func (s slotsSession) Notice(severity string, e *pgerror.Error) { s.out.notice(severity, e) }
+func (s slotsSession) Hazards() hazard.Guard                    { return s.hazards }
 func (s slotsSession) OID(id replication.StreamID) query.OID    { return streamOID(id) }
 
 func (s slotsSession) Name() string {

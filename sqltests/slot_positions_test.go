@@ -97,6 +97,9 @@ func testEarlierPosition(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 	}
 	r.create("earlier", false)
 	goesOn(0, "1 n=10", "2 n=20")
+	r.must(r.exec("SET strict = on"))
+	wantCode(t, "a strict start before the slot", r.start("earlier", "earlier", 0x1F), "WA003")
+	r.must(r.exec("SET strict = off"))
 	goesOn(0x1F, "3 n=30")
 
 	r.must(r.exec("SELECT set_config('search_path', '', false); SET extra_float_digits = 3")) // as PostgreSQL does

@@ -30,6 +30,7 @@ const (
 	UnguardedLease
 	UnreadAck
 	SkippedBacklog
+	SlotPosition
 
 	LostConsumer
 	UnheldParked
@@ -58,6 +59,7 @@ var table = [...]struct{ name, risk string }{
 	UnguardedLease: {"unguarded_lease", "a program renews a lease that a pool may release"},
 	UnreadAck:      {"unread_ack", "an ACK covers entries that its session has not read"},
 	SkippedBacklog: {"skipped_backlog", "a missing consumer is created at the end of its stream"},
+	SlotPosition:   {"slot_position", "a subscriber may not go on where it has stopped"},
 
 	LostConsumer:  {"lost_consumer", "a trim removes entries that a consumer needs"},
 	UnheldParked:  {"unheld_parked", "retention may remove parked entries"},

@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/replication"
@@ -27,7 +28,6 @@ func (c *cursor) seek(ctx context.Context, publication string, asked logical.LSN
 	if c.stream, err = c.manager.publication(ctx, cmp.Or(publication, c.slot.Name)); err != nil {
 		return err
 	}
-	before := c.slot
 	// Retention does not wait for a slot before it is bound, so it may take the first entry meanwhile.
 	for range 3 {
 		if err = c.place(ctx, asked); engine.KindOf(err) != engine.KindTrimmed {
@@ -37,8 +37,19 @@ func (c *cursor) seek(ctx context.Context, publication string, asked logical.LSN
 	if err != nil {
 		return describe(c.slot.Name, err)
 	}
-	if warning := before.Warning(asked, c.after); warning != nil {
-		c.manager.Session.Notice("WARNING", warning)
+	return nil
+}
+
+// checkPosition tells a subscriber that may not go on where it has stopped. That is no hazard for a subscription that
+// gets the entries which it asks for again, or whose slot a statement has moved on purpose.
+func (c *cursor) checkPosition(asked logical.LSN) error {
+	session := c.manager.Session
+	switch warning := c.slot.Warning(asked, c.after); {
+	case warning == nil:
+	case c.after < c.slot.Confirmed, session.IsSubscription() && !c.slot.Resends:
+		session.Notice("WARNING", warning)
+	default:
+		return session.Hazards().Check(hazard.SlotPosition, warning)
 	}
 	return nil
 }
@@ -56,6 +67,9 @@ func (c *cursor) place(ctx context.Context, asked logical.LSN) error {
 		}
 	}
 	if c.after, err = c.slot.Resume(stream, asked); err != nil {
+		return err
+	}
+	if err := c.checkPosition(asked); err != nil {
 		return err
 	}
 	if c.slot.History == stream.History {

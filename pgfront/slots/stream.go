@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/activity"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/logical"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
@@ -42,7 +43,9 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 	}
 	c.warnOfNoPosition(asked)
 	if warning := logical.SumWarning(plugin, c.after); warning != nil {
-		m.Session.Notice("WARNING", warning)
+		if err := m.Session.Hazards().Check(hazard.SlotPosition, warning); err != nil {
+			return err
+		}
 	}
 	if err := c.checkSync(ctx, asked); err != nil {
 		return err

@@ -14,9 +14,12 @@ func TestLoadWhileColumnsChange(t *testing.T) {
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
 	conn := n.dial(t)
-	for _, writers := range []string{"one", "any"} {
-		name, pipe := "s_"+writers, filepath.Join(t.TempDir(), "rows.csv")
-		execute(t, conn, fmt.Sprintf("CREATE STREAM %s (a text, b text DEFAULT 'old') WITH (writers = '%s')", name, writers))
+	for i, c := range []struct{ writers, first, change string }{
+		{"one", "text", "DROP a, ADD d text"}, {"any", "text", "DROP a, ADD d text"},
+		{"one", "text", "DROP a"}, {"any", "int", "ALTER a TYPE bigint"},
+	} {
+		name, pipe := fmt.Sprint("s", i), filepath.Join(t.TempDir(), "rows.csv")
+		execute(t, conn, fmt.Sprintf("CREATE STREAM %s (a %s, b text DEFAULT 'old') WITH (writers = '%s')", name, c.first, c.writers))
 		if err := syscall.Mkfifo(pipe, 0o600); err != nil {
 			t.Skip(err)
 		}
@@ -37,7 +40,7 @@ func TestLoadWhileColumnsChange(t *testing.T) {
 		execute(t, conn, "ALTER STREAM "+name+" ALTER b SET DEFAULT 'new', ADD c text")
 		write(t, input, []string{"2,old", "3,old"})
 		has("old old old")
-		execute(t, conn, "ALTER STREAM "+name+" DROP a, ADD d text")
+		execute(t, conn, "ALTER STREAM "+name+" "+c.change)
 		write(t, input, []string{"4,old"})
 		p.wantExit(exitRefused, "has other columns")
 	}

@@ -61,6 +61,8 @@ const (
 	codeTrimmed      = "22023"
 	codeFieldCount   = "22P04"
 	codeOtherData    = "23505"
+	codeExtraValue   = "42601"
+	codeShortValue   = "08P01"
 	codeTermRisen    = "40001"
 	codeDenied       = "42501"
 	codeNoStream     = "42P01"
@@ -154,7 +156,7 @@ func (s *sqlSession) classify(err error) error {
 	code := client.Code(err)
 	if err != nil && code == "" && (s.conn == nil || s.conn.IsClosed()) ||
 		pghost.NodeFailed(err) || code == codeTermRisen ||
-		code == codeFieldCount { // a column was added
+		code == codeFieldCount || code == codeExtraValue || code == codeShortValue { // a column was added, dropped or widened
 		return lostError{err}
 	}
 	return err

@@ -25,6 +25,7 @@ var cores = map[string][]string{
 	"catalog/state": {
 		"unicode/utf8", "github.com/tidwall/btree", module + "/replication", module + "/catalog/rights",
 		module + "/internal/codec", module + "/internal/plural", module + "/internal/quote", enginePath,
+		"hash/fnv", module + "/internal/row",
 	},
 }
 

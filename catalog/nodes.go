@@ -9,7 +9,8 @@ import (
 	"github.com/walle-log/walle/engine"
 )
 
-// Admit adds a new node to the cluster. The node announces the rest about itself when it runs.
+// Admit adds a new node to the cluster, unless n.Newest is set and below the cluster's version. The node
+// announces the rest about itself when it runs.
 func (c *Catalog) Admit(ctx context.Context, n state.Node) error {
 	if err := c.Requires(ctx, state.VersionMembership, "A new node"); err != nil {
 		return err
@@ -21,6 +22,12 @@ func (c *Catalog) Admit(ctx context.Context, n state.Node) error {
 	if err := s.Refusal(n); err != nil {
 		return err
 	}
+	if n.Newest != 0 && n.Newest < s.ClusterVersion() {
+		return &engine.Error{Op: "join", Kind: engine.KindUnsupported,
+			Detail: fmt.Sprintf("Its release of WALLE is too old for cluster version %d.", s.ClusterVersion()),
+			Hint:   "Install the release that the other nodes run, and start it again."}
+	}
+	n.Newest = 0                       // the cluster's version must not rise before the node has run
 	if _, ok := s.NodeByID(n.ID); ok { // the answer to its first request was lost
 		return nil
 	}

@@ -1,6 +1,7 @@
 package server
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,7 @@ func ParseJoin(text string, cluster []Member) ([]string, error) {
 // the founding members of their cluster.
 func (f *formation) joinCluster(ctx context.Context, net *grpcnet.Net) ([]grpcnet.Peer, error) {
 	h := f.hello()
-	h.Join = true
+	h.Join, h.Newest = true, uint32(state.VersionNewest)
 	for round := 0; ; round++ {
 		for _, addr := range f.seeds() {
 			ask, cancel := context.WithTimeout(ctx, joinTimeout)
@@ -141,7 +142,7 @@ func (s *server) admit(ctx context.Context, h grpcnet.Hello) error {
 			return rpc.ErrStarting
 		}
 	}
-	err := admitTo(ctx, r.catalog, state.Node{ID: h.Node.ID, Name: h.Node.Name, PeerAddr: h.Node.Addr})
+	err := admitTo(ctx, r.catalog, candidate(h))
 	var e *engine.Error
 	if errors.As(err, &e) && e.Kind == engine.KindExists {
 		if other, ok := r.catalog.Snapshot().Node(h.Node.Name); ok {
@@ -149,6 +150,13 @@ func (s *server) admit(ctx context.Context, h grpcnet.Hello) error {
 		}
 	}
 	return err
+}
+
+// candidate describes a node that asks to join. The releases that do not state their cluster version support at most
+// Version7.
+func candidate(h grpcnet.Hello) state.Node {
+	newest := cmp.Or(state.ClusterVersion(h.Newest), state.Version7)
+	return state.Node{ID: h.Node.ID, Name: h.Node.Name, PeerAddr: h.Node.Addr, Newest: newest}
 }
 
 // admitTo writes n into c. A refusal ends the new node, so it must not rest on an outdated catalog.

@@ -6,7 +6,10 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/walle-log/walle/catalog/catalogtest"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/enginetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 )
@@ -51,4 +54,23 @@ func TestJoinWaits(t *testing.T) {
 	if _, err := f.joinCluster(ctx, joining); err == nil {
 		t.Fatal("a node joined under a name that is taken")
 	}
+}
+
+// A release that cannot read the catalog must be refused for good, and leave no node behind. Once upgraded, it may join.
+func TestOldReleaseIsRefused(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		c := catalogtest.New(t, 3)
+		c.Agree()
+		h := grpcnet.Hello{Node: grpcnet.Peer{ID: 14, Name: "n4"}}
+		for _, h.Newest = range []uint32{0, uint32(state.VersionNewest) - 1} {
+			err := admitTo(c.Ctx, c.Catalogs[0], candidate(h))
+			if nodes := c.Agree().Nodes(); !finally(engine.KindOf(err)) || len(nodes) != 3 {
+				t.Fatalf("version %d: %v; the nodes are %v", h.Newest, err, nodes)
+			}
+		}
+		h.Newest = uint32(state.VersionNewest)
+		if err := admitTo(c.Ctx, c.Catalogs[0], candidate(h)); err != nil {
+			t.Fatal(err)
+		}
+	})
 }

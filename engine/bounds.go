@@ -33,6 +33,16 @@ func (e *Engine) Bounds(ctx context.Context, id replication.StreamID, config rep
 	return b, err
 }
 
+// Latest is like Bounds, but includes every append and trim that was acknowledged anywhere before the call.
+func (e *Engine) Latest(ctx context.Context, id replication.StreamID, config replication.Configuration) (Bounds, error) {
+	point, err := e.ReadPoint(ctx, id, config)
+	if err != nil {
+		return Bounds{}, err
+	}
+	b, _ := e.Known(id)
+	return Bounds{First: max(b.First, 1), Commit: max(b.Commit, point)}, nil
+}
+
 // acknowledgedBy returns the counter in which the claims of this node on a stream keep the
 // last entry acknowledged to them.
 func (e *Engine) acknowledgedBy(id replication.StreamID) *atomic.Uint64 {
@@ -108,7 +118,7 @@ func (e *Engine) beginRead(ctx context.Context, id replication.StreamID) {
 		return
 	}
 	if b, err := e.localBounds(ctx, id, entry-1, wait); err == nil && b.Commit < entry {
-		e.markStale(id, b.Commit) // the writer may have been fenced
+		e.markStale(id) // the writer may have been fenced
 	}
 }
 

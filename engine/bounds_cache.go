@@ -13,7 +13,7 @@ import (
 
 // boundsCache is what this node has learned of a stream's bounds from its members.
 //
-// A replica that hears from its writer is some milliseconds behind it. In three cases it
+// A replica that hears from its writer is usually some milliseconds behind it. In four cases it
 // may be behind by any amount, and a read there would miss entries that were acknowledged,
 // or even read, before:
 //
@@ -23,10 +23,11 @@ import (
 //     are committed.
 //   - A claim and its appends went through A and B while C was cut off, and the writer is
 //     gone since. No node tells C.
+//   - The link or the disk of C is too slow for the writer. So a commit that moves on C proves nothing.
 //
 // So a read first asks a majority, as ReadPoint does: after the node's start, after a link
-// to another node came up or went down, and when the commit here has not moved for a
-// while. It need not ask while a claim of this node has a valid lease: no other claim can have
+// to another node came up or went down, and when the last question is older than
+// freshFor. It need not ask while a claim of this node has a valid lease: no other claim can have
 // been served since, and Bounds waits for everything acknowledged to this one. That does not hold
 // for an attempt, whose successor does not wait for the lease.
 //
@@ -36,18 +37,20 @@ type boundsCache struct {
 	// complete is true if, at some moment since the node's start, bounds included everything
 	// that had been acknowledged before that moment.
 	complete bool
-	// until is when a read has to ask again, or earlier if links is closed. A commit that
-	// moves here moves it on.
-	until replication.Time
-	links <-chan struct{}     // closed once a link has changed
-	local replication.EntryID // the commit of the replica here
+	// until is when a read has to ask again, or earlier if links is closed.
+	until    replication.Time
+	links    <-chan struct{} // closed once a link has changed
+	renewing bool            // renew was started for this value of until
 	// unanswered is true if no majority has answered the last question.
 	unanswered bool
 }
 
 const (
-	// freshFor is how long the answer of a majority stays fresh, or a commit that moved.
+	// freshFor is how long the answer of a majority stays fresh, counted from the question.
 	freshFor = time.Second
+	// renewWithin is the last part of freshFor. A read in that time has the members asked in the background, so that
+	// steady readers never wait for them.
+	renewWithin = freshFor / 3
 	// retryAfter is how long to wait after no majority has answered, before members are
 	// asked again. A change of links ends the wait.
 	retryAfter = 5 * time.Second
@@ -83,7 +86,7 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 	if fresh {
 		return nil
 	}
-	links := e.cfg.Links()
+	links, asked := e.cfg.Links(), e.cfg.Clock.Now()
 	limited, cancel := context.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	_, err := e.ReadPoint(limited, id, config)
@@ -92,9 +95,9 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 	}
 	switch {
 	case err == nil:
-		e.markFresh(id, links, true)
+		e.markFresh(id, links, asked.Add(freshFor), true)
 	case complete && KindOf(err) == KindNoQuorum:
-		e.markFresh(id, links, false)
+		e.markFresh(id, links, e.cfg.Clock.Now().Add(retryAfter), false)
 	case limited.Err() != nil && ctx.Err() == nil:
 		return &Error{Op: "read", Stream: id, Kind: KindNoQuorum, Err: err,
 			Detail: "It is not known yet whether the last entries were acknowledged. That is decided when the lease of their writer expires."}
@@ -105,7 +108,7 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 }
 
 // freshness reports whether this node's knowledge of a stream was complete at some moment
-// since its start, and whether it is still fresh.
+// since its start, and whether it is still fresh. It starts to renew knowledge that is about to expire.
 func (e *Engine) freshness(id replication.StreamID, config replication.Configuration) (complete, fresh bool) {
 	p, hosted := e.node.Progress(id)
 	alone := hosted && len(e.newest(id, config).Nodes()) == 1
@@ -118,8 +121,6 @@ func (e *Engine) freshness(id replication.StreamID, config replication.Configura
 	default:
 	}
 	if alone && c.complete && !changed { // whatever the time is: no other node can know more
-		c.local = p.Commit()
-		e.cache[id] = c
 		return true, true
 	}
 	behind := hosted && p.Full() && !c.unanswered
@@ -129,33 +130,46 @@ func (e *Engine) freshness(id replication.StreamID, config replication.Configura
 		return true, !behind
 	}
 	now := e.cfg.Clock.Now()
-	if hosted && p.Commit() > c.local {
-		c.until, c.local = max(c.until, now.Add(freshFor)), p.Commit()
+	fresh = c.complete && !changed && !behind && now < c.until
+	if fresh && !c.renewing && c.until.Sub(now) <= renewWithin && e.closing.Err() == nil {
+		c.renewing = true
+		e.cache[id] = c
+		until := c.until
+		e.renewals.Go(func() { e.renew(id, config, until) })
+	}
+	return c.complete, fresh
+}
+
+// renew extends knowledge that expires at until, if one question to the members is enough for that. Otherwise the first
+// read after until does the rest.
+func (e *Engine) renew(id replication.StreamID, config replication.Configuration, until replication.Time) {
+	config, asked := e.newest(id, config), e.cfg.Clock.Now()
+	answers := e.statuses(e.closing, id, config, false, freshFor)
+	if !isMajority(answers, config) || !e.awaitPoint(e.closing, id, config, maxAcknowledged(answers, config), renewWithin) {
+		return
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if c := e.cache[id]; c.until == until { // not after markStale, a drop or a recovery
+		c.until, c.renewing, c.unanswered = asked.Add(freshFor), false, false
 		e.cache[id] = c
 	}
-	return c.complete, c.complete && !changed && !behind && now < c.until
 }
 
 // markFresh records that this node knows what is committed, or as much of it as it can without a majority.
 // links was taken before the members were asked, so that a later change of links counts.
-func (e *Engine) markFresh(id replication.StreamID, links <-chan struct{}, answered bool) {
-	d := freshFor
-	if !answered {
-		d = retryAfter
-	}
+func (e *Engine) markFresh(id replication.StreamID, links <-chan struct{}, until replication.Time, answered bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	c := e.cache[id]
-	c.complete, c.unanswered, c.links, c.until = true, !answered, links, e.cfg.Clock.Now().Add(d)
-	e.cache[id] = c
+	e.cache[id] = boundsCache{bounds: e.cache[id].bounds, complete: true, until: until, links: links, unanswered: !answered}
 }
 
-// markStale makes reads ask a majority, unless the commit of the replica here moves beyond local.
-func (e *Engine) markStale(id replication.StreamID, local replication.EntryID) {
+// markStale makes the next read ask a majority.
+func (e *Engine) markStale(id replication.StreamID) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if c, ok := e.cache[id]; ok {
-		c.until, c.local = 0, local
+		c.until = 0
 		e.cache[id] = c
 	}
 }
@@ -177,7 +191,7 @@ func (e *Engine) ReadPoint(ctx context.Context, id replication.StreamID, config 
 	for {
 		config = e.newest(id, config)
 		answers := e.statuses(ctx, id, config, all, within)
-		enough := config.Majority(func(n replication.NodeID) bool { _, ok := answers[n]; return ok })
+		enough := isMajority(answers, config)
 		if enough {
 			heard, point = e.cfg.Clock.Now(), min(point, maxAcknowledged(answers, config))
 		}
@@ -216,6 +230,10 @@ func (e *Engine) statuses(ctx context.Context, id replication.StreamID, config r
 		}
 	}
 	return out
+}
+
+func isMajority(answers map[replication.NodeID]replication.Status, config replication.Configuration) bool {
+	return config.Majority(func(n replication.NodeID) bool { _, ok := answers[n]; return ok })
 }
 
 // maxAcknowledged returns the highest entry that a majority may hold, given the answers

@@ -2,9 +2,11 @@ package engine_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/replication"
 )
 
 // A node whose disk hangs must read what the others have acknowledged, also to its own writer.
@@ -41,5 +43,43 @@ func TestReadOwnAppendWithoutKnownCommit(t *testing.T) {
 		f.Nodes[1].Start()
 		f.Host(stream, f.config)
 		f.until("the entry is read", func() bool { n, _ := f.tryRead(3, engine.ReadRequest{}, 1, 1); return n == 1 })
+	})
+}
+
+// A read must be at most a second behind, although the commit of its replica has moved since the previous read.
+func TestReadOnReplicaThatFallsBehind(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		c := f.claim(0, engine.Wait, long)
+		<-time.After(2 * time.Second) // all links are up
+		f.readsAll(0, 2)
+		f.mustAppend(c, 1)
+		<-time.After(moment)
+		slow := f.Nodes[2].Peer.ID
+		f.Lose(func(e replication.Envelope) bool {
+			_, appends := e.Msg.(replication.Append)
+			return appends && e.To == slow
+		})
+		f.mustAppend(c, 1)
+		<-time.After(time.Second)
+		f.readsAll(2, 2)
+	})
+}
+
+// A steady reader must not wait for the members each second.
+func TestSteadyReadsDoNotWait(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		f := newFixture(t, 3)
+		<-time.After(2 * time.Second) // all links are up
+		f.readsAll(0, 2)
+		<-time.After(800 * time.Millisecond)
+		f.readsAll(0, 2)
+		<-time.After(400 * time.Millisecond)
+		f.Lose(func(replication.Envelope) bool { return true })
+		began := time.Now()
+		f.readsAll(0, 2)
+		if waited := time.Since(began); waited > 0 {
+			t.Errorf("the read waits for %v of simulated time", waited)
+		}
 	})
 }

@@ -31,7 +31,7 @@ func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 		acked: e.acknowledgedBy(req.Stream), attempt: req.Attempt, since: e.cfg.Clock.Wall(),
 	}
 	raise(c.acked, c.tail)
-	e.markFresh(req.Stream, links, true)
+	e.markFresh(req.Stream, links, e.cfg.Clock.Now().Add(freshFor), true)
 	e.mu.Lock()
 	if old := e.claims[req.Stream]; old != nil {
 		e.superseded[req.Stream] = slices.DeleteFunc(append(e.superseded[req.Stream], old), (*Claim).over)

@@ -105,6 +105,8 @@ type Engine struct {
 	started atomic.Bool
 	moves   sync.WaitGroup // of void copies
 
+	renewals sync.WaitGroup // of entries of cache; they start under mu
+
 	mu     sync.Mutex // guards what follows
 	claims map[replication.StreamID]*Claim
 	// superseded has the claims that a newer one on this node has replaced, and that may not know it yet.
@@ -160,7 +162,10 @@ func Open(c Config) (*Engine, error) {
 
 // Close ends every claim, read and question, and stops the replicas.
 func (e *Engine) Close() error {
+	e.mu.Lock()
 	e.stop()
+	e.mu.Unlock() // no renewal starts after this
+	defer e.renewals.Wait()
 	e.Scrubber.Wait()
 	e.Verifier.Wait()
 	defer e.moves.Wait() // they end with the node

@@ -69,7 +69,7 @@ func TestReadAfterDelayedCommitIsLost(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 3)
 		c := f.claim(0, engine.Wait, time.Second)
-		f.readsAll(0, 1) // so that its knowledge counts as fresh while the commit moves
+		f.readsAll(0, 1) // so that its knowledge is complete
 		f.appendUnread(c, 1)
 		forced := make(chan error)
 		go func() {

@@ -13,6 +13,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"slices"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -34,6 +35,8 @@ type Cluster struct {
 	t       testing.TB
 	Network grpcnet.Network // nil outside a bubble
 	Nodes   []*Node
+
+	lose atomic.Pointer[func(replication.Envelope) bool] // see Lose
 }
 
 // Node is one node of a Cluster.
@@ -181,7 +184,7 @@ func (n *Node) serve() {
 		storage = n.Wrap(storage)
 	}
 	config := engine.Config{
-		Self: n.Peer.ID, Storage: storage, Transport: n.Net, Peers: n.Net, Links: n.Net.Changed,
+		Self: n.Peer.ID, Storage: storage, Transport: lossy{n.cluster, n.Net}, Peers: n.Net, Links: n.Net.Changed,
 		Clock: n.cluster.newClock(), Random: rand.Uint64, OnFatal: n.fail, Logger: logger(n.Peer.Name),
 	}
 	if n.Tune != nil {

@@ -81,3 +81,7 @@ func (s systemSession) FreshCatalog(ctx context.Context) (*state.Snapshot, error
 func (s systemSession) KnownCatalog(ctx context.Context) (*state.Snapshot, error) {
 	return s.overview(ctx, anyRead)
 }
+
+func (s systemSession) Linearizable() bool {
+	return s.settings.Get("read_consistency") == "linearizable"
+}

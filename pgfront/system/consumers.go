@@ -84,9 +84,11 @@ func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value,
 		l.needs(consumerStandbys, consumerStandbyNodes)
 	bounded, cancel := context.WithTimeout(ctx, boundsTimeout+timeoutPerConsumer*time.Duration(len(l.streams)))
 	defer cancel()
+	var stale map[replication.StreamID]bool
 	if l.needs(consumerLag, consumerLag) || l.needs(consumerState, consumerState) || l.needs(consumerOldest, consumerOldest) {
-		w.refreshStreams(bounded, l)
+		stale = w.refreshStreams(bounded, l)
 	}
+	linearizable := w.session.Linearizable()
 	rows := make([][]query.Value, len(l.streams))
 	return rows, cluster.InParallel(ctx, len(rows), func(i int) {
 		d := l.streams[i]
@@ -98,6 +100,9 @@ func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value,
 		if positions {
 			w.addPosition(bounded, d, row)
 		}
+		if linearizable && stale[d.Consumer.Stream] { // a lag of 0 would say that the consumer has caught up
+			row[consumerLag], row[consumerOldest], row[consumerState] = datum.Null, datum.Null, datum.String("unavailable")
+		}
 		if l.needs(consumerCopies, consumerCopies) && bounded.Err() == nil {
 			row[consumerCopies] = number(w.cluster.CopiesOf(bounded, d, cluster.AnyNode).Count(l.snapshot, d))
 		}
@@ -107,21 +112,30 @@ func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value,
 // timeoutPerConsumer is how much longer walle.consumers may take for each row.
 const timeoutPerConsumer = 2 * time.Millisecond
 
-// refreshStreams makes this node know all appends and trims of the streams that the listed consumers read.
-func (w *schema) refreshStreams(ctx context.Context, l listing) {
+// refreshStreams makes this node know all appends and trims of the streams that the listed consumers read. It returns
+// the streams for which that has failed.
+func (w *schema) refreshStreams(ctx context.Context, l listing) map[replication.StreamID]bool {
 	var ids []replication.StreamID
 	for _, d := range l.streams {
 		ids = append(ids, d.Consumer.Stream)
 	}
 	slices.Sort(ids)
 	ids = slices.Compact(ids)
-	ctx, cancel := context.WithTimeout(ctx, boundsTimeout/2)
+	ctx, cancel := context.WithTimeout(ctx, boundsTimeout/2+timeoutPerStream*time.Duration(len(ids)))
 	defer cancel()
-	_ = cluster.InParallel(ctx, len(ids), func(i int) { // otherwise the lag is what this node knows
+	fresh := make([]bool, len(ids))
+	_ = cluster.InParallel(ctx, len(ids), func(i int) { // those that it leaves out are stale
+		var err error
 		if stream, ok := l.snapshot.StreamByID(ids[i]); ok {
-			_, _ = w.cluster.Engine.ReadPoint(ctx, stream.ID, stream.Config)
+			_, err = w.latestBounds(ctx, stream)
 		}
+		fresh[i] = err == nil
 	})
+	stale := make(map[replication.StreamID]bool)
+	for i, id := range ids {
+		stale[id] = !fresh[i]
+	}
+	return stale
 }
 
 // consumerRow has what the catalog says of a consumer.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"time"
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
@@ -32,6 +31,8 @@ type Session interface {
 	FreshCatalog(context.Context) (*state.Snapshot, error)
 	// KnownCatalog falls back to what this node knows, and warns the client of that.
 	KnownCatalog(context.Context) (*state.Snapshot, error)
+	// Linearizable reports whether reads must include all that was acknowledged before they began.
+	Linearizable() bool
 	Settings() []settings.Shown
 	// Sessions lists the sessions of this node.
 	Sessions() []activity.Session
@@ -155,10 +156,6 @@ func retriesOf(d state.Desc) query.Value {
 	return datum.String("group")
 }
 
-// boundsTimeout is how long walle.streams waits for members that do not answer: after
-// that it shows what this node knows.
-const boundsTimeout = 5 * time.Second
-
 func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, error) {
 	rows := make([][]query.Value, len(l.streams))
 	for i, d := range l.streams {
@@ -192,20 +189,14 @@ func (w *schema) listStreams(ctx context.Context, l listing) ([][]query.Value, e
 	if !l.needs(first, tail) && !l.needs(firstLocal, firstLocal) {
 		return rows, nil
 	}
-	bounded, cancel := context.WithTimeout(ctx, boundsTimeout)
-	defer cancel()
-	return rows, cluster.InParallel(ctx, len(l.streams), func(i int) {
-		d := l.streams[i]
-		b, err := w.cluster.Engine.Bounds(bounded, d.ID, d.Config)
-		known := err == nil
-		if !known {
-			b, known = w.cluster.Engine.Known(d.ID)
-		}
-		if known {
-			local, _ := w.cluster.Engine.Tiers.Local(d.ID)
+	bounds, err := w.boundsOf(ctx, l)
+	for i, b := range bounds {
+		if b != nil {
+			local, _ := w.cluster.Engine.Tiers.Local(l.streams[i].ID)
 			rows[i][first], rows[i][tail], rows[i][firstLocal] = number(b.First), number(b.Commit), number(max(b.First, local.First))
 		}
-	})
+	}
+	return rows, err
 }
 
 // keyOf is the name of a stream's key column; null if it has none.

@@ -1,0 +1,82 @@
+package system
+
+import (
+	"context"
+	"time"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/pgerror"
+)
+
+const (
+	// boundsTimeout is how long a list waits for members that do not answer.
+	boundsTimeout = 5 * time.Second
+	// timeoutPerStream is added to it for each row of walle.streams.
+	timeoutPerStream = 100 * time.Microsecond
+)
+
+// boundsOf returns where the listed streams begin and end, as a read by the session would find them. One stream without
+// a majority must not hide the others. So its bounds are what this node knows, or nil if that is nothing or the session
+// is linearizable. Only a linearizable query for that one stream waits and fails as a read does.
+func (w *schema) boundsOf(ctx context.Context, l listing) ([]*engine.Bounds, error) {
+	linearizable := w.session.Linearizable()
+	if linearizable && len(l.names) == 1 && len(l.streams) == 1 {
+		b, err := w.latestBounds(ctx, l.streams[0])
+		if err != nil && w.dropped(l.streams[0]) {
+			return nil, nil
+		}
+		return []*engine.Bounds{&b}, err
+	}
+	bounded, cancel := context.WithTimeout(ctx, boundsTimeout+timeoutPerStream*time.Duration(len(l.streams)))
+	defer cancel()
+	bounds, errs := make([]*engine.Bounds, len(l.streams)), make([]error, len(l.streams))
+	err := cluster.InParallel(ctx, len(l.streams), func(i int) {
+		var b engine.Bounds
+		d, known := l.streams[i], false
+		if linearizable {
+			b, errs[i] = w.latestBounds(bounded, d)
+		} else if b, errs[i] = w.cluster.Engine.Bounds(bounded, d.ID, d.Config); errs[i] != nil {
+			b, known = w.cluster.Engine.Known(d.ID)
+		}
+		if errs[i] == nil || known {
+			bounds[i] = &b
+		}
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i, d := range l.streams {
+		if errs[i] != nil && !w.dropped(d) {
+			w.session.Warn(errBoundsUnknown(d.Name, linearizable))
+			break
+		}
+	}
+	return bounds, nil
+}
+
+func errBoundsUnknown(stream string, linearizable bool) *pgerror.Error {
+	shown := "null or out of date"
+	if linearizable {
+		shown = "null"
+	}
+	return pgerror.Newf(pgerrcode.Warning, "could not find out where stream \"%s\" ends", stream).
+		WithDetail("Its first_entry_id and tail_entry_id are %s, and those of later streams may be too.", shown)
+}
+
+func (w *schema) latestBounds(ctx context.Context, d state.Desc) (engine.Bounds, error) {
+	d, err := w.cluster.Catalog.AwaitRecovered(ctx, d)
+	if err != nil {
+		return engine.Bounds{}, err
+	}
+	b, err := w.cluster.Engine.Latest(ctx, d.ID, d.Config)
+	return b, d.Ref().Named(err)
+}
+
+func (w *schema) dropped(d state.Desc) bool {
+	_, exists := w.cluster.Catalog.Snapshot().StreamByID(d.ID)
+	return !exists
+}

@@ -112,6 +112,10 @@ func (s *server) collectNode(out metrics.Scrape) {
 		out.Gauge("walle_needs_attention", "Streams and consumers of this node that wait for a person.", float64(count),
 			"problem", string(problem))
 	}
+	for problem, idle := range g.Stalled {
+		out.Gauge("walle_stalled_seconds", "For how long stalled work has not advanced on this node; 0 if there is none.",
+			idle.Seconds(), "problem", string(problem))
+	}
 	for problem, count := range g.Archive {
 		out.Gauge("walle_archive_problems", "Above 0 while this node finds a problem of the archive.", float64(count),
 			"problem", string(problem))

@@ -187,6 +187,16 @@ groups:
             walle status says which node lacks them. Start a node that is down, add one in place of a node that was
             dropped, or wait for one that is catching up. Stop no other node until walle status --wait returns.
 
+      # Over a minute, because a client may be between two attempts at the moment of a scrape.
+      - alert: WalleStalled
+        expr: max by (job, problem) (max_over_time(walle_stalled_seconds[1m])) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: Work of {{ $labels.job }} does not advance ({{ $labels.problem }}).
+          description: >-
+            walle status names the streams and the node, and gives the next step. Stop no node meanwhile.
+
       - alert: WalleAppendsFail
         expr: |
           sum by (job, instance) (rate(walle_appends_total{outcome=~"unknown|unavailable|disk_full"}[1m]))

@@ -405,6 +405,22 @@ tests:
         exp_samples:
           - {labels: '{alertname="WalleCatalogBehind", instance="a"}', value: 1}
 
+  - name: claims stall for five minutes, and an append for a moment
+    interval: 15s
+    input_series:
+      - series: 'walle_stalled_seconds{job="walle", instance="a", problem="claim_stalled"}'
+        values: 15+15x4 0 105+15x14 0x20
+      - series: 'walle_stalled_seconds{job="walle", instance="a", problem="append_stalled"}'
+        values: 15 30 0x40
+    promql_expr_test:
+      - eval_time: 3m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleStalled"}', value: 1}
+      - eval_time: 8m
+        expr: *firing
+        exp_samples: []
+
   - name: consumers and streams wait for a person, as only one node knows
     interval: 15s
     input_series:

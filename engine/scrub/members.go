@@ -162,6 +162,7 @@ func (v *Verifier) verifyStep(w *walk, to replication.EntryID) (more bool, err e
 		}
 		return false, errors.Join(fmt.Errorf("entries %d to %d: %v", run.First, run.Last, run.State), run.Err)
 	}
+	v.stepped.Store(int64(v.uptime()))
 	if rate := v.cfg.RepairRate; rate > 0 {
 		select {
 		case <-time.After(time.Duration(run.Bytes) * time.Second / time.Duration(rate)):
@@ -170,6 +171,9 @@ func (v *Verifier) verifyStep(w *walk, to replication.EntryID) (more bool, err e
 	}
 	return true, nil
 }
+
+// SinceStep returns the time since a verification of members has advanced on this node, or since its start.
+func (v *Verifier) SinceStep() time.Duration { return v.uptime() - time.Duration(v.stepped.Load()) }
 
 // Forget deletes what is known about a replica.
 func (v *Verifier) Forget(id replication.StreamID) {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/internal/rpc"
@@ -51,6 +52,7 @@ type Verifier struct {
 	startCheck startCheck
 	turn       chan struct{} // held during a step of a verification, so that one replica is read at a time
 	reading    sync.WaitGroup
+	stepped    atomic.Int64 // the uptime at which a verification last read intact entries
 
 	mu sync.Mutex // guards of, and the verifications in it
 	of map[replication.StreamID]*verification

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
 )
 
 // Holding says how much of its stream a replica holds.
@@ -28,6 +29,17 @@ func (in *Inspector) Holding(id replication.StreamID) (Holding, bool) {
 	}
 	return h, true
 }
+
+// Gaps returns the committed entries that this node's replica of a stream lacks, in ascending order.
+func (in *Inspector) Gaps(id replication.StreamID) []replication.Gap {
+	if p, ok := in.cfg.Node.Progress(id); ok {
+		return p.Gaps()
+	}
+	return nil
+}
+
+// Work returns the claims, appends and repairs that are unfinished on this node.
+func (in *Inspector) Work() node.Work { return in.cfg.Node.Work() }
 
 // HoldingsOn asks another node, which may run any release, about its replicas of some streams. It learns only their
 // commits, and leaves out those that do not answer.

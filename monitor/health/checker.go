@@ -4,7 +4,8 @@
 // Each node describes itself (report.go). The node that is asked collects these reports (survey.go), compares the
 // replicas of each stream (copies.go), and puts the result into words (findings.go). It needs no majority and no fresh
 // catalog, and waits about a second at most, so it works best when the cluster works worst. What takes longer to
-// find, such as lost consumers, each node looks for in the background (watch.go), and adds to its report.
+// find, such as lost consumers, each node looks for in the background (watch.go), and adds to its report. Work that does
+// not advance is a finding whatever its cause (progress.go).
 //
 // Start at Checker.Check.
 package health
@@ -43,6 +44,7 @@ type Checker struct {
 
 	cfg     Config
 	started time.Time
+	moves   moveWatch
 
 	chores   atomic.Pointer[chores] // the result of Watch
 	polled   atomic.Pointer[survey] // the result of Poll
@@ -115,6 +117,8 @@ type Gauges struct {
 	Chores map[Problem]int
 	// Archive does the same for the problems of the archive. One that concerns no stream in particular counts as 1.
 	Archive map[Problem]int
+	// Stalled has, for each kind of work, the longest time for which stalled work has not advanced on this node.
+	Stalled map[Problem]time.Duration
 }
 
 // Gauges asks no other node. It knows this node's replicas, its connections, and what Poll has learned last. The
@@ -133,13 +137,18 @@ func (c *Checker) Gauges() (g Gauges) {
 			n.report = polled.byID[n.ID].report
 		}
 	}
-	copies := s.census(Viewer{Sees: func(*state.Desc) bool { return false }})
+	blind := Viewer{Sees: func(*state.Desc) bool { return false }}
+	copies := s.census(blind)
 	g.Unavailable, g.Underreplicated = copies.unavailable.all, copies.incomplete
 	if copies.catalogDown {
 		g.Unavailable++
 	}
 	if self != nil {
 		c.countReplicas(&g, s.snapshot, self)
+		g.Stalled = make(map[Problem]time.Duration)
+		for _, kind := range workKinds {
+			_, g.Stalled[kind.problem] = s.stalled(kind, blind, self)
+		}
 	}
 	g.Archive = reportArchive(c.cfg.Archive.List(), s.at).counts(s.snapshot.Archive())
 	g.Chores = make(map[Problem]int)

@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"iter"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -28,6 +29,7 @@ type census struct {
 	// These explain the incomplete streams.
 	lacking  map[replication.NodeID]*group // by the member whose replica is behind, or unknown
 	damaged  map[replication.NodeID]*group
+	lost     group // all members lack the same entries
 	unplaced group // too few members are left
 	growing  group // it has lost no member, but should have more
 }
@@ -37,8 +39,9 @@ type group struct {
 	all     int
 	catalog bool
 	visible int
-	names   []string // of the first few that are visible, quoted
-	entries uint64   // that the visible ones lack
+	first   replication.StreamID // of those that are visible
+	names   []string             // of the first few that are visible, quoted
+	entries uint64               // that the visible ones lack
 }
 
 const namedStreams = 3
@@ -49,6 +52,7 @@ func (g *group) add(d *state.Desc, missing uint64, viewer Viewer) {
 		g.catalog = true
 	case viewer.Sees(d):
 		g.visible++
+		g.first = cmp.Or(g.first, d.ID)
 		g.entries += missing
 		if len(g.names) < namedStreams {
 			g.names = append(g.names, nameOf(d))
@@ -74,7 +78,7 @@ func (s *survey) census(viewer Viewer) census {
 	c := census{lacking: make(map[replication.NodeID]*group), damaged: make(map[replication.NodeID]*group)}
 	var d state.Desc // one for all, since Viewer.Sees moves it to the heap
 	for d = range logs(s.snapshot) {
-		available := d.Config.Majority(func(n replication.NodeID) bool { return s.accepts(n, d.ID) })
+		available := s.available(&d)
 		complete := s.completeCopies(&d) >= s.snapshot.Factor(d)
 		if (!available || !complete) && s.dropped(&d) {
 			continue
@@ -100,6 +104,11 @@ func (s *survey) census(viewer Viewer) census {
 func (s *survey) dropped(d *state.Desc) bool {
 	_, exists := s.latest.StreamByID(d.ID)
 	return !exists && d.ID != replication.SystemStream
+}
+
+// available reports whether a majority of d's replicas can acknowledge an append.
+func (s *survey) available(d *state.Desc) bool {
+	return d.Config.Majority(func(n replication.NodeID) bool { return s.accepts(n, d.ID) })
 }
 
 // accepts reports whether the replica of a stream on a node can acknowledge an append.
@@ -143,6 +152,10 @@ func (s *survey) completeCopies(d *state.Desc) (copies int) {
 
 // explain adds a stream that lacks copies to the groups of its reasons.
 func (s *survey) explain(c *census, d *state.Desc, viewer Viewer) {
+	if _, lost := s.lostEntries(d); lost { // it gets no new members either
+		c.lost.add(d, 0, viewer)
+		return
+	}
 	members := 0
 	for _, id := range d.Config.Nodes() {
 		n := s.byID[id]

@@ -48,6 +48,11 @@ const (
 	VersionsDiffer     Problem = "versions_differ"
 	NodeDraining       Problem = "node_draining"
 
+	ClaimStalled  Problem = "claim_stalled"
+	AppendStalled Problem = "append_stalled"
+	RepairStalled Problem = "repair_stalled"
+	MoveStalled   Problem = "move_stalled"
+
 	ConsumerLost        Problem = "consumer_lost"
 	ConsumerUnconfirmed Problem = "consumer_unconfirmed"
 	ConsumerHolds       Problem = "consumer_holds"
@@ -101,6 +106,8 @@ func diagnose(s *survey, copies census, viewer Viewer) []Finding {
 			step(n)
 		}
 	}
+	d.lost()
+	d.progress()
 	d.placement()
 	d.chores()
 	d.archive(s.latest.Archive())

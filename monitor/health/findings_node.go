@@ -116,8 +116,10 @@ func (d *diagnosis) nodeCopies(n *nodeState) {
 			f.Reason += ": it lacks " + plural.Count(g.entries, "entry", "entries")
 		}
 		f.Reason += "."
-		f.NextStep = fmt.Sprintf("Wait with walle status --wait while %v catches up, and stop no other node. "+
-			"If it makes no progress, see walle.replicas, its log and --repair-rate.", n)
+		f.NextStep = fmt.Sprintf("Wait with walle status --wait while %v catches up, and stop no other node.", n)
+		if len(n.report.Stalls[RepairStalled]) > 0 {
+			f.NextStep = toUnstallRepair
+		}
 		d.add(f.about(g))
 	case !n.report.CaughtUp && !n.older:
 		f.Problem, f.Reason = NodeStarting, fmt.Sprintf("Node %v has started, and has not read the catalog yet.", n)

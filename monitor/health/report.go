@@ -44,6 +44,9 @@ type report struct {
 
 	Hazards []Hazard `json:",omitempty"`
 
+	Stalls stalls                                     `json:",omitempty"`
+	Gaps   map[replication.StreamID][]replication.Gap `json:",omitempty"` // with Replicas: see settledGaps
+
 	Replicas holdings
 	Blocked  map[replication.StreamID]string `json:",omitempty"` // see status.Blocked
 	Chores   chores                          `json:",omitempty"`
@@ -71,6 +74,7 @@ func (c *Checker) answer(ctx context.Context, req request) report {
 	synced := c.cfg.Engine.Status.SyncTimes().Oldest < stalledSync && c.cfg.Engine.Status.SyncedHere(ctx)
 	r := c.describe()
 	r.Unsynced, r.Replicas, r.Chores = !synced, c.holdings(c.cfg.Engine.Stored()), c.lastChores()
+	r.Gaps = c.settledGaps()
 	return r
 }
 
@@ -81,7 +85,7 @@ func (c *Checker) describe() report {
 		Started: c.started, Syncs: e.Status.SyncTimes(), Space: e.Status.SpaceHere(), damageReport: damageOf(e.Scrubber.Totals()),
 		Sessions: c.cfg.Sessions(), SessionsLimit: c.cfg.SessionsLimit, FoundsAlone: c.cfg.FoundsAlone,
 		ClockAhead: now.Sub(e.TimeOfDay(now)).Round(time.Second), Archive: reportArchive(c.cfg.Archive.List(), now),
-		Blocked: e.Blocked.List(),
+		Blocked: e.Blocked.List(), Stalls: c.stalls(),
 	}
 	select {
 	case <-c.cfg.Catalog.CaughtUp():

@@ -36,6 +36,7 @@ func (c *Checker) Watch(ctx context.Context) {
 		if self, ok := snapshot.Node(c.cfg.Node); ok {
 			consumers.look(ctx, snapshot, self.ID, found)
 			c.lookAtStreams(snapshot, self.ID, found)
+			c.moves.look(snapshot, self.ID)
 		}
 		c.chores.Store(&found)
 		backoff.Sleep(ctx, max(watchEvery, time.Duration(snapshot.Len())*watchPerStream))

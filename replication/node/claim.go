@@ -149,5 +149,6 @@ func (s *shard) startWriter(w *Writer, req ClaimRequest) {
 		Limits: s.node.config.Writers,
 	})
 	s.writers[w.id] = w
+	s.node.work.claimBegan(w, s.now)
 	s.touch(&w.slot)
 }

@@ -127,6 +127,7 @@ func (s *shard) settleWriter(w *Writer) {
 	}
 	switch w.machine.Phase() {
 	case replication.Claiming:
+		s.node.work.inherit(w, s.now)
 		w.publish()
 		w.place.keep(w.machine.Ticket())
 		w.tellElected()
@@ -154,6 +155,7 @@ func (s *shard) end(w *Writer, err error, cause replication.Cause) {
 	w.waiting.answerRest(replication.Reply{Outcome: replication.Unknown, Why: cause})
 	s.notifyLater(w)
 	delete(s.writers, w.id)
+	s.node.work.claimEnded(w, s.now, cause)
 	if s.serving[w.stream] == w {
 		delete(s.serving, w.stream)
 	}

@@ -33,6 +33,7 @@ type health struct {
 type busySince struct{ at atomic.Int64 }
 
 func (b *busySince) begin(now replication.Time) { b.at.Store(max(int64(now), 1)) }
+func (b *busySince) start() replication.Time    { return replication.Time(b.at.Load()) }
 func (b *busySince) end()                       { b.at.Store(0) }
 
 // age is for how long the operation has been under way; 0 if there is none.

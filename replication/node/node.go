@@ -17,6 +17,7 @@ type Node struct {
 	disk    *disk
 	readers readers
 	window  window
+	work    workLog
 	kept    atomic.Int64 // committed entries that writers keep for replicas that are behind, in bytes
 
 	asideMu      sync.Mutex // held to change a list in shard.aside: the disk adds copies at any time
@@ -46,6 +47,7 @@ func Open(c Config) (*Node, error) {
 	for i := range c.Shards {
 		n.shards = append(n.shards, newShard(n, i))
 	}
+	n.work.repaired.begin(c.Clock.Now())
 	n.disk.shards = n.shards
 	if err := n.restore(); err != nil {
 		return nil, err

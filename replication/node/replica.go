@@ -34,7 +34,8 @@ type gapsAt struct {
 }
 
 func newReplica(s *shard, stream replication.StreamID, m *replication.Replica, gaps []replication.Gap) *replica {
-	r := &replica{shard: s, stream: stream, machine: *m, gaps: gaps}
+	r := &replica{shard: s, stream: stream, machine: *m}
+	r.setGaps(gaps)
 	r.slot.replica = r
 	r.progress.audience = audience{replica: r, seen: true}
 	r.publish()
@@ -60,10 +61,16 @@ func (r *replica) wrote(w *replication.Write) {
 // synced handles the news that the writes up to seq are durable.
 func (r *replica) synced(seq uint64) {
 	for len(r.later) > 0 && r.later[0].seq <= seq {
-		r.gaps = r.later[0].gaps
+		r.setGaps(r.later[0].gaps)
 		r.later = r.later[1:]
 		r.progress.changeState()
 	}
+}
+
+func (r *replica) setGaps(gaps []replication.Gap) {
+	n := r.shard.node
+	n.work.gapsChanged(r.stream, r.gaps, gaps, n.config.Clock)
+	r.gaps = gaps
 }
 
 // publish shows readers how much of the log the replica holds. It does not show a commit above

@@ -153,6 +153,9 @@ func (s *shard) receive(e *replication.Envelope) {
 		if w.trace != nil && !w.trace.observe(s.now, e) {
 			w.trace = nil
 		}
+		if status, ok := e.Msg.(replication.Status); ok && !w.isReady {
+			w.work.heard(status, w.id, s.now)
+		}
 		s.deliver(&w.slot, e)
 		return
 	}

@@ -145,6 +145,7 @@ func (s *shard) add(stream replication.StreamID, m *replication.Replica, gaps []
 func (s *shard) forget(r *replica) {
 	r.gone = true
 	s.progress.Delete(r.stream)
+	s.node.work.gaps.Delete(r.stream)
 	r.progress.leave()
 }
 

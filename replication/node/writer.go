@@ -29,6 +29,8 @@ type Writer struct {
 
 	flight inFlight // guarded by the node's window
 
+	work writerWork
+
 	ready chan struct{}   // closed when the claim serves or has failed
 	known bool            // set before ready is closed: see Known
 	held  context.Context // ends with the claim
@@ -227,6 +229,7 @@ func (w *Writer) due() replication.Time {
 
 // publish updates the status that callers see. Only the owner calls it.
 func (w *Writer) publish() {
+	w.work.stepped(&w.machine, w.shard.now)
 	w.setStatus(WriterStatus{
 		Phase:      w.machine.Phase(),
 		Term:       w.machine.WonTerm(),

@@ -44,7 +44,7 @@ func Command() *cobra.Command {
 once, and answers within two seconds even if nodes hang.
 
 Exit codes:
-  0  well      all nodes answer, and every stream has all its copies
+  0  well      all nodes answer, all copies are complete, and all work advances
   3  degraded  all streams take appends, but something needs attention
   4  down      some streams cannot take appends, or no host answers
   1  the command line is wrong, or the login was refused

@@ -44,6 +44,7 @@ func readColumns(ctx context.Context, conn *pgx.Conn, stream string) ([]table.Co
 	}
 	for i, value := range result.Rows[0] {
 		columns[i].Default, columns[i].Key = value, len(listed) == 1 && listed[0]["key"] == columns[i].Name
+		columns[i].Unique = columns[i].Key && listed[0]["key_constraint"] != nil
 	}
 	if len(listed) == 1 && listed[0]["writers"] == "any" && listed[0]["key"] != nil { // the stream assigns versions
 		columns = slices.DeleteFunc(columns, func(c table.Column) bool { return c.Name == "version" })

@@ -36,7 +36,7 @@ func Command() *cobra.Command {
 		Short: "Append files, such as CSV or JSON Lines, to a stream",
 		Long: `Append the rows or lines of files to a stream.
 
-For a stream with columns, the files are CSV, TSV or JSON Lines, and fields go
+For a stream with columns, the files are CSV, TSV or JSON, and fields go
 to columns by name. --create makes such a stream from the files. The delimiter,
 the header, the decimal separator and the order of day and month are detected;
 where a file leaves them open, the command fails and names the flag to add.
@@ -89,6 +89,7 @@ The exit code is 0 if all lines are in the stream, otherwise 1.`,
 	f.BoolVar(&o.dryRun, "dry-run", false, "check the files and show what --create would choose, but change nothing")
 	o.table.register(f)
 	cmd.MarkFlagsMutuallyExclusive("restart", "from-line", "from-row")
+	cmd.MarkFlagsMutuallyExclusive("skip-existing", "from-row")
 	return cmd
 }
 
@@ -133,7 +134,18 @@ func (o *options) run(cmd *cobra.Command, stream string, names []string) error {
 	}
 	l.progress = func(n int64) { show(plural.Count(n, l.mark.unit(), l.mark.unit()+"s")) }
 	defer l.feed.stop()
-	if err := l.run(cmd.Context()); err != nil {
+	if o.table.skipExisting {
+		f := &filler{connect: l.connect, feed: l.feed, streamID: p.streamID, say: say, progress: show}
+		if err := f.run(cmd.Context()); err != nil {
+			return f.explain(err, cmd)
+		}
+		r.account()
+		bar.Clear()
+		return f.finish(cmd.OutOrStdout(), s)
+	}
+	if err := l.run(cmd.Context()); hasUniqueKey(columns) && client.Code(err) == codeOtherData {
+		return fmt.Errorf("%w\n%s. %s", client.Explain(err), l.mark.summary(), hintSkipExisting)
+	} else if err != nil {
 		return l.explain(err, cmd, s.file)
 	}
 	r.account()

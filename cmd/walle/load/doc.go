@@ -16,7 +16,8 @@
 // Start with loader.run. reconcile.go has the reasoning of a new session. A feed reads ahead of the loader, through
 // input.go (files and compression) and lines.go.
 //
-// A shared stream has no claim, and its terms prove nothing: shared.go says what takes their place.
+// A shared stream has no claim, and its terms prove nothing: shared.go says what takes their place. fill.go is the
+// simpler load that skips existing keys.
 //
 // For a stream with columns, package table turns the files into rows, which then take the place of lines. prepare.go
 // finds or creates the columns, and form.go has the statements for both kinds of stream.

@@ -23,6 +23,8 @@ type tableFlags struct {
 	shared bool
 	key    string
 
+	skipExisting bool
+
 	format, encoding, delimiter, names, null, decimal, dateOrder string
 }
 
@@ -31,7 +33,7 @@ func (t *tableFlags) register(all *pflag.FlagSet) {
 	f.BoolVar(&t.create, "create", false, "create the stream if it does not exist, with a column for each field")
 	f.StringVar(&t.key, "key", "", "the `column` that --create makes the stream's key")
 	f.BoolVar(&t.shared, "shared", false, "let --create make a shared stream, to which any number of sessions can append")
-	f.StringVar(&t.format, "format", "", "csv, tsv, jsonl, or lines for a stream with one column (default: detected)")
+	f.StringVar(&t.format, "format", "", "csv, tsv, json, jsonl, or lines for a stream with one column (default: detected)")
 	f.StringVar(&t.encoding, "encoding", "", "`name` of the files' encoding, such as WIN1252 (default: UTF-8 or UTF-16)")
 	f.StringVar(&t.delimiter, "delimiter", "", "the `character` between fields (default: detected)")
 	f.BoolVar(&t.NoQuotes, "no-quotes", false, "read quotes as part of the values")
@@ -41,6 +43,8 @@ func (t *tableFlags) register(all *pflag.FlagSet) {
 	f.StringVar(&t.names, "columns", "", "`names` of the fields, separated by commas, if the files have no header")
 	f.StringVar(&t.null, "null", "", "a `text` that stands for null, beside an empty field")
 	f.BoolVar(&t.IgnoreUnknown, "ignore-unknown", false, "leave out fields for which the stream has no column")
+	f.BoolVar(&t.skipExisting, "skip-existing", false, "leave out rows whose unique key is in the stream already")
+	f.BoolVar(&t.AnyOrder, "any-order", false, "append exported entries even if the newest comes first")
 	f.StringVar(&t.decimal, "decimal", "", "the decimal `separator`: point or comma (default: detected)")
 	f.StringVar(&t.dateOrder, "date-order", "",
 		"the `order` of day, month and year: dmy, mdy or ymd (default: detected)")
@@ -62,7 +66,7 @@ func (t *tableFlags) given() (name string) {
 func (t *tableFlags) read() error {
 	err := errors.Join(
 		choose(&t.Format, "--format", t.format, map[string]table.Format{
-			"csv": table.Delimited, "tsv": table.Delimited, "jsonl": table.JSONLines, "lines": table.Lines}),
+			"csv": table.Delimited, "tsv": table.Delimited, "json": table.JSON, "jsonl": table.JSONLines, "lines": table.Lines}),
 		choose(&t.Decimal, "--decimal", t.decimal, map[string]table.Notations{
 			"point": table.DecimalPoint, "comma": table.DecimalComma}),
 		choose(&t.DateOrder, "--date-order", t.dateOrder, map[string]table.Notations{

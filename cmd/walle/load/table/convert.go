@@ -63,6 +63,7 @@ type pass struct {
 
 	file     *file
 	line     int      // of the current record
+	record   int      // its number. The header counts as one, and a line of JSON may have several
 	values   [][]byte // of that record, by column
 	buf, row []byte
 }
@@ -75,7 +76,7 @@ type target struct {
 	notation notation
 
 	field                      string // the name of its field in the last record that had one
-	seenIn                     int    // the line of that record
+	seenIn                     int    // the number of that record
 	toldNotation, toldRounding bool
 	toldCentury, toldSpelling  bool
 	toldEscapes                bool
@@ -118,6 +119,9 @@ func (p *pass) run(source Source, yield func(row []byte) bool) error {
 		}
 		if err == nil {
 			err = p.convert(r)
+			if err != nil && p.file.elements != nil { // the whole file may be one line
+				err = fmt.Errorf("object %d, %w", p.record, err)
+			}
 		}
 		if err != nil {
 			return err
@@ -129,7 +133,8 @@ func (p *pass) run(source Source, yield func(row []byte) bool) error {
 }
 
 func (p *pass) open(source Source) (err error) {
-	if p.file, err = open(source, p.options, p.names); err != nil {
+	documents := len(p.columns) == 1 && isJSON(p.columns[0].Type)
+	if p.file, err = open(source, p.options, p.names, documents); err != nil {
 		return err
 	}
 	f, only := p.file, p.columns[0]
@@ -137,7 +142,7 @@ func (p *pass) open(source Source) (err error) {
 		i := p.names.find(field)
 		return i >= 0 && p.columns[i].Type == datum.ByteaOID
 	}
-	if f.Format == JSONLines && len(p.columns) == 1 && isJSON(only.Type) {
+	if f.Format == JSONLines && documents {
 		if isRow, err := f.isRow(p.names); err != nil {
 			return err
 		} else if !isRow {
@@ -160,7 +165,7 @@ func (p *pass) open(source Source) (err error) {
 
 // checkHeader matches the fields with the columns, so that an error names the header's line.
 func (p *pass) checkHeader() error {
-	p.line = p.file.headerAt
+	p.line, p.record = p.file.headerAt, 1
 	for _, name := range p.file.header {
 		if name == "" {
 			continue
@@ -173,8 +178,7 @@ func (p *pass) checkHeader() error {
 	}
 	for i := range p.columns {
 		switch t := &p.columns[i]; {
-		case t.seenIn == p.line:
-			t.seenIn = 0 // a file without a header has a row in that line
+		case t.seenIn == p.record:
 		case t.NotNull && t.Default == nil:
 			return cellError(p.line, t.Name, errors.New("the header does not name it, and it cannot be null"))
 		default:
@@ -197,7 +201,7 @@ func (p *pass) columnOf(field string) (int, error) {
 		return i, cellError(p.line, field, errors.New("several columns have such a name. Spell it exactly"))
 	}
 	t := &p.columns[i]
-	if t.seenIn == p.line {
+	if t.seenIn == p.record {
 		return i, errSameColumn(p.line, t.field, field, t.Name)
 	}
 	if t.field != field && t.field != "" && !t.toldSpelling && !strings.EqualFold(t.field, field) {
@@ -205,13 +209,14 @@ func (p *pass) columnOf(field string) (int, error) {
 		p.file.say(fmt.Sprintf("warning: line %d, column %q: it gets the values of both %q and %q",
 			p.line, t.Name, t.field, field))
 	}
-	t.field, t.seenIn = field, p.line
+	t.field, t.seenIn = field, p.record
 	return i, nil
 }
 
 // convert makes p.row of a record.
 func (p *pass) convert(r record) error {
 	p.line, p.buf = r.line, p.buf[:0]
+	p.record++
 	for i := range p.columns {
 		p.values[i] = p.columns[i].Default
 	}

@@ -26,13 +26,14 @@ type Designer struct {
 	columns  []*sketch
 	crowded  map[string]bool // the nameKeys of fields that differ only beyond the length of a name
 	commas   bool            // a file separates its fields by commas
+	records  int             // so far
 }
 
 // sketch is what the values of a new column have had in common so far.
 type sketch struct {
 	field    string
 	key      string    // its last name in JSON
-	seenIn   int       // the line of the last record with the field
+	seenIn   int       // the number of the last record with the field
 	typ      datum.OID // 0 before the first value. Numbers are numeric until the end
 	possible Notations // of the numbers
 	inexact  Notations // in which one of them is no bigint
@@ -40,6 +41,12 @@ type sketch struct {
 	reason   string    // why the type is text
 	list     string    // the first number that may be a list, with its line
 	noList   bool      // a separator shows that the values are numbers
+	dotted   string    // the first number that may be a code such as 12.300.400, with its line
+	commas   bool      // one of the numbers has a comma
+
+	// PostgreSQL's COPY writes booleans and JSON as texts. These say whether all values are such texts.
+	noBoolean, noJSON bool
+	nested            bool // one is an object or an array
 }
 
 // Choice is a column of a new stream.
@@ -54,7 +61,7 @@ func NewDesigner(o Options) *Designer {
 
 // Add reads a file. It calls yield with nil for each row, and stops if that returns false.
 func (d *Designer) Add(source Source, yield func([]byte) bool) error {
-	f, err := open(source, d.options, nil)
+	f, err := open(source, d.options, nil, false)
 	if err != nil {
 		return err
 	}
@@ -69,9 +76,6 @@ func (d *Designer) Add(source Source, yield func([]byte) bool) error {
 		}
 	}
 	err = d.addRecord(header)
-	for _, s := range d.columns {
-		s.seenIn = -1
-	}
 	for err == nil {
 		var r record
 		if r, err = f.next(); err == nil {
@@ -88,6 +92,7 @@ func (d *Designer) Add(source Source, yield func([]byte) bool) error {
 }
 
 func (d *Designer) addRecord(r record) error {
+	d.records++
 	for _, c := range r.cells {
 		i, err := d.columnOf(c.name, r.line)
 		if err != nil {
@@ -97,7 +102,7 @@ func (d *Designer) addRecord(r record) error {
 			return cellError(r.line, c.name, err)
 		}
 		s := d.columns[i]
-		if s.seenIn == r.line {
+		if s.seenIn == d.records {
 			return errSameColumn(r.line, s.field, c.name, d.names.all[i])
 		}
 		if c.json != nil {
@@ -107,7 +112,7 @@ func (d *Designer) addRecord(r record) error {
 			}
 			s.key = c.name
 		}
-		s.seenIn = r.line
+		s.seenIn = d.records
 		if !c.null && !isBlank(c.text) {
 			d.addValue(s, c, r.line)
 		}
@@ -138,7 +143,7 @@ func (d *Designer) columnOf(field string, line int) (int, error) {
 		d.names.add(columnName(field))
 	}
 	d.columns = append(d.columns,
-		&sketch{field: strings.Clone(field), seenIn: -1, possible: cmp.Or(d.options.Decimal, numbers.all)})
+		&sketch{field: strings.Clone(field), possible: cmp.Or(d.options.Decimal, numbers.all)})
 	return len(d.columns) - 1, nil
 }
 
@@ -147,6 +152,16 @@ func differsLate(a, b string) bool { return (isLong(a) || isLong(b)) && fullName
 
 func (d *Designer) addValue(s *sketch, c cell, line int) {
 	t := d.typeOf(s, c)
+	if d.options.Format == Lines { // they are kept byte for byte
+		s.noBoolean, s.noJSON = true, true
+	}
+	s.addSpelling(c)
+	if t == datum.NumericOID {
+		s.commas = s.commas || strings.Contains(c.text, ",")
+		if s.dotted == "" && strings.Count(c.text, ".") > 1 {
+			s.dotted = fmt.Sprintf("%s in line %d", shown(c.text), line)
+		}
+	}
 	if text := strings.TrimSpace(c.text); t == datum.NumericOID && !s.noList && !allDigits(text) {
 		if !listShape.MatchString(text) {
 			s.noList = strings.ContainsAny(text, ".,")
@@ -157,6 +172,18 @@ func (d *Designer) addValue(s *sketch, c cell, line int) {
 	s.typed = s.typed || t != datum.TextOID
 	if s.typ = commonType(s.typ, t); s.typ == datum.TextOID && s.reason == "" {
 		s.reason = fmt.Sprintf("line %d has %s", line, shown(c.text))
+	}
+}
+
+// addSpelling notes whether a field of a delimited file is a boolean or JSON. A single value cannot tell: "f" is as
+// common beside "m" as beside "t".
+func (s *sketch) addSpelling(c cell) {
+	text := strings.TrimSpace(c.text)
+	s.noBoolean = s.noBoolean || c.json != nil || text != "t" && text != "f"
+	s.noJSON = s.noJSON || c.json != nil
+	if !s.noJSON {
+		_, err := datum.ParseJSON(c.text)
+		s.noJSON, s.nested = err != nil, s.nested || text[0] == '{' || text[0] == '['
 	}
 }
 
@@ -233,11 +260,18 @@ func (s *sketch) addNumber(r readings) bool {
 // mayBeLists reports whether the numbers of a column are as likely to be lists. Only in a file that has other
 // delimiters, and no decimal points, does a single comma pass for a decimal one.
 func (d *Designer) mayBeLists(s *sketch) bool {
-	hasPoints := func(other *sketch) bool {
-		return other.typ == datum.NumericOID && other.noList && other.possible == DecimalPoint
-	}
 	return s.list != "" && !s.noList && d.options.Decimal == 0 &&
 		(d.commas || s.possible&DecimalComma == 0 || slices.ContainsFunc(d.columns, hasPoints))
+}
+
+// mayBeCodes reports whether a column has values such as 12.300.400 although points are decimal ones.
+func (d *Designer) mayBeCodes(s *sketch) bool {
+	pointIsDecimal := d.options.Decimal == DecimalPoint || d.options.Decimal == 0 && slices.ContainsFunc(d.columns, hasPoints)
+	return s.dotted != "" && !s.commas && pointIsDecimal
+}
+
+func hasPoints(s *sketch) bool {
+	return s.typ == datum.NumericOID && s.noList && s.possible == DecimalPoint
 }
 
 // Columns returns the columns for the files so far. key names one of them, or is "". A versioned stream has a column
@@ -263,11 +297,20 @@ func (d *Designer) Columns(key string, versioned bool) (columns []Choice, err er
 		switch {
 		case s.typ == 0:
 			c.Type, remarks = datum.TextOID, append(remarks, "no values")
+		case !s.noBoolean && !c.Key:
+			c.Type = datum.BoolOID
+		case !s.noJSON && s.nested && !c.Key:
+			c.Type = datum.JSONBOID
+		case s.typ == datum.NumericOID && d.mayBeCodes(s):
+			c.Type, remarks = datum.TextOID, append(remarks, "text, because "+s.dotted+" has several points")
 		case s.typ == datum.NumericOID && d.mayBeLists(s):
 			c.Type = datum.TextOID
 			remarks = append(remarks, "text, because "+s.list+" may be a list. With --decimal it is a number")
 		case s.typ == datum.NumericOID && s.possible != 0 && s.possible&s.inexact == 0:
 			c.Type = datum.Int8OID
+			if s.dotted != "" && d.options.Decimal == 0 {
+				remarks = append(remarks, s.dotted+" is read as a number. With --decimal point it is text")
+			}
 		case s.typ == datum.NumericOID && s.list != "" && !s.noList && s.possible == DecimalComma:
 			remarks = append(remarks, s.list+" is read with a decimal comma")
 		case s.typ == datum.TextOID && s.typed:

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"bufio"
 	"cmp"
 	"errors"
 	"fmt"
@@ -31,14 +32,15 @@ type record struct {
 
 // file reads the records of one source.
 type file struct {
-	Options // Format and Delimiter are those that were detected
-	lines   *lineReader
-	say     func(text string)
-	tally   *Tally
-	told    doubt
-	cells   []cell // of the last record
-	isBytea func(column string) bool
-	whole   wholeLines
+	Options  // Format and Delimiter are those that were detected
+	lines    *lineReader
+	elements *elementReader // takes the place of lines for the format JSON, which is then read as JSONLines
+	say      func(text string)
+	tally    *Tally
+	told     doubt
+	cells    []cell // of the last record
+	isBytea  func(column string) bool
+	whole    wholeLines
 
 	header    []string // the names of a delimited file's fields; "" if a field has none
 	keys      []string // the nameKey of each, up to width
@@ -51,6 +53,9 @@ type file struct {
 	exported  bool // the header is that of the console's export
 
 	quotedIn, bareQuoteIn int // the first line with a quoted field, and with a quote in another field
+
+	entries   int    // records so far that are exported entries
+	lastEntry uint64 // the id of the last one
 }
 
 // doubt is a set of warnings, each of which is given once for a file.
@@ -62,6 +67,7 @@ const (
 	mixedQuotes
 	guardedFormulas
 	innerReturns
+	fallingEntries
 )
 
 // once reports whether a warning is yet to be given, and notes it.
@@ -71,10 +77,22 @@ func (f *file) once(d doubt) bool {
 	return first
 }
 
-// open reads a source up to its first row. columns is nil if the stream is yet to be created.
-func open(source Source, o Options, columns *names) (*file, error) {
+// open reads a source up to its first row. columns is nil if the stream is yet to be created. documents says that its
+// only column is JSON, for which an array on one line is one value.
+func open(source Source, o Options, columns *names, documents bool) (*file, error) {
+	buffered := bufio.NewReader(source.Text)
+	source.Text = buffered
+	if o.Format == Detect && (o.Delimiter != 0 || o.HeaderLine > 0 || o.Names != nil) {
+		o.Format = Delimited
+	}
+	if array, indented := beginsArray(buffered); o.Format == Detect && array && (indented || !documents) {
+		o.Format = JSON
+	}
 	f := &file{Options: o, lines: newLineReader(source, o.Encoding), say: source.Say,
 		tally: cmp.Or(source.Tally, new(Tally)), isBytea: func(string) bool { return false }}
+	if o.Format == JSON {
+		f.Format, f.elements = JSONLines, &elementReader{text: buffered, decode: f.lines.decode}
+	}
 	first, err := f.firstText()
 	if err == io.EOF {
 		if f.Format != Lines {
@@ -87,8 +105,6 @@ func open(source Source, o Options, columns *names) (*file, error) {
 	}
 	switch text := strings.TrimSpace(first.text); {
 	case f.Format != Detect:
-	case f.Delimiter != 0 || f.HeaderLine > 0 || f.Names != nil:
-		f.Format = Delimited
 	case beginsJSON.MatchString(text), f.commentsJSON(first):
 		f.Format = JSONLines
 	default:
@@ -115,6 +131,9 @@ func (f *file) commentsJSON(first line) bool {
 
 // firstText returns the next line that is not blank, without discarding it.
 func (f *file) firstText() (line, error) {
+	if f.elements != nil {
+		return f.elements.peek()
+	}
 	for i := 0; ; i++ {
 		if l, err := f.lines.peek(i); err != nil || !isBlank(l.text) {
 			return l, err
@@ -142,7 +161,7 @@ func (f *file) next() (r record, err error) {
 		}
 		if r.line > 0 {
 			f.tally.Rows++
-			return r, nil
+			return r, f.checkOrder(r)
 		}
 	}
 }

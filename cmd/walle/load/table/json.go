@@ -17,11 +17,10 @@ func (f *file) nextLine() (record, error) {
 	if f.whole.verbatim {
 		return f.nextVerbatim()
 	}
-	l, err := f.lines.peek(0)
+	l, err := f.takeLine()
 	if err != nil {
 		return record{}, err
 	}
-	f.lines.discard(1)
 	switch {
 	case isBlank(l.text) && (f.Format != Lines || !f.KeepEmpty):
 		f.tally.Empty++
@@ -42,6 +41,18 @@ func (f *file) nextLine() (record, error) {
 	return record{l.number, f.cells}, nil
 }
 
+func (f *file) takeLine() (line, error) {
+	if f.elements != nil {
+		defer f.elements.discard()
+		return f.elements.peek()
+	}
+	l, err := f.lines.peek(0)
+	if err == nil {
+		f.lines.discard(1)
+	}
+	return l, err
+}
+
 // parseObject explains why a line is no object.
 func (f *file) parseObject(line string) (row.Object, error) {
 	if err := checkText(line); err != nil {
@@ -51,9 +62,10 @@ func (f *file) parseObject(line string) (row.Object, error) {
 	switch text := strings.TrimSpace(line); {
 	case err != row.ErrNoObject:
 	case text == "{":
-		err = fmt.Errorf("this is indented JSON. Convert it to JSON Lines: %s", "jq -c .")
+		err = errors.New("this is indented JSON. If each object is a row, add --format json. If the rows are an array " +
+			"under a key, extract that first: jq .KEY")
 	case text[0] == '[':
-		err = errors.New("this is a JSON array. Convert it to JSON Lines: jq -c '.[]'")
+		err = errors.New("this is a JSON array. If it has an object for each row, add --format json")
 	default:
 		_, err = datum.ParseRawJSON(line)
 		err = cmp.Or(plain(err), fmt.Errorf("%s is not a JSON object", shown(text)))

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"math/bits"
+	"slices"
 	"strings"
 )
 
@@ -67,7 +68,7 @@ type notation struct {
 	possible Notations
 	reason   string // why the others are not; "" if an option has excluded them
 	assumed  bool   // the reason is no value of this column
-	weak     bool   // the type is a guess, and the values that give the reason may be lists and no numbers
+	weak     bool   // the type is a guess, and the values that give the reason may be lists or codes
 }
 
 // errUndecided means that a value has several meanings, but later lines may decide.
@@ -89,7 +90,7 @@ func (p *pass) choose(column *target, text string, r readings) (int, error) {
 		n.possible, n.reason = n.possible&valid, fmt.Sprintf("like %s in line %d", shown(text), p.line)
 		n.weak = p.options.Designed && n.kind == numbers
 	}
-	if n.weak && valid != n.kind.all && !listShape.MatchString(text) {
+	if n.weak && valid != n.kind.all && !p.mayBeNoNumber(text) {
 		n.weak = false
 	}
 	if !r.agree(n.possible) {
@@ -109,9 +110,16 @@ func (p *pass) choose(column *target, text string, r readings) (int, error) {
 	return n.possible.first(), nil
 }
 
+// mayBeNoNumber reports whether a text may be a list or a code. Semicolons between fields speak for a decimal comma, and
+// so for points between thousands.
+func (p *pass) mayBeNoNumber(text string) bool {
+	return listShape.MatchString(text) || p.file.Delimiter != ';' && dottedShape.MatchString(text)
+}
+
 // assume decides the notation of a column whose own values do not. The other columns decide if they are unanimous,
 // but none whose own notation is a guess.
-// Failing that, a point is decimal in JSON and in files that separate fields by commas, unless the column has integers.
+// Failing that, a point is decimal in JSON and in files that separate fields by commas, unless the column has integers
+// or such a guess says otherwise.
 func (p *pass) assume(column *target, text string, r readings) bool {
 	n := &column.notation
 	common, reason := n.kind.all, ""
@@ -125,7 +133,10 @@ func (p *pass) assume(column *target, text string, r readings) bool {
 		}
 	}
 	pointIsUsual := strings.Contains(text, ".") && (p.file.Format != Delimited || p.file.Delimiter == ',')
-	if common == n.kind.all && n.kind == numbers && pointIsUsual && !column.integer() {
+	doubted := slices.ContainsFunc(p.columns, func(t target) bool {
+		return t.notation.weak && t.notation.possible == DecimalComma
+	})
+	if common == n.kind.all && n.kind == numbers && pointIsUsual && !doubted && !column.integer() {
 		common, reason = DecimalPoint, "as is usual in this format. --decimal comma changes that"
 	}
 	if !r.agree(common) {

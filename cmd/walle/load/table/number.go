@@ -12,6 +12,9 @@ const groupMarks = " \u00a0\u202f'’"
 // listShape matches numbers with commas that may as well be lists of whole numbers: 3,10 but not 3,05 or 1,000.
 var listShape = regexp.MustCompile(`^(0|[1-9]\d*)(,(0|[1-9]\d*))+$`)
 
+// dottedShape matches numbers with points that may as well be versions or article numbers: 12.300.400.
+var dottedShape = regexp.MustCompile(`^\d+(\.\d+){2,}$`)
+
 // readNumber returns a number as SQL writes it, for each notation in which the text is one.
 func readNumber(text string) readings {
 	return readings{plainNumber(text, ".", ','), plainNumber(text, ",", '.')}

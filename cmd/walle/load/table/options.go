@@ -17,6 +17,7 @@ const (
 	Delimited        // CSV and TSV
 	JSONLines
 	Lines // each line is the value of the only column
+	JSON  // arrays of objects, or objects, in any layout
 )
 
 // Options say what is not to be detected. Error messages refer to them by the flags of walle load.
@@ -31,6 +32,7 @@ type Options struct {
 	Names         []string // of the fields. Without HeaderLine, the file has no header
 	Null          *string  // stands for null, beside an empty field
 	IgnoreUnknown bool     // fields without a column are left out
+	AnyOrder      bool     // exported entries need not be in their order
 	Decimal       Notations
 	DateOrder     Notations
 	Designed      bool           // the columns were chosen from the files, so their types are guesses
@@ -52,6 +54,7 @@ type Column struct {
 	Typmod  int32 // -1: none
 	NotNull bool
 	Key     bool
+	Unique  bool   // it is the key, and each value has at most one entry
 	Default []byte // in binary form; nil: null
 	Number  int16  // its attnum, which no other column of the stream ever gets
 }

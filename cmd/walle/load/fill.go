@@ -1,0 +1,147 @@
+package load
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+	"github.com/spf13/cobra"
+
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/load/table"
+	"github.com/walle-log/walle/internal/plural"
+)
+
+const hintSkipExisting = "To leave out the rows whose keys exist, whatever their values, add --skip-existing"
+
+// fillRows is the most rows in one INSERT of a filler.
+const fillRows = 2000
+
+func hasUniqueKey(columns []table.Column) bool {
+	return slices.ContainsFunc(columns, func(c table.Column) bool { return c.Unique })
+}
+
+// filler takes the place of the loader for --skip-existing: it appends the rows whose unique keys the stream lacks. A
+// row that is sent twice is skipped too. So it needs no mark, and simply sends a batch again if it gets no answer.
+type filler struct {
+	connect  func(context.Context) (session, claim, error)
+	feed     *feed
+	streamID int64 // for which the input was checked
+	say      func(text string)
+	progress func(what string)
+
+	claim          claim // of the first session
+	recoveries     int   // of the stream, at that time
+	rows, appended int64
+}
+
+// run returns nil once the keys of all rows of the feed are in the stream.
+func (f *filler) run(ctx context.Context) error {
+	for lost := 1; ; lost++ {
+		s, err := f.open(ctx)
+		if err != nil {
+			return err
+		}
+		before := f.rows
+		err = f.useSession(ctx, s)
+		s.close()
+		if f.rows > before {
+			lost = 1
+		}
+		if !isLost(err) || ctx.Err() != nil || lost == maxLostSessions {
+			return err
+		}
+		f.say(fmt.Sprintf("%v. The load continues with another session", err))
+	}
+}
+
+func (f *filler) open(ctx context.Context) (shared *sharedSession, err error) {
+	first := f.claim.streamID == 0
+	err = persist(ctx, first, func() error {
+		s, c, err := f.connect(ctx)
+		if err != nil {
+			return err
+		}
+		if shared, _ = s.(*sharedSession); shared == nil || c.streamID != f.streamID {
+			s.close()
+			return conflict("the name %s has passed to another stream since the command began", c.stream)
+		}
+		if first {
+			f.claim, f.recoveries = c, shared.recoveries
+		}
+		return nil
+	})
+	return shared, err
+}
+
+func (f *filler) useSession(ctx context.Context, s *sharedSession) error {
+	columns := s.form.(rowForm).columns
+	for {
+		rows, err := f.feed.peek(ctx, 1)
+		if errors.Is(err, io.EOF) {
+			break
+		}
+		if err != nil {
+			return err
+		}
+		rows = rows[:min(len(rows), fillRows, math.MaxUint16/len(columns))]
+		appended, err := insertMissing(ctx, s, columns, rows)
+		if err != nil {
+			return s.classify(err)
+		}
+		f.rows, f.appended = f.rows+int64(len(rows)), f.appended+appended
+		f.feed.discard(len(rows))
+		f.progress(plural.Count(f.rows, "row", "rows"))
+	}
+	n, err := s.countRecoveries(ctx)
+	if err == nil && n != f.recoveries {
+		return errors.New("the stream has been recovered, which may have dropped some of the rows")
+	}
+	return s.classify(err)
+}
+
+// insertMissing returns how many of rows it has appended.
+func insertMissing(ctx context.Context, s *sharedSession, columns []table.Column, rows [][]byte) (int64, error) {
+	var values [][]byte
+	tuples, numbers := make([]string, len(rows)), make([]string, len(columns))
+	for i, row := range rows {
+		for k := range numbers {
+			numbers[k] = fmt.Sprint("$", len(values)+k+1)
+		}
+		tuples[i], values = "("+strings.Join(numbers, ",")+")", append(values, table.Values(row, columns)...)
+	}
+	b := new(pgconn.Batch)
+	b.ExecParams(fmt.Sprintf("SELECT set_config('shared_stream_id', '%d', true)", s.id), nil, nil, nil, nil)
+	b.ExecParams("INSERT INTO "+s.stream+" VALUES "+strings.Join(tuples, ",")+" ON CONFLICT DO NOTHING", values, nil, inBinary, nil)
+	results, err := s.conn.PgConn().ExecBatch(ctx, b).ReadAll()
+	if err != nil {
+		return 0, err
+	}
+	return results[1].CommandTag.RowsAffected(), nil
+}
+
+func (f *filler) explain(err error, cmd *cobra.Command) error {
+	if errors.As(err, new(conflictError)) {
+		return err
+	}
+	if cmd.Context().Err() != nil {
+		err = errInterrupted
+	}
+	return fmt.Errorf("%w\nTo continue, with the same input: %s", client.Explain(err), commandLine(cmd))
+}
+
+// finish reports success, and removes the mark that a failed load of the same files has left.
+func (f *filler) finish(out io.Writer, s start) error {
+	_, err := fmt.Fprintf(out, "%s appended to stream %s, and %s\n", plural.Count(f.appended, "row was", "rows were"),
+		f.claim.stream, plural.Count(f.rows-f.appended, "key was there already", "keys were there already"))
+	m, _ := s.file.read() // a file that is no mark stays
+	if err == nil && m != nil && m.belongsTo(f.claim) && slices.Equal(m.Inputs, s.newMark(f.claim, 0).Inputs) {
+		return s.file.remove()
+	}
+	return err
+}

@@ -150,6 +150,32 @@ func TestStalledAppend(t *testing.T) {
 	})
 }
 
+// An append is not stalled while the transport reports that its entries move.
+func TestSlowAppendIsWell(t *testing.T) {
+	runScene(t, func(s *scene) {
+		c, err := s.claim(0, engine.Wait, time.Hour)
+		s.must(err)
+		s.after(time.Second)
+		sent := make(chan replication.Envelope, 1)
+		s.Lose(func(e replication.Envelope) bool {
+			_, lost := e.Msg.(replication.Append)
+			if lost = lost && e.Stream == s.stream.ID; lost && len(sent) == 0 {
+				sent <- e
+			}
+			return lost
+		})
+		s.must(c.Append(s.Ctx, engine.AppendRequest{Payloads: [][]byte{{1}}}, func(engine.AppendResult) {}))
+		notice := <-sent
+		notice.From, notice.To, notice.Msg = notice.To, notice.From, replication.Underway{}
+		for range 100 {
+			s.Nodes[0].Engine.Deliver([]replication.Envelope{notice})
+			<-time.After(200 * time.Millisecond)
+		}
+		s.after(0)
+		s.after(20*time.Second, "append_stalled n1")
+	})
+}
+
 // A move is stalled only while its new member gets nothing, however long the other members have been idle.
 func TestStalledMove(t *testing.T) {
 	runScene(t, func(s *scene) {

@@ -176,6 +176,9 @@ func (s *shard) receiveReplica(e *replication.Envelope) {
 	case s.node.disk.full() && entryBytes(e.Msg) > 0:
 		// Drop it: the sender has to slow down, as with a full inbox.
 	default:
+		if _, moves := e.Msg.(replication.Underway); moves && len(r.gaps) > 0 {
+			s.node.work.repaired.begin(s.now)
+		}
 		s.checkAudience(r, e)
 		s.admit(r, e.Msg)
 		s.deliver(&r.slot, e)

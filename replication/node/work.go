@@ -18,7 +18,7 @@ type Work struct {
 	// Repairs has the replicas with gaps. They share the links and the repair rate, so one that waits for its turn
 	// counts as advancing while any other does.
 	Repairs Idle
-	// SinceRepair is the time since any gap has shrunk, or since the node's start.
+	// SinceRepair is the time since any repair has advanced, or since the node's start.
 	SinceRepair time.Duration
 }
 
@@ -27,7 +27,7 @@ type workLog struct {
 	writers  sync.Map  // has each *Writer that has not ended as a key
 	gaps     sync.Map  // StreamID -> replication.Time: since when the replica has gaps
 	givenUp  sync.Map  // StreamID -> givenUp
-	repaired busySince // begins anew when a gap shrinks
+	repaired busySince // begins anew when a gap shrinks, or its entries move on a slow link
 }
 
 // givenUp is a claim that has ended without an answer. The stream's next claim continues its count: otherwise a client
@@ -112,22 +112,20 @@ type writerWork struct {
 	served atomic.Bool
 	since  busySince // the last advance, while there is something to do
 
-	commit replication.EntryID
 	// At heldAt a replica last said that the claim has to wait, for heldFor.
 	heldAt  replication.Time
 	heldFor time.Duration
 }
 
 // stepped looks at the machine after it has been stepped.
-func (k *writerWork) stepped(m *replication.Writer, now replication.Time) {
+func (k *writerWork) stepped(m *replication.Writer) {
 	claiming := m.Phase() == replication.Claiming
 	switch {
 	case !claiming && m.Commit()+1 >= m.Next():
 		k.since.end()
-	case k.since.start() == 0, !claiming && m.Commit() > k.commit:
-		k.since.begin(now)
+	case m.Advanced() > k.since.start():
+		k.since.begin(m.Advanced())
 	}
-	k.commit = m.Commit()
 	if !claiming && !k.served.Load() {
 		k.served.Store(true)
 	}

@@ -229,7 +229,7 @@ func (w *Writer) due() replication.Time {
 
 // publish updates the status that callers see. Only the owner calls it.
 func (w *Writer) publish() {
-	w.work.stepped(&w.machine, w.shard.now)
+	w.work.stepped(&w.machine)
 	w.setStatus(WriterStatus{
 		Phase:      w.machine.Phase(),
 		Term:       w.machine.WonTerm(),

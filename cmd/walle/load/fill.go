@@ -116,13 +116,17 @@ func insertMissing(ctx context.Context, s *sharedSession, columns []table.Column
 		tuples[i], values = "("+strings.Join(numbers, ",")+")", append(values, table.Values(row, columns)...)
 	}
 	b := new(pgconn.Batch)
-	b.ExecParams(fmt.Sprintf("SELECT set_config('shared_stream_id', '%d', true)", s.id), nil, nil, nil, nil)
+	b.ExecParams("BEGIN ISOLATION LEVEL READ COMMITTED", nil, nil, nil, nil)
+	b.ExecParams(fmt.Sprintf("SET LOCAL shared_stream_id = '%d'", s.id), nil, nil, nil, nil)
 	b.ExecParams("INSERT INTO "+s.stream+" VALUES "+strings.Join(tuples, ",")+" ON CONFLICT DO NOTHING", values, nil, inBinary, nil)
 	results, err := s.conn.PgConn().ExecBatch(ctx, b).ReadAll()
 	if err != nil {
 		return 0, err
 	}
-	return results[1].CommandTag.RowsAffected(), nil
+	if err := s.form.confirm(ctx, s.conn); err != nil {
+		return 0, err
+	}
+	return results[len(results)-1].CommandTag.RowsAffected(), s.sqlSession.commit(ctx)
 }
 
 func (f *filler) explain(err error, cmd *cobra.Command) error {

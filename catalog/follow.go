@@ -343,7 +343,7 @@ func (u *updater) lose(ch state.Change, out state.Outcome) error {
 		if ch.Step == state.RestoreAbandoned && d.Config.Has(u.catalog.cfg.Self.ID) {
 			return u.delete(d.ID)
 		}
-	case *state.StreamArchived:
+	case *state.StreamArchived, *state.WriterSettled:
 		return nil // no job waits for it
 	case *state.StreamAltered:
 		if ch.Retention != (state.Retention{}) || ch.Hold == state.Off {

@@ -23,6 +23,7 @@
 //	S6  It decides only with a valid lease. After a gap it renews the lease, and then reads the catalog afresh.
 //	S7  After a request has failed, no request of its session that was made before Resume enters a pipe.
 //	S8  The sequencer takes no request long after its timeout.
+//	S9  Once a Writer has settled its name, no sequencer appends a request of another Writer with that name.
 //
 // Start at Session.Append, then follow a request:
 //
@@ -36,6 +37,7 @@
 //	sequencer.go  takes batches, decides, appends
 //	lease.go      its claim, from the start to the handover
 //	expiry.go     deadlines, and AwaitDecided
+//	writer.go     names of writers, and their fences
 //	flight.go     answers in order
 //	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
 //	dispatcher.go the same pipes and claim for the log of a consumer with workers, which another package decides

@@ -56,7 +56,12 @@ func (s *Service) AwaitDecided(ctx context.Context, req Request) error {
 		return err
 	}
 	backoff.Sleep(ctx, req.Timeout+grace)
-	// Entries may still be on their way to a majority. An answer waits for them (S1), or comes from a newer claim.
+	return s.awaitTaken(ctx, req)
+}
+
+// awaitTaken returns once the requests that a sequencer has taken are decided. Their entries may still be on their way
+// to a majority. The answer to req, which has no rows, waits for them (S1), or comes from a newer claim.
+func (s *Service) awaitTaken(ctx context.Context, req Request) error {
 	req.DryRun = true
 	for giveUp := time.Now().Add(req.Timeout); ctx.Err() == nil; {
 		done := make(chan error, 1)

@@ -12,8 +12,8 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Writer is the name under which a sequencer claims its stream.
-const Writer = "sequencer"
+// ClaimName is the name under which a sequencer claims its stream.
+const ClaimName = "sequencer"
 
 // quorumTimeout limits each wait for a majority that is not the wait of an append.
 const quorumTimeout = 3 * time.Second
@@ -36,7 +36,7 @@ func (q *sequencer) begin() (err error) {
 			return err
 		}
 	}
-	writer := Writer
+	writer := ClaimName
 	if q.desc.HasWorkers() {
 		writer = DispatcherName
 	}
@@ -104,7 +104,8 @@ func (q *sequencer) name(batch []job) (string, error) {
 	}
 	version := q.service.cfg.Catalog.Snapshot().Version()
 	d, err := q.described()
-	if err == nil && slices.ContainsFunc(batch, func(j job) bool { return j.Name != d.Name && j.version > version }) {
+	knowsMore := func(j job) bool { return (j.Name != d.Name && j.version > version) || j.announcesFence(version) }
+	if err == nil && slices.ContainsFunc(batch, knowsMore) {
 		ctx, cancel := context.WithTimeout(q.ctx, quorumTimeout)
 		defer cancel()
 		if err = q.refresh(ctx); err == nil {

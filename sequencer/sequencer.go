@@ -176,6 +176,9 @@ func (j *job) refuse(name string) (why *engine.Error) {
 // decide decides job i of the batch, and starts its append.
 func (q *sequencer) decide(j *job, i int) error {
 	d, rows := decision{inlet: j.inlet}, j.Rows
+	if q.isFenced(j) { // S9
+		return q.fail(d, fenced())
+	}
 	outdated := j.Unchanged != nil && *j.Unchanged != q.next-1
 	j.DryRun = j.DryRun || outdated // its versions are still checked, since that error says more
 	if q.versions != nil {
@@ -193,7 +196,7 @@ func (q *sequencer) decide(j *job, i int) error {
 	}
 	d.appends, d.seen = len(rows) > 0, q.next-1+replication.EntryID(len(rows))
 	if d.Err != nil && archive.Failure(d.Err) != nil {
-		return q.fail(d)
+		return q.fail(d, d.Err)
 	}
 	if err := q.flight.add(d); err != nil || !d.appends {
 		return err
@@ -209,11 +212,12 @@ func (q *sequencer) decide(j *job, i int) error {
 }
 
 // fail answers a request with a failure, and ends its pipe, so that the session's next request is not taken (S7).
-func (q *sequencer) fail(d decision) error {
+func (q *sequencer) fail(d decision, failure error) error {
+	d.Err = failure
 	d.inlet.ended.Store(true)
 	if err := q.flight.add(d); err != nil {
 		return err
 	}
-	why := refusal(engine.KindNoQuorum, "Another append has failed because the archive cannot be read.")
+	why := refusal(engine.KindNoQuorum, "Another append has failed: its writer is fenced, or the archive cannot be read.")
 	return q.flight.add(decision{inlet: d.inlet, refusal: why})
 }

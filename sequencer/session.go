@@ -27,11 +27,14 @@ type Request struct {
 	// Unchanged, if set, makes the append conditional: the stream must still end at that entry, counting the appends in
 	// flight. Otherwise the error is of KindChanged, unless a row's version is refused. It needs state.Version7.
 	Unchanged *replication.EntryID
+	// Writer, if set, lets Settle fence the request. Then the error is of KindFenced.
+	Writer *Writer
 	// Ring is for a call to a Dispatcher. It is called when that has news, or its pipe has ended, until a later request
 	// of this node brings another Ring. It must not block.
 	Ring func()
 
-	deadline time.Time // when Timeout is over, by this node's clock
+	deadline  time.Time // when Timeout is over, by this node's clock
+	signature signature
 }
 
 // timeoutDefault is the default of Request.Timeout.
@@ -105,6 +108,13 @@ func (s *Session) Append(ctx context.Context, req Request, done func(Result)) er
 	if req.Unchanged != nil {
 		if err := s.service.cfg.Catalog.CheckConditions(ctx); err != nil {
 			return err
+		}
+	}
+	if req.Writer != nil {
+		var err error
+		if req.signature, err = req.Writer.sign(ctx, req.Stream); err != nil {
+			s.failures.Add(1)
+			return engine.Named(err, req.Name)
 		}
 	}
 	req.Timeout = cmp.Or(req.Timeout, timeoutDefault)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/codec"
 	"github.com/walle-log/walle/internal/row"
@@ -20,6 +21,7 @@ import (
 //	condition | 8 | unchanged | timeout | … |                a request, since state.Version7
 //	deadline  | 10 | time since the origin |                 of the requests after it, since state.Version7
 //	given     | 20 | sets | set … |                          of the next request, since state.Version8
+//	signature | 13 | writer | catalog version |              of the requests after it, since state.Version8
 //
 //	ready     | 3 | recovered |
 //	applied   | 4 | seen | first | term | time | unchecked | versions | version … |
@@ -43,15 +45,17 @@ const (
 	recordDeadline
 	recordReply
 	recordRing
+	recordSignature
 )
 
 const recordGiven = 20
 
 // encoder writes the messages of one direction.
 type encoder struct {
-	buf     []byte
-	name    string              // of the last request
-	version replication.EntryID // of the catalog at that time
+	buf       []byte
+	name      string              // of the last request
+	version   replication.EntryID // of the catalog at that time
+	signature signature           // of the last request
 }
 
 // flush returns the message so far. The next one goes into the rest of its memory.
@@ -91,6 +95,10 @@ func (e *encoder) request(r *Request, version replication.EntryID) {
 		e.numbers(recordName)
 		e.bytes([]byte(r.Name))
 		e.numbers(uint64(version))
+	}
+	if r.signature != e.signature {
+		e.signature = r.signature
+		e.numbers(recordSignature, uint64(r.signature.writer), uint64(r.signature.checked))
 	}
 	if r.Unchanged != nil {
 		e.numbers(recordCondition, uint64(*r.Unchanged))
@@ -173,6 +181,7 @@ type decoder struct {
 	version          replication.EntryID
 	origin, deadline time.Time // see expiry.go
 	given            []row.Set // of the next request
+	signature        signature
 	isReady          bool
 	answer           answer // the current one
 
@@ -200,6 +209,8 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 			for i := range d.given {
 				d.given[i] = row.Set(d.Bytes())
 			}
+		case recordSignature:
+			d.signature = signature{state.WriterID(d.Uvarint()), replication.EntryID(d.Uvarint())}
 		case recordRequest:
 			jobs = append(jobs, job{Request: d.request(in.stream), inlet: in, version: d.version})
 		case recordCondition:
@@ -217,8 +228,8 @@ func (d *decoder) request(stream replication.StreamID) Request {
 	r := Request{Stream: stream, Name: d.name, Timeout: time.Duration(d.Uvarint())}
 	flags := d.Uvarint()
 	r.DryRun, r.MustCompare = flags&1 != 0, flags&2 != 0
-	r.deadline = d.deadline
 	r.Given, d.given = d.given, nil
+	r.deadline, r.signature = d.deadline, d.signature
 	r.Rows = allocate(&d.freeRows, d.Count(1), 64)
 	for i := range r.Rows {
 		r.Rows[i] = d.Bytes()

@@ -98,6 +98,7 @@ func (*ArchiveChanged) kind() byte   { return 22 }
 func (*StreamArchived) kind() byte   { return 23 }
 func (*GarbageDeleted) kind() byte   { return 24 }
 func (*ColumnsRedefined) kind() byte { return 25 }
+func (*WriterSettled) kind() byte    { return 26 }
 
 func newChange(kind byte) Change {
 	switch kind {
@@ -151,6 +152,8 @@ func newChange(kind byte) Change {
 		return new(GarbageDeleted)
 	case 25:
 		return new(ColumnsRedefined)
+	case 26:
+		return new(WriterSettled)
 	}
 	return nil
 }

@@ -36,6 +36,7 @@ type Desc struct {
 	Rewinds     []Rewind      // of its recoveries, the oldest first
 
 	FormerColumns []FormerColumn // nil unless it is Shared
+	Fences        Fences         // empty unless it is Shared
 	Awaited       []string       // as in Inheritance, without the consumers that have been created since
 }
 

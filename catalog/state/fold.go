@@ -183,6 +183,8 @@ func (f *Fold) change(e *replication.Entry, c Change) Outcome {
 		return f.changeArchive(c)
 	case *StreamArchived:
 		return f.archiveStream(e, c)
+	case *WriterSettled:
+		return f.settleWriter(e, c)
 	case *GarbageDeleted:
 		return f.deleteGarbage(c)
 	}

@@ -74,6 +74,7 @@ func (c *coder) desc(d *Desc) {
 	c.rewinds(&d.Rewinds)
 	c.formerColumns(&d.FormerColumns)
 	c.strings(&d.Awaited)
+	c.fences(&d.Fences)
 	if c.as >= Version7 {
 		optional(c, &d.Archived, c.archived)
 	}

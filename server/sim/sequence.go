@@ -31,12 +31,14 @@ func (w *world) checkSequences(revived map[int]bool) {
 	w.ledger.mu.Lock()
 	once, versions, order, answers := c.eachEntry(c.once), c.eachEntry(c.counted), c.eachEntry(c.inOrder), c.answers()
 	conditions := cmp.Or(c.eachEntry(c.unchanged), c.changes())
+	fences := c.eachEntry(c.fenced)
 	w.ledger.mu.Unlock()
 	w.judge("appends happen once", once)
 	w.judge("versions count entries", versions)
 	w.judge("sessions keep their order", order)
 	w.judge("answers are linearizable", answers)
 	w.judge("conditions hold", conditions)
+	w.judge("fences are final", fences)
 }
 
 // markRepeated tells the checkers of entries which payloads another statement has sent too.

@@ -101,6 +101,7 @@ type sharedAppend struct {
 	desc    state.Desc
 	request sequencer.Request
 	repeats *sharedAppend // the append whose rows it sends again, or nil
+	settled *settlement   // the last one of its session before it, or nil
 	result  sequencer.Result
 	early   bool // its answer rested on an entry that too few disks had
 }
@@ -108,6 +109,7 @@ type sharedAppend struct {
 // sharedSession is what a session needs for shared streams.
 type sharedSession struct {
 	*sequencer.Session
+	writer  namedWriter
 	resumes int
 	planned state.Desc // the stream of its last append
 }
@@ -129,10 +131,11 @@ func (c *client) sharedStream() (state.Desc, bool) {
 func (c *client) insertShared(d state.Desc) {
 	s := c.session
 	if s.shared == nil {
-		s.shared = &sharedSession{Session: s.process.shared().NewSession()}
+		s.shared = &sharedSession{Session: s.process.shared().NewSession(), writer: c.newNamedWriter()}
 	}
 	s.shared.planned = d
 	c.awaitLull()
+	c.maybeSettle(d)
 	var told sync.WaitGroup
 	for range 1 + c.random.IntN(5) {
 		if !c.beginShared(c.nextAppend(d), &told) {
@@ -184,6 +187,7 @@ func (c *client) nextAppend(d state.Desc) *sharedAppend {
 	}
 	kind := insertNext
 	if !c.patient {
+		a.request.Writer, a.settled = a.session.writer.Writer, a.session.writer.settled[d.ID]
 		a.request.Timeout = scaled(r, 2*(w.weights.delay+w.weights.sync), 2*time.Second)
 		a.request.Timeout += time.Duration(r.IntN(2)) * 2 * time.Second
 		a.request.DryRun, kind = r.IntN(30) == 0, appendKinds.draw(r)
@@ -281,6 +285,8 @@ type sharedAppends struct {
 	list []*sharedAppend
 	told map[streamKey]int64                          // the last version that a client was told of
 	ends map[replication.StreamID]replication.EntryID // the same for the end of a stream
+
+	settlements []*settlement
 }
 
 type streamKey struct {

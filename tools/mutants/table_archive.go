@@ -54,7 +54,7 @@ func archiveMutants() []mutant {
 		{name: "archive's damage costs a void copy with later entries", dir: "engine", file: "gate.go", rests: "A6",
 			test: scene("TestSecondSurvivorKeepsWhatArchiveLacks"), old: "if c.IsKept() {", new: "if false {"},
 		{name: "archive's failure leaves a gap in a pipeline", dir: "sequencer", file: "sequencer.go", rests: "S7",
-			test: scene("TestVersionsOfEvictedKeys"), old: "return q.fail(d)", new: "return q.flight.add(d)"},
+			test: scene("TestVersionsOfEvictedKeys"), old: "return q.fail(d, d.Err)", new: "return q.flight.add(d)"},
 	}
 }
 

@@ -2,7 +2,7 @@ package main
 
 import "cmp"
 
-// sequencerMutants break the rules S1 to S8 of package sequencer, and its versions.
+// sequencerMutants break the rules S1 to S9 of package sequencer, and its versions.
 func sequencerMutants() []mutant {
 	list := []mutant{
 		{name: "a conflict is answered before what it saw is committed", file: "flight.go", rests: "S1",
@@ -55,6 +55,16 @@ func sequencerMutants() []mutant {
 			old: "case current > 0 && v.unique && p.given != 1:", new: "case false:"},
 		{name: "a condition ignores the appends in flight", file: "sequencer.go", rests: "conditions hold",
 			old: "*j.Unchanged != q.next-1", new: "*j.Unchanged != q.claim.Commit()"},
+		{name: "a fence is left to the writer's node", file: "writer.go", rests: "S9", hunter: scenes,
+			old: "return last > j.signature.checked", new: "return last > j.signature.checked && false"},
+		{name: "a later session may take a settled name", file: "writer.go", rests: "S9", hunter: scenes,
+			old: "(listed && last != known.own)", new: "(listed && false)"},
+		{name: "a forgotten fence does not hold", file: "writer.go", rests: "S9", hunter: scenes,
+			old: " || last > max(w.began, known.checked)", new: ""},
+		{name: "Settle does not wait for the sequencer", file: "writer.go", rests: "S9", hunter: scenes,
+			old: "w.service.awaitTaken(ctx, req)", new: "ctx.Err()"},
+		{name: "a sequencer does not read a new fence", file: "lease.go", rests: "S9", hunter: scenes,
+			old: " || j.announcesFence(version)", new: ""},
 		{name: "a node does not wait for what it has forwarded", file: "pipe.go", rests: "a session reads its appends",
 			old: "p.recovered, a.seen)", new: "p.recovered, 0)"},
 	}

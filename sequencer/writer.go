@@ -1,0 +1,115 @@
+package sequencer
+
+import (
+	"context"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// Deadlines begin when a request reaches a node, and a proxy can hold it back for longer than any wait. Only a fence is
+// final (S9). Settle writes the fence into the catalog, and two checks share the catalog's history between them:
+//
+//  1. The session's node looks for a fence in its own catalog, which may be stale. It signs the request with the
+//     version of that catalog.
+//  2. The sequencer looks for a fence after that version.
+//
+// Settle returns once the present sequencer knows the fence. Later sequencers read the catalog afresh anyway (S6).
+//
+// A settled name stays closed to all sessions but the one that has settled it. Admitting those that take the name
+// afterwards would not do, because the proxy may also have held back the statement with which a session takes it.
+
+// Writer is a name as one session uses it. One goroutine at a time may call it.
+type Writer struct {
+	service *Service
+	id      state.WriterID
+	began   replication.EntryID // the version of the catalog when the session took the name
+	streams map[replication.StreamID]standing
+}
+
+// standing is what a Writer knows about its fences in one stream. Both fields are versions of the catalog.
+type standing struct {
+	own     replication.EntryID // of the fence that it has made itself; 0 if there is none
+	checked replication.EntryID // no other session had fenced it by then
+}
+
+// signature is the Writer of a request, as the sequencer sees it. It is zero if there is none.
+type signature struct {
+	writer  state.WriterID
+	checked replication.EntryID // as in standing
+}
+
+// NewWriter returns a Writer, which need not be closed. If two names have the same hash, Settle fences both.
+func (s *Service) NewWriter(name string) *Writer {
+	return &Writer{
+		service: s, id: state.WriterID(max(xxhash.Sum64String(name), 1)), began: s.cfg.Catalog.Snapshot().Version(),
+		streams: make(map[replication.StreamID]standing),
+	}
+}
+
+// CheckWriters returns an error unless all nodes know named writers.
+func (s *Service) CheckWriters(ctx context.Context) error {
+	if s.cfg.Catalog.Snapshot().ClusterVersion() >= state.Version8 { // each append of a Writer asks
+		return nil
+	}
+	return s.cfg.Catalog.Requires(ctx, state.Version8, "A named writer of a shared stream")
+}
+
+// sign returns the signature for a request, or an error of KindFenced.
+func (w *Writer) sign(ctx context.Context, stream replication.StreamID) (signature, error) {
+	if err := w.service.CheckWriters(ctx); err != nil {
+		return signature{}, err
+	}
+	now, known := w.service.cfg.Catalog.Snapshot(), w.streams[stream]
+	desc, _ := now.StreamByID(stream)
+	last, listed := desc.Fences.Last(w.id)
+	if (listed && last != known.own) || last > max(w.began, known.checked) {
+		return signature{}, fenced()
+	}
+	known.checked = now.Version()
+	w.streams[stream] = known
+	return signature{w.id, known.checked}, nil
+}
+
+// Settle fences all other Writers of the name, and the requests that w has made so far. It returns once each of their
+// requests for the stream of req is either committed or never will be. Then reads on this node find the committed
+// ones. req has no rows.
+func (w *Writer) Settle(ctx context.Context, req Request) error {
+	if err := w.service.CheckWriters(ctx); err != nil {
+		return err
+	}
+	out, err := w.service.cfg.Catalog.Propose(ctx, "alter", &state.WriterSettled{ID: req.Stream, Writer: w.id})
+	if engine.KindOf(err) == engine.KindUnknown { // it does no harm to settle twice
+		return refusal(engine.KindNoQuorum, "A majority of the nodes with the catalog does not answer.")
+	}
+	if err != nil {
+		return err
+	}
+	version, _ := out.Desc.Fences.Last(w.id)
+	req.signature = signature{w.id, version}
+	if err := w.service.awaitTaken(ctx, req); err != nil {
+		return err
+	}
+	w.streams[req.Stream] = standing{own: version, checked: version}
+	return nil
+}
+
+// announcesFence reports whether j is the request of a Settle whose fence is newer than a version of the catalog.
+func (j *job) announcesFence(version replication.EntryID) bool {
+	return len(j.Rows) == 0 && j.signature.checked > version
+}
+
+// isFenced reports whether the writer of j may have been settled since its own node has looked.
+func (q *sequencer) isFenced(j *job) bool {
+	if j.signature.writer == 0 || len(j.Rows) == 0 {
+		return false
+	}
+	desc, _ := q.service.cfg.Catalog.Snapshot().StreamByID(q.stream)
+	last, _ := desc.Fences.Last(j.signature.writer)
+	return last > j.signature.checked
+}
+
+func fenced() *engine.Error { return refusal(engine.KindFenced, "The writer has been settled.") }

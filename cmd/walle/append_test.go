@@ -14,8 +14,9 @@ import (
 // cutter passes connections on to a node, and cuts the first one that commits.
 type cutter struct {
 	node      string
-	delivered bool   // the node gets the COMMIT, and only its answer is lost
-	meanwhile func() // runs before the client notices
+	delivered bool            // the node gets the COMMIT, and only its answer is lost
+	meanwhile func()          // runs before the client notices
+	holdUntil <-chan struct{} // if set, the client notices at once, and the COMMIT waits for this
 	once      sync.Once
 }
 
@@ -52,7 +53,7 @@ func (c *cutter) serve(client net.Conn) {
 		}
 	}()
 	commit := pass(node, client, func(sent []byte) (first bool) {
-		if bytes.HasPrefix(sent, []byte("Q")) && bytes.Contains(sent, []byte("COMMIT")) {
+		if bytes.HasPrefix(sent, []byte("Q")) && bytes.Contains(sent, []byte("COMMIT")) && !bytes.Contains(sent, []byte("BEGIN")) {
 			c.once.Do(func() { first = true })
 		}
 		return first
@@ -61,6 +62,10 @@ func (c *cutter) serve(client net.Conn) {
 		return
 	}
 	cut.Store(true)
+	if c.holdUntil != nil {
+		client.Close()
+		<-c.holdUntil
+	}
 	if c.delivered {
 		_, _ = node.Write(commit)
 		<-answered
@@ -115,8 +120,7 @@ func testLostCommit(s shell) {
 					s.want("appended…", "", append([]string{"append", name, "--wait", patience.String()}, c.rival...)...)
 				}
 			}}
-			// SETTLE STREAM takes twice the append_timeout.
-			dsn := fmt.Sprintf("postgres://walle@%s/walle?append_timeout=2s&role=%s", proxy.listen(t), c.role)
+			dsn := fmt.Sprintf("postgres://walle@%s/walle?role=%s", proxy.listen(t), c.role)
 			s.want(c.says, "a\nb\nc\n", "append", name, "--dsn", dsn)
 			s.want(c.has, "", "tail", name)
 		})
@@ -148,7 +152,7 @@ func testLostCommitWithRival(s shell) {
 	proxy := &cutter{node: s.nodes[0].SQL, meanwhile: func() {
 		s.want("INSERT 0 1", "", "sql", "-c", "INSERT INTO rivals VALUES (7, 500)")
 	}}
-	dsn := fmt.Sprintf("postgres://walle@%s/walle?append_timeout=2s", proxy.listen(s.T)) // shortens SETTLE STREAM
+	dsn := proxy.listen(s.T)
 	s.want("error: …23505…", `{"id": 7}`, "append", "rivals", "--dsn", dsn)
 }
 

@@ -130,6 +130,7 @@ func (f rowForm) stored(ctx context.Context, conn *pgx.Conn, rows [][]byte, use 
 	}
 	b := new(pgconn.Batch)
 	b.ExecParams("BEGIN", nil, nil, nil, nil)
+	b.ExecParams("SET CONSTRAINTS ALL DEFERRED", nil, nil, nil, nil) // the keys may exist
 	for _, row := range rows {
 		b.ExecPrepared(insert.Name, table.Values(row, f.columns), inBinary, inBinary)
 	}

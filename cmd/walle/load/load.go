@@ -129,7 +129,11 @@ func (l *loader) append(ctx context.Context, lines [][]byte) error {
 		return lostError{errors.New("the stream has been recovered")} // the next session checks what is left
 	}
 	after := l.passed.with(lines)
-	m.Pending = &pending{run{Line: m.Lines + 1, Entry: m.Entry + 1, Lines: int64(len(lines)), Term: term}, after.sum()}
+	m.Pending = &pending{run: run{Line: m.Lines + 1, Entry: m.Entry + 1, Lines: int64(len(lines)), Term: term}, Digest: after.sum()}
+	s, shared := l.session.(*sharedSession)
+	if shared {
+		m.Pending.Writer = s.writer
+	}
 	if err := l.save(); err != nil {
 		m.Pending = nil
 		return err
@@ -139,7 +143,7 @@ func (l *loader) append(ctx context.Context, lines [][]byte) error {
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(graceTime, cancel) })()
 	switch err = l.session.commit(late); {
 	case err == nil:
-		if s, shared := l.session.(*sharedSession); shared { // only the last run is needed
+		if shared { // only the last run is needed
 			m.Runs, m.Pending.Entry = nil, s.last-m.Pending.Lines+1
 		}
 		m.confirm()

@@ -3,6 +3,7 @@ package load
 import (
 	"time"
 
+	"github.com/walle-log/walle/cmd/walle/doubt"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -39,7 +40,8 @@ func (r run) lastEntry() int64 { return r.Entry + r.Lines - 1 }
 // pending is the batch after Lines, if it may or may not be in the stream. Its entries would follow Entry.
 type pending struct {
 	run
-	Digest uint64 `json:"digest"` // of the input up to the end of the batch
+	Digest uint64       `json:"digest"`           // of the input up to the end of the batch
+	Writer doubt.Writer `json:"writer,omitempty"` // of a shared stream
 }
 
 // legacy reports whether release 0.2 wrote the mark. It recorded no id of the stream, no terms, no runs and no

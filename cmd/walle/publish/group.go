@@ -2,7 +2,6 @@ package publish
 
 import (
 	"context"
-	"crypto/sha256"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -14,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/doubt"
 	"github.com/walle-log/walle/cmd/walle/stream"
 )
 
@@ -28,24 +28,13 @@ type group struct {
 	term int64
 
 	// A shared stream has only the values, and only if the role may read it.
+	writer     doubt.Writer
 	columns    string     // those that are compared, as a list in SQL
 	rows       [][][]byte // as the stream returns them, in binary format
 	after      int64      // an entry that was there before the group
 	identified bool       // the stream refuses a second entry with the values of a row
 
 	fields []pgconn.FieldDescription // of rows; nil for a stream of bytes
-}
-
-// digest stands for the values of a row, as the stream stores them.
-type digest [sha256.Size]byte
-
-func digestOf(values [][]byte) digest {
-	h := sha256.New()
-	for _, v := range values {
-		fmt.Fprint(h, v == nil, len(v), ":")
-		h.Write(v)
-	}
-	return digest(h.Sum(nil))
 }
 
 // inBinary is for results that must not depend on the settings of a session.
@@ -73,13 +62,16 @@ func (w *writer) stage(ctx context.Context, rows []row) (group, error) {
 
 func (w *writer) stageOnce(ctx context.Context, rows []row) (group, error) {
 	var batch pgconn.Batch
-	batch.ExecParams("BEGIN ISOLATION LEVEL READ COMMITTED", nil, nil, nil, nil)
-	if w.stream.shared { // without a claim, nothing else keeps the rows from the next stream of the name
-		batch.ExecParams(fmt.Sprintf("SET LOCAL shared_stream_id = '%d'", w.stream.id), nil, nil, nil, nil)
+	begin := []string{"BEGIN ISOLATION LEVEL READ COMMITTED"}
+	if w.stream.shared {
+		begin = w.name.Begin(w.stream.id)
+	}
+	for _, statement := range begin {
+		batch.ExecParams(statement, nil, nil, nil, nil)
 	}
 	columns := w.target.columnsOf(rows)
 	insert, values, formats := w.target.statement(columns, rows)
-	g := group{size: int64(len(rows)), columns: sqlList(w.knownBeforeCommit(w.target.current, rows))}
+	g := group{size: int64(len(rows)), writer: w.name, columns: sqlList(w.knownBeforeCommit(w.target.current, rows))}
 	switch {
 	case !w.stream.shared:
 		insert += " RETURNING entry_id, term"
@@ -189,36 +181,20 @@ func (w *writer) find(ctx context.Context, g group) (_ group, found bool, err er
 	return g, found, err
 }
 
-// findShared returns the last entry of a group, or 0. Nothing fences the earlier session, so rows that are missing
-// may still arrive until the stream is settled.
+// findShared returns the last entry of a group, or 0.
 func (w *writer) findShared(ctx context.Context, g group) (last int64, err error) {
-	if last, err = w.search(ctx, g); err == nil && last == 0 {
-		if _, err = w.conn.Exec(ctx, "SETTLE STREAM "+stream.SQL(w.target.name)); err == nil {
-			last, err = w.search(ctx, g)
-		}
-	}
-	if err == nil && last > 0 && !g.identified {
-		return 0, fmt.Errorf("entries %d to %d have the same values, but another program may have appended them "+
-			"(a PRIMARY KEY or versions would tell)", last-g.size+1, last)
-	}
-	return last, err
-}
-
-// search returns the last of the first consecutive entries that have the group's values, or 0.
-func (w *writer) search(ctx context.Context, g group) (last int64, err error) {
-	query := fmt.Sprintf("SELECT entry_id, %s FROM %s WHERE entry_id > %d ORDER BY entry_id",
-		g.columns, stream.SQL(w.target.name), g.after)
-	rows := w.conn.PgConn().ExecParams(ctx, query, nil, nil, nil, inBinary)
-	var want, window []digest
+	lost := doubt.Group{Writer: g.writer, Stream: stream.SQL(w.target.name), Columns: g.columns, After: g.after}
 	for _, values := range g.rows {
-		want = append(want, digestOf(values))
+		lost.Add(values)
 	}
-	for last == 0 && rows.NextRow() {
-		window = append(window[max(len(window)+1-len(want), 0):], digestOf(rows.Values()[1:]))
-		if slices.Equal(window, want) {
-			last = bigint(rows.Values()[0])
+	last, err = lost.Find(ctx, w.conn)
+	if err == nil && last == 0 && g.writer == "" { // an older cluster can only wait for the rows to expire
+		if _, err = w.conn.Exec(ctx, "SETTLE STREAM "+lost.Stream); err == nil {
+			last, err = lost.Find(ctx, w.conn)
 		}
 	}
-	_, err = rows.Close()
+	if last > 0 && !g.identified {
+		return 0, errors.New(doubt.Ambiguity(last-g.size+1, last))
+	}
 	return last, err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/doubt"
 	"github.com/walle-log/walle/cmd/walle/stream"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/internal/pghost"
@@ -34,7 +35,8 @@ type writer struct {
 	target  *target
 	stream  identity
 	claim   claim
-	inDoubt *group // its COMMIT has got no answer
+	name    doubt.Writer // of the session, in a shared stream
+	inDoubt *group       // its COMMIT has got no answer
 	done    receipt
 }
 
@@ -86,6 +88,9 @@ func (w *writer) enter(ctx context.Context) (identity, error) {
 	key := "''" // a release without shared streams may lack the column
 	if s.shared {
 		key = "coalesce(key::text, '')"
+		if w.name, err = doubt.NewWriter(ctx, w.conn); err != nil {
+			return s, err
+		}
 	}
 	name := w.target.name
 	err = w.conn.QueryRow(ctx, fmt.Sprintf(query, key), name, stream.SQL(name)).Scan(&s.id, &s.canRead, &s.key, &s.unique)

@@ -395,6 +395,9 @@ func (in *copyIn) failure() error {
 func (in *copyIn) finish(ctx context.Context, err error) error {
 	s := in.session
 	if in.group != &in.own {
+		if err == nil {
+			err = s.shared.checkInserted(ctx, in.start)
+		}
 		if err != nil {
 			in.group.cut(in.start)
 			return ended(ctx, err)

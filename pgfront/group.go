@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/replication"
@@ -29,8 +30,12 @@ type group struct {
 	promised bool
 	// stamp is the term and time that the client was told. The group must get
 	// them, too. It is zero until told is called.
-	stamp  engine.Stamp
-	warned bool // a query was told that it does not see the rows of a shared stream
+	stamp engine.Stamp
+
+	// These are for a shared stream.
+	keyed  *keyedRows          // nil until a statement of a block needs it; savepoints share it
+	vetted replication.EntryID // no row has a conflict with the entries up to there: see pendingRows.vet
+	warned hazard.Once         // by queries that use the ids of the rows
 }
 
 // desc is the stream of a group that was opened.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
 	"github.com/walle-log/walle/pgfront/settings"
@@ -46,6 +47,15 @@ type pins struct {
 	list   []*pin
 	byKey  map[pinKey]*pin
 	byName map[string]replication.StreamID
+	skewed bool // the client was told that they may show different instants: see isolation_instant.go
+}
+
+// of returns the pin at which reads of a stream end, or nil. ps may be nil.
+func (ps *pins) of(stream replication.StreamID) *pin {
+	if ps == nil {
+		return nil
+	}
+	return ps.byKey[pinKey{stream: stream}]
 }
 
 // pinsFor returns the pins for a statement that begins, or nil if it reads whatever is committed.
@@ -62,9 +72,13 @@ func (t *transaction) pinsFor(set *settings.Session) *pins {
 // find returns the stream that the name of planned means, and its pin, which is new unless the stream has one.
 func (ps *pins) find(ctx context.Context, planned *streamRelation, tail bool) (found *streamRelation, _ *pin, err error) {
 	s, p := planned.session, &pin{name: planned.desc.Name}
+	var current bool
 	err = planned.named(ctx, func(r *streamRelation) (err error) {
 		found, p.pinKey = r, pinKey{r.desc.ID, s.settings.ReadsLocal(), tail}
 		p.recovered, _ = s.server.recovered(p.stream)
+		if current, err = ps.catchUp(ctx, r, p.pinKey); err != nil {
+			return err
+		}
 		p.Bounds, err = r.bounds(ctx)
 		return err
 	})
@@ -76,6 +90,9 @@ func (ps *pins) find(ctx context.Context, planned *streamRelation, tail bool) (f
 	}
 	ps.byName[p.name] = p.stream
 	if ps.byKey[p.pinKey] == nil {
+		if err := ps.checkInstant(ctx, s, p, current); err != nil {
+			return nil, nil, err
+		}
 		if err := s.tx.note(s.account, noteBytes); err != nil {
 			return nil, nil, err
 		}
@@ -217,8 +234,11 @@ func (s *session) checkReads() error {
 			return p.errUnchecked(pgerrcode.FeatureNotSupported, g).WithHint(nothingAppended +
 				"Use READ COMMITTED, and give each row the version that its key must get.")
 		default:
-			s.out.notice("WARNING", p.errUnchecked(pgerrcode.Warning, g).WithHint(
-				"Claim that stream too, read it only up to a known entry_id, or use REPEATABLE READ."))
+			warning := p.errUnchecked(pgerrcode.Warning, g).WithHint(
+				"Claim that stream too, read it only up to a known entry_id, or use REPEATABLE READ.")
+			if err := s.hazards.Check(hazard.UncheckedRead, warning); err != nil {
+				return err
+			}
 		}
 	}
 	return nil
@@ -236,11 +256,10 @@ func checkOnNode(ctx context.Context, s *session, desc *state.Desc, end replicat
 	if tail > end {
 		return &engine.Error{Op: "append", Stream: desc.ID, Kind: engine.KindChanged, Tail: tail}
 	}
-	s.out.notice("WARNING", pgerror.Newf(pgerrcode.Warning,
+	return s.hazards.Check(hazard.UncheckedRead, pgerror.Newf(pgerrcode.Warning,
 		"cannot fully serialize an append to stream \"%s\" before all nodes are upgraded", desc.Name).
 		WithDetail("The stream has not grown since the transaction read it, but a concurrent append is not detected.").
 		WithHint("Upgrade all nodes, or give each row the version that its key must get."))
-	return nil
 }
 
 // isHeld reports whether the session's own claim keeps the stream from growing beyond p.

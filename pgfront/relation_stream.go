@@ -99,18 +99,17 @@ func (r *streamRelation) ready(ctx context.Context, latest bool) error {
 const hostTimeout = 2 * time.Second
 
 // ownDecided waits until it is known what became of the session's own appends: the
-// rows of its transaction are shown behind those that are committed, without a hole. Those of a
-// shared stream have no place yet, and are not shown.
+// rows of its transaction are shown behind those that are committed, without a hole. For a shared stream it
+// finds out which of them ON CONFLICT skips.
 func (r *streamRelation) ownDecided(ctx context.Context) error {
-	switch g := &r.session.tx.group; {
+	g := &r.session.tx.group
+	switch {
 	case g.empty() || g.desc().ID != r.desc.ID:
+		return nil
 	case g.shared == nil:
 		return r.session.waits.decided(ctx, g.claim)
-	case !g.warned:
-		g.warned = true
-		r.session.out.notice("WARNING", errRowsUnseen(r.desc.Name))
 	}
-	return nil
+	return r.pending(len(g.payloads)).decide(ctx)
 }
 
 // bounds are those of the entries that the session may read.
@@ -137,22 +136,24 @@ func (r *streamRelation) scan(ctx context.Context, spec relation.ScanSpec,
 	if err := r.seekVersions(ctx, &req, spec, within.pin); err != nil {
 		return nil, 0, err
 	}
-	if req.From != from { // so the scan does not see where the history begins
-		spec.Entries.From = int64(req.From)
-	}
-	buffered, err := r.buffered(spec.Entries, within.buffered)
-	if err != nil {
-		return nil, 0, err
-	}
-	if spec.Descending {
-		slices.Reverse(buffered)
-	}
 	if within.fixed && within.commit == 0 { // a request cannot say that
-		return relation.RowsOf(buffered...), 0, nil
+		buffered, err := r.ownRows(ctx, spec, within)
+		return relation.RowsOf(buffered...), 0, err
 	}
 	scan, err := within.pin.read(ctx, r, req, spec.Keys)
 	if err != nil {
 		return nil, 0, err
+	}
+	if !within.fixed {
+		within.commit = scan.Commit()
+	}
+	buffered, err := r.ownRows(ctx, spec, within)
+	if err != nil {
+		_ = scan.Close() // it has read nothing
+		return nil, 0, err
+	}
+	if req.From != from { // so the scan does not see where the history begins
+		spec.Entries.From = int64(req.From)
 	}
 	rows := r.newRows(r.watchHistories(scan, spec), spec)
 	if spec.Descending {
@@ -161,6 +162,19 @@ func (r *streamRelation) scan(ctx context.Context, spec relation.ScanSpec,
 		rows.after = buffered
 	}
 	return rows, scan.Commit(), nil
+}
+
+// ownRows returns the rows of the transaction that a scan shows, in its order. within.commit must be set.
+func (r *streamRelation) ownRows(ctx context.Context, spec relation.ScanSpec, within extent) (rows [][]query.Value, err error) {
+	if r.desc.Shared {
+		rows, err = r.pending(within.buffered).decoded(ctx, spec, within.commit)
+	} else {
+		rows, err = r.buffered(spec.Entries, within.buffered)
+	}
+	if spec.Descending {
+		slices.Reverse(rows)
+	}
+	return rows, err
 }
 
 // request is what engine is asked for. An end that is not bounded is 0.

@@ -10,10 +10,16 @@ import (
 	"github.com/walle-log/walle/pgfront/sql"
 )
 
-func set(_ context.Context, s *session, stmt *sql.Set) error {
-	if stmt.Local && strings.EqualFold(stmt.Name, "shared_stream_id") && !s.inAnyBlock() {
+func set(ctx context.Context, s *session, stmt *sql.Set) error {
+	name := strings.ToLower(stmt.Name)
+	if stmt.Local && (name == "shared_stream_id" || name == "shared_writer") && !s.inAnyBlock() {
 		// A guard must not end unnoticed, and most drivers hide warnings.
-		return errNoBlock("SET LOCAL shared_stream_id")
+		return errNoBlock("SET LOCAL " + name)
+	}
+	if name == "shared_writer" && !stmt.Default {
+		if err := s.server.cfg.Sequencer.CheckWriters(ctx); err != nil {
+			return err
+		}
 	}
 	if stmt.Local {
 		s.warnOutsideBlock("SET LOCAL")

@@ -34,6 +34,7 @@ func (s settingsOwner) SettingsChanged() {
 	s.codec.Client = converting(s.settings.Get("client_encoding"))
 	s.out.encoder = rowEncoder{s.codec, s.server.memory}
 	s.encoding.client.Store(s.codec.Client)
+	s.shared.setWriter(s.settings.Get("shared_writer"))
 	s.conn.Tune(s.settings.Keepalive())
 	s.life.setApplication(s.settings.Get("application_name"))
 }

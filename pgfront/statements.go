@@ -16,7 +16,7 @@ func newStatementTable() statementTable {
 		returning(readerFields, renewStream, perObject, none).when(renewsConsumer),
 		returning(claimFields, renewStream, perObject, none),
 		task(releaseStream, perObject, audited|closesGroup),
-		own("SETTLE STREAM", task(settleStream, perObject, notInBlock)),
+		own("SETTLE STREAM", planned(planSettle, perObject, notInBlock)),
 
 		// Reading
 		planned(planSelect, perObject, queries),

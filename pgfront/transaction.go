@@ -23,6 +23,7 @@ import (
 type transaction struct {
 	block       bool      // BEGIN was said
 	failed      bool      // only its end, or a ROLLBACK TO, is accepted
+	deferred    bool      // SET CONSTRAINTS has left duplicates in a shared stream to COMMIT
 	began       time.Time // of its first statement: now()
 	statementAt time.Time
 	// statementTime is statementAt by the clock that dates entries, like began: TRIM … BEFORE now() must not follow a wrong one.
@@ -43,6 +44,7 @@ type savepoint struct {
 	name     string
 	group    group
 	settings settings.Savepoint
+	deferred bool
 	channels int   // so many changes of channels came before
 	size     int64 // what was counted for it
 }
@@ -221,6 +223,7 @@ func setSavepoint(_ context.Context, s *session, stmt *sql.Savepoint) error {
 	g := s.tx.group
 	g.payloads = slices.Clip(g.payloads)
 	p := savepoint{name: stmt.Name, group: g, settings: s.settings.Savepoint(), channels: len(s.tx.channels)}
+	p.deferred = s.tx.deferred
 	p.size = noteBytes + p.settings.Size() + s.tx.newRowList()
 	if err := s.tx.note(s.account, p.size); err != nil {
 		return err
@@ -296,15 +299,21 @@ func rollbackTo(_ context.Context, s *session, stmt *sql.RollbackTo) error {
 	s.tx.keepSavepoints(s.account, i+1)
 	s.portals.rollbackTo(i)
 	s.tx.group, s.tx.failed, s.tx.channels = p.group, false, s.tx.channels[:p.channels]
+	s.tx.deferred = p.deferred
 	s.settings.RollbackTo(p.settings)
 	return nil
 }
 
-// setConstraints has nothing to do: no constraint of a stream can wait.
-func setConstraints(_ context.Context, s *session, stmt *sql.SetConstraints) error {
+// setConstraints says when the keys and versions of a shared stream are checked. No other constraint can wait.
+func setConstraints(ctx context.Context, s *session, stmt *sql.SetConstraints) error {
 	s.warnOutsideBlock("SET CONSTRAINTS")
 	if stmt.First != "" {
 		return &pgerror.Error{Code: pgerrcode.UndefinedObject, Message: fmt.Sprintf("constraint \"%s\" does not exist", stmt.First)}
+	}
+	unchecked := s.tx.deferred
+	s.tx.deferred = stmt.Deferred && s.tx.block
+	if g := &s.tx.group; unchecked && !stmt.Deferred && g.shared != nil {
+		return s.shared.checkDuplicates(ctx, g.trialUpTo(len(g.payloads)))
 	}
 	return nil
 }

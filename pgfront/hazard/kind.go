@@ -19,12 +19,16 @@ const (
 	NullVersion
 	TrimmedVersions
 	PartialCopy
+	UnnamedSettle
+	UncheckedRead
 
 	TrimmedHistory
 	TrimmedWhileRead
 	ArchivedEntries
 	LateTail
 	EarlierLastval
+	UnassignedIDs
+	SkewedSnapshot
 
 	ReplacedClaim
 	UnguardedLease
@@ -48,12 +52,16 @@ var table = [...]struct{ name, risk string }{
 	NullVersion:     {"null_version", "an expected version is null, so it is not checked"},
 	TrimmedVersions: {"trimmed_versions", "expected versions are used in a stream that is trimmed"},
 	PartialCopy:     {"partial_copy", "a failed COPY leaves rows that the next attempt would double"},
+	UnnamedSettle:   {"unnamed_settle", "rows may still arrive after SETTLE STREAM"},
+	UncheckedRead:   {"unchecked_read", "a SERIALIZABLE transaction appends, and what it has read may have grown"},
 
 	TrimmedHistory:   {"trimmed_history", "a key's history is read without its first entries"},
 	TrimmedWhileRead: {"trimmed_while_read", "parts of a result lack entries that were trimmed meanwhile"},
 	ArchivedEntries:  {"archived_entries", "a local read leaves out archived entries"},
 	LateTail:         {"late_tail", "a tail filters for entries that are before its beginning"},
 	EarlierLastval:   {"earlier_lastval", "lastval() may return the entry of another client of a pool"},
+	UnassignedIDs:    {"unassigned_ids", "a query uses ids or versions that its transaction's rows do not have yet"},
+	SkewedSnapshot:   {"skewed_snapshot", "a transaction sees two streams at different instants"},
 
 	ReplacedClaim:  {"replaced_claim", "a CLAIM ends another one of its session"},
 	UnguardedLease: {"unguarded_lease", "a program renews a lease that a pool may release"},

@@ -13,7 +13,7 @@ import (
 type rangeNode struct {
 	scan  *scanNode
 	width int
-	kinds []string // of each aggregate: count, min, max, since, until
+	kinds []string // of each aggregate: rows, count, min, max, since, until
 }
 
 func (n *rangeNode) children() []planNode { return []planNode{n.scan} }
@@ -43,7 +43,9 @@ func rangeOf(n *aggNode) planNode {
 	appendedAt := (&column{index: scan.rel.Desc().AppendedAt}).String()
 	for _, c := range n.calls {
 		switch c.text {
-		case "count(*)", "count(" + entryID + ")":
+		case "count(*)":
+			out.kinds = append(out.kinds, "rows")
+		case "count(" + entryID + ")":
 			out.kinds = append(out.kinds, "count")
 		case "min(" + entryID + ")":
 			out.kinds = append(out.kinds, "min")
@@ -70,11 +72,16 @@ func (n *rangeNode) open(r *run, outer *frame) (Rows, error) {
 	}
 	rel := r.view(n.scan.rel)
 	stats, _ := implements[relation.RangeStats](rel)
-	total := relation.RangeCount{}
+	total, pending := relation.RangeCount{}, int64(0)
 	for _, s := range spans {
 		c, err := stats.CountRange(r.Ctx, s)
 		if err != nil {
 			return nil, err
+		}
+		if view, ok := implements[relation.Pending](rel); ok { // only a span without bounds has any
+			if pending, err = view.CountPending(r.Ctx, relation.ScanSpec{Entries: s, Columns: n.scan.used}); err != nil {
+				return nil, err
+			}
 		}
 		if c.Count == 0 {
 			continue
@@ -86,7 +93,9 @@ func (n *rangeNode) open(r *run, outer *frame) (Rows, error) {
 	}
 	row := make([]Value, n.width+len(n.kinds))
 	for i, kind := range n.kinds {
-		if row[n.width+i], err = n.result(r.Ctx, rel, kind, total); err != nil {
+		if kind == "rows" {
+			row[n.width+i] = datum.Int(total.Count + pending)
+		} else if row[n.width+i], err = n.result(r.Ctx, rel, kind, total); err != nil {
 			return nil, err
 		}
 	}

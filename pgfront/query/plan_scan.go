@@ -23,6 +23,7 @@ type scanNode struct {
 	name   expr // of the stream of tail(), unless it is a literal
 
 	returned bool // see relation.ScanSpec
+	extreme  bool // likewise
 }
 
 // bound is a condition on entry_id or appended_at whose other side does not depend on the
@@ -276,7 +277,7 @@ func (n *scanNode) open(r *run, outer *frame) (Rows, error) {
 		}
 	}
 	spec := relation.ScanSpec{AppendedAt: appended, Descending: n.desc, Follow: n.follow, Columns: n.used,
-		Prefilters: prefiltersOf(n.filter, &f), Keys: indexKeysOf(rel, n.filter, &f), FirstName: n.firstName(&f)}
+		Prefilters: prefiltersOf(n.filter, &f), Keys: indexKeysOf(rel, n.filter, &f), FirstName: n.firstName(&f), Extreme: n.extreme}
 	spec.Resumes, spec.Returned, spec.Versions = n.follow && n.resumes(appended), n.returned, n.versionSpan(&f)
 	if spec.Limit, err = n.limitHint(&f); err != nil {
 		return nil, err

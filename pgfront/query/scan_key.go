@@ -137,7 +137,7 @@ func firstByKey(n *aggNode) planNode {
 		}
 		if !slices.ContainsFunc(n.calls, other) {
 			first, one := *scan, &constant{value: datum.Int(1), t: datum.Int8OID, typmod: -1}
-			first.desc, first.limit = name == "max", []expr{one}
+			first.desc, first.limit, first.extreme = name == "max", []expr{one}, true
 			return &limitNode{input: &first, limit: one}
 		}
 	}

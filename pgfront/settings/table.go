@@ -204,6 +204,9 @@ func ownSettings(c Node) []*definition {
 		flag("tail_accepts_null", "off", "Whether a tail from null begins with the next entry, as in release 0.3."),
 		flag(ChecksGaps, "off", "Whether the client checks by itself that its ACKs skip no entry."),
 		flag(ClosesToRelease, "off", "Whether the client closes its session cleanly only when it no longer relies on its claims."),
+		{name: "shared_writer", context: contextUser, kind: settingString,
+			category: "Client Connection Defaults / Statement Behavior",
+			text:     "The name under which the session appends to shared streams, for SETTLE STREAM."},
 		{name: "walle.node", value: c.Name, context: contextInternal, kind: settingString, category: "Preset Options", text: "The node that answers."},
 	}
 }

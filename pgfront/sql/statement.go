@@ -289,7 +289,8 @@ type Discard struct {
 // SetConstraints is SET CONSTRAINTS.
 type SetConstraints struct {
 	Source
-	First string // the first constraint that is named; empty with ALL
+	First    string // the first constraint that is named; empty with ALL
+	Deferred bool
 }
 
 // Prepare is PREPARE name (types) AS statement. The parameters are the inner

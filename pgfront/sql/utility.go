@@ -119,7 +119,7 @@ func (p piece) session(src Source, node *pg_query.Node) Statement {
 	case *pg_query.Node_FetchStmt:
 		return fetch(src, n.FetchStmt)
 	case *pg_query.Node_ConstraintsSetStmt:
-		s := &SetConstraints{Source: src}
+		s := &SetConstraints{Source: src, Deferred: n.ConstraintsSetStmt.GetDeferred()}
 		if names := n.ConstraintsSetStmt.GetConstraints(); len(names) > 0 {
 			s.First = names[0].GetRangeVar().GetRelname()
 		}

@@ -49,6 +49,13 @@ type RangeStats interface {
 	CountRange(ctx context.Context, entries Span) (RangeCount, error)
 }
 
+// Pending is implemented by a view whose last rows may have null as their entry_id, because they are not committed.
+// CountRange leaves those out.
+type Pending interface {
+	// CountPending returns how many of them a scan would return. It must follow a CountRange.
+	CountPending(ctx context.Context, spec ScanSpec) (int64, error)
+}
+
 // Verifier is implemented by a relation of which this node may have a copy, which
 // it can check: walle.verify().
 type Verifier interface {

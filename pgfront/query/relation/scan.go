@@ -32,6 +32,8 @@ type ScanSpec struct {
 	// Limit is the number of rows after which the reader will stop, 0 if unknown. It is a hint: rows outside of
 	// AppendedAt do not count.
 	Limit int64
+	// Extreme says that the reader takes the first row for a minimum or a maximum, so Pending rows with null must not come.
+	Extreme bool
 	// Columns says which columns will be looked at; the others may be left null. Nil is all.
 	Columns []bool
 	// Prefilters are conditions of the reader: it will look at no row that fails one. They are a

@@ -1,0 +1,144 @@
+package pgfront
+
+import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/pgfront/hazard"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/relation"
+	"github.com/walle-log/walle/pgfront/rowcodec"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// pendingRows are the rows that a transaction has inserted into a shared stream, as one read sees them. They follow the
+// committed rows, and have null in the columns that the sequencer has yet to assign. Guessing ids would be worse: they
+// may go to other sessions' rows, which a reader that continues from there would skip.
+type pendingRows struct {
+	stream *streamRelation
+	group  *group
+	count  int // the read sees so many of the group's rows
+}
+
+// pending returns the first n rows of the transaction; none unless they are for this stream, and it is shared.
+func (r *streamRelation) pending(n int) pendingRows {
+	g := &r.session.tx.group
+	if g.shared == nil || g.desc().ID != r.desc.ID {
+		n = 0
+	}
+	return pendingRows{stream: r, group: g, count: min(n, len(g.payloads))}
+}
+
+// decide applies ON CONFLICT to the rows for which an implicit transaction has left that to its commit. It comes before
+// the read, which then finds the entries for which rows are skipped.
+func (p pendingRows) decide(ctx context.Context) error {
+	g := p.group
+	undecided := func(rule rowRule) bool { return rule.onConflict != sequencer.Fail && !rule.skipped }
+	if p.count == 0 || !slices.ContainsFunc(g.rules, undecided) {
+		return nil
+	}
+	r, err := p.stream.session.shared.try(ctx, g.trialUpTo(len(g.rules)))
+	if err != nil {
+		return err
+	}
+	for i, rule := range g.rules {
+		switch {
+		case !undecided(rule):
+		case r.Versions[i] == 0:
+			g.rules[i].skipped = true
+		default:
+			g.payloads[i], g.rules[i] = counted(g.desc().Schema, g.payloads[i], rule.onConflict), rowRule{counted: true}
+		}
+	}
+	return nil
+}
+
+// vet returns the error that awaits the commit, if another session has taken the key or the version of a row by then.
+// The read, which ends at commit, would show both rows.
+func (p pendingRows) vet(ctx context.Context, commit replication.EntryID) error {
+	g, shared := p.group, &p.stream.session.shared
+	versioned := func(data []byte) bool { return versionOf(g.desc().Schema, data) != 0 }
+	if commit <= g.vetted || shared.defersChecks() || !slices.ContainsFunc(g.payloads, versioned) {
+		return nil
+	}
+	if err := shared.checkDuplicates(ctx, g.trialUpTo(p.count)); err != nil {
+		return err
+	}
+	if p.count == len(g.payloads) {
+		g.vetted = commit
+	}
+	return nil
+}
+
+// matching returns the rows for a scan that has found the stream at commit.
+func (p pendingRows) matching(ctx context.Context, spec relation.ScanSpec, commit replication.EntryID) ([][]byte, error) {
+	if p.count == 0 || spec.Entries.To <= int64(commit) {
+		return nil, nil
+	}
+	r, g, rows := p.stream, p.group, p.withKeys(spec.Keys)
+	uses := func(column int) bool { return spec.Columns == nil || spec.Columns[column] }
+	usesEntry := !spec.Entries.Full() || uses(entryColumn) || uses(termColumn) || uses(appendedColumn)
+	version, versioned := r.desc.Schema.VersionIndex()
+	showsNull := func(data []byte) bool {
+		return usesEntry || (versioned && uses(dataColumn+version) && versionOf(r.desc.Schema, data) == 0)
+	}
+	if guard := r.session.hazards; g.warned.Due(guard, hazard.UnassignedIDs) && slices.ContainsFunc(rows, showsNull) {
+		if err := g.warned.Check(guard, hazard.UnassignedIDs, errUnassigned(r.desc.Name)); err != nil {
+			return nil, err
+		}
+	}
+	if spec.Extreme || !spec.Entries.Full() {
+		rows = slices.DeleteFunc(rows, showsNull)
+	}
+	if len(rows) == 0 {
+		return nil, nil
+	}
+	return rows, p.vet(ctx, commit)
+}
+
+// withKeys returns the rows that are not skipped. If the reader wants only some keys, it leaves out the others.
+func (p pendingRows) withKeys(wanted []relation.IndexKey) (rows [][]byte) {
+	r, g, keys := p.stream, p.group, make(map[string]bool)
+	if len(wanted) > 0 {
+		for _, key := range storedKeys(r.desc.Schema, wanted[0].Values) {
+			keys[string(key)] = true
+		}
+	}
+	for i, data := range g.payloads[:p.count] {
+		skipped := i < len(g.rules) && g.rules[i].skipped
+		if !skipped && (len(wanted) == 0 || keys[string(keyOf(r.desc.Schema, data))]) {
+			rows = append(rows, data)
+		}
+	}
+	return rows
+}
+
+// decoded is matching, with the values of the rows.
+func (p pendingRows) decoded(ctx context.Context, spec relation.ScanSpec, commit replication.EntryID) ([][]query.Value, error) {
+	payloads, err := p.matching(ctx, spec, commit)
+	if err != nil || len(payloads) == 0 {
+		return nil, err
+	}
+	schema := p.stream.desc.Schema
+	rows, decoder := make([][]query.Value, len(payloads)), rowcodec.NewDecoder(schema, nil)
+	for i, data := range payloads {
+		rows[i] = make([]query.Value, len(p.stream.rel.Columns))
+		if err := decoder.Decode(data, rows[i][dataColumn:]); err != nil {
+			return nil, err
+		}
+		if column, versioned := schema.VersionIndex(); versioned {
+			rows[i][dataColumn+column] = query.Value{}
+			if version := versionOf(schema, data); version != 0 {
+				rows[i][dataColumn+column] = number(version)
+			}
+		}
+	}
+	return rows, nil
+}
+
+// CountPending is relation.Pending's.
+func (v *streamView) CountPending(ctx context.Context, spec relation.ScanSpec) (int64, error) {
+	rows, err := v.found.pending(v.buffered).matching(ctx, spec, v.commit)
+	return int64(len(rows)), err
+}

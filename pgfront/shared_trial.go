@@ -1,0 +1,196 @@
+package pgfront
+
+import (
+	"context"
+	"encoding/binary"
+	"maps"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/sequencer"
+)
+
+// The sequencer decides about a group at its commit. But the client of an open transaction acts on what each statement
+// tells it, so the session asks earlier, in a trial: a request that is decided and not appended. A trial reserves
+// nothing. Where PostgreSQL would make the second of two transactions wait, the second one to commit fails.
+
+// keyedRows finds the rows of a group by their keys.
+type keyedRows struct {
+	keys  []string         // of the group's first rows
+	byKey map[string][]int // the indexes of those rows, ascending
+}
+
+// cover makes k describe exactly these rows. Each statement calls it with the rows before its own, so k drops what a
+// savepoint has taken back before other rows get the same indexes.
+func (k *keyedRows) cover(schema *state.Schema, rows [][]byte) {
+	for len(k.keys) > len(rows) {
+		key := k.keys[len(k.keys)-1]
+		k.keys, k.byKey[key] = k.keys[:len(k.keys)-1], k.byKey[key][:len(k.byKey[key])-1]
+		if len(k.byKey[key]) == 0 {
+			delete(k.byKey, key)
+		}
+	}
+	for i := len(k.keys); i < len(rows); i++ {
+		key := string(keyOf(schema, rows[i]))
+		k.keys, k.byKey[key] = append(k.keys, key), append(k.byKey[key], i)
+	}
+}
+
+func keyOf(schema *state.Schema, data []byte) []byte { return fieldOf(data, schema.Key-1) }
+
+// versionOf returns the version that a row must get, or 0 if it takes the next one or the stream has no key.
+func versionOf(schema *state.Schema, data []byte) int64 {
+	column, versioned := schema.VersionIndex()
+	switch {
+	case !versioned:
+		return 0
+	case schema.IsUnique():
+		return 1
+	}
+	return int64(binary.BigEndian.Uint64(fieldOf(data, column)))
+}
+
+// rowsByKey returns the indexes of the first n rows by their keys.
+func (g *group) rowsByKey(n int) map[string][]int {
+	if g.keyed == nil {
+		g.keyed = &keyedRows{byKey: make(map[string][]int)}
+	}
+	g.keyed.cover(g.desc().Schema, g.payloads[:n])
+	return g.keyed.byKey
+}
+
+// trialFrom returns the rows from start on, after the earlier rows with the same keys.
+func (g *group) trialFrom(start int) *group {
+	byKey, related := g.rowsByKey(start), make(map[string][]int)
+	for _, data := range g.payloads[start:] {
+		if key := keyOf(g.desc().Schema, data); byKey[string(key)] != nil {
+			related[string(key)] = byKey[string(key)]
+		}
+	}
+	earlier := slices.Concat(slices.Collect(maps.Values(related))...)
+	slices.Sort(earlier)
+	trial := &group{shared: g.shared}
+	for n, i := range earlier {
+		trial.payloads = append(trial.payloads, g.payloads[i])
+		if i < len(g.rules) {
+			trial.setRule(n, g.rules[i])
+		}
+	}
+	trial.payloads = append(trial.payloads, g.payloads[start:]...)
+	return trial
+}
+
+// trialUpTo returns a copy of the first n rows.
+func (g *group) trialUpTo(n int) *group {
+	return &group{shared: g.shared, payloads: slices.Clone(g.payloads[:n]), rules: slices.Clone(g.rules[:min(n, len(g.rules))])}
+}
+
+// try returns what the sequencer would answer now if trial were committed.
+func (all *sharedStreams) try(ctx context.Context, trial *group) (sequencer.Result, error) {
+	req := all.request(trial)
+	req.DryRun = true
+	r, err := all.submit(ctx, trial, req)
+	switch {
+	case err == nil:
+		return r, all.checkSkipped(ctx, trial, r.Versions)
+	case engine.KindOf(err) != engine.KindUnknown:
+		return r, err
+	case ctx.Err() != nil: // the outcome is known, since a trial appends nothing
+		return r, context.Cause(ctx)
+	}
+	return r, errUndecided(trial.desc())
+}
+
+// checkDuplicates is try for a caller that only looks for keys and versions that exist. Another session may still fill
+// a hole before the commit.
+func (all *sharedStreams) checkDuplicates(ctx context.Context, trial *group) error {
+	if _, err := all.try(ctx, trial); !isHole(err) {
+		return err
+	}
+	return nil
+}
+
+// checkInserted returns an error if a row that a statement of a transaction block has added, from start on, has a
+// unique key or a version that exists.
+func (all *sharedStreams) checkInserted(ctx context.Context, start int) error {
+	g := &all.session.tx.group
+	if g.shared == nil {
+		return nil
+	}
+	if _, keyed := g.desc().Schema.KeyIndex(); !keyed || !g.mayConflict(start) || all.defersChecks() {
+		return nil
+	}
+	return all.checkDuplicates(ctx, g.trialFrom(start))
+}
+
+// defersChecks reports whether duplicates are left to COMMIT.
+//
+// To resume, walle load of release 0.4 inserts rows that exist, reads from RETURNING how they are stored, and rolls
+// back. It does not say who it is, so it is recognized by the name of that statement and by its setting.
+func (all *sharedStreams) defersChecks() bool {
+	s := all.session
+	return s.tx.deferred || (s.statements["stored"] != nil && s.settings.Get("read_consistency") == "linearizable")
+}
+
+// mayConflict reports whether a row from start on needs a trial. A version that follows one of an earlier row does not,
+// or else a transaction would send the whole history of a key with each new row.
+func (g *group) mayConflict(start int) bool {
+	schema, byKey, latest := g.desc().Schema, g.rowsByKey(start), make(map[string]int64)
+	for _, data := range g.payloads[start:] {
+		key, version := string(keyOf(schema, data)), versionOf(schema, data)
+		previous, seen := latest[key]
+		if earlier := byKey[key]; !seen && earlier != nil {
+			previous = versionOf(schema, g.payloads[earlier[len(earlier)-1]])
+		}
+		if version != 0 && (previous == 0 || version != previous+1) {
+			return true
+		}
+		latest[key] = version
+	}
+	return false
+}
+
+// counted returns a row that ON CONFLICT has not skipped in a trial, in a form that fails if it has a conflict later.
+func counted(schema *state.Schema, data []byte, onConflict sequencer.OnConflict) []byte {
+	if onConflict == sequencer.SkipKnown || schema.IsUnique() { // version 1 demands that the key is still new
+		data = slices.Clone(data)
+		binary.BigEndian.PutUint64(fieldOf(data, schema.Version-1), 1)
+	}
+	return data
+}
+
+// checkSkipped returns an error if a trial has skipped a row for an entry beyond the transaction's pin: its key would
+// be both taken and absent. versions are those of the trial's result.
+func (all *sharedStreams) checkSkipped(ctx context.Context, trial *group, versions []int64) error {
+	desc := trial.desc()
+	p := all.session.tx.pins.of(desc.ID)
+	if p == nil || !slices.Contains(versions, 0) {
+		return nil
+	}
+	req := keys.Request{Column: desc.Schema.Key - 1,
+		ReadRequest: engine.ReadRequest{Stream: desc.ID, Config: desc.Config, From: p.Commit + 1}}
+	needed := make(map[string]int64) // the version of each key that the transaction has to see
+	for i, data := range trial.payloads {
+		if versions[i] != 0 {
+			continue
+		}
+		key, version := keyOf(desc.Schema, data), versionOf(desc.Schema, data)
+		if trial.rules[i].onConflict == sequencer.SkipKnown {
+			version = 1
+		}
+		req.Keys, needed[string(key)] = append(req.Keys, key), max(needed[string(key)], version)
+	}
+	scan, err := all.session.server.cfg.Keys.Read(ctx, req)
+	if err != nil {
+		return p.explain(err)
+	}
+	defer scan.Close()
+	for scan.Next(ctx) {
+		if e := scan.Entry(); versionOf(desc.Schema, e.Data) <= needed[string(keyOf(desc.Schema, e.Data))] {
+			return p.errChanged("got a row with a conflicting key")
+		}
+	}
+	return p.explain(scan.Err())
+}

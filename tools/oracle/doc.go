@@ -11,6 +11,8 @@
 //	                                            tokens of these queries exchanged: reaches more, and has to be read
 //	go run ./tools/oracle -walle ./walle        random columns, rows and queries on a stream of that program, and
 //	                                            on a table; -only prints the statements that make a case's stream
+//	go run ./tools/oracle -walle ./walle -transactions -n 1000
+//	                                            interleaved transactions of two or three sessions on a shared stream
 //	go run ./tools/oracle a.sql b.sql           PostgreSQL runs these files; every SELECT in them is answered
 //	                                            here too, over PostgreSQL's tables
 //
@@ -21,5 +23,6 @@
 // catalog.go chooses what may be called, literal.go has the values, expression.go and
 // statement.go and correlated.go make statements, postgres.go and local.go answer them, campaign.go runs and
 // compares, shrink.go makes cases small. script.go runs files, mutant.go changes
-// queries that there are. table.go makes columns and rows, and streams.go runs them.
+// queries that there are. table.go makes columns and rows, and streams.go runs them. interleaving.go makes transactions,
+// transactions.go runs them, and judge.go says which answers are valid.
 package main

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -33,8 +34,12 @@ func run(args []string) error {
 	known := flags.Bool("listed", false, "show the listed differences too")
 	dsn := flags.String("dsn", "", "ask this `server` instead of starting one")
 	program := flags.String("walle", "", "compare streams with columns in a node of this `program` with tables")
+	interleaved := flags.Bool("transactions", false, "with -walle: run -n interleavings of transactions on a shared stream")
 	if err := flags.Parse(args); err != nil {
 		return err
+	}
+	if *interleaved && *program == "" {
+		return errors.New("-transactions needs -walle")
 	}
 	if *change != "" {
 		var err error
@@ -53,6 +58,9 @@ func run(args []string) error {
 		*dsn = o.DSN()
 	}
 	c.dsn = *dsn
+	if *interleaved {
+		return c.transactions(ctx, *program, os.Stdout)
+	}
 	run := c.run
 	if files := flags.Args(); len(files) > 0 {
 		run = func(ctx context.Context) (*findings, error) { return c.scripts(ctx, files) }

@@ -31,7 +31,7 @@ func newCompactor(db *pebble.DB, failure *failure, room *compactionRoom) *compac
 	return &compactor{db: db, failure: failure, room: room, ctx: ctx, cancel: cancel}
 }
 
-// add has a span compacted later. The caller must be a user of the store.
+// add has a span compacted later. The caller must be a user of the store, or the merger.
 func (c *compactor) add(span pebble.KeyRange) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -43,6 +43,13 @@ func (c *compactor) add(span pebble.KeyRange) {
 	if c.spans = append(c.spans, span); len(c.spans) == 1 {
 		c.runs.Go(func() { c.run(span) })
 	}
+}
+
+// idle reports whether no span is being compacted.
+func (c *compactor) idle() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return len(c.spans) == 0
 }
 
 func (c *compactor) stop() {

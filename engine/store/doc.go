@@ -123,5 +123,5 @@
 // # The cost of a write
 //
 // Each byte is written twice, to the journal and to a blob file. Compactions rewrite only keys, of about
-// 12 bytes a pack.
+// 12 bytes a pack. A quiet node writes its packs again to merge small files: see merger.
 package store

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
@@ -31,8 +32,9 @@ type table struct {
 type blobID uint64
 
 type blobFile struct {
-	path string
-	size uint64
+	path   string
+	size   uint64
+	values uint64 // the length of its packs, before compression
 }
 
 var (
@@ -76,7 +78,7 @@ func (f *files) layoutOf(span pebble.KeyRange) (*layout, error) {
 		if !ok {
 			return blobFile{}, false
 		}
-		return blobFile{f.blobPath(file.FileNum), file.Size}, true
+		return blobFile{f.blobPath(file.FileNum), file.Size, file.ValueSize}, true
 	}
 	return l, nil
 }
@@ -85,6 +87,17 @@ func (f *files) layoutOf(span pebble.KeyRange) (*layout, error) {
 func sameType[T ~uint64](_ T, id blobID) T { return T(id) }
 
 func (l *layout) close() { l.pin.Close() } // errors of its reads are of no interest
+
+// spanOf returns the span of the tables that refer to some blob files.
+func (l *layout) spanOf(wanted func(blobID) bool) pebble.KeyRange {
+	span := pebble.KeyRange{Start: allEntries.End, End: allEntries.Start}
+	for _, t := range l.tables {
+		if b := t.bounds(); slices.ContainsFunc(t.blobs, wanted) {
+			span = pebble.KeyRange{Start: minKey(span.Start, b.Start), End: maxKey(span.End, b.End)}
+		}
+	}
+	return span
+}
 
 // bounds returns the span of the table's keys.
 func (t *table) bounds() pebble.KeyRange {

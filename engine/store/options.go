@@ -120,6 +120,9 @@ func pebbleOptions(c Config, fs vfs.FS, created bool, hot *hotStreams, log logge
 			return 1, 2
 		},
 		MaxOpenFiles: cmp.Or(c.OpenFiles, 4096),
+		// A start reads the whole manifest, and each checkpoint adds to it. Pebble's own limit is 128 MiB. A database
+		// with many files exceeds this limit until it has changed as many files as it has.
+		MaxManifestFileSize: min(1<<20, int64(c.MemTableBytes)/8),
 
 		// Write unsynced log data to the disk in the background, half a MiB at a time.
 		// Then the sync after a large group has little left to do.

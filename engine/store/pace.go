@@ -12,6 +12,7 @@ import (
 type pace struct {
 	hurryAt int64 // value of filled from which on a flush does not pause
 
+	total   atomic.Int64 // bytes applied since the start
 	filled  atomic.Int64 // bytes applied since the last flush began
 	applied atomic.Int64 // when the last batch was applied, in Unix nanoseconds
 	outputs atomic.Int64 // files that compactions are writing
@@ -38,6 +39,7 @@ const (
 )
 
 func (p *pace) batchApplied(bytes int) {
+	p.total.Add(int64(bytes))
 	p.filled.Add(int64(bytes))
 	p.applied.Store(time.Now().UnixNano())
 }

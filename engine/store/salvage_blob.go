@@ -2,7 +2,6 @@ package store
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/cockroachdb/pebble/v2"
 )
@@ -26,12 +25,7 @@ func (v *salvager) replaceBlob(damaged *damagedFile) (replaced bool, err error) 
 	if err := v.checkRoomFor(2 * file.size); err != nil {
 		return false, err
 	}
-	span := pebble.KeyRange{Start: allEntries.End, End: allEntries.Start}
-	for _, t := range l.tables {
-		if b := t.bounds(); slices.Contains(t.blobs, damaged.blob) {
-			span = pebble.KeyRange{Start: minKey(span.Start, b.Start), End: maxKey(span.End, b.End)}
-		}
-	}
+	span := l.spanOf(func(id blobID) bool { return id == damaged.blob })
 	b := s.db.NewBatch()
 	if err := v.copyPacks(b, l, span, damaged.blob); err != nil {
 		return false, errors.Join(err, b.Close())
@@ -54,9 +48,9 @@ func (v *salvager) copyPacks(b *pebble.Batch, l *layout, span pebble.KeyRange, f
 	blobs := v.store.files.newBlobReader(l)
 	defer blobs.close()
 	for valid := it.First(); valid && err == nil; valid = it.Next() {
-		if v := it.LazyValue(); v.Fetcher != nil && blobID(v.Fetcher.BlobFileID) == file {
+		if blobOf(it) == file {
 			var value []byte
-			if value, _, err = blobs.read(v); err == nil {
+			if value, _, err = blobs.read(it.LazyValue()); err == nil {
 				err = b.Set(it.Key(), value, nil)
 			}
 		}

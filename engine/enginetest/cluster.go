@@ -48,6 +48,8 @@ type Node struct {
 	Calls  *rpc.Mux       // has only the handlers of the engine after each start
 	// Wrap, if set, wraps the store at the next start.
 	Wrap func(node.Storage) node.Storage
+	// TuneStore, if set, changes the store's configuration at the next start.
+	TuneStore func(*store.Config)
 	// Tune, if set, changes the engine's configuration at the next start.
 	Tune func(*engine.Config)
 
@@ -161,7 +163,11 @@ func (n *Node) fail(err error) { n.cluster.t.Errorf("node %s failed: %v", n.Peer
 func (n *Node) listen() {
 	t := n.cluster.t
 	t.Helper()
-	s, err := store.Open(store.Config{Dir: "/" + n.Peer.Name, FS: n.fs, OnFatal: n.fail})
+	disk := store.Config{Dir: "/" + n.Peer.Name, FS: n.fs, OnFatal: n.fail}
+	if n.TuneStore != nil {
+		n.TuneStore(&disk)
+	}
+	s, err := store.Open(disk)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -136,6 +136,7 @@ func (s *Server) makeSession(c *login.Client) *session {
 	session.slots = slots.Manager{Cluster: s.cluster, Session: slotsSession{session}}
 	if c.Replication {
 		session.subscriber = &subscriber{session: session}
+		session.slots.Connected()
 	}
 	session.view = &querySession{Session: &session.settings, session: session}
 	session.settings = settings.NewSession(s.settings, settingsOwner{session}, c.User)

@@ -132,6 +132,10 @@ func (r *replica) stop() {
 func TestReplication(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
+	t.Run("interrupted", func(t *testing.T) { // alone, since it drops the sync slots that have no stream yet
+		numbers(t, c, "interrupted")
+		testSyncInterrupted(t, c)
+	})
 	for name, test := range map[string]func(*testing.T, *sqltests.Cluster, *pgx.Conn){
 		"resume": testSlotResumes, "temporary": testTemporarySlot, "snapshot": testSlotSnapshot, "ended": testStreamingEnds,
 		"elsewhere": testPositionFromElsewhere, "sums": testSums, "stored": testStoredPositions, "earlier": testEarlierPosition,

@@ -88,7 +88,7 @@ func (s subscriptions) withholding() (address string, release func()) {
 }
 
 // restored: a subscriber that has lost its last rows, together with its position, gets them again. One that has no
-// position is warned that it follows its slot.
+// position follows its slot, and is warned only if a statement has moved that.
 func (s subscriptions) restored() {
 	const rewind = "SELECT pg_replication_origin_advance('pg_' || oid, '%s') FROM pg_subscription WHERE subname = 'restored'"
 	ids := s.filled("restored")
@@ -101,11 +101,12 @@ func (s subscriptions) restored() {
 
 	s.disable("restored")
 	mustExec(s, s.pg, fmt.Sprintf(rewind, "0/0"), "ALTER SUBSCRIPTION restored ENABLE")
-	s.logs(`no position of its own, and goes on with entry 4 of replication slot "restored"`)
+	waitFor(s.T, s.walle, "1", "SELECT count(*)::text FROM pg_stat_replication WHERE application_name = 'restored'")
 	s.disable("restored")
 	mustExec(s, s.walle, "ALTER CONSUMER restored RESTART FROM 3")
 	mustExec(s, s.pg, "ALTER SUBSCRIPTION restored ENABLE")
 	s.logs(`no position of its own, and goes on with entry 3 of replication slot "restored"`)
+	waitFor(s.T, s.pg, "false", fmt.Sprintf(`SELECT (pg_read_file('%s') ~ 'entry 4 of replication slot "restored"')::text`, s.server.Log()))
 }
 
 // filtered: PostgreSQL confirms the rows that a trigger discards, but does not store their position. The subscription

@@ -16,7 +16,7 @@
 //	    that the slot cannot have sent.                                               slot.go, sync.go
 //	R5  A message's position plus its length never counts for a later entry in silence.
 //	    Many clients confirm that sum.                                                         sum.go
-//	R6  A table is not handed over before the apply worker knows where its slot is.            handover.go
+//	R6  A table is not handed over before it has all that the apply worker has discarded.      handover.go
 //
 // Start at Sender.Run.
 package logical

@@ -4,6 +4,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/replication"
 )
 
 // PostgreSQL fills a new table through a second slot, up to the position of its apply worker, which has discarded
@@ -14,10 +15,18 @@ import (
 //	3. Before the keepalive with that position arrives, it tells the sync worker to catch up with 0/0.
 //	4. The sync worker is there already, and calls the table filled. The apply worker adds entry 101.
 //
-// To send the keepalive in one packet with the answer to START_REPLICATION would only make that rarer. Instead the
-// sync worker has to show that its goal is beyond its start (R6). It compares the two after each commit, so it first
-// gets an empty transaction that ends at its start, and then a keepalive beyond that. If it stops without answering
-// the keepalive, it gets an error before it has committed that the table is filled, and PostgreSQL tries again.
+// To send the keepalive in one packet with the answer to START_REPLICATION would only make that rarer. Nor can the
+// two slots be compared: a sync worker says neither where it has stopped nor to which subscription it belongs.
+// Instead a table is handed over only if both of these hold (R6):
+//
+//   - The sync worker's goal is beyond its start. The worker compares the two after each commit, so it first gets an
+//     empty transaction that ends at its start, and then a keepalive beyond that, which it has to answer.
+//   - The sync worker had its goal by then. It waits for one only while there is an apply worker. Otherwise it begins
+//     to stream, and the next apply worker can end the sync anywhere. So an apply worker that comes back without its
+//     position first interrupts the syncs that may be its own: see Slot.InterruptsSyncs.
+//
+// Otherwise the sync worker gets an error before it has committed that the table is filled. PostgreSQL tries again,
+// and keeps the rows. TestEveryHandOver explores all interleavings of the two workers.
 
 // SyncOrigin is where the slot of a sync worker begins. Any position that an apply worker has heard is beyond it.
 const SyncOrigin LSN = commitOffset
@@ -42,5 +51,18 @@ func (s *Sender) checkHandOver() error {
 	}
 	return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "table synchronization has stopped too early").
 		WithDetail("The subscription's apply worker may have discarded entries that the table does not have yet.").
+		WithHint("PostgreSQL tries again. No rows are lost.")
+}
+
+// InterruptsSyncs reports whether an apply worker that asks for a position, and goes on after an entry, must first
+// interrupt the syncs of its stream. The first worker of a slot need not: only an earlier one could have begun a sync.
+func (s Slot) InterruptsSyncs(asked LSN, after replication.EntryID) bool {
+	return !s.New && (asked == 0 || asked.Entry() < after)
+}
+
+// ErrInterrupted is the error of a sync worker whose slot was restarted or dropped after the worker had connected.
+func ErrInterrupted() error {
+	return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "table synchronization was interrupted").
+		WithDetail("A subscription has connected again without its position, and could end the synchronization too early.").
 		WithHint("PostgreSQL tries again. No rows are lost.")
 }

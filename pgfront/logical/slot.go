@@ -19,6 +19,8 @@ type Slot struct {
 	// Unused says that the slot has sent nothing since it was created or restarted. A subscriber that is beyond it has
 	// its position from elsewhere: from another stream, or from before a restore or a recovery.
 	Unused bool
+	// New says that the slot is unused, and was never restarted.
+	New bool
 	// Resends says that a subscriber that is behind the slot gets its entries again. That is right only for PostgreSQL,
 	// which stores its position with its rows, and only unless a statement has moved the slot to skip entries.
 	// Other clients may ask for the same position at each start.

@@ -22,7 +22,8 @@ type cursor struct {
 	reader    *consumer.Reader // nil for a temporary slot
 	temporary *temporarySlot
 	created   time.Time
-	hasMoved  bool // it had confirmed entries, or had just been restarted, when it was claimed
+	hasMoved  bool   // it had confirmed entries, or had just been restarted, when it was claimed
+	startID   uint64 // of its consumer, as it was claimed or bound
 
 	stream state.Desc
 	after  replication.EntryID // the last entry that is not to be sent
@@ -53,6 +54,7 @@ func (m *Manager) open(ctx context.Context, name string) (*cursor, error) {
 	c.slot = logical.Slot{Name: name, Confirmed: c.reader.Position(),
 		History: logical.History{Stream: kept.Stream, Recovered: kept.Start.Recovered}}
 	c.slot.Unused = !c.reader.Acked() && !logical.IsSyncSlot(name) // see openOrReplace
+	c.slot.New, c.startID = c.slot.Unused && !c.hasMoved, kept.StartID
 	c.slot.Resends = m.Session.IsSubscription() && !c.reader.Moved()
 	return c, nil
 }

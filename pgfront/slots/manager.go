@@ -63,6 +63,8 @@ type Manager struct {
 	Session Session
 
 	checked replication.StreamID // the publication that was last checked, until a slot is created
+	// atConnect is the catalog when a subscriber connected, or last created a slot; nil once it has begun to stream.
+	atConnect *state.Snapshot
 
 	mu        sync.Mutex // guards what follows, and the values of the map
 	temporary map[string]*temporarySlot
@@ -142,6 +144,9 @@ func (m *Manager) Create(ctx context.Context, c logical.CreateSlot) error {
 	_, _, err = m.consumers().Create(ctx, req)
 	if engine.KindOf(err) == engine.KindExists {
 		return errExists(c.Slot)
+	}
+	if m.atConnect != nil {
+		m.atConnect = m.Cluster.Catalog.Snapshot()
 	}
 	return err
 }

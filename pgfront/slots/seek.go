@@ -136,21 +136,25 @@ func (c *cursor) start(ctx context.Context, after replication.EntryID) error {
 		return err
 	}
 	at := state.Position{Entry: after, Recovered: history.Recovered}
-	_, err := known.StartConsumer(ctx, c.reader.Log(), c.stream.ID, at)
-	return err
+	bound, err := known.StartConsumer(ctx, c.reader.Log(), c.stream.ID, at)
+	if err != nil {
+		return err
+	}
+	c.startID = bound.Consumer.StartID
+	return nil
 }
 
-// warnOfNoPosition warns a subscription that asks for no position, if its slot has moved. Such a subscription follows
-// the slot, and nothing shows whether its table ends there. Other clients do that as a matter of course.
+// warnOfNoPosition warns a subscription that asks for no position, if a statement has moved its slot. Such a
+// subscription follows the slot, and nothing shows whether its table ends there.
 func (c *cursor) warnOfNoPosition(asked logical.LSN) {
-	if asked != 0 || !c.hasMoved || !c.manager.Session.IsSubscription() {
+	if asked != 0 || !c.hasMoved || !c.reader.Moved() || !c.manager.Session.IsSubscription() {
 		return
 	}
 	c.manager.Session.Notice("WARNING", pgerror.Newf(pgerrcode.Warning,
 		"subscription has no position of its own, and goes on with entry %d of replication slot \"%s\"",
 		uint64(c.after+1), c.slot.Name).
-		WithDetail("If the subscriber was restored from a backup, its table may lack earlier entries. "+
-			"If the slot was moved back, the table gets entries again.").
+		WithDetail("If the slot was moved forward, the table lacks entries. "+
+			"If it was moved back, the table gets entries again.").
 		WithHint("If the table is ready and does not end with entry %d, run ALTER CONSUMER %s RESTART FROM its next entry.",
 			uint64(c.after), quote.Name(c.slot.Name)).
 		WithFact("next_entry_id", uint64(c.after+1)))

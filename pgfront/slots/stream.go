@@ -28,6 +28,8 @@ type sending struct {
 
 // Stream runs START_REPLICATION. It returns nil when the client has sent CopyDone. timeout is as in logical.Sender.
 func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, timeout time.Duration) error {
+	atConnect := m.atConnect
+	m.atConnect = nil
 	c, err := m.openOrReplace(ctx, cmd.Slot)
 	if err != nil {
 		return err
@@ -37,8 +39,14 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 	if err != nil {
 		return err
 	}
-	asked := cmd.Asked(plugin)
+	asked, interrupted := cmd.Asked(plugin), atConnect != nil && c.isInterrupted(atConnect)
 	if err := c.seek(ctx, plugin.Publication(), asked); err != nil {
+		return c.finishSync(ctx, err)
+	}
+	if interrupted { // after seek, so that the slot holds its entries until the next attempt
+		return logical.ErrInterrupted()
+	}
+	if err := c.interruptSyncs(ctx, asked); err != nil {
 		return err
 	}
 	c.warnOfNoPosition(asked)
@@ -67,14 +75,15 @@ func (m *Manager) Stream(ctx context.Context, cmd logical.Start, client Client, 
 	if err := client.Begin(); err != nil {
 		return err
 	}
-	return sender.Run(ctx, c.after)
+	return c.finishSync(ctx, sender.Run(ctx, c.after))
 }
 
 // openOrReplace opens a slot, and creates it again if it is one that fills a new table.
 //
 // PostgreSQL drops such a slot before it commits that the table is filled. If it crashes in between, or the answer to
 // the drop is lost, it asks for the slot for ever. A new slot does no harm: the subscriber has kept its position, and
-// it comes here only while the subscription's own slot is streaming, so the stream is still the same.
+// it comes here only while the subscription's own slot is streaming, so the stream is still the same. The worker that
+// finds no slot counts as interrupted, and the next one goes on.
 func (m *Manager) openOrReplace(ctx context.Context, name string) (*cursor, error) {
 	c, err := m.open(ctx, name)
 	if !logical.IsSyncSlot(name) || !pgerror.HasCode(err, pgerrcode.UndefinedObject) {

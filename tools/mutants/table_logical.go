@@ -52,6 +52,10 @@ func logicalMutants() []mutant {
 			old: "length < perEntry {", new: "length <= perEntry {"},
 		{name: "a sync worker may stop at its start", file: "handover.go", rests: "R6",
 			old: "s.reported > s.SyncFrom", new: "s.reported >= s.SyncFrom"},
+		{name: "a sync goes on when its apply worker comes back", file: "handover.go", rests: "R6",
+			old: "return !s.New && ", new: "return false && "},
+		{name: "a sync goes on if the slot of its apply worker has not moved", file: "handover.go", rests: "R6",
+			old: "asked == 0 || ", new: ""},
 		{name: "a sync worker answers before it has looked at its goal", file: "handover.go", rests: "R6",
 			old: "[]byte{'C', 0}", new: "[]byte{'O', 0}"},
 	}

@@ -1,0 +1,51 @@
+// Package progress has timeouts that measure how long work has stood still, and not how long it takes.
+//
+// No fixed timeout suits bulk data: 16 MB cross one link in 10 ms, and another in 13 s. A timeout that is too short for
+// the link fails every attempt. So the code that moves the bytes calls Report, and each caller above it that has used
+// WithTimeout waits anew. The context connects the two, so the layers between them need not know.
+//
+// Report only work that is done and kept, such as a piece that has arrived. A retry or a heartbeat is no progress.
+package progress
+
+import (
+	"context"
+	"time"
+)
+
+type observerKey struct{}
+
+// Report says that the work of ctx has advanced. Any goroutine may call it.
+func Report(ctx context.Context) {
+	if observe, ok := ctx.Value(observerKey{}).(func()); ok {
+		observe()
+	}
+}
+
+// WithObserver returns a context whose reports call observe, and are then passed on to parent. observe must not block.
+func WithObserver(parent context.Context, observe func()) context.Context {
+	return context.WithValue(parent, observerKey{}, func() {
+		observe()
+		Report(parent)
+	})
+}
+
+// WithTimeout returns a context that ends once there has been no report for timeout. It has no deadline of its own, and
+// its cause is context.DeadlineExceeded.
+func WithTimeout(parent context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return WithTimeoutCause(parent, timeout, context.DeadlineExceeded)
+}
+
+// WithTimeoutCause is WithTimeout with another cause.
+func WithTimeoutCause(parent context.Context, timeout time.Duration, cause error) (context.Context, context.CancelFunc) {
+	ctx, cancel := context.WithCancelCause(parent)
+	timer := time.AfterFunc(timeout, func() { cancel(cause) })
+	restart := func() {
+		if ctx.Err() == nil {
+			timer.Reset(timeout)
+		}
+	}
+	return WithObserver(ctx, restart), func() {
+		cancel(nil)
+		timer.Stop()
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -87,7 +88,7 @@ func (e *Engine) refresh(ctx context.Context, id replication.StreamID, config re
 		return nil
 	}
 	links, asked := e.cfg.Links(), e.cfg.Clock.Now()
-	limited, cancel := context.WithTimeout(ctx, refreshTimeout)
+	limited, cancel := progress.WithTimeout(ctx, refreshTimeout)
 	defer cancel()
 	_, err := e.ReadPoint(limited, id, config)
 	if still, _ := e.freshness(id, config); !still { // a recovery has made this node forget what it knew

@@ -77,11 +77,24 @@ func (p *page) load(storage node.Storage, run node.ScanRequest) error {
 	return err
 }
 
-// receive fills p with the next entries of a member's scan, which is at the beginning of
-// run. If ctx ends meanwhile, the scan is closed.
+// receive is like load, for the scan of a member. If ctx ends first, the entries keep arriving, and the next call takes
+// them. A follower interrupts its read for each heartbeat, so a large entry on a slow link would otherwise never arrive.
 func (p *page) receive(ctx context.Context, m *memberScan, run node.ScanRequest) error {
-	defer context.AfterFunc(ctx, m.cancel)()
-	p.fill(m.scan, run)
+	m.reader.Store(&ctx)
+	if m.filled == nil {
+		next, filled := *p, make(chan page, 1)
+		p.Batch, p.at, m.filled = store.Batch{}, 0, filled
+		go func() {
+			next.fill(m.scan, run)
+			filled <- next
+		}()
+	}
+	select {
+	case *p = <-m.filled:
+		m.filled = nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	if len(p.Entries) > 0 {
 		return nil
 	}

@@ -6,8 +6,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
@@ -31,6 +33,8 @@ func (e *Engine) otherMembers(c replication.Configuration) []replication.NodeID 
 type memberScan struct {
 	scan   node.Scanner
 	cancel context.CancelFunc
+	reader atomic.Pointer[context.Context] // of the latest call, which gets the reports of progress
+	filled chan page                       // gets the page that is being received; nil if none is
 }
 
 // refuseVoid returns an error if a member still has a replica from before the loss of a majority, without which the
@@ -69,17 +73,23 @@ func (e *Engine) scanMember(ctx context.Context, member replication.NodeID, run 
 	}
 	life, cancel := context.WithCancel(e.closing)
 	stop := context.AfterFunc(ctx, cancel) // while it opens
-	scan, err := e.cfg.Peers.Scan(life, member, run)
+	m := &memberScan{cancel: cancel}
+	m.reader.Store(&ctx)
+	scan, err := e.cfg.Peers.Scan(progress.WithObserver(life, func() { progress.Report(*m.reader.Load()) }), member, run)
 	stop()
 	if err != nil {
 		cancel()
 		return nil, err
 	}
-	return &memberScan{scan: scan, cancel: cancel}, nil
+	m.scan = scan
+	return m, nil
 }
 
 func (m *memberScan) Close() error {
 	m.cancel()
+	if m.filled != nil {
+		<-m.filled
+	}
 	return m.scan.Close()
 }
 

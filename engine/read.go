@@ -378,11 +378,11 @@ func (s *scanner) nextRemote(ctx context.Context) (*replication.Entry, error) {
 		if err == nil {
 			return e, nil
 		}
-		if cerr := s.closeRemote(); cerr != nil {
-			err = errors.Join(err, cerr)
-		}
 		if ctx.Err() != nil || s.engine.closing.Err() != nil {
 			return nil, s.engine.ended(ctx, "read", s.req.Stream)
+		}
+		if cerr := s.closeRemote(); cerr != nil {
+			err = errors.Join(err, cerr)
 		}
 		if f := s.engine.failure("read", s.req.Stream, FromPeer(err)); worst == nil || informative(f.Kind) > informative(worst.Kind) {
 			worst = f

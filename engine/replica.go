@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
 )
@@ -26,7 +27,7 @@ func (e *Engine) CallMember(ctx context.Context, id replication.StreamID, config
 		if failed = e.refuseVoid(ctx, member, id); failed != nil {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, e.cfg.QuestionTimeout)
+		limited, cancel := progress.WithTimeout(ctx, e.cfg.QuestionTimeout)
 		answer, err := e.cfg.Peers.Call(limited, member, method, body)
 		cancel()
 		failed = FromPeer(err)

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -285,7 +286,7 @@ func (s *Scrubber) Results(ctx context.Context, member replication.NodeID, ids [
 	if member == s.cfg.Self {
 		return s.resultsHere(ids), nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, s.cfg.Timeout)
+	ctx, cancel := progress.WithTimeout(ctx, s.cfg.Timeout)
 	defer cancel()
 	answer, err := rpc.CallWords(ctx, s.cfg.Peers, member, rpc.Scrubbed, rpc.Encode(ids...), 4*len(ids))
 	if err != nil {

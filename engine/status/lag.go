@@ -10,6 +10,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -79,7 +80,7 @@ func (in *Inspector) commitsOfMembers(ctx context.Context, streams map[replicati
 		}
 	}
 	delete(shared, in.cfg.Self)
-	ctx, cancel := context.WithTimeout(ctx, in.cfg.Timeout)
+	ctx, cancel := progress.WithTimeout(ctx, in.cfg.Timeout)
 	defer cancel()
 	reported := make(map[replication.NodeID]commits)
 	var asking sync.WaitGroup

@@ -70,6 +70,9 @@ func (n *Net) Call(ctx context.Context, to replication.NodeID, method string, bo
 	answer, err := n.call(ctx, to, method, body)
 	if err != nil {
 		awaitDeadline(ctx)
+		if err == context.Canceled && context.Cause(ctx) == context.DeadlineExceeded { // see progress.WithTimeout
+			err = context.DeadlineExceeded
+		}
 		if p := n.peer(to); p != nil && p.status().Absent {
 			err = absentError{err}
 		}
@@ -90,11 +93,13 @@ func (n *Net) call(ctx context.Context, to replication.NodeID, method string, bo
 	if err != nil {
 		return nil, err
 	}
-	var a answer
-	if err := s.RecvMsg(&a); err != nil {
+	var reply rawMessage
+	if err := receiveReply(ctx, s, &reply); err != nil {
 		return nil, answerError(s, err)
 	}
-	return a.body, nil
+	var a answer
+	err = decode(reply.bytes, &a)
+	return a.body, err
 }
 
 // awaitDeadline waits for ctx to end if its deadline has passed. gRPC and the other node use
@@ -112,11 +117,15 @@ func (n *Net) ask(ctx context.Context, to replication.NodeID, method string, req
 	if p == nil {
 		return nil, fmt.Errorf("%w: no such peer", ErrNotSent)
 	}
-	conn, err := p.conn(n, &p.calls, askWindow)
+	slot := &p.calls
+	if method == methodScan {
+		slot = &p.scans
+	}
+	conn, err := p.conn(n, slot, askWindow)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotSent, err)
 	}
-	return open(n.withHandshake(ctx, to), conn, method, req)
+	return open(metadata.AppendToOutgoingContext(n.withHandshake(ctx, to), replyPartsKey, "1"), conn, method, req)
 }
 
 func open(ctx context.Context, conn *grpc.ClientConn, method string, req layout) (grpc.ClientStream, error) {
@@ -161,7 +170,7 @@ func (n *Net) serveCall(s grpc.ServerStream) error {
 	if err != nil {
 		return handlerError(s, err)
 	}
-	return s.SendMsg(&answer{body})
+	return sendReply(s, encode(&answer{body}))
 }
 
 // untilClose returns a context that ends with ctx, or at Close.

@@ -12,8 +12,8 @@
 //	bulk   back-fill of gaps; no amount of it delays the live lane
 //
 // The node with the smaller id dials. If a lane stays down, the other one dials too: it may
-// have moved. A new stream replaces the one before, so there is one of each. Scans and calls
-// use a third connection, which the calling node dials when it needs it, and pipes a fourth.
+// have moved. A new stream replaces the one before, so there is one of each. Calls, scans and
+// pipes each have another connection, which the calling node dials when it needs it.
 //
 //	Send -> queue (bounded) -> writer goroutine -> frame -> stream -> reader -> Deliver
 //

@@ -55,8 +55,9 @@ type peer struct {
 
 	mu      sync.Mutex // guards what follows
 	address address
-	calls   *grpc.ClientConn // for scans and calls, made when first needed
-	pipes   *grpc.ClientConn // likewise for pipes, so that no scan delays them
+	calls   *grpc.ClientConn // for calls, made when first needed
+	scans   *grpc.ClientConn // likewise for scans, which fill the buffers of a slow link
+	pipes   *grpc.ClientConn // likewise for pipes
 }
 
 func (n *Net) newPeer(info Peer) *peer {
@@ -90,12 +91,12 @@ func (p *peer) closeCalls() {
 }
 
 func (p *peer) closeCallsLocked() {
-	for _, conn := range []*grpc.ClientConn{p.calls, p.pipes} {
+	for _, conn := range []*grpc.ClientConn{p.calls, p.scans, p.pipes} {
 		if conn != nil {
 			conn.Close()
 		}
 	}
-	p.calls, p.pipes = nil, nil
+	p.calls, p.scans, p.pipes = nil, nil, nil
 }
 
 // send queues e for the peer.
@@ -107,7 +108,7 @@ func (p *peer) send(e *replication.Envelope) {
 	p.live.queue.put(e)
 }
 
-// conn returns the connection in slot, which is calls or pipes.
+// conn returns the connection in slot, which is calls, scans or pipes.
 func (p *peer) conn(n *Net, slot **grpc.ClientConn, window int32) (*grpc.ClientConn, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -28,13 +28,6 @@ func (r *scanRequest) code(c *coder) {
 
 func (r *scanRequest) size() int { return fixedSize }
 
-// batch is a frame of a scan: entries up to its end, the first one without references to an
-// earlier one. It is encoded entry by entry, because the handler reuses the memory of an entry.
-type batch struct{ entries coder }
-
-func (b *batch) code(c *coder) { c.b = append(c.b, b.entries.b...) }
-func (b *batch) size() int     { return len(b.entries.b) }
-
 // serveScan answers Scan.
 func (n *Net) serveScan(s grpc.ServerStream) error {
 	if _, _, err := n.admit(s.Context()); err != nil {
@@ -47,36 +40,37 @@ func (n *Net) serveScan(s grpc.ServerStream) error {
 	ctx, stop := n.untilClose(s.Context())
 	defer stop()
 	out := scanWriter{stream: s}
-	out.batch.entries = coder{writing: true, copying: true} // data is valid only during send
+	out.frame = coder{writing: true, copying: true} // data is valid only during send
 	if err := n.handlers.Scan(ctx, r.ScanRequest, out.send); err != nil {
 		return handlerError(s, err)
 	}
 	return out.flush()
 }
 
-// scanWriter collects the entries of a scan into frames.
+// scanWriter collects the entries of a scan into frames, whose first entry has no references to an
+// earlier one. It encodes them one by one, because the handler reuses the memory of an entry.
 type scanWriter struct {
 	stream grpc.ServerStream
 	prev   cursor
-	batch  batch
+	frame  coder
 }
 
 func (w *scanWriter) send(e *replication.Entry) error {
-	if len(w.batch.entries.b)+len(e.Data) > scanFrame {
+	if len(w.frame.b)+len(e.Data) > scanFrame {
 		if err := w.flush(); err != nil {
 			return err
 		}
 	}
-	w.prev.write(&w.batch.entries, e)
+	w.prev.write(&w.frame, e)
 	return nil
 }
 
 func (w *scanWriter) flush() error {
-	if len(w.batch.entries.b) == 0 {
+	if len(w.frame.b) == 0 {
 		return nil
 	}
-	err := w.stream.SendMsg(&w.batch) // copies it
-	w.batch.entries.b = w.batch.entries.b[:0]
+	err := sendReply(w.stream, w.frame.b)
+	w.frame.b = w.frame.b[:0]
 	w.prev = cursor{}
 	return err
 }
@@ -101,47 +95,30 @@ type scanner struct {
 	req    node.ScanRequest
 	node   replication.NodeID
 
-	frame entryFrame
+	frame rawMessage
+	rest  coder // of frame; entries are decoded as the caller asks for them
 	prev  cursor
 	entry replication.Entry
 	done  bool
 	err   error
 }
 
-// entryFrame is a received batch. Its entries are decoded one by one, as the caller asks for
-// them.
-type entryFrame struct {
-	rest coder
-	room []byte // memory for the bytes, reused for each frame
-}
-
-func (f *entryFrame) code(c *coder) { f.rest = coder{Decoder: codec.NewDecoder(c.Next(len(c.Rest())))} }
-func (f *entryFrame) size() int     { return 0 }
-
-// buffer gives the memory of the previous frame, which is not needed any more, to the codec.
-func (f *entryFrame) buffer(n int) []byte {
-	if cap(f.room) < n {
-		f.room = make([]byte, n)
-	}
-	return f.room[:n]
-}
-
 func (s *scanner) Next() bool {
 	if s.done {
 		return false
 	}
-	for !s.frame.rest.More() {
-		if err := s.stream.RecvMsg(&s.frame); err != nil {
+	for !s.rest.More() {
+		if err := receiveReply(s.stream.Context(), s.stream, &s.frame); err != nil {
 			if err != io.EOF {
 				s.fail(answerError(s.stream, err))
 			}
 			s.done = true
 			return false
 		}
-		s.prev = cursor{}
+		s.rest, s.prev = coder{Decoder: codec.NewDecoder(s.frame.bytes)}, cursor{}
 	}
-	s.prev.read(&s.frame.rest, &s.entry)
-	if err := s.frame.rest.Err(); err != nil {
+	s.prev.read(&s.rest, &s.entry)
+	if err := s.rest.Err(); err != nil {
 		s.fail(err)
 		return false
 	}

@@ -21,6 +21,9 @@ const (
 	directTimeout = time.Second
 	// relayTimeout limits a call of a node that passes the change on.
 	relayTimeout = 3 * time.Second
+	// timePerByte is added to these two, because the caller cannot see a change travel to the writer and on to the
+	// members. It suits 1 Mbit/s. A change that is given up too early is sent and appended again.
+	timePerByte = 16 * time.Microsecond
 )
 
 // forward sends a change to the node that writes the system stream. If that node cannot be
@@ -83,7 +86,7 @@ func (c *Catalog) sendChange(ctx context.Context, to route, body []byte) error {
 	if to.relayed {
 		method, timeout = rpc.Relay, relayTimeout
 	}
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, cancel := context.WithTimeout(ctx, timeout+time.Duration(len(body))*timePerByte)
 	defer cancel()
 	_, err := c.cfg.Peers.Call(ctx, to.node, method, body)
 	if err == nil {
@@ -108,7 +111,7 @@ func (c *Catalog) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.Reached, rpc.NoAnswer(c.serveReached))
 	mux.Handle(rpc.System, c.serveSystem)
 	mux.Handle(rpc.Saved, c.serveSaved)
-	mux.Handle(rpc.Fetch, c.serveFetch)
+	mux.Handle(rpc.Fetch, (&offer{meta: c.cfg.Meta}).serveFetch)
 	for _, method := range []string{rpc.Copies, rpc.Discard} {
 		mux.Handle(method, func(ctx context.Context, body []byte) ([]byte, error) { return c.Copies.serve(ctx, method, body) })
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -248,10 +249,10 @@ func (c *Catalog) Watch() <-chan struct{} { return c.current.Load().replaced }
 func (c *Catalog) Announced() <-chan struct{} { return c.announced }
 
 // bounded returns a context that ends with ctx and at Close, and also after Config.Timeout
-// if ctx has no deadline.
+// without progress if ctx has no deadline.
 func (c *Catalog) bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); !ok {
-		timeout, cancel := context.WithTimeoutCause(ctx, c.cfg.Timeout, errTimeout)
+		timeout, cancel := progress.WithTimeoutCause(ctx, c.cfg.Timeout, errTimeout)
 		stop := context.AfterFunc(c.closing, cancel)
 		return timeout, func() { stop(); cancel() }
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -37,7 +38,7 @@ type SetAside map[replication.NodeID]map[replication.StreamID][]engine.Copy
 // SetAside asks all connected nodes for the copies that they keep of some streams of s; with nil, of all streams, also
 // those that s does not know.
 func (c *Copies) SetAside(ctx context.Context, s *state.Snapshot, streams []replication.StreamID) SetAside {
-	ctx, cancel := context.WithTimeout(ctx, 2*directTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, 2*directTimeout)
 	defer cancel()
 	nodes := slices.DeleteFunc(s.Remaining(), func(n replication.NodeID) bool { return n != c.catalog.cfg.Self.ID && !c.catalog.cfg.Alive(n) })
 	return c.ask(ctx, nodes, copiesRequest{Streams: streams, Sizes: true})
@@ -106,7 +107,7 @@ func (c *Copies) Discard(ctx context.Context, s *state.Snapshot, n state.Node, i
 }
 
 func (c *Copies) call(ctx context.Context, n replication.NodeID, method string, req copiesRequest) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	body, err := json.Marshal(req)
 	switch {

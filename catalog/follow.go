@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -11,6 +12,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -75,6 +77,7 @@ type updater struct {
 	dropped []replication.StreamID // while catching up: streams whose replicas must be deleted
 	lost    loss                   // the record on this node's disk
 	timeout time.Duration          // of the next scan
+	fetched savedCatalog           // what has arrived of the catalog of another node
 
 	unsavedBytes int // of the entries since the last call of save
 }
@@ -223,8 +226,11 @@ func (u *updater) host() error {
 // scan is a scan of the system stream, which followAnew may end after some time.
 type scan struct {
 	end context.CancelFunc
-	may time.Time
+	may atomic.Pointer[time.Time]
 }
+
+// protect keeps followAnew from ending the scan for some time.
+func (s *scan) protect(d time.Duration) { s.may.Store(new(time.Now().Add(d))) }
 
 // follow applies new entries until it cannot read any further. While scans end without an entry, the next one gets more
 // time: another node may be several round trips away.
@@ -232,7 +238,10 @@ func (u *updater) follow(ctx context.Context) error {
 	ctx, end := context.WithCancel(ctx)
 	defer end()
 	before := u.fold.Now().Version()
-	u.catalog.scan.Store(&scan{end: end, may: time.Now().Add(u.timeout)})
+	s := &scan{end: end}
+	s.protect(u.timeout)
+	u.catalog.scan.Store(s)
+	ctx = progress.WithObserver(ctx, func() { s.protect(scanTimeout) })
 	err := u.read(ctx, engine.ReadRequest{Follow: true})
 	u.timeout = min(2*max(u.timeout, followDelay), scanTimeout)
 	if u.fold.Now().Version() > before {
@@ -241,7 +250,7 @@ func (u *updater) follow(ctx context.Context) error {
 	return err
 }
 
-// scanTimeout limits how long a scan may take to read an entry.
+// scanTimeout limits how long a scan may take to read an entry, or a part of a large one.
 const scanTimeout = time.Second
 
 // read applies the entries after the fold's version, as far as req says.

@@ -101,7 +101,7 @@ func (c *Catalog) waitVersion(ctx context.Context, v replication.EntryID) (*stat
 // lacks from another member. The replica may not hear of a change: the link to the system
 // stream's writer can be cut while both nodes can reach the third.
 func (c *Catalog) followAnew() {
-	if s := c.scan.Load(); s != nil && !time.Now().Before(s.may) {
+	if s := c.scan.Load(); s != nil && !time.Now().Before(*s.may.Load()) {
 		s.end()
 	}
 }

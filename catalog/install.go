@@ -5,12 +5,15 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"sync"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/codec"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -58,32 +61,41 @@ func (u *updater) fetch(ctx context.Context, least replication.EntryID) (*state.
 	return nil, failed
 }
 
-// partMax is how much of a saved catalog one answer has, so that it does not hold up the messages of
-// streams for long.
-const partMax = 1 << 20
+// partMax is how much of a saved catalog one answer has, so that it does not hold up other calls for long.
+const partMax = 256 << 10
 
-// fetchFrom returns the saved catalog of a node, which sends it in parts.
+// savedCatalog is a saved catalog, or its beginning.
+type savedCatalog struct {
+	bytes []byte
+	sum   uint64 // of the whole
+}
+
+// fetchFrom returns the saved catalog of a node, which sends it in parts. After a broken connection, the next call
+// continues with the missing ones.
 func (u *updater) fetchFrom(ctx context.Context, n replication.NodeID) (*state.Fold, error) {
-	var whole []byte
-	var sum uint64
 	for {
-		answer, err := u.fetchPart(ctx, n, len(whole))
+		answer, err := u.fetchPart(ctx, n, len(u.fetched.bytes))
+		if engine.KindOf(err) == engine.KindInvalid { // the node has a shorter one
+			u.fetched = savedCatalog{}
+		}
 		if err != nil {
 			return nil, err
 		}
 		d := codec.NewDecoder(answer)
-		now, size := d.Fixed64(), d.Uvarint()
+		sum, size := d.Fixed64(), d.Uvarint()
 		if !d.More() {
 			return nil, state.ErrMalformed
 		}
-		if len(whole) > 0 && now != sum { // the node has saved a newer one
-			whole = nil
+		if len(u.fetched.bytes) > 0 && sum != u.fetched.sum { // the node has another one
+			u.fetched = savedCatalog{}
 			continue
 		}
-		sum, whole = now, append(whole, d.Rest()...)
+		whole := append(u.fetched.bytes, d.Rest()...)
 		if uint64(len(whole)) < size {
+			u.fetched = savedCatalog{whole, sum}
 			continue
 		}
+		u.fetched = savedCatalog{}
 		if xxhash.Sum64(whole) != sum {
 			return nil, state.ErrMalformed
 		}
@@ -97,25 +109,63 @@ func (u *updater) fetchFrom(ctx context.Context, n replication.NodeID) (*state.F
 }
 
 func (u *updater) fetchPart(ctx context.Context, n replication.NodeID, from int) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	body, err := u.catalog.cfg.Peers.Call(ctx, n, rpc.Fetch, binary.AppendUvarint(nil, uint64(from)))
 	return body, engine.FromPeer(err)
 }
 
+// offer is the saved catalog that other nodes are fetching from this one. It stays the same when a newer one is saved.
+// Otherwise a fetch that takes longer than the time between two saves would never end.
+type offer struct {
+	meta Meta
+
+	mu      sync.Mutex // guards what follows
+	catalog savedCatalog
+	expiry  *time.Timer // frees catalog; nil before the first request
+}
+
+// offerTime is how long an offer lasts after a request.
+const offerTime = time.Minute
+
+// get returns the catalog for a fetch that begins, or for one that continues.
+func (o *offer) get(begins bool) (savedCatalog, error) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if begins || o.catalog.bytes == nil {
+		whole, _, err := o.meta.Meta(metaFold)
+		if err != nil {
+			return savedCatalog{}, err
+		}
+		o.catalog = savedCatalog{whole, xxhash.Sum64(whole)}
+	}
+	if o.expiry == nil {
+		o.expiry = time.AfterFunc(offerTime, o.withdraw)
+	}
+	o.expiry.Reset(offerTime)
+	return o.catalog, nil
+}
+
+func (o *offer) withdraw() {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	o.catalog = savedCatalog{}
+}
+
 // serveFetch sends a part of the saved catalog:
 //
 //	request  | offset uvarint |      answer  | checksum of the whole 8 | its size uvarint | part … |
-func (c *Catalog) serveFetch(_ context.Context, body []byte) ([]byte, error) {
+func (o *offer) serveFetch(_ context.Context, body []byte) ([]byte, error) {
 	from, width := binary.Uvarint(body)
-	whole, ok, err := c.cfg.Meta.Meta(metaFold)
+	saved, err := o.get(from == 0)
+	whole := saved.bytes
 	switch {
 	case err != nil:
 		return nil, err
-	case width <= 0 || width < len(body) || !ok || from >= uint64(len(whole)):
+	case width <= 0 || width < len(body) || from >= uint64(len(whole)):
 		return nil, &engine.Error{Op: "fetch", Kind: engine.KindInvalid, Detail: "There is no such part of a saved catalog."}
 	}
-	answer := binary.LittleEndian.AppendUint64(nil, xxhash.Sum64(whole))
+	answer := binary.LittleEndian.AppendUint64(nil, saved.sum)
 	answer = binary.AppendUvarint(answer, uint64(len(whole)))
 	return append(answer, whole[from:min(from+partMax, uint64(len(whole)))]...), nil
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -196,7 +197,7 @@ func (c *Catalog) claimSystem(ctx context.Context, mode engine.Mode) error {
 	if c.writer.held() != nil || c.writer.knownRoute().node != 0 {
 		return errTryAgain
 	}
-	try, cancel := context.WithTimeout(ctx, claimTimeout)
+	try, cancel := progress.WithTimeout(ctx, claimTimeout)
 	defer cancel()
 	claim, err := c.cfg.Engine.Claim(try, engine.ClaimRequest{
 		Stream: replication.SystemStream, Config: c.system, Mode: mode, Lease: c.cfg.Lease,

@@ -9,7 +9,7 @@ import (
 
 // closeBackfill lets a member end the phase Backfilling once all members are complete. It reports whether nothing is
 // left to do for that on this node, in this configuration.
-func (m *Mover) closeBackfill(ctx context.Context, p *progress, d state.Desc, r reports) (done bool) {
+func (m *Mover) closeBackfill(ctx context.Context, p *change, d state.Desc, r reports) (done bool) {
 	switch {
 	case !d.Config.Has(m.cfg.Self):
 		return true
@@ -32,7 +32,7 @@ func (m *Mover) closeBackfill(ctx context.Context, p *progress, d state.Desc, r 
 
 // releaseCopy sets this node's replica aside if the node is no longer a member, and deletes a copy that the members do
 // not need. The engine asks the members itself before it deletes. It reports whether nothing is left to do.
-func (m *Mover) releaseCopy(ctx context.Context, p *progress, d state.Desc) (done bool) {
+func (m *Mover) releaseCopy(ctx context.Context, p *change, d state.Desc) (done bool) {
 	e := m.cfg.Engine
 	if !d.Config.Has(m.cfg.Self) && e.Leave(d.ID, d.Config) != nil {
 		return false // the node is stopping

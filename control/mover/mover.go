@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -36,8 +37,8 @@ type Mover struct {
 	writers map[replication.StreamID]*writer
 }
 
-// progress is what this node knows of a stream's change to one configuration.
-type progress struct {
+// change is what this node knows of a stream's change to one configuration.
+type change struct {
 	number replication.ConfigNumber
 	since  time.Time           // when this node learned of the configuration
 	heard  time.Time           // when enough of the new members last answered
@@ -67,7 +68,7 @@ func New(cfg Config) *Mover {
 }
 
 // visit does what can be done for a stream now, and reports whether nothing is left to do on this node.
-func (m *Mover) visit(ctx context.Context, p *progress, d state.Desc) (done bool) {
+func (m *Mover) visit(ctx context.Context, p *change, d state.Desc) (done bool) {
 	switch d.Phase() {
 	case state.PhaseMoving:
 		m.advanceMove(ctx, p, d, m.observe(ctx, p, d))
@@ -87,9 +88,9 @@ func (m *Mover) visit(ctx context.Context, p *progress, d state.Desc) (done bool
 }
 
 // observe begins a visit. It has the writer on this node moved to d's configuration, and asks the replicas.
-func (m *Mover) observe(ctx context.Context, p *progress, d state.Desc) reports {
+func (m *Mover) observe(ctx context.Context, p *change, d state.Desc) reports {
 	if p.number != d.Config.Number {
-		*p = progress{number: d.Config.Number, since: time.Now(), heard: time.Now()}
+		*p = change{number: d.Config.Number, since: time.Now(), heard: time.Now()}
 	}
 	m.moveWriter(ctx, d.ID)
 	return m.cfg.Engine.Reports(ctx, d.ID, m.connected(d.Config))
@@ -97,7 +98,7 @@ func (m *Mover) observe(ctx context.Context, p *progress, d state.Desc) reports 
 
 // advanceMove lets the old members leave once a term has served and the entries are copied. It reverts the move if too
 // few new members answer.
-func (m *Mover) advanceMove(ctx context.Context, p *progress, d state.Desc, r reports) {
+func (m *Mover) advanceMove(ctx context.Context, p *change, d state.Desc, r reports) {
 	if !newMembersLost(d.Config, r.answered) {
 		p.heard = time.Now()
 	}
@@ -120,7 +121,7 @@ func (m *Mover) advanceMove(ctx context.Context, p *progress, d state.Desc, r re
 }
 
 // ensureTerm reports whether a term has served in d's configuration. If not, and no writer will start one, it tries to.
-func (m *Mover) ensureTerm(ctx context.Context, p *progress, d state.Desc, r reports) bool {
+func (m *Mover) ensureTerm(ctx context.Context, p *change, d state.Desc, r reports) bool {
 	if p.served || d.Config.Served(r) {
 		return true
 	}
@@ -135,18 +136,18 @@ func (m *Mover) ensureTerm(ctx context.Context, p *progress, d state.Desc, r rep
 
 // startTerm claims and releases a stream without a writer.
 func (m *Mover) startTerm(ctx context.Context, d state.Desc) {
-	ctx, cancel := context.WithTimeout(ctx, termTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, termTimeout)
 	defer cancel()
 	_ = m.cfg.Engine.StartTerm(ctx, d.ID, d.Config) // the next visit sees whether it has worked
 }
 
 // findPoint finds the last entry that a full copy must have, unless p has it already, and reports whether it is known.
 // The reports cannot tell, because a replica may not know yet that its last entries are committed.
-func (m *Mover) findPoint(ctx context.Context, p *progress, d state.Desc) bool {
+func (m *Mover) findPoint(ctx context.Context, p *change, d state.Desc) bool {
 	if p.served {
 		return true
 	}
-	ctx, cancel := context.WithTimeout(ctx, revertAfter)
+	ctx, cancel := progress.WithTimeout(ctx, revertAfter)
 	defer cancel()
 	point, err := m.cfg.Engine.ReadPoint(ctx, d.ID, d.Config)
 	p.served, p.point = err == nil, point
@@ -193,7 +194,7 @@ func (m *Mover) connected(config replication.Configuration) replication.Configur
 
 // ourTurn reports whether this node should propose the next step. The connected nodes take turns, in the order of the
 // configuration.
-func (m *Mover) ourTurn(p *progress, config replication.Configuration) bool {
+func (m *Mover) ourTurn(p *change, config replication.Configuration) bool {
 	at := slices.Index(m.connected(config).Members, m.cfg.Self)
 	return at >= 0 && time.Since(p.since) >= time.Duration(at)*turn
 }

@@ -12,10 +12,10 @@ import (
 
 // move is a stream that the Mover visits.
 type move struct {
-	id       replication.StreamID
-	next     time.Time     // of the next visit; Mover.mu guards it, and delay
-	delay    backoff.Delay // between visits
-	progress progress      // only the visit uses it
+	id     replication.StreamID
+	next   time.Time     // of the next visit; Mover.mu guards it, and delay
+	delay  backoff.Delay // between visits
+	change change        // only the visit uses it
 }
 
 const (
@@ -98,7 +98,7 @@ func (m *Mover) due() (due []*move, wait time.Duration) {
 // visitOnce visits a stream, and forgets it if nothing is left to do and it has not changed meanwhile.
 func (m *Mover) visitOnce(ctx context.Context, mv *move) {
 	d, ok := m.cfg.Catalog.Snapshot().Describe(mv.id)
-	if ok && !m.visit(ctx, &mv.progress, d) {
+	if ok && !m.visit(ctx, &mv.change, d) {
 		return
 	}
 	m.mu.Lock()

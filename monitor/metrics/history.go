@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 )
 
@@ -55,7 +56,7 @@ type NodeSamples struct {
 
 // Of asks nodes for their samples, and returns them in the same order, within a second.
 func (h *History) Of(ctx context.Context, nodes []state.Node) []NodeSamples {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	list := make([]NodeSamples, len(nodes))
 	var asking sync.WaitGroup

@@ -16,6 +16,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
 )
@@ -112,7 +113,7 @@ type request struct {
 const askTimeout = 3 * time.Second
 
 func (c *Cluster) askAll(ctx context.Context, nodes []state.Node, r request) (all []Session, missing []Unreachable) {
-	ctx, cancel := context.WithTimeout(ctx, askTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, askTimeout)
 	defer cancel()
 	answers, errs := make([][]Session, len(nodes)), make([]error, len(nodes))
 	var asking sync.WaitGroup

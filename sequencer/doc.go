@@ -22,7 +22,7 @@
 //	S5  The sequencer checks that the request's name still means the stream.
 //	S6  It decides only with a valid lease. After a gap it renews the lease, and then reads the catalog afresh.
 //	S7  After a request has failed, no request of its session that was made before Resume enters a pipe.
-//	S8  The sequencer takes no request long after its timeout.
+//	S8  The sequencer takes no request long after its timeout, which does not run out during a transfer.
 //	S9  Once a Writer has settled its name, no sequencer appends a request of another Writer with that name.
 //
 // Start at Session.Append, then follow a request:
@@ -33,6 +33,7 @@
 //	route.go      how a sender finds the sequencer, and notices that it is gone
 //	pipe.go       the sender's end of a pipe
 //	remote.go     pipes between nodes; wire.go has their bytes
+//	pace.go       how they share a slow link; transfer.go keeps their requests from timing out on it
 //	inlet.go      the sequencer's end of a pipe
 //	sequencer.go  takes batches, decides, appends
 //	lease.go      its claim, from the start to the handover

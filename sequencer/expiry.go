@@ -22,7 +22,9 @@ import (
 const grace = time.Second
 
 // expired reports whether it is too late to take j. Older nodes send no deadlines.
-func (j *job) expired() bool { return !j.deadline.IsZero() && time.Since(j.deadline) > grace }
+func (j *job) expired() bool {
+	return !j.deadline.IsZero() && time.Since(j.deadline) > grace && !j.inlet.sequencer.transfer.excuses(j.deadline)
+}
 
 func tooLate() *engine.Error {
 	return refusal(engine.KindNoQuorum, "An append has reached the stream's sequencer too late.")

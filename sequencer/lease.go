@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -21,7 +22,7 @@ const quorumTimeout = 3 * time.Second
 // begin claims the stream. It does not wait for another lease: the error names the node that has it.
 func (q *sequencer) begin() (err error) {
 	cfg := &q.service.cfg
-	ctx, cancel := context.WithTimeout(q.ctx, quorumTimeout)
+	ctx, cancel := progress.WithTimeout(q.ctx, quorumTimeout)
 	defer cancel()
 	select {
 	case <-cfg.Catalog.CaughtUp():

@@ -32,6 +32,8 @@ type replier interface {
 	answer(a *answer)
 	// ring passes on Round.Ring.
 	ring()
+	// advance says that the requests wait for a transfer that has made progress.
+	advance()
 	// end says that the requests without an answer were not taken, and never will be (S4).
 	end(why *engine.Error)
 	// abort ends the pipe without saying what became of them.
@@ -58,7 +60,8 @@ type pipe struct {
 	// The sender's mutex guards these.
 	why      *engine.Error
 	broken   bool      // it has not ended cleanly
-	heard    time.Time // of the last answer, or of the request that ended a time without any
+	heard    time.Time // of the last answer or advance, or of the request that ended a time without any
+	advanced time.Time // of the last advance
 	answered bool      // at least once
 }
 
@@ -128,7 +131,7 @@ func (p *pipe) finish(why *engine.Error, untaken bool) {
 		}
 	}
 	d.waiting = slices.Concat(again, d.waiting)
-	d.refuseLocked(func(*request) *engine.Error { return nil })
+	d.expireWaitingLocked() // a transfer may have kept some beyond their deadlines
 }
 
 // use makes p the sender's pipe, unless it has ended.

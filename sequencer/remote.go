@@ -31,7 +31,7 @@ func (b *batcher) add(write func(*encoder)) {
 }
 
 // send sends messages until ctx ends or the connection breaks.
-func (b *batcher) send(ctx context.Context, conn grpcnet.Pipe) {
+func (b *batcher) send(ctx context.Context, send func(message []byte) error) {
 	for {
 		select {
 		case <-b.wake:
@@ -42,7 +42,7 @@ func (b *batcher) send(ctx context.Context, conn grpcnet.Pipe) {
 		b.mu.Lock()
 		message := b.records.flush()
 		b.mu.Unlock()
-		if len(message) > 0 && conn.Send(message) != nil {
+		if len(message) > 0 && send(message) != nil {
 			return
 		}
 	}
@@ -68,8 +68,15 @@ func (s *Service) dial(to replication.NodeID, open opening, r replier) link {
 			return
 		}
 		defer conn.Close()
-		s.running.Go(func() { f.send(ctx, conn) })
-		var replies decoder
+		replies := decoder{pacer: newPacer()}
+		s.running.Go(func() {
+			f.send(ctx, func(message []byte) error {
+				if f.catalog.Snapshot().ClusterVersion() < state.Version8 {
+					return conn.Send(message)
+				}
+				return replies.pacer.send(ctx, conn, message)
+			})
+		})
 		for {
 			message, err := conn.Recv()
 			if err != nil || !replies.replies(message, r) {
@@ -109,6 +116,7 @@ func (r *responder) ready(recovered replication.ConfigNumber) {
 
 func (r *responder) answer(a *answer) { r.add(func(e *encoder) { e.answer(a) }) }
 func (r *responder) ring()            { r.add((*encoder).ring) }
+func (r *responder) advance()         { r.add((*encoder).advance) }
 func (r *responder) abort()           { r.conn.Close() }
 
 func (r *responder) end(why *engine.Error) {
@@ -133,12 +141,12 @@ func (s *Service) Serve(from replication.NodeID, conn grpcnet.Pipe) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	r := &responder{batcher: batcher{wake: make(chan struct{}, 1)}, conn: conn}
-	s.running.Go(func() { r.send(ctx, conn) })
+	s.running.Go(func() { r.send(ctx, conn.Send) })
 	in := s.attach(from, open, r)
 	defer in.close()
 	var jobs []job
 	for {
-		if message, err = conn.Recv(); err != nil {
+		if message, ok = r.receive(in); !ok {
 			return
 		}
 		if jobs, ok = requests.jobs(message, in, jobs[:0]); !ok {

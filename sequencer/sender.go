@@ -171,22 +171,27 @@ func (d *sender) expireAtLocked(at time.Time) {
 func (d *sender) expire() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	now := time.Now()
 	d.due = time.Time{}
-	expired := func(r *request) bool {
-		if now.Before(r.deadline) {
-			d.expireAtLocked(r.deadline)
-			return false
-		}
-		return true
-	}
 	for _, r := range d.sent.all() {
-		if r.done != nil && expired(r) {
+		if r.done != nil && d.passedLocked(r.deadline) && d.passedLocked(d.pipe.advanced.Add(r.Timeout)) {
 			r.fail(unknown("The stream's sequencer has not answered in time."))
 		}
 	}
+	d.expireWaitingLocked()
+}
+
+// passedLocked reports whether a deadline has passed. If not, expire runs again by then.
+func (d *sender) passedLocked(deadline time.Time) bool {
+	if time.Until(deadline) <= 0 {
+		return true
+	}
+	d.expireAtLocked(deadline)
+	return false
+}
+
+func (d *sender) expireWaitingLocked() {
 	d.refuseLocked(func(r *request) *engine.Error {
-		if !expired(r) {
+		if !d.passedLocked(r.deadline) {
 			return nil
 		}
 		why := cmp.Or(d.why, &engine.Error{})

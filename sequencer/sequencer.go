@@ -4,22 +4,25 @@ import (
 	"context"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
 // sequencer holds one claim of a shared stream. Its goroutine takes all requests that have arrived, from all nodes, and
 // decides and appends them one by one, without waiting for their commits. Its state lasts no longer than the claim.
 type sequencer struct {
-	service *Service
-	stream  replication.StreamID
-	ctx     context.Context // ends when it has to stop; the cause says why
-	stop    context.CancelCauseFunc
-	wake    chan struct{} // signals jobs, or a failure of the flight
-	flight  flight
+	service  *Service
+	stream   replication.StreamID
+	ctx      context.Context // ends when it has to stop; the cause says why
+	stop     context.CancelCauseFunc
+	wake     chan struct{} // signals jobs, or a failure of the flight
+	flight   flight
+	transfer transfer
 
 	// These are set before it serves.
 	claim *engine.Claim
@@ -37,10 +40,11 @@ type sequencer struct {
 	worked   atomic.Bool   // it has had one since keep looked last
 	stirred  chan struct{} // signals that worked was set
 
-	mu     sync.Mutex // guards what follows
-	phase  phase
-	inlets map[replication.NodeID]*inlet
-	queue  []job
+	mu       sync.Mutex // guards what follows
+	phase    phase
+	inlets   map[replication.NodeID]*inlet
+	queue    []job
+	advanced time.Time // when the inlets were last told of progress
 }
 
 type phase uint8
@@ -56,7 +60,7 @@ func newSequencer(s *Service, id replication.StreamID) *sequencer {
 		service: s, stream: id, wake: make(chan struct{}, 1), stirred: make(chan struct{}, 1),
 		inlets: make(map[replication.NodeID]*inlet),
 	}
-	q.ctx, q.stop = context.WithCancelCause(s.closing)
+	q.ctx, q.stop = context.WithCancelCause(progress.WithObserver(s.closing, q.advance))
 	q.flight.wake = q.wake
 	return q
 }
@@ -65,6 +69,7 @@ func (q *sequencer) run() {
 	var keeping sync.WaitGroup
 	err := q.begin()
 	if err == nil {
+		q.transfer.restart() // the previous sequencer may have answered AwaitDecided while this one read the tail
 		q.enter(serving)
 		keeping.Go(q.keep)
 		err = q.serve()
@@ -130,6 +135,11 @@ func (q *sequencer) resume(why *engine.Error) bool {
 
 func (q *sequencer) beginDeciding() {
 	q.deciding.Store(true)
+	q.stir()
+}
+
+// stir tells keep that the lease is needed.
+func (q *sequencer) stir() {
 	if !q.worked.Swap(true) {
 		signal(q.stirred)
 	}
@@ -178,6 +188,9 @@ func (q *sequencer) decide(j *job, i int) error {
 	d, rows := decision{inlet: j.inlet}, j.Rows
 	if q.isFenced(j) { // S9
 		return q.fail(d, fenced())
+	}
+	if len(rows) == 0 && j.Unchanged == nil && j.signature.writer == 0 { // from AwaitDecided
+		q.transfer.restart()
 	}
 	outdated := j.Unchanged != nil && *j.Unchanged != q.next-1
 	j.DryRun = j.DryRun || outdated // its versions are still checked, since that error says more

@@ -87,6 +87,8 @@ type Result struct {
 type Session struct {
 	// Admit, if set, can refuse an append. Append calls it before the timeout begins, and again after each wait for room.
 	Admit func(context.Context) error
+	// Advanced, if set, is called when a transfer for which an append waits has made progress. It must not block.
+	Advanced func()
 
 	service *Service
 	sender  *sender // the one that it has used last, or nil

@@ -22,6 +22,8 @@ import (
 //	deadline  | 10 | time since the origin |                 of the requests after it, since state.Version7
 //	given     | 20 | sets | set … |                          of the next request, since state.Version8
 //	signature | 13 | writer | catalog version |              of the requests after it, since state.Version8
+//	pieces    | 14 | size |                                  alone; the next messages are pieces of one, since state.Version8
+//	mark      an empty message, also between pieces          asks for an echo, since state.Version8
 //
 //	ready     | 3 | recovered |
 //	applied   | 4 | seen | first | term | time | unchecked | versions | version … |
@@ -29,6 +31,8 @@ import (
 //	changed   | 9 | seen |                                   answers a condition
 //	reply     | 11 | bytes |                                 of a Dispatcher
 //	ring      | 12 |                                         likewise; it answers no request
+//	echo      | 15 |                                         see pace.go
+//	advance   | 16 |                                         see transfer.go; since state.Version8
 //	failed    | 6 | error |
 //	end       | 7 | error |
 //	error     | kind | node | remaining | entry | detail | hint | cause |
@@ -46,6 +50,9 @@ const (
 	recordReply
 	recordRing
 	recordSignature
+	recordPieces
+	recordEcho
+	recordAdvance
 )
 
 const recordGiven = 20
@@ -126,7 +133,9 @@ func (e *encoder) ready(recovered replication.ConfigNumber) {
 	e.numbers(recordReady, uint64(recovered))
 }
 
-func (e *encoder) ring() { e.numbers(recordRing) }
+func (e *encoder) ring()    { e.numbers(recordRing) }
+func (e *encoder) echo()    { e.numbers(recordEcho) }
+func (e *encoder) advance() { e.numbers(recordAdvance) }
 
 func (e *encoder) answer(a *answer) {
 	if a.Reply != nil {
@@ -182,6 +191,7 @@ type decoder struct {
 	origin, deadline time.Time // see expiry.go
 	given            []row.Set // of the next request
 	signature        signature
+	pacer            *pacer // gets the echoes
 	isReady          bool
 	answer           answer // the current one
 
@@ -193,6 +203,15 @@ func (d *decoder) opening(message []byte) (o opening, ok bool) {
 	d.Decoder = codec.NewDecoder(message)
 	o = opening{stream: replication.StreamID(d.Uvarint()), process: d.Uvarint(), number: d.Uvarint()}
 	return o, d.Finish() == nil
+}
+
+// announcedSize returns the size of a message that follows in pieces, if message announces one.
+func announcedSize(message []byte) (size uint64, ok bool) {
+	if len(message) == 0 || message[0] != recordPieces {
+		return 0, false
+	}
+	size, width := binary.Uvarint(message[1:])
+	return size, width > 0
 }
 
 // jobs appends the requests in a message to jobs.
@@ -260,6 +279,10 @@ func (d *decoder) replies(message []byte, r replier) bool {
 			}
 		case kind == recordRing:
 			r.ring()
+		case kind == recordAdvance:
+			r.advance()
+		case kind == recordEcho && d.pacer != nil:
+			d.pacer.echo()
 		case d.readAnswer(kind):
 			r.answer(&d.answer)
 		default:

@@ -18,6 +18,7 @@ func (r *recorder) ready(n replication.ConfigNumber) { *r = append(*r, n) }
 func (r *recorder) answer(a *answer)                 { *r = append(*r, *a) }
 func (r *recorder) end(why *engine.Error)            { *r = append(*r, why) }
 func (r *recorder) ring()                            { *r = append(*r, "ring") }
+func (r *recorder) advance()                         { *r = append(*r, "advance") }
 func (r *recorder) abort()                           {}
 
 func sampleJobs() (jobs []job, message []byte) {
@@ -44,6 +45,7 @@ func sampleReplies() (told recorder, message []byte) {
 		r.answer(&answer{Result{applied, []int64{8, 0, 9}, true, nil}, 5})
 		r.answer(&answer{Result: Result{Reply: []byte{1}}})
 		r.ring()
+		r.advance()
 		r.answer(&answer{seen: 5})
 		r.answer(&answer{failed(&engine.Error{Op: "append", Kind: engine.KindEntryExists, Err: conflict}), 5})
 		r.answer(&answer{failed(&engine.Error{Op: "append", Err: &VersionError{Key: []byte("k"), Partial: true}}), 5})

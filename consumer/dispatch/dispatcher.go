@@ -8,6 +8,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/queue"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/sequencer"
 )
 
@@ -41,7 +42,7 @@ const loadTimeout = 10 * time.Second
 
 // Start folds the log of a consumer that has just been claimed, and returns its dispatcher.
 func (l Limits) Start(ctx context.Context, seat sequencer.Seat) (sequencer.Dispatcher, error) {
-	loading, cancel := context.WithTimeout(ctx, loadTimeout)
+	loading, cancel := progress.WithTimeout(ctx, loadTimeout)
 	defer cancel()
 	p, err := seat.Catalog.ProgressAt(loading, seat.Log, seat.Claim.Tail())
 	if err != nil {

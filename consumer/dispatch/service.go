@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/consumer/queue"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -179,7 +180,9 @@ func (t Target) request(c call, ring func()) sequencer.Request {
 // ask sends a call once.
 func (s *Service) ask(ctx context.Context, t Target, c call, ring func()) (r reply, err error) {
 	done := make(chan sequencer.Result, 1)
-	err = s.Sequencer.NewSession().Append(ctx, t.request(c, ring), func(result sequencer.Result) { done <- result })
+	session := s.Sequencer.NewSession()
+	session.Advanced = func() { progress.Report(ctx) }
+	err = session.Append(ctx, t.request(c, ring), func(result sequencer.Result) { done <- result })
 	if err != nil {
 		return r, t.explain(err)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/queue"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
@@ -71,7 +72,7 @@ func (s *source) fill(ctx context.Context, wanted int) {
 	if s.lost() || s.failed != nil && time.Since(s.failedAt) < readPause {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	ctx, cancel := progress.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	s.note(errors.Join(s.searchAll(ctx), s.scan(ctx, wanted)))
 }

@@ -1,0 +1,81 @@
+package sequencer
+
+import (
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+)
+
+// On a slow link, a large group takes longer than a request's timeout to reach the sequencer, and again to reach the
+// members. While such a transfer advances, the sequencer tells its senders, and the timeouts of the requests in their
+// pipes begin anew. The sequencer must then take these requests although their deadlines have passed, but only until
+// AwaitDecided has promised that it will not (S8).
+
+// advanceEvery is the shortest time between two such messages. A transfer that is quicker causes none.
+const advanceEvery = 50 * time.Millisecond
+
+// transfer is the latest period in which bulk data has kept moving to or from a sequencer.
+type transfer struct {
+	mu          sync.Mutex // guards what follows
+	began, last time.Time
+}
+
+// advance extends the period to now, or begins a new one after a stall.
+func (t *transfer) advance() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	now := time.Now()
+	if now.Sub(t.last) > quorumTimeout {
+		t.began = now
+	}
+	t.last = now
+}
+
+// restart makes all deadlines that have passed final.
+func (t *transfer) restart() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.began = time.Now()
+}
+
+// excuses reports whether a deadline has passed during a transfer that has only just ended, or still goes on.
+func (t *transfer) excuses(deadline time.Time) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return deadline.After(t.began) && time.Since(t.last) <= grace
+}
+
+// advance says that bulk data for which all requests wait has moved: a group to the members, or entries from them.
+func (q *sequencer) advance() {
+	q.transfer.advance()
+	if q.service.cfg.Catalog.Snapshot().ClusterVersion() < state.Version8 {
+		return
+	}
+	var inlets []*inlet
+	q.mu.Lock()
+	if q.phase == serving && time.Since(q.advanced) >= advanceEvery {
+		inlets, q.advanced = q.inletsLocked(), time.Now()
+	}
+	q.mu.Unlock()
+	for _, in := range inlets {
+		in.replier.advance()
+	}
+}
+
+func (p *pipe) advance() {
+	d := p.sender
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.pipe != p {
+		return
+	}
+	p.advanced = time.Now()
+	p.heard = p.advanced
+	d.sendLocked(p.heard)
+	for _, r := range d.sent.all() {
+		if r.done != nil && r.session.Advanced != nil {
+			r.session.Advanced()
+		}
+	}
+}

@@ -25,6 +25,8 @@ type Claim struct {
 	period   atomic.Int64 // the length of the last renewal
 	tail     atomic.Int64
 	expiry   *time.Timer
+	renewal  sync.Mutex // is held while the lease is extended
+	bypasses sync.WaitGroup
 
 	// The claim ends for the user first. When it is resigned, its connection still has work to do.
 	ctx      context.Context
@@ -178,8 +180,10 @@ func (c *Claim) wakeSender() {
 	}
 }
 
-// renewed extends the lease. Only one goroutine calls it at a time.
+// renewed extends the lease.
 func (c *Claim) renewed(r renewal) {
+	c.renewal.Lock()
+	defer c.renewal.Unlock()
 	if deadline := r.asked + r.valid; deadline > c.leaseEnd() {
 		c.deadline.Store(int64(deadline))
 		c.period.Store(int64(r.valid))
@@ -206,6 +210,7 @@ func (c *Claim) run(conn *conn) {
 		conn.close()
 	}
 	c.end(err)
+	c.bypasses.Wait()
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, p := range c.inDoubt {

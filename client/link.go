@@ -22,12 +22,13 @@ type link struct {
 	*Claim
 	conn *conn
 
-	requests []request // sent and not answered, oldest first; guarded by Claim.mu
-	next     int64     // id of the next entry to send; guarded by Claim.mu
-	window   window    // guarded by Claim.mu
-	renewing bool      // a RENEW is among the requests; guarded by Claim.mu
-	renewDue atomic.Bool
-	worked   bool // an append has got its outcome, or the lease was renewed; the receiver owns it
+	requests  []request // sent and not answered, oldest first; guarded by Claim.mu
+	next      int64     // id of the next entry to send; guarded by Claim.mu
+	window    window    // guarded by Claim.mu
+	renewing  bool      // a RENEW is among the requests; guarded by Claim.mu
+	endBypass func()    // of the oldest request; nil if there is none; guarded by Claim.mu
+	renewDue  atomic.Bool
+	worked    bool // an append has got its outcome, or the lease was renewed; the receiver owns it
 
 	prepared map[insert]string // names of the statements; the sender owns it
 	params   [][]byte          // scratch space of the sender
@@ -84,6 +85,9 @@ func (l *link) serve() error {
 	err := l.receiveAll()
 	cancel()
 	sender.Wait()
+	if l.endBypass != nil {
+		l.endBypass()
+	}
 
 	var unanswered []*Pending
 	for _, r := range l.requests {
@@ -147,8 +151,16 @@ func (l *link) nextBatch() []request {
 	if l.ctx.Err() != nil && l.unsent == nil {
 		l.requests = append(l.requests, request{release: true})
 	}
-	l.conn.expect(len(l.requests) > 0)
+	l.expectLocked()
 	return slices.Clone(l.requests[before:])
+}
+
+// expectLocked begins the wait for the answer to the oldest request, unless that has begun.
+func (l *link) expectLocked() {
+	l.conn.expect(len(l.requests) > 0)
+	if len(l.requests) > 0 && l.endBypass == nil {
+		l.endBypass = l.bypass(l.conn, l.requests[0].cost)
+	}
 }
 
 func (l *link) send(r request) {
@@ -275,7 +287,9 @@ func (l *link) answered(a answer) error {
 	}
 	r := l.requests[0]
 	l.requests[0], l.requests = request{}, l.requests[1:]
-	l.conn.expect(len(l.requests) > 0)
+	l.endBypass()
+	l.endBypass = nil
+	l.expectLocked()
 	l.window.answered(r.cost, now()-r.asked > l.renewEvery())
 	if len(l.unsent) > 0 || l.renewDue.Load() {
 		l.wakeSender()

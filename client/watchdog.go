@@ -19,9 +19,10 @@ type watchdog struct {
 	probeAfter time.Duration // the receiving goroutine owns these two
 	patience   time.Duration
 
-	idle     atomic.Bool  // no answer is due
-	due      atomic.Int64 // when idle last became false
-	uploaded atomic.Int64 // when a large request last made progress
+	idle       atomic.Bool  // no answer is due
+	due        atomic.Int64 // when idle last became false
+	uploaded   atomic.Int64 // when a large request last made progress
+	probeDelay atomic.Int64 // is added to probeAfter during a large transfer
 }
 
 // The defaults. A claim has its own.
@@ -71,7 +72,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		case c.idle.Load():
 		case now()-max(since, time.Duration(c.uploaded.Load())) > c.patience:
 			verdict = errLate
-		case now()-max(since, alive) > c.probeAfter:
+		case now()-max(since, alive) > c.probeAfter+time.Duration(c.probeDelay.Load()):
 			verdict, alive = c.probe(), now()
 		}
 		if verdict != nil { // one more look: it may be this process that was paused

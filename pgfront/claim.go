@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/monitor/metrics"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -157,7 +158,7 @@ const noWaitTimeout = 2 * time.Second
 func (s *Server) bounded(ctx context.Context, most time.Duration, op string, desc state.Desc) (context.Context, context.CancelFunc) {
 	cause := s.describe(&engine.Error{Op: op, Stream: desc.ID, Name: desc.Name, Kind: engine.KindNoQuorum,
 		Detail: fmt.Sprintf("No majority answered within %v.", most), Hint: "Look at walle.replicas, and try again."})
-	return context.WithTimeoutCause(ctx, most, cause)
+	return progress.WithTimeoutCause(ctx, most, cause)
 }
 
 // claimStream runs CLAIM. If the session has claimed the stream before, the
@@ -184,7 +185,7 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 	}
 	if timeout := s.settings.Timeouts.Lock; timeout > 0 {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, timeout, errLockTimeout)
+		ctx, cancel = progress.WithTimeoutCause(ctx, timeout, errLockTimeout)
 		defer cancel()
 	}
 	s.noticeLeaseWait(desc, claimModes[stmt.Mode])

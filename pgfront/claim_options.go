@@ -24,6 +24,14 @@ import (
 
 // planClaim plans CLAIM, whose options may be parameters.
 func planClaim(s *session, stmt *sql.ClaimStream, types []query.OID, r *resolver) (statementPlan, error) {
+	return planClaimOptions(s, stmt, types, r, claimStream)
+}
+
+// planClaimOptions returns a plan that passes stmt to execute, with values in the place of its parameters.
+func planClaimOptions(
+	s *session, stmt *sql.ClaimStream, types []query.OID, r *resolver,
+	execute func(context.Context, *session, *sql.ClaimStream) (*result, error),
+) (statementPlan, error) {
 	var nodes []*pg_query.Node
 	var targets []query.Target
 	for _, opt := range stmt.Options {
@@ -33,7 +41,7 @@ func planClaim(s *session, stmt *sql.ClaimStream, types []query.OID, r *resolver
 		}
 	}
 	if nodes == nil {
-		run := func(ctx context.Context) (*result, error) { return claimStream(ctx, s, stmt) }
+		run := func(ctx context.Context) (*result, error) { return execute(ctx, s, stmt) }
 		return newFuncPlan(fieldsOfClaim(stmt), run), nil
 	}
 	planner := query.NewPlanner(s.env(r, types))
@@ -48,7 +56,7 @@ func planClaim(s *session, stmt *sql.ClaimStream, types []query.OID, r *resolver
 		if err != nil {
 			return nil, err
 		}
-		return claimStream(ctx, s, bindClaim(*stmt, values))
+		return execute(ctx, s, bindClaim(*stmt, values))
 	}
 	return plan, err
 }

@@ -21,6 +21,7 @@ func TestTokenIsHidden(t *testing.T) {
 		for _, statement := range []string{
 			"CLAIM STREAM s WITH (token = 'sesame', attempt = 2)",
 			"CLAIM STREAM s WITH (attempt = 1, \"token\" = $$sesame$$)",
+			"RENEW STREAM s WITH (token = 'sesame', attempt = 1)",
 			"CLAIM STREAM s WITH (token = sesame, attempt = 3)",
 			"CLAIM STREAM s WITH (tokn = 'sesame', attempt = 3)",
 			"CLAIM STREAM s WITH (token 'sesame')",

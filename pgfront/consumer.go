@@ -35,8 +35,6 @@ func fieldsOfClaim(stmt sql.Statement) []query.Field {
 	return claimFields
 }
 
-func renewsConsumer(stmt *sql.RenewStream) bool { return sql.OfConsumer(stmt) }
-
 // readerRow turns the row of a claim into that of its reader: the name and the tail are those of the stream to read.
 func (s *session) readerRow(r *consumer.Reader, row []query.Value) []query.Value {
 	const name, tail = 0, 3

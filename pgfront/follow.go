@@ -236,6 +236,8 @@ func (s *session) awaitEntries(ctx context.Context, stream *streamRelation, wait
 			return err
 		case bounded && !time.Now().Before(until):
 			return relation.ErrPaused
+		case s.life.progress.recent(): // a heartbeat would say that no entry is on its way
+			continue
 		}
 		if err := s.heartbeat(stream); err != nil {
 			return err

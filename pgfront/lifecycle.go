@@ -11,14 +11,16 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
 // lifecycle is what a session does at the moment, and whether it has to end. Other goroutines
 // cancel the session's statement, end the session and list it through its methods.
 type lifecycle struct {
-	conn   net.Conn
-	ending atomic.Bool // leaving or stopped is set
+	conn     net.Conn
+	ending   atomic.Bool    // leaving or stopped is set
+	progress progressSignal // gets the reports of all statements
 
 	mu       sync.Mutex // guards what follows
 	scope    context.Context
@@ -42,7 +44,7 @@ type sessionStatus struct {
 
 // renewScope makes the context that statements run in, until one is cancelled.
 func (l *lifecycle) renewScope() {
-	l.scope, l.cancel = context.WithCancelCause(context.Background())
+	l.scope, l.cancel = context.WithCancelCause(progress.WithObserver(context.Background(), l.progress.send))
 }
 
 // begin says that a statement with this text starts. Until end, its context can be cancelled.

@@ -14,12 +14,15 @@ var releasedClient = []login.Setting{
 	{Name: "lock_timeout", Value: "2s"}, {Name: "heartbeat_interval", Value: "250ms"},
 }
 
+// isGoClient reports whether a client connects with these settings, as later releases of the package still do.
+func isGoClient(given []login.Setting) bool {
+	return !slices.ContainsFunc(releasedClient, func(s login.Setting) bool { return !slices.Contains(given, s) })
+}
+
 // withImpliedSettings adds what those releases rely on, but cannot say. Whatever a client does say takes precedence.
 func withImpliedSettings(given []login.Setting) []login.Setting {
-	for _, setting := range releasedClient {
-		if !slices.Contains(given, setting) {
-			return given
-		}
+	if !isGoClient(given) {
+		return given
 	}
 	return append([]login.Setting{{Name: settings.ChecksGaps, Value: "on"}, {Name: settings.ClosesToRelease, Value: "on"}}, given...)
 }

@@ -103,6 +103,9 @@ func (s *Server) newSession(c *login.Client) (*session, error) {
 	session.settings.Apply()
 	session.life.renewScope()
 	session.open()
+	if isGoClient(c.Settings) {
+		session.life.progress.out = &session.out
+	}
 	if err := s.register(session); err != nil { // from here on other sessions find it
 		session.out.box.Close(err)
 		return nil, err

@@ -13,8 +13,7 @@ func newStatementTable() statementTable {
 		planned(planRestore, perObject, ddl).when(isRestore),
 		planned(planCopy, perObject, writes|closesGroup|queries).when(isCopyFrom),
 		planned(planClaim, perObject, audited|closesGroup),
-		returning(readerFields, renewStream, perObject, none).when(renewsConsumer),
-		returning(claimFields, renewStream, perObject, none),
+		planned(planRenew, perObject, none),
 		task(releaseStream, perObject, audited|closesGroup),
 		own("SETTLE STREAM", planned(planSettle, perObject, notInBlock)),
 

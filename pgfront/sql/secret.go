@@ -42,8 +42,8 @@ func hidePassword(query string, err *pgerror.Error) *pgerror.Error {
 	return &told
 }
 
-// givesToken matches a CLAIM, whether it is correct or not, up to the name of the option token.
-var givesToken = regexp.MustCompile(`(?is)\bclaim\b.*?\b(stream|consumer)\b.*?[\s(,"/]token\b`)
+// givesToken matches a CLAIM or a RENEW, whether it is correct or not, up to the name of the option token.
+var givesToken = regexp.MustCompile(`(?is)\b(claim|renew)\b.*?\b(stream|consumer)\b.*?[\s(,"/]token\b`)
 
 // hideToken takes what may be the token of a claim out of an error about a query.
 func hideToken(query string, err *pgerror.Error) *pgerror.Error {
@@ -63,10 +63,10 @@ func hideToken(query string, err *pgerror.Error) *pgerror.Error {
 	return &told
 }
 
-// withoutToken is the text of a piece with a CLAIM as others may see it; "" if it has no token, or a parameter for it.
-// The CLAIM may be inside another statement, such as EXPLAIN.
+// withoutToken is the text of a piece as others may see it; "" if it has no token, or a parameter for it.
+// The CLAIM or RENEW may be inside another statement, such as EXPLAIN.
 func (p piece) withoutToken() string {
-	if inner, ok := p.inner(); !p.isWord(p.tokens[0], "claim") && !(ok && p.isWord(inner.tokens[0], "claim")) {
+	if inner, ok := p.inner(); !p.takesToken() && !(ok && inner.takesToken()) {
 		return ""
 	}
 	var b strings.Builder
@@ -86,6 +86,10 @@ func (p piece) withoutToken() string {
 		return ""
 	}
 	return b.String() + p.query[at:p.tokens[len(p.tokens)-1].end]
+}
+
+func (p piece) takesToken() bool {
+	return p.isWord(p.tokens[0], "claim") || p.beginsWith([]string{"renew", "stream"})
 }
 
 // mayNameToken reports whether t is the name of the option token, or a wrong name that may be meant for it.

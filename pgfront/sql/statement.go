@@ -118,10 +118,11 @@ const (
 	ClaimForce                   // fence it
 )
 
-// RenewStream is RENEW STREAM s.
+// RenewStream is RENEW STREAM s [WITH (…)].
 type RenewStream struct {
 	Source
-	Stream Name
+	Stream  Name
+	Options []Option
 }
 
 // ReleaseStream is RELEASE STREAM s.

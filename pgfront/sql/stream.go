@@ -12,7 +12,13 @@ var streamVerbs = []Syntax{
 	NewSyntax[TailStream]("TAIL STREAM"),
 }
 
-func (s *RenewStream) Parse(p *Parser)   { s.Stream = p.claimedName(s) }
+func (s *RenewStream) Parse(p *Parser) {
+	s.Stream = p.claimedName(s)
+	if !OfConsumer(s) && p.Maybe("with") {
+		s.Options = p.options(true)
+	}
+}
+
 func (s *ReleaseStream) Parse(p *Parser) { s.Stream = p.claimedName(s) }
 
 func (s *DropStream) Parse(p *Parser) {

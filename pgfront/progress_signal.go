@@ -1,0 +1,45 @@
+package pgfront
+
+import (
+	"sync"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgproto3"
+
+	"github.com/walle-log/walle/pgfront/wire"
+)
+
+// progressSignal tells package client that its statement waits for bulk data that is moving between nodes. That client
+// leaves a node that is silent for some seconds, and on the next node the transfer would start from the beginning.
+// Any message ends the silence, and all of its releases ignore a parameter that they do not know.
+type progressSignal struct {
+	out *output // nil for other clients
+
+	mu   sync.Mutex // guards sent
+	sent time.Time
+}
+
+const (
+	progressStatus = "walle.progress"
+	progressEvery  = 50 * time.Millisecond
+)
+
+// send sends the signal, unless it has just been sent. Any goroutine may call it.
+func (p *progressSignal) send() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.out == nil || time.Since(p.sent) < progressEvery {
+		return
+	}
+	p.sent = time.Now()
+	var message wire.Buffer
+	message.Send(&pgproto3.ParameterStatus{Name: progressStatus})
+	p.out.box.Notify(message.Bytes())
+}
+
+// recent reports whether a transfer seems to be under way.
+func (p *progressSignal) recent() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Since(p.sent) < time.Second
+}

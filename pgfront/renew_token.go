@@ -1,0 +1,74 @@
+package pgfront
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/jackc/pgerrcode"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/pgfront/pgerror"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/sql"
+	"github.com/walle-log/walle/replication"
+)
+
+// planRenew plans RENEW, whose options may be parameters.
+func planRenew(s *session, stmt *sql.RenewStream, types []query.OID, r *resolver) (statementPlan, error) {
+	if stmt.Options == nil {
+		run := func(ctx context.Context) (*result, error) { return renewStream(ctx, s, stmt) }
+		return newFuncPlan(fieldsOfClaim(stmt), run), nil
+	}
+	for _, opt := range stmt.Options {
+		if opt.Name != "token" && opt.Name != "attempt" {
+			return nil, sql.OptionError(stmt, opt, fmt.Sprintf("unrecognized option \"%s\" of %s", opt.Name, stmt.Tag()))
+		}
+	}
+	claim := &sql.ClaimStream{Source: stmt.Source, Stream: stmt.Stream, Options: stmt.Options}
+	return planClaimOptions(s, claim, types, r, renewByToken)
+}
+
+// renewByToken renews the claim that a session of this node has made with the token and attempt of stmt. On a slow link,
+// a RENEW in that session would wait behind a large append or result for longer than the lease.
+func renewByToken(ctx context.Context, s *session, stmt *sql.ClaimStream) (*result, error) {
+	desc, err := s.claimed(ctx, stmt, stmt.Stream)
+	if err != nil {
+		return nil, err
+	}
+	o, err := readClaimOptions(stmt, desc, s.access.role())
+	if err != nil {
+		return nil, err
+	}
+	c := s.server.watchers.find(desc.ID, o.attempt)
+	if c == nil || o.attempt.IsZero() {
+		return nil, errNoAttempt(desc, s.server.cfg.Node)
+	}
+	if capped := c.capped.Load(); capped != nil {
+		return nil, capped
+	}
+	ctx, cancel := s.server.bounded(ctx, s.settings.Timeouts.Append, "renew", desc)
+	defer cancel()
+	if err := c.Renew(ctx); err != nil {
+		return nil, ended(ctx, desc.Ref().Named(err))
+	}
+	return s.claimResult(ctx, stmt, c, desc), nil
+}
+
+// find returns the claim of an attempt, or nil. It leaves out a claim whose lease has expired, because only its own
+// session can check that the stream still has its name.
+func (ws *claimWatchers) find(stream replication.StreamID, attempt replication.Attempt) *claim {
+	ws.mu.Lock()
+	defer ws.mu.Unlock()
+	for w := range ws.all {
+		if c := w.claim; c.Stream() == stream && c.Attempt() == attempt && c.Err() == nil && c.Valid() > 0 {
+			return c
+		}
+	}
+	return nil
+}
+
+func errNoAttempt(desc state.Desc, node string) error {
+	return pgerror.Newf(pgerrcode.ObjectNotInPrerequisiteState, "stream \"%s\" is not claimed with this token and attempt", desc.Name).
+		WithDetail("No session of this role on node \"%s\" has such a claim with a valid lease.", node).
+		WithHint("Use the node and role of the claim, or claim again with a greater attempt.")
+}

@@ -18,6 +18,8 @@ import (
 // act does one of the things that a writer does.
 func (p *program) act(ctx context.Context, conn *pgx.Conn) error {
 	switch n := p.rand.IntN(100); {
+	case p.stream.large:
+		return p.appendLarge(ctx, conn)
 	case n < 40:
 		return p.append(ctx, conn, 1, p.statement)
 	case n < 50:
@@ -33,7 +35,7 @@ func (p *program) act(ctx context.Context, conn *pgx.Conn) error {
 	case n < 88:
 		return p.append(ctx, conn, 1+p.rand.IntN(3), p.rollback)
 	case n < 94:
-		ctx, cancel := limit(ctx, conn, patience)
+		ctx, cancel := limit(ctx, conn, p.stream.patience())
 		defer cancel()
 		return p.takeClaim(ctx, conn, "renew", "RENEW STREAM "+p.stream.Name)
 	case n < 98:
@@ -73,7 +75,7 @@ func (p *program) append(ctx context.Context, conn *pgx.Conn, n int, do form) er
 
 // try appends a group and records the outcome.
 func (p *program) try(ctx context.Context, conn *pgx.Conn, d doubt, do form) error {
-	ctx, cancel := limit(ctx, conn, patience)
+	ctx, cancel := limit(ctx, conn, p.stream.patience())
 	defer cancel()
 	p.belief.unsure()
 	span := history.Span{Call: p.run.now()}
@@ -260,7 +262,7 @@ func (p *program) batch(ctx context.Context, conn *pgx.Conn, group [][]byte) ([]
 
 // pipeline appends n payloads, one by one, without waiting for answers.
 func (p *program) pipeline(ctx context.Context, conn *pgx.Conn, n int) error {
-	ctx, cancel := limit(ctx, conn, patience)
+	ctx, cancel := limit(ctx, conn, p.stream.patience())
 	defer cancel()
 	p.belief.unsure()
 	pipe := conn.PgConn().StartPipeline(ctx)
@@ -341,11 +343,14 @@ func survives(err error) bool {
 // trim drops the entries that this program knows, except for the last thousand.
 func (p *program) trim(ctx context.Context, conn *pgx.Conn) error {
 	to := p.cursor.tail - 1000
+	if p.stream.large {
+		to = p.cursor.tail - 50
+	}
 	if to < 1 {
 		return nil
 	}
 	p.stream.trimmed.Store(max(p.stream.trimmed.Load(), to))
-	ctx, cancel := limit(ctx, conn, patience)
+	ctx, cancel := limit(ctx, conn, p.stream.patience())
 	defer cancel()
 	if _, err := conn.Exec(ctx, fmt.Sprintf("TRIM STREAM %s TO %d", p.stream.Name, to)); err != nil {
 		p.run.refused(p.stream, "trim", err)

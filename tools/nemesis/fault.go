@@ -115,6 +115,7 @@ func faults() []fault {
 		{"oneway", links, ownNetwork, nil, oneWay},
 		{"lossy", links, ownNetwork, nil, lossy},
 		{"slow", links, ownNetwork, nil, slow},
+		{"throttle", links, ownNetwork, nil, throttle},
 		{"clients", links, ownNetwork, nil, cutClients},
 		{"full", disks, limitedDisk, nil, fillDisks},
 		{"backlog", operations, heldStream, nil, backlog},

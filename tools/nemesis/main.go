@@ -6,6 +6,7 @@
 //	go run ./tools/nemesis -nodes 5 -duration 30m
 //	go run ./tools/nemesis -faults kill,pause -seed 7
 //	go run ./tools/nemesis -faults wipe,kill -storms
+//	go run ./tools/nemesis -mbits 10                with slow links between the nodes throughout
 //	go run ./tools/nemesis -archive                 with an archive in SeaweedFS, and faults of that store
 //	go run ./tools/nemesis -replace                 replaces all machines, again and again
 //	go run ./tools/nemesis recovery                 measures how long recovery takes
@@ -70,6 +71,8 @@ func command(ctx context.Context, args []string, out io.Writer) error {
 	disk := flags.Int64("disk", 512, "size of a node's disk in `MiB` of memory; 0 takes plain directories, which cannot be filled")
 	flags.DurationVar(&cfg.duration, "duration", 5*time.Minute, "of the faults")
 	flags.Uint64Var(&cfg.seed, "seed", uint64(time.Now().UnixNano()), "of the schedule")
+	flags.IntVar(&cfg.mbits, "mbits", 0, "limit all links between nodes to this many Mbit/s while the clients run; 0 is no limit")
+	flags.BoolVar(&cfg.large, "large", true, "also a stream with groups of some megabytes")
 	flags.IntVar(&cfg.streams, "streams", 4, "how many streams")
 	flags.BoolVar(&cfg.shared, "shared", true, "also two shared streams with consumers, which need cluster version 6")
 	flags.BoolVar(&cfg.workers, "workers", true, "with -shared, also consumers with workers, which need cluster version 7")
@@ -94,6 +97,9 @@ func command(ctx context.Context, args []string, out io.Writer) error {
 	}
 	if n := cfg.cluster.spares; n < 0 || n > 4 {
 		return fmt.Errorf("-spares %d: 0 to 4", n)
+	}
+	if cfg.mbits < 0 {
+		return fmt.Errorf("-mbits %d: 0 or more", cfg.mbits)
 	}
 	if cfg.replace {
 		cfg.cluster.spares, cfg.cluster.vacant = 0, cfg.cluster.nodes+1 // one new machine may be lost

@@ -55,6 +55,9 @@ func (p *program) live(ctx context.Context) {
 		if p.rival && pause(ctx, time.Duration(3+p.rand.IntN(12))*time.Second) != nil {
 			return
 		}
+		if p.rival && p.stream.large && p.rand.IntN(6) > 0 {
+			continue // each takeover sends a group again, so frequent ones would let none arrive
+		}
 		p.session(ctx)
 	}
 }
@@ -74,7 +77,7 @@ func (p *program) session(ctx context.Context) {
 	if p.rival {
 		p.mode = []string{"FORCE", "NOWAIT", "WAIT"}[p.rand.IntN(3)]
 	}
-	err = p.claim(ctx, conn, lease+patience) // the old lease has to expire
+	err = p.claim(ctx, conn, lease+p.stream.patience()) // the old lease has to expire
 	p.mode = "FORCE"
 	if err != nil || p.catchUp(ctx, conn) != nil || p.settle(ctx, conn) != nil {
 		return
@@ -145,7 +148,7 @@ func (p *program) reachable(tail int64) error {
 
 // catchUp reads the part of the stream that the program does not know.
 func (p *program) catchUp(ctx context.Context, conn *pgx.Conn) error {
-	ctx, cancel := limit(ctx, conn, 5*patience)
+	ctx, cancel := limit(ctx, conn, 5*p.stream.patience())
 	defer cancel()
 	view, err := p.cursor.read(ctx, conn, p.run.now)
 	if err != nil {
@@ -179,7 +182,7 @@ func (p *program) leave(ctx context.Context, conn *pgx.Conn) {
 // release releases the stream.
 func (p *program) release(ctx context.Context, conn *pgx.Conn) error {
 	p.belief.giveUp()
-	ctx, cancel := limit(ctx, conn, patience)
+	ctx, cancel := limit(ctx, conn, p.stream.patience())
 	defer cancel()
 	_, err := conn.Exec(ctx, "RELEASE STREAM "+p.stream.Name)
 	if err != nil {

@@ -28,6 +28,8 @@ type config struct {
 	patience   time.Duration // of the operator, for one step
 	seed       uint64
 	streams    int
+	mbits      int           // limit of each link between nodes; 0 is none
+	large      bool          // there is also a stream with large groups
 	shared     bool          // there are also shared streams, with consumers
 	workers    bool          // the shared streams also have consumers with workers
 	retention  bool          // there are also streams with a retention
@@ -117,6 +119,10 @@ func (r *run) execute(ctx context.Context) (err error) {
 			return err
 		}
 	}
+	lift, err := r.throttleThroughout()
+	if err != nil {
+		return err
+	}
 	clients, stop := context.WithCancel(ctx)
 	defer stop()
 	var living sync.WaitGroup
@@ -128,6 +134,7 @@ func (r *run) execute(ctx context.Context) (err error) {
 	}
 	stop()
 	living.Wait()
+	lift() // the judge reads every stream from every node
 	r.say("all clients have ended")
 	r.countExits(r.cluster.nodes...)
 	if ctx.Err() != nil {
@@ -172,6 +179,12 @@ func (r *run) createStreams(ctx context.Context) error {
 			s.replicas = min(3, s.replicas)
 		}
 		if err := r.create(ctx, s); err != nil {
+			return err
+		}
+	}
+	if r.cfg.large {
+		large := &stream{Stream: &history.Stream{Name: "large"}, replicas: 3, trims: true, large: true, stats: r.stats}
+		if err := r.create(ctx, large); err != nil {
 			return err
 		}
 	}

@@ -11,16 +11,18 @@ import (
 // A stream of the cluster under test, with its record.
 type stream struct {
 	*history.Stream
-	replicas int
-	trims    bool         // it is trimmed now and then
-	relayed  bool         // see program.relay
-	keyed    bool         // it is shared, and has a key
-	idle     bool         // see fillDormant
-	released atomic.Int64 // when it was released; 0 if it is claimed, or its lease has to expire
-	writer   atomic.Int64 // the node of the last successful claim, or of the sequencer; 0 before
-	trimmed  atomic.Int64 // the highest trim that was requested
-	acks     atomic.Int64 // appends that were acknowledged
-	stats    *stats
+	replicas  int
+	trims     bool         // it is trimmed now and then
+	relayed   bool         // see program.relay
+	keyed     bool         // it is shared, and has a key
+	idle      bool         // see fillDormant
+	large     bool         // see appendLarge
+	nextLarge atomic.Int64 // when its next large group is due
+	released  atomic.Int64 // when it was released; 0 if it is claimed, or its lease has to expire
+	writer    atomic.Int64 // the node of the last successful claim, or of the sequencer; 0 before
+	trimmed   atomic.Int64 // the highest trim that was requested
+	acks      atomic.Int64 // appends that were acknowledged
+	stats     *stats
 
 	mu   sync.Mutex // guards what follows
 	hits []hit      // faults after which no append has been acknowledged yet

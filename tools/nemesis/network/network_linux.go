@@ -187,33 +187,74 @@ func openTUN(name string) (*os.File, error) {
 
 // forward passes on the packets that come from a host.
 func (w *Network) forward(from int) {
-	far := make([]chan travelling, len(w.hosts))
-	if w.distance != nil {
-		for to := range far {
-			way := make(chan travelling, onTheWay)
-			defer close(way)
-			far[to] = way
-			w.readers.Go(func() { w.travel(from, to, way) })
-		}
-	}
+	ways := make([]chan travelling, len(w.hosts))
+	queues := make([]bottleneck, len(w.hosts))
 	buf := make([]byte, mtu)
 	for {
 		n, err := w.hosts[from].device.Read(buf)
 		if err != nil {
-			return // closed
+			break // closed
 		}
 		to, ok := w.destination(buf[:n])
+		if !ok {
+			continue
+		}
+		now := time.Now()
+		delay, ok := queues[to].enqueue(now, n, w.rate(from, to))
+		if w.distance != nil && from != 0 && to != 0 {
+			delay += w.distance(from, to)
+		}
 		switch {
 		case !ok:
-		case w.distance != nil && from != 0 && to != 0:
-			far[to] <- travelling{slices.Clone(buf[:n]), time.Now().Add(w.distance(from, to))}
-		default:
+		case delay == 0:
 			w.pass(from, to, buf[:n])
+		default:
+			if ways[to] == nil {
+				ways[to] = make(chan travelling, onTheWay)
+				w.readers.Go(func() { w.travel(from, to, ways[to]) })
+			}
+			ways[to] <- travelling{slices.Clone(buf[:n]), now.Add(delay)}
+		}
+	}
+	for _, way := range ways {
+		if way != nil {
+			close(way)
 		}
 	}
 }
 
-// travelling is a packet between distant nodes. Such packets keep their order.
+// bottleneck is the queue of a router before a link with a rate.
+type bottleneck struct{ empty time.Time }
+
+// maxQueueing is how much a bottleneck holds. It drops further packets.
+const maxQueueing = 100 * time.Millisecond
+
+// enqueue returns how long a packet takes to pass, unless it is dropped.
+func (b *bottleneck) enqueue(now time.Time, bytes, rate int) (delay time.Duration, ok bool) {
+	delay = max(0, b.empty.Sub(now))
+	if delay > maxQueueing {
+		return 0, false
+	}
+	if rate > 0 {
+		delay += time.Duration(bytes) * time.Second / time.Duration(rate)
+	}
+	b.empty = now.Add(delay)
+	return delay, true
+}
+
+// rate returns the lowest rate that a rule sets for a link; 0 if there is none.
+func (w *Network) rate(from, to int) (lowest int) {
+	w.mu.RLock()
+	defer w.mu.RUnlock()
+	for _, r := range w.rules {
+		if r.Rate > 0 && r.Link(from, to) && (lowest == 0 || r.Rate < lowest) {
+			lowest = r.Rate
+		}
+	}
+	return lowest
+}
+
+// travelling is a packet on a long or throttled link. Such packets keep their order.
 type travelling struct {
 	packet  []byte
 	arrives time.Time

@@ -8,6 +8,7 @@ type Rule struct {
 	Loss   float64       // chance that a packet is lost
 	Double float64       // chance that it arrives twice
 	Delay  time.Duration // maximum; each packet has its own delay, so packets overtake each other
+	Rate   int           // bytes a second that each link carries in each direction; 0 is no limit
 }
 
 // Between returns the links between some nodes and all other nodes, both ways.

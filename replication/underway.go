@@ -35,6 +35,9 @@ func (m Append) IsRenewal() bool { return m.Prev.ID == 0 && len(m.Entries) == 0 
 // towards a majority. The first of the appends in flight also sets it.
 func (w *Writer) Advanced() Time { return max(w.committedAt, w.movedAt) }
 
+// Moved is when entries last moved without a commit: a part of the tail was read, or they travelled towards a majority.
+func (w *Writer) Moved() Time { return w.movedAt }
+
 // underway handles the notice that entries to or from p are on their way.
 func (w *Writer) underway(now Time, p *peer, out *Output) {
 	w.round.tail.slow = w.Elected()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -89,6 +90,8 @@ func refusedCause(r replication.Refused) replication.Cause {
 // claim fails, the error is a *ClaimError. If ctx ends first, the claim is released, and the
 // error is the context's cause. An attempt is dropped instead: its program may still rely on
 // the lease of an earlier one, which a release would end too.
+//
+// For as long as the claim lasts, ctx gets a report of progress whenever its entries move on a slow link.
 func (n *Node) Claim(ctx context.Context, req ClaimRequest) (*Writer, error) {
 	if ctx.Err() != nil {
 		return nil, context.Cause(ctx)
@@ -101,6 +104,7 @@ func (n *Node) Claim(ctx context.Context, req ClaimRequest) (*Writer, error) {
 		ready:   make(chan struct{}),
 		elected: req.Elected,
 		place:   req.Place,
+		moved:   func() { progress.Report(ctx) },
 		lease:   req.Lease,
 		shared:  req.Shared,
 	}

@@ -61,6 +61,9 @@ type Writer struct {
 	elected     func()           // see ClaimRequest; may be nil
 	electedTerm replication.Term // for which elected was called last
 	electedAt   replication.Time // when that was
+
+	moved   func()           // see Node.Claim
+	movedAt replication.Time // for which moved was called last
 }
 
 // WriterStatus is the state of a writer at the end of its owner's last round.
@@ -230,6 +233,10 @@ func (w *Writer) due() replication.Time {
 // publish updates the status that callers see. Only the owner calls it.
 func (w *Writer) publish() {
 	w.work.stepped(&w.machine)
+	if at := w.machine.Moved(); at > w.movedAt {
+		w.movedAt = at
+		w.moved()
+	}
 	w.setStatus(WriterStatus{
 		Phase:      w.machine.Phase(),
 		Term:       w.machine.WonTerm(),

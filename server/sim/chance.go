@@ -38,6 +38,7 @@ const (
 	forArchive
 	forRequests
 	forSites
+	forBandwidth
 )
 
 // between returns a time from low to high.

@@ -31,6 +31,7 @@ func (w *world) check() {
 	trusts := slices.DeleteFunc(slices.Clone(h.trusts), func(t *trust) bool { return revived[t.statement.stream] })
 	w.judge("evicted entries are kept", w.checkEvicted())
 	w.judge("objects go in their time", w.checkRemovals(log))
+	w.judge("links carry what is needed", w.traffic.check(w.weights.bandwidth))
 	w.markRepeated()
 	w.checkSequences(revived)
 	w.judge("names are one story", w.checkAllNames(log))

@@ -74,6 +74,7 @@ func (d *disk) changedLocked(writes []replication.Write) *pending {
 	}
 	d.changes++
 	d.ready = later(d.ready.Add(time.Nanosecond), time.Now().Add(d.host.syncTime()))
+	d.ready = d.ready.Add(d.host.world.weights.bandwidth.writeTime(writes))
 	return &pending{disk: d, change: d.changes, ready: d.ready}
 }
 

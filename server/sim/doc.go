@@ -14,6 +14,7 @@
 //	host.go      a node: its processes start, pause, close and crash
 //	disk.go      node.Storage and catalog.Meta in memory
 //	network.go   node.Transport, and the Peers of engine and catalog
+//	bandwidth.go in an eighth of the seeds, and in all with -slow: bytes take time; lane.go has the transport's queues
 //	connected.go which nodes are connected, as far as others know
 //	session.go   what pgfront does with a statement about streams
 //	client.go    what clients do next
@@ -52,6 +53,7 @@
 //	recovery.go  which entries a recovery may lose: those that none of its survivors had
 //	positions.go consumers skip nothing, keep their positions, fence old readers, and hold entries
 //	jobs.go      workers finish every entry, once, and those of a key one at a time and in order
+//	traffic.go   the bytes of entries that are sent stay within a small multiple of those needed
 //	terms.go     the terms of claims are unique, and grow
 //	grants.go    every acknowledged grant is there, and no refused one
 //	leases.go    no two clients rely on claims of one stream at the same time

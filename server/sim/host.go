@@ -79,6 +79,7 @@ type process struct {
 	stop     context.CancelFunc
 	sessions sync.WaitGroup
 	calls    rpc.Mux
+	lanes    sync.Map // of laneKey to *lane
 
 	mu        sync.Mutex // guards the rest
 	random    *rand.Rand

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,6 +35,9 @@ type link struct {
 	last time.Time     // arrival time of the last message
 	sent time.Duration // when the last message was sent
 	nth  uint64        // its number among those sent at the same time
+
+	busy    time.Time // when its buffer is empty: see bandwidth.go
+	carried int       // bytes
 }
 
 const (
@@ -123,7 +127,7 @@ func (n *network) way(from, to *host) (d time.Duration, lost, ok bool) {
 	if r.Float64() < weights.spikes {
 		d += about(r, 50*weights.delay)
 	}
-	at := time.Now().Add(d)
+	at := later(l.busy, time.Now()).Add(d)
 	if weights.inOrder && !at.After(l.last) {
 		at = l.last.Add(time.Nanosecond)
 	}
@@ -177,6 +181,10 @@ func (p *process) Send(envelopes []replication.Envelope) {
 			}
 		}
 		if len(frame) == 0 {
+			continue
+		}
+		if w.weights.bandwidth.link > 0 {
+			p.sendInLanes(to, frame)
 			continue
 		}
 		d, lost, _ := w.net.way(p.host, to)
@@ -287,8 +295,11 @@ func sent(err error) error {
 
 // Call implements the Peers of engine and catalog.
 func (p *process) Call(ctx context.Context, to replication.NodeID, method string, body []byte) ([]byte, error) {
+	w := p.host.world
+	w.net.occupy(p.host, w.hostOf(to), len(body))
 	out, err := ask(ctx, p, to, func(ctx context.Context, at *process) ([]byte, error) {
-		return engine.Answer(ctx, &at.calls, method, body)
+		out, err := engine.Answer(ctx, &at.calls, method, body)
+		return out, cmp.Or(err, w.net.carryReply(ctx, at.host, p.host, len(out)))
 	})
 	if err != nil {
 		return nil, fmt.Errorf("call %q of %v: %w", method, to, err)
@@ -301,7 +312,14 @@ func (p *process) Scan(ctx context.Context, to replication.NodeID, req node.Scan
 	s := &scanner{done: make(chan struct{})}
 	go func() {
 		defer close(s.done)
-		s.entries, s.err = ask(ctx, p, to, func(ctx context.Context, at *process) ([]replication.Entry, error) { return at.serveScan(ctx, req) })
+		s.entries, s.err = ask(ctx, p, to, func(ctx context.Context, at *process) ([]replication.Entry, error) {
+			entries, err := at.serveScan(ctx, req)
+			w := p.host.world
+			if err := w.net.carryReply(ctx, at.host, p.host, w.weights.bandwidth.sizeOf(req.Stream, entries...)); err != nil {
+				return nil, err
+			}
+			return entries, err
+		})
 	}()
 	return s, nil
 }

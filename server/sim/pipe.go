@@ -66,6 +66,7 @@ func (e *pipeEnd) send(message []byte, late time.Duration) {
 	e.sent++
 	e.mu.Unlock()
 	from, to := e.process.host, e.peer.process.host
+	from.world.net.occupy(from, to, len(message))
 	from.world.net.connection(from, to, func() {
 		time.Sleep(late)
 		e.peer.arrive(number, message)

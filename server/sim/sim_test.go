@@ -25,6 +25,7 @@ var (
 	crewFlag  = flag.Bool("workers", false, "worlds that are aimed at consumers with workers")
 	tiersFlag = flag.Bool("archive", false, "all worlds have an archive")
 	smallFlag = flag.Bool("shared", false, "small worlds, in which most streams are shared")
+	slowFlag  = flag.Bool("slow", false, "all links have a bandwidth, and all disks a rate")
 	sameFlag  = flag.Bool("same", false, "with -times: count the seeds that are the same run each time")
 )
 
@@ -52,7 +53,7 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	t.Logf("runs with each fault: %v", struck)
-	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !*crewFlag && !*tiersFlag && !t.Failed() {
+	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !*crewFlag && !*tiersFlag && !*slowFlag && !t.Failed() {
 		for _, fault := range allFaults() {
 			if struck[fault] == 0 {
 				t.Errorf("no run has had the fault %q", fault)
@@ -95,14 +96,14 @@ func runSeed(t *testing.T, seed uint64, struck map[string]int) (same bool) {
 	same = true
 	for i := range *timesFlag {
 		o := Options{Seed: seed, Small: *smallFlag, Consumers: *aimedFlag, Workers: *crewFlag, Archive: *tiersFlag,
-			Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
+			Slow: *slowFlag, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
 		r := Run(o, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
 		for fault := range r.Struck {
 			struck[fault]++
 		}
 		if r.Failure != nil {
-			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -workers=%t -archive=%t -seeds %d -times 50",
-				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, *crewFlag, *tiersFlag, seed)
+			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -workers=%t -archive=%t -slow=%t -seeds %d -times 50",
+				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, *crewFlag, *tiersFlag, *slowFlag, seed)
 			return false
 		}
 		if *logsFlag {

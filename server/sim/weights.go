@@ -112,6 +112,7 @@ type weights struct {
 	sync       time.Duration                    // maximum duration of a sync
 	delay      time.Duration                    // maximum delay of a message
 	trip       func(from, to int) time.Duration // if set, how long every round trip between two hosts takes
+	bandwidth  bandwidth                        // of links and disks
 	spikes     float64                          // chance of a delay that is much longer
 	loss       float64                          // chance that a message is lost
 	inOrder    bool                             // links do not reorder
@@ -193,6 +194,9 @@ func (w *world) drawWeights() {
 	}
 	if w.weights.mayDamage(w.chance(forDamage)) {
 		w.weights.damage()
+	}
+	if r := w.chance(forBandwidth); r.IntN(8) == 0 || w.options.Slow {
+		w.weights.throttle(r)
 	}
 }
 

@@ -23,6 +23,7 @@ type Options struct {
 	Consumers bool
 	Workers   bool // likewise for consumers with readers = 'any'
 	Archive   bool // likewise for the archive
+	Slow      bool // likewise for links with a bandwidth
 }
 
 // Result is the result of a run.
@@ -41,6 +42,7 @@ type world struct {
 	hosts     []*host
 	net       *network
 	ledger    ledger
+	traffic   traffic
 	calls     calls
 	history   history
 	keyClient *keyClient // nil unless the run has keys

@@ -1,0 +1,84 @@
+package sim
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+
+	"github.com/walle-log/walle/internal/progress"
+	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/grpcnet"
+	"github.com/walle-log/walle/replication/node"
+)
+
+// bandwidth says how long bytes take. With the zero value they take no time.
+type bandwidth struct {
+	link, disk int // bytes a second; all connections in one direction of a link share its rate and its unlimited buffer
+	// ballast is added to the size of one entry in eight, so that a run has large entries without their memory.
+	ballast int
+}
+
+// megabit is 1 Mbit/s in bytes a second.
+const megabit = 125_000
+
+// throttle gives the run a bandwidth. Its messages travel in lanes, which lose them only when they break.
+func (w *weights) throttle(r *rand.Rand) {
+	w.bandwidth = bandwidth{link: 10 * megabit << r.IntN(3), disk: 10e6 << r.IntN(5), ballast: 64 << 10 << r.IntN(5)}
+	w.inOrder, w.loss, w.spikes = true, 0, 0
+}
+
+func timeFor(bytes, rate int) time.Duration {
+	if rate == 0 {
+		return 0
+	}
+	return time.Duration(bytes) * time.Second / time.Duration(rate)
+}
+
+// sizeOf returns how many bytes some entries take on a link or a disk.
+func (b bandwidth) sizeOf(stream replication.StreamID, entries ...replication.Entry) (bytes int) {
+	for _, e := range entries {
+		bytes += e.Size()
+		if e.Sum%8 == 0 && node.StreamOf(stream) != replication.SystemStream && parsePayload(e.Data).statement != 0 {
+			bytes += b.ballast
+		}
+	}
+	return bytes
+}
+
+// writeTime is how long a disk needs for the entries of writes.
+func (b bandwidth) writeTime(writes []replication.Write) (d time.Duration) {
+	for i := range writes {
+		d += timeFor(b.sizeOf(writes[i].Stream, writes[i].Entries...), b.disk)
+	}
+	return d
+}
+
+// occupy puts bytes into the buffer of a link. They delay all that is sent from now on, until they have left it.
+func (n *network) occupy(from, to *host, bytes int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	l := &n.links[from.index][to.index]
+	l.busy = later(l.busy, time.Now()).Add(timeFor(bytes, n.world.weights.bandwidth.link))
+	l.carried += bytes
+}
+
+// carryReply returns when all but the last part of a reply have arrived. Like grpcnet, it reports each part to the
+// caller's context.
+func (n *network) carryReply(ctx context.Context, from, to *host, bytes int) error {
+	for ; n.world.weights.bandwidth.link > 0 && bytes > grpcnet.ReplyPart; bytes -= grpcnet.ReplyPart {
+		arrived := make(chan error, 1)
+		n.occupy(from, to, grpcnet.ReplyPart)
+		n.connection(from, to, func() { arrived <- nil }, func() { arrived <- errBroken })
+		select {
+		case err := <-arrived:
+			if err != nil {
+				return err
+			}
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		progress.Report(ctx)
+	}
+	n.occupy(from, to, bytes)
+	return nil
+}

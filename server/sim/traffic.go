@@ -1,0 +1,53 @@
+package sim
+
+import (
+	"fmt"
+	"sync"
+
+	"github.com/walle-log/walle/replication"
+)
+
+const (
+	// trafficFactor is how many times the needed bytes the lanes may carry.
+	trafficFactor = 3
+	// trafficSlack is how many large entries they may carry beyond that, since a short run has few.
+	trafficSlack = 8
+)
+
+// traffic counts the bytes of the entries that lanes deliver. A process needs each entry once, however many claims
+// there are. So a node that keeps giving up its claim, and starts again, shows here.
+type traffic struct {
+	mu              sync.Mutex // guards the rest
+	got             map[arrival]bool
+	carried, needed int
+}
+
+type arrival struct {
+	at    *process
+	entry replication.Chain
+}
+
+func (t *traffic) count(at *process, e *replication.Envelope) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.got == nil {
+		t.got = make(map[arrival]bool)
+	}
+	for _, entry := range replication.EntriesOf(e.Msg) {
+		size := at.host.world.weights.bandwidth.sizeOf(e.Stream, entry)
+		t.carried += size
+		if a := (arrival{at, entry.Chain}); !t.got[a] {
+			t.got[a] = true
+			t.needed += size
+		}
+	}
+}
+
+func (t *traffic) check(b bandwidth) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.carried > trafficFactor*t.needed+trafficSlack*b.ballast {
+		return fmt.Errorf("the lanes have carried %d bytes of entries, of which %d were needed", t.carried, t.needed)
+	}
+	return nil
+}

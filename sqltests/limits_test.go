@@ -58,16 +58,24 @@ var beyond = map[string]func(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) 
 	"grouping sets": simply(func() string {
 		return "SELECT 1 FROM s GROUP BY CUBE (entry_id" + strings.Repeat(", entry_id", 12) + ")"
 	}),
-	"the declared columns of a stream": simply(func() string {
+	"the declared columns of a stream, with dropped ones": simply(func() string {
 		var columns strings.Builder
 		for i := range 1600 {
 			fmt.Fprintf(&columns, ", c%d int", i)
 		}
 		return "CREATE STREAM wide (first int" + columns.String() + ")"
 	}),
-	"the defaults of those columns, as values and as text": simply(func() string {
+	"their present and former defaults, as values and as text": simply(func() string {
 		return "CREATE STREAM defaults (a text DEFAULT '" + strings.Repeat("x", 1<<20+1) + "')"
 	}),
+	"`ALTER COLUMN` actions in a stream's life": func(t *testing.T, _ *sqltests.Cluster, conn *pgx.Conn) error {
+		mustExec(t, conn, "CREATE STREAM altered (n int)")
+		actions := strings.Repeat(", ALTER n SET DEFAULT 1, ALTER n DROP DEFAULT", 250)[1:]
+		for range 20 {
+			mustExec(t, conn, "ALTER STREAM altered"+actions)
+		}
+		return refusalOf(t, conn, "ALTER STREAM altered ALTER n SET DEFAULT 1")
+	},
 	"the value of a key": func(t *testing.T, _ *sqltests.Cluster, conn *pgx.Conn) error {
 		mustExec(t, conn, "CREATE STREAM keyed (k text) WITH (key = 'k')", "CLAIM STREAM keyed")
 		return refusalOf(t, conn, "INSERT INTO keyed (k) VALUES (repeat('x', 2705))")

@@ -56,9 +56,9 @@ func (w *watched) wantDocumented(page string) {
 	}
 }
 
-// isOtherName reports whether a name in a text is that of an object in SQL, and not of a metric.
+// isOtherName reports whether a name in a text is that of an object in SQL or the prefix of a setting, and not of a metric.
 func isOtherName(text, name string) bool {
-	return slices.ContainsFunc([]string{"SERVER ", "SCHEMA ", "SUBSCRIPTION ", "ROLE "}, func(keyword string) bool {
+	return name == "walle_client" || slices.ContainsFunc([]string{"SERVER ", "SCHEMA ", "SUBSCRIPTION ", "ROLE "}, func(keyword string) bool {
 		return strings.Contains(text, keyword+name)
 	})
 }

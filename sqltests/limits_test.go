@@ -70,7 +70,7 @@ var beyond = map[string]func(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) 
 	}),
 	"`ALTER COLUMN` actions in a stream's life": func(t *testing.T, _ *sqltests.Cluster, conn *pgx.Conn) error {
 		mustExec(t, conn, "CREATE STREAM altered (n int)")
-		actions := strings.Repeat(", ALTER n SET DEFAULT 1, ALTER n DROP DEFAULT", 250)[1:]
+		actions := strings.Repeat(", ALTER n SET DEFAULT 1, ALTER n SET DEFAULT 2", 250)[1:]
 		for range 20 {
 			mustExec(t, conn, "ALTER STREAM altered"+actions)
 		}

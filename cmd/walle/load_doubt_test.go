@@ -3,6 +3,9 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
 	"testing"
 )
 
@@ -39,6 +42,62 @@ func TestLoadLostCommit(t *testing.T) {
 		var rows int
 		if err := conn.QueryRow(t.Context(), "SELECT count(*) FROM "+name).Scan(&rows); err != nil || rows != 2 {
 			t.Errorf("%+v: %d rows, %v", c, rows, err)
+		}
+	}
+}
+
+// TestLoadLostCommitAndNewDefault fails if a load sends a batch again because it has looked for it with another default.
+func TestLoadLostCommitAndNewDefault(t *testing.T) {
+	t.Parallel()
+	n := nodes(t, 1)[0]
+	n.wantServing(n.launch(t, n.alone()...))
+	conn := n.dial(t)
+	execute(t, conn, "CREATE STREAM s (id int) WITH (writers = 'any')")
+	proxy := &cutter{node: n.sql, delivered: true, meanwhile: func() {
+		execute(t, conn, "ALTER STREAM s ADD state text, ALTER state SET DEFAULT 'new'")
+	}}
+	load := []string{"load", "--dsn", proxy.listen(t), "s", inputFile(t, "s.csv", "id\n1\n2\n")}
+	for range 2 {
+		launch(t, load...).wantExit(exitRefused, "cannot tell whether rows 1 to 2")
+	}
+}
+
+// TestLoadResumesWithOtherColumns fails if a load takes a change of columns for lost entries, or for another input.
+func TestLoadResumesWithOtherColumns(t *testing.T) {
+	t.Parallel()
+	n := nodes(t, 1)[0]
+	n.wantServing(n.launch(t, n.alone()...))
+	conn := n.dial(t)
+	for i, c := range []struct{ writers, change, from string }{
+		{"one", "state SET DEFAULT 'new'", ""}, {"any", "state SET DEFAULT 'new'", ""}, {"any", "id TYPE bigint", "2"},
+	} {
+		name := fmt.Sprint("s", i)
+		execute(t, conn, fmt.Sprintf("CREATE STREAM %s (id int, state text) WITH (writers = '%s')", name, c.writers))
+		load := []string{"load", "--dsn", n.sql, "--resume", filepath.Join(t.TempDir(), "progress"), name}
+		pipe := filepath.Join(t.TempDir(), "pipe")
+		if err := syscall.Mkfifo(pipe, 0o600); err != nil {
+			t.Skip(err)
+		}
+		input, err := os.OpenFile(pipe, os.O_RDWR, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer input.Close()
+		write(t, input, []string{`{"id":1}`})
+		p := launch(t, append(load, pipe)...)
+		p.until("appended a row", func() bool { return conn.QueryRow(t.Context(), "SELECT id FROM "+name).Scan(new(int)) == nil })
+		write(t, input, []string{`{"id":"two"}`})
+		p.wantExit(exitRefused, "line 2")
+		execute(t, conn, "ALTER STREAM "+name+" ALTER "+c.change)
+		load = append(load, inputFile(t, "mended.jsonl", "{\"id\":1}\n{\"id\":2}\n"))
+		if c.from != "" {
+			launch(t, load...).wantExit(exitRefused, "--from-row "+c.from+" continues")
+			load = append(load, "--from-row", c.from)
+		}
+		launch(t, load...).wantExit(exitOK, "in stream")
+		var ids string
+		if err := conn.QueryRow(t.Context(), "SELECT array_agg(id)::text FROM "+name).Scan(&ids); err != nil || ids != "{1,2}" {
+			t.Errorf("%+v: the stream has %s, %v", c, ids, err)
 		}
 	}
 }

@@ -77,19 +77,29 @@ type rowForm struct {
 }
 
 // newRowForm returns an error unless the stream still begins with the columns for which the rows are made.
-func newRowForm(ctx context.Context, conn *pgx.Conn, stream string, made []table.Column) (form, error) {
+func newRowForm(ctx context.Context, conn *pgx.Conn, stream string, made []table.Column) (rowForm, error) {
 	columns, err := readColumns(ctx, conn, stream)
 	if err != nil {
-		return nil, err
+		return rowForm{}, err
 	}
 	same := func(a, b table.Column) bool { return a.Number == b.Number && a.Type == b.Type && a.Typmod == b.Typmod }
 	if len(columns) < len(made) || !slices.EqualFunc(columns[:len(made)], made, same) {
-		return nil, conflict("stream %s has other columns than when the command began", stream)
+		return rowForm{}, conflict("stream %s has other columns than when the command began.\n"+
+			"Run it again to find out how to continue", stream)
 	}
 	for i := range made { // the rows leave out values that equal these, whatever the defaults are by now
 		columns[i].Default = made[i].Default
 	}
 	return rowForm{pgx.Identifier{stream}.Sanitize(), columns}, nil
+}
+
+// digest stands for all that decides how a line is stored.
+func (f rowForm) digest() uint64 {
+	var columns [][]byte
+	for _, c := range f.columns {
+		columns = append(columns, fmt.Appendf(nil, "%d %d %d %t %s", c.Number, c.Type, c.Typmod, c.Default == nil, c.Default))
+	}
+	return newDigest().with(columns).sum()
 }
 
 func (f rowForm) queueFirst(b *pgconn.Batch, _ int64, row []byte) {

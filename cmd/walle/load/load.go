@@ -130,6 +130,7 @@ func (l *loader) append(ctx context.Context, lines [][]byte) error {
 	}
 	after := l.passed.with(lines)
 	m.Pending = &pending{run: run{Line: m.Lines + 1, Entry: m.Entry + 1, Lines: int64(len(lines)), Term: term}, Digest: after.sum()}
+	m.Pending.Columns = l.claim.columns
 	s, shared := l.session.(*sharedSession)
 	if shared {
 		m.Pending.Writer = s.writer

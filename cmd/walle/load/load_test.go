@@ -140,7 +140,7 @@ func (w *world) load(fromLine int64, lines ...string) error {
 	w.loader = &loader{
 		connect: func(context.Context) (session, claim, error) {
 			w.term++
-			return w, claim{"s", 7, created, w.term, w.tail(), w.canRead}, nil
+			return w, claim{"s", 7, created, w.term, w.tail(), w.canRead, 0}, nil
 		},
 		begin: func(_ context.Context, c claim) (*mark, error) {
 			if w.stored == nil || fromLine > 0 {

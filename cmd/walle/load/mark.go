@@ -19,6 +19,7 @@ type mark struct {
 	Skipped int64  `json:"skipped,omitempty"` // the first of those, which --from-line has left out
 	Digest  uint64 `json:"digest"`            // of Lines
 	Runs    []run  `json:"runs,omitempty"`    // where the lines are in the stream
+	Columns uint64 `json:"columns,omitempty"` // with which the last of them was sent: see claim
 
 	// Entry is the last entry of the stream that the load knows: one of its lines, or another writer's.
 	Entry int64 `json:"entry_id"`
@@ -40,8 +41,9 @@ func (r run) lastEntry() int64 { return r.Entry + r.Lines - 1 }
 // pending is the batch after Lines, if it may or may not be in the stream. Its entries would follow Entry.
 type pending struct {
 	run
-	Digest uint64       `json:"digest"`           // of the input up to the end of the batch
-	Writer doubt.Writer `json:"writer,omitempty"` // of a shared stream
+	Digest  uint64       `json:"digest"`            // of the input up to the end of the batch
+	Writer  doubt.Writer `json:"writer,omitempty"`  // of a shared stream
+	Columns uint64       `json:"columns,omitempty"` // as in mark
 }
 
 // legacy reports whether release 0.2 wrote the mark. It recorded no id of the stream, no terms, no runs and no
@@ -72,5 +74,6 @@ func (m *mark) confirm() {
 	} else {
 		m.Runs = append(m.Runs, p.run)
 	}
+	m.Columns = p.Columns
 	m.Lines, m.Digest, m.Entry, m.Pending = m.Lines+p.Lines, p.Digest, p.lastEntry(), nil
 }

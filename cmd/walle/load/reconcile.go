@@ -24,7 +24,17 @@ func (l *loader) errUndecidable(first, last int64, reason string) error {
 		l.mark.unit(), first, last, l.claim.stream, reason, last+1)
 }
 
+const columnsChanged = "their append got no answer, and the stream's columns have changed since"
+
+// errChanged is the error for rows that are not those of the mark. Other columns make other rows of the same input.
 func (l *loader) errChanged() error {
+	const either = "the input has changed, or only the stream's columns have. If it is the same input"
+	switch m, p := l.mark, l.mark.Pending; {
+	case p != nil && l.claim.hasOtherColumns(p.Columns):
+		return conflict("%s:\n%v", either, l.errUndecidable(p.Line, p.Line+p.Lines-1, columnsChanged))
+	case p == nil && l.claim.hasOtherColumns(m.Columns):
+		return conflict("%s, --from-row %d continues the load", either, m.Lines+1)
+	}
 	return conflict("the input has changed: it does not begin with the lines that an earlier run has read from %q.\n"+
 		"If those files have other names now, give these. --restart appends all lines of this input", l.mark.Inputs)
 }
@@ -107,6 +117,8 @@ func (l *loader) checkAppended(ctx context.Context) error {
 			return err
 		}
 		return undecidable("the stream has been recovered, which may have dropped them")
+	case c.hasOtherColumns(m.Columns): // the last entry may have a former default
+		return nil
 	case len(m.Runs) == 0: // a legacy mark does not say which entries are its own
 		return nil
 	}
@@ -196,7 +208,11 @@ func (l *loader) findPending(ctx context.Context, lines [][]byte) (comparison, e
 	case c.term == p.Term+1: // there has been no other writer
 		return equal, nil
 	case !c.canRead:
-		return l.session.compare(ctx, p.Entry, lines)
+		result, err := l.session.compare(ctx, p.Entry, lines)
+		if err == nil && result == different && c.hasOtherColumns(p.Columns) {
+			err = l.errUndecidable(p.Line, p.Line+p.Lines-1, columnsChanged)
+		}
+		return result, err
 	}
 	found, trimmed, err := l.session.count(ctx, p.run)
 	switch {

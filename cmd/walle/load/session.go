@@ -25,8 +25,12 @@ type claim struct {
 	created  time.Time
 	term     replication.Term
 	tail     int64
-	canRead  bool // the role has the right SELECT
+	canRead  bool   // the role has the right SELECT
+	columns  uint64 // a digest of the columns as the session fills them; 0 for a stream of bytes
 }
+
+// hasOtherColumns reports whether a line may become another row now than in an earlier session. Older marks have 0.
+func (c claim) hasOtherColumns(earlier uint64) bool { return earlier != 0 && earlier != c.columns }
 
 // session is a connection that has claimed the stream. Its errors are a lostError if another session may succeed.
 type session interface {
@@ -111,7 +115,9 @@ func openSession(ctx context.Context, cfg *pgx.ConnConfig, stream string,
 		c, err = s.claim(ctx, stream, shared)
 	}
 	if err == nil && columns != nil {
-		s.form, err = newRowForm(ctx, s.conn, stream, columns)
+		var f rowForm
+		f, err = newRowForm(ctx, s.conn, stream, columns)
+		s.form, c.columns = f, f.digest()
 	}
 	if err = s.classify(err); err != nil {
 		s.close()

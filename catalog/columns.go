@@ -88,6 +88,10 @@ func (c *Catalog) checkSchema(ctx context.Context, s *state.Schema) error {
 // spreadTimeout is how long spreadColumns waits for a node.
 const spreadTimeout = 500 * time.Millisecond
 
+// ColumnsGrace is how long after a redefinition of a shared stream's columns a statement may still begin with the former
+// ones. By then ALTER has not returned, unless all nodes know of it.
+const ColumnsGrace = spreadTimeout / 2
+
 // spreadColumns waits until the connected nodes know of a change of d, if d has columns. A statement is planned with
 // the local catalog, so a client that continues on another node would otherwise find the old columns there. A node that
 // does not answer is left behind: old columns read a row correctly, or fail.
@@ -100,9 +104,12 @@ func (c *Catalog) spreadColumns(ctx context.Context, d state.Desc) {
 	version := c.Snapshot().Version()
 	var asking sync.WaitGroup
 	for _, n := range c.others() {
-		if c.cfg.Alive(n) {
-			asking.Go(func() { c.hasHeard(ctx, n, version) })
-		}
+		asking.Go(func() {
+			heard := c.cfg.Alive(n) && c.hasHeard(ctx, n, version)
+			if !heard && d.Shared && d.Schema.IsRedefined() {
+				<-ctx.Done() // see ColumnsGrace
+			}
+		})
 	}
 	asking.Wait()
 }

@@ -122,7 +122,7 @@ func (in *copyIn) openGroup(ctx context.Context) error {
 		if err := s.shared.mustBeExpected(&p.desc); err != nil {
 			return err
 		}
-		if err := in.group.openShared(s.shared.open(&p.desc)); err != nil {
+		if err := in.group.openShared(s.shared.open(&p.desc), s.tx.statementTime); err != nil {
 			return err
 		}
 		return s.shared.sequencer.Admit(ctx) // now that no data is in the way, it needs no probe: see presence.go
@@ -340,7 +340,7 @@ func (in *copyIn) append(ctx context.Context) error {
 	}
 	in.groups++
 	g, number, rows := in.own, in.groups, len(in.own.payloads)
-	in.own = group{claim: g.claim, shared: g.shared, first: g.next(), payloads: make([][]byte, 0, rows)}
+	in.own = group{claim: g.claim, shared: g.shared, planned: g.planned, first: g.next(), payloads: make([][]byte, 0, rows)}
 	in.running.Add(1)
 	err := in.startGroup(ctx, &g, func(err error) { in.answered(number, int64(rows), err) })
 	if err != nil {

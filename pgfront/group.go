@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/datum"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // group is what a transaction is going to append, atomically: rows of one
@@ -33,9 +34,10 @@ type group struct {
 	stamp engine.Stamp
 
 	// These are for a shared stream.
-	keyed  *keyedRows          // nil until a statement of a block needs it; savepoints share it
-	vetted replication.EntryID // no row has a conflict with the entries up to there: see pendingRows.vet
-	warned hazard.Once         // by queries that use the ids of the rows
+	planned sequencer.Planned   // of the last statement
+	keyed   *keyedRows          // nil until a statement of a block needs it; savepoints share it
+	vetted  replication.EntryID // no row has a conflict with the entries up to there: see pendingRows.vet
+	warned  hazard.Once         // by queries that use the ids of the rows
 }
 
 // desc is the stream of a group that was opened.
@@ -78,14 +80,17 @@ func (g *group) open(c *claim) error {
 	return nil
 }
 
-// openShared is open for a shared stream.
-func (g *group) openShared(to *sharedStream) error {
+// openShared is open for a shared stream, and a statement that has begun at a time of day.
+func (g *group) openShared(to *sharedStream, began time.Time) error {
 	switch {
 	case g.empty():
 		*g = group{shared: to, repeat: g.repeat, payloads: g.payloads[:0]}
 	case g.desc().ID != to.desc.ID:
 		return g.errOtherStream(&to.desc)
+	case g.planned.Misses(to.desc.Schema):
+		return errRowsOutdated(to.desc.Name)
 	}
+	g.planned = sequencer.PlannedAt(began, to.desc.Schema)
 	return nil
 }
 

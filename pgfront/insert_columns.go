@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/pgfront/rowcodec"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/pgfront/wire"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // givenColumns are the columns for which INSERT or COPY gives values, in the statement's order.
@@ -166,7 +167,8 @@ func (g *givenColumns) omitDefaults(rows []*pg_query.Node) {
 }
 
 // stillMeant returns an error if the name of a given column belongs to another column by now. That takes two changes
-// of the stream since the statement was planned, or a node that had not heard of them.
+// of the stream since the statement was planned, or a node that had not heard of them. Such a node may also have
+// missed a redefinition, until it confirmed its claim.
 func (g *givenColumns) stillMeant(s *session) error {
 	if g.desc.Schema == nil {
 		return nil
@@ -174,6 +176,9 @@ func (g *givenColumns) stillMeant(s *session) error {
 	now, ok := s.server.cfg.Catalog.Snapshot().StreamByID(g.desc.ID)
 	if !ok || now.Schema == g.desc.Schema {
 		return nil
+	}
+	if sequencer.PlannedAt(s.tx.statementTime, g.desc.Schema).Misses(now.Schema) {
+		return errColumnsChanged(g.desc.Name)
 	}
 	for _, target := range g.targets {
 		if place := now.Schema.Index(target.Name); place >= 0 && place != g.desc.Schema.Index(target.Name) {

@@ -71,7 +71,7 @@ func (g *group) trialFrom(start int) *group {
 	}
 	earlier := slices.Concat(slices.Collect(maps.Values(related))...)
 	slices.Sort(earlier)
-	trial := &group{shared: g.shared}
+	trial := &group{shared: g.shared, planned: g.planned}
 	for n, i := range earlier {
 		trial.payloads = append(trial.payloads, g.payloads[i])
 		if i < len(g.rules) {
@@ -84,7 +84,8 @@ func (g *group) trialFrom(start int) *group {
 
 // trialUpTo returns a copy of the first n rows.
 func (g *group) trialUpTo(n int) *group {
-	return &group{shared: g.shared, payloads: slices.Clone(g.payloads[:n]), rules: slices.Clone(g.rules[:min(n, len(g.rules))])}
+	return &group{shared: g.shared, planned: g.planned,
+		payloads: slices.Clone(g.payloads[:n]), rules: slices.Clone(g.rules[:min(n, len(g.rules))])}
 }
 
 // try returns what the sequencer would answer now if trial were committed.

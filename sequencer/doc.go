@@ -24,6 +24,7 @@
 //	S7  After a request has failed, no request of its session that was made before Resume enters a pipe.
 //	S8  The sequencer takes no request long after its timeout, which does not run out during a transfer.
 //	S9  Once a Writer has settled its name, no sequencer appends a request of another Writer with that name.
+//	S10 The sequencer refuses the rows of a statement that began after a change of columns, and has missed it.
 //
 // Start at Session.Append, then follow a request:
 //
@@ -39,6 +40,7 @@
 //	lease.go      its claim, from the start to the handover
 //	expiry.go     deadlines, and AwaitDecided
 //	writer.go     names of writers, and their fences
+//	columns.go    rows that were made with outdated columns
 //	flight.go     answers in order
 //	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
 //	dispatcher.go the same pipes and claim for the log of a consumer with workers, which another package decides

@@ -113,6 +113,7 @@ func (q *sequencer) name(batch []job) (string, error) {
 			d, err = q.described()
 		}
 	}
+	q.columns = d.Schema
 	return d.Name, err
 }
 

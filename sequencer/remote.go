@@ -95,6 +95,10 @@ func (f *forwarder) put(r *Request, version replication.EntryID) {
 		if r.Given != nil && f.catalog.Snapshot().ClusterVersion() >= state.Version8 {
 			e.given(r.Given)
 		}
+		if r.Planned != e.planned && f.catalog.Snapshot().ClusterVersion() >= state.Version8 {
+			e.planned = r.Planned
+			e.numbers(recordPlanned, uint64(r.Planned.after), uint64(r.Planned.before))
+		}
 		e.request(r, version)
 	})
 }

@@ -32,6 +32,7 @@ type sequencer struct {
 	next     replication.EntryID // the id of the next entry
 	period   uint64              // of the lease, in which it has last read the catalog afresh
 	versions *versions           // nil if the stream has no key
+	columns  *state.Schema       // as they were when the batch had arrived
 
 	sendersVersion replication.EntryID // the newest catalog that a request has come with; see versions.compare
 
@@ -189,6 +190,9 @@ func (q *sequencer) decide(j *job, i int) error {
 	if q.isFenced(j) { // S9
 		return q.fail(d, fenced())
 	}
+	if j.Planned.Misses(q.columns) { // S10
+		return q.fail(d, refusal(engine.KindMoving, "The stream's columns have changed."))
+	}
 	if len(rows) == 0 && j.Unchanged == nil && j.signature.writer == 0 { // from AwaitDecided
 		q.transfer.restart()
 	}
@@ -231,6 +235,6 @@ func (q *sequencer) fail(d decision, failure error) error {
 	if err := q.flight.add(d); err != nil {
 		return err
 	}
-	why := refusal(engine.KindNoQuorum, "Another append has failed: its writer is fenced, or the archive cannot be read.")
+	why := refusal(engine.KindNoQuorum, "Another append has failed, because of a fence, outdated columns, or the archive.")
 	return q.flight.add(decision{inlet: d.inlet, refusal: why})
 }

@@ -29,6 +29,8 @@ type Request struct {
 	Unchanged *replication.EntryID
 	// Writer, if set, lets Settle fence the request. Then the error is of KindFenced.
 	Writer *Writer
+	// Planned says with which columns the rows were made. If those were outdated, the error is of KindMoving.
+	Planned Planned
 	// Ring is for a call to a Dispatcher. It is called when that has news, or its pipe has ended, until a later request
 	// of this node brings another Ring. It must not block.
 	Ring func()

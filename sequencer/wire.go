@@ -21,6 +21,7 @@ import (
 //	condition | 8 | unchanged | timeout | … |                a request, since state.Version7
 //	deadline  | 10 | time since the origin |                 of the requests after it, since state.Version7
 //	given     | 20 | sets | set … |                          of the next request, since state.Version8
+//	planned   | 21 | after | before |                        of the requests after it, since state.Version8
 //	signature | 13 | writer | catalog version |              of the requests after it, since state.Version8
 //	pieces    | 14 | size |                                  alone; the next messages are pieces of one, since state.Version8
 //	mark      an empty message, also between pieces          asks for an echo, since state.Version8
@@ -55,7 +56,10 @@ const (
 	recordAdvance
 )
 
-const recordGiven = 20
+const (
+	recordGiven = iota + 20
+	recordPlanned
+)
 
 // encoder writes the messages of one direction.
 type encoder struct {
@@ -63,6 +67,7 @@ type encoder struct {
 	name      string              // of the last request
 	version   replication.EntryID // of the catalog at that time
 	signature signature           // of the last request
+	planned   Planned             // likewise
 }
 
 // flush returns the message so far. The next one goes into the rest of its memory.
@@ -191,6 +196,7 @@ type decoder struct {
 	origin, deadline time.Time // see expiry.go
 	given            []row.Set // of the next request
 	signature        signature
+	planned          Planned
 	pacer            *pacer // gets the echoes
 	isReady          bool
 	answer           answer // the current one
@@ -228,6 +234,8 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 			for i := range d.given {
 				d.given[i] = row.Set(d.Bytes())
 			}
+		case recordPlanned:
+			d.planned = Planned{int64(d.Uvarint()), int64(d.Uvarint())}
 		case recordSignature:
 			d.signature = signature{state.WriterID(d.Uvarint()), replication.EntryID(d.Uvarint())}
 		case recordRequest:
@@ -248,7 +256,7 @@ func (d *decoder) request(stream replication.StreamID) Request {
 	flags := d.Uvarint()
 	r.DryRun, r.MustCompare = flags&1 != 0, flags&2 != 0
 	r.Given, d.given = d.given, nil
-	r.deadline, r.signature = d.deadline, d.signature
+	r.deadline, r.signature, r.Planned = d.deadline, d.signature, d.planned
 	r.Rows = allocate(&d.freeRows, d.Count(1), 64)
 	for i := range r.Rows {
 		r.Rows[i] = d.Bytes()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/sequencer"
 )
@@ -75,4 +76,34 @@ func TestConcurrentRedefinitions(t *testing.T) {
 			s.Errorf("the column is %+v", c)
 		}
 	})
+}
+
+// A node that has missed an ALTER must not append with the former columns, except for a statement that began before.
+func TestSequencerRefusesOutdatedColumns(t *testing.T) {
+	for _, silence := range []time.Duration{0, time.Minute} {
+		withShared(t, 2*time.Millisecond, func(s *sharing) {
+			planned := func(columns *state.Schema) sequencer.Request {
+				req := s.next(0)
+				req.Planned = sequencer.PlannedAt(time.Now(), columns)
+				return req
+			}
+			mend := cutOff(s.nodes[3].process.host)
+			s.elapse(silence)
+			early := planned(s.desc.Schema)
+			altered, err := s.nodes[0].catalog.RedefineColumns(s.Context(), "s", nil, func(schema *state.Schema) error {
+				defaultTo("new")(&schema.Columns[len(schema.Columns)-1])
+				return nil
+			})
+			if err != nil {
+				s.Fatal(err)
+			}
+			late := s.start(s.nodes[3].process.shared().NewSession(), planned(s.desc.Schema))
+			mend()
+			if r := <-late; engine.KindOf(r.Err) != engine.KindMoving {
+				s.Errorf("after %v of silence, outdated rows get %+v", silence, r)
+			}
+			s.must(s.append(3, early))
+			s.must(s.append(3, planned(altered.Schema)))
+		})
+	}
 }

@@ -65,6 +65,8 @@ func sequencerMutants() []mutant {
 			old: "w.service.awaitTaken(ctx, req)", new: "ctx.Err()"},
 		{name: "a sequencer does not read a new fence", file: "lease.go", rests: "S9", hunter: scenes,
 			old: " || j.announcesFence(version)", new: ""},
+		{name: "rows with outdated columns are taken", file: "sequencer.go", rests: "S10", hunter: scenes,
+			old: "if j.Planned.Misses(q.columns)", new: "if false"},
 		{name: "a node does not wait for what it has forwarded", file: "pipe.go", rests: "a session reads its appends",
 			old: "p.recovered, a.seen)", new: "p.recovered, 0)"},
 	}

@@ -23,6 +23,7 @@ func redefineColumns(ctx context.Context, s Session, name string, actions []sql.
 	var e columnsEdit
 	_, err := s.Cluster().Catalog.RedefineColumns(ctx, name, s.MustOwn, func(schema *state.Schema) error {
 		e = columnsEdit{session: s, stream: name, schema: schema}
+		before := slices.Clone(schema.Columns)
 		for _, a := range actions {
 			if err := e.apply(ctx, a); err != nil {
 				return err
@@ -31,7 +32,13 @@ func redefineColumns(ctx context.Context, s Session, name string, actions []sql.
 		if err := rowcodec.Check(schema); err != nil {
 			return err
 		}
-		return refuseChangedRetry(s, e.risk)
+		if err := refuseChangedRetry(s, e.risk); err != nil {
+			return err
+		}
+		if e.moved = errMoved(name, before, schema.Columns); e.moved != nil && s.Hazards().Strict() {
+			return s.Hazards().Refuse(hazard.MovedColumns, e.moved)
+		}
+		return nil
 	})
 	if err := warnUnheard(s, explainColumns(name, err)); err != nil {
 		return err
@@ -41,6 +48,25 @@ func redefineColumns(ctx context.Context, s Session, name string, actions []sql.
 	}
 	if e.risk != nil {
 		s.Hazards().Warn(hazard.ChangedRetry, e.risk)
+	}
+	if e.moved != nil {
+		s.Hazards().Warn(hazard.MovedColumns, e.moved)
+	}
+	return nil
+}
+
+// errMoved returns a warning if a change gives the position of a dropped column to another, and otherwise nil.
+func errMoved(stream string, before, after []state.Column) *pgerror.Error {
+	dropped := ""
+	for i, c := range after {
+		switch {
+		case !c.Dropped && dropped != "":
+			return pgerror.Newf(pgerrcode.Warning, "column \"%s\" of stream \"%s\" takes the position of \"%s\"", c.Name, stream, dropped).
+				WithDetail("Values go by position in the Go client, and in INSERT and COPY without a list of columns.").
+				WithHint("Stop the programs that write or read values by position, and adapt them.")
+		case c.Dropped && !before[i].Dropped:
+			dropped = cmp.Or(dropped, c.Name)
+		}
 	}
 	return nil
 }
@@ -54,6 +80,7 @@ type columnsEdit struct {
 	// These are for the client, once the change is made.
 	notices []*pgerror.Error
 	risk    *pgerror.Error // why a retry may differ from its entry, or nil
+	moved   *pgerror.Error // see errMoved
 }
 
 const hintOtherColumn = "Add another column, and drop this one."
@@ -112,8 +139,7 @@ func (e *columnsEdit) drop(i int) error {
 	c.Drop()
 	e.notices = append(e.notices, pgerror.Newf(pgerrcode.SuccessfulCompletion,
 		"column \"%s\" of stream \"%s\" is hidden, not erased", c.Name, e.stream).
-		WithDetail("Its values stay in the existing entries until they are trimmed, and in backups. walle.backup() still returns them.").
-		WithHint("Later columns move up: check the programs that write or read values by position."))
+		WithDetail("Its values stay in the existing entries until they are trimmed, and in backups. walle.backup() still returns them."))
 	return nil
 }
 

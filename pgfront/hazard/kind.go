@@ -40,6 +40,7 @@ const (
 	UnheldParked
 	ForgottenKeys
 	ChangedRetry
+	MovedColumns
 	ClaimedName
 )
 
@@ -73,6 +74,7 @@ var table = [...]struct{ name, risk string }{
 	UnheldParked:  {"unheld_parked", "retention may remove parked entries"},
 	ForgottenKeys: {"forgotten_keys", "a trim or a retention makes a shared stream forget keys"},
 	ChangedRetry:  {"changed_retry", "a change of columns makes a retry differ from its entry"},
+	MovedColumns:  {"moved_columns", "values that go by position stand for other columns after DROP COLUMN"},
 	ClaimedName:   {"claimed_name", "a name becomes free while its leader may still act"},
 }
 

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/launch"
 )
 
@@ -16,16 +17,24 @@ func setArchive(dir string) string {
 	return "ALTER CLUSTER SET (archive = '" + strings.ReplaceAll(dir, "'", "''") + "')"
 }
 
-// refusesArchive checks that an upgraded node refuses an archive while others are not upgraded, and says why.
-func refusesArchive(ctx context.Context, n *launch.Node, dir string) error {
+// refusesNewFormats checks that an upgraded node refuses what the others cannot read yet, and says why.
+func refusesNewFormats(ctx context.Context, n *launch.Node, archive string) error {
 	conn, err := pgx.Connect(ctx, dsn(n))
 	if err != nil {
 		return err
 	}
 	defer conn.Close(ctx)
-	_, err = conn.Exec(ctx, setArchive(dir))
+	var version state.ClusterVersion
+	if err := conn.QueryRow(ctx, "SELECT min(cluster_version) FROM walle.nodes").Scan(&version); err != nil {
+		return err
+	}
+	statement := setArchive(archive)
+	if version >= state.Version7 {
+		statement = "CREATE STREAM relayed (k int) WITH (writers = 'any', key = 'k', retries = 'row')"
+	}
+	_, err = conn.Exec(ctx, statement)
 	if refusal, ok := errors.AsType[*pgconn.PgError](err); !ok || refusal.Code != "0A000" || !strings.HasPrefix(refusal.Hint, "Upgrade ") {
-		return fmt.Errorf("%s does not refuse an archive with the nodes to upgrade: %v", n.Name, err)
+		return fmt.Errorf("%s does not refuse %q with the nodes to upgrade: %v", n.Name, statement, err)
 	}
 	return nil
 }

@@ -6,7 +6,7 @@
 // PROGRAM is built from this source tree: the cluster has to reach its newest version.
 // All clients have to get on after each step, no process may end by itself, and in
 // the end everything that was acknowledged has to be there, once and in order.
-// An archive is refused until the last node is upgraded. Then the entries move there, and are checked again.
+// A new format is refused until the last node is upgraded. Then the entries move to an archive, and are checked again.
 package main
 
 import (
@@ -101,7 +101,7 @@ func upgrade(ctx context.Context, c *launch.Cluster, before, after string) error
 			return err
 		}
 		if step.program == after && slices.ContainsFunc(nodes, func(n *launch.Node) bool { return n.Program != after }) {
-			if err := refusesArchive(ctx, nodes[step.node], archive); err != nil {
+			if err := refusesNewFormats(ctx, nodes[step.node], archive); err != nil {
 				return err
 			}
 		}

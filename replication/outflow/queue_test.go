@@ -158,7 +158,8 @@ func TestWindow(t *testing.T) {
 		rate             int // bytes a second
 		roundTrip, delay time.Duration
 	}{
-		{1_250_000, time.Millisecond, 250 * time.Millisecond},
+		{250_000, time.Millisecond, 500 * time.Millisecond}, // a lease of a second holds
+		{1_250_000, time.Millisecond, 200 * time.Millisecond},
 		{1_250_000, 100 * time.Millisecond, 550 * time.Millisecond},
 		{50 * mib, 200 * time.Millisecond, 350 * time.Millisecond},
 		{1000 * mib, time.Millisecond, 60 * time.Millisecond},

@@ -8,8 +8,8 @@ import (
 )
 
 const (
-	// idleWindow is the window of a short link that has been idle. It takes 0.1 s at 10 Mbit/s.
-	idleWindow = 128 << 10
+	// idleWindow is the window of a short link that has been idle. It takes 50 ms at 10 Mbit/s.
+	idleWindow = 64 << 10
 	// idleRate, in bytes a second, adds to that for each round trip, since a long link needs longer to open its window.
 	idleRate = 1 << 20
 	// queueDelay is how long bytes may wait in the link's buffers, beyond two round trips.

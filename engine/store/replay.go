@@ -26,6 +26,8 @@ func (s *Store) BeginJournal() error {
 	if s.journaled.Load() != nil {
 		return nil
 	}
+	s.switching.Lock()
+	defer s.switching.Unlock()
 	if err := s.flush(); err != nil { // so that writes wait only for a short one
 		return err
 	}

@@ -61,6 +61,8 @@ func (s *Store) RereadStart() error {
 		return err
 	}
 	defer s.users.leave()
+	s.switching.Lock()
+	defer s.switching.Unlock()
 	if _, err := datadir.Inspect(s.config.FS, s.config.Dir); err != nil {
 		if refused, ok := errors.AsType[*datadir.Error](err); ok && refused.Kind != datadir.Unusable {
 			refused.Kind = datadir.Damaged // without its stamp the directory would look foreign

@@ -6,12 +6,17 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/engine/store/datadir"
+	"github.com/walle-log/walle/engine/store/journal"
 	"github.com/walle-log/walle/engine/store/storetest"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/node"
@@ -113,5 +118,43 @@ func TestRereadStartLeavesOneLog(t *testing.T) {
 	}
 	if err := s.RereadStart(); err != nil || s.Metrics().WAL.Files != 1 {
 		t.Errorf("a start needs %d logs: %v", s.Metrics().WAL.Files, err)
+	}
+}
+
+// A new node begins its journal at about the time of its first scrub, which must not report the removed log as damage.
+func TestRereadStartWhileJournalBegins(t *testing.T) {
+	var s *store.Store
+	var opened, met atomic.Bool
+	var scrub sync.WaitGroup
+	mem := vfs.NewMem()
+	hasLog := func() bool {
+		names, _ := mem.List("data/db")
+		return slices.ContainsFunc(names, func(name string) bool { return strings.HasSuffix(name, ".log") })
+	}
+	fs := storetest.Inject(mem, func(op errorfs.Op) error {
+		if !opened.Load() || !strings.HasSuffix(op.Path, journal.Suffix) || hasLog() || met.Swap(true) {
+			return nil
+		}
+		done := make(chan struct{})
+		scrub.Go(func() {
+			defer close(done)
+			if err := s.RereadStart(); err != nil {
+				t.Error(err)
+			}
+		})
+		select {
+		case <-done:
+		case <-time.After(200 * time.Millisecond): // it waits for the journal
+		}
+		return nil
+	})
+	s, err := store.Open(store.Config{Dir: "data", FS: fs, WithoutJournal: true})
+	check(t, err)
+	defer closeStore(t, s)
+	opened.Store(true)
+	check(t, s.BeginJournal())
+	scrub.Wait()
+	if !met.Load() {
+		t.Error("the journal was not opened after the removal of the logs")
 	}
 }

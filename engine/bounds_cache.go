@@ -192,6 +192,9 @@ func (e *Engine) ReadPoint(ctx context.Context, id replication.StreamID, config 
 	for {
 		config = e.newest(id, config)
 		answers := e.statuses(ctx, id, config, all, within)
+		if all && !isMajority(answers, config) { // the short wait proves nothing on a long or busy link
+			answers = e.statuses(ctx, id, config, false, e.cfg.QuestionTimeout)
+		}
 		enough := isMajority(answers, config)
 		if enough {
 			heard, point = e.cfg.Clock.Now(), min(point, maxAcknowledged(answers, config))
@@ -292,9 +295,10 @@ func leased(answers map[replication.NodeID]replication.Status) bool {
 
 // StartTerm lets a term begin on a stream that has no writer, with the newest configuration: it claims the stream and
 // releases it at once. The claim decides which entries are committed.
+// Its lease must outlast a round trip, or it never serves.
 func (e *Engine) StartTerm(ctx context.Context, id replication.StreamID, config replication.Configuration) error {
 	c, err := e.Claim(ctx, ClaimRequest{
-		Stream: id, Config: config, Mode: NoWait, Lease: 100 * time.Millisecond, Writer: "resolver", internal: true,
+		Stream: id, Config: config, Mode: NoWait, Lease: e.cfg.QuestionTimeout, Writer: resolver, internal: true,
 	})
 	switch KindOf(err) {
 	case KindHeld, KindFenced:

@@ -19,8 +19,12 @@ import (
 // appends, or with KindHeld, KindFenced, KindStale, KindForeignToken, KindNoQuorum or KindCancelled.
 func (e *Engine) Claim(ctx context.Context, req ClaimRequest) (*Claim, error) {
 	links := e.cfg.Links()
+	ctx, givenUp := e.takeovers.watch(ctx, req)
 	w, err := e.claimHosted(ctx, req)
 	if err != nil {
+		if ctx.Err() != nil {
+			givenUp()
+		}
 		return nil, err
 	}
 	e.compareClock(ctx)

@@ -32,6 +32,8 @@ type ClaimRequest struct {
 	Attempt replication.Attempt
 	// Place, if set, lets the claim continue the wait of an earlier one that had the same Place.
 	Place *Place
+	// FinishTakeover is for callers with fixed deadlines: see takeovers.
+	FinishTakeover bool
 	// Quiet turns off the automatic renewal of the lease. Only appends and Renew renew it,
 	// so a holder that hangs loses the claim.
 	Quiet bool
@@ -45,6 +47,9 @@ type ClaimRequest struct {
 
 	internal bool // the engine claims the stream for itself
 }
+
+// resolver is the Writer of the claims that only decide which entries are committed.
+const resolver = "resolver"
 
 func (r ClaimRequest) holder() replication.Holder {
 	if r.internal {

@@ -14,7 +14,7 @@
 //
 // # Files
 //
-//	claim.go                     claiming and appending
+//	claim.go, takeover.go        claiming and appending
 //	bounds.go, bounds_cache.go   how far a stream may be read
 //	read.go, page.go             reading; since.go searches by time
 //	tiers.go, read_archive.go    the part of a stream that is in the archive

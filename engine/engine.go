@@ -96,6 +96,7 @@ type Engine struct {
 
 	refreshConfigs atomic.Pointer[func(context.Context)] // see OnUnknown
 	responders     responders
+	takeovers      takeovers
 
 	cfg     Config
 	opened  time.Time
@@ -143,7 +144,7 @@ func Open(c Config) (*Engine, error) {
 		sources: make(map[replication.StreamID]Sources), changing: make(map[replication.StreamID]chan struct{}),
 		vacating: make(map[replication.StreamID]*hosting),
 	}
-	e.opened, e.Tiers.engine, e.Limits.engine = time.Now(), e, e
+	e.opened, e.Tiers.engine, e.Limits.engine, e.takeovers.engine = time.Now(), e, e, e
 	e.started.Store(!c.Starting)
 	e.closing, e.stop = context.WithCancel(context.Background())
 	e.Status = status.New(status.Config{
@@ -164,7 +165,8 @@ func Open(c Config) (*Engine, error) {
 func (e *Engine) Close() error {
 	e.mu.Lock()
 	e.stop()
-	e.mu.Unlock() // no renewal starts after this
+	e.mu.Unlock() // no renewal or takeover starts after this
+	defer e.takeovers.running.Wait()
 	defer e.renewals.Wait()
 	e.Scrubber.Wait()
 	e.Verifier.Wait()

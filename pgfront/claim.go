@@ -266,7 +266,7 @@ func (s *session) claimOnce(ctx context.Context, desc state.Desc, mode engine.Mo
 	wait := newClaimWait(s, desc, o.lease, mode == engine.Force, stop)
 	place := s.claims.waited.take(desc.ID)
 	got, err := s.server.cfg.Engine.Claim(ctx, engine.ClaimRequest{
-		Stream: desc.ID, Config: desc.Config, Mode: mode, Place: place,
+		Stream: desc.ID, Config: desc.Config, Mode: mode, Place: place, FinishTakeover: true,
 		Lease: o.lease, Writer: o.writer, Attempt: o.attempt, Quiet: o.quiet, Begun: wait.begun, Elected: elected,
 	})
 	reason := wait.end()

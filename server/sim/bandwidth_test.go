@@ -174,6 +174,57 @@ func TestSlowLinkTakeover(t *testing.T) {
 	}
 }
 
+// A program must get the stream although it gives up each claim long before the tail has crossed the link. A claim on n3
+// has to fetch the tail, and one on n2 has to send it.
+func TestSlowLinkImpatientClaims(t *testing.T) {
+	for name, program := range map[string]struct {
+		nodes []int
+		token bool
+	}{
+		"fetch": {nodes: []int{3}}, "send": {nodes: []int{2}},
+		"send with token": {[]int{2}, true}, "both with token": {[]int{2, 3}, true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			stageScene(t, slowLinks(), func(s *scene) {
+				d := s.share("s", 1, 2, 3)
+				s.deafen(3, 1)
+				s.publish(1, d, largeBytes)
+				s.await("n2 has the entry", func() bool { return s.tail(2, d.ID) == 2 })
+				s.crash(1)
+				req, tries := engine.ClaimRequest{Stream: d.ID, Config: d.Config, Lease: time.Second, FinishTakeover: true}, 0
+				s.transfers(3, 3, func() {
+					s.await("a claim succeeds", func() bool {
+						ctx, cancel := context.WithTimeout(s.Context(), publishTimeout)
+						defer cancel()
+						tries++
+						if program.token {
+							req.Attempt.Number++
+						}
+						c, err := s.on(program.nodes[tries%len(program.nodes)]).engine.Claim(ctx, req)
+						return err == nil && c.Tail() == 2 && c.Release(s.Context()) == nil
+					})
+				})
+			})
+		})
+	}
+}
+
+// A read that waits for a commit must not take members that answer slowly for a lost majority.
+func TestSlowLinkLateAnswers(t *testing.T) {
+	stageScene(t, calm(3, func(_, _ int) time.Duration { return 300 * time.Millisecond }), func(s *scene) {
+		d := s.create(10*time.Second, 1, 2, 3)
+		writer := s.claim(1)
+		s.deafen(3, 1)
+		_, err := writer.insert(s.Context(), "s", [][]byte{[]byte("1")}, func(engine.AppendResult) {})
+		s.must(err)
+		s.await("n2 has the entry", func() bool { return s.tail(2, d.ID) == 1 })
+		s.crash(1)
+		if point, err := s.on(2).engine.ReadPoint(s.withTimeout(), d.ID, d.Config); err != nil || point != 1 {
+			s.Errorf("the read point is %d: %v", point, err)
+		}
+	})
+}
+
 // A follower without a replica must get a large entry, although its heartbeats keep interrupting the read.
 func TestSlowLinkTail(t *testing.T) {
 	stageScene(t, slowLinks(), func(s *scene) {

@@ -13,6 +13,8 @@ func linkMutants() []mutant {
 			old: "t.began = time.Now()", new: ""},
 		{name: "a heartbeat cancels the scan of a member", dir: "engine", file: "page.go",
 			old: "m.reader.Store(&ctx)", new: "defer context.AfterFunc(ctx, m.cancel)()"},
+		{name: "each retry of a claim reads the tail again", dir: "engine", file: "takeover.go",
+			old: "t.finish(req)", new: ""},
 		{name: "each save restarts the fetch of the catalog", dir: "catalog", file: "install.go",
 			old: "o.get(from == 0)", new: "o.get(true)"},
 	}

@@ -149,7 +149,7 @@ func (r *Replica) passOver(now Time, c ClaimID) {
 		}
 	}
 	if c == r.state.Claim {
-		r.holdOff = 0
+		r.holdOff, r.openPrepare = 0, nil // its answer would begin the hold-off again (testdata/turns/gives_up_unsynced)
 	}
 }
 

@@ -12,7 +12,7 @@ const (
 	// releaseTimeout is how long a release waits for what is in flight and for the replicas'
 	// answers. After that the lease expires by itself.
 	releaseTimeout = 2 * time.Second
-	// heartbeatMin is the shortest time between heartbeats; it matters for very short leases.
+	// heartbeatMin is the shortest time between heartbeats, unless a very short lease would lapse meanwhile.
 	heartbeatMin = 20 * time.Millisecond
 	// heartbeatTurns is at how many points of their period a node sends heartbeats.
 	heartbeatTurns = 16
@@ -259,7 +259,7 @@ func boxed(m Append, out *Output) Message {
 }
 
 // beat is the longest time between two renewals of the lease.
-func (w *Writer) beat() Time { return Time(max(w.cfg.Lease/4, heartbeatMin)) }
+func (w *Writer) beat() Time { return Time(max(w.cfg.Lease/4, min(heartbeatMin, w.cfg.Lease/4*3))) }
 
 // heartbeatAfter is the time of the next heartbeat: see WriterConfig.Turn.
 func (w *Writer) heartbeatAfter(now Time) Time {

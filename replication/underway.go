@@ -40,7 +40,7 @@ func (w *Writer) Moved() Time { return w.movedAt }
 
 // underway handles the notice that entries to or from p are on their way.
 func (w *Writer) underway(now Time, p *peer, out *Output) {
-	w.round.tail.slow = w.Elected()
+	w.round.tail.slow = w.round.tail.slow || w.Elected() // notices go on after the claim is interrupted
 	if w.round.step == stepRecovering {
 		w.tailMoved(now)
 		w.round.tail.askAt = now.Add(underwayFor)

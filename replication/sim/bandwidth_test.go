@@ -115,10 +115,14 @@ func newTakeover(t *testing.T, entries int) slowScene {
 // TestSlowClaimsWithForce fails if two such claims keep each other from putting the tail back.
 func TestSlowClaimsWithForce(t *testing.T) {
 	s := newTakeover(t, 1)
-	for range 2 {
-		s.open(s.hosts[1], replication.ClaimForce, sceneLease, time.Hour)
-	}
-	s.await("both have led", 4*largeTime, func() bool { return s.coverage.Paths[pathServing] == 3 })
+	first := s.open(s.hosts[1], replication.ClaimForce, sceneLease, time.Hour)
+	half := s.now + instant(largeTime/2)
+	s.await("a part is put back", largeTime, func() bool { return s.now > half })
+	second := s.open(s.hosts[1], replication.ClaimForce, sceneLease, time.Hour)
+	s.await("the interruption", time.Second, func() bool { return !first.writer.Elected() })
+	first.step(replication.Received{Envelope: replication.Envelope{From: 3, Msg: replication.Underway{}}}) // a late one
+	s.await("the second leads", 2*sceneLease+largeTime, second.serving)
+	s.await("the first leads", 2*sceneLease, first.serving)
 }
 
 // TestSlowTakeover fails if a takeover needs more than the lease and twice the time of the tail's bytes. The standbys

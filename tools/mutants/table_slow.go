@@ -10,7 +10,7 @@ func slowMutants() []mutant {
 		{name: "a claim lets others in while it waits for the tail", file: "recovery.go", rests: progress,
 			test: scene("TestSlowTakeover"), old: "if silent {\n\t\tw.holdOthersOff", new: "if false {\n\t\tw.holdOthersOff"},
 		{name: "claims with force interrupt each other for ever", file: "underway.go", rests: progress,
-			test: scene("TestSlowClaimsWithForce"), old: "slow = w.Elected()", new: "slow = false"},
+			test: scene("TestSlowClaimsWithForce"), old: "w.round.tail.slow || w.Elected()", new: "w.Elected()"},
 		{name: "the lease waits behind a large group", file: "underway.go", rests: progress,
 			test: scene("TestSlowAppend"), old: "p.sentAt > max(p.renewed, p.leaseFrom)", new: "false"},
 		{name: "an append times out while it is on its way", file: "proposal.go", rests: progress,

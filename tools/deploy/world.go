@@ -13,7 +13,7 @@ import (
 	"sync"
 
 	"github.com/walle-log/walle/internal/launch"
-	"github.com/walle-log/walle/tools/nemesis/network"
+	"github.com/walle-log/walle/tools/rig/network"
 )
 
 const (

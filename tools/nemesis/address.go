@@ -1,6 +1,6 @@
 package main
 
-import "github.com/walle-log/walle/tools/nemesis/network"
+import "github.com/walle-log/walle/tools/rig/network"
 
 // The ports of a node that has a host of its own.
 const (

@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/walle-log/walle/internal/seaweedfs"
-	"github.com/walle-log/walle/tools/nemesis/network"
+	"github.com/walle-log/walle/tools/rig/network"
 )
 
 // An objectStore holds the cluster's archive. The nodes reach it through a proxy on the clients' host, so the faults of

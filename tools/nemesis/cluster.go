@@ -16,7 +16,7 @@ import (
 
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/internal/port"
-	"github.com/walle-log/walle/tools/nemesis/network"
+	"github.com/walle-log/walle/tools/rig/network"
 )
 
 // A cluster is a set of walle processes, and the network between them and the clients. Nodes

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/walle-log/walle/tools/nemesis/network"
+	"github.com/walle-log/walle/tools/rig/network"
 )
 
 // BenchmarkLossyLink appends with 1,000 entries in flight, which is at most 5,000 a second with round trips of 200 ms,

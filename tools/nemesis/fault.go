@@ -8,7 +8,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/walle-log/walle/tools/nemesis/network"
+	"github.com/walle-log/walle/tools/rig/network"
 )
 
 // A fault is one kind of fault that a run can inject.

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/walle-log/walle/tools/nemesis/network"
+	"github.com/walle-log/walle/tools/rig/network"
 )
 
 // TestOneLink fails if a node can't change names, or does not know them, while the link between

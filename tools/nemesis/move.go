@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/walle-log/walle/tools/nemesis/network"
+	"github.com/walle-log/walle/tools/rig/network"
 )
 
 // meet comes before a move, so that each node knows the address of one that stays.

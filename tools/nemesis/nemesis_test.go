@@ -11,7 +11,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/tools/nemesis/history"
-	"github.com/walle-log/walle/tools/nemesis/network"
+	"github.com/walle-log/walle/tools/rig/network"
 )
 
 // TestOutcomeOf fails if an append that may be in the log is taken for one that is not, or the

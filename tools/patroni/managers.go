@@ -6,7 +6,7 @@ import (
 	"os/exec"
 	"strings"
 
-	"github.com/walle-log/walle/tools/pgrig"
+	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 // A manager runs PostgreSQL with failover. Its methods return command lines.

@@ -13,7 +13,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/internal/port"
-	"github.com/walle-log/walle/tools/pgrig"
+	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/walle-log/walle/tools/nemesis/network"
+	"github.com/walle-log/walle/tools/rig/network"
 )
 
 // A fault begins, and returns its description and the function that ends it. If it needs the network and there is

@@ -10,7 +10,7 @@ import (
 	"slices"
 	"syscall"
 
-	"github.com/walle-log/walle/tools/pgrig"
+	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 const postgresStream = "shop"

@@ -14,8 +14,8 @@ import (
 
 	"github.com/walle-log/walle/internal/launch"
 	"github.com/walle-log/walle/internal/port"
-	"github.com/walle-log/walle/tools/nemesis/network"
-	"github.com/walle-log/walle/tools/pgrig"
+	"github.com/walle-log/walle/tools/rig/network"
+	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 const count = 3 // of nodes, and of instances

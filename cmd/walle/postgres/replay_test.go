@@ -13,7 +13,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 	"github.com/walle-log/walle/tools/longtest"
-	"github.com/walle-log/walle/tools/pgrig"
+	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 // forked returns a former primary with an abandoned commit, and a primary that has recycled the segment of the fork.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 	"github.com/walle-log/walle/tools/longtest"
-	"github.com/walle-log/walle/tools/pgrig"
+	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 const (

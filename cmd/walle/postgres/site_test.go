@@ -26,7 +26,7 @@ import (
 	"github.com/walle-log/walle/internal/port"
 	"github.com/walle-log/walle/sqltests/installed"
 	"github.com/walle-log/walle/tools/longtest"
-	"github.com/walle-log/walle/tools/pgrig"
+	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 const patience = 2 * time.Minute

@@ -12,7 +12,7 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 	"github.com/walle-log/walle/tools/longtest"
-	"github.com/walle-log/walle/tools/pgrig"
+	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 // A standby admits no session if it starts inside a transaction with more than 64 subtransactions. It must be promoted

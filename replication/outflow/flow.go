@@ -35,9 +35,9 @@ type flow struct {
 	holed bool
 }
 
-// take adds up to turn bytes to frame. A first message that is larger is cut, or else sent whole.
-func (f *flow) take(frame *Frame, turn int, cuts bool) {
-	if first := f.first(); cuts && (f.cut > 0 || first.size > turn) {
+// take adds up to turn bytes to frame. A first message that is larger is cut, unless it has at most uncut bytes.
+func (f *flow) take(frame *Frame, turn, uncut int) {
+	if first := f.first(); f.cut > 0 || first.size > max(turn, uncut) {
 		piece := Piece{Of: first.envelope.Msg, From: f.cut, To: min(f.cut+turn, first.size), Size: first.size}
 		frame.add(item{with(first.envelope, piece), piece.To - piece.From})
 		f.cut = piece.To

@@ -1,6 +1,7 @@
 package outflow
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -193,9 +194,9 @@ func (q *Queue) dropFlow(f *flow) {
 func (q *Queue) Take(now replication.Time, frame *Frame) {
 	clear(frame.Messages)
 	*frame = Frame{Messages: frame.Messages[:0]}
-	turn := q.cfg.FrameBytes
+	turn, uncut := q.cfg.FrameBytes, math.MaxInt
 	if !q.cfg.Plain {
-		turn = q.window.turn(now)
+		turn, uncut = q.window.turn(now), q.window.uncut(now)
 	}
 	if q.direct.bytes > turn {
 		q.formFlows()
@@ -210,8 +211,8 @@ func (q *Queue) Take(now replication.Time, frame *Frame) {
 	for q.direct.len() > 0 {
 		frame.add(q.direct.pop())
 	}
-	q.takeTurns(&q.small, frame, turn, smallBytes)
-	q.takeTurns(&q.busy, frame, turn, turn)
+	q.takeTurns(&q.small, frame, turn, smallBytes, uncut)
+	q.takeTurns(&q.busy, frame, turn, turn, uncut)
 	if !q.cfg.Plain {
 		frame.Ask = q.window.send(now, frame.Bytes-control, turn)
 	}
@@ -219,13 +220,13 @@ func (q *Queue) Take(now replication.Time, frame *Frame) {
 
 // takeTurns lets the flows of line add up to turn bytes each to frame, until they have added about total bytes.
 // A flow with more to send goes to the end of the busy ones.
-func (q *Queue) takeTurns(line *[]*flow, frame *Frame, total, turn int) {
+func (q *Queue) takeTurns(line *[]*flow, frame *Frame, total, turn, uncut int) {
 	end := frame.Bytes + min(total, q.cfg.FrameBytes)
 	for n := len(*line); n > 0 && frame.Bytes < end; n-- {
 		f := (*line)[0]
 		(*line)[0], *line = nil, (*line)[1:]
 		before := f.bytes
-		f.take(frame, turn, !q.cfg.Plain)
+		f.take(frame, turn, uncut)
 		q.flowBytes -= before - f.bytes
 		if f.len() > 0 {
 			q.busy = append(q.busy, f)

@@ -57,6 +57,10 @@ func (w *window) turn(now replication.Time) int {
 	return int(min(size/turnsPerWindow, maxTurn))
 }
 
+// uncut returns the size up to which a message is not cut, which would cost the receiver a copy. The link has recently
+// carried that much within the delay that is allowed.
+func (w *window) uncut(now replication.Time) int { return int(min(w.creditLeft(now), maxTurn)) }
+
 // send counts a frame, and returns its Frame.Ask. The bytes for which none is requested
 // never fill the window of an idle link.
 func (w *window) send(now replication.Time, bytes, turn int) (ask replication.Time) {

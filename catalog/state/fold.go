@@ -77,21 +77,21 @@ func (f *Fold) Position() replication.Position {
 // Snapshot returns an immutable copy of the current catalog.
 func (f *Fold) Snapshot() *Snapshot {
 	s := f.now
-	s.byName = f.now.byName.Copy()
-	s.byID = f.now.byID.Copy()
-	s.consumers = f.now.consumers.Copy()
-	s.children = f.now.children.Copy()
-	s.reserved = f.now.reserved.Copy()
-	s.moving = f.now.moving.Copy()
-	s.fewer = f.now.fewer.Copy()
-	s.keyed = f.now.keyed.Copy()
-	s.backfilling = f.now.backfilling.Copy()
-	s.recovering = f.now.recovering.Copy()
-	s.archived = f.now.archived.Copy()
-	s.garbage = f.now.garbage.Copy()
-	s.owned = f.now.owned.Copy()
-	s.placed = f.now.placed.Copy()
-	s.streams = f.now.streams.Copy()
+	s.byName = copyMap(f.now.byName)
+	s.byID = copyMap(f.now.byID)
+	s.consumers = copyMap(f.now.consumers)
+	s.children = copySet(f.now.children)
+	s.reserved = copySet(f.now.reserved)
+	s.moving = copyMap(f.now.moving)
+	s.fewer = copyMap(f.now.fewer)
+	s.keyed = copyMap(f.now.keyed)
+	s.backfilling = copyMap(f.now.backfilling)
+	s.recovering = copyMap(f.now.recovering)
+	s.archived = copyMap(f.now.archived)
+	s.garbage = copyMap(f.now.garbage)
+	s.owned = copyMap(f.now.owned)
+	s.placed = copySet(f.now.placed)
+	s.streams = copyMap(f.now.streams)
 	s.nameChanges = slices.Clip(f.now.nameChanges)
 	return &s
 }
@@ -389,7 +389,7 @@ func (f *Fold) put(d *Desc) {
 }
 
 // list puts d on a list of streams, or takes it off.
-func list(streams *btree.Map[replication.StreamID, *Desc], d *Desc, on bool) {
+func list(streams sortedMap[replication.StreamID, *Desc], d *Desc, on bool) {
 	if on {
 		streams.Set(d.ID, d)
 	} else {

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -50,7 +48,7 @@ func (r Ref) ErrorOf(op string, kind engine.Kind) *engine.Error {
 // Find finds a stream or a consumer.
 func (s *Snapshot) Find(r Ref) (Desc, bool) { return found(s.namespace(r).Get(r.Name)) }
 
-func (s *Snapshot) namespace(r Ref) *btree.Map[string, *Desc] {
+func (s *Snapshot) namespace(r Ref) sortedMap[string, *Desc] {
 	if r.Consumer {
 		return s.consumers
 	}

@@ -5,8 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/tidwall/btree"
-
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/replication"
 )
@@ -17,37 +15,37 @@ import (
 type Snapshot struct {
 	version     replication.EntryID
 	cluster     ClusterVersion
-	byName      *btree.Map[string, *Desc]
-	byID        *btree.Map[replication.StreamID, *Desc]
-	consumers   *btree.Map[string, *Desc]               // by name; byID has them too, and byName does not
-	children    *btree.BTreeG[child]                    // the consumers by their streams
-	reserved    *btree.BTreeG[formerName]               // the FormerNames of all consumers
-	nodes       []stateNode                             // sorted by name; never changed in place
-	nodeAt      map[replication.NodeID]int              // the index in nodes; never changed in place
-	streams     *btree.Map[replication.NodeID, int]     // how many streams have a replica on a node
-	placed      *btree.BTreeG[placed]                   // the replicas of all streams, those under way among them
-	moving      *btree.Map[replication.StreamID, *Desc] // the streams whose members change
-	fewer       *btree.Map[replication.StreamID, *Desc] // those that lack replicas or have a reverted PendingMove, and do not move
-	keyed       *btree.Map[replication.StreamID, *Desc] // those that have a key
-	backfilling *btree.Map[replication.StreamID, *Desc] // those whose Backfill is open, or that are Recovering
-	recovering  *btree.Map[replication.StreamID, *Desc] // those that wait for the end of a recovery
-	owned       *btree.Map[rights.OID, int]             // how many streams a role owns
-	backfill    Backfill                                // of the system stream
-	system      replication.Configuration               // of the system stream
-	widest      int                                     // how many replicas a statement has given the system stream; 0: none has
-	recovery    Recovery                                // of the system stream
-	unseen      replication.StreamID                    // how many ids of streams were left out by recoveries
-	lastLost    replication.StreamID                    // the highest id that a recovery since Version6 may have lost
-	dropped     []replication.NodeID                    // nodes that were dropped; they must never come back
-	clusters    []Cluster                               // sorted by name; replaced as a whole
+	byName      sortedMap[string, *Desc]
+	byID        sortedMap[replication.StreamID, *Desc]
+	consumers   sortedMap[string, *Desc]               // by name; byID has them too, and byName does not
+	children    sortedSet[child]                       // the consumers by their streams
+	reserved    sortedSet[formerName]                  // the FormerNames of all consumers
+	nodes       []stateNode                            // sorted by name; never changed in place
+	nodeAt      map[replication.NodeID]int             // the index in nodes; never changed in place
+	streams     sortedMap[replication.NodeID, int]     // how many streams have a replica on a node
+	placed      sortedSet[placed]                      // the replicas of all streams, those under way among them
+	moving      sortedMap[replication.StreamID, *Desc] // the streams whose members change
+	fewer       sortedMap[replication.StreamID, *Desc] // those that lack replicas or have a reverted PendingMove, and do not move
+	keyed       sortedMap[replication.StreamID, *Desc] // those that have a key
+	backfilling sortedMap[replication.StreamID, *Desc] // those whose Backfill is open, or that are Recovering
+	recovering  sortedMap[replication.StreamID, *Desc] // those that wait for the end of a recovery
+	owned       sortedMap[rights.OID, int]             // how many streams a role owns
+	backfill    Backfill                               // of the system stream
+	system      replication.Configuration              // of the system stream
+	widest      int                                    // how many replicas a statement has given the system stream; 0: none has
+	recovery    Recovery                               // of the system stream
+	unseen      replication.StreamID                   // how many ids of streams were left out by recoveries
+	lastLost    replication.StreamID                   // the highest id that a recovery since Version6 may have lost
+	dropped     []replication.NodeID                   // nodes that were dropped; they must never come back
+	clusters    []Cluster                              // sorted by name; replaced as a whole
 
 	nameChanges []NameChange // the oldest first; only appended to
 
 	unsearched []replication.NodeID // those that a recovery of the catalog waits for: see search.go
 
 	archive  Archive
-	archived *btree.Map[replication.StreamID, *Desc] // the streams with an Archived
-	garbage  *btree.Map[replication.StreamID, Garbage]
+	archived sortedMap[replication.StreamID, *Desc] // the streams with an Archived
+	garbage  sortedMap[replication.StreamID, Garbage]
 
 	restoring []restoring
 	rights    *rights.State // roles, and all access but that to streams

@@ -1,0 +1,39 @@
+package state
+
+import (
+	"cmp"
+
+	"github.com/tidwall/btree"
+)
+
+// A Snapshot holds its B-trees through interfaces. Go compiles the methods of a generic type again in each package that
+// can reach it, even through unexported fields, and that took 3 s for every package that uses a Snapshot.
+
+// sortedMap is a btree.Map.
+type sortedMap[K cmp.Ordered, V any] interface {
+	Get(K) (V, bool)
+	Set(K, V) (V, bool)
+	Delete(K) (V, bool)
+	Clear()
+	Len() int
+	Values() []V
+	Scan(func(K, V) bool)
+	Ascend(from K, yield func(K, V) bool)
+}
+
+// sortedSet is a btree.BTreeG.
+type sortedSet[T any] interface {
+	Get(T) (T, bool)
+	Set(T) (T, bool)
+	Delete(T) (T, bool)
+	Len() int
+	Scan(func(T) bool)
+	Ascend(from T, yield func(T) bool)
+}
+
+// copyMap and copySet take constant time: the copy shares the nodes of the tree until one of the two changes.
+func copyMap[K cmp.Ordered, V any](m sortedMap[K, V]) sortedMap[K, V] {
+	return m.(*btree.Map[K, V]).Copy()
+}
+
+func copySet[T any](s sortedSet[T]) sortedSet[T] { return s.(*btree.BTreeG[T]).Copy() }

@@ -96,16 +96,21 @@ func list(nodes []*Node, item func(*Node) string) string {
 	return strings.Join(items, ",")
 }
 
+// Command returns the command that runs the node.
+func (n *Node) Command() *exec.Cmd {
+	cmd := exec.Command(n.Program, "start", "--node", n.Name, "--data", n.Data, "--sql", n.SQL, "--peer", n.Peer, "--http", n.HTTP)
+	cmd.Args = append(cmd.Args, n.Flags...)
+	// The user's WALLE_ variables are meant for another node.
+	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "WALLE_") }), n.Env...)
+	return cmd
+}
+
 // Start starts the node's process, and does not wait until it serves.
 func (n *Node) Start() error {
 	if n.Running() {
 		return fmt.Errorf("node %s is still running", n.Name)
 	}
-	cmd := exec.Command(n.Program, "start", "--node", n.Name, "--data", n.Data, "--sql", n.SQL, "--peer", n.Peer, "--http", n.HTTP)
-	cmd.Args = append(cmd.Args, n.Flags...)
-	// The user's WALLE_ variables are meant for another node.
-	cmd.Env = append(slices.DeleteFunc(os.Environ(), func(v string) bool { return strings.HasPrefix(v, "WALLE_") }), n.Env...)
-	p, err := Start(cmd, n.Log)
+	p, err := Start(n.Command(), n.Log)
 	if err != nil {
 		return err
 	}

@@ -1,54 +1,99 @@
 package main
 
 import (
-	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io"
+	"maps"
 	"math/rand/v2"
-	"net"
-	"os/exec"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/walle-log/walle/tools/nemesis/campaign"
+	"github.com/walle-log/walle/tools/nemesis/workload/events"
+	"github.com/walle-log/walle/tools/rig"
 )
 
-// configure gives a node the flags that an operator would write now. Later changes of the cluster
-// make them stale, as they do to a file.
-func (c *cluster) configure(n *node) {
-	var founders, others []string
-	for i, other := range c.nodes {
-		if i < c.cfg.nodes {
-			founders = append(founders, other.name+"="+other.peer)
+func newFlags(cfg *campaign.Config, o *options) *flag.FlagSet {
+	f := flag.NewFlagSet("nemesis ["+strings.Join(names(o.allSchedules()), "|")+"]", flag.ContinueOnError)
+	f.StringVar(&o.workloads, "workloads", "writers,large,dormant,shared,retention,names", fmt.Sprint("a `list` of ", names(o.allWorkloads())))
+	f.StringVar(&o.faults, "faults", "*", "a `list` of names or patterns, such as kill,store-*; an unknown one prints all")
+	f.Uint64Var(&cfg.Seed, "seed", uint64(rand.Uint32()), "of the schedule and the clients")
+	f.BoolVar(&cfg.Mutant, "mutant", false, "plant the workloads' own faults, and fail unless they are caught")
+	f.DurationVar(&cfg.Duration, "duration", 5*time.Minute, "of mixed, storms and replace")
+	f.DurationVar(&cfg.FaultTime, "fault-time", 6*time.Second, "the longest that a fault lasts")
+	f.DurationVar(&cfg.Patience, "patience", 10*time.Minute, "for one step of the operator, such as the copies for a new node")
+	f.StringVar(&o.rules, "rules", "deploy/prometheus/alerts.yml", "the `file` of the alert rules, for drill")
+
+	f.StringVar(&cfg.Nodes.Program, "walle", "", "the `program` (default: $WALLE_PROGRAM, or built from this source tree)")
+	f.StringVar(&cfg.Old, "old", "", "the released `program`, for upgrade")
+	f.IntVar(&cfg.Nodes.Nodes, "nodes", 3, "how many nodes found the cluster: 3 or 5")
+	f.IntVar(&cfg.Nodes.Spares, "spares", 1, "how many more join it, so that replicas can move: 0 to 4")
+	f.StringVar(&o.nodeFlags, "node-flags", "--repair-after 3s --repair-rate 2", "more `flags` of walle start")
+	f.BoolVar(&cfg.Loopback, "loopback", false, "no network namespaces, even as root")
+	f.Int64Var(&cfg.Nodes.Disk, "disk", 512, "a node's disk, in `MiB` of memory; 0 takes plain directories, which cannot be filled")
+	f.Int64Var(&cfg.Memory, "memory", 0, "a node's memory limit in `MiB`; 0 is none")
+	f.IntVar(&cfg.Mbits, "mbits", 0, "the Mbit/s of each link between nodes; 0 is no limit")
+	f.BoolVar(&cfg.Nodes.Proxy, "proxy", false, "clients reach each node through a proxy, which may buffer")
+	f.StringVar(&cfg.ArchiveIn, "archive", "", "the `place` of an archive: dir, or s3, which needs SeaweedFS's weed")
+	f.DurationVar(&cfg.StoreLatency, "store-latency", rig.StoreLatency, "of each request to s3")
+
+	f.DurationVar(&cfg.Pace, "pace", 10*time.Millisecond, "the mean pause of the busiest clients; the others follow in proportion")
+	f.DurationVar(&cfg.Lease, "lease", 2*time.Second, "of kv, sqlite and pgbench")
+	f.IntVar(&o.streams, "streams", 4, "of writers")
+	f.IntVar(&o.rate, "rate", 1000, "the entries a second of feed, subscribe and archive")
+	f.IntVar(&o.subscriptions, "subscriptions", 20, "of subscribe")
+
+	f.StringVar(&cfg.Dir, "dir", "", "the `directory` in which one is made for logs and data (default: that for temporary files)")
+	f.BoolVar(&cfg.Keep, "keep", false, "keep the logs when nothing is wrong, too")
+	return f
+}
+
+// configure turns a command line into a run.
+func configure(args []string, out io.Writer) (cfg campaign.Config, err error) {
+	var o options
+	name, flags := "mixed", newFlags(&cfg, &o)
+	if len(args) > 0 && !strings.HasPrefix(args[0], "-") {
+		name, args = args[0], args[1:]
+	}
+	if err := flags.Parse(append(strings.Fields(o.allSchedules()[name].defaults), args...)); err != nil {
+		return cfg, err
+	}
+	cfg.Out, cfg.Schedule, cfg.Faults, cfg.Nodes.Flags = out, o.allSchedules()[name].run, list(o.faults), strings.Fields(o.nodeFlags)
+	cfg.Nodes.Disk <<= 20
+	cfg.Memory <<= 20
+	if name == "replace" {
+		cfg.Nodes.Vacant = cfg.Nodes.Nodes + cfg.Nodes.Spares + 1
+	}
+	left := o.allWorkloads()
+	for _, w := range list(o.workloads) {
+		if left[w] == nil {
+			return cfg, fmt.Errorf("-workloads: %q is not one of %v", w, names(left))
 		}
-		if other != n && other.isMember() {
-			others = append(others, other.peer)
-		}
+		cfg.Workloads = append(cfg.Workloads, left[w])
+		delete(left, w)
 	}
-	n.seeds = []string{"--cluster", strings.Join(founders, ",")}
-	if n.joins {
-		n.seeds = []string{"--join", strings.Join(others, ",")}
+	switch {
+	case cfg.Schedule == nil || flags.NArg() > 0:
+		err = fmt.Errorf("the schedule comes before the flags, and is one of %v", names(o.allSchedules()))
+	case (name == "upgrade") != (cfg.Old != ""):
+		err = errors.New("the schedule upgrade and the flag -old need each other")
+	case (cfg.Nodes.Nodes != 3 && cfg.Nodes.Nodes != 5) || cfg.Nodes.Spares < 0 || cfg.Nodes.Spares > 4:
+		err = errors.New("give 3 or 5 -nodes, and 0 to 4 -spares")
+	case !slices.Contains([]string{"", "dir", "s3"}, cfg.ArchiveIn):
+		err = errors.New("-archive is dir or s3")
+	case o.subscriptions < 1 || o.subscriptions > events.MaxSubscriptions:
+		err = fmt.Errorf("give 1 to %d -subscriptions", events.MaxSubscriptions)
+	case cfg.Pace <= 0 || cfg.Lease <= 0 || cfg.FaultTime <= 0:
+		err = errors.New("-pace, -lease and -fault-time must be positive")
 	}
-	c.listen(n)
+	return cfg, err
 }
 
-// listen gives a node the flags for its own addresses, and leaves the others as they are.
-func (c *cluster) listen(n *node) {
-	peer := []string{"--peer", n.peer}
-	if n.advertises {
-		ip, _, _ := net.SplitHostPort(n.peer)
-		peer = []string{"--peer", peerPort, "--advertise", ip}
-	}
-	n.setArgs(slices.Concat([]string{"start", "--node", n.name, "--data", n.disk.data(), "--sql", n.sql, "--http", n.http,
-		"--insecure", "--log-level", c.cfg.logLevel}, peer, n.seeds, c.cfg.flags))
+func list(text string) []string {
+	return strings.FieldsFunc(text, func(r rune) bool { return r == ',' })
 }
 
-// configureNew gives a new node one of the sets of flags with which it can join.
-func (c *cluster) configureNew(n *node, r *rand.Rand) {
-	n.joins = !c.advertises || r.IntN(2) == 0
-	n.advertises = c.advertises && c.network != nil && r.IntN(2) == 0
-	c.configure(n)
-}
-
-// knowsAdvertise reports whether a program has --advertise. With that flag came the rule that one
-// set of flags fits all nodes. Without it, a node that is not a founder needs --join.
-func knowsAdvertise(ctx context.Context, walle string) bool {
-	help, _ := exec.CommandContext(ctx, walle, "start", "--help").CombinedOutput() // a program that fails has no flag
-	return strings.Contains(string(help), "-advertise")
-}
+func names[T any](m map[string]T) []string { return slices.Sorted(maps.Keys(m)) }

@@ -1,144 +1,139 @@
 package main
 
 import (
-	"errors"
-	"fmt"
-	"math/rand/v2"
-	"net"
+	"io"
+	"log"
+	"os"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
-	"github.com/walle-log/walle/tools/nemesis/history"
-	"github.com/walle-log/walle/tools/rig/network"
+	"github.com/walle-log/walle/tools/longtest"
+	"github.com/walle-log/walle/tools/nemesis/campaign"
+	"github.com/walle-log/walle/tools/nemesis/workload/example"
+	"github.com/walle-log/walle/tools/nemesis/workload/pgbench"
+	"github.com/walle-log/walle/tools/rig"
 )
 
-// TestOutcomeOf fails if an append that may be in the log is taken for one that is not, or the
-// other way round.
-func TestOutcomeOf(t *testing.T) {
+// program returns the walle that all tests share, since linking it takes longer than most of them.
+var program func() (string, error)
+
+func TestMain(m *testing.M) {
+	dir, err := os.MkdirTemp("", "nemesis")
+	if err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(dir)
+	program = sync.OnceValues(func() (string, error) { return rig.Program(dir) })
+	m.Run()
+}
+
+func must(t testing.TB, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
+
+// nemesis runs a schedule with short faults and, unless the flags say otherwise, without privileges.
+func nemesis(t *testing.T, schedule, flags string) (_ *campaign.Report, printed string) {
+	if testing.Short() {
+		t.Skip("starts processes")
+	}
+	var out strings.Builder
+	cfg, err := configure(strings.Fields(schedule+" -loopback -disk 0 -spares 0 -seed 1 -fault-time 500ms -pace 20ms -patience 2m "+flags), &out)
+	must(t, err)
+	cfg.Nodes.Program, err = program()
+	must(t, err)
+	report, err := campaign.Execute(t.Context(), cfg)
+	t.Log(&out)
+	must(t, err)
+	return report, out.String()
+}
+
+// TestSlowRun fails if a short run finds a violation, or tests nothing.
+func TestSlowRun(t *testing.T) {
+	t.Parallel()
+	report, _ := nemesis(t, "listed", "-workloads writers,shared,retention,names -streams 2 -proxy -faults kill,pause,buffer")
+	for _, what := range []string{"entries acknowledged", "reads", "reads under a lease", "statements of clerks",
+		"entries published", "entries consumed", "entries worked", "entries expired", "fault kill", "fault pause", "fault buffer"} {
+		if report.Count(what, 0) == 0 {
+			t.Errorf("the run has had no %s", what)
+		}
+	}
+}
+
+// TestSlowRollBack fails if a node serves from an old snapshot, or if the documented steps do not replace it.
+func TestSlowRollBack(t *testing.T) {
+	t.Parallel()
+	nemesis(t, "listed", "-workloads feed -rate 10 -faults rollback")
+}
+
+// TestSlowDamage fails if the fault finds no table or blob file to damage, or if the node does not get over that. With
+// a small reserve the memtables are small too, so that the stream reaches the files.
+func TestSlowDamage(t *testing.T) {
+	t.Parallel()
+	_, printed := nemesis(t, "listed", "-workloads dormant -faults damage -node-flags=--min-free=16MiB")
+	if !strings.Contains(printed, ".sst") || !strings.Contains(printed, ".blob") {
+		t.Error("no table or no blob file was damaged")
+	}
+}
+
+// TestSlowPlantedFaults fails if a workload or the drill does not notice its planted fault. Most of them have to build
+// a program, or need root.
+func TestSlowPlantedFaults(t *testing.T) {
+	const partitions = " -loopback=false -fault-time 6s -lease 1s -pace 10ms"
 	for _, c := range []struct {
-		err  error
-		want history.Outcome
+		workloads, schedule, flags string
+		long                       bool
 	}{
-		{nil, history.Applied},
-		{&pgconn.PgError{Code: "WA001"}, history.NotApplied},
-		{&pgconn.PgError{Code: "53100"}, history.NotApplied},
-		{&pgconn.PgError{Code: "08007"}, history.Unknown},
-		{&pgconn.PgError{Code: "57P01"}, history.Unknown},
-		{fmt.Errorf("append: %w", &pgconn.PgError{Code: "08007"}), history.Unknown},
-		{errNotSent{&pgconn.PgError{Code: "57P01"}}, history.NotApplied},
-		{errNotSent{net.ErrClosed}, history.NotApplied},
-		{net.ErrClosed, history.Unknown},
-		{errUnanswered, history.Unknown},
-		{errRolledBack, history.NotApplied},
-		{errThere, history.Present},
-		{errTrimmed, history.Unknown},
-		{errAbsent{&pgconn.PgError{Code: "23505"}}, history.Absent},
+		{"archive,idle-queue", "listed", "-faults= -archive dir", false},
+		{"subscribe", "listed", "-faults= -subscriptions 1", true},
+		{"feed", "drill", "-faults kill -rules ../../deploy/prometheus/alerts.yml", true},
+		{"sqlite", "listed", "-faults sqlite-isolate,sqlite-isolate" + partitions, true},
+		{"kv", "listed", "-faults kv-isolate,kv-isolate,kv-isolate" + partitions, true},
+		{"pgbench", "listed", "-faults pg-lose-primary" + partitions + " -lease 2s", true},
 	} {
-		if got := outcomeOf(c.err); got != c.want {
-			t.Errorf("%v: %d, want %d", c.err, got, c.want)
-		}
-	}
-	if !isBug(fmt.Errorf("read: %w", &pgconn.PgError{Code: "XX000"})) || isBug(errors.New("broken")) {
-		t.Error("a bug of WALLE passes for something else, or the other way round")
+		t.Run(c.workloads, func(t *testing.T) {
+			if c.long {
+				longtest.Only(t)
+			}
+			if strings.Contains(c.flags, partitions) && os.Geteuid() != 0 {
+				t.Skip("makes network namespaces, which needs root")
+			}
+			nemesis(t, c.schedule, "-mutant -workloads "+c.workloads+" "+c.flags)
+		})
 	}
 }
 
-// TestAnswerOf fails if a clerk's statement that may have been done is taken for one that was
-// not, or the other way round.
-func TestAnswerOf(t *testing.T) {
-	for _, c := range []struct {
-		err   error
-		want  history.Answer
-		known bool
-	}{
-		{nil, history.Done, true},
-		{&pgconn.PgError{Code: "42P01"}, history.NoStream, true},
-		{&pgconn.PgError{Code: "42P07"}, history.Exists, true},
-		{&pgconn.PgError{Code: "08007"}, history.NoAnswer, true},
-		{net.ErrClosed, history.NoAnswer, true},
-		{&pgconn.PgError{Code: "55P03"}, "", false},
-	} {
-		if got, known := answerOf(c.err); got != c.want || known != c.known {
-			t.Errorf("%v: %q, %t, want %q, %t", c.err, got, known, c.want, c.known)
+// TestPatches fails if the line that a planted fault changes is gone.
+func TestPatches(t *testing.T) {
+	for _, p := range []*rig.Patch{example.KV.Mutant, example.SQLite.Mutant, pgbench.Mutant} {
+		if _, err := p.Apply("../.."); err != nil {
+			t.Error(err)
 		}
 	}
 }
 
-// TestPayload fails if a changed payload is accepted.
-func TestPayload(t *testing.T) {
-	r := rand.New(rand.NewPCG(1, 1))
-	for i := range 200 {
-		p := newPayload(fmt.Sprintf("name/%d", i), r)
-		if err := checkPayload(p); err != nil {
-			t.Fatal(err)
-		}
-		p[r.IntN(len(p))] ^= 1
-		if checkPayload(p) == nil {
-			t.Fatalf("a changed payload passes: %q", p)
-		}
-	}
-	if checkPayload(nil) == nil {
-		t.Error("an empty payload passes")
-	}
-}
-
-// TestBelief fails if a program answers from its memory when it must not.
-func TestBelief(t *testing.T) {
-	now := time.Second
-	s := &stream{Stream: &history.Stream{Name: "s"}, stats: newStats()}
-	b := belief{stream: s, who: "w", now: func() time.Duration { return now }}
-	answers := func() bool {
-		before := s.stats.leased
-		b.answer()
-		return s.stats.leased > before
-	}
-	for _, step := range []struct {
-		name string
-		do   func()
-		want bool
-	}{
-		{"no claim", func() {}, false},
-		{"a claim, and nothing read", func() { b.claimed(1, now, now+time.Second) }, false},
-		{"all is read", func() { b.is(cursor{}) }, true},
-		{"something is in flight", b.unsure, false},
-		{"it is answered", func() { b.is(cursor{}) }, true},
-		{"the lease is over", func() { now += time.Second }, false},
-		{"it is renewed", func() { b.renewed(now + time.Second) }, true},
-		{"an old renewal comes late", func() { b.renewed(now) }, true},
-		{"it is given up", b.giveUp, false},
-	} {
-		step.do()
-		if got := answers(); got != step.want {
-			t.Errorf("%s: it answers: %t, want %t", step.name, got, step.want)
+// TestFlags fails if a command line that would test less than it seems to is accepted.
+func TestFlags(t *testing.T) {
+	for _, line := range []string{"sturm", "-seed 1 storms", "upgrade", "-old walle", "-workloads kv,kv", "-archive yes", "-nodes 2"} {
+		if _, err := configure(strings.Fields(line), io.Discard); err == nil {
+			t.Errorf("%q is accepted", line)
 		}
 	}
 }
 
-// TestLinks fails if a rule affects other links than its fault says.
-func TestLinks(t *testing.T) {
-	link := network.Between(map[int]bool{1: true, 2: true})
-	for _, c := range []struct {
-		from, to int
-		want     bool
-	}{{1, 3, true}, {3, 2, true}, {1, 2, false}, {3, 4, false}, {0, 1, false}, {1, 0, false}, {0, 3, false}} {
-		if got := link(c.from, c.to); got != c.want {
-			t.Errorf("from %d to %d is cut: %t, want %t", c.from, c.to, got, c.want)
-		}
-	}
-}
-
-// TestRecovered fails if an append that began before a fault counts as recovery from it.
+// TestRecovered fails if a request from before a fault counts as recovery from it.
 func TestRecovered(t *testing.T) {
-	s := &stream{Stream: &history.Stream{Name: "s"}, stats: newStats()}
-	s.hit("kill", 10*time.Second)
-	s.acknowledged(history.Span{Call: 9 * time.Second, Return: 11 * time.Second})
-	if !s.suffers() {
-		t.Fatal("an append from before the fault ends it")
-	}
-	s.acknowledged(history.Span{Call: 12 * time.Second, Return: 13 * time.Second})
-	if got := s.stats.recovered["kill"]; s.suffers() || len(got) != 1 || got[0] != 3*time.Second {
-		t.Errorf("recovered after %v, want 3s", got)
+	r := &campaign.Run{Report: campaign.NewReport(io.Discard)}
+	p := r.Track("s")
+	p.Hit("kill", 10*time.Second)
+	for _, c := range []struct{ sent, recoveries int }{{9, 0}, {12, 1}, {13, 1}} {
+		p.Succeeded(time.Duration(c.sent) * time.Second)
+		if got := len(r.Times("recovery from kill")); got != c.recoveries {
+			t.Errorf("%d recoveries after a request at %d s, want %d", got, c.sent, c.recoveries)
+		}
 	}
 }

@@ -22,5 +22,8 @@
 //
 // [Retention] is the record of a stream that is trimmed by its age.
 //
+// [Registers] and [Commits] are the records of services that keep their log in a stream: a key-value
+// store, and PostgreSQL.
+//
 // All times come from one monotonic clock, and begin at the start of the run.
 package history

@@ -1,19 +1,31 @@
 package network
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // A Rule is what a fault does to packets on some links. Host 0 is the clients.
 type Rule struct {
-	Link   func(from, to int) bool
+	Link   Link
 	Loss   float64       // chance that a packet is lost
 	Double float64       // chance that it arrives twice
 	Delay  time.Duration // maximum; each packet has its own delay, so packets overtake each other
 	Rate   int           // bytes a second that each link carries in each direction; 0 is no limit
 }
 
-// Between returns the links between some nodes and all other nodes, both ways.
-func Between(some map[int]bool) func(from, to int) bool {
-	return func(from, to int) bool { return from != 0 && to != 0 && some[from] != some[to] }
+// A Link reports whether a rule applies to the packets from one host to another.
+type Link func(from, to int) bool
+
+// OneWay returns the links from some hosts to others.
+func OneWay(senders, receivers []int) Link {
+	return func(from, to int) bool { return slices.Contains(senders, from) && slices.Contains(receivers, to) }
+}
+
+// Between returns the links between two sets of hosts, in both directions.
+func Between(some, others []int) Link {
+	link := OneWay(some, others)
+	return func(from, to int) bool { return link(from, to) || link(to, from) }
 }
 
 // Distance tells how long a packet travels from one node to another.

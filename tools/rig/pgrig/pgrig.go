@@ -29,10 +29,11 @@ type Rig struct {
 	owner *syscall.Credential
 }
 
-// Open takes over dir, whose parents must be open to all users. It uses the first PostgreSQL in PATH, or else Debian's.
-func Open(dir, walle string) (_ *Rig, err error) {
-	r := &Rig{Dir: dir, Walle: filepath.Join(dir, "walle-postgres")}
-	if r.Bin, err = installed.Server(installed.Supported()); err != nil {
+// New makes dir or takes it over. Its parents must be open to all users. The rig uses the first PostgreSQL in PATH, or
+// else Debian's, if that has one of the valid versions.
+func New(dir string, valid installed.Versions) (_ *Rig, err error) {
+	r := &Rig{Dir: dir}
+	if r.Bin, err = installed.Server(valid); err != nil {
 		return nil, err
 	}
 	if os.Geteuid() == 0 {
@@ -45,11 +46,21 @@ func Open(dir, walle string) (_ *Rig, err error) {
 			return nil, err
 		}
 	}
+	return r, errors.Join(os.MkdirAll(dir, 0o700), r.give(dir))
+}
+
+// Open is New for a rig that also runs walle postgres.
+func Open(dir, walle string) (*Rig, error) {
+	r, err := New(dir, installed.Supported())
+	if err != nil {
+		return nil, err
+	}
+	r.Walle = r.Path("walle-postgres")
 	program, err := os.ReadFile(walle)
 	if err != nil {
 		return nil, err
 	}
-	return r, errors.Join(r.give(dir), r.WriteFile(r.Walle, program), r.WriteFile(r.Path("password"), []byte(Password)))
+	return r, errors.Join(r.WriteFile(r.Walle, program), r.WriteFile(r.Path("password"), []byte(Password)))
 }
 
 func (r *Rig) give(path string) error {

@@ -1,0 +1,81 @@
+package campaign
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/tools/rig"
+)
+
+// forever is longer than any run.
+const forever = 24 * time.Hour
+
+// OnDisks strikes the disks of several nodes. If hurt returns a function, that ends the fault on its node.
+func OnDisks(nodes []*rig.Node, what string, hurt func(*rig.Node) (func(), error)) (_ Strike, err error) {
+	var heals []func()
+	for _, n := range nodes {
+		heal, failed := hurt(n)
+		if heal != nil {
+			heals = append(heals, heal)
+		}
+		err = errors.Join(err, failed)
+	}
+	return Strike{fmt.Sprint("the disks of ", nodes, " ", what), Servers(nodes...), Surely(heals...)}, err
+}
+
+// fillDisks fills one disk to the last block, or sometimes several.
+func fillDisks(s *Scene) (Strike, error) {
+	nodes := []*rig.Node{s.someNode()}
+	if s.Rand.IntN(4) == 0 {
+		nodes = shuffled(s, s.Cluster.Nodes)[:1+s.Rand.IntN(len(s.Cluster.Nodes))]
+	}
+	return OnDisks(nodes, "are full", func(n *rig.Node) (func(), error) { return n.Disk.Fill() })
+}
+
+// Reserve returns the bytes that nodes keep free on their disks.
+func (o *Operator) Reserve() (bytes int64, err error) {
+	err = o.Anywhere("find the reserve", rig.Scan("SELECT max(min_free_bytes) FROM walle.nodes", &bytes))
+	return bytes, err
+}
+
+func fillReserve(s *Scene) (Strike, error) {
+	reserve, err := s.Operator.Reserve()
+	if err != nil {
+		return Strike{}, err
+	}
+	return OnDisks([]*rig.Node{s.someNode()}, "have three quarters of their reserve", func(n *rig.Node) (func(), error) {
+		return n.Disk.FillUpTo(reserve / 4 * 3)
+	})
+}
+
+func slowDisk(s *Scene) (Strike, error)     { return s.delaySyncs(300*time.Millisecond, s.someNode()) }
+func hangDisk(s *Scene) (Strike, error)     { return s.delaySyncs(forever, s.someNode()) }
+func hangMajority(s *Scene) (Strike, error) { return s.delaySyncs(forever, s.majority()...) }
+
+func (s *Scene) delaySyncs(delay time.Duration, nodes ...*rig.Node) (Strike, error) {
+	return OnDisks(nodes, fmt.Sprint("take ", delay, " to sync"), func(n *rig.Node) (func(), error) {
+		return n.DelaySyncs(s.Operator.Context, delay)
+	})
+}
+
+// leaveBehind fills a stream while a node is away, and gives that node a --repair-rate at which it needs hours to catch up.
+func leaveBehind(s *Scene) (Strike, error) {
+	members := shuffled(s, s.Cluster.Members())[:3]
+	if err := s.Operator.Execute("CREATE STREAM IF NOT EXISTS behind WITH (" + membersOption(members) + ")"); err != nil {
+		return Strike{}, err
+	}
+	n, usual := members[0], members[0].Flags
+	defer n.Kill()()
+	n.Flags = slices.Concat(usual, []string{"--repair-rate", "0.0001"})
+	heal := func() error {
+		up := n.Kill()
+		n.Flags = usual
+		up()
+		return s.Operator.Execute("DROP STREAM IF EXISTS behind")
+	}
+	const fill = "INSERT INTO behind (data) SELECT repeat('x', 1000)::bytea FROM generate_series(1, 15000)"
+	return Strike{n.Name + " lacks 15 MB, and fetches slowly", Servers(n), heal},
+		s.Operator.Anywhere("append without "+n.Name, rig.Exec("CLAIM STREAM behind FORCE", fill, "RELEASE STREAM behind"))
+}

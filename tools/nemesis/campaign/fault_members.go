@@ -1,0 +1,138 @@
+package campaign
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/tools/rig"
+)
+
+// The faults of this file move replicas. Most do not wait for the copies, so the next fault, which
+// may be a lost disk, strikes while they are incomplete.
+
+// changeMembers moves a stream to any nodes. Later it may take that back, or leave the choice
+// of nodes to the cluster again.
+func changeMembers(s *Scene) (Strike, error) {
+	var target Stream
+	var sql string
+	err := s.Operator.Anywhere("change members", func(ctx context.Context, conn *pgx.Conn) error {
+		target = Pick(s, s.streams) // the last one may be moving already
+		sql = fmt.Sprintf("ALTER STREAM %s SET (%s)", target.Name, membersOption(shuffled(s, s.Cluster.Nodes)[:target.Replicas]))
+		return rig.Exec(sql)(ctx, conn)
+	})
+	if err != nil {
+		return Strike{}, err
+	}
+	then := []string{"", "CANCEL", "RESET (members)"}[s.Rand.IntN(3)]
+	return Strike{What: sql, Hits: Servers(s.Cluster.Nodes...), Heal: func() error {
+		if then == "" {
+			return nil
+		}
+		// It is refused if a change is under way, or is over.
+		return s.Operator.Anywhere(then, rig.Exec("ALTER STREAM "+target.Name+" "+then).Ignoring("55006", "55000"))
+	}}, nil
+}
+
+// addReplica gives a stream one more replica for a while. It waits until the stream has its usual
+// number again, because the cluster may take back a change that is not complete.
+func addReplica(s *Scene) (Strike, error) {
+	target := Pick(s, s.streams)
+	set := func(replicas int) string {
+		return fmt.Sprintf("ALTER STREAM %s SET (replicas = %d)", target.Name, replicas)
+	}
+	more, usual := set(target.Replicas+1), set(target.Replicas)
+	complete := rig.NoRows(fmt.Sprintf("SELECT state || '. ' || detail FROM walle.changes WHERE stream = '%s'", target.Name),
+		fmt.Sprintf("SELECT replicas || ' replicas' FROM walle.streams WHERE name = '%s' AND replicas <> %d", target.Name, target.Replicas))
+	return Strike{What: more, Hits: Servers(s.Cluster.Nodes...), Heal: func() error {
+		return s.Operator.Anywhere(usual, rig.Exec(usual), complete)
+	}}, s.Operator.Execute(more)
+}
+
+// drainInVain begins to drain a node, and takes that back.
+func drainInVain(s *Scene) (Strike, error) {
+	return s.drain(func(n *rig.Node) error { return s.Operator.Execute("ALTER NODE " + n.Name + " CANCEL") })
+}
+
+// decommission drains a node completely, drops it, and adds a new one in its place.
+func decommission(s *Scene) (Strike, error) {
+	return s.drain(func(n *rig.Node) error {
+		drained := rig.NoRows(fmt.Sprintf("SELECT format('%%s is %%s, with %%s streams', name, state, streams) "+
+			"FROM walle.nodes WHERE name = '%s' AND state <> 'drained'", n.Name))
+		if err := s.Operator.Anywhere("drain "+n.Name, drained); err != nil {
+			return err
+		}
+		n.Outcast.Store(true) // it ends when it learns that it is dropped
+		if err := s.Operator.drop(n, ""); err != nil {
+			return err
+		}
+		return s.rejoin(n, n.Kill())
+	})
+}
+
+// drain begins to drain a node. The fault ends with then.
+func (s *Scene) drain(then func(*rig.Node) error) (Strike, error) {
+	n := s.someNode()
+	sql := "ALTER NODE " + n.Name + " DRAIN"
+	return Strike{What: sql, Hits: Servers(n), Heal: func() error { return then(n) }}, s.Operator.Execute(sql)
+}
+
+func membersOption(nodes []*rig.Node) string {
+	var names []string
+	for _, n := range nodes {
+		names = append(names, n.Name)
+	}
+	return "members = '{" + strings.Join(names, ",") + "}'"
+}
+
+// wipe loses the disk of a node. The node stays off until it is replaced.
+func wipe(s *Scene) (Strike, error) {
+	n := s.someNode()
+	n.Outcast.Store(true)
+	up := n.Kill()
+	return Strike{
+		What: n.Name + " has lost its disk", Hits: Servers(n),
+		Heal: func() error { return s.replace(n, up) },
+	}, n.Disk.Restore(nil)
+}
+
+// replace follows "Replace a dead node" of docs/operations/nodes.md. The node is off until up.
+func (s *Scene) replace(n *rig.Node, up func()) error {
+	safe := func(ctx context.Context, conn *pgx.Conn) error {
+		lines, err := rig.Texts(ctx, conn, "EXPLAIN DROP NODE "+n.Name+" FORCE")
+		if plan := strings.Join(lines, " "); err == nil && !strings.Contains(plan, "Safe: yes") {
+			return errors.New(plan)
+		}
+		return err
+	}
+	if err := s.Operator.drop(n, " FORCE", safe); err != nil {
+		return err
+	}
+	return s.rejoin(n, up)
+}
+
+// rejoin starts a new node with the name and addresses of a dropped one, which is off until up.
+// It returns when the documented check says that all copies are complete.
+func (s *Scene) rejoin(n *rig.Node, up func()) error {
+	began := time.Now()
+	if err := n.Disk.Restore(nil); err != nil {
+		return err
+	}
+	n.Joins, n.Advertises = s.Rand.IntN(2) == 0, s.Rand.IntN(2) == 0 && s.Site.Network != nil // any of these flags must do
+	s.Cluster.Introduce(n)
+	n.Outcast.Store(false)
+	up()
+	joined := func() error { return s.Operator.on(n, rig.Exec("SELECT 1")) }
+	if err := s.Operator.Insist("the new "+n.Name+" serves", joined); err != nil {
+		return err
+	}
+	if err := s.Operator.Anywhere("the copies are complete", copiesComplete(lagUnderLoad)); err != nil {
+		return err
+	}
+	s.Say("a new %s has joined, and the copies are complete after %v", n.Name, time.Since(began).Round(100*time.Millisecond))
+	return nil
+}

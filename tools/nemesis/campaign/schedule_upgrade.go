@@ -1,0 +1,79 @@
+package campaign
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/tools/rig"
+)
+
+// Upgrade takes the nodes from the program Config.Old to this source tree's, one at a time. All but one are upgraded and
+// rolled back first. Clients have to make progress after each step, and until the last one an upgraded node has to refuse
+// new formats. A cluster that was too old for the run's archive gets it in the end.
+func Upgrade(ctx context.Context, s *Scene) error {
+	type step struct {
+		node    *rig.Node
+		program string
+	}
+	var up, back, all []step
+	for i, n := range s.Cluster.Members() {
+		if i > 0 {
+			up, back = append(up, step{n, s.Nodes.Program}), slices.Insert(back, 0, step{n, s.Old})
+		}
+		all = append(all, step{n, s.Nodes.Program})
+	}
+	defer s.meanwhile(ctx)()
+	steps := slices.Concat(up, back, all)
+	for i, step := range steps {
+		// Every second node is killed: each program has to go on with what the other leaves after a crash.
+		if err := s.install(step.node, step.program, i%2 == 1); err != nil {
+			return err
+		}
+		check := rig.Exec("SELECT count(*) FROM walle.streams")
+		if i == len(steps)-1 {
+			check = rig.Holds(fmt.Sprintf("SELECT min(cluster_version) = %d FROM walle.nodes", state.VersionNewest))
+		} else if step.program == s.Nodes.Program && s.Version < state.VersionNewest {
+			check = s.refusesNewFormats
+		}
+		if err := s.Operator.Insist("restart", func() error { return s.Operator.on(step.node, check) }); err != nil {
+			return err
+		}
+		s.Say("%s runs %s", step.node, step.program)
+		if err := s.awaitProgress(ctx, 3); err != nil {
+			return err
+		}
+	}
+	return s.useArchive(ctx)
+}
+
+// install restarts a node with another program.
+func (s *Scene) install(n *rig.Node, program string, kill bool) error {
+	if kill {
+		defer n.Kill()()
+	}
+	up, err := n.Stop()
+	n.Program = program
+	up()
+	return err
+}
+
+// refusesNewFormats checks that an upgraded node refuses what the others cannot read yet, and says why.
+func (s *Scene) refusesNewFormats(ctx context.Context, conn *pgx.Conn) error {
+	sql := "ALTER CLUSTER SET (archive = " + literal(s.Site.Path("archive")) + ")"
+	if s.Version >= state.Version7 {
+		sql = "CREATE STREAM relayed (k int) WITH (writers = 'any', key = 'k', retries = 'row')"
+	}
+	_, err := conn.Exec(ctx, sql)
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok && refusal.Code == "0A000" && strings.HasPrefix(refusal.Hint, "Upgrade ") {
+		return nil
+	}
+	return fmt.Errorf("it does not refuse %q with the nodes to upgrade: %w", sql, cmp.Or(err, rig.ErrWrong))
+}

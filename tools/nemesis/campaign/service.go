@@ -1,0 +1,79 @@
+package campaign
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os/exec"
+	"syscall"
+
+	"github.com/walle-log/walle/tools/rig"
+	"github.com/walle-log/walle/tools/rig/pgrig"
+)
+
+// A Service is a workload's own processes, each on a host of its own. It is a violation if one ends by itself.
+type Service struct {
+	Name      string // also that of its lane; its servers are NAME1 and so on, and its faults NAME-kill and so on
+	Instances int
+	Command   func(*rig.Server) *exec.Cmd // is called for each start, and must not call the server's methods
+
+	// These may be nil.
+	Install func(*rig.Server) error                  // is called before the first start
+	Data    func(*rig.Server) string                 // a directory that the service survives to lose
+	Ready   func(context.Context, *rig.Server) error // whether a deploy may go on to the next server
+	Excused func(code int) bool                      // see rig.Server
+
+	Servers []*rig.Server // set by StartService
+}
+
+// StartService starts the servers, and adds their faults. It does not wait until they serve.
+func (r *Run) StartService(v *Service) error {
+	for i := range v.Instances {
+		host, err := r.Site.NewHost()
+		if err != nil {
+			return err
+		}
+		var server *rig.Server
+		server = host.NewServer(fmt.Sprint(v.Name, i+1), func() *exec.Cmd { return v.Command(server) })
+		server.Excused = v.Excused
+		v.Servers = append(v.Servers, server)
+		if v.Install != nil {
+			if err := v.Install(server); err != nil {
+				return err
+			}
+		}
+		server.Start()
+	}
+	g, lane := group{r, v.Name + "-", func() []*rig.Server { return v.Servers }, v.Ready}, Lane(v.Name)
+	r.AddFaults(g.processFaults(lane)...)
+	r.AddFaults(g.linkFaults(lane)...)
+	r.AddFaults(v.Fault("deploy", g.deploy),
+		g.fault("crash", lane, func(_ *Scene, v *rig.Server) Strike { return On(v, "is killed with its children", v.Crash()) }),
+		g.fault("hang", lane, func(_ *Scene, v *rig.Server) Strike { return On(v, "stops with its children", Freeze(v.Family())) }))
+	if v.Data != nil {
+		r.AddFaults(v.Fault("wipe", func(s *Scene) (Strike, error) { return v.Wipe(s, s.Victim(v.Servers)) }),
+			v.Fault("wipe-all", func(s *Scene) (Strike, error) { return v.Wipe(s, v.Servers...) }))
+	}
+	return nil
+}
+
+// Fault returns a fault in the service's lane, with the service's name before its own.
+func (v *Service) Fault(name string, strike func(*Scene) (Strike, error)) Fault {
+	return Fault{Name: v.Name + "-" + name, Lane: Lane(v.Name), Strike: strike}
+}
+
+// Wipe kills servers, and deletes their data.
+func (v *Service) Wipe(s *Scene, servers ...*rig.Server) (st Strike, err error) {
+	st = s.kill(servers...)
+	st.What += ", and delete the data"
+	for _, server := range servers {
+		err = errors.Join(err, rig.Remove(v.Data(server)))
+	}
+	return st, err
+}
+
+// Freeze stops some of a server's processes until thaw.
+func Freeze(f pgrig.Family) (thaw func()) {
+	f.Signal(syscall.SIGSTOP)
+	return func() { f.Signal(syscall.SIGCONT) }
+}

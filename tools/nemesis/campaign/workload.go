@@ -1,0 +1,97 @@
+package campaign
+
+import (
+	"context"
+	"math/rand/v2"
+	"path/filepath"
+	"time"
+
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/tools/nemesis/history"
+	"github.com/walle-log/walle/tools/rig"
+)
+
+// A Workload is a set of clients with their checks. Several share a run, so each uses names of its own.
+type Workload interface {
+	// Prepare creates what the clients need, before any fault. Only Prepare may add streams, services and faults.
+	Prepare(ctx context.Context, r *Run) error
+	// Work runs the clients until ctx ends. They report violations to Run.Fail, or in a Record.
+	Work(ctx context.Context)
+	// Judge checks the outcome, after all faults and clients have ended.
+	Judge(ctx context.Context) error
+}
+
+// A Recoverer is a workload that has more to wait for after the last fault than its Progress. Its clients still work.
+type Recoverer interface {
+	Recover(ctx context.Context) error
+}
+
+// A Provoker is a workload that begins something delicate just before each fault. Calls may overlap in a storm.
+type Provoker interface {
+	Provoke(ctx context.Context)
+}
+
+// A Record is a workload's history. If it has a method Write(io.Writer) error, a failed run saves it.
+type Record interface {
+	Violations() []string
+}
+
+// A Stream is one that faults may move, verify and archive.
+type Stream struct {
+	Name     string
+	Replicas int
+	Local    string // its local limit if the run has an archive, such as "local_bytes = '16kB'"; "" is none
+	Reread   bool   // clients read its old entries, so the run fails unless the archive is read
+}
+
+// AddStream runs the statements that create a stream, which may be repeated, and makes it known to the faults.
+func (r *Run) AddStream(ctx context.Context, s Stream, statements ...string) error {
+	r.streams = append(r.streams, s)
+	if r.Archive != "" {
+		statements = append(statements, s.limit()...)
+	}
+	return r.Operator(ctx).Anywhere("create "+s.Name, rig.Exec(statements...))
+}
+
+// AddFaults offers more faults to the schedule.
+func (r *Run) AddFaults(faults ...Fault) { r.faults = append(r.faults, faults...) }
+
+// Watch makes the violations in a record those of the run.
+func (r *Run) Watch(record Record) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.records = append(r.records, record)
+}
+
+// Plant reports whether the caller is to plant its fault, to test its own check. The run then passes only if it finds
+// a violation that contains the symptom. Call it before the schedule ends, and not from Work.
+func (r *Run) Plant(symptom string) bool {
+	if r.Mutant {
+		r.symptoms = append(r.symptoms, symptom)
+	}
+	return r.Mutant
+}
+
+// Build compiles a command of the source tree, and returns the program. The patch may be nil.
+func (r *Run) Build(command string, patch *rig.Patch) (string, error) {
+	program := r.Site.Path(filepath.Base(command) + ".program")
+	return program, rig.Build(command, program, patch)
+}
+
+// Rand returns the random numbers of one client. They depend only on the seed and the name.
+func (r *Run) Rand(name string) *rand.Rand {
+	return rand.New(rand.NewPCG(r.Seed, history.Digest([]byte(name))))
+}
+
+// Rest pauses a client for so many times the run's Pace, on average. It returns false if ctx has ended.
+func (r *Run) Rest(ctx context.Context, paces int) bool {
+	return backoff.Sleep(ctx, rand.N(2*time.Duration(paces)*r.Pace)) && ctx.Err() == nil
+}
+
+// Refused counts a client's error. One that means a bug in WALLE is a violation.
+func (r *Run) Refused(what string, err error) {
+	r.Count("refused "+what+" "+rig.Code(err), 1)
+	if rig.IsBug(err) {
+		r.Fail("%s: %v", what, err)
+	}
+}

@@ -121,6 +121,8 @@ type AlterRequest struct {
 	Consumer bool          // Name is that of a consumer
 	Hold     state.Switch  // of a consumer
 	Retries  state.Retries // of a consumer with workers
+	Flow     state.Flow    // likewise
+	Confirm  bool          // such a consumer is no longer unconfirmed, and keeps its state
 	Rename   string        // the new name, "" keeps it
 	state.Options
 	Place *state.Placement // nil keeps where the replicas are
@@ -133,7 +135,8 @@ type AlterRequest struct {
 // the result is nil unless they are moving.
 func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (state.Desc, error) {
 	name := state.Ref{Name: req.Name, Consumer: req.Consumer}
-	ch := state.StreamAltered{Name: req.Rename, Named: req.Name, Options: req.Options, Hold: req.Hold, Retries: req.Retries}
+	ch := state.StreamAltered{Name: req.Rename, Named: req.Name, Options: req.Options, Hold: req.Hold,
+		Retries: req.Retries, Flow: req.Flow, Confirm: req.Confirm}
 	if req.Rename != "" {
 		if err := state.CheckName(req.Rename); err != nil {
 			return state.Desc{}, err
@@ -143,7 +146,9 @@ func (c *Catalog) AlterStream(ctx context.Context, req AlterRequest) (state.Desc
 	if err := req.Options.Check(); err != nil {
 		return state.Desc{}, name.Named(err)
 	}
-	if err := c.requiresAll(ctx, req.Requirements()); err != nil {
+	controls := state.Requirement{Used: req.Retries.For != 0 || req.Flow != state.Flow{} || req.Confirm,
+		Version: state.Version8, Feature: "This change of a consumer"}
+	if err := c.requiresAll(ctx, append(req.Requirements(), controls)); err != nil {
 		return state.Desc{}, name.Named(err)
 	}
 	if req.Place != nil {

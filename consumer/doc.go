@@ -8,7 +8,6 @@
 //	reader.go    Reader is the holder of a claim, and acknowledges                       start here
 //	delivery.go  Delivery keeps a reader with queries of its own from passing over a trim
 //	lost.go      which consumers a trim has made lost
-//	backlog.go   what waits in a consumer with workers, which package dispatch serves
 //
 // These rules hold, and server/sim checks them:
 //

@@ -31,6 +31,9 @@ func (s Service) LostByTrim(
 				next[i] = p.Entry + 1
 			} else if p, err := s.Catalog.ProgressOf(ctx, d); err == nil {
 				next[i] = p.Entry + 1
+				if next[i] < first { // workers go on without a parked entry
+					next[i] = max(next[i], p.Needed)
+				}
 			}
 			return nil
 		})

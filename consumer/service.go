@@ -145,8 +145,8 @@ type Status struct {
 	AckedAt time.Time           // zero if nothing was acknowledged since the consumer was created or restarted
 	Lost    bool                // the next entry is trimmed, or the stream was dropped
 	// Recovered says that the stream was recovered since the consumer was created or restarted. A slot is lost then.
-	Recovered     bool
-	state.Backlog // of a consumer with workers
+	Recovered bool
+	Progress  state.Progress // from which the rest follows
 }
 
 // Status returns where a consumer stands, with every acknowledgement that was answered before the call. Its Lag is as
@@ -166,8 +166,8 @@ func (s Service) Status(ctx context.Context, d state.Desc) (Status, error) {
 		return Status{}, err
 	}
 	return Status{
-		Stream: p.Stream, Entry: p.Entry, Lag: lag(p, b), AckedAt: p.LastAck(), Backlog: backlog(p),
-		Lost:      p.Entry+1 < b.First || p.Stream.ID != p.Log.Consumer.Stream,
+		Stream: p.Stream, Entry: p.Entry, Lag: lag(p, b), AckedAt: p.LastAck(), Progress: p,
+		Lost:      p.IsLost(b.First) || p.Stream.ID != p.Log.Consumer.Stream,
 		Recovered: p.Stream.Config.Recovered != p.Log.Consumer.Start.Recovered,
 	}, nil
 }

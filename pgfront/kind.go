@@ -65,7 +65,11 @@ func (k *kind) admit(ctx context.Context, s *session, stmt sql.Statement) error 
 		}
 	}
 	if k.has(notInBlock) && s.tx.block {
-		return pgerror.Newf(pgerrcode.ActiveSQLTransaction, "%s cannot run inside a transaction block", stmt.Tag())
+		err := pgerror.Newf(pgerrcode.ActiveSQLTransaction, "%s cannot run inside a transaction block", stmt.Tag())
+		if _, receives := stmt.(*sql.Receive); receives || sql.OfConsumer(stmt) {
+			return err.WithHint("Turn autocommit on: many drivers begin a transaction by themselves.")
+		}
+		return err
 	}
 	if err := s.admitToBatch(stmt); err != nil || !k.has(notInBlock) {
 		return err

@@ -8,6 +8,7 @@ import (
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/activity"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/relation"
@@ -19,7 +20,7 @@ import (
 //
 //	mayUse          SELECT, INSERT or TRUNCATE on a stream
 //	mustOwn         ALTER, DROP
-//	mayClaim        CLAIM: INSERT on a stream; the ownership of a consumer, and SELECT on its stream
+//	mayClaim        CLAIM: INSERT on a stream; USAGE on a consumer, and SELECT on its stream
 //	mayCreate       CREATE STREAM, RENAME: CREATE on schema public
 //
 // What only a superuser may do says so in its row of statements.go.
@@ -54,10 +55,13 @@ func (ac *access) mayClaim(d *state.Desc) error {
 	return mayConsume(ac.catalog.Snapshot(), a, d)
 }
 
-// mayConsume returns an error unless a owns a consumer, and may read its stream.
+// mayConsume returns an error unless a has USAGE on a consumer, and may read its stream.
 func mayConsume(now *state.Snapshot, a *rights.Actor, d *state.Desc) error {
-	if !a.Owns(&d.Access) {
-		return errNotOwner(d)
+	if !a.MayConsume(&d.Access) {
+		if !d.HasWorkers() {
+			return errNotOwner(d)
+		}
+		return errNotOwner(d).WithHint("Its owner can use GRANT USAGE ON CONSUMER %s TO %s.", quote.Name(d.Name), quote.Name(a.Role.Name))
 	}
 	if stream, ok := now.StreamByID(d.Consumer.Stream); ok && !a.MayStream(&stream.Access, rights.Select) {
 		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "permission denied for the stream of consumer %s", d.Name)
@@ -65,7 +69,7 @@ func mayConsume(now *state.Snapshot, a *rights.Actor, d *state.Desc) error {
 	return nil
 }
 
-func errNotOwner(d *state.Desc) error {
+func errNotOwner(d *state.Desc) *pgerror.Error {
 	if d.Consumer != nil {
 		return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of consumer %s", d.Name)
 	}

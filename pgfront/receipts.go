@@ -2,6 +2,7 @@ package pgfront
 
 import (
 	"context"
+	"errors"
 
 	"github.com/jackc/pgerrcode"
 
@@ -18,12 +19,13 @@ import (
 var (
 	receiptVerbs = map[string]dispatch.Verb{
 		"ACK CONSUMER": dispatch.Ack, "RETRY CONSUMER": dispatch.Retry, "RENEW CONSUMER": dispatch.Renew,
+		"POSTPONE CONSUMER": dispatch.Postpone, "PARK CONSUMER": dispatch.Park,
 	}
 	// lateFields describe a receipt that has not counted.
 	lateFields = []query.Field{field("receipt", datum.TextOID), field("entry_id", datum.Int8OID), field("reason", datum.TextOID)}
 )
 
-// planReceipts plans ACK, RETRY and RENEW CONSUMER … RECEIPTS.
+// planReceipts plans the statements with RECEIPTS.
 func planReceipts(s *session, stmt *sql.Receipts, types []query.OID, r *resolver) (statementPlan, error) {
 	clauses := []clause{{"RECEIPTS", datum.TextArrayOID, stmt.Receipts},
 		{"AFTER", datum.IntervalOID, stmt.After}, {"ERROR", datum.TextOID, stmt.Error}}
@@ -82,7 +84,7 @@ func settleReceipts(ctx context.Context, s *session, t dispatch.Target, what dis
 	if t.Log.HasWorkers() {
 		return s.server.cluster.Dispatch.Settle(ctx, t, what)
 	}
-	if what.Verb == dispatch.Retry {
+	if what.Verb != dispatch.Ack && what.Verb != dispatch.Renew {
 		return nil, errOneReader(t.Log)
 	}
 	c, err := s.claims.find(ctx, t.Log)
@@ -121,9 +123,18 @@ func lateReceipts(s *session, log state.Desc, receipts []dispatch.Receipt, verdi
 	return late
 }
 
-// planParked plans RETRY and SKIP CONSUMER … PARKED.
-func planParked(s *session, stmt *sql.Parked, types []query.OID, r *resolver) (statementPlan, error) {
-	clauses := []clause{{"PARKED", datum.ArrayType(datum.Int8OID), stmt.Entries}}
+// controlVerbs has the verbs of each form of sql.Control: with a list of entries, and without one.
+var controlVerbs = map[string]struct{ some, all dispatch.Verb }{
+	"RETRY CONSUMER PARKED":  {dispatch.Unpark, dispatch.UnparkAll},
+	"RETRY CONSUMER DELAYED": {dispatch.Hasten, dispatch.HastenAll},
+	"SKIP CONSUMER PARKED":   {dispatch.Skip, dispatch.SkipAll},
+	"SKIP CONSUMER ENTRIES":  {some: dispatch.Cancel},
+	"SKIP CONSUMER TRIMMED":  {all: dispatch.SkipTrimmed},
+}
+
+// planControl plans RETRY and SKIP CONSUMER without receipts.
+func planControl(s *session, stmt *sql.Control, types []query.OID, r *resolver) (statementPlan, error) {
+	clauses := []clause{{stmt.Which, datum.ArrayType(datum.Int8OID), stmt.Entries}}
 	fields := []query.Field{field("entry_id", datum.Int8OID)}
 	return planClauses(s.env(r, types), clauses, fields, func(ctx context.Context, v []query.Value) (*result, error) {
 		t, err := findTarget(ctx, s, stmt.Consumer)
@@ -133,11 +144,19 @@ func planParked(s *session, stmt *sql.Parked, types []query.OID, r *resolver) (s
 		if !t.Log.HasWorkers() {
 			return nil, errOneReader(t.Log)
 		}
-		verb, ids, err := readParked(stmt, v[0])
+		if err := s.access.mustOwn(t.Log); err != nil {
+			return nil, err
+		}
+		verb, ids, err := readControl(stmt, v[0])
 		if err != nil {
 			return nil, err
 		}
-		ids, err = s.server.cluster.Dispatch.ResolveParked(ctx, t, verb, ids)
+		ids, err = s.server.cluster.Dispatch.Control(ctx, t, verb, ids)
+		if errors.Is(err, dispatch.ErrTooManyCancelled) {
+			return nil, pgerror.Newf(pgerrcode.ProgramLimitExceeded, "consumer \"%s\" has too many cancelled entries", t.Log.Name).
+				WithDetail("Each counts until it would have been delivered. This statement has cancelled none.").
+				WithHint("Let the workers acknowledge the entries that are no longer wanted.")
+		}
 		rows := make([][]query.Value, len(ids))
 		for i, id := range ids {
 			rows[i] = []query.Value{number(id)}
@@ -146,19 +165,16 @@ func planParked(s *session, stmt *sql.Parked, types []query.OID, r *resolver) (s
 	})
 }
 
-func readParked(stmt *sql.Parked, array query.Value) (_ dispatch.Verb, ids []replication.EntryID, err error) {
-	some, all := dispatch.Unpark, dispatch.UnparkAll
-	if stmt.Tag() == "SKIP CONSUMER" {
-		some, all = dispatch.Skip, dispatch.SkipAll
-	}
+func readControl(stmt *sql.Control, array query.Value) (_ dispatch.Verb, ids []replication.EntryID, err error) {
+	verbs := controlVerbs[stmt.Tag()+" "+stmt.Which]
 	if stmt.Entries == nil {
-		return all, nil, nil
+		return verbs.all, nil, nil
 	}
-	elements, err := elementsOf("PARKED", array)
+	elements, err := elementsOf(stmt.Which, array)
 	for _, e := range elements {
 		ids = append(ids, replication.EntryID(e.Int()))
 	}
-	return some, ids, err
+	return verbs.some, ids, err
 }
 
 func errOneReader(log state.Desc) error {

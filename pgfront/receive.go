@@ -40,6 +40,7 @@ type receiver struct {
 	session  *session
 	consumer string
 	stream   *streamRelation // as it was planned
+	columns  receivedColumns
 }
 
 func planReceive(s *session, stmt *sql.Receive, types []query.OID, r *resolver) (statementPlan, error) {
@@ -53,17 +54,11 @@ func planReceive(s *session, stmt *sql.Receive, types []query.OID, r *resolver) 
 	}
 	r.used = append(r.used, dependency{name: stream.Name, id: stream.ID, schema: stream.Schema, consumer: stmt.Consumer})
 	rc := &receiver{session: s, consumer: stmt.Consumer, stream: newStreamRelation(s, stream)}
-	clauses := []clause{{"LIMIT", datum.Int8OID, stmt.Limit}, {"WAIT", datum.IntervalOID, stmt.Wait}}
-	return planClauses(s.env(r, types), clauses, rc.fields(), rc.run)
-}
-
-func (rc *receiver) fields() (fields []query.Field) {
-	for i, c := range rc.stream.rel.Columns {
-		f := field(c.Name, c.Type)
-		f.Typmod, f.TableOID, f.Column = c.Typmod(), rc.stream.rel.OID, int16(rc.stream.rel.Number(i))
-		fields = append(fields, f)
+	if rc.columns, err = chooseReceived(rc.stream.rel, stmt.Columns); err != nil {
+		return nil, err
 	}
-	return append(fields, field("attempt", datum.Int4OID), field("receipt", datum.TextOID))
+	clauses := []clause{{"LIMIT", datum.Int8OID, stmt.Limit}, {"WAIT", datum.IntervalOID, stmt.Wait}}
+	return planClauses(s.env(r, types), clauses, rc.columns.fields, rc.run)
 }
 
 func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, error) {
@@ -95,7 +90,11 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, err
 	if err != nil {
 		return nil, ended(ctx, err)
 	}
-	rows := &receivedRows{Rows: rc.stream.newRows(batch, relation.ScanSpec{}), batch: batch, consumer: t.Log.ID}
+	if warning := explainEmpty(rc.consumer, batch); warning != nil {
+		s.out.notice("WARNING", warning)
+	}
+	rows := &receivedRows{Rows: rc.stream.newRows(batch, relation.ScanSpec{Columns: rc.columns.used}),
+		sources: rc.columns.sources, batch: batch, consumer: t.Log.ID}
 	return &result{rows: rows, tag: "RECEIVE", counted: true}, nil
 }
 
@@ -132,7 +131,7 @@ func (rc *receiver) receive(ctx context.Context, t dispatch.Target, want dispatc
 func (rc *receiver) worker(snapshot *state.Snapshot) queue.Worker {
 	s := rc.session
 	self, _ := snapshot.Node(s.server.cfg.Node)
-	w := queue.Worker{Token: rand.Uint64(), Name: s.life.seen().application, Node: self.ID}
+	w := queue.Worker{Token: rand.Uint64(), Name: s.life.seen().application, Node: self.ID, Session: uint32(s.pid)}
 	if role, ok := snapshot.Rights().ByOID(s.access.role()); ok && w.Name == "" {
 		w.Name = role.Name
 	}
@@ -145,21 +144,50 @@ func errClogged(name string) error {
 		WithHint("See walle.deliveries, and use RETRY CONSUMER %[1]s PARKED or SKIP CONSUMER %[1]s PARKED.", quote.Name(name))
 }
 
-// receivedRows adds the attempt and the receipt to the rows of a batch.
+// explainEmpty returns what a worker should know about an empty batch, or nil.
+func explainEmpty(name string, batch *dispatch.Batch) *pgerror.Error {
+	switch {
+	case batch.Jammed():
+		return pgerror.Newf(pgerrcode.ProgramLimitExceeded, "consumer \"%s\" has too many delayed entries", name).
+			WithDetail("It delivers no new entries until some of them are done.").
+			WithHint("Use RETRY CONSUMER %s DELAYED ALL. For long waits, append entries with a due time.", quote.Name(name))
+	case batch.ParkedAreTrimmed():
+		return pgerror.Newf(pgerrcode.Warning, "parked entries of consumer \"%s\" have been trimmed", name).
+			WithDetail("They cannot be retried, and still block their keys.").
+			WithHint("To give them up, use SKIP CONSUMER %s TRIMMED.", quote.Name(name))
+	}
+	return nil
+}
+
+// receivedRows are the rows of a batch, with the columns that the statement has chosen.
 type receivedRows struct {
 	relation.Rows
 	batch    *dispatch.Batch
 	consumer replication.StreamID
+	sources  []int // as in receivedColumns
 	row      []query.Value
 }
 
 func (r *receivedRows) Row() []query.Value {
-	attempt := datum.Null
-	if n := r.batch.Attempt(); n > 0 {
-		attempt = number(n)
+	r.row = r.row[:0]
+	for _, source := range r.sources {
+		r.row = append(r.row, r.value(source))
 	}
-	r.row = append(append(r.row[:0], r.Rows.Row()...), attempt, datum.String(r.batch.Receipt().Text(r.consumer)))
 	return r.row
+}
+
+func (r *receivedRows) value(source int) query.Value {
+	switch {
+	case source >= 0:
+		return r.Rows.Row()[source]
+	case source == receiptSource:
+		return datum.String(r.batch.Receipt().Text(r.consumer))
+	case source == aloneSource:
+		return datum.Bool(r.batch.Alone())
+	case r.batch.Attempt() > 0:
+		return number(r.batch.Attempt())
+	}
+	return datum.Null
 }
 
 // Close gives the batch back if the statement's columns were too old for one of its entries. That costs no attempt.

@@ -42,7 +42,7 @@ func TestQueryMemory(t *testing.T) {
 	exec(t, boss, "CREATE STREAM jobs WITH (writers = 'any')", "GRANT SELECT ON jobs TO anna",
 		"INSERT INTO jobs (data) SELECT 'x' FROM generate_series(1, 30000)", "CREATE CONSUMER crew ON jobs WITH (readers = 'any', timeout = '1h')")
 	for _, want := range []string{"", "", "53200 out of memory"} {
-		exec(t, boss, "RECEIVE FROM crew LIMIT 8000")
+		exec(t, boss, "RECEIVE FROM crew LIMIT 5500")
 		anna := p.as("anna", 0)
 		if got := run(anna, "BEGIN; DECLARE c CURSOR FOR SELECT * FROM walle.deliveries; MOVE c"); got != want {
 			t.Errorf("walle.deliveries: got %q, want %q", got, want)

@@ -36,11 +36,12 @@ func newStatementTable() statementTable {
 		planned(planAck, perObject, writes|notInBlock),
 		planned(planReceive, perObject, writes|notInBlock),
 		planned(planReceipts, perObject, writes|notInBlock),
-		planned(planParked, perObject, ddl),
+		planned(planControl, perObject, ddl),
 		planned(planCreateConsumer, perObject, ddl),
 		planned(planRestart, perObject, ddl).when(isRestart),
 		command(admin.AlterConsumer, superuser, ddl).when(admin.IsConsumerRecovery),
 		command(admin.AlterConsumer, perObject, ddl),
+		command(admin.GrantConsumer, perObject, ddl),
 		command(admin.DropConsumer, perObject, ddl),
 
 		// Nodes and clusters. own adds a statement to the grammar.

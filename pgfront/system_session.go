@@ -61,6 +61,7 @@ type systemSession struct{ *session }
 
 func (s systemSession) Actor() (*rights.Actor, error) { return s.access.actor() }
 func (s systemSession) Sees(d *state.Desc) bool       { return s.access.sees(d) }
+func (s systemSession) MaySelect(d *state.Desc) bool  { return s.access.mayUse(d, rights.Select) == nil }
 func (s systemSession) MayConsume(d *state.Desc) bool { return s.access.mayClaim(d) == nil }
 func (s systemSession) Account() *memory.Account      { return s.account }
 func (s systemSession) Settings() []settings.Shown    { return s.settings.All() }

@@ -14,7 +14,7 @@ import (
 type Stream struct {
 	ID   replication.StreamID
 	Name string
-	// Consumer is true for a consumer, which has an owner, but no grants.
+	// Consumer is true for a consumer, whose only privilege is USAGE: see GrantConsumer.
 	Consumer bool
 	Access
 }

@@ -60,6 +60,8 @@ type StreamAltered struct {
 	Place   *PlaceAltered // nil keeps where the replicas are
 	Hold    Switch        // of a consumer
 	Retries Retries       // of a consumer with Workers
+	Flow    Flow          // likewise
+	Confirm bool          // such a consumer is no longer Unconfirmed
 }
 
 // PlaceAltered changes where the replicas of a stream are. The whole change has no effect unless the

@@ -48,6 +48,11 @@ func (f *Fold) setColumns(e *replication.Entry, old *Desc, schema *Schema) Outco
 	if err := schema.Check(); err != nil {
 		return Outcome{Desc: *old, Err: err}
 	}
+	for c := range f.now.ConsumersOf(old.ID) {
+		if err := c.Consumer.Workers.checkColumns(schema); err != nil {
+			return Outcome{Desc: *old, Err: err}
+		}
+	}
 	d, err := old.withColumns(schema)
 	if err != nil {
 		return Outcome{Desc: *old, Err: err}

@@ -135,8 +135,9 @@ func (s *Snapshot) checkStart(c *Consumer) error {
 		return Invalid("The stream of the consumer was dropped.", "")
 	case stream.IsRecovering() || stream.Config.Recovered != c.Start.Recovered:
 		return Invalid("The stream was recovered while the statement ran.", "Repeat the statement.")
+	default:
+		return c.Workers.checkColumns(stream.Schema)
 	}
-	return nil
 }
 
 // rename gives a stream or a consumer the name that e asks for.

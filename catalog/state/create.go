@@ -31,6 +31,8 @@ func (req CreateRequest) Requirements() []Requirement {
 	return append(req.Options.Requirements(),
 		Requirement{req.Shared, Version6, "The option writers = 'any'"},
 		Requirement{req.Consumer != nil, Version6, "A consumer"},
+		Requirement{req.Consumer != nil && req.Consumer.Workers.IsExtended(), Version8,
+			"A consumer with WHERE, due, retry_for, max_in_flight or paused"},
 		Requirement{len(req.Regions) > 0, VersionPlacement, "A region"})
 }
 

@@ -338,7 +338,7 @@ func (f *Fold) alter(e *replication.Entry, c *StreamAltered) Outcome {
 	}
 	f.setOptions(&d, c.Options)
 	d.hold(c.Hold)
-	d.changeRetries(c.Retries)
+	d.changeWorkers(c)
 	f.revise(&d)
 	f.replace(old, &d)
 	return Outcome{Desc: d}

@@ -92,6 +92,11 @@ func (ch *StreamAltered) format(c *coder) {
 	if c.as >= Version7 {
 		c.retries(&ch.Retries)
 	}
+	if c.as >= Version8 {
+		uvarint(c, &ch.Retries.For)
+		c.flow(&ch.Flow)
+		c.bool(&ch.Confirm)
+	}
 }
 
 func (c *coder) placeAltered(p *PlaceAltered) {

@@ -53,7 +53,11 @@ func TestFormats(t *testing.T) {
 		format := func(of *Consumer, r *Dispatch) func(*coder) {
 			return func(c *coder) { c.consumer(of); r.format(c) }
 		}
-		written := encode(as, format(filled(&Consumer{Workers: filled(new(Workers), seed)}, seed), filled(new(Dispatch), seed)))
+		w, record := filled(new(Workers), seed), filled(new(Dispatch), seed)
+		if as < Version8 { // no such cluster has these
+			w.For, w.Flow, w.Due, w.Filter, record.Extended = 0, Flow{}, 0, nil, false
+		}
+		written := encode(as, format(filled(&Consumer{Workers: w}, seed), record))
 		read := format(new(Consumer), new(Dispatch))
 		if err := decode(as, written, read); err != nil {
 			t.Fatal(err)

@@ -15,7 +15,7 @@ func (s *Snapshot) NextNeeded(p Progress, first replication.EntryID) replication
 		return first
 	}
 	next := p.Entry + 1
-	if p.Log.Config.Recovered != 0 || p.Stream.Config.Recovered != 0 || s.system.Recovered != 0 {
+	if !p.IsLost(first) || p.Log.Config.Recovered != 0 || p.Stream.Config.Recovered != 0 || s.system.Recovered != 0 {
 		return max(next, first)
 	}
 	return next
@@ -71,6 +71,7 @@ const (
 	ackFormat      = 1
 	skippedFormat  = 2
 	dispatchFormat = 3
+	extendedFormat = 4
 )
 
 func (a *Ack) format(c *coder) {
@@ -90,7 +91,7 @@ func (a Ack) Encode() []byte { return encode(VersionNewest, a.format) }
 
 // DecodeAck is the inverse of Ack.Encode. It also reads the Ack of a Dispatch.
 func DecodeAck(data []byte) (a Ack, err error) {
-	if len(data) > 0 && data[0] == dispatchFormat {
+	if len(data) > 0 && (data[0] == dispatchFormat || data[0] == extendedFormat) {
 		r, err := DecodeDispatch(data)
 		return r.Ack, err
 	}
@@ -105,7 +106,11 @@ type Progress struct {
 	// Ack is the last acknowledgement, or else the Start, as a position in Stream.
 	Ack
 	AckedAt time.Time // of the log's last entry; zero if there is none since the Start
+	Rewound bool      // the stream was recovered after that entry, so its Backlog may count lost entries
 }
+
+// IsLost reports whether a consumer cannot go on in a stream that begins with first. Workers do without parked entries.
+func (p Progress) IsLost(first replication.EntryID) bool { return max(p.Entry+1, p.Needed) < first }
 
 // LastAck returns when an entry was last acknowledged; zero if none was since the Start. The log of workers also records
 // deliveries and failures, which do not count.
@@ -139,6 +144,10 @@ func (s *Snapshot) Progress(log replication.StreamID, ack Ack, at time.Time) (p 
 		if p.Oldest != 0 {
 			p.Oldest = stream.Surviving(Position{Entry: p.Oldest - 1, Recovered: p.Recovered}) + 1
 		}
+		if p.Needed != 0 {
+			p.Needed = stream.Surviving(Position{Entry: p.Needed - 1, Recovered: p.Recovered}) + 1
+		}
+		p.Rewound = p.Recovered != stream.Config.Recovered
 		p.Stream, p.Position = stream, stream.rewound(p.Position)
 	}
 	return p, true

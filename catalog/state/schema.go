@@ -135,6 +135,7 @@ const (
 	ColumnMissing     ColumnProblem = "does not exist"
 	ColumnReserved    ColumnProblem = "has the name of a system column"
 	ColumnFormer      ColumnProblem = "has a former name of another column"
+	ColumnConsumed    ColumnProblem = "cannot be both dropped and used by a consumer"
 	ColumnsTooMany    ColumnProblem = "The stream would have too many columns."
 	DefaultsTooLarge  ColumnProblem = "The defaults of the columns are too large."
 	ColumnsAllDropped ColumnProblem = "The stream would have no columns."

@@ -11,6 +11,55 @@ import (
 type Workers struct {
 	Ordered bool // the entries of a key are delivered one after the other
 	Retries
+	Flow
+	// Due is the position of the column with the time at which an entry becomes ready, from 1; 0 if there is none.
+	// It excludes Ordered. Like Flow and Filter, it needs Version8.
+	Due    int
+	Filter *Filter // nil if all entries are delivered
+}
+
+// Filter selects the entries that have one of some values in a column.
+type Filter struct {
+	Column int      // its position, from 1
+	Values []string // as rows store them, in ascending order
+	Texts  []string // the same values, as a client would send them
+}
+
+// Flow limits the deliveries to all workers together. In a change a zero field keeps its value.
+type Flow struct {
+	Paused      Switch // of a consumer: On, or zero
+	MaxInFlight int    // 0 if there is no limit; NoLimit removes one
+}
+
+// IsSelective reports whether it takes an entry's values to tell if and when it is delivered.
+func (w *Workers) IsSelective() bool { return w.Due != 0 || w.Filter != nil }
+
+// IsExtended reports whether there are options that need Version8. w may be nil.
+func (w *Workers) IsExtended() bool {
+	return w != nil && (w.IsSelective() || w.For != 0 || w.Flow != Flow{})
+}
+
+// With returns w after a change.
+func (w Workers) With(retries Retries, flow Flow) *Workers {
+	w.Retries = w.Retries.with(retries)
+	w.Flow = Flow{Paused: cmp.Or(flow.Paused, w.Paused), MaxInFlight: max(cmp.Or(flow.MaxInFlight, w.MaxInFlight), 0)}
+	if w.Paused == Off {
+		w.Paused = 0
+	}
+	return &w
+}
+
+// checkColumns returns an error if a schema has dropped a column that the options use. w may be nil.
+func (w *Workers) checkColumns(schema *Schema) error {
+	if w == nil || schema == nil {
+		return nil
+	}
+	for i, c := range schema.Columns {
+		if c.Dropped && (i+1 == w.Due || w.Filter != nil && i+1 == w.Filter.Column) {
+			return columnError(ColumnConsumed, c.Name)
+		}
+	}
+	return nil
 }
 
 // Retries say when an entry is delivered again. In a change, a zero field keeps its value.
@@ -19,6 +68,7 @@ type Retries struct {
 	MaxAttempts int           // after so many failures the entry is parked
 	Delay       time.Duration // after the first failure; it doubles with each further one
 	MaxDelay    time.Duration // where the doubling ends
+	For         time.Duration // no entry is parked sooner after its first failure; NoLimit removes it. It needs Version8
 }
 
 // DefaultRetries returns the Retries of a consumer that sets none.
@@ -26,11 +76,11 @@ func DefaultRetries() Retries {
 	return Retries{Timeout: 30 * time.Second, MaxAttempts: 5, Delay: time.Second, MaxDelay: 5 * time.Minute}
 }
 
-// With returns r after a change.
-func (r Retries) With(change Retries) Retries {
+func (r Retries) with(change Retries) Retries {
 	return Retries{
 		Timeout: cmp.Or(change.Timeout, r.Timeout), MaxAttempts: cmp.Or(change.MaxAttempts, r.MaxAttempts),
 		Delay: cmp.Or(change.Delay, r.Delay), MaxDelay: cmp.Or(change.MaxDelay, r.MaxDelay),
+		For: max(cmp.Or(change.For, r.For), 0),
 	}
 }
 
@@ -49,10 +99,11 @@ func (d Desc) HasWorkers() bool { return d.Consumer != nil && d.Consumer.Workers
 // Sequenced reports whether a node claims d on behalf of all sessions, so that no session can.
 func (d Desc) Sequenced() bool { return d.Shared || d.HasWorkers() }
 
-func (d *Desc) changeRetries(change Retries) {
+func (d *Desc) changeWorkers(c *StreamAltered) {
 	if d.HasWorkers() {
 		next := *d.Consumer
-		next.Workers = &Workers{Ordered: next.Workers.Ordered, Retries: next.Workers.With(change)}
+		next.Workers = next.Workers.With(c.Retries, c.Flow)
+		next.Unconfirmed = next.Unconfirmed && !c.Confirm
 		d.Consumer = &next
 	}
 }
@@ -60,16 +111,27 @@ func (d *Desc) changeRetries(change Retries) {
 // Backlog sums up the unfinished entries of a consumer with Workers.
 type Backlog struct {
 	InFlight, Delayed, Parked int
-	// Oldest is the first entry that is not done, parked, or behind a parked one. It may not exist yet.
+	// Oldest is the first entry that is not done, scheduled, parked, or behind a parked one. It may not exist yet.
 	Oldest replication.EntryID
 	// FinishedAt is when an entry was last acknowledged or given up, in µs since 1970; 0 if none was.
 	FinishedAt uint64
+
+	// Extended says that the record has the format of Version8. Otherwise the fields below are zero.
+	Extended bool
+	// Needed is the first entry that has yet to be read for a worker. If that is trimmed, the consumer is lost.
+	Needed    replication.EntryID
+	Finished  int   // how many of the stream's ids are known to need no delivery
+	Blocked   int   // entries behind a parked one of their key
+	Scheduled int   // entries that wait for their due time
+	NextDue   int64 // none of those is due earlier, in µs since 1970
+	Full      bool  // no further entry is admitted, and most of the others are parked or delayed
 }
 
 // Dispatch is an entry of the log of a consumer with Workers. It begins like an Ack, so that the last entry of the log
 // tells where the consumer stands.
 //
 //	| format | start id | entry | recovered | in flight | delayed | parked | oldest | finished at |
+//	| needed | finished | blocked | scheduled | next due | full |      if it is Extended
 //	| snapshot | log recovered | changes … |
 type Dispatch struct {
 	Ack
@@ -80,8 +142,12 @@ type Dispatch struct {
 
 func (r *Dispatch) format(c *coder) {
 	form := byte(dispatchFormat)
+	if r.Extended {
+		form = extendedFormat
+	}
 	fixed8(c, &form)
-	c.require(form == dispatchFormat)
+	c.require(form == dispatchFormat || form == extendedFormat)
+	store(c, &r.Extended, form == extendedFormat)
 	uvarint(c, &r.StartID)
 	c.position(&r.Position)
 	uvarint(c, &r.InFlight)
@@ -89,6 +155,14 @@ func (r *Dispatch) format(c *coder) {
 	uvarint(c, &r.Parked)
 	uvarint(c, &r.Oldest)
 	uvarint(c, &r.FinishedAt)
+	if r.Extended {
+		uvarint(c, &r.Needed)
+		uvarint(c, &r.Finished)
+		uvarint(c, &r.Blocked)
+		uvarint(c, &r.Scheduled)
+		uvarint(c, &r.NextDue)
+		c.bool(&r.Full)
+	}
 	uvarint(c, &r.Snapshot)
 	uvarint(c, &r.LogRecovered)
 	if c.reading {
@@ -109,7 +183,7 @@ func DecodeDispatch(data []byte) (r Dispatch, err error) {
 
 // consumerOptions is a byte of flags, and the Workers if there are any. Only a cluster that has had Version7 has those.
 func (c *coder) consumerOptions(of *Consumer) {
-	const hold, workers = 1, 2
+	const hold, workers, extended = 1, 2, 4
 	var flags byte
 	if of.Hold {
 		flags |= hold
@@ -117,13 +191,35 @@ func (c *coder) consumerOptions(of *Consumer) {
 	if of.Workers != nil {
 		flags |= workers
 	}
+	if of.Workers.IsExtended() {
+		flags |= extended
+	}
 	fixed8(c, &flags)
 	store(c, &of.Hold, flags&hold != 0)
 	if flags&workers != 0 {
 		store(c, &of.Workers, new(Workers))
 		c.bool(&of.Workers.Ordered)
 		c.retries(&of.Workers.Retries)
+		if flags&extended != 0 {
+			c.extendedWorkers(of.Workers)
+		}
 	}
+}
+
+func (c *coder) extendedWorkers(w *Workers) {
+	uvarint(c, &w.For)
+	c.flow(&w.Flow)
+	uvarint(c, &w.Due)
+	optional(c, &w.Filter, func(f *Filter) {
+		uvarint(c, &f.Column)
+		c.strings(&f.Values)
+		c.strings(&f.Texts)
+	})
+}
+
+func (c *coder) flow(f *Flow) {
+	uvarint(c, &f.Paused)
+	uvarint(c, &f.MaxInFlight)
 }
 
 func (c *coder) retries(r *Retries) {

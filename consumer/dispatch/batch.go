@@ -20,7 +20,8 @@ type Batch struct {
 	recovered replication.ConfigNumber // of the stream in which the entries were chosen
 	rest      []queue.Delivery         // ascending
 	receipt   Receipt                  // of the current entry
-	attempt   int
+	current   queue.Delivery
+	outlook   outlook // of an empty one
 
 	scan    engine.Scanner      // nil before the first entry
 	scanned replication.EntryID // where scan ends
@@ -34,7 +35,16 @@ const runGap = 16
 func (b *Batch) Receipt() Receipt { return b.receipt }
 
 // Attempt returns which attempt the current entry is; 0 if the consumer has one reader, and counts none.
-func (b *Batch) Attempt() int { return b.attempt }
+func (b *Batch) Attempt() int { return b.current.Attempt }
+
+// Alone is queue.Delivery's, for the current entry.
+func (b *Batch) Alone() bool { return b.current.Alone }
+
+// Jammed reports whether the batch is empty because delayed entries leave no room for others.
+func (b *Batch) Jammed() bool { return b.outlook == jammed }
+
+// ParkedAreTrimmed reports whether the batch is empty, and brings the news that parked entries were trimmed.
+func (b *Batch) ParkedAreTrimmed() bool { return b.outlook == bereft }
 
 func (b *Batch) Entry() *replication.Entry   { return b.scan.Entry() }
 func (b *Batch) Ahead() []replication.Entry  { return nil }
@@ -52,7 +62,7 @@ func (b *Batch) Next(ctx context.Context) bool {
 	}
 	err := seek(b, ctx, next.ID)
 	if err == nil || engine.KindOf(err) == engine.KindCorrupt && !archived { // an entry that nobody can read is parked in the end
-		b.rest, b.receipt.Entry, b.attempt = b.rest[1:], next.ID, next.Attempt
+		b.rest, b.receipt.Entry, b.current = b.rest[1:], next.ID, next
 	}
 	if e, ok := errors.AsType[*engine.Error](err); ok && e.Kind == engine.KindTrimmed {
 		b.err = consumer.LostError(b.target.Log, next.ID-1, e.First)

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -35,6 +36,9 @@ type dispatcher struct {
 	origin  time.Time   // of the queue's clock
 	timer   *time.Timer // asks for a round when a timeout or a delay ends
 	offered bool        // the last round has left entries Ready, so all waiting workers have been rung
+	bereft  bool        // parked entries were trimmed, and no worker has been told
+	roster  roster
+	limits  queue.Limits
 }
 
 // loadTimeout limits the fold of a consumer's log.
@@ -52,10 +56,11 @@ func (l Limits) Start(ctx context.Context, seat sequencer.Seat) (sequencer.Dispa
 	if err != nil {
 		return nil, err
 	}
+	q.Extended = q.Extended || seat.Catalog.Snapshot().ClusterVersion() >= state.Version8
 	return &dispatcher{
-		seat: seat, log: p.Log, history: historyOf(p.Log, p.Stream), queue: q,
-		source:  &source{seat: seat, queue: q, ordered: p.Log.Consumer.Workers.Ordered, readAhead: l.ReadAhead},
-		journal: newJournal(seat, p, l.SnapshotAfter),
+		seat: seat, log: p.Log, history: historyOf(p.Log, p.Stream), queue: q, limits: l.Limits,
+		source:  &source{seat: seat, queue: q, options: p.Log.Consumer.Workers, readAhead: l.ReadAhead},
+		journal: newJournal(seat, p, q, l.SnapshotAfter),
 		origin:  time.Now().Add(-q.Now.Clock), timer: time.AfterFunc(0, seat.Wake),
 	}, nil
 }
@@ -72,21 +77,21 @@ func (d *dispatcher) Decide(ctx context.Context, bodies [][]byte) (round sequenc
 		return round, err
 	}
 	d.tick()
-	calls, replies, wanted := make([]call, len(bodies)), make([]reply, len(bodies)), 0
+	calls, err := d.take(bodies)
+	if err != nil {
+		return round, err
+	}
+	replies, wanted := make([]reply, len(calls)), 0
 	for i := range calls {
-		c := &calls[i]
-		if err := c.decode(bodies[i]); err != nil {
-			return round, fmt.Errorf("a call to the dispatcher is malformed: %w", err)
-		}
-		if c.receives() {
+		if c := &calls[i]; c.receives() {
 			wanted += c.limit
-			d.source.learn(c.at)
 		} else {
 			replies[i] = d.settle(c)
 		}
 	}
 	d.queue.Expire()
-	d.source.fill(ctx, wanted+1) // one more tells whether to ring
+	d.noteTrim()
+	d.source.fill(ctx, min(wanted, d.queue.Room()))
 	if ctx.Err() != nil {
 		return round, context.Cause(ctx)
 	}
@@ -97,21 +102,70 @@ func (d *dispatcher) Decide(ctx context.Context, bodies [][]byte) (round sequenc
 		case c.Verb == giveBack: // its receive may be in this round
 			d.queue.Return(c.worker.Token, c.at.Entry)
 		}
+		replies[i].extended = calls[i].extended
 		round.Replies = append(round.Replies, replies[i].encode())
 	}
-	offered := d.queue.Count(queue.Ready) > 0
+	offered := d.queue.Offers()
 	round.Ring, d.offered = offered && !d.offered, offered
-	_, round.Timing = d.queue.NextDue()
-	round.Record = d.journal.record(d.queue)
+	_, timing := d.queue.NextDue()
+	round.Timing = d.roster.expire() || timing
+	round.Record = d.journal.record(d.queue, len(calls) > 0)
 	return round, nil
+}
+
+// take decodes the calls of a round, and learns what their senders know.
+func (d *dispatcher) take(bodies [][]byte) ([]call, error) {
+	calls := make([]call, len(bodies))
+	for i := range calls {
+		c := &calls[i]
+		if err := c.decode(bodies[i]); err != nil {
+			return nil, fmt.Errorf("a call to the dispatcher is malformed: %w", err)
+		}
+		d.queue.Extended = d.queue.Extended || c.extended
+		known := engine.Bounds{First: c.first}
+		if c.receives() {
+			known.Commit = c.at.Entry
+			d.roster.note(c.worker)
+		}
+		if c.at.Recovered == d.source.stream.Config.Recovered {
+			d.source.learn(known)
+		}
+	}
+	known, _ := d.seat.Engine.Known(d.source.stream.ID)
+	d.source.learn(known)
+	d.noteTrim()
+	return calls, nil
+}
+
+func (d *dispatcher) noteTrim() { d.bereft = d.queue.Trim(d.source.bounds.First) || d.bereft }
+
+// setTimer asks for a round when time alone gives it something to do.
+func (d *dispatcher) setTimer() {
+	q, waits := d.queue, make([]time.Duration, 0, 4)
+	if due, ok := q.NextDue(); ok {
+		waits = append(waits, due-q.Now.Clock)
+	}
+	if q.Count(queue.Delayed) > 0 {
+		waits = append(waits, d.journal.clock+clockInterval-q.Now.Clock)
+	}
+	if due, ok := q.NextScheduled(); ok && due > q.Now.Wall { // the polls of waiting workers notice a jump of the clock
+		waits = append(waits, time.Duration(min(due-q.Now.Wall, clockInterval.Microseconds()))*time.Microsecond)
+	}
+	if d.journal.owed {
+		waits = append(waits, totalsInterval)
+	}
+	if len(d.roster.seen) > 0 {
+		waits = append(waits, workerSilence)
+	}
+	if len(waits) > 0 {
+		d.timer.Reset(slices.Min(waits))
+	}
 }
 
 func (d *dispatcher) Committed(ctx context.Context) {
 	d.tick()
 	d.queue.StartTimeouts()
-	if due, ok := d.queue.NextDue(); ok {
-		d.timer.Reset(min(due-d.queue.Now.Clock, clockInterval))
-	}
+	d.setTimer()
 	d.source.wakeForMore(ctx)
 	d.journal.trim(ctx, d.log)
 }
@@ -133,14 +187,15 @@ func (d *dispatcher) followCatalog() error {
 	if stream.IsRecovering() || historyOf(log, stream) != d.history {
 		return &engine.Error{Op: "append", Kind: engine.KindNotClaimed, Detail: "The consumer was restarted or recovered."}
 	}
-	d.log, d.source.stream, d.queue.Retries = log, stream, log.Consumer.Workers.Retries
+	d.log, d.source.stream = log, stream
+	d.queue.Retries, d.queue.Flow = log.Consumer.Workers.Retries, log.Consumer.Workers.Flow
 	return nil
 }
 
-// settle decides a call about receipts or parked entries.
+// settle decides a call that asks for no delivery.
 func (d *dispatcher) settle(c *call) (r reply) {
 	switch q := d.queue; c.Verb {
-	case Ack, Retry, Renew:
+	case Ack, Retry, Renew, Postpone, Park:
 		r.verdicts = make([]queue.Verdict, len(c.Receipts))
 		for i, receipt := range c.Receipts {
 			r.verdicts[i] = d.settleReceipt(c, receipt)
@@ -148,26 +203,58 @@ func (d *dispatcher) settle(c *call) (r reply) {
 	case Unpark:
 		r.entries = q.Unpark(c.entries)
 	case UnparkAll:
-		r.entries = q.Unpark(q.ParkedIDs())
+		r.entries = q.Unpark(q.IDs(queue.Parked))
 	case Skip:
 		r.entries = q.Skip(c.entries)
 	case SkipAll:
-		r.entries = q.Skip(q.ParkedIDs())
+		r.entries = q.Skip(q.IDs(queue.Parked))
+	case Hasten:
+		r.entries = q.Hasten(c.entries)
+	case HastenAll:
+		r.entries = q.Hasten(q.IDs(queue.Delayed))
+	case SkipTrimmed:
+		r.entries = q.SkipTrimmed()
+		d.source.forgetReads()
+	case Cancel:
+		return d.cancel(c)
+	case countWorkers:
+		r.workers = d.roster.count(q)
+	case load:
+		r.outlook = d.load(c)
 	}
 	return r
+}
+
+func (d *dispatcher) cancel(c *call) reply {
+	if c.at.Recovered != d.source.stream.Config.Recovered {
+		return reply{outlook: outdated}
+	}
+	ids, ok := d.queue.Cancel(c.cancelled)
+	if !ok {
+		return reply{outlook: refused}
+	}
+	return reply{entries: ids}
 }
 
 func (d *dispatcher) settleReceipt(c *call, r Receipt) queue.Verdict {
 	if r.history != d.history {
 		return queue.Restarted
 	}
-	it, verdict := d.queue.Find(r.Entry, r.token)
+	find := d.queue.Find
+	if c.Verb == Ack {
+		find = d.queue.FindFinished
+	}
+	it, verdict := find(r.Entry, r.token)
 	switch {
 	case verdict != queue.Counts:
 	case c.Verb == Ack:
 		d.queue.Ack(it)
 	case c.Verb == Retry:
 		d.queue.Retry(it, c.Delay, c.Error)
+	case c.Verb == Postpone:
+		d.queue.Postpone(it, c.Delay)
+	case c.Verb == Park:
+		d.queue.Park(it, c.Error)
 	default:
 		d.queue.Renew(it)
 	}
@@ -190,6 +277,7 @@ func (d *dispatcher) receive(c *call) reply {
 		r.deliveries = q.Receive(c.worker, c.limit)
 	}
 	switch {
+	case q.Room() == 0:
 	case q.Count(queue.Ready) > 0:
 		r.outlook = ready
 	case source.failed != nil:
@@ -198,6 +286,10 @@ func (d *dispatcher) receive(c *call) reply {
 		r.outlook = searching
 	case q.Full() && q.Count(queue.Parked) > q.Count(queue.InFlight)+q.Count(queue.Delayed):
 		r.outlook = clogged
+	case c.extended && q.Jammed():
+		r.outlook = jammed
+	case c.extended && d.bereft && len(r.deliveries) == 0 && q.Position()+1 < source.bounds.First:
+		r.outlook, d.bereft = bereft, false
 	}
 	d.offered = d.offered && r.outlook == ready
 	return r

@@ -19,7 +19,11 @@
 //	receipt.go     receipts, and their text
 //	wire.go        calls and replies
 //	dispatcher.go  a round of decisions
-//	source.go      feeds the queue from the stream
+//	source.go      feeds the queue from the stream; entries.go reads keys, due times and filters
+//	surveyor.go    reads scheduled entries again, in the background
+//	control.go     what people do to entries
+//	census.go      counts the unfinished entries; roster.go counts the workers
+//	backup.go      a queue in a backup
 //	journal.go     the consumer's log: records, snapshots, trims, and the fold
 //	reader.go      RECEIVE and receipts for a consumer with one reader, which needs no dispatcher
 package dispatch

@@ -3,6 +3,7 @@ package dispatch
 import (
 	"cmp"
 	"context"
+	"math"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -21,18 +22,27 @@ type journal struct {
 	untilSnapshot int                 // bytes of records
 	trimDue       bool
 	clock         time.Duration // of the queue, at this dispatcher's last record
+	blank         bool          // the log has no record since the consumer's start
+	owed          bool          // the last round has put a record off
 }
 
-func newJournal(seat sequencer.Seat, p state.Progress, snapshotAfter int) journal {
-	p.Oldest = max(p.Oldest, p.Entry+1)
-	return journal{seat: seat, snapshotAfter: snapshotAfter, last: p.Ack}
+func newJournal(seat sequencer.Seat, p state.Progress, q *queue.Queue, snapshotAfter int) journal {
+	j := journal{seat: seat, snapshotAfter: snapshotAfter, last: p.Ack, blank: p.AckedAt.IsZero()}
+	if j.blank {
+		j.last.Backlog = q.Backlog()
+	}
+	return j
 }
+
+// totalsInterval is how often a dispatcher without calls records that the cursor has passed entries which are filtered
+// out or scheduled. Otherwise each append to the stream would cause one to the log.
+const totalsInterval = 250 * time.Millisecond
 
 // clockInterval is how often the clock is recorded while entries are delayed. The next dispatcher goes on from there.
 const clockInterval = time.Minute
 
-// record returns the next entry of the log, or nil if none is needed.
-func (j *journal) record(q *queue.Queue) []byte {
+// record returns the next entry of the log, or nil if none is needed. called says whether the round has calls.
+func (j *journal) record(q *queue.Queue, called bool) []byte {
 	now := j.last
 	now.Entry, now.Backlog = q.Position(), q.Backlog()
 	now.FinishedAt = j.last.FinishedAt
@@ -40,10 +50,15 @@ func (j *journal) record(q *queue.Queue) []byte {
 		now.FinishedAt = max(now.FinishedAt, uint64(time.Now().UnixMicro()))
 	}
 	clockDue := now.Delayed > 0 && q.Now.Clock-j.clock >= clockInterval
-	if !q.Decided() && now == j.last && !clockDue {
+	changed := now != j.last && !(j.blank && q.Flow.Paused == state.On) // a restore has yet to load its state
+	j.owed = changed && !q.Decided() && !called && q.Now.Clock-j.clock < totalsInterval
+	if j.owed || !q.Decided() && !changed && !clockDue {
 		return nil
 	}
-	j.last, j.clock = now, q.Now.Clock
+	if now.Extended != j.last.Extended {
+		j.untilSnapshot = 0
+	}
+	j.last, j.clock, j.blank = now, q.Now.Clock, false
 	changes := q.Record(j.untilSnapshot <= 0)
 	if j.untilSnapshot <= 0 {
 		j.snapshot, j.untilSnapshot, j.trimDue = j.seat.Claim.Next(), max(j.snapshotAfter, len(changes)), true
@@ -89,16 +104,22 @@ func fold(
 		return nil, err
 	}
 	req.From = head.Snapshot
-	err := readRecords(ctx, e, req, func(r state.Dispatch) error { return q.Fold(r.Changes) })
-	switch {
-	case err == nil:
-		q.Resume(p.Stream.Surviving(state.Position{Entry: q.Cursor(), Recovered: head.Recovered}))
-		return q, nil
-	case head.LogRecovered != p.Log.Config.Recovered && ctx.Err() == nil:
-		// The survivors of the log lack some records. The position alone skips nothing.
-		return queue.New(*p.Log.Consumer.Workers, p.Entry, limits), nil
+	err := readRecords(ctx, e, req, func(r state.Dispatch) error {
+		req.From++
+		return q.Fold(r.Changes, r.Extended)
+	})
+	if err != nil && (head.LogRecovered == p.Log.Config.Recovered || ctx.Err() != nil) {
+		return nil, err
 	}
-	return nil, err
+	if err != nil {
+		// The survivors of the log lack entry req.From. The queue is as it was before, and the later records that
+		// can be read still tell which entries are done.
+		req.From, req.Descending = req.From+1, true
+		_ = readRecords(ctx, e, req, func(r state.Dispatch) error { return q.Salvage(r.Changes, r.Extended) })
+		q.Advance(p.Entry)
+	}
+	q.Resume(p.Stream.Surviving(state.Position{Entry: math.MaxInt64, Recovered: head.Recovered}))
+	return q, nil
 }
 
 // readRecords passes the committed entries req.From..To of a consumer's log to visit.

@@ -28,7 +28,7 @@ func (l *lobby) ring() {
 
 // wait reports whether the worker should ask again. It returns false at until, or when ctx ends.
 func (l *lobby) wait(ctx context.Context, until time.Time) bool {
-	over := time.NewTimer(time.Until(until))
+	over := time.NewTimer(min(time.Until(until), workerSilence/2)) // so that the roster keeps the worker
 	defer over.Stop()
 	select {
 	case <-l.rings:
@@ -36,6 +36,7 @@ func (l *lobby) wait(ctx context.Context, until time.Time) bool {
 	case <-l.polls.C:
 		return true
 	case <-over.C:
+		return time.Now().Before(until)
 	case <-ctx.Done():
 	}
 	return false

@@ -16,17 +16,17 @@ import (
 // failed cannot pass over them. It calls renew while it waits, and before it returns.
 func (s *Service) Read(ctx context.Context, r *consumer.Reader, want Demand, renew func() error) (*Batch, error) {
 	for t := (Target{Log: r.Log()}); ; {
-		stream, commit, err := s.streamOf(ctx, t)
+		stream, bounds, err := s.streamOf(ctx, t)
 		if err != nil {
 			return nil, err
 		}
 		if err := renew(); err != nil {
 			return nil, err
 		}
-		if commit > r.Position() || !time.Now().Before(want.Until) {
+		if bounds.Commit > r.Position() || !time.Now().Before(want.Until) {
 			b := &Batch{service: s, target: t, stream: stream, recovered: r.Stream().Config.Recovered,
 				receipt: Receipt{history: historyOf(r.Log(), r.Stream())}}
-			for id := r.Position() + 1; id <= commit && len(b.rest) < want.Limit; id++ {
+			for id := r.Position() + 1; id <= bounds.Commit && len(b.rest) < want.Limit; id++ {
 				b.rest = append(b.rest, queue.Delivery{ID: id})
 			}
 			return b, nil

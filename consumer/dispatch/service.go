@@ -52,7 +52,7 @@ func (s *Service) Receive(ctx context.Context, t Target, want Demand) (*Batch, e
 			lobby.ring()
 		}
 		switch {
-		case err != nil || len(b.rest) > 0:
+		case err != nil || len(b.rest) > 0 || outlook == bereft:
 			return b, err
 		case time.Now().Before(want.Until) && lobby.wait(ctx, want.Until):
 		case ctx.Err() != nil:
@@ -64,12 +64,12 @@ func (s *Service) Receive(ctx context.Context, t Target, want Demand) (*Batch, e
 }
 
 func (s *Service) receiveOnce(ctx context.Context, t Target, want Demand, l *lobby) (*Batch, outlook, error) {
-	stream, commit, err := s.streamOf(ctx, t)
+	stream, bounds, err := s.streamOf(ctx, t)
 	if err != nil {
 		return nil, 0, err
 	}
 	c := call{Settlement: Settlement{Verb: receive}, worker: want.Worker, limit: want.Limit,
-		at: state.Position{Entry: commit, Recovered: stream.Config.Recovered}}
+		at: state.Position{Entry: bounds.Commit, Recovered: stream.Config.Recovered}, first: bounds.First}
 	r, err := s.askUntilKnown(ctx, t, c, l.ring)
 	if engine.KindOf(err) == engine.KindUnknown {
 		s.giveBack(t, want.Worker.Token, 0)
@@ -80,28 +80,28 @@ func (s *Service) receiveOnce(ctx context.Context, t Target, want Demand, l *lob
 	case err != nil:
 		return nil, 0, err
 	case len(r.deliveries) == 0:
-		return &Batch{}, r.outlook, s.explainRefusal(ctx, r, t.Log, stream)
+		return &Batch{outlook: r.outlook}, r.outlook, s.explainRefusal(ctx, r, t.Log, stream)
 	}
 	return &Batch{service: s, target: t, stream: stream, recovered: r.recovered, rest: r.deliveries,
 		receipt: Receipt{token: want.Worker.Token, history: r.history}}, r.outlook, nil
 }
 
-// streamOf returns the stream of a consumer, and the commit up to which a SELECT on this node would read it.
-func (s *Service) streamOf(ctx context.Context, t Target) (state.Desc, replication.EntryID, error) {
+// streamOf returns the stream of a consumer, and the bounds within which a SELECT on this node would read it.
+func (s *Service) streamOf(ctx context.Context, t Target) (_ state.Desc, b engine.Bounds, _ error) {
 	snapshot := s.Catalog.Snapshot()
 	stream, exists := snapshot.StreamByID(t.Log.Consumer.Stream)
 	if _, ok := snapshot.StreamByID(t.Log.ID); !ok {
-		return stream, 0, t.Log.Ref().ErrorOf("read", engine.KindNoStream)
+		return stream, b, t.Log.Ref().ErrorOf("read", engine.KindNoStream)
 	}
 	if !exists {
-		return stream, 0, consumer.NoStreamError(t.Log)
+		return stream, b, consumer.NoStreamError(t.Log)
 	}
 	stream, err := s.Catalog.AwaitRecovered(ctx, stream)
 	if err != nil {
-		return stream, 0, stream.Ref().Named(err)
+		return stream, b, stream.Ref().Named(err)
 	}
-	b, err := s.Engine.Bounds(ctx, stream.ID, stream.Config)
-	return stream, b.Commit, stream.Ref().Named(err)
+	b, err = s.Engine.Bounds(ctx, stream.ID, stream.Config)
+	return stream, b, stream.Ref().Named(err)
 }
 
 // refusal returns why a reply has no entries, or nil if there merely are none.
@@ -131,23 +131,16 @@ func (s *Service) giveBack(t Target, token uint64, after replication.EntryID) {
 
 // Settlement is what a worker says about its deliveries.
 type Settlement struct {
-	Verb     Verb // Ack, Retry or Renew
+	Verb     Verb // Ack, Retry, Renew, Postpone or Park
 	Receipts []Receipt
-	Delay    time.Duration // of a Retry; it may be queue.GrowingDelay
-	Error    string        // of a Retry
+	Delay    time.Duration // of a Retry or a Postpone; it may be queue.GrowingDelay
+	Error    string        // of a Retry or a Park
 }
 
 // Settle returns the verdict on each receipt, once their effects are durable. After KindUnknown it can be repeated.
 func (s *Service) Settle(ctx context.Context, t Target, what Settlement) ([]queue.Verdict, error) {
 	r, err := s.askUntilKnown(ctx, t, call{Settlement: what}, nil)
 	return r.verdicts, err
-}
-
-// ResolveParked applies Unpark or Skip to some entries, or UnparkAll or SkipAll, and returns those that were parked. It is
-// not repeated after an unknown outcome: other entries may be parked by then.
-func (s *Service) ResolveParked(ctx context.Context, t Target, v Verb, ids []replication.EntryID) ([]replication.EntryID, error) {
-	r, err := s.ask(ctx, t, call{Settlement: Settlement{Verb: v}, entries: ids}, nil)
-	return r.entries, err
 }
 
 // askUntilKnown repeats a call while its outcome is unknown, and there is time.
@@ -179,6 +172,12 @@ func (t Target) request(c call, ring func()) sequencer.Request {
 
 // ask sends a call once.
 func (s *Service) ask(ctx context.Context, t Target, c call, ring func()) (r reply, err error) {
+	if c.Verb >= Postpone {
+		if err := s.Catalog.Requires(ctx, state.Version8, "This statement"); err != nil {
+			return r, err
+		}
+	}
+	c.extended = s.Catalog.Snapshot().ClusterVersion() >= state.Version8
 	done := make(chan sequencer.Result, 1)
 	session := s.Sequencer.NewSession()
 	session.Advanced = func() { progress.Report(ctx) }

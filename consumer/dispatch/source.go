@@ -11,14 +11,13 @@ import (
 	"github.com/walle-log/walle/consumer/queue"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/progress"
-	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
 
 const (
-	// A round makes so many searches at most, and passes so many bytes of entries that wait behind their keys. Then it
+	// A round makes so many searches at most, and passes so many bytes of entries that do not become Ready. Then it
 	// answers with what it has.
 	searchesPerRound = 32
 	passedPerRound   = 1 << 20
@@ -27,16 +26,17 @@ const (
 	readPause   = 250 * time.Millisecond
 )
 
-// source feeds a queue from its stream. Unless the queue is ordered, it needs only the stream's bounds.
+// source feeds a queue from its stream. Unless the queue is ordered or selective, it needs only the stream's bounds.
 type source struct {
 	seat      sequencer.Seat
 	queue     *queue.Queue
-	ordered   bool
+	options   *state.Workers // of which it uses those that never change
 	readAhead int
 	stream    state.Desc // as of this round
 	bounds    engine.Bounds
 	failed    *failure // of the last read; nil if that has succeeded
 	failedAt  time.Time
+	surveyor  surveyor
 
 	// One goroutine at a time waits for the stream's next entry.
 	watcher  sync.WaitGroup
@@ -44,12 +44,12 @@ type source struct {
 	stop     context.CancelFunc // nil before the first
 }
 
-// learn takes note of a commit that another node knows.
-func (s *source) learn(commit state.Position) {
-	if commit.Recovered == s.stream.Config.Recovered {
-		s.bounds.Commit = max(s.bounds.Commit, commit.Entry)
-	}
+// learn takes note of what some node knows of the stream.
+func (s *source) learn(b engine.Bounds) {
+	s.bounds = engine.Bounds{First: max(s.bounds.First, b.First), Commit: max(s.bounds.Commit, b.Commit)}
 }
+
+func (s *source) reader() entryReader { return entryReader{s.seat.Engine, s.stream, s.options} }
 
 // lost reports whether an entry is trimmed that has yet to be delivered.
 func (s *source) lost() bool { return s.queue.Needed() < s.bounds.First }
@@ -57,24 +57,54 @@ func (s *source) lost() bool { return s.queue.Needed() < s.bounds.First }
 func (s *source) canAdmit() bool { return s.queue.Cursor() < s.bounds.Commit && !s.queue.Full() }
 
 // hasMore reports whether fill could make further entries Ready.
-func (s *source) hasMore() bool { return s.queue.Count(queue.Seeking) > 0 || s.canAdmit() }
+func (s *source) hasMore() bool {
+	return s.queue.Count(queue.Seeking) > 0 || s.canAdmit() || s.queue.MayRelease()
+}
 
-// fill tries to make so many entries Ready.
-func (s *source) fill(ctx context.Context, wanted int) {
-	known, _ := s.seat.Engine.Known(s.stream.ID)
-	s.bounds = engine.Bounds{First: max(s.bounds.First, known.First), Commit: max(s.bounds.Commit, known.Commit)}
-	if !s.ordered {
+// fill tries to make as many entries Ready as workers demand, and one more, which tells whether to ring.
+func (s *source) fill(ctx context.Context, demand int) {
+	wanted := demand + 1
+	if !s.options.Ordered && !s.options.IsSelective() {
 		for s.queue.Count(queue.Ready) < wanted && s.canAdmit() {
 			s.queue.Admit(nil)
 		}
 		return
 	}
-	if s.lost() || s.failed != nil && time.Since(s.failedAt) < readPause {
+	if s.lost() || time.Since(s.failedAt) < readPause {
 		return
 	}
-	ctx, cancel := progress.WithTimeout(ctx, readTimeout)
+	// Entries that are due do not wait for those that the cursor has read ahead.
+	s.release(ctx, max(demand, wanted-s.queue.Supply()))
+	reading, cancel := progress.WithTimeout(ctx, readTimeout)
 	defer cancel()
-	s.note(errors.Join(s.searchAll(ctx), s.scan(ctx, wanted)))
+	err := errors.Join(s.searchAll(reading), s.scan(reading, wanted))
+	if err != nil {
+		s.failedAt = time.Now()
+	}
+	s.release(ctx, wanted-s.queue.Supply())
+	if err == nil && s.queue.MayRelease() {
+		err = s.surveyor.failure
+	}
+	s.note(err)
+}
+
+// surveyPatience is how long a round waits for surveys while it has nothing else to deliver.
+const surveyPatience = 5 * time.Millisecond
+
+// release makes up to n entries Ready that are due, and starts the survey that the next one needs.
+func (s *source) release(ctx context.Context, n int) {
+	if s.options.Due == 0 {
+		return
+	}
+	q, idle := s.queue, s.queue.Count(queue.Ready) == 0
+	for until := time.Now().Add(surveyPatience); ; {
+		s.surveyor.collect(q)
+		n -= q.Release(n)
+		s.surveyor.start(ctx, q, s.reader(), s.seat.Wake)
+		if n <= 0 || !idle || !q.MayRelease() || !s.surveyor.await(until) {
+			return
+		}
+	}
 }
 
 // note keeps the outcome of a read.
@@ -83,7 +113,7 @@ func (s *source) note(err error) {
 	if err == nil {
 		return
 	}
-	s.failed, s.failedAt = &failure{kind: engine.KindNoQuorum}, time.Now()
+	s.failed = &failure{kind: engine.KindNoQuorum}
 	switch e, _ := errors.AsType[*engine.Error](err); engine.KindOf(err) {
 	case engine.KindTrimmed:
 		s.bounds.First = max(s.bounds.First, e.First)
@@ -92,37 +122,21 @@ func (s *source) note(err error) {
 	}
 }
 
-// scan moves the cursor of an ordered queue.
+// scan moves the cursor over entries that have to be read.
 func (s *source) scan(ctx context.Context, wanted int) error {
-	q := s.queue
-	if q.Count(queue.Ready) >= wanted || !s.canAdmit() {
+	q, read, bytes := s.queue, 0, 0
+	if q.Supply() >= wanted || !s.canAdmit() {
 		return nil
 	}
-	req := engine.ReadRequest{Stream: s.stream.ID, Config: s.stream.Config, From: q.Cursor() + 1}
-	scan := s.seat.Engine.ReadWithin(req, s.bounds)
-	defer scan.Close()
-	column, _ := s.stream.Schema.KeyIndex()
-	for read, bytes := 0, 0; bytes < passedPerRound && !q.Full() && scan.Next(ctx); read++ {
-		e, before := scan.Entry(), q.Count(queue.Ready)
-		key, _ := row.Field(e.Data, column) // as in the index, an entry that is no row has the empty key
-		q.Admit(key)
-		if before == q.Count(queue.Ready) || before >= wanted {
-			bytes += e.Size()
+	return s.reader().read(ctx, q.Cursor()+1, s.bounds.Commit, func(e queue.Entry, stored *replication.Entry) bool {
+		before := q.Supply()
+		q.Pass(e)
+		if before == q.Supply() || before >= wanted {
+			bytes += stored.Size()
 		}
-		if q.Count(queue.Ready) >= wanted && read >= s.readAhead {
-			break
-		}
-	}
-	return s.readError(scan, q.Cursor()+1)
-}
-
-// readError returns the error of a scan that was about to read entry next. The archive may take longer than readTimeout
-// to fail.
-func (s *source) readError(scan engine.Scanner, next replication.EntryID) error {
-	if engine.KindOf(scan.Err()) == engine.KindCancelled && isArchived(&s.stream, next) {
-		return errArchiveSlow(s.stream.ID, next)
-	}
-	return scan.Err()
+		read++
+		return bytes < passedPerRound && !q.Full() && (q.Supply() < wanted || read <= s.readAhead)
+	})
 }
 
 // searchAll finds the next entries of the keys that the queue has not remembered.
@@ -147,10 +161,13 @@ func (s *source) search(ctx context.Context, search queue.Search) (ids []replica
 	req.Column, _ = s.stream.Schema.KeyIndex()
 	scan := s.seat.Keys.ReadWithin(req, engine.Bounds{Commit: search.To})
 	defer scan.Close()
+	reader := s.reader()
 	for len(ids) < search.Limit && scan.Next(ctx) {
-		ids = append(ids, scan.Entry().ID)
+		if e := reader.describe(scan.Entry()); !e.Excluded {
+			ids = append(ids, e.ID)
+		}
 	}
-	return ids, s.readError(scan, search.From)
+	return ids, reader.readError(scan, search.From)
 }
 
 // wakeForMore asks for another round as soon as fill has work. After a failure that is left to the next call.
@@ -159,8 +176,8 @@ func (s *source) wakeForMore(ctx context.Context) {
 	case s.failed != nil || s.lost():
 	case q.Count(queue.Seeking) > 0:
 		s.seat.Wake()
-	case q.Count(queue.Ready) > 0 || q.Full():
-	case s.canAdmit():
+	case q.Supply() > 0 || q.Full():
+	case s.canAdmit(), q.MayRelease() && s.surveyor.survey == nil: // a survey asks for a round when it ends
 		s.seat.Wake()
 	case !s.watching.Swap(true):
 		s.watch(ctx, s.stream, q.Cursor())
@@ -186,4 +203,11 @@ func (s *source) close() {
 		s.stop()
 	}
 	s.watcher.Wait()
+	s.surveyor.close()
+}
+
+// forgetReads drops the reads of entries that the queue may no longer need, with their failures.
+func (s *source) forgetReads() {
+	s.surveyor.close()
+	s.failed, s.failedAt = nil, time.Time{}
 }

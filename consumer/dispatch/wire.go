@@ -25,6 +25,15 @@ const (
 	UnparkAll
 	Skip
 	SkipAll
+	// The others need state.Version8.
+	Postpone
+	Park
+	Hasten
+	HastenAll
+	Cancel
+	SkipTrimmed
+	countWorkers
+	load // the state from a backup
 )
 
 // call is a request to a dispatcher. Numbers are uvarints, and texts and lists follow their length.
@@ -32,14 +41,25 @@ const (
 //	receive, repeat    | verb | token | node | limit | entry | recovered | name |
 //	giveBack           likewise
 //	Ack, Retry, Renew  | verb | delay + 1 | error | receipts | (entry | token | history) … |
+//	Postpone, Park     likewise
+//	Cancel             | verb | entries | (entry | due | excluded | key) … |
+//	load               | verb | entry | snapshot |
 //	the others         | verb | entries | entry … |
+//
+// An extended call ends with | session | first | recovered |.
 type call struct {
 	Settlement
 	worker queue.Worker
 	limit  int
-	// at is the commit of the stream that the worker's node knows. For giveBack it is the last entry that stays out.
-	at      state.Position
-	entries []replication.EntryID
+	// at is the commit of the stream that the worker's node knows. For giveBack it is the last entry that stays out, and
+	// for load the last one that the snapshot may tell of.
+	at        state.Position
+	entries   []replication.EntryID
+	cancelled []queue.Entry
+	snapshot  []byte
+
+	extended bool                // the sender knows that the cluster has state.Version8
+	first    replication.EntryID // that the stream of at.Recovered keeps; 0 if the sender has not looked
 }
 
 func (c *call) receives() bool { return c.Verb == receive || c.Verb == repeat }
@@ -50,16 +70,34 @@ func (c *call) encode() []byte {
 	case receive, repeat, giveBack:
 		b = codec.AppendUvarints(b, c.worker.Token, uint64(c.worker.Node), uint64(c.limit),
 			uint64(c.at.Entry), uint64(c.at.Recovered))
-		return codec.AppendString(b, c.worker.Name)
-	case Ack, Retry, Renew:
+		b = codec.AppendString(b, c.worker.Name)
+	case Ack, Retry, Renew, Postpone, Park:
 		b = codec.AppendString(codec.AppendUvarints(b, uint64(c.Delay+1)), queue.Clip(c.Error, queue.ErrorMax))
 		b = codec.AppendUvarints(b, uint64(len(c.Receipts)))
 		for _, r := range c.Receipts {
 			b = codec.AppendUvarints(b, uint64(r.Entry), r.token, uint64(r.history))
 		}
-		return b
+	case Cancel:
+		b = codec.AppendUvarints(b, uint64(len(c.cancelled)))
+		for _, e := range c.cancelled {
+			b = codec.AppendString(codec.AppendUvarints(b, uint64(e.ID), uint64(e.Due), bit(e.Excluded)), string(e.Key))
+		}
+	case load:
+		b = append(codec.AppendUvarints(b, uint64(c.at.Entry), uint64(len(c.snapshot))), c.snapshot...)
+	default:
+		b = appendList(b, c.entries)
 	}
-	return appendList(b, c.entries)
+	if c.extended {
+		b = codec.AppendUvarints(b, uint64(c.worker.Session), uint64(c.first), uint64(c.at.Recovered))
+	}
+	return b
+}
+
+func bit(set bool) uint64 {
+	if set {
+		return 1
+	}
+	return 0
 }
 
 func (c *call) decode(b []byte) error {
@@ -70,16 +108,28 @@ func (c *call) decode(b []byte) error {
 		c.worker.Token, c.worker.Node, c.limit = d.Uvarint(), replication.NodeID(d.Uvarint()), int(d.Uvarint())
 		c.at = state.Position{Entry: replication.EntryID(d.Uvarint()), Recovered: replication.ConfigNumber(d.Uvarint())}
 		c.worker.Name = string(d.Bytes())
-	case Ack, Retry, Renew:
+	case Ack, Retry, Renew, Postpone, Park:
 		c.Delay, c.Error = time.Duration(d.Uvarint())-1, string(d.Bytes())
 		c.Receipts = make([]Receipt, d.Count(3))
 		for i := range c.Receipts {
 			c.Receipts[i] = Receipt{replication.EntryID(d.Uvarint()), d.Uvarint(), history(d.Uvarint())}
 		}
-	case Unpark, UnparkAll, Skip, SkipAll:
+	case Cancel:
+		c.cancelled = make([]queue.Entry, d.Count(4))
+		for i := range c.cancelled {
+			c.cancelled[i] = queue.Entry{ID: replication.EntryID(d.Uvarint()), Due: int64(d.Uvarint()),
+				Excluded: d.Uvarint() != 0, Key: d.Bytes()}
+		}
+	case load:
+		c.at.Entry, c.snapshot = replication.EntryID(d.Uvarint()), d.Bytes()
+	case Unpark, UnparkAll, Skip, SkipAll, Hasten, HastenAll, SkipTrimmed, countWorkers:
 		c.entries = readList[replication.EntryID](&d)
 	default:
 		d.Fail(errors.New("unknown verb"))
+	}
+	if d.More() {
+		c.extended, c.worker.Session = true, uint32(d.Uvarint())
+		c.first, c.at.Recovered = replication.EntryID(d.Uvarint()), replication.ConfigNumber(d.Uvarint())
 	}
 	return d.Finish()
 }
@@ -94,11 +144,18 @@ const (
 	clogged                    // nothing: parked entries fill the queue
 	unconfirmed                // see state.Consumer; reply.failure has the next Entry
 	unreadable                 // reply.failure
+	// Only extended calls get the others.
+	jammed   // nothing: delayed entries fill the queue
+	bereft   // nothing, and parked entries have just been found to be trimmed
+	refused  // a Cancel has no room, or a load comes too late
+	outdated // the call is about the stream before or after a recovery
 )
 
 // reply answers a call.
 //
 //	| outlook | history | recovered | kind | entry | first | deliveries | (entry | attempt) … | verdicts … | entries … |
+//
+// The reply to an extended call ends with | alone | workers |. An entry that is alone is the only one of its batch.
 type reply struct {
 	outlook    outlook
 	history    history
@@ -106,7 +163,9 @@ type reply struct {
 	failure    failure
 	deliveries []queue.Delivery
 	verdicts   []queue.Verdict       // for each receipt
-	entries    []replication.EntryID // that were parked
+	entries    []replication.EntryID // that the call has changed
+	extended   bool
+	workers    int // for countWorkers
 }
 
 // failure has the fields of an engine.Error about a read of the stream.
@@ -121,7 +180,11 @@ func (r *reply) encode() []byte {
 	for _, d := range r.deliveries {
 		b = codec.AppendUvarints(b, uint64(d.ID), uint64(d.Attempt))
 	}
-	return appendList(appendList(b, r.verdicts), r.entries)
+	b = appendList(appendList(b, r.verdicts), r.entries)
+	if r.extended {
+		b = codec.AppendUvarints(b, bit(len(r.deliveries) > 0 && r.deliveries[0].Alone), uint64(r.workers))
+	}
+	return b
 }
 
 func (r *reply) decode(b []byte) error {
@@ -133,6 +196,12 @@ func (r *reply) decode(b []byte) error {
 		r.deliveries[i] = queue.Delivery{ID: replication.EntryID(d.Uvarint()), Attempt: int(d.Uvarint())}
 	}
 	r.verdicts, r.entries = readList[queue.Verdict](&d), readList[replication.EntryID](&d)
+	if d.More() {
+		if alone := d.Uvarint() != 0; alone && len(r.deliveries) > 0 {
+			r.deliveries[0].Alone = true
+		}
+		r.extended, r.workers = true, int(d.Uvarint())
+	}
 	return d.Finish()
 }
 

@@ -1,17 +1,21 @@
 package queue
 
 import (
+	"cmp"
+	"math"
 	"slices"
 	"time"
 	"unicode/utf8"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
 // Delivery is an entry that a worker gets.
 type Delivery struct {
 	ID      replication.EntryID
-	Attempt int // from 1 on
+	Attempt int  // from 1 on
+	Alone   bool // it may be what kills its workers, so it should share no process with other entries
 }
 
 // Limits of texts, in bytes.
@@ -21,34 +25,46 @@ const (
 	nameMax    = 63
 )
 
-// Receive gives a worker the first entries that are Ready, at most limit.
+// Room returns how many more entries the Flow allows to be in flight.
+func (q *Queue) Room() int {
+	if q.Flow.Paused == state.On {
+		return 0
+	}
+	return max(0, cmp.Or(q.Flow.MaxInFlight, math.MaxInt32)-q.Count(InFlight))
+}
+
+// Offers reports whether Receive would return an entry.
+func (q *Queue) Offers() bool { return q.Count(Ready) > 0 && q.Room() > 0 }
+
+// Receive gives a worker the next entries that are Ready, at most limit, in the order of their ids.
 func (q *Queue) Receive(w Worker, limit int) (batch []Delivery) {
 	w.Name = Clip(w.Name, nameMax)
-	for len(batch) < limit {
-		_, it, ok := q.byPhase[Ready].Min()
-		if !ok {
-			break
-		}
+	for len(batch) < limit && q.Offers() {
+		it := q.nextReady()
 		// An entry that kills its workers makes its whole batch time out. The others must not be parked with it.
-		if it.timedOut && it.Attempts+1 >= q.Retries.MaxAttempts {
+		alone := it.timeouts > 1 || it.timeouts > 0 && it.Attempts+1 >= q.Retries.MaxAttempts
+		if alone {
 			if len(batch) > 0 {
 				break
 			}
 			limit = 1
 		}
 		it.Attempts++
-		it.Worker = w
+		it.Worker, it.alone, it.timedOut = w, alone, false
 		q.move(it, InFlight, q.Retries.Timeout)
-		batch = append(batch, Delivery{it.ID, it.Attempts})
+		batch = append(batch, it.delivery())
 	}
+	slices.SortFunc(batch, func(a, b Delivery) int { return cmp.Compare(a.ID, b.ID) })
 	return batch
 }
+
+func (it *Item) delivery() Delivery { return Delivery{it.ID, it.Attempts, it.alone} }
 
 // Repeat returns what is left of the batch of an earlier Receive, whose answer was lost.
 func (q *Queue) Repeat(token uint64) (batch []Delivery) {
 	for _, it := range q.batchOf(token) {
 		q.Renew(it)
-		batch = append(batch, Delivery{it.ID, it.Attempts})
+		batch = append(batch, it.delivery())
 	}
 	return batch
 }
@@ -57,8 +73,7 @@ func (q *Queue) Repeat(token uint64) (batch []Delivery) {
 func (q *Queue) Return(token uint64, after replication.EntryID) {
 	for _, it := range q.batchOf(token) {
 		if it.ID > after {
-			it.Attempts--
-			q.move(it, Ready, 0)
+			q.Postpone(it, 0)
 		}
 	}
 }
@@ -98,7 +113,15 @@ func (q *Queue) Find(id replication.EntryID, token uint64) (*Item, Verdict) {
 	}
 }
 
-// Ack finishes an Item that Find has returned.
+// FindFinished is Find for an acknowledgement, which also counts after a timeout, until the next delivery (W5).
+func (q *Queue) FindFinished(id replication.EntryID, token uint64) (*Item, Verdict) {
+	if it := q.items[id]; it != nil && it.timedOut && it.Worker.Token == token {
+		return it, Counts
+	}
+	return q.Find(id, token)
+}
+
+// Ack finishes an Item that FindFinished has returned.
 func (q *Queue) Ack(it *Item) { q.finish(it) }
 
 // Renew starts the timeout of an Item that Find has returned again. It stays as long even if the option was lowered.
@@ -109,46 +132,64 @@ const GrowingDelay time.Duration = -1
 
 // Retry ends the attempt of an Item that Find has returned as a failure.
 func (q *Queue) Retry(it *Item, delay time.Duration, why string) {
-	q.bytes -= it.size()
-	room := max(0, q.limits.Bytes/2-q.bytes-len(it.key))
-	it.Error, it.timedOut = Clip(why, min(ErrorMax, errorShort+room)), false
-	q.bytes += it.size()
+	it.timeouts = 0
+	q.fail(it, delay, why)
+}
+
+func (q *Queue) fail(it *Item, delay time.Duration, why string) {
+	q.setError(it, why)
+	if it.Attempts == 1 {
+		it.failedAt = q.Now.Clock
+	}
 	switch {
-	case it.Attempts >= q.Retries.MaxAttempts:
+	case q.isExhausted(it):
 		q.move(it, Parked, 0)
 	case delay == GrowingDelay:
-		q.move(it, Delayed, q.Retries.DelayAfter(it.Attempts))
+		q.move(it, Delayed, it.withJitter(q.Retries.DelayAfter(it.Attempts)))
 	default:
 		q.move(it, Delayed, delay)
 	}
 }
 
-// Unpark gives parked entries all their attempts again, and returns which of ids were parked.
-func (q *Queue) Unpark(ids []replication.EntryID) []replication.EntryID {
-	ids = q.parkedAmong(ids)
-	for _, id := range ids {
-		q.items[id].Attempts = 0
-		q.move(q.items[id], Ready, 0)
+// isExhausted reports whether an Item that has just failed gets no further attempt. Without Retries.For, MaxAttempts is
+// a strict limit on which programs rely, even if another entry may have killed the worker of the last attempt.
+func (q *Queue) isExhausted(it *Item) bool {
+	bystander := it.timedOut && !it.alone
+	if q.Retries.For > 0 && (bystander || q.Now.Clock-it.failedAt < q.Retries.For) {
+		return false
 	}
-	return ids
+	return it.Attempts >= q.Retries.MaxAttempts
 }
 
-// Skip gives parked entries up, and returns which of ids were parked.
-func (q *Queue) Skip(ids []replication.EntryID) []replication.EntryID {
-	ids = q.parkedAmong(ids)
-	for _, id := range ids {
-		q.finish(q.items[id])
-	}
-	return ids
+// withJitter adds up to a fifth to a delay, so that entries which have failed together do not come again together. The
+// chance is that of the worker's token.
+func (it *Item) withJitter(delay time.Duration) time.Duration {
+	const bits = 10
+	share := it.Worker.Token * (2*uint64(it.ID) + 1) >> (64 - bits)
+	return delay + delay/5*time.Duration(share)>>bits
 }
 
-// ParkedIDs lists the parked entries.
-func (q *Queue) ParkedIDs() []replication.EntryID { return q.byPhase[Parked].Keys() }
+func (q *Queue) setError(it *Item, why string) {
+	q.bytes -= it.size()
+	room := max(0, q.limits.Bytes/2-q.bytes-len(it.key))
+	it.Error = Clip(why, min(ErrorMax, errorShort+room))
+	q.bytes += it.size()
+}
 
-func (q *Queue) parkedAmong(ids []replication.EntryID) []replication.EntryID {
-	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(ids))), func(id replication.EntryID) bool {
-		return q.items[id] == nil || q.items[id].Phase != Parked
-	})
+// Postpone ends the delivery of an Item that Find has returned, which then has not been an attempt.
+func (q *Queue) Postpone(it *Item, delay time.Duration) {
+	it.Attempts--
+	if delay > 0 {
+		q.move(it, Delayed, delay)
+	} else {
+		q.move(it, Ready, 0)
+	}
+}
+
+// Park parks an Item that Find has returned, whatever attempts it has left.
+func (q *Queue) Park(it *Item, why string) {
+	q.setError(it, why)
+	q.move(it, Parked, 0)
 }
 
 // StartTimeouts begins the timeouts of the deliveries in the last record, or in a fold (W4).
@@ -179,8 +220,8 @@ func (q *Queue) Expire() {
 			q.move(it, Ready, 0)
 			continue
 		}
-		q.Retry(it, GrowingDelay, "not acknowledged within "+it.Wait.String())
-		it.timedOut = true
+		it.timedOut, it.timeouts = true, it.timeouts+1
+		q.fail(it, GrowingDelay, "not acknowledged within "+it.Wait.String())
 	}
 }
 

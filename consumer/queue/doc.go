@@ -18,17 +18,23 @@
 //
 // The rules, which server/sim checks and docs/internals/workers.md explains:
 //
-//	W1  An entry up to the cursor is done unless it is an Item, or follows the Item of its key.
+//	W1  An entry up to the cursor is done unless it is an Item, follows the Item of its key, or is in the agenda.
 //	W2  In an ordered queue a key has at most one Item, its first unfinished entry.
 //	W3  An attempt is in a record before its worker hears of it. The fold of the records is the state.
 //	W4  A timeout begins when its record is committed, and again after a fold. It is never cut short.
-//	W5  A receipt counts only while its delivery is InFlight.
+//	W5  A receipt counts only while its delivery is InFlight. An Ack also counts from a timeout to the next delivery.
 //	W6  Memory is within Limits, whatever the backlog.
+//	W7  A scheduled entry becomes an Item once: when the cursor and the horizon have both passed it.
+//	W8  An entry that is done or cancelled stays so in every queue that is rebuilt from this one.
 //
 // The files:
 //
 //	queue.go     Queue and Item                                      start here
 //	intake.go    how entries become Items: the cursor, and the next entry of a key
 //	delivery.go  what workers and timers do to an Item
+//	line.go      the turns of busy keys
+//	agenda.go    entries that wait for their due time; survey.go finds them again
+//	control.go   what people do to entries, and what trims do; cancel.go has the cancelled ones
 //	record.go    the changes as bytes, and their fold
+//	rebuild.go   a queue after a takeover, a recovery or a restore
 package queue

@@ -1,6 +1,10 @@
 package queue
 
-import "github.com/walle-log/walle/replication"
+import (
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
 
 // lane is what an Item knows of the later entries of its key, up to the cursor. Unless it is Seeking, it knows the
 // first of them, and so do the records: after a trim, no search could tell whether that one was among the trimmed.
@@ -8,6 +12,11 @@ type lane struct {
 	key     string
 	next    []replication.EntryID // the first of them
 	partial bool                  // there may be more than those
+	// behind counts them all, except for the cancelled ones. In a partial lane it is an estimate after a recovery, a
+	// trim, or the fold of records that are not extended.
+	behind  int
+	givenUp replication.EntryID // those up to this one are done without a delivery
+	turn    turn
 }
 
 // hasSeveral reports whether there may be entries that a record does not name.
@@ -19,7 +28,37 @@ func (q *Queue) Cursor() replication.EntryID { return q.cursor }
 // Full reports whether the cursor has to wait until Items are done.
 func (q *Queue) Full() bool { return len(q.items) >= q.limits.Items || q.bytes >= q.limits.Bytes }
 
-// Admit moves the cursor over the next entry. key is nil unless the queue is ordered. The queue must not be Full.
+// Jammed reports whether the queue is Full mostly of entries that no worker can finish now.
+func (q *Queue) Jammed() bool { return q.Full() && 2*(q.Count(Delayed)+q.Count(Parked)) > len(q.items) }
+
+// Entry is what a queue needs to know of an entry of its stream.
+type Entry struct {
+	ID       replication.EntryID
+	Key      []byte // nil unless the queue is ordered
+	Due      int64  // by Time.Wall; 0 means at once
+	Excluded bool   // by the filter
+}
+
+// Pass moves the cursor over the next entry. The queue must not be Full.
+func (q *Queue) Pass(e Entry) {
+	switch {
+	case e.Excluded:
+		q.cursor++
+	case e.Due == 0:
+		q.Admit(e.Key)
+	case q.agenda.horizon.before(e.slot()):
+		q.cursor++
+		q.agenda.add(e.slot(), q.Now.Wall)
+	default:
+		q.cursor++
+		// A clock that was ahead has left the horizon in the future.
+		if it := q.open(e.ID, lane{}); it != nil && e.Due > q.Now.Wall {
+			q.move(it, Delayed, time.Duration(e.Due-q.Now.Wall)*time.Microsecond)
+		}
+	}
+}
+
+// Admit is Pass for an entry that is to be delivered at once.
 func (q *Queue) Admit(key []byte) {
 	q.cursor++
 	head := q.byKey[string(key)]
@@ -27,9 +66,10 @@ func (q *Queue) Admit(key []byte) {
 		q.open(q.cursor, lane{key: string(key)})
 		return
 	}
-	if !head.hasSeveral() {
-		q.touch(head)
+	if !q.Cancelled(q.cursor) {
+		q.setBehind(head, head.behind+1)
 	}
+	q.touch(head)
 	if head.partial || len(head.next) >= q.limits.PerKey || len(head.next) > 0 && q.followers >= q.limits.Followers {
 		head.partial = true
 		return
@@ -38,13 +78,43 @@ func (q *Queue) Admit(key []byte) {
 	q.followers++
 }
 
-func (q *Queue) open(id replication.EntryID, l lane) {
+func (q *Queue) setBehind(it *Item, n int) {
+	q.behind[it.Phase] += n - it.behind
+	it.behind = n
+}
+
+// recount corrects the estimate of the entries behind an Item, as far as its lane tells.
+func (q *Queue) recount(it *Item) {
+	known := 0
+	for _, id := range it.next {
+		if !q.Cancelled(id) {
+			known++
+		}
+	}
+	if it.partial {
+		known = max(known, min(it.behind, int(q.cursor-it.ID)))
+	}
+	q.setBehind(it, known)
+}
+
+// open makes an Item of an entry whose turn has come. It returns nil if the entry was given up, unless its lane needs
+// a Search: then the Item stands in for the next entry of its key until that is found.
+func (q *Queue) open(id replication.EntryID, l lane) *Item {
+	if q.cancelled.remove(id) {
+		l.givenUp = max(l.givenUp, id)
+	}
+	if q.items[id] != nil { // only if a restored state is that of another stream
+		return nil
+	}
 	it := &Item{ID: id, Phase: Ready, lane: l}
 	if l.partial && len(l.next) == 0 {
 		it.Phase = Seeking
+	} else if id <= l.givenUp {
+		return nil
 	}
 	q.add(it)
 	q.touch(it)
+	return it
 }
 
 // finish replaces an Item that is done with the next entry of its key (W2).
@@ -53,9 +123,18 @@ func (q *Queue) finish(it *Item) {
 	q.remove(it)
 	q.touch(it)
 	q.decided = true
-	if len(it.next) > 0 {
+	l := it.lane
+	l.turn = q.line.next(l.turn, q.cursor)
+	for len(l.next) > 0 {
+		id := l.next[0]
+		l.next = l.next[1:]
 		q.followers--
-		q.open(it.next[0], lane{key: it.key, next: it.next[1:], partial: it.partial})
+		if !q.Cancelled(id) {
+			l.behind = max(0, l.behind-1)
+		}
+		if q.open(id, l) != nil {
+			return
+		}
 	}
 }
 
@@ -76,7 +155,7 @@ func (q *Queue) NextSearch() (s Search, ok bool) {
 		return s, false
 	}
 	room := min(searchLimit, q.limits.PerKey, q.limits.Followers-q.followers)
-	return Search{Key: it.key, From: id + 1, To: q.cursor, Limit: max(1, room)}, true
+	return Search{Key: it.key, From: max(id, it.givenUp) + 1, To: q.cursor, Limit: max(1, room)}, true
 }
 
 // Found takes the result of a Search.
@@ -84,5 +163,10 @@ func (q *Queue) Found(s Search, ids []replication.EntryID) {
 	it := q.byKey[s.Key]
 	it.next, it.partial = ids, len(ids) == s.Limit
 	q.followers += len(ids)
-	q.move(it, Ready, 0)
+	q.recount(it)
+	if it.ID <= it.givenUp {
+		q.finish(it)
+	} else {
+		q.move(it, Ready, 0)
+	}
 }

@@ -29,9 +29,10 @@ func (p Phase) String() string {
 
 // Worker is the receiver of a delivery.
 type Worker struct {
-	Token uint64 // a random number for each RECEIVE. With an entry's id it names one delivery
-	Name  string
-	Node  replication.NodeID
+	Token   uint64 // a random number for each RECEIVE. With an entry's id it names one delivery
+	Name    string
+	Node    replication.NodeID
+	Session uint32 // tells the workers of a node apart
 }
 
 // Item is an unfinished entry that the cursor has passed.
@@ -45,14 +46,17 @@ type Item struct {
 	Wait     time.Duration // its timeout or its delay
 
 	due      time.Duration // when Wait ends, by Time.Clock
-	timedOut bool          // the last failure was a timeout
+	failedAt time.Duration // when its first attempt failed, by Time.Clock
+	timeouts int           // since a worker last reported a failure
+	timedOut bool          // the last delivery has ended with its timeout, so an acknowledgement still counts
+	alone    bool          // as in the last Delivery
 	dirty    bool          // it is in Queue.dirty
 	lane
 }
 
 // Footprint estimates the bytes that an Item takes in memory.
 func (it *Item) Footprint() int64 {
-	const fields = 176
+	const fields = 256
 	return int64(fields + len(it.key) + len(it.Error) + len(it.Worker.Name))
 }
 
@@ -68,29 +72,42 @@ type Limits struct {
 	Bytes     int // or when their keys and errors take so much
 	Followers int // how many entries behind Items are remembered; the first behind each always is
 	PerKey    int // and how many of them for one key
+	Cancelled int // entries that are cancelled, and whose turn has not come
+	Stretches int // of the agenda
+	Stretch   int // how many ids a stretch spans until it is merged
+	Soon      int // how many of its earliest entries each stretch may remember; Followers bounds any further ones
 }
 
 // DefaultLimits returns limits with which a snapshot fits into one entry of 16 MiB.
 func DefaultLimits() Limits {
-	return Limits{Items: 1 << 16, Bytes: 4 << 20, Followers: 1 << 18, PerKey: 1 << 10}
+	return Limits{Items: 1 << 16, Bytes: 4 << 20, Followers: 1 << 18, PerKey: 1 << 10,
+		Cancelled: 1 << 18, Stretches: 1 << 12, Stretch: 1 << 10, Soon: 16}
 }
 
 // Queue is the state of one consumer. Its owner sets the exported fields before each round of decisions.
 type Queue struct {
 	Retries state.Retries
+	Flow    state.Flow
 	Now     Time
+	// Extended says that all nodes read the records of state.Version8. Only then may state arise that needs them.
+	Extended bool
 
-	ordered bool
-	limits  Limits
-	cursor  replication.EntryID
-	items   map[replication.EntryID]*Item
+	ordered   bool
+	limits    Limits
+	cursor    replication.EntryID
+	items     map[replication.EntryID]*Item
+	agenda    agenda
+	cancelled cancellations
+	kept      replication.EntryID // the first entry that is not known to be trimmed
 
 	// These follow from the items.
 	byKey     map[string]*Item // empty unless ordered
-	byPhase   [phases]btree.Map[replication.EntryID, *Item]
-	timers    *btree.BTreeG[*Item] // those that are InFlight or Delayed, by due
+	byPhase   [phases]byID[*Item]
+	timers    sorted[*Item] // those that are InFlight or Delayed, by due
 	bytes     int
 	followers int
+	behind    [phases]int // the sum of lane.behind
+	line      line        // empty unless ordered
 
 	dirty    []*Item // changed since the last record
 	decided  bool    // by more than the cursor's advance
@@ -101,11 +118,17 @@ type Queue struct {
 // New returns a queue in which all entries up to position are done.
 func New(options state.Workers, position replication.EntryID, limits Limits) *Queue {
 	sooner := func(a, b *Item) bool { return a.due < b.due || a.due == b.due && a.ID < b.ID }
-	return &Queue{
+	q := &Queue{
 		Retries: options.Retries, ordered: options.Ordered, limits: limits, cursor: position,
 		items: make(map[replication.EntryID]*Item), byKey: make(map[string]*Item),
+		Flow: options.Flow, agenda: newAgenda(limits), line: newLine(),
 		timers: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true}),
 	}
+	q.cancelled.ids = new(btree.Set[replication.EntryID])
+	for p := range q.byPhase {
+		q.byPhase[p] = new(btree.Map[replication.EntryID, *Item])
+	}
+	return q
 }
 
 // Count returns how many Items are in a phase.
@@ -126,23 +149,47 @@ func (q *Queue) Items(of ...Phase) iter.Seq[*Item] {
 func (q *Queue) all() iter.Seq[*Item] { return q.Items(Ready, InFlight, Delayed, Parked, Seeking) }
 
 // Position returns the last entry up to which all are done.
-func (q *Queue) Position() replication.EntryID { return q.first(Ready, InFlight, Delayed, Parked) - 1 }
+func (q *Queue) Position() replication.EntryID {
+	return min(q.first(Ready, InFlight, Delayed, Parked, Seeking), q.agenda.first()) - 1
+}
 
 // Needed returns the first entry that has yet to be read for a worker. If that is trimmed, the consumer is lost.
-func (q *Queue) Needed() replication.EntryID { return q.first(Ready, Delayed, Parked) }
+func (q *Queue) Needed() replication.EntryID {
+	needed := min(q.first(Ready, Delayed), q.agenda.first())
+	for it := range q.Items(Seeking) {
+		if it.ID >= needed {
+			break
+		}
+		needed = min(needed, max(it.ID, it.givenUp+1))
+	}
+	if !q.Extended {
+		return min(needed, q.first(Parked))
+	}
+	return needed
+}
 
 // Backlog sums the queue up.
 func (q *Queue) Backlog() state.Backlog {
-	return state.Backlog{InFlight: q.Count(InFlight), Delayed: q.Count(Delayed), Parked: q.Count(Parked),
-		Oldest: q.first(Ready, InFlight, Delayed)}
+	b := state.Backlog{InFlight: q.Count(InFlight), Delayed: q.Count(Delayed), Parked: q.Count(Parked),
+		Oldest: q.first(Ready, InFlight, Delayed, Seeking)}
+	if !q.Extended {
+		return b
+	}
+	b.Extended, b.Needed, b.Blocked, b.Full = true, q.Needed(), q.behind[Parked], q.Jammed()
+	passed := q.cancelled.upTo(q.cursor)
+	b.Scheduled = max(0, q.agenda.waiting-passed)
+	b.NextDue, _ = q.NextScheduled()
+	b.Finished = int(q.cursor) - len(q.items) - b.Scheduled + q.cancelled.ids.Len() - passed
+	for _, n := range q.behind {
+		b.Finished -= n
+	}
+	b.Finished = max(b.Finished, int(q.Position()))
+	return b
 }
 
-// first returns the first entry that is in one of some phases, or may become Ready by a read of the stream.
+// first returns the first entry that is in one of some phases, or else the one after the cursor.
 func (q *Queue) first(of ...Phase) replication.EntryID {
 	first := q.cursor + 1
-	if id, _, ok := q.byPhase[Seeking].Min(); ok {
-		first = id
-	}
 	for _, p := range of {
 		if id, _, ok := q.byPhase[p].Min(); ok {
 			first = min(first, id)
@@ -175,6 +222,10 @@ func (it *Item) timed() bool { return it.Phase == InFlight || it.Phase == Delaye
 
 func (q *Queue) index(it *Item) {
 	q.byPhase[it.Phase].Set(it.ID, it)
+	q.behind[it.Phase] += it.behind
+	if q.ordered && it.Phase == Ready {
+		q.line.join(it)
+	}
 	if it.timed() {
 		q.timers.Set(it)
 	}
@@ -182,6 +233,10 @@ func (q *Queue) index(it *Item) {
 
 func (q *Queue) unindex(it *Item) {
 	q.byPhase[it.Phase].Delete(it.ID)
+	q.behind[it.Phase] -= it.behind
+	if q.ordered && it.Phase == Ready {
+		q.line.leave(it)
+	}
 	if it.timed() {
 		q.timers.Delete(it)
 	}

@@ -23,7 +23,7 @@ func ordered(keys string) *Queue {
 
 func wantBatch(t *testing.T, got []Delivery, want string) {
 	t.Helper()
-	if fmt.Sprint(got) != want {
+	if strings.NewReplacer(" false", "", "true", "alone").Replace(fmt.Sprint(got)) != want {
 		t.Fatalf("entries and attempts are %v, want %s", got, want)
 	}
 }
@@ -36,21 +36,25 @@ func (q *Queue) elapse(d time.Duration) {
 // Delays must double, and an entry that kills its workers must be parked without the rest of its batch.
 func TestPoison(t *testing.T) {
 	q := ordered("aba")
-	for attempt := 1; attempt < 5; attempt++ {
+	q.Retries.MaxAttempts = 4
+	for attempt := 1; attempt < 3; attempt++ {
 		wantBatch(t, q.Receive(Worker{}, 9), fmt.Sprintf("[{1 %d} {2 %[1]d}]", attempt))
 		q.elapse(30 * time.Second)
 		q.elapse(time.Second<<(attempt-1) - 1)
 		wantBatch(t, q.Receive(Worker{}, 9), "[]")
 		q.elapse(1)
 	}
-	wantBatch(t, q.Receive(Worker{}, 9), "[{1 5}]")
-	wantBatch(t, q.Receive(Worker{}, 9), "[{2 5}]")
+	wantBatch(t, q.Receive(Worker{}, 9), "[{1 3 alone}]")
+	wantBatch(t, q.Receive(Worker{}, 9), "[{2 3 alone}]")
 	q.Ack(q.items[2])
+	q.elapse(time.Hour)
+	q.elapse(time.Hour)
+	wantBatch(t, q.Receive(Worker{}, 9), "[{1 4 alone}]")
 	q.elapse(time.Hour)
 	if q.Position() != 0 || q.Backlog() != (state.Backlog{Parked: 1, Oldest: 4}) {
 		t.Fatalf("the position is %d, with %+v", q.Position(), q.Backlog())
 	}
-	q.Skip(q.ParkedIDs())
+	q.Skip(q.IDs(Parked))
 	wantBatch(t, q.Receive(Worker{}, 9), "[{3 1}]")
 }
 
@@ -63,7 +67,7 @@ func TestFold(t *testing.T) {
 		func() { q.Admit([]byte("c")); q.elapse(29 * time.Second) },
 	} {
 		step()
-		if err := next.Fold(q.Record(i == 0)); err != nil || !bytes.Equal(next.Record(true), q.Record(true)) {
+		if err := next.Fold(q.Record(i == 0), false); err != nil || !bytes.Equal(next.Record(true), q.Record(true)) {
 			t.Fatalf("the states differ after step %d: %v", i, err)
 		}
 	}
@@ -94,7 +98,7 @@ func TestStuckKey(t *testing.T) {
 			}
 			q.Found(s, ids)
 		}
-		if got := q.Receive(Worker{}, 9); !slices.Equal(got, []Delivery{{id + 1, 1}}) || q.Position() != id {
+		if got := q.Receive(Worker{}, 9); !slices.Equal(got, []Delivery{{id + 1, 1, false}}) || q.Position() != id {
 			t.Fatalf("after entry %d come %v, at position %d", id, got, q.Position())
 		}
 	}
@@ -104,10 +108,14 @@ func TestStuckKey(t *testing.T) {
 func TestSnapshotFits(t *testing.T) {
 	q, long := ordered(""), strings.Repeat("é", ErrorMax)
 	q.Now = Time{Clock: 1 << 60, Wall: 1 << 55}
+	q.Extended = true
+	for id := range q.limits.Cancelled {
+		q.cancelled.add(replication.EntryID(id+1) << 20)
+	}
 	for i := 0; !q.Full(); i++ {
 		q.Admit(fmt.Appendf(nil, "%d", i))
 	}
-	for _, d := range q.Receive(Worker{Token: 1 << 63, Name: long, Node: ^replication.NodeID(0)}, 1<<20) {
+	for _, d := range q.Receive(Worker{Token: 1 << 63, Name: long, Node: ^replication.NodeID(0), Session: 1 << 31}, 1<<20) {
 		q.Retry(q.items[d.ID], 1<<51, long)
 	}
 	if size := len(q.Record(true)); size > 15<<20 {
@@ -121,7 +129,7 @@ func TestNeedsNoFinishedEntry(t *testing.T) {
 	before.Receive(Worker{}, 9)
 	before.Ack(before.items[2])
 	before.Ack(before.items[4])
-	if err := q.Fold(before.Record(true)); err != nil {
+	if err := q.Fold(before.Record(true), false); err != nil {
 		t.Fatal(err)
 	}
 	q.Resume(q.Cursor())

@@ -246,6 +246,7 @@ groups:
           min by (job, stream, consumer) (walle_consumer_lag_entries) > 1000
             unless max by (job, stream, consumer) (deriv(walle_consumer_lag_entries[10m])) < 0
             unless max by (job, stream, consumer) (walle_consumer_parked_entries) > 0
+            unless max by (job, stream, consumer) (walle_consumer_scheduled_entries) > 0
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -275,6 +276,15 @@ groups:
             walle status names the consumer, and walle consumer show lists the errors. Fix the cause and run
             walle consumer retry, or give the entries up with walle consumer skip.
 
+      - alert: WalleConsumerFull
+        expr: max by (job) (walle_needs_attention{problem="consumer_full"}) > 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: A consumer delivers no new entries, because too many are delayed or parked.
+          description: >-
+            walle status names it. Fix what makes them fail, and run RETRY CONSUMER … DELAYED ALL or PARKED ALL.
+
       - alert: WalleConsumerLost
         expr: max by (job) (walle_needs_attention{problem="consumer_lost"}) > 0
         for: 2m
@@ -283,7 +293,7 @@ groups:
           summary: A consumer or a replication slot has lost entries, and cannot be read.
           description: >-
             walle status names it. To go on without the entries, run ALTER CONSUMER … RESTART, or create the subscription
-            again. Drop a consumer that is no longer used.
+            again; with workers, run SKIP CONSUMER … TRIMMED. Drop a consumer that is no longer used.
 
       - alert: WalleConsumerUnconfirmed
         expr: max by (job) (walle_needs_attention{problem="consumer_unconfirmed"}) > 0
@@ -292,7 +302,7 @@ groups:
         annotations:
           summary: A consumer cannot be read until its position is confirmed.
           description: >-
-            walle status names it. Check its position, and run ALTER CONSUMER … RESTART FROM
+            walle status names it. Check its position, and run ALTER CONSUMER … RESTART FROM, or with workers CONFIRM
             (docs/operations/recover-consumers.md).
 
       - alert: WalleConsumerHolds

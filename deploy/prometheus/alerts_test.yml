@@ -289,6 +289,21 @@ tests:
         exp_samples:
           - {labels: '{alertname="WalleConsumerBehind", consumer="c", stream="s"}', value: 1}
 
+  - name: one consumer is full, and another has lag only because of scheduled entries
+    interval: 1m
+    input_series:
+      - series: 'walle_needs_attention{job="walle", instance="a", problem="consumer_full"}'
+        values: 1x30
+      - series: 'walle_consumer_lag_entries{job="walle", instance="a", consumer="d", stream="s"}'
+        values: 2000+100x30
+      - series: 'walle_consumer_scheduled_entries{job="walle", instance="a", consumer="d", stream="s"}'
+        values: 1x30
+    promql_expr_test:
+      - eval_time: 25m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleConsumerFull"}', value: 1}
+
   - name: the workers of one consumer stop, and another has lag only because of a parked entry
     interval: 1m
     input_series:

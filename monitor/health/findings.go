@@ -56,6 +56,7 @@ const (
 	ConsumerLost        Problem = "consumer_lost"
 	ConsumerUnconfirmed Problem = "consumer_unconfirmed"
 	ConsumerHolds       Problem = "consumer_holds"
+	ConsumerFull        Problem = "consumer_full"
 	ConsumerParked      Problem = "consumer_parked"
 	RestoreUnfinished   Problem = "restore_unfinished"
 	MoveStuck           Problem = "move_stuck"

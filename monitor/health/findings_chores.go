@@ -10,7 +10,7 @@ import (
 
 // IsOfConsumers reports whether a problem concerns only the readers of streams, and no node or copy.
 func (p Problem) IsOfConsumers() bool {
-	return p == ConsumerLost || p == ConsumerUnconfirmed || p == ConsumerHolds || p == ConsumerParked
+	return p == ConsumerLost || p == ConsumerUnconfirmed || p == ConsumerHolds || p == ConsumerParked || p == ConsumerFull
 }
 
 // chores reports what the nodes have found to wait for a person.
@@ -18,18 +18,25 @@ func (d *diagnosis) chores() {
 	if g := d.choresOf(ConsumerLost, d.nodes...); g.all > 0 {
 		d.add(Finding{Status: Degraded, Problem: ConsumerLost,
 			Reason: "Entries are gone that were not acknowledged by " + g.consumers() + ". A lost consumer cannot be read.",
-			NextStep: "To go on without these entries, run ALTER CONSUMER … RESTART. Drop what is no longer used, and " +
-				"create a lost slot's subscription again. walle consumer list shows them all."})
+			NextStep: "To go on without these entries, run ALTER CONSUMER … RESTART, or with workers SKIP CONSUMER … TRIMMED. " +
+				"Drop what is no longer used, and create a lost slot's subscription again. walle consumer list shows them all."})
 	}
 	if g := d.choresOf(ConsumerUnconfirmed, d.nodes...); g.all > 0 {
 		d.add(Finding{Status: Degraded, Problem: ConsumerUnconfirmed,
-			Reason:   "After a recovery or a restore, reading waits for a confirmed position of " + g.consumers() + ".",
-			NextStep: "Check each position, and run ALTER CONSUMER … RESTART FROM: see docs/operations/recover-consumers.md."})
+			Reason: "After a recovery or a restore, reading waits for a confirmed position of " + g.consumers() + ".",
+			NextStep: "Check each position, and run ALTER CONSUMER … RESTART FROM, or with workers CONFIRM: " +
+				"see docs/operations/recover-consumers.md."})
 	}
 	if g := d.choresOf(ConsumerHolds, d.nodes...); g.all > 0 {
 		d.add(Finding{Status: Degraded, Problem: ConsumerHolds,
-			Reason:   "A disk is filling up, and retention waits for " + g.consumers() + ".",
-			NextStep: "Start the reader or the subscriber. To give its entries up, run ALTER CONSUMER … SET (hold = false)."})
+			Reason: "A disk is filling up, and retention waits for " + g.consumers() + ".",
+			NextStep: "Start the reader or the subscriber. To give its entries up, run ALTER CONSUMER … SET (hold = false). " +
+				"Scheduled entries are held until they are done or cancelled."})
+	}
+	if g := d.choresOf(ConsumerFull, d.nodes...); g.all > 0 {
+		d.add(Finding{Status: Degraded, Problem: ConsumerFull,
+			Reason:   "Delayed and parked entries leave no room for new ones in " + g.consumers() + ".",
+			NextStep: "walle.deliveries has their errors. Fix the cause, and run RETRY CONSUMER … DELAYED ALL or PARKED ALL."})
 	}
 	if g := d.choresOf(ConsumerParked, d.nodes...); g.all > 0 {
 		d.add(Finding{Problem: ConsumerParked, Reason: "Entries have failed in all attempts, and are parked by " + g.consumers() + ".",

@@ -74,7 +74,11 @@ func (w *consumerWatch) findParked(ctx context.Context, snapshot *state.Snapshot
 		if !d.HasWorkers() {
 			continue
 		}
-		if p, ok := w.cfg.Catalog.KnownProgress(ctx, d); ok && p.Parked > 0 {
+		p, ok := w.cfg.Catalog.KnownProgress(ctx, d)
+		if ok && p.Full {
+			found.add(ConsumerFull, d.ID)
+		}
+		if ok && p.Parked > 0 {
 			found.add(ConsumerParked, d.ID)
 		}
 	}

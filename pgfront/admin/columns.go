@@ -239,6 +239,10 @@ func explainColumns(stream string, err error) error {
 			"column name \"%s\" is reserved: another column of shared stream \"%s\" has had it", column, stream).
 			WithDetail("A client that repeats an INSERT would not recognize its own row.").
 			WithHint("Choose another name.")
+	case state.ColumnConsumed:
+		return pgerror.Newf(pgerrcode.DependentObjectsStillExist,
+			"cannot drop column \"%s\" of stream \"%s\" because a consumer depends on it", column, stream).
+			WithHint("Drop that consumer first. The columns due and filter of walle.consumers tell which it is.")
 	case state.ColumnsTooMany:
 		return pgerror.Newf(pgerrcode.TooManyColumns, "tables can have at most %d columns", state.ColumnsMax)
 	case state.ColumnsAllDropped:

@@ -26,27 +26,26 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	if err != nil {
 		return err
 	}
-	req := consumer.CreateRequest{Stream: stream, From: from}
-	req.Name, req.IfNotExists, req.Owner = stmt.Consumer, stmt.IfNotExists, s.Role()
-	req.Workers, err = readWorkers(stmt, stream)
-	for _, opt := range stmt.Options {
-		err = cmp.Or(err, readConsumerOption(&req, stmt, opt))
-	}
-	if err = cmp.Or(err, CheckLease(req.Lease, req.MaxLease)); err == nil && req.Hold {
-		err = mayHold(s, stream)
-	}
-	if err = cmp.Or(err, mayCreateConsumer(s, req)); err != nil {
+	req, err := readConsumer(ctx, s, stmt, stream)
+	if err != nil {
 		return err
 	}
-	if err := checkNewConsumer(ctx, s, stmt, req); err != nil {
+	req.From = from
+	if err := cmp.Or(mayCreateConsumer(s, req), checkNewConsumer(ctx, s, stmt, req)); err != nil {
 		return err
 	}
-	d, created, err := s.Cluster().Consumers().Create(ctx, req)
+	if hasOption(stmt, "queue") {
+		return restoreQueue(ctx, s, stmt, req)
+	}
+	d, created, err := createConsumer(ctx, s, req)
 	switch {
 	case err != nil:
 	case created:
+		if d.HasWorkers() {
+			noticeRetries(s, d)
+		}
 		WarnFewMembers(s, d)
-		if !choosesHold(stmt) {
+		if !hasOption(stmt, "hold") {
 			warnUnheld(s, d, stream.Retention)
 		}
 		if stmt.IfNotExists && from == consumer.End {
@@ -57,14 +56,50 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 			req.Name, stream.Name).WithHint("Consumers of all streams share one namespace. Choose another name.")
 	case req.Workers != nil && !d.HasWorkers():
 		return pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, but has one reader", req.Name)
+	case req.Workers != nil && selectsOthers(req.Workers, d.Consumer.Workers):
+		return pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, but with another due or WHERE", req.Name).
+			WithHint("These cannot be changed. Choose another name.")
 	default:
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists, skipping", req.Name))
 	}
 	return err
 }
 
-func choosesHold(stmt *sql.CreateConsumer) bool {
-	return slices.ContainsFunc(stmt.Options, func(o sql.Option) bool { return o.Name == "hold" })
+// createConsumer creates a consumer. With IF NOT EXISTS, a role that may not hold entries still finds one that does.
+func createConsumer(ctx context.Context, s Session, req consumer.CreateRequest) (d state.Desc, created bool, err error) {
+	refusal := mayHold(s, req.Stream)
+	if !req.Hold || refusal == nil {
+		return s.Cluster().Consumers().Create(ctx, req)
+	}
+	d, exists, err := s.Cluster().Catalog.FreshConsumer(ctx, req.Name)
+	if err == nil && !(exists && req.IfNotExists) {
+		err = refusal
+	}
+	return d, false, err
+}
+
+// readConsumer reads the options and the filter of CREATE CONSUMER.
+func readConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, stream state.Desc) (req consumer.CreateRequest, err error) {
+	req.Stream, req.Name, req.IfNotExists, req.Owner = stream, stmt.Consumer, stmt.IfNotExists, s.Role()
+	req.Workers, err = readWorkers(stmt, stream)
+	req.Hold = hasOption(stmt, "due")
+	for _, opt := range stmt.Options {
+		err = cmp.Or(err, readConsumerOption(&req, stmt, opt))
+	}
+	switch err = cmp.Or(err, CheckLease(req.Lease, req.MaxLease)); {
+	case err != nil:
+	case hasOption(stmt, "due") && !req.Hold:
+		err = errDueUnheld
+	case stmt.Filter != nil && req.Workers == nil:
+		err = pgerror.Unsupported("WHERE for a consumer with one reader").WithHint("Add the option readers = 'any'.")
+	case stmt.Filter != nil:
+		req.Workers.Filter, err = readFilter(ctx, s, stream, stmt.Filter)
+	}
+	return req, err
+}
+
+func hasOption(stmt *sql.CreateConsumer, name string) bool {
+	return slices.ContainsFunc(stmt.Options, func(o sql.Option) bool { return o.Name == name })
 }
 
 // warnSkipped tells which entries a new consumer skips. With IF NOT EXISTS it may replace one that has gone.
@@ -132,7 +167,7 @@ func mayHold(s Session, stream state.Desc) error {
 		return nil
 	}
 	return pgerror.Newf(pgerrcode.InsufficientPrivilege, "must be owner of the stream to hold its entries").
-		WithHint("The stream's owner can use ALTER CONSUMER … SET (hold = true).")
+		WithHint("The stream's owner can use ALTER CONSUMER … SET (hold = true), or create a consumer with the option due.")
 }
 
 // DropConsumer runs DROP CONSUMER.
@@ -174,16 +209,34 @@ func AlterConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) (err
 	case sql.RecoverStream:
 		err = recoverStream(ctx, s, name, action.Nodes)
 	case sql.SetOwner:
-		var d state.Desc
-		if d, err = ownConsumer(ctx, s, name); err == nil {
-			err = changeRights(ctx, s, true, func(e *rights.Edit) error {
-				return e.SetConsumerOwner(d.ForRights(), roleName(e, action.To))
-			})
-		}
+		err = changeRights(ctx, s, true, func(e *rights.Edit) error {
+			d, err := ownConsumer(ctx, s, name) // as in GrantConsumer
+			if err != nil {
+				return err
+			}
+			return e.SetConsumerOwner(d.ForRights(), roleName(e, action.To))
+		})
 	default:
 		err = changeConsumer(ctx, s, stmt)
 	}
 	return skipMissing(s, stmt.Consumer, stmt.IfExists, err)
+}
+
+// GrantConsumer runs GRANT and REVOKE USAGE ON CONSUMER.
+func GrantConsumer(ctx context.Context, s Session, stmt *sql.GrantConsumer) error {
+	if err := s.Cluster().Catalog.Requires(ctx, state.Version8, "A grant on a consumer"); err != nil {
+		return err
+	}
+	return changeRights(ctx, s, stmt.Revoke, func(e *rights.Edit) error {
+		d, err := ownConsumer(ctx, s, state.Ref{Name: stmt.Consumer, Consumer: true}) // its grants are no older than e
+		if err != nil {
+			return err
+		}
+		if d.Consumer.Plugin != "" {
+			return pgerror.Unsupported("%s on a replication slot", stmt.Tag()).WithHint("Make a group role its owner.")
+		}
+		return e.GrantConsumer(d.ForRights(), roleNames(e, stmt.Roles), stmt.Revoke)
+	})
 }
 
 // RestartConsumer runs ALTER CONSUMER … RESTART, and returns the consumer; zero if it was skipped.
@@ -222,7 +275,7 @@ func ownConsumer(ctx context.Context, s Session, name state.Ref) (state.Desc, er
 	return d, nil
 }
 
-// changeConsumer carries out ALTER CONSUMER with SET, RESET or RENAME.
+// changeConsumer carries out ALTER CONSUMER with SET, RESET, CONFIRM or RENAME.
 func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) error {
 	a, err := readAlteration(state.Ref{Name: stmt.Consumer, Consumer: true}, stmt, stmt.Action)
 	if err != nil {
@@ -236,8 +289,11 @@ func changeConsumer(ctx context.Context, s Session, stmt *sql.AlterConsumer) err
 	}
 	a.Guard = func(d state.Desc) error {
 		err := s.MustOwn(d)
-		if err == nil && a.Retries != (state.Retries{}) && !d.HasWorkers() {
+		if err == nil && (a.Retries != state.Retries{} || a.Flow != state.Flow{} || a.Confirm) && !d.HasWorkers() {
 			return errNoWorkers
+		}
+		if err == nil && a.Hold == state.Off && d.HasWorkers() && d.Consumer.Workers.Due != 0 {
+			return errDueUnheld
 		}
 		if err == nil && sets && a.Lease != 0 {
 			err = CheckLease(a.Lease, cmp.Or(a.MaxLease, d.MaxLease))

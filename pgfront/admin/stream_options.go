@@ -104,6 +104,8 @@ func readAlteration(name state.Ref, stmt sql.Statement, action sql.AlterAction) 
 	switch action := action.(type) {
 	case sql.RenameStream:
 		a.Rename = action.To
+	case sql.ConfirmConsumer:
+		a.Confirm = true
 	case sql.SetOptions:
 		for _, opt := range action.Options {
 			o, err := findOption(name, stmt, opt, "set")

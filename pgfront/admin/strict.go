@@ -88,7 +88,7 @@ func checkNewConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, 
 	if _, exists, err := s.Cluster().Catalog.FreshConsumer(ctx, req.Name); exists || err != nil {
 		return err
 	}
-	if req.Workers != nil && req.Stream.Retention.Age > 0 && !choosesHold(stmt) {
+	if req.Workers != nil && req.Stream.Retention.Age > 0 && !req.Hold && !hasOption(stmt, "hold") {
 		return s.Hazards().Refuse(hazard.UnheldParked, errUnheld(req.Name).WithHint("Add the option hold = true."))
 	}
 	if !req.IfNotExists || req.From != consumer.End {

@@ -9,6 +9,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/plural"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -19,7 +20,7 @@ import (
 // WaitMax is the longest timeout, delay or wait of a worker.
 const WaitMax = 30 * 24 * time.Hour
 
-// attemptsMax is the highest max_attempts.
+// attemptsMax is the highest max_attempts or max_in_flight.
 const attemptsMax = 1_000_000_000
 
 // retryOptions are the options of a consumer with workers that ALTER can change.
@@ -32,19 +33,22 @@ var retryOptions = map[string]streamOption{
 		func(a *alteration, v time.Duration) { a.Retries.Delay = v }),
 	"max_retry_delay": option(waitOption, state.DefaultRetries().MaxDelay, ofAll,
 		func(a *alteration, v time.Duration) { a.Retries.MaxDelay = v }),
+	"retry_for":     option(waitOption, state.NoLimit, ofAll, func(a *alteration, v time.Duration) { a.Retries.For = v }),
+	"max_in_flight": option(attemptsOption, state.NoLimit, ofAll, func(a *alteration, v int) { a.Flow.MaxInFlight = v }),
+	"paused":        option(flagOption, false, ofAll, func(a *alteration, v bool) { a.Flow.Paused = state.SwitchTo(v) }),
 }
 
 // isWorkerOption reports whether an option makes, or needs, a consumer with workers.
 func isWorkerOption(opt sql.Option) bool {
 	_, retries := retryOptions[opt.Name]
-	return retries || opt.Name == "readers" || opt.Name == "ordered"
+	return retries || slices.Contains([]string{"readers", "ordered", "due", "queue", "queue_tail"}, opt.Name)
 }
 
 // readWorkers reads those options of CREATE CONSUMER. It returns nil for a consumer with one reader.
 func readWorkers(stmt *sql.CreateConsumer, stream state.Desc) (w *state.Workers, err error) {
 	_, keyed := stream.Schema.KeyIndex()
 	if slices.ContainsFunc(stmt.Options, func(o sql.Option) bool { return o.Name == "readers" && o.Value == "any" }) {
-		w = &state.Workers{Ordered: keyed, Retries: state.DefaultRetries()}
+		w = &state.Workers{Ordered: keyed && !hasOption(stmt, "due"), Retries: state.DefaultRetries()}
 	}
 	for _, opt := range stmt.Options {
 		switch {
@@ -57,16 +61,50 @@ func readWorkers(stmt *sql.CreateConsumer, stream state.Desc) (w *state.Workers,
 			if w.Ordered, err = flagOption(stmt, opt); w.Ordered && !keyed {
 				err = sql.OptionError(stmt, opt, "option \"ordered\" needs a stream with a key")
 			}
+		case opt.Name == "due":
+			w.Due, err = dueColumn(stream, opt)
+		case opt.Name == "queue", opt.Name == "queue_tail": // see readSaved
 		default:
 			var a alteration
 			err = retryOptions[opt.Name].set(&a, stmt, opt)
-			w.Retries = w.With(a.Retries)
+			w = w.With(a.Retries, a.Flow)
 		}
 		if err != nil {
 			return nil, err
 		}
 	}
+	if w != nil && w.Ordered && w.Due != 0 {
+		return nil, pgerror.Newf(pgerrcode.InvalidParameterValue, "a consumer with the option \"due\" cannot be ordered").
+			WithDetail("An entry that is due next year would hold up all later ones of its key.").WithHint("Leave \"ordered\" out.")
+	}
 	return w, nil
+}
+
+// noticeRetries tells when a new consumer gives up on an entry that fails at once each time.
+func noticeRetries(s Session, d state.Desc) {
+	r, seconds := d.Consumer.Workers.Retries, 0.0
+	for attempt := 1; attempt < r.MaxAttempts; attempt++ {
+		delay := r.DelayAfter(attempt)
+		if delay >= r.MaxDelay {
+			seconds += delay.Seconds() * float64(r.MaxAttempts-attempt)
+			break
+		}
+		seconds += delay.Seconds()
+	}
+	after := plural.Count(r.MaxAttempts, "attempt", "attempts")
+	switch {
+	case r.For.Seconds() > seconds:
+		after = "it has failed for " + r.For.String()
+	case seconds > WaitMax.Seconds():
+		after += fmt.Sprintf(", about %.0f days", seconds/(24*60*60))
+	case seconds > 0:
+		after += ", about " + time.Duration(seconds*float64(time.Second)).Round(time.Millisecond).String()
+	}
+	notice := pgerror.Newf(pgerrcode.SuccessfulCompletion, "consumer \"%s\" parks a failing entry after %s", d.Name, after)
+	if r == state.DefaultRetries() {
+		notice = notice.WithHint("To outlast an outage, use ALTER CONSUMER %s SET (retry_for = '1d').", quote.Name(d.Name))
+	}
+	s.Notice("NOTICE", notice)
 }
 
 // warnUnheld warns if retention may trim the parked entries of a consumer, which happens even if its workers keep up.
@@ -82,7 +120,7 @@ func losesParked(d state.Desc, r state.Retention) bool {
 
 func errUnheld(name string) *pgerror.Error {
 	return pgerror.Newf(pgerrcode.Warning, "retention does not wait for the parked entries of consumer \"%s\"", name).
-		WithDetail("Once one is trimmed, RECEIVE fails for all workers.").
+		WithDetail("Once one is trimmed, it cannot be retried, and neither can the trimmed entries behind it.").
 		WithHint("The stream's owner can use ALTER CONSUMER %s SET (hold = true).", quote.Name(name))
 }
 
@@ -112,7 +150,9 @@ func findRetryOption(opt sql.Option) (streamOption, error) {
 		return o, nil
 	}
 	return o, pgerror.Newf(pgerrcode.FeatureNotSupported, "option \"%s\" of a consumer cannot be changed", opt.Name).
-		WithHint("Create another consumer with that option, FROM the entry after this one's entry_id.")
+		WithHint("Create another consumer with that option, FROM the entry after this one's entry_id. " +
+			"Wait until this one's lag is 0, or finished entries may run again.")
 }
 
-var errNoWorkers = pgerror.Newf(pgerrcode.InvalidParameterValue, "only a consumer with readers = 'any' has timeouts and retries")
+var errNoWorkers = pgerror.Newf(pgerrcode.InvalidParameterValue, "only a consumer with readers = 'any' has timeouts and retries").
+	WithDetail("Nor can a consumer with one reader be paused, limited, or confirmed without RESTART.")

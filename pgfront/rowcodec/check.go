@@ -19,7 +19,7 @@ func Check(schema *state.Schema) error {
 			_, err = ReadValue(&c, c.Default)
 		}
 		if err == nil && i+1 == schema.Key {
-			err = checkKey(c)
+			err = CheckKey(c)
 		}
 		if err == nil && i+1 == schema.Version {
 			err = checkVersion(c)
@@ -51,8 +51,8 @@ func CheckType(column string, t datum.OID) error {
 	return nil
 }
 
-// checkKey accepts the types whose equal values have equal bytes, since the index compares bytes.
-func checkKey(c state.Column) error {
+// CheckKey accepts the types whose equal values have equal bytes, since the index compares bytes.
+func CheckKey(c state.Column) error {
 	switch t := datum.OID(c.Type); {
 	case datum.IsInteger(t), datum.IsMoment(t), t == datum.NumericOID && c.Typmod >= 0:
 	case t == datum.TextOID, t == datum.VarcharOID, t == datum.ByteaOID, t == datum.UUIDOID:

@@ -11,8 +11,12 @@ var consumerVerbs = []Syntax{
 	NewSyntax[Receipts]("ACK CONSUMER").afterName("receipts"),
 	NewSyntax[Receipts]("RENEW CONSUMER").afterName("receipts"),
 	NewSyntax[Receipts]("RETRY CONSUMER").afterName("receipts"),
-	NewSyntax[Parked]("RETRY CONSUMER"),
-	NewSyntax[Parked]("SKIP CONSUMER"),
+	NewSyntax[Receipts]("POSTPONE CONSUMER"),
+	NewSyntax[Receipts]("PARK CONSUMER"),
+	NewSyntax[Control]("RETRY CONSUMER"),
+	NewSyntax[Control]("SKIP CONSUMER"),
+	NewSyntax[GrantConsumer]("GRANT USAGE ON CONSUMER"),
+	NewSyntax[GrantConsumer]("REVOKE USAGE ON CONSUMER"),
 	NewSyntax[AckConsumer]("ACK CONSUMER"),
 	NewSyntax[ClaimStream]("CLAIM CONSUMER"),
 	NewSyntax[RenewStream]("RENEW CONSUMER"),
@@ -30,7 +34,7 @@ func (p *Parser) claimedName(stmt Statement) Name {
 	return p.Name()
 }
 
-// CreateConsumer is CREATE CONSUMER [IF NOT EXISTS] c ON s [FROM …] [WITH (…)].
+// CreateConsumer is CREATE CONSUMER [IF NOT EXISTS] c ON s [FROM …] [WITH (…)] [WHERE …].
 type CreateConsumer struct {
 	Source
 	Consumer    string
@@ -38,6 +42,7 @@ type CreateConsumer struct {
 	Stream      Name
 	From        Start
 	Options     []Option
+	Filter      *Filter // nil without WHERE
 }
 
 // Start is FROM n or FROM END. The zero value stands for the first entry that is kept.
@@ -46,8 +51,8 @@ type Start struct {
 	End   bool
 }
 
-// AlterConsumer is ALTER CONSUMER [IF EXISTS] c followed by RestartConsumer, or by an action of ALTER STREAM that is not
-// about columns.
+// AlterConsumer is ALTER CONSUMER [IF EXISTS] c followed by RestartConsumer, ConfirmConsumer, or an action of ALTER
+// STREAM that is not about columns. PAUSE and RESUME set the option paused.
 type AlterConsumer struct {
 	Source
 	Consumer string
@@ -59,6 +64,19 @@ type AlterConsumer struct {
 type RestartConsumer struct{ From Start }
 
 func (RestartConsumer) alterAction() {}
+
+// ConfirmConsumer is CONFIRM.
+type ConfirmConsumer struct{}
+
+func (ConfirmConsumer) alterAction() {}
+
+// GrantConsumer is GRANT USAGE ON CONSUMER c TO role, …, or REVOKE … FROM role, ….
+type GrantConsumer struct {
+	Source
+	Consumer string
+	Revoke   bool
+	Roles    []Role
+}
 
 // DropConsumer is DROP CONSUMER [IF EXISTS] c.
 type DropConsumer struct {
@@ -82,15 +100,40 @@ func (s *CreateConsumer) Parse(p *Parser) {
 	if p.Maybe("with") {
 		s.Options = p.Options()
 	}
+	if p.Maybe("where") {
+		s.Filter = p.filter()
+	}
 }
 
 func (s *AlterConsumer) Parse(p *Parser) {
 	s.IfExists = p.Maybe("if", "exists")
 	s.Consumer = p.Identifier()
-	if p.Maybe("restart") {
+	switch {
+	case p.Maybe("restart"):
 		s.Action = RestartConsumer{From: p.start()}
-	} else if s.Action = p.alterAction(); s.Action == nil {
-		p.Unexpected()
+	case p.Maybe("confirm"):
+		s.Action = ConfirmConsumer{}
+	case p.Maybe("pause"):
+		s.Action = SetOptions{Options: []Option{{Name: "paused", Kind: OptionBool, Value: "true"}}}
+	case p.Maybe("resume"):
+		s.Action = ResetOptions{Options: []Option{{Name: "paused"}}}
+	default:
+		if s.Action = p.alterAction(); s.Action == nil {
+			p.Unexpected()
+		}
+	}
+}
+
+func (s *GrantConsumer) Parse(p *Parser) {
+	s.tag, _, _ = strings.Cut(s.tag, " ")
+	s.Consumer, s.Revoke = p.Identifier(), s.tag == "REVOKE"
+	if s.Revoke {
+		p.Expect("from")
+	} else {
+		p.Expect("to")
+	}
+	for more := true; more && p.err == nil; more = p.maybePunct(',') {
+		s.Roles = append(s.Roles, p.role())
 	}
 }
 
@@ -117,5 +160,6 @@ func (p *Parser) start() Start {
 
 func (s *CreateConsumer) Object() string { return s.Consumer }
 func (s *AlterConsumer) Object() string  { return s.Consumer }
+func (s *GrantConsumer) Object() string  { return s.Consumer }
 func (s *DropConsumer) Object() string   { return s.Consumer }
 func (s *AckConsumer) Object() string    { return s.Consumer }

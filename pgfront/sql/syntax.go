@@ -73,7 +73,8 @@ func (p piece) beginsWith(words []string) bool {
 func (p piece) hasOwnVerb() bool {
 	verb := p.tokens[0]
 	return p.isWord(verb, "claim") || p.isWord(verb, "renew") || p.isWord(verb, "trim") || p.isWord(verb, "tail") ||
-		p.isWord(verb, "ack") || p.isWord(verb, "retry") || p.isWord(verb, "skip")
+		p.isWord(verb, "ack") || p.isWord(verb, "retry") || p.isWord(verb, "skip") ||
+		p.isWord(verb, "postpone") || p.isWord(verb, "park")
 }
 
 // parseOwn reads a statement of WALLE's own grammar.

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/pgfront/cluster"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -25,7 +24,10 @@ var consumersDesc = relation.SystemDesc("consumers", firstOID+30,
 	text("readers"), column("ordered", datum.BoolOID), bigint("timeout_ms"), bigint("max_attempts"),
 	bigint("retry_delay_ms"), bigint("max_retry_delay_ms"),
 	bigint("in_flight"), bigint("delayed"), bigint("parked"), column("oldest_waiting_at", datum.TimestamptzOID),
-	column("standbys", datum.TextArrayOID), column("standby_nodes", datum.TextArrayOID))
+	column("standbys", datum.TextArrayOID), column("standby_nodes", datum.TextArrayOID),
+	column("paused", datum.BoolOID), text("due"), text("filter"), bigint("retry_for_ms"), bigint("max_in_flight"),
+	bigint("unfinished"), bigint("waiting"), bigint("scheduled"), column("next_due_at", datum.TimestamptzOID),
+	bigint("workers"), column("grantees", datum.TextArrayOID))
 
 // Columns of walle.consumers. For all but the first two, other nodes are asked.
 const (
@@ -36,6 +38,9 @@ const (
 	consumerInFlight, consumerDelayed, consumerParked         = 29, 30, 31
 	consumerOldest                                            = 32
 	consumerStandbys, consumerStandbyNodes                    = 33, 34
+	consumerReaders, consumerPaused                           = 23, 35
+	consumerUnfinished, consumerNextDue                       = 40, 43
+	consumerWorkers, consumerGrantees                         = 44, 45
 )
 
 // consumerTable is walle.consumers. A query for some names, or for some streams, asks about no other consumers.
@@ -78,30 +83,37 @@ func consumersFor(snapshot *state.Snapshot, keys []relation.IndexKey) (list []st
 
 // listConsumers lists consumers. One whose replicas do not answer in time is shown as unavailable.
 func (w *schema) listConsumers(ctx context.Context, l listing) ([][]query.Value, error) {
-	positions := l.needs(consumerEntry, consumerLag) || l.needs(consumerState, consumerState) ||
+	census := l.needs(consumerOldest, consumerOldest) || l.needs(consumerUnfinished, consumerNextDue)
+	positions := census || l.needs(consumerEntry, consumerLag) || l.needs(consumerState, consumerState) ||
 		l.needs(consumerAckedAt, consumerAckedAt) || l.needs(consumerInFlight, consumerOldest)
 	readers := l.needs(consumerReader, consumerState) || l.needs(consumerTerm, consumerNode) ||
-		l.needs(consumerStandbys, consumerStandbyNodes)
+		l.needs(consumerStandbys, consumerStandbyNodes) || l.needs(consumerWorkers, consumerWorkers)
 	bounded, cancel := context.WithTimeout(ctx, boundsTimeout+timeoutPerConsumer*time.Duration(len(l.streams)))
 	defer cancel()
 	var stale map[replication.StreamID]bool
-	if l.needs(consumerLag, consumerLag) || l.needs(consumerState, consumerState) || l.needs(consumerOldest, consumerOldest) {
+	if l.needs(consumerLag, consumerLag) || l.needs(consumerState, consumerState) || census {
 		stale = w.refreshStreams(bounded, l)
 	}
 	linearizable := w.session.Linearizable()
 	rows := make([][]query.Value, len(l.streams))
 	return rows, cluster.InParallel(ctx, len(rows), func(i int) {
 		d := l.streams[i]
-		row := append(w.consumerRow(l.snapshot, d), workerColumns(d.Consumer.Workers)...)
+		row := make([]query.Value, len(consumersDesc.Columns))
+		copy(row, w.consumerRow(l.snapshot, d))
+		row[consumerGrantees] = datum.TextArray(l.snapshot.Rights().Grantees(&d.Access))
 		rows[i] = row
 		if readers {
 			w.addReader(bounded, l, d, row)
 		}
+		if d.HasWorkers() {
+			w.addWorkers(bounded, l, d, row)
+		}
 		if positions {
-			w.addPosition(bounded, d, row)
+			w.addPosition(bounded, d, row, census)
 		}
 		if linearizable && stale[d.Consumer.Stream] { // a lag of 0 would say that the consumer has caught up
 			row[consumerLag], row[consumerOldest], row[consumerState] = datum.Null, datum.Null, datum.String("unavailable")
+			clear(row[consumerUnfinished : consumerNextDue+1])
 		}
 		if l.needs(consumerCopies, consumerCopies) && bounded.Err() == nil {
 			row[consumerCopies] = number(w.cluster.CopiesOf(bounded, d, cluster.AnyNode).Count(l.snapshot, d))
@@ -154,29 +166,7 @@ func (w *schema) consumerRow(snapshot *state.Snapshot, d state.Desc) []query.Val
 		datum.Null, textOrNull(d.Consumer.Plugin), id, milliseconds(d.ClaimLease()),
 		datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members)), datum.Time(d.CreatedAt), datum.Null,
 		limit(d.MaxLease.Milliseconds()), start, datum.Time(d.Consumer.StartedAt), former,
-		number(d.ID), datum.Time(d.Consumer.NamedAt),
-	}
-}
-
-// workerColumns are the columns from readers on, as far as the catalog has them.
-func workerColumns(o *state.Workers) []query.Value {
-	row := slices.Repeat([]query.Value{datum.Null}, 12)
-	row[0] = datum.String("one")
-	if o != nil {
-		copy(row, []query.Value{datum.String("any"), datum.Bool(o.Ordered), milliseconds(o.Timeout), number(o.MaxAttempts),
-			milliseconds(o.Delay), milliseconds(o.MaxDelay)})
-	}
-	return row
-}
-
-func (w *schema) addBacklog(ctx context.Context, status consumer.Status, row []query.Value) {
-	row[consumerInFlight], row[consumerDelayed] = number(status.InFlight), number(status.Delayed)
-	row[consumerParked] = number(status.Parked)
-	if row[consumerStream].IsNull() { // the session does not see the stream
-		return
-	}
-	if since, err := w.cluster.Consumers().WaitingSince(ctx, status.Stream, status.Backlog); err == nil && !since.IsZero() {
-		row[consumerOldest] = datum.Time(since)
+		number(d.ID), datum.Time(d.Consumer.NamedAt), datum.String("one"),
 	}
 }
 
@@ -190,7 +180,7 @@ func (w *schema) addReader(ctx context.Context, l listing, d state.Desc, row []q
 	}
 }
 
-func (w *schema) addPosition(ctx context.Context, d state.Desc, row []query.Value) {
+func (w *schema) addPosition(ctx context.Context, d state.Desc, row []query.Value, census bool) {
 	if d.Consumer.Stream == 0 {
 		row[consumerState] = datum.String("unbound")
 		return
@@ -205,7 +195,7 @@ func (w *schema) addPosition(ctx context.Context, d state.Desc, row []query.Valu
 		row[consumerLag] = number(status.Lag)
 	}
 	if d.HasWorkers() {
-		w.addBacklog(ctx, status, row)
+		w.addBacklog(ctx, status.Progress, row, census)
 	}
 	if !status.AckedAt.IsZero() {
 		row[consumerAckedAt] = datum.Time(status.AckedAt)

@@ -64,12 +64,16 @@ func (r *deliveryRows) Next(ctx context.Context) bool {
 	if it.Wait > 0 {
 		due = datum.Time(since.Add(it.Wait))
 	}
+	worker, node := datum.Null, datum.Null
+	if it.Worker != (queue.Worker{}) {
+		worker, node = datum.String(it.Worker.Name), datum.String(cluster.NodeName(r.snapshot, it.Worker.Node))
+	}
 	if r.errors {
 		failure = textOrNull(it.Error)
 	}
 	r.items, r.row = r.items[1:], []query.Value{
 		datum.String(r.name), number(it.ID), datum.String(it.Phase.String()), number(it.Attempts),
-		datum.String(it.Worker.Name), datum.String(cluster.NodeName(r.snapshot, it.Worker.Node)), datum.Time(since), due, failure,
+		worker, node, datum.Time(since), due, failure,
 	}
 	return true
 }
@@ -86,7 +90,7 @@ func (r *deliveryRows) load(ctx context.Context, d state.Desc) error {
 	var items []*queue.Item
 	var bytes int64
 	for it := range q.Items(queue.Ready, queue.InFlight, queue.Delayed, queue.Parked) {
-		if it.Attempts > 0 {
+		if it.Attempts > 0 || it.Phase != queue.Ready {
 			items, bytes = append(items, it), bytes+it.Footprint()
 		}
 	}

@@ -27,6 +27,8 @@ type Session interface {
 	Sees(*state.Desc) bool
 	// MayConsume reports whether the session may receive the entries of a consumer.
 	MayConsume(*state.Desc) bool
+	// MaySelect reports whether the session may read the entries of a stream.
+	MaySelect(*state.Desc) bool
 	// FreshCatalog returns the catalog with all changes up to now, or an error.
 	FreshCatalog(context.Context) (*state.Snapshot, error)
 	// KnownCatalog falls back to what this node knows, and warns the client of that.
@@ -77,6 +79,7 @@ func Relations(view *cluster.View, session Session) []relation.Relation {
 		relation.TableFunc(metricsDesc, w.listMetrics),
 		consumerTable{w},
 		deliveryTable{w},
+		queueTable{w},
 		relation.TableFunc(archiveDesc, w.listArchive),
 	}
 }

@@ -38,7 +38,7 @@ func rowsOf(schema *state.Schema, payloads [][]byte) (rows [][]byte) {
 		b.Add(parsePayload(data).key())
 		b.Add(data)
 		for _, column := range schema.Columns[firstAdded:] {
-			b.Add(defaultField(column))
+			b.Add(parsePayload(data).field(column))
 		}
 		rows = append(rows, b.Bytes())
 	}
@@ -141,7 +141,7 @@ func (w *world) checkColumns(d state.Desc, entries []replication.Entry) {
 	for _, e := range entries {
 		for i := firstAdded; i < len(d.Schema.Columns); i++ {
 			value, err := row.Field(e.Data, i)
-			if err != nil || value != nil && i+1 != d.Schema.Version && !bytes.HasPrefix(value, tagOf(d.Schema.Columns[i])) {
+			if err != nil || value != nil && d.Schema.Columns[i].Tag != 0 && !bytes.HasPrefix(value, tagOf(d.Schema.Columns[i])) {
 				w.fail("columns are as told", "entry %v of stream %d has %x for %v (%v)", e, d.ID, value, d.Schema.Columns[i], err)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -19,6 +20,7 @@ const (
 	noneOvertakes = "no entry overtakes one of its key"
 	doneStaysDone = "no acknowledged entry comes again"
 	receiptsCount = "a receipt counts for its timeout"
+	onlySelected  = "no entry comes early, or against the filter"
 )
 
 // job is a delivery, as its worker sees it.
@@ -55,14 +57,51 @@ func (j *job) history() string {
 
 // jobs knows what workers have done and were told, and checks that at once.
 type jobs struct {
-	mu  sync.Mutex // guards the rest, and the jobs
-	all []*job
-	// A CREATE or a RESTART leaves out the entries that are trimmed.
+	mu       sync.Mutex // guards the rest, and the jobs
+	all      []*job
+	cancels  []*cancellation
+	replayed atomic.Bool // a RESTART has begun
+	// A CREATE, a RESTART or a SKIP … TRIMMED leaves out the entries that are trimmed.
 	starting  int                                          // how many are under way
 	startedAt map[replication.StreamID]replication.EntryID // the last entry after the latest one
 }
 
-// beginStart records the beginning of a CREATE or a RESTART, and returns what records its end.
+// cancellation is a statement that cancels an entry.
+type cancellation struct {
+	log   replication.StreamID
+	entry replication.EntryID
+	done  time.Duration // when it was known to have counted; 0 if it is not
+}
+
+func (js *jobs) beginCancel(w *world, log state.Desc, id replication.EntryID) (counted func()) {
+	js.mu.Lock()
+	defer js.mu.Unlock()
+	c := &cancellation{log: log.ID, entry: id}
+	js.cancels = append(js.cancels, c)
+	return func() {
+		js.mu.Lock()
+		defer js.mu.Unlock()
+		c.done = w.now()
+	}
+}
+
+// checkUnfinishedLocked checks that j was not finished before, whatever was trimmed or recovered since. Only a RESTART,
+// lost records of the consumer, or a recovery that may have replaced the entry excuse that.
+func (js *jobs) checkUnfinishedLocked(w *world, j *job) {
+	stream, exists := w.newest().StreamByID(j.log.Consumer.Stream)
+	if !exists || js.replayed.Load() || w.mayHaveLost(j.log.ID) || stream.Surviving(state.Position{Entry: j.entry.ID}) < j.entry.ID {
+		return
+	}
+	if slices.ContainsFunc(js.all, func(o *job) bool {
+		return o.log.ID == j.log.ID && o.entry.ID == j.entry.ID && o.acked > 0 && o.acked < j.asked
+	}) || slices.ContainsFunc(js.cancels, func(c *cancellation) bool {
+		return c.log == j.log.ID && c.entry == j.entry.ID && c.done > 0 && c.done < j.asked
+	}) {
+		w.fail(doneStaysDone, "%v was acknowledged or cancelled before", j)
+	}
+}
+
+// beginStart records the beginning of such a statement, and returns what records its end.
 func (js *jobs) beginStart(w *world, stream replication.StreamID) (end func()) {
 	js.mu.Lock()
 	defer js.mu.Unlock()
@@ -81,6 +120,12 @@ func (js *jobs) beginStart(w *world, stream replication.StreamID) (end func()) {
 // mayBeDoneLocked reports whether an entry may have been acknowledged or left out. Without a Chain, e is any with its id.
 func (js *jobs) mayBeDoneLocked(w *world, log state.Desc, e replication.Entry) bool {
 	stream, anyChain := log.Consumer.Stream, e.Chain == replication.Entry{}.Chain
+	cancelled := func(c *cancellation) bool { // a trimmed entry takes the trimmed ones of its key along
+		return c.log == log.ID && (c.entry == e.ID || c.entry < e.ID && w.ledger.wasTrimmed(stream, e.ID))
+	}
+	if slices.ContainsFunc(js.cancels, cancelled) || log.Consumer.Workers.Filter != nil && (anyChain || !selects(log, e)) {
+		return true
+	}
 	return slices.ContainsFunc(js.all, func(j *job) bool {
 		return j.log.ID == log.ID && j.acks > 0 && j.entry.ID == e.ID && (anyChain || j.entry.Chain == e.Chain)
 	}) || (js.starting > 0 || e.ID <= js.startedAt[stream]) && w.ledger.wasTrimmed(stream, e.ID)
@@ -95,6 +140,11 @@ func (js *jobs) received(w *world, j *job) {
 	if j.attempt > j.log.Consumer.Workers.MaxAttempts {
 		w.fail(allDone, "%v should be parked", j)
 	}
+	due := parsePayload(j.entry.Data).due()
+	if !selects(j.log, j.entry) || j.log.Consumer.Workers.Due != 0 && time.Now().Before(due) {
+		w.fail(onlySelected, "%v is due at %v", j, due)
+	}
+	js.checkUnfinishedLocked(w, j)
 	for _, e := range w.ledger.line(j.entry.Chain) {
 		if e.ID < j.entry.ID && j.excludes(e) && !js.mayBeDoneLocked(w, j.log, e) {
 			w.fail(noneOvertakes, "%v is delivered before entry %d is acknowledged", j, e.ID)
@@ -138,7 +188,7 @@ func (js *jobs) beginSettle(w *world, verb dispatch.Verb, batch []*job) (answere
 		defer js.mu.Unlock()
 		for i, j := range batch {
 			switch v := verdicts[i]; {
-			case v == queue.Expired && verb != dispatch.Retry && w.now() < valid[i]: // a RETRY may have been repeated
+			case v == queue.Expired && (verb == dispatch.Ack || verb == dispatch.Renew) && w.now() < valid[i]: // others may have been repeated
 				w.fail(receiptsCount, "%v has expired before %v", j, valid[i])
 			case v == queue.Done && !js.mayBeDoneLocked(w, j.log, j.entry):
 				w.fail(allDone, "%v is said to be done", j)

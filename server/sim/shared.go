@@ -87,6 +87,9 @@ func (w *world) share(req state.CreateRequest, statement int) state.CreateReques
 			req.Schema.Unique = state.Unique
 		}
 	}
+	if w.options.Workers && req.Schema != nil {
+		req.Schema.Columns = append(req.Schema.Columns, state.Column{Name: "due", Type: dueType})
+	}
 	return req
 }
 
@@ -228,7 +231,7 @@ func sharedRow(schema *state.Schema, p payload, version int64) []byte {
 	b.Add(p.bytes())
 	b.Add(binary.BigEndian.AppendUint64(nil, uint64(version)))
 	for _, column := range schema.Columns[versionColumn+1:] {
-		b.Add(defaultField(column))
+		b.Add(p.field(column))
 	}
 	return b.Bytes()
 }

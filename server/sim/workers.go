@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/consumer/dispatch"
@@ -34,7 +35,8 @@ func (w *weights) employ(o Options) {
 // tightDispatch returns limits of dispatchers that a run can reach.
 func tightDispatch(r *rand.Rand) dispatch.Limits {
 	return dispatch.Limits{
-		Limits:        queue.Limits{Items: 4 << r.IntN(4), Bytes: 1 << 20, Followers: r.IntN(12), PerKey: 1 + r.IntN(4)},
+		Limits: queue.Limits{Items: 4 << r.IntN(4), Bytes: 1 << 20, Followers: r.IntN(12), PerKey: 1 + r.IntN(4),
+			Cancelled: 8, Stretches: 2 + r.IntN(6), Stretch: 1 + r.IntN(8), Soon: 1 + r.IntN(3)},
 		SnapshotAfter: 1 << r.IntN(12), ReadAhead: r.IntN(8),
 	}
 }
@@ -58,7 +60,9 @@ func (k *worker) run() {
 			if k.random.IntN(15) == 0 {
 				time.Sleep(between(k.random, 0, 2*batch[0].timeout()))
 			}
-			verb := table[dispatch.Verb]{{6, dispatch.Ack}, {2, dispatch.Retry}, {1, dispatch.Renew}}.draw(k.random)
+			verb := table[dispatch.Verb]{
+				{14, dispatch.Ack}, {4, dispatch.Retry}, {2, dispatch.Renew}, {2, dispatch.Postpone}, {1, dispatch.Park},
+			}.draw(k.random)
 			n := 1 + k.random.IntN(len(batch))
 			k.onAnyNode(func() { _ = k.settle(verb, batch[:n]) })
 			if verb != dispatch.Renew && k.random.IntN(10) > 0 { // or it uses the receipts again
@@ -82,7 +86,7 @@ func (k *worker) act() []*job {
 	switch n := k.random.IntN(100); {
 	case !exists:
 		k.create()
-	case n == 0:
+	case n == 0 && k.world.options.Seed%3 == 0:
 		k.restart(d)
 	case n < 4:
 		k.move()
@@ -90,10 +94,12 @@ func (k *worker) act() []*job {
 		_ = k.unpark(d)
 	case n < 20:
 		_, _ = k.look(d)
+	case n < 30:
+		k.control(d)
 	default:
 		batch, err := k.receive(d, 1+k.random.IntN(4), about(k.random, 4*k.world.weights.think))
 		if needsRestart(err) {
-			k.restart(d)
+			k.mend(d)
 		}
 		return batch
 	}
@@ -113,6 +119,7 @@ func (k *worker) create() {
 	req := consumer.CreateRequest{Stream: stream, Hold: r.IntN(3) > 0, Workers: &state.Workers{Ordered: keyed && r.IntN(5) > 0,
 		Retries: state.Retries{Timeout: scaled(r, 50*time.Millisecond, 2*time.Second), MaxAttempts: 1 + r.IntN(4),
 			Delay: scaled(r, time.Millisecond, 100*time.Millisecond), MaxDelay: time.Second}}}
+	k.addSelection(req.Workers, stream.Schema)
 	req.Name, req.Members, req.Lease = k.name, k.members(), time.Duration(1+r.IntN(5))*leaseStep
 	d, _, err := k.service.Create(ctx, req)
 	k.told(err, "create %d on stream %d with %+v", d.ID, stream.ID, *req.Workers)
@@ -122,6 +129,7 @@ func (k *worker) restart(d state.Desc) {
 	ctx, cancel := k.statement()
 	defer cancel()
 	defer k.world.jobs.beginStart(k.world, d.Consumer.Stream)()
+	k.world.jobs.replayed.Store(true)
 	_, err := k.service.Restart(ctx, d, consumer.First)
 	k.told(err, "restart %d", d.ID)
 }
@@ -161,6 +169,9 @@ func (k *worker) settle(verb dispatch.Verb, batch []*job) error {
 	ctx, cancel := k.statement()
 	defer cancel()
 	what := dispatch.Settlement{Verb: verb, Delay: queue.GrowingDelay}
+	if verb == dispatch.Postpone {
+		what.Delay = time.Duration(k.random.IntN(3)) * 100 * time.Millisecond
+	}
 	for _, j := range batch {
 		what.Receipts = append(what.Receipts, j.receipt)
 	}
@@ -173,10 +184,7 @@ func (k *worker) settle(verb dispatch.Verb, batch []*job) error {
 }
 
 func (k *worker) unpark(d state.Desc) error {
-	ctx, cancel := k.statement()
-	defer cancel()
-	ids, err := k.session.process.dispatch.ResolveParked(ctx, k.target(d), dispatch.UnparkAll, nil)
-	k.told(err, "retry the parked entries %v", ids)
+	_, err := k.apply(d, dispatch.UnparkAll)
 	return err
 }
 
@@ -200,11 +208,12 @@ func (w *world) healWorkers(d state.Desc) {
 		var finished bool
 		finished, err = k.drain(d)
 		_, recovered := w.history.catalogRecovered()
-		switch {
-		case finished, recovered && errors.Is(err, consumer.ErrOrphaned):
+		if finished || recovered && errors.Is(err, consumer.ErrOrphaned) {
 			return
-		case needsRestart(err):
-			k.restart(d)
+		}
+		k.mend(d) // a trimmed entry that is parked causes no error
+		if now, _ := w.newest().StreamByID(d.ID); now.HasWorkers() && now.Consumer.Workers.Paused == state.On {
+			_ = k.alter(catalog.AlterRequest{Flow: state.Flow{Paused: state.Off}})
 		}
 		time.Sleep(200 * time.Millisecond)
 	}

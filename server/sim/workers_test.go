@@ -22,9 +22,12 @@ type crew struct {
 }
 
 func withCrew(t *testing.T, trip time.Duration, test func(*crew)) {
+	withWorkers(t, trip, state.Workers{Ordered: true, Retries: state.DefaultRetries()}, test)
+}
+
+func withWorkers(t *testing.T, trip time.Duration, options state.Workers, test func(*crew)) {
 	withShared(t, trip, func(s *sharing) {
-		req := consumer.CreateRequest{Stream: s.desc, From: consumer.End,
-			Workers: &state.Workers{Ordered: true, Retries: state.DefaultRetries()}}
+		req := consumer.CreateRequest{Stream: s.desc, From: consumer.End, Workers: &options}
 		req.Name, req.Members = crewName, []string{"n1", "n2", "n3"}
 		d, _, err := consumer.Service{Catalog: s.nodes[0].catalog, Engine: s.nodes[0].engine}.Create(s.Context(), req)
 		if err != nil {

@@ -90,6 +90,9 @@ func (r *run) pass(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := r.cluster.addQueues(ctx, positions.consumers); err != nil {
+		return err
+	}
 	dump, err := r.readCatalog(ctx)
 	if err != nil {
 		return err

@@ -25,9 +25,11 @@ type consumer struct {
 	Owner       string
 	Hold        bool `json:",omitempty"`
 	LeaseMS     int64
-	MaxLeaseMS  int64    `json:",omitempty"`
-	FormerNames []string `json:",omitempty"` // of its stream
-	Workers     workers  `json:",omitzero"`
+	MaxLeaseMS  int64      `json:",omitempty"`
+	FormerNames []string   `json:",omitempty"` // of its stream
+	Workers     workers    `json:",omitzero"`
+	Grantees    []string   `json:",omitempty"` // the roles with USAGE
+	Queue       savedQueue `json:",omitzero"`
 
 	Start   replication.EntryID // the last entry before its CREATE or its last RESTART
 	Started time.Time           // of that statement
@@ -40,6 +42,13 @@ type consumer struct {
 
 // key identifies a consumer. Its name does not: that can pass to another one.
 func (o consumer) key() streamKey { return streamKey{o.ID, o.Created.UnixMicro()} }
+
+// keepUpTo forgets what o has done with the entries after last.
+func (o *consumer) keepUpTo(last replication.EntryID) {
+	o.Entry, o.Queue.Tail = min(o.Entry, last), min(o.Queue.Tail, last)
+}
+
+func (o *consumer) rewindToStart() { o.Entry, o.Queue = min(o.Entry, o.Start), savedQueue{} }
 
 func consumersByKey(list []consumer) map[streamKey]consumer {
 	index := make(map[streamKey]consumer, len(list))
@@ -76,7 +85,10 @@ func (c *cluster) consumers(ctx context.Context) (consumers, error) {
 	if err != nil {
 		return nil, err
 	}
-	return all, c.addWorkers(ctx, all)
+	if err := c.addWorkers(ctx, all); err != nil {
+		return nil, err
+	}
+	return all, c.addLaterOptions(ctx, all)
 }
 
 // withNew returns c and the consumers that were created up to a later time, at their starts. These are unconfirmed: a
@@ -155,7 +167,7 @@ func doubtReplaced(list, later []consumer) []consumer {
 		o := &list[i]
 		next, named := byName[o.Name]
 		if named && next.key() != o.key() {
-			o.Entry = min(o.Entry, next.Start)
+			o.keepUpTo(next.Start)
 		}
 		o.Unconfirmed = o.Unconfirmed || !named || next.key() != o.key() || next.Unconfirmed
 	}
@@ -183,11 +195,14 @@ func (r *run) addConsumers(ctx context.Context, streams []stream, before progres
 		var previous []consumer
 		if p := known[s.key()]; p != nil {
 			previous = p.Consumers
+			if len(s.Recoveries) > len(p.Recoveries) {
+				previous = capped(previous, slices.Min(s.Recoveries[len(p.Recoveries):]))
+			}
 		}
 		if partial {
 			s.Consumers = heldBack(s.Consumers, previous)
 		} else if s.Incomplete { // it may have kept the entries of that record
-			s.Consumers = lowest(s.Consumers, previous)
+			s.Consumers = withEarlierQueues(lowest(s.Consumers, previous), previous)
 		}
 	}
 	return nil
@@ -196,7 +211,7 @@ func (r *run) addConsumers(ctx context.Context, streams []stream, before progres
 // heldBack returns list without what was acknowledged since the previous record. A consumer that may have acknowledged
 // entries, and has no position in that record, gets none.
 func heldBack(list, previous []consumer) []consumer {
-	list, known := lowest(list, previous), consumersByKey(previous)
+	list, known := withEarlierQueues(lowest(list, previous), previous), consumersByKey(previous)
 	for i, o := range list {
 		before, ok := known[o.key()]
 		moved := !o.AckedAt.IsZero() || !o.Started.Equal(o.Created)
@@ -217,9 +232,9 @@ func lowest(list, others []consumer) []consumer {
 		}
 		if other.Started.After(o.Started) {
 			o.Start, o.Started = other.Start, other.Started
-			o.Entry = min(o.Entry, o.Start)
+			o.rewindToStart()
 		} else if o.Started.After(other.Started) {
-			o.Entry = min(o.Entry, o.Start)
+			o.rewindToStart()
 		}
 		if !other.Unread {
 			o.Entry = min(o.Entry, other.Entry)
@@ -232,7 +247,7 @@ func lowest(list, others []consumer) []consumer {
 func capped(list []consumer, last replication.EntryID) []consumer {
 	list = slices.Clone(list)
 	for i := range list {
-		list[i].Entry = min(list[i].Entry, last)
+		list[i].keepUpTo(last)
 	}
 	return list
 }
@@ -278,9 +293,14 @@ func (r *restore) restoreConsumers(ctx context.Context, j *job) error {
 		return err
 	}
 	slices.Sort(present)
+	unloaded, err := r.unloadedQueues(ctx, j)
+	if err != nil {
+		return err
+	}
 	var failed []error
 	for _, o := range j.Consumers {
-		if _, there := slices.BinarySearch(present, o.Name); !there && !r.cluster.gone(ctx) {
+		_, there := slices.BinarySearch(present, o.Name)
+		if (!there || o.hasQueue() && slices.Contains(unloaded, o.Name)) && !r.cluster.gone(ctx) {
 			failed = append(failed, r.restoreConsumer(ctx, j, o))
 		}
 	}
@@ -292,13 +312,15 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 	if o.Unread {
 		next = j.Base.ID + 1
 	}
-	options, err := r.consumerOptions(o)
+	statements, err := r.createConsumer(j, o, next)
 	if err != nil {
 		return err
 	}
-	statements := fmt.Sprintf("CREATE CONSUMER %s ON %s FROM %d WITH (%s)", name, qualified(j.as), next, options)
 	if !r.noRoles { // in the same message, so that a kill of this program does not come between them
 		statements += fmt.Sprintf("; ALTER CONSUMER %s OWNER TO %s", name, pgx.Identifier{o.Owner}.Sanitize())
+		for _, role := range o.Grantees {
+			statements += fmt.Sprintf("; GRANT USAGE ON CONSUMER %s TO %s", name, pgx.Identifier{role}.Sanitize())
+		}
 	}
 	warn := func(format string, args ...any) {
 		r.bar.Line(fmt.Sprintf("WARNING: consumer %q of stream %q %s", o.Name, j.as, fmt.Sprintf(format, args...)))
@@ -307,6 +329,8 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 	case hasCode(err, duplicateObject) && j.as != j.Name:
 		warn("is left out, because its name is taken. Its next entry was %d", next)
 		return nil
+	case hasCode(err, undefinedObject) && len(o.Grantees) > 0:
+		warn("lacks its owner %q, or some of its grants to %q: %v", o.Owner, o.Grantees, client.Explain(err))
 	case hasCode(err, undefinedObject):
 		warn("belongs to you, because there is no role %q", o.Owner)
 	case err != nil:
@@ -316,23 +340,47 @@ func (r *restore) restoreConsumer(ctx context.Context, j *job, o consumer) error
 		_, exists := r.taken[name]
 		return exists && name != j.as
 	})
+	confirm := fmt.Sprintf("RESTART FROM %d", next)
+	if o.hasQueue() {
+		confirm = "CONFIRM"
+	}
 	switch {
 	case taken >= 0:
 		warn("is unconfirmed, because its readers may use the name %q, which another stream has. "+
-			"Correct that, then run ALTER CONSUMER %s RESTART FROM %d", o.FormerNames[taken], name, next)
+			"Correct that, then run ALTER CONSUMER %s %s", o.FormerNames[taken], name, confirm)
 	case o.Unread:
 		warn("is unconfirmed at the first entry, because the backup does not have its position. "+
 			"Run ALTER CONSUMER %s RESTART FROM the next entry that its reader needs, or drop it", name)
 	case o.Unconfirmed:
 		warn("is unconfirmed, because the backup may lack results, a RESTART or a RENAME. "+
-			"If its position is right, run ALTER CONSUMER %s RESTART FROM %d", name, next)
+			"If its position is right, run ALTER CONSUMER %s %s", name, confirm)
 	}
-	if next <= j.Base.ID {
+	switch {
+	case next <= j.Base.ID && o.hasQueue():
+		warn("has unfinished entries before %d, with which the backup begins. Run SKIP CONSUMER %s TRIMMED", j.Base.ID+1, name)
+	case next <= j.Base.ID:
 		warn("is lost: it needs entry %d, and the backup begins with %d", next, j.Base.ID+1)
-	} else if o.Workers != (workers{}) && next <= j.Last.ID {
+	case o.Workers != (workers{}) && !o.hasQueue() && next <= j.Last.ID:
 		warn("delivers all entries from %d to %d, even those that its workers had acknowledged or parked", next, j.Last.ID)
 	}
 	return nil
+}
+
+// createConsumer returns the statement that restores a consumer.
+func (r *restore) createConsumer(j *job, o consumer, next replication.EntryID) (string, error) {
+	options, err := r.consumerOptions(o)
+	if err != nil {
+		return "", err
+	}
+	if o.hasQueue() {
+		options += fmt.Sprintf(", queue = %s, queue_tail = %d", literal(o.Queue.State), min(o.Queue.Tail, j.Last.ID))
+	}
+	due, where, ok := o.Workers.selection(j.Schema)
+	if !ok {
+		return "", fmt.Errorf("consumer %q depends on a column that the restored stream does not have", o.Name)
+	}
+	return fmt.Sprintf("CREATE CONSUMER %s ON %s FROM %d WITH (%s%s)%s",
+		pgx.Identifier{o.Name}.Sanitize(), qualified(j.as), next, options, due, where), nil
 }
 
 // consumerOptions returns those of CREATE CONSUMER.

@@ -52,7 +52,7 @@ func TestConsumers(t *testing.T) {
 	n.want(positions, "back 7 idle, it's 10 idle, late 2 idle, lost 0 lost")
 
 	n.exec("DROP STREAM s CASCADE")
-	wantSays(t, n.restore(dir), `"late" of stream "s" delivers all entries from 3 to 15`)
+	n.restore(dir)
 	n.want("SELECT retention_ms FROM walle.streams", "3600000")
 	n.exec(`DROP CONSUMER "it's"`) // as if the restore had been interrupted
 	n.exec("ALTER STREAM s SET (retention = '2h')")

@@ -70,7 +70,7 @@ func (o consumer) at(t time.Time) consumer {
 	if o.Started.After(t) {
 		o.Unread = true
 	} else if o.AckedAt.After(t) {
-		o.Entry = min(o.Entry, o.Start)
+		o.rewindToStart()
 	}
 	return o
 }

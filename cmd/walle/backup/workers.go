@@ -3,23 +3,68 @@ package backup
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/jackc/pgx/v5"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
-// workers are the options of a consumer with readers = 'any'. Its deliveries are not saved: after a restore, all entries
-// after its position come again.
+// workers are the options of a consumer with readers = 'any'.
 type workers struct {
 	Ordered                                               bool
 	TimeoutMS, MaxAttempts, RetryDelayMS, MaxRetryDelayMS int64
+
+	RetryForMS, MaxInFlight int64   `json:",omitempty"`
+	Paused                  bool    `json:",omitempty"`
+	Due                     int     `json:",omitempty"` // the position of its column, which a rename does not change
+	Filter                  *filter `json:",omitempty"`
 }
 
-// options returns those of CREATE CONSUMER.
+// filter is the WHERE of a consumer.
+type filter struct {
+	Column int // like workers.Due
+	Values []string
+}
+
+// options returns those of CREATE CONSUMER, except for due.
 func (w workers) options() string {
-	return fmt.Sprintf("readers = 'any', ordered = %v, timeout = '%dms', max_attempts = %d, "+
+	options := fmt.Sprintf("readers = 'any', ordered = %v, timeout = '%dms', max_attempts = %d, "+
 		"retry_delay = '%dms', max_retry_delay = '%dms'", w.Ordered, w.TimeoutMS, w.MaxAttempts, w.RetryDelayMS, w.MaxRetryDelayMS)
+	if w.RetryForMS > 0 {
+		options += fmt.Sprintf(", retry_for = '%dms'", w.RetryForMS)
+	}
+	if w.MaxInFlight > 0 {
+		options += fmt.Sprintf(", max_in_flight = %d", w.MaxInFlight)
+	}
+	if w.Paused {
+		options += ", paused"
+	}
+	return options
+}
+
+// selection returns the option due and the clause WHERE, each ready to be appended. ok is false if a column is missing.
+func (w workers) selection(schema *state.Schema) (due, where string, ok bool) {
+	ok = true
+	name := func(position int) string {
+		if schema == nil || position < 1 || position > len(schema.Columns) || schema.Columns[position-1].Dropped {
+			ok = false
+			return ""
+		}
+		return schema.Columns[position-1].Name
+	}
+	if w.Due != 0 {
+		due = ", due = " + literal(name(w.Due))
+	}
+	if w.Filter != nil {
+		values := make([]string, len(w.Filter.Values))
+		for i, v := range w.Filter.Values {
+			values[i] = literal(v)
+		}
+		where = fmt.Sprintf(" WHERE %s IN (%s)", pgx.Identifier{name(w.Filter.Column)}.Sanitize(), strings.Join(values, ", "))
+	}
+	return due, where, ok
 }
 
 // addWorkers gives the consumers with readers = 'any' their options.
@@ -43,4 +88,40 @@ func (c *cluster) addWorkers(ctx context.Context, all consumers) error {
 		}
 	}
 	return err
+}
+
+// addLaterOptions gives consumers what release 0.4 does not have.
+func (c *cluster) addLaterOptions(ctx context.Context, all consumers) error {
+	rows, _ := c.Query(ctx, `SELECT consumer_id, grantees, coalesce(retry_for_ms, 0), coalesce(max_in_flight, 0),
+		paused IS TRUE, coalesce(due_column, 0), coalesce(filter_column, 0), filter_values
+		FROM walle.consumers LEFT JOIN walle.queues USING (consumer_id)`)
+	byID := all.byID()
+	var id replication.StreamID
+	var grantees []string
+	var w workers
+	var f filter
+	_, err := pgx.ForEachRow(rows, []any{&id, &grantees, &w.RetryForMS, &w.MaxInFlight, &w.Paused, &w.Due, &f.Column, &f.Values}, func() error {
+		if o := byID[id]; o != nil {
+			o.Grantees, o.Workers.Paused, o.Workers.Due = grantees, w.Paused, w.Due
+			o.Workers.RetryForMS, o.Workers.MaxInFlight = w.RetryForMS, w.MaxInFlight
+			if f.Column != 0 {
+				o.Workers.Filter = new(f)
+			}
+		}
+		return nil
+	})
+	if hasCode(err, undefinedTable) { // an older node
+		return nil
+	}
+	return err
+}
+
+func (c consumers) byID() map[replication.StreamID]*consumer {
+	index := make(map[replication.StreamID]*consumer)
+	for _, list := range c {
+		for i := range list {
+			index[list[i].ID] = &list[i]
+		}
+	}
+	return index
 }

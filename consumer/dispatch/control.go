@@ -1,0 +1,81 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// ErrTooManyCancelled is the error of a Cancel for which the queue has no room.
+var ErrTooManyCancelled = errors.New("too many entries are cancelled")
+
+// Control applies a verb that needs no receipts, and returns the entries that it has changed. It is not repeated after
+// an unknown outcome: other entries may be parked or delayed by then.
+func (s *Service) Control(ctx context.Context, t Target, v Verb, ids []replication.EntryID) ([]replication.EntryID, error) {
+	c := call{Settlement: Settlement{Verb: v}, entries: ids}
+	stream, _ := s.Catalog.Snapshot().StreamByID(t.Log.Consumer.Stream)
+	bounds, _ := s.Engine.Known(stream.ID)
+	var err error
+	if v == Cancel || v == SkipTrimmed {
+		if stream, bounds, err = s.latestOf(ctx, t); err != nil {
+			return nil, err
+		}
+	}
+	if v == Cancel {
+		reader := entryReader{s.Engine, stream, t.Log.Consumer.Workers}
+		if c.cancelled, err = reader.lookUp(ctx, ids, bounds); err != nil {
+			return nil, stream.Ref().Named(err)
+		}
+	}
+	if !stream.IsRecovering() {
+		c.first, c.at.Recovered = bounds.First, stream.Config.Recovered
+	}
+	r, err := s.ask(ctx, t, c, nil)
+	switch r.outlook {
+	case refused:
+		return nil, ErrTooManyCancelled
+	case outdated:
+		return nil, errRecovered(stream)
+	}
+	return r.entries, err
+}
+
+// latestOf is streamOf with all appends and trims that were answered before the call.
+func (s *Service) latestOf(ctx context.Context, t Target) (state.Desc, engine.Bounds, error) {
+	stream, bounds, err := s.streamOf(ctx, t)
+	if err != nil {
+		return stream, bounds, err
+	}
+	commit, err := s.Engine.ReadPoint(ctx, stream.ID, stream.Config)
+	known, _ := s.Engine.Known(stream.ID)
+	return stream, engine.Bounds{First: known.First, Commit: commit}, stream.Ref().Named(err)
+}
+
+// lookUp describes the entries with some ids, in order, as far as they are committed. Trimmed ones count as excluded.
+func (r entryReader) lookUp(ctx context.Context, ids []replication.EntryID, b engine.Bounds) (entries []queue.Entry, err error) {
+	ids = slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(ids))), func(id replication.EntryID) bool {
+		return id == 0 || id > b.Commit
+	})
+	for ; len(ids) > 0 && ids[0] < b.First; ids = ids[1:] {
+		entries = append(entries, queue.Entry{ID: ids[0], Excluded: true})
+	}
+	for len(ids) > 0 && err == nil {
+		n := 1
+		for n < len(ids) && ids[n]-ids[n-1] <= runGap {
+			n++
+		}
+		err = r.read(ctx, ids[0], ids[n-1], func(e queue.Entry, _ *replication.Entry) bool {
+			if e.ID == ids[0] {
+				e.Key = slices.Clone(e.Key)
+				entries, ids = append(entries, e), ids[1:]
+			}
+			return true
+		})
+	}
+	return entries, err
+}

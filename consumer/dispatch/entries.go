@@ -1,0 +1,100 @@
+package dispatch
+
+import (
+	"context"
+	"encoding/binary"
+	"math"
+	"sort"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/row"
+	"github.com/walle-log/walle/replication"
+)
+
+// entryReader reads the entries of a stream as the queue of one consumer sees them.
+type entryReader struct {
+	engine  *engine.Engine
+	stream  state.Desc
+	options *state.Workers
+}
+
+// read passes the committed entries from..to to visit, until that returns false.
+func (r entryReader) read(ctx context.Context, from, to replication.EntryID, visit func(queue.Entry, *replication.Entry) bool) error {
+	if from > to {
+		return nil
+	}
+	req := engine.ReadRequest{Stream: r.stream.ID, Config: r.stream.Config, From: from, To: to,
+		NoData: !r.options.Ordered && !r.options.IsSelective()}
+	scan := r.engine.ReadWithin(req, engine.Bounds{Commit: to})
+	defer scan.Close()
+	for scan.Next(ctx) {
+		if !visit(r.describe(scan.Entry()), scan.Entry()) {
+			return nil
+		}
+		ahead := scan.Ahead()
+		for i := range ahead {
+			if !visit(r.describe(&ahead[i]), &ahead[i]) {
+				return nil
+			}
+		}
+		from += replication.EntryID(1 + len(ahead))
+	}
+	if scan.Err() == nil && from <= to { // a Survey must not take that for the end of its stretch
+		return errRecovered(r.stream)
+	}
+	return r.readError(scan, from)
+}
+
+func errRecovered(stream state.Desc) error {
+	return &engine.Error{Op: "read", Stream: stream.ID, Name: stream.Name, Kind: engine.KindNoQuorum,
+		Detail: "The stream was recovered while its entries were read.", Hint: "Try again."}
+}
+
+// readError returns the error of a scan that was about to read entry next. The archive may take longer than readTimeout
+// to fail.
+func (r *entryReader) readError(scan engine.Scanner, next replication.EntryID) error {
+	if engine.KindOf(scan.Err()) == engine.KindCancelled && isArchived(&r.stream, next) {
+		return errArchiveSlow(r.stream.ID, next)
+	}
+	return scan.Err()
+}
+
+// describe returns what the queue needs of an entry. Its Key is part of the entry's data.
+func (r *entryReader) describe(stored *replication.Entry) queue.Entry {
+	e := queue.Entry{ID: stored.ID}
+	if f := r.options.Filter; f != nil {
+		value := r.value(stored, f.Column)
+		i := sort.Search(len(f.Values), func(i int) bool { return f.Values[i] >= string(value) })
+		e.Excluded = value == nil || i == len(f.Values) || f.Values[i] != string(value)
+	}
+	switch {
+	case e.Excluded:
+	case r.options.Ordered:
+		column, _ := r.stream.Schema.KeyIndex()
+		e.Key, _ = row.Field(stored.Data, column) // as in the index, an entry that is no row has the empty key
+	case r.options.Due != 0:
+		e.Due = dueOf(r.value(stored, r.options.Due))
+	}
+	return e
+}
+
+// value returns the bytes of the column at a position, or nil for null.
+func (r *entryReader) value(stored *replication.Entry, position int) []byte {
+	schema := r.stream.Schema
+	if schema == nil || position > len(schema.Columns) { // the stream is gone
+		return nil
+	}
+	field, _ := row.Field(stored.Data, position-1)
+	return schema.Columns[position-1].Value(field)
+}
+
+// dueOf converts a stored timestamptz, which counts µs since 2000, to a queue.Entry's Due.
+func dueOf(value []byte) int64 {
+	const year2000 = 946_684_800_000_000
+	if len(value) != 8 {
+		return 0
+	}
+	return max(0, min(int64(binary.BigEndian.Uint64(value)), math.MaxInt64-year2000)+year2000)
+}

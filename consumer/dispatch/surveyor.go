@@ -1,0 +1,87 @@
+package dispatch
+
+import (
+	"context"
+	"time"
+
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/internal/progress"
+	"github.com/walle-log/walle/replication"
+)
+
+// surveyor reads one queue.Survey at a time on a goroutine of its own. Scheduled entries may be months old and in the
+// archive, and neither receipts nor other entries should wait for them.
+type surveyor struct {
+	survey *queue.Survey // nil if none is under way
+	stop   context.CancelFunc
+	done   chan struct{} // the goroutine owns survey and err until it closes this
+	err    error
+
+	failure  error // of the last survey that has ended
+	failedAt time.Time
+}
+
+// start begins the survey that a queue needs, unless one is under way. It calls wake at its end.
+func (s *surveyor) start(ctx context.Context, q *queue.Queue, reader entryReader, wake func()) {
+	if s.survey != nil || time.Since(s.failedAt) < readPause {
+		return
+	}
+	if s.survey = q.NextSurvey(); s.survey == nil {
+		s.failure = nil
+		return
+	}
+	ctx, s.stop = progress.WithTimeout(ctx, readTimeout)
+	s.done = make(chan struct{})
+	go s.run(ctx, reader, wake)
+}
+
+func (s *surveyor) run(ctx context.Context, reader entryReader, wake func()) {
+	const reportEvery = 64
+	s.err = reader.read(ctx, s.survey.From, s.survey.To, func(e queue.Entry, _ *replication.Entry) bool {
+		s.survey.Add(e)
+		if e.ID%reportEvery == 0 {
+			progress.Report(ctx)
+		}
+		return true
+	})
+	close(s.done)
+	wake()
+}
+
+// await reports whether the survey has ended in time.
+func (s *surveyor) await(until time.Time) bool {
+	if s.survey == nil || !time.Now().Before(until) {
+		return false
+	}
+	select {
+	case <-s.done:
+		return true
+	case <-time.After(time.Until(until)):
+		return false
+	}
+}
+
+// collect gives a survey that has ended to its queue.
+func (s *surveyor) collect(q *queue.Queue) {
+	select {
+	case <-s.done:
+	default:
+		return
+	}
+	s.stop()
+	if s.err != nil {
+		*s = surveyor{failure: s.err, failedAt: time.Now()}
+		return
+	}
+	q.Surveyed(s.survey)
+	*s = surveyor{}
+}
+
+// close gives up the survey that is under way.
+func (s *surveyor) close() {
+	if s.survey != nil {
+		s.stop()
+		<-s.done
+	}
+	*s = surveyor{}
+}

@@ -1,0 +1,231 @@
+package queue
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/tidwall/btree"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// slot is the place of a scheduled entry in the order of release.
+type slot struct {
+	due int64
+	id  replication.EntryID
+}
+
+func (e Entry) slot() slot { return slot{e.Due, e.ID} }
+
+func (s slot) compare(o slot) int { return cmp.Or(cmp.Compare(s.due, o.due), cmp.Compare(s.id, o.id)) }
+func (s slot) before(o slot) bool { return s.compare(o) < 0 }
+
+// agenda has the entries that the cursor has passed, and that wait for their due time. They take no memory of their
+// own: an entry waits if it is in a stretch, and its slot is above the horizon (W7).
+//
+//	entry     1    2    3    4    5    6    7    8
+//	due       9h   14h  10h  12h  -    8h   20h  13h         the horizon is (10h, 3)
+//	               └─ least 12h ─┘          └ least 13h ┘
+//
+// Entries are released in the order of their slots, and each release moves the horizon. That merges the stretches, so
+// only the one with the least slot has to be read, even after a takeover.
+//
+// The cursor must not release an entry just because the clock says that it is due. If its slot is above the horizon,
+// the next Survey of its stretch would find it, and release it again.
+type agenda struct {
+	limits    Limits
+	horizon   slot           // only rises
+	stretches byID[*stretch] // by their names
+
+	// These follow from the stretches.
+	byLeast    sorted[*stretch]
+	waiting    int
+	remembered int
+
+	survey *Survey    // that is under way, or nil. Its stretch neither grows nor is merged
+	dirty  []*stretch // changed since the last record
+}
+
+// stretch is a range of entries of which some wait. Stretches do not overlap.
+type stretch struct {
+	name        replication.EntryID // the entry with which it began
+	first, last replication.EntryID
+	waiting     int    // with the cancelled ones. After cut it is an upper bound, until the next Survey
+	least       slot   // no waiting entry has a lower one
+	soon        []slot // the lowest, in order; no record has them. If there are none, it needs a Survey
+	dirty       bool
+}
+
+// soonMicros is how far ahead stretches remember more entries than Limits.Soon.
+const soonMicros = 10_000_000
+
+func newAgenda(limits Limits) agenda {
+	sooner := func(a, b *stretch) bool { return cmp.Or(a.least.compare(b.least), cmp.Compare(a.name, b.name)) < 0 }
+	return agenda{limits: limits, stretches: new(btree.Map[replication.EntryID, *stretch]),
+		byLeast: btree.NewBTreeGOptions(sooner, btree.Options{NoLocks: true})}
+}
+
+// first returns an entry below which none waits.
+func (a *agenda) first() replication.EntryID {
+	if _, s, ok := a.stretches.Min(); ok {
+		return s.first
+	}
+	return math.MaxUint64
+}
+
+// has reports whether an entry that the cursor has passed waits.
+func (a *agenda) has(e Entry) bool {
+	return e.Due != 0 && e.ID >= a.first() && a.horizon.before(e.slot())
+}
+
+// edit changes a stretch, which is part of the agenda as long as it has waiting entries.
+func (a *agenda) edit(s *stretch, change func()) {
+	old := *s
+	change()
+	if len(s.soon) > 0 {
+		s.least = s.soon[0]
+	} else {
+		s.soon = nil
+	}
+	a.waiting += s.waiting - old.waiting
+	a.remembered += len(s.soon) - len(old.soon)
+	if s.least != old.least || s.waiting == 0 || old.waiting == 0 {
+		a.reindex(s, old.least)
+	}
+	if !s.dirty {
+		s.dirty, a.dirty = true, append(a.dirty, s)
+	}
+}
+
+// reindex moves a stretch from the place that it had with its former least slot.
+func (a *agenda) reindex(s *stretch, former slot) {
+	least := s.least
+	s.least = former
+	a.byLeast.Delete(s)
+	s.least = least
+	if s.waiting == 0 {
+		a.stretches.Delete(s.name)
+		return
+	}
+	a.stretches.Set(s.name, s)
+	a.byLeast.Set(s)
+}
+
+func (a *agenda) drop(s *stretch) {
+	if a.isSurveyed(s) {
+		a.survey = nil
+	}
+	a.edit(s, func() { s.waiting, s.soon = 0, nil })
+}
+
+func (a *agenda) isSurveyed(s *stretch) bool { return a.survey != nil && a.survey.stretch == s }
+
+// add takes the entry at the cursor.
+func (a *agenda) add(e slot, now int64) {
+	_, s, ok := a.stretches.Max()
+	if !ok || int(e.id-s.first) >= a.limits.Stretch || a.isSurveyed(s) {
+		a.makeRoom()
+		s = &stretch{name: e.id, first: e.id}
+	}
+	a.edit(s, func() {
+		at, _ := slices.BinarySearchFunc(s.soon, e, slot.compare)
+		if at < len(s.soon) || len(s.soon) == s.waiting || e.before(s.least) {
+			s.soon = a.affordable(slices.Insert(s.soon, at, e), len(s.soon), now)
+		}
+		s.last = e.id
+		s.waiting++
+	})
+}
+
+// affordable cuts the slots of a stretch to those that it may remember. It has had some already.
+func (a *agenda) affordable(soon []slot, had int, now int64) []slot {
+	n := min(len(soon), max(a.limits.Soon, had+a.limits.Followers-a.remembered))
+	for n > a.limits.Soon && soon[n-1].due > now+soonMicros {
+		n--
+	}
+	return soon[:n]
+}
+
+// makeRoom merges the two neighbours that are quickest to read, if there may be no further stretch.
+func (a *agenda) makeRoom() {
+	if a.stretches.Len() < a.limits.Stretches {
+		return
+	}
+	var left, right, previous *stretch
+	a.stretches.Scan(func(_ replication.EntryID, s *stretch) bool {
+		free := previous != nil && !a.isSurveyed(previous) && !a.isSurveyed(s)
+		if free && (left == nil || s.last-previous.first < right.last-left.first) {
+			left, right = previous, s
+		}
+		previous = s
+		return true
+	})
+	if left == nil {
+		return
+	}
+	a.edit(left, func() {
+		left.last, left.waiting, left.soon = right.last, left.waiting+right.waiting, nil
+		if right.least.before(left.least) {
+			left.least = right.least
+		}
+	})
+	a.drop(right)
+}
+
+// cut forgets the entries outside of first..last.
+func (a *agenda) cut(first, last replication.EntryID) {
+	a.survey = nil
+	for _, s := range a.stretches.Values() {
+		switch {
+		case s.last < first || s.first > last:
+			a.drop(s)
+		case s.first < first || s.last > last:
+			a.edit(s, func() { s.first, s.last, s.least, s.soon = max(s.first, first), min(s.last, last), slot{}, nil })
+		}
+	}
+}
+
+// removeLeast takes the first of the remembered entries out of a stretch.
+func (s *stretch) removeLeast() {
+	id := s.soon[0].id
+	s.soon, s.waiting = s.soon[1:], s.waiting-1
+	if id == s.first {
+		s.first++
+	}
+	if s.waiting > 0 && len(s.soon) == s.waiting && id < s.first && s.soon[0].id != s.first {
+		s.first = slices.MinFunc(s.soon, func(a, b slot) int { return cmp.Compare(a.id, b.id) }).id
+	}
+}
+
+// NextScheduled returns a Time.Wall before which Release has nothing to do. ok is false if no entry is scheduled.
+func (q *Queue) NextScheduled() (due int64, ok bool) {
+	if s, ok := q.agenda.byLeast.Min(); ok {
+		return s.least.due, true
+	}
+	return 0, false
+}
+
+// MayRelease reports whether Release could find an entry now, perhaps after a Survey.
+func (q *Queue) MayRelease() bool {
+	due, ok := q.NextScheduled()
+	return ok && due <= q.Now.Wall && !q.Full()
+}
+
+// Release makes up to n entries Ready that are due, and returns how many. It stops where it needs a Survey.
+func (q *Queue) Release(n int) (released int) {
+	for a := &q.agenda; released < n && q.MayRelease(); {
+		s, _ := a.byLeast.Min()
+		if len(s.soon) == 0 {
+			break
+		}
+		next := s.soon[0]
+		a.horizon = next
+		a.edit(s, s.removeLeast)
+		if q.open(next.id, lane{}) != nil {
+			released++
+		}
+	}
+	q.dropCancelled()
+	return released
+}

@@ -1,0 +1,103 @@
+package queue
+
+import (
+	"slices"
+	"sort"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// cancellations are the entries that were given up before they became Items. Such an entry keeps its place ahead of the
+// cursor, in its lane or in the agenda, because any read of the stream finds it there. Queue.open drops it in its turn.
+type cancellations struct {
+	ids   idSet
+	dirty []replication.EntryID // added or removed since the last record
+}
+
+func (c *cancellations) add(id replication.EntryID) {
+	c.ids.Insert(id)
+	c.dirty = append(c.dirty, id)
+}
+
+// remove reports whether the entry was cancelled.
+func (c *cancellations) remove(id replication.EntryID) bool {
+	if !c.ids.Contains(id) {
+		return false
+	}
+	c.ids.Delete(id)
+	c.dirty = append(c.dirty, id)
+	return true
+}
+
+// upTo counts those up to an entry.
+func (c *cancellations) upTo(last replication.EntryID) int {
+	return sort.Search(c.ids.Len(), func(i int) bool {
+		id, _ := c.ids.GetAt(i)
+		return id > last
+	})
+}
+
+func (c *cancellations) removeUpTo(last replication.EntryID) {
+	for id, ok := c.ids.Min(); ok && id <= last; id, ok = c.ids.Min() {
+		c.remove(id)
+	}
+}
+
+// Cancelled reports whether an entry is cancelled, and its turn has not come.
+func (q *Queue) Cancelled(id replication.EntryID) bool { return q.cancelled.ids.Contains(id) }
+
+// Awaits reports whether an entry has yet to become an Item (W1).
+func (q *Queue) Awaits(e Entry) bool {
+	if e.Excluded || q.Cancelled(e.ID) {
+		return false
+	}
+	head := q.byKey[string(e.Key)]
+	return e.ID > q.cursor || q.agenda.has(e) || head != nil && e.ID > max(head.ID, head.givenUp)
+}
+
+// Cancel gives up those of some committed entries that are neither done nor InFlight, and returns them. If there is no
+// room to remember them all, it changes nothing, and ok is false.
+func (q *Queue) Cancel(entries []Entry) (ids []replication.EntryID, ok bool) {
+	awaited := slices.DeleteFunc(slices.Clone(entries), func(e Entry) bool { return !q.Awaits(e) })
+	if len(awaited) > max(0, q.limits.Cancelled-q.cancelled.ids.Len()) {
+		return nil, false
+	}
+	for _, e := range entries {
+		switch it := q.items[e.ID]; {
+		case it != nil && (it.Phase == InFlight || it.Phase == Seeking && it.ID <= it.givenUp):
+			continue
+		case it != nil:
+			q.giveUp(it)
+		case q.Awaits(e):
+			q.cancelAwaited(e)
+		default:
+			continue
+		}
+		ids = append(ids, e.ID)
+	}
+	q.dropCancelled()
+	return ids, true
+}
+
+func (q *Queue) cancelAwaited(e Entry) {
+	q.cancelled.add(e.ID)
+	q.decided, q.finished = true, true
+	if head := q.byKey[string(e.Key)]; head != nil && e.ID <= q.cursor {
+		q.setBehind(head, max(0, head.behind-1))
+		q.touch(head)
+	}
+}
+
+// dropCancelled lets the position pass the first stretches if only cancelled entries wait in them. A later stretch has
+// to stay: its neighbours may be merged, and their Survey would find those entries again.
+func (q *Queue) dropCancelled() {
+	for q.cancelled.ids.Len() > 0 {
+		q.cancelled.removeUpTo(q.Position())
+		_, s, ok := q.agenda.stretches.Min()
+		if !ok || q.cancelled.upTo(s.last)-q.cancelled.upTo(s.first-1) < s.waiting {
+			return
+		}
+		q.agenda.drop(s)
+		q.cancelled.removeUpTo(s.last)
+	}
+}

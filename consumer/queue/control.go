@@ -1,0 +1,111 @@
+package queue
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// IDs lists the entries that are in a phase.
+func (q *Queue) IDs(p Phase) []replication.EntryID { return q.byPhase[p].Keys() }
+
+// among returns those of ids that are in a phase, in order.
+func (q *Queue) among(p Phase, ids []replication.EntryID) []replication.EntryID {
+	return slices.DeleteFunc(slices.Compact(slices.Sorted(slices.Values(ids))), func(id replication.EntryID) bool {
+		return q.items[id] == nil || q.items[id].Phase != p
+	})
+}
+
+// Unpark gives parked entries all their attempts again, and returns which of ids those are. Trimmed ones stay parked.
+func (q *Queue) Unpark(ids []replication.EntryID) []replication.EntryID {
+	ids = slices.DeleteFunc(q.among(Parked, ids), func(id replication.EntryID) bool { return id < q.kept })
+	for _, id := range ids {
+		q.items[id].Attempts = 0
+		q.move(q.items[id], Ready, 0)
+	}
+	return ids
+}
+
+// Hasten ends the delays of some entries, and returns which of ids were delayed.
+func (q *Queue) Hasten(ids []replication.EntryID) []replication.EntryID {
+	ids = q.among(Delayed, ids)
+	for _, id := range ids {
+		q.move(q.items[id], Ready, 0)
+	}
+	return ids
+}
+
+// Skip gives parked entries up, and returns which of ids were parked.
+func (q *Queue) Skip(ids []replication.EntryID) []replication.EntryID {
+	ids = q.among(Parked, ids)
+	for _, id := range ids {
+		q.giveUp(q.items[id])
+	}
+	return ids
+}
+
+// giveUp finishes an Item without a delivery, and with it the trimmed entries of its key. An Item that is InFlight stays
+// with its worker, and one that is Seeking stays until its Search is done.
+func (q *Queue) giveUp(it *Item) {
+	it.givenUp = max(it.givenUp, it.ID)
+	if it.ID < q.kept {
+		it.givenUp = max(it.givenUp, min(q.kept-1, q.cursor))
+	}
+	q.touch(it)
+	q.decided = true
+	if it.Phase != InFlight && it.Phase != Seeking {
+		q.finish(it)
+	}
+}
+
+// trimmed returns the Items of some phases that are trimmed.
+func (q *Queue) trimmed(of ...Phase) (items []*Item) {
+	for _, p := range of {
+		for it := range q.Items(p) {
+			if it.ID >= q.kept {
+				break
+			}
+			items = append(items, it)
+		}
+	}
+	return items
+}
+
+// Trim tells an Extended queue that its stream begins with first. Entries that have failed until they were trimmed are
+// parked, so that they stop only their keys. It reports whether it has found parked entries to be gone.
+func (q *Queue) Trim(first replication.EntryID) (found bool) {
+	if !q.Extended || q.Position()+1 >= first {
+		return false
+	}
+	q.byPhase[Parked].Ascend(q.kept, func(id replication.EntryID, _ *Item) bool {
+		found = id < first
+		return false
+	})
+	q.kept = max(q.kept, first)
+	for _, it := range q.trimmed(Ready, Delayed) {
+		if it.Attempts > 0 || it.Phase == Delayed {
+			q.Park(it, cmp.Or(it.Error, "trimmed before it was done"))
+			found = true
+		}
+	}
+	return found
+}
+
+// SkipTrimmed gives up all trimmed entries that are not InFlight, and no others. It returns those that were Items.
+func (q *Queue) SkipTrimmed() (ids []replication.EntryID) {
+	if q.Position()+1 >= q.kept {
+		return nil
+	}
+	q.cursor, q.decided, q.finished = max(q.cursor, q.kept-1), true, true
+	q.agenda.cut(q.kept, q.cursor)
+	for _, it := range q.trimmed(Ready, InFlight, Delayed, Parked, Seeking) {
+		if it.Phase != InFlight {
+			ids = append(ids, it.ID)
+		}
+		q.giveUp(it)
+	}
+	q.cancelled.removeUpTo(q.kept - 1)
+	slices.Sort(ids)
+	return ids
+}

@@ -1,0 +1,89 @@
+package queue
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// An acknowledgement must count from a timeout until the next delivery, and never after a reported failure.
+func TestLateAck(t *testing.T) {
+	q := ordered("abc")
+	q.Receive(Worker{Token: 7}, 9)
+	q.Retry(q.items[3], time.Hour, "no")
+	q.elapse(time.Minute)
+	q.elapse(time.Minute)
+	wantBatch(t, q.Receive(Worker{Token: 8}, 1), "[{1 2}]")
+	for i, want := range []Verdict{Expired, Counts, Expired} {
+		if _, got := q.FindFinished(replication.EntryID(i+1), 7); got != want {
+			t.Errorf("entry %d: %v, want %v", i+1, got, want)
+		}
+	}
+}
+
+// With Retries.For, an entry must be parked neither sooner, nor for a crash that it has shared with others.
+func TestRetryFor(t *testing.T) {
+	q := ordered("a")
+	q.Retries.MaxAttempts, q.Retries.For = 1, time.Hour
+	q.elapse(24 * time.Hour)
+	for range 2 {
+		q.Receive(Worker{}, 1)
+		q.Retry(q.items[1], 0, "down")
+		q.elapse(59 * time.Minute)
+	}
+	wantBatch(t, q.Receive(Worker{}, 1), "[{1 3}]")
+	q.elapse(time.Minute)
+	q.elapse(time.Minute)
+	wantBatch(t, q.Receive(Worker{}, 1), "[{1 4 alone}]")
+	q.Postpone(q.items[1], 0)
+	wantBatch(t, q.Receive(Worker{}, 1), "[{1 4 alone}]")
+	q.elapse(time.Minute)
+	if q.Count(Parked) != 1 {
+		t.Errorf("it is %v", q.items[1].Phase)
+	}
+}
+
+// Entries that fail together must come again at different times, and none before its delay.
+func TestJitter(t *testing.T) {
+	q, delays := ordered("abcdefgh"), make(map[time.Duration]bool)
+	for _, d := range q.Receive(Worker{Token: 0x9e3779b97f4a7c15}, 9) {
+		it := q.items[d.ID]
+		q.Retry(it, GrowingDelay, "down")
+		if delays[it.Wait] || it.Wait < time.Second || it.Wait > 1200*time.Millisecond {
+			t.Errorf("entry %d waits %v, after %v", d.ID, it.Wait, delays)
+		}
+		delays[it.Wait] = true
+	}
+}
+
+// A quiet key must not wait for the backlog of busy ones.
+func TestQuietKey(t *testing.T) {
+	q := ordered(strings.Repeat("abcd", 500) + "q")
+	for range 4 * turnLength {
+		q.Ack(q.items[q.Receive(Worker{}, 1)[0].ID])
+	}
+	wantBatch(t, q.Receive(Worker{}, 2), "[{65 1} {2001 1}]")
+}
+
+// Scheduled entries must take bounded memory, and a takeover must read only a small part of them for the next one.
+func TestManyScheduled(t *testing.T) {
+	const entries, hour = 100_000, 3600e6
+	limits, options := DefaultLimits(), state.Workers{Due: 1}
+	limits.Stretches, limits.Stretch = 100, 100
+	q := New(options, 0, limits)
+	q.Extended = true
+	for id := range int64(entries) {
+		q.Pass(Entry{ID: replication.EntryID(id + 1), Due: hour * (1 + id*7919%entries)})
+	}
+	snapshot := q.Record(true)
+	next, err := Restore(options, snapshot, limits)
+	if err != nil || len(snapshot) > 3000 || q.agenda.remembered > limits.Stretches*limits.Soon {
+		t.Fatalf("a snapshot has %d bytes, and %d entries are remembered: %v", len(snapshot), q.agenda.remembered, err)
+	}
+	if s := next.NextSurvey(); s.To-s.From > entries/40 || next.Backlog().Scheduled != entries {
+		t.Errorf("it reads entries %d to %d, with %+v", s.From, s.To, next.Backlog())
+	}
+}

@@ -1,0 +1,82 @@
+package queue
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// Survey finds the waiting entries of one stretch of the agenda. Its reader passes the entries From..To to Add. That
+// may be another goroutine, while the queue goes on.
+type Survey struct {
+	From, To replication.EntryID
+
+	stretch *stretch // only the queue's owner follows this pointer
+	horizon slot
+	limit   int
+	first   replication.EntryID // of the waiting entries
+	waiting int
+	soon    []slot // has the lowest limit of them, in no order
+}
+
+func (a *agenda) surveyOf(s *stretch) *Survey {
+	return &Survey{From: s.first, To: s.last, stretch: s, horizon: a.horizon, limit: 4 * a.limits.Stretch}
+}
+
+// NextSurvey returns the Survey that the next release needs, or nil. It replaces any earlier one.
+func (q *Queue) NextSurvey() *Survey {
+	a := &q.agenda
+	a.survey = nil
+	if s, ok := a.byLeast.Min(); ok && len(s.soon) == 0 {
+		a.survey = a.surveyOf(s)
+	}
+	return a.survey
+}
+
+// Add takes the next entry.
+func (s *Survey) Add(e Entry) {
+	if e.Excluded || e.Due == 0 || !s.horizon.before(e.slot()) {
+		return
+	}
+	s.first, s.waiting, s.soon = cmp.Or(s.first, e.ID), s.waiting+1, append(s.soon, e.slot())
+	if len(s.soon) >= 2*s.limit {
+		s.keepLowest()
+	}
+}
+
+func (s *Survey) keepLowest() {
+	slices.SortFunc(s.soon, slot.compare)
+	s.soon = s.soon[:min(len(s.soon), s.limit)]
+}
+
+// Surveyed takes a Survey that has had all its entries. It ignores one whose stretch has changed meanwhile.
+func (q *Queue) Surveyed(found *Survey) {
+	a, s := &q.agenda, found.stretch
+	if a.survey != found {
+		return
+	}
+	a.survey = nil
+	found.keepLowest()
+	a.edit(s, func() {
+		s.first, s.waiting = cmp.Or(found.first, s.first), found.waiting
+		s.soon = slices.Clone(a.affordable(found.soon, 0, q.Now.Wall))
+	})
+}
+
+// Span is a range of entries of which some are scheduled.
+type Span struct {
+	From, To  replication.EntryID
+	Scheduled int
+	Due       int64 // none of those is due earlier
+}
+
+// Spans lists where the scheduled entries are, in the order of Span.Due.
+func (q *Queue) Spans() (spans []Span) {
+	q.agenda.byLeast.Scan(func(s *stretch) bool {
+		cancelled := q.cancelled.upTo(s.last) - q.cancelled.upTo(s.first-1)
+		spans = append(spans, Span{s.first, s.last, s.waiting - cancelled, s.least.due})
+		return true
+	})
+	return spans
+}

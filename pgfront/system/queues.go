@@ -1,0 +1,92 @@
+package system
+
+import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/dispatch"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+	"github.com/walle-log/walle/pgfront/query/relation"
+)
+
+var queuesDesc = relation.SystemDesc("queues", firstOID+32,
+	bigint("consumer_id"), bigint("due_column"), bigint("filter_column"), column("filter_values", datum.TextArrayOID), text("state"))
+
+const queueID, queueState = 0, 4
+
+// queueTable is walle.queues: what a backup needs of the consumers with workers, beside walle.consumers.
+type queueTable struct{ *schema }
+
+func (queueTable) Desc() *relation.Desc { return queuesDesc }
+
+// HasIndex is relation.Indexed's.
+func (queueTable) HasIndex(column int) bool { return column == queueID }
+
+func (t queueTable) Scan(ctx context.Context, spec relation.ScanSpec) (relation.Rows, error) {
+	snapshot, err := t.session.KnownCatalog(ctx)
+	if err != nil {
+		return nil, err
+	}
+	rows := &queueRows{schema: t.schema, snapshot: snapshot}
+	// Until the upgrade is complete, a backup must stay one that the former release can read.
+	rows.states = (spec.Columns == nil || spec.Columns[queueState]) && snapshot.ClusterVersion() >= state.Version8
+	for d := range snapshot.Consumers() {
+		isWanted := len(spec.Keys) == 0 || slices.ContainsFunc(spec.Keys[0].Values, func(v query.Value) bool {
+			return !v.IsNull() && v.Int() == int64(d.ID)
+		})
+		if !isWanted || !d.HasWorkers() {
+			continue
+		}
+		if stream, ok := snapshot.StreamByID(d.Consumer.Stream); ok && t.session.Sees(&stream) {
+			rows.consumers = append(rows.consumers, d)
+		}
+	}
+	return rows, nil
+}
+
+// queueRows holds the state of one consumer at a time.
+type queueRows struct {
+	*schema
+	snapshot  *state.Snapshot
+	states    bool
+	consumers []state.Desc // that are yet to be read
+	row       []query.Value
+	err       error
+}
+
+func (r *queueRows) Next(ctx context.Context) bool {
+	if len(r.consumers) == 0 || r.err != nil {
+		return false
+	}
+	d := r.consumers[0]
+	o, position, values, saved := d.Consumer.Workers, datum.Null, datum.Null, datum.Null
+	if o.Filter != nil {
+		position, values = number(o.Filter.Column), datum.TextArray(o.Filter.Texts)
+	}
+	if stream, _ := r.snapshot.StreamByID(d.Consumer.Stream); r.states && r.session.MaySelect(&stream) { // it has keys
+		saved, r.err = r.stateOf(ctx, d)
+	}
+	r.consumers, r.row = r.consumers[1:], []query.Value{number(d.ID), limit(int64(o.Due)), position, values, saved}
+	return r.err == nil
+}
+
+func (r *queueRows) stateOf(ctx context.Context, d state.Desc) (query.Value, error) {
+	q, err := r.cluster.Dispatch.Inspect(ctx, d)
+	if engine.KindOf(err) == engine.KindNoStream { // it was dropped meanwhile
+		return datum.Null, nil
+	}
+	if err != nil {
+		return datum.Null, err
+	}
+	if !r.session.MayConsume(&d) {
+		q.HideErrors()
+	}
+	return datum.String(dispatch.Save(q)), nil
+}
+
+func (r *queueRows) Row() []query.Value { return r.row }
+func (r *queueRows) Err() error         { return r.err }
+func (r *queueRows) Close() error       { return nil }

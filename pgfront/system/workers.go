@@ -1,0 +1,78 @@
+package system
+
+import (
+	"context"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/quote"
+	"github.com/walle-log/walle/pgfront/query"
+	"github.com/walle-log/walle/pgfront/query/datum"
+)
+
+// The columns of walle.consumers that only a consumer with workers has.
+
+// addWorkers adds the options, and who works.
+func (w *schema) addWorkers(ctx context.Context, l listing, d state.Desc, row []query.Value) {
+	o := d.Consumer.Workers
+	copy(row[consumerReaders:], []query.Value{datum.String("any"), datum.Bool(o.Ordered), milliseconds(o.Timeout),
+		number(o.MaxAttempts), milliseconds(o.Delay), milliseconds(o.MaxDelay)})
+	var due, filter string
+	if stream, ok := l.snapshot.StreamByID(d.Consumer.Stream); ok && w.session.Sees(&stream) {
+		due, filter = columnName(stream.Schema, o.Due), filterText(stream.Schema, o.Filter)
+	}
+	copy(row[consumerPaused:], []query.Value{datum.Bool(o.Paused == state.On), textOrNull(due), textOrNull(filter),
+		limit(o.For.Milliseconds()), limit(int64(o.MaxInFlight))})
+	if !l.needs(consumerState, consumerState) && !l.needs(consumerWorkers, consumerWorkers) {
+		return
+	}
+	if n, ok := w.cluster.Dispatch.CountWorkers(ctx, d); ok {
+		row[consumerWorkers], row[consumerState] = number(n), datum.String("active")
+		if n == 0 {
+			row[consumerState] = datum.String("idle")
+		}
+	}
+	if o.Paused == state.On {
+		row[consumerState] = datum.String("paused")
+	}
+}
+
+// columnName returns "" if there is no column at a position.
+func columnName(schema *state.Schema, position int) string {
+	if schema == nil || position < 1 || position > len(schema.Columns) {
+		return ""
+	}
+	return schema.Columns[position-1].Name
+}
+
+func filterText(schema *state.Schema, f *state.Filter) string {
+	if f == nil {
+		return ""
+	}
+	constants := make([]string, len(f.Texts))
+	for i, text := range f.Texts {
+		constants[i] = datum.QuoteLiteral(text)
+	}
+	return quote.Name(columnName(schema, f.Column)) + " IN (" + strings.Join(constants, ", ") + ")"
+}
+
+// addBacklog adds the totals, and with census also those for which the stream is read.
+func (w *schema) addBacklog(ctx context.Context, p state.Progress, row []query.Value, census bool) {
+	row[consumerInFlight], row[consumerDelayed], row[consumerParked] = number(p.InFlight), number(p.Delayed), number(p.Parked)
+	if !census || row[consumerStream].IsNull() { // the session does not see the stream
+		return
+	}
+	c, _ := w.cluster.Dispatch.Count(ctx, p) // what cannot be read counts as waiting
+	row[consumerOldest] = instant(c.Since)
+	copy(row[consumerUnfinished:], []query.Value{number(c.Unfinished), number(c.Waiting), number(c.Scheduled), instant(c.NextDue)})
+}
+
+// instant converts µs since 1970. It returns null for 0, and for infinity, which many drivers cannot read.
+func instant(micros int64) query.Value {
+	if micros == 0 || micros == math.MaxInt64 {
+		return datum.Null
+	}
+	return datum.Time(time.UnixMicro(micros))
+}

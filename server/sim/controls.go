@@ -1,0 +1,109 @@
+package sim
+
+import (
+	"encoding/binary"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/dispatch"
+	"github.com/walle-log/walle/replication"
+)
+
+// Due times, filters, and what people do to a consumer with workers.
+
+// year2000 is when simulated time begins, and from when a timestamptz counts.
+var year2000 = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// dueType marks the column with due times. Streams have it in worlds that are aimed at workers.
+const dueType = 1184
+
+// due returns when an entry is due; the zero time if at once. Many entries have the same time.
+func (p payload) due() time.Time {
+	n := p.statement*7 + p.nth*13
+	if n%4 == 0 {
+		return time.Time{}
+	}
+	return year2000.Add(time.Duration(p.statement/8+n%23) * 400 * time.Millisecond % (healing / 2))
+}
+
+// field returns what an entry has in a column after those of its key, its payload and its version.
+func (p payload) field(c state.Column) []byte {
+	switch {
+	case c.Type != dueType:
+		return defaultField(c)
+	case p.due().IsZero():
+		return nil
+	}
+	return binary.BigEndian.AppendUint64(nil, uint64(p.due().Sub(year2000).Microseconds()))
+}
+
+// selects reports whether a consumer's filter lets an entry pass.
+func selects(log state.Desc, e replication.Entry) bool {
+	f := log.Consumer.Workers.Filter
+	return f == nil || slices.Contains(f.Values, string(parsePayload(e.Data).key()))
+}
+
+// addSelection gives some consumers a due column, or a filter.
+func (k *worker) addSelection(w *state.Workers, schema *state.Schema) {
+	if schema == nil {
+		return
+	}
+	if i := slices.IndexFunc(schema.Columns, func(c state.Column) bool { return c.Type == dueType }); i >= 0 && k.random.IntN(5) < 2 {
+		w.Due, w.Ordered = i+1, false
+	}
+	if k.random.IntN(3) == 0 {
+		w.Filter = &state.Filter{Column: 1 + keyColumn, Values: []string{"\x00", "\x02", "\x03"}}
+	}
+}
+
+// control pauses or limits a consumer, ends its delays, or cancels one of the latest entries.
+func (k *worker) control(d state.Desc) {
+	switch n := k.random.IntN(8); {
+	case n == 0:
+		_ = k.alter(catalog.AlterRequest{Flow: state.Flow{Paused: state.On}})
+		time.Sleep(about(k.random, 4*k.world.weights.think))
+		_ = k.alter(catalog.AlterRequest{Flow: state.Flow{Paused: state.Off}})
+	case n == 1:
+		_ = k.alter(catalog.AlterRequest{Flow: state.Flow{Paused: state.Off, MaxInFlight: 1 + k.random.IntN(8)}})
+	case n == 2 && d.Consumer.Workers.Due == 0:
+		_, _ = k.apply(d, dispatch.HastenAll)
+	default:
+		last := k.world.ledger.last(d.Consumer.Stream)
+		id := last - min(last, replication.EntryID(k.random.IntN(10)))
+		answered := k.world.jobs.beginCancel(k.world, d, id)
+		if ids, _ := k.apply(d, dispatch.Cancel, id); len(ids) > 0 {
+			answered()
+		}
+	}
+}
+
+func (k *worker) alter(req catalog.AlterRequest) error {
+	ctx, cancel := k.statement()
+	defer cancel()
+	req.Name, req.Consumer = k.name, true
+	_, err := k.session.catalog.AlterStream(ctx, req)
+	k.told(err, "alter with %+v, confirm %t", req.Flow, req.Confirm)
+	return err
+}
+
+// apply returns the entries that the worker knows a verb to have changed.
+func (k *worker) apply(d state.Desc, verb dispatch.Verb, ids ...replication.EntryID) ([]replication.EntryID, error) {
+	ctx, cancel := k.statement()
+	defer cancel()
+	changed, err := k.session.process.dispatch.Control(ctx, k.target(d), verb, ids)
+	if !k.told(err, "verb %d for %v: %v", verb, ids, changed) {
+		return nil, err
+	}
+	return changed, nil
+}
+
+// mend follows the hints of a consumer that is lost or unconfirmed. Neither may repeat a finished entry.
+func (k *worker) mend(d state.Desc) {
+	defer k.world.jobs.beginStart(k.world, d.Consumer.Stream)()
+	_, _ = k.apply(d, dispatch.SkipTrimmed)
+	if now, _ := k.session.catalog.Snapshot().StreamByID(d.ID); now.Consumer != nil && now.Consumer.Unconfirmed {
+		_ = k.alter(catalog.AlterRequest{Confirm: true})
+	}
+}

@@ -49,7 +49,7 @@ func (s *Service) Audit(ctx context.Context, id replication.StreamID) (*Audit, e
 	if err := a.stream.Folder.Check(ctx); err != nil {
 		return nil, auditError(err)
 	}
-	if a.manifest, _, err = s.Relist(ctx, a.stream); err != nil {
+	if a.manifest, _, err = s.Relist(ctx, a.stream, a.rest); err != nil {
 		return nil, auditError(err)
 	}
 	return a, cmp.Or(auditError(a.checkRecord(ctx)), a.checkSeam(ctx, local.First))
@@ -161,5 +161,5 @@ func auditError(err error) error {
 		return nil
 	}
 	return &engine.Error{Op: "verify", Kind: engine.KindIO, Err: storeError{err},
-		Detail: fmt.Sprintf("The archive cannot be read: %v.", err), Hint: "walle.health shows the state of the archive."}
+		Detail: detail("The archive cannot be read.", err), Hint: "walle.health shows the state of the archive."}
 }

@@ -1,10 +1,15 @@
 package archive
 
 import (
+	"cmp"
 	"container/list"
 	"context"
+	"errors"
 	"sync"
 	"time"
+
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/internal/progress"
 )
 
 // cache keeps what was read from the store, up to a number of bytes, and drops what was not used for longest. Readers
@@ -21,6 +26,8 @@ type cache struct {
 	recent  list.List // of the items that are loaded, the last used first
 	bytes   int64     // of those
 	loading int       // the other items
+	windows []*window
+	ahead   int64 // the bytes of all windows
 }
 
 type item struct {
@@ -29,16 +36,31 @@ type item struct {
 	value   any
 	err     error
 	bytes   int64
+	holders int           // the windows that keep it in the cache
 	element *list.Element // nil while it is loading
 }
 
-// loader reads a value, and returns how much memory it takes.
-type loader func(context.Context) (value any, bytes int64, err error)
+func (it *item) isReady() bool {
+	select {
+	case <-it.ready:
+		return true
+	default:
+		return false
+	}
+}
+
+// part is something that can be loaded from the store.
+type part struct {
+	key     any
+	entries object.Span // those that it has or leads to
+	bytes   int64       // about its size in memory; 0 if only those who wait for it get it
+	load    func(context.Context) (any, error)
+}
 
 const (
-	// loadsAtOnce limits a node's requests for readers. Further ones wait. Reading ahead may use half of them.
+	// loadsAtOnce limits a node's requests for readers. Further ones wait. Reading ahead may use aheadMax of them.
 	loadsAtOnce = 96
-	// loadTimeout limits each, including that wait.
+	// loadTimeout limits the time without progress, including that wait.
 	loadTimeout = 30 * time.Second
 	// itemOverhead is about the memory of an item without its value.
 	itemOverhead = 512
@@ -63,49 +85,58 @@ func (c *cache) size() int64 {
 	return c.bytes
 }
 
-// start returns the item of a key, and begins to load it if there is none.
-func (c *cache) start(ctx context.Context, key any, load loader) *item {
+// start returns the item of a part, and begins to load it if there is none. isNew says that it has.
+func (c *cache) start(ctx context.Context, p part) (it *item, isNew bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if it := c.findLocked(key); it != nil {
-		return it
+	return c.startLocked(ctx, p)
+}
+
+func (c *cache) startLocked(ctx context.Context, p part) (it *item, isNew bool) {
+	if it := c.findLocked(p.key); it != nil {
+		return it, false
 	}
-	it := &item{key: key, ready: make(chan struct{}), err: c.closing.Err()}
+	it = &item{key: p.key, ready: make(chan struct{}), bytes: p.bytes, err: c.closing.Err()}
 	if it.err != nil {
 		close(it.ready)
-		return it
+		return it, true
 	}
-	c.items[key] = it
+	c.items[p.key] = it
 	c.loading++
-	c.loads.Go(func() { c.load(ctx, it, load) })
-	return it
+	traffic := cmp.Or(TrafficOf(ctx), new(Traffic))
+	traffic.loading.Add(1)
+	c.loads.Go(func() {
+		defer close(it.ready)
+		defer traffic.loading.Add(-1)
+		c.load(WithTraffic(c.closing, traffic), it, p)
+	})
+	return it, true
 }
 
-// isBusy reports whether nothing more should be read ahead.
-func (c *cache) isBusy() bool {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.loading >= loadsAtOnce/2
-}
+var errSlow = errors.New("the store has not answered in time")
 
-// load outlives the reader that has asked first, since others may wait too.
-func (c *cache) load(ctx context.Context, it *item, load loader) {
-	defer close(it.ready)
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), loadTimeout)
+// load outlives the reader that has asked first: others may wait too, and that reader may try again.
+func (c *cache) load(ctx context.Context, it *item, p part) {
+	ctx, cancel := progress.WithTimeoutCause(ctx, loadTimeout, errSlow)
 	defer cancel()
-	defer context.AfterFunc(c.closing, cancel)()
 	select {
 	case c.slots <- struct{}{}:
-		it.value, it.bytes, it.err = load(ctx)
+		it.value, it.err = p.load(ctx)
 		<-c.slots
 	case <-ctx.Done():
 		it.err = ctx.Err()
 	}
+	if it.err != nil {
+		it.err = cmp.Or(context.Cause(ctx), it.err)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.loading--
+	if c.items[it.key] != it { // put has replaced it
+		return
+	}
 	delete(c.items, it.key)
-	if it.err == nil {
+	if it.err == nil && it.bytes > 0 {
 		c.addLocked(it)
 	}
 }
@@ -131,14 +162,16 @@ func (c *cache) peek(key any) any {
 	return nil
 }
 
-// put sets the value of a key that is never passed to start.
+// put sets the value of a key.
 func (c *cache) put(key, value any, bytes int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if old := c.items[key]; old != nil {
+	if old := c.items[key]; old != nil && old.element != nil {
 		c.removeLocked(old)
 	}
-	c.addLocked(&item{key: key, value: value, bytes: bytes})
+	it := &item{key: key, ready: make(chan struct{}), value: value, bytes: bytes}
+	close(it.ready)
+	c.addLocked(it)
 }
 
 func (c *cache) findLocked(key any) *item {
@@ -152,8 +185,12 @@ func (c *cache) findLocked(key any) *item {
 func (c *cache) addLocked(it *item) {
 	c.items[it.key], it.element = it, c.recent.PushFront(it)
 	c.bytes += it.bytes + itemOverhead
-	for c.bytes > c.limit {
-		c.removeLocked(c.recent.Back().Value.(*item))
+	for e := c.recent.Back(); e != nil && c.bytes > c.limit; {
+		oldest := e.Value.(*item)
+		e = e.Prev()
+		if oldest.holders == 0 {
+			c.removeLocked(oldest)
+		}
 	}
 }
 

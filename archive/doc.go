@@ -32,7 +32,8 @@
 //	folder.go     one stream's objects; record.go describes the stream for a recovery or a restore
 //	service.go    a node's access to the archive
 //	bounds.go     where a stream begins, and trims (A4)
-//	read.go       entries by id and by time, through cache.go; manifest.go finds their objects
+//	read.go       entries by id and by time, through cache.go; read_ahead.go fills the window.go of each scan
+//	manifest.go   finds their objects, by listings and pages.go
 //	verify.go     reading back on another node (A2)
 //	owner.go      whether this node may change a location (A7, A8)
 //	rival.go      how clusters notice each other, by their records and by signature.go

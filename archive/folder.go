@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"slices"
 
 	"github.com/walle-log/walle/archive/object"
@@ -25,8 +26,10 @@ type DamageError struct {
 	Problem string
 }
 
-func (e *DamageError) Error() string {
-	return fmt.Sprintf("the object with entries %d to %d is unusable: %s (%s)", e.First, e.Last, e.Problem, e.Address)
+func (e *DamageError) Error() string { return fmt.Sprintf("%s (%s)", e.public(), e.Address) }
+
+func (e *DamageError) public() string {
+	return fmt.Sprintf("the object with entries %d to %d is unusable: %s", e.First, e.Last, e.Problem)
 }
 
 const problemMissing = "it is missing"
@@ -56,8 +59,14 @@ type Listing struct {
 }
 
 // List lists the objects that begin at or after an entry. It ignores other files.
-func (f Folder) List(ctx context.Context, from replication.EntryID) (l Listing, err error) {
-	sizes, err := f.Store.ListAfter(ctx, f.entries(), object.Prefix(from))
+func (f Folder) List(ctx context.Context, from replication.EntryID) (Listing, error) {
+	return f.ListWithin(ctx, object.Span{First: from, Last: math.MaxInt64})
+}
+
+// ListWithin lists the objects that begin with one of some entries.
+func (f Folder) ListWithin(ctx context.Context, s object.Span) (l Listing, err error) {
+	sizes, err := f.Store.ListBetween(ctx, f.entries(), object.Prefix(s.First), object.Prefix(min(s.Last, math.MaxInt64)+1))
+	l.Names = make([]object.Name, 0, len(sizes))
 	for text := range sizes {
 		if n, ok := object.ParseName(text); ok {
 			l.Names = append(l.Names, n)
@@ -77,7 +86,7 @@ func (f Folder) Put(ctx context.Context, n object.Name, data []byte) error {
 	return f.Store.Put(ctx, f.path(n), data)
 }
 
-// Remove deletes an object. Only control/archiver's sweep calls it (A3).
+// Remove deletes an object. Only control/archiver calls it (A3).
 func (f Folder) Remove(ctx context.Context, n object.Name) error {
 	return f.Store.Remove(ctx, f.path(n))
 }

@@ -2,7 +2,6 @@ package archive
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -168,6 +167,6 @@ func importError(err error) error {
 		return nil
 	}
 	return &engine.Error{Op: "restore", Kind: engine.KindIO, Err: storeError{err},
-		Detail: fmt.Sprintf("The entries cannot be written to the cluster's archive: %v.", err),
+		Detail: detail("The entries cannot be written to the cluster's archive.", err),
 		Hint:   "walle.health shows the state of the archive. Repeat the restore once it works."}
 }

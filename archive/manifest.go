@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"math"
 	"slices"
 
 	"github.com/walle-log/walle/archive/object"
@@ -17,63 +18,168 @@ func survives(d state.Desc, n object.Name) bool {
 	return d.Surviving(state.Position{Entry: n.Last, Recovered: n.Recovered}) == n.Last
 }
 
-// Link picks the stream's objects from a listing. At a contested location it takes none below a hole: they
-// may be of the other history, and no chain could tell.
-func (st *Stream) Link(listed []object.Name) object.Manifest {
-	x := st.Extent()
-	return object.Link(listed, SpanOf(x), x.Head, x.Last.Chain, func(n object.Name) bool { return !st.Contested && survives(st.Desc, n) })
-}
+// trusts reports whether an object below a hole is the stream's. At a contested location it may be of the other history,
+// and no chain could tell.
+func (st *Stream) trusts(n object.Name) bool { return !st.Contested && survives(st.Desc, n) }
 
-type manifestKey struct {
-	location  state.LocationID
-	stream    replication.StreamID
-	recovered replication.ConfigNumber
-	contested bool
-}
+// The outline of a stream is a manifest that has pages in place of the older objects:
+//
+//	| page | page | page | object | object |
+//
+// It takes two listings, of the pages and of the objects after them. With a million objects, each is one request.
 
-func (st *Stream) manifestKey() manifestKey {
-	return manifestKey{st.Location.ID, st.ID, st.Config.Recovered, st.Contested}
+// outlineKey identifies an outline in the cache, and outlineLoad the listings for one.
+type (
+	outlineKey struct {
+		location  state.LocationID
+		stream    replication.StreamID
+		recovered replication.ConfigNumber
+		contested bool
+	}
+	outlineLoad outlineKey
+)
+
+func (st *Stream) outlineKey() outlineKey {
+	return outlineKey{st.Location.ID, st.ID, st.Config.Recovered, st.Contested}
 }
 
 // nameBytes is the size of an object.Name in memory.
 const nameBytes = 88
 
-// Manifest returns the objects of a stream. It asks the store only if this node does not know those of the wanted
-// entries. If some are still missing from the result, the store does not have them.
+// Manifest returns the outline of a stream, with the objects of the wanted entries in place of their pages. It asks the
+// store only if this node does not know those objects. If some are still missing, the store does not have them.
 func (s *Service) Manifest(ctx context.Context, st *Stream, want object.Span) (object.Manifest, error) {
-	known, _ := s.cache.peek(st.manifestKey()).(object.Manifest)
-	known = known.Within(SpanOf(st.Extent()))
-	holes := known.Holes(want)
-	if holes == nil {
-		return known, nil
+	return s.ManifestStart(ctx, st, want, math.MaxInt)
+}
+
+// ManifestStart is Manifest for a caller that uses only the first few objects of the wanted entries. Later pages stay.
+func (s *Service) ManifestStart(ctx context.Context, st *Stream, want object.Span, few int) (object.Manifest, error) {
+	outline, err := s.outline(ctx, st, want)
+	if err != nil {
+		return nil, err
 	}
-	if len(known) > 0 && holes[0].First > known[len(known)-1].Last {
-		newer, err := st.Folder.List(ctx, known[len(known)-1].Last+1)
+	return st.expand(outline, want, func(page object.Name) (object.Manifest, error) {
+		if few <= 0 {
+			return object.Manifest{page}, nil
+		}
+		objects, err := reader{Service: s, stream: st}.page(ctx, page, want)
+		few -= len(objects.Within(want))
+		return objects, err
+	})
+}
+
+// Outline returns the outline of all archived entries. The sizes in it add up to that of their objects.
+func (s *Service) Outline(ctx context.Context, st *Stream) (object.Manifest, error) {
+	outline, err := s.outline(ctx, st, SpanOf(st.Extent()))
+	if err != nil || len(outline) == 0 || outline[0].First == st.Extent().First {
+		return outline, err
+	}
+	return st.expand(outline, outline[0].Span(), func(partlyTrimmed object.Name) (object.Manifest, error) {
+		return reader{Service: s, stream: st}.page(ctx, partlyTrimmed, object.Span{})
+	})
+}
+
+// Relist is Manifest as the store lists the objects now. It also returns the Suspect ones of those listings.
+func (s *Service) Relist(ctx context.Context, st *Stream, want object.Span) (m object.Manifest, suspect []object.Name, err error) {
+	outline, listing, err := s.listOutline(ctx, st)
+	if err != nil {
+		return nil, nil, err
+	}
+	s.remember(st, outline)
+	m, err = st.expand(outline, want, func(page object.Name) (object.Manifest, error) {
+		objects, more, err := s.relistPage(ctx, st, page)
+		listing.Suspect = append(listing.Suspect, more.Suspect...)
+		return objects, err
+	})
+	return m, listing.Suspect, err
+}
+
+// expand replaces the pages of the wanted entries by their objects.
+func (st *Stream) expand(outline object.Manifest, want object.Span, open func(page object.Name) (object.Manifest, error)) (object.Manifest, error) {
+	wanted := outline.Within(want)
+	if len(wanted) == 0 || !wanted[0].IsPage() {
+		return outline, nil
+	}
+	i, _ := outline.Find(want.First)
+	m := outline[:i:i]
+	for ; i < len(outline) && outline[i].IsPage() && outline[i].First <= want.Last; i++ {
+		objects, err := open(outline[i])
 		if err != nil {
 			return nil, err
 		}
-		if m := s.remember(st, slices.Concat(known, newer.Names)); m.Holes(want) == nil {
-			return m, nil
+		m = append(m, objects...)
+	}
+	return append(m, outline[i:]...).Within(SpanOf(st.Extent())), nil
+}
+
+// outline returns the outline of a stream, from the cache if that has the wanted entries. All callers share one load,
+// which goes on if they give up: a stream without pages may take minutes to list.
+func (s *Service) outline(ctx context.Context, st *Stream, want object.Span) (m object.Manifest, err error) {
+	m, _ = s.cache.peek(st.outlineKey()).(object.Manifest)
+	for own := false; !own && err == nil && m.Holes(want) != nil; { // another caller's load may be for an older catalog
+		known := m.Within(SpanOf(st.Extent()))
+		var it *item
+		it, own = s.cache.start(ctx, part{key: outlineLoad(st.outlineKey()), load: func(ctx context.Context) (any, error) {
+			loaded, err := s.loadOutline(ctx, st, known, want)
+			if err == nil {
+				s.remember(st, loaded)
+			}
+			return loaded, err
+		}})
+		m, err = await[object.Manifest](ctx, it)
+	}
+	return m.Within(SpanOf(st.Extent())), err
+}
+
+// loadOutline lists only the objects after the known ones, if no others are wanted.
+func (s *Service) loadOutline(ctx context.Context, st *Stream, known object.Manifest, want object.Span) (object.Manifest, error) {
+	if n := len(known); n > 0 && known.Holes(object.Span{First: want.First, Last: known[n-1].Last}) == nil {
+		if m, _, err := st.continued(ctx, known); m != nil || err != nil {
+			return m, err
 		}
 	}
-	m, _, err := s.Relist(ctx, st)
+	m, _, err := s.listOutline(ctx, st)
 	return m, err
 }
 
-// Relist returns the objects of a stream as the store lists them now.
-func (s *Service) Relist(ctx context.Context, st *Stream) (object.Manifest, Listing, error) {
-	all, err := st.Folder.List(ctx, 0)
-	if err != nil {
-		return nil, all, err
+// listOutline also returns the listing of the objects after the pages.
+func (s *Service) listOutline(ctx context.Context, st *Stream) (object.Manifest, Listing, error) {
+	if s.mayHavePages(st) {
+		listed, err := st.Folder.listPages(ctx)
+		if err != nil {
+			return nil, Listing{}, err
+		}
+		tree := object.NewPageTree(listed, SpanOf(st.Extent()))
+		for i := 0; i < len(tree.Pages); i = 2*i + 1 { // the last ones may be those of another history
+			if m, listing, err := st.continued(ctx, tree.UpTo(tree.Pages[i])); m != nil || err != nil {
+				return m, listing, err
+			}
+		}
 	}
-	return s.remember(st, all.Names), all, nil
+	return st.listFrom(ctx, 0)
 }
 
-func (s *Service) remember(st *Stream, listed []object.Name) object.Manifest {
-	m := st.Link(listed)
-	s.cache.put(st.manifestKey(), m, int64(cap(m))*nameBytes)
-	return m
+// continued adds the later objects to the beginning of an outline. It returns nil unless links lead from the catalog to
+// that beginning (A1).
+func (st *Stream) continued(ctx context.Context, begun object.Manifest) (object.Manifest, Listing, error) {
+	last, x := begun[len(begun)-1], st.Extent()
+	if last.Last == x.Last.ID && last.Sum == x.Head {
+		return begun, Listing{}, nil
+	}
+	later, listing, err := st.listFrom(ctx, last.Last+1)
+	if err != nil || len(later) == 0 || !later[0].Follows(last) {
+		return nil, listing, err
+	}
+	return slices.Concat(begun, later), listing, nil
 }
 
-// forget makes the next reader list the stream's objects again.
-func (s *Service) forget(st *Stream) { s.cache.put(st.manifestKey(), nil, 0) }
+// listFrom returns the stream's objects that begin at or after an entry.
+func (st *Stream) listFrom(ctx context.Context, first replication.EntryID) (object.Manifest, Listing, error) {
+	x := st.Extent()
+	listing, err := st.Folder.ListWithin(ctx, object.Span{First: first, Last: x.Last.ID})
+	return object.Link(listing.Names, SpanOf(x), x.Head, x.Last.Chain, st.trusts), listing, err
+}
+
+func (s *Service) remember(st *Stream, outline object.Manifest) {
+	s.cache.put(st.outlineKey(), outline, int64(cap(outline))*nameBytes)
+}

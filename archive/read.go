@@ -11,51 +11,115 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
-	"github.com/walle-log/walle/replication/node"
 )
 
 // reader reads one stream through the cache, for one call of the engine.
 type reader struct {
 	*Service
 	stream *Stream
+	ahead  *lookahead // nil unless it reads ahead
+	relist bool       // an object was not where a page said, so pages are not believed
 }
 
-// Read implements engine.Archive.
-func (s *Service) Read(ctx context.Context, run node.ScanRequest, pages int) ([]replication.Entry, error) {
-	id := run.From
-	if run.Descending {
-		id = run.To
+type withoutStoreKey struct{}
+
+// WithoutStore returns a context for a goroutine that must not wait for the store. Its scans fail at their first
+// archived entry, with ErrNeedsStore as the cause and with that Entry.
+func WithoutStore(ctx context.Context) context.Context {
+	return context.WithValue(ctx, withoutStoreKey{}, true)
+}
+
+// ErrNeedsStore is explained at WithoutStore.
+var ErrNeedsStore = errors.New("the entry is in the archive")
+
+// scan implements engine.ArchiveScan.
+type scan struct {
+	service *Service
+	stream  replication.StreamID
+	window  window
+	reads   int
+}
+
+// Scan implements engine.Archive.
+func (s *Service) Scan(id replication.StreamID) engine.ArchiveScan {
+	return &scan{service: s, stream: id, window: window{cache: s.cache}}
+}
+
+func (s *scan) Close() { s.window.close() }
+
+// framesAhead doubles with each read, so a short scan fetches nothing in vain.
+func (s *scan) framesAhead(run engine.ArchiveRun) int {
+	switch {
+	case len(run.Only) > 1:
+		return aheadMax
+	case s.reads <= 2:
+		return 0
 	}
-	return reading(ctx, s, run.Stream, id, func(r reader) ([]replication.Entry, error) {
-		run.From = max(run.From, r.stream.Extent().First)
-		m, n, x, err := r.find(ctx, id)
-		if err != nil {
-			return nil, err
+	return min(aheadMax, 1<<min(s.reads-1, 8))
+}
+
+func (s *scan) Read(ctx context.Context, run engine.ArchiveRun) ([]replication.Entry, error) {
+	id := run.Start()
+	if ctx.Value(withoutStoreKey{}) != nil {
+		return nil, &engine.Error{Op: "read", Stream: s.stream, Kind: engine.KindIO, Entry: id, Err: ErrNeedsStore}
+	}
+	return reading(ctx, s.service, s.stream, id, func(r reader) ([]replication.Entry, error) { return s.read(ctx, r, run) })
+}
+
+func (s *scan) read(ctx context.Context, r reader, run engine.ArchiveRun) ([]replication.Entry, error) {
+	id := run.Start()
+	s.reads++
+	run.From = max(run.From, r.stream.Extent().First)
+	if frames := s.framesAhead(run); frames > 0 {
+		s.window.move(object.Span{First: run.From, Last: run.To})
+		r.ahead = &lookahead{window: &s.window, stream: r.stream, run: run, frames: frames}
+	}
+	n, x, err := r.find(ctx, id)
+	if err != nil {
+		return nil, err
+	}
+	entries, err := fetch[[]replication.Entry](ctx, r, r.stream.framePart(n, x, x.Find(id)))
+	if err != nil {
+		return nil, err
+	}
+	has := x.Span(x.Find(id))
+	entries = entries[max(run.From, has.First)-has.First : min(run.To, has.Last)+1-has.First]
+	taken := len(entries)
+	if run.Only != nil {
+		taken = sort.Search(len(run.Only), func(i int) bool { return run.Only[i] < has.First || run.Only[i] > has.Last })
+	}
+	r.Traffic.count(ctx, func(t *Traffic) { t.Entries.Add(int64(taken)) })
+	return entries, nil
+}
+
+// fetch returns a part, and reads ahead while it waits.
+func fetch[T any](ctx context.Context, r reader, p part) (T, error) {
+	it, _ := r.cache.start(ctx, p)
+	for r.ahead != nil && ctx.Err() == nil {
+		pending := r.ahead.advance(ctx)
+		if pending == nil || it.isReady() {
+			break
 		}
-		frame := r.startFrame(ctx, n, x, x.Find(id))
-		r.readAhead(ctx, m, run, pages)
-		entries, err := await[[]replication.Entry](ctx, frame)
-		if err != nil {
-			return nil, err
+		select {
+		case <-pending.ready:
+		case <-it.ready:
+		case <-ctx.Done():
 		}
-		has := x.Span(x.Find(id))
-		entries = entries[max(run.From, has.First)-has.First : min(run.To, has.Last)+1-has.First]
-		s.Traffic.count(ctx, nil, func(t *Traffic) { t.Entries.Add(int64(len(entries))) })
-		return entries, nil
-	})
+	}
+	return await[T](ctx, it)
 }
 
 // Before implements engine.Archive.
 func (s *Service) Before(ctx context.Context, stream replication.StreamID, id replication.EntryID) (replication.Entry, error) {
 	return reading(ctx, s, stream, id, func(r reader) (e replication.Entry, err error) {
-		_, n, x, err := r.find(ctx, id)
+		n, x, err := r.find(ctx, id)
 		if err != nil {
 			return e, err
 		}
 		if id == n.First {
 			return replication.Entry{ID: x.Before.ID, Chain: x.Before.Chain, AppendedAt: x.Before.AppendedAt}, nil
 		}
-		entries, err := await[[]replication.Entry](ctx, r.startFrame(ctx, n, x, x.Find(id-1)))
+		entries, err := fetch[[]replication.Entry](ctx, r, r.stream.framePart(n, x, x.Find(id-1)))
 		if err != nil {
 			return e, err
 		}
@@ -68,11 +132,10 @@ func (s *Service) Before(ctx context.Context, stream replication.StreamID, id re
 func (s *Service) FirstSince(ctx context.Context, stream replication.StreamID, from replication.EntryID, wall int64) (replication.EntryID, error) {
 	return reading(ctx, s, stream, from, func(r reader) (replication.EntryID, error) {
 		all := object.Span{First: from, Last: r.stream.Extent().Last.ID}
-		m, err := s.Manifest(ctx, r.stream, all)
+		m, err := r.manifestAt(ctx, all, wall)
 		if err != nil {
 			return 0, err
 		}
-		m = m.Within(all)
 		i := sort.Search(len(m), func(i int) bool { return m[i].Until >= wall })
 		if i < len(m) && m[i].From < wall {
 			first, err := r.firstSinceIn(ctx, m[i], wall)
@@ -88,31 +151,64 @@ func (s *Service) FirstSince(ctx context.Context, stream replication.StreamID, f
 	})
 }
 
+// manifestAt returns the outline of some entries, with objects in place of the first page that reaches a time.
+func (r reader) manifestAt(ctx context.Context, all object.Span, wall int64) (object.Manifest, error) {
+	m, err := r.outline(ctx, r.stream, all)
+	m = m.Within(all)
+	i := sort.Search(len(m), func(i int) bool { return m[i].Until >= wall })
+	if err != nil || i == len(m) {
+		return m, err
+	}
+	m, err = r.stream.expand(m, m[i].Span(), func(page object.Name) (object.Manifest, error) { return r.page(ctx, page, all) })
+	return m.Within(all), err
+}
+
 func (r reader) firstSinceIn(ctx context.Context, n object.Name, wall int64) (replication.EntryID, error) {
-	x, err := await[*object.Index](ctx, r.startIndex(ctx, n))
+	x, err := fetch[*object.Index](ctx, r, r.stream.indexPart(n))
 	if err != nil {
 		return 0, err
 	}
 	frame := sort.Search(len(x.Frames), func(i int) bool { return x.Frames[i].Last.AppendedAt >= wall })
-	entries, err := await[[]replication.Entry](ctx, r.startFrame(ctx, n, x, frame))
+	entries, err := fetch[[]replication.Entry](ctx, r, r.stream.framePart(n, x, frame))
 	if err != nil {
 		return 0, err
 	}
 	return entries[sort.Search(len(entries), func(i int) bool { return entries[i].AppendedAt >= wall })].ID, nil
 }
 
-// find returns the stream's objects, and the one with an entry.
-func (r reader) find(ctx context.Context, id replication.EntryID) (m object.Manifest, n object.Name, x *object.Index, err error) {
-	if m, err = r.Manifest(ctx, r.stream, object.Span{First: id, Last: id}); err != nil {
-		return nil, n, nil, err
+// find returns the object with an entry.
+func (r reader) find(ctx context.Context, id replication.EntryID) (n object.Name, x *object.Index, err error) {
+	want, all := object.Span{First: id, Last: id}, SpanOf(r.stream.Extent())
+	m, err := r.outline(ctx, r.stream, want)
+	if err != nil {
+		return n, nil, err
+	}
+	if r.ahead != nil {
+		r.ahead.outline = m
 	}
 	i, ok := m.Find(id)
-	if !ok {
-		holes := m.Holes(SpanOf(r.stream.Extent()))
-		return nil, n, nil, r.stream.Folder.Missing(holes[sort.Search(len(holes), func(i int) bool { return holes[i].Last >= id })])
+	if ok && m[i].IsPage() {
+		all = all.Within(m[i].Span())
+		if m, err = r.page(ctx, m[i], want); err != nil {
+			return n, nil, err
+		}
+		i, ok = m.Find(id)
 	}
-	x, err = await[*object.Index](ctx, r.startIndex(ctx, m[i]))
-	return m, m[i], x, err
+	if !ok {
+		holes := m.Holes(all)
+		return n, nil, r.stream.Folder.Missing(holes[sort.Search(len(holes), func(i int) bool { return holes[i].Last >= id })])
+	}
+	x, err = fetch[*object.Index](ctx, r, r.stream.indexPart(m[i]))
+	return m[i], x, err
+}
+
+// page returns the objects of a page. It lists them if the page lacks wanted entries, whose object may have been put back.
+func (r reader) page(ctx context.Context, page object.Name, want object.Span) (object.Manifest, error) {
+	m, err := fetch[object.Manifest](ctx, r, r.stream.pagePart(page))
+	if err == nil && (r.relist || m.Holes(want.Within(page.Span())) != nil) {
+		m, _, err = r.relistPage(ctx, r.stream, page)
+	}
+	return m, err
 }
 
 // partKey identifies a frame of an object, or its index.
@@ -129,48 +225,47 @@ const (
 	entryBytes, frameBytes = 72, 56
 )
 
-func (r reader) key(n object.Name, frame int) partKey {
-	return partKey{r.stream.ID, n.First, n.Sum, frame}
+func (st *Stream) indexPart(n object.Name) part {
+	return part{partKey{st.ID, n.First, n.Sum, theIndex}, n.Span(), n.Frames * frameBytes, func(ctx context.Context) (any, error) {
+		return st.Folder.Index(ctx, n)
+	}}
 }
 
-func (r reader) startIndex(ctx context.Context, n object.Name) *item {
-	return r.cache.start(ctx, r.key(n, theIndex), func(ctx context.Context) (any, int64, error) {
-		x, err := r.stream.Folder.Index(ctx, n)
-		return x, n.Frames * frameBytes, err
-	})
-}
-
-func (r reader) startFrame(ctx context.Context, n object.Name, x *object.Index, frame int) *item {
-	return r.cache.start(ctx, r.key(n, frame), func(ctx context.Context) (any, int64, error) {
-		entries, err := r.stream.Folder.frame(ctx, n, x, frame)
-		return entries, x.Frames[frame].Raw + int64(len(entries))*entryBytes, err
-	})
+func (st *Stream) framePart(n object.Name, x *object.Index, frame int) part {
+	has := x.Span(frame)
+	bytes := x.Frames[frame].Raw + int64(has.Last+1-has.First)*entryBytes
+	return part{partKey{st.ID, n.First, n.Sum, frame}, has, bytes, func(ctx context.Context) (any, error) {
+		return st.Folder.frame(ctx, n, x, frame)
+	}}
 }
 
 // reading calls read for a stream that has an archived entry, and turns its errors into those of the engine. An object
-// may seem to be missing because this node's catalog is old, so read gets a second try with a fresh one.
+// may seem to be missing because this node's catalog or a page is old, so read gets a second try without them.
 func reading[T any](ctx context.Context, s *Service, stream replication.StreamID, id replication.EntryID, read func(reader) (T, error)) (T, error) {
 	result, err := readingIn(ctx, s, s.cfg.Catalog.Snapshot(), stream, id, read)
 	if errors.As(err, new(*DamageError)) {
 		var fresh *state.Snapshot
 		if fresh, err = s.cfg.Catalog.Refresh(ctx); err == nil {
-			result, err = readingIn(ctx, s, fresh, stream, id, read)
+			result, err = readingIn(ctx, s, fresh, stream, id, func(r reader) (T, error) {
+				r.relist = true
+				return read(r)
+			})
 		}
 	}
 	if err == nil || errors.As(err, new(*engine.Error)) {
 		return result, err
 	}
 	failed := &engine.Error{Op: "read", Stream: stream, Entry: id, Err: storeError{err}, Kind: engine.KindIO,
-		Detail: fmt.Sprintf("The entry is in the archive, which cannot be read: %v.", err),
+		Detail: detail("The entry is in the archive, which cannot be read.", err),
 		Hint:   "Try again, or on another node. walle.health shows the state of the archive."}
 	if damage, ok := errors.AsType[*DamageError](err); ok {
 		s.Findings.Set(stream, Damaged, damage)
-		failed.Kind, failed.Detail = engine.KindCorrupt, fmt.Sprintf("The entry is in the archive, and %v.", err)
+		failed.Kind, failed.Detail = engine.KindCorrupt, detail("The entry is in the archive, and "+damage.public()+".", damage.Address)
 		failed.Hint = fmt.Sprintf("Put the object back, or read from entry_id %d on.", damage.Last+1)
 	} else if ctx.Err() != nil {
 		failed = &engine.Error{Op: "read", Stream: stream, Kind: engine.KindCancelled, Err: ctx.Err()}
-	} else if failsFast(ctx) {
-		s.Findings.Set(0, Unreachable, err)
+	} else {
+		s.NoteUnreadable(stream, id, err)
 	}
 	return result, failed
 }
@@ -188,9 +283,6 @@ func readingIn[T any](
 	case d.Recovering.Stale():
 		return result, &engine.Error{Op: "read", Stream: stream, Kind: engine.KindNoQuorum, Detail: "The stream is being recovered."}
 	}
-	if err := s.knownOutage(ctx); err != nil {
-		return result, err
-	}
 	st, err := s.Stream(ctx, snapshot, d)
 	if err != nil {
 		return result, err
@@ -199,9 +291,9 @@ func readingIn[T any](
 		local, _ := s.cfg.Engine.Tiers.Local(stream)
 		return result, st.Folder.Missing(object.Span{First: x.Last.ID + 1, Last: max(id+1, local.First) - 1})
 	}
-	result, err = read(reader{s, st})
+	result, err = read(reader{Service: s, stream: st})
 	if errors.As(err, new(*DamageError)) {
-		s.forget(st)
+		s.remember(st, nil)
 		err = cmp.Or(st.Folder.Check(ctx), err) // a directory that is not mounted lacks all objects
 	}
 	return result, err

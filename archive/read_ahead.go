@@ -2,48 +2,89 @@ package archive
 
 import (
 	"context"
-	"iter"
-	"slices"
+	"sort"
 
 	"github.com/walle-log/walle/archive/object"
-	"github.com/walle-log/walle/replication/node"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
 )
 
-// aheadMax is how many frames a scan reads ahead. With 30 ms for a request, that is enough for 500 MB/s.
-const aheadMax = 32
+// aheadMax is how many frames a scan reads ahead. With 100 ms for a request, that is enough for 300 MB/s.
+const aheadMax = 64
 
-// readAhead begins to load the next frames of run, and the index of one more object. A scan gets twice as many with
-// each page, so a short read fetches nothing in vain.
-func (r reader) readAhead(ctx context.Context, m object.Manifest, run node.ScanRequest, pages int) {
-	if pages < 2 {
-		return
+// lookahead starts to load what a scan will need next. A frame can be requested only once its index has arrived, and the
+// index only once its page has, so the scan calls advance whenever one of those arrives.
+type lookahead struct {
+	window  *window
+	stream  *Stream
+	outline object.Manifest
+	run     engine.ArchiveRun
+	frames  int // how far it looks
+}
+
+// advance adds parts to the window until that is full. It returns the first page or index that is still on its way, or nil.
+func (a *lookahead) advance(ctx context.Context) (pending *item) {
+	id, more := a.run.Start(), true
+	for frames := a.frames; more && frames > 0; {
+		p, it, needed := a.deepest(ctx, id)
+		if it == nil {
+			break
+		}
+		if needed > 0 && pending == nil {
+			pending = it
+		}
+		if a.run.Only != nil {
+			needed = 1
+		}
+		frames -= max(needed, 1)
+		id, more = a.after(p.entries)
 	}
-	frames := min(aheadMax, int64(1)<<min(pages, 8), r.cache.limit/4/object.FrameBytes)
-	for _, n := range inOrder(m.Within(object.Span{First: run.From, Last: run.To}), run.Descending) {
-		if r.cache.isBusy() {
-			return
+	return pending
+}
+
+// deepest holds the page, the index and the frame of an entry, as far as they can be requested, and returns the last of
+// them. If that is not the frame, frames says about how many it leads to. The item is nil if the window is full or
+// something is wrong, which the scan will find out when it gets there.
+func (a *lookahead) deepest(ctx context.Context, id replication.EntryID) (p part, it *item, frames int) {
+	for names := a.outline; ; {
+		i, ok := names.Find(id)
+		if !ok {
+			return p, nil, 0
 		}
-		r.startIndex(ctx, n)
-		if frames <= 0 {
-			return
+		n := names[i]
+		if n.IsPage() {
+			p, frames = a.stream.pagePart(n), aheadMax
+		} else {
+			p, frames = a.stream.indexPart(n), int(n.Frames)
 		}
-		x, loaded := r.cache.peek(r.key(n, theIndex)).(*object.Index)
-		if !loaded {
-			frames -= n.Frames
-			continue
+		if it = a.window.hold(ctx, p); it == nil || !it.isReady() {
+			return p, it, frames
 		}
-		for i := range inOrder(x.Frames, run.Descending) {
-			if has := x.Span(i); frames > 0 && has.Last >= run.From && has.First <= run.To {
-				r.startFrame(ctx, n, x, i)
-				frames--
-			}
+		if it.err != nil {
+			return p, nil, 0
 		}
+		if x, ok := it.value.(*object.Index); ok {
+			p = a.stream.framePart(n, x, x.Find(id))
+			return p, a.window.hold(ctx, p), 0
+		}
+		names = it.value.(object.Manifest)
 	}
 }
 
-func inOrder[T any](list []T, descending bool) iter.Seq2[int, T] {
-	if descending {
-		return slices.Backward(list)
+// after returns the first entry that the scan wants beyond some others.
+func (a *lookahead) after(passed object.Span) (id replication.EntryID, ok bool) {
+	switch run := &a.run; {
+	case run.Only != nil:
+		i := sort.Search(len(run.Only), func(i int) bool {
+			if run.Descending {
+				return run.Only[i] < passed.First
+			}
+			return run.Only[i] > passed.Last
+		})
+		return run.Only[min(i, len(run.Only)-1)], i < len(run.Only)
+	case run.Descending:
+		return passed.First - 1, passed.First > run.From
+	default:
+		return passed.Last + 1, passed.Last < run.To
 	}
-	return slices.All(list)
 }

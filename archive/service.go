@@ -14,7 +14,7 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// Config configures a Service. All fields but CacheBytes are required.
+// Config configures a Service. The fields up to Logger are required.
 type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
@@ -27,6 +27,8 @@ type Config struct {
 	Logger  *slog.Logger
 	// CacheBytes limits the memory for entries, indexes and listings; 0 is CacheBytesDefault.
 	CacheBytes int64
+	// PageObjects is how many objects a page lists; 0 is object.PageObjects.
+	PageObjects int
 }
 
 // CacheBytesDefault leaves room for several scans that read ahead.
@@ -70,7 +72,7 @@ func (s *Service) CachedBytes() int64 { return s.cache.size() }
 func (s *Service) Root(ctx context.Context, at state.Location) (Root, error) {
 	store, ok := s.stores.Load(at)
 	if !ok {
-		opened, err := s.cfg.Open(ctx, at)
+		opened, err := s.cfg.Open(s.Traffic.observe(ctx), at)
 		if err != nil {
 			return Root{}, err
 		}

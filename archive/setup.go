@@ -193,11 +193,11 @@ func (s *Service) serveProbe(ctx context.Context, req probeRequest) verdict {
 	if err != nil {
 		return verdictOf(err)
 	}
-	return verdictOf(tryRequests(ctx, root.Store, req.Folder, fmt.Sprintf("%016x", uint64(s.cfg.Self))))
+	return verdictOf(tryRequests(ctx, root.Store.(counted), req.Folder, fmt.Sprintf("%016x", uint64(s.cfg.Self))))
 }
 
 // tryRequests makes each kind of request that the archive needs.
-func tryRequests(ctx context.Context, store Store, folder, own string) error {
+func tryRequests(ctx context.Context, store counted, folder, own string) error {
 	text, err := store.Get(ctx, folder+probeName)
 	if err != nil {
 		return fmt.Errorf("it cannot read what another node has written: %w", err)
@@ -205,18 +205,40 @@ func tryRequests(ctx context.Context, store Store, folder, own string) error {
 	if err := store.Put(ctx, folder+own, text); err != nil {
 		return err
 	}
+	if err := cmp.Or(tryReads(ctx, store, folder, own), store.Remove(ctx, folder+own)); err != nil {
+		return err
+	}
+	if _, err := store.Get(ctx, folder+own); !errors.Is(err, fs.ErrNotExist) {
+		return cmp.Or(err, errors.New("the store still returns an object that was deleted"))
+	}
+	return nil
+}
+
+// pagedStore is a Store whose listings depend on a feature that some servers lack.
+type pagedStore interface {
+	CheckStartAfter(ctx context.Context, folder, name string) error
+}
+
+func tryReads(ctx context.Context, store counted, folder, own string) error {
 	if part, err := store.GetRange(ctx, folder+own, 5, 4); err != nil || !bytes.Equal(part, []byte(probeText[5:9])) {
 		return cmp.Or(err, errors.New("the store does not return the bytes that were written"))
 	}
 	for {
-		sizes, err := store.ListAfter(ctx, folder, "")
-		if _, listed := sizes[own]; listed || err != nil {
-			return cmp.Or(err, store.Remove(ctx, folder+own))
+		sizes, err := store.ListAfter(ctx, folder, own[:len(own)-1]) // as in Folder.List, no object has that name
+		if err != nil {
+			return fmt.Errorf("it cannot list objects with start-after: %w", err)
+		}
+		if _, listed := sizes[own]; listed {
+			break
 		}
 		if !backoff.Sleep(ctx, 200*time.Millisecond) {
 			return ErrNotListed
 		}
 	}
+	if paged, ok := store.Store.(pagedStore); ok {
+		return paged.CheckStartAfter(ctx, folder, own)
+	}
+	return nil
 }
 
 // onAllNodes calls do for all nodes at once, and returns the error of the first that fails.

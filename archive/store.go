@@ -23,6 +23,8 @@ type Store interface {
 	GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error)
 	// ListAfter returns the sizes of the objects below a folder, by their names within it, if these sort above after.
 	ListAfter(ctx context.Context, folder, after string) (map[string]int64, error)
+	// ListBetween is ListAfter for the names below before, unless that is "".
+	ListBetween(ctx context.Context, folder, after, before string) (map[string]int64, error)
 	// Remove succeeds also if there is no such object.
 	Remove(ctx context.Context, name string) error
 	fmt.Stringer
@@ -31,6 +33,7 @@ type Store interface {
 // Root is one cluster's archive in a store:
 //
 //	archive.json                           the format, and the cluster
+//	CLUSTER/pages/STREAM/PAGE              see pages.go
 //	CLUSTER/entries/STREAM/OBJECT          see package object
 //	CLUSTER/records/STREAM/REVISION-SUM    see Record, and Records for the marks beside it
 //	CLUSTER/signatures/NUMBER              see Signature

@@ -158,7 +158,7 @@ func (s *Service) ReadBack(ctx context.Context, id replication.StreamID, first, 
 
 // readSpan reads the objects with some entries, and compares own with the entry of its id.
 func (s *Service) readSpan(ctx context.Context, st *Stream, want object.Span, own replication.Position) error {
-	m, _, err := s.Relist(ctx, st)
+	m, _, err := s.Relist(ctx, st, want)
 	if err != nil {
 		return err
 	}

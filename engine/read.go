@@ -101,10 +101,10 @@ type scanner struct {
 	// detour is the end of a run of entries that is read from a member because some turned
 	// out to be missing or damaged here; 0 if there is none.
 	detour replication.EntryID
-	// evicted is the entry below which the scan reads from the archive, and archivedPages how often it has done so.
-	evicted       replication.EntryID
-	archivedPages int
-	pending       *pendingRead // nil unless a read from the archive was interrupted
+	// evicted is the entry below which the scan reads from the archive.
+	evicted  replication.EntryID
+	archived ArchiveScan  // nil while it does not
+	pending  *pendingRead // nil unless a read from the archive was interrupted
 	// here is true if other members must not be asked: the scan serves one of them, or the
 	// request is Local.
 	here  bool
@@ -117,7 +117,7 @@ func (s *scanner) Err() error                { return s.err }
 
 func (s *scanner) Close() error {
 	s.low, s.high, s.page = 1, 0, page{}
-	s.closePending()
+	s.closeArchived()
 	return s.closeRemote()
 }
 

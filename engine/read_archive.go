@@ -5,8 +5,33 @@ import (
 	"slices"
 
 	"github.com/walle-log/walle/replication"
-	"github.com/walle-log/walle/replication/node"
 )
+
+// ArchiveScan reads archived entries of one stream, and reads ahead. One goroutine at a time uses it.
+type ArchiveScan interface {
+	// Read returns at least one entry from the start of run, always consecutive and in ascending order, and with their
+	// data. The caller must not change them.
+	Read(ctx context.Context, run ArchiveRun) ([]replication.Entry, error)
+	Close()
+}
+
+// ArchiveRun is what an ArchiveScan has yet to read.
+type ArchiveRun struct {
+	From, To   replication.EntryID
+	Descending bool
+	Only       []replication.EntryID // unless it is nil, only these entries are needed, in this order
+}
+
+// Start returns the entry that is read first.
+func (r *ArchiveRun) Start() replication.EntryID {
+	if r.Descending {
+		return r.To
+	}
+	return r.From
+}
+
+// Scan begins a scan of a stream that has archived entries.
+func (t *Tiers) Scan(id replication.StreamID) ArchiveScan { return t.of(id).Scan(id) }
 
 // next returns the entry at the cursor, from the members if they have it, and otherwise from the archive.
 func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
@@ -14,6 +39,7 @@ func (s *scanner) next(ctx context.Context) (*replication.Entry, error) {
 		return e, nil
 	}
 	if s.cursor() >= s.evicted {
+		s.closeArchived() // a follower may go on for days
 		e, err := s.nextReplicated(ctx)
 		if err == nil || s.here {
 			return e, err
@@ -53,22 +79,29 @@ func (s *scanner) turnToArchive(ctx context.Context, failed *Error) error {
 // nextArchived fills the page from the archive, and returns the entry at the cursor.
 func (s *scanner) nextArchived(ctx context.Context) (*replication.Entry, error) {
 	e := s.engine
-	if s.archivedPages == 0 {
-		s.throttle.Since = e.cfg.Clock.Now()
+	if s.archived == nil {
+		s.archived, s.throttle.Since = e.Tiers.Scan(s.req.Stream), e.cfg.Clock.Now()
 	} else {
 		s.throttle.Wait(ctx, e.cfg.Clock, 0, e.node.Headroom(maxPageBytes))
 	}
-	run := node.ScanRequest{Stream: s.req.Stream, From: s.low, To: min(s.high, s.evicted-1), Descending: s.req.Descending}
+	run := ArchiveRun{From: s.low, To: min(s.high, s.evicted-1), Descending: s.req.Descending}
 	entries, err := s.readArchive(ctx, run)
 	if ctx.Err() != nil || e.closing.Err() != nil {
-		return nil, e.ended(ctx, "read", run.Stream)
+		return nil, e.ended(ctx, "read", s.req.Stream)
 	}
 	if err != nil {
 		return nil, err
 	}
-	s.archivedPages++
 	s.page.share(entries, s.req)
 	return s.page.pop(s.cursor()), nil
+}
+
+func (s *scanner) closeArchived() {
+	if s.archived != nil {
+		s.closePending()
+		s.archived.Close()
+		s.archived = nil
+	}
 }
 
 // share fills p with entries in ascending order, without copying their data.

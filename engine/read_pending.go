@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"github.com/walle-log/walle/replication"
-	"github.com/walle-log/walle/replication/node"
 )
 
 // pendingRead is a follower's read from the archive, which goes on while Next is interrupted. A follower interrupts Next
@@ -17,10 +16,9 @@ type pendingRead struct {
 }
 
 // readArchive returns the first entries of run. After ctx has ended, the next call must be for the same run.
-func (s *scanner) readArchive(ctx context.Context, run node.ScanRequest) ([]replication.Entry, error) {
-	archive, pages := s.engine.Tiers.of(run.Stream), s.archivedPages
+func (s *scanner) readArchive(ctx context.Context, run ArchiveRun) ([]replication.Entry, error) {
 	if !s.req.Follow {
-		return archive.Read(ctx, run, pages)
+		return s.archived.Read(ctx, run)
 	}
 	if s.pending == nil {
 		detached, cancel := context.WithCancel(context.WithoutCancel(ctx))
@@ -28,7 +26,7 @@ func (s *scanner) readArchive(ctx context.Context, run node.ScanRequest) ([]repl
 		s.pending = p
 		go func() {
 			defer close(p.done)
-			p.entries, p.err = archive.Read(detached, run, pages)
+			p.entries, p.err = s.archived.Read(detached, run)
 		}()
 	}
 	select {

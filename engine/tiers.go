@@ -26,9 +26,8 @@ type Archive interface {
 	Resolve(ctx context.Context, id replication.StreamID, local replication.EntryID) (Archived, error)
 	// Known is like Resolve, but never waits. It may miss the latest trims.
 	Known(id replication.StreamID, local replication.EntryID) Archived
-	// Read returns at least one entry from the beginning of run, always in ascending order, and with their data. The
-	// caller must not change them. pages is how often the scan has called Read before.
-	Read(ctx context.Context, run node.ScanRequest, pages int) ([]replication.Entry, error)
+	// Scan begins a scan, which the caller must close.
+	Scan(id replication.StreamID) ArchiveScan
 	// FirstSince returns the first archived entry at or above from that was not appended before wall.
 	FirstSince(ctx context.Context, id replication.StreamID, from replication.EntryID, wall int64) (replication.EntryID, error)
 	// Before returns the position and the time of the entry before an archived one.

@@ -117,13 +117,21 @@ func (s *stream) build(next span, first replication.EntryID, scan func(node.Scan
 	if len(hashes) == 0 {
 		return err // without one, the entries were trimmed meanwhile, which wakes the stream
 	}
+	if seg.Last.ID < next.high {
+		defer s.wake()
+	}
+	return s.write(seg, hashes, first)
+}
+
+// write adds a segment.
+func (s *stream) write(seg segment.Segment, hashes []segment.Hash, first replication.EntryID) error {
+	if s.index.cfg.Storage.Space().Room != node.RoomEnough {
+		return errNoRoom
+	}
 	if err := segment.Write(s.index.cfg.Dir, seg, hashes); err != nil {
 		return err
 	}
 	s.add(seg)
-	if seg.Last.ID < next.high {
-		s.wake()
-	}
 	return s.merge(first)
 }
 

@@ -22,6 +22,8 @@
 //	evicted.go  segments of entries that are only in the archive; copy.go takes them from another member
 //	search.go   candidates
 //	scanner.go  a look-up
+//	archived.go its archived candidates
+//	import.go   segments of a stream that is restored into the archive
 //	version.go  where a version of a key is
 //	member.go   a look-up on another node
 //

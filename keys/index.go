@@ -49,7 +49,8 @@ type Index struct {
 
 	mu      sync.Mutex // guards what follows
 	streams map[replication.StreamID]*stream
-	woken   map[replication.StreamID]bool // the streams that the next round visits
+	imports map[replication.StreamID]*stream // see Import
+	woken   map[replication.StreamID]bool    // the streams that the next round visits
 }
 
 // Open returns an index that keeps the streams which have a key, and of which the catalog makes this node a member.
@@ -65,7 +66,7 @@ func newIndex(cfg Config) *Index {
 	cfg.Batch = cmp.Or(cfg.Batch, 1024)
 	cfg.Logger = cmp.Or(cfg.Logger, slog.New(slog.DiscardHandler))
 	x := &Index{cfg: cfg, signal: make(chan struct{}, 1), woken: make(map[replication.StreamID]bool)}
-	x.fetches = make(chan struct{}, fetchesAtOnce)
+	x.fetches, x.imports = make(chan struct{}, fetchesAtOnce), make(map[replication.StreamID]*stream)
 	x.closing, x.stop = context.WithCancel(context.Background())
 	x.load()
 	return x
@@ -122,7 +123,7 @@ func (x *Index) run(c *catalog.Catalog) {
 		select {
 		case <-survey:
 			changed = c.Watch()
-			x.keep(x.wanted(c.Snapshot()))
+			x.keep(x.wanted(x.snapshotAfterImports()))
 			x.wakeArchived(c.Snapshot())
 		case <-changed:
 			changed, survey = nil, time.After(surveyPause)
@@ -188,7 +189,7 @@ func (x *Index) set(id replication.StreamID, s *stream) {
 func (x *Index) stream(id replication.StreamID) *stream {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.streams[id]
+	return cmp.Or(x.streams[id], x.imports[id])
 }
 
 // wake makes the next round visit a stream.
@@ -209,7 +210,7 @@ func (x *Index) round() {
 	x.woken = make(map[replication.StreamID]bool)
 	x.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(woken)) {
-		if s := x.stream(id); s != nil && x.closing.Err() == nil {
+		if s := x.streams[id]; s != nil && x.closing.Err() == nil { // only this goroutine changes the map
 			s.visit()
 		}
 	}

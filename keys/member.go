@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/codec"
 	"github.com/walle-log/walle/internal/rpc"
@@ -17,6 +18,11 @@ import (
 //
 //	request  | question | size 4 | key | size 4 | key …
 //	answer   | the last entry that it has passed 8 | entryHead | size 4 | data | entryHead …
+//
+// A member would not get far in the archive within answerTime, so rpc.KeysOrIDs leaves evicted entries to the node that
+// asks. It has a second form of answer, with their candidates:
+//
+//	answer   | 0 8 | the last entry that it has passed 8 | id 8 | id 8 …
 type question struct {
 	Stream      replication.StreamID
 	From, To    replication.EntryID
@@ -47,7 +53,7 @@ func (s *scanner) askMember(ctx context.Context) error {
 	for _, key := range s.req.Keys {
 		body = appendSized(body, key)
 	}
-	answer, err := s.index.cfg.Engine.CallMember(ctx, s.req.Stream, s.req.Config, rpc.Keys, body)
+	answer, err := s.index.cfg.Engine.CallMember(ctx, s.req.Stream, s.req.Config, s.index.method(s.req.Stream), body)
 	if err == nil {
 		err = s.receive(answer)
 	}
@@ -58,11 +64,39 @@ func (s *scanner) askMember(ctx context.Context) error {
 	return nil
 }
 
+func (x *Index) method(id replication.StreamID) string {
+	if x.cfg.Engine.Tiers.Archived(id, 1).Last.ID > 0 && x.catalog.Snapshot().ClusterVersion() >= state.Version8 {
+		return rpc.KeysOrIDs
+	}
+	return rpc.Keys
+}
+
+func (s *scanner) receiveIDs(answer []byte) error {
+	if len(answer) < 16 || len(answer)%8 != 0 {
+		return errMalformed
+	}
+	words := rpc.Decode[replication.EntryID](answer)
+	passed, ids := words[1], words[2:]
+	part := s.order.upTo(s.rest, passed)
+	left, ok := part, s.rest.has(passed)
+	for _, id := range ids {
+		left, ok = s.order.after(left, id), ok && left.has(id)
+	}
+	if !ok {
+		return errMalformed
+	}
+	s.planned, s.candidates, s.evicted = passed, ids, max(s.evicted, part.high)
+	return nil
+}
+
 func (s *scanner) receive(answer []byte) error {
 	d := codec.NewDecoder(answer)
 	var passed replication.EntryID
 	var entries []replication.Entry
 	d.BigEndian(&passed)
+	if passed == 0 {
+		return s.receiveIDs(answer)
+	}
 	for d.More() {
 		var h entryHead
 		d.BigEndian(&h)
@@ -82,13 +116,15 @@ func (s *scanner) receive(answer []byte) error {
 
 // Register makes mux answer the calls of other nodes.
 func (x *Index) Register(mux *rpc.Mux) {
-	mux.Handle(rpc.Keys, x.serveLookUp)
+	for _, method := range []string{rpc.Keys, rpc.KeysOrIDs} {
+		mux.Handle(method, func(ctx context.Context, body []byte) ([]byte, error) { return x.serveLookUp(ctx, method, body) })
+	}
 	mux.Handle(rpc.KeySegment, x.serveSegment)
 	mux.Handle(rpc.KeyFile, x.serveFile)
 }
 
-// serveLookUp answers rpc.Keys.
-func (x *Index) serveLookUp(ctx context.Context, body []byte) ([]byte, error) {
+// serveLookUp answers rpc.Keys and rpc.KeysOrIDs.
+func (x *Index) serveLookUp(ctx context.Context, method string, body []byte) ([]byte, error) {
 	d := codec.NewDecoder(body)
 	var q question
 	d.BigEndian(&q)
@@ -109,8 +145,35 @@ func (x *Index) serveLookUp(ctx context.Context, body []byte) ([]byte, error) {
 	s := x.newScanner(req, asked)
 	defer s.Close()
 	s.alone = true
-	answer := make([]byte, 8)
-	for n := uint32(0); (q.Few == 0 || n < q.Few) && len(answer) < answerBytes && s.Next(ctx); n++ {
+	if method == rpc.KeysOrIDs {
+		evicted := x.lastEvicted(q.Stream)
+		if s.order.start(asked) <= evicted {
+			s.rest.high = min(asked.high, evicted)
+			return s.answerIDs(ctx)
+		}
+		s.rest.low = max(asked.low, evicted+1)
+	}
+	return s.answerEntries(ctx)
+}
+
+// answerIDs returns the candidates of the next part. If the index is only a little behind, all entries after it are.
+func (s *scanner) answerIDs(ctx context.Context) ([]byte, error) {
+	for s.planned == 0 {
+		unindexed := s.planIndexed(ctx)
+		if unindexed.len() > searchBatches*s.index.cfg.Batch {
+			return nil, errNoSegment
+		}
+		for ; !unindexed.empty(); unindexed = s.order.after(unindexed, s.planned) {
+			s.planned = s.order.start(unindexed)
+			s.candidates = append(s.candidates, s.planned)
+		}
+	}
+	return appendFixed(rpc.Encode(0, uint64(s.planned)), s.candidates), nil
+}
+
+func (s *scanner) answerEntries(ctx context.Context) ([]byte, error) {
+	answer, asked, few := make([]byte, 8), s.rest, s.req.Few
+	for n := 0; (few == 0 || n < few) && len(answer) < answerBytes && s.Next(ctx); n++ {
 		e := s.Entry()
 		answer = appendSized(appendFixed(answer, entryHead{e.ID, e.Term, e.AppendedAt, e.GroupEnd, e.Sum, e.Chain}), e.Data)
 	}

@@ -67,7 +67,9 @@ type scanner struct {
 
 	planned    replication.EntryID   // the end of the current part; 0 between two
 	candidates []replication.EntryID // of the part, after those of reading
-	received   []replication.Entry   // of the part, from a member
+	received   []replication.Entry   // of the part, from a member or the archive
+	evicted    replication.EntryID   // the candidates up to it are read from the archive
+	archived   engine.ArchiveScan    // nil until one is
 	reading    engine.Scanner        // a run of the part, or the new entries that it follows; or nil
 
 	entry     *replication.Entry // the last one that was returned; nil before the first
@@ -97,6 +99,10 @@ func (s *scanner) Close() error {
 
 func (s *scanner) dropPart() error {
 	s.planned, s.candidates, s.received = 0, nil, nil
+	if s.archived != nil {
+		s.archived.Close()
+		s.archived = nil
+	}
 	return s.endRun()
 }
 
@@ -140,10 +146,13 @@ func (s *scanner) step(ctx context.Context) (*replication.Entry, error) {
 		return nil, s.reading.Err()
 	case s.reading != nil:
 		return nil, s.endRun()
+	case len(s.candidates) > 0 && s.candidates[0] <= s.evicted:
+		return nil, s.readEvicted(ctx)
 	case len(s.candidates) > 0:
 		s.read(s.nextRun())
 	case s.planned != 0:
-		s.rest, s.planned = s.order.after(s.rest, s.planned), 0
+		s.rest = s.order.after(s.rest, s.planned)
+		return nil, s.dropPart()
 	case s.rest.empty():
 		s.follow()
 	case ctx.Err() != nil:
@@ -182,28 +191,44 @@ func (s *scanner) follow() {
 
 // plan begins the next part.
 func (s *scanner) plan(ctx context.Context) error {
-	p, hosted := s.index.cfg.Engine.Progress(s.req.Stream)
-	unindexed := s.rest
-	if own := s.index.stream(s.req.Stream); hosted && own != nil && own.column == s.req.Column {
-		list, covered := own.committed(p.Commit())
-		indexed := s.rest.within(covered)
-		switch {
-		case covered.has(s.order.start(s.rest)):
-			if err := s.search(ctx, own, list, indexed); err == nil || err == errStale {
-				return nil
-			}
-		case !indexed.empty():
-			unindexed = (!s.order).after(s.rest, s.order.start(indexed))
-		}
+	s.evicted = max(s.evicted, s.index.lastEvicted(s.req.Stream))
+	unindexed := s.planIndexed(ctx)
+	if unindexed.empty() {
+		return nil
 	}
+	_, hosted := s.index.cfg.Engine.Progress(s.req.Stream)
 	most := scanBatches * s.index.cfg.Batch
-	if !s.alone && (!hosted || unindexed.len() > most) {
+	if !s.alone && (!hosted || unindexed.len() > most || unindexed.within(span{1, s.evicted}).len() > s.index.cfg.Batch) {
 		return s.askMember(ctx)
 	}
 	run := s.order.head(unindexed, most)
 	s.read(run)
 	s.planned = s.order.end(run)
 	return nil
+}
+
+// planIndexed begins the next part if the index covers its start. Otherwise it returns the entries before the index.
+func (s *scanner) planIndexed(ctx context.Context) (unindexed span) {
+	own, list, covered := s.segments()
+	switch indexed := s.rest.within(covered); {
+	case covered.has(s.order.start(s.rest)):
+		if err := s.search(ctx, own, list, indexed); err == nil || err == errStale {
+			return span{1, 0}
+		}
+	case !indexed.empty():
+		return (!s.order).after(s.rest, s.order.start(indexed))
+	}
+	return s.rest
+}
+
+// segments returns the committed part of this node's index, which may be empty.
+func (s *scanner) segments() (own *stream, list []segment.Segment, covered span) {
+	p, hosted := s.index.cfg.Engine.Progress(s.req.Stream)
+	if own = s.index.stream(s.req.Stream); !hosted || own == nil || own.column != s.req.Column {
+		return nil, nil, span{1, 0}
+	}
+	list, covered = own.committed(p.Commit())
+	return own, list, covered
 }
 
 // search takes the candidates of the next part from the index.

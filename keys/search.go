@@ -97,6 +97,10 @@ func (s *stream) find(ctx context.Context, list []segment.Segment, q *search) er
 	if err := s.verify(ctx, list[len(list)-1]); err != nil {
 		return err
 	}
+	return s.findVerified(list, q)
+}
+
+func (s *stream) findVerified(list []segment.Segment, q *search) error {
 	for i := range list {
 		if q.order == descending {
 			i = len(list) - 1 - i

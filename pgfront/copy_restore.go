@@ -15,6 +15,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/restore"
+	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/pgfront/admin"
 	"github.com/walle-log/walle/pgfront/copyformat"
 	"github.com/walle-log/walle/pgfront/pgerror"
@@ -112,7 +113,7 @@ func (p *copyPlan) restoreStream(ctx context.Context) error {
 	restore.Inheritance = p.inheritance
 	to := restoreIn{engine: s.server.cfg.Engine, restore: restore, rows: rows, limit: state.RestoreMaxUnprivileged}
 	if p.archived {
-		to.archive = s.server.cfg.Archive
+		to.archive, to.keys, to.schema = s.server.cfg.Archive, s.server.cfg.Keys, req.Schema
 	}
 	if s.access.mustBeSuper(p.stmt) == nil {
 		to.limit = state.RestoreMax
@@ -187,6 +188,9 @@ type restoreIn struct {
 
 	archive *archive.Service // nil if the entries go to the log
 	objects *archive.Import  // nil before the first row, and without archive
+	keys    *keys.Index
+	schema  *state.Schema
+	index   *keys.Import // like objects, and nil without a key
 }
 
 // row takes a row of walle.backup().
@@ -227,6 +231,9 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) error 
 	if err := r.log.Skip(e); err != nil {
 		return err
 	}
+	if r.index != nil {
+		r.index.Add(&e)
+	}
 	return r.objects.Add(&e)
 }
 
@@ -236,6 +243,9 @@ func (r *restoreIn) begin(ctx context.Context, base replication.Entry) (err erro
 	r.last = base.Position()
 	if r.log, err = r.engine.Import(r.restore.ID, base); err != nil || r.archive == nil {
 		return err
+	}
+	if column, keyed := r.schema.KeyIndex(); keyed && r.keys != nil {
+		r.index = r.keys.Import(r.restore.ID, column, r.last)
 	}
 	r.objects, err = r.archive.Import(ctx, r.restore, base, archive.ImportObjectBytes)
 	return err
@@ -248,6 +258,9 @@ func (r *restoreIn) finish(ctx context.Context) error {
 	}
 	if err := r.log.Finish(ctx, r.term); err != nil || r.objects == nil {
 		return err
+	}
+	if r.index != nil {
+		r.index.Flush()
 	}
 	return r.objects.Finish(ctx)
 }

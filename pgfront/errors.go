@@ -141,7 +141,7 @@ var conditions = map[engine.Kind]condition{
 	engine.KindExists:      {pgerrcode.DuplicateTable, says("relation %s already exists", described.name), nil, nil},
 	engine.KindInvalid:     {pgerrcode.InvalidParameterValue, says("%s", described.complaint), described.noDetail, nil},
 	engine.KindUnsupported: {pgerrcode.FeatureNotSupported, described.complaint, described.noDetail, nil},
-	engine.KindIO: {pgerrcode.IOError, says("could not read entry %s of stream %s", described.entry, described.name),
+	engine.KindIO: {pgerrcode.IOError, described.unreadable,
 		described.cause, says("Try again, or on another node.")},
 	engine.KindNotHere: {pgerrcode.CannotConnectNow, described.notHere,
 		says("With read_consistency = 'local' no other node is asked."), says("Connect to another node, or RESET read_consistency.")},
@@ -225,6 +225,13 @@ func (e described) cause() string {
 		return e.Detail
 	}
 	return fmt.Sprintf("Cause: %v.", e.Err)
+}
+
+func (e described) unreadable() string {
+	if e.Entry == 0 {
+		return fmt.Sprintf("could not read stream %s", e.stream)
+	}
+	return fmt.Sprintf("could not read entry %d of stream %s", uint64(e.Entry), e.stream)
 }
 
 // corrupt says what is damaged: one entry, or all that a node has of a stream.

@@ -161,7 +161,9 @@ func (e *explainPlan) run(ctx context.Context, args []query.Value) (*result, err
 	if err != nil {
 		return nil, err
 	}
-	out.took, out.archive = time.Since(began), archiveUseOf(traffic)
+	out.took = time.Since(began)
+	traffic.Await(ctx)
+	out.archive = archiveUse(traffic.Use())
 	if out.append != nil {
 		out.took -= out.append.waited
 	}

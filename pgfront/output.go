@@ -3,9 +3,12 @@ package pgfront
 import (
 	"context"
 	"encoding/binary"
+	"sync/atomic"
 
 	"github.com/jackc/pgproto3/v2"
 
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/pgfront/outbox"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
@@ -27,7 +30,8 @@ type output struct {
 	settings *settings.Session
 	account  *memory.Account
 	encoding *clientEncoding
-	encoder  rowEncoder // as the settings say
+	encoder  rowEncoder    // as the settings say
+	role     atomic.Uint32 // the rights.OID of current_user
 }
 
 // flush hands the messages to the outbox, unless they have gaps. Those of a reply go too: an error of the append then
@@ -71,20 +75,34 @@ func (o *output) spill(g *group) error {
 
 // reported counts an error that is about to be sent, and returns it in the client's terms. Any goroutine may call it.
 func (o *output) reported(err error) *pgerror.Error {
-	return o.encoding.readableError(o.server.countError(err))
+	return o.shown(o.server.countError(err))
+}
+
+// shown returns an error in the client's encoding, and without the archive's address unless its role may see that.
+func (o *output) shown(e *pgerror.Error) *pgerror.Error {
+	if public := archive.PublicDetail(e.Detail); public != e.Detail && !o.seesStore() {
+		e = new(*e)
+		e.Detail = public
+	}
+	return o.encoding.readableError(e)
+}
+
+func (o *output) seesStore() bool {
+	actor, ok := o.server.cfg.Catalog.Snapshot().Rights().Actor(rights.OID(o.role.Load()))
+	return ok && actor.Has(rights.PgReadAllStats)
 }
 
 // notice tells the client something that is no error, if it wants to hear it.
 func (o *output) notice(severity string, e *pgerror.Error) {
 	if o.settings.Wants(severity) {
-		sendNotice(&o.Buffer, severity, o.encoding.readableError(e))
+		sendNotice(&o.Buffer, severity, o.shown(e))
 	}
 }
 
 // notify sends a notice at once, ahead of all messages that wait. Any goroutine may call it.
 func (o *output) notify(severity string, e *pgerror.Error) {
 	var out wire.Buffer
-	sendNotice(&out, severity, o.encoding.readableError(e))
+	sendNotice(&out, severity, o.shown(e))
 	o.box.Notify(out.Bytes())
 }
 

@@ -45,6 +45,9 @@ func (r *verifyArchiveRelation) Scan(ctx context.Context, _ relation.ScanSpec) (
 		run := scrub.Run{First: found.First, Last: found.Last, State: scrub.RunWhole, Chain: found.Chain}
 		if found.Damage != nil {
 			run.State, run.Err = scrub.RunDamaged, found.Damage
+			if !r.stream.session.out.seesStore() {
+				run.Err = archive.PublicDamage(found.Damage)
+			}
 		}
 		return run, ok, nil
 	}}, nil

@@ -29,6 +29,7 @@ func (s settingsOwner) ReportSetting(name, value string) {
 // SettingsChanged makes the session go by the settings as they are now.
 func (s settingsOwner) SettingsChanged() {
 	s.access.become(s.settings.Get("session_authorization"), s.settings.Get("role"))
+	s.out.role.Store(uint32(s.access.role()))
 	s.view.style = pgcatalog.StyleOf(s.view)
 	s.codec = query.NewCodec(s.env(&resolver{session: s.session}, nil))
 	s.codec.Client = converting(s.settings.Get("client_encoding"))

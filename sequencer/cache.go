@@ -6,6 +6,7 @@ import "github.com/walle-log/walle/replication"
 type latest struct {
 	version int64
 	entry   replication.EntryID
+	unknown bool // it has yet to be looked up
 }
 
 // cache remembers the latest entries of the keys that were used recently. It has every key with an entry above its
@@ -44,18 +45,16 @@ func (c *cache) get(key []byte) (l *latest, known bool) {
 	return l, known
 }
 
-// remove takes back a new record that the caller could not fill in, and returns it.
-func (c *cache) remove(key []byte) *latest {
-	defer delete(c.recent, string(key))
-	return c.recent[string(key)]
-}
+// keep makes a record stay until the second turn from now, without counting it again.
+func (c *cache) keep(key []byte, l *latest) { c.recent[string(key)] = l }
 
 // turn begins a new generation if the recent one has used up its half of limit. That waits while the older one has
 // entries in flight, which no look-up would find.
-func (c *cache) turn(limit int, commit, tail replication.EntryID) {
+func (c *cache) turn(limit int, commit, tail replication.EntryID) (turned bool) {
 	if c.bytes <= limit/2 || c.turned > commit {
-		return
+		return false
 	}
 	c.older, c.recent, c.bytes = c.recent, make(map[string]*latest), 0
 	c.horizon, c.turned = c.turned, tail
+	return true
 }

@@ -15,8 +15,8 @@
 //
 //	S1  A decision sees the log up to the claim's tail, and the appends in flight. Its answer leaves when all of that
 //	    is committed.
-//	S2  A node has one pipe to a stream at a time. The sequencer takes a prefix of each pipe, and ends a node's older
-//	    pipe before it serves a newer one.
+//	S2  A node has one pipe to a stream at a time. The sequencer takes a prefix of each session's requests in a pipe, and
+//	    ends a node's older pipe before it serves a newer one.
 //	S3  A request that may have been taken is never sent again. Without an answer its outcome is unknown.
 //	S4  A pipe that ends cleanly has answered every request that was taken. The others go into the next pipe.
 //	S5  The sequencer checks that the request's name still means the stream.
@@ -25,6 +25,8 @@
 //	S8  The sequencer takes no request long after its timeout, which does not run out during a transfer.
 //	S9  Once a Writer has settled its name, no sequencer appends a request of another Writer with that name.
 //	S10 The sequencer refuses the rows of a statement that began after a change of columns, and has missed it.
+//	S11 A request that needs the archive is set aside, with the later ones of its session and of its keys. It is not
+//	    taken until it resumes, and passes S5 to S10 again.
 //
 // Start at Session.Append, then follow a request:
 //
@@ -43,6 +45,7 @@
 //	columns.go    rows that were made with outdated columns
 //	flight.go     answers in order
 //	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
+//	aside.go      requests that wait for the archive; fetch.go reads it, and sender_aside.go expects their answers
 //	dispatcher.go the same pipes and claim for the log of a consumer with workers, which another package decides
 //
 // docs/concepts.md explains the terms.

@@ -12,6 +12,7 @@ type decision struct {
 	answer
 	inlet   *inlet
 	appends bool          // the engine has its rows, and reports their outcome
+	aside   bool          // the request is set aside, and gets another decision later
 	refusal *engine.Error // if set, the request is not taken, and the pipe ends here
 }
 
@@ -91,8 +92,10 @@ func (f *flight) advanceLocked() {
 		case d.inlet == nil: // the record of a Round
 		case d.refusal != nil:
 			d.inlet.replier.end(d.refusal)
+		case d.aside:
+			d.inlet.replier.aside()
 		case f.doubtful:
-			d.answer = answer{}
+			d.answer = answer{late: d.late}
 			d.Err = f.doubtLocked()
 			d.inlet.replier.answer(&d.answer)
 		default:

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -22,7 +23,8 @@ type inlet struct {
 	sequencer *sequencer // nil if the pipe was refused
 	from      replication.NodeID
 	replier   replier
-	ended     atomic.Bool // none of its requests is taken any more, so those that were are a prefix (S2)
+	ended     atomic.Bool // none of its requests is taken any more (S2)
+	tickets   uint64      // how many its sender knows to have been set aside; only the sequencer's goroutine uses it
 }
 
 // job is a request that a sequencer has.
@@ -30,6 +32,20 @@ type job struct {
 	Request
 	inlet   *inlet
 	version replication.EntryID // of the sender's catalog
+	drift   time.Duration       // by how much its deadline has arrived early on purpose
+
+	parsed []parsed // its rows, if the stream has a key
+	delay  *delay   // nil unless it has had to wait for the archive
+	kept   bool     // it is not in the memory of a batch
+}
+
+// decision returns an empty decision about j.
+func (j *job) decision() decision {
+	d := decision{inlet: j.inlet}
+	if j.delay != nil && j.delay.ticket != 0 {
+		d.late = &late{j.delay.ticket, j.delay.traffic.Use()}
+	}
+	return d
 }
 
 // attach connects a pipe from a node to this node's sequencer of its stream.

@@ -2,34 +2,44 @@ package sequencer
 
 import (
 	"context"
+	"errors"
 	"slices"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/replication"
 )
 
+// log reads the committed entries of a stream with a key. Any goroutine may use a copy of it.
+type log struct {
+	sequencer            *sequencer
+	keyField, countField int                 // the indexes of the key and the version in a row
+	first                replication.EntryID // the entries below are trimmed
+}
+
+// visitor gets an entry of a key, and says whether it needs no older one.
+type visitor func(*replication.Entry, parsed) (done bool)
+
 // walk visits the entries of some keys from a committed entry downwards, each key until visit is done with it. The
 // index only saves time: where it is missing or damaged, package keys scans.
-func (v *versions) walk(
-	ctx context.Context, list [][]byte, from replication.EntryID, visit func(*replication.Entry, parsed) (done bool),
-) error {
-	if len(list) == 0 || from < v.first {
+func (l *log) walk(ctx context.Context, list [][]byte, from replication.EntryID, visit visitor) error {
+	if len(list) == 0 || from < l.first {
 		return nil
 	}
-	q, wanted := v.sequencer, make(map[string]bool, len(list))
+	q, wanted := l.sequencer, make(map[string]bool, len(list))
 	for _, key := range list {
 		wanted[string(key)] = true
 	}
 	if _, err := q.service.cfg.Engine.WaitCommit(ctx, q.stream, q.desc.Config, from-1); err != nil {
 		return err
 	}
-	for len(wanted) > 0 && from >= v.first {
+	for len(wanted) > 0 && from >= l.first {
 		list = slices.DeleteFunc(list, func(key []byte) bool { return !wanted[string(key)] })
 		read := engine.ReadRequest{Stream: q.stream, Config: q.desc.Config, To: from, Descending: true, Few: len(list)}
-		scan := q.service.cfg.Keys.ReadWithin(keys.Request{ReadRequest: read, Column: v.keyField, Keys: list},
-			engine.Bounds{First: v.first, Commit: from})
+		scan := q.service.cfg.Keys.ReadWithin(keys.Request{ReadRequest: read, Column: l.keyField, Keys: list},
+			engine.Bounds{First: l.first, Commit: from})
 		// A key that is done may have a million older entries. Once they cost more than a new search, it is left out.
 		for needless := 0; len(wanted) > 0 && needless <= len(wanted); {
 			if !scan.Next(ctx) {
@@ -38,7 +48,7 @@ func (v *versions) walk(
 			}
 			e := scan.Entry()
 			from = e.ID - 1
-			if p, _ := v.parse(e.Data); !wanted[string(p.key)] {
+			if p, _ := l.parse(e.Data); !wanted[string(p.key)] {
 				needless++
 			} else if visit(e, p) {
 				delete(wanted, string(p.key))
@@ -49,13 +59,43 @@ func (v *versions) walk(
 	return nil
 }
 
+// walkFar is walk for many keys in the archive, where each new search would wait for the store. It fetches the newest
+// archived entries of all keys at once. If visit is not done with one of those, it gets that entry again.
+func (l *log) walkFar(ctx context.Context, list [][]byte, from replication.EntryID, visit visitor) error {
+	q, done := l.sequencer, make(map[string]bool)
+	rest := func() [][]byte {
+		return slices.DeleteFunc(slices.Clone(list), func(key []byte) bool { return done[string(key)] })
+	}
+	note := func(e *replication.Entry, p parsed) bool {
+		done[string(p.key)] = visit(e, p)
+		return done[string(p.key)]
+	}
+	err := l.walk(archive.WithoutStore(ctx), rest(), from, note)
+	if !errors.Is(err, archive.ErrNeedsStore) {
+		return err
+	}
+	from = asError(err).Entry
+	read := keys.Request{ReadRequest: engine.ReadRequest{Stream: q.stream, Config: q.desc.Config}, Column: l.keyField, Keys: rest()}
+	scan := q.service.cfg.Keys.ReadNewest(ctx, read, engine.Bounds{First: l.first, Commit: from})
+	defer scan.Close()
+	for scan.Next(ctx) {
+		p, _ := l.parse(scan.Entry().Data)
+		note(scan.Entry(), p)
+	}
+	if err := scan.Err(); err != nil && engine.KindOf(err) != engine.KindTrimmed {
+		return err
+	}
+	return l.walk(ctx, rest(), from, visit)
+}
+
 // comparison finds out whether rows are the same as the entries with their keys and versions.
 type comparison struct {
-	job    *job
-	schema *state.Schema
-	rows   map[keyVersion][]int // those that are still to be compared
-	ahead  map[string][]int64   // the versions of each key that no walk has passed yet, ascending
-	wrong  *conflict
+	job      Request
+	repeated []int // its rows in question
+	schema   *state.Schema
+	rows     map[keyVersion][]int // those that are still to be compared
+	ahead    map[string][]int64   // the versions of each key that no walk has passed yet, ascending
+	wrong    *conflict
 }
 
 type keyVersion struct {
@@ -84,13 +124,13 @@ func (c *comparison) visit(e *replication.Entry, p parsed) (done bool) {
 }
 
 // compareFar compares the versions of a key that are far below its latest one. It searches for each run of them.
-func (v *versions) compareFar(ctx context.Context, c *comparison, key []byte, from replication.EntryID) error {
-	q := v.sequencer
-	h := keys.History{Stream: q.stream, Config: q.desc.Config, Key: key, KeyColumn: v.keyField, VersionColumn: v.countField}
+func (l *log) compareFar(ctx context.Context, c *comparison, key []byte, from replication.EntryID) error {
+	q := l.sequencer
+	h := keys.History{Stream: q.stream, Config: q.desc.Config, Key: key, KeyColumn: l.keyField, VersionColumn: l.countField}
 	for ahead := c.ahead[string(key)]; len(ahead) > 0; ahead = c.ahead[string(key)] {
-		at, err := q.service.cfg.Keys.Seek(ctx, h, ahead[len(ahead)-1], engine.Bounds{First: v.first, Commit: from})
+		at, err := q.service.cfg.Keys.Seek(ctx, h, ahead[len(ahead)-1], engine.Bounds{First: l.first, Commit: from})
 		if err == nil {
-			err = v.walk(ctx, [][]byte{key}, at.Through, c.visit)
+			err = l.walk(ctx, [][]byte{key}, at.Through, c.visit)
 		}
 		if err != nil || len(c.ahead[string(key)]) == len(ahead) { // the rest is trimmed
 			return err
@@ -130,7 +170,15 @@ func (v *versions) compareBy(
 	if !exists {
 		return nil, false, refusal(engine.KindNoStream, "")
 	}
-	c := comparison{job: j, schema: stream.Schema, rows: make(map[keyVersion][]int), ahead: make(map[string][]int64)}
+	if d := j.delay; d != nil {
+		if c := d.compared; c != nil && c.schema.Equal(stream.Schema) && slices.Equal(c.repeated, repeated) {
+			return c.wrong, len(c.rows) > 0, nil // its keys have been blocked since
+		}
+		if d.fetching || d.failure != nil {
+			return nil, false, errAside
+		}
+	}
+	c := &comparison{job: j.Request, repeated: repeated, schema: stream.Schema, rows: make(map[keyVersion][]int), ahead: make(map[string][]int64)}
 	var list [][]byte
 	var from replication.EntryID
 	for _, i := range repeated {
@@ -159,9 +207,27 @@ func (v *versions) compareBy(
 			return nil, false, err
 		}
 	}
-	err = v.walk(ctx, slices.Clone(list), from, c.visit)
-	for i := 0; i < len(list) && err == nil; i++ {
-		err = v.compareFar(ctx, &c, list[i], from)
+	log := v.log
+	if err := log.compareAll(archive.WithoutStore(ctx), c, list, from, log.walk); !errors.Is(err, archive.ErrNeedsStore) {
+		return c.wrong, len(c.rows) > 0, err
 	}
-	return c.wrong, len(c.rows) > 0, err
+	d := j.delayed()
+	v.fetcher.start(j, func(ctx context.Context) error { return log.compareAll(ctx, c, list, from, log.walkFar) }, func(complete bool) {
+		if complete {
+			d.compared = c
+		}
+	})
+	return nil, false, errAside
+}
+
+// compareAll compares the rows of some keys with the entries up to from. It can continue a comparison that has failed.
+func (l *log) compareAll(
+	ctx context.Context, c *comparison, list [][]byte, from replication.EntryID,
+	walk func(context.Context, [][]byte, replication.EntryID, visitor) error,
+) error {
+	err := walk(ctx, slices.Clone(list), from, c.visit)
+	for i := 0; i < len(list) && err == nil; i++ {
+		err = l.compareFar(ctx, c, list[i], from)
+	}
+	return err
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -28,8 +29,10 @@ type link interface {
 type replier interface {
 	// ready says that the sequencer takes requests. recovered is that of its configuration.
 	ready(recovered replication.ConfigNumber)
-	// answer answers the oldest request without an answer.
+	// answer answers the oldest request without an answer that is not aside, unless it is late.
 	answer(a *answer)
+	// aside says that that request is set aside instead, and gives it the next ticket.
+	aside()
 	// ring passes on Round.Ring.
 	ring()
 	// advance says that the requests wait for a transfer that has made progress.
@@ -44,6 +47,12 @@ type replier interface {
 type answer struct {
 	Result
 	seen replication.EntryID // the last entry that the decision saw or appended; it is committed. 0 after a failure
+	late *late               // nil unless the request was set aside
+}
+
+type late struct {
+	ticket uint64
+	read   archive.Use // for the request
 }
 
 // pipe is the sender's end of a pipe.
@@ -62,6 +71,7 @@ type pipe struct {
 	broken   bool      // it has not ended cleanly
 	heard    time.Time // of the last answer or advance, or of the request that ended a time without any
 	advanced time.Time // of the last advance
+	tickets  uint64    // how many requests were set aside
 	answered bool      // at least once
 }
 
@@ -79,10 +89,20 @@ func (p *pipe) answer(a *answer) {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.pipe != p || d.sent.len() == 0 {
+	var r *request
+	switch {
+	case d.pipe != p:
+	case a.late != nil:
+		r = d.aside.remove(a.late.ticket)
+	case d.sent.len() > 0:
+		r = d.sent.pop()
+	}
+	if r == nil {
 		return
 	}
-	r := d.sent.pop()
+	if a.late != nil && r.traffic != nil {
+		r.traffic.Add(a.late.read)
+	}
 	r.answer(a.Result)
 	d.releaseLocked(r)
 	p.heard, p.answered = time.Now(), true
@@ -122,9 +142,15 @@ func (p *pipe) finish(why *engine.Error, untaken bool) {
 	}
 	d.pipe = nil
 	d.ring()
-	var again []*request
+	var unanswered, again []*request
+	for _, ticket := range d.aside.tickets() { // they were sent before the others
+		unanswered = append(unanswered, d.aside.remove(ticket))
+	}
 	for d.sent.len() > 0 {
-		if r := d.sent.pop(); untaken && r.done != nil {
+		unanswered = append(unanswered, d.sent.pop())
+	}
+	for _, r := range unanswered {
+		if untaken && r.done != nil {
 			again = append(again, r)
 		} else {
 			d.dropLocked(r, unknown(why.Detail)) // S3
@@ -165,5 +191,5 @@ func (p *pipe) abandoned() bool {
 			return false
 		}
 	}
-	return true
+	return len(d.aside.byTicket) == 0
 }

@@ -51,15 +51,17 @@ func (b *batcher) send(ctx context.Context, send func(message []byte) error) {
 // forwarder is the link to a sequencer on another node.
 type forwarder struct {
 	batcher
-	cancel  context.CancelFunc
-	catalog *catalog.Catalog
-	origin  time.Time // see expiry.go; the batcher's mutex guards it
+	cancel        context.CancelFunc
+	catalog       *catalog.Catalog
+	namesSessions bool      // it is the same for the whole pipe, or a session could overtake itself
+	origin        time.Time // see expiry.go; the batcher's mutex guards it
 }
 
 // dial opens a pipe to another node in the background.
 func (s *Service) dial(to replication.NodeID, open opening, r replier) link {
 	ctx, cancel := context.WithCancel(s.closing)
 	f := &forwarder{batcher: batcher{wake: make(chan struct{}, 1)}, cancel: cancel, catalog: s.cfg.Catalog}
+	f.namesSessions = f.catalog.Snapshot().ClusterVersion() >= state.Version8
 	f.add(func(e *encoder) { e.opening(open) })
 	s.running.Go(func() { // the sender's goroutine keeps Close waiting
 		defer r.abort()
@@ -99,6 +101,10 @@ func (f *forwarder) put(r *Request, version replication.EntryID) {
 			e.planned = r.Planned
 			e.numbers(recordPlanned, uint64(r.Planned.after), uint64(r.Planned.before))
 		}
+		if f.namesSessions && r.sessionNumber != e.session {
+			e.session = r.sessionNumber
+			e.numbers(recordSession, e.session)
+		}
 		e.request(r, version)
 	})
 }
@@ -119,6 +125,7 @@ func (r *responder) ready(recovered replication.ConfigNumber) {
 }
 
 func (r *responder) answer(a *answer) { r.add(func(e *encoder) { e.answer(a) }) }
+func (r *responder) aside()           { r.add((*encoder).aside) }
 func (r *responder) ring()            { r.add((*encoder).ring) }
 func (r *responder) advance()         { r.add((*encoder).advance) }
 func (r *responder) abort()           { r.conn.Close() }

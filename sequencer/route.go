@@ -75,6 +75,8 @@ func (r *route) next(desc state.Desc) (node replication.NodeID, timeout time.Dur
 	switch held := r.why.Kind == engine.KindHeld || r.why.Kind == engine.KindFenced; {
 	case held && r.why.Node != 0 && r.why.Node != r.last:
 		return r.why.Node, max(r.why.Remaining, lease/4) // when the lease is over, another member can claim the stream
+	case r.why.Kind == engine.KindNoQuorum && r.why.Node == r.last: // see endAfterFailure
+		return r.last, lease
 	case desc.Config.Has(cfg.Self) && r.last != cfg.Self:
 		return cfg.Self, 0
 	}

@@ -22,9 +22,10 @@ type sender struct {
 
 	mu      sync.Mutex // guards what follows, and the sender's pipes and requests
 	pipe    *pipe      // nil while there is none that is ready
+	aside   asideRequests
 	sent    fifo[*request]
 	waiting []*request
-	bytes   int           // of both
+	bytes   int           // of all three
 	room    chan struct{} // closed when bytes falls; nil while no session waits for that
 	timer   *time.Timer   // calls expire
 	due     time.Time     // when it does; zero if it is not set
@@ -44,7 +45,7 @@ var (
 func (d *sender) add(ctx context.Context, r *request) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if err := d.awaitRoomLocked(ctx); err != nil {
+	if err := d.awaitRoomLocked(ctx, r.session); err != nil {
 		return err
 	}
 	if d.retired {
@@ -70,8 +71,8 @@ func (d *sender) add(ctx context.Context, r *request) error {
 
 // awaitRoomLocked releases the mutex while it waits. The last request may exceed the limit, or small ones would
 // keep a large one waiting for ever.
-func (d *sender) awaitRoomLocked(ctx context.Context) error {
-	if d.bytes >= d.service.cfg.PipeBytes {
+func (d *sender) awaitRoomLocked(ctx context.Context, s *Session) error {
+	if limit := d.service.cfg.PipeBytes; d.bytes-d.aside.bytes >= limit || !d.aside.hasRoom(s, limit) {
 		if d.room == nil {
 			d.room = make(chan struct{})
 		}
@@ -127,6 +128,10 @@ func (d *sender) dropLocked(r *request, why *engine.Error) {
 
 func (d *sender) releaseLocked(r *request) {
 	d.bytes -= r.bytes
+	d.signalRoomLocked()
+}
+
+func (d *sender) signalRoomLocked() {
 	if d.room != nil {
 		close(d.room)
 		d.room = nil
@@ -167,14 +172,23 @@ func (d *sender) expireAtLocked(at time.Time) {
 	}
 }
 
-// expire answers the requests whose time is over. Those in the pipe stay there, since answers are matched by order.
+// expire answers the requests whose time is over. Those in sent stay there, since answers are matched by order.
 func (d *sender) expire() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.due = time.Time{}
+	const detail = "The stream's sequencer has not answered in time."
+	isOver := func(r *request) bool {
+		return d.passedLocked(r.deadline) && d.passedLocked(d.pipe.advanced.Add(r.Timeout))
+	}
+	for _, ticket := range d.aside.tickets() {
+		if isOver(d.aside.byTicket[ticket]) {
+			d.dropLocked(d.aside.remove(ticket), unknown(detail))
+		}
+	}
 	for _, r := range d.sent.all() {
-		if r.done != nil && d.passedLocked(r.deadline) && d.passedLocked(d.pipe.advanced.Add(r.Timeout)) {
-			r.fail(unknown("The stream's sequencer has not answered in time."))
+		if r.done != nil && isOver(r) {
+			r.fail(unknown(detail))
 		}
 	}
 	d.expireWaitingLocked()

@@ -6,7 +6,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/progress"
@@ -20,7 +19,7 @@ type sequencer struct {
 	stream   replication.StreamID
 	ctx      context.Context // ends when it has to stop; the cause says why
 	stop     context.CancelCauseFunc
-	wake     chan struct{} // signals jobs, or a failure of the flight
+	wake     chan struct{} // signals jobs, news for those that are aside, or a failure of the flight
 	flight   flight
 	transfer transfer
 
@@ -32,12 +31,13 @@ type sequencer struct {
 	next     replication.EntryID // the id of the next entry
 	period   uint64              // of the lease, in which it has last read the catalog afresh
 	versions *versions           // nil if the stream has no key
-	columns  *state.Schema       // as they were when the batch had arrived
+	aside    aside
+	columns  *state.Schema // as they were when the batch had arrived
 
 	sendersVersion replication.EntryID // the newest catalog that a request has come with; see versions.compare
 
 	// These tell keep that the lease is needed.
-	deciding atomic.Bool   // the goroutine has a batch, or its Dispatcher has timers
+	deciding atomic.Bool   // the goroutine has a batch or jobs aside, or its Dispatcher has timers
 	worked   atomic.Bool   // it has had one since keep looked last
 	stirred  chan struct{} // signals that worked was set
 
@@ -86,13 +86,14 @@ func (q *sequencer) serve() (err error) {
 		return q.dispatch()
 	}
 	q.continueLog()
+	defer q.dropAside()
 	var batch []job
 	for {
 		if batch, err = q.nextBatch(batch); err != nil {
 			return err
 		}
 		err = q.flight.err()
-		if err == nil && len(batch) > 0 {
+		if err == nil && len(batch)+len(q.aside.jobs) > 0 {
 			err = q.decideAll(batch)
 		}
 		if err != nil && !q.resume(asError(err)) {
@@ -130,6 +131,7 @@ func (q *sequencer) resume(why *engine.Error) bool {
 		return false
 	}
 	q.endPipes(why)
+	q.dropAside()
 	q.continueLog()
 	return true
 }
@@ -148,25 +150,42 @@ func (q *sequencer) stir() {
 
 func (q *sequencer) decideAll(batch []job) error {
 	q.beginDeciding()
-	defer q.deciding.Store(false)
+	defer func() { q.deciding.Store(len(q.aside.jobs) > 0) }()
 	if q.versions != nil {
 		if err := q.versions.load(q.ctx, batch); err != nil {
 			return err
 		}
 	}
 	name, err := q.name(batch)
-	for i := 0; i < len(batch) && err == nil; i++ {
-		j := &batch[i]
-		if j.inlet.ended.Load() {
-			continue
-		}
-		if why := j.refuse(name); why != nil {
-			err = q.flight.add(decision{inlet: j.inlet, refusal: why})
-		} else {
-			err = q.decide(j, i)
-		}
+	if err == nil {
+		err = q.resumeAside(name)
 	}
-	return err
+	for i := 0; i < len(batch) && err == nil; i++ {
+		err = q.consider(&batch[i], name)
+	}
+	if err != nil {
+		return err
+	}
+	return q.endFailed()
+}
+
+// consider takes a job, refuses it, or sets it aside.
+func (q *sequencer) consider(j *job, name string) error {
+	if j.inlet.ended.Load() {
+		return nil
+	}
+	if why := j.refuse(name); why != nil {
+		return q.flight.add(decision{inlet: j.inlet, refusal: why})
+	}
+	if q.aside.blocks(j) {
+		return q.setAside(j)
+	}
+	dryRun := j.DryRun
+	if err := q.decide(j); err != errAside {
+		return err
+	}
+	j.DryRun = dryRun
+	return q.setAside(j)
 }
 
 // refuse returns why j must not be taken for the stream that has this name now, or nil. A refusal ends the whole pipe,
@@ -184,9 +203,9 @@ func (j *job) refuse(name string) (why *engine.Error) {
 	return why
 }
 
-// decide decides job i of the batch, and starts its append.
-func (q *sequencer) decide(j *job, i int) error {
-	d, rows := decision{inlet: j.inlet}, j.Rows
+// decide decides a job and starts its append, or returns errAside.
+func (q *sequencer) decide(j *job) error {
+	d, rows := j.decision(), j.Rows
 	if q.isFenced(j) { // S9
 		return q.fail(d, fenced())
 	}
@@ -201,7 +220,7 @@ func (q *sequencer) decide(j *job, i int) error {
 	if q.versions != nil {
 		q.sendersVersion = max(q.sendersVersion, j.version)
 		var err error
-		if rows, err = q.versions.decide(q.ctx, j, i, &d.Result); err != nil {
+		if rows, err = q.versions.decide(q.ctx, j, &d.Result); err != nil {
 			return err
 		}
 	}
@@ -212,9 +231,6 @@ func (q *sequencer) decide(j *job, i int) error {
 		rows = nil
 	}
 	d.appends, d.seen = len(rows) > 0, q.next-1+replication.EntryID(len(rows))
-	if d.Err != nil && archive.Failure(d.Err) != nil {
-		return q.fail(d, d.Err)
-	}
 	if err := q.flight.add(d); err != nil || !d.appends {
 		return err
 	}
@@ -231,10 +247,18 @@ func (q *sequencer) decide(j *job, i int) error {
 // fail answers a request with a failure, and ends its pipe, so that the session's next request is not taken (S7).
 func (q *sequencer) fail(d decision, failure error) error {
 	d.Err = failure
-	d.inlet.ended.Store(true)
 	if err := q.flight.add(d); err != nil {
 		return err
 	}
+	return q.endAfterFailure(d.inlet)
+}
+
+// endAfterFailure ends a pipe, and tells its sender to open the next one to this node again.
+func (q *sequencer) endAfterFailure(in *inlet) error {
+	if in.ended.Swap(true) {
+		return nil
+	}
 	why := refusal(engine.KindNoQuorum, "Another append has failed, because of a fence, outdated columns, or the archive.")
-	return q.flight.add(decision{inlet: d.inlet, refusal: why})
+	why.Node = q.service.cfg.Self
+	return q.flight.add(decision{inlet: in, refusal: why})
 }

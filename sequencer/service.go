@@ -40,13 +40,14 @@ type Peers interface {
 // Service runs the senders and sequencers of one node. Both exist only while their stream is in use. Any goroutine
 // may call it.
 type Service struct {
-	cfg     Config
-	process uint64        // tells this process's pipes from those of the node's earlier ones
-	pipes   atomic.Uint64 // how many it has opened
-	silent  atomic.Uint64 // the node of the last one that broke, which senders avoid
-	closing context.Context
-	stop    context.CancelFunc
-	running sync.WaitGroup
+	cfg      Config
+	process  uint64        // tells this process's pipes from those of the node's earlier ones
+	pipes    atomic.Uint64 // how many it has opened
+	sessions atomic.Uint64 // likewise
+	silent   atomic.Uint64 // the node of the last one that broke, which senders avoid
+	closing  context.Context
+	stop     context.CancelFunc
+	running  sync.WaitGroup
 
 	mu         sync.Mutex // guards what follows, and is held while closing ends. No other lock is taken under it
 	senders    map[replication.StreamID]*sender

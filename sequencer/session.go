@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
@@ -35,8 +36,9 @@ type Request struct {
 	// of this node brings another Ring. It must not block.
 	Ring func()
 
-	deadline  time.Time // when Timeout is over, by this node's clock
-	signature signature
+	deadline      time.Time // when Timeout is over, by this node's clock
+	signature     signature
+	sessionNumber uint64 // 0 if its pipe does not tell
 }
 
 // timeoutDefault is the default of Request.Timeout.
@@ -93,6 +95,7 @@ type Session struct {
 	Advanced func()
 
 	service *Service
+	number  uint64
 	sender  *sender // the one that it has used last, or nil
 
 	failures atomic.Uint64 // rises when a request fails that is not behind a failure
@@ -100,7 +103,7 @@ type Session struct {
 }
 
 // NewSession returns a Session, which need not be closed.
-func (s *Service) NewSession() *Session { return &Session{service: s} }
+func (s *Service) NewSession() *Session { return &Session{service: s, number: s.sessions.Add(1)} }
 
 // Append starts an append after all that the session has started. It blocks while this node has too much in flight to
 // the stream. If it returns an error, nothing was started, and done is not called. Otherwise done is called once, on
@@ -121,8 +124,8 @@ func (s *Session) Append(ctx context.Context, req Request, done func(Result)) er
 			return engine.Named(err, req.Name)
 		}
 	}
-	req.Timeout = cmp.Or(req.Timeout, timeoutDefault)
-	r := &request{Request: req, session: s, failures: s.resumed.Load(), bytes: req.size(), done: done}
+	req.Timeout, req.sessionNumber = cmp.Or(req.Timeout, timeoutDefault), s.number
+	r := &request{Request: req, session: s, failures: s.resumed.Load(), bytes: req.size(), traffic: archive.TrafficOf(ctx), done: done}
 	for {
 		if r.behind() {
 			return r.named(behind())
@@ -170,8 +173,9 @@ type request struct {
 	session  *Session
 	failures uint64 // of the session, as far as its client knew
 	bytes    int
-	doubted  bool         // a fresh catalog decides whether its name still means the stream
-	done     func(Result) // nil once it is answered
+	traffic  *archive.Traffic // counts what the sequencer reads for it; may be nil
+	doubted  bool             // a fresh catalog decides whether its name still means the stream
+	done     func(Result)     // nil once it is answered
 }
 
 // behind reports whether a request of the session has failed that the client did not know of (S7).

@@ -3,6 +3,7 @@ package sequencer
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"slices"
 
 	"github.com/walle-log/walle/archive"
@@ -13,17 +14,13 @@ import (
 
 // versions decides the requests for a stream with a key. Only the sequencer's goroutine uses it.
 type versions struct {
-	sequencer            *sequencer
-	keyField, countField int  // the indexes of the key and the version in a row
-	unique               bool // each key has only version 1
-	cache                cache
+	log
+	unique  bool // each key has only version 1
+	cache   cache
+	fetcher *fetcher
 
-	// These are about the current batch.
-	first   replication.EntryID       // the entries below are trimmed
-	rows    []parsed                  // of all its jobs
-	starts  []int                     // where the rows of each job begin
-	unknown map[*latest]*engine.Error // the keys that could not be looked up in the archive
-	undo    []change                  // of the current job
+	rows []parsed // of all jobs of the current batch
+	undo []change // of the current job
 
 	// Small requests share blocks of memory.
 	freeBytes    []byte
@@ -39,6 +36,17 @@ type parsed struct {
 	latest *latest // of its key; nil if the row is malformed
 }
 
+func (p parsed) isUnknown() bool { return p.latest != nil && p.latest.unknown }
+
+func unknownKeys(rows []parsed) (list [][]byte) {
+	for _, p := range rows {
+		if p.isUnknown() {
+			list = append(list, p.key)
+		}
+	}
+	return list
+}
+
 // change is a change of the cache that may have to be undone.
 type change struct {
 	of     *latest
@@ -48,16 +56,16 @@ type change struct {
 const versionBytes = 8
 
 func newVersions(q *sequencer) *versions {
-	v := &versions{sequencer: q, unique: q.desc.Schema.IsUnique(), cache: newCache(q.next - 1)}
+	v := &versions{log: log{sequencer: q}, fetcher: newFetcher(q), unique: q.desc.Schema.IsUnique(), cache: newCache(q.next - 1)}
 	v.keyField, _ = q.desc.Schema.KeyIndex()
 	v.countField, _ = q.desc.Schema.VersionIndex()
 	return v
 }
 
 // parse returns false unless data is a row with a key and a version.
-func (v *versions) parse(data []byte) (p parsed, ok bool) {
-	p.key, _ = row.Field(data, v.keyField)
-	version, rest, _ := row.CutAt(data, v.countField)
+func (l *log) parse(data []byte) (p parsed, ok bool) {
+	p.key, _ = row.Field(data, l.keyField)
+	version, rest, _ := row.CutAt(data, l.countField)
 	if p.key == nil || len(version) != versionBytes {
 		return p, false
 	}
@@ -65,56 +73,68 @@ func (v *versions) parse(data []byte) (p parsed, ok bool) {
 	return p, p.given >= 0
 }
 
-// load parses a batch, and brings all its keys into the cache, with one look-up. After an error v is useless.
+// load parses a batch, and brings all its keys into the cache, usually with one look-up. Those that need the archive stay
+// unknown. After an error v is useless.
 func (v *versions) load(ctx context.Context, batch []job) error {
 	q := v.sequencer
-	v.cache.turn(q.service.cacheShare(), q.claim.Commit(), q.next-1)
+	if v.cache.turn(q.service.cacheShare(), q.claim.Commit(), q.next-1) {
+		v.keepAside()
+	}
 	v.first = max(v.first, q.claim.First(q.desc.Config), 1)
 	clear(v.rows)
-	v.rows, v.starts = v.rows[:0], v.starts[:0]
-	var missing [][]byte
+	v.rows = v.rows[:0]
 	for i := range batch {
-		v.starts = append(v.starts, len(v.rows))
+		start := len(v.rows)
 		for _, data := range batch[i].Rows {
 			p, ok := v.parse(data)
 			if ok {
 				var known bool
-				if p.latest, known = v.cache.get(p.key); !known && v.cache.horizon >= v.first {
-					missing = append(missing, p.key)
+				if p.latest, known = v.cache.get(p.key); !known {
+					p.latest.unknown = v.cache.horizon >= v.first
 				}
 			}
 			v.rows = append(v.rows, p)
 		}
+		batch[i].parsed = v.rows[start:]
 	}
-	v.unknown = nil
-	if len(missing) == 0 {
-		return nil
+	complete, err := v.lookUp(ctx, v.rows)
+	for i := 0; !complete && len(batch) > 1 && i < len(batch) && err == nil; i++ { // some jobs may have only new keys
+		_, err = v.lookUp(ctx, batch[i].parsed)
 	}
-	ctx = archive.FailFast(ctx)
-	if err := v.walk(ctx, slices.Clone(missing), v.cache.horizon, v.noteLatest); archive.Failure(err) == nil {
-		return err
-	}
-	return v.loadEach(ctx, missing)
+	return err
 }
 
-func (v *versions) noteLatest(e *replication.Entry, p parsed) (done bool) {
-	l, _ := v.cache.get(p.key)
-	*l = latest{p.given, e.ID}
-	return true
-}
-
-// loadEach looks keys up one by one, so that a failure of the archive affects only those whose latest entry is there.
-func (v *versions) loadEach(ctx context.Context, keys [][]byte) error {
-	v.unknown = make(map[*latest]*engine.Error)
-	for _, key := range keys {
-		err := v.walk(ctx, [][]byte{key}, v.cache.horizon, v.noteLatest)
-		if failed := archive.Failure(err); failed != nil {
-			v.unknown[v.cache.remove(key)] = failed
-		} else if err != nil {
-			return err
+// keepAside keeps the keys of the jobs that are aside in the cache. A second record would count the same versions again.
+func (v *versions) keepAside() {
+	for _, j := range v.sequencer.aside.jobs {
+		for _, p := range j.parsed {
+			if p.latest != nil {
+				v.cache.keep(p.key, p.latest)
+			}
 		}
 	}
-	return nil
+}
+
+// lookUp finds the unknown keys of some rows, until it needs the archive.
+func (v *versions) lookUp(ctx context.Context, rows []parsed) (complete bool, err error) {
+	list := unknownKeys(rows)
+	if list == nil {
+		return true, nil
+	}
+	err = v.walk(archive.WithoutStore(ctx), list, v.cache.horizon, func(e *replication.Entry, p parsed) (done bool) {
+		l, _ := v.cache.get(p.key)
+		*l = latest{version: p.given, entry: e.ID}
+		return true
+	})
+	if errors.Is(err, archive.ErrNeedsStore) {
+		return false, nil
+	}
+	for _, p := range rows {
+		if p.isUnknown() {
+			*p.latest = latest{}
+		}
+	}
+	return true, err
 }
 
 // current returns the version of a key. A key is known while one of its entries is kept.
@@ -125,33 +145,25 @@ func (v *versions) current(l *latest) int64 {
 	return l.version
 }
 
-// decide decides job i of the loaded batch. It returns the rows to append, with their versions, and fills in result.
+// decide decides a loaded job. It returns the rows to append, with their versions, and fills in result.
 // An error means that it could not decide.
-func (v *versions) decide(ctx context.Context, j *job, i int, result *Result) ([][]byte, error) {
-	rows := v.rows[v.starts[i]:][:len(j.Rows)]
+func (v *versions) decide(ctx context.Context, j *job, result *Result) ([][]byte, error) {
+	rows := j.parsed
 	if slices.ContainsFunc(rows, func(p parsed) bool { return p.latest == nil }) {
 		result.Err = refusal(engine.KindInvalid, "A row has no key, or no valid version.")
 		return nil, nil
 	}
-	for _, p := range rows {
-		if failed := v.unknown[p.latest]; failed != nil {
-			result.Err = failed
-			return nil, nil
-		}
+	if slices.ContainsFunc(rows, parsed.isUnknown) {
+		return nil, errAside
 	}
 	v.undo = v.undo[:0]
 	result.Versions = allocate(&v.freeVersions, len(rows), 256)
 	accepted, repeated, wrong := v.assign(j, rows, result.Versions)
 	if wrong == nil && len(repeated) > 0 {
 		var err error
-		wrong, result.Unchecked, err = v.compare(archive.FailFast(ctx), j, repeated, accepted)
-		if failed := archive.Failure(err); failed != nil {
-			v.undoJob()
-			*result = Result{}
-			result.Err = failed
-			return nil, nil
-		}
+		wrong, result.Unchecked, err = v.compare(ctx, j, repeated, accepted)
 		if err != nil {
+			v.undoJob()
 			return nil, err
 		}
 		j.DryRun = j.DryRun || (j.MustCompare && result.Unchecked)
@@ -222,7 +234,7 @@ func (v *versions) assign(
 		case p.given == 0 || p.given == current+1:
 			versions[i] = current + 1
 			v.undo = append(v.undo, change{p.latest, *p.latest})
-			*p.latest = latest{versions[i], v.sequencer.next + replication.EntryID(len(accepted))}
+			*p.latest = latest{version: versions[i], entry: v.sequencer.next + replication.EntryID(len(accepted))}
 			// The request keeps its row: it goes to another sequencer if the engine refuses this append.
 			data := allocate(&v.freeBytes, len(j.Rows[i]), 16<<10)
 			copy(data, j.Rows[i])

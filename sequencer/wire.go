@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/codec"
@@ -23,6 +24,7 @@ import (
 //	given     | 20 | sets | set … |                          of the next request, since state.Version8
 //	planned   | 21 | after | before |                        of the requests after it, since state.Version8
 //	signature | 13 | writer | catalog version |              of the requests after it, since state.Version8
+//	session   | 22 | number |                                likewise
 //	pieces    | 14 | size |                                  alone; the next messages are pieces of one, since state.Version8
 //	mark      an empty message, also between pieces          asks for an echo, since state.Version8
 //
@@ -34,6 +36,8 @@ import (
 //	ring      | 12 |                                         likewise; it answers no request
 //	echo      | 15 |                                         see pace.go
 //	advance   | 16 |                                         see transfer.go; since state.Version8
+//	aside     | 23 |                                         only for a request with a session
+//	late      | 24 | ticket | entries | requests | bytes | answer |   for such a request
 //	failed    | 6 | error |
 //	end       | 7 | error |
 //	error     | kind | node | remaining | entry | detail | hint | cause |
@@ -59,6 +63,9 @@ const (
 const (
 	recordGiven = iota + 20
 	recordPlanned
+	recordSession
+	recordAside
+	recordLate
 )
 
 // encoder writes the messages of one direction.
@@ -68,6 +75,7 @@ type encoder struct {
 	version   replication.EntryID // of the catalog at that time
 	signature signature           // of the last request
 	planned   Planned             // likewise
+	session   uint64              // likewise
 }
 
 // flush returns the message so far. The next one goes into the rest of its memory.
@@ -138,11 +146,15 @@ func (e *encoder) ready(recovered replication.ConfigNumber) {
 	e.numbers(recordReady, uint64(recovered))
 }
 
+func (e *encoder) aside()   { e.numbers(recordAside) }
 func (e *encoder) ring()    { e.numbers(recordRing) }
 func (e *encoder) echo()    { e.numbers(recordEcho) }
 func (e *encoder) advance() { e.numbers(recordAdvance) }
 
 func (e *encoder) answer(a *answer) {
+	if l := a.late; l != nil {
+		e.numbers(recordLate, l.ticket, uint64(l.read.Entries), uint64(l.read.Requests), uint64(l.read.Bytes))
+	}
 	if a.Reply != nil {
 		e.numbers(recordReply)
 		e.bytes(a.Reply)
@@ -197,7 +209,9 @@ type decoder struct {
 	given            []row.Set // of the next request
 	signature        signature
 	planned          Planned
-	pacer            *pacer // gets the echoes
+	session          uint64
+	drift            time.Duration // as in job
+	pacer            *pacer        // gets the echoes
 	isReady          bool
 	answer           answer // the current one
 
@@ -228,7 +242,10 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 		case recordName:
 			d.name, d.version = string(d.Bytes()), replication.EntryID(d.Uvarint())
 		case recordDeadline:
-			d.deadline = afterOrigin(d.origin, time.Duration(d.Uvarint()))
+			since := time.Duration(d.Uvarint())
+			d.deadline, d.drift = afterOrigin(d.origin, since), since/driftShare
+		case recordSession:
+			d.session = d.Uvarint()
 		case recordGiven:
 			d.given = make([]row.Set, d.Count(1))
 			for i := range d.given {
@@ -239,10 +256,10 @@ func (d *decoder) jobs(message []byte, in *inlet, jobs []job) (_ []job, ok bool)
 		case recordSignature:
 			d.signature = signature{state.WriterID(d.Uvarint()), replication.EntryID(d.Uvarint())}
 		case recordRequest:
-			jobs = append(jobs, job{Request: d.request(in.stream), inlet: in, version: d.version})
+			jobs = append(jobs, job{Request: d.request(in.stream), inlet: in, version: d.version, drift: d.drift})
 		case recordCondition:
 			unchanged := replication.EntryID(d.Uvarint())
-			jobs = append(jobs, job{Request: d.request(in.stream), inlet: in, version: d.version})
+			jobs = append(jobs, job{Request: d.request(in.stream), inlet: in, version: d.version, drift: d.drift})
 			jobs[len(jobs)-1].Unchanged = &unchanged
 		default:
 			return jobs, false
@@ -256,7 +273,7 @@ func (d *decoder) request(stream replication.StreamID) Request {
 	flags := d.Uvarint()
 	r.DryRun, r.MustCompare = flags&1 != 0, flags&2 != 0
 	r.Given, d.given = d.given, nil
-	r.deadline, r.signature, r.Planned = d.deadline, d.signature, d.planned
+	r.deadline, r.signature, r.Planned, r.sessionNumber = d.deadline, d.signature, d.planned, d.session
 	r.Rows = allocate(&d.freeRows, d.Count(1), 64)
 	for i := range r.Rows {
 		r.Rows[i] = d.Bytes()
@@ -285,6 +302,8 @@ func (d *decoder) replies(message []byte, r replier) bool {
 			if d.isReady = d.Err() == nil; d.isReady {
 				r.ready(recovered)
 			}
+		case kind == recordAside:
+			r.aside()
 		case kind == recordRing:
 			r.ring()
 		case kind == recordAdvance:
@@ -302,7 +321,12 @@ func (d *decoder) replies(message []byte, r replier) bool {
 
 func (d *decoder) readAnswer(kind uint64) (ok bool) {
 	a := &d.answer
-	switch *a = (answer{}); kind {
+	*a = answer{}
+	if kind == recordLate {
+		a.late = &late{d.Uvarint(), archive.Use{Entries: int64(d.Uvarint()), Requests: int64(d.Uvarint()), Bytes: int64(d.Uvarint())}}
+		kind = d.Uvarint()
+	}
+	switch kind {
 	case recordApplied:
 		a.seen, a.First = replication.EntryID(d.Uvarint()), replication.EntryID(d.Uvarint())
 		term, at := replication.Term(d.Uvarint()), time.UnixMicro(int64(d.Uvarint())).UTC()

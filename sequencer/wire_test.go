@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/tools/fuzztest"
@@ -17,6 +18,7 @@ type recorder []any
 func (r *recorder) ready(n replication.ConfigNumber) { *r = append(*r, n) }
 func (r *recorder) answer(a *answer)                 { *r = append(*r, *a) }
 func (r *recorder) end(why *engine.Error)            { *r = append(*r, why) }
+func (r *recorder) aside()                           { *r = append(*r, "aside") }
 func (r *recorder) ring()                            { *r = append(*r, "ring") }
 func (r *recorder) advance()                         { *r = append(*r, "advance") }
 func (r *recorder) abort()                           {}
@@ -42,14 +44,16 @@ func sampleReplies() (told recorder, message []byte) {
 	var e encoder
 	for _, r := range []replier{&told, writing{&e}} {
 		r.ready(3)
-		r.answer(&answer{Result{applied, []int64{8, 0, 9}, true, nil}, 5})
+		r.answer(&answer{Result{applied, []int64{8, 0, 9}, true, nil}, 5, nil})
 		r.answer(&answer{Result: Result{Reply: []byte{1}}})
+		r.aside()
+		r.answer(&answer{seen: 5, late: &late{1, archive.Use{Entries: 2, Requests: 3, Bytes: 4}}})
 		r.ring()
 		r.advance()
 		r.answer(&answer{seen: 5})
-		r.answer(&answer{failed(&engine.Error{Op: "append", Kind: engine.KindEntryExists, Err: conflict}), 5})
-		r.answer(&answer{failed(&engine.Error{Op: "append", Err: &VersionError{Key: []byte("k"), Partial: true}}), 5})
-		r.answer(&answer{failed(changed(5)), 5})
+		r.answer(&answer{failed(&engine.Error{Op: "append", Kind: engine.KindEntryExists, Err: conflict}), 5, nil})
+		r.answer(&answer{failed(&engine.Error{Op: "append", Err: &VersionError{Key: []byte("k"), Partial: true}}), 5, nil})
+		r.answer(&answer{failed(changed(5)), 5, nil})
 		r.answer(&answer{Result: failed(unknown("Gone."))})
 		r.end(&engine.Error{Op: "append", Kind: engine.KindHeld, Node: 1 << 63, Remaining: 9, Err: errors.New("held")})
 	}

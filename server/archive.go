@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"github.com/walle-log/walle/archive"
@@ -21,7 +22,7 @@ const storeRetryTimeout = 5 * time.Second
 func (s *server) openArchive() {
 	s.archive = archive.Open(archive.Config{
 		Catalog: s.catalog, Engine: s.engine, Self: s.self.ID, Site: s.site(), Peers: s.net, Alive: s.reaches,
-		Open: s.openObjectStore, Random: rand.Uint64, Logger: s.log, CacheBytes: s.cfg.archiveCache(),
+		Open: (&objectStores{data: s.cfg.Data}).open, Random: rand.Uint64, Logger: s.log, CacheBytes: s.cfg.archiveCache(),
 	})
 	s.archive.Register(&s.calls)
 }
@@ -44,11 +45,24 @@ func (s *server) site() (site archive.Site) {
 	return site
 }
 
-func (s *server) openObjectStore(ctx context.Context, at state.Location) (archive.Store, error) {
-	if filepath.IsAbs(at.URL) && isWithin(at.URL, s.cfg.Data) {
-		return nil, fmt.Errorf("%s is inside the node's data directory, and would be lost with it", at.URL)
+// objectStores opens the locations of the archive.
+type objectStores struct {
+	data   string   // the node's data directory
+	mounts sync.Map // of a path to its *place.Mount, which counts the calls that hang there
+}
+
+func (o *objectStores) open(ctx context.Context, at state.Location) (archive.Store, error) {
+	if !filepath.IsAbs(at.URL) {
+		return place.Open(ctx, at.URL, place.Options{Endpoint: at.Endpoint, RetryTimeout: storeRetryTimeout})
 	}
-	return place.Open(ctx, at.URL, place.Options{Endpoint: at.Endpoint, RetryTimeout: storeRetryTimeout})
+	known, _ := o.mounts.LoadOrStore(at.URL, place.NewMount(at.URL))
+	mount := known.(*place.Mount)
+	return mount, mount.Check(ctx, func() error {
+		if isWithin(at.URL, o.data) {
+			return fmt.Errorf("%s is inside the node's data directory, and would be lost with it", at.URL)
+		}
+		return nil
+	})
 }
 
 // isWithin reports whether an absolute path, which need not exist, leads into a directory.

@@ -153,7 +153,7 @@ func (s *server) collectArchive(out metrics.Scrape) {
 	for method, count := range map[string]int64{
 		"get": t.Gets.Load(), "put": t.Puts.Load(), "list": t.Lists.Load(), "delete": t.Removes.Load(),
 	} {
-		out.Counter("walle_archive_requests_total", "Requests to the archive, without retries.", float64(count), "method", method)
+		out.Counter("walle_archive_requests_total", "Requests to the archive, with retries and each page of a listing.", float64(count), "method", method)
 	}
 	out.Counter("walle_archive_failures_total", "Requests to the archive that have failed.", float64(t.Failures.Load()))
 	out.Counter("walle_archive_read_bytes_total", "Bytes received from the archive.", float64(t.BytesRead.Load()))

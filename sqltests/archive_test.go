@@ -217,7 +217,7 @@ func (a *archiveScene) testDeletedObject(t *testing.T) {
 	folder := one(t, conn, "SELECT '/entries/' || stream_id || '/' FROM walle.streams WHERE name = 'deleted'")
 	noError(t, a.store.Remove(t.Context(), folder))
 	for _, sql := range readsOf("deleted") {
-		wantTold(t, conn, sql, "^XX001 .* entries 1 to 3 .* missing .*"+folder+".* Put the object back")
+		wantTold(t, conn, sql, "^XX001 .* entries 1 to 3 .* missing.*"+folder+".* Put the object back")
 	}
 	waitFor(t, conn, "true", healthyConsumers+"'deleted'")
 	waitFor(t, conn, "degraded", `SELECT status FROM walle.health WHERE problem = 'archive_damaged' AND reason ~ '"deleted".*s3://'`)

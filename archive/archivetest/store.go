@@ -11,12 +11,19 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
+
+	"github.com/walle-log/walle/archive/request"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/progress"
 )
 
 // Store implements archive.Store. The zero value is empty.
 type Store struct {
-	Name string
-	Away atomic.Bool // all requests fail
+	Name   string
+	Away   atomic.Bool  // all requests fail
+	Delay  atomic.Int64 // the time.Duration that each request takes
+	Frozen atomic.Bool  // objects with entries cannot be read, as in a cold storage class
 
 	beforePut atomic.Pointer[func(name string, data []byte)]
 
@@ -29,7 +36,11 @@ var ErrAway = errors.New("the store does not answer")
 
 func (s *Store) String() string { return s.Name }
 
-func (s *Store) do(request func() error) error {
+func (s *Store) do(ctx context.Context, kind request.Kind, apply func() error) error {
+	request.Count(ctx, kind)
+	if delay := time.Duration(s.Delay.Load()); delay > 0 && !backoff.Sleep(ctx, delay) {
+		return ctx.Err()
+	}
 	if s.Away.Load() {
 		return ErrAway
 	}
@@ -38,28 +49,31 @@ func (s *Store) do(request func() error) error {
 	if s.objects == nil {
 		s.objects = make(map[string][]byte)
 	}
-	return request()
+	return apply()
 }
 
 // BeforePut has f called at the start of each Put. It may change the data.
 func (s *Store) BeforePut(f func(name string, data []byte)) { s.beforePut.Store(&f) }
 
-func (s *Store) Put(_ context.Context, name string, data []byte) error {
+func (s *Store) Put(ctx context.Context, name string, data []byte) error {
 	data = slices.Clone(data)
 	if f := s.beforePut.Load(); f != nil {
 		(*f)(name, data)
 	}
-	return s.do(func() error {
+	return s.do(ctx, request.Put, func() error {
 		s.objects[name] = data
 		return nil
 	})
 }
 
-func (s *Store) Get(_ context.Context, name string) (data []byte, err error) {
-	err = s.do(func() error {
+func (s *Store) Get(ctx context.Context, name string) (data []byte, err error) {
+	err = s.do(ctx, request.Get, func() error {
 		stored, ok := s.objects[name]
 		if !ok {
 			return fmt.Errorf("%s/%s: %w", s, name, fs.ErrNotExist)
+		}
+		if s.Frozen.Load() && strings.Contains(name, "/entries/") {
+			return fmt.Errorf("%s/%s has to be restored first", s, name)
 		}
 		data = slices.Clone(stored)
 		return nil
@@ -73,20 +87,32 @@ func (s *Store) GetRange(ctx context.Context, name string, offset, length int64)
 	return data[min(offset, size):min(offset+length, size)], err
 }
 
-func (s *Store) ListAfter(_ context.Context, folder, after string) (map[string]int64, error) {
+func (s *Store) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
+	return s.ListBetween(ctx, folder, after, "")
+}
+
+// namesPerRequest is how many objects S3 lists at a time.
+const namesPerRequest = 1000
+
+func (s *Store) ListBetween(ctx context.Context, folder, after, before string) (map[string]int64, error) {
 	sizes := make(map[string]int64)
-	return sizes, s.do(func() error {
+	err := s.do(ctx, request.List, func() error {
 		for path, data := range s.objects {
-			if name, ok := strings.CutPrefix(path, folder); ok && name > after {
+			if name, ok := strings.CutPrefix(path, folder); ok && name > after && (before == "" || name < before) {
 				sizes[name] = int64(len(data))
 			}
 		}
 		return nil
 	})
+	for n := namesPerRequest; n < len(sizes) && err == nil; n += namesPerRequest {
+		progress.Report(ctx)
+		err = s.do(ctx, request.List, func() error { return nil })
+	}
+	return sizes, err
 }
 
-func (s *Store) Remove(_ context.Context, name string) error {
-	return s.do(func() error {
+func (s *Store) Remove(ctx context.Context, name string) error {
+	return s.do(ctx, request.Remove, func() error {
 		delete(s.objects, name)
 		return nil
 	})

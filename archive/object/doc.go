@@ -14,6 +14,7 @@
 //
 //	name.go      the name of an object, which says what it holds
 //	manifest.go  picks a stream's objects from a listing
+//	page.go      lists many of them in one file
 //	writer.go    makes an object
 //	index.go     reads one
 package object

@@ -15,6 +15,9 @@ type Manifest []Name
 // Span is the entries First..Last.
 type Span struct{ First, Last replication.EntryID }
 
+// Within returns the entries that both spans have.
+func (s Span) Within(t Span) Span { return Span{max(s.First, t.First), min(s.Last, t.Last)} }
+
 // Link picks the objects with some entries from a listing. head and chain are the Sum and the Chain of the last one.
 //
 // A listing may have other objects with the same ids: from uploads that were never committed, perhaps of entries that

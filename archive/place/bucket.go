@@ -19,6 +19,8 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 	"github.com/aws/aws-sdk-go-v2/service/s3"
+
+	"github.com/walle-log/walle/internal/progress"
 )
 
 // bucket is a place in a store with the protocol of S3. It needs no rights outside its prefix.
@@ -214,10 +216,16 @@ func (b *bucket) fetch(ctx context.Context, name string, d *download) error {
 }
 
 func (b *bucket) List(ctx context.Context, folder string) ([]File, error) {
-	return b.list(ctx, folder, s3.ListObjectsV2Input{Prefix: aws.String(b.prefix + folder)})
+	return b.list(ctx, nameRange{folder: folder})
 }
 
-func (b *bucket) list(ctx context.Context, folder string, in s3.ListObjectsV2Input) (files []File, err error) {
+// list returns what the store lists for a range, which may be more.
+func (b *bucket) list(ctx context.Context, names nameRange) (files []File, err error) {
+	folder := names.folder
+	in := s3.ListObjectsV2Input{Prefix: aws.String(b.prefix + folder)}
+	if names.after != "" {
+		in.StartAfter = aws.String(*in.Prefix + names.after)
+	}
 	for {
 		page, err := b.page(ctx, folder, in)
 		if err != nil {
@@ -232,7 +240,8 @@ func (b *bucket) list(ctx context.Context, folder string, in s3.ListObjectsV2Inp
 				files = append(files, File{Name: key[len(b.prefix):], Size: aws.ToInt64(object.Size)})
 			}
 		}
-		if !*page.IsTruncated {
+		progress.Report(ctx)
+		if !*page.IsTruncated || (len(files) > 0 && names.endsBy(files[len(files)-1].Name)) {
 			return sorted(files), nil
 		}
 		if next := aws.ToString(page.NextContinuationToken); next == "" || next == aws.ToString(in.ContinuationToken) {

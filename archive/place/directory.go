@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path"
@@ -15,6 +16,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/internal/atomicfile"
+	"github.com/walle-log/walle/internal/progress"
 )
 
 // Directory is a place in the file system.
@@ -73,32 +75,59 @@ func (d Directory) Get(_ context.Context, name string) ([]byte, error) {
 
 // List follows links, as Put and Get do.
 func (d Directory) List(ctx context.Context, folder string) ([]File, error) {
-	return d.list(ctx, folder, "", func(string) {})
+	files, err := d.list(ctx, folder, nameRange{}, func(string) {})
+	return sorted(files), err
 }
 
-// list leaves out the names up to after, and passes those of temporary files to temporary.
-func (d Directory) list(ctx context.Context, folder, after string, temporary func(name string)) (files []File, err error) {
-	err = fs.WalkDir(os.DirFS(string(d)), path.Clean(folder), func(name string, entry fs.DirEntry, err error) error {
-		switch {
-		case err != nil || entry.IsDir():
-		case path.Ext(name) == atomicfile.TempSuffix:
-			temporary(name)
-		case name > after:
-			var info fs.FileInfo
-			if info, err = os.Stat(d.path(name)); err == nil && info.IsDir() {
-				linked, err := d.List(ctx, name+"/")
-				files = append(files, linked...)
-				return err
-			} else if err == nil {
-				files = append(files, File{Name: name, Size: info.Size()})
+// listBatch is how many entries of a folder are in memory at a time. It may have millions, of which few are wanted.
+const listBatch = 256
+
+// list returns the files of a range that are below a folder, in no order, and passes temporary files to temporary.
+func (d Directory) list(ctx context.Context, folder string, names nameRange, temporary func(name string)) (files []File, _ error) {
+	dir, err := os.Open(d.path(folder))
+	if err != nil {
+		return nil, unlessGone(err)
+	}
+	defer dir.Close()
+	for ctx.Err() == nil {
+		entries, err := dir.ReadDir(listBatch)
+		if err != nil {
+			return files, unlessGone(err)
+		}
+		for _, entry := range entries {
+			switch name := folder + entry.Name(); {
+			case !entry.IsDir() && path.Ext(name) == atomicfile.TempSuffix:
+				temporary(name)
+			case entry.IsDir() || names.has(name):
+				found, err := d.listEntry(ctx, name, names, temporary)
+				if err != nil {
+					return nil, err
+				}
+				files = append(files, found...)
 			}
 		}
-		if err != nil && !errors.Is(err, fs.ErrNotExist) { // else it was never there, or has just been removed
-			return fmt.Errorf("%s: %w", d, err)
-		}
+		progress.Report(ctx)
+	}
+	return nil, ctx.Err()
+}
+
+func (d Directory) listEntry(ctx context.Context, name string, names nameRange, temporary func(name string)) ([]File, error) {
+	info, err := os.Stat(d.path(name))
+	switch {
+	case err != nil:
+		return nil, unlessGone(err)
+	case info.IsDir():
+		return d.list(ctx, name+"/", names, temporary)
+	}
+	return []File{{Name: name, Size: info.Size()}}, nil
+}
+
+// unlessGone ignores the end of a folder, and a file that was never there or has just been removed.
+func unlessGone(err error) error {
+	if err == io.EOF || errors.Is(err, fs.ErrNotExist) {
 		return nil
-	})
-	return sorted(files), err
+	}
+	return err
 }
 
 // Remove is durable, so that a crash cannot bring back a file without those that were removed after it. It also

@@ -5,6 +5,7 @@
 // is final.
 //
 //	directory.go    a place in the file system
+//	mount.go        the same for a node, which must not hang with it
 //	bucket.go       a place in S3
 //	range.go        parts of files and of listings, in both
 //	endpoint.go     which store that is, its region, and the credentials
@@ -34,6 +35,8 @@ type Place interface {
 	GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error)
 	// ListAfter returns the sizes of the files below a folder, by their names within it, if these sort above after.
 	ListAfter(ctx context.Context, folder, after string) (map[string]int64, error)
+	// ListBetween is ListAfter for the names below before, unless that is "".
+	ListBetween(ctx context.Context, folder, after, before string) (map[string]int64, error)
 	// Remove succeeds also if there is no such file. It must not overlap with a Put into the same folder.
 	Remove(ctx context.Context, name string) error
 	// Lock returns ErrLocked if another backup to this place is running. The lock of a bucket can be lost, and

@@ -61,27 +61,54 @@ func (b *bucket) fetchRange(ctx context.Context, name string, offset, length int
 	return data, err
 }
 
-// ListAfter also removes the unfinished files of nodes that were killed: an archive has many writers, and no Lock.
-func (d Directory) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	files, err := d.list(ctx, folder, folder+after, d.removeAbandoned)
-	return sizesAfter(files, folder, after), err
-}
+// nameRange is the names of a folder between two others. An empty before is no limit.
+type nameRange struct{ folder, after, before string }
 
-func (b *bucket) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	in := s3.ListObjectsV2Input{Prefix: aws.String(b.prefix + folder)}
-	if after != "" {
-		in.StartAfter = aws.String(*in.Prefix + after)
-	}
-	files, err := b.list(ctx, folder, in)
-	return sizesAfter(files, folder, after), err
-}
+func (r nameRange) has(name string) bool { return name > r.folder+r.after && !r.endsBy(name) }
 
-func sizesAfter(files []File, folder, after string) map[string]int64 {
+func (r nameRange) endsBy(name string) bool { return r.before != "" && name >= r.folder+r.before }
+
+func (r nameRange) sizes(files []File) map[string]int64 {
 	sizes := make(map[string]int64, len(files))
 	for _, f := range files {
-		if name := strings.TrimPrefix(f.Name, folder); name > after {
-			sizes[name] = f.Size
+		if r.has(f.Name) {
+			sizes[strings.TrimPrefix(f.Name, r.folder)] = f.Size
 		}
 	}
 	return sizes
+}
+
+func (d Directory) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
+	return d.ListBetween(ctx, folder, after, "")
+}
+
+// ListBetween also removes the unfinished files of nodes that were killed: an archive has many writers, and no Lock.
+func (d Directory) ListBetween(ctx context.Context, folder, after, before string) (map[string]int64, error) {
+	names := nameRange{folder, after, before}
+	files, err := d.list(ctx, folder, names, d.removeAbandoned)
+	return names.sizes(files), err
+}
+
+func (b *bucket) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
+	return b.ListBetween(ctx, folder, after, "")
+}
+
+func (b *bucket) ListBetween(ctx context.Context, folder, after, before string) (map[string]int64, error) {
+	names := nameRange{folder, after, before}
+	files, err := b.list(ctx, names)
+	return names.sizes(files), err
+}
+
+// CheckStartAfter returns an error unless the store can begin a listing after one of its files. ListAfter gives the right
+// result even if it cannot, but reads the whole folder for that.
+func (b *bucket) CheckStartAfter(ctx context.Context, folder, name string) error {
+	names := nameRange{folder: folder, after: name}
+	files, err := b.list(ctx, names)
+	if err == nil && len(names.sizes(files)) < len(files) {
+		err = errors.New("the store ignores it")
+	}
+	if err != nil {
+		return fmt.Errorf("listings need the parameter start-after: %w", err)
+	}
+	return nil
 }

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
+
+	"github.com/walle-log/walle/archive/request"
 )
 
 const (
@@ -20,21 +22,22 @@ const (
 
 var errStalled = errors.New("the store has stopped responding")
 
-// stallGuard is an HTTP client that ends requests which make no progress. A timeout for the whole request would
-// end slow ones too.
+// stallGuard is an HTTP client that counts requests, and ends those which make no progress. A timeout for the whole
+// request would end slow ones too.
 type stallGuard struct{ client aws.HTTPClient }
 
-func (g stallGuard) Do(request *http.Request) (*http.Response, error) {
-	ctx, cancel := context.WithCancelCause(request.Context())
-	limit := stallLimit + time.Duration(min(max(request.ContentLength, 0), sendBuffer)/bytesPerSecond)*time.Second
+func (g stallGuard) Do(req *http.Request) (*http.Response, error) {
+	request.Count(req.Context(), kindOf(req))
+	ctx, cancel := context.WithCancelCause(req.Context())
+	limit := stallLimit + time.Duration(min(max(req.ContentLength, 0), sendBuffer)/bytesPerSecond)*time.Second
 	timer := time.AfterFunc(limit, func() { cancel(errStalled) })
 	alive, end := func() { timer.Reset(limit) }, func() { timer.Stop(); cancel(nil) }
 
-	request = request.WithContext(ctx)
-	if request.Body != nil && request.Body != http.NoBody {
-		request.Body = watchedBody{request.Body, alive, func() {}}
+	req = req.WithContext(ctx)
+	if req.Body != nil && req.Body != http.NoBody {
+		req.Body = watchedBody{req.Body, alive, func() {}}
 	}
-	response, err := g.client.Do(request)
+	response, err := g.client.Do(req)
 	if err != nil {
 		end()
 		return nil, err
@@ -42,6 +45,18 @@ func (g stallGuard) Do(request *http.Request) (*http.Response, error) {
 	alive()
 	response.Body = watchedBody{response.Body, alive, end}
 	return response, nil
+}
+
+func kindOf(req *http.Request) request.Kind {
+	switch {
+	case req.Method == http.MethodPut:
+		return request.Put
+	case req.Method == http.MethodDelete:
+		return request.Remove
+	case req.URL.Query().Has("list-type"):
+		return request.List
+	}
+	return request.Get
 }
 
 // watchedBody reports that it is being read, and that it is closed.

@@ -64,6 +64,7 @@ const (
 type Archiver struct {
 	cfg     Config
 	objects *semaphore.Weighted
+	pace    *pacer
 }
 
 // New returns an Archiver that does nothing until Run.
@@ -72,7 +73,8 @@ func New(cfg Config) *Archiver {
 	cfg.ObjectBytes = cmp.Or(cfg.ObjectBytes, 16<<20)
 	cfg.FrameBytes = cmp.Or(cfg.FrameBytes, object.FrameBytes)
 	cfg.MemoryBytes = cmp.Or(cfg.MemoryBytes, 4*cfg.ObjectBytes)
-	return &Archiver{cfg, semaphore.NewWeighted(int64(max(1, cfg.MemoryBytes/cfg.ObjectBytes)))}
+	pace := &pacer{every: paceTicks * cfg.Tick, paid: make(map[payer]time.Time)}
+	return &Archiver{cfg, semaphore.NewWeighted(int64(max(1, cfg.MemoryBytes/cfg.ObjectBytes))), pace}
 }
 
 // Run works until ctx ends.
@@ -135,6 +137,9 @@ func (a *Archiver) checkStore(ctx context.Context) {
 		return
 	}
 	service.Findings.Set(0, archive.Unreachable, failed)
+	if failed == nil {
+		service.RetryUnreadable(ctx)
+	}
 	for _, f := range service.Findings.List() {
 		if damage, ok := errors.AsType[*archive.DamageError](f.Err); ok && f.Trouble == archive.Damaged {
 			a.recheck(ctx, f.Stream, damage.Span)
@@ -173,6 +178,10 @@ type schedule struct {
 	helping bool // the last visit found work
 	// firstRecord is the revision of the first unconfirmed record that this process has written.
 	firstRecord uint64
+
+	attempt   attempt       // the last upload
+	leftovers []object.Name // see leftovers.go
+	paged     uint64        // the stream's revision when its pages were last complete
 
 	seen    progress
 	changed time.Time // when seen last did, or when this node last looked as a standby

@@ -12,6 +12,8 @@
 // An object is written once it would be full, or once its first entry is beyond a local limit. It then takes all
 // committed entries, so a quiet stream makes one object for each period of local_retention.
 //
+//	pace.go      limits how often small objects are written
+//	leftovers.go deletes the objects of failed uploads
 //	scrub.go     looks for missing and damaged objects, and writes them again while the members have their entries
 //	register.go  each node compares its site with the one that the archive has (A8)
 //	sign.go      the catalog's members make sure that no copy of the cluster uses the archive (A7)

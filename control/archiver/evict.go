@@ -21,7 +21,7 @@ func (v *visit) evict(ctx context.Context) error {
 	if both.First > both.Last || !v.isRecorded() || !st.Archives() && both.First > st.Archived.Floor.ID {
 		return nil
 	}
-	m, err := v.cfg.Archive.Manifest(ctx, st, both)
+	m, err := v.cfg.Archive.ManifestStart(ctx, st, both, 2*objectsPerStep)
 	if err != nil {
 		return err
 	}

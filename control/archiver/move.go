@@ -27,7 +27,7 @@ func (v *visit) move(ctx context.Context) error {
 		return err
 	}
 	rest := object.Span{First: to.Archived.NextToCopy(at.ID), Last: to.Archived.Last.ID}
-	m, err := v.cfg.Archive.Manifest(ctx, v.stream, rest)
+	m, err := v.cfg.Archive.ManifestStart(ctx, v.stream, rest, 2*objectsPerStep)
 	if err != nil {
 		return err
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/object"
@@ -20,11 +21,14 @@ func (v *visit) scrub(ctx context.Context) error {
 	if err := st.Folder.Check(ctx); err != nil {
 		return err
 	}
-	all := archive.SpanOf(st.Extent())
-	sample := all.First + replication.EntryID(v.cfg.Random()%uint64(all.Last-all.First+1))
-	err := v.findDamage(ctx, sample)
-	if err != nil && !errors.As(err, new(*archive.DamageError)) {
+	listed, err := v.nextToScrub(ctx)
+	if err != nil {
 		return err
+	}
+	sample := listed.First + replication.EntryID(v.cfg.Random()%uint64(listed.Last-listed.First+1))
+	err = v.findDamage(ctx, listed, sample)
+	if err != nil && !errors.As(err, new(*archive.DamageError)) {
+		v.cfg.Archive.NoteUnreadable(st.ID, sample, err)
 	}
 	v.noteDamage(err)
 	records, err := st.Folder.Records(ctx)
@@ -42,10 +46,30 @@ func (v *visit) scrub(ctx context.Context) error {
 	return err
 }
 
-// findDamage compares the store's listing with the catalog, and reads the object that has an entry.
-func (v *visit) findDamage(ctx context.Context, sample replication.EntryID) error {
+// scrubPages limits the pages whose objects one scrub lists. Uploads wait meanwhile.
+const scrubPages = 50
+
+// nextToScrub returns the entries whose objects this scrub lists. The scrubs of a long stream take turns by the clock, so
+// a restart does not make them begin again.
+func (v *visit) nextToScrub(ctx context.Context) (object.Span, error) {
+	entries := archive.SpanOf(v.stream.Extent())
+	outline, err := v.cfg.Archive.Outline(ctx, v.stream)
+	pages := slices.DeleteFunc(slices.Clone(outline), func(n object.Name) bool { return !n.IsPage() })
+	turns := int64(len(pages)/scrubPages + 1)
+	turn := time.Now().UnixNano() / int64(scrubTicks*v.cfg.Tick) % turns
+	if turn > 0 {
+		entries.First = pages[turn*scrubPages-1].First
+	}
+	if turn < turns-1 {
+		entries.Last = pages[(turn+1)*scrubPages-1].Last
+	}
+	return entries, err
+}
+
+// findDamage compares the store's listing of some entries with the catalog, and reads the object that has an entry.
+func (v *visit) findDamage(ctx context.Context, listed object.Span, sample replication.EntryID) error {
 	st := v.stream
-	m, listing, err := v.cfg.Archive.Relist(ctx, st)
+	m, suspects, err := v.cfg.Archive.Relist(ctx, st, listed)
 	if err != nil {
 		return err
 	}
@@ -53,7 +77,7 @@ func (v *visit) findDamage(ctx context.Context, sample replication.EntryID) erro
 	if holes := m.Holes(object.Span{First: needed.First, Last: max(needed.Last+1, v.local.First) - 1}); holes != nil {
 		return st.Folder.Missing(holes[0])
 	}
-	suspects := slices.DeleteFunc(listing.Suspect, func(n object.Name) bool {
+	suspects = slices.DeleteFunc(suspects, func(n object.Name) bool {
 		i, ok := m.Find(n.Last)
 		return !ok || m[i] != n
 	})
@@ -71,7 +95,7 @@ func (a *Archiver) recheck(ctx context.Context, id replication.StreamID, damaged
 	v := &visit{Archiver: a, id: id}
 	err := v.look(ctx)
 	if v.stream != nil && !v.stream.Extent().Empty() {
-		err = v.findDamage(ctx, damaged.Last)
+		err = v.findDamage(ctx, damaged, damaged.Last)
 	}
 	v.noteDamage(err)
 	if err == nil {
@@ -95,7 +119,7 @@ func (v *visit) repair(ctx context.Context, m object.Manifest, damage *archive.D
 	entries := object.Span{First: max(damage.First, v.alsoLocal().First), Last: damage.Last}
 	names, _, err := v.write(ctx, entries, entries.Last, prev)
 	if err == nil {
-		m, _, err = v.cfg.Archive.Relist(ctx, st)
+		m, _, err = v.cfg.Archive.Relist(ctx, st, entries)
 	}
 	if err != nil || !slices.Contains(m, names[0]) {
 		return errors.Join(damage, err)

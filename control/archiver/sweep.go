@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
@@ -148,7 +149,7 @@ func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folde
 	if err := f.Check(ctx); err != nil {
 		return err
 	}
-	listed, err := f.List(ctx, 0)
+	listed, err := f.ListWithin(ctx, object.Span{Last: cut.Below})
 	if err != nil {
 		return err
 	}
@@ -169,6 +170,9 @@ func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folde
 		}
 	}
 	if err := removing.Wait(); err != nil {
+		return err
+	}
+	if err := f.RemovePages(ctx, cut.Below); err != nil {
 		return err
 	}
 	if cut.IsDrop() {

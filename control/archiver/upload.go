@@ -18,13 +18,21 @@ import (
 // objectsPerStep limits the objects of one entry in the catalog.
 const objectsPerStep = 8
 
+// attempt is what an upload writes. After a failure the next one writes the same objects again, and leaves newer entries
+// for later. Otherwise a store that takes objects but does not return them would get a new one every few seconds.
+type attempt struct {
+	entries   object.Span
+	due       replication.EntryID
+	recovered replication.ConfigNumber
+}
+
 // upload archives the next entries, if they are due.
 func (v *visit) upload(ctx context.Context) error {
 	st := v.stream
 	if !st.Archives() {
 		return nil
 	}
-	if due, err := v.lastDue(ctx); err != nil || due == 0 {
+	if due, _, err := v.lastDue(ctx); err != nil || due == 0 {
 		return err
 	}
 	if err := v.mayWrite(st); err != nil {
@@ -35,14 +43,20 @@ func (v *visit) upload(ctx context.Context) error {
 		return err
 	}
 	v.local, _ = v.cfg.Engine.Tiers.Local(st.ID)
-	due, err := v.lastDue(ctx)
+	due, small, err := v.lastDue(ctx)
 	if err != nil || due == 0 {
 		return err
 	}
-	x := st.Extent()
-	names, last, err := v.write(ctx, v.unarchived(), due, x.Head)
+	x, try := st.Extent(), &v.plan.attempt
+	if rest := v.unarchived(); try.entries.First != rest.First || try.entries.Last > rest.Last || try.recovered != st.Config.Recovered {
+		*try = attempt{rest, due, st.Config.Recovered}
+	}
+	names, last, err := v.write(ctx, try.entries, try.due, x.Head)
 	if err != nil || len(names) == 0 {
 		return err
+	}
+	if small {
+		v.pace.charge(v.payer())
 	}
 	v.full = len(names) == objectsPerStep
 	return v.commit(ctx, state.StreamArchived{
@@ -57,26 +71,45 @@ func (v *visit) unarchived() object.Span {
 	return object.Span{First: max(x.Last.ID+1, x.First, v.local.First), Last: v.local.Commit}
 }
 
-// lastDue returns the last entry with which an object should begin now; 0 if there is none.
-func (v *visit) lastDue(ctx context.Context) (replication.EntryID, error) {
-	e, st, rest := v.cfg.Engine, v.stream, v.unarchived()
+// lastDue returns the last entry with which an object should begin now; 0 if there is none. small says that the object
+// will not be full.
+func (v *visit) lastDue(ctx context.Context) (due replication.EntryID, small bool, err error) {
+	rest, limit := v.unarchived(), v.stream.Local
 	if rest.First > rest.Last {
-		return 0, nil
+		return 0, false, nil
 	}
-	bytes := int64(v.cfg.ObjectBytes)
-	within, err := e.Limits.FirstWithinHere(st.ID, rest.Last, uint64(min(bytes, cmp.Or(st.Local.Bytes, bytes))))
-	if err != nil || within > rest.First {
-		return within - 1, err
+	if due, err = v.lastBeyond(rest, int64(v.cfg.ObjectBytes)); err != nil || due > 0 {
+		return due, false, err
 	}
-	if st.Local.Age == 0 {
-		return 0, nil
+	if limit.Bytes > 0 {
+		due, err = v.lastBeyond(rest, limit.Bytes)
 	}
-	oldest := engine.ReadRequest{Stream: st.ID, Config: st.Config, From: rest.First, To: rest.First}
-	young, err := e.FirstSince(ctx, oldest, time.Now().Add(-st.Local.Age).UnixMicro())
-	if err != nil || young == rest.First {
+	if err == nil && due == 0 && limit.Age > 0 {
+		due, err = v.allIfOlder(ctx, rest, limit.Age)
+	}
+	if err == nil && due > 0 && !v.pace.allows(v.payer()) {
+		due, err = v.allIfOlder(ctx, rest, overdueTicks*v.cfg.Tick)
+	}
+	return due, true, err
+}
+
+// lastBeyond returns the last of some entries that is not among their newest bytes; 0 if there is none.
+func (v *visit) lastBeyond(entries object.Span, bytes int64) (replication.EntryID, error) {
+	within, err := v.cfg.Engine.Limits.FirstWithinHere(v.id, entries.Last, uint64(bytes))
+	if err != nil || within <= entries.First {
 		return 0, err
 	}
-	return rest.Last, nil
+	return within - 1, nil
+}
+
+// allIfOlder returns the last of some entries if the first has reached an age, and otherwise 0.
+func (v *visit) allIfOlder(ctx context.Context, entries object.Span, age time.Duration) (replication.EntryID, error) {
+	oldest := engine.ReadRequest{Stream: v.id, Config: v.stream.Config, From: entries.First, To: entries.First}
+	young, err := v.cfg.Engine.FirstSince(ctx, oldest, time.Now().Add(-age).UnixMicro())
+	if err != nil || young == entries.First {
+		return 0, err
+	}
+	return entries.Last, nil
 }
 
 // write puts the first entries of a span into verified objects, which follow the object prev. No object begins after
@@ -109,6 +142,7 @@ func (v *visit) write(ctx context.Context, entries object.Span, due replication.
 		}
 		name, data := w.Finish()
 		names, prev = append(names, name), name.Sum
+		v.noteLeftovers(name)
 		storing.Go(func() error {
 			defer v.objects.Release(1)
 			return v.store(live, st, name, data)
@@ -173,10 +207,24 @@ func (v *visit) awaitListed(ctx context.Context, st *archive.Stream, names []obj
 		return nil
 	}
 	return v.untilListed(ctx, st, func() error {
-		listed, err := st.Folder.List(ctx, names[0].First)
+		listed, err := st.Folder.ListWithin(ctx, object.Span{First: names[0].First, Last: names[len(names)-1].Last})
+		v.noteLeftovers(listed.Names...)
 		if err == nil && slices.ContainsFunc(names, func(n object.Name) bool { return !slices.Contains(listed.Names, n) }) {
 			return archive.ErrNotListed
 		}
 		return err
 	})
+}
+
+// writePages adds pages to the stream's manifest, once there are enough new objects.
+func (v *visit) writePages(ctx context.Context) error {
+	revision := v.stream.Archived.Revision
+	if v.plan.paged == revision || !v.isRecorded() {
+		return nil
+	}
+	done, err := v.cfg.Archive.WritePages(ctx, v.stream)
+	if done {
+		v.plan.paged = revision
+	}
+	return err
 }

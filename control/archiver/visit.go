@@ -34,7 +34,7 @@ type visit struct {
 // run takes each step once. A step that fails does not keep the others from making progress.
 func (v *visit) run(ctx context.Context) (failed error) {
 	v.verified, v.worked, v.full = nil, false, false
-	for _, step := range []func(context.Context) error{v.upload, v.move, v.record, v.evict} {
+	for _, step := range []func(context.Context) error{v.upload, v.move, v.pacedRecord, v.evict, v.writePages, v.removeLeftovers} {
 		if err := v.look(ctx); v.stream == nil {
 			return cmp.Or(failed, err)
 		}
@@ -112,7 +112,7 @@ func (v *visit) record(ctx context.Context) error {
 			return err
 		}
 	}
-	m, err := v.cfg.Archive.Manifest(ctx, st, archive.SpanOf(st.Extent()))
+	m, err := v.cfg.Archive.Outline(ctx, st)
 	if err != nil {
 		return err
 	}

@@ -32,6 +32,9 @@ type Archived struct {
 // ArchiveScale gives objects of about ten short entries, in three frames.
 var ArchiveScale = archiver.Scale{Tick: 20 * time.Millisecond, ObjectBytes: 500, FrameBytes: 220}
 
+// PageObjects is how many objects a page of the manifest lists.
+const PageObjects = 4
+
 // FirstSite is where all nodes begin.
 var FirstSite = archive.Site{Home: "directory", Mount: "disk"}
 
@@ -47,7 +50,7 @@ func NewArchived(t testing.TB, n int) *Archived {
 			Open: func(_ context.Context, at state.Location) (archive.Store, error) {
 				return mount{c.Store(at.URL), &c.Unmounted[i]}, nil
 			},
-			Random: rand.Uint64, Logger: slog.New(slog.DiscardHandler),
+			Random: rand.Uint64, Logger: slog.New(slog.DiscardHandler), PageObjects: PageObjects,
 		})
 		service.Register(n.Calls)
 		c.Archives[i] = service

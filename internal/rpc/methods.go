@@ -61,6 +61,8 @@ const (
 
 	// Keys asks a member for the next part of a look-up by key.
 	Keys = "keys/read" // see keys/member.go
+	// KeysOrIDs is Keys for an archived stream. The member returns only the ids of evicted entries. Since state.Version8.
+	KeysOrIDs = "keys/ids" // see keys/member.go
 	// KeySegment asks for the segment of the index of keys that has an entry, and that begins after another unless that is 0.
 	KeySegment = "keys/segment" // stream, entry, after → the name of its file
 	// KeyFile asks for a piece of such a file.
@@ -102,7 +104,7 @@ var requests = map[string]sizes{
 
 	KeySegment: words(3, 3), KeyFile: {min: wordSize, max: 1 << 10, unit: 1},
 	ArchiveProbe: anySize, ArchiveVerify: anySize, ArchiveOwned: anySize, ArchiveAcquired: anySize,
-	Keys: anySize, Health: anySize, Metrics: anySize, Sessions: anySize,
+	Keys: anySize, KeysOrIDs: anySize, Health: anySize, Metrics: anySize, Sessions: anySize,
 }
 
 // sizes are the multiples of unit from min to max, in bytes.

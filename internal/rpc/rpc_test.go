@@ -40,6 +40,7 @@ func TestReleasedMethods(t *testing.T) {
 		{Copies, "catalog/copies", 3, none},
 		{Discard, "catalog/discard", 3, none},
 		{Keys, "keys/read", 33, none},
+		{KeysOrIDs, "keys/ids", 33, none},
 		{KeySegment, "keys/segment", 24, 16},
 		{KeyFile, "keys/file", 80, 7},
 		{ArchiveProbe, "archive/probe", 2, none},

@@ -61,7 +61,7 @@ const (
 	seeArchiveFaults = ": see docs/operations/archive-faults.md."
 	seeArchiveOwner  = ": see docs/operations/archive-owner.md."
 
-	toReachArchive  = "Check the store, and the nodes' credentials or mounts. New entries stay on the nodes meanwhile."
+	toReachArchive  = "Check the store, the storage class of its objects, and the nodes' credentials or mounts. New entries stay on the nodes meanwhile."
 	toDecideRecords = "Decide which records are this cluster's" + seeArchiveFaults
 )
 

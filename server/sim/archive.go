@@ -52,6 +52,9 @@ func (w *weights) addArchive(r *rand.Rand, o Options) {
 		w.names, w.length, w.think = min(w.names, 2), 5*time.Second, scaled(r, 40*time.Millisecond, 200*time.Millisecond)
 		w.every, w.outage = scaled(r, 200*time.Millisecond, time.Second), scaled(r, 50*time.Millisecond, time.Second)
 	}
+	if o.Seed%4 != 0 { // the other runs have a directory, and so more of the archiver's steps among their faults
+		w.archive.flaws.least, w.length, w.think = storeTime, 2*w.length, 2*w.think
+	}
 	w.statements = min(w.statements, 100)
 	if !o.Small {
 		w.verbs = slices.Concat(operatedVerbs, table[verb]{{10, claim}, {30, insert}, {15, read}, {4, trim}})
@@ -80,7 +83,7 @@ func (p *process) openArchive(e *engine.Engine, c *catalog.Catalog, logger *slog
 		Catalog: c, Engine: e, Self: p.host.self.ID, Site: p.host.nextSite(), Peers: p, Alive: p.reaches,
 		Random: p.draw, Logger: logger,
 		Open:       func(_ context.Context, at state.Location) (archive.Store, error) { return storeClient{p, at.URL}, nil },
-		CacheBytes: weights.cacheBytes,
+		CacheBytes: weights.cacheBytes, PageObjects: 1 + int(p.host.world.options.Seed%5),
 	})
 	p.archive.Register(&p.calls)
 	return weights.scale

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/archive/request"
 	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
@@ -29,9 +30,13 @@ type objectStore struct {
 	removals []removal
 }
 
+// storeTime is how long a request to a real object store takes.
+const storeTime = 100 * time.Millisecond
+
 // storeFlaws are what a store does wrong throughout a run.
 type storeFlaws struct {
-	delay    time.Duration // the mean for a request, and for its answer
+	least    time.Duration // that a request and its answer take together
+	delay    time.Duration // the mean that each of them takes in addition
 	listing  time.Duration // the maximum until a new object is listed
 	failures float64       // the chance that a request fails. It may take effect all the same, also later
 	garbles  float64       // the chance that a new object or record gets wrong bytes
@@ -64,7 +69,18 @@ func (b *blob) maybeEntries() (replication.StreamID, object.Name, bool) {
 // removal is the deletion of an object by a node.
 type removal struct {
 	*blob
-	at time.Duration
+	at       time.Duration
+	replaced bool // it is left over from a failed upload
+}
+
+// isReplacedLocked reports whether other verified objects in its folder have all entries of one that was just removed.
+func (l *ledger) isReplacedLocked(b *blob) bool {
+	_, name, ok := b.maybeEntries()
+	r := l.records[name.Chain]
+	for ok = ok && r != nil; ok && r != nil && r.ID >= name.First; r = l.parentLocked(r) {
+		ok = r.archivedAt(path.Dir(b.address) + "/")
+	}
+	return ok
 }
 
 // storeClient implements archive.Store for one process and one location.
@@ -80,14 +96,15 @@ const lateRequest = 2 * time.Second
 
 func (c storeClient) String() string { return c.url }
 
-// request sends a request to the store, and waits for its answer. apply runs with the ledger's mutex held.
-func request[T any](ctx context.Context, c storeClient, apply func(bucket, *rand.Rand) (T, error)) (none T, _ error) {
+// send sends a request to the store, and waits for its answer. apply runs with the ledger's mutex held.
+func send[T any](ctx context.Context, c storeClient, kind request.Kind, apply func(bucket, *rand.Rand) (T, error)) (none T, _ error) {
 	h := c.process.host
 	l, s := &h.world.ledger, &h.world.ledger.store
 	h.sleepPaused()
 	if err := cmp.Or(ctx.Err(), c.process.over.Err()); err != nil {
 		return none, err
 	}
+	request.Count(ctx, kind)
 	l.mu.Lock()
 	s.requests++
 	r, flaws, away, objects := h.world.chance(forRequests, s.requests), s.flaws, s.outages[h] > 0, s.shared
@@ -97,6 +114,7 @@ func request[T any](ctx context.Context, c storeClient, apply func(bucket, *rand
 	l.mu.Unlock()
 
 	there, back, fails := about(r, flaws.delay), 1+about(r, flaws.delay), r.Float64() < flaws.failures
+	there, back = there+flaws.least/2, back+flaws.least/2
 	arrival := there
 	if fails && r.IntN(2) == 0 {
 		arrival = between(r, 0, lateRequest)
@@ -123,7 +141,7 @@ func request[T any](ctx context.Context, c storeClient, apply func(bucket, *rand
 func (c storeClient) Put(ctx context.Context, name string, data []byte) error {
 	h, address, alone := c.process.host, path.Join(c.url, name), c.isAlone()
 	w, sent := h.world, slices.Clone(data)
-	_, err := request(ctx, c, func(objects bucket, r *rand.Rand) (any, error) {
+	_, err := send(ctx, c, request.Put, func(objects bucket, r *rand.Rand) (any, error) {
 		b, flaws := cmp.Or(objects[address], &blob{address: address}), w.ledger.store.flaws
 		if b.data == nil {
 			b.listed = w.now() + between(r, 0, flaws.listing)
@@ -160,7 +178,7 @@ func (c storeClient) Get(ctx context.Context, name string) ([]byte, error) {
 
 func (c storeClient) GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error) {
 	h, alone := c.process.host, c.isAlone()
-	return request(ctx, c, func(objects bucket, _ *rand.Rand) ([]byte, error) {
+	return send(ctx, c, request.Get, func(objects bucket, _ *rand.Rand) ([]byte, error) {
 		b := objects[path.Join(c.url, name)]
 		if b == nil || b.data == nil {
 			return nil, fmt.Errorf("%s: %w", name, fs.ErrNotExist)
@@ -176,10 +194,15 @@ func (c storeClient) GetRange(ctx context.Context, name string, offset, length i
 }
 
 func (c storeClient) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	return request(ctx, c, func(objects bucket, _ *rand.Rand) (map[string]int64, error) {
+	return c.ListBetween(ctx, folder, after, "")
+}
+
+func (c storeClient) ListBetween(ctx context.Context, folder, after, before string) (map[string]int64, error) {
+	return send(ctx, c, request.List, func(objects bucket, _ *rand.Rand) (map[string]int64, error) {
 		sizes, prefix, now := make(map[string]int64), c.url+"/"+folder, c.process.host.world.now()
 		for address, b := range objects {
-			if name, ok := strings.CutPrefix(address, prefix); ok && name > after && b.data != nil && b.listed <= now {
+			name, ok := strings.CutPrefix(address, prefix)
+			if ok && name > after && (before == "" || name < before) && b.data != nil && b.listed <= now {
 				sizes[name] = int64(len(b.data))
 			}
 		}
@@ -189,12 +212,12 @@ func (c storeClient) ListAfter(ctx context.Context, folder, after string) (map[s
 
 func (c storeClient) Remove(ctx context.Context, name string) error {
 	w := c.process.host.world
-	_, err := request(ctx, c, func(objects bucket, _ *rand.Rand) (any, error) {
+	_, err := send(ctx, c, request.Remove, func(objects bucket, _ *rand.Rand) (any, error) {
 		if b := objects[path.Join(c.url, name)]; b != nil {
 			w.tell("%s removes %s", c.process, b.address)
 			delete(objects, b.address)
 			b.data, b.verified = nil, false
-			w.ledger.store.removals = append(w.ledger.store.removals, removal{b, w.now()})
+			w.ledger.store.removals = append(w.ledger.store.removals, removal{b, w.now(), w.ledger.isReplacedLocked(b)})
 		}
 		return nil, nil
 	})

@@ -6,11 +6,13 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/row"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // The columns of a stream in a run with keys.
@@ -91,7 +93,38 @@ func (c *keyClient) redefine(ctx context.Context, s *session, d state.Desc) {
 	c.world.tell("%s redefines the last column of %s (default %s, drop %t): %v", s.process, d.Name, name, drops, err)
 	if err == nil && s.process.over.Err() == nil {
 		c.altered = append(c.altered, altered)
+		all := &c.world.appends
+		all.mu.Lock()
+		defer all.mu.Unlock()
+		all.redefinitions = append(all.redefinitions, redefinition{altered, c.world.now()})
 	}
+}
+
+// redefinition is the result of a successful call of RedefineColumns.
+type redefinition struct {
+	state.Desc
+	ended time.Duration
+}
+
+// plannedAnew: an append that began well after a redefinition is in the log only if its rows were made with it (S10).
+func (c *sequenceCheck) plannedAnew(a *sharedAppend, e *record, _ []*record) error {
+	if a.request.Planned == (sequencer.Planned{}) || a.repeated || e.committedBy == 0 || c.recovered(a) {
+		return nil
+	}
+	const rounding = 10 * time.Millisecond
+	for _, r := range c.world.appends.redefinitions {
+		if r.ID == e.stream && a.began.at > r.ended+catalog.ColumnsGrace+rounding && formerDefinitions(a.desc) < formerDefinitions(r.Desc) {
+			return fmt.Errorf("has missed the change of columns that ended at %v", r.ended)
+		}
+	}
+	return nil
+}
+
+func formerDefinitions(d state.Desc) (n int) {
+	for _, c := range d.Schema.Columns {
+		n += len(c.Former)
+	}
+	return n
 }
 
 // alter adds a column, or renames the last one. The nodes must agree on the result in the end.

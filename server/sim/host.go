@@ -158,7 +158,8 @@ func (p *process) open() error {
 	}
 	var index *keys.Index
 	if p.files != nil {
-		index = keys.Open(keys.Config{Self: p.host.self.ID, Engine: e, Storage: p.disk, Dir: p.files, Logger: logger, Batch: keyBatch}, c)
+		index = keys.Open(keys.Config{Self: p.host.self.ID, Engine: e, Storage: p.disk, Dir: p.files, Logger: logger,
+			Batch: max(keyBatch, p.host.world.weights.keyBatch)}, c)
 		index.Register(&p.calls)
 	}
 	p.mu.Lock()

@@ -211,7 +211,9 @@ func (w *world) checkRemovals(log *catalogLog) error {
 	w.ledger.mu.Lock()
 	defer w.ledger.mu.Unlock()
 	for _, r := range store.removals {
-		if stream, name, ok := r.maybeEntries(); ok {
+		if stream, name, ok := r.maybeEntries(); ok && r.replaced {
+			w.count("deleted leftover")
+		} else if ok {
 			w.count("deleted object")
 			if at, cut := log.maybeCut(stream, name.Last); !cut || r.at < at+w.weights.archive.deleteAfter {
 				return fmt.Errorf("%s is deleted at %v. Trimmed or dropped: %t, at %v", r.address, r.at, cut, at)

@@ -31,7 +31,7 @@ func (w *world) checkSequences(revived map[int]bool) {
 	w.ledger.mu.Lock()
 	once, versions, order, answers := c.eachEntry(c.once), c.eachEntry(c.counted), c.eachEntry(c.inOrder), c.answers()
 	conditions := cmp.Or(c.eachEntry(c.unchanged), c.changes())
-	fences := c.eachEntry(c.fenced)
+	fences, columns := c.eachEntry(c.fenced), c.eachEntry(c.plannedAnew)
 	w.ledger.mu.Unlock()
 	w.judge("appends happen once", once)
 	w.judge("versions count entries", versions)
@@ -39,6 +39,7 @@ func (w *world) checkSequences(revived map[int]bool) {
 	w.judge("answers are linearizable", answers)
 	w.judge("conditions hold", conditions)
 	w.judge("fences are final", fences)
+	w.judge("columns are as told", columns)
 }
 
 // markRepeated tells the checkers of entries which payloads another statement has sent too.

@@ -191,6 +191,7 @@ func (c *client) nextAppend(d state.Desc) *sharedAppend {
 	kind := insertNext
 	if !c.patient {
 		a.request.Writer, a.settled = a.session.writer.Writer, a.session.writer.settled[d.ID]
+		a.request.Planned = sequencer.PlannedAt(time.Now(), d.Schema)
 		a.request.Timeout = scaled(r, 2*(w.weights.delay+w.weights.sync), 2*time.Second)
 		a.request.Timeout += time.Duration(r.IntN(2)) * 2 * time.Second
 		a.request.DryRun, kind = r.IntN(30) == 0, appendKinds.draw(r)
@@ -289,7 +290,8 @@ type sharedAppends struct {
 	told map[streamKey]int64                          // the last version that a client was told of
 	ends map[replication.StreamID]replication.EntryID // the same for the end of a stream
 
-	settlements []*settlement
+	settlements   []*settlement
+	redefinitions []redefinition
 }
 
 type streamKey struct {

@@ -89,6 +89,8 @@ var operatedFaults = table[fault]{
 
 // weights are the parameters of a run, drawn from the seed.
 type weights struct {
+	keyBatch int // replaces the constant in a scene, if it is greater
+
 	hosts      int              // that form the cluster
 	joining    int              // hosts that join it later
 	operated   bool             // the run has an operator

@@ -53,8 +53,10 @@ func archiveMutants() []mutant {
 			test: scene("TestRecoveryWaitsForMissingRecord"), old: "return nil, found.checkNothingFollows(ctx, d)", new: "return nil, nil"},
 		{name: "archive's damage costs a void copy with later entries", dir: "engine", file: "gate.go", rests: "A6",
 			test: scene("TestSecondSurvivorKeepsWhatArchiveLacks"), old: "if c.IsKept() {", new: "if false {"},
-		{name: "archive's failure leaves a gap in a pipeline", dir: "sequencer", file: "sequencer.go", rests: "S7",
-			test: scene("TestVersionsOfEvictedKeys"), old: "return q.fail(d, d.Err)", new: "return q.flight.add(d)"},
+		{name: "archive believes the pages of another history", dir: archive, file: "manifest.go", rests: "A1",
+			test: test{archive, "^TestPagesOfAnotherHistory$"}, old: " || !later[0].Follows(last)", new: ""},
+		{name: "archive takes a committed object for a leftover", dir: archiver, file: "leftovers.go", rests: "A3",
+			test: scene("TestOneStream"), old: "m[i].Last != n.Last", new: "m[i].Last >= n.Last"},
 	}
 }
 

@@ -2,7 +2,7 @@ package main
 
 import "cmp"
 
-// sequencerMutants break the rules S1 to S9 of package sequencer, and its versions.
+// sequencerMutants break the rules S1 to S11 of package sequencer, and its versions.
 func sequencerMutants() []mutant {
 	list := []mutant{
 		{name: "a conflict is answered before what it saw is committed", file: "flight.go", rests: "S1",
@@ -70,6 +70,7 @@ func sequencerMutants() []mutant {
 		{name: "a node does not wait for what it has forwarded", file: "pipe.go", rests: "a session reads its appends",
 			old: "p.recovered, a.seen)", new: "p.recovered, 0)"},
 	}
+	list = append(list, asideMutants()...)
 	for i := range list {
 		list[i].name, list[i].dir = "sequencer: "+list[i].name, "sequencer"
 		list[i].hunter = cmp.Or(list[i].hunter, shared)

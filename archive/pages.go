@@ -1,0 +1,135 @@
+package archive
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"sort"
+
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// Pages only save requests. A reader lists the objects of a page that is missing, damaged or outdated, and the archiver
+// writes it again. So pages need no verification, and a move, a restore and a recovery ignore them.
+
+func (f Folder) pages() string { return fmt.Sprintf("%s/pages/%d/", f.Cluster, f.Stream) }
+
+func (f Folder) listPages(ctx context.Context) (pages []object.Name, err error) {
+	sizes, err := f.Store.ListAfter(ctx, f.pages(), "")
+	for _, text := range slices.Sorted(maps.Keys(sizes)) {
+		if page, ok := object.ParsePageFile(text); ok {
+			pages = append(pages, page)
+		}
+	}
+	return pages, err
+}
+
+// getPage returns the objects of a page; none if it is missing or damaged.
+func (f Folder) getPage(ctx context.Context, page object.Name) (object.Manifest, error) {
+	data, err := f.Store.Get(ctx, f.pages()+page.PageFile())
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, err
+	}
+	m, _ := object.DecodePage(page, data)
+	return m, nil
+}
+
+func (f Folder) putPage(ctx context.Context, page object.Name, m object.Manifest) error {
+	return f.Store.Put(ctx, f.pages()+page.PageFile(), m.EncodePage())
+}
+
+// RemovePages deletes the pages that end below an entry.
+func (f Folder) RemovePages(ctx context.Context, below replication.EntryID) error {
+	pages, err := f.listPages(ctx)
+	for _, page := range pages {
+		if err == nil && page.Last < below {
+			err = f.Store.Remove(ctx, f.pages()+page.PageFile())
+		}
+	}
+	return err
+}
+
+// pageKey identifies the objects of a page in the cache.
+type pageKey struct {
+	outlineKey
+	page object.Name
+}
+
+// pagePart loads the objects of a page.
+func (st *Stream) pagePart(page object.Name) part {
+	return part{pageKey{st.outlineKey(), page}, page.Span(), object.PageObjects * nameBytes, func(ctx context.Context) (any, error) {
+		m, err := st.Folder.getPage(ctx, page)
+		if m == nil && err == nil {
+			m, _, err = st.listPage(ctx, page)
+		}
+		return m, err
+	}}
+}
+
+// listPage returns the objects of a page as the store lists them now.
+func (st *Stream) listPage(ctx context.Context, page object.Name) (object.Manifest, Listing, error) {
+	listing, err := st.Folder.ListWithin(ctx, page.Span())
+	return object.Link(listing.Names, page.Span(), page.Sum, page.Chain, st.trusts), listing, err
+}
+
+// relistPage is listPage, and makes readers use the result. If that is complete and the page says otherwise, the page is
+// written again: it may be damaged, or an object may have been written again under another name.
+func (s *Service) relistPage(ctx context.Context, st *Stream, page object.Name) (object.Manifest, Listing, error) {
+	m, listing, err := st.listPage(ctx, page)
+	if err != nil {
+		return nil, listing, err
+	}
+	s.cache.put(pageKey{st.outlineKey(), page}, m, int64(cap(m))*nameBytes)
+	kept := object.Span{First: max(page.First, st.Extent().First), Last: page.Last}
+	if m.Holes(kept) == nil && s.mayWritePages(st) {
+		if stored, err := st.Folder.getPage(ctx, page); err == nil && !slices.Equal(stored.Within(kept), m.Within(kept)) {
+			_ = st.Folder.putPage(ctx, page, m) // otherwise readers go on listing
+		}
+	}
+	return m, listing, nil
+}
+
+func (s *Service) mayWritePages(st *Stream) bool {
+	snapshot := s.cfg.Catalog.Snapshot()
+	return snapshot.ClusterVersion() >= state.Version8 && s.Ownership.CheckWrite(snapshot.Archive(), st.Location) == nil
+}
+
+func (s *Service) pageObjects() int { return cmp.Or(s.cfg.PageObjects, object.PageObjects) }
+
+// mayHavePages is false for a stream that has never had enough entries to fill a page.
+func (s *Service) mayHavePages(st *Stream) bool {
+	return st.Extent().Last.ID >= replication.EntryID(s.pageObjects())
+}
+
+// WritePages puts the objects after a stream's last page into new pages, as far as they fill them. done is false if it
+// has to be called again.
+func (s *Service) WritePages(ctx context.Context, st *Stream) (done bool, err error) {
+	if !s.mayHavePages(st) || !s.mayWritePages(st) {
+		return false, nil
+	}
+	outline, err := s.outline(ctx, st, SpanOf(st.Extent()))
+	paged, full := sort.Search(len(outline), func(i int) bool { return !outline[i].IsPage() }), s.pageObjects()
+	pages, rest := outline[:paged:paged], outline[paged:]
+	if err != nil || len(rest) < full {
+		return err == nil, err
+	}
+	previous := object.Name{Last: min(rest[0].First, st.Extent().First) - 1, Chain: rest[0].Base, Sum: rest[0].Prev}
+	if paged > 0 {
+		previous = pages[paged-1]
+	}
+	for ; len(rest) >= full; rest = rest[full:] {
+		page := rest[:full].PageAfter(previous)
+		if err = st.Folder.putPage(ctx, page, rest[:full]); err != nil {
+			break
+		}
+		pages, previous = append(pages, page), page
+	}
+	s.remember(st, slices.Concat(pages, rest))
+	return err == nil, err
+}

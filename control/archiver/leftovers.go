@@ -1,0 +1,58 @@
+package archiver
+
+import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/archive/object"
+)
+
+// An upload may fail after it has written objects. The same node repeats it with the same entries, which gives the same
+// names. After a restart, or on another member, the objects end elsewhere, and the first ones would stay until a trim.
+// So a visit notes all objects that its uploads write or see, and deletes those that others have replaced (A3).
+
+// leftoversMax limits the objects that a node remembers for one stream. Any others go with their trim.
+const leftoversMax = 1000
+
+// noteLeftovers remembers objects that the catalog may never get.
+func (v *visit) noteLeftovers(names ...object.Name) {
+	for _, n := range names {
+		isNew := n.First > v.stream.Extent().Last.ID
+		if isNew && len(v.plan.leftovers) < leftoversMax && !slices.Contains(v.plan.leftovers, n) {
+			v.plan.leftovers = append(v.plan.leftovers, n)
+		}
+	}
+}
+
+// removeLeftovers deletes the noted objects whose entries are all in other objects that the record includes.
+func (v *visit) removeLeftovers(ctx context.Context) error {
+	st := v.stream
+	for i, n := range slices.Backward(v.plan.leftovers) {
+		if n.Last > st.Extent().Last.ID || !v.isRecorded() {
+			continue
+		}
+		replaced, err := v.isReplaced(ctx, n)
+		if replaced && v.cfg.Archive.Ownership.MayDelete(v.snapshot.Archive(), st.Location) {
+			err = st.Folder.Remove(ctx, n)
+		}
+		if err != nil {
+			return err
+		}
+		v.plan.leftovers = slices.Delete(v.plan.leftovers, i, i+1)
+	}
+	return nil
+}
+
+// isReplaced reports whether an object is of this history, and can neither be nor stand in for one of the stream's.
+func (v *visit) isReplaced(ctx context.Context, n object.Name) (bool, error) {
+	st := v.stream
+	if st.Contested || n.Recovered != st.Config.Recovered || n.First < st.Extent().First {
+		return false, nil
+	}
+	m, err := v.cfg.Archive.Manifest(ctx, st, n.Span())
+	if err != nil || m.Holes(n.Span()) != nil {
+		return false, err
+	}
+	i, _ := m.Find(n.Last)
+	return m[i].Last != n.Last, nil
+}

@@ -1,0 +1,79 @@
+package archiver
+
+import (
+	"context"
+	"maps"
+	"sync"
+	"time"
+
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/replication"
+)
+
+// A store charges for requests, and an upload takes about 15 of them, however few entries it has. With a tiny local limit,
+// any role that owns a stream could make the nodes upload without a pause. So small writes are paced: objects that are not
+// full, and records without a new object. Their entries just stay on the members a little longer.
+
+const (
+	// paceTicks is the time between two small writes of a payer, once it has used up its burst.
+	paceTicks = 10
+	// The bursts of a role, and of a superuser's stream.
+	roleBurst, superuserBurst = 10, 200
+	// overdueTicks is the age at which an entry is not held back any more. A role may have thousands of quiet streams.
+	overdueTicks = 3600
+)
+
+// payer is an ordinary role with all its streams, or one stream of a superuser.
+type payer struct {
+	role   rights.OID
+	stream replication.StreamID
+}
+
+// pacer spaces the small writes of one node. Any goroutine may use it.
+type pacer struct {
+	every time.Duration
+
+	mu   sync.Mutex          // guards paid
+	paid map[payer]time.Time // when each has its whole burst again
+}
+
+func (p *pacer) allows(who payer) bool {
+	burst := time.Duration(roleBurst)
+	if who.stream != 0 {
+		burst = superuserBurst
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Until(p.paid[who]) <= (burst-1)*p.every
+}
+
+func (p *pacer) charge(who payer) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	maps.DeleteFunc(p.paid, func(_ payer, at time.Time) bool { return at.Before(now) })
+	p.paid[who] = now.Add(max(0, p.paid[who].Sub(now)) + p.every)
+}
+
+func (v *visit) payer() payer {
+	owner := v.stream.Access.Owner
+	if actor, ok := v.snapshot.Rights().Actor(owner); ok && !actor.Super() {
+		return payer{role: owner}
+	}
+	return payer{stream: v.id}
+}
+
+// pacedRecord is record, which waits for its turn unless this run has written objects. Each TRIM needs a new record.
+func (v *visit) pacedRecord(ctx context.Context) error {
+	if v.worked || v.isRecorded() {
+		return v.record(ctx)
+	}
+	if !v.pace.allows(v.payer()) {
+		return nil
+	}
+	err := v.record(ctx)
+	if v.worked {
+		v.pace.charge(v.payer())
+	}
+	return err
+}

@@ -1,0 +1,70 @@
+package keys
+
+import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys/segment"
+	"github.com/walle-log/walle/replication"
+)
+
+// Each archived candidate costs a request of about 100 ms. A look-up knows its candidates in advance, so it hands them all
+// to the archive, which fetches them in parallel.
+
+// lastEvicted returns the last entry that this node knows to be only in the archive; 0 if there is none.
+func (x *Index) lastEvicted(id replication.StreamID) replication.EntryID {
+	tiers := &x.cfg.Engine.Tiers
+	archived := tiers.Archived(id, 1).Last.ID
+	if archived == 0 {
+		return 0
+	}
+	local, _ := tiers.Local(id)
+	return min(archived, max(local.First, 1)-1)
+}
+
+// readEvicted moves the first candidates, which are evicted, to received.
+func (s *scanner) readEvicted(ctx context.Context) error {
+	ids := s.candidates
+	if s.order != descending {
+		n, _ := slices.BinarySearch(ids, s.evicted+1)
+		ids = ids[:n]
+	}
+	if s.archived == nil {
+		s.archived = s.index.cfg.Engine.Tiers.Scan(s.req.Stream)
+	}
+	last := ids[len(ids)-1]
+	entries, err := s.archived.Read(ctx,
+		engine.ArchiveRun{From: min(ids[0], last), To: max(ids[0], last), Descending: s.req.Descending, Only: ids})
+	if err != nil {
+		return err
+	}
+	got := span{entries[0].ID, entries[len(entries)-1].ID}
+	for ; len(s.candidates) > 0 && got.has(s.candidates[0]); s.candidates = s.candidates[1:] {
+		s.received = append(s.received, entries[s.candidates[0]-got.low])
+	}
+	return nil
+}
+
+// ReadNewest returns the newest entry of each key within bounds, as far as the index on this node tells at once. It may
+// leave out any key, and fails with KindTrimmed after a trim. A descending look-up finds all keys, but passes the older
+// entries of some on its way to the others.
+func (x *Index) ReadNewest(ctx context.Context, req Request, bounds engine.Bounds) engine.Scanner {
+	req.From, req.Descending = bounds.First, true
+	s := x.newScanner(req, req.within(bounds))
+	s.planned, s.evicted = s.rest.low, x.lastEvicted(req.Stream)
+	own, list, covered := s.segments()
+	if !covered.has(s.rest.high) || own.verify(ctx, list[len(list)-1]) != nil {
+		return s
+	}
+	for _, h := range s.hashes {
+		q := search{hashes: []segment.Hash{h}, order: descending, most: 1, part: s.rest}
+		if own.findVerified(list, &q) != nil {
+			break
+		}
+		s.candidates = append(s.candidates, q.ids...)
+	}
+	slices.Sort(s.candidates)
+	slices.Reverse(s.candidates)
+	return s
+}

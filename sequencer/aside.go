@@ -1,0 +1,173 @@
+package sequencer
+
+import (
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/engine"
+)
+
+// The latest entry of a key may be in the archive, 100 ms away. The sequencer does not wait for it. It sets the request
+// aside, has the entry fetched (fetch.go), and goes on with other requests (S11):
+//
+//	arrived    A: old     B: new     A: new2     C: old     B: new        session: key
+//	           aside      taken      aside       aside      taken
+//
+// A request that is aside is not taken. When it resumes, it passes all checks again, like one that has just arrived.
+// That is why Settle and AwaitDecided need not wait for it: their fence or their deadline will stop it.
+//
+// The sender is told, and expects the answer out of order. A node of an older release names no sessions. Its whole pipe
+// then counts as one session, so its answers stay in order.
+
+// aside has the requests that wait for the archive, or behind one that does. Only the sequencer's goroutine uses it. The
+// senders' limits bound it.
+type aside struct {
+	jobs     []*job // in the order of their arrival
+	sessions map[sessionID]bool
+	keys     map[*latest]bool
+	failed   []*inlet    // the pipes that end after this batch
+	timer    *time.Timer // wakes the sequencer at due
+	due      time.Time   // when the next job is given up; zero if there is none
+}
+
+type sessionID struct {
+	inlet  *inlet
+	number uint64
+}
+
+func (j *job) sessionID() sessionID { return sessionID{j.inlet, j.sessionNumber} }
+
+// delay is the state of a job that has been set aside.
+type delay struct {
+	ticket  uint64    // its number among those that the sender was told of; 0 if the sender was not told
+	giveUp  time.Time // early enough for the sender to hear that nothing was appended
+	traffic archive.Traffic
+
+	fetching bool
+	failure  error       // of its last fetch
+	compared *comparison // the result of its last fetch for a retry
+}
+
+// blocks reports whether j has to stay behind a job of its session, or with one of its keys.
+func (a *aside) blocks(j *job) bool {
+	if len(a.sessions) == 0 {
+		return false
+	}
+	return a.sessions[j.sessionID()] || slices.ContainsFunc(j.parsed, func(p parsed) bool { return a.keys[p.latest] })
+}
+
+// errAside says that a job cannot be decided yet.
+var errAside = errors.New("the request waits for the archive")
+
+// delayed returns the delay of j, which begins now unless it has one.
+func (j *job) delayed() *delay {
+	if j.delay == nil {
+		j.delay = &delay{giveUp: j.deadline.Add(j.drift - j.Timeout/10)}
+		if time.Since(j.deadline) > j.drift { // it has arrived by a long transfer
+			j.delay.giveUp = time.Now().Add(grace / 2)
+		}
+	}
+	return j.delay
+}
+
+// setAside keeps a job for later, or fails it if it has waited in vain.
+func (q *sequencer) setAside(j *job) error {
+	a, d := &q.aside, j.delayed()
+	if a.sessions == nil {
+		a.sessions, a.keys = make(map[sessionID]bool), make(map[*latest]bool)
+	}
+	isNext := !a.sessions[j.sessionID()] // the answers of a session keep their order
+	a.sessions[j.sessionID()] = true
+	if isNext && (d.failure != nil || !time.Now().Before(d.giveUp)) {
+		return q.giveUp(j)
+	}
+	if isNext {
+		q.wakeAt(d.giveUp)
+	}
+	if !j.kept { // the memory of its batch is used again
+		j = new(*j)
+		j.parsed, j.kept = slices.Clone(j.parsed), true
+	}
+	a.jobs = append(a.jobs, j)
+	for _, p := range j.parsed {
+		a.keys[p.latest] = true
+	}
+	q.versions.fetchUnknown(j)
+	if d.ticket != 0 || j.sessionNumber == 0 {
+		return nil
+	}
+	j.inlet.tickets++
+	d.ticket = j.inlet.tickets
+	return q.flight.add(decision{inlet: j.inlet, aside: true})
+}
+
+// giveUp answers a job with the archive's failure. Its session stays blocked until its pipe ends after the batch (S7). If
+// the pipe ended at once, an outage would cost a new pipe for each request that is aside.
+func (q *sequencer) giveUp(j *job) error {
+	d := j.decision()
+	switch d.Err = j.delay.failure; {
+	case d.Err == nil:
+		d.Err = &engine.Error{Op: "append", Kind: engine.KindIO,
+			Detail: "The append waits for entries in the archive, which has not returned them in time. Nothing was appended.",
+			Hint:   "Try again, or raise append_timeout. walle.health shows the state of the archive."}
+	case archive.Failure(d.Err) == nil: // as if the sequencer had read for itself
+		return d.Err
+	}
+	q.aside.failed = append(q.aside.failed, j.inlet)
+	return q.flight.add(d)
+}
+
+func (q *sequencer) wakeAt(at time.Time) {
+	a := &q.aside
+	switch {
+	case a.timer == nil:
+		a.timer = time.AfterFunc(time.Until(at), func() { signal(q.wake) })
+	case a.due.IsZero() || at.Before(a.due):
+		a.timer.Reset(time.Until(at))
+	default:
+		return
+	}
+	a.due = at
+}
+
+// resumeAside considers all jobs that are aside again, if one of them may be able to go on.
+func (q *sequencer) resumeAside(name string) error {
+	a := &q.aside
+	overdue := !a.due.IsZero() && !time.Now().Before(a.due)
+	if q.versions == nil || !(q.versions.fetcher.collect() || overdue) {
+		return nil
+	}
+	jobs := a.jobs
+	a.jobs, a.sessions, a.keys, a.due = nil, nil, nil, time.Time{}
+	for _, j := range jobs {
+		if err := q.consider(j, name); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// endFailed ends the pipes of the jobs that were given up.
+func (q *sequencer) endFailed() error {
+	for _, in := range q.aside.failed {
+		if err := q.endAfterFailure(in); err != nil {
+			return err
+		}
+	}
+	q.aside.failed = nil
+	return nil
+}
+
+// dropAside forgets all jobs that are aside. The ends of their pipes say that they were not taken.
+func (q *sequencer) dropAside() {
+	if q.versions != nil {
+		q.versions.fetcher.close()
+	}
+	if q.aside.timer != nil {
+		q.aside.timer.Stop()
+	}
+	q.aside = aside{}
+	q.deciding.Store(false)
+}

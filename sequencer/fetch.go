@@ -1,0 +1,94 @@
+package sequencer
+
+import (
+	"context"
+	"slices"
+	"sync"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/replication"
+)
+
+// fetchesAtOnce limits the look-ups that one sequencer has under way. Further ones wait.
+const fetchesAtOnce = 64
+
+// fetcher does the look-ups that need the archive, beside the sequencer's goroutine. One that has begun outlives its
+// request, so the client's next attempt finds the keys in the cache.
+type fetcher struct {
+	ctx     context.Context
+	stop    context.CancelFunc
+	wake    chan struct{} // the sequencer's
+	slots   chan struct{} // one element for each look-up under way
+	running sync.WaitGroup
+
+	mu      sync.Mutex // guards results
+	results []func()   // for the sequencer's goroutine to call
+}
+
+func newFetcher(q *sequencer) *fetcher {
+	f := &fetcher{wake: q.wake, slots: make(chan struct{}, fetchesAtOnce)}
+	f.ctx, f.stop = context.WithCancel(q.service.closing) // not q.ctx, where progress would count as a transfer
+	return f
+}
+
+// start calls read in the background. Then the sequencer's goroutine calls apply, which is told whether read has succeeded.
+func (f *fetcher) start(j *job, read func(context.Context) error, apply func(complete bool)) {
+	d, in := j.delayed(), j.inlet
+	d.fetching = true
+	f.running.Go(func() {
+		f.slots <- struct{}{}
+		err := context.Canceled
+		if !in.ended.Load() {
+			err = read(archive.WithTraffic(f.ctx, &d.traffic))
+		}
+		<-f.slots
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		f.results = append(f.results, func() {
+			d.fetching, d.failure = false, err
+			apply(err == nil)
+		})
+		signal(f.wake)
+	})
+}
+
+// collect applies the results that have arrived, and reports whether there were any.
+func (f *fetcher) collect() bool {
+	f.mu.Lock()
+	results := f.results
+	f.results = nil
+	f.mu.Unlock()
+	for _, apply := range results {
+		apply()
+	}
+	return len(results) > 0
+}
+
+func (f *fetcher) close() {
+	f.stop()
+	f.running.Wait()
+}
+
+// fetchUnknown begins to look up the keys of j whose versions are unknown.
+//
+// The result cannot be outdated when it arrives. Nothing is appended with a key while its record is unknown, and a record
+// that has left the cache meanwhile is not used any more.
+func (v *versions) fetchUnknown(j *job) {
+	if j.delay.fetching || j.delay.failure != nil || !slices.ContainsFunc(j.parsed, parsed.isUnknown) {
+		return
+	}
+	log, horizon, rows := v.log, v.cache.horizon, j.parsed
+	list, found := unknownKeys(rows), make(map[string]latest)
+	v.fetcher.start(j, func(ctx context.Context) error {
+		return log.walkFar(ctx, list, horizon, func(e *replication.Entry, p parsed) (done bool) {
+			found[string(p.key)] = latest{version: p.given, entry: e.ID}
+			return true
+		})
+	}, func(complete bool) {
+		for _, p := range rows {
+			if l, ok := found[string(p.key)]; p.isUnknown() && (ok || complete) {
+				*p.latest = l
+			}
+		}
+	})
+}

@@ -26,13 +26,29 @@ func (e *Engine) Beginning(ctx context.Context, id replication.StreamID, config 
 		if KindOf(err) == KindTrimmed {
 			continue
 		}
-		for _, r := range e.ask(ctx, id, e.newest(id, config), replication.Probe{}, false) {
-			if s, ok := r.Msg.(replication.Status); ok {
-				base.Term = max(base.Term, s.Promised)
-			}
-		}
+		base.Term = e.greatestTerm(ctx, id, config)
 		return base, err
 	}
+}
+
+// LocalBeginning is Engine.Beginning for the part of a stream that is on its members. It does not need the archive.
+func (t *Tiers) LocalBeginning(ctx context.Context, id replication.StreamID, config replication.Configuration) (replication.Entry, error) {
+	if _, err := t.engine.Bounds(ctx, id, config); err != nil {
+		return replication.Entry{}, err
+	}
+	local, _ := t.Local(id)
+	base, err := t.localBase(ctx, id, config, local.First)
+	base.Term = t.engine.greatestTerm(ctx, id, config)
+	return base, err
+}
+
+func (e *Engine) greatestTerm(ctx context.Context, id replication.StreamID, config replication.Configuration) (term replication.Term) {
+	for _, r := range e.ask(ctx, id, e.newest(id, config), replication.Probe{}, false) {
+		if s, ok := r.Msg.(replication.Status); ok {
+			term = max(term, s.Promised)
+		}
+	}
+	return term
 }
 
 // Before returns the position and the time of the entry before first, which is archived or the first on the members.

@@ -17,14 +17,16 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// backupRelation is all that a copy of a stream needs: walle.backup('stream' [, first [, format]]). Its first row is
-// the last entry that was trimmed, or entry 0. The data of that row is the stream's columns, if it has any. Its term is
-// the greatest one of all claims so far, and only it has the stream's id: the name may mean another stream than before.
+// backupRelation is all that a copy of a stream needs: walle.backup('stream' [, first [, format [, local]]]).
+// Its first row is the last entry that was trimmed, or entry 0. The data of that row is the stream's columns, if it has
+// any. Its term is the greatest one of all claims so far, and only it has the stream's id: the name
+// may mean another stream than before.
 // The other rows are the entries that are kept, from first on. COPY walle.restore takes the same rows.
 type backupRelation struct {
 	stream *streamRelation
 	first  int64
 	format int64
+	local  bool // evicted entries count as trimmed, so that the archive is not needed
 }
 
 // backupFormatColumns is the first format of backups that has the columns of streams.
@@ -62,8 +64,8 @@ var backupDesc = &relation.Desc{
 }
 
 // Backup is relation.Archive's.
-func (r *streamRelation) Backup(first, format int64) relation.Relation {
-	return &backupRelation{r, first, format}
+func (r *streamRelation) Backup(first, format int64, local bool) relation.Relation {
+	return &backupRelation{r, first, format, local}
 }
 
 func (r *backupRelation) Desc() *relation.Desc { return backupDesc }
@@ -75,7 +77,11 @@ func (r *backupRelation) Scan(ctx context.Context, _ relation.ScanSpec) (relatio
 			return errOldBackupFormat(s.desc.Name)
 		}
 		e := s.session.server.cfg.Engine
-		base, err := e.Beginning(ctx, s.desc.ID, s.desc.Config)
+		beginning := e.Beginning
+		if r.local {
+			beginning = e.Tiers.LocalBeginning
+		}
+		base, err := beginning(ctx, s.desc.ID, s.desc.Config)
 		if err != nil {
 			return err
 		}

@@ -273,10 +273,10 @@ func isBackup(c *pg_query.FuncCall) bool {
 	return slices.Equal(syntax.Names(c.Funcname), []string{"walle", "backup"})
 }
 
-// backup analyzes walle.backup('stream' [, first [, format]]): the entries with all that a copy of them needs.
+// backup analyzes walle.backup('stream' [, first [, format [, local]]]): the entries with all that a copy of them needs.
 func (a *analyzer) backup(c *pg_query.FuncCall, r *pg_query.RangeFunction) (*source, error) {
-	first, format := int64(1), int64(1)
-	rel, err := a.streamAndNumbers(c, []string{"first_entry_id", "format"}, &first, &format)
+	first, format, local := int64(1), int64(1), int64(0)
+	rel, err := a.streamAndNumbers(c, []string{"first_entry_id", "format", "local"}, &first, &format, &local)
 	if err != nil {
 		return nil, err
 	}
@@ -284,7 +284,7 @@ func (a *analyzer) backup(c *pg_query.FuncCall, r *pg_query.RangeFunction) (*sou
 	if !ok {
 		return nil, pgerror.Newf(pgerrcode.WrongObjectType, "\"%s\" is not a stream", rel.Desc().Name).At(c.Location)
 	}
-	return scanSource(newScan(archive.Backup(first, format)), r.Alias)
+	return scanSource(newScan(archive.Backup(first, format, local != 0)), r.Alias)
 }
 
 // streamAndNumbers reads the arguments ('stream' [, n …]) of a function in schema walle. A number that is not given

@@ -149,6 +149,8 @@ func (r *run) copyStreams(ctx context.Context, list []state.StreamDump,
 		err := c.copyAll(ctx)
 		if err == nil {
 			err = c.keepTrimmed(ctx, previous)
+		} else if (hasCode(err, ioError) || hasCode(err, dataCorrupted)) && c.copyLocal(ctx, previous) {
+			err = nil
 		}
 		switch {
 		case err == nil:

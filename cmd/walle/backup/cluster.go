@@ -58,6 +58,7 @@ type extract struct {
 	from    replication.EntryID
 	limit   uint64 // of the entries; 0 is none
 	columns bool   // the stream may have some
+	local   bool   // as in copier
 }
 
 // beginning is the first row of walle.backup().
@@ -83,8 +84,11 @@ func (c *cluster) read(ctx context.Context, x extract, begin func(beginning) err
 	use func(*replication.Entry) error) error {
 	// Without the schema, a name such as pg_stats would mean the relation of pg_catalog.
 	arguments := fmt.Sprintf("%s, %d", literal(qualified(x.name)), uint64(x.from))
-	if x.columns { // older nodes know no format
+	if x.columns || x.local { // older nodes know no format
 		arguments += fmt.Sprint(", ", formatVersion)
+	}
+	if x.local {
+		arguments += ", 1"
 	}
 	query := "SELECT * FROM walle.backup(" + arguments + ")"
 	if x.limit > 0 {
@@ -146,6 +150,8 @@ const (
 	undefinedObject       = "42704"
 	duplicateObject       = "42710"
 	insufficientPrivilege = "42501"
+	ioError               = "58030"
+	dataCorrupted         = "XX001"
 	featureNotSupported   = "0A000"
 )
 

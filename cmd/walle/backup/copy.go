@@ -19,6 +19,7 @@ type copier struct {
 	stream
 	run    *run
 	folder *folder
+	local  bool               // evicted entries count as trimmed: see copyLocal
 	began  bool               // the cluster has told Base
 	rows   *rowcodec.Verifier // nil until then
 }
@@ -125,7 +126,7 @@ func (c *copier) resume(ctx context.Context, limit replication.EntryID) (positio
 }
 
 func (c *copier) extract(from replication.EntryID, limit uint64) extract {
-	return extract{name: c.run.names[c.ID], from: from, limit: limit, columns: c.Schema != nil}
+	return extract{name: c.run.names[c.ID], from: from, limit: limit, columns: c.Schema != nil, local: c.local}
 }
 
 // begin takes the first row of an answer.

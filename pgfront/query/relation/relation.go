@@ -70,7 +70,8 @@ type Verifier interface {
 // it: walle.backup().
 type Archive interface {
 	// Backup is a relation of the rows from first on, for a caller that knows a format of backups.
-	Backup(first, format int64) Relation
+	// With local, it leaves out the rows that are only in the archive.
+	Backup(first, format int64, local bool) Relation
 }
 
 // Sized is implemented by a relation of which this node may have a copy on its disk.

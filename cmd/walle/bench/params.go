@@ -47,6 +47,7 @@ func defaults() params {
 	return params{
 		warmUp: time.Second, size: sizes{1 << 10, 1 << 10}, inFlight: 1000, sessions: 64, group: 100, entries: 200_000,
 		keys: 10_000, lease: time.Second, rounds: 3, backlog: 1 << 30, volume: 2 << 30, workers: 32, batch: 10,
+		storeDelay: 100 * time.Millisecond,
 	}
 }
 

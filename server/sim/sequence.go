@@ -240,7 +240,9 @@ func (l *ledger) unsafe(a *sharedAppend) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return a.result.First == 0 && slices.ContainsFunc(a.observations(), func(o observation) bool {
-		durable := func(e *record) bool { return e.evicted > 0 || 2*len(l.holdersLocked(e)) > len(a.desc.Config.Members) }
+		durable := func(e *record) bool { // only entries that all members have get damaged
+			return e.evicted > 0 || e.damagedOn != nil || 2*len(l.holdersLocked(e)) > len(a.desc.Config.Members)
+		}
 		return o.version > 0 && !slices.ContainsFunc(l.withVersionLocked(o), durable)
 	})
 }

@@ -301,15 +301,3 @@ func (c *Cluster) Target(protocol Protocol) Target {
 		Open: func(ctx context.Context, node int) (Session, error) { return Open(ctx, c.DSN(node), protocol) },
 	}
 }
-
-// Build compiles cmd/walle of the module whose root is given into dir and returns its path.
-func Build(root, dir string) (string, error) {
-	bin := filepath.Join(dir, "walle")
-	cmd := exec.Command("go", "build", "-ldflags=-s -w", "-o", bin, "./cmd/walle")
-	cmd.Dir = root
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return "", fmt.Errorf("go build ./cmd/walle: %w\n%s", err, out)
-	}
-	_, err := os.Stat(bin)
-	return bin, err
-}

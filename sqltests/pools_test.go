@@ -3,7 +3,6 @@ package sqltests_test
 import (
 	"context"
 	"fmt"
-	"os"
 	"sync"
 	"testing"
 
@@ -12,32 +11,23 @@ import (
 	"github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
+	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 // testPgBouncer goes through PgBouncer to two nodes: in session mode to append, and in transaction mode, in which
 // clients share a session, to read and to append to a shared stream.
 func testPgBouncer(t *testing.T, c *sqltests.Cluster) {
-	addr, listen := freePort(t)
+	addr, _ := freePort(t)
 	host1, port1 := c.HostPort(1)
 	host2, port2 := c.HostPort(2)
-	config := writeConfig(t, "pgbouncer.ini", fmt.Sprintf(`
-[databases]
-walle = host=%s port=%s user=app pool_size=1
-reads = host=%s port=%s user=app pool_size=1 dbname=walle pool_mode=transaction
-many = host=%[1]s port=%[2]s user=careful dbname=walle
-[pgbouncer]
-pool_mode = session
-auth_type = any
-listen_addr = 127.0.0.1
-listen_port = %[5]d
-unix_socket_dir =
-ignore_startup_parameters = read_consistency,statement_timeout,idle_session_timeout,lock_timeout,heartbeat_interval
-`, host1, port1, host2, port2, listen))
-	if os.Geteuid() == 0 {
-		serve(t, "pgbouncer", "-u", "nobody", config) // it refuses to be root
-	} else {
-		serve(t, "pgbouncer", config)
+	args, err := pgrig.Pooler(t.TempDir(), addr,
+		fmt.Sprintf("walle = host=%s port=%s user=app pool_size=1", host1, port1),
+		fmt.Sprintf("reads = host=%s port=%s user=app pool_size=1 dbname=walle pool_mode=transaction", host2, port2),
+		fmt.Sprintf("many = host=%s port=%s user=careful dbname=walle", host1, port1))
+	if err != nil {
+		t.Fatal(err)
 	}
+	serve(t, "pgbouncer", args...)
 	claimThroughPool(t, fmt.Sprintf("postgres://app@%s/walle?sslmode=disable", addr), "pgbouncer")
 	leaseOutlastsClient(t, fmt.Sprintf("postgres://app@%s/walle?sslmode=disable", addr), "pgbouncer_leader")
 	goClientThroughPool(t, fmt.Sprintf("postgres://app@%s/many?sslmode=disable", addr), c.DSN(1))
@@ -59,7 +49,7 @@ ignore_startup_parameters = read_consistency,statement_timeout,idle_session_time
 			t.Errorf("version %d, %v; want %d", version, err, 2*i+2)
 		}
 	}
-	_, err := two.Exec(t.Context(), "INSERT INTO pooled (cart, version) VALUES ('c7', 6)")
+	_, err = two.Exec(t.Context(), "INSERT INTO pooled (cart, version) VALUES ('c7', 6)")
 	wantCode(t, "a version that another client has appended", err, "23505")
 
 	const claim = "CLAIM STREAM pooled_leader NOWAIT WITH (renew = 'client')"

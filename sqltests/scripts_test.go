@@ -14,6 +14,7 @@ import (
 	"github.com/walle-log/walle/sqltests"
 	"github.com/walle-log/walle/sqltests/installed"
 	"github.com/walle-log/walle/tools/longtest"
+	"github.com/walle-log/walle/tools/rig"
 )
 
 const (
@@ -183,7 +184,7 @@ func walleBinary(t testing.TB) string {
 	}
 	built.once.Do(func() {
 		if built.dir, built.err = os.MkdirTemp("", "walle-bin-"); built.err == nil {
-			built.bin, built.err = sqltests.Build("..", built.dir)
+			built.bin, built.err = rig.Program(built.dir)
 		}
 	})
 	if built.err != nil {

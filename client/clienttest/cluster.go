@@ -59,12 +59,8 @@ func New(dir string) (*Cluster, error) {
 		return nil, err
 	}
 	c := &Cluster{cluster: launch.Cluster{Program: program, Dir: dir}}
-	nodes, err := c.cluster.Add(3)
-	for _, n := range nodes {
-		n.Flags = launch.FoundFlags(nodes)
-		err = errors.Join(err, n.Start())
-	}
-	for _, n := range nodes {
+	err = c.cluster.Found(3, func(int, *launch.Node) {})
+	for _, n := range c.cluster.Nodes {
 		if err == nil {
 			err = await(n, "/readyz")
 		}

@@ -25,16 +25,11 @@ type shell struct {
 func newShell(t *testing.T) shell {
 	cluster := &servers.Cluster{Program: os.Args[0], Dir: t.TempDir()}
 	t.Cleanup(func() { _ = cluster.Close() })
-	all, err := cluster.Add(3)
+	err := cluster.Found(3, func(_ int, n *servers.Node) { n.Env = []string{asProgram + "=1"} })
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, n := range all {
-		n.Flags, n.Env = servers.FoundFlags(all), []string{asProgram + "=1"}
-		if err := n.Start(); err != nil {
-			t.Fatal(err)
-		}
-	}
+	all := cluster.Nodes
 	s := shell{t, all}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()

@@ -51,6 +51,17 @@ func (c *Cluster) Add(count int) ([]*Node, error) {
 	return slices.Clone(c.Nodes[len(c.Nodes)-count:]), nil
 }
 
+// Found starts the first nodes, and does not wait until they serve. It calls adjust for each before its start.
+func (c *Cluster) Found(count int, adjust func(i int, n *Node)) error {
+	nodes, err := c.Add(count)
+	for i, n := range nodes {
+		n.Flags = FoundFlags(nodes)
+		adjust(i, n)
+		err = errors.Join(err, n.Start())
+	}
+	return err
+}
+
 // Close kills the nodes and frees their ports. Their data and logs stay.
 func (c *Cluster) Close() (err error) {
 	c.Kill()

@@ -11,7 +11,7 @@ func leash(cmd *exec.Cmd) {
 	if cmd.SysProcAttr != nil {
 		attr = *cmd.SysProcAttr
 	}
-	attr.Pdeathsig, attr.Setpgid = syscall.SIGKILL, true
+	attr.Pdeathsig, attr.Setpgid = syscall.SIGKILL, !attr.Setsid // a new session is a new group
 	cmd.SysProcAttr = &attr
 }
 

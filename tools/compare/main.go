@@ -4,10 +4,9 @@
 //	go run ./tools/compare -old RELEASED -new PROGRAM -- --delay 25ms one claim
 //
 // The arguments are those of walle bench --demo. The client is always the new program, and each run has a new
-// cluster. The speed of a shared machine changes by more than most changes of the code do. So the programs run
-// in pairs, each of them first in turn, and only the ratios within pairs count.
+// cluster. The programs run in pairs: see package contest.
 //
-// The speed also changes within a pair. With -turn, the two runs of a pair begin together, and stop and continue
+// A machine's speed also changes within a pair. With -turn, the two runs of a pair begin together, and stop and continue
 // in turns, so they meet the same machine. That needs Linux, and a single load that is limited by processors or
 // by the disk. It cannot measure the tail of latencies, to which the pauses belong.
 package main
@@ -18,10 +17,9 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"os/signal"
-	"slices"
-	"syscall"
 	"time"
+
+	"github.com/walle-log/walle/tools/contest"
 )
 
 func main() {
@@ -32,12 +30,7 @@ func main() {
 	flag.DurationVar(&o.turn, "turn", 0, "run both programs at once, in turns of this `length`")
 	flag.Parse()
 	o.args = flag.Args()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	defer stop()
-	if err := o.run(ctx); err != nil {
-		fmt.Fprintln(os.Stderr, "compare:", err)
-		os.Exit(1)
-	}
+	contest.Main(o.run)
 }
 
 type options struct {
@@ -52,24 +45,22 @@ func (o *options) run(ctx context.Context) error {
 		return errors.New("give both programs: -old and -new")
 	}
 	if o.pairs < 1 {
-		return fmt.Errorf("-pairs %d: give at least 1, or %d to tell a difference from chance", o.pairs, minPairs)
+		return fmt.Errorf("-pairs %d: give at least 1, or %d to tell a difference from chance", o.pairs, contest.MinRounds)
 	}
 	both := o.oneAfterOther
 	if o.turn > 0 {
 		both = o.inTurns
 	}
-	pairs := make([]pair, o.pairs)
-	for i := range pairs {
-		fmt.Fprintf(os.Stderr, "pair %d of %d\n", i+1, len(pairs))
-		runs := [2]run{{o.old, &pairs[i].old}, {o.new, &pairs[i].new}}
-		if i%2 == 1 {
-			slices.Reverse(runs[:])
-		}
-		if err := both(ctx, runs); err != nil {
+	table := &contest.Table{Entrants: []string{"new", "old"}}
+	for round := range o.pairs {
+		fmt.Fprintf(os.Stderr, "pair %d of %d\n", round+1, o.pairs)
+		var olds, news []result
+		if err := both(ctx, contest.Turns(round, []run{{o.old, &olds}, {o.new, &news}})); err != nil {
 			return err
 		}
+		addPair(table, olds, news)
 	}
-	return writeTable(os.Stdout, pairs)
+	return table.Write(os.Stdout)
 }
 
 // run is one half of a pair.
@@ -78,7 +69,7 @@ type run struct {
 	results *[]result
 }
 
-func (o *options) oneAfterOther(ctx context.Context, runs [2]run) (err error) {
+func (o *options) oneAfterOther(ctx context.Context, runs []run) (err error) {
 	for _, r := range runs {
 		if *r.results, err = o.bench(ctx, r.program, func(int) {}); err != nil {
 			return err

@@ -5,15 +5,15 @@ import (
 	"context"
 	"errors"
 	"sync/atomic"
-	"syscall"
 	"time"
 
-	"github.com/prometheus/procfs"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/tools/contest"
 )
 
 // inTurns does both runs at once. At any time the processes of one of them are stopped.
-func (o *options) inTurns(ctx context.Context, runs [2]run) error {
+func (o *options) inTurns(ctx context.Context, runs []run) error {
 	var sessions [2]atomic.Int64 // 0 until the run has started
 	group, ctx := errgroup.WithContext(ctx)
 	for i, r := range runs {
@@ -35,7 +35,7 @@ func (o *options) inTurns(ctx context.Context, runs [2]run) error {
 		case err := <-ended:
 			return errors.Join(failed, err)
 		case <-tick.C:
-			failed = cmp.Or(passTurn(int(sessions[turn].Load()), int(sessions[1-turn].Load())), failed)
+			failed = cmp.Or(contest.PassTurn(int(sessions[turn].Load()), int(sessions[1-turn].Load())), failed)
 		}
 	}
 }
@@ -45,27 +45,4 @@ func (r *result) withoutPauses() {
 	r.Seconds /= 2
 	r.Latency.P99, r.Latency.P999 = 0, 0
 	r.Written = 0 // the disk has counted both runs
-}
-
-// passTurn stops the processes of one session, and lets those of another continue.
-func passTurn(from, to int) error {
-	all, err := procfs.AllProcs()
-	if err != nil {
-		return err
-	}
-	members := make(map[int][]int)
-	for _, p := range all {
-		if stat, err := p.Stat(); err == nil && stat.Session != 0 { // else it has ended, or belongs to the kernel
-			members[stat.Session] = append(members[stat.Session], p.PID)
-		}
-	}
-	signalAll(members[from], syscall.SIGSTOP)
-	signalAll(members[to], syscall.SIGCONT)
-	return nil
-}
-
-func signalAll(pids []int, signal syscall.Signal) {
-	for _, pid := range pids {
-		_ = syscall.Kill(pid, signal) // it may have ended
-	}
 }

@@ -1,23 +1,22 @@
-// Command patroni measures walle postgres beside Patroni with etcd, one after the other, on loopback. Each has three
+// Command patroni measures walle postgres beside Patroni with etcd, in turns, on loopback. Each has three
 // nodes for its consensus, and the shortest timeouts that make sense for it. Patroni runs in strict synchronous mode.
 // It needs Linux, and Debian's packages patroni, python3-etcd, etcd-server and postgresql.
 //
 //	go run ./tools/patroni -walle ./walle
 //
-// It prints a table in Markdown. A rate is the median of the rounds.
+// A rate is the median of the rounds.
 package main
 
 import (
 	"context"
 	"errors"
 	"flag"
-	"fmt"
-	"log"
 	"os"
 	"os/exec"
-	"os/signal"
-	"syscall"
 	"time"
+
+	"github.com/walle-log/walle/tools/contest"
+	"github.com/walle-log/walle/tools/rig"
 )
 
 type config struct {
@@ -42,34 +41,37 @@ func main() {
 		flag.Usage()
 		os.Exit(2)
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	defer stop()
-	if err := run(ctx, cfg); err != nil {
-		log.Fatal(err)
-	}
+	contest.Main(func(ctx context.Context) error { return rig.Use(ctx, "", cfg.run) })
 }
 
-func run(ctx context.Context, cfg config) (err error) {
+func (cfg config) run(ctx context.Context, machine *rig.Site) (err error) {
 	if cfg.walle, err = exec.LookPath(cfg.walle); err != nil {
 		return err
 	}
-	var columns [2][]figure
+	ctx, fail := context.WithCancelCause(ctx)
+	defer fail(nil)
+	table := &contest.Table{Entrants: []string{"walle", "patroni"}, Progress: os.Stderr}
+	var sites []*site
 	for i, m := range []manager{new(walle), new(patroni)} {
-		s, err := openSite(ctx, cfg, m)
-		if err != nil {
+		s := &site{config: cfg, name: table.Entrants[i], manager: m, machine: machine, table: table, ctx: ctx, fail: fail}
+		if err := s.open(); err != nil {
 			return err
 		}
-		if err := errors.Join(s.measure(), s.close()); err != nil {
-			return fmt.Errorf("%w\nthe logs are in %s", err, s.Dir)
-		}
-		if err := os.RemoveAll(s.Dir); err != nil {
-			return err
-		}
-		columns[i] = s.figures
+		sites = append(sites, s)
 	}
-	fmt.Println("| | `walle postgres` | Patroni |\n|---|---|---|")
-	for i, f := range columns[0] {
-		fmt.Printf("| %s | %s | %s |\n", f.what, f.value, columns[1][i].value)
+	inTurns := func(rounds int, step func(*site)) {
+		for round := 0; round < rounds && ctx.Err() == nil; round++ {
+			for _, s := range contest.Turns(round, sites) {
+				step(s)
+			}
+		}
 	}
-	return nil
+	inTurns(1, (*site).setUp)
+	inTurns(cfg.rounds, func(s *site) { s.rate("pgbench, 16 clients, one standby", s.pgbench) })
+	inTurns(cfg.rounds, func(s *site) { s.rate("rows of a bulk load, one standby", s.load) })
+	inTurns(1, (*site).measureAlone)
+	if cfg.faults {
+		inTurns(1, (*site).measureFaults)
+	}
+	return errors.Join(context.Cause(ctx), table.Write(os.Stdout))
 }

@@ -3,24 +3,20 @@ package main
 import (
 	"context"
 	"fmt"
-	"log"
-	"os"
-	"slices"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/walle-log/walle/tools/contest"
 )
 
-type figure struct{ what, value string }
-
-func (s *site) record(what, format string, args ...any) {
+func (s *site) record(m contest.Metric, value float64) {
 	if s.ctx.Err() == nil {
-		s.figures = append(s.figures, figure{what, fmt.Sprintf(format, args...)})
-		log.Printf("%T: %s: %s", s.manager, what, fmt.Sprintf(format, args...))
+		s.table.Add(s.name, m, value)
 	}
 }
 
-func (s *site) measure() error {
+func (s *site) setUp() {
 	s.start(0)
 	s.await(0, "/primary")
 	s.start(1)
@@ -28,31 +24,28 @@ func (s *site) measure() error {
 	s.sql(0, "CREATE TABLE marks (kind text)")
 	s.run("pgbench", "-iq", fmt.Sprint("--scale=", s.scale), s.url(0))
 	s.awaitReplay(1, 0)
-	s.record("`pgbench`, 16 clients, one standby", "%.0f a second", s.median(s.pgbench))
-	s.record("bulk load, one standby", "%.0f rows a second", s.median(s.load))
-	s.record("peak memory of the primary's manager", "%.0f MiB", s.peakMemory(0))
-
-	s.kill(serverName(1))
-	const alone = "`pgbench`, 16 clients, no standby"
-	if s.commit(0, 10*time.Second) == nil {
-		s.record(alone, "%.0f a second", s.median(s.pgbench))
-	} else {
-		s.record(alone, "commits wait")
-	}
-	if s.faults {
-		s.measureFaults()
-	}
-	return context.Cause(s.ctx)
 }
 
-func (s *site) median(measure func() float64) float64 {
-	var values []float64
-	for range s.rounds {
-		s.sql(0, "CHECKPOINT")
-		values = append(values, measure())
+// rate measures one round, and leaves no work behind for the other manager's turn.
+func (s *site) rate(title string, measure func() float64) {
+	s.sql(0, "CHECKPOINT")
+	s.record(contest.Rate(title), measure())
+	if s.processes[serverName(1)] != nil {
+		s.awaitReplay(1, 0)
 	}
-	slices.Sort(values)
-	return values[len(values)/2]
+}
+
+func (s *site) measureAlone() {
+	s.record(contest.Cost("peak memory of the primary's manager", "%.0f MiB"), float64(s.processes[serverName(0)].PeakMemory()>>20))
+	s.kill(serverName(1))
+	const alone = "pgbench, 16 clients, no standby"
+	if s.commit(0, 10*time.Second) != nil {
+		s.table.Note(s.name, alone, "commits wait")
+		return
+	}
+	for range s.rounds {
+		s.rate(alone, s.pgbench)
+	}
 }
 
 func (s *site) numberAfter(label, text string) (number float64) {
@@ -69,27 +62,17 @@ func (s *site) pgbench() float64 {
 
 // load times one large transaction until it is acknowledged. A third of each row's text is random.
 func (s *site) load() float64 {
-	s.awaitReplay(1, 0)
 	began := time.Now()
 	s.sql(0, fmt.Sprintf("CREATE TABLE bulk AS SELECT n, md5(n::text)::char(96) FROM (SELECT generate_series(1, %d) AS n) AS g", s.rows))
 	defer s.sql(0, "DROP TABLE bulk")
 	return float64(s.rows) / time.Since(began).Seconds()
 }
 
-func (s *site) peakMemory(i int) float64 {
-	if s.ctx.Err() != nil {
-		return 0
-	}
-	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.processes[serverName(i)].Process.Pid))
-	s.must(err)
-	return s.numberAfter("VmHWM:", string(status)) / 1024
-}
-
 const insert = "INSERT INTO marks VALUES ('probe')"
 
 // commit waits until a server acknowledges a commit.
 func (s *site) commit(i int, limit time.Duration) error {
-	return s.retry(limit, func(ctx context.Context) error {
+	return contest.Poll(s.ctx, limit, func(ctx context.Context) error {
 		_, err := query(ctx, s.url(i), insert)
 		return err
 	})
@@ -116,7 +99,7 @@ func (s *site) interruption(from, to int, cause func()) float64 {
 
 func (s *site) measureFaults() {
 	s.start(1)
-	s.record("writes pause for a switch", "%.1f s", s.interruption(0, 1, func() { s.run(s.manager.switchTo(s, 0, 1)...) }))
+	s.record(contest.Cost("writes pause for a switch", "%.1f s"), s.interruption(0, 1, func() { s.run(s.manager.switchTo(s, 0, 1)...) }))
 
 	s.await(0, s.manager.standbyCheck())
 	s.start(2) // Patroni's next primary needs a standby
@@ -137,7 +120,7 @@ func (s *site) measureFaults() {
 	if s.commit(1, 90*time.Second) != nil {
 		outcome = "no primary after 90 s; the third is left"
 	}
-	s.record("the primary and its standby are lost together", "%s with %s of the last %d commits",
+	s.table.Note(s.name, "the primary and its standby are lost together", "%s with %s of the last %d commits",
 		outcome, s.sql(1, "SELECT count(*) FROM marks WHERE kind = 'last'"), commits)
 }
 
@@ -147,11 +130,11 @@ func (s *site) killPrimary() (primary, standby int) {
 	s.sql(1, insert)
 	began := time.Now()
 	s.kill(serverName(1))
-	s.must(s.retry(patience, func(ctx context.Context) error {
+	s.must(contest.Poll(s.ctx, patience, func(ctx context.Context) error {
 		primary, standby = standby, primary
 		_, err := query(ctx, s.url(primary), insert)
 		return err
 	}))
-	s.record("writes pause after `kill -9`", "%.1f s", time.Since(began).Seconds())
+	s.record(contest.Cost("writes pause after kill -9", "%.1f s"), time.Since(began).Seconds())
 	return primary, standby
 }

@@ -2,9 +2,7 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"syscall"
@@ -12,7 +10,8 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/walle-log/walle/internal/port"
+	"github.com/walle-log/walle/tools/contest"
+	"github.com/walle-log/walle/tools/rig"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
@@ -27,7 +26,6 @@ const (
 	peerPort
 	serverPort
 	checkPort
-	portKinds
 )
 
 func nodeName(i int) string   { return fmt.Sprint("n", i) }
@@ -37,32 +35,33 @@ func serverName(i int) string { return fmt.Sprint("pg", i) }
 type site struct {
 	config
 	*pgrig.Rig
+	name      string
 	manager   manager
+	machine   *rig.Site
+	table     *contest.Table
 	ctx       context.Context
 	fail      context.CancelCauseFunc
-	ports     *port.Block
-	processes map[string]*exec.Cmd
-	figures   []figure
+	hosts     [count]*rig.Host
+	processes map[string]*rig.Server
 }
 
-func openSite(ctx context.Context, cfg config, m manager) (*site, error) {
-	dir, err := os.MkdirTemp("", "walle-patroni-")
+// open starts the nodes.
+func (s *site) open() (err error) {
+	s.Rig, err = pgrig.Open(s.machine.Path(s.name), s.walle)
+	for i := 0; i < count && err == nil; i++ {
+		s.hosts[i], err = s.machine.NewHost()
+	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	s := &site{config: cfg, manager: m, processes: map[string]*exec.Cmd{}}
-	if s.Rig, err = pgrig.Open(dir, cfg.walle); err != nil {
-		return nil, err
+	if err := s.manager.prepare(s); err != nil {
+		return err
 	}
-	if s.ports, err = port.Hold(portKinds * count); err != nil {
-		return nil, err
-	}
-	s.ctx, s.fail = context.WithCancelCause(ctx)
-	s.must(m.prepare(s))
+	s.processes = map[string]*rig.Server{}
 	for i := range count {
-		s.spawn(nodeName(i), m.node(s, i))
+		s.spawn(i, nodeName(i), s.manager.node(s, i))
 	}
-	return s, nil
+	return nil
 }
 
 func (s *site) must(err error) {
@@ -71,41 +70,33 @@ func (s *site) must(err error) {
 	}
 }
 
-func (s *site) addr(kind, i int) string { return s.ports.Addr(kind*count + i) }
+func (s *site) addr(kind, i int) string { return s.hosts[i].Addr(kind) }
 func (s *site) url(i int) string        { return pgrig.URL(s.addr(serverPort, i)) }
 
-// spawn starts a process in a session of its own, like a service. Linux may divide the processor among sessions, and
+// command makes a process with a session of its own, like a service. Linux may divide the processor among sessions, and
 // each of PostgreSQL's backends has one.
-func (s *site) spawn(name string, command []string) {
-	if s.ctx.Err() != nil {
-		return
-	}
-	out, err := os.OpenFile(s.Path(name+".log"), os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
-	if err != nil {
-		s.fail(err)
-		return
-	}
-	defer out.Close()
-	cmd := s.Command(context.Background(), command[0], command[1:]...)
-	cmd.Stdout, cmd.Stderr, cmd.SysProcAttr.Setsid = out, out, true
-	if err := cmd.Start(); err != nil {
-		s.fail(err)
-		return
-	}
-	s.processes[name] = cmd
-}
-
-func (s *site) run(command ...string) string {
-	cmd := s.Command(s.ctx, command[0], command[1:]...)
+func (s *site) command(ctx context.Context, line []string) *exec.Cmd {
+	cmd := s.Command(ctx, line[0], line[1:]...)
 	cmd.SysProcAttr.Setsid = true
-	out, err := cmd.CombinedOutput()
-	if err != nil {
-		s.fail(fmt.Errorf("%s: %w\n%s", command[0], err, out))
-	}
-	return string(out)
+	return cmd
 }
 
-func (s *site) start(i int) { s.spawn(serverName(i), s.manager.server(s, i)) }
+func (s *site) spawn(host int, name string, line []string) {
+	s.processes[name] = s.hosts[host].NewServer(s.name+"-"+name, func() *exec.Cmd { return s.command(context.Background(), line) })
+	s.processes[name].Start()
+	s.machine.OnClose(func() error {
+		s.kill(name)
+		return nil
+	})
+}
+
+func (s *site) run(line ...string) string {
+	out, err := s.machine.Clients.Run(s.command(s.ctx, line))
+	s.must(err)
+	return out
+}
+
+func (s *site) start(i int) { s.spawn(i, serverName(i), s.manager.server(s, i)) }
 
 // kill ends everything on a machine. Patroni's server is not its descendant.
 func (s *site) kill(name string) {
@@ -114,62 +105,26 @@ func (s *site) kill(name string) {
 		return
 	}
 	delete(s.processes, name)
-	family := pgrig.FamilyOf(p.Process.Pid)
+	p.Retire()
 	text, _ := os.ReadFile(s.Path(name + "/postmaster.pid"))
 	var postmaster int
 	if _, err := fmt.Sscan(string(text), &postmaster); err == nil {
-		family = append(family, pgrig.FamilyOf(postmaster).Server()...)
-	}
-	family.Signal(syscall.SIGSTOP)
-	family.Signal(syscall.SIGKILL)
-	_ = p.Wait()
-}
-
-func (s *site) close() error {
-	for name := range s.processes {
-		s.kill(name)
-	}
-	return s.ports.Close()
-}
-
-// retry repeats try until it succeeds, or the time is up.
-func (s *site) retry(limit time.Duration, try func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(s.ctx, limit)
-	defer cancel()
-	for {
-		if err := try(ctx); err == nil || ctx.Err() != nil {
-			return err
-		}
-		time.Sleep(20 * time.Millisecond)
+		pgrig.FamilyOf(postmaster).Server().Signal(syscall.SIGKILL)
 	}
 }
 
 // await waits until a server passes an HTTP check.
 func (s *site) await(i int, path string) {
-	client := http.Client{Timeout: 5 * time.Second}
-	s.must(s.retry(patience, func(context.Context) error {
-		r, err := client.Get("http://" + s.addr(checkPort, i) + path)
-		if err != nil {
-			return err
-		}
-		defer r.Body.Close()
-		if r.StatusCode != http.StatusOK {
-			return fmt.Errorf("%s of %s: %s", path, serverName(i), r.Status)
-		}
-		return nil
+	s.must(rig.Retry(s.ctx, patience, func(ctx context.Context) error {
+		_, err := s.machine.Get(ctx, "http://"+s.addr(checkPort, i)+path)
+		return err
 	}))
 }
 
 // awaitReplay waits until a standby has replayed all that the primary has written.
 func (s *site) awaitReplay(standby, primary int) {
 	end := s.sql(primary, "SELECT pg_current_wal_flush_lsn()")
-	s.must(s.retry(patience, func(ctx context.Context) error {
-		done, err := query(ctx, s.url(standby), "SELECT pg_last_wal_replay_lsn() >= '"+end+"'")
-		if err == nil && done != "t" {
-			err = errors.New("the standby lags")
-		}
-		return err
-	}))
+	s.must(s.machine.Await(s.ctx, s.url(standby), rig.Holds("SELECT pg_last_wal_replay_lsn() >= '"+end+"'")))
 }
 
 func (s *site) sql(i int, sql string) string {

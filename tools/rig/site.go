@@ -48,6 +48,23 @@ func Open(parent string, w *network.Network) (_ *Site, err error) {
 	return s, os.Chmod(s.Dir, 0o755) // PostgreSQL may run as another user
 }
 
+// Use calls work with a site on loopback, and closes that. The context ends if a server ends by itself.
+func Use(ctx context.Context, parent string, work func(context.Context, *Site) error) error {
+	s, err := Open(parent, nil)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	s.OnExit = func(e Exit) {
+		if e.Err != nil {
+			cancel(e.Err)
+		}
+	}
+	err = work(ctx, s)
+	return s.Close(cmp.Or(context.Cause(ctx), err))
+}
+
 // Path returns the path of a file in the site's directory.
 func (s *Site) Path(name string) string { return filepath.Join(s.Dir, name) }
 

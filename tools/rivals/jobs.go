@@ -8,19 +8,21 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/tools/contest"
 )
 
 // jobs is a backlog of small entries, which workers take in batches and acknowledge.
 type jobs struct {
-	metric
+	contest.Metric
 	// locks makes PostgreSQL keep a transaction open for each batch. That saves one of two commits, but it does not count
 	// the attempts of a worker that crashes.
 	locks bool
 }
 
 var (
-	leasedJobs = jobs{metric{title: "jobs of 32 workers, in batches of 10"}, false}
-	lockedJobs = jobs{metric{title: "jobs, with open transactions in PostgreSQL"}, true}
+	leasedJobs = jobs{contest.Rate("jobs of 32 workers, in batches of 10"), false}
+	lockedJobs = jobs{contest.Rate("jobs, with open transactions in PostgreSQL"), true}
 )
 
 const (
@@ -74,5 +76,5 @@ func (j jobs) run(ctx context.Context, o *options, s system, log string) (_ []fi
 		})
 	}
 	err = group.Wait()
-	return []figure{{j.metric, float64(done.Load()) / time.Since(began).Seconds()}}, err
+	return []figure{{j.Metric, float64(done.Load()) / time.Since(began).Seconds()}}, err
 }

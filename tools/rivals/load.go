@@ -10,7 +10,15 @@ import (
 
 	"github.com/prometheus/procfs"
 	"golang.org/x/sync/errgroup"
+
+	"github.com/walle-log/walle/tools/contest"
 )
+
+// figure is a result of one turn.
+type figure struct {
+	contest.Metric
+	value float64
+}
 
 // A load is what a system does in one turn, on a new log. It returns no figures if the system cannot run it.
 type load interface {
@@ -18,9 +26,9 @@ type load interface {
 }
 
 var (
-	one      = appends{metric{"one 1 KiB append, median", true}, 1, 1}
-	sessions = appends{metric{"1 KiB appends from 64 sessions", false}, 64, 1}
-	window   = appends{metric{"1 KiB appends, 1,000 in flight", false}, 1, 1000}
+	one      = appends{contest.Cost("one 1 KiB append, median", "%.2f ms"), 1, 1}
+	sessions = appends{contest.Rate("1 KiB appends from 64 sessions"), 64, 1}
+	window   = appends{contest.Rate("1 KiB appends, 1,000 in flight"), 1, 1000}
 )
 
 // loadsNamed returns all loads if there are no names.
@@ -62,7 +70,7 @@ func (n noise) appendTo(dst []byte, size int) []byte {
 
 // appends is a closed loop: each session keeps a number of appends in flight.
 type appends struct {
-	metric
+	contest.Metric
 	sessions, inFlight int
 }
 
@@ -84,10 +92,10 @@ func (a appends) run(ctx context.Context, o *options, s system, log string) ([]f
 		return nil, err
 	}
 	took, all := time.Since(began), slices.Concat(latencies...)
-	if a.latency {
-		return []figure{{a.metric, median(all).Seconds()}}, nil
+	if a.Cost {
+		return []figure{{a.Metric, 1000 * contest.Median(all).Seconds()}}, nil
 	}
-	return []figure{{a.metric, float64(len(all)*list[0].entries) / took.Seconds()}}, nil
+	return []figure{{a.Metric, float64(len(all)*list[0].entries) / took.Seconds()}}, nil
 }
 
 // bulk is one COPY, and then the first scan of its rows.
@@ -113,8 +121,8 @@ func (bulk) run(ctx context.Context, o *options, s system, log string) ([]figure
 	awaitIdle(ctx, o.settle)
 	scanned, err := c.scan(ctx, log, o.rows)
 	return []figure{
-		{metric{title: "COPY of 100 B entries"}, float64(o.rows) / copied.Seconds()},
-		{metric{title: "the first scan of these"}, float64(o.rows) / scanned.Seconds()},
+		{contest.Rate("COPY of 100 B entries"), float64(o.rows) / copied.Seconds()},
+		{contest.Rate("the first scan of these"), float64(o.rows) / scanned.Seconds()},
 	}, err
 }
 

@@ -11,10 +11,8 @@
 //
 //	load      the loads; session: the loop that keeps appends in flight
 //	jobs      the load of workers, and how each system serves it
-//	site      the directory, ports and processes of one system
 //	walle, postgresql, nats, valkey
 //	          how each is started and appended to; sql: the client of the first two
-//	table     the results
 package main
 
 import (
@@ -22,13 +20,13 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
-	"os/signal"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
+
+	"github.com/walle-log/walle/tools/contest"
+	"github.com/walle-log/walle/tools/rig"
 )
 
 type options struct {
@@ -40,12 +38,10 @@ type options struct {
 	settle     time.Duration
 	rows, jobs int
 	loads      []string
-
-	out, progress io.Writer
 }
 
 func main() {
-	o := options{out: os.Stdout, progress: os.Stderr}
+	var o options
 	flag.StringVar(&o.walle, "walle", "walle", "the `program` to measure")
 	flag.StringVar(&o.old, "old", "", "another walle `program` to show beside it")
 	flag.StringVar(&o.against, "against", "postgresql,valkey,nats", "the other `systems`")
@@ -61,18 +57,13 @@ func main() {
 	}
 	flag.Parse()
 	o.loads = flag.Args()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	defer stop()
-	if err := o.run(ctx); err != nil {
-		fmt.Fprintln(os.Stderr, "rivals:", err)
-		os.Exit(1)
-	}
+	contest.Main(func(ctx context.Context) error { return rig.Use(ctx, o.dir, o.run) })
 }
 
 // A system is three servers that keep logs.
 type system interface {
 	// start returns the servers' version once they are ready.
-	start(ctx context.Context, s *site) (version string, err error)
+	start(ctx context.Context, s *rig.Site) (version string, err error)
 	// open creates a log, and returns sessions that append to it. They are closed when ctx ends. It returns none if the
 	// system cannot run such a load.
 	open(ctx context.Context, log string, load appends) ([]*session, error)
@@ -81,8 +72,7 @@ type system interface {
 // entrant is a system with its name.
 type entrant struct {
 	system
-	name  string
-	rival bool
+	name string
 }
 
 // entrants returns the systems to measure, WALLE first.
@@ -91,7 +81,7 @@ func (o *options) entrants() ([]entrant, error) {
 	if o.old != "" {
 		list = append(list, entrant{system: &walle{program: o.old, old: true}, name: "old"})
 	}
-	rivals := []entrant{{new(postgresql), "PostgreSQL", true}, {new(valkey), "Valkey", true}, {new(nats), "NATS", true}}
+	rivals := []entrant{{new(postgresql), "PostgreSQL"}, {new(valkey), "Valkey"}, {new(nats), "NATS"}}
 	for name := range strings.SplitSeq(o.against, ",") {
 		i := slices.IndexFunc(rivals, func(e entrant) bool { return strings.EqualFold(e.name, name) })
 		if i < 0 {
@@ -103,7 +93,7 @@ func (o *options) entrants() ([]entrant, error) {
 	return list, nil
 }
 
-func (o *options) run(ctx context.Context) (err error) {
+func (o *options) run(ctx context.Context, s *rig.Site) error {
 	if o.rounds < 1 || o.rows < 1 || o.jobs < batchSize || o.duration <= 0 {
 		return errors.New("-rounds, -rows and -duration must be positive, and -jobs at least a batch")
 	}
@@ -116,41 +106,38 @@ func (o *options) run(ctx context.Context) (err error) {
 		return err
 	}
 	for _, e := range entrants {
-		s := new(site)
-		defer func() { err = errors.Join(err, s.close()) }()
-		version, err := s.host(ctx, o.dir, e)
+		version, err := e.start(ctx, s)
 		if err != nil {
 			return fmt.Errorf("start %s: %w", e.name, err)
 		}
-		fmt.Fprintf(o.out, "%s: %s\n", e.name, version)
+		fmt.Fprintf(os.Stdout, "%s: %s\n", e.name, version)
 	}
 	results, err := o.measure(ctx, entrants, loads)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(o.out)
-	return results.write(o.out)
+	fmt.Fprintln(os.Stdout)
+	return results.Write(os.Stdout)
 }
 
-// measure warms the systems up, and then runs all rounds. A different system begins each round.
-func (o *options) measure(ctx context.Context, entrants []entrant, loads []load) (*table, error) {
+// measure warms the systems up, and then runs all rounds.
+func (o *options) measure(ctx context.Context, entrants []entrant, loads []load) (*contest.Table, error) {
+	results := &contest.Table{Aside: "old", Progress: os.Stderr}
 	for _, e := range entrants {
+		results.Entrants = append(results.Entrants, e.name)
 		if _, err := o.turn(ctx, e, window, "warm"); err != nil {
 			return nil, err
 		}
 	}
-	results := &table{entrants: entrants}
 	for round := range o.rounds {
 		for n, l := range loads {
-			for i := range entrants {
-				e := entrants[(round+i)%len(entrants)]
+			for _, e := range contest.Turns(round, entrants) {
 				figures, err := o.turn(ctx, e, l, fmt.Sprintf("log_%d_%d", round, n))
 				if err != nil {
 					return nil, err
 				}
 				for _, f := range figures {
-					fmt.Fprintf(o.progress, "round %d  %-10s  %s: %s\n", round+1, e.name, f.title, f.format(f.value))
-					results.add(e.name, f)
+					results.Add(e.name, f.Metric, f.value)
 				}
 			}
 		}

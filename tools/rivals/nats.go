@@ -7,10 +7,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"os"
-	"os/exec"
 	"strconv"
 	"strings"
-	"syscall"
+
+	"github.com/walle-log/walle/tools/rig"
 )
 
 // nats is a JetStream cluster that syncs every write, which needs release 2.10 or later. All sessions publish to one
@@ -26,31 +26,29 @@ jetstream { store_dir: %q, sync_interval: always }
 cluster { name: rivals, listen: %q, routes: [%s] }
 `
 
-func (n *nats) start(ctx context.Context, s *site) (string, error) {
-	var routes []string
-	for i := range servers {
-		routes = append(routes, "nats://"+s.ports.Addr(servers+i))
-	}
-	n.addrs = map[string]string{}
-	for i := range servers {
-		name, file := fmt.Sprint("n", i), s.data(i)+".conf"
-		n.addrs[name] = s.ports.Addr(i)
-		config := fmt.Appendf(nil, natsConfig, name, n.addrs[name], s.data(i), s.ports.Addr(servers+i), strings.Join(routes, ", "))
-		if err := os.WriteFile(file, config, 0o600); err != nil {
-			return "", err
-		}
-		if err := s.serve(exec.Command("nats-server", "--config", file), syscall.SIGKILL); err != nil {
-			return "", err
-		}
-	}
-	err := await(ctx, s.processes[0], func(ctx context.Context) error {
-		_, err := n.create(ctx, "ready")
-		return err
-	})
+func (n *nats) start(ctx context.Context, s *rig.Site) (string, error) {
+	hosts, err := newHosts(s)
 	if err != nil {
 		return "", err
 	}
-	return firstLine(exec.Command("nats-server", "--version"))
+	var routes []string
+	for _, h := range hosts {
+		routes = append(routes, "nats://"+h.Addr(1))
+	}
+	n.addrs = map[string]string{}
+	for i, h := range hosts {
+		name := fmt.Sprint("nats", i)
+		n.addrs[name] = h.Addr(0)
+		config := fmt.Appendf(nil, natsConfig, name, h.Addr(0), s.Path(name), h.Addr(1), strings.Join(routes, ", "))
+		if err := os.WriteFile(s.Path(name+".conf"), config, 0o600); err != nil {
+			return "", err
+		}
+		serve(h, name, "nats-server", "--config", s.Path(name+".conf"))
+	}
+	return versionWhenReady(ctx, func(ctx context.Context) error {
+		_, err := n.create(ctx, "ready")
+		return err
+	}, "nats-server", "--version")
 }
 
 // create creates a stream with a replica on each server, and returns the address of its leader.
@@ -60,7 +58,7 @@ func (n *nats) create(ctx context.Context, log string) (string, error) {
 
 // define creates a stream or a consumer, and returns the address of its leader.
 func (n *nats) define(ctx context.Context, request, config string) (string, error) {
-	l, err := dialNATS(ctx, n.addrs["n0"])
+	l, err := dialNATS(ctx, n.addrs["nats0"])
 	if err != nil {
 		return "", err
 	}

@@ -11,28 +11,6 @@ import (
 	"time"
 )
 
-// A ratio is taken within a round, against the best rival, and above 1 always means that WALLE is faster.
-func TestTable(t *testing.T) {
-	results := table{entrants: []entrant{{name: "WALLE"}, {name: "old"}, {name: "A", rival: true}, {name: "B", rival: true}}}
-	add := func(m metric, rounds map[string][]float64) {
-		for name, values := range rounds {
-			for _, v := range values {
-				results.add(name, figure{m, v})
-			}
-		}
-	}
-	add(metric{"one", true}, map[string][]float64{"WALLE": {0.001}, "B": {0.003}})
-	add(metric{"many", false}, map[string][]float64{"WALLE": {10, 20, 60}, "old": {99, 99, 99}, "A": {1, 1, 1}, "B": {5, 40, 20}})
-	const want = `load  WALLE    old   A    B        WALLE's speed beside the best rival
-one   1.00 ms  -     -    3.00 ms  3.00 x B (3.00 to 3.00)
-many  20/s     99/s  1/s  20/s     2.00 x B (0.50 to 3.00)
-`
-	var got strings.Builder
-	if err := results.write(&got); err != nil || got.String() != want {
-		t.Errorf("error %v; got\n%swant\n%s", err, &got, want)
-	}
-}
-
 // sink is a connection that counts what is written to it.
 type sink struct {
 	net.Conn

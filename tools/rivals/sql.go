@@ -17,7 +17,7 @@ import (
 // sqlClient runs the loads on a server that speaks PostgreSQL's protocol.
 type sqlClient struct {
 	addr   string
-	user   string   // also the database
+	url    string
 	create []string // statements after which a session can append to the log {log}
 	shared bool     // all sessions append to one log
 }
@@ -29,7 +29,7 @@ type sqlLink struct {
 }
 
 func (c *sqlClient) connect(ctx context.Context) (l sqlLink, err error) {
-	cfg, err := pgconn.ParseConfig(fmt.Sprintf("postgres://%s@%s/%[1]s?sslmode=disable", c.user, c.addr))
+	cfg, err := pgconn.ParseConfig(c.url)
 	if err != nil {
 		return l, err
 	}

@@ -3,36 +3,38 @@ package main
 import (
 	"context"
 	"fmt"
+	"net"
 	"os"
-	"os/exec"
 	"strings"
-	"syscall"
+
+	"github.com/walle-log/walle/tools/rig"
 )
 
 // valkey is a primary and two replicas that sync every write. An append is XADD, and then WAITAOF for the primary and
 // one replica.
 type valkey struct{ addr string }
 
-func (v *valkey) start(ctx context.Context, s *site) (string, error) {
-	v.addr = s.ports.Addr(0)
-	for i := range servers {
-		if err := os.Mkdir(s.data(i), 0o700); err != nil {
-			return "", err
-		}
-		cmd := exec.Command("valkey-server", "--bind", "127.0.0.1", "--port", fmt.Sprint(s.ports.Port(i)),
-			"--dir", s.data(i), "--save", "", "--appendonly", "yes", "--appendfsync", "always",
-			"--auto-aof-rewrite-percentage", "0", "--repl-diskless-sync-delay", "0")
-		if i > 0 {
-			cmd.Args = append(cmd.Args, "--replicaof", "127.0.0.1", fmt.Sprint(s.ports.Port(0)))
-		}
-		if err := s.serve(cmd, syscall.SIGKILL); err != nil {
-			return "", err
-		}
-	}
-	if err := await(ctx, s.processes[0], v.empty); err != nil {
+func (v *valkey) start(ctx context.Context, s *rig.Site) (string, error) {
+	hosts, err := newHosts(s)
+	if err != nil {
 		return "", err
 	}
-	return firstLine(exec.Command("valkey-server", "--version"))
+	v.addr = hosts[0].Addr(0)
+	var follow []string
+	for i, h := range hosts {
+		name := fmt.Sprint("valkey", i)
+		if err := os.Mkdir(s.Path(name), 0o700); err != nil {
+			return "", err
+		}
+		ip, port, _ := net.SplitHostPort(h.Addr(0))
+		serve(h, name, "valkey-server", append([]string{"--bind", ip, "--port", port,
+			"--dir", s.Path(name), "--save", "", "--appendonly", "yes", "--appendfsync", "always",
+			"--auto-aof-rewrite-percentage", "0", "--repl-diskless-sync-delay", "0"}, follow...)...)
+		if i == 0 {
+			follow = []string{"--replicaof", ip, port}
+		}
+	}
+	return versionWhenReady(ctx, v.empty, "valkey-server", "--version")
 }
 
 // empty deletes all logs, which Valkey keeps in memory, and waits until both replicas have done so.

@@ -7,45 +7,26 @@ import (
 
 	"github.com/jackc/pgx/v5"
 
-	"github.com/walle-log/walle/internal/launch"
+	"github.com/walle-log/walle/tools/contest"
+	"github.com/walle-log/walle/tools/rig"
 )
 
 // patience is how long a node may take to become ready.
 const patience = 10 * time.Minute
 
-// start starts nodes, and waits until each serves clients and knows so many streams.
-func start(ctx context.Context, streams int, nodes ...*launch.Node) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
-	defer cancel()
+// timeStart reports how long nodes that have just been started take until each serves clients and knows all streams.
+func (m *measurement) timeStart(ctx context.Context, what string, nodes ...*rig.Node) error {
+	began := time.Now()
+	knows := rig.Holds(fmt.Sprintf("SELECT count(*) >= %d FROM pg_class WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace", m.streams))
 	for _, n := range nodes {
-		if err := n.Start(); err != nil {
+		if err := contest.Poll(ctx, patience, func(ctx context.Context) error { return n.Do(ctx, knows) }); err != nil {
 			return err
 		}
 	}
-	for _, n := range nodes {
-		if err := n.Await(ctx, func(ctx context.Context) error { return knows(ctx, n, streams) }); err != nil {
-			return err
-		}
-	}
+	m.tell(what, "%.1f s", time.Since(began).Seconds())
 	return nil
 }
 
-func connect(ctx context.Context, n *launch.Node) (*pgx.Conn, error) {
-	return pgx.Connect(ctx, "postgres://scale@"+n.SQL+"/walle?connect_timeout=5&default_query_exec_mode=simple_protocol")
-}
-
-func knows(ctx context.Context, n *launch.Node, streams int) error {
-	conn, err := connect(ctx, n)
-	if err != nil {
-		return err
-	}
-	defer conn.Close(context.WithoutCancel(ctx))
-	var count int
-	if err := conn.QueryRow(ctx, "SELECT count(*) FROM pg_class WHERE relkind = 'r' AND relnamespace = 'public'::regnamespace").Scan(&count); err != nil {
-		return err
-	}
-	if count < streams {
-		return fmt.Errorf("it knows %d of %d streams", count, streams)
-	}
-	return nil
+func connect(ctx context.Context, n *rig.Node) (*pgx.Conn, error) {
+	return pgx.Connect(ctx, n.URL()+"&default_query_exec_mode=simple_protocol")
 }

@@ -42,7 +42,7 @@ func (m *measurement) measureConsumers(ctx context.Context) error {
 	for round := 1; round <= rounds; round++ {
 		c.each(fmt.Sprintf("ACK, %d consumers, round %d", m.consumers, round), m.consumers, fmt.Sprintf("ACK CONSUMER c%%d TO %d", round))
 	}
-	tell("memory of all nodes", "%.1f kB a consumer", float64(usageOf(m.cluster).since(before).memory)/1e3/float64(m.consumers))
+	m.tell("memory of all nodes", "%.1f kB a consumer", float64(usageOf(m.cluster).since(before).memory)/1e3/float64(m.consumers))
 	c.run("SELECT * FROM walle.consumers", 1, func(int) string { return "SELECT * FROM walle.consumers" })
 	c.run("DROP STREAM … CASCADE", 1, func(int) string { return "DROP STREAM s CASCADE" })
 	return c.err
@@ -79,7 +79,7 @@ func (c *consumerSteps) run(what string, n int, statement func(int) string) {
 	}
 	if c.err = group.Wait(); c.err == nil && what != "" {
 		took, used := time.Since(began), usageOf(c.cluster).since(before)
-		tell(what, "%d in %.2f s, %.2f ms of processor time each", n, took.Seconds(), ms(used.processor)/float64(n))
+		c.tell(what, "%d in %.2f s, %.2f ms of processor time each", n, took.Seconds(), ms(used.processor)/float64(n))
 	}
 }
 
@@ -91,6 +91,6 @@ func (c *consumerSteps) watch(what string) {
 	}
 	if c.err == nil {
 		used := usageOf(c.cluster).since(before)
-		tell(what+", each node", "%.1f %% of a core", 100*used.processor.Seconds()/c.idle.Seconds()/float64(c.nodes))
+		c.tell(what+", each node", "%.1f %% of a core", 100*used.processor.Seconds()/c.idle.Seconds()/float64(c.nodes))
 	}
 }

@@ -9,19 +9,17 @@ package main
 
 import (
 	"context"
-	"errors"
 	"flag"
-	"fmt"
 	"os"
-	"os/signal"
 	"time"
 
-	"github.com/walle-log/walle/internal/launch"
+	"github.com/walle-log/walle/tools/contest"
+	"github.com/walle-log/walle/tools/rig"
 )
 
 func main() {
 	var o options
-	flag.StringVar(&o.program, "walle", "", "the `program`")
+	flag.StringVar(&o.program, "walle", "walle", "the `program`")
 	flag.IntVar(&o.nodes, "nodes", 6, "how many nodes")
 	flag.IntVar(&o.streams, "streams", 100_000, "how many streams")
 	flag.IntVar(&o.consumers, "consumers", 0, "measure so many consumers of one stream instead")
@@ -29,12 +27,7 @@ func main() {
 	flag.DurationVar(&o.idle, "idle", time.Minute, "how long to watch the cluster without load")
 	flag.DurationVar(&o.drain, "drain", time.Minute, "how long to watch a node that is drained")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer stop()
-	if err := run(ctx, o); err != nil {
-		fmt.Fprintln(os.Stderr, "scale:", err)
-		os.Exit(1)
-	}
+	contest.Main(func(ctx context.Context) error { return rig.Use(ctx, o.data, o.run) })
 }
 
 type options struct {
@@ -45,44 +38,25 @@ type options struct {
 	idle, drain   time.Duration
 }
 
-func run(ctx context.Context, o options) (err error) {
-	if o.program == "" {
-		return errors.New("give the program: -walle")
-	}
-	dir, err := os.MkdirTemp(o.data, "walle-scale-")
+func (o options) run(ctx context.Context, s *rig.Site) error {
+	c, err := s.StartCluster(ctx, rig.Config{Program: o.program, Nodes: o.nodes, Vacant: 1})
 	if err != nil {
 		return err
 	}
-	c := &launch.Cluster{Program: o.program, Dir: dir}
-	defer func() {
-		if err = errors.Join(err, c.Close()); err == nil {
-			err = os.RemoveAll(dir)
-		} else {
-			err = fmt.Errorf("%w\nthe nodes' logs and data are in %s", err, dir)
-		}
-	}()
-	if _, err := c.Add(o.nodes); err != nil {
-		return err
-	}
-	for _, n := range c.Nodes {
-		n.Flags = launch.FoundFlags(c.Nodes)
-	}
-	if err := start(ctx, 0, c.Nodes...); err != nil {
-		return err
-	}
-	m := &measurement{options: o, cluster: c}
+	m := &measurement{options: o, cluster: c, table: contest.Table{Entrants: []string{"WALLE"}, Progress: os.Stderr}}
+	steps := []func(context.Context) error{m.create, m.memory, m.statements, m.restart, m.watchIdle, m.join, m.watchDrain, m.drop}
 	if o.consumers > 0 {
-		return m.measureConsumers(ctx)
+		steps = []func(context.Context) error{m.measureConsumers}
 	}
-	for _, step := range []func(context.Context) error{m.create, m.memory, m.statements, m.restart, m.watchIdle, m.join, m.watchDrain, m.drop} {
+	for _, step := range steps {
 		if err := step(ctx); err != nil {
 			return err
 		}
 	}
-	return nil
+	return m.table.Write(os.Stdout)
 }
 
-// tell prints a row of the result.
-func tell(what, format string, args ...any) {
-	fmt.Printf("%-46s %s\n", what, fmt.Sprintf(format, args...))
+// tell adds a row to the result.
+func (m *measurement) tell(what, format string, args ...any) {
+	m.table.Note("WALLE", what, format, args...)
 }

@@ -3,19 +3,21 @@ package main
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/walle-log/walle/internal/launch"
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/tools/contest"
+	"github.com/walle-log/walle/tools/rig"
 )
 
 // measurement takes the figures, one step after the other.
 type measurement struct {
 	options
-	cluster *launch.Cluster
+	cluster *rig.Cluster
+	table   contest.Table
 	empty   usage // before the first stream
 }
 
@@ -31,7 +33,7 @@ func (m *measurement) create(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tell("CREATE STREAM, no other streams", "%.1f ms", ms(alone))
+	m.tell("CREATE STREAM, no other streams", "%.1f ms", ms(alone))
 	conn, err := connect(ctx, m.cluster.Nodes[0])
 	if err != nil {
 		return err
@@ -41,7 +43,7 @@ func (m *measurement) create(ctx context.Context) error {
 	if _, err := conn.Exec(ctx, statements("CREATE STREAM batch_%d", 0, large)); err != nil {
 		return err
 	}
-	tell(fmt.Sprintf("CREATE STREAM, %d in one message", large), "%.2f ms each", ms(time.Since(began))/large)
+	m.tell(fmt.Sprintf("CREATE STREAM, %d in one message", large), "%.2f ms each", ms(time.Since(began))/large)
 	return m.all(ctx, "CREATE STREAM", "CREATE STREAM s%06d")
 }
 
@@ -72,7 +74,7 @@ func (m *measurement) all(ctx context.Context, what, statement string) error {
 		return err
 	}
 	took, used := time.Since(began), usageOf(m.cluster).since(before)
-	tell(fmt.Sprintf("%s, %d in %d sessions", what, m.streams, sessions), "%.0f/s, %.2f ms of processor time each",
+	m.tell(fmt.Sprintf("%s, %d in %d sessions", what, m.streams, sessions), "%.0f/s, %.2f ms of processor time each",
 		float64(m.streams)/took.Seconds(), ms(used.processor)/float64(m.streams))
 	return nil
 }
@@ -87,7 +89,7 @@ func statements(format string, from, to int) string {
 
 func (m *measurement) memory(context.Context) error {
 	used := usageOf(m.cluster).since(m.empty)
-	tell("memory of all nodes", "%.1f kB a stream", float64(used.memory)/1e3/float64(m.streams))
+	m.tell("memory of all nodes", "%.1f kB a stream", float64(used.memory)/1e3/float64(m.streams))
 	return nil
 }
 
@@ -111,8 +113,7 @@ func (m *measurement) one(ctx context.Context, statement, undo string) (time.Dur
 			}
 		}
 	}
-	slices.Sort(took)
-	return took[len(took)/2], nil
+	return contest.Median(took), nil
 }
 
 // listTables is what psql sends for \dt.
@@ -134,7 +135,7 @@ func (m *measurement) statements(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	tell("CREATE STREAM, one more", "%.1f ms", ms(one))
+	m.tell("CREATE STREAM, one more", "%.1f ms", ms(one))
 	conn, err := connect(ctx, m.cluster.Nodes[2%m.nodes])
 	if err != nil {
 		return err
@@ -151,7 +152,7 @@ func (m *measurement) statements(ctx context.Context) error {
 		if _, err := conn.Exec(ctx, q.text); err != nil {
 			return fmt.Errorf("%s: %w", q.name, err)
 		}
-		tell(q.name, "%.0f ms", ms(time.Since(began)))
+		m.tell(q.name, "%.0f ms", ms(time.Since(began)))
 	}
 	return nil
 }
@@ -159,33 +160,24 @@ func (m *measurement) statements(ctx context.Context) error {
 // restart measures how long a node needs after a crash, and then all of them.
 func (m *measurement) restart(ctx context.Context) error {
 	last := m.cluster.Nodes[m.nodes-1]
-	last.Kill()
-	began := time.Now()
-	if err := start(ctx, m.streams, last); err != nil {
+	last.Kill()()
+	if err := m.timeStart(ctx, "one node is ready after a crash", last); err != nil {
 		return err
 	}
-	tell("one node is ready after a crash", "%.1f s", time.Since(began).Seconds())
-	m.cluster.Kill()
-	began = time.Now()
-	if err := start(ctx, m.streams, m.cluster.Nodes...); err != nil {
-		return err
+	var ups []func()
+	for _, n := range m.cluster.Members() {
+		ups = append(ups, n.Kill())
 	}
-	tell("all nodes are ready after a crash of all", "%.1f s", time.Since(began).Seconds())
-	return nil
+	for _, up := range ups {
+		up()
+	}
+	return m.timeStart(ctx, "all nodes are ready after a crash of all", m.cluster.Members()...)
 }
 
 func (m *measurement) join(ctx context.Context) error {
-	added, err := m.cluster.Add(1)
-	if err != nil {
-		return err
-	}
-	added[0].Flags = launch.JoinFlags(m.cluster.Nodes[:1])
-	began := time.Now()
-	if err := start(ctx, m.streams, added...); err != nil {
-		return err
-	}
-	tell("a node that joins is ready", "%.1f s", time.Since(began).Seconds())
-	return nil
+	added := m.cluster.Nodes[m.nodes]
+	added.Occupy()
+	return m.timeStart(ctx, "a node that joins is ready", added)
 }
 
 // watchIdle measures the cluster without clients.
@@ -197,8 +189,8 @@ func (m *measurement) watchIdle(ctx context.Context) error {
 	if err := sleep(ctx, m.idle); err != nil {
 		return err
 	}
-	used, nodes := usageOf(m.cluster).since(before), float64(len(m.cluster.Nodes))
-	tell("without load, each node", "%.1f %% of a core, %.2f MB written to disk and %.2f MB to files and sockets a minute",
+	used, nodes := usageOf(m.cluster).since(before), float64(m.nodes)
+	m.tell("without load, each node", "%.1f %% of a core, %.2f MB written to disk and %.2f MB to files and sockets a minute",
 		100*used.processor.Seconds()/m.idle.Seconds()/nodes, mb(used.disk)/nodes/m.idle.Minutes(), mb(used.written)/nodes/m.idle.Minutes())
 	return nil
 }
@@ -232,18 +224,14 @@ func (m *measurement) watchDrain(ctx context.Context) error {
 	took, used := time.Since(began), usageOf(m.cluster).since(before)
 	gone := max(1, all-now)
 	rate := float64(gone) / took.Seconds()
-	tell("ALTER NODE … DRAIN", "%.0f replicas/s, %.1f ms of processor time each; all %d take %.0f s", rate, ms(used.processor)/float64(gone), all, float64(all)/rate)
+	m.tell("ALTER NODE … DRAIN", "%.0f replicas/s, %.1f ms of processor time each; all %d take %.0f s", rate, ms(used.processor)/float64(gone), all, float64(all)/rate)
 	_, err = conn.Exec(ctx, "ALTER NODE n2 CANCEL")
 	return err
 }
 
 func sleep(ctx context.Context, d time.Duration) error {
-	select {
-	case <-time.After(d):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	backoff.Sleep(ctx, d)
+	return ctx.Err()
 }
 
 func ms(d time.Duration) float64 { return float64(d.Microseconds()) / 1e3 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/walle-log/walle/internal/launch"
+	"github.com/walle-log/walle/tools/rig"
 )
 
 // usage is what the nodes have used since their start. It is read from /proc, and so it is zero on other
@@ -19,8 +19,8 @@ type usage struct {
 
 const tick = 10 * time.Millisecond // the unit of /proc/PID/stat
 
-func usageOf(c *launch.Cluster) (sum usage) {
-	for _, n := range c.Nodes {
+func usageOf(c *rig.Cluster) (sum usage) {
+	for _, n := range c.Members() {
 		u := usageOfNode(n)
 		sum.processor += u.processor
 		sum.memory += u.memory
@@ -34,10 +34,7 @@ func (u usage) since(before usage) usage {
 	return usage{u.processor - before.processor, u.memory - before.memory, u.disk - before.disk, u.written - before.written}
 }
 
-func usageOfNode(n *launch.Node) (u usage) {
-	if !n.Running() {
-		return u
-	}
+func usageOfNode(n *rig.Node) (u usage) {
 	proc := fmt.Sprintf("/proc/%d/", n.PID())
 	stat, _ := os.ReadFile(proc + "stat")
 	if _, rest, ok := strings.Cut(string(stat), ") "); ok {

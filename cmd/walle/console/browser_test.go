@@ -44,13 +44,10 @@ func startProcesses(t *testing.T) *processes {
 	if p.cluster.Program == "" {
 		p.cluster.Program = installed.Program(t, "walle")
 	}
-	nodes, err := p.cluster.Add(3)
-	must(t, err)
 	t.Cleanup(func() { must(t, p.cluster.Close()) })
-	for i, n := range nodes {
-		n.Flags = append(launch.FoundFlags(nodes), "--region", "eu", "--zone", "eu-"+"abc"[i:i+1], "--min-free", "10MB")
-		must(t, n.Start())
-	}
+	must(t, p.cluster.Found(3, func(i int, n *launch.Node) {
+		n.Flags = append(n.Flags, "--region", "eu", "--zone", "eu-"+"abc"[i:i+1], "--min-free", "10MB")
+	}))
 	return p
 }
 

@@ -1,0 +1,138 @@
+package contest
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"math"
+	"slices"
+	"strings"
+	"text/tabwriter"
+)
+
+// A Metric is what a row of a table shows.
+type Metric struct {
+	Title  string
+	Format string // of a value, with its unit
+	Cost   bool   // less is better
+}
+
+// Rate returns the metric of something that happens so many times a second.
+func Rate(title string) Metric { return Metric{title, "%.0f/s", false} }
+
+// Cost returns the metric of a time or a size.
+func Cost(title, format string) Metric { return Metric{title, format, true} }
+
+// A Table collects the figures of all rounds.
+type Table struct {
+	Entrants []string  // its columns; the first is the one that is judged
+	Aside    string    // an entrant that is shown, but is no rival
+	Progress io.Writer // gets each figure at once; may be nil
+	rows     []row
+}
+
+type row struct {
+	Metric
+	rounds map[string][]float64 // by entrant
+	cells  map[string]string
+}
+
+// Add adds an entrant's figure of the next round. Its cell shows the median.
+func (t *Table) Add(entrant string, m Metric, value float64) {
+	r := t.enter(entrant, m.Title, fmt.Sprintf(m.Format, value))
+	r.Metric, r.rounds[entrant] = m, append(r.rounds[entrant], value)
+	r.cells[entrant] = fmt.Sprintf(m.Format, Median(r.rounds[entrant]))
+}
+
+// Note sets a cell to a text, which is not compared.
+func (t *Table) Note(entrant, title, format string, args ...any) {
+	t.enter(entrant, title, fmt.Sprintf(format, args...))
+}
+
+func (t *Table) enter(entrant, title, text string) *row {
+	if t.Progress != nil {
+		fmt.Fprintf(t.Progress, "%-10s  %s: %s\n", entrant, title, text)
+	}
+	i := slices.IndexFunc(t.rows, func(r row) bool { return r.Title == title })
+	if i < 0 {
+		i, t.rows = len(t.rows), append(t.rows, row{Metric{Title: title}, map[string][]float64{}, map[string]string{}})
+	}
+	t.rows[i].cells[entrant] = text
+	return &t.rows[i]
+}
+
+// Write writes the table. Its last column is above 1 where the first entrant is better than all its rivals.
+func (t *Table) Write(w io.Writer) error {
+	out := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
+	line := func(title string, cells []string, verdict string) {
+		if len(t.Entrants) > 1 {
+			cells = append(slices.Clip(cells), verdict)
+		}
+		fmt.Fprintln(out, title+"\t"+strings.Join(cells, "\t"))
+	}
+	line("figure", t.Entrants, "advantage of "+t.Entrants[0])
+	for _, r := range t.rows {
+		var cells []string
+		for _, e := range t.Entrants {
+			cells = append(cells, cmp.Or(r.cells[e], "-"))
+		}
+		line(r.Title, cells, t.verdict(r))
+	}
+	return out.Flush()
+}
+
+// verdict gives the first entrant's median advantage over the rival that does best against it.
+func (t *Table) verdict(r row) string {
+	text, least := "-", math.Inf(1)
+	for _, rival := range t.Entrants[1:] {
+		if ratios := r.advantages(t.Entrants[0], rival); rival != t.Aside && len(ratios) > 0 && Median(ratios) < least {
+			least = Median(ratios)
+			text = fmt.Sprintf("%.2f x %s (%s)", least, rival, spread(ratios))
+		}
+	}
+	return text
+}
+
+// advantages returns how many times as good one entrant was as another, in each round.
+func (r row) advantages(of, over string) (ratios []float64) {
+	ours, theirs := r.rounds[of], r.rounds[over]
+	if r.Cost {
+		ours, theirs = theirs, ours
+	}
+	for round := range min(len(ours), len(theirs)) {
+		ratios = append(ratios, ours[round]/theirs[round])
+	}
+	return ratios
+}
+
+// spread gives the range of a few ratios. For more, it tells whether their median differs from 1 by more than chance.
+func spread(ratios []float64) string {
+	if len(ratios) < MinRounds {
+		return fmt.Sprintf("%.2f to %.2f", slices.Min(ratios), slices.Max(ratios))
+	}
+	low, high := confidence(ratios)
+	text := fmt.Sprintf("95 %% within %.2f to %.2f", low, high)
+	switch {
+	case low > 1:
+		text += ": better"
+	case high < 1:
+		text += ": WORSE"
+	}
+	return text
+}
+
+// MinRounds is the least number of rounds that can tell a difference from chance.
+const MinRounds = 6
+
+// confidence returns a range that holds the true median with a chance of at least 95 %. It assumes no
+// distribution: each sample is below the median or above it, as a coin falls.
+func confidence(samples []float64) (low, high float64) {
+	s, n := slices.Sorted(slices.Values(samples)), len(samples)
+	exactly := math.Pow(0.5, float64(n)) // the chance that k samples are below the median
+	k := 0
+	for atMost := exactly; atMost <= 0.025 && k < n/2; atMost += exactly {
+		exactly *= float64(n-k) / float64(k+1)
+		k++
+	}
+	return s[k-1], s[n-k]
+}

@@ -13,7 +13,7 @@ import (
 // 999 nodes stand in three regions with three zones each, and a million streams have 3 replicas of 100 MiB
 // on average, one in each region.
 //
-//	go test ./catalog -run xxx -bench Placement -benchtime 1x
+//	go test ./catalog/state -run xxx -bench Placement -benchtime 1x
 const (
 	largeNodes   = 999
 	largeZones   = 9

@@ -63,9 +63,9 @@ func (s *Scene) watchImpostor(n *rig.Node, who string) (unwatch func() error) {
 	name, refusals := Pick(s, s.streams).Name, n.Refusals.Load()
 	probes := map[string]func(context.Context) error{
 		"is ready":                    func(ctx context.Context) error { return n.Check(ctx, "/readyz") },
-		"answers a linearizable read": probe(n, "SELECT max(entry_id) FROM "+name),
-		"grants a claim":              probe(n, "CLAIM STREAM "+name+" FORCE"),
-		"changes the catalog":         probe(n, "CREATE STREAM impostor"),
+		"answers a linearizable read": s.probe(n, "SELECT max(entry_id) FROM "+name),
+		"grants a claim":              s.probe(n, "CLAIM STREAM "+name+" FORCE"),
+		"changes the catalog":         s.probe(n, "CREATE STREAM impostor"),
 	}
 	served := make(chan error, len(probes))
 	var probing sync.WaitGroup
@@ -95,9 +95,9 @@ func (s *Scene) watchImpostor(n *rig.Node, who string) (unwatch func() error) {
 }
 
 // probe returns a function that runs a statement on a node.
-func probe(n *rig.Node, sql string) func(context.Context) error {
-	const settings = "append_timeout = '1s'; SET read_consistency = 'linearizable'; SET lock_timeout = 0"
-	return func(ctx context.Context) error { return n.Do(ctx, rig.Exec("SET "+settings, sql)) }
+func (s *Scene) probe(n *rig.Node, sql string) func(context.Context) error {
+	url := n.URL() + "&append_timeout=1s&read_consistency=linearizable&lock_timeout=0"
+	return func(ctx context.Context) error { return s.Site.Do(ctx, url, rig.Exec(sql)) }
 }
 
 // A snapshot is a copy of a node's disk.

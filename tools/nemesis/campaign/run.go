@@ -73,13 +73,18 @@ func Execute(ctx context.Context, cfg Config) (_ *Report, err error) {
 		return r.Report, err
 	}
 	r.Site.Keep = r.Keep
+	preparing, abort := context.WithCancelCause(ctx)
+	defer abort(nil)
 	r.Site.OnExit = func(e rig.Exit) {
 		r.Count(fmt.Sprint("exits with code ", e.Code), 1)
-		r.check(e.Err)
+		if e.Err != nil {
+			r.Fail("%v", e.Err)
+			abort(e.Err)
+		}
 	}
 	r.Say("seed %d, in %s", r.Seed, r.Site.Dir)
-	if err := r.prepare(ctx); err != nil {
-		return r.Report, r.Site.Close(err)
+	if err := r.prepare(preparing); err != nil {
+		return r.Report, r.Site.Close(cmp.Or(context.Cause(preparing), err))
 	}
 	r.work(ctx)
 	r.judge(ctx)

@@ -19,7 +19,7 @@ type Archive struct{ Feed }
 const (
 	firstObjects  = 2
 	objectEntries = 500
-	trimTo        = objectEntries * 3 / 2 // so that one of the first objects is deleted, and one is cut
+	trimTo        = objectEntries * 3 / 2 // so that one of the first objects is trimmed completely, and one in part
 )
 
 // Prepare appends the first entries.

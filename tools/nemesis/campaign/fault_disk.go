@@ -3,7 +3,6 @@ package campaign
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/walle-log/walle/tools/rig"
@@ -58,24 +57,4 @@ func (s *Scene) delaySyncs(delay time.Duration, nodes ...*rig.Node) (Strike, err
 	return OnDisks(nodes, fmt.Sprint("take ", delay, " to sync"), func(n *rig.Node) (func(), error) {
 		return n.DelaySyncs(s.Operator.Context, delay)
 	})
-}
-
-// leaveBehind fills a stream while a node is away, and gives that node a --repair-rate at which it needs hours to catch up.
-func leaveBehind(s *Scene) (Strike, error) {
-	members := shuffled(s, s.Cluster.Members())[:3]
-	if err := s.Operator.Execute("CREATE STREAM IF NOT EXISTS behind WITH (" + membersOption(members) + ")"); err != nil {
-		return Strike{}, err
-	}
-	n, usual := members[0], members[0].Flags
-	defer n.Kill()()
-	n.Flags = slices.Concat(usual, []string{"--repair-rate", "0.0001"})
-	heal := func() error {
-		up := n.Kill()
-		n.Flags = usual
-		up()
-		return s.Operator.Execute("DROP STREAM IF EXISTS behind")
-	}
-	const fill = "INSERT INTO behind (data) SELECT repeat('x', 1000)::bytea FROM generate_series(1, 15000)"
-	return Strike{n.Name + " lacks 15 MB, and fetches slowly", Servers(n), heal},
-		s.Operator.Anywhere("append without "+n.Name, rig.Exec("CLAIM STREAM behind FORCE", fill, "RELEASE STREAM behind"))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -134,5 +135,35 @@ func (s *Scene) rejoin(n *rig.Node, up func()) error {
 		return err
 	}
 	s.Say("a new %s has joined, and the copies are complete after %v", n.Name, time.Since(began).Round(100*time.Millisecond))
+	return nil
+}
+
+// leaveBehind fills a stream while a node is away. The other members get a --repair-rate at which it needs hours to catch up.
+func leaveBehind(s *Scene) (Strike, error) {
+	const fill = "INSERT INTO behind (data) SELECT repeat('x', 1000)::bytea FROM generate_series(1, 15000)"
+	members := shuffled(s, s.Cluster.Members())[:3]
+	n, sources := members[0], members[1:]
+	st := Strike{n.Name + " lacks 15 MB, and gets them slowly", Servers(n), func() error {
+		return errors.Join(s.reconfigure(sources), s.Operator.Execute("DROP STREAM IF EXISTS behind"))
+	}}
+	create := "CREATE STREAM IF NOT EXISTS behind WITH (" + membersOption(members) + ")"
+	if err := errors.Join(s.Operator.Execute(create), s.reconfigure(sources, "--repair-rate", "0.0001")); err != nil {
+		return st, err
+	}
+	up := n.Kill()
+	defer up()
+	return st, s.Operator.Anywhere("append without "+n.Name, rig.Exec("CLAIM STREAM behind FORCE", fill, "RELEASE STREAM behind"))
+}
+
+// reconfigure restarts nodes in turn, with the cluster's flags and these.
+func (s *Scene) reconfigure(nodes []*rig.Node, flags ...string) error {
+	for _, n := range nodes {
+		up, err := n.Stop()
+		n.Flags = slices.Concat(s.Cluster.Config.Flags, flags)
+		up()
+		if err := errors.Join(err, s.Operator.Insist(n.Name+" is back", func() error { return s.Operator.on(n) })); err != nil {
+			return err
+		}
+	}
 	return nil
 }

@@ -122,11 +122,11 @@ func (d diagnosis) checkStatus(ctx context.Context, r *Run, victims []*rig.Serve
 		want = strings.ReplaceAll(want, "NODE", victims[0].Name)
 	}
 	r.Say("the alerts are right; walle status exits with %d after %v:\n%s", code, took.Round(time.Millisecond), said)
-	if code != d.exit || !strings.Contains(strings.Join(strings.Fields(said), " "), want) {
-		return fmt.Errorf("%w: walle status must say %q and exit with %d", rig.ErrWrong, want, d.exit)
-	}
 	if took > 2*time.Second { // the machine may be busy, so it gets another try
 		return errors.New("walle status must answer within two seconds")
+	}
+	if code != d.exit || !strings.Contains(strings.Join(strings.Fields(said), " "), want) {
+		return fmt.Errorf("%w: walle status must say %q and exit with %d", rig.ErrWrong, want, d.exit)
 	}
 	return nil
 }

@@ -17,7 +17,7 @@ type Server struct {
 	rig        *Rig
 	name, addr string
 	settings   []string
-	process    *launch.Process // the last one that Start has started, or nil
+	process    *launch.Process // nil before Start
 }
 
 // patience limits the start and the end of a server.
@@ -77,18 +77,6 @@ func (s *Server) Start(ctx context.Context) (err error) {
 		}
 		return conn.Close(ctx)
 	})
-}
-
-// Crash kills the server and its processes with SIGKILL, and starts it again.
-func (s *Server) Crash(ctx context.Context) (err error) {
-	FamilyOf(s.process.PID()).Signal(syscall.SIGKILL)
-	for range 50 { // a server refuses to start until all those processes are gone
-		s.process.Kill()
-		if err = s.Start(ctx); err == nil || ctx.Err() != nil || s.process == nil {
-			break
-		}
-	}
-	return err
 }
 
 // Stop ends the server at once, without leaving processes or shared memory behind.

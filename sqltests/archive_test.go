@@ -221,6 +221,9 @@ func (a *archiveScene) testDeletedObject(t *testing.T) {
 	}
 	waitFor(t, conn, "true", healthyConsumers+"'deleted'")
 	waitFor(t, conn, "degraded", `SELECT status FROM walle.health WHERE problem = 'archive_damaged' AND reason ~ '"deleted".*s3://'`)
+	mustExec(t, conn, "CREATE ROLE ordinary", "GRANT SELECT ON deleted TO ordinary", "SET ROLE ordinary")
+	wantTold(t, conn, "SELECT * FROM deleted", "^XX001 [^/]* missing. Put the object back")
+	wantColumn(t, conn, "SELECT (detail ~ 's3:')::text FROM walle.verify_archive('deleted')", "false")
 }
 
 // testSlowStore: heartbeats must not keep a follower from finishing its requests. Some node has yet to list the objects.

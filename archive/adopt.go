@@ -1,11 +1,14 @@
 package archive
 
 import (
-	"cmp"
 	"context"
 	"errors"
+	"time"
 
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
 )
 
 // ErrNoArchive means that no location is set.
@@ -14,47 +17,93 @@ var ErrNoArchive = errors.New("the cluster has no archive")
 // ErrRecovering means that a recovery has yet to read the records. It trusts those of an archive that is Owned (A9).
 var ErrRecovering = errors.New("the recovery of the cluster has not ended")
 
-// Adopt makes the current location Owned, on an operator's word that no other cluster needs it (A8). A cluster that had
-// it before finds it Foreign at its next start or recovery. One that runs with a majority disputes it (A7).
-// It may fail with ErrNoArchive, ErrRecovering, a *DisputeError or a *SetupError.
-func (o *Ownership) Adopt(ctx context.Context) error {
-	s := o.service
-	snapshot, err := s.freshCatalog(ctx)
-	if err != nil {
-		return err
-	}
-	a := snapshot.Archive()
-	at, ok := a.Location(a.Current)
-	if !ok {
-		return ErrNoArchive
-	}
-	rival, _, err := o.FindRival(ctx, a, at) // the catalog may not know of one yet
-	if err != nil {
-		return s.unusable(ctx, s.cfg.Self, err)
-	}
-	if rival != "" {
-		return &DisputeError{rival}
-	}
-	if _, waits := snapshot.AwaitsRemaining(); waits {
-		return ErrRecovering
-	}
-	if err := o.takeOver(ctx, at); err != nil {
-		return s.unusable(ctx, s.cfg.Self, err)
-	}
-	o.acquire(ctx, o.tenure(at, 0), title{Standing: Owned})
-	return nil
+// RivalError names what another history of the cluster has written.
+type RivalError struct{ Rival string }
+
+func (e *RivalError) Error() string {
+	return "a copy or an abandoned history of this cluster has written " + e.Rival
 }
 
-// takeOver registers this node last, so that a failure leaves no two clusters that may delete.
-func (o *Ownership) takeOver(ctx context.Context, at state.Location) error {
-	cfg := &o.service.cfg
+// Adopt begins an adopted timeline at the current location, on an operator's word that no other cluster needs it (A8).
+// The cluster that had it before finds it Foreign. With force, Adopt abandons the rivals, and returns them.
+// It may fail with ErrNoArchive, ErrRecovering, a *RivalError or a *SetupError.
+func (o *Ownership) Adopt(ctx context.Context, force bool) (abandoned []timeline.ID, err error) {
+	if err := o.service.cfg.Catalog.Requires(ctx, state.Version8, "ADOPT ARCHIVE on an upgraded node"); err != nil {
+		return nil, err
+	}
+	err = untilUnchanged(ctx, func() error {
+		more, err := o.adopt(ctx, force)
+		abandoned = append(abandoned, more...)
+		return err
+	})
+	return abandoned, err
+}
+
+func (o *Ownership) adopt(ctx context.Context, force bool) ([]timeline.ID, error) {
+	s := o.service
+	snapshot, err := s.cfg.Catalog.Refresh(ctx)
+	if err != nil {
+		return nil, err
+	}
+	at, ok := snapshot.Archive().Location(snapshot.Archive().Current)
+	switch {
+	case !ok:
+		return nil, ErrNoArchive
+	case !snapshot.MayBeginTimeline():
+		return nil, ErrRecovering
+	}
+	rivals, err := o.takeOver(ctx, at, snapshot.Archive().Timelines.Current(), force)
+	if err != nil && !errors.As(err, new(*engine.Error)) && !errors.As(err, new(*RivalError)) {
+		err = s.unusable(ctx, s.cfg.Self, err)
+	}
+	return rivals, err
+}
+
+// takeOver writes the adoption before it commits the timeline, so that no node finds that timeline with its old rivals.
+func (o *Ownership) takeOver(ctx context.Context, at state.Location, parent timeline.ID, force bool) ([]timeline.ID, error) {
 	root, err := o.service.Root(ctx, at)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	if err := root.UnregisterExcept(ctx, cfg.Self); err != nil {
-		return err
+	tree, a, err := o.readTree(ctx, root, parent, true)
+	if err != nil {
+		return nil, err
 	}
-	err = root.register(ctx, cfg.Self, registration{cfg.Site, true})
-	return cmp.Or(err, root.Check(ctx)) // it may have been unmounted meanwhile
+	tree.AddOwn(a.Timelines.Line)
+	line, next := tree.Line(parent), o.newTimeline(parent)
+	if err := o.noteRivals(ctx, tree, line, a, at); err != nil {
+		return nil, err
+	}
+	if a = o.service.cfg.Catalog.Snapshot().Archive(); a.Disputed(at.ID) && !force {
+		return nil, &RivalError{a.Rival}
+	}
+	rivals, files := tree.Rivals(line), []string{timeline.Adopted.File(next.ID)}
+	for _, id := range rivals {
+		if !line.Has(id) {
+			files = append(files, timeline.Abandoned.File(id))
+		}
+	}
+	if err := root.publish(ctx, files...); err != nil {
+		return nil, err
+	}
+	if err := o.begin(ctx, next, state.AdoptTimeline); err != nil {
+		return rivals, err
+	}
+	if err := o.Look(ctx, at); err != nil {
+		return rivals, err
+	}
+	if err := root.UnregisterExcept(ctx, o.service.cfg.Self); err != nil {
+		return rivals, err
+	}
+	o.acquire(ctx, o.tenure(at, 0), title{Standing: o.Standing(at), Begun: true})
+	return rivals, nil
+}
+
+// untilUnchanged repeats try for some seconds while other nodes are beginning a timeline, as they do after a start.
+func untilUnchanged(ctx context.Context, try func() error) error {
+	for end := time.Now().Add(10 * time.Second); ; {
+		if err := try(); !errors.Is(err, state.ErrMovedOn) || time.Now().After(end) || !backoff.Sleep(ctx, 100*time.Millisecond) {
+			return err
+		}
+	}
 }

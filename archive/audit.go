@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
@@ -61,7 +62,13 @@ func (a *Audit) checkRecord(ctx context.Context) error {
 	if st.Archived.RecordedAt != st.Location.ID { // it is about to be written
 		return nil
 	}
-	h := Holding{Folder: st.Folder}
+	tree := timeline.NewTree()
+	if err := st.Folder.ReadTimelines(ctx, tree); err != nil {
+		return err
+	}
+	own := &a.service.cfg.Catalog.Snapshot().Archive().Timelines
+	tree.AddOwn(own.Line)
+	h := Holding{Folder: st.Folder, Line: tree.Line(own.Current())}
 	if err := h.readRecord(ctx); err != nil {
 		return err
 	}
@@ -131,7 +138,7 @@ func (a *Audit) Next(ctx context.Context) (r Run, ok bool, err error) {
 		if at, _ := fresh.LocationOf(d); at != a.stream.Location {
 			return r, false, auditError(errors.New("it has moved meanwhile"))
 		}
-		a.service.Findings.Set(d.ID, Damaged, r.Damage)
+		a.service.NoteDamage(d.ID, r.Damage)
 		return r, true, nil
 	}
 	return r, false, nil

@@ -14,17 +14,17 @@
 //	A2  Last rises only after another node has read the object back, and found its own chain in it. Entries are evicted
 //	    only up to Last, after the stream's record includes them, and after their object was read back just before.
 //	A3  An object is deleted only below a trim or after a drop that the catalog has committed, and a day later. Never
-//	    because the catalog does not know it.
+//	    because the catalog does not know it, unless it is left from a failed upload, and recorded objects have its entries.
 //	A4  Only the catalog says where an archived stream begins. That its replicas begin later counts as a trim only if a
 //	    catalog that was read afterwards has no archived entry of it.
 //	A5  Every read checks the chain. A missing or damaged object is an error that names it.
 //	A6  A recovery continues after Last. If the catalog was recovered too, the records tell Last.
-//	A7  A cluster writes and deletes at a location only after it has made sure, since its nodes last started, that no copy
-//	    or other history of it uses that location. Once it finds one, it evicts nothing either.
+//	A7  A cluster writes only to a timeline that it has begun since all its nodes were last down, so no copy of it writes
+//	    the same records. Package timeline has the rules, T1 to T5.
 //	A8  The original may be down, so its silence proves nothing. A cluster writes only if a node is at the site that it
-//	    has registered at the location, and deletes objects only if no copy could be there. Otherwise an operator decides.
-//	A9  A cluster that may be a copy begins a branch of its history. Its recovery takes only records of that branch.
-//	    There may be no branch yet, so it also compares chains, and keeps a survivor's entries that the record would delete.
+//	    has registered, and deletes only if no copy could be there and it has no rival. Otherwise an operator decides.
+//	A9  A recovery takes only the records of its own line. A copy may have had no time to begin a timeline, so a recovery
+//	    also compares chains, and keeps a survivor's entries that the record would delete.
 //
 // # Files
 //
@@ -35,13 +35,16 @@
 //	read.go       entries by id and by time, through cache.go; read_ahead.go fills the window.go of each scan
 //	manifest.go   finds their objects, by listings and pages.go
 //	verify.go     reading back on another node (A2)
-//	owner.go      whether this node may change a location (A7, A8)
-//	rival.go      how clusters notice each other, by their records and by signature.go
-//	site.go       how a node knows that it is no copy (A8); adopt.go is ADOPT ARCHIVE
+//	owner.go      whether this node may change a location (A7, A8); look.go finds that out, and adopt.go is ADOPT ARCHIVE
+//	timelines.go  the files of timelines; records.go picks the records of one, and site.go has the registrations
+//	survey.go     which timeline a recovery follows (A9)
+//	release4.go   what timeline 0 needs
+//	lost.go       ABANDON ENTRIES
 //	setup.go      ALTER CLUSTER SET (archive = …); move.go tells a restore of a move
 //	import.go     a restore into the archive; inventory.go reads an archive without its cluster
 //	audit.go      reads all objects of a stream, for walle verify
 //	findings.go   what is wrong, for health
+//	timeline/     the decisions about copies of a cluster
 //	object/       the format
 //	place/        directories and S3 buckets, also for backups
 package archive

@@ -19,8 +19,7 @@ const (
 	Behind                          // entries of a stream are due to be archived, evicted or moved
 	Damaged                         // the error is a *DamageError
 	Unswept                         // objects cannot be deleted; it concerns no stream in particular
-	Unsigned                        // the same for signatures, which have to be listed, written and deleted
-	Unregistered                    // the same for this node's registration
+	Unregistered                    // the cluster's timeline or this node's registration cannot be read or written
 	ReadOnly                        // the current location is Foreign
 	AddOnly                         // it is Unconfirmed
 	Undecided                       // a recovery waits for an operator to judge the records of a stream, or where they are
@@ -28,7 +27,7 @@ const (
 
 func (t Trouble) String() string {
 	return [...]string{
-		Unreachable: "unreachable", Behind: "behind", Damaged: "damaged", Unswept: "unswept", Unsigned: "unsigned",
+		Unreachable: "unreachable", Behind: "behind", Damaged: "damaged", Unswept: "unswept",
 		Unregistered: "unregistered", ReadOnly: "foreign", AddOnly: "unconfirmed", Undecided: "undecided",
 	}[t]
 }

@@ -7,6 +7,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
@@ -49,7 +50,7 @@ func (s *Service) Import(ctx context.Context, r *catalog.Restore, base replicati
 	if err != nil {
 		return nil, err
 	}
-	if s.Ownership.Establish(ctx, at) == Foreign {
+	if s.Ownership.Establish(ctx, at) == timeline.Foreign {
 		return nil, state.Invalid("This cluster may be a copy, so it only reads its archive.",
 			"walle.health says what to do. Until then, restore with --to-archive=false.")
 	}
@@ -124,8 +125,7 @@ func (i *Import) Finish(ctx context.Context) error {
 		return err
 	}
 	d.Archived = &state.Archived{Extent: i.extent, Revision: ImportRevision}
-	record := RecordOf(i.service.cfg.Catalog.Snapshot(), d)
-	if err := persist(ctx, func() error { return i.record(ctx, record) }); err != nil {
+	if err := persist(ctx, func() error { return i.record(ctx, d) }); err != nil {
 		return importError(err)
 	}
 	i.restore.Location, i.restore.Extent = i.stream.Location.ID, i.extent
@@ -133,8 +133,12 @@ func (i *Import) Finish(ctx context.Context) error {
 }
 
 // record writes the stream's first record, if the store lists all its objects.
-func (i *Import) record(ctx context.Context, r Record) error {
-	folder := i.stream.Folder
+func (i *Import) record(ctx context.Context, d state.Desc) error {
+	snapshot := i.service.cfg.Catalog.Snapshot()
+	if err := i.service.Ownership.CheckWrite(snapshot.Archive(), i.stream.Location); err != nil {
+		return err
+	}
+	folder, r := i.stream.Folder, RecordOf(snapshot, d)
 	listed, err := folder.List(ctx, 0)
 	if err != nil {
 		return err
@@ -142,7 +146,7 @@ func (i *Import) record(ctx context.Context, r Record) error {
 	if holes := r.Manifest(listed.Names).Holes(SpanOf(r.Extent)); holes != nil {
 		return folder.Missing(holes[0])
 	}
-	_, err = folder.PutRecord(ctx, r, i.service.Ownership.Standing(i.stream.Location))
+	_, err = folder.PutRecord(ctx, r)
 	return err
 }
 

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
@@ -19,7 +20,9 @@ import (
 // Holding is what an archive has of one stream, as far as that can be told without a catalog.
 type Holding struct {
 	Folder      Folder
+	Line        timeline.Line
 	Dropped     bool
+	Elsewhere   bool          // only other timelines have records of it
 	Unconfirmed bool          // a cluster that may be a clone has written Record
 	Confirmed   state.Extent  // in that case, of the owner's last record; zero if there is none
 	Record      Record        // the newest; zero with Damage
@@ -27,15 +30,16 @@ type Holding struct {
 	Listed      []object.Name // ordered by their first entries
 }
 
-// Inventory lists the streams of an archive in the order of their ids. It only reads. The cluster may be running.
-func (r Root) Inventory(ctx context.Context) ([]Holding, error) {
+// Inventory lists the streams of a line in the order of their ids. It only reads. The cluster may be running.
+func (r Root) Inventory(ctx context.Context, tree timeline.Tree, line timeline.Line) ([]Holding, error) {
 	ids, err := r.streams(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var all []Holding
+	forked := tree.IsForked(line)
 	for _, id := range ids {
-		h := Holding{Folder: r.Folder(id)}
+		h := Holding{Folder: r.Folder(id), Line: line}
 		if err := h.readRecord(ctx); err != nil {
 			return nil, err
 		}
@@ -43,7 +47,7 @@ func (r Root) Inventory(ctx context.Context) ([]Holding, error) {
 		if err != nil {
 			return nil, err
 		}
-		h.Listed = listing.Names
+		h.Listed, h.Record.Contested = listing.Names, h.Record.Contested || forked
 		if !h.Dropped || !errors.Is(h.Damage, errNoRecord) { // else it was dropped before it was ever archived
 			all = append(all, h)
 		}
@@ -76,11 +80,12 @@ const recordAttempts = 5
 
 func (h *Holding) readRecord(ctx context.Context) error {
 	for range recordAttempts {
-		records, err := h.Folder.Records(ctx)
+		all, err := h.Folder.Records(ctx)
 		if err != nil {
 			return err
 		}
-		h.Dropped, h.Unconfirmed = records.Dropped, records.Unconfirmed() != ""
+		records := all.On(h.Line)
+		h.Dropped, h.Unconfirmed, h.Elsewhere = records.Dropped(), records.Unconfirmed(), len(records.files) == 0 && !all.IsEmpty()
 		switch record, ok, err := records.Newest(ctx); {
 		case ok:
 			h.Record = record
@@ -89,7 +94,7 @@ func (h *Holding) readRecord(ctx context.Context) error {
 				h.Confirmed = confirmed.Extent
 			}
 			return nil
-		case errors.Is(err, errRecordDamaged):
+		case errors.Is(err, ErrRecordDamaged):
 			h.Damage = err
 			return nil
 		case err != nil && !errors.Is(err, fs.ErrNotExist):

@@ -1,13 +1,17 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
+	"slices"
 	"strings"
+	"time"
 
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
 )
 
@@ -32,68 +36,104 @@ func (n MoveNote) String() string {
 	return fmt.Sprintf("%q", n.URL)
 }
 
-const movedTo, movedFrom = "/moved-to", "/moved-from"
+func (r Root) movedFrom() string { return r.Cluster + "/moved-from" }
 
-// MovedTo returns the note that the cluster has left when it moved away from this location.
-func (r Root) MovedTo(ctx context.Context) (MoveNote, error) { return r.moveNote(ctx, movedTo) }
+func (r Root) movedTo(id timeline.ID) string {
+	if id == 0 {
+		return r.Cluster + "/moved-to"
+	}
+	return r.timelines() + timeline.Moved.File(id)
+}
 
-// OtherLocation returns a note of a location that may have entries which this one lacks.
-func (r Root) OtherLocation(ctx context.Context) (MoveNote, error) {
-	if note, err := r.MovedTo(ctx); err != nil || note.Address != "" {
+// lastMove returns the last note that some timelines, and perhaps timeline 0, have left when they moved away from here.
+func (r Root) lastMove(ctx context.Context, tree timeline.Tree, line []state.Timeline, orZero bool) (MoveNote, error) {
+	for _, t := range slices.Backward(line) {
+		if !tree.Was(timeline.Moved, t.ID) {
+			continue
+		}
+		if note, err := r.moveNote(ctx, r.movedTo(t.ID)); err != nil || note.Address != "" {
+			return note, err
+		}
+	}
+	if !orZero {
+		return MoveNote{}, nil
+	}
+	return r.moveNote(ctx, r.movedTo(0))
+}
+
+// OtherLocation returns a note of a location that may have entries of a line which this one lacks.
+func (r Root) OtherLocation(ctx context.Context, tree timeline.Tree, line timeline.Line) (MoveNote, error) {
+	if note, err := r.lastMove(ctx, tree, line.Timelines, true); err != nil || note.Address != "" {
 		return note, err
 	}
-	return r.moveNote(ctx, movedFrom)
+	return r.moveNote(ctx, r.movedFrom())
 }
 
 // moveNote reads a note. One that is damaged has only its Address.
 func (r Root) moveNote(ctx context.Context, name string) (note MoveNote, err error) {
-	data, err := r.Store.Get(ctx, r.Cluster+name)
+	data, err := r.Store.Get(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return MoveNote{}, nil
 	}
 	if json.Unmarshal(data, &note) != nil {
 		note = MoveNote{}
 	}
-	note.Address = r.Address(r.Cluster + name)
+	note.Address = r.Address(name)
 	return note, err
 }
 
-// EndMove says that this location has all entries.
-func (r Root) EndMove(ctx context.Context) error {
-	return errors.Join(r.Store.Remove(ctx, r.Cluster+movedTo), r.Store.Remove(ctx, r.Cluster+movedFrom))
+func (r Root) putNote(ctx context.Context, name string, other state.Location, a *state.Archive) error {
+	data, _ := json.Marshal(MoveNote{URL: other.URL, Endpoint: other.Endpoint, Branches: a.Branches.Numbers()}) // plain fields
+	return r.Store.Put(ctx, name, append(data, '\n'))
 }
 
-// noteMove writes both notes. A former location that takes no note takes no new objects either.
-func (s *Service) noteMove(ctx context.Context, from, to state.Location) error {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
-	defer cancel()
-	a := s.cfg.Catalog.Snapshot().Archive()
-	note := func(at state.Location, name string, other state.Location) error {
-		root, err := s.Root(ctx, at)
-		if err != nil {
-			return err
+// EndMove says that this location has all entries of a line.
+func (r Root) EndMove(ctx context.Context, line timeline.Line) error {
+	tree := timeline.NewTree()
+	err := r.ReadTimelines(ctx, tree)
+	for _, t := range line.Timelines {
+		if tree.Was(timeline.Moved, t.ID) {
+			err = cmp.Or(err, r.Store.Remove(ctx, r.movedTo(t.ID)))
 		}
-		data, _ := json.Marshal(MoveNote{URL: other.URL, Endpoint: other.Endpoint, Branches: a.Branches.Numbers()}) // plain fields
-		return root.Store.Put(ctx, root.Cluster+name, append(data, '\n'))
 	}
-	if err := note(to, movedFrom, from); err != nil {
+	return cmp.Or(err, r.Store.Remove(ctx, r.movedTo(0)), r.Store.Remove(ctx, r.movedFrom()))
+}
+
+// noteTimeout limits the wait for a former location, which may be gone for good.
+const noteTimeout = 10 * time.Second
+
+// noteMove writes both notes. If the former location takes none, Look tries again as long as the cluster uses it.
+func (s *Service) noteMove(ctx context.Context, to state.Location, force bool) error {
+	a := s.cfg.Catalog.Snapshot().Archive()
+	from, ok := a.Location(a.Current)
+	if !ok {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
+	defer cancel()
+	root, err := s.Root(ctx, to)
+	if err == nil && !force {
+		err = root.putNote(ctx, root.movedFrom(), from, a)
+	}
+	if err != nil {
 		return err
 	}
-	if !a.Disputed(from.ID) && s.Ownership.Establish(ctx, from) == Owned { // otherwise another cluster may stay there
-		_ = note(from, movedTo, to) // see IsNoted
+	s.Ownership.Learn(ctx)
+	if root, err = s.Root(ctx, from); err == nil && s.Ownership.Look(ctx, from) == nil && s.Ownership.CheckWrite(a, from) == nil {
+		_ = root.putNote(ctx, root.movedTo(a.Timelines.Current()), to, a) // see IsNoted
 	}
 	return nil
 }
 
 // IsNoted reports whether a former location is known to name the one to which the archive has moved.
 func (s *Service) IsNoted(ctx context.Context, from, to state.Location) bool {
-	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
 	defer cancel()
 	root, err := s.Root(ctx, from)
 	if err != nil {
 		return false
 	}
-	note, err := root.MovedTo(ctx)
+	note, err := root.moveNote(ctx, root.movedTo(s.cfg.Catalog.Snapshot().Archive().Timelines.Current()))
 	return err == nil && note.Names(to)
 }
 

@@ -4,163 +4,112 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
+	"time"
 
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/replication"
 )
 
-// Standing says how sure a cluster is that it is the one to which a location belongs, and not a copy of it (A8).
-type Standing uint8
-
-const (
-	Unknown     Standing = iota // the node has not read its registration yet
-	Foreign                     // no node is at its registered site: the cluster only reads
-	Unconfirmed                 // it may be the original after a reboot, or a clone: it adds objects, and deletes none
-	Owned
-)
-
-// String returns the name that walle.archive shows.
-func (s Standing) String() string {
-	return [...]string{Unknown: "unknown", Foreign: "foreign", Unconfirmed: "unconfirmed", Owned: "owned"}[s]
-}
-
-// Ownership is what this process knows of the locations that its cluster may change. That takes two things:
-//
-//   - A Standing (A8). It comes from creating or adopting the location, or from the node's registration there.
-//   - Being alone (A7). That comes from creating the location, or from finding no rival there
-//     (control/archiver/sign.go). A dispute ends it everywhere.
-//
-// A copy of the disks must have neither, so they are held only in memory. Nodes learn both from each other
-// (owner_peers.go). Both end with a recovery of the catalog: without a majority, the nodes could not dispute an adoption.
+// Ownership is what this process knows of the locations that its cluster may change. It gathers the facts, and package
+// timeline decides. A copy of the disks must not inherit this knowledge, so it is held only in memory, and nodes learn it
+// from each other (owner_peers.go).
 type Ownership struct {
 	service *Service
+	// begun says that the catalog's timeline has begun since all nodes were last down, so that no copy has it too.
+	begun atomic.Bool
 
-	mu        sync.Mutex          // guards the rest
-	standings map[tenure]Standing // by tenure.anyDispute; they only rise
-	alone     map[tenure]bool
+	mu       sync.Mutex // guards the rest
+	accesses map[tenure]Access
+	alone    map[tenure]bool // see title.Alone
 }
 
-// tenure is the use of a location between two disputes or recoveries. It is the request of rpc.ArchiveOwned.
-type tenure struct {
-	Location  state.Location
-	Recovered replication.ConfigNumber // as in the configuration of the catalog
-	Disputes  uint64
+// Access is what a node knows of a location.
+type Access struct {
+	Standing timeline.Standing // what the sites grant, as far as Look has not refuted it
+	Judged   timeline.Standing // the result of the last Look
+	Line     timeline.Line     // for which Judged holds
+	Since    time.Time         // of the first Look on that line
+
+	limit timeline.Standing // the most that any site could grant, as of the last Look
 }
-
-func (t tenure) anyDispute() tenure { return tenure{Location: t.Location, Recovered: t.Recovered} }
-
-// tenure returns the one that follows some disputes, and the last recovery that this node knows of.
-func (o *Ownership) tenure(at state.Location, disputes uint64) tenure {
-	return tenure{at, o.service.cfg.Catalog.Snapshot().System().Recovered, disputes}
-}
-
-// title is what a node knows of a tenure. It is the answer of rpc.ArchiveOwned.
-type title struct {
-	Standing Standing
-	Alone    bool
-}
-
-var fullTitle = title{Owned, true}
 
 func newOwnership(s *Service) *Ownership {
-	return &Ownership{service: s, standings: make(map[tenure]Standing), alone: make(map[tenure]bool)}
+	return &Ownership{service: s, accesses: make(map[tenure]Access), alone: make(map[tenure]bool)}
 }
 
-func (o *Ownership) title(t tenure) title {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return title{o.standings[t.anyDispute()], o.alone[t]}
-}
-
-// add adds to what this node knows.
-func (o *Ownership) add(t tenure, learned title) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.standings[t.anyDispute()] = max(o.standings[t.anyDispute()], learned.Standing)
-	o.alone[t] = o.alone[t] || learned.Alone
+// Access returns what this node knows of a location.
+func (o *Ownership) Access(at state.Location) Access {
+	return o.update(o.tenure(at, 0), func(*Access) {})
 }
 
 // Standing returns that of the cluster at a location, as far as this node knows.
-func (o *Ownership) Standing(at state.Location) Standing {
-	return o.title(o.tenure(at, 0)).Standing
+func (o *Ownership) Standing(at state.Location) timeline.Standing { return o.Access(at).Standing }
+
+func (o *Ownership) update(t tenure, change func(*Access)) Access {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	t.Disputes = 0
+	access := o.accesses[t]
+	change(&access)
+	o.accesses[t] = access
+	return access
 }
 
-// SetAlone records that the cluster, whose settings are a, has no rival at a location.
-func (o *Ownership) SetAlone(a *state.Archive, at state.Location) {
-	o.add(o.tenure(at, a.Disputes), title{Alone: true})
+// HasTimeline reports whether the cluster, whose settings are a, has a timeline of its own.
+func (o *Ownership) HasTimeline(a *state.Archive) bool {
+	return o.begun.Load() && a.Timelines.Phase == state.TimelineBegun
+}
+
+// Begin commits a new timeline, unless another one has followed parent.
+func (o *Ownership) Begin(ctx context.Context, parent timeline.ID) error {
+	return o.begin(ctx, o.newTimeline(parent), state.BeginTimeline)
+}
+
+func (o *Ownership) newTimeline(parent timeline.ID) state.Timeline {
+	return state.Timeline{ID: timeline.ID(o.service.cfg.Random() | 1), Parent: parent, Began: time.Now().UnixMicro()}
+}
+
+func (o *Ownership) begin(ctx context.Context, next state.Timeline, how state.ArchiveAction) error {
+	if err := o.service.propose(ctx, state.ArchiveChanged{Action: state.ProposeTimeline, Timeline: next}); err != nil {
+		return err
+	}
+	o.begun.Store(true)
+	return o.service.propose(ctx, state.ArchiveChanged{Action: how, Timeline: next})
 }
 
 var (
 	// ErrForeign and ErrUnconfirmed explain these standings.
-	ErrForeign     = errors.New("no node has the data directory and the address that are registered in the archive")
+	ErrForeign = errors.New("no node has the data directory and the address that are registered in the archive, " +
+		"or another cluster has adopted it")
 	ErrUnconfirmed = errors.New("all nodes were down at once, and each was rebooted or moved")
 
-	errUndecided = errors.New("the cluster has yet to make sure that no copy of it uses the archive")
+	errNoTimeline = errors.New("the cluster has yet to announce its timeline in the archive, for which all nodes must be upgraded")
 )
 
-// CheckEvict returns an error if the objects at a location may be another cluster's to delete.
-func (o *Ownership) CheckEvict(a *state.Archive, at state.Location) error {
-	switch standing := o.Standing(at); {
-	case standing == Foreign:
-		return ErrForeign
-	case a.Disputed(at.ID):
-		return &DisputeError{a.Rival}
-	case standing == Unknown:
-		return errUndecided
-	}
-	return nil
-}
-
-// CheckWrite returns an error unless this node may add objects and replace records at a location.
+// CheckWrite returns an error unless this node may add objects and records at a location, and evict their entries.
 func (o *Ownership) CheckWrite(a *state.Archive, at state.Location) error {
-	if err := o.CheckEvict(a, at); err != nil {
-		return err
-	}
-	if !o.title(o.tenure(at, a.Disputes)).Alone {
-		return errUndecided
+	switch access := o.Access(at); {
+	case access.Standing == timeline.Foreign:
+		return ErrForeign
+	case o.mayWriteAsRelease4(a, at):
+		return nil
+	case !o.HasTimeline(a) || access.Line.Last() != a.Timelines.Current() || access.Judged <= timeline.Foreign:
+		return errNoTimeline
 	}
 	return nil
 }
 
-// MayDelete reports whether this node may delete objects at a location.
+// MayDelete reports whether the last Look allows deleting at a location (T2).
 func (o *Ownership) MayDelete(a *state.Archive, at state.Location) bool {
-	return o.Standing(at) == Owned && o.CheckWrite(a, at) == nil
-}
-
-// Register compares this node's site with its registration at a location, which gives it a standing. If the node may
-// write there, it also brings the registration up to date for its next start.
-func (o *Ownership) Register(ctx context.Context, at state.Location) error {
-	cfg := &o.service.cfg
-	root, err := o.service.Root(ctx, at)
-	if err != nil {
-		return err
-	}
-	if err := root.Check(ctx); err != nil {
-		return err
-	}
-	found, err := root.registration(ctx, cfg.Self)
-	if err != nil {
-		return err
-	}
-	o.add(o.tenure(at, 0), title{Standing: found.grants(cfg.Site)})
-	own := registration{cfg.Site, o.Standing(at) == Owned}
-	mayWrite := func() bool { return o.CheckWrite(cfg.Catalog.Snapshot().Archive(), at) == nil }
-	if found == own || !mayWrite() {
-		return nil
-	}
-	// An adoption may have removed the registration, and only a majority can dispute that. The search waits for one, which
-	// may be that of a recovery.
-	if rival, _, err := o.FindRival(ctx, cfg.Catalog.Snapshot().Archive(), at); err != nil || rival != "" || !mayWrite() {
-		return err
-	}
-	return root.register(ctx, cfg.Self, own)
+	return o.CheckWrite(a, at) == nil && o.Access(at).Judged == timeline.Owned && !a.Disputed(at.ID)
 }
 
 // Establish is Standing for a statement. That may come before the node's jobs, so it does their work first.
-func (o *Ownership) Establish(ctx context.Context, at state.Location) Standing {
-	if o.Standing(at) < Owned {
-		_ = o.Register(ctx, at) // another node may know
+func (o *Ownership) Establish(ctx context.Context, at state.Location) timeline.Standing {
+	if o.Standing(at) < timeline.Owned {
 		o.Learn(ctx)
+		_ = o.Look(ctx, at) // another node may have known
 	}
 	return o.Standing(at)
 }

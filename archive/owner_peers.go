@@ -1,10 +1,12 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
@@ -19,18 +21,54 @@ const (
 	peerTimeout = 2 * time.Second
 )
 
+// tenure is the use of a location between two recoveries of the catalog. Without a majority, the nodes could not notice
+// an adoption. It is the request of rpc.ArchiveOwned.
+type tenure struct {
+	Location  state.Location
+	Recovered replication.ConfigNumber // as in the configuration of the catalog
+	Disputes  uint64                   // for title.Alone
+}
+
+func (o *Ownership) tenure(at state.Location, disputes uint64) tenure {
+	return tenure{at, o.service.cfg.Catalog.Snapshot().System().Recovered, disputes}
+}
+
+// title is what a node knows of a tenure. It is the answer of rpc.ArchiveOwned.
+type title struct {
+	Standing timeline.Standing
+	Begun    bool // as in Ownership
+	Alone    bool // release 0.4 may write: the location is new, or no other cluster has signed it
+}
+
+func (o *Ownership) title(t tenure) (known title) {
+	o.update(t, func(access *Access) { known = title{access.Standing, o.begun.Load(), o.alone[t]} })
+	return known
+}
+
+// add adds to what this node knows.
+func (o *Ownership) add(t tenure, learned title) {
+	o.begun.CompareAndSwap(false, learned.Begun)
+	o.update(t, func(access *Access) {
+		access.Standing = min(max(access.Standing, learned.Standing), cmp.Or(access.limit, timeline.Owned))
+		o.alone[t] = o.alone[t] || learned.Alone
+	})
+}
+
 // Learn asks some other nodes about the locations that this one is not sure of.
 func (o *Ownership) Learn(ctx context.Context) {
 	cfg := &o.service.cfg
 	a := cfg.Catalog.Snapshot().Archive()
 	for _, at := range a.InUse() {
 		t := o.tenure(at, a.Disputes)
-		if o.title(t) == fullTitle {
+		if known := o.title(t); known.Begun && known.Standing == timeline.Owned {
 			continue
 		}
 		peers := o.peers()
 		callEach(ctx, peers[:min(len(peers), peersAsked)], func(ctx context.Context, n replication.NodeID) {
-			if learned, err := rpc.CallJSON[title](ctx, cfg.Peers, n, rpc.ArchiveOwned, t); err == nil && learned.Standing > Foreign {
+			if learned, err := rpc.CallJSON[title](ctx, cfg.Peers, n, rpc.ArchiveOwned, t); err == nil {
+				if learned.Standing == timeline.Foreign { // this node's own site may still match
+					learned.Standing = timeline.Unknown
+				}
 				o.add(t, learned)
 			}
 		})
@@ -55,7 +93,10 @@ func (o *Ownership) acquire(ctx context.Context, t tenure, gained title) {
 
 func (o *Ownership) serveAcquired(ctx context.Context, a acquisition) verdict {
 	o.add(a.Tenure, a.Title)
-	return verdictOf(o.Register(ctx, a.Tenure.Location))
+	if _, err := o.service.cfg.Catalog.Refresh(ctx); err != nil {
+		return verdictOf(err)
+	}
+	return verdictOf(o.Look(ctx, a.Tenure.Location))
 }
 
 // peers lists the other connected nodes, beginning with a random one.

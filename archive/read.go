@@ -259,9 +259,13 @@ func reading[T any](ctx context.Context, s *Service, stream replication.StreamID
 		Detail: detail("The entry is in the archive, which cannot be read.", err),
 		Hint:   "Try again, or on another node. walle.health shows the state of the archive."}
 	if damage, ok := errors.AsType[*DamageError](err); ok {
-		s.Findings.Set(stream, Damaged, damage)
+		s.NoteDamage(stream, damage)
 		failed.Kind, failed.Detail = engine.KindCorrupt, detail("The entry is in the archive, and "+damage.public()+".", damage.Address)
 		failed.Hint = fmt.Sprintf("Put the object back, or read from entry_id %d on.", damage.Last+1)
+		if d, _ := s.cfg.Catalog.Snapshot().StreamByID(stream); d.IsAbandoned(damage.First, damage.Last) {
+			failed.Detail = fmt.Sprintf("The entries %d to %d were lost, and an operator has abandoned them.", damage.First, damage.Last)
+			failed.Hint = fmt.Sprintf("Read up to entry_id %d, or from %d on.", damage.First-1, damage.Last+1)
+		}
 	} else if ctx.Err() != nil {
 		failed = &engine.Error{Op: "read", Stream: stream, Kind: engine.KindCancelled, Err: ctx.Err()}
 	} else {

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"sync"
 
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
@@ -19,7 +20,7 @@ type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
 	Self    replication.NodeID
-	Site    Site
+	Site    timeline.Site
 	Peers   rpc.Peers[replication.NodeID]
 	Alive   func(replication.NodeID) bool // whether a node is this one or connected to it
 	Open    func(context.Context, state.Location) (Store, error)

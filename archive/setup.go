@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
@@ -58,32 +59,43 @@ func (s *Service) Set(ctx context.Context, to state.Location, force bool) error 
 			return err
 		}
 	}
+	return s.use(ctx, to, created, force)
+}
+
+// use makes a location the current one that the catalog has introduced. A move begins a timeline, so that any copy or
+// recovery from before it finds that the history has gone on.
+func (s *Service) use(ctx context.Context, to state.Location, created, force bool) error {
+	c, o := s.cfg.Catalog, s.Ownership
 	introduced := c.Snapshot()
-	if created {
-		s.Ownership.acquire(ctx, s.Ownership.tenure(to, introduced.Archive().Disputes), fullTitle)
-	}
+	a := introduced.Archive()
 	saved := func(ctx context.Context, n replication.NodeID) error {
 		return c.AwaitSavedOn(ctx, n, introduced.Version())
 	}
 	if err := s.onAllNodes(ctx, introduced, saved); err != nil {
 		return err
 	}
-	if !created && to.ID != a.Current && a.Contested > 0 && a.Rival == "" { // it may be one that was contested under another id
-		if _, err := c.Propose(ctx, "alter", &state.ArchiveChanged{Action: state.Contest, Location: to}); err != nil {
+	if to.ID != a.Current && introduced.MayBeginTimeline() {
+		if err := untilUnchanged(ctx, func() error { return o.Begin(ctx, c.Snapshot().Archive().Timelines.Current()) }); err != nil {
 			return err
 		}
 	}
-	if from, ok := a.Location(a.Current); ok && from != to && !force && !recovering { // a recovery has yet to read the notes
-		if err := s.noteMove(ctx, from, to); err != nil {
+	if created {
+		o.acquire(ctx, o.tenure(to, a.Disputes), title{Standing: timeline.Owned, Begun: o.begun.Load(), Alone: true})
+		_ = o.Look(ctx, to) // otherwise the node's job does it
+	} else if to.ID != a.Current && a.Contested > 0 && a.Rival == "" { // it may be one that was contested under another id
+		if err := s.propose(ctx, state.ArchiveChanged{Action: state.Contest, Location: to}); err != nil {
+			return err
+		}
+	}
+	if _, recovering := introduced.AwaitsRemaining(); to.ID != a.Current && !recovering { // a recovery has yet to read the notes
+		if err := s.noteMove(ctx, to, force); err != nil {
 			return s.unusable(ctx, s.cfg.Self, err)
 		}
 	}
-	use := &state.ArchiveChanged{Action: state.UseLocation, Location: to}
 	if force {
-		use.Action = state.ForceLocation
+		return s.propose(ctx, state.ArchiveChanged{Action: state.ForceLocation, Location: to})
 	}
-	_, err = c.Propose(ctx, "alter", use)
-	return err
+	return s.propose(ctx, state.ArchiveChanged{Action: state.UseLocation, Location: to})
 }
 
 // checkNotBlank keeps a recovery from taking an empty mount point for the location that it waits for (A6).
@@ -95,7 +107,7 @@ func (s *Service) checkNotBlank(ctx context.Context, at state.Location) error {
 	if err != nil {
 		return s.unusable(ctx, s.cfg.Self, err)
 	}
-	blank, err := root.IsBlank(limited)
+	blank, err := root.isBlank(limited)
 	switch {
 	case err != nil:
 		return s.unusable(ctx, s.cfg.Self, err)
@@ -108,19 +120,23 @@ func (s *Service) checkNotBlank(ctx context.Context, at state.Location) error {
 
 // Reset leaves the cluster without an archive, unless a stream needs it. It deletes no object.
 func (s *Service) Reset(ctx context.Context) error {
-	return s.change(ctx, &state.ArchiveChanged{Action: state.RemoveArchive})
+	return s.change(ctx, state.ArchiveChanged{Action: state.RemoveArchive})
 }
 
 // SetDeleteAfter sets how long objects stay after a trim or a drop; 0 is the default.
 func (s *Service) SetDeleteAfter(ctx context.Context, d time.Duration) error {
-	return s.change(ctx, &state.ArchiveChanged{Action: state.SetDeleteAfter, DeleteAfter: d})
+	return s.change(ctx, state.ArchiveChanged{Action: state.SetDeleteAfter, DeleteAfter: d})
 }
 
-func (s *Service) change(ctx context.Context, ch *state.ArchiveChanged) error {
+func (s *Service) change(ctx context.Context, ch state.ArchiveChanged) error {
 	if _, err := s.freshCatalog(ctx); err != nil {
 		return err
 	}
-	_, err := s.cfg.Catalog.Propose(ctx, "alter", ch)
+	return s.propose(ctx, ch)
+}
+
+func (s *Service) propose(ctx context.Context, ch state.ArchiveChanged) error {
+	_, err := s.cfg.Catalog.Propose(ctx, "alter", &ch)
 	return err
 }
 
@@ -179,12 +195,12 @@ func (s *Service) create(ctx context.Context, root Root, a *state.Archive, at st
 		isNew, err = root.isUnused(ctx)
 	}
 	if err == nil && isNew { // before the marker, so that no archive is without an owner
-		err = root.register(ctx, s.cfg.Self, registration{s.cfg.Site, true})
+		err = root.register(ctx, s.cfg.Self, timeline.Registration{Site: s.cfg.Site, Confirmed: true})
 	}
 	if err != nil {
 		return false, err
 	}
-	return isNew, root.mark(ctx)
+	return isNew, root.mark(ctx, s.cfg.Catalog.Snapshot().ClusterVersion())
 }
 
 func (s *Service) serveProbe(ctx context.Context, req probeRequest) verdict {

@@ -10,37 +10,10 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
-
-// Site is where a node runs. A copy of a node has all that the original has stored, so only its site can tell them
-// apart (A8). Both texts are only compared, and an empty one equals nothing.
-type Site struct {
-	// Home names the node's address and its data directory. It survives a reboot, but a cloned machine in a network
-	// of its own has the same.
-	Home string
-	// Mount names the directory as the running kernel knows it. No copy has the same, but a reboot changes it.
-	Mount string
-}
-
-// registration is the file in which a node of the cluster that uses an archive leaves its site.
-type registration struct {
-	Site
-	Confirmed bool // the location was Owned, not only Unconfirmed
-}
-
-// grants returns what a node at a site may conclude from its own registration.
-func (r registration) grants(here Site) Standing {
-	home, mount := r.Home != "" && r.Home == here.Home, r.Mount != "" && r.Mount == here.Mount
-	switch {
-	case home && mount && r.Confirmed:
-		return Owned
-	case home || mount:
-		return Unconfirmed
-	}
-	return Foreign
-}
 
 func (r Root) sites() string { return r.Cluster + "/sites/" }
 
@@ -49,15 +22,15 @@ func (r Root) sitePath(n replication.NodeID) string {
 }
 
 // registration returns that of a node; the zero value if it is missing or damaged.
-func (r Root) registration(ctx context.Context, n replication.NodeID) (found registration, err error) {
+func (r Root) registration(ctx context.Context, n replication.NodeID) (found timeline.Registration, err error) {
 	data, err := r.Store.Get(ctx, r.sitePath(n))
 	if errors.Is(err, fs.ErrNotExist) || err == nil && json.Unmarshal(data, &found) != nil {
-		return registration{}, nil
+		return timeline.Registration{}, nil
 	}
 	return found, err
 }
 
-func (r Root) register(ctx context.Context, n replication.NodeID, own registration) error {
+func (r Root) register(ctx context.Context, n replication.NodeID, own timeline.Registration) error {
 	data, _ := json.Marshal(own) // it has only plain fields
 	return r.Store.Put(ctx, r.sitePath(n), append(data, '\n'))
 }
@@ -85,16 +58,4 @@ func (r Root) UnregisterExcept(ctx context.Context, keep ...replication.NodeID) 
 		}
 	}
 	return nil
-}
-
-// Unconfirmed reports whether the cluster that has used the archive last may have been a clone. Such a cluster leaves no
-// note of its drops, or of a move to another location.
-func (r Root) Unconfirmed(ctx context.Context) (bool, error) {
-	nodes, err := r.registered(ctx)
-	for _, n := range nodes {
-		if found, err := r.registration(ctx, n); err != nil || !found.Confirmed {
-			return err == nil, err
-		}
-	}
-	return false, err
 }

@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"strings"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -35,19 +36,19 @@ type Store interface {
 //	archive.json                           the format, and the cluster
 //	CLUSTER/pages/STREAM/PAGE              see pages.go
 //	CLUSTER/entries/STREAM/OBJECT          see package object
-//	CLUSTER/records/STREAM/REVISION-SUM    see Record, and Records for the marks beside it
-//	CLUSTER/signatures/NUMBER              see Signature
-//	CLUSTER/sites/NODE                     see Site
+//	CLUSTER/records/STREAM/RECORD          see Record and recordFile
+//	CLUSTER/timelines/TIMELINE.…           see package timeline
+//	CLUSTER/sites/NODE                     see timeline.Registration
 //	CLUSTER/probes/…                       only during ALTER CLUSTER
 type Root struct {
 	Store   Store
 	Cluster string
 }
 
-const (
-	markerName = "archive.json"
-	format     = 1
-)
+const markerName = "archive.json"
+
+// The formats of an archive. Release 0.4 refuses the second, since it would restore only timeline 0.
+const formatFirst, formatTimelines = 1, 2
 
 type marker struct {
 	Format  int
@@ -56,27 +57,37 @@ type marker struct {
 
 // OpenRoot returns the archive in a store. The error is fs.ErrNotExist if there is none.
 func OpenRoot(ctx context.Context, store Store) (Root, error) {
+	m, err := readMarker(ctx, store)
+	return Root{store, m.Cluster}, err
+}
+
+func readMarker(ctx context.Context, store Store) (m marker, err error) {
 	data, err := store.Get(ctx, markerName)
 	if err != nil {
-		return Root{}, err
+		return m, err
 	}
-	var m marker
-	if json.Unmarshal(data, &m) != nil || m.Format != format || m.Cluster == "" || strings.ContainsAny(m.Cluster, "./") {
-		return Root{}, fmt.Errorf("%s is damaged, or is from a newer release", Root{Store: store}.Address(markerName))
+	known := json.Unmarshal(data, &m) == nil && (m.Format == formatFirst || m.Format == formatTimelines)
+	if !known || m.Cluster == "" || strings.ContainsAny(m.Cluster, "./") {
+		return marker{}, fmt.Errorf("%s is damaged, or is from a newer release", Root{Store: store}.Address(markerName))
 	}
-	return Root{store, m.Cluster}, nil
+	return m, nil
 }
 
 // Check returns an error unless the store has this archive. A directory that is not mounted would look like an empty one.
 func (r Root) Check(ctx context.Context) error {
-	found, err := OpenRoot(ctx, r.Store)
+	_, err := r.checkedMarker(ctx)
+	return err
+}
+
+func (r Root) checkedMarker(ctx context.Context) (marker, error) {
+	found, err := readMarker(ctx, r.Store)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		return fmt.Errorf("the archive is not mounted, or its files were removed: %w", err)
+		err = fmt.Errorf("the archive is not mounted, or its files were removed: %w", err)
 	case err == nil && found.Cluster != r.Cluster:
-		return fmt.Errorf("%s is the archive of another cluster, %s", r.Store, found.Cluster)
+		err = fmt.Errorf("%s is the archive of another cluster, %s", r.Store, found.Cluster)
 	}
-	return err
+	return found, err
 }
 
 // whileMounted calls read between two Checks. It is for reads that show the archive to have something: a node may have written
@@ -94,28 +105,39 @@ func (r Root) isUnused(ctx context.Context) (bool, error) {
 	if err := r.Check(ctx); !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}
-	return r.IsBlank(ctx)
+	return r.isBlank(ctx)
 }
 
-// IsBlank reports whether the location has no trace of the cluster, whether or not it has the marker.
-func (r Root) IsBlank(ctx context.Context) (bool, error) {
+// isBlank reports whether the location has no trace of the cluster, whether or not it has the marker.
+func (r Root) isBlank(ctx context.Context) (bool, error) {
 	nodes, err := r.registered(ctx)
 	if err != nil || nodes != nil {
 		return false, err
 	}
-	signatures, err := r.Signatures(ctx)
-	if err != nil || signatures != nil {
-		return false, err
-	}
-	records, err := r.AllRecords(ctx)
+	records, err := r.allRecords(ctx)
 	return len(records) == 0, err
 }
 
 // mark writes the marker, unless it exists.
-func (r Root) mark(ctx context.Context) error {
+func (r Root) mark(ctx context.Context, version state.ClusterVersion) error {
 	if err := r.Check(ctx); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
+	if version < state.Version8 {
+		return r.putMarker(ctx, formatFirst)
+	}
+	return r.putMarker(ctx, formatTimelines)
+}
+
+// raiseFormat prepares the archive for timelines.
+func (r Root) raiseFormat(ctx context.Context, found marker) error {
+	if found.Format == formatTimelines {
+		return nil
+	}
+	return r.putMarker(ctx, formatTimelines)
+}
+
+func (r Root) putMarker(ctx context.Context, format int) error {
 	data, _ := json.Marshal(marker{format, r.Cluster}) // it has only plain fields
 	return r.Store.Put(ctx, markerName, data)
 }

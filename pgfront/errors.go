@@ -131,7 +131,8 @@ var conditions = map[engine.Kind]condition{
 	engine.KindRisen: {pgerrcode.SerializationFailure, says("the term of stream %s has risen since it was returned", described.name),
 		nil, says("The append was not made. Repeat the transaction.")},
 	engine.KindDiskFull: {pgerrcode.DiskFull, says("the disks of a majority of the replicas of stream %s are full", described.name),
-		described.disks, says("Nothing was appended. TRIM STREAM and DROP STREAM give back space; once there is enough, appends work again.")},
+		described.disks, says("Nothing was appended. TRIM STREAM and DROP STREAM give back space; once there is enough, appends work again. " +
+			"Both delete archived entries too, which a lower local_bytes does not.")},
 	engine.KindCancelled:    {pgerrcode.QueryCanceled, says("canceling statement due to user request"), nil, nil},
 	engine.KindShuttingDown: {pgerrcode.AdminShutdown, says("the node is shutting down"), nil, says("Connect to another node.")},
 	engine.KindCorrupt: {pgerrcode.DataCorrupted, described.corrupt,

@@ -106,6 +106,7 @@ func trimStream(
 			WithHint("Repeat the statement when walle.replicas shows no missing entries and no lag."))
 	}
 	if err == nil {
+		admin.NoticeArchivedDeleted(adminSession{s}, desc, replication.EntryID(first))
 		admin.WarnLostConsumers(ctx, adminSession{s}, desc, before.First, replication.EntryID(first))
 	}
 	if err == nil && replication.EntryID(first) > max(before.First, 1) {

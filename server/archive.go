@@ -11,6 +11,7 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/place"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine/store/datadir"
 	"github.com/walle-log/walle/internal/fileid"
@@ -29,7 +30,7 @@ func (s *server) openArchive() {
 
 // site identifies the data directory by its lock file, which the store never replaces. The directory itself would stay
 // the same if its files were swapped for copies.
-func (s *server) site() (site archive.Site) {
+func (s *server) site() (site timeline.Site) {
 	dir, err := filepath.Abs(s.cfg.Data)
 	if err != nil {
 		dir = s.cfg.Data

@@ -38,4 +38,25 @@ func TestArchiveOfCopy(t *testing.T) {
 		noError(t, os.Rename(data+"-original", data))
 	})
 	waitFor(t, conn, "foreign", ownership)
+	wantTold(t, conn, "ADOPT ARCHIVE", "^55006 .*timeline .*ADOPT ARCHIVE FORCE")
+	mustExec(t, conn, "ADOPT ARCHIVE FORCE")
+	wantColumn(t, conn, ownership, "owned")
+}
+
+// TestArchiveOutlivesReplica follows the hint for a lost node that had the only replica of an archived stream.
+func TestArchiveOutlivesReplica(t *testing.T) {
+	t.Parallel()
+	const recoverIt = "ALTER STREAM logs RECOVER FROM ARCHIVE"
+	c := cluster(t, 3)
+	conn := connect(t, c.DSN(1))
+	waitFor(t, conn, "3", "SELECT count(*)::text FROM walle.nodes WHERE alive AND cluster_version >= 8")
+	mustExec(t, conn, "ALTER CLUSTER SET (archive = '"+t.TempDir()+"')",
+		"CREATE STREAM logs (n int) WITH (members = '{n3}', lease = '1s', max_lease = '1s', local_retention = '1ms')",
+		"CLAIM STREAM logs", "INSERT INTO logs VALUES (1), (2)", "RELEASE STREAM logs")
+	waitFor(t, conn, "3", "SELECT first::text FROM walle.replicas WHERE stream = 'logs'")
+	noError(t, c.Act(t.Context(), 3, "kill"))
+	waitFor(t, conn, "false", "SELECT alive::text FROM walle.nodes WHERE name = 'n3'")
+	wantTold(t, conn, "DROP NODE n3 FORCE", "^55006 .*archived entries, such as 1 to 2 .*"+recoverIt)
+	mustExec(t, conn, recoverIt, "DROP NODE n3 FORCE", "CLAIM STREAM logs", "INSERT INTO logs VALUES (3)")
+	wantColumn(t, conn, "SELECT n FROM logs WHERE n = entry_id", "1 2 3")
 }

@@ -24,6 +24,7 @@ type Archived struct {
 	// Floor is Last at the stream's last recovery. The stream has gone on after it (A6), and its survivors as Join says.
 	Floor engine.Mark
 	Join  engine.Join
+	Lost  LostRanges
 }
 
 // Extent is the archived entries First..Last; none if First is above Last.
@@ -71,10 +72,11 @@ type StreamArchived struct {
 type ArchiveStep uint8
 
 const (
-	ArchiveExtended ArchiveStep = iota + 1 // verified objects at Location have Extent, and follow the object Prev
-	ArchiveTrimmed                         // the entries below First are trimmed
-	ArchiveRecorded                        // the record of Revision is at Location, and its objects have Bytes
-	ArchiveCopied                          // verified objects at Location have the entries First..Last.ID as well
+	ArchiveExtended  ArchiveStep = iota + 1 // verified objects at Location have Extent, and follow the object Prev
+	ArchiveTrimmed                          // the entries below First are trimmed
+	ArchiveRecorded                         // the record of Revision is at Location, and its objects have Bytes
+	ArchiveCopied                           // verified objects at Location have the entries First..Last.ID as well
+	ArchiveAbandoned                        // the entries First..Last.ID are lost for good; it needs Version8
 )
 
 func (f *Fold) archiveStream(e *replication.Entry, c *StreamArchived) Outcome {
@@ -92,8 +94,12 @@ func (f *Fold) archiveStream(e *replication.Entry, c *StreamArchived) Outcome {
 			a.First = max(a.First, c.First)
 		}
 		a.Last, a.Head, a.Location, a.Revision = c.Last, c.Head, c.Location, f.revisionAfter(a.Revision)
+		f.now.archive.Timelines.advance(a.Revision) // spares the record an entry of its own
+	case ArchiveAbandoned:
+		a.Lost = a.Lost.with(LostRange{c.First, c.Last.ID})
 	case ArchiveTrimmed:
 		a.First, a.Revision = max(a.First, c.First), f.revisionAfter(a.Revision)
+		a.Lost = a.Lost.where(func(r LostRange) bool { return r.Last >= a.First })
 		f.noteGarbage(e, d.ID, a.First)
 	case ArchiveRecorded:
 		a.Recorded, a.RecordedAt, a.Bytes = c.Revision, c.Location, c.Bytes
@@ -120,7 +126,7 @@ func (s *Snapshot) admits(d Desc, c *StreamArchived) bool {
 	case ArchiveCopied:
 		return c.Location == s.archive.Current && c.First <= a.NextToCopy(c.Location)
 	}
-	return c.Step == ArchiveTrimmed
+	return c.Step == ArchiveTrimmed || c.Step == ArchiveAbandoned
 }
 
 // NextToCopy returns the first entry that is not known to be at the location to which the archive moves.
@@ -136,7 +142,9 @@ func (s *Snapshot) Revision() uint64 { return uint64(s.unseen) + uint64(s.versio
 
 // revisionAfter returns the next revision of a stream's record. The last one may be from a history of the catalog that
 // a recovery has abandoned.
-func (f *Fold) revisionAfter(last uint64) uint64 { return max(f.now.Revision(), last+1) }
+func (f *Fold) revisionAfter(last uint64) uint64 {
+	return max(f.now.Revision(), last+1, f.now.archive.Timelines.Reach+1)
+}
 
 // revise has a stream's record written again, if it is archived or has ever been.
 func (f *Fold) revise(d *Desc) {
@@ -168,6 +176,9 @@ func (c *coder) archived(a *Archived) {
 	uvarint(c, &a.CopiedTo)
 	c.mark(&a.Floor)
 	c.join(&a.Join)
+	if c.as >= Version8 {
+		c.lostRanges(&a.Lost)
+	}
 }
 
 func (c *coder) extent(x *Extent) {

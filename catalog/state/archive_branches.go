@@ -2,8 +2,8 @@ package state
 
 import "slices"
 
-// Branches tell the records of a copy of a cluster from those of its original (A9). A cluster that may be a copy commits a
-// random number after its start, and all its later records list that number.
+// Branches tell the records of a copy of a cluster from those of its original, within timeline 0. In release 0.4, a
+// cluster that may be a copy commits a random number after its start, and all its later records list that number.
 type Branches struct {
 	List []Branch // the oldest first
 	// Committed is the last number that was added twice. A recovery may commit an entry that only its survivor had, and
@@ -31,16 +31,6 @@ func (b Branches) Numbers() (numbers []uint64) {
 		numbers = append(numbers, branch.Number)
 	}
 	return numbers
-}
-
-// Before returns the branches that the catalog had before a revision.
-func (b Branches) Before(revision uint64) Branches {
-	for i, branch := range slices.Backward(b.List) {
-		if branch.Since < revision {
-			return Branches{b.List[:i+1], branch.Number}
-		}
-	}
-	return Branches{}
 }
 
 // MayLeadTo reports whether a catalog with these branches can have the given Numbers later.

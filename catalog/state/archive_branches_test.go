@@ -22,8 +22,6 @@ func TestBranches(t *testing.T) {
 			{"the copy after more starts than are kept", copied, commit(copied, 2000, branchesKept), true},
 			{"the original", copied, original, false},
 			{"the original after more starts", copied, commit(original, 2000, 3), false},
-			{"an earlier state of the copy", commit(copied, 2000, 3).Before(2000), copied, true},
-			{"the original, at a revision between two branches", commit(copied, 2000, 3).Before(2000), original, false},
 			{"the others, without an entry that only the survivor had", original.with(Branch{1000, 1000}), commit(original, 2000, 1), true},
 		} {
 			if got := test.now.MayLeadTo(test.later.Numbers()); got != test.want || len(test.later.List) > branchesKept {

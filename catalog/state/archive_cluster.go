@@ -17,17 +17,18 @@ type Archive struct {
 	Newest LocationID
 	// DeleteAfter is how long objects stay after a trim or a drop; 0 is DeleteAfterDefault.
 	DeleteAfter time.Duration
-	// Signatures are the last random numbers that this cluster has left in the archive. Rival is the address of a
-	// signature or a record there that another history of the cluster has written (A7).
-	Signatures []uint64
-	Rival      string
-	// Signed is the last location for which a signature was made; 0 after a recovery, which may have lost some.
-	Signed LocationID
+	Timelines   Timelines
+	// Rival names what another history of the cluster has written to the archive, until an operator settles that (A8).
+	Rival string
 	// Contested is the last location that has or may have had a rival. It may have objects of the other history, and
-	// so may the earlier ones. Disputes counts how often one has begun.
+	// so may the earlier ones.
 	Contested LocationID
-	Disputes  uint64
-	Branches  Branches
+
+	// Nodes of release 0.4 tell histories apart by these. They are kept up to date for a node that goes back to it.
+	Signatures []uint64
+	Signed     LocationID
+	Disputes   uint64
+	Branches   Branches
 }
 
 // LocationID numbers the locations of a cluster's archive, from 1.
@@ -44,7 +45,7 @@ const (
 	DeleteAfterDefault = 24 * time.Hour
 	// LocationsMax limits how often an archive can be moved again before a move has ended.
 	LocationsMax = 16
-	// signaturesKept is how many signatures a cluster recognizes as its own.
+	// signaturesKept limits Archive.Signatures.
 	signaturesKept = 32
 )
 
@@ -105,6 +106,9 @@ type ArchiveChanged struct {
 	DeleteAfter time.Duration
 	Signature   uint64 // or the number of a branch
 	Rival       string
+	Timeline    Timeline // the current one, unless it is proposed
+	Revision    uint64
+	Missed      Missed
 }
 
 // ArchiveAction says what to do, and which fields of an ArchiveChanged count. The numbers are part of the format.
@@ -117,10 +121,18 @@ const (
 	RetireLocations                            // forget the earlier locations, once all streams have left them
 	RemoveArchive                              // forget all locations, if no stream needs one
 	SetDeleteAfter
-	AddSignature // for Location and the earlier ones
+	AddSignature // only by release 0.4
 	SetRival     // at Location, or nowhere
 	Contest      // Location may have objects of a clone
-	AddBranch
+	AddBranch    // only by release 0.4
+
+	// These need Version8.
+	ProposeTimeline // add Timeline, if its Parent is the current one
+	BeginTimeline
+	AdoptTimeline      // BeginTimeline, for an operator who has settled all rivalry
+	AdvanceTimeline    // let the records up to Revision be written
+	FollowTimeline     // a recovery that has read all locations up to Location goes on with Missed
+	ContradictTimeline // see Timelines.Contradicted
 )
 
 func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
@@ -131,15 +143,24 @@ func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
 	switch c.Action {
 	case IntroduceLocation:
 		a.Locations, a.Newest = append(slices.Clip(a.Locations), c.Location), c.Location.ID
+		if _, recovering := f.now.AwaitsRemaining(); recovering && a.Timelines.Missed.Choice == Evident {
+			a.Timelines.Missed = Missed{} // the new location may have later timelines
+		}
 	case UseLocation:
 		a.Current = c.Location.ID
 	case ForceLocation:
 		if a.Contested >= a.Locations[0].ID { // it has the same objects, or a copy of them
 			a.Contested = c.Location.ID
 		}
+		if a.Timelines.Current() != 0 { // the nodes find the rival again if it is there too
+			a.Rival = ""
+		}
 		a.Current, a.Locations = c.Location.ID, []Location{c.Location}
 	case RetireLocations:
 		a.Locations = slices.DeleteFunc(slices.Clone(a.Locations), func(l Location) bool { return l.ID < a.Current })
+		if a.Timelines.Current() != 0 && !a.Disputed(a.Current) {
+			a.Rival = ""
+		}
 	case RemoveArchive:
 		a.Current, a.Locations, a.Rival = 0, nil, ""
 		f.now.garbage.Clear()
@@ -149,19 +170,38 @@ func (f *Fold) changeArchive(c *ArchiveChanged) Outcome {
 		a.Signatures = append([]uint64{c.Signature}, a.Signatures[:min(len(a.Signatures), signaturesKept-1)]...)
 		a.Signed = max(a.Signed, c.Location.ID)
 	case SetRival:
-		if c.Rival != "" && !a.Disputed(c.Location.ID) {
-			a.Contested, a.Disputes = max(a.Contested, c.Location.ID), a.Disputes+1
-		}
-		a.Rival = c.Rival
-		if c.Rival == "" {
-			f.reviseContested()
-		}
+		f.setRival(c.Location.ID, c.Rival)
 	case Contest:
 		f.contest(c.Location.ID)
 	case AddBranch:
 		a.Branches = a.Branches.with(Branch{c.Signature, f.now.Revision()})
+	case ProposeTimeline:
+		f.proposeTimeline(c.Timeline)
+	case BeginTimeline:
+		a.Timelines.Phase = TimelineBegun
+	case AdoptTimeline:
+		a.Timelines.Phase, a.Rival = TimelineBegun, ""
+	case AdvanceTimeline:
+		a.Timelines.advance(max(c.Revision, f.now.Revision()))
+	case FollowTimeline:
+		a.Timelines.Missed = c.Missed
+	case ContradictTimeline:
+		a.Timelines.Contradicted = a.Timelines.Phase == TimelineEnded
 	}
 	return Outcome{}
+}
+
+// setRival has the records written again, since the rival may have replaced them. Timeline 0 shares their names with
+// its rival, and so waits until that is gone.
+func (f *Fold) setRival(at LocationID, rival string) {
+	a := &f.now.archive
+	if rival != "" && !a.Disputed(at) {
+		a.Contested, a.Disputes = max(a.Contested, at), a.Disputes+1
+	}
+	a.Rival = rival
+	if rival == "" || a.Timelines.Current() != 0 {
+		f.reviseContested()
+	}
 }
 
 // contest notes that a location may have objects of another history.
@@ -193,7 +233,9 @@ func (s *Snapshot) checkArchiveChange(c *ArchiveChanged) error {
 	case RetireLocations:
 		follows = s.Unmoved() == 0 && s.recovering.Len() == 0
 	case SetRival:
-		follows = c.Rival == "" || slices.Contains(a.Locations, c.Location)
+		follows = (c.Rival == "" || slices.Contains(a.Locations, c.Location)) && c.Timeline.ID == a.Timelines.Current()
+	case ProposeTimeline, BeginTimeline, AdoptTimeline, AdvanceTimeline, FollowTimeline:
+		follows = s.admitsTimeline(c)
 	case AddBranch: // the records that a recovery has yet to read lack the number
 		_, recovering := s.AwaitsRemaining()
 		follows = !recovering
@@ -213,7 +255,7 @@ func (s *Snapshot) checkArchiveUnused() error {
 	for d := range s.Archived() {
 		if d.Archives() || !d.Archived.Empty() {
 			return Invalid(fmt.Sprintf("Stream %q uses the archive.", d.Name),
-				"Reset local_retention and local_bytes of each stream, and trim its archived entries. Or set another archive to move them.")
+				"Set another archive to move the entries. Or reset local_retention and local_bytes of each stream, and delete its archived entries with TRIM STREAM.")
 		}
 	}
 	return nil
@@ -239,6 +281,11 @@ func (ch *ArchiveChanged) format(c *coder) {
 	uvarint(c, &ch.DeleteAfter)
 	fixed64(c, &ch.Signature)
 	c.string(&ch.Rival)
+	if c.as >= Version8 {
+		c.timeline(&ch.Timeline)
+		uvarint(c, &ch.Revision)
+		c.missed(&ch.Missed)
+	}
 }
 
 func (c *coder) archive(a *Archive) {
@@ -252,6 +299,9 @@ func (c *coder) archive(a *Archive) {
 	uvarint(c, &a.Contested)
 	uvarint(c, &a.Disputes)
 	c.branches(&a.Branches)
+	if c.as >= Version8 {
+		c.timelines(&a.Timelines)
+	}
 }
 
 func (c *coder) location(l *Location) {

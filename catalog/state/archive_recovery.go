@@ -111,6 +111,7 @@ func (f *Fold) resumeArchive(d *Desc, c *StreamResumed) {
 	a := d.Archived
 	a.Floor, a.First = a.Last, min(a.First, max(a.Last.ID, c.Kept)+1)
 	a.Join = c.Join
+	a.Lost = a.Lost.where(func(r LostRange) bool { return r.Last <= a.Last.ID }) // later ids may be issued again
 	f.limitGarbage(d.ID, a.First)
 	if c.Recorded != nil && c.Recorded.Contested {
 		f.contest(c.Recorded.Location)

@@ -41,6 +41,7 @@ func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 	survivor.Newest = max(survivor.Newest, written) // it has written this, and its announcement may be lost
 	f.putNode(survivor)
 	f.now.unseen += RecoveryGap
+	f.now.archive.Timelines.end()
 	if f.now.archive.Rival == "" {
 		f.now.archive.Signed = 0
 	}

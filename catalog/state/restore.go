@@ -127,7 +127,7 @@ func (s *Snapshot) RestoreLocation() (Location, error) {
 	switch {
 	case !ok:
 		return at, Invalid("The cluster has no archive.", "Set one with ALTER CLUSTER SET (archive = 's3://bucket/prefix').")
-	case s.archive.Disputed(at.ID):
+	case s.archive.Disputed(at.ID) && s.archive.Timelines.Current() == 0:
 		return at, Invalid("A copy or an abandoned history of this cluster has used its archive.",
 			"walle.health says what to do. Until then, restore with --to-archive=false.")
 	}

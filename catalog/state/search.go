@@ -21,12 +21,6 @@ func (f *Fold) searched(c *NodeSearched) Outcome {
 // SkippedIDs is how many ids of streams were left out by recoveries of the catalog. It identifies the last one.
 func (s *Snapshot) SkippedIDs() replication.StreamID { return s.unseen }
 
-// Skipped reports whether the last recovery of the catalog has left out an id, because its survivor did not know
-// whether that was issued.
-func (s *Snapshot) Skipped(id replication.StreamID) bool {
-	return id <= s.lastLost && s.lastLost-id < RecoveryGap
-}
-
 // Unsearched lists the nodes that have not searched their disks since the last recovery of the catalog. The caller
 // must not change it.
 func (s *Snapshot) Unsearched() []replication.NodeID { return s.unsearched }

@@ -32,7 +32,7 @@ const (
 	Version6 ClusterVersion = 6
 	// Version7 adds unique keys, conditions on appends to shared streams, skips of replication slots, and the archive.
 	Version7 ClusterVersion = 7
-	// Version8 adds changes of columns, the option retries, and named writers of shared streams.
+	// Version8 adds changes of columns, timelines of the archive, the option retries, and named writers of shared streams.
 	Version8 ClusterVersion = 8
 	// VersionNewest is the newest version that this program supports.
 	VersionNewest = Version8

@@ -45,13 +45,12 @@ type Scale struct {
 
 // Intervals, in ticks.
 const (
-	idleTicks    = 8              // at most between two visits
-	standbyTicks = 60             // without a change of a stream, before its other members visit it too
-	checkTicks   = 15             // between two requests that show whether the store can be reached
-	answerTicks  = 3 * checkTicks // for which a signature has to go unanswered
-	doubtTicks   = 5              // before a node reports its standing: the others may know better
-	signTicks    = 600            // at most between two signatures
-	scrubTicks   = 3600           // between two scrubs of a stream
+	idleTicks    = 8    // at most between two visits
+	standbyTicks = 60   // without a change of a stream, before its other members visit it too
+	checkTicks   = 15   // between two requests that show whether the store can be reached
+	doubtTicks   = 5    // for which a node waits for others that may know better
+	roundTicks   = 60   // at most for a round of deletions
+	scrubTicks   = 3600 // between two scrubs of a stream
 )
 
 const (
@@ -85,12 +84,12 @@ func (a *Archiver) Run(ctx context.Context) {
 	var running sync.WaitGroup
 	running.Go(func() { a.visitStreams(ctx) })
 	running.Go(func() { a.every(ctx, 1, a.cfg.Archive.ResolveAll) })
-	running.Go(func() { a.every(ctx, 1, a.cfg.Archive.Ownership.Learn) })
-	running.Go(func() { a.every(ctx, 1, (&registrar{Archiver: a}).turn) })
-	running.Go(func() { a.every(ctx, 1, (&brancher{Archiver: a}).turn) })
-	running.Go(func() { a.every(ctx, 1, (&signer{Archiver: a}).turn) })
+	running.Go(func() { a.every(ctx, 1, a.beginTimeline) })
+	running.Go(func() { a.every(ctx, 1, a.newKeeper().turn) })
 	running.Go(func() { a.every(ctx, checkTicks, a.checkStore) })
-	running.Go(func() { a.every(ctx, 1, (&sweeper{Archiver: a, marked: make(map[replication.StreamID]bool)}).turn) })
+	running.Go(func() {
+		a.every(ctx, 1, (&sweeper{Archiver: a, marked: make(map[replication.StreamID]state.Cut)}).turn)
+	})
 	running.Wait()
 }
 
@@ -176,8 +175,6 @@ type schedule struct {
 	pause   backoff.Delay
 	scrub   time.Time
 	helping bool // the last visit found work
-	// firstRecord is the revision of the first unconfirmed record that this process has written.
-	firstRecord uint64
 
 	attempt   attempt       // the last upload
 	leftovers []object.Name // see leftovers.go

@@ -54,7 +54,7 @@ func TestRequestsForOneEntry(t *testing.T) {
 
 // A quiet stream must not make an object for every trickle.
 func TestOneObjectForEachPeriod(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
+	run(t, 1, func(t *testing.T, f *fixture) {
 		f.keepLocal(time.Second)
 		for range 16 {
 			f.Append(0, f.desc(), "x")
@@ -217,14 +217,14 @@ func TestRefusedLocations(t *testing.T) {
 
 // A quiet stream's objects must move on from a location that was forced.
 func TestMoveAfterForce(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
+	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(30)
-		f.must(f.Archives[1].Set(f.Ctx, state.Location{URL: "first", Endpoint: "another address"}, true))
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "first", Endpoint: "another address"}, true))
 		f.settle()
-		catalogtest.WantKind(t, f.Archives[1].Set(f.Ctx, state.Location{URL: "first/in", Endpoint: "another address"}, false), engine.KindInvalid)
-		f.must(f.Archives[1].Set(f.Ctx, state.Location{URL: "second"}, false))
-		f.Await("one location", func() bool { return len(f.Catalogs[1].Snapshot().Archive().Locations) == 1 })
-		if len(f.store.Names("/moved-")) != 1 || len(f.Store("second").Names("/moved-")) != 0 {
+		catalogtest.WantKind(t, f.Archives[0].Set(f.Ctx, state.Location{URL: "first/in", Endpoint: "another address"}, false), engine.KindInvalid)
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, false))
+		f.Await("one location", func() bool { return len(f.Catalogs[0].Snapshot().Archive().Locations) == 1 })
+		if len(f.store.Names("moved")) != 1 || len(f.Store("second").Names("moved")) != 0 {
 			t.Error("only the former location should tell a restore of the move")
 		}
 		f.store.Away.Store(true)

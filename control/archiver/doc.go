@@ -15,8 +15,7 @@
 //	pace.go      limits how often small objects are written
 //	leftovers.go deletes the objects of failed uploads
 //	scrub.go     looks for missing and damaged objects, and writes them again while the members have their entries
-//	register.go  each node compares its site with the one that the archive has (A8)
-//	sign.go      the catalog's members make sure that no copy of the cluster uses the archive (A7)
-//	branch.go    they also tell the history of a copy from the original's (A9)
+//	lost.go      goes on behind entries that an operator has abandoned
+//	keeper.go    begins a timeline, and finds out what the cluster may do in the archive (A7, A8)
 //	sweep.go     one node deletes the objects of trims and drops (A3)
 package archiver

@@ -17,7 +17,8 @@ import (
 // evict deletes archived entries from the members, whole objects at a time (A2). The limits need no majority and no
 // agreed clock, because the entries stay in the stream.
 func (v *visit) evict(ctx context.Context) error {
-	st, both := v.stream, v.alsoLocal()
+	st := v.stream
+	both, urgent := v.beforeLost(v.alsoLocal())
 	if both.First > both.Last || !v.isRecorded() || !st.Archives() && both.First > st.Archived.Floor.ID {
 		return nil
 	}
@@ -25,14 +26,14 @@ func (v *visit) evict(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	due, err := v.dueObjects(m.Within(both))
+	due, err := v.dueObjects(m.Within(both), urgent)
 	switch holes := m.Holes(both); {
 	case holes != nil:
 		return v.repair(ctx, m, st.Folder.Missing(holes[0]))
 	case err != nil || len(due) == 0:
 		return err
 	}
-	if err := v.cfg.Archive.Ownership.CheckEvict(v.snapshot.Archive(), st.Location); err != nil {
+	if err := v.mayWrite(st); err != nil || v.rivalMayBeDeleting() {
 		return err
 	}
 	if err := v.compareChain(ctx, due[len(due)-1]); err != nil {
@@ -48,6 +49,12 @@ func (v *visit) evict(ctx context.Context) error {
 	return err
 }
 
+// rivalMayBeDeleting reports whether a round of deletions may be under way that began before this cluster announced its
+// timeline. It could delete an object just after this node has read it back.
+func (v *visit) rivalMayBeDeleting() bool {
+	return v.stream.Contested && time.Since(v.cfg.Archive.Ownership.Access(v.stream.Location).Since) < roundTicks*v.cfg.Tick
+}
+
 // alsoLocal returns the archived entries that are not evicted.
 func (v *visit) alsoLocal() object.Span {
 	x := v.stream.Extent()
@@ -56,7 +63,7 @@ func (v *visit) alsoLocal() object.Span {
 
 // dueObjects returns the first objects of m whose entries should leave the members. That includes those from before a
 // recovery, since the survivors may have gaps there that no replica can fill.
-func (v *visit) dueObjects(m object.Manifest) (due object.Manifest, err error) {
+func (v *visit) dueObjects(m object.Manifest, all bool) (due object.Manifest, err error) {
 	limit := v.stream.Local
 	var within replication.EntryID
 	if limit.Bytes > 0 {
@@ -64,7 +71,7 @@ func (v *visit) dueObjects(m object.Manifest) (due object.Manifest, err error) {
 	}
 	for _, n := range m[:min(len(m), 2*objectsPerStep)] {
 		old := limit.Age > 0 && time.Since(time.UnixMicro(n.Until)) > limit.Age
-		if !old && n.First >= within && n.Last > v.stream.Archived.Floor.ID {
+		if !all && !old && n.First >= within && n.Last > v.stream.Archived.Floor.ID {
 			break
 		}
 		due = append(due, n)

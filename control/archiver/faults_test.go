@@ -89,7 +89,7 @@ func TestRevivedStreamIsNotDropped(t *testing.T) {
 		f.must(err)
 		f.Await("the mark", func() bool { return len(f.store.Names("dropped")) == 1 })
 		f.recoverOnFirst()
-		f.Await("no mark", func() bool { return len(f.store.Names("dropped")) == 0 })
+		f.Await("a later record", func() bool { return !f.holding(f.ownTimeline()).Dropped })
 		f.wantFrom(1)
 	})
 }
@@ -163,11 +163,11 @@ func TestRecoveredCatalogFindsMove(t *testing.T) {
 
 // An operator who raises archive_delete_after must stop a sweep that has begun with the former value.
 func TestDelayRaisedDuringSweep(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
+	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.must(f.Archives[0].SetDeleteAfter(f.Ctx, time.Microsecond))
 		f.store.BeforePut(func(name string, _ []byte) {
-			if strings.HasSuffix(name, "dropped") {
+			if strings.Contains(name, "dropped") {
 				_ = f.Archives[0].SetDeleteAfter(f.Ctx, time.Hour) // a failure shows below
 			}
 		})

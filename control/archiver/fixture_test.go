@@ -13,6 +13,7 @@ import (
 	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/enginetest"
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -29,7 +30,7 @@ func run(t *testing.T, nodes int, test func(*testing.T, *fixture)) {
 		f := &fixture{Archived: controltest.NewArchived(t, nodes), at: nodes - 1}
 		f.store = f.Store("first")
 		_, _, err := f.Catalogs[0].CreateStream(f.Ctx, state.CreateRequest{
-			Name: "s", Members: []string{"n1", "n2", "n3"}, Options: state.Options{Lease: state.LeaseMin},
+			Name: "s", Members: []string{"n1", "n2", "n3"}[:min(nodes, 3)], Options: state.Options{Lease: state.LeaseMin},
 		})
 		f.must(err)
 		f.awaitLocal(1)
@@ -203,6 +204,16 @@ func (f *fixture) hide(part string) (undo func()) {
 	return func() {
 		for _, putBack := range all {
 			putBack()
+		}
+	}
+}
+
+// Await looks less often than the cluster's own method, since many conditions here read the catalog afresh.
+func (f *fixture) Await(what string, is func() bool) {
+	f.T.Helper()
+	for !is() {
+		if !backoff.Sleep(f.Ctx, controltest.ArchiveScale.Tick) {
+			f.T.Fatalf("not in time: %s", what)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func (v *visit) removeLeftovers(ctx context.Context) error {
 		}
 		replaced, err := v.isReplaced(ctx, n)
 		if replaced && v.cfg.Archive.Ownership.MayDelete(v.snapshot.Archive(), st.Location) {
-			err = st.Folder.Remove(ctx, n)
+			err = v.removeUnlessForked(ctx, n)
 		}
 		if err != nil {
 			return err
@@ -41,6 +41,18 @@ func (v *visit) removeLeftovers(ctx context.Context) error {
 		v.plan.leftovers = slices.Delete(v.plan.leftovers, i, i+1)
 	}
 	return nil
+}
+
+// removeUnlessForked looks for a rival first, whose object it may be (T2).
+func (v *visit) removeUnlessForked(ctx context.Context, n object.Name) error {
+	at, ownership := v.stream.Location, v.cfg.Archive.Ownership
+	if err := ownership.Look(ctx, at); err != nil {
+		return err
+	}
+	if a := v.cfg.Catalog.Snapshot().Archive(); at.ID <= a.Contested || !ownership.MayDelete(a, at) {
+		return nil
+	}
+	return v.stream.Folder.Remove(ctx, n)
 }
 
 // isReplaced reports whether an object is of this history, and can neither be nor stand in for one of the stream's.

@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"context"
+	"slices"
 
 	"golang.org/x/sync/errgroup"
 
@@ -31,8 +32,8 @@ func (v *visit) move(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if holes := m.Holes(rest); holes != nil {
-		return v.stream.Folder.Missing(holes[0])
+	if err := v.stream.CheckHoles(m, rest); err != nil {
+		return err
 	}
 	m = m.Within(rest)
 	if most := 2 * objectsPerStep; len(m) > most { // more than an upload adds, so that the move catches up
@@ -40,12 +41,13 @@ func (v *visit) move(ctx context.Context) error {
 	}
 	copying, live := errgroup.WithContext(ctx)
 	for _, n := range m {
-		copying.Go(func() error { return v.copy(live, n, to) })
+		copying.Go(func() error { return to.Unexpected(v.copy(live, n, to)) })
 	}
 	if err := copying.Wait(); err != nil {
 		return err
 	}
-	if err := v.awaitListed(ctx, to, m); err != nil {
+	needed := slices.DeleteFunc(slices.Clone(m), func(n object.Name) bool { return to.IsAbandoned(n.First, n.Last) })
+	if err := v.awaitListed(ctx, to, needed); err != nil {
 		return err
 	}
 	step := state.StreamArchived{Step: state.ArchiveCopied, Location: at.ID}

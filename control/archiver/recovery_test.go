@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
@@ -189,17 +190,18 @@ func TestRecoveredCatalogFindsArchive(t *testing.T) {
 	})
 }
 
-// A recovered catalog must not take the signatures that it has missed for those of a copy.
+// A recovered catalog must not take the timelines that it has missed for those of a copy.
 func TestRecoveredCatalogOwnsArchive(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.settle()
 		f.Kill(0)
-		before := f.store.Names("/signatures/")
-		f.Await("a new signature", func() bool { return !slices.Contains(f.store.Names("/signatures/"), before[0]) })
+		f.must(f.Archives[1].Ownership.Begin(f.Ctx, f.ownTimeline()))
+		f.evict(10)
 		f.recoverOnFirst()
 		f.evict(10)
 		f.wantFrom(1)
+		f.wantStanding(timeline.Owned)
 	})
 }
 
@@ -308,5 +310,19 @@ func TestSecondSurvivorKeepsWhatArchiveLacks(t *testing.T) {
 		<-time.After(5 * time.Second)
 		f.at = 0
 		f.want(engine.ReadRequest{Local: true, Aside: true, From: 1, To: 10}, 1, 10)
+	})
+}
+
+// If a record is lost for good, an operator must be able to go on without deleting any file.
+func TestRecoveryGivesUpDamagedRecord(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.settle()
+		f.killAll()
+		f.damage(f.store.Names("/records/")[0], damages["cut off"])
+		f.recoverAndWait()
+		f.choose(f.ownTimeline(), true)
+		f.evict(10)
+		f.wantFrom(1)
 	})
 }

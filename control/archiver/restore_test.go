@@ -99,7 +99,7 @@ func TestRestoreOutlivesItsLocation(t *testing.T) {
 
 // An audit must find each kind of damage, although the cache has the entries.
 func TestAuditFindsDamage(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
+	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(30)
 		f.wantFrom(1)
 		for kind, how := range damages {

@@ -35,13 +35,9 @@ func (v *visit) scrub(ctx context.Context) error {
 	if err != nil || v.mayWrite(st) != nil {
 		return err
 	}
-	if records.Dropped { // by a copy of the cluster
-		if err := v.unmarkDropped(ctx); err != nil {
-			return err
-		}
-	}
-	if r, ok, _ := records.Newest(ctx); !ok || r.Revision < st.Archived.Recorded {
-		_, err = st.Folder.PutRecord(ctx, archive.RecordOf(v.snapshot, st.Desc), v.standing())
+	own := records.On(v.cfg.Archive.Ownership.Access(st.Location).Line)
+	if r, ok, _ := own.Newest(ctx); !ok || r.Revision < st.Archived.Recorded || own.Dropped() {
+		_, err = v.putRecord(ctx)
 	}
 	return err
 }
@@ -74,23 +70,23 @@ func (v *visit) findDamage(ctx context.Context, listed object.Span, sample repli
 		return err
 	}
 	needed := archive.SpanOf(st.Extent())
-	if holes := m.Holes(object.Span{First: needed.First, Last: max(needed.Last+1, v.local.First) - 1}); holes != nil {
-		return st.Folder.Missing(holes[0])
+	if err := st.CheckHoles(m, object.Span{First: needed.First, Last: max(needed.Last+1, v.local.First) - 1}); err != nil {
+		return err
 	}
 	suspects = slices.DeleteFunc(suspects, func(n object.Name) bool {
 		i, ok := m.Find(n.Last)
-		return !ok || m[i] != n
+		return !ok || m[i] != n || st.IsAbandoned(n.First, n.Last)
 	})
 	suspects = suspects[:min(len(suspects), 1)] // some stores list no sizes
 	for _, n := range append(suspects, m.Within(object.Span{First: sample, Last: sample})...) {
-		if err := v.check(ctx, n); err != nil {
+		if err := st.Unexpected(v.check(ctx, n)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// recheck ends the finding about some entries once they are intact, trimmed or dropped.
+// recheck ends the finding about some entries once they are intact, abandoned, trimmed or dropped.
 func (a *Archiver) recheck(ctx context.Context, id replication.StreamID, damaged object.Span) {
 	v := &visit{Archiver: a, id: id}
 	err := v.look(ctx)

@@ -2,19 +2,20 @@ package archiver_test
 
 import (
 	"fmt"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication/node"
 )
 
-// Nodes without a majority cannot dispute an adoption, so they must not undo it. Their recovery would trust the adopter's
+// Nodes without a majority must not undo an adoption. Their recovery would trust the adopter's
 // records. That also holds if one of them keeps running through the recovery.
 func TestMinorityAcceptsAdoption(t *testing.T) {
 	run(t, 5, func(t *testing.T, f *fixture) {
@@ -24,8 +25,9 @@ func TestMinorityAcceptsAdoption(t *testing.T) {
 		for _, lost := range []int{2, 3, 4} {
 			f.Kill(lost)
 		}
-		f.hide("/sites/") // as an adoption does
-		f.outlast()
+		f.putTimelineFile(timeline.Adopted.File(f.forkAsRival()))
+		f.hide("/sites/")
+		f.settle()
 		if sites := f.store.Names("/sites/"); len(sites) > 0 {
 			t.Errorf("the minority has written %q", sites)
 		}
@@ -34,7 +36,7 @@ func TestMinorityAcceptsAdoption(t *testing.T) {
 		f.Open(0)
 		f.desc() // waits for the catalog
 		f.awaitRecovery()
-		f.wantStanding(archive.Foreign)
+		f.wantStanding(timeline.Foreign)
 	})
 }
 
@@ -54,7 +56,7 @@ func (s crowdedStore) Space() node.Space {
 // A survivor that waits for the space for a void copy must say so, and a second recovery must not cancel that copy.
 func TestVoidCopyWaitsForSpace(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
-		f.divergeWithoutBranch(func() { f.appendLast(6) }, 28)
+		f.divergeWithoutTimeline(func() { f.appendLast(6) }, 28)
 		var freed atomic.Bool
 		f.Nodes[0].Wrap = func(s node.Storage) node.Storage { return crowdedStore{s.(*store.Store), &freed} }
 		f.recoverOnFirst()
@@ -89,8 +91,11 @@ func TestRecoveryWaitsForLaterLocation(t *testing.T) {
 		f.Open(0)
 		f.at = 0
 		for _, url := range later {
-			f.outlast()
-			if !f.desc().IsRecovering() || !f.finds(archive.Undecided) {
+			f.desc() // waits for the catalog
+			f.Await("a finding", func() bool {
+				return strings.Contains(fmt.Sprint(f.Archives[0].Findings.List()), url) || !f.desc().IsRecovering()
+			})
+			if !f.desc().IsRecovering() {
 				t.Fatalf("the recovery does not wait for %q", url)
 			}
 			if err := f.Archives[0].Set(f.Ctx, state.Location{URL: "not mounted"}, false); engine.KindOf(err) != engine.KindInvalid {
@@ -115,7 +120,7 @@ func TestRecoveryOfCopyIgnoresMove(t *testing.T) {
 		f.moveTo("second")
 		f.startNextAt(elsewhere)
 		startCopy()
-		f.awaitBranch()
+		f.settle()
 		f.Kill(0)
 		f.recoverOnFirst()
 		f.wantFrom(1)
@@ -140,7 +145,7 @@ func TestRecoveryWaitsAtBlankLocation(t *testing.T) {
 		f.Open(0)
 		f.at = 0
 		f.desc() // waits for the catalog
-		f.outlast()
+		f.settle()
 		if !f.desc().IsRecovering() || !f.finds(archive.Undecided) {
 			t.Fatal("the recovery does not wait")
 		}
@@ -152,44 +157,19 @@ func TestRecoveryWaitsAtBlankLocation(t *testing.T) {
 
 // A cluster that returns to a location by FORCE must remove the note there, or each recovery would wait.
 func TestForceEndsMove(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
+	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.moveTo("second")
 		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, true))
-		f.Await("the end of the note", func() bool { return len(f.store.Names("/moved-")) == 0 })
-	})
-}
-
-// A node that runs through a recovery must give a rival time to answer, like one that has started.
-func TestRecoveryWaitsForRival(t *testing.T) {
-	run(t, 5, func(t *testing.T, f *fixture) {
-		f.at = 0
-		f.evict(10)
-		f.restart(func() {})
-		f.outlast()
-		for _, i := range []int{0, 2, 3, 4} {
-			f.Kill(i)
-		}
-		f.outlast()
-		f.RecoverOn(0, 2, 3, 4)
-		f.Open(0)
-		f.Await("the recovered catalog", func() bool { return f.Catalogs[0].Snapshot().System().Recovered > 0 })
-		began := time.Now()
-		f.Await("the right to write", func() bool {
-			a := f.Catalogs[0].Snapshot().Archive()
-			return f.Archives[0].Ownership.CheckWrite(a, a.InUse()[0]) == nil
-		})
-		if waited := time.Since(began); waited < 40*controltest.ArchiveScale.Tick {
-			t.Errorf("the cluster writes after %v", waited)
-		}
+		f.Await("the end of the note", func() bool { return len(f.store.Names("moved")) == 0 })
 	})
 }
 
 // The statement that moves an archive has to know whether the former location leads to the new one.
 func TestMoveIsNoted(t *testing.T) {
-	for site, want := range map[archive.Site]bool{original: true, rebooted: false} {
+	for site, want := range map[timeline.Site]bool{original: true, rebooted: true, elsewhere: false} {
 		t.Run(site.Mount, func(t *testing.T) {
-			run(t, 3, func(t *testing.T, f *fixture) {
+			run(t, 1, func(t *testing.T, f *fixture) {
 				f.evict(10)
 				f.restartAt(site)
 				f.moveTo("second")

@@ -17,14 +17,14 @@ import (
 // sweeper ends moves and deletes objects, on the first connected member of the catalog.
 type sweeper struct {
 	*Archiver
-	pause     time.Time                               // nothing is tried before, after a failure
-	marked    map[replication.StreamID]bool           // the dropped streams that the archive shows as such
-	nodes     map[state.Location][]replication.NodeID // those of the cluster, when all others were last unregistered
-	confirmed state.Location                          // where confirm is done
+	pause   time.Time                               // nothing is tried before, after a failure
+	marked  map[replication.StreamID]state.Cut      // the dropped streams that the archive shows as such
+	nodes   map[state.Location][]replication.NodeID // those of the cluster, when all others were last unregistered
+	settled state.Location                          // where no note of a move is left
 }
 
-// removalsAtOnce is how many objects are deleted at the same time.
-const removalsAtOnce = 8
+// So many objects are deleted at the same time, and after one look for rivals.
+const removalsAtOnce, removalsPerRound = 8, 256
 
 func (w *sweeper) turn(ctx context.Context) {
 	s := w.cfg.Catalog.Snapshot()
@@ -44,52 +44,15 @@ func (w *sweeper) turn(ctx context.Context) {
 }
 
 func (w *sweeper) sweep(ctx context.Context, s *state.Snapshot, at state.Location) error {
-	settings := s.Archive()
-	if settings.Locations[0].ID < at.ID && s.Unmoved() == 0 && len(s.Recovering()) == 0 && !isRecovering(s, 0) {
-		if err := w.endMove(ctx, settings.Locations[0], at); err != nil {
-			return err
-		}
-	}
 	root, err := w.cfg.Archive.Root(ctx, at)
 	if err != nil {
 		return err
 	}
-	err = w.unregisterDropped(ctx, s, at)
-	if !w.cfg.Archive.Ownership.MayDelete(settings, at) {
-		return err
-	}
+	err = cmp.Or(w.endMove(ctx, s, at), w.unregisterDropped(ctx, s, at))
 	for _, g := range s.Garbage() {
-		err = cmp.Or(err, w.collect(ctx, at, root.Folder(g.Stream), g, settings.Grace()))
+		err = cmp.Or(err, w.collect(ctx, s, at, root.Folder(g.Stream), g))
 	}
-	return cmp.Or(err, w.confirm(ctx, s, at))
-}
-
-// confirm removes the marks from the records that the cluster has written before it owned a location (A8), and the notes of
-// moves that FORCE has ended.
-func (w *sweeper) confirm(ctx context.Context, s *state.Snapshot, at state.Location) error {
-	if w.confirmed == at || isRecovering(s, 0) {
-		return nil
-	}
-	root, err := w.checkedRoot(ctx, at)
-	if err != nil {
-		return err
-	}
-	all, err := root.AllRecords(ctx)
-	if err != nil {
-		return err
-	}
-	for d := range s.Archived() {
-		if err := all[d.ID].Confirm(ctx, d.Archived.Recorded); err != nil {
-			return err
-		}
-	}
-	if len(w.cfg.Catalog.Snapshot().Archive().Locations) == 1 {
-		if err := root.EndMove(ctx); err != nil {
-			return err
-		}
-	}
-	w.confirmed = at
-	return nil
+	return err
 }
 
 // unregisterDropped keeps a cluster that is recovered from a dropped node's disk from owning the archive (A8).
@@ -109,13 +72,26 @@ func (w *sweeper) unregisterDropped(ctx context.Context, s *state.Snapshot, at s
 	return nil
 }
 
-func (w *sweeper) endMove(ctx context.Context, from, to state.Location) error {
+// endMove removes the notes of moves once a location has all streams, and then retires the former locations.
+func (w *sweeper) endMove(ctx context.Context, s *state.Snapshot, to state.Location) error {
+	a, ownership := s.Archive(), w.cfg.Archive.Ownership
+	from, line := a.Locations[0], ownership.Access(to).Line
+	if from == to && (w.settled == to || a.Newest != to.ID || !ownership.MayDelete(a, to)) {
+		return nil
+	}
+	if s.Unmoved() > 0 || len(s.Recovering()) > 0 || isRecovering(s, 0) || line.Last() != a.Timelines.Current() {
+		return nil
+	}
 	root, err := w.checkedRoot(ctx, to)
 	if err != nil {
 		return err
 	}
-	if err := root.EndMove(ctx); err != nil {
+	if err := root.EndMove(ctx, line); err != nil {
 		return err
+	}
+	w.settled = to
+	if from == to {
+		return nil
 	}
 	if err := w.change(ctx, state.ArchiveChanged{Action: state.RetireLocations}); err != nil {
 		return err
@@ -125,17 +101,29 @@ func (w *sweeper) endMove(ctx context.Context, from, to state.Location) error {
 }
 
 // collect marks a stream as dropped, and deletes its objects once they are due.
-func (w *sweeper) collect(ctx context.Context, at state.Location, f archive.Folder, g state.Garbage, grace time.Duration) error {
-	if g.Latest.IsDrop() && !w.marked[g.Stream] {
-		if err := f.MarkDropped(ctx); err != nil {
+func (w *sweeper) collect(ctx context.Context, s *state.Snapshot, at state.Location, f archive.Folder, g state.Garbage) error {
+	if g.Latest.IsDrop() && w.marked[g.Stream] != g.Latest {
+		if err := w.markDropped(ctx, s, at, f); err != nil {
 			return err
 		}
-		w.marked[g.Stream] = true
+		w.marked[g.Stream] = g.Latest
 	}
-	if !isOver(g.Next, grace) {
+	if !isOver(g.Next, s.Archive().Grace()) || !w.cfg.Archive.Ownership.MayDelete(s.Archive(), at) {
 		return nil
 	}
 	return w.delete(ctx, at, f, g.Next)
+}
+
+func (w *sweeper) markDropped(ctx context.Context, s *state.Snapshot, at state.Location, f archive.Folder) error {
+	records, err := f.Records(ctx)
+	if err != nil || records.On(w.cfg.Archive.Ownership.Access(at).Line).Dropped() {
+		return err
+	}
+	own := &s.Archive().Timelines
+	if err := w.advance(ctx, s, own.Reach+1); err != nil {
+		return err
+	}
+	return f.MarkDropped(ctx, own.Current(), own.Reach+1)
 }
 
 // isOver reports whether the objects of a trim or a drop have stayed long enough.
@@ -143,8 +131,7 @@ func isOver(cut state.Cut, grace time.Duration) bool {
 	return time.Since(time.UnixMicro(cut.At)) >= grace
 }
 
-// delete is the only place that deletes archived entries (A3). It reads the catalog after the listing: a recovery may
-// have undone the trim, and issued its ids again.
+// delete is the only place that deletes archived entries (A3).
 func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folder, cut state.Cut) error {
 	if err := f.Check(ctx); err != nil {
 		return err
@@ -153,32 +140,27 @@ func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folde
 	if err != nil {
 		return err
 	}
-	s, err := w.cfg.Catalog.Refresh(ctx)
-	if err != nil {
-		return err
-	}
-	d, _ := s.StreamByID(f.Stream)
-	g, _ := s.GarbageOf(f.Stream)
-	if g.Next != cut || !isOver(cut, s.Archive().Grace()) || d.IsRecovering() || !w.cfg.Archive.Ownership.MayDelete(s.Archive(), at) {
-		return nil
-	}
-	removing, live := errgroup.WithContext(ctx)
-	removing.SetLimit(removalsAtOnce)
+	var removals []func(context.Context) error
 	for _, n := range listed.Names {
 		if n.Last < cut.Below {
-			removing.Go(func() error { return f.Remove(live, n) })
+			removals = append(removals, func(ctx context.Context) error { return f.Remove(ctx, n) })
 		}
 	}
-	if err := removing.Wait(); err != nil {
-		return err
-	}
-	if err := f.RemovePages(ctx, cut.Below); err != nil {
-		return err
-	}
-	if cut.IsDrop() {
-		if err := w.deleteRecords(ctx, f); err != nil {
+	removals = append(removals, func(ctx context.Context) error { return f.RemovePages(ctx, cut.Below) })
+	for some := range slices.Chunk(removals, removalsPerRound) {
+		if done, err := w.round(ctx, at, f.Stream, cut, some...); !done {
 			return err
 		}
+	}
+	if cut.IsDrop() {
+		records, err := f.Records(ctx)
+		if err != nil {
+			return err
+		}
+		if done, err := w.round(ctx, at, f.Stream, cut, records.RemoveAll); !done {
+			return err
+		}
+		delete(w.marked, f.Stream)
 	}
 	if err := f.Check(ctx); err != nil { // it may have been unmounted meanwhile
 		return err
@@ -187,11 +169,28 @@ func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folde
 	return err
 }
 
-func (w *sweeper) deleteRecords(ctx context.Context, f archive.Folder) error {
-	records, err := f.Records(ctx)
-	if err != nil {
-		return err
+// round removes files that were listed before, if a cut still allows that. Since the listing, a recovery may have undone
+// the trim and issued its ids again. Or some of the files are a rival's, which has announced its timeline before it wrote
+// them (T1). Look reads both the timelines and the catalog afresh.
+func (w *sweeper) round(
+	ctx context.Context, at state.Location, id replication.StreamID, cut state.Cut, removals ...func(context.Context) error,
+) (done bool, err error) {
+	ctx, cancel := context.WithTimeout(ctx, roundTicks*w.cfg.Tick)
+	defer cancel()
+	if err := w.cfg.Archive.Ownership.Look(ctx, at); err != nil {
+		return false, err
 	}
-	delete(w.marked, f.Stream)
-	return records.RemoveAll(ctx)
+	s := w.cfg.Catalog.Snapshot()
+	d, _ := s.StreamByID(id)
+	g, _ := s.GarbageOf(id)
+	if g.Next != cut || !isOver(cut, s.Archive().Grace()) || d.IsRecovering() || !w.cfg.Archive.Ownership.MayDelete(s.Archive(), at) {
+		return false, nil
+	}
+	removing, live := errgroup.WithContext(ctx)
+	removing.SetLimit(removalsAtOnce)
+	for _, remove := range removals {
+		removing.Go(func() error { return remove(live) })
+	}
+	err = removing.Wait()
+	return err == nil, err
 }

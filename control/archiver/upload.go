@@ -53,7 +53,7 @@ func (v *visit) upload(ctx context.Context) error {
 	}
 	names, last, err := v.write(ctx, try.entries, try.due, x.Head)
 	if err != nil || len(names) == 0 {
-		return err
+		return v.explainDamage(ctx, err)
 	}
 	if small {
 		v.pace.charge(v.payer())
@@ -65,10 +65,11 @@ func (v *visit) upload(ctx context.Context) error {
 	})
 }
 
-// unarchived returns the committed entries that only the members have.
+// unarchived returns the committed entries that only the members have, up to any abandoned one.
 func (v *visit) unarchived() object.Span {
 	x := v.stream.Extent()
-	return object.Span{First: max(x.Last.ID+1, x.First, v.local.First), Last: v.local.Commit}
+	rest, _ := v.beforeLost(object.Span{First: max(x.Last.ID+1, x.First, v.local.First), Last: v.local.Commit})
+	return rest
 }
 
 // lastDue returns the last entry with which an object should begin now; 0 if there is none. small says that the object
@@ -77,6 +78,9 @@ func (v *visit) lastDue(ctx context.Context) (due replication.EntryID, small boo
 	rest, limit := v.unarchived(), v.stream.Local
 	if rest.First > rest.Last {
 		return 0, false, nil
+	}
+	if v.stream.IsAbandoned(rest.Last+1, rest.Last+1) {
+		return rest.Last, false, nil
 	}
 	if due, err = v.lastBeyond(rest, int64(v.cfg.ObjectBytes)); err != nil || due > 0 {
 		return due, false, err
@@ -186,6 +190,7 @@ func (v *visit) fill(ctx context.Context, w *object.Writer, scan engine.Scanner)
 			return last, err
 		}
 		last, whole = markOf(scan.Entry()), scan.Entry().GroupEnd
+		whole = whole || v.stream.IsAbandoned(last.ID+1, last.ID+1) // the rest of the group is lost
 	}
 	if scan.Err() == nil && !whole { // a commit is the end of a group, unless a recovery has intervened
 		return last, state.ErrMovedOn

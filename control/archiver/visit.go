@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/walle-log/walle/archive"
@@ -34,7 +33,7 @@ type visit struct {
 // run takes each step once. A step that fails does not keep the others from making progress.
 func (v *visit) run(ctx context.Context) (failed error) {
 	v.verified, v.worked, v.full = nil, false, false
-	for _, step := range []func(context.Context) error{v.upload, v.move, v.pacedRecord, v.evict, v.writePages, v.removeLeftovers} {
+	for _, step := range []func(context.Context) error{v.upload, v.skipLost, v.move, v.pacedRecord, v.evict, v.writePages, v.removeLeftovers} {
 		if err := v.look(ctx); v.stream == nil {
 			return cmp.Or(failed, err)
 		}
@@ -64,11 +63,7 @@ func (v *visit) look(ctx context.Context) (err error) {
 	return err
 }
 
-func (v *visit) noteDamage(err error) {
-	if damage, ok := errors.AsType[*archive.DamageError](err); ok {
-		v.cfg.Archive.Findings.Set(v.id, archive.Damaged, damage)
-	}
-}
+func (v *visit) noteDamage(err error) { v.cfg.Archive.NoteDamage(v.id, err) }
 
 // commit enters a step into the catalog.
 func (v *visit) commit(ctx context.Context, step state.StreamArchived) error {
@@ -90,71 +85,39 @@ func (v *visit) record(ctx context.Context) error {
 	if st.Archived.Last.ID == 0 || v.isRecorded() {
 		return nil
 	}
-	if err := v.mayWrite(st); err != nil { // a recovery of another cluster would take this record for its own
-		return err
-	}
-	if err := st.Folder.Check(ctx); err != nil {
-		return err
-	}
-	var records archive.Records
-	err := v.untilListed(ctx, st, func() (err error) {
-		records, err = st.Folder.PutRecord(ctx, archive.RecordOf(v.snapshot, st.Desc), v.standing())
-		return err
-	})
+	records, err := v.putRecord(ctx)
 	if err != nil {
 		return err
-	}
-	if err := v.checkNewest(ctx, records); err != nil {
-		return err
-	}
-	if records.Dropped {
-		if err := v.unmarkDropped(ctx); err != nil {
-			return err
-		}
 	}
 	m, err := v.cfg.Archive.Outline(ctx, st)
 	if err != nil {
 		return err
 	}
-	if holes := m.Holes(archive.SpanOf(st.Extent())); holes != nil {
-		v.noteDamage(st.Folder.Missing(holes[0]))
-	}
+	v.noteDamage(st.CheckHoles(m, archive.SpanOf(st.Extent())))
 	revision := st.Archived.Revision
 	err = v.commit(ctx, state.StreamArchived{Step: state.ArchiveRecorded, Revision: revision, Location: st.Location.ID, Bytes: m.Bytes()})
 	if err != nil {
 		return err
 	}
-	if v.standing() == archive.Owned {
-		return records.Remove(ctx, 0, revision)
-	}
-	v.plan.firstRecord = cmp.Or(v.plan.firstRecord, revision)
-	return records.Remove(ctx, v.plan.firstRecord+1, revision) // the others may be the original's too
+	return records.RemoveBefore(ctx, revision, v.cfg.Archive.Ownership.MayDelete(v.snapshot.Archive(), st.Location))
 }
 
-// checkNewest returns an error if a record that this catalog has not made outranks its own. A recovery or a restore would
-// follow that one, so no entry may be evicted.
-func (v *visit) checkNewest(ctx context.Context, records archive.Records) error {
-	if records.After(v.stream.Archived.Revision) == "" {
-		return nil
+// putRecord writes the stream's record, and returns all on the cluster's line.
+func (v *visit) putRecord(ctx context.Context) (_ archive.History, err error) {
+	st, record := v.stream, archive.RecordOf(v.snapshot, v.stream.Desc)
+	line := v.cfg.Archive.Ownership.Access(st.Location).Line
+	if err := v.mayWrite(st); err != nil || line.Last() != record.Timeline {
+		return archive.History{}, cmp.Or[error](err, state.ErrMovedOn)
 	}
-	s, err := v.cfg.Catalog.Refresh(ctx)
-	if err != nil {
+	if err := cmp.Or(v.advance(ctx, v.snapshot, record.Revision), st.Folder.Check(ctx)); err != nil {
+		return archive.History{}, err
+	}
+	var records archive.Records
+	err = v.untilListed(ctx, st, func() (err error) {
+		records, err = st.Folder.PutRecord(ctx, record)
 		return err
-	}
-	if d, _ := s.StreamByID(v.id); d.Archived != nil && records.After(d.Archived.Revision) != "" {
-		return fmt.Errorf("%s is from a copy of this cluster, or from before a rollback: move the archive to a new location",
-			records.After(d.Archived.Revision))
-	}
-	return nil
-}
-
-// unmarkDropped removes the mark of a DROP that a recovery of the catalog has undone. A restore would skip the stream.
-func (v *visit) unmarkDropped(ctx context.Context) error {
-	s, err := v.cfg.Catalog.Refresh(ctx)
-	if err != nil || !s.Has(v.id) {
-		return err
-	}
-	return v.stream.Folder.UnmarkDropped(ctx)
+	})
+	return records.On(line), err
 }
 
 // untilListed repeats try for a while, as long as the store lists a new object late. Then it checks the archive
@@ -175,8 +138,4 @@ func (v *visit) untilListed(ctx context.Context, st *archive.Stream, try func() 
 // mayWrite returns an error unless the cluster may write at the location of st (A7, A8).
 func (v *visit) mayWrite(st *archive.Stream) error {
 	return v.cfg.Archive.Ownership.CheckWrite(v.snapshot.Archive(), st.Location)
-}
-
-func (v *visit) standing() archive.Standing {
-	return v.cfg.Archive.Ownership.Standing(v.stream.Location)
 }

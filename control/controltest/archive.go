@@ -13,6 +13,7 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/archivetest"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/catalogtest"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control"
@@ -23,8 +24,9 @@ import (
 type Archived struct {
 	*catalogtest.Cluster
 	Archives  []*archive.Service
-	Unmounted []atomic.Bool  // by node: it does not find the archive
-	Sites     []archive.Site // by node: that of its next start
+	Unmounted []atomic.Bool   // by node: it does not find the archive
+	Sites     []timeline.Site // by node: that of its next start
+	Idle      bool            // nodes start without their jobs, as if they had no time for them
 
 	stores sync.Map // of a location's URL to *archivetest.Store
 }
@@ -36,12 +38,12 @@ var ArchiveScale = archiver.Scale{Tick: 20 * time.Millisecond, ObjectBytes: 500,
 const PageObjects = 4
 
 // FirstSite is where all nodes begin.
-var FirstSite = archive.Site{Home: "directory", Mount: "disk"}
+var FirstSite = timeline.Site{Home: "directory", Mount: "disk"}
 
 // NewArchived starts a cluster of n nodes, and sets its archive.
 func NewArchived(t testing.TB, n int) *Archived {
 	c := &Archived{Cluster: catalogtest.Unopened(t, n), Archives: make([]*archive.Service, n), Unmounted: make([]atomic.Bool, n)}
-	c.Sites = slices.Repeat([]archive.Site{FirstSite}, n)
+	c.Sites = slices.Repeat([]timeline.Site{FirstSite}, n)
 	c.SavePause = 10 * time.Millisecond
 	c.Jobs = func(i int) (stop func()) {
 		n := c.Nodes[i]
@@ -54,6 +56,9 @@ func NewArchived(t testing.TB, n int) *Archived {
 		})
 		service.Register(n.Calls)
 		c.Archives[i] = service
+		if c.Idle {
+			return service.Close
+		}
 		stopJobs := start(c.Cluster, i, control.Config{Archive: service, ArchiveScale: ArchiveScale, RetainEvery: time.Second})
 		return func() {
 			stopJobs()

@@ -43,12 +43,15 @@ func (r *Recoverer) search(ctx context.Context, s *state.Snapshot) (done bool) {
 func (r *Recoverer) searchArchive(ctx context.Context, s *state.Snapshot) (done bool) {
 	found, err := r.surveyArchive(ctx, s)
 	r.noteWait(ctx, 0, err)
+	if err != nil {
+		return false
+	}
 	for _, id := range found.lostBy(ctx, s) {
 		if !r.addAgain(ctx, id, nil) {
 			return false
 		}
 	}
-	return err == nil
+	return true
 }
 
 // addAgain reports whether the catalog has a lost stream now, or can never have it.

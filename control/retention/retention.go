@@ -71,11 +71,7 @@ func (t *Trimmer) trimStream(ctx context.Context, d state.Desc) error {
 // cannot be undone, so it checks the limits and the holders again after it has chosen the entries. It also checks that no
 // recovery has given their ids to other entries.
 func (t *Trimmer) trimBy(ctx context.Context, d state.Desc, limit state.Retention) error {
-	e := t.cfg.Engine
-	first, err := e.Limits.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Age: limit.Age, Bytes: limit.Bytes})
-	if err == nil && limit.Bytes > 0 && first == 0 && !d.Extent().Empty() {
-		first, err = t.firstArchivedWithin(ctx, d, limit.Bytes)
-	}
+	first, err := t.firstWithin(ctx, d, limit)
 	var asked holders
 	if first > 0 && limit.Age > 0 {
 		asked = holdersOf(t.cfg.Catalog.Snapshot(), d.ID)
@@ -89,10 +85,10 @@ func (t *Trimmer) trimBy(ctx context.Context, d state.Desc, limit state.Retentio
 		return err
 	}
 	now, ok := s.StreamByID(d.ID)
-	if !ok || now.Retention != d.Retention || now.IsRecovering() || now.Config.Recovered != d.Config.Recovered ||
+	if !ok || now.Retention != d.Retention || now.Archives() != d.Archives() || now.IsRecovering() || now.Config.Recovered != d.Config.Recovered ||
 		limit.Age > 0 && !holdersOf(s, d.ID).among(asked) {
 		return nil // the next pass uses the new description
 	}
-	_, err = e.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: now.Config, First: first})
+	_, err = t.cfg.Engine.Trim(ctx, engine.TrimRequest{Stream: d.ID, Config: now.Config, First: first})
 	return err
 }

@@ -368,9 +368,9 @@ groups:
         for: 2m
         labels: {severity: critical}
         annotations:
-          summary: A copy of the cluster uses the same archive, so no entry leaves the nodes.
+          summary: A copy of the cluster uses the same archive, so no object is deleted.
           description: >-
-            Stop the copy and delete its signature, or move the archive
+            Run ADOPT ARCHIVE FORCE in the cluster that is to keep it, or move the archive
             (docs/operations/archive-faults.md).
 
       - alert: WalleArchiveForeign
@@ -381,7 +381,7 @@ groups:
           summary: The cluster may be a copy, so it only reads the archive, and no entry leaves the nodes.
           description: >-
             If it replaces the original for good, run ADOPT ARCHIVE. Otherwise move its archive
-            (docs/operations/archive-owner.md).
+            (docs/operations/archive.md).
 
       - alert: WalleArchiveUnconfirmed
         expr: max by (job) (walle_archive_problems{problem="archive_unconfirmed"}) > 0
@@ -390,7 +390,7 @@ groups:
         annotations:
           summary: All nodes were rebooted or moved at once, so no object is deleted from the archive.
           description: >-
-            If the cluster is the original and not a clone, run ADOPT ARCHIVE (docs/operations/archive-owner.md).
+            If the cluster is the original and not a clone, run ADOPT ARCHIVE (docs/operations/archive.md).
 
       - alert: WalleArchiveBehind
         expr: max by (job) (walle_archive_problems{problem="archive_behind"}) > 0

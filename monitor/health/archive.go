@@ -18,7 +18,7 @@ const archiveTolerance = 5 * time.Minute
 // archiveProblems has the problem for each kind of a node's findings.
 var archiveProblems = map[archive.Trouble]Problem{
 	archive.Unreachable: ArchiveUnreachable, archive.Behind: ArchiveBehind,
-	archive.Damaged: ArchiveDamaged, archive.Unswept: ArchiveUnswept, archive.Unsigned: ArchiveUnswept,
+	archive.Damaged: ArchiveDamaged, archive.Unswept: ArchiveUnswept,
 	archive.Unregistered: ArchiveUnswept, archive.ReadOnly: ArchiveForeign, archive.AddOnly: ArchiveUnconfirmed,
 	archive.Undecided: ArchiveUndecided,
 }
@@ -59,10 +59,9 @@ func (r archiveReport) counts(a *state.Archive) map[Problem]int {
 
 const (
 	seeArchiveFaults = ": see docs/operations/archive-faults.md."
-	seeArchiveOwner  = ": see docs/operations/archive-owner.md."
 
 	toReachArchive  = "Check the store, the storage class of its objects, and the nodes' credentials or mounts. New entries stay on the nodes meanwhile."
-	toDecideRecords = "Decide which records are this cluster's" + seeArchiveFaults
+	toDecideRecords = "Decide which timeline is this cluster's" + seeArchiveFaults
 )
 
 // toFinishRecovery is the next step while streams wait for a recovery.
@@ -88,15 +87,16 @@ func (d *diagnosis) archive(a *state.Archive) {
 	}
 	if _, g, cause := d.archiveFaults(ArchiveDamaged); g.all > 0 {
 		d.add(Finding{Status: Degraded, Problem: ArchiveDamaged,
-			Reason:   "Archived entries of " + g.String() + " are missing or damaged." + cause,
-			NextStep: "Remove any lifecycle rule that expires objects, and put the objects back" + seeArchiveFaults})
+			Reason: "Archived entries of " + g.String() + " are missing or damaged." + cause,
+			NextStep: "Remove any lifecycle rule that expires objects, and put the objects back. " +
+				"If they are lost, use ALTER STREAM … ABANDON ENTRIES" + seeArchiveFaults})
 	}
 	if nodes, g, cause := d.archiveFaults(ArchiveUndecided); g.all > 0 {
 		d.add(Finding{Status: Degraded, Problem: ArchiveUndecided, NextStep: toDecideRecords,
 			Reason: "The recovery of " + g.String() + " waits, because a record in the archive is missing or in doubt." + cause})
 	} else if _, waits := d.latest.AwaitsRemaining(); nodes != nil && waits {
 		d.add(Finding{Status: Degraded, Problem: ArchiveUndecided, NextStep: toDecideRecords,
-			Reason: "The recovery waits, because the catalog may have missed a move of the archive." + cause})
+			Reason: "The recovery waits, because the archive has forked or moved since the catalog's last change." + cause})
 	}
 	d.archiveOwner(a)
 	if _, g, cause := d.archiveFaults(ArchiveBehind); g.all > 0 {
@@ -105,7 +105,7 @@ func (d *diagnosis) archive(a *state.Archive) {
 			NextStep: "Remove the cause before the disks fill up" + seeArchiveFaults})
 	}
 	if nodes, _, cause := d.archiveFaults(ArchiveUnswept); nodes != nil {
-		d.add(Finding{Problem: ArchiveUnswept, Reason: "The archive cannot be signed, or objects that are no longer needed cannot be deleted." + cause,
+		d.add(Finding{Problem: ArchiveUnswept, Reason: "The cluster cannot register in the archive, or objects that are no longer needed cannot be deleted." + cause,
 			NextStep: "Check that the nodes may write and delete objects there."})
 	}
 	if len(a.Locations) > 0 && a.Locations[0].ID < a.Current {
@@ -120,17 +120,16 @@ func (d *diagnosis) archiveOwner(a *state.Archive) {
 	if nodes, _, cause := d.archiveFaults(ArchiveForeign); nodes != nil {
 		d.add(Finding{Status: Degraded, Problem: ArchiveForeign,
 			Reason:   "This cluster may be a copy, so it only reads the archive, and no entry leaves the nodes." + cause,
-			NextStep: "If it replaces the original for good, run ADOPT ARCHIVE. Otherwise move its archive" + seeArchiveOwner})
+			NextStep: "If it replaces the original for good, run ADOPT ARCHIVE. Otherwise move its archive" + seeArchiveFaults})
 	} else if a.Rival != "" {
 		d.add(Finding{Status: Degraded, Problem: ArchiveDisputed,
-			Reason: "A copy or an abandoned history of this cluster has used the archive, so no entry leaves the nodes " +
-				"and no object is deleted." +
+			Reason: "A copy or an abandoned history of this cluster has used the archive, so no object is deleted." +
 				d.cause("it has written "+a.Rival),
-			NextStep: "Stop the copy and delete its signature, or move the archive" + seeArchiveFaults})
+			NextStep: "Run ADOPT ARCHIVE FORCE in the cluster that is to keep the archive, or move this one's" + seeArchiveFaults})
 	} else if nodes, _, cause := d.archiveFaults(ArchiveUnconfirmed); nodes != nil {
 		d.add(Finding{Problem: ArchiveUnconfirmed,
 			Reason:   "This cluster cannot rule out that it is a clone, so it archives entries but deletes no object." + cause,
-			NextStep: "If it is the original, run ADOPT ARCHIVE" + seeArchiveOwner})
+			NextStep: "If it is the original, run ADOPT ARCHIVE" + seeArchiveFaults})
 	}
 }
 

@@ -21,7 +21,7 @@ import (
 )
 
 func isArchiveOption(opt sql.Option) bool {
-	return slices.Contains([]string{"archive", "archive_endpoint", "archive_delete_after"}, opt.Name)
+	return slices.Contains([]string{"archive", "archive_endpoint", "archive_delete_after", "archive_timeline"}, opt.Name)
 }
 
 // archiveChange is what ALTER CLUSTER asks of the archive. A nil field stays as it is, and a zero value is a RESET.
@@ -32,6 +32,9 @@ type archiveChange struct {
 
 // alterArchive runs ALTER CLUSTER with the options of the archive.
 func alterArchive(ctx context.Context, s Session, stmt *AlterClusterStmt) error {
+	if options, _ := stmt.options(); slices.ContainsFunc(options, isTimeline) {
+		return chooseTimeline(ctx, s, stmt)
+	}
 	change, err := readArchiveChange(stmt)
 	if err != nil {
 		return err
@@ -64,7 +67,7 @@ func relocateArchive(ctx context.Context, s Session, to state.Location, force bo
 		return explainSetup(to, err)
 	}
 	noticeRelocation(s, before.Archive(), to, force)
-	if to.URL != "" && !force {
+	if to.URL != "" {
 		warnIfUnnoted(ctx, s, before, to)
 	}
 	warnIfForeign(ctx, s)

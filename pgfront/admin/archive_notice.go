@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgerrcode"
 
 	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
@@ -19,7 +20,7 @@ func noticeRelocation(s Session, before *state.Archive, to state.Location, force
 	for _, l := range before.Locations {
 		if l.ID <= before.Current && (l.URL != to.URL || l.Endpoint != to.Endpoint) {
 			left = append(left, `"`+l.URL+`"`)
-			owned = owned && s.Cluster().Archive.Ownership.Standing(l) == archive.Owned && !before.Disputed(l.ID)
+			owned = owned && s.Cluster().Archive.Ownership.Standing(l) == timeline.Owned && !before.Disputed(l.ID)
 		}
 	}
 	switch previous := strings.Join(slices.Compact(left), ", "); {
@@ -30,7 +31,7 @@ func noticeRelocation(s Session, before *state.Archive, to state.Location, force
 	case force:
 		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the objects at %s are given up, and will not be moved", previous).
 			WithDetail("Entries that have left the nodes can be read only if \"%s\" has their objects.", to.URL).
-			WithHint("Nothing was deleted. Copy any missing objects under the same names, or use TRIM STREAM beyond them."))
+			WithHint("Nothing was deleted. Copy any missing objects under the same names, or give them up with ALTER STREAM … ABANDON ENTRIES."))
 	default:
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "the archive moves to \"%s\" in the background", to.URL).
 			WithDetail("All entries stay readable meanwhile.").
@@ -48,18 +49,18 @@ func warnIfUnnoted(ctx context.Context, s Session, before *state.Snapshot, to st
 	from, ok := before.Archive().Location(before.Archive().Current)
 	_, recovering := before.AwaitsRemaining()
 	if !ok || recovering || from.URL == to.URL && from.Endpoint == to.Endpoint ||
-		service.Ownership.Standing(from) == archive.Foreign || service.IsNoted(ctx, from, to) {
+		service.Ownership.Standing(from) == timeline.Foreign || service.IsNoted(ctx, from, to) {
 		return
 	}
 	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "\"%s\" has no note of the move", from.URL).
-		WithDetail("The cluster does not own that location, or cannot write there. A restore from it, or a recovery from earlier snapshots, would miss all later entries.").
-		WithHint("When the move has ended, take new snapshots, or delete that location if no other cluster uses it."))
+		WithDetail("The cluster cannot write there. A restore from it, or a recovery from earlier snapshots, would miss all later entries.").
+		WithHint("Take new snapshots of the nodes, and restore only from the new location."))
 }
 
 // warnIfForeign says that nothing will be written to the current location.
 func warnIfForeign(ctx context.Context, s Session) {
 	a := s.Cluster().Catalog.Snapshot().Archive()
-	if at, ok := a.Location(a.Current); ok && s.Cluster().Archive.Ownership.Establish(ctx, at) == archive.Foreign {
+	if at, ok := a.Location(a.Current); ok && s.Cluster().Archive.Ownership.Establish(ctx, at) == timeline.Foreign {
 		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the cluster only reads the archive \"%s\"", at.URL).
 			WithDetail("It may belong to the original of this cluster, or to a copy: %v.", archive.ErrForeign).
 			WithHint("If no other cluster needs it, run ADOPT ARCHIVE. Otherwise set an empty location."))

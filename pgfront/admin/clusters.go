@@ -77,7 +77,7 @@ func (stmt *AlterClusterStmt) Parse(p *sql.Parser) {
 		p.Expect("set")
 		options := p.Options()
 		stmt.Action = sql.SetOptions{Options: options}
-		stmt.Force = slices.ContainsFunc(options, isLocation) && p.Maybe("force")
+		stmt.Force = (slices.ContainsFunc(options, isLocation) || slices.ContainsFunc(options, isTimeline)) && p.Maybe("force")
 	}
 }
 

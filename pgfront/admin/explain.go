@@ -24,6 +24,8 @@ func ExplainAlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) (
 		return nil, pgerror.Unsupported("EXPLAIN of ALTER STREAM … RENAME")
 	case sql.AddColumns:
 		return nil, pgerror.Unsupported("EXPLAIN of ALTER STREAM … ADD COLUMN")
+	case sql.AbandonEntries:
+		return nil, pgerror.Unsupported("EXPLAIN of ALTER STREAM … ABANDON ENTRIES")
 	case sql.AlterColumns:
 		return nil, pgerror.Unsupported("EXPLAIN of a change of columns")
 	}

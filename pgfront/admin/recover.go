@@ -47,7 +47,11 @@ func recoverStream(ctx context.Context, s Session, name state.Ref, nodes []strin
 	if err != nil {
 		return err
 	}
-	if _, err := s.Cluster().Catalog.RecoverStream(ctx, d, slices.Sorted(maps.Keys(r.survivors))); err != nil {
+	survivors := slices.Sorted(maps.Keys(r.survivors))
+	if len(survivors) == 0 {
+		survivors = append(survivors, heirOf(s.Cluster(), d))
+	}
+	if _, err := s.Cluster().Catalog.RecoverStream(ctx, d, survivors); err != nil {
 		return err
 	}
 	if r.lost != nil {
@@ -89,7 +93,7 @@ func (r recovery) claimsWait(d state.Desc) time.Duration {
 // the named nodes.
 func planRecovery(ctx context.Context, v *cluster.View, d state.Desc, nodes []string) (recovery, error) {
 	snapshot := v.Catalog.Snapshot()
-	named, err := snapshot.Survivors(nodes)
+	named, err := namedSurvivors(snapshot, d, nodes)
 	if err != nil {
 		return recovery{}, err
 	}

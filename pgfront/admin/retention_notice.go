@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"strings"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -62,8 +63,9 @@ const expiryTimeout = time.Second
 // expiry is the entries of a stream that are beyond new limits already.
 type expiry struct {
 	entries, of replication.EntryID
-	held        bool // they are beyond the age, for which consumers with a hold make it wait
-	uncounted   bool // the size limit could not be checked, or the stream could not be read
+	held        bool   // they are beyond the age, for which consumers with a hold make it wait
+	archived    string // a sentence about the archived ones
+	uncounted   bool   // the size limit could not be checked, or the stream could not be read
 }
 
 // findExpiry is called before the limits change, because the trim follows at once.
@@ -79,7 +81,8 @@ func findExpiry(ctx context.Context, s Session, name string, r state.Retention) 
 		return x
 	}
 	if r.Bytes > 0 && !d.Extent().Empty() { // only the store has the size of each object
-		return expiry{uncounted: true}
+		return expiry{uncounted: true, archived: fmt.Sprintf("The limit applies to the archived entries %d to %d, which take %s.",
+			d.Archived.First, d.Archived.Last.ID, plural.Count(d.Archived.Bytes, "byte", "bytes"))}
 	}
 	b, err := e.Bounds(ctx, d.ID, d.Config)
 	if err != nil || b.First > b.Commit {
@@ -94,11 +97,14 @@ func findExpiry(ctx context.Context, s Session, name string, r state.Retention) 
 			x.held = x.held || c.Consumer.Hold
 		}
 	}
-	if r.Bytes > 0 {
+	if r.Bytes > 0 && !d.Archives() {
 		within, err := e.Limits.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Bytes: r.Bytes})
 		_, hosted := e.Known(d.ID)
 		x.held = x.held && within < first
 		first, x.uncounted = max(first, within), x.uncounted || err != nil || !hosted
+	}
+	if last := min(first-1, d.Extent().Last.ID); b.First <= last {
+		x.archived = fmt.Sprintf("That includes the archived entries %d to %d.", b.First, last)
 	}
 	x.entries, x.of = min(first, b.Commit+1)-b.First, b.Commit+1-b.First
 	return x
@@ -109,13 +115,14 @@ func (x expiry) notice(s Session, stream string) {
 	case x.entries > 0 && x.held:
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion,
 			"%d of the %d entries of stream \"%s\" are past the new retention", x.entries, x.of, stream).
-			WithDetail("They are deleted as far as the consumers with a hold have acknowledged them.").WithFact("entries_expired", x.entries))
+			WithDetail("%s", strings.TrimSpace("They are deleted as far as the consumers with a hold have acknowledged them. "+x.archived)).
+			WithFact("entries_expired", x.entries))
 	case x.entries > 0:
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion,
 			"the new limit deletes %d of the %d entries of stream \"%s\" now", x.entries, x.of, stream).
-			WithFact("entries_expired", x.entries))
+			WithDetail("%s", x.archived).WithFact("entries_expired", x.entries))
 	case x.uncounted:
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion,
-			"any entries of stream \"%s\" that are beyond the new limit are deleted now", stream))
+			"any entries of stream \"%s\" that are beyond the new limit are deleted now", stream).WithDetail("%s", x.archived))
 	}
 }

@@ -101,7 +101,14 @@ func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
 	if err != nil {
 		return err
 	}
-	req := catalog.DropRequest{Ref: state.Ref{Name: name}, IfExists: stmt.IfExists, Cascade: stmt.Cascade, Guard: s.MustOwn}
+	var was state.Desc
+	req := catalog.DropRequest{Ref: state.Ref{Name: name}, IfExists: stmt.IfExists, Cascade: stmt.Cascade}
+	req.Guard = func(d state.Desc) error {
+		if d.Consumer == nil {
+			was = d
+		}
+		return s.MustOwn(d)
+	}
 	leader, err := leaderWarning(ctx, s, req.Ref)
 	if err != nil {
 		return err
@@ -114,7 +121,9 @@ func DropStream(ctx context.Context, s Session, stmt *sql.DropStream) error {
 	if dropped && leader != nil {
 		s.Hazards().Warn(hazard.ClaimedName, leader)
 	}
-	if !dropped {
+	if dropped {
+		NoticeArchivedDeleted(s, was, was.Extent().Last.ID+1)
+	} else {
 		s.Notice("NOTICE", &pgerror.Error{
 			Code:    pgerrcode.SuccessfulCompletion,
 			Message: fmt.Sprintf("relation \"%s\" does not exist, skipping", name),
@@ -157,6 +166,8 @@ func AlterStream(ctx context.Context, s Session, stmt *sql.AlterStream) error {
 		_, err = s.Cluster().Catalog.CancelMove(ctx, state.Ref{Name: name}, s.MustOwn)
 	case sql.RecoverStream:
 		err = recoverStream(ctx, s, state.Ref{Name: name}, action.Nodes)
+	case sql.AbandonEntries:
+		err = abandonEntries(ctx, s, stmt, action)
 	case sql.SetOwner:
 		err = setOwner(ctx, s, name, action.To)
 	case sql.AddColumns:

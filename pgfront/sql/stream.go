@@ -54,6 +54,8 @@ type (
 	CancelMove struct{}
 	// RecoverStream is RECOVER FROM n1, …: the stream goes on with these replicas alone.
 	RecoverStream struct{ Nodes []string }
+	// AbandonEntries is ABANDON ENTRIES a TO b.
+	AbandonEntries struct{ First, Last string }
 	// SetOwner is OWNER TO r.
 	SetOwner struct{ To Role }
 	// AddColumns is ADD [COLUMN] name type, ADD ….
@@ -74,6 +76,8 @@ func (AddColumns) alterAction()    {}
 func (AlterColumns) alterAction()  {}
 func (RenameColumn) alterAction()  {}
 
+func (AbandonEntries) alterAction() {}
+
 func (s *AlterStream) Parse(p *Parser) {
 	s.IfExists = p.Maybe("if", "exists")
 	s.Stream = p.Name()
@@ -82,6 +86,10 @@ func (s *AlterStream) Parse(p *Parser) {
 	case s.Action != nil:
 	case p.isWord(next, "add"), p.isWord(next, "drop"), p.isWord(next, "alter"):
 		s.Action = p.columnActions()
+	case p.Maybe("abandon", "entries"):
+		first := p.Number()
+		p.Expect("to")
+		s.Action = AbandonEntries{First: first, Last: p.Number()}
 	case p.Maybe("rename", "column"), p.Maybe("rename"):
 		from := p.Identifier()
 		p.Expect("to")

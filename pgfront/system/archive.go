@@ -12,7 +12,7 @@ import (
 
 var archiveDesc = relation.SystemDesc("archive", firstOID+40,
 	text("location"), text("endpoint"), text("state"), bigint("streams"), bigint("archived_bytes"), bigint("delete_after_ms"),
-	text("ownership"))
+	text("ownership"), text("timeline"))
 
 // listArchive shows the locations of the archive. Operators delete one that is not listed, so every role sees every
 // row, from a fresh catalog. Addresses and sizes are for those who watch over the cluster.
@@ -34,7 +34,7 @@ func (w *schema) listArchive(ctx context.Context) ([][]query.Value, error) {
 			streams, bytes = contentOf(snapshot, l)
 		}
 		rows = append(rows, []query.Value{location, endpoint, datum.String(locationState(a, l)), streams, bytes, milliseconds(a.Grace()),
-			datum.String(w.cluster.Archive.Ownership.Standing(l).String())})
+			datum.String(w.cluster.Archive.Ownership.Standing(l).String()), datum.String(a.Timelines.Current().String())})
 	}
 	return rows, nil
 }

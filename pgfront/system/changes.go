@@ -98,7 +98,7 @@ func (w *schema) changeRow(ctx context.Context, snapshot *state.Snapshot, d stat
 	case !d.Config.Served(c.Reports):
 		state = "starting"
 	case detail == "" && !w.hasSources(snapshot, d) && c.LackEntries(d.Config.Old):
-		detail = "None of the old members has all entries. If the missing ones are lost, use TRIM STREAM beyond them."
+		detail = "None of the old members has all entries. " + toGiveUp(d)
 	}
 	return []query.Value{datum.String(d.Label()), old, members, datum.String(state), number(missing), datum.String(detail), number(snapshot.Factor(d)), number(c.Count(snapshot, d))}
 }
@@ -121,7 +121,7 @@ func (w *schema) backfillRow(ctx context.Context, snapshot *state.Snapshot, d st
 		}
 	}
 	if detail == "" && !w.hasSources(snapshot, d) && c.LackEntries(d.Config.Members) {
-		detail = "None of the members has all entries. If the missing ones are lost, use TRIM STREAM beyond them."
+		detail = "None of the members has all entries. " + toGiveUp(d)
 	}
 	return []query.Value{datum.String(d.Label()), old, datum.TextArray(cluster.NodeNames(snapshot, d.Config.Members)), datum.String("copying"), number(missing), datum.String(detail),
 		number(snapshot.Factor(d)), number(c.Count(snapshot, d))}
@@ -131,4 +131,13 @@ func (w *schema) backfillRow(ctx context.Context, snapshot *state.Snapshot, d st
 func (w *schema) hasSources(snapshot *state.Snapshot, d state.Desc) bool {
 	sources := snapshot.Sources(d)
 	return len(sources.Former) > 0 || slices.ContainsFunc(sources.Lost, w.cluster.Alive)
+}
+
+// toGiveUp says how a stream can go on without entries that no member has.
+func toGiveUp(d state.Desc) string {
+	if x := d.Extent(); !x.Empty() {
+		return fmt.Sprintf("If the missing ones are lost, use ALTER STREAM … ABANDON ENTRIES. TRIM STREAM would also delete the archived entries %d to %d.",
+			x.First, x.Last.ID)
+	}
+	return "If the missing ones are lost, use TRIM STREAM beyond them."
 }

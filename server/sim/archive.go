@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -182,18 +181,11 @@ func (c *client) localLimits() state.Retention {
 }
 
 // repeatLost does what the manual asks of an operator. It adopts the archive, and repeats the trims that the catalog does
-// not have. After a recovery of the catalog, it also repeats lost drops, removes the signatures that the catalog has
-// missed, and confirms the records.
+// not have. After a recovery of the catalog, it also repeats lost drops, and confirms the timeline.
 func (o *operator) repeatLost(ctx context.Context) error {
 	w, s := o.world, o.session.catalog.Snapshot()
 	_, recovered := w.history.catalogRecovered()
-	if recovered {
-		w.withStore(func(store *objectStore) {
-			maps.DeleteFunc(store.shared, func(address string, _ *blob) bool {
-				return address == s.Archive().Rival || strings.HasSuffix(address, ".unconfirmed")
-			})
-		})
-	}
+	o.confirmTimeline(ctx)
 	o.adopt(ctx)
 	for d := range s.Archived() {
 		o.name = d.Name

@@ -21,3 +21,13 @@ func TestArchiveSeeds(t *testing.T) {
 		t.Error("no run has evicted an entry")
 	}
 }
+
+// Copies, rollbacks and moves must cost no cluster its own entries, and must not mislead a restore or a recovery.
+func TestForkSeeds(t *testing.T) {
+	for seed := range uint64(6) {
+		r := Run(Options{Seed: seed, Forks: true}, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
+		if r.Failure != nil {
+			t.Errorf("seed %d with -forks: %v\nThe story is in %s", seed, r.Failure, keep(t, r))
+		}
+	}
+}

@@ -96,10 +96,13 @@ const lateRequest = 2 * time.Second
 
 func (c storeClient) String() string { return c.url }
 
+// world returns the one that has the store.
+func (c storeClient) world() *world { return cmp.Or(c.process.host.world.family, c.process.host.world) }
+
 // send sends a request to the store, and waits for its answer. apply runs with the ledger's mutex held.
 func send[T any](ctx context.Context, c storeClient, kind request.Kind, apply func(bucket, *rand.Rand) (T, error)) (none T, _ error) {
 	h := c.process.host
-	l, s := &h.world.ledger, &h.world.ledger.store
+	l, s := &c.world().ledger, &c.world().ledger.store
 	h.sleepPaused()
 	if err := cmp.Or(ctx.Err(), c.process.over.Err()); err != nil {
 		return none, err
@@ -107,7 +110,7 @@ func send[T any](ctx context.Context, c storeClient, kind request.Kind, apply fu
 	request.Count(ctx, kind)
 	l.mu.Lock()
 	s.requests++
-	r, flaws, away, objects := h.world.chance(forRequests, s.requests), s.flaws, s.outages[h] > 0, s.shared
+	r, flaws, away, objects := c.world().chance(forRequests, s.requests), s.flaws, s.outages[h] > 0, s.shared
 	if own := s.private[h]; own != nil {
 		objects = own
 	}
@@ -140,7 +143,7 @@ func send[T any](ctx context.Context, c storeClient, kind request.Kind, apply fu
 
 func (c storeClient) Put(ctx context.Context, name string, data []byte) error {
 	h, address, alone := c.process.host, path.Join(c.url, name), c.isAlone()
-	w, sent := h.world, slices.Clone(data)
+	w, sent := c.world(), slices.Clone(data)
 	_, err := send(ctx, c, request.Put, func(objects bucket, r *rand.Rand) (any, error) {
 		b, flaws := cmp.Or(objects[address], &blob{address: address}), w.ledger.store.flaws
 		if b.data == nil {
@@ -187,7 +190,7 @@ func (c storeClient) GetRange(ctx context.Context, name string, offset, length i
 		part := slices.Clone(b.data[min(offset, size):min(offset+length, size)])
 		other := slices.ContainsFunc(b.writers, func(writer *host) bool { return writer != h })
 		if slices.Equal(part, b.sent) && (other || alone || b.alone) {
-			h.world.ledger.verifyLocked(b)
+			c.world().ledger.verifyLocked(b)
 		}
 		return part, nil
 	})
@@ -199,7 +202,7 @@ func (c storeClient) ListAfter(ctx context.Context, folder, after string) (map[s
 
 func (c storeClient) ListBetween(ctx context.Context, folder, after, before string) (map[string]int64, error) {
 	return send(ctx, c, request.List, func(objects bucket, _ *rand.Rand) (map[string]int64, error) {
-		sizes, prefix, now := make(map[string]int64), c.url+"/"+folder, c.process.host.world.now()
+		sizes, prefix, now := make(map[string]int64), c.url+"/"+folder, c.world().now()
 		for address, b := range objects {
 			name, ok := strings.CutPrefix(address, prefix)
 			if ok && name > after && (before == "" || name < before) && b.data != nil && b.listed <= now {
@@ -211,7 +214,7 @@ func (c storeClient) ListBetween(ctx context.Context, folder, after, before stri
 }
 
 func (c storeClient) Remove(ctx context.Context, name string) error {
-	w := c.process.host.world
+	w := c.world()
 	_, err := send(ctx, c, request.Remove, func(objects bucket, _ *rand.Rand) (any, error) {
 		if b := objects[path.Join(c.url, name)]; b != nil {
 			w.tell("%s removes %s", c.process, b.address)

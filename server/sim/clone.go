@@ -5,19 +5,24 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
 )
 
 // nextSite returns where a host's next process runs. Often the machine has rebooted, and sometimes the node has moved.
-func (h *host) nextSite() archive.Site {
+func (h *host) nextSite() timeline.Site {
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if h.world.family != nil {
+		return h.site
+	}
 	r := h.world.chance(forSites, uint64(h.index), uint64(h.lives))
 	if h.site.Mount == "" || r.IntN(2) == 0 {
 		h.site.Mount = fmt.Sprint("boot ", h.lives)
@@ -34,7 +39,20 @@ func (o *operator) adopt(ctx context.Context) {
 	asks := func(f archive.Finding) bool { return f.Trouble == archive.ReadOnly || f.Trouble == archive.AddOnly }
 	if slices.ContainsFunc(p.archive.Findings.List(), asks) {
 		o.world.count("adoption")
-		o.world.tell("%s adopts the archive: %v", p, p.archive.Ownership.Adopt(ctx))
+		_, recovered := o.world.history.catalogRecovered() // a late request of a lost node looks like a rival's
+		_, err := p.archive.Ownership.Adopt(ctx, recovered)
+		o.world.tell("%s adopts the archive: %v", p, err)
+	}
+}
+
+var suggested = regexp.MustCompile(`archive_timeline = '(\w+)'`)
+
+// confirmTimeline tells a recovery that no clone has run, if it asks.
+func (o *operator) confirmTimeline(ctx context.Context) {
+	p := o.session.process
+	if match := suggested.FindStringSubmatch(questionOf(p.archive)); match != nil {
+		id, _ := timeline.ParseID(match[1])
+		o.world.tell("%s names timeline %v: %v", p, id, p.archive.Choose(ctx, id, false))
 	}
 }
 
@@ -96,7 +114,7 @@ func (c *clone) run() {
 			}
 		}
 		newOperator(c.world, c.random).try(c.discard)
-		time.Sleep(80 * c.weights.archive.scale.Tick) // longer than it waits for the original's answer
+		time.Sleep(25 * c.weights.archive.scale.Tick)
 		for _, p := range c.processes() {
 			p.host.shut()
 		}
@@ -119,14 +137,14 @@ func (c *clone) discard(ctx context.Context) error {
 	return nil
 }
 
-// check demands that the clone has deleted no entries, and that its records are marked. Unless it is exact, it must
+// check demands that the clone has deleted no entries, and no record of the original. Unless it is exact, it must
 // have changed nothing at all.
 func (c *clone) check() error {
 	c.ledger.mu.Lock()
 	defer c.ledger.mu.Unlock()
 	store := &c.ledger.store
 	for _, r := range store.removals {
-		if _, _, entries := r.maybeEntries(); entries || !c.exact {
+		if _, _, entries := r.maybeEntries(); entries || !c.exact || c.before[r.address] != nil && strings.Contains(r.address, "/records/") {
 			return fmt.Errorf("it has deleted %s", r.address)
 		}
 	}
@@ -134,8 +152,7 @@ func (c *clone) check() error {
 		if old := c.before[address]; old != nil && slices.Equal(old.data, store.shared[address].data) {
 			continue
 		}
-		unmarked := strings.HasSuffix(address, ".json") && store.shared[address+".unconfirmed"] == nil
-		if unmarked || strings.HasSuffix(address, "/dropped") || !c.exact {
+		if strings.HasSuffix(address, string(timeline.Adopted)) || !c.exact {
 			return fmt.Errorf("it has written %s", address)
 		}
 	}

@@ -30,6 +30,7 @@
 //	archive.go   in some seeds, and in all with -archive: a client that sets and moves the archive, and reads from it
 //	bucket.go    archive.Store in memory; bucket_faults.go has what happens to it
 //	clone.go     reboots, and a cluster from snapshots of all disks that uses the same archive
+//	family.go    with -forks: copies that run beside their original, rollbacks, adoptions, moves and FORCE
 //	fault.go     what happens to nodes and links
 //	space.go     in the seeds with consumers: disks that fill
 //	damage.go    in a sixth of the seeds: disks lose entries, in streams with a retention

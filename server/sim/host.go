@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer/dispatch"
@@ -37,7 +38,7 @@ type host struct {
 	mu     sync.Mutex    // guards the rest
 	state  diskImage     // content of the disk, while no process runs
 	files  *keyFiles     // of its last process
-	site   archive.Site  // of its last process
+	site   timeline.Site // of its last process
 	up     *process      // nil while no process runs
 	lives  int           // number of its processes so far
 	paused time.Time     // end of the last pause

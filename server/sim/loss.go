@@ -92,6 +92,10 @@ func (s *session) recover(ctx context.Context, d state.Desc, named []*host) erro
 		return fmt.Errorf("%d replicas answer, and %v are named", len(reports), named)
 	}
 	survivors := slices.Concat(named, s.formerMembers(ctx, d))
+	if len(survivors) == 0 && !d.Extent().Empty() {
+		w.count("recovery from the archive")
+		survivors = []*host{s.process.host}
+	}
 	if len(survivors) == 0 {
 		return errNothingLeft
 	}

@@ -24,6 +24,7 @@ var (
 	aimedFlag = flag.Bool("consumers", false, "worlds that are aimed at consumers")
 	crewFlag  = flag.Bool("workers", false, "worlds that are aimed at consumers with workers")
 	tiersFlag = flag.Bool("archive", false, "all worlds have an archive")
+	forksFlag = flag.Bool("forks", false, "families of clusters that share an archive")
 	smallFlag = flag.Bool("shared", false, "small worlds, in which most streams are shared")
 	slowFlag  = flag.Bool("slow", false, "all links have a bandwidth, and all disks a rate")
 	sameFlag  = flag.Bool("same", false, "with -times: count the seeds that are the same run each time")
@@ -53,7 +54,7 @@ func TestSeeds(t *testing.T) {
 		}
 	}
 	t.Logf("runs with each fault: %v", struck)
-	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !*crewFlag && !*tiersFlag && !*slowFlag && !t.Failed() {
+	if *seedsFlag == flag.Lookup("seeds").DefValue && !*onlyFlag && !*holesFlag && !*keysFlag && !*smallFlag && !*aimedFlag && !*crewFlag && !*tiersFlag && !*slowFlag && !*forksFlag && !t.Failed() {
 		for _, fault := range allFaults() {
 			if struck[fault] == 0 {
 				t.Errorf("no run has had the fault %q", fault)
@@ -89,21 +90,21 @@ func weightsOf(seed uint64) weights {
 // runSeed runs a seed the requested number of times or until it fails, and reports whether
 // all runs were the same.
 func runSeed(t *testing.T, seed uint64, struck map[string]int) (same bool) {
-	if seed%16 == 0 || *tiersFlag {
+	if seed%16 == 0 || *tiersFlag || *forksFlag {
 		runtime.GC() // so that it does not happen during a run
 	}
 	var story []string
 	same = true
 	for i := range *timesFlag {
 		o := Options{Seed: seed, Small: *smallFlag, Consumers: *aimedFlag, Workers: *crewFlag, Archive: *tiersFlag,
-			Slow: *slowFlag, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
+			Slow: *slowFlag, Forks: *forksFlag, Logs: *logsFlag, Tell: *sameFlag || *logsFlag}
 		r := Run(o, func(f func()) { synctest.Test(t, func(*testing.T) { f() }) })
 		for fault := range r.Struck {
 			struck[fault]++
 		}
 		if r.Failure != nil {
-			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -workers=%t -archive=%t -slow=%t -seeds %d -times 50",
-				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, *crewFlag, *tiersFlag, *slowFlag, seed)
+			t.Errorf("seed %d: %v\nThe story is in %s. Again: go test ./server/sim -args -shared=%t -consumers=%t -workers=%t -archive=%t -slow=%t -forks=%t -seeds %d -times 50",
+				seed, r.Failure, keep(t, r), *smallFlag, *aimedFlag, *crewFlag, *tiersFlag, *slowFlag, *forksFlag, seed)
 			return false
 		}
 		if *logsFlag {

@@ -24,6 +24,7 @@ type Options struct {
 	Workers   bool // likewise for consumers with readers = 'any'
 	Archive   bool // likewise for the archive
 	Slow      bool // likewise for links with a bandwidth
+	Forks     bool // a family of clusters that share an archive, instead of one cluster
 }
 
 // Result is the result of a run.
@@ -49,6 +50,7 @@ type world struct {
 	archivist *archivist // nil unless it has an archive
 	clone     *clone     // nil unless snapshots were taken. The ledger's mutex guards it while faults strike
 	isClone   bool
+	family    *world // nil unless this is one cluster of a family, which has its store
 	appends   sharedAppends
 	positions positions
 	jobs      jobs
@@ -73,7 +75,11 @@ func Run(o Options, bubble func(func())) (r Result) {
 			r.Story = w.history.story()
 		}
 	}()
-	bubble(w.run)
+	if o.Forks {
+		bubble(w.runFamily)
+	} else {
+		bubble(w.run)
+	}
 	return r
 }
 

@@ -10,5 +10,5 @@ func mutants() []mutant {
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
 		healthMutants(), linkMutants(),
-		spaceMutants(), journalMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants())
+		spaceMutants(), journalMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants(), timelineMutants())
 }

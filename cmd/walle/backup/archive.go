@@ -10,7 +10,6 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/object"
-	"github.com/walle-log/walle/archive/place"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -25,43 +24,13 @@ type archived struct {
 	last    position // the last entry, which may be beyond that of the record
 }
 
-func openInventory(ctx context.Context, p place.Place, warn func(string)) (all inventory, err error) {
-	root, err := archive.OpenRoot(ctx, p)
-	if err != nil {
-		return nil, err
+func newArchived(h archive.Holding) *archived {
+	a := &archived{Holding: h, objects: h.Manifest()}
+	a.last = a.recorded()
+	if n := len(a.objects); n > 0 && a.objects[n-1].Last > a.last.ID {
+		a.last = endOf(a.objects[n-1])
 	}
-	other, err := root.OtherLocation(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if other.Address != "" {
-		warn(fmt.Sprintf("%s is one side of a move of the archive, and may lack streams and entries that %v has", p, other))
-	}
-	dispute, err := root.Dispute(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if dispute != "" {
-		warn(fmt.Sprintf("two histories of the cluster have used %s, as %s says, so each stream may be of either", p, dispute))
-	}
-	unconfirmed, err := root.Unconfirmed(ctx)
-	if err != nil {
-		return nil, err
-	}
-	if unconfirmed {
-		warn(fmt.Sprintf("%s was not adopted after a reboot or a move of all nodes, so it does not show whether "+
-			"streams were dropped since, or the archive was moved", p))
-	}
-	holdings, err := root.Inventory(ctx)
-	for _, h := range holdings {
-		a := &archived{Holding: h, objects: h.Manifest()}
-		a.last = a.recorded()
-		if n := len(a.objects); n > 0 && a.objects[n-1].Last > a.last.ID {
-			a.last = endOf(a.objects[n-1])
-		}
-		all = append(all, a)
-	}
-	return all, err
+	return a
 }
 
 func endOf(n object.Name) position { return position{n.Last, n.Chain, n.Until} }

@@ -11,6 +11,7 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/archive/place"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -118,7 +119,7 @@ func (h handmade) add(id replication.StreamID, name string, recorded object.Span
 			record.Extent = state.Extent{First: recorded.First, Last: last, Head: n.Sum}
 		}
 	}
-	_, err := folder.PutRecord(h.t.Context(), record, archive.Owned)
+	_, err := folder.PutRecord(h.t.Context(), record)
 	h.must(err)
 	return folder
 }
@@ -129,8 +130,8 @@ var allThirty = object.Span{First: 1, Last: 30}
 func TestArchiveSelection(t *testing.T) {
 	t.Parallel()
 	h, n := newHandmade(t), startNode(t)
-	h.must(h.add(1, "gone", allThirty).MarkDropped(t.Context()))
-	h.must(h.add(2, "s", allThirty).MarkDropped(t.Context()))
+	h.must(h.add(1, "gone", allThirty).MarkDropped(t.Context(), 0, 0))
+	h.must(h.add(2, "s", allThirty).MarkDropped(t.Context(), 0, 0))
 	h.add(3, "s", object.Span{First: 17, Last: 30})
 	h.add(4, "twice", allThirty)
 	h.add(5, "twice", object.Span{First: 2, Last: 10})
@@ -168,17 +169,26 @@ func TestArchiveInDoubt(t *testing.T) {
 	t.Parallel()
 	h, n := newHandmade(t), startNode(t)
 	root := h.add(1, "s", allThirty).Root
-	h.must(root.Sign(t.Context(), archive.Signature{Number: 1, Disputed: true}))
+	h.must(root.Store.Put(t.Context(), "c/signatures/1-disputed", nil))
 	h.must(root.Store.Put(t.Context(), "c/moved-to", []byte(`{"URL": "/mnt/new"}`)))
 	h.must(root.Store.Put(t.Context(), "c/sites/1", []byte(`{"Confirmed":false}`)))
-	holdings, err := root.Inventory(t.Context())
+	holdings, err := root.Inventory(t.Context(), timeline.NewTree(), timeline.Line{})
 	h.must(err)
 	trimmed := holdings[0].Record
 	trimmed.Revision, trimmed.First = trimmed.Revision+1, 11
-	_, err = root.Folder(1).PutRecord(t.Context(), trimmed, archive.Unconfirmed)
+	_, err = root.Folder(1).PutRecord(t.Context(), trimmed)
 	h.must(err)
+	records, _ := filepath.Glob(filepath.Join(h.dir, "c/records/1/*"))
+	h.must(os.WriteFile(records[1]+".unconfirmed", nil, 0o600))
 	wantSays(t, n.restore(h.dir), "two histories of the cluster", "was not adopted", "If those were clones", "--from 1 --until 30",
 		`may lack streams and entries that "/mnt/new" has`)
+
+	fork := state.Timeline{ID: 0xa, Fork: 1} // before the trim
+	h.must(root.Store.Put(t.Context(), "c/timelines/"+timeline.FileOf(fork), nil))
+	wantSays(t, n.fails(RestoreCommand(), h.dir), "000000000000000a, 0000000000000000", "--timeline")
+	wantSays(t, n.fails(RestoreCommand(), h.dir, "--timeline", "b"), `no timeline "b"`)
+	n.restore(h.dir, "--timeline", fork.ID.String(), "--stream", "s", "--as", "forked")
+	n.want("SELECT min(entry_id), max(entry_id) FROM forked", "1 30")
 }
 
 // Damage to any file of an archive must be named, by a restore and by a check, and must not make a shorter stream.

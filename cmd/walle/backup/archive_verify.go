@@ -78,8 +78,8 @@ func (a *archived) stillNeeded(ctx context.Context, found []Damage) []Damage {
 	if err != nil {
 		return found
 	}
-	now, _, _ := records.Newest(ctx) // without a record, all findings stand
+	now, _, _ := records.On(a.Line).Newest(ctx) // without a record, all findings stand
 	return slices.DeleteFunc(found, func(d Damage) bool {
-		return records.Dropped && !a.Dropped || 0 < d.Last && d.Last < uint64(now.First)
+		return records.On(a.Line).Dropped() && !a.Dropped || 0 < d.Last && d.Last < uint64(now.First)
 	})
 }

@@ -27,6 +27,7 @@ type restoreFlags struct {
 	noRetention bool
 	noRoles     bool
 	fromArchive bool
+	timeline    string
 	toArchive   bool
 	tiers       tiers
 }
@@ -74,6 +75,7 @@ interrupted or killed, run it again: it continues with the streams that are miss
 	f.BoolVar(&o.noRetention, "no-retention", false,
 		"leave out the retention of the streams, which may trim old entries at once")
 	f.BoolVar(&o.noRoles, "no-roles", false, "leave out roles, owners and grants")
+	f.StringVar(&o.timeline, "timeline", "", "read the timeline with this `id`, if the archive has forked")
 	f.BoolVar(&o.fromArchive, "from-archive", false, "read the archive in PLACE, even if there is a backup too")
 	f.BoolVar(&o.toArchive, "to-archive", false,
 		"write the entries to the cluster's archive instead of its nodes (default: if the stream was archived)")
@@ -95,10 +97,10 @@ func (o *restoreFlags) restore(cmd *cobra.Command, name string) error {
 	}
 	warn := func(text string) { bar.Line("WARNING: " + text) }
 	var from source
-	if o.fromArchive {
-		from, err = openInventory(ctx, p, warn)
+	if o.fromArchive || o.timeline != "" {
+		from, err = openInventory(ctx, p, namedOrOnly(o.timeline), warn)
 	} else {
-		from, err = openSource(ctx, p, warn)
+		from, err = openSource(ctx, p, namedOrOnly(o.timeline), warn)
 	}
 	if err != nil {
 		return err

@@ -21,7 +21,7 @@ type source interface {
 }
 
 // openSource returns the backup in a place, or else its archive.
-func openSource(ctx context.Context, p place.Place, warn func(string)) (source, error) {
+func openSource(ctx context.Context, p place.Place, choose timelineChoice, warn func(string)) (source, error) {
 	h, err := openHistory(ctx, p)
 	if err != nil {
 		return nil, err
@@ -37,5 +37,5 @@ func openSource(ctx context.Context, p place.Place, warn func(string)) (source, 
 		return nil, fmt.Errorf("%s: there is no complete backup, and no archive.json. "+
 			"If walle backup was interrupted, run it again", p)
 	}
-	return openInventory(ctx, p, warn)
+	return openInventory(ctx, p, choose, warn)
 }

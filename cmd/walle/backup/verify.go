@@ -33,7 +33,7 @@ type Verified struct {
 // Verify reads a whole backup or archive, and checks that each of its records can be restored. If streams is not nil,
 // it checks only the streams with these names or ids. It changes nothing.
 func Verify(ctx context.Context, p place.Place, streams []string, bar *terminal.Bar) (Verified, error) {
-	from, err := openSource(ctx, p, func(text string) { bar.Line("WARNING: " + text) })
+	from, err := openSource(ctx, p, everyEnd, func(text string) { bar.Line("WARNING: " + text) })
 	if err != nil {
 		return Verified{}, err
 	}

@@ -37,8 +37,9 @@ type stream struct {
 	LocalMS, LocalBytes                        *int64
 	FirstArchived, LastArchived, ArchivedBytes *int64
 
-	Replicas []replica `db:"-"`
-	Writer   *writer   `db:"-"`
+	Replicas []replica        `db:"-"`
+	Writer   *writer          `db:"-"`
+	Archive  *archiveLocation `db:"-"` // only in a summary
 }
 
 // selectStreams reads only columns that are in the catalog, so the node asks no other.
@@ -107,6 +108,9 @@ func (s stream) Condition() condition {
 		}
 	}
 	copies := fmt.Sprintf("%d of %d %s", complete, s.Factor, plural.Form(s.Factor, "copy", "copies"))
+	if s.Evicted() > 0 {
+		copies = fmt.Sprintf("%d of %d local + archive", complete, s.Factor)
+	}
 	switch {
 	case 2*voting <= int64(len(s.Members)):
 		return condition{down, "No majority"}
@@ -232,6 +236,9 @@ func loadSummary(ctx context.Context, s *session, q params) (any, error) {
 		return nil, errNoStream(q.Get("stream"))
 	}
 	err = complete(ctx, s, streams)
+	if err == nil && streams[0].UsesArchive() && streams[0].Condition().Status != down { // otherwise it would probably wait
+		streams[0].Archive = findArchive(ctx, s)
+	}
 	return some(streams[0], err)
 }
 

@@ -15,16 +15,25 @@ type extent struct {
 	name        string
 	id          int64
 	first, tail *int64 // nil if no majority answers
+	tiers
 }
 
 func findExtent(cmd *cobra.Command, conn *pgx.Conn, name string) (extent, error) {
-	const query = "SELECT stream_id, first_entry_id, tail_entry_id FROM walle.streams WHERE name = $1"
+	const query = "SELECT stream_id, first_entry_id, tail_entry_id, to_json(s) FROM walle.streams AS s WHERE name = $1"
 	e := extent{name: name}
-	err := conn.QueryRow(cmd.Context(), query, name).Scan(&e.id, &e.first, &e.tail)
+	err := conn.QueryRow(cmd.Context(), query, name).Scan(&e.id, &e.first, &e.tail, &e.tiers)
 	if err == pgx.ErrNoRows {
 		err = Missing(cmd.Context(), conn, name)
 	}
 	return e, err
+}
+
+// archivedBelow continues a deed with the archived entries that it deletes.
+func (e extent) archivedBelow(id int64) string {
+	if e.LastArchived == 0 {
+		return ""
+	}
+	return fmt.Sprintf(", including the archived ids %d to %d", e.FirstArchived, min(e.LastArchived, id-1))
 }
 
 func countEntries(n int64) string { return output.Count(n) + " " + plural.Form(n, "entry", "entries") }

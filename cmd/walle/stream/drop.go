@@ -54,6 +54,7 @@ func (d *dropping) drop(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	if e.first != nil && e.tail != nil {
 		deed += " with " + countEntries(*e.tail-*e.first+1)
 	}
+	deed += e.archivedBelow(e.LastArchived + 1)
 	if d.cascade {
 		statement += " CASCADE"
 	}

@@ -2,7 +2,9 @@ package stream
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -44,11 +46,23 @@ func list(cmd *cobra.Command, conn *pgx.Conn, pattern string) error {
 	if pattern != "" {
 		ifEmpty = "No stream matches " + pattern
 	}
-	return output.List[summary](output.New(cmd), objects, ifEmpty)
+	usesArchive := func(row json.RawMessage) bool {
+		var t tiers
+		return json.Unmarshal(row, &t) == nil && t.usesArchive()
+	}
+	p := output.New(cmd)
+	if p.JSON || !slices.ContainsFunc(objects, usesArchive) {
+		return output.List[summary](p, objects, ifEmpty)
+	}
+	if err := output.List[archivedSummary](p, objects, ifEmpty); err != nil {
+		return err
+	}
+	return output.Section(p, []output.Property{archiveLocation(cmd, conn)})
 }
 
 // summary is a row of walle.streams, with the stream's size and writer. What no replica has told is nil.
 type summary struct {
+	tiers
 	Name           string
 	CreatedAt      time.Time `json:"created_at"`
 	First          *int64    `json:"first_entry_id"`
@@ -77,12 +91,24 @@ func (summary) Columns() []output.Column {
 func (s summary) Cells() []output.Cell {
 	return []output.Cell{
 		output.Cyan.Cell(s.Name), output.Optional(s.Entries, output.Count), output.Optional(s.Tail, output.ID),
-		output.Optional(s.Bytes, output.Bytes), s.copies(), s.retention(), s.writer(),
+		s.size(), s.copies(), s.retention(), s.writer(),
 	}
+}
+
+// size is that of one replica.
+func (s summary) size() output.Cell {
+	cell := output.Optional(s.Bytes, output.Bytes)
+	if s.isEvicted() && s.Bytes != nil {
+		cell.Text += " local"
+	}
+	return cell
 }
 
 func (s summary) copies() output.Cell {
 	text := fmt.Sprintf("%d/%d", s.Copies, s.Factor)
+	if s.isEvicted() {
+		text += " local"
+	}
 	switch {
 	case s.Copies >= s.Factor:
 		return output.Green.Cell(text)

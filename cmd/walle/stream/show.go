@@ -42,7 +42,6 @@ const showQuery = `
 // details is all that is shown of a stream.
 type details struct {
 	summary
-	tiers
 	Declared  []column  `json:"columns"`
 	Replicas  []replica `json:"replica_states"`
 	Consumers []Consumer
@@ -64,10 +63,14 @@ func show(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	if err := json.Unmarshal(objects[0], &d); err != nil {
 		return err
 	}
-	return d.print(p)
+	var location output.Property
+	if d.usesArchive() {
+		location = archiveLocation(cmd, conn)
+	}
+	return d.print(p, location)
 }
 
-func (d details) print(p output.Printer) error {
+func (d details) print(p output.Printer, location output.Property) error {
 	entries := output.Optional(d.Entries, output.Count)
 	if d.Entries != nil && *d.Entries > 0 {
 		entries.Text += fmt.Sprintf(", ids %d to %d", *d.First, *d.Tail)
@@ -77,43 +80,18 @@ func (d details) print(p output.Printer) error {
 			output.Labeled("Stream", output.Cyan.Cell(d.Name)),
 			output.Labeled("Created", output.Plain.Cell(output.Time(d.CreatedAt))),
 			output.Labeled("Entries", entries),
-			output.Labeled("Size", output.Optional(d.Bytes, output.Bytes)),
+			output.Labeled("Size", d.size()),
 			output.Labeled("Writer", d.writer()),
 			output.Labeled("Lease", output.Plain.Cell(output.Milliseconds(d.LeaseMS))),
 			output.Labeled("Retention", d.retention()),
 			output.Labeled("Key", output.Text(d.Key)),
 			output.Labeled("Regions", output.Text(strings.Join(d.Regions, ", "))),
 			output.Labeled("Copies", d.copies()),
-		}, d.tiers.properties()...)),
+		}, d.archiveProperties(location)...)),
 		output.Section(p, d.Declared),
 		output.Section(p, d.Replicas),
 		output.Section(p, d.Consumers),
 	)
-}
-
-// tiers says which entries of a stream are on its nodes, and which are archived.
-type tiers struct {
-	LocalMS       *int64 `json:"local_retention_ms"`
-	LocalBytes    *int64 `json:"local_bytes"`
-	FirstLocal    *int64 `json:"first_local_entry_id"`
-	FirstArchived int64  `json:"first_archived_entry_id"`
-	LastArchived  int64  `json:"last_archived_entry_id"`
-	ArchivedBytes int64  `json:"archived_bytes"`
-}
-
-// properties returns none for a stream that does not use the archive.
-func (t tiers) properties() []output.Property {
-	archived := "nothing yet"
-	if t.LastArchived > 0 {
-		archived = fmt.Sprintf("ids %d to %d, %s", t.FirstArchived, t.LastArchived, output.Bytes(t.ArchivedBytes))
-	} else if t.LocalMS == nil && t.LocalBytes == nil {
-		return nil
-	}
-	return []output.Property{
-		output.Labeled("Archived", output.Plain.Cell(archived)),
-		output.Labeled("Local", output.Optional(t.FirstLocal, func(id int64) string { return fmt.Sprintf("from id %d", id) })),
-		output.Labeled("Local limit", limitsCell(t.LocalMS, t.LocalBytes)),
-	}
 }
 
 type column struct {

@@ -64,7 +64,7 @@ func (t *trimming) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	if count == 0 {
 		return output.New(cmd).Result(result, "nothing to trim in "+quote.Word(name))
 	}
-	deed := fmt.Sprintf("delete %s from stream %q, ids %d to %d", countEntries(count), name, *e.first, to-1)
+	deed := fmt.Sprintf("delete %s from stream %q, ids %d to %d", countEntries(count), name, *e.first, to-1) + e.archivedBelow(to)
 	effects := func() (string, error) { return trimEffects(cmd, conn, name, *e.first, to) }
 	if err := e.confirm(cmd, conn, deed, effects); err != nil {
 		return err

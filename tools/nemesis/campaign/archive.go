@@ -94,8 +94,8 @@ func (r *Run) judgeArchive(ctx context.Context) error {
 	return err
 }
 
-// adoptIfForeign does what walle status asks for. A cluster registers its nodes in the archive only after 45 s without a
-// restart of all of them, and the faults may replace the registered ones sooner.
+// adoptIfForeign does what walle status asks for. The faults may replace the registered nodes while the others cannot reach
+// the store.
 func (r *Run) adoptIfForeign(ctx context.Context, conn *pgx.Conn) error {
 	foreign, err := rig.Texts(ctx, conn, "SELECT location FROM walle.archive WHERE ownership = 'foreign'")
 	if err != nil || len(foreign) == 0 {

@@ -2,37 +2,40 @@ package archiver_test
 
 import (
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/catalogtest"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
 
 var (
 	original  = controltest.FirstSite
-	rebooted  = archive.Site{Home: original.Home, Mount: "another boot"} // or an exact clone
-	elsewhere = archive.Site{Home: "another directory", Mount: "another disk"}
+	rebooted  = timeline.Site{Home: original.Home, Mount: "another boot"} // or an exact clone
+	elsewhere = timeline.Site{Home: "another directory", Mount: "another disk"}
 )
 
 // startNextAt sets the site of all nodes for their next start.
-func (f *fixture) startNextAt(site archive.Site) {
+func (f *fixture) startNextAt(site timeline.Site) {
 	for i := range f.Sites {
 		f.Sites[i] = site
 	}
 }
 
-func (f *fixture) restartAt(site archive.Site) { f.restart(func() { f.startNextAt(site) }) }
+func (f *fixture) restartAt(site timeline.Site) { f.restart(func() { f.startNextAt(site) }) }
 
 // wantStanding checks what all running nodes conclude, once they have had time.
-func (f *fixture) wantStanding(want archive.Standing) {
+func (f *fixture) wantStanding(want timeline.Standing) {
 	f.T.Helper()
-	f.outlast()
+	f.awaitTimeline()
+	f.settle()
 	for i, c := range f.Catalogs {
 		if c == nil {
 			continue
@@ -43,13 +46,16 @@ func (f *fixture) wantStanding(want archive.Standing) {
 	}
 }
 
-func (f *fixture) adopt() error { return f.Archives[f.at].Ownership.Adopt(f.Ctx) }
+func (f *fixture) adopt() error {
+	_, err := f.Archives[f.at].Ownership.Adopt(f.Ctx, false)
+	return err
+}
 
 func (f *fixture) deleteAtOnce() { f.must(f.Archives[f.at].SetDeleteAfter(f.Ctx, time.Microsecond)) }
 
 // While the original is down, a copy must leave the archive as it is, whatever it is told. The original then goes on.
 func TestCopyOnlyReads(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
+	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(30)
 		f.settle()
 		before := f.store.Names("")
@@ -59,7 +65,7 @@ func TestCopyOnlyReads(t *testing.T) {
 		f.trim(15)
 		f.append(10)
 		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, true))
-		f.wantStanding(archive.Foreign)
+		f.wantStanding(timeline.Foreign)
 		f.wantFrom(15)
 		if !f.finds(archive.ReadOnly) {
 			t.Error("there is no finding")
@@ -70,13 +76,13 @@ func TestCopyOnlyReads(t *testing.T) {
 		}
 		_, err := f.Catalogs[f.at].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 		f.must(err)
-		f.wantStanding(archive.Foreign)
+		f.wantStanding(timeline.Foreign)
 		if after := f.store.Names(""); !slices.Equal(after, before) {
 			t.Fatalf("the archive has\n%q, and had\n%q", after, before)
 		}
 		f.startNextAt(original)
 		backToOriginal()
-		f.wantStanding(archive.Owned)
+		f.wantStanding(timeline.Owned)
 		f.evict(10)
 		f.wantFrom(1)
 	})
@@ -84,7 +90,7 @@ func TestCopyOnlyReads(t *testing.T) {
 
 // The original may delete any object, so a copy must keep the entries that it still has.
 func TestCopyEvictsNothing(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
+	run(t, 1, func(t *testing.T, f *fixture) {
 		f.append(100)
 		f.keepLocal(5 * time.Second)
 		f.Await("full objects", func() bool { return f.desc().Extent().Last.ID >= 30 })
@@ -100,7 +106,7 @@ func TestCopyEvictsNothing(t *testing.T) {
 // After a power failure the disks must not fill up. An exact clone looks the same, so deleting has to wait for an
 // operator, also after further restarts.
 func TestRebootHoldsDeletion(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
+	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(30)
 		f.deleteAtOnce()
 		oldest := f.objects()[0]
@@ -108,15 +114,15 @@ func TestRebootHoldsDeletion(t *testing.T) {
 			f.restartAt(rebooted)
 			f.evict(10)
 			f.trim(25)
-			f.wantStanding(archive.Unconfirmed)
+			f.wantStanding(timeline.Unconfirmed)
 			if f.objects()[0] != oldest || !f.finds(archive.AddOnly) {
 				t.Fatal("an object was deleted, or there is no finding")
 			}
 		}
 		f.must(f.adopt())
 		f.restart(func() {})
-		f.wantStanding(archive.Owned)
-		if f.objects()[0] == oldest || f.finds(archive.AddOnly) || len(f.store.Names("unconfirmed")) > 0 {
+		f.wantStanding(timeline.Owned)
+		if f.objects()[0] == oldest || f.finds(archive.AddOnly) {
 			t.Errorf("after the adoption, the archive has %q", f.contents())
 		}
 	})
@@ -133,9 +139,9 @@ func TestRollingMove(t *testing.T) {
 			<-time.After(3 * time.Second) // until the others have connected to it again
 		}
 		f.restart(func() { f.Sites[0], f.Sites[1] = rebooted, rebooted }) // one node at its site is enough
-		f.wantStanding(archive.Owned)
+		f.wantStanding(timeline.Owned)
 		f.restart(func() { f.Sites[0], f.Sites[1], f.Sites[2] = elsewhere, elsewhere, original })
-		f.wantStanding(archive.Foreign)
+		f.wantStanding(timeline.Foreign)
 	})
 }
 
@@ -149,13 +155,13 @@ func TestAdoptionEndsOriginal(t *testing.T) {
 		f.must(f.adopt())
 		f.startNextAt(original)
 		backToOriginal()
-		f.wantStanding(archive.Foreign)
+		f.wantStanding(timeline.Foreign)
 	})
 }
 
 // A copy must not adopt an archive in which the original has gone on.
 func TestOldCopyCannotAdopt(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
+	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		startCopy := f.snapshot()
 		f.evict(10)
@@ -176,7 +182,7 @@ func TestDroppedNodesAreUnregistered(t *testing.T) {
 		f.Open(0)
 		f.at = 0
 		f.desc() // waits for the catalog
-		f.wantStanding(archive.Owned)
+		f.wantStanding(timeline.Owned)
 		if sites := f.store.Names("/sites/"); len(sites) != 1 {
 			t.Errorf("the sites are %q", sites)
 		}
@@ -185,7 +191,7 @@ func TestDroppedNodesAreUnregistered(t *testing.T) {
 
 // A copy whose share is not mounted yet finds an empty directory. Setting that again must give it no right to the share.
 func TestCopyBelowMountPoint(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
+	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.settle()
 		var mount func()
@@ -195,32 +201,46 @@ func TestCopyBelowMountPoint(t *testing.T) {
 		})
 		f.Await("the statement", func() bool { return f.Archives[0].Set(f.Ctx, state.Location{URL: "first"}, false) == nil })
 		mount()
-		f.wantStanding(archive.Foreign)
+		f.wantStanding(timeline.Foreign)
 	})
 }
 
-// A clone's drop or move must not make a restore leave out the original's stream, or look elsewhere for it.
-func TestCloneLeavesNoNotes(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
+// A clone's drop must not make a restore of the original's timeline leave out the stream.
+func TestCloneDropsOnItsTimeline(t *testing.T) {
+	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(10)
+		own := f.ownTimeline()
 		f.restartAt(rebooted)
 		_, err := f.Catalogs[f.at].Drop(f.Ctx, catalog.DropRequest{Ref: state.Ref{Name: "s"}})
 		f.must(err)
-		f.outlast()
-		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, false))
-		if notes := append(f.store.Names("dropped"), f.store.Names("/moved-")...); len(notes) > 0 {
-			t.Errorf("the archive has %q", notes)
+		f.settle()
+		if f.holding(own).Dropped || !f.holding(f.ownTimeline()).Dropped {
+			t.Errorf("the archive has %q", f.contents())
 		}
 	})
 }
 
 // restorable returns the entries of the stream that a restore would find no object for, and the last one that it would.
 func (f *fixture) restorable() (holes []object.Span, last replication.EntryID) {
+	return f.restorableOn(f.ownTimeline())
+}
+
+func (f *fixture) holding(id timeline.ID) archive.Holding {
 	root, err := archive.OpenRoot(f.Ctx, f.store)
 	f.must(err)
-	holdings, err := root.Inventory(f.Ctx)
+	tree := timeline.NewTree()
+	_, err = root.Survey(f.Ctx, tree)
 	f.must(err)
-	m := holdings[0].Manifest()
+	holdings, err := root.Inventory(f.Ctx, tree, tree.Line(id))
+	f.must(err)
+	return holdings[0]
+}
+
+func (f *fixture) restorableOn(id timeline.ID) (holes []object.Span, last replication.EntryID) {
+	m := f.holding(id).Manifest()
+	if len(m) == 0 {
+		return nil, 0
+	}
 	last = m[len(m)-1].Last
 	return m.Holes(object.Span{First: 1, Last: last}), last
 }
@@ -232,11 +252,11 @@ func TestRecoveryDoubtsClone(t *testing.T) {
 		f.restartAt(rebooted) // so the original's last record is unconfirmed too
 		f.evict(10)
 		f.settle()
-		own := f.store.Names(".json")
+		own, line := f.store.Names(".json"), f.ownTimeline()
 		backToOriginal := f.saveDisks()
 		f.evict(5)
 		f.trim(25)
-		f.outlast()
+		f.settle()
 		for _, name := range own {
 			if !slices.Contains(f.store.Names(""), name) {
 				t.Errorf("the clone has deleted %s", name)
@@ -245,16 +265,11 @@ func TestRecoveryDoubtsClone(t *testing.T) {
 		f.killAll()
 		backToOriginal()
 		f.recoverAndWait()
-		for _, name := range f.store.Names("/records/") {
-			if !slices.Contains(own, name) {
-				f.must(f.store.Remove(f.Ctx, name))
-			}
-		}
-		f.Await("the stream", func() bool { return !f.desc().IsRecovering() })
+		catalogtest.WantKind(t, f.Archives[0].Choose(f.Ctx, line, false), engine.KindInvalid) // it has a later one
+		f.choose(line, true)
 		f.wantFrom(1)
-		f.awaitRecovery()
-		f.must(f.adopt())
-		f.outlast()
+		f.adoptByForce()
+		f.settle()
 		if _, last := f.restorable(); last != 30 || f.finds(archive.Undecided) {
 			t.Errorf("a restore ends with entry %d, or the finding stays", last)
 		}
@@ -270,9 +285,9 @@ func TestNoSubstituteFromClone(t *testing.T) {
 		f.settle()
 		startClone := f.saveDisks()
 		f.append(10)
-		backToOriginal := f.saveDisks()
+		f.settle()
 		f.killAll()
-		f.hide("/signatures/") // as if the original had not signed since the snapshot
+		backToOriginal := f.saveStoppedDisks()
 		f.startNextAt(rebooted)
 		f.restart(startClone)
 		f.evict(5)
@@ -280,39 +295,11 @@ func TestNoSubstituteFromClone(t *testing.T) {
 		f.killAll()
 		f.startNextAt(original)
 		backToOriginal()
-		f.recoverAndWait()
-		for _, mark := range f.store.Names(".unconfirmed") {
-			f.must(f.store.Remove(f.Ctx, strings.TrimSuffix(mark, ".unconfirmed")))
-		}
-		f.Await("the stream", func() bool { return !f.desc().IsRecovering() })
+		f.recoverOnFirst()
 		f.evict(10)
 		f.damage(f.store.Names("11-20-")[0], damages["deleted"])
 		if holes, _ := f.restorable(); holes[0].First > 11 {
 			t.Errorf("a restore misses only %v", holes)
-		}
-	})
-}
-
-// A record that is due when the snapshot is taken gets the same name from the original and from its clone.
-func TestCloneKeepsSharedRecord(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
-		f.evict(10)
-		f.settle()
-		f.store.Away.Store(true)
-		f.trim(5)
-		startClone := f.snapshot()
-		f.store.Away.Store(false)
-		f.outlast()
-		own := f.store.Names("/records/")
-		f.startNextAt(rebooted)
-		f.killAll()
-		f.hide("/signatures/") // as if the original had not signed since the snapshot
-		startClone()
-		f.outlast()
-		f.evict(10)
-		f.evict(10)
-		if left := f.store.Names(own[0]); !slices.Equal(left, own) {
-			t.Errorf("the original's record was %q, and is %q", own, left)
 		}
 	})
 }

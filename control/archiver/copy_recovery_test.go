@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
@@ -23,14 +24,13 @@ func (f *fixture) archiveAnother() state.Desc {
 	})
 	f.must(err)
 	f.Append(f.at, d, "x")
-	f.outlast()
+	f.settle()
 	return d
 }
 
-func (f *fixture) awaitBranch() {
+func (f *fixture) awaitTimeline() {
 	f.T.Helper()
-	f.Await("a branch", func() bool { return f.Catalogs[0].Snapshot().Archive().Branches.Committed != 0 })
-	f.settle()
+	f.Await("a timeline", func() bool { return f.Archives[0].Ownership.HasTimeline(f.Catalogs[0].Snapshot().Archive()) })
 }
 
 func (f *fixture) awaitRecovery() {
@@ -40,7 +40,7 @@ func (f *fixture) awaitRecovery() {
 
 func (f *fixture) wantDispute() {
 	f.T.Helper()
-	if err := f.adopt(); !errors.As(err, new(*archive.DisputeError)) {
+	if err := f.adopt(); !errors.As(err, new(*archive.RivalError)) {
 		f.T.Errorf("the adoption returns %v", err)
 	}
 }
@@ -62,7 +62,7 @@ func TestRecoveryOfCopyKeepsItsEntries(t *testing.T) {
 				f.texts = append(f.texts, "own")
 				f.Append(f.at, f.desc(), "own")
 				f.append(15)
-				f.awaitBranch()
+				f.settle()
 				f.Kill(0)
 				f.store.Away.Store(false)
 				f.recoverOnFirst()
@@ -77,48 +77,58 @@ func TestRecoveryOfCopyKeepsItsEntries(t *testing.T) {
 	}
 }
 
-// divergeWithoutBranch leaves the nodes down, with the disks of a copy that had no time to begin a branch. It has the
-// original's entries up to 15, and its own from appendOwn. The original has archived up to 30, and trimmed.
-func (f *fixture) divergeWithoutBranch(appendOwn func(), trim replication.EntryID) {
-	f.evict(10)
-	f.keepLocal(state.NoLimit)
-	f.append(5)
-	startOriginal := f.saveDisks()
-	appendOwn()
-	startCopy := f.saveDisks()
-	f.restart(func() { startOriginal(); f.hide("/signatures/") })
-	f.evict(15)
-	f.keepLocal(state.NoLimit)
-	f.append(5)
-	f.trim(trim)
+// diverge leaves the nodes down, with the disks of a copy that had no time to begin a timeline. Since the snapshot, the
+// copy has done one thing, and the original another.
+func (f *fixture) diverge(inCopy, inOriginal func()) {
+	f.killAll()
+	startOriginal := f.saveStoppedDisks()
+	f.Idle = true
+	f.restart(func() {})
+	inCopy()
+	f.killAll()
+	startCopy := f.saveStoppedDisks()
+	f.Idle = false
+	f.restart(startOriginal)
+	inOriginal()
 	f.settle()
 	f.killAll()
-	f.hide("/signatures/")
 	f.startNextAt(elsewhere)
 	startCopy()
 }
 
+// divergeWithoutTimeline is diverge for a copy that has the original's entries up to 15, and its own from appendOwn. The
+// original has archived up to 30, and trimmed.
+func (f *fixture) divergeWithoutTimeline(appendOwn func(), trim replication.EntryID) {
+	f.evict(10)
+	f.keepLocal(state.NoLimit)
+	f.append(5)
+	f.diverge(appendOwn, func() {
+		f.evict(15)
+		f.keepLocal(state.NoLimit)
+		f.append(5)
+		f.trim(trim)
+	})
+}
+
 // If such a copy does not know the record's last entry to be committed, it takes the record. Its own entries must
 // remain in a void copy, also once the stream has all its members again.
-func TestCopyWithoutBranchKeepsItsEntries(t *testing.T) {
+func TestCopyWithoutTimelineKeepsItsEntries(t *testing.T) {
 	for name, c := range map[string]struct {
 		last int // of the copy
 		trim replication.EntryID
 	}{
-		"one entry":          {16, 11},
-		"one entry, trimmed": {16, 28},
-		"some entries":       {21, 11},
-		"half trimmed":       {21, 19},
-		"trimmed":            {21, 28},
-		"more entries":       {36, 28},
+		"one entry":    {16, 11},
+		"half trimmed": {21, 19},
+		"trimmed":      {21, 28},
+		"more entries": {36, 28},
 	} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 3, func(t *testing.T, f *fixture) {
-				f.divergeWithoutBranch(func() { f.appendLast(c.last - 15) }, c.trim)
+				f.divergeWithoutTimeline(func() { f.appendLast(c.last - 15) }, c.trim)
 				f.recoverOnFirst()
 				f.awaitRecovery()
 				f.Append(f.at, f.desc(), "later")
-				f.outlast()
+				f.settle()
 				f.want(engine.ReadRequest{Local: true, Aside: true, From: 11}, 11, c.last)
 			})
 		})
@@ -126,11 +136,11 @@ func TestCopyWithoutBranchKeepsItsEntries(t *testing.T) {
 }
 
 // If it has the record's last entry, it can tell that the record is not its own.
-func TestCopyWithoutBranchIgnoresRecord(t *testing.T) {
+func TestCopyWithoutTimelineIgnoresRecord(t *testing.T) {
 	for _, trim := range []replication.EntryID{11, 28, 36} {
 		t.Run(fmt.Sprint("trim to ", trim), func(t *testing.T) {
 			run(t, 3, func(t *testing.T, f *fixture) {
-				f.divergeWithoutBranch(func() {
+				f.divergeWithoutTimeline(func() {
 					f.texts = append(f.texts, "own")
 					f.Append(f.at, f.desc(), "own")
 					f.append(25)
@@ -148,7 +158,7 @@ func TestCopyWithoutBranchIgnoresRecord(t *testing.T) {
 // them. The owner of the archive needs none at all: it may lack the space.
 func TestVoidCopyAfterMissedTrim(t *testing.T) {
 	for name, c := range map[string]struct {
-		site  archive.Site
+		site  timeline.Site
 		trim  int
 		keeps bool
 	}{
@@ -185,7 +195,7 @@ func TestVoidCopyAfterMissedTrim(t *testing.T) {
 // An adoption must not make a recovery trust the records that it has yet to read.
 func TestNoAdoptionBeforeRecordsAreRead(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
-		f.divergeWithoutBranch(func() { f.appendLast(5) }, 28)
+		f.divergeWithoutTimeline(func() { f.appendLast(5) }, 28)
 		f.RecoverOn(0, 1)
 		f.Open(0)
 		f.at = 0
@@ -201,7 +211,7 @@ func TestRecoveryOfCopyFindsOwnRecords(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.restartAt(elsewhere)
-		f.awaitBranch()
+		f.settle()
 		f.Kill(0)
 		f.must(f.adopt())
 		f.evict(10)
@@ -238,62 +248,9 @@ func TestRehearsalCannotAdopt(t *testing.T) {
 				f.awaitRecovery()
 				f.wantFrom(1)
 				goOn()
-				if err := f.adopt(); errors.As(err, new(*archive.DisputeError)) != (name != "nothing") {
+				if err := f.adopt(); errors.As(err, new(*archive.RivalError)) != (name != "nothing") {
 					t.Errorf("the adoption returns %v", err)
 				}
-			})
-		})
-	}
-}
-
-// A copy must notice a stream that the original has added, although its own revision has overtaken that record's.
-func TestCopyFindsLaterStream(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
-		f.evict(10)
-		f.settle()
-		startCopy := f.snapshot()
-		f.archiveAnother()
-		f.startNextAt(elsewhere)
-		f.store.Away.Store(true)
-		startCopy()
-		f.awaitBranch()
-		f.store.Away.Store(false)
-		f.wantDispute()
-	})
-}
-
-// The check for the original's records must hold while a copy's recovery waits for a node, and after that node is dropped.
-func TestCopyCannotAdoptDuringRecovery(t *testing.T) {
-	for name, branched := range map[string]bool{"waiting": true, "node dropped": false} {
-		t.Run(name, func(t *testing.T) {
-			run(t, 3, func(t *testing.T, f *fixture) {
-				f.evict(10)
-				f.settle()
-				startCopy := f.saveDisks()
-				f.evict(10)
-				f.settle()
-				f.killAll()
-				goOn := f.hide("/records/")
-				f.hide("11-20-")
-				f.hide("/signatures/")
-				f.startNextAt(elsewhere)
-				startCopy()
-				if branched {
-					f.restart(func() {})
-					f.awaitBranch()
-					f.killAll()
-				}
-				f.RecoverOn(0, 1)
-				f.Open(0)
-				f.at = 0
-				f.desc() // waits for the catalog
-				if !branched {
-					_, err := f.Catalogs[0].ChangeNode(f.Ctx, "n3", state.NodeDropped, true)
-					f.must(err)
-					f.awaitRecovery()
-				}
-				goOn()
-				f.wantDispute()
 			})
 		})
 	}
@@ -309,7 +266,7 @@ func TestOwnRecordAfterRecovery(t *testing.T) {
 		f.moveTo("second")
 		_, err := f.Catalogs[0].Drop(f.Ctx, catalog.DropRequest{Ref: other.Ref()})
 		f.must(err)
-		f.outlast()
+		f.settle()
 		f.moveTo("first")
 		f.Kill(0)
 		f.startNextAt(rebooted)

@@ -1,0 +1,49 @@
+package archive
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/walle-log/walle/archive/timeline"
+	"github.com/walle-log/walle/catalog/state"
+)
+
+// Release 0.4 has no timelines. It writes only while its nodes have found no other cluster's signature, and marks each
+// record that a clone may have written. This file is what timeline 0 still needs of that.
+
+const unconfirmedSuffix = ".unconfirmed"
+
+// mayWriteAsRelease4 reports whether an upgraded node may go on with timeline 0, because older nodes vouch for it.
+func (o *Ownership) mayWriteAsRelease4(a *state.Archive, at state.Location) bool {
+	if o.service.cfg.Catalog.Snapshot().ClusterVersion() >= state.Version8 {
+		return false
+	}
+	known := o.title(o.tenure(at, a.Disputes))
+	return known.Alone && known.Standing == timeline.Owned && !a.Disputed(at.ID)
+}
+
+// Dispute returns the address of a signature which says that two histories have written to timeline 0; "" if there is none.
+func (r Root) Dispute(ctx context.Context) (string, error) {
+	folder := r.Cluster + "/signatures/"
+	sizes, err := r.Store.ListAfter(ctx, folder, "")
+	for _, name := range slices.Sorted(maps.Keys(sizes)) {
+		if strings.HasSuffix(name, "-disputed") {
+			return r.Address(folder + name), err
+		}
+	}
+	return "", err
+}
+
+// Unconfirmed reports whether the cluster that has used the archive last may have been a clone. In release 0.4, such
+// a cluster leaves no note of its drops, or of a move to another location.
+func (r Root) Unconfirmed(ctx context.Context) (bool, error) {
+	nodes, err := r.registered(ctx)
+	for _, n := range nodes {
+		if found, err := r.registration(ctx, n); err != nil || !found.Confirmed {
+			return err == nil, err
+		}
+	}
+	return false, err
+}

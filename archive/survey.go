@@ -1,0 +1,197 @@
+package archive
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/walle-log/walle/archive/timeline"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// Survey is the records at all locations, for a recovery of the catalog (A6).
+type Survey struct {
+	Locations []Surveyed
+	Line      timeline.Line // with which the recovery goes on
+	Settings  *state.Archive
+
+	tree timeline.Tree
+}
+
+// Surveyed is one location of a Survey.
+type Surveyed struct {
+	At      state.LocationID
+	Root    Root
+	Records map[replication.StreamID]Records
+	Dispute string // see Root.Dispute
+}
+
+// Doubt is a question of a recovery that only an operator can answer.
+type Doubt string
+
+func (d Doubt) Error() string { return string(d) }
+
+// ChooseStatement returns the statement with which an operator names a timeline.
+func ChooseStatement(id timeline.ID) string {
+	return fmt.Sprintf("ALTER CLUSTER SET (archive_timeline = '%v')", id)
+}
+
+// Survey reads the archive for a recovery, and commits the timeline that this follows (T5). The error may be a Doubt.
+func (s *Service) Survey(ctx context.Context) (*Survey, error) {
+	snapshot := s.cfg.Catalog.Snapshot()
+	found, err := s.survey(ctx, snapshot.Archive())
+	if err != nil || found.Locations == nil || found.Settings.Timelines.Missed.Choice != state.Unchosen {
+		return found, err
+	}
+	own := found.Settings.Timelines.Current()
+	ends := found.tree.Ends(own, lastRecorded(snapshot))
+	if len(ends) > 1 {
+		return nil, Doubt(fmt.Sprintf("the history has forked into the timelines %s: name this cluster's, as in %s",
+			found.tree.Describe(ends...), ChooseStatement(ends[0])))
+	}
+	if found.tree.MayBeClone(own, ends[0]) {
+		return nil, found.doubtClone(ctx, own, ends[0])
+	}
+	if snapshot.ClusterVersion() < state.Version8 && ends[0] == 0 {
+		return found, found.checkNoLaterLocation(ctx, nil, 0)
+	}
+	return found, s.follow(ctx, found, ends[0], state.Evident)
+}
+
+// doubtClone asks whose the last timelines are. One answer has FORCE, so it first asks about any move before them.
+func (found *Survey) doubtClone(ctx context.Context, own, end timeline.ID) error {
+	confirmed := found.tree.LastConfirmed(own, end)
+	missed, _ := found.tree.Missed(own, confirmed)
+	if err := found.checkNoLaterLocation(ctx, missed.Line, confirmed); err != nil {
+		return err
+	}
+	return Doubt(fmt.Sprintf("a clone may have written timeline %s. If this cluster was running then, run %s. If a clone was, run %s FORCE",
+		found.tree.Describe(end), ChooseStatement(end), ChooseStatement(confirmed)))
+}
+
+// lastRecorded returns a revision that the catalog's history has certainly reached. Timelines.Reach will not do: it may
+// come from an entry that only the survivor had.
+func lastRecorded(s *state.Snapshot) (revision uint64) {
+	for d := range s.Archived() {
+		revision = max(revision, d.Archived.Recorded)
+	}
+	return revision
+}
+
+// ErrNotRecovering means that there is no question for Choose to answer.
+var ErrNotRecovering = errors.New("no recovery of the cluster waits for the archive")
+
+// Choose lets a recovery go on with a timeline. With force, it gives up later timelines and locations, and the records
+// that are missing or in doubt.
+func (s *Service) Choose(ctx context.Context, id timeline.ID, force bool) error {
+	snapshot, err := s.freshCatalog(ctx)
+	if err != nil {
+		return err
+	}
+	if _, waits := snapshot.AwaitsRemaining(); !waits || snapshot.Archive().Locations == nil {
+		return ErrNotRecovering
+	}
+	found, err := s.survey(ctx, snapshot.Archive())
+	if errors.As(err, new(Doubt)) {
+		return err
+	} else if err != nil {
+		return s.unusable(ctx, s.cfg.Self, err)
+	}
+	choice, before := state.Named, found.Settings.Timelines.Missed.Choice
+	if force {
+		choice = state.Forced
+	}
+	switch ends := found.tree.Ends(found.Line.Last(), lastRecorded(snapshot)); {
+	case before == state.Unchosen && !force && !slices.Contains(ends, id): // as after a new location has shown later ones
+		return state.Invalid(fmt.Sprintf("The history does not end with timeline %v, but with %s.", id, found.tree.Describe(ends...)), hintTimelines)
+	case before != state.Unchosen && id != found.Line.Last():
+		return state.Invalid(fmt.Sprintf("The recovery has gone on with timeline %v already.", found.Line.Last()), hintTimelines)
+	case before >= choice:
+		return nil
+	}
+	return s.follow(ctx, found, id, choice)
+}
+
+const hintTimelines = "Name a timeline that walle status lists."
+
+func (s *Service) follow(ctx context.Context, found *Survey, to timeline.ID, choice state.Choice) error {
+	if err := s.cfg.Catalog.Requires(ctx, state.Version8, "A timeline of the archive"); err != nil {
+		return err
+	}
+	a := found.Settings
+	missed, ok := found.tree.Missed(a.Timelines.Current(), to)
+	if !ok {
+		return state.Invalid(fmt.Sprintf("The archive has no timeline %v that continues this cluster's, %v.", to, a.Timelines.Current()), hintTimelines)
+	}
+	if choice != state.Forced {
+		if err := found.checkNoLaterLocation(ctx, missed.Line, to); err != nil {
+			return err
+		}
+	}
+	found.tree.AddOwn(missed.Line)
+	found.Line, missed.Choice = found.tree.Line(to), choice
+	change := state.ArchiveChanged{
+		Action: state.Contest, Location: state.Location{ID: a.Newest}, Timeline: state.Timeline{ID: a.Timelines.Current()}, Missed: missed,
+	}
+	if found.tree.IsForked(found.Line) || choice == state.Forced {
+		if err := s.propose(ctx, change); err != nil {
+			return err
+		}
+	}
+	change.Action = state.FollowTimeline
+	return s.propose(ctx, change)
+}
+
+func (s *Service) survey(ctx context.Context, a *state.Archive) (*Survey, error) {
+	found := &Survey{Settings: a, tree: timeline.NewTree()}
+	for _, at := range a.Locations {
+		root, err := s.Root(ctx, at)
+		if err != nil {
+			return nil, err
+		}
+		l := Surveyed{At: at.ID, Root: root}
+		if err := root.whileMounted(ctx, func() error { return l.read(ctx, found.tree) }); err != nil {
+			return nil, err
+		}
+		found.Locations = append(found.Locations, l)
+	}
+	followed := state.Timelines{Line: slices.Concat(a.Timelines.Line, a.Timelines.Missed.Line)}
+	found.tree.AddOwn(followed.Line)
+	found.Line = found.tree.Line(followed.Current())
+	return found, nil
+}
+
+func (l *Surveyed) read(ctx context.Context, tree timeline.Tree) error {
+	blank, err := l.Root.isBlank(ctx)
+	if err != nil {
+		return err
+	}
+	if blank {
+		return Doubt(fmt.Sprintf("%s has nothing of this cluster: set the location to which the archive has moved, "+
+			"or an empty one to give its entries up, with ALTER CLUSTER and FORCE", l.Root.Store))
+	}
+	if l.Records, err = l.Root.Survey(ctx, tree); err != nil {
+		return err
+	}
+	l.Dispute, err = l.Root.Dispute(ctx)
+	return err
+}
+
+// checkNoLaterLocation returns a Doubt if a timeline that the catalog has missed has moved on to a location that it
+// lacks. The recovery would issue the ids of the entries there again.
+func (found *Survey) checkNoLaterLocation(ctx context.Context, missed []state.Timeline, end timeline.ID) error {
+	a := found.Settings
+	for _, l := range found.Locations {
+		note, err := l.Root.lastMove(ctx, found.tree, missed, a.Timelines.Current() == 0)
+		if err != nil {
+			return err
+		}
+		if note.Address != "" && !slices.ContainsFunc(a.Locations, note.Names) && a.Branches.MayLeadTo(note.Branches) {
+			return Doubt(fmt.Sprintf("%s says that the archive has moved to %v, which may have later entries: "+
+				"set that location with ALTER CLUSTER, or give them up with %s FORCE", note.Address, note, ChooseStatement(end)))
+		}
+	}
+	return nil
+}

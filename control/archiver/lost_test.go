@@ -1,0 +1,88 @@
+package archiver_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog/catalogtest"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// What retention_bytes keeps must not depend on whether the newest entries are still waiting for their upload.
+func TestOutageTrimsNothing(t *testing.T) {
+	run(t, 1, func(t *testing.T, f *fixture) {
+		f.evict(100)
+		limit := f.desc().Archived.Bytes * 3 / 2
+		f.store.BeforePut(func(_ string, data []byte) { clear(data) })
+		f.texts = append(f.texts, strings.Repeat("a", 300_000), "b") // it takes next to nothing in an object
+		f.Append(0, f.desc(), f.texts[100])
+		f.Append(0, f.desc(), f.texts[101])
+		f.set(state.Options{Retention: state.Retention{Bytes: limit}})
+		<-time.After(3 * time.Second)
+		f.wantFrom(1)
+	})
+}
+
+// An abandoned object must cost only its own entries. It must end the finding, and must not hold up a move.
+func TestAbandonObject(t *testing.T) {
+	for _, how := range []string{"deleted", "altered frame"} {
+		t.Run(how, func(t *testing.T) {
+			run(t, 1, func(t *testing.T, f *fixture) {
+				abandon := func(first, last replication.EntryID) error {
+					return f.Archives[0].Abandon(f.Ctx, f.desc(), object.Span{First: first, Last: last})
+				}
+				f.evict(30)
+				f.keepLocal(time.Hour)
+				f.append(5)
+				f.damage(f.objects()[1], damages[how])
+				f.audit()
+				for _, intact := range [][2]replication.EntryID{{10, 20}, {11, 21}, {11, 33}, {31, 33}, {36, 40}} {
+					catalogtest.WantKind(t, abandon(intact[0], intact[1]), engine.KindInvalid)
+				}
+				f.must(abandon(11, 20))
+				f.Await("no finding", func() bool { return !f.finds(archive.Damaged) })
+				f.moveTo("second")
+				f.want(engine.ReadRequest{To: 10}, 1, 10)
+				f.want(engine.ReadRequest{From: 21}, 21, 35)
+				_, err := f.read(engine.ReadRequest{})
+				if e := catalogtest.WantKind(t, err, engine.KindCorrupt); !strings.Contains(e.Detail, "abandoned") || f.finds(archive.Damaged) {
+					t.Errorf("the finding is back, or the detail is %q", e.Detail)
+				}
+			})
+		})
+	}
+}
+
+// Archiving must go on behind entries that the members have lost, and keep all entries before them, even half a group.
+func TestAbandonLocalEntries(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.keepLocal(state.NoLimit)
+		f.texts = append(f.texts, slices.Repeat([]string{"x"}, 20)...)
+		f.Append(f.at, f.desc(), f.texts[10:]...)
+		for _, first := range []replication.EntryID{14, 22} {
+			step := &state.StreamArchived{ID: f.desc().ID, Step: state.ArchiveAbandoned}
+			step.First, step.Last.ID = first, first+2
+			_, err := f.Catalogs[0].Propose(f.Ctx, "alter", step)
+			f.must(err)
+		}
+		f.keepLocal(time.Hour)
+		f.awaitLocal(25)
+		f.evict(10)
+		f.moveTo("second")
+		f.want(engine.ReadRequest{To: 13}, 1, 13)
+		f.want(engine.ReadRequest{From: 17, To: 21}, 17, 21)
+		f.want(engine.ReadRequest{From: 25}, 25, 40)
+		_, err := f.read(engine.ReadRequest{})
+		catalogtest.WantKind(t, err, engine.KindCorrupt)
+		if f.finds(archive.Damaged) {
+			t.Error("there is a finding")
+		}
+	})
+}

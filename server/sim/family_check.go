@@ -1,0 +1,213 @@
+package sim
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/archive/timeline"
+	"github.com/walle-log/walle/catalog"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// finish checks all running clusters. Then one of them remains, and must be able to archive all its entries. A restore,
+// and a recovery from one of its earlier snapshots, must find exactly those.
+func (f *family) finish() {
+	time.Sleep(20 * familyTick)
+	for _, c := range f.running {
+		f.checkReads(c)
+	}
+	c := f.running[f.random.IntN(len(f.running))]
+	for _, other := range slices.Clone(f.running) {
+		if other != c {
+			f.lose(other)
+		}
+	}
+	time.Sleep(20 * familyTick) // until it has seen all that the others have done
+	if rival := c.newest().Archive().Rival; rival != "" && f.born == 1 {
+		f.fail("only a fork is a dispute", "the rival is %s", rival)
+	}
+	if !f.checkReads(c) { // its move would wait for the missing objects
+		return
+	}
+	at := c.newest().Archive().InUse()[0]
+	adopts := f.random.IntN(2) == 0 || c.processes()[0].archive.Ownership.Standing(at) == timeline.Foreign
+	if adopts {
+		f.must(c, "adopts for good", func(ctx context.Context, s *session) error {
+			_, err := s.process.archive.Ownership.Adopt(ctx, true)
+			return err
+		})
+	}
+	f.append(c)
+	f.must(c, "has archived all", func(_ context.Context, s *session) error {
+		if garbage := s.catalog.Snapshot().Garbage(); adopts && len(garbage) > 0 {
+			return fmt.Errorf("the garbage is %v", garbage)
+		}
+		return c.checkArchived(s)
+	})
+	if !f.checkReads(c) {
+		return
+	}
+	f.judge("a restore has one history", f.try(c, func(ctx context.Context, s *session) error { return c.checkRestore(ctx, s, adopts) }))
+	own := slices.DeleteFunc(slices.Clone(f.snapshots), func(s snapshot) bool { return s.of != c })
+	if len(own) > 0 && len(c.hosts) > 1 && !c.deposed && !c.unnoted {
+		f.recover(c, own[f.random.IntN(len(own))])
+	}
+}
+
+// checkReads demands that a cluster reads only its own entries, and reports whether it can read all. It may lose one only
+// to another cluster's trim or drop, and only if it has inherited the entry, or an operator has deposed it.
+func (f *family) checkReads(c *relative) (complete bool) {
+	complete = true
+	for _, id := range slices.Sorted(maps.Keys(c.streams)) {
+		want := c.streams[id]
+		f.must(c, fmt.Sprint("reads stream ", id), func(ctx context.Context, s *session) error {
+			d, _ := s.catalog.Snapshot().StreamByID(id)
+			if _, err := s.engine.ReadPoint(ctx, id, d.Config); err != nil {
+				return err
+			}
+			scan, err := s.engine.Read(ctx, engine.ReadRequest{Stream: id, Config: d.Config, Descending: true})
+			if err != nil {
+				return err
+			}
+			defer scan.Close()
+			next := len(want.entries)
+			for ; scan.Next(ctx); next-- {
+				if e := scan.Entry(); int(e.ID) != next || string(e.Data) != want.entries[next-1] {
+					f.fail("readers see one stream", "%s reads %q as entry %d of stream %d: %+v", c.name, e.Data, e.ID, id, want)
+					return nil
+				}
+			}
+			cut := slices.ContainsFunc(f.cuts[id], func(other *relative) bool { return other != c })
+			switch {
+			case next <= want.trimmed:
+			case cut && engine.KindOf(scan.Err()) == engine.KindCorrupt && (next <= want.inherited || c.deposed):
+				complete = false
+			default:
+				f.fail("a copy does no harm", "%s lacks entry %d of stream %d: %v, %+v", c.name, next, id, scan.Err(), want)
+			}
+			return nil
+		})
+	}
+	return complete && !f.failed()
+}
+
+// checkArchived returns an error unless all entries are evicted, and recorded at the only location.
+func (c *relative) checkArchived(s *session) error {
+	snapshot := s.catalog.Snapshot()
+	if a := snapshot.Archive(); len(a.Locations) > 1 || snapshot.Unmoved() > 0 || s.process.archive.Ownership.CheckWrite(a, a.Locations[0]) != nil {
+		return fmt.Errorf("the archive is %+v", a)
+	}
+	for d := range snapshot.Archived() {
+		local, _ := s.engine.Tiers.Local(d.ID)
+		if a := d.Archived; int(local.First) <= len(c.streams[d.ID].entries) || a.Last.ID > 0 && a.Recorded != a.Revision {
+			return fmt.Errorf("stream %d is local from %d: %+v", d.ID, local.First, *a)
+		}
+	}
+	return nil
+}
+
+// checkRestore reads the archive as walle restore does. After an adoption, it must need no choice of a timeline.
+func (c *relative) checkRestore(ctx context.Context, s *session, adopted bool) error {
+	a, tree := s.catalog.Snapshot().Archive(), timeline.NewTree()
+	root, err := s.process.archive.Root(ctx, a.Locations[0])
+	if err != nil {
+		return err
+	}
+	if _, err := root.Survey(ctx, tree); err != nil {
+		return err
+	}
+	own := a.Timelines.Current()
+	if ends := tree.Ends(0, 0); !slices.Contains(ends, own) || adopted && len(ends) > 1 {
+		return fmt.Errorf("the archive ends with %v, and the cluster with %v", ends, own)
+	}
+	holdings, err := root.Inventory(ctx, tree, tree.Line(own))
+	restored := make(map[replication.StreamID][]string)
+	for _, h := range slices.DeleteFunc(holdings, func(h archive.Holding) bool { return h.Dropped || h.Damage != nil }) {
+		for _, n := range h.Manifest().Within(object.Span{First: h.Record.First, Last: math.MaxInt64}) {
+			err = cmp.Or(err, h.Folder.Scan(ctx, n, replication.Position{}, func(entries []replication.Entry) bool {
+				for _, e := range entries {
+					if e.ID >= h.Record.First {
+						restored[h.Folder.Stream] = append(restored[h.Folder.Stream], string(e.Data))
+					}
+				}
+				return true
+			}))
+		}
+	}
+	for id, want := range c.streams {
+		if !slices.Equal(restored[id], want.entries[want.trimmed:]) {
+			return fmt.Errorf("stream %d is restored as %q, and was %+v: %v", id, restored[id], want, err)
+		}
+	}
+	return nil
+}
+
+// recover loses a cluster that has archived all its entries, and recovers one disk of an earlier snapshot.
+func (f *family) recover(lost *relative, from snapshot) {
+	f.count("recovery of a snapshot")
+	was := lost.newest().Archive()
+	f.lose(lost)
+	c := f.newRelative(from, f.unique(), f.unique())
+	c.streams = maps.Clone(lost.streams)
+	maps.DeleteFunc(c.streams, func(_ replication.StreamID, s expected) bool { return s.trimmed == len(s.entries) })
+	h := c.hosts[0]
+	c.hosts[1].lost, c.hosts[2].lost = true, true
+	disk := newDisk(h, h.state)
+	s, err := catalog.Inspect(disk, disk, c.founders())
+	if err == nil {
+		err = catalog.Recover(s, disk, h.self.ID, idsOf(c.hosts[1:]), nil, f.random.Uint64())
+	}
+	f.judge("nodes start", err)
+	h.leaveDisk(disk.last())
+	f.start(c)
+	f.must(c, "has recovered", func(ctx context.Context, s *session) error {
+		if _, waits := s.catalog.Snapshot().AwaitsRemaining(); !waits {
+			return nil
+		}
+		return fmt.Errorf("it waits: %v", f.answer(ctx, s.process.archive, was))
+	})
+	if !f.checkReads(c) {
+		f.fail("a recovery keeps what was archived", "%s lacks objects", c.name)
+	}
+}
+
+var movedTo = regexp.MustCompile(`has moved to "(\w+)"`)
+
+// answer does what a finding asks of an operator, who knows which of the timelines that it lists were the lost cluster's.
+func (f *family) answer(ctx context.Context, service *archive.Service, was *state.Archive) (err error) {
+	question := questionOf(service)
+	for _, own := range slices.Backward(was.Timelines.Line) {
+		if strings.Contains(question, own.ID.String()) {
+			f.count("named timeline")
+			err = service.Choose(ctx, own.ID, false)
+			break
+		}
+	}
+	if to := movedTo.FindStringSubmatch(fmt.Sprint(err, question)); to != nil && !slices.Contains(f.told, to[1]) {
+		f.told = append(f.told, to[1])
+		f.count("recovery from before a move")
+		return service.Set(ctx, state.Location{URL: to[1]}, false)
+	}
+	return err
+}
+
+// questionOf returns what a recovery asks of an operator; "" if nothing.
+func questionOf(service *archive.Service) string {
+	for _, f := range service.Findings.List() {
+		if f.Trouble == archive.Undecided {
+			return f.Err.Error()
+		}
+	}
+	return ""
+}

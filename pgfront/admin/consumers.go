@@ -41,7 +41,7 @@ func CreateConsumer(ctx context.Context, s Session, stmt *sql.CreateConsumer, fr
 	switch {
 	case err != nil:
 	case created:
-		if d.HasWorkers() {
+		if d.HasWorkers() && !req.Restored {
 			noticeRetries(s, d)
 		}
 		WarnFewMembers(s, d)

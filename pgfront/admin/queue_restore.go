@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/consumer/dispatch"
+	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
@@ -33,8 +34,13 @@ func restoreQueue(ctx context.Context, s Session, stmt *sql.CreateConsumer, req 
 		return pgerror.Newf(pgerrcode.DuplicateObject, "consumer \"%s\" already exists", req.Name)
 	}
 	loaded, err := s.Cluster().Dispatch.Load(ctx, d, saved)
-	if err != nil || !resume || !created && !loaded {
+	if err != nil || !resume {
 		return err
+	}
+	if !created && !loaded { // an operator may have paused it since
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "consumer \"%s\" has its state already, and stays paused", d.Name).
+			WithHint("To go on, use ALTER CONSUMER %s RESUME.", quote.Name(d.Name)))
+		return nil
 	}
 	_, err = s.Cluster().Catalog.AlterStream(ctx,
 		alteration{Name: d.Name, Consumer: true, Flow: state.Flow{Paused: state.Off}, Guard: s.MustOwn})

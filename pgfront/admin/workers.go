@@ -94,7 +94,7 @@ func noticeRetries(s Session, d state.Desc) {
 	after := plural.Count(r.MaxAttempts, "attempt", "attempts")
 	switch {
 	case r.For.Seconds() > seconds:
-		after = "it has failed for " + r.For.String()
+		after = "it has failed for " + ageText(r.For)
 	case seconds > WaitMax.Seconds():
 		after += fmt.Sprintf(", about %.0f days", seconds/(24*60*60))
 	case seconds > 0:

@@ -20,9 +20,7 @@ func TestOutageTrimsNothing(t *testing.T) {
 		f.evict(100)
 		limit := f.desc().Archived.Bytes * 3 / 2
 		f.store.BeforePut(func(_ string, data []byte) { clear(data) })
-		f.texts = append(f.texts, strings.Repeat("a", 300_000), "b") // it takes next to nothing in an object
-		f.Append(0, f.desc(), f.texts[100])
-		f.Append(0, f.desc(), f.texts[101])
+		f.append(500)
 		f.set(state.Options{Retention: state.Retention{Bytes: limit}})
 		<-time.After(3 * time.Second)
 		f.wantFrom(1)

@@ -26,6 +26,7 @@ type conn struct {
 	redial    func(context.Context) (net.Conn, error) // opens another connection to the same node
 	pid       uint32                                  // as the login has reported it
 	declared  bool
+	limited   bool // it has logged that a limit is reached, which each RECEIVE repeats
 	watchdog
 }
 
@@ -143,6 +144,9 @@ func (c *conn) rows() (columns []pgconn.FieldDescription, rows [][][]byte, err e
 		case *pgproto3.NoticeResponse:
 			if msg.ConstraintName != "" {
 				c.client.log().Warn("walle: "+msg.Message, "hazard", msg.ConstraintName, "detail", msg.Detail, "hint", msg.Hint)
+			} else if msg.Code == codeLimit && !c.limited {
+				c.limited = true
+				c.client.log().Warn("walle: "+msg.Message, "detail", msg.Detail, "hint", msg.Hint)
 			}
 		case *pgproto3.ReadyForQuery:
 			return columns, rows, err

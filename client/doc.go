@@ -14,6 +14,7 @@
 //   - [Client.Publish] appends to a shared stream, which has any number of writers.
 //   - [Client.Consume] hands a stream's entries to a function, and keeps its position in the cluster.
 //   - [Client.Work] shares a stream's entries among many handlers and programs, and retries those that fail.
+//     A [Queue] pauses, limits and cancels that work.
 //
 // Every call moves on to another node when one dies, hangs or has no majority, and keeps trying until its context
 // ends. An error that no other node would cure, such as a missing stream or privilege, wraps a *pgconn.PgError.

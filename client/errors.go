@@ -43,6 +43,10 @@ const (
 	codeDenied     = "42501"
 	codeExists     = "23505"
 	codeOutOfRange = "22003"
+
+	codeSyntax      = "42601"
+	codeUnsupported = "0A000"
+	codeLimit       = "54000"
 )
 
 // serverError shows the DETAIL and the HINT, which the message of a PgError leaves out.
@@ -77,6 +81,12 @@ func hasCode(err error, codes ...string) bool { return slices.Contains(codes, sq
 func isTrimmed(err error) bool {
 	pg, ok := errors.AsType[*pgconn.PgError](err)
 	return ok && pg.ConstraintName == "first_entry_id"
+}
+
+// isReplanned reports whether a statement's columns have changed between its Parse and its Execute.
+func isReplanned(err error) bool {
+	pg, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && pg.Routine == "RevalidateCachedQuery"
 }
 
 // unknown is the error of an append that may have been committed. It does not wrap ErrNotLeader, which would promise

@@ -8,6 +8,7 @@ import (
 	"math"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -20,9 +21,10 @@ type Entry struct {
 	Time    time.Time // when it was appended
 	Data    []byte    // yours to keep; nil if the stream has columns, which Scan reads
 	Version int64     // counts the entries of its key in a shared stream; otherwise 0
-	Attempt int       // counts its deliveries in Work, from 1; otherwise 0
+	Attempt int       // counts its attempts in Work, from 1; otherwise 0
 
-	row *row
+	row      *row
+	deadline *atomic.Int64 // of its delivery in Work, by now()
 }
 
 // Follow yields the entries after a position, then new ones as they are committed, each exactly once and in order. With

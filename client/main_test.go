@@ -185,12 +185,18 @@ type network struct {
 	mu    sync.Mutex
 	conns []*faultyConn
 	down  bool
+	limit int // of open connections; 0 is none
 }
 
 // faultyConn loses what it receives while it is deaf.
 type faultyConn struct {
 	net.Conn
-	deaf atomic.Bool
+	deaf, closed atomic.Bool
+}
+
+func (c *faultyConn) Close() error {
+	c.closed.Store(true)
+	return c.Conn.Close()
 }
 
 func (c *faultyConn) Read(p []byte) (int, error) {
@@ -208,7 +214,8 @@ func (n *network) dial(ctx context.Context, kind, address string) (net.Conn, err
 	}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.down {
+	n.conns = slices.DeleteFunc(n.conns, func(c *faultyConn) bool { return c.closed.Load() })
+	if n.down || n.limit > 0 && len(n.conns) == n.limit {
 		conn.Close()
 		return nil, errors.New("the network is down")
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -18,6 +17,8 @@ type delivery struct {
 	receipt string
 	asked   time.Duration // when its RECEIVE or its last RENEW was sent, by now()
 	timeout time.Duration
+	alone   bool // its workers have died, so it must not run beside other entries
+	last    bool // a failure of this attempt may park it
 }
 
 func (d delivery) untilRenewal() time.Duration { return d.asked + d.timeout/3 - now() }
@@ -27,40 +28,26 @@ const (
 	describeEach = 5 * time.Second    // ALTER CONSUMER may change the timeout
 )
 
-// receiver runs RECEIVE on one connection.
+// receiver runs RECEIVE.
 type receiver struct {
-	conn     *conn
 	consumer stream
 	format   []int16
-	table    uint32 // the stream's OID in the last batch
+
+	conn    *conn
+	oldNode bool   // its RECEIVE has no list of columns
+	table   uint32 // the stream's OID in the last batch
 
 	// What describe has found:
 	describedAt time.Time
 	timeout     time.Duration
+	maxAttempts int
 	stream      identity
 	versioned   bool // the column after the system's is the version
 }
 
-func (r *receiver) configure(opts WorkOptions) error {
-	var settings []string
-	if opts.Text {
-		settings = []string{"DateStyle = 'ISO'", "bytea_output = 'hex'"}
-	} else {
-		r.format = binaryFormat
-	}
-	if opts.Name != "" {
-		settings = append(settings, "application_name = '"+strings.ReplaceAll(validText(opts.Name), "'", "''")+"'")
-	}
-	for _, s := range settings {
-		if _, err := r.conn.query("SET " + s); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func (r *receiver) describe() error {
-	c, err := r.conn.query("SELECT timeout_ms::bigint, stream, stream_id FROM walle.consumers WHERE name = $1", r.consumer)
+	c, err := r.conn.query(
+		"SELECT timeout_ms::bigint, stream, stream_id, max_attempts::bigint FROM walle.consumers WHERE name = $1", r.consumer)
 	switch {
 	case hasCode(err, codeNoColumn, codeNoStream):
 		return fmt.Errorf("the node's release has no workers, so upgrade the cluster: %w", err)
@@ -83,22 +70,26 @@ func (r *receiver) describe() error {
 	case s.row == nil:
 		return temporaryError{errors.New("the consumer's stream has just been renamed or dropped")}
 	}
-	r.describedAt, r.timeout = time.Now(), milliseconds(c.row[0])
+	r.describedAt, r.timeout, r.maxAttempts = time.Now(), milliseconds(c.row[0]), int(bigint(c.row[3]))
 	r.stream, r.versioned = identity{bigint(c.row[2]), bigint(s.row[0])}, len(s.row[1]) > 0
 	return nil
 }
 
 // next returns up to limit deliveries, or none after a short wait.
-func (r *receiver) next(limit int) ([]delivery, error) {
+func (r *receiver) next(conn *conn, limit int) ([]delivery, error) {
+	if conn != r.conn {
+		*r = receiver{consumer: r.consumer, format: r.format, conn: conn}
+	}
 	if time.Since(r.describedAt) > describeEach {
 		if err := r.describe(); err != nil {
 			return nil, err
 		}
 	}
 	asked := now()
-	r.conn.sendAs(r.format, "RECEIVE FROM "+r.consumer.sql()+" LIMIT $1 WAIT $2", limit, receiveWait)
-	columns, rows, err := r.conn.rows()
+	columns, rows, err := r.query(limit)
 	switch {
+	case isReplanned(err):
+		return nil, temporaryError{err}
 	case isTrimmed(err):
 		return nil, fmt.Errorf("%w: %w", ErrTrimmed, err)
 	case err != nil:
@@ -119,7 +110,22 @@ func (r *receiver) next(limit int) ([]delivery, error) {
 	return batch, nil
 }
 
-// decode takes a row of RECEIVE apart: the system's columns, the declared ones, the attempt and the receipt.
+func (r *receiver) query(limit int) ([]pgconn.FieldDescription, [][][]byte, error) {
+	list := "*, delivery.attempt, delivery.receipt, delivery.alone"
+	if r.oldNode {
+		list = ""
+	}
+	wait := min(receiveWait, max(r.timeout/4, 10*time.Millisecond)) // a renewal may be waiting for this connection
+	r.conn.sendAs(r.format, "RECEIVE "+list+" FROM "+r.consumer.sql()+" LIMIT $1 WAIT $2", limit, wait)
+	columns, rows, err := r.conn.rows()
+	if hasCode(err, codeSyntax) && !r.oldNode {
+		r.oldNode = true
+		return r.query(limit)
+	}
+	return columns, rows, err
+}
+
+// decode takes a row of RECEIVE apart: the system's columns, the declared ones, and those of the delivery.
 func (r *receiver) decode(columns []pgconn.FieldDescription, values [][]byte) (delivery, error) {
 	d := delivery{timeout: r.timeout}
 	e := &d.entry
@@ -128,7 +134,11 @@ func (r *receiver) decode(columns []pgconn.FieldDescription, values [][]byte) (d
 	if r.versioned {
 		system = append(system, &e.Version)
 	}
-	from, to := len(system), len(columns)-2
+	ofDelivery := []any{&e.Attempt, &d.receipt, &d.alone}
+	if r.oldNode {
+		ofDelivery = ofDelivery[:2]
+	}
+	from, to := len(system), len(columns)-len(ofDelivery)
 	e.row = &row{columns[from:to:to], values[from:to:to], &r.conn.client.scanned}
 	declared := make([]any, to-from)
 	if holdsBytes(columns[systemColumns:to]) {
@@ -136,6 +146,7 @@ func (r *receiver) decode(columns []pgconn.FieldDescription, values [][]byte) (d
 	}
 	types := typeMaps.Get().(*pgtype.Map)
 	defer typeMaps.Put(types)
-	err := pgx.ScanRow(types, columns, values, slices.Concat(system, declared, []any{&e.Attempt, &d.receipt})...)
+	err := pgx.ScanRow(types, columns, values, slices.Concat(system, declared, ofDelivery)...)
+	d.last = e.Attempt >= r.maxAttempts
 	return d, err
 }

@@ -32,11 +32,18 @@ const (
 // Work calls handle for entries of a consumer with readers = 'any', on several goroutines at once. All programs that work
 // under one name share the entries. If the consumer is ordered, each key's entries are handled one after the other.
 //
-// If handle returns nil, the entry is acknowledged. After an error or a crash it comes again, here or elsewhere, and after
-// the consumer's max_attempts it is parked with the error's text. An entry may be handled twice, so make that harmless.
+// If handle returns nil, the entry is acknowledged. After an error or a crash it comes again, here or elsewhere, until
+// the consumer gives up and parks it with the error's text. The errors of [Postpone] and [Park] change that. An entry
+// may be handled twice, so make that harmless.
 //
 // The entry's timeout is renewed while handle runs, also through the loss of a node. If that does not succeed in time,
-// the context of handle ends, because another worker may get the entry.
+// the context of handle ends, because another worker may get the entry. An error after the end of that context hands
+// the entry back, without using an attempt unless it has timed out.
+//
+// An entry whose workers keep dying runs alone: this call of Work lets its other handlers finish first, and starts no
+// more meanwhile. So an entry that crashes the program is parked without its neighbours.
+//
+// A cluster of release 0.4 counts every error as a failed attempt, and has no entries that run alone.
 //
 // Work ends with an error: the cause of ctx, ErrTrimmed, or one from the cluster. Before that it stops asking for entries,
 // waits for the handlers of those that it has received, and tries to report their results.
@@ -56,6 +63,15 @@ func (c *Client) Work(
 	return w.run(ctx)
 }
 
+// Remaining returns how much longer the handler of Work has the entry for certain. It rises with each renewal. For
+// entries that are not from Work, it is zero.
+func (e Entry) Remaining() time.Duration {
+	if e.deadline == nil {
+		return 0
+	}
+	return max(0, time.Duration(e.deadline.Load())-now())
+}
+
 // worker is one call of Work. It receives only as many entries as it has idle handlers, so none waits here while
 // another program could handle it.
 type worker struct {
@@ -67,6 +83,7 @@ type worker struct {
 	busy  atomic.Int64 // entries that were received, and whose result is not reported yet
 	freed event        // busy has fallen
 
+	pool              *workPool
 	results, renewals *reporter // apart, so that many failures delay no renewal
 }
 
@@ -74,19 +91,19 @@ func (w *worker) run(ctx context.Context) error {
 	ctx, stop := context.WithCancelCause(ctx)
 	handling, cancel := w.client.outlive(ctx, w.opts.Grace)
 	defer cancel()
+	w.pool = w.startPool(stop)
+	defer w.pool.close()
 	w.results, w.renewals = w.startReporter(stop), w.startReporter(stop)
 	defer w.results.close()
 	defer w.renewals.close()
 
 	var handlers sync.WaitGroup
-	err := w.client.retry(ctx, w.consumer, func() error {
-		return w.receive(ctx, func(d delivery) {
-			w.busy.Add(1)
-			handlers.Go(func() {
-				w.finish(ctx, d, w.attempt(handling, d))
-				w.busy.Add(-1)
-				w.freed.notify()
-			})
+	err := w.receive(ctx, func(d delivery) {
+		w.busy.Add(1)
+		handlers.Go(func() {
+			w.finish(ctx, d, w.attempt(ctx, handling, d))
+			w.busy.Add(-1)
+			w.freed.notify()
 		})
 	})
 	stop(err)
@@ -94,49 +111,73 @@ func (w *worker) run(ctx context.Context) error {
 	return err
 }
 
-// receive passes deliveries from one node to start. It does not interrupt a RECEIVE when ctx ends: entries that are
-// under way would have to wait for their timeout.
+// receive passes deliveries to start. It does not interrupt a RECEIVE when ctx ends: entries that are under way would
+// have to wait for their timeout.
 func (w *worker) receive(ctx context.Context, start func(delivery)) error {
-	conn, err := w.client.connect(ctx)
-	if err != nil {
-		return err
-	}
-	defer conn.terminate()
-	defer context.AfterFunc(w.client.ctx, conn.close)()
-	r := &receiver{conn: conn, consumer: w.consumer}
-	if err := r.configure(w.opts); err != nil {
-		return err
+	r := &receiver{consumer: w.consumer}
+	if !w.opts.Text {
+		r.format = binaryFormat
 	}
 	idle := func() int { return w.opts.Handlers - int(w.busy.Load()) }
-	for worked := false; w.freed.await(ctx, func() bool { return idle() > 0 }) == nil && ctx.Err() == nil; worked = true {
-		batch, err := r.next(idle())
+	for needed := 1; w.freed.await(ctx, func() bool { return idle() >= needed }) == nil; {
+		var batch []delivery
+		err := w.pool.receive(ctx, func(conn *conn) (err error) {
+			batch, err = r.next(conn, idle())
+			return err
+		})
 		if err != nil {
-			return interruptedIf(worked, err)
+			return err
 		}
+		needed = 1
 		for _, d := range batch {
+			if d.alone {
+				needed = w.opts.Handlers
+			}
 			start(d)
 		}
 	}
 	return context.Cause(ctx)
 }
 
-var errTimedOut = errors.New("the entry's timeout could not be renewed in time")
+var (
+	errTimedOut = errors.New("the entry's timeout could not be renewed in time")
+	errNotAlone = errors.New("the entry has to run alone")
+)
 
-// attempt calls the handler, and renews the delivery until that returns, even if ctx ends.
-func (w *worker) attempt(ctx context.Context, d delivery) error {
+// attempt calls the handler with ctx, and renews the delivery until that returns. The context working is that of Work.
+func (w *worker) attempt(working, ctx context.Context, d delivery) verdict {
 	if now()-d.asked > d.timeout/2 { // RECEIVE has waited, so little of the timeout is certain to be left
 		d.asked = now()
 		if err := w.renewals.send(ctx, verdict{verb: "RENEW"}, d.receipt); err != nil {
-			return err
+			return verdictOf(err, true)
 		}
 	}
+	d.entry.deadline = new(atomic.Int64)
+	d.entry.deadline.Store(int64(d.asked + d.timeout))
 	ctx, lose := context.WithCancelCause(ctx)
 	var keeper sync.WaitGroup
 	defer keeper.Wait()
 	running, returned := context.WithCancel(context.Background())
 	defer returned()
 	keeper.Go(func() { lose(w.keep(running, d)) })
-	return w.handle(ctx, d.entry)
+	if d.alone {
+		if err := cmp.Or(w.awaitOthers(working, d), context.Cause(ctx)); err != nil {
+			return verdictOf(err, true)
+		}
+	}
+	err := w.handle(ctx, d.entry)
+	stopped := working.Err() != nil && errors.Is(err, context.Canceled) // the handler has used the context of Work
+	return verdictOf(err, stopped || ctx.Err() != nil || d.entry.Remaining() == 0)
+}
+
+// awaitOthers returns once d is the worker's only entry. The worker keeps d meanwhile, or each other worker would get d
+// and run dry too. But a neighbour's crash during that wait must not park d, so its last attempt is handed back.
+func (w *worker) awaitOthers(ctx context.Context, d delivery) error {
+	alone := func() bool { return w.busy.Load() == 1 }
+	if d.last && !alone() {
+		return errNotAlone
+	}
+	return w.freed.await(ctx, alone)
 }
 
 // keep renews a delivery until that fails, or ctx ends.
@@ -154,14 +195,15 @@ func (w *worker) keep(ctx context.Context, d delivery) error {
 		if err != nil {
 			return err
 		}
+		d.entry.deadline.Store(int64(d.asked + d.timeout))
 	}
 }
 
-// finish reports the result of an attempt. It does so after the timeout too, which a new dispatcher starts again.
-func (w *worker) finish(ctx context.Context, d delivery, failure error) {
+// finish reports the result of an attempt. It does so after the timeout too: an ACK counts until the next delivery.
+func (w *worker) finish(ctx context.Context, d delivery, v verdict) {
 	ctx, cancel := w.client.outlive(ctx, 2*patience)
 	defer cancel()
-	if err := w.results.send(ctx, verdictOf(failure), d.receipt); err != nil && failure == nil {
+	if err := w.results.send(ctx, v, d.receipt); err != nil && v.verb == "ACK" {
 		w.client.log().Warn("walle: an entry was handled, but may come again",
 			"consumer", string(w.consumer), "entry", d.entry.Entry, "error", err)
 	}

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/walle-log/walle/client"
 )
 
@@ -116,11 +118,11 @@ func TestWorkRenews(t *testing.T) {
 	stop()
 }
 
-// TestWorkEnds fails if a handler outlasts its grace, if its entry then waits for the timeout, or if Work keeps trying
-// a consumer that it cannot use.
+// TestWorkEnds fails if a handler outlasts its grace, if its entry then waits for the timeout or has used an attempt,
+// or if Work keeps trying a consumer that it cannot use.
 func TestWorkEnds(t *testing.T) {
 	t.Parallel()
-	f := newQueue(t, 2, "timeout = '10min'")
+	f := newQueue(t, 2, "timeout = '10min', max_attempts = 1")
 	c := f.client()
 	stop := f.work(c, client.WorkOptions{Grace: time.Millisecond}, func(ctx context.Context, _ client.Entry) error {
 		<-ctx.Done()
@@ -128,8 +130,8 @@ func TestWorkEnds(t *testing.T) {
 	})
 	f.until("an entry is out", func() bool { return f.consumerField("in_flight") == "1" })
 	stop()
-	if n := f.consumerField("in_flight"); n != "0" {
-		t.Errorf("%s entries are in flight", n)
+	if n := f.consumerField("(in_flight + parked)"); n != "0" {
+		t.Errorf("%s entries are in flight or parked", n)
 	}
 	work := func(handlers int) error {
 		return c.Work(f.ctx, f.stream, client.WorkOptions{Handlers: handlers}, func(context.Context, client.Entry) error {
@@ -143,6 +145,100 @@ func TestWorkEnds(t *testing.T) {
 	f.fails(work(1), nil, "42704")
 	f.exec("CREATE CONSUMER %s ON %s")
 	f.fails(work(1), nil, "has one reader")
+}
+
+// TestWorkWithOneConnection fails if a worker that gets no second connection cannot renew or acknowledge.
+func TestWorkWithOneConnection(t *testing.T) {
+	t.Parallel()
+	f := newQueue(t, 2, "timeout = '1500ms', max_attempts = 100")
+	config, err := pgx.ParseConfig(cluster.URL())
+	f.ok(err)
+	n := &network{limit: 1}
+	config.DialFunc, config.Fallbacks = n.dial, nil
+	c := client.NewFromConfig(config)
+	defer c.Close()
+	defer f.work(c, client.WorkOptions{Handlers: 8, CreateOn: f.stream}, func(ctx context.Context, e client.Entry) error {
+		for first, tick := time.Now().Add(e.Remaining()), time.Tick(time.Millisecond); ctx.Err() == nil; <-tick {
+			if e.Remaining() > max(0, time.Until(first))+100*time.Millisecond {
+				break // it was renewed
+			}
+		}
+		return ctx.Err()
+	})()
+	f.until("both are done", func() bool { return f.consumerField("entry_id") == "2" })
+}
+
+// TestWorkAlone fails if an entry whose workers have died runs beside another, or waits for that with its last attempt.
+func TestWorkAlone(t *testing.T) {
+	t.Parallel()
+	for maxAttempts, inFlight := range map[int]string{3: "1", 9: "2"} {
+		f := newQueue(t, 1, fmt.Sprint("timeout = '1ms', max_attempts = ", maxAttempts))
+		f.exec("RECEIVE FROM %s WAIT '1min'", "RECEIVE FROM %s WAIT '1min'", "ALTER CONSUMER %s SET (timeout = '10min')")
+		c := f.client()
+		var running atomic.Int32
+		var postponed atomic.Bool
+		proceed := make(chan struct{})
+		stop := f.work(c, client.WorkOptions{Handlers: 4}, func(_ context.Context, e client.Entry) error {
+			if !postponed.Swap(true) {
+				return client.Postpone(long)
+			}
+			defer running.Add(-1)
+			if running.Add(1) > 1 {
+				t.Errorf("entry %d runs beside another", e.Entry)
+			}
+			<-proceed
+			return nil
+		})
+		f.until("the suspect is postponed", postponed.Load)
+		f.publish(c, item("neighbour", "pen", 0))
+		f.until("its neighbour runs", func() bool { return running.Load() == 1 })
+		_, err := c.Queue(f.stream).RunNow(f.ctx, 1)
+		f.ok(err)
+		f.publish(c, item("later", "pen", 0))
+		f.until("the worker has taken no more", func() bool { return f.consumerField("in_flight") == inFlight })
+		close(proceed)
+		f.until("all are done", func() bool { return f.consumerField("entry_id") == "3" })
+		stop()
+	}
+}
+
+// TestQueue fails if Postpone uses an attempt, if Park waits for more of them, or if a control has no effect.
+func TestQueue(t *testing.T) {
+	t.Parallel()
+	f := newQueue(t, 3, "timeout = '10min'")
+	c := f.client()
+	q := c.Queue(f.stream)
+	change := func(control func(context.Context, ...int64) ([]int64, error), id int64) {
+		if changed, err := control(f.ctx, id, 99); len(changed) != 1 || changed[0] != id {
+			t.Fatalf("changed %v, want %d; error %v", changed, id, err)
+		}
+	}
+	f.ok(errors.Join(q.Pause(f.ctx), q.SetMaxInFlight(f.ctx, 1)))
+	f.fails(q.SetMaxInFlight(f.ctx, -1), nil, "22023")
+	var fixed atomic.Bool
+	defer f.work(c, client.WorkOptions{Handlers: 3}, func(_ context.Context, e client.Entry) error {
+		switch {
+		case e.Attempt != 1 || e.Entry == 3:
+			t.Errorf("got attempt %d of entry %d", e.Attempt, e.Entry)
+		case fixed.Load():
+		case e.Entry == 1:
+			return fmt.Errorf("busy: %w", client.Postpone(2*client.MaxDelay))
+		default:
+			return fmt.Errorf("mail: %w", client.Park(errors.New("no such address")))
+		}
+		return nil
+	})()
+	change(q.Cancel, 3)
+	f.ok(q.Resume(f.ctx))
+	f.until("one is delayed, and one parked", func() bool { return f.consumerField("(delayed * parked)") == "1" })
+	if got := f.deliveryField("error") + f.consumerField("max_in_flight"); got != "mail: no such address1" {
+		t.Errorf("the error and the limit: %s", got)
+	}
+	fixed.Store(true)
+	f.ok(q.SetMaxInFlight(f.ctx, 0))
+	change(q.RunNow, 1)
+	change(q.Retry, 2)
+	f.until("all are done", func() bool { return f.consumerField("entry_id") == "3" })
 }
 
 // TestConsumeBatches fails if a batch is too large or out of order, or if a part of a failed one is acknowledged.

@@ -1,4 +1,4 @@
-// Package consumers is the command walle consumer, which manages consumers and their parked entries.
+// Package consumers is the command walle consumer, which manages consumers and their unfinished entries.
 package consumers
 
 import (
@@ -17,8 +17,8 @@ func Command() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "consumer",
 		Aliases: []string{"consumers"},
-		Short:   "Manage consumers and their parked entries",
-		Example: `  walle consumer create mailer orders --workers
+		Short:   "Manage consumers and their unfinished entries",
+		Example: `  walle consumer create mailer orders --workers --retry-for 1d
   walle consumer list
   walle consumer show mailer
   walle consumer retry mailer --all`,
@@ -27,7 +27,8 @@ func Command() *cobra.Command {
 	cluster.Register(cmd.PersistentFlags())
 	output.Register(cmd.PersistentFlags())
 	cmd.AddCommand(listCommand(cluster), showCommand(cluster), createCommand(cluster), restartCommand(cluster),
-		retryCommand(cluster), skipCommand(cluster), dropCommand(cluster))
+		alterCommand(cluster), pauseCommand(cluster), resumeCommand(cluster), postponeCommand(cluster), parkCommand(cluster),
+		retryCommand(cluster), skipCommand(cluster), cancelCommand(cluster), runNowCommand(cluster), dropCommand(cluster))
 	return cmd
 }
 

@@ -14,7 +14,7 @@ import (
 
 // creation is the command line of walle consumer create, besides the flags of options.
 type creation struct {
-	stream               string
+	stream, where        string
 	from                 start
 	workers, ifNotExists bool
 }
@@ -27,7 +27,8 @@ func createCommand(cluster *client.Flags) *cobra.Command {
 		Short:   "Create a consumer of a stream",
 		Long:    "Create a consumer of a stream. Without --workers, it has one reader at a time.",
 		Example: `  walle consumer create billing orders --hold
-  walle consumer create mailer orders --workers --from end --timeout 1min`,
+  walle consumer create mailer orders --workers --from end --retry-for 1d
+  walle consumer create reminders events --workers --due run_at --where "kind IN ('order', 'trial')"`,
 		Args: func(_ *cobra.Command, args []string) error {
 			if len(args) != 2 || args[0] == "" || args[1] == "" {
 				return errors.New("give a name and a stream: walle consumer create CONSUMER STREAM")
@@ -46,17 +47,15 @@ func createCommand(cluster *client.Flags) *cobra.Command {
 	c.from.register(cmd)
 	f := cmd.Flags()
 	f.BoolVar(&c.workers, "workers", false, "let any number of workers share the entries (readers = 'any')")
-	f.String("timeout", "", "how long a silent worker keeps an entry, a `duration` (default: 30s)")
-	f.String("max-attempts", "", "park an entry after this `number` of failures (default: 5)")
-	f.String("retry-delay", "", "the `duration` before an entry's second attempt; it then doubles (default: 1s)")
-	f.Bool("hold", false, "make the stream's retention wait for this consumer")
-	f.StringArray("with", nil, "any other option of the consumer, as `name=value`; can be repeated")
+	f.String("due", "", "deliver no entry before the time in this `column`")
+	f.StringVar(&c.where, "where", "", "deliver only entries that meet this SQL `condition`: column = value, or column IN (…)")
+	registerOptions(f)
 	f.BoolVar(&c.ifNotExists, "if-not-exists", false, "succeed without a change if the stream has this consumer")
 	return cmd
 }
 
 func (c *creation) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
-	options, err := stream.GivenOptions(cmd.Flags(), "timeout", "max-attempts", "retry-delay", "hold")
+	options, err := givenOptions(cmd.Flags())
 	if err != nil {
 		return err
 	}
@@ -67,12 +66,23 @@ func (c *creation) run(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	if len(options) > 0 {
 		definition += " WITH " + options.SQL()
 	}
-	_, err = conn.Exec(cmd.Context(), "CREATE CONSUMER "+definition)
+	if cmd.Flags().Changed("where") {
+		definition += " WHERE " + c.where
+	}
+	create := func(verb string) error { // in the extended protocol, the condition cannot add a statement
+		return conn.PgConn().ExecParams(cmd.Context(), verb+definition, nil, nil, nil, nil).Read().Err
+	}
+	err = create("CREATE CONSUMER ")
 	result := map[string]any{"consumer": name, "stream": c.stream, "created": err == nil}
 	switch {
 	case err == nil:
 		return output.New(cmd).Result(result, "created consumer "+quote.Word(name))
 	case c.ifNotExists && c.exists(cmd, conn, name):
+		if c.where != "" || cmd.Flags().Changed("due") { // the node compares those with the existing consumer's
+			if err := create("CREATE CONSUMER IF NOT EXISTS "); err != nil {
+				return err
+			}
+		}
 		return output.New(cmd).Result(result, "consumer "+quote.Word(name)+" already exists")
 	}
 	return err

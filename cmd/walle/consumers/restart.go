@@ -10,7 +10,6 @@ import (
 
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/output"
-	"github.com/walle-log/walle/internal/quote"
 )
 
 // start is the value of --from: an entry's id, "end", or empty for the oldest entry.
@@ -67,8 +66,5 @@ func (s *start) restart(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	if err := confirm(cmd, conn, name, fmt.Sprintf("%s for consumer %q", deed, name)); err != nil {
 		return err
 	}
-	if _, err := conn.Exec(cmd.Context(), "ALTER CONSUMER "+identifier(name)+" RESTART"+s.sql()); err != nil {
-		return err
-	}
-	return output.New(cmd).Result(map[string]any{"consumer": name, "restarted": true}, "restarted consumer "+quote.Word(name))
+	return alter("RESTART"+s.sql(), "restarted")(cmd, conn, name)
 }

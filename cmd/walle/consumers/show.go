@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -48,6 +49,13 @@ type details struct {
 	Delayed         *int64
 	OldestWaitingAt *time.Time `json:"oldest_waiting_at"`
 	Deliveries      []delivery
+
+	// Release 0.4 lacks these:
+	Due, Filter                             string
+	Workers, Unfinished, Waiting, Scheduled *int64
+	RetryForMS                              int64  `json:"retry_for_ms"`
+	MaxInFlight                             int64  `json:"max_in_flight"`
+	NextDueAt                               string `json:"next_due_at"` // it may be infinite
 }
 
 func show(cmd *cobra.Command, conn *pgx.Conn, name string) error {
@@ -76,8 +84,9 @@ func show(cmd *cobra.Command, conn *pgx.Conn, name string) error {
 	return output.Section(p, d.Deliveries)
 }
 
+var yesNo = map[bool]string{true: "yes", false: "no"}
+
 func (d details) properties() []output.Property {
-	yesNo := map[bool]string{true: "yes", false: "no"}
 	list := []output.Property{
 		output.Labeled("Consumer", output.Cyan.Cell(d.Name)),
 		output.Labeled("Stream", output.Text(d.Stream)),
@@ -92,15 +101,47 @@ func (d details) properties() []output.Property {
 			output.Labeled("Reader", output.Text(d.Reader)),
 			output.Labeled("Lease", output.Text(output.Milliseconds(d.LeaseMS))))
 	}
+	return slices.Concat(list, d.workerOptions(), d.counts())
+}
+
+func (d details) workerOptions() (list []output.Property) {
+	if d.Filter != "" {
+		list = append(list, output.Labeled("Filter", output.Text(d.Filter)))
+	}
+	if d.Due != "" {
+		list = append(list, output.Labeled("Due", output.Text(d.Due)))
+	}
+	attempts := fmt.Sprintf("%d, with delays from %s to %s",
+		d.MaxAttempts, output.Milliseconds(d.RetryDelayMS), output.Milliseconds(d.MaxRetryDelayMS))
+	if d.RetryForMS > 0 {
+		attempts += "; more, to last at least " + output.Milliseconds(d.RetryForMS)
+	}
 	return append(list,
 		output.Labeled("Order by key", output.Text(yesNo[d.Ordered])),
 		output.Labeled("Timeout", output.Text(output.Milliseconds(d.TimeoutMS))),
-		output.Labeled("Attempts", output.Text(fmt.Sprintf("%d, with delays from %s to %s",
-			d.MaxAttempts, output.Milliseconds(d.RetryDelayMS), output.Milliseconds(d.MaxRetryDelayMS)))),
+		output.Labeled("Attempts", output.Text(attempts)))
+}
+
+func (d details) counts() []output.Property {
+	var limit, next string
+	if d.MaxInFlight > 0 {
+		limit = " of at most " + output.Count(d.MaxInFlight)
+	}
+	if at, err := time.Parse(time.RFC3339, d.NextDueAt); err == nil {
+		next = ", the next at " + output.Time(at)
+	}
+	count := func(label string, n *int64, remark string) output.Property {
+		return output.Labeled(label, output.Optional(n, func(n int64) string { return output.Count(n) + remark }))
+	}
+	list := []output.Property{
+		count("Workers", d.Workers, ""), count("Unfinished", d.Unfinished, ""), count("Waiting", d.Waiting, ""),
 		output.Labeled("Oldest waiting", output.Optional(d.OldestWaitingAt, output.Time)),
-		output.Labeled("In flight", output.Optional(d.InFlight, output.Count)),
-		output.Labeled("Delayed", output.Optional(d.Delayed, output.Count)),
-		output.Labeled("Parked", output.Optional(d.Parked, output.Count)))
+		count("In flight", d.InFlight, limit), count("Delayed", d.Delayed, ""), count("Parked", d.Parked, ""),
+	}
+	if d.Due != "" {
+		list = append(list, count("Scheduled", d.Scheduled, next))
+	}
+	return list
 }
 
 // delivery is a row of walle.deliveries.

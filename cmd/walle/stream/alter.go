@@ -54,18 +54,19 @@ func (a *alteration) run(cmd *cobra.Command, conn *pgx.Conn, name string) error 
 	if err := a.confirmRetention(cmd, conn, name); err != nil {
 		return err
 	}
-	if _, err := conn.Exec(cmd.Context(), "ALTER STREAM "+SQL(name)+" "+a.sql()); err != nil {
+	if _, err := conn.Exec(cmd.Context(), "ALTER STREAM "+SQL(name)+" "+SetOrReset(a.set, a.reset)); err != nil {
 		return err
 	}
 	return output.New(cmd).Result(map[string]any{"stream": name, "altered": true}, "altered stream "+quote.Word(name))
 }
 
-func (a *alteration) sql() string {
-	if len(a.set) > 0 {
-		return "SET " + a.set.SQL()
+// SetOrReset returns the clause of ALTER that sets some options, or else resets some.
+func SetOrReset(set Options, reset []string) string {
+	if len(set) > 0 {
+		return "SET " + set.SQL()
 	}
 	var names []string
-	for _, name := range a.reset {
+	for _, name := range reset {
 		names = append(names, pgx.Identifier{optionName(name)}.Sanitize())
 	}
 	return "RESET (" + strings.Join(names, ", ") + ")"

@@ -23,7 +23,8 @@ func (Consumer) Columns() []output.Column {
 }
 
 var consumerStyles = map[string]output.Style{
-	"active": output.Green, "lost": output.Red, "unavailable": output.Red, "unconfirmed": output.Red,
+	"active": output.Green, "paused": output.Yellow,
+	"lost": output.Red, "unavailable": output.Red, "unconfirmed": output.Red,
 }
 
 // StateCell returns the consumer's state, and how many entries it has parked.

@@ -33,7 +33,7 @@ func newShell(t *testing.T) shell {
 	s := shell{t, all}
 	ctx, cancel := context.WithTimeout(t.Context(), patience)
 	defer cancel()
-	const formed = "SELECT 1 / (count(*) = 3)::int FROM walle.nodes WHERE alive AND cluster_version >= 7"
+	const formed = "SELECT 1 / (count(*) = 3)::int FROM walle.nodes WHERE alive AND cluster_version >= 8"
 	err = all[0].Await(ctx, func(ctx context.Context) error {
 		return s.execute(ctx, nil, io.Discard, "sql", "-c", formed)
 	})
@@ -113,6 +113,7 @@ func TestEverydayCommands(t *testing.T) {
 		{"bytes", testBytes}, {"columns", testColumns}, {"names", testNames}, {"deleting", testDeleting},
 		{"sql", testStatements}, {"writers", testWriters}, {"replaced", testReplacedStream},
 		{"shared", testSharedStream}, {"consumers", testConsumers}, {"work", testWork},
+		{"work controls", testWorkControls}, {"work input", testWorkInput},
 		{"altering", testAltering}, {"nodes", testNodes}, {"closed pipe", testClosedPipe}, {"lost commit", testLostCommit},
 		{"lost commit with a key", testLostCommitWithKey}, {"lost commit with a rival", testLostCommitWithRival},
 		{"renamed column", testRenamedColumn}, {"fenced append", testFencedAppend},

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"bytes"
+	"encoding/json"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -40,6 +43,10 @@ func testWork(s shell) {
 	p = s.work("--json", "--grace", "0", "crew", "--", "sh", "-c", "trap 'exit 0' TERM; cat; sleep 600")
 	p.awaitSaid(`Z","data":"bad"}`)
 	p.terminate()
+	s.want("…Position 1\n…In flight 0\n…Parked 0…", "", "consumer", "show", "crew")
+	p = s.work("--timeout", "1ms", "crew", "--", "sleep", "600")
+	p.awaitSaid("entry 2, attempt 1")
+	p.terminate()
 	s.want("…2 parked …the command was stopped…", "", "consumer", "show", "crew")
 
 	s.want("error: this would deliver all entries again…", "", "consumer", "restart", "crew")
@@ -50,10 +57,76 @@ func testWork(s shell) {
 		s.Fatal(err)
 	}
 	s.work("crew", "--", broken).wantExit(126, "cannot start")
-	s.want("…Position 1\n…Parked 1\n…", "", "consumer", "show", "crew")
+	s.want("…Position 1\n…Parked 0…", "", "consumer", "show", "crew")
 
 	s.want("dropped consumer crew", "", "consumer", "drop", "crew", "-y")
 	s.want("consumer crew does not exist", "", "consumer", "drop", "crew", "--if-exists")
 	s.want("error: …does not exist…", "", "consumer", "show", "crew")
 	s.want("dropped…", "", "stream", "drop", "chores", "-y")
+}
+
+// Each control must change what it names, and show in walle consumer show.
+func testWorkControls(s shell) {
+	s.want("created…", "", "stream", "create", "errands", "--shared", "--columns", "code int, run_at timestamptz")
+	create := []string{"consumer", "create", "runner", "errands", "--workers", "--due", "run_at", "--retry-for", "1d", "--where"}
+	s.want("error: …42601…", "", append(create, "code = 0; DROP STREAM errands CASCADE")...)
+	s.want("created consumer runner", "", append(create, "code IN (0, 65, 75)")...)
+	s.want("error: …42710…", "", append(create, "code = 0", "--if-not-exists")...)
+	s.want("paused consumer runner", "", "consumer", "pause", "runner")
+	s.want("altered consumer runner", "", "consumer", "alter", "runner", "--max-in-flight", "7")
+	s.want("…State paused\n…Filter code IN …Due run_at\n…at least 1d…In flight 0 of at most 7\n…", "", "consumer", "show", "runner")
+	s.want("resumed consumer runner", "", "consumer", "resume", "runner")
+	s.want("…", "", "sql", "-c", "INSERT INTO errands VALUES (0, '2999-01-01'), (1, NULL), (75, NULL), (65, NULL)")
+
+	s.work("--park-on", "0", "runner", "--", "true").wantExit(1, "from 1 to 255")
+	s.work("--columns", "cod", "runner", "--", "true").wantExit(1, `no column "cod"`)
+	p := s.work("--columns", "code", "--postpone-on", "75", "--postpone-for", "1h", "--park-on", "65", "runner", "--",
+		"sh", "-c", "exit $(cat)")
+	p.awaitSaid("entry 4, attempt 1: exit status 65")
+	p.terminate()
+	s.want("…Unfinished 3\n…Scheduled 1, the next at 299…4 parked 1 …3 delayed 0 …", "", "consumer", "show", "runner")
+	s.want("cancelled 1 waiting entry\nerror: not waiting: 9", "", "consumer", "cancel", "runner", "1", "9", "-y")
+	s.want("woke 1 delayed entry", "", "consumer", "run-now", "runner", "--all")
+	receipt := s.receipt("runner")
+	s.want("postponed 1 received entry", "", "consumer", "postpone", "runner", receipt, "--for", "1ms")
+	s.want("parked 0 received entries\nerror: too late for entry 3 (expired)", "", "consumer", "park", "runner", receipt)
+	s.want("parked 1 received entry", "", "consumer", "park", "runner", s.receipt("runner"), "--error", "no use")
+	s.want("…Unfinished 2\n…3 parked 1 … no use\n…", "", "consumer", "show", "runner")
+	s.want("dropped…", "", "stream", "drop", "errands", "-y", "--cascade")
+}
+
+func (s shell) receipt(consumer string) string {
+	var out bytes.Buffer
+	var row struct{ Receipt string }
+	err := s.execute(s.Context(), nil, &out, "sql", "--json", "-c", "RECEIVE FROM "+consumer+" WAIT '1min'")
+	if err := errors.Join(err, json.Unmarshal(out.Bytes(), &row)); err != nil {
+		s.Fatal(err)
+	}
+	return row.Receipt
+}
+
+// A running command's input must keep its form when columns change. Without its column, the worker must stop.
+func testWorkInput(s shell) {
+	sql := func(statement string) { s.want("…", "", "sql", "-c", statement) }
+	start := func(name string) *process {
+		return s.work("--create-on", "signups", name, "--", "sh", "-c", `echo "<$(cat)>"`)
+	}
+	sql("CREATE STREAM signups (email text) WITH (writers = 'any')")
+	sql("INSERT INTO signups VALUES ('anna')")
+	single := start("single")
+	single.awaitSaid("<anna>")
+	sql("ALTER STREAM signups ADD COLUMN language text")
+	object := start("object")
+	object.awaitSaid(`<{"email":"anna","language":null}>`)
+	sql("ALTER STREAM signups RENAME COLUMN email TO address")
+	sql("INSERT INTO signups VALUES ('ben', 'en')")
+	single.awaitSaid("<ben>")
+	object.awaitSaid(`<{"email":"ben","language":"en"}>`)
+	sql("ALTER STREAM signups DROP COLUMN address")
+	sql("INSERT INTO signups (language) VALUES ('fr')")
+	single.wantExit(1, "--columns email", "was dropped")
+	object.awaitSaid(`<{"language":"fr"}>`)
+	object.terminate()
+	s.want("…Position 2\n…In flight 0\nDelayed 0\n…", "", "consumer", "show", "single")
+	s.want("dropped…", "", "stream", "drop", "signups", "-y", "--cascade")
 }

@@ -8,6 +8,7 @@
 //	the command   with all that it starts, is the family (family.go)
 //
 // The guard is the command's parent so that it can still find the whole family after the wrapper has been killed.
+// walle work uses the same guard, for many commands at once (crew.go, crew_process.go).
 package lead
 
 import (
@@ -147,7 +148,7 @@ func (o *options) run(stream string, argv []string, stderr io.Writer) error {
 	defer signal.Stop(signals)
 	terminal := openTerminal()
 	defer terminal.close() // last, since it may end the process
-	guard, err := startGuard()
+	guard, err := startGuard(false)
 	if err != nil {
 		return &Exit{exitCannotRun, err}
 	}
@@ -202,7 +203,7 @@ func (o *options) campaign(
 	case <-guard.reports: // it has nothing to report yet
 		cancel(nil)
 		<-done
-		return nil, errNoGuard
+		return nil, ErrNoGuard
 	case err := <-done:
 		if len(signals) == 0 {
 			return claim, err

@@ -11,8 +11,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// DieWithParent has the kernel kill a child when this process dies. That covers a guard that is killed with the wrapper.
-func DieWithParent(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGKILL }
+// dieWithParent has the kernel kill a child when this process dies. That covers a guard that is killed with the wrapper.
+func dieWithParent(attr *syscall.SysProcAttr) { attr.Pdeathsig = syscall.SIGKILL }
 
 // adoptOrphans makes this process, instead of init, the parent of each descendant whose own parent exits.
 func adoptOrphans() {

@@ -4,8 +4,8 @@ package lead
 
 import "syscall"
 
-// DieWithParent has an effect only on Linux.
-func DieWithParent(*syscall.SysProcAttr) {}
+// dieWithParent has an effect only on Linux.
+func dieWithParent(*syscall.SysProcAttr) {}
 
 func adoptOrphans() {}
 

@@ -26,6 +26,9 @@ type order struct {
 	After      time.Duration
 	Argv, Env  []string
 	Foreground bool // the command gets the terminal
+
+	Job   int // the command of a Crew that the order is for
+	Input []byte
 }
 
 // report is a message from the guard. The first one says that it is ready, and the second answers the first order.
@@ -36,14 +39,18 @@ type report struct {
 
 	Status    syscall.WaitStatus // the command has ended, stopped or continued
 	Childless bool               // the guard has no children left
+
+	Job     int // each command of a Crew gets one report, with a Failure or an Outcome
+	Outcome Outcome
 }
 
 // GuardName is the name of the hidden command that the guard runs.
 const GuardName = "lead-guard"
 
-var errNoGuard = errors.New("the process walle " + GuardName + " has exited")
+// ErrNoGuard means that the guard has died.
+var ErrNoGuard = errors.New("the process walle " + GuardName + " has exited")
 
-func startGuard() (*guard, error) {
+func startGuard(forCrew bool) (*guard, error) {
 	self, err := os.Executable()
 	if err != nil {
 		return nil, err
@@ -53,7 +60,7 @@ func startGuard() (*guard, error) {
 		g.family.spared = append(g.family.spared, p.pid)
 	}
 	adoptOrphans()
-	pid, socket, err := spawnGuard(self)
+	pid, socket, err := spawnGuard(self, forCrew)
 	if err != nil {
 		return nil, fmt.Errorf("start %s %s: %w", self, GuardName, err)
 	}
@@ -67,13 +74,13 @@ func startGuard() (*guard, error) {
 	})
 	go receive(socket, g.reports)
 	if _, ready := <-g.reports; !ready {
-		return nil, errors.Join(errNoGuard, socket.Close())
+		return nil, errors.Join(ErrNoGuard, socket.Close())
 	}
 	return g, nil
 }
 
 // spawnGuard passes the socket under the number that it has. ExtraFiles would replace the user's file 3.
-func spawnGuard(program string) (pid int, socket *os.File, err error) {
+func spawnGuard(program string, forCrew bool) (pid int, socket *os.File, err error) {
 	ends, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM, 0)
 	if err != nil {
 		return 0, nil, err
@@ -83,6 +90,9 @@ func spawnGuard(program string) (pid int, socket *os.File, err error) {
 	cmd := exec.Command(program, GuardName, strconv.Itoa(ends[1]))
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // out of reach of signals to the wrapper's group
+	if forCrew {                                          // which never uses the terminal, and must not be stopped for writing to it
+		cmd.Args, cmd.SysProcAttr = append(cmd.Args, "--crew"), &syscall.SysProcAttr{Setsid: true}
+	}
 	if err := cmd.Start(); err != nil {
 		return 0, nil, errors.Join(err, socket.Close())
 	}
@@ -113,7 +123,7 @@ func (g *guard) start(o order) error {
 	_ = g.orders.Encode(o) // the reports tell of a guard that has died
 	switch r, ok := <-g.reports; {
 	case !ok:
-		return &Exit{exitLost, errNoGuard}
+		return &Exit{exitLost, ErrNoGuard}
 	case r.Group == 0:
 		return &Exit{r.Code, errors.New(r.Failure)}
 	default:
@@ -128,13 +138,20 @@ func (g *guard) arm(after time.Duration) {
 	_ = g.orders.Encode(order{After: after})
 }
 
-// dismiss returns when the guard and the family are gone. The guard kills the family when its orders end. If it has
-// died instead, the wrapper has adopted the family.
+// dismiss returns when the guard and the family are gone.
 func (g *guard) dismiss() {
-	_ = syscall.Shutdown(int(g.socket.Fd()), syscall.SHUT_WR)
+	g.endOrders()
 	for range g.reports {
 	}
 	_ = g.socket.Close()
+	g.awaitExit()
+}
+
+// endOrders makes the guard kill the family, and exit.
+func (g *guard) endOrders() { _ = syscall.Shutdown(int(g.socket.Fd()), syscall.SHUT_WR) }
+
+// awaitExit waits for the guard. If that has died, the wrapper has adopted the family, and kills it.
+func (g *guard) awaitExit() {
 	if status := <-g.ended; status != 0 {
 		g.family.ancestor = os.Getpid()
 		g.family.destroy(g.childless)

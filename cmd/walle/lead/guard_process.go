@@ -14,25 +14,36 @@ import (
 
 // GuardCommand returns the hidden command that the guard runs. Its argument is the socket to the wrapper.
 func GuardCommand() *cobra.Command {
-	return &cobra.Command{
+	var forCrew bool
+	cmd := &cobra.Command{
 		Use: GuardName, Hidden: true, Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			fd, err := strconv.Atoi(args[0])
 			if err == nil {
-				runGuard(openSocket(fd))
+				runGuard(openSocket(fd), forCrew)
 			}
 			return err
 		},
 	}
+	cmd.Flags().BoolVar(&forCrew, "crew", false, "guard the commands of walle work")
+	return cmd
 }
 
 // runGuard ignores errors in sending reports: if the wrapper is gone, its orders end.
-func runGuard(socket *os.File) {
+func runGuard(socket *os.File, forCrew bool) {
 	catchForwarded() // and drop them: a service manager may send them to all processes
 	adoptOrphans()
 	orders, reports := make(chan order), gob.NewEncoder(socket)
 	go receive(socket, orders)
 	_ = reports.Encode(report{})
+	if forCrew {
+		guardCrew(orders, reports)
+	} else {
+		guardFamily(orders, reports)
+	}
+}
+
+func guardFamily(orders <-chan order, reports *gob.Encoder) {
 	first, ok := <-orders
 	if !ok {
 		return
@@ -40,8 +51,7 @@ func runGuard(socket *os.File) {
 	expired := time.After(first.After)
 	pid, err := startCommand(first)
 	if err != nil {
-		exit := CannotStart(err)
-		_ = reports.Encode(report{Code: exit.Code, Failure: exit.Error()})
+		_ = reports.Encode(notStarted(first, err))
 		return
 	}
 	signal.Ignore(syscall.SIGTTOU) // for warnings; only now, so that the command does not inherit it
@@ -58,12 +68,17 @@ func runGuard(socket *os.File) {
 	f.destroy(childless)
 }
 
+func notStarted(o order, err error) report {
+	exit := CannotStart(err)
+	return report{Job: o.Job, Code: exit.Code, Failure: exit.Error()}
+}
+
 func startCommand(o order) (pid int, err error) {
 	cmd := exec.Command(o.Argv[0], o.Argv[1:]...)
 	cmd.Env = append(os.Environ(), o.Env...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Foreground: o.Foreground}
-	DieWithParent(cmd.SysProcAttr)
+	dieWithParent(cmd.SysProcAttr)
 	if err := cmd.Start(); err != nil {
 		return 0, err
 	}

@@ -74,7 +74,7 @@ func (s *supervisor) run(argv, env []string, signals <-chan os.Signal) error {
 		case r, ok := <-s.guard.reports:
 			if !ok {
 				s.enforceLease() // the guard also exits after it has acted on an expired lease
-				s.terminate(errNoGuard)
+				s.terminate(ErrNoGuard)
 				return s.outcome()
 			}
 			s.observe(r)

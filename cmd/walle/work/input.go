@@ -1,30 +1,136 @@
 package work
 
 import (
+	"context"
 	"fmt"
+	"slices"
+	"sync"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgtype"
 
 	walle "github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/row"
+	"github.com/walle-log/walle/cmd/walle/stream"
+	"github.com/walle-log/walle/internal/quote"
 )
 
-// inputOf returns an entry as walle tail writes it into a pipe, except that a single value has no line ending.
-func inputOf(e walle.Entry, whole bool) []byte {
-	r := rowOf(e)
-	switch {
-	case whole:
-		return r.AppendEntry(nil)
-	case len(r.Declared().Fields) > 1:
-		return r.Declared().AppendObject(nil)
-	}
-	value, _ := r.Declared().Line() // it need not fit a line
-	return value
+// input makes the command's input: an entry as walle tail writes it into a pipe, except that a single value has no line
+// ending. The columns at the worker's start decide its form, so ALTER STREAM does not change that for a running command.
+type input struct {
+	names []string // --columns
+	whole bool     // --json
+	warn  func(string)
+
+	mu      sync.Mutex                // guards what follows
+	columns []pgconn.FieldDescription // that the command expects; nil until they are known
+	warned  bool
 }
 
-// rowOf returns all columns of an entry that was received as text.
-func rowOf(e walle.Entry) row.Row {
+// describe asks the cluster for the columns. If it gets no answer, Work reports why or waits, and the first entry decides.
+func (in *input) describe(ctx context.Context, conn *pgx.Conn, consumer, createOn string) error {
+	const query = `SELECT name, writers = 'any' AND key IS NOT NULL FROM walle.streams
+		WHERE name = coalesce((SELECT stream FROM walle.consumers WHERE name = $1), $2)`
+	var name string
+	var versioned bool
+	if conn.QueryRow(ctx, query, consumer, createOn).Scan(&name, &versioned) != nil {
+		return nil
+	}
+	all, err := conn.Prepare(ctx, "", "SELECT * FROM "+stream.SQL(name))
+	if err != nil {
+		return nil
+	}
+	declared := row.Row{Fields: all.Fields, Values: make([][]byte, len(all.Fields))}.Declared().Fields
+	if versioned {
+		declared = declared[1:]
+	}
+	return in.expect(declared)
+}
+
+func (in *input) expect(declared []pgconn.FieldDescription) error {
+	var named []pgconn.FieldDescription
+	for _, name := range in.names {
+		i := slices.IndexFunc(declared, func(c pgconn.FieldDescription) bool { return c.Name == name })
+		if i < 0 {
+			return fmt.Errorf("--columns: the stream declares no column %q; walle stream show lists its columns", name)
+		}
+		named = append(named, declared[i])
+	}
+	in.columns = named
+	if named == nil {
+		in.columns = declared
+	}
+	return nil
+}
+
+func (in *input) of(e walle.Entry) ([]byte, error) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	declared, values := e.Raw()
+	if in.columns == nil {
+		if err := in.expect(declared); err != nil {
+			return nil, err
+		}
+	}
+	r, named := systemColumnsOf(e, in.whole || len(in.names) == 0), len(in.names) > 0
+	single := len(r.Declared().Fields)+len(in.columns) == 1
+	// JSON can gain and lose members. But walle tail --json encodes a bytea differently if it is the only column.
+	fixed := named || single && (!in.whole || in.columns[0].DataTypeOID == pgtype.ByteaOID)
+	for _, c := range in.columns {
+		if i := indexOf(declared, c); i >= 0 {
+			c.DataTypeOID = declared[i].DataTypeOID
+			r.Fields, r.Values = append(r.Fields, c), append(r.Values, values[i])
+		} else if fixed {
+			return nil, fmt.Errorf("column %q, which the command reads, was dropped: start it again with other --columns", c.Name)
+		}
+	}
+	for i, c := range declared {
+		switch {
+		case named || indexOf(in.columns, c) >= 0:
+		case fixed:
+			in.warnOfLocked(c)
+		default:
+			r.Fields, r.Values = append(r.Fields, c), append(r.Values, values[i])
+		}
+	}
+	return in.encode(r, single), nil
+}
+
+// encode takes a row that began with a single declared column, or with several.
+func (in *input) encode(r row.Row, single bool) []byte {
+	switch {
+	case in.whole && single:
+		return r.AppendEntry(nil)
+	case in.whole:
+		return r.AppendObject(nil)
+	case single:
+		value, _ := r.Declared().Line() // it need not fit a line
+		return value
+	}
+	return r.Declared().AppendObject(nil)
+}
+
+func (in *input) warnOfLocked(added pgconn.FieldDescription) {
+	if !in.warned {
+		in.warned = true
+		in.warn(fmt.Sprintf("the command does not get the new column %q, but will after a restart, as JSON. "+
+			"To keep its input as it is, start it with --columns %s", added.Name, quote.Word(in.columns[0].Name)))
+	}
+}
+
+// indexOf finds a column by its number, which a rename keeps. If the consumer's name has passed to one of another
+// stream, only the column's name is left.
+func indexOf(columns []pgconn.FieldDescription, wanted pgconn.FieldDescription) int {
+	return slices.IndexFunc(columns, func(c pgconn.FieldDescription) bool {
+		if c.TableOID != wanted.TableOID {
+			return c.Name == wanted.Name
+		}
+		return c.TableAttributeNumber == wanted.TableAttributeNumber
+	})
+}
+
+func systemColumnsOf(e walle.Entry, withVersion bool) row.Row {
 	r := row.Row{Types: pgtype.NewMap()}
 	add := func(name string, oid uint32, value any) {
 		r.Fields = append(r.Fields, pgconn.FieldDescription{Name: name, DataTypeOID: oid})
@@ -33,10 +139,8 @@ func rowOf(e walle.Entry) row.Row {
 	add("entry_id", pgtype.Int8OID, e.Entry)
 	add("term", pgtype.Int8OID, e.Term)
 	add("appended_at", pgtype.TimestamptzOID, e.Time.UTC().Format("2006-01-02 15:04:05.999999-07"))
-	if e.Version != 0 {
+	if withVersion && e.Version != 0 {
 		add("version", pgtype.Int8OID, e.Version)
 	}
-	fields, values := e.Raw()
-	r.Fields, r.Values = append(r.Fields, fields...), append(r.Values, values...)
 	return r
 }

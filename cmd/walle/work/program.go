@@ -2,14 +2,13 @@ package work
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"os"
-	"os/exec"
+	"slices"
 	"syscall"
-	"time"
 
 	walle "github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/lead"
@@ -19,75 +18,85 @@ import (
 // program is the user's command.
 type program struct {
 	*options
-	consumer       string
-	argv           []string
-	stdout, stderr io.Writer
+	consumer string
+	argv     []string
+	input    *input
+	crew     *lead.Crew
+	warn     func(string)
 }
 
-// killAfter is the time between SIGTERM and SIGKILL.
-const killAfter = 2 * time.Second
-
-// serve runs the program for each entry. It ends if the program cannot start or print, which would park them all.
-func (p program) serve(ctx context.Context, c *walle.Client, warn func(string)) error {
-	ctx, stop := context.WithCancelCause(ctx)
+// serve runs the program for each entry. If the program cannot start, print or get its input, every entry would fail.
+// Then serve hands the entry back, and ends.
+func (p program) serve(ctx context.Context, c *walle.Client) error {
+	serving, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	return c.Work(ctx, p.consumer, p.work, func(ctx context.Context, e walle.Entry) error {
-		var said lastWords
-		err := p.execute(ctx, e, &said)
-		switch _, unstartable := errors.AsType[*lead.Exit](err); {
-		case unstartable:
-			stop(err)
-		case output.IsBroken(p.stdout):
+	// A job may have killed the guard, for lack of memory. So no result is reported, as if the worker itself had died.
+	abandon := func() { stop(lead.ErrNoGuard); c.Close() }
+	go func() { <-p.crew.Gone(); abandon() }()
+	return c.Work(serving, p.consumer, p.work, func(ctx context.Context, e walle.Entry) error {
+		if p.timeout > 0 {
+			var cancel context.CancelFunc
+			ctx, cancel = context.WithTimeoutCause(ctx, p.timeout, fmt.Errorf("--timeout %v has passed", p.timeout))
+			defer cancel()
+		}
+		o, err := p.execute(ctx, e)
+		if output.IsBroken(os.Stdout) {
 			stop(output.ErrNoReader)
+		}
+		switch {
+		case errors.Is(err, lead.ErrNoGuard):
+			abandon()
+			return err
 		case err != nil:
-			warn(fmt.Sprintf("entry %d, attempt %d: %v", e.Entry, e.Attempt, err))
+			stop(err)
+			return errors.Join(err, walle.Postpone(0))
+		case serving.Err() != nil && wasInterrupted(o):
+			return walle.Postpone(0)
 		}
-		if text := bytes.TrimSpace(said); err != nil && len(text) > 0 {
-			return fmt.Errorf("%w: %s", err, text)
-		}
-		return err
+		return p.judge(e, o, context.Cause(ctx))
 	})
 }
 
-// execute runs the program once, and copies its standard error to said.
-func (p program) execute(ctx context.Context, e walle.Entry, said io.Writer) error {
-	if p.timeout > 0 {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeoutCause(ctx, p.timeout, fmt.Errorf("--timeout %v has passed", p.timeout))
-		defer cancel()
+func (p program) execute(ctx context.Context, e walle.Entry) (lead.Outcome, error) {
+	input, err := p.input.of(e)
+	if err != nil {
+		return lead.Outcome{}, err
 	}
-	cmd := exec.CommandContext(ctx, p.argv[0], p.argv[1:]...)
-	cmd.Env = append(os.Environ(),
-		"WALLE_CONSUMER="+p.consumer, fmt.Sprint("WALLE_ENTRY_ID=", e.Entry), fmt.Sprint("WALLE_ATTEMPT=", e.Attempt))
-	cmd.Stdin, cmd.Stdout, cmd.Stderr = bytes.NewReader(inputOf(e, p.json)), p.stdout, io.MultiWriter(said, p.stderr)
-	// In a session of its own, it gets no Ctrl-C, and cannot hang in a prompt on the terminal.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
-	lead.DieWithParent(cmd.SysProcAttr)
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) }
-	cmd.WaitDelay = killAfter
-	err := cmd.Run()
-	if cmd.Process != nil {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // what it has left behind must not overlap with the key's next entry
-	}
-	switch {
-	case err == nil, errors.Is(err, exec.ErrWaitDelay):
-		return nil
-	case ctx.Err() != nil: // even with exit code 0, which may only mean that it has obeyed SIGTERM
-		return fmt.Errorf("the command was stopped: %w", context.Cause(ctx))
-	case cmd.Process == nil:
-		return lead.CannotStart(err)
-	}
-	return err
+	env := []string{"WALLE_CONSUMER=" + p.consumer, fmt.Sprint("WALLE_ENTRY_ID=", e.Entry), fmt.Sprint("WALLE_ATTEMPT=", e.Attempt)}
+	return p.crew.Run(ctx, lead.Job{Argv: p.argv, Env: env, Input: input, Remaining: e.Remaining})
 }
 
-// lastWords keeps the end of what is written to it.
-type lastWords []byte
+// wasInterrupted reports whether a command has died of a signal that also ends the worker: a service manager's SIGTERM
+// to all processes, or the SIGPIPE of their common output.
+func wasInterrupted(o lead.Outcome) bool {
+	const fromShell = 128
+	return !o.Stopped && slices.ContainsFunc([]syscall.Signal{syscall.SIGTERM, syscall.SIGPIPE}, func(s syscall.Signal) bool {
+		return o.Status.Signal() == s || o.Status.ExitStatus() == fromShell+int(s)
+	})
+}
 
-// lastWordsBytes leaves room for the exit code in the 1024 bytes that the cluster keeps of an error.
-const lastWordsBytes = 900
+var errNotRenewed = errors.New("the entry's timeout was not renewed in time")
 
-func (w *lastWords) Write(p []byte) (int, error) {
-	all := append(*w, p...)
-	*w = all[max(0, len(all)-lastWordsBytes):]
-	return len(p), nil
+// judge turns the end of a command into a handler's result.
+func (p program) judge(e walle.Entry, o lead.Outcome, whyStopped error) (err error) {
+	code := o.Status.ExitStatus()
+	switch {
+	case o.Stopped: // even with exit code 0, which may only mean that it has obeyed SIGTERM
+		err = fmt.Errorf("the command was stopped: %w", cmp.Or(whyStopped, errNotRenewed))
+	case o.Status.Signaled():
+		err = fmt.Errorf("signal: %v", o.Status.Signal())
+	case code == 0:
+		return nil
+	case slices.Contains(p.postponeOn, code):
+		return walle.Postpone(p.postponeFor)
+	case slices.Contains(p.parkOn, code):
+		err = walle.Park(fmt.Errorf("exit status %d", code))
+	default:
+		err = fmt.Errorf("exit status %d", code)
+	}
+	p.warn(fmt.Sprintf("entry %d, attempt %d: %v", e.Entry, e.Attempt, err))
+	if text := bytes.TrimSpace(o.LastWords); len(text) > 0 {
+		return fmt.Errorf("%w: %s", err, text)
+	}
+	return err
 }

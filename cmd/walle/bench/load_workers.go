@@ -15,8 +15,18 @@ import (
 // jobs is a backlog, which workers on all nodes receive and acknowledge in batches.
 type jobs struct{ ordered bool }
 
+func (l jobs) newQueue(ctx context.Context, s *site, p params) (queue, error) {
+	switch {
+	case l.ordered:
+		return s.newQueue(ctx, p, byKey)
+	case p.scheduled > 0:
+		return s.newScheduledQueue(ctx, p)
+	}
+	return s.newQueue(ctx, p, unordered)
+}
+
 func (l jobs) prepare(ctx context.Context, s *site, p params) (work, error) {
-	q, err := s.newQueue(ctx, p, l.ordered)
+	q, err := l.newQueue(ctx, s, p)
 	if err != nil {
 		return nil, err
 	}
@@ -49,11 +59,43 @@ func (l jobs) prepare(ctx context.Context, s *site, p params) (work, error) {
 	}, nil
 }
 
+// filtered passes over a backlog with a new consumer in each round. One entry in a thousand matches, and so does the last.
+type filtered struct{}
+
+func (filtered) prepare(ctx context.Context, s *site, p params) (work, error) {
+	p.workers, p.stuck, p.keys = 0, 0, 1000
+	q, err := s.newQueue(ctx, p, unordered)
+	if err != nil {
+		return nil, err
+	}
+	stream := q.name
+	return func(ctx context.Context, r *recorder) error {
+		for round := 1; r.take(1) == 1; round++ {
+			const create = "CREATE CONSUMER %s ON %s WITH (readers = 'any') WHERE id = %d"
+			q.name = fmt.Sprint(stream, "_", round)
+			if _, err := q.conn.Exec(ctx, fmt.Sprintf(create, q.name, stream, (p.entries-1)%p.keys)); err != nil {
+				return err
+			}
+			for left := p.entries; left > 0; {
+				start := r.now()
+				b, err := q.receive(ctx, q.conn, p.batch, time.Hour)
+				if err := cmp.Or(err, q.acknowledge(ctx, q.conn, b)); err != nil {
+					return err
+				}
+				passed := min(left, len(b.ids)*p.keys)
+				r.record(r.now(), op{start: start, entries: passed})
+				left -= passed
+			}
+		}
+		return nil
+	}, q.fill(ctx, p)
+}
+
 // pickup appends one entry at a time while all workers wait. Each entry holds the time at which it was sent.
 type pickup struct{}
 
 func (pickup) prepare(ctx context.Context, s *site, p params) (work, error) {
-	q, err := s.newQueue(ctx, p, false)
+	q, err := s.newQueue(ctx, p, unordered)
 	if err != nil {
 		return nil, err
 	}
@@ -80,7 +122,7 @@ func (pickup) prepare(ctx context.Context, s *site, p params) (work, error) {
 					return err
 				}
 				if len(b.receipts) > 0 {
-					r.record(r.now(), op{time.Duration(b.id), 1, b.bytes})
+					r.record(r.now(), op{time.Duration(b.ids[0]), 1, b.bytes})
 					done <- q.acknowledge(ctx, conn, b)
 				}
 			}
@@ -93,7 +135,7 @@ func (pickup) prepare(ctx context.Context, s *site, p params) (work, error) {
 type waiting struct{}
 
 func (waiting) prepare(ctx context.Context, s *site, p params) (work, error) {
-	q, err := s.newQueue(ctx, p, false)
+	q, err := s.newQueue(ctx, p, unordered)
 	if err != nil {
 		return nil, err
 	}
@@ -126,12 +168,18 @@ type queue struct {
 	workers []*pgx.Conn
 }
 
-func (s *site) newQueue(ctx context.Context, p params, ordered bool) (q queue, err error) {
-	options := "writers = 'any'"
-	if ordered {
-		options += ", key = 'id'"
-	}
-	if q.name, err = s.sharedStream(ctx, "(id bigint, data bytea) WITH ("+options+")"); err != nil {
+// queueKind is what a queue adds to the columns and the options of a plain one.
+type queueKind struct{ columns, stream, consumer string }
+
+var (
+	unordered = queueKind{}
+	byKey     = queueKind{stream: ", key = 'id'"}
+	byDueTime = queueKind{columns: "run_at timestamptz, ", consumer: ", due = 'run_at'"}
+)
+
+func (s *site) newQueue(ctx context.Context, p params, kind queueKind) (q queue, err error) {
+	definition := fmt.Sprintf("(%sid bigint, data bytea) WITH (writers = 'any'%s)", kind.columns, kind.stream)
+	if q.name, err = s.sharedStream(ctx, definition); err != nil {
 		return q, err
 	}
 	conns := make([]*pgx.Conn, 1+p.workers)
@@ -142,8 +190,8 @@ func (s *site) newQueue(ctx context.Context, p params, ordered bool) (q queue, e
 	}
 	q.conn, q.workers = conns[0], conns[1:]
 	s.cascade = " CASCADE"
-	const create = "CREATE CONSUMER %[1]s ON %[1]s WITH (readers = 'any', timeout = '1d')"
-	if _, err := q.conn.Exec(ctx, fmt.Sprintf(create, q.name)); err != nil {
+	const create = "CREATE CONSUMER %[1]s ON %[1]s WITH (readers = 'any', timeout = '1d'%s)"
+	if _, err := q.conn.Exec(ctx, fmt.Sprintf(create, q.name, kind.consumer)); err != nil {
 		return q, err
 	}
 	_, err = q.receive(ctx, q.conn, 1, 0) // starts the dispatcher
@@ -182,7 +230,7 @@ func (q queue) each(ctx context.Context, worker func(context.Context, *pgx.Conn)
 type received struct {
 	receipts []string
 	bytes    int
-	id       int64 // of the last row
+	ids      []int64
 }
 
 func (q queue) receive(ctx context.Context, conn *pgx.Conn, limit int, wait time.Duration) (b received, err error) {
@@ -190,7 +238,7 @@ func (q queue) receive(ctx context.Context, conn *pgx.Conn, limit int, wait time
 	for rows.Next() {
 		values := rows.RawValues()
 		values = values[len(values)-4:] // id, data, attempt, receipt
-		b.id = int64(binary.BigEndian.Uint64(values[0]))
+		b.ids = append(b.ids, int64(binary.BigEndian.Uint64(values[0])))
 		b.bytes += len(values[1])
 		b.receipts = append(b.receipts, string(values[3]))
 	}

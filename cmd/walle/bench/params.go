@@ -26,6 +26,7 @@ type params struct {
 	workers   int
 	batch     int
 	stuck     int
+	scheduled int
 	rate      float64 // 0 leaves it to the load
 	pause     time.Duration
 	entries   int
@@ -64,13 +65,14 @@ func (p *params) flags(f *pflag.FlagSet) {
 	f.IntVar(&p.workers, "workers", p.workers, "how many workers, for loads with a consumer")
 	f.IntVar(&p.batch, "batch", p.batch, "how many entries a worker receives at once")
 	f.IntVar(&p.stuck, "stuck", p.stuck, "begin the load named ordered with `n` more entries of a key whose worker hangs")
+	f.IntVar(&p.scheduled, "scheduled", p.scheduled, "begin the loads named workers, due and due-kill with `n` jobs that are due within a year")
 	f.IntVar(&p.streams, "streams", p.streams, "how many streams sustained has (default 500), or sessions; there, those without a session are idle")
 	f.IntVar(&p.group, "group", p.group, "entries of a group, for loads with groups")
-	f.Float64Var(&p.rate, "rate", p.rate, "operations a second of an open loop (default: 80 % of the result of window in this run; 500 for tail; none for sustained)")
+	f.Float64Var(&p.rate, "rate", p.rate, "operations a second of an open loop (default: 80 % of the result of window in this run; 500 for tail; 200 for due; none for sustained)")
 	f.DurationVar(&p.pause, "pause", p.pause, "how long one and point wait before each operation")
 	f.IntVar(&p.entries, "entries", p.entries, "how many entries the reading loads create and read")
 	f.DurationVar(&p.lease, "lease", p.lease, "lease of the writers in force and kill")
-	f.Int64Var(&p.rounds, "rounds", p.rounds, "how often force and kill take over the stream, and the archive loads measure")
+	f.Int64Var(&p.rounds, "rounds", p.rounds, "how often force, kill and due-kill take over, and filter and the archive loads measure")
 	f.Var(&p.backlog, "backlog", "how much data a node has missed in the load backfill")
 	f.Var(&p.volume, "volume", "how much data the archive loads append, and sustained unless --duration or --count is given")
 	f.Var(&p.retention, "retention", "retention_bytes of each stream of sustained")
@@ -91,6 +93,7 @@ func (p *params) validate() error {
 		{"group", float64(p.group), 1}, {"rate", p.rate, 0}, {"entries", float64(p.entries), 1}, {"rounds", float64(p.rounds), 1},
 		{"keys", float64(p.keys), 1}, {"slowest", float64(p.slowest), 0}, {"store-delay", p.storeDelay.Seconds(), 0},
 		{"workers", float64(p.workers), 1}, {"batch", float64(p.batch), 1}, {"stuck", float64(p.stuck), 0},
+		{"scheduled", float64(p.scheduled), 0},
 	} {
 		if least.value < least.least {
 			return fmt.Errorf("--%s %v: at least %v", least.flag, least.value, least.least)

@@ -3,7 +3,9 @@ package console
 import (
 	"context"
 	"fmt"
+	"net/url"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -17,6 +19,10 @@ type consumerDetails struct {
 	InFlight        *int64 `json:"in_flight"`
 	Delayed         *int64
 	OldestWaitingAt *time.Time `json:"oldest_waiting_at"`
+	Due, Filter     string
+	Scheduled       *int64
+	RetryForMS      *int64 `json:"retry_for_ms"`
+	MaxInFlight     *int64 `json:"max_in_flight"`
 }
 
 func selectConsumer(ctx context.Context, s *session, name string) (consumerDetails, error) {
@@ -67,9 +73,52 @@ func loadDeliveries(ctx context.Context, s *session, q params) (any, error) {
 	return some(selectDeliveries(ctx, s, q.Get("consumer"), "state <> 'parked'"))
 }
 
+type parkedView struct {
+	deliveriesView
+	Key    string             // the name of the stream's key
+	Fields map[string][]field // by entry
+	First  int64              // the oldest entry that the stream keeps
+}
+
+// loadParked lists parked entries with their values. If only the values cannot be read, it returns the list and the error.
 func loadParked(ctx context.Context, s *session, q params) (any, error) {
 	after, _ := strconv.ParseInt(q.Get("after"), 10, 64) // otherwise the first page
-	return some(selectDeliveries(ctx, s, q.Get("consumer"), fmt.Sprint("state = 'parked' AND entry_id > ", after)))
+	list, err := selectDeliveries(ctx, s, q.Get("consumer"), fmt.Sprint("state = 'parked' AND entry_id > ", after))
+	view := parkedView{deliveriesView: list}
+	if err != nil || len(list.Deliveries) == 0 || list.Consumer.Stream == "" {
+		return some(view, err)
+	}
+	return &view, view.readValues(ctx, s)
+}
+
+func (v *parkedView) readValues(ctx context.Context, s *session) error {
+	t, err := openTable(ctx, s, params{url.Values{"stream": {v.Consumer.Stream}}})
+	if err != nil {
+		return err
+	}
+	key, err := keyColumn(ctx, s, v.Consumer.Stream, t.columns)
+	if err != nil {
+		return err
+	}
+	if key != nil {
+		v.Key = key.Name
+	}
+	var ids []string
+	for _, d := range v.Deliveries {
+		if d.Entry >= t.kept.From {
+			ids = append(ids, fmt.Sprint(d.Entry))
+		}
+	}
+	wanted := search{within: t.kept, where: "entry_id = ANY ('{" + strings.Join(ids, ",") + "}')", oldestFirst: true}
+	entries, err := t.read(ctx, wanted, t.preview(""), len(ids))
+	if err != nil {
+		return err
+	}
+	v.First, v.Fields = t.kept.From, map[string][]field{}
+	for _, e := range entries {
+		v.Fields[e.ID] = e.Fields
+	}
+	return nil
 }
 
 func selectDeliveries(ctx context.Context, s *session, name, where string) (view deliveriesView, err error) {

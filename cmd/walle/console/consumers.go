@@ -16,6 +16,7 @@ type consumer struct {
 	ReaderNode                                   string `json:"reader_node"`
 	Entry                                        *int64 `json:"entry_id"`
 	Lag, Parked                                  *int64
+	Workers, Unfinished, Waiting                 *int64
 	Hold                                         bool
 	AckedAt                                      *time.Time `json:"acked_at"`
 }
@@ -23,6 +24,9 @@ type consumer struct {
 func (c consumer) HasWorkers() bool { return c.Readers == "any" }
 
 func (c consumer) Condition() condition {
+	if c.State == "idle" && orZero(c.Waiting) > 0 {
+		return condition{degraded, "No worker"}
+	}
 	if orZero(c.Parked) > 0 && (c.State == "active" || c.State == "idle") {
 		return condition{degraded, number(*c.Parked) + " parked"}
 	}
@@ -31,8 +35,10 @@ func (c consumer) Condition() condition {
 		return condition{well, "Active"}
 	case "lost", "unavailable", "unconfirmed":
 		return condition{down, label(c.State)}
+	case "paused":
+		return condition{degraded, "Paused"}
 	case "idle":
-		if orZero(c.Lag) > 0 {
+		if orZero(c.Lag) > 0 && c.Waiting == nil { // the lag of a queue includes finished and scheduled entries
 			return condition{degraded, "No reader"}
 		}
 	}

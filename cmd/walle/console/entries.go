@@ -55,9 +55,14 @@ func (t *table) read(ctx context.Context, s search, d display, limit int) (entri
 // errNoCondition is for a text that closes the parenthesis around it, and changes the rest of the query.
 var errNoCondition = errors.New("the filter must be one condition")
 
+// preview is how a list shows values.
+func (t *table) preview(view string) display {
+	return display{view: view, maxBytes: min(previewBytes, previewRowBytes/len(t.columns)), oneLine: true}
+}
+
 // page returns a page of a search, and the part of its span that is left for the next one.
 func (t *table) page(ctx context.Context, s search, view string) (entries []entry, rest span, err error) {
-	d := display{view: view, maxBytes: min(previewBytes, previewRowBytes/len(t.columns)), oneLine: true}
+	d := t.preview(view)
 	began := time.Now()
 	rest = s.within
 	for size := int64(firstWindow); !rest.empty() && time.Since(began) < searchTime; size *= 2 {

@@ -1,6 +1,7 @@
 package console
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"sync"
@@ -47,11 +48,14 @@ func (h *lagHistory) add(c consumerDetails, at time.Time) []chart {
 	for t := now - lagSeconds; t <= now; t += sampleSeconds {
 		if s, ok := h.samples[id(t)]; ok || times != nil || t >= now-60 {
 			times = append(times, t)
-			lag, inFlight = append(lag, point(s.Lag)), append(inFlight, point(s.InFlight))
+			lag, inFlight = append(lag, point(cmp.Or(s.Unfinished, s.Lag))), append(inFlight, point(s.InFlight))
 			delayed, parked = append(delayed, point(s.Delayed)), append(parked, point(s.Parked))
 		}
 	}
 	charts := []chart{{"Lag", "", times, []line{{"entries", "--line-1", lag}}, []bool{}}}
+	if c.Unfinished != nil {
+		charts[0].Title = "Unfinished"
+	}
 	if c.HasWorkers() {
 		lines := []line{{"in flight", "--line-2", inFlight}, {"delayed", "--line-3", delayed}, {"parked", "--line-bad", parked}}
 		charts = append(charts, chart{"Deliveries", "", times, lines, []bool{}})

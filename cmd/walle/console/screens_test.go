@@ -382,6 +382,7 @@ func testWorkers(u user) {
 	u.press("[data-key=packer] a")
 	u.see("#summary", "3,000", "Each key is in order")
 	u.see("#parked", "<b>Bad Gateway</b>")
+	u.until(`$(".parked dt:has(.tag) + dd").innerText != "" && !$(".parked b")`)
 	u.see("#deliveries", "In flight", "<b>packer-1")
 	u.until(`$$("#charts canvas").length == 2 && !$("td b")`)
 	u.look("consumer")

@@ -15,7 +15,7 @@ def handle(entry: DictRow) -> None:
         raise ValueError("no such address")
     if entry["task"] == "slow":
         time.sleep(5)
-    print("did", entry["task"], flush=True)
+    print(f"did {entry['task']} {entry['receipt']}", flush=True)
 
 
 work(sys.argv[1], sys.argv[2:], handle)

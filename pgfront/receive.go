@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/jackc/pgerrcode"
@@ -90,12 +91,28 @@ func (rc *receiver) run(ctx context.Context, values []query.Value) (*result, err
 	if err != nil {
 		return nil, ended(ctx, err)
 	}
+	if rc.hasLostColumn() {
+		batch.GiveBack()
+		_ = batch.Close() // nothing was read
+		return nil, errColumnsChanged(rc.stream.desc.Name)
+	}
 	if warning := explainEmpty(rc.consumer, batch); warning != nil {
 		s.out.notice("WARNING", warning)
 	}
 	rows := &receivedRows{Rows: rc.stream.newRows(batch, relation.ScanSpec{Columns: rc.columns.used}),
 		sources: rc.columns.sources, batch: batch, consumer: t.Log.ID}
 	return &result{rows: rows, tag: "RECEIVE", counted: true}, nil
+}
+
+// hasLostColumn reports whether a column of the result was dropped during the wait. It would be null in new entries,
+// and the worker would finish them with that value.
+func (rc *receiver) hasLostColumn() bool {
+	now, ok := rc.session.server.cfg.Catalog.Snapshot().StreamByID(rc.stream.desc.ID)
+	if !ok || now.Schema == rc.stream.desc.Schema {
+		return false
+	}
+	dropped := streamDesc(now).Dropped
+	return slices.ContainsFunc(rc.columns.fields, func(f query.Field) bool { return slices.Contains(dropped, int(f.Column)) })
 }
 
 // whilePermitted waits for a batch, as long as the role may read the consumer.

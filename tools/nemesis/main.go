@@ -24,6 +24,7 @@ import (
 	"github.com/walle-log/walle/tools/nemesis/campaign"
 	"github.com/walle-log/walle/tools/nemesis/workload/events"
 	"github.com/walle-log/walle/tools/nemesis/workload/example"
+	"github.com/walle-log/walle/tools/nemesis/workload/jobs"
 	"github.com/walle-log/walle/tools/nemesis/workload/pgbench"
 	"github.com/walle-log/walle/tools/nemesis/workload/streams"
 	"github.com/walle-log/walle/tools/rig"
@@ -48,6 +49,7 @@ func (o options) allWorkloads() map[string]campaign.Workload {
 		"archive":    &events.Archive{Feed: events.Feed{Stream: "chronicle", Rate: o.rate}},
 		"catalog":    new(events.Catalog),
 		"idle-queue": new(events.IdleQueue),
+		"jobs":       new(jobs.Workload),
 		"kv":         &example.Workload{Example: example.KV},
 		"sqlite":     &example.Workload{Example: example.SQLite},
 		"pgbench":    new(pgbench.Workload),

@@ -89,6 +89,7 @@ func TestSlowPlantedFaults(t *testing.T) {
 		long                       bool
 	}{
 		{"archive,idle-queue", "listed", "-faults= -archive dir", false},
+		{"jobs", "listed", "-faults jobs-outage -fault-time 1s", true},
 		{"subscribe", "listed", "-faults= -subscriptions 1", true},
 		{"feed", "drill", "-faults kill -rules ../../deploy/prometheus/alerts.yml", true},
 		{"sqlite", "listed", "-faults sqlite-isolate,sqlite-isolate" + partitions, true},

@@ -64,7 +64,7 @@ func (q *Queue) Cancel(entries []Entry) (ids []replication.EntryID, ok bool) {
 	}
 	for _, e := range entries {
 		switch it := q.items[e.ID]; {
-		case it != nil && (it.Phase == InFlight || it.Phase == Seeking && it.ID <= it.givenUp):
+		case it != nil && (it.Phase == InFlight || it.standsIn()):
 			continue
 		case it != nil:
 			q.giveUp(it)

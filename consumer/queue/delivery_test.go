@@ -87,3 +87,29 @@ func TestManyScheduled(t *testing.T) {
 		t.Errorf("it reads entries %d to %d, with %+v", s.From, s.To, next.Backlog())
 	}
 }
+
+// An entry that was cancelled together with its whole stretch must stay cancelled if earlier records are lost.
+func TestSalvageOfDroppedStretch(t *testing.T) {
+	options, e := state.Workers{Due: 1}, Entry{ID: 1, Due: 1}
+	q, salvaged := New(options, 0, DefaultLimits()), New(options, 0, DefaultLimits())
+	q.Extended = true
+	q.Pass(e)
+	q.Cancel([]Entry{e})
+	if err := salvaged.Salvage(q.Record(false), true); err != nil || salvaged.Awaits(e) {
+		t.Errorf("the entry is awaited again: %v", err)
+	}
+}
+
+// So must one that was cancelled while the entries behind it were being searched.
+func TestSalvageOfStandIn(t *testing.T) {
+	q, salvaged, e := ordered(""), ordered(""), Entry{ID: 2, Key: []byte("a")}
+	q.Extended, q.limits.PerKey = true, 1
+	for range 3 {
+		q.Admit(e.Key)
+	}
+	q.Ack(q.items[1])
+	q.Cancel([]Entry{e})
+	if err := salvaged.Salvage(q.Record(false), true); err != nil || q.Count(Seeking) != 1 || salvaged.Awaits(e) {
+		t.Errorf("the entry is awaited again: %v", err)
+	}
+}

@@ -117,6 +117,9 @@ func (q *Queue) open(id replication.EntryID, l lane) *Item {
 	return it
 }
 
+// standsIn reports whether an Item is given up, and only waits for its Search.
+func (it *Item) standsIn() bool { return it.Phase == Seeking && it.ID <= it.givenUp }
+
 // finish replaces an Item that is done with the next entry of its key (W2).
 func (q *Queue) finish(it *Item) {
 	q.finished = true
@@ -164,7 +167,7 @@ func (q *Queue) Found(s Search, ids []replication.EntryID) {
 	it.next, it.partial = ids, len(ids) == s.Limit
 	q.followers += len(ids)
 	q.recount(it)
-	if it.ID <= it.givenUp {
+	if it.standsIn() {
 		q.finish(it)
 	} else {
 		q.move(it, Ready, 0)

@@ -74,9 +74,9 @@ func (q *Queue) Salvage(data []byte, extended bool) error {
 		return err
 	}
 	q.Recall()
-	finished := r.cancelled
+	finished := slices.Concat(r.cancelled, r.dropped) // one round may both cancel an entry and drop it
 	for _, it := range r.items {
-		if it.Phase == done {
+		if it.Phase == done || it.standsIn() {
 			finished = append(finished, it.ID)
 		}
 	}

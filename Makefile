@@ -1,9 +1,10 @@
 # The commands of the README and of CI; plain go does the rest.
-.PHONY: demo install test long bench ci release nemesis explore nodes deploy
+.PHONY: demo install program test test-slow long bench ci release nemesis explore nodes deploy
 
-# Without this tag, Pebble compiles a zstd in C that the store never uses. It is in the environment, so that the tests
-# which build the program have it too.
-override GOFLAGS := $(shell go env GOFLAGS) -tags=pebblegozstd
+# Without the tag, Pebble compiles a zstd in C that the store never uses. The compiler and the linker are a third faster
+# without debug information and with fewer garbage collections. The flags are in the environment, so that the tests
+# which run go have them too.
+override GOFLAGS := -gcflags=all=-dwarf=false '-toolexec=env GOGC=400 GOMEMLIMIT=2GiB' $(shell go env GOFLAGS) -tags=pebblegozstd
 export GOFLAGS
 
 # pg_query_go v5 defines strchrnul, which macOS declares itself from 15.4 on. Older versions must not get the flag.
@@ -20,13 +21,28 @@ demo:
 install:
 	go install -ldflags='-s -w' ./cmd/walle
 
-# The packages with the longest tests begin first: at the end of the list, they would run alone.
-test:
-	go test ./sqltests ./cmd/walle ./...
+# The program under test is linked once, unless the environment names one.
+program:
+	$(if $(WALLE_PROGRAM),,go build -ldflags='-s -w' -o walle ./cmd/walle)
 
-# The tests with all their seeds and settings, and every mutant. Run it before a release.
-long:
-	LONG_TESTS=1 go test -timeout 1h ./...
+# More packages than processors run at once, since many tests wait. sqltests takes longest, so it begins first.
+GO_TEST = WALLE_PROGRAM='$(or $(WALLE_PROGRAM),$(CURDIR)/walle)' go test -vet=off -count=1 -p $$(($$(getconf _NPROCESSORS_ONLN) + 1))
+
+# A test whose name ends in _Slow waits for real leases, needs other programs, or computes for seconds.
+SLOW = _Slow$$|^TestScripts$$/_Slow$$
+SLOW_PACKAGES = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Test.*_Slow' .)))
+
+# The quick tests of every package, and every SQL script once.
+test: program
+	$(GO_TEST) -skip '$(SLOW)' ./sqltests ./...
+
+# All other tests.
+test-slow: program
+	$(GO_TEST) -timeout 30m -run '$(SLOW)' ./sqltests $(SLOW_PACKAGES)
+
+# Both, with all their seeds and settings, and every mutant. Run it before a release.
+long: program
+	LONG_TESTS=1 $(GO_TEST) -timeout 1h ./sqltests ./...
 	go run ./tools/mutants
 
 # What this machine makes of it, on a cluster of its own; ARGS='window:size=100' and the like for less.

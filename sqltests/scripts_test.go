@@ -30,7 +30,8 @@ var (
 	dsns    []string
 )
 
-// TestScripts fails where what a user sees is not what the scripts say, in WALLE or in PostgreSQL.
+// TestScripts fails where what a user sees is not what the scripts say, in WALLE or in PostgreSQL. The subtests
+// one and three together run each script once; the slow ones repeat them on PostgreSQL and with the extended protocol.
 func TestScripts(t *testing.T) {
 	t.Parallel()
 	names, err := filepath.Glob(filepath.Join(*released, *files))
@@ -50,7 +51,10 @@ func TestScripts(t *testing.T) {
 		runScripts(t, given(t), names, rewritten)
 		return
 	}
-	run := func(name string, start func(*testing.T) sqltests.Target) {
+	run := func(name string, names []string, start func(*testing.T) sqltests.Target) {
+		if len(names) == 0 {
+			return
+		}
 		t.Run(name, func(t *testing.T) {
 			if !*rewrite { // which goes by the order of the targets
 				t.Parallel()
@@ -58,9 +62,38 @@ func TestScripts(t *testing.T) {
 			runScripts(t, start(t), names, rewritten)
 		})
 	}
-	run("postgresql", func(t *testing.T) sqltests.Target { return oracle(t).Target(sqltests.Simple) })
-	run("one", func(t *testing.T) sqltests.Target { return cluster(t, 1).Target(sqltests.Simple) })
-	run("three", func(t *testing.T) sqltests.Target { return cluster(t, 3).Target(sqltests.Extended) })
+	forOne, others := byNodes(t, names)
+	three := func(t *testing.T) sqltests.Target { return cluster(t, 3).Target(sqltests.Extended) }
+	run("postgresql_Slow", names, func(t *testing.T) sqltests.Target { return oracle(t).Target(sqltests.Simple) })
+	run("one", forOne, func(t *testing.T) sqltests.Target { return cluster(t, 1).Target(sqltests.Simple) })
+	run("three", others, three)
+	run("three_Slow", forOne, three)
+}
+
+// byNodes separates the scripts that apply to a single node with the simple protocol from the others.
+func byNodes(t *testing.T, names []string) (forOne, others []string) {
+	one := sqltests.Target{System: "walle", Protocol: sqltests.Simple, Nodes: 1}
+	for _, name := range names {
+		if script := readScript(t, name); script.Needs() == 1 || script.Skips(one) == "" {
+			forOne = append(forOne, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+	return forOne, others
+}
+
+func readScript(t *testing.T, name string) *sqltests.Script {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	script, err := sqltests.Parse(name, string(text))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return script
 }
 
 // runScripts runs each script that has something to say about target. The first target to run a
@@ -68,14 +101,7 @@ func TestScripts(t *testing.T) {
 func runScripts(t *testing.T, target sqltests.Target, names []string, rewritten map[string]bool) {
 	for _, name := range names {
 		t.Run(strings.TrimSuffix(filepath.Base(name), ".slt"), func(t *testing.T) {
-			text, err := os.ReadFile(name)
-			if err != nil {
-				t.Fatal(err)
-			}
-			script, err := sqltests.Parse(name, string(text))
-			if err != nil {
-				t.Fatal(err)
-			}
+			script := readScript(t, name)
 			if reason := script.Skips(target); reason != "" {
 				t.Skip(reason)
 			}

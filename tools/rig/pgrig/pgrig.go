@@ -85,7 +85,7 @@ func (r *Rig) Command(ctx context.Context, program string, args ...string) *exec
 	}
 	cmd := exec.CommandContext(ctx, program, args...)
 	cmd.Dir, cmd.SysProcAttr = r.Dir, &syscall.SysProcAttr{Credential: r.owner}
-	cmd.Env = []string{"LC_ALL=C", "HOME=" + r.Dir, "PATH=" + r.Bin + ":/usr/bin:/bin"}
+	cmd.Env = []string{"LC_ALL=C", "HOME=" + r.Dir, "PATH=" + r.Bin + ":/usr/bin:/bin", "GORACE=" + os.Getenv("GORACE")}
 	return cmd
 }
 

@@ -279,7 +279,7 @@ func processorTime(t *testing.T) time.Duration {
 }
 
 // The cost of creating a stream must not grow with the number of streams.
-func TestManyStreams(t *testing.T) {
+func TestManyStreams_Slow(t *testing.T) {
 	if testing.Short() {
 		t.Skip("creates thousands of streams")
 	}

@@ -223,9 +223,9 @@ func TestLeaderOfNamesake(t *testing.T) {
 	f.fails(context.Cause(claim.Context()), client.ErrDiverged, "")
 }
 
-// TestNodeFaults fails where a leader is deposed, an entry is lost, repeated or reordered, or a follower or an observer
+// TestNodeFaults_Slow fails where a leader is deposed, an entry is lost, repeated or reordered, or a follower or an observer
 // is left behind, when the leader's node is killed or frozen, or all nodes are restarted in turn.
-func TestNodeFaults(t *testing.T) {
+func TestNodeFaults_Slow(t *testing.T) {
 	f := newFixture(t)
 	claim := f.campaign(f.client())
 	entries := pull(f, f.client().Follow(f.ctx, f.stream, client.Position{}))

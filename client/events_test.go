@@ -314,9 +314,9 @@ func TestConsumeCutOff(t *testing.T) {
 	f.fails(err, again, "")
 }
 
-// TestEventsSurviveKill fails if the loss of the node of the publishers and readers loses, repeats or skips an event.
+// TestEventsSurviveKill_Slow fails if the loss of the node of the publishers and readers loses, repeats or skips an event.
 // Each publisher also competes with another for the versions of its cart.
-func TestEventsSurviveKill(t *testing.T) {
+func TestEventsSurviveKill_Slow(t *testing.T) {
 	const publishers, each = 8, 20
 	f := newShared(t)
 	f.exec("CREATE CONSUMER packers ON %s WITH (readers = 'any', timeout = '1s', retry_delay = '1ms', max_attempts = 100)")

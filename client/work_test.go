@@ -98,8 +98,8 @@ func TestWork(t *testing.T) {
 	}
 }
 
-// TestWorkRenews fails if a slow handler's entry is not renewed, or if the handler goes on when that is impossible.
-func TestWorkRenews(t *testing.T) {
+// TestWorkRenews_Slow fails if a slow handler's entry is not renewed, or if the handler goes on when that is impossible.
+func TestWorkRenews_Slow(t *testing.T) {
 	t.Parallel()
 	f := newQueue(t, 1, "timeout = '1500ms', max_attempts = 100")
 	c, network := f.faultyClient()

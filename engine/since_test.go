@@ -10,7 +10,7 @@ import (
 
 // The first entry since a time must be the same on every node, whether it has all
 // entries, none, or some that are damaged.
-func TestFirstSince(t *testing.T) {
+func TestFirstSince_Slow(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 4, 0, 1, 2)
 		c := f.claim(0, engine.Wait, long)

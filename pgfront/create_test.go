@@ -12,7 +12,7 @@ import (
 )
 
 // A stream that is created while a node is long absent lacks a replica, and its creator is told.
-func TestCreateWarnsOfFewMembers(t *testing.T) {
+func TestCreateWarnsOfFewMembers_Slow(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		nodes := enginetest.New(t, 3)
 		absent := nodes.Nodes[2].Peer.ID

@@ -11,7 +11,7 @@ import (
 
 // A client whose machine is gone must lose its session, also if it was sent something since: it
 // would keep its claims for a quarter of an hour.
-func TestDeadClient(t *testing.T) {
+func TestDeadClient_Slow(t *testing.T) {
 	t.Parallel()
 	s := serve(t, 1)
 	var link *net.TCPConn

@@ -58,7 +58,7 @@ func TestRecoverWaitsForReplicas(t *testing.T) {
 }
 
 // A former member may have the only full copy. It must not be given up because it is silent for a moment.
-func TestRecoverWaitsForFormerMember(t *testing.T) {
+func TestRecoverWaitsForFormerMember_Slow(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		var down sync.Map
 		alive := func(n replication.NodeID) bool { _, is := down.Load(n); return !is }

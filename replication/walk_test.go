@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	walks    = flag.Int("walks", 600, "number of walks that TestWalks takes")
+	walks    = flag.Int("walks", 600, "number of walks that TestWalks_Slow takes")
 	walkSeed = flag.Uint64("walk-seed", 1, "seed of the first walk; each further walk adds one")
 )
 
@@ -22,15 +22,15 @@ const (
 	walkTrace    = 80 // lines shown of a walk that failed
 )
 
-// TestWalks takes random walks with the stage of the conversations. Package sim runs a whole
+// TestWalks_Slow takes random walks with the stage of the conversations. Package sim runs a whole
 // world; a walk is a series of short acts. In each act some nodes reach each other, a claim is
 // made, a few messages arrive, and the writer dies. So claims, Begins and recoveries stay half
 // done far more often than in a world that works, and the next claim has to start from what
 // they left. If a walk fails, some order of messages, deaths and silences breaks a guarantee of
 // the protocol.
 //
-// To replay: go test ./replication -run TestWalks -walk-seed N -walks 1
-func TestWalks(t *testing.T) {
+// To replay: go test ./replication -run TestWalks_Slow -walk-seed N -walks 1
+func TestWalks_Slow(t *testing.T) {
 	for i := range *walks {
 		seed := *walkSeed + uint64(i)
 		if err := newWalk(seed).run(); err != nil {

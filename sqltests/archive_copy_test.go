@@ -7,8 +7,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TestArchiveOfCopy fails if a node takes a copy of its data directory for the original, or a restart for a copy.
-func TestArchiveOfCopy(t *testing.T) {
+// TestArchiveOfCopy_Slow fails if a node takes a copy of its data directory for the original, or a restart for a copy.
+func TestArchiveOfCopy_Slow(t *testing.T) {
 	t.Parallel()
 	const ownership = "SELECT ownership FROM walle.archive"
 	c := cluster(t, 1)
@@ -43,8 +43,8 @@ func TestArchiveOfCopy(t *testing.T) {
 	wantColumn(t, conn, ownership, "owned")
 }
 
-// TestArchiveOutlivesReplica follows the hint for a lost node that had the only replica of an archived stream.
-func TestArchiveOutlivesReplica(t *testing.T) {
+// TestArchiveOutlivesReplica_Slow follows the hint for a lost node that had the only replica of an archived stream.
+func TestArchiveOutlivesReplica_Slow(t *testing.T) {
 	t.Parallel()
 	const recoverIt = "ALTER STREAM logs RECOVER FROM ARCHIVE"
 	c := cluster(t, 3)

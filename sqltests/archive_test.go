@@ -29,8 +29,8 @@ type archiveScene struct {
 	client *client.Client
 }
 
-// TestArchive fails where a reader notices that entries have left the nodes, or is not told of a fault of the store.
-func TestArchive(t *testing.T) {
+// TestArchive_Slow fails where a reader notices that entries have left the nodes, or is not told of a fault of the store.
+func TestArchive_Slow(t *testing.T) {
 	t.Parallel()
 	installed.Series(t, "4.18", "weed", "version")
 	a := newArchiveScene(t)

@@ -99,8 +99,8 @@ func fenced(t *testing.T, file, language string) (blocks []string, lines []int) 
 	return blocks, lines
 }
 
-// TestREADME fails where the SQL of the README does not do what its comments say.
-func TestREADME(t *testing.T) {
+// TestREADME_Slow fails where the SQL of the README does not do what its comments say.
+func TestREADME_Slow(t *testing.T) {
 	t.Parallel()
 	blocks, _ := fenced(t, "../README.md", "sql")
 	recorded, err := os.ReadFile("testdata/readme.txt")
@@ -118,15 +118,15 @@ func TestREADME(t *testing.T) {
 	play(t, "testdata/readme.txt", cluster(t, 3).DSN(1), steps)
 }
 
-// TestPsqlGuide fails where the session of the guide does not do what it shows.
-func TestPsqlGuide(t *testing.T) {
+// TestPsqlGuide_Slow fails where the session of the guide does not do what it shows.
+func TestPsqlGuide_Slow(t *testing.T) {
 	t.Parallel()
 	sessions, lines := fenced(t, "../docs/guide/psql.md", "psql")
 	play(t, "psql.md", cluster(t, 3).DSN(1), transcript(sessions[0], lines[0]))
 }
 
-// TestPsql fails where psql shows a stream otherwise than PostgreSQL would show such a table.
-func TestPsql(t *testing.T) {
+// TestPsql_Slow fails where psql shows a stream otherwise than PostgreSQL would show such a table.
+func TestPsql_Slow(t *testing.T) {
 	t.Parallel()
 	files, err := filepath.Glob("testdata/*.psql")
 	if err != nil || len(files) == 0 {
@@ -144,9 +144,9 @@ func TestPsql(t *testing.T) {
 	}
 }
 
-// TestDemo fails where walle demo does not serve, does not end when it is told to, or forgets what was appended, or where
+// TestDemo_Slow fails where walle demo does not serve, does not end when it is told to, or forgets what was appended, or where
 // the lines that it suggests do not work in walle sql, also a second time.
-func TestDemo(t *testing.T) {
+func TestDemo_Slow(t *testing.T) {
 	t.Parallel()
 	bin, data := walleBinary(t), filepath.Join(t.TempDir(), "data")
 	ports, err := port.Hold(22) // the nodes' are 10 apart, each with the next for its peers

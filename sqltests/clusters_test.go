@@ -27,9 +27,9 @@ func one(t *testing.T, conn *pgx.Conn, sql string) (value string) {
 	return value
 }
 
-// TestClusters fails where a client does not reach another cluster by its name, or notices on the way that its
+// TestClusters_Slow fails where a client does not reach another cluster by its name, or notices on the way that its
 // session is not on the node that it has connected to.
-func TestClusters(t *testing.T) {
+func TestClusters_Slow(t *testing.T) {
 	t.Parallel()
 	us, eu := cluster(t, 1), cluster(t, 3)
 	conn := connect(t, us.DSN(1))

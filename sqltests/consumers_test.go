@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// TestConsumerResumes fails if CLAIM CONSUMER does not tell a standby, or a reader after a crash, where to go on, or if
+// TestConsumerResumes_Slow fails if CLAIM CONSUMER does not tell a standby, or a reader after a crash, where to go on, or if
 // an ACK overtakes the result that was sent before it.
-func TestConsumerResumes(t *testing.T) {
+func TestConsumerResumes_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
 	claim := func(conn *pgx.Conn, how, want string) {

@@ -25,8 +25,8 @@ func copyColumns(t *testing.T, conn *pgx.Conn, arguments, input string) string {
 	return rows
 }
 
-// TestCopyColumns fails where COPY treats a stream with columns otherwise than PostgreSQL treats a table.
-func TestCopyColumns(t *testing.T) {
+// TestCopyColumns_Slow fails where COPY treats a stream with columns otherwise than PostgreSQL treats a table.
+func TestCopyColumns_Slow(t *testing.T) {
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	mustExec(t, conn, `CREATE STREAM s (name varchar(4) NOT NULL, n int DEFAULT 7, price numeric(5,2), at timestamptz,

@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// TestCopyFiles fails where a file is misread without a word, as people, Windows or spreadsheets save it, or
+// TestCopyFiles_Slow fails where a file is misread without a word, as people, Windows or spreadsheets save it, or
 // where an error does not tell what to do.
-func TestCopyFiles(t *testing.T) {
+func TestCopyFiles_Slow(t *testing.T) {
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	cfg := conn.Config()

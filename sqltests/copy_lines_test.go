@@ -15,8 +15,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// TestCopyLinesOfPsql fails where psql's \copy changes a file on its way into a stream, or out of it.
-func TestCopyLinesOfPsql(t *testing.T) {
+// TestCopyLinesOfPsql_Slow fails where psql's \copy changes a file on its way into a stream, or out of it.
+func TestCopyLinesOfPsql_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
 	in, out := filepath.Join(t.TempDir(), "in.jsonl"), filepath.Join(t.TempDir(), "out.jsonl")
@@ -34,8 +34,8 @@ func TestCopyLinesOfPsql(t *testing.T) {
 	}
 }
 
-// TestCopyLinesWarnings fails where several records, or half of one, silently become an entry.
-func TestCopyLinesWarnings(t *testing.T) {
+// TestCopyLinesWarnings_Slow fails where several records, or half of one, silently become an entry.
+func TestCopyLinesWarnings_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
 	psql(t, c.DSN(1), []string{"CREATE STREAM s;"})
@@ -57,8 +57,8 @@ func TestCopyLinesWarnings(t *testing.T) {
 	}
 }
 
-// TestCopyLinesBack fails where lines that COPY has written are not read back as the entries that they were.
-func TestCopyLinesBack(t *testing.T) {
+// TestCopyLinesBack_Slow fails where lines that COPY has written are not read back as the entries that they were.
+func TestCopyLinesBack_Slow(t *testing.T) {
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	pieces := []string{"\ufeff", "\xff", "\xfe", "\x00", "\x00", "a", "{}", "\\", "\\.", "\r", " \r", "ä", strings.Repeat("long", 5000)}
@@ -94,8 +94,8 @@ func TestCopyLinesBack(t *testing.T) {
 	}
 }
 
-// TestCopyLinesErrors fails where an error does not say which line it is about, or a transaction keeps the lines before it.
-func TestCopyLinesErrors(t *testing.T) {
+// TestCopyLinesErrors_Slow fails where an error does not say which line it is about, or a transaction keeps the lines before it.
+func TestCopyLinesErrors_Slow(t *testing.T) {
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	mustExec(t, conn, "CREATE STREAM s", "CLAIM STREAM s")

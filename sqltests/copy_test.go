@@ -14,7 +14,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-var copySeed = flag.Uint64("copyseed", 1, "seed of the inputs that TestCopyInput makes up")
+var copySeed = flag.Uint64("copyseed", 1, "seed of the inputs that TestCopyInput_Slow makes up")
 
 // binaryHeader begins a COPY in binary format: signature, flags, length of the extension.
 const binaryHeader = "PGCOPY\n\xff\r\n\x00" + "\x00\x00\x00\x00" + "\x00\x00\x00\x00"
@@ -58,9 +58,9 @@ var anyHint = regexp.MustCompile("\nHINT: .*\n")
 // escapeControls writes the control characters of these inputs as WALLE's messages do. PostgreSQL sends them raw.
 var escapeControls = strings.NewReplacer("\r", `\r`, "\x01", `\x01`, "\b", `\x08`)
 
-// TestCopyInput fails where COPY … FROM STDIN reads something else than PostgreSQL does, or says
+// TestCopyInput_Slow fails where COPY … FROM STDIN reads something else than PostgreSQL does, or says
 // something else of what it cannot read.
-func TestCopyInput(t *testing.T) {
+func TestCopyInput_Slow(t *testing.T) {
 	t.Parallel()
 	o, c := oracle(t), cluster(t, 1)
 	want, got := connect(t, o.DSN()), connect(t, c.DSN(1))
@@ -126,8 +126,8 @@ type inPieces struct {
 
 func (p *inPieces) Read(buf []byte) (int, error) { return p.r.Read(buf[:min(len(buf), p.size)]) }
 
-// TestCopyOutput fails where COPY … TO STDOUT writes other bytes than PostgreSQL does.
-func TestCopyOutput(t *testing.T) {
+// TestCopyOutput_Slow fails where COPY … TO STDOUT writes other bytes than PostgreSQL does.
+func TestCopyOutput_Slow(t *testing.T) {
 	t.Parallel()
 	o, c := oracle(t), cluster(t, 1)
 	want, got := connect(t, o.DSN()), connect(t, c.DSN(1))

@@ -36,9 +36,9 @@ func newStream(t *testing.T, c *sqltests.Cluster, stream string) {
 	mustExec(t, connect(t, c.DSN(1)), "CREATE STREAM "+stream+" WITH (lease = '1s')")
 }
 
-// TestKillWriterNode fails where a client that pipelines appends, loses its node to kill -9, and goes
+// TestKillWriterNode_Slow fails where a client that pipelines appends, loses its node to kill -9, and goes
 // on at another, finds an acknowledged entry lost, moved or doubled.
-func TestKillWriterNode(t *testing.T) {
+func TestKillWriterNode_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -78,8 +78,8 @@ func TestKillWriterNode(t *testing.T) {
 	h.verify(t, c, "load")
 }
 
-// TestKillAll fails where the death of all nodes at once loses what was acknowledged before.
-func TestKillAll(t *testing.T) {
+// TestKillAll_Slow fails where the death of all nodes at once loses what was acknowledged before.
+func TestKillAll_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
@@ -118,9 +118,9 @@ func (h *history) round(ctx context.Context, t *testing.T, c *sqltests.Cluster, 
 	t.Logf("%d acknowledged, then %v", h.size(), err)
 }
 
-// TestReadAfterKillAll fails where entries that were acknowledged cannot be read, once all nodes have
+// TestReadAfterKillAll_Slow fails where entries that were acknowledged cannot be read, once all nodes have
 // died and are back, until the stream is claimed.
-func TestReadAfterKillAll(t *testing.T) {
+func TestReadAfterKillAll_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	newStream(t, c, "load")
@@ -145,9 +145,9 @@ func TestReadAfterKillAll(t *testing.T) {
 	}
 }
 
-// TestCompetingPrograms fails where two programs that take a stream from each other, while nodes are
+// TestCompetingPrograms_Slow fails where two programs that take a stream from each other, while nodes are
 // killed and restarted, break the log: every acknowledged group is read from every node, in order, once.
-func TestCompetingPrograms(t *testing.T) {
+func TestCompetingPrograms_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)

@@ -12,8 +12,8 @@ import (
 	_ "github.com/jackc/pgx/v5/stdlib" // the driver "pgx"
 )
 
-// TestDatabaseSQL fails where an application on database/sql meets something unexpected.
-func TestDatabaseSQL(t *testing.T) {
+// TestDatabaseSQL_Slow fails where an application on database/sql meets something unexpected.
+func TestDatabaseSQL_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	db, err := sql.Open("pgx", c.DSN(1))

@@ -94,9 +94,9 @@ func count(ctx context.Context, t *testing.T, conn *pgx.Conn, stream string) (n 
 	return n
 }
 
-// TestDiskFull fails where full disks do more than refuse appends: where they cost a node, an acknowledged entry, a
+// TestDiskFull_Slow fails where full disks do more than refuse appends: where they cost a node, an acknowledged entry, a
 // read or a trim, or where a restart is needed once there is room again.
-func TestDiskFull(t *testing.T) {
+func TestDiskFull_Slow(t *testing.T) {
 	c, _ := smallDisks(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -127,8 +127,8 @@ func TestDiskFull(t *testing.T) {
 	}
 }
 
-// TestWritersDiskFull fails where the full disk of the writer's own node keeps it from reading or trimming.
-func TestWritersDiskFull(t *testing.T) {
+// TestWritersDiskFull_Slow fails where the full disk of the writer's own node keeps it from reading or trimming.
+func TestWritersDiskFull_Slow(t *testing.T) {
 	c, disks := smallDisks(t)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
@@ -156,9 +156,9 @@ func TestWritersDiskFull(t *testing.T) {
 	}
 }
 
-// TestStartOnFullDisks fails where nodes do not start on disks that others have filled to the last byte, or do not
+// TestStartOnFullDisks_Slow fails where nodes do not start on disks that others have filled to the last byte, or do not
 // serve there all that makes room.
-func TestStartOnFullDisks(t *testing.T) {
+func TestStartOnFullDisks_Slow(t *testing.T) {
 	c, disks := smallDisks(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
@@ -193,9 +193,9 @@ func TestStartOnFullDisks(t *testing.T) {
 	appendsAgain(ctx, t, conn, "other")
 }
 
-// TestLastWord fails where a write that finds no room at all does not end the process, with an exit code that says so
+// TestLastWord_Slow fails where a write that finds no room at all does not end the process, with an exit code that says so
 // and a last word that names the file, or where it costs an acknowledged entry.
-func TestLastWord(t *testing.T) {
+func TestLastWord_Slow(t *testing.T) {
 	c, disks := smallDisks(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()

@@ -18,9 +18,9 @@ import (
 // driverTimeout ends a program that waits for something that does not come.
 const driverTimeout = 3 * time.Minute
 
-// TestClients fails where an application on one of these drivers, or behind a pool, meets something unexpected. They
+// TestClients_Slow fails where an application on one of these drivers, or behind a pool, meets something unexpected. They
 // talk to one cluster at the same time, each to a stream of its own.
-func TestClients(t *testing.T) {
+func TestClients_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	for name, test := range map[string]func(*testing.T, *sqltests.Cluster){

@@ -21,9 +21,9 @@ CREATE TABLE samples AS
 		(SELECT generate_series(160, 1600, 7) UNION ALL SELECT generate_series(3585, 3675, 9) UNION ALL SELECT generate_series(8200, 65500, 197)) u (point), encoded(chr(point), name) code
 	WHERE name <> 'MULE_INTERNAL' AND point NOT BETWEEN 55296 AND 57343 GROUP BY name`
 
-// TestClientEncodings fails where a client of another encoding is answered with other bytes than PostgreSQL
+// TestClientEncodings_Slow fails where a client of another encoding is answered with other bytes than PostgreSQL
 // answers with.
-func TestClientEncodings(t *testing.T) {
+func TestClientEncodings_Slow(t *testing.T) {
 	t.Parallel()
 	ctx := context.Background()
 	o, c := oracle(t), cluster(t, 1)

@@ -13,9 +13,9 @@ import (
 	"github.com/walle-log/walle/sqltests/installed"
 )
 
-// TestFailover fails where a client that knows several nodes, or HAProxy, does not get to one that serves while
+// TestFailover_Slow fails where a client that knows several nodes, or HAProxy, does not get to one that serves while
 // another ends, is down or starts.
-func TestFailover(t *testing.T) {
+func TestFailover_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	url := fmt.Sprintf("//%s,%s/walle?user=app", c.Addr(1), c.Addr(2))

@@ -13,12 +13,12 @@ import (
 	"github.com/walle-log/walle/sqltests/installed"
 )
 
-// foreignEntries is how many entries the stream of TestForeignTables has.
+// foreignEntries is how many entries the stream of TestForeignTables_Slow has.
 const foreignEntries = 2000
 
-// TestForeignTables fails where a PostgreSQL that imports streams as foreign tables, by the recipe of
+// TestForeignTables_Slow fails where a PostgreSQL that imports streams as foreign tables, by the recipe of
 // docs/guide/postgres-fdw.md, reads more of them than it needs, or cannot use them.
-func TestForeignTables(t *testing.T) {
+func TestForeignTables_Slow(t *testing.T) {
 	t.Parallel()
 	o := postgres(t, installed.Supported())
 	c := cluster(t, 3)

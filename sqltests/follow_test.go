@@ -101,9 +101,9 @@ func resident(t testing.TB, pid int) int64 {
 	return kb << 10
 }
 
-// TestManyFollowers fails where followers cost a node the backlog that they have not read, where one
+// TestManyFollowers_Slow fails where followers cost a node the backlog that they have not read, where one
 // that does not read holds up others or appends, and where it is not told why it was cut off.
-func TestManyFollowers(t *testing.T) {
+func TestManyFollowers_Slow(t *testing.T) {
 	t.Parallel()
 	const (
 		followers = 1000
@@ -180,8 +180,8 @@ func waitFor(t *testing.T, conn *pgx.Conn, want, sql string) {
 	}
 }
 
-// TestIdle fails where an idle session is not ended as its settings say, or not told why.
-func TestIdle(t *testing.T) {
+// TestIdle_Slow fails where an idle session is not ended as its settings say, or not told why.
+func TestIdle_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
 	idle := follow(t, c.DSN(1), "SELECT 1", map[string]string{"idle_session_timeout": "10ms"})

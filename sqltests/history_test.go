@@ -225,8 +225,8 @@ func poll(t *testing.T, ctx context.Context, what string, try func() error) {
 	}
 }
 
-// TestHistory fails where the checker of the tests below would pass over a lost or doubled append.
-func TestHistory(t *testing.T) {
+// TestHistory_Slow fails where the checker of the tests below would pass over a lost or doubled append.
+func TestHistory_Slow(t *testing.T) {
 	h := newHistory()
 	h.record([]string{"a"}, []int64{1}, nil)
 	h.record([]string{"g/0/2", "g/1/2"}, []int64{2, 3}, nil)

@@ -8,8 +8,8 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// TestSerializableWithoutBlock fails if the statements before a Sync can append although what they have read has grown.
-func TestSerializableWithoutBlock(t *testing.T) {
+// TestSerializableWithoutBlock_Slow fails if the statements before a Sync can append although what they have read has grown.
+func TestSerializableWithoutBlock_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
 	worker, rival := connect(t, c.DSN(1)), connect(t, c.DSN(1))
@@ -40,9 +40,9 @@ func TestSerializableWithoutBlock(t *testing.T) {
 	}
 }
 
-// TestLastEntry fails if a client can get the id of an earlier request, which may be another client's, without a warning,
+// TestLastEntry_Slow fails if a client can get the id of an earlier request, which may be another client's, without a warning,
 // or is warned more than once.
-func TestLastEntry(t *testing.T) {
+func TestLastEntry_Slow(t *testing.T) {
 	t.Parallel()
 	cfg, err := pgx.ParseConfig(cluster(t, 1).DSN(1))
 	if err != nil {

@@ -20,10 +20,10 @@ type instance struct {
 	lines *bufio.Scanner
 }
 
-// TestLeader fails where the example has two leaders or none: one instance leads while the other waits, the other goes on
+// TestLeader_Slow fails where the example has two leaders or none: one instance leads while the other waits, the other goes on
 // with the next job when it is killed, and competes again after the stream was taken from it, even if its node
 // freezes while it waits.
-func TestLeader(t *testing.T) {
+func TestLeader_Slow(t *testing.T) {
 	t.Parallel() // it mostly waits for leases and timeouts
 	program := filepath.Join(t.TempDir(), "leader")
 	build := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, "../examples/leader")
@@ -57,8 +57,8 @@ func TestLeader(t *testing.T) {
 	}
 }
 
-// TestLeaderInGuide fails where the guide shows other code than the example has.
-func TestLeaderInGuide(t *testing.T) {
+// TestLeaderInGuide_Slow fails where the guide shows other code than the example has.
+func TestLeaderInGuide_Slow(t *testing.T) {
 	source, err := os.ReadFile("../examples/leader/main.go")
 	if err != nil {
 		t.Fatal(err)

@@ -147,9 +147,9 @@ func refusalOf(t *testing.T, conn *pgx.Conn, sql string, args ...any) error {
 	return err
 }
 
-// TestLimits goes through the table of limits in docs/sql/limits.md. It fails where one is not refused,
+// TestLimits_Slow goes through the table of limits in docs/sql/limits.md. It fails where one is not refused,
 // has another SQLSTATE, is not named by the error, or ends the session.
-func TestLimits(t *testing.T) {
+func TestLimits_Slow(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../docs/sql/limits.md")
 	if err != nil {
@@ -178,8 +178,8 @@ func TestLimits(t *testing.T) {
 	}
 }
 
-// TestInputThatGrows fails if values that each fit can together take more memory than the node has.
-func TestInputThatGrows(t *testing.T) {
+// TestInputThatGrows_Slow fails if values that each fit can together take more memory than the node has.
+func TestInputThatGrows_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
 	if err := errors.Join(c.Act(t.Context(), 1, "kill"), c.Act(t.Context(), 1, "start", "--query-memory", "64MiB")); err != nil {

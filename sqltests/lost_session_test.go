@@ -10,9 +10,9 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// TestLostSession fails if a node that wakes up appends what a client had sent before it closed its connection, or
+// TestLostSession_Slow fails if a node that wakes up appends what a client had sent before it closed its connection, or
 // refuses what a client has sent that is still waiting.
-func TestLostSession(t *testing.T) {
+func TestLostSession_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	other := connect(t, c.DSN(2))

@@ -47,7 +47,7 @@ func explain(t *testing.T, conn *pgx.Conn, statement string) string {
 
 // An operator must be able to interrupt a drain, go on with it, and drop the node. The node must not
 // come back.
-func TestNodeCommand(t *testing.T) {
+func TestNodeCommand_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	conn := connect(t, c.DSN(1))

@@ -16,8 +16,8 @@ import (
 	"github.com/walle-log/walle/sqltests"
 )
 
-// TestPgx fails where an application on pgx meets something that PostgreSQL would do otherwise.
-func TestPgx(t *testing.T) {
+// TestPgx_Slow fails where an application on pgx meets something that PostgreSQL would do otherwise.
+func TestPgx_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	conn := connect(t, c.DSN(1))
@@ -42,8 +42,8 @@ func TestPgx(t *testing.T) {
 	})
 }
 
-// TestPgxOnPostgreSQL fails where TestPgx expects what PostgreSQL does not do.
-func TestPgxOnPostgreSQL(t *testing.T) {
+// TestPgxOnPostgreSQL_Slow fails where TestPgx_Slow expects what PostgreSQL does not do.
+func TestPgxOnPostgreSQL_Slow(t *testing.T) {
 	t.Parallel()
 	o := oracle(t)
 	script, err := sqltests.Parse("setup", "stream app")

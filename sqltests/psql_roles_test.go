@@ -48,8 +48,8 @@ var rolesShown = []string{
 	"SELECT acldefault('r', 10), acldefault('n', 10), acldefault('d', 10);",
 }
 
-// TestPsqlRoles fails where psql shows roles and rights differently than with PostgreSQL.
-func TestPsqlRoles(t *testing.T) {
+// TestPsqlRoles_Slow fails where psql shows roles and rights differently than with PostgreSQL.
+func TestPsqlRoles_Slow(t *testing.T) {
 	t.Parallel()
 	o, c := oracle(t), cluster(t, 1)
 	theirs, ours := connect(t, o.DSN()), connect(t, c.DSN(1))

@@ -91,9 +91,9 @@ WHERE context IN ('user', 'superuser') AND pg_catalog.lower(name) LIKE pg_catalo
 	completeSchema = `SELECT nspname FROM pg_catalog.pg_namespace WHERE nspname NOT LIKE E'pg\\_%' AND nspname LIKE 'pub%' LIMIT 1000;`
 )
 
-// TestPsqlLikePostgreSQL fails where psql prints something else for a stream than PostgreSQL
+// TestPsqlLikePostgreSQL_Slow fails where psql prints something else for a stream than PostgreSQL
 // has it print for an equal table.
-func TestPsqlLikePostgreSQL(t *testing.T) {
+func TestPsqlLikePostgreSQL_Slow(t *testing.T) {
 	t.Parallel()
 	o := oracle(t)
 	mustExec(t, connect(t, o.DSN()), fmt.Sprintf(streamAsTable, "letters"),
@@ -125,8 +125,8 @@ func TestPsqlLikePostgreSQL(t *testing.T) {
 	}
 }
 
-// TestPsqlShowsKey fails if \d lacks the index or the constraint on the key of a stream.
-func TestPsqlShowsKey(t *testing.T) {
+// TestPsqlShowsKey_Slow fails if \d lacks the index or the constraint on the key of a stream.
+func TestPsqlShowsKey_Slow(t *testing.T) {
 	t.Parallel()
 	dsn := cluster(t, 1).DSN(1)
 	for _, c := range []struct{ name, definition, want string }{
@@ -150,8 +150,8 @@ func TestPsqlShowsKey(t *testing.T) {
 	}
 }
 
-// TestDump fails where pg_dump does not say at once, and in one line, that it cannot be used.
-func TestDump(t *testing.T) {
+// TestDump_Slow fails where pg_dump does not say at once, and in one line, that it cannot be used.
+func TestDump_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
 	for _, program := range []string{"pg_dump", "pg_dumpall"} {

@@ -15,9 +15,9 @@ import (
 	"github.com/walle-log/walle/sqltests/installed"
 )
 
-// TestPythonEvents fails if the shop of examples/events sells too much, loses or repeats an order, or if its projection
+// TestPythonEvents_Slow fails if the shop of examples/events sells too much, loses or repeats an order, or if its projection
 // counts an event twice or not at all, while a worker, the projector and the sequencer's node are killed.
-func TestPythonEvents(t *testing.T) {
+func TestPythonEvents_Slow(t *testing.T) {
 	t.Parallel() // it mostly waits for leases
 	const stock, buyers, each = 24, 4, 8
 	s := &shop{scenario: scenario{T: t}, python: python(t, "psycopg")}

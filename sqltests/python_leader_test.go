@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// TestPythonLeader fails unless the leader of examples/python keeps leading when its node freezes, and another
+// TestPythonLeader_Slow fails unless the leader of examples/python keeps leading when its node freezes, and another
 // instance goes on with its jobs when it is killed.
-func TestPythonLeader(t *testing.T) {
+func TestPythonLeader_Slow(t *testing.T) {
 	t.Parallel() // it mostly waits for leases and timeouts
 	interpreter := python(t, "psycopg")
 	c := cluster(t, 3)

@@ -127,9 +127,9 @@ func (r *replica) stop() {
 	r.must(err)
 }
 
-// TestReplication fails where a program that speaks the replication protocol itself misses an entry, or goes on when it
+// TestReplication_Slow fails where a program that speaks the replication protocol itself misses an entry, or goes on when it
 // must not.
-func TestReplication(t *testing.T) {
+func TestReplication_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	t.Run("interrupted", func(t *testing.T) { // alone, since it drops the sync slots that have no stream yet
@@ -285,9 +285,9 @@ func testSchemaRevoked(t *testing.T, c *sqltests.Cluster, conn *pgx.Conn) {
 	r.must(r.exec("DROP_REPLICATION_SLOT revoked"))
 }
 
-// TestReplicationWithoutMajority fails where a subscriber goes on in a recovered stream, which may have issued its ids
+// TestReplicationWithoutMajority_Slow fails where a subscriber goes on in a recovered stream, which may have issued its ids
 // again, or where libpq would come back for ever to a node that is cut off.
-func TestReplicationWithoutMajority(t *testing.T) {
+func TestReplicationWithoutMajority_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	conn, r := connect(t, c.DSN(1)), newReplica(t, c.DSN(1))

@@ -121,9 +121,9 @@ func testEarlierPosition(t *testing.T, c *sqltests.Cluster, writer *pgx.Conn) {
 	}
 }
 
-// TestSlotLag fails where PostgreSQL's usual query says that a slot has caught up although it is behind, or never says
+// TestSlotLag_Slow fails where PostgreSQL's usual query says that a slot has caught up although it is behind, or never says
 // so. It needs a cluster without other slots.
-func TestSlotLag(t *testing.T) {
+func TestSlotLag_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
 	conn := numbers(t, c, "long")

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestStrictCopy fails if a COPY of a strict session leaves rows behind that its repetition would double.
-func TestStrictCopy(t *testing.T) {
+// TestStrictCopy_Slow fails if a COPY of a strict session leaves rows behind that its repetition would double.
+func TestStrictCopy_Slow(t *testing.T) {
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	mustExec(t, conn, "CREATE STREAM s (k int, note text) WITH (writers = 'any', key = 'k')", "SET strict = on")

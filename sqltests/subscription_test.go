@@ -31,9 +31,9 @@ type subscriptions struct {
 	walle, pg *pgx.Conn
 }
 
-// TestSubscription fails where PostgreSQL cannot subscribe to a stream as docs/guide/subscribe.md says, where its table
+// TestSubscription_Slow fails where PostgreSQL cannot subscribe to a stream as docs/guide/subscribe.md says, where its table
 // differs from the stream, or where its user is not told of a mistake.
-func TestSubscription(t *testing.T) {
+func TestSubscription_Slow(t *testing.T) {
 	t.Parallel()
 	o, c := postgres(t, installed.Supported(), subscriberSettings...), cluster(t, 3)
 	run := func(t *testing.T, tests map[string]func(subscriptions)) {

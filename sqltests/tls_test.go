@@ -32,16 +32,16 @@ func secureCluster(t *testing.T, dir string, n int) *sqltests.Cluster {
 	return c
 }
 
-// TestClientsTLS fails where an application cannot use the certificates as walle cert makes them, or meets something
+// TestClientsTLS_Slow fails where an application cannot use the certificates as walle cert makes them, or meets something
 // on a connection with TLS that it does not meet on one without.
-func TestClientsTLS(t *testing.T) {
+func TestClientsTLS_Slow(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "certs")
 	testClients(t, secureCluster(t, dir, 2))
 }
 
-// TestClientsPassword fails where an application cannot log in with a password, or cannot bind it to the connection.
-func TestClientsPassword(t *testing.T) {
+// TestClientsPassword_Slow fails where an application cannot log in with a password, or cannot bind it to the connection.
+func TestClientsPassword_Slow(t *testing.T) {
 	t.Parallel()
 	c := secureCluster(t, filepath.Join(t.TempDir(), "certs"), 2)
 	mustExec(t, connect(t, c.DSN(1)), "ALTER USER walle PASSWORD 'secret'")
@@ -75,9 +75,9 @@ func testClients(t *testing.T, c *sqltests.Cluster) {
 	}
 }
 
-// TestClustersTLS fails where a node passes a client on to another cluster without TLS, or where a client gets in there
+// TestClustersTLS_Slow fails where a node passes a client on to another cluster without TLS, or where a client gets in there
 // that has shown its certificate only to the node in the middle.
-func TestClustersTLS(t *testing.T) {
+func TestClustersTLS_Slow(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "certs")
 	us, eu, open := secureCluster(t, dir, 1), secureCluster(t, dir, 1), cluster(t, 1)
@@ -93,9 +93,9 @@ func TestClustersTLS(t *testing.T) {
 	wantCode(t, "a cluster without TLS", err, "57P03")
 }
 
-// TestChangeToTLS fails where a cluster cannot change to TLS without downtime: each node restarts twice, first to
+// TestChangeToTLS_Slow fails where a cluster cannot change to TLS without downtime: each node restarts twice, first to
 // accept both, then to accept only TLS, while a client appends and its entries must all be there.
-func TestChangeToTLS(t *testing.T) {
+func TestChangeToTLS_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 3)
 	dir := filepath.Join(t.TempDir(), "certs")

@@ -7,9 +7,9 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
-// TestReadBelowFirst fails where a program cannot tell a read below the first entry from other errors with that code,
+// TestReadBelowFirst_Slow fails where a program cannot tell a read below the first entry from other errors with that code,
 // or does not learn which entry is the first.
-func TestReadBelowFirst(t *testing.T) {
+func TestReadBelowFirst_Slow(t *testing.T) {
 	t.Parallel()
 	conn := connect(t, cluster(t, 1).DSN(1))
 	mustExec(t, conn, "DROP STREAM IF EXISTS short", "CREATE STREAM short", "CLAIM STREAM short",

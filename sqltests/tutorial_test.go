@@ -16,8 +16,8 @@ import (
 	"github.com/walle-log/walle/sqltests/installed"
 )
 
-// TestTutorial follows docs/tutorial.md with real processes, and fails where psql prints anything but what it shows.
-func TestTutorial(t *testing.T) {
+// TestTutorial_Slow follows docs/tutorial.md with real processes, and fails where psql prints anything but what it shows.
+func TestTutorial_Slow(t *testing.T) {
 	t.Parallel() // it mostly waits for leases
 	r := tutorialReader{psql: installed.Client(t, "psql"), cluster: cluster(t, 3), terminals: map[string]*terminal{}}
 	blocks, firstLines := fenced(t, "../docs/tutorial.md", "(?:psql|console)")

@@ -14,8 +14,8 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TestWire fails where bytes that are no proper message do more harm than to end their own connection.
-func TestWire(t *testing.T) {
+// TestWire_Slow fails where bytes that are no proper message do more harm than to end their own connection.
+func TestWire_Slow(t *testing.T) {
 	t.Parallel()
 	c := cluster(t, 1)
 	testWire(t, c.DSN(1))
@@ -32,8 +32,8 @@ func TestWire(t *testing.T) {
 	}
 }
 
-// TestWireOnPostgreSQL fails where TestWire expects what PostgreSQL does not do.
-func TestWireOnPostgreSQL(t *testing.T) { testWire(t, oracle(t).DSN()) }
+// TestWireOnPostgreSQL_Slow fails where TestWire_Slow expects what PostgreSQL does not do.
+func TestWireOnPostgreSQL_Slow(t *testing.T) { testWire(t, oracle(t).DSN()) }
 
 // int32s writes numbers as the protocol does.
 func int32s(ns ...uint32) string {

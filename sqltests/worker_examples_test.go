@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// TestWorkerExamples fails if a worker of examples/workers does not finish an entry that crashes it once or outlasts the
+// TestWorkerExamples_Slow fails if a worker of examples/workers does not finish an entry that crashes it once or outlasts the
 // timeout, or does not park one that always fails, while a column is added and its node is killed.
-func TestWorkerExamples(t *testing.T) {
+func TestWorkerExamples_Slow(t *testing.T) {
 	t.Parallel() // it mostly waits for the slow handlers
 	programs := map[string][]string{
 		"python": {"env", "PYTHONPATH=../examples/workers", python(t, "psycopg"), "-B", "testdata/workers/handler.py"},
@@ -58,8 +58,8 @@ func TestWorkerExamples(t *testing.T) {
 	}
 }
 
-// TestWorkersGuide fails if the guide shows other code than TestWorkerExamples runs.
-func TestWorkersGuide(t *testing.T) {
+// TestWorkersGuide_Slow fails if the guide shows other code than TestWorkerExamples_Slow runs.
+func TestWorkersGuide_Slow(t *testing.T) {
 	blocks, _ := fenced(t, "../docs/guide/workers.md", "python")
 	if source, err := os.ReadFile("../examples/workers/worker.py"); !strings.Contains(string(source), blocks[0]) {
 		t.Errorf("worker.py lacks the guide's code; error %v", err)

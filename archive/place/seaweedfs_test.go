@@ -42,7 +42,7 @@ func seaweedFS(t *testing.T) (url string) {
 }
 
 // What works with the fake store must work with a real one, which checks signatures and rights.
-func TestSeaweedFS(t *testing.T) {
+func TestSeaweedFS_Slow(t *testing.T) {
 	url := seaweedFS(t)
 	for name, env := range map[string]string{
 		"s3://bkt/plain": "", "s3://bkt/x//y": "", "s3://bkt/ä +%&=": "", "s3://worm/p": "",

@@ -20,7 +20,7 @@ func (n nodeArgs) wantConnected(p *process, peers string) {
 
 // The same --cluster must found a cluster, add a node, replace a founder, and still work after nodes
 // have moved.
-func TestOneSetOfFlags(t *testing.T) {
+func TestOneSetOfFlags_Slow(t *testing.T) {
 	t.Parallel()
 	list := nodes(t, 4)
 	cluster := clusterFlag(list[:3])
@@ -66,7 +66,7 @@ func TestOneSetOfFlags(t *testing.T) {
 }
 
 // Founders must find each other without --cluster, although the addresses that they have announced last lead nowhere.
-func TestFoundingAddressesRemain(t *testing.T) {
+func TestFoundingAddressesRemain_Slow(t *testing.T) {
 	t.Parallel()
 	list, nowhere := nodes(t, 2), holdPorts(t, 2)
 	running := make([]*process, len(list))

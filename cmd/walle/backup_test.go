@@ -51,9 +51,9 @@ func nameLiteral(stream string) string {
 
 const oddName = `../up/%2f "it''s" ` + "\u202eü\n"
 
-// TestBackup fails if a restored stream differs in an entry, its options, or its replicas; if a second
+// TestBackup_Slow fails if a restored stream differs in an entry, its options, or its replicas; if a second
 // backup writes what the first one has; or if bad input changes anything.
-func TestBackup(t *testing.T) {
+func TestBackup_Slow(t *testing.T) {
 	t.Parallel()
 	_, _, from, source := trio(t, "--region", "eu")
 	names := []string{oddName, "trimmed", "emptied", "empty", "large"}
@@ -173,9 +173,9 @@ func TestBackup(t *testing.T) {
 	}
 }
 
-// TestBackupGoesOn fails if a backup or a restore that was killed, or whose node was, leaves half a stream,
+// TestBackupGoesOn_Slow fails if a backup or a restore that was killed, or whose node was, leaves half a stream,
 // or cannot be continued.
-func TestBackupGoesOn(t *testing.T) {
+func TestBackupGoesOn_Slow(t *testing.T) {
 	t.Parallel()
 	_, _, from, source := trio(t)
 	const streams = 12

@@ -22,9 +22,9 @@ type benchResult struct {
 	Processor  *struct{}
 }
 
-// TestBenchDemo fails if a load does not complete on a demo, or if something of the demo
+// TestBenchDemo_Slow fails if a load does not complete on a demo, or if something of the demo
 // is left afterwards.
-func TestBenchDemo(t *testing.T) {
+func TestBenchDemo_Slow(t *testing.T) {
 	t.Parallel()
 	data, file := t.TempDir(), filepath.Join(t.TempDir(), "run.json")
 	picture := file + ".svg"
@@ -81,9 +81,9 @@ func benchResults(t *testing.T, file string) []benchResult {
 	return run.Results
 }
 
-// TestBenchCluster fails if the reason why a load cannot run is not reported, if streams
+// TestBenchCluster_Slow fails if the reason why a load cannot run is not reported, if streams
 // are left on the cluster, or if streams are dropped that the benchmark did not create.
-func TestBenchCluster(t *testing.T) {
+func TestBenchCluster_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	node := n.launch(t, n.alone()...)

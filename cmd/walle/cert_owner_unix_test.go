@@ -11,7 +11,7 @@ import (
 )
 
 // After root has renewed or added certificates, the node's user must be able to read them.
-func TestRootKeepsCertificatesReadable(t *testing.T) {
+func TestRootKeepsCertificatesReadable_Slow(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("only root can write into the directory of another user")

@@ -9,7 +9,7 @@ import (
 )
 
 // Retiring must remove the old CA and nothing else, and only when no certificate needs it.
-func TestCertRetire(t *testing.T) {
+func TestCertRetire_Slow(t *testing.T) {
 	t.Parallel()
 	dir := certificatesFor(t, nodeArgs{name: "n1"})
 	cert := func(args ...string) *process { return launch(t, append([]string{"cert", "--dir", dir}, args...)...) }

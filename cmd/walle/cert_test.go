@@ -33,7 +33,7 @@ func (n nodeArgs) secureDSN(dir, role string) string {
 }
 
 // Certificates must work as the commands make them, and none may be lost by a command that is repeated.
-func TestCertificates(t *testing.T) {
+func TestCertificates_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	dir := certificatesFor(t, n)
@@ -63,7 +63,7 @@ func TestCertificates(t *testing.T) {
 }
 
 // A wrong command line of walle cert must be refused, with the reason.
-func TestCertRefused(t *testing.T) {
+func TestCertRefused_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	dir := certificatesFor(t, n)
@@ -92,7 +92,7 @@ func TestCertRefused(t *testing.T) {
 
 // With certificates, nodes must find each other, every command of the program must work with the parameters that libpq
 // has, and whoever has no certificate must learn nothing.
-func TestSecureCluster(t *testing.T) {
+func TestSecureCluster_Slow(t *testing.T) {
 	t.Parallel()
 	list := nodes(t, 4)
 	dir := certificatesFor(t, list...)
@@ -161,7 +161,7 @@ func TestSecureCluster(t *testing.T) {
 
 // While a cluster changes to TLS, what was used before must go on working, and the metrics must tell when nobody needs
 // it any more.
-func TestAcceptInsecure(t *testing.T) {
+func TestAcceptInsecure_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.launch(t, append(n.alone(), "--accept-insecure")...).wantExit(exitRefused, "--accept-insecure needs --certs")

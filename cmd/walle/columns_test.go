@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestLoadWhileColumnsChange fails if a running load puts a value into another column, or replaces it by a new default.
-func TestLoadWhileColumnsChange(t *testing.T) {
+// TestLoadWhileColumnsChange_Slow fails if a running load puts a value into another column, or replaces it by a new default.
+func TestLoadWhileColumnsChange_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))

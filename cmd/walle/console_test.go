@@ -78,7 +78,7 @@ func (v visitor) want(text, request string, params ...string) (body string) {
 }
 
 // The console of a demo, and that of walle console, against real nodes.
-func TestConsole(t *testing.T) {
+func TestConsole_Slow(t *testing.T) {
 	t.Parallel()
 	ports := holdPorts(t, 2*server.DemoPortStep+2)
 	demo := visit(launch(t, "demo", "--data", t.TempDir(), "--sql-port", strconv.Itoa(ports.Port(0))))

@@ -103,7 +103,7 @@ func (r running) next(want string) {
 	}
 }
 
-func TestEverydayCommands(t *testing.T) {
+func TestEverydayCommands_Slow(t *testing.T) {
 	t.Parallel()
 	all := newShell(t).nodes
 	for _, c := range []struct {

@@ -13,8 +13,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// TestLeadOnLinux covers descendants that leave the process group, and job control.
-func TestLeadOnLinux(t *testing.T) {
+// TestLeadOnLinux_Slow covers descendants that leave the process group, and job control.
+func TestLeadOnLinux_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))

@@ -17,8 +17,8 @@ import (
 	"github.com/walle-log/walle/sqltests/installed"
 )
 
-// TestLead runs walle lead against one node. The client's own tests cover the faults of nodes.
-func TestLead(t *testing.T) {
+// TestLead_Slow runs walle lead against one node. The client's own tests cover the faults of nodes.
+func TestLead_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -41,9 +41,9 @@ func TestLead(t *testing.T) {
 	}
 }
 
-// TestLeadWithoutNode fails where a restart of the node stops the command, or the command outlives a lease that cannot be
+// TestLeadWithoutNode_Slow fails where a restart of the node stops the command, or the command outlives a lease that cannot be
 // renewed.
-func TestLeadWithoutNode(t *testing.T) {
+func TestLeadWithoutNode_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	node := n.launch(t, n.alone()...)

@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// TestLoadLostCommit fails if a load into a shared stream doubles or skips a batch whose COMMIT gets no answer, or if it
+// TestLoadLostCommit_Slow fails if a load into a shared stream doubles or skips a batch whose COMMIT gets no answer, or if it
 // silently takes equal entries for its own.
-func TestLoadLostCommit(t *testing.T) {
+func TestLoadLostCommit_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -46,8 +46,8 @@ func TestLoadLostCommit(t *testing.T) {
 	}
 }
 
-// TestLoadLostCommitAndNewDefault fails if a load sends a batch again because it has looked for it with another default.
-func TestLoadLostCommitAndNewDefault(t *testing.T) {
+// TestLoadLostCommitAndNewDefault_Slow fails if a load sends a batch again because it has looked for it with another default.
+func TestLoadLostCommitAndNewDefault_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -62,8 +62,8 @@ func TestLoadLostCommitAndNewDefault(t *testing.T) {
 	}
 }
 
-// TestLoadResumesWithOtherColumns fails if a load takes a change of columns for lost entries, or for another input.
-func TestLoadResumesWithOtherColumns(t *testing.T) {
+// TestLoadResumesWithOtherColumns_Slow fails if a load takes a change of columns for lost entries, or for another input.
+func TestLoadResumesWithOtherColumns_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))

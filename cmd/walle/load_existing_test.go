@@ -6,7 +6,7 @@ import (
 )
 
 // A file that overlaps with a stream must be loadable as the error says, and then add only the missing keys.
-func TestLoadSkipsExistingKeys(t *testing.T) {
+func TestLoadSkipsExistingKeys_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))

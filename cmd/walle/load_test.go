@@ -58,8 +58,8 @@ func execute(t *testing.T, conn *pgx.Conn, statements ...string) {
 	}
 }
 
-// TestLoad fails if a line is changed, or if a file without lines is accepted.
-func TestLoad(t *testing.T) {
+// TestLoad_Slow fails if a line is changed, or if a file without lines is accepted.
+func TestLoad_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -95,9 +95,9 @@ func TestLoad(t *testing.T) {
 	launch(t, "load", "orders").wantExit(exitRefused, "one or more files")
 }
 
-// TestLoadGoesOn fails if a line is lost or appended twice after the load was killed or
+// TestLoadGoesOn_Slow fails if a line is lost or appended twice after the load was killed or
 // interrupted, or its node was.
-func TestLoadGoesOn(t *testing.T) {
+func TestLoadGoesOn_Slow(t *testing.T) {
 	t.Parallel()
 	list := nodes(t, 3)
 	var running []*process
@@ -170,9 +170,9 @@ func write(t *testing.T, file *os.File, lines []string) {
 	}
 }
 
-// TestLoadResumes fails if a load continues with other lines than those with which it began, or cannot find out
+// TestLoadResumes_Slow fails if a load continues with other lines than those with which it began, or cannot find out
 // what became of a batch whose answer it has not seen.
-func TestLoadResumes(t *testing.T) {
+func TestLoadResumes_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -198,8 +198,8 @@ func TestLoadResumes(t *testing.T) {
 	}
 }
 
-// TestLoadColumns fails if a row is changed, lost or appended twice while its stream is created and altered.
-func TestLoadColumns(t *testing.T) {
+// TestLoadColumns_Slow fails if a row is changed, lost or appended twice while its stream is created and altered.
+func TestLoadColumns_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -262,9 +262,9 @@ func TestLoadColumns(t *testing.T) {
 	want("(01067,1234,none)(10115,2.5,none)(a,1,none)(b,2,none)(c,3,none)(other,,none)(d,4,none)")
 }
 
-// TestLoadShared fails if a load into a shared stream repeats or skips rows among those of other writers, or if a backup
+// TestLoadShared_Slow fails if a load into a shared stream repeats or skips rows among those of other writers, or if a backup
 // of the stream loses its option or its versions.
-func TestLoadShared(t *testing.T) {
+func TestLoadShared_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))
@@ -338,8 +338,8 @@ func TestLoadShared(t *testing.T) {
 	loading.wantExit(exitRefused, "is not the one to which the load was appending")
 }
 
-// TestLoadNoticesRecovery fails if a load into a shared stream reports success although a recovery has dropped its lines.
-func TestLoadNoticesRecovery(t *testing.T) {
+// TestLoadNoticesRecovery_Slow fails if a load into a shared stream reports success although a recovery has dropped its lines.
+func TestLoadNoticesRecovery_Slow(t *testing.T) {
 	t.Parallel()
 	list := nodes(t, 4)
 	running := make([]*process, len(list))

@@ -247,7 +247,7 @@ func TestHelpAndVersion(t *testing.T) {
 }
 
 // A wrong command line must be refused before anything is created, with the reason.
-func TestRefusedCommandLines(t *testing.T) {
+func TestRefusedCommandLines_Slow(t *testing.T) {
 	t.Parallel()
 	data := filepath.Join(t.TempDir(), "data")
 	for _, test := range []struct{ args, says string }{
@@ -367,7 +367,7 @@ func TestPortTaken(t *testing.T) {
 
 // A cluster must form when all its founders have met. It must survive the kill of any node
 // and of all nodes, and refuse a node whose disk was replaced.
-func TestCluster(t *testing.T) {
+func TestCluster_Slow(t *testing.T) {
 	t.Parallel()
 	list := nodes(t, 3)
 	cluster := clusterFlag(list)
@@ -428,7 +428,7 @@ func TestCluster(t *testing.T) {
 
 // Without a majority a node must be reported as alive, since a restart does not help, but
 // as not ready for clients. The answer must contain the reason.
-func TestReady(t *testing.T) {
+func TestReady_Slow(t *testing.T) {
 	t.Parallel()
 	list := nodes(t, 3)
 	procs := make([]*process, 3)
@@ -473,7 +473,7 @@ func TestReady(t *testing.T) {
 }
 
 // Nodes with different values of --cluster must not form a cluster.
-func TestDifferentClusters(t *testing.T) {
+func TestDifferentClusters_Slow(t *testing.T) {
 	t.Parallel()
 	list := nodes(t, 3)
 	first := list[0].launch(t, "--cluster", clusterFlag(list[:2]))
@@ -489,7 +489,7 @@ func TestDifferentClusters(t *testing.T) {
 }
 
 // A node that waits for others must also close cleanly.
-func TestTerminateWhileForming(t *testing.T) {
+func TestTerminateWhileForming_Slow(t *testing.T) {
 	t.Parallel()
 	list := nodes(t, 2)
 	p := list[0].launch(t, "--cluster", clusterFlag(list))
@@ -500,7 +500,7 @@ func TestTerminateWhileForming(t *testing.T) {
 // The demo must start, say how to connect, close cleanly, and start again. Its nodes
 // cannot serve without each other, so neither a demo with another number of nodes nor a
 // plain start may use its data.
-func TestDemo(t *testing.T) {
+func TestDemo_Slow(t *testing.T) {
 	t.Chdir(t.TempDir())
 	ports := holdPorts(t, server.DemoPortStep+2) // each node uses its own port and the next one
 	demo := []string{"demo", "--sql-port", strconv.Itoa(ports.Port(0)), "--nodes"}

@@ -10,7 +10,7 @@ import (
 
 // systemd must not take a node for started that cannot serve clients, and must give it
 // the time to stop that its flags give to sessions.
-func TestNotify(t *testing.T) {
+func TestNotify_Slow(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "s")
 	socket, err := net.ListenUnixgram("unixgram", &net.UnixAddr{Name: path, Net: "unixgram"})
 	if err != nil {

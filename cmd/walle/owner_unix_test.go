@@ -11,7 +11,7 @@ import (
 )
 
 // Root must not leave files in a data directory that the node's own user cannot open.
-func TestRootLeavesOthersDataAlone(t *testing.T) {
+func TestRootLeavesOthersDataAlone_Slow(t *testing.T) {
 	t.Parallel()
 	if os.Geteuid() != 0 {
 		t.Skip("only root can write into the directory of another user")

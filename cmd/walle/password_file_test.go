@@ -12,7 +12,7 @@ import (
 )
 
 // The first password must be there as soon as a node serves, and later starts must not bring it back.
-func TestPasswordFile(t *testing.T) {
+func TestPasswordFile_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	dir := certificatesFor(t, n)

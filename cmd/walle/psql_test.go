@@ -7,7 +7,7 @@ import (
 )
 
 // walle sql must set the variables of psql that its user has not set, and no others.
-func TestSQL(t *testing.T) {
+func TestSQL_Slow(t *testing.T) {
 	for name, value := range map[string]string{"PGHOST": "", "PGPORT": "7442", "PGUSER": "", "PGDATABASE": ""} {
 		t.Setenv(name, value)
 	}

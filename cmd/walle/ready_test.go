@@ -8,7 +8,7 @@ import (
 )
 
 // A load balancer must send no more clients to a node that is drained. A rolling restart may pass it.
-func TestDrainedIsNotReady(t *testing.T) {
+func TestDrainedIsNotReady_Slow(t *testing.T) {
 	t.Parallel()
 	list := nodes(t, 2)
 	first := list[0].launch(t, list[0].alone()...)

@@ -12,7 +12,7 @@ import (
 
 // Two of three nodes are lost for good. The last one goes on, after it was told so while it was stopped,
 // and new nodes take the places of the others.
-func TestRecover(t *testing.T) {
+func TestRecover_Slow(t *testing.T) {
 	t.Parallel()
 	list := nodes(t, 3)
 	running := make([]*process, 3)
@@ -75,7 +75,7 @@ func TestRecover(t *testing.T) {
 
 // The recovered catalog has missed that a node joined, got the only copy of a stream, and that the stream's retention was
 // lifted. All entries must be kept.
-func TestRecoverKeepsLateNode(t *testing.T) {
+func TestRecoverKeepsLateNode_Slow(t *testing.T) {
 	t.Parallel()
 	list := nodes(t, 4)
 	running := make([]*process, 4)

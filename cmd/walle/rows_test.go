@@ -139,7 +139,7 @@ func (c *copier) fill(types ...[]string) (stream, columns string) {
 }
 
 // Whatever walle tail or the console writes, walle append and walle load must read as the same values.
-func TestRowsSurviveEveryCopy(t *testing.T) {
+func TestRowsSurviveEveryCopy_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))

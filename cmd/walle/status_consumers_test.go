@@ -11,7 +11,7 @@ import (
 )
 
 // What waits for a person must show in walle status and in the metrics, until it is dealt with.
-func TestStatusOfChores(t *testing.T) {
+func TestStatusOfChores_Slow(t *testing.T) {
 	t.Parallel()
 	var disk syscall.Statfs_t
 	if err := syscall.Statfs(t.TempDir(), &disk); err != nil {

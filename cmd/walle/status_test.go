@@ -21,7 +21,7 @@ type watched struct {
 }
 
 // An operator must learn from walle status and from the metrics what the cluster does, and which node has failed.
-func TestStatusAndMetrics(t *testing.T) {
+func TestStatusAndMetrics_Slow(t *testing.T) {
 	t.Parallel()
 	w := &watched{t: t, nodes: nodes(t, 3)}
 	for _, n := range w.nodes {

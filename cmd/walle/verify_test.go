@@ -79,7 +79,7 @@ func withStore(t *testing.T, dir string, use func(*store.Store)) {
 
 // Damage on one of three disks must be found, with its entry, both offline and in the
 // running cluster. The cluster must repair it, and report that.
-func TestVerify(t *testing.T) {
+func TestVerify_Slow(t *testing.T) {
 	t.Parallel()
 	list := nodes(t, 3)
 	var running []*process
@@ -169,7 +169,7 @@ func TestVerify(t *testing.T) {
 }
 
 // A node whose streams are empty must still be checked, and so must the logs of its consumers.
-func TestVerifyWithoutEntries(t *testing.T) {
+func TestVerifyWithoutEntries_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	running := n.launch(t, n.alone()...)

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestWorkGuard fails if a descendant with its own session outlives a command that was cut short.
-func TestWorkGuard(t *testing.T) {
+// TestWorkGuard_Slow fails if a descendant with its own session outlives a command that was cut short.
+func TestWorkGuard_Slow(t *testing.T) {
 	t.Parallel()
 	n := nodes(t, 1)[0]
 	n.wantServing(n.launch(t, n.alone()...))

@@ -47,7 +47,7 @@ func (f *fixture) wantDispute() {
 
 // A copy with entries of its own must not take the original's entries, trims and streams for ones that it has missed,
 // whether or not it has seen them before its recovery.
-func TestRecoveryOfCopyKeepsItsEntries(t *testing.T) {
+func TestRecoveryOfCopyKeepsItsEntries_Slow(t *testing.T) {
 	for name, noticed := range map[string]bool{"noticed": true, "unnoticed": false} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 3, func(t *testing.T, f *fixture) {
@@ -156,7 +156,7 @@ func TestCopyWithoutTimelineIgnoresRecord(t *testing.T) {
 
 // Snapshots that have never run need a void copy only for a trim of their local entries, which may not have been meant for
 // them. The owner of the archive needs none at all: it may lack the space.
-func TestVoidCopyAfterMissedTrim(t *testing.T) {
+func TestVoidCopyAfterMissedTrim_Slow(t *testing.T) {
 	for name, c := range map[string]struct {
 		site  timeline.Site
 		trim  int
@@ -222,7 +222,7 @@ func TestRecoveryOfCopyFindsOwnRecords(t *testing.T) {
 
 // A recovery on other machines includes what the original has archived so far. If the original goes on, an adoption
 // must not discard that.
-func TestRehearsalCannotAdopt(t *testing.T) {
+func TestRehearsalCannotAdopt_Slow(t *testing.T) {
 	for name, more := range map[string]func(*fixture){
 		"nothing":  func(*fixture) {},
 		"entries":  func(f *fixture) { f.evict(10) },

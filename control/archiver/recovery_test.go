@@ -60,7 +60,7 @@ func TestSurvivorKeepsWhatArchiveLacks(t *testing.T) {
 }
 
 // A survivor that is behind must not make the other one give up entries whose objects cannot be read back.
-func TestSurvivorCatchesUpWithTheOther(t *testing.T) {
+func TestSurvivorCatchesUpWithTheOther_Slow(t *testing.T) {
 	run(t, 7, func(t *testing.T, f *fixture) {
 		f.at = 1
 		f.Move("s", "n1", "n2", "n5", "n6", "n7") // the catalog keeps its majority
@@ -241,7 +241,7 @@ func (f *fixture) recoverAndWait() {
 
 // A catalog that has missed a RECOVER FROM must not go on with the copies that this has given up: the archive has other
 // entries under their ids.
-func TestRecoveredCatalogFindsRecovery(t *testing.T) {
+func TestRecoveredCatalogFindsRecovery_Slow(t *testing.T) {
 	for _, archived := range []int{10, 50} {
 		t.Run(fmt.Sprint(archived, " entries"), func(t *testing.T) {
 			run(t, 7, func(t *testing.T, f *fixture) {
@@ -283,7 +283,7 @@ func TestRecoveredCatalogFindsRecovery(t *testing.T) {
 
 // A survivor that has missed an eviction follows the other one's, and may have the last copy of those entries. That the
 // members have its later entries does not make that copy needless.
-func TestSecondSurvivorKeepsWhatArchiveLacks(t *testing.T) {
+func TestSecondSurvivorKeepsWhatArchiveLacks_Slow(t *testing.T) {
 	run(t, 7, func(t *testing.T, f *fixture) {
 		f.at = 1
 		f.Move("s", "n1", "n2", "n5", "n6", "n7")

@@ -52,7 +52,7 @@ func (w *writer) wantPrefix(t *testing.T, left vfs.FS, safe int) {
 
 // The power fails before each change of the disk: while the journal begins, while Pebble flushes by itself, during
 // checkpoints that reuse both files, and during the replay.
-func TestCrashAtEveryStep(t *testing.T) {
+func TestCrashAtEveryStep_Slow(t *testing.T) {
 	if testing.Short() {
 		t.Skip("opens hundreds of stores")
 	}

@@ -45,7 +45,7 @@ func crashesOf(mem *vfs.MemFS, work func(vfs.FS)) (left []*vfs.MemFS) {
 
 // After a crash while a directory is made, it can be opened, as that of a new node or of
 // the one that was being made.
-func TestCrashWhileCreating(t *testing.T) {
+func TestCrashWhileCreating_Slow(t *testing.T) {
 	if testing.Short() {
 		t.Skip("opens hundreds of stores")
 	}

@@ -204,7 +204,7 @@ func TestFailedFlush(t *testing.T) {
 // Any change of the disk may fail, from the first one of a new directory to its tenth
 // checkpoint. Then nothing may panic or hang, nothing may be reported as
 // durable that is not, and every batch must be complete or absent after a restart.
-func TestEveryFailure(t *testing.T) {
+func TestEveryFailure_Slow(t *testing.T) {
 	type failed struct {
 		file string
 		kind errorfs.OpKind

@@ -59,7 +59,7 @@ func overwrite(t *testing.T, fs vfs.FS, path string, content []byte) {
 // what it acknowledged and promised after that point. This must hold from the first start
 // on, wherever the damage is, and for writes of any size. Only damage in the last few
 // writes cannot be told from a crash.
-func TestDamagedLog(t *testing.T) { onBothLogs(t, testDamagedLog) }
+func TestDamagedLog_Slow(t *testing.T) { onBothLogs(t, testDamagedLog) }
 
 func testDamagedLog(t *testing.T, file string) {
 	const fewLast = 4

@@ -22,12 +22,12 @@ import (
 	"github.com/walle-log/walle/tools/longtest"
 )
 
-var damageSeeds = flag.Uint64("damage-seeds", 0, "how many stores TestNothingIsForgottenAfterDamage damages")
+var damageSeeds = flag.Uint64("damage-seeds", 0, "how many stores TestNothingIsForgottenAfterDamage_Slow damages")
 
 // A damaged byte anywhere in the tables or blob files must never let a replica come back with an older
 // state, a lower commit or a shorter log than it had, nor as one that never existed. A replica
 // that can be loaded must go on as before, also after the next start.
-func TestNothingIsForgottenAfterDamage(t *testing.T) {
+func TestNothingIsForgottenAfterDamage_Slow(t *testing.T) {
 	seeds := cmp.Or(*damageSeeds, longtest.Or[uint64](3, 30))
 	var stats outlived
 	for seed := range seeds {

@@ -17,11 +17,11 @@ import (
 	"github.com/walle-log/walle/replication/node"
 )
 
-var replaySeeds = flag.Uint64("replay-seeds", 20, "how many histories TestReplayOverDamage tries")
+var replaySeeds = flag.Uint64("replay-seeds", 20, "how many histories TestReplayOverDamage_Slow tries")
 
 // After a flipped bit in any table or blob file, a replay may leave a replica damaged, but never with an older
 // promise, another end of its log, or an entry that was truncated.
-func TestReplayOverDamage(t *testing.T) {
+func TestReplayOverDamage_Slow(t *testing.T) {
 	for seed := range *replaySeeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			fs, random := vfs.NewMem(), rand.New(rand.NewPCG(seed, 0))

@@ -219,7 +219,7 @@ func awaitBlobBytes(t *testing.T, s *store.Store, most uint64, step func()) {
 }
 
 // Damage in a blob file must cost only the entries of its block. The file must leave the database, and be kept.
-func TestDamagedBlobFileIsReplaced(t *testing.T) {
+func TestDamagedBlobFileIsReplaced_Slow(t *testing.T) {
 	const streams, each = 10, 30
 	fs := vfs.NewMem()
 	s := openPartitions(t, fs)

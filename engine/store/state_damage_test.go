@@ -126,7 +126,7 @@ func TestWritesGoOnBesideDamagedEnds(t *testing.T) {
 
 // If a damaged table cannot be replaced, the node must end with an error that says so, before
 // its writes hang.
-func TestDamagedTableThatStays(t *testing.T) {
+func TestDamagedTableThatStays_Slow(t *testing.T) {
 	fs := inTables{vfs.NewMem()}
 	s := open(t, fs)
 	var logs [10]storetest.Log
@@ -168,7 +168,7 @@ func TestDamagedTableThatStays(t *testing.T) {
 
 // A crash at any moment of the replacement must not let a replica be forgotten, nor come back
 // with an older state or a shorter log.
-func TestCrashWhileDamagedTableIsReplaced(t *testing.T) {
+func TestCrashWhileDamagedTableIsReplaced_Slow(t *testing.T) {
 	if testing.Short() {
 		t.Skip("opens hundreds of stores")
 	}

@@ -139,8 +139,8 @@ func answerTo(t testing.TB, front *pgproto3.Frontend) string {
 	return fmt.Sprintf("%T", answer)
 }
 
-// TestPsqlPassword: psql finds the password in PGPASSWORD, and binds it to the connection.
-func TestPsqlPassword(t *testing.T) {
+// TestPsqlPassword_Slow: psql finds the password in PGPASSWORD, and binds it to the connection.
+func TestPsqlPassword_Slow(t *testing.T) {
 	t.Parallel()
 	psql := installed.Client(t, "psql")
 	s, ca := serveTLS(t)

@@ -143,8 +143,8 @@ func TestPlainBytesBeforeTLS(t *testing.T) {
 	}
 }
 
-// TestHalfOpen: clients that begin a handshake and say no more keep no others out, however many they are.
-func TestHalfOpen(t *testing.T) {
+// TestHalfOpen_Slow: clients that begin a handshake and say no more keep no others out, however many they are.
+func TestHalfOpen_Slow(t *testing.T) {
 	t.Parallel()
 	s, ca := serveTLS(t)
 	for range 25 { // the node takes 20 connections
@@ -160,8 +160,8 @@ func TestHalfOpen(t *testing.T) {
 	s.connect(s.secureDSN(ca, "app", "user.app"))
 }
 
-// TestOpenSSL: what libpq does through OpenSSL works with both ways to begin, and the node's name is checked.
-func TestOpenSSL(t *testing.T) {
+// TestOpenSSL_Slow: what libpq does through OpenSSL works with both ways to begin, and the node's name is checked.
+func TestOpenSSL_Slow(t *testing.T) {
 	t.Parallel()
 	openssl := installed.Program(t, "openssl")
 	s, ca := serveTLS(t)
@@ -179,8 +179,8 @@ func TestOpenSSL(t *testing.T) {
 	}
 }
 
-// TestPsqlTLS: psql takes the certificates as they are, and shows why it is refused.
-func TestPsqlTLS(t *testing.T) {
+// TestPsqlTLS_Slow: psql takes the certificates as they are, and shows why it is refused.
+func TestPsqlTLS_Slow(t *testing.T) {
 	t.Parallel()
 	psql := installed.Client(t, "psql")
 	s, ca := serveTLS(t)

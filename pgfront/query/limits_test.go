@@ -38,9 +38,9 @@ func TestEndless(t *testing.T) {
 	}
 }
 
-// TestMemory fails where an operator keeps more than work_mem and has no files, or where a value grows although
+// TestMemory_Slow fails where an operator keeps more than work_mem and has no files, or where a value grows although
 // the node has no memory left.
-func TestMemory(t *testing.T) {
+func TestMemory_Slow(t *testing.T) {
 	for _, c := range []struct{ sql, code string }{
 		{"select x from generate_series(1, 100000000) x order by x desc", "53200"},
 		{"select distinct x from generate_series(1, 100000000) x", "53200"},
@@ -76,8 +76,8 @@ func TestMemory(t *testing.T) {
 	}
 }
 
-// TestGrowth fails where a short statement builds a value of gigabytes, or one whose text would have them.
-func TestGrowth(t *testing.T) {
+// TestGrowth_Slow fails where a short statement builds a value of gigabytes, or one whose text would have them.
+func TestGrowth_Slow(t *testing.T) {
 	list := func(item string, n int) string { return strings.Repeat(item+", ", n-1) + item }
 	nest := func(before, inner, after string, n int) string {
 		return strings.Repeat(before, n) + inner + strings.Repeat(after, n)

@@ -41,9 +41,9 @@ func TestNodeMemory(t *testing.T) {
 	}
 }
 
-// TestBeyondWorkMem fails where a value, or a table that each row may need, has to fit into work_mem, or is not
+// TestBeyondWorkMem_Slow fails where a value, or a table that each row may need, has to fit into work_mem, or is not
 // refused when the node has no memory left.
-func TestBeyondWorkMem(t *testing.T) {
+func TestBeyondWorkMem_Slow(t *testing.T) {
 	x := tableResolver{tables: []relation.Relation{randomTable("x", 1, rand.New(rand.NewPCG(1, 0)), 2200)}}
 	for _, sql := range []string{
 		"select array_agg(t order by i, t) from x",

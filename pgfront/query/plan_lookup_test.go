@@ -2,9 +2,9 @@ package query
 
 import "testing"
 
-// TestLookup fails where a subquery reads its stream for each of many rows around it, or answers
+// TestLookup_Slow fails where a subquery reads its stream for each of many rows around it, or answers
 // otherwise when it has been hashed, or when that needs more than work_mem.
-func TestLookup(t *testing.T) {
+func TestLookup_Slow(t *testing.T) {
 	const n = 1000
 	for _, c := range []struct {
 		sql, want string

@@ -84,8 +84,8 @@ func spilling(t *testing.T, r relation.Resolver) (env Env, grown *int) {
 	return Env{Resolver: r, Session: newMemSession(), WorkMem: 64 << 10, Temp: temp}, grown
 }
 
-// TestSpilling fails where a query answers otherwise when its rows do not fit into work_mem.
-func TestSpilling(t *testing.T) {
+// TestSpilling_Slow fails where a query answers otherwise when its rows do not fit into work_mem.
+func TestSpilling_Slow(t *testing.T) {
 	r := rand.New(rand.NewPCG(0, 0))
 	resolver := tableResolver{tables: []relation.Relation{
 		randomTable("x", 1, r, 2200), randomTable("y", 2, r, 2500), randomTable("small", 3, r, 50), randomTable("none", 4, r, 0),

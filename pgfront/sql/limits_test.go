@@ -78,7 +78,7 @@ func deep() []shape {
 }
 
 // A text must not kill the process, whatever its size.
-func TestKillersAreRefused(t *testing.T) {
+func TestKillersAreRefused_Slow(t *testing.T) {
 	for _, s := range deep() {
 		_, err := Parse(s.query(100_000))
 		var e *pgerror.Error
@@ -90,7 +90,7 @@ func TestKillersAreRefused(t *testing.T) {
 
 // What the limits let through must fit the stack of every thread, even in a process that starts with stacks as small
 // as musl's. If it cannot enlarge them, it must say so.
-func TestDeepestAllowed(t *testing.T) {
+func TestDeepestAllowed_Slow(t *testing.T) {
 	const inChild = "SQL_TEST_SMALL_STACK"
 	if os.Getenv(inChild) != "" {
 		if err := CheckStack(); err != nil {
@@ -100,7 +100,7 @@ func TestDeepestAllowed(t *testing.T) {
 		return
 	}
 	child := func(limit string) (string, error) {
-		script := fmt.Sprintf("ulimit %s && %s=1 exec %q -test.run '^TestDeepestAllowed$'", limit, inChild, os.Args[0])
+		script := fmt.Sprintf("ulimit %s && %s=1 exec %q -test.run '^TestDeepestAllowed_Slow$'", limit, inChild, os.Args[0])
 		out, err := exec.Command("sh", "-c", script).CombinedOutput()
 		return clip(string(out)), err
 	}

@@ -17,9 +17,9 @@ func TestCounters(t *testing.T) {
 	}
 }
 
-// TestRenumber steps two nodes with the same inputs, and renumbers one of them after each step.
+// TestRenumber_Slow steps two nodes with the same inputs, and renumbers one of them after each step.
 // If they ever sent different messages, the search would follow a replica that can't exist.
-func TestRenumber(t *testing.T) {
+func TestRenumber_Slow(t *testing.T) {
 	s := own("renumber", Bounds{Lags: Free, Crashes: 1}, force(2, 1), force()).with(Dead).after(ServedClaim{[]int{1, 2}, [][]int{{1}}})
 	x, err := newExplorer(s)
 	if err != nil {

@@ -7,9 +7,9 @@ import (
 	"github.com/walle-log/walle/tools/longtest"
 )
 
-// TestSmall exhausts the small scopes. If it fails, it prints the actions that make the
+// TestSmall_Slow exhausts the small scopes. If it fails, it prints the actions that make the
 // protocol break a guarantee.
-func TestSmall(t *testing.T) {
+func TestSmall_Slow(t *testing.T) {
 	for i, s := range Small() {
 		t.Run(s.Name, func(t *testing.T) {
 			if i >= 2 {

@@ -23,8 +23,8 @@ func (c *counted) Write(p []byte) (int, error) {
 	return c.Conn.Write(p)
 }
 
-// TestGathered: all records of a message must go out in one write, and arrive as they were sent.
-func TestGathered(t *testing.T) {
+// TestGathered_Slow: all records of a message must go out in one write, and arrive as they were sent.
+func TestGathered_Slow(t *testing.T) {
 	ca := certstest.New(t)
 	ca.Add(certs.Node, "n1")
 	config := ca.Open("n1").Current().NodeConfig()

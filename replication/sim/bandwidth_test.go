@@ -10,8 +10,8 @@ import (
 	"github.com/walle-log/walle/tools/longtest"
 )
 
-// TestSlowSeeds runs worlds with bandwidth. Those of TestSeeds have none.
-func TestSlowSeeds(t *testing.T) {
+// TestSlowSeeds_Slow runs worlds with bandwidth. Those of TestSeeds have none.
+func TestSlowSeeds_Slow(t *testing.T) {
 	t.Parallel()
 	for seed := range longtest.Or[uint64](50, 500) {
 		check(t, Run(Options{Seed: seed, Slow: true, Last: 100}))

@@ -39,8 +39,8 @@ func TestSeeds(t *testing.T) {
 	}
 }
 
-// TestForgottenTerms runs seeds that are aimed at the beginning of a shortened history. Those of TestSeeds are not.
-func TestForgottenTerms(t *testing.T) {
+// TestForgottenTerms_Slow runs seeds that are aimed at the beginning of a shortened history. Those of TestSeeds are not.
+func TestForgottenTerms_Slow(t *testing.T) {
 	t.Parallel()
 	for seed := range longtest.Or[uint64](50, 500) {
 		check(t, Run(Options{Seed: seed, Forget: true, Last: 100}))
@@ -84,9 +84,9 @@ func TestRunsAreReproducible(t *testing.T) {
 	}
 }
 
-// TestCoverage fails if a range of runs never reaches some path of the protocol, or some kind
+// TestCoverage_Slow fails if a range of runs never reaches some path of the protocol, or some kind
 // of fault. The range does not test that path, whatever the checkers say.
-func TestCoverage(t *testing.T) {
+func TestCoverage_Slow(t *testing.T) {
 	var all Coverage
 	for seed := uint64(0); seed < 160; seed++ {
 		r := Run(Options{Seed: seed, Slow: seed >= 150})

@@ -56,7 +56,7 @@ func TestSequencerIsSettledByAnother(t *testing.T) {
 }
 
 // A pipe that is so old that its deadlines arrive too early must be replaced, without failing an append.
-func TestSequencerPipeAges(t *testing.T) {
+func TestSequencerPipeAges_Slow(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
 		req := s.next(0)
 		req.Timeout = 200 * time.Millisecond

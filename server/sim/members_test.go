@@ -101,7 +101,7 @@ func TestAppendsWhileMembersChange(t *testing.T) {
 }
 
 // Appends must not wait long for new members that are lost, whenever that happens: the change is taken back.
-func TestAppendsOutliveNewMembers(t *testing.T) {
+func TestAppendsOutliveNewMembers_Slow(t *testing.T) {
 	for _, loss := range []struct {
 		name string
 		lose func(*host) (undo func())
@@ -136,7 +136,7 @@ func TestAppendsOutliveNewMembers(t *testing.T) {
 }
 
 // A new member may restart. The change must not be taken back for that: it may have copied for hours.
-func TestNewMemberRestarts(t *testing.T) {
+func TestNewMemberRestarts_Slow(t *testing.T) {
 	for after := time.Duration(0); after < 10*roundTrip; after += 2 * roundTrip {
 		synctest.Test(t, func(t *testing.T) {
 			sessions, shut := far(4)

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// TestChecksBite fails where a check would pass over the offence that it is for.
-func TestChecksBite(t *testing.T) {
+// TestChecksBite_Slow fails where a check would pass over the offence that it is for.
+func TestChecksBite_Slow(t *testing.T) {
 	fset := token.NewFileSet()
 	from := withoutEngine{fromSource(t, fset)}
 	all := func(text string) []string {

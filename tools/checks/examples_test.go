@@ -7,8 +7,8 @@ import (
 	"testing"
 )
 
-// TestClientExamples fails where a type, function or method of the client has no example that go test runs.
-func TestClientExamples(t *testing.T) {
+// TestClientExamples_Slow fails where a type, function or method of the client has no example that go test runs.
+func TestClientExamples_Slow(t *testing.T) {
 	runs := make(map[string]bool)
 	var names []string
 	for _, f := range goFiles(t) {

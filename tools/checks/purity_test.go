@@ -87,9 +87,9 @@ func impurities(f goFile) (found []string) {
 	return found
 }
 
-// TestCoreOrder fails where the order of a map can leak into what the core does, or where it keeps
+// TestCoreOrder_Slow fails where the order of a map can leak into what the core does, or where it keeps
 // state between calls outside of its machines.
-func TestCoreOrder(t *testing.T) {
+func TestCoreOrder_Slow(t *testing.T) {
 	for core := range cores {
 		files := coreFiles(t, core)
 		found, err := leaks(withoutEngine{fromSource(t, files[0].fset)}, files)

@@ -13,9 +13,9 @@ import (
 	"github.com/walle-log/walle/tools/rig/network"
 )
 
-// TestSlowOneLink fails if a node can't change names, or does not know them, while the link between
+// TestOneLink_Slow fails if a node can't change names, or does not know them, while the link between
 // two nodes is down and both reach the third.
-func TestSlowOneLink(t *testing.T) {
+func TestOneLink_Slow(t *testing.T) {
 	c := namespaces(t, 3, nil)
 	for _, pair := range [][2]int{{1, 2}, {1, 3}, {2, 3}} {
 		name := fmt.Sprintf("cut_%d_%d", pair[0], pair[1])

@@ -52,8 +52,8 @@ func nemesis(t *testing.T, schedule, flags string) (_ *campaign.Report, printed 
 	return report, out.String()
 }
 
-// TestSlowRun fails if a short run finds a violation, or tests nothing.
-func TestSlowRun(t *testing.T) {
+// TestRun_Slow fails if a short run finds a violation, or tests nothing.
+func TestRun_Slow(t *testing.T) {
 	t.Parallel()
 	report, _ := nemesis(t, "listed", "-workloads writers,shared,retention,names -streams 2 -proxy -faults kill,pause,buffer")
 	for _, what := range []string{"entries acknowledged", "reads", "reads under a lease", "statements of clerks",
@@ -64,15 +64,15 @@ func TestSlowRun(t *testing.T) {
 	}
 }
 
-// TestSlowRollBack fails if a node serves from an old snapshot, or if the documented steps do not replace it.
-func TestSlowRollBack(t *testing.T) {
+// TestRollBack_Slow fails if a node serves from an old snapshot, or if the documented steps do not replace it.
+func TestRollBack_Slow(t *testing.T) {
 	t.Parallel()
 	nemesis(t, "listed", "-workloads feed -rate 10 -faults rollback")
 }
 
-// TestSlowDamage fails if the fault finds no table or blob file to damage, or if the node does not get over that. With
+// TestDamage_Slow fails if the fault finds no table or blob file to damage, or if the node does not get over that. With
 // a small reserve the memtables are small too, so that the stream reaches the files.
-func TestSlowDamage(t *testing.T) {
+func TestDamage_Slow(t *testing.T) {
 	t.Parallel()
 	_, printed := nemesis(t, "listed", "-workloads dormant -faults damage -node-flags=--min-free=16MiB")
 	if !strings.Contains(printed, ".sst") || !strings.Contains(printed, ".blob") {
@@ -80,9 +80,9 @@ func TestSlowDamage(t *testing.T) {
 	}
 }
 
-// TestSlowPlantedFaults fails if a workload or the drill does not notice its planted fault. Most of them have to build
+// TestPlantedFaults_Slow fails if a workload or the drill does not notice its planted fault. Most of them have to build
 // a program, or need root.
-func TestSlowPlantedFaults(t *testing.T) {
+func TestPlantedFaults_Slow(t *testing.T) {
 	const partitions = " -loopback=false -fault-time 6s -lease 1s -pace 10ms"
 	for _, c := range []struct {
 		workloads, schedule, flags string

@@ -9,8 +9,8 @@ import (
 	"github.com/walle-log/walle/sqltests/installed"
 )
 
-// TestTransactions fails if interleaved transactions get an answer that PostgreSQL could not give.
-func TestTransactions(t *testing.T) {
+// TestTransactions_Slow fails if interleaved transactions get an answer that PostgreSQL could not give.
+func TestTransactions_Slow(t *testing.T) {
 	program := os.Getenv("WALLE_PROGRAM")
 	if program == "" {
 		t.Skip("set WALLE_PROGRAM")

@@ -18,15 +18,15 @@ import (
 )
 
 var (
-	firstSeed = flag.Uint64("seed", 1, "the first seed of TestModel")
-	seeds     = flag.Uint64("seeds", 3, "how many seeds TestModel runs")
+	firstSeed = flag.Uint64("seed", 1, "the first seed of TestModel_Slow")
+	seeds     = flag.Uint64("seeds", 3, "how many seeds TestModel_Slow runs")
 )
 
-// TestModel fails if a restore to some time differs from what a model says, after random statements, backups and
+// TestModel_Slow fails if a restore to some time differs from what a model says, after random statements, backups and
 // prunes, of which many are killed.
 //
 //	go test ./cmd/walle/backup -run Model -args -seed 100 -seeds 50
-func TestModel(t *testing.T) {
+func TestModel_Slow(t *testing.T) {
 	for seed := *firstSeed; seed < *firstSeed+*seeds; seed++ {
 		t.Run(fmt.Sprint("seed", seed), func(t *testing.T) {
 			m := &model{t: t, random: rand.New(rand.NewPCG(seed, 0)), source: startNode(t), target: startNode(t),

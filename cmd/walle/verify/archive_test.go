@@ -17,7 +17,7 @@ import (
 )
 
 // Evicted entries must be verified in the archive, and an eviction during the run must not count as a failure.
-func TestArchivedEntries(t *testing.T) {
+func TestArchivedEntries_Slow(t *testing.T) {
 	t.Parallel()
 	must := func(err error) {
 		t.Helper()

@@ -46,7 +46,7 @@ func (s *soon) Err() error {
 
 // A run after an interrupted one must continue where that stopped, include its counts, and
 // report its findings again. A run after a complete one must start from the beginning.
-func TestVerifyResumes(t *testing.T) {
+func TestVerifyResumes_Slow(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "n1")
 	const entries = 19999 // the end of a group
 	withStore(t, dir, func(s *store.Store) {
@@ -108,7 +108,7 @@ func TestVerifyResumes(t *testing.T) {
 }
 
 // Nodes are asked by name, so a name that has passed to another stream during the run must be reported.
-func TestNamePassesToAnotherStream(t *testing.T) {
+func TestNamePassesToAnotherStream_Slow(t *testing.T) {
 	conn, err := pgx.Connect(t.Context(), clienttest.Start(t).URL())
 	if err != nil {
 		t.Fatal(err)

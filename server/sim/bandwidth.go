@@ -27,6 +27,11 @@ func (w *weights) throttle(r *rand.Rand) {
 	w.inOrder, w.loss, w.spikes = true, 0, 0
 }
 
+// outlasts reports whether a renewal can wait in the buffer of a busy link for most of a lease. It waits about 100 ms.
+func (b bandwidth) outlasts(lease time.Duration) bool {
+	return b.link > 0 && lease < 250*time.Millisecond
+}
+
 func timeFor(bytes, rate int) time.Duration {
 	if rate == 0 {
 		return 0

@@ -107,7 +107,7 @@ func (c *client) use(h *host, name string) {
 	c.session, c.name = newSession(h.running()), name
 	for _, step := range []func(){c.create, c.claim, c.insert, func() { c.read(true) }, c.release} {
 		before := len(c.world.history.statements)
-		_, shared := c.sharedStream()
+		d, shared := c.sharedStream()
 		step()
 		// The catalog's log may keep a single change here, so even a healthy node can fall behind by more than that. It
 		// then cannot know the outcome of its change, but must know that of the next try.
@@ -121,6 +121,9 @@ func (c *client) use(h *host, name string) {
 			}
 			if s.verb == read && engine.KindOf(s.err) == engine.KindTrimmed && c.world.archivist != nil && !c.world.weights.unlimited {
 				continue // retention has overtaken a read of the archive
+			}
+			if s.outcome == unknown && shared && c.world.weights.bandwidth.outlasts(d.Lease) {
+				continue // the sequencer seems dead
 			}
 			if s.outcome != done && s.outcome != exists && !sequencer.IsConflict(s.err) && // a unique key may be taken
 				!(shared && (s.verb == claim || s.verb == release)) {

@@ -88,7 +88,7 @@ func Execute(ctx context.Context, cfg Config) (_ *Report, err error) {
 	}
 	r.work(ctx)
 	r.judge(ctx)
-	return r.Report, r.Site.Close(cmp.Or(r.verdict(), ctx.Err()))
+	return r.Report, r.Site.Close(r.verdict(ctx))
 }
 
 func (r *Run) prepare(ctx context.Context) error {
@@ -197,9 +197,12 @@ func (r *Run) judge(ctx context.Context) {
 }
 
 // verdict prints the summary, and returns an error unless the run has passed.
-func (r *Run) verdict() error {
+func (r *Run) verdict(ctx context.Context) error {
 	found := r.Violations()
 	r.Say("%s\n\n%s", r.countsLine(), r.timesTable())
+	if len(found) == 0 && ctx.Err() != nil {
+		return fmt.Errorf("the run was stopped before its last checks: %w", ctx.Err())
+	}
 	for _, symptom := range r.symptoms {
 		if !strings.Contains(strings.Join(found, "\n"), symptom) {
 			return fmt.Errorf("a planted fault went unnoticed: no violation says %q", symptom)

@@ -3,23 +3,28 @@
 package postgres
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"os"
+	"os/signal"
+	"slices"
 	"strconv"
+	"syscall"
 	"time"
 
+	"github.com/jackc/pgx/v5"
 	"github.com/spf13/cobra"
 
 	walle "github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/postgres/instance"
+	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
 	"github.com/walle-log/walle/cmd/walle/postgres/supervisor"
 )
-
-const maxStreamName = 63 - len("_backups")
 
 // Command returns the command walle postgres.
 func Command() *cobra.Command {
@@ -36,13 +41,17 @@ each machine. The first server creates the database, or adopts the one in
 
 A commit is acknowledged when a majority of the stream's replicas have its WAL.
 If the primary fails, a standby takes over with every acknowledged commit. Base
-backups go into the stream STREAM_backups, and reports into STREAM_servers.`,
+backups go into the stream STREAM_backups, and reports into STREAM_servers.
+SIGHUP makes PostgreSQL reload its configuration.`,
 		Example: `  walle postgres --data pg1 --port 5441 --password-file password shop
   walle postgres list shop
   walle postgres switch shop`,
 		Args: oneStream,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			cfg.Stream = args[0]
+			reloads := make(chan os.Signal, 1)
+			signal.Notify(reloads, syscall.SIGHUP)
+			defer signal.Stop(reloads)
+			cfg.Stream, cfg.Admin, cfg.Reloads = args[0], newAdmin(cluster, args[0]), reloads
 			if err := complete(&cfg, local.Port); err != nil {
 				return err
 			}
@@ -62,7 +71,7 @@ backups go into the stream STREAM_backups, and reports into STREAM_servers.`,
 					return fmt.Errorf("--http: %w", err)
 				}
 			}
-			return supervisor.Run(cmd.Context(), c, in, cfg)
+			return offerChoices(cmd, cfg.Stream, supervisor.Run(cmd.Context(), c, in, cfg))
 		},
 	}
 	f := cmd.Flags()
@@ -72,21 +81,38 @@ backups go into the stream STREAM_backups, and reports into STREAM_servers.`,
 	f.StringVar(&local.RewindOptions, "rewind-options", "", "libpq `options` for connecting to the primary, such as sslmode=verify-full")
 	f.StringVar(&cfg.Name, "name", "", "this server's unique `name` (default: HOSTNAME:PORT)")
 	f.StringVar(&cfg.Host, "advertise", "", "the `host` at which other servers reach this one (default: from listen_addresses)")
-	f.StringVar(&checks, "http", "", "the `address` for health checks, such as :8008")
+	f.StringVar(&checks, "http", "", "the `address` for health checks and metrics, such as :8008")
+	f.IntVar(&cfg.Priority, "priority", 1, "the standby with the greatest `number` takes over; one with 0 never does")
+	f.BoolVar(&cfg.ShowUnconfirmed, "show-unconfirmed", false, "while WALLE is away, answer reads even with commits that a failover may undo")
 	f.DurationVar(&cfg.Lease, "lease", 5*time.Second, "how long the standbys wait for a silent primary")
 	f.Var((*period)(&cfg.BackupEvery), "backup-every", "the time between base backups")
 	f.Var((*period)(&cfg.Keep), "keep", "how far back a restore can go; older backups and WAL are trimmed")
 	f.Var((*period)(&cfg.KeepArchived), "keep-archived", "the same if the streams use the archive; 0 trims nothing")
 	f.BoolVar(&cfg.EmptyUnlogged, "empty-unlogged", false, "accept that every start empties unlogged tables")
 	cluster.Register(f)
-	cmd.AddCommand(listCommand(), switchCommand(), restoreCommand(), guardCommand())
+	cmd.AddCommand(listCommand(), switchCommand(), restartCommand(), pauseCommand(), resumeCommand(),
+		backupCommand(), backupsCommand(), restoreCommand(), resolveCommand(), guardCommand())
 	return cmd
+}
+
+// PreferStream removes a subcommand from root if args start a supervisor for a stream of the same name. Release 0.4 had
+// only three subcommands, so such streams exist.
+func PreferStream(root *cobra.Command, args []string) {
+	found, _, err := root.Find(args)
+	if err != nil || !found.HasParent() || found.Parent().Name() != "postgres" || slices.Contains([]string{"list", "switch", "restore"}, found.Name()) {
+		return
+	}
+	flags := Command().Flags()
+	flags.SetOutput(io.Discard)
+	if flags.Parse(args) == nil && flags.NArg() == 2 && flags.Changed("data") {
+		found.Parent().RemoveCommand(found)
+	}
 }
 
 func oneStream(cmd *cobra.Command, args []string) error {
 	switch {
 	case len(args) == 2 && cmd.HasSubCommands():
-		return fmt.Errorf("unknown command %q for %q: it has list, switch and restore", args[0], cmd.CommandPath())
+		return fmt.Errorf("unknown command %q for %q: see its --help", args[0], cmd.CommandPath())
 	case len(args) != 1:
 		return fmt.Errorf("name one stream, as in: %s shop", cmd.CommandPath())
 	}
@@ -96,14 +122,16 @@ func oneStream(cmd *cobra.Command, args []string) error {
 // complete checks the flags, and fills in the name.
 func complete(cfg *supervisor.Config, port int) error {
 	switch {
-	case len(cfg.Stream) > maxStreamName:
-		return fmt.Errorf("the stream's name must have at most %d bytes", maxStreamName)
+	case len(cfg.Stream) > ledger.MaxName:
+		return fmt.Errorf("the stream's name must have at most %d bytes", ledger.MaxName)
 	case port < 2 || port > 65535:
 		return errors.New("--port must be between 2 and 65535")
 	case cfg.Lease < 500*time.Millisecond || cfg.Lease > time.Hour:
 		return errors.New("--lease must be between 500ms and 1h")
 	case cfg.BackupEvery < time.Second:
 		return errors.New("--backup-every must be at least 1s")
+	case cfg.Priority < 0:
+		return errors.New("--priority must not be negative")
 	case cfg.Name != "":
 		return nil
 	}
@@ -122,6 +150,12 @@ func newClient(cmd *cobra.Command, cluster client.Flags) (*walle.Client, error) 
 	return c, nil
 }
 
+func newAdmin(cluster client.Flags, stream string) ledger.Admin {
+	return ledger.Admin{Name: stream, Session: func(ctx context.Context, work func(*pgx.Conn) error) error {
+		return cluster.Session(ctx, nil, work)
+	}}
+}
+
 const guardName = "internal-guard"
 
 func guardCommand() *cobra.Command {
@@ -134,6 +168,7 @@ func guardCommand() *cobra.Command {
 			if err != nil || pid < 2 {
 				return fmt.Errorf("%q is not the process of a server", args[0])
 			}
+			signal.Ignore(syscall.SIGHUP) // a reload may be sent to all processes of the service
 			return instance.Guard(pid, cmd.InOrStdin(), cmd.ErrOrStderr())
 		},
 	}

@@ -25,7 +25,7 @@ func (f *instanceFlags) register(cmd *cobra.Command) {
 	f.Port = 5432
 	set := cmd.Flags()
 	set.StringVar(&f.Data, "data", "", "PostgreSQL's data `directory` (required)")
-	set.StringVar(&f.bin, "bin", "", "the `directory` of PostgreSQL's programs (default: from PATH, or the newest installed)")
+	set.StringVar(&f.bin, "bin", "", "the `directory` of PostgreSQL's programs (default: those of the database's version)")
 	set.StringVar(&f.Superuser, "superuser", "", "PostgreSQL's superuser `role` (default: this user's name)")
 	set.StringArrayVarP(&f.Settings, "set", "c", nil, "a setting of PostgreSQL, as `name=value`; may be repeated")
 }
@@ -50,7 +50,7 @@ func (f *instanceFlags) open(cmd *cobra.Command) (*instance.Instance, error) {
 		return nil, err
 	}
 	f.Guard, f.Output = []string{self, "postgres", guardName}, cmd.ErrOrStderr()
-	if f.Programs, err = instance.FindPrograms(cmd.Context(), f.bin); err != nil {
+	if f.Programs, err = instance.FindPrograms(cmd.Context(), f.bin, f.Data); err != nil {
 		return nil, err
 	}
 	return instance.Open(f.Config)

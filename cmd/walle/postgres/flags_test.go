@@ -1,8 +1,11 @@
 package postgres
 
 import (
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 )
@@ -46,6 +49,21 @@ func TestChooseSuccessor(t *testing.T) {
 	} {
 		if _, got, err := chooseSuccessor(c.servers, c.to); (err != nil) != (c.want == "") || err == nil && got.Name != c.want {
 			t.Errorf("%+v: got %q, %v", c, got.Name, err)
+		}
+	}
+}
+
+// A supervisor must still start for a stream whose name has become that of a subcommand.
+func TestPreferStream(t *testing.T) {
+	for line, want := range map[string]string{
+		"postgres --data d backup": "postgres", "postgres resume --data d": "postgres", "postgres backup backup": "backup",
+		"postgres backup --help": "backup", "postgres resolve --data d shop": "resolve", "postgres restore --data d": "restore",
+	} {
+		root := &cobra.Command{Use: "walle"}
+		root.AddCommand(Command())
+		PreferStream(root, strings.Fields(line))
+		if got, _, _ := root.Find(strings.Fields(line)); got.Name() != want {
+			t.Errorf("%s: runs %s", line, got.Name())
 		}
 	}
 }

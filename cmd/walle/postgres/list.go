@@ -2,66 +2,50 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"time"
 
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 )
 
 func listCommand() *cobra.Command {
-	var cluster client.Flags
-	cmd := &cobra.Command{
+	return remote(&cobra.Command{
 		Use:   "list [flags] STREAM",
-		Short: "Show each server's role, timeline and lag",
-		Args:  oneStream,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := newClient(cmd, cluster)
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			servers, err := listServers(cmd.Context(), roster.New(c, args[0]))
-			if err != nil {
-				return err
-			}
-			var rows []serverRow
-			for _, s := range servers {
-				rows = append(rows, serverRow(s))
-				for _, warning := range s.Warnings {
-					output.Warner(cmd)(output.Escape(s.Name + ": " + warning))
-				}
-			}
-			return output.Rows(output.New(cmd), rows)
-		},
-	}
-	output.Register(cmd.Flags())
-	cluster.Register(cmd.Flags())
-	return cmd
+		Short: "Show each server's role and lag, and whether it could take over",
+	}, list)
 }
 
-func listServers(ctx context.Context, r roster.Roster) ([]roster.Server, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, 10*time.Second, errors.New("the cluster does not answer"))
-	defer cancel()
-	servers, err := r.Servers(ctx)
+func list(ctx context.Context, d database) error {
+	servers, err := d.servers(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("list the database's servers: %w", err)
+		return err
 	}
-	if len(servers) == 0 {
-		return nil, errors.New("no server has reported in the last hour")
+	// A role for monitoring may be able to read only the reports.
+	if state, _ := d.state(ctx); state.Pinned != "" {
+		d.warn(fmt.Sprintf("failovers are paused, so only %s can be the primary: end that with walle postgres resume", state.Pinned))
 	}
-	return servers, nil
+	reference, ok := roster.PrimaryOf(servers)
+	if !ok {
+		reference = servers[0]
+	}
+	var rows []serverRow
+	for _, s := range servers {
+		for _, warning := range s.Warnings {
+			d.warn(s.Name + ": " + warning)
+		}
+		d.warnOfDifferences(s, reference)
+		rows = append(rows, serverRow(s))
+	}
+	return output.Rows(d.out, rows)
 }
 
 type serverRow roster.Server
 
 func (serverRow) Columns() []output.Column {
 	return []output.Column{output.Left("NAME"), output.Left("ADDRESS"), output.Left("ROLE"),
-		output.Right("TIMELINE"), output.Right("POSITION"), output.Right("LAG")}
+		output.Right("TIMELINE"), output.Right("POSITION"), output.Right("LAG"), output.Right("PRIORITY"), output.Left("READY")}
 }
 
 func (s serverRow) Cells() []output.Cell {
@@ -72,5 +56,18 @@ func (s serverRow) Cells() []output.Cell {
 	if s.Role == roster.Standby {
 		style, lag = output.Plain, output.Text(output.Bytes(s.Lag))
 	}
-	return []output.Cell{output.Text(s.Name), output.Text(s.Address), style.Cell(string(s.Role)), timeline, position, lag}
+	return []output.Cell{output.Text(s.Name), output.Text(s.Address), style.Cell(string(s.Role)), timeline, position, lag,
+		output.Text(fmt.Sprint(s.Priority)), s.readiness()}
+}
+
+func (s serverRow) readiness() output.Cell {
+	switch {
+	case s.Role == roster.Primary || s.Revision == 0:
+		return output.Unknown
+	case s.Ready:
+		return output.Text("yes")
+	case s.Obstacle != "":
+		return output.Yellow.Cell("no: " + output.Escape(string(s.Obstacle)))
+	}
+	return output.Yellow.Cell("no")
 }

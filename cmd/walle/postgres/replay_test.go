@@ -3,22 +3,19 @@
 package postgres_test
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"strconv"
-	"strings"
 	"syscall"
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
-	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
 // forked returns a former primary with an abandoned commit, and a primary that has recycled the segment of the fork.
 func (d database) forked() (former, primary *machine) {
-	former = d.machine("a").start().is("/primary")
+	former = d.filled("a").start().is("/primary")
 	former.sql(create, "CHECKPOINT")
 	former.crashAhead(2)
 	primary = d.machine("b").start().is("/primary")
@@ -31,81 +28,55 @@ func (d database) forked() (former, primary *machine) {
 	return former, primary
 }
 
-// A rewound server must not replay its abandoned WAL, although pg_rewind leaves that as the only copy of its segment.
-func TestRewindAfterRecycling(t *testing.T) {
-	longtest.Only(t)
-	a, _ := newDatabase(t).forked()
-	a.start().shows(values, "1,3")
-	a.hasAside(0)
-}
-
-// A server that rejects the stream's WAL must be cloned again, but only once for each base backup. Here it has replayed
-// its abandoned WAL, after a pg_rewind by hand.
-func TestRejectedWAL(t *testing.T) {
-	longtest.Only(t)
+// A rewound server must not replay its abandoned WAL, although pg_rewind leaves that as the only copy of its segment. After
+// a pg_rewind by hand it does, and then rejects the stream's WAL. It must be cloned again, but only once for each base backup.
+func TestSlowRejectedWAL(t *testing.T) {
 	d := newDatabase(t)
 	a, b := d.forked()
-	d.must(os.Remove(filepath.Join(a.data, "standby.signal")))
-	_, err := rig.Run(d.ctx, "postgres", "--single", "-D", a.data, "-c", "wal_keep_size=1GB", "template1")
-	d.must(err)
-	_, err = rig.Run(d.ctx, "pg_rewind", "--target-pgdata", a.data, "--source-server", pgrig.URL(b.addr))
-	d.must(err)
-	_, err = rig.Run(d.ctx, "/bin/cp", "-a", a.data, a.data+".broken")
-	d.must(err)
+	broken := a.data + ".broken"
+	d.run("/bin/cp", "-a", a.data, broken)
 	a.start().shows(values, "1,3")
+	a.hasAside(0)
+
+	d.must(os.Remove(filepath.Join(broken, "standby.signal")))
+	d.run("postgres", "--single", "-D", broken, "-c", "wal_keep_size=1GB", "template1")
+	d.run("pg_rewind", "--no-sync", "--target-pgdata", broken, "--source-server", pgrig.URL(b.addr))
+	startBroken := func() *machine {
+		a.stop()
+		d.must(os.RemoveAll(a.data))
+		d.run("/bin/cp", "-a", broken, a.data)
+		return a.start()
+	}
+	startBroken()
 	a.awaitLog("rejects the stream's WAL")
+	a.shows(values, "1,3")
 	a.hasAside(1)
 
-	a.stop()
-	d.must(os.RemoveAll(a.data))
-	d.must(os.Rename(a.data+".broken", a.data))
-	a.start().listed(roster.Stalled)
+	startBroken().listed(roster.Stalled)
 	a.awaitLog("after the next base backup")
 	a.hasAside(1)
-	b.stop()
-	b.start("--backup-every=5s").is("/primary")
+	d.does("backup")
 	a.shows(values, "1,3")
 	a.hasAside(2)
 }
 
-// A standby whose replay stands still must not pass for a healthy one, and must keep its directory.
-func TestPausedReplay(t *testing.T) {
-	longtest.Only(t)
-	d := newDatabase(t)
-	a := d.machine("a").start().is("/primary")
-	b := d.machine("b").start().is("/replica")
-	b.sql("SELECT pg_wal_replay_pause()")
-	a.sql(create)
-	b.listed(roster.Stalled)
-	out, _ := d.walle("switch", "--to", b.name)
-	d.must(expect(strings.Contains(out, "it is stalled"), out))
-	b.sql("SELECT pg_wal_replay_resume()")
-	b.is("/replica").shows(values, "1")
-	b.hasAside(0)
-}
-
 // A primary's WAL may end inside a record, at the end of a segment. Neither it nor a standby may wait for the next
-// segment, which an idle successor never reaches.
-func TestHalfRecord(t *testing.T) {
-	longtest.Only(t)
+// segment, which an idle successor never reaches. The higher priority must win, although the other has waited longer.
+func TestSlowHalfRecord(t *testing.T) {
 	d := newDatabase(t)
-	a := d.machine("a").start().is("/primary")
-	a.sql(create)
-	b, c := d.machine("b").start().is("/replica"), d.machine("c").start().is("/replica")
+	a := d.primary()
+	b, c := d.standby("b"), d.standby("c", "--priority=2")
 	// The record's last page is flushed only with a commit or another record, which the background writer could add.
 	writer, err := strconv.Atoi(a.sql("SELECT pid FROM pg_stat_activity WHERE backend_type = 'background writer'"))
 	d.must(err)
 	pgrig.Family{writer}.Signal(syscall.SIGSTOP)
 	end := a.sql("SELECT pg_switch_wal()", // the message is a little longer than what a segment holds
-		"BEGIN; SELECT pg_logical_emit_message(false, '', repeat('x', 2048 * (8192 - 24) + 1000))")
+		"BEGIN; SELECT pg_logical_emit_message(false, '', repeat('x', 128 * (8192 - 24) + 1000))")
 	for _, standby := range []*machine{b, c} {
 		standby.shows("SELECT pg_last_wal_receive_lsn() + 8192 > '"+end+"'", "t")
 	}
 	a.crash()
-	b.await(func(ctx context.Context) error {
-		_, err := query(ctx, pgrig.URL(b.addr, c.addr), "CREATE TABLE IF NOT EXISTS later ()")
-		return err
-	})
+	c.is("/primary").sql("CREATE TABLE later ()")
 	for _, m := range []*machine{a.start(), b, c} {
 		m.shows("SELECT count(*) FROM later", "0")
 		m.hasAside(0)

@@ -2,12 +2,14 @@ package postgres
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	walle "github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
 	"github.com/walle-log/walle/cmd/walle/postgres/supervisor"
 )
@@ -41,8 +43,13 @@ a new stream.`,
 				return err
 			}
 			defer c.Close()
-			if err := supervisor.Restore(cmd.Context(), in, ledger.New(c, args[0], walle.Position{}), t); err != nil {
+			supplied, err := supervisor.Restore(cmd.Context(), in, ledger.New(c, args[0], walle.Position{}), t)
+			if err != nil {
 				return err
+			}
+			if len(supplied) > 0 {
+				output.Warner(cmd)("the backup lacks " + strings.Join(supplied, ", ") +
+					": the copy has defaults instead, and admits only local users under their own names")
 			}
 			_, err = fmt.Fprintf(cmd.OutOrStdout(), "Restored the database into %s.\n", in.Data)
 			return err

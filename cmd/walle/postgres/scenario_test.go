@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
-	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
@@ -22,9 +21,9 @@ const (
 
 // A standby must take over with the commits that were made while it was down, whatever ALTER SYSTEM says. The former
 // primary must be rewound with its own configuration, and a switch must bring it back.
-func TestFailover(t *testing.T) {
+func TestSlowFailover(t *testing.T) {
 	d := newDatabase(t)
-	a := d.machine("a").start().is("/primary")
+	a := d.filled("a").start().is("/primary")
 	b := d.machine("b").start().is("/replica")
 	b.stop()
 	a.sql(create, "ALTER SYSTEM SET work_mem = '7MB'", "ALTER SYSTEM SET synchronous_standby_names = ''",
@@ -44,8 +43,7 @@ func TestFailover(t *testing.T) {
 
 	a.listed(roster.Standby)
 	b.listed(roster.Primary)
-	_, err := d.walle("switch", "--to", a.name)
-	d.must(err)
+	d.does("switch", "--to", a.name)
 	a.sql("INSERT INTO t VALUES (4)")
 	b.shows(values, "1,3,4")
 	d.must(expect(!strings.Contains(b.log(), "next=rewind"), "a switch has needed a rewind"))
@@ -53,13 +51,13 @@ func TestFailover(t *testing.T) {
 
 // What a restarted primary shows must survive the loss of its disk, and a restore must stop at its time. A directory
 // that does not fit the stream must be refused.
-func TestOneServer(t *testing.T) {
+func TestSlowOneServer(t *testing.T) {
 	d := newDatabase(t)
+	d.changesLimits = true // initdb chooses them
 	a := d.machine("a").start().is("/primary")
 	then := a.sql(create, "SELECT clock_timestamp()")
-	_, err := rig.Run(d.ctx, "/bin/mkdir", a.data+".space")
-	d.must(err)
-	_, err = query(d.ctx, pgrig.URL(a.addr), "CREATE TABLESPACE s LOCATION '"+a.data+".space'")
+	d.run("/bin/mkdir", a.data+".space")
+	_, err := query(d.ctx, pgrig.URL(a.addr), "CREATE TABLESPACE s LOCATION '"+a.data+".space'")
 	d.must(expect(err != nil && strings.Contains(err.Error(), "pg_tblspc"), "a restore could overwrite a tablespace"))
 	a.sql("CREATE UNLOGGED TABLE cache ()")
 	a.crashAhead(2)
@@ -70,10 +68,8 @@ func TestOneServer(t *testing.T) {
 	b.shows(values, "1,2")
 
 	past := d.machine("past")
-	out, _ := d.walle("restore", "--data", past.data, "--until", "2001-01-01T00:00:00Z")
-	d.must(expect(strings.Contains(out, "the earliest time"), out))
-	_, err = d.walle("restore", "--data", past.data, "--superuser", "postgres", "--until", then)
-	d.must(err)
+	d.declines("the earliest time", "restore", "--data", past.data, "--until", "2001-01-01T00:00:00Z")
+	d.does("restore", "--data", past.data, "--until", then)
 	past.start().refuses("does not match the stream's")
 	past.stream += "past"
 	past.start().is("/primary").shows(values, "1")
@@ -84,7 +80,7 @@ func TestOneServer(t *testing.T) {
 }
 
 // Streams and directories that hold something else must be refused.
-func TestBadInput(t *testing.T) {
+func TestSlowBadInput(t *testing.T) {
 	d := newDatabase(t)
 	a := d.machine("a")
 	for _, stream := range []string{"$s", "$s_backups", "$s_servers"} {
@@ -93,45 +89,24 @@ func TestBadInput(t *testing.T) {
 		d.admin("DROP STREAM " + stream)
 	}
 	a.start("-c", "Synchronous-Commit=off").refuses("has to set synchronous_commit itself")
-	_, err := rig.Run(d.ctx, "/bin/mkdir", "-p", filepath.Join(a.data, "photos"))
-	d.must(err)
+	d.run("/bin/mkdir", "-p", filepath.Join(a.data, "photos"))
 	a.start().refuses("neither empty nor a data directory")
 	d.must(rig.WriteFile(filepath.Join(a.data, "PG_VERSION"), []byte("12\n")))
 	a.start().refuses("it needs PostgreSQL 12")
 }
 
-// The loss of any one node must not depose the primary.
-func TestNodeLoss(t *testing.T) {
-	longtest.Only(t)
-	d := onlyDatabase(t)
-	a := d.machine("a").start("--lease=5s").is("/primary")
-	started := a.sql(create, "SELECT pg_postmaster_start_time()")
-	for _, lose := range []func(string) error{cluster.Kill, cluster.Freeze} {
-		for _, node := range cluster.Nodes() {
-			d.must(lose(node))
-			a.sql("INSERT INTO t VALUES (2)")
-			d.must(cluster.Kill(node))
-			d.must(cluster.Restart(node))
-		}
-	}
-	a.shows("SELECT pg_postmaster_start_time()", started)
-}
-
 // A directory that cannot be rewound, or whose WAL has been trimmed, must be moved aside and cloned.
-func TestClonedAgain(t *testing.T) {
-	longtest.Only(t)
+func TestSlowClonedAgain(t *testing.T) {
 	d := newDatabase(t)
-	a := d.machine("a").start().is("/primary")
-	a.sql(create)
+	a := d.primary()
 	a.crashAhead(2)
-	b := d.machine("b").start().is("/primary")
+	b := d.machine("b").start("--keep=0").listed(roster.Primary)
 	a.start("--rewind-options", "user=unknown").shows(values, "1")
 	a.hasAside(1)
 
 	a.stop()
 	b.sql("SELECT pg_switch_wal()", "INSERT INTO t VALUES (3)")
-	b.stop()
-	b.start("--backup-every=3s", "--keep=0").awaitLog("took a base backup")
+	d.does("backup")
 	b.stop()
 	a.start().is("/primary").shows(values, "1,3")
 	a.hasAside(2)
@@ -146,11 +121,10 @@ func TestClonedAgain(t *testing.T) {
 
 // A primary must end if its supervisor is frozen, and be replaced if it is frozen itself. A standby that is promoted by
 // hand must return to the stream.
-func TestFrozen(t *testing.T) {
-	longtest.Only(t)
+func TestSlowFrozen(t *testing.T) {
 	d := newDatabase(t)
-	a := d.machine("a").start("--lease=4s").is("/primary")
-	b := d.machine("b").start("--lease=4s").is("/replica")
+	a := d.filled("a").start("--lease=12s").is("/primary")
+	b := d.machine("b").start("--lease=12s").is("/replica")
 	a.sql(create)
 	d.must(a.Freeze())
 	b.is("/primary")
@@ -161,7 +135,7 @@ func TestFrozen(t *testing.T) {
 	d.must(a.Signal(syscall.SIGCONT))
 	a.is("/replica")
 
-	pgrig.FamilyOf(b.PID()).Server()[:1].Signal(syscall.SIGSTOP)
+	b.postmaster().Signal(syscall.SIGSTOP)
 	a.is("/primary")
 	b.is("/replica").sql("SELECT pg_promote(false)")
 	b.awaitLog("promoted by hand")
@@ -169,67 +143,64 @@ func TestFrozen(t *testing.T) {
 	b.shows(values, "1,2")
 }
 
-// A server that dies right after its promotion must not share a timeline with its successor, and must rejoin.
-func TestDeathInPromotion(t *testing.T) {
-	longtest.Only(t)
+// A server that dies right after its promotion must not share a timeline with its successor, and must rejoin. In the
+// first promotion, it has neither a primary to rewind from nor a backup to clone.
+func TestSlowDeathInPromotion(t *testing.T) {
 	d := newDatabase(t)
-	a := d.machine("a").start().is("/primary")
-	a.sql(create)
-	b := d.machine("b").start("-c", "recovery_end_command=echo promoted >&2; sleep 100").is("/replica")
+	const hang = "recovery_end_command=echo promoted >&2; sleep 100"
+	a := d.filled("a").start("-c", hang)
+	a.awaitLog("promoted\n")
+	a.crash()
+	a.start().is("/primary").sql(create)
+	b := d.machine("b").start("-c", hang).is("/replica")
 	c := d.machine("c").start().is("/replica")
 	c.stop()
 	a.stop()
 	b.awaitLog("promoted\n")
 	b.crash()
 	a.start().is("/primary").sql("INSERT INTO t VALUES (2)")
-	a.shows("SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)", "00000004")
+	a.shows("SELECT left(pg_walfile_name(pg_current_wal_lsn()), 8)", "00000005")
 	b.start().shows(values, "1,2")
 	c.start().shows(values, "1,2")
 	b.hasAside(0)
 }
 
 // A change of max_connections must keep no server from starting, and must take effect in both directions.
-func TestLimits(t *testing.T) {
-	longtest.Only(t)
+func TestSlowLimits(t *testing.T) {
 	d := newDatabase(t)
-	a := d.machine("a").start().is("/primary")
+	d.changesLimits = true
+	a := d.filled("a").start().listed(roster.Primary)
 	restartWith := func(limit string) {
 		a.sql("ALTER SYSTEM SET max_connections = " + limit)
-		a.stop()
-		a.start().is("/primary").shows("SHOW max_connections", limit)
+		d.does("restart")
+		a.shows("SHOW max_connections", limit)
 	}
-	restartWith("120")
-	restartWith("30")
+	restartWith("40")
+	restartWith("15")
 	a.sql(create)
 	d.machine("b").start().shows(values, "1")
-	_, err := d.walle("restore", "--data", d.machine("c").data, "--superuser", "postgres")
-	d.must(err)
+	d.does("restore", "--data", d.machine("c").data)
 }
 
 // An existing database must be adopted only when it is stopped and loses nothing, and never into another's stream.
-func TestAdoption(t *testing.T) {
-	longtest.Only(t)
+func TestSlowAdoption(t *testing.T) {
 	d := newDatabase(t)
-	a, other := d.machine("a"), d.machine("other")
-	run := func(program string, args ...string) {
-		_, err := rig.Run(d.ctx, program, args...)
-		d.must(err)
-	}
-	run("initdb", "--no-sync", "-U", "postgres", "--wal-segsize=1", a.data)
-	run("initdb", "--no-sync", "-U", "postgres", other.data)
-	host, port, _ := strings.Cut(a.addr, ":")
-	run("pg_ctl", "start", "-D", a.data, "-l", a.data+".own", "-o", "-k '' -h "+host+" -p "+port)
-	func() {
-		defer run("pg_ctl", "stop", "-D", a.data)
-		a.sql(create, "CREATE UNLOGGED TABLE cache ()")
-		a.start().refuses("postmaster.pid")
-	}()
+	a, other := d.filled("a"), d.machine("other")
+	d.run("initdb", "--no-sync", "--wal-segsize=1", other.data)
+	stop := a.plain()
+	a.sql(create, "CREATE UNLOGGED TABLE cache ()", "SELECT pg_create_physical_replication_slot('former_standby', true)")
+	a.start().refuses("postmaster.pid")
+	stop()
+	a.start("--priority=0").refuses("needs a --priority above 0")
 	a.start().refuses("unlogged tables")
 	a.start("-c", "wal_level=minimal").refuses("wal_level")
 	a.start("--empty-unlogged", "--superuser=unknown").refuses("check --superuser")
 	a.start().is("/primary")
 	other.start().refuses("belongs to another database")
-	d.machine("b").start().shows(values, "1")
+	const hint = "SELECT pg_drop_replication_slot('former_standby')"
+	a.lists(hint)
+	a.sql(hint)
+	a.exports("warnings.* 1") // of the unlogged table
 
 	name := a.sql("SHOW synchronous_standby_names")
 	_, _ = rig.Run(d.ctx, "pg_receivewal", "--no-loop", "-D", other.data, "-d", pgrig.URL(a.addr)+"&application_name="+name)

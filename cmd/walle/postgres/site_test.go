@@ -4,38 +4,34 @@ package postgres_test
 
 import (
 	"context"
-	"encoding/json"
+	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"github.com/walle-log/walle/client/clienttest"
-	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 	"github.com/walle-log/walle/internal/launch"
-	"github.com/walle-log/walle/internal/port"
 	"github.com/walle-log/walle/sqltests/installed"
 	"github.com/walle-log/walle/tools/longtest"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
-const patience = 2 * time.Minute
+const patience = 3 * time.Minute
 
-// The tests share a cluster and a directory.
+// The scenarios share a node, a directory, and the result of one initdb.
 var (
-	cluster *clienttest.Cluster
-	rig     *pgrig.Rig
-	open    func() error
+	shared *launch.Cluster
+	rig    *pgrig.Rig
+	open   func() error
 )
 
 func TestMain(m *testing.M) {
@@ -45,44 +41,119 @@ func TestMain(m *testing.M) {
 		panic(err)
 	}
 	defer os.RemoveAll(dir)
-	open = sync.OnceValue(func() (err error) {
-		if cluster, err = clienttest.New(dir); err != nil {
-			return err
+	open = sync.OnceValue(func() error { return openSite(dir) })
+	m.Run()
+	if shared != nil {
+		_ = shared.Close()
+	}
+}
+
+func openSite(dir string) error {
+	program, err := exec.LookPath(os.Getenv("WALLE_PROGRAM"))
+	if err != nil {
+		program = filepath.Join(dir, "walle")
+		if out, err := exec.Command("go", "build", "-ldflags=-s -w", "-o", program, "..").CombinedOutput(); err != nil {
+			return fmt.Errorf("build walle: %w\n%s", err, out)
 		}
-		program, err := exec.LookPath(os.Getenv("WALLE_PROGRAM"))
-		if err != nil {
-			program = filepath.Join(dir, "walle") // clienttest has built it
+	}
+	if rig, err = pgrig.Open(dir, program); err != nil {
+		return err
+	}
+	if shared, err = startCluster(dir, 1); err != nil {
+		return err
+	}
+	// Small segments, one database less and cheap logins save half of the processor time.
+	_, err = rig.Run(context.Background(), "/bin/sh", "-ec", `
+		initdb --no-sync --username=postgres --auth=md5 --pwfile=password --wal-segsize=1 --data-checksums template
+		printf '%s\n' "password_encryption = md5" "max_connections = 20" "min_wal_size = 2MB" "jit = off" > template/postgresql.conf
+		printf '%s\n' 'ALTER DATABASE template0 IS_TEMPLATE false' 'DROP DATABASE template0' | postgres --single -F -D template template1`)
+	return err
+}
+
+func startCluster(dir string, count int) (*launch.Cluster, error) {
+	c := &launch.Cluster{Program: rig.Walle, Dir: dir}
+	nodes, err := c.Add(count)
+	for _, n := range nodes {
+		n.Flags = append(launch.FoundFlags(nodes), "--min-free=64MiB")
+		err = errors.Join(err, n.Start())
+	}
+	for _, n := range nodes {
+		if err == nil {
+			err = awaitNode(n)
 		}
-		rig, err = pgrig.Open(dir, program)
+	}
+	return c, err
+}
+
+func awaitNode(n *launch.Node) error {
+	ctx, cancel := context.WithTimeout(context.Background(), patience)
+	defer cancel()
+	return n.Await(ctx, func(context.Context) error {
+		_, err := get(n.HTTP, "/readyz")
 		return err
 	})
-	m.Run()
-	if cluster != nil {
-		_ = cluster.Close()
+}
+
+// get returns a page, and fails unless its status is 200.
+func get(addr, path string) (string, error) {
+	r, err := http.Get("http://" + addr + path)
+	if err != nil {
+		return "", err
 	}
+	defer r.Body.Close()
+	page, err := io.ReadAll(r.Body)
+	return string(page), errors.Join(err, expect(r.StatusCode == http.StatusOK, path+": "+r.Status))
 }
 
 // A database is one test's stream.
 type database struct {
 	*testing.T
-	ctx    context.Context
-	stream string
+	ctx     context.Context
+	cluster *launch.Cluster
+	stream  string
+	program string // walle
+
+	changesLimits bool // such as max_connections, in the files
 }
 
 func newDatabase(t *testing.T) database {
 	t.Parallel()
-	return onlyDatabase(t)
-}
-
-// onlyDatabase is for a test that disturbs the cluster.
-func onlyDatabase(t *testing.T) database {
 	_, err := installed.Server(installed.Supported())
 	installed.Need(t, err)
+	if err := open(); err != nil {
+		t.Fatal(err)
+	}
 	ctx, cancel := context.WithTimeout(t.Context(), 3*patience)
 	t.Cleanup(cancel)
-	d := database{t, ctx, fmt.Sprint("db", time.Now().UnixNano())}
-	d.must(open())
+	d := database{T: t, ctx: ctx, cluster: shared, stream: "db" + strings.ToLower(rand.Text()[:8]), program: rig.Walle}
+	t.Cleanup(func() {
+		files, _ := filepath.Glob(rig.Path(d.stream + "*"))
+		for _, file := range files {
+			_ = os.RemoveAll(file) // or else at the end
+		}
+	})
 	return d
+}
+
+// withOwnCluster is for a test that disturbs its nodes.
+func (d database) withOwnCluster(nodes int) database {
+	var err error
+	d.cluster, err = startCluster(d.TempDir(), nodes)
+	d.Cleanup(func() { d.must(d.cluster.Close()) })
+	d.must(err)
+	return d
+}
+
+func (d database) url() string {
+	return "postgres://walle@" + launch.Hosts(d.cluster.Nodes) + "/walle?sslmode=disable"
+}
+
+// run runs a program as the user of the servers.
+func (d database) run(program string, args ...string) string {
+	d.Helper()
+	out, err := rig.Run(d.ctx, program, args...)
+	d.must(err)
+	return out
 }
 
 func (d database) must(err error) {
@@ -94,7 +165,23 @@ func (d database) must(err error) {
 
 // walle runs a subcommand of walle postgres.
 func (d database) walle(command string, flags ...string) (string, error) {
-	return rig.Run(d.ctx, rig.Walle, append([]string{"postgres", command, "--dsn", cluster.URL(), d.stream}, flags...)...)
+	return rig.Run(d.ctx, d.program, append([]string{"postgres", command, "--dsn", d.url(), d.stream}, flags...)...)
+}
+
+// does runs a subcommand that has to succeed.
+func (d database) does(command string, flags ...string) string {
+	d.Helper()
+	out, err := d.walle(command, flags...)
+	d.must(err)
+	return out
+}
+
+// declines runs a subcommand that has to fail with a message.
+func (d database) declines(message, command string, flags ...string) {
+	d.Helper()
+	if out, err := d.walle(command, flags...); err == nil || !strings.Contains(out, message) {
+		d.Fatalf("%s ends with %v, want %q:\n%s", command, err, message, out)
+	}
 }
 
 // admin runs statements on WALLE, with the stream's name for $s.
@@ -102,7 +189,7 @@ func (d database) admin(statements ...string) (result string) {
 	d.Helper()
 	for _, sql := range statements {
 		var err error
-		result, err = query(d.ctx, cluster.URL(), strings.ReplaceAll(sql, "$s", d.stream))
+		result, err = query(d.ctx, d.url(), strings.ReplaceAll(sql, "$s", d.stream))
 		d.must(err)
 	}
 	return result
@@ -122,159 +209,4 @@ func query(ctx context.Context, url, sql string) (value string, err error) {
 		}
 	}
 	return value, err
-}
-
-// A machine runs a supervisor.
-type machine struct {
-	database
-	*launch.Process
-	name, data, addr, http string
-}
-
-func (d database) machine(name string) *machine {
-	ports, err := port.Hold(2)
-	d.must(err)
-	name = d.stream + name
-	m := &machine{database: d, name: name, data: rig.Path(name), addr: ports.Addr(0), http: ports.Addr(1)}
-	d.Cleanup(func() {
-		if m.Process != nil {
-			m.Kill()
-		}
-		if d.Failed() {
-			d.Logf("%s:\n%s", name, m.log())
-		}
-		d.must(ports.Close())
-	})
-	return m
-}
-
-// start starts the supervisor. Its lease outlasts any pause of a busy machine, unless flags shorten it.
-func (m *machine) start(flags ...string) *machine {
-	args := rig.Supervisor(cluster.URL(), m.stream, m.name, m.addr, "--http", m.http, "--lease=30s",
-		"-c", "shared_buffers=4MB", "-c", "autovacuum=off")
-	var err error
-	m.Process, err = launch.Start(rig.Command(m.ctx, rig.Walle, append(args, flags...)...), m.data+".log")
-	m.must(err)
-	return m
-}
-
-func (m *machine) stop() {
-	m.Helper()
-	m.must(m.End(m.ctx, syscall.SIGTERM))
-}
-
-func (m *machine) log() string {
-	text, _ := os.ReadFile(m.data + ".log")
-	return string(text)
-}
-
-func (m *machine) await(try func(context.Context) error) {
-	m.Helper()
-	ctx, cancel := context.WithTimeout(m.ctx, patience)
-	defer cancel()
-	m.must(m.Await(ctx, try))
-}
-
-func (m *machine) awaitLog(text string) {
-	m.Helper()
-	m.await(func(context.Context) error { return expect(strings.Contains(m.log(), text), "the log lacks "+text) })
-}
-
-func expect(ok bool, otherwise string) error {
-	if ok {
-		return nil
-	}
-	return errors.New(otherwise)
-}
-
-// is waits until an HTTP check passes.
-func (m *machine) is(path string) *machine {
-	m.Helper()
-	m.await(func(context.Context) error {
-		r, err := http.Get("http://" + m.http + path)
-		if err != nil {
-			return err
-		}
-		defer r.Body.Close()
-		return expect(r.StatusCode == http.StatusOK, path+": "+r.Status)
-	})
-	return m
-}
-
-// listed waits until walle postgres list shows a role.
-func (m *machine) listed(role roster.Role) {
-	m.Helper()
-	m.await(func(context.Context) error {
-		out, _ := m.walle("list", "--json")
-		for line := range strings.Lines(out) {
-			var s roster.Server
-			if json.Unmarshal([]byte(line), &s) == nil && s.Name == m.name && s.Role == role {
-				return nil
-			}
-		}
-		return errors.New(out)
-	})
-}
-
-func (m *machine) sql(statements ...string) (result string) {
-	m.Helper()
-	for _, sql := range statements {
-		var err error
-		result, err = query(m.ctx, pgrig.URL(m.addr), sql)
-		m.must(err)
-	}
-	return result
-}
-
-// shows waits until a query has a result.
-func (m *machine) shows(sql, want string) {
-	m.Helper()
-	m.await(func(ctx context.Context) error {
-		got, err := query(ctx, pgrig.URL(m.addr), sql)
-		return errors.Join(err, expect(got == want, fmt.Sprintf("%s returns %q, want %q", sql, got, want)))
-	})
-}
-
-// refuses waits for the supervisor to fail with a message.
-func (m *machine) refuses(message string) {
-	m.Helper()
-	if code := m.ExitCode(); code != 1 || !strings.Contains(m.log(), message) {
-		m.Fatalf("exit code %d, want 1 and %q", code, message)
-	}
-	m.must(os.Remove(m.data + ".log"))
-}
-
-func (m *machine) hasAside(want int) {
-	m.Helper()
-	if found, _ := filepath.Glob(m.data + ".old-*/PG_VERSION"); len(found) != want {
-		m.Fatalf("these directories were moved aside: %v, want %d", found, want)
-	}
-}
-
-// crashAhead ends a primary with a commit that is only in its own WAL. It fails if that commit is acknowledged.
-func (m *machine) crashAhead(value int) {
-	m.Helper()
-	sender, err := strconv.Atoi(m.sql("SELECT active_pid FROM pg_replication_slots"))
-	m.must(err)
-	pgrig.Family{sender}.Signal(syscall.SIGSTOP)
-	outcome := make(chan error, 1)
-	go func() {
-		_, err := query(m.ctx, pgrig.URL(m.addr), fmt.Sprint("INSERT INTO t SELECT ", value))
-		outcome <- err
-	}()
-	m.shows("SELECT count(*) FROM pg_stat_activity WHERE wait_event = 'SyncRep' AND query LIKE 'INSERT%'", "1")
-	m.crash()
-	if <-outcome == nil {
-		m.Fatal("a commit was acknowledged although its WAL was not shipped")
-	}
-}
-
-// crash kills the server. The supervisor ends in an orderly way, which saves the wait for its lease.
-func (m *machine) crash() {
-	m.Helper()
-	server := pgrig.FamilyOf(pgrig.FamilyOf(m.PID()).Server()[0])
-	server.Signal(syscall.SIGSTOP)
-	m.must(m.Signal(syscall.SIGTERM))
-	server.Signal(syscall.SIGKILL)
-	m.must(m.Wait())
 }

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,46 +9,37 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/walle-log/walle/cmd/walle/client"
-	"github.com/walle-log/walle/cmd/walle/output"
+	walle "github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/cmd/walle/postgres/wal"
 )
 
 func switchCommand() *cobra.Command {
-	var cluster client.Flags
 	var to string
 	var timeout time.Duration
-	cmd := &cobra.Command{
+	cmd := remote(&cobra.Command{
 		Use:   "switch [flags] STREAM",
 		Short: "Make a standby the primary",
-		Long: `Shut the primary down cleanly, and promote a standby. The former primary becomes
-a standby. The command returns when the new primary accepts commits.`,
-		Args: oneStream,
-		RunE: func(cmd *cobra.Command, args []string) error {
-			c, err := newClient(cmd, cluster)
-			if err != nil {
-				return err
-			}
-			defer c.Close()
-			ctx, cancel := context.WithTimeoutCause(cmd.Context(), timeout,
-				errors.New("the switch is not complete, but may still happen: see walle postgres list"))
-			defer cancel()
-			primary, err := switchOver(ctx, roster.New(c, args[0]), to)
-			if err != nil {
-				return err
-			}
-			return output.New(cmd).Result(primary, fmt.Sprintf("%s is the primary, on timeline %d.", primary.Name, primary.Timeline))
-		},
-	}
-	cmd.Flags().StringVar(&to, "to", "", "the `name` of the new primary (default: the standby with the least lag)")
+		Long: `Check that a standby could take over, shut the primary down cleanly, and promote
+the standby. The former primary becomes a standby. The command returns when the
+new primary accepts commits.`,
+	}, func(ctx context.Context, d database) error {
+		ctx, cancel := context.WithTimeoutCause(ctx, timeout,
+			errors.New("the switch is not complete, but may still happen: see walle postgres list"))
+		defer cancel()
+		primary, err := switchOver(ctx, d, to)
+		if err != nil {
+			return err
+		}
+		return d.out.Result(primary, fmt.Sprintf("%s is the primary, on timeline %d.", primary.Name, primary.Timeline))
+	})
+	cmd.Flags().StringVar(&to, "to", "", "the `name` of the new primary (default: by priority, and then by lag)")
 	cmd.Flags().DurationVar(&timeout, "timeout", 3*time.Minute, "how long to wait for the new primary")
-	output.Register(cmd.Flags())
-	cluster.Register(cmd.Flags())
 	return cmd
 }
 
-func switchOver(ctx context.Context, r roster.Roster, to string) (roster.Server, error) {
-	servers, err := listServers(ctx, r)
+func switchOver(ctx context.Context, d database, to string) (roster.Server, error) {
+	servers, err := d.servers(ctx)
 	if err != nil {
 		return roster.Server{}, err
 	}
@@ -55,32 +47,45 @@ func switchOver(ctx context.Context, r roster.Roster, to string) (roster.Server,
 	if err != nil || successor.Name == primary.Name {
 		return primary, err
 	}
-	sent, err := r.Send(ctx, roster.Message{Switch: &roster.Switch{Timeline: primary.Timeline, To: successor.Name}})
+	if successor.CheckRevision() == nil { // its last report may be out of date, for better or worse
+		if _, err := d.roster.Ask(ctx, successor, roster.Check); err != nil {
+			return primary, fmt.Errorf("the standby could not take over: %w", err)
+		}
+	}
+	d.warnOfDifferences(successor, primary)
+	sent, err := d.roster.Send(ctx, roster.Message{Switch: &roster.Switch{Timeline: primary.Timeline, To: successor.Name}})
 	if err != nil {
 		return primary, err
 	}
-	for m, err := range r.Follow(ctx, sent) {
-		if err != nil {
-			return primary, err
-		}
-		if s := m.Server; s != nil && s.Role == roster.Primary && s.Timeline > primary.Timeline {
-			primary = *s
-			break
-		}
-	}
-	if primary.Name != successor.Name {
-		return primary, fmt.Errorf("%q has not taken over; the primary is now %q", successor.Name, primary.Name)
-	}
-	return primary, nil
+	return awaitPrimary(ctx, d, sent, primary.Timeline, successor.Name)
 }
 
-// chooseSuccessor returns the primary, and the server with a name. Without one, it takes the standby with the least lag.
+// awaitPrimary waits for the primary after a timeline, and fails unless that has the name.
+func awaitPrimary(ctx context.Context, d database, sent walle.Position, after wal.Timeline, name string) (s roster.Server, err error) {
+	err = d.roster.Await(ctx, sent, func(m roster.Message) (bool, error) {
+		s = *m.Server
+		return s.Role == roster.Primary && s.Timeline > after, nil
+	})
+	if err == nil && s.Name != name {
+		err = fmt.Errorf("%q has not taken over; the primary is now %q", name, s.Name)
+	}
+	return s, err
+}
+
+func isBetter(a, b roster.Server) bool {
+	if a.Ready != b.Ready {
+		return a.Ready
+	}
+	return cmp.Or(cmp.Compare(a.Priority, b.Priority), cmp.Compare(b.Lag, a.Lag)) > 0
+}
+
+// chooseSuccessor returns the primary, and the server with a name. Without one, it takes the best standby.
 func chooseSuccessor(servers []roster.Server, name string) (primary, successor roster.Server, err error) {
 	for _, s := range servers {
 		if s.Role == roster.Primary {
 			primary = s
 		}
-		if s.Name == name || name == "" && s.Role == roster.Standby && (successor.Name == "" || s.Lag < successor.Lag) {
+		if s.Name == name || name == "" && s.Role == roster.Standby && (successor.Name == "" || isBetter(s, successor)) {
 			successor = s
 		}
 	}

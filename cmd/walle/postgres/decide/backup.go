@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"math"
 	"slices"
 	"time"
 )
@@ -15,10 +16,11 @@ func (r Range) contains(other Range) bool { return r.First <= other.First && oth
 
 // Backup is a complete base backup.
 type Backup struct {
-	Data Range     `json:"data"` // in the stream of backups
-	WAL  Range     `json:"wal"`  // the entries that make it consistent
-	Sum  uint32    `json:"crc32"`
-	Time time.Time `json:"time"` // of the entry WAL.Last, by the cluster's clock
+	Data  Range     `json:"data"` // in the stream of backups
+	WAL   Range     `json:"wal"`  // the entries that make it consistent
+	Sum   uint32    `json:"crc32"`
+	Bytes int64     `json:"bytes,omitempty"` // as stored; release 0.4 does not record it
+	Time  time.Time `json:"time"`            // of the entry WAL.Last, by the cluster's clock
 }
 
 // NewestBackup identifies the newest base backup by its last entry of WAL. It returns zero if there is none.
@@ -36,18 +38,34 @@ func Usable(backups []Backup, data, wal Range) []Backup {
 	})
 }
 
-// Keep returns the backups that are needed to restore any moment in the window before the newest one. backups must not be
-// empty.
-func Keep(backups []Backup, window time.Duration) []Backup {
-	horizon := backups[len(backups)-1].Time.Add(-window)
+// Keep returns the backups that are needed to restore any moment from horizon on. That always includes the newest.
+func Keep(backups []Backup, horizon time.Time) []Backup {
 	for len(backups) > 1 && !backups[1].Time.After(horizon) {
 		backups = backups[1:]
 	}
 	return backups
 }
 
-// Covers reports whether backups reach back over the whole window before the newest one. Only then may both streams be
-// trimmed up to the first of them (P8): they may hold older backups that are no longer listed.
-func Covers(backups []Backup, window time.Duration) bool {
-	return !backups[0].Time.After(backups[len(backups)-1].Time.Add(-window))
+// Covers reports whether backups reach back to horizon. Only then may both streams be trimmed up to the first of them
+// (P8): they may hold older backups that are no longer listed.
+func Covers(backups []Backup, horizon time.Time) bool {
+	return len(backups) > 0 && !backups[0].Time.After(horizon)
 }
+
+// Room is the space for backups and WAL on the fullest node that still takes entries.
+type Room struct {
+	Free  int64 // bytes above the node's reserve
+	Local int64 // if positive, the nodes keep only so many bytes of backups, and move the rest to the archive
+}
+
+// Allowance returns how many bytes a backup may have. It leaves a third of the space to WAL.
+func (r Room) Allowance() int64 {
+	share := r.Free / 3 * 2
+	if r.Local > 0 && r.Local <= share {
+		return math.MaxInt64
+	}
+	return share
+}
+
+// Exhausted reports whether a backup that began with this room has to stop, because other entries need the space too.
+func (r Room) Exhausted(now Room) bool { return now.Free < r.Free/4 }

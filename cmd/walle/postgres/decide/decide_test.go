@@ -1,6 +1,7 @@
 package decide
 
 import (
+	"math"
 	"slices"
 	"testing"
 	"time"
@@ -35,7 +36,7 @@ func TestJoin(t *testing.T) {
 		"a base backup":           {Directory{Copied: true}, false, Follow, refused},
 		"no readable WAL":         {Directory{}, false, Clone, refused},
 		"at the end":              {Directory{History: stream.History, End: 2000}, false, Follow, Follow},
-		"past the end":            {Directory{History: stream.History, End: 2008}, false, Offer, Offer},
+		"past the end":            {Directory{History: stream.History, End: 2008}, false, Offer, refused},
 		"at the fork":             {Directory{History: first, End: 1000}, false, Follow, Follow},
 		"past the fork":           {Directory{History: first, End: 1008}, false, Rewind, refused},
 		"a failed promotion":      {Directory{History: branch(first, 2, 1000), End: 1100}, false, Rewind, refused},
@@ -147,7 +148,7 @@ func TestYield(t *testing.T) {
 	} {
 		s := stream
 		s.Successor = c.successor
-		if Yield(s, Standby{"me", 100}, []Standby{{"other", c.other}}, c.yielded) != c.want {
+		if Yield(s, Standby{Name: "me", Replayed: 100}, []Standby{{Name: "other", Replayed: c.other}}, c.yielded) != c.want {
 			t.Errorf("%+v: got the opposite", c)
 		}
 	}
@@ -160,10 +161,11 @@ func TestBackups(t *testing.T) {
 		all = append(all, Backup{Data: Range{10 * i, 10*i + 9}, WAL: Range{100 * i, 100*i + 5}, Time: time.Unix(10*i, 0)})
 	}
 	for seconds, oldest := range map[time.Duration]int{0: 3, 1: 2, 10: 2, 11: 1, 1000: 0} {
-		if got := Keep(all, seconds*time.Second); !slices.Equal(got, all[oldest:]) {
+		horizon := all[3].Time.Add(-seconds * time.Second)
+		if got := Keep(all, horizon); !slices.Equal(got, all[oldest:]) {
 			t.Errorf("%d s: got %v", seconds, got)
 		}
-		if got := Covers(all[oldest:], seconds*time.Second); got != (seconds < 1000) {
+		if got := Covers(all[oldest:], horizon); got != (seconds < 1000) {
 			t.Errorf("%d s: Covers returns %v", seconds, got)
 		}
 	}
@@ -171,5 +173,48 @@ func TestBackups(t *testing.T) {
 		if got := Usable(all, kept[0], kept[1]); !slices.Equal(got, all[1:3]) {
 			t.Errorf("%v: got %v", kept, got)
 		}
+	}
+}
+
+// A standby must not hold the claim while a better one could lead.
+func TestCandidates(t *testing.T) {
+	s := stream
+	s.End = 1 << 30
+	near, best := Standby{Name: "near", Priority: 1, Replayed: s.End - 8}, Standby{Name: "best", Priority: 2, Replayed: s.End}
+	for me, want := range map[Standby]Obstacle{
+		near: "", {Replayed: s.End}: NeverLeads, {Priority: 1}: FarBehind, {Priority: 1, AtEnd: true}: "",
+		{Priority: 1, NoLogin: true}: NoLogin, {Priority: 1, Rejects: true}: RejectsWAL,
+	} {
+		if got := me.Obstacle(s); got != want {
+			t.Errorf("%+v: got %q, want %q", me, got, want)
+		}
+	}
+	pinned := s
+	pinned.Pinned = near.Name
+	for name, c := range map[string]struct {
+		state     State
+		me, other Standby
+		gives     bool
+	}{
+		"the worse": {s, near, best, true}, "the better": {s, best, near, false},
+		"the successor": {s.HandOver(near.Name), near, best, false}, "in a pause": {pinned.HandOver(""), near, best, false},
+		"a switch in a pause": {pinned.HandOver(best.Name), near, best, true},
+	} {
+		others := []Standby{c.other}
+		if yields, overtaken := Yield(c.state, c.me, others, 0), Overtaken(c.state, c.me, others); yields != c.gives || overtaken != c.gives {
+			t.Errorf("%s: yields %v, overtaken %v", name, yields, overtaken)
+		}
+	}
+}
+
+// A backup must leave space for WAL, and may exceed the disks only if they need not hold all of it.
+func TestRoom(t *testing.T) {
+	for room, want := range map[Room]int64{{}: 0, {Free: 90}: 60, {Free: 90, Local: 70}: 60, {Free: 90, Local: 10}: math.MaxInt64} {
+		if got := room.Allowance(); got != want {
+			t.Errorf("%+v: got %d, want %d", room, got, want)
+		}
+	}
+	if room := (Room{Free: 90}); room.Exhausted(Room{Free: 30}) || !room.Exhausted(Room{Free: 20}) {
+		t.Error("a backup does not stop soon after its allowance is gone")
 	}
 }

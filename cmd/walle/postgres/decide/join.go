@@ -11,14 +11,16 @@ import (
 // Directory describes a data directory in which no server runs.
 type Directory struct {
 	Database
+	Traces
 	Empty   bool
 	Member  bool // it has followed this stream before
 	Invalid bool // a rewind or a clone of it was not completed
 	Copied  bool // it is a base backup or was rewound, and has not been started since
 
-	History wal.History  // of its newest WAL
-	End     wal.Position // of its last intact record; zero if none was found
-	Matches bool         // the WAL just before Common is in both the directory and the stream, and is the same
+	History    wal.History  // of its newest WAL
+	End        wal.Position // of its last intact record; zero if none was found
+	LastCommit wal.Position // no commit record ends after this
+	Matches    bool         // the WAL just before Common is in both the directory and the stream, and is the same
 }
 
 // Step is what has to happen next to a directory.
@@ -33,6 +35,9 @@ const (
 	Clone  Step = "clone"  // move it aside, and unpack a base backup
 )
 
+// ErrAltered means that only an operator can tell whether the directory or the stream is the database (P12).
+var ErrAltered = errors.New("PostgreSQL has run on it without walle postgres, so it may have commits that the stream lacks")
+
 // Common returns the position up to which a directory should have the same WAL as the stream, or zero if there is none.
 func Common(s State, d Directory) wal.Position {
 	t := d.History.Last().Timeline
@@ -42,7 +47,7 @@ func Common(s State, d Directory) wal.Position {
 	return min(d.End, s.EndOf(t))
 }
 
-// Join returns the next step for a directory, given the major version of the installed programs (P6, P9).
+// Join returns the next step for a directory, given the major version of the installed programs (P6, P9, P12).
 // An error needs an operator.
 func Join(s State, d Directory, major int) (Step, error) {
 	switch {
@@ -52,6 +57,8 @@ func Join(s State, d Directory, major int) (Step, error) {
 		return "", errors.New("it is not a complete database: start it with PostgreSQL, and shut it down cleanly")
 	case s.Empty():
 		return Found, nil
+	case d.Invalid && d.Altered():
+		return "", ErrAltered
 	case d.Empty || d.Invalid:
 		return Clone, nil
 	case d.Database != s.Database:
@@ -59,6 +66,12 @@ func Join(s State, d Directory, major int) (Step, error) {
 			d.SystemID, s.SystemID)
 	}
 	step := reconcile(s, d)
+	if d.Member && d.Altered() && (d.Copied || step != Follow) {
+		return "", ErrAltered
+	}
+	if !d.Member && step == Offer && len(s.Backups) > 0 { // before the first backup, its adoption was interrupted
+		return "", ErrAltered
+	}
 	if d.Member && step == Rewind && len(s.Backups) == 0 && d.History.Last().Timeline == s.Reserved {
 		// It died in the first promotion. There is nothing to rewind from or to clone, and no acknowledged commit (P1).
 		return Found, nil
@@ -87,3 +100,22 @@ func reconcile(s State, d Directory) Step {
 	}
 	return Rewind
 }
+
+// Readable fails unless a directory may answer reads while the stream cannot be reached (P3). known is the last state
+// that its supervisor has seen, and led is the last timeline that it was promoted to. With unconfirmed, it may show
+// commits that a failover can still undo.
+func Readable(known State, d Directory, led wal.Timeline, unconfirmed bool) error {
+	common := Common(known, d)
+	ownWAL := d.WasPrimary || d.History.Last().Timeline == led
+	switch {
+	case common == 0 || d.Altered():
+		return errors.New("the directory has to be compared with the stream first")
+	case ownWAL && d.LastCommit > common && !unconfirmed:
+		return errors.New("it would show commits that WALLE has not confirmed, unless you pass --show-unconfirmed")
+	}
+	return nil
+}
+
+// StaleSlots reports whether the logical slots of a server that last led a timeline could skip changes. A later primary
+// does not know them, so it vacuums the catalog rows that they need. From version 16 on, PostgreSQL notices that itself.
+func StaleSlots(s State, led wal.Timeline) bool { return s.Major < 16 && s.Timeline() > led }

@@ -2,22 +2,64 @@ package decide
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/wal"
 )
 
-// Standby is a server that could be promoted.
+// Standby is a server that follows the stream.
 type Standby struct {
 	Name     string
+	Priority int // the greatest is preferred, and zero never leads
 	Replayed wal.Position
+	AtEnd    bool // it has replayed the last whole record, however long the piece after that is
+	NoLogin  bool // the supervisor could not connect as its synchronous standby
+	Rejects  bool // see Stall.Rejects
 }
 
 // farBehind is an amount of WAL whose replay takes longer than passing the claim on.
 const farBehind = 32 << 20
 
-// Yield reports whether a standby that has won the claim should leave it to another one. It does so only once for each
-// timeline, since the other may be dead; yielded is the timeline of the last time. Any choice is safe (P4).
+// Obstacle is why a standby cannot take over.
+type Obstacle string
+
+// The obstacles.
+const (
+	NeverLeads Obstacle = "its priority is 0"
+	NoLogin    Obstacle = "the supervisor cannot connect to it"
+	RejectsWAL Obstacle = "it rejects the stream's WAL"
+	FarBehind  Obstacle = "it is far behind"
+)
+
+// Obstacle returns what keeps the standby from campaigning, or "". A replay needs no claim, so a standby that is far
+// behind leaves the claim to any server that gets near the end first.
+func (me Standby) Obstacle(s State) Obstacle {
+	switch {
+	case me.Priority == 0:
+		return NeverLeads
+	case me.NoLogin:
+		return NoLogin
+	case me.Rejects:
+		return RejectsWAL
+	case me.Replayed.Behind(s.End) > farBehind && !me.AtEnd:
+		return FarBehind
+	}
+	return ""
+}
+
+// Overtaken reports whether a standby whose replay is taking long should give up the claim. The others are ready.
+func Overtaken(s State, me Standby, others []Standby) bool {
+	ahead := func(other Standby) bool { return other.Replayed > me.Replayed && s.Admits(other.Name) }
+	return s.Successor != me.Name && slices.ContainsFunc(others, ahead)
+}
+
+// Yield reports whether a standby that has won the claim should leave it to another one. Unless failovers are paused,
+// it does so only once for each timeline, since the other may be dead; yielded is the timeline of the last time.
+// Any choice is safe (P4).
 func Yield(s State, me Standby, others []Standby, yielded wal.Timeline) bool {
+	if s.Pinned != "" {
+		return s.Pinned != me.Name
+	}
 	if yielded == s.Timeline() {
 		return false
 	}
@@ -25,7 +67,7 @@ func Yield(s State, me Standby, others []Standby, yielded wal.Timeline) bool {
 		return s.Successor != me.Name
 	}
 	for _, other := range others {
-		if me.Replayed.Behind(other.Replayed) > farBehind {
+		if other.Priority > me.Priority || me.Replayed.Behind(other.Replayed) > farBehind {
 			return true
 		}
 	}

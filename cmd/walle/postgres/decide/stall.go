@@ -6,6 +6,7 @@ import "github.com/walle-log/walle/cmd/walle/postgres/wal"
 type Replay struct {
 	Position       wal.Position
 	Stands         bool  // it has not moved since the previous look, and is not at the stream's last whole record
+	AtEnd          bool  // it has not moved, and is at that record
 	Busy           bool  // it is paused, or waits for something other than WAL
 	Full           bool  // its disk is full
 	Opened, Closed int64 // its connections to the feed so far

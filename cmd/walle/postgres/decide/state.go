@@ -1,5 +1,5 @@
 // Package decide makes the decisions of walle postgres: what becomes of a data directory, who is promoted, where WAL
-// continues, and what may be trimmed. Its functions are pure. P1 to P11 are the rules in docs/internals/postgres.md.
+// continues, and what may be trimmed. Its functions are pure. P1 to P12 are the rules in docs/internals/postgres.md.
 package decide
 
 import (
@@ -24,6 +24,7 @@ type State struct {
 	Reserved  wal.Timeline `json:"reserved"`            // the greatest number that a server may have used
 	Primary   string       `json:"primary"`             // host:port of the server that began the last timeline
 	Successor string       `json:"successor,omitempty"` // the name of the server to which that one has handed over
+	Pinned    string       `json:"pinned,omitempty"`    // while failovers are paused, the only server that may be promoted
 	Backups   []Backup     `json:"backups"`             // oldest first
 }
 
@@ -40,6 +41,26 @@ func (s State) EndOf(t wal.Timeline) wal.Position {
 	}
 	next, _ := s.History.After(t)
 	return next.Begin
+}
+
+// Durable returns the position up to which commits may be acknowledged (P1). WAL restores nothing without a base backup.
+func (s State) Durable() wal.Position {
+	if len(s.Backups) == 0 {
+		return 0
+	}
+	return s.End
+}
+
+// Admits reports whether a server may be promoted, as far as a pause of failovers is concerned.
+func (s State) Admits(name string) bool { return s.Pinned == "" || s.Pinned == name }
+
+// HandOver returns the state in which the primary steps down for a server, or with "" for any. A pause lasts.
+func (s State) HandOver(successor string) State {
+	s.Successor = successor
+	if s.Pinned != "" && successor != "" {
+		s.Pinned = successor
+	}
+	return s
 }
 
 // Reserve returns the state with a new number for the next promotion (P5).

@@ -2,10 +2,12 @@ package instance
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
 	"os/exec"
+	"slices"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -38,7 +40,34 @@ func (in *Instance) clientCommand(ctx context.Context, name string, args ...stri
 
 // ConnectTo opens a session on another server.
 func (in *Instance) ConnectTo(ctx context.Context, address string) (*pgconn.PgConn, error) {
-	return in.connect(ctx, in.remote(address), nil)
+	conn, _, err := in.login(ctx, in.remote(address), nil)
+	return conn, err
+}
+
+// spareDatabase is used while the database postgres is missing or closed.
+const spareDatabase = "template1"
+
+// login opens an ordinary session. It returns spareDatabase if it had to use that, and otherwise "".
+func (in *Instance) login(ctx context.Context, connString string, params map[string]string) (*pgconn.PgConn, string, error) {
+	conn, err := in.connect(ctx, connString, params)
+	if !HasCode(err, "3D000", "55000") {
+		return conn, "", err
+	}
+	conn, err = in.connect(ctx, connString+" dbname="+spareDatabase, params)
+	return conn, spareDatabase, err
+}
+
+// HasCode reports whether err is from PostgreSQL, and has one of these SQLSTATEs.
+func HasCode(err error, codes ...string) bool {
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && slices.Contains(codes, refusal.Code)
+}
+
+// IsLoginRefused reports whether a server has rejected the role, its password, its privileges or the database.
+func IsLoginRefused(err error) bool { return HasCode(err, "28000", "28P01", "42501", "3D000", "55000") }
+
+func (in *Instance) dial(ctx context.Context) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, "unix", in.socket(in.Port))
 }
 
 // connect overrides libpq's variables, which are meant for WALLE, and the settings of the role and the database.
@@ -55,6 +84,10 @@ func (in *Instance) connect(ctx context.Context, connString string, params map[s
 		"application_name": "walle postgres", "search_path": "pg_catalog", "synchronous_commit": "on",
 		"statement_timeout": "0", "idle_session_timeout": "0", "wal_sender_timeout": "0",
 		"default_transaction_isolation": "read committed", // a standby refuses serializable
+		"track_activities":              "off",            // so that a job which cancels long queries passes over WAL senders and backups
+	}
+	if in.Programs.Major >= 17 {
+		cfg.RuntimeParams["transaction_timeout"] = "0"
 	}
 	maps.Copy(cfg.RuntimeParams, params)
 	return pgconn.ConnectConfig(ctx, cfg)

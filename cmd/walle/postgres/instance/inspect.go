@@ -15,10 +15,23 @@ import (
 // Inspect describes the data directory, apart from Matches. It fails while a process of a server still uses it.
 func (in *Instance) Inspect(ctx context.Context) (decide.Directory, error) {
 	m, err := in.Membership()
-	d := decide.Directory{Empty: in.Empty(), Member: m.Seen.Entry != 0, Invalid: m.Invalid}
+	d := decide.Directory{Empty: in.Empty(), Member: m.Seen.Entry != 0, Invalid: m.Invalid, Traces: in.Traces(ctx, m)}
 	if err != nil || d.Empty || d.Invalid {
 		return d, err
 	}
+	return in.inspect(ctx, d)
+}
+
+// InspectFiles is Inspect for a directory that is about to be adopted, whatever its Membership says.
+func (in *Instance) InspectFiles(ctx context.Context) (decide.Directory, error) {
+	m, _ := in.Membership()
+	if m.Invalid && m.Seal != decide.Sealed && !in.Traces(ctx, m).Altered() {
+		return decide.Directory{}, in.Refuse(errors.New("a rewind may have changed half of it"))
+	}
+	return in.inspect(ctx, decide.Directory{})
+}
+
+func (in *Instance) inspect(ctx context.Context, d decide.Directory) (decide.Directory, error) {
 	checkpoint, err := in.readControl(ctx, &d.Database)
 	if err != nil {
 		return d, in.Refuse(err)
@@ -28,14 +41,16 @@ func (in *Instance) Inspect(ctx context.Context) (decide.Directory, error) {
 	}
 	// For this setting PostgreSQL locks the directory, which also finds the backends of a killed postmaster. They could
 	// still add to the WAL.
-	if _, err := in.setting(ctx, "data_checksums"); err != nil {
+	if _, err := in.show(ctx, "data_checksums"); err != nil {
 		if !d.Member {
 			err = in.Refuse(err)
 		}
 		return d, err
 	}
 	if d.Copied = exists(in.path("backup_label")); !d.Copied {
-		d.History, d.End, err = in.WAL(d.SegmentSize).end(checkpoint)
+		var found wal.Extent
+		d.History, found, err = in.WAL(d.SegmentSize).end(checkpoint)
+		d.End, d.LastCommit = found.End, max(found.LastCommit, checkpoint)
 	}
 	return d, err
 }
@@ -43,7 +58,7 @@ func (in *Instance) Inspect(ctx context.Context) (decide.Directory, error) {
 // checkWALLevel keeps wal_level = minimal out of the stream. No standby can replay past its record, so no server could
 // ever start again.
 func (in *Instance) checkWALLevel(ctx context.Context) error {
-	level, err := in.setting(ctx, "wal_level")
+	level, err := in.show(ctx, "wal_level")
 	if level == "minimal" {
 		return errors.New("wal_level = minimal keeps changes out of the WAL: set it to replica")
 	}
@@ -76,8 +91,7 @@ func (in *Instance) readControl(ctx context.Context, db *decide.Database) (wal.P
 		return 0, err
 	}
 	if level == "minimal" {
-		return 0, errors.New("it last ran with wal_level = minimal: set that to replica, start and stop PostgreSQL, " +
-			"and adopt the directory into a new stream")
+		return 0, errors.New("it last ran with wal_level = minimal: set that to replica, and start and stop PostgreSQL")
 	}
 	if pageSize != wal.PageSize || db.SegmentSize == 0 {
 		return 0, fmt.Errorf("WAL with pages of %d bytes in segments of %d is not supported", pageSize, db.SegmentSize)
@@ -95,9 +109,14 @@ func (in *Instance) control(ctx context.Context) (control, error) {
 	return control(text), err
 }
 
-func (c control) scan(label string, value any) error {
+func (c control) value(label string) string {
 	_, rest, _ := strings.Cut(string(c), label)
-	if _, err := fmt.Sscan(rest, value); err != nil {
+	line, _, _ := strings.Cut(rest, "\n")
+	return strings.TrimSpace(line)
+}
+
+func (c control) scan(label string, value any) error {
+	if _, err := fmt.Sscan(c.value(label), value); err != nil {
 		return fmt.Errorf("pg_controldata does not print %q", label)
 	}
 	return nil

@@ -13,6 +13,8 @@ import (
 	"syscall"
 
 	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/cmd/walle/postgres/decide"
+	"github.com/walle-log/walle/cmd/walle/postgres/wal"
 	"github.com/walle-log/walle/internal/atomicfile"
 )
 
@@ -37,8 +39,9 @@ type Config struct {
 //	DATA.walle/.s.PGSQL.*    the sockets of the server and of its feed
 type Instance struct {
 	Config
-	private string
-	lock    *os.File
+	private  string
+	lock     *os.File
+	isolated bool // see Isolate
 }
 
 const (
@@ -112,6 +115,14 @@ type Membership struct {
 	// ReplacedAt identifies the newest base backup at the time when a directory was last given up for rejecting the
 	// stream's WAL. Another clone of that backup would only fill the disk.
 	ReplacedAt int64 `json:",omitempty"`
+
+	Seal     decide.Seal  `json:",omitempty"`
+	SealedAt int64        `json:",omitempty"` // SignalChanged at that time
+	Led      wal.Timeline `json:",omitempty"` // the last timeline to which this server was promoted
+
+	// The stream's WAL as it was last seen, for reads while WALLE is away.
+	History wal.History  `json:",omitempty"`
+	End     wal.Position `json:",omitempty"`
 }
 
 // MembershipFile is where the Membership is kept.
@@ -147,6 +158,9 @@ func (in *Instance) SetMembership(m Membership) error {
 
 // Refusal is an error that trying again cannot cure.
 type Refusal struct{ error }
+
+// Unwrap returns the reason.
+func (r Refusal) Unwrap() error { return r.error }
 
 // Refuse says why the data directory cannot be used. A program that was killed has not judged the directory, so that
 // error is returned unchanged.

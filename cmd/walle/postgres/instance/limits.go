@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 )
 
 // limitLabels are the settings that a standby needs at least as high as the WAL records them, with their names in
@@ -57,10 +56,11 @@ func (in *Instance) neededLimits(ctx context.Context) (needed limits, raised []s
 		if err != nil {
 			return nil, nil, err
 		}
-		if configured[name], err = strconv.Atoi(text); err != nil {
-			return nil, nil, err
+		var value int
+		if _, err := fmt.Sscan(text, &value); err != nil {
+			return nil, nil, fmt.Errorf("%s: %w", name, err)
 		}
-		needed[name] = max(needed[name], configured[name])
+		configured[name], needed[name] = value, max(needed[name], value)
 	}
 	return needed, needed.above(configured), nil
 }
@@ -77,16 +77,21 @@ func (in *Instance) LimitsLowered(ctx context.Context) bool {
 	return len(raised) > 0
 }
 
+const keepAllWAL = "wal_keep_size=1000TB"
+
 // RunAlone starts and stops PostgreSQL as a primary without clients. That completes a crash recovery, and records the
 // configured limits. It adds to the WAL, and recycles none.
 func (in *Instance) RunAlone(ctx context.Context) error {
 	if err := in.checkWALLevel(ctx); err != nil {
 		return err
 	}
+	if err := in.forgetOtherStart(); err != nil {
+		return err
+	}
 	if err := remove(in.path(standbySignal)); err != nil {
 		return err
 	}
-	settings := in.arguments("wal_keep_size=1000TB", "wal_log_hints=on", "full_page_writes=on", "fsync=on")
+	settings := in.arguments(keepAllWAL, "wal_log_hints=on", "full_page_writes=on", "fsync=on")
 	err := run(in.Programs.command(ctx, "postgres", slices.Concat([]string{"--single"}, settings, []string{"template1"})...), nil)
 	return errors.Join(err, in.KeepStandby())
 }

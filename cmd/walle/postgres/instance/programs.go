@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -22,16 +23,43 @@ const oldestMajor = 15
 type Programs struct {
 	Dir   string
 	Major int
+	named bool // by the user
 }
 
 // FindPrograms returns the installation in dir. Without one, it takes that in PATH, or else the newest one in the
-// directories of Debian's and Red Hat's packages.
-func FindPrograms(ctx context.Context, dir string) (p Programs, err error) {
-	if dir == "" {
-		if dir = defaultDir(); dir == "" {
-			return p, errors.New("cannot find PostgreSQL's server: install it, or name its directory with --bin")
+// directories of Debian's and Red Hat's packages. It prefers the version of the data directory, if that has one.
+func FindPrograms(ctx context.Context, dir, data string) (Programs, error) {
+	if dir != "" {
+		p, err := programsIn(ctx, dir)
+		p.named = true
+		return p, err
+	}
+	dirs := installations()
+	if len(dirs) == 0 {
+		return Programs{}, errors.New("cannot find PostgreSQL's server: install it, or name its directory with --bin")
+	}
+	version, _ := os.ReadFile(filepath.Join(data, "PG_VERSION"))
+	major, _ := strconv.Atoi(strings.TrimSpace(string(version)))
+	if p := (Programs{}).For(ctx, major); p.Dir != "" {
+		return p, nil
+	}
+	return programsIn(ctx, dirs[0])
+}
+
+// For returns an installation of a major version. It returns p if there is none, or if the user has named p.
+func (p Programs) For(ctx context.Context, major int) Programs {
+	if p.named || major == 0 || major == p.Major {
+		return p
+	}
+	for _, dir := range installations() {
+		if other, err := programsIn(ctx, dir); err == nil && other.Major == major {
+			return other
 		}
 	}
+	return p
+}
+
+func programsIn(ctx context.Context, dir string) (p Programs, err error) {
 	if p.Dir, err = filepath.Abs(dir); err != nil {
 		return p, err
 	}
@@ -45,18 +73,22 @@ func FindPrograms(ctx context.Context, dir string) (p Programs, err error) {
 	return p, nil
 }
 
-func defaultDir() string {
-	if path, err := exec.LookPath("postgres"); err == nil {
-		if path, err = filepath.EvalSymlinks(path); err == nil {
-			return filepath.Dir(path)
+// installations returns the directories that have a server, the preferred one first.
+func installations() (dirs []string) {
+	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
+		if path, err := exec.LookPath(filepath.Join(dir, "postgres")); err == nil && filepath.IsAbs(dir) {
+			if path, err = filepath.EvalSymlinks(path); err == nil {
+				dirs = append(dirs, filepath.Dir(path))
+			}
 		}
 	}
 	for _, pattern := range []string{"/usr/lib/postgresql/??/bin/postgres", "/usr/pgsql-??/bin/postgres"} {
-		if found, _ := filepath.Glob(pattern); len(found) > 0 {
-			return filepath.Dir(slices.Max(found))
+		found, _ := filepath.Glob(pattern)
+		for _, path := range slices.Backward(found) {
+			dirs = append(dirs, filepath.Dir(path))
 		}
 	}
-	return ""
+	return dirs
 }
 
 func (p Programs) command(ctx context.Context, name string, args ...string) *exec.Cmd {

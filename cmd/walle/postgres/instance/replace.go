@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -105,13 +106,7 @@ func (in *Instance) Install(ctx context.Context) (aside string, err error) {
 	if err := run(in.Programs.command(ctx, "initdb", "--sync-only", draft.Data), nil); err != nil {
 		return "", err
 	}
-	if in.Empty() {
-		err = remove(in.Data)
-	} else if err = in.saveConfig(); err == nil {
-		aside = in.Data + ".old-" + time.Now().UTC().Format("20060102T150405.000")
-		err = os.Rename(in.Data, aside)
-	}
-	if err != nil {
+	if aside, err = in.MoveAside(); err != nil {
 		return "", err
 	}
 	if err := os.Rename(draft.Data, in.Data); err != nil {
@@ -120,8 +115,47 @@ func (in *Instance) Install(ctx context.Context) (aside string, err error) {
 	return aside, errors.Join(in.restoreConfig(), atomicfile.SyncDir(filepath.Dir(in.Data)))
 }
 
+// MoveAside makes way for a new data directory, which will get this machine's configuration. It returns where the
+// present one is now, unless that was empty (P10).
+func (in *Instance) MoveAside() (aside string, err error) {
+	if in.Empty() {
+		return "", remove(in.Data)
+	}
+	if err := in.saveConfig(); err != nil {
+		return "", err
+	}
+	aside = in.Data + ".old-" + time.Now().UTC().Format("20060102T150405.000")
+	if err := os.Rename(in.Data, aside); err != nil {
+		return "", err
+	}
+	return aside, atomicfile.SyncDir(filepath.Dir(in.Data))
+}
+
+// SupplyConfig writes those configuration files that the directory lacks, as with Debian's layout, and returns their names.
+func (in *Instance) SupplyConfig() (names []string, err error) {
+	defaults := map[string]string{
+		"postgresql.conf": "", "pg_ident.conf": "", "pg_hba.conf": "local all all peer\nlocal replication all peer\n",
+	}
+	for _, name := range slices.Sorted(maps.Keys(defaults)) {
+		if !exists(in.path(name)) {
+			names = append(names, name)
+			err = errors.Join(err, os.WriteFile(in.path(name), []byte(defaults[name]), 0o600))
+		}
+	}
+	return names, err
+}
+
 // Rewind undoes the changes that the primary at an address lacks. After an error the directory is unusable.
 func (in *Instance) Rewind(ctx context.Context, address string) error {
+	source := in.remote(address)
+	conn, database, err := in.login(ctx, source, nil)
+	if err != nil {
+		return err
+	}
+	_ = conn.Close(ctx)
+	if database != "" {
+		source += " dbname=" + database
+	}
 	if err := in.saveConfig(); err != nil {
 		return err
 	}
@@ -129,7 +163,7 @@ func (in *Instance) Rewind(ctx context.Context, address string) error {
 	if err := in.RunAlone(ctx); err != nil {
 		return err
 	}
-	rewind := in.clientCommand(ctx, "pg_rewind", "--target-pgdata", in.Data, "--source-server", in.remote(address))
+	rewind := in.clientCommand(ctx, "pg_rewind", "--target-pgdata", in.Data, "--source-server", source)
 	if err := run(rewind, nil); err != nil {
 		return err
 	}

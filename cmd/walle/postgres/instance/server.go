@@ -5,11 +5,10 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -17,16 +16,15 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/wal"
-	"github.com/walle-log/walle/internal/atomicfile"
 	"github.com/walle-log/walle/internal/pghost"
 )
 
-const standbySignal = "standby.signal"
+const standbyPrefix = "walle_"
 
 // Server is one run of PostgreSQL. It is safe for concurrent use.
 type Server struct {
-	// StandbyName is that of its only synchronous standby. It is random, so that no other client has it by accident.
-	StandbyName string
+	// standbyName is that of its only synchronous standby. It is random, so that no other client has it by accident.
+	standbyName string
 
 	in       *Instance
 	limits   limits
@@ -36,55 +34,48 @@ type Server struct {
 	done     chan struct{}
 	exit     error         // set before done is closed
 	receiver atomic.Uint32 // the process that serves Replicate
-
-	mu   sync.Mutex     // guards conn
-	conn *pgconn.PgConn // stays open, since clients may use up all connections
+	session  session
 }
 
-// KeepStandby makes the directory start as a standby, even if someone starts it by hand.
-func (in *Instance) KeepStandby() error { return atomicfile.Write(in.path(standbySignal), nil, 0o600) }
-
-// Isolate makes the next server unreachable for clients, and keeps it from the archive and the publishers of the
-// database that it was copied from. The function that it returns cleans up.
+// Isolate makes the next server admit no sessions, and keeps it from the archive and the publishers of the database that
+// it was copied from. The function that it returns cleans up.
 func (in *Instance) Isolate() (func(), error) {
 	rules := filepath.Join(in.private, "pg_hba.conf")
+	in.isolated = true
 	in.Settings = append(in.Settings, "listen_addresses=", "unix_socket_directories=", "ssl=off", "hba_file="+rules,
 		"external_pid_file="+filepath.Join(in.private, "pid"), "archive_mode=off", "archive_cleanup_command=",
-		"recovery_end_command=", "max_logical_replication_workers=0")
-	err := os.WriteFile(rules, []byte("local all all trust\n"), 0o600)
-	if config := in.path("postgresql.conf"); !exists(config) { // Debian keeps it elsewhere
-		err = errors.Join(err, os.WriteFile(config, nil, 0o600))
-	}
-	return func() { _ = os.Remove(rules) }, err
+		"recovery_end_command=", "max_logical_replication_workers=0", "wal_receiver_status_interval=1s")
+	return func() { _ = os.Remove(rules) }, os.WriteFile(rules, []byte("local all all reject\n"), 0o600)
 }
 
-// StopStray stops a server that someone else has started with our command line, as pg_ctl restart does. That one is a
-// standby without a feed, and keeps the directory locked.
-func (in *Instance) StopStray(ctx context.Context) error {
-	conn, err := new(net.Dialer).DialContext(ctx, "unix", in.socket(in.Port))
-	if err != nil {
-		return nil // there is none
-	}
-	_ = conn.Close()
-	return run(in.Programs.command(ctx, "pg_ctl", "stop", "--mode=immediate", "--pgdata", in.Data), nil)
+// StartUnfed starts a standby that has only its own WAL, and recycles none of that: the stream may lack some.
+func (in *Instance) StartUnfed(ctx context.Context) (*Server, error) {
+	return in.start(ctx, "primary_conninfo=", keepAllWAL, "wal_retrieve_retry_interval=1h")
 }
 
 // Start starts the server as a standby of the feed, and does not wait for it.
 func (in *Instance) Start(ctx context.Context) (*Server, error) {
+	if in.isolated {
+		return in.start(ctx, "hot_standby=off")
+	}
+	return in.start(ctx)
+}
+
+func (in *Instance) start(ctx context.Context, overrides ...string) (*Server, error) {
 	sockets, err := in.socketDirectories(ctx)
 	if err != nil {
 		return nil, err
 	}
-	if err := in.KeepStandby(); err != nil {
+	if err := errors.Join(in.KeepStandby(), in.forgetOtherStart()); err != nil {
 		return nil, err
 	}
-	s := &Server{in: in, StandbyName: "walle_" + strings.ToLower(rand.Text()), done: make(chan struct{})}
+	s := &Server{in: in, session: session{in: in}, standbyName: standbyPrefix + strings.ToLower(rand.Text()), done: make(chan struct{})}
 	if s.limits, s.raised, err = in.neededLimits(ctx); err != nil {
 		return nil, err
 	}
-	settings := append(required(s.StandbyName, in.local(feedPort)),
+	settings := append(required(s.standbyName, in.local(feedPort)),
 		"unix_socket_directories="+sockets, fmt.Sprint("port=", in.Port))
-	cmd := in.Programs.command(context.WithoutCancel(ctx), "postgres", in.arguments(append(settings, s.raised...)...)...)
+	cmd := in.Programs.command(context.WithoutCancel(ctx), "postgres", in.arguments(slices.Concat(settings, s.raised, overrides)...)...)
 	cmd.Stdout, cmd.Stderr = in.Output, in.Output
 	if err := in.allowTablespaces(false); err != nil {
 		return nil, err
@@ -136,8 +127,23 @@ func (s *Server) Shutdown(ctx context.Context) error {
 
 // HurryShutdown turns a smart shutdown into a fast one. It would admit no clients, and wait forever for our own session.
 func (s *Server) HurryShutdown() {
-	if status, _ := os.ReadFile(s.in.path("postmaster.pid")); strings.HasSuffix(string(status), "\nstopping\n") {
+	if s.hasStatus("stopping") {
 		_ = s.process.Signal(syscall.SIGINT)
+	}
+}
+
+// Open reports whether the server admits sessions. It needs none itself.
+func (s *Server) Open() bool { return s.hasStatus("ready") }
+
+func (s *Server) hasStatus(want string) bool {
+	pid, status := s.in.postmaster()
+	return pid == s.process.Pid && status == want
+}
+
+// Reload makes the server read its configuration again. Until it has a lock file, it might die of the signal.
+func (s *Server) Reload() {
+	if pid, _ := s.in.postmaster(); pid == s.process.Pid {
+		_ = s.process.Signal(syscall.SIGHUP)
 	}
 }
 
@@ -156,36 +162,15 @@ func (s *Server) Close() {
 	<-s.done
 	s.guard.close()
 	_ = s.in.allowTablespaces(true) // only matters for a return to plain PostgreSQL
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.conn != nil {
-		_ = s.conn.Close(context.Background())
-	}
+	s.session.close()
 }
 
 // AbortAfter has the server aborted unless it is called again in time, even if this process is frozen (P2).
 func (s *Server) AbortAfter(d time.Duration) error { return s.guard.extend(d) }
 
-// query runs a short statement.
-func (s *Server) query(ctx context.Context, sql string, args ...string) (rows [][][]byte, err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.conn == nil || s.conn.IsClosed() {
-		if s.conn, err = s.in.connect(ctx, s.in.local(s.in.Port), nil); err != nil {
-			return nil, err
-		}
-	}
-	var params [][]byte
-	for _, arg := range args {
-		params = append(params, []byte(arg))
-	}
-	result := s.conn.ExecParams(ctx, sql, params, nil, nil, nil).Read()
-	return result.Rows, result.Err
-}
-
 // Position returns how far a standby has replayed, or how far a primary has flushed.
 func (s *Server) Position(ctx context.Context) (p wal.Position, standby bool, err error) {
-	rows, err := s.query(ctx, `SELECT CASE WHEN r THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END, r
+	rows, err := s.session.query(ctx, `SELECT CASE WHEN r THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END, r
 		FROM pg_is_in_recovery() AS r`)
 	if err != nil {
 		return 0, false, err
@@ -194,23 +179,33 @@ func (s *Server) Position(ctx context.Context) (p wal.Position, standby bool, er
 	return p, string(rows[0][1]) == "t", err
 }
 
-// Frozen reports whether a new connection gets no answer before ctx ends.
-func (s *Server) Frozen(ctx context.Context) bool {
-	return pghost.Frozen(ctx, func(ctx context.Context) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "unix", s.in.socket(s.in.Port))
-	})
+// Promoted reports whether a promotion is known to be complete.
+func (s *Server) Promoted(ctx context.Context) bool {
+	if s.in.isolated {
+		return s.Open()
+	}
+	_, standby, err := s.Position(ctx)
+	return err == nil && !standby
+}
+
+// Hangs reports whether the server leaves a new connection unanswered for a time, or has fallen silent in the
+// supervisor's session. Neither happens because of a lock.
+func (s *Server) Hangs(ctx context.Context, patience time.Duration) bool {
+	ctx, cancel := context.WithTimeout(ctx, patience)
+	defer cancel()
+	return s.session.silent.Load() || pghost.Frozen(ctx, s.in.dial)
 }
 
 // Busy reports whether a standby's replay is known to be doing something other than waiting for valid WAL.
 func (s *Server) Busy(ctx context.Context) bool {
-	rows, _ := s.query(ctx, `SELECT 1 FROM pg_stat_activity WHERE backend_type = 'startup'
+	rows, _ := s.session.query(ctx, `SELECT 1 FROM pg_stat_activity WHERE backend_type = 'startup'
 		AND coalesce(wait_event, '') NOT IN ('RecoveryWalStream', 'RecoveryRetrieveRetryInterval')`)
 	return len(rows) > 0
 }
 
 // Unblock resumes a standby's replay if it was paused, and ends the queries for which it may be waiting.
 func (s *Server) Unblock(ctx context.Context) error {
-	_, err := s.query(ctx, `SELECT pg_wal_replay_resume(), count(pg_terminate_backend(pid)) FROM pg_stat_activity
+	_, err := s.session.query(ctx, `SELECT pg_wal_replay_resume(), count(pg_terminate_backend(pid)) FROM pg_stat_activity
 		WHERE backend_type = 'client backend' AND xact_start IS NOT NULL AND pid <> pg_backend_pid()
 		AND EXISTS (SELECT FROM pg_stat_activity WHERE backend_type = 'startup'
 			AND (wait_event LIKE 'RecoveryConflict%' OR wait_event_type IN ('Lock', 'BufferPin')))`)
@@ -224,7 +219,7 @@ func (s *Server) Promote(ctx context.Context) error {
 
 // Checkpoint makes a checkpoint, so that a shutdown has little left to write.
 func (s *Server) Checkpoint(ctx context.Context) error {
-	conn, err := s.in.connect(ctx, s.in.local(s.in.Port), nil)
+	conn, _, err := s.in.login(ctx, s.in.local(s.in.Port), nil)
 	if err != nil {
 		return err
 	}
@@ -234,10 +229,31 @@ func (s *Server) Checkpoint(ctx context.Context) error {
 
 // Replicate opens the connection of the synchronous standby.
 func (s *Server) Replicate(ctx context.Context) (*pgconn.PgConn, error) {
+	s.receiver.Store(0) // Audit must not take the new connection for another client's
 	conn, err := s.in.connect(ctx, s.in.local(s.in.Port),
-		map[string]string{"replication": "true", "application_name": s.StandbyName})
+		map[string]string{"replication": "true", "application_name": s.standbyName})
 	if err == nil {
 		s.receiver.Store(conn.PID())
 	}
 	return conn, err
+}
+
+// CheckLogin fails unless the supervisor could open the connections that it needs after a promotion or a restart.
+func (s *Server) CheckLogin(ctx context.Context) error {
+	conn, _, err := s.in.login(ctx, s.in.local(s.in.Port), nil)
+	if err == nil {
+		_ = conn.Close(ctx)
+	} else if IsLoginRefused(err) { // clients may have used up the connections, but the supervisor has its own
+		return err
+	}
+	if conn, err = s.in.connect(ctx, s.in.local(s.in.Port), map[string]string{"replication": "true"}); err != nil {
+		return err
+	}
+	_ = conn.Close(ctx)
+	full, _ := s.session.query(ctx, `SELECT 1 FROM pg_replication_slots WHERE active_pid IS DISTINCT FROM $1::int
+		HAVING count(*) >= current_setting('max_replication_slots')::int`, fmt.Sprint(s.receiver.Load()))
+	if len(full) > 0 {
+		return errors.New("no replication slot is free: drop one, or raise max_replication_slots")
+	}
+	return nil
 }

@@ -35,15 +35,26 @@ func required(standbyName, feed string) []string {
 	}
 }
 
+func requiredNames() (names []string) {
+	for _, setting := range required("", "") {
+		names = append(names, nameOf(setting))
+	}
+	return names
+}
+
+// nameOf returns the name in name=value, in its usual spelling.
+func nameOf(setting string) string {
+	name, _, _ := strings.Cut(setting, "=")
+	return strings.ToLower(strings.ReplaceAll(name, "-", "_"))
+}
+
 // CheckSetting fails unless a user may pass this name=value.
 func CheckSetting(setting string) error {
-	name, _, ok := strings.Cut(setting, "=")
-	if !ok || name == "" {
+	name := nameOf(setting)
+	if name == "" || !strings.Contains(setting, "=") {
 		return fmt.Errorf("%q does not have the form name=value", setting)
 	}
-	name = strings.ToLower(strings.ReplaceAll(name, "-", "_"))
-	own := append(required("", ""), "port=", "data_directory=")
-	if slices.ContainsFunc(own, func(s string) bool { return strings.HasPrefix(s, name+"=") }) {
+	if slices.Contains(append(requiredNames(), "port", "data_directory"), name) {
 		return fmt.Errorf("walle postgres has to set %s itself", name)
 	}
 	return nil
@@ -60,6 +71,16 @@ func (in *Instance) arguments(settings ...string) []string {
 
 // setting returns a value from the user's configuration.
 func (in *Instance) setting(ctx context.Context, name string) (string, error) {
+	for _, setting := range slices.Backward(in.Settings) {
+		if _, value, _ := strings.Cut(setting, "="); nameOf(setting) == name {
+			return value, nil
+		}
+	}
+	return in.show(ctx, name)
+}
+
+// show has PostgreSQL parse the whole configuration, and print one value.
+func (in *Instance) show(ctx context.Context, name string) (string, error) {
 	return output(in.Programs.command(ctx, "postgres", append([]string{"-C", name}, in.arguments()...)...))
 }
 
@@ -89,44 +110,4 @@ func (in *Instance) Host(ctx context.Context) (string, error) {
 		best = host
 	}
 	return best, err
-}
-
-// audit describes what weakens the guarantees, and ends other replication clients that pose as the synchronous standby.
-const audit = `
-SELECT format('%s for role %s in database %s: these commits can be lost', setting,
-              coalesce(quote_ident(rolname), 'ALL'), coalesce(quote_ident(datname), 'ALL'))
-  FROM pg_db_role_setting LEFT JOIN pg_roles r ON r.oid = setrole LEFT JOIN pg_database d ON d.oid = setdatabase,
-       unnest(setconfig) AS setting
- WHERE setting ~* '^synchronous_commit=(off|local|false|no|0)$'
-UNION ALL
-SELECT format('synchronous_commit=%s for subscription %I: a failover can lose its rows', subsynccommit, subname)
-  FROM pg_subscription WHERE subsynccommit ~* '^(off|local|false|no|0)$'
-UNION ALL
-SELECT format('%s in %s is ignored: walle postgres has to set it', name, sourcefile)
-  FROM pg_file_settings WHERE lower(name) = ANY (string_to_array($1, ',')) AND setting <> current_setting(name, true)
-UNION ALL
-SELECT format('tablespace %I is not supported: base backups fail', spcname) FROM pg_tablespace WHERE spcname !~ '^pg_'
-UNION ALL
-SELECT format('the unused replication slot %I keeps WAL on this standby', slot_name)
-  FROM pg_replication_slots WHERE NOT active AND NOT temporary AND pg_is_in_recovery()
-UNION ALL
-SELECT format('a replication client of role %I has used the name of the synchronous standby: commits can be lost%s',
-              usename, CASE WHEN pg_terminate_backend(pid) THEN '; it was disconnected' END)
-  FROM pg_stat_replication WHERE lower(application_name) = current_setting('synchronous_standby_names') AND $2::int NOT IN (0, pid)`
-
-// Audit returns warnings about the server's configuration.
-func (s *Server) Audit(ctx context.Context) (warnings []string, err error) {
-	for _, setting := range s.raised {
-		warnings = append(warnings, setting+" overrides a lower value, because a primary has run with it")
-	}
-	var names []string
-	for _, setting := range required("", "") {
-		name, _, _ := strings.Cut(setting, "=")
-		names = append(names, name)
-	}
-	rows, err := s.query(ctx, audit, strings.Join(names, ","), fmt.Sprint(s.receiver.Load()))
-	for _, row := range rows {
-		warnings = append(warnings, string(row[0]))
-	}
-	return warnings, err
 }

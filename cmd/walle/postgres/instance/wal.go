@@ -59,10 +59,10 @@ func (s segments) ReadAt(data []byte, offset int64) (int, error) {
 
 // end finds the last intact record after a checkpoint. The newest timeline may have none: its first segment was still
 // being received, or the promotion did not get that far.
-func (w WAL) end(checkpoint wal.Position) (wal.History, wal.Position, error) {
+func (w WAL) end(checkpoint wal.Position) (wal.History, wal.Extent, error) {
 	files, err := w.files()
 	if err != nil {
-		return nil, 0, err
+		return nil, wal.Extent{}, err
 	}
 	var tried wal.Timeline
 	for _, f := range slices.Backward(files) {
@@ -75,16 +75,16 @@ func (w WAL) end(checkpoint wal.Position) (wal.History, wal.Position, error) {
 			continue
 		}
 		if err != nil {
-			return nil, 0, err
+			return nil, wal.Extent{}, err
 		}
 		if len(h) == 1 && f.timeline > 1 { // the number was skipped
 			continue
 		}
-		if end, err := wal.Scan(segments{w, h}, w.size, checkpoint); err != nil || end > h.Last().Begin {
-			return h, end, err
+		if found, err := wal.Scan(segments{w, h}, w.size, checkpoint); err != nil || found.End > h.Last().Begin {
+			return h, found, err
 		}
 	}
-	return nil, 0, nil
+	return nil, wal.Extent{}, nil
 }
 
 type walFile struct {

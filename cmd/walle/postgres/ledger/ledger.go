@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/client"
@@ -18,8 +19,16 @@ type Ledger struct {
 	name   string
 	until  client.Position // if set, later entries are ignored
 
+	loaded atomic.Pointer[loaded] // saves reading an idle stream again each second
+
 	mu   sync.Mutex // guards seen
 	seen client.Position
+}
+
+// loaded is a result of load.
+type loaded struct {
+	state decide.State
+	last  entry
 }
 
 // New returns the ledger in a stream. seen is the result of Seen in an earlier run, or zero.
@@ -48,6 +57,12 @@ func (l *Ledger) State(ctx context.Context) (decide.State, error) {
 	return s, err
 }
 
+// Ping waits until a majority of the stream's replicas answer.
+func (l *Ledger) Ping(ctx context.Context) error {
+	_, err := l.tail(ctx)
+	return err
+}
+
 // load returns the state and the last entry.
 func (l *Ledger) load(ctx context.Context) (s decide.State, last entry, err error) {
 	for again := true; ; again = false { // the primary may append a state and trim the previous one meanwhile
@@ -55,7 +70,12 @@ func (l *Ledger) load(ctx context.Context) (s decide.State, last entry, err erro
 		if err != nil || tail.Entry == 0 {
 			return s, last, err
 		}
-		s, last, err = l.stateAt(ctx, tail.Entry)
+		if known := l.loaded.Load(); known != nil && known.last.stored.Position == tail {
+			return known.state, known.last, nil
+		}
+		if s, last, err = l.stateAt(ctx, tail.Entry); err == nil {
+			l.loaded.Store(&loaded{s, last})
+		}
 		if !errors.Is(err, client.ErrTrimmed) || !again {
 			return s, last, err
 		}

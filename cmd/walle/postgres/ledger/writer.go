@@ -29,7 +29,24 @@ type Writer struct {
 
 // Campaign waits for the claim. ctx limits only the wait.
 func (l *Ledger) Campaign(ctx context.Context, server string, lease time.Duration) (*Writer, error) {
-	claim, err := l.client.Campaign(ctx, l.name, client.Options{Name: server, Lease: lease})
+	return l.claim(ctx, client.Options{Name: server, Lease: lease})
+}
+
+// TryClaim takes the claim for an operator's command. It fails with client.ErrNotLeader if a server has it.
+func (l *Ledger) TryClaim(ctx context.Context) (*Writer, error) {
+	return l.claim(ctx, client.Options{Name: "walle postgres", NoWait: true})
+}
+
+// Vacant reports whether it seems that no server has the claim.
+func (l *Ledger) Vacant(ctx context.Context) bool {
+	for holder, err := range l.client.Observe(ctx, l.name) {
+		return err == nil && holder.Name == ""
+	}
+	return false
+}
+
+func (l *Ledger) claim(ctx context.Context, opts client.Options) (*Writer, error) {
+	claim, err := l.client.Campaign(ctx, l.name, opts)
 	if err != nil {
 		return nil, err
 	}
@@ -82,6 +99,14 @@ func (w *Writer) Update(change func(decide.State) decide.State) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.commitLocked(change(w.state), true, nil)
+}
+
+// Restate appends the state as it is.
+func (w *Writer) Restate() error { return w.Update(func(s decide.State) decide.State { return s }) }
+
+// Pin pauses failovers in favor of a server, or with "" resumes them.
+func (w *Writer) Pin(server string) error {
+	return w.Update(func(s decide.State) decide.State { s.Pinned = server; return s })
 }
 
 func (w *Writer) commitLocked(s decide.State, changed bool, data []byte) error {

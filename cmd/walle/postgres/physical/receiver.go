@@ -4,9 +4,12 @@ package physical
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -37,6 +40,9 @@ func message(kind byte, positions ...wal.Position) []byte {
 	return binary.BigEndian.AppendUint64(b, uint64(time.Now().UnixMicro()-946_684_800_000_000))
 }
 
+// ErrShutDown means that the server has ended all sessions, and that its last record has been confirmed.
+var ErrShutDown = errors.New("the server has shut down")
+
 // Receiver is a primary's synchronous standby. One goroutine calls Next, and any may call Confirm.
 type Receiver struct {
 	conn    *pgconn.PgConn
@@ -48,7 +54,8 @@ type Receiver struct {
 }
 
 // NewReceiver takes over a replication connection, and makes the server keep all WAL that is not confirmed (P7).
-func NewReceiver(ctx context.Context, conn *pgconn.PgConn, slot string) (*Receiver, error) {
+func NewReceiver(ctx context.Context, conn *pgconn.PgConn) (*Receiver, error) {
+	slot := "walle_" + strings.ToLower(rand.Text()) // that of a previous connection may still exist
 	r := &Receiver{conn: conn, slot: slot}
 	if err := conn.Exec(ctx, "CREATE_REPLICATION_SLOT "+slot+" TEMPORARY PHYSICAL RESERVE_WAL").Close(); err != nil {
 		r.Close()
@@ -57,15 +64,15 @@ func NewReceiver(ctx context.Context, conn *pgconn.PgConn, slot string) (*Receiv
 	return r, nil
 }
 
-// Start asks for the WAL of a new timeline.
-func (r *Receiver) Start(b wal.Branch) error {
-	query := fmt.Sprintf("START_REPLICATION SLOT %s PHYSICAL %s TIMELINE %d", r.slot, b.Begin, b.Timeline)
+// Start asks for the WAL of a timeline from a position on.
+func (r *Receiver) Start(t wal.Timeline, from wal.Position) error {
+	query := fmt.Sprintf("START_REPLICATION SLOT %s PHYSICAL %s TIMELINE %d", r.slot, from, t)
 	if err := write(r.conn.Conn(), &pgproto3.Query{String: query}); err != nil {
 		return err
 	}
 	r.pieces = make(chan []byte, 64)
 	r.reading.Go(func() {
-		r.err = r.read(b.Begin)
+		r.err = r.read(from)
 		close(r.pieces)
 	})
 	return nil
@@ -81,7 +88,7 @@ func (r *Receiver) read(next wal.Position) error {
 		case *pgproto3.ErrorResponse:
 			return pgconn.ErrorResponseToPgError(msg)
 		case *pgproto3.CopyDone, *pgproto3.CommandComplete:
-			return io.EOF
+			return ErrShutDown
 		case *pgproto3.CopyData:
 			if len(msg.Data) <= walHeader || msg.Data[0] != 'w' {
 				continue // keepalives need no answer: the session has no timeout, and all WAL gets confirmed
@@ -96,7 +103,7 @@ func (r *Receiver) read(next wal.Position) error {
 }
 
 // Next waits for WAL, and returns all that has arrived, so commits share an append. The result is valid until the next
-// call. After a clean shutdown of the server, the error wraps io.EOF.
+// call. After a clean shutdown of the server, the error wraps ErrShutDown.
 func (r *Receiver) Next(ctx context.Context) ([]byte, error) {
 	select {
 	case <-ctx.Done():

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/cmd/walle/postgres/decide"
 	"github.com/walle-log/walle/cmd/walle/postgres/wal"
 )
 
@@ -22,6 +23,9 @@ const (
 	Every = time.Second
 	// Stale is the age from which a report no longer counts.
 	Stale = 10 * time.Second
+
+	// Revision is that of this release's reports. Those of release 0.4 have none, and its servers take no Request.
+	Revision = 1
 
 	recent = 2000 // entries that Servers reads
 )
@@ -42,6 +46,11 @@ const (
 	Unreachable Role = "unreachable" // it no longer reports
 )
 
+// Roles returns all of them.
+func Roles() []Role {
+	return []Role{Starting, Cloning, Rewinding, Standby, Stalled, Promoting, Primary, Stopped, Unreachable}
+}
+
 // Server is a server's report.
 type Server struct {
 	Name     string       `json:"name"`
@@ -51,6 +60,13 @@ type Server struct {
 	Position wal.Position `json:"position"`  // replayed by a standby, or flushed by the primary
 	Lag      int64        `json:"lag_bytes"` // WAL in the stream that it has not replayed
 	Warnings []string     `json:"warnings,omitempty"`
+
+	Revision int               `json:"revision"`
+	Started  time.Time         `json:"started,omitzero"` // when PostgreSQL was last started
+	Priority int               `json:"priority"`
+	Ready    bool              `json:"ready"`              // it is a standby that could take over
+	Obstacle decide.Obstacle   `json:"obstacle,omitempty"` // why a standby could not
+	Settings map[string]string `json:"settings,omitempty"` // a digest of each setting in its configuration
 }
 
 // Switch asks the primary of a timeline to hand over.
@@ -59,11 +75,14 @@ type Switch struct {
 	To       string       `json:"to"`
 }
 
-// Message is an entry of the stream. One of its pointers is set.
+// Message is an entry of the stream. Release 0.4 fails on an entry that has neither Server nor Switch. So a Request
+// comes with a Switch for timeline 0, which no primary has, and an Answer comes with a report.
 type Message struct {
-	Server *Server   `json:"server,omitempty"`
-	Switch *Switch   `json:"switch,omitempty"`
-	Time   time.Time `json:"-"`
+	Server  *Server   `json:"server,omitempty"`
+	Switch  *Switch   `json:"switch,omitempty"`
+	Request *Request  `json:"request,omitempty"`
+	Answer  *Answer   `json:"answer,omitempty"`
+	Time    time.Time `json:"-"`
 }
 
 // Roster is the shared stream of one database.
@@ -109,6 +128,9 @@ func (r Roster) decode(entries iter.Seq2[client.Entry, error]) iter.Seq2[Message
 			m := Message{Time: e.Time}
 			if err == nil && (json.Unmarshal(e.Data, &m) != nil || m.Server == nil && m.Switch == nil) {
 				err = fmt.Errorf("entry %d of stream %q was not written by walle postgres", e.Entry, r.stream)
+			}
+			if s := m.Server; s != nil && s.Revision == 0 {
+				s.Priority, s.Ready = 1, s.Role == Standby
 			}
 			if !yield(m, err) {
 				return
@@ -163,7 +185,7 @@ func (r Reports) Servers(now time.Time) (servers []Server) {
 	for m := range maps.Values(r) {
 		s := *m.Server
 		if s.Role != Stopped && now.Sub(m.Time) >= Stale || s.Role == Primary && s.Timeline < newest {
-			s.Role = Unreachable
+			s.Role, s.Ready = Unreachable, false
 		}
 		servers = append(servers, s)
 	}

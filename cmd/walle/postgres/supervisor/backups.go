@@ -1,80 +1,189 @@
 package supervisor
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
+	"math"
 	"time"
 
+	"github.com/walle-log/walle/cmd/walle/postgres/decide"
 	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
+	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/internal/backoff"
 )
 
-const checkBackups = 10 * time.Second
+const (
+	checkBackups   = 10 * time.Second
+	maxBackupDelay = 6 * time.Hour // after failures
+)
 
-// keepBackups takes a base backup when the last one is too old, or has lost entries.
-func (p *primary) keepBackups(ctx context.Context) {
-	usual := min(checkBackups, p.BackupEvery)
-	for pause := usual; sleep(ctx, pause); {
-		backups, err := p.ledger.Backups(ctx, p.writer.State())
-		if err == nil && len(backups) < len(p.writer.State().Backups) {
-			p.status.warn(aboutTrims, "base backups or their WAL are missing: do not trim the streams, or give them a retention")
-		}
-		if err == nil {
-			_, err = p.retention(ctx) // its warning should come before the next trim
-		}
-		if err == nil && (len(backups) == 0 || time.Since(backups[len(backups)-1].Time) >= p.BackupEvery) {
-			err = p.backUp(ctx)
-		}
-		if ctx.Err() != nil {
-			break
-		}
-		p.status.warnOf(aboutBackups, err)
-		pause = min(4*pause, p.BackupEvery) // what a failed attempt has uploaded takes space until it is trimmed
-		if err == nil {
-			pause = usual
-		}
-	}
-	p.status.warn(aboutBackups)
-	p.status.warn(aboutTrims)
-	p.status.warn(aboutArchive)
+// backups takes a primary's base backups, one at a time.
+type backups struct {
+	*primary
+	requests chan roster.Request
+	delay    backoff.Delay
 }
 
-func (p *primary) backUp(ctx context.Context) error {
-	keep, err := p.retention(ctx)
-	if err != nil {
-		return err
-	}
-	err = p.writer.Backup(ctx, keep, func(out io.Writer) error {
-		if err := p.run.Backup(ctx, out); err != nil {
-			return err
+func newBackups(p *primary) *backups {
+	return &backups{p, make(chan roster.Request, 1), backoff.Delay{Min: min(checkBackups, p.BackupEvery), Max: maxBackupDelay}}
+}
+
+// takeFirst returns when the database has a backup.
+func (b *backups) takeFirst(ctx context.Context) error {
+	for len(b.writer.State().Backups) == 0 {
+		b.Log.Info("commits wait for the first base backup")
+		if err := b.take(ctx); err != nil {
+			b.status.warnOf(aboutBackups, fmt.Errorf("commits wait for the first base backup: %w", err))
+			if !sleep(ctx, min(b.delay.Next(), 10*time.Minute)) {
+				return context.Cause(ctx)
+			}
 		}
-		flushed, _, err := p.run.Position(ctx)
-		if err != nil {
-			return err
-		}
-		return poll(ctx, pollServer, func() (bool, error) { return p.writer.State().End >= flushed, nil })
-	})
-	if err != nil {
-		return fmt.Errorf("take a base backup: %w", err)
 	}
-	p.Log.Info("took a base backup")
+	b.status.warn(aboutBackups)
+	b.delay.Reset()
 	return nil
 }
 
-// retention returns what the next backup keeps, and warns if the archive is of no use.
-func (p *primary) retention(ctx context.Context) (ledger.Retention, error) {
-	wal, backups, err := p.ledger.Archived(ctx)
+func (b *backups) request(request roster.Request) {
+	select {
+	case b.requests <- request:
+	default:
+		b.status.answer(request, errors.New("another backup is already waiting for its turn"))
+	}
+}
+
+// keep takes a backup whenever one is due or requested.
+func (b *backups) keep(ctx context.Context) {
+	for {
+		var err error
+		select {
+		case <-ctx.Done():
+			for _, about := range []topic{aboutBackups, aboutTrims, aboutArchive, aboutRoom, aboutExpiry} {
+				b.status.warn(about)
+			}
+			return
+		case request := <-b.requests:
+			err = b.take(ctx)
+			b.status.answer(request, err)
+		case <-time.After(b.delay.Next()):
+			err = b.takeIfDue(ctx)
+		}
+		if ctx.Err() == nil {
+			b.status.warnOf(aboutBackups, err)
+		}
+		if err == nil {
+			b.delay.Reset()
+		}
+	}
+}
+
+// takeIfDue takes a backup if the last one is too old, or has lost entries.
+func (b *backups) takeIfDue(ctx context.Context) error {
+	usable, err := b.ledger.Backups(ctx, b.writer.State())
+	if err != nil {
+		return err
+	}
+	if len(usable) < len(b.writer.State().Backups) {
+		b.status.warn(aboutTrims, "base backups or their WAL are missing: do not trim the streams, or give them a retention")
+	}
+	if len(usable) > 0 && time.Since(usable[len(usable)-1].Time) < b.BackupEvery {
+		_, err = b.retention(ctx) // its warning should come before the next trim
+		return err
+	}
+	return b.take(ctx)
+}
+
+func (b *backups) take(ctx context.Context) error {
+	if err := b.writer.Restate(); err != nil { // expiry goes by the time of the last entry
+		return err
+	}
+	b.expire(ctx, b.writer)
+	err := b.store(ctx)
+	b.expire(ctx, b.writer)
+	if err != nil {
+		return fmt.Errorf("take a base backup: %w", err)
+	}
+	b.Log.Info("took a base backup")
+	return nil
+}
+
+func (b *backups) store(ctx context.Context) error {
+	room, err := b.Admin.Room(ctx)
+	allowance := room.Allowance()
+	if err != nil {
+		allowance, err = math.MaxInt64, fmt.Errorf("a base backup could fill WALLE, whose free space is unknown: %w", err)
+	}
+	b.status.warnOf(aboutRoom, err)
+	ctx, stop := b.whileRoom(ctx, room)
+	defer stop()
+	if len(b.writer.State().Backups) > 0 { // a failed first backup is trimmed
+		err := ledger.Rehearse(allowance, func(out io.Writer) error {
+			_, err := b.run.Backup(ctx, out)
+			return err
+		})
+		if err != nil {
+			return cmp.Or(context.Cause(ctx), err)
+		}
+	}
+	err = b.writer.Backup(ctx, allowance, func(out io.Writer) error {
+		end, err := b.run.Backup(ctx, out)
+		if err != nil {
+			return err
+		}
+		return poll(ctx, pollServer, func() (bool, error) { return b.writer.State().End >= end, nil })
+	})
+	if err != nil {
+		return cmp.Or(context.Cause(ctx), err)
+	}
+	return nil
+}
+
+// whileRoom returns a context that ends if the nodes stay short of space for some seconds.
+func (b *backups) whileRoom(ctx context.Context, before decide.Room) (_ context.Context, stop func()) {
+	short := 0
+	return until(ctx, time.Second, ledger.ErrNoRoom, func(ctx context.Context) bool {
+		short++
+		if now, err := b.Admin.Room(ctx); err != nil || !before.Exhausted(now) {
+			short = 0
+		}
+		return short == 3
+	})
+}
+
+// expire comes first under every claim, since WALLE may have no room for anything else. A failure must not keep a server
+// from leading.
+func (s *supervisor) expire(ctx context.Context, w *ledger.Writer) {
+	limited, cancel := context.WithTimeout(ctx, checkBackups)
+	defer cancel()
+	keep, err := s.retention(limited)
+	if err == nil {
+		err = w.Expire(limited, keep)
+	}
+	if err != nil {
+		err = fmt.Errorf("expire old backups: %w", err)
+	}
+	if ctx.Err() == nil {
+		s.status.warnOf(aboutExpiry, err)
+	}
+}
+
+// retention returns what has to be kept, and warns if the archive is of no use.
+func (s *supervisor) retention(ctx context.Context) (ledger.Retention, error) {
+	wal, backups, err := s.ledger.Archived(ctx)
 	if err != nil {
 		return ledger.Retention{}, err
 	}
 	var warnings []string
 	if wal != backups {
 		warnings = append(warnings, fmt.Sprintf("only one of the streams %[1]s and %[1]s_backups uses the archive, "+
-			"so --keep applies: give both a local_retention", p.Stream))
+			"so --keep applies: give both a local_retention", s.Stream))
 	}
-	p.status.warn(aboutArchive, warnings...)
+	s.status.warn(aboutArchive, warnings...)
 	if wal && backups {
-		return ledger.Retention{Window: max(p.Keep, p.KeepArchived), Trim: p.KeepArchived > 0}, nil
+		return ledger.Retention{Window: max(s.Keep, s.KeepArchived), Trim: s.KeepArchived > 0}, nil
 	}
-	return ledger.Retention{Window: p.Keep, Trim: true}, nil
+	return ledger.Retention{Window: s.Keep, Trim: true}, nil
 }

@@ -4,15 +4,25 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 	"github.com/walle-log/walle/internal/size"
 )
 
-// ServeHTTP answers the checks of load balancers, under the paths that Patroni uses. It changes nothing.
+// ServeHTTP answers the checks of load balancers, under the paths that Patroni uses, and Prometheus.
+// It changes nothing.
 func (s *status) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/metrics" {
+		promhttp.HandlerFor(s.metrics(), promhttp.HandlerOpts{}).ServeHTTP(w, r)
+		return
+	}
 	self := s.report()
-	self.Warnings = nil // they name roles and files, and anyone may ask
+	self.Warnings, self.Settings = nil, nil // they name roles and files, and anyone may ask
 	primary, standby := self.Role == roster.Primary, self.Role == roster.Standby
+	if r.URL.Query().Has("stale") {
+		standby = s.answersReads()
+	}
 	if text := r.URL.Query().Get("lag"); text != "" {
 		limit, ok := size.Parse(text)
 		if !ok && text != "0" {

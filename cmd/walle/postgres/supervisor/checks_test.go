@@ -11,7 +11,7 @@ import (
 
 // A load balancer must not be sent to a primary without a lease, or to a standby that lags or is cut off.
 func TestChecks(t *testing.T) {
-	s := newStatus("a", slog.New(slog.DiscardHandler))
+	s := newStatus(Config{Name: "a", Log: slog.New(slog.DiscardHandler)})
 	answers := func(codes map[string]int) {
 		t.Helper()
 		for path, want := range codes {
@@ -24,7 +24,7 @@ func TestChecks(t *testing.T) {
 	}
 	answers(map[string]int{"/primary": 503, "/replica": 503, "/health": 503, "/liveness": 200, "/other": 404})
 	s.setRole(roster.Standby)
-	answers(map[string]int{"/replica": 503})
+	answers(map[string]int{"/replica": 503, "/replica?stale": 200, "/metrics": 200})
 	s.setStream(decide.State{End: 3 << 20})
 	s.setPosition(1 << 20)
 	answers(map[string]int{"/primary": 503, "/replica": 200, "/replica?lag=1MB": 503, "/replica?lag=4MB": 200, "/replica?lag=x": 400})

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"sync"
 	"time"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
@@ -17,14 +16,17 @@ const pollStream = 200 * time.Millisecond
 
 // step inspects the directory, and does what it needs next.
 func (s *supervisor) step(ctx context.Context) error {
-	if err := s.in.StopStray(ctx); err != nil {
-		return err
-	}
-	dir, err := s.in.Inspect(ctx)
-	if err != nil {
+	if err := s.awaitCluster(ctx, s.ledger.Ping); err != nil {
 		return err
 	}
 	state, err := s.ledger.State(ctx)
+	if err != nil {
+		return err
+	}
+	if s.in.Empty() {
+		s.in.Programs = s.in.Programs.For(ctx, state.Major)
+	}
+	dir, err := s.member.inspect(ctx)
 	if err != nil {
 		return err
 	}
@@ -37,20 +39,43 @@ func (s *supervisor) step(ctx context.Context) error {
 	}
 	s.Log.Info("compared the directory with the stream", "next", step,
 		"timeline", dir.History.Last().Timeline, "end", dir.End, "stream_timeline", state.Timeline(), "stream_end", state.End)
-	switch step {
-	case decide.Found:
-		return s.withClaim(ctx, state, func(w *ledger.Writer) error { return s.found(ctx, w) })
-	case decide.Offer:
-		return s.withClaim(ctx, state, func(w *ledger.Writer) error { return s.offer(w, dir) })
-	case decide.Rewind:
-		return s.rewind(ctx)
-	case decide.Clone:
-		return s.clone(ctx)
+	if step == decide.Follow {
+		return s.follow(ctx, state, dir)
 	}
+	s.kept.release()
+	switch {
+	case step == decide.Found && s.Priority > 0:
+		return s.withClaim(ctx, state, func(w *ledger.Writer) error { return s.found(ctx, w) })
+	case step == decide.Found && !dir.Empty:
+		return s.in.Refuse(errors.New("its adoption makes this server the primary, so it needs a --priority above 0"))
+	case step == decide.Found:
+		return errors.New("waiting for a server with a --priority above 0 to create the database")
+	case step == decide.Offer:
+		return s.withClaim(ctx, state, func(w *ledger.Writer) error { return s.offer(w, dir) })
+	case step == decide.Rewind:
+		return s.rewind(ctx)
+	}
+	return s.clone(ctx)
+}
+
+// follow accepts a directory that has no WAL which the stream lacks, and serves it.
+func (s *supervisor) follow(ctx context.Context, state decide.State, dir decide.Directory) error {
+	if s.member.altered(ctx) && !dir.Altered() || s.in.Running(ctx) { // the comparison may have waited for WALLE
+		return errors.New("someone else has started PostgreSQL meanwhile")
+	}
+	t := dir.History.Last().Timeline
 	if !dir.Copied {
-		if err := s.in.WAL(dir.SegmentSize).EraseAfter(dir.History.Last().Timeline, dir.End); err != nil {
+		if err := s.in.WAL(dir.SegmentSize).EraseAfter(t, dir.End); err != nil {
 			return err
 		}
+	}
+	if dir.Seal == decide.NoSeal && dir.WasPrimary { // no promotion has recorded that
+		if err := s.member.unseal(t); err != nil {
+			return err
+		}
+	}
+	if err := errors.Join(s.member.seal(), s.dropStaleSlots(state)); err != nil {
+		return err
 	}
 	return s.serve(ctx, state)
 }
@@ -77,23 +102,21 @@ func (s *supervisor) matches(ctx context.Context, state decide.State, dir decide
 	return bytes.Equal(local, stored), err
 }
 
-// withClaim calls work under the claim, unless the stream's WAL changes first. It then releases the claim, because a
-// standby that is already running can take over sooner than this server.
+// withClaim calls work under the claim, unless the stream's WAL changes first or WALLE is away. It then releases the
+// claim, because a standby that is already running can take over sooner than this server.
 func (s *supervisor) withClaim(ctx context.Context, state decide.State, work func(*ledger.Writer) error) error {
 	changed := func(now decide.State) bool { return now.Timeline() != state.Timeline() || now.End != state.End }
-	waiting, cancel := context.WithCancel(ctx)
-	var watching sync.WaitGroup
-	defer watching.Wait()
-	defer cancel()
-	watching.Go(func() {
+	waiting, stop := until(ctx, pollStream, context.Canceled, func(ctx context.Context) bool {
+		quickly, cancel := context.WithTimeout(ctx, minSilence)
 		defer cancel()
-		for sleep(waiting, pollStream) {
-			if now, err := s.ledger.State(waiting); err != nil || changed(now) {
-				return // the next step meets the error again
-			}
+		if s.ledger.Ping(quickly) != nil {
+			return true
 		}
+		now, err := s.ledger.State(ctx)
+		return err != nil || changed(now) // the next step meets the error again
 	})
 	w, err := s.ledger.Campaign(waiting, s.Name, s.Lease)
+	stop()
 	if errors.Is(err, context.Canceled) {
 		return nil
 	}
@@ -104,6 +127,7 @@ func (s *supervisor) withClaim(ctx context.Context, state decide.State, work fun
 	if changed(w.State()) {
 		return nil
 	}
+	s.expire(ctx, w)
 	return work(w)
 }
 

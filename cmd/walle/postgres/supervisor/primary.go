@@ -3,13 +3,10 @@ package supervisor
 import (
 	"context"
 	"errors"
-	"io"
-	"sync"
 	"time"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
 	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
-	"github.com/walle-log/walle/cmd/walle/postgres/physical"
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 	"github.com/walle-log/walle/cmd/walle/postgres/wal"
 )
@@ -17,139 +14,86 @@ import (
 // primary is a run that has the claim.
 type primary struct {
 	*supervisor
-	run      *run
-	writer   *ledger.Writer
-	receiver *physical.Receiver
-
-	confirming sync.Mutex // keeps the confirmed positions in order
+	run     *run
+	writer  *ledger.Writer
+	shipper *shipper
 }
 
-// lead promotes the server, and returns when that has been stopped and the claim released.
-func (p *primary) lead(ctx context.Context) (err error) {
-	defer func() {
+// lead promotes a server that has caught up. It returns when the server answers no more, and the claim is released or kept
+// for a restart. After a clean shutdown, PostgreSQL's archiver may still be running.
+func (p *primary) lead(ctx context.Context, replayed wal.Position) error {
+	p.status.setRole(roster.Promoting)
+	p.shipper = newShipper(p.run, p.writer)
+	p.run.spawn(p.fence)
+	var successor string
+	err := p.takeOver(replayed)
+	if err == nil {
+		successor, err = p.serveWrites(ctx)
+	}
+	if err == nil {
+		err = p.handOver(successor)
+	}
+	if err != nil {
 		p.run.fail(err)
 		select { // a successor should not begin while this server still answers
 		case <-p.run.Done():
 		case <-time.After(time.Second):
 		}
-		p.writer.Resign()
-	}()
-	p.status.setRole(roster.Promoting)
-	p.run.spawn(p.fence)
-	if err := p.takeOver(ctx); err != nil {
-		return err
 	}
-	if len(p.writer.State().Backups) == 0 {
-		p.Log.Info("commits wait for the first base backup")
-		if err := errors.Join(p.backUp(ctx), p.confirm()); err != nil {
-			return err
-		}
+	if err == nil && successor == p.Name {
+		p.kept = keepClaim(p.writer)
+		return nil
 	}
-	p.status.setPrimary(p.writer.State(), p.writer.Claim.Valid)
-
-	backups, stopBackups := context.WithCancel(ctx)
-	p.run.spawn(func() error { p.keepBackups(backups); return nil })
-	successor := p.status.awaitSwitch(ctx, p.writer.State().Timeline())
-	stopBackups()
-	if err := context.Cause(p.run.ctx); err != nil {
-		return err
-	}
-	return p.handOver(successor)
+	p.writer.Resign()
+	return err
 }
 
-// fence ends the run with the claim, and keeps the guard informed (P2).
+// fence ends the run with the claim, and keeps the guard informed (P2). A server that has shut down needs no claim.
 func (p *primary) fence() error {
 	claim := p.writer.Claim
 	ctx, cancel := either(p.run.ctx, claim.Context())
 	defer cancel()
-	return poll(ctx, claim.Lease()/20, func() (bool, error) {
+	err := poll(ctx, claim.Lease()/20, func() (bool, error) {
 		// Remaining ends a quarter of the lease early. Some of that makes up for the time between two calls.
-		return false, p.run.AbortAfter(claim.Remaining() + claim.Lease()/10)
+		return p.shipper.drained.Err() != nil, p.run.AbortAfter(claim.Remaining() + claim.Lease()/10)
 	})
-}
-
-// takeOver begins a new timeline, and starts to ship its WAL.
-func (p *primary) takeOver(ctx context.Context) error {
-	replayed, err := p.run.catchUp(ctx, p.writer.State())
-	if err != nil {
-		return err
+	if p.shipper.drained.Err() != nil {
+		return p.run.AbortAfter(maxStall)
 	}
-	if err := p.openReceiver(ctx); err != nil && !isClosed(err) {
-		return err
-	}
-	// A signal does not interrupt this: half a promotion would cost a rewind.
-	if err := p.branch(p.run.ctx, replayed); err != nil {
-		if p.receiver != nil {
-			p.receiver.Close()
-		}
-		return err
-	}
-	p.run.spawn(p.ship)
-	p.run.spawn(p.watchShipping)
-	return p.in.KeepStandby()
-}
-
-// openReceiver connects as the synchronous standby, unless it already has (P7).
-func (p *primary) openReceiver(ctx context.Context) error {
-	if p.receiver != nil {
-		return nil
-	}
-	conn, err := p.run.Replicate(ctx)
-	if err != nil {
-		return err
-	}
-	p.receiver, err = physical.NewReceiver(ctx, conn, p.run.StandbyName)
 	return err
 }
 
-// branch reserves a timeline, promotes the server, and appends the timeline's first WAL (P5).
-func (p *primary) branch(ctx context.Context, replayed wal.Position) error {
-	// If the last record has closed its segment, the stream may lack some of the zeros that fill it.
-	for end := p.writer.State().End; end < replayed; end = p.writer.State().End {
-		if err := p.writer.Append(end, make([]byte, min(replayed-end, ledger.MaxAppend))); err != nil {
-			return err
-		}
-	}
-	if err := p.writer.Update(decide.State.Reserve); err != nil {
+// takeOver promotes the server, appends the new timeline's first WAL (P5), and starts to ship the rest. A signal does not
+// interrupt this: half a promotion would cost a rewind.
+func (p *primary) takeOver(replayed wal.Position) error {
+	if err := p.branch(replayed); err != nil {
+		p.shipper.disconnect()
 		return err
 	}
-	state, err := p.run.promote(ctx, p.writer.State(), replayed)
+	p.run.spawn(p.shipper.ship)
+	p.run.spawn(p.shipper.keepConfirming)
+	p.run.spawn(p.watchShipping)
+	return p.member.seal()
+}
+
+func (p *primary) branch(replayed wal.Position) error {
+	if err := p.shipper.connect(maxAnswer); err != nil && !isBlocked(err) {
+		return err
+	}
+	state := p.writer.State()
+	if err := p.member.unseal(state.Reserved); err != nil {
+		return err
+	}
+	state, err := p.run.promote(p.run.ctx, state, replayed)
 	if err != nil {
 		return err
 	}
-	if err := p.openReceiver(ctx); err != nil { // the standby may have been closed
-		return err
-	}
-	if err := p.receiver.Start(state.History.Last()); err != nil {
-		return err
-	}
-	first, err := p.receiver.Next(ctx)
+	first, err := p.shipper.next(state)
 	if err != nil {
 		return err
 	}
 	state.Primary = p.status.report().Address
 	return p.writer.Begin(state, first)
-}
-
-// ship appends the server's WAL to the stream until the server ends.
-func (p *primary) ship() error {
-	defer p.receiver.Close()
-	for end := p.writer.State().End; ; {
-		if err := p.confirm(); err != nil {
-			return err
-		}
-		data, err := p.receiver.Next(p.run.ctx)
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if err := p.writer.Append(end, data); err != nil {
-			return err
-		}
-		end += wal.Position(len(data))
-	}
 }
 
 // watchShipping fails if the server has WAL, and none of it arrives.
@@ -165,35 +109,84 @@ func (p *primary) watchShipping() error {
 	}
 }
 
-// confirm releases the commits whose WAL is in the stream (P1). Without a base backup, that WAL would not restore them.
-func (p *primary) confirm() error {
-	p.confirming.Lock()
-	defer p.confirming.Unlock()
-	if state := p.writer.State(); len(state.Backups) > 0 {
-		return p.receiver.Confirm(state.End)
+// serveWrites returns when the primary should step down: for the server with a name, or with "" for any.
+func (p *primary) serveWrites(ctx context.Context) (successor string, err error) {
+	ctx, cancel := either(ctx, p.shipper.drained) // someone else may shut the server down
+	defer cancel()
+	backups := newBackups(p)
+	if err := backups.takeFirst(ctx); err != nil {
+		return "", err
 	}
-	return nil
+	p.shipper.confirm()
+	p.status.setPrimary(p.writer.State(), p.writer.Claim.Valid)
+	p.run.spawn(func() error { backups.keep(ctx); return nil })
+	for {
+		select {
+		case <-ctx.Done():
+			return "", context.Cause(p.run.ctx)
+		case request := <-p.status.switches:
+			if request.Timeline == p.writer.State().Timeline() {
+				return request.To, nil
+			}
+		case request := <-p.status.requests:
+			if request.Action == roster.Backup {
+				backups.request(request)
+				continue
+			}
+			err := p.act(ctx, request.Action)
+			p.status.answer(request, err)
+			if err == nil && request.Action == roster.Restart {
+				return p.Name, nil
+			}
+		}
+	}
 }
 
-// handOver shuts the server down cleanly. That ships all its WAL, so it will need no rewind.
+func (p *primary) act(ctx context.Context, action roster.Action) error {
+	switch action {
+	case roster.Pause:
+		return p.writer.Pin(p.Name)
+	case roster.Resume:
+		return p.writer.Pin("")
+	case roster.Restart:
+		return p.checkRestart(ctx, p.run)
+	}
+	return errors.New("it is the primary")
+}
+
+// handOver shuts the server down cleanly, and returns when all its WAL is shipped. It will then need no rewind.
 func (p *primary) handOver(successor string) error {
 	p.Log.Info("handing over", "to", successor)
 	ctx, cancel := context.WithTimeout(p.run.ctx, maxStall)
 	defer cancel()
 	_ = p.run.Checkpoint(ctx) // it only shortens the interruption
-	if err := p.writer.Update(func(s decide.State) decide.State { s.Successor = successor; return s }); err != nil {
+	if err := p.writer.Update(func(s decide.State) decide.State { return s.HandOver(successor) }); err != nil {
 		return err
 	}
 	lowered := p.in.LimitsLowered(p.run.ctx)
 	p.status.setRole(roster.Starting)
-	if err := p.run.shutDown(); err != nil || !lowered {
+	if err := p.run.shutDown(p.shipper.drained); err != nil && p.shipper.drained.Err() == nil {
 		return err
+	}
+	if lowered || successor == p.Name { // writes are waiting for this directory, so a slow archiver has to end
+		defer time.AfterFunc(maxAnswer, p.run.Abort).Stop()
+		select {
+		case <-p.run.Done():
+		case <-time.After(maxStall):
+			return errors.New("PostgreSQL does not end")
+		}
+	}
+	if !lowered {
+		return nil
 	}
 	return p.recordLimits(p.writer.Claim.Context())
 }
 
 // recordLimits puts a lower max_connections or the like into the WAL. No standby can start with it before that.
 func (p *primary) recordLimits(ctx context.Context) error {
+	if err := p.member.unseal(p.writer.State().Timeline()); err != nil {
+		return err
+	}
 	if err := p.in.RunAlone(ctx); err != nil {
 		return err
 	}

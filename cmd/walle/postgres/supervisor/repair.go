@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -40,7 +38,7 @@ func (s *supervisor) clone(ctx context.Context) error {
 	if err := unpack(ctx, s.in, s.ledger, backups); err != nil {
 		return err
 	}
-	if err := s.remember(true); err != nil {
+	if err := s.member.giveUp(ctx); err != nil {
 		return err
 	}
 	aside, err := s.in.Install(ctx)
@@ -50,7 +48,7 @@ func (s *supervisor) clone(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.remember(false)
+	return s.member.seal()
 }
 
 // unpack fills the instance's draft from the newest backup that is intact.
@@ -74,7 +72,7 @@ func (s *supervisor) rewind(ctx context.Context) error {
 	} else if ctx.Err() != nil || needsOperator(err) {
 		return err
 	}
-	if err := s.remember(true); err != nil {
+	if err := s.member.giveUp(ctx); err != nil {
 		return err
 	}
 	if err == nil {
@@ -83,7 +81,7 @@ func (s *supervisor) rewind(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("cannot rewind, so the directory will be cloned: %w", err)
 	}
-	return s.remember(false)
+	return s.member.seal()
 }
 
 // awaitPrimary connects to the primary. It gives up after a while, since this may be the only server left.
@@ -99,7 +97,7 @@ func (s *supervisor) awaitPrimary(ctx context.Context) (conn *pgconn.PgConn, sta
 			return err
 		})
 		patience -= time.Since(began) + pollStream
-		if err == nil || patience < 0 || isLoginRefused(err) {
+		if err == nil || patience < 0 || instance.IsLoginRefused(err) {
 			return true, err
 		}
 		return false, nil
@@ -153,22 +151,10 @@ func (s *supervisor) rewindTo(ctx context.Context, primary *pgconn.PgConn, state
 
 // duringTimeline calls work, and cancels it if the timeline ends: its primary may never answer again.
 func (s *supervisor) duringTimeline(ctx context.Context, t wal.Timeline, work func(context.Context) error) error {
-	ctx, cancel := context.WithCancel(ctx)
-	var watching sync.WaitGroup
-	defer watching.Wait()
-	defer cancel()
-	watching.Go(func() {
-		for sleep(ctx, time.Second) {
-			if now, err := s.ledger.State(ctx); err == nil && now.Timeline() != t {
-				cancel()
-			}
-		}
+	ctx, stop := until(ctx, time.Second, context.Canceled, func(ctx context.Context) bool {
+		now, err := s.ledger.State(ctx)
+		return err == nil && now.Timeline() != t
 	})
+	defer stop()
 	return work(ctx)
-}
-
-// isLoginRefused reports whether a server has rejected the role, its password or the database.
-func isLoginRefused(err error) bool {
-	refusal, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && (strings.HasPrefix(refusal.Code, "28") || strings.HasPrefix(refusal.Code, "3D"))
 }

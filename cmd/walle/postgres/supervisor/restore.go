@@ -11,33 +11,38 @@ import (
 )
 
 // Restore fills an empty instance with the database as it was at a time, or as it is if that is zero. The result is
-// an ordinary data directory that was shut down cleanly. It only reads the ledger.
-func Restore(ctx context.Context, in *instance.Instance, l *ledger.Ledger, until time.Time) error {
+// an ordinary data directory that was shut down cleanly. It only reads the ledger, and never logs in to the database. It
+// returns the names of the configuration files that the backup lacks.
+func Restore(ctx context.Context, in *instance.Instance, l *ledger.Ledger, until time.Time) (supplied []string, err error) {
 	if !in.Empty() {
-		return in.Refuse(errors.New("it is not empty"))
+		return nil, in.Refuse(errors.New("it is not empty"))
 	}
 	if _, err := in.Membership(); err != nil { // forgets that of an earlier directory
-		return err
+		return nil, err
 	}
 	past, backups, err := l.Until(ctx, until)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	state, err := past.State(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
+	in.Programs = in.Programs.For(ctx, state.Major)
 	if _, err := decide.Join(state, decide.Directory{Empty: true}, in.Programs.Major); err != nil {
-		return err
+		return nil, err
 	}
 	if err := unpack(ctx, in, past, backups); err != nil {
-		return err
+		return nil, err
+	}
+	if supplied, err = in.Draft().SupplyConfig(); err != nil {
+		return nil, err
 	}
 	if err := replay(ctx, in.Draft(), past, state); err != nil {
-		return err
+		return nil, err
 	}
 	_, err = in.Install(ctx)
-	return err
+	return supplied, err
 }
 
 // replay brings the draft to the end of the past, and promotes it.
@@ -61,7 +66,7 @@ func replay(ctx context.Context, draft *instance.Instance, past *ledger.Ledger, 
 func finish(ctx context.Context, r *run, state decide.State) error {
 	alive, cancel := either(ctx, r.ctx)
 	defer cancel()
-	if err := r.awaitStart(alive, state); err != nil {
+	if err := poll(alive, pollServer, func() (bool, error) { return r.fed.Replayed() > 0, nil }); err != nil {
 		return err
 	}
 	replayed, err := r.catchUp(alive, state)

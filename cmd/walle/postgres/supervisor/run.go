@@ -9,8 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
 	"github.com/walle-log/walle/cmd/walle/postgres/instance"
 	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
@@ -20,7 +18,8 @@ import (
 
 const (
 	pollServer = 10 * time.Millisecond
-	maxStall   = time.Minute // of a replay, a promotion or a shutdown
+	maxAnswer  = 3 * time.Second // for a login or a statement that the supervisor can do without
+	maxStall   = time.Minute     // of a replay, a promotion or a shutdown
 )
 
 var errEnded = errors.New("PostgreSQL has ended; see its log")
@@ -34,8 +33,8 @@ type run struct {
 	ctx      context.Context
 	fail     context.CancelCauseFunc
 	tasks    sync.WaitGroup
-	promoted atomic.Bool // the promotion has been requested
-	rejects  atomic.Bool // the standby cannot catch up, so it should not hold the claim
+	promoted atomic.Bool   // the promotion has been requested
+	before   atomic.Uint64 // a position that is known to be before a whole record, which a stalled replay asks about each second
 	fed      physical.Progress
 }
 
@@ -85,40 +84,42 @@ func (r *run) close(err error) error {
 }
 
 // shutDown stops the server cleanly, if that does not take too long.
-func (r *run) shutDown() error {
-	ctx, cancel := context.WithTimeout(context.Background(), maxStall)
+func (r *run) shutDown(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, maxStall)
 	defer cancel()
 	return r.Shutdown(ctx)
 }
 
 // isClosed reports whether a server admits no sessions. A standby that starts inside a transaction with more than 64
 // subtransactions admits none until that has ended. If its primary has died, only a promotion ends it.
-func isClosed(err error) bool {
-	refusal, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && refusal.Code == "57P03"
-}
+func isClosed(err error) bool { return instance.HasCode(err, "57P03") }
 
-// progress is Position for a standby that may be closed.
-func (r *run) progress(ctx context.Context) (p wal.Position, standby bool, err error) {
-	if p, standby, err = r.Position(ctx); isClosed(err) {
-		return r.fed.Replayed(), true, nil
+// isBlocked also covers a login that waits, as it does if such a transaction has locked a catalog.
+func isBlocked(err error) bool { return isClosed(err) || errors.Is(err, context.DeadlineExceeded) }
+
+// replayed returns how far a standby is known to have got. It needs no session, but is more recent with one.
+func (r *run) replayed(ctx context.Context) wal.Position {
+	ctx, cancel := context.WithTimeout(ctx, maxAnswer)
+	defer cancel()
+	if p, _, err := r.Position(ctx); err == nil {
+		return p
 	}
-	return p, standby, err
+	return r.fed.Replayed()
 }
 
-// awaitStart waits until the server answers, or is still closed after the WAL that the stream had at its start. Errors
-// count only from then on, because that WAL may set the superuser's password.
+// awaitStart waits until the server answers, or has replayed the WAL that the stream had at its start. That WAL may set the
+// superuser's password.
 func (r *run) awaitStart(ctx context.Context, start decide.State) error {
-	for pause := 5 * pollServer; sleep(ctx, pause); pause = min(pause*5/4, time.Second) {
-		replayed := r.fed.Replayed()
+	answers := func() bool {
+		ctx, cancel := context.WithTimeout(ctx, maxAnswer)
+		defer cancel()
 		_, _, err := r.Position(ctx)
-		if err != nil && !r.reached(ctx, replayed, start.End) {
-			continue
-		}
-		if isClosed(err) {
+		return err == nil
+	}
+	for pause := 5 * pollServer; sleep(ctx, pause); pause = min(pause*5/4, time.Second) {
+		if r.Open() && answers() || r.reached(ctx, r.fed.Replayed(), start.End) {
 			return nil
 		}
-		return r.explainLogin(err)
 	}
 	return context.Cause(ctx)
 }
@@ -137,20 +138,20 @@ func (r *run) reached(ctx context.Context, replayed, end wal.Position) bool {
 }
 
 func (r *run) caughtUp(ctx context.Context, state decide.State, replayed wal.Position) (bool, error) {
-	return decide.CaughtUp(state, replayed, func(p wal.Position) (uint32, error) {
+	if replayed == wal.Position(r.before.Load()) {
+		return false, nil
+	}
+	done, err := decide.CaughtUp(state, replayed, func(p wal.Position) (uint32, error) {
 		b, err := r.ledger.Read(ctx, state.Timeline(), p, 4)
 		if err != nil {
 			return 0, err
 		}
 		return binary.NativeEndian.Uint32(b), nil
 	})
-}
-
-func (r *run) explainLogin(err error) error {
-	if isLoginRefused(err) {
-		return r.in.Refuse(fmt.Errorf("check --superuser, --password-file and the local lines of pg_hba.conf: %w", err))
+	if !done && err == nil {
+		r.before.Store(uint64(replayed))
 	}
-	return err
+	return done, err
 }
 
 // catchUp waits until the server has replayed every whole record of a stream that no longer grows, and returns the end
@@ -159,25 +160,26 @@ func (r *run) catchUp(ctx context.Context, state decide.State) (replayed wal.Pos
 	var checked wal.Position
 	moved := time.Now()
 	err = poll(ctx, pollServer, func() (bool, error) {
-		now, _, err := r.progress(ctx)
-		switch {
-		case err != nil:
-			return false, err
+		switch now := max(replayed, r.replayed(ctx)); {
 		case now != replayed:
 			replayed, moved = now, time.Now()
 			return false, nil
 		case now != checked:
 			checked = now
 			return r.caughtUp(ctx, state, now)
-		case time.Since(moved) > maxStall || r.rejects.Load():
+		case time.Since(moved) > maxStall:
 			return false, fmt.Errorf("the replay is stuck at %s, and the stream ends at %s", now, state.End)
 		}
-		if err := r.Unblock(ctx); !isClosed(err) {
-			return false, err
-		}
+		r.unblock(ctx)
 		return false, nil
 	})
 	return replayed, err
+}
+
+func (r *run) unblock(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, maxAnswer)
+	defer cancel()
+	_ = r.Unblock(ctx) // a server that admits no sessions has none that block it
 }
 
 // promote promotes a server that has caught up to the reserved timeline, and returns the state that describes it.
@@ -192,11 +194,7 @@ func (r *run) promote(ctx context.Context, state decide.State, replayed wal.Posi
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, maxStall, errors.New("the promotion is stuck"))
 	defer cancel()
-	err := poll(ctx, pollServer, func() (bool, error) {
-		_, standby, err := r.progress(ctx)
-		return !standby, err
-	})
-	if err != nil {
+	if err := poll(ctx, pollServer, func() (bool, error) { return r.Promoted(ctx), nil }); err != nil {
 		return state, err
 	}
 	written, err := files.History(state.Reserved)

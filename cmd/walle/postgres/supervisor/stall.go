@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
+	"github.com/walle-log/walle/cmd/walle/postgres/instance"
 	"github.com/walle-log/walle/cmd/walle/postgres/wal"
 )
 
@@ -27,15 +28,19 @@ func (s *supervisor) watchReplay(r *run) error {
 			break
 		}
 		stall = stall.Next(replay)
-		r.rejects.Store(stall.Rejects())
+		s.status.setReplay(replay.AtEnd, stall.Rejects())
+		if replay.Busy && s.isNeeded(r.ctx) {
+			r.unblock(r.ctx)
+		}
 		switch {
 		case replay.Stands && r.awaitsAbandoned(state.History, replay.Position):
 			return errors.New("restarting PostgreSQL, which waits for the rest of a record that the last primary never completed")
 		case replay.Full:
 			s.status.setStall(errors.New("the replay stands still, and the disk is full"))
 		case stall.Rejects():
-			if newest := state.NewestBackup(); s.replacedAt.Swap(newest) != newest {
-				return fmt.Errorf("%w after %s, so the directory will be cloned", errRejected, replay.Position)
+			if newest := state.NewestBackup(); s.member.get().ReplacedAt != newest {
+				return errors.Join(fmt.Errorf("%w after %s, so the directory will be cloned", errRejected, replay.Position),
+					s.member.update(func(m *instance.Membership) { m.ReplacedAt = newest }))
 			}
 			s.status.setStall(fmt.Errorf("%w after %s, even in a new clone: see its log. "+
 				"The directory will be cloned again after the next base backup", errRejected, replay.Position))
@@ -47,6 +52,12 @@ func (s *supervisor) watchReplay(r *run) error {
 		}
 	}
 	return nil
+}
+
+// isNeeded reports whether the database has no primary, and only this standby's lag keeps it from campaigning.
+func (s *supervisor) isNeeded(ctx context.Context) bool {
+	me, state := s.status.standing()
+	return me.Obstacle(state) == decide.FarBehind && state.Admits(s.Name) && len(s.status.readyStandbys()) == 0 && s.ledger.Vacant(ctx)
 }
 
 // awaitsAbandoned reports whether the standby is at the end of a timeline, and was sent a piece of a record beyond that.
@@ -71,7 +82,7 @@ func (r *run) observe(state decide.State, previous wal.Position) (replay decide.
 	}
 	if replay.Position == previous { // a replay that moves needs no further look
 		done, _ := r.caughtUp(ctx, state, replay.Position) // it also fails if the standby is ahead of the stream
-		replay.Stands = !done
+		replay.AtEnd, replay.Stands = done, !done
 	}
 	if replay.Stands {
 		replay.Busy, replay.Full = err == nil && r.Busy(ctx), r.in.WAL(state.SegmentSize).Full()

@@ -4,85 +4,183 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"time"
 
+	"github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
 	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 	"github.com/walle-log/walle/cmd/walle/postgres/wal"
 )
 
-// yieldFor is how long a standby leaves the claim to a better one.
+// yieldFor is how long a standby leaves the claim to a better one, and how long it replays under the claim before it
+// looks for a better one.
 const yieldFor = 2 * time.Second
 
-// serve runs the server as a standby, and as the primary if it wins the claim.
-func (s *supervisor) serve(ctx context.Context, state decide.State) (err error) {
-	host := s.Host
-	if host == "" {
-		if host, err = s.in.Host(ctx); err != nil {
+var (
+	errRestart = errors.New("an operator has asked for a restart")
+	errYield   = errors.New("leaving the claim to another standby")
+	errUnfit   = errors.New("the standby can no longer take over")
+)
+
+// standby is a run that does not have the claim yet.
+type standby struct {
+	*supervisor
+	run     *run
+	yielded wal.Timeline // see decide.Yield
+}
+
+// standBy returns when this server has the claim, has replayed the stream's last whole record, and has reserved a timeline.
+func (b *standby) standBy(ctx context.Context, state decide.State) (*ledger.Writer, wal.Position, error) {
+	if err := b.open(ctx, state); err != nil {
+		return nil, 0, err
+	}
+	ctx, stop := beside(ctx, b.answer)
+	defer stop()
+	for {
+		w, err := b.campaign(ctx)
+		if errors.Is(err, errUnfit) {
+			continue
+		}
+		if err != nil {
+			return nil, 0, err
+		}
+		replayed, err := b.qualify(ctx, w)
+		if err == nil {
+			return w, replayed, nil
+		}
+		w.Resign()
+		if !errors.Is(err, errYield) && !errors.Is(err, client.ErrNotLeader) {
+			return nil, 0, err
+		}
+		b.Log.Info(err.Error())
+		sleep(ctx, yieldFor)
+	}
+}
+
+// open waits for the server's start, and begins to watch it.
+func (b *standby) open(ctx context.Context, state decide.State) error {
+	r := b.run
+	if err := r.awaitStart(ctx, state); err != nil {
+		return err
+	}
+	quickly, cancel := context.WithTimeout(ctx, minSilence)
+	defer cancel()
+	if err := b.checkLogin(quickly, r); needsOperator(err) {
+		return err
+	}
+	if err := b.probe(r); err != nil {
+		return err
+	}
+	for _, watch := range []func(*run) error{b.watch, b.watchLogin, b.watchSettings, b.watchTables} {
+		r.spawn(func() error { return watch(r) })
+	}
+	b.status.warnOf(aboutServer, nil)
+	b.status.setRole(roster.Standby)
+	return nil
+}
+
+// campaign waits until this server could take over, and then for the claim.
+func (b *standby) campaign(ctx context.Context) (*ledger.Writer, error) {
+	if w := b.kept.take(); w != nil {
+		return w, nil
+	}
+	fit := func() bool {
+		me, state := b.status.standing()
+		return me.Obstacle(state) == "" && state.Admits(b.Name)
+	}
+	if err := poll(ctx, pollStream, func() (bool, error) { return fit(), nil }); err != nil {
+		return nil, err
+	}
+	ctx, stop := until(ctx, pollStream, errUnfit, func(context.Context) bool { return !fit() })
+	defer stop()
+	return b.ledger.Campaign(ctx, b.Name, b.Lease)
+}
+
+// qualify prepares the promotion. Until that, the server can give up the claim and remain a standby.
+func (b *standby) qualify(ctx context.Context, w *ledger.Writer) (wal.Position, error) {
+	ctx, cancel := either(ctx, w.Claim.Context())
+	defer cancel()
+	state := w.State()
+	me, _ := b.status.standing()
+	me.Replayed = b.run.replayed(ctx)
+	if b.status.report().Role == roster.Stalled {
+		me.Replayed = 0
+	}
+	if decide.Yield(state, me, b.status.readyStandbys(), b.yielded) {
+		b.yielded = state.Timeline()
+		return 0, errYield
+	}
+	if err := b.checkSlots(state); err != nil {
+		return 0, err
+	}
+	replaying, stop := until(ctx, yieldFor, errYield, func(context.Context) bool {
+		me, _ := b.status.standing()
+		return me.Rejects || decide.Overtaken(state, me, b.status.readyStandbys())
+	})
+	replayed, err := b.run.catchUp(replaying, state)
+	stop()
+	if err != nil {
+		return 0, err
+	}
+	b.expire(ctx, w)
+	if err := reserve(w, replayed); err != nil { // WALLE may be full
+		return 0, fmt.Errorf("%w: %w", errYield, err)
+	}
+	return replayed, nil
+}
+
+// reserve reserves a timeline (P5). If the last record has closed its segment, the stream may lack some of the zeros that
+// fill it.
+func reserve(w *ledger.Writer, replayed wal.Position) error {
+	for end := w.State().End; end < replayed; end = w.State().End {
+		if err := w.Append(end, make([]byte, min(replayed-end, ledger.MaxAppend))); err != nil {
 			return err
 		}
 	}
-	s.status.setAddress(net.JoinHostPort(host, fmt.Sprint(s.in.Port)))
-	if err := s.remember(false); err != nil {
-		return err
+	return w.Update(decide.State.Reserve)
+}
+
+// answer carries out an operator's requests, and returns errRestart for a restart.
+func (b *standby) answer(ctx context.Context) error {
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case request := <-b.status.requests:
+			err := errors.New("it is not the primary")
+			switch request.Action {
+			case roster.Check:
+				err = b.checkReadiness(ctx)
+			case roster.Restart:
+				err = b.checkRestart(ctx, b.run)
+			}
+			b.status.answer(request, err)
+			if err == nil && request.Action == roster.Restart {
+				return errRestart
+			}
+		}
 	}
-	r, err := startRun(ctx, s.in, s.ledger, state)
+}
+
+// checkReadiness first gives the replay a moment, since the latest commit may have changed the superuser's password.
+func (b *standby) checkReadiness(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, roster.Stale)
+	defer cancel()
+	state, err := b.ledger.State(ctx)
 	if err != nil {
 		return err
 	}
-	r.spawn(func() error { return s.watchReplay(r) })
-	alive, cancel := either(ctx, r.ctx)
-	defer cancel()
-	w, err := s.standBy(alive, r, state)
-	if err == nil {
-		err = (&primary{supervisor: s, run: r, writer: w}).lead(alive)
+	for began := time.Now(); time.Since(began) < yieldFor && !b.run.reached(ctx, b.run.replayed(ctx), state.End); {
+		time.Sleep(5 * pollServer)
 	}
-	s.status.setRole(roster.Starting)
-	if ctx.Err() != nil {
-		err = r.shutDown()
+	if err := b.checkLogin(ctx, b.run); err != nil {
+		return err
 	}
-	err = r.close(err)
-	return errors.Join(err, s.remember(errors.Is(err, ledger.ErrBehind) || errors.Is(err, errRejected)))
-}
-
-// standBy returns when this server has the claim, and should be promoted.
-func (s *supervisor) standBy(ctx context.Context, r *run, state decide.State) (*ledger.Writer, error) {
-	if err := r.awaitStart(ctx, state); err != nil {
-		return nil, err
+	me, _ := b.status.standing()
+	me.Replayed = b.run.replayed(ctx)
+	if obstacle := me.Obstacle(state); obstacle != "" {
+		return errors.New(string(obstacle))
 	}
-	conn, err := r.Replicate(ctx) // a failover is the wrong time to find out that this fails
-	if err == nil {
-		_ = conn.Close(ctx)
-	} else if !isClosed(err) {
-		return nil, r.explainLogin(err)
-	}
-	s.status.setStream(state)
-	if err := s.probe(r); err != nil {
-		return nil, err
-	}
-	r.spawn(func() error { return s.watch(r) })
-	r.spawn(func() error { return s.watchSettings(r) })
-	r.spawn(func() error { return s.watchTables(r) })
-	s.status.warnOf(aboutServer, nil)
-	s.status.setRole(roster.Standby)
-
-	for yielded := wal.Timeline(0); ; sleep(ctx, yieldFor) {
-		w, err := s.ledger.Campaign(ctx, s.Name, s.Lease)
-		if err != nil {
-			return nil, err
-		}
-		replayed, _, _ := r.progress(ctx) // a server that does not answer counts as far behind
-		if s.status.report().Role == roster.Stalled {
-			replayed = 0
-		}
-		me := decide.Standby{Name: s.Name, Replayed: replayed}
-		if !r.rejects.Load() && !decide.Yield(w.State(), me, s.status.standbys(), yielded) {
-			return w, nil
-		}
-		s.Log.Info("leaving the claim to another standby")
-		yielded = w.State().Timeline()
-		w.Resign()
-	}
+	return nil
 }

@@ -1,8 +1,6 @@
 package supervisor
 
 import (
-	"context"
-	"log/slog"
 	"slices"
 	"sync"
 	"time"
@@ -17,11 +15,15 @@ type topic int
 
 const (
 	aboutServer topic = iota
+	aboutLogin
 	aboutReplay
+	aboutSlots
 	aboutStream
 	aboutSettings
 	aboutTables
 	aboutBackups
+	aboutRoom
+	aboutExpiry
 	aboutTrims
 	aboutArchive
 	aboutRoster
@@ -30,24 +32,29 @@ const (
 
 // status is what this server tells others, and what it has heard from them. It is safe for concurrent use.
 type status struct {
-	log      *slog.Logger
+	cfg      Config
 	changed  chan struct{}      // the role has changed
 	switches chan roster.Switch // the latest request
+	requests chan roster.Request
+	answers  chan roster.Answer
 
 	mu       sync.Mutex // guards what follows
 	self     roster.Server
 	stream   decide.State
-	heard    time.Time   // when stream was read
-	closed   bool        // the server admits no sessions
+	heard    time.Time // when stream was read
+	closed   bool      // the server admits no sessions
+	atEnd    bool      // see decide.Standby
+	rejects  bool
 	leads    func() bool // set with the role Primary
 	warnings [topics][]string
 	others   roster.Reports
 }
 
-func newStatus(name string, log *slog.Logger) *status {
+func newStatus(cfg Config) *status {
 	return &status{
-		log: log, changed: make(chan struct{}, 1), switches: make(chan roster.Switch, 1),
-		self: roster.Server{Name: name, Role: roster.Starting}, others: roster.Reports{},
+		cfg: cfg, changed: make(chan struct{}, 1), switches: make(chan roster.Switch, 1),
+		requests: make(chan roster.Request), answers: make(chan roster.Answer, 64), others: roster.Reports{},
+		self: roster.Server{Name: cfg.Name, Role: roster.Starting, Revision: roster.Revision, Priority: cfg.Priority},
 	}
 }
 
@@ -57,7 +64,28 @@ func (s *status) locked(f func()) {
 	f()
 }
 
-func (s *status) setAddress(address string) { s.locked(func() { s.self.Address = address }) }
+// beginRun forgets what was known of the previous run.
+func (s *status) beginRun(address string, state decide.State) {
+	s.setStream(state)
+	s.setReplay(false, false)
+	s.locked(func() { s.self.Address, s.self.Started = address, time.Now() })
+}
+
+func (s *status) setReplay(atEnd, rejects bool) {
+	s.locked(func() { s.atEnd, s.rejects = atEnd, rejects })
+}
+
+func (s *status) setSettings(digests map[string]string) {
+	s.locked(func() { s.self.Settings = digests })
+}
+
+// setUnfed describes a standby that runs without WALLE.
+func (s *status) setUnfed(open bool) {
+	s.locked(func() {
+		s.closed, s.heard = !open, time.Time{}
+		s.setRoleLocked(roster.Standby)
+	})
+}
 
 func (s *status) setClosed(closed bool) { s.locked(func() { s.closed = closed }) }
 
@@ -80,6 +108,7 @@ func (s *status) setPosition(p wal.Position) {
 func (s *status) setPrimary(state decide.State, leads func() bool) {
 	s.locked(func() {
 		s.self.Timeline, s.self.Position, s.self.Lag, s.leads = state.Timeline(), state.End, 0, leads
+		s.stream = state
 		s.setRoleLocked(roster.Primary)
 	})
 }
@@ -91,7 +120,7 @@ func (s *status) setRoleLocked(role roster.Role) {
 		return
 	}
 	s.self.Role = role
-	s.log.Info("the server has a new role", "role", role)
+	s.cfg.Log.Info("the server has a new role", "role", role)
 	select {
 	case s.changed <- struct{}{}:
 	default:
@@ -103,7 +132,7 @@ func (s *status) warn(about topic, warnings ...string) {
 	s.locked(func() {
 		for _, w := range warnings {
 			if !slices.Contains(s.warnings[about], w) {
-				s.log.Warn(w)
+				s.cfg.Log.Warn(w)
 			}
 		}
 		s.warnings[about] = warnings
@@ -132,93 +161,46 @@ func (s *status) report() roster.Server {
 	if self.Role == roster.Standby && s.closed {
 		self.Role = roster.Starting
 	}
+	if self.Role == roster.Standby {
+		self.Obstacle = s.standbyLocked().Obstacle(s.stream)
+		self.Ready = self.Obstacle == ""
+	}
 	return self
 }
 
-func (s *status) standbys() (standbys []decide.Standby) {
+// standing returns this server as a standby, and the state that was last read.
+func (s *status) standing() (decide.Standby, decide.State) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, other := range s.others.Servers(time.Now()) {
-		if other.Role == roster.Standby && other.Name != s.self.Name {
-			standbys = append(standbys, decide.Standby{Name: other.Name, Replayed: other.Position})
+	return s.standbyLocked(), s.stream
+}
+
+func (s *status) standbyLocked() decide.Standby {
+	return decide.Standby{
+		Name: s.self.Name, Priority: s.self.Priority, Replayed: s.self.Position,
+		AtEnd: s.atEnd, NoLogin: len(s.warnings[aboutLogin]) > 0, Rejects: s.rejects,
+	}
+}
+
+func (s *status) servers() []roster.Server {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.others.Servers(time.Now())
+}
+
+// readyStandbys returns the other servers that could take over.
+func (s *status) readyStandbys() (standbys []decide.Standby) {
+	for _, other := range s.servers() {
+		if other.Ready && other.Name != s.cfg.Name {
+			standbys = append(standbys, decide.Standby{Name: other.Name, Priority: other.Priority, Replayed: other.Position})
 		}
 	}
 	return standbys
 }
 
-// awaitSwitch returns the server to which the primary of a timeline is asked to hand over, or "" when ctx ends.
-func (s *status) awaitSwitch(ctx context.Context, t wal.Timeline) string {
-	for {
-		select {
-		case <-ctx.Done():
-			return ""
-		case request := <-s.switches:
-			if request.Timeline == t {
-				return request.To
-			}
-		}
-	}
-}
-
-// exchange sends and receives reports until stop is called.
-func (s *status) exchange(r roster.Roster) (stop func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	var running sync.WaitGroup
-	running.Go(func() {
-		for ok := true; ok; ok = sleep(ctx, roster.Every) {
-			if err := s.listen(ctx, r); ctx.Err() == nil {
-				s.warnOf(aboutRoster, err)
-			}
-		}
-	})
-	return func() {
-		cancel()
-		running.Wait()
-		s.setRole(roster.Stopped)
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		defer cancel()
-		_, _ = r.Send(ctx, roster.Message{Server: new(s.report())}) // otherwise the last report becomes stale
-	}
-}
-
-// listen follows the roster from this server's first report on, so that it misses no request which answers a report.
-func (s *status) listen(ctx context.Context, r roster.Roster) error {
-	first, err := r.Send(ctx, roster.Message{Server: new(s.report())})
-	if err != nil {
-		return err
-	}
-	s.warnOf(aboutRoster, nil)
-	ctx, cancel := context.WithCancelCause(ctx)
-	var reporting sync.WaitGroup
-	defer reporting.Wait()
-	defer cancel(nil)
-	reporting.Go(func() { cancel(s.keepReporting(ctx, r)) })
-	for m, err := range r.Follow(ctx, first) {
-		if err != nil {
-			return err
-		}
-		s.locked(func() { s.others.Add(m) })
-		if m.Switch != nil {
-			select {
-			case <-s.switches:
-			default:
-			}
-			s.switches <- *m.Switch
-		}
-	}
-	return nil
-}
-
-func (s *status) keepReporting(ctx context.Context, r roster.Roster) error {
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-s.changed:
-		case <-time.After(roster.Every):
-		}
-		if _, err := r.Send(ctx, roster.Message{Server: new(s.report())}); err != nil {
-			return err
-		}
-	}
+// answersReads reports whether the server is a standby that admits sessions, whether or not it reaches WALLE.
+func (s *status) answersReads() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.self.Role == roster.Standby && !s.closed && len(s.warnings[aboutReplay]) == 0
 }

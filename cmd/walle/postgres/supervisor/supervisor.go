@@ -5,13 +5,14 @@
 //	──► inspect the directory ───────────────┘
 //	       ▲      │ it has no WAL that the stream lacks
 //	       │      ▼
-//	       ├── standby, fed from the stream                                 run.go, standby.go
+//	       ├── standby, fed from the stream                                 run.go, serve.go, standby.go
 //	       │      │ it has the claim, and has replayed every record
 //	       │      ▼
-//	       └── primary of a new timeline                                    primary.go
+//	       └── primary of a new timeline                                    primary.go, ship.go
 //
 // Every failure stops the server and leads back to the inspection, so that a crash needs no path of its own.
-// Package decide makes the decisions. P1 to P11 are the rules in docs/internals/postgres.md.
+// While WALLE does not answer, the inspection waits, and the server runs without a feed (unfed.go).
+// Package decide makes the decisions. P1 to P12 are the rules in docs/internals/postgres.md.
 package supervisor
 
 import (
@@ -21,28 +22,35 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"os"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/cmd/walle/postgres/decide"
 	"github.com/walle-log/walle/cmd/walle/postgres/instance"
 	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+	"github.com/walle-log/walle/internal/backoff"
 )
 
 // Config describes a supervisor.
 type Config struct {
-	Stream        string
-	Name          string // of this server
-	Host          string // under which the others reach it; if empty, it follows from listen_addresses
-	Lease         time.Duration
-	BackupEvery   time.Duration
-	Keep          time.Duration // how far back a restore can go
-	KeepArchived  time.Duration // replaces Keep if both streams are archived; zero is for ever
-	EmptyUnlogged bool          // unlogged tables are accepted
-	Checks        net.Listener  // for HTTP; may be nil
-	Log           *slog.Logger
+	Stream          string
+	Name            string // of this server
+	Host            string // under which the others reach it; if empty, it follows from listen_addresses
+	Priority        int    // see decide.Standby
+	Lease           time.Duration
+	BackupEvery     time.Duration
+	Keep            time.Duration // how far back a restore can go
+	KeepArchived    time.Duration // replaces Keep if both streams are archived; zero is for ever
+	EmptyUnlogged   bool          // unlogged tables are accepted
+	ShowUnconfirmed bool          // see decide.Readable
+	Admin           ledger.Admin
+	Reloads         <-chan os.Signal
+	Checks          net.Listener // for HTTP; may be nil
+	Log             *slog.Logger
 }
 
 type supervisor struct {
@@ -50,9 +58,20 @@ type supervisor struct {
 	in     *instance.Instance
 	ledger *ledger.Ledger
 	status *status
+	member *member
 
-	replacedAt atomic.Int64 // see instance.Membership
+	kept     keptClaim   // belongs to the goroutine of Run
+	loggedIn atomic.Bool // the flags for the login have worked once
 }
+
+func newSupervisor(c *client.Client, in *instance.Instance, cfg Config) (*supervisor, error) {
+	m, err := in.Membership()
+	l := ledger.New(c, cfg.Stream, m.Seen)
+	return &supervisor{Config: cfg, in: in, ledger: l, status: newStatus(cfg), member: &member{in: in, ledger: l, now: m}}, err
+}
+
+// Conflict is an error after which the operator has to choose between UseDirectory and UseStream.
+type Conflict struct{ error }
 
 // The pause after a failure doubles between these limits.
 const (
@@ -62,12 +81,10 @@ const (
 
 // Run supervises an instance until ctx ends, or until an error that needs an operator.
 func Run(ctx context.Context, c *client.Client, in *instance.Instance, cfg Config) error {
-	m, err := in.Membership()
+	s, err := newSupervisor(c, in, cfg)
 	if err != nil {
 		return err
 	}
-	s := &supervisor{Config: cfg, in: in, ledger: ledger.New(c, cfg.Stream, m.Seen), status: newStatus(cfg.Name, cfg.Log)}
-	s.replacedAt.Store(m.ReplacedAt)
 	var background sync.WaitGroup
 	defer background.Wait()
 	if cfg.Checks != nil {
@@ -80,24 +97,25 @@ func Run(ctx context.Context, c *client.Client, in *instance.Instance, cfg Confi
 	case ctx.Err() != nil:
 		return nil
 	case errors.Is(err, client.ErrDiverged):
-		return fmt.Errorf("%w\n%s may have commits that the stream has lost. To give them up, move the directory away. "+
-			"To keep them, delete %s, and start this server first, with a new stream", err, in.Data, in.MembershipFile())
+		return Conflict{fmt.Errorf("%w\n%s may have commits that the stream has lost", err, in.Data)}
 	case errors.Is(err, client.ErrTrimmed):
-		return fmt.Errorf("%w\nOnly walle postgres may trim this stream. If a primary runs, wait for its next base backup. "+
-			"Otherwise delete %s on the last primary, and start it with a new stream", err, in.MembershipFile())
+		return Conflict{fmt.Errorf("%w\nOnly walle postgres may trim this stream. If a primary runs, wait for its next base backup", err)}
+	case errors.Is(err, decide.ErrAltered):
+		return Conflict{err}
 	}
 	return err
 }
 
 func (s *supervisor) supervise(ctx context.Context, r roster.Roster) error {
-	if err := s.ledger.Prepare(ctx); err != nil {
+	if err := s.awaitCluster(ctx, s.ledger.Prepare); err != nil {
 		return err
 	}
 	if err := r.Prepare(ctx); err != nil {
 		return err
 	}
 	defer s.status.exchange(r)()
-	for pause := minPause; ; {
+	defer s.kept.release()
+	for pause := (backoff.Delay{Min: minPause, Max: maxPause}); ; {
 		began := time.Now()
 		err := s.step(ctx)
 		if ctx.Err() != nil || needsOperator(err) {
@@ -105,12 +123,12 @@ func (s *supervisor) supervise(ctx context.Context, r roster.Roster) error {
 		}
 		s.status.setRole(roster.Starting)
 		if err == nil || time.Since(began) > maxPause {
-			pause = minPause
+			pause.Reset()
 		}
 		if err != nil {
+			s.kept.release()
 			s.status.warnOf(aboutServer, err)
-			sleep(ctx, pause)
-			pause = min(2*pause, maxPause)
+			pause.Wait(ctx)
 		}
 	}
 }
@@ -118,11 +136,6 @@ func (s *supervisor) supervise(ctx context.Context, r roster.Roster) error {
 func needsOperator(err error) bool {
 	_, refused := errors.AsType[instance.Refusal](err)
 	return refused || errors.Is(err, client.ErrDiverged) || errors.Is(err, ledger.ErrForeign)
-}
-
-// remember records how far the stream has got (P9), and whether the directory has to be replaced.
-func (s *supervisor) remember(invalid bool) error {
-	return s.in.SetMembership(instance.Membership{Seen: s.ledger.Seen(), Invalid: invalid, ReplacedAt: s.replacedAt.Load()})
 }
 
 // sleep waits, and reports whether ctx is still alive.
@@ -151,4 +164,22 @@ func either(ctx, other context.Context) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(other, func() { cancel(context.Cause(other)) })
 	return ctx, func() { stop(); cancel(nil) }
+}
+
+// beside runs a task in the background. The context that it returns ends with that task, whose error is then its cause.
+// stop ends both, and waits.
+func beside(ctx context.Context, task func(context.Context) error) (_ context.Context, stop func()) {
+	ctx, cancel := context.WithCancelCause(ctx)
+	var running sync.WaitGroup
+	running.Go(func() { cancel(task(ctx)) })
+	return ctx, func() { cancel(nil); running.Wait() }
+}
+
+// until is beside for a task that calls done now and then, until that returns true. The cause is then why.
+func until(ctx context.Context, every time.Duration, why error, done func(context.Context) bool) (_ context.Context, stop func()) {
+	return beside(ctx, func(ctx context.Context) error {
+		for sleep(ctx, every) && !done(ctx) {
+		}
+		return why
+	})
 }

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/walle-log/walle/cmd/walle/postgres/instance"
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 )
 
 const (
 	auditEvery = 5 * time.Second
+	loginEvery = 10 * time.Second
 	minSilence = 5 * time.Second  // after which a server counts as hung, if the lease is shorter
 	maxIO      = 30 * time.Second // for a write to the disk, or for WAL to leave the primary
 )
@@ -26,8 +28,11 @@ func (s *supervisor) watch(r *run) error {
 		if err == nil {
 			s.status.setStream(state)
 		}
+		if err := s.checkSlots(state); err != nil {
+			return err
+		}
 		hung := time.AfterFunc(maxIO, func() { r.fail(errors.New("the disk does not respond")) })
-		s.status.warnOf(aboutStream, errors.Join(err, s.remember(false)))
+		s.status.warnOf(aboutStream, errors.Join(err, s.member.saw(state)))
 		r.HurryShutdown()
 		hung.Stop()
 		if err := s.probe(r); err != nil { // after the stream was read, so that the lag is not overstated
@@ -37,6 +42,39 @@ func (s *supervisor) watch(r *run) error {
 	return nil
 }
 
+// watchLogin finds a lost login before a failover does. It sets no timeout: while a catalog is locked, each abandoned attempt
+// would use up one of the server's connections.
+func (s *supervisor) watchLogin(r *run) error {
+	for checked := time.Now(); sleep(r.ctx, time.Second); {
+		if me, _ := s.status.standing(); me.NoLogin || time.Since(checked) >= loginEvery {
+			if err := s.checkLogin(r.ctx, r); needsOperator(err) {
+				return err
+			}
+			checked = time.Now()
+		}
+	}
+	return nil
+}
+
+// checkLogin records whether the supervisor can connect. A server that is blocked gets the benefit of the doubt. If
+// the login has never worked, the flags are wrong. Otherwise the server runs on until the operator has repaired the login.
+func (s *supervisor) checkLogin(ctx context.Context, r *run) error {
+	err := r.CheckLogin(ctx)
+	switch {
+	case err == nil:
+		s.loggedIn.Store(true)
+	case isBlocked(err) || ctx.Err() != nil:
+		err = nil
+	case instance.IsLoginRefused(err):
+		err = fmt.Errorf("check --superuser, --password-file and the local lines of pg_hba.conf: %w", err)
+		if !s.loggedIn.Load() {
+			err = s.in.Refuse(err)
+		}
+	}
+	s.status.warnOf(aboutLogin, err)
+	return err
+}
+
 // watchSettings warns of settings that weaken the guarantees, and fails if the server needs a restart.
 func (s *supervisor) watchSettings(r *run) error {
 	return poll(r.ctx, auditEvery, func() (bool, error) {
@@ -44,6 +82,9 @@ func (s *supervisor) watchSettings(r *run) error {
 		defer cancel()
 		if warnings, err := r.Audit(ctx); err == nil {
 			s.status.warn(aboutSettings, warnings...)
+		}
+		if digests, err := r.Digests(ctx); err == nil {
+			s.status.setSettings(digests)
 		}
 		if raised := r.Outgrown(ctx); len(raised) > 0 {
 			return false, fmt.Errorf("restarting PostgreSQL, since the primary has %v", raised)
@@ -67,10 +108,10 @@ func (s *supervisor) watchTables(r *run) error {
 
 // probe fails if the server hangs, or was promoted by someone else. An error from the server shows that it is alive.
 func (s *supervisor) probe(r *run) error {
+	patience := max(s.Lease, minSilence) / 2
 	for range 2 { // the first time, it may be this process that was paused
-		ctx, cancel := context.WithTimeout(r.ctx, max(s.Lease, minSilence)/2)
+		ctx, cancel := context.WithTimeout(r.ctx, patience)
 		position, standby, err := r.Position(ctx)
-		hung := r.Frozen(ctx) && ctx.Err() != nil
 		cancel()
 		if err == nil && !standby && !r.promoted.Load() {
 			return errors.New("PostgreSQL was promoted by hand: use walle postgres switch")
@@ -78,8 +119,10 @@ func (s *supervisor) probe(r *run) error {
 		s.status.setClosed(isClosed(err))
 		if err == nil {
 			s.status.setPosition(position)
+		} else if !r.promoted.Load() {
+			s.status.setPosition(r.fed.Replayed())
 		}
-		if !hung {
+		if !r.Hangs(r.ctx, patience) {
 			return nil
 		}
 	}

@@ -1,5 +1,5 @@
 // Package wal knows PostgreSQL's write-ahead log: positions, timelines, segment files, and where records end.
-// It does not interpret records, so it is the same for all supported versions.
+// It reads only the headers of records, so it is the same for all supported versions.
 package wal
 
 import "fmt"

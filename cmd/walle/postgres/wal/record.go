@@ -18,6 +18,8 @@ const (
 	longPageHeader  = 40
 	recordHeader    = 24
 	infoSwitch      = 0x40 // of resource manager 0: the rest of the segment is unused
+
+	infoCommit, infoCommitPrepared = 0x00, 0x30 // of resource manager 1
 )
 
 // SkipHeader returns p, or the end of the page's header if a page begins at p.
@@ -41,19 +43,24 @@ func (s SegmentSize) RecordEnd(p Position, length uint32) Position {
 	return (p + 7) &^ 7
 }
 
-// Scan follows the records from the one at start, and returns the end of the last intact one, or zero if there is none.
-// That is how far PostgreSQL would replay. The offsets of source are positions, and io.EOF means that WAL is missing.
-func Scan(source io.ReaderAt, size SegmentSize, start Position) (end Position, err error) {
+// Extent is the result of a scan. A position is zero if there is no such record.
+type Extent struct {
+	End        Position // of the last intact record. That is how far PostgreSQL would replay
+	LastCommit Position // the end of the last commit record
+}
+
+// Scan follows the records from the one at start. The offsets of source are positions, and io.EOF means that WAL is
+// missing.
+func Scan(source io.ReaderAt, size SegmentSize, start Position) (Extent, error) {
 	s := &scanner{source: source, size: size, at: start, table: crc32.MakeTable(crc32.Castagnoli)}
 	for {
-		next, err := s.record()
+		err := s.record()
 		if errors.Is(err, io.EOF) {
-			return end, nil
+			return s.found, nil
 		}
 		if err != nil {
-			return 0, err
+			return Extent{}, err
 		}
-		end = next
 	}
 }
 
@@ -65,32 +72,37 @@ type scanner struct {
 	previous Position // where the last record begins
 	loaded   Position // where page begins
 	page     [PageSize]byte
+	found    Extent
 }
 
-// record passes one record, and returns its end. It fails with io.EOF unless the record is intact.
-func (s *scanner) record() (Position, error) {
+// record passes one record. It fails with io.EOF unless the record is intact.
+func (s *scanner) record() error {
 	start := s.size.SkipHeader(s.at)
 	header := make([]byte, 0, recordHeader)
 	if err := s.read(recordHeader, func(b []byte) { header = append(header, b...) }); err != nil {
-		return 0, err
+		return err
 	}
 	length, previous := binary.NativeEndian.Uint32(header), Position(binary.NativeEndian.Uint64(header[8:]))
 	if length < recordHeader || s.previous != 0 && previous != s.previous {
-		return 0, io.EOF
+		return io.EOF
 	}
 	var sum uint32
 	if err := s.read(Position(length-recordHeader), func(b []byte) { sum = crc32.Update(sum, s.table, b) }); err != nil {
-		return 0, err
+		return err
 	}
 	if crc32.Update(sum, s.table, header[:20]) != binary.NativeEndian.Uint32(header[20:]) {
-		return 0, io.EOF
+		return io.EOF
 	}
 	end := s.size.RecordEnd(start, length)
 	s.previous, s.at = start, end
 	if header[17] == 0 && header[16]&0xF0 == infoSwitch {
 		s.at = s.size.RoundUp(end)
 	}
-	return end, nil
+	if kind := header[16] & 0x70; header[17] == 1 && (kind == infoCommit || kind == infoCommitPrepared) {
+		s.found.LastCommit = end
+	}
+	s.found.End = end
+	return nil
 }
 
 // read passes the next bytes to visit, without the headers of pages.

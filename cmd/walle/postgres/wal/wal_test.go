@@ -46,7 +46,7 @@ func sample(lengths ...int) (log []byte, ends []Position) {
 func TestScan(t *testing.T) {
 	log, ends := sample(8152, 8160, 33, 50000, recordHeader, 100) // they fill a page, split a header, span a segment
 	scans := func(what string, log []byte, want Position) {
-		if got, err := Scan(bytes.NewReader(log), size, Position(size)); got != want || err != nil {
+		if got, err := Scan(bytes.NewReader(log), size, Position(size)); got.End != want || err != nil {
 			t.Errorf("%s: got %v, %v, want %v", what, got, err, want)
 		}
 	}
@@ -90,7 +90,7 @@ func FuzzScan(tf *testing.F) {
 	f.Fuzz(func(t *testing.T, damage []byte) {
 		log := slices.Clone(log)
 		copy(log[ends[0]:], damage)
-		if end, err := Scan(bytes.NewReader(log), size, Position(size)); err != nil || !slices.Contains(ends, end) {
+		if end, err := Scan(bytes.NewReader(log), size, Position(size)); err != nil || !slices.Contains(ends, end.End) {
 			t.Errorf("got %v, %v", end, err)
 		}
 	})

@@ -1,0 +1,56 @@
+//go:build linux
+
+package postgres_test
+
+import (
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+)
+
+const altered = "PostgreSQL has run on it without walle postgres"
+
+// choose runs one of the commands that a refusal offers, as it is printed.
+func (d database) choose(refusal, use string) (string, error) {
+	command := regexp.MustCompile("walle postgres resolve --use " + use + " .*").FindString(refusal)
+	return rig.Run(d.ctx, "/bin/sh", "-c", rig.Walle+strings.TrimPrefix(command, "walle"))
+}
+
+// Commits that were made without the supervisor must be neither discarded nor trusted. Both commands that it offers must
+// work, and neither may delete the other copy.
+func TestSlowPlainCommits(t *testing.T) {
+	d := newDatabase(t)
+	a := d.primary()
+	a.stop()
+	d.must(os.Rename(a.data+"/standby.signal", a.data+".signal"))
+	d.run("/bin/sh", "-c", "echo 'INSERT INTO t VALUES (2)' | postgres --single -D "+a.data+" postgres")
+	d.must(os.Rename(a.data+".signal", a.data+"/standby.signal"))
+	a.start().refuses(altered)
+
+	d.must(os.Remove(a.data + "/standby.signal"))
+	stop := a.plain("-c", "wal_level=minimal", "-c", "max_wal_senders=0")
+	a.start().refuses(altered)
+	a.sql("CREATE TABLE goods AS SELECT generate_series(1, 100000)") // the server was left alone
+	stop()
+	a.plain()()
+
+	b := d.machine("b").start().is("/primary")
+	b.sql("INSERT INTO t VALUES (3)")
+	refusal := a.start().refuses(altered)
+	out, _ := d.choose(refusal, "directory")
+	d.must(expect(strings.Contains(out, "the stream has a primary"), out))
+	b.stop()
+	out, err := d.choose(refusal, "directory")
+	d.must(err)
+	a.start().is("/primary").hasAside(0)
+
+	_, err = d.choose(b.start().refuses("may have commits that the stream has lost"), "stream")
+	d.must(err)
+	b.start().shows(values, "1,2")
+	b.shows("SELECT count(*) FROM goods", "100000")
+	b.hasAside(1)
+
+	d.stream = regexp.MustCompile(`\w+_old_\d+`).FindString(out)
+	d.restores("1,3")
+}

@@ -1,0 +1,64 @@
+//go:build linux
+
+package postgres_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+
+	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+)
+
+// restores restores a copy, and starts it with plain PostgreSQL. It returns the command's output.
+func (d database) restores(want string, flags ...string) string {
+	d.Helper()
+	m := d.machine("copy")
+	d.must(os.RemoveAll(m.data))
+	out := d.does("restore", append(flags, "--data", m.data)...)
+	m.appendTo("pg_hba.conf", "host all all 127.0.0.0/8 md5")
+	defer m.plain()()
+	m.shows(values, want)
+	return out
+}
+
+// hasBackups returns the earliest time that walle postgres backups lists.
+func (d database) hasBackups(want int) string {
+	d.Helper()
+	lines := strings.Split(strings.TrimSpace(d.does("backups")), "\n")
+	d.must(expect(len(lines) == 1+want, fmt.Sprint(lines)))
+	return strings.Fields(lines[1])[0]
+}
+
+// A backup that fails must leave nothing in WALLE, and old backups must expire at a claim.
+// With Debian's layout, a restore must still start.
+func TestSlowBackups(t *testing.T) {
+	const stored = "SELECT count(*) FROM $s_backups"
+	d := newDatabase(t)
+	a := d.filled("a")
+	outside := "--set=hba_file=" + a.data + ".hba"
+	d.must(os.Rename(a.data+"/pg_hba.conf", a.data+".hba"))
+	damaged := a.data + "/base/1/99999" // a page with a wrong checksum
+	damage := func() { d.must(rig.WriteFile(damaged, append(make([]byte, 8), strings.Repeat("x", 8184)...))) }
+	damage()
+	a.start(outside).awaitLog("commits wait for the first base backup: take")
+	a.await(func(context.Context) error { return expect(d.admin(stored) == "0", "a failed backup stays") })
+	d.must(os.Remove(damaged))
+	a.listed(roster.Primary).sql(create)
+	a.exports(`backup_age_seconds.* [0-9.e-]+`)
+
+	before := d.admin(stored)
+	damage()
+	d.declines("checksum", "backup")
+	d.must(expect(d.admin(stored) == before, "a failed backup stays"))
+	d.must(os.Remove(damaged))
+	d.does("backup")
+	d.hasBackups(2)
+	a.sql("INSERT INTO t VALUES (2)")
+	a.stop()
+	a.start(outside, "--keep=0").is("/primary")
+	out := d.restores("1", "--until", d.hasBackups(1))
+	d.must(expect(strings.Contains(out, "the backup lacks pg_hba.conf"), out))
+}

@@ -1,0 +1,101 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	walle "github.com/walle-log/walle/client"
+	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/output"
+	"github.com/walle-log/walle/cmd/walle/postgres/decide"
+	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
+	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+)
+
+// answerWithin limits a command's wait for the cluster, as opposed to that for a server.
+const answerWithin = 10 * time.Second
+
+var errNoPrimary = errors.New("there is no primary: see walle postgres list")
+
+// database is what a subcommand needs that can run on any machine.
+type database struct {
+	roster roster.Roster
+	ledger *ledger.Ledger
+	out    output.Printer
+	warn   func(string)
+}
+
+// remote completes such a subcommand.
+func remote(cmd *cobra.Command, work func(context.Context, database) error) *cobra.Command {
+	var cluster client.Flags
+	cmd.Args = oneStream
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		c, err := newClient(cmd, cluster)
+		if err != nil {
+			return err
+		}
+		defer c.Close()
+		warn := func(text string) { output.Warner(cmd)(output.Escape(text)) }
+		return work(cmd.Context(), database{roster.New(c, args[0]), ledger.New(c, args[0], walle.Position{}), output.New(cmd), warn})
+	}
+	output.Register(cmd.Flags())
+	cluster.Register(cmd.Flags())
+	return cmd
+}
+
+func briefly(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, answerWithin, errors.New("the cluster does not answer"))
+}
+
+func (d database) state(ctx context.Context) (decide.State, error) {
+	ctx, cancel := briefly(ctx)
+	defer cancel()
+	return d.ledger.State(ctx)
+}
+
+func (d database) servers(ctx context.Context) ([]roster.Server, error) {
+	ctx, cancel := briefly(ctx)
+	defer cancel()
+	servers, err := d.roster.Servers(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("list the database's servers: %w", err)
+	}
+	if len(servers) == 0 {
+		return nil, errors.New("no server has reported in the last hour")
+	}
+	return servers, nil
+}
+
+// server returns the server with a name, or with "" the primary.
+func (d database) server(ctx context.Context, name string) (roster.Server, error) {
+	servers, err := d.servers(ctx)
+	for _, s := range servers {
+		if s.Name == name || name == "" && s.Role == roster.Primary {
+			return s, nil
+		}
+	}
+	if name == "" {
+		return roster.Server{}, cmp.Or(err, errNoPrimary)
+	}
+	return roster.Server{}, cmp.Or(err, fmt.Errorf("there is no server %q: see walle postgres list", name))
+}
+
+func (d database) askPrimary(ctx context.Context, action roster.Action) error {
+	primary, err := d.server(ctx, "")
+	if err == nil {
+		_, err = d.roster.Ask(ctx, primary, action)
+	}
+	return err
+}
+
+func (d database) warnOfDifferences(s, other roster.Server) {
+	if names := roster.Differences(s, other); len(names) > 0 {
+		d.warn(fmt.Sprintf("%s: its configuration differs from that of %s in %s", s.Name, other.Name, strings.Join(names, ", ")))
+	}
+}

@@ -1,0 +1,37 @@
+package decide
+
+// Seal says what the supervisor expects of a directory's standby.signal.
+//
+// PostgreSQL writes no WAL of its own while that file exists, and a promotion deletes it. So the supervisor puts a text
+// into the file, and keeps it even on the primary. As long as the text is there, no one else has committed anything.
+type Seal string
+
+// The states of the seal.
+const (
+	NoSeal   Seal = ""       // the directory is new to the supervisor, or was left by release 0.4, whose file is empty
+	Sealed   Seal = "sealed" // the file has the text
+	Unsealed Seal = "open"   // the supervisor is promoting, rewinding or replacing the directory
+)
+
+// Traces show who has last used a data directory.
+type Traces struct {
+	Seal       Seal
+	Signal     bool // standby.signal exists
+	OwnSignal  bool // it has the supervisor's text
+	Handled    bool // it may have been moved away and back. A change of its owner looks the same
+	OtherStart bool // the last server was started without the supervisor's settings
+	WasPrimary bool // the control file was last written by a primary
+	ShutDown   bool // that primary was shut down cleanly
+}
+
+// Altered reports whether the directory may have been written without the supervisor (P12). A standby that was started
+// by hand alters nothing.
+func (t Traces) Altered() bool {
+	switch {
+	case t.OtherStart && (t.WasPrimary || !t.Signal):
+		return true
+	case t.Seal == Sealed:
+		return !t.OwnSignal || t.Handled && (t.ShutDown || t.OtherStart)
+	}
+	return t.Seal == NoSeal && !t.Signal && t.ShutDown // single-user mode leaves no other trace
+}

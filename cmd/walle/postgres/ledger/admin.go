@@ -1,0 +1,71 @@
+package ledger
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/cmd/walle/postgres/decide"
+	"github.com/walle-log/walle/internal/quote"
+)
+
+// Admin runs the statements about a ledger for which package client has no call.
+type Admin struct {
+	Name    string
+	Session func(context.Context, func(*pgx.Conn) error) error // calls a function with a new session
+}
+
+// Room measures the nodes that keep the backups.
+func (a Admin) Room(ctx context.Context) (room decide.Room, err error) {
+	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
+	defer cancel()
+	var measured int64
+	err = a.Session(ctx, func(conn *pgx.Conn) error {
+		return conn.QueryRow(ctx, `SELECT count(free_bytes),
+			       coalesce(min(free_bytes - min_free_bytes) FILTER (WHERE NOT disk_full), 0), coalesce(min(local_bytes), 0)
+			  FROM walle.streams s, walle.nodes n WHERE s.name = $1 AND n.name = ANY (s.members)`,
+			a.Name+backupSuffix).Scan(&measured, &room.Free, &room.Local)
+	})
+	if err == nil && measured == 0 {
+		err = errors.New("walle.nodes shows no free_bytes: grant pg_read_all_stats to the role in --dsn")
+	}
+	return room, err
+}
+
+// SetAside renames the two streams, and creates empty ones with the same placement and local limits. It returns the new
+// name of the former ledger. After an interruption, it can be called again.
+func (a Admin) SetAside(ctx context.Context) (aside string, err error) {
+	err = a.Session(ctx, func(conn *pgx.Conn) error {
+		var suffix string
+		if err := conn.QueryRow(ctx, "SELECT '_old_' || stream_id FROM walle.streams WHERE name = $1", a.Name).Scan(&suffix); err != nil {
+			return err
+		}
+		aside = strings.ToValidUTF8(a.Name[:min(len(a.Name), MaxName-len(suffix))], "") + suffix
+		err := replaceStream(ctx, conn, a.Name+backupSuffix, aside+backupSuffix)
+		if refusal, ok := errors.AsType[*pgconn.PgError](err); err != nil && (!ok || refusal.Code != "42P07") {
+			return err // with 42P07, an earlier call has renamed it
+		}
+		return replaceStream(ctx, conn, a.Name, aside)
+	})
+	return aside, err
+}
+
+func replaceStream(ctx context.Context, conn *pgx.Conn, name, aside string) error {
+	var options string
+	err := conn.QueryRow(ctx, `SELECT concat_ws(', ', 'replicas = ' || replication_factor,
+		       'regions = ' || quote_literal(nullif(regions::text, '{}')),
+		       'local_retention = ' || quote_literal(local_retention_ms || 'ms'), 'local_bytes = ' || local_bytes)
+		  FROM walle.streams WHERE name = $1`, name).Scan(&options)
+	if err != nil {
+		return err
+	}
+	if _, err := conn.Exec(ctx, "ALTER STREAM "+quote.Delimited(name)+" RENAME TO "+quote.Delimited(aside)); err != nil {
+		return err
+	}
+	_, err = conn.Exec(ctx, "CREATE STREAM IF NOT EXISTS "+quote.Delimited(name)+" WITH ("+options+")")
+	return err
+}

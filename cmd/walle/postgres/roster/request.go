@@ -1,0 +1,89 @@
+package roster
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"time"
+
+	"github.com/walle-log/walle/client"
+)
+
+// Action is what an operator asks of a server.
+type Action string
+
+// The actions.
+const (
+	Check   Action = "check"   // a standby finds out anew whether it could take over
+	Restart Action = "restart" // the answer comes before the shutdown
+	Backup  Action = "backup"
+	Pause   Action = "pause"
+	Resume  Action = "resume"
+)
+
+// Request asks one server to act.
+type Request struct {
+	ID     string `json:"id"`
+	Server string `json:"server"`
+	Action Action `json:"action"`
+}
+
+// Answer is the outcome of the request with the same ID.
+type Answer struct {
+	ID    string `json:"id"`
+	Error string `json:"error,omitempty"`
+}
+
+// CheckRevision fails unless the server takes requests.
+func (s Server) CheckRevision() error {
+	if s.Revision < Revision {
+		return fmt.Errorf("%q runs an older release of walle postgres: upgrade it first", s.Name)
+	}
+	return nil
+}
+
+// Ask sends a request, and waits for its answer for as long as the server keeps reporting from the same run of PostgreSQL.
+// It returns the position of the request.
+func (r Roster) Ask(ctx context.Context, s Server, action Action) (client.Position, error) {
+	if err := s.CheckRevision(); err != nil {
+		return client.Position{}, err
+	}
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	silence := time.AfterFunc(2*Stale, func() { cancel(fmt.Errorf("%q does not answer", s.Name)) })
+	defer silence.Stop()
+	request := Request{ID: rand.Text(), Server: s.Name, Action: action}
+	sent, err := r.Send(ctx, Message{Switch: &Switch{}, Request: &request})
+	if err != nil {
+		return sent, err
+	}
+	return sent, r.Await(ctx, sent, func(m Message) (bool, error) {
+		answered := m.Answer != nil && m.Answer.ID == request.ID
+		switch {
+		case m.Server.Name != s.Name:
+			return false, nil
+		case answered && m.Answer.Error != "":
+			return false, fmt.Errorf("%s: %s", s.Name, m.Answer.Error)
+		case !answered && (m.Server.Role == Stopped || !m.Server.Started.Equal(s.Started)):
+			return false, fmt.Errorf("%q has stopped before it could answer", s.Name)
+		}
+		silence.Reset(2 * Stale)
+		return answered, nil
+	})
+}
+
+// Await passes the reports after a position to done, until that returns true or an error.
+func (r Roster) Await(ctx context.Context, after client.Position, done func(Message) (bool, error)) error {
+	for m, err := range r.Follow(ctx, after) {
+		if err != nil {
+			return err
+		}
+		if m.Server == nil {
+			continue
+		}
+		if ok, err := done(m); ok || err != nil {
+			return err
+		}
+	}
+	return context.Cause(ctx)
+}

@@ -9,6 +9,6 @@ func mutants() []mutant {
 		promiseMutants(), attemptMutants(), turnMutants(), recoveryMutants(), appendMutants(), commitMutants(),
 		slowMutants(), gapMutants(), progressMutants(), membersMutants(), storeMutants(), nameMutants(), copyMutants(), keyMutants(),
 		sequencerMutants(), logicalMutants(), consumerMutants(), workerMutants(), damageMutants(), historyMutants(),
-		healthMutants(), linkMutants(),
+		healthMutants(), linkMutants(), postgresMutants(),
 		spaceMutants(), journalMutants(), checkpointMutants(), archiveMutants(), archiveOwnerMutants(), timelineMutants())
 }

@@ -15,6 +15,7 @@ type Scene struct {
 	Operator *Operator
 	Rand     *rand.Rand
 	Lasts    time.Duration // how long the present fault is to last
+	Alone    bool          // nothing else disturbs the run meanwhile
 
 	snapshot snapshot // the last one taken
 }

@@ -22,6 +22,7 @@ const (
 
 // Listed strikes with each fault once, alone, for the whole FaultTime, and in the order of Config.Faults.
 func Listed(ctx context.Context, s *Scene) error {
+	s.Alone = true
 	for _, f := range s.faults {
 		s.alone(ctx, f, s.FaultTime)
 	}
@@ -30,6 +31,7 @@ func Listed(ctx context.Context, s *Scene) error {
 
 // Mixed strikes with each fault alone, in random order, and then has some storms. It repeats that for the Duration.
 func Mixed(ctx context.Context, s *Scene) error {
+	s.Alone = true // the lanes of a storm have their own scenes
 	ctx, cancel := context.WithTimeout(ctx, s.Duration)
 	defer cancel()
 	for ctx.Err() == nil {

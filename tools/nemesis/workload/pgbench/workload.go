@@ -1,6 +1,6 @@
 // Package pgbench runs three servers under walle postgres, with the first PostgreSQL in PATH or else Debian's. It is a
 // violation if a server lacks a row that was acknowledged or seen on a standby, has half a transaction, or fails
-// pg_amcheck. It needs Linux.
+// pg_amcheck, or if an operator's routine work causes a failover. It needs Linux.
 package pgbench
 
 import (
@@ -62,6 +62,7 @@ func (w *Workload) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 		return err
 	}
 	r.AddFaults(w.faults()...)
+	r.AddFaults(w.acts()...)
 	if err := w.exec(ctx, "CREATE TABLE IF NOT EXISTS marks (id bigint PRIMARY KEY); CREATE EXTENSION IF NOT EXISTS amcheck"); err != nil {
 		return err
 	}

@@ -99,6 +99,60 @@ groups:
             Find the client in walle.sessions. Close idle sessions, put a pool in front, or restart the node with a
             larger --max-connections.
 
+  - name: walle-postgres
+    rules:
+      - alert: WallePostgresNoPrimary
+        expr: max by (job, stream) (walle_postgres_role{role="primary"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Database {{ $labels.stream }} has no primary.
+          description: walle postgres list says why no standby takes over (docs/operations/postgres-faults.md).
+
+      - alert: WallePostgresDown
+        expr: up == 0 and on (job, instance) last_over_time(walle_postgres_priority[1d])
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: walle postgres on {{ $labels.instance }} does not answer.
+          description: Start it; its log says why it stopped (docs/operations/postgres-faults.md).
+
+      - alert: WallePostgresNotReady
+        expr: |
+          walle_postgres_ready == 0 and walle_postgres_priority > 0
+            unless ignoring (role) walle_postgres_role{role="primary"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The standby on {{ $labels.instance }} could not take over.
+          description: walle postgres list gives the reason (docs/operations/postgres.md).
+
+      - alert: WallePostgresLag
+        expr: walle_postgres_lag_bytes > 2^30
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The standby on {{ $labels.instance }} lags by more than 1 GiB.
+          description: Check its disk, its link to WALLE, and queries that block its replay.
+
+      - alert: WallePostgresBackupOld
+        expr: |
+          walle_postgres_backup_age_seconds > 1.5 * walle_postgres_backup_interval_seconds
+            and ignoring (role) walle_postgres_role{role="primary"} == 1
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: The base backup of {{ $labels.stream }} is overdue, so its WAL piles up.
+          description: walle postgres list gives the reason (docs/operations/postgres-backups.md).
+
+      - alert: WallePostgresWarning
+        expr: max by (job, stream) (walle_postgres_warnings + walle_postgres_paused) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Database {{ $labels.stream }} has warnings, differing settings, or paused failovers.
+          description: walle postgres list names them (docs/operations/postgres-maintenance.md).
+
   - name: walle-disks
     rules:
       - alert: WalleDiskHung

@@ -28,6 +28,57 @@ tests:
           - {labels: '{alertname="WalleNodeDown", peer="n3"}', value: 1}
           - {labels: '{alertname="WalleCopiesMissing"}', value: 1}
 
+  - name: a standby of walle postgres lags, the backups fail, and then the primary dies
+    interval: 1m
+    input_series:
+      - series: 'up{job="pg", instance="a"}'
+        values: 1x65 0x10
+      - series: 'walle_postgres_role{job="pg", instance="a", stream="shop", role="primary"}'
+        values: 1x65 stale
+      - series: 'walle_postgres_ready{job="pg", instance="a", stream="shop"}'
+        values: 0x65 stale
+      - series: 'walle_postgres_priority{job="pg", instance="a", stream="shop"}'
+        values: 1x65 stale
+      - series: 'walle_postgres_backup_age_seconds{job="pg", instance="a", stream="shop"}'
+        values: 200000x65 stale
+      - series: 'walle_postgres_backup_interval_seconds{job="pg", instance="a", stream="shop"}'
+        values: 86400x65 stale
+      - series: 'walle_postgres_warnings{job="pg", instance="a", stream="shop"}'
+        values: 1x65 stale
+      - series: 'walle_postgres_paused{job="pg", instance="a", stream="shop"}'
+        values: 0x65 stale
+      - series: 'walle_postgres_role{job="pg", instance="b", stream="shop", role="primary"}'
+        values: 0x75
+      - series: 'walle_postgres_ready{job="pg", instance="b", stream="shop"}'
+        values: 0x15 1x60
+      - series: 'walle_postgres_priority{job="pg", instance="b", stream="shop"}'
+        values: 1x75
+      - series: 'walle_postgres_lag_bytes{job="pg", instance="b", stream="shop"}'
+        values: 2000000000x15 0x60
+      - series: 'walle_postgres_ready{job="pg", instance="c", stream="shop"}'
+        values: 0x75
+      - series: 'walle_postgres_priority{job="pg", instance="c", stream="shop"}'
+        values: 0x75
+    promql_expr_test:
+      - eval_time: 9m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 11m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WallePostgresNotReady", instance="b", stream="shop"}', value: 1}
+          - {labels: '{alertname="WallePostgresLag", instance="b", stream="shop"}', value: 1}
+      - eval_time: 61m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WallePostgresBackupOld", instance="a", stream="shop"}', value: 1}
+          - {labels: '{alertname="WallePostgresWarning", stream="shop"}', value: 1}
+      - eval_time: 73m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WallePostgresNoPrimary", stream="shop"}', value: 1}
+          - {labels: '{alertname="WallePostgresDown", instance="a"}', value: 1}
+
   - name: a node hangs
     interval: 15s
     input_series:

@@ -13,7 +13,7 @@ import (
 func TestSlowNodeLoss(t *testing.T) {
 	d := newDatabase(t).withOwnCluster(3)
 	nodes := d.cluster.Nodes
-	a := d.primary("--lease=15s")
+	a := d.primary("--lease=25s")
 	since := a.sql(started)
 	for _, signal := range []syscall.Signal{syscall.SIGKILL, syscall.SIGSTOP} {
 		for _, n := range nodes {

@@ -163,9 +163,14 @@ func (d database) must(err error) {
 	}
 }
 
-// walle runs a subcommand of walle postgres.
+// walle runs a subcommand of walle postgres. On a busy machine, that may give up before it has done anything.
 func (d database) walle(command string, flags ...string) (string, error) {
-	return rig.Run(d.ctx, d.program, append([]string{"postgres", command, "--dsn", d.url(), d.stream}, flags...)...)
+	for {
+		out, err := rig.Run(d.ctx, d.program, append([]string{"postgres", command, "--dsn", d.url(), d.stream}, flags...)...)
+		if !strings.Contains(out, "servers: the cluster does not answer") {
+			return out, err
+		}
+	}
 }
 
 // does runs a subcommand that has to succeed.

@@ -2,13 +2,12 @@ package postgres
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/spf13/cobra"
 
-	walle "github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 	"github.com/walle-log/walle/internal/backoff"
 )
@@ -66,7 +65,7 @@ func unpin(ctx context.Context, d database) error {
 	ctx, cancel := briefly(ctx)
 	defer cancel()
 	w, err := d.ledger.TryClaim(ctx)
-	if errors.Is(err, walle.ErrNotLeader) {
+	if ledger.IsHeld(err) {
 		return d.askPrimary(ctx, roster.Resume)
 	}
 	if err != nil {

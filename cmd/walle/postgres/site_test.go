@@ -72,12 +72,8 @@ func openSite(dir string) error {
 
 func startCluster(dir string, count int) (*launch.Cluster, error) {
 	c := &launch.Cluster{Program: rig.Walle, Dir: dir}
-	nodes, err := c.Add(count)
-	for _, n := range nodes {
-		n.Flags = append(launch.FoundFlags(nodes), "--min-free=64MiB")
-		err = errors.Join(err, n.Start())
-	}
-	for _, n := range nodes {
+	err := c.Found(count, func(_ int, n *launch.Node) { n.Flags = append(n.Flags, "--min-free=64MiB") })
+	for _, n := range c.Nodes {
 		if err == nil {
 			err = awaitNode(n)
 		}

@@ -60,7 +60,7 @@ func (w *Writer) trimAttempts(ctx context.Context) error {
 		return err
 	}
 	if !w.Claim.Valid() { // the entries may be a successor's backup
-		return client.ErrNotLeader
+		return errors.New("the claim has ended")
 	}
 	return w.trimBackups(ctx, left.Last+1)
 }

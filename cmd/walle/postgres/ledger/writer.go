@@ -3,10 +3,13 @@ package ledger
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
@@ -32,9 +35,15 @@ func (l *Ledger) Campaign(ctx context.Context, server string, lease time.Duratio
 	return l.claim(ctx, client.Options{Name: server, Lease: lease})
 }
 
-// TryClaim takes the claim for an operator's command. It fails with client.ErrNotLeader if a server has it.
+// TryClaim takes the claim for an operator's command. It fails if a server has it.
 func (l *Ledger) TryClaim(ctx context.Context) (*Writer, error) {
 	return l.claim(ctx, client.Options{Name: "walle postgres", NoWait: true})
+}
+
+// IsHeld reports whether a claim that does not wait has failed because a server has the stream.
+func IsHeld(err error) bool {
+	refusal, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && refusal.Code == "55P03"
 }
 
 // Vacant reports whether it seems that no server has the claim.

@@ -33,7 +33,7 @@ func TestSlowSlot(t *testing.T) {
 	dir, err := os.MkdirTemp("", "walle-pg-")
 	must(err)
 	defer os.RemoveAll(dir)
-	rig, err := pgrig.Open(dir, os.DevNull)
+	rig, err := pgrig.New(dir, installed.Supported())
 	must(err)
 	_, err = rig.Run(ctx, "initdb", "--no-sync", "--username=postgres", "--wal-segsize=1", "data")
 	must(err)

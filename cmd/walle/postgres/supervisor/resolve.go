@@ -75,7 +75,7 @@ func setAside(ctx context.Context, c *client.Client, cfg Config) (string, error)
 		return "", err
 	}
 	claim, err := c.Campaign(ctx, cfg.Stream, client.Options{NoWait: true})
-	if errors.Is(err, client.ErrNotLeader) {
+	if ledger.IsHeld(err) {
 		return "", fmt.Errorf("the stream has a primary: stop walle postgres on all machines first: %w", err)
 	}
 	if err != nil {

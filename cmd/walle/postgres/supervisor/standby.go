@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
 	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
@@ -49,8 +48,9 @@ func (b *standby) standBy(ctx context.Context, state decide.State) (*ledger.Writ
 		if err == nil {
 			return w, replayed, nil
 		}
+		lost := !w.Claim.Valid()
 		w.Resign()
-		if !errors.Is(err, errYield) && !errors.Is(err, client.ErrNotLeader) {
+		if !errors.Is(err, errYield) && !lost {
 			return nil, 0, err
 		}
 		b.Log.Info(err.Error())

@@ -41,12 +41,13 @@ const (
 // the entry back, without using an attempt unless it has timed out.
 //
 // An entry whose workers keep dying runs alone: this call of Work lets its other handlers finish first, and starts no
-// more meanwhile. So an entry that crashes the program is parked without its neighbours.
+// more meanwhile. So an entry that crashes the program is parked without its neighbours. Before its last attempt, the
+// entry waits for those handlers no longer than the consumer's timeout.
 //
 // A cluster of release 0.4 counts every error as a failed attempt, and has no entries that run alone.
 //
 // Work ends with an error: the cause of ctx, ErrTrimmed, or one from the cluster. Before that it stops asking for entries,
-// waits for the handlers of those that it has received, and tries to report their results.
+// hands back those that still arrive, waits for its handlers, and tries to report their results.
 func (c *Client) Work(
 	ctx context.Context, consumer string, opts WorkOptions, handle func(context.Context, Entry) error,
 ) error {
@@ -80,8 +81,9 @@ type worker struct {
 	opts     WorkOptions
 	handle   func(context.Context, Entry) error
 
-	busy  atomic.Int64 // entries that were received, and whose result is not reported yet
-	freed event        // busy has fallen
+	busy       atomic.Int64 // entries that were received, and whose result is not reported yet
+	hasSuspect atomic.Bool  // one of them is to run alone
+	freed      event        // busy has fallen
 
 	pool              *workPool
 	results, renewals *reporter // apart, so that many failures delay no renewal
@@ -98,13 +100,21 @@ func (w *worker) run(ctx context.Context) error {
 	defer w.renewals.close()
 
 	var handlers sync.WaitGroup
-	err := w.receive(ctx, func(d delivery) {
-		w.busy.Add(1)
-		handlers.Go(func() {
-			w.finish(ctx, d, w.attempt(ctx, handling, d))
-			w.busy.Add(-1)
-			w.freed.notify()
-		})
+	err := w.receive(ctx, func(batch []delivery) {
+		ending := ctx.Err() != nil
+		w.busy.Add(int64(len(batch)))
+		for _, d := range batch {
+			handlers.Go(func() {
+				if !ending || !w.handBack(ctx, d) {
+					w.finish(ctx, d, w.attempt(ctx, handling, d))
+				}
+				if d.alone {
+					w.hasSuspect.Store(false)
+				}
+				w.busy.Add(-1)
+				w.freed.notify()
+			})
+		}
 	})
 	stop(err)
 	handlers.Wait()
@@ -113,13 +123,13 @@ func (w *worker) run(ctx context.Context) error {
 
 // receive passes deliveries to start. It does not interrupt a RECEIVE when ctx ends: entries that are under way would
 // have to wait for their timeout.
-func (w *worker) receive(ctx context.Context, start func(delivery)) error {
+func (w *worker) receive(ctx context.Context, start func([]delivery)) error {
 	r := &receiver{consumer: w.consumer}
 	if !w.opts.Text {
 		r.format = binaryFormat
 	}
 	idle := func() int { return w.opts.Handlers - int(w.busy.Load()) }
-	for needed := 1; w.freed.await(ctx, func() bool { return idle() >= needed }) == nil; {
+	for w.freed.await(ctx, func() bool { return idle() > 0 && !w.hasSuspect.Load() }) == nil {
 		var batch []delivery
 		err := w.pool.receive(ctx, func(conn *conn) (err error) {
 			batch, err = r.next(conn, idle())
@@ -128,12 +138,11 @@ func (w *worker) receive(ctx context.Context, start func(delivery)) error {
 		if err != nil {
 			return err
 		}
-		needed = 1
-		for _, d := range batch {
-			if d.alone {
-				needed = w.opts.Handlers
-			}
-			start(d)
+		alone := len(batch) == 1 && batch[0].alone
+		w.hasSuspect.Store(alone)
+		start(batch)
+		if alone && batch[0].last { // it is handed back until this worker or another one is idle
+			w.awaitBusy(ctx, 0, batch[0].timeout)
 		}
 	}
 	return context.Cause(ctx)
@@ -172,12 +181,21 @@ func (w *worker) attempt(working, ctx context.Context, d delivery) verdict {
 
 // awaitOthers returns once d is the worker's only entry. The worker keeps d meanwhile, or each other worker would get d
 // and run dry too. But a neighbour's crash during that wait must not park d, so its last attempt is handed back.
+//
+// An earlier attempt waits for one timeout at most. A neighbour may run for hours, and all other handlers are idle.
 func (w *worker) awaitOthers(ctx context.Context, d delivery) error {
-	alone := func() bool { return w.busy.Load() == 1 }
-	if d.last && !alone() {
+	if d.last && w.busy.Load() > 1 {
 		return errNotAlone
 	}
-	return w.freed.await(ctx, alone)
+	w.awaitBusy(ctx, 1, d.timeout)
+	return context.Cause(ctx)
+}
+
+// awaitBusy returns when the worker has no more than n entries, when the limit has passed, or when ctx ends.
+func (w *worker) awaitBusy(ctx context.Context, n int64, limit time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	_ = w.freed.await(ctx, func() bool { return w.busy.Load() <= n })
 }
 
 // keep renews a delivery until that fails, or ctx ends.
@@ -197,6 +215,14 @@ func (w *worker) keep(ctx context.Context, d delivery) error {
 		}
 		d.entry.deadline.Store(int64(d.asked + d.timeout))
 	}
+}
+
+// handBack returns an entry that has arrived while Work was ending, whose handler the end of the grace might interrupt.
+// It reports false if the cluster is too old to take an entry back without using an attempt.
+func (w *worker) handBack(ctx context.Context, d delivery) bool {
+	ctx, cancel := w.client.outlive(ctx, 2*patience)
+	defer cancel()
+	return !hasCode(w.results.send(ctx, verdict{verb: "POSTPONE", exact: true}, d.receipt), codeSyntax, codeUnsupported)
 }
 
 // finish reports the result of an attempt. It does so after the timeout too: an ACK counts until the next delivery.

@@ -202,6 +202,50 @@ func TestWorkAlone(t *testing.T) {
 	}
 }
 
+// TestWorkBesideLongEntry_Slow fails if one long handler and an entry whose workers have died stop all other handlers.
+func TestWorkBesideLongEntry_Slow(t *testing.T) {
+	t.Parallel()
+	f := newQueue(t, 1, "timeout = '1ms', max_attempts = 100")
+	f.exec("RECEIVE FROM %s WAIT '1min'", "RECEIVE FROM %s WAIT '1min'", "ALTER CONSUMER %s SET (timeout = '2s')")
+	c := f.client()
+	var began, later atomic.Bool
+	defer f.work(c, client.WorkOptions{Handlers: 4, Grace: time.Millisecond}, func(ctx context.Context, e client.Entry) error {
+		switch {
+		case e.Entry == 1 && !began.Load():
+			return client.Postpone(long)
+		case e.Entry == 2 && !began.Swap(true):
+			<-ctx.Done()
+		case e.Entry == 3:
+			later.Store(true)
+		}
+		return nil
+	})()
+	f.publish(c, item("long", "pen", 0))
+	f.until("the long entry runs", began.Load)
+	_, err := c.Queue(f.stream).RunNow(f.ctx, 1)
+	f.ok(err)
+	f.publish(c, item("later", "pen", 0))
+	f.until("a later entry runs", later.Load)
+}
+
+// TestWorkStartsNothingWhileEnding fails if the RECEIVE that is under way at a shutdown starts a handler. Here it gets
+// the entry that the same worker has just handed back.
+func TestWorkStartsNothingWhileEnding(t *testing.T) {
+	t.Parallel()
+	f := newQueue(t, 1, "timeout = '10min', max_attempts = 1")
+	var calls atomic.Int32
+	stop := f.work(f.client(), client.WorkOptions{Handlers: 2, Grace: 1}, func(ctx context.Context, _ client.Entry) error {
+		calls.Add(1)
+		<-ctx.Done()
+		return ctx.Err()
+	})
+	f.until("the handler runs", func() bool { return calls.Load() == 1 })
+	stop()
+	if waiting := f.consumerField("waiting"); calls.Load() != 1 || waiting != "1" {
+		t.Errorf("%d calls, and %s entries wait", calls.Load(), waiting)
+	}
+}
+
 // TestQueue fails if Postpone uses an attempt, if Park waits for more of them, or if a control has no effect.
 func TestQueue(t *testing.T) {
 	t.Parallel()

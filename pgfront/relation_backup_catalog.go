@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/rights"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query"
 	"github.com/walle-log/walle/pgfront/query/datum"
@@ -33,7 +34,7 @@ func (s *session) dumpCatalog(ctx context.Context) ([][]query.Value, error) {
 	if err := s.mustReadAll(snapshot, backupCatalogDesc); err != nil {
 		return nil, err
 	}
-	dump, err := json.Marshal(snapshot.Dump(began))
+	dump, err := json.Marshal(dispatch.DumpCatalog(snapshot, began))
 	return [][]query.Value{{datum.String(string(dump))}}, err
 }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/cmd/walle/client"
+	"github.com/walle-log/walle/consumer/dispatch"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -45,11 +46,11 @@ func (c *cluster) dump(ctx context.Context) (*state.Dump, error) {
 	if err != nil {
 		return nil, err
 	}
-	var d state.Dump
+	var d dispatch.CatalogDump
 	if err := parseStrictly(text, &d); err != nil {
 		return nil, fmt.Errorf("the cluster's catalog: %w", err)
 	}
-	return &d, nil
+	return &d.Dump, nil
 }
 
 // extract selects rows of walle.backup().

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/consumer/queue"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/sequencer"
 )
 
 // Census counts the entries of a consumer with workers that are not done.
@@ -21,35 +22,37 @@ type Census struct {
 }
 
 const (
-	// A census reads so many bytes of entries at most, and for so long. It counts those that it has not read as waiting.
-	censusBytes   = 8 << 20
+	censusBytes   = 8 << 20 // of the entries in a sample
 	censusTimeout = 2 * time.Second
 )
 
 // Count takes the census of a consumer. It needs no dispatcher, so it also sees entries fall due while no worker runs.
-// After an error, Waiting and Unfinished are upper bounds.
+// A large backlog that has to be read is estimated from a sample. What cannot be read counts as waiting.
 func (s *Service) Count(ctx context.Context, p state.Progress) (Census, error) {
 	ctx, cancel := context.WithTimeout(ctx, censusTimeout)
 	defer cancel()
 	c := counter{reader: entryReader{s.Engine, p.Stream, p.Log.Consumer.Workers},
-		now: s.Engine.TimeOfDay(time.Now()).UnixMicro(), budget: censusBytes}
+		now: s.Engine.TimeOfDay(time.Now()).UnixMicro()}
 	c.bounds, _ = s.Engine.Known(p.Stream.ID)
 	p.Oldest, p.Finished = max(p.Oldest, p.Entry+1), max(p.Finished, int(p.Entry))
-	c.begin(p.Backlog)
-	overdue := c.Scheduled > 0 && c.NextDue <= c.now
-	unsorted := c.reader.options.IsSelective() && (c.Waiting > 0 || overdue)
-	uncounted := p.Rewound || !p.Extended && !p.AckedAt.IsZero()
-	if !unsorted && !uncounted {
-		err := c.dateOldest(ctx)
-		return c.Census, err
-	}
-	q, err := s.Inspect(ctx, p.Log)
-	if err == nil {
-		q.Extended = true
-		c.begin(q.Backlog())
-		err = errors.Join(c.dateOldest(ctx), c.countOverdue(ctx, q), c.sortUnread(ctx, q))
+	err := c.count(ctx, s, p)
+	if c.Waiting+c.InFlight == 0 && (c.Delayed > 0 || c.unread) {
+		s.wakeDispatcher(ctx, p.Log)
 	}
 	return c.Census, err
+}
+
+// wakeDispatcher makes sure that a consumer has a dispatcher, and does not wait for it.
+//
+// Only a call starts a dispatcher, and an autoscaler starts no worker while the census shows nothing to do. After the
+// restart of a node, no delay would ever end. Nor would the position pass the entries that a filter excludes, so the
+// consumer would be lost when retention trims them.
+func (s *Service) wakeDispatcher(ctx context.Context, log state.Desc) {
+	if log.Consumer.Unconfirmed || s.Catalog.Snapshot().ClusterVersion() < state.Version8 {
+		return
+	}
+	req := Target{Log: log, Timeout: loadTimeout}.request(call{Settlement: Settlement{Verb: countWorkers}, extended: true}, nil)
+	_ = s.Sequencer.NewSession().Append(ctx, req, func(sequencer.Result) {}) // the next census tries again
 }
 
 // counter takes one Census.
@@ -58,7 +61,24 @@ type counter struct {
 	reader entryReader
 	bounds engine.Bounds
 	now    int64
-	budget int // bytes
+	unread bool // there are entries that the dispatcher has yet to filter or schedule
+}
+
+func (c *counter) count(ctx context.Context, s *Service, p state.Progress) error {
+	c.begin(p.Backlog)
+	overdue := c.Scheduled > 0 && c.NextDue <= c.now
+	unsorted := c.reader.options.IsSelective() && (c.Waiting > 0 || overdue)
+	uncounted := p.Rewound || !p.Extended && !p.AckedAt.IsZero()
+	if !unsorted && !uncounted {
+		return c.dateOldest(ctx)
+	}
+	q, err := s.Inspect(ctx, p.Log)
+	if err == nil {
+		q.Extended = true
+		c.begin(q.Backlog())
+		err = errors.Join(c.dateOldest(ctx), c.countOverdue(ctx, q), c.sortUnread(ctx, q))
+	}
+	return err
 }
 
 // begin counts all entries that the cursor has not passed as waiting.
@@ -87,43 +107,70 @@ func (c *counter) dueAt(t int64)      { c.NextDue = min(cmp.Or(c.NextDue, t), t)
 // countOverdue finds the scheduled entries that are due, but have not been released.
 func (c *counter) countOverdue(ctx context.Context, q *queue.Queue) (err error) {
 	c.NextDue = 0
+	var s sample
 	for _, span := range q.Spans() {
 		if span.Due > c.now {
 			c.dueAt(span.Due)
 			break
 		}
-		c.Waiting, c.Scheduled = c.Waiting+span.Scheduled, c.Scheduled-span.Scheduled
-		if err == nil {
-			err = c.sort(ctx, q, span.From, span.To)
+		s.population += span.Scheduled
+		if err == nil && !s.isFull() {
+			err = c.read(ctx, q, &s, span.From, span.To)
 		}
 	}
+	overdue := max(0, s.population-s.estimate(s.scheduled))
+	c.Waiting, c.Scheduled = c.Waiting+overdue, c.Scheduled-overdue
 	return err
 }
 
+// sortUnread takes the entries after the cursor out of the waiting ones, if they are excluded or not due.
 func (c *counter) sortUnread(ctx context.Context, q *queue.Queue) error {
-	if !c.reader.options.IsSelective() {
+	c.unread = c.reader.options.IsSelective() && q.Cursor() < c.bounds.Commit
+	if !c.unread {
 		return nil
 	}
-	return c.sort(ctx, q, q.Cursor()+1, c.bounds.Commit)
+	s := sample{population: q.Unread(c.bounds.Commit)}
+	err := c.read(ctx, q, &s, q.Cursor()+1, c.bounds.Commit)
+	excluded, scheduled := s.estimate(s.excluded), s.estimate(s.scheduled)
+	c.Waiting, c.Unfinished = max(0, c.Waiting-excluded-scheduled), max(0, c.Unfinished-excluded)
+	c.Scheduled += scheduled
+	return err
 }
 
-// sort reads entries that have been counted as waiting, and takes out those that are excluded or not due.
-func (c *counter) sort(ctx context.Context, q *queue.Queue, from, to replication.EntryID) error {
-	if c.budget <= 0 {
-		return nil
-	}
+// read adds entries to a sample, until that is full.
+func (c *counter) read(ctx context.Context, q *queue.Queue, s *sample, from, to replication.EntryID) error {
 	return c.reader.read(ctx, max(from, c.bounds.First), to, func(e queue.Entry, stored *replication.Entry) bool {
 		switch {
 		case e.Excluded && e.ID > q.Cursor():
-			c.Waiting, c.Unfinished = max(0, c.Waiting-1), max(0, c.Unfinished-1)
+			s.excluded++
 		case !q.Awaits(e):
 		case e.Due > c.now:
-			c.Waiting, c.Scheduled = max(0, c.Waiting-1), c.Scheduled+1
+			s.scheduled++
 			c.dueAt(e.Due)
 		default:
+			s.waiting++
 			c.waitsSince(max(e.Due, stored.AppendedAt))
 		}
-		c.budget -= stored.Size()
-		return c.budget > 0
+		s.bytes += stored.Size()
+		return !s.isFull()
 	})
+}
+
+// sample is the first part of a population of entries, which have to be read to tell whether they wait.
+type sample struct {
+	population                   int
+	waiting, excluded, scheduled int
+	bytes                        int
+}
+
+func (s sample) isFull() bool { return s.bytes >= censusBytes }
+
+// estimate scales the excluded or the scheduled entries of the sample to its population. One of the entries outside
+// the sample always counts as waiting: an estimate must not stop the last worker.
+func (s sample) estimate(n int) int {
+	size := s.waiting + s.excluded + s.scheduled
+	if n == 0 || !s.isFull() {
+		return n
+	}
+	return n + n*max(0, s.population-size-1)/size
 }

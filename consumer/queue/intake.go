@@ -25,6 +25,11 @@ func (l *lane) hasSeveral() bool { return len(l.next) > 1 || l.partial }
 // Cursor returns the last entry that was admitted.
 func (q *Queue) Cursor() replication.EntryID { return q.cursor }
 
+// Unread counts the entries after the cursor, up to a later one, that are not cancelled.
+func (q *Queue) Unread(last replication.EntryID) int {
+	return int(last-q.cursor) - (q.cancelled.upTo(last) - q.cancelled.upTo(q.cursor))
+}
+
 // Full reports whether the cursor has to wait until Items are done.
 func (q *Queue) Full() bool { return len(q.items) >= q.limits.Items || q.bytes >= q.limits.Bytes }
 

@@ -103,3 +103,46 @@ func TestDispatcherCounts(t *testing.T) {
 		want(0, 1, 1)
 	})
 }
+
+// census counts on n3, as an autoscaler does.
+func (c *crew) census() (state.Progress, dispatch.Census) {
+	p, err := c.nodes[2].catalog.ProgressOf(c.Context(), c.target.Log)
+	if err != nil {
+		c.Fatal(err)
+	}
+	census, err := c.nodes[2].process.dispatch.Count(c.Context(), p)
+	if err != nil {
+		c.Fatal(err)
+	}
+	return p, census
+}
+
+// With workers that are scaled to zero, a delay must end although the dispatcher's node has died.
+func TestDispatcherEndsDelayWithoutWorkers(t *testing.T) {
+	withCrew(t, 2*time.Millisecond, func(c *crew) {
+		c.fill(1, 1)
+		c.settle(1, dispatch.Settlement{Verb: dispatch.Retry, Receipts: c.receive(1, time.Second), Delay: 2 * time.Second})
+		defer lose(c.nodes[0].process.host)()
+		c.elapse(2 * time.Second)
+		c.census()
+		c.elapse(5 * time.Second)
+		if _, got := c.census(); got.Waiting != 1 {
+			c.Errorf("%+v", got)
+		}
+	})
+}
+
+// With workers that are scaled to zero, the position must pass the entries that a filter excludes.
+func TestDispatcherFiltersWithoutWorkers(t *testing.T) {
+	filter := &state.Filter{Column: 1 + payloadColumn, Values: []string{"rare"}, Texts: []string{"rare"}}
+	withWorkers(t, 2*time.Millisecond, state.Workers{Filter: filter, Retries: state.DefaultRetries()}, func(c *crew) {
+		c.elapse(time.Minute) // the idle dispatcher ends
+		c.fill(3, 1)
+		c.elapse(time.Second)
+		c.census()
+		c.elapse(2 * time.Second)
+		if p, got := c.census(); p.Entry != 4 || got.Unfinished != 0 {
+			c.Errorf("position %d, %+v", p.Entry, got)
+		}
+	})
+}

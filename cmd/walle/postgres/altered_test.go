@@ -54,3 +54,15 @@ func TestSlowPlainCommits(t *testing.T) {
 	d.stream = regexp.MustCompile(`\w+_old_\d+`).FindString(out)
 	d.restores("1,3")
 }
+
+// A restored copy must be able to replace the database, but only on request.
+func TestRestoreInPlace_Slow(t *testing.T) {
+	d := newDatabase(t)
+	a, b := d.primary(), d.machine("b")
+	d.does("restore", "--data", b.data)
+	a.sql("DROP TABLE t")
+	a.stop()
+	_, err := d.choose(b.start().refuses("resolve --use directory"), "directory")
+	d.must(err)
+	b.start().is("/primary").shows(values, "1")
+}

@@ -49,3 +49,15 @@ func TestSlowNodeLoss(t *testing.T) {
 	b.shows(values, "1,2,3")
 	a.hasAside(0)
 }
+
+// A standby that is promoted by hand must be stopped even while WALLE is away, before it has commits for a rewind to undo.
+func TestPromotionDuringOutage_Slow(t *testing.T) {
+	d := newDatabase(t).withOwnCluster(1)
+	a := d.primary()
+	a.stop()
+	a.start("--priority=0").is("/replica")
+	d.cluster.Nodes[0].Kill()
+	a.exports(`role{role="unreachable".* 1`)
+	a.sql("SELECT pg_promote(wait => false)")
+	a.awaitLog("promoted by hand")
+}

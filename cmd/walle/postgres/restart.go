@@ -17,9 +17,9 @@ func restartCommand() *cobra.Command {
 	cmd := remote(&cobra.Command{
 		Use:   "restart [flags] STREAM",
 		Short: "Restart PostgreSQL on one server, without a failover",
-		Long: `Check a server's configuration, and restart its PostgreSQL. The primary keeps its
-role, unless it fails to start or takes more than a minute. The command returns
-when the server is back.`,
+		Long: `Check and reload a server's configuration, and restart its PostgreSQL. The primary
+keeps its role, unless it fails to start or takes more than a minute. The command
+returns when the server is back.`,
 	}, func(ctx context.Context, d database) error {
 		ctx, cancel := context.WithTimeoutCause(ctx, timeout, errors.New("the server is not back yet: see walle postgres list"))
 		defer cancel()

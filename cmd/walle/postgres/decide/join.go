@@ -38,6 +38,9 @@ const (
 // ErrAltered means that only an operator can tell whether the directory or the stream is the database (P12).
 var ErrAltered = errors.New("PostgreSQL has run on it without walle postgres, so it may have commits that the stream lacks")
 
+// ErrMismatch means the same for a copy of the database that has never followed the stream, such as a restored one (P9).
+var ErrMismatch = errors.New("its WAL does not match the stream's: to run both databases, use another stream")
+
 // Common returns the position up to which a directory should have the same WAL as the stream, or zero if there is none.
 func Common(s State, d Directory) wal.Position {
 	t := d.History.Last().Timeline
@@ -77,7 +80,7 @@ func Join(s State, d Directory, major int) (Step, error) {
 		return Found, nil
 	}
 	if !d.Member && (d.Copied || step == Rewind || step == Clone) {
-		return "", errors.New("its WAL does not match the stream's: move it away to get a new clone, or use another stream")
+		return "", ErrMismatch
 	}
 	return step, nil
 }

@@ -5,6 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 )
 
@@ -21,6 +24,15 @@ SELECT format('synchronous_commit=%s for subscription %I: a failover can lose it
 UNION ALL
 SELECT format('%s in %s is ignored: walle postgres has to set it', name, sourcefile)
   FROM pg_file_settings WHERE lower(name) = ANY (string_to_array($1, ',')) AND setting <> current_setting(name, true)
+UNION ALL
+SELECT CASE WHEN context = 'postmaster' THEN format('the new value of %s is not in effect: use walle postgres restart --name', s.name)
+            ELSE concat_ws(': ', format('line %s of ', f.sourceline) || f.sourcefile, error) END
+  FROM pg_file_settings f LEFT JOIN pg_settings s ON s.name = lower(f.name)
+ WHERE error IS NOT NULL AND coalesce(source, '') NOT IN ('command line', 'override')
+UNION ALL
+SELECT format('%s has changed since it was loaded: reload the configuration', path)
+  FROM (SELECT sourcefile FROM pg_file_settings UNION VALUES (current_setting('hba_file')), (current_setting('ident_file'))) AS files (path)
+ WHERE (pg_stat_file(path, true)).modification > pg_conf_load_time()
 UNION ALL
 SELECT format('tablespace %I is not supported: base backups fail', spcname) FROM pg_tablespace WHERE spcname !~ '^pg_'
 UNION ALL
@@ -66,10 +78,32 @@ func (s *Server) CheckConfig(ctx context.Context) error {
 	if err := s.in.checkWALLevel(ctx); err != nil { // that parses all settings
 		return err
 	}
+	if err := s.in.rehearseStart(ctx); err != nil {
+		return err
+	}
 	if rows, _ := s.session.query(ctx, invalidRules); len(rows) > 0 { // a restart may be the cure for an error here
 		return errors.New(string(rows[0][0]))
 	}
 	return nil
+}
+
+// rehearseStart has PostgreSQL compare its settings with each other, and load its libraries and certificates. It does that
+// only under a directory's lock, so it gets a directory of links to everything but the running server's lock file.
+func (in *Instance) rehearseStart(ctx context.Context) error {
+	links := in.private + "-check" // beside the data directory, since relative paths may lead out of that
+	defer os.RemoveAll(links)
+	files, err := os.ReadDir(in.Data)
+	err = errors.Join(err, os.RemoveAll(links), os.Mkdir(links, 0o700))
+	for _, f := range files {
+		if err == nil && f.Name() != "postmaster.pid" {
+			err = os.Symlink(in.path(f.Name()), filepath.Join(links, f.Name()))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	args := slices.Concat([]string{"-C", "data_checksums"}, in.arguments(), []string{"-c", "data_directory=" + links})
+	return run(in.Programs.command(ctx, "postgres", args...), nil)
 }
 
 // configuration lists what the files say, whether or not the server has reloaded them. Later rows override earlier ones.

@@ -3,7 +3,9 @@ package supervisor
 import (
 	"log/slog"
 	"net/http/httptest"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
@@ -39,4 +41,16 @@ func TestChecks(t *testing.T) {
 	answers(map[string]int{"/primary": 200, "/replica": 503, "/read-only": 200})
 	valid = false
 	answers(map[string]int{"/primary": 503, "/read-only": 503})
+}
+
+// A standby that would expire backups sooner than the primary must be named before it takes over.
+func TestKeepDiffers(t *testing.T) {
+	report := func(keep time.Duration) roster.Server {
+		s := newStatus(Config{Keep: keep})
+		s.setSettings(map[string]string{})
+		return s.report()
+	}
+	if got := roster.Differences(report(time.Hour), report(time.Minute)); !slices.Equal(got, []string{"--keep"}) {
+		t.Errorf("got %v", got)
+	}
 }

@@ -70,7 +70,15 @@ func (s *supervisor) passReloads(r *run) error {
 func (s *supervisor) checkRestart(ctx context.Context, r *run) error {
 	ctx, cancel := context.WithTimeout(ctx, roster.Stale)
 	defer cancel()
-	if err := errors.Join(r.CheckConfig(ctx), s.checkLogin(ctx, r)); err != nil {
+	err := r.CheckConfig(ctx)
+	if err == nil {
+		r.Reload() // the login has to pass the new pg_hba.conf
+		// A lack of WAL senders or slots is no reason to refuse, since it takes a restart to add some.
+		if login := s.checkLogin(ctx, r); instance.IsLoginRefused(login) {
+			err = login
+		}
+	}
+	if err != nil {
 		return fmt.Errorf("it might not start again: %w", err)
 	}
 	return nil

@@ -75,7 +75,11 @@ func (s *status) setReplay(atEnd, rejects bool) {
 	s.locked(func() { s.atEnd, s.rejects = atEnd, rejects })
 }
 
+// setSettings adds the flags for backups, since a server expires those by its own flags as soon as it takes over.
 func (s *status) setSettings(digests map[string]string) {
+	digests["--backup-every"] = s.cfg.BackupEvery.String()
+	digests["--keep"] = s.cfg.Keep.String()
+	digests["--keep-archived"] = s.cfg.KeepArchived.String()
 	s.locked(func() { s.self.Settings = digests })
 }
 

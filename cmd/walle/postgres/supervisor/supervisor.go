@@ -100,7 +100,7 @@ func Run(ctx context.Context, c *client.Client, in *instance.Instance, cfg Confi
 		return Conflict{fmt.Errorf("%w\n%s may have commits that the stream has lost", err, in.Data)}
 	case errors.Is(err, client.ErrTrimmed):
 		return Conflict{fmt.Errorf("%w\nOnly walle postgres may trim this stream. If a primary runs, wait for its next base backup", err)}
-	case errors.Is(err, decide.ErrAltered):
+	case errors.Is(err, decide.ErrAltered), errors.Is(err, decide.ErrMismatch):
 		return Conflict{err}
 	}
 	return err

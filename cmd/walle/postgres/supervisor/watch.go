@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/walle-log/walle/cmd/walle/postgres/decide"
 	"github.com/walle-log/walle/cmd/walle/postgres/instance"
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 )
@@ -21,7 +22,7 @@ const (
 func (s *supervisor) watch(r *run) error {
 	defer s.status.warn(aboutStream)
 	for sleep(r.ctx, roster.Every) {
-		state, err := s.ledger.State(r.ctx)
+		state, err := s.awaitState(r)
 		if needsOperator(err) || r.ctx.Err() != nil {
 			return err
 		}
@@ -40,6 +41,21 @@ func (s *supervisor) watch(r *run) error {
 		}
 	}
 	return nil
+}
+
+// awaitState reads the stream's state, and keeps probing the server while WALLE is away. That is when an operator is most
+// likely to promote it by hand, and a rewind would later undo whatever it had committed.
+func (s *supervisor) awaitState(r *run) (decide.State, error) {
+	_, stop := beside(r.ctx, func(ctx context.Context) error {
+		for sleep(ctx, roster.Every) {
+			if err := s.probe(r); err != nil {
+				r.fail(err)
+			}
+		}
+		return nil
+	})
+	defer stop()
+	return s.ledger.State(r.ctx)
 }
 
 // watchLogin finds a lost login before a failover does. It sets no timeout: while a catalog is locked, each abandoned attempt

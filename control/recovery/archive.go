@@ -118,6 +118,7 @@ func (r *Recoverer) contradict(ctx context.Context, at state.LocationID) error {
 // noteWait reports why the recovery of a stream has to wait, or that of all streams if id is 0.
 func (r *Recoverer) noteWait(ctx context.Context, id replication.StreamID, err error) {
 	switch {
+	case r.cfg.Archive == nil:
 	case err == nil || errors.As(err, new(archive.Doubt)):
 		r.cfg.Archive.Findings.Set(id, archive.Undecided, err)
 	case ctx.Err() == nil && !errors.Is(err, state.ErrMovedOn): // otherwise another node was faster

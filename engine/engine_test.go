@@ -375,9 +375,9 @@ func TestClaimCancelled(t *testing.T) {
 	})
 }
 
-// TestStamp: entries get the term and the time that the caller was told, or are not
+// TestStamp_Slow: entries get the term and the time that the caller was told, or are not
 // appended.
-func TestStamp(t *testing.T) {
+func TestStamp_Slow(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 3)
 		c := f.claim(0, engine.Wait, long)

@@ -132,7 +132,7 @@ func TestReadPoint(t *testing.T) {
 // the one that told it the read point.
 //
 // It runs outside a bubble, where replicas fall behind each other by chance.
-func TestReadPointWithoutReplica(t *testing.T) {
+func TestReadPointWithoutReplica_Slow(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, 4, 0, 1, 2)
 	c := f.claim(0, engine.Wait, time.Minute) // a lease that ends lets ReadPoint claim the stream itself

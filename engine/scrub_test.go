@@ -112,7 +112,7 @@ func (f *fixture) wholeHere(i int, id replication.StreamID, n int) {
 
 // Damage on a disk must be found without any read of the entry, must be repaired from the
 // other members, and must not affect other streams.
-func TestScrubMendsBlock(t *testing.T) {
+func TestScrubMendsBlock_Slow(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 3)
 		f.fill(7, 300)
@@ -207,7 +207,7 @@ func TestScrubAlone(t *testing.T) {
 }
 
 // Damage that a read has met must be counted, and all of it repaired without waiting for the next round.
-func TestScrubFollowsRead(t *testing.T) {
+func TestScrubFollowsRead_Slow(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		f := newFixture(t, 3)
 		f.fill(7, 300)

@@ -51,7 +51,7 @@ func TestTrim(t *testing.T) {
 // the last to drop them.
 //
 // It runs outside a bubble, where replicas fall behind each other by chance.
-func TestReadAfterTrim(t *testing.T) {
+func TestReadAfterTrim_Slow(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, 4, 0, 1, 2)
 	f.mustAppend(f.claim(0, engine.Wait, long), 400)

@@ -7,9 +7,9 @@ import (
 	"github.com/jackc/pgx/v5"
 )
 
-// TestLongMessage: a message over the limit is refused by name, whatever it is,
+// TestLongMessage_Slow: a message over the limit is refused by name, whatever it is,
 // and the session goes on.
-func TestLongMessage(t *testing.T) {
+func TestLongMessage_Slow(t *testing.T) {
 	s := serve(t, 1)
 	conn := s.connect(0)
 	exec(t, conn, "CREATE STREAM s", "CLAIM STREAM s")

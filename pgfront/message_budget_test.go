@@ -52,7 +52,7 @@ const (
 
 // Sessions that need all of the budget come one after the other, and none is refused, however long
 // that takes for all of them.
-func TestRoomInTurn(t *testing.T) {
+func TestRoomInTurn_Slow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		served, refused, took := crowd(t, 100, fullHeap, time.Second)
 		if served != 100 || refused != 0 || took < 100*time.Second {

@@ -219,7 +219,7 @@ func (w withoutEntries) Send(envelopes []replication.Envelope) {
 
 // Rows that repeat a long part of a stream are compared with it page by page, in
 // one statement and in many, also on a node that has no replica.
-func TestRetryReadsPages(t *testing.T) {
+func TestRetryReadsPages_Slow(t *testing.T) {
 	enginetest.Run(t, func(t *testing.T) {
 		var scans atomic.Int64
 		s := serveTuned(t, 4, func(node int, c *engine.Config) {

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestQueryMemory fails if a role can keep more than its query_memory in some way, if that hurts another role, or if
+// TestQueryMemory_Slow fails if a role can keep more than its query_memory in some way, if that hurts another role, or if
 // it does not get the memory back.
-func TestQueryMemory(t *testing.T) {
+func TestQueryMemory_Slow(t *testing.T) {
 	p := servePeople(t, 1, "anna", "ben")
 	boss, ben := p.as("walle", 0), p.as("ben", 0)
 	exec(t, boss, "ALTER ROLE anna SET query_memory = '4MB'", "CREATE STREAM s", "GRANT INSERT ON s TO anna")

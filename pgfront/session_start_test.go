@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestSessionsListedEarly fails if a session can be listed before it is complete.
-func TestSessionsListedEarly(t *testing.T) {
+// TestSessionsListedEarly_Slow fails if a session can be listed before it is complete.
+func TestSessionsListedEarly_Slow(t *testing.T) {
 	s := serve(t, 1)
 	conn := s.connect(0)
 	var connecting sync.WaitGroup

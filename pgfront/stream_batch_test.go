@@ -9,9 +9,9 @@ import (
 	"github.com/jackc/pgx/v5/pgproto3"
 )
 
-// TestBatchesMatchSingleRows fails if a client can tell whether a scan has run in batches: by its rows, by where its
+// TestBatchesMatchSingleRows_Slow fails if a client can tell whether a scan has run in batches: by its rows, by where its
 // portal is suspended, or by its error and the rows before that. A volatile condition makes a scan go row by row.
-func TestBatchesMatchSingleRows(t *testing.T) {
+func TestBatchesMatchSingleRows_Slow(t *testing.T) {
 	conn := serve(t, 1).connect(0)
 	exec(t, conn, "CREATE STREAM b", "CLAIM STREAM b",
 		`INSERT INTO b (data) SELECT repeat(n::text, CASE n WHEN 700 THEN 30000 ELSE n % 50 END)::bytea

@@ -93,7 +93,7 @@ func TestDoubleSlash(t *testing.T) {
 }
 
 // Every operation must outlast a failure that passes, whichever request it hits.
-func TestPassingFailures(t *testing.T) {
+func TestPassingFailures_Slow(t *testing.T) {
 	for name, fail := range map[string]func(*store, http.ResponseWriter, *http.Request){
 		"503": func(_ *store, w http.ResponseWriter, r *http.Request) { refuse(w, r, 503, "SlowDown", "") },
 		"429": func(_ *store, w http.ResponseWriter, r *http.Request) { refuse(w, r, 429, "TooMany", "") },

@@ -140,7 +140,7 @@ func TestOutage(t *testing.T) {
 }
 
 // A damaged object fails the reads that need it, and no others, until it is put back.
-func TestDamageAfterEviction(t *testing.T) {
+func TestDamageAfterEviction_Slow(t *testing.T) {
 	for name, how := range damages {
 		t.Run(name, func(t *testing.T) {
 			run(t, 4, func(t *testing.T, f *fixture) {
@@ -167,7 +167,7 @@ func TestDamageAfterEviction(t *testing.T) {
 }
 
 // An object that is damaged between its upload and its eviction is written again.
-func TestDamageBeforeEviction(t *testing.T) {
+func TestDamageBeforeEviction_Slow(t *testing.T) {
 	for name, how := range damages {
 		t.Run(name, func(t *testing.T) {
 			run(t, 3, func(t *testing.T, f *fixture) {

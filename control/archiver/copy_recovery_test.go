@@ -193,7 +193,7 @@ func TestVoidCopyAfterMissedTrim_Slow(t *testing.T) {
 }
 
 // An adoption must not make a recovery trust the records that it has yet to read.
-func TestNoAdoptionBeforeRecordsAreRead(t *testing.T) {
+func TestNoAdoptionBeforeRecordsAreRead_Slow(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.divergeWithoutTimeline(func() { f.appendLast(5) }, 28)
 		f.RecoverOn(0, 1)

@@ -28,7 +28,7 @@ func (f *fixture) recoverFrom(nodes ...int) {
 }
 
 // A survivor that ends before the archive may have the last copy of entries whose object is gone.
-func TestSurvivorKeepsWhatArchiveLacks(t *testing.T) {
+func TestSurvivorKeepsWhatArchiveLacks_Slow(t *testing.T) {
 	for _, lost := range []bool{false, true} {
 		t.Run(fmt.Sprint("lost ", lost), func(t *testing.T) {
 			run(t, 5, func(t *testing.T, f *fixture) {
@@ -84,7 +84,7 @@ func TestSurvivorCatchesUpWithTheOther_Slow(t *testing.T) {
 }
 
 // A former member that returns after its entries were evicted may have the last copy of them.
-func TestFormerMemberKeepsWhatArchiveLacks(t *testing.T) {
+func TestFormerMemberKeepsWhatArchiveLacks_Slow(t *testing.T) {
 	run(t, 4, func(t *testing.T, f *fixture) {
 		f.append(5)
 		d := f.desc()
@@ -150,7 +150,7 @@ func TestRecoveredCatalogFindsStreamsAndColumns(t *testing.T) {
 }
 
 // A recovery must not issue archived ids again, whether its survivor is behind or has no copy at all.
-func TestSurvivorEndsBeforeArchive(t *testing.T) {
+func TestSurvivorEndsBeforeArchive_Slow(t *testing.T) {
 	for name, survivor := range map[string]int{"behind": 0, "no copy": 3} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 5, func(t *testing.T, f *fixture) {

@@ -152,7 +152,7 @@ func TestRestartOfOneNodeDoesNotPause(t *testing.T) {
 }
 
 // An object of an abandoned history must not stand in for a missing one, even where no later object contradicts it.
-func TestNoSubstituteAfterDispute(t *testing.T) {
+func TestNoSubstituteAfterDispute_Slow(t *testing.T) {
 	for name, moves := range map[string][]string{"in place": nil, "moved away and back": {"second", "first"}} {
 		t.Run(name, func(t *testing.T) {
 			run(t, 1, func(t *testing.T, f *fixture) {
@@ -218,7 +218,7 @@ func TestRecoveredCatalogFindsDispute(t *testing.T) {
 
 // After a rollback in place, the cluster must go on archiving, and leave the other history intact until an operator
 // gives that up. Neither history's records or objects may count for the other.
-func TestRollback(t *testing.T) {
+func TestRollback_Slow(t *testing.T) {
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.deleteAtOnce()
@@ -247,7 +247,7 @@ func TestRollback(t *testing.T) {
 }
 
 // A move must end a dispute, and keep both histories.
-func TestMoveAwayFromRival(t *testing.T) {
+func TestMoveAwayFromRival_Slow(t *testing.T) {
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(30)
 		f.forkAsRival()

@@ -54,7 +54,7 @@ func (f *fixture) adopt() error {
 func (f *fixture) deleteAtOnce() { f.must(f.Archives[f.at].SetDeleteAfter(f.Ctx, time.Microsecond)) }
 
 // While the original is down, a copy must leave the archive as it is, whatever it is told. The original then goes on.
-func TestCopyOnlyReads(t *testing.T) {
+func TestCopyOnlyReads_Slow(t *testing.T) {
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(30)
 		f.settle()
@@ -89,7 +89,7 @@ func TestCopyOnlyReads(t *testing.T) {
 }
 
 // The original may delete any object, so a copy must keep the entries that it still has.
-func TestCopyEvictsNothing(t *testing.T) {
+func TestCopyEvictsNothing_Slow(t *testing.T) {
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.append(100)
 		f.keepLocal(5 * time.Second)
@@ -105,7 +105,7 @@ func TestCopyEvictsNothing(t *testing.T) {
 
 // After a power failure the disks must not fill up. An exact clone looks the same, so deleting has to wait for an
 // operator, also after further restarts.
-func TestRebootHoldsDeletion(t *testing.T) {
+func TestRebootHoldsDeletion_Slow(t *testing.T) {
 	run(t, 1, func(t *testing.T, f *fixture) {
 		f.evict(30)
 		f.deleteAtOnce()
@@ -129,7 +129,7 @@ func TestRebootHoldsDeletion(t *testing.T) {
 }
 
 // Moving one node at a time must need no operator, and must leave the former directories without any right.
-func TestRollingMove(t *testing.T) {
+func TestRollingMove_Slow(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.startNextAt(elsewhere)
@@ -246,7 +246,7 @@ func (f *fixture) restorableOn(id timeline.ID) (holes []object.Span, last replic
 }
 
 // A recovery of the original must not take a clone's trims and entries for ones that it has missed.
-func TestRecoveryDoubtsClone(t *testing.T) {
+func TestRecoveryDoubtsClone_Slow(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(20)
 		f.restartAt(rebooted) // so the original's last record is unconfirmed too
@@ -278,7 +278,7 @@ func TestRecoveryDoubtsClone(t *testing.T) {
 
 // A clone's object outlasts its record, and may have the ids of entries that the original had not archived yet. After a
 // recovery of the original, it must not stand in for a missing object.
-func TestNoSubstituteFromClone(t *testing.T) {
+func TestNoSubstituteFromClone_Slow(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.evict(10)
 		f.keepLocal(state.NoLimit)

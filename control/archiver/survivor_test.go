@@ -54,7 +54,7 @@ func (s crowdedStore) Space() node.Space {
 }
 
 // A survivor that waits for the space for a void copy must say so, and a second recovery must not cancel that copy.
-func TestVoidCopyWaitsForSpace(t *testing.T) {
+func TestVoidCopyWaitsForSpace_Slow(t *testing.T) {
 	run(t, 3, func(t *testing.T, f *fixture) {
 		f.divergeWithoutTimeline(func() { f.appendLast(6) }, 28)
 		var freed atomic.Bool

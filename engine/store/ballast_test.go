@@ -31,7 +31,7 @@ func TestReplayFitsBallast(t *testing.T) {
 func firstPack() []replication.Entry { return (&storetest.Log{Term: 1}).Noise(30, 1000) }
 
 // When other programs fill the disk while many entries are only in the journal, the next checkpoint must find room.
-func TestCheckpointFitsBallast(t *testing.T) {
+func TestCheckpointFitsBallast_Slow(t *testing.T) {
 	for name, free := range map[string]int64{"nothing is left": 0, "a part of the reserve is left": 3 << 20} {
 		t.Run(name, func(t *testing.T) {
 			s := openSmall(t, quotaTotal/8)

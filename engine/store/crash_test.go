@@ -87,7 +87,7 @@ func TestMarkerIsNeverMissing(t *testing.T) {
 }
 
 // A crash during a start must lose nothing. Each start writes a new manifest, and the log to a table.
-func TestCrashWhileOpening(t *testing.T) {
+func TestCrashWhileOpening_Slow(t *testing.T) {
 	if testing.Short() {
 		t.Skip("opens hundreds of stores")
 	}
@@ -204,7 +204,7 @@ func (w *writer) wait(t *testing.T, n int) {
 
 // After a crash at any moment the store holds exactly the content of the first batches,
 // and at least of those that the writer has waited for.
-func TestCrash(t *testing.T) { onBothLogs(t, testCrash) }
+func TestCrash_Slow(t *testing.T) { onBothLogs(t, testCrash) }
 
 func testCrash(t *testing.T, _ string) {
 	for seed := range longtest.Or[uint64](10, 40) {

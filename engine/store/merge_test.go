@@ -76,7 +76,7 @@ func observed(fs vfs.FS, before func(errorfs.Op)) vfs.FS {
 }
 
 // The small files that a start finds must be merged although nothing is written, and then be left alone.
-func TestSmallFilesAreMerged(t *testing.T) {
+func TestSmallFilesAreMerged_Slow(t *testing.T) {
 	for _, streams := range []int{1, 5} {
 		synctest.Test(t, func(t *testing.T) {
 			fs := countingFS{vfs.NewMem(), new(atomic.Int64)}
@@ -136,7 +136,7 @@ func TestMergeKeepsLaterChanges(t *testing.T) {
 }
 
 // A power cut at any sync of a merge must lose nothing, and the next start must finish the merge.
-func TestCrashDuringMerge(t *testing.T) {
+func TestCrashDuringMerge_Slow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewCrashableMem()
 		entries := scatter(t, mem, 1)

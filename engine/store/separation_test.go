@@ -127,7 +127,7 @@ func TestEntriesAreWrittenOnce(t *testing.T) {
 
 // The space of trimmed and dropped streams must be freed although they share every file with others, and although
 // nothing else is written. Damage in such a file must neither end the process nor keep the space.
-func TestSharedFilesAreFreed(t *testing.T) {
+func TestSharedFilesAreFreed_Slow(t *testing.T) {
 	const streams, each = 20, 60
 	for name, damaged := range map[string]int{"intact": 0, "damage in a dead entry": 2, "damage in a live entry": 1} {
 		t.Run(name, func(t *testing.T) {

@@ -117,7 +117,7 @@ func (s *small) ballast() bool {
 
 // The store must report a disk before it is full. Writes under way at that moment must
 // still fit, and a trim must free space at once, without a restart.
-func TestFullDisk(t *testing.T) {
+func TestFullDisk_Slow(t *testing.T) {
 	s := openSmall(t, 0)
 	defer func() { closeStore(t, s.Store) }()
 	rounds := 3

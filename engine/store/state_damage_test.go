@@ -38,7 +38,7 @@ func writeSoon(t *testing.T, s *store.Store, w replication.Write) {
 
 // Damage to the states of some streams must not stop the writes of all others. None of the
 // streams may be forgotten, not even one that has nothing but its state, until it is dropped.
-func TestWritesGoOnBesideDamagedState(t *testing.T) {
+func TestWritesGoOnBesideDamagedState_Slow(t *testing.T) {
 	fs := vfs.NewMem()
 	s := open(t, fs)
 	holder := func(id replication.StreamID) string {

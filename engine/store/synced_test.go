@@ -137,7 +137,7 @@ func testSealAtEndOfBlock(t *testing.T, _ string) {
 }
 
 // No crash during a flush, a seal or a stop may look like damage.
-func TestCrashWhileSealing(t *testing.T) { onBothLogs(t, testCrashWhileSealing) }
+func TestCrashWhileSealing_Slow(t *testing.T) { onBothLogs(t, testCrashWhileSealing) }
 
 func testCrashWhileSealing(t *testing.T, _ string) {
 	if testing.Short() {

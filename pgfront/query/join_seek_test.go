@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestJoinSeeks fails where a join with few rows reads a whole stream, or loses rows because it does not.
-func TestJoinSeeks(t *testing.T) {
+// TestJoinSeeks_Slow fails where a join with few rows reads a whole stream, or loses rows because it does not.
+func TestJoinSeeks_Slow(t *testing.T) {
 	const n = 10_000
 	for _, c := range []struct {
 		from string

@@ -47,8 +47,8 @@ func TestForgottenTerms_Slow(t *testing.T) {
 	}
 }
 
-// TestCrashAtEveryWrite repeats some runs, each time with a crash at another write.
-func TestCrashAtEveryWrite(t *testing.T) {
+// TestCrashAtEveryWrite_Slow repeats some runs, each time with a crash at another write.
+func TestCrashAtEveryWrite_Slow(t *testing.T) {
 	for seed := uint64(1); seed <= longtest.Or[uint64](2, 8); seed++ {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			t.Parallel()
@@ -68,8 +68,8 @@ func check(t *testing.T, r Result) {
 	t.Fatal(r)
 }
 
-// TestRunsAreReproducible fails if two runs of one seed differ.
-func TestRunsAreReproducible(t *testing.T) {
+// TestRunsAreReproducible_Slow fails if two runs of one seed differ.
+func TestRunsAreReproducible_Slow(t *testing.T) {
 	for seed := uint64(1); seed <= 5; seed++ {
 		a := Run(Options{Seed: seed, Last: 2000})
 		b := Run(Options{Seed: seed, Last: 2000})

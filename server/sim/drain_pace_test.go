@@ -11,7 +11,7 @@ import (
 )
 
 // A drain of many small streams must take the time of its round trips, and not that of timers.
-func TestDrainOfSmallStreams(t *testing.T) {
+func TestDrainOfSmallStreams_Slow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := apart(0, 4, func(from, to int) time.Duration {
 			if from == 3 || to == 3 { // the others are a majority before the new member answers

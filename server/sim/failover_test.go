@@ -61,7 +61,7 @@ func TestCatalogOutlivesWriter(t *testing.T) {
 
 // Many sessions may wait for the stream of a writer that dies. They must not hold each other up, also if they are far
 // from each other: all of them try when its lease ends.
-func TestManyWaitForDeadWriter(t *testing.T) {
+func TestManyWaitForDeadWriter_Slow(t *testing.T) {
 	const lease, waiting = time.Second, 8
 	var took []time.Duration
 	for seed := range uint64(30) {

@@ -63,7 +63,7 @@ func TestSequencerFencesWriter(t *testing.T) {
 }
 
 // A fence must hold after the stream has forgotten its name, and forgetting must not stop a writer that keeps appending.
-func TestSequencerForgetsFence(t *testing.T) {
+func TestSequencerForgetsFence_Slow(t *testing.T) {
 	withShared(t, 2*time.Millisecond, func(s *sharing) {
 		old, heir := s.writer(3, "loader"), s.writer(1, "loader")
 		s.settle(heir)

@@ -108,7 +108,7 @@ func TestSurvivorOlderThanHistory(t *testing.T) {
 
 // A node becomes a member again while all complete members are down. It must keep the entry whose term they have
 // forgotten, also across a crash, and give it up by itself when the members are complete.
-func TestMemberOlderThanHistory(t *testing.T) {
+func TestMemberOlderThanHistory_Slow(t *testing.T) {
 	for name, test := range map[string]struct {
 		committed bool
 		first     replication.EntryID

@@ -81,7 +81,7 @@ func (l *load) end() {
 
 // Appends must go on while the members of a stream change. For each of the two steps the writer takes a new term,
 // and appends wait for that: promises, the beginning of the term, and what new members lack.
-func TestAppendsWhileMembersChange(t *testing.T) {
+func TestAppendsWhileMembersChange_Slow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		sessions, shut := far(4)
 		defer shut()

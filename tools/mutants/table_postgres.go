@@ -24,7 +24,7 @@ func postgresMutants() []mutant {
 		{name: "postgres: WAL of an ended timeline is offered", dir: decide, file: "join.go", rests: "P6", test: model,
 			old: "case t == s.Timeline():", new: "case t <= s.Timeline():"},
 		{name: "postgres: the slot holds no WAL at first", dir: command + "/physical", file: "receiver.go", rests: "P7",
-			test: test{command + "/physical", "^TestSlowSlot$"}, old: " RESERVE_WAL", new: ""},
+			test: test{command + "/physical", "^TestSlot_Slow$"}, old: " RESERVE_WAL", new: ""},
 		{name: "postgres: a backup expires while it is needed", dir: decide, file: "backup.go", rests: "P8", test: model,
 			old: "!backups[1].Time.After(horizon)", new: "!backups[0].Time.After(horizon)"},
 		{name: "postgres: a stranger's directory is rewound", dir: decide, file: "join.go", rests: "P9", test: model,

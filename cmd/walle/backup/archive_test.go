@@ -33,7 +33,7 @@ func (n *node) awaitEvicted() {
 }
 
 // A stream must come back unchanged from its archive and from its backup, without passing through the nodes' disks.
-func TestArchivedStreamComesBack(t *testing.T) {
+func TestArchivedStreamComesBack_Slow(t *testing.T) {
 	t.Parallel()
 	const (
 		insert  = "INSERT INTO s (k, v) SELECT 'k' || i % 3, i FROM generate_series(1, 10) i"

@@ -218,9 +218,9 @@ func TestFromEndAfterRestore(t *testing.T) {
 	}
 }
 
-// TestRestoredNames fails if a reader can create its consumer before the restore does, or if a name that clients may
+// TestRestoredNames_Slow fails if a reader can create its consumer before the restore does, or if a name that clients may
 // still use can come to mean something else after a restore.
-func TestRestoredNames(t *testing.T) {
+func TestRestoredNames_Slow(t *testing.T) {
 	t.Parallel()
 	n, dir := startNode(t), t.TempDir()
 	n.exec(`CREATE STREAM "a,'1" (v int) WITH (writers = 'any')`, `CREATE CONSUMER c ON "a,'1"`,

@@ -19,7 +19,7 @@ func (d database) choose(refusal, use string) (string, error) {
 
 // Commits that were made without the supervisor must be neither discarded nor trusted. Both commands that it offers must
 // work, and neither may delete the other copy.
-func TestSlowPlainCommits(t *testing.T) {
+func TestPlainCommits_Slow(t *testing.T) {
 	d := newDatabase(t)
 	a := d.primary()
 	a.stop()

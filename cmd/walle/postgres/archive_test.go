@@ -11,7 +11,7 @@ import (
 )
 
 // With an archive, a restore must reach back beyond --keep, and a new machine must start from archived entries.
-func TestSlowArchive(t *testing.T) {
+func TestArchive_Slow(t *testing.T) {
 	d := newDatabase(t).withOwnCluster(1)
 	d.must(os.Mkdir(rig.Path(d.stream), 0o700))
 	d.admin("ALTER CLUSTER SET (archive = '"+rig.Path(d.stream)+"')", "CREATE STREAM $s WITH (local_retention = '1s')")

@@ -34,7 +34,7 @@ func (d database) hasBackups(want int) string {
 
 // A backup that fails must leave nothing in WALLE, and old backups must expire at a claim.
 // With Debian's layout, a restore must still start.
-func TestSlowBackups(t *testing.T) {
+func TestBackups_Slow(t *testing.T) {
 	const stored = "SELECT count(*) FROM $s_backups"
 	d := newDatabase(t)
 	a := d.filled("a")

@@ -15,7 +15,7 @@ const started = "SELECT pg_postmaster_start_time()"
 
 // A DBA's routine must not restart the primary. A standby whose replay stands still meanwhile must not pass for a healthy
 // one, and must keep its directory.
-func TestSlowHabits(t *testing.T) {
+func TestHabits_Slow(t *testing.T) {
 	d := newDatabase(t)
 	a := d.primary()
 	b := d.standby("b")
@@ -47,7 +47,7 @@ func TestSlowHabits(t *testing.T) {
 
 // A restart and a pause must keep the primary and its slots, and a pause must end without it. Its slots must not outlast
 // another primary unless PostgreSQL checks them. A switch must not wait for the archiver.
-func TestSlowMaintenance(t *testing.T) {
+func TestMaintenance_Slow(t *testing.T) {
 	const slots = "SELECT count(*) FROM pg_replication_slots WHERE slot_type = 'logical'"
 	const logical = "--set=wal_level=logical"
 	d := newDatabase(t)

@@ -10,7 +10,7 @@ import (
 
 // The loss of any one node must not depose the primary. Without a majority, the servers must answer reads, but show no
 // commit that a failover could undo unless they are told to.
-func TestSlowNodeLoss(t *testing.T) {
+func TestNodeLoss_Slow(t *testing.T) {
 	d := newDatabase(t).withOwnCluster(3)
 	nodes := d.cluster.Nodes
 	a := d.primary("--lease=25s")

@@ -44,7 +44,7 @@ func TestSlowLogin(t *testing.T) {
 
 // A standby with priority 0 must never lead, and one that is far behind must not hold the claim. If no one else can lead,
 // neither a paused replay nor a catalog that the dead primary has locked may keep it from that.
-func TestSlowElection(t *testing.T) {
+func TestElection_Slow(t *testing.T) {
 	d := newDatabase(t)
 	a := d.primary()
 	b, c := d.standby("b", "--priority=9"), d.standby("c", "--priority=0")

@@ -3,18 +3,21 @@
 package postgres_test
 
 import (
+	"errors"
 	"os"
 	"syscall"
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
+
+	"github.com/walle-log/walle/sqltests/installed"
 )
 
 // A database that the last release runs must be taken over one supervisor at a time, even after a crash, and be handed
 // back. Each release must be able to use the other's backups.
-func TestSlowReleased(t *testing.T) {
+func TestReleased_Slow(t *testing.T) {
 	if os.Getenv("WALLE_RELEASED") == "" {
-		t.Skip("WALLE_RELEASED does not name the program of release 0.4")
+		installed.Need(t, errors.New("WALLE_RELEASED does not name the program of release 0.4"))
 	}
 	d := newDatabase(t)
 	program, err := os.ReadFile(os.Getenv("WALLE_RELEASED"))

@@ -30,7 +30,7 @@ func (d database) forked() (former, primary *machine) {
 
 // A rewound server must not replay its abandoned WAL, although pg_rewind leaves that as the only copy of its segment. After
 // a pg_rewind by hand it does, and then rejects the stream's WAL. It must be cloned again, but only once for each base backup.
-func TestSlowRejectedWAL(t *testing.T) {
+func TestRejectedWAL_Slow(t *testing.T) {
 	d := newDatabase(t)
 	a, b := d.forked()
 	broken := a.data + ".broken"
@@ -62,7 +62,7 @@ func TestSlowRejectedWAL(t *testing.T) {
 
 // A primary's WAL may end inside a record, at the end of a segment. Neither it nor a standby may wait for the next
 // segment, which an idle successor never reaches. The higher priority must win, although the other has waited longer.
-func TestSlowHalfRecord(t *testing.T) {
+func TestHalfRecord_Slow(t *testing.T) {
 	d := newDatabase(t)
 	a := d.primary()
 	b, c := d.standby("b"), d.standby("c", "--priority=2")

@@ -21,7 +21,7 @@ const (
 
 // A standby must take over with the commits that were made while it was down, whatever ALTER SYSTEM says. The former
 // primary must be rewound with its own configuration, and a switch must bring it back.
-func TestSlowFailover(t *testing.T) {
+func TestFailover_Slow(t *testing.T) {
 	d := newDatabase(t)
 	a := d.filled("a").start().is("/primary")
 	b := d.machine("b").start().is("/replica")
@@ -51,7 +51,7 @@ func TestSlowFailover(t *testing.T) {
 
 // What a restarted primary shows must survive the loss of its disk, and a restore must stop at its time. A directory
 // that does not fit the stream must be refused.
-func TestSlowOneServer(t *testing.T) {
+func TestOneServer_Slow(t *testing.T) {
 	d := newDatabase(t)
 	d.changesLimits = true // initdb chooses them
 	a := d.machine("a").start().is("/primary")
@@ -80,7 +80,7 @@ func TestSlowOneServer(t *testing.T) {
 }
 
 // Streams and directories that hold something else must be refused.
-func TestSlowBadInput(t *testing.T) {
+func TestBadInput_Slow(t *testing.T) {
 	d := newDatabase(t)
 	a := d.machine("a")
 	for _, stream := range []string{"$s", "$s_backups", "$s_servers"} {
@@ -96,7 +96,7 @@ func TestSlowBadInput(t *testing.T) {
 }
 
 // A directory that cannot be rewound, or whose WAL has been trimmed, must be moved aside and cloned.
-func TestSlowClonedAgain(t *testing.T) {
+func TestClonedAgain_Slow(t *testing.T) {
 	d := newDatabase(t)
 	a := d.primary()
 	a.crashAhead(2)
@@ -121,7 +121,7 @@ func TestSlowClonedAgain(t *testing.T) {
 
 // A primary must end if its supervisor is frozen, and be replaced if it is frozen itself. A standby that is promoted by
 // hand must return to the stream.
-func TestSlowFrozen(t *testing.T) {
+func TestFrozen_Slow(t *testing.T) {
 	d := newDatabase(t)
 	a := d.filled("a").start("--lease=12s").is("/primary")
 	b := d.machine("b").start("--lease=12s").is("/replica")
@@ -145,7 +145,7 @@ func TestSlowFrozen(t *testing.T) {
 
 // A server that dies right after its promotion must not share a timeline with its successor, and must rejoin. In the
 // first promotion, it has neither a primary to rewind from nor a backup to clone.
-func TestSlowDeathInPromotion(t *testing.T) {
+func TestDeathInPromotion_Slow(t *testing.T) {
 	d := newDatabase(t)
 	const hang = "recovery_end_command=echo promoted >&2; sleep 100"
 	a := d.filled("a").start("-c", hang)
@@ -166,7 +166,7 @@ func TestSlowDeathInPromotion(t *testing.T) {
 }
 
 // A change of max_connections must keep no server from starting, and must take effect in both directions.
-func TestSlowLimits(t *testing.T) {
+func TestLimits_Slow(t *testing.T) {
 	d := newDatabase(t)
 	d.changesLimits = true
 	a := d.filled("a").start().listed(roster.Primary)
@@ -183,7 +183,7 @@ func TestSlowLimits(t *testing.T) {
 }
 
 // An existing database must be adopted only when it is stopped and loses nothing, and never into another's stream.
-func TestSlowAdoption(t *testing.T) {
+func TestAdoption_Slow(t *testing.T) {
 	d := newDatabase(t)
 	a, other := d.filled("a"), d.machine("other")
 	d.run("initdb", "--no-sync", "--wal-segsize=1", other.data)

@@ -13,7 +13,7 @@ import (
 
 // A standby admits no session if it starts inside a transaction with more than 64 subtransactions. It must be promoted
 // all the same, whether it is the former primary, a clone or a restore.
-func TestSlowSubtransactions(t *testing.T) {
+func TestSubtransactions_Slow(t *testing.T) {
 	d := newDatabase(t)
 	const overflow = `BEGIN; DO $$ BEGIN FOR i IN 1..100 LOOP
 		BEGIN INSERT INTO t VALUES (0); EXCEPTION WHEN unique_violation THEN END; END LOOP; END $$`
@@ -38,7 +38,7 @@ func TestSlowSubtransactions(t *testing.T) {
 
 // Settings that are harmless on a plain primary must not prevent a failover. No standby can replay past a change to
 // wal_level = minimal, so that must never get into the stream.
-func TestSlowUserSettings(t *testing.T) {
+func TestUserSettings_Slow(t *testing.T) {
 	d := newDatabase(t)
 	d.changesLimits = true
 	a := d.primary()
@@ -57,7 +57,7 @@ func TestSlowUserSettings(t *testing.T) {
 
 // A smart shutdown waits for the supervisor's session, and must not last forever. pg_ctl restart and Debian's service
 // start a standby that nothing feeds or promotes. The supervisor must replace that, and keep its commits.
-func TestSlowStoppedByHand(t *testing.T) {
+func TestStoppedByHand_Slow(t *testing.T) {
 	d := newDatabase(t)
 	a := d.primary()
 	a.postmaster().Signal(syscall.SIGTERM)

@@ -19,7 +19,7 @@ import (
 )
 
 // A server must keep the WAL that follows NewReceiver, however long it takes until Start (P7).
-func TestSlowSlot(t *testing.T) {
+func TestSlot_Slow(t *testing.T) {
 	_, err := installed.Server(installed.Supported())
 	installed.Need(t, err)
 	must := func(err error) {

@@ -1,6 +1,7 @@
 package archiver_test
 
 import (
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
@@ -11,7 +12,9 @@ import (
 	"github.com/walle-log/walle/catalog/catalogtest"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/engine/store"
 	"github.com/walle-log/walle/replication"
+	"github.com/walle-log/walle/replication/node"
 )
 
 // What retention_bytes keeps must not depend on whether the newest entries are still waiting for their upload.
@@ -22,6 +25,36 @@ func TestOutageTrimsNothing(t *testing.T) {
 		f.store.BeforePut(func(_ string, data []byte) { clear(data) })
 		f.append(500)
 		f.set(state.Options{Retention: state.Retention{Bytes: limit}})
+		<-time.After(3 * time.Second)
+		f.wantFrom(1)
+	})
+}
+
+// bloated is a disk on which entries take four times as much.
+type bloated struct{ *store.Store }
+
+func (b bloated) SeekSize(stream replication.StreamID, from, to replication.EntryID, bytes uint64) (replication.EntryID, error) {
+	return b.Store.SeekSize(stream, from, to, bytes/4)
+}
+
+// Archived entries that the members have too must not begin to count with their size there when archiving is stopped.
+func TestStopOfArchivingTrimsNothing(t *testing.T) {
+	run(t, 1, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.keepLocal(time.Hour)
+		noise := make([]byte, 70_000)
+		_, _ = rand.NewChaCha8([32]byte{}).Read(noise)
+		text := string(noise)
+		for range 2 {
+			f.texts = append(f.texts, text)
+			f.Append(0, f.desc(), text)
+		}
+		f.append(95)
+		f.Await("the objects", func() bool { return f.desc().Extent().Last.ID >= 12 })
+		f.keepLocal(state.NoLimit)
+		f.settle()
+		f.restart(func() { f.Nodes[0].Wrap = func(s node.Storage) node.Storage { return bloated{s.(*store.Store)} } })
+		f.set(state.Options{Retention: state.Retention{Bytes: f.desc().Archived.Bytes * 3 / 2}})
 		<-time.After(3 * time.Second)
 		f.wantFrom(1)
 	})

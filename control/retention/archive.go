@@ -18,7 +18,8 @@ func (t *Trimmer) firstWithin(ctx context.Context, d state.Desc, limit state.Ret
 	if limit.Bytes == 0 || !d.Archives() {
 		first, err = t.cfg.Engine.Limits.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Age: limit.Age, Bytes: limit.Bytes})
 	}
-	if err != nil || first > 0 || limit.Bytes == 0 || d.Extent().Empty() {
+	// Once archiving is stopped, the members keep their copies of archived entries. Those still count as objects.
+	if err != nil || first > d.Extent().Last.ID+1 || limit.Bytes == 0 || d.Extent().Empty() {
 		return first, err
 	}
 	return t.firstArchivedWithin(ctx, d, limit.Bytes)

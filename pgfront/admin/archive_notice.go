@@ -72,6 +72,11 @@ func noticeLocalLimits(s Session, d state.Desc, change state.Options) {
 	if d.Archived != nil && !d.Archives() && change.Local != (state.Retention{}) {
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "new entries of stream \"%s\" are no longer archived", d.Name).
 			WithDetail("Archived entries stay in the archive, and can be read until they are trimmed."))
+		if x := d.Extent(); d.Retention.Bytes > 0 && !x.Empty() {
+			s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "retention_bytes now also counts the entries after %d, with their size on the nodes", x.Last.ID).
+				WithDetail("They can push out the archived entries %d to %d.", x.First, x.Last.ID).
+				WithHint("Raise or reset retention_bytes to keep them."))
+		}
 	}
 	if max(change.Local.Age, change.Retention.Age) > 0 && 0 < d.Retention.Age && d.Retention.Age <= d.Local.Age {
 		warnDeletedFirst(s, d, "retention", "local_retention")

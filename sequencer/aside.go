@@ -149,9 +149,11 @@ func (q *sequencer) resumeAside(name string) error {
 	return nil
 }
 
-// endFailed ends the pipes of the jobs that were given up.
+// endFailed ends the pipes of the jobs that were given up. Other jobs of those pipes may still be aside, and block their
+// keys. No fetch need be under way whose result would remove them, so it has all jobs considered again at once.
 func (q *sequencer) endFailed() error {
 	for _, in := range q.aside.failed {
+		q.wakeAt(time.Now())
 		if err := q.endAfterFailure(in); err != nil {
 			return err
 		}

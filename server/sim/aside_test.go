@@ -208,6 +208,22 @@ func TestAsideIsGivenUp(t *testing.T) {
 	})
 }
 
+// A request that has failed behind another one must not go on blocking its keys.
+func TestAsideFreesKeysAfterFailure(t *testing.T) {
+	withDormant(t, 1, 1, func(s *sharing) {
+		s.storeTakes(5 * time.Second)
+		session, req := s.session(3), s.events(0, 0)
+		req.Timeout = time.Second
+		s.start(session, req)
+		<-s.start(session, s.events(0, active))
+		began := time.Now()
+		s.must(s.append(0, s.events(0, active)))
+		if took := time.Since(began); took > 50*time.Millisecond {
+			s.Errorf("the next append to its key takes %v", took)
+		}
+	})
+}
+
 // The archived entries of a key are fetched in parallel, and no others, with or without a replica on the node.
 func TestArchivedHistory(t *testing.T) {
 	withDormant(t, 3, 150, func(s *sharing) {

@@ -10,6 +10,7 @@ import (
 	"github.com/aws/aws-sdk-go-v2/aws"
 
 	"github.com/walle-log/walle/archive/request"
+	"github.com/walle-log/walle/internal/progress"
 )
 
 const (
@@ -43,7 +44,13 @@ func (g stallGuard) Do(req *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	alive()
-	response.Body = watchedBody{response.Body, alive, end}
+	received := func() {
+		alive()
+		if response.StatusCode < http.StatusMultipleChoices { // the text of an error is no progress
+			progress.Report(ctx) // on a slow link, 64 frames that are read ahead together take minutes
+		}
+	}
+	response.Body = watchedBody{response.Body, received, end}
 	return response, nil
 }
 

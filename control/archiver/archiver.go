@@ -179,6 +179,7 @@ type schedule struct {
 	attempt   attempt       // the last upload
 	leftovers []object.Name // see leftovers.go
 	paged     uint64        // the stream's revision when its pages were last complete
+	recorded  time.Time     // when this node last wrote a record without a new object
 
 	seen    progress
 	changed time.Time // when seen last did, or when this node last looked as a standby

@@ -2,6 +2,7 @@ package archiver_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/catalog/catalogtest"
+	"github.com/walle-log/walle/catalog/rights"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
 )
@@ -114,5 +117,36 @@ func TestFailedUploadsLeaveNothing(t *testing.T) {
 		f.awaitLocal(5)
 		f.Await("no leftover", func() bool { return len(f.objects()) == 1 && !slices.Equal(f.objects(), failed) })
 		f.wantFrom(1)
+	})
+}
+
+// However many streams a role trims, their records must have the trims when the objects go. A restore would fail otherwise.
+func TestPacedTrimsAreRecorded(t *testing.T) {
+	run(t, 1, func(t *testing.T, f *fixture) {
+		const streams = 16
+		c := f.Catalogs[0]
+		_, err := c.ChangeRights(f.Ctx, rights.Bootstrap, func(e *rights.Edit) error { return e.CreateRole("shop", rights.RoleOptions{}) })
+		f.must(err)
+		shop, _ := c.Snapshot().Rights().ByName("shop")
+		f.must(f.Archives[0].SetDeleteAfter(f.Ctx, 20*controltest.ArchiveScale.Tick))
+		for i := range streams {
+			d, _, err := c.CreateStream(f.Ctx, state.CreateRequest{
+				Name: fmt.Sprint("s", i), Owner: shop.OID,
+				Options: state.Options{Lease: state.LeaseMin, Local: state.Retention{Age: time.Millisecond}},
+			})
+			f.must(err)
+			f.Append(0, d, "x")
+		}
+		f.Await("the records", func() bool { return len(f.store.Names("/records/")) == streams })
+		for d := range c.Snapshot().Archived() {
+			_, err := f.engine().Trim(f.Ctx, engine.TrimRequest{Stream: d.ID, Config: d.Config, First: 2})
+			f.must(err)
+		}
+		f.Await("no objects", func() bool { return len(f.objects()) == 0 })
+		for d := range c.Snapshot().Archived() {
+			if d.Archived.Recorded != d.Archived.Revision {
+				t.Fatalf("the record of %s still has the deleted object", d.Name)
+			}
+		}
 	})
 }

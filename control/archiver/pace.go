@@ -37,22 +37,27 @@ type pacer struct {
 	paid map[payer]time.Time // when each has its whole burst again
 }
 
-func (p *pacer) allows(who payer) bool {
-	burst := time.Duration(roleBurst)
+// credit returns the time that a whole burst costs.
+func (p *pacer) credit(who payer) time.Duration {
 	if who.stream != 0 {
-		burst = superuserBurst
+		return superuserBurst * p.every
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return time.Until(p.paid[who]) <= (burst-1)*p.every
+	return roleBurst * p.every
 }
 
+func (p *pacer) allows(who payer) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Until(p.paid[who]) <= p.credit(who)-p.every
+}
+
+// charge counts a write. The debt is limited: a thousand overdue writes would otherwise stop their role for three hours.
 func (p *pacer) charge(who payer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
 	maps.DeleteFunc(p.paid, func(_ payer, at time.Time) bool { return at.Before(now) })
-	p.paid[who] = now.Add(max(0, p.paid[who].Sub(now)) + p.every)
+	p.paid[who] = now.Add(min(max(0, p.paid[who].Sub(now))+p.every, p.credit(who)+visitsAtOnce*p.every))
 }
 
 func (v *visit) payer() payer {
@@ -64,15 +69,20 @@ func (v *visit) payer() payer {
 }
 
 // pacedRecord is record, which waits for its turn unless this run has written objects. Each TRIM needs a new record.
+//
+// The role's other streams may take every turn, while evictions and moves wait for this record. And a restore fails if the
+// record lacks a trim whose objects are deleted. So each stream also has a rare turn of its own, well within that grace.
 func (v *visit) pacedRecord(ctx context.Context) error {
 	if v.worked || v.isRecorded() {
 		return v.record(ctx)
 	}
-	if !v.pace.allows(v.payer()) {
+	ownTurn := time.Since(v.plan.recorded) >= min(overdueTicks*v.cfg.Tick, v.snapshot.Archive().Grace()/4)
+	if !ownTurn && !v.pace.allows(v.payer()) {
 		return nil
 	}
 	err := v.record(ctx)
 	if v.worked {
+		v.plan.recorded = time.Now()
 		v.pace.charge(v.payer())
 	}
 	return err

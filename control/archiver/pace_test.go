@@ -19,5 +19,12 @@ func TestPace(t *testing.T) {
 		if writes != roleBurst+5 || !p.allows(payer{role: 8}) {
 			t.Errorf("%d writes in a minute", writes)
 		}
+		for range 1000 {
+			p.charge(role)
+		}
+		<-time.After(3 * time.Minute)
+		if !p.allows(role) {
+			t.Error("overdue writes hold the role back for long")
+		}
 	})
 }

@@ -41,17 +41,43 @@ func abandonEntries(ctx context.Context, s Session, stmt *sql.AlterStream, actio
 	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "entries %d to %d of stream \"%s\" are abandoned", first, last, d.Name).
 		WithDetail("The entries before and after them stay. A read across them fails.").
 		WithHint("Restart any consumer that has reached them from entry %d.", last+1))
+	warnOfHole(s, d, first, last)
 	return nil
+}
+
+// warnOfHole says what else cannot get past some abandoned entries, and how to get rid of them without losing others.
+func warnOfHole(s Session, d state.Desc, first, last int64) {
+	detail := "A backup that lacks them cannot save any later entry."
+	if _, keyed := d.Schema.KeyIndex(); keyed {
+		detail += " Appends fail for each key whose latest entry may be among them."
+	}
+	hint := fmt.Sprintf("To end that, run TRIM STREAM %s TO %d.", quote.Name(d.Name), last+1)
+	if replication.EntryID(first) > d.Extent().First {
+		hint = fmt.Sprintf("Save the earlier entries with walle restore from the archive, with --stream %d --until %d --as NAME. "+
+			"Then run TRIM STREAM %s TO %d.", d.ID, first-1, quote.Name(d.Name), last+1)
+	}
+	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the abandoned entries hinder stream \"%s\" until they are trimmed", d.Name).
+		WithDetail("%s", detail).WithHint("%s", hint))
+	snapshot := s.Cluster().Catalog.Snapshot()
+	if at, ok := snapshot.LocationOf(d); ok && at.ID <= snapshot.Archive().Contested {
+		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "some of the abandoned entries may be in intact objects").
+			WithDetail("The archive has forked, so a missing object hides the earlier ones. A move leaves them behind.").
+			WithHint("If you can, put back the object that ends with entry %d before you trim the stream or move the archive.", last))
+	}
 }
 
 // NoticeArchivedDeleted names the archived entries that a statement has deleted: those of d below an entry.
 func NoticeArchivedDeleted(s Session, d state.Desc, below replication.EntryID) {
 	x := d.Extent()
 	if last := min(x.Last.ID, below-1); x.First <= last {
+		flags := fmt.Sprintf("--stream %d --from %d", d.ID, x.First)
+		if below-1 > last { // the next object will begin after a hole
+			flags += fmt.Sprintf(" --until %d", last)
+		}
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion,
 			"the archived entries %d to %d of stream \"%s\" are deleted too", x.First, last, d.Name).
-			WithHint("For %s, walle restore can bring them back from the archive, with --stream %d --from %d --as NAME.",
-				ageText(s.Cluster().Catalog.Snapshot().Archive().Grace()), d.ID, x.First))
+			WithHint("For %s, walle restore can bring them back from the archive, with %s --as NAME.",
+				ageText(s.Cluster().Catalog.Snapshot().Archive().Grace()), flags))
 	}
 }
 

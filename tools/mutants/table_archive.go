@@ -129,5 +129,11 @@ func timelineMutants() []mutant {
 			test: scene("TestAbandonObject"), old: "err = s.checkEntriesLost(ctx, d, lost)", new: "err = nil"},
 		{name: "archive loses history to entries that wait for their upload", dir: "control/retention", file: "archive.go", rests: "A3",
 			test: scene("TestOutageTrimsNothing"), old: "(d.Archives() || ", new: "("},
+		{name: "archive loses history when archiving is stopped", dir: "control/retention", file: "archive.go", rests: "A3",
+			test: scene("TestStopOfArchivingTrimsNothing"), old: "first > d.Extent().Last.ID+1", new: "first > 0"},
+		{name: "archive's records fall behind its deletions", dir: archiver, file: "pace.go", rests: "A3",
+			test: scene("TestPacedTrimsAreRecorded"), old: "if !ownTurn &&", new: "if _ = ownTurn;"},
+		{name: "archive is adopted before a recovery has read it", dir: archive, file: "adopt.go", rests: "A9",
+			test: scene("TestNoAdoptionBeforeRecordsAreRead_Slow"), old: "case !snapshot.MayBeginTimeline():", new: "case false:"},
 	}
 }

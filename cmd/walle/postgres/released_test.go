@@ -9,7 +9,6 @@ import (
 	"testing"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/roster"
-
 	"github.com/walle-log/walle/sqltests/installed"
 )
 

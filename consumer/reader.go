@@ -215,9 +215,6 @@ func (r *Reader) trim(ctx context.Context, last replication.EntryID) {
 // LostError is the error about a consumer that needs the entry after position, while its stream begins with first.
 func LostError(d state.Desc, position, first replication.EntryID) error {
 	err := &engine.Error{Op: "read", Kind: engine.KindTrimmed, Entry: position + 1, First: first}
-	if d.HasWorkers() {
-		err.Hint = fmt.Sprintf("To give up only the trimmed entries, use SKIP CONSUMER %s TRIMMED.", quote.Name(d.Name))
-	}
 	return d.Ref().Named(err)
 }
 
@@ -225,9 +222,6 @@ func LostError(d state.Desc, position, first replication.EntryID) error {
 func UnconfirmedError(p state.Progress) error {
 	hint := fmt.Sprintf("If the reader has processed stream %q up to entry %d, run ALTER CONSUMER %s RESTART FROM %d. "+
 		"Otherwise restart it from an earlier entry.", p.Stream.Name, p.Entry, quote.Name(p.Log.Name), p.Entry+1)
-	if p.Log.HasWorkers() {
-		hint = fmt.Sprintf("Unless finished entries have to run again, use ALTER CONSUMER %s CONFIRM.", quote.Name(p.Log.Name))
-	}
 	return p.Log.Ref().Named(&engine.Error{Op: "claim", Kind: engine.KindInvalid, Err: ErrUnconfirmed, Entry: p.Entry + 1,
 		Detail: fmt.Sprintf("The position of consumer %q is unconfirmed after a recovery or a restore.", p.Log.Name),
 		Hint:   "A RESTART may have been lost. " + hint})

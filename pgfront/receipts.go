@@ -151,18 +151,35 @@ func planControl(s *session, stmt *sql.Control, types []query.OID, r *resolver) 
 		if err != nil {
 			return nil, err
 		}
-		ids, err = s.server.cluster.Dispatch.Control(ctx, t, verb, ids)
+		effect, err := s.server.cluster.Dispatch.Control(ctx, t, verb, ids)
 		if errors.Is(err, dispatch.ErrTooManyCancelled) {
 			return nil, pgerror.Newf(pgerrcode.ProgramLimitExceeded, "consumer \"%s\" has too many cancelled entries", t.Log.Name).
 				WithDetail("Each counts until it would have been delivered. This statement has cancelled none.").
 				WithHint("Let the workers acknowledge the entries that are no longer wanted.")
 		}
-		rows := make([][]query.Value, len(ids))
-		for i, id := range ids {
+		if warning := explainUnchanged(t.Log, verb, len(ids), effect); err == nil && warning != nil {
+			s.out.notice("WARNING", warning)
+		}
+		rows := make([][]query.Value, len(effect.Changed))
+		for i, id := range effect.Changed {
 			rows[i] = []query.Value{number(id)}
 		}
 		return rowResult(stmt.Tag(), rows...), ended(ctx, err)
 	})
+}
+
+// explainUnchanged returns why a statement that has listed some entries, or none, may have left entries as they were.
+func explainUnchanged(log state.Desc, verb dispatch.Verb, listed int, effect dispatch.Effect) *pgerror.Error {
+	fellShort := verb == dispatch.Hasten && len(effect.Changed) < listed || verb == dispatch.HastenAll && len(effect.Changed) == 0
+	switch {
+	case effect.Trimmed:
+		return warningTrimmed(log.Name)
+	case fellShort && log.Consumer.Workers.Due != 0:
+		return pgerror.Newf(pgerrcode.Warning, "scheduled entries of consumer \"%s\" keep their due times", log.Name).
+			WithDetail("Only entries that have failed or were postponed can run early.").
+			WithHint("To run a scheduled entry now, cancel it with SKIP CONSUMER … ENTRIES, and append it again without a due time.")
+	}
+	return nil
 }
 
 func readControl(stmt *sql.Control, array query.Value) (_ dispatch.Verb, ids []replication.EntryID, err error) {

@@ -169,11 +169,15 @@ func explainEmpty(name string, batch *dispatch.Batch) *pgerror.Error {
 			WithDetail("It delivers no new entries until some of them are done.").
 			WithHint("Use RETRY CONSUMER %s DELAYED ALL. For long waits, append entries with a due time.", quote.Name(name))
 	case batch.ParkedAreTrimmed():
-		return pgerror.Newf(pgerrcode.Warning, "parked entries of consumer \"%s\" have been trimmed", name).
-			WithDetail("They cannot be retried, and still block their keys.").
-			WithHint("To give them up, use SKIP CONSUMER %s TRIMMED.", quote.Name(name))
+		return warningTrimmed(name)
 	}
 	return nil
+}
+
+func warningTrimmed(name string) *pgerror.Error {
+	return pgerror.Newf(pgerrcode.Warning, "parked entries of consumer \"%s\" have been trimmed", name).
+		WithDetail("They cannot be retried, and still block their keys.").
+		WithHint("To give them up, use SKIP CONSUMER %s TRIMMED.", quote.Name(name))
 }
 
 // receivedRows are the rows of a batch, with the columns that the statement has chosen.

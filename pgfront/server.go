@@ -172,7 +172,7 @@ func New(c Config) (*Server, error) {
 	s.cluster.Health = health.NewChecker(health.Config{
 		Catalog: c.Catalog, Engine: c.Engine, Peers: c.Peers, Node: c.Node, Alive: c.Alive,
 		Certificates: c.Certificates, Sessions: c.Metrics.Sessions.Load, SessionsLimit: int64(c.MaxConnections),
-		FoundsAlone: c.FoundsAlone, Archive: &c.Archive.Findings,
+		FoundsAlone: c.FoundsAlone, Archive: &c.Archive.Findings, Queues: s.cluster.Dispatch,
 	})
 	s.hazards = hazard.NewRecorder(c.Metrics, &s.cluster.Health.Hazards)
 	s.cluster.History = &metrics.History{Node: c.Node, Peers: c.Peers}

@@ -85,6 +85,8 @@ func testWorkControls(s shell) {
 	p.awaitSaid("entry 4, attempt 1: exit status 65")
 	p.terminate()
 	s.want("…Unfinished 3\n…Scheduled 1, the next at 299…4 parked 1 …3 delayed 0 …", "", "consumer", "show", "runner")
+	dsn := "--dsn=walle@" + servers.Hosts(s.nodes)
+	launch(s.T, "consumer", "run-now", dsn, "runner", "1").wantExit(1, "append it again without a due time")
 	s.want("cancelled 1 waiting entry\nerror: not waiting: 9", "", "consumer", "cancel", "runner", "1", "9", "-y")
 	s.want("woke 1 delayed entry", "", "consumer", "run-now", "runner", "--all")
 	receipt := s.receipt("runner")
@@ -92,6 +94,8 @@ func testWorkControls(s shell) {
 	s.want("parked 0 received entries\nerror: too late for entry 3 (expired)", "", "consumer", "park", "runner", receipt)
 	s.want("parked 1 received entry", "", "consumer", "park", "runner", s.receipt("runner"), "--error", "no use")
 	s.want("…Unfinished 2\n…3 parked 1 … no use\n…", "", "consumer", "show", "runner")
+	s.want("…", "", "sql", "-c", "TRIM STREAM errands TO 5")
+	launch(s.T, "consumer", "retry", dsn, "runner", "--all").wantExit(0, "SKIP CONSUMER runner TRIMMED")
 	s.want("dropped…", "", "stream", "drop", "errands", "-y", "--cascade")
 }
 

@@ -5,7 +5,6 @@ import (
 	"errors"
 
 	"github.com/walle-log/walle/catalog/state"
-	"github.com/walle-log/walle/consumer"
 	"github.com/walle-log/walle/consumer/queue"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
@@ -61,11 +60,14 @@ func (b *Batch) Next(ctx context.Context) bool {
 		seek = (*Batch).seekArchived
 	}
 	err := seek(b, ctx, next.ID)
+	if err == nil && b.current.ID == 0 {
+		b.service.waits.served(b.target.Log.ID)
+	}
 	if err == nil || engine.KindOf(err) == engine.KindCorrupt && !archived { // an entry that nobody can read is parked in the end
 		b.rest, b.receipt.Entry, b.current = b.rest[1:], next.ID, next
 	}
 	if e, ok := errors.AsType[*engine.Error](err); ok && e.Kind == engine.KindTrimmed {
-		b.err = consumer.LostError(b.target.Log, next.ID-1, e.First)
+		b.err = errLost(b.target.Log, next.ID, e.First, b.service.Catalog.Snapshot().ClusterVersion())
 	} else if err != nil {
 		b.err = b.stream.Ref().Named(err)
 	}

@@ -24,6 +24,10 @@ type Census struct {
 const (
 	censusBytes   = 8 << 20 // of the entries in a sample
 	censusTimeout = 2 * time.Second
+	// briefWait is the age up to which it is not worth a fold to learn whether the oldest entry has been postponed.
+	briefWait = time.Minute
+	// datingTimeout limits that fold, because a scrape has one second for all consumers.
+	datingTimeout = 250 * time.Millisecond
 )
 
 // Count takes the census of a consumer. It needs no dispatcher, so it also sees entries fall due while no worker runs.
@@ -70,13 +74,13 @@ func (c *counter) count(ctx context.Context, s *Service, p state.Progress) error
 	unsorted := c.reader.options.IsSelective() && (c.Waiting > 0 || overdue)
 	uncounted := p.Rewound || !p.Extended && !p.AckedAt.IsZero()
 	if !unsorted && !uncounted {
-		return c.dateOldest(ctx)
+		return c.date(ctx, s, p.Log)
 	}
 	q, err := s.Inspect(ctx, p.Log)
 	if err == nil {
 		q.Extended = true
 		c.begin(q.Backlog())
-		err = errors.Join(c.dateOldest(ctx), c.countOverdue(ctx, q), c.sortUnread(ctx, q))
+		err = errors.Join(c.dateItems(ctx, q), c.countOverdue(ctx, q), c.sortUnread(ctx, q))
 	}
 	return err
 }
@@ -88,12 +92,43 @@ func (c *counter) begin(b state.Backlog) {
 	c.Unfinished = c.Waiting + others
 }
 
-func (c *counter) dateOldest(ctx context.Context) error {
-	id := max(c.Oldest, c.bounds.First)
-	if c.Waiting+c.InFlight+c.Delayed == 0 {
+// date finds Since, if possible without a fold.
+func (c *counter) date(ctx context.Context, s *Service, log state.Desc) error {
+	err := c.dateEntry(ctx, c.Oldest)
+	brief := c.Since == 0 || c.now-c.Since < briefWait.Microseconds()
+	if err == nil && c.Extended && (c.Delayed > 0 || !brief) {
+		folding, cancel := context.WithTimeout(ctx, datingTimeout)
+		defer cancel()
+		if q, err := s.Inspect(folding, log); err == nil { // otherwise the entry counts from its append
+			return c.dateItems(ctx, q)
+		}
+	}
+	return err
+}
+
+// dateItems finds Since. A postponed entry counts from the time when it is due.
+func (c *counter) dateItems(ctx context.Context, q *queue.Queue) error {
+	c.Since = 0
+	id, postponedTo := q.Oldest()
+	if postponedTo <= c.now {
+		c.Since = postponedTo
+	}
+	if id > q.Cursor() && postponedTo != 0 && c.reader.options.Ordered { // the next entries may be behind a postponed one
+		var err error
+		q.Now.Wall = c.now
+		if id, err = c.reader.firstOwed(ctx, q, c.bounds); id == 0 {
+			return err
+		}
+	}
+	return c.dateEntry(ctx, id)
+}
+
+func (c *counter) dateEntry(ctx context.Context, id replication.EntryID) error {
+	id = max(id, c.bounds.First)
+	if c.Waiting+c.InFlight+c.Delayed == 0 || id > c.bounds.Commit {
 		return nil
 	}
-	return c.reader.read(ctx, id, min(id, c.bounds.Commit), func(e queue.Entry, stored *replication.Entry) bool {
+	return c.reader.read(ctx, id, id, func(e queue.Entry, stored *replication.Entry) bool {
 		if !e.Excluded && e.Due <= c.now {
 			c.waitsSince(max(e.Due, stored.AppendedAt))
 		}
@@ -108,9 +143,10 @@ func (c *counter) dueAt(t int64)      { c.NextDue = min(cmp.Or(c.NextDue, t), t)
 func (c *counter) countOverdue(ctx context.Context, q *queue.Queue) (err error) {
 	c.NextDue = 0
 	var s sample
-	for _, span := range q.Spans() {
+	spans := q.Spans()
+	for i, span := range spans {
 		if span.Due > c.now {
-			c.dueAt(span.Due)
+			c.findNextDue(ctx, q, spans[i:])
 			break
 		}
 		s.population += span.Scheduled
@@ -121,6 +157,20 @@ func (c *counter) countOverdue(ctx context.Context, q *queue.Queue) (err error) 
 	overdue := max(0, s.population-s.estimate(s.scheduled))
 	c.Waiting, c.Scheduled = c.Waiting+overdue, c.Scheduled-overdue
 	return err
+}
+
+// findNextDue looks for the first due time in spans of the future. Where it cannot read, it takes the lower bound.
+func (c *counter) findNextDue(ctx context.Context, q *queue.Queue, spans []queue.Span) {
+	var s sample
+	for _, span := range spans {
+		switch {
+		case c.NextDue != 0 && c.NextDue <= span.Due:
+			return
+		case span.Scheduled <= 0:
+		case !span.Stale || c.read(ctx, q, &s, span.From, span.To) != nil || s.isFull():
+			c.dueAt(span.Due)
+		}
+	}
 }
 
 // sortUnread takes the entries after the cursor out of the waiting ones, if they are excluded or not due.

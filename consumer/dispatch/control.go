@@ -14,22 +14,28 @@ import (
 // ErrTooManyCancelled is the error of a Cancel for which the queue has no room.
 var ErrTooManyCancelled = errors.New("too many entries are cancelled")
 
+// Effect is what Control has done.
+type Effect struct {
+	Changed []replication.EntryID
+	Trimmed bool // entries stay parked, because they are trimmed
+}
+
 // Control applies a verb that needs no receipts, and returns the entries that it has changed. It is not repeated after
 // an unknown outcome: other entries may be parked or delayed by then.
-func (s *Service) Control(ctx context.Context, t Target, v Verb, ids []replication.EntryID) ([]replication.EntryID, error) {
+func (s *Service) Control(ctx context.Context, t Target, v Verb, ids []replication.EntryID) (Effect, error) {
 	c := call{Settlement: Settlement{Verb: v}, entries: ids}
 	stream, _ := s.Catalog.Snapshot().StreamByID(t.Log.Consumer.Stream)
 	bounds, _ := s.Engine.Known(stream.ID)
 	var err error
 	if v == Cancel || v == SkipTrimmed {
 		if stream, bounds, err = s.latestOf(ctx, t); err != nil {
-			return nil, err
+			return Effect{}, err
 		}
 	}
 	if v == Cancel {
 		reader := entryReader{s.Engine, stream, t.Log.Consumer.Workers}
 		if c.cancelled, err = reader.lookUp(ctx, ids, bounds); err != nil {
-			return nil, stream.Ref().Named(err)
+			return Effect{}, stream.Ref().Named(err)
 		}
 	}
 	if !stream.IsRecovering() {
@@ -38,11 +44,11 @@ func (s *Service) Control(ctx context.Context, t Target, v Verb, ids []replicati
 	r, err := s.ask(ctx, t, c, nil)
 	switch r.outlook {
 	case refused:
-		return nil, ErrTooManyCancelled
+		return Effect{}, ErrTooManyCancelled
 	case outdated:
-		return nil, errRecovered(stream)
+		return Effect{}, errRecovered(stream)
 	}
-	return r.entries, err
+	return Effect{Changed: r.entries, Trimmed: r.outlook == bereft}, err
 }
 
 // latestOf is streamOf with all appends and trims that were answered before the call.

@@ -10,6 +10,7 @@ import (
 	"github.com/walle-log/walle/consumer/queue"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/progress"
+	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/sequencer"
 )
 
@@ -201,9 +202,9 @@ func (d *dispatcher) settle(c *call) (r reply) {
 			r.verdicts[i] = d.settleReceipt(c, receipt)
 		}
 	case Unpark:
-		r.entries = q.Unpark(c.entries)
+		return d.unpark(c, c.entries)
 	case UnparkAll:
-		r.entries = q.Unpark(q.IDs(queue.Parked))
+		return d.unpark(c, q.IDs(queue.Parked))
 	case Skip:
 		r.entries = q.Skip(c.entries)
 	case SkipAll:
@@ -221,6 +222,14 @@ func (d *dispatcher) settle(c *call) (r reply) {
 		r.workers = d.roster.count(q)
 	case load:
 		r.outlook = d.load(c)
+	}
+	return r
+}
+
+func (d *dispatcher) unpark(c *call, ids []replication.EntryID) reply {
+	r := reply{entries: d.queue.Unpark(ids)}
+	if c.extended && d.queue.AnyParked(ids) {
+		r.outlook = bereft
 	}
 	return r
 }

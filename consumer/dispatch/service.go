@@ -23,6 +23,7 @@ type Service struct {
 	Sequencer *sequencer.Service
 
 	lobbies lobbies
+	waits   waits
 }
 
 // Target is the consumer that a call is for.
@@ -45,6 +46,8 @@ var ErrClogged = errors.New("too many entries are parked")
 func (s *Service) Receive(ctx context.Context, t Target, want Demand) (*Batch, error) {
 	lobby := s.lobbies.enter(t.Log)
 	defer s.lobbies.leave(t.Log.ID)
+	s.waits.count(t.Log.ID, 1)
+	defer s.waits.count(t.Log.ID, -1)
 	for {
 		b, outlook, err := s.receiveOnce(ctx, t, want, lobby)
 		if err != nil || outlook == ready { // an error may concern all who wait
@@ -102,25 +105,6 @@ func (s *Service) streamOf(ctx context.Context, t Target) (_ state.Desc, b engin
 	}
 	b, err = s.Engine.Bounds(ctx, stream.ID, stream.Config)
 	return stream, b, stream.Ref().Named(err)
-}
-
-// refusal returns why a reply has no entries, or nil if there merely are none.
-func (r *reply) refusal(log, stream state.Desc) error {
-	switch f := r.failure; {
-	case r.outlook == clogged:
-		return ErrClogged
-	case r.outlook == unconfirmed:
-		p := state.Progress{Log: log, Stream: stream}
-		p.Entry = f.entry - 1
-		return consumer.UnconfirmedError(p)
-	case r.outlook != unreadable:
-		return nil
-	case f.kind == engine.KindTrimmed:
-		return consumer.LostError(log, f.entry-1, f.first)
-	default:
-		return &engine.Error{Op: "read", Stream: stream.ID, Name: stream.Name, Kind: f.kind, Entry: f.entry,
-			Err: errors.New("the consumer's dispatcher cannot read the stream")}
-	}
 }
 
 // giveBack returns the entries of a batch after an id, and does not wait. If it fails, they time out.

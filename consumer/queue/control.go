@@ -27,11 +27,15 @@ func (q *Queue) Unpark(ids []replication.EntryID) []replication.EntryID {
 	return ids
 }
 
-// Hasten ends the delays of some entries, and returns which of ids were delayed.
+// AnyParked reports whether one of some entries is parked.
+func (q *Queue) AnyParked(ids []replication.EntryID) bool { return len(q.among(Parked, ids)) > 0 }
+
+// Hasten ends the delays of some entries, and returns which of ids were delayed. One that no worker has had stays: it
+// waits for its due time, and is Delayed only because a clock was ahead.
 func (q *Queue) Hasten(ids []replication.EntryID) []replication.EntryID {
-	ids = q.among(Delayed, ids)
+	ids = slices.DeleteFunc(q.among(Delayed, ids), func(id replication.EntryID) bool { return q.items[id].Worker == Worker{} })
 	for _, id := range ids {
-		q.move(q.items[id], Ready, 0)
+		q.endDelay(q.items[id])
 	}
 	return ids
 }

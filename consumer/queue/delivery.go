@@ -180,10 +180,21 @@ func (q *Queue) setError(it *Item, why string) {
 func (q *Queue) Postpone(it *Item, delay time.Duration) {
 	it.Attempts--
 	if delay > 0 {
-		q.move(it, Delayed, delay)
+		q.putOff(it, delay)
 	} else {
 		q.move(it, Ready, 0)
 	}
+}
+
+// putOff delays an Item that has not failed, so it does not count as waiting meanwhile.
+func (q *Queue) putOff(it *Item, delay time.Duration) {
+	it.putOffTo = q.Now.Wall + delay.Microseconds()
+	q.move(it, Delayed, delay)
+}
+
+func (q *Queue) endDelay(it *Item) {
+	it.putOffTo = min(it.putOffTo, q.Now.Wall)
+	q.move(it, Ready, 0)
 }
 
 // Park parks an Item that Find has returned, whatever attempts it has left.
@@ -217,7 +228,7 @@ func (q *Queue) NextDue() (due time.Duration, ok bool) {
 func (q *Queue) Expire() {
 	for it, ok := q.timers.Min(); ok && it.due <= q.Now.Clock; it, ok = q.timers.Min() {
 		if it.Phase == Delayed {
-			q.move(it, Ready, 0)
+			q.endDelay(it)
 			continue
 		}
 		it.timedOut, it.timeouts = true, it.timeouts+1

@@ -113,3 +113,41 @@ func TestSalvageOfStandIn(t *testing.T) {
 		t.Errorf("the entry is awaited again: %v", err)
 	}
 }
+
+// Hasten must not run a scheduled entry that is Delayed because the clock was ahead.
+func TestHastenAfterClockJump(t *testing.T) {
+	q := New(state.Workers{Due: 1, Retries: state.DefaultRetries()}, 0, DefaultLimits())
+	q.Now.Wall = 9e9
+	q.Pass(Entry{ID: 1, Due: 8e9})
+	q.Release(1)
+	q.Now.Wall = 1e9
+	q.Pass(Entry{ID: 2, Due: 5e9})
+	wantBatch(t, q.Receive(Worker{Token: 7}, 9), "[{1 1}]")
+	q.Postpone(q.items[1], time.Hour)
+	q.Hasten(q.IDs(Delayed))
+	wantBatch(t, q.Receive(Worker{Token: 8}, 9), "[{1 1}]")
+}
+
+// The records of release 0.4 do not count the entries behind a key. Up to three must count, and all after a Search.
+func TestCountsAfterUpgrade(t *testing.T) {
+	for entries := 1; entries < 7; entries++ {
+		q := ordered("")
+		if err := q.Fold(ordered(strings.Repeat("a", entries)).Record(true), false); err != nil {
+			t.Fatal(err)
+		}
+		q.Resume(q.Cursor())
+		q.Extended = true
+		for left, want := entries, min(entries, 3); left > 0; left, want = left-1, left-1 {
+			if s, ok := q.NextSearch(); ok {
+				q.Found(s, []replication.EntryID{1, 2, 3, 4, 5, 6}[s.From-1:s.To])
+			}
+			if got := entries - q.Backlog().Finished; got != want {
+				t.Errorf("%d of %d entries are left, and it counts %d", left, entries, got)
+			}
+			q.Ack(q.items[q.Position()+1])
+			if left > 1 && q.Backlog().Finished >= entries {
+				t.Errorf("%d entries are left, and it counts none", left-1)
+			}
+		}
+	}
+}

@@ -58,7 +58,7 @@ func (q *Queue) Pass(e Entry) {
 		q.cursor++
 		// A clock that was ahead has left the horizon in the future.
 		if it := q.open(e.ID, lane{}); it != nil && e.Due > q.Now.Wall {
-			q.move(it, Delayed, time.Duration(e.Due-q.Now.Wall)*time.Microsecond)
+			q.putOff(it, time.Duration(e.Due-q.Now.Wall)*time.Microsecond)
 		}
 	}
 }

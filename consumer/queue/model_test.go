@@ -220,9 +220,7 @@ func (m *model) control() {
 	case 0:
 		m.finish(q.Skip(q.IDs(Parked))...)
 	case 1:
-		for _, id := range q.Hasten(q.IDs(Delayed)) {
-			m.jobs[id-1].wasDue = true
-		}
+		q.Hasten(q.IDs(Delayed))
 	case 2:
 		q.Flow = []state.Flow{{}, {}, {MaxInFlight: 2}, {Paused: state.On}}[m.IntN(4)]
 	case 3:

@@ -46,6 +46,7 @@ type Item struct {
 	Wait     time.Duration // its timeout or its delay
 
 	due      time.Duration // when Wait ends, by Time.Clock
+	putOffTo int64         // when its last postponement ends or has ended, by Time.Wall; 0 if it has had none
 	failedAt time.Duration // when its first attempt failed, by Time.Clock
 	timeouts int           // since a worker last reported a failure
 	timedOut bool          // the last delivery has ended with its timeout, so an acknowledgement still counts
@@ -178,7 +179,9 @@ func (q *Queue) Backlog() state.Backlog {
 	b.Extended, b.Needed, b.Blocked, b.Full = true, q.Needed(), q.behind[Parked], q.Jammed()
 	passed := q.cancelled.upTo(q.cursor)
 	b.Scheduled = max(0, q.agenda.waiting-passed)
-	b.NextDue, _ = q.NextScheduled()
+	if s, ok := q.agenda.byLeast.Min(); ok && !q.Cancelled(s.least.id) { // otherwise only a read of the Spans tells
+		b.NextDue = s.least.due
+	}
 	b.Finished = int(q.cursor) - len(q.items) - b.Scheduled + q.cancelled.ids.Len() - passed
 	for _, n := range q.behind {
 		b.Finished -= n

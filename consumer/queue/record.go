@@ -21,7 +21,7 @@ import (
 //	         | … | token | node | since | wait | due | worker | error | [session | failed at | timeouts] |
 //
 // next is the distance to the next entry of its key, or 0. With flagLane, | behind | given up | follow the attempts.
-// A list of entries has the distance of each from the one before.
+// With flagPutOff, | put off to | comes next. A list of entries has the distance of each from the one before.
 const (
 	flagSeveral = 1 << iota
 	flagTimedOut
@@ -29,6 +29,7 @@ const (
 	flagAlone
 	flagHandled
 	flagLane
+	flagPutOff
 )
 
 // Decided reports whether there are changes that have to be committed before anybody hears of them (W3).
@@ -121,6 +122,9 @@ func (it *Item) flags(extended bool) (flags byte) {
 	if it.behind > 0 || it.givenUp >= it.ID {
 		flags |= flagLane
 	}
+	if it.putOffTo != 0 {
+		flags |= flagPutOff
+	}
 	return flags
 }
 
@@ -137,6 +141,9 @@ func (it *Item) appendTo(b []byte, extended bool) []byte {
 	b = codec.AppendUvarints(codec.AppendString(append(b, flags), it.key), uint64(next), uint64(it.Attempts))
 	if flags&flagLane != 0 {
 		b = codec.AppendUvarints(b, uint64(it.behind), uint64(it.givenUp))
+	}
+	if flags&flagPutOff != 0 {
+		b = codec.AppendUvarints(b, uint64(it.putOffTo))
 	}
 	if it.Attempts == 0 && flags&flagHandled == 0 {
 		return b
@@ -222,6 +229,11 @@ func (it *Item) decode(d *codec.Decoder, extended bool) {
 	it.Attempts = int(d.Uvarint())
 	if flags&flagLane != 0 {
 		it.behind, it.givenUp = int(d.Uvarint()), readID(d)
+	} else if !extended && it.partial && len(it.next) > 0 {
+		it.behind = 2 // the record only says "several"; the key's next Search tells more
+	}
+	if flags&flagPutOff != 0 {
+		it.putOffTo = int64(d.Uvarint())
 	}
 	if it.Attempts == 0 && flags&flagHandled == 0 {
 		return

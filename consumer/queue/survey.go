@@ -69,13 +69,14 @@ type Span struct {
 	From, To  replication.EntryID
 	Scheduled int
 	Due       int64 // none of those is due earlier
+	Stale     bool  // Due is that of a cancelled entry
 }
 
 // Spans lists where the scheduled entries are, in the order of Span.Due.
 func (q *Queue) Spans() (spans []Span) {
 	q.agenda.byLeast.Scan(func(s *stretch) bool {
 		cancelled := q.cancelled.upTo(s.last) - q.cancelled.upTo(s.first-1)
-		spans = append(spans, Span{s.first, s.last, s.waiting - cancelled, s.least.due})
+		spans = append(spans, Span{s.first, s.last, s.waiting - cancelled, s.least.due, q.Cancelled(s.least.id)})
 		return true
 	})
 	return spans

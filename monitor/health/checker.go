@@ -28,6 +28,7 @@ type Config struct {
 	Catalog *catalog.Catalog
 	Engine  *engine.Engine
 	Archive *archive.Findings
+	Queues  Queues // may be nil
 	Peers   catalog.Peers
 	Node    string                        // this node's name
 	Alive   func(replication.NodeID) bool // whether a node is this one, or connected to it
@@ -36,6 +37,12 @@ type Config struct {
 	Sessions      func() int64
 	SessionsLimit int64
 	FoundsAlone   bool // with an empty data directory, the node's flags would make it found a cluster without asking any other
+}
+
+// Queues tells for how long the workers of a node have waited for entries that are due. It is a dispatch.Service.
+type Queues interface {
+	Watch(context.Context)
+	Idle() map[replication.StreamID]time.Duration
 }
 
 // Checker examines the cluster from one node. Any goroutine may call it. It has no goroutines between calls.

@@ -52,6 +52,7 @@ const (
 	AppendStalled Problem = "append_stalled"
 	RepairStalled Problem = "repair_stalled"
 	MoveStalled   Problem = "move_stalled"
+	QueueStalled  Problem = "queue_stalled"
 
 	ConsumerLost        Problem = "consumer_lost"
 	ConsumerUnconfirmed Problem = "consumer_unconfirmed"

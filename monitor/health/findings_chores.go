@@ -5,26 +5,32 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
 // IsOfConsumers reports whether a problem concerns only the readers of streams, and no node or copy.
 func (p Problem) IsOfConsumers() bool {
-	return p == ConsumerLost || p == ConsumerUnconfirmed || p == ConsumerHolds || p == ConsumerParked || p == ConsumerFull
+	return p == ConsumerLost || p == ConsumerUnconfirmed || p == ConsumerHolds || p == ConsumerParked || p == ConsumerFull ||
+		p == QueueStalled
 }
 
 // chores reports what the nodes have found to wait for a person.
 func (d *diagnosis) chores() {
+	var orSkip, orConfirm string
+	if d.latest.ClusterVersion() >= state.Version8 {
+		orSkip, orConfirm = ", or with workers SKIP CONSUMER … TRIMMED", ", or with workers CONFIRM"
+	}
 	if g := d.choresOf(ConsumerLost, d.nodes...); g.all > 0 {
 		d.add(Finding{Status: Degraded, Problem: ConsumerLost,
 			Reason: "Entries are gone that were not acknowledged by " + g.consumers() + ". A lost consumer cannot be read.",
-			NextStep: "To go on without these entries, run ALTER CONSUMER … RESTART, or with workers SKIP CONSUMER … TRIMMED. " +
+			NextStep: "To go on without these entries, run ALTER CONSUMER … RESTART" + orSkip + ". " +
 				"Drop what is no longer used, and create a lost slot's subscription again. walle consumer list shows them all."})
 	}
 	if g := d.choresOf(ConsumerUnconfirmed, d.nodes...); g.all > 0 {
 		d.add(Finding{Status: Degraded, Problem: ConsumerUnconfirmed,
 			Reason: "After a recovery or a restore, reading waits for a confirmed position of " + g.consumers() + ".",
-			NextStep: "Check each position, and run ALTER CONSUMER … RESTART FROM, or with workers CONFIRM: " +
+			NextStep: "Check each position, and run ALTER CONSUMER … RESTART FROM" + orConfirm + ": " +
 				"see docs/operations/recover-consumers.md."})
 	}
 	if g := d.choresOf(ConsumerHolds, d.nodes...); g.all > 0 {

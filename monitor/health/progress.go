@@ -37,7 +37,13 @@ var workKinds = []workKind{
 	{problem: RepairStalled, status: Degraded, patience: time.Minute, subject: "The repair of", nextStep: toUnstallRepair},
 	{problem: MoveStalled, status: Degraded, patience: time.Minute, joint: true, subject: "The change of members of",
 		nextStep: "Stop no node. SELECT * FROM walle.changes shows what the change waits for."},
+	// A delay may look overdue for the minute that a new dispatcher takes to record its clock.
+	{problem: QueueStalled, status: Degraded, patience: 90 * time.Second, subject: "The delivery to the workers of",
+		nextStep: toUnstallQueue},
 }
+
+const toUnstallQueue = "Look at the errors that the workers get, and check that the stream can be read. " +
+	"Then connect the workers to another node, and check the links and the logs of the nodes."
 
 const toUnstallWriter = "Connect the writer to another node. Then check the links between the named node and the " +
 	"stream's members, their disks and their logs."
@@ -56,6 +62,9 @@ func (c *Checker) stalls() stalls {
 		AppendStalled: work.Appends,
 		RepairStalled: work.Repairs,
 		MoveStalled:   c.moves.idle(c.cfg.Catalog.Snapshot(), min(work.SinceRepair, c.cfg.Engine.Verifier.SinceStep())),
+	}
+	if c.cfg.Queues != nil {
+		found[QueueStalled] = c.cfg.Queues.Idle()
 	}
 	for _, kind := range workKinds {
 		found[kind.problem] = idleFor(found[kind.problem], kind.patience)

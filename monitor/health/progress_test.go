@@ -24,6 +24,7 @@ import (
 type scene struct {
 	*catalogtest.Cluster
 	checkers [5]*Checker
+	queues   [5]stuckQueue
 	stream   state.Desc
 	clients  sync.WaitGroup
 }
@@ -46,7 +47,7 @@ func runScene(t *testing.T, test func(*scene)) {
 func (s *scene) watch(i int) {
 	n := s.Nodes[i]
 	c := NewChecker(Config{Catalog: s.Catalogs[i], Engine: n.Engine, Archive: new(archive.Findings), Peers: n.Net,
-		Node: n.Peer.Name, Alive: s.Alive(i), Sessions: func() int64 { return 0 }})
+		Node: n.Peer.Name, Alive: s.Alive(i), Sessions: func() int64 { return 0 }, Queues: &s.queues[i]})
 	c.Register(n.Calls)
 	s.checkers[i] = c
 	s.clients.Go(func() { c.Watch(s.Ctx) })
@@ -227,5 +228,29 @@ func TestEntriesOnNoMember(t *testing.T) {
 		s.must(err)
 		s.WantEntries(0, s.AwaitComplete(0, "s", 3), "kept")
 		s.after(time.Second, "node_down n2", "node_down n3")
+	})
+}
+
+// stuckQueue has stood still since some time, unless it is the zero value.
+type stuckQueue struct {
+	log   replication.StreamID
+	since time.Time
+}
+
+func (*stuckQueue) Watch(context.Context) {}
+
+func (q *stuckQueue) Idle() map[replication.StreamID]time.Duration {
+	if q.since.IsZero() {
+		return nil
+	}
+	return map[replication.StreamID]time.Duration{q.log: time.Since(q.since)}
+}
+
+// A queue that stands still must be a finding, but not at once.
+func TestQueueStalled(t *testing.T) {
+	runScene(t, func(s *scene) {
+		s.queues[3] = stuckQueue{s.stream.ID, time.Now().Add(-80 * time.Second)}
+		s.after(5 * time.Second)
+		s.after(10*time.Second, "queue_stalled n4")
 	})
 }

@@ -3,6 +3,7 @@ package health
 import (
 	"context"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/walle-log/walle/catalog/state"
@@ -30,6 +31,11 @@ const (
 
 // Watch looks for chores until ctx ends. The node runs it once.
 func (c *Checker) Watch(ctx context.Context) {
+	var queues sync.WaitGroup
+	defer queues.Wait()
+	if c.cfg.Queues != nil {
+		queues.Go(func() { c.cfg.Queues.Watch(ctx) })
+	}
 	consumers := consumerWatch{cfg: c.cfg}
 	for ctx.Err() == nil {
 		snapshot, found := c.cfg.Catalog.Snapshot(), chores{}

@@ -92,11 +92,11 @@ func (k *worker) alter(req catalog.AlterRequest) error {
 func (k *worker) apply(d state.Desc, verb dispatch.Verb, ids ...replication.EntryID) ([]replication.EntryID, error) {
 	ctx, cancel := k.statement()
 	defer cancel()
-	changed, err := k.session.process.dispatch.Control(ctx, k.target(d), verb, ids)
-	if !k.told(err, "verb %d for %v: %v", verb, ids, changed) {
+	effect, err := k.session.process.dispatch.Control(ctx, k.target(d), verb, ids)
+	if !k.told(err, "verb %d for %v: %v", verb, ids, effect.Changed) {
 		return nil, err
 	}
-	return changed, nil
+	return effect.Changed, nil
 }
 
 // mend follows the hints of a consumer that is lost or unconfirmed. Neither may repeat a finished entry.

@@ -53,6 +53,8 @@ func workerMutants() []mutant {
 			test: inQueue, old: "it.Attempts--", new: ""},
 		{name: "workers' late jobs are finished by an earlier receipt", dir: queue, file: "delivery.go", rests: "W5",
 			test: inQueue, old: "it.timedOut && it.Worker.Token == token", new: "it.timeouts > 0"},
+		{name: "workers' scheduled jobs run early after a jump of the clock", dir: queue, file: "control.go", rests: "W7",
+			test: inQueue, old: "q.items[id].Worker == Worker{}", new: "false"},
 	}
 	for i := range list {
 		list[i].hunter = workers

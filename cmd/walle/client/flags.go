@@ -23,6 +23,8 @@ const demoDSN = "127.0.0.1:7432,127.0.0.1:7442,127.0.0.1:7452/walle"
 type Flags struct {
 	DSN   string // may contain a password
 	Certs string // directory
+
+	Hints bool // is no flag: the command wants all notices with their hints
 }
 
 // Register adds --dsn and --certs to the flags of a command. A DSN that is already set is the default.
@@ -72,19 +74,22 @@ func (f Flags) config(defaults parameters, notice func(string)) (*pgx.ConnConfig
 	cfg.Password = password.Prepare(cfg.Password) // pgx normalizes less than PostgreSQL and libpq do
 	if notice != nil {
 		cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
-			notice(noticeText(n))
+			notice(f.noticeText(n))
 		}
 	}
 	return cfg, nil
 }
 
-// noticeText leaves the hint out, unless the notice is a hazard. Only those have a constraint name.
-func noticeText(n *pgconn.Notice) string {
+// noticeText leaves the hint out, unless it is wanted or the notice is a hazard. Only those have a constraint name.
+func (f Flags) noticeText(n *pgconn.Notice) string {
 	text := strings.TrimSpace(n.Message + "\n" + n.Detail)
-	if n.ConstraintName == "" {
-		return text
+	switch {
+	case n.ConstraintName != "":
+		return fmt.Sprintf("%s\nThis is the hazard %s. %s", text, n.ConstraintName, n.Hint)
+	case f.Hints && n.Hint != "":
+		return text + "\n" + n.Hint
 	}
-	return fmt.Sprintf("%s\nThis is the hazard %s. %s", text, n.ConstraintName, n.Hint)
+	return text
 }
 
 // parse returns the parameters of --dsn, and those that --certs adds to them.

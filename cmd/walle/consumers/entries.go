@@ -63,6 +63,7 @@ func (s *selection) takesAll() bool { return s.clause != "ENTRIES" }
 
 func (s *selection) register(cluster *client.Flags, cmd *cobra.Command) *cobra.Command {
 	cmd.Args, cmd.ValidArgsFunction, cmd.RunE = s.parse, Complete, action(s.change).on(cluster)
+	cmd.PreRun = func(*cobra.Command, []string) { cluster.Hints = true } // they say what to do about the entries that stay
 	if s.takesAll() {
 		cmd.Flags().BoolVar(&s.all, "all", false, "all "+s.state+" entries")
 	}

@@ -1,0 +1,38 @@
+package queue
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/walle-log/walle/replication"
+)
+
+// These questions are for a queue that was folded to be looked at.
+
+// Oldest is Backlog.Oldest without the postponed entries. It also returns when the first of those is or was due, or 0.
+func (q *Queue) Oldest() (id replication.EntryID, postponedTo int64) {
+	id = q.cursor + 1
+	for it := range q.Items(Ready, InFlight, Delayed, Seeking) {
+		if it.putOffTo == 0 {
+			id = min(id, it.ID)
+		} else {
+			postponedTo = min(cmp.Or(postponedTo, it.putOffTo), it.putOffTo)
+		}
+	}
+	return id, postponedTo
+}
+
+// OwedItem returns an Item that waits only for the dispatcher at some time after the last record, or 0.
+func (q *Queue) OwedItem(after time.Duration) replication.EntryID {
+	for it := range q.Items(Ready, Seeking, Delayed) {
+		if it.Phase != Delayed || it.due <= q.Now.Clock+after {
+			return it.ID
+		}
+	}
+	return 0
+}
+
+// Owes reports whether an entry that is no Item yet is due, and its key is free.
+func (q *Queue) Owes(e Entry) bool {
+	return q.Awaits(e) && e.Due <= q.Now.Wall && q.byKey[string(e.Key)] == nil
+}

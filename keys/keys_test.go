@@ -58,7 +58,9 @@ func newFixture(t testing.TB, nodes int, dir string) *fixture {
 	f.must(err)
 	f.disk = &watchedDisk{Storage: n.Store}
 	f.open(dir, testBatch)
-	n.Calls.Handle(rpc.Keys, func(ctx context.Context, body []byte) ([]byte, error) { return f.index.serveLookUp(ctx, rpc.Keys, body) })
+	n.Calls.Handle(rpc.Keys, func(ctx context.Context, body []byte) ([]byte, error) {
+		return f.index.serveLookUp(ctx, rpc.Keys, body)
+	})
 	return f
 }
 

@@ -126,11 +126,14 @@ func testWorkInput(s shell) {
 	sql("INSERT INTO signups VALUES ('ben', 'en')")
 	single.awaitSaid("<ben>")
 	object.awaitSaid(`<{"email":"ben","language":"en"}>`)
+	sql("INSERT INTO signups VALUES ('cai', 'de')") // the RECEIVE that got ben may be older than the new column
+	single.awaitSaid("<cai>")
+	object.awaitSaid(`<{"email":"cai","language":"de"}>`)
 	sql("ALTER STREAM signups DROP COLUMN address")
 	sql("INSERT INTO signups (language) VALUES ('fr')")
 	single.wantExit(1, "--columns email", "was dropped")
 	object.awaitSaid(`<{"language":"fr"}>`)
 	object.terminate()
-	s.want("…Position 2\n…In flight 0\nDelayed 0\n…", "", "consumer", "show", "single")
+	s.want("…Position 3\n…In flight 0\nDelayed 0\n…", "", "consumer", "show", "single")
 	s.want("dropped…", "", "stream", "drop", "signups", "-y", "--cascade")
 }

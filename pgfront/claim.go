@@ -183,9 +183,10 @@ func claimStream(ctx context.Context, s *session, stmt *sql.ClaimStream) (_ *res
 		ctx, cancel = s.server.bounded(ctx, noWaitTimeout, "claim", desc)
 		defer cancel()
 	}
-	if timeout := s.settings.Timeouts.Lock; timeout > 0 {
+	// A shorter statement_timeout wins, even if a busy node lets both timers fire at once.
+	if t := s.settings.Timeouts; t.Lock > 0 && (t.Statement == 0 || t.Lock <= t.Statement) {
 		var cancel context.CancelFunc
-		ctx, cancel = progress.WithTimeoutCause(ctx, timeout, errLockTimeout)
+		ctx, cancel = progress.WithTimeoutCause(ctx, t.Lock, errLockTimeout)
 		defer cancel()
 	}
 	s.noticeLeaseWait(desc, claimModes[stmt.Mode])

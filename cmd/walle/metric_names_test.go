@@ -26,7 +26,11 @@ func (w *watched) wantDocumented(page string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	exported := slices.Clone(withCertificates)
+	ofPostgres, err := fs.ReadFile(root, "cmd/walle/postgres/supervisor/metrics.go") // its scenarios scrape them
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	exported := slices.Concat(withCertificates, metricName.FindAllString(string(ofPostgres), -1))
 	for _, match := range metricType.FindAllStringSubmatch(page, -1) {
 		name := match[1]
 		exported = append(exported, name)

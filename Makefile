@@ -25,16 +25,16 @@ install:
 program:
 	$(if $(WALLE_PROGRAM),,go build -ldflags='-s -w' -o walle ./cmd/walle)
 
-# More packages than processors run at once, since many tests wait. sqltests takes longest, so it begins first.
-GO_TEST = WALLE_PROGRAM='$(or $(WALLE_PROGRAM),$(CURDIR)/walle)' go test -vet=off -count=1 -p $$(($$(getconf _NPROCESSORS_ONLN) + 1))
+# The targets name sqltests first, because it takes longest.
+GO_TEST = WALLE_PROGRAM='$(or $(WALLE_PROGRAM),$(CURDIR)/walle)' go test -vet=off -count=1
 
 # A test whose name ends in _Slow waits for real leases, needs other programs, or computes for seconds.
 SLOW = _Slow$$|^TestScripts$$/_Slow$$
 SLOW_PACKAGES = $(sort $(dir $(shell grep -rl --include='*_test.go' '^func Test.*_Slow' .)))
 
-# The quick tests of every package, and every SQL script once.
+# The quick tests of every package, and every SQL script once. The scripts mostly wait, so one more package runs.
 test: program
-	$(GO_TEST) -skip '$(SLOW)' ./sqltests ./...
+	$(GO_TEST) -p $$(($$(getconf _NPROCESSORS_ONLN) + 1)) -skip '$(SLOW)' ./sqltests ./...
 
 # All other tests.
 test-slow: program

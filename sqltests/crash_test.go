@@ -89,13 +89,16 @@ func TestKillAll_Slow(t *testing.T) {
 	payloads := numbered(few(50_000))
 	for round := range 3 {
 		var killer sync.WaitGroup
+		killAt := len(payloads) * (round + 1) / 5
 		killer.Go(func() {
-			if err := h.await(ctx, len(payloads)*(round+1)/5); err != nil {
+			if err := h.await(ctx, killAt); err != nil {
 				t.Error(err)
 			}
 			c.KillAll()
 		})
-		h.round(ctx, t, c, payloads)
+		for h.size() < killAt { // a stalled disk can end a round early
+			h.round(ctx, t, c, payloads)
+		}
 		killer.Wait()
 		if err := c.StartAll(ctx); err != nil {
 			t.Fatal(err)

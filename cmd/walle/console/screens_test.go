@@ -378,7 +378,7 @@ func testWorkers(u user) {
 	u.sql("RETRY CONSUMER packer RECEIPTS '{"+receipt+"}' ERROR '502 from the warehouse:\n<b>Bad Gateway</b>'",
 		"RESET application_name")
 	u.open("/consumers")
-	u.see("[data-key=packer]", "1 parked", "any worker")
+	u.see("[data-key=packer]", "1 parked", "workers: 1", "3,000 unfinished")
 	u.press("[data-key=packer] a")
 	u.see("#summary", "3,000", "Each key is in order")
 	u.see("#parked", "<b>Bad Gateway</b>")

@@ -40,9 +40,10 @@ test: program
 test-slow: program
 	$(GO_TEST) -timeout 30m -run '$(SLOW)' ./sqltests $(SLOW_PACKAGES)
 
-# Both, with all their seeds and settings, and every mutant. Run it before a release.
+# Both, with all their seeds and settings, the costliest runs of the race detector, and every mutant. For a release.
 long: program
 	LONG_TESTS=1 $(GO_TEST) -timeout 1h ./sqltests ./...
+	$(GO_TEST) -timeout 1h -race -short -run '_Slow$$' ./catalog ./engine ./engine/store ./control/archiver ./cmd/walle/backup
 	go run ./tools/mutants
 
 # What this machine makes of it, on a cluster of its own; ARGS='window:size=100' and the like for less.

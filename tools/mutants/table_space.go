@@ -18,7 +18,7 @@ func spaceMutants() []mutant {
 		{name: "a read waits for the full disk of its node", dir: "replication/node", file: "space.go", rests: "progress",
 			test: test{"server/sim", "^TestReadBesideFullDisk$"}, old: "r.progress.setFull(low)", new: ""},
 		{name: "a read believes the full disk of its node", dir: "engine", file: "bounds_cache.go", rests: "fresh reads",
-			test: test{"server/sim", "^TestReadBesideFullDisk$"}, old: "hosted && p.Full() && ", new: "false && "},
+			test: test{"server/sim", "^TestReadBesideFullDisk$"}, old: "hosted && p.Full() && ", new: "hosted && p.Full() && false && "},
 		{name: "a read believes the full disk of a member", dir: "engine", file: "peer_call.go", rests: "fresh reads",
 			test: test{"server/sim", "^TestReadBesideFullDisk$"}, old: "hosted && p.Full() && ", new: "hosted && p.Full() && false && "},
 		{name: "a trim waits for a full disk", dir: "engine", file: "trim.go", rests: "progress",

@@ -13,7 +13,7 @@ import (
 
 // A lost login must show before a failover, and a new password must need no restart. A backup that is older than the
 // superuser must be usable. Neither a failover nor a restore may need the database postgres.
-func TestSlowLogin(t *testing.T) {
+func TestLogin_Slow(t *testing.T) {
 	d := newDatabase(t)
 	file := rig.Path(d.stream + "password")
 	login := []string{"--superuser=keeper", "--password-file", file}

@@ -42,7 +42,7 @@ func TestUsageErrors(t *testing.T) {
 func TestClientFlags(t *testing.T) {
 	for _, path := range []string{
 		"sql", "load", "backup", "restore", "verify", "bench", "node list", "node drop",
-		"stream list", "stream drop", "append", "tail", "leader", "consumer list", "work",
+		"stream list", "stream drop", "append", "tail", "leader", "consumer list", "work", "outbox",
 	} {
 		cmd, _, err := rootCommand().Find(strings.Fields(path))
 		if err != nil || cmd.Flag("dsn") == nil || cmd.Flag("certs") == nil {

@@ -22,6 +22,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/exit"
 	"github.com/walle-log/walle/cmd/walle/lead"
 	"github.com/walle-log/walle/cmd/walle/load"
+	"github.com/walle-log/walle/cmd/walle/outbox"
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/postgres"
 	"github.com/walle-log/walle/cmd/walle/publish"
@@ -126,6 +127,7 @@ append that is acknowledged is on disk at a majority of the stream's replicas.`,
 		publish.Command(),
 		tail.Command(),
 		load.Command(),
+		outbox.Command(),
 		withSubcommands(consumers.Command()),
 		work.Command(),
 	)

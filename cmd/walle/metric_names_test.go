@@ -26,11 +26,14 @@ func (w *watched) wantDocumented(page string) {
 	if err != nil {
 		w.t.Fatal(err)
 	}
-	ofPostgres, err := fs.ReadFile(root, "cmd/walle/postgres/supervisor/metrics.go") // its scenarios scrape them
-	if err != nil {
-		w.t.Fatal(err)
+	exported := slices.Clone(withCertificates)
+	for _, command := range []string{"postgres/supervisor", "outbox"} { // their own tests scrape them
+		source, err := fs.ReadFile(root, "cmd/walle/"+command+"/metrics.go")
+		if err != nil {
+			w.t.Fatal(err)
+		}
+		exported = append(exported, metricName.FindAllString(string(source), -1)...)
 	}
-	exported := slices.Concat(withCertificates, metricName.FindAllString(string(ofPostgres), -1))
 	for _, match := range metricType.FindAllStringSubmatch(page, -1) {
 		name := match[1]
 		exported = append(exported, name)

@@ -99,6 +99,27 @@ groups:
             Find the client in walle.sessions. Close idle sessions, put a pool in front, or restart the node with a
             larger --max-connections.
 
+  - name: walle-outbox
+    rules:
+      # A relay that has exited has no metrics. It counts for as long as it is a target, up to a week.
+      - alert: WalleOutboxStopped
+        expr: |
+          max by (job, stream) (last_over_time(walle_outbox_relaying[1w]) and on (job, instance) up)
+            unless on (job, stream) walle_outbox_relaying == 1
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: No relay moves rows into stream {{ $labels.stream }}.
+          description: The logs of walle outbox say why. The rows wait in their table (docs/guide/outbox.md).
+
+      - alert: WalleOutboxBehind
+        expr: max by (job, stream) (walle_outbox_oldest_row_seconds) > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Rows wait for more than a minute before they reach stream {{ $labels.stream }}.
+          description: End long transactions in PostgreSQL, and check its load (docs/guide/outbox.md).
+
   - name: walle-postgres
     rules:
       - alert: WallePostgresNoPrimary

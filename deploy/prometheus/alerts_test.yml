@@ -79,6 +79,35 @@ tests:
           - {labels: '{alertname="WallePostgresNoPrimary", stream="shop"}', value: 1}
           - {labels: '{alertname="WallePostgresDown", instance="a"}', value: 1}
 
+  - name: an outbox falls behind, its standby takes over and then exits too, and both targets are removed
+    interval: 1m
+    input_series:
+      - series: 'up{job="outbox", instance="a"}'
+        values: 1x10 0x19 stale
+      - series: 'up{job="outbox", instance="b"}'
+        values: 1x20 0x9 stale
+      - series: 'walle_outbox_relaying{job="outbox", instance="a", stream="events"}'
+        values: 1x10 stale
+      - series: 'walle_outbox_relaying{job="outbox", instance="b", stream="events"}'
+        values: 0x10 1x9 stale
+      - series: 'walle_outbox_oldest_row_seconds{job="outbox", instance="b", stream="events"}'
+        values: 0+60x10 0x9 stale
+    promql_expr_test:
+      - eval_time: 9m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleOutboxBehind", stream="events"}', value: 1}
+      - eval_time: 19m
+        expr: *firing
+        exp_samples: []
+      - eval_time: 24m
+        expr: *firing
+        exp_samples:
+          - {labels: '{alertname="WalleOutboxStopped", stream="events"}', value: 1}
+      - eval_time: 33m
+        expr: *firing
+        exp_samples: []
+
   - name: a node hangs
     interval: 15s
     input_series:

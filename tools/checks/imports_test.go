@@ -24,7 +24,7 @@ var homes = map[string][]string{
 	"github.com/spf13/cobra":                  {"cmd"},
 	"github.com/cockroachdb/datadriven":       {}, // tests only, as are the next
 	"github.com/anishathalye/porcupine":       {"tools"},
-	"github.com/prometheus/client_golang":     {"server", "monitor", "cmd/walle/postgres/supervisor"},
+	"github.com/prometheus/client_golang":     {"server", "monitor", "cmd/walle/postgres/supervisor", "cmd/walle/outbox"},
 	"github.com/HdrHistogram/hdrhistogram-go": {"cmd", "tools"},
 	"github.com/klauspost/compress":           {"archive/object", "cmd/walle/load", "cmd/walle/backup", "cmd/walle/postgres/ledger"},
 	"github.com/aws":                          {"archive/place", "internal/seaweedfs"},

@@ -62,21 +62,41 @@ func (f Flags) config(defaults parameters, notice func(string)) (*pgx.ConnConfig
 			p[keyword] = value
 		}
 	}
+	cfg, err := p.config()
+	if err != nil {
+		return nil, fmt.Errorf("--dsn: %w", err)
+	}
+	setDefaults(cfg)
+	if notice != nil {
+		cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
+			notice(f.noticeText(n))
+		}
+	}
+	return cfg, nil
+}
+
+// PostgresConfig returns the configuration of a session in PostgreSQL, without the defaults of a cluster.
+func PostgresConfig(dsn string) (*pgx.ConnConfig, error) {
+	if !IsURL(dsn) && !keywordForm.MatchString(dsn) {
+		return nil, errors.New("expected postgres://user@host:port/database or keyword=value pairs")
+	}
+	p, err := parseDSN(dsn)
+	if err != nil {
+		return nil, err
+	}
+	return p.config()
+}
+
+func (p parameters) config() (*pgx.ConnConfig, error) {
 	cfg, err := pgx.ParseConfig(p.conninfo())
 	if invalid, ok := errors.AsType[*pgconn.ParseConfigError](err); ok {
 		invalid.ConnString = ""
 		err = errors.New(strings.TrimPrefix(invalid.Error(), "cannot parse ``: "))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("--dsn: %w", err)
+		return nil, err
 	}
-	setDefaults(cfg)
 	cfg.Password = password.Prepare(cfg.Password) // pgx normalizes less than PostgreSQL and libpq do
-	if notice != nil {
-		cfg.OnNotice = func(_ *pgconn.PgConn, n *pgconn.Notice) {
-			notice(f.noticeText(n))
-		}
-	}
 	return cfg, nil
 }
 

@@ -1,0 +1,98 @@
+package outbox
+
+import (
+	"context"
+	"fmt"
+	"net"
+	"net/http"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promhttp"
+
+	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/quote"
+)
+
+// metrics watch the table on a connection of their own, so they stay right while the relay stands by or is stuck.
+type metrics struct {
+	relaying atomic.Bool
+	watched  atomic.Pointer[shape] // nil until the relay has found the table
+	backlog  backlog
+}
+
+const watchEvery = time.Second
+
+// serve watches the table and answers /metrics, until stop.
+func (m *metrics) serve(listener net.Listener, database *pgx.ConnConfig, o *options) (stop func()) {
+	registry := prometheus.NewRegistry()
+	gauge := func(name, help string, value func() float64) {
+		opts := prometheus.GaugeOpts{Name: name, Help: help, ConstLabels: prometheus.Labels{"stream": strings.ToValidUTF8(o.stream, "?")}}
+		registry.MustRegister(prometheus.NewGaugeFunc(opts, value))
+	}
+	gauge("walle_outbox_relaying", "1 if this process has the claim and relays.",
+		func() float64 { return map[bool]float64{true: 1}[m.relaying.Load()] })
+	gauge("walle_outbox_oldest_row_seconds", "How long this process has seen the oldest row wait; 0 if none waits.",
+		func() float64 { return m.backlog.age(time.Now()).Seconds() })
+	routes := http.NewServeMux()
+	routes.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
+	server := &http.Server{Handler: routes, ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute}
+
+	ctx, cancel := context.WithCancel(context.Background())
+	var running sync.WaitGroup
+	running.Go(func() { _ = server.Serve(listener) })
+	running.Go(func() {
+		for backoff.Sleep(ctx, watchEvery) {
+			m.watch(ctx, database, o.timeout)
+		}
+	})
+	return func() {
+		cancel()
+		_ = server.Close()
+		running.Wait()
+	}
+}
+
+// watch returns after any failure, which the relay has too and reports. Rows that were waiting keep ageing meanwhile.
+func (m *metrics) watch(ctx context.Context, database *pgx.ConnConfig, timeout time.Duration) {
+	if m.watched.Load() == nil {
+		return
+	}
+	conn, err := pgx.ConnectConfig(ctx, database)
+	if err != nil {
+		return
+	}
+	defer conn.Close(ctx)
+	for {
+		began := time.Now()
+		if m.observe(ctx, conn, timeout) != nil || !backoff.Sleep(ctx, max(watchEvery, pausePerPoll*time.Since(began))) {
+			return
+		}
+	}
+}
+
+// waitingQuery returns the lowest and the highest id that wait, in the table or in the stored batch.
+const waitingQuery = `SELECT least(first_id, (SELECT min(%[1]s) FROM %[2]s)), greatest(first_id, (SELECT max(%[1]s) FROM %[2]s)) FROM %[3]s`
+
+func (m *metrics) observe(ctx context.Context, conn *pgx.Conn, timeout time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	table := m.watched.Load()
+	var lowest, highest *int64
+	err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: beginSQL(timeout)}, func(tx pgx.Tx) error {
+		return tx.QueryRow(ctx, fmt.Sprintf(waitingQuery, quote.Delimited(table.id), table.name, table.state)).Scan(&lowest, &highest)
+	})
+	switch {
+	case err != nil:
+		return err
+	case lowest == nil:
+		m.backlog.clear()
+	default:
+		m.backlog.saw(time.Now(), *lowest, *highest)
+	}
+	return nil
+}

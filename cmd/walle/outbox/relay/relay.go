@@ -1,0 +1,149 @@
+package relay
+
+// Table is a session in PostgreSQL.
+type Table interface {
+	// Load returns the state and the stored batch. They may not be durable, or may come from a deposed primary.
+	Load() (State, Batch, error)
+	// Save replaces them, and returns when that is durable. It fails if the state is not the one that this session has
+	// last loaded or written. After an error, the outcome is unknown.
+	Save(State, Batch) error
+	// Peek returns the visible rows that have the lowest ids.
+	Peek() (Batch, error)
+	// Take is Save for the batch of the last Peek, and deletes its rows in the same transaction.
+	Take(State, Batch) error
+}
+
+// Stream is a session that has claimed the stream.
+type Stream interface {
+	// Renew fails if there has been a later claim.
+	Renew() error
+	// Mark returns the mark of an entry up to the claim's tail.
+	Mark(entry int64) (Mark, error)
+	// Stage checks and buffers the entries that are to follow an entry. The last one gets the returned mark, or else
+	// none of them is appended.
+	Stage(after int64, batch Batch) (Mark, error)
+	// Commit appends the staged entries. After an error, the next claim decides the outcome.
+	Commit() error
+}
+
+// A Relay lasts for one claim. After any error, begin again with new sessions and a new claim.
+type Relay struct {
+	Table  Table
+	Stream Stream
+	Claim  Claim
+}
+
+// Resume finishes the work of the previous relay. The stream then ends with the End of the returned state.
+func (r Relay) Resume() (State, error) {
+	state, batch, err := r.load()
+	if err != nil {
+		return State{}, err
+	}
+	if state.Stream != "" && state.Stream != r.Claim.Stream {
+		return State{}, r.conflict(state) // without a write, which would fence the relay of the right stream
+	}
+	if state.Stream != "" || r.Claim.Tail.Entry == 0 {
+		state.Stream, state.Name = r.Claim.Stream, r.Claim.Name
+	}
+	// This write comes before the comparison. A deposed primary still answers reads, and its old state would look
+	// like lost commits, but it cannot commit.
+	state.Term = r.Claim.Term
+	if err := r.Table.Save(state, batch); err != nil {
+		return State{}, err
+	}
+	switch {
+	case r.Claim.Tail.is(state.End):
+		return state, nil
+	case r.Claim.Tail.is(state.After):
+		return r.deliver(state, batch, r.Table.Save)
+	}
+	return State{}, r.conflict(state)
+}
+
+// Move moves one batch, and reports whether there was one. If not, it drops the stored batch, so that PostgreSQL keeps
+// no values of rows that have arrived.
+func (r Relay) Move(state State) (_ State, moved bool, err error) {
+	batch, err := r.Table.Peek()
+	if err != nil {
+		return State{}, false, err
+	}
+	if len(batch.Rows) == 0 {
+		state, err = r.Forget(state)
+		return state, false, err
+	}
+	state.After = state.End
+	state, err = r.deliver(state, batch, r.Table.Take)
+	return state, true, err
+}
+
+// Forget drops the stored batch of a state from Resume or Move. If there is none, it writes nothing.
+func (r Relay) Forget(state State) (State, error) {
+	if state.After == state.End {
+		return state, nil
+	}
+	state.After = state.End
+	return state, r.Table.Save(state, Batch{})
+}
+
+// Accept is Resume for an operator who has seen a Conflict: it takes the stream as it is. The stored batch is appended
+// unless the stream is known to have it.
+func (r Relay) Accept() (State, error) {
+	old, batch, err := r.load()
+	if err != nil {
+		return State{}, err
+	}
+	arrived, err := r.has(old.End)
+	if err != nil {
+		return State{}, err
+	}
+	state := State{Stream: r.Claim.Stream, Name: r.Claim.Name, Term: r.Claim.Term, After: r.Claim.Tail, End: r.Claim.Tail}
+	if arrived || len(batch.Rows) == 0 {
+		return state, r.Table.Save(state, Batch{})
+	}
+	return r.deliver(state, batch, r.Table.Save)
+}
+
+// load returns a state that no later relay has written. Without the renewal:
+//
+//  1. A claims at tail 5, and is paused.
+//  2. B claims, and relays up to entry 9.
+//  3. A loads B's state, and concludes that the stream has lost four entries.
+//
+// Comparing terms would not do, because those of a stream that is brought back from snapshots go backwards.
+func (r Relay) load() (State, Batch, error) {
+	state, batch, err := r.Table.Load()
+	if err != nil {
+		return State{}, Batch{}, err
+	}
+	return state, batch, r.Stream.Renew()
+}
+
+// deliver appends a batch behind state.After, once store has made it durable in PostgreSQL (O2, O5).
+func (r Relay) deliver(state State, batch Batch, store func(State, Batch) error) (_ State, err error) {
+	if state.End, err = r.Stream.Stage(state.After.Entry, batch); err != nil {
+		return State{}, err
+	}
+	if err := store(state, batch); err != nil {
+		return State{}, err
+	}
+	return state, r.Stream.Commit()
+}
+
+func (r Relay) has(expected Mark) (bool, error) {
+	if expected.Entry > r.Claim.Tail.Entry {
+		return false, nil
+	}
+	found, err := r.Stream.Mark(expected.Entry)
+	return found.is(expected), err
+}
+
+func (r Relay) conflict(state State) (err error) {
+	c := &Conflict{State: state, Claim: r.Claim}
+	if c.HasAfter, err = r.has(state.After); err != nil {
+		return err
+	}
+	if c.HasEnd, err = r.has(state.End); err != nil {
+		return err
+	}
+	return c
+}

@@ -1,0 +1,96 @@
+package outbox
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/jackc/pgx/v5"
+
+	"github.com/walle-log/walle/internal/quote"
+)
+
+// A shape is what PostgreSQL's catalog says about the outbox table.
+type shape struct {
+	schema, name, state string // the table's schema, the table and its state table, all quoted for SQL
+	role                string // the session's, quoted too
+	id                  string // the column that orders the rows
+	sequence            uint32 // of that column
+	columns             []column
+}
+
+const (
+	stateSuffix  = "_walle"
+	maxNameBytes = 63
+)
+
+const tableQuery = `
+SELECT nspname, relname, current_user,
+	relkind IN ('r', 'p') AND NOT EXISTS (SELECT FROM pg_class WHERE relpersistence <> 'p'
+		AND oid IN (SELECT relid FROM pg_partition_tree(c.oid) UNION ALL SELECT c.oid)),
+	has_table_privilege(c.oid, 'SELECT') AND has_table_privilege(c.oid, 'DELETE'),
+	coalesce((SELECT min(conrelid::regclass::text) FROM pg_constraint WHERE confrelid = c.oid), '')
+FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE c.oid = to_regclass($1)`
+
+// ascends is true for a row of pg_sequence if a later call of nextval, in any session, returns a greater number.
+const ascends = "seqcache = 1 AND seqincrement > 0 AND NOT seqcycle"
+
+const idQuery = `
+SELECT attname, seqrelid, pg_get_serial_sequence($1, attname), ` + ascends + `,
+	attnotnull AND EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indkey[0] = attnum
+		AND indisunique AND indisvalid AND indpred IS NULL) AS indexed
+FROM (SELECT * FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped OFFSET 0) AS a
+JOIN pg_sequence ON seqrelid = pg_get_serial_sequence($1, attname)::regclass
+ORDER BY indexed DESC, attnum LIMIT 1`
+
+// inspect returns the shape of a table, unless that cannot be an outbox.
+func inspect(ctx context.Context, conn *pgx.Conn, given string) (s shape, err error) {
+	var schema, name, role, referrer string
+	var logged, allowed bool
+	err = conn.QueryRow(ctx, tableQuery, given).Scan(&schema, &name, &role, &logged, &allowed, &referrer)
+	s.schema, s.role = quote.Name(schema), quote.Name(role)
+	s.name, s.state = s.schema+"."+quote.Name(name), s.schema+"."+quote.Name(name+stateSuffix)
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		return s, &problem{text: fmt.Sprintf("table %s does not exist", given),
+			hint: "Check the database in --from. Write the name as in SQL, with its schema unless that is in the search_path."}
+	case err != nil:
+		return s, err
+	case !logged:
+		return s, &problem{text: s.name + " is not a logged table", hint: "Use an ordinary table, whose rows survive a crash."}
+	case referrer != "":
+		return s, &problem{text: fmt.Sprintf("table %s has a foreign key to table %s, whose rows the relay would delete", referrer, s.name),
+			hint: "Use a separate table as the outbox, and let a trigger write into it."}
+	case len(name+stateSuffix) > maxNameBytes:
+		return s, &problem{text: fmt.Sprintf("the name of table %s leaves no room for the suffix of its state table", s.name),
+			hint: fmt.Sprintf("Give it a name of at most %d bytes.", maxNameBytes-len(stateSuffix))}
+	case !allowed:
+		return s, &problem{text: fmt.Sprintf("role %s may not read and delete the rows of table %s", s.role, s.name),
+			hint: fmt.Sprintf("In PostgreSQL, run: GRANT SELECT, DELETE ON %s TO %s", s.name, s.role)}
+	}
+	if err := s.findID(ctx, conn); err != nil {
+		return s, err
+	}
+	s.columns, err = describe(ctx, conn, s.name)
+	return s, err
+}
+
+func (s *shape) findID(ctx context.Context, conn *pgx.Conn) error {
+	var sequence string
+	var ascending, indexed bool
+	err := conn.QueryRow(ctx, idQuery, s.name).Scan(&s.id, &s.sequence, &sequence, &ascending, &indexed)
+	switch {
+	case errors.Is(err, pgx.ErrNoRows):
+		return &problem{text: fmt.Sprintf("table %s has no identity column that orders its rows", s.name),
+			hint: fmt.Sprintf("In PostgreSQL, run: ALTER TABLE %s ADD outbox_id bigint GENERATED ALWAYS AS IDENTITY UNIQUE", s.name)}
+	case err != nil:
+		return err
+	case !indexed:
+		return &problem{text: fmt.Sprintf("column %q of table %s must be unique and not null", s.id, s.name),
+			hint: fmt.Sprintf("In PostgreSQL, run: ALTER TABLE %s ADD UNIQUE (%s), ALTER %[2]s SET NOT NULL", s.name, quote.Name(s.id))}
+	case !ascending:
+		return &problem{text: fmt.Sprintf("sequence %s can give a later row a lower id", sequence),
+			hint: fmt.Sprintf("In PostgreSQL, run: ALTER SEQUENCE %s CACHE 1 INCREMENT 1 NO MAXVALUE NO CYCLE", sequence)}
+	}
+	return nil
+}

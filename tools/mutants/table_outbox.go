@@ -1,0 +1,24 @@
+package main
+
+// outboxMutants break the rules of walle outbox.
+func outboxMutants() []mutant {
+	const (
+		command = "cmd/walle/outbox"
+		relay   = command + "/relay"
+	)
+	model, undurable := test{relay, "^TestExplore_Slow$"}, test{command, "^TestCancelledCommit_Slow$"}
+	return []mutant{
+		{name: "outbox: a stored batch is dropped", dir: relay, file: "relay.go", rests: "O1", test: model,
+			old: "if arrived || len(batch.Rows) == 0 {", new: "if arrived || true {"},
+		{name: "outbox: a batch is appended after an unknown commit", dir: relay, file: "relay.go", rests: "O2", test: model,
+			old: "if err := store(state, batch); err != nil {", new: "if err := store(state, batch); false {"},
+		{name: "outbox: a cancelled commit counts as durable", dir: command, file: "table.go", rests: "O2", test: undurable,
+			old: `if err == nil && t.warning != "" {`, new: "if false {"},
+		{name: "outbox: entries are known by their ids alone", dir: relay, file: "state.go", rests: "O3", test: model,
+			old: "m.Time == other.Time && sameTerm", new: "(sameTerm || true)"},
+		{name: "outbox: a state is trusted without a write", dir: relay, file: "relay.go", rests: "O4", test: model,
+			old: "if err := r.Table.Save(state, batch); err != nil {", new: "if false {"},
+		{name: "outbox: a fenced relay judges its successor's state", dir: relay, file: "relay.go", rests: "O4", test: model,
+			old: "return state, batch, r.Stream.Renew()", new: "return state, batch, nil"},
+	}
+}

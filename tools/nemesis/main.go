@@ -37,6 +37,7 @@ type options struct {
 }
 
 func (o options) allWorkloads() map[string]campaign.Workload {
+	database := new(pgbench.Workload)
 	return map[string]campaign.Workload{
 		"writers":    &streams.Writers{Streams: o.streams},
 		"large":      new(streams.Large),
@@ -52,7 +53,8 @@ func (o options) allWorkloads() map[string]campaign.Workload {
 		"jobs":       new(jobs.Workload),
 		"kv":         &example.Workload{Example: example.KV},
 		"sqlite":     &example.Workload{Example: example.SQLite},
-		"pgbench":    new(pgbench.Workload),
+		"pgbench":    database,
+		"outbox":     &pgbench.Outbox{Database: database},
 	}
 }
 

@@ -95,6 +95,7 @@ func TestPlantedFaults_Slow(t *testing.T) {
 		{"sqlite", "listed", "-faults sqlite-isolate,sqlite-isolate" + partitions, true},
 		{"kv", "listed", "-faults kv-isolate,kv-isolate,kv-isolate" + partitions, true},
 		{"pgbench", "listed", "-faults pg-lose-primary" + partitions + " -lease 2s", true},
+		{"outbox", "listed", "-faults pg-lose-primary,pg-lose-primary" + partitions + " -lease 2s", true},
 	} {
 		t.Run(c.workloads, func(t *testing.T) {
 			if c.long {
@@ -110,7 +111,7 @@ func TestPlantedFaults_Slow(t *testing.T) {
 
 // TestPatches fails if the line that a planted fault changes is gone.
 func TestPatches(t *testing.T) {
-	for _, p := range []*rig.Patch{example.KV.Mutant, example.SQLite.Mutant, pgbench.Mutant} {
+	for _, p := range []*rig.Patch{example.KV.Mutant, example.SQLite.Mutant, pgbench.Mutant, pgbench.OutboxMutant} {
 		if _, err := p.Apply("../.."); err != nil {
 			t.Error(err)
 		}

@@ -1,6 +1,6 @@
 // Package pgbench runs three servers under walle postgres, with the first PostgreSQL in PATH or else Debian's. It is a
 // violation if a server lacks a row that was acknowledged or seen on a standby, has half a transaction, or fails
-// pg_amcheck, or if an operator's routine work causes a failover. It needs Linux.
+// pg_amcheck, or if an operator's routine work causes a failover. It needs Linux. Outbox is a second workload on those servers.
 package pgbench
 
 import (
@@ -42,14 +42,28 @@ type Workload struct {
 
 // Prepare starts the servers, and creates the tables.
 func (w *Workload) Prepare(ctx context.Context, r *campaign.Run) (err error) {
-	w.run, w.progress = r, r.Track("PostgreSQL")
-	w.progress.Limit = rig.Patience
 	program := r.Nodes.Program
 	if r.Plant(history.ErrLost.Error()) {
 		if program, err = r.Build("cmd/walle", Mutant); err != nil {
 			return err
 		}
 	}
+	if err := w.start(ctx, r, program); err != nil {
+		return err
+	}
+	if err := w.exec(ctx, "CREATE TABLE IF NOT EXISTS marks (id bigint PRIMARY KEY); CREATE EXTENSION IF NOT EXISTS amcheck"); err != nil {
+		return err
+	}
+	return rig.Retry(ctx, rig.Patience, func(ctx context.Context) error { return w.client(ctx, "pgbench", "-iq", w.primary()) })
+}
+
+// start starts the servers, unless another workload has.
+func (w *Workload) start(ctx context.Context, r *campaign.Run, program string) (err error) {
+	if w.run != nil {
+		return nil
+	}
+	w.run, w.progress = r, r.Track("PostgreSQL")
+	w.progress.Limit = rig.Patience
 	if w.pg, err = pgrig.Open(r.Site.Path("postgres"), program); err != nil {
 		return err
 	}
@@ -63,11 +77,7 @@ func (w *Workload) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 	}
 	r.AddFaults(w.faults()...)
 	r.AddFaults(w.acts()...)
-	if err := w.exec(ctx, "CREATE TABLE IF NOT EXISTS marks (id bigint PRIMARY KEY); CREATE EXTENSION IF NOT EXISTS amcheck"); err != nil {
-		return err
-	}
-	return errors.Join(
-		rig.Retry(ctx, rig.Patience, func(ctx context.Context) error { return w.client(ctx, "pgbench", "-iq", w.primary()) }),
+	return errors.Join(w.exec(ctx, "SELECT 1"), // the first primary has created the stream
 		r.AddStream(ctx, campaign.Stream{Name: stream, Replicas: 3, Local: "local_bytes = '4MB'"}))
 }
 
@@ -125,11 +135,15 @@ func (w *Workload) Work(ctx context.Context) {
 	})
 	for i := 0; w.run.Rest(ctx, 100); i++ {
 		_ = w.exec(ctx, chores[i%len(chores)])
-		aside, _ := filepath.Glob(w.pg.Path("*.old-*"))
-		for _, dir := range aside {
-			w.run.Count("directories moved aside", 1)
-			_ = os.RemoveAll(dir) // or the next time
-		}
+		w.removeOldDirectories()
+	}
+}
+
+func (w *Workload) removeOldDirectories() {
+	aside, _ := filepath.Glob(w.pg.Path("*.old-*"))
+	for _, dir := range aside {
+		w.run.Count("directories moved aside", 1)
+		_ = os.RemoveAll(dir) // or the next time
 	}
 }
 

@@ -1,0 +1,41 @@
+package history
+
+import (
+	"errors"
+	"fmt"
+)
+
+// ErrUncommitted means that a relay has published a transaction that did not happen.
+var ErrUncommitted = errors.New("the stream has a row that PostgreSQL has not committed")
+
+// An OutboxRow is a numbered row of an outbox.
+type OutboxRow struct {
+	N       int64
+	Follows int64 // a row whose commit had returned before this one was inserted, or an earlier one of its transaction
+}
+
+// CheckRelayed returns an error unless a stream has each committed row once, unchanged and in order, and no other.
+func CheckRelayed(committed, stream []OutboxRow) error {
+	inDatabase, place := map[OutboxRow]bool{}, map[int64]int{}
+	for _, row := range committed {
+		inDatabase[row] = true
+	}
+	for i, row := range stream {
+		if !inDatabase[row] {
+			return fmt.Errorf("%w: %+v", ErrUncommitted, row)
+		}
+		if place[row.N] != 0 {
+			return fmt.Errorf("row %d is in the stream twice", row.N)
+		}
+		place[row.N] = i + 1
+	}
+	for _, row := range committed {
+		if place[row.N] == 0 {
+			return fmt.Errorf("row %d is committed, and not in the stream", row.N)
+		}
+		if place[row.N] < place[row.Follows] {
+			return fmt.Errorf("row %d has overtaken row %d", row.N, row.Follows)
+		}
+	}
+	return nil
+}

@@ -70,7 +70,9 @@ func hintFor(what string) string {
 	switch what {
 	case "UPDATE", "MERGE":
 		return "Entries never change. Append a new one with INSERT."
-	case "DELETE", "TRUNCATE":
+	case "DELETE":
+		return hintFor("TRUNCATE") + " To erase personal data, use walle restore --erase: see docs/guide/erase.md."
+	case "TRUNCATE":
 		return "Use TRIM STREAM name TO entry_id to drop the entries below it, or DROP STREAM."
 	case "CREATE TABLE", "CREATE FOREIGN TABLE":
 		return "Use CREATE STREAM name."

@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/walle-log/walle/archive/place"
+	"github.com/walle-log/walle/cmd/walle/backup/erase"
 	"github.com/walle-log/walle/cmd/walle/output"
 	"github.com/walle-log/walle/cmd/walle/terminal"
 	"github.com/walle-log/walle/replication"
@@ -30,6 +31,7 @@ type restoreFlags struct {
 	timeline    string
 	toArchive   bool
 	tiers       tiers
+	erase       erase.Request
 }
 
 // RestoreCommand returns the command walle restore.
@@ -50,6 +52,10 @@ PLACE may also be a cluster's archive. That has the archived entries of its stre
 newer ones, and no roles or consumers. If the cluster of --dsn has an archive of its own, the
 entries of archived streams go there, and need no space on the nodes.
 
+--erase replaces values in the chosen entries of one stream, clears their dropped columns, and
+leaves out all errors of its workers. The original stream and PLACE keep the old values:
+` + eraseGuide + ` tells how to swap the streams, and how to remove every copy.
+
 A stream appears under its name when all its entries are there. If the command is
 interrupted or killed, run it again: it continues with the streams that are missing.
 ` + place.Help,
@@ -58,6 +64,7 @@ interrupted or killed, run it again: it continues with the streams that are miss
   walle restore /mnt/backup/walle --until '2026-01-01 12:00+00'
   walle restore /mnt/backup/walle --stream orders --as orders2 --until 1234
   walle restore /mnt/backup/walle --stream orders --as history --from 1
+  walle restore /mnt/backup/walle --stream orders --as orders_new --erase email --erase-key c7
   walle restore s3://bucket/archive`,
 		Args: onePlace,
 		RunE: func(cmd *cobra.Command, args []string) error { return o.restore(cmd, args[0]) },
@@ -71,7 +78,7 @@ interrupted or killed, run it again: it continues with the streams that are miss
 	f.StringVar(&o.until, "until", "",
 		"restore the state at a `time or entry_id`. Entries that were appended together are never split")
 	f.BoolVar(&o.list, "list", false,
-		"only list the backups and streams in PLACE; with --from or --until, what would be restored")
+		"only list the backups and streams in PLACE; with --from, --until or --erase, what would be restored")
 	f.BoolVar(&o.noRetention, "no-retention", false,
 		"leave out the retention of the streams, which may trim old entries at once")
 	f.BoolVar(&o.noRoles, "no-roles", false, "leave out roles, owners and grants")
@@ -79,6 +86,10 @@ interrupted or killed, run it again: it continues with the streams that are miss
 	f.BoolVar(&o.fromArchive, "from-archive", false, "read the archive in PLACE, even if there is a backup too")
 	f.BoolVar(&o.toArchive, "to-archive", false,
 		"write the entries to the cluster's archive instead of its nodes (default: if the stream was archived)")
+	f.StringArrayVar(&o.erase.Columns, "erase", nil,
+		"set `COLUMN[=VALUE]` to null or the value, in the chosen entries; may be repeated")
+	f.StringArrayVar(&o.erase.Keys, "erase-key", nil, "choose the entries of this `key` for --erase; may be repeated")
+	f.StringSliceVar(&o.erase.Entries, "erase-entry", nil, "choose these `entries` for --erase: a list such as 7,10-20, or all")
 	return cmd
 }
 
@@ -105,14 +116,21 @@ func (o *restoreFlags) restore(cmd *cobra.Command, name string) error {
 	if err != nil {
 		return err
 	}
-	if o.list && o.until == "" && o.from == 0 {
+	if o.list && o.until == "" && o.from == 0 && o.erase.IsZero() {
 		return from.list(ctx, output.New(cmd), o.streams)
 	}
 	plan, err := from.plan(ctx, chosen, warn)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case o.list:
+	}
+	if !o.erase.IsZero() && plan.jobs[0].err == nil {
+		j := plan.jobs[0]
+		if err := j.planErasure(ctx, o.erase); err != nil {
+			return fmt.Errorf("stream %q: %w", j.Name, err)
+		}
+		bar.Line(j.erasure.describe(j.Name))
+	}
+	if o.list {
 		return listPlan(output.New(cmd), plan)
 	}
 	return o.carryOut(ctx, plan, bar, output.New(cmd))
@@ -152,6 +170,10 @@ func (r *restore) printSummary(out output.Printer, p *plan) error {
 	if p.archive {
 		r.bar.Line("WARNING: an archive lacks the entries and streams that were not archived, and has no roles or consumers")
 	}
+	if len(p.jobs) == 1 && p.jobs[0].erasure != nil {
+		result["erased_entries"] = p.jobs[0].erasure.Changed
+		return out.Result(result, text+". "+p.jobs[0].erasure.nextStep())
+	}
 	if r.cut || p.archive {
 		return out.Result(result, text)
 	}
@@ -170,6 +192,9 @@ func (o *restoreFlags) selection(hasFrom, hasUntil bool) (s selection, err error
 	}
 	if o.as != "" && len(o.streams) != 1 {
 		return s, errors.New("--as needs one --stream")
+	}
+	if !o.erase.IsZero() && len(o.streams) != 1 {
+		return s, errors.New("--erase needs one --stream")
 	}
 	for i, name := range o.streams {
 		if slices.Contains(o.streams[:i], name) {

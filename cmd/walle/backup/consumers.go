@@ -401,12 +401,12 @@ func (r *restore) consumerOptions(o consumer) (string, error) {
 }
 
 // awaited lists the consumers that the restore is going to create on the stream of a job. A copy under another name
-// does without those whose names are taken.
+// does without those whose names are taken, unless it is to replace their stream.
 func (r *restore) awaited(ctx context.Context, j *job) (names []string, err error) {
 	for _, o := range j.Consumers {
 		names = append(names, o.Name)
 	}
-	if names == nil || j.as == j.Name {
+	if names == nil || j.as == j.Name || j.awaitsSwap() {
 		return names, nil
 	}
 	rows, _ := r.cluster.Query(ctx, "SELECT unnest($1::text[]) EXCEPT SELECT name FROM walle.consumers", names)

@@ -16,4 +16,5 @@
 //
 // A cluster's archive is a second source for a restore (source.go): archive.go presents its objects as files, and
 // archive_plan.go makes the same jobs of them. tiers.go decides whether restored entries go to the new cluster's archive.
+// erase.go and package erase replace values on the way.
 package backup

@@ -60,6 +60,8 @@ type job struct {
 	leftOut       span // trimmed entries that --from could add
 	forOldEntries bool // see retention.go
 	expiry        expiry
+
+	erasure *erasure // nil without --erase
 }
 
 // planner turns a selection into a plan. It needs no cluster.

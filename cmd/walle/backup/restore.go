@@ -50,6 +50,9 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 	}
 	var total uint64
 	for _, j := range p.jobs {
+		if j.erasure != nil {
+			j.err = r.findErasureStep(ctx, j)
+		}
 		if _, exists := r.taken[j.as]; j.err == nil && !exists {
 			total += uint64(j.Last.ID - j.Base.ID)
 		}
@@ -67,9 +70,9 @@ func (r *restore) run(ctx context.Context, p *plan) error {
 			r.fit(j, nodes)
 			err = r.restoreStream(ctx, j)
 		}
-		if err == nil && key != j.key() { // the original stream keeps the consumers that it has
+		if err == nil && key != j.key() && !j.awaitsSwap() { // the original stream keeps the consumers that it has
 			if err = r.restoreConsumers(ctx, j); err == nil {
-				err = r.retain(ctx, j, exists)
+				err = r.retain(ctx, j, exists && !j.justSwapped())
 			}
 		}
 		if err == nil {
@@ -145,13 +148,16 @@ func (r *restore) compare(ctx context.Context, j *job, existing streamKey) error
 	if err != nil {
 		return err
 	}
-	has := b.base.same(j.Last)
-	if len(entries) > 0 && positionOf(&entries[0]).same(j.Last) {
+	has := b.base.same(j.restoredLast())
+	if len(entries) > 0 && positionOf(&entries[0]).same(j.restoredLast()) {
 		has, entries = true, entries[1:]
 	}
 	afterRestore := func(t replication.Term) bool { return t > j.Term+state.RestoreMargin }
 	var differs string
 	switch longer := len(entries) > 0 && !afterRestore(entries[0].Term); {
+	case !has && j.erasure != nil:
+		return errors.New("it exists in the cluster, with other entries or other erasures. " +
+			"To continue an erasure, give the same backup and --erase options as before. For a new one, use --as with a free name")
 	case !has || longer && j.Last.ID == 0:
 		differs = "with other entries"
 	case !b.schema.Extends(j.Schema):
@@ -238,6 +244,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 		if err := w.entry(base); err != nil {
 			return err
 		}
+		send := j.erasing(w.entry)
 		return j.folder.read(ctx, j.Base, j.Last, func(e *replication.Entry) error {
 			if e.ID%barEntries == 0 {
 				r.bar.Add(barEntries, fmt.Sprintf("stream %q, entry %d", j.as, e.ID))
@@ -247,7 +254,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 			}
 			j.expiry.add(e)
 			r.pace.wait(ctx, e.Size())
-			return w.entry(e)
+			return send(e)
 		})
 	})
 }

@@ -69,11 +69,11 @@ func (j *job) limits(sign string) (options []string) {
 // limitsWait reports whether the limits are set after the restore: when consumers with a hold exist, and it is known
 // what the limits would delete.
 func (j *job) limitsWait() bool {
-	return j.forOldEntries || slices.ContainsFunc(j.Consumers, func(o consumer) bool { return o.Hold })
+	return j.forOldEntries || j.erasure != nil || slices.ContainsFunc(j.Consumers, func(o consumer) bool { return o.Hold })
 }
 
-// retain gives a stream the limits that had to wait. Only the run that has made the stream does so. Later it may have
-// other entries, and an operator may have chosen to keep them.
+// retain gives a stream the limits that had to wait. Only the run that has made the stream does so, or that ends its
+// erasure. Later it may have other entries, and an operator may have chosen to keep them.
 func (r *restore) retain(ctx context.Context, j *job, existed bool) (err error) {
 	limits := j.limits(" = ")
 	if limits == nil || r.noRetention {

@@ -1,0 +1,170 @@
+package backup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/cmd/walle/backup/erase"
+	"github.com/walle-log/walle/consumer/dispatch"
+	"github.com/walle-log/walle/consumer/queue"
+	"github.com/walle-log/walle/internal/plural"
+	"github.com/walle-log/walle/replication"
+)
+
+// An erased stream replaces its original in three steps, so that the cluster has all entries at all times:
+//
+//  1. A restore with --as makes a copy beside the original. The original's consumers still have their names, so the copy
+//     only awaits them. It gets no retention either, which their holds could not stop.
+//  2. The user drops the original, and gives the copy its name.
+//  3. The same restore without --as recognizes the copy by its chain, and adds the consumers and the retention.
+
+const eraseGuide = "docs/guide/erase.md"
+
+// erasure is what --erase adds to a job.
+type erasure struct {
+	*erase.Eraser
+	erase.Result
+	besideOriginal bool // this is step 1
+	unused         bool // the erased stream exists, and has had no append since
+}
+
+// planErasure reads all entries of a job, so that a wrong request fails before the cluster is changed.
+func (j *job) planErasure(ctx context.Context, request erase.Request) error {
+	if j.above+state.RestoreMargin > state.RestoreMaxUnprivileged {
+		return errors.New("it was restored or erased so often that its remaining terms are kept for emergencies. " +
+			"Copy its rows into a new stream")
+	}
+	eraser, err := erase.New(request, erase.Stream{Schema: j.Schema, Consumed: consumedColumns(j.Consumers),
+		Base: replication.Position{ID: j.Base.ID, Chain: j.Base.Chain}, Last: j.Last.ID})
+	if err != nil {
+		return err
+	}
+	pass := eraser.Begin()
+	j.expiry = j.newExpiry()
+	err = j.folder.read(ctx, j.Base, j.Last, func(e *replication.Entry) error {
+		j.expiry.add(e)
+		_, err := pass.Rewrite(*e)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	result, err := pass.Finish()
+	if err != nil {
+		return err
+	}
+	j.erasure = &erasure{Eraser: eraser, Result: result}
+	return hideErrors(j.Consumers)
+}
+
+func consumedColumns(list []consumer) map[int]string {
+	names := make(map[int]string)
+	for _, o := range list {
+		if o.Workers.Due != 0 {
+			names[o.Workers.Due] = o.Name
+		}
+		if o.Workers.Filter != nil {
+			names[o.Workers.Filter.Column] = o.Name
+		}
+	}
+	return names
+}
+
+// hideErrors removes the workers' errors of all entries, not only of the chosen ones: one RETRY gives the same text to a
+// whole batch, so any entry's error may quote an erased value.
+func hideErrors(list []consumer) error {
+	for i, o := range list {
+		if !o.hasQueue() {
+			continue
+		}
+		options := state.Workers{Ordered: o.Workers.Ordered, Due: o.Workers.Due}
+		var q *queue.Queue
+		snapshot, err := dispatch.ParseSaved(o.Queue.State, &options)
+		if err == nil {
+			q, err = queue.Restore(options, snapshot, queue.DefaultLimits())
+		}
+		if err != nil {
+			return fmt.Errorf("the state of consumer %q: %w", o.Name, err)
+		}
+		q.HideErrors()
+		list[i].Queue.State = dispatch.Save(q)
+	}
+	return nil
+}
+
+func (x *erasure) describe(stream string) string {
+	text := fmt.Sprintf("stream %q: --erase changes %d of %s", stream, x.Changed,
+		plural.Count(x.Chosen, "chosen entry", "chosen entries"))
+	if x.Changed == 0 {
+		return "WARNING: " + text + ". Check the columns"
+	}
+	return text
+}
+
+func (x *erasure) nextStep() string {
+	if x.besideOriginal {
+		return "Swap the copy with the original, and run this command without --as for the consumers and the retention: see " +
+			eraseGuide
+	}
+	return "Backups, the archive and the nodes' disks may still have the old values: see " + eraseGuide
+}
+
+// findErasureStep looks for the original and for the erased stream in the cluster.
+func (r *restore) findErasureStep(ctx context.Context, j *job) error {
+	for name, key := range r.taken {
+		if key != j.key() && name != j.as {
+			continue
+		}
+		var tail *replication.EntryID
+		if err := r.cluster.QueryRow(ctx, "SELECT tail_entry_id FROM walle.streams WHERE name = $1", name).Scan(&tail); err != nil {
+			return err
+		}
+		switch {
+		case tail == nil:
+			return fmt.Errorf("no majority of stream %q answers. Try again", name)
+		case key != j.key():
+			j.erasure.unused = *tail == j.Last.ID
+		case name == j.as:
+			return errors.New("nothing is erased, because a restore never changes a stream that exists. " +
+				"Make a copy with --as, and swap the two: see " + eraseGuide)
+		case *tail > j.Last.ID && !r.cut:
+			return fmt.Errorf("it would lack the entries %s of stream %q. Stop the writers, and make a new backup",
+				rangesOf(span{j.Last.ID, *tail}), name)
+		default:
+			j.erasure.besideOriginal = true
+		}
+	}
+	return nil
+}
+
+// awaitsSwap reports whether the job makes an erased copy whose original is still there.
+func (j *job) awaitsSwap() bool { return j.erasure != nil && j.erasure.besideOriginal }
+
+// justSwapped reports whether an earlier run has made the job's stream, and has left its retention to this one.
+func (j *job) justSwapped() bool { return j.erasure != nil && j.erasure.unused }
+
+// restoredLast returns the position that the job's last entry has in the cluster.
+func (j *job) restoredLast() position {
+	last := j.Last
+	if j.erasure != nil {
+		last.Chain = j.erasure.Chain
+	}
+	return last
+}
+
+// erasing returns a function that passes the job's entries on to send, without the erased values.
+func (j *job) erasing(send func(*replication.Entry) error) func(*replication.Entry) error {
+	if j.erasure == nil {
+		return send
+	}
+	pass := j.erasure.Begin()
+	return func(e *replication.Entry) error {
+		erased, err := pass.Rewrite(*e)
+		if err != nil {
+			return err
+		}
+		return send(&erased)
+	}
+}

@@ -1,0 +1,110 @@
+// Package erase replaces values in the entries of a stream, for walle restore --erase. It has no I/O.
+//
+//	Request ──New──▶ Eraser ──Begin──▶ Pass: Rewrite, Rewrite, …, Finish
+//
+// Only the data of the chosen entries change. But a chain checksum covers all entries before it, so a Pass seals every
+// entry again. The same request always makes the same chain of the same entries. A restore that is run again
+// recognizes its stream by that, and tells it from one with other erasures.
+//
+// columns.go decides what is replaced, and choice.go in which entries. docs/guide/erase.md has the whole procedure.
+package erase
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
+)
+
+// Request is what the user asks for. Values and keys are in PostgreSQL's text form.
+type Request struct {
+	Columns []string // NAME for null, or NAME=VALUE
+	Keys    []string
+	Entries []string // ID, FIRST-LAST or all
+}
+
+// IsZero reports whether nothing is asked for.
+func (r Request) IsZero() bool { return len(r.Columns)+len(r.Keys)+len(r.Entries) == 0 }
+
+// Stream describes the stream that is restored.
+type Stream struct {
+	Schema *state.Schema
+	Base   replication.Position // the entry before its first
+	Last   replication.EntryID
+	// Consumed has a consumer's name for each column in a WHERE or a due, by the column's position from 1.
+	Consumed map[int]string
+}
+
+// Eraser is a Request that fits its Stream. It never changes.
+type Eraser struct {
+	base    replication.Position
+	columns columns
+	choice  choice
+}
+
+// New checks a request as far as that is possible without the entries.
+func New(r Request, s Stream) (*Eraser, error) {
+	switch {
+	case len(r.Columns) == 0:
+		return nil, errors.New("--erase-key and --erase-entry need --erase, which names a column")
+	case len(r.Keys)+len(r.Entries) == 0:
+		return nil, errors.New("--erase needs --erase-key or --erase-entry. For the whole stream, use --erase-entry all")
+	}
+	columns, err := parseColumns(r.Columns, s)
+	if err != nil {
+		return nil, err
+	}
+	choice, err := parseChoice(r, s)
+	if err != nil {
+		return nil, err
+	}
+	return &Eraser{s.Base, columns, choice}, nil
+}
+
+// Pass rewrites all entries of the stream once, in order.
+type Pass struct {
+	eraser    *Eraser
+	foundKeys map[string]bool
+	result    Result
+}
+
+// Result describes the stream after a Pass.
+type Result struct {
+	Chain   replication.Chain // of the last entry
+	Chosen  int               // entries
+	Changed int               // those of them that had other values before
+}
+
+// Begin starts a Pass.
+func (x *Eraser) Begin() *Pass {
+	return &Pass{eraser: x, foundKeys: make(map[string]bool), result: Result{Chain: x.base.Chain}}
+}
+
+// Rewrite returns what takes the place of the next entry. It does not write to e.Data.
+func (p *Pass) Rewrite(e replication.Entry) (replication.Entry, error) {
+	data, err := p.erase(&e)
+	if err != nil {
+		return e, fmt.Errorf("entry %d: %w", e.ID, err)
+	}
+	if !bytes.Equal(data, e.Data) {
+		p.result.Changed++
+	}
+	e.Data = data
+	e.Seal(p.result.Chain)
+	p.result.Chain = e.Chain
+	return e, nil
+}
+
+func (p *Pass) erase(e *replication.Entry) ([]byte, error) {
+	chosen, err := p.eraser.choice.includes(e, p.foundKeys)
+	if err != nil || !chosen {
+		return e.Data, err
+	}
+	p.result.Chosen++
+	return p.eraser.columns.replace(e.Data)
+}
+
+// Finish fails if a key has had no entry. That key may be misspelled, and its owner's values would stay.
+func (p *Pass) Finish() (Result, error) { return p.result, p.eraser.choice.checkFound(p.foundKeys) }

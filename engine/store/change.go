@@ -26,6 +26,8 @@ type change struct {
 	stream replication.StreamID
 	name   string
 	value  []byte
+
+	refresh bool // see RefreshMeta; not stored
 }
 
 type changeKind byte

@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/walle-log/walle/engine/store/journal"
@@ -20,6 +21,8 @@ type journaled struct {
 	packs       *openPacks      // Store.open, but during the replay others that no reader sees
 	checkpoints checkpointer
 	unawaited   int // bytes of changes since the last one with a sync; guarded by Store.writing
+
+	awaited atomic.Uint64 // the end of the last change with a sync
 
 	sealing sync.Mutex // guards sealed
 	sealed  uint64
@@ -41,7 +44,9 @@ func (j *journaled) submit(c *change, sync bool) (node.Pending, error) {
 	switch {
 	case sync:
 		j.unawaited = 0
-		return &pendingRecord{journaled: j, end: j.writer.End(), raisesMark: len(c.writes) > 0}, nil
+		end := j.writer.End()
+		j.awaited.Store(end)
+		return &pendingRecord{journaled: j, end: end, raisesMark: len(c.writes) > 0}, nil
 	case j.unawaited > min(maxUnawaited, int(j.store.config.MemTableBytes)/4):
 		j.unawaited = 0
 		return done{}, j.sync(j.writer.End())
@@ -117,8 +122,12 @@ func (j *journaled) sync(end uint64) error {
 }
 
 // seal syncs the journal, and records how far it is synced.
-func (j *journaled) seal() error {
-	end := j.writer.End()
+func (j *journaled) seal() error { return j.syncAndSeal(j.writer.End()) }
+
+// sealAwaited is like seal, but writes no frame for changes that need no sync.
+func (j *journaled) sealAwaited() error { return j.syncAndSeal(j.awaited.Load()) }
+
+func (j *journaled) syncAndSeal(end uint64) error {
 	if err := j.sync(end); err != nil {
 		return err
 	}

@@ -60,6 +60,12 @@ func (s *Store) SetMeta(name string, value []byte) error {
 	return s.setMeta("user/"+name, value)
 }
 
+// RefreshMeta is like SetMeta for a record that is replaced all the time. It saves a write of the disk: in return, damage
+// to the new value can pass for a torn write for about a second longer (seal.go).
+func (s *Store) RefreshMeta(name string, value []byte) error {
+	return s.setRecord(&change{kind: setRecord, name: "user/" + name, value: value, refresh: true})
+}
+
 func (s *Store) getMeta(name string) (value []byte, ok bool, err error) {
 	err = s.get(appendMetaKey(nil, name), func(v []byte) error {
 		value, ok = append([]byte(nil), v...), true
@@ -72,7 +78,11 @@ func (s *Store) getMeta(name string) (value []byte, ok bool, err error) {
 }
 
 func (s *Store) setMeta(name string, value []byte) error {
-	p, err := s.submit(&change{kind: setRecord, name: name, value: value}, true)
+	return s.setRecord(&change{kind: setRecord, name: name, value: value})
+}
+
+func (s *Store) setRecord(c *change) error {
+	p, err := s.submit(c, true)
 	if err != nil {
 		return err
 	}

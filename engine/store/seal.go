@@ -10,14 +10,30 @@ import (
 // So from time to time, and when it closes, the store seals the journal: it records in another file how far the journal
 // is synced (package synced). No append waits for that.
 
-// sealer seals the journal, or Pebble's log, in the background.
+// quietPeriods is after how many periods without an urgent change the others are synced and sealed. So a node with one
+// append a second writes no pages for them alone.
+const quietPeriods = 5
+
+// sealer seals the journal, or Pebble's log, in the background. It sleeps while everything is sealed.
 type sealer struct {
-	writes     atomic.Uint64 // changes since the start
+	urgent     atomic.Bool   // the next period has to end with a seal
+	changes    chan struct{} // holds one token; more are dropped
 	quit, done chan struct{} // nil if the goroutine does not run
 }
 
-// start calls seal after each period with writes.
-func (s *sealer) start(period time.Duration, seal func()) {
+// changed notes a change. It is urgent if the node may acknowledge it.
+func (s *sealer) changed(urgent bool) {
+	if urgent {
+		s.urgent.Store(true)
+	}
+	select {
+	case s.changes <- struct{}{}:
+	default:
+	}
+}
+
+// start calls seal from now on. Without all, that may leave out the changes that no caller has asked to sync.
+func (s *sealer) start(period time.Duration, seal func(all bool)) {
 	s.quit, s.done = make(chan struct{}), make(chan struct{})
 	go s.run(period, seal)
 }
@@ -30,29 +46,56 @@ func (s *sealer) stop() {
 	}
 }
 
-func (s *sealer) run(period time.Duration, seal func()) {
+func (s *sealer) run(period time.Duration, seal func(all bool)) {
 	defer close(s.done)
-	tick := time.NewTicker(period)
-	defer tick.Stop()
-	var sealed uint64
-	for last := false; !last; {
-		select {
-		case <-tick.C:
-		case <-s.quit:
-			last = true
+	for s.awaitChange() {
+		for quiet := 0; quiet < quietPeriods && s.sleep(period); {
+			quiet++
+			if s.urgent.Swap(false) {
+				seal(false)
+				quiet = 0
+			}
 		}
-		if writes := s.writes.Load(); writes > sealed {
-			seal()
-			sealed = writes
-		}
+		s.takeChange()
+		seal(true)
+	}
+}
+
+// awaitChange returns false once the sealer is stopped and no change is left.
+func (s *sealer) awaitChange() bool {
+	select {
+	case <-s.changes:
+		return true
+	case <-s.quit:
+		return s.takeChange()
+	}
+}
+
+func (s *sealer) takeChange() bool {
+	select {
+	case <-s.changes:
+		return true
+	default:
+		return false
+	}
+}
+
+func (s *sealer) sleep(d time.Duration) bool {
+	select {
+	case <-time.After(d):
+		return true
+	case <-s.quit:
+		return false
 	}
 }
 
 // seal gives up after an error, which is the store's failure by then.
-func (s *Store) seal() {
+func (s *Store) seal(all bool) {
 	seal := s.sealLog
-	if j := s.journaled.Load(); j != nil {
+	if j := s.journaled.Load(); j != nil && all {
 		seal = j.seal
+	} else if j != nil {
+		seal = j.sealAwaited
 	}
 	if s.failure.first() != nil {
 		return

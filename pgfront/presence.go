@@ -9,6 +9,7 @@ import (
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/beat"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/socket"
 )
@@ -107,8 +108,8 @@ type pauses struct {
 	ended time.Time  // when the last pause did
 }
 
-// pauseTick is how often the process looks. It has paused if it misses several turns.
-const pauseTick = minSilence / 4
+// pauseTick is how often the process looks. It has paused if it misses a turn.
+const pauseTick = minSilence / 2
 
 // watch runs until stop is closed.
 func (p *pauses) watch(stop <-chan struct{}) {
@@ -117,7 +118,7 @@ func (p *pauses) watch(stop <-chan struct{}) {
 		select {
 		case <-stop:
 			return
-		case <-time.After(pauseTick):
+		case <-beat.After(pauseTick):
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/walle-log/walle/engine/store"
+	"github.com/walle-log/walle/internal/beat"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/replication/grpcnet"
 	"github.com/walle-log/walle/replication/incarnation"
@@ -96,6 +97,9 @@ func (in *incarnations) save(name string, record any) error {
 	if err != nil {
 		return err
 	}
+	if name == metaSeen {
+		return in.store.RefreshMeta(name, text)
+	}
 	return in.store.SetMeta(name, text)
 }
 
@@ -115,6 +119,7 @@ func (in *incarnations) keep(net *grpcnet.Net) {
 			case <-changed:
 				changed = net.Changed()
 			case <-tick.C:
+				tick.Reset(beat.Next(rememberEvery))
 			case <-ctx.Done():
 			}
 			// If the disk fails, the store ends the node.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/beat"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/grpcnet"
 )
@@ -122,11 +123,9 @@ func (b *addressBook) introduce(ctx context.Context, peers directory) error {
 // that were given up as lost may even be a majority of the cluster as they know it: one that goes on
 // without them stops them, if they can reach it.
 func (b *addressBook) search(ctx context.Context, c *catalog.Catalog) error {
-	tick := time.NewTicker(searchEvery)
-	defer tick.Stop()
 	for {
 		select {
-		case <-tick.C:
+		case <-beat.After(searchEvery):
 		case <-ctx.Done():
 			return nil
 		}

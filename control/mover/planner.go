@@ -9,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/internal/beat"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -47,7 +48,7 @@ func NewPlanner(cfg Config) *Planner {
 func (p *Planner) Run(ctx context.Context) {
 	for wait := planEvery; ; {
 		select {
-		case <-time.After(wait):
+		case <-beat.After(wait):
 		case <-ctx.Done():
 			return
 		}
@@ -63,7 +64,7 @@ func (p *Planner) Run(ctx context.Context) {
 
 // due reports whether a plan may find something new: a change under way has ended, or time has passed.
 func (p *Planner) due(s *state.Snapshot) bool {
-	return s != p.last || time.Since(p.lastAt) >= planEvery
+	return s != p.last || time.Since(p.lastAt) >= planEvery-planSoon/2
 }
 
 // planOnce proposes the changes that s needs, and reports whether any are under way.

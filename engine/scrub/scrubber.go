@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/walle-log/walle/internal/beat"
 	"github.com/walle-log/walle/internal/progress"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/replication"
@@ -100,10 +101,11 @@ func (s *Scrubber) run() {
 func (s *Scrubber) awaitRound(next replication.Time, found uint64) bool {
 	for {
 		left := next.Sub(s.cfg.Clock.Now())
-		if !s.pause(min(left, scrubRecheck)) {
+		step := min(left, beat.Next(scrubRecheck))
+		if !s.pause(step) {
 			return false
 		}
-		if left <= scrubRecheck || s.verifier.damageFound() != found {
+		if step == left || s.verifier.damageFound() != found {
 			return true
 		}
 	}
@@ -237,6 +239,7 @@ func (s *Scrubber) pause(d time.Duration) bool {
 		case <-over.C:
 			return true
 		case <-s.again.C:
+			s.again.Reset(beat.Next(scrubRecheck))
 			s.recheck()
 		}
 	}

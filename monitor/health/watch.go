@@ -9,6 +9,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/beat"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -45,7 +46,7 @@ func (c *Checker) Watch(ctx context.Context) {
 			c.moves.look(snapshot, self.ID)
 		}
 		c.chores.Store(&found)
-		backoff.Sleep(ctx, max(watchEvery, time.Duration(snapshot.Len())*watchPerStream))
+		backoff.Sleep(ctx, max(beat.Next(watchEvery), time.Duration(snapshot.Len())*watchPerStream))
 	}
 }
 

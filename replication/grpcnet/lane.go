@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"github.com/walle-log/walle/internal/backoff"
+	"github.com/walle-log/walle/internal/beat"
 	"github.com/walle-log/walle/replication"
 	"github.com/walle-log/walle/replication/outflow"
 )
@@ -123,9 +124,7 @@ func (k *link) watch(ctx context.Context) error {
 	l := k.lane
 	var ticks <-chan time.Time
 	if l.probed {
-		ticker := time.NewTicker(l.net.cfg.Ping)
-		defer ticker.Stop()
-		ticks = ticker.C
+		ticks = beat.After(l.net.cfg.Ping)
 		l.queue.put(&replication.Envelope{Msg: ping{l.net.now()}})
 	}
 	for {
@@ -133,6 +132,7 @@ func (k *link) watch(ctx context.Context) error {
 		case <-ctx.Done():
 			return context.Cause(ctx)
 		case <-ticks:
+			ticks = beat.After(l.net.cfg.Ping)
 			if silent := l.net.now().Sub(replication.Time(k.heard.Load())); silent > l.net.cfg.DeadAfter {
 				return fmt.Errorf("%w for %v", errSilent, silent.Round(time.Millisecond))
 			}

@@ -349,6 +349,9 @@ func TestClose(t *testing.T) {
 	stacks := make([]byte, 1<<20)
 	stacks = stacks[:runtime.Stack(stacks, true)]
 	for _, stack := range strings.Split(string(stacks), "\n\n") {
+		if strings.Contains(stack, "grpc.(*addrConn).connect") {
+			continue // gRPC cancels a dial, but does not wait for it
+		}
 		if strings.Contains(stack, "grpcnet.(*Net)") || strings.Contains(stack, "grpcnet.(*l") || strings.Contains(stack, "grpcnet.(*peer)") {
 			t.Errorf("left behind:\n%s", stack)
 		}

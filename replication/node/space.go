@@ -4,6 +4,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/walle-log/walle/internal/beat"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -115,7 +116,7 @@ func (w *written) awaitCheck(room Room, stop <-chan struct{}) bool {
 		select {
 		case <-stop:
 			return false
-		case <-time.After(idleSpaceEvery):
+		case <-beat.After(idleSpaceEvery):
 			return true
 		case <-w.some:
 		}

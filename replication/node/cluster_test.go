@@ -40,16 +40,25 @@ type wire struct {
 }
 
 func (w wire) Send(envelopes []replication.Envelope) {
-	w.net.mu.RLock()
-	defer w.net.mu.RUnlock()
-	if w.net.peers[w.self] == nil {
-		return
-	}
-	for i := range envelopes {
-		if to := w.net.peers[envelopes[i].To]; to != nil && (w.net.loses == nil || !w.net.loses()) {
-			to.Deliver(envelopes[i : i+1])
+	frames := map[*node.Node][]replication.Envelope{}
+	for _, e := range envelopes {
+		if to := w.route(e.To); to != nil {
+			frames[to] = append(frames[to], e)
 		}
 	}
+	for to, frame := range frames {
+		to.Deliver(frame)
+	}
+}
+
+// route returns the node that gets a message; nil if that is lost.
+func (w wire) route(to replication.NodeID) *node.Node {
+	w.net.mu.RLock()
+	defer w.net.mu.RUnlock()
+	if w.net.peers[w.self] == nil || w.net.peers[to] == nil || w.net.loses != nil && w.net.loses() {
+		return nil
+	}
+	return w.net.peers[to]
 }
 
 func (n *network) connect(id replication.NodeID, to *node.Node) {

@@ -65,10 +65,11 @@ func newTestDisk(t *testing.T) (*disk, *journal, *shard) {
 	c.OnSync = func(time.Duration) {}
 	d := newDisk(&c, Space{}, func(error) {})
 	s := &shard{inbox: newInbox(c.Limits)}
+	s.turn.Lock()
 	d.shards = []*shard{s}
 	var running sync.WaitGroup
-	running.Go(d.apply)
-	running.Go(d.wait)
+	running.Go(d.run)
+	running.Go(d.run)
 	t.Cleanup(func() {
 		d.jobs.close()
 		close(j.sync)

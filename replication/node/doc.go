@@ -2,9 +2,9 @@
 // outputs ask for. It knows nothing of the protocol except which message is for which
 // machine. In this layer, only this package reads a clock or starts a goroutine.
 //
-// Streams are spread over shards. Each shard has one goroutine, its owner. The owner
-// steps all machines of the shard: replicas, and the writers of claims made on this
-// node. No other goroutine uses the machines, so they need no lock. The owner works in
+// Streams are spread over shards. At any time a shard has one owner: its own goroutine,
+// or while that sleeps, one that brings a single message. Only the owner steps the shard's
+// machines: replicas, and the writers of claims made on this node. The owner works in
 // rounds (round.go): take everything that has arrived, step the machines, dispatch their
 // outputs. It never waits for a disk, a network or a caller.
 //
@@ -33,8 +33,8 @@
 // as that is cheap, so that more appends arrive (batching.go). While many sessions append,
 // new appends wait in 1 until the latest has passed 6; while many streams append at a steady
 // rate, until it has passed 8, and for at least 2 ms (pacing.go). In 5 one goroutine
-// applies the writes of all shards as one batch. In 6 another one waits until the batch is
-// durable, so the next batch can be applied in the meantime. The slower the disk, the
+// applies the writes of all shards as one batch. In 6 it waits until the batch is
+// durable, while another one may apply the next. The slower the disk, the
 // larger the batches; no write waits in 5 to make a batch larger. In 8 all appends that a
 // majority has reached are answered together.
 //
@@ -70,7 +70,8 @@
 // # The cost of an append
 //
 // The latency of a lone append depends mostly on how many threads have to be woken, and
-// each handover between goroutines can wake one. Avoid adding any to the path above.
+// each handover between goroutines can wake one. Avoid adding any to the path above. On an
+// idle node, the goroutine that reads a link also does 4 and 8, and one of the disk's 5 to 7.
 //
 // All replicas get an append at once. Sending the third one its entries later, in larger
 // batches, would save work but leave fewer copies.

@@ -23,7 +23,7 @@ type inbox struct {
 
 	mu       sync.Mutex // guards the rest
 	arrived  arrivals
-	signaled bool // wake was signaled since the last take
+	attended bool // a round will follow
 	closed   bool
 
 	// While holding, commands neither wake the owner nor are taken, unless they are pressing. See pacing.
@@ -59,21 +59,20 @@ func newInbox(l Limits) *inbox {
 	return &inbox{wake: make(chan struct{}, 1), maxMessages: l.Messages, maxMessageBytes: l.MessageBytes}
 }
 
-// putMessage adds a message, or drops it if there is no room.
-func (b *inbox) putMessage(e *replication.Envelope) {
+// putMessage adds a message, or drops it if there is no room. If it returns true, the caller must see to a round.
+func (b *inbox) putMessage(e *replication.Envelope) (unattended bool) {
 	size := entryBytes(e.Msg)
 	b.mu.Lock()
+	defer b.mu.Unlock()
 	if b.closed || len(b.arrived.messages) >= b.maxMessages || size > 0 && b.arrived.bytes+size > b.maxMessageBytes {
-		b.mu.Unlock()
-		return
+		return false
 	}
 	b.arrived.messages = append(b.arrived.messages, *e)
 	b.arrived.bytes += size
 	if _, answers := e.Msg.(replication.Appended); answers && b.holding == holdAnswers {
-		b.mu.Unlock()
-		return
+		return false
 	}
-	b.unlockAndSignal()
+	return b.attendLocked()
 }
 
 // putCommand adds a command of a Writer; false after close.
@@ -133,18 +132,15 @@ func (b *inbox) putCall(f func()) bool {
 	return true
 }
 
-// putSynced adds the news of durable writes; it keeps the values, not the slice.
-func (b *inbox) putSynced(s []synced) {
-	if len(s) == 0 {
-		return
-	}
+// putSynced adds the news of durable writes; it keeps the values, not the slice. The result is that of putMessage.
+func (b *inbox) putSynced(s []synced) (unattended bool) {
 	b.mu.Lock()
-	if b.closed {
-		b.mu.Unlock()
-		return
+	defer b.mu.Unlock()
+	if b.closed || len(s) == 0 {
+		return false
 	}
 	b.arrived.synced = append(b.arrived.synced, s...)
-	b.unlockAndSignal()
+	return b.attendLocked()
 }
 
 // putRead adds the result of a read.
@@ -166,7 +162,7 @@ func (b *inbox) take(spare arrivals) arrivals {
 	defer b.mu.Unlock()
 	taken := b.arrived
 	b.arrived = spare
-	b.signaled = false
+	b.attended = false
 	if b.holdsLocked() {
 		b.arrived.commands, taken.commands = taken.commands, b.arrived.commands
 	} else {
@@ -185,12 +181,21 @@ func (b *inbox) close() {
 // unlockAndSignal signals that something has arrived. To wake the owner may take a system call, for which others that put
 // something must not wait.
 func (b *inbox) unlockAndSignal() {
-	first := !b.signaled
-	b.signaled = true
+	unattended := b.attendLocked()
 	b.mu.Unlock()
-	if !first {
-		return
+	if unattended {
+		b.signal()
 	}
+}
+
+// attendLocked reports whether the caller is the first since the last take to need a round.
+func (b *inbox) attendLocked() (first bool) {
+	first, b.attended = !b.attended, true
+	return first
+}
+
+// signal wakes the shard's goroutine.
+func (b *inbox) signal() {
 	select {
 	case b.wake <- struct{}{}:
 	default: // the owner has taken what an earlier signal was for, but not the signal itself

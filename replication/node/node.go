@@ -73,8 +73,9 @@ func (n *Node) start() {
 	for _, s := range n.shards {
 		n.owners.Go(s.run)
 	}
-	n.workers.Go(n.disk.apply)
-	n.workers.Go(n.disk.wait)
+	for range n.config.Limits.Batches {
+		n.workers.Go(n.disk.run)
+	}
 	n.workers.Go(n.watchSpace)
 	for range n.config.Limits.Readers {
 		n.workers.Go(n.readers.run)
@@ -113,6 +114,16 @@ func (n *Node) stop(cause error, failed bool) {
 	})
 }
 
+// stops reports whether the end of the node has begun.
+func (n *Node) stops() bool {
+	select {
+	case <-n.stopping:
+		return true
+	default:
+		return false
+	}
+}
+
 // reportFailure logs a failure and calls OnFatal.
 func (n *Node) reportFailure() {
 	<-n.stopping
@@ -137,11 +148,13 @@ func (n *Node) shardOf(stream replication.StreamID) *shard {
 }
 
 // Deliver takes envelopes that arrived from other nodes. It never blocks; messages that do not
-// fit are lost. It keeps the envelopes, not the slice.
+// fit are lost. It keeps the envelopes, not the slice. It may run a round, and so call the Transport.
 func (n *Node) Deliver(envelopes []replication.Envelope) {
 	for i := range envelopes {
 		if e := &envelopes[i]; e.To == n.config.Self && e.Msg != nil {
-			n.shardOf(e.Stream).inbox.putMessage(e)
+			if s := n.shardOf(e.Stream); s.inbox.putMessage(e) {
+				s.attend(len(envelopes))
+			}
 		}
 	}
 }

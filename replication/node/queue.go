@@ -31,19 +31,6 @@ func (q *queue[T]) put(items []T) {
 	q.filled.Signal()
 }
 
-// takeAll waits for items and takes them all. It reuses spare's memory for the next items. ok
-// is false when the queue is closed and empty.
-func (q *queue[T]) takeAll(spare []T) (items []T, ok bool) {
-	clear(spare)
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for len(q.items) == 0 && !q.closed {
-		q.filled.Wait()
-	}
-	items, q.items = q.items, spare[:0]
-	return items, len(items) > 0
-}
-
 // takeOne waits for an item and takes it. ok is false when the queue is closed and empty.
 func (q *queue[T]) takeOne() (item T, ok bool) {
 	q.mu.Lock()

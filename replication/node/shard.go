@@ -9,9 +9,9 @@ import (
 	"github.com/walle-log/walle/replication"
 )
 
-// shard owns the machines of some of the streams. One goroutine, its owner, steps them all. It
-// runs one round after the other (round.go), and sleeps when there is nothing to do until
-// something arrives or the earliest deadline comes.
+// shard has the machines of some of the streams. The goroutine that has the turn is their owner, and steps them in
+// rounds (round.go). The shard's own goroutine has the turn unless it sleeps, which it does until something arrives or
+// the earliest deadline comes. Meanwhile another may take the turn for one round: see attend.
 type shard struct {
 	node    *Node
 	index   int
@@ -24,7 +24,7 @@ type shard struct {
 
 	hasBlocked atomic.Bool // blocked may have replicas
 
-	// Only the owner uses the fields from here on.
+	turn      sync.Mutex // guards the fields from here on; never unlocked after shutdown
 	replicas  map[replication.StreamID]*replica
 	room      Room
 	blocked   map[*replica]struct{} // see admit
@@ -58,9 +58,10 @@ func newShard(n *Node, index int) *shard {
 	}
 }
 
-// run is the owner goroutine. When it ends, all waiting callers have an answer.
+// run is the shard's goroutine. When it ends, all waiting callers have an answer.
 func (s *shard) run() {
 	defer close(s.stopped)
+	s.turn.Lock()
 	s.runRounds()
 	s.shutdown()
 }
@@ -75,23 +76,53 @@ func (s *shard) runRounds() {
 
 // wait sleeps until there is something to do; false if the node stops.
 func (s *shard) wait() bool {
+	if !s.rest() {
+		return !s.node.stops()
+	}
+	s.turn.Unlock()
+	fired := false
 	select {
 	case <-s.node.stopping:
-		return false
-	default:
-	}
-	if s.unfinished() || s.deadlines.first() <= s.now {
-		return true
-	}
-	s.arm(min(s.deadlines.first(), s.pacing.due()))
-	select {
-	case <-s.node.stopping:
-		return false
 	case <-s.inbox.wake:
 	case <-s.timer.C:
+		fired = true
+	}
+	s.turn.Lock()
+	if fired {
 		s.armed = replication.Never
 	}
+	return !s.node.stops()
+}
+
+// rest sets the timer for the next round. It returns false if that is due now.
+func (s *shard) rest() bool {
+	if s.unfinished() || s.deadlines.first() <= s.now {
+		return false
+	}
+	s.arm(min(s.deadlines.first(), s.pacing.due()))
 	return true
+}
+
+// attend sees to a round, for a caller that is putting so many items into the inbox. A single item for an idle shard is
+// handled by the caller, since waking a thread costs more than that round.
+func (s *shard) attend(items int) {
+	if items > 1 || !s.tryRound() {
+		s.inbox.signal()
+	}
+}
+
+// tryRound runs a round if the shard is idle, and reports whether that has left nothing to do.
+func (s *shard) tryRound() (done bool) {
+	if !s.turn.TryLock() {
+		return false
+	}
+	defer s.turn.Unlock()
+	defer s.stopNodeOnViolation()
+	if s.node.stops() || s.pacing.busy() {
+		return false
+	}
+	s.runRound()
+	return s.rest()
 }
 
 // nearDeadline is how soon a deadline has to come for the timer to follow it to a later time.

@@ -1,0 +1,104 @@
+package node
+
+import (
+	"slices"
+	"sync"
+)
+
+// diskQueue hands the jobs of the disk out in order, to one goroutine at a time.
+type diskQueue struct {
+	batchBytes int // size of a batch, in bytes of entries
+
+	mu     sync.Mutex // guards the rest
+	ready  sync.Cond
+	jobs   []diskJob
+	taken  bool // a goroutine has the turn
+	closed bool
+}
+
+func newDiskQueue(batchBytes int) *diskQueue {
+	q := &diskQueue{batchBytes: batchBytes}
+	q.ready.L = &q.mu
+	return q
+}
+
+// put adds jobs. It keeps the jobs, not the slice. After close it drops them.
+func (q *diskQueue) put(jobs []diskJob) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if !q.closed {
+		q.jobs = append(q.jobs, jobs...)
+		q.offerLocked()
+	}
+}
+
+// take waits for the turn, which lasts until release, and returns a drop or the writes of one batch. It reuses spare's
+// memory. It returns nothing when the queue is closed and empty.
+func (q *diskQueue) take(spare []diskJob) (jobs []diskJob, bytes int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	for q.taken || len(q.jobs) == 0 {
+		if q.closed && len(q.jobs) == 0 {
+			return nil, 0
+		}
+		q.ready.Wait()
+	}
+	n, bytes := batchOf(q.jobs, q.batchBytes)
+	jobs, q.jobs, q.taken = q.jobs[:n], q.jobs[n:], true
+	if len(q.jobs) > 0 {
+		return slices.Clip(jobs), bytes
+	}
+	q.jobs = spare[:0]
+	return jobs, bytes
+}
+
+// release ends the turn.
+func (q *diskQueue) release() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.taken = false
+	q.offerLocked()
+}
+
+// close refuses new jobs. Those in the queue can still be taken.
+func (q *diskQueue) close() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.closed = true
+	q.offerLocked()
+}
+
+// abandon closes the queue, and drops its jobs.
+func (q *diskQueue) abandon() {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	q.closed, q.jobs = true, nil
+	q.offerLocked()
+}
+
+func (q *diskQueue) offerLocked() {
+	switch {
+	case q.closed:
+		q.ready.Broadcast()
+	case !q.taken && len(q.jobs) > 0:
+		q.ready.Signal()
+	}
+}
+
+// batchOf returns how many of jobs, from the first on, make a batch of at least limit bytes of entries, and their size.
+// A batch ends before a write with entries in doubt: earlier writes may contain them. A drop is a batch by itself. So is
+// a write above the limit, as Space.Journal assumes.
+func batchOf(jobs []diskJob, limit int) (n, bytes int) {
+	if jobs[0].drop != nil {
+		return 1, 0
+	}
+	for n < len(jobs) && jobs[n].drop == nil && bytes < limit && (n == 0 || jobs[n].write.InDoubt == 0) {
+		size := sizeOf(jobs[n].write.Entries)
+		if bytes > 0 && size > limit {
+			break
+		}
+		bytes += size
+		n++
+	}
+	return n, bytes
+}

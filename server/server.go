@@ -24,6 +24,7 @@ import (
 	"github.com/walle-log/walle/internal/cpuload"
 	"github.com/walle-log/walle/internal/rpc"
 	"github.com/walle-log/walle/internal/size"
+	"github.com/walle-log/walle/internal/sysmon"
 	"github.com/walle-log/walle/keys"
 	"github.com/walle-log/walle/keys/segment"
 	"github.com/walle-log/walle/monitor/health"
@@ -277,9 +278,13 @@ func (s *server) form(ctx context.Context) error {
 }
 
 func (s *server) openEngine(context.Context) (err error) {
+	synced := func(took time.Duration) {
+		s.meters.Synced(took)
+		sysmon.Request()
+	}
 	s.engine, err = engine.Open(engine.Config{
 		Self: s.self.ID, Storage: s.store, Transport: s.net, Peers: s.net, Links: s.net.Changed, Clock: s.clock,
-		Random: rand.Uint64, OnFatal: s.die, OnSync: s.meters.Synced, Logger: s.log,
+		Random: rand.Uint64, OnFatal: s.die, OnSync: synced, Logger: s.log,
 		Starting: true, ScrubBytes: int64(s.cfg.Scrub * (1 << 20)), RepairRate: int(s.cfg.Copy * (1 << 20)),
 		KeptTerms: s.peers.keptTerms, Mixed: s.peers.mixed, Load: new(cpuload.Meter).Share,
 		Queues: node.Limits{

@@ -17,6 +17,7 @@ import (
 
 	"github.com/walle-log/walle/internal/atomicfile"
 	"github.com/walle-log/walle/internal/progress"
+	"github.com/walle-log/walle/internal/writeback"
 )
 
 // Directory is a place in the file system.
@@ -64,7 +65,8 @@ func (d Directory) Put(_ context.Context, name string, data []byte) error {
 	}
 	return atomicfile.WriteFunc(d.path(name), func(f *os.File) error {
 		_ = f.Chmod(info.Mode() & 0o640) // the group may read if it may read the folder; not all mounts have modes
-		_, err := f.Write(data)
+		w := writeback.Writer{File: f, Uncached: true}
+		_, err := w.Write(data)
 		return err
 	})
 }

@@ -7,6 +7,8 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+
+	"github.com/walle-log/walle/internal/writeback"
 )
 
 // Dir holds the files. Any goroutine may call it, but only one at a time writes a file of the same name.
@@ -58,7 +60,7 @@ func (d Disk) Write(name string, durable bool, fill func(io.Writer) error) error
 	if err != nil {
 		return err
 	}
-	w := bufio.NewWriterSize(f, 16*blockBytes)
+	w := bufio.NewWriterSize(&writeback.Writer{File: f}, 16*blockBytes)
 	if err = errors.Join(fill(w), w.Flush()); err == nil && durable {
 		err = f.Sync()
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/jackc/pgerrcode"
 
+	"github.com/walle-log/walle/internal/writeback"
 	"github.com/walle-log/walle/pgfront/pgerror"
 )
 
@@ -54,6 +55,10 @@ func (f *File) allocate() (int64, error) {
 	return block, nil
 }
 
+// maxDirty is the size from which on a file goes to the disk as it grows. A smaller one is usually gone before the
+// system writes it. A larger one would be written in a burst, and appends would wait behind that.
+const maxDirty = 16 << 20
+
 func (f *File) grow() error {
 	const more = growBlocks * BlockSize
 	if f.limit >= 0 && f.blocks*BlockSize+more > f.limit {
@@ -80,6 +85,9 @@ func (f *File) grow() error {
 		f.free = append(f.free, f.blocks+growBlocks-1-i)
 	}
 	f.blocks += growBlocks
+	if f.blocks*BlockSize > maxDirty {
+		writeback.Start(f.file)
+	}
 	return nil
 }
 

@@ -1,0 +1,28 @@
+package writeback
+
+import (
+	"os"
+
+	"golang.org/x/sys/unix"
+)
+
+// push starts to write the last step, and waits for the one before it. The kernel reports a failed write only once, so
+// the final sync would not repeat an error from here.
+func (w *Writer) push() error {
+	fd, last := int(w.File.Fd()), w.size-step
+	err := unix.SyncFileRange(fd, last, step, unix.SYNC_FILE_RANGE_WRITE)
+	if err == nil && last > 0 {
+		err = unix.SyncFileRange(fd, last-step, step, unix.SYNC_FILE_RANGE_WRITE_AND_WAIT)
+		if w.Uncached {
+			_ = unix.Fadvise(fd, last-step, step, unix.FADV_DONTNEED) // only advice
+		}
+	}
+	switch err {
+	case nil, unix.ENOSYS, unix.EOPNOTSUPP: // some sandboxes lack the call
+		return nil
+	}
+	return &os.PathError{Op: "write", Path: w.File.Name(), Err: err}
+}
+
+// Start begins to write the dirty pages of a file that is filled in no particular order. It reports no error.
+func Start(f *os.File) { _ = unix.SyncFileRange(int(f.Fd()), 0, 0, unix.SYNC_FILE_RANGE_WRITE) }

@@ -1,0 +1,11 @@
+//go:build !linux
+
+package writeback
+
+import "os"
+
+// push leaves the pages to the system, which cannot be asked to write a part of a file.
+func (w *Writer) push() error { return nil }
+
+// Start does nothing, for the same reason.
+func Start(*os.File) {}

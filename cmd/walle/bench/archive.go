@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"net"
 	"path/filepath"
 	"time"
@@ -68,8 +67,7 @@ const (
 // archivePayloads draws on so many bytes that the archive's compression finds hardly any repetition among entries.
 func archivePayloads(p params) *payloads {
 	data := newPayloads(p.size, 1)
-	data.chance = make([]byte, 64<<20)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(data.chance) // it never fails
+	data.chance = randomBytes(64 << 20)
 	for rest := data.chance; p.text && len(rest) > 0; {
 		n := data.random.IntN
 		rest = rest[copy(rest, fmt.Sprintf(`{"order": %d, "article": "A-%d", "quantity": %d, "state": "paid"}, `, n(1e9), n(1e4), n(10))):]

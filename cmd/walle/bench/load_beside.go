@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -46,7 +47,9 @@ func alongside(main, other work) work {
 }
 
 // companions are the values of --beside.
-var companions = map[string]func(context.Context, *site, params) (work, error){"scan": scanAll, "backup": backUp, "repair": backfill}
+var companions = map[string]func(context.Context, *site, params) (work, error){
+	"scan": scanAll, "backup": backUp, "repair": backfill, "archive": archiveBacklog,
+}
 
 // backUp runs walle backup again and again. The first run copies a --backlog, the others what has been appended since.
 func backUp(ctx context.Context, s *site, p params) (work, error) {
@@ -55,10 +58,10 @@ func backUp(ctx context.Context, s *site, p params) (work, error) {
 	}
 	dir := filepath.Join(s.demo.Dir, "backup")
 	return func(ctx context.Context, r *recorder) error {
-		for runs := 0; ; runs++ {
+		for began, runs := time.Now(), 0; ; runs++ {
 			out, err := exec.CommandContext(ctx, s.demo.Program, "backup", "--dsn", dsnOf(s.away()), dir).CombinedOutput()
 			if ctx.Err() != nil {
-				r.note("%d backups were completed meanwhile", runs)
+				r.note("%d backups were completed meanwhile: %.0f MB/s", runs, float64(bytesBelow(dir))/1e6/time.Since(began).Seconds())
 				return os.RemoveAll(dir)
 			}
 			if err != nil {
@@ -66,6 +69,40 @@ func backUp(ctx context.Context, s *site, p params) (work, error) {
 			}
 		}
 	}, nil
+}
+
+// bytesBelow returns the size of the files below dir, as far as they can be listed.
+func bytesBelow(dir string) (bytes int64) {
+	_ = filepath.Walk(dir, func(_ string, info fs.FileInfo, err error) error {
+		if err == nil && !info.IsDir() {
+			bytes += info.Size()
+		}
+		return nil
+	})
+	return bytes
+}
+
+// archiveBacklog has the nodes move a --backlog to an archive. That is a directory, since an object store on this machine
+// would take more of it than they do.
+func archiveBacklog(ctx context.Context, s *site, p params) (work, error) {
+	f, err := s.backlog(ctx, p, func() {})
+	if err != nil {
+		return nil, err
+	}
+	dir := filepath.Join(s.demo.Dir, "archive")
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, err
+	}
+	_, err = f.conn.Exec(ctx, "ALTER CLUSTER SET (archive = $1)", pgx.QueryExecModeSimpleProtocol, dir)
+	return func(ctx context.Context, r *recorder) error {
+		began, before := time.Now(), bytesBelow(dir)
+		if _, err := f.conn.Exec(ctx, fmt.Sprintf("ALTER STREAM %s SET (local_bytes = %d)", f.stream, localBytes)); err != nil {
+			return err
+		}
+		<-ctx.Done()
+		r.note("%.0f MB/s were archived meanwhile", float64(bytesBelow(dir)-before)/1e6/time.Since(began).Seconds())
+		return nil
+	}, err
 }
 
 // backlog creates a stream, calls before, and fills the stream with --backlog bytes.

@@ -27,6 +27,13 @@ func (sustained) prepare(ctx context.Context, s *site, p params) (work, error) {
 	if s.stream != "" {
 		return nil, errors.New("the load creates its streams: leave --stream out")
 	}
+	var other work
+	if p.beside != "" { // first, so that a backup begins with the backlog
+		var err error
+		if other, err = companions[p.beside](ctx, s, p); err != nil {
+			return nil, err
+		}
+	}
 	streams := p.streams
 	if streams == 0 {
 		streams = sustainedStreams
@@ -43,12 +50,11 @@ func (sustained) prepare(ctx context.Context, s *site, p params) (work, error) {
 		writers = append(writers, w)
 	}
 	appending := together(writers)
-	if p.beside != "" {
-		other, err := companions[p.beside](ctx, s, p)
-		if err != nil {
-			return nil, err
-		}
+	if other != nil {
 		appending = alongside(appending, other)
+	}
+	if p.slowest > 0 && s.demo != nil {
+		appending = alongside(appending, probeStalls(s.demo.Dir))
 	}
 	return func(ctx context.Context, r *recorder) error {
 		err := appending(ctx, r)

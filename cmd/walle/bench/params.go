@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -76,7 +77,7 @@ func (p *params) flags(f *pflag.FlagSet) {
 	f.Var(&p.backlog, "backlog", "how much data a node has missed in the load backfill")
 	f.Var(&p.volume, "volume", "how much data the archive loads append, and sustained unless --duration or --count is given")
 	f.Var(&p.retention, "retention", "retention_bytes of each stream of sustained")
-	f.StringVar(&p.beside, "beside", p.beside, "what runs during sustained: a scan, or with --demo a backup or a repair of a --backlog")
+	f.StringVar(&p.beside, "beside", p.beside, "what runs during sustained: a scan, or with --demo a backup, a repair or an archive of a --backlog")
 	f.DurationVar(&p.storeDelay, "store-delay", p.storeDelay, "add this time to each request to the archive")
 	f.BoolVar(&p.text, "text", p.text, "the archive loads append text that can be compressed, instead of random bytes")
 	f.BoolVar(&p.binary, "binary", p.binary, "COPY in binary format instead of text")
@@ -100,7 +101,7 @@ func (p *params) validate() error {
 		}
 	}
 	if p.beside != "" && companions[p.beside] == nil {
-		return fmt.Errorf("--beside %s: give scan, backup or repair", p.beside)
+		return fmt.Errorf("--beside %s: give scan, backup, repair or archive", p.beside)
 	}
 	return nil
 }
@@ -178,11 +179,20 @@ type payloads struct {
 }
 
 func newPayloads(s sizes, seed uint64) *payloads {
-	var key [32]byte
-	key[0] = byte(seed)
-	p := &payloads{sizes: s, random: rand.New(rand.NewPCG(seed, 1)), chance: make([]byte, max(1<<20, 2*int(s.most)))}
-	_, _ = rand.NewChaCha8(key).Read(p.chance) // it never fails
+	p := &payloads{sizes: s, random: rand.New(rand.NewPCG(seed, 1)), chance: noise()}
+	if size := 2 * int(s.most); size > len(p.chance) {
+		p.chance = randomBytes(size)
+	}
 	return p
+}
+
+// noise is so large that even the compression of a backup finds hardly any repetition among entries.
+var noise = sync.OnceValue(func() []byte { return randomBytes(16 << 20) })
+
+func randomBytes(n int) []byte {
+	b := make([]byte, n)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(b) // it never fails
+	return b
 }
 
 // fork returns a generator for another goroutine, with its own sequence. It needs no memory for the data.

@@ -1,0 +1,210 @@
+"""Connections that fail instead of hanging, and move from node to node."""
+
+import logging
+import os
+import re
+import socket
+import struct
+import threading
+import time
+from collections.abc import Callable
+from concurrent.futures import Future, wait
+from contextlib import suppress
+from typing import Any, TypeVar
+
+import psycopg
+from psycopg.conninfo import conninfo_to_dict, make_conninfo
+from psycopg.rows import DictRow, dict_row
+
+from ._errors import Temporary, Unavailable, sqlstate
+from ._lease import Predicate, now
+from ._values import keep_distant_times
+
+T = TypeVar("T")
+
+log = logging.getLogger("walle")
+
+DEMO = "postgres://app@127.0.0.1:7432,127.0.0.1:7442,127.0.0.1:7452/walle"
+PROBE_AFTER = 0.75  # of silence; the probe then has as long
+PATIENCE = 10.0  # with a node that answers probes, but not the statement
+
+# A healthy node ends each of these waits well within PATIENCE.
+SETTINGS = """SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
+    SET idle_session_timeout = 0; SET lock_timeout = '500ms'; SET fetch_timeout = '500ms'; SET append_timeout = '5s';
+    SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'"""
+
+# libpq reports no SQLSTATE for a login, so its text has to tell a wrong configuration from a failed node.
+REFUSED = re.compile(r"password|certificate|does not exist|not permitted|permission denied|invalid|require|with TLS")
+
+
+def spawn(function: Callable[[], T]) -> Future[T]:
+    """Run a function on a new thread. An executor would refuse that once the main thread has ended."""
+    future: Future[T] = Future()
+
+    def run() -> None:
+        try:
+            future.set_result(function())
+        except BaseException as error:  # noqa: BLE001 (the future raises it)
+            future.set_exception(error)
+
+    threading.Thread(target=run, name="walle", daemon=True).start()
+    return future
+
+
+def retry(attempt: Callable[[], T], give_up: Predicate) -> T:
+    """Repeat an attempt until its error is not Temporary. Raise Unavailable once give_up is true."""
+    pause, warn_at, last = 0.002, now() + 2, None
+    while not give_up():
+        try:
+            return attempt()
+        except Temporary as error:
+            last = error
+        if now() > warn_at:
+            log.warning("retrying: %s", last)
+            warn_at = now() + 30
+        time.sleep(pause)
+        pause = min(2 * pause, 0.2)
+    raise Unavailable(f"the cluster is unavailable: {last or 'the time is up'}")
+
+
+class Nodes:
+    """A connection string for each node, and which of them all sessions of a client try first."""
+
+    def __init__(self, url: str) -> None:
+        if not url and not any(map(os.getenv, ("PGHOST", "PGPORT", "PGSERVICE"))):
+            url = DEMO
+        given: dict[str, Any] = conninfo_to_dict(url)
+        given.setdefault("dbname", os.getenv("PGDATABASE", "walle"))
+        given.setdefault("connect_timeout", os.getenv("PGCONNECT_TIMEOUT", "2"))
+        given["client_encoding"] = "UTF8"
+        texts = {key: given.get(key) or os.getenv("PG" + key.upper()) for key in ("host", "hostaddr", "port")}
+        lists = {key: text.split(",") for key, text in texts.items() if text}
+        count = max(map(len, lists.values()), default=1)
+        if any(len(items) not in (1, count) for items in lists.values()):
+            raise ValueError("the numbers of hosts and ports differ")
+        self.all = [make_conninfo(**given | {k: v[i % len(v)] for k, v in lists.items()}) for i in range(count)]
+        self.preferred = 0
+
+    def avoid(self, node: int) -> None:
+        if self.preferred == node:
+            self.preferred = (node + 1) % len(self.all)
+
+
+class Session:
+    """A connection that can be opened again after a failure. One thread uses it at a time."""
+
+    def __init__(self, nodes: Nodes, name: str = "") -> None:
+        self.nodes, self.name, self.node = nodes, name, 0
+        self.patience = PATIENCE
+        self.deadline = float("inf")  # for all statements
+        self.stream_id = 0  # the value of shared_stream_id
+        self.conn: psycopg.Connection[DictRow] | None = None
+        self.refusals = 0
+
+    def open(self) -> None:
+        """Connect to the preferred node, unless the session is open."""
+        if self.conn:
+            return
+        self.node, self.stream_id = self.nodes.preferred, 0
+        try:
+            self.conn = psycopg.Connection.connect(
+                self.nodes.all[self.node],
+                autocommit=True,
+                row_factory=dict_row,
+                prepare_threshold=None,  # a prepared statement fails when its columns change
+                application_name=self.name or None,
+            )
+        except psycopg.OperationalError as error:
+            self.nodes.avoid(self.node)
+            if REFUSED.search(str(error)):
+                self.refusals += 1
+                if self.refusals >= len(self.nodes.all):  # one node alone may be misconfigured
+                    raise
+            raise Temporary(error) from error
+        self.refusals = 0
+        self.conn.add_notice_handler(log_notice)
+        keep_distant_times(self.conn)
+        try:
+            self.execute(SETTINGS)
+        except psycopg.Error:
+            self.close()
+            raise
+
+    def close(self) -> None:
+        conn, self.conn = self.conn, None
+        if conn:
+            conn.close()
+
+    def close_if_stale(self) -> None:
+        """Close an idle connection whose node has failed. An append on it would have an unknown outcome."""
+        if self.conn and self.node == self.nodes.preferred:
+            with socket.socket(fileno=socket.dup(self.conn.fileno())) as link, suppress(OSError):
+                link.setblocking(False)
+                try:
+                    link.recv(1, socket.MSG_PEEK)
+                except BlockingIOError:
+                    return
+        self.close()
+
+    def fail(self, reason: object) -> Temporary:
+        self.close()
+        self.nodes.avoid(self.node)
+        return Temporary(f"node {self.node + 1} of the URL: {reason}")
+
+    def query(self, sql: str, *params: object) -> list[DictRow]:
+        cursor = self.execute(sql, *params)
+        return cursor.fetchall() if cursor.description else []
+
+    def execute(self, sql: str, *params: object) -> psycopg.Cursor[DictRow]:
+        """Run a statement. It gets a thread, because psycopg has no deadline, and hangs if it tries to cancel."""
+        conn = self.conn
+        assert conn, "the session is not open"
+        with socket.socket(fileno=socket.dup(conn.fileno())) as link:
+            answer = spawn(lambda: conn.execute(sql, params))
+            try:
+                self._watch(answer, link)
+            finally:
+                if abandoned := not answer.done():
+                    with suppress(OSError):
+                        link.shutdown(socket.SHUT_RDWR)
+                    wait([answer])
+                if abandoned or conn.closed:
+                    self.close()
+        if abandoned:
+            raise self.fail("it does not respond")
+        try:
+            return answer.result()
+        except psycopg.Error as error:
+            columns_changed = error.diag.source_function == "RevalidateCachedQuery"
+            if conn.closed or columns_changed or sqlstate(error).startswith(("08", "57", "58030", "40001")):
+                raise self.fail(error) from error
+            raise
+
+    def _watch(self, answer: Future[T], link: socket.socket) -> None:
+        """Return when the answer has come, or it is time to give up on the node."""
+        deadline = min(self.deadline, now() + self.patience)
+        while not wait([answer], min(PROBE_AFTER, deadline - now())).done:
+            left = deadline - now()
+            if left <= 0 or is_frozen(link, min(PROBE_AFTER, left)):
+                return
+
+
+def is_frozen(link: socket.socket, timeout: float) -> bool:
+    """Ask the node for GSS encryption on a new connection, which it declines before any login.
+
+    Only silence counts: a node that shuts down refuses new connections while it still serves the old ones.
+    """
+    try:
+        with socket.socket(link.family) as probe:
+            probe.settimeout(timeout)
+            probe.connect(link.getpeername())
+            probe.sendall(struct.pack("!ii", 8, 80877104))
+            probe.recv(1)
+    except OSError as error:
+        return isinstance(error, TimeoutError)
+    return False
+
+
+def log_notice(notice: psycopg.errors.Diagnostic) -> None:
+    if notice.severity_nonlocalized == "WARNING":
+        log.warning("%s %s", notice.message_primary, notice.message_hint or "")

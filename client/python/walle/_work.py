@@ -1,0 +1,217 @@
+import inspect
+import math
+import threading
+import traceback
+from collections.abc import Callable
+from contextlib import closing, suppress
+from datetime import datetime
+from functools import partial
+from typing import Any, NamedTuple
+
+import psycopg
+from psycopg.rows import DictRow
+
+from ._errors import Error, Park, Postpone, Temporary, Trimmed, Unavailable, is_trimmed
+from ._lease import TICK, Lease, Predicate, now
+from ._session import PATIENCE, Nodes, Session, log, retry, spawn
+from ._stream import quote
+
+# The aliases keep these apart from columns of the stream that have the same names.
+COLUMNS = ", ".join(f'delivery.{name} AS "delivery.{name}"' for name in ("receipt", "attempt", "alone"))
+DESCRIBE_EVERY = 5  # ALTER CONSUMER may change the timeout
+LAST_REPORTS = 6  # how long a shutdown tries to report results
+
+
+class Verdict(NamedTuple):
+    """What a worker says about a job. Equal verdicts share a statement."""
+
+    verb: str
+    clause: str = ""
+    params: tuple[str, ...] = ()
+
+
+ACK, RENEW, HAND_BACK = Verdict("ACK"), Verdict("RENEW"), Verdict("POSTPONE")
+
+
+class Job(Lease):
+    """An entry that a handler has. Once it is not active, stop by raising any error, which hands the job back."""
+
+    def __init__(self, row: DictRow, asked: float, timeout: float, stopping: Predicate) -> None:
+        super().__init__(asked, timeout, stopping)
+        self.entry_id: int = row.pop("entry_id")
+        self.term: int = row.pop("term")
+        self.appended_at: datetime = row.pop("appended_at")
+        self.attempt: int = row.pop("delivery.attempt")
+        self.row: dict[str, Any] = row
+        self._receipt: str = row.pop("delivery.receipt")
+        self._alone: bool = row.pop("delivery.alone")
+
+
+def judge(job: Job, error: BaseException) -> Verdict:
+    if isinstance(error, Postpone):
+        return Verdict("POSTPONE", f"AFTER '{error.milliseconds} milliseconds'")
+    if not job.active:
+        return HAND_BACK
+    text = "".join(traceback.format_exception_only(error)).strip()[:1024]
+    text = text.encode(errors="replace").decode().replace("\0", "?")
+    return Verdict("PARK" if isinstance(error, Park) else "RETRY", "ERROR %s", (text,))
+
+
+class Worker:
+    """One call of work. The caller's thread receives as many jobs as there are idle handlers, and each gets a thread.
+
+    Another thread renews the jobs and reports their results, on a connection that no waiting RECEIVE occupies.
+    """
+
+    def __init__(self, nodes: Nodes, consumer: str, handler: Callable[[Job], object], name: str) -> None:
+        self.consumer, self.quoted, self.handler = consumer, quote(consumer), handler
+        self.receiver, self.reporter = Session(nodes, name), Session(nodes, name)
+        self.timeout, self.max_attempts, self.described_at = 1.0, 0, -math.inf
+        self.changed = threading.Condition()  # guards jobs
+        self.jobs: dict[Job, Verdict | None] = {}  # received and not reported; None until the handler has returned
+        self.last_sent = ACK
+        self.failure: Exception | None = None
+        self.grace_over = self.finished = False
+
+    def run(self, handlers: int, grace: float, stopping: Predicate) -> None:
+        reporting = spawn(self.report_all)
+        try:
+            with closing(self.receiver), suppress(Unavailable):
+                self.receive_all(handlers, lambda: stopping() or self.failure is not None)
+        finally:
+            try:
+                self.wait(lambda: all(self.jobs.values()), grace)
+                self.grace_over = True
+                self.wait(lambda: all(self.jobs.values()))
+                self.wait(lambda: not self.jobs or reporting.done(), LAST_REPORTS)
+            finally:
+                self.finished = True
+            reporting.result()
+        if self.jobs:
+            log.warning("%d results for %r were not reported, so their jobs come again", len(self.jobs), self.consumer)
+        if self.failure:
+            raise self.failure
+
+    def wait(self, condition: Predicate, timeout: float = math.inf) -> None:
+        deadline = now() + timeout
+        with self.changed:
+            while not condition() and now() < deadline:
+                self.changed.wait(min(TICK, self.timeout / 6))
+
+    def note(self, job: Job, verdict: Verdict | None) -> None:
+        with self.changed:
+            self.jobs[job] = verdict
+            self.changed.notify_all()
+
+    def receive_all(self, handlers: int, ending: Predicate) -> None:
+        while not ending():
+            # A worker that cannot report takes no jobs. A RECEIVE is not interrupted: its jobs would have to time out.
+            self.wait(lambda: ending() or (len(self.jobs) < handlers and self.reporter.conn is not None))
+            for job in retry(lambda: self.receive(handlers - len(self.jobs)), ending):
+                self.start(job, ending)
+
+    def start(self, job: Job, ending: Predicate) -> None:
+        """Start a handler. A job that may be what kills its workers runs alone, so that it is parked alone."""
+        if job._alone and job.attempt >= self.max_attempts and self.jobs:
+            self.note(job, HAND_BACK)  # if it waited here, a neighbour's crash would park it
+            self.wait(lambda: ending() or not self.jobs, self.timeout)
+            return
+        started = None
+        try:
+            self.note(job, None)
+            if job._alone:
+                self.wait(lambda: ending() or len(self.jobs) == 1, self.timeout)
+            if job.active and not ending():
+                started = spawn(partial(self.handle, job))
+        finally:
+            if not started:
+                self.note(job, HAND_BACK)
+        if job._alone:
+            self.wait(lambda: ending() or job not in self.jobs)
+
+    def handle(self, job: Job) -> None:
+        verdict = ACK
+        try:
+            require_sync(self.handler(job))
+        except BaseException as error:  # noqa: BLE001 (it is the result of the job)
+            verdict = judge(job, error)
+            if verdict.params:
+                log.exception("entry %d of %r has failed", job.entry_id, self.consumer)
+        finally:
+            self.note(job, verdict)
+
+    def describe(self) -> None:
+        found = self.receiver.query(
+            "SELECT timeout_ms, max_attempts FROM walle.consumers WHERE name = %s", self.consumer
+        )
+        if not found:
+            self.send(self.receiver, RENEW, [])  # the node says why
+            raise Temporary("the consumer is not listed in walle.consumers")
+        if found[0]["timeout_ms"] is None:
+            raise Error(f"consumer {self.consumer!r} has one reader; workers need one with readers = 'any'")
+        self.timeout, self.max_attempts = found[0]["timeout_ms"] / 1000, found[0]["max_attempts"]
+        self.reporter.patience, self.described_at = min(max(self.timeout / 3, 2), PATIENCE), now()
+
+    def receive(self, limit: int) -> list[Job]:
+        self.receiver.open()
+        if now() - self.described_at > DESCRIBE_EVERY:
+            self.describe()
+        asked, wait_ms = now(), math.ceil(min(0.5, self.timeout / 4) * 1000)
+        try:
+            rows = self.receiver.query(f"RECEIVE *, {COLUMNS} FROM {self.quoted} LIMIT {limit} WAIT '{wait_ms}ms'")
+        except psycopg.Error as error:
+            if is_trimmed(error):
+                raise Trimmed(str(error)) from error
+            raise
+        if rows and now() - asked > self.timeout / 2:  # little of the timeout is certain to be left
+            asked = now()
+            refused = self.send(self.receiver, RENEW, [row["delivery.receipt"] for row in rows])
+            rows = [row for row in rows if row["delivery.receipt"] not in refused]
+        return [Job(row, asked, self.timeout, lambda: self.grace_over) for row in rows]
+
+    def send(self, session: Session, verdict: Verdict, receipts: list[str]) -> set[str]:
+        """Return the receipts that have not counted."""
+        sql = f"{verdict.verb} CONSUMER {self.quoted} RECEIPTS %s::text[] {verdict.clause}"
+        return {row["receipt"] for row in session.query(sql, receipts, *verdict.params)}
+
+    def due(self) -> tuple[Verdict, list[Job]]:
+        """Choose the next statement. Renewals and results take turns, so that neither holds up the other."""
+        with self.changed:
+            running = [job for job, verdict in self.jobs.items() if not verdict and job.remaining]
+            first = next(filter(None, self.jobs.values()), RENEW)
+            if (first == RENEW or self.last_sent != RENEW) and any(job._renewal_due() for job in running):
+                return RENEW, running
+            return first, [job for job, verdict in self.jobs.items() if verdict == first]
+
+    def report_all(self) -> None:
+        with closing(self.reporter):
+            try:
+                while not self.finished:
+                    retry(self.report, lambda: self.finished)
+                    self.wait(lambda: self.finished or bool(self.due()[1]))
+            except Unavailable:
+                pass
+            except Exception as error:  # noqa: BLE001 (run raises it)
+                self.failure, self.grace_over = error, True
+
+    def report(self) -> None:
+        self.reporter.open()
+        verdict, jobs = self.due()
+        asked, timeout = now(), self.timeout
+        refused = self.send(self.reporter, verdict, [job._receipt for job in jobs]) if jobs else set()
+        self.last_sent = verdict
+        with self.changed:
+            for job in jobs:
+                if verdict == RENEW and job._receipt not in refused:
+                    job._extend(asked, timeout)
+                else:
+                    job._end()
+                if verdict != RENEW:
+                    del self.jobs[job]
+            self.changed.notify_all()
+
+
+def require_sync(result: object) -> None:
+    """Refuse the result of an async def or a generator, whose body has not run."""
+    if inspect.isawaitable(result) or inspect.isgenerator(result):
+        raise TypeError("the handler has not run: wrap an async one in asyncio.run")

@@ -1,0 +1,92 @@
+import { Conflict, UnknownOutcome, WalleError } from "./errors.js";
+import { now } from "./lease.js";
+import { hasCode, leavesDoubt, refusal, type Session } from "./session.js";
+import { describe, encode, insert, knows, quote, type Stream } from "./stream.js";
+import type { Receipt, Row } from "./types.js";
+
+/**
+ * One call of publish, across its attempts.
+ *
+ * The first attempt is a plain INSERT, so of two programs that publish equal rows with one version, only one succeeds.
+ * Only an attempt after an unknown outcome has ON CONFLICT, and it goes to the same stream, whichever has the name.
+ */
+export class Publication {
+  #doubt?: Stream; // the stream that may have the rows
+
+  constructor(
+    readonly session: Session,
+    readonly known: Map<string, Stream>,
+    readonly name: string,
+    readonly idempotent: boolean,
+  ) {}
+
+  async run(rows: Row[]): Promise<Receipt> {
+    try {
+      return await this.session.nodes.retry(() => this.#attempt(rows), () => now() >= this.session.deadline);
+    } catch (cause) {
+      // A version that is taken stays so, but a hole may be filled before the earlier attempt arrives.
+      if (this.#doubt && !hasCode(cause, "23505")) {
+        throw new UnknownOutcome(`the rows may be in "${this.name}": ${String(cause)}`, { cause });
+      }
+      const version = refusal(cause)?.dataType?.match(/current_version=(\d+)/)?.[1];
+      throw version ? new Conflict(BigInt(version), cause as Error) : cause;
+    }
+  }
+
+  async #attempt(rows: Row[]): Promise<Receipt> {
+    const stream = await this.#target(rows);
+    // With a version, ON CONFLICT compares the values too.
+    if (stream.unique) rows = rows.map((row) => ({ ...row, version: row.version ?? 1 }));
+    const repeatable = stream.key && rows.every((row) => row.version);
+    if (this.idempotent && !repeatable) {
+      throw new TypeError("idempotent needs a stream with a unique key, or a version in each row");
+    }
+    const [sql, params] = insert(stream, rows);
+    const skip = this.#doubt || this.idempotent ? "ON CONFLICT DO NOTHING" : "";
+    const returning = `RETURNING entry_id AS "entryId"${stream.key ? ", version" : ""}`;
+    try {
+      const last = (await this.session.query<Receipt>(`${sql} ${skip} ${returning}`, params))[rows.length - 1];
+      if (last) return last;
+    } catch (cause) {
+      this.known.delete(this.name);
+      if (!leavesDoubt(cause)) throw cause;
+      this.#doubt = stream;
+      if (repeatable) throw cause;
+      throw new WalleError("without a unique key or versions they cannot be sent again", { cause });
+    }
+    this.#doubt = stream;
+    return this.#find(stream, stream.key!, rows.at(-1)!);
+  }
+
+  /** Looks the stream up, and ties the session to it. */
+  async #target(rows: Row[]): Promise<Stream> {
+    await this.session.open();
+    let stream = this.known.get(this.name);
+    if (!stream || !knows(stream, rows)) stream = await this.#lookUp();
+    if (this.#doubt && this.#doubt.fingerprint !== stream.fingerprint) {
+      throw new WalleError("the name has passed to another stream");
+    }
+    if (this.session.streamId !== stream.id) await this.session.query(`SET shared_stream_id = '${stream.id}'`);
+    this.session.streamId = stream.id;
+    return stream;
+  }
+
+  async #lookUp(): Promise<Stream> {
+    const stream = await describe(this.session, this.name);
+    if (!stream.shared) {
+      throw new WalleError(`stream "${this.name}" is not shared: use lead, or create it WITH (writers = 'any')`);
+    }
+    this.known.set(this.name, stream);
+    return stream;
+  }
+
+  /** Gets the receipt of a row that the node has skipped. */
+  async #find(stream: Stream, key: string, row: Row): Promise<Receipt> {
+    const [found] = await this.session.query<Receipt>(
+      `SELECT entry_id AS "entryId", version FROM ${quote(this.name)} WHERE ${quote(key)} = $1 AND version = $2`,
+      [encode(stream, key, row[key]), row.version],
+    );
+    if (found && (await this.#lookUp()).fingerprint === stream.fingerprint) return found;
+    throw new WalleError("the entry of an earlier attempt cannot be found");
+  }
+}

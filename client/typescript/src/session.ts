@@ -1,0 +1,146 @@
+// Connections that fail instead of hanging, and move from node to node.
+
+import { connect, Socket } from "node:net";
+import pg from "pg";
+import { clamp, now } from "./lease.js";
+import { type Nodes, Temporary } from "./nodes.js";
+import type { Row } from "./types.js";
+
+const PROBE_AFTER = 750; // of silence; the probe then has as long
+export const PATIENCE = 10_000; // with a node that answers probes, but not the statement
+
+// A healthy node ends each of these waits well within PATIENCE.
+const SETTINGS = `SET strict = on; SET read_consistency = 'linearizable'; SET statement_timeout = 0;
+  SET idle_session_timeout = 0; SET lock_timeout = '500ms'; SET fetch_timeout = '500ms'; SET append_timeout = '5s';
+  SET DateStyle = 'ISO'; SET IntervalStyle = 'postgres'; SET client_encoding = 'UTF8'`;
+
+export const refusal = (error: unknown): pg.DatabaseError | undefined =>
+  error instanceof pg.DatabaseError ? error : undefined;
+export const hasCode = (error: unknown, ...prefixes: string[]): boolean =>
+  prefixes.some((prefix) => refusal(error)?.code?.startsWith(prefix));
+export const isTrimmed = (error: unknown): boolean => refusal(error)?.constraint === "first_entry_id";
+
+/** Reports whether an INSERT may be applied in spite of this error. */
+export const leavesDoubt = (error: unknown): boolean =>
+  error instanceof Temporary ? !hasCode(error.cause, "57P03", "57014", "40001", "0A000") : hasCode(error, "XX000");
+
+const [INT8, INT8_ARRAY, TEXT_ARRAY] = [20, 1016, 1009];
+const standardParser = pg.types.getTypeParser as (oid: number) => (text: string) => unknown;
+const toBigInts = (value: unknown): unknown =>
+  Array.isArray(value) ? value.map(toBigInts) : typeof value === "string" ? BigInt(value) : value;
+
+function getTypeParser(oid: number): (text: string) => unknown {
+  if (oid === INT8_ARRAY) return (text) => toBigInts(standardParser(TEXT_ARRAY)(text));
+  return oid === INT8 ? BigInt : standardParser(oid);
+}
+
+/** Reports whether a promise settles in time. If this process was paused, answers that have arrived still count. */
+export function settles(promise: Promise<unknown>, ms: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(() => setImmediate(resolve, false), clamp(ms, 1, 2 ** 31 - 1));
+    const done = (): void => {
+      clearTimeout(timer);
+      resolve(true);
+    };
+    promise.then(done, done);
+  });
+}
+
+/**
+ * Asks the node for GSS encryption on a new connection, which it declines before any login. Only silence counts: a
+ * node that shuts down refuses new connections while it still serves the old ones.
+ */
+async function isFrozen({ remoteAddress, remotePort }: Socket, ms: number): Promise<boolean> {
+  if (!remotePort) return false;
+  const probe = connect(remotePort, remoteAddress);
+  probe.write(Buffer.from("0000000804d21630", "hex"));
+  const reply = new Promise((resolve) => probe.on("data", resolve).on("error", resolve).on("close", resolve));
+  return !(await settles(reply, ms).finally(() => probe.destroy()));
+}
+
+/** A connection that can be opened again after a failure. It runs one statement at a time. */
+export class Session {
+  node = 0;
+  patience = PATIENCE;
+  deadline = Infinity; // for all statements
+  streamId = 0n; // the value of shared_stream_id
+  #link?: { client: pg.Client; socket: Socket };
+  #ready = false;
+  #refusals = 0;
+
+  constructor(readonly nodes: Nodes, readonly name?: string) {}
+
+  get isOpen(): boolean {
+    return this.#ready;
+  }
+
+  /** Connects to the preferred node, unless the session is open. */
+  async open(): Promise<void> {
+    if (this.#ready) return;
+    [this.node, this.streamId] = [this.nodes.preferred, 0n];
+    const socket = new Socket();
+    const client = new pg.Client({
+      connectionString: this.nodes.urls[this.node],
+      ssl: this.nodes.options.ssl,
+      application_name: this.name,
+      types: { getTypeParser },
+      stream: () => socket,
+    });
+    client.on("error", () => this.#link?.client === client && this.close());
+    client.on("notice", (n) => n.severity === "WARNING" && this.nodes.warn(`${n.message} ${n.hint ?? ""}`));
+    this.#link = { client, socket };
+    try {
+      await this.#watch(client.connect().then(() => client.query(SETTINGS)), socket);
+    } catch (error) {
+      const failure = this.fail(error);
+      const refused = hasCode(error, "28", "3D", "22", "42") || /certificate|password|support SSL/.test(String(error));
+      throw refused && ++this.#refusals >= this.nodes.urls.length ? error : failure; // one may be misconfigured
+    }
+    [this.#ready, this.#refusals] = [this.#link !== undefined, 0];
+  }
+
+  close(): void {
+    const link = this.#link;
+    [this.#link, this.#ready] = [undefined, false];
+    link?.client.end().catch(() => {});
+    link?.socket.destroy(); // end would wait for a frozen node
+  }
+
+  fail(cause: unknown): Temporary {
+    this.close();
+    this.nodes.avoid(this.node);
+    return new Temporary(`node ${this.node + 1} of the URL: ${String(cause)}`, { cause });
+  }
+
+  async query<R = Row>(sql: string, params: unknown[] = []): Promise<R[]> {
+    return (await this.execute(sql, params)).rows as R[];
+  }
+
+  async execute(sql: string, params: unknown[] = []): Promise<pg.QueryResult> {
+    if (!this.#link) throw this.fail("the connection is closed");
+    try {
+      return await this.#watch(this.#link.client.query(sql, params), this.#link.socket);
+    } catch (error) {
+      if (error instanceof TypeError) { // the driver cannot encode a parameter
+        this.close();
+        throw error;
+      }
+      const told = refusal(error);
+      const nodeFailed = !told || told.severity === "FATAL" || hasCode(told, "08", "57", "58030", "40001");
+      const columnsChanged = told?.routine === "RevalidateCachedQuery";
+      throw nodeFailed || columnsChanged ? this.fail(error) : error;
+    }
+  }
+
+  async #watch<T>(answer: Promise<T>, socket: Socket): Promise<T> {
+    const began = now();
+    const deadline = Math.min(this.deadline, began + this.patience);
+    const step = (): number => Math.min(PROBE_AFTER, deadline - now());
+    while (!(await settles(answer, step()))) {
+      const unreachable = socket.connecting && now() - began > 2000;
+      const hopeless = unreachable || step() <= 0 || (await isFrozen(socket, step()));
+      if (hopeless && !(await settles(answer, 1))) throw new Error("it does not respond");
+    }
+    return answer;
+  }
+}

@@ -1,0 +1,67 @@
+import { Temporary } from "./nodes.js";
+import type { Session } from "./session.js";
+import type { Row } from "./types.js";
+
+const MAX_PARAMETERS = 65535;
+const [BYTEA, INT8, JSON_TEXT, JSONB] = [17, 20, 114, 3802];
+
+// The fingerprint is that of the Go client, so programs can exchange their positions.
+const DESCRIBE = `SELECT name, stream_id::bigint AS id, first_entry_id AS first, tail_entry_id AS tail, key,
+  writers = 'any' AS shared, key_constraint IS NOT NULL AS unique,
+  ((extract(epoch FROM created_at) - 946684800) * 1000000)::bigint # (stream_id::bigint << 32) AS fingerprint
+  FROM walle.streams WHERE name = $1`;
+
+/** The stream that a name has meant at one moment. */
+export interface Stream {
+  name: string;
+  id: bigint;
+  fingerprint: bigint; // unlike the id, it does not repeat in other clusters
+  first: bigint;
+  tail: bigint;
+  key: string | null;
+  shared: boolean;
+  unique: boolean;
+  types: Map<string, number>; // of the columns
+}
+
+export type StoredRow = Row & { entry_id: bigint; term: bigint; appended_at: Date };
+
+export function quote(name: string): string {
+  if (!name || name.includes("\0")) throw new TypeError(`${JSON.stringify(name)} is not a valid name`);
+  return `"${name.replaceAll('"', '""')}"`;
+}
+
+export async function describe(session: Session, name: string): Promise<Stream> {
+  const { fields } = await session.execute(`SELECT * FROM ${quote(name)} WHERE entry_id < 0`);
+  const [row] = await session.query<Omit<Stream, "types">>(DESCRIBE, [name]);
+  if (!row) throw new Temporary(`"${name}" is not listed in walle.streams`);
+  return { ...row, types: new Map(fields.map((field) => [field.name, field.dataTypeID])) };
+}
+
+export const toRows = (rows: object | object[]): Row[] => [rows].flat().map((row) => ({ ...row }));
+
+export const knows = (stream: Stream, rows: Row[]): boolean =>
+  rows.every((row) => Object.keys(row).every((column) => stream.types.has(column)));
+
+/** Returns a parameter that reads back as the value. The driver alone would store [] in a jsonb column as {}. */
+export function encode(stream: Stream, column: string, value: unknown): unknown {
+  const type = stream.types.get(column);
+  if (type === INT8 && typeof value === "number" && !Number.isSafeInteger(value)) {
+    throw new RangeError(`the number ${value} for column "${column}" is not an exact integer: pass a bigint`);
+  }
+  if ((type === JSON_TEXT || type === JSONB) && value !== null) return JSON.stringify(value);
+  return type === BYTEA && typeof value === "string" ? Buffer.from(value) : value;
+}
+
+/** Returns an INSERT and its parameters. A column that a row leaves out gets its default. */
+export function insert(stream: Stream, rows: Row[]): [string, unknown[]] {
+  const columns = [...new Set(rows.flatMap((row) => Object.keys(row)))];
+  const params: unknown[] = [];
+  const place = (row: Row, c: string): string =>
+    Object.hasOwn(row, c) && row[c] !== undefined ? `$${params.push(encode(stream, c, row[c]))}` : "DEFAULT";
+  const values = rows.map((row) => `(${columns.map((column) => place(row, column)).join()})`);
+  if (params.length === 0 || params.length > MAX_PARAMETERS) {
+    throw new RangeError(`an append needs from 1 to ${MAX_PARAMETERS} values, not ${params.length}`);
+  }
+  return [`INSERT INTO ${quote(stream.name)} (${columns.map(quote).join()}) VALUES ${values.join()}`, params];
+}

@@ -1,0 +1,197 @@
+import { inspect } from "node:util";
+import { Park, Postpone, Trimmed, WalleError } from "./errors.js";
+import { clamp, now, RenewedLease } from "./lease.js";
+import { type Nodes, Temporary } from "./nodes.js";
+import { isTrimmed, PATIENCE, Session, settles } from "./session.js";
+import { quote, type StoredRow } from "./stream.js";
+import type { Job } from "./types.js";
+
+// The aliases keep these apart from columns of the stream that have the same names.
+const COLUMNS = ["receipt", "attempt", "alone"].map((name) => `delivery.${name} AS "delivery.${name}"`).join();
+type ReceivedRow = StoredRow & { "delivery.receipt": string; "delivery.attempt": number; "delivery.alone": boolean };
+
+const DESCRIBE_EVERY = 5000; // ALTER CONSUMER may change the timeout
+const LAST_REPORTS = 6000; // how long a shutdown tries to report results
+
+/** What a worker says about a job. Equal verdicts share a statement. */
+type Verdict = { verb: string; clause?: string; value?: string };
+const ACK: Verdict = { verb: "ACK" };
+const RENEW: Verdict = { verb: "RENEW" };
+const HAND_BACK: Verdict = { verb: "POSTPONE" };
+
+/** A job that was received, and is not reported yet. It has a verdict once its handler has returned. */
+type Delivery<R> = { job: Job<R> & RenewedLease; receipt: string; alone: boolean; verdict?: Verdict };
+
+function toDelivery<R>(received: ReceivedRow, lease: RenewedLease): Delivery<R> {
+  const { "delivery.receipt": receipt, "delivery.attempt": attempt, "delivery.alone": alone, ...stored } = received;
+  const { entry_id: entryId, term, appended_at: appendedAt, ...row } = stored;
+  return { job: Object.assign(lease, { entryId, term, appendedAt, attempt, row: row as R }), receipt, alone };
+}
+
+function judge(job: Job<unknown>, error: unknown): Verdict {
+  if (error instanceof Postpone) return { verb: "POSTPONE", clause: "AFTER $2", value: `${error.delayMs} ms` };
+  if (!job.active) return HAND_BACK;
+  const value = (error instanceof Error ? String(error) : inspect(error)).slice(0, 1024).replaceAll("\0", "?");
+  return { verb: error instanceof Park ? "PARK" : "RETRY", clause: "ERROR $2", value };
+}
+
+/**
+ * One call of work. One loop receives as many jobs as there are idle handlers. Another renews the jobs and reports
+ * their results, on a connection that no waiting RECEIVE occupies.
+ */
+export class Worker<R> {
+  readonly #receiver: Session;
+  readonly #reporter: Session;
+  readonly #held = new Set<Delivery<R>>();
+  readonly #waiters = new Set<() => void>();
+  #timeout = 1000;
+  #maxAttempts = 0;
+  #describedAt = -Infinity;
+  #lastSent = ACK;
+  #finished = false; // nothing more is reported
+
+  constructor(
+    readonly nodes: Nodes,
+    readonly consumer: string,
+    readonly handler: (job: Job<R>) => unknown,
+    name?: string,
+  ) {
+    this.#receiver = new Session(nodes, name);
+    this.#reporter = new Session(nodes, name);
+  }
+
+  async run(handlers: number, graceMs: number, stopped: () => boolean): Promise<void> {
+    const reporting = this.#reportAll();
+    reporting.catch(() => (this.#finished = true));
+    try {
+      await this.#receiveAll(handlers, () => stopped() || this.#finished);
+    } finally {
+      this.#receiver.close();
+      const returned = (): boolean => [...this.#held].every((d) => d.verdict);
+      await this.#wait(() => returned() || this.#finished, graceMs);
+      for (const { job } of this.#held) job.interrupt();
+      await this.#wait(returned);
+      await this.#wait(() => !this.#held.size || this.#finished, LAST_REPORTS);
+      this.#finished = true;
+      await reporting.finally(() => this.#reporter.close());
+    }
+    if (this.#held.size) this.nodes.warn(`${this.#held.size} results were not reported, so their jobs come again`);
+  }
+
+  async #wait(condition: () => boolean, ms = Infinity): Promise<void> {
+    for (const deadline = now() + ms; !condition() && now() < deadline; ) {
+      let wake!: () => void;
+      const woken = new Promise<void>((resolve) => (wake = resolve));
+      this.#waiters.add(wake);
+      await settles(woken, Math.min(50, this.#timeout / 6));
+      this.#waiters.delete(wake);
+    }
+  }
+
+  #decide(delivery: Delivery<R>, verdict: Verdict): void {
+    delivery.verdict = verdict;
+    for (const wake of this.#waiters) wake();
+  }
+
+  async #receiveAll(handlers: number, ending: () => boolean): Promise<void> {
+    while (!ending()) {
+      // A worker that cannot report takes no jobs. A RECEIVE is not interrupted: its jobs would have to time out.
+      await this.#wait(() => ending() || (this.#held.size < handlers && this.#reporter.isOpen));
+      const batch = await this.nodes.persist(() => this.#receive(handlers - this.#held.size), ending);
+      for (const delivery of batch ?? []) await this.#start(delivery, ending);
+    }
+  }
+
+  /** Starts a handler. A job that may be what kills its workers runs alone, so that it is parked alone. */
+  async #start(delivery: Delivery<R>, ending: () => boolean): Promise<void> {
+    const { job, alone } = delivery;
+    this.#held.add(delivery);
+    if (alone && job.attempt >= this.#maxAttempts && this.#held.size > 1) {
+      this.#decide(delivery, HAND_BACK); // if it waited here, a neighbour's crash would park it
+      return this.#wait(() => ending() || !this.#held.size, this.#timeout);
+    }
+    if (alone) await this.#wait(() => ending() || this.#held.size === 1, this.#timeout);
+    if (ending() || !job.active) return this.#decide(delivery, HAND_BACK);
+    void this.#handle(delivery);
+    if (alone) await this.#wait(() => ending() || !this.#held.has(delivery));
+  }
+
+  async #handle(delivery: Delivery<R>): Promise<void> {
+    try {
+      await this.handler(delivery.job);
+      this.#decide(delivery, ACK);
+    } catch (error) {
+      this.#decide(delivery, judge(delivery.job, error));
+      if (delivery.verdict?.verb === "POSTPONE") return;
+      this.nodes.warn(`entry ${delivery.job.entryId} of "${this.consumer}" has failed`, error);
+    }
+  }
+
+  async #describe(): Promise<void> {
+    const sql = "SELECT timeout_ms, max_attempts FROM walle.consumers WHERE name = $1";
+    const [found] = await this.#receiver.query(sql, [this.consumer]);
+    if (!found) {
+      await this.#send(this.#receiver, RENEW, []); // the node says why
+      throw new Temporary("the consumer is not listed in walle.consumers");
+    }
+    if (found.timeout_ms === null) {
+      throw new WalleError(`consumer "${this.consumer}" has one reader; workers need one with readers = 'any'`);
+    }
+    [this.#timeout, this.#maxAttempts] = [Number(found.timeout_ms), Number(found.max_attempts)];
+    [this.#reporter.patience, this.#describedAt] = [clamp(this.#timeout / 3, 2000, PATIENCE), now()];
+  }
+
+  async #receive(limit: number): Promise<Delivery<R>[]> {
+    await this.#receiver.open();
+    if (now() - this.#describedAt > DESCRIBE_EVERY) await this.#describe();
+    const wait = Math.ceil(Math.min(500, this.#timeout / 4));
+    const sql = `RECEIVE *, ${COLUMNS} FROM ${quote(this.consumer)} LIMIT ${limit} WAIT '${wait}ms'`;
+    let asked = now();
+    let rows = await this.#receiver.query<ReceivedRow>(sql).catch((cause: unknown) => {
+      throw isTrimmed(cause) ? new Trimmed(String(cause), { cause }) : cause;
+    });
+    if (rows.length && now() - asked > this.#timeout / 2) {
+      asked = now(); // little of the timeout was certain to be left
+      const refused = await this.#send(this.#receiver, RENEW, rows.map((row) => row["delivery.receipt"]));
+      rows = rows.filter((row) => !refused.has(row["delivery.receipt"]));
+    }
+    return rows.map((row) => toDelivery(row, new RenewedLease(asked, this.#timeout)));
+  }
+
+  /** Returns the receipts that have not counted. */
+  async #send(session: Session, { verb, clause = "", value }: Verdict, receipts: string[]): Promise<Set<unknown>> {
+    const sql = `${verb} CONSUMER ${quote(this.consumer)} RECEIPTS $1 ${clause}`;
+    return new Set((await session.query(sql, clause ? [receipts, value] : [receipts])).map((row) => row.receipt));
+  }
+
+  /** Chooses the next statement. Renewals and results take turns, so that neither holds up the other. */
+  #due(): [Verdict, Delivery<R>[]] {
+    const held = [...this.#held];
+    const running = held.filter((d) => !d.verdict && d.job.remainingMs);
+    const first = held.find((d) => d.verdict)?.verdict ?? RENEW;
+    if ((first === RENEW || this.#lastSent !== RENEW) && running.some((d) => d.job.renewalDue)) return [RENEW, running];
+    return [first, held.filter((d) => d.verdict?.verb === first.verb && d.verdict.value === first.value)];
+  }
+
+  async #reportAll(): Promise<void> {
+    while (!this.#finished) {
+      await this.nodes.persist(() => this.#report(), () => this.#finished);
+      for (const wake of this.#waiters) wake();
+      await this.#wait(() => this.#finished || !this.#reporter.isOpen || this.#due()[1].length > 0);
+    }
+  }
+
+  async #report(): Promise<void> {
+    await this.#reporter.open();
+    const [verdict, group] = this.#due();
+    if (!group.length) return;
+    const [asked, timeout] = [now(), this.#timeout];
+    const refused = await this.#send(this.#reporter, verdict, group.map((d) => d.receipt));
+    this.#lastSent = verdict;
+    for (const delivery of group) {
+      if (verdict === RENEW && !refused.has(delivery.receipt)) delivery.job.extend(asked, timeout);
+      else delivery.job.end();
+      if (verdict !== RENEW) this.#held.delete(delivery);
+    }
+  }
+}

@@ -1,0 +1,162 @@
+package scenarios
+
+import (
+	"bufio"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/signal"
+	"strconv"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/client"
+)
+
+// TestMain lets the test binary serve as the adapter of the Go client.
+func TestMain(m *testing.M) {
+	if len(os.Args) < 4 || !strings.HasPrefix(os.Args[1], "postgres:") {
+		m.Run()
+		return
+	}
+	c, err := client.New(os.Args[1])
+	if err != nil {
+		panic(err)
+	}
+	defer c.Close()
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	a := adapter{Client: c, name: os.Args[3], lines: make(chan []string)}
+	for i, arg := range os.Args[4:] {
+		a.args[i] = number(arg)
+	}
+	go func() {
+		for in := bufio.NewScanner(os.Stdin); in.Scan(); {
+			a.lines <- strings.Fields(in.Text())
+		}
+	}()
+	verbs := map[string]func(context.Context) error{"publish": a.publish, "lead": a.lead, "follow": a.follow, "work": a.work}
+	err = verbs[os.Args[2]](ctx)
+	if ctx.Err() != nil {
+		err = nil
+	}
+	report(err, "stopped")
+}
+
+type adapter struct {
+	*client.Client
+	name  string
+	args  [3]int64
+	lines chan []string
+}
+
+func number(text string) int64 {
+	n, err := strconv.ParseInt(text, 10, 64)
+	if err != nil {
+		panic(err)
+	}
+	return n
+}
+
+func report(err error, success ...any) {
+	if err != nil {
+		fmt.Println("error", kind(err), err)
+	} else {
+		fmt.Println(success...)
+	}
+}
+
+func kind(err error) string {
+	for name, target := range map[string]error{
+		"UnknownOutcome": client.ErrUnknown, "NotLeader": client.ErrNotLeader,
+		"Trimmed": client.ErrTrimmed, "Diverged": client.ErrDiverged,
+	} {
+		if errors.Is(err, target) {
+			return name
+		}
+	}
+	if _, ok := errors.AsType[*client.ConflictError](err); ok {
+		return "Conflict"
+	}
+	if refusal, ok := errors.AsType[*pgconn.PgError](err); ok {
+		return refusal.Code
+	}
+	return "Error"
+}
+
+func (a adapter) publish(ctx context.Context) error {
+	for line := range a.lines {
+		r, err := a.Publish(ctx, a.name, client.Event{Values: []any{line[0], number(line[1])}, Idempotent: len(line) > 2})
+		report(err, "published", r.Entry)
+	}
+	return nil
+}
+
+func (a adapter) lead(ctx context.Context) error {
+	for {
+		claim, err := a.Campaign(ctx, a.name, client.Options{Lease: time.Duration(a.args[0]) * time.Millisecond})
+		if err != nil {
+			return err
+		}
+		fmt.Println("leading", claim.Tail(), claim.Term())
+		for claim.Valid() && ctx.Err() == nil {
+			select {
+			case line := <-a.lines:
+				at, err := claim.AppendRow(ctx, line[0], number(line[1]))
+				report(err, "appended", at.Entry)
+			case <-claim.Context().Done():
+			case <-ctx.Done():
+			}
+		}
+		fmt.Println("deposed")
+	}
+}
+
+func (a adapter) follow(ctx context.Context) error {
+	for e, err := range a.Follow(ctx, a.name, client.Position{Entry: a.args[0], Term: a.args[1], Stream: a.args[2]}) {
+		if err != nil {
+			return err
+		}
+		var k string
+		var n int64
+		err = e.Scan(&k, &n)
+		report(err, "entry", e.Entry, k, n, e.Term, e.Stream)
+	}
+	return nil
+}
+
+func (a adapter) work(ctx context.Context) error {
+	return a.Work(ctx, a.name, client.WorkOptions{Handlers: 4, Grace: 2 * time.Second}, handle)
+}
+
+func handle(ctx context.Context, e client.Entry) error {
+	var k string
+	var n int64
+	if err := e.Scan(&k, &n); err != nil {
+		return err
+	}
+	fmt.Println("job", k, e.Attempt, e.Entry)
+	switch k {
+	case "fail":
+		return errors.New("bad \x00\xff '%s $1 bytes" + strings.Repeat("é", 5000))
+	case "park":
+		return client.Park(errors.New("hopeless"))
+	case "postpone":
+		return client.Postpone(200 * time.Millisecond)
+	case "crash":
+		os.Exit(1)
+	}
+	select {
+	case <-time.After(time.Duration(n) * time.Millisecond):
+		fmt.Println("finished", k)
+		return nil
+	case <-ctx.Done():
+		fmt.Println("interrupted", k)
+		return ctx.Err()
+	}
+}

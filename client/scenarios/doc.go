@@ -1,0 +1,16 @@
+// Package scenarios tests that the clients for Go, Python and TypeScript behave alike, and runs their READMEs and
+// examples/orders. The tests need the installed packages, in the directory $WALLE_PACKAGES:
+//
+//	.ci/run packages scenarios
+//
+// Each client has an adapter, a program that calls one verb on a stream with the columns (k text, n bigint):
+//
+//	arguments                           input            output
+//	URL publish S                       K N [idempotent] published ID
+//	URL lead S LEASE_MS                 K N              leading TAIL TERM, appended ID, deposed
+//	URL follow S [ENTRY TERM STREAM]                     entry ID K N TERM STREAM
+//	URL work C                                           job K ATTEMPT ID, finished K, interrupted K
+//
+// A worker has four handlers and a grace of two seconds. A job takes N milliseconds, unless its K is fail, park,
+// postpone or crash. An error is printed as "error KIND", and the orderly end after SIGTERM as "stopped".
+package scenarios

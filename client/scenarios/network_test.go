@@ -1,0 +1,84 @@
+package scenarios
+
+import (
+	"bytes"
+	"net"
+	"strings"
+	"sync/atomic"
+)
+
+// network is a proxy for each node. It lets scenarios that share a cluster have faults of their own.
+type network struct {
+	url    string
+	silent atomic.Bool // a connection that carries data meanwhile never delivers any again
+	loss   atomic.Pointer[loss]
+}
+
+// loss breaks the next connection that sends the marker.
+type loss struct {
+	marker string
+	answer func() // if set, the node applies the INSERT, and this runs in place of its answer
+}
+
+func (s *scene) proxy() *network {
+	n := new(network)
+	var addresses []string
+	for _, node := range s.addresses() {
+		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		s.must(err)
+		s.Cleanup(func() { listener.Close() })
+		addresses = append(addresses, listener.Addr().String())
+		go func() {
+			for {
+				conn, err := listener.Accept()
+				if err != nil {
+					return
+				}
+				go n.serve(conn, node)
+			}
+		}()
+	}
+	n.url = "postgres://walle@" + strings.Join(addresses, ",") + "/walle?sslmode=disable"
+	return n
+}
+
+func (n *network) serve(client net.Conn, address string) {
+	defer client.Close()
+	node, err := net.Dial("tcp", address)
+	if err != nil {
+		return
+	}
+	var struck atomic.Pointer[loss]
+	go n.forward(client, node, func(data []byte) bool {
+		l := n.loss.Load()
+		if l == nil || !bytes.Contains(data, []byte(l.marker)) || !n.loss.CompareAndSwap(l, nil) {
+			return true
+		}
+		struck.Store(l)
+		return l.answer != nil
+	})
+	inserted := false
+	n.forward(node, client, func(data []byte) bool {
+		l := struck.Load()
+		inserted = inserted || l != nil && bytes.Contains(data, []byte("INSERT 0"))
+		if inserted && bytes.Contains(data, []byte("Z\x00\x00\x00\x05I")) { // ReadyForQuery
+			l.answer()
+			return false
+		}
+		return true
+	})
+}
+
+func (n *network) forward(from, to net.Conn, passes func([]byte) bool) {
+	defer to.Close()
+	buffer := make([]byte, 64<<10)
+	for silenced := false; ; {
+		size, err := from.Read(buffer)
+		if err != nil || !passes(buffer[:size]) {
+			return
+		}
+		if silenced = silenced || n.silent.Load(); !silenced {
+			_, _ = to.Write(buffer[:size]) // the other direction notices a closed connection
+		}
+	}
+}

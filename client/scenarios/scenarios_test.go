@@ -1,0 +1,279 @@
+package scenarios
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"os"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/walle-log/walle/client/clienttest"
+)
+
+const (
+	owned   = "CREATE STREAM @s (k text, n bigint)"
+	shared  = owned + " WITH (writers = 'any')"
+	unique  = "CREATE STREAM @s (k text PRIMARY KEY, n bigint) WITH (writers = 'any')"
+	workers = "CREATE CONSUMER @c ON @s WITH (readers = 'any', max_attempts = 2, retry_delay = '1ms')"
+
+	keys     = "SELECT k FROM @s ORDER BY entry_id"
+	position = "SELECT entry_id FROM walle.consumers WHERE name = '@c'"
+)
+
+var scenarios = map[string]func(*scene){
+	"publish repeats exactly": func(s *scene) {
+		s.sql(unique)
+		p := s.start("publish")
+		s.network.loss.Store(&loss{"answer-lost", func() {}})
+		p.ask("answer-lost 1", "published 1")
+		s.network.loss.Store(&loss{marker: "request-lost"})
+		p.ask("request-lost 2", "published 2")
+		p.ask("answer-lost 1", "error Conflict")
+		p.ask("answer-lost 1 idempotent", "published 1")
+		p.ask("answer-lost 9 idempotent", "error Conflict")
+		s.await(keys, "answer-lost request-lost")
+	},
+	"publish never doubles": func(s *scene) {
+		p := s.start("publish")
+		p.ask("early 0", "error 42P01")
+		s.sql(shared)
+		s.network.loss.Store(&loss{"answer-lost", func() {}})
+		p.ask("answer-lost 1", "error UnknownOutcome")
+		p.ask("next 2", "published 2")
+	},
+	"publish repeats in no other stream": func(s *scene) {
+		s.sql(unique)
+		p := s.start("publish")
+		s.network.loss.Store(&loss{"answer-lost", func() {
+			if _, err := s.try("ALTER STREAM @s RENAME TO @t", unique); err != nil {
+				s.Error(err)
+			}
+		}})
+		p.ask("answer-lost 1", "error UnknownOutcome")
+		p.ask("next 2", "published 1")
+	},
+	"follow resumes or says why not": func(s *scene) {
+		s.sql(shared, "INSERT INTO @s VALUES ('a', 1), ('b', 2), ('c', 3)")
+		inGo := *s
+		inGo.language = "go" // positions are the same in all languages
+		at := inGo.start("follow").expect("entry 1 a 1")
+		f := s.start("follow", "1", at[0], at[1])
+		f.expect("entry 3 c")
+		f.said("entry", 2)
+		s.start("follow", "1", at[0]+"0", at[1]).expect("error Diverged")
+		s.sql("TRIM STREAM @s TO 3")
+		s.start("follow", "1", at[0], at[1]).expect("error Trimmed")
+		s.must(f.Freeze())
+		s.sql("DROP STREAM @s", shared, "INSERT INTO @s SELECT 'other', generate_series(1, 5)")
+		s.must(f.Signal(syscall.SIGCONT))
+		f.expect("error Diverged")
+		f.said("entry", 2)
+	},
+	"columns change": func(s *scene) {
+		s.sql("CREATE STREAM @s (k text, n int, old text) WITH (writers = 'any')", workers)
+		p, f, w := s.start("publish"), s.start("follow"), s.start("work")
+		for i := 1; i <= 8; i++ { // drivers prepare a statement that is frequent
+			p.ask("a 0", "published")
+			f.expect("entry")
+			w.expect("job")
+		}
+		s.sql("ALTER STREAM @s DROP old, ADD receipt text, ADD attempt int, ALTER n TYPE bigint")
+		p.ask("park 5000000000", "published 9")
+		f.expect("entry 9 park 5000000000")
+		w.expect("job park 1 9")
+		f.stop()
+	},
+	"ids have 64 bits": func(s *scene) {
+		s.restoreAfter(1 << 60)
+		s.sql(workers)
+		l := s.start("lead", "60000")
+		l.expect("leading 1152921504606846976")
+		l.ask("park 9223372036854775807", "appended 1152921504606846977")
+		s.start("follow").expect("entry 1152921504606846977 park 9223372036854775807")
+		s.start("work").expect("job park 1 1152921504606846977")
+	},
+	"lead moves and hands over": func(s *scene) {
+		s.sql(owned)
+		first := s.start("lead", "3600000")
+		term := first.expect("leading 0")[0]
+		second := s.start("lead", "3600000")
+		s.network.loss.Store(&loss{"answer-lost", func() {}})
+		first.ask("answer-lost 1", "appended 1")
+		s.network.loss.Store(&loss{marker: "request-lost"})
+		first.ask("request-lost 2", "appended 2")
+		second.said("leading", 0)
+		first.stop()
+		first.said("leading", 1)
+		if next := second.expect("leading 2")[0]; number(next) <= number(term) {
+			s.Errorf("term %s follows term %s", next, term)
+		}
+		s.await(keys, "answer-lost request-lost")
+	},
+	"lead ends with its lease": func(s *scene) {
+		s.sql(owned)
+		l := s.start("lead", "5000")
+		l.expect("leading 0")
+		s.network.loss.Store(&loss{"answer-lost", func() { s.network.silent.Store(true) }})
+		l.ask("answer-lost 1", "error UnknownOutcome")
+		l.expect("deposed")
+		s.network.silent.Store(false)
+		l.expect("leading 1")
+	},
+	"lead notices a pause": func(s *scene) {
+		s.sql(owned)
+		l := s.start("lead", "3000")
+		l.expect("leading 0")
+		s.must(l.Freeze())
+		s.sql("CLAIM STREAM @s", "INSERT INTO @s VALUES ('rival')")
+		s.must(l.Signal(syscall.SIGCONT))
+		l.expect("deposed")
+		l.expect("leading 1")
+	},
+	"work reports each result": func(s *scene) {
+		s.sql(shared, workers, "INSERT INTO @s VALUES ('ok', 0), ('fail', 0), ('park', 0), ('postpone', 0)")
+		w := s.start("work")
+		for range 3 {
+			w.expect("job postpone 1")
+		}
+		s.await("SELECT entry_id, attempts, substring(error FROM '''.*bytes|hopeless') FROM walle.deliveries "+
+			"WHERE consumer = '@c' AND state = 'parked' ORDER BY 1", "2 2 '%s $1 bytes 3 1 hopeless")
+		s.await(position, "1")
+		s.sql("DROP CONSUMER @c")
+		w.expect("error 42704")
+		w.exits(0)
+	},
+	"work renews until it is cut off": func(s *scene) {
+		s.sql(shared, workers, "ALTER CONSUMER @c SET (timeout = '5s')",
+			"INSERT INTO @s VALUES ('slow', 5500), ('endless', 3600000)")
+		s.network.loss.Store(&loss{marker: "ACK CONSUMER"})
+		w := s.start("work")
+		s.await(position, "1")
+		w.said("job", 2)
+		s.network.silent.Store(true)
+		w.expect("interrupted endless")
+	},
+	"work shuts down in order": func(s *scene) {
+		s.sql(shared, workers, "ALTER CONSUMER @c SET (timeout = '1h')",
+			"INSERT INTO @s VALUES ('short', 1000), ('endless', 3600000)")
+		w := s.start("work")
+		w.expect("job endless 1")
+		w.stop()
+		s.await(position, "1")
+		s.start("work").expect("job endless 1")
+	},
+	"work parks a crashing job alone": func(s *scene) {
+		s.sql(shared, workers, "ALTER CONSUMER @c SET (timeout = '2s')",
+			"INSERT INTO @s VALUES ('innocent', 1000), ('crash', 0)")
+		s.start("work").exits(1)
+		s.start("work").exits(1)
+		s.start("work")
+		s.await(position, "1")
+		s.await("SELECT entry_id, state FROM walle.deliveries WHERE consumer = '@c'", "2 parked")
+	},
+	"work skips no trimmed job": func(s *scene) {
+		s.sql(shared, workers, "INSERT INTO @s VALUES ('a', 0), ('b', 0)", "TRIM STREAM @s TO 2")
+		s.start("work").expect("error Trimmed")
+	},
+}
+
+// TestScenarios_Slow fails where one of the three clients loses, doubles or misreports something.
+func TestScenarios_Slow(t *testing.T) {
+	packages(t)
+	url := clienttest.Start(t).URL()
+	var running sync.WaitGroup
+	defer running.Wait()
+	slots := make(chan struct{}, 6) // scenarios mostly wait, so more run at once than t.Parallel would allow
+	for name, play := range scenarios {
+		for _, language := range languages {
+			slots <- struct{}{}
+			running.Go(func() {
+				t.Run(name+"/"+language, func(t *testing.T) { play(newScene(t, url, language, name)) })
+				<-slots
+			})
+		}
+	}
+}
+
+// restoreAfter creates the stream as if it had been trimmed up to an entry.
+func (s *scene) restoreAfter(entry uint64) {
+	columns := s.sql(owned, "SELECT quote_literal(convert_from(data, 'UTF8')) FROM walle.backup($$@s$$, 1, 2)")
+	conn, err := pgconn.Connect(s.Context(), s.url)
+	s.must(err)
+	defer conn.Close(s.Context())
+	var backup bytes.Buffer
+	_, err = conn.CopyTo(s.Context(), &backup,
+		s.expand("COPY (SELECT * FROM walle.backup($$@s$$, 1, 2)) TO STDOUT (FORMAT binary)"))
+	s.must(err)
+	const firstValue = 19 + 2 + 4 // after the header, the number of columns and a length
+	binary.BigEndian.PutUint64(backup.Bytes()[firstValue:], entry)
+	s.stream += " restored"
+	_, err = conn.CopyFrom(s.Context(), &backup,
+		s.expand("COPY walle.restore FROM STDIN (FORMAT binary, stream '@s', columns "+columns+")"))
+	s.must(err)
+}
+
+// TestNodesFail_Slow fails unless all verbs of all clients go on when their node freezes, and when the next one dies.
+func TestNodesFail_Slow(t *testing.T) {
+	packages(t)
+	t.Parallel()
+	cluster := clienttest.Start(t)
+	type service struct{ publisher, follower, worker, leader *program }
+	var services []service
+	var s *scene
+	for _, language := range languages {
+		s = newScene(t, cluster.URL(), language, "events")
+		led := newScene(t, cluster.URL(), language, "led")
+		s.network.url, led.network.url = s.url, s.url
+		s.sql(unique, strings.Replace(workers, "max_attempts = 2", "timeout = '4s'", 1))
+		led.sql(owned)
+		services = append(services, service{s.start("publish"), s.start("follow"), s.start("work"), led.start("lead", "20000")})
+	}
+	round := func(n int) {
+		for _, v := range services {
+			v.publisher.send(fmt.Sprintf("k%d 0", n))
+			v.leader.send("k 0")
+		}
+		for _, v := range services {
+			v.publisher.expect(fmt.Sprint("published ", n))
+			v.follower.expect(fmt.Sprint("entry ", n))
+			v.follower.said("entry", n)
+			v.worker.expect(fmt.Sprint("finished k", n))
+			v.leader.expect(fmt.Sprint("appended ", n))
+			v.leader.said("deposed", 0)
+		}
+	}
+	round(1)
+	s.must(cluster.Freeze("n1"))
+	round(2)
+	s.must(cluster.Thaw("n1"))
+	round(3)
+	s.must(cluster.Kill("n2"))
+	round(4)
+	for _, v := range services {
+		v.worker.s.await(position, "4")
+	}
+}
+
+// TestPrograms_Slow fails where a README does not print what it shows, or a check of one package's own API fails.
+func TestPrograms_Slow(t *testing.T) {
+	packages(t)
+	t.Parallel()
+	url := clienttest.Start(t).URL()
+	for _, language := range languages[1:] {
+		s := newScene(t, url, language, "")
+		s.script("api").exits(0)
+		p := s.script("readme")
+		p.exits(0)
+		readme, err := os.ReadFile("../" + language + "/README.md")
+		s.must(err)
+		if !strings.Contains(string(readme), "```text\n"+p.output()+"```") {
+			t.Errorf("the README for %s shows other output", language)
+		}
+		s.sql("DROP CONSUMER mailer", "DROP STREAM signups", "DROP STREAM reports")
+	}
+}

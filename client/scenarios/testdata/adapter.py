@@ -1,0 +1,83 @@
+"""The adapter of the Python package: see ../doc.go."""
+
+import os
+import queue
+import sys
+import threading
+from contextlib import suppress
+
+import walle
+
+url, verb, name, *args = sys.argv[1:]
+client, stop = walle.Client(url), walle.stop_on_signals()
+lines: queue.Queue[str] = queue.Queue()
+
+
+def say(*words: object) -> None:
+    os.write(1, (" ".join(map(str, words)) + "\n").encode())
+
+
+def report(error: Exception) -> None:
+    say("error", getattr(error, "sqlstate", None) or type(error).__name__, repr(error))
+
+
+def append(line: str, claim: walle.Claim | None = None) -> None:
+    k, n, *flags = line.split()
+    row = {"k": k, "n": int(n)}
+    try:
+        if claim:
+            say("appended", claim.append(row))
+        else:
+            say("published", client.publish(name, row, idempotent=bool(flags)).entry_id)
+    except Exception as error:  # noqa: BLE001
+        report(error)
+
+
+def read_input() -> None:
+    with open(0, "rb", buffering=0) as source:
+        for line in source:
+            lines.put(line.decode())
+
+
+def lead(claim: walle.Claim) -> None:
+    say("leading", claim.tail, claim.term)
+    while claim.active:
+        with suppress(queue.Empty):
+            append(lines.get(timeout=0.02), claim)
+    say("deposed")
+
+
+def handle(job: walle.Job) -> None:
+    k = job.row["k"]
+    say("job", k, job.attempt, job.entry_id)
+    match k:
+        case "fail":
+            raise ValueError("bad \0\udcff '%s $1 bytes" + "é" * 5000)
+        case "park":
+            raise walle.Park("hopeless")
+        case "postpone":
+            raise walle.Postpone(0.2)
+        case "crash":
+            os._exit(1)
+    if not job.sleep(job.row["n"] / 1000):
+        say("interrupted", k)
+        raise InterruptedError
+    say("finished", k)
+
+
+try:
+    match verb:
+        case "publish":
+            for text in sys.stdin:
+                append(text)
+        case "lead":
+            threading.Thread(target=read_input, daemon=True).start()
+            client.lead(name, lead, lease=int(args[0]) / 1000, stop=stop)
+        case "follow":
+            for e in client.follow(name, walle.Position(*map(int, args)) if args else None, stop=stop):
+                say("entry", e.entry_id, e.row["k"], e.row["n"], e.position.term, e.position.stream)
+        case "work":
+            client.work(name, handle, handlers=4, grace=2, stop=stop)
+    say("stopped")
+except Exception as failure:  # noqa: BLE001
+    report(failure)

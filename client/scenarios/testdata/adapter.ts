@@ -1,0 +1,55 @@
+// The adapter of the TypeScript package: see ../doc.go.
+
+import { createInterface } from "node:readline";
+import { type Claim, Client, type Job, Park, Postpone, stopOnSignals } from "walle-client";
+
+type Pair = { k: string; n: bigint };
+
+const [url, verb, name, ...args] = process.argv.slice(2);
+const [client, signal] = [new Client(url), stopOnSignals()];
+const say = (...words: (string | number | bigint)[]): void => console.log(words.join(" "));
+const report = (error: Error & { code?: string }): void => say("error", error.code ?? error.name, error.message);
+
+async function append(line: string, claim?: Claim): Promise<void> {
+  const [k, n, flag] = line.split(" ");
+  const row = { k, n: BigInt(n) };
+  if (claim) say("appended", await claim.append(row));
+  else say("published", (await client.publish(name, row, { idempotent: Boolean(flag) })).entryId);
+}
+
+async function lead(claim: Claim): Promise<void> {
+  say("leading", claim.tail, claim.term);
+  for await (const line of createInterface({ input: process.stdin, signal: claim.signal })) {
+    await append(line, claim).catch(report);
+  }
+  say("deposed");
+}
+
+async function handle(job: Job<Pair>): Promise<void> {
+  const { k, n } = job.row;
+  say("job", k, job.attempt, job.entryId);
+  if (k === "fail") throw new Error("bad \0\udcff '%s $1 bytes" + "é".repeat(5000));
+  if (k === "park") throw new Park("hopeless");
+  if (k === "postpone") throw new Postpone(200);
+  if (k === "crash") process.exit(1);
+  const finished = await job.sleep(Number(n));
+  say(finished ? "finished" : "interrupted", k);
+  if (!finished) throw new Error("interrupted");
+}
+
+const verbs: Record<string, () => Promise<void>> = {
+  lead: () => client.lead(name, lead, { leaseMs: Number(args[0]), signal }),
+  work: () => client.work(name, handle, { handlers: 4, graceMs: 2000, signal }),
+  async publish() {
+    for await (const line of createInterface({ input: process.stdin })) await append(line).catch(report);
+  },
+  async follow() {
+    const [entryId, term, stream] = args.map(BigInt);
+    const after = args.length ? { entryId, term, stream } : undefined;
+    for await (const e of client.follow<Pair>(name, { after, signal })) {
+      say("entry", e.entryId, e.row.k, e.row.n, e.position.term, e.position.stream);
+    }
+  },
+};
+await verbs[verb]().then(() => say("stopped"), report);
+client.close();

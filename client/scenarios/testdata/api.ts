@@ -1,0 +1,46 @@
+// Checks what only the TypeScript package has: its values, arguments and concurrent calls.
+
+import { deepEqual, rejects, throws } from "node:assert/strict";
+import { Client, NotLeader, type Claim, type Row, Unavailable } from "walle-client";
+
+const client = new Client();
+async function read(stream: string): Promise<Row[]> {
+  const found = [];
+  for await (const entry of client.follow(stream, { wait: false })) found.push(entry.row);
+  return found;
+}
+deepEqual(await client.query("SELECT current_setting('strict') AS strict"), [{ strict: "on" }]);
+await client.query(`CREATE STREAM IF NOT EXISTS ts (k text, doc jsonb, raw bytea, ids bigint[], at timestamptz,
+  n bigint DEFAULT 7) WITH (writers = 'any', key = 'k')`);
+
+const common = { k: "a", raw: Buffer.from([0, 255]), ids: [2n ** 63n - 1n, null], at: new Date(), n: 1n };
+const rows = [[], { a: [1] }, "text", 1, null].map((doc) => ({ ...common, doc }));
+deepEqual(await client.publish("ts", [...rows, { k: "b", raw: "\\x41" }]), { entryId: 6n, version: 1n });
+deepEqual(await read("ts"), [
+  ...rows.map((row, i) => ({ ...row, version: BigInt(i + 1) })),
+  { k: "b", version: 1n, doc: null, raw: Buffer.from("\\x41"), ids: null, at: null, n: 7n },
+]);
+
+await rejects(client.publish("ts", { k: "a", version: 2 }), { name: "Conflict", currentVersion: 5n });
+await rejects(client.publish("ts", []), RangeError);
+await rejects(client.publish("ts", { k: "a", n: 2 ** 53 }), RangeError);
+await rejects(client.publish("ts", { k: "a" }, { idempotent: true }), TypeError);
+await rejects(client.publish("ts", Array(65536).fill({ k: "a" })), RangeError);
+await rejects(client.publish("ts", { k: { n: 1n } }), TypeError);
+await rejects(client.publish("ts", { typo: 1 }), { code: "42703" });
+await rejects(client.query("INSERT INTO ts VALUES ('a')"), TypeError);
+await rejects(client.query("SELECT * FROM tail('ts') LIMIT 1", [], { timeoutMs: 200 }), Unavailable);
+await rejects(new Client("postgres:///missing").query("SELECT 1"), { code: "3D000" });
+throws(() => new Client("127.0.0.1"), TypeError);
+
+const many = Array.from({ length: 200 }, (_, i) => ({ k: String(i) }));
+await Promise.all(many.map((row) => client.publish("ts", row)));
+deepEqual((await read("ts")).length, 206);
+
+await client.query("CREATE STREAM IF NOT EXISTS ts_led (k text)");
+let former!: Claim;
+await client.lead("ts_led", (claim) => Promise.all(many.map((row) => (former = claim).append(row))));
+await rejects(former.append({ k: "late" }), NotLeader);
+deepEqual(await read("ts_led"), many);
+client.close();
+await rejects(client.query("SELECT 1"), /closed/);

@@ -45,6 +45,8 @@ var scenarios = map[string]func(*scene){
 		s.network.loss.Store(&loss{"answer-lost", func() {}})
 		p.ask("answer-lost 1", "error UnknownOutcome")
 		p.ask("next 2", "published 2")
+		s.sql("DROP STREAM @s", unique)
+		p.ask("keyed 3 idempotent", "published 1")
 	},
 	"publish repeats in no other stream": func(s *scene) {
 		s.sql(unique)

@@ -18,6 +18,11 @@ class Receipt(NamedTuple):
     version: int | None = None
 
 
+def can_repeat(stream: Stream, rows: Sequence[Row]) -> bool:
+    """Report whether the stream would recognize all rows if they came again."""
+    return stream.unique or (stream.key is not None and all(row.get("version") for row in rows))
+
+
 class Publication:
     """One call of publish, across its attempts.
 
@@ -47,7 +52,7 @@ class Publication:
         stream = self.target(rows)
         if stream.unique:  # with a version, ON CONFLICT compares the values too
             rows = [{"version": 1, **row} for row in rows]
-        repeatable = stream.key and all(row.get("version") for row in rows)
+        repeatable = can_repeat(stream, rows)
         if self.idempotent and not repeatable:
             raise ValueError("idempotent needs a stream with a unique key, or a version in each row")
         sql, params = stream.insert(rows)
@@ -70,7 +75,7 @@ class Publication:
         """Look the stream up, and tie the session to it."""
         self.session.open()
         stream = self.known.get(self.name)
-        if not stream or not stream.knows(rows):
+        if not stream or not stream.knows(rows) or (self.idempotent and not can_repeat(stream, rows)):
             stream = self.look_up()
         if self.doubt and self.doubt.fingerprint != stream.fingerprint:
             raise Error("the name has passed to another stream")

@@ -4,6 +4,10 @@ import { hasCode, leavesDoubt, refusal, type Session } from "./session.js";
 import { describe, encode, insert, knows, quote, type Stream } from "./stream.js";
 import type { Receipt, Row } from "./types.js";
 
+/** Reports whether the stream would recognize all rows if they came again. */
+const canRepeat = (stream: Stream, rows: Row[]): boolean =>
+  stream.unique || (stream.key !== null && rows.every((row) => row.version));
+
 /**
  * One call of publish, across its attempts.
  *
@@ -37,7 +41,7 @@ export class Publication {
     const stream = await this.#target(rows);
     // With a version, ON CONFLICT compares the values too.
     if (stream.unique) rows = rows.map((row) => ({ ...row, version: row.version ?? 1 }));
-    const repeatable = stream.key && rows.every((row) => row.version);
+    const repeatable = canRepeat(stream, rows);
     if (this.idempotent && !repeatable) {
       throw new TypeError("idempotent needs a stream with a unique key, or a version in each row");
     }
@@ -62,7 +66,7 @@ export class Publication {
   async #target(rows: Row[]): Promise<Stream> {
     await this.session.open();
     let stream = this.known.get(this.name);
-    if (!stream || !knows(stream, rows)) stream = await this.#lookUp();
+    if (!stream || !knows(stream, rows) || (this.idempotent && !canRepeat(stream, rows))) stream = await this.#lookUp();
     if (this.#doubt && this.#doubt.fingerprint !== stream.fingerprint) {
       throw new WalleError("the name has passed to another stream");
     }

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/walle-log/walle/archive/timeline"
@@ -18,19 +17,21 @@ import (
 // During a move, neither location has all entries, and the former one never has again. A restore has no catalog, and a
 // recovered one may have missed the move. So a note at each location names the other.
 
-// MoveNote names the other location of a move.
+// MoveNote names the other location of a move. It has no URL if the cluster has left without one, or if it is damaged.
 type MoveNote struct {
 	URL      string
 	Endpoint string   `json:",omitempty"`
 	Branches []uint64 `json:",omitempty"` // as in a Record
-	Address  string   `json:"-"`          // of the note; "" if there is none
 }
 
 // Names reports whether the note is about a location.
 func (n MoveNote) Names(at state.Location) bool { return n.URL == at.URL && n.Endpoint == at.Endpoint }
 
 func (n MoveNote) String() string {
-	if n.Endpoint != "" {
+	switch {
+	case n.URL == "":
+		return "an unknown location"
+	case n.Endpoint != "":
 		return fmt.Sprintf("%q at %s", n.URL, n.Endpoint)
 	}
 	return fmt.Sprintf("%q", n.URL)
@@ -45,40 +46,31 @@ func (r Root) movedTo(id timeline.ID) string {
 	return r.timelines() + timeline.Moved.File(id)
 }
 
-// lastMove returns the last note that some timelines, and perhaps timeline 0, have left when they moved away from here.
-func (r Root) lastMove(ctx context.Context, tree timeline.Tree, line []state.Timeline, orZero bool) (MoveNote, error) {
-	for _, t := range slices.Backward(line) {
-		if !tree.Was(timeline.Moved, t.ID) {
-			continue
-		}
-		if note, err := r.moveNote(ctx, r.movedTo(t.ID)); err != nil || note.Address != "" {
-			return note, err
-		}
+// departure returns the note that a timeline has left when it moved away from here, or nil.
+func (r Root) departure(ctx context.Context, tree timeline.Tree, id timeline.ID) (*MoveNote, error) {
+	if id != 0 && !tree.Was(timeline.Moved, id) {
+		return nil, nil
 	}
-	if !orZero {
-		return MoveNote{}, nil
-	}
-	return r.moveNote(ctx, r.movedTo(0))
+	return r.moveNote(ctx, r.movedTo(id))
 }
 
-// OtherLocation returns a note of a location that may have entries of a line which this one lacks.
-func (r Root) OtherLocation(ctx context.Context, tree timeline.Tree, line timeline.Line) (MoveNote, error) {
-	if note, err := r.lastMove(ctx, tree, line.Timelines, true); err != nil || note.Address != "" {
-		return note, err
+// OtherLocation returns the note of a location that may have entries of a line which this one lacks, or nil.
+func (r Root) OtherLocation(ctx context.Context, tree timeline.Tree, line timeline.Line) (*MoveNote, error) {
+	for _, id := range slices.Backward(line.From(0)) {
+		if note, err := r.departure(ctx, tree, id); err != nil || note != nil {
+			return note, err
+		}
 	}
 	return r.moveNote(ctx, r.movedFrom())
 }
 
-// moveNote reads a note. One that is damaged has only its Address.
-func (r Root) moveNote(ctx context.Context, name string) (note MoveNote, err error) {
+func (r Root) moveNote(ctx context.Context, name string) (*MoveNote, error) {
 	data, err := r.Store.Get(ctx, name)
 	if errors.Is(err, fs.ErrNotExist) {
-		return MoveNote{}, nil
+		return nil, nil
 	}
-	if json.Unmarshal(data, &note) != nil {
-		note = MoveNote{}
-	}
-	note.Address = r.Address(name)
+	note := new(MoveNote)
+	_ = json.Unmarshal(data, note) // a damaged note still tells of a move
 	return note, err
 }
 
@@ -115,14 +107,20 @@ func (s *Service) noteMove(ctx context.Context, to state.Location, force bool) e
 	if err == nil && !force {
 		err = root.putNote(ctx, root.movedFrom(), from, a)
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		s.noteDeparture(ctx, a, from, to)
 	}
+	return err
+}
+
+// noteDeparture writes the note at the former location, if the cluster can. The statement warns otherwise: see IsNoted.
+func (s *Service) noteDeparture(ctx context.Context, a *state.Archive, from, to state.Location) {
+	ctx, cancel := context.WithTimeout(ctx, noteTimeout)
+	defer cancel()
 	s.Ownership.Learn(ctx)
-	if root, err = s.Root(ctx, from); err == nil && s.Ownership.Look(ctx, from) == nil && s.Ownership.CheckWrite(a, from) == nil {
-		_ = root.putNote(ctx, root.movedTo(a.Timelines.Current()), to, a) // see IsNoted
+	if root, err := s.Root(ctx, from); err == nil && s.Ownership.Look(ctx, from) == nil && s.Ownership.CheckWrite(a, from) == nil {
+		_ = root.putNote(ctx, root.movedTo(a.Timelines.Current()), to, a)
 	}
-	return nil
 }
 
 // IsNoted reports whether a former location is known to name the one to which the archive has moved.
@@ -134,15 +132,5 @@ func (s *Service) IsNoted(ctx context.Context, from, to state.Location) bool {
 		return false
 	}
 	note, err := root.moveNote(ctx, root.movedTo(s.cfg.Catalog.Snapshot().Archive().Timelines.Current()))
-	return err == nil && note.Names(to)
-}
-
-// checkNotInside refuses a location inside another one: after the move, deleting the former would delete both.
-func checkNotInside(to state.Location, others []state.Location) error {
-	for _, other := range others {
-		if to.Endpoint == other.Endpoint && strings.HasPrefix(strings.TrimRight(to.URL, "/"), strings.TrimRight(other.URL, "/")+"/") {
-			return state.Invalid(fmt.Sprintf("The location is inside the archive at %s.", other.URL), "Choose one beside it.")
-		}
-	}
-	return nil
+	return err == nil && note != nil && note.Names(to)
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -98,6 +99,16 @@ func (s *Service) use(ctx context.Context, to state.Location, created, force boo
 	return s.propose(ctx, state.ArchiveChanged{Action: state.UseLocation, Location: to})
 }
 
+// checkNotInside refuses a location inside another one: after the move, deleting the former would delete both.
+func checkNotInside(to state.Location, others []state.Location) error {
+	for _, other := range others {
+		if to.Endpoint == other.Endpoint && strings.HasPrefix(strings.TrimRight(to.URL, "/"), strings.TrimRight(other.URL, "/")+"/") {
+			return state.Invalid(fmt.Sprintf("The location is inside the archive at %s.", other.URL), "Choose one beside it.")
+		}
+	}
+	return nil
+}
+
 // checkNotBlank keeps a recovery from taking an empty mount point for the location that it waits for (A6).
 func (s *Service) checkNotBlank(ctx context.Context, at state.Location) error {
 	limited, cancel := context.WithTimeout(ctx, probeTimeout)
@@ -118,21 +129,29 @@ func (s *Service) checkNotBlank(ctx context.Context, at state.Location) error {
 	return nil
 }
 
-// Reset leaves the cluster without an archive, unless a stream needs it. It deletes no object.
+// Reset leaves the cluster without an archive, unless a stream needs it. It deletes no object. The cluster may get
+// another location later, so this one gets a note as after a move.
 func (s *Service) Reset(ctx context.Context) error {
-	return s.change(ctx, state.ArchiveChanged{Action: state.RemoveArchive})
+	snapshot, err := s.freshCatalog(ctx)
+	if err != nil {
+		return err
+	}
+	s.Ownership.Learn(ctx) // it asks only about locations in use
+	if err := s.propose(ctx, state.ArchiveChanged{Action: state.RemoveArchive}); err != nil {
+		return err
+	}
+	if a := snapshot.Archive(); a.Current != 0 && a.Timelines.Current() != 0 {
+		s.noteDeparture(ctx, a, a.InUse()[0], state.Location{})
+	}
+	return nil
 }
 
 // SetDeleteAfter sets how long objects stay after a trim or a drop; 0 is the default.
 func (s *Service) SetDeleteAfter(ctx context.Context, d time.Duration) error {
-	return s.change(ctx, state.ArchiveChanged{Action: state.SetDeleteAfter, DeleteAfter: d})
-}
-
-func (s *Service) change(ctx context.Context, ch state.ArchiveChanged) error {
 	if _, err := s.freshCatalog(ctx); err != nil {
 		return err
 	}
-	return s.propose(ctx, ch)
+	return s.propose(ctx, state.ArchiveChanged{Action: state.SetDeleteAfter, DeleteAfter: d})
 }
 
 func (s *Service) propose(ctx context.Context, ch state.ArchiveChanged) error {

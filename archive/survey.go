@@ -1,10 +1,12 @@
 package archive
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
@@ -47,28 +49,27 @@ func (s *Service) Survey(ctx context.Context) (*Survey, error) {
 	}
 	own := found.Settings.Timelines.Current()
 	ends := found.tree.Ends(own, lastRecorded(snapshot))
-	if len(ends) > 1 {
-		return nil, Doubt(fmt.Sprintf("the history has forked into the timelines %s: name this cluster's, as in %s",
-			found.tree.Describe(ends...), ChooseStatement(ends[0])))
-	}
-	if found.tree.MayBeClone(own, ends[0]) {
-		return nil, found.doubtClone(ctx, own, ends[0])
-	}
-	if snapshot.ClusterVersion() < state.Version8 && ends[0] == 0 {
-		return found, found.checkNoLaterLocation(ctx, nil, 0)
+	switch end := ends[0]; {
+	case len(ends) > 1:
+		return nil, found.ask(ctx, ends, fmt.Sprintf("the history has forked into the timelines %s: name this cluster's, as in %s",
+			found.tree.Describe(ends...), ChooseStatement(end)))
+	case found.tree.MayBeClone(own, end):
+		return nil, found.ask(ctx, ends, fmt.Sprintf("a clone may have written timeline %s. If this cluster was running then, run %s. "+
+			"If a clone was, run %s FORCE", found.tree.Describe(end), ChooseStatement(end), ChooseStatement(found.tree.LastConfirmed(own, end))))
+	case snapshot.ClusterVersion() < state.Version8 && end == 0:
+		return found, found.checkNoLaterLocation(ctx, 0)
 	}
 	return found, s.follow(ctx, found, ends[0], state.Evident)
 }
 
-// doubtClone asks whose the last timelines are. One answer has FORCE, so it first asks about any move before them.
-func (found *Survey) doubtClone(ctx context.Context, own, end timeline.ID) error {
-	confirmed := found.tree.LastConfirmed(own, end)
-	missed, _ := found.tree.Missed(own, confirmed)
-	if err := found.checkNoLaterLocation(ctx, missed.Line, confirmed); err != nil {
-		return err
+// ask returns a Doubt about some ends, which first names the moves on the way to them. A timeline that has gone on at an
+// unread location may be the right end, although it looks here as if a copy had continued it.
+func (found *Survey) ask(ctx context.Context, ends []timeline.ID, question string) error {
+	moves, err := found.unreadMoves(ctx, ends...)
+	if moves != "" {
+		question = moves + ". Set each location of this cluster with ALTER CLUSTER, in that order. Apart from that, " + question
 	}
-	return Doubt(fmt.Sprintf("a clone may have written timeline %s. If this cluster was running then, run %s. If a clone was, run %s FORCE",
-		found.tree.Describe(end), ChooseStatement(end), ChooseStatement(confirmed)))
+	return cmp.Or[error](err, Doubt(question))
 }
 
 // lastRecorded returns a revision that the catalog's history has certainly reached. Timelines.Reach will not do: it may
@@ -126,7 +127,7 @@ func (s *Service) follow(ctx context.Context, found *Survey, to timeline.ID, cho
 		return state.Invalid(fmt.Sprintf("The archive has no timeline %v that continues this cluster's, %v.", to, a.Timelines.Current()), hintTimelines)
 	}
 	if choice != state.Forced {
-		if err := found.checkNoLaterLocation(ctx, missed.Line, to); err != nil {
+		if err := found.checkNoLaterLocation(ctx, to); err != nil {
 			return err
 		}
 	}
@@ -179,19 +180,47 @@ func (l *Surveyed) read(ctx context.Context, tree timeline.Tree) error {
 	return err
 }
 
-// checkNoLaterLocation returns a Doubt if a timeline that the catalog has missed has moved on to a location that it
-// lacks. The recovery would issue the ids of the entries there again.
-func (found *Survey) checkNoLaterLocation(ctx context.Context, missed []state.Timeline, end timeline.ID) error {
-	a := found.Settings
-	for _, l := range found.Locations {
-		note, err := l.Root.lastMove(ctx, found.tree, missed, a.Timelines.Current() == 0)
-		if err != nil {
-			return err
-		}
-		if note.Address != "" && !slices.ContainsFunc(a.Locations, note.Names) && a.Branches.MayLeadTo(note.Branches) {
-			return Doubt(fmt.Sprintf("%s says that the archive has moved to %v, which may have later entries: "+
-				"set that location with ALTER CLUSTER, or give them up with %s FORCE", note.Address, note, ChooseStatement(end)))
+// checkNoLaterLocation returns a Doubt if the way to an end leads through a location that the catalog lacks. The recovery
+// would issue the ids of the entries there again.
+func (found *Survey) checkNoLaterLocation(ctx context.Context, end timeline.ID) error {
+	moves, err := found.unreadMoves(ctx, end)
+	if err != nil || moves == "" {
+		return err
+	}
+	return Doubt(fmt.Sprintf("%s, which may have later entries: set each location with ALTER CLUSTER, in that order, "+
+		"or give them up with %s FORCE", moves, ChooseStatement(end)))
+}
+
+// unreadMoves describes the moves to locations that the catalog lacks, on the way to some ends; "" if there are none.
+func (found *Survey) unreadMoves(ctx context.Context, ends ...timeline.ID) (string, error) {
+	var moves []string
+	for _, end := range ends {
+		for _, id := range found.tree.Line(end).From(found.Settings.Timelines.Current()) {
+			for _, l := range found.Locations {
+				note, err := l.Root.departure(ctx, found.tree, id)
+				if err != nil {
+					return "", err
+				}
+				if note == nil || !found.isUnread(*note, id, l.At) {
+					continue
+				}
+				if move := fmt.Sprintf("timeline %s has moved to %v", found.tree.Describe(id), note); !slices.Contains(moves, move) {
+					moves = append(moves, move)
+				}
+			}
 		}
 	}
-	return nil
+	return strings.Join(moves, ", "), nil
+}
+
+// isUnread reports whether the note of a timeline at a location leads to one that the recovery has yet to read.
+func (found *Survey) isUnread(note MoveNote, id timeline.ID, at state.LocationID) bool {
+	a := found.Settings
+	switch {
+	case note.URL == "": // only the operator knows where the archive went on
+		return at >= a.Current
+	case id != 0 && id == a.Timelines.Current(): // a location is introduced before its timeline begins
+		return false
+	}
+	return !slices.ContainsFunc(a.Locations, note.Names) && a.Branches.MayLeadTo(note.Branches)
 }

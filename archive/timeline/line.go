@@ -43,6 +43,15 @@ func (l Line) Has(id ID) bool { return id == 0 || l.ranks[id] > 0 }
 // Rank orders the timelines of the line. A record of a later one replaces those of earlier ones.
 func (l Line) Rank(id ID) int { return l.ranks[id] }
 
+// From lists a timeline, and those of the line that follow it.
+func (l Line) From(id ID) []ID {
+	ids := []ID{id}
+	for _, later := range l.Timelines[l.Rank(id):] {
+		ids = append(ids, later.ID)
+	}
+	return ids
+}
+
 // Includes reports whether a record belongs to the line.
 func (l Line) Includes(id ID, revision uint64) bool {
 	return id == l.Last() || l.Has(id) && revision <= l.Timelines[l.Rank(id)].Fork

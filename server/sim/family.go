@@ -29,7 +29,6 @@ type family struct {
 	snapshots []snapshot
 	born      int
 	locations int
-	told      []string                             // the locations that a recovery was given
 	cuts      map[replication.StreamID][]*relative // which clusters have trimmed or dropped a stream with this id
 }
 

@@ -175,31 +175,36 @@ func (f *family) recover(lost *relative, from snapshot) {
 		if _, waits := s.catalog.Snapshot().AwaitsRemaining(); !waits {
 			return nil
 		}
-		return fmt.Errorf("it waits: %v", f.answer(ctx, s.process.archive, was))
+		return fmt.Errorf("it waits: %v", f.answer(ctx, s, was))
 	})
 	if !f.checkReads(c) {
 		f.fail("a recovery keeps what was archived", "%s lacks objects", c.name)
 	}
 }
 
-var movedTo = regexp.MustCompile(`has moved to "(\w+)"`)
+var movedTo = regexp.MustCompile(`timeline (\w+) \([^)]*\) has moved to "(\w+)"`)
 
 // answer does what a finding asks of an operator, who knows which of the timelines that it lists were the lost cluster's.
-func (f *family) answer(ctx context.Context, service *archive.Service, was *state.Archive) (err error) {
+func (f *family) answer(ctx context.Context, s *session, was *state.Archive) error {
+	service := s.process.archive
 	question := questionOf(service)
+	for _, move := range movedTo.FindAllStringSubmatch(question, -1) {
+		if !slices.ContainsFunc(was.Timelines.Line, func(own state.Timeline) bool { return own.ID.String() == move[1] }) {
+			continue
+		}
+		if slices.ContainsFunc(s.catalog.Snapshot().Archive().InUse(), func(at state.Location) bool { return at.URL == move[2] }) {
+			return nil // the finding is about to change
+		}
+		f.count("recovery from before a move")
+		return service.Set(ctx, state.Location{URL: move[2]}, false)
+	}
 	for _, own := range slices.Backward(was.Timelines.Line) {
 		if strings.Contains(question, own.ID.String()) {
 			f.count("named timeline")
-			err = service.Choose(ctx, own.ID, false)
-			break
+			return service.Choose(ctx, own.ID, false)
 		}
 	}
-	if to := movedTo.FindStringSubmatch(fmt.Sprint(err, question)); to != nil && !slices.Contains(f.told, to[1]) {
-		f.told = append(f.told, to[1])
-		f.count("recovery from before a move")
-		return service.Set(ctx, state.Location{URL: to[1]}, false)
-	}
-	return err
+	return nil
 }
 
 // questionOf returns what a recovery asks of an operator; "" if nothing.

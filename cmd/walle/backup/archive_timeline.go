@@ -70,7 +70,7 @@ func warnOfLine(ctx context.Context, root archive.Root, tree timeline.Tree, id t
 	if err != nil {
 		return err
 	}
-	if other.Address != "" {
+	if other != nil {
 		warn(fmt.Sprintf("%s is one side of a move of the archive, and may lack streams and entries that %v has", root.Store, other))
 	}
 	if tree.MayBeClone(0, id) {

@@ -1,0 +1,64 @@
+package archiver_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/walle-log/walle/archive/timeline"
+	"github.com/walle-log/walle/catalog/state"
+)
+
+// loseAll leaves the nodes down with earlier disks. The fixture still expects all entries.
+func (f *fixture) loseAll(putBack func()) {
+	f.settle()
+	texts := f.texts
+	f.killAll()
+	putBack()
+	f.texts = texts
+}
+
+func (f *fixture) wantFinding(text string) {
+	f.T.Helper()
+	if found := fmt.Sprint(f.Archives[0].Findings.List()); !strings.Contains(found, text) {
+		f.T.Fatalf("no finding says %q: %s", text, found)
+	}
+}
+
+// At the former location, copies from the time of a move look like the only continuations. The recovery must name the
+// move too, or none of its choices would be right.
+func TestForkNamesMove(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		putBack := f.saveDisks()
+		f.moveTo("second")
+		own := f.Catalogs[f.at].Snapshot().Archive().Timelines
+		for _, id := range []timeline.ID{2, 4} {
+			f.putTimelineFile(timeline.FileOf(state.Timeline{ID: id, Parent: own.Current(), Fork: own.Reach}))
+		}
+		f.evict(10)
+		f.loseAll(putBack)
+		f.recoverAndWait()
+		f.wantFinding(`has moved to "second"`)
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, false))
+		f.choose(own.Current(), false)
+		f.wantFrom(1)
+	})
+}
+
+// After RESET (archive), the cluster may have archived elsewhere. A recovery from before must not issue those ids again.
+func TestRecoveryAfterReset(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		putBack := f.saveDisks()
+		f.settle()
+		f.must(f.Archives[0].Reset(f.Ctx))
+		f.moveTo("second")
+		f.evict(10)
+		f.loseAll(putBack)
+		f.recoverAndWait()
+		f.wantFinding("has moved to an unknown location")
+		f.must(f.Archives[0].Set(f.Ctx, state.Location{URL: "second"}, false))
+		f.awaitRecovery()
+		f.wantFrom(1)
+	})
+}

@@ -22,10 +22,11 @@ import (
 const metaLoss = "recovery"
 
 type loss struct {
-	Request state.RequestID // of the change, so that it counts once
-	System  replication.ConfigNumber
-	Lost    []replication.NodeID
-	Joined  []state.Node
+	Request  state.RequestID // of the change, so that it counts once
+	System   replication.ConfigNumber
+	Lost     []replication.NodeID
+	Joined   []state.Node
+	Archives []state.Location `json:",omitempty"`
 }
 
 // Disk is the data directory of a node that does not run.
@@ -35,9 +36,12 @@ type Disk interface {
 }
 
 // Recover decides that node self goes on without lost nodes. No node may run on the data directory,
-// whose catalog s is, and the lost nodes must never run again. joined are the remaining nodes that s does not know.
-func Recover(s *state.Snapshot, disk Disk, self replication.NodeID, lost []replication.NodeID, joined []state.Node, random uint64) error {
-	l := loss{state.RequestID(random), s.System().Number + state.RecoveryGap, lost, joined}
+// whose catalog s is, and the lost nodes must never run again. joined are the remaining nodes that s does not know,
+// and archives the locations to which the archive has moved since.
+func Recover(
+	s *state.Snapshot, disk Disk, self replication.NodeID, lost []replication.NodeID, joined []state.Node, random uint64, archives ...state.Location,
+) error {
+	l := loss{state.RequestID(random), s.System().Number + state.RecoveryGap, lost, joined, archives}
 	if err := prepareSystem(s, disk, self, l.alone(self)); err != nil {
 		return err
 	}
@@ -82,8 +86,13 @@ func (u *updater) tellLoss(ctx context.Context) error {
 		<-ctx.Done()
 		return ctx.Err()
 	}
-	body := state.EncodeChange(state.Version6, u.lost.Request,
-		&state.ClusterRecovered{Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost, ComparesCopies: true, Joined: u.lost.Joined})
+	format := state.Version6
+	if len(u.lost.Archives) > 0 {
+		format = state.Version8
+	}
+	body := state.EncodeChange(format, u.lost.Request, &state.ClusterRecovered{
+		Survivor: u.catalog.cfg.Self.ID, System: u.lost.System, Lost: u.lost.Lost, ComparesCopies: true, Joined: u.lost.Joined, Archives: u.lost.Archives,
+	})
 	for attempt := newAttempt(); ; attempt.delay.Wait(ctx) {
 		// The last writer may still run, and renew its lease here, although it can commit nothing.
 		u.catalog.writer.setRoute(route{})

@@ -27,11 +27,12 @@ type Cluster struct {
 	Catalogs []*catalog.Catalog // nil while the node is down
 	Founders int                // the other nodes join later
 
-	Refused   chan error     // gets the errors with which nodes end; nil: they fail the test
-	Zones     map[int]string // of nodes, by their index
-	Saves     int            // Config.SaveEvery and Config.KeepChanges
-	KeepBytes int            // Config.KeepBytes
-	SavePause time.Duration  // Config.SavePause; 0 is an hour, so that tests decide what is saved
+	Refused   chan error       // gets the errors with which nodes end; nil: they fail the test
+	Zones     map[int]string   // of nodes, by their index
+	Saves     int              // Config.SaveEvery and Config.KeepChanges
+	KeepBytes int              // Config.KeepBytes
+	SavePause time.Duration    // Config.SavePause; 0 is an hour, so that tests decide what is saved
+	MovedTo   []state.Location // what RecoverOn gives for --archive
 	// Jobs, if set, starts whatever runs on the catalog of node i.
 	Jobs func(i int) (stop func())
 
@@ -180,7 +181,7 @@ func (c *Cluster) RecoverOn(i int, lost ...int) {
 	}
 	s, err := catalog.Inspect(disk, disk, founders)
 	if err == nil {
-		err = catalog.Recover(s, disk, n.Peer.ID, ids, nil, rand.Uint64())
+		err = catalog.Recover(s, disk, n.Peer.ID, ids, nil, rand.Uint64(), c.MovedTo...)
 	}
 	if err := errors.Join(err, disk.Close()); err != nil {
 		c.T.Fatal(err)

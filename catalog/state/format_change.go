@@ -168,6 +168,9 @@ func (ch *ClusterRecovered) format(c *coder) {
 		c.bool(&ch.ComparesCopies)
 		repeated(c, &ch.Joined, 12, c.node)
 	}
+	if c.as >= Version8 {
+		repeated(c, &ch.Archives, 3, c.location)
+	}
 }
 
 func (ch *RightsChanged) format(c *coder) {

@@ -16,6 +16,8 @@ type ClusterRecovered struct {
 	// the members that this catalog knows.
 	ComparesCopies bool
 	Joined         []Node // remaining nodes that have joined since the last change that the survivor knows
+	// Archives are the locations that the archive has had since the survivor's last change, in order. They need Version8.
+	Archives []Location
 }
 
 // RecoveryGap is more than the number of changes that the lost nodes can have made without the survivor. By
@@ -42,6 +44,11 @@ func (f *Fold) recoverCluster(c *ClusterRecovered) Outcome {
 	f.putNode(survivor)
 	f.now.unseen += RecoveryGap
 	f.now.archive.Timelines.end()
+	for _, at := range c.Archives {
+		at.ID = f.now.archive.Newest + 1
+		f.changeArchive(&ArchiveChanged{Action: IntroduceLocation, Location: at})
+		f.changeArchive(&ArchiveChanged{Action: UseLocation, Location: at})
+	}
 	if f.now.archive.Rival == "" {
 		f.now.archive.Signed = 0
 	}

@@ -62,3 +62,18 @@ func TestRecoveryAfterReset(t *testing.T) {
 		f.wantFrom(1)
 	})
 }
+
+// A cluster that can only read its former location leaves no note there. The operator's word must lead to the later entries.
+func TestRecoveryAfterUnnotedMove(t *testing.T) {
+	run(t, 3, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.startNextAt(elsewhere)
+		putBack := f.saveDisks()
+		f.moveTo("second")
+		f.evict(10)
+		f.loseAll(putBack)
+		f.MovedTo = []state.Location{{URL: "second"}}
+		f.recoverOnFirst()
+		f.wantFrom(1)
+	})
+}

@@ -125,6 +125,16 @@ func readArchiveChange(stmt *AlterClusterStmt) (change archiveChange, err error)
 	return change, nil
 }
 
+// ParseLocation checks a location as ALTER CLUSTER does. The endpoint may be empty, and applies only to a bucket.
+func ParseLocation(address, endpoint string) (at state.Location, err error) {
+	stmt := new(AlterClusterStmt)
+	at.URL, err = locationOption(stmt, sql.Option{Name: "archive", Value: address})
+	if err == nil && endpoint != "" && isBucket(at.URL) {
+		at.Endpoint, err = endpointOption(stmt, sql.Option{Name: "archive_endpoint", Value: endpoint})
+	}
+	return at, err
+}
+
 func isLocation(opt sql.Option) bool { return opt.Name == "archive" }
 
 func isBucket(location string) bool { return strings.HasPrefix(location, "s3://") }

@@ -43,18 +43,17 @@ func noticeRelocation(s Session, before *state.Archive, to state.Location, force
 	}
 }
 
-// warnIfUnnoted says that the previous location does not lead to the new one. That of a copy still is the original's.
+// warnIfUnnoted says that the previous location does not lead to the new one.
 func warnIfUnnoted(ctx context.Context, s Session, before *state.Snapshot, to state.Location) {
 	service := s.Cluster().Archive
 	from, ok := before.Archive().Location(before.Archive().Current)
 	_, recovering := before.AwaitsRemaining()
-	if !ok || recovering || from.URL == to.URL && from.Endpoint == to.Endpoint ||
-		service.Ownership.Standing(from) == timeline.Foreign || service.IsNoted(ctx, from, to) {
+	if !ok || recovering || from.URL == to.URL && from.Endpoint == to.Endpoint || service.IsNoted(ctx, from, to) {
 		return
 	}
 	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "\"%s\" has no note of the move", from.URL).
 		WithDetail("The cluster cannot write there. A restore from it, or a recovery from earlier snapshots, would miss all later entries.").
-		WithHint("Take new snapshots of the nodes, and restore only from the new location."))
+		WithHint("Restore only from the new location, and give it to walle recover with --archive for such snapshots."))
 }
 
 // warnIfForeign says that nothing will be written to the current location.

@@ -37,8 +37,9 @@ type relative struct {
 	*world
 	name    string
 	streams map[replication.StreamID]expected
-	deposed bool // another cluster has run ADOPT ARCHIVE during its life
-	unnoted bool // it has left a location at which it could only read
+	deposed bool             // another cluster has run ADOPT ARCHIVE during its life
+	moves   []state.Location // to which it has moved
+	unnoted int              // how many of these it had made when one last left no note
 }
 
 // expected is what a stream must have.
@@ -50,6 +51,7 @@ type expected struct {
 // snapshot is the disks of a cluster at one moment.
 type snapshot struct {
 	of      *relative
+	moves   int // that it had made
 	disks   []diskImage
 	streams map[replication.StreamID]expected
 }
@@ -212,7 +214,7 @@ func (f *family) drop(c *relative) {
 
 func (f *family) takeSnapshot(c *relative) {
 	f.tell("snapshot %d is taken of %s", len(f.snapshots), c.name)
-	s := snapshot{of: c, streams: maps.Clone(c.streams)}
+	s := snapshot{of: c, moves: len(c.moves), streams: maps.Clone(c.streams)}
 	for _, p := range c.processes() {
 		s.disks = append(s.disks, p.disk.synced())
 	}
@@ -308,10 +310,13 @@ func (f *family) force(c *relative) {
 
 func (f *family) relocate(c *relative, force bool) {
 	to := state.Location{URL: fmt.Sprint("store", f.locations)}
+	c.moves = append(c.moves, to)
 	f.must(c, fmt.Sprint("sets ", to.URL, ", with force ", force), func(ctx context.Context, s *session) error {
 		before := s.catalog.Snapshot().Archive().InUse()
 		err := s.process.archive.Set(ctx, to, force)
-		c.unnoted = c.unnoted || before != nil && s.process.archive.Ownership.Standing(before[0]) == timeline.Foreign
+		if before != nil && s.process.archive.Ownership.Standing(before[0]) == timeline.Foreign {
+			c.unnoted = len(c.moves)
+		}
 		return err
 	})
 }

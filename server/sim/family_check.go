@@ -60,7 +60,7 @@ func (f *family) finish() {
 	}
 	f.judge("a restore has one history", f.try(c, func(ctx context.Context, s *session) error { return c.checkRestore(ctx, s, adopts) }))
 	own := slices.DeleteFunc(slices.Clone(f.snapshots), func(s snapshot) bool { return s.of != c })
-	if len(own) > 0 && len(c.hosts) > 1 && !c.deposed && !c.unnoted {
+	if len(own) > 0 && len(c.hosts) > 1 && !c.deposed {
 		f.recover(c, own[f.random.IntN(len(own))])
 	}
 }
@@ -163,10 +163,15 @@ func (f *family) recover(lost *relative, from snapshot) {
 	maps.DeleteFunc(c.streams, func(_ replication.StreamID, s expected) bool { return s.trimmed == len(s.entries) })
 	h := c.hosts[0]
 	c.hosts[1].lost, c.hosts[2].lost = true, true
+	var told []state.Location
+	if lost.unnoted > from.moves {
+		f.count("recovery from before a move without a note")
+		told = lost.moves[from.moves:]
+	}
 	disk := newDisk(h, h.state)
 	s, err := catalog.Inspect(disk, disk, c.founders())
 	if err == nil {
-		err = catalog.Recover(s, disk, h.self.ID, idsOf(c.hosts[1:]), nil, f.random.Uint64())
+		err = catalog.Recover(s, disk, h.self.ID, idsOf(c.hosts[1:]), nil, f.random.Uint64(), told...)
 	}
 	f.judge("nodes start", err)
 	h.leaveDisk(disk.last())

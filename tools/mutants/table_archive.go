@@ -127,6 +127,8 @@ func timelineMutants() []mutant {
 			test: scene("TestForkNamesMove"), old: "if moves != \"\" {", new: "if false {"},
 		{name: "archive is reset without a recovery noticing", dir: archive, file: "survey.go", rests: "A6",
 			test: scene("TestRecoveryAfterReset"), old: "return at >= a.Current", new: "return false"},
+		{name: "archive that an operator names is not read", dir: "catalog", file: "recover_cluster.go", rests: "A6",
+			test: scene("TestRecoveryAfterUnnotedMove"), old: "lost, joined, archives}", new: "lost, joined, nil}"},
 		{name: "archive at a deleted location counts for a recovery", dir: archive, file: "survey.go", rests: "A6",
 			test: scene("TestRecoveryWaitsAtBlankLocation"), old: "if blank {", new: "if false && blank {"},
 		{name: "archive abandons intact entries", dir: archive, file: "lost.go", rests: "A3",

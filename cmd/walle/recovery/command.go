@@ -22,13 +22,15 @@ import (
 
 // recovery is one run of walle recover.
 type recovery struct {
-	dir     string
-	certs   string   // directory of the certificates, if the nodes use TLS
-	lost    []string // names of the lost nodes
-	keep    []string // remaining nodes that the catalog may not know, as keepFlag writes them
-	sure    bool
-	out     io.Writer
-	version string
+	dir      string
+	certs    string   // directory of the certificates, if the nodes use TLS
+	lost     []string // names of the lost nodes
+	keep     []string // remaining nodes that the catalog may not know, as keepFlag writes them
+	archives []string // locations to which the archive has moved
+	endpoint string   // of those that are buckets
+	sure     bool
+	out      io.Writer
+	version  string
 
 	store   *store.Store
 	self    grpcnet.Peer
@@ -62,6 +64,8 @@ command first says what remains, and changes nothing without --yes.`,
 	f.StringSliceVar(&r.lost, "lost", nil, "the `nodes` that are lost for good, n2,n3")
 	f.StringSliceVar(&r.keep, "keep", nil, "the other remaining `nodes`, as this command prints them on their data directories")
 	f.StringVar(&r.certs, "certs", "", "`directory` with the certificates, as for walle start")
+	f.StringArrayVar(&r.archives, "archive", nil, "`location` to which the archive has moved since this snapshot; repeat it for each move")
+	f.StringVar(&r.endpoint, "archive-endpoint", "", "`URL` of the S3 store of --archive")
 	f.BoolVar(&r.sure, "yes", false, "change the data directory")
 	return cmd
 }
@@ -108,6 +112,10 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	if _, known := r.catalog.NodeByID(r.self.ID); !known {
 		joined = append(joined, state.Node{ID: r.self.ID, Name: r.self.Name})
 	}
+	archives, err := r.laterArchives()
+	if err != nil {
+		return err
+	}
 	left := r.catalog.Without(lost)
 	if left.Catalog { // R6
 		return fmt.Errorf("a majority of the nodes with the catalog is left: start them, and run DROP NODE %s FORCE there", quote.Delimited(r.lost[0]))
@@ -117,13 +125,14 @@ func (r *recovery) run(ctx context.Context) (err error) {
 	}
 	r.printRemains(left, joined)
 	r.printUpgrades(lost)
+	r.printArchive(archives)
 	r.printRetention()
 	r.printConsumers()
 	if !r.sure {
 		fmt.Fprint(r.out, "\nNothing is changed yet. To go on without these nodes, run the command again with --yes.\n")
 		return nil
 	}
-	if err := catalog.Recover(r.catalog, r.store, r.self.ID, lost, joined, rand.Uint64()); err != nil {
+	if err := catalog.Recover(r.catalog, r.store, r.self.ID, lost, joined, rand.Uint64(), archives...); err != nil {
 		return err
 	}
 	fmt.Fprintf(r.out, "\nStart node %s now, with its usual flags, and the other remaining nodes after it.\n", r.self.Name)

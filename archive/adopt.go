@@ -28,8 +28,10 @@ func (e *RivalError) Error() string {
 // The cluster that had it before finds it Foreign. With force, Adopt abandons the rivals, and returns them.
 // It may fail with ErrNoArchive, ErrRecovering, a *RivalError or a *SetupError.
 func (o *Ownership) Adopt(ctx context.Context, force bool) (abandoned []timeline.ID, err error) {
-	if err := o.service.cfg.Catalog.Requires(ctx, state.Version8, "ADOPT ARCHIVE on an upgraded node"); err != nil {
-		return nil, err
+	if force {
+		if err := o.service.cfg.Catalog.Requires(ctx, state.Version8, "ADOPT ARCHIVE FORCE"); err != nil {
+			return nil, err
+		}
 	}
 	err = untilUnchanged(ctx, func() error {
 		more, err := o.adopt(ctx, force)
@@ -39,24 +41,27 @@ func (o *Ownership) Adopt(ctx context.Context, force bool) (abandoned []timeline
 	return abandoned, err
 }
 
-func (o *Ownership) adopt(ctx context.Context, force bool) ([]timeline.ID, error) {
+func (o *Ownership) adopt(ctx context.Context, force bool) (abandoned []timeline.ID, err error) {
 	s := o.service
-	snapshot, err := s.cfg.Catalog.Refresh(ctx)
+	snapshot, err := s.freshCatalog(ctx)
 	if err != nil {
 		return nil, err
 	}
 	at, ok := snapshot.Archive().Location(snapshot.Archive().Current)
-	switch {
+	switch _, recovering := snapshot.AwaitsRemaining(); {
 	case !ok:
 		return nil, ErrNoArchive
-	case !snapshot.MayBeginTimeline():
+	case recovering:
 		return nil, ErrRecovering
+	case snapshot.ClusterVersion() < state.Version8:
+		err = o.takeOverAsRelease4(ctx, at)
+	default:
+		abandoned, err = o.takeOver(ctx, at, snapshot.Archive().Timelines.Current(), force)
 	}
-	rivals, err := o.takeOver(ctx, at, snapshot.Archive().Timelines.Current(), force)
 	if err != nil && !errors.As(err, new(*engine.Error)) && !errors.As(err, new(*RivalError)) {
 		err = s.unusable(ctx, s.cfg.Self, err)
 	}
-	return rivals, err
+	return abandoned, err
 }
 
 // takeOver writes the adoption before it commits the timeline, so that no node finds that timeline with its old rivals.

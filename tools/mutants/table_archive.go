@@ -140,6 +140,6 @@ func timelineMutants() []mutant {
 		{name: "archive's records fall behind its deletions", dir: archiver, file: "pace.go", rests: "A3",
 			test: scene("TestPacedTrimsAreRecorded"), old: "if !ownTurn &&", new: "if _ = ownTurn;"},
 		{name: "archive is adopted before a recovery has read it", dir: archive, file: "adopt.go", rests: "A9",
-			test: scene("TestNoAdoptionBeforeRecordsAreRead_Slow"), old: "case !snapshot.MayBeginTimeline():", new: "case false:"},
+			test: scene("TestNoAdoptionBeforeRecordsAreRead_Slow"), old: "case recovering:", new: "case recovering && false:"},
 	}
 }

@@ -12,17 +12,17 @@ import (
 
 // firstWithin returns the first entry that one of the limits of d keeps; 0 if it keeps all.
 //
-// An entry counts with the size that it has where it stays. One that waits for its upload does not count yet: it takes
-// many times as much on a disk as in an object, so an outage of the store would push intact history over the limit.
-func (t *Trimmer) firstWithin(ctx context.Context, d state.Desc, limit state.Retention) (first replication.EntryID, err error) {
-	if limit.Bytes == 0 || !d.Archives() {
-		first, err = t.cfg.Engine.Limits.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Age: limit.Age, Bytes: limit.Bytes})
+// As long as a stream uses the archive, a limit of bytes has one measure: the size in objects. An entry can take many
+// times as much on a disk, so a few new ones would push intact history over the limit. Entries that wait for their
+// upload do not count yet. Once archiving is stopped, new ones count with the size that their objects would have.
+func (t *Trimmer) firstWithin(ctx context.Context, d state.Desc, limit state.Retention) (replication.EntryID, error) {
+	switch {
+	case limit.Bytes > 0 && !d.Extent().Empty():
+		return t.firstArchivedWithin(ctx, d, limit.Bytes)
+	case limit.Bytes > 0 && d.Archives():
+		return 0, nil
 	}
-	// Once archiving is stopped, the members keep their copies of archived entries. Those still count as objects.
-	if err != nil || first > d.Extent().Last.ID+1 || limit.Bytes == 0 || d.Extent().Empty() {
-		return first, err
-	}
-	return t.firstArchivedWithin(ctx, d, limit.Bytes)
+	return t.cfg.Engine.Limits.FirstRetained(ctx, engine.RetainRequest{Stream: d.ID, Config: d.Config, Age: limit.Age, Bytes: limit.Bytes})
 }
 
 // firstArchivedWithin returns the first archived entry that a limit of bytes keeps; 0 if it keeps all. Objects count
@@ -36,12 +36,21 @@ func (t *Trimmer) firstArchivedWithin(ctx context.Context, d state.Desc, bytes i
 	if err != nil {
 		return 0, err
 	}
-	needless := t.countBeyond(ctx, d, m, bytes)
+	if !d.Archives() {
+		unarchived, err := t.scale.weigh(ctx, d, bytes-m.Bytes(), bytes)
+		if err != nil {
+			return 0, err
+		}
+		if bytes -= unarchived; bytes <= 0 { // this includes any lost entries after the last object
+			return d.Extent().Last.ID + 1, nil
+		}
+	}
+	needless := countBeyond(m, bytes)
 	if needless < len(m) && m[needless].IsPage() { // the limit falls among its objects
 		if m, err = t.cfg.Archive.Manifest(ctx, st, m[needless].Span()); err != nil {
 			return 0, err
 		}
-		needless = t.countBeyond(ctx, d, m, bytes)
+		needless = countBeyond(m, bytes)
 	}
 	if needless == 0 {
 		return 0, nil
@@ -50,11 +59,6 @@ func (t *Trimmer) firstArchivedWithin(ctx context.Context, d state.Desc, bytes i
 }
 
 // countBeyond counts the objects and pages at the beginning of m after which the stream still reaches a limit.
-func (t *Trimmer) countBeyond(ctx context.Context, d state.Desc, m object.Manifest, bytes int64) int {
-	known, _ := t.cfg.Engine.Known(d.ID)
-	unarchived := engine.ReadRequest{Stream: d.ID, Config: d.Config, From: d.Extent().Last.ID + 1, To: known.Commit}
-	return sort.Search(len(m), func(i int) bool {
-		room := bytes - m[i+1:].Bytes()
-		return room > 0 && (d.Archives() || !t.cfg.Engine.Tiers.Exceeds(ctx, unarchived, room))
-	})
+func countBeyond(m object.Manifest, bytes int64) int {
+	return sort.Search(len(m), func(i int) bool { return m[i+1:].Bytes() < bytes })
 }

@@ -66,6 +66,7 @@ func (t *Trimmer) nextPass(ctx context.Context, last pass) pass {
 	if err != nil {
 		return last // a majority may answer the next time
 	}
+	t.scale.forgetOutdated(s)
 	var streams []replication.StreamID
 	for d := range s.Held(t.cfg.Self) {
 		if d.Retention != (state.Retention{}) {

@@ -28,10 +28,15 @@ type Config struct {
 }
 
 // Trimmer trims the streams on one node by their retention.
-type Trimmer struct{ cfg Config }
+type Trimmer struct {
+	cfg   Config
+	scale *scale
+}
 
 // New returns a Trimmer that does nothing until Run.
-func New(cfg Config) *Trimmer { return &Trimmer{cfg} }
+func New(cfg Config) *Trimmer {
+	return &Trimmer{cfg, &scale{engine: cfg.Engine, turn: make(chan struct{}, 1)}}
+}
 
 // Run trims streams until ctx ends.
 func (t *Trimmer) Run(ctx context.Context) {

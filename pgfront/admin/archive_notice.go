@@ -72,9 +72,9 @@ func noticeLocalLimits(s Session, d state.Desc, change state.Options) {
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion, "new entries of stream \"%s\" are no longer archived", d.Name).
 			WithDetail("Archived entries stay in the archive, and can be read until they are trimmed."))
 		if x := d.Extent(); d.Retention.Bytes > 0 && !x.Empty() {
-			s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "retention_bytes now also counts the entries after %d, with their size on the nodes", x.Last.ID).
-				WithDetail("They can push out the archived entries %d to %d.", x.First, x.Last.ID).
-				WithHint("Raise or reset retention_bytes to keep them."))
+			s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "stream \"%s\" may take more than its retention_bytes on the nodes", d.Name).
+				WithDetail("Until the archived entries %d to %d are trimmed, all entries count with their compressed size. "+
+					"Afterwards they count with their size on the nodes.", x.First, x.Last.ID))
 		}
 	}
 	if max(change.Local.Age, change.Retention.Age) > 0 && 0 < d.Retention.Age && d.Retention.Age <= d.Local.Age {

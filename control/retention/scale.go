@@ -1,0 +1,91 @@
+package retention
+
+import (
+	"cmp"
+	"context"
+	"sync"
+
+	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
+)
+
+// scale finds out how much the entries after a stream's archive would take in objects. It remembers how far it has come,
+// so each entry is compressed about once in the life of a process.
+type scale struct {
+	engine  *engine.Engine
+	turn    chan struct{} // has an element while a stream is weighed, which bounds the memory
+	weights sync.Map      // of weightKey to weight
+}
+
+type weightKey struct {
+	stream    replication.StreamID
+	recovered replication.ConfigNumber
+	archived  replication.EntryID
+}
+
+func weightKeyOf(d state.Desc) weightKey {
+	return weightKey{d.ID, d.Config.Recovered, d.Extent().Last.ID}
+}
+
+// weight is the size of the entries from the end of the archive up to last.
+type weight struct {
+	last  replication.Position
+	bytes int64
+}
+
+// weigh returns the size of the unarchived entries of d. It returns 0 if they take no more than harmless even on the
+// disks, and stops counting at enough.
+func (s *scale) weigh(ctx context.Context, d state.Desc, harmless, enough int64) (int64, error) {
+	known, _ := s.engine.Known(d.ID)
+	w := weight{last: d.Extent().Last.Position}
+	run := engine.ReadRequest{Stream: d.ID, Config: d.Config, From: w.last.ID + 1, To: known.Commit}
+	if harmless > 0 && !s.engine.Tiers.Exceeds(ctx, run, harmless) {
+		return 0, nil
+	}
+	if before, ok := s.weights.Load(weightKeyOf(d)); ok {
+		w = before.(weight)
+	}
+	for w.last.ID < run.To && w.bytes < enough {
+		size, last, err := s.weighFrame(ctx, run, w.last)
+		if err != nil {
+			return 0, err
+		}
+		w = weight{last, w.bytes + size}
+		if last.ID < run.To { // otherwise the frame is not full, and will compress better
+			s.weights.Store(weightKeyOf(d), w)
+		}
+	}
+	return w.bytes, nil
+}
+
+// weighFrame returns the size of one frame of the entries after before, and its last entry.
+func (s *scale) weighFrame(ctx context.Context, run engine.ReadRequest, before replication.Position) (int64, replication.Position, error) {
+	s.turn <- struct{}{}
+	defer func() { <-s.turn }()
+	run.From = before.ID + 1
+	scan, err := s.engine.Read(ctx, run)
+	if err != nil {
+		return 0, before, err
+	}
+	defer scan.Close()
+	w := object.NewWriter(object.Header{Before: object.Mark{Position: before}}, 2*object.FrameBytes)
+	for err == nil && w.Size() < object.FrameBytes && scan.Next(ctx) {
+		err = w.Add(scan.Entry())
+	}
+	if err != nil || scan.Err() != nil || w.Size() == 0 {
+		return 0, before, cmp.Or[error](err, scan.Err(), state.ErrMovedOn)
+	}
+	n, _ := w.Finish()
+	return n.Index().Offset, replication.Position{ID: n.Last, Chain: n.Chain}, nil
+}
+
+// forgetOutdated drops the weights that no stream of a snapshot needs.
+func (s *scale) forgetOutdated(snapshot *state.Snapshot) {
+	for key := range s.weights.Range {
+		if d, _ := snapshot.StreamByID(key.(weightKey).stream); weightKeyOf(d) != key || d.Extent().Empty() {
+			s.weights.Delete(key)
+		}
+	}
+}

@@ -33,7 +33,7 @@
 //	service.go    a node's access to the archive
 //	bounds.go     where a stream begins, and trims (A4)
 //	read.go       entries by id and by time, through cache.go; read_ahead.go fills the window.go of each scan
-//	manifest.go   finds their objects, by listings and pages.go
+//	manifest.go   finds their objects, by listings and pages.go; link.go gets past missing ones
 //	verify.go     reading back on another node (A2)
 //	owner.go      whether this node may change a location (A7, A8); look.go finds that out, and adopt.go is ADOPT ARCHIVE
 //	timelines.go  the files of timelines; records.go picks the records of one, and site.go has the registrations

@@ -1,11 +1,12 @@
 package archive
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
+	"maps"
 	"math"
 	"slices"
 
@@ -64,21 +65,47 @@ func (f Folder) List(ctx context.Context, from replication.EntryID) (Listing, er
 }
 
 // ListWithin lists the objects that begin with one of some entries.
-func (f Folder) ListWithin(ctx context.Context, s object.Span) (l Listing, err error) {
-	sizes, err := f.Store.ListBetween(ctx, f.entries(), object.Prefix(s.First), object.Prefix(min(s.Last, math.MaxInt64)+1))
-	l.Names = make([]object.Name, 0, len(sizes))
-	for text := range sizes {
-		if n, ok := object.ParseName(text); ok {
-			l.Names = append(l.Names, n)
+func (f Folder) ListWithin(ctx context.Context, s object.Span) (all Listing, _ error) {
+	for batch, err := range f.Batches(ctx, s, BatchObjects) {
+		if err != nil {
+			return Listing{}, err
+		}
+		all.add(batch)
+	}
+	return all, nil
+}
+
+func (l *Listing) add(later Listing) {
+	l.Names, l.Suspect = append(l.Names, later.Names...), append(l.Suspect, later.Suspect...)
+}
+
+// BatchObjects is how many objects are listed at a time. That takes about 10 MB.
+const (
+	BatchObjects = batchPages * object.PageObjects
+	batchPages   = 20
+)
+
+// Batches is ListWithin for about size objects at a time. An error ends it.
+func (f Folder) Batches(ctx context.Context, s object.Span, size int) iter.Seq2[Listing, error] {
+	return func(yield func(Listing, error) bool) {
+		for after := object.Prefix(s.First); ; {
+			sizes, err := f.Store.ListBetween(ctx, f.entries(), after, object.Prefix(min(s.Last, math.MaxInt64)+1), size)
+			l := Listing{Names: make([]object.Name, 0, len(sizes))}
+			for _, text := range slices.Sorted(maps.Keys(sizes)) {
+				after = text
+				n, ok := object.ParseName(text)
+				if ok {
+					l.Names = append(l.Names, n)
+				}
+				if ok && sizes[text] != n.Size {
+					l.Suspect = append(l.Suspect, n)
+				}
+			}
+			if !yield(l, err) || err != nil || len(sizes) < size {
+				return
+			}
 		}
 	}
-	slices.SortFunc(l.Names, func(a, b object.Name) int { return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(a.Sum, b.Sum)) })
-	for _, n := range l.Names {
-		if sizes[n.String()] != n.Size {
-			l.Suspect = append(l.Suspect, n)
-		}
-	}
-	return l, err
 }
 
 // Put writes an object.

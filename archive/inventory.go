@@ -48,6 +48,12 @@ func (r Root) Inventory(ctx context.Context, tree timeline.Tree, line timeline.L
 			return nil, err
 		}
 		h.Listed, h.Record.Contested = listing.Names, h.Record.Contested || forked
+		if h.Record.Contested {
+			whole := object.Name{First: 1, Last: h.Record.Last.ID, Chain: h.Record.Last.Chain}
+			if h.Record.proven, err = h.Folder.ancestryOf(ctx, h.Listed, h.Manifest(), whole); err != nil {
+				return nil, err
+			}
+		}
 		if !h.Dropped || !errors.Is(h.Damage, errNoRecord) { // else it was dropped before it was ever archived
 			all = append(all, h)
 		}

@@ -18,10 +18,6 @@ func survives(d state.Desc, n object.Name) bool {
 	return d.Surviving(state.Position{Entry: n.Last, Recovered: n.Recovered}) == n.Last
 }
 
-// trusts reports whether an object below a hole is the stream's. At a contested location it may be of the other history,
-// and no chain could tell.
-func (st *Stream) trusts(n object.Name) bool { return !st.Contested && survives(st.Desc, n) }
-
 // The outline of a stream is a manifest that has pages in place of the older objects:
 //
 //	| page | page | page | object | object |
@@ -35,12 +31,13 @@ type (
 		stream    replication.StreamID
 		recovered replication.ConfigNumber
 		contested bool
+		stored    bool // otherwise its pages may exist only in memory
 	}
 	outlineLoad outlineKey
 )
 
 func (st *Stream) outlineKey() outlineKey {
-	return outlineKey{st.Location.ID, st.ID, st.Config.Recovered, st.Contested}
+	return outlineKey{st.Location.ID, st.ID, st.Config.Recovered, st.Contested, st.writesPages}
 }
 
 // nameBytes is the size of an object.Name in memory.
@@ -134,7 +131,7 @@ func (s *Service) outline(ctx context.Context, st *Stream, want object.Span) (m 
 // loadOutline lists only the objects after the known ones, if no others are wanted.
 func (s *Service) loadOutline(ctx context.Context, st *Stream, known object.Manifest, want object.Span) (object.Manifest, error) {
 	if n := len(known); n > 0 && known.Holes(object.Span{First: want.First, Last: known[n-1].Last}) == nil {
-		if m, _, err := st.continued(ctx, known); m != nil || err != nil {
+		if m, _, err := s.continued(ctx, st, known); m != nil || err != nil {
 			return m, err
 		}
 	}
@@ -151,33 +148,54 @@ func (s *Service) listOutline(ctx context.Context, st *Stream) (object.Manifest,
 		}
 		tree := object.NewPageTree(listed, SpanOf(st.Extent()))
 		for i := 0; i < len(tree.Pages); i = 2*i + 1 { // the last ones may be those of another history
-			if m, listing, err := st.continued(ctx, tree.UpTo(tree.Pages[i])); m != nil || err != nil {
+			if m, listing, err := s.continued(ctx, st, tree.UpTo(tree.Pages[i])); m != nil || err != nil {
 				return m, listing, err
 			}
 		}
 	}
-	return st.listFrom(ctx, 0)
-}
-
-// continued adds the later objects to the beginning of an outline. It returns nil unless links lead from the catalog to
-// that beginning (A1).
-func (st *Stream) continued(ctx context.Context, begun object.Manifest) (object.Manifest, Listing, error) {
-	last, x := begun[len(begun)-1], st.Extent()
-	if last.Last == x.Last.ID && last.Sum == x.Head {
-		return begun, Listing{}, nil
+	if m, listing, err := s.continued(ctx, st, nil); m != nil || err != nil {
+		return m, listing, err
 	}
-	later, listing, err := st.listFrom(ctx, last.Last+1)
-	if err != nil || len(later) == 0 || !later[0].Follows(last) {
+	listing, err := st.Folder.ListWithin(ctx, object.Span{Last: st.Extent().Last.ID}) // another history has misled the pages
+	if err != nil {
 		return nil, listing, err
 	}
-	return slices.Concat(begun, later), listing, nil
+	m, err := st.link(ctx, listing.Names, st.endFrom(0))
+	return m, listing, err
 }
 
-// listFrom returns the stream's objects that begin at or after an entry.
-func (st *Stream) listFrom(ctx context.Context, first replication.EntryID) (object.Manifest, Listing, error) {
+// continued adds the later objects to the beginning of an outline, which may be empty. It returns nil unless links lead
+// from the catalog to that beginning (A1).
+//
+// An archive of release 0.4, or one that has just moved, may have millions of objects and no pages. So each batch of the
+// listing but the last is turned into pages at once. That bounds the memory, and a node that restarts goes on from there.
+func (s *Service) continued(ctx context.Context, st *Stream, begun object.Manifest) (_ object.Manifest, rest Listing, _ error) {
 	x := st.Extent()
-	listing, err := st.Folder.ListWithin(ctx, object.Span{First: first, Last: x.Last.ID})
-	return object.Link(listing.Names, SpanOf(x), x.Head, x.Last.Chain, st.trusts), listing, err
+	if n := len(begun); n > 0 && begun[n-1].Last == x.Last.ID && begun[n-1].Sum == x.Head {
+		return begun, rest, nil
+	}
+	for batch, err := range st.Folder.Batches(ctx, object.Span{First: begun.Next(), Last: x.Last.ID}, batchPages*s.pageObjects()) {
+		linked := true
+		if err == nil && len(rest.Names) > 0 {
+			begun, linked, err = s.pageAhead(ctx, st, begun, rest.Names)
+		}
+		if err != nil || !linked {
+			return nil, rest, err
+		}
+		rest.add(batch)
+		rest.Names = slices.DeleteFunc(rest.Names, func(n object.Name) bool { return n.First < begun.Next() || n.Last < x.First })
+	}
+	later, err := st.link(ctx, rest.Names, st.endFrom(begun.Next()))
+	if err != nil || !begun.LeadsTo(later) {
+		return nil, rest, err
+	}
+	return slices.Concat(begun, later), rest, nil
+}
+
+// endFrom describes the archived entries from one on as if they were one object.
+func (st *Stream) endFrom(first replication.EntryID) object.Name {
+	x := st.Extent()
+	return object.Name{First: max(first, x.First), Last: x.Last.ID, Chain: x.Last.Chain, Sum: x.Head}
 }
 
 func (s *Service) remember(st *Stream, outline object.Manifest) {

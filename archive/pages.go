@@ -10,8 +10,9 @@ import (
 	"slices"
 	"sort"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/walle-log/walle/archive/object"
-	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -75,7 +76,11 @@ func (st *Stream) pagePart(page object.Name) part {
 // listPage returns the objects of a page as the store lists them now.
 func (st *Stream) listPage(ctx context.Context, page object.Name) (object.Manifest, Listing, error) {
 	listing, err := st.Folder.ListWithin(ctx, page.Span())
-	return object.Link(listing.Names, page.Span(), page.Sum, page.Chain, st.trusts), listing, err
+	if err != nil {
+		return nil, listing, err
+	}
+	m, err := st.link(ctx, listing.Names, page)
+	return m, listing, err
 }
 
 // relistPage is listPage, and makes readers use the result. If that is complete and the page says otherwise, the page is
@@ -87,17 +92,12 @@ func (s *Service) relistPage(ctx context.Context, st *Stream, page object.Name) 
 	}
 	s.cache.put(pageKey{st.outlineKey(), page}, m, int64(cap(m))*nameBytes)
 	kept := object.Span{First: max(page.First, st.Extent().First), Last: page.Last}
-	if m.Holes(kept) == nil && s.mayWritePages(st) {
+	if m.Holes(kept) == nil && st.writesPages {
 		if stored, err := st.Folder.getPage(ctx, page); err == nil && !slices.Equal(stored.Within(kept), m.Within(kept)) {
 			_ = st.Folder.putPage(ctx, page, m) // otherwise readers go on listing
 		}
 	}
 	return m, listing, nil
-}
-
-func (s *Service) mayWritePages(st *Stream) bool {
-	snapshot := s.cfg.Catalog.Snapshot()
-	return snapshot.ClusterVersion() >= state.Version8 && s.Ownership.CheckWrite(snapshot.Archive(), st.Location) == nil
 }
 
 func (s *Service) pageObjects() int { return cmp.Or(s.cfg.PageObjects, object.PageObjects) }
@@ -110,26 +110,59 @@ func (s *Service) mayHavePages(st *Stream) bool {
 // WritePages puts the objects after a stream's last page into new pages, as far as they fill them. done is false if it
 // has to be called again.
 func (s *Service) WritePages(ctx context.Context, st *Stream) (done bool, err error) {
-	if !s.mayHavePages(st) || !s.mayWritePages(st) {
+	if !s.mayHavePages(st) || !st.writesPages {
 		return false, nil
 	}
 	outline, err := s.outline(ctx, st, SpanOf(st.Extent()))
-	paged, full := sort.Search(len(outline), func(i int) bool { return !outline[i].IsPage() }), s.pageObjects()
-	pages, rest := outline[:paged:paged], outline[paged:]
-	if err != nil || len(rest) < full {
+	paged := sort.Search(len(outline), func(i int) bool { return !outline[i].IsPage() })
+	if err != nil || len(outline)-paged < s.pageObjects() {
 		return err == nil, err
 	}
-	previous := object.Name{Last: min(rest[0].First, st.Extent().First) - 1, Chain: rest[0].Base, Sum: rest[0].Prev}
-	if paged > 0 {
-		previous = pages[paged-1]
+	pages, rest, err := s.addPages(ctx, st, outline[:paged], outline[paged:], 0)
+	if err == nil {
+		s.remember(st, slices.Concat(pages, rest))
 	}
-	for ; len(rest) >= full; rest = rest[full:] {
-		page := rest[:full].PageAfter(previous)
-		if err = st.Folder.putPage(ctx, page, rest[:full]); err != nil {
-			break
-		}
-		pages, previous = append(pages, page), page
-	}
-	s.remember(st, slices.Concat(pages, rest))
 	return err == nil, err
+}
+
+// pageAhead adds pages for the objects that are listed after the beginning of an outline, and reports whether they
+// continue it. It guesses that the last one is the stream's, or is from a failed upload that branches off within the last
+// page. A wrong guess only costs time, since no reader uses a page to which no links lead from the catalog.
+func (s *Service) pageAhead(ctx context.Context, st *Stream, begun object.Manifest, listed []object.Name) (_ object.Manifest, linked bool, _ error) {
+	guess := listed[len(listed)-1]
+	guess.First = max(begun.Next(), st.Extent().First)
+	m, err := st.link(ctx, listed, guess)
+	if err != nil || !begun.LeadsTo(m) || (len(begun) > 0 && !begun[len(begun)-1].IsPage()) {
+		return nil, false, err
+	}
+	pages, _, _ := s.addPages(ctx, st, begun, m, s.pageObjects()) // readers list the objects of a page that is not stored
+	return pages, true, nil
+}
+
+// pagesAtOnce is how many pages are written at the same time.
+const pagesAtOnce = 10
+
+// addPages puts the objects that follow some pages into new ones, and stores these if the node may. It returns all pages
+// and at least spare remaining objects, also with an error.
+func (s *Service) addPages(ctx context.Context, st *Stream, pages, rest object.Manifest, spare int) (_, _ object.Manifest, _ error) {
+	var writing errgroup.Group
+	writing.SetLimit(pagesAtOnce)
+	pages = slices.Clip(pages)
+	for n := s.pageObjects(); n+spare <= len(rest); {
+		objects := rest[:n]
+		if n < len(rest) && !objects.LeadsTo(rest[n:]) { // no link would lead to a page that ends at a hole
+			n++
+			continue
+		}
+		previous := object.Name{Last: min(rest[0].First, st.Extent().First) - 1, Chain: rest[0].Base, Sum: rest[0].Prev}
+		if len(pages) > 0 {
+			previous = pages[len(pages)-1]
+		}
+		page := objects.PageAfter(previous)
+		if st.writesPages {
+			writing.Go(func() error { return st.Folder.putPage(ctx, page, objects) })
+		}
+		pages, rest, n = append(pages, page), rest[n:], s.pageObjects()
+	}
+	return pages, rest, writing.Wait()
 }

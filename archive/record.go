@@ -29,6 +29,9 @@ type Record struct {
 	Config    replication.ConfigNumber `json:",omitempty"` // the number of its configuration: see Term
 	Contested bool                     `json:",omitempty"` // as in Stream
 	Branches  []uint64                 `json:",omitempty"` // see state.Branches
+	Chains    []replication.Chain      `json:",omitempty"` // with which the last page and each later object end: see link.go
+
+	proven ancestry // by Inventory
 }
 
 // RecordOf returns the record of a stream that has an Archived.
@@ -58,7 +61,9 @@ func (r Record) Recorded(at state.LocationID) *state.Recorded {
 // Manifest picks the objects of the record's entries from a listing.
 func (r Record) Manifest(listed []object.Name) object.Manifest {
 	d := state.Desc{Config: replication.Configuration{Recovered: r.Recovered}, Rewinds: r.Rewinds}
-	return object.Link(listed, SpanOf(r.Extent), r.Head, r.Last.Chain, func(n object.Name) bool { return !r.Contested && survives(d, n) })
+	return object.Link(listed, SpanOf(r.Extent), r.Head, r.Last.Chain, func(n object.Name) bool {
+		return r.proven[n.Chain] || (!r.Contested && survives(d, n))
+	})
 }
 
 func (f Folder) records() string { return fmt.Sprintf("%s/records/%d/", f.Cluster, f.Stream) }

@@ -92,6 +92,8 @@ type Stream struct {
 	Location state.Location
 	// Contested says that the location may have objects of another history of the cluster.
 	Contested bool
+
+	writesPages bool // this node may write them
 }
 
 // Stream opens the folder of d, a stream of snapshot.
@@ -104,5 +106,6 @@ func (s *Service) Stream(ctx context.Context, snapshot *state.Snapshot, d state.
 	if err != nil {
 		return nil, err
 	}
-	return &Stream{d, root.Folder(d.ID), at, at.ID <= snapshot.Archive().Contested}, nil
+	writesPages := snapshot.ClusterVersion() >= state.Version8 && s.Ownership.CheckWrite(snapshot.Archive(), at) == nil
+	return &Stream{d, root.Folder(d.ID), at, at.ID <= snapshot.Archive().Contested, writesPages}, nil
 }

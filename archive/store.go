@@ -24,8 +24,9 @@ type Store interface {
 	GetRange(ctx context.Context, name string, offset, length int64) ([]byte, error)
 	// ListAfter returns the sizes of the objects below a folder, by their names within it, if these sort above after.
 	ListAfter(ctx context.Context, folder, after string) (map[string]int64, error)
-	// ListBetween is ListAfter for the names below before, unless that is "".
-	ListBetween(ctx context.Context, folder, after, before string) (map[string]int64, error)
+	// ListBetween is ListAfter for the names below before, unless that is "". If enough is above 0, it may leave out
+	// the last names, as long as it returns at least so many.
+	ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error)
 	// Remove succeeds also if there is no such object.
 	Remove(ctx context.Context, name string) error
 	fmt.Stringer

@@ -88,13 +88,13 @@ func (s *Store) GetRange(ctx context.Context, name string, offset, length int64)
 }
 
 func (s *Store) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	return s.ListBetween(ctx, folder, after, "")
+	return s.ListBetween(ctx, folder, after, "", 0)
 }
 
 // namesPerRequest is how many objects S3 lists at a time.
 const namesPerRequest = 1000
 
-func (s *Store) ListBetween(ctx context.Context, folder, after, before string) (map[string]int64, error) {
+func (s *Store) ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error) {
 	sizes := make(map[string]int64)
 	err := s.do(ctx, request.List, func() error {
 		for path, data := range s.objects {
@@ -104,11 +104,21 @@ func (s *Store) ListBetween(ctx context.Context, folder, after, before string) (
 		}
 		return nil
 	})
+	KeepFirst(sizes, enough)
 	for n := namesPerRequest; n < len(sizes) && err == nil; n += namesPerRequest {
 		progress.Report(ctx)
 		err = s.do(ctx, request.List, func() error { return nil })
 	}
 	return sizes, err
+}
+
+// KeepFirst shortens a listing as far as ListBetween may.
+func KeepFirst(sizes map[string]int64, enough int) {
+	if 0 < enough && enough < len(sizes) {
+		for _, name := range slices.Sorted(maps.Keys(sizes))[enough:] {
+			delete(sizes, name)
+		}
+	}
 }
 
 func (s *Store) Remove(ctx context.Context, name string) error {

@@ -53,6 +53,19 @@ func (m Manifest) Find(id replication.EntryID) (i int, ok bool) {
 	return i, i < len(m) && m[i].First <= id
 }
 
+// Next returns the entry after the last object; 0 if there is none.
+func (m Manifest) Next() replication.EntryID {
+	if len(m) == 0 {
+		return 0
+	}
+	return m[len(m)-1].Last + 1
+}
+
+// LeadsTo reports whether later begins with the successor of the last object, if there is a last one.
+func (m Manifest) LeadsTo(later Manifest) bool {
+	return len(m) == 0 || (len(later) > 0 && later[0].Follows(m[len(m)-1]))
+}
+
 // Within returns the objects that have entries of s.
 func (m Manifest) Within(s Span) Manifest {
 	if s.First > s.Last {

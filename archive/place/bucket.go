@@ -241,7 +241,7 @@ func (b *bucket) list(ctx context.Context, names nameRange) (files []File, err e
 			}
 		}
 		progress.Report(ctx)
-		if !*page.IsTruncated || (len(files) > 0 && names.endsBy(files[len(files)-1].Name)) {
+		if !*page.IsTruncated || names.isFilledBy(files) {
 			return sorted(files), nil
 		}
 		if next := aws.ToString(page.NextContinuationToken); next == "" || next == aws.ToString(in.ContinuationToken) {

@@ -108,6 +108,10 @@ func (d Directory) list(ctx context.Context, folder string, names nameRange, tem
 				files = append(files, found...)
 			}
 		}
+		if names.enough > 0 && len(files) > 2*names.enough {
+			files = sorted(files)
+			files, names.before = files[:names.enough], files[names.enough].Name[len(names.folder):]
+		}
 		progress.Report(ctx)
 	}
 	return nil, ctx.Err()

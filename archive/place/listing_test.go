@@ -1,8 +1,12 @@
 package place
 
 import (
+	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
+	"os"
+	"slices"
 	"testing"
 
 	"github.com/walle-log/walle/archive/request"
@@ -26,12 +30,29 @@ func TestListingInPages(t *testing.T) {
 	rewrite(func(query url.Values) { query.Set("max-keys", "1") })
 	counts := make(map[request.Kind]int)
 	ctx := request.WithCounter(t.Context(), func(kind request.Kind) { counts[kind]++ })
-	if got, err := b.ListBetween(ctx, "a/", "1", "4"); err != nil || len(got) != 2 || counts[request.List] != 3 {
+	if got, err := b.ListBetween(ctx, "a/", "1", "4", 0); err != nil || len(got) != 2 || counts[request.List] != 3 {
 		t.Errorf("got %v, %v, with the requests %v", got, err, counts)
+	}
+	if got, err := b.ListBetween(ctx, "a/", "1", "", 2); err != nil || len(got) != 2 {
+		t.Errorf("two are enough, but got %v, %v", got, err)
 	}
 	must(t, b.CheckStartAfter(ctx, "a/", "1"))
 	rewrite(func(query url.Values) { query.Del("start-after") })
 	if b.CheckStartAfter(ctx, "a/", "1") == nil {
 		t.Error("a store without start-after passes")
+	}
+}
+
+// A directory is read in no order, so a shortened listing could have gaps.
+func TestShortListingOfDirectory(t *testing.T) {
+	const files, enough = 3 * listBatch, 10
+	d := Directory(t.TempDir())
+	for i := range files {
+		must(t, os.WriteFile(d.path(fmt.Sprintf("%04d", i)), nil, 0o600))
+	}
+	got, err := d.ListBetween(t.Context(), "", "0000", "", enough)
+	names := slices.Sorted(maps.Keys(got))
+	if n := len(names); err != nil || n < enough || n > 2*enough || names[n-1] != fmt.Sprintf("%04d", n) {
+		t.Errorf("got %v, %v", names, err)
 	}
 }

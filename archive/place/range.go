@@ -62,7 +62,16 @@ func (b *bucket) fetchRange(ctx context.Context, name string, offset, length int
 }
 
 // nameRange is the names of a folder between two others. An empty before is no limit.
-type nameRange struct{ folder, after, before string }
+type nameRange struct {
+	folder, after, before string
+	enough                int // a listing may end after so many; 0 is no limit
+}
+
+// isFilledBy reports whether a listing can end after some files, which are in order.
+func (r nameRange) isFilledBy(files []File) bool {
+	n := len(files)
+	return (n > 0 && r.endsBy(files[n-1].Name)) || (0 < r.enough && r.enough <= n && r.has(files[n-r.enough].Name))
+}
 
 func (r nameRange) has(name string) bool { return name > r.folder+r.after && !r.endsBy(name) }
 
@@ -79,22 +88,22 @@ func (r nameRange) sizes(files []File) map[string]int64 {
 }
 
 func (d Directory) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	return d.ListBetween(ctx, folder, after, "")
+	return d.ListBetween(ctx, folder, after, "", 0)
 }
 
 // ListBetween also removes the unfinished files of nodes that were killed: an archive has many writers, and no Lock.
-func (d Directory) ListBetween(ctx context.Context, folder, after, before string) (map[string]int64, error) {
-	names := nameRange{folder, after, before}
+func (d Directory) ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error) {
+	names := nameRange{folder, after, before, enough}
 	files, err := d.list(ctx, folder, names, d.removeAbandoned)
 	return names.sizes(files), err
 }
 
 func (b *bucket) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	return b.ListBetween(ctx, folder, after, "")
+	return b.ListBetween(ctx, folder, after, "", 0)
 }
 
-func (b *bucket) ListBetween(ctx context.Context, folder, after, before string) (map[string]int64, error) {
-	names := nameRange{folder, after, before}
+func (b *bucket) ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error) {
+	names := nameRange{folder, after, before, enough}
 	files, err := b.list(ctx, names)
 	return names.sizes(files), err
 }

@@ -52,7 +52,7 @@ func listsAfter(t *testing.T, p Place) {
 			t.Errorf("%s after %q: got %v, %v, want %v", p, after, got, err, want)
 		}
 	}
-	if got, err := p.ListBetween(t.Context(), "lists/1/", "01-a", "02-b"); err != nil || !maps.Equal(got, map[string]int64{"02-a": 0}) {
+	if got, err := p.ListBetween(t.Context(), "lists/1/", "01-a", "02-b", 0); err != nil || !maps.Equal(got, map[string]int64{"02-a": 0}) {
 		t.Errorf("%s, between two names: got %v, %v", p, got, err)
 	}
 	if got, err := p.ListAfter(t.Context(), "lists/2/", "01"); err != nil || len(got) > 0 {

@@ -10,12 +10,14 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/walle-log/walle/archive"
+	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog"
 	"github.com/walle-log/walle/catalog/catalogtest"
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/control/controltest"
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/replication"
 )
 
 func (f *fixture) killAll() {
@@ -173,6 +175,33 @@ func TestNoSubstituteAfterDispute_Slow(t *testing.T) {
 			})
 		})
 	}
+}
+
+// After a fork, a missing object must cost readers and a restore only its own entries, whether or not a page lists it.
+func TestHoleAfterFork(t *testing.T) {
+	run(t, 1, func(t *testing.T, f *fixture) {
+		f.evict(20)
+		rollBack := f.snapshot()
+		f.evict(5)
+		f.settle()
+		rollBack()
+		f.awaitDispute()
+		f.evict(50)
+		f.settle()
+		for first := 11; first < 70; first += 10 {
+			hole := object.Span{First: replication.EntryID(first), Last: replication.EntryID(first + 9)}
+			undo := f.hide(fmt.Sprintf("0%d-%d-", hole.First, hole.Last))
+			f.restart(func() {}) // empties the caches, and has the record written again
+			f.settle()
+			_, err := f.read(engine.ReadRequest{From: hole.First, To: hole.First})
+			catalogtest.WantKind(t, err, engine.KindCorrupt)
+			f.want(engine.ReadRequest{To: hole.First - 1}, 1, first-1)
+			if holes := f.holding(f.ownTimeline()).Manifest().Holes(object.Span{First: 1, Last: 70}); !slices.Equal(holes, []object.Span{hole}) {
+				t.Errorf("without %v, a restore misses %v", hole, holes)
+			}
+			undo()
+		}
+	})
 }
 
 func (f *fixture) moveTo(url string) {

@@ -37,7 +37,7 @@ func (v *visit) scrub(ctx context.Context) error {
 	}
 	own := records.On(v.cfg.Archive.Ownership.Access(st.Location).Line)
 	if r, ok, _ := own.Newest(ctx); !ok || r.Revision < st.Archived.Recorded || own.Dropped() {
-		_, err = v.putRecord(ctx)
+		_, _, err = v.putRecord(ctx)
 	}
 	return err
 }

@@ -136,20 +136,14 @@ func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folde
 	if err := f.Check(ctx); err != nil {
 		return err
 	}
-	listed, err := f.ListWithin(ctx, object.Span{Last: cut.Below})
-	if err != nil {
-		return err
-	}
-	var removals []func(context.Context) error
-	for _, n := range listed.Names {
-		if n.Last < cut.Below {
-			removals = append(removals, func(ctx context.Context) error { return f.Remove(ctx, n) })
-		}
-	}
-	removals = append(removals, func(ctx context.Context) error { return f.RemovePages(ctx, cut.Below) })
-	for some := range slices.Chunk(removals, removalsPerRound) {
-		if done, err := w.round(ctx, at, f.Stream, cut, some...); !done {
+	for listed, err := range f.Batches(ctx, object.Span{Last: cut.Below}, archive.BatchObjects) {
+		if err != nil {
 			return err
+		}
+		for some := range slices.Chunk(removalsOf(f, listed.Names, cut), removalsPerRound) {
+			if done, err := w.round(ctx, at, f.Stream, cut, some...); !done {
+				return err
+			}
 		}
 	}
 	if cut.IsDrop() {
@@ -165,8 +159,18 @@ func (w *sweeper) delete(ctx context.Context, at state.Location, f archive.Folde
 	if err := f.Check(ctx); err != nil { // it may have been unmounted meanwhile
 		return err
 	}
-	_, err = w.cfg.Catalog.Propose(ctx, "archive", &state.GarbageDeleted{Stream: f.Stream, Cut: cut})
+	_, err := w.cfg.Catalog.Propose(ctx, "archive", &state.GarbageDeleted{Stream: f.Stream, Cut: cut})
 	return err
+}
+
+// removalsOf returns the calls that delete the listed objects below a cut, and then the pages.
+func removalsOf(f archive.Folder, listed []object.Name, cut state.Cut) (removals []func(context.Context) error) {
+	for _, n := range listed {
+		if n.Last < cut.Below {
+			removals = append(removals, func(ctx context.Context) error { return f.Remove(ctx, n) })
+		}
+	}
+	return append(removals, func(ctx context.Context) error { return f.RemovePages(ctx, cut.Below) })
 }
 
 // round removes files that were listed before, if a cut still allows that. Since the listing, a recovery may have undone

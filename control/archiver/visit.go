@@ -85,11 +85,7 @@ func (v *visit) record(ctx context.Context) error {
 	if st.Archived.Last.ID == 0 || v.isRecorded() {
 		return nil
 	}
-	records, err := v.putRecord(ctx)
-	if err != nil {
-		return err
-	}
-	m, err := v.cfg.Archive.Outline(ctx, st)
+	records, m, err := v.putRecord(ctx)
 	if err != nil {
 		return err
 	}
@@ -102,22 +98,26 @@ func (v *visit) record(ctx context.Context) error {
 	return records.RemoveBefore(ctx, revision, v.cfg.Archive.Ownership.MayDelete(v.snapshot.Archive(), st.Location))
 }
 
-// putRecord writes the stream's record, and returns all on the cluster's line.
-func (v *visit) putRecord(ctx context.Context) (_ archive.History, err error) {
+// putRecord writes the stream's record, and returns all on the cluster's line, and the stream's outline.
+func (v *visit) putRecord(ctx context.Context) (_ archive.History, outline object.Manifest, err error) {
 	st, record := v.stream, archive.RecordOf(v.snapshot, v.stream.Desc)
 	line := v.cfg.Archive.Ownership.Access(st.Location).Line
 	if err := v.mayWrite(st); err != nil || line.Last() != record.Timeline {
-		return archive.History{}, cmp.Or[error](err, state.ErrMovedOn)
+		return archive.History{}, nil, cmp.Or[error](err, state.ErrMovedOn)
 	}
 	if err := cmp.Or(v.advance(ctx, v.snapshot, record.Revision), st.Folder.Check(ctx)); err != nil {
-		return archive.History{}, err
+		return archive.History{}, nil, err
 	}
+	if outline, err = v.cfg.Archive.Outline(ctx, st); err != nil {
+		return archive.History{}, nil, err
+	}
+	record.SetChains(outline)
 	var records archive.Records
 	err = v.untilListed(ctx, st, func() (err error) {
 		records, err = st.Folder.PutRecord(ctx, record)
 		return err
 	})
-	return records.On(line), err
+	return records.On(line), outline, err
 }
 
 // untilListed repeats try for a while, as long as the store lists a new object late. Then it checks the archive

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/walle-log/walle/archive/archivetest"
 	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/archive/request"
 	"github.com/walle-log/walle/internal/backoff"
@@ -197,10 +198,10 @@ func (c storeClient) GetRange(ctx context.Context, name string, offset, length i
 }
 
 func (c storeClient) ListAfter(ctx context.Context, folder, after string) (map[string]int64, error) {
-	return c.ListBetween(ctx, folder, after, "")
+	return c.ListBetween(ctx, folder, after, "", 0)
 }
 
-func (c storeClient) ListBetween(ctx context.Context, folder, after, before string) (map[string]int64, error) {
+func (c storeClient) ListBetween(ctx context.Context, folder, after, before string, enough int) (map[string]int64, error) {
 	return send(ctx, c, request.List, func(objects bucket, _ *rand.Rand) (map[string]int64, error) {
 		sizes, prefix, now := make(map[string]int64), c.url+"/"+folder, c.world().now()
 		for address, b := range objects {
@@ -209,6 +210,7 @@ func (c storeClient) ListBetween(ctx context.Context, folder, after, before stri
 				sizes[name] = int64(len(b.data))
 			}
 		}
+		archivetest.KeepFirst(sizes, enough)
 		return sizes, nil
 	})
 }

@@ -54,7 +54,7 @@ func archiveMutants() []mutant {
 		{name: "archive's damage costs a void copy with later entries", dir: "engine", file: "gate.go", rests: "A6",
 			test: scene("TestSecondSurvivorKeepsWhatArchiveLacks_Slow"), old: "if c.IsKept() {", new: "if false {"},
 		{name: "archive believes the pages of another history", dir: archive, file: "manifest.go", rests: "A1",
-			test: test{archive, "^TestPagesOfAnotherHistory$"}, old: " || !later[0].Follows(last)", new: ""},
+			test: test{archive, "^TestPagesOfAnotherHistory$"}, old: " || !begun.LeadsTo(later)", new: ""},
 		{name: "archive takes a committed object for a leftover", dir: archiver, file: "leftovers.go", rests: "A3",
 			test: scene("TestOneStream"), old: "m[i].Last != n.Last", new: "m[i].Last >= n.Last"},
 	}
@@ -65,7 +65,11 @@ func archiveOwnerMutants() []mutant {
 	const archive, object, archiver = "archive", "archive/object", "control/archiver"
 	scene := func(name string) test { return test{archiver, "^" + name + "$"} }
 	return []mutant{
-		{name: "archive takes a substitute from another history", dir: archive, file: "manifest.go", rests: "A7",
+		{name: "archive believes the chains of another history", dir: archive, file: "link.go", rests: "A7",
+			test: scene("TestHoleAfterFork"), old: "proven := false", new: "proven := true"},
+		{name: "archive hides the objects below a hole after a fork", dir: archiver, file: "visit.go", rests: "A5",
+			test: scene("TestHoleAfterFork"), old: "record.SetChains(outline)", new: ""},
+		{name: "archive takes a substitute from another history", dir: archive, file: "link.go", rests: "A7",
 			test: scene("TestNoSubstituteAfterDispute_Slow"), old: "!st.Contested && ", new: ""},
 		{name: "archive is taken over by a copy", dir: "archive/timeline", file: "standing.go", rests: "A8",
 			test: scene("TestCopyOnlyReads_Slow"), old: "case home || mount:", new: "case true:"},

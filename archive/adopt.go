@@ -100,7 +100,7 @@ func (o *Ownership) takeOver(ctx context.Context, at state.Location, parent time
 	if err := root.UnregisterExcept(ctx, o.service.cfg.Self); err != nil {
 		return rivals, err
 	}
-	o.acquire(ctx, o.tenure(at, 0), title{Standing: o.Standing(at), Begun: true})
+	o.acquire(ctx, o.tenure(at), title{Standing: o.Standing(at), Begun: true})
 	return rivals, nil
 }
 

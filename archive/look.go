@@ -12,7 +12,7 @@ import (
 // Look finds out the cluster's standing at a location. If the cluster may write there, Look also announces its timeline,
 // and registers this node for its next start.
 func (o *Ownership) Look(ctx context.Context, at state.Location) error {
-	cfg, t := &o.service.cfg, o.tenure(at, 0)
+	cfg, t := &o.service.cfg, o.tenure(at)
 	root, err := o.service.Root(ctx, at)
 	if err != nil {
 		return err
@@ -58,8 +58,10 @@ func (o *Ownership) judge(ctx context.Context, root Root, marker marker, a *stat
 		missing = append(missing, timeline.Adopted.File(id))
 	}
 	if standing > timeline.Foreign {
-		if err := root.raiseFormat(ctx, marker); err != nil {
-			return err
+		if marker.Format < formatTimelines {
+			if err := root.putMarker(ctx, formatTimelines); err != nil {
+				return err
+			}
 		}
 		if err := root.publish(ctx, missing...); err != nil {
 			return err

@@ -21,7 +21,6 @@ type Ownership struct {
 
 	mu       sync.Mutex // guards the rest
 	accesses map[tenure]Access
-	alone    map[tenure]bool // see title.Alone
 }
 
 // Access is what a node knows of a location.
@@ -32,15 +31,12 @@ type Access struct {
 	Since    time.Time         // of the first Look on that line
 
 	limit timeline.Standing // the most that any site could grant, as of the last Look
-}
-
-func newOwnership(s *Service) *Ownership {
-	return &Ownership{service: s, accesses: make(map[tenure]Access), alone: make(map[tenure]bool)}
+	alone uint64            // title.Alone holds while there were fewer disputes than this
 }
 
 // Access returns what this node knows of a location.
 func (o *Ownership) Access(at state.Location) Access {
-	return o.update(o.tenure(at, 0), func(*Access) {})
+	return o.update(o.tenure(at), func(*Access) {})
 }
 
 // Standing returns that of the cluster at a location, as far as this node knows.

@@ -29,8 +29,9 @@ type tenure struct {
 	Disputes  uint64                   // for title.Alone
 }
 
-func (o *Ownership) tenure(at state.Location, disputes uint64) tenure {
-	return tenure{at, o.service.cfg.Catalog.Snapshot().System().Recovered, disputes}
+func (o *Ownership) tenure(at state.Location) tenure {
+	s := o.service.cfg.Catalog.Snapshot()
+	return tenure{at, s.System().Recovered, s.Archive().Disputes}
 }
 
 // title is what a node knows of a tenure. It is the answer of rpc.ArchiveOwned.
@@ -41,7 +42,7 @@ type title struct {
 }
 
 func (o *Ownership) title(t tenure) (known title) {
-	o.update(t, func(access *Access) { known = title{access.Standing, o.begun.Load(), o.alone[t]} })
+	o.update(t, func(access *Access) { known = title{access.Standing, o.begun.Load(), t.Disputes < access.alone} })
 	return known
 }
 
@@ -50,16 +51,17 @@ func (o *Ownership) add(t tenure, learned title) {
 	o.begun.CompareAndSwap(false, learned.Begun)
 	o.update(t, func(access *Access) {
 		access.Standing = min(max(access.Standing, learned.Standing), cmp.Or(access.limit, timeline.Owned))
-		o.alone[t] = o.alone[t] || learned.Alone
+		if learned.Alone {
+			access.alone = max(access.alone, t.Disputes+1)
+		}
 	})
 }
 
 // Learn asks some other nodes about the locations that this one is not sure of.
 func (o *Ownership) Learn(ctx context.Context) {
 	cfg := &o.service.cfg
-	a := cfg.Catalog.Snapshot().Archive()
-	for _, at := range a.InUse() {
-		t := o.tenure(at, a.Disputes)
+	for _, at := range cfg.Catalog.Snapshot().Archive().InUse() {
+		t := o.tenure(at)
 		if known := o.title(t); known.Begun && known.Standing == timeline.Owned {
 			continue
 		}

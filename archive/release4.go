@@ -22,7 +22,7 @@ func (o *Ownership) mayWriteAsRelease4(a *state.Archive, at state.Location) bool
 	if o.service.cfg.Catalog.Snapshot().ClusterVersion() >= state.Version8 {
 		return false
 	}
-	known := o.title(o.tenure(at, a.Disputes))
+	known := o.title(o.tenure(at))
 	return known.Alone && known.Standing == timeline.Owned && !a.Disputed(at.ID)
 }
 
@@ -43,7 +43,7 @@ func (o *Ownership) takeOverAsRelease4(ctx context.Context, at state.Location) e
 		return root.register(ctx, cfg.Self, timeline.Registration{Site: cfg.Site, Confirmed: true})
 	})
 	if err == nil {
-		o.acquire(ctx, o.tenure(at, 0), title{Standing: timeline.Owned})
+		o.acquire(ctx, o.tenure(at), title{Standing: timeline.Owned})
 	}
 	return err
 }

@@ -50,7 +50,7 @@ type Service struct {
 // Open makes the engine read archived entries.
 func Open(cfg Config) *Service {
 	s := &Service{cfg: cfg, cache: newCache(cmp.Or(cfg.CacheBytes, CacheBytesDefault))}
-	s.Findings.logger, s.Ownership = cfg.Logger, newOwnership(s)
+	s.Findings.logger, s.Ownership = cfg.Logger, &Ownership{service: s, accesses: make(map[tenure]Access)}
 	cfg.Engine.Tiers.Use(s)
 	return s
 }

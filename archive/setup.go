@@ -81,7 +81,7 @@ func (s *Service) use(ctx context.Context, to state.Location, created, force boo
 		}
 	}
 	if created {
-		o.acquire(ctx, o.tenure(to, a.Disputes), title{Standing: timeline.Owned, Begun: o.begun.Load(), Alone: true})
+		o.acquire(ctx, o.tenure(to), title{Standing: timeline.Owned, Begun: o.begun.Load(), Alone: true})
 		_ = o.Look(ctx, to) // otherwise the node's job does it
 	} else if to.ID != a.Current && a.Contested > 0 && a.Rival == "" { // it may be one that was contested under another id
 		if err := s.propose(ctx, state.ArchiveChanged{Action: state.Contest, Location: to}); err != nil {

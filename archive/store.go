@@ -130,14 +130,6 @@ func (r Root) mark(ctx context.Context, version state.ClusterVersion) error {
 	return r.putMarker(ctx, formatTimelines)
 }
 
-// raiseFormat prepares the archive for timelines.
-func (r Root) raiseFormat(ctx context.Context, found marker) error {
-	if found.Format == formatTimelines {
-		return nil
-	}
-	return r.putMarker(ctx, formatTimelines)
-}
-
 func (r Root) putMarker(ctx context.Context, format int) error {
 	data, _ := json.Marshal(marker{format, r.Cluster}) // it has only plain fields
 	return r.Store.Put(ctx, markerName, data)

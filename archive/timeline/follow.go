@@ -74,10 +74,7 @@ func (t Tree) Missed(from, to ID) (missed state.Missed, ok bool) {
 
 // MayBeClone reports whether the way from one timeline to a later one has records that no adoption vouches for.
 func (t Tree) MayBeClone(from, to ID) bool {
-	line := t.Line(to)
-	return slices.ContainsFunc(line.unconfirmed(), func(later state.Timeline) bool {
-		return line.Rank(later.ID) > line.Rank(from) && t.reach[later.ID] > 0
-	})
+	return slices.ContainsFunc(t.Line(to).From(t.LastConfirmed(from, to))[1:], func(later ID) bool { return t.reach[later] > 0 })
 }
 
 // LastConfirmed returns the last timeline on the way from one to a later one that is certainly no clone's.

@@ -59,6 +59,3 @@ func (l Line) Includes(id ID, revision uint64) bool {
 
 // IsConfirmed reports whether a timeline of the line, or a later one, was adopted. Otherwise it may be a clone's.
 func (l Line) IsConfirmed(id ID) bool { return l.adopted > 0 && l.Rank(id) <= l.adopted }
-
-// unconfirmed returns the timelines since the last adoption.
-func (l Line) unconfirmed() []state.Timeline { return l.Timelines[l.adopted:] }

@@ -58,7 +58,7 @@ func (t Tree) Rivals(own Line) (rivals []ID) {
 			rivals = append(rivals, id)
 		}
 	}
-	for _, child := range own.unconfirmed() {
+	for _, child := range own.Timelines[own.adopted:] {
 		if t.hasGoneOn(child) {
 			rivals = append(rivals, child.Parent)
 		}

@@ -27,12 +27,13 @@ type Cluster struct {
 	Catalogs []*catalog.Catalog // nil while the node is down
 	Founders int                // the other nodes join later
 
-	Refused   chan error       // gets the errors with which nodes end; nil: they fail the test
-	Zones     map[int]string   // of nodes, by their index
-	Saves     int              // Config.SaveEvery and Config.KeepChanges
-	KeepBytes int              // Config.KeepBytes
-	SavePause time.Duration    // Config.SavePause; 0 is an hour, so that tests decide what is saved
-	MovedTo   []state.Location // what RecoverOn gives for --archive
+	Refused   chan error           // gets the errors with which nodes end; nil: they fail the test
+	Zones     map[int]string       // of nodes, by their index
+	Saves     int                  // Config.SaveEvery and Config.KeepChanges
+	KeepBytes int                  // Config.KeepBytes
+	SavePause time.Duration        // Config.SavePause; 0 is an hour, so that tests decide what is saved
+	MovedTo   []state.Location     // what RecoverOn gives for --archive
+	Newest    state.ClusterVersion // that nodes announce at their next start; 0 is their own
 	// Jobs, if set, starts whatever runs on the catalog of node i.
 	Jobs func(i int) (stop func())
 
@@ -100,7 +101,9 @@ func (c *Cluster) Open(i int) {
 		Engine: n.Engine, Meta: n.Store, Peers: n.Net, Founders: founders, Others: c.IDs, Random: rand.Uint64, Lease: 500 * time.Millisecond, Number: 1,
 		SavePause: cmp.Or(c.SavePause, time.Hour),
 		SaveEvery: c.Saves, KeepChanges: c.Saves, KeepBytes: c.KeepBytes, Alive: c.Alive(i),
-		Self: state.Node{ID: n.Peer.ID, Name: n.Peer.Name, PeerAddr: n.Peer.Addr, SQLAddr: "sql of " + n.Peer.Name, Version: "test", Zone: c.Zones[i]},
+		Self: state.Node{
+			ID: n.Peer.ID, Name: n.Peer.Name, PeerAddr: n.Peer.Addr, SQLAddr: "sql of " + n.Peer.Name, Version: "test", Zone: c.Zones[i], Newest: c.Newest,
+		},
 		OnFatal: func(err error) {
 			if c.Refused != nil && engine.KindOf(err) != engine.KindShuttingDown {
 				c.Refused <- err

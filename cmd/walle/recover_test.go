@@ -36,6 +36,8 @@ func TestRecover_Slow(t *testing.T) {
 	running[1].kill()
 	running[2].kill()
 	recovers("--lost", "n2,n3").wantExit(exitOK, "orders", "is kept: n1.", "must not run", "Nothing is changed yet")
+	recovers("--lost", "n2,n3", "--archive", "s3://b/new/").wantExit(exitOK, "reads the archive at s3://b/new.", "issue their ids again")
+	recovers("--lost", "n2,n3", "--archive", "new", "--yes").wantExit(exitRefused, "an absolute path")
 	recovers("--lost", "n2,n3", "--yes").wantExit(exitOK, "Start node n1")
 
 	list[0].wantServing(list[0].launch(t))

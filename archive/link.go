@@ -36,7 +36,8 @@ type ancestry map[replication.Chain]bool
 func (a ancestry) learn(chains []replication.Chain) {
 	proven := false
 	for _, chain := range slices.Backward(chains) {
-		if proven = proven || a[chain]; proven {
+		proven = proven || a[chain]
+		if proven {
 			a[chain] = true
 		}
 	}

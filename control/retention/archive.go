@@ -41,7 +41,8 @@ func (t *Trimmer) firstArchivedWithin(ctx context.Context, d state.Desc, bytes i
 		if err != nil {
 			return 0, err
 		}
-		if bytes -= unarchived; bytes <= 0 { // this includes any lost entries after the last object
+		bytes -= unarchived
+		if bytes <= 0 { // this includes any lost entries after the last object
 			return d.Extent().Last.ID + 1, nil
 		}
 	}

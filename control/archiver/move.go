@@ -2,6 +2,7 @@ package archiver
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -9,6 +10,7 @@ import (
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/object"
 	"github.com/walle-log/walle/catalog/state"
+	"github.com/walle-log/walle/replication"
 )
 
 // move copies some objects to the cluster's current location, if the stream is elsewhere. Readers and uploads use the
@@ -28,12 +30,40 @@ func (v *visit) move(ctx context.Context) error {
 		return err
 	}
 	rest := object.Span{First: to.Archived.NextToCopy(at.ID), Last: to.Archived.Last.ID}
-	m, err := v.cfg.Archive.ManifestStart(ctx, v.stream, rest, 2*objectsPerStep)
+	step := state.StreamArchived{Step: state.ArchiveCopied, Location: at.ID, Extent: state.Extent{First: rest.First}}
+	step.Last.ID, err = v.transfer(ctx, rest, to)
+	v.verified = nil // they are at only one of the locations
 	if err != nil {
 		return err
 	}
+	return v.commit(ctx, step)
+}
+
+// transfer brings the first of some entries to the new location, and returns the last one that is there. It takes those
+// of a missing or damaged object from the members, since the cluster may be unable to repair the old location.
+func (v *visit) transfer(ctx context.Context, rest object.Span, to *archive.Stream) (replication.EntryID, error) {
+	last, err := v.copyObjects(ctx, rest, to)
+	damage, ok := errors.AsType[*archive.DamageError](err)
+	switch {
+	case !ok || max(damage.First, rest.First) < v.local.First:
+		return last, err
+	case damage.First > rest.First:
+		return v.transfer(ctx, object.Span{First: rest.First, Last: damage.First - 1}, to)
+	}
+	there := *v
+	there.stream = to
+	_, end, err := there.write(ctx, damage.Within(rest), damage.Last, 0) // their chains link the objects (object.Link)
+	return end.ID, err
+}
+
+// copyObjects copies the first objects of some entries, and returns their last entry.
+func (v *visit) copyObjects(ctx context.Context, rest object.Span, to *archive.Stream) (replication.EntryID, error) {
+	m, err := v.cfg.Archive.ManifestStart(ctx, v.stream, rest, 2*objectsPerStep)
+	if err != nil {
+		return 0, err
+	}
 	if err := v.stream.CheckHoles(m, rest); err != nil {
-		return err
+		return 0, err
 	}
 	m = m.Within(rest)
 	if most := 2 * objectsPerStep; len(m) > most { // more than an upload adds, so that the move catches up
@@ -44,16 +74,10 @@ func (v *visit) move(ctx context.Context) error {
 		copying.Go(func() error { return to.Unexpected(v.copy(live, n, to)) })
 	}
 	if err := copying.Wait(); err != nil {
-		return err
+		return 0, err
 	}
 	needed := slices.DeleteFunc(slices.Clone(m), func(n object.Name) bool { return to.IsAbandoned(n.First, n.Last) })
-	if err := v.awaitListed(ctx, to, needed); err != nil {
-		return err
-	}
-	step := state.StreamArchived{Step: state.ArchiveCopied, Location: at.ID}
-	step.First, step.Last.ID = rest.First, rest.Last
-	v.verified = nil // at the old location
-	return v.commit(ctx, step)
+	return rest.Last, v.awaitListed(ctx, to, needed)
 }
 
 func (v *visit) copy(ctx context.Context, n object.Name, to *archive.Stream) error {

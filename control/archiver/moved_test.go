@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/walle-log/walle/archive/timeline"
 	"github.com/walle-log/walle/catalog/state"
@@ -74,6 +75,25 @@ func TestRecoveryAfterUnnotedMove(t *testing.T) {
 		f.loseAll(putBack)
 		f.MovedTo = []state.Location{{URL: "second"}}
 		f.recoverOnFirst()
+		f.wantFrom(1)
+	})
+}
+
+// A copy cannot repair its original's archive. Its move must not wait for objects whose entries its members still have.
+func TestMoveTakesEntriesFromMembers(t *testing.T) {
+	run(t, 1, func(t *testing.T, f *fixture) {
+		f.evict(10)
+		f.keepLocal(time.Hour)
+		f.append(100)
+		f.Await("full objects", func() bool { return f.desc().Extent().Last.ID >= 40 })
+		f.restartAt(elsewhere)
+		objects := f.objects()
+		f.damage(objects[1], damages["altered frame"])
+		f.damage(objects[len(objects)-1], damages["deleted"])
+		f.moveTo("second")
+		f.keepLocal(time.Millisecond)
+		f.awaitLocal(111)
+		f.emptyCache()
 		f.wantFrom(1)
 	})
 }

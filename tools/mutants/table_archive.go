@@ -133,6 +133,8 @@ func timelineMutants() []mutant {
 			test: scene("TestRecoveryAfterReset"), old: "return at >= a.Current", new: "return false"},
 		{name: "archive that an operator names is not read", dir: "catalog", file: "recover_cluster.go", rests: "A6",
 			test: scene("TestRecoveryAfterUnnotedMove"), old: "lost, joined, archives}", new: "lost, joined, nil}"},
+		{name: "archive's move waits for entries that the members have", dir: archiver, file: "move.go", rests: "T4",
+			test: scene("TestMoveTakesEntriesFromMembers"), old: "case !ok ||", new: "case ok || !ok ||"},
 		{name: "archive at a deleted location counts for a recovery", dir: archive, file: "survey.go", rests: "A6",
 			test: scene("TestRecoveryWaitsAtBlankLocation"), old: "if blank {", new: "if false && blank {"},
 		{name: "archive abandons intact entries", dir: archive, file: "lost.go", rests: "A3",

@@ -95,7 +95,7 @@ func TestPlantedFaults_Slow(t *testing.T) {
 		{"sqlite", "listed", "-faults sqlite-isolate,sqlite-isolate" + partitions, true},
 		{"kv", "listed", "-faults kv-isolate,kv-isolate,kv-isolate" + partitions, true},
 		{"pgbench", "listed", "-faults pg-lose-primary" + partitions + " -lease 2s", true},
-		{"outbox", "listed", "-faults pg-lose-primary,pg-lose-primary" + partitions + " -lease 2s", true},
+		{"outbox", "listed", "-faults pg-lose-primary,pg-lose-primary" + partitions + " -lease 5s", true},
 	} {
 		t.Run(c.workloads, func(t *testing.T) {
 			if c.long {

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// ErrUncommitted means that a relay has published a transaction that did not happen.
-var ErrUncommitted = errors.New("the stream has a row that PostgreSQL has not committed")
+// ErrUncommitted means that a relay has relied on a transaction that did not happen: a client's, or its own.
+var ErrUncommitted = errors.New("the stream has a row whose insertion or removal PostgreSQL has not committed")
 
 // An OutboxRow is a numbered row of an outbox.
 type OutboxRow struct {

@@ -47,9 +47,6 @@ func (o *Outbox) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 	o.run, o.progress = r, r.Track("the outbox")
 	o.progress.Limit = rig.Patience
 	program := r.Nodes.Program
-	if err := o.Database.start(ctx, r, program); err != nil {
-		return err
-	}
 	o.relays = campaign.Service{Name: "relay", Instances: 2, Command: func(s *rig.Server) *exec.Cmd {
 		return exec.Command(program, "outbox", "--dsn", r.Cluster.URL(), "--from", o.Database.primary(),
 			"--name", s.Name, "--lease", r.Lease.String(), "--timeout=5s", "outbox", "relayed")
@@ -59,6 +56,9 @@ func (o *Outbox) Prepare(ctx context.Context, r *campaign.Run) (err error) {
 			return err
 		}
 		o.relays.Excused = func(int) bool { return true } // the relays notice the loss too, but it is the check that is tested
+	}
+	if err := o.Database.start(ctx, r, r.Nodes.Program); err != nil {
+		return err
 	}
 	err = errors.Join(o.Database.exec(ctx, outboxTables), r.AddStream(ctx, campaign.Stream{Name: "relayed", Replicas: 3},
 		"CREATE STREAM IF NOT EXISTS relayed (n bigint, follows bigint, began bigint)"))
@@ -127,7 +127,8 @@ func (o *Outbox) write(ctx context.Context, s *rig.Server, conn *pgx.Conn, durab
 	return nil
 }
 
-// audit looks the new entries up in PostgreSQL. If either side does not answer, a later call does that.
+// audit checks that the rows of new entries are committed, and have left the outbox. If either side does not answer, a
+// later call does that.
 func (o *Outbox) audit(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
 	defer cancel()
@@ -147,7 +148,8 @@ func (o *Outbox) audit(ctx context.Context) {
 		numbers = append(numbers, row.N)
 	}
 	// The commit afterwards shows that the server was not a deposed primary.
-	err = o.run.Site.Do(ctx, o.Database.primary(), scanRows(&committed, "SELECT n, follows FROM sent WHERE n = ANY ($1)", numbers),
+	err = o.run.Site.Do(ctx, o.Database.primary(),
+		scanRows(&committed, "SELECT n, follows FROM sent WHERE n = ANY ($1) EXCEPT SELECT n, follows FROM outbox", numbers),
 		rig.Exec("SELECT pg_logical_emit_message(true, '', '')"))
 	if err != nil {
 		return

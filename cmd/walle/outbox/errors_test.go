@@ -140,8 +140,11 @@ func TestWrongPairs_Slow(t *testing.T) {
 	otherTable.drain("--create")
 	otherTable.has("9")
 
+	o.table = strings.Repeat("x", 58)
+	o.database.run("ALTER TABLE outbox RENAME TO " + o.table)
+	o.start().fails(1, "at most 57 bytes")
+	o.database.run("ALTER TABLE " + o.table + " RENAME TO renamed")
 	o.table, o.stream = "renamed", o.name+"renamed"
-	o.database.run("ALTER TABLE outbox RENAME TO renamed")
 	o.walle.run("ALTER STREAM @ RENAME TO @renamed")
 	o.start().fails(exitConflict, "drop its new state table, and rename the old one")
 	o.database.run("DROP TABLE renamed_walle; ALTER TABLE outbox_walle RENAME TO renamed_walle")

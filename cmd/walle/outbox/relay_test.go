@@ -72,7 +72,7 @@ func TestCancelledCommit_Slow(t *testing.T) {
 	o.insert(1, 2)
 	o.database.await("SELECT pg_cancel_backend(pid)"+waiting, "t")
 	o.database.await("SELECT count(*) FROM outbox", "0")
-	o.database.await("SELECT count(*)"+waiting, "1")
+	o.database.await("SELECT count(*)"+waiting, "1") // the relay writes the state again
 	o.walle.want("SELECT count(*) FROM @", "0")
 	o.awaitMetrics(`relaying\S+ 0\n`, `oldest_row_seconds\S+ [1-9][.\d]*\n`)
 

@@ -39,5 +39,7 @@ func postgresMutants() []mutant {
 			old: "case d.Invalid && d.Altered():", new: "case false:"},
 		{name: "postgres: standby.signal can be moved away and back", dir: decide, file: "traces.go", rests: "P12", test: model,
 			old: "t.Handled &&", new: "false &&"},
+		{name: "postgres: a failed switch overrides the priorities", dir: decide, file: "promote.go", rests: "P4",
+			test: test{decide, "^TestSecondChoice$"}, old: "names = append(names, s.Successor)", new: "return []string{s.Successor}"},
 	}
 }

@@ -78,7 +78,7 @@ var supervisorActs = []act{
 		w.used |= 1 << w.reserved
 		m.phase, m.led, m.wal = promoted, w.reserved, m.wal.add(w.reserved, 0)
 		m.Traces = Traces{Seal: Unsealed, WasPrimary: true}
-		return done && !Yield(s, Standby{Name: w.name(m)}, nil, s.Timeline()) && spend(&w.left.promotions)
+		return done && !Yields{}.Yield(s, Standby{Name: w.name(m)}, nil) && spend(&w.left.promotions)
 	}},
 	{"ships", func(w *world, m *machine) bool {
 		if m.phase < promoted {

@@ -148,8 +148,28 @@ func TestYield(t *testing.T) {
 	} {
 		s := stream
 		s.Successor = c.successor
-		if Yield(s, Standby{Name: "me", Replayed: 100}, []Standby{{Name: "other", Replayed: c.other}}, c.yielded) != c.want {
+		yields := Yields{"other": c.yielded}
+		if yields.Yield(s, Standby{Name: "me", Replayed: 100}, []Standby{{Name: "other", Replayed: c.other}}) != c.want {
 			t.Errorf("%+v: got the opposite", c)
+		}
+	}
+}
+
+// If the preferred server does not take over, the best of the rest must, whichever of them gets the claim first.
+func TestSecondChoice(t *testing.T) {
+	alive := []Standby{{Name: "low", Priority: 1}, {Name: "middle", Priority: 2}, {Name: "high", Priority: 3}}
+	withDead := append(slices.Clone(alive), Standby{Name: "dead", Priority: 4})
+	for _, successor := range []string{"", "dead"} {
+		for _, ready := range [][]Standby{alive, withDead} {
+			for turn := range alive {
+				yields := []Yields{{}, {}, {}}
+				for yields[turn].Yield(stream.HandOver(successor), alive[turn], ready) {
+					turn = (turn + 1) % len(alive)
+				}
+				if got := alive[turn].Name; got != "high" {
+					t.Errorf("successor %q, %d ready: %s takes over", successor, len(ready), got)
+				}
+			}
 		}
 	}
 }
@@ -201,7 +221,8 @@ func TestCandidates(t *testing.T) {
 		"a switch in a pause": {pinned.HandOver(best.Name), near, best, true},
 	} {
 		others := []Standby{c.other}
-		if yields, overtaken := Yield(c.state, c.me, others, 0), Overtaken(c.state, c.me, others); yields != c.gives || overtaken != c.gives {
+		yields, overtaken := Yields{}.Yield(c.state, c.me, others), Overtaken(c.state, c.me, others)
+		if yields != c.gives || overtaken != c.gives {
 			t.Errorf("%s: yields %v, overtaken %v", name, yields, overtaken)
 		}
 	}

@@ -53,25 +53,38 @@ func Overtaken(s State, me Standby, others []Standby) bool {
 	return s.Successor != me.Name && slices.ContainsFunc(others, ahead)
 }
 
-// Yield reports whether a standby that has won the claim should leave it to another one. Unless failovers are paused,
-// it does so only once for each timeline, since the other may be dead; yielded is the timeline of the last time.
-// Any choice is safe (P4).
-func Yield(s State, me Standby, others []Standby, yielded wal.Timeline) bool {
+// Yields remembers to which servers a standby has left the claim, and on which timeline it last did so.
+type Yields map[string]wal.Timeline
+
+// Yield reports whether a standby that has won the claim should leave it to another one, and records that. Unless
+// failovers are paused, each better server gets one chance on a timeline, since it may be dead. Any choice is safe (P4).
+func (y Yields) Yield(s State, me Standby, others []Standby) bool {
 	if s.Pinned != "" {
 		return s.Pinned != me.Name
 	}
-	if yielded == s.Timeline() {
-		return false
-	}
-	if s.Successor != "" {
-		return s.Successor != me.Name
-	}
-	for _, other := range others {
-		if other.Priority > me.Priority || me.Replayed.Behind(other.Replayed) > farBehind {
+	for _, name := range preferred(s, me, others) {
+		if y[name] != s.Timeline() {
+			y[name] = s.Timeline()
 			return true
 		}
 	}
 	return false
+}
+
+// preferred names the servers that should rather lead than this standby.
+func preferred(s State, me Standby, others []Standby) (names []string) {
+	if s.Successor == me.Name {
+		return nil
+	}
+	if s.Successor != "" {
+		names = append(names, s.Successor)
+	}
+	for _, other := range others {
+		if other.Priority > me.Priority || me.Replayed.Behind(other.Replayed) > farBehind {
+			names = append(names, other.Name)
+		}
+	}
+	return names
 }
 
 // CaughtUp reports whether a standby has replayed every whole record in the stream (P4). lengthAt returns the length

@@ -30,7 +30,7 @@ func (s *supervisor) serve(ctx context.Context, state decide.State) (err error) 
 	r.spawn(func() error { return s.passReloads(r) })
 	alive, cancel := either(ctx, r.ctx)
 	defer cancel()
-	w, replayed, err := (&standby{supervisor: s, run: r}).standBy(alive, state)
+	w, replayed, err := (&standby{supervisor: s, run: r, yields: decide.Yields{}}).standBy(alive, state)
 	if err == nil {
 		err = (&primary{supervisor: s, run: r, writer: w}).lead(alive, replayed)
 		state = w.State()

@@ -25,8 +25,8 @@ var (
 // standby is a run that does not have the claim yet.
 type standby struct {
 	*supervisor
-	run     *run
-	yielded wal.Timeline // see decide.Yield
+	run    *run
+	yields decide.Yields
 }
 
 // standBy returns when this server has the claim, has replayed the stream's last whole record, and has reserved a timeline.
@@ -107,8 +107,7 @@ func (b *standby) qualify(ctx context.Context, w *ledger.Writer) (wal.Position, 
 	if b.status.report().Role == roster.Stalled {
 		me.Replayed = 0
 	}
-	if decide.Yield(state, me, b.status.readyStandbys(), b.yielded) {
-		b.yielded = state.Timeline()
+	if b.yields.Yield(state, me, b.status.readyStandbys()) {
 		return 0, errYield
 	}
 	if err := b.checkSlots(state); err != nil {

@@ -77,7 +77,7 @@ func (d database) server(ctx context.Context, name string) (roster.Server, error
 	servers, err := d.servers(ctx)
 	for _, s := range servers {
 		if s.Name == name || name == "" && s.Role == roster.Primary {
-			return s, nil
+			return s, roster.CheckName(servers, s.Name)
 		}
 	}
 	if name == "" {

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/walle-log/walle/cmd/walle/postgres/roster"
 	"github.com/walle-log/walle/tools/rig/pgrig"
 )
 
@@ -70,4 +71,20 @@ func TestElection_Slow(t *testing.T) {
 	b.is("/primary").shows(values, "1,2,3")
 	c.shows(values, "1,2,3")
 	d.must(expect(!strings.Contains(c.log(), "role=promoting"), "a server with priority 0 was promoted"))
+}
+
+// Servers with one name must be reported, and no command may pick one of them by chance.
+func TestEqualNames_Slow(t *testing.T) {
+	const warning = "2 servers have the name"
+	d := newDatabase(t)
+	a := d.primary()
+	b := d.machine("b").start("--name", a.name).is("/replica")
+	b.lists(warning, a.addr, b.addr, "standby")
+	for _, command := range []string{"switch", "restart", "pause"} {
+		d.declines(warning, command)
+	}
+	b.stop()
+	b.start().listed(roster.Standby)
+	a.exports("warnings.* 0")
+	d.does("pause")
 }

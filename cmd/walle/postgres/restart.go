@@ -39,7 +39,7 @@ func restart(ctx context.Context, d database, name string) (now roster.Server, e
 	if err != nil {
 		return now, err
 	}
-	if before.Role == roster.Stopped || before.Role == roster.Unreachable {
+	if !before.Running() {
 		return now, fmt.Errorf("%q is %s: start walle postgres on its machine", name, before.Role)
 	}
 	sent, err := d.roster.Ask(ctx, before, roster.Restart)

@@ -98,6 +98,8 @@ func chooseSuccessor(servers []roster.Server, name string) (primary, successor r
 		err = fmt.Errorf("there is no server %q: see walle postgres list", name)
 	case successor.Role != roster.Standby && successor.Role != roster.Primary:
 		err = fmt.Errorf("%q is not a standby: it is %s", name, successor.Role)
+	default:
+		err = roster.CheckName(servers, successor.Name)
 	}
 	return primary, successor, err
 }

@@ -8,9 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/walle-log/walle/client"
@@ -62,6 +59,7 @@ type Server struct {
 	Warnings []string     `json:"warnings,omitempty"`
 
 	Revision int               `json:"revision"`
+	Process  string            `json:"process,omitempty"` // random for each start of the supervisor
 	Started  time.Time         `json:"started,omitzero"` // when PostgreSQL was last started
 	Priority int               `json:"priority"`
 	Ready    bool              `json:"ready"`              // it is a standby that could take over
@@ -161,34 +159,4 @@ func (r Roster) Servers(ctx context.Context) ([]Server, error) {
 		reports.Add(m)
 	}
 	return reports.Servers(time.Now()), nil
-}
-
-// Reports holds the last report of each server.
-type Reports map[string]Message
-
-// Add keeps a message if it is a report.
-func (r Reports) Add(m Message) {
-	if m.Server != nil {
-		r[m.Server.Name] = m
-	}
-}
-
-// Servers returns the reports by name. A server is unreachable if its report is stale, or if it still claims to be the
-// primary of a timeline that has ended.
-func (r Reports) Servers(now time.Time) (servers []Server) {
-	var newest wal.Timeline
-	for m := range maps.Values(r) {
-		if now.Sub(m.Time) < Stale {
-			newest = max(newest, m.Server.Timeline)
-		}
-	}
-	for m := range maps.Values(r) {
-		s := *m.Server
-		if s.Role != Stopped && now.Sub(m.Time) >= Stale || s.Role == Primary && s.Timeline < newest {
-			s.Role, s.Ready = Unreachable, false
-		}
-		servers = append(servers, s)
-	}
-	slices.SortFunc(servers, func(a, b Server) int { return strings.Compare(a.Name, b.Name) })
-	return servers
 }

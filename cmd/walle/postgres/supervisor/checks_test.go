@@ -54,3 +54,18 @@ func TestKeepDiffers(t *testing.T) {
 		t.Errorf("got %v", got)
 	}
 }
+
+// Two servers with one name must be noticed for as long as both run, and a restart must not look like that.
+func TestEqualNames(t *testing.T) {
+	for processes, want := range map[string]int{"aab": 1, "aabbc": 1, "aba": 2, "ababb": 2, "ababbbbbbbbbb": 1} {
+		reports, now := roster.Reports{}, time.Now()
+		for _, process := range processes {
+			now = now.Add(roster.Every)
+			reports.Add(roster.Message{Time: now, Server: &roster.Server{Name: "db", Process: string(process)}})
+		}
+		servers := reports.Servers(now)
+		if err := roster.CheckName(servers, "db"); len(servers) != want || (err != nil) != (want > 1) {
+			t.Errorf("%s: %d servers, %v", processes, len(servers), err)
+		}
+	}
+}

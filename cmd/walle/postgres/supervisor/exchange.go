@@ -48,6 +48,7 @@ func (s *status) listen(ctx context.Context, r roster.Roster) error {
 			return err
 		}
 		s.locked(func() { s.others.Add(m) })
+		s.warnOf(aboutName, roster.CheckName(s.servers(), s.cfg.Name))
 		switch {
 		case m.Request != nil && m.Request.Server == s.cfg.Name && *m.Request != previous:
 			previous = *m.Request

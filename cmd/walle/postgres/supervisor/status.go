@@ -1,6 +1,7 @@
 package supervisor
 
 import (
+	"crypto/rand"
 	"slices"
 	"sync"
 	"time"
@@ -27,6 +28,7 @@ const (
 	aboutTrims
 	aboutArchive
 	aboutRoster
+	aboutName
 	topics
 )
 
@@ -54,7 +56,9 @@ func newStatus(cfg Config) *status {
 	return &status{
 		cfg: cfg, changed: make(chan struct{}, 1), switches: make(chan roster.Switch, 1),
 		requests: make(chan roster.Request), answers: make(chan roster.Answer, 64), others: roster.Reports{},
-		self: roster.Server{Name: cfg.Name, Role: roster.Starting, Revision: roster.Revision, Priority: cfg.Priority},
+		self: roster.Server{
+			Name: cfg.Name, Role: roster.Starting, Revision: roster.Revision, Process: rand.Text(), Priority: cfg.Priority,
+		},
 	}
 }
 

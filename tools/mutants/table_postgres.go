@@ -41,5 +41,7 @@ func postgresMutants() []mutant {
 			old: "t.Handled &&", new: "false &&"},
 		{name: "postgres: a failed switch overrides the priorities", dir: decide, file: "promote.go", rests: "P4",
 			test: test{decide, "^TestSecondChoice$"}, old: "names = append(names, s.Successor)", new: "return []string{s.Successor}"},
+		{name: "postgres: a failover shortens the history", dir: decide, file: "keep.go", rests: "P8",
+			test: test{decide, "^TestKeeper$"}, old: "k.Name == me.Name", new: "k.Name != me.Name"},
 	}
 }

@@ -62,3 +62,17 @@ func TestBackups_Slow(t *testing.T) {
 	out := d.restores("1", "--until", d.hasBackups(1))
 	d.must(expect(strings.Contains(out, "the backup lacks pg_hba.conf"), out))
 }
+
+// A standby with a shorter --keep must delete nothing when it takes over, until the former primary has that value too.
+func TestShorterKeep_Slow(t *testing.T) {
+	d := newDatabase(t)
+	a := d.primary()
+	b := d.standby("b", "--keep=0")
+	a.stop()
+	b.listed(roster.Primary).lists("until a server with --name=" + a.name + " runs with less")
+	d.does("backup")
+	d.hasBackups(2)
+	a.start("--keep=0").listed(roster.Standby)
+	d.does("backup")
+	d.hasBackups(1)
+}

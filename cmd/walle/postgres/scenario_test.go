@@ -98,7 +98,7 @@ func TestBadInput_Slow(t *testing.T) {
 // A directory that cannot be rewound, or whose WAL has been trimmed, must be moved aside and cloned.
 func TestClonedAgain_Slow(t *testing.T) {
 	d := newDatabase(t)
-	a := d.primary()
+	a := d.primary("--keep=0")
 	a.crashAhead(2)
 	b := d.machine("b").start("--keep=0").listed(roster.Primary)
 	a.start("--rewind-options", "user=unknown").shows(values, "1")

@@ -239,3 +239,31 @@ func TestRoom(t *testing.T) {
 		t.Error("a backup does not stop soon after its allowance is gone")
 	}
 }
+
+// A failover must not shorten the time that can be restored, and the operator must be able to.
+func TestKeeper(t *testing.T) {
+	now := time.Unix(1e9, 0)
+	long, short := Periods{Keep: time.Hour, KeepArchived: time.Hour}, Periods{Keep: time.Minute, KeepArchived: time.Minute}
+	a, me := Keeper{Name: "a", Periods: long}, Keeper{Name: "me", Periods: short}
+	missed := func(d time.Duration) Keeper { return Keeper{"a", long, now.Add(-d)} }
+	for name, c := range map[string]struct {
+		before, want Keeper
+		running      map[string]Periods
+		archived     bool
+	}{
+		"after release 0.4":     {want: me, archived: true},
+		"a failover":            {before: a, want: missed(0)},
+		"a switch":              {before: a, want: a, running: map[string]Periods{"a": long}},
+		"lowered here":          {before: Keeper{Name: "me", Periods: long}, want: me},
+		"lowered there too":     {before: a, want: me, running: map[string]Periods{"a": short}},
+		"raised":                {before: Keeper{Name: "a"}, want: me},
+		"an archive for ever":   {before: Keeper{Name: "a"}, want: Keeper{Name: "a", Missed: now}, archived: true},
+		"the keeper is down":    {before: missed(KeeperGrace), want: missed(KeeperGrace)},
+		"the keeper is back":    {before: missed(2 * KeeperGrace), want: a, running: map[string]Periods{"a": long}},
+		"the keeper is retired": {before: missed(2 * KeeperGrace), want: me},
+	} {
+		if got := c.before.Next(me, c.running, c.archived, now); got != c.want {
+			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
+		}
+	}
+}

@@ -11,8 +11,27 @@ import (
 
 // Retention says which backups are kept.
 type Retention struct {
-	Window time.Duration // the state lists the backups that restore this period before the last entry
-	Trim   bool          // older entries are trimmed
+	decide.Keeper
+	Archived bool // both streams use the archive
+}
+
+// window is the period before the last entry whose backups the state lists.
+func (r Retention) window() time.Duration {
+	if r.Archived {
+		return max(r.Keep, r.KeepArchived)
+	}
+	return r.Keep
+}
+
+// trims reports whether the entries before the window are trimmed.
+func (r Retention) trims() bool { return !r.Archived || r.KeepArchived > 0 }
+
+// SetKeeper records whose periods apply, once the database exists.
+func (w *Writer) SetKeeper(k decide.Keeper) error {
+	if s := w.State(); s.Empty() || s.Keeper == k {
+		return nil
+	}
+	return w.Update(func(s decide.State) decide.State { s.Keeper = k; return s })
 }
 
 // Expire removes the backups and the WAL that are no longer needed (P8). It trims before it shortens the list, because
@@ -30,9 +49,9 @@ func (w *Writer) Expire(ctx context.Context, keep Retention) error {
 	if err != nil {
 		return err
 	}
-	horizon := last.stored.Time.Add(-keep.Window)
+	horizon := last.stored.Time.Add(-keep.window())
 	needed := decide.Keep(usable, horizon)
-	if keep.Trim && decide.Covers(needed, horizon) {
+	if keep.trims() && decide.Covers(needed, horizon) {
 		if err := errors.Join(w.trimBackups(ctx, needed[0].Data.First), w.trimWAL(ctx, needed[0].WAL.First)); err != nil {
 			return err
 		}

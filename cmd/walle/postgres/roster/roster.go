@@ -65,6 +65,7 @@ type Server struct {
 	Ready    bool              `json:"ready"`              // it is a standby that could take over
 	Obstacle decide.Obstacle   `json:"obstacle,omitempty"` // why a standby could not
 	Settings map[string]string `json:"settings,omitempty"` // a digest of each setting in its configuration
+	Periods  *decide.Periods   `json:"periods,omitempty"`
 }
 
 // Switch asks the primary of a timeline to hand over.

@@ -61,7 +61,7 @@ func (b *backups) keep(ctx context.Context) {
 		var err error
 		select {
 		case <-ctx.Done():
-			for _, about := range []topic{aboutBackups, aboutTrims, aboutArchive, aboutRoom, aboutExpiry} {
+			for _, about := range []topic{aboutBackups, aboutTrims, aboutRetention, aboutRoom, aboutExpiry} {
 				b.status.warn(about)
 			}
 			return
@@ -90,8 +90,11 @@ func (b *backups) takeIfDue(ctx context.Context) error {
 		b.status.warn(aboutTrims, "base backups or their WAL are missing: do not trim the streams, or give them a retention")
 	}
 	if len(usable) > 0 && time.Since(usable[len(usable)-1].Time) < b.BackupEvery {
-		_, err = b.retention(ctx) // its warning should come before the next trim
-		return err
+		keep, err := b.retention(ctx, b.writer.State()) // its warnings should come before the next trim
+		if err != nil {
+			return err
+		}
+		return b.writer.SetKeeper(keep.Keeper)
 	}
 	return b.take(ctx)
 }
@@ -151,39 +154,4 @@ func (b *backups) whileRoom(ctx context.Context, before decide.Room) (_ context.
 		}
 		return short == 3
 	})
-}
-
-// expire comes first under every claim, since WALLE may have no room for anything else. A failure must not keep a server
-// from leading.
-func (s *supervisor) expire(ctx context.Context, w *ledger.Writer) {
-	limited, cancel := context.WithTimeout(ctx, checkBackups)
-	defer cancel()
-	keep, err := s.retention(limited)
-	if err == nil {
-		err = w.Expire(limited, keep)
-	}
-	if err != nil {
-		err = fmt.Errorf("expire old backups: %w", err)
-	}
-	if ctx.Err() == nil {
-		s.status.warnOf(aboutExpiry, err)
-	}
-}
-
-// retention returns what has to be kept, and warns if the archive is of no use.
-func (s *supervisor) retention(ctx context.Context) (ledger.Retention, error) {
-	wal, backups, err := s.ledger.Archived(ctx)
-	if err != nil {
-		return ledger.Retention{}, err
-	}
-	var warnings []string
-	if wal != backups {
-		warnings = append(warnings, fmt.Sprintf("only one of the streams %[1]s and %[1]s_backups uses the archive, "+
-			"so --keep applies: give both a local_retention", s.Stream))
-	}
-	s.status.warn(aboutArchive, warnings...)
-	if wal && backups {
-		return ledger.Retention{Window: max(s.Keep, s.KeepArchived), Trim: s.KeepArchived > 0}, nil
-	}
-	return ledger.Retention{Window: s.Keep, Trim: true}, nil
 }

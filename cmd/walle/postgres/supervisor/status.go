@@ -26,7 +26,7 @@ const (
 	aboutRoom
 	aboutExpiry
 	aboutTrims
-	aboutArchive
+	aboutRetention
 	aboutRoster
 	aboutName
 	topics
@@ -58,6 +58,7 @@ func newStatus(cfg Config) *status {
 		requests: make(chan roster.Request), answers: make(chan roster.Answer, 64), others: roster.Reports{},
 		self: roster.Server{
 			Name: cfg.Name, Role: roster.Starting, Revision: roster.Revision, Process: rand.Text(), Priority: cfg.Priority,
+			Periods: new(cfg.periods()),
 		},
 	}
 }
@@ -79,7 +80,7 @@ func (s *status) setReplay(atEnd, rejects bool) {
 	s.locked(func() { s.atEnd, s.rejects = atEnd, rejects })
 }
 
-// setSettings adds the flags for backups, since a server expires those by its own flags as soon as it takes over.
+// setSettings adds the flags for backups, which should be the same on all servers too.
 func (s *status) setSettings(digests map[string]string) {
 	digests["--backup-every"] = s.cfg.BackupEvery.String()
 	digests["--keep"] = s.cfg.Keep.String()

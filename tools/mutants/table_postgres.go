@@ -34,14 +34,16 @@ func postgresMutants() []mutant {
 		{name: "postgres: a replay that stands still passes for healthy", dir: decide, file: "stall.go", rests: "P11",
 			test: test{decide, "^TestStall$"}, old: "if !r.Stands {", new: "if !r.Stands || r.Busy {"},
 		{name: "postgres: an altered directory is trusted", dir: decide, file: "join.go", rests: "P12", test: model,
-			old: "d.Member && d.Altered() &&", new: "false &&"},
+			old: "d.Member && altered &&", new: "false &&"},
 		{name: "postgres: an altered directory is replaced if it is invalid", dir: decide, file: "join.go", rests: "P12", test: model,
-			old: "case d.Invalid && d.Altered():", new: "case false:"},
+			old: "case d.Invalid && altered:", new: "case false:"},
 		{name: "postgres: standby.signal can be moved away and back", dir: decide, file: "traces.go", rests: "P12", test: model,
 			old: "t.Handled &&", new: "false &&"},
 		{name: "postgres: a failed switch overrides the priorities", dir: decide, file: "promote.go", rests: "P4",
 			test: test{decide, "^TestSecondChoice$"}, old: "names = append(names, s.Successor)", new: "return []string{s.Successor}"},
 		{name: "postgres: a failover shortens the history", dir: decide, file: "keep.go", rests: "P8",
 			test: test{decide, "^TestKeeper$"}, old: "k.Name == me.Name", new: "k.Name != me.Name"},
+		{name: "postgres: single-user mode goes unnoticed without the seal", dir: decide, file: "join.go", rests: "P12", test: model,
+			old: "d.Past.Restarted ||", new: "false ||"},
 	}
 }

@@ -66,3 +66,23 @@ func TestRestoreInPlace_Slow(t *testing.T) {
 	d.must(err)
 	b.start().is("/primary").shows(values, "1")
 }
+
+// Without the seal, the WAL must show a commit in single-user mode, even if standby.signal is back afterwards.
+func TestSingleUser_Slow(t *testing.T) {
+	d := newDatabase(t)
+	a := d.primary()
+	a.crashAhead(2)
+	file := a.data + ".walle/member.json"
+	sealed, err := os.ReadFile(file)
+	d.must(err)
+	const released, promoting, rewinding = `""`, `"open"`, `"open","Invalid":true`
+	refusedAfter := func(sql string, seals ...string) {
+		d.run("/bin/sh", "-ec", `cd "$0"; rm standby.signal; echo "$1" | postgres --single -D . postgres; touch standby.signal`, a.data, sql)
+		for _, seal := range seals {
+			d.must(rig.WriteFile(file, []byte(strings.Replace(string(sealed), `"sealed"`, seal, 1))))
+			a.start().refuses(altered)
+		}
+	}
+	refusedAfter("INSERT INTO t VALUES (3)", released, promoting, rewinding)
+	refusedAfter("SELECT pg_switch_wal()", released, promoting) // that commit's segment is recycled
+}

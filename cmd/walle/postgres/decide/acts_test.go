@@ -135,18 +135,22 @@ var operatorActs = []act{
 		m.Signal, m.OwnSignal, m.OtherStart, m.ShutDown = false, false, true, false
 		return ok
 	})},
-	// Without the seal, the next three acts can write without leaving a trace. The rules name that limit.
 	{"runs single-user mode", byHand(func(w *world, m *machine) bool {
 		m.Signal, m.OwnSignal = false, false
-		return m.Seal != Unsealed && w.commitByHand(m)
+		return w.commitByHand(m)
+	})},
+	{"runs single-user mode until that crashes", byHand(func(w *world, m *machine) bool {
+		ok := w.commitByHand(m)
+		m.Signal, m.OwnSignal, m.ShutDown = false, false, false
+		return ok
 	})},
 	{"gets an empty standby.signal", byHand(func(_ *world, m *machine) bool {
 		m.Signal, m.OwnSignal, m.Handled, m.meddled = true, false, true, true
-		return m.Seal == Sealed
+		return true
 	})},
 	{"gets its standby.signal back", byHand(func(_ *world, m *machine) bool {
 		m.Signal, m.OwnSignal, m.Handled, m.meddled = true, true, true, true
-		return m.Seal == Sealed
+		return m.Seal != NoSeal
 	})},
 	{"runs a stray standby", byHand(func(_ *world, m *machine) bool {
 		m.startStandby(true)

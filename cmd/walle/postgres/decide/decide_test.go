@@ -37,6 +37,8 @@ func TestJoin(t *testing.T) {
 		"no readable WAL":         {Directory{}, false, Clone, refused},
 		"at the end":              {Directory{History: stream.History, End: 2000}, false, Follow, Follow},
 		"past the end":            {Directory{History: stream.History, End: 2008}, false, Offer, refused},
+		"shipped WAL recycled": {Directory{History: first, End: 1008, Past: wal.Past{Recycled: 1000}}, false, Rewind, refused},
+		"its own WAL recycled": {Directory{History: first, End: 1016, Past: wal.Past{Recycled: 1008}}, true, refused, refused},
 		"at the fork":             {Directory{History: first, End: 1000}, false, Follow, Follow},
 		"past the fork":           {Directory{History: first, End: 1008}, false, Rewind, refused},
 		"a failed promotion":      {Directory{History: branch(first, 2, 1000), End: 1100}, false, Rewind, refused},

@@ -21,6 +21,13 @@ type Directory struct {
 	End        wal.Position // of its last intact record; zero if none was found
 	LastCommit wal.Position // no commit record ends after this
 	Matches    bool         // the WAL just before Common is in both the directory and the stream, and is the same
+	Past       wal.Past     // of its newest timeline. It matters only for a member without a seal that cannot Follow
+}
+
+// hasForeignWAL stands in for the seal (P12). Under a supervisor of any release, a server commits only on the timeline that
+// its own promotion has begun (P3), and recycles no WAL that the stream lacks (P7).
+func (d Directory) hasForeignWAL(s State) bool {
+	return d.Past.Restarted || d.Past.Recycled > Common(s, d)
 }
 
 // Step is what has to happen next to a directory.
@@ -53,6 +60,7 @@ func Common(s State, d Directory) wal.Position {
 // Join returns the next step for a directory, given the major version of the installed programs (P6, P9, P12).
 // An error needs an operator.
 func Join(s State, d Directory, major int) (Step, error) {
+	altered := d.Altered() || d.hasForeignWAL(s)
 	switch {
 	case !s.Empty() && s.Major != major:
 		return "", fmt.Errorf("the database needs PostgreSQL %d, but the programs have version %d: set --bin", s.Major, major)
@@ -60,7 +68,7 @@ func Join(s State, d Directory, major int) (Step, error) {
 		return "", errors.New("it is not a complete database: start it with PostgreSQL, and shut it down cleanly")
 	case s.Empty():
 		return Found, nil
-	case d.Invalid && d.Altered():
+	case d.Invalid && altered:
 		return "", ErrAltered
 	case d.Empty || d.Invalid:
 		return Clone, nil
@@ -69,7 +77,7 @@ func Join(s State, d Directory, major int) (Step, error) {
 			d.SystemID, s.SystemID)
 	}
 	step := reconcile(s, d)
-	if d.Member && d.Altered() && (d.Copied || step != Follow) {
+	if d.Member && altered && (d.Copied || step != Follow) {
 		return "", ErrAltered
 	}
 	if !d.Member && step == Offer && len(s.Backups) > 0 { // before the first backup, its adoption was interrupted
@@ -109,7 +117,7 @@ func reconcile(s State, d Directory) Step {
 // commits that a failover can still undo.
 func Readable(known State, d Directory, led wal.Timeline, unconfirmed bool) error {
 	common := Common(known, d)
-	ownWAL := d.WasPrimary || d.History.Last().Timeline == led
+	ownWAL := d.Seal == Unsealed || d.WasPrimary || d.History.Last().Timeline == led
 	switch {
 	case common == 0 || d.Altered():
 		return errors.New("the directory has to be compared with the stream first")

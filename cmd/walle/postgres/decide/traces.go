@@ -33,5 +33,5 @@ func (t Traces) Altered() bool {
 	case t.Seal == Sealed:
 		return !t.OwnSignal || t.Handled && (t.ShutDown || t.OtherStart)
 	}
-	return t.Seal == NoSeal && !t.Signal && t.ShutDown // single-user mode leaves no other trace
+	return t.Seal == NoSeal && !t.Signal && t.ShutDown // as single-user mode leaves it
 }

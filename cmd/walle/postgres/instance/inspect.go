@@ -26,7 +26,9 @@ func (in *Instance) Inspect(ctx context.Context) (decide.Directory, error) {
 func (in *Instance) InspectFiles(ctx context.Context) (decide.Directory, error) {
 	m, _ := in.Membership()
 	if m.Invalid && m.Seal != decide.Sealed && !in.Traces(ctx, m).Altered() {
-		return decide.Directory{}, in.Refuse(errors.New("a rewind may have changed half of it"))
+		if past, _ := in.Past(ctx, m); !past.Restarted {
+			return decide.Directory{}, in.Refuse(errors.New("a rewind may have changed half of it"))
+		}
 	}
 	return in.inspect(ctx, decide.Directory{})
 }

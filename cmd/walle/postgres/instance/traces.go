@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
+	"github.com/walle-log/walle/cmd/walle/postgres/wal"
 	"github.com/walle-log/walle/internal/atomicfile"
 )
 
@@ -67,6 +68,32 @@ func (in *Instance) Traces(ctx context.Context, m Membership) decide.Traces {
 		Signal: exists(in.path(standbySignal)), OwnSignal: in.hasOwnSignal(), OtherStart: in.OtherStart(),
 		WasPrimary: state == "in production" || state == "shutting down" || state == "shut down", ShutDown: state == "shut down",
 	}
+}
+
+// Past reads the WAL of a member that has no seal, which may take long. For other directories it returns zero.
+func (in *Instance) Past(ctx context.Context, m Membership) (wal.Past, error) {
+	if m.Seal == decide.Sealed || m.Seen.Entry == 0 || in.Empty() {
+		return wal.Past{}, nil
+	}
+	past, err := in.scanBack(ctx)
+	if m.Invalid { // a failed rewind may have removed or cut off any file
+		return wal.Past{Restarted: past.Restarted}, ctx.Err()
+	}
+	return past, err
+}
+
+func (in *Instance) scanBack(ctx context.Context) (wal.Past, error) {
+	var db decide.Database
+	checkpoint, err := in.readControl(ctx, &db)
+	if err != nil {
+		return wal.Past{}, err
+	}
+	files := in.WAL(db.SegmentSize)
+	history, found, err := files.end(checkpoint)
+	if err != nil {
+		return wal.Past{}, err
+	}
+	return wal.ScanBack(segments{files, history}, db.SegmentSize, history.Last(), found.Last)
 }
 
 // postmaster returns the first and the last line of the server's lock file.

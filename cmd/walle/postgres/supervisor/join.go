@@ -33,6 +33,11 @@ func (s *supervisor) step(ctx context.Context) error {
 	if dir.Matches, err = s.matches(ctx, state, dir); err != nil {
 		return err
 	}
+	if !dir.Matches || dir.End > decide.Common(state, dir) { // otherwise the stream has all of its WAL
+		if dir.Past, err = s.in.Past(ctx, s.member.get()); err != nil {
+			return err
+		}
+	}
 	step, err := decide.Join(state, dir, s.in.Programs.Major)
 	if err != nil {
 		return s.in.Refuse(err)

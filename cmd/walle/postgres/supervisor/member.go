@@ -63,7 +63,11 @@ func (m *member) unseal(t wal.Timeline) error {
 // giveUp comes before a rewind or a replacement. A crash then leads to a clone (P10). The inspection may be long ago, since
 // both wait for other machines, so it looks at the directory again.
 func (m *member) giveUp(ctx context.Context) error {
-	if m.altered(ctx) || m.in.Running(ctx) {
+	past, err := m.in.Past(ctx, m.get())
+	if err != nil {
+		return err
+	}
+	if past.Restarted || m.altered(ctx) || m.in.Running(ctx) {
 		return errors.New("someone else has started PostgreSQL meanwhile")
 	}
 	return m.update(func(now *instance.Membership) { now.Seal, now.Invalid = decide.Unsealed, true })

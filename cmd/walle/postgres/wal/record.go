@@ -17,10 +17,24 @@ const (
 	shortPageHeader = 24
 	longPageHeader  = 40
 	recordHeader    = 24
-	infoSwitch      = 0x40 // of resource manager 0: the rest of the segment is unused
+
+	// Of resource manager 0:
+	infoShutdown = 0x00 // the checkpoint of a shutdown, or at the end of a crash recovery
+	infoSwitch   = 0x40 // the rest of the segment is unused
 
 	infoCommit, infoCommitPrepared = 0x00, 0x30 // of resource manager 1
 )
+
+// header is the beginning of a record.
+type header []byte
+
+func (h header) previous() Position       { return Position(binary.NativeEndian.Uint64(h[8:])) }
+func (h header) isControl(info byte) bool { return h[17] == 0 && h[16]&0xF0 == info }
+
+func (h header) isCommit() bool {
+	kind := h[16] & 0x70
+	return h[17] == 1 && (kind == infoCommit || kind == infoCommitPrepared)
+}
 
 // SkipHeader returns p, or the end of the page's header if a page begins at p.
 func (s SegmentSize) SkipHeader(p Position) Position {
@@ -46,6 +60,7 @@ func (s SegmentSize) RecordEnd(p Position, length uint32) Position {
 // Extent is the result of a scan. A position is zero if there is no such record.
 type Extent struct {
 	End        Position // of the last intact record. That is how far PostgreSQL would replay
+	Last       Position // where that record begins
 	LastCommit Position // the end of the last commit record
 }
 
@@ -78,11 +93,11 @@ type scanner struct {
 // record passes one record. It fails with io.EOF unless the record is intact.
 func (s *scanner) record() error {
 	start := s.size.SkipHeader(s.at)
-	header := make([]byte, 0, recordHeader)
-	if err := s.read(recordHeader, func(b []byte) { header = append(header, b...) }); err != nil {
+	header, err := s.header()
+	if err != nil {
 		return err
 	}
-	length, previous := binary.NativeEndian.Uint32(header), Position(binary.NativeEndian.Uint64(header[8:]))
+	length, previous := binary.NativeEndian.Uint32(header), header.previous()
 	if length < recordHeader || s.previous != 0 && previous != s.previous {
 		return io.EOF
 	}
@@ -95,14 +110,20 @@ func (s *scanner) record() error {
 	}
 	end := s.size.RecordEnd(start, length)
 	s.previous, s.at = start, end
-	if header[17] == 0 && header[16]&0xF0 == infoSwitch {
+	if header.isControl(infoSwitch) {
 		s.at = s.size.RoundUp(end)
 	}
-	if kind := header[16] & 0x70; header[17] == 1 && (kind == infoCommit || kind == infoCommitPrepared) {
+	if header.isCommit() {
 		s.found.LastCommit = end
 	}
-	s.found.End = end
+	s.found.Last, s.found.End = start, end
 	return nil
+}
+
+func (s *scanner) header() (header, error) {
+	h := make(header, 0, recordHeader)
+	err := s.read(recordHeader, func(b []byte) { h = append(h, b...) })
+	return h, err
 }
 
 // read passes the next bytes to visit, without the headers of pages.

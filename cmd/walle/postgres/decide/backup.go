@@ -52,6 +52,12 @@ func Covers(backups []Backup, horizon time.Time) bool {
 	return len(backups) > 0 && !backups[0].Time.After(horizon)
 }
 
+// RetryAt returns when a backup may follow interrupted uploads, whose entries are from the times first to last. Each of them
+// takes space, and may be what has brought its primary down. So the delay doubles up to a limit, even across failovers.
+func RetryAt(first, last time.Time, limit time.Duration) time.Time {
+	return last.Add(min(last.Sub(first), limit))
+}
+
 // Room is the space for backups and WAL on the fullest node that still takes entries.
 type Room struct {
 	Free  int64 // bytes above the node's reserve

@@ -269,3 +269,14 @@ func TestKeeper(t *testing.T) {
 		}
 	}
 }
+
+// Uploads that are interrupted after a minute each must become rare, but must go on.
+func TestRetryAt(t *testing.T) {
+	first, attempts := time.Unix(0, 0), 0
+	for at := first; at.Sub(first) < 24*time.Hour; attempts++ {
+		at = RetryAt(first, at.Add(time.Minute), 6*time.Hour)
+	}
+	if attempts != 11 {
+		t.Errorf("%d attempts in a day", attempts)
+	}
+}

@@ -1,12 +1,10 @@
 package ledger
 
 import (
-	"bufio"
 	"context"
 	"errors"
-	"hash/crc32"
 	"io"
-	"slices"
+	"time"
 
 	"github.com/walle-log/walle/client"
 	"github.com/walle-log/walle/cmd/walle/postgres/decide"
@@ -15,15 +13,9 @@ import (
 // ErrNoRoom means that a backup would take the space that WAL needs.
 var ErrNoRoom = errors.New("it would leave too little space for WAL on WALLE's nodes: add space, or shorten --keep")
 
-// Rehearse fails if Backup would, and stores nothing. A stream is trimmed only at its beginning, so the entries of a
-// failed backup would stay for as long as the backups before it.
-func Rehearse(allowance int64, take func(io.Writer) error) error {
-	return (&packer{allowance: allowance, store: func([]byte) error { return nil }}).pack(take)
-}
-
 // Backup stores a base backup of at most allowance bytes, and lists it (P8). take writes the tar file, and returns when
 // all WAL that was written meanwhile is in the stream.
-func (w *Writer) Backup(ctx context.Context, allowance int64, take func(io.Writer) error) error {
+func (w *Writer) Backup(ctx context.Context, allowance int64, spool Spool, take func(io.Writer) error) error {
 	claim, err := w.claimBackups(ctx)
 	if err != nil {
 		return err
@@ -43,7 +35,12 @@ func (w *Writer) Backup(ctx context.Context, allowance int64, take func(io.Write
 		_, err := claim.Append(ctx, data)
 		return err
 	}}
-	if err := p.pack(take); err != nil {
+	if len(w.State().Backups) == 0 { // commits are waiting, and a failed first backup is trimmed
+		err = p.pack(take)
+	} else {
+		err = p.packWhole(spool, take)
+	}
+	if err != nil {
 		return err
 	}
 	last, err := w.ledger.get(ctx, w.Claim.Tail())
@@ -82,34 +79,17 @@ func (w *Writer) beginBackup(ctx context.Context) (int64, error) {
 	return min(first.stored.Entry, last.state), err
 }
 
-// packer turns a tar file into entries.
-type packer struct {
-	allowance int64
-	store     func([]byte) error
-
-	bytes int64  // of the entries
-	sum   uint32 // of the file
-}
-
-func (p *packer) pack(take func(io.Writer) error) error {
-	out := bufio.NewWriterSize(p, maxBody)
-	if err := take(out); err != nil {
-		return err
+// Interrupted returns the times of the first and the last entry after a backup, which belong to uploads that were never
+// completed if that backup is the newest. Both are zero if there are none.
+func (l *Ledger) Interrupted(ctx context.Context, newest decide.Backup) (first, last time.Time, err error) {
+	tail, err := l.client.Tail(ctx, l.backupStream())
+	if err != nil || tail.Entry <= newest.Data.Last {
+		return first, last, err
 	}
-	return out.Flush()
-}
-
-func (p *packer) Write(data []byte) (int, error) {
-	p.sum = crc32.Update(p.sum, crc32.IEEETable, data)
-	for body := range slices.Chunk(data, maxBody) {
-		encoded := entry{kind: kindBackup, body: body}.encode()
-		p.bytes += int64(len(encoded))
-		if p.bytes > p.allowance {
-			return 0, ErrNoRoom
-		}
-		if err := p.store(encoded); err != nil {
-			return 0, err
-		}
+	oldest, err := l.client.Get(ctx, l.backupStream(), client.Position{Entry: newest.Data.Last + 1})
+	if err != nil {
+		return first, last, err
 	}
-	return len(data), nil
+	latest, err := l.client.Get(ctx, l.backupStream(), tail)
+	return oldest.Time, latest.Time, err
 }

@@ -89,7 +89,11 @@ func (b *backups) takeIfDue(ctx context.Context) error {
 	if len(usable) < len(b.writer.State().Backups) {
 		b.status.warn(aboutTrims, "base backups or their WAL are missing: do not trim the streams, or give them a retention")
 	}
-	if len(usable) > 0 && time.Since(usable[len(usable)-1].Time) < b.BackupEvery {
+	due, err := b.isDue(ctx, usable)
+	if err != nil {
+		return err
+	}
+	if !due {
 		keep, err := b.retention(ctx, b.writer.State()) // its warnings should come before the next trim
 		if err != nil {
 			return err
@@ -97,6 +101,21 @@ func (b *backups) takeIfDue(ctx context.Context) error {
 		return b.writer.SetKeeper(keep.Keeper)
 	}
 	return b.take(ctx)
+}
+
+func (b *backups) isDue(ctx context.Context, usable []decide.Backup) (bool, error) {
+	if len(usable) == 0 {
+		return true, nil
+	}
+	newest := usable[len(usable)-1]
+	if time.Since(newest.Time) < b.BackupEvery {
+		return false, nil
+	}
+	first, last, err := b.ledger.Interrupted(ctx, newest)
+	if retry := decide.RetryAt(first, last, min(b.BackupEvery, maxBackupDelay)); err == nil && time.Now().Before(retry) {
+		err = fmt.Errorf("the upload of a base backup was interrupted: the next attempt comes after %s", retry.Format(time.RFC3339))
+	}
+	return err == nil, err
 }
 
 func (b *backups) take(ctx context.Context) error {
@@ -122,16 +141,9 @@ func (b *backups) store(ctx context.Context) error {
 	b.status.warnOf(aboutRoom, err)
 	ctx, stop := b.whileRoom(ctx, room)
 	defer stop()
-	if len(b.writer.State().Backups) > 0 { // a failed first backup is trimmed
-		err := ledger.Rehearse(allowance, func(out io.Writer) error {
-			_, err := b.run.Backup(ctx, out)
-			return err
-		})
-		if err != nil {
-			return cmp.Or(context.Cause(ctx), err)
-		}
-	}
-	err = b.writer.Backup(ctx, allowance, func(out io.Writer) error {
+	spool := b.in.NewSpool()
+	defer spool.Close()
+	err = b.writer.Backup(ctx, allowance, spool, func(out io.Writer) error {
 		end, err := b.run.Backup(ctx, out)
 		if err != nil {
 			return err

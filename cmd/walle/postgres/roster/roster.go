@@ -60,7 +60,7 @@ type Server struct {
 
 	Revision int               `json:"revision"`
 	Process  string            `json:"process,omitempty"` // random for each start of the supervisor
-	Started  time.Time         `json:"started,omitzero"` // when PostgreSQL was last started
+	Started  time.Time         `json:"started,omitzero"`  // when PostgreSQL was last started
 	Priority int               `json:"priority"`
 	Ready    bool              `json:"ready"`              // it is a standby that could take over
 	Obstacle decide.Obstacle   `json:"obstacle,omitempty"` // why a standby could not

@@ -22,29 +22,30 @@ type manager interface {
 // settings are the same for both. So are checksums and wal_log_hints.
 var settings = []string{"shared_buffers=512MB", "max_wal_size=8GB", "checkpoint_timeout=1h"}
 
-// list formats the address of each node, and its name if the format uses it.
-func (s *site) list(format string, kind int) string {
+// list formats the address of each node from the first on, and its name if the format uses it.
+func (s *site) list(format string, kind, first int) string {
 	var items []string
-	for i := range count {
-		items = append(items, fmt.Sprintf(format, s.addr(kind, i), nodeName(i)))
+	for i := first; i < first+count; i++ {
+		items = append(items, fmt.Sprintf(format, s.addr(kind, i%count), nodeName(i%count)))
 	}
 	return strings.Join(items, ",")
 }
 
-type walle struct{ dsn string }
+type walle struct{}
 
-func (w *walle) prepare(s *site) error {
-	w.dsn = "postgres://walle@" + s.list("%[1]s", nodePort) + "/walle?sslmode=disable"
-	return nil
+func (*walle) prepare(*site) error { return nil }
+
+func (*walle) dsn(s *site, host int) string {
+	return "postgres://walle@" + s.list("%[1]s", nodePort, host) + "/walle?sslmode=disable"
 }
 
 func (*walle) node(s *site, i int) []string {
-	return []string{s.Walle, "start", "--node", nodeName(i), "--data", s.Path(nodeName(i)), "--http", "127.0.0.1:0",
-		"--sql", s.addr(nodePort, i), "--peer", s.addr(peerPort, i), "--cluster", s.list("%[2]s=%[1]s", peerPort)}
+	return []string{s.Walle, "start", "--node", nodeName(i), "--data", s.Path(nodeName(i)), "--http", "127.0.0.1:0", "--insecure",
+		"--sql", s.addr(nodePort, i), "--peer", s.addr(peerPort, i), "--cluster", s.list("%[2]s=%[1]s", peerPort, 0)}
 }
 
 func (w *walle) server(s *site, i int) []string {
-	args := s.Supervisor(w.dsn, "shop", serverName(i), s.addr(serverPort, i),
+	args := s.Supervisor(w.dsn(s, i), "shop", serverName(i), s.addr(serverPort, i),
 		"--http", s.addr(checkPort, i), "--lease", s.lease.String())
 	for _, setting := range settings {
 		args = append(args, "-c", setting)
@@ -53,7 +54,7 @@ func (w *walle) server(s *site, i int) []string {
 }
 
 func (w *walle) switchTo(s *site, _, to int) []string {
-	return []string{s.Walle, "postgres", "switch", "--dsn", w.dsn, "--to", serverName(to), "shop"}
+	return []string{s.Walle, "postgres", "switch", "--dsn", w.dsn(s, 0), "--to", serverName(to), "shop"}
 }
 
 func (*walle) standbyCheck() string { return "/replica" }
@@ -82,7 +83,7 @@ postgresql:
   data_dir: %[5]q
   pgpass: "%[5]s.pgpass"
   basebackup: {checkpoint: fast}
-  pg_hba: ["host all all 127.0.0.0/8 scram-sha-256", "host replication all 127.0.0.0/8 scram-sha-256"]
+  pg_hba: ["host all all samenet scram-sha-256", "host replication all samenet scram-sha-256"]
   authentication:
     superuser: {username: postgres, password: %[6]s}
     replication: {username: replicator, password: %[6]s}
@@ -96,7 +97,7 @@ func (p *patroni) prepare(s *site) (err error) {
 		}
 	}
 	for i := range count {
-		config := fmt.Appendf(nil, patroniConfig, serverName(i), s.addr(checkPort, i), s.list("%[1]s", nodePort),
+		config := fmt.Appendf(nil, patroniConfig, serverName(i), s.addr(checkPort, i), s.list("%[1]s", nodePort, i),
 			s.addr(serverPort, i), s.Path(serverName(i)), pgrig.Password, strings.ReplaceAll(strings.Join(settings, ", "), "=", ": "))
 		err = errors.Join(err, s.WriteFile(p.config(s, i), config))
 	}
@@ -109,7 +110,7 @@ func (p *patroni) node(s *site, i int) []string {
 	clients, peers := "http://"+s.addr(nodePort, i), "http://"+s.addr(peerPort, i)
 	return []string{p.etcd, "--name", nodeName(i), "--data-dir", s.Path(nodeName(i)),
 		"--listen-client-urls", clients, "--advertise-client-urls", clients, "--listen-peer-urls", peers,
-		"--initial-advertise-peer-urls", peers, "--initial-cluster", s.list("%[2]s=http://%[1]s", peerPort)}
+		"--initial-advertise-peer-urls", peers, "--initial-cluster", s.list("%[2]s=http://%[1]s", peerPort, 0)}
 }
 
 func (p *patroni) server(s *site, i int) []string { return []string{p.patroni, p.config(s, i)} }

@@ -73,7 +73,7 @@ const insert = "INSERT INTO marks VALUES ('probe')"
 // commit waits until a server acknowledges a commit.
 func (s *site) commit(i int, limit time.Duration) error {
 	return contest.Poll(s.ctx, limit, func(ctx context.Context) error {
-		_, err := query(ctx, s.url(i), insert)
+		_, err := s.query(ctx, i, insert)
 		return err
 	})
 }
@@ -90,7 +90,7 @@ func (s *site) interruption(from, to int, cause func()) float64 {
 	defer cancel()
 	causing.Go(cause)
 	var last time.Time
-	for err := error(nil); err == nil; _, err = query(ctx, s.url(from), insert) {
+	for err := error(nil); err == nil; _, err = s.query(ctx, from, insert) {
 		last = time.Now()
 	}
 	s.must(s.commit(to, patience))
@@ -132,7 +132,7 @@ func (s *site) killPrimary() (primary, standby int) {
 	s.kill(serverName(1))
 	s.must(contest.Poll(s.ctx, patience, func(ctx context.Context) error {
 		primary, standby = standby, primary
-		_, err := query(ctx, s.url(primary), insert)
+		_, err := s.query(ctx, primary, insert)
 		return err
 	}))
 	s.record(contest.Cost("writes pause after kill -9", "%.1f s"), time.Since(began).Seconds())

@@ -8,8 +8,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/jackc/pgx/v5/pgconn"
-
 	"github.com/walle-log/walle/tools/contest"
 	"github.com/walle-log/walle/tools/rig"
 	"github.com/walle-log/walle/tools/rig/pgrig"
@@ -90,8 +88,9 @@ func (s *site) spawn(host int, name string, line []string) {
 	})
 }
 
+// run runs a program on the host of the first primary.
 func (s *site) run(line ...string) string {
-	out, err := s.machine.Clients.Run(s.command(s.ctx, line))
+	out, err := s.hosts[0].Run(s.command(s.ctx, line))
 	s.must(err)
 	return out
 }
@@ -130,19 +129,19 @@ func (s *site) awaitReplay(standby, primary int) {
 func (s *site) sql(i int, sql string) string {
 	ctx, cancel := context.WithTimeout(s.ctx, patience)
 	defer cancel()
-	value, err := query(ctx, s.url(i), sql)
+	value, err := s.query(ctx, i, sql)
 	s.must(err)
 	return value
 }
 
 // query returns a statement's first value, if it has one.
-func query(ctx context.Context, url, sql string) (string, error) {
-	conn, err := pgconn.Connect(ctx, url)
+func (s *site) query(ctx context.Context, i int, sql string) (string, error) {
+	conn, err := s.machine.Connect(ctx, s.url(i), nil)
 	if err != nil {
 		return "", err
 	}
 	defer conn.Close(ctx)
-	result := conn.ExecParams(ctx, sql, nil, nil, nil, nil).Read()
+	result := conn.PgConn().ExecParams(ctx, sql, nil, nil, nil, nil).Read()
 	if len(result.Rows) == 0 {
 		return "", result.Err
 	}

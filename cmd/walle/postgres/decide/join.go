@@ -21,7 +21,7 @@ type Directory struct {
 	End        wal.Position // of its last intact record; zero if none was found
 	LastCommit wal.Position // no commit record ends after this
 	Matches    bool         // the WAL just before Common is in both the directory and the stream, and is the same
-	Past       wal.Past     // of its newest timeline. It matters only for a member without a seal that cannot Follow
+	Past       wal.Past     // of its newest timeline; zero if the seal or the stream vouches for all its WAL
 }
 
 // hasForeignWAL stands in for the seal (P12). Under a supervisor of any release, a server commits only on the timeline that
@@ -117,9 +117,9 @@ func reconcile(s State, d Directory) Step {
 // commits that a failover can still undo.
 func Readable(known State, d Directory, led wal.Timeline, unconfirmed bool) error {
 	common := Common(known, d)
-	ownWAL := d.Seal == Unsealed || d.WasPrimary || d.History.Last().Timeline == led
+	ownWAL := d.WasPrimary || d.History.Last().Timeline == led
 	switch {
-	case common == 0 || d.Altered():
+	case common == 0 || d.Altered() || d.Past.Restarted:
 		return errors.New("the directory has to be compared with the stream first")
 	case ownWAL && d.LastCommit > common && !unconfirmed:
 		return errors.New("it would show commits that WALLE has not confirmed, unless you pass --show-unconfirmed")

@@ -120,7 +120,7 @@ func (w *world) name(m *machine) string {
 
 func (w *world) inspect(m *machine) Directory {
 	d := Directory{Traces: m.Traces, Empty: m.wal == "", Member: m.member, Invalid: m.invalid}
-	d.Past.Restarted = m.member && m.Seal != Sealed && m.wal.has()&w.plain != 0
+	d.Past.Restarted = m.member && (m.Seal != Sealed || m.Handled) && m.wal.has()&w.plain != 0
 	if d.Empty || d.Invalid {
 		return d
 	}

@@ -70,9 +70,10 @@ func (in *Instance) Traces(ctx context.Context, m Membership) decide.Traces {
 	}
 }
 
-// Past reads the WAL of a member that has no seal, which may take long. For other directories it returns zero.
+// Past reads the WAL of a member whose seal is missing or was handled, which may take long. Otherwise it returns zero.
 func (in *Instance) Past(ctx context.Context, m Membership) (wal.Past, error) {
-	if m.Seal == decide.Sealed || m.Seen.Entry == 0 || in.Empty() {
+	untouched := m.Seal == decide.Sealed && m.SealedAt == in.SignalChanged()
+	if untouched || m.Seen.Entry == 0 || in.Empty() {
 		return wal.Past{}, nil
 	}
 	past, err := in.scanBack(ctx)

@@ -34,6 +34,9 @@ func (s *supervisor) serveUnfed(ctx context.Context) error {
 		return err
 	}
 	m := s.member.get()
+	if dir.Past, err = s.in.Past(ctx, m); err != nil {
+		return err
+	}
 	if err := decide.Readable(decide.State{History: m.History, End: m.End}, dir, m.Led, s.ShowUnconfirmed); err != nil {
 		return err
 	}

@@ -5,7 +5,7 @@
 //	go run ./tools/patroni -walle ./walle
 //
 // A rate is the median of the rounds. The hosts are on loopback, unless -round-trip delays all packets between them, which
-// needs root. pgbench runs on the primary's host, and each manager prefers the node on its own.
+// needs root. pgbench runs on the primary's host, and each manager is given the node on its own.
 package main
 
 import (

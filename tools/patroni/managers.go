@@ -22,11 +22,11 @@ type manager interface {
 // settings are the same for both. So are checksums and wal_log_hints.
 var settings = []string{"shared_buffers=512MB", "max_wal_size=8GB", "checkpoint_timeout=1h"}
 
-// list formats the address of each node from the first on, and its name if the format uses it.
-func (s *site) list(format string, kind, first int) string {
+// list formats the address of each node, and its name if the format uses it.
+func (s *site) list(format string, kind int) string {
 	var items []string
-	for i := first; i < first+count; i++ {
-		items = append(items, fmt.Sprintf(format, s.addr(kind, i%count), nodeName(i%count)))
+	for i := range count {
+		items = append(items, fmt.Sprintf(format, s.addr(kind, i), nodeName(i)))
 	}
 	return strings.Join(items, ",")
 }
@@ -36,12 +36,12 @@ type walle struct{}
 func (*walle) prepare(*site) error { return nil }
 
 func (*walle) dsn(s *site, host int) string {
-	return "postgres://walle@" + s.list("%[1]s", nodePort, host) + "/walle?sslmode=disable"
+	return "postgres://walle@" + s.addr(nodePort, host) + "/walle?sslmode=disable"
 }
 
 func (*walle) node(s *site, i int) []string {
 	return []string{s.Walle, "start", "--node", nodeName(i), "--data", s.Path(nodeName(i)), "--http", "127.0.0.1:0", "--insecure",
-		"--sql", s.addr(nodePort, i), "--peer", s.addr(peerPort, i), "--cluster", s.list("%[2]s=%[1]s", peerPort, 0)}
+		"--sql", s.addr(nodePort, i), "--peer", s.addr(peerPort, i), "--cluster", s.list("%[2]s=%[1]s", peerPort)}
 }
 
 func (w *walle) server(s *site, i int) []string {
@@ -97,7 +97,7 @@ func (p *patroni) prepare(s *site) (err error) {
 		}
 	}
 	for i := range count {
-		config := fmt.Appendf(nil, patroniConfig, serverName(i), s.addr(checkPort, i), s.list("%[1]s", nodePort, i),
+		config := fmt.Appendf(nil, patroniConfig, serverName(i), s.addr(checkPort, i), s.addr(nodePort, i),
 			s.addr(serverPort, i), s.Path(serverName(i)), pgrig.Password, strings.ReplaceAll(strings.Join(settings, ", "), "=", ": "))
 		err = errors.Join(err, s.WriteFile(p.config(s, i), config))
 	}
@@ -110,7 +110,7 @@ func (p *patroni) node(s *site, i int) []string {
 	clients, peers := "http://"+s.addr(nodePort, i), "http://"+s.addr(peerPort, i)
 	return []string{p.etcd, "--name", nodeName(i), "--data-dir", s.Path(nodeName(i)),
 		"--listen-client-urls", clients, "--advertise-client-urls", clients, "--listen-peer-urls", peers,
-		"--initial-advertise-peer-urls", peers, "--initial-cluster", s.list("%[2]s=http://%[1]s", peerPort, 0)}
+		"--initial-advertise-peer-urls", peers, "--initial-cluster", s.list("%[2]s=http://%[1]s", peerPort)}
 }
 
 func (p *patroni) server(s *site, i int) []string { return []string{p.patroni, p.config(s, i)} }

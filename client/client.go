@@ -8,6 +8,7 @@ import (
 	"os"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
@@ -19,6 +20,9 @@ type Client struct {
 	// Logger receives a warning when the cluster stays unreachable or background work fails, and a debug message for
 	// each retry. If it is nil, slog.Default is used. Set it before you use the Client.
 	Logger *slog.Logger
+	// BatchInterval lets a node collect new entries for up to this long before it sends them to a follower. On a busy
+	// stream that saves processor time on both sides. Nodes of release 0.4 ignore it. Set it before you use the Client.
+	BatchInterval time.Duration
 
 	hosts     []*pgconn.Config // one for each host of the connection string
 	preferred atomic.Int32     // index of the host to try first

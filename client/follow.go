@@ -141,6 +141,9 @@ func (r *reader) read(conn *conn) error {
 	}
 	sql := fmt.Sprintf("SELECT * FROM %s WHERE entry_id BETWEEN %d AND %d", r.stream.sql(), from, r.until)
 	if r.until == forever {
+		if err := conn.askForBatches(); err != nil {
+			return err
+		}
 		sql = fmt.Sprintf("SELECT * FROM tail('%s', %d)", strings.ReplaceAll(r.stream.sql(), "'", "''"), from)
 	}
 	err = conn.scan(sql, r.heartbeat, r.entry)
@@ -150,6 +153,13 @@ func (r *reader) read(conn *conn) error {
 		err = temporaryError{err} // the next attempt sees whether an entry that is needed has gone
 	}
 	return interruptedIf(r.at != began || !r.idleSince.IsZero(), err)
+}
+
+func (c *conn) askForBatches() (err error) {
+	if ms := c.client.BatchInterval.Milliseconds(); ms > 0 {
+		_, err = c.query(fmt.Sprint("SET walle_client.batch_interval = ", ms))
+	}
+	return err
 }
 
 // check fails if the stream cannot contain the reader's position.

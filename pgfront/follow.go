@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgproto3/v2"
 
 	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/internal/backoff"
 	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/query/memory"
@@ -50,6 +51,7 @@ func (r *streamRelation) follow(ctx context.Context, spec relation.ScanSpec) (re
 	r.session.server.cfg.Metrics.Tails.Add(1)
 	r.session.out.box.SetWriteTimeout(r.session.settings.Timeouts.Follower)
 	waiting := &follower{Scanner: scan, session: r.session, stream: r, end: r.session.life.await(), permit: r.permit()}
+	waiting.batch = r.session.settings.Timeouts.Batch
 	if pin != nil {
 		return &pinnedTail{Rows: r.newRows(waiting, spec), pin: pin, skips: req.From > pin.Commit+1}, nil
 	}
@@ -72,6 +74,11 @@ type follower struct {
 	end     func() // of the waiting
 	permit  permit
 	err     error // instead of the Scanner's
+
+	// These belong to the owner of Scanner.
+	batch     time.Duration       // between two wake-ups at the end of the stream
+	nextBatch time.Time           // the earliest time for the next one
+	last      replication.EntryID // that was read
 
 	// Beside other tails, it waits for an entry in the background. That goroutine owns Scanner and permit.
 	waiting chan waited  // receives the outcome; nil while no goroutine runs
@@ -96,7 +103,7 @@ var over = func() context.Context {
 
 func (f *follower) Next(ctx context.Context) (more bool) {
 	f.err = nil
-	if f.waiting == nil && f.Scanner.Next(over) {
+	if f.waiting == nil && f.advance(over) {
 		return true
 	}
 	if ready := relation.PollOf(ctx); ready != nil {
@@ -118,14 +125,44 @@ func (f *follower) Next(ctx context.Context) (more bool) {
 	return more
 }
 
+func (f *follower) advance(ctx context.Context) bool {
+	if !f.Scanner.Next(ctx) {
+		return false
+	}
+	f.last = f.Entry().ID
+	return true
+}
+
+func (f *follower) Ahead() []replication.Entry {
+	entries := f.Scanner.Ahead()
+	if len(entries) > 0 {
+		f.last = entries[len(entries)-1].ID
+	}
+	return entries
+}
+
+// awaitBatch lets entries collect, and returns false if ctx ends first. A follower that is behind must not pause: it also
+// waits for pages of old entries.
+func (f *follower) awaitBatch(ctx context.Context) bool {
+	if f.batch == 0 {
+		return true
+	}
+	known, ok := f.session.server.cfg.Engine.Known(f.stream.desc.ID)
+	return !ok || f.last != known.Commit || backoff.Sleep(ctx, time.Until(f.nextBatch))
+}
+
 // wait waits for the next entry, as long as the role may read the stream.
 func (f *follower) wait(ctx context.Context) (more bool, err error) {
+	if !f.awaitBatch(ctx) {
+		return false, errWaitEnded(ctx)
+	}
 	for {
 		held, err := f.permit.hold(ctx)
 		if err != nil {
 			return false, err
 		}
-		if f.Scanner.Next(held) {
+		if f.advance(held) {
+			f.nextBatch = time.Now().Add(f.batch)
 			return true, nil
 		}
 		err = f.Scanner.Err()

@@ -2,6 +2,7 @@ package pgfront_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5/pgproto3"
 
@@ -49,6 +50,41 @@ func TestHeartbeat(t *testing.T) {
 				}
 			}
 			exec(t, writer, "DROP STREAM s", "CREATE STREAM s", "CLAIM STREAM s", "INSERT INTO s (data) VALUES ('1'), ('2')")
+		}
+	})
+}
+
+// With a batch interval, a follower must get new entries in few batches, and none later than by that interval.
+func TestBatchInterval(t *testing.T) {
+	enginetest.Run(t, func(t *testing.T) {
+		const entries, every, interval = 30, 10 * time.Millisecond, 100 * time.Millisecond
+		s := serve(t, 1)
+		writer, reader := s.connect(0), s.connect(0)
+		exec(t, writer, "CREATE STREAM s", "CLAIM STREAM s")
+		exec(t, reader, "SET walle_client.batch_interval = '100ms'", "SET heartbeat_interval = '30ms'")
+		arrivals := make(chan time.Time, entries)
+		go func() {
+			defer close(arrivals)
+			rows, _ := reader.Query(t.Context(), "SELECT entry_id FROM tail('s', 1) LIMIT $1", entries)
+			for rows.Next() {
+				arrivals <- time.Now()
+			}
+		}()
+		var commits []time.Time
+		for range entries {
+			<-time.After(every)
+			exec(t, writer, "INSERT INTO s (data) VALUES ('x')")
+			commits = append(commits, time.Now())
+		}
+		batches := map[time.Time]bool{}
+		for at := range arrivals {
+			if delay := at.Sub(commits[0]); delay > interval {
+				t.Errorf("an entry has taken %v", delay)
+			}
+			batches[at], commits = true, commits[1:]
+		}
+		if len(commits) > 0 || len(batches) > 5 {
+			t.Errorf("%d batches, and %d entries are missing", len(batches), len(commits))
 		}
 	})
 }

@@ -60,7 +60,7 @@ type Owner interface {
 // Timeouts are the settings that every statement looks at; 0 is none.
 type Timeouts struct {
 	Statement, Lock, Append, Fetch, Follower, Heartbeat time.Duration
-	Idle, IdleInBlock                                   time.Duration
+	Idle, IdleInBlock, Batch                            time.Duration
 }
 
 // RoleNone is the value of the setting role while current_user is session_user.
@@ -89,7 +89,7 @@ func (s *Session) Apply() {
 	}
 	s.Timeouts = Timeouts{Statement: of("statement_timeout"), Lock: of("lock_timeout"), Append: of("append_timeout"),
 		Fetch: of("fetch_timeout"), Follower: of("follower_timeout"), Heartbeat: of("heartbeat_interval"),
-		Idle: of("idle_session_timeout"), IdleInBlock: of("idle_in_transaction_session_timeout")}
+		Idle: of("idle_session_timeout"), IdleInBlock: of("idle_in_transaction_session_timeout"), Batch: of(batchInterval)}
 	s.Strict = s.Get("strict") == "on"
 	s.isolates = s.Get("enforce_isolation") == "on"
 	s.workMem = min(s.Number("work_mem")<<10, maxWorkMem)

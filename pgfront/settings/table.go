@@ -177,6 +177,9 @@ const (
 	ClosesToRelease = "walle_client.closes_to_release"
 )
 
+// batchInterval has such a name too, so a client can set it on a node of any release.
+const batchInterval = "walle_client.batch_interval"
+
 // ownSettings are those that PostgreSQL does not have.
 func ownSettings(c Node) []*definition {
 	timeout := func(name, value, text string) *definition {
@@ -194,6 +197,7 @@ func ownSettings(c Node) []*definition {
 		timeout("fetch_timeout", "0", "How long FETCH waits for rows of a tail; 0 is for ever."),
 		timeout("follower_timeout", "1min", "How long a client that follows a stream may not read before it is disconnected; 0 is for ever."),
 		timeout("heartbeat_interval", "0", "How often a client that follows a stream is sent a heartbeat while there are no entries; 0 is never."),
+		timeout(batchInterval, "0", "How long new entries are collected for a follower that has just been sent some."),
 		{name: "read_consistency", value: "default", context: contextUser, kind: settingEnum, enum: []string{"default", "linearizable", "local", "set_aside"},
 			category: "Client Connection Defaults / Statement Behavior", text: "Which entries a SELECT sees."},
 		{name: "shared_stream_id", context: contextUser, kind: settingString, check: checkStreamID,

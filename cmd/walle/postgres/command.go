@@ -23,6 +23,7 @@ import (
 	"github.com/walle-log/walle/cmd/walle/client"
 	"github.com/walle-log/walle/cmd/walle/postgres/instance"
 	"github.com/walle-log/walle/cmd/walle/postgres/ledger"
+	"github.com/walle-log/walle/cmd/walle/postgres/physical"
 	"github.com/walle-log/walle/cmd/walle/postgres/supervisor"
 )
 
@@ -65,7 +66,7 @@ SIGHUP makes PostgreSQL reload its configuration.`,
 				return err
 			}
 			defer c.Close()
-			cfg.Log = c.Logger
+			cfg.Log, c.BatchInterval = c.Logger, physical.BatchInterval
 			if checks != "" {
 				if cfg.Checks, err = net.Listen("tcp", checks); err != nil {
 					return fmt.Errorf("--http: %w", err)

@@ -16,8 +16,13 @@ import (
 	"github.com/walle-log/walle/cmd/walle/postgres/wal"
 )
 
-// flushAfter is how long WAL is collected for a standby, which syncs whatever it receives. No commit waits for that.
-const flushAfter = 20 * time.Millisecond
+// A standby syncs whatever it receives, and no commit waits for it. So it gets WAL in batches.
+const (
+	// BatchInterval is for the client of the ledger that Feed reads.
+	BatchInterval = 50 * time.Millisecond
+	// flushAfter is the time for the entries of one batch to arrive.
+	flushAfter = 5 * time.Millisecond
+)
 
 // errGone means that the standby has ended its session.
 var errGone = errors.New("the standby has disconnected")

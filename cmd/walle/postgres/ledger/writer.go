@@ -19,15 +19,23 @@ import (
 // MaxAppend is the most WAL that callers should pass at once.
 const MaxAppend = 4 << 20
 
-// Writer appends to a ledger under its claim. A call returns when its entries are committed, and a failed append ends
-// the claim, so the WAL has no holes. It is safe for concurrent use.
+// Writer appends to a ledger under its claim. Apart from Send, a call returns when its entries are committed. Appends are
+// committed in order, and a failed one ends the claim, so the WAL has no holes. It is safe for concurrent use.
 type Writer struct {
 	Claim  *client.Claim
 	ledger *Ledger
 
-	mu      sync.Mutex // guards what follows, and is held during an append
-	state   decide.State
-	stateID int64
+	sending sync.Mutex // guards sent, and is held until an append is queued
+	sent    version
+
+	mu        sync.Mutex // guards committed
+	committed version
+}
+
+// version is the ledger as of one entry.
+type version struct {
+	state       decide.State
+	id, stateID int64 // of that entry, and of the latest state entry
 }
 
 // Campaign waits for the claim. ctx limits only the wait.
@@ -67,7 +75,8 @@ func (l *Ledger) claim(ctx context.Context, opts client.Options) (*Writer, error
 		resign(claim)
 		return nil, err
 	}
-	return &Writer{Claim: claim, ledger: l, state: s, stateID: last.state}, nil
+	now := version{state: s, id: claim.Tail(), stateID: last.state}
+	return &Writer{Claim: claim, ledger: l, sent: now, committed: now}, nil
 }
 
 // Resign releases the claim.
@@ -83,31 +92,36 @@ func resign(claim *client.Claim) {
 func (w *Writer) State() decide.State {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.state
+	return w.committed.state
 }
 
-// Append appends WAL, which must begin where the stream's ends.
-func (w *Writer) Append(start wal.Position, data []byte) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if start != w.state.End {
-		return fmt.Errorf("the WAL at %s does not continue the stream, which ends at %s", start, w.state.End)
+// Append appends WAL, which must begin where the previous append ends.
+func (w *Writer) Append(start wal.Position, data []byte) error { return w.Send(start, data)() }
+
+// Send begins an Append, and copies the data. State includes it once wait has succeeded.
+func (w *Writer) Send(start wal.Position, data []byte) (wait func() error) {
+	w.sending.Lock()
+	defer w.sending.Unlock()
+	if end := w.sent.state.End; start != end {
+		return failed(fmt.Errorf("the WAL at %s does not continue the stream, which ends at %s", start, end))
 	}
-	return w.commitLocked(w.state, false, data)
+	return w.sendLocked(w.sent.state, false, data)
 }
+
+func failed(err error) (wait func() error) { return func() error { return err } }
 
 // Begin appends the state of a new timeline together with its first WAL, which begins at s.End (P5).
 func (w *Writer) Begin(s decide.State, data []byte) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.commitLocked(s, true, data)
+	w.sending.Lock()
+	defer w.sending.Unlock()
+	return w.sendLocked(s, true, data)()
 }
 
 // Update changes the state, apart from its History and End.
 func (w *Writer) Update(change func(decide.State) decide.State) error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.commitLocked(change(w.state), true, nil)
+	w.sending.Lock()
+	defer w.sending.Unlock()
+	return w.sendLocked(change(w.sent.state), true, nil)()
 }
 
 // Restate appends the state as it is.
@@ -118,29 +132,40 @@ func (w *Writer) Pin(server string) error {
 	return w.Update(func(s decide.State) decide.State { s.Pinned = server; return s })
 }
 
-func (w *Writer) commitLocked(s decide.State, changed bool, data []byte) error {
+func (w *Writer) sendLocked(s decide.State, changed bool, data []byte) (wait func() error) {
 	var group [][]byte
-	stateID := w.stateID
+	stateID := w.sent.stateID
 	add := func(kind byte, body []byte) {
 		group = append(group, entry{kind: kind, state: stateID, timeline: s.Timeline(), end: s.End, body: body}.encode())
 	}
 	if changed {
 		body, err := json.Marshal(s)
 		if err != nil {
-			return err
+			return failed(err)
 		}
-		stateID = w.Claim.Tail() + 1
+		stateID = w.sent.id + 1
 		add(kindState, body)
 	}
 	for body := range slices.Chunk(data, maxBody) {
 		s.End += wal.Position(len(body))
 		add(kindWAL, body)
 	}
-	at, err := w.Claim.Send(w.Claim.Context(), group...).Wait(w.Claim.Context())
+	next := version{state: s, id: w.sent.id + int64(len(group)), stateID: stateID}
+	pending := w.Claim.Send(w.Claim.Context(), group...)
+	w.sent = next
+	return func() error { return w.await(pending, next) }
+}
+
+func (w *Writer) await(pending *client.Pending, next version) error {
+	at, err := pending.Wait(w.Claim.Context())
 	if err != nil {
 		return err
 	}
 	w.ledger.see(at)
-	w.state, w.stateID = s, stateID
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if next.id > w.committed.id { // the caller of a later append may have been quicker
+		w.committed = next
+	}
 	return nil
 }

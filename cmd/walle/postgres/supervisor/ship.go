@@ -97,19 +97,29 @@ func (s *shipper) receive(state decide.State) ([]byte, error) {
 // ship runs until the server ends.
 func (s *shipper) ship() error {
 	defer s.disconnect()
+	var appends sync.WaitGroup
+	defer appends.Wait()
+	window := newWindow()
+	s.confirm()
 	for state := s.writer.State(); ; {
-		s.confirm()
+		window.await()
 		data, err := s.next(state)
-		if errors.Is(err, physical.ErrShutDown) {
+		if errors.Is(err, physical.ErrShutDown) { // the server has waited for the last confirmation
 			s.drain()
 			return nil
 		}
 		if err != nil {
 			return err
 		}
-		if err := s.writer.Append(state.End, data); err != nil {
-			return err
-		}
+		end := window.begin()
+		wait := s.writer.Send(state.End, data)
+		appends.Go(func() {
+			defer end()
+			if err := wait(); err != nil {
+				s.run.fail(err)
+			}
+			s.confirm()
+		})
 		state.End += wal.Position(len(data))
 	}
 }

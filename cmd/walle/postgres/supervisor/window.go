@@ -1,0 +1,51 @@
+package supervisor
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	maxInFlight = 4
+	nearby      = time.Millisecond // overlapping appends that are this quick would save commits little
+	remembered  = 256              // appends
+)
+
+// window limits the appends in flight. With one, a commit first waits for the rest of the previous append. With several,
+// fewer commits share an append, and each costs processor time on all replicas. That pays only while an append spends
+// most of its time on the way, and not in queues. The quickest of the recent appends shows how long the way takes.
+//
+// A window belongs to one goroutine, but any may end an append.
+type window struct {
+	inFlight int
+	ended    chan time.Duration // how long each append took
+	recent   []time.Duration    // oldest first
+}
+
+func newWindow() *window { return &window{ended: make(chan time.Duration, maxInFlight)} }
+
+// await returns when another append may begin.
+func (w *window) await() {
+	for len(w.ended) > 0 || w.inFlight >= w.limit() {
+		w.recent = append(w.recent, <-w.ended)
+		w.recent = w.recent[max(0, len(w.recent)-remembered):]
+		w.inFlight--
+	}
+}
+
+func (w *window) limit() int {
+	if len(w.recent) == 0 {
+		return 1
+	}
+	if way, last := slices.Min(w.recent), w.recent[len(w.recent)-1]; way < nearby || last > 2*way {
+		return 1
+	}
+	return maxInFlight
+}
+
+// begin counts an append until end is called.
+func (w *window) begin() (end func()) {
+	w.inFlight++
+	began := time.Now()
+	return func() { w.ended <- time.Since(began) }
+}

@@ -61,7 +61,7 @@ func TestBatchInterval(t *testing.T) {
 		s := serve(t, 1)
 		writer, reader := s.connect(0), s.connect(0)
 		exec(t, writer, "CREATE STREAM s", "CLAIM STREAM s")
-		exec(t, reader, "SET walle_client.batch_interval = '100ms'", "SET heartbeat_interval = '30ms'")
+		exec(t, reader, "SET walle_client.batch_interval = '100ms'")
 		arrivals := make(chan time.Time, entries)
 		go func() {
 			defer close(arrivals)

@@ -73,7 +73,8 @@ func (in *Instance) Traces(ctx context.Context, m Membership) decide.Traces {
 // Past reads the WAL of a member whose seal is missing or was handled, which may take long. Otherwise it returns zero.
 func (in *Instance) Past(ctx context.Context, m Membership) (wal.Past, error) {
 	untouched := m.Seal == decide.Sealed && m.SealedAt == in.SignalChanged()
-	if untouched || m.Seen.Entry == 0 || in.Empty() {
+	copied := exists(in.path("backup_label")) // any start would have removed that file
+	if untouched || copied || m.Seen.Entry == 0 || in.Empty() {
 		return wal.Past{}, nil
 	}
 	past, err := in.scanBack(ctx)

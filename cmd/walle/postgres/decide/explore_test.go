@@ -14,7 +14,7 @@ func TestExplore(t *testing.T) {
 	happened := map[string]bool{}
 	for _, b := range longtest.Or(
 		[]budget{{promotions: 2, commits: 1, faults: 2, acts: 1}, {promotions: 1, commits: 1, faults: 1, acts: 3}, {promotions: 3, faults: 1}},
-		[]budget{{promotions: 3, commits: 2, faults: 2, acts: 1}, {promotions: 2, commits: 1, faults: 2, acts: 2}},
+		[]budget{{promotions: 2, commits: 2, faults: 2, acts: 1}, {promotions: 2, commits: 1, faults: 2, acts: 2}, {promotions: 3, commits: 1, faults: 1, acts: 1}},
 	) {
 		explore(t, acts, b, happened)
 	}

@@ -140,7 +140,7 @@ func timelineMutants() []mutant {
 		{name: "archive abandons intact entries", dir: archive, file: "lost.go", rests: "A3",
 			test: scene("TestAbandonObject"), old: "err = s.checkEntriesLost(ctx, d, lost)", new: "err = nil"},
 		{name: "archive loses history to entries that wait for their upload", dir: "control/retention", file: "archive.go", rests: "A3",
-			test: scene("TestOutageTrimsNothing"), old: "if !d.Archives() {", new: "if true {"},
+			test: scene("TestOutageTrimsNothing"), old: "switch {", new: "switch {\ncase d.Archives():"},
 		{name: "archive loses history when archiving is stopped", dir: "control/retention", file: "archive.go", rests: "A3",
 			test: scene("TestStopOfArchivingTrimsNothing"), old: "&& !d.Extent().Empty():", new: "&& !d.Extent().Empty() && d.Archives():"},
 		{name: "archive loses history to the raw size of unarchived entries", dir: "control/retention", file: "scale.go", rests: "A3",

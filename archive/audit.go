@@ -87,7 +87,7 @@ func (a *Audit) checkSeam(ctx context.Context, local replication.EntryID) error 
 		return nil
 	}
 	chain, err := a.replicaChain(ctx, last.ID, local)
-	if engine.KindOf(err) == engine.KindTrimmed {
+	if engine.KindOf(err) == engine.KindTrimmed || errors.Is(err, engine.ErrAbandoned) {
 		return nil
 	}
 	if err == nil && chain != last.Chain {
@@ -115,13 +115,17 @@ func (a *Audit) replicaChain(ctx context.Context, id, local replication.EntryID)
 	return scan.Entry().Chain, nil
 }
 
-// Next checks the next object; ok is false when there is none. Damage is no error.
+// Next checks the next object; ok is false when there is none. Damage is no error. It leaves out abandoned entries.
 func (a *Audit) Next(ctx context.Context) (r Run, ok bool, err error) {
 	if len(a.faults) > 0 {
 		r, a.faults = a.faults[0], a.faults[1:]
 		return r, true, nil
 	}
 	for a.rest.First <= a.rest.Last {
+		if lost, ok := a.stream.Lost().At(a.rest.First); ok {
+			a.rest.First, a.before = lost.Last+1, lost.End().Position
+			continue
+		}
 		r = a.read(ctx)
 		a.rest.First = r.Last + 1
 		if !errors.As(r.Damage, new(*DamageError)) {
@@ -149,7 +153,7 @@ func (a *Audit) read(ctx context.Context) Run {
 	folder, last := a.stream.Folder, a.stream.Extent().Last
 	i, ok := a.manifest.Find(a.rest.First)
 	if !ok {
-		hole := a.manifest.Holes(a.rest)[0]
+		hole := Holes(a.manifest, a.rest, a.stream.Lost())[0]
 		return Run{Span: hole, Damage: folder.Missing(hole)}
 	}
 	n := a.manifest[i]

@@ -37,6 +37,7 @@ type Import struct {
 	stream      *Stream
 	objectBytes int
 	extent      state.Extent
+	lost        state.LostRanges
 	open        *object.Writer // nil between two objects
 
 	storing *errgroup.Group
@@ -94,6 +95,23 @@ func (i *Import) Add(e *replication.Entry) error {
 	return nil
 }
 
+// SkipLost abandons the next entries, up to end.
+func (i *Import) SkipLost(ctx context.Context, end replication.Entry) error {
+	if len(i.lost) >= state.LostRangesMax {
+		return errTooManyLost()
+	}
+	if i.open != nil {
+		i.store()
+	}
+	last := i.extent.Last
+	end.Term, end.AppendedAt = 1, max(end.AppendedAt, last.AppendedAt)
+	if !i.extent.Empty() {
+		end.Term = last.Term
+	}
+	i.lost, i.extent.Last = i.lost.With(last.ID+1, markOf(&end)), markOf(&end)
+	return i.service.cfg.Catalog.Requires(ctx, state.Version8, "Restoring a stream with abandoned entries")
+}
+
 func markOf(e *replication.Entry) engine.Mark {
 	return engine.Mark{Position: e.Position(), Term: e.Term, AppendedAt: e.AppendedAt}
 }
@@ -124,11 +142,11 @@ func (i *Import) Finish(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	d.Archived = &state.Archived{Extent: i.extent, Revision: ImportRevision}
+	d.Archived = &state.Archived{Extent: i.extent, Lost: i.lost, Revision: ImportRevision}
 	if err := persist(ctx, func() error { return i.record(ctx, d) }); err != nil {
 		return importError(err)
 	}
-	i.restore.Location, i.restore.Extent = i.stream.Location.ID, i.extent
+	i.restore.Location, i.restore.Extent, i.restore.Lost = i.stream.Location.ID, i.extent, i.lost
 	return nil
 }
 
@@ -143,7 +161,7 @@ func (i *Import) record(ctx context.Context, d state.Desc) error {
 	if err != nil {
 		return err
 	}
-	if holes := r.Manifest(listed.Names).Holes(SpanOf(r.Extent)); holes != nil {
+	if holes := Holes(r.Manifest(listed.Names), SpanOf(r.Extent), i.lost); holes != nil {
 		return folder.Missing(holes[0])
 	}
 	_, err = folder.PutRecord(ctx, r)

@@ -113,7 +113,7 @@ func (st *Stream) expand(outline object.Manifest, want object.Span, open func(pa
 // which goes on if they give up: a stream without pages may take minutes to list.
 func (s *Service) outline(ctx context.Context, st *Stream, want object.Span) (m object.Manifest, err error) {
 	m, _ = s.cache.peek(st.outlineKey()).(object.Manifest)
-	for own := false; !own && err == nil && m.Holes(want) != nil; { // another caller's load may be for an older catalog
+	for own := false; !own && err == nil && Holes(m, want, st.Lost()) != nil; { // another caller's load may be for an older catalog
 		known := m.Within(SpanOf(st.Extent()))
 		var it *item
 		it, own = s.cache.start(ctx, part{key: outlineLoad(st.outlineKey()), load: func(ctx context.Context) (any, error) {
@@ -130,7 +130,7 @@ func (s *Service) outline(ctx context.Context, st *Stream, want object.Span) (m 
 
 // loadOutline lists only the objects after the known ones, if no others are wanted.
 func (s *Service) loadOutline(ctx context.Context, st *Stream, known object.Manifest, want object.Span) (object.Manifest, error) {
-	if n := len(known); n > 0 && known.Holes(object.Span{First: want.First, Last: known[n-1].Last}) == nil {
+	if n := len(known); n > 0 && Holes(known, object.Span{First: want.First, Last: known[n-1].Last}, st.Lost()) == nil {
 		if m, _, err := s.continued(ctx, st, known); m != nil || err != nil {
 			return m, err
 		}

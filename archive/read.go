@@ -109,9 +109,12 @@ func fetch[T any](ctx context.Context, r reader, p part) (T, error) {
 	return await[T](ctx, it)
 }
 
-// Before implements engine.Archive.
+// Before implements engine.Archive. Before an abandoned entry it knows only the id.
 func (s *Service) Before(ctx context.Context, stream replication.StreamID, id replication.EntryID) (replication.Entry, error) {
 	return reading(ctx, s, stream, id, func(r reader) (e replication.Entry, err error) {
+		if r.stream.Lost().Has(id) {
+			return replication.Entry{ID: id - 1}, nil
+		}
 		n, x, err := r.find(ctx, id)
 		if err != nil {
 			return e, err
@@ -132,6 +135,13 @@ func (s *Service) Before(ctx context.Context, stream replication.StreamID, id re
 func (s *Service) FirstSince(ctx context.Context, stream replication.StreamID, from replication.EntryID, wall int64) (replication.EntryID, error) {
 	return reading(ctx, s, stream, from, func(r reader) (replication.EntryID, error) {
 		all := object.Span{First: from, Last: r.stream.Extent().Last.ID}
+		for _, lost := range r.stream.Lost().From(from) {
+			if lost.Until < wall {
+				all.First = lost.Last + 1
+			} else {
+				all.Last = min(all.Last, lost.First-1)
+			}
+		}
 		m, err := r.manifestAt(ctx, all, wall)
 		if err != nil {
 			return 0, err
@@ -139,7 +149,7 @@ func (s *Service) FirstSince(ctx context.Context, stream replication.StreamID, f
 		i := sort.Search(len(m), func(i int) bool { return m[i].Until >= wall })
 		if i < len(m) && m[i].From < wall {
 			first, err := r.firstSinceIn(ctx, m[i], wall)
-			return max(first, from), err
+			return max(first, all.First), err
 		}
 		if i > 0 {
 			all.First = m[i-1].Last + 1
@@ -147,7 +157,7 @@ func (s *Service) FirstSince(ctx context.Context, stream replication.StreamID, f
 		if _, ok := m.Find(all.First); !ok && all.First <= all.Last {
 			return 0, r.stream.Folder.Missing(m.Holes(all)[0])
 		}
-		return all.First, nil
+		return all.First, errAbandoned(r.stream.Desc, all.First)
 	})
 }
 
@@ -178,6 +188,9 @@ func (r reader) firstSinceIn(ctx context.Context, n object.Name, wall int64) (re
 
 // find returns the object with an entry.
 func (r reader) find(ctx context.Context, id replication.EntryID) (n object.Name, x *object.Index, err error) {
+	if err := errAbandoned(r.stream.Desc, id); err != nil {
+		return n, nil, err
+	}
 	want, all := object.Span{First: id, Last: id}, SpanOf(r.stream.Extent())
 	m, err := r.outline(ctx, r.stream, want)
 	if err != nil {
@@ -195,7 +208,7 @@ func (r reader) find(ctx context.Context, id replication.EntryID) (n object.Name
 		i, ok = m.Find(id)
 	}
 	if !ok {
-		holes := m.Holes(all)
+		holes := Holes(m, all, r.stream.Lost())
 		return n, nil, r.stream.Folder.Missing(holes[sort.Search(len(holes), func(i int) bool { return holes[i].Last >= id })])
 	}
 	x, err = fetch[*object.Index](ctx, r, r.stream.indexPart(m[i]))
@@ -205,7 +218,7 @@ func (r reader) find(ctx context.Context, id replication.EntryID) (n object.Name
 // page returns the objects of a page. It lists them if the page lacks wanted entries, whose object may have been put back.
 func (r reader) page(ctx context.Context, page object.Name, want object.Span) (object.Manifest, error) {
 	m, err := fetch[object.Manifest](ctx, r, r.stream.pagePart(page))
-	if err == nil && (r.relist || m.Holes(want.Within(page.Span())) != nil) {
+	if err == nil && (r.relist || Holes(m, want.Within(page.Span()), r.stream.Lost()) != nil) {
 		m, _, err = r.relistPage(ctx, r.stream, page)
 	}
 	return m, err
@@ -262,10 +275,6 @@ func reading[T any](ctx context.Context, s *Service, stream replication.StreamID
 		s.NoteDamage(stream, damage)
 		failed.Kind, failed.Detail = engine.KindCorrupt, detail("The entry is in the archive, and "+damage.public()+".", damage.Address)
 		failed.Hint = fmt.Sprintf("Put the object back, or read from entry_id %d on.", damage.Last+1)
-		if d, _ := s.cfg.Catalog.Snapshot().StreamByID(stream); d.IsAbandoned(damage.First, damage.Last) {
-			failed.Detail = fmt.Sprintf("The entries %d to %d were lost, and an operator has abandoned them.", damage.First, damage.Last)
-			failed.Hint = fmt.Sprintf("Read up to entry_id %d, or from %d on.", damage.First-1, damage.Last+1)
-		}
 	} else if ctx.Err() != nil {
 		failed = &engine.Error{Op: "read", Stream: stream, Kind: engine.KindCancelled, Err: ctx.Err()}
 	} else {

@@ -54,7 +54,7 @@ func (r Record) Recorded(at state.LocationID) *state.Recorded {
 		Extent: r.Extent, Location: at, Contested: r.Contested, Revision: r.Revision, Term: r.Term(),
 		Recovered: r.Recovered, Rewinds: r.Rewinds, Replicas: s.Replicas,
 		Local:  state.Retention{Age: time.Duration(s.LocalRetentionMS) * time.Millisecond, Bytes: s.LocalBytes},
-		Schema: s.Schema, Shared: s.Shared, FormerColumns: s.FormerColumns,
+		Schema: s.Schema, Shared: s.Shared, FormerColumns: s.FormerColumns, Lost: s.Abandoned,
 	}
 }
 

@@ -59,6 +59,7 @@ func Open(cfg Config) *Service {
 func (s *Service) Register(mux *rpc.Mux) {
 	mux.Handle(rpc.ArchiveProbe, rpc.JSON(s.serveProbe))
 	mux.Handle(rpc.ArchiveVerify, rpc.JSON(s.serveVerify))
+	mux.Handle(rpc.ArchiveLacks, rpc.JSON(s.serveLack))
 	mux.Handle(rpc.ArchiveOwned, rpc.JSON(s.Ownership.serveOwned))
 	mux.Handle(rpc.ArchiveAcquired, rpc.JSON(s.Ownership.serveAcquired))
 }

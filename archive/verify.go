@@ -162,8 +162,8 @@ func (s *Service) readSpan(ctx context.Context, st *Stream, want object.Span, ow
 	if err != nil {
 		return err
 	}
-	if holes := m.Holes(want); holes != nil {
-		return st.Folder.Missing(holes[0])
+	if err := st.CheckHoles(m, want); err != nil {
+		return err
 	}
 	for _, n := range m.Within(want) {
 		agrees := true
@@ -171,7 +171,7 @@ func (s *Service) readSpan(ctx context.Context, st *Stream, want object.Span, ow
 			agrees = !slices.ContainsFunc(entries, func(e replication.Entry) bool { return e.ID == own.ID && e.Chain != own.Chain })
 			return agrees
 		})
-		if err != nil {
+		if err := st.Unexpected(err); err != nil {
 			return err
 		}
 		if !agrees {

@@ -28,6 +28,7 @@ type Restore struct {
 	// Location and Extent may be set until Finish, to entries that are safe in the archive. The log begins after them.
 	Location state.LocationID
 	Extent   state.Extent
+	Lost     state.LostRanges // of Extent
 
 	catalog *Catalog
 	req     state.CreateRequest
@@ -110,7 +111,7 @@ func (r *Restore) change(step state.RestoreStep) (*state.StreamRestored, error) 
 	}
 	return &state.StreamRestored{
 		Step: step, ID: r.ID, Node: c.cfg.Self.ID, Stream: *stream, Term: r.term, Access: r.access,
-		Inheritance: r.Inheritance, Location: r.Location, Extent: r.Extent}, nil
+		Inheritance: r.Inheritance, Location: r.Location, Extent: r.Extent, Lost: r.Lost}, nil
 }
 
 // Abandon deletes what has been written, in the background. After Finish it has no effect.

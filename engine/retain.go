@@ -86,6 +86,9 @@ func (l Limits) FirstOfGroup(ctx context.Context, all ReadRequest, first replica
 	for scan.Next(ctx) && !scan.Entry().GroupEnd {
 		first = scan.Entry().ID
 	}
+	if errors.Is(scan.Err(), ErrAbandoned) {
+		return first, nil
+	}
 	return first, scan.Err()
 }
 
@@ -140,7 +143,11 @@ func (l Limits) firstYoung(ctx context.Context, all ReadRequest, age time.Durati
 	if err != nil {
 		return 0, err
 	}
-	return l.engine.FirstSince(ctx, all, now-age.Microseconds()-doubt.Microseconds())
+	young, err = l.engine.FirstSince(ctx, all, now-age.Microseconds()-doubt.Microseconds())
+	if lost, ok := errors.AsType[*Error](err); ok && errors.Is(err, ErrAbandoned) { // the range goes once all of it is old
+		return lost.Entry, nil
+	}
+	return young, err
 }
 
 // serveWall answers rpc.Wall.

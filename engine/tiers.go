@@ -2,6 +2,7 @@ package engine
 
 import (
 	"context"
+	"errors"
 	"sync/atomic"
 
 	"github.com/walle-log/walle/internal/rpc"
@@ -38,6 +39,10 @@ type Archive interface {
 	// Trim carries out a trim of committed entries. It calls replicas to trim the local part.
 	Trim(ctx context.Context, req TrimRequest, replicas func() error) error
 }
+
+// ErrAbandoned is the cause of a KindCorrupt for entries that an operator has given up. If a search by time fails with
+// it, all entries before Error.Entry are older than that time.
+var ErrAbandoned = errors.New("the entry was lost, and is abandoned")
 
 // Archived says where a stream begins, and that the entries First..Last are archived; none if First is above Last.
 type Archived struct {

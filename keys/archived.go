@@ -64,7 +64,9 @@ func (x *Index) ReadNewest(ctx context.Context, req Request, bounds engine.Bound
 		}
 		s.candidates = append(s.candidates, q.ids...)
 	}
+	s.candidates = slices.DeleteFunc(s.candidates, x.lost(req.Stream).Has)
 	slices.Sort(s.candidates)
+	s.candidates = slices.Compact(s.candidates)
 	slices.Reverse(s.candidates)
 	return s
 }

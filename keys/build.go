@@ -103,11 +103,10 @@ func (s *stream) build(next span, first replication.EntryID, scan func(node.Scan
 	if s.index.cfg.Storage.Space().Room != node.RoomEnough {
 		return errNoRoom
 	}
-	list := s.list()
-	seg := segment.Segment{Stream: s.id, Column: s.column, After: replication.Position{ID: next.low - 1}}
-	if lastOf(list).ID == seg.After.ID {
-		seg.After = lastOf(list)
+	if lost, ok := s.index.lost(s.id).At(next.low); ok {
+		return s.writeBlind(next.low, lost.End().Position)
 	}
+	list, seg := s.list(), s.begin(next.low)
 	to := min(next.high, seg.After.ID+replication.EntryID(visitBatches*s.index.cfg.Batch))
 	hashes, err := s.read(&seg, to, scan(node.ScanRequest{Stream: s.id, From: seg.First(), To: to}))
 	if errors.Is(err, errOtherHistory) && len(hashes) == 0 && len(list) > 0 {
@@ -121,6 +120,15 @@ func (s *stream) build(next span, first replication.EntryID, scan func(node.Scan
 		defer s.wake()
 	}
 	return s.write(seg, hashes, first)
+}
+
+// begin returns an empty segment that begins with an entry.
+func (s *stream) begin(first replication.EntryID) segment.Segment {
+	seg := segment.Segment{Stream: s.id, Column: s.column, After: replication.Position{ID: first - 1}}
+	if last := lastOf(s.list()); last.ID == seg.After.ID {
+		seg.After = last
+	}
+	return seg
 }
 
 // write adds a segment.
@@ -185,7 +193,7 @@ func (s *stream) merge(first replication.EntryID) error {
 func toMerge(list []segment.Segment, first replication.EntryID) (parts []segment.Segment) {
 	after := 0
 	for i := len(list) - 1; i >= max(0, len(list)-mergeMost); i-- {
-		if list[i].First() < first || list[i].Len()+after > segment.MaxEntries {
+		if list[i].Blind || list[i].First() < first || list[i].Len()+after > segment.MaxEntries {
 			break
 		}
 		if after >= mergeFactor*list[i].Len() || len(list)-i == mergeMost {

@@ -63,7 +63,7 @@ func (x *Index) serveSegment(ctx context.Context, request []byte) ([]byte, error
 	}
 	list := s.list()
 	i := slices.IndexFunc(list, func(seg segment.Segment) bool { return span{seg.First(), seg.Last.ID}.has(entry) })
-	if i < 0 || after != 0 && list[i].After.ID != after {
+	if i < 0 || list[i].Blind || after != 0 && list[i].After.ID != after {
 		return nil, errNoSegment
 	}
 	return []byte(list[i].Name()), s.verify(ctx, list[len(list)-1])

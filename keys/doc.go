@@ -23,6 +23,7 @@
 //	search.go   candidates
 //	scanner.go  a look-up
 //	archived.go its archived candidates
+//	lost.go     abandoned entries
 //	import.go   segments of a stream that is restored into the archive
 //	version.go  where a version of a key is
 //	member.go   a look-up on another node

@@ -58,9 +58,11 @@ func (b boundScanner) Next() bool { return b.Scanner.Next(b.ctx) }
 // evictedPosition returns the position that the stream has at the evicted end of a segment. It seldom needs the store:
 // only a recovery gives an id to another entry, and an index that is up to date ends where the archive does.
 func (s *stream) evictedPosition(ctx context.Context, end replication.Position, archived engine.Archived) (replication.Position, error) {
-	switch {
+	switch lost, abandoned := s.index.lost(s.id).At(end.ID); {
 	case end.ID == archived.Last.ID:
 		return archived.Last.Position, nil
+	case abandoned && end.ID == lost.Last:
+		return lost.End().Position, nil
 	case s.index.cfg.Engine.Recovered(s.id) == 0:
 		return end, nil
 	}

@@ -25,7 +25,7 @@ func (x *Index) Import(id replication.StreamID, column int, base replication.Pos
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.imports[id] = s
-	return &Import{stream: s, open: segment.Segment{Stream: id, Column: column, After: base}}
+	return &Import{stream: s, open: segment.Segment{Stream: id, Column: column, After: base, Last: base}}
 }
 
 // Add adds the next entry.
@@ -34,6 +34,15 @@ func (i *Import) Add(e *replication.Entry) {
 	if len(i.hashes) >= visitBatches*i.stream.index.cfg.Batch {
 		i.Flush()
 	}
+}
+
+// SkipLost passes the next entries, up to end, which are abandoned.
+func (i *Import) SkipLost(end replication.Position) {
+	i.Flush()
+	if !i.stream.failing {
+		i.stream.note(i.stream.writeBlind(i.open.First(), end))
+	}
+	i.open.After, i.open.Last = end, end
 }
 
 // Flush writes the entries so far. Call it before the stream gets its name, and not afterwards.

@@ -139,6 +139,13 @@ func (q *search) in(dir segment.Dir, seg segment.Segment) error {
 	if q.part.within(covered).empty() {
 		return nil
 	}
+	if seg.Blind {
+		for some := q.order.head(q.part.within(covered), q.most); !some.empty(); some.low++ {
+			q.ids = append(q.ids, some.low)
+		}
+		q.cut()
+		return nil
+	}
 	r, err := segment.Open(dir, seg)
 	if err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"math"
+	"slices"
 
 	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/internal/row"
@@ -13,7 +14,7 @@ import (
 // Near is about how many entries of a key are read in the time of a few searches.
 const Near = 64
 
-// History is the entries of one key of a shared stream. Their versions rise by one from each to the next: a key begins
+// History is the entries of one key of a shared stream. Their versions rise from each to the next: a key begins
 // again at version 1 only after all its entries are trimmed.
 type History struct {
 	Stream        replication.StreamID
@@ -37,7 +38,11 @@ func (x *Index) Seek(ctx context.Context, h History, version int64, within engin
 	found := Bracket{Through: within.Commit}
 	below, above := int64(0), int64(math.MaxInt64) // the versions next to the entries that are left
 	left := span{max(within.First, 1), within.Commit}
-	for middle := left.high; !left.empty() && above-below > Near; middle = left.low + (left.high-left.low)/2 {
+	near := int64(Near)
+	if x.lost(h.Stream) != nil { // a loose bracket could include abandoned entries that the caller does not need
+		near = 0
+	}
+	for middle := left.high; !left.empty() && above-below > near; middle = left.low + (left.high-left.low)/2 {
 		id, v, err := x.latest(ctx, h, span{left.low, middle})
 		switch {
 		case err != nil:
@@ -50,11 +55,30 @@ func (x *Index) Seek(ctx context.Context, h History, version int64, within engin
 			left.high, above, found.Through = id-1, v, id-1
 		}
 	}
+	if near == 0 { // the abandoned entries between two neighbours have only versions between theirs
+		exact := found
+		if below == version {
+			exact.Through = found.After
+		}
+		if above-1 == version {
+			exact.After = found.Through
+		}
+		return exact, nil
+	}
 	return found, nil
 }
 
-// latest returns the last entry of a history within s, and its version; 0 if there is none.
+// latest returns the last entry of a history within s that is not abandoned, and its version; 0 if there is none.
 func (x *Index) latest(ctx context.Context, h History, s span) (id replication.EntryID, version int64, err error) {
+	for _, run := range slices.Backward(x.lost(h.Stream).Runs(s.low, s.high)) {
+		if id, version, err = x.latestOfRun(ctx, h, span{run.First, run.Last}); id != 0 || err != nil {
+			break
+		}
+	}
+	return id, version, err
+}
+
+func (x *Index) latestOfRun(ctx context.Context, h History, s span) (id replication.EntryID, version int64, err error) {
 	read := engine.ReadRequest{Stream: h.Stream, Config: h.Config, To: s.high, Descending: true, Few: 1}
 	scan := x.ReadWithin(Request{ReadRequest: read, Column: h.KeyColumn, Keys: [][]byte{h.Key}},
 		engine.Bounds{First: s.low, Commit: s.high})

@@ -84,6 +84,10 @@ func (s *session) queueReply() bool {
 
 // commitShared is commitImplicit for a shared stream.
 func (s *session) commitShared() {
+	if s.shared.mayBeDoubtful(&s.tx.group) {
+		s.commitNow()
+		return
+	}
 	g, r := s.tx.group, s.out.openReply()
 	var gaps *results
 	if r.hasGaps() {

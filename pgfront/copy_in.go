@@ -409,6 +409,7 @@ func (in *copyIn) finish(ctx context.Context, err error) error {
 		err = in.append(ctx)
 	}
 	in.running.Wait() // each append has its own timeout
+	s.shared.warnOfDoubt()
 	if err == nil {
 		err = in.failure()
 	}

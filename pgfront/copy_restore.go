@@ -29,7 +29,7 @@ import (
 // entries of another one, as walle.backup() returns them. Either the whole stream is there when the
 // statement ends, or nothing. The options are those of CREATE STREAM, and three in JSON: access, a rights.AccessDump,
 // columns, a catalog.Schema, and inheritance, a catalog.Inheritance. With archived true, the entries go to the cluster's
-// archive instead of the replicas.
+// archive instead of the replicas. A later row with term 0 then says that the entries up to it are abandoned.
 
 const hintRestore = "The command walle restore uses this statement."
 
@@ -213,6 +213,9 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) error 
 	if r.log == nil {
 		return r.begin(ctx, e)
 	}
+	if e.Term == 0 && e.ID > r.last.ID && r.objects != nil {
+		return r.skipLost(ctx, e)
+	}
 	e.Data = append(in.room(len(fields[5])), fields[5]...)
 	chain := e.Chain
 	e.Seal(r.last.Chain)
@@ -235,6 +238,16 @@ func (r *restoreIn) row(ctx context.Context, in *copyIn, fields [][]byte) error 
 		r.index.Add(&e)
 	}
 	return r.objects.Add(&e)
+}
+
+// skipLost takes the last entry of an abandoned range.
+func (r *restoreIn) skipLost(ctx context.Context, end replication.Entry) error {
+	r.last = end.Position()
+	r.log.SkipLost(end)
+	if r.index != nil {
+		r.index.SkipLost(r.last)
+	}
+	return r.objects.SkipLost(ctx, end)
 }
 
 // begin takes the first row.

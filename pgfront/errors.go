@@ -240,6 +240,9 @@ func (e described) corrupt() string {
 	if e.Entry == 0 {
 		return fmt.Sprintf("stream %s cannot be read: its replica on node %s is damaged", e.stream, e.node)
 	}
+	if errors.Is(e.Err, engine.ErrAbandoned) {
+		return fmt.Sprintf("entry %d of stream %s cannot be read: it is abandoned", uint64(e.Entry), e.stream)
+	}
 	return fmt.Sprintf("entry %d of stream %s cannot be read: its bytes are not what was written", uint64(e.Entry), e.stream)
 }
 

@@ -7,6 +7,10 @@ type latest struct {
 	version int64
 	entry   replication.EntryID
 	unknown bool // it has yet to be looked up
+
+	// These are set if entry is the end of an abandoned range: see lost.go.
+	unseen bool  // no entry of the key can be read, so at most its hash says that it exists
+	doubt  int64 // by how much its version may be higher
 }
 
 // cache remembers the latest entries of the keys that were used recently. It has every key with an entry above its

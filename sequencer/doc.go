@@ -27,6 +27,7 @@
 //	S10 The sequencer refuses the rows of a statement that began after a change of columns, and has missed it.
 //	S11 A request that needs the archive is set aside, with the later ones of its session and of its keys. It is not
 //	    taken until it resumes, and passes S5 to S10 again.
+//	S12 A version that an abandoned entry may have is issued only on demand, and the result says so.
 //
 // Start at Session.Append, then follow a request:
 //
@@ -45,6 +46,7 @@
 //	columns.go    rows that were made with outdated columns
 //	flight.go     answers in order
 //	versions.go   the decision about versions; cache.go and lookup.go know each key's latest
+//	lost.go       the versions of keys with abandoned entries
 //	aside.go      requests that wait for the archive; fetch.go reads it, and sender_aside.go expects their answers
 //	dispatcher.go the same pipes and claim for the log of a consumer with workers, which another package decides
 //

@@ -6,7 +6,6 @@ import (
 	"sync"
 
 	"github.com/walle-log/walle/archive"
-	"github.com/walle-log/walle/replication"
 )
 
 // fetchesAtOnce limits the look-ups that one sequencer has under way. Further ones wait.
@@ -78,17 +77,10 @@ func (v *versions) fetchUnknown(j *job) {
 		return
 	}
 	log, horizon, rows := v.log, v.cache.horizon, j.parsed
-	list, found := unknownKeys(rows), make(map[string]latest)
-	v.fetcher.start(j, func(ctx context.Context) error {
-		return log.walkFar(ctx, list, horizon, func(e *replication.Entry, p parsed) (done bool) {
-			found[string(p.key)] = latest{version: p.given, entry: e.ID}
-			return true
-		})
-	}, func(complete bool) {
-		for _, p := range rows {
-			if l, ok := found[string(p.key)]; p.isUnknown() && (ok || complete) {
-				*p.latest = l
-			}
-		}
-	})
+	list := unknownKeys(rows)
+	var found map[string]latest
+	v.fetcher.start(j, func(ctx context.Context) (err error) {
+		found, err = log.findLatest(ctx, list, horizon, log.walkFar)
+		return err
+	}, func(complete bool) { learn(rows, found, complete) })
 }

@@ -17,13 +17,14 @@ type log struct {
 	sequencer            *sequencer
 	keyField, countField int                 // the indexes of the key and the version in a row
 	first                replication.EntryID // the entries below are trimmed
+	lost                 state.LostRanges
 }
 
 // visitor gets an entry of a key, and says whether it needs no older one.
 type visitor func(*replication.Entry, parsed) (done bool)
 
 // walk visits the entries of some keys from a committed entry downwards, each key until visit is done with it. The
-// index only saves time: where it is missing or damaged, package keys scans.
+// index only saves time: where it is missing or damaged, package keys scans. It passes over abandoned entries.
 func (l *log) walk(ctx context.Context, list [][]byte, from replication.EntryID, visit visitor) error {
 	if len(list) == 0 || from < l.first {
 		return nil
@@ -35,11 +36,21 @@ func (l *log) walk(ctx context.Context, list [][]byte, from replication.EntryID,
 	if _, err := q.service.cfg.Engine.WaitCommit(ctx, q.stream, q.desc.Config, from-1); err != nil {
 		return err
 	}
-	for len(wanted) > 0 && from >= l.first {
+	for _, run := range slices.Backward(l.lost.Runs(l.first, from)) {
+		if err := l.walkRun(ctx, slices.Clone(list), wanted, run, visit); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// walkRun is walk for entries that can all be read. It removes the keys that are done from wanted.
+func (l *log) walkRun(ctx context.Context, list [][]byte, wanted map[string]bool, run state.Run, visit visitor) error {
+	for q, from := l.sequencer, run.Last; len(wanted) > 0 && from >= run.First; {
 		list = slices.DeleteFunc(list, func(key []byte) bool { return !wanted[string(key)] })
 		read := engine.ReadRequest{Stream: q.stream, Config: q.desc.Config, To: from, Descending: true, Few: len(list)}
 		scan := q.service.cfg.Keys.ReadWithin(keys.Request{ReadRequest: read, Column: l.keyField, Keys: list},
-			engine.Bounds{First: l.first, Commit: from})
+			engine.Bounds{First: run.First, Commit: from})
 		// A key that is done may have a million older entries. Once they cost more than a new search, it is left out.
 		for needless := 0; len(wanted) > 0 && needless <= len(wanted); {
 			if !scan.Next(ctx) {
@@ -86,6 +97,28 @@ func (l *log) walkFar(ctx context.Context, list [][]byte, from replication.Entry
 		return err
 	}
 	return l.walk(ctx, rest(), from, visit)
+}
+
+// walker is walk or walkFar.
+type walker func(context.Context, [][]byte, replication.EntryID, visitor) error
+
+// findLatest returns the latest entries of some keys up to a committed one. With an error it returns those found so far.
+func (l *log) findLatest(ctx context.Context, list [][]byte, from replication.EntryID, walk walker) (map[string]latest, error) {
+	found := make(map[string]latest)
+	err := walk(ctx, list, from, func(e *replication.Entry, p parsed) (done bool) {
+		found[string(p.key)] = latest{version: p.given, entry: e.ID}
+		return true
+	})
+	if l.lost == nil {
+		return found, err
+	}
+	for _, key := range list {
+		if _, ok := found[string(key)]; !ok && err == nil {
+			found[string(key)] = latest{}
+		}
+	}
+	l.addLost(ctx, found, from)
+	return found, err
 }
 
 // comparison finds out whether rows are the same as the entries with their keys and versions.
@@ -140,7 +173,7 @@ func (l *log) compareFar(ctx context.Context, c *comparison, key []byte, from re
 }
 
 // compare compares the repeated rows of a job with the rows that the job appends, and with the log. unchecked says that
-// an entry was trimmed.
+// an entry was trimmed or abandoned.
 //
 // A row differs only if it does so by columns that are as new as those of every sender. While an ALTER is under way,
 // a sender may already use a default that this node has not heard of.
@@ -221,11 +254,8 @@ func (v *versions) compareBy(
 }
 
 // compareAll compares the rows of some keys with the entries up to from. It can continue a comparison that has failed.
-func (l *log) compareAll(
-	ctx context.Context, c *comparison, list [][]byte, from replication.EntryID,
-	walk func(context.Context, [][]byte, replication.EntryID, visitor) error,
-) error {
-	err := walk(ctx, slices.Clone(list), from, c.visit)
+func (l *log) compareAll(ctx context.Context, c *comparison, list [][]byte, from replication.EntryID, walk walker) error {
+	err := walk(ctx, list, from, c.visit)
 	for i := 0; i < len(list) && err == nil; i++ {
 		err = l.compareFar(ctx, c, list[i], from)
 	}

@@ -23,7 +23,7 @@ type Request struct {
 	Given      []row.Set     // for each row with SkipSame, the fields that are no defaults: see state.Schema.Repeats. May be nil
 	Timeout    time.Duration // for the outcome, including any takeover; 0 is 10 s
 	DryRun     bool          // decide and answer, but append nothing
-	// MustCompare makes the request a dry run if its result is Unchecked. It needs state.Version8.
+	// MustCompare makes the request a dry run if its result is Unchecked or Doubtful. It needs state.Version8.
 	MustCompare bool
 	// Unchanged, if set, makes the append conditional: the stream must still end at that entry, counting the appends in
 	// flight. Otherwise the error is of KindChanged, unless a row's version is refused. It needs state.Version7.
@@ -84,6 +84,7 @@ type Result struct {
 	engine.AppendResult
 	Versions  []int64 // of each row, 0 if it was skipped; nil if the stream has no key
 	Unchecked bool    // SkipSame has skipped a row whose entry is trimmed, without comparing them
+	Doubtful  bool    // a row was appended or skipped, although abandoned entries may have called for the opposite
 	Reply     []byte  // of a Dispatcher; nothing else is set then
 }
 

@@ -1,6 +1,7 @@
 package sequencer
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -81,6 +82,8 @@ func (v *versions) load(ctx context.Context, batch []job) error {
 		v.keepAside()
 	}
 	v.first = max(v.first, q.claim.First(q.desc.Config), 1)
+	stream, _ := q.service.cfg.Catalog.Snapshot().StreamByID(q.stream)
+	v.lost = stream.Lost()
 	clear(v.rows)
 	v.rows = v.rows[:0]
 	for i := range batch {
@@ -121,20 +124,21 @@ func (v *versions) lookUp(ctx context.Context, rows []parsed) (complete bool, er
 	if list == nil {
 		return true, nil
 	}
-	err = v.walk(archive.WithoutStore(ctx), list, v.cache.horizon, func(e *replication.Entry, p parsed) (done bool) {
-		l, _ := v.cache.get(p.key)
-		*l = latest{version: p.given, entry: e.ID}
-		return true
-	})
+	found, err := v.findLatest(archive.WithoutStore(ctx), list, v.cache.horizon, v.walk)
+	learn(rows, found, err == nil)
 	if errors.Is(err, archive.ErrNeedsStore) {
 		return false, nil
 	}
+	return true, err
+}
+
+// learn fills in the unknown keys of some rows. If the search was complete, those that it has not found are new.
+func learn(rows []parsed, found map[string]latest, complete bool) {
 	for _, p := range rows {
-		if p.isUnknown() {
-			*p.latest = latest{}
+		if l, ok := found[string(p.key)]; p.isUnknown() && (ok || complete) {
+			*p.latest = l
 		}
 	}
-	return true, err
 }
 
 // current returns the version of a key. A key is known while one of its entries is kept.
@@ -158,7 +162,7 @@ func (v *versions) decide(ctx context.Context, j *job, result *Result) ([][]byte
 	}
 	v.undo = v.undo[:0]
 	result.Versions = allocate(&v.freeVersions, len(rows), 256)
-	accepted, repeated, wrong := v.assign(j, rows, result.Versions)
+	accepted, repeated, wrong := v.assign(j, rows, result)
 	if wrong == nil && len(repeated) > 0 {
 		var err error
 		wrong, result.Unchecked, err = v.compare(ctx, j, repeated, accepted)
@@ -172,6 +176,7 @@ func (v *versions) decide(ctx context.Context, j *job, result *Result) ([][]byte
 			wrong = v.partialRetry(rows, repeated)
 		}
 	}
+	j.DryRun = j.DryRun || (j.MustCompare && result.Doubtful)
 	if wrong != nil || j.DryRun {
 		v.undoJob()
 	}
@@ -223,16 +228,24 @@ func (v *versions) partialRetry(rows []parsed, repeated []int) *conflict {
 // assign gives the rows of a job their versions, in the cache too. repeated lists the rows that are skipped only if
 // their entries have the same data.
 func (v *versions) assign(
-	j *job, rows []parsed, versions []int64,
+	j *job, rows []parsed, result *Result,
 ) (accepted [][]byte, repeated []int, wrong *conflict) {
+	versions := result.Versions
 	accepted = allocate(&v.freeRows, len(rows), 256)[:0]
 	for i, p := range rows {
-		switch current, mode := v.current(p.latest), j.onConflict(i); {
+		current, highest, mode := v.current(p.latest), v.highest(p.latest), j.onConflict(i)
+		next := highest + 1
+		if v.unique || mode == SkipKnown { // the row is meant for a new key
+			next = current + 1
+		}
+		switch {
 		case current > 0 && (mode == SkipKnown || v.unique && mode == SkipSame && p.given == 0):
+			result.Doubtful = result.Doubtful || p.latest.unseen
 		case current > 0 && v.unique && p.given != 1:
 			return nil, nil, &conflict{row: i, kind: engine.KindEntryExists}
-		case p.given == 0 || p.given == current+1:
-			versions[i] = current + 1
+		case p.given == 0 || (current < p.given && p.given <= next):
+			versions[i] = cmp.Or(p.given, next)
+			result.Doubtful = result.Doubtful || versions[i] <= highest
 			v.undo = append(v.undo, change{p.latest, *p.latest})
 			*p.latest = latest{version: versions[i], entry: v.sequencer.next + replication.EntryID(len(accepted))}
 			// The request keeps its row: it goes to another sequencer if the engine refuses this append.

@@ -29,7 +29,7 @@ import (
 //	mark      an empty message, also between pieces          asks for an echo, since state.Version8
 //
 //	ready     | 3 | recovered |
-//	applied   | 4 | seen | first | term | time | unchecked | versions | version … |
+//	applied   | 4 | seen | first | term | time | flags | versions | version … |   1 is Unchecked, 2 is Doubtful
 //	conflict  | 5 | seen | kind | row | key | given | current | 1 if it differs, 2 if partial |
 //	changed   | 9 | seen |                                   answers a condition
 //	reply     | 11 | bytes |                                 of a Dispatcher
@@ -162,7 +162,7 @@ func (e *encoder) answer(a *answer) {
 	}
 	if a.Err == nil {
 		e.numbers(recordApplied, uint64(a.seen), uint64(a.First), uint64(a.Term), uint64(a.AppendedAt.UnixMicro()),
-			bit(a.Unchecked), uint64(len(a.Versions)))
+			bit(a.Unchecked)+2*bit(a.Doubtful), uint64(len(a.Versions)))
 		for _, version := range a.Versions {
 			e.numbers(uint64(version))
 		}
@@ -333,7 +333,8 @@ func (d *decoder) readAnswer(kind uint64) (ok bool) {
 		if a.First != 0 {
 			a.Last, a.Term, a.AppendedAt = a.seen, term, at
 		}
-		a.Unchecked = d.Uvarint() == 1
+		flags := d.Uvarint()
+		a.Unchecked, a.Doubtful = flags&1 != 0, flags&2 != 0
 		if n := d.Count(1); n > 0 {
 			a.Versions = allocate(&d.freeVersions, n, 256)
 		}

@@ -76,7 +76,7 @@ const (
 	ArchiveTrimmed                          // the entries below First are trimmed
 	ArchiveRecorded                         // the record of Revision is at Location, and its objects have Bytes
 	ArchiveCopied                           // verified objects at Location have the entries First..Last.ID as well
-	ArchiveAbandoned                        // the entries First..Last.ID are lost for good; it needs Version8
+	ArchiveAbandoned                        // the entries First..Last are lost for good; it needs Version8
 )
 
 func (f *Fold) archiveStream(e *replication.Entry, c *StreamArchived) Outcome {
@@ -90,16 +90,16 @@ func (f *Fold) archiveStream(e *replication.Entry, c *StreamArchived) Outcome {
 	d, a := *old, *old.Archived
 	switch c.Step {
 	case ArchiveExtended:
-		if a.Empty() { // so nothing that is kept was evicted, and the entries before c.First were trimmed
-			a.First = max(a.First, c.First)
+		if a.Empty() { // so nothing that is kept was evicted, and the entries before c.First were trimmed or abandoned
+			lost, _ := a.Lost.At(c.First - 1)
+			a.First = max(a.First, cmp.Or(lost.First, c.First))
 		}
 		a.Last, a.Head, a.Location, a.Revision = c.Last, c.Head, c.Location, f.revisionAfter(a.Revision)
 		f.now.archive.Timelines.advance(a.Revision) // spares the record an entry of its own
 	case ArchiveAbandoned:
-		a.Lost = a.Lost.with(LostRange{c.First, c.Last.ID})
+		a.Lost, a.Revision = a.Lost.With(c.First, c.Last), f.revisionAfter(a.Revision)
 	case ArchiveTrimmed:
 		a.First, a.Revision = max(a.First, c.First), f.revisionAfter(a.Revision)
-		a.Lost = a.Lost.where(func(r LostRange) bool { return r.Last >= a.First })
 		f.noteGarbage(e, d.ID, a.First)
 	case ArchiveRecorded:
 		a.Recorded, a.RecordedAt, a.Bytes = c.Revision, c.Location, c.Bytes
@@ -109,6 +109,7 @@ func (f *Fold) archiveStream(e *replication.Entry, c *StreamArchived) Outcome {
 			a.Location, a.Revision = c.Location, f.revisionAfter(a.Revision)
 		}
 	}
+	a.Lost = a.Lost.From(a.First)
 	d.Archived = &a
 	f.put(&d)
 	return Outcome{Desc: d}
@@ -176,9 +177,7 @@ func (c *coder) archived(a *Archived) {
 	uvarint(c, &a.CopiedTo)
 	c.mark(&a.Floor)
 	c.join(&a.Join)
-	if c.as >= Version8 {
-		c.lostRanges(&a.Lost)
-	}
+	c.lostRanges(&a.Lost)
 }
 
 func (c *coder) extent(x *Extent) {

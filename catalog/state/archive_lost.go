@@ -3,64 +3,131 @@ package state
 import (
 	"slices"
 
+	"github.com/walle-log/walle/engine"
 	"github.com/walle-log/walle/replication"
 )
 
-// LostRange is the entries First..Last of an archived stream, which an operator has abandoned. Reads of them fail, but
-// archiving and moves go on behind them.
-type LostRange struct{ First, Last replication.EntryID }
+// LostRange is the entries First..Last of an archived stream, which an operator has abandoned. Reads of them fail, whatever
+// the archive has. It says all that objects, indexes and backups need to go on behind it. Backups store it as JSON.
+type LostRange struct {
+	First, Last replication.EntryID
+	Chain       replication.Chain `json:",string"` // of entry Last
+	Until       int64             // none of the entries was appended later, in µs since 1970
+}
 
-// LostRanges are in order, and do not touch each other. They are never changed in place.
+// End returns the last entry, without its term.
+func (r LostRange) End() engine.Mark {
+	return engine.Mark{Position: replication.Position{ID: r.Last, Chain: r.Chain}, AppendedAt: r.Until}
+}
+
+// LostRanges are in order, do not touch each other, and have no trimmed entries. They are never changed in place.
 type LostRanges []LostRange
 
 // LostRangesMax limits the LostRanges of a stream.
 const LostRangesMax = 1024
 
-func (l LostRanges) with(added LostRange) LostRanges {
+// Lost returns the abandoned entries of d.
+func (d Desc) Lost() LostRanges {
+	if d.Archived == nil {
+		return nil
+	}
+	return d.Archived.Lost
+}
+
+// With adds the entries from first up to last.
+func (l LostRanges) With(first replication.EntryID, last engine.Mark) LostRanges {
 	var before, after LostRanges
+	added := LostRange{first, last.ID, last.Chain, last.AppendedAt}
 	for _, r := range l {
 		switch {
 		case r.Last+1 < added.First:
 			before = append(before, r)
 		case r.First > added.Last+1:
 			after = append(after, r)
+		case r.Last > added.Last:
+			added = LostRange{min(r.First, added.First), r.Last, r.Chain, r.Until}
 		default:
-			added = LostRange{min(r.First, added.First), max(r.Last, added.Last)}
+			added.First = min(r.First, added.First)
 		}
 	}
 	return slices.Concat(before, LostRanges{added}, after)
 }
 
-func (l LostRanges) where(keep func(LostRange) bool) (kept LostRanges) {
+// From leaves out the entries below first.
+func (l LostRanges) From(first replication.EntryID) (kept LostRanges) {
 	for _, r := range l {
-		if keep(r) {
+		if r.First = max(r.First, first); r.First <= r.Last {
 			kept = append(kept, r)
 		}
 	}
 	return kept
 }
 
-// NextLost returns the first abandoned range that ends at or after an entry.
-func (d Desc) NextLost(from replication.EntryID) (LostRange, bool) {
-	if d.Archived != nil {
-		for _, r := range d.Archived.Lost {
-			if r.Last >= from {
-				return r, true
-			}
+// endingBy returns the ranges that end at or before an entry.
+func (l LostRanges) endingBy(last replication.EntryID) (kept LostRanges) {
+	for _, r := range l {
+		if r.Last <= last {
+			kept = append(kept, r)
+		}
+	}
+	return kept
+}
+
+// Among returns the first range that has one of the entries first..last.
+func (l LostRanges) Among(first, last replication.EntryID) (LostRange, bool) {
+	for _, r := range l {
+		if max(r.First, first) <= min(r.Last, last) {
+			return r, true
 		}
 	}
 	return LostRange{}, false
 }
 
+// At returns the range that has an entry.
+func (l LostRanges) At(id replication.EntryID) (LostRange, bool) { return l.Among(id, id) }
+
+// Has reports whether an entry is abandoned.
+func (l LostRanges) Has(id replication.EntryID) bool {
+	_, ok := l.At(id)
+	return ok
+}
+
+// FirstRun returns the first run of the entries first..last that are not abandoned; from is above to if there is none.
+func (l LostRanges) FirstRun(first, last replication.EntryID) (from, to replication.EntryID) {
+	if r, ok := l.At(first); ok {
+		first = r.Last + 1
+	}
+	if r, ok := l.Among(first, last); ok {
+		last = r.First - 1
+	}
+	return first, last
+}
+
+// Run is the entries First..Last, none of which is abandoned.
+type Run struct{ First, Last replication.EntryID }
+
+// Runs returns all runs of the entries first..last, in order.
+func (l LostRanges) Runs(first, last replication.EntryID) (runs []Run) {
+	for from, to := l.FirstRun(first, last); from <= to; from, to = l.FirstRun(to+1, last) {
+		runs = append(runs, Run{from, to})
+	}
+	return runs
+}
+
 // IsAbandoned reports whether the entries first..last are abandoned, as far as they are not trimmed.
 func (d Desc) IsAbandoned(first, last replication.EntryID) bool {
-	r, ok := d.NextLost(last)
+	r, ok := d.Lost().At(last)
 	return ok && r.First <= max(first, d.Archived.First)
 }
 
 func (c *coder) lostRanges(l *LostRanges) {
-	repeated(c, l, 2, func(r *LostRange) {
+	if c.as < Version8 {
+		return
+	}
+	repeated(c, l, 11, func(r *LostRange) {
 		uvarint(c, &r.First)
 		uvarint(c, &r.Last)
+		fixed64(c, &r.Chain)
+		uvarint(c, &r.Until)
 	})
 }

@@ -23,6 +23,7 @@ type Recorded struct {
 	Schema        *Schema
 	Shared        bool
 	FormerColumns []FormerColumn
+	Lost          LostRanges
 }
 
 // completedBy returns d as its record completes it; r may be nil.
@@ -35,6 +36,7 @@ func (d Desc) completedBy(r *Recorded) Desc {
 		a = *d.Archived
 	}
 	a.Extent, a.Location, a.CopiedTo, a.Revision = r.Extent, r.Location, 0, max(a.Revision, r.Revision)
+	a.Lost = r.Lost.From(a.First)
 	d.Archived, d.Local = &a, r.Local
 	if r.Recovered > d.Config.Recovered {
 		d.Config.Recovered, d.Rewinds = r.Recovered, r.Rewinds
@@ -111,7 +113,7 @@ func (f *Fold) resumeArchive(d *Desc, c *StreamResumed) {
 	a := d.Archived
 	a.Floor, a.First = a.Last, min(a.First, max(a.Last.ID, c.Kept)+1)
 	a.Join = c.Join
-	a.Lost = a.Lost.where(func(r LostRange) bool { return r.Last <= a.Last.ID }) // later ids may be issued again
+	a.Lost = a.Lost.endingBy(a.Last.ID) // later ids may be issued again
 	f.limitGarbage(d.ID, a.First)
 	if c.Recorded != nil && c.Recorded.Contested {
 		f.contest(c.Recorded.Location)
@@ -135,6 +137,7 @@ func (c *coder) recorded(r *Recorded) {
 	c.schema(&r.Schema)
 	c.bool(&r.Shared)
 	c.formerColumns(&r.FormerColumns)
+	c.lostRanges(&r.Lost)
 }
 
 func (c *coder) join(j *engine.Join) {

@@ -50,6 +50,8 @@ type StreamDump struct {
 	LocalRetentionMS int64 `json:",omitempty"`
 	LocalBytes       int64 `json:",omitempty"`
 	Archived         bool  `json:",omitempty"` // some of its entries are in the archive
+
+	Abandoned LostRanges `json:",omitempty"`
 }
 
 // Dump returns all that a backup needs of s, including the password verifiers. began is a time before s was read.
@@ -92,5 +94,6 @@ func (s *Snapshot) DumpStream(d *Desc) StreamDump {
 		MaxLeaseMS: d.MaxLease.Milliseconds(), Access: &access, Schema: d.Schema, Shared: d.Shared,
 		Metrics: d.Metrics == On, RowRetries: d.RowRetries == On, FormerColumns: d.FormerColumns,
 		LocalRetentionMS: d.Local.Age.Milliseconds(), LocalBytes: d.Local.Bytes, Archived: !d.Extent().Empty(),
+		Abandoned: d.Lost(),
 	}
 }

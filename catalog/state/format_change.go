@@ -158,6 +158,7 @@ func (ch *StreamRestored) format(c *coder) {
 		uvarint(c, &ch.Location)
 		c.extent(&ch.Extent)
 	}
+	c.lostRanges(&ch.Lost)
 }
 
 func (ch *ClusterRecovered) format(c *coder) {

@@ -37,6 +37,7 @@ type StreamRestored struct {
 	Inheritance Inheritance          // RestoreDone
 	Location    LocationID           // RestoreDone: where the entries are archived; 0 if they are not
 	Extent      Extent               // RestoreDone: those entries
+	Lost        LostRanges           // RestoreDone: the abandoned ones among them
 }
 
 // RestoreStep says which step a StreamRestored is. The numbers are part of the format.
@@ -103,7 +104,7 @@ func (f *Fold) finishRestore(e *replication.Entry, c *StreamRestored, r restorin
 		out.Desc.Restoring = len(config.Members) > 1
 	}
 	if c.Location != 0 {
-		out.Desc.Archived = &Archived{Extent: c.Extent, Location: c.Location, Revision: f.now.Revision()}
+		out.Desc.Archived = &Archived{Extent: c.Extent, Lost: c.Lost, Location: c.Location, Revision: f.now.Revision()}
 	}
 	f.put(new(out.Desc))
 	return out

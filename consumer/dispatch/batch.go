@@ -93,7 +93,8 @@ func (b *Batch) seek(ctx context.Context, id replication.EntryID) error {
 func (b *Batch) beginRun() {
 	b.closeScan()
 	n := 1
-	for n < len(b.rest) && b.rest[n].ID-b.rest[n-1].ID <= runGap {
+	_, readable := b.stream.Lost().FirstRun(b.rest[0].ID, b.rest[len(b.rest)-1].ID)
+	for n < len(b.rest) && b.rest[n].ID <= readable && b.rest[n].ID-b.rest[n-1].ID <= runGap {
 		n++
 	}
 	b.scanned = b.rest[n-1].ID

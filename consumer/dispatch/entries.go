@@ -20,8 +20,9 @@ type entryReader struct {
 	options *state.Workers
 }
 
-// read passes the committed entries from..to to visit, until that returns false.
-func (r entryReader) read(ctx context.Context, from, to replication.EntryID, visit func(queue.Entry, *replication.Entry) bool) error {
+// read passes the committed entries from..last to visit, until that returns false. It leaves out abandoned ones.
+func (r entryReader) read(ctx context.Context, from, last replication.EntryID, visit func(queue.Entry, *replication.Entry) bool) error {
+	from, to := r.stream.Lost().FirstRun(from, last)
 	if from > to {
 		return nil
 	}
@@ -44,7 +45,10 @@ func (r entryReader) read(ctx context.Context, from, to replication.EntryID, vis
 	if scan.Err() == nil && from <= to { // a Survey must not take that for the end of its stretch
 		return errRecovered(r.stream)
 	}
-	return r.readError(scan, from)
+	if err := r.readError(scan, from); err != nil {
+		return err
+	}
+	return r.read(ctx, from, last, visit)
 }
 
 func errRecovered(stream state.Desc) error {

@@ -64,9 +64,12 @@ func (s *source) hasMore() bool {
 // fill tries to make as many entries Ready as workers demand, and one more, which tells whether to ring.
 func (s *source) fill(ctx context.Context, demand int) {
 	wanted := demand + 1
+	s.skipAbandoned()
+	defer s.skipAbandoned()
 	if !s.options.Ordered && !s.options.IsSelective() {
 		for s.queue.Count(queue.Ready) < wanted && s.canAdmit() {
 			s.queue.Admit(nil)
+			s.skipAbandoned()
 		}
 		return
 	}
@@ -86,6 +89,15 @@ func (s *source) fill(ctx context.Context, demand int) {
 		err = s.surveyor.failure
 	}
 	s.note(err)
+}
+
+// skipAbandoned keeps abandoned entries from the workers. Their only other way past them would be a RESTART, which
+// forgets all delayed, parked and scheduled entries.
+func (s *source) skipAbandoned() {
+	for _, lost := range s.stream.Lost() {
+		s.learn(engine.Bounds{Commit: lost.Last})
+		s.queue.SkipAbandoned(lost.First, lost.Last)
+	}
 }
 
 // surveyPatience is how long a round waits for surveys while it has nothing else to deliver.
@@ -128,7 +140,8 @@ func (s *source) scan(ctx context.Context, wanted int) error {
 	if q.Supply() >= wanted || !s.canAdmit() {
 		return nil
 	}
-	return s.reader().read(ctx, q.Cursor()+1, s.bounds.Commit, func(e queue.Entry, stored *replication.Entry) bool {
+	from, to := s.stream.Lost().FirstRun(q.Cursor()+1, s.bounds.Commit)
+	return s.reader().read(ctx, from, to, func(e queue.Entry, stored *replication.Entry) bool {
 		before := q.Supply()
 		q.Pass(e)
 		if before == q.Supply() || before >= wanted {
@@ -156,6 +169,17 @@ func (s *source) searchAll(ctx context.Context) error {
 }
 
 func (s *source) search(ctx context.Context, search queue.Search) (ids []replication.EntryID, err error) {
+	for _, run := range s.stream.Lost().Runs(search.From, search.To) {
+		search.From, search.To = run.First, run.Last
+		if ids, err = s.searchRun(ctx, search, ids); err != nil {
+			break
+		}
+	}
+	return ids, err
+}
+
+// searchRun adds to ids what a search finds among entries that are not abandoned.
+func (s *source) searchRun(ctx context.Context, search queue.Search, ids []replication.EntryID) ([]replication.EntryID, error) {
 	req := keys.Request{Keys: [][]byte{[]byte(search.Key)},
 		ReadRequest: engine.ReadRequest{Stream: s.stream.ID, Config: s.stream.Config, From: search.From, Few: search.Limit}}
 	req.Column, _ = s.stream.Schema.KeyIndex()

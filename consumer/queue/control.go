@@ -113,3 +113,27 @@ func (q *Queue) SkipTrimmed() (ids []replication.EntryID) {
 	slices.Sort(ids)
 	return ids
 }
+
+// SkipAbandoned gives up those of the entries first..last whose turn has come, since nobody can read them. Surveys and
+// searches must leave them out, so they no longer count as cancelled either.
+func (q *Queue) SkipAbandoned(first, last replication.EntryID) {
+	if first <= q.cursor+1 && q.cursor < last {
+		q.cursor, q.decided, q.finished = last, true, true
+	}
+	for below := q.cancelled.upTo(first - 1); q.cancelled.upTo(last) > below; {
+		id, _ := q.cancelled.ids.GetAt(below)
+		q.cancelled.remove(id)
+	}
+	for it := q.readyFrom(first); it != nil && it.ID <= last; it = q.readyFrom(first) {
+		q.giveUp(it)
+	}
+}
+
+// readyFrom returns the first Item at or after an entry that is Ready, or nil.
+func (q *Queue) readyFrom(id replication.EntryID) (found *Item) {
+	q.byPhase[Ready].Ascend(id, func(_ replication.EntryID, it *Item) bool {
+		found = it
+		return false
+	})
+	return found
+}

@@ -151,3 +151,23 @@ func TestCountsAfterUpgrade(t *testing.T) {
 		}
 	}
 }
+
+// A cancelled entry that is abandoned must not make its stretch look done while another entry waits there.
+func TestAbandonedAndCancelled(t *testing.T) {
+	q := ordered("")
+	q.Extended = true
+	lost, kept := Entry{ID: 2, Due: 200}, Entry{ID: 1, Due: 100}
+	q.Pass(kept)
+	q.Pass(lost)
+	q.Cancel([]Entry{lost})
+	q.SkipAbandoned(2, 5)
+	if q.Cancelled(2) || q.Cursor() != 5 {
+		t.Errorf("the entry still counts as cancelled, or the cursor is at %d", q.Cursor())
+	}
+	q.Now.Wall = 300
+	q.Release(2)
+	q.SkipAbandoned(2, 5)
+	if got := q.IDs(Ready); len(got) != 1 || got[0] != 1 {
+		t.Errorf("entries %v are ready", got)
+	}
+}

@@ -18,7 +18,7 @@ import (
 // agreed clock, because the entries stay in the stream.
 func (v *visit) evict(ctx context.Context) error {
 	st := v.stream
-	both, urgent := v.beforeLost(v.alsoLocal())
+	both := v.alsoLocal()
 	if both.First > both.Last || !v.isRecorded() || !st.Archives() && both.First > st.Archived.Floor.ID {
 		return nil
 	}
@@ -26,7 +26,7 @@ func (v *visit) evict(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	due, err := v.dueObjects(m.Within(both), urgent)
+	due, err := v.dueObjects(m.Within(both), v.holdsUpLoss(both))
 	switch holes := m.Holes(both); {
 	case holes != nil:
 		return v.repair(ctx, m, st.Folder.Missing(holes[0]))
@@ -55,10 +55,10 @@ func (v *visit) rivalMayBeDeleting() bool {
 	return v.stream.Contested && time.Since(v.cfg.Archive.Ownership.Access(v.stream.Location).Since) < roundTicks*v.cfg.Tick
 }
 
-// alsoLocal returns the archived entries that are not evicted.
+// alsoLocal returns the first run of archived entries that are not evicted.
 func (v *visit) alsoLocal() object.Span {
 	x := v.stream.Extent()
-	return object.Span{First: max(x.First, v.local.First), Last: x.Last.ID}
+	return v.firstRun(max(x.First, v.local.First), x.Last.ID)
 }
 
 // dueObjects returns the first objects of m whose entries should leave the members. That includes those from before a

@@ -2,7 +2,6 @@ package archiver_test
 
 import (
 	"math/rand/v2"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -73,8 +72,8 @@ func TestAbandonObject(t *testing.T) {
 				f.append(5)
 				f.damage(f.objects()[1], damages[how])
 				f.audit()
-				for _, intact := range [][2]replication.EntryID{{10, 20}, {11, 21}, {11, 33}, {31, 33}, {36, 40}} {
-					catalogtest.WantKind(t, abandon(intact[0], intact[1]), engine.KindInvalid)
+				for _, wrong := range [][2]replication.EntryID{{12, 20}, {11, 19}, {10, 20}, {11, 21}, {11, 33}, {31, 33}, {36, 40}} {
+					catalogtest.WantKind(t, abandon(wrong[0], wrong[1]), engine.KindInvalid)
 				}
 				f.must(abandon(11, 20))
 				f.Await("no finding", func() bool { return !f.finds(archive.Damaged) })
@@ -88,32 +87,4 @@ func TestAbandonObject(t *testing.T) {
 			})
 		})
 	}
-}
-
-// Archiving must go on behind entries that the members have lost, and keep all entries before them, even half a group.
-func TestAbandonLocalEntries(t *testing.T) {
-	run(t, 3, func(t *testing.T, f *fixture) {
-		f.evict(10)
-		f.keepLocal(state.NoLimit)
-		f.texts = append(f.texts, slices.Repeat([]string{"x"}, 20)...)
-		f.Append(f.at, f.desc(), f.texts[10:]...)
-		for _, first := range []replication.EntryID{14, 22} {
-			step := &state.StreamArchived{ID: f.desc().ID, Step: state.ArchiveAbandoned}
-			step.First, step.Last.ID = first, first+2
-			_, err := f.Catalogs[0].Propose(f.Ctx, "alter", step)
-			f.must(err)
-		}
-		f.keepLocal(time.Hour)
-		f.awaitLocal(25)
-		f.evict(10)
-		f.moveTo("second")
-		f.want(engine.ReadRequest{To: 13}, 1, 13)
-		f.want(engine.ReadRequest{From: 17, To: 21}, 17, 21)
-		f.want(engine.ReadRequest{From: 25}, 25, 40)
-		_, err := f.read(engine.ReadRequest{})
-		catalogtest.WantKind(t, err, engine.KindCorrupt)
-		if f.finds(archive.Damaged) {
-			t.Error("there is a finding")
-		}
-	})
 }

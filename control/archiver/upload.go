@@ -65,11 +65,10 @@ func (v *visit) upload(ctx context.Context) error {
 	})
 }
 
-// unarchived returns the committed entries that only the members have, up to any abandoned one.
+// unarchived returns the next run of committed entries that only the members have.
 func (v *visit) unarchived() object.Span {
 	x := v.stream.Extent()
-	rest, _ := v.beforeLost(object.Span{First: max(x.Last.ID+1, x.First, v.local.First), Last: v.local.Commit})
-	return rest
+	return v.firstRun(max(x.Last.ID+1, x.First, v.local.First), v.local.Commit)
 }
 
 // lastDue returns the last entry with which an object should begin now; 0 if there is none. small says that the object
@@ -79,7 +78,7 @@ func (v *visit) lastDue(ctx context.Context) (due replication.EntryID, small boo
 	if rest.First > rest.Last {
 		return 0, false, nil
 	}
-	if v.stream.IsAbandoned(rest.Last+1, rest.Last+1) {
+	if v.holdsUpLoss(rest) {
 		return rest.Last, false, nil
 	}
 	if due, err = v.lastBeyond(rest, int64(v.cfg.ObjectBytes)); err != nil || due > 0 {
@@ -165,6 +164,9 @@ func (v *visit) before(ctx context.Context, id replication.EntryID) (engine.Mark
 	if last := st.Extent().Last; last.ID+1 == id {
 		return last, nil
 	}
+	if lost, ok := st.Lost().At(id - 1); ok {
+		return lost.End(), nil
+	}
 	if id > max(v.local.First, st.Extent().First) {
 		one := engine.ReadRequest{Stream: st.ID, Config: st.Config, From: id - 1, To: id - 1}
 		scan := v.cfg.Engine.ReadWithin(one, v.local)
@@ -190,7 +192,7 @@ func (v *visit) fill(ctx context.Context, w *object.Writer, scan engine.Scanner)
 			return last, err
 		}
 		last, whole = markOf(scan.Entry()), scan.Entry().GroupEnd
-		whole = whole || v.stream.IsAbandoned(last.ID+1, last.ID+1) // the rest of the group is lost
+		whole = whole || v.stream.Lost().Has(last.ID+1) // the rest of the group is lost
 	}
 	if scan.Err() == nil && !whole { // a commit is the end of a group, unless a recovery has intervened
 		return last, state.ErrMovedOn

@@ -33,7 +33,7 @@ type visit struct {
 // run takes each step once. A step that fails does not keep the others from making progress.
 func (v *visit) run(ctx context.Context) (failed error) {
 	v.verified, v.worked, v.full = nil, false, false
-	for _, step := range []func(context.Context) error{v.upload, v.skipLost, v.move, v.pacedRecord, v.evict, v.writePages, v.removeLeftovers} {
+	for _, step := range []func(context.Context) error{v.upload, v.move, v.pacedRecord, v.evict, v.writePages, v.removeLeftovers} {
 		if err := v.look(ctx); v.stream == nil {
 			return cmp.Or(failed, err)
 		}

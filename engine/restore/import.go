@@ -119,6 +119,13 @@ func (i *Import) Skip(entry replication.Entry) error {
 	return nil
 }
 
+// SkipLost is Skip for all entries up to end, which are lost. The groups on both sides of them may be incomplete.
+func (i *Import) SkipLost(end replication.Entry) {
+	end.Term, end.GroupEnd, end.AppendedAt = i.last.Term, true, max(end.AppendedAt, i.last.AppendedAt)
+	i.advance(end)
+	i.log.beginAfter(&end)
+}
+
 func (l *importedLog) beginAfter(e *replication.Entry) {
 	l.base, l.tail, l.baseAt, l.tailAt = e.Position(), e.Position(), e.AppendedAt, e.AppendedAt
 }

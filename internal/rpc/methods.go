@@ -71,6 +71,8 @@ const (
 	ArchiveProbe = "archive/probe" // JSON → JSON
 	// ArchiveVerify asks a node to read an object back, and to compare it with its replica.
 	ArchiveVerify = "archive/verify" // JSON → JSON
+	// ArchiveLacks asks a node which run of entries around one its copy of a stream cannot return.
+	ArchiveLacks = "archive/lacks" // JSON → JSON
 	// ArchiveOwned asks a node what it knows of the cluster's right to a location.
 	ArchiveOwned = "archive/owned" // JSON → JSON
 	// ArchiveAcquired tells a node that the cluster has created or adopted a location.
@@ -103,7 +105,7 @@ var requests = map[string]sizes{
 	System: anySize, Saved: anySize, Fetch: anySize, Copies: anySize, Discard: anySize,
 
 	KeySegment: words(3, 3), KeyFile: {min: wordSize, max: 1 << 10, unit: 1},
-	ArchiveProbe: anySize, ArchiveVerify: anySize, ArchiveOwned: anySize, ArchiveAcquired: anySize,
+	ArchiveProbe: anySize, ArchiveVerify: anySize, ArchiveLacks: anySize, ArchiveOwned: anySize, ArchiveAcquired: anySize,
 	Keys: anySize, KeysOrIDs: anySize, Health: anySize, Metrics: anySize, Sessions: anySize,
 }
 

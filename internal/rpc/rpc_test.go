@@ -45,6 +45,7 @@ func TestReleasedMethods(t *testing.T) {
 		{KeyFile, "keys/file", 80, 7},
 		{ArchiveProbe, "archive/probe", 2, none},
 		{ArchiveVerify, "archive/verify", 2, none},
+		{ArchiveLacks, "archive/lacks", 2, none},
 		{ArchiveAcquired, "archive/acquired", 2, none},
 		{ArchiveOwned, "archive/owned", 2, none},
 		{Health, "health", 2, none},

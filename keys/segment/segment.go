@@ -18,6 +18,7 @@ package segment
 import (
 	"encoding/binary"
 	"fmt"
+	"strings"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -45,20 +46,28 @@ type Segment struct {
 	Column int // of the key
 	// The chains tie the segment to one history of the stream. That of After is 0 if it was not known.
 	After, Last replication.Position
+	// Blind says that the entries were lost before they were indexed, so each is a candidate for every key. Its file is
+	// empty, and it is never merged.
+	Blind bool
 }
 
-const nameFormat = "%d-%d-%d-%016x-%d-%016x.v1"
+const nameFormat, blindSuffix = "%d-%d-%d-%016x-%d-%016x.v1", ".blind"
 
 // Name returns the name of the file.
 func (s Segment) Name() string {
-	return fmt.Sprintf(nameFormat, uint64(s.Stream), s.Column,
+	name := fmt.Sprintf(nameFormat, uint64(s.Stream), s.Column,
 		uint64(s.After.ID), uint64(s.After.Chain), uint64(s.Last.ID), uint64(s.Last.Chain))
+	if s.Blind {
+		return name + blindSuffix
+	}
+	return name
 }
 
 // Parse is the inverse of Name.
 func Parse(name string) (s Segment, ok bool) {
 	_, err := fmt.Sscanf(name, nameFormat, &s.Stream, &s.Column, &s.After.ID, &s.After.Chain, &s.Last.ID, &s.Last.Chain)
-	return s, err == nil && s.Name() == name && s.After.ID < s.Last.ID && s.Last.ID-s.After.ID <= MaxEntries
+	s.Blind = strings.HasSuffix(name, blindSuffix)
+	return s, err == nil && s.Name() == name && s.After.ID < s.Last.ID && (s.Blind || s.Last.ID-s.After.ID <= MaxEntries)
 }
 
 // First returns the first entry that s covers.

@@ -25,6 +25,7 @@ func (d *diagnosis) chores() {
 		d.add(Finding{Status: Degraded, Problem: ConsumerLost,
 			Reason: "Entries are gone that were not acknowledged by " + g.consumers() + ". A lost consumer cannot be read.",
 			NextStep: "To go on without these entries, run ALTER CONSUMER … RESTART" + orSkip + ". " +
+				"At abandoned entries, add FROM and the entry behind them. " +
 				"Drop what is no longer used, and create a lost slot's subscription again. walle consumer list shows them all."})
 	}
 	if g := d.choresOf(ConsumerUnconfirmed, d.nodes...); g.all > 0 {

@@ -82,8 +82,8 @@ func (d *diagnosis) lost() {
 		gap, _ := d.lostEntries(&first)
 		f.Reason += fmt.Sprintf(" %s lacks entries %d to %d.", nameOf(&first), gap.Lo, gap.Hi)
 		if first.Archives() || !first.Extent().Empty() {
-			f.NextStep = fmt.Sprintf("Start a lost node that has them, if you can. Otherwise save entry %d, and run ALTER STREAM %s "+
-				"ABANDON ENTRIES %d TO %[1]d. A trim would delete all archived entries too", gap.Hi+1, quote.Name(first.Name), gap.Lo) + seeArchiveFaults
+			f.NextStep = fmt.Sprintf("Start a lost node that has them, if you can. Otherwise run ALTER STREAM %s "+
+				"ABANDON ENTRIES %d TO %d. A trim would delete all archived entries too", quote.Name(first.Name), gap.Lo, gap.Hi) + seeArchiveFaults
 		} else if gap.HiChain != 0 { // otherwise they are damaged, and a trim has to go further
 			f.NextStep = fmt.Sprintf("Start a lost node that has them, if you can. Otherwise save the entries before them, and "+
 				"give up both with TRIM STREAM %s TO %d: see docs/guarantees/recovery.md.", quote.Name(first.Name), gap.Hi+1)

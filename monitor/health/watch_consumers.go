@@ -105,7 +105,8 @@ func (w *consumerWatch) suspects(snapshot *state.Snapshot, self replication.Node
 			known[key] = p
 			b, _ := w.cfg.Engine.Known(stream.ID)
 			mayHold := filling && c.Hold && stream.Retention.Age > 0 && p.entry < b.Commit
-			if p.entry+1 < b.First || mayHold {
+			_, lossAhead := stream.Lost().Among(p.entry+1, b.Commit)
+			if p.entry+1 < b.First || mayHold || lossAhead {
 				list = append(list, suspect{p, d, mayHold})
 			}
 		}
@@ -126,7 +127,7 @@ func (w *consumerWatch) read(ctx context.Context, s suspect) error {
 	}
 	s.entry, s.problem = status.Entry, ""
 	switch {
-	case status.Lost:
+	case status.Lost, !s.log.HasWorkers() && status.Stream.Lost().Has(status.Entry+1):
 		s.problem = ConsumerLost
 	case s.mayHold && status.Lag > 0 && w.isExpired(ctx, status.Stream, status.Entry+1):
 		s.problem = ConsumerHolds

@@ -12,6 +12,7 @@ import (
 	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/internal/quote"
 	"github.com/walle-log/walle/pgfront/cluster"
+	"github.com/walle-log/walle/pgfront/hazard"
 	"github.com/walle-log/walle/pgfront/pgerror"
 	"github.com/walle-log/walle/pgfront/sql"
 	"github.com/walle-log/walle/replication"
@@ -35,44 +36,43 @@ func abandonEntries(ctx context.Context, s Session, stmt *sql.AlterStream, actio
 	if d, err = s.Cluster().Catalog.AwaitRecovered(ctx, d); err != nil {
 		return err
 	}
-	if err := s.Cluster().Archive.Abandon(ctx, d, object.Span{First: replication.EntryID(first), Last: replication.EntryID(last)}); err != nil {
+	lost := object.Span{First: replication.EntryID(first), Last: replication.EntryID(last)}
+	warning := errUnacknowledged(ctx, s, d, lost) // before workers pass over the entries
+	if warning != nil && s.Hazards().Strict() {
+		return s.Hazards().Refuse(hazard.LostConsumer, warning)
+	}
+	if err := s.Cluster().Archive.Abandon(ctx, d, lost); err != nil {
 		return d.Ref().Named(err)
 	}
 	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "entries %d to %d of stream \"%s\" are abandoned", first, last, d.Name).
-		WithDetail("The entries before and after them stay. A read across them fails.").
-		WithHint("Restart any consumer that has reached them from entry %d.", last+1))
-	warnOfHole(s, d, first, last)
+		WithDetail("The entries before and after them stay. A read across them fails."))
+	if warning != nil {
+		s.Hazards().Warn(hazard.LostConsumer, warning)
+	}
 	return nil
 }
 
-// warnOfHole says what else cannot get past some abandoned entries, and how to get rid of them without losing others.
-func warnOfHole(s Session, d state.Desc, first, last int64) {
-	detail := "A backup that lacks them cannot save any later entry."
-	if _, keyed := d.Schema.KeyIndex(); keyed {
-		detail += " Appends fail for each key whose latest entry may be among them."
+// errUnacknowledged names the consumers that may not have had some lost entries; nil if there are none.
+func errUnacknowledged(ctx context.Context, s Session, d state.Desc, lost object.Span) *pgerror.Error {
+	ctx, cancel := context.WithTimeout(ctx, warningTimeout)
+	defer cancel()
+	behind, unknown := s.Cluster().Consumers().LostByTrim(ctx, d.ID, d.Extent().First, lost.Last+1)
+	if len(behind)+len(unknown) == 0 {
+		return nil
 	}
-	hint := fmt.Sprintf("To end that, run TRIM STREAM %s TO %d.", quote.Name(d.Name), last+1)
-	if replication.EntryID(first) > d.Extent().First {
-		hint = fmt.Sprintf("Save the earlier entries with walle restore from the archive, with --stream %d --until %d --as NAME. "+
-			"Then run TRIM STREAM %s TO %d.", d.ID, first-1, quote.Name(d.Name), last+1)
-	}
-	s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "the abandoned entries hinder stream \"%s\" until they are trimmed", d.Name).
-		WithDetail("%s", detail).WithHint("%s", hint))
-	snapshot := s.Cluster().Catalog.Snapshot()
-	if at, ok := snapshot.LocationOf(d); ok && at.ID <= snapshot.Archive().Contested {
-		s.Notice("WARNING", pgerror.Newf(pgerrcode.Warning, "some of the abandoned entries may be in intact objects").
-			WithDetail("The archive has forked, so a missing object hides the earlier ones. A move leaves them behind.").
-			WithHint("If you can, put back the object that ends with entry %d before you trim the stream or move the archive.", last))
-	}
+	return pgerror.Newf(pgerrcode.Warning, "consumers of stream \"%s\" never get abandoned entries", d.Name).
+		WithDetail("The entries are not known to be acknowledged by %s.", listConsumers(append(behind, unknown...))).
+		WithHint("Workers pass over them. A single reader or a slot stops there, until ALTER CONSUMER … RESTART FROM %d.", lost.Last+1)
 }
 
 // NoticeArchivedDeleted names the archived entries that a statement has deleted: those of d below an entry.
 func NoticeArchivedDeleted(s Session, d state.Desc, below replication.EntryID) {
 	x := d.Extent()
-	if last := min(x.Last.ID, below-1); x.First <= last {
-		flags := fmt.Sprintf("--stream %d --from %d", d.ID, x.First)
-		if below-1 > last { // the next object will begin after a hole
-			flags += fmt.Sprintf(" --until %d", last)
+	last := min(x.Last.ID, below-1)
+	if from, until := d.Lost().FirstRun(x.First, last); from <= until {
+		flags := fmt.Sprintf("--stream %d --from %d", d.ID, from)
+		if below-1 > until { // the next object will begin after a hole
+			flags += fmt.Sprintf(" --until %d", until)
 		}
 		s.Notice("NOTICE", pgerror.Newf(pgerrcode.SuccessfulCompletion,
 			"the archived entries %d to %d of stream \"%s\" are deleted too", x.First, last, d.Name).

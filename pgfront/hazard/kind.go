@@ -18,6 +18,7 @@ const (
 	UncomparedRetry
 	NullVersion
 	TrimmedVersions
+	LostVersions
 	PartialCopy
 	UnnamedSettle
 	UncheckedRead
@@ -52,6 +53,7 @@ var table = [...]struct{ name, risk string }{
 	UncomparedRetry: {"uncompared_retry", "a row is taken for the retry of a trimmed entry"},
 	NullVersion:     {"null_version", "an expected version is null, so it is not checked"},
 	TrimmedVersions: {"trimmed_versions", "expected versions are used in a stream that is trimmed"},
+	LostVersions:    {"lost_versions", "a row has a version or a unique key that an abandoned entry may have had"},
 	PartialCopy:     {"partial_copy", "a failed COPY leaves rows that the next attempt would double"},
 	UnnamedSettle:   {"unnamed_settle", "rows may still arrive after SETTLE STREAM"},
 	UncheckedRead:   {"unchecked_read", "a SERIALIZABLE transaction appends, and what it has read may have grown"},

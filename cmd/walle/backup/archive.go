@@ -10,6 +10,7 @@ import (
 
 	"github.com/walle-log/walle/archive"
 	"github.com/walle-log/walle/archive/object"
+	"github.com/walle-log/walle/catalog/state"
 	"github.com/walle-log/walle/replication"
 )
 
@@ -30,8 +31,14 @@ func newArchived(h archive.Holding) *archived {
 	if n := len(a.objects); n > 0 && a.objects[n-1].Last > a.last.ID {
 		a.last = endOf(a.objects[n-1])
 	}
+	a.objects = slices.DeleteFunc(a.objects, func(n object.Name) bool { return a.lost().Has(n.Last) })
 	return a
 }
+
+func (a *archived) lost() state.LostRanges { return a.Record.Stream.Abandoned }
+
+// holes lists the entries of a span that no object has, and that are not abandoned.
+func (a *archived) holes(s object.Span) []object.Span { return archive.Holes(a.objects, s, a.lost()) }
 
 func endOf(n object.Name) position { return position{n.Last, n.Chain, n.Until} }
 
@@ -110,7 +117,17 @@ func (a *archived) folder(objects object.Manifest) *folder {
 		if i > 0 && objects[i-1].Last == f.before.ID {
 			f.before, f.linked = endOf(objects[i-1]), true
 		}
+		if a.lost().Has(f.before.ID) {
+			f.before.Chain, f.linked = n.Base, true
+		}
 		d.files = append(d.files, f)
+	}
+	for _, r := range a.lost() {
+		before := position{ID: r.First - 1}
+		if i, ok := objects.Find(before.ID); ok {
+			before = endOf(objects[i])
+		}
+		d.add(newLostFile(streamKey{}, before, position{r.Last, r.Chain, r.Until}))
 	}
 	return d
 }

@@ -23,7 +23,7 @@ func (all inventory) list(_ context.Context, out output.Printer, streams []strin
 			Until: timeText(time.UnixMicro(a.last.At)), Dropped: a.Dropped}
 		if a.Damage != nil {
 			row.Entries, row.Until, row.Error = rangesOf(), "", a.Damage.Error()
-		} else if holes := a.objects.Holes(kept); holes != nil {
+		} else if holes := a.holes(kept); holes != nil {
 			row.Error = a.Folder.Missing(holes[0]).Error()
 		}
 		rows = append(rows, row)

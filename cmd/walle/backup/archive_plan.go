@@ -100,14 +100,16 @@ func (a *archived) findEntries(ctx context.Context, j *job, s selection) (err er
 		j.Last = endOf(a.objects[i])
 	}
 	want := object.Span{First: cmp.Or(s.from, a.kept().First), Last: j.Last.ID}
-	if holes := a.objects.Holes(want); holes != nil && holes[0].Last < a.Record.First {
+	if holes := a.holes(want); holes != nil && holes[0].Last < a.Record.First {
 		return fmt.Errorf("--from %d: the entries up to %d were trimmed, and are not in the archive", s.from, holes[0].Last)
 	} else if holes != nil {
 		return a.Folder.Missing(holes[0])
 	}
 	objects := a.objects.Within(want)
 	j.Base, j.folder = j.Last, a.folder(objects)
-	if len(objects) > 0 {
+	if a.lost().Has(want.First) {
+		j.Base = position{ID: want.First - 1}
+	} else if len(objects) > 0 {
 		if j.Base, err = a.before(ctx, objects[0], want.First); err != nil {
 			return err
 		}
@@ -174,9 +176,6 @@ func withSalvage(err error) error {
 	if !ok {
 		return err
 	}
-	flags := fmt.Sprintf("--from %d", damage.Last+1)
-	if damage.First > 1 {
-		flags = fmt.Sprintf("--until %d or %s", damage.First-1, flags)
-	}
+	flags := flagsAround(0, damage.First, damage.Last)
 	return fmt.Errorf("%w. Put it back, or restore any other entries with --stream and %s", err, flags)
 }

@@ -50,7 +50,7 @@ func (a *archived) verify(ctx context.Context, v *verifier) error {
 		tell(object.Span{}, a.Damage, hintRecord)
 		return nil
 	}
-	for _, hole := range a.objects.Holes(a.kept()) {
+	for _, hole := range a.holes(a.kept()) {
 		tell(hole, a.Folder.Missing(hole), hintObject)
 	}
 	d := a.folder(a.objects.Within(a.kept()))

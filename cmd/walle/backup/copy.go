@@ -70,17 +70,20 @@ func (c *copier) copyNew(ctx context.Context) (err error) {
 	if c.Last, err = c.resume(ctx, streamEnd); err != nil {
 		return err
 	}
-	return c.copy(ctx, &c.Last, streamEnd)
+	return c.copyAcross(ctx, &c.Last, position{ID: streamEnd})
 }
 
 // copyLost writes again what earlier files have had, if these are gone or have the wrong size.
 func (c *copier) copyLost(ctx context.Context) error {
 	for below := streamEnd; ; {
-		_, err := c.folder.cover(ctx, c.Base, c.Last)
+		files, err := c.folder.cover(ctx, c.Base, c.Last)
 		missing, ok := errors.AsType[*missingError](err)
 		if !ok {
 			if c.Last.ID < c.Base.ID {
 				c.Last = c.Base
+			}
+			if len(files) > 0 {
+				return c.completeBase(ctx, files[0])
 			}
 			return err
 		}
@@ -91,7 +94,7 @@ func (c *copier) copyLost(ctx context.Context) error {
 		c.run.warn(fmt.Sprintf("stream %q: %v. Its entries are read again", c.Name, missing))
 		from, err := c.resume(ctx, below-1)
 		if err == nil {
-			err = c.copy(ctx, &from, below)
+			err = c.copyAcross(ctx, &from, position{ID: below, Chain: missing.chain})
 		}
 		if err != nil {
 			return err
@@ -111,18 +114,41 @@ func (c *copier) resume(ctx context.Context, limit replication.EntryID) (positio
 		} else if !ok {
 			continue
 		}
-		b, entries, err := c.run.cluster.peek(ctx, c.extract(f.last.ID, 1))
-		if err == nil {
-			err = c.begin(b)
-		}
-		switch {
-		case err != nil || f.last.ID <= b.base.ID:
+		switch at, ok, err := c.confirm(ctx, f.last); {
+		case err != nil || f.last.ID <= c.Base.ID:
 			return position{}, err
-		case len(entries) > 0 && positionOf(&entries[0]).same(f.last):
-			return positionOf(&entries[0]), nil
+		case ok:
+			return at, nil
 		}
 	}
 	return position{}, nil
+}
+
+// confirm reports whether the stream has the entry at a position, and adds its time if that is known.
+func (c *copier) confirm(ctx context.Context, at position) (position, bool, error) {
+	if lost, abandoned := c.Abandoned.At(at.ID); abandoned {
+		ok, err := c.confirmLost(ctx, at, lost)
+		return at, ok, err
+	}
+	if c.Abandoned != nil { // in place of a trimmed entry the cluster reads the first, which may be abandoned
+		if _, err := c.peek(ctx, streamEnd); err != nil || at.ID <= c.Base.ID {
+			return at, false, err
+		}
+	}
+	found, err := c.peek(ctx, at.ID)
+	return found, found.same(at), err
+}
+
+// peek sets Base, and returns the first entry from id on; zero if there is none.
+func (c *copier) peek(ctx context.Context, id replication.EntryID) (position, error) {
+	b, entries, err := c.run.cluster.peek(ctx, c.extract(id, 1))
+	if err == nil {
+		err = c.begin(b)
+	}
+	if err != nil || len(entries) == 0 {
+		return position{}, err
+	}
+	return positionOf(&entries[0]), nil
 }
 
 func (c *copier) extract(from replication.EntryID, limit uint64) extract {

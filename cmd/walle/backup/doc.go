@@ -7,6 +7,7 @@
 //	backup.json                                          the format
 //	records/NUMBER-TIME.json.zst                         one run: the catalog, and each stream's first and last entry
 //	streams/ID-CREATED/FIRST-LAST-CHAIN-BEFORE-SIZE.zst  the entries FIRST to LAST of a stream
+//	streams/ID-CREATED/FIRST-LAST-CHAIN-BEFORE-TIME.lost stands in for abandoned ones (lost.go)
 //
 // Files never change, and a run writes its record last. A record names no files. Their names have the chain checksums
 // at both ends, so a listing is enough to follow them back from a record's last entry, and to notice a file that is

@@ -19,6 +19,7 @@ type file struct {
 	name         string
 	before, last position // the entry before its first one, and its last one
 	format1      bool
+	lost         bool  // it has no entries, because they are abandoned
 	linked       bool  // before.Chain is known for certain
 	suspect      bool  // it does not have the size that its name says, and has not been read yet
 	damage       error // what reading it has found
@@ -35,7 +36,7 @@ func newFile(key streamKey, before, last position, size int) *file {
 
 // fileName matches the names of both formats. Those of format 1 end after the first chain.
 var fileName = regexp.MustCompile(
-	`^streams/(\d+)-([0-9a-f]+)/(\d{19})-(\d{19})-([0-9a-f]{16})(?:-([0-9a-f]{16})-(\d+))?\.zst$`)
+	`^streams/(\d+)-([0-9a-f]+)/(\d{19})-(\d{19})-([0-9a-f]{16})(?:-([0-9a-f]{16})-(\d+))?(\.zst|\.lost)$`)
 
 func parseFile(listed place.File) (streamKey, *file, bool) {
 	m := fileName.FindStringSubmatch(listed.Name)
@@ -54,6 +55,9 @@ func parseFile(listed place.File) (streamKey, *file, bool) {
 		linked:  m[6] != "",
 	}
 	f.suspect = listed.Size == 0 || !f.format1 && uint64(listed.Size) != number(7, 10)
+	if m[8] == lostSuffix {
+		f.lost, f.suspect, f.last.At = true, false, int64(number(7, 10))
+	}
 	return streamKey{replication.StreamID(number(1, 10)), int64(number(2, 16))}, f, f.before.ID < f.last.ID
 }
 
@@ -63,6 +67,9 @@ func (f *file) entries(ctx context.Context, p place.Place) iter.Seq2[*replicatio
 		return f.objectEntries(ctx)
 	}
 	return func(yield func(*replication.Entry, error) bool) {
+		if f.lost {
+			return
+		}
 		data, err := p.Get(ctx, f.name)
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			yield(nil, err)

@@ -69,6 +69,7 @@ func (d *folder) from(id replication.EntryID) []*file {
 // missingError means that no intact file has an entry.
 type missingError struct {
 	entry  replication.EntryID
+	chain  replication.Chain
 	damage error // of a file that should have it; nil if there is no such file
 }
 
@@ -102,16 +103,22 @@ func (d *folder) cover(ctx context.Context, base, last position) (list []*file, 
 
 // holding returns a file that has the entry at p, and is not known to be damaged.
 func (d *folder) holding(ctx context.Context, p position) (*file, error) {
-	missing := &missingError{entry: p.ID}
+	missing := &missingError{entry: p.ID, chain: p.Chain}
+	var standIn *file // counts only if no file has the entry itself
 	for _, f := range d.from(p.ID) {
 		if f.before.ID >= p.ID {
 			continue
 		}
 		has, err := f.has(ctx, d.place, p)
-		if has || err != nil {
+		if has && f.lost {
+			standIn = f
+		} else if has || err != nil {
 			return f, err
 		}
 		missing.damage = cmp.Or(missing.damage, f.damage)
+	}
+	if standIn != nil {
+		return standIn, nil
 	}
 	return nil, missing
 }
@@ -146,6 +153,9 @@ func (d *folder) continues(ctx context.Context, p, last position) (bool, error) 
 	if err != nil {
 		return false, err
 	}
+	if files[0].lost && (p.lacksChain() || files[0].before.lacksChain()) {
+		return true, nil
+	}
 	if files[0].before.ID < p.ID {
 		return files[0].has(ctx, d.place, p)
 	}
@@ -162,6 +172,11 @@ func (d *folder) find(ctx context.Context, id replication.EntryID, last position
 	if err != nil {
 		return position{}, err
 	}
+	if f := files[0]; f.lost && f.last.ID == id {
+		return f.last, nil
+	} else if f.lost {
+		return position{ID: id}, nil
+	}
 	for e, err := range files[0].entries(ctx, d.place) {
 		if err != nil && files[0].damage == nil {
 			return position{}, err
@@ -174,14 +189,29 @@ func (d *folder) find(ctx context.Context, id replication.EntryID, last position
 }
 
 // read calls use for the entries after base up to last. It has checked each of them, and that it follows the one
-// before.
+// before. It passes over abandoned entries.
 func (d *folder) read(ctx context.Context, base, last position, use func(*replication.Entry) error) error {
+	return d.readAcross(ctx, base, last, use, func(position) error { return nil })
+}
+
+// readAcross is read, and calls skip with the last entry of each abandoned range.
+func (d *folder) readAcross(ctx context.Context, base, last position, use func(*replication.Entry) error, skip func(end position) error) error {
 	files, err := d.cover(ctx, base, last)
 	if err != nil {
 		return err
 	}
 	at := base
-	for _, f := range files {
+	for i, f := range files {
+		end := last
+		if i+1 < len(files) {
+			end = files[i+1].before
+		}
+		if f.lost {
+			at = f.last
+			if err := skip(at); err != nil {
+				return err
+			}
+		}
 		for e, err := range f.entries(ctx, d.place) {
 			switch {
 			case err != nil:
@@ -194,7 +224,7 @@ func (d *folder) read(ctx context.Context, base, last position, use func(*replic
 			if err := use(e); err != nil {
 				return err
 			}
-			if at = positionOf(e); at.ID == last.ID {
+			if at = positionOf(e); at.ID == end.ID {
 				break
 			}
 		}
@@ -215,6 +245,11 @@ func (d *folder) cut(ctx context.Context, base, last position, until target) (po
 	end := base
 	for err == nil && len(files) > 0 {
 		middle, all := len(files)/2, true
+		if f := files[middle]; f.lost {
+			if all = until.includes(f.last); all {
+				end = f.last
+			}
+		}
 		for e, readErr := range files[middle].entries(ctx, d.place) {
 			if err = readErr; err != nil || e.ID > last.ID || e.ID > base.ID && !until.includes(positionOf(e)) {
 				all = false
@@ -223,6 +258,9 @@ func (d *folder) cut(ctx context.Context, base, last position, until target) (po
 			if e.GroupEnd && e.ID > end.ID {
 				end = positionOf(e)
 			}
+		}
+		if last := files[middle].last; all && end.ID < last.ID && d.lostAfter(last) != nil { // its group ends in that range
+			end = d.lostAfter(last).last
 		}
 		if all {
 			files = files[middle+1:]

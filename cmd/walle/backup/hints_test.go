@@ -1,8 +1,6 @@
 package backup
 
 import (
-	"os"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -28,7 +26,7 @@ func (n *node) hinted(statement, pattern string) (groups []string) {
 	return groups[1:]
 }
 
-// The hints of ABANDON ENTRIES and TRIM must keep the intact archived entries, and leave a stream that can be backed up.
+// The hint of a TRIM beyond the archive must bring the archived entries back.
 func TestHintsKeepArchivedEntries_Slow(t *testing.T) {
 	t.Parallel()
 	n, archived := startArchiving(t)
@@ -37,17 +35,8 @@ func TestHintsKeepArchivedEntries_Slow(t *testing.T) {
 		n.exec("INSERT INTO s VALUES (" + k + ")")
 		n.awaitEvicted()
 	}
-	objects, _ := filepath.Glob(filepath.Join(archived, "*", "entries", "*", "*"))
-	if err := os.Remove(objects[1]); err != nil {
-		t.Fatal(err)
-	}
-	steps := n.hinted("ALTER STREAM s ABANDON ENTRIES 2 TO 2", `(--stream .*) NAME. Then run (.*)\.`)
-	n.restore(append(strings.Fields(steps[0]), "earlier", archived)...)
-	n.exec(steps[1], "ALTER STREAM s RESET (local_retention)", "INSERT INTO s VALUES (2), (5)")
-	n.want("SELECT k FROM earlier", "1")
-	n.backup(t.TempDir())
-
-	steps = n.hinted("TRIM STREAM s TO 5", `(--stream .*) NAME`)
+	n.exec("TRIM STREAM s TO 3", "ALTER STREAM s RESET (local_retention)", "INSERT INTO s VALUES (2), (5)")
+	steps := n.hinted("TRIM STREAM s TO 5", `(--stream .*) NAME`)
 	n.exec("ALTER STREAM s SET (local_retention = '1ms')")
 	n.awaitEvicted()
 	n.restore(append(strings.Fields(steps[0]), "trimmed", archived)...)

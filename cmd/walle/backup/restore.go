@@ -144,7 +144,7 @@ func (r *restore) takenNames(ctx context.Context) (map[string]streamKey, error) 
 // compare returns an error unless the stream that has the job's name has the job's entries. One that an earlier run has
 // restored may have been appended to and trimmed since. It is recognized by its terms.
 func (r *restore) compare(ctx context.Context, j *job, existing streamKey) error {
-	b, entries, err := r.cluster.peek(ctx, extract{name: j.as, from: max(j.Last.ID, 1), limit: 2})
+	b, entries, err := r.peekEnd(ctx, j)
 	if err != nil {
 		return err
 	}
@@ -177,6 +177,9 @@ func (r *restore) compare(ctx context.Context, j *job, existing streamKey) error
 }
 
 func (r *restore) restoreStream(ctx context.Context, j *job) error {
+	if err := r.checkLost(ctx, j); err != nil {
+		return err
+	}
 	if warning := r.tiers.warning(j); warning != "" {
 		r.bar.Line("WARNING: " + warning)
 	}
@@ -245,7 +248,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 			return err
 		}
 		send := j.erasing(w.entry)
-		return j.folder.read(ctx, j.Base, j.Last, func(e *replication.Entry) error {
+		return j.folder.readAcross(ctx, j.Base, j.Last, func(e *replication.Entry) error {
 			if e.ID%barEntries == 0 {
 				r.bar.Add(barEntries, fmt.Sprintf("stream %q, entry %d", j.as, e.ID))
 			}
@@ -255,7 +258,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 			j.expiry.add(e)
 			r.pace.wait(ctx, e.Size())
 			return send(e)
-		})
+		}, w.lost)
 	})
 }
 

@@ -42,6 +42,11 @@ func (w *rowWriter) entry(e *replication.Entry) error {
 	return err
 }
 
+// lost writes the row that abandons the entries up to end.
+func (w *rowWriter) lost(end position) error {
+	return w.entry(&replication.Entry{ID: end.ID, Chain: end.Chain, AppendedAt: end.At})
+}
+
 // single writes a row with one field.
 func (w *rowWriter) single(field []byte) error {
 	w.out.Write(binary.BigEndian.AppendUint32([]byte{0, 1}, uint32(len(field))))

@@ -41,16 +41,20 @@ func (j *job) localLimits(sign string) (options []string) {
 	return options
 }
 
+// archives reports whether the entries of a job go to the archive.
+func (t *tiers) archives(j *job) bool {
+	if t.toArchive != nil {
+		return *t.toArchive
+	}
+	return t.hasArchive && j.wasArchived()
+}
+
 // options returns those of COPY walle.restore.
 func (t *tiers) options(j *job) []string {
 	if !t.hasArchive {
 		return nil
 	}
-	archived := j.wasArchived()
-	if t.toArchive != nil {
-		archived = *t.toArchive
-	}
-	if archived {
+	if t.archives(j) {
 		return append(j.localLimits(" "), "archived true")
 	}
 	return j.localLimits(" ")

@@ -164,6 +164,9 @@ func (v *verifier) readFolder(ctx context.Context, s *versions, d *folder) error
 		rows, _ = rowcodec.NewVerifier(nil)
 	}
 	for _, f := range d.files {
+		if f.lost {
+			continue
+		}
 		before := len(v.Damage)
 		for e, err := range f.entries(ctx, d.place) {
 			if err != nil && f.damage == nil {

@@ -1,0 +1,60 @@
+package sequencer
+
+import (
+	"context"
+	"slices"
+
+	"github.com/walle-log/walle/engine"
+	"github.com/walle-log/walle/keys"
+	"github.com/walle-log/walle/replication"
+)
+
+// The last entries of a key may be among abandoned ones. The index of keys usually tells how many, and so the key's version.
+// If it does not, there is still a bound, since each lost entry has raised one version by one:
+//
+//	entries   … k:7 … | 100 lost | …           the version of k is between 7 and 107
+//
+// A row without a version then gets 108, which was never issued. A row that gives 8 may be right, and its client has no other
+// way to go on. It is appended, and its result is Doubtful (S12).
+
+// addLost completes the latest readable entries of some keys with the abandoned entries behind them. The keys
+// have no entries above horizon.
+func (l *log) addLost(ctx context.Context, found map[string]latest, horizon replication.EntryID) {
+	req := keys.Request{ReadRequest: engine.ReadRequest{Stream: l.sequencer.stream}, Column: l.keyField}
+	var readable []replication.EntryID
+	for key, k := range found {
+		req.Keys, readable = append(req.Keys, []byte(key)), append(readable, k.entry)
+	}
+	for _, lost := range slices.Backward(l.lost.From(l.first)) {
+		if lost.First > horizon {
+			continue
+		}
+		counts, unknown := l.sequencer.service.cfg.Keys.CountLost(ctx, req, lost)
+		for i, key := range req.Keys {
+			k := found[string(key)]
+			switch {
+			case readable[i] > lost.Last:
+			case k.entry > lost.Last: // that lost entry may have skipped all versions that this range can have
+				k.version += counts[i]
+				k.doubt += int64(lost.Last+1-lost.First) - counts[i]
+			case counts[i]+unknown > 0:
+				k = latest{version: k.version + counts[i], entry: lost.Last, doubt: unknown, unseen: readable[i] == 0}
+				if k.unseen { // its versions may have begun among the trimmed entries
+					k.doubt += int64(l.first - 1)
+				}
+			}
+			found[string(key)] = k
+		}
+	}
+}
+
+// highest returns the highest version that a key may have.
+func (v *versions) highest(l *latest) int64 {
+	switch {
+	case l.entry < v.first:
+		return 0
+	case v.unique:
+		return 1
+	}
+	return l.version + l.doubt
+}

@@ -34,6 +34,9 @@ func (s summary) archiveLag() output.Cell {
 	if !s.usesArchive() || s.First == nil || s.Tail == nil {
 		return output.Unknown
 	}
+	if s.LocalMS == nil && s.LocalBytes == nil {
+		return output.Plain.Cell("stopped")
+	}
 	return output.Plain.Cell(output.Count(max(0, *s.Tail-max(s.LastArchived, *s.First-1))))
 }
 

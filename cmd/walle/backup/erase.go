@@ -43,10 +43,13 @@ func (j *job) planErasure(ctx context.Context, request erase.Request) error {
 	}
 	pass := eraser.Begin()
 	j.expiry = j.newExpiry()
-	err = j.folder.read(ctx, j.Base, j.Last, func(e *replication.Entry) error {
+	err = j.folder.readAcross(ctx, j.Base, j.Last, func(e *replication.Entry) error {
 		j.expiry.add(e)
 		_, err := pass.Rewrite(*e)
 		return err
+	}, func(end position) error {
+		pass.Skip(end.ID)
+		return nil
 	})
 	if err != nil {
 		return err
@@ -154,17 +157,22 @@ func (j *job) restoredLast() position {
 	return last
 }
 
-// erasing returns a function that passes the job's entries on to send, without the erased values.
-func (j *job) erasing(send func(*replication.Entry) error) func(*replication.Entry) error {
+// senders returns the functions that write the job's entries without the erased values, and its abandoned ranges.
+func (j *job) senders(w *rowWriter) (send func(*replication.Entry) error, skip func(end position) error) {
 	if j.erasure == nil {
-		return send
+		return w.entry, w.lost
 	}
 	pass := j.erasure.Begin()
-	return func(e *replication.Entry) error {
+	send = func(e *replication.Entry) error {
 		erased, err := pass.Rewrite(*e)
 		if err != nil {
 			return err
 		}
-		return send(&erased)
+		return w.entry(&erased)
 	}
+	skip = func(end position) error {
+		end.Chain = pass.Skip(end.ID)
+		return w.lost(end)
+	}
+	return send, skip
 }

@@ -181,3 +181,26 @@ func TestEraseFromArchive_Slow(t *testing.T) {
 	n.want("SELECT v FROM s1", "gone, kept")
 	wantIntact(t, dir)
 }
+
+// An erasure must go on behind abandoned entries, and still be told from one that differs only before them.
+func TestEraseAcrossAbandonedEntries_Slow(t *testing.T) {
+	t.Parallel()
+	archiving, archived := startArchiving(t)
+	n := erasing{archiving, t.TempDir()}
+	n.exec("CREATE STREAM s (k int, v text) WITH (writers = 'any', local_retention = '1ms')")
+	for _, k := range []string{"1", "2", "3"} {
+		n.exec("INSERT INTO s VALUES (" + k + ", 'secret')")
+		n.awaitEvicted()
+	}
+	removeFile(t, archived+"/*/entries/*/*", 1)
+	n.exec("ALTER STREAM s ABANDON ENTRIES 2 TO 2")
+	n.backup(n.dir)
+	const flags = "--stream s --as s1 --erase v=gone --erase-entry "
+	n.erase(flags+"all", "changes 2 of 2")
+	n.wantReadable("s1", "1-3")
+	n.want("SELECT v FROM s1 WHERE entry_id = 1 UNION ALL SELECT v FROM s1 WHERE entry_id = 3", "gone, gone")
+	n.erase(flags+"all", "is there already")
+	n.refuses(flags+"3", "other erasures")
+	n.backup(n.dir)
+	wantIntact(t, n.dir)
+}

@@ -247,7 +247,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 		if err := w.entry(base); err != nil {
 			return err
 		}
-		send := j.erasing(w.entry)
+		send, skip := j.senders(w)
 		return j.folder.readAcross(ctx, j.Base, j.Last, func(e *replication.Entry) error {
 			if e.ID%barEntries == 0 {
 				r.bar.Add(barEntries, fmt.Sprintf("stream %q, entry %d", j.as, e.ID))
@@ -258,7 +258,7 @@ func (r *restore) sendStream(ctx context.Context, j *job) error {
 			j.expiry.add(e)
 			r.pace.wait(ctx, e.Size())
 			return send(e)
-		}, w.lost)
+		}, skip)
 	})
 }
 

@@ -106,5 +106,12 @@ func (p *Pass) erase(e *replication.Entry) ([]byte, error) {
 	return p.eraser.columns.replace(e.Data)
 }
 
+// Skip passes over abandoned entries, and returns a new chain for the last of them. With the original one, the later
+// chains would not show what was erased before the range.
+func (p *Pass) Skip(last replication.EntryID) replication.Chain {
+	p.result.Chain = p.result.Chain.Next(replication.Sum(last))
+	return p.result.Chain
+}
+
 // Finish fails if a key has had no entry. That key may be misspelled, and its owner's values would stay.
 func (p *Pass) Finish() (Result, error) { return p.result, p.eraser.choice.checkFound(p.foundKeys) }
